@@ -58,12 +58,12 @@ type Client struct {
 	pending                   []pendingCommand // commands that are awaiting a response
 	received                  uint64           // number of events received in order
 	buffered                  []*event         // events received out of order; nil entries are gaps
-	consumer                  mq.Receive       // Max is the unused credit that the service holds
+	consumer                  mq.Receive       // the consumer's request; Max is how many more messages the service may push
 	cursors                   cursors
 
 	framedAt  time.Duration // when the last frame was sent
 	stalledAt time.Duration // when we started waiting for the next missing event
-	wakeAt    time.Duration // when the service has asked for a heartbeat to be sent
+	wakeAt    time.Duration // when to send the extra heartbeat that the service has requested
 }
 
 // pendingCommand is a command that is awaiting its response.
@@ -216,7 +216,7 @@ func (c *Client) update(from node.ID, encoded []byte) {
 	c.accepted = max(c.accepted, u.accepted)
 	c.sent = max(c.sent, c.accepted)
 	if c.link.follow(from) {
-		c.sent = c.accepted // resend the rest, which may have gone to a server that was not the leader
+		c.sent = c.accepted // the leader has changed, so resend the commands that it has not accepted
 	}
 	if u.wake > 0 {
 		c.wakeAt = min(c.wakeAt, c.link.now()+u.wake)
@@ -231,8 +231,8 @@ func (c *Client) update(from node.ID, encoded []byte) {
 	}
 }
 
-// store buffers the update's events by sequence number. Even an update with no events can reveal a
-// gap.
+// store buffers the events in an update from the service by sequence number, so that they can be
+// handled in order. Even an update with no events can reveal that earlier events are missing.
 func (c *Client) store(u update) {
 	if len(c.buffered) == 0 {
 		c.stalledAt = c.link.now()

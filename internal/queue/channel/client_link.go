@@ -20,11 +20,11 @@ type link struct {
 
 	server     node.ID
 	heardAt    time.Duration // when we last heard from server
-	redirected bool          // whether server has since replied that it is not the leader
+	redirected bool          // the current server's last reply was that it is not the leader
 
 	// An rsm session allows only one outstanding request, so each in-flight frame needs its own
 	// session.
-	firstID  rsm.ClientID // session ID for probes; the other sessions use the following IDs
+	firstID  rsm.ClientID // ID of the session used to find the leader; the other sessions use the following IDs
 	sessions []session    // least recently used first
 
 	prober         rsm.Client
@@ -79,9 +79,9 @@ func (l *link) send(frame []byte) {
 
 func (l *link) probing() bool { return l.prober.Busy() }
 
-// silent reports whether the server has been quiet for long enough that it may be down. The
-// threshold is only half a timeout, because its last messages may have been in flight when it
-// crashed.
+// silent reports whether the current server has been quiet for long enough that it may be down. The
+// threshold is only half the request timeout, because the last messages that we received may have
+// been sent before a crash.
 func (l *link) silent() bool { return l.now()-l.heardAt > l.config.TryTimeout/2 }
 
 // probe sends a frame and retries until a server responds. If elsewhere is true, it starts with a

@@ -8,9 +8,9 @@ import (
 	"quorumlab/rsm"
 )
 
-// cursors tracks the partitions that a log reader follows. Like a consumer's credit, following lets
-// the leader push each record as soon as it is stored. Both endpoints keep one cursor per
-// partition, in the form of an mq.Fetch for the records that may still be pushed.
+// cursors holds a log reader's position in each partition that it follows, so that the leader can
+// push new records as soon as they are stored. A cursor is an mq.Fetch for the range of records
+// that may still be pushed. The client and the service each keep a copy.
 
 type cursors []mq.Fetch
 
@@ -18,8 +18,8 @@ func (cs cursors) find(c mq.Fetch) int {
 	return slices.IndexFunc(cs, func(other mq.Fetch) bool { return other.Log == c.Log && other.Partition == c.Partition })
 }
 
-// extend adds c as a new cursor or, if its partition already has a cursor, extends that cursor to
-// cover c's end offset.
+// extend adds the range of records that c selects to the ranges that a reader follows. If the
+// reader already follows c's partition, extend only moves the end of the existing range forward.
 func (cs *cursors) extend(c mq.Fetch) {
 	i := cs.find(c)
 	if i < 0 {

@@ -22,8 +22,8 @@ const (
 	missing       action = iota // placeholder for a command that has not arrived yet
 	apply                       // apply the command
 	applyBlocking               // like apply, but block the channel while the queue is full
-	grant                       // add the Max of this mq.Receive to the consumer's credit
-	heartbeat                   // advance the clock, and run an mq.Receive if the consumer has credit
+	grant                       // the command is an mq.Receive; allow Max more messages to be pushed to the consumer
+	heartbeat                   // advance the queue's clock, and run an mq.Receive if the consumer can accept messages
 	follow                      // start pushing the records selected by this mq.Fetch
 	unfollow                    // stop pushing records from all partitions
 )
@@ -93,7 +93,7 @@ type update struct {
 	channel  uint64
 	accepted uint64        // number of commands that the service has accepted
 	broken   bool          // the service has lost or discarded the channel's state
-	wake     time.Duration // if non-zero, send a heartbeat after this delay to trigger an expiry
+	wake     time.Duration // if non-zero, asks the client for a heartbeat after this delay, so that a lease expires on time
 	first    uint64        // number of events that precede this update
 	events   []event
 }

@@ -61,7 +61,7 @@ type endpoint struct {
 	events   []event   // unacknowledged events
 
 	consumer mq.Receive // Max is the consumer's remaining credit
-	turn     uint64     // value of Machine.turns at the consumer's last delivery
+	turn     uint64     // value of Machine.turns at this consumer's last delivery, used for round-robin order
 	cursors  cursors
 
 	fresh int // number of events added by the current command; not replicated
@@ -144,11 +144,12 @@ func decode(encoded []byte) mq.Command {
 
 // applyInner applies a command to the wrapped machine, using the current command's timestamp.
 func (m *Machine) applyInner(encoded []byte) []byte {
-	return m.StateMachine.Apply(slices.Concat(m.stamp, encoded)) // copy, because the reference model retains its commands
+	// Concat makes a copy, which is needed because the checker's reference model retains commands
+	return m.StateMachine.Apply(slices.Concat(m.stamp, encoded))
 }
 
-// endpointFor returns the endpoint of the newest channel of f's client, creating it if f opens a
-// new channel.
+// endpointFor returns the service's state for the newest channel of the client that sent f. If f
+// opens a newer channel, a fresh endpoint replaces the old one.
 func (m *Machine) endpointFor(f frame) *endpoint {
 	i, found := slices.BinarySearchFunc(m.endpoints, f.client, func(e *endpoint, client uint64) int { return cmp.Compare(e.client, client) })
 	if !found {
@@ -165,8 +166,8 @@ func (e *endpoint) emit(command uint64, response []byte) {
 	e.fresh++
 }
 
-// takeUpdate returns an update containing the events that the current command added, and marks them
-// as sent.
+// takeUpdate returns an update for the client that contains the responses and deliveries produced
+// by the current command, and marks them as sent.
 func (e *endpoint) takeUpdate() update {
 	old := len(e.events) - e.fresh
 	e.fresh = 0

@@ -6,8 +6,8 @@ import "quorumlab/mq"
 // frame's timestamp.
 const unknownTime = -1
 
-// accept adds a frame's commands to the endpoint's waiting list, and advances the queue's clock to
-// the frame's timestamp.
+// accept buffers the commands in a client's frame by sequence number until they can be applied, and
+// advances the queue's clock to the frame's timestamp.
 func (m *Machine) accept(e *endpoint, f frame) {
 	for i, c := range f.commands {
 		number := f.first + uint64(i)
@@ -96,7 +96,9 @@ func (e *endpoint) addCredit(encoded []byte) {
 // consumer that its queue is empty or has been deleted. This lets the checkers verify that no
 // message was withheld.
 func (m *Machine) handleHeartbeat(e *endpoint) []byte {
-	for m.deliver() { // loop, because a delivery may expose an expired message that becomes a dead letter
+	// repeat, because a delivery may uncover an expired message, which is dead-lettered and may be
+	// deliverable from another queue
+	for m.deliver() {
 	}
 	if e.consumer.Max == 0 {
 		return nil

@@ -37,7 +37,7 @@ func (m *Machine) deliverFrom(queue string) (delivered bool) {
 		}
 		response, count := m.receive(next, max(1, ready/consumers))
 		if count == 0 {
-			return delivered // the consumer learns the reason from its next heartbeat
+			return delivered // the Receive returned nothing; the consumer's next heartbeat will report any error
 		}
 		next.emit(0, response)
 		delivered = true

@@ -6,12 +6,12 @@ import "time"
 // polling.
 type Offer struct {
 	Push bool
-	// FixedClients selects the legacy client behaviour, for links and replays created before
-	// release 0.6 without terms=equal. Such clients do not maintain their request rate, wait for
-	// consumers or adapt their timeouts.
+	// FixedClients selects the legacy client behaviour, which is needed to reproduce run URLs and
+	// replay files created before release 0.6 without the setting terms=equal. Legacy clients do
+	// not maintain their request rate, wait for consumers or adapt their timeouts.
 	FixedClients bool
-	// BuiltIn reports whether the clients belong to a built-in scenario. Any of their options that
-	// are incompatible with channels then apply only to runs in which they poll.
+	// BuiltIn reports whether the clients belong to a built-in scenario. If so, client options that
+	// are incompatible with channels are ignored in runs that use channels.
 	BuiltIn   bool
 	Heartbeat time.Duration
 }

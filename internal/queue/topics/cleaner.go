@@ -109,8 +109,8 @@ func (c *Cleaner) noteKey(r StoredRecord) {
 	c.latest[string(r.Key)] = r.Offset
 }
 
-// sweep performs one step of the second pass. It returns a command that drops the superseded
-// records from the fetched batches.
+// sweep performs one step of the second compaction pass. It returns a command that drops each
+// record in the fetched batches for which a later record has the same key.
 func (c *Cleaner) sweep(f Fetched) (*Compact, error) {
 	command := &Compact{Partition: c.plan.Partition, TopicID: c.plan.TopicID, Version: c.plan.Version, From: c.next}
 	for b, aborted := range WithOutcomes(f.Batches, f.Aborted) {
@@ -138,8 +138,8 @@ func (c *Cleaner) sweep(f Fetched) (*Compact, error) {
 	return command, nil
 }
 
-// clean filters the records in b. If changed is true, rest is the replacement batch, or nil if the
-// whole batch should be dropped.
+// clean removes the records that compaction should drop from batch b. If changed is true, rest is
+// the replacement batch, or nil if the whole batch should be dropped.
 func (c *Cleaner) clean(b Batch, aborted bool) (rest Batch, changed bool, err error) {
 	if b.Control() {
 		return nil, !c.keepsMarker(b), nil

@@ -70,12 +70,12 @@ var kinds = []kind{
 	29: kindOf[MeasureGroups](),
 }
 
-// extendedBit is set in the first byte of a command that uses the extended format. The response
-// then uses the extended format too.
+// extendedBit is set in the first byte of a command that uses the extended encoding, which includes
+// the fields added after release 0.3. The response then uses the extended encoding too.
 const extendedBit = 0x80
 
-// formatOf returns the extended format if the command sets a field that the basic format omits, and
-// the basic format otherwise.
+// formatOf returns the encoding format for a command: extended if the command sets a field that was
+// added after release 0.3, and basic otherwise.
 func formatOf(command reflect.Value) format {
 	old := basic.fields(command.Type())
 	for _, i := range extended.fields(command.Type()) {
@@ -139,7 +139,8 @@ func ReadOnly(b []byte) bool {
 }
 
 // AppendAnswer appends an encoded response to b, as [Machine.Apply] does. Tests use it to fake
-// error responses. It uses the basic format, so the response must not set any field tagged "added".
+// error responses. It uses the encoding of release 0.3, so the response must not set any later
+// field, which has the struct tag "added".
 func AppendAnswer(b []byte, response any) []byte {
 	return basic.appendValue(b, reflect.ValueOf(response))
 }

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Compact applies a [Cleaner]'s changes to a range of batches. The commands of one cleaning work
-// through the partition from the start, so an interrupted cleaning never drops a tombstone while
-// keeping the value that it deletes.
+// Compact applies a [Cleaner]'s changes to a range of batches. A compaction issues these commands
+// in offset order from the start of the partition, so an interrupted compaction never drops a
+// tombstone while keeping the value that it deletes.
 type Compact struct {
 	Partition
 	TopicID string
@@ -18,7 +18,8 @@ type Compact struct {
 	To      int64
 	Changes []Change // sorted by offset
 
-	// Last marks the final command of a cleaning. The fields below are set only in that command.
+	// Last marks the final command of a partition's compaction. The fields below are set only in
+	// that command.
 	Last    bool
 	Expired int64 // see Plan.Expired
 	// Tombstones reports whether the newly cleaned range contains a tombstone or transaction marker
@@ -99,7 +100,7 @@ func findChange(changes []Change, offset int64) (change Change, found bool) {
 // adjacent segments that have become small. Without merging, a compacted topic with few keys would
 // accumulate segments indefinitely.
 func (p *partition) rewriteSegments(o options, first, last int, changes []Change) {
-	from := max(first-1, 0) // include the preceding segment, which may absorb the first
+	from := max(first-1, 0) // include the preceding segment, because the first rewritten segment may be merged into it
 	rewritten := slices.Clone(p.Segments[from:first])
 	for _, s := range p.Segments[first : last+1] {
 		p.Bytes -= int64(s.Bytes)
@@ -162,7 +163,8 @@ func (s *segment) merge(next *segment) {
 	s.hash = 0
 }
 
-// finish updates the cleaning state after the last command of a cleaning.
+// finish records how far the partition has been compacted and its tombstones removed, after the
+// last command of a compaction has been applied.
 func (s *cleaningState) finish(last Compact, now, tombstoneRetention time.Duration) {
 	if last.Tombstones && last.To > s.Clean {
 		s.addHorizon(last.To, now, tombstoneRetention)
@@ -172,9 +174,9 @@ func (s *cleaningState) finish(last Compact, now, tombstoneRetention time.Durati
 	s.Horizons = slices.DeleteFunc(s.Horizons, func(h horizon) bool { return h.End <= s.Expired })
 }
 
-// addHorizon records that the tombstones before offset end have now been cleaned. It rounds the
-// time up to a multiple of a quarter of the tombstone retention period, so that a partition needs
-// only a few horizons.
+// addHorizon starts the retention period of the tombstones before offset end, which have just been
+// through compaction. It rounds the start time up to a multiple of a quarter of the period, so that
+// a partition needs to track only a few such times.
 func (s *cleaningState) addHorizon(end int64, now, tombstoneRetention time.Duration) {
 	step := max(tombstoneRetention/4, 1)
 	since := (now + step - 1) / step * step

@@ -23,8 +23,8 @@ import (
 // compactionOptions are the settings of a compacted topic.
 type compactionOptions struct {
 	minLag             time.Duration // records younger than this are never compacted (KIP-58)
-	maxLag             time.Duration // records this old are due regardless of dirtyRatio (KIP-354)
-	dirtyRatio         float64       // fraction of uncleaned bytes that triggers a cleaning
+	maxLag             time.Duration // an uncompacted record this old triggers compaction regardless of dirtyRatio (KIP-354)
+	dirtyRatio         float64       // fraction of the bytes that must be uncompacted to trigger compaction
 	tombstoneRetention time.Duration
 
 	// Kafka never compacts its active segment, so a consumer that keeps up sees every record. Our
@@ -34,8 +34,9 @@ type compactionOptions struct {
 	newestBytes int64
 }
 
-// maxNewestBytes caps newestBytes. With Kafka's default segment size of 1 GiB, few of our topics
-// would ever be compacted.
+// maxNewestBytes caps the size of a partition's tail that is left uncompacted to emulate Kafka's
+// active segment. With Kafka's default segment size of 1 GiB, few of our topics would ever be
+// compacted.
 const maxNewestBytes = 16 << 20
 
 func (s Settings) compactionOptions() compactionOptions {
@@ -172,9 +173,9 @@ func (m *Machine) expiredTombstones(t *topic, p *partition) (end int64, next tim
 	return end, never
 }
 
-// dirtyEnough reports whether the cleanable segments contain enough uncleaned data, or old enough
-// uncleaned data, to justify a cleaning. A cleaning reads all of these segments, so it should not
-// run for every new record.
+// dirtyEnough reports whether the segments that are eligible for compaction contain enough
+// uncompacted data, or old enough uncompacted data, to justify compacting them. Compaction reads
+// all of these segments, so it should not run for every new record.
 func (m *Machine) dirtyEnough(t *topic, p *partition, cleanable []*segment) bool {
 	var total, dirty int64
 	for _, s := range cleanable {
@@ -198,7 +199,7 @@ func (p *partition) overdueAt(t *topic) time.Duration {
 	return dirty[0].Opened + t.compaction.maxLag
 }
 
-// scheduleCleaning schedules a deadline for the next time at which a cleaning may become due.
+// scheduleCleaning schedules a deadline for the next time at which compaction may become due.
 // Without it, the replicated clock would not advance in a cluster that has no clients.
 func (m *Machine) scheduleCleaning(t *topic, p *partition) {
 	if !t.compacted {

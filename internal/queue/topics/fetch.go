@@ -129,7 +129,7 @@ func (p *partition) abortedIn(begin, end int64) []Span {
 			spans = append(spans, aborted.Span)
 		}
 		if aborted.Stable >= end {
-			break // every transaction that started before end had finished, so no later entry overlaps
+			break // every transaction that began before offset end had finished by this abort, so no later one overlaps
 		}
 	}
 	return spans

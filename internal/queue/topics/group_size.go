@@ -8,8 +8,8 @@ import "slices"
 type MeasureGroups struct {
 	query
 	Groups []string // if empty, all groups are measured
-	// Except identifies a member whose metadata is excluded and a group whose assignments are
-	// excluded, because the pending request will replace them.
+	// Except identifies the sender of the request for which the sizes are needed. That member's
+	// metadata and its group's assignments are not counted, because the request will replace them.
 	Except Membership
 }
 

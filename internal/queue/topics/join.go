@@ -92,7 +92,8 @@ func (c JoinGroup) apply(m *Machine) Joined {
 	if member := g.memberByID(c.Member); member != nil {
 		return c.rejoin(m, g, member)
 	}
-	g.Invited = slices.DeleteFunc(g.Invited, hasID(c.Member)) // check has verified that the ID was issued
+	// JoinGroup.check has already verified that the group issued this member ID
+	g.Invited = slices.DeleteFunc(g.Invited, hasID(c.Member))
 	return c.addMember(m, g, c.Member)
 }
 

@@ -58,7 +58,8 @@ type state struct {
 	Counter int64
 	// LastProducer is the highest producer ID issued so far.
 	LastProducer int64
-	// LastAtDeletion is the value of LastProducer when a topic was last deleted. See addPartitions.
+	// LastAtDeletion is the highest producer ID that had been issued when a topic was last deleted.
+	// New partitions accept any sequence number from such producers; see addPartitions.
 	LastAtDeletion int64
 	// Origin is the Unix time, in milliseconds, at which the replicated time was zero.
 	Origin int64

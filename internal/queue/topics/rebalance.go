@@ -22,7 +22,8 @@ func (m *Machine) enterPhase(g *group, phase Phase) {
 	case PreparingRebalance, CompletingRebalance:
 		g.Deadline = m.newDeadline(g.rebalanceTimeout())
 	case Stable:
-		// Keep the existing deadline, because some members may not have sent SyncGroup yet.
+		// Keep the deadline of the sync phase, because some members may not have sent SyncGroup
+		// yet.
 	}
 	m.Env.Changed(GroupWatch(g.Name))
 }

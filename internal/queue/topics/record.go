@@ -124,8 +124,9 @@ func WithOutcomes(batches []byte, aborted []Span) iter.Seq2[Batch, bool] {
 }
 
 // isAborted reports whether a batch belongs to an aborted transaction. A fetch response lists only
-// where each aborted transaction starts. The transaction extends to its producer's next marker
-// (KIP-98), so any transaction that started before afterMarker has already ended.
+// where each aborted transaction starts, and the transaction extends to its producer's next commit
+// or abort marker (KIP-98). Any transaction that started before afterMarker, the offset after that
+// producer's latest marker, has therefore already ended.
 func isAborted(b Batch, aborted []Span, afterMarker int64) bool {
 	if !b.Transactional() {
 		return false

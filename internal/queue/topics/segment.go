@@ -94,8 +94,9 @@ func (s *segment) bytesFrom(offset int64) []byte {
 	return append(all, s.fresh...)
 }
 
-// snapshot moves the newly added batches into the segment's blob and returns the blob. A segment
-// that has not grown keeps its existing blob, which does not need to be written again.
+// snapshot returns the segment's batches as a blob for a snapshot, adding the batches appended
+// since the previous snapshot. A segment that has not grown keeps its existing blob, which does not
+// need to be written to disk again.
 func (s *segment) snapshot() *blob.Blob {
 	switch {
 	case s.stored == nil:

@@ -48,8 +48,8 @@ func (s Settings) with(name, value string) Settings {
 	return append(others, Setting{Name: name, Value: value})
 }
 
-// appended returns a copy of s with the elements of more added to the list-valued setting of the
-// same name.
+// appended returns a copy of s in which the comma-separated list named by more.Name also contains
+// the elements of more.Value.
 func (s Settings) appended(more Setting) Settings {
 	value, _ := s.Get(more.Name)
 	list := elements(value)
@@ -61,8 +61,8 @@ func (s Settings) appended(more Setting) Settings {
 	return s.with(more.Name, strings.Join(list, ","))
 }
 
-// subtracted returns a copy of s with the elements of less removed from the list-valued setting of
-// the same name.
+// subtracted returns a copy of s in which the comma-separated list named by less.Name no longer
+// contains the elements of less.Value.
 func (s Settings) subtracted(less Setting) Settings {
 	value, _ := s.Get(less.Name)
 	unwanted := elements(less.Value)

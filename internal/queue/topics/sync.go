@@ -60,8 +60,9 @@ func (g *group) assign(assignments []Assignment) {
 	g.Assigned = true
 }
 
-// syncResponse returns the response to a member's SyncGroup. It checks g.Assigned rather than the
-// Stable phase, because the next rebalance may start before a waiting member's server polls again.
+// syncResponse returns the response to a member's SyncGroup request. It checks whether the leader
+// has sent the assignment, rather than whether the group is Stable, because the next rebalance may
+// start before a waiting member's server polls for the result.
 func (g *group) syncResponse(member *groupMember, generation int32) Synced {
 	switch {
 	case generation != g.Generation:

@@ -56,8 +56,8 @@ type transaction struct {
 
 func (txn *transaction) name() string { return txn.Name }
 
-// isPrevious reports whether p is the current producer, still using its epoch from before the last
-// bump.
+// isPrevious reports whether p is the producer ID and epoch that the transactional ID's current
+// producer had before its epoch was last incremented.
 func (txn *transaction) isPrevious(p Producer) bool { return p == txn.Previous && p != NoProducer }
 
 func (txn *transaction) hasEnded() bool { return txn.State == wasCommitted || txn.State == wasAborted }
@@ -110,8 +110,8 @@ func (m *Machine) beginTransaction(txn *transaction) {
 // ending specifies how to end a transaction.
 type ending struct {
 	commit bool
-	// fence bumps the epoch, so that delayed requests from this transaction cannot become part of
-	// the next transaction.
+	// fence increments the producer's epoch, so that delayed requests from this transaction cannot
+	// become part of the next transaction.
 	fence bool
 }
 
@@ -273,8 +273,8 @@ func (c EndTransaction) apply(m *Machine) Granted {
 	return Granted{Producer: txn.Producer}
 }
 
-// isRetry reports whether c refers to a transaction that has already ended. The arguments are the
-// results of findTransaction.
+// isRetry reports whether c repeats the request for a transaction that has already ended. The
+// arguments are the transaction and error code that findTransaction returned for c.
 func (c EndTransaction) isRetry(txn *transaction, code Code) bool {
 	if txn == nil || !txn.hasEnded() {
 		return false

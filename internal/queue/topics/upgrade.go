@@ -61,8 +61,8 @@ var rulesOfRelease03 = []rule{
 	{name: "unclean.leader.election.enable", accepts: oneOf("true", "false")},
 }
 
-// checkSettings validates topic settings against the rules in force, which depend on whether the
-// machine has been upgraded.
+// checkSettings validates topic settings. Until the machine has applied an Upgrade command, it
+// accepts only the settings that release 0.3 supports.
 func (m *Machine) checkSettings(s Settings) Status {
 	if m.Upgraded {
 		return s.check()
