@@ -34,7 +34,7 @@ func (c *Config) claimDataDir(ctx context.Context, m *members, security security
 	if err != nil {
 		return found, fmt.Errorf("--dir: %w", err)
 	}
-	err = json.Unmarshal(text, &found) // future formats may add fields, but will keep Format
+	err = json.Unmarshal(text, &found) // a manifest from a newer release may have more fields, but will still have Format
 	switch mismatch := c.checkManifest(found, err == nil && found.isIntact(), m); {
 	case found.Format > currentFormat:
 		return found, fmt.Errorf("--dir: %s uses format %d, but this release supports formats up to %d; install a newer release or, if no newer release has used it, copy %s from another server's data directory", c.Dir, found.Format, currentFormat, manifestFile)
@@ -49,15 +49,16 @@ func (c *Config) claimDataDir(ctx context.Context, m *members, security security
 	case c.ID == 0 && firstPeers(found.Cluster) != nil && len(c.serverDirs()) < 2:
 		return found, fmt.Errorf("--dir: %s belongs to one server of a multi-process cluster; add that server's --id and --peers %s", c.Dir, found.Cluster)
 	}
-	// Until a cluster has an ID, it can be identified only by its addresses.
+	// Until a cluster has been assigned an ID, only its peer addresses identify it, so at least one
+	// of them must be unchanged.
 	if first := firstPeers(found.Cluster); found.ID == "" && c.ID != 0 && first[node.ID(c.ID)] != "" && !m.overlaps(first) {
 		return found, fmt.Errorf("--peers: %s belongs to the cluster %s; keep using those addresses until all servers have run this release, or choose another directory", c.Dir, found.Cluster)
 	}
 	if err := c.checkDirOwner(); err != nil {
 		return found, err
 	}
-	// Release 0.2 does not write Started, so we also treat a persisted vote or promise as evidence
-	// that the servers have run.
+	// A missing replica directory indicates data loss only if the servers have run before. Release
+	// 0.2 does not record that in Started, so we also look for a persisted vote or promise.
 	if !found.Started && len(c.find("*/raft-vote*"))+len(c.find("*/paxos-promise*")) == 0 {
 		return found, nil
 	}

@@ -24,7 +24,8 @@ const (
 	currentFormat = 3
 )
 
-// Compile-time assertion that the format version equals the upgrade level.
+// Compile-time assertion that the data directory's format version equals the current feature level
+// in package upgrade.
 var _ = [1]int{upgrade.Current - currentFormat: 0}
 
 // manifest is the contents of manifestFile.

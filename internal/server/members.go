@@ -116,8 +116,9 @@ func firstPeers(name string) map[node.ID]string {
 	return first.peers
 }
 
-// overlaps reports whether any server still has its initial address. Older releases stored the
-// local address in resolved form, so only the port is compared for a local server.
+// overlaps reports whether any server still has the peer address that it had when the cluster was
+// created, as listed in first. Older releases stored the local address in resolved form, so only
+// the port is compared for a local server.
 func (m *members) overlaps(first map[node.ID]string) bool {
 	port := func(address string) string { return address[strings.LastIndex(address, ":")+1:] }
 	for id, address := range first {

@@ -83,7 +83,7 @@ func (s *Server) serve(queue *broker.Server) {
 		}
 		p.frontend = p.New(backend)
 	}
-	for _, p := range s.ports { // start only after all frontends are set, because connections reads them
+	for _, p := range s.ports { // serve only after all frontends exist, because Server.connections reads all of them
 		go func() { s.fail(fmt.Errorf("%s: %w", p.Name, p.frontend.Serve(s.budget.Attach(p.listener)))) }()
 	}
 }

@@ -63,8 +63,9 @@ func (rs replicas) await(ctx context.Context) error {
 			close(answered)
 		}
 	})
-	// A server starts measuring downtime only after its first response. Any of the replicas may
-	// become the next leader, so send a command through each of them.
+	// A new leader adds the time without a leader to the queue's clock, but it can measure that
+	// time only if it has received a response before. Any replica may become the next leader, so
+	// send a command through each of them.
 	for _, other := range rs[1:] {
 		other.Do(mq.DescribeProducer{}, func([]byte, error) {})
 	}

@@ -59,7 +59,9 @@ func (s *Server) watchResources(ctx context.Context) {
 // tuneRuntime configures the Go runtime for the replicas, unless GOMAXPROCS or GOMEMLIMIT is set in
 // the environment.
 func tuneRuntime(replicas int, memory int64) {
-	if os.Getenv("GOMAXPROCS") == "" { // a thread that is blocked on disk I/O holds on to its processor for a while
+	// add a processor per replica, because a goroutine blocked on disk I/O keeps its processor for
+	// a while
+	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + replicas)
 	}
 	if os.Getenv("GOMEMLIMIT") == "" { // run the garbage collector before the process reaches its limit

@@ -70,8 +70,8 @@ func (s security) warnAboutOpenPeers() {
 	}
 }
 
-// exposure describes the access that an unauthorised user would have to the port with the given
-// flag. The result completes a warning message.
+// exposure returns a phrase for a security warning that describes what an unauthorised user could
+// do on a port. The port is identified by the flag that sets its address.
 func (s security) exposure(flag string) string {
 	switch {
 	case flag == peersFlag && s.tls != nil:

@@ -18,7 +18,7 @@ import (
 type pool struct {
 	limit   int64
 	reserve int64        // extra capacity beyond limit, available only for short messages
-	exempt  int64        // maximum bytes of the largest account that are exempt from the limit
+	exempt  int64        // how much of the largest account's memory is not counted against the limit, in bytes
 	used    atomic.Int64 // modified only while holding mu
 
 	mu       sync.Mutex
@@ -28,7 +28,8 @@ type pool struct {
 	watchdog *time.Timer
 }
 
-// shortMessage is the maximum length of a message that may use the reserve.
+// shortMessage is the maximum number of bytes that an account may hold while using a pool's
+// reserve, the extra capacity that is set aside for short messages.
 const shortMessage = 256 << 10
 
 // request represents a blocked call to Take.
@@ -149,8 +150,8 @@ func (p *pool) add(a *Account, bytes int64) {
 }
 
 func (p *pool) tryTake(a *Account, bytes, needed int64) bool {
-	// The request usually fits without the exemption, which avoids searching for the largest
-	// account.
+	// The largest account's memory is not counted against the limit, but finding that account takes
+	// a search. Most requests fit even if it is counted, so check that first.
 	if !p.fits(a, needed, 0) && !p.fitsWithExemption(p.maxHeld(), a, bytes, needed) {
 		return false
 	}
@@ -158,8 +159,8 @@ func (p *pool) tryTake(a *Account, bytes, needed int64) bool {
 	return true
 }
 
-// fits reports whether the account can be granted the given bytes, ignoring exempt bytes of the
-// current usage.
+// fits reports whether the pool would stay within its limit if the account took the given number of
+// bytes. The exempt argument specifies how much of the current usage to disregard.
 func (p *pool) fits(a *Account, bytes, exempt int64) bool {
 	limit := p.limit
 	if a.held+bytes <= shortMessage {
@@ -168,14 +169,16 @@ func (p *pool) fits(a *Account, bytes, exempt int64) bool {
 	return p.used.Load()-exempt+bytes <= limit
 }
 
-// fitsWithExemption is like fits, but exempts the account that is the largest, or would be after
-// receiving these bytes.
+// fitsWithExemption is like fits, but disregards the memory of whichever account would be the
+// largest after this request, up to p.exempt bytes. Below that size, the largest account's own
+// requests always fit.
 func (p *pool) fitsWithExemption(largest int64, a *Account, bytes, needed int64) bool {
 	exempt := min(max(largest, a.held+bytes), p.exempt)
 	return a.held >= largest && a.held < p.exempt || p.fits(a, needed, exempt)
 }
 
-// counted returns the number of bytes in use, excluding the exempt bytes of the largest account.
+// counted returns the number of bytes that count against the pool's limit: the total usage minus
+// that of the largest account, of which at most p.exempt bytes are subtracted.
 func (p *pool) counted() int64 { return p.used.Load() - min(p.maxHeld(), p.exempt) }
 
 func (p *pool) maxHeld() (largest int64) {

@@ -46,9 +46,9 @@ type Limits struct {
 // maxMessage is the maximum size of a message, including its properties and any overhead.
 const maxMessage = mq.MaxMessageBytes + 1<<20
 
-// LongRequest is the size above which a request should remain charged until its response arrives,
-// rather than only until it is submitted to the queue. The replicas make multiple copies of the
-// request in the meantime.
+// LongRequest is the size in bytes above which a request's memory should count against the budget
+// until its response arrives, rather than only until it is submitted to the queue. The replicas
+// make multiple copies of the request in the meantime.
 const LongRequest = 8 << 20
 
 // LimitsFor returns the limits for a process with the given memory limit in bytes.
@@ -89,7 +89,7 @@ func New(memory int64) *Budget {
 	b.work.limit = memory / 16
 	b.work.reserve = memory / 32
 	b.work.exempt = math.MaxInt64
-	b.polls.limit = memory / 8 // no reserve, because short polls could then starve a long poll
+	b.polls.limit = memory / 8 // no extra capacity for small requests, which could otherwise starve a large one
 	b.polls.exempt = math.MaxInt64
 	return b
 }

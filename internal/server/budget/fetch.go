@@ -6,8 +6,8 @@ import "sync"
 // therefore reserves some bytes, and requests only as many messages as fit in the reservation. If
 // no message fits, it reserves more and retries.
 
-// shortResponse is a reservation size that is small enough for all connections to hold at the same
-// time.
+// shortResponse is the number of bytes to reserve for a response when memory is scarce. It is small
+// enough that all connections can reserve it at the same time.
 const shortResponse = 16 << 10
 
 // FirstAnswer returns the number of bytes to reserve initially for a response of up to maxBytes. If
@@ -19,8 +19,8 @@ func (b *Budget) FirstAnswer(maxBytes int) int {
 	return min(maxBytes, shortResponse)
 }
 
-// ConnectionShare returns the number of bytes per connection if the reserve for outgoing messages
-// is divided evenly among the open connections. The result is capped at the maximum message size.
+// ConnectionShare returns each open connection's equal share, in bytes, of the memory that is set
+// aside for short outgoing messages. The result is capped at the maximum message size.
 func (b *Budget) ConnectionShare() int {
 	return int(min(b.outgoing.reserve/max(b.connections.Load(), 1), maxMessage))
 }

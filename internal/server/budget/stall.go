@@ -17,10 +17,11 @@ const (
 	// disconnected.
 	Patience    = 4 * time.Second
 	minProgress = 256 << 10
-	// overdrawnPatience replaces Patience when usage is far above the limit, which can happen
-	// because the sizes of some responses are only estimated.
+	// overdrawnPatience is the shorter stall timeout that applies when memory usage is far above
+	// the limit, which can happen because the sizes of some responses are only estimated.
 	overdrawnPatience = 2 * watchInterval
-	// negligible is the usage, in bytes, up to which an account is not worth disconnecting.
+	// negligible is the memory usage, in bytes, up to which a stalled client is not worth
+	// disconnecting.
 	negligible = 2 << 10
 )
 
@@ -32,8 +33,9 @@ type progress struct {
 	stalls       int          // number of checks that found the account stalled; guarded by pool.mu
 }
 
-// SetBlocked sets whether the account's messages are waiting because publishers are blocked. If the
-// process is low on memory, those messages may be the cause, so the account counts as stalled.
+// SetBlocked records whether the connection's messages are being held because the server has
+// blocked all publishers. If the process is low on memory, those messages may be the cause, so the
+// connection then counts as stalled and may be closed.
 func (a *Account) SetBlocked(blocked bool) { a.blocked.Store(blocked) }
 
 // NoteProgress records that the server is processing the account's messages, which resets its stall
@@ -86,8 +88,9 @@ func (p *pool) check() {
 	}
 }
 
-// countStalls updates each account's stall count, and returns the accounts that are currently
-// stalled and have been for at least overdrawnPatience.
+// countStalls counts one more watchdog check against each account whose client is not making
+// progress. It returns the accounts that are currently stalled and have been for at least
+// overdrawnPatience, the shortest stall timeout.
 func (p *pool) countStalls() (stalled []*Account) {
 	for _, a := range p.holders {
 		switch {

@@ -95,5 +95,6 @@ func (m *Memory) Advance(d time.Duration) {
 // older release.
 func (m *Memory) Upgraded() bool { return true }
 
-// Reached always returns true, for the same reason as Upgraded.
+// Reached always returns true, because an in-memory queue has no peers and so supports every
+// feature level.
 func (m *Memory) Reached(upgrade.Level) bool { return true }

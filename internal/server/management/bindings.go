@@ -38,7 +38,9 @@ func bindingOf(x mq.ListedExchange, b mq.Bind) binding {
 	if b.ToExchange {
 		d.Kind = "exchange"
 	}
-	label, _, _ := table.Cut([]byte(b.Label)) // the label stores the fields that the exchange does not use for matching
+	// the binding's label holds the routing key or arguments that its exchange type ignores when
+	// matching
+	label, _, _ := table.Cut([]byte(b.Label))
 	d.Arguments = fromFields(label)
 	switch x.Type {
 	case mq.Topic:
@@ -77,7 +79,7 @@ func (b binding) declare(ch *client.Channel) error {
 }
 
 func (r *request) bindingObjects() (list []object) {
-	var implicit mq.ListedExchange // the default exchange of the virtual host "/" is not stored
+	var implicit mq.ListedExchange // the default exchange of the virtual host "/" is implicit, so we synthesise its bindings
 	for _, q := range r.queuesOf(vhost.Default) {
 		implicit.Bindings = append(implicit.Bindings, mq.Bind{Queue: q.Name, Pattern: q.Name})
 	}
@@ -145,7 +147,8 @@ func (r *request) bind() (any, error) {
 		return nil, err
 	}
 	switch x, _ := r.getExchange(); {
-	// before release 0.4, exchanges store only the fields used for matching
+	// Until the cluster is upgraded to release 0.4, a binding stores only the fields that its
+	// exchange uses for matching, so the Location header must omit the others.
 	case upgrade.Reached(r.Queue, upgrade.Release04):
 	case x.(object)["type"] == "headers":
 		b.Key = ""

@@ -69,7 +69,9 @@ type usage struct {
 // readBody reads up to length bytes from body, and then blocks until there is enough memory to
 // process them.
 func (u *usage) readBody(body io.Reader, length int) ([]byte, error) {
-	u.setWork(0) // holding work memory while waiting could deadlock; see package budget
+	// release the memory reserved for processing, because holding it while waiting could deadlock;
+	// see package budget
+	u.setWork(0)
 	text, err := u.share.In.ReadAtMost(body, length)
 	if err != nil {
 		return nil, err

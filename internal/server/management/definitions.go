@@ -160,7 +160,8 @@ func (d *Definitions) skipUnsupported() {
 		what := describe("exchange", x.Name, x.Host)
 		reason := x.Arguments.firstReason(unsupported.ExchangeArgument)
 		return strings.HasPrefix(string(x.Name), "amq.") || // predeclared in every virtual host
-			qualify(x.Host, x.Name) == mqttExchange && x.Type == "mqtt" || // the MQTT exchange, as this server lists it
+			// our own MQTT exchange, as it appears in an export from this server
+			qualify(x.Host, x.Name) == mqttExchange && x.Type == "mqtt" ||
 			skip(qualify(x.Host, x.Name) == mqttExchange, what, "the name is reserved for MQTT") ||
 			skip(strings.HasPrefix(string(x.Type), "x-"), what, fmt.Sprintf("the type %q is not supported", x.Type)) ||
 			skip(reason != "", what, reason)
@@ -232,7 +233,8 @@ func (d *Definitions) importWithin(ctx context.Context, q Queue, limits *budget.
 		_, exists := before.queue(qualify(q.Host, q.Name))
 		add(q.Host, describe("queue", q.Name, q.Host), q.declare, exists, "was left unchanged")
 	}
-	for _, b := range d.Bindings { // a definitions file cannot declare topics, so bindings to topics are optional
+	// a definitions file cannot declare Kafka topics, so a binding to a missing topic is skipped
+	for _, b := range d.Bindings {
 		if b.usesMQTT() && vhost.Host(b.Host) != vhost.Default { // the file may have been exported from the virtual host "/"
 			add(b.Host, b.String(), b.declare, true, "requires the vhost /, which MQTT uses")
 			continue

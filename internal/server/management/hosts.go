@@ -46,9 +46,9 @@ func isClassic(queueType string) bool {
 	return queueType == "" || queueType == "undefined" || queueType == "classic"
 }
 
-// deleteHost deletes a virtual host. It deletes the queues before the host's marker, so that a
-// crash cannot leave messages without a host. A second pass deletes the exchanges, and any queues
-// that clients declared in the meantime.
+// deleteHost deletes a virtual host. It deletes the host's queues before the marker queue that
+// records the host's existence, so that a crash cannot leave messages without a host. A second pass
+// deletes the exchanges, and any queues that clients declared in the meantime.
 func (r *request) deleteHost() (any, error) {
 	if r.host == vhost.Default {
 		return nil, badRequest("the virtual host / can't be deleted")

@@ -127,8 +127,9 @@ func (s *Server) route(w *usage, h *http.Request) (any, error) {
 	return nil, errNotFound
 }
 
-// readAll is like readState, but first reserves memory from the budget. It does so after waiting
-// for the leader, so that a waiting request holds no memory.
+// readAll returns all queues, exchanges and bindings, as readState does, but first reserves memory
+// for them. If catchUp is set, it waits for the leader before reserving, so that a waiting request
+// holds no memory.
 func (r *request) readAll(catchUp bool) (state, error) {
 	current := catchUp && reachLeader(r.http.Context(), r.Queue)
 	if err := r.usage.awaitMemoryForLists(r.Queue); err != nil {

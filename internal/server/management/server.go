@@ -64,7 +64,9 @@ func (s *Server) prepare(b *budget.Budget) {
 	s.http.ErrorLog = slog.NewLogLogger(slog.Default().Handler(), slog.LevelDebug)
 	s.amqp.server.Queue = s.Queue
 	s.amqp.server.Users = s.Users
-	s.amqp.budget = b.Separate() // with a shared budget, a request could wait for memory that it holds itself
+	// the internal AMQP server needs a separate budget, or it could wait for memory that the HTTP
+	// request holds
+	s.amqp.budget = b.Separate()
 }
 
 // Serve accepts connections until the listener fails or the server is shut down.
@@ -73,7 +75,8 @@ func (s *Server) Serve(l net.Listener) error {
 	return s.http.Serve(l)
 }
 
-// Shutdown closes all connections. If ctx is done first, Shutdown returns the context's error.
+// Shutdown closes all connections. If ctx is done first, Shutdown returns an error that wraps the
+// context's error.
 func (s *Server) Shutdown(ctx context.Context) error {
 	return errors.Join(s.http.Close(), s.amqp.close(ctx))
 }

@@ -21,8 +21,9 @@ type channel struct {
 	unconfirmed open
 	unsettled   open
 	consumers   map[string]Event // template for delivery events, keyed by consumer tag
-	template    Event            // template for the deliveries of the latest basic.consume or basic.get
-	in, out     content
+	// the fields shared by the Delivered events that follow the latest basic.consume or basic.get
+	template Event
+	in, out  content
 }
 
 // content is a message whose frames are still being decoded.
@@ -137,7 +138,7 @@ func (ch *channel) fromClient(method uint64, f fields) []Event {
 		return ch.unsettled.resolve(Requeued, 0, true)
 	case basicAck, basicNack, basicReject:
 		tag, bits, step := f.number(8), f.number(1), Acknowledged
-		if method == basicReject { // move the requeue bit to its position in basic.nack
+		if method == basicReject { // basic.reject has the requeue flag in bit 0, whereas basic.nack has it in bit 1
 			bits <<= 1
 		}
 		if method != basicAck {

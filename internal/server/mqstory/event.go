@@ -64,8 +64,8 @@ type Decoder interface {
 	End() []Event
 }
 
-// open lists, in order, the events that are awaiting a confirmation or settlement, each with the
-// number that will identify it.
+// open lists, in order, the publishes that await a confirmation or the deliveries that await a
+// settlement. Each has the number, such as a delivery tag, by which the response will refer to it.
 type open []numbered
 
 type numbered struct {
@@ -73,8 +73,9 @@ type numbered struct {
 	Event
 }
 
-// resolve removes the event with the given number or, if multiple is set, all events up to that
-// number. It returns the removed events with their Step replaced.
+// resolve handles a confirmation or settlement. It removes the pending event with the given number
+// or, if multiple is set, all events up to that number, and returns them with Step set to the
+// outcome.
 func (o *open) resolve(step Step, number uint64, multiple bool) (answered []Event) {
 	kept := (*o)[:0]
 	for _, n := range *o {

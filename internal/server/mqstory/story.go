@@ -20,8 +20,9 @@ type Story struct {
 	byBody    map[string]*timeline
 	records   map[partition]map[int64]string // bodies of the delivered Kafka records, keyed by offset
 	commits   map[partition][2]int64         // each group's latest and previous committed offsets
-	open      map[string][]step              // steps of each open transaction; text holds the message body
-	unknowns  int                            // number of UnknownTag events
+	// the events in each open Kafka transaction, each with its message body in the text field
+	open     map[string][]step
+	unknowns int // number of UnknownTag events
 }
 
 type partition struct {
@@ -151,8 +152,8 @@ func (t *timeline) ended() bool {
 	return false
 }
 
-// words maps each step to two descriptions: the normal one, and the one used if the step's frame
-// was lost.
+// words maps each step in a message's lifecycle to two descriptions: the normal one, and the one
+// used if the connection broke before the step's frame arrived.
 var words = map[Step][2]string{
 	Published:     {"published", "publish lost"},
 	Confirmed:     {"confirmed", "confirmation lost"},
@@ -169,7 +170,8 @@ var words = map[Step][2]string{
 	CommitRefused: {"commit rejected", "commit rejected"},
 }
 
-// format formats the timeline as a single line, and reports whether it is unusual; see [Line].
+// format formats a message's timeline as a single line. It also reports whether the timeline is
+// unusual, for example because a step was repeated or failed; see [Line].
 func (t *timeline) format() (line string, unusual bool) {
 	places := map[string]bool{}
 	for _, s := range t.steps {
