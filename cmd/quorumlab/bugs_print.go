@@ -164,7 +164,8 @@ func (f *bugsFlags) printMarkdown(w io.Writer, r *hunt.Report) error {
 	return err
 }
 
-// cleanTitle returns the table label for a set of runs without a planted bug.
+// cleanTitle returns the label of a table row that reports runs of the bug-free code. The label
+// names the scenario, the protocol and any settings.
 func cleanTitle(c hunt.CleanRow) string {
 	title := c.Scenario + " on " + c.Protocol
 	if len(c.Set) > 0 {

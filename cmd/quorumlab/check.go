@@ -19,8 +19,8 @@ type checkFlags struct {
 	json bool
 }
 
-// longFile is the value used for [check.Options.LongFile]. It is a variable so that tests can
-// override it.
+// longFile is the history file size, in bytes, from which the check command first tries its
+// low-memory readers. It is a variable so that tests can override it.
 var longFile int64 = 16 << 20
 
 func newCheck() *cobra.Command {

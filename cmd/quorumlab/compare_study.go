@@ -20,7 +20,8 @@ import (
 	"quorumlab/node"
 )
 
-// studyFlags lists the flags that switch the compare command into study mode.
+// studyFlags lists the flags that make the compare command run a study, which measures the
+// protocols over many seeds with user-chosen settings and metrics.
 var studyFlags = []string{"vary", "measure", "group-by", "set", "protocol", "seeds", "margin", "why", "allow-no-evidence", "shard", "results"}
 
 // viewFlags lists the flags that control a study's additional figures. They also imply study mode.

@@ -78,7 +78,8 @@ func bugWords() (all []cobra.Completion) {
 	return all
 }
 
-// swarmWords returns a "name=" completion for each field of the swarm configuration.
+// swarmWords returns a "name=" shell completion for each field of [lab.Swarm], the test
+// configuration that is generated at random from each seed.
 func swarmWords() (all []cobra.Completion) {
 	text, err := json.Marshal(lab.DrawSwarm(1))
 	if err != nil {

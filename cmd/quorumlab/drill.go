@@ -161,7 +161,8 @@ func readDrillSchedule(path string) (sim.Schedule, error) {
 	}
 	defer file.Close()
 	schedule, err := sim.ReadSchedule(file)
-	// Return a non-nil slice, because nil would mean that no schedule was specified.
+	// Return a non-nil slice even if the file lists no faults, because nil would mean that the user
+	// specified no fault schedule.
 	return append(sim.Schedule{}, schedule...), err
 }
 
@@ -176,8 +177,8 @@ func printDrill(out io.Writer, r *drill.Result, withFiles bool) {
 	}
 }
 
-// newKeeper returns the hidden command that a drill uses to launch and supervise each server
-// process.
+// newKeeper returns the hidden subcommand that "quorumlab drill" runs to launch and supervise each
+// server process of the broker under test.
 func newKeeper() *cobra.Command {
 	return &cobra.Command{
 		Use: machine.Command, Hidden: true, Args: noArguments,

@@ -159,8 +159,9 @@ func factsNamed(chosen []string) ([]explore.Fact, error) {
 	return found, nil
 }
 
-// searchProgress returns a callback that displays the progress of a search. The final depth is not
-// known in advance, so the callback compares the number of states with its limit.
+// searchProgress returns a callback that displays the progress of a state-space search. The final
+// depth is not known in advance, so the callback shows how many states have been visited out of the
+// maximum allowed.
 func searchProgress(line *status, fact string, bounds explore.Bounds) func(explore.Progress) {
 	return func(p explore.Progress) {
 		if line.due() {

@@ -26,8 +26,8 @@ type listEntry struct {
 	Name   string `json:"name"`
 	Title  string `json:"title"`
 	Source string `json:"source,omitempty"` // where the experiment was published or the bug was observed
-	// Cases lists the cases that an experiment measures by default. Family describes the naming
-	// scheme for additional cases.
+	// Cases lists the variants of an experiment that are measured by default. Family describes how
+	// to name additional variants with --case.
 	Cases  []string `json:"cases,omitempty"`
 	Family string   `json:"family,omitempty"`
 }

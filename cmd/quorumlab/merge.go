@@ -38,8 +38,8 @@ type mergeFlags struct {
 // but never renamed.
 type mergeReport struct {
 	Sweeps []*lab.Merged `json:"sweeps"`
-	// Open lists the failures that remain in the --open file, and Fixed lists the failures that
-	// this merge removed from the file.
+	// Open lists the failures that have not yet been shown to be fixed, and so remain in the --open
+	// file. Fixed lists the failures that this merge removed from that file.
 	Open  []lab.OpenFailure `json:"open,omitempty"`
 	Fixed []lab.OpenFailure `json:"fixed,omitempty"`
 }
@@ -275,8 +275,8 @@ func printMissing(w io.Writer, parts []shard.Missing) {
 	}
 }
 
-// fixedState returns the text of the FIXED? column for a failure: "fixed", "no", or the current
-// confidence that it is fixed.
+// fixedState returns the text that tells the user whether a previously seen failure is fixed:
+// "fixed", "no", or the statistical confidence so far and the number of additional seeds to run.
 func fixedState(o lab.OpenFailure) string {
 	confidence, more := o.Fixed(o.Clean)
 	switch {

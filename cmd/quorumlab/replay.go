@@ -97,7 +97,8 @@ func (f *replayFlags) run(c *cobra.Command, path string) error {
 	if r.Err != nil {
 		return r.Err
 	}
-	// Once the bug is fixed, a shrunk run may complete no operations at all.
+	// Accept a run in which no operation completed. That can happen when a shrunk failing run is
+	// replayed after its bug has been fixed.
 	r.Scenario.AllowNoEvidence = true
 	summary, _ := evaluateRun(r)
 	if summary.Artifacts, err = f.write(c, r); err != nil {

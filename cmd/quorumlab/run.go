@@ -357,8 +357,8 @@ func (f *runFlags) runSeeds(c *cobra.Command, s lab.Scenario, p lab.Protocol) er
 		}
 	}
 	if f.seeds > 0 && plantedBug == "" {
-		// This error is only a warning, because the sweep's results do not depend on earlier
-		// failures.
+		// Look up failures from previous sweeps that did not recur. An error here is only a
+		// warning, because it does not affect this sweep's results.
 		if part.Earlier, err = sweep.SinceFailures(s, quorumlab.ID()); err != nil {
 			fmt.Fprintf(c.ErrOrStderr(), "warning: cannot compare with earlier failures: %v\n", err)
 		}

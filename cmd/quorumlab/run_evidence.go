@@ -35,8 +35,8 @@ func evaluateRun(r *lab.Result) (lab.Summary, linearizability.Verdict) {
 	return s, linearizability.VerdictUnknown
 }
 
-// printJudgement prints the evidence that the runs provided, or the reasons why they have no
-// verdict. It does nothing if j is nil, which is the case for failing runs.
+// printJudgement prints a summary of what passing runs actually tested, or the reasons why they
+// tested too little for a verdict. It does nothing if j is nil, which is the case for failing runs.
 func printJudgement(w io.Writer, j *evidence.Judgement) {
 	if j == nil {
 		return
@@ -52,8 +52,8 @@ func printJudgement(w io.Writer, j *evidence.Judgement) {
 	}
 }
 
-// printEvidence prints the evidence that a sweep provided, and the number of seeds excluded from
-// its failure rate.
+// printEvidence prints a summary of what the runs of a sweep actually tested, and the number of
+// seeds excluded from the sweep's failure rate.
 func printEvidence(w io.Writer, s *lab.Sweep) {
 	printJudgement(w, s.Judgement)
 	if s.Idle > 0 && s.FailureRate().Runs > 0 {

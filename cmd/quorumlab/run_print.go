@@ -298,7 +298,7 @@ func printSweep(w io.Writer, s *lab.Sweep) error {
 	if s.TooSlow > 0 {
 		printField(w, "too slow", fmt.Sprintf("%s missed the liveness deadline. With these settings, this is not considered a violation.", names.Count(s.TooSlow, "run")))
 	}
-	for _, mark := range names.MarksAlone(s.Marks) { // the counts during each kind of fault appear only with --json
+	for _, mark := range names.MarksAlone(s.Marks) { // only --json breaks these counts down by the active fault
 		fmt.Fprintf(w, "  reached         %s: %s\n", mark, names.Count(s.Marks[mark], "time"))
 	}
 	if s.WrittenBy != "" {

@@ -42,14 +42,14 @@ type shrunkReport struct {
 	Runs       int       `json:"runs"`
 	CPUSeconds float64   `json:"cpuSeconds"`
 	Replay     string    `json:"replay"` // path of the shrunk replay file
-	// Control names the correct implementation against which candidate runs were also checked, or
-	// is empty if there is none. ControlPasses reports whether that implementation passes the
-	// shrunk run.
+	// Control names a correct implementation on which the shrinker also ran its candidates, to
+	// avoid reducing the run to a failure that is unrelated to the bug. It is empty if there is
+	// none. ControlPasses reports whether that implementation passes the shrunk run.
 	Control       string `json:"control"`
 	ControlPasses bool   `json:"controlPasses"`
 	// Trigger is the kind of event that violates the invariant in both the shrunk run and the
-	// original run. It is empty if clients observed the failure, or if the control is the same
-	// program without its planted bug.
+	// original run. It is empty if clients observed the failure, or if the shrunk run was checked
+	// against the same program without its planted bug.
 	Trigger string `json:"trigger"`
 }
 

@@ -165,7 +165,8 @@ func (f *testFlags) testShard(c *cobra.Command) (*seeded.Report, error) {
 // reproduces it.
 var perRunFlags = []string{"skip", "race", "leaks", "tags", "short", "parallel", "timeout", "real-timeout", "exec"}
 
-// plan returns the command-line arguments that are common to all shards.
+// plan returns the "quorumlab test" arguments that must be identical on every machine when the
+// seeds are split into shards.
 func (f *testFlags) plan(c *cobra.Command) []string {
 	seeds := []string{"--seed", strconv.FormatUint(f.Seed, 10), "--seeds", strconv.Itoa(f.Seeds)}
 	return slices.Concat([]string{"test"}, f.Packages, changedFlags(c, "run"), seeds,
