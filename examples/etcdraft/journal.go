@@ -28,8 +28,8 @@ type journal struct {
 	held    []held // oldest first
 }
 
-// held is a message that the server sent to itself. It is delivered once the given number of writes
-// are durable.
+// held is a message that the server has sent to itself, and that must not be delivered until the
+// preceding write-ahead log writes are durable.
 type held struct {
 	written uint64
 	message *pb.Message

@@ -29,7 +29,8 @@ type wal struct {
 	waiting []waitingMessage // oldest first
 }
 
-// waitingMessage is a message to send once the given number of writes are durable.
+// waitingMessage is an outgoing message that is held back until the log writes that preceded it are
+// durable.
 type waitingMessage struct {
 	written uint64
 	to      node.ID
@@ -107,7 +108,8 @@ func (w *wal) replace(records ...[]byte) {
 	w.exitOn(w.env.Disk().Replace(walFile, content))
 }
 
-// covers reports whether the given number of writes are durable.
+// covers reports whether the first written writes since the process started have all been synced to
+// disk.
 func (w *wal) covers(written uint64) bool { return w.durable >= written }
 
 // send sends a message once everything written so far is durable.

@@ -57,7 +57,7 @@ type Server struct {
 	logs         []*DoViewChange
 	responses    []*RecoveryResponse
 	held         []int  // on the primary, the acknowledged log length of each server
-	heard        []bool // on the primary, which servers have responded since silent was reset
+	heard        []bool // on the primary, which servers have responded since the failure detector was reset
 }
 
 // New returns a server that applies committed commands to machine.

@@ -55,7 +55,8 @@ func (s *Server) supporters() int {
 	return count
 }
 
-// merge updates starts to the element-wise maximum of starts and others.
+// merge updates starts, which holds the highest known boot count of each server, with any higher
+// counts in others.
 func merge(starts, others []int) {
 	for i, n := range others {
 		starts[i] = max(starts[i], n)
