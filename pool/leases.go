@@ -48,8 +48,9 @@ func (l *leases) renew(r int, now time.Time) *lease {
 	return l.open[r]
 }
 
-// assemble adds a piece to its upload, and returns the complete results once the last piece has
-// arrived. If a piece is missing, the lease eventually expires and the range is run again.
+// assemble adds one chunk of a worker's results to the chunks already received for the same upload,
+// and returns the complete results once the last chunk has arrived. If a chunk is missing, the
+// lease eventually expires and the seeds are run again.
 func (l *leases) assemble(p piece, now time.Time) (results []byte) {
 	held := l.renew(p.Range, now)
 	if held == nil || p.Offset < 0 || p.Offset > len(held.uploads[p.Upload]) {
