@@ -18,8 +18,8 @@ type assertions struct {
 	reached map[string]bool // assertions already reported to the test, and whether each has ever held
 }
 
-// do reports a record on behalf of the calling machine. Calls from Cluster.Invariant belong to no
-// machine, and use incarnation 0.
+// do reports an assertion to the simulator on behalf of the calling goroutine's machine. Calls from
+// Cluster.Invariant belong to no machine, and are reported as incarnation 0.
 func (a *assertions) do(r record) {
 	r.Life = labMachine()
 	a.kernel.do(r)

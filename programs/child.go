@@ -18,13 +18,14 @@ import (
 	"quorumlab/node"
 )
 
-// The hub sends a child process a batch that contains the current time and the commands for the
-// child's kernel. The child responds with a batch that contains the program's actions and the
-// expiry time of its next timer. If a batch ends with a retire command, the child saves its disk
-// state and exits instead.
+// Each server that is a [Command] runs in a child of the run's main process, the hub. The hub sends
+// the child a batch that contains the current time and the commands for the child's simulated
+// kernel. The child responds with a batch that contains the program's actions and the expiry time
+// of its next timer. If a batch ends with a retire command, the child saves its disk state and
+// exits instead.
 
 // pipe is a raw file descriptor. Reading it blocks the thread rather than parking the goroutine, so
-// the bubble does not appear idle and virtual time does not advance.
+// testing/synctest does not consider the goroutine idle and virtual time does not advance.
 type pipe int
 
 const (
@@ -80,7 +81,8 @@ func (c Cluster) settings() json.RawMessage {
 	return text
 }
 
-// child is the hub's handle to the process that runs one incarnation of a Command.
+// child is a handle to the subprocess that runs a server's main package (see [Command]) from one
+// boot until it exits or crashes.
 type child struct {
 	id          node.ID
 	incarnation int32

@@ -22,7 +22,8 @@ type attempt struct {
 	sequence uint64
 }
 
-// started describes an attempt that has been handed to the program.
+// started describes a client operation that has been handed to the user's client program to
+// perform.
 type started struct {
 	attempt
 	command string
@@ -44,8 +45,9 @@ func newClient(h *host, inner node.Factory) *client {
 	return c
 }
 
-// clientEnv is the environment of the wrapped lab client. It redirects requests to the local
-// machine, and offsets timer IDs so that they do not collide with the host's timer.
+// clientEnv is the node.Env for the client from package lab that schedules a machine's operations.
+// It redirects that client's requests to the local machine, where the user's program performs them,
+// and offsets its timer IDs so that they do not collide with the machine's TCP timer.
 type clientEnv struct {
 	node.Env
 	client *client
@@ -144,7 +146,7 @@ func (c *client) noteOutcome(a started, outcome record) {
 	s := failedAttempt{client: c.env.ID(), command: a.command, began: a.at, ended: c.run.world.Now()}
 	isStep := c.run.cluster.Step != nil
 	switch {
-	case isStep && a.command == "": // an empty command is the final call to Check
+	case isStep && a.command == "": // an operation with no command represents the final call to Cluster.Check
 		return
 	case outcome.Number != outcomeOK || isStep && len(outcome.Data) > 0:
 		s.err = errorText(string(outcome.Data))

@@ -8,8 +8,9 @@ import (
 	"runtime/metrics"
 )
 
-// The garbage collector runs only from the collect method, while all programs are idle, because its
-// timing would otherwise affect their scheduling. Most runs finish without a collection.
+// The Go garbage collector runs only when the collect method starts it, while all programs are
+// idle, because its timing would otherwise affect their scheduling. Most runs finish without a
+// collection.
 const (
 	collectEvery = 10_000    // check the heap size after this many calls to step
 	collectAfter = 4 << 20   // also check it after this many bytes have been sent
@@ -24,8 +25,8 @@ func (k *kernel) collect() {
 		return
 	}
 	k.sent = 0
-	// Reseed afterwards, because a collection switches goroutines and so consumes random numbers,
-	// in a quantity that depends on the heap.
+	// Reseed the runtime's random number generator afterwards, because a garbage collection
+	// switches goroutines and so consumes random numbers, in a quantity that depends on the heap.
 	defer labSeed(rand.Uint64(), k.ranked)
 	used := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(used)

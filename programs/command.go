@@ -173,8 +173,9 @@ func (b builder) list(ctx context.Context, path string) (p listed, err error) {
 	return p, json.Unmarshal([]byte(out), &p)
 }
 
-// kernelPackages returns the packages that a Command must initialise before its machine boots. The
-// import paths are escaped as in the runtime's symbol names, and each path is enclosed in commas.
+// kernelPackages returns this package and its dependencies, which a [Command] binary must
+// initialise before its simulated machine boots. The import paths are escaped as in the runtime's
+// symbol names, and each path is enclosed in commas.
 func (b builder) kernelPackages(ctx context.Context) (string, error) {
 	out, err := b.run(ctx, "list", "-overlay", b.overlay, "-deps", "quorumlab/programs")
 	all := ","

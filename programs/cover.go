@@ -26,8 +26,8 @@ var counterFiles atomic.Int64
 // collectCoverage copies the coverage data of a run's processes to the test's coverage directory.
 //
 // The files are named covmeta.HASH and covcounters.HASH.PROCESS.TIME. A test merges only files
-// whose names contain its own hash, which is the same as the hub's hash, so collectCoverage
-// prepends the hub's hash to the hash in each name.
+// whose names contain its own hash. The run's main process has the same hash, so collectCoverage
+// prepends that hash to the hash in each name.
 func collectCoverage(run, target string) error {
 	own, _ := filepath.Glob(filepath.Join(run, coverDir, "0", "covmeta.*"))
 	files, _ := filepath.Glob(filepath.Join(run, coverDir, "*", "cov*"))

@@ -18,8 +18,9 @@ import (
 	"quorumlab/sim"
 )
 
-// trap is the kernel's counterpart of a sim.Trap. It counts the calls made by one incarnation, to
-// decide when the crash point triggers.
+// trap is an armed crash point: a fault that interrupts a program after a particular system call.
+// It counts the program's calls to decide when to trigger, and is the simulated kernel's
+// counterpart of a sim.Trap.
 type trap struct {
 	sim.CrashPoint
 	number  uint64
@@ -42,7 +43,8 @@ type stack [64]uintptr
 // sites caches the call sites that this process has seen.
 var sites = make(map[stack]*site)
 
-// arm installs the trap described by r, or removes the trap if r contains no fault.
+// arm installs the crash point described by r, so that the program is interrupted after a matching
+// call. If r contains no fault, arm removes the crash point with that ID.
 func (inc *incarnation) arm(r record) {
 	inc.traps = slices.DeleteFunc(inc.traps, func(t *trap) bool { return t.number == r.ID })
 	if t := (&trap{number: r.ID, calls: make(map[*site]int)}); json.Unmarshal(r.Data, &t.CrashPoint) == nil {
@@ -58,8 +60,9 @@ func (inc *incarnation) stopIfEnded() {
 	}
 }
 
-// reach marks a crash point. It is called just after a goroutine has performed an externally
-// visible action, which did describes.
+// reach gives any armed crash points a chance to interrupt the program. It is called just after a
+// goroutine has performed an externally visible action, such as a write or a sync, which the did
+// argument describes.
 func (k *kernel) reach(inc *incarnation, did string) {
 	inc.stopIfEnded()
 	if len(inc.traps) == 0 {
@@ -72,8 +75,8 @@ func (k *kernel) reach(inc *incarnation, did string) {
 		s = newSite(calls, inc.source)
 		sites[calls] = s
 	}
-	// Never crash inside a logger. All incarnations in the process share its lock, which would
-	// never be released.
+	// Never crash inside a logger. All simulated machines in the process share its lock, which
+	// would never be released.
 	if s.logs {
 		return
 	}
@@ -88,8 +91,8 @@ func (k *kernel) reach(inc *incarnation, did string) {
 	}
 }
 
-// count records a call from the given site, and reports whether the trap should trigger after this
-// call.
+// count records a system call from the call site s, and reports whether the crash point should
+// interrupt the program after this call.
 func (t *trap) count(s *site) bool {
 	t.calls[s]++
 	if len(t.calls) == t.Site && t.wanted == nil {
@@ -106,7 +109,8 @@ func (s *site) has(line string) bool {
 	return slices.ContainsFunc(s.frames, func(frame string) bool { return hasName("/"+frame, line) })
 }
 
-// trigger injects the trap's fault: it either terminates the incarnation or resets its connections.
+// trigger injects the fault of a crash point that the program has reached: it either terminates the
+// program or resets its connections.
 func (k *kernel) trigger(inc *incarnation, t *trap, s *site, did string) {
 	line := cmp.Or(t.After, s.own)
 	r := record{Kind: trapped, Life: inc.number, ID: t.number, Data: fmt.Appendf(nil, "%s\nafter %s at %s", line, did, s.own)}

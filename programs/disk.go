@@ -46,7 +46,7 @@ type inode struct {
 	Real     uint64
 	Mode     uint32
 	Modified int64 // modification time in Unix nanoseconds
-	Kept     bool  // the file has a hard link in the store, so its removal can be undone
+	Kept     bool  // we hold an extra hard link to the file, so that its removal can be undone
 
 	Size    int64           // durable size of the file
 	Pages   map[int64]*page // keyed by page number; untracked pages are identical on the device and in the cache
@@ -57,7 +57,7 @@ type inode struct {
 	Origin string          // real file or directory whose contents are copied on demand; see files.go
 	Looked map[string]bool // names that have already been looked up in Origin
 
-	fd int // descriptor of the hard link in the store, or 0 if it is not open
+	fd int // descriptor of our extra hard link to the file, or 0 if it is not open
 }
 
 func newDisk(root string, posix bool) *disk {
@@ -156,13 +156,15 @@ func (d *disk) opened(fd int, s *syscall.Stat_t) *inode {
 
 func (ino *inode) is(kind uint32) bool { return ino != nil && ino.Mode&syscall.S_IFMT == kind }
 
-// store returns the real directory that holds a hard link to every modified file.
+// store returns the real directory in which we keep an extra hard link to every modified file, so
+// that a simulated power failure can restore a file that has been removed.
 func (d *disk) store() string { return d.root + ".store" }
 
 func (d *disk) stored(f *inode) string { return d.store() + "/" + strconv.FormatUint(f.Number, 10) }
 
-// keep adds a hard link to the file at a real path to the store, and reports whether the file is
-// now in the store. Linking fails if the file has already lost its last name.
+// keep creates an extra hard link to the file at a real path, so that a simulated power failure can
+// undo its removal. It reports whether the link now exists. Linking fails if the file has already
+// lost its last name.
 func (d *disk) keep(f *inode, path string) bool {
 	if f != nil && !f.Kept && !f.is(syscall.S_IFDIR) {
 		f.Kept = link(path, d.stored(f)) == nil
@@ -184,8 +186,8 @@ func (d *disk) dropIfRemoved(f *inode) {
 	delete(d.byReal, f.Real)
 }
 
-// descriptor returns the disk's private file descriptor for a file in the store, opening it if
-// necessary.
+// descriptor returns the simulator's private file descriptor for f, opening it if necessary through
+// the hard link that keep created.
 func (d *disk) descriptor(f *inode) int {
 	if f.fd == 0 {
 		var s syscall.Stat_t

@@ -71,7 +71,8 @@ func (c Cluster) varied(s lab.Scenario) lab.Scenario {
 			s.Workload = adapted(lab.KeyValueWorkload(keys, false))
 		}
 		generate := Faults
-		// a final Check may need every server
+		// In one run out of five, crash a minority of the replicas permanently. Skip this if the
+		// test has a Check function, which may need every server.
 		if groups := c.replicas(); len(groups) > 0 && c.Check == nil && r.IntN(5) == 0 {
 			replicas := pick(r, groups...)
 			generate = func(r *rand.Rand, _ int) sim.Schedule { return lostServers(r, replicas) }

@@ -33,8 +33,9 @@ func newExitLoops(faults sim.Schedule, c Cluster) exitLoops {
 	return exitLoops{lastChange(faults), make(map[node.ID]int)}
 }
 
-// countExit fails the run if a Command keeps exiting with an error. If the program is a function,
-// it only records a note, because such tests passed in earlier releases.
+// countExit records that a server's program has exited, and fails the run if the program keeps
+// exiting with an error after the faults have ended. If the program is a function rather than a
+// [Command], it only records a note, because such tests passed in earlier releases.
 func (r *run) countExit(h *host) {
 	id, since := h.env.ID(), r.world.Now()-r.loops.from
 	if since < 0 || id >= firstClient || h.exitCode == 0 {

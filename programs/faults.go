@@ -135,9 +135,9 @@ func (b *scheduleBuilder) majorityReturns() {
 	b.add(sim.Crash{Span: b.span(down), Target: majority})
 }
 
-// point returns a random crash point for a program that is serving requests. The first few call
-// sites handle routine requests, while sites that appear later belong to rare work, such as taking
-// a snapshot.
+// point returns a random fault that crashes a running program just after a system call. Call sites
+// are numbered in order of first appearance, so the first few handle routine requests, while later
+// ones belong to rare work, such as taking a snapshot.
 func (b *scheduleBuilder) point(target sim.Target) sim.CrashPoint {
 	f := sim.CrashPoint{Span: b.span(time.Second), Target: target, Site: 1 + b.IntN(pick(b.Rand, 4, 5, 10)), Call: b.upTo(4), Length: sim.Duration(b.downtime())}
 	if b.IntN(3) == 0 {

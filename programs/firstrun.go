@@ -20,13 +20,15 @@ import (
 // kind of operation has succeeded.
 const (
 	firstRunLength = 30 * time.Second // minimum duration, unless the run succeeds early
-	// After this many operations, a workload has probably issued every kind of operation.
+	// enoughOperations is the number of operations after which a workload has probably issued every
+	// kind of operation.
 	enoughOperations = 10
-	// With fewer attempts than this, the failures may just be bad luck, or the service may still
+	// significantOperations is the number of times that a kind of operation must fail before we
+	// report that it never works. Fewer failures may just be bad luck, or the service may still
 	// have been starting.
 	significantOperations = 3
-	// programsWork is the name of the pseudo-violation that stops the first run early once it has
-	// succeeded.
+	// programsWork names a fake violation that we raise to stop the initial fault-free run early,
+	// once every kind of operation has succeeded.
 	programsWork = "Programs Work"
 )
 
@@ -49,13 +51,13 @@ func (c Cluster) kindOf(input linearizability.Input) string {
 
 // kindOfCommand is like kindOf, but takes the encoded operation that is sent to a client machine.
 func (c Cluster) kindOfCommand(command string) string {
-	o, _ := readLine([]byte(command)) // a step cannot be decoded, but kindOf ignores its input anyway
+	o, _ := readLine([]byte(command)) // a call to Cluster.Step cannot be decoded, but kindOf ignores its input anyway
 	return c.kindOf(o.Input)
 }
 
 // noteBegun records the first attempt at an operation.
 func (r *run) noteBegun(command string) {
-	if r.trial == nil || command == "" { // an empty command is the final call to Check
+	if r.trial == nil || command == "" { // an operation with no command represents the final call to Cluster.Check
 		return
 	}
 	r.trial.operations++
@@ -82,8 +84,9 @@ func (c Cluster) tryWithoutFaults(t *testing.T, b *testBinary) *lab.Result {
 	t.Helper()
 	seeds, err := testflags.Chosen(1)
 	chosenRun := testflags.Schedule != "" || testflags.Debug != ""
-	// An invalid seed flag is reported later by lab.Test. Package mqsim skips this run because its
-	// steps cannot fail.
+	// Skip the fault-free run if the seed flag is invalid, which lab.Test reports later, or if the
+	// user chose a specific run. Also skip it for package mqsim, whose client operations cannot
+	// fail.
 	if err != nil || chosenRun || c.extension.Scenario != nil {
 		return nil
 	}

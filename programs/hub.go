@@ -39,9 +39,9 @@ func serve(t *testing.T, c Cluster, call int) {
 			mirror = newRun(w, h, r, c, o.First)
 			return mirror
 		})
-		// After a failure in a program, still send the end marker. The test process reads ahead,
-		// and must reach the marker without an error so that its own copy of the run can report the
-		// failure.
+		// If a program failed, still send the empty batch that marks the end of the run. The test
+		// process reads ahead, and must reach that marker without an error so that its own
+		// simulation of the run can report the failure.
 		if err := r.Mirror(s, s.Protocols[0]); err != nil && mirror.failure == nil {
 			fmt.Fprintln(os.Stderr, err)
 			h.exit(1)
@@ -51,10 +51,10 @@ func serve(t *testing.T, c Cluster, call int) {
 	})
 }
 
-// hub is the source that actually executes the programs, in the run's dedicated process. Functions
-// and clients use the hub's kernel, while each incarnation of a Command is a child process with a
-// separate kernel. The processes run in lockstep: only one runs at a time, and it runs until it is
-// idle again.
+// hub executes the programs of one run, in that run's dedicated process, and reports their actions
+// to the simulator. Functions and clients share the hub's simulated kernel, while each start of a
+// Command creates a child process with a separate kernel. The processes run in lockstep: only one
+// runs at a time, and it runs until it is idle again.
 type hub struct {
 	kernel   *kernel
 	own      []record         // pending commands for the hub's kernel
@@ -68,7 +68,8 @@ type hub struct {
 	packed   []byte
 }
 
-// advance implements source by running the programs.
+// advance implements source. It delivers the simulator's commands, and runs the programs until one
+// of them performs an action or the virtual time would pass until.
 func (h *hub) advance(turn uint64, now, until time.Duration, commands []record) (batch, error) {
 	if len(commands) == 0 && h.next() > until {
 		return batch{}, nil
@@ -99,7 +100,8 @@ func (h *hub) next() time.Duration {
 	return next
 }
 
-// route queues a command for the process that runs the command's incarnation.
+// route queues a command from the simulator for the process that runs the target program, which is
+// either this process or a child.
 func (h *hub) route(r record) {
 	k := h.kernel
 	switch id := h.machines[r.Life]; r.Kind {
@@ -123,8 +125,9 @@ func (h *hub) route(r record) {
 	}
 }
 
-// replaceChild starts the process for a new incarnation. The process of the machine's previous
-// incarnation is retired only now, because it holds the state of the machine's disk.
+// replaceChild starts a new child process for a machine that is booting. The process from the
+// machine's previous boot is told to exit only now, because it holds the state of the machine's
+// disk.
 func (h *hub) replaceChild(id node.ID, incarnation int32, v version) {
 	if i := slices.IndexFunc(h.order, func(c *child) bool { return c.id == id }); i >= 0 {
 		old := h.order[i]
@@ -162,8 +165,9 @@ func (h *hub) must(c *child, err error) {
 	}
 }
 
-// checkInvariant calls Cluster.Invariant after each published value and after the last record in
-// done. If the invariant is violated, it appends a failure record.
+// checkInvariant calls Cluster.Invariant after each action in done that publishes a value (see
+// expect.Publish), and after the last action. If the invariant is violated, it appends a failure
+// record.
 func (h *hub) checkInvariant(done []record) []record {
 	invariant := h.kernel.cluster.Invariant
 	if invariant == nil {
@@ -186,8 +190,8 @@ func (h *hub) checkInvariant(done []record) []record {
 	return append(done, h.kernel.take()...) // include any assertions made by the invariant itself
 }
 
-// reportFatal must be deferred. It reports the failure and exits if the invariant calls t.Fatal,
-// which terminates the hub's goroutine.
+// reportFatal must be deferred. If Cluster.Invariant calls t.Fatal, which terminates the goroutine
+// that drives the programs, reportFatal sends the failure to the test process and exits.
 func (h *hub) reportFatal() {
 	if failure := h.tests.failure(); failure != nil {
 		h.report(batch{h.turn, h.now, failure})

@@ -68,8 +68,8 @@ func (d *disk) log(c change, now time.Duration) {
 	d.Journal = append(d.Journal, c)
 }
 
-// resize records the new size of a file in the store. The caller must load the affected pages
-// before modifying the real file.
+// resize records a change to the size of f in the simulated page cache and file system journal. The
+// caller must load the affected pages before modifying the real file.
 func (d *disk) resize(f *inode, size int64, now time.Duration) {
 	for number, p := range f.Pages {
 		p.Cached = truncatePage(p.Cached, number, size)
@@ -82,8 +82,9 @@ func (d *disk) resize(f *inode, size int64, now time.Duration) {
 // precede them.
 func (d *disk) commit(wanted func(change) bool) {
 	var durable, left []change
-	// The later map contains the entries affected by later changes that are being committed. A size
-	// change is represented as an entry with an empty name.
+	// We scan the journal backwards. The later map contains the directory entries affected by the
+	// changes selected so far, so that earlier changes to the same entries are committed too. A
+	// size change is represented as an entry with an empty name.
 	later := make(map[entry]bool)
 	for _, c := range slices.Backward(d.Journal) {
 		entries := []entry{{Folder: c.File}}

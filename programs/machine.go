@@ -60,7 +60,8 @@ func (m *Machine) Servers() []string {
 	return all
 }
 
-// before returns the number of servers whose IDs precede the first server in Servers.
+// before returns the ID offset of the machines that run the same named program as m, that is, the
+// number of servers with lower IDs than all of them.
 func (m *Machine) before() node.ID {
 	if s := m.layout.at(m.id); s != nil {
 		return m.id - node.ID(s.Number)

@@ -55,8 +55,8 @@ func sameContent(a, b []byte) bool {
 	return bytes.HasPrefix(b, a) && bytes.Equal(rest, zeros[:len(rest)])
 }
 
-// page returns a page of a file in the store, loading it if necessary. It must be called before the
-// real file is modified.
+// page returns the durable and cached contents of one page of f, reading the page from the real
+// file if it is not yet tracked. It must be called before the real file is modified.
 func (d *disk) page(f *inode, number int64) *page {
 	if f.Pages[number] == nil {
 		var b []byte
@@ -81,9 +81,9 @@ func (ino *inode) setPage(number int64, b []byte) {
 // readBuffer is shared by all files, which is safe because no goroutine blocks while using it.
 var readBuffer [64 * pageSize]byte
 
-// content iterates over the numbered pages of a file in the store, starting at a byte offset. It
-// skips pages that contain only zeros, because real file systems differ in which of these they
-// store as holes. Each slice is valid only until the next iteration.
+// content iterates over the page numbers and contents of the real file behind f, starting at a byte
+// offset. It skips pages that contain only zeros, because real file systems differ in which of
+// these they store as holes. Each slice is valid only until the next iteration.
 func (d *disk) content(f *inode, from int64) iter.Seq2[int64, []byte] {
 	const seekData = 3
 	return func(yield func(int64, []byte) bool) {
@@ -116,7 +116,8 @@ func (d *disk) loadPages(f *inode, from int64) {
 	}
 }
 
-// write records a write to a file in the store. It must be called before the real file is modified.
+// write records a write to f in the simulated page cache, as not yet durable. It must be called
+// before the real file is modified.
 func (d *disk) write(f *inode, data []byte, offset int64) {
 	for len(data) > 0 {
 		number, at := offset/pageSize, int(offset%pageSize)

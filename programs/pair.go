@@ -12,8 +12,8 @@ import (
 )
 
 // For some seeds, package lab checks determinism by executing the same run twice in parallel and
-// comparing the two worlds. This file also compares the two processes, because their records
-// identify the goroutine that diverged.
+// comparing the two simulations. This file also compares the actions that the two runs' program
+// processes report, because those identify the goroutine that diverged.
 
 // pair links two processes that execute the same run, so that their actions can be compared.
 type pair struct {
@@ -32,7 +32,9 @@ type pairs struct {
 	alone map[string]*pair
 }
 
-// join returns the pair for a new process that has not yet reported any actions.
+// join registers a new process for the given run. If another process has just started the same run,
+// join returns the pair that links the two, so that their actions can be compared. Otherwise it
+// returns a new pair that awaits a partner.
 func (ps *pairs) join(run string) *pair {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -53,7 +55,8 @@ func (ps *pairs) join(run string) *pair {
 	return p
 }
 
-// leave removes an unmatched pair after its run has ended.
+// leave unregisters a process whose run has ended, if no second process ever started the same run
+// for comparison.
 func (ps *pairs) leave(run string, pr *pair) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -62,8 +65,8 @@ func (ps *pairs) leave(run string, pr *pair) {
 	}
 }
 
-// compare checks a batch from one process against the corresponding batch from the other process.
-// It returns a *difference if they diverge.
+// compare checks a batch of program actions against the corresponding batch from the other process
+// that is executing the same run. It returns a *difference if they diverge.
 func (p *pair) compare(proc *process, d batch) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -95,7 +98,8 @@ func (p *pair) compare(proc *process, d batch) error {
 	return nil
 }
 
-// explain returns the same error for both processes if both are stuck. Their stack traces would
+// explain returns the error to report for a process that exited early. If two processes that
+// execute the same run are both stuck, it returns the same error for both. Their stack traces would
 // otherwise differ, because they are interrupted at different points in the same loop.
 func (p *pair) explain(e *earlyExit) *earlyExit {
 	p.mu.Lock()

@@ -158,7 +158,8 @@ var environment = []string{
 	"HOME=/nonexistent", "TMPDIR=" + processDir, "PATH=/usr/bin:/bin",
 }
 
-// advance implements source by returning the batch that the process has sent for this turn.
+// advance implements source by returning the program actions that the run's subprocess has reported
+// for the current simulator event, if there are any.
 func (p *process) advance(turn uint64, _, until time.Duration, _ []record) (batch, error) {
 	if p.failed != nil {
 		return batch{}, p.failed

@@ -91,8 +91,8 @@ type reach struct {
 	seed        uint64
 }
 
-// noteTargetLine records that a crash point targets a source line, and whether it has triggered.
-// The receiver is nil in the process that runs the programs.
+// noteTargetLine records that a fault is set to crash a program after the given source line, and
+// whether that crash has occurred. The receiver is nil in the process that runs the programs.
 func (r *reach) noteTargetLine(line string, triggered bool) {
 	if r == nil || line == "" {
 		return

@@ -84,7 +84,9 @@ func (r *run) DescribeNote(e *sim.Event) (sentence string, isFault bool) {
 // what the programs did: TCP control messages, timers, and the sending of messages, which are shown
 // on arrival instead.
 func (r *run) Reports(e *sim.Event) bool {
-	if r.cluster.extension.Program != "" { // the extension's traffic and machines would drown out everything else
+	// omit the traffic and machines of an extension such as mqsim's broker, which would drown out
+	// everything else
+	if r.cluster.extension.Program != "" {
 		isTraffic := e.Kind == sim.Delivered || e.Kind == sim.Dropped
 		if isTraffic || r.isExtension(e.Machine) {
 			return false

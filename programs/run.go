@@ -144,7 +144,7 @@ func (r *run) Advance(turn uint64, until time.Duration) (node.ID, error) {
 	case errors.As(err, &other):
 		return 1, &node.Violation{Invariant: lab.Determinism, Detail: other.describe(r.machineOf, r.name)}
 	case errors.As(err, &c) && int(c.incarnation) >= len(r.incarnations):
-		return 0, nil // the process is ahead of us, and the machine that panics has not booted here yet
+		return 0, nil // the subprocess runs ahead, and the machine that panicked has not yet booted in our simulation
 	case errors.As(err, &c) && c.incarnation != 0:
 		return r.machineOf(c.incarnation), &node.Violation{Invariant: "panic", Detail: strings.TrimPrefix(c.text, "panic: ")}
 	case err != nil:
@@ -156,7 +156,8 @@ func (r *run) Advance(turn uint64, until time.Duration) (node.ID, error) {
 	return 0, nil
 }
 
-// dispatch passes the programs' actions to the checks or to the corresponding hosts.
+// dispatch applies the programs' actions to the simulation. Assertions and check results update the
+// run's verdict, and all other actions go to the machine that performed them.
 func (r *run) dispatch(all []record) {
 	for _, one := range all {
 		if h := r.incarnations[one.Life]; !r.handleCheck(one) && h != nil {
@@ -173,7 +174,8 @@ type condition struct {
 	drift  float64
 }
 
-// conditions notifies each program of changes to its machine's condition.
+// conditions notifies each program of any changes in the faults that affect its machine: pauses,
+// disk faults, clock errors and crash points.
 func (r *run) conditions() {
 	for _, id := range r.ids {
 		incarnation := r.current[id]

@@ -63,8 +63,9 @@ func labGoroutine() (number uint64, function uintptr)
 //go:linkname labHandle runtime.labHandle
 func labHandle(command func(inBubble func(func()), main func()), onPanic func(value any))
 
-// newKernel creates the kernel for a run in a new bubble. The incarnation argument is that of the
-// Command in a child process, and zero in the hub.
+// newKernel creates the simulated operating system for one process of a run, inside a new synctest
+// bubble. The incarnation argument identifies the Command that a child process runs, and is zero in
+// the run's main process.
 func newKernel(c Cluster, o options, r lab.Replay, incarnation int32) *kernel {
 	time.Sleep(time.Until(c.Date))
 	own := r.Seed + uint64(incarnation)*0xd1342543de82ef95

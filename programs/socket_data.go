@@ -30,7 +30,8 @@ const (
 	maxDatagram = 65507
 )
 
-// reach marks a crash point after a socket operation.
+// reach gives any armed crash points a chance to interrupt the program after a socket operation,
+// which did describes.
 func (s *socket) reach(did string) {
 	if inc := s.kernel.current(); inc != nil {
 		s.kernel.reach(inc, did)

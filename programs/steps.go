@@ -57,7 +57,7 @@ func (s *steps) Check(workload.End) workload.Findings {
 	return found
 }
 
-// stepper is a client that performs one step at a time.
+// stepper is a client that calls Cluster.Step repeatedly, one call at a time.
 type stepper struct {
 	workload.Idle
 	*steps
@@ -74,8 +74,8 @@ type stepper struct {
 
 func (s *stepper) busy() bool { return !s.over }
 
-// Start schedules the next step, or the final check if this is the first client and it has no more
-// steps.
+// Start schedules the client's next call to Cluster.Step. If there are no more calls and this is
+// the first client, it schedules the call to Cluster.Check instead.
 func (s *stepper) Start() {
 	now := s.ctx.Now()
 	call, more := s.load.Next(s.pauses, now, s.issued)

@@ -221,8 +221,8 @@ func Test(t *testing.T, c Cluster) {
 		s = c.tryEveryCrashPoint(t, s)
 	}
 	lab.Test(t, s)
-	// Report this failure only with the default faults. A test with custom Faults may depend on
-	// them, and legitimately fail without them.
+	// Report a failure of the initial fault-free run only if the test uses the default faults. A
+	// test with custom Faults may depend on them, and legitimately fail without them.
 	if failedFirst != nil && c.randomized.faults && !t.Failed() {
 		t.Errorf("All seeds passed, but the initial fault-free run failed: %s", firstReport(t, failedFirst))
 	}
@@ -248,8 +248,8 @@ func (c Cluster) conclude(t *testing.T, seen *reach, assertions []assertion) {
 			t.Errorf("The crash point after %s never triggered, so it was not tested. If the source code has changed, update the line number. The line must contain a call that modifies a file, syncs, sends or receives.", line)
 		}
 	}
-	// Users of mqsim do not write fault schedules, so they need this mapping only to read
-	// artifacts.
+	// Show which server number each host name has. Users of mqsim do not write fault schedules, so
+	// they need this mapping only to read artifacts.
 	if c.layout != nil && t.Failed() && (c.extension.Program == "" || testflags.Artifacts()) {
 		t.Logf("The -schedule flag and replay files identify the servers by number: %v", c.layout)
 	}

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// writeCoverage writes this process's coverage counters for go test -cover. The incarnation is zero
-// for the hub.
+// writeCoverage writes this process's coverage counters for go test -cover. The incarnation
+// argument names the output directory, and is zero for the run's main process.
 func (k *kernel) writeCoverage(incarnation int32) {
 	if !k.options.Cover {
 		return

@@ -11,7 +11,8 @@ import (
 	"quorumlab/sim"
 )
 
-// knownTrap is a trap that has been sent to a program. Its ID is its index in host.traps.
+// knownTrap is a crash point that the simulator has told a program about. Its ID is its index in
+// host.traps.
 type knownTrap struct {
 	*sim.Trap
 	armed bool
@@ -49,8 +50,8 @@ func (h *host) trapped(r record) {
 	h.run.reach.noteTargetLine(t.Fault.After, true)
 	switch {
 	case t.Fault.By == sim.ByDisconnect:
-	// The fault ended at this very instant, but the program has already stopped, so treat it as
-	// killed.
+	// The crash point expired at this very instant, but the program has already stopped at it, so
+	// treat the program as killed.
 	case !t.armed:
 		h.handle(record{Kind: exit, Data: []byte("killed")})
 		return

@@ -24,8 +24,8 @@ type verdict struct {
 // or t.Fatal.
 const testFailed = "Test"
 
-// machineOf returns the machine of an incarnation. Cluster.Invariant runs as incarnation 0, which
-// is attributed to S1.
+// machineOf returns the machine that has the given incarnation number, which identifies one boot of
+// a machine. Cluster.Invariant runs as incarnation 0, which is attributed to S1.
 func (r *run) machineOf(incarnation int32) node.ID {
 	if incarnation == 0 || int(incarnation) > len(r.machines) {
 		return 1
@@ -41,8 +41,8 @@ func (r *run) fail(id node.ID, invariant, detail string) {
 	}
 }
 
-// handleCheck handles a record about assertions or checks, and reports whether it was such a
-// record. These records are processed even if their incarnation has just ended.
+// handleCheck processes a program's action if it concerns assertions or checks, and reports whether
+// it did. Such actions are processed even if the program has just ended.
 func (r *run) handleCheck(one record) (handled bool) {
 	switch one.Kind {
 	case failed:

@@ -32,7 +32,7 @@ const (
 	datagram  // a datagram has arrived on port Number; Data starts with the sender's address
 	synced    // sync ID has completed with errno Number
 	perform   // the client should perform operation ID, which is encoded in Data
-	arm       // set trap ID to the sim.CrashPoint in Data, or remove the trap if Data is empty
+	arm       // arm crash point ID with the sim.CrashPoint in Data, or disarm it if Data is empty
 )
 
 // Actions that the programs report to the simulator.
@@ -51,8 +51,8 @@ const (
 	exit                        // the program has ended; Data is the reason and Number is the exit code
 	leads                       // the program is the leader in term ID if Number is 1, and otherwise is not the leader
 	output                      // the program has printed Data
-	// trap ID has triggered after Number calls from the source line that Data starts with; see
-	// hook.Strike for the remaining lines of Data
+	// crash point ID has triggered after Number calls from the source line that Data starts with;
+	// see hook.Strike for the remaining lines of Data
 	trapped
 )
 
@@ -61,7 +61,7 @@ const (
 	terminate kind = iota + 61 // send signal Number to incarnation Life, and kill it if it does not exit
 	upgrade                    // the machine's next incarnation runs the next version of its program
 	check                      // run Cluster.Check in incarnation Life
-	retire                     // the hub tells a child process to save its state and exit
+	retire                     // tell a child process to save its disk state and exit
 	failed                     // a program has violated the invariant named in the first line of Data
 	reached                    // the assertion named Data was evaluated, and held if Number is 1
 	published                  // Data contains a key of Number bytes, followed by its published value
@@ -79,8 +79,8 @@ var kindNames = map[kind]string{
 // String describes a program's action.
 func (r record) String() string { return fmt.Sprintf("%s %.200q", kindNames[r.Kind], r.Data) }
 
-// fromAll is the ID of a listen record whose port accepts connections from other machines, not just
-// from localhost.
+// fromAll is the value of record.ID with which a program reports that a listening port accepts
+// connections from other machines, not just from localhost.
 const fromAll = 1
 
 // record is a command from the simulator to a program, or an action that a program reports to the
@@ -97,7 +97,8 @@ type record struct {
 	Function  uint64 // address of the goroutine's entry function
 }
 
-// batch contains the records for one instant of virtual time.
+// batch contains the simulator commands, or the program actions, that are exchanged at one instant
+// of virtual time.
 type batch struct {
 	Turn uint64 // number of events that the world has handled; see sim.Driver
 	At   time.Duration

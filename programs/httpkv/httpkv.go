@@ -8,8 +8,9 @@
 //	})
 package httpkv
 
-// This client is separate from package programs because every Command links that package, and would
-// then initialise net/http before its machine boots.
+// This client is separate from package programs because every server binary built by
+// programs.Command links that package, and would then initialise net/http before its simulated
+// machine boots.
 
 import (
 	"cmp"

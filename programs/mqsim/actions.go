@@ -13,7 +13,7 @@ import (
 // broker consults. They can be shrunk and replayed like any other fault, and a replay file that
 // contains no actions runs without them.
 
-// verb identifies the kind of a broker action.
+// verb identifies a way in which a running broker misbehaves, such as rejecting publishes.
 type verb string
 
 const (
@@ -30,11 +30,12 @@ var pastTenses = map[verb]string{
 	delayConfirms:   "delayed confirms",
 }
 
-// lengthMark separates an action's verb from its duration, as in "block+publishers+for+2s".
+// lengthMark separates the kind of a broker fault from its duration in a sim.Action, as in
+// "block+publishers+for+2s".
 const lengthMark = "+for+"
 
-// maxActionLength limits the duration of an action, so that it ends within the time allowed for a
-// run's checks.
+// maxActionLength limits how long the broker may misbehave in a single fault, so that the fault
+// ends within the time allowed for a run's checks.
 const maxActionLength = time.Minute
 
 // action is a fault that affects all of the broker's servers.
@@ -47,8 +48,8 @@ type action struct {
 
 func (a *action) end() time.Duration { return a.start + a.length }
 
-// parseAction parses the Do field of a sim.Action. It returns nil if the field does not describe a
-// broker action.
+// parseAction parses the Do field of a sim.Action as a broker fault, such as
+// "block+publishers+for+2s". It returns nil if the field describes anything else.
 func parseAction(do string) *action {
 	if verb(do) == closeChannels {
 		return &action{verb: closeChannels}
@@ -63,7 +64,8 @@ func parseAction(do string) *action {
 
 func isAction(do string) bool { return parseAction(do) != nil }
 
-// actionsOf returns the broker actions in a fault schedule.
+// actionsOf returns the faults in a schedule that make a running broker misbehave, such as
+// rejecting publishes.
 func actionsOf(faults sim.Schedule) (actions []*action) {
 	for _, f := range faults {
 		if a := parseAction(sim.TraitsOf(f).Does); a != nil {
@@ -74,7 +76,8 @@ func actionsOf(faults sim.Schedule) (actions []*action) {
 	return actions
 }
 
-// actionsEnd returns the time at which the last action ends, or zero if there are no actions.
+// actionsEnd returns the time at which the broker's last period of misbehaviour ends, or zero if
+// the run has no such faults.
 func (r *run) actionsEnd() (end time.Duration) {
 	for _, a := range r.actions {
 		end = max(end, a.end())
@@ -82,7 +85,8 @@ func (r *run) actionsEnd() (end time.Duration) {
 	return end
 }
 
-// ongoing returns a currently active action with the given verb, or nil if there is none.
+// ongoing returns a broker fault of the given kind that is currently active, or nil if there is
+// none.
 func (r *run) ongoing(v verb) *action {
 	for _, a := range r.actions {
 		if a.verb == v && a.start <= now() && now() < a.end() {
@@ -92,8 +96,8 @@ func (r *run) ongoing(v verb) *action {
 	return nil
 }
 
-// trigger is like ongoing, but also records that the action took effect, so that it appears in the
-// failure report.
+// trigger returns the active broker fault of the given kind, if any, and records that the fault
+// took effect, so that it appears in the failure report.
 func (r *run) trigger(v verb) *action {
 	a := r.ongoing(v)
 	if a == nil {
@@ -108,12 +112,12 @@ func (r *run) trigger(v verb) *action {
 	return a
 }
 
-// addBrokerActions adds an action for each enabled kind of broker fault. Some actions are mixed in
-// with the other faults. All of them are repeated at the end of the run, where no restart or
-// reconnection can hide their effect on a program.
+// addBrokerActions schedules each enabled kind of broker misbehaviour, such as rejecting publishes
+// or delaying confirms. Some kinds are mixed in with the other faults. All of them also occur at
+// the end of the run, where no restart or reconnection can hide their effect on a program.
 func (g *generator) addBrokerActions() {
-	// The order matters: a publisher that mistakes a late confirm for the confirm of its next
-	// message loses nothing until the broker rejects a message.
+	// Delay confirms before rejecting publishes. A publisher that mistakes a late confirm for the
+	// confirm of its next message loses nothing until the broker rejects a message.
 	var adders []func()
 	if g.kinds.has(BlockedPublishers) {
 		adders = append(adders, func() { g.addAction(blockPublishers, g.randomWait()) })
@@ -151,8 +155,8 @@ func (g *generator) randomWait() time.Duration {
 	return timeout + 500*ms + g.upTo(time.Second)
 }
 
-// addAction adds an action, together with requests that it can affect, and advances g.now to the
-// end of the action.
+// addAction schedules a period of broker misbehaviour, such as blocking publishers, together with
+// client requests that it can affect. It advances g.now to the end of that period.
 func (g *generator) addAction(v verb, length time.Duration) {
 	g.addRequests(ms, 100*ms)
 	g.add(sim.Action{Instant: sim.At(g.now), Target: sim.Machines(g.brokers...), Do: string(v) + lengthMark + length.String()})

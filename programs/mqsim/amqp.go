@@ -25,8 +25,9 @@ import (
 //   - The acknowledgement timeout closes a consumer's channel (rabbitmq.com/docs/consumers).
 //   - A slow disk delays publisher confirms, although the connection remains healthy.
 
-// cancelConsumers cancels all AMQP subscriptions if exactly one server has crashed since the last
-// inspection.
+// cancelConsumers cancels all AMQP subscriptions if exactly one of the broker's servers has crashed
+// since the previous call. This emulates RabbitMQ, which cancels consumers when the node that hosts
+// their queue fails.
 func (r *run) cancelConsumers(listing mq.Listing, server *broker.Server) {
 	before := r.brokerCrashes
 	r.brokerCrashes = r.wire.brokerCrashes()
@@ -192,8 +193,9 @@ func (q *amqpQueue) receive(c front.Question[mq.Received], receive mq.Receive, e
 	})
 }
 
-// brokerRestartsSoon reports whether all of the broker's servers will crash within the next two
-// seconds. It excludes the last 200 ms, because the broker needs time to remove a message.
+// brokerRestartsSoon reports whether the fault schedule will crash all of the broker's servers
+// within the next two seconds. It returns false during the last 200 ms, which would be too late for
+// the broker to discard the non-persistent messages.
 func (r *run) brokerRestartsSoon() bool {
 	for _, restart := range r.brokerRestarts {
 		if now() > restart-2*time.Second && now() < restart-200*ms {

@@ -26,11 +26,11 @@ type backlog struct {
 	readSince       time.Duration // time of the first consumer or delivery, or zero
 	examined        []int64       // Kafka only: offset up to which noteSkippedRecords has read each partition
 
-	// If programs keep publishing, a backlog may never become empty, so we only require it to make
-	// progress: all messages that were present at some point must eventually be processed. The goal
-	// is the number of messages that had arrived by that point.
+	// If programs keep publishing, a queue may never become empty, so we only require it to make
+	// progress. The goal field is the number of messages that had arrived at some earlier time.
+	// Once all of those have been processed, we raise it to the current number.
 	goal     int
-	flowedAt time.Duration // time at which the goal was last reached and raised
+	flowedAt time.Duration // last time at which consumers had processed goal messages
 }
 
 // sample is a snapshot of a backlog's state.
@@ -76,8 +76,8 @@ func (r *run) updateBacklogs(samples []sample) {
 		}
 		r.backlogs[s.name].update(s, r.inspectedAt)
 	}
-	// A consumer is required to return after the faults only if it was present for the entire last
-	// second of Startup.
+	// Count the consumers that must come back after the faults, which are those that were present
+	// for the entire last second of the fault-free Startup period.
 	for _, b := range r.backlogs {
 		switch {
 		case r.inspectedAt < r.Startup-time.Second:

@@ -40,7 +40,8 @@ const (
 	// maxSettleFactor limits how long a run waits for a backlog that keeps shrinking, as a multiple
 	// of Settle.
 	maxSettleFactor = 10
-	// While a failing run is being shrunk, the checks wait for only Settle/shrinkDivisor.
+	// shrinkDivisor shortens the recovery deadline to Settle/shrinkDivisor while a failing run is
+	// being minimised, because that takes many runs.
 	shrinkDivisor = 6
 )
 
@@ -57,7 +58,8 @@ func violation(check, format string, values ...any) *finding {
 	return &finding{Violation: node.Violation{Invariant: check, Detail: fmt.Sprintf(format, values...)}}
 }
 
-// about makes the report show the lifecycles of the given messages under a title. It returns f.
+// about attaches message bodies to the finding, so that the failure report traces what happened to
+// those messages under the given title. It returns f.
 func (f *finding) about(title string, bodies ...string) *finding {
 	f.title = title
 	f.bodies = bodies
@@ -71,7 +73,7 @@ type recovery struct {
 	began           time.Duration
 	deadline        time.Duration
 	earlierRequests int           // number of requests that started before recovery began
-	lastWaiting     int           // length of the backlog that failed the previous round, or zero
+	lastWaiting     int           // number of requests that started before the faults ended
 	passedAt        time.Duration // time at which the built-in checks first passed, or zero
 	nextUserCheck   time.Duration
 }

@@ -11,17 +11,20 @@ import (
 	"quorumlab/mq/front"
 )
 
-// Each front end sends a keep-alive command to the replicated queue every two seconds. These
-// commands are most of an idle broker's work, and most systems use only one of the three protocols,
-// so a protocol's front ends start only when a program first connects to one of them.
+// Each of the broker's protocol servers (AMQP, MQTT and Kafka) sends a keep-alive command to the
+// replicated queue every two seconds. These commands are most of an idle broker's work, and most
+// systems use only one protocol, so we start the servers for a protocol only when a program first
+// connects to one of them.
 
-// demand tracks whether any program has used a protocol in this run.
+// demand tracks whether any program has connected to the broker with one protocol (AMQP, MQTT or
+// Kafka), so that the server for that protocol is started only if needed.
 type demand struct {
 	once sync.Once
 	used chan struct{} // closed when the first connection arrives
 }
 
-// newDemands returns a demand for each of the broker's ports.
+// newDemands returns a tracker for each of the broker's ports, which records whether any program
+// has connected to it.
 func newDemands() map[int]*demand {
 	return map[int]*demand{
 		server.AMQP.Port:  {used: make(chan struct{})},
@@ -30,8 +33,8 @@ func newDemands() map[int]*demand {
 	}
 }
 
-// onDemand delays the start of a port's front end until its protocol is first used. The port's
-// listener must be wrapped by watchDemand.
+// onDemand delays starting the broker's AMQP, MQTT or Kafka server on a port until a program first
+// uses that protocol. The port's listener must be wrapped by watchDemand.
 func (r *run) onDemand(port server.Port) server.Port {
 	newFrontend := port.New
 	port.New = func(b server.Backend) server.Frontend {
@@ -51,8 +54,8 @@ func (f waitingFrontend) Serve(l net.Listener) error {
 	return f.Frontend.Serve(l)
 }
 
-// watchDemand wraps a listener so that the first connection is accepted, and signals demand, before
-// the front end has started.
+// watchDemand wraps a listener so that it accepts the first connection before the protocol's server
+// has started. That connection signals the server to start, and is then handed to it.
 func (r *run) watchDemand(l net.Listener) net.Listener {
 	d := r.demands[l.Addr().(*net.TCPAddr).Port]
 	first := make(chan net.Conn, 1)

@@ -46,8 +46,8 @@ const (
 
 func (f Faults) has(kind Faults) bool { return f&kind != 0 }
 
-// killFraction returns the fraction of fixed-time crashes that kill only the process, and so lose
-// no data.
+// killFraction returns the fraction of scheduled program crashes that kill only the process instead
+// of cutting the power, and so lose no data.
 func (f Faults) killFraction() float64 {
 	if f.has(PowerFailures) {
 		return 0.5
@@ -67,8 +67,9 @@ var faultProfiles = []Faults{
 	Kills | PowerFailures | Disconnects,
 }
 
-// ofSeed returns the subset of f that is in the seed's fault profile, or all of f if that subset is
-// empty.
+// ofSeed returns the fault kinds to inject for a seed. Each seed enables only one of the subsets in
+// faultProfiles, so the result is the kinds in both f and that subset, or all of f if they have
+// none in common.
 func (f Faults) ofSeed(seed uint64) Faults {
 	profile := faultProfiles[seed%uint64(len(faultProfiles))]
 	if profile&f == 0 {
@@ -146,8 +147,8 @@ func (g *generator) nextSpan(length time.Duration) sim.Span {
 	return span
 }
 
-// nextOutage is like nextSpan with a random length, which is either short, or long enough for
-// connections and sessions to time out.
+// nextOutage returns the time span of an outage that starts at g.now, and advances g.now to its
+// end. The random length is either short, or long enough for connections and sessions to time out.
 func (g *generator) nextOutage() sim.Span {
 	length := pick(g,
 		g.upTo(500*ms),

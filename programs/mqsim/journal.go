@@ -23,7 +23,8 @@ type entry struct {
 	bodies  []string // bodies of the messages that the entry concerns
 	text    string   // description; empty for a step
 
-	// The remaining fields are set only for a stepEntry.
+	// The remaining fields are set only for a protocol event, such as a publish, delivery or
+	// acknowledgement.
 	mqstory.Event
 	segment uint64 // number of the TCP segment in which the program sent the step
 	written bool   // for a delivery: the program has synced a file while processing it
@@ -42,8 +43,8 @@ const (
 // noProgram is the machine ID for an entry that applies to all programs.
 const noProgram node.ID = 0
 
-// recentWindow is how long after its last step a message can still be associated with a fault or a
-// sync.
+// recentWindow is how long after its last protocol event, such as a delivery, a message can still
+// be associated with a fault or a disk sync in the failure report.
 const recentWindow = time.Second
 
 func (w *wire) add(e *entry) {
@@ -52,8 +53,8 @@ func (w *wire) add(e *entry) {
 	w.onEntry(e)
 }
 
-// addStep adds a protocol step to the journal, and tracks which unsettled deliveries each program
-// holds.
+// addStep records a protocol event, such as a publish, delivery or acknowledgement, and tracks
+// which unacknowledged deliveries each program holds.
 func (w *wire) addStep(e *entry) {
 	w.summarize(e)
 	switch e.Step {
@@ -70,7 +71,8 @@ func (w *wire) addStep(e *entry) {
 	w.add(e)
 }
 
-// settles reports whether step e settles the given delivery.
+// settles reports whether the event e, such as an acknowledgement or an offset commit, ends the
+// consumer's responsibility for the given delivery.
 func (e *entry) settles(delivery *entry) bool {
 	if delivery.Place != e.Place {
 		return false
@@ -81,8 +83,9 @@ func (e *entry) settles(delivery *entry) bool {
 	return delivery.Body == e.Body
 }
 
-// releaseDeliveries removes the deliveries that a step settles, and associates their messages with
-// the step.
+// releaseDeliveries handles an event such as an acknowledgement or an offset commit. It removes the
+// deliveries that e covers from those that the consumer holds, and records their message bodies in
+// e.
 func (w *wire) releaseDeliveries(e *entry) {
 	held := w.held[e.machine]
 	oldest := slices.IndexFunc(held, e.settles)
@@ -97,15 +100,16 @@ func (w *wire) releaseDeliveries(e *entry) {
 	w.held[e.machine] = slices.DeleteFunc(held, e.settles)
 }
 
-// lacksWrite reports whether the program was expected to sync a file for a delivery, but has not. A
-// redelivery needs no sync, because the program may recognise it as a duplicate.
+// lacksWrite reports whether a consumer has not synced any file while processing a first delivery.
+// A redelivery needs no sync, because the consumer may recognise it as a duplicate.
 func (w *wire) lacksWrite(delivery *entry) bool {
 	return !delivery.written && w.messages[delivery.Body].deliveries == 1
 }
 
-// observeSync attributes a sync to the program's current delivery. This heuristic is correct for a
-// consumer that writes and settles one message at a time. If a consumer settles a delivery without
-// a sync, it evidently works differently, and we stop attributing its syncs.
+// observeSync assumes that a consumer's disk sync saved the message that it is currently
+// processing, and marks that message as written. This heuristic is correct for a consumer that
+// writes and acknowledges one message at a time. If a consumer acknowledges a delivery without a
+// sync, it evidently works differently, and we stop attributing its syncs.
 func (w *wire) observeSync(program node.ID) {
 	delivery := w.currentDelivery(program)
 	if delivery == nil || delivery.written || w.syncsUnclear[program] {
@@ -271,8 +275,8 @@ func (w *wire) brokerCrashes() int {
 	return total
 }
 
-// lastStep returns the most recent journal entry for the given step, or nil if there is none. If
-// arrived is true, it skips steps that were lost in transit.
+// lastStep returns the most recent protocol event of the given kind, such as a publish, or nil if
+// there is none. If arrived is true, it skips events whose frames were lost in transit.
 func (w *wire) lastStep(step mqstory.Step, arrived bool) *entry {
 	w.mu.Lock()
 	defer w.mu.Unlock()

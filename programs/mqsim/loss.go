@@ -26,7 +26,7 @@ type losses struct {
 	wire *wire
 
 	mu       sync.Mutex
-	seen     map[mq.Movement]bool // removes duplicates: every server reports each movement, and again on log replay
+	seen     map[mq.Movement]bool // removes duplicates: every server reports each event, and again on log replay
 	receives map[route][]string   // queues that each route has delivered to
 	absent   map[string]bool      // auto-deleted queues; true until the queue stores a message again
 	cameBack map[string]bool      // queues that were auto-deleted and later stored a message again
@@ -64,7 +64,8 @@ func newLosses(w *wire) *losses {
 	}
 }
 
-// observe handles a message movement that a server's state machine has reported.
+// observe handles a report from one of the broker's servers that a message has entered a queue, or
+// has been dropped without being acknowledged.
 func (l *losses) observe(m mq.Movement) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -183,8 +184,9 @@ func (l *losses) counts(one loss) bool {
 	return true
 }
 
-// describeMovement describes a movement as a step in the message's lifecycle. It returns "" if the
-// step is already visible in the network traffic.
+// describeMovement returns a phrase for the failure report that states what the broker did with a
+// message, such as "purged from the queue orders". It returns "" if the event is already visible in
+// the network traffic.
 func describeMovement(m mq.Movement) string {
 	location := "the queue " + mqstory.Quote(m.Queue)
 	if client, ok := mqttOwner(m.Queue); ok {

@@ -24,7 +24,8 @@ func isSettlement(e mqstory.Event) bool {
 	return e.Step == mqstory.Acknowledged || e.Step == mqstory.Rejected || e.Step == mqstory.Delivered && e.Unanswered
 }
 
-// summarize updates the summary of the message that a step concerns.
+// summarize applies a protocol event, such as a publish or a confirm, to the recorded state of the
+// message that it concerns.
 func (w *wire) summarize(e *entry) {
 	m := w.messages[e.Body]
 	if m == nil && (e.Step == mqstory.Published || e.Step == mqstory.Delivered) {

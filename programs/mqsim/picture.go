@@ -69,7 +69,8 @@ func (d narratedDriver) Narrate(board *picture.Board) picture.Narrator {
 	return n
 }
 
-// narrator updates the diagram from the traffic that the wire observes.
+// narrator builds the animated diagram in the HTML report from the decoded traffic between the
+// programs and the broker.
 type narrator struct {
 	*wire
 	board        *picture.Board
@@ -84,7 +85,7 @@ type itemKey struct {
 	queue string
 }
 
-// group returns the name under which the board stores the item.
+// group returns the key that identifies this message in the animated diagram of the HTML report.
 func (k itemKey) group() string { return fmt.Sprintf("item %q %q", k.body, k.queue) }
 
 // Look implements picture.Narrator. It does nothing, because programs have no handler state to
@@ -104,8 +105,9 @@ func (n *narrator) showMachine(id node.ID, shape picture.Shape, column int) {
 	n.board.Show(name, box)
 }
 
-// showEntry displays a fault, or something that a program has done or received. Steps that a
-// program sends are displayed later, by showOutcome.
+// showEntry adds a fault, or something that a program has done or received, to the animated
+// diagram. A frame that a program sends is added later, by showOutcome, once we know whether it
+// reached the broker.
 func (n *narrator) showEntry(e *entry) {
 	if e.kind == faultEntry {
 		n.showFault(e)
@@ -129,7 +131,7 @@ func (n *narrator) showFault(e *entry) {
 	if n.board.Opening == 0 { // open the player at the first fault
 		n.board.Opening = len(n.board.Steps)
 	}
-	if e.machine != noProgram { // the board already displays the other faults
+	if e.machine != noProgram { // the diagram already displays faults that affect the whole broker
 		step := picture.Via("", "", n.board.Name(e.machine))
 		n.board.Say(step.Says("Fault: %s.", e.text))
 	}
@@ -161,7 +163,9 @@ func (n *narrator) showDelivery(e *entry, body string) {
 	n.showMachine(e.machine, picture.Process, consumerColumn)
 	n.board.Show("to "+box, picture.Link{From: brokerBox, To: box})
 
-	// This is a redelivery, a first delivery, or the delivery of a copy from an additional queue.
+	// Find the message in the diagram. It is already shown in its queue for a redelivery, and is
+	// shown without a queue for a first delivery. Otherwise, this is a copy that was routed to an
+	// additional queue.
 	inQueue := itemKey{body: body, queue: e.Place}
 	unrouted := itemKey{body: body}
 	extraCopy := n.newItem(body)
@@ -178,7 +182,8 @@ func (n *narrator) showDelivery(e *entry, body string) {
 	n.board.Say(step.Says("%s receives %s from %s.", host, message, mqstory.Quote(e.Place)))
 }
 
-// verbs contains the caption verb for each step that a program can send.
+// verbs maps each kind of frame that a program can send to the verb that describes it in the
+// diagram's captions.
 var verbs = map[mqstory.Step]string{
 	mqstory.Published:    "publishes",
 	mqstory.Acknowledged: "acknowledges",
@@ -187,8 +192,8 @@ var verbs = map[mqstory.Step]string{
 	mqstory.Requeued:     "requeues",
 }
 
-// showOutcome displays a step that a program has sent, once the step has reached the broker or been
-// lost.
+// showOutcome adds a program's publish, acknowledgement or similar frame to the animated diagram,
+// once the frame has reached the broker or been lost.
 func (n *narrator) showOutcome(e *entry) {
 	for _, body := range e.bodies {
 		message := mqstory.Quote(body)
@@ -208,7 +213,8 @@ func (n *narrator) showOutcome(e *entry) {
 	}
 }
 
-// newItem returns an item that is positioned at the end of the broker's box.
+// newItem returns the diagram element for a new message, positioned after the other messages in the
+// broker.
 func (n *narrator) newItem(body string) picture.Item {
 	n.lastPosition++
 	return picture.Item{Box: brokerBox, Message: mqstory.Quote(body), Place: n.lastPosition}

@@ -12,8 +12,8 @@ import (
 // file are crash points, which wait for a call. Each fault also adds requests, because faults in an
 // idle program reveal little.
 
-// Each program gets one fault per round. Systems with many programs have fewer rounds, to keep runs
-// short.
+// Faults are injected in rounds, with one fault per program in each round. Systems with many
+// programs have fewer rounds, to keep runs short.
 const (
 	minRounds    = 3
 	maxRounds    = 6
@@ -123,15 +123,15 @@ func atCrashPoint(by sim.Interruption) programFault {
 	}
 }
 
-// delay adds a fault that stops a program's actions from taking effect during a span.
+// delay adds a fault that holds up a program's messages or disk syncs during a time span.
 type delay func(g *generator, program sim.Target, span sim.Span)
 
-// isolateFromBroker is a delay that partitions the program from the broker.
+// isolateFromBroker holds up a program's messages by partitioning it from the broker.
 func isolateFromBroker(g *generator, program sim.Target, span sim.Span) {
 	g.add(sim.Partition{Span: span, Side: program, Other: sim.Machines(g.brokers...)})
 }
 
-// stallSyncs is a delay that slows the program's disk syncs, possibly for longer than the program
+// stallSyncs slows a program's disk syncs during a time span, possibly for longer than the program
 // takes to reconnect.
 func stallSyncs(g *generator, program sim.Target, span sim.Span) {
 	perSync := pick(g, 500*ms, 2*time.Second, 6*time.Second)
@@ -142,7 +142,7 @@ func stallSyncs(g *generator, program sim.Target, span sim.Span) {
 // This catches programs that report success without waiting for a publisher confirm or a sync.
 func whileDelayed(addDelay delay, by sim.Interruption) programFault {
 	return func(g *generator, program sim.Target) {
-		g.addRequests(ms, 200*ms) // the first request is at risk, and the second triggers the crash point
+		g.addRequests(ms, 200*ms) // the first request's data may be lost, and the second request triggers the crash
 		point := sim.CrashPoint{Span: sim.Between(g.now+200*ms, g.now+600*ms), Target: program, By: by}
 		span := g.nextSpan(600 * ms)
 		addDelay(g, program, span)

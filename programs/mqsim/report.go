@@ -123,8 +123,8 @@ func (w *wire) faults() []*entry {
 	return faults
 }
 
-// story groups the journal entries by message. It is called only at the end of the run, when we
-// know which steps were lost.
+// story groups the recorded events by message, to produce the lifecycle of each message. It is
+// called only at the end of the run, when we know which frames were lost in transit.
 func (w *wire) story() *mqstory.Story {
 	story := new(mqstory.Story)
 	for _, e := range w.journal {
@@ -180,8 +180,9 @@ func namedMessages(lifecycles []mqstory.Line, errorText string, hosts []string) 
 			counts[match]++
 		}
 	}
-	// A match that occurs in most messages is a constant, such as `"version":1,`. With only a few
-	// messages, we cannot tell.
+	// If the ID appears with the same surrounding text in most message bodies, as in
+	// `"version":1,`, it is a constant rather than a message ID. With only a few messages, we
+	// cannot tell.
 	tooFewToTell := len(counts) == 1 && len(lifecycles) <= 3
 	identifies := func(match string) bool {
 		return tooFewToTell || counts[match] <= max(1, len(lifecycles)*3/4)

@@ -18,9 +18,9 @@ import (
 // This file decodes the simulator's TCP segments into protocol steps, and journal.go records them.
 type wire struct {
 	hosts []string
-	// onEntry and onOutcome are callbacks for the diagram. onEntry receives each new journal entry.
-	// onOutcome receives each step that a program has sent, once we know whether the step reached
-	// the broker.
+	// onEntry and onOutcome are callbacks that build the diagram in the HTML report. onEntry
+	// receives each event as it is recorded. onOutcome receives each publish, acknowledgement or
+	// similar frame that a program has sent, once we know whether the frame reached the broker.
 	onEntry   func(*entry)
 	onOutcome func(*entry)
 
@@ -117,8 +117,9 @@ func (w *wire) Observe(e *sim.Event) {
 // IDs differ only in the lowest bit.
 func otherEnd(end uint64) uint64 { return end ^ 1 }
 
-// connectionOf returns the connection and direction of a segment addressed to the given endpoint.
-// The connection is nil if the wire does not track it.
+// connectionOf returns the connection and direction of a TCP segment addressed to the given
+// endpoint. The connection is nil if it is not one of the tracked connections between a program and
+// the broker.
 func (w *wire) connectionOf(to uint64) (c *connection, toBroker bool) {
 	if c := w.byEnd[to]; c != nil {
 		return c, false
@@ -211,8 +212,8 @@ func (w *wire) receiveResponses(c *connection, end uint64) {
 	}
 }
 
-// decodeFrames decodes all complete frames in data, adds their steps to the journal, and returns
-// the remaining bytes.
+// decodeFrames decodes all complete protocol frames in data, records the events that they
+// represent, such as publishes and acknowledgements, and returns the remaining bytes.
 func (w *wire) decodeFrames(c *connection, toBroker bool, data []byte) (rest []byte) {
 	for {
 		length, events := c.decoder.Next(toBroker, data)
@@ -248,7 +249,8 @@ func (w *wire) markArrived(c *connection, end uint64) {
 	}
 }
 
-// markLost records that the steps in flight on a connection will never reach the broker.
+// markLost records that the frames that a program has in flight on a connection will never reach
+// the broker.
 func (w *wire) markLost(c *connection) {
 	for _, e := range c.inFlight {
 		w.onOutcome(e)

@@ -22,7 +22,8 @@ func slicesOf(groups ...[]change) (all []change) {
 	return all
 }
 
-// insert returns a change that inserts text immediately after anchor.
+// insert returns a standard library patch that inserts text immediately after the string anchor in
+// a source file.
 func insert(name, file, anchor, text string) change {
 	return change{name: name, file: file, old: anchor, new: text, after: true}
 }
@@ -71,8 +72,9 @@ var scheduling = []change{
 		"\tif gp.machine != 0 && labHolds(gp) {\n\t\treturn\n\t}\n"),
 	insert("identify the machine in panics", "runtime/panic.go", "func fatalpanic(msgs *_panic) {\n", "\tlabPanics()\n"),
 	replaceText("assign timer callbacks to machines", "time/sleep.go", "return newTimer(when(d), 0, goFunc, f, nil)", "return newTimer(when(d), 0, goFunc, labBind(f), nil)"),
-	// A bubble must count as idle in these states too, because real programs sleep while holding
-	// locks, and block on package-level channels that were created outside the bubble.
+	// A synctest bubble must also count as idle while its goroutines wait for locks or any channel,
+	// because real programs sleep while holding locks, and block on package-level channels that
+	// were created outside the bubble.
 	insert("treat waiting for a lock as idle", "runtime/runtime2.go", "\twaitReasonSynctestSelect:        true,\n",
 		"\twaitReasonSyncMutexLock: true, waitReasonSyncRWMutexRLock: true, waitReasonSyncRWMutexLock: true,\n"+
 			"\twaitReasonSyncWaitGroupWait: true, waitReasonChanReceive: true, waitReasonChanSend: true, waitReasonSelect: true,\n"),
@@ -107,13 +109,14 @@ var clocks = []change{
 	replaceText("monotonic time does not depend on the start", "time/time.go", "var startNano int64 = runtimeNano() - 1", "var startNano int64 = 1"),
 }
 
-// inSocket returns a change that makes a netFD method delegate to the simulated socket, if the
-// descriptor has one.
+// inSocket returns a patch to package net that makes a netFD method delegate to the simulated
+// socket, if the descriptor has one.
 func inSocket(file, method, call string) change {
 	return insert("simulated sockets", file, "func (fd *netFD) "+method+" {\n", fmt.Sprintf("\tif fd.lab != nil {\n\t\treturn %s\n\t}\n", call))
 }
 
-// rawSocket is like inSocket, but for a rawConn method.
+// rawSocket returns a patch to package net that makes a rawConn method delegate to the simulated
+// socket, if the descriptor has one.
 func rawSocket(method, call string) change {
 	return insert("raw access to simulated sockets", "net/rawconn.go", "func (c *rawConn) "+method+" {\n", "\tif c.ok() && c.fd.lab != nil {\n\t\treturn c.fd.lab."+call+"\n\t}\n")
 }

@@ -1,7 +1,7 @@
 package toolchain
 
-// children lets the simulated kernel of "quorumlab test" start child processes, and intercept the
-// system calls that bypass syscall.Syscall.
+// children lists the standard library patches that let a test under "quorumlab test" start
+// simulated child processes. They also intercept the system calls that bypass syscall.Syscall.
 var children = []change{
 	atStart("child processes in tests", "os/exec_posix.go", "startProcess(name string, argv []string, attr *ProcAttr) (p *Process, err error)",
 		"if LabStart != nil { return labStart(name, argv, attr) }"),

@@ -1,7 +1,7 @@
 package toolchain
 
-// commands lets a main package run on a simulated machine, and hands the handling of panics and
-// coverage data over to the simulator.
+// commands lists the runtime patches that let a main package run on a simulated machine, and that
+// hand panics and coverage data over to the simulator.
 var commands = []change{
 	replaceText("main packages run on a machine", "runtime/proc.go", "\tlast := lastmoduledatap //", "\tlabRunCommand()\n\tlast := lastmoduledatap //"),
 	replaceText("panics end the run", "runtime/panic.go", "\tpreprintpanics(&p)\n", "\tif getg().machine != 0 && labOnPanic != nil {\n\t\tlabOnPanic(p.arg)\n\t}\n\tpreprintpanics(&p)\n"),

@@ -26,23 +26,24 @@ var testProcess = []change{
 	// as a leak.
 	insert("stack traces in tests", "runtime/traceback.go", "func tracebackothers(me *g) {\n",
 		"\tif labTest.on {\n\t\ttracebacksomeothers(me, func(gp *g) bool { return gp != labTest.bubble.root })\n\t\treturn\n\t}\n"),
-	// Printing also consumes random numbers, for maps and, under -race, for sync.Pool. Use separate
-	// streams for these, so that adding a print statement does not change the run.
+	// Printing can consume the runtime's random numbers, through maps and, under -race, through
+	// sync.Pool. Use separate random streams for these, so that adding a print statement does not
+	// change the run.
 	insert("keep printing from affecting a test", "runtime/rand.go", "func maps_rand() uint64 {\n",
 		"\tif labTest.on && getg().bubble != nil {\n\t\treturn labOwnNext(labForMaps)\n\t}\n"),
 	insert("keep printing from affecting a test", "runtime/rand.go", "func randn(n uint32) uint32 {\n",
 		"\tif labTest.on {\n\t\tlabTest.aside++\n\t\treturn uint32(labHash(labTest.aside, 0) % uint64(n))\n\t}\n"),
 }
 
-// noSockets aborts a test that opens a socket, because the test would otherwise wait for the real
-// network.
+// noSockets lists the standard library patches that abort a test if it opens a socket, because the
+// test would otherwise wait for the real network.
 var noSockets = []change{
 	insert("no real sockets", "net/sock_posix.go", "ctrlCtxFn func(context.Context, string, string, syscall.RawConn) error) (fd *netFD, err error) {\n",
 		"\tlabRefuse(\"opens a socket, which needs Linux\")\n"),
 }
 
-// testOrder controls the order of goroutines, so that a failure can be traced to a scheduling
-// decision. See added/runtime.order.go.txt.
+// testOrder lists the runtime patches that control the order in which goroutines run, so that a
+// failure can be traced to a scheduling decision. See added/runtime.order.go.txt.
 var testOrder = []change{
 	atStart("goroutine order in tests", "runtime/proc.go", "runqput(pp *p, gp *g, next bool)", "if labTest.on { labEnqueue(gp); next = false }"),
 	atStart("goroutine order in tests", "runtime/proc.go", "execute(gp *g, inheritTime bool)", "labExecute(gp)"),
@@ -164,12 +165,13 @@ var testPipes = []change{
 		"if labInTest(getg()) { semacquire1(addr, false, 0, 0, waitReasonSyncMutexLock); return }"),
 }
 
-// onlyPoller is a statement that disables netpoll for every caller except labPollFiles. A thread
-// that would have blocked sleeps briefly instead, so that it does not spin.
+// onlyPoller is Go source code to insert in the runtime's netpoll function. It disables polling for
+// every goroutine except the simulator's own poller, labPollFiles. A thread that would have blocked
+// sleeps briefly instead, so that it does not spin.
 const onlyPoller = "if labTest.on && getg() != labPoller.ptr() { if delay != 0 { usleep(100) }; return gList{}, 0 }"
 
-// testWork charges virtual time for expensive work between scheduling points (see
-// added/runtime.work.go.txt). It includes package gob because distributed systems course labs spend
+// testWork lists the patches that advance virtual time during expensive computation (see
+// added/runtime.work.go.txt). They cover package gob because distributed systems course labs spend
 // most of their time there.
 var testWork = []change{
 	atStart("charge virtual time for computation", "runtime/malloc.go", "mallocgcLarge(size uintptr, typ *_type, needzero bool) (unsafe.Pointer, uintptr)", "labChargeMemory(size)"),
@@ -182,7 +184,8 @@ var testWork = []change{
 	costs("encoding/gob/decode.go", "(state *decoderState) decodeUint() (x uint64)", 150*time.Nanosecond),
 }
 
-// costs returns a change that charges the given amount of virtual time for each call to a function.
+// costs returns a standard library patch that advances virtual time by cost on each call to the
+// given function.
 func costs(file, function string, cost time.Duration) change {
 	return atStart("charge virtual time for computation", file, function, fmt.Sprintf("labCharge(%d)", cost))
 }

@@ -46,7 +46,8 @@ var MachineAt func(netip.Addr) (node.ID, bool)
 // must be a *programs.Machine.
 var Timeout func(machine any) time.Duration
 
-// Strike is the note that a machine records when its program is interrupted at a crash point.
+// Strike is the trace event that a machine records when a fault interrupts its program just after a
+// particular system call; see sim.CrashPoint.
 type Strike struct {
 	Fault sim.CrashPoint
 	// Where describes the call and its location in the program, such as "after a sync at
