@@ -18,8 +18,8 @@ type Part struct {
 	Scenario lab.Scenario
 	// check, if non-nil, is called instead of lab.Run to test each seed.
 	check func(s lab.Scenario, p lab.Protocol, seed uint64) error
-	// limitedAsks replaces Asks for protocols that do not tolerate all servers being down at the
-	// same time.
+	// limitedAsks is an alternative to the description in Asks, for protocols that do not tolerate
+	// all servers being down at the same time.
 	limitedAsks string
 }
 
@@ -84,7 +84,8 @@ func repeat(clients []lab.Load, n int) []lab.Load {
 	return all
 }
 
-// faultFree returns the base scenario, without faults, that every part except the swarm builds on.
+// faultFree returns the base scenario, without faults, on which every conformance test builds
+// except the one that uses random faults.
 func faultFree(servers int, clients []lab.Load) lab.Scenario {
 	return lab.Scenario{
 		Name:    "conformance",
@@ -193,8 +194,9 @@ func pausesAndClocks(r *rand.Rand) sim.Schedule {
 	}
 }
 
-// swarm returns the swarm scenario, restricted to the key-value workload. Read optimisations are
-// disabled, because implementations are not required to support them.
+// swarm returns the scenario in which each seed chooses a random configuration and faults,
+// restricted to the key-value workload. Read optimisations are disabled, because implementations
+// are not required to support them.
 func swarm() lab.Scenario {
 	s, err := lab.SwarmScenario(map[string]string{"reads": "log", "counter": "false"})
 	if err != nil {

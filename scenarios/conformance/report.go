@@ -83,8 +83,8 @@ func (r *Report) grade(part Part, p lab.Protocol) Mark {
 	return m
 }
 
-// withMessages returns p with its message types filled in, so that the swarm's faults can target
-// them.
+// withMessages returns p with its message types filled in, so that randomly generated faults can
+// target specific types of message.
 func withMessages(p lab.Protocol) lab.Protocol {
 	if _, err := lab.ProtocolByName(p.Name); err == nil {
 		return p // the message types of built-in protocols are already known
@@ -198,7 +198,7 @@ func (part Part) run(s lab.Scenario, p lab.Protocol, seed uint64) error {
 // missingEvidence returns an error if too few operations completed for the run to be meaningful.
 func missingEvidence(r *lab.Result) error {
 	e := r.Evidence()
-	e.Faults = nil // the suite chose these faults, and some do not affect every protocol
+	e.Faults = nil // do not require every fault to take effect, because some do not affect every protocol
 	if j := evidence.Judge(e, evidence.Options{MayMiss: true}); !j.Passes() {
 		return errors.New(j.Missing[0])
 	}

@@ -105,8 +105,8 @@ func (cc constantCluster) messageRows(s Sample) []Row {
 	}
 }
 
-// diskRows compares a leader that writes to disk in parallel with replication against a leader that
-// writes first.
+// diskRows checks the measured commit latencies against their formulas, both for a leader that
+// writes to disk in parallel with replication and for a leader that writes first.
 func diskRows(s Sample) []Row {
 	const d, w = float64(delay), float64(syncTime)
 	return []Row{
@@ -123,7 +123,8 @@ type constantCluster struct {
 	cluster  clusterConfig
 }
 
-// only configures c to measure a single metric that must equal the published value exactly.
+// only configures the experiment case c to measure a single metric, which must exactly equal the
+// published value.
 func (cc constantCluster) only(c *Case, measure func(seed uint64, values []float64) error, metric string, published float64) {
 	c.measure = measure
 	c.rows = func(s Sample) []Row { return []Row{exactRow(metric, s.Mean(0), published)} }

@@ -183,7 +183,8 @@ func (d delivery) faults(r *randv2.Rand, _ int) (faults sim.Schedule) {
 	return faults
 }
 
-// Indexes of the values that each trial records.
+// These constants are the column indexes of the measurements that each trial of this experiment
+// records.
 const (
 	lostColumn = iota
 	duplicatedColumn

@@ -64,7 +64,8 @@ func drawPartial(r *Result) []Picture {
 	return []Picture{{"partial-connectivity", f}}
 }
 
-// partialCell returns the matrix cell that summarises the named partial-connectivity case.
+// partialCell returns the figure cell that summarises how one election rule copes with one
+// partially connected topology. The name argument identifies that combination.
 func (r *Result) partialCell(name string) plots.Cell {
 	settles, ok := r.value(name, "settles")
 	if !ok {

@@ -20,8 +20,8 @@ func publishedQuantiles(p50, p95, p99 float64) (points []plots.Point) {
 	return points
 }
 
-// axis returns the axis of the published figure. If the result includes custom cases, it clears the
-// range so that the axis scales to fit the data.
+// axis returns the given axis, whose range matches the figure in the original paper. If the result
+// includes user-defined cases, it clears the range so that the axis scales to fit the data.
 func (r *Result) axis(published plots.Axis) plots.Axis {
 	for _, c := range r.cases {
 		if !slices.Contains(r.Experiment.Cases, c.Name) {

@@ -170,7 +170,8 @@ func drawDuel(r *Result) []Picture {
 		with.chart(fmt.Sprintf("random backoff (seed %d): a value is chosen", seed), seed))}}
 }
 
-// duelShown is the length of the figure's time axis, in message delays.
+// duelShown is the length of the time axis in the figure of competing Paxos proposers, in message
+// delays.
 const duelShown = 90
 
 // exampleSeed searches for a seed that makes a good illustration: several attempts fail, and a

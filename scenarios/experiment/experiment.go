@@ -37,8 +37,9 @@ type Case struct {
 	batch int // number of trials per simulation; zero means 1
 	width int // number of values per trial; zero means 1
 	limit int // maximum number of trials; zero means no limit
-	// measure runs one batch of trials and stores width results per trial in values. It must be
-	// deterministic for a given seed, and safe for concurrent use.
+	// measure runs one simulation, which performs one or more trials, and stores each trial's
+	// measurements consecutively in values. It must be deterministic for a given seed, and safe for
+	// concurrent use.
 	measure func(seed uint64, values []float64) error
 	// rows summarises the measurements from all trials.
 	rows func(s Sample) []Row

@@ -113,8 +113,9 @@ func neverElected(s Sample) []Row {
 	return []Row{measured("trials", float64(s.Trials())), exactRow("leaders elected within 1000 timeouts", float64(len(s.Sorted(0))), 0)}
 }
 
-// electedLate returns the result rows for a case without timeout randomisation. For 150-150, it
-// checks the minimum election time against the lower bound from the paper.
+// electedLate returns the result rows for a fixed election timeout, with which split votes delay
+// the election for a long time. For the paper's timeout of 150 ms, it checks the minimum election
+// time against the paper's lower bound.
 func electedLate(s Sample, name string) []Row {
 	sorted := s.Sorted(0)
 	rows := []Row{measured("trials", float64(s.Trials()))}
@@ -129,13 +130,14 @@ func electedLate(s Sample, name string) []Row {
 		shownRow("mean", mean(sorted), source.mean))
 }
 
-// releasedMinimum is the shortest election time in the published data for 150-150, in milliseconds.
+// releasedMinimum is the shortest election time, in milliseconds, in the data published with the
+// Raft paper for a fixed election timeout of 150 ms.
 const releasedMinimum = 9865
 
-// figure16Rows compares the election times with the published values. Two kinds of value are shown
-// but not checked: results for ranges narrower than 150-155, which depend on the sub-millisecond
-// behaviour of real clocks and threads, and the p99, which rests on only ten of the paper's 1000
-// trials.
+// figure16Rows compares the measured election times with those in Figure 16 of the Raft paper. Two
+// kinds of value are shown but not checked: results for timeout ranges narrower than 150-155 ms,
+// which depend on the sub-millisecond behaviour of real clocks and threads, and the p99, which
+// rests on only ten of the paper's 1000 trials.
 func figure16Rows(s Sample, name string) []Row {
 	sorted := s.Sorted(0)
 	source := figure16[name]

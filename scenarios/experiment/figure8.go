@@ -90,8 +90,8 @@ func (c *scriptedClient) Timeout(node.Timer) {
 	}
 }
 
-// figure8World returns a cluster in the state that follows step (b) of Figure 8, with S1 about to
-// start an election.
+// figure8World returns a cluster in the state that follows step (b) of Figure 8 in the Raft paper,
+// with S1 about to start an election.
 func figure8World(seed uint64, events *[]sim.Event, script ...scriptedMessage) *sim.World {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})
 	if events != nil {
@@ -134,8 +134,9 @@ func withEntry(w *sim.World, term raft.Term) (count float64) {
 	return count
 }
 
-// firstTerm runs until S1 has been elected, records the number of copies of its old entry and its
-// commit index, and then crashes S1.
+// firstTerm simulates the first part of Figure 8 in the Raft paper. It runs until S1 has been
+// re-elected, records how many servers store its entry from term 2 and what its commit index is,
+// and then crashes S1.
 func firstTerm(w *sim.World, values []float64) error {
 	if err := w.Run(20 * time.Millisecond); err != nil {
 		return err
@@ -149,8 +150,8 @@ func firstTerm(w *sim.World, values []float64) error {
 	return nil
 }
 
-// figure8End runs one of the two endings of Figure 8, starting after step (b). If events is
-// non-nil, the trace is appended to it.
+// figure8End simulates one of the two possible endings of Figure 8 in the Raft paper, starting
+// after step (b). If events is non-nil, the trace is appended to it.
 type figure8End func(seed uint64, values []float64, events *[]sim.Event) error
 
 func untraced(story figure8End) func(seed uint64, values []float64) error {

@@ -105,7 +105,8 @@ func paxosWithLogs(seed uint64) *sim.World {
 			}
 			own := config
 			if i != 0 { // ensure that s1 times out first
-				// leave the minimum, which also sets how long a restarted server withholds promises
+				// Raise only the maximum leader timeout, because the minimum also sets how long a
+				// restarted server withholds promises.
 				own.LeaderTimeoutMax = 1000 * never
 			}
 			return paxos.New(env, own, emptyMachine{})
@@ -115,7 +116,8 @@ func paxosWithLogs(seed uint64) *sim.World {
 	return w
 }
 
-// paxosFromLogs lets s1 try to become the Paxos leader. It records whether s1 succeeds, its ballot
+// paxosFromLogs lets server s1 try to become the Paxos leader, starting from the example logs in
+// Howard and Mortier's comparison of Paxos and Raft. It records whether s1 succeeds, its ballot
 // number, and whether its resulting log matches the paper.
 func paxosFromLogs(seed uint64, values []float64) error {
 	w := paxosWithLogs(seed)
@@ -236,8 +238,8 @@ func raftElection(seed uint64, values []float64) error {
 	return nil
 }
 
-// logsAfter runs both protocols for one second and returns the logs of the surviving servers. The
-// leader is s1 in Paxos and s2 in Raft.
+// logsAfter runs Paxos and Raft for one second from the same initial logs, and returns the
+// resulting logs of the two servers that are up. The leader is s1 in Paxos and s2 in Raft.
 func logsAfter(seed uint64) (underPaxos, underRaft [][]string) {
 	p, r := paxosWithLogs(seed), raftWithLogs(seed, 2)
 	for _, w := range []*sim.World{p, r} {

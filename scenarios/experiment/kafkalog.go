@@ -131,8 +131,8 @@ func parseKafkaLog(name string) (c Case, err error) {
 	return c, nil
 }
 
-// Indexes of the values that each trial records. The first seven values are the counts for
-// logErrors.
+// These constants are the column indexes of the measurements that each trial of this experiment
+// records. The first seven columns count the anomalies listed in logErrors.
 const (
 	ackedColumn = iota + 7
 	refusedColumn
@@ -233,8 +233,8 @@ func (lr *logRecorder) check(config insync.Config, values []float64) error {
 		case linearizability.OutcomeOK:
 			values[ackedColumn]++
 			values[missingAtEndColumn] += number(!there[send.Value])
-			// Count only sends made after the leader has detected the crash and before any follower
-			// restarts.
+			// Count the records that were acknowledged while all followers were down. Include only
+			// sends made after the leader has detected the crash and before any follower restarts.
 			values[tooFewColumn] += number(lr.called[i] > kafkaFollowersDown+config.SessionTimeout+2*config.HeartbeatInterval && lr.called[i] < kafkaFollowersDown+900*time.Millisecond)
 		case linearizability.OutcomeFailed:
 			values[refusedColumn]++

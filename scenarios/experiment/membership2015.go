@@ -41,8 +41,9 @@ var membership2015 = Experiment{
 	}}),
 }
 
-// changeMembers runs the 2015 membership change scenario. It records whether the first change was
-// rejected, whether the second succeeded, and whether S1 ever became leader again.
+// changeMembers simulates the scenario of the single-server membership change bug that was found in
+// Raft in 2015. It records whether the new leader's first change was rejected, whether its second
+// succeeded, and whether the old leader, S1, was ever re-elected.
 func changeMembers(seed uint64, values []float64) error {
 	const ms = time.Millisecond
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(ms)}})

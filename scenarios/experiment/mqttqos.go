@@ -74,7 +74,8 @@ func parseMQTT(name string) (c Case, err error) {
 	return Case{limit: 10_000, width: mqttColumns, measure: e.measure, rows: e.rows}, nil
 }
 
-// Indexes of the values that each trial records.
+// These constants are the column indexes of the measurements that each trial of this experiment
+// records.
 const (
 	firstHopColumn = iota // packets between publisher and broker
 	lastHopColumn         // packets between broker and subscribers

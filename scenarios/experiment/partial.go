@@ -196,7 +196,8 @@ func (d decided) ratio() (value, interval float64) {
 	return value, value * math.Hypot(d.plainInterval/d.plain, d.checkedInterval/d.checked)
 }
 
-// Indexes of the values that each trial records.
+// These constants are the column indexes of the measurements that each trial of this experiment
+// records.
 const (
 	downColumn = iota
 	servesColumn

@@ -40,7 +40,8 @@ var partialShapes = []partialShape{
 		"raft": serves, "raft-no-op": serves, "raft-prevote": servesNot, "raft-prevote-checkquorum": serves, "leader-alive": servesNot,
 	}},
 	{"constrained-election", 5, 3, false, func(span sim.Span, timeout time.Duration) sim.Schedule {
-		// Keep the lag short enough that no follower times out while it lasts.
+		// Let the server fall behind the leader for only half an election timeout, so that no
+		// follower times out in the meantime.
 		return sim.Schedule{sim.ConstrainedElection{Span: span, Lag: sim.Duration(timeout / 2)}}
 	}, map[string]claim{
 		"raft": servesNot, "raft-no-op": servesNot, "raft-prevote": servesNot, "raft-prevote-checkquorum": servesNot, "multi-paxos": serves,

@@ -97,8 +97,9 @@ func relativeVariance(load float64) float64 {
 	return (2 + load*(5+load*(load-4))) / (load * math.Pow(1-load, 2))
 }
 
-// requestsPerTrial returns the number of requests to average in each trial. It increases above a
-// load of 0.8, to keep the relative error constant.
+// requestsPerTrial returns the number of requests whose waiting times each trial averages. Waiting
+// times are noisier at high utilisation, so the number increases above a load of 0.8 to keep the
+// relative error constant.
 func (q queue) requestsPerTrial() int {
 	return max(1, int(math.Ceil(relativeVariance(q.load)/relativeVariance(0.8)-1e-9)))
 }

@@ -106,9 +106,9 @@ func (r rule) rows(s Sample) (rows []Row) {
 	return rows
 }
 
-// deliveryLimit returns a rule that fails every delivery until the queue reaches its delivery
-// limit. The consumer repeatedly returns the first message, and repeatedly lets the lease on the
-// second message expire. A limit of zero selects the default.
+// deliveryLimit returns an experiment case that fails every delivery until the queue reaches its
+// delivery limit. The consumer repeatedly returns the first message, and repeatedly lets the lease
+// on the second message expire. A limit of zero selects the default.
 func deliveryLimit(limit int, drop bool) rule {
 	expected := float64(limit)
 	if limit == 0 {
@@ -155,8 +155,8 @@ func deliveryLimit(limit int, drop bool) rule {
 	}
 }
 
-// returnPlace returns a rule that checks redelivery order. It receives the first k of n messages
-// and then returns the first message to the queue.
+// returnPlace returns an experiment case that checks the queue's redelivery order. It receives the
+// first k of n messages and then returns the first message to the queue.
 func returnPlace(k, n int) rule {
 	return rule{
 		[]fact{
@@ -252,8 +252,9 @@ var (
 	}
 )
 
-// totalQueue returns a rule that runs the total-queue checker on h. The expected counts must be in
-// the same order as the metric names below.
+// totalQueue returns an experiment case that runs our implementation of Jepsen's total-queue
+// checker on the history h. The expected counts must be in the same order as the metric names in
+// the function body.
 func totalQueue(h linearizability.History, expected ...float64) (r rule) {
 	for i, metric := range []string{"attempted", "acknowledged", "ok", "lost", "unexpected", "duplicated", "recovered", "valid"} {
 		r.facts = append(r.facts, fact{metric, expected[i]})

@@ -93,9 +93,9 @@ func parseQuorumLatency(name string) (c Case, err error) {
 	}}, nil
 }
 
-// latencyRows compares the measured mean and p99 with those of the expected order statistic, using
-// the relative tolerances ofMean and ofP99. If expected is nil or a tolerance is zero, the
-// corresponding values are reported without being checked.
+// latencyRows compares the measured mean and p99 latency with those of the theoretical
+// distribution, expected, using the relative tolerances ofMean and ofP99. If expected is nil or a
+// tolerance is zero, the corresponding values are reported without being checked.
 func latencyRows(s Sample, expected *orderStatistic, ofMean, ofP99 float64) []Row {
 	sorted := s.Sorted(0)
 	mean, p99 := mean(sorted), quantile(sorted, 0.99)
@@ -150,8 +150,8 @@ func (c commitLatency) measure(seed uint64, values []float64) error {
 	return nil
 }
 
-// question and answer are the request and response that gatherer uses. Each contains the round
-// number.
+// question and answer are the request that a gatherer broadcasts, and the response to it, when
+// measuring the time to hear from a quorum. Each contains the round number.
 type (
 	question int
 	answer   int

@@ -72,7 +72,7 @@ func parseReadSafety(name string) (c Case, err error) {
 		return c, errors.New("unknown name")
 	}
 	if r.exceedsDriftBound() {
-		r.protocol.Invariants = nil // they would report the second leader before any client saw a stale read
+		r.protocol.Invariants = nil // the invariants would report the second leader before any client saw a stale read
 	}
 	c.limit, c.width = 1000, 2
 	c.measure, c.rows = r.measure, r.rows

@@ -70,7 +70,8 @@ func Run(ctx context.Context, e Experiment, o Options) (*Result, error) {
 	return r, nil
 }
 
-// batch identifies the trials in the range [from, to) of the case with index which.
+// batch is a group of trials that run in one simulation. It covers the trial numbers [from, to) of
+// the experiment case with index which.
 type batch struct{ which, from, to int }
 
 // splitIntoBatches divides a case's trials into batches.
@@ -90,8 +91,8 @@ func (r *Result) seedOf(b batch) uint64 {
 	return h.Sum64()
 }
 
-// batchesPerTask is the number of batches that a worker claims at a time. It is small enough to
-// balance the load at the end of a run, and large enough to keep contention low.
+// batchesPerTask is the number of simulations that a worker goroutine claims at a time. It is small
+// enough to balance the load at the end of an experiment, and large enough to keep contention low.
 const batchesPerTask = 16
 
 // run runs the batches in parallel.

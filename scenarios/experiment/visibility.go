@@ -23,7 +23,9 @@ func parseVisibility(name string) (r rule, err error) {
 	case err != nil:
 		return r, err
 	case timeout == 0:
-		return visibilityTimeout(mq.DefaultLease, 0, 0), nil // a zero lease means the default, so change it to zero instead
+		// receiving with a zero timeout selects the default, so receive first and then change it to
+		// zero
+		return visibilityTimeout(mq.DefaultLease, 0, 0), nil
 	case len(names) == 1:
 		return visibilityTimeout(timeout, -1, 0), nil
 	}
@@ -35,9 +37,9 @@ func parseVisibility(name string) (r rule, err error) {
 	return visibilityTimeout(timeout, change, at), err
 }
 
-// visibilityTimeout returns a rule that measures when a received message becomes visible again. A
-// zero timeout selects the queue's default. Unless change is negative, the consumer changes the
-// timeout to that value after the delay at.
+// visibilityTimeout returns an experiment case that measures when a received message becomes
+// visible again. A zero timeout selects the queue's default. Unless change is negative, the
+// consumer changes the timeout to that value after the delay at.
 func visibilityTimeout(timeout, change, at time.Duration) rule {
 	expected, metric := timeout, "visible again after (s)"
 	if timeout == 0 {

@@ -11,11 +11,12 @@ import (
 	"quorumlab/sim"
 )
 
-// stepFaults specifies the faults to inject during a step when System.Exchanges is set. The zero
-// value injects no faults.
+// stepFaults specifies the faults to inject during one step of the search, in the mode where a step
+// delivers all the messages that an event triggers (System.Exchanges). The zero value injects no
+// faults.
 type stepFaults struct {
-	// cut is the machine to isolate from the other servers, starting after the given number of
-	// message rounds. Clients can still reach it.
+	// cut is the machine to isolate from the other servers for the rest of the step, after the
+	// number of message delivery rounds given by the rounds field. Clients can still reach it.
 	cut    node.ID
 	rounds uint8
 	// crash is the machine that crashes at the end of the step, losing everything that it wrote
@@ -29,7 +30,8 @@ const (
 	maxCutAfter = 3  // maximum number of message rounds before a partition starts
 )
 
-// Client is implemented by a [Judge] that also acts as the clients when System.Exchanges is set.
+// Client is implemented by a checker that also generates client requests. It is used only if
+// [System.Exchanges] is set.
 type Client interface {
 	// Requests returns the requests that clients may send next. Each request may be sent to any
 	// machine.
@@ -62,7 +64,8 @@ func (w *world) requests() []Request {
 	return nil
 }
 
-// events returns the enabled steps, without any faults attached.
+// events returns the client requests and timer expiries that can happen next, as steps without any
+// faults attached.
 func (w *world) events() []Step {
 	requests := w.requests()
 	all := make([]Step, 0, (len(requests)+1)*len(w.machines))
@@ -89,7 +92,8 @@ func (w *world) isFirst(a fakemachine.Timer) bool {
 	})
 }
 
-// exchanges returns the enabled steps, each with at most one fault. Partitions always start at the
+// exchanges returns the steps that an exhaustive search tries next: each possible client request or
+// timer expiry, combined with at most one partition or crash. Partitions always start at the
 // beginning of the step. There are too many other fault combinations to enumerate, so only random
 // walks try them.
 func (w *world) exchanges() (all []Step) {
@@ -163,8 +167,8 @@ func (w *world) pastMessage(s Step) *letter {
 	return nil
 }
 
-// exchange executes a step when System.Exchanges is set. It delivers the request, duplicate or
-// timer expiry, and then all the resulting messages.
+// exchange executes one step in the coarse-grained mode that System.Exchanges enables. It delivers
+// a client request, duplicate message or timer expiry, and then all the resulting messages.
 func (w *world) exchange(s Step) {
 	m := w.machine(s.machine)
 	w.slowDisk = s.crash
@@ -213,7 +217,8 @@ func (w *world) numberMessage(l Letter) letter {
 }
 
 // enqueue adds a message to the in-flight list, unless it is addressed to a client. It skips
-// computing the hash, because in Exchanges mode no step looks up an in-flight message.
+// hashing the message, because with System.Exchanges set, messages are delivered in order rather
+// than selected by hash.
 func (w *world) enqueue(l Letter, toClient bool) {
 	posted := w.numberMessage(l)
 	w.system.emitter.sent(posted, toClient)
@@ -279,8 +284,8 @@ func (w *world) arrive(l letter) {
 	}
 }
 
-// describeExchange returns a description of an Exchanges step. It must be called before the step is
-// executed.
+// describeExchange returns a sentence that describes a step's triggering event and its faults, for
+// a system with Exchanges set. It must be called before the step is executed.
 func (w *world) describeExchange(s Step) string {
 	text := ""
 	switch s.kind {
@@ -310,10 +315,10 @@ func (w *world) describeExchange(s Step) string {
 	return text
 }
 
-// simplifications returns candidate schedules for shrinking the step at index. The rest argument is
-// schedule with that step removed. Some candidates are copies of rest in which the following step
-// isolates a machine, to compensate for the removed step. The other candidates keep the step but
-// inject fewer faults.
+// simplifications returns simpler variants of a failing schedule for the shrinker to try, all of
+// which change the step at index. The rest argument is the schedule with that step removed. Some
+// variants are copies of rest in which the following step isolates a machine, to compensate for the
+// removed step. The others keep the step but inject fewer faults.
 func (s *System) simplifications(schedule, rest []Step, index int) (all [][]Step) {
 	with := func(schedule []Step, faults stepFaults) {
 		changed := slices.Clone(schedule)

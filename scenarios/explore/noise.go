@@ -25,7 +25,7 @@ type field struct {
 }
 
 // ignoredFields returns a slice that indicates, for each field of the struct type t, whether the
-// field is ignored.
+// search ignores the field when it compares states.
 func (n *noise) ignoredFields(t reflect.Type) []bool {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
@@ -75,8 +75,9 @@ func isPlain(t reflect.Type) bool {
 // cluster.
 const idleTicks = 30
 
-// learnNoise runs a cluster without requests or faults, and marks the fields that keep changing as
-// noise.
+// learnNoise runs an idle cluster, without requests or faults, to find the struct fields that keep
+// changing anyway, such as heartbeat counters. The search ignores those fields when it compares
+// states.
 func learnNoise(s *System) *noise {
 	n := &noise{ignored: make(map[reflect.Type][]bool)}
 	s.noise = n

@@ -4,9 +4,9 @@ import (
 	"fmt"
 )
 
-// command translates s into a command for package trace, and must be called before the step is
-// executed. It returns "" for steps that package trace performs automatically: sync completions and
-// zero-delay timers.
+// command translates the step s into a line of the script language in package trace, and must be
+// called before the step is executed. It returns "" if System.Exchanges is set, and for steps that
+// package trace performs automatically: sync completions and zero-delay timers.
 func (w *world) command(s Step) string {
 	if w.system.Exchanges {
 		return ""

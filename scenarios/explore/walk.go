@@ -7,8 +7,9 @@ import (
 	"slices"
 )
 
-// Walk runs one random schedule of at most the given number of steps. The seed determines the step
-// priorities, and changes specifies how many times the highest priority is demoted. If the schedule
+// Walk runs one random schedule of at most the given number of steps. It assigns random priorities,
+// derived from seed, to the kinds of step, and always takes the enabled step with the highest
+// priority. The changes argument specifies how many times that priority is demoted. If the schedule
 // fails, Walk shrinks it until no step can be removed. The report's States field counts the states
 // along the walk, including repeats.
 func Walk(s System, seed uint64, steps, changes int) Report {
@@ -73,7 +74,8 @@ func walk(s *System, r *rand.Rand, steps, changes int) (schedule []Step, failed 
 	return schedule, w.failure != nil
 }
 
-// chain returns the priority group that s belongs to.
+// chain returns the group of steps with which s shares its priority in a random walk. Deliveries
+// are grouped by sender, receiver and message type.
 func (w *world) chain(s Step) chain {
 	c := chain{step: s}
 	if l, index := w.find(s); index >= 0 && (s.kind == delivery || s.kind == duplicate) {

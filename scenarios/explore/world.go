@@ -28,7 +28,7 @@ type world struct {
 	messages uint64        // number of messages sent so far
 }
 
-// letter is a Letter with the metadata needed to identify it.
+// letter is an in-flight message, together with the hash and ID that identify it.
 type letter struct {
 	Letter
 	hash        uint64

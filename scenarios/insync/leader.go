@@ -69,7 +69,9 @@ func (b *Broker) receiveFetch(from node.ID, m Fetch) {
 		f.caughtUp = max(f.caughtUp, f.fetched) // the follower has every record that existed at its previous fetch
 	}
 	if b.config.LongPoll && f.incarnation == m.Incarnation {
-		m.Stored = max(m.Stored, f.end) // this fetch may be older than one already seen, and no other will follow soon
+		// A reordered fetch must not lower the follower's stored offset, because with long polling
+		// no newer fetch will arrive soon to correct it.
+		m.Stored = max(m.Stored, f.end)
 	}
 	f.incarnation = m.Incarnation
 	f.end = m.Stored

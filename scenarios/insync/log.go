@@ -132,9 +132,10 @@ func (l *log) endOf(epoch uint64) (int64, uint64) {
 	return l.start + int64(n), l.records[n-1].Epoch
 }
 
-// find reports whether the log contains the given sequence number from a producer, and returns the
-// offset of that producer's latest record. It does not search for lower numbers: those records must
-// already be stored, and no client is waiting for their offsets.
+// find reports whether the log already contains a producer's record with the given sequence number,
+// which it assumes if the producer's latest record has that number or a higher one. The offset is
+// always that of the latest record, because no client is waiting for the offsets of earlier
+// records.
 func (l *log) find(producer, number uint64) (offset int64, found bool) {
 	for i := len(l.records) - 1; i >= 0 && producer != 0; i-- {
 		if r := l.records[i]; r.Producer == producer {
@@ -186,8 +187,8 @@ func (l *log) size() int {
 }
 
 // truncate removes all records at or after offset. If offset precedes the start of the log, the log
-// is reset to start there. Otherwise, a follower could never back up to a point at which its log
-// matches the leader's.
+// is emptied and restarts at that offset, because a follower could not otherwise back up to a point
+// at which its log matches the leader's.
 func (l *log) truncate(offset int64) error {
 	if offset >= l.end() {
 		return nil

@@ -171,8 +171,8 @@ func locateChange(lines []string, patch []gitdiff.Line, expected, fuzz int) (c c
 	return change{}, false
 }
 
-// locateCode is like locateChange, but ignores comment-only lines when matching. Any such lines
-// within the replaced range are dropped.
+// locateCode finds the lines that a diff hunk replaces, as locateChange does, but ignores
+// comment-only lines when matching. Any such lines within the replaced range are dropped.
 func locateCode(lines []string, patch []gitdiff.Line, expected, fuzz int) (c change, found bool) {
 	var code []string
 	var indexes []int // index in lines of each element of code

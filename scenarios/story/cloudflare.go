@@ -40,9 +40,10 @@ const (
 
 var plain = lab.Settings{NoPreVote: true, NoCheckQuorum: true, NoBackoff: true}
 
-// untilTheMiddleLeads reports whether clients stalled and elections continued until the middle
-// server, which can reach both of the others, became leader. If the middle server never won,
-// elections must have continued until the link was restored.
+// untilTheMiddleLeads checks a three-server cluster with one broken link. It reports whether
+// clients stalled and elections continued until the middle server, which can reach both of the
+// others, became leader. If the middle server never won, elections must have continued until the
+// link was restored.
 func untilTheMiddleLeads(e elections, middle node.ID) bool {
 	if i := slices.IndexFunc(e.leaders, func(l lab.Leadership) bool { return l.Leader == middle }); i >= 0 {
 		return e.gap > stallThreshold && (i == len(e.leaders)-1 || e.leaders[i+1].At > chainUntil)
@@ -56,9 +57,9 @@ func untilTheEnd(e elections, _ node.ID) bool {
 	return len(e.leaders) > 0 && e.leaders[len(e.leaders)-1].At > chainUntil-time.Second
 }
 
-// playChain returns an act that breaks the link between the leader and one follower in a
-// three-server cluster. If the act demonstrates the bug, disturbed reports whether the expected
-// disruption occurred. If disturbed is nil, the act expects no disruption.
+// playChain returns a demonstration that breaks the link between the leader and one follower in a
+// three-server cluster. If it demonstrates the bug, disturbed reports whether the expected
+// disruption occurred. If disturbed is nil, no disruption is expected.
 func playChain(p lab.Protocol, settings lab.Settings, disturbed func(e elections, middle node.ID) bool) func(seed uint64) (Outcome, error) {
 	return func(seed uint64) (Outcome, error) {
 		var middle node.ID

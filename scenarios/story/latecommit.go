@@ -34,9 +34,9 @@ Jepsen reported this in November 2024, after reproducing it in both Bufstream an
 	},
 }
 
-// playLateCommit returns an act that runs the named built-in scenario and records a scene for each
-// transactional request that the leader responds to. The act expects the checker to report the
-// given anomaly, or no violation if anomaly is empty.
+// playLateCommit returns a demonstration that runs the named built-in Kafka scenario, and adds a
+// timeline entry for each transactional request that the leader responds to. It expects the checker
+// to report the given anomaly, or no violation if anomaly is empty.
 func playLateCommit(scenario, anomaly string) func(seed uint64) (Outcome, error) {
 	return func(seed uint64) (o Outcome, _ error) {
 		var (

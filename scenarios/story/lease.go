@@ -37,15 +37,15 @@ var staleLease = Story{
 // leaseSeeds is the number of seeds to search for a stale read.
 const leaseSeeds = 5
 
-// playLease returns an act that partitions the leader and searches multiple seeds for a stale read.
-// If slow is set, the old leader's clock runs slowly. The stale argument specifies whether a stale
-// read is expected.
+// playLease returns a demonstration that partitions the leader and searches multiple seeds for a
+// stale read. If slow is set, the old leader's clock runs slowly. The stale argument specifies
+// whether a stale read is expected.
 func playLease(p lab.Protocol, reads lab.Reads, slow, stale bool) func(seed uint64) (Outcome, error) {
 	return func(seed uint64) (o Outcome, err error) {
 		s := cluster(3, lab.Settings{Reads: reads})
 		p := p
 		if stale {
-			p.Invariants = nil // they would report the second leader before any client saw a stale read
+			p.Invariants = nil // the invariants would report the second leader before any client saw a stale read
 		}
 		shown := builtinScenario("stale-lease") // this scenario's clock drift exceeds the bound
 		s.Clients = shown.Clients
@@ -79,7 +79,7 @@ func playLease(p lab.Protocol, reads lab.Reads, slow, stale bool) func(seed uint
 	}
 }
 
-// leaders returns a scene for each leader elected during the run.
+// leaders returns a timeline entry for each leader elected during the run.
 func leaders(r *lab.Result) (scenes []Scene) {
 	for _, l := range r.Leaders {
 		scenes = append(scenes, Scene{l.At, fmt.Sprintf("%s becomes leader", sim.Name(l.Leader))})

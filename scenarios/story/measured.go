@@ -9,8 +9,9 @@ import (
 	"quorumlab/scenarios/experiment"
 )
 
-// measured returns an act that runs the given cases of the named experiment and reports each result
-// row as a fact. The act succeeds if every row is within its tolerance.
+// measured returns a demonstration that runs the given cases of the named experiment and reports
+// each measured value. It succeeds if every value is within the tolerance of its published
+// counterpart.
 func measured(name string, trials int, cases ...string) func(seed uint64) (Outcome, error) {
 	return func(seed uint64) (Outcome, error) {
 		e, err := experiment.ByName(name)

@@ -33,8 +33,9 @@ There are two possible endings. In the first, S2's first entry reaches only S3, 
 	Bugs: []string{"one-server-change"},
 }
 
-// playMembership runs the 2015 membership change scenario against the fixed protocol. If reachesS4
-// is set, the first entry of S2's term reaches S4 and is committed.
+// playMembership runs the scenario of the single-server membership change bug that was found in
+// Raft in 2015, against the fixed protocol. If reachesS4 is set, the first entry of the new leader,
+// S2, reaches S4 and is committed.
 func playMembership(seed uint64, reachesS4 bool) (Outcome, error) {
 	s := newStage(seed)
 	config := raft.DefaultConfig([]node.ID{1, 2, 3, 4})

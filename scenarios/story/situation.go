@@ -54,8 +54,9 @@ func (e elections) undisturbed() bool {
 	return len(e.leaders) == 0 && e.terms == 0 && e.gap < stallThreshold
 }
 
-// facts returns the election statistics that an act reports. The when argument describes the
-// measurement period, such as "after the link broke".
+// facts returns the election statistics to print for a demonstration: leaders elected, term
+// increase and longest response gap. The when argument describes the measurement period, such as
+// "after the link broke".
 func (e elections) facts(p lab.Protocol, when string) []Fact {
 	term := "term"
 	if p.Name == lab.Paxos.Name {

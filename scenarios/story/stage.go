@@ -14,7 +14,7 @@ import (
 	"quorumlab/sim"
 )
 
-// stage is a scripted simulation that records its events as scenes.
+// stage is a scripted simulation for a case study. It records notable events in a timeline.
 type stage struct {
 	*sim.World
 	outcome        Outcome
@@ -33,7 +33,8 @@ func newStage(seed uint64) *stage {
 	return s
 }
 
-// note adds a scene for a server note, a crash, or the start or end of a fault.
+// note adds an entry to the case study's timeline if e is a note from a server, a crash, or the
+// start or end of a fault.
 func (s *stage) note(e *sim.Event) {
 	switch e.Kind {
 	case sim.Noted:
@@ -68,7 +69,7 @@ func describeNote(e *sim.Event) (what string, ok bool) {
 	return fmt.Sprintf("%s %v", name, e.Note), true
 }
 
-// addScene appends a scene at the current virtual time.
+// addScene appends an entry to the case study's timeline at the current virtual time.
 func (s *stage) addScene(format string, arguments ...any) {
 	s.outcome.Scenes = append(s.outcome.Scenes, Scene{s.Now(), fmt.Sprintf(format, arguments...)})
 }

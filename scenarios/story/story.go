@@ -22,9 +22,11 @@ type Story struct {
 	Question string   // discussion question for the student
 
 	Acts []Act
-	// Bugs names the planted bugs that reproduce the problem, for cases where no setting can.
+	// Bugs names the source patches in package planted that reproduce the problem, if no
+	// configuration setting can.
 	Bugs []string
-	// Steps names the player's step-by-step examples that illustrate the case study.
+	// Steps names the step-by-step examples in the browser-based player that illustrate the case
+	// study.
 	Steps []string
 	// Runs contains links to runs in the player. The run that exhibits the bug, if any, comes
 	// before the run with the fix.
@@ -34,30 +36,33 @@ type Story struct {
 // Act is one demonstration in a case study. It runs a protocol either with or without the bug.
 type Act struct {
 	Name string // describes the configuration being demonstrated
-	// Wrong reports whether the act demonstrates the bug rather than the correct behaviour.
+	// Wrong reports whether this demonstration shows the bug rather than the correct behaviour.
 	Wrong   bool
 	Promise string // describes the expected result
 	play    func(seed uint64) (Outcome, error)
 }
 
-// Outcome is the result of running an [Act]. It is deterministic for a given act and seed.
+// Outcome is the result of running one demonstration ([Act]) of a case study. It is deterministic
+// for a given demonstration and seed.
 type Outcome struct {
 	Scenes []Scene
 	Facts  []Fact
 	// Account contains additional detail, such as a space-time diagram or the client history. It
 	// may be empty.
 	Account string
-	// Shown reports whether the act produced the result described by Act.Promise.
+	// Shown reports whether the demonstration produced its expected result, which Act.Promise
+	// describes.
 	Shown bool
 }
 
-// Scene is a notable event in an act's timeline.
+// Scene is a notable event in the timeline of a case study's demonstration, such as a crash or an
+// election.
 type Scene struct {
 	At   time.Duration
 	What string
 }
 
-// Fact is a named result of an act, such as the number of leaders elected.
+// Fact is a named result of a demonstration in a case study, such as the number of leaders elected.
 type Fact struct {
 	Name  string `json:"name"`
 	Value string `json:"value"`
@@ -71,7 +76,7 @@ func fact(name string, value any) Fact {
 	return Fact{name, fmt.Sprint(value)}
 }
 
-// Play runs the act with the given seed.
+// Play runs the demonstration with the given seed, and returns its timeline and results.
 func (a Act) Play(seed uint64) (Outcome, error) {
 	o, err := a.play(seed)
 	if err != nil {

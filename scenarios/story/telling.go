@@ -10,14 +10,15 @@ import (
 	"quorumlab/internal/text/wrap"
 )
 
-// Telling is a case study together with the results of running its acts.
+// Telling is a case study together with the results of running its demonstrations.
 type Telling struct {
 	Story    Story
 	Seed     uint64
 	Outcomes []Outcome // one per act, in the order of Story.Acts
 }
 
-// Tell runs all the acts of a case study with the given seed. It stops at the first error.
+// Tell runs all the demonstrations in a case study with the given seed. It stops at the first
+// error.
 func Tell(s Story, seed uint64) (*Telling, error) {
 	t := &Telling{Story: s, Seed: seed}
 	for _, a := range s.Acts {
@@ -30,7 +31,7 @@ func Tell(s Story, seed uint64) (*Telling, error) {
 	return t, nil
 }
 
-// Shown reports whether every act produced its expected result.
+// Shown reports whether every demonstration in the case study produced its expected result.
 func (t *Telling) Shown() bool {
 	for _, o := range t.Outcomes {
 		if !o.Shown {
@@ -43,8 +44,8 @@ func (t *Telling) Shown() bool {
 // lineWidth is the column at which paragraphs are wrapped.
 const lineWidth = 80
 
-// WriteText writes the case study and its results to w as plain text. If accounts is true, it
-// includes each outcome's Account, which can be long.
+// WriteText writes the case study and its results to w as plain text. If accounts is true, it also
+// includes each demonstration's detailed output, such as a space-time diagram, which can be long.
 func (t *Telling) WriteText(w io.Writer, accounts bool) error {
 	var b strings.Builder
 	section := func(heading, text string) { fmt.Fprintf(&b, "\n%s\n%s", heading, indented(text)) }
@@ -90,7 +91,7 @@ var factLabels = strings.NewReplacer(
 	"what was committed is in the log of every leader", "every leader has all committed entries",
 )
 
-// writeAct writes an act's timeline and results to b.
+// writeAct writes the timeline and results of one demonstration to b.
 func (t *Telling) writeAct(b *strings.Builder, a Act, o Outcome, account bool) {
 	kind := "correct behaviour"
 	if a.Wrong {
