@@ -14,8 +14,9 @@ import (
 // adviceTimeout is the time limit for an additional check whose only purpose is to produce a hint.
 const adviceTimeout = 5 * time.Second
 
-// suggestFlag adds a hint to r if the history would be valid with an initial state, or if additions
-// returned the new value. Both are common causes of false violations.
+// suggestFlag adds a hint to r if an invalid history would be valid given an initial state, or if
+// counter increments were taken to return the new value. Both are common causes of false
+// violations, and a flag fixes each.
 func (j *job) suggestFlag(r *Result, read *histories.File) {
 	for _, s := range read.Suggestions(j.model.name) {
 		if j.verdict(s.History) != linearizability.VerdictOK {

@@ -13,8 +13,9 @@ import (
 	"quorumlab/linearizability/histories"
 )
 
-// checkLong checks a large file without building a full History in memory. It returns nil if the
-// caller must fall back to the general reader.
+// checkLong checks a large file without building a full History in memory. It returns nil if it
+// cannot produce a result, in which case the caller must load the whole history and check it in the
+// usual way.
 func (j *job) checkLong() *Result {
 	supported := (j.model == nil || j.model.spec != nil) && j.Consistency == linearizable && j.Timeout > 0 &&
 		j.Out == "" && j.Annotations == "" && len(j.Operations) == 0 && !j.HasInitial && !j.needsPorcupine()
@@ -48,7 +49,8 @@ func (j *job) openLong() *os.File {
 }
 
 // readLongTransactions reads a large transaction history without retaining its source text, and
-// returns the history's model. It returns nil if the caller must fall back to the general reader.
+// returns the history's model. It returns nil if the caller must instead load the file in the usual
+// way.
 func (j *job) readLongTransactions() *model {
 	if j.model != nil && j.model.family != transactionFamily || len(j.Operations) > 0 {
 		return nil
@@ -93,8 +95,8 @@ func (j *job) checkStreaming(in io.Reader) *Result {
 	return j.newResult(quick.Operations, quick.Unknown).finish(ok, start)
 }
 
-// checkCompact checks a history using the compact in-memory representation. It returns nil if the
-// caller must fall back to the general reader.
+// checkCompact checks a history using a memory-efficient representation. It returns nil if it
+// cannot produce a result, in which case the caller must load the file in the usual way.
 func (j *job) checkCompact(in io.Reader) *Result {
 	var err error
 	// Frequent garbage collection is cheap here, because a compact history contains no pointers.
@@ -118,8 +120,8 @@ func (j *job) checkCompact(in io.Reader) *Result {
 	return j.newResult(h.Len(), h.Unknown()).finish(report, start)
 }
 
-// hasResponse reports whether h contains a completed operation, not counting additions that
-// returned no value.
+// hasResponse reports whether h contains a completed operation, not counting counter increments
+// that returned no value.
 func hasResponse(h *linearizability.Compact) bool {
 	for op := range h.All() {
 		if _, adds := op.Input.(linearizability.Add); isCompleted(op) && (!adds || op.Output != nil) {
@@ -139,15 +141,16 @@ func (r *Result) finish(report linearizability.Report, start time.Time) *Result 
 	return r
 }
 
-// needsMore reports whether the general reader could add information about a violation, such as a
-// weaker guarantee that holds or a hint from suggestFlag.
+// needsMore reports whether a violation found by the low-memory checker is worth rechecking with
+// the full history loaded. That can add information, such as a weaker guarantee that holds or a
+// flag that would make the history valid.
 func needsMore(m *model, report linearizability.Report) bool {
 	if m == logModel || m == counterModel {
 		return true
 	}
-	// If an initial state would make the history valid, it would also make the core valid. In that
-	// case the core contains either a read of the initial state or a compare-and-swap that failed
-	// because of that state.
+	// If an initial state would make the history valid, it would also make report.Core valid, which
+	// is the subset of operations that proves the violation. That subset then contains either a
+	// read of the initial state or a compare-and-swap that failed because of that state.
 	swaps := func(op linearizability.Operation) bool {
 		_, is := op.Input.(linearizability.CompareAndSwap)
 		return is

@@ -69,7 +69,8 @@ var (
 		eventualSetModel, eventualCounterModel, uniqueIDsModel, echoModel, kafkaModel,
 	}
 
-	// stronger maps each weak model to the linearizable model that has the same operations.
+	// stronger maps each model with a weak guarantee, such as an eventually consistent set, to the
+	// linearizable model that has the same operations.
 	stronger = map[*model]*model{eventualSetModel: setModel, eventualCounterModel: counterModel, kafkaModel: logModel}
 
 	// workloads maps Maelstrom workload names to models, where the two names differ.
@@ -134,8 +135,8 @@ func (j *job) findModel() (*model, error) {
 		}
 		return setModel, nil
 	}
-	// Objects treats single-step transactions as register operations, to which isolation levels do
-	// not apply.
+	// Check for transactions first, because File.Objects would treat single-operation transactions
+	// as register operations, to which isolation levels do not apply.
 	transactions := modelNamed(j.file.TransactionModel())
 	if transactions != nil && (transactions != rwRegisterModel || consistencies[j.Consistency] == nil) {
 		return transactions, nil
@@ -157,8 +158,8 @@ func (j *job) findModel() (*model, error) {
 	return m, err
 }
 
-// queueVerdicts checks the history against both queue models, and formats the verdicts for use in
-// an error message.
+// queueVerdicts checks the history against both the FIFO queue model and the unordered total-queue
+// model, and formats the verdicts for use in an error message.
 func (j *job) queueVerdicts() string {
 	var verdicts []string
 	for _, m := range []*model{queueModel, totalQueueModel} {

@@ -142,9 +142,10 @@ func (j *job) checkOrder(r *Result, read *histories.File, objects *historyfile.O
 	return nil
 }
 
-// showOriginals replaces a violation core whose responses were renumbered with the original
-// operations from the file. The JSON output keeps the renumbered core, because that core must be a
-// violation on its own.
+// showOriginals makes the text report show the operations that prove a violation exactly as they
+// appear in the file. For a counter or log, the checker renumbers their responses as if the other
+// operations had never happened. The JSON output keeps the renumbered operations, because they must
+// form a violation on their own.
 func (r *Result) showOriginals() {
 	inCore := make(map[[2]int64]bool)
 	for _, op := range r.report.Core {
@@ -166,8 +167,9 @@ func (r *Result) showOriginals() {
 	}
 }
 
-// checkRest runs additional checks on a valid history, covering information in the file that the
-// model does not represent.
+// checkRest runs additional checks on a history that satisfies its model. They cover information in
+// the file that the model does not represent, such as consumer positions and the order of messages
+// in a queue drain.
 func (j *job) checkRest(r *Result, read *histories.File, objects *historyfile.Objects) {
 	switch {
 	case objects.Split && j.Consistency != linearizable:

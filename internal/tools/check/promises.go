@@ -14,7 +14,8 @@ import (
 	"quorumlab/linearizability"
 )
 
-// checkPromise checks the history against a model in promiseFamily.
+// checkPromise checks the history against one of the models in package promise, such as an
+// eventually consistent set or unique IDs.
 func (j *job) checkPromise() (*Result, error) {
 	if j.hasInitial() && j.model != eventualSetModel && j.model != eventualCounterModel {
 		return nil, fmt.Errorf("--initial: the %s model has no initial state; remove the flag", j.model.name)
@@ -47,8 +48,8 @@ func (j *job) runPromise(check func() (promise.Report, error)) (*Result, error) 
 	return r, nil
 }
 
-// addInitialToFile applies the initial state to the file for the checkers in package promise. Calls
-// after the first have no effect.
+// addInitialToFile applies the initial state to the parsed history file, as the checkers for weak
+// guarantees in package promise require. Calls after the first have no effect.
 func (j *job) addInitialToFile() error {
 	if j.fileHasInitial {
 		return nil
@@ -68,7 +69,8 @@ func (j *job) addInitialToFile() error {
 	return nil
 }
 
-// reportOn runs the checker for m, which must be in promiseFamily.
+// reportOn checks the history against m, which must be one of the models in package promise, such
+// as an eventually consistent set or unique IDs.
 func (j *job) reportOn(m *model) (promise.Report, error) {
 	switch m {
 	case eventualSetModel:
@@ -130,8 +132,8 @@ func (j *job) setPromise(r *Result, report promise.Report) {
 	}
 }
 
-// setLatencies computes the stable latency quantiles that Jepsen reports. The latencies must be
-// sorted.
+// setLatencies computes quantiles of the time that elements of an eventually consistent set took to
+// appear in every read, which Jepsen calls stable latencies. The latencies must be sorted.
 func (r *Result) setLatencies(latencies []int64, unit historyfile.Unit) {
 	r.StableLatencies, r.LatencyUnit = make(map[string]float64), unit.Name
 	var texts []string
@@ -156,7 +158,8 @@ func (j *job) compareWeaker(r *Result) {
 		return
 	}
 	dropped := j.file.Dropped
-	defer func() { j.file.Dropped = dropped }() // The weaker model may ignore more of the file.
+	// Restore Dropped, because converting the file for the weaker model may lose more information.
+	defer func() { j.file.Dropped = dropped }()
 	if j.model != logModel && j.addInitialToFile() != nil {
 		return
 	}

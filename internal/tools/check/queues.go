@@ -94,8 +94,8 @@ func checkDrains(r *Result, read *histories.File, drains [][]int) {
 		}
 	}
 	for _, drain := range drains {
-		// latest is the index of the enqueue with the latest call time so far, and taken is the
-		// index of the matching dequeue.
+		// Among the messages drained so far, latest is the history index of the enqueue that was
+		// called last, and taken is the index of the dequeue that returned its message.
 		latest, taken := -1, -1
 		for _, i := range drain {
 			value, _ := h[i].Output.(string)

@@ -199,7 +199,8 @@ func (r *Result) setCore(core linearizability.History) error {
 	return err
 }
 
-// setReport copies the verdict and violation core from report to r, along with the explanation e.
+// setReport copies the verdict, and the subset of operations that proves any violation, from report
+// to r. It also records the explanation e.
 func (r *Result) setReport(report linearizability.Report, e linearizability.Explanation) error {
 	r.report = report
 	r.because = e

@@ -9,12 +9,13 @@ import (
 	"quorumlab/internal/tools/drill/machine"
 )
 
-// aimTimeout is how long aim waits for a publisher confirm, which may never arrive.
+// aimTimeout is how long we wait for a publisher confirm when choosing the instant at which to
+// inject a fault. The confirm may never arrive.
 const aimTimeout = 500 * time.Millisecond
 
-// aim blocks until the point at which the fault is most likely to lose data. For a kill or power
-// failure, that is immediately after a publisher confirm, while the rest of the same burst is still
-// in flight.
+// aim blocks until the instant at which the fault s is most likely to make the broker lose data.
+// For a kill or power failure, that is immediately after a publisher confirm, while the other
+// messages that the publisher sent with it are still in flight.
 func (d *drill) aim(ctx context.Context, s step) error {
 	w := d.work
 	defer w.focus.Store(noFocus)
@@ -22,12 +23,12 @@ func (d *drill) aim(ctx context.Context, s step) error {
 	case kill:
 		w.focus.Store(bothQueues)
 	case power:
-		// A broker may lose only its most recent message. Publish only to the backlog queue, so
-		// that the live consumer cannot already have received that message.
+		// A power failure may lose only the broker's most recent message. Publish only to the queue
+		// that has no consumer, so that this message cannot already have been delivered.
 		w.focus.Store(onlyBacklog)
 	}
-	// Wait for two confirms, so that a backlog exists on disk even if the broker confirms messages
-	// before writing them.
+	// Wait for two publisher confirms, so that some undelivered messages are on disk even if the
+	// broker confirms messages before writing them.
 	for range 2 {
 		if err := d.awaitBacklog(ctx); err != nil {
 			return fmt.Errorf("the broker stopped confirming messages: %w", err)
@@ -54,7 +55,9 @@ func (d *drill) stallDisks(ctx context.Context, s step) error {
 		return err
 	}
 	confirmed := d.work.awaitConfirmation(ctx, isBacklog)
-	if !confirmed { // Even so, the broker may deliver messages that it has not synced.
+	// A broker that withholds confirms may still deliver unsynced messages, so also publish to the
+	// queue that has a consumer.
+	if !confirmed {
 		d.work.focus.Store(bothQueues)
 		d.work.awaitConfirmation(ctx, isBacklog)
 	}
@@ -63,7 +66,8 @@ func (d *drill) stallDisks(ctx context.Context, s step) error {
 
 func isBacklog(m *message) bool { return m.Key == backlogQueue }
 
-// awaitBacklog waits until the broker confirms a new message in the backlog queue.
+// awaitBacklog waits until the broker confirms a new message in the backlog queue, which is
+// consumed only after each fault.
 func (d *drill) awaitBacklog(ctx context.Context) error {
 	since := d.work.now()
 	return d.await(ctx, func() string {

@@ -14,7 +14,7 @@ import (
 	"quorumlab/node"
 )
 
-// cluster holds the running machines of a layout.
+// cluster holds the running server processes of the broker under test.
 type cluster struct {
 	all, servers []*machine.Machine
 	ready        *regexp.Regexp
@@ -57,8 +57,8 @@ func output(m *machine.Machine) []byte {
 	return text
 }
 
-// order sends an order to all the given machines concurrently. It returns an error if any server
-// has exited on its own.
+// order sends a command, such as kill or pause, to the supervisors of all the given machines
+// concurrently. It returns an error if any server has exited on its own.
 func order(machines []*machine.Machine, o machine.Order, peers ...string) ([]machine.Status, error) {
 	statuses, errs := make([]machine.Status, len(machines)), make([]error, len(machines))
 	var all sync.WaitGroup

@@ -11,8 +11,8 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// minMessages is the number of messages needed to detect a loss rate of 1 in 1,000 with 95 %
-// probability.
+// minMessages is the number of messages that a test must send to detect a loss rate of 1 in 1,000
+// with 95 % probability.
 const minMessages = 3000
 
 // topUp keeps the publishers running, for at most limit, until minMessages have been confirmed.

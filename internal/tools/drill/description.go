@@ -38,7 +38,8 @@ type Description struct {
 	name, dir string // base name and directory of the description file
 }
 
-// defaultPatience is twice the 30-second redelivery timeout used by NATS and other brokers.
+// defaultPatience is how long we wait for a missing message by default before considering it lost.
+// It is twice the 30-second redelivery timeout used by NATS and other brokers.
 const defaultPatience = time.Minute
 
 var fields = strings.Fields(`install ready advice servers needs ports command timeout patience env files settings helper helper.ports
@@ -107,7 +108,7 @@ func parse(text []byte) (*Description, error) {
 	d := &Description{Servers: 1, Timeout: 2 * time.Minute, Patience: defaultPatience}
 	read, err := toml.Decode(strings.ReplaceAll(string(text), "\r\n", "\n"), d)
 	if read.Type("command") == "String" {
-		d.Command = nil // validate then reports the expected format.
+		d.Command = nil // Ignore the decoding error; validate reports that command must be a list.
 	} else if err != nil {
 		return nil, errors.New(strings.TrimPrefix(err.Error(), "toml: "))
 	}

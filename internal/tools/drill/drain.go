@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// minRedeliveryPatience is the minimum time to wait for the redelivery of a message that the drill
-// deliberately left unacknowledged. The description's own patience value may be long enough only
-// for faults. It is a variable so that tests can shorten it.
+// minRedeliveryPatience is the minimum time to wait for the broker to redeliver a message that we
+// deliberately left unacknowledged. The patience value in the broker's description file may be long
+// enough for recovery from faults, but not for a redelivery timeout. It is a variable so that tests
+// can shorten it.
 var minRedeliveryPatience = defaultPatience
 
 // drain stops recording new messages in the history, and waits for all confirmed messages to be
@@ -59,14 +60,14 @@ func (d *drill) patience() time.Duration {
 	return d.Broker.Patience
 }
 
-// awaitMissing waits for the missing messages. It gives up only after newer messages have kept
-// arriving for the whole patience interval, so that a slow broker or machine is not mistaken for
-// message loss.
+// awaitMissing waits for the messages that the broker has confirmed but not yet delivered. It gives
+// up only after newer messages have kept arriving for the duration returned by patience, so that a
+// slow broker or machine is not mistaken for message loss.
 func (d *drill) awaitMissing(ctx context.Context) error {
 	const (
 		pollInterval = 250 * time.Millisecond
-		// Time beyond maxRound in a single round is ignored, because it means that the broker or
-		// the drill was stalled.
+		// maxRound caps how much of each polling round counts towards the time limit for missing
+		// messages. A longer round means that the broker or this process was stalled.
 		maxRound = time.Second
 	)
 	began := time.Now()
@@ -74,8 +75,8 @@ func (d *drill) awaitMissing(ctx context.Context) error {
 	before := 0
 	for {
 		round := time.Now()
-		// After awaitPassage returns, every publisher has also received all of its outstanding
-		// responses.
+		// Wait until a new message from every publisher has been delivered. By then, each publisher
+		// has also received all of its outstanding confirms.
 		if err := d.awaitPassage(ctx); err != nil {
 			return err
 		}

@@ -118,8 +118,9 @@ func Run(ctx context.Context, c Config) (*Result, error) {
 	return &d.result, d.write()
 }
 
-// plan generates the drill's steps. If the user requested a fault that this system does not
-// support, the first result explains why. The second result reports invalid input.
+// plan decides which faults to inject and when, and stores them in d.steps. If the user requested a
+// fault that this system does not support, the first result explains why. The second result reports
+// invalid input.
 func (d *drill) plan(missing map[*kind]error) (unsupported, err error) {
 	random, schedule := rand.New(rand.NewPCG(d.Seed, 0)), d.Schedule
 	if schedule == nil {

@@ -46,7 +46,8 @@ func Faults() (all []string) {
 	return all
 }
 
-// step is one planned fault. Its times are relative to the fault schedule.
+// step is one planned fault: its kind, the servers that it affects, and its start and end times
+// within the fault schedule.
 type step struct {
 	*kind
 	start, end time.Duration

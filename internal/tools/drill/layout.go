@@ -20,8 +20,8 @@ import (
 	"quorumlab/internal/tools/drill/machine"
 )
 
-// layout is a broker description with its ports and directories assigned and its templates
-// expanded.
+// layout specifies how to start each server of a broker. It is derived from the broker's
+// description file by assigning ports and directories and expanding the templates.
 type layout struct {
 	*Description
 	base     machine.Config   // configuration shared by all machines

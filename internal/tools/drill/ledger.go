@@ -20,8 +20,8 @@ type ledger struct {
 	mu       sync.Mutex
 	messages map[linearizability.Message]*message
 	ordered  []*message
-	// The history consists of the messages sent between opened and closed. Other messages serve
-	// only to show whether the broker is working.
+	// Only the messages sent between the times opened and closed are checked for loss. Other
+	// messages serve only to show whether the broker is working.
 	opened, closed time.Duration
 	newest         []time.Duration // send time of each publisher's newest delivered message
 	// For each publisher, the number of messages sent, and the sequence number of the newest
@@ -141,7 +141,8 @@ func (l *ledger) waiting(publisher int) int {
 	return l.sentCount[publisher] - l.deliveredNumber[publisher]
 }
 
-// isOpen reports whether newly sent messages are included in the history.
+// isOpen reports whether messages sent now will be included in the history that is checked for
+// loss.
 func (l *ledger) isOpen() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -153,7 +154,7 @@ func (l *ledger) inHistory(m *message) bool {
 	return m.publisher == noPublisher || l.opened <= m.sent && m.sent < l.closed
 }
 
-// open starts including new messages in the history.
+// open starts including newly sent messages in the history that is checked for loss.
 func (l *ledger) open() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

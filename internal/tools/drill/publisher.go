@@ -20,8 +20,8 @@ const (
 	// a single message. This lets a slow consumer catch up, and keeps the drill below broker limits
 	// such as Mosquitto's 1,000 queued messages.
 	defaultMaxPending = 400
-	// preCrashMaxPending replaces defaultMaxPending just before a crash, so that the crash
-	// interrupts full bursts.
+	// preCrashMaxPending is a higher limit on undelivered messages that applies just before a
+	// crash, so that publishers are still sending at full rate when the crash occurs.
 	preCrashMaxPending = 800
 )
 
@@ -31,8 +31,8 @@ type focus int
 const (
 	noFocus     focus = iota
 	bothQueues        // publishers may fill both queues up to preCrashMaxPending
-	onlyBacklog       // like bothQueues, but the live queue's publishers pause
-	catchingUp        // the backlog's publishers send single messages, so that its consumer can catch up
+	onlyBacklog       // like bothQueues, but only to the queue that has no consumer
+	catchingUp        // publish to the backlog queue one message at a time, so that its consumer can catch up
 )
 
 // publish runs all the publishers until ctx is done.

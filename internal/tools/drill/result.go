@@ -58,10 +58,12 @@ type Fault struct {
 
 	noun       string
 	affectsAll bool
-	// Every message sent before the checked time had been delivered, or was known to be missing,
-	// once the broker recovered from this fault.
+	// checked is a send time that separates the losses caused by this fault from later ones. Once
+	// the broker had recovered, every message sent before that time had been delivered or was known
+	// to be missing.
 	checked time.Duration
-	// overtaken is the equivalent of checked at the start of the fault, for each publisher.
+	// overtaken holds, for each publisher, the send time of its newest message that had been
+	// delivered when the fault started.
 	overtaken []time.Duration
 }
 
@@ -271,7 +273,9 @@ func (d *drill) explainRepetitions(repeated []linearizability.Message) (sentence
 		m := d.work.messages[name]
 		for _, again := range m.deliveries[1:] {
 			at := again.at
-			if d.work.protocol.IsLog { // In a log, the duplicate was created when the record was published.
+			// A log-based broker creates a duplicate when the record is published, not when it is
+			// read.
+			if d.work.protocol.IsLog {
 				at = m.completed
 			}
 			counts[d.faultsBefore(at)]++

@@ -240,8 +240,8 @@ func (g *grader) gradeSolution(ctx context.Context, student string, work solutio
 		return []tableRow{row}, row.explain(pages)
 	}
 	results := filepath.Join(g.dir, "results.jsonl")
-	// Let the test write to a temporary directory, because it cannot warn the teacher before
-	// overwriting an existing file.
+	// Let the grading test write its HTML reports to a temporary directory, because it cannot warn
+	// the teacher before overwriting an existing file.
 	newPages := filepath.Join(g.dir, "pages")
 	if err := errors.Join(os.RemoveAll(results), os.RemoveAll(newPages)); err != nil {
 		return nil, err

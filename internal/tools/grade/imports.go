@@ -46,8 +46,8 @@ func (s solution) checkImports() error {
 
 func isAcceptor(name string) bool { return strings.HasSuffix(name, "Acceptor") }
 
-// isMoreThanError reports whether a name from package mq is anything other than an error value or
-// the error type, Code.
+// isMoreThanError reports whether an exported name in package mq is anything other than an error
+// value or the error type, Code. Submissions may use only those error names.
 func isMoreThanError(name string) bool { return !strings.HasPrefix(name, "Err") && name != "Code" }
 
 // uses reports whether file may refer to a name in the imported package that satisfies matches. It

@@ -37,8 +37,8 @@ func owner(name string, isDir bool) (student, within string) {
 	return name, name
 }
 
-// wrapper reports whether entries consists of a single directory that contains all the submissions,
-// and if so returns its name.
+// wrapper reports whether entries consists of a single directory that contains all the students'
+// submissions, as in an export from Moodle or Canvas, and if so returns its name.
 func wrapper(files fs.FS, entries []fs.DirEntry) (dir string, ok bool) {
 	if len(entries) != 1 || !entries[0].IsDir() {
 		return "", false

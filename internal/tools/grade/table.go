@@ -33,8 +33,8 @@ func (r *tableRow) text() string {
 	return strings.TrimSpace(r.why + "\nwarning: " + r.warning)
 }
 
-// explain copies the row's report into dir. If the row has no report but has a multi-line
-// explanation, it saves the explanation as a text file instead.
+// explain copies the failure report for this row of the grade table into dir. If the row has no
+// report file but has a multi-line explanation, it saves the explanation as a text file instead.
 func (r *tableRow) explain(dir string) (err error) {
 	name, content := r.exercise+".txt", []byte(r.why)
 	switch {

@@ -36,7 +36,8 @@ type Bug struct {
 	Apply func(root string) (map[string][]byte, error)
 }
 
-// build compiles the hunter with the bug planted, and writes the executable to dir.
+// build compiles the program that searches for a failing seed (internal/tools/hunter) with this bug
+// patched in, and writes the executable to dir.
 func (b Bug) build(ctx context.Context, root, dir string) (program string, err error) {
 	changed, err := b.Apply(root)
 	if err != nil {
@@ -53,8 +54,8 @@ func (b Bug) build(ctx context.Context, root, dir string) (program string, err e
 	return program, nil
 }
 
-// ExitError is the hunter's exit code when it reports an error. It is distinct from 2, which the Go
-// runtime uses for a crash.
+// ExitError is the exit code with which the seed search subprocess reports an error. It is distinct
+// from 2, which the Go runtime uses for a crash.
 const ExitError = 4
 
 // Options holds the flags of the bugs command and a callback for reporting progress.
@@ -110,8 +111,8 @@ func Bugs(ctx context.Context, root string, chosen []Bug, f Options) (*Report, e
 	return report, nil
 }
 
-// huntOne builds the hunter with one bug, and runs a search for each checker that must catch the
-// bug.
+// huntOne builds a copy of the simulator with one bug patched in. For each checker that must catch
+// the bug, it then searches for a seed on which that checker fails.
 func (o Options) huntOne(ctx context.Context, root string, bug Bug) (BugRow, error) {
 	row := BugRow{Name: bug.Name, Breaks: bug.Breaks, SeenIn: bug.SeenIn, All: []Catch{}}
 	row.Sentences = []string{}
@@ -147,8 +148,8 @@ func (o Options) huntOne(ctx context.Context, root string, bug Bug) (BugRow, err
 	return row, nil
 }
 
-// initialSeeds is the number of seeds to try in each of a bug's scenarios before spending the full
-// budget on any one of them.
+// initialSeeds is the number of seeds to try in each scenario that might expose a planted bug,
+// before spending the full search budget on any one of them.
 const initialSeeds = 100
 
 // search tries each of the bug's scenarios until one exposes the bug. The reported CPU time is the
@@ -178,7 +179,8 @@ func (o Options) search(ctx context.Context, program string, bug Bug, class lab.
 	return found, nil
 }
 
-// runHunter runs a search in a hunter process that contains the bug.
+// runHunter searches for a failing seed in a subprocess that runs program, a build that contains
+// the planted bug.
 func (o Options) runHunter(ctx context.Context, program string, search Search) (found Catch, err error) {
 	argument, err := json.Marshal(search)
 	if err != nil {
@@ -189,7 +191,7 @@ func (o Options) runHunter(ctx context.Context, program string, search Search) (
 	o.output.rest = nil
 	o.output.last.Store(nil)
 	hunt.Stdout, hunt.Stderr = o.output, &stderr
-	// The hunter exits when this pipe closes, so it cannot outlive this process even if this
+	// The subprocess exits when this pipe closes, so it cannot outlive this process even if this
 	// process is killed.
 	stdin, err := hunt.StdinPipe()
 	if err != nil {

@@ -22,14 +22,15 @@ import (
 // build with a planted bug runs that program to verify that its failing runs pass without the bug.
 const controlVariable = "QUORUMLAB_CONTROL"
 
-// controlResponse is the control program's result for one replay.
+// controlResponse reports whether the bug-free build passed a run that a build with a planted bug
+// asked it to replay.
 type controlResponse struct {
 	Passes bool
 	CPU    time.Duration // CPU time of the run, which is charged to the shrinking budget
 }
 
-// ServeControl reads replays from in until EOF, runs each replay, and writes to out whether it
-// passed.
+// ServeControl lets a build with a planted bug check its failing runs against this bug-free build.
+// It reads replays from in until EOF, runs each replay, and writes to out whether it passed.
 func ServeControl(in io.Reader, out io.Writer) error {
 	replays, responses := json.NewDecoder(in), json.NewEncoder(out)
 	for {
@@ -60,8 +61,9 @@ func passesReplay(f lab.Replay) (bool, error) {
 	return err == nil && f.Passes(s, p), err
 }
 
-// WithControl returns s with the bug-free program installed as its control. It returns s unchanged
-// if this build has no planted bug, or if the path of the bug-free program is unknown.
+// WithControl returns s configured to replay its failing runs in the bug-free program, which
+// confirms that the planted bug caused the failure. It returns s unchanged if this build has no
+// planted bug, or if the path of the bug-free program is unknown.
 func WithControl(s lab.Scenario, plantedBug string) lab.Scenario {
 	path := os.Getenv(controlVariable)
 	if plantedBug == "" || path == "" {
@@ -70,8 +72,8 @@ func WithControl(s lab.Scenario, plantedBug string) lab.Scenario {
 	return s.WithControl((&cleanProgram{path: path}).passes)
 }
 
-// cleanProgram is a client for the bug-free control process. The process starts on first use and
-// exits when this process exits.
+// cleanProgram sends runs to a subprocess that was built without the planted bug, to find out
+// whether they pass there. The subprocess starts on first use and exits when this process exits.
 type cleanProgram struct {
 	path      string
 	mu        sync.Mutex // guards the fields below
@@ -111,11 +113,13 @@ func (c *cleanProgram) start() error {
 	return program.Start()
 }
 
-// Command returns a command that runs a build with a planted bug, with the current executable as
-// its control.
+// Command returns a command that runs program, a build with a planted bug. It passes the path of
+// the current, bug-free executable in the environment, so that program can check that its failing
+// runs pass without the bug.
 func Command(ctx context.Context, program string, arguments ...string) *exec.Cmd {
 	c := patched.Command(ctx, program, arguments...)
-	if self, err := os.Executable(); err == nil { // on error, the child reports that it has no control
+	// on error, the child reports that it has no bug-free build to compare with
+	if self, err := os.Executable(); err == nil {
 		c.Env = append(os.Environ(), controlVariable+"="+self)
 	}
 	return c

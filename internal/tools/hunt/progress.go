@@ -14,7 +14,8 @@ import (
 	"quorumlab/node"
 )
 
-// outputLine is one JSON line of the hunter's output: either a progress update or the final result.
+// outputLine is one JSON line printed by the subprocess that searches for a failing seed: either a
+// progress update or the final result.
 type outputLine struct {
 	Catch
 	Done bool `json:"done"`
@@ -29,8 +30,8 @@ func (c Catch) print(w io.Writer, done bool) error {
 // printEvery is the minimum interval between progress updates.
 const printEvery = time.Second
 
-// progress writes the hunter's progress updates. They tell the parent process how far the search
-// got, even if the planted bug crashes the hunter.
+// progress writes progress updates from the subprocess that searches for a failing seed. They tell
+// the parent process how far the search got, even if the planted bug crashes the subprocess.
 type progress struct {
 	w       io.Writer
 	latest  atomic.Pointer[lab.Hunted] // nil until the first seeds have run
@@ -65,7 +66,8 @@ func (p *progress) shrinking(found Catch) func(lab.Shrinking) {
 // end writes the final result.
 func (p *progress) end(found Catch) error { return found.print(p.w, true) }
 
-// catchOf returns the Catch for a run in which a handler hung or exhausted memory.
+// catchOf returns the search result for a run in which a server's handler hung or exhausted memory.
+// The run counts as catching the bug only if wants accepts a liveness failure.
 func (p *progress) catchOf(stopped *node.Violation, wants func(lab.Class) bool) Catch {
 	found := Catch{Seeds: 1, Sentences: []string{}}
 	if h := p.latest.Load(); h != nil {
@@ -80,8 +82,8 @@ func (p *progress) catchOf(stopped *node.Violation, wants func(lab.Class) bool) 
 	return found
 }
 
-// output is an io.Writer that receives the hunter's standard output and keeps the most recent line.
-// The line may be read concurrently with writes.
+// output is an io.Writer that receives the standard output of the seed search subprocess and keeps
+// the most recent line. The line may be read concurrently with writes.
 type output struct {
 	rest []byte // incomplete final line
 	last atomic.Pointer[outputLine]
@@ -101,15 +103,15 @@ func (o *output) Write(text []byte) (int, error) {
 
 func (o *output) line() outputLine { return *cmp.Or(o.last.Load(), &outputLine{}) }
 
-// String describes the hunter's current progress.
+// String describes how far the search for a failing seed has progressed.
 func (o *output) String() string {
 	line := o.line()
 	return cmp.Or(line.Doing, fmt.Sprintf("%d seeds", line.Seeds))
 }
 
-// afterCrash handles a hunter that crashed during a run, for example because of a stack overflow or
-// a panic in another goroutine. The crash is treated as a failed invariant check, unless the search
-// required a specific invariant or a different kind of check.
+// afterCrash handles a seed search subprocess that crashed during a run, for example because of a
+// stack overflow or a panic in another goroutine. The crash is treated as a failed invariant check,
+// unless the search required a specific invariant or a different kind of check.
 func (c Catch) afterCrash(search Search, err error, stderr string) (Catch, error) {
 	how := cli.HowEnded(err, stderr)
 	if search.Invariant != "" || search.Judge == lab.Outside || search.Judge == lab.Live {

@@ -15,8 +15,8 @@ type Report struct {
 	Clean []CleanRow `json:"clean"` // results of the same seeds without any planted bug
 }
 
-// BugRow is the result for one planted bug. The embedded Catch is the result of the first required
-// checker.
+// BugRow reports whether the checkers caught one planted bug. A bug may have to be caught by
+// multiple checkers, in which case the embedded Catch is the result for the first of them.
 type BugRow struct {
 	Name   string `json:"name"`
 	Breaks string `json:"breaks"`

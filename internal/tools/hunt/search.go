@@ -33,7 +33,8 @@ type Search struct {
 // and liveness checks.
 const anyOutside lab.Judge = "outside or live"
 
-// Catch is the result of a search for a failing run, as printed by the hunter and by "bugs --json".
+// Catch is the result of searching for a seed that exposes a planted bug, as printed by the search
+// subprocess and by "bugs --json".
 type Catch struct {
 	Caught     bool      `json:"caught"`
 	Judge      lab.Judge `json:"judge"`
@@ -53,8 +54,8 @@ type Catch struct {
 	Replay           string  `json:"replay"` // path of the shrunk replay file
 	// CleanOK reports whether the shrunk run passes without the bug.
 	CleanOK bool `json:"cleanOk"`
-	// Unshrunk explains why the run was not shrunk: shrinking was disabled, the hunter crashed, or
-	// the failure did not reproduce.
+	// Unshrunk explains why the failing run was not minimised: shrinking was disabled, the search
+	// subprocess crashed, or the failure did not reproduce.
 	Unshrunk string `json:"unshrunk,omitempty"`
 }
 
@@ -94,7 +95,8 @@ func (s Search) Run(ctx context.Context, w io.Writer) error {
 	return p.end(found)
 }
 
-// wants reports whether a failure of class c satisfies the search.
+// wants reports whether c is the kind of failure that the search is looking for, that is, whether
+// its checker and invariant match.
 func (s Search) wants(c lab.Class) bool {
 	return (s.Judge == "" || s.Judge == anyOutside || s.Judge == c.Judge) &&
 		(s.Invariant == "" || strings.EqualFold(s.Invariant, c.Invariant))

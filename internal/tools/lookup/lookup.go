@@ -53,8 +53,9 @@ func Replay(f lab.Replay) (s lab.Scenario, p lab.Protocol, err error) {
 	return s, p, nil
 }
 
-// checkConfig returns an error if the swarm configuration in f belongs to a different scenario,
-// because the run would ignore or misinterpret that configuration.
+// checkConfig returns an error if the randomly generated configuration saved in the replay f
+// belongs to a different scenario from the one that f names, because the run would ignore or
+// misinterpret that configuration.
 func checkConfig(f lab.Replay) error {
 	field, of := "", f.Scenario
 	switch f.Config.(type) {

@@ -44,8 +44,8 @@ func newDriver(o *Options, ctx workload.Context) *driver {
 		Options: o, Context: ctx, spec: workloads[o.Workload], nodes: o.Nodes[:len(ctx.Servers)], recorder: workload.NewRecorder(ctx),
 		tallies: make(map[string]*tally), logs: newLogs(), writes: make(map[int][]*call),
 	}
-	// The plan depends only on the options and the seed, so each operation stays the same when
-	// shrinking removes other operations.
+	// Generate all operations in advance, from only the options and the seed, so that each
+	// operation stays the same when shrinking removes other operations.
 	r := ctx.Rand("operations")
 	generate, clients := d.spec.generator(o, r), o.clients()
 	for at := firstCall.Seconds(); o.Rate > 0; {

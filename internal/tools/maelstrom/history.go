@@ -67,7 +67,8 @@ func (c *client) end(call *call, r reply, result any) {
 	c.recorder.Return(call.recorded, r.outcome, call.answer)
 }
 
-// processStep is the difference between successive Jepsen process IDs of the same client.
+// processStep is added to a client's Jepsen process ID whenever the client needs a new ID, as it
+// does after an operation with an unknown outcome.
 const processStep = 1000
 
 func (c *client) newProcess() int {
@@ -127,14 +128,15 @@ type entry struct {
 	marks   object
 }
 
-// view determines how each operation's result appears in a history. Every view produces the same
-// operations on the same lines.
+// view determines how each operation's result appears in a history, so that the history can be
+// rechecked with some results hidden or corrected. Every view produces the same operations on the
+// same lines.
 type view func(*call) entry
 
 func asObserved(c *call) entry { return entry{c.process, c.recorded.Outcome, c.result, c.marks} }
 
-// withoutIgnored returns a view that hides the results that Maelstrom's checker would ignore for
-// any of the given reasons.
+// withoutIgnored returns a variant of the history that hides the results that Maelstrom's checker
+// would ignore, such as late replies. It hides only those ignored for one of the given reasons.
 func (v view) withoutIgnored(reasons []string) view {
 	const unusedProcesses = 1 << 30 // far above the operation limit, yet fits in a 32-bit int
 	return func(c *call) entry {
@@ -148,7 +150,8 @@ func (v view) withoutIgnored(reasons []string) view {
 	}
 }
 
-// withoutMarks is like v, but omits markers such as the flag that identifies final reads.
+// withoutMarks returns the history entry that v produces for c, but without extra fields such as
+// the flag that identifies final reads.
 func (v view) withoutMarks(c *call) entry {
 	e := v(c)
 	e.marks = nil

@@ -85,7 +85,7 @@ func (n *nodeHandler) Timeout(t node.Timer) {
 		n.run(n.nextSetupRequest())
 	case wakeTimer:
 		n.run(nil)
-	case setupTimer: // Count one-second ticks, so that a long pause costs only one tick.
+	case setupTimer: // Count one-second ticks, so that pausing the node uses up only one second of its setup timeout.
 		n.waited++
 		if n.waited == setupSeconds[n.setup[0]["type"]] {
 			n.failSetup()
@@ -114,8 +114,9 @@ func (n *nodeHandler) input(m *message) []byte {
 	return m.line(n.delivered)
 }
 
-// nextSetupRequest returns the next setup request as input for the process. Once setup is complete,
-// it returns all the messages that were held back instead.
+// nextSetupRequest returns the next init or topology request as input for the node's process. Once
+// the node has replied to all of these, it instead returns the messages that were held back in the
+// meantime.
 func (n *nodeHandler) nextSetupRequest() []byte {
 	if len(n.setup) == 0 {
 		n.env.StopTimer(setupTimer)
@@ -207,8 +208,8 @@ func (n *nodeHandler) send(line []byte) (input []byte) {
 	return nil
 }
 
-// handleSetupReply validates a message addressed to the setup client, and returns the next input
-// for the process.
+// handleSetupReply validates a node's reply to an init or topology request, and returns the next
+// input for the node's process.
 func (n *nodeHandler) handleSetupReply(m *message) (input []byte) {
 	if len(n.setup) == 0 || m.isReply && integer(m.fields()["in_reply_to"]) < int64(n.setupID) {
 		return nil // ignore duplicate replies

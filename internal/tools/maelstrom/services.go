@@ -177,8 +177,8 @@ type sequentialStore struct {
 	seen     map[string]int // number of changes that each client has observed
 }
 
-// staleChanges is the maximum number of changes by which a seq-kv read may lag. It matches
-// Maelstrom's limit.
+// staleChanges is the maximum number of updates by which a read from Maelstrom's sequentially
+// consistent store, seq-kv, may lag behind. It matches Maelstrom's limit.
 const staleChanges = 31
 
 func (s *sequentialStore) apply(random *rand.Rand, client, key string, request fields) object {

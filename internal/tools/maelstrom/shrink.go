@@ -16,9 +16,11 @@ func (t *test) shrink(r *run) *run {
 	switch invariant := r.Failure.Invariant; {
 	case t.Shrink == 0 || t.ctx.Err() != nil || t.program.realTime != "" || t.replay != nil || r.differs.exists() || r.verdict() != linearizability.VerdictViolation,
 		r.wasStopped() || t.Rate == 0 || len(r.Operations) == 0 || invariant == answersSetup,
-		// the malformed reply is enough evidence
+		// Do not shrink a run that failed because of a malformed reply, which is enough evidence by
+		// itself.
 		slices.Contains(r.driver.malformed, r.driver.violation()),
-		invariant == answersRequests || invariant == available && t.availability() < 1: // a short run could fail by chance
+		// with few requests, these checks could fail by chance
+		invariant == answersRequests || invariant == available && t.availability() < 1:
 		return nil
 	}
 	defer t.Working("shrinking the failing run")()
@@ -35,11 +37,11 @@ func (t *test) shrink(r *run) *run {
 	return small
 }
 
-// guess returns a starting point for the shrinker, which can afford only a few dozen runs. It first
-// tries only the operations that the checker identified, and then adds the operations shortly
-// before them.
+// guess returns a smaller failing run from which shrinking can start, because the shrinker can
+// afford only a few dozen runs of real processes. It first tries keeping only the operations that
+// demonstrate the violation, and then adds the operations shortly before them.
 func (t *test) guess(ctx context.Context, r *run) lab.Replay {
-	witnesses := r.driver.calls[len(r.driver.calls)-1:] // the default, used if a node failed
+	witnesses := r.driver.calls[len(r.driver.calls)-1:] // use the last operation if no others demonstrate the failure
 	if f := r.driver.violation(); f != nil && len(f.witnesses) > 0 {
 		witnesses = f.witnesses
 	}

@@ -138,12 +138,12 @@ func (t *test) readReplay() error {
 	return validateFaults(r.Schedule, r.Servers, 2*time.Hour)
 }
 
-// secondMix is the scenario name suffix for workloads whose operation generator has changed since
-// release 0.3.
+// secondMix is appended to the scenario name of each workload whose operation generator has changed
+// since release 0.3, so that replay files show which generator they need.
 const secondMix = ", mix 2"
 
-// scenarioName returns a name that encodes every option that affects the operation plan. A replay
-// file is valid only for a test with the same name.
+// scenarioName returns a name that encodes every option that affects which operations the clients
+// issue. A replay file is valid only for a test with the same name.
 func (o *Options) scenarioName() string {
 	name := fmt.Sprintf("%s, %d nodes, %d clients, rate %g, %g s", o.Workload, len(o.Nodes), o.clients(), o.Rate, o.TimeLimit)
 	if defaults := Defaults(); o.KeyCount != defaults.KeyCount || o.MaxTxnLength != defaults.MaxTxnLength || o.MaxWritesPerKey != defaults.MaxWritesPerKey {

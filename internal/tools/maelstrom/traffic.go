@@ -15,8 +15,8 @@ type traffic struct {
 	second   time.Duration // the current second of virtual time
 	inSecond int           // number of messages sent during that second
 
-	// first lists the first deliveries and losses after the first client request, and lost lists
-	// the first lost messages.
+	// first describes the earliest messages delivered or dropped after the first client request,
+	// and lost describes the earliest dropped messages. Both are samples for failure reports.
 	first, lost []string
 	drops       []drop
 }

@@ -44,7 +44,9 @@ func (l *logs) noteSend(key string, offset int64, send *call) {
 	l.highest[key] = max(l.highest[key], offset)
 }
 
-// noteListed records an offset returned in a list_committed_offsets_ok reply.
+// noteListed examines an offset returned in a list_committed_offsets_ok reply. If it is higher than
+// any offset that a client has committed, noteListed records the skipped range for
+// checkCommittedOffsets.
 func (l *logs) noteListed(key string, offset int64, assign *call) {
 	if offset > l.committed[key] {
 		l.jumps = append(l.jumps, jump{key, l.committed[key], offset, assign})
@@ -52,8 +54,8 @@ func (l *logs) noteListed(key string, offset int64, assign *call) {
 }
 
 // checkCommittedOffsets checks that no consumer resumes beyond a record that was never committed.
-// Offsets may be sparse, so a jump is harmless unless the skipped range contains a record at some
-// point in the run.
+// Offsets may be sparse, so a node may report a committed offset that is too high as long as the
+// skipped range never contains a record.
 func (d *driver) checkCommittedOffsets() *finding {
 	for _, j := range d.logs.jumps {
 		for _, r := range d.logs.sends[j.key] {

@@ -178,8 +178,9 @@ func (d *driver) stricterAnomaly(a check.Anomaly, v view) string {
 	return "Maelstrom requires a value to appear only in the very last read, not in every node's final read."
 }
 
-// checkWithoutIgnored determines whether a violation depends on results that Maelstrom ignores, and
-// if so records the reason in f.stricter.
+// checkWithoutIgnored rechecks the history without the results that Maelstrom's own checker
+// ignores, such as late replies. If the violation then disappears, it records in f.stricter why
+// Maelstrom might pass the run.
 func (d *driver) checkWithoutIgnored(f *finding, v view, level string) {
 	var reasons []string
 	for _, c := range slices.Concat(f.witnesses, d.calls) {

@@ -70,8 +70,9 @@ func (d *driver) noteMalformed(q *request, answer *message, problem string, want
 // this check, nodes that reject every request would satisfy all the other guarantees. If faults or
 // chance could explain the failures, the run has no verdict.
 func (d *driver) checkRequests(faults sim.Schedule) *finding {
-	// At least one cas in six succeeds, so the probability that a correct node rejects this many is
-	// below 1 in 100,000.
+	// badLuck is the number of rejected compare-and-set requests that chance cannot explain. At
+	// least one in six should succeed, so a correct node rejects this many with a probability below
+	// 1 in 100,000.
 	const badLuck = 80
 	for _, kind := range slices.Sorted(maps.Keys(d.tallies)) {
 		t := d.tallies[kind]

@@ -18,7 +18,8 @@ var kvWorkload = &workloadSpec{
 
 const (
 	registerValues = 5
-	// operationsPerKey is the number of operations on each client group's first key.
+	// operationsPerKey is the number of operations on the first key that a group of clients uses.
+	// The number doubles with each later key.
 	operationsPerKey = 30
 )
 
@@ -60,8 +61,8 @@ func registerOperations(o *Options, r *rand.Rand) func(int) operation {
 	}
 }
 
-// releasedRegisterOperation generates an operation in the same way as release 0.3. See
-// Options.releasedMix.
+// releasedRegisterOperation generates a random read, write or compare-and-set in the same way as
+// release 0.3, so that replay files from that release still produce the same operations.
 func releasedRegisterOperation(r *rand.Rand, key, a, b int) operation {
 	switch r.IntN(4) {
 	case 0:

@@ -10,9 +10,9 @@ import (
 // distinguishes it from a real cause with an experiment: if the random numbers are varied from the
 // switch onwards, a real cause still makes the test fail more often.
 
-// countCauses returns how many switches at the end of a failing run are confirmed as causes. It
-// stops at the first unconfirmed switch, because the failure then depends on later random numbers,
-// so no earlier switch could pass the experiment.
+// countCauses returns how many of the last forced goroutine switches in a failing run are confirmed
+// to cause the failure. It works backwards and stops at the first unconfirmed switch, because the
+// failure then depends on later random numbers, so no earlier switch could be confirmed.
 func (s *shrinker) countCauses(ctx context.Context, switches []Switch) (causes int, err error) {
 	for i, one := range slices.Backward(switches) {
 		if causes == maxSwitches || s.runs >= 2*s.options.Shrink && causes > 0 {
@@ -27,12 +27,13 @@ func (s *shrinker) countCauses(ctx context.Context, switches []Switch) (causes i
 	return causes, nil
 }
 
-// isCause reports whether the difference between two plans causes the failure. The plans must
-// produce identical runs up to position at.
+// isCause reports whether the scheduling difference between two run configurations causes the
+// failure. It runs both repeatedly, varying the program's random numbers from position at onwards,
+// and compares how often they fail. Both must produce identical runs up to that position.
 func (s *shrinker) isCause(ctx context.Context, at position, failing, other plan) (bool, error) {
 	const (
 		maxSalts    = 16
-		giveUpAfter = 6 // give up after this many salts without a failure
+		giveUpAfter = 6 // give up if the first this many runs of failing all pass
 	)
 	failing.saltFrom = at
 	other.saltFrom = at
@@ -66,14 +67,14 @@ func (s *shrinker) isCause(ctx context.Context, at position, failing, other plan
 	return false, nil
 }
 
-// isClearlyMore reports whether the first of two equally long series of runs has significantly more
-// failures. If both plans are equally likely to fail, isCause has a false positive rate of at most
-// about 5%.
+// isClearlyMore reports whether failures is significantly greater than others, where both are
+// failure counts from the same number of runs. If the two series are equally likely to fail, this
+// threshold limits the false positive rate of isCause to about 5%.
 func isClearlyMore(failures, others int) bool { return failures >= 5+2*others }
 
-// findOrder tries to explain a failure that no forced switch causes. It looks for two goroutines
-// that were runnable at the same time and whose order determines the outcome. It returns nil if it
-// finds no such pair.
+// findOrder tries to explain a failure that was not caused by preempting a goroutine. It looks for
+// two goroutines that were runnable at the same time and whose order determines the outcome. It
+// returns nil if it finds no such pair.
 func (s *shrinker) findOrder(ctx context.Context) (*Switch, error) {
 	p := s.allowing(s.switches)
 	p.trace = traceChoices

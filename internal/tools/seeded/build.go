@@ -29,7 +29,7 @@ type binary struct {
 	tests             []string
 	path              string
 	hash              string // hash of the source code, independent of its location
-	first             string // packages initialised outside the bubble, each enclosed in commas
+	first             string // packages initialised before virtual time starts, each enclosed in commas
 	root              string // source directory of the standard library
 	oldTimers         bool   // the module's go directive selects Go 1.22's asynchronous timer channels
 	goNote            string // non-empty if a different Go toolchain from the user's built the binary

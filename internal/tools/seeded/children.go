@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// childServer tells a run's simulated kernel which binary to execute when the test starts a
-// program. See added/kernel/start.go.txt.
+// childServer answers requests from a test process that is about to start another program, by
+// telling it which instrumented binary to execute instead. See added/kernel/start.go.txt.
 type childServer struct {
 	requests, responses *os.File
 	inherited           []*os.File

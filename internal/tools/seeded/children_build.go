@@ -111,8 +111,8 @@ func (b *childBuilder) buildProgram(ctx context.Context, p program, output strin
 	if err != nil {
 		return err
 	}
-	// Put the added file in the base overlay, which compile uses when it repeats a failed build
-	// with the user's original files.
+	// Put the file that imports the simulated kernel in the base overlay, so that it is still
+	// present if compile repeats a failed build with the user's original files.
 	base := *b.builder
 	base.replace = maps.Clone(b.replace)
 	base.replace[filepath.Join(p.dir, added)], err = b.keep(importKernel("main"))

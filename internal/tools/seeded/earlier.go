@@ -36,7 +36,7 @@ func (s *sweep) compareWithEarlier(t *tally, r *Result) (err error) {
 	return err
 }
 
-// flags returns the options that determine a run, apart from the seed and the allowed switches.
+// flags returns the options that determine a run, apart from the seed and the --switches flag.
 func (t *test) flags() string {
 	o := t.options
 	flags := fmt.Sprintf("%q", []any{t.pattern, o.Skip, o.Tags, o.Arguments, fmt.Sprint(o.Short, o.Race, o.Parallel, o.Timeout)})

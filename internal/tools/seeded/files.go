@@ -60,8 +60,8 @@ func (f *outsideFiles) move(from, to string) {
 		if f.movedOld && (path == to || strings.HasPrefix(path, to+string(filepath.Separator))) {
 			f.isNew[path] = false
 		}
-		// A directory's contents move with it. The rename may fail, so treat them as new only if
-		// the target is new too.
+		// A directory's contents move with it. The rename may fail, so treat the files under the
+		// target as created by this run only if the run also created the target itself.
 		if rest, inside := strings.CutPrefix(path, from+string(filepath.Separator)); inside && f.isNew[to] && !f.movedOld {
 			f.change(filepath.Join(to, rest), !isNew)
 		}

@@ -38,18 +38,18 @@ type Options struct {
 	Race bool
 	Tags string
 	Exec string // command, with optional arguments, through which to run the test binary
-	// Portable uses the same overlay as on macOS and Windows, which does not simulate sockets,
-	// signals or child processes.
+	// Portable builds the tests with the reduced set of runtime patches that macOS and Windows use,
+	// which does not simulate sockets, signals or child processes.
 	Portable bool
 
 	Seed     uint64
 	Seeds    int
 	Shard    shard.Shard
-	Switches string // allowed switches: "" for all, "none", or comma-separated IDs
+	Switches string // forced goroutine switches to allow: "" for all, "none", or comma-separated IDs
 
 	Timeout     time.Duration // limit on each run's virtual time
 	RealTimeout time.Duration
-	Shrink      int // number of runs to spend on shrinking each cause
+	Shrink      int // number of runs to spend on shrinking each kind of failure
 	FailFast    bool
 	AllOutput   bool // show one seed's full output for each test, not just the end of each failure's output
 	Workers     int  // if zero, one worker per core
@@ -131,7 +131,8 @@ func (o Options) countSeeds() int {
 // noSwitches is the --switches value that disables all forced switches.
 const noSwitches = "none"
 
-// parseSwitches parses the value of --switches. A nil result means that all switches are allowed.
+// parseSwitches parses the --switches flag, which lists the IDs of the forced goroutine switches
+// that a run may perform. A nil result means that all of them are allowed.
 func parseSwitches(text string) ([]uint64, error) {
 	if text == "" {
 		return nil, nil
@@ -150,7 +151,8 @@ func parseSwitches(text string) ([]uint64, error) {
 	return ids, nil
 }
 
-// formatSwitches returns the --switches value that allows exactly the given switches.
+// formatSwitches returns the --switches value that makes a run perform only the given forced
+// goroutine switches.
 func formatSwitches(switches []Switch) string {
 	if len(switches) == 0 {
 		return noSwitches

@@ -26,7 +26,7 @@ type output struct {
 	stacks    string // stack traces of all goroutines, after a deadlock or timeout
 	refused   string // unsupported operation that the test attempted
 	switches  []Switch
-	salted    bool     // the program used a random number that the plan's salt had changed
+	salted    bool     // the program used a random number that plan.salt had altered
 	stuck     []waiter // goroutines that were stuck when the test first failed
 	leaked    []waiter
 	passed    bool // the test passed, and the leak check has started

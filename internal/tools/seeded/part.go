@@ -101,8 +101,8 @@ func readParts(paths []string) (first Part, parts map[int]Part, files shard.File
 	return first, parts, files, err
 }
 
-// rank decides which copy of a shard is used if there are duplicates: the highest rank wins. The
-// ranking ensures that a passing copy never hides a failure.
+// rank returns a priority for choosing between duplicate results files for the same shard, of which
+// the highest is used. The order ensures that a passing copy never hides a failure.
 func (p Part) rank() int {
 	switch {
 	case p.Report == nil:
@@ -152,7 +152,8 @@ func (r *Result) add(part *Result) {
 		}
 		known := r.Causes[at]
 		seeds := slices.Sorted(slices.Values(slices.Concat(known.Seeds, c.Seeds)))
-		// choose the example in the same way as tally.add
+		// As in tally.add, use the run with the fewest goroutine switches as the example of this
+		// failure.
 		if cmp.Or(cmp.Compare(c.Switches, known.Switches), cmp.Compare(c.Seed, known.Seed)) < 0 {
 			r.Causes[at] = c
 		}

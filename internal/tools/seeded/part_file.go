@@ -138,7 +138,8 @@ func (p Part) Open(path string) (*PartFile, error) {
 	return f, nil
 }
 
-// checkContinues returns an error unless p can resume from the results file of an earlier attempt.
+// checkContinues returns an error unless the shard p can resume from a results file whose header is
+// earlier. The two must have the same shard number, build and command.
 func (p Part) checkContinues(earlier Part) error {
 	switch {
 	case earlier.Format == "": // the file is new

@@ -8,22 +8,24 @@ import (
 	"time"
 )
 
-// plan contains the parameters that are derived from a seed before its run starts. The runtime
-// makes the remaining random choices.
+// plan contains the parameters for one run of a test, such as its start time and how often
+// goroutines are preempted. They are derived from the seed before the run starts, and the patched
+// Go runtime makes the remaining random choices.
 type plan struct {
 	seed   uint64
 	start  time.Time     // varies by seed, because programs derive their own seeds from the time
-	ranked bool          // schedule goroutines by PCT priority
-	every  uint64        // mean number of points between forced switches or priority changes; zero disables them
-	pause  time.Duration // maximum time for which a switch can pause a goroutine
+	ranked bool          // schedule goroutines by random priority (probabilistic concurrency testing)
+	every  uint64        // mean scheduling points between preemptions or priority changes; zero disables them
+	pause  time.Duration // maximum time for which a preempted goroutine is paused
 	grid   time.Duration // timer expiry times are rounded up to multiples of this value
 
 	allowed []uint64 // IDs of the allowed switches; nil allows all
 	trace   trace
 
-	// These fields are used by the experiments in blame.go.
+	// These fields vary a failing run, so that blame.go can test which scheduling decision caused
+	// the failure.
 	reverseFrom position // from here on, the goroutine that became runnable last runs first
-	saltFrom    position // from here on, the salt changes the program's random numbers
+	saltFrom    position // from here on, the program's random numbers also depend on salt
 	salt        int
 
 	keepsFiles bool // save the files that the test writes
@@ -45,8 +47,9 @@ type position struct {
 	step uint64 // step number within that instant of virtual time
 }
 
-// planOf generates the plan for a seed. Plans vary because no single plan finds every bug: some
-// bugs need many switches close together, while others need a goroutine to run uninterrupted.
+// planOf generates the scheduling parameters for a seed. They vary because no single setting finds
+// every bug: some bugs need many preemptions close together, while others need a goroutine to run
+// uninterrupted.
 func planOf(seed uint64) plan {
 	const day = 24 * 60 * 60
 	r := rand.New(rand.NewPCG(seed, 0))
@@ -65,7 +68,8 @@ func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choic
 // firstPid is the lowest simulated process ID, which is higher than any real process ID.
 const firstPid = 1<<22 + 1
 
-// text encodes the plan in the format that added/testing.go.txt reads.
+// text encodes the run's parameters for the patched testing package, which parses them in
+// added/testing.go.txt.
 func (p plan) text(t *test) []byte {
 	timeout := t.options.Timeout
 	if timeout == 0 { // zero means no limit, as with go test

@@ -56,7 +56,7 @@ type Cause struct {
 	Cause   string   `json:"cause"`
 	Kind    string   `json:"kind"` // Cause with the values that vary between seeds masked
 	Seeds   []uint64 `json:"seeds"`
-	// The remaining fields describe one example seed from the group.
+	// The remaining fields describe one of these seeds, chosen as an example.
 	Seed     uint64        `json:"seed"`
 	Virtual  time.Duration `json:"virtual"`  // virtual duration of the run; zero after a fatal error
 	Switches int           `json:"switches"` // number of forced switches; zero after a fatal error
@@ -70,11 +70,12 @@ type Cause struct {
 	Shrunk     *Shrunk      `json:"shrunk,omitempty"`
 }
 
-// maxShrunk limits the total shrinking effort to the budget for this many causes. More causes than
-// this usually indicate a more basic problem.
+// maxShrunk caps the total number of runs spent on shrinking, as a multiple of the budget for one
+// kind of failure. More kinds of failure than this usually indicate a more basic problem.
 const maxShrunk = 5
 
-// report builds the report for a sweep, rerunning and shrinking one example of each cause.
+// report builds the report for all tests and seeds, rerunning and shrinking one example of each
+// kind of failure.
 func (s *sweep) report(ctx context.Context) (*Report, error) {
 	r := &Report{allOutput: s.AllOutput}
 	runsLeft := maxShrunk * s.Shrink
@@ -125,7 +126,8 @@ func (t *tally) sortGroups() {
 	slices.SortFunc(t.groups, func(a, b *group) int { return mostFrequentFirst(a.seeds, b.seeds) })
 }
 
-// describe returns the information about a group that is available without rerunning its test.
+// describe summarises a group of seeds that failed for the same reason, using only the information
+// that is available without rerunning the test.
 func (g *group) describe() *Cause {
 	run := g.example
 	return &Cause{
@@ -134,14 +136,14 @@ func (g *group) describe() *Cause {
 	}
 }
 
-// mostFrequentFirst orders two causes by descending number of seeds, and then by lowest seed. Both
-// lists must be sorted.
+// mostFrequentFirst compares two kinds of failure, given the sorted lists of seeds on which each
+// occurred. It orders them by descending number of seeds, and then by lowest seed.
 func mostFrequentFirst(a, b []uint64) int {
 	return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a[0], b[0]))
 }
 
-// explain describes a group of failures. It reruns the group's example to confirm the failure and
-// save the test's files, and optionally shrinks it.
+// explain describes a group of seeds that failed for the same reason. It reruns one of the seeds to
+// confirm the failure and save the test's files, and optionally shrinks that run.
 func (s *sweep) explain(ctx context.Context, t *tally, g *group, shrink bool) (*Cause, error) {
 	run := g.example
 	c := g.describe()

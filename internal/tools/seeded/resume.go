@@ -11,9 +11,9 @@ type runID struct {
 	Seed uint64 `json:"seed"`
 }
 
-// savedRun contains the information about a run that a tally needs. It omits the output of
+// savedRun is the summary of a test run that is stored in a results file. It omits the output of
 // failures, which can be megabytes long, and which the report regenerates anyway by rerunning one
-// seed per cause.
+// seed for each kind of failure.
 type savedRun struct {
 	runID
 	Verdict     string        `json:"verdict"`

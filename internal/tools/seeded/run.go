@@ -37,7 +37,7 @@ type outcome struct {
 	// restored indicates that the run was read from a results file, so its output is incomplete.
 	restored bool
 	// kept is the directory that contains the files that the test wrote. It is empty if there were
-	// no files, or if the plan did not request them.
+	// no files, or if the run was not asked to save them.
 	kept    string
 	keepErr error
 }
@@ -118,7 +118,8 @@ func (t *test) runProcess(ctx context.Context, p plan) (*outcome, error) {
 	return o, nil
 }
 
-// command returns the command for a run's process. The caller adds the plan.
+// command returns the command that runs this test in a new process. The caller must also pass the
+// run's seed and scheduling parameters to the process.
 func (t *test) command(ctx context.Context) *exec.Cmd {
 	o := t.options
 	words := slices.Concat(strings.Fields(o.Exec), []string{
@@ -129,7 +130,8 @@ func (t *test) command(ctx context.Context) *exec.Cmd {
 	c.Dir = t.dir
 	c.Env = append(c.Environ(),
 		"QUORUMLAB_FIRST="+t.first, "GOMAXPROCS=1", "GOTRACEBACK=single", "TZ=UTC",
-		// the runtime collects while the test is idle; the limit covers tests that are never idle
+		// The patched runtime collects garbage while the test is idle. The memory limit covers
+		// tests that are never idle.
 		"GOGC=off", "GOMEMLIMIT=2GiB",
 		// the simulated kernel stores integers in pointer variables
 		"GODEBUG="+os.Getenv("GODEBUG")+",asynctimerchan=0,invalidptr=0",

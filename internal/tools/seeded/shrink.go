@@ -15,11 +15,12 @@ type Switch struct {
 	Side      string        `json:"side"`      // "before" or "after" the operation at Place
 	Place     string        `json:"place"`
 	Pause     time.Duration `json:"pause,omitempty"` // how long the goroutine was paused
-	// Overtaker is the start location of the goroutine that was scheduled ahead of this runnable
-	// goroutine. It is empty if this goroutine was preempted instead.
+	// Overtaker is set if the goroutine was runnable but another goroutine was scheduled first, and
+	// is the source location at which that other goroutine was started. It is empty if the
+	// goroutine was preempted instead.
 	Overtaker string `json:"overtaker,omitempty"`
-	// Unconfirmed indicates that the switch has not been shown to cause the failure. It may merely
-	// change later random numbers.
+	// Unconfirmed indicates that this goroutine switch has not been shown to cause the failure. It
+	// may matter only because it changes later random numbers.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
 
 	id   uint64
@@ -28,28 +29,30 @@ type Switch struct {
 
 func (s Switch) position() position { return position{s.At, s.step} }
 
-// Shrunk describes the failing run with the fewest forced switches that the shrinker found.
+// Shrunk describes the result of minimising a failing run, by removing the forced goroutine
+// switches that the failure does not need.
 type Shrunk struct {
 	Before int `json:"before"` // number of switches in the original run
 	Left   int `json:"left"`
-	// Switches lists the remaining switches, or only the last few if there are many.
+	// Switches lists the forced goroutine switches that remain after shrinking, or only the last
+	// few if there are many.
 	Switches []Switch `json:"switches"`
-	// Minimal indicates that the failure needs every remaining switch. If false, a run with fewer
-	// switches may exist.
+	// Minimal indicates that the failure needs every remaining goroutine switch. If false, a
+	// failing run with fewer switches may exist.
 	Minimal bool `json:"minimal"`
 	Runs    int  `json:"runs"`
 	// reproduces the shrunk run; empty if too many switches remain, or none was removed
 	Command string `json:"command,omitempty"`
 	// Order identifies two goroutines whose order determines the outcome. It is set only if no
-	// switch was confirmed as a cause.
+	// preemption was confirmed to cause the failure.
 	Order *Switch `json:"order,omitempty"`
 }
 
-// maxSwitches is the maximum number of switches that a report lists.
+// maxSwitches is the maximum number of forced goroutine switches that a failure report lists.
 const maxSwitches = 8
 
-// shrinker removes switches by delta debugging. Its budget is a number of runs rather than a time
-// limit, so its result is reproducible.
+// shrinker uses delta debugging to remove forced goroutine switches from a failing run. Its budget
+// is a number of runs rather than a time limit, so its result is reproducible.
 type shrinker struct {
 	*test
 	plan     plan
@@ -59,8 +62,8 @@ type shrinker struct {
 	progress func(runs int)
 }
 
-// shrink searches for the switches that a failure needs. It returns nil if the failure does not
-// reproduce with tracing enabled.
+// shrink reruns a failing seed to find which of its forced goroutine switches the failure needs. It
+// returns nil if the failure does not reproduce with tracing enabled.
 func (t *test) shrink(ctx context.Context, p plan, kind cause, progress func(runs int)) (*Shrunk, error) {
 	traced := p
 	traced.trace = traceSwitches
@@ -94,9 +97,9 @@ func (b *binary) shortened(s Switch) Switch {
 	return s
 }
 
-// search removes unnecessary switches, and returns how many of the last remaining switches are
-// confirmed causes. It starts at the end of the run, because removing a switch changes everything
-// that follows.
+// search removes the forced goroutine switches that the failure does not need, and returns how many
+// of the last remaining switches are confirmed to cause it. It starts at the end of the run,
+// because removing a switch changes everything that follows.
 func (s *shrinker) search(ctx context.Context) (minimal bool, causes int, err error) {
 	needed, err := s.bisect(ctx, len(s.switches), func(n int) plan { return s.allowing(s.switches[:n]) })
 	if err != nil {
@@ -111,8 +114,8 @@ func (s *shrinker) search(ctx context.Context) (minimal bool, causes int, err er
 	if err != nil || causes > 0 || len(s.switches) == len(beginning) {
 		return minimal, causes, err
 	}
-	// The smaller run may fail only by chance, and at a different time, so try the larger set of
-	// switches too.
+	// No goroutine switch in the minimised run was confirmed as a cause. That run may fail only by
+	// chance, and at a different time, so also test the switches that we had before minimising.
 	if causes, err = s.countCauses(ctx, beginning); causes > 0 {
 		s.switches = beginning
 		minimal = false
@@ -120,9 +123,9 @@ func (s *shrinker) search(ctx context.Context) (minimal bool, causes int, err er
 	return minimal, causes, err
 }
 
-// bisect performs a binary search over the plans numbered 0 to last, where plan last is known to
-// fail. It returns the number of a failing plan that is either plan 0 or directly follows a plan
-// that does not fail.
+// bisect performs a binary search over the run configurations planAt(0) to planAt(last), of which
+// the last is known to fail. It returns an index whose run fails, and which is either 0 or directly
+// follows an index whose run does not fail.
 func (s *shrinker) bisect(ctx context.Context, last int, planAt func(int) plan) (int, error) {
 	passing, failing := -1, last
 	for next := 0; passing+1 < failing; next = (passing + failing) / 2 {
@@ -139,7 +142,8 @@ func (s *shrinker) bisect(ctx context.Context, last int, planAt func(int) plan) 
 	return failing, nil
 }
 
-// allowing returns a copy of the seed's plan that allows only the given switches.
+// allowing returns the parameters for rerunning the failing seed with only the given goroutine
+// switches enabled.
 func (s *shrinker) allowing(switches []Switch) plan {
 	p := s.plan
 	p.allowed = make([]uint64, len(switches))
@@ -158,8 +162,8 @@ func (s *shrinker) attempt(ctx context.Context, p plan) (*outcome, error) {
 
 func (s *shrinker) fails(run *outcome) bool { return run.cause.kind() == s.kind }
 
-// minimize tries to remove halves of the switches, then quarters, and so on. It reports whether it
-// finished within the budget.
+// minimize tries to remove each half of the failing run's goroutine switches, then each quarter,
+// and so on. It reports whether it finished within the shrinking budget.
 func (s *shrinker) minimize(ctx context.Context) (minimal bool, err error) {
 	for size := (len(s.switches) + 1) / 2; len(s.switches) > 1; {
 		parts := (len(s.switches) + size - 1) / size
@@ -181,8 +185,8 @@ func (s *shrinker) minimize(ctx context.Context) (minimal bool, err error) {
 	return true, nil
 }
 
-// removeOne removes the first chunk of switches that the failure does not need, trying the given
-// number of chunks of the given size.
+// removeOne divides the failing run's goroutine switches into chunks of the given size, and removes
+// the first chunk that the failure does not need. It tries only the first parts chunks.
 func (s *shrinker) removeOne(ctx context.Context, size, parts int) (removed bool, err error) {
 	type attempt struct {
 		part int

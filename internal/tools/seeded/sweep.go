@@ -51,7 +51,8 @@ func (s *sweep) runAndReport(ctx context.Context) (*Report, error) {
 	return s.report(ctx)
 }
 
-// buildTests returns an empty tally for each test that the options select.
+// buildTests compiles the test binaries, and returns an empty result accumulator for each test that
+// the options select.
 func buildTests(ctx context.Context, o Options, work string) (all []*tally, err error) {
 	// Both filters have already been validated.
 	run, _ := parseFilter("run", o.Run)
@@ -107,7 +108,7 @@ type tally struct {
 	keepErr         error  // error from saving the files of a failed run
 }
 
-// group contains the runs of a test that share the same cause.
+// group contains the seeds of a test that failed, or had no verdict, for the same reason.
 type group struct {
 	seeds   []uint64
 	example *outcome
@@ -223,7 +224,8 @@ func (t *tally) add(run *outcome) {
 	}
 	g := t.groups[at]
 	g.seeds = append(g.seeds, run.seed)
-	// Prefer the run with fewer switches, which is easier to shrink and to understand.
+	// As the example of this failure, prefer the run with fewer forced goroutine switches, which is
+	// easier to shrink and to understand.
 	if cmp.Or(cmp.Compare(run.switchCount, g.example.switchCount), cmp.Compare(run.seed, g.example.seed)) < 0 {
 		g.example = run
 	}

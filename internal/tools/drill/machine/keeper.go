@@ -16,7 +16,8 @@ type keeper struct {
 	ended  chan struct{}
 }
 
-// Keep executes the orders sent by a [Machine] until the input is closed. The calling process must
+// Keep is the main function of the process that supervises one server. It executes the commands
+// sent by a [Machine], such as start and kill, until its input is closed. The calling process must
 // do nothing else.
 func Keep(orders io.Reader, responses io.Writer) error {
 	in, out := json.NewDecoder(orders), json.NewEncoder(responses)
@@ -131,6 +132,8 @@ func (k *keeper) close() {
 	k.kill()
 	k.disk.close()
 	if !k.KeepFiles {
-		_ = os.RemoveAll(k.Root) // This may fail while other servers are writing, but the last keeper will succeed.
+		// This may fail while other servers are writing, but the last supervisor to exit will
+		// succeed.
+		_ = os.RemoveAll(k.Root)
 	}
 }

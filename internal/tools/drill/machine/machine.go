@@ -23,15 +23,15 @@ import (
 	"time"
 )
 
-// Command is the subcommand that starts a keeper. When invoked with this argument, the program must
-// call [Keep].
+// Command is the subcommand that starts the process that supervises one server. When invoked with
+// this argument, the program must call [Keep].
 const Command = "keeper"
 
-// Marker is the prefix of every message body. Disks and relays search for it to distinguish
-// messages from logs and heartbeats.
+// Marker is the prefix of every test message's body. The FUSE file system and the network relays
+// search for it to count test messages, as opposed to the broker's logs and heartbeats.
 const Marker = "drill message "
 
-// Isolation specifies how a keeper creates its Linux namespaces.
+// Isolation specifies how the process that supervises a server creates its Linux namespaces.
 type Isolation int
 
 const (
@@ -60,7 +60,7 @@ func (c Config) Data() string { return filepath.Join(c.Dir(), "data") }
 // Log returns the path of the file that collects the server's output across restarts.
 func (c Config) Log() string { return filepath.Join(c.Dir(), "log") }
 
-// Order is a command for a keeper.
+// Order is a command, such as start or kill, for the process that supervises a server.
 type Order int
 
 const (
@@ -80,7 +80,7 @@ type request struct {
 	Peers []string
 }
 
-// Status is a keeper's response to an order.
+// Status is the response to an [Order] from the process that supervises a server.
 type Status struct {
 	Error     string
 	Ended     string         // exit status, if the server exited on its own
@@ -96,7 +96,7 @@ type Forgotten struct {
 	Names  int // file creations, renames and removals
 }
 
-// Machine is a handle to a running keeper process. It executes one order at a time.
+// Machine is a handle to the process that supervises one server. It executes one [Order] at a time.
 type Machine struct {
 	Config
 	keeper    *exec.Cmd
@@ -105,7 +105,8 @@ type Machine struct {
 	stderr    bytes.Buffer
 }
 
-// New starts a keeper process. The server does not run until the keeper receives the [Start] order.
+// New starts the supervisor process for one server. The server itself does not run until the
+// supervisor receives the [Start] order.
 func New(c Config) (*Machine, error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -131,11 +132,11 @@ func New(c Config) (*Machine, error) {
 	return m, nil
 }
 
-// Do sends an order to the keeper and waits for it to complete.
+// Do sends a command to the server's supervisor process and waits for the command to complete.
 func (m *Machine) Do(o Order, peers ...string) (Status, error) { return m.roundTrip(request{o, peers}) }
 
 func (m *Machine) roundTrip(payload any) (s Status, err error) {
-	// An order can exceed this timeout only if FUSE or a disk is hung.
+	// A command to the supervisor can exceed this timeout only if FUSE or a disk is hung.
 	defer time.AfterFunc(2*time.Minute, func() { _ = m.keeper.Process.Kill() }).Stop()
 	if json.NewEncoder(m.orders).Encode(payload) != nil || m.responses.Decode(&s) != nil {
 		m.Close()
@@ -147,7 +148,7 @@ func (m *Machine) roundTrip(payload any) (s Status, err error) {
 	return s, nil
 }
 
-// Close stops the keeper and its server, and waits for both to exit.
+// Close stops the server and its supervisor process, and waits for both to exit.
 func (m *Machine) Close() {
 	_ = m.orders.Close()
 	_ = m.keeper.Wait()

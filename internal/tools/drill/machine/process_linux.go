@@ -13,8 +13,9 @@ import (
 // isolations lists the isolation modes in order of preference.
 var isolations = []Isolation{Privileged, AsUser}
 
-// keeperAttributes returns the process attributes for a keeper. The keeper runs in its own process
-// group, so that it can still clean up if the drill's process group is killed.
+// keeperAttributes returns the process attributes for a server's supervisor. The supervisor runs in
+// its own process group, so that it can still clean up if the main program's process group is
+// killed.
 func keeperAttributes(i Isolation) *syscall.SysProcAttr {
 	a := &syscall.SysProcAttr{Setpgid: true}
 	if i != Shared {
@@ -33,8 +34,8 @@ func serverAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 
-// enter sets up the keeper's new namespaces. Without namespaces, it makes the keeper a subreaper,
-// so that the keeper still inherits the server's orphans.
+// enter sets up the new namespaces of a server's supervisor process. Without namespaces, it makes
+// the supervisor a subreaper, so that it still inherits the server's orphaned processes.
 func enter(i Isolation) error {
 	if i == Shared {
 		return unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
@@ -61,7 +62,8 @@ func enter(i Isolation) error {
 	return unix.IoctlIfreq(socket, unix.SIOCSIFFLAGS, lo)
 }
 
-// processTree returns the PID arguments for kill(2) that cover all of the keeper's descendants.
+// processTree returns the PID arguments for kill(2) that cover all descendants of this supervisor
+// process.
 func processTree(server int) []int {
 	if os.Getpid() == 1 {
 		return []int{-1} // all other processes in this PID namespace

@@ -10,9 +10,9 @@ import (
 
 var errNoPause error
 
-// surviveSignals catches termination signals meant for the drill, so that the keeper survives to
-// clean up. We cannot ignore the signals instead, because the server would inherit that
-// disposition.
+// surviveSignals catches termination signals meant for the main program, so that this supervisor
+// process survives to clean up its server. We cannot ignore the signals instead, because the server
+// would inherit that disposition.
 func surviveSignals() {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
 }
@@ -25,8 +25,8 @@ func signalAll(server *os.Process, o Order) {
 	}
 }
 
-// reapOrphan waits for an orphaned process that the keeper has inherited, and reports whether there
-// was such a process.
+// reapOrphan waits for an orphaned descendant of the server that this process has inherited, and
+// reports whether there was such a descendant.
 func reapOrphan() bool {
 	_, err := syscall.Wait4(-1, nil, 0, nil)
 	return err != syscall.ECHILD

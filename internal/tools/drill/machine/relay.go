@@ -13,10 +13,10 @@ import (
 )
 
 // Isolated machines have separate networks but share a file system, so we relay traffic through one
-// Unix socket per port. The keeper that owns a port forwards that socket to its server. Every other
-// keeper listens on the same port in its own network namespace and forwards connections to the
-// socket. As a result, all servers can use 127.0.0.1, and the originating keeper knows both ends of
-// each connection.
+// Unix socket per port. The supervisor of the server that owns a port forwards that socket to its
+// server. Every other supervisor listens on the same port in its own network namespace and forwards
+// connections to the socket. As a result, all servers can use 127.0.0.1, and the originating
+// supervisor knows both ends of each connection.
 
 func (c Config) socket(port int) string { return filepath.Join(c.Root, fmt.Sprint(port, ".sock")) }
 

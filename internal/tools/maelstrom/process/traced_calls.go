@@ -79,7 +79,7 @@ func (p *traced) call(t *thread) {
 		t.wait = wait{waiting: true, deadline: p.now + clockCost + spinDelay(t.yields-free), expire: t.succeed, held: true}
 	case unix.SYS_SCHED_GETAFFINITY: // report the same CPUs on every machine
 		set := make([]byte, min(max(b, 1), 1024))
-		if t.isGo { // Go makes progress on one CPU, with half as many ptrace stops
+		if t.isGo { // Go programs work with one CPU, which halves the number of ptrace stops
 			set[0] = 0b1
 		} else {
 			set[0] = 0b11
@@ -93,8 +93,9 @@ func (p *traced) call(t *thread) {
 	default:
 		p.callOnProcesses(t, a, b, c, d)
 	}
-	// Go's scheduler blocks only in these calls, so any other blocking call must come from a
-	// goroutine.
+	// Go's scheduler blocks only in futex, epoll_pwait, nanosleep and sched_yield. Any other
+	// blocking call must come from a goroutine, so Go's sysmon thread must run to hand off its
+	// processor.
 	if call := t.regs.Orig_rax; t.waiting && call != unix.SYS_FUTEX && call != unix.SYS_EPOLL_PWAIT && call != unix.SYS_NANOSLEEP && call != unix.SYS_SCHED_YIELD {
 		p.needMonitor(t)
 	}

@@ -47,7 +47,8 @@ func (p *traced) prepareImage(t *thread) {
 			p.err = fmt.Errorf("tracing: replacing the clock: %w", err)
 		}
 	}
-	// With a non-blocking input, Go waits in epoll and its monitor thread sleeps. That halves the stops.
+	// Make standard input non-blocking for Go programs, which then wait in epoll while their sysmon
+	// thread sleeps. That halves the number of ptrace stops.
 	t.isGo = isGoProgram(t.pid)
 	if t.isGo != p.nonblocking {
 		p.nonblocking = t.isGo
@@ -68,7 +69,8 @@ func (t *thread) replaceVDSO(base uint64) error {
 	systemCall := func(number uint32) []byte { return append(le.AppendUint32([]byte{0xb8}, number), 0x0f, 0x05, 0xc3) }
 	replacements := map[string][]byte{
 		"__vdso_clock_gettime": append(le.AppendUint64([]byte{0x48, 0xb9}, t.clock), // mov rcx, clock
-			0x83, 0xff, unix.CLOCK_PROCESS_CPUTIME_ID, 0x74, 0x07, // reading this clock is free; see readClock
+			// do not advance the clock for CPU time reads; see readClock
+			0x83, 0xff, unix.CLOCK_PROCESS_CPUTIME_ID, 0x74, 0x07,
 			0x48, 0x81, 0x01, byte(clockCost&0xff), byte(clockCost>>8), 0, 0, // add [rcx], clockCost
 			0x48, 0x8b, 0x01, 0x31, 0xd2, 0xb9, 0x00, 0xca, 0x9a, 0x3b, 0x48, 0xf7, 0xf1, // [rcx] / 1e9
 			0x48, 0x89, 0x06, 0x48, 0x89, 0x56, 0x08, 0x31, 0xc0, 0xc3), // store seconds and nanoseconds, and return 0

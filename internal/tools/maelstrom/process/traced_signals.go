@@ -168,7 +168,8 @@ func (p *traced) interrupt(pid int) {
 		}
 		taken[t.pid] |= masks["ShdPnd"] & wanted
 		left, timed := max(t.deadline-p.now, 0), t.expire != nil
-		// Calls that cannot time out are executed for real, and the kernel interrupts them.
+		// A call that has no timeout is now executed for real, and the kernel interrupts it. For
+		// calls with a timeout, we emulate the EINTR result.
 		t.wake()
 		if timed && call != unix.SYS_RT_SIGTIMEDWAIT {
 			if call == unix.SYS_NANOSLEEP {

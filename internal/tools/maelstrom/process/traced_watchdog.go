@@ -58,13 +58,15 @@ func (o *output) take() (stdout, stderr []byte) {
 // usage tracks a program's CPU time. It is guarded by the watchdog's mutex.
 type usage struct {
 	threads map[int64]time.Duration // CPU time of each thread at the last check
-	// excess is the CPU time that the program has used beyond the elapsed virtual time and the
-	// credit for its messages. It accumulates across steps because an infinite loop can span many
-	// steps, for example if the runtime blocks briefly for each garbage collection.
+	// excess is the CPU time that counts towards the infinite loop limit: the time used beyond the
+	// elapsed virtual time and an allowance for each message printed. It accumulates across steps
+	// because an infinite loop can span many steps, for example if the runtime blocks briefly for
+	// each garbage collection.
 	excess time.Duration
 }
 
-// messagesPerLimit determines the CPU credit for output. Each step that prints a message earns
+// messagesPerLimit determines how much extra CPU time a program may use, before it is considered
+// stuck, for doing visible work. Each step in which it prints a message earns
 // StepLimit/messagesPerLimit.
 const messagesPerLimit = 100
 
@@ -110,7 +112,8 @@ func (w *watchdog) begin(p *traced) {
 	w.err = nil
 }
 
-// credit reduces a program's excess CPU time by d, but not below zero.
+// credit subtracts d from the CPU time that counts towards declaring a program stuck in a loop. The
+// result is never negative.
 func (w *watchdog) credit(p *traced, d time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -137,8 +140,9 @@ func (w *watchdog) check() {
 	state, cpu := threadState(tid)
 	used := &w.program.usage
 	if last, seen := used.threads[tid]; seen && cpu > last {
-		// Cap the increment, because CPU time used in earlier steps since the last check may
-		// already have been covered by credit.
+		// Cap the CPU time that we count towards the infinite loop limit. Some of the time since
+		// the last check may have been used in earlier steps, which have already been credited for
+		// making progress.
 		used.excess += min(cpu-last, 5*checkInterval)
 		w.asleep = 0
 	}
