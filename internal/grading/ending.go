@@ -12,13 +12,14 @@ import (
 	"quorumlab/internal/grading/ending"
 )
 
-// Guard runs call, which invokes the student's code in a goroutine other than the part's. If that
-// code calls runtime.Goexit, Guard terminates the process so that [Test] can report the line.
+// Guard runs call, which invokes the student's code in a goroutine other than the one running
+// [Part.Try]. If that code calls runtime.Goexit, Guard terminates the process so that [Test] can
+// report the line.
 func Guard(call func()) { ending.Guard(call) }
 
-// RunGo runs a go subcommand in dir, for a part that tests the student's code in another program.
-// The replaced map is an overlay from file paths to the contents that the go command should use. If
-// the student's code terminates the program, the error identifies the line.
+// RunGo runs a go subcommand in dir, so that a grader can test the student's code as part of
+// another program. The replaced map is an overlay from file paths to the contents that the go
+// command should use. If the student's code terminates the program, the error identifies the line.
 func RunGo(dir string, replaced map[string]string, command string, arguments ...string) error {
 	tempDir, err := os.MkdirTemp("", "quorumlab-")
 	if err != nil {

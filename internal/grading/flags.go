@@ -20,8 +20,9 @@ var (
 	results      string
 )
 
-// journal records the outcome of each grading attempt. It is nil unless this process is a worker
-// started by package supervisor.
+// journal records the outcome of each test function, so that grading can resume if the student's
+// code terminates the process. It is nil unless this process is a worker started by package
+// supervisor.
 var journal *supervisor.Journal
 
 var gradeFlag = regexp.MustCompile(`^--?grade(=(?i:1|t|true))?$`)

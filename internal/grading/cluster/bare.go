@@ -6,8 +6,8 @@ import (
 	"quorumlab/sim"
 )
 
-// seedsPerBareRun controls the number of extra runs with bare quorums: a stage performs one for
-// every seedsPerBareRun regular seeds.
+// seedsPerBareRun controls how many extra runs deliver each broadcast to only a minimal quorum: a
+// stage performs one such run for every seedsPerBareRun regular seeds.
 const seedsPerBareRun = 20
 
 // withBareQuorums returns a copy of the stage with a different fault schedule. Broadcasts reach

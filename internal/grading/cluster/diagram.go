@@ -12,8 +12,9 @@ import (
 	"quorumlab/node"
 )
 
-// The player cannot display a steered run, because such a run has no realistic timing and no fault
-// schedule. Its page shows a space-time diagram instead, with one row per step.
+// When the grader schedules every message and timeout itself (see package steer), the run has no
+// realistic timing and no fault schedule, so the browser-based player cannot display it. Its HTML
+// page shows a space-time diagram instead, with one row per step.
 
 //go:embed diagram.html
 var diagramPage string

@@ -63,8 +63,9 @@ func (e *Exercise) searcher(scenario lab.Scenario, s *Stage, newServer Maker, w 
 	return searcher{scenario, func() lab.Protocol { return e.protocol(s, newServer, w) }, s}
 }
 
-// explain returns the failure report for f, a run that ends at its first incorrect step. The effect
-// argument is the run whose violation cost the points, or nil if the report is only a warning.
+// explain returns the failure report for f, a run that ends at the first step in which the
+// student's server breaks a rule. The effect argument is the run whose violated guarantee cost the
+// student points, or nil if the report is only a warning.
 func (e *Exercise) explain(f, effect *failedRun) string {
 	description, details, _ := strings.Cut(f.description, "\n")
 	r := report{summary: description, rule: e.rule(f.rule)}
@@ -122,10 +123,10 @@ func (e *Exercise) first(stage string, newServer Maker, seeds int, w watching) (
 	panic("unknown stage " + stage)
 }
 
-// FirstLoss returns the first stage in which a server is found to lose points, the violated
-// guarantee, and the percentage of the stage's runs needed to find the violation. It performs only
-// the given percentage of each stage's runs, and produces no report. The stage result is "" if no
-// points are lost.
+// FirstLoss grades a server without producing a report. It returns the first stage of the exercise
+// that the server is found to fail, the violated guarantee, and the percentage of the stage's runs
+// needed to find the violation. It performs only the given percentage of each stage's runs. The
+// stage result is "" if every stage passes.
 func (e *Exercise) FirstLoss(newServer Maker, percent int) (stage, rule string, after float64) {
 	probes := steer.Probes{}
 	var adapted []*Stage

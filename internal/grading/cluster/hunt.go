@@ -38,8 +38,9 @@ func (s searcher) searchAfter(passed, seeds int) *failedRun {
 	return first
 }
 
-// rerun repeats a failing run that was found by a different searcher. Because s may check
-// additional rules, the run may now fail earlier and with a different violation.
+// rerun repeats the seed of a failing run with the checks that s enables. These may include rules
+// that the original run did not check, so the run may now fail earlier and with a different
+// violation.
 func (s searcher) rerun(f *failedRun) *failedRun {
 	r := lab.Run(s.scenario, s.student(), f.run.Seed)
 	if broken := s.stage.verdict(r); broken != nil {

@@ -16,8 +16,8 @@ const (
 	minFolded       = 4
 )
 
-// line is one line of a condensed timeline. It describes a step, and lists any other servers on
-// which the following steps had the same effect.
+// line is one line of the abridged timeline in a failure report. It describes a step on one server,
+// and lists any other servers that made the same state change in the following steps.
 type line struct {
 	number int
 	steer.Step
@@ -46,8 +46,9 @@ func listSteps(s steer.Story) string {
 	return b.String()
 }
 
-// shorten omits minor steps and merges consecutive steps that have the same effect. The incorrect
-// step and the final step are always kept in full.
+// shorten abridges the timeline of a failing run. It omits minor steps, such as granting a vote,
+// and merges consecutive steps that make the same state change. The step that breaks a rule and the
+// final step are always kept in full.
 func shorten(s steer.Story) (lines []line) {
 	for i, step := range s.Steps {
 		last := len(lines) - 1
@@ -79,12 +80,13 @@ func (l line) text() string {
 	return text
 }
 
-// details matches the text to ignore when comparing lines: bracketed lists, and all numbers except
-// those in server names.
+// details matches the text to ignore when looking for repetitive lines in a timeline: bracketed
+// lists, and all numbers except those in server names.
 var details = regexp.MustCompile(`\[.*\]|\bC?\d+`)
 
-// repetitions reports, for each line, whether it matches a recent line apart from lists and
-// numbers. The incorrect step and the final step are never treated as repetitions.
+// repetitions reports, for each line of a long timeline, whether the line repeats a recent line
+// apart from lists and numbers. The step that breaks a rule and the final step are never treated as
+// repetitions.
 func repetitions(lines []line, wrongStep int) []bool {
 	repeats := make([]bool, len(lines))
 	if len(lines) <= maxListingLines {

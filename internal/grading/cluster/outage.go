@@ -41,8 +41,9 @@ func (m Messages) SnapshotIsNeeded(r *rand.Rand) sim.Schedule {
 	}
 }
 
-// outageOf returns the time from which the long outage is the only active fault. The ok result is
-// false if faults does not include a long outage.
+// outageOf looks in faults for the outage that stops one server for a long time, and returns the
+// time from which that outage is the only active fault. The ok result is false if there is no such
+// outage.
 func outageOf(faults []sim.Fault) (alone time.Duration, ok bool) {
 	for _, f := range faults {
 		start, end := f.Window()
@@ -55,7 +56,8 @@ func outageOf(faults []sim.Fault) (alone time.Duration, ok bool) {
 	return alone, ok
 }
 
-// majoritySuffices checks that the remaining servers make progress during a long outage.
+// majoritySuffices checks that the remaining servers keep making progress while one server is
+// stopped for a long time.
 func (s *Stage) majoritySuffices(r *lab.Result) *failure {
 	start, ok := outageOf(r.Faults)
 	if !ok || r.Length < outageEnd || r.Failure.Judge == lab.Outside {

@@ -72,7 +72,7 @@ type checker struct {
 	stage    *Stage
 	judge    Judge
 	steps    steps.Watcher // nil if individual steps are not checked
-	long     bool          // whether this is a long steered run, with large backlogs
+	long     bool          // whether the run builds up large log backlogs; see package steer
 	calls    int
 	servers  []*Server
 	applied  []string // commands in the order in which they were first applied

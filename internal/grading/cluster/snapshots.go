@@ -2,8 +2,8 @@ package cluster
 
 import "quorumlab/internal/grading/steer"
 
-// adapt probes how often the student's server takes snapshots. If the server takes them less often
-// than the stage suggests, the returned stage records the actual threshold.
+// adapt measures how often the student's server takes snapshots. If the server takes them less
+// often than s suggests, adapt returns a copy of s that records the measured threshold.
 func (e *Exercise) adapt(s *Stage, newServer Maker) *Stage {
 	if s.Snapshots == 0 {
 		return s
@@ -20,8 +20,8 @@ func (e *Exercise) adapt(s *Stage, newServer Maker) *Stage {
 func (c *checker) checkCompaction(s *Server) error {
 	every := max(c.stage.Snapshots, c.stage.ownSnapshots.Entries)
 	if c.stage.ownSnapshots.Padding > 0 {
-		// The threshold is in bytes, so a snapshot requires many more short commands than the probe
-		// used.
+		// The server's snapshot threshold is in bytes and was measured with padded commands, so it
+		// takes many more ordinary, short commands to trigger a snapshot.
 		every = steer.LargestLimit
 	}
 	if c.long || every == 0 || s.Now.Applied+1 <= s.Now.First+2*uint64(every) {

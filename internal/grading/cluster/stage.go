@@ -23,7 +23,7 @@ type Stage struct {
 	Points  int
 	Asks    string // one-sentence description of the task
 	Seeds   int    // number of simulated runs with random delays
-	Steered int    // number of steered steps per seed
+	Steered int    // steps that package steer may take for each of the Seeds
 
 	Clients   Clients
 	Leader    bool // whether the cluster must elect and keep a stable leader
@@ -32,8 +32,8 @@ type Stage struct {
 	Snapshots int  // log entries between snapshots; zero disables snapshots
 	Faults    []Fault
 	Plots     []Plot
-	Outage    Plot         // optional long outage used in some runs; see outage.go
-	Simple    Plot         // optional schedule for the simple cases, worth half the points
+	Outage    Plot         // optional schedule that stops one server for a long time; see outage.go
+	Simple    Plot         // optional easier fault schedule; passing it earns half the points
 	Judge     func() Judge // creates a checker for each run
 	// Steps, if non-nil, creates a Watcher that finds the first incorrect step in a failing run.
 	Steps func(progress bool) Watcher
@@ -122,7 +122,8 @@ func (s *Stage) randomSchedule(r *rand.Rand) (schedule sim.Schedule) {
 	return schedule
 }
 
-// watching specifies which per-step rules a run checks.
+// watching specifies which of the paper's rules a run checks after each handler call: none, only
+// the safety rules, or all of them.
 type watching int
 
 const (
@@ -131,8 +132,8 @@ const (
 	allSteps
 )
 
-// blamable returns the per-step rules that could explain a violation of the given guarantee.
-// Liveness rules are included only if the guarantee concerns liveness.
+// blamable selects which of the paper's rules to check at each step when looking for the cause of a
+// violated guarantee. Liveness rules are included only if the guarantee concerns liveness.
 func blamable(guarantee string) watching {
 	if slices.Contains([]string{LeaderLasts, LeaderIsElected, ServiceResumes, LeftBehind, majoritySuffices, steps.ValueIsChosen, messagesWithoutEnd}, guarantee) {
 		return allSteps
@@ -167,9 +168,10 @@ type runChecker struct {
 	*checker
 }
 
-// JudgesRecovery prevents package lab from repeating each run with a longer duration, which would
-// double the grading time. The extra run is unnecessary because a stage's runs continue past
-// Settle, and its steered runs check that every server catches up.
+// JudgesRecovery tells package lab that the grader checks recovery from faults itself. Otherwise
+// lab would repeat each run with a longer duration, doubling the grading time. A stage's runs
+// already continue well past their last fault, and package steer checks that every server catches
+// up.
 func (*runChecker) JudgesRecovery() {}
 
 // Check implements lab.Invariants.

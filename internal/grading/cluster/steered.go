@@ -14,7 +14,8 @@ import (
 	"quorumlab/node"
 )
 
-// system returns the configuration for a stage's steered runs.
+// system configures package steer, which chooses every message delivery and timeout itself, to test
+// the student's server on one stage.
 func (e *Exercise) system(s *Stage, newServer Maker, probes steer.Probes) *steer.System {
 	return &steer.System{
 		New: func(servers []node.ID, snapshotEvery int, watched, long bool) steer.Cluster {
@@ -57,12 +58,12 @@ func (s steered) Forbidden() *node.Violation {
 	return v
 }
 
-// maxMemory is the heap limit for steered runs. It is twice the combined memory use of the largest
-// concurrent runs.
+// maxMemory is the heap limit while package steer runs the student's servers. It is twice the
+// combined memory use of the largest concurrent runs.
 const maxMemory = 2 << 30
 
-// watched calls run under a watchdog. It abandons the call and returns an error if the steered runs
-// stop making progress or exceed maxMemory.
+// watched calls run, a search by package steer, under a watchdog. It abandons the call and returns
+// an error if the search stops making progress or its heap exceeds maxMemory.
 func watched(run func()) error {
 	ending, err := watchdog.Run(run, 20*time.Millisecond, steer.Progress, func(_ uint64, idle time.Duration) error {
 		switch {

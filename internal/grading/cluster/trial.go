@@ -21,13 +21,14 @@ type trial struct {
 	newServer Maker
 
 	reported  map[string]bool // rules already reported to the student; shared by all stages
-	probes    steer.Probes    // probe results; shared by all stages
+	probes    steer.Probes    // measured batch size limits of the solution; shared by all stages
 	forbidden *steer.Finding  // first steered run that deviated from the paper, or nil
 }
 
 const (
-	// firstSeeds is the number of simulated runs performed before the steered runs. They come first
-	// because a failure in the simulator can be shown in the player.
+	// firstSeeds is the number of ordinary simulator runs performed before package steer searches
+	// for rare interleavings. They come first because only a simulator failure can be shown in the
+	// browser-based player.
 	firstSeeds   = 100
 	simpleSeeds  = 20
 	watchedSeeds = 50 // number of seeds searched for a warning
@@ -51,8 +52,9 @@ func (t *trial) try() error {
 	return t.simulate(t.stage.withBareQuorums(), 0, seeds/seedsPerBareRun)
 }
 
-// trySimple runs the stage with its Simple plot. It does not shrink a failing run, because the
-// student should first fix the failure that try reported.
+// trySimple runs the stage with only its easier fault schedule, [Stage.Simple], which is worth half
+// the points. It does not shrink a failing run, because the student should first fix the failure
+// that try reported.
 func (t *trial) trySimple() error {
 	if err := t.adaptStage(); err != nil {
 		return err
@@ -119,7 +121,8 @@ func (t *trial) counterexample(text string, write func(page string) error) *grad
 	return shown
 }
 
-// steer performs steered runs with the given step budget, and reports the first violated guarantee.
+// steer searches for a violated guarantee by choosing every message delivery and timeout itself,
+// within the given budget of steps. The error contains the report for the first violation found.
 func (t *trial) steer(steps int) error {
 	var found steer.Result
 	var story steer.Story
@@ -152,8 +155,8 @@ func (t *trial) warn() (text string) {
 	if len(t.reported) > 0 { // the search would only find the same step again
 		return ""
 	}
-	// The timer rules hold only if timers fire on time, so steered runs skip them. Check them in
-	// the simulator instead.
+	// The paper's timer rules hold only if timers fire on time. Package steer delays timers and so
+	// skips those rules, which we check in the simulator instead.
 	var f *failedRun
 	err := t.guarded(t.stage, func(scenario lab.Scenario) {
 		h := t.searcher(scenario, t.stage, t.newServer, allSteps)
@@ -171,8 +174,8 @@ func (t *trial) warn() (text string) {
 
 const warningFooter = "This step deviates from the paper, but it cost no points because it did not lead to a violation in any run. Make sure that you understand why it is safe.\n"
 
-// explainSteered returns the failure report for a steered run. It attributes the failure to the
-// first step that deviates from the paper, if there is one.
+// explainSteered returns the failure report for a run that package steer found. It attributes the
+// failure to the first step that deviates from the protocol's paper, if there is one.
 func (t *trial) explainSteered(s steer.Story) string {
 	first := cmp.Or(s.Forbidden, s.Broken)
 	t.reported[first.Invariant] = true

@@ -36,8 +36,8 @@ func (e *editor) replace(n ast.Node, code, name string) {
 	e.edits = append(e.edits, edit{n.Pos(), n.End(), code, name})
 }
 
-// change adds an edit that replaces the expression n with code. The mutant's name uses shown in
-// place of the actual code.
+// change records a mutation that replaces the expression n with code. The shown argument is a
+// readable form of code, which appears in the mutant's name.
 func (e *editor) change(n ast.Node, code, shown string) {
 	e.replace(n, code, e.brief(n)+" => "+shown)
 }

@@ -106,8 +106,8 @@ func after(block *ast.BlockStmt, code string) edit {
 	return edit{from: block.Lbrace + 1, to: block.Lbrace + 1, code: "\n" + code}
 }
 
-// forward returns source code that calls the copy of f with the given name suffix, and then
-// returns.
+// forward returns Go statements that make the function f delegate to one of its mutated copies and
+// then return. The copy's name is the name of f followed by suffix.
 func forward(f *ast.FuncDecl, suffix string) string {
 	var arguments []string
 	for _, field := range f.Type.Params.List {

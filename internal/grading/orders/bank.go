@@ -11,8 +11,8 @@ import (
 	"quorumlab/sim"
 )
 
-// slowCharge is the duration of each Charge call for a slow order. It is just below the 10-second
-// limit that package shop documents.
+// slowCharge is how long the simulated bank takes to charge an order that is marked as slow. It is
+// just below the 10-second limit that package shop documents.
 const slowCharge = 9500 * time.Millisecond
 
 // bank is the simulated server that processes charges.
@@ -22,8 +22,8 @@ type bank struct {
 	env  node.Env
 	keys map[string]*order // idempotency keys of successful charges
 
-	// working holds the slow charges in progress. It is indexed by client number, which also serves
-	// as the timer ID.
+	// working holds the slow Charge requests that the bank has not yet completed. It is indexed by
+	// the caller's client number, which also serves as the timer ID.
 	working [8]request
 	late    []request
 }

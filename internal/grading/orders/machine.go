@@ -77,7 +77,8 @@ func (m *machine) begin() {
 		m.crash("%s %s.", m.name, m.call.reason)
 		return
 	case next, receive:
-		// These calls do not know their order until they return, so any fault is injected then.
+		// We learn which customer order these calls concern only when they return, so any fault is
+		// injected then.
 	default:
 		m.faultKind = m.run.injectFault(m.call.operation, m.call.order.ID)
 	}

@@ -10,7 +10,7 @@ import (
 	"quorumlab/sim"
 )
 
-// These are the IDs of the diagram's boxes, other than those of the producer and the consumers.
+// These constants identify the boxes that represent the two queues and the bank in a run's diagram.
 const (
 	queueBox = "queue " + ordersQueue
 	deadBox  = "queue " + deadQueue
@@ -73,14 +73,15 @@ func (r *run) Narrate(b *picture.Board) picture.Narrator {
 	return silent{}
 }
 
-// silent is a no-op picture.Narrator. The handlers record their own steps, so there is nothing for
-// it to observe.
+// silent is a no-op picture.Narrator. The simulated machines add their own steps to the diagram's
+// timeline, so there is nothing for a narrator to observe.
 type silent struct{}
 
 func (silent) Observe(*sim.Event)         {}
 func (silent) Look(node.ID, node.Handler) {}
 
-// contents returns the items that are currently in each box of the diagram.
+// contents returns the orders that each machine, each queue and the bank currently hold, for
+// display in the run's diagram.
 func (r *run) contents() []picture.Part {
 	var parts []picture.Part
 	for _, o := range r.orders {

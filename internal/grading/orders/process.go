@@ -85,8 +85,8 @@ func (p *process) runBubble() {
 		}
 	}()
 	synctest.Test(p.t, func(*testing.T) {
-		// Run main in a separate goroutine. A crash calls runtime.Goexit, which package testing
-		// does not allow in the test's own goroutine.
+		// Run the student's function in a separate goroutine. We simulate a crash with
+		// runtime.Goexit, which package testing does not allow in the test's own goroutine.
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
@@ -96,8 +96,8 @@ func (p *process) runBubble() {
 	})
 }
 
-// newYear is the time just after the start of each run. Crossing midnight exposes idempotency keys
-// that include the hour or the date.
+// newYear is the midnight that the student's code sees on its clock half a second into each run.
+// Crossing midnight exposes idempotency keys that include the hour or the date.
 var newYear = time.Date(2001, time.January, 1, 0, 0, 0, 0, time.Local)
 
 func (p *process) runMain() {

@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// endlessCalls is the number of calls that the page shows for a run that never terminates.
+	// endlessCalls is the number of calls by the student's code that the HTML report shows for a
+	// run that never terminates.
 	endlessCalls = 60
 	// The report prints only the first and last steps of a long timeline. If the run never
 	// terminates, it prints only the first steps.

@@ -93,8 +93,8 @@ type run struct {
 	calls    [][]call   // calls performed by each machine
 	budget   int        // number of calls remaining
 
-	reached    map[site]int // call counts, keyed by site with nth set to zero
-	sitesLeft  []site       // sites reached since the latest fault
+	reached    map[site]int // number of calls so far for each operation and order; nth is always zero
+	sitesLeft  []site       // calls since the latest fault, at which the search may add another
 	faultCount int
 
 	timeline *timeline // nil except when replaying for a report

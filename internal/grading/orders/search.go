@@ -26,7 +26,8 @@ const (
 // first, because they are the easiest to understand.
 func (s stage) search(code *student) *run {
 	newest := s.newestKind()
-	// The first two orders of a run have the same customer and amount.
+	// Plan runs with one order and with two. The two orders have the same customer and amount,
+	// which exposes idempotency keys that ignore the order ID.
 	one, two := []orderKind{newest}, []orderKind{newest, ordinary}
 	searches := []func() *run{
 		func() *run { return s.combineFaults(code, one, 3) },

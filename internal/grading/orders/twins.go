@@ -7,8 +7,9 @@ import (
 	"quorumlab/docs/exercises/orders/shop"
 )
 
-// collisionID is the ID offset for the orders in collisions. It ensures that neither their IDs nor
-// the IDs derived from them occur in any other run.
+// collisionID is the ID offset for the pairs of orders that are designed to collide under a poor
+// idempotency key. It ensures that neither their IDs nor the IDs derived from them occur in any
+// other run.
 const collisionID = 20_000_000
 
 // collisions generates pairs of orders that receive the same idempotency key if the key

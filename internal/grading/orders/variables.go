@@ -163,7 +163,8 @@ func isTable(value ast.Expr) bool {
 	return ok && !slices.ContainsFunc(literal.Elts, mayReferToMemory)
 }
 
-// harmlessCalls lists functions whose results a solution cannot use to store its progress.
+// harmlessCalls lists the functions that a student may use to initialise a package-level variable,
+// because their results cannot be used to preserve progress across a simulated crash.
 var harmlessCalls = []string{
 	"errors.New", "fmt.Errorf", "time.Duration", "rand.New",
 	"log.New", "log.Default", "slog.New", "slog.Default", "slog.With",

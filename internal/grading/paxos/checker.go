@@ -85,9 +85,9 @@ func (c *checker) checkLog(s *cluster.Server) error {
 // calling LogEntry.
 const longBacklog = 16
 
-// storedLog returns direct access to the entries after the snapshot if the server has a long
-// backlog, or nil otherwise. The entries are compared after every call, and using LogEntry would
-// copy each command every time.
+// storedLog returns the server's own slice of log entries after the snapshot if many entries are
+// still unapplied, or nil otherwise. The checker compares these entries after every handler call,
+// and using LogEntry would copy each command every time.
 func storedLog(s *cluster.Server) []paper.Entry {
 	if s.Now.Last < s.Before.Applied+longBacklog {
 		return nil

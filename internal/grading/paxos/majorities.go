@@ -26,8 +26,9 @@ type vote struct {
 	acceptors uint // bit mask in which bit i corresponds to server ID i
 }
 
-// restarted compares the log of a server that has just booted with its log before the crash, and
-// marks the instances that changed as unsure.
+// restarted compares the log of a server that has just booted with its log before the crash. If an
+// instance's entry was lost or changed, restarted records that we can no longer be sure that a
+// majority accepted its proposal.
 func (m majorities) restarted(s *cluster.Server, before []node.LogEntry) {
 	log := s.Handler.(node.LogReporter)
 	for instance := s.Now.First; instance <= uint64(len(before)); instance++ {

@@ -13,7 +13,8 @@ const (
 	oneLeader         = "A Ballot Has One Leader"
 	valueIsChosen     = steps.ValueIsChosen
 
-	// The remaining constants name the rules that are checked for each step.
+	// The remaining constants name the Paxos rules against which each call to a server's handler is
+	// checked.
 	ownBallots      = "A Ballot Is Used Once"
 	promising       = "What a Promise Says"
 	choosingValues  = "What a Proposer May Propose"

@@ -13,7 +13,8 @@ import (
 
 type step = steps.Step[paper.State]
 
-// stepChecks specifies which per-step rules a stage checks in addition to those for the two phases.
+// stepChecks specifies whether a stage also checks each handler call against the rules for leaders
+// and for stable storage. The rules for Paxos phases 1 and 2 are always checked.
 type stepChecks struct{ leader, disk bool }
 
 // phases checks each step against the two phases in §2.2 of Paxos Made Simple. Students may count
@@ -34,8 +35,8 @@ type phases struct {
 	// miscounted contains, for each ballot, the step in which its proposer became leader by
 	// counting a promise for a different ballot.
 	miscounted map[uint64]*step
-	// leaders is set once any server has become leader, which implies that phase 1 covers all
-	// instances.
+	// leaders is set once any server has become leader. The solution is then running Multi-Paxos,
+	// in which one phase 1 covers all instances.
 	leaders bool
 }
 

@@ -94,8 +94,9 @@ func (p *phases) checkProposal(s *step, m paper.Proposal) {
 		s.Unsafe(choosingValues, "proposes a value with ballot %d, but has promises from only %d of %d servers", m.Ballot, len(reports), len(s.After.Servers))
 		return
 	}
-	// The proposer may use any majority of the promises. After sorting by ballot, every report from
-	// index majority-1 onwards is the highest in some majority.
+	// The proposer may choose its value from any majority of the promises. Once the reported
+	// proposals are sorted by ballot, each one from index majority-1 onwards is the highest in some
+	// majority, and so is a valid choice.
 	slices.SortStableFunc(reports, func(a, b paper.Proposal) int { return cmp.Compare(a.Ballot, b.Ballot) })
 	allows := func(r paper.Proposal) bool { return r.Ballot == 0 || bytes.Equal(r.Value.Command, m.Value.Command) }
 	if highest := reports[len(reports)-1]; !slices.ContainsFunc(reports[majority-1:], allows) {
@@ -167,9 +168,9 @@ func (p *phases) noteLearnedElsewhere(s *step) {
 	}
 }
 
-// blameLeader is called when a follower wrongly treats its leader's proposal e as chosen, and looks
-// for the leader's earlier step that caused this. The follower's own step is legal (see lesson 7),
-// and may already have compacted the entry into a snapshot.
+// blameLeader is called when a follower wrongly treats its leader's proposal e as chosen. The
+// follower's step is legal, so blameLeader instead blames the earlier step in which the leader
+// learned that another ballot had decided the instance, but did not step down.
 func (p *phases) blameLeader(s *step, e paper.Entry) {
 	for _, earlier := range p.learnedElsewhere[e.Ballot] {
 		if s.From == earlier.Server && !settled(earlier.Before, e.Instance) && settled(earlier.After, e.Instance) {

@@ -6,7 +6,7 @@ import (
 	"quorumlab/internal/grading/cluster"
 )
 
-// These constants name the rules that are checked for each step.
+// These constants name the Raft rules against which each call to a student's server is checked.
 const (
 	higherTerm          = "A Higher Term Wins"
 	lowerTerm           = "A Lower Term Is Refused"

@@ -16,8 +16,8 @@ import (
 // LeftBehind names the guarantee that every server catches up during the recovery phase.
 const LeftBehind = "Left Behind"
 
-// These limits are generous: correct servers recover in a fraction of a second, using a few dozen
-// messages.
+// These constants limit the fault-free phase at the end of a run. They are generous: correct
+// servers catch up in a fraction of a second, using a few dozen messages.
 const (
 	recoveryLength   = 5 * time.Second
 	recoveryMessages = 5000
@@ -25,9 +25,9 @@ const (
 	// recoveryWriteEvery is the interval between client writes during recovery. A new leader may
 	// need a new command before it can determine which entries are committed.
 	recoveryWriteEvery = 2 * time.Second
-	// recoveryPerEntry is the extra recovery time allowed per client operation in a long run. A
-	// leader may backtrack by only one entry per heartbeat, and then also send only one entry per
-	// heartbeat.
+	// recoveryPerEntry is the extra time that servers are allowed for catching up, per client
+	// operation, in a run with a large backlog. A leader may backtrack by only one entry per
+	// heartbeat, and then also send only one entry per heartbeat.
 	recoveryPerEntry = 250 * time.Millisecond
 )
 

@@ -2,15 +2,16 @@ package steer
 
 import "quorumlab/node"
 
-// effort estimates the cost of a long run, whose steps become slower as the logs grow. We use an
-// estimate instead of a measurement so that grades do not depend on the wall clock.
+// effort estimates the CPU time and memory used by a run that builds up long logs, whose steps
+// become slower as the logs grow. We use an estimate instead of a measurement so that grades do not
+// depend on the wall clock.
 type effort struct {
 	nanoseconds int
 	memory      int // bytes used by messages
 }
 
-// These costs are rough estimates, and only their ratios matter. Each byte that is saved or sent is
-// counted as one nanosecond.
+// These constants estimate the CPU time and memory that a run consumes. They are rough, and only
+// their ratios matter. Each byte that is saved or sent is counted as one nanosecond.
 const (
 	stepNanoseconds    = 4000 // cost of one step in a short run
 	callNanoseconds    = 1500

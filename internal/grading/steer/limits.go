@@ -25,28 +25,32 @@ type limit struct {
 }
 
 const (
-	// LargestLimit is the largest limit, in log entries, that a probe can detect.
+	// LargestLimit is the largest batch size or snapshot threshold, in log entries, that the grader
+	// can detect in a student's solution.
 	LargestLimit = 1024
-	// smallLimit is the largest limit that needs no probe, because short runs routinely exceed it.
+	// smallLimit is the largest batch size limit, in log entries, that we need not measure, because
+	// ordinary short runs routinely exceed it.
 	smallLimit = 2
-	// probeMargin is the number of entries by which a probe's backlog exceeds the largest limit
-	// that it looks for.
+	// probeMargin is the number of extra log entries that we submit when measuring a solution's
+	// batch size or snapshot threshold, beyond the largest value that we look for.
 	probeMargin = 8
 	// commandBytes is the typical length of a command without padding.
 	commandBytes = 6
 )
 
-// Probes caches the limits measured for one solution, so that each stage does not have to repeat
-// the probes.
+// Probes caches the batch size limits measured in one student's solution, so that each stage of the
+// exercise does not have to measure them again.
 type Probes map[probing][]limit
 
-// probing is the cache key for Probes. It contains the parameters that affect the probes' results.
+// probing is the key for the Probes cache. It contains the parameters that affect the measurement
+// of a solution's batch size limits.
 type probing struct {
 	largest   int
 	snapshots bool
 }
 
-// limits is like findLimits, but reuses the results cached by earlier stages.
+// limits returns the batch size limits of the student's solution, as findLimits does, but reuses
+// any measurements cached by earlier stages of the exercise.
 func (s *System) limits(largest int) ([]limit, *Finding) {
 	key := probing{largest, s.SnapshotEvery > 0}
 	if found, known := s.Probes[key]; known {
@@ -59,9 +63,10 @@ func (s *System) limits(largest int) ([]limit, *Finding) {
 	return found, broken
 }
 
-// probeBounds returns the largest limit that each probe looks for. The probes use increasingly long
-// commands, and each probe's total size in bytes covers at least four commands of the next probe.
-// If largest is LargestLimit, the last probe covers 1 MiB.
+// probeBounds lists the runs with which we measure a solution's batch sizes or snapshot threshold:
+// for each run, the command padding and the most entries to try. The runs use increasingly long
+// commands in order to detect limits in bytes, and each run's total size covers at least four
+// commands of the next run. If largest is LargestLimit, the last run covers 1 MiB.
 func probeBounds(largest int) []limit {
 	return []limit{
 		{entries: largest},
@@ -71,11 +76,13 @@ func probeBounds(largest int) []limit {
 	}
 }
 
-// findLimits probes the solution for limits of up to largest entries. If a probe violates a
-// guarantee, findLimits returns that finding instead.
+// findLimits measures how many log entries the student's solution sends, appends or applies at a
+// time, and returns any such limits of up to largest entries. If a measurement run violates a
+// guarantee, findLimits returns that violation instead.
 func (s *System) findLimits(largest int) (found []limit, broken *Finding) {
 	for _, bound := range probeBounds(largest) {
-		// A solution is not required to handle a single command that exceeds its size limit.
+		// Stop before the padded commands outgrow a batch size limit that we have already found,
+		// because a solution is not required to handle a single command that large.
 		tooLong := func(l limit) bool { return l.entries*(l.padding+commandBytes) < bound.padding }
 		if bound.entries <= smallLimit || slices.ContainsFunc(found, tooLong) {
 			break
@@ -94,13 +101,13 @@ func (s *System) findLimits(largest int) (found []limit, broken *Finding) {
 			}
 		}
 	}
-	// Try small limits first, because they produce shorter timelines.
+	// Test small batch size limits first, because their failures produce shorter reports.
 	slices.SortFunc(found, func(a, b limit) int { return a.entries - b.entries })
 	return found, nil
 }
 
-// panicsAt reports whether the solution panics on a single command with the given padding. A panic
-// is an acceptable way to reject an oversized command.
+// panicsAt reports whether the student's solution panics on a single command that is lengthened by
+// padding bytes. A panic is an acceptable way to reject an oversized command.
 func (s *System) panicsAt(padding int) bool {
 	w, _ := s.probeBacklog(1, padding)
 	return w.broken != nil && w.broken.Invariant == steps.Panic
@@ -144,9 +151,9 @@ func (s *System) probeBacklog(backlog, padding int) (*world, []int) {
 	return d.world, amounts
 }
 
-// catchUp lets the actor replicate its log to all servers, and returns the size of the first batch
-// of entries that the lagging server appends. This batch may reveal a separate limit, because a
-// leader may send fewer entries until it has found where the logs match.
+// catchUp lets the leader, d.actor, replicate its log to all servers, and returns the number of
+// entries in the first batch that the lagging server appends. That batch may reveal a separate size
+// limit, because a leader may send fewer entries until it has found where the logs match.
 func (d *driver) catchUp(behind *machine) (firstBatch int) {
 	before := behind.status
 	d.flow(d.machines, func() bool {
@@ -201,7 +208,7 @@ func (s *System) ProbeSnapshots() SnapshotSize {
 }
 
 // entriesUntilSnapshot returns the number of entries that a leader applies before its first
-// snapshot, or zero if it takes no snapshot within bound.
+// snapshot, or zero if it takes no snapshot within about bound.entries commands.
 func (s *System) entriesUntilSnapshot(bound limit) int {
 	d := s.startProbe(s.SnapshotEvery, bound.padding)
 	leader := d.actor

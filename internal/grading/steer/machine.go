@@ -27,8 +27,8 @@ type machine struct {
 	inbox  []*message // every message ever sent to this server
 	outbox []*message // recently sent messages that are awaiting delivery
 
-	// These fields record the aspects of the server's history that distinguish rare steps from
-	// common ones. See stepClass.
+	// These fields record unusual events in the server's past, such as being elected twice. The
+	// search uses them to recognise rare steps that are worth exploring further; see stepClass.
 	elections int
 	truncated bool // whether the log has ever been truncated
 	restarted bool // whether the server has restarted since its term last changed

@@ -7,26 +7,27 @@ import (
 	"quorumlab/node"
 )
 
-// driver extends a run with random moves. It is independent of the protocol, and relies only on the
-// servers' status and on the senders and types of their messages.
+// driver extends a run with random moves, which are short sequences of steps such as an election or
+// a round of replication. It is independent of the protocol, and relies only on the servers' status
+// and on the senders and types of their messages.
 type driver struct {
 	*world
 	r *rand.Rand
 
 	// These probabilities are chosen separately for each run, so that different runs emphasize
 	// different kinds of events.
-	moves       []func() // each move is repeated according to its weight
+	moves       []func() // moves to choose from, each listed as many times as its weight
 	restartRate float64  // probability of restarting a server just after it replies
-	tornRate    float64  // probability of setting action.torn
+	tornRate    float64  // probability that a server crashes between sending and syncing
 	lateRate    float64  // probability of delivering stale messages to a waiting server
-	stallRate   float64  // probability of a global stall before a leader's timer fires
+	stallRate   float64  // probability that all servers pause before a leader's timer fires
 	reads       float64  // fraction of client requests that are reads
 
-	actor *machine // server that initiated the latest move
-	group group    // servers that the actor can currently reach
+	actor *machine // leader or candidate that initiated the latest move
+	group group    // servers that can currently exchange messages with d.actor
 
-	ignoresItself bool // whether exchange drops messages that a server sends to itself
-	untilSnapshot int  // number of commands after which a script expects a snapshot
+	ignoresItself bool // whether to drop the messages that a server sends to itself
+	untilSnapshot int  // number of commands after which a server is expected to take a snapshot
 }
 
 // group is a set of servers, represented as a bit mask in which bit i corresponds to server ID i.
@@ -36,8 +37,8 @@ func (g group) has(id node.ID) bool { return g&(1<<id) != 0 }
 
 func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
-// drive extends a run with random moves until it has added approximately the given number of
-// actions.
+// drive extends a run with randomly chosen elections, client requests, replication rounds and
+// restarts, until it has added approximately the given number of steps.
 func drive(w *world, r *rand.Rand, actions int) {
 	d := &driver{world: w, r: r, lateRate: oneOf(r, 0, 0.1, 0.5), stallRate: oneOf(r, 0, 0.5)}
 	d.add(d.elect, 2, 4, 6)
@@ -66,7 +67,8 @@ func drive(w *world, r *rand.Rand, actions int) {
 	}
 }
 
-// add registers a move with a weight chosen at random from weights.
+// add registers a move, such as an election, for the driver to pick at random. The move's relative
+// frequency in this run is itself chosen at random from weights.
 func (d *driver) add(move func(), weights ...int) {
 	for range oneOf(d.r, weights...) {
 		d.moves = append(d.moves, move)
@@ -81,7 +83,7 @@ func (d *driver) anyServer() *machine { return oneOf(d.r, d.machines...) }
 
 // proposer chooses a server to propose commands. It usually returns the latest leader, but
 // sometimes a deposed leader that has not yet stepped down. If there is no leader, it returns nil
-// or, in stages that require no leader, possibly the actor.
+// or, if the protocol needs no leader, possibly the most recently active server.
 func (d *driver) proposer() *machine {
 	var leading []*machine
 	for _, m := range d.leaders {
@@ -218,7 +220,7 @@ func (d *driver) spread(m *machine) {
 	d.exchange(oneOf(d.r, 1, 1, 2, 3, maxWaves, maxWaves, maxWaves), func() bool { return stopAtCommit && m.status.Committed > committed })
 }
 
-// restart restarts the actor, a random server or all servers.
+// restart crashes and reboots a random server, the most recently active server, or all servers.
 func (d *driver) restart() {
 	servers := []*machine{d.anyServer()}
 	switch {

@@ -64,7 +64,8 @@ func (d *driver) reelectOldLeader() {
 
 func never() bool { return false }
 
-// holdElection lets the actor request votes from its group, and reports whether the actor won.
+// holdElection lets the candidate d.actor request votes from the servers in d.group, and reports
+// whether the candidate won.
 func (d *driver) holdElection() bool {
 	m := d.actor
 	elections := m.elections
@@ -166,7 +167,9 @@ func (d *driver) compete() {
 		inFlight = slices.Delete(inFlight, i, i+1)
 		to := d.machines[m.to-1]
 		caused := d.deliver(m)
-		if !to.leads() || d.chance(0.3) { // Usually drop the winner's messages, because they would end the competition.
+		// Once a server has won, usually drop its messages, because they would make the other
+		// candidate step down.
+		if !to.leads() || d.chance(0.3) {
 			inFlight = append(inFlight, caused...)
 		}
 	}

@@ -2,11 +2,11 @@ package steer
 
 import "slices"
 
-// This file contains the moves for long runs. They take as many steps as are needed to process a
-// backlog.
+// This file contains the scheduling helpers for runs that build up a large backlog of log entries.
+// Unlike the other helpers, they keep delivering messages until the backlog has been processed.
 
-// burst submits the given number of writes to the actor without delivering any messages, and
-// returns the new operations.
+// burst submits the given number of client writes to the leader, d.actor, without delivering any
+// messages between servers. It returns the new operations.
 func (d *driver) burst(commands int) []*operation {
 	known := len(d.clients.operations)
 	for range commands {
@@ -16,8 +16,8 @@ func (d *driver) burst(commands int) []*operation {
 }
 
 // retry resubmits writes that have received no response, for as long as retrying makes progress. A
-// busy leader may reject commands, so without retries no follower would fall further behind than
-// the leader's window.
+// leader may reject commands while too many are in flight, so without retries no follower would
+// ever lag by more than that number of entries.
 func (d *driver) retry(writes []*operation, servers []*machine, done func() bool) {
 	if len(servers) < d.majority() {
 		return // a minority cannot complete any writes
@@ -38,8 +38,8 @@ func (d *driver) retry(writes []*operation, servers []*machine, done func() bool
 	}
 }
 
-// loseOutbox drops the actor's pending messages to other servers, which forces it to resend its
-// whole backlog together.
+// loseOutbox drops the undelivered messages from the leader, d.actor, to other servers, which
+// forces the leader to resend all the unacknowledged entries together.
 func (d *driver) loseOutbox() {
 	d.actor.outbox = slices.DeleteFunc(d.actor.outbox, func(m *message) bool { return m.to != m.from })
 }
@@ -61,8 +61,8 @@ func (d *driver) makeLeader(m *machine, voters []*machine) {
 	}
 }
 
-// flow lets the actor exchange messages with the given servers until they have caught up with its
-// log, the run stalls, or done returns true.
+// flow lets the leader, d.actor, exchange messages with the given servers until they have caught up
+// with its log, the run stops making progress, or done returns true.
 func (d *driver) flow(servers []*machine, done func() bool) {
 	m := d.actor
 	d.group = groupOf(servers) | 1<<m.id
@@ -88,9 +88,9 @@ func (d *driver) stalled() bool {
 	return d.ended() || len(d.actions)-d.changedAt > 3*d.servers*(len(d.clients.operations)+maxTicks)
 }
 
-// drain delivers the actor's pending messages to its group, followed by all the messages that
-// result. Replies to the actor take priority, so that the actor can act on part of a backlog before
-// the rest has been delivered.
+// drain delivers the pending messages from the leader or candidate, d.actor, to the servers in
+// d.group, followed by all the messages that result. Replies to d.actor take priority, so that it
+// can act on the first acknowledgements before its remaining messages arrive.
 func (d *driver) drain(done func() bool) {
 	var replies, others []*message
 	enqueue := func(sent []*message) {
@@ -117,28 +117,29 @@ func (d *driver) drain(done func() bool) {
 	d.actor.outbox = slices.DeleteFunc(d.actor.outbox, func(m *message) bool { return m.arrived || !d.group.has(m.to) })
 }
 
-// fill commits commands on all servers until the actor's log reaches the given index.
+// fill commits commands on all servers until the log of the leader, d.actor, reaches the given
+// index.
 func (d *driver) fill(index int) {
 	const atOnce = 16
 	d.flow(d.machines, never)
 	for last := -1; last < int(d.actor.status.Last); {
 		last = int(d.actor.status.Last)
 		d.burst(min(atOnce, index-last))
-		d.actor.outbox = nil // the next heartbeat replicates the burst in fewer messages
+		d.actor.outbox = nil // the next heartbeat replicates these commands in fewer messages
 		d.flow(d.machines, never)
 	}
 }
 
-// untilCommit returns a function that reports whether the actor's commit index has advanced beyond
-// its current value.
+// untilCommit returns a stop condition that becomes true once the leader, d.actor, has advanced its
+// commit index beyond the current value.
 func (d *driver) untilCommit() func() bool {
 	m := d.actor
 	committed := m.status.Committed
 	return func() bool { return m.status.Committed > committed }
 }
 
-// untilChanges returns a function that reports whether the logs have changed at least count more
-// times.
+// untilChanges returns a stop condition that becomes true once count more handler calls have
+// changed a server's log, commit index or applied index.
 func (d *driver) untilChanges(count int) func() bool {
 	end := d.changes + count
 	return func() bool { return d.changes >= end }

@@ -2,15 +2,16 @@ package steer
 
 import "slices"
 
-// These limits bound an exchange in which the servers keep replying to each other forever.
+// These constants limit the rounds and the total number of messages that exchange delivers, in case
+// the servers keep replying to each other forever.
 const (
 	maxWaves      = 12
 	maxDeliveries = 40
 )
 
-// exchange delivers messages within the actor's group in waves. The first wave consists of the
-// actor's pending messages, and each later wave consists of the messages that the previous wave
-// caused.
+// exchange delivers messages among the servers in d.group, in rounds called waves. The first wave
+// consists of pending messages from the leader or candidate, d.actor, and each later wave consists
+// of the messages sent in response to the previous wave.
 func (d *driver) exchange(waves int, done func() bool) {
 	wave := d.firstWave()
 	left := maxDeliveries
@@ -34,9 +35,9 @@ func (d *driver) exchange(waves int, done func() bool) {
 	}
 }
 
-// firstWave removes the messages addressed to the group from the actor's outbox. It randomly
-// chooses whether to return all of them, about half of them, or only the latest message for each
-// server.
+// firstWave removes the pending messages from d.actor to the servers in d.group, and returns those
+// that should be delivered. It randomly chooses whether to return all of them, about half of them,
+// or only the latest message for each server.
 func (d *driver) firstWave() (wave []*message) {
 	const (
 		all = iota

@@ -23,7 +23,8 @@ func driveRedelivery(w *world, r *rand.Rand) {
 	}
 	m := d.anyServer()
 	d.serve(oneOf(r, m, m, m, d.anyServer()))
-	// Advance the server's counters beyond the values that they will reach after a restart.
+	// Fire extra timeouts, so that any request counters in the server advance beyond the values
+	// that they will reach after a restart.
 	for range oneOf(r, 0, 0, 4, 10) {
 		d.wake(m)
 	}
@@ -153,8 +154,8 @@ func (d *driver) historyOf(m *machine) (past []action) {
 	return past
 }
 
-// repeat performs earlier actions again. It randomly chooses whether to skip about half of them,
-// and whether to shuffle them.
+// repeat performs earlier message deliveries and client requests again. It randomly chooses whether
+// to skip about half of them, and whether to shuffle them.
 func (d *driver) repeat(past []action) {
 	if d.chance(0.3) {
 		past = slices.DeleteFunc(past, func(action) bool { return d.chance(0.5) })

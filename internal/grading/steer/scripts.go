@@ -5,12 +5,13 @@ import (
 	"slices"
 )
 
-// A script is a long sequence of dependent moves that a random search would almost never produce.
-// If a move does not have the intended result, the script simply continues, so it can never produce
-// an impossible run.
+// A script is a fixed, long sequence of elections, writes and message deliveries that a random
+// search would almost never produce. If one of them does not have the intended result, the script
+// simply continues, so it can never produce an impossible run.
 
-// driveScript extends a run with a randomly chosen script, sometimes preceded or followed by random
-// moves.
+// driveScript extends a run with one of the predefined sequences of elections and writes that
+// expose known bugs. The sequence is chosen at random, and is sometimes preceded or followed by
+// random steps.
 func driveScript(w *world, r *rand.Rand) {
 	drive(w, r, oneOf(r, 0, 0, 0, 20))
 	d := &driver{world: w, r: r}

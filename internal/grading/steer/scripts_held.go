@@ -5,11 +5,12 @@ import (
 	"slices"
 )
 
-// The scripts in this file withhold specific messages, and deliver them when they are most likely
-// to expose a bug.
+// The scripts in this file are predefined event sequences that withhold specific messages, and
+// deliver them when they are most likely to expose a bug.
 
-// driveHeldScript extends a run with a randomly chosen script that withholds messages. In stages
-// with a leader, half of the runs then check that all servers catch up.
+// driveHeldScript extends a run with one of the predefined event sequences that withhold messages
+// and deliver them late. If the protocol must elect a leader, half of the runs then check that all
+// servers catch up.
 func driveHeldScript(w *world, r *rand.Rand) {
 	drive(w, r, oneOf(r, 0, 0, 0, 20))
 	d := &driver{world: w, r: r, untilSnapshot: w.snapshotEvery}

@@ -5,17 +5,19 @@ import (
 	"slices"
 )
 
-// longDriver runs scripts that build up backlogs close to one of the solution's limits.
+// longDriver runs predefined event sequences that build up a backlog of log entries close to a
+// limit in the student's solution, such as its maximum batch size.
 type longDriver struct {
 	*driver
 	limit int // limit under test, in log entries
-	// plain selects the basic variant of a script, in which backlogs just exceed the limit and no
-	// random events interrupt or follow the script.
+	// plain selects the simplest variant of each event sequence, in which the backlog just exceeds
+	// the solution's limit and no random events interrupt or follow the sequence.
 	plain bool
 }
 
-// driveAround performs a run that exercises the limit l. There may be time for only a few runs, so
-// the run number selects the scripts in round-robin order, and each script first runs in its plain
+// driveAround performs a run whose backlog of log entries is close to l, a batch size limit or
+// snapshot threshold of the student's solution. There may be time for only a few runs, so the run
+// number selects the scripts in round-robin order, and each script first runs in its simplest
 // variant.
 func driveAround(w *world, r *rand.Rand, l limit, number int) {
 	d := &longDriver{driver: &driver{world: w, r: r}, limit: l.entries}
@@ -24,8 +26,8 @@ func driveAround(w *world, r *rand.Rand, l limit, number int) {
 		scripts = slices.Insert(scripts, 0, d.readBehindBacklog)
 	}
 	if l.snapshot {
-		// Fill the log to just below the snapshot threshold, so that even the short scripts trigger
-		// a snapshot.
+		// Fill the log to just below the snapshot threshold, so that even a script that writes only
+		// a few commands triggers a snapshot.
 		d.limit = oneOf(r, 2, 3, 4)
 		d.untilSnapshot = d.limit
 		d.makeLeader(d.anyServer(), d.machines)
@@ -72,8 +74,8 @@ func (d *longDriver) oldBacklog() {
 	d.makeLeader(few[0], d.machines)
 	committed := oneOf(d.r, 0, 1)
 	if !d.plain && d.chance(0.5) {
-		// A batch that starts at the beginning of the log will then end inside the backlog, even if
-		// the backlog is short.
+		// Commit almost a full batch of entries first. A batch that starts at the beginning of the
+		// log then ends among the uncommitted entries, even if there are only a few of them.
 		committed = d.limit - 2
 	}
 	d.offer(committed, d.machines, never)
@@ -191,8 +193,8 @@ func (d *longDriver) candidateBeforeSnapshot(index int) {
 	d.offer(1, d.machines, never)
 }
 
-// replaceLeader elects a new leader among the servers other than the actor, and submits a write to
-// it.
+// replaceLeader elects a new leader among the servers other than the current leader, d.actor, and
+// submits a write to the new leader.
 func (d *longDriver) replaceLeader() {
 	voters := slices.DeleteFunc(d.byLog(), func(m *machine) bool { return m == d.actor })[:d.majority()]
 	d.makeLeader(d.bestOf(voters), voters)
@@ -205,8 +207,9 @@ func (d *longDriver) bestOf(servers []*machine) *machine {
 	return ranked[len(ranked)-1]
 }
 
-// offer submits the given number of writes to the actor, and lets it replicate them to the given
-// servers. The actor's first messages are usually dropped.
+// offer submits the given number of writes to the leader, d.actor, and lets it replicate them to
+// the given servers. The leader's first messages are usually dropped, so that it resends the
+// entries in batches.
 func (d *longDriver) offer(commands int, servers []*machine, done func() bool) {
 	writes := d.burst(commands)
 	if d.chance(0.7) {
@@ -225,7 +228,8 @@ func (d *longDriver) nearLimit() int {
 
 func (d *longDriver) anyAmount() int { return oneOf(d.r, 1, 1, 2, 3, 5, d.nearLimit()) }
 
-// randomStop returns a randomly chosen stop condition for flow.
+// randomStop returns a random condition for cutting replication short: never, when the leader's
+// commit index advances, or after a random number of log changes.
 func (d *longDriver) randomStop() func() bool {
 	if d.plain {
 		return never

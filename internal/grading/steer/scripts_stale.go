@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// In the scripts in this file, a server with stale state receives a message and must then act on
-// the state that results.
+// The scripts in this file deliver a message to a server that is out of date, such as a deposed
+// leader or a server that has just restarted. They then send it client requests, which expose any
+// incorrect state that the message caused.
 
 // driveOldLeader delivers information from a later term to a deposed leader, and then submits new
 // requests to that leader.

@@ -8,7 +8,8 @@ import (
 	"quorumlab/node"
 )
 
-// Finding is a run that violates a guarantee or a rule of the paper.
+// Finding is a run in which a student's servers violate a guarantee, such as linearizability, or
+// deviate from the protocol's paper.
 type Finding struct {
 	*node.Violation
 	system   *System
@@ -32,19 +33,21 @@ const (
 	maxRunActions = 200 // expected maximum number of actions after the replayed prefix
 )
 
-// plan specifies a run that has not been performed yet.
+// plan specifies a run for the search to perform: a prefix of an earlier run to replay, if any, and
+// how to continue from there.
 type plan struct {
 	start   schedule
 	seed    uint64
 	actions int
 	watched bool
-	script  func(*world, *rand.Rand) // if non-nil, drives the run instead of random moves
+	script  func(*world, *rand.Rand) // if non-nil, chooses the run's steps in place of the random driver
 }
 
-// Search performs runs until one violates a guarantee or the budget is used up. The steps argument
-// is the budget for random moves. In addition, scripted runs use about a quarter as many steps, and
-// runs that redeliver old messages use up to about half as many. If the solution has limits such as
-// a maximum batch size, long runs replace some of the random moves.
+// Search tries different interleavings of messages, timeouts and restarts until a run violates a
+// guarantee or the budget is used up. The steps argument is the budget for random runs. In
+// addition, predefined event sequences use about a quarter as many steps, and runs that redeliver
+// old messages use up to about half as many. If the solution has limits such as a maximum batch
+// size, runs that test those limits replace some of the random runs.
 func (s *System) Search(steps int) (found Result) {
 	pastSteps := steps / 8
 	// Reads that bypass the log are safe only if the leader detects stale replies, so test
@@ -99,8 +102,9 @@ func (s *System) searchScripts(script func(*world, *rand.Rand), steps int) (foun
 	return found
 }
 
-// searchMoves performs runs of random moves within the given step budget. If any step deviates from
-// the paper, it spends up to a third more steps on runs that continue from such a step.
+// searchMoves performs randomly scheduled runs within the given budget of steps. If a server
+// deviates from the protocol's paper in any step, searchMoves spends up to a third more steps on
+// runs that continue from such a step, in the hope of exposing a violated guarantee.
 func (s *System) searchMoves(steps int) (found Result) {
 	r := rand.New(rand.NewPCG(1, 1))
 	var rare, forbidden starts
@@ -127,7 +131,8 @@ func (s *System) searchMoves(steps int) (found Result) {
 			}
 			for _, v := range w.visits {
 				switch {
-				// Skip steps in the replayed prefix, which have already been recorded.
+				// Skip the steps that this run replayed from an earlier run, because they have
+				// already been recorded as starting points.
 				case v.actions <= len(plans[i].start.actions) && (suspects || v.rule == ""):
 				case v.rule == "":
 					rare.add(r, v, w.schedule)
@@ -179,8 +184,9 @@ func (s *System) runAll(plans []plan) []*world {
 	})...)
 }
 
-// confirm returns a Finding if the run violated a guarantee, or nil otherwise. The score must not
-// depend on the per-step rules, so a watched run is replayed without them and must fail again.
+// confirm returns a Finding if the run violated a guarantee, or nil otherwise. The watched argument
+// indicates that each step was also checked against the paper. Those checks must not affect the
+// student's score, so such a run is replayed without them and must fail again.
 func (s *System) confirm(w *world, watched bool) *Finding {
 	if w.broken != nil && watched {
 		w = s.replay(w.schedule, false, nil)
@@ -194,7 +200,8 @@ func (s *System) confirm(w *world, watched bool) *Finding {
 // shrinkSteps is the maximum number of steps spent on shrinking a run.
 const shrinkSteps = 500_000
 
-// shrink removes actions from a schedule for as long as the resulting run still satisfies shows.
+// shrink minimises a run by removing steps from its schedule for as long as the predicate shows
+// reports that the result still exhibits the failure.
 func (s *System) shrink(plan schedule, watched bool, shows func(*world) bool) schedule {
 	steps := 0
 	try := func(shorter schedule) bool {

@@ -7,17 +7,20 @@ import (
 )
 
 const (
-	longRunsAtOnce = 4 // limited because each run may use a lot of memory
-	// stepsPerProbedEntry scales the probe size to the step budget, so that a short search does not
-	// spend its time on a long probe.
+	longRunsAtOnce = 4 // concurrent runs with large backlogs; each may use a lot of memory
+	// stepsPerProbedEntry determines the largest batch size limit that a search looks for: one log
+	// entry for this many steps of its budget. A short search therefore does not spend its time on
+	// a long measurement.
 	stepsPerProbedEntry = 300
 )
 
-// defaultLimits are always tested, in case the solution has limits that the probes cannot detect.
+// defaultLimits lists batch sizes that are always tested, in case the student's solution has limits
+// that our measurements cannot detect.
 var defaultLimits = []limit{{entries: smallLimit}, {entries: 20}}
 
-// searchLimits performs long runs that exercise the solution's limits. The steps argument is the
-// budget for the whole search, and left is the portion that remains for random moves.
+// searchLimits measures the batch size limits of the student's solution, and performs runs whose
+// backlogs are close to those limits or to its snapshot threshold. The steps argument is the budget
+// for the whole search, and left is the portion that remains for random runs.
 func (s *System) searchLimits(steps int) (found Result, left int) {
 	if !s.Writes {
 		return found, steps
@@ -49,8 +52,9 @@ func (s *System) searchLimits(steps int) (found Result, left int) {
 func (s *System) searchAround(l limit, steps int) (found Result) {
 	first, atOnce := 0, longRunsAtOnce
 	if l.entries > LargestLimit/2 && !l.snapshot {
-		// With a limit this large, two runs may exhaust a stage's budget, so different stages start
-		// with different scripts.
+		// With a batch size limit this large, two runs may exhaust a stage's budget. Start
+		// different stages of the exercise at different scripts, so that together they cover more
+		// of the scripts.
 		atOnce = 2
 		if s.Restarts && !s.ReadsSkipLog {
 			first = atOnce

@@ -27,14 +27,15 @@ type stepClass struct {
 	electedAgain, truncated, restarted bool
 }
 
-// visit records that a run took a step of some class, and the number of actions up to and including
-// that step.
+// visit records the kind of step that a run took, as a stepClass, and the position of that step in
+// the run's schedule. Later runs can replay the schedule up to that position.
 type visit struct {
 	stepClass
 	actions int
 }
 
-// visit classifies the action that has just been performed, and appends it to w.visits.
+// visit classifies the step that m has just taken, by its triggering event and its effect on m, and
+// appends the result to w.visits so that the search can identify rare steps.
 func (w *world) visit(m *machine, kind actionKind, got *message, before node.Status) {
 	now := m.status
 	if kind != restart {
@@ -63,7 +64,8 @@ type starts struct {
 	all     []*start
 }
 
-// start holds a sample of the schedules that end with one class of step.
+// start holds a sample of the schedule prefixes that end in the same kind of step, as defined by
+// stepClass. New runs can continue from these prefixes.
 type start struct {
 	uses      int // number of times that runs have reached or started from this class
 	schedules []schedule
@@ -100,7 +102,8 @@ func (s *starts) add(r *rand.Rand, v visit, run schedule) {
 	}
 }
 
-// choose returns a random schedule, with a bias towards rarely used step classes.
+// choose returns a random schedule prefix from which to continue a run. It favours prefixes that
+// end in a kind of step that few runs have reached or started from.
 func (s *starts) choose(r *rand.Rand) schedule {
 	at := oneOf(r, s.all...)
 	if other := oneOf(r, s.all...); other.uses < at.uses {

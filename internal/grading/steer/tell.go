@@ -12,7 +12,8 @@ import (
 	"quorumlab/node"
 )
 
-// Story is the timeline of a shrunk run.
+// Story is the step-by-step timeline of a minimised failing run, as shown in a student's failure
+// report.
 type Story struct {
 	Servers int
 	Steps   []Step
@@ -28,11 +29,12 @@ type Story struct {
 type Step struct {
 	Server node.ID
 	Text   string
-	// Effect describes only the state change, without the server's name or the triggering event. It
-	// is empty if a condensed timeline must show the full Text.
+	// Effect describes only the state change, without the server's name or the triggering event, so
+	// that an abridged failure report can merge steps with the same effect. It is empty if the
+	// report must show the full Text.
 	Effect string
-	// Minor reports whether a condensed timeline can omit the step. For example, granting a vote is
-	// a minor step.
+	// Minor reports whether the step is routine, such as granting a vote, and can be omitted from
+	// an abridged failure report.
 	Minor   bool
 	Sender  node.ID // sender of the delivered message, or zero
 	SentIn  int     // number of the step that sent the message
@@ -43,8 +45,8 @@ type Step struct {
 func (f *Finding) TellBroken() Story {
 	same := func(w *world) bool { return w.broken != nil && w.broken.Invariant == f.Invariant }
 	story := f.system.narrate(f.system.shrink(f.schedule, false, same))
-	// The violation did not recur, because the servers are not deterministic or the watcher
-	// recovered from their panic.
+	// If replaying the run did not reproduce the violation, report the original one. This happens
+	// if the servers are not deterministic, or if the per-step checker recovered from their panic.
 	if story.Broken == nil {
 		story.Broken = f.Violation
 	}
@@ -88,7 +90,8 @@ func (s *System) narrate(plan schedule) Story {
 
 var padding = regexp.MustCompile(`_{8,}`)
 
-// hidePadding replaces the padding in each command with a placeholder that states its length.
+// hidePadding replaces the filler bytes that were added to make commands larger with a placeholder
+// that states their length, so that the report stays readable.
 func (s *Story) hidePadding(bytes int) {
 	hide := func(text *string) { *text = padding.ReplaceAllString(*text, fmt.Sprintf("<%d bytes>", bytes)) }
 	hide(&s.StepText)
@@ -103,8 +106,8 @@ func (s *Story) hidePadding(bytes int) {
 	}
 }
 
-// narrator builds a timeline with one step per action. A nil *narrator is valid and records
-// nothing.
+// narrator describes each step of a run in prose, for the timeline in a failure report. A nil
+// *narrator is valid and records nothing.
 type narrator struct {
 	system    *System
 	steps     []Step
@@ -127,8 +130,8 @@ func (n *narrator) stepAt(t time.Duration) int {
 	return begun
 }
 
-// current returns the step that is being recorded, or nil if there is none or the narrator is
-// silent.
+// current returns the timeline step that is being described. It returns nil before the first step,
+// and during the final fault-free phase, whose steps are not listed.
 func (n *narrator) current() *Step {
 	if len(n.steps) == 0 || n.silent {
 		return nil
@@ -136,8 +139,8 @@ func (n *narrator) current() *Step {
 	return &n.steps[len(n.steps)-1]
 }
 
-// addMajor appends text to the current step, and marks the step to be shown in full in a condensed
-// timeline.
+// addMajor appends text to the description of the current step, and marks the step as important, so
+// that even an abridged failure report shows it in full.
 func (n *narrator) addMajor(format string, details ...any) {
 	n.addMinor(format, details...)
 	if step := n.current(); step != nil {
@@ -146,8 +149,8 @@ func (n *narrator) addMajor(format string, details ...any) {
 	}
 }
 
-// addMinor appends text to the current step, without preventing a condensed timeline from omitting
-// the step.
+// addMinor appends text to the description of the current step. Unlike addMajor, it does not
+// prevent an abridged failure report from omitting the step.
 func (n *narrator) addMinor(format string, details ...any) {
 	step := n.current()
 	if step == nil {
@@ -159,8 +162,8 @@ func (n *narrator) addMinor(format string, details ...any) {
 	step.Text += fmt.Sprintf(format, details...)
 }
 
-// addEffect appends a description of a state change to the current step. If the step was otherwise
-// minor, a condensed timeline shows only this change.
+// addEffect appends a server's state change to the description of the current step. If nothing else
+// about the step is important, an abridged failure report shows only this change.
 func (n *narrator) addEffect(effect string) {
 	step := n.current()
 	if step == nil {

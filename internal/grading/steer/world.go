@@ -16,15 +16,16 @@ import (
 	"quorumlab/node"
 )
 
-// System specifies the servers under test and the features that steered runs should exercise.
+// System specifies the student's servers, and the features that the search should exercise, such as
+// reads, restarts and snapshots.
 type System struct {
 	// New creates the cluster for one run. If watched is true, the cluster also checks each step
 	// against the paper. If long is true, it must allow any number of steps and logs of any length.
 	New func(servers []node.ID, snapshotEvery int, watched, long bool) Cluster
-	// Seed is the random seed for long runs. Each stage uses a different seed so that its runs
-	// differ.
+	// Seed is the random seed for the runs that build up large backlogs. Each stage of an exercise
+	// uses a different seed so that its runs differ.
 	Seed   uint64
-	Probes Probes // cache shared by all stages; Search requires a non-nil map
+	Probes Probes // measured batch size limits, shared by all stages; Search requires a non-nil map
 
 	Writes, Reads bool // kinds of requests that clients send
 	ReadsSkipLog  bool
@@ -32,7 +33,7 @@ type System struct {
 	Restarts      bool
 
 	SnapshotEvery int          // suggested number of entries between snapshots; zero disables them
-	OwnSnapshots  SnapshotSize // result of ProbeSnapshots if above SnapshotEvery, or else zero
+	OwnSnapshots  SnapshotSize // the solution's measured snapshot threshold if above SnapshotEvery, or else zero
 
 	// Wrote and Committed are format strings that describe log changes. See cluster.Exercise.
 	Wrote, Committed string
@@ -60,14 +61,15 @@ type schedule struct {
 	servers, snapshotEvery int
 	actions                []action
 
-	long    bool // whether this is a long run, with backlogs and an effort budget
+	long    bool // whether the run builds up large backlogs, within a CPU and memory budget
 	padding int  // number of bytes appended to each write command
 	// oneReader specifies that a single client issues all reads. The client abandons each read when
 	// it sends the next one.
 	oneReader bool
 }
 
-// action is one step in a schedule. It remains valid if shrinking removes earlier actions.
+// action is one scheduling decision in a run, such as delivering a message or firing a timer. It
+// can still be replayed if shrinking removes earlier actions.
 type action struct {
 	kind   actionKind
 	server node.ID
@@ -95,8 +97,8 @@ const (
 // origin identifies a message among all the messages sent to one server.
 type origin struct {
 	from node.ID
-	// cause is the label of the action that sent the message, and nth is the number of messages
-	// that the same action had already sent to this server.
+	// cause is the label of the scheduler action during which the message was sent, and nth is the
+	// number of earlier messages sent to the same server during that action.
 	cause, nth int32
 	kind       reflect.Type
 }
@@ -137,8 +139,9 @@ type world struct {
 	maxAppended, maxApplied int    // most entries appended and applied in a single call
 }
 
-// cost returns the number of steps that the run has taken, counting the boot as one. For a long
-// run, it converts the estimated effort to an equivalent number of steps.
+// cost returns how much of the search budget the run has used: its number of steps, counting the
+// boot as one. For a run with a large backlog, whose steps are slower, it converts the estimated
+// CPU time to an equivalent number of steps.
 func (w *world) cost() int {
 	return 1 + max(len(w.actions)+w.recoverySteps, w.effort.nanoseconds/stepNanoseconds)
 }
@@ -153,8 +156,9 @@ type forbiddenStep struct {
 
 const (
 	stepTime = 100 * time.Microsecond // simulated time that each action takes
-	// stallLength is long enough for every timer to become due, so that an election can start
-	// immediately after a heartbeat.
+	// stallLength is how long all servers pause when the scheduler stalls the cluster. It is long
+	// enough for every timer to become due, so that an election can start immediately after a
+	// heartbeat.
 	stallLength = 400 * time.Millisecond
 )
 
@@ -185,7 +189,8 @@ func (s *System) replay(plan schedule, watched bool, n *narrator) *world {
 	return w
 }
 
-// do assigns a new label to the action and performs it.
+// do performs a new scheduling action, after assigning it a unique label by which later actions can
+// refer to the messages that it causes.
 func (w *world) do(a action) {
 	a.label = w.labels + 1
 	w.take(a)
@@ -357,8 +362,9 @@ func (w *world) callOnce(m *machine, handle func()) {
 	w.checkReplies()
 }
 
-// measure records the cost and effects of a handler call in a long run. The before and lastTerm
-// arguments describe the server before the call.
+// measure records the estimated cost of a handler call, and how many entries it appended and
+// applied, in a run with a large backlog. The before and lastTerm arguments describe the server
+// before the call.
 func (w *world) measure(m *machine, before node.Status, lastTerm uint64) {
 	progress.Add(1)
 	now := m.status
@@ -366,7 +372,7 @@ func (w *world) measure(m *machine, before node.Status, lastTerm uint64) {
 	w.effort.addWrite(m.disk.newBytes)
 	m.disk.newBytes = 0
 	w.maxAppended = max(w.maxAppended, int(now.Last)-int(before.Last))
-	if now.First == before.First { // ignore calls involving a snapshot, which could mask a limit
+	if now.First == before.First { // skip calls that take or install a snapshot, which could hide a batch size limit
 		w.maxApplied = max(w.maxApplied, int(now.Applied)-int(before.Applied))
 	}
 	if now.Last != before.Last || now.Committed != before.Committed || now.Applied != before.Applied || m.lastTerm != lastTerm {

@@ -16,8 +16,8 @@ import (
 // maxItems is the maximum number of log entries or messages that a description lists.
 const maxItems = 8
 
-// LastAt returns the time of the step that w.Last describes. It returns zero for a user-defined
-// Watcher.
+// LastAt returns the simulated time of the handler call that w.Last describes, which is normally
+// the most recent call. It returns zero for a user-defined Watcher.
 func LastAt(w Watcher) time.Duration {
 	if timed, ok := w.(interface{ lastAt() time.Duration }); ok {
 		return timed.lastAt()

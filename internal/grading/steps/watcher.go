@@ -11,7 +11,7 @@ import (
 	"quorumlab/node"
 )
 
-// These rule names are shared by multiple packages.
+// These constants name the two kinds of violation that multiple grading packages report.
 const (
 	Panic         = "panic"
 	ValueIsChosen = "A Value Is Chosen"
@@ -137,8 +137,8 @@ func (e *watchedEnv[S]) Saving() {
 	e.written++
 }
 
-// Disk returns a disk that records which saves each sync covers. A sync may cover any number of
-// saves, including zero.
+// Disk returns a wrapper that records how many of the server's saved states each sync makes
+// durable. That number may be zero.
 func (e *watchedEnv[S]) Disk() node.Disk { return watchedDisk[S]{e.Env.Disk(), e} }
 
 type watchedDisk[S any] struct {

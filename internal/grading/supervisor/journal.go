@@ -42,7 +42,8 @@ type Journal struct {
 	err      error // first error encountered while accessing the file
 }
 
-// Begin loads the outcomes recorded by earlier workers. It must be called before the first attempt.
+// Begin loads the test outcomes recorded by earlier worker processes, which the student's code
+// terminated. It must be called before the first call to [Journal.Attempt].
 func (j *Journal) Begin() {
 	if j == nil {
 		return
@@ -51,8 +52,8 @@ func (j *Journal) Begin() {
 	j.err = cmp.Or(j.err, j.add(record{Phase: grading}))
 }
 
-// Attempt runs attempt and records its outcome. If an earlier worker has already performed this
-// attempt, Attempt returns the recorded outcome instead.
+// Attempt runs one of the grader's test functions and records its outcome. If an earlier worker
+// process has already run this function, Attempt returns the recorded outcome instead.
 func (j *Journal) Attempt(attempt func() Outcome) Outcome {
 	if j == nil {
 		return attempt()

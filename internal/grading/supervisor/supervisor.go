@@ -82,8 +82,8 @@ type supervisor struct {
 	rebuilt bool // whether a rebuild has been attempted
 }
 
-// maxWorkers limits the number of workers started. It is far above the number of attempts in any
-// exercise.
+// maxWorkers limits how many worker processes the supervisor starts. Each test function can
+// terminate at most one worker, and every exercise has far fewer test functions than this.
 const maxWorkers = 100
 
 // supervise starts workers, one after another, until one of them finishes grading, and returns that
