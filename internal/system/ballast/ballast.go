@@ -15,8 +15,8 @@ import (
 	"weak"
 )
 
-// Size is the size of the ballast in bytes. The heap can grow by this much more between
-// collections.
+// Size is the size, in bytes, of the unused array that inflates the live heap. The heap can grow by
+// this much more between garbage collections.
 const Size = 64 << 20
 
 // array contains no pointers, so the garbage collector does not scan it.

@@ -29,7 +29,8 @@ const RecordName = ".quorumlab-written"
 
 const recordHeader = "# Quorumlab wrote these files, and replaces them only while they have these checksums. Version 1."
 
-// recordLock guards all manifests, because figures are written concurrently.
+// recordLock serialises updates to the manifests that list the files Quorumlab has written, because
+// figures are saved concurrently.
 var recordLock sync.Mutex
 
 // lockTimeout is far longer than any process needs to update a manifest.
@@ -78,8 +79,8 @@ func copyRegular(to io.Writer, path string) error {
 	return err
 }
 
-// locate returns the path of the manifest that covers a file, and the prefix of the file's line in
-// the manifest.
+// locate returns the path of the checksum manifest in a file's directory, and the prefix that
+// identifies the file's line in that manifest.
 func locate(path string) (recordPath, key string) {
 	dir, name := filepath.Split(path)
 	return dir + RecordName, strconv.Quote(name) + " "

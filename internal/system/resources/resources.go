@@ -39,9 +39,9 @@ const (
 // log.
 func reserve(capacity, limit int64) int64 { return min(capacity/3*2, 128<<20+limit/16) }
 
-// next returns the new shortage state for a usage sample. Half of the memory limit is reserved for
-// garbage, in-flight data and the next restart. The threshold for unblocking includes a 10% margin
-// to prevent flapping.
+// next returns whether the server is short of memory or disk space, given a new usage sample and
+// the previous state s. Half of the memory limit is reserved for garbage, in-flight data and the
+// next restart. The threshold for accepting data again includes a 10% margin to prevent flapping.
 func (s Shortage) next(u usage, limit int64) Shortage {
 	memory, free := limit/2, reserve(u.capacity, limit)
 	switch s.Block {

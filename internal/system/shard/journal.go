@@ -70,8 +70,8 @@ func (j *Journal) readSaved(read func(line []byte) error) (err error) {
 	if err != nil || j.complete > 0 {
 		return err
 	}
-	// Begin will discard a partial first line, which is safe only if this command could have
-	// written it.
+	// The file has no complete line. Begin will discard its partial first line, which is safe only
+	// if that line is a prefix of the header that this command writes.
 	partial, err := io.ReadAll(io.NewSectionReader(j.file, 0, int64(len(byteOrderMark)+len(j.header))))
 	if err != nil {
 		return err

@@ -17,8 +17,9 @@ type scheduler struct {
 	setting string
 }
 
-// schedulers lists the supported schedulers in order of precedence. A scheduler comes before any
-// other that may launch its jobs.
+// schedulers lists the supported job schedulers in the order in which their environment variables
+// are checked. A scheduler precedes any other that may be used to launch its jobs, as a CI job may
+// submit a Slurm array.
 var schedulers = []scheduler{
 	// Slurm provides a task count, but we cannot use it, because it is 1 when a single task is
 	// resubmitted.
