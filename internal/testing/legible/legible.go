@@ -55,8 +55,8 @@ func Problems(svg []byte) (problems []string, err error) {
 	return problems, nil
 }
 
-// leavesBox reports whether l extends beyond the topmost box behind it, or is covered by a box that
-// is drawn later.
+// leavesBox reports whether the label l extends beyond the topmost opaque rectangle behind it, or
+// is covered by a rectangle that is drawn later.
 func (f *figure) leavesBox(l label) bool {
 	for i := len(f.boxes) - 1; i >= 0; i-- {
 		if f.boxes[i].overlaps(l.box) {

@@ -63,10 +63,12 @@ func (f Filter) Mentions(parent, subtest string) bool {
 	})
 }
 
-// An alternative contains one regular expression for each level of a test name.
+// An alternative is one of the "|"-separated branches of a -run or -skip pattern. It contains one
+// regular expression for each slash-separated level of a test name.
 type alternative []*regexp.Regexp
 
-// matches reports whether the expressions match at every level that both the alternative and the name contain.
+// matches reports whether each slash-separated level of a test name matches the corresponding
+// regular expression in a. Extra levels on either side are ignored.
 func (a alternative) matches(levels []string) bool {
 	for i := range min(len(a), len(levels)) {
 		if !a[i].MatchString(levels[i]) {
@@ -76,7 +78,8 @@ func (a alternative) matches(levels []string) bool {
 	return true
 }
 
-// source returns the expression for a level, or "" if the alternative is shorter.
+// source returns the text of the regular expression for the given subtest depth, or "" if the
+// pattern has no expression at that depth.
 func (a alternative) source(level int) string {
 	if level >= len(a) {
 		return ""
