@@ -8,8 +8,8 @@ import (
 	"quorumlab/linearizability"
 )
 
-// evidence returns the run's evidence. Results files from releases before 0.5 contain only the
-// operation counts.
+// evidence returns the record of what the run exercised and checked. For results files from
+// releases before 0.5, it is reconstructed from the operation counts.
 func (s Summary) evidence() evidence.Evidence {
 	if s.Evidence != nil {
 		return *s.Evidence
@@ -72,7 +72,8 @@ func (s *Sweep) judge() {
 // FailureRate returns the fraction of seeds that failed. Seeds that exercised nothing are excluded.
 func (s *Sweep) FailureRate() Rate { return RateOf(len(s.FailedSeeds), s.tested()) }
 
-// tested returns the number of seeds that exercised the system.
+// tested returns the number of seeds that count as real tests, excluding those in which, for
+// example, no operation completed.
 func (s *Sweep) tested() int { return s.Seeds - max(s.Idle, s.unproven) }
 
 // AllowNoEvidence waives the requirement for evidence, as if the runs had set

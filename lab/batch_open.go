@@ -39,8 +39,9 @@ type OpenFailure struct {
 	// Counted is a compressed list of the seeds that quorumlab merge has included in Clean.
 	Counted string `json:"counted,omitempty"`
 
-	// Program is a hash of the program that failed, and Highest is the highest seed counted so far.
-	// Files written by quorumlab merge omit Highest.
+	// Program is a hash of the program that failed. Highest is the highest seed that has been
+	// counted, so that rerunning a seed does not count it twice. Files written by quorumlab merge
+	// omit Highest.
 	Program string `json:"program,omitempty"`
 	Highest uint64 `json:"highest,omitempty"`
 }
@@ -76,8 +77,8 @@ type sweepOutcome struct {
 	count       int    // number of seeds
 }
 
-// beyond estimates how many of the sweep's seeds are greater than highest, and so have not been
-// counted before.
+// beyond estimates how many of this sweep's seeds are greater than highest, the highest seed that
+// earlier sweeps have already counted.
 func (s sweepOutcome) beyond(highest uint64) int {
 	switch {
 	case s.first > highest:
@@ -126,13 +127,14 @@ func (s sweepOutcome) update(open []OpenFailure) []OpenFailure {
 			o.Highest = max(o.Highest, s.last)
 		case unchanged: // the user has reverted to the failing program
 		case stillFails:
-			// Reset the count. The new kind of failure may be masking this one, or may be the same
-			// bug with a different message, so the passing seeds are no evidence of a fix.
+			// The earlier failure did not recur, but another one did. That one may be masking it,
+			// or may be the same bug with a different message, so reset the count of passing seeds
+			// that suggest a fix.
 			o.Clean = 0
 			o.Counted = ""
 		default:
-			// A code change may not affect the runs at all. Count previously passing seeds again
-			// only if the failing seed now passes too.
+			// The program has changed, but the change may not affect the runs at all. Seeds that
+			// passed before the change count towards a fix only if the failing seed now passes too.
 			if o.Clean == 0 && s.first <= o.Seed && o.Seed <= s.last {
 				o.Highest = 0
 			}
@@ -161,8 +163,8 @@ func UpdateOpenFailures(path string, sweeps []*Merged) (open, fixed []OpenFailur
 			}
 		}
 	}
-	// Apply the failures last, so that they reset the clean counts. The files don't record which
-	// program is the newest, so any failure may be current.
+	// Record new failures after counting the passing seeds, so that a failure resets that count.
+	// The files don't record which program is the newest, so any failure may be current.
 	for _, m := range sweeps {
 		open = sweepOutcome{runs: m.runs(), kinds: m.Kinds, count: m.tested()}.update(open)
 	}

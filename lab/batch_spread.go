@@ -13,7 +13,8 @@ import (
 	"quorumlab/internal/system/outfile"
 )
 
-// scatter holds the per-run values, in milliseconds, of each metric named in scattered.
+// scatter holds each run's latency and timing metrics in milliseconds, with one slice per metric
+// named in scattered.
 type scatter [6][]float64
 
 // scattered lists the names of the metrics that a sweep collects from each run.

@@ -17,8 +17,8 @@ import (
 type Cause struct {
 	Finding CauseFinding `json:"finding"`
 	CauseJump
-	// Also is a second jump of comparable size, or nil. If it is set, both events contributed to
-	// the failure.
+	// Also is a second point at which the failure rate rises by a comparable amount, or nil. If it
+	// is set, both events contributed to the failure.
 	Also *CauseJump `json:"also,omitempty"`
 	// Curve contains the failure rate at every point that was measured, in chronological order.
 	Curve []CausePoint `json:"curve"`
@@ -28,8 +28,8 @@ type Cause struct {
 
 // CauseJump is a point in a run at which the failure rate rises sharply.
 type CauseJump struct {
-	// At is the time of the jump. If Until is later than At, the jump lies somewhere between the
-	// two.
+	// At is the time at which the failure rate rises. If Until is later than At, the rise lies
+	// somewhere between the two.
 	At    time.Duration `json:"at"`
 	Until time.Duration `json:"until"`
 	// What describes the events at that time, such as the start of a fault, most important first.
@@ -50,7 +50,7 @@ const (
 	FailsAnyway CauseFinding = "anyway"
 	// HardlyAgain means that the failure rate stays low until the failure itself occurs.
 	HardlyAgain CauseFinding = "hardly again"
-	// NoJump means that the failure rate rises gradually, without a clear jump.
+	// NoJump means that the failure rate rises gradually, so that no single event is responsible.
 	NoJump CauseFinding = "no jump"
 )
 
@@ -60,8 +60,9 @@ type CausePoint struct {
 	Rate
 }
 
-// maxRunsPerPoint and minRunsPerPoint bound the number of runs used to measure each point. Within
-// these bounds, the number is proportional to the search's total budget.
+// maxRunsPerPoint and minRunsPerPoint bound the number of reruns used to measure the failure rate
+// at one point in time. Within these bounds, the number is proportional to the search's total
+// budget.
 const (
 	maxRunsPerPoint = 24
 	minRunsPerPoint = 10
@@ -114,7 +115,9 @@ func FindCause(ctx context.Context, f Replay, base Scenario, p Protocol, runs in
 	}
 }
 
-// causeSearch holds the state of a search for the largest jump in the failure rate.
+// causeSearch finds the event that made a run fail. It reruns the simulation with new randomness
+// from different points in time, and looks for the point at which the fraction of failing reruns
+// rises most sharply.
 type causeSearch struct {
 	alternatives
 	timeline
@@ -124,11 +127,11 @@ type causeSearch struct {
 	points        []causePoint
 	tried         int
 	riseThreshold float64 // minimum rise that is worth narrowing down
-	known         int     // kept value at the start of the confirmed jump, or -1
+	known         int     // position (causePoint.kept) of the rise in failure rate that is already confirmed, or -1
 }
 
-// causePoint is a measured failure rate. The point is identified by kept, the number of instants
-// that the continuations share with the original run.
+// causePoint counts how many reruns fail if they match the original run up to a given point. That
+// point is kept, the number of distinct event times that they share with the original.
 type causePoint struct {
 	kept        int
 	times, runs int
@@ -136,9 +139,9 @@ type causePoint struct {
 
 func (p causePoint) rate() float64 { return float64(p.times) / float64(max(p.runs, 1)) }
 
-// measure estimates the failure rate after kept instants, using count continuations numbered from
-// first. Continuations with the same number keep the same later faults at every point, which makes
-// the rates easier to compare.
+// measure estimates the failure rate of reruns that match the original run for its first kept event
+// times and then diverge. It performs count reruns, numbered from first. Reruns with the same
+// number retain the same later faults, which makes the rates at different points easier to compare.
 func (s *causeSearch) measure(kept, first, count int) causePoint {
 	times, runs := s.run(s.ctx, s.after(kept), first, count)
 	s.left -= count
@@ -146,8 +149,9 @@ func (s *causeSearch) measure(kept, first, count int) causePoint {
 	return causePoint{kept, times, runs}
 }
 
-// begin measures the failure rate at the start of the run. If the rate is high, begin reduces the
-// fraction of later faults that are kept, so that the failure is unlikely before its cause occurs.
+// begin measures the baseline failure rate, using reruns that diverge from the original at the very
+// start. If many of them fail, it makes the reruns omit more of the faults, so that a later rise in
+// the rate stands out.
 func (s *causeSearch) begin() {
 	var first causePoint
 	for _, s.fraction = range []float64{0.5, 0.1, 0} {
@@ -158,15 +162,16 @@ func (s *causeSearch) begin() {
 	s.points = []causePoint{first, {len(s.instants), 1, 1}}
 }
 
-// minRise is the minimum rise in the failure rate that qualifies as a jump. similar is the minimum
-// size of a second jump, as a fraction of the largest jump.
+// The failure rate must rise by at least minRise for an event to count as a cause of the failure. A
+// second cause must also produce at least the fraction similar of the largest rise.
 const (
 	minRise = 0.2
 	similar = 0.5
 )
 
-// narrow measures a point in the middle of the steepest rise. It returns false if the rise is too
-// small or cannot be subdivided, or if the budget is exhausted.
+// narrow performs one bisection step, by measuring the failure rate midway through the interval in
+// which it rises most. It returns false if the rise is too small, the interval cannot be split, or
+// the budget of runs is exhausted.
 func (s *causeSearch) narrow() bool {
 	i := s.steepest()
 	middle, ok := s.between(s.points[i].kept, s.points[i+1].kept)
@@ -179,9 +184,9 @@ func (s *causeSearch) narrow() bool {
 
 func (s *causeSearch) rise(i int) float64 { return s.points[i+1].rate() - s.points[i].rate() }
 
-// steepest returns the index of the point before the largest rise, ignoring a jump that is already
-// confirmed. The final rise, which contains the failure itself, is chosen only if there is no other
-// significant rise.
+// steepest returns the index of the measurement after which the failure rate rises most, ignoring a
+// rise that is already confirmed. The final rise to 100%, caused by the failure itself, is chosen
+// only if there is no other significant rise.
 func (s *causeSearch) steepest() int {
 	best := len(s.points) - 2
 	for i := range s.points[:best] {
@@ -195,14 +200,17 @@ func (s *causeSearch) steepest() int {
 	return best
 }
 
-// isFailure reports whether the only instant after point i is that of the failure itself.
+// isFailure reports whether measurement i was taken immediately before the failure itself, with no
+// other events in between.
 func (s *causeSearch) isFailure(i int) bool { return s.points[i].kept == len(s.instants)-1 }
 
-// proofRuns returns the number of runs used to confirm each side of a jump. These must be new runs,
-// because the earlier runs were used to select the jump and would bias the estimate.
+// proofRuns returns the number of runs used to confirm the failure rate before and after a
+// suspected cause. These must be new runs, because the earlier runs were used to select the suspect
+// and would bias the estimate.
 func (s *causeSearch) proofRuns() int { return 2 * s.each }
 
-// prove measures both sides of a jump again with new runs, and describes the events at the jump.
+// prove confirms the rise in failure rate between measurements i and i+1 by repeating both with new
+// runs, and describes the events that occur between them.
 func (s *causeSearch) prove(r *Result, i int) CauseJump {
 	for _, p := range []*causePoint{&s.points[i], &s.points[i+1]} {
 		if p.kept < len(s.instants) && s.ctx.Err() == nil {
@@ -214,10 +222,12 @@ func (s *causeSearch) prove(r *Result, i int) CauseJump {
 	return j
 }
 
-// mayBeChance reports whether the confidence intervals before and after the jump overlap.
+// mayBeChance reports whether the rise in failure rate could be noise, because the confidence
+// intervals of the rates before and after it overlap.
 func (j CauseJump) mayBeChance() bool { return j.Before.High >= j.After.Low }
 
-// cause confirms and classifies the jump that follows point i.
+// cause confirms the rise in failure rate that follows measurement i, and decides whether it
+// identifies the cause of the failure.
 func (s *causeSearch) cause(r *Result, i int) *Cause {
 	c := &Cause{Finding: NoJump, CauseJump: s.prove(r, i)}
 	switch {
@@ -230,8 +240,8 @@ func (s *causeSearch) cause(r *Result, i int) *Cause {
 	return c
 }
 
-// secondJump uses the remaining budget to look for another jump of comparable size. It returns nil
-// if there is none.
+// secondJump uses the remaining runs to look for a second cause of the failure: another point at
+// which the failure rate rises by a comparable amount. It returns nil if there is none.
 func (s *causeSearch) secondJump(r *Result, largest int) *CauseJump {
 	s.known, s.riseThreshold = s.points[largest].kept, max(similar*s.rise(largest), minRise)
 	for s.narrow() {
@@ -277,7 +287,7 @@ func (r *Result) ShortCause() *Cause {
 	if r.followsMessages() { // the message timeline already identifies the cause
 		return nil
 	}
-	if r.premise(false).scope != anyRun { // the expectation assumes these exact faults
+	if r.premise(false).scope != anyRun { // the search omits faults, but the violated expectation assumes all of them
 		return nil
 	}
 	messages := reportMessages

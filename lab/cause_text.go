@@ -35,15 +35,15 @@ func (j CauseJump) moment() string {
 	return at + ": " + strings.Join(j.What, "; ")
 }
 
-// Position returns the time of the jump as a position for the player. It is rounded up to a
-// microsecond, so that it includes the events at the jump.
+// Position returns the time at which the failure rate rises, for seeking to it in the player. It is
+// rounded up to a microsecond, so that the events at that time are included.
 func (j CauseJump) Position() time.Duration { return roundedUp(j.At) }
 
 func roundedUp(at time.Duration) time.Duration {
 	return (at + time.Microsecond - 1).Truncate(time.Microsecond)
 }
 
-// Rates returns a phrase that compares the failure rates before and after the jump.
+// Rates returns a phrase that compares the failure rates before and after the suspected cause.
 func (c *Cause) Rates() string {
 	if c.Finding == FailsAnyway {
 		return fmt.Sprintf("%s, even with different random numbers from the start and as few faults as possible", c.Before.share())
@@ -99,7 +99,7 @@ func timelineOf(r *Result) timeline {
 	return t
 }
 
-// after returns the time immediately after the first kept instants.
+// after returns the virtual time just after the first kept of the run's distinct event times.
 func (t timeline) after(kept int) time.Duration {
 	if kept == 0 {
 		return 0
@@ -107,8 +107,9 @@ func (t timeline) after(kept int) time.Duration {
 	return t.instants[kept-1] + 1
 }
 
-// between chooses the next point to measure, strictly between low and high. It prefers a point
-// immediately before or after a notable instant, and reports whether any point exists.
+// between chooses a bisection point strictly between low and high, which are indexes into the run's
+// event times. It prefers a point next to a likely cause, such as a fault or a new leader, and
+// reports whether any point exists.
 func (t timeline) between(low, high int) (middle int, ok bool) {
 	var inside []int
 	for _, i := range t.notable {
@@ -124,8 +125,8 @@ func (t timeline) between(low, high int) (middle int, ok bool) {
 	return low + (high-low)/2, high-low > 1
 }
 
-// describe returns the time range of the instants from low up to but excluding high, and
-// descriptions of the most important events in that range.
+// describe returns the time range covered by the event times with indexes from low up to but
+// excluding high, and descriptions of the most important events in that range.
 func (t timeline) describe(r *Result, low, high int) (from, until time.Duration, what []string) {
 	from, until = t.instants[low], t.instants[high-1]
 	type happened struct {
@@ -153,10 +154,12 @@ func (t timeline) describe(r *Result, low, high int) (from, until time.Duration,
 	return from, until, what
 }
 
-// maxNotableEvents is the maximum number of events in the description of a jump.
+// maxNotableEvents is the maximum number of events that a report lists as the likely cause of a
+// failure.
 const maxNotableEvents = 4
 
-// notableWeight is the minimum weight of the events that the search examines first.
+// notableWeight is the minimum score, as assigned by weight, for an event to be examined first as a
+// possible cause of the failure.
 const notableWeight = 3
 
 // weight ranks an event by how plausible it is as the cause of a failure.

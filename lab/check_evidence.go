@@ -52,8 +52,8 @@ func (r *Result) Evidence() evidence.Evidence {
 	return e
 }
 
-// addIgnored records that the run ignored part of its scenario. If the user did not write that
-// part, the sentence is only a note. Otherwise, it counts as missing evidence.
+// addIgnored records that the run ignored part of its scenario, as described by sentence. This
+// prevents the test from passing if the user wrote that part, and is otherwise only a note.
 func (p *plan) addIgnored(e *evidence.Evidence, sentence string) {
 	if p.excusesIgnored {
 		e.AddNote(sentence)

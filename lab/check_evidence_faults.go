@@ -116,8 +116,9 @@ func (r *Result) missedLeader(h sim.Hit) bool {
 	return h.MissedLeader && !r.Protocol.Promises().NoLeader
 }
 
-// withIntendedEffect adjusts the evidence record of an injected fault. If the fault did not have
-// its intended effect, the returned record counts it as ineffective and gives the reason.
+// withIntendedEffect corrects the record of a fault that was injected but did not do what it was
+// meant to, such as a leader crash when there was no leader. The returned record counts the fault
+// as ineffective and gives the reason.
 func (r *Result) withIntendedEffect(h sim.Hit, record evidence.Fault) evidence.Fault {
 	switch {
 	case record.Obstacle != "", r.hadIntendedEffect(h):
@@ -200,7 +201,7 @@ func (p *plan) fixedFaults(requested sim.Schedule) map[sim.Fault]bool {
 	if !p.comparesSeeds {
 		return setOf(p.listedFaults)
 	}
-	const comparedSeeds = 30 // a random choice is unlikely to repeat this many times
+	const comparedSeeds = 30 // a randomly generated fault is unlikely to be identical in this many seeds
 	requested = slices.Clone(requested)
 	for seed := uint64(1); seed <= comparedSeeds && len(requested) > 0; seed++ {
 		if drawn := p.faultsOf(seed); !slices.Equal(drawn, requested) {
@@ -241,7 +242,8 @@ func isRepair(f sim.Fault) bool {
 // restartsMachines reports whether a schedule entry restarts machines that are down.
 func restartsMachines(f sim.Fault) bool { return sim.TraitsOf(f).Repairs == sim.PartPower }
 
-// whyExcluded explains why keepGuarantees removed or modified the fault f.
+// whyExcluded tells the user why fault f was skipped or retargeted to stay within the protocol's
+// guarantees, and how to enable it.
 func (g Guarantees) whyExcluded(f sim.Fault) string {
 	switch t := sim.TraitsOf(f); {
 	case t.Successor != "":

@@ -7,8 +7,9 @@ import (
 	"quorumlab/internal/history/evidence"
 )
 
-// evidenceWithRecovery returns the evidence from the longer recovery run. The operation counts come
-// from the original run, unless it had no acknowledged write or no completed read.
+// evidenceWithRecovery reports what was exercised and checked when r was followed by a longer run
+// to verify recovery. It uses the longer run's record, but keeps r's operation counts unless r had
+// no acknowledged write or no completed read.
 func (r *Result) evidenceWithRecovery() evidence.Evidence {
 	e := r.recovery.Evidence()
 	r.addExpectations(&e)

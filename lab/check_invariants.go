@@ -87,7 +87,9 @@ func (p *plan) needsReplicasCompared(protocol Protocol) bool {
 	if g.NoLeader || g.MayForget || p.Workload.Driver != nil || protocol.Programs != nil {
 		return false
 	}
-	if p.Servers+p.Spares == 1 { // a lone server may apply a command before syncing, if it delays the response
+	// A single server may legitimately apply a command before syncing it and then lose it in a
+	// crash, as long as it has not responded yet.
+	if p.Servers+p.Spares == 1 {
 		return false
 	}
 	return p.outsideOnly || protocol.Invariants == nil || !comparesLogs(protocol.Invariants())

@@ -69,8 +69,8 @@ func (r *Result) judgeLiveness() liveness.Finding {
 }
 
 // recordOutage records an outage as a liveness violation. If the cluster may merely be slow, it
-// records a missed deadline instead, which simulateStandstill examines later. A nil outage is
-// ignored.
+// records only a missed deadline, and a follow-up run later decides whether the cluster has
+// stalled. A nil outage is ignored.
 func (r *Result) recordOutage(o *liveness.Outage) {
 	if o == nil || r.Violation != "" {
 		return
@@ -90,8 +90,9 @@ func (r *Result) recordOutage(o *liveness.Outage) {
 	r.Unanswered = unanswered
 }
 
-// recordPeriods records any remaining outages in found. If the run has no violation and missed no
-// deadline, it records whether the service recovered.
+// recordPeriods records the outages in found.Others, such as those during faults that left a quorum
+// healthy. If the run has no violation and missed no deadline, it records whether the service
+// recovered.
 func (r *Result) recordPeriods(found liveness.Finding) {
 	for _, o := range found.Others {
 		r.recordOutage(&o)

@@ -136,8 +136,8 @@ func (r *raftRules) watch(server node.Factory) node.Factory {
 }
 
 // watchedEnv wraps an environment to report when a server sends a message or exits. It stores
-// callbacks rather than the checker itself, because an exploration would treat the checker as part
-// of the server's state.
+// callbacks rather than the checker itself, because the state-space search in Explore would treat
+// the checker as part of the server's state.
 type watchedEnv struct {
 	node.Env
 	sent  func(to node.ID, m node.Message)

@@ -65,13 +65,13 @@ type Result struct {
 	behind          string            // description of a server that has not caught up, or empty
 	hasTerms        bool              // whether the servers report terms and leaders
 	victims         []victim          // servers affected by faults that target a role
-	choices         []sim.Choice      // servers to which the roles in the listed faults resolved
-	correctedRoles  bool              // whether choices differs from resolving each fault independently
+	choices         []sim.Choice      // the servers chosen for roles such as "leader" in the user's faults
+	correctedRoles  bool              // whether those servers differ from what each fault would have chosen on its own
 
 	repeat func(w watcher) // repeats a run that a seed cannot reproduce, such as a script; may be nil
 
 	handlers handlerDriver // nil if no consumer has a handler
-	// whether the run fails with a pause at a crash point, after Test tried crashes
+	// whether the failure needs a consumer to pause, because crashing it was harmless
 	passesCrashes bool
 	// whether the consumer handlers caused a Check to fail; see isAboutHandlers
 	checkBlamesHandler bool

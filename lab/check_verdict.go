@@ -22,8 +22,8 @@ const (
 	Expected Judge = "expected" // the scenario's user-defined expectations
 )
 
-// label returns the display name of the check. Other values, such as the test names that the seeded
-// tool stores in a Judge, are returned unchanged.
+// label returns the display name of the check. Unknown values, such as the test names that the
+// planted-bug tool stores in a Judge, are returned unchanged.
 func (j Judge) label() string {
 	switch j {
 	case Inside:

@@ -20,7 +20,7 @@ type plan struct {
 	seed     uint64
 	branch   *branch // point at which the run diverges from its seed, or nil
 	switches Switches
-	mirrors  bool // whether the run is a mirror; see Replay.Mirror
+	mirrors  bool // whether this copy of the run executes inside the program under test; see Replay.Mirror
 
 	// Cluster configuration.
 	Servers     int
@@ -81,8 +81,8 @@ func resolve(s Scenario, p Protocol, seed uint64) (*plan, error) {
 	d.scenario = d.written.withoutChecks().showing(d.showRun)
 	d.finishWorld()
 	resolved := d.plan
-	// Skip validation. The original run was valid, and in the process of a program under test each
-	// new map consumes one of the program's random numbers.
+	// Skip validation when repeating a run inside the program under test. The original run was
+	// valid, and in that process each new Go map consumes one of the program's random numbers.
 	if d.mirrors {
 		return &resolved, nil
 	}
@@ -113,8 +113,9 @@ type draft struct {
 	burst     addedBurst
 }
 
-// newDraft resolves a scenario that drawnFor has returned, except for the values that depend on the
-// protocol's guarantees.
+// newDraft starts to compute the plan for a run, by applying defaults and settings to a scenario
+// that drawnFor has generated for the seed. It leaves out the values that depend on the protocol's
+// guarantees.
 func newDraft(s Scenario, p Protocol, seed uint64) *draft {
 	if err := cmp.Or(s.validateSigns(), s.validateSchedule()); err != nil {
 		s = Scenario{Name: s.Name, provenance: provenance{invalid: err}, harness: s.harness}
@@ -126,8 +127,8 @@ func newDraft(s Scenario, p Protocol, seed uint64) *draft {
 	d.applyEdits()
 	d.fillDefaults() // again, because an assignment may have cleared a field
 	d.resolveOptions()
-	// In interactive runs the user triggers the elections, and plain ballot numbers are easier to
-	// follow.
+	// Normally, the seed decides which server wins tied elections. In interactive runs, the user
+	// triggers the elections, and unshuffled ballot numbers are easier to follow.
 	d.drawsTies = !d.interactive
 	d.resolveClients()
 	d.stretchTimes()

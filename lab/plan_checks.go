@@ -74,7 +74,7 @@ func (d *draft) chooseLiveness() {
 	switch {
 	case measures, d.Due > 0:
 		d.liveness.WhileFaulty = liveness.NoPeriod
-	case d.isSwarm: // a swarm requires no availability until it restores a quorum
+	case d.isSwarm: // with random faults, availability is required only after the schedule heals a quorum
 		d.liveness.WhileFaulty = liveness.PeriodsUnlessDue
 	default:
 		d.liveness.WhileFaulty = liveness.EachPeriod
@@ -87,8 +87,8 @@ type furtherChecks struct {
 	mayLengthen    bool // allow a longer run that ends any permanent faults
 	checksRecovery bool // if the run is too short to show recovery, perform a longer run
 	checksStall    bool // if the run misses a deadline, continue it without load to detect a stall
-	// isOwnControl applies to services that cannot run on Raft as a control. If set, such a service
-	// must recover if it worked earlier in the run.
+	// isOwnControl applies to services that cannot be rerun on Raft to find out whether recovery
+	// was possible. If it is set, such a service must recover if it worked earlier in the run.
 	isOwnControl bool
 }
 
@@ -105,11 +105,11 @@ func (d *draft) chooseFurtherChecks() {
 
 // evidenceRules specifies the evidence that a run must provide in order to pass.
 type evidenceRules struct {
-	// spotChecks relaxes the requirements for a run that is one of many random runs. Only the
-	// listed faults must take effect, and the final reads cover only keys that were never read
-	// after a write.
+	// spotChecks relaxes the requirements for a run that is one of many with random faults. Only
+	// faults that the user specified must take effect, and the reads at the end of the run cover
+	// only keys that were never read after a write.
 	spotChecks    bool
-	comparesSeeds bool // treat a fault as listed if Faults returns it for every seed
+	comparesSeeds bool // require a fault to take effect if Faults returns it for every seed
 	wantsChange   bool // at least one request from Changes must succeed
 	wantsTransfer bool // at least one request from Transfers must succeed
 	wantsCalls    bool // every operation in the clients' Calls must be issued

@@ -43,7 +43,7 @@ type clientTimes struct {
 	try      time.Duration // timeout for a single attempt
 	pause    time.Duration // delay before retrying when a server does not know the leader
 	patience time.Duration // timeout for a whole operation, including retries
-	expected time.Duration // patience required by an expectation, or zero
+	expected time.Duration // operation timeout that a response time expectation needs, or zero
 	backoff  time.Duration // mean backoff before the first retry
 	tries    int           // maximum number of attempts that may time out; zero means unlimited
 	adapts   bool          // whether try increases while all responses are slow
@@ -139,7 +139,7 @@ func (d *draft) clientTimes() clientTimes {
 	if replay := d.written.edits.replay; replay != nil {
 		t.expected = replay.timeout
 	} else if limit := d.written.maxExpectedWait(); limit > t.patience && d.written.Timeout == 0 {
-		t.expected = limit + t.try // so that reports can distinguish a late response from none
+		t.expected = limit + t.try // wait past the expected limit, so that reports can tell a late response from none
 	}
 	t.patience = max(t.patience, t.expected)
 	return t

@@ -86,8 +86,8 @@ func hasTimes(w sim.Config) bool {
 	return w.Network.Latency != none || w.Disk.Sync != none || w.CPU != sim.CPU{} || len(w.Network.Regions.RoundTrips) > 0
 }
 
-// choseTimes reports whether a swarm or a setting has specified the world's delays, in which case a
-// zero delay is intentional.
+// choseTimes reports whether the network, disk and CPU delays come from a randomly generated
+// configuration or an explicit setting, in which case a zero delay is intentional.
 func (d *draft) choseTimes() bool {
 	return d.isSwarm && !d.hasPrograms || slices.ContainsFunc(d.set, func(applied string) bool {
 		name, _, _ := strings.Cut(applied, "=")

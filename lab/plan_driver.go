@@ -16,7 +16,7 @@ import (
 )
 
 // driverContext returns the context that is passed to a custom workload driver. The seed is a
-// pointer because a branch changes it during the run.
+// pointer because the search for a failure's cause switches to a new seed partway through a run.
 func (p *plan) driverContext(servers []node.ID, seed *uint64, now func() time.Duration) workload.Context {
 	return workload.Context{
 		Servers: servers, Loads: p.Clients, Until: p.Duration, Now: now,

@@ -38,8 +38,9 @@ func (d *draft) resolveFaults() {
 	d.locateFaults()
 }
 
-// adaptNamedFaults scales the faults of a built-in scenario to the run's stretched times. If the
-// user has set the message loss, it also removes the loss that the faults would add.
+// adaptNamedFaults multiplies the fault times of a built-in scenario by the factor that allows for
+// slow elections. If the user has set the message loss, it also removes the loss that the faults
+// would add.
 func (d *draft) adaptNamedFaults() {
 	draw, stretch := d.Faults, d.stretch
 	noLoss := d.overridesLoss() && d.followsLeader
@@ -71,8 +72,9 @@ func (d *draft) resolveDue() {
 }
 
 // replaceFaults replaces the run's faults with a fixed list. A user who stalls a disk until 2 s
-// expects it to work from then on, so user-defined faults also end any slow work in progress.
-// However, a swarm run must not change if its own faults are loaded from a file.
+// expects it to work from then on, so with user-defined faults, a slowed sync or handler call
+// speeds up when its fault ends. Randomly generated faults keep their original behaviour, so that
+// loading them from a file reproduces the run.
 func (d *draft) replaceFaults(faults sim.Schedule) {
 	if d.slowWorkLasts {
 		drawn := texts(d.faultsOf(d.seed))
@@ -133,7 +135,7 @@ func maySlowWork(faults sim.Schedule) bool {
 	})
 }
 
-// endsSlowWork reports whether slowed work returns to normal speed when its fault ends. This is
-// never the case for external programs, whose random faults stall a single sync by ending before
-// that sync completes.
+// endsSlowWork reports whether a disk sync or handler call that a fault has slowed returns to
+// normal speed when the fault ends. This is never so for external programs, whose random faults
+// stall a single sync by ending before that sync completes.
 func (p *plan) endsSlowWork() bool { return p.protocol.Programs == nil && !p.slowWorkLasts }

@@ -44,8 +44,8 @@ func (g Guarantees) with(other Guarantees) Guarantees {
 }
 
 // withoutChecks clears the scenario's Invariants and Guarantees after they have been merged into
-// its protocols. Otherwise, they would apply twice, and would also apply to the control protocol
-// during shrinking.
+// its protocols. Otherwise, they would apply twice, and would also apply to the known-correct
+// protocol that shrinking uses for comparison.
 func (s Scenario) withoutChecks() Scenario {
 	if s.Server == nil {
 		s.Invariants = nil

@@ -86,7 +86,7 @@ func (d *draft) keepGuarantees() {
 		d.removeLoad()
 		return
 	}
-	if !d.mirrors { // a mirror's faults come from a real run, and are already filtered
+	if !d.mirrors { // when a run is repeated inside the program under test, its faults are already filtered
 		d.unusedFields = d.unusedBy(d.protocol)
 		if !g.ChangesMembers {
 			d.Changes = Changes{}

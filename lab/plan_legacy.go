@@ -39,11 +39,13 @@ type legacyRunDefaults struct {
 	oldOptions       bool // see keepOldOptions
 	ownTerms         bool // Raft and Paxos default to terms=own, under which clients do not follow the leader
 
-	requiresReports    bool // the opposite of clientRules.allowsSilence
+	requiresReports    bool // assume that servers respond and report their status; see clientRules.allowsSilence
 	oldClients         bool // clients wait for the first election only with the rate setting, and at most half the run
-	alwaysBuiltInQueue bool // built-in queue clients ignore showsPolling
+	alwaysBuiltInQueue bool // treat queue clients as built in even in scenarios that demonstrate polling
 
-	fixedTimes         bool // times grow with slow elections only as stretchedInVersion1 allows, and runs end promptly
+	// fixedTimes scales a run's times for slow elections only if stretchedInVersion1 reports true,
+	// and allows no extra time for slow recoveries.
+	fixedTimes         bool
 	ignoresAddedFaults bool // an endless fault from WithMoreFaults does not lengthen the run
 	dueSkipsCatchUp    bool // if Due is set, servers are not required to catch up
 
@@ -73,8 +75,9 @@ var legacyTable = [...]legacyDefaults{
 func (e *edits) legacy() legacyDefaults { return legacyTable[e.version] }
 func (r Replay) legacy() legacyDefaults { return legacyTable[r.version] }
 
-// chooseLegacyDefaults selects the defaults of the run. Programs keep the run defaults of version 1, because they
-// bring their own clients and timeouts, for which the later defaults were not designed.
+// chooseLegacyDefaults selects the defaults that match the version of the run's link or replay
+// file. Tests of external programs keep the run defaults of version 1, because they bring their own
+// clients and timeouts, for which the later defaults were not designed.
 func (d *draft) chooseLegacyDefaults() {
 	d.legacy = d.written.edits.legacy()
 	if d.hasPrograms {
@@ -144,8 +147,8 @@ func (d *draft) keepOldOptions() {
 	}
 }
 
-// stretchedInVersion1 reports whether version 1 scaled the times of a built-in scenario with these
-// settings.
+// stretchedInVersion1 reports whether, under the defaults of release 0.5, these settings caused a
+// built-in scenario's times to be scaled for slow elections.
 func (d *draft) stretchedInVersion1() bool { return d.Settings.EqualTerms && d.set != nil }
 
 // noteOldLoad preserves the version 1 behaviour of the clients and rate settings, which always

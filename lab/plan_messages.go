@@ -64,8 +64,9 @@ func withTypes(schedule sim.Schedule, replaced func(types string) string) sim.Sc
 	return schedule
 }
 
-// typeGroup divides types into as many groups as Raft and Paxos have, and returns the group with
-// the given index. If there are fewer types than groups, some groups contain the same type.
+// typeGroup deals a protocol's message types into as many groups as Raft and Paxos have kinds of
+// message, so that faults written for those can target any protocol. It returns the group with the
+// given index. If there are fewer types than groups, some groups contain the same type.
 func typeGroup(types []string, group int) (chosen []string) {
 	if len(types) < options.BetweenServers {
 		return types[group%len(types) : group%len(types)+1]
@@ -94,7 +95,7 @@ func MessageText(m node.Message) string {
 }
 
 // translated replaces p's message types in a schedule with the corresponding Raft and Paxos types,
-// so that message filters also affect a control run.
+// so that message filters still match when the schedule is rerun on those protocols for comparison.
 func (p Protocol) translated(schedule sim.Schedule) sim.Schedule {
 	return withTypes(schedule, func(own string) string {
 		first, _, _ := strings.Cut(own, "+")

@@ -47,7 +47,7 @@ type Replay struct {
 	version     version         // version1 or latestVersion; see plan_legacy.go
 
 	mirrors      bool // whether this replay is being run by Mirror
-	mayBeSlow    bool // copied from the original run, because shrinking may remove its load
+	mayBeSlow    bool // whether a correct cluster may miss deadlines; saved because shrinking may remove the load
 	slowWorkEnds bool // slowed work ends with its fault; absent from files before release 0.5
 	finalReads   bool // the run ends with the final reads, because they exposed its failure
 	newSessions  bool // clients open new sessions after a crash; absent from files before release 0.5
@@ -55,8 +55,8 @@ type Replay struct {
 	shufflesServers bool // see clientRules; absent from files before release 0.7
 }
 
-// follow copies the machines, faults, duration and other recorded choices of the replay f into the
-// draft.
+// follow makes the run reproduce the replay f, by adopting its machines, faults, duration and other
+// recorded choices.
 func (d *draft) follow(f *Replay) {
 	d.replayed = true
 	d.Servers = f.Servers
@@ -89,8 +89,9 @@ func (r Replay) expectationsAmong(all []Expectation) []Expectation {
 	return broken
 }
 
-// withoutReplay detaches the written scenario from its replay. It copies the replay's values into
-// the scenario's fields, so that later edits can change them.
+// withoutReplay converts a scenario that executes a replay into an ordinary one. It copies the
+// replay's servers, clients, duration and faults into the scenario's fields, so that later settings
+// can change them.
 func (s Scenario) withoutReplay() Scenario {
 	f := s.edits.replay
 	if f == nil {

@@ -14,8 +14,8 @@ type swarmKind struct {
 	// different function, the scenario is no longer treated as this swarm.
 	vary func(seed uint64) Scenario
 	draw func(seed uint64, fixed map[string]string, legacy legacyDefaults) (Scenario, error)
-	// leaves, if non-nil, reports whether a setting is applied to the generated scenario instead of
-	// fixing a configuration field.
+	// leaves, if non-nil, reports whether a setting should be applied after the random
+	// configuration has been generated, rather than pinning one of that configuration's fields.
 	leaves func(setting string) bool
 }
 
@@ -30,8 +30,8 @@ func (s Scenario) withKind(kind swarmKind) Scenario {
 	return s
 }
 
-// drawWith generates the scenario for a seed, using the edits to fix configuration fields. It also
-// returns the edits that remain to be applied.
+// drawWith generates the random scenario for a seed, with the user's settings pinning fields of its
+// configuration. It also returns the settings and assignments that remain to be applied.
 func (k *swarmKind) drawWith(seed uint64, all edits) (Scenario, edits) {
 	left := all
 	fixed := make(map[string]string)
@@ -48,8 +48,8 @@ func (k *swarmKind) drawWith(seed uint64, all edits) (Scenario, edits) {
 	return drawn, left
 }
 
-// drawnFor returns the written scenario for the run with the given seed. Vary and Set have been
-// applied, and are nil in the result.
+// drawnFor returns the scenario for the run with the given seed, before defaults are filled in.
+// Vary has been called and Set has been recorded, so both are nil in the result.
 func (s Scenario) drawnFor(seed uint64) Scenario {
 	s = s.asWritten().recordingSet()
 	var drawn Scenario
@@ -75,15 +75,15 @@ func (s Scenario) drawnFor(seed uint64) Scenario {
 	return s.passOn(drawn)
 }
 
-// isNamedSwarm reports whether the written scenario still has the Vary function of a built-in
-// scenario.
+// isNamedSwarm reports whether s is a built-in scenario that generates its configuration from the
+// seed, and the user has not replaced its Vary function.
 func (s Scenario) isNamedSwarm() bool {
 	return s.Vary != nil && !s.overrides().vary
 }
 
-// onlyVaries reports whether the scenario has Vary and sets none of the fields that Vary provides.
-// A scenario that also sets such fields may be an edited copy to which Vary has already been
-// applied.
+// onlyVaries reports whether s has a Vary function and leaves empty all the fields that Vary
+// generates, such as Servers and Faults. A scenario that sets such fields may instead be a modified
+// copy of one that Vary has already generated.
 func (s Scenario) onlyVaries() bool {
 	return s.Vary != nil && !slices.ContainsFunc(drawnFields, s.has)
 }
@@ -158,8 +158,8 @@ func (s Scenario) passOn(drawn Scenario) Scenario {
 	return drawn
 }
 
-// union returns drawn followed by the elements of added that it does not already contain.
-// Duplicates arise when Vary returns a copy of the outer scenario.
+// union returns the elements of drawn, followed by the elements of added that are not in drawn.
+// Duplicates arise when Scenario.Vary returns a copy of the scenario that it belongs to.
 func union[T any](drawn, added []T, equal func(a, b T) bool) []T {
 	all := slices.Clip(drawn)
 	for _, a := range added {

@@ -85,8 +85,9 @@ func (e edits) then(later edits) edits {
 	return e
 }
 
-// showingEdits returns a copy of the written scenario whose exported fields reflect its edits. The
-// fields also contain the default values if defaults is true or any setting has been applied.
+// showingEdits returns a copy of s whose exported fields reflect the changes recorded by its With
+// methods. The fields also contain the default values if defaults is true or any setting has been
+// applied.
 func (s Scenario) showingEdits(defaults bool) Scenario {
 	defaults = defaults || len(s.edits.list) > 0
 	if s.Vary != nil {

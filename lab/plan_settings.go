@@ -128,8 +128,8 @@ func (s Scenario) With(settings ...string) (Scenario, error) {
 	return changed.showingEdits(true), nil
 }
 
-// recording parses the settings and returns a copy of the written scenario with them appended to
-// its edits.
+// recording parses the name=value settings, and returns a copy of s in which they are queued to be
+// applied when a run is planned.
 func (s Scenario) recording(settings []string) (Scenario, error) {
 	if !s.edits.legacy().lastFaultsWin {
 		settings = joinFaults(settings)
@@ -202,8 +202,8 @@ func (s Scenario) parseSetting(setting string) (change, error) {
 	return c, err
 }
 
-// recordingSet returns a copy of the written scenario in which the entries of Set have been moved
-// into its edits.
+// recordingSet returns a copy of s in which the entries of the Set field have been parsed and
+// queued like the arguments of With, leaving Set nil.
 func (s Scenario) recordingSet() Scenario {
 	added := maps.Clone(s.Set)
 	for name, value := range s.edits.fromSet {
@@ -229,8 +229,8 @@ func (s Scenario) recordingSet() Scenario {
 	return s
 }
 
-// forEditing returns the written scenario, ready for a With method to append edits. It records the
-// current entries of Set first, so that the new edits override them.
+// forEditing prepares s for a With method to add settings, by restoring the field values that the
+// user wrote. It queues the current entries of Set first, so that the new settings override them.
 func (s Scenario) forEditing() Scenario {
 	s = s.asWritten().withoutReplay()
 	recorded := s.recordingSet()
@@ -322,8 +322,9 @@ const validatedSeeds = 20
 // validateSettings returns an error if the scenario's settings would make its runs invalid or
 // exceed the resource limits.
 func (s Scenario) validateSettings() error {
-	// Skip swarm fields. Test turns this scenario into a swarm, and the other entry points reject
-	// such fields themselves.
+	// Skip unknown settings, which may name fields of a swarm's random configuration. Test runs a
+	// scenario without faults as a swarm, and the other entry points reject such settings
+	// themselves.
 	if !s.hasFaults() {
 		s.edits.list = slices.DeleteFunc(slices.Clone(s.edits.list), func(e edit) bool {
 			_, err := parseChange(e.name, e.value)

@@ -80,8 +80,9 @@ func (s Setting) applierFor(d *draft) func(*draft, settingValue) {
 	return s.apply
 }
 
-// suitsLog implements suits for log settings and log scenarios. If decided is false, the log rules
-// do not apply, and the caller must decide.
+// suitsLog returns an error if the setting does not apply to the scenario's partitioned log, or
+// needs a log that the scenario does not have. If decided is false, logs are irrelevant to the
+// question, and the caller must decide.
 func (s Setting) suitsLog(d *draft) (decided bool, err error) {
 	own := d.logEdits()
 	switch {

@@ -40,7 +40,8 @@ type operationFilter struct {
 	choose      func(r *rand.Rand) (wanted func(Invocation) bool)
 }
 
-// filterOperations wraps the workload's operation generator with the draft's filters.
+// filterOperations wraps the workload's operation generator so that it produces only the operations
+// that the settings allow, for example to enforce read-share.
 func (d *draft) filterOperations() {
 	original, filters := d.Workload.Client, d.filters
 	if original == nil || filters == nil {

@@ -160,8 +160,9 @@ func roundTripsBetween(regions []string, given []sim.RoundTrip) (trips []sim.Rou
 	return trips, nil
 }
 
-// setRegions assigns the machines to regions. Version 1 may have applied the load settings first,
-// in which case the load is redistributed across the regions.
+// setRegions assigns the machines to regions. Links from release 0.5 apply settings in the user's
+// order, so the client load may already be set, in which case it is redistributed across the
+// regions.
 func (d *draft) setRegions(regions sim.Regions) {
 	d.World.Network.Regions = regions
 	if !d.legacy.settingsInOrder || d.clientMachines() == len(d.Clients) {

@@ -195,8 +195,9 @@ func option(name, about string, set func(s *Settings, on bool)) Setting {
 	}
 }
 
-// setAdditions enables or disables all the optimisations that the additions setting covers, except
-// for any that the user has set individually.
+// setAdditions applies the "additions" setting, which enables or disables optimisations such as
+// pipelining, PreVote and CheckQuorum together. Any that the user has set individually are left
+// alone.
 func (d *draft) setAdditions(on bool) {
 	options.SplitPlain(&d.Settings)
 	d.Settings.NoParallelWrite = !on
@@ -205,7 +206,7 @@ func (d *draft) setAdditions(on bool) {
 			*off = !on
 		}
 	}
-	if !d.Settings.EqualTerms { // in the matched configuration, additions does not cover batching
+	if !d.Settings.EqualTerms { // if Raft and Paxos use matching options, batching is not affected
 		set("batching", &d.Settings.NoBatching)
 	} else if !d.isSet("backoff") {
 		d.Settings.CandidateBackoff = on

@@ -31,8 +31,9 @@ func (d *draft) resolveSlowness() {
 	}
 }
 
-// slowAnyCluster reports whether a swarm's settings might cause missed deadlines if they were
-// applied to the default scenario.
+// slowAnyCluster reports whether the user's settings are demanding enough that even a correct
+// cluster might miss the liveness deadlines. It judges them by applying them to the default
+// scenario.
 func slowAnyCluster(e edits) bool {
 	if e.list == nil {
 		return false

@@ -85,7 +85,7 @@ func (d *draft) outlastUserFaults() {
 func (d *draft) expectsEndlessFaults() bool {
 	switch {
 	case d.isSwarm && d.Config != nil, d.hasPrograms:
-		return true // these runs restore only a quorum
+		return true // these runs end by healing only a quorum, and leave other faults active
 	case d.interactive:
 		return !d.isSet(faultsName) // faults added in the player have no end time
 	}
@@ -199,7 +199,7 @@ func (d *draft) lengthenForPrograms() {
 }
 
 const (
-	expectedCalls  = 20 // the probability that no operation starts is then e^-20
+	expectedCalls  = 20 // with 20 expected arrivals, the probability that no operation starts is e^-20
 	maxWaitForCall = 10 * time.Minute
 )
 

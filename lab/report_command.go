@@ -92,7 +92,8 @@ func linkedRun(s Scenario, p Protocol, seed uint64) (*plan, sim.Schedule) {
 
 // linkedParts returns the fields of a plan that a link determines, excluding the faults.
 func linkedParts(p *plan) []any {
-	// The JSON form omits which faults the user has disabled, but comparing the faults covers that.
+	// The configuration's JSON form omits which kinds of fault the user has disabled, but the
+	// caller also compares the fault schedules.
 	config, _ := json.Marshal(p.Config)
 	return []any{p.Servers, p.Spares, p.World, p.Clients, p.Roam, p.times, p.Settings, p.Duration, p.Transfers, p.Changes, p.readsAtEnd, p.shufflesServers, config}
 }

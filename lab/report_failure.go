@@ -61,7 +61,8 @@ func (r *Result) account() account {
 		a.what = strings.Join(append([]string{r.headline()}, abridged(unindented(more))...), "\n")
 		a.story.Lines = r.suspectTimeline()
 	}
-	// The reader wrote the client programs, so a timeline of the broker's internals would not help.
+	// When testing queue client programs, the user's code is in the clients, so a timeline of the
+	// broker's internals would not help.
 	if r.followsMessages() {
 		a.facts = append(a.facts, "Faults:\n"+indent(cmp.Or(strings.Join(r.describeFaults(), "\n"), "none")))
 	} else if a.story.Lines == nil {
@@ -156,7 +157,7 @@ func (r *Result) facts(story narrator.Story) []string {
 }
 
 // adviseOnQuorumCheck returns a hint about CheckQuorum and PreVote if a user's protocol fails to
-// recover after the swarm has healed only a quorum. Otherwise, it returns "".
+// recover when a quorum is healthy but other servers are still faulty. Otherwise, it returns "".
 func (r *Result) adviseOnQuorumCheck(story narrator.Story) string {
 	isDisturbed := story.IsCut || len(r.periods) > 0 && r.periods[len(r.periods)-1].Disturbed
 	hasLeader := story.HasLeader && !r.Protocol.isBuiltIn()

@@ -25,7 +25,7 @@ func (r *Result) story() narrator.Story {
 type narrating struct{ *narrator.Narrator }
 
 func (n *narrating) begin(world observed, _ func(node.ID) string) {
-	if timed, ok := world.(*sim.World); ok { // an exploration reports its partitions as steps instead
+	if timed, ok := world.(*sim.World); ok { // Explore has no sim.World, and reports its network partitions as steps instead
 		timed.WatchLinks(func(connected func(from, to node.ID) bool) { n.NoteLinks(timed.Now(), connected) })
 	}
 }
@@ -38,7 +38,8 @@ type noteDescriber interface {
 	DescribeNote(e *sim.Event) (sentence string, isFault bool)
 }
 
-// describeCase tells the narrator which failure to explain and which operations are involved.
+// describeCase returns the input from which the failure report's timeline is built: which failure
+// to explain, and which operations are involved.
 func (r *Result) describeCase() narrator.Case {
 	c := narrator.Case{
 		At:       r.seenBy(),

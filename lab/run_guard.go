@@ -48,7 +48,7 @@ func testLimits() limits {
 // guard is a watchdog that stops runs that exceed its time or memory limits.
 type guard struct {
 	limits limits
-	calls  atomic.Uint64                  // handler calls: all in an exploration, otherwise at most one per poll
+	calls  atomic.Uint64                  // handler calls; exact for Explore, otherwise at most one per watchdog poll
 	looked atomic.Bool                    // whether no call has been counted since the last poll
 	full   atomic.Pointer[node.Violation] // set once the memory limit is exceeded
 	ended  atomic.Bool                    // whether a run was stopped for exceeding the memory limit
@@ -60,8 +60,8 @@ type guard struct {
 	over    bool     // whether the guarded function has returned or been abandoned
 }
 
-// checking is the number of guards in this process that have no run calling handlers. Each may be
-// running a checker, whose search needs additional memory.
+// checking is the number of watchdogs in this process whose runs are not currently calling
+// handlers. Each may be running a linearizability check, whose search needs additional memory.
 var checking atomic.Int64
 
 // called records a handler call, and returns an error if the run must stop.

@@ -19,9 +19,9 @@ type recorder struct {
 	reads      map[string]bool // set of the read-only commands seen so far
 	commands   commandKinds
 	expected   int // estimated number of operations, for preallocation
-	// mirrors prevents the commands map from being allocated. In the process of a program under
-	// test, each new map consumes one of the program's random numbers, so an extra map would change
-	// the runs of saved replays.
+	// mirrors is set when the run is repeated inside the program under test, and prevents the
+	// commands map from being allocated. In that process, each new Go map consumes one of the
+	// program's random numbers, so an extra map would change the runs of saved replays.
 	mirrors bool
 }
 

@@ -5,8 +5,8 @@ import "time"
 // doneInterval is the virtual time between polls of the driver's Done method.
 const doneInterval = 100 * time.Millisecond
 
-// advance runs the next leg of the simulation, stopping early if virtual time reaches limit. It
-// reports whether the run should continue.
+// advance runs the simulation until the next check for whether the run has finished, or until
+// virtual time reaches limit. It reports whether the run should continue.
 func (s *simulation) advance(limit time.Duration) (more bool, failure error) {
 	if s.world.Now() >= s.leg {
 		if s.leg, more = s.nextLeg(); !more {
@@ -17,8 +17,8 @@ func (s *simulation) advance(limit time.Duration) (more bool, failure error) {
 	return failure == nil, failure
 }
 
-// nextLeg returns the end of the next leg, which is the next time at which we check whether the run
-// has finished. It returns false if the run has already finished.
+// nextLeg returns the next time at which to check whether the run has finished. It returns false if
+// the run has already finished.
 func (s *simulation) nextLeg() (until time.Duration, more bool) {
 	if s.reader == nil {
 		until, more = s.clientsLeg()
@@ -30,7 +30,8 @@ func (s *simulation) nextLeg() (until time.Duration, more bool) {
 	return s.finalLeg()
 }
 
-// clientsLeg implements nextLeg for the part of the run before the final reads.
+// clientsLeg returns the next time at which to check whether the clients have finished and the
+// servers have caught up. It returns false once they have, or once their time is up.
 func (s *simulation) clientsLeg() (until time.Duration, more bool) {
 	now, end := s.world.Now(), s.plan.length()+s.overtime
 	switch {
@@ -53,8 +54,9 @@ func (s *simulation) catchingUp() bool {
 	return s.pluggedIn() == nil && s.membershipStuck() != "" || s.notCaughtUp() != ""
 }
 
-// pass runs the simulation until the given virtual time. If it reaches the plan's branch point on
-// the way, it switches to the branch's seed and faults.
+// pass runs the simulation until the given virtual time. If the run is meant to diverge from the
+// original on the way, as in the search for a failure's cause, pass switches to the new seed and
+// faults at that point.
 func (s *simulation) pass(until time.Duration) error {
 	b := s.plan.branch
 	if b == nil || s.branched || until < time.Duration(b.At) {

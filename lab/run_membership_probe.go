@@ -61,9 +61,9 @@ func (r *reconfigurer) sendProbe() {
 	r.send()
 }
 
-// watch records the time if a server that is not yet a member has made progress since the previous
-// poll. Progress counts only while that server is still behind the highest index seen at the
-// previous poll.
+// watch notes the time if a joining server has applied more entries since the previous poll, so
+// that a slow membership change is not reported as stuck. Progress counts only while that server is
+// still behind the highest index seen at the previous poll.
 func (p *membershipProbe) watch(now time.Duration) {
 	members, before := p.members(), p.before
 	p.before = p.applied()

@@ -24,11 +24,12 @@ import (
 const (
 	// probeRounds is the number of times that the probe client contacts each server during a span.
 	probeRounds = 16
-	// maxFaultRounds limits the total number of rounds across all faults, although each fault has
-	// at least one round.
+	// maxFaultRounds limits how many times in total the probe client contacts each server during
+	// faults, although it does so at least once per fault.
 	maxFaultRounds = 8 * probeRounds
-	// firstReadProbe and firstWriteProbe are the lowest operation numbers of the probe client. As
-	// in a survey, consecutive numbers are sent to consecutive servers.
+	// firstReadProbe and firstWriteProbe are the lowest operation numbers of the extra client that
+	// sends requests to every server. In this reserved range, consecutive numbers are sent to
+	// consecutive servers.
 	firstReadProbe  = draws.FirstSurvey + 1<<27
 	firstWriteProbe = draws.FirstSurvey + 1<<28
 )

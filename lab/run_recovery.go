@@ -20,7 +20,9 @@ func (r *Result) simulateRecovery() *Result {
 		return r
 	}
 	planned := r.plan.withTimeToRecover()
-	if r.Messages != nil && !planned.requiresPorcupine { // Porcupine has just checked most of this history
+	// Use only the fast linearizability checker, because Porcupine has just checked most of this
+	// history.
+	if r.Messages != nil && !planned.requiresPorcupine {
 		planned.checker = linearizability.CheckerFast
 	}
 	longer := planned.simulateLonger()

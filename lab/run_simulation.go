@@ -24,7 +24,7 @@ type simulation struct {
 	planned     sim.Schedule // the scheduled faults, ignoring any branch
 	faults      sim.Schedule // the faults that actually occur, after applying any branch
 	branched    bool
-	draws       uint64 // seed for the clients' operations; a branch changes it
+	draws       uint64 // seed for the clients' operations; changes if the run switches seeds midway
 	driver      driver
 	recorder    *recorder
 	leaders     leaderLog

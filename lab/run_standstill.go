@@ -67,9 +67,10 @@ func (s *simulation) simulateStandstill(r *Result) {
 	r.fail(r.slow.class, strings.TrimSpace(text))
 }
 
-// simulateControls returns the time that Raft and Paxos need to recover under the same conditions,
-// or false if either fails to recover. A service that they cannot replicate acts as its own
-// control: we assume that it can recover if it responded earlier in the run.
+// simulateControls reruns the faults on the built-in Raft and Paxos to find out whether recovery is
+// possible. It returns the longer of their recovery times, or false if either fails to recover. If
+// they cannot run the workload, it may instead assume that recovery is possible because the service
+// responded earlier in the run.
 func (p *plan) simulateControls(r *Result) (longest time.Duration, possible bool) {
 	if _, isQueue := p.messaging(); p.Workload.Driver != nil && !isQueue {
 		return 0, p.isOwnControl && r.forLiveness().AnsweredBetween(0, r.Length)

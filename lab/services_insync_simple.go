@@ -21,7 +21,8 @@ func insyncSimple() Scenario {
 		Workload: topic.Workload(),
 		Clients:  []Load{{Sessions: 1}, {Rate: simpleLogRate}, {Sessions: simpleLogPrefetch, Think: simpleLogWork}},
 		Duration: simpleLogDuration,
-		// This makes the timeouts and the length of the run adapt to the user's settings.
+		// Setting EqualTerms makes the timeouts and the length of the run adapt to the user's
+		// settings.
 		Settings: Settings{EqualTerms: true},
 		Faults:   func(*rand.Rand, int) sim.Schedule { return nil },
 		Bites: func(r *Result) error {

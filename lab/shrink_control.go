@@ -19,8 +19,8 @@ func (s Scenario) controlFor(f Replay, p Protocol) *control {
 	if p.is(Raft) {
 		other = Paxos
 	}
-	// Give the control p's guarantees, so that it is subjected to the same faults and membership
-	// changes.
+	// Give the known-correct protocol p's guarantees, so that it is subjected to the same faults
+	// and membership changes.
 	other.Reconfigures = false
 	other.Repairs = false
 	other.Guarantees = p.Promises()

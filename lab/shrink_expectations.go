@@ -21,10 +21,11 @@ type premise struct {
 	until  time.Duration // end of the expectation's span, which a replay must cover
 }
 
-// premise returns the parts of the run that shrinking must preserve. Only the user knows which
-// faults an expectation assumes, so every fault that could have mattered is kept. The exception is
-// a Check, which cannot assume faults that the swarm generated. Those faults may be removed if
-// controlled is set, because the control then confirms that correct code passes without them.
+// premise returns the faults and configuration that shrinking must preserve if the run violated an
+// expectation. Only the user knows which faults an expectation assumes, so every fault that could
+// have mattered is kept. The exception is a custom Check, which cannot assume randomly generated
+// faults. Those may be removed if controlled is set, meaning that a known-correct implementation
+// must pass each smaller run.
 func (r *Result) premise(controlled bool) premise {
 	broken := r.brokenExpectations()
 	if r.Failure.Judge != Expected || len(broken) == 0 || broken[0].scope == anyRun {
@@ -41,7 +42,8 @@ func (r *Result) premise(controlled bool) premise {
 	return premise{x.scope, p, kept, min(cmp.Or(end, p.Duration), p.Duration)}
 }
 
-// isKept reports whether a candidate run preserves the premise.
+// isKept reports whether a shrinking candidate still has the faults and configuration that the
+// violated expectation assumes.
 func (p premise) isKept(candidate *plan, faults sim.Schedule) bool {
 	if p.scope == anyRun {
 		return true

@@ -77,9 +77,9 @@ func HuntWatched(ctx context.Context, s Scenario, protocols []Protocol, first ui
 	return h
 }
 
-// controlFails reports whether the scenario's control also fails run r, with all checks enabled. If
-// the control cannot run, controlFails returns false, so that the failure is kept and shrinking
-// reports the error.
+// controlFails reports whether the scenario's known-correct implementation also fails run r, with
+// all checks enabled. If that implementation cannot run, controlFails returns false, so that the
+// failure is kept and shrinking reports the error.
 func (s Scenario) controlFails(r *Result) bool {
 	if s.control == nil {
 		return false

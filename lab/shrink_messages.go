@@ -14,9 +14,10 @@ import (
 // few milliseconds, and a failing run waits a long time for recovery, because only lasting failures
 // are reported. The passes in this file avoid both costs.
 
-// shrinkMessages is the variant of shrink for mqsim runs. Each candidate is told which failure to
-// expect, and stops soon after showing it. Only the final run waits to see whether the system
-// recovers. If it does recover, shrinking starts again with every candidate waiting.
+// shrinkMessages shrinks a failing test of real queue client programs (package mqsim). To save
+// time, each candidate run stops soon after it shows the expected failure, and only the final run
+// waits to see whether the system recovers. If it does recover, shrinking starts again with every
+// candidate waiting.
 func (s *shrinker) shrinkMessages() {
 	original, result := s.best, s.last
 	s.earliest = original.begins().Truncate(100 * time.Millisecond) // the programs need the preceding time to start up
@@ -47,8 +48,9 @@ func (s *shrinker) confirm() bool {
 	return true
 }
 
-// narrow removes faults together with their requests, first from the end of the run and then from
-// the beginning.
+// narrow cuts a long failing run down to the faults around the failure. It removes faults together
+// with the client requests that accompany them, first from the end of the run and then from the
+// beginning.
 func (s *shrinker) narrow() {
 	s.begin("the moment of the failure")
 	s.dropLateFaults()
@@ -56,8 +58,8 @@ func (s *shrinker) narrow() {
 	s.moveEarlier()
 }
 
-// The requests associated with a fault start at most requestsBefore ahead of it, and most of them
-// start within requestsAfter of it.
+// In tests of queue client programs, each fault is accompanied by client requests. They start at
+// most requestsBefore ahead of the fault, and most start within requestsAfter of it.
 const (
 	requestsBefore = 50 * time.Millisecond
 	requestsAfter  = time.Second

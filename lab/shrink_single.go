@@ -61,9 +61,9 @@ func (r Replay) faultsToRead(p Protocol) int {
 	return count
 }
 
-// mayNameMessages reports whether the best run's random message faults may be replaced with
-// single-message faults. In a liveness failure without a heal, the faults determine the liveness
-// deadline, so replacing them could produce a different failure.
+// mayNameMessages reports whether shrinking may replace faults that affect random messages with
+// faults that each name a single message. This is not allowed for a liveness failure whose schedule
+// never heals the cluster, because the faults then determine the liveness deadline.
 func (s *shrinker) mayNameMessages() bool {
 	loose, _ := s.removableFaults()
 	keepsMeaning := s.class.Judge != Live || slices.ContainsFunc(s.best.Schedule, schedules.IsHeal)
@@ -206,8 +206,9 @@ func (s *shrinker) roundMessage(i int) {
 	s.rounded(func(f *Replay, grain time.Duration) { f.Schedule[i] = with(after.Round(grain)) })
 }
 
-// withSingleMessages returns variants of the best run that have a separate fault for each affected
-// message. The first variants ignore small delays, and the last reproduce every delay exactly.
+// withSingleMessages returns variants of the smallest failing run in which each lost, delayed or
+// duplicated message has its own explicit fault. The first variants ignore small delays, and the
+// last reproduce every delay exactly.
 func (s *shrinker) withSingleMessages() (candidates []Replay) {
 	log := schedules.NewMessageLog(typeName)
 	s.last.again(log)
@@ -232,8 +233,8 @@ func (s *shrinker) withSingleMessages() (candidates []Replay) {
 		if len(single) > maxTriedMessages {
 			continue
 		}
-		// A restart that is triggered by messages would move with every edit, so try fixed restart
-		// times first.
+		// A restart that is triggered by sending a message would shift whenever a fault is removed,
+		// so first try replacing it with crashes at fixed times.
 		if slices.ContainsFunc(loose, restartsAtMessages) {
 			others := slices.DeleteFunc(slices.Clone(loose), restartsAtMessages)
 			candidates = append(candidates, s.best.with(others, log.Restarts(until), single, pinned))

@@ -30,8 +30,8 @@ func (s Scenario) validateExplored() error {
 	}
 	for _, setting := range slices.Concat(s.edits.settings(), settingsOf(s.Set)) {
 		name, value, _ := cutSetting(setting)
-		// An exploration can honour settings that disable something, but it always uses the
-		// protocols' default options.
+		// Explore accepts settings that disable a kind of fault, but it always runs the protocols
+		// with their default options.
 		if protocolAliases[name] != nil || name != "servers" && !slices.Contains([]string{"off", "0", "0s", "false"}, value) {
 			return fmt.Errorf("%q in Set is not supported, because Explore can only disable faults; remove it or use Test", name)
 		}

@@ -44,7 +44,8 @@ func (c *counterexample) result(command string) *Result {
 	w := c.replay(o)
 	c.changes = o.changes()
 	r.stack = stackOf(c.Failure)
-	// Every check except linearizability stops the schedule in the handler call that violates it.
+	// Every check except linearizability fails inside the handler call that violates it, which ends
+	// the run, so the failure was detected at its very end.
 	if r.Failure.Invariant != linearizable {
 		r.noticedAt = r.Length
 	}

@@ -212,7 +212,8 @@ func (pt *protocolTest) compareSettings() []string {
 	return []string{fmt.Sprintf(text, cmp.Or(strings.Join(now, ", "), "none"))}
 }
 
-// missingIn returns the settings in e that are not reflected in the swarm configuration c.
+// missingIn returns the user's settings whose values differ from those in c, the randomly generated
+// configuration of a run.
 func (e *edits) missingIn(c swarm.Configuration) (missing []string) {
 	for _, e := range e.list {
 		fields, err := fieldsFor(c, swarm.FieldValues{e.name: e.value}, commandAliases)

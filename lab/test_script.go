@@ -151,8 +151,8 @@ func (p *plan) newScript(t T) *Script {
 	}
 }
 
-// start sets up the simulation with the script as its driver. When a script is replayed, p is a
-// tapped copy of the script's plan.
+// start sets up the simulation with the script as its driver. When a script is repeated for a
+// report, p is a copy of its plan that also captures the servers' state machines.
 func (s *Script) start(p *plan, faults sim.Schedule) {
 	s.sim = s.withRecordedMachines(*p).newSimulation()
 	s.sim.start(scriptDriver{s}, faults)

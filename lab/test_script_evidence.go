@@ -18,9 +18,9 @@ import (
 type scriptEvidence struct {
 	mu sync.Mutex
 	evidence.Evidence
-	// mustRespond is set if the final reads failed even though no fault was active. The script's
-	// own requests don't affect it: Put and Get fail the test immediately, and callers of TryPut
-	// and TryGet may expect no response.
+	// mustRespond is set if the reads at the end of the script failed even though no fault was
+	// active. The script's own requests don't affect it: Put and Get fail the test immediately, and
+	// callers of TryPut and TryGet may expect no response.
 	mustRespond bool
 }
 
@@ -117,8 +117,8 @@ type scriptHit struct {
 	written sim.Fault // the fault as written in the script; nil if it came from the scenario
 }
 
-// hits returns the effects of all faults. If an outage was ended for only some machines, its
-// continuation is not counted as a separate fault.
+// hits returns the effect of each fault in the script. Ending a fault for only some machines
+// injects a new fault for the rest, which is not counted separately.
 func (s *Script) hits() (all []scriptHit) {
 	p := s.sim.plan.protocol
 	filters := slices.ContainsFunc(s.schedule(), func(f sim.Fault) bool { return typesOf(f) != "" })

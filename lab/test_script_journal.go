@@ -64,8 +64,8 @@ func (s *Script) repeat(w watcher) {
 	}
 }
 
-// addTimes sets the time span of each scripted fault in begun to the span that it has in the final
-// schedule, so that the HTML report can match the two.
+// addTimes fills in the time span of each scripted fault in begun, which was unknown when the fault
+// started. The HTML report needs the spans to match these faults with those in the final schedule.
 func (s *Script) addTimes(begun []Affected) {
 	own := s.faults
 	for i := range begun {

@@ -217,15 +217,15 @@ type transcriber interface {
 	Transcript() (*mqjudge.Transcript, []Role)
 }
 
-// addFigure installs the driver that draws the queue diagram in again, which is a replay of the
-// script.
+// addFigure enables the queue diagram in again, a second Script instance that repeats this script's
+// actions for a report.
 func (s *Script) addFigure(again *Script) {
 	declared := s.declarations()
 	if len(declared) == 0 {
 		return
 	}
-	// The diagram starts animating at the last declaration in the list. A script can declare queues
-	// at any time, so repeat its first declaration at the end.
+	// The diagram starts animating once the last declaration in this list has been applied. A
+	// script can declare queues at any time, so put its first declaration last.
 	declared = append(declared, declared[0])
 	ctx := workload.Context{Servers: s.servers, Loads: make([]Load, len(s.clients)), Now: again.Now}
 	driver := Messaging{Declarations: declared}.Workload().Driver(ctx)

@@ -105,8 +105,9 @@ func (pt *protocolTest) runSeries(t T, s series, workers int, subtest func(seed 
 			continue
 		}
 		if s.listed || outcome().fails() {
-			// Under -failfast, no subtest starts once any test has failed. An unlisted seed has already
-			// failed by then, so it still has to be recorded and end the series.
+			// Under -failfast, no subtest starts once any test has failed. A seed outside the main
+			// range gets a subtest only after it has failed, so its failure must still be recorded
+			// and end the loop.
 			if selected := subtest(seed, outcome); !selected && s.listed {
 				continue
 			}
@@ -226,8 +227,9 @@ func (pt *protocolTest) reportSeed(t *testing.T, seed uint64, o seedOutcome) {
 // reportedSeeds is the number of failing seeds after which Test stops creating subtests.
 const reportedSeeds = 3
 
-// bitesInTest calls the scenario's Bites function, except on short runs, for which the function was
-// not written.
+// bitesInTest calls the scenario's Bites function to check that the run exercised the intended
+// behaviour. It skips the short runs that Test generates for later seeds, for which the function
+// was not written.
 func (r *Result) bitesInTest() error {
 	if r.isShortRun() {
 		return nil

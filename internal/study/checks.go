@@ -40,7 +40,8 @@ func isUndecided(r *lab.Result) bool {
 	return r.Verdict == linearizability.VerdictUnknown && r.Length > 0 && !errors.Is(r.Err, linearizability.ErrCertificate)
 }
 
-// judged records whether the runs of one protocol provide enough evidence to pass.
+// judged records whether one protocol's runs tested enough to pass, for example whether the faults
+// took effect and the clients received responses.
 type judged struct {
 	Protocol string `json:"protocol"`
 	evidence.Judgement
@@ -50,8 +51,9 @@ type judged struct {
 	runs       int // number of runs with a verdict
 }
 
-// checkEvidence evaluates the evidence for each protocol. It returns nil if some runs have not
-// finished, or if the results were loaded from files that contain no evidence.
+// checkEvidence decides, for each protocol, whether its runs tested enough to pass, for example
+// whether the faults took effect. It returns nil if some runs have not finished, or if the results
+// were loaded from files that do not record this information.
 func (p *Plan) checkEvidence() (all []judged) {
 	sums := make([]evidence.Evidence, len(p.names))
 	for i, o := range p.outcomes {

@@ -19,8 +19,9 @@ import (
 // latency, one per operation.
 type distribution struct {
 	sorted []float64
-	// exactBelow is the smallest sample that is only a lower bound. Its true value could exceed any
-	// other sample, so every quantile at or above it is also a lower bound.
+	// exactBelow is the smallest sample that is censored, meaning that the run ended before its
+	// true value was known. That value could exceed any other sample, so every quantile at or above
+	// exactBelow is only a lower bound.
 	exactBelow float64
 	seeds      []uint64    // the seed of each sample; set only for per-run samples
 	bySeed     []latencies // the samples grouped by seed; set only for per-operation samples
@@ -185,8 +186,8 @@ func (d distribution) points() (points []Point) {
 	steps := min(n, maxSteps)
 	for step := range steps {
 		first, last := step*n/steps, (step+1)*n/steps
-		// If a step covers multiple runs, plot the run furthest from the median, so that the curve
-		// includes both the minimum and the maximum.
+		// With many runs, each step of the curve represents several of them. Plot the run furthest
+		// from the median, so that the curve includes both the minimum and the maximum.
 		run := first
 		if 2*step >= steps {
 			run = last - 1

@@ -35,8 +35,9 @@ func (t *Table) effectNotes(protocol int) (notes []string) {
 	return notes
 }
 
-// hasSameRuns reports whether, at every position i, the protocol's runs are identical to its runs
-// at position other(i).
+// hasSameRuns reports whether the protocol's runs are unaffected by a change of settings: for every
+// combination of settings i, they must have the same fingerprints as its runs with combination
+// other(i).
 func (t *Table) hasSameRuns(protocol int, other func(position int) int) bool {
 	sameRun := func(a, b *outcome) bool { return a.fingerprint == b.fingerprint }
 	for i := range t.plan.positions {
@@ -74,8 +75,8 @@ func (p *Plan) findIdleSettings() [][]string {
 }
 
 // restatesDefault reports whether a setting has no effect merely because it is set to its default
-// value. This is assumed if another value of the setting changes the run, or if other values change
-// the scenario's fields but this value does not.
+// value. We assume so if one of the setting's example values changes the run. We also assume so if
+// an example value changes the scenario's configuration, but the user's value does not.
 func (p *Plan) restatesDefault(setting string, named lab.Scenario, protocol lab.Protocol) bool {
 	name, _, _ := strings.Cut(setting, "=")
 	known, _ := settingNamed(name)
@@ -127,8 +128,8 @@ func sameRunAs(s lab.Scenario, p lab.Protocol, seed uint64) func(lab.Scenario, l
 	var original *sim.World
 	want, err := lab.Measure(s, p, seed, func(w *sim.World) {
 		original = w
-		// Replace the lab's default watcher, as the other run does, because it can make a run
-		// longer.
+		// The second run replaces the default per-event check with an event limit. Disable that
+		// check here too, so that both runs stop under the same conditions.
 		w.Watch(func(node.ID, node.Handler) error { return nil })
 	})
 	if err != nil {

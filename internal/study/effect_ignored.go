@@ -52,9 +52,10 @@ func usesBuiltInServers(p lab.Protocol) bool {
 	return code(p) == code(lab.Raft) || code(p) == code(lab.Paxos)
 }
 
-// serversIgnore reports whether the protocol's servers receive different settings at positions i
-// and other(i), yet behave identically. To find out, it reruns the first few seeds whose runs
-// differ, changing only the servers' settings.
+// serversIgnore reports whether the protocol's servers ignore a varied setting: they receive
+// different values in the configurations i and other(i), yet behave identically. Settings also
+// affect clients and faults, so it reruns the first few seeds whose runs differ, changing only the
+// settings passed to the servers.
 func (t *Table) serversIgnore(protocol int, other func(position int) int) bool {
 	p := t.plan.study.Protocols[protocol]
 	getsOthers := false

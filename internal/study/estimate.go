@@ -27,15 +27,15 @@ type Estimate struct {
 
 	// bounds returns the confidence interval at the given confidence level.
 	bounds func(level float64) (low, high float64)
-	// quantileAt returns the quantile obtained by shifting the rank by the given number of standard
-	// errors. It is nil if the estimate is a mean.
+	// quantileAt returns the latency at a rank that is the given number of standard errors away
+	// from the estimated quantile's rank. It is nil if the estimate is a mean.
 	quantileAt func(errors float64) float64
 	// bySeed holds each seed's contribution to the estimate. A given seed injects the same faults
 	// into every protocol, so these values are correlated across protocols, and a paired comparison
 	// yields a narrower interval.
 	bySeed []float64
-	// standardError uses the same unit as bySeed. It may be larger than the standard error computed
-	// from bySeed alone.
+	// standardError is the estimate's standard error, in the same unit as the per-seed values in
+	// bySeed. It may be larger than the spread of those values alone would imply.
 	standardError float64
 	// partial indicates that some seeds produced no value.
 	partial bool
@@ -110,8 +110,8 @@ func (d distribution) quantileOfOperations(q float64) Estimate {
 	}
 	value := latency.Quantile(all, q)
 
-	// If many operations have exactly this latency, the variation between seeds may lie on either
-	// side of the tie, so consider both sides.
+	// Many operations may have exactly the quantile's latency. Measure the variation between seeds
+	// both with and without these ties, and use the larger.
 	above := tailResiduals(bySeed, math.Nextafter(value, math.Inf(1)))
 	notBelow := tailResiduals(bySeed, value)
 	// A few seeds may agree by chance, so the standard error is never less than it would be for
@@ -176,8 +176,8 @@ type Difference struct {
 	Value, Low, High float64
 	Verdict          Verdict
 
-	// noEvents indicates that both values are zero. The relative margin is then also zero, so no
-	// number of seeds could show equivalence.
+	// noEvents indicates that the metric is zero in both estimates. The equivalence margin, which
+	// is a fraction of the values, is then also zero, so no number of seeds could show equivalence.
 	noEvents bool
 }
 
@@ -254,8 +254,9 @@ func intervalOfQuantiles(a, b Estimate, level float64) (low, high float64) {
 		low = min(low, difference)
 		high = max(high, difference)
 	}
-	// The correlation was measured at the two estimates, and may not hold across a discontinuity.
-	// If either estimate lies within the other's interval, extend the result to include zero.
+	// The correlation between a and b was measured at their estimated ranks, and may not hold where
+	// the latency distribution jumps. To be safe, treat the difference as insignificant if either
+	// estimate lies within the other's confidence interval.
 	contains := func(e Estimate, value float64) bool {
 		return e.quantileAt(-errors) <= value && value <= e.quantileAt(errors)
 	}

@@ -55,15 +55,15 @@ type controlled struct {
 // shift returns the experiment's estimate minus the original estimate.
 func (c controlled) shift() float64 { return c.estimate.Value - c.original.estimate().Value }
 
-// maxRepeats limits the number of control experiments in a study. Each reruns all seeds of one
-// protocol at one position.
+// maxRepeats limits the number of control experiments in a study. Each experiment reruns all seeds
+// of one protocol and configuration with a suspected cause removed.
 const maxRepeats = 24
 
 // Runner calls run for each index from 0 to n-1, and returns the first error.
 type Runner func(n int, run func(i int) error) error
 
-// investigation runs the control experiments for a table. Their runs are never added to the table's
-// plan.
+// investigation searches for the causes of a study's results by rerunning seeds with one factor
+// changed. These extra runs are kept separate from the study's measurements.
 type investigation struct {
 	*Table
 	runner   Runner
@@ -107,8 +107,9 @@ func (t *Table) newInvestigation(runner Runner) *investigation {
 	return in
 }
 
-// try runs experiment e at data point s, on behalf of finding f. If the experiment cannot be run,
-// the resulting estimate is NaN, which supports no conclusion.
+// try reruns data point s with the change that control experiment e specifies, and records the
+// result in f. If the experiment cannot be run, the resulting estimate is NaN, which supports no
+// conclusion.
 func (in *investigation) try(f *finding, e experiment, s side) controlled {
 	c := controlled{e, s, s.estimate(), s.breakdown()}
 	if !e.changes(in.plan.study.Protocols[s.protocol]) {
@@ -163,8 +164,8 @@ func (t *Table) noteObstacle(sentence string) {
 	}
 }
 
-// runControl performs one run of a control experiment. The run is measured but not checked, because
-// the scenario's Bites and Expect fields apply only to the unmodified run.
+// runControl performs one run of a control experiment. It measures the run without evaluating the
+// scenario's assertions (Bites and Expect), which apply only to the unmodified run.
 func (in *investigation) runControl(e experiment, at position, protocol int, seed uint64, original *outcome) (*outcome, error) {
 	s, p := at.scenario, in.plan.study.Protocols[protocol]
 	if takesChecker(scenarioForSeed(s, seed)) {
@@ -182,24 +183,27 @@ func (in *investigation) runControl(e experiment, at position, protocol int, see
 	return newRun(result, seen).inGroup(in.plan.study.GroupBy, at).outcome(in.measures), nil
 }
 
-// pair holds the results of applying one experiment to both sides of a difference.
+// pair holds the results of applying the same control experiment to both protocols in a comparison.
 type pair struct{ subject, other controlled }
 
 func (in *investigation) tryBoth(f *finding, e experiment) pair {
 	return pair{in.try(f, e, f.subject), in.try(f, e, f.other)}
 }
 
-// halfOfOriginal returns half the magnitude of the original difference.
+// halfOfOriginal returns half the absolute difference between the two protocols' results before the
+// control experiment.
 func (p pair) halfOfOriginal() float64 {
 	return math.Abs(p.subject.original.estimate().Value-p.other.original.estimate().Value) / 2
 }
 
-// remainder returns the difference that remains in the control experiment.
+// remainder returns the difference between the two protocols that remains after the control
+// experiment has removed the suspected cause.
 func (t *Table) remainder(p pair) Difference {
 	return t.plan.compare(p.subject.original.row.Measure, p.other.estimate, p.subject.estimate, 1)
 }
 
-// support grades the evidence that a cause explains a difference.
+// support is the strength of the statistical evidence that a suspected cause explains a difference
+// between two protocols.
 type support int
 
 const (
@@ -208,15 +212,17 @@ const (
 	shown
 )
 
-// supportOf grades the evidence from a control experiment. The experiment must remove most of the
-// difference while leaving one protocol's result roughly unchanged. Otherwise, it may simply have
-// broken both protocols, or made the scenario trivial for both.
+// supportOf returns how strongly a control experiment supports its suspected cause. The experiment
+// must remove most of the difference between the two protocols while leaving one protocol's result
+// roughly unchanged. Otherwise, it may simply have broken both protocols, or made the scenario
+// trivial for both.
 func (t *Table) supportOf(p pair) support {
 	half := p.halfOfOriginal()
 	return min(supportWithin(t.remainder(p), half), max(t.supportOfStaying(p.subject, half), t.supportOfStaying(p.other, half)))
 }
 
-// supportWithin grades the evidence that the magnitude of d is at most limit.
+// supportWithin returns the strength of the evidence that the difference d lies between -limit and
+// limit, based on its confidence interval.
 func supportWithin(d Difference, limit float64) support {
 	switch {
 	case d.Low >= -limit && d.High <= limit:
@@ -235,8 +241,9 @@ func (t *Table) supportOfStaying(c controlled, halfOfDifference float64) support
 	margin := t.plan.marginOf(m, before, c.estimate)
 	moved := Compare(before, c.estimate, margin, 1)
 	limit := min(margin, halfOfDifference)
-	// Allow more movement in these cases, because a count near zero has large relative
-	// fluctuations, and the margin for a percentage is narrow.
+	// A result that should be unaffected by the experiment may change slightly more if the change
+	// is statistically insignificant, because a count near zero fluctuates a lot in relative terms.
+	// The same applies to percentages, whose equivalence margin is narrow.
 	if !moved.isCertain() || m.margin > 0 {
 		limit = max(limit, halfOfDifference/5)
 	}

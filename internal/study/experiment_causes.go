@@ -17,14 +17,15 @@ type knownCause struct {
 	experiment
 	// harms is the only protocol family that the cause can make worse, or "" if it can affect both.
 	harms string
-	// events measures how strongly the cause occurs in a run. The worse protocol is predicted to
-	// have the higher value.
+	// events measures how much the suspected cause, such as split votes, occurs in a run. If the
+	// cause is real, the protocol with the worse result should have the higher value.
 	events func(o *outcome) float64
-	// slowsWithEvents indicates that each event costs one protocol more time than the other. To
-	// explain a longer duration, the events then only need to occur, rather than be more frequent.
+	// slowsWithEvents indicates that each occurrence of the cause delays one protocol more than the
+	// other. The cause can then explain a slower result even if it occurs equally often in both
+	// protocols.
 	slowsWithEvents bool
-	// outageParts and jobParts list the components that the cause is predicted to increase, for
-	// outage metrics and latency metrics respectively.
+	// outageParts and jobParts list the latency components in which the cause should add time, for
+	// outages and for individual requests respectively.
 	outageParts, jobParts []critical.Part
 	// leaderless returns how much of a run's leaderless time is due to the cause. It is nil for
 	// causes that make no such prediction.
@@ -32,13 +33,14 @@ type knownCause struct {
 }
 
 var (
-	// behindOutage lists the components in which a job waits for an outage to end, or queues behind
-	// other jobs that the outage delayed.
+	// behindOutage lists the latency components in which a request waits for an outage to end, or
+	// queues behind other requests that the outage delayed.
 	behindOutage = []critical.Part{
 		critical.NoLeader, critical.ClientTimeouts, critical.LostMessages, critical.Finding, critical.OtherWork,
 		critical.InPublisher, critical.Blocked, critical.InQueue, critical.Redelivery,
 	}
-	// replicating lists the components in which a job waits for replication to a quorum.
+	// replicating lists the latency components in which a request or message waits for replication
+	// to a quorum.
 	replicating = []critical.Part{
 		critical.Network, critical.Disk, critical.Processor, critical.OtherWork, critical.LostMessages, critical.Timers,
 		critical.Replication, critical.InPublisher, critical.InQueue, critical.FirstWork,
@@ -159,8 +161,9 @@ func (o *outcome) usesBandwidth() bool {
 	return o.Causes != nil && o.Causes.Load != nil && o.Causes.Load.Busy[critical.Link] > 0
 }
 
-// findKnownCause runs a control experiment for each known cause that the original runs support, and
-// stops at the first cause that explains the difference.
+// findKnownCause tries to explain a difference between Raft and Paxos. For each known cause that is
+// consistent with the original runs, it reruns both protocols with that cause removed, and stops
+// once the difference is explained.
 func (in *investigation) findKnownCause(f *finding) {
 	if f.kind != ofProtocols || !in.areRaftAndPaxos(f.subject, f.other) {
 		return
@@ -179,11 +182,13 @@ func (in *investigation) findKnownCause(f *finding) {
 	}
 }
 
-// explains reports whether experiment p explains the difference in f, and records the result in f.
-// The argument inRuns is the support that the original runs provide for the cause.
+// explains reports whether the control experiment p explains the difference between protocols that
+// f describes, and records the result in f. The argument inRuns specifies how strongly the
+// unmodified runs point to the same cause.
 func (in *investigation) explains(f *finding, p pair, inRuns support) bool {
-	// If the experiment changes the worse protocol, it must move that protocol's result more than
-	// the other's. Closing the gap by degrading the better protocol explains nothing.
+	// If the experiment modifies the protocol with the worse result, that result must change at
+	// least as much as the other protocol's. Making the two equal by degrading the better protocol
+	// explains nothing.
 	changesWorse := p.subject.changes(in.plan.study.Protocols[f.subject.protocol])
 	if changesWorse && math.Abs(p.other.shift()) > math.Abs(p.subject.shift()) {
 		return false

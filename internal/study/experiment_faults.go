@@ -11,12 +11,12 @@ import (
 	"quorumlab/sim"
 )
 
-// maxSuspects limits the number of faults that are tested individually. If there are more, they are
-// grouped by kind.
+// maxSuspects limits the number of faults that are removed one at a time to see which affect the
+// result. If a schedule has more faults, all faults of the same kind are removed together.
 const maxSuspects = 6
 
-// findFaults reruns the subject of a finding with faults removed, and records the faults whose
-// removal changes the result.
+// findFaults determines which faults are responsible for the result that f describes. It reruns the
+// same seeds with faults removed, and records the faults whose removal changes the result.
 func (in *investigation) findFaults(f *finding) {
 	s := in.suspectsAt(in.positionOf(f.subject.row))
 	isAnswered := f.explained != nil || f.kind == ofCurve && !f.isFlat && len(s.singles) == 1
@@ -25,8 +25,8 @@ func (in *investigation) findFaults(f *finding) {
 	}
 	all := in.try(f, s.all, f.subject)
 	f.withoutFaults = &all
-	// The subject was selected as the worst of all data points, so correct for that many
-	// comparisons.
+	// This result was singled out as the worst in the table, so the significance test needs a
+	// multiple-comparison correction for the number of rows.
 	if !in.hasEffect(all, len(in.Rows)) {
 		return
 	}
@@ -50,8 +50,8 @@ func (in *investigation) findFaults(f *finding) {
 	}
 }
 
-// blame tests each suspect, and adds it to f.blamed if removing it significantly changes the result
-// in the same direction as removing all faults.
+// blame runs each of the given fault-removal experiments. It adds an experiment to f.blamed if it
+// significantly changes the result, in the same direction as removing all faults does.
 func (in *investigation) blame(f *finding, suspects []experiment, comparisons int) {
 	for _, e := range suspects[:min(len(suspects), maxSuspects)] {
 		c := in.try(f, e, f.subject)
@@ -73,14 +73,15 @@ func (t *Table) hasEffect(c controlled, comparisons int) bool {
 	return t.effectOf(c, comparisons).isCertain() && math.Abs(c.shift()) > margin
 }
 
-// blamesFault reports whether the claim's component implies a fault, as "lost messages" does.
+// blamesFault reports whether c attributes time to a latency component that implies a fault, such
+// as "lost messages".
 func (c claim) blamesFault() bool {
 	return slices.Contains([]critical.Part{critical.LostMessages, critical.CutOff, critical.Paused, critical.NoQuorum, critical.NoConsumer}, c.part)
 }
 
-// confirms reports whether removing one of the blamed faults eliminates at least half of the
-// claimed time. The total must fall too, because otherwise the time has merely moved to another
-// component.
+// confirms reports whether removing a fault eliminates at least half of the extra time that c
+// attributes to a latency component. The total latency must fall too, because otherwise the time
+// has merely moved to another component.
 func (f *finding) confirms(c claim) bool {
 	removes := func(without controlled) bool {
 		before, after := f.subject.breakdown().mean, without.breakdown.mean
@@ -120,8 +121,8 @@ func omitting(name string, removes func(index int, f sim.Fault) bool) experiment
 	return experiment{cause: name, control: "without " + name, removes: removes}
 }
 
-// suspectsAt returns the fault-removal experiments for a position, based on the fault schedules
-// that its runs actually used.
+// suspectsAt returns the experiments that rerun one configuration with some of its faults removed.
+// They are based on the fault schedules that its runs actually used.
 func (t *Table) suspectsAt(position int) (s suspects) {
 	runs := t.runsAt(position)
 	schedules := collect(runs, func(o *outcome) sim.Schedule { return o.Causes.faults })

@@ -10,13 +10,14 @@ import (
 	"quorumlab/lab"
 )
 
-// minFraction is the minimum fraction of a difference that must appear where a cause predicts it in
-// the original runs. It is lower than the one half that a control experiment must remove, because
-// two protocols may attribute the same wait to different components.
+// minFraction is the fraction of a difference between protocols that must appear in the latency
+// components associated with a suspected cause. It is lower than the one half that removing the
+// cause must eliminate, because two protocols may attribute the same wait to different components.
 const minFraction = 1.0 / 3
 
-// supportInRuns grades how well the original runs match the predictions that cause c makes about
-// the difference in f.
+// supportInRuns returns how strongly the unmodified runs suggest that cause c is behind the
+// difference between protocols in f. It checks that the cause occurs, and that the extra time
+// appears in the expected latency components.
 func (t *Table) supportInRuns(f *finding, c knownCause) support {
 	isChecked := func(o *outcome) bool { return o.Causes != nil }
 	difference := func(of func(*outcome) float64) Difference { return t.excess(f.subject, f.other, isChecked, of) }
@@ -47,7 +48,8 @@ func (t *Table) supportInRuns(f *finding, c knownCause) support {
 	return min(supportOfMore(inParts), supportOfMore(events))
 }
 
-// supportOfMore grades the evidence that d is positive.
+// supportOfMore returns the strength of the evidence that the difference d is positive, based on
+// its confidence interval.
 func supportOfMore(d Difference) support {
 	switch {
 	case d.Low > 0:
@@ -58,8 +60,9 @@ func supportOfMore(d Difference) support {
 	return unsupported
 }
 
-// excess returns the paired difference in a per-run quantity between two data points. It uses only
-// the seeds for which counts accepts both runs.
+// excess returns how much larger a per-run quantity is at the data point more than at less,
+// comparing runs with the same seed. It skips a seed unless the counts predicate accepts both of
+// its runs.
 func (t *Table) excess(more, less side, counts func(*outcome) bool, of func(*outcome) float64) Difference {
 	ours, theirs := t.outcomesAt(t.positionOf(more.row), more.protocol), t.outcomesAt(t.positionOf(less.row), less.protocol)
 	var a, b []float64

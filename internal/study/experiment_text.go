@@ -18,8 +18,8 @@ type Control struct {
 // experiments lists them all.
 const maxBlamed = 3
 
-// proofs returns the control experiments cited in the finding's paragraph. Each element holds the
-// results of one experiment.
+// proofs returns the control experiments that the report cites as evidence for f, with one slice of
+// results per experiment.
 func (f *finding) proofs() (all [][]controlled) {
 	if p := f.explained; p != nil {
 		return [][]controlled{p.inOrder()}
@@ -30,7 +30,8 @@ func (f *finding) proofs() (all [][]controlled) {
 	return all
 }
 
-// inOrder returns the two results, ordered by protocol index.
+// inOrder returns the experiment's results for the two protocols, in the order in which the study
+// lists the protocols.
 func (p pair) inOrder() []controlled {
 	if p.other.original.protocol < p.subject.original.protocol {
 		return []controlled{p.other, p.subject}
@@ -38,8 +39,8 @@ func (p pair) inOrder() []controlled {
 	return []controlled{p.subject, p.other}
 }
 
-// addControls adds the control experiments for the given rows to panel. The argument by is appended
-// to the name of each curve.
+// addControls adds the results of the control experiments that explain the given rows to the chart.
+// The suffix by is appended to each curve's name.
 func (t *Table) addControls(panel *Panel, rows []Row, by string) {
 	if !t.investigated {
 		return
@@ -64,8 +65,9 @@ func (t *Table) addControls(panel *Panel, rows []Row, by string) {
 func (t *Table) controlPoint(c controlled, place int) Point {
 	row := c.original.row
 	point := t.pointAt(row, place, c.estimate.asShown(row.Measure))
-	// Omit the components of a very short bar. Otherwise, it would be drawn on its own scale and
-	// look as long as the original.
+	// If the control experiment's bar is very short, do not split it into latency components. A
+	// stacked bar would be drawn on its own scale, and look as long as the original measurement's
+	// bar.
 	if row.Measure.hasBars() && c.estimate.Value > c.original.estimate().Value/10 {
 		point.Parts = c.breakdown.timeParts()
 	}

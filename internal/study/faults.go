@@ -76,8 +76,9 @@ func (t *Table) missedFaults(position, protocol int) []string {
 	}
 	own := sums[protocol]
 	missing := evidence.Judge(own, evidence.Options{Waiver: t.plan.study.waiver(), Others: sums, OutageExpected: true, Study: true}).Missing
-	// A test may pass with milder faults than it requested, but in a study the data point would
-	// then be mislabelled.
+	// A test may pass even though a fault was weakened to stay within the protocol's guarantees. A
+	// study must not, because it would label the measurement with a fault that did not happen as
+	// specified.
 	i := slices.IndexFunc(own.Faults, func(f evidence.Fault) bool { return f.Obstacle == evidence.InGuarantees })
 	if len(missing) == 0 && i >= 0 && !own.Waived {
 		return []string{fmt.Sprintf("The fault %q exceeds the protocol's guarantees. %s", own.Faults[i].Name, own.Faults[i].Why)}

@@ -11,8 +11,8 @@ import (
 // finding is a conclusion that the study draws about one metric.
 type finding struct {
 	kind findingKind
-	// subject is the worse of the two data points being compared, and other is the better. For a
-	// finding of kind ofPoint, other is unset.
+	// subject is the worse of the two data points being compared, and other is the better. If the
+	// finding concerns a single data point, other is unset.
 	subject, other side
 	claims         []claim // latency components that account for the result, largest first
 	isFlat         bool    // the variable has a negligible effect
@@ -27,8 +27,8 @@ type finding struct {
 	isIncomplete  bool // some experiment could not be run
 }
 
-// hasOneCause reports whether the first blamed fault accounts for most of the data point's value,
-// and no other fault has a comparable effect.
+// hasOneCause reports whether a single fault accounts for most of the measured value, and removing
+// any other fault has a much smaller effect.
 func (f *finding) hasOneCause() bool {
 	if f.kind != ofPoint || len(f.blamed) == 0 || f.isShared {
 		return false
@@ -36,7 +36,7 @@ func (f *finding) hasOneCause() bool {
 	first := f.blamed[0]
 	isClose := func(c controlled) bool { return c.shift()/first.shift() >= 0.5 }
 	makesMost := first.estimate.Value <= f.subject.estimate().Value/2
-	if f.subject.row.Measure.moreIsBetter { // here, the fault must explain a shortfall rather than the value itself
+	if f.subject.row.Measure.moreIsBetter { // for metrics such as throughput, removing the fault must raise the value
 		makesMost = first.shift() > 0
 	}
 	return makesMost && !slices.ContainsFunc(f.blamed[1:], isClose)
@@ -75,7 +75,7 @@ func (t *Table) mainFinding() *finding {
 		return rank
 	}
 	all := slices.DeleteFunc(slices.Clone(t.findings()), func(f *finding) bool { return !f.subject.row.Measure.hasBars() })
-	if len(all) == 0 { // prefer metrics with stacked bars, because the figure shows them first
+	if len(all) == 0 { // prefer metrics drawn as stacked latency bars, which the figure shows first
 		all = t.findings()
 	}
 	if len(all) == 0 {
@@ -92,8 +92,8 @@ func byBadness(a, b side) int {
 	return cmp.Compare(a.estimate().Value, b.estimate().Value)
 }
 
-// newFinding returns a finding that data points a and b differ. Its claims are corrected for the
-// given number of comparisons.
+// newFinding returns a finding that data points a and b differ, including the latency components in
+// which they differ. The significance tests are corrected for the given number of comparisons.
 func (t *Table) newFinding(kind findingKind, a, b side, comparisons int) *finding {
 	if byBadness(a, b) < 0 {
 		a, b = b, a
@@ -113,9 +113,9 @@ func (t *Table) largestDifferences(m Measure) (all []*finding) {
 	return all
 }
 
-// differencesInParts returns a finding for each position at which two protocols differ
-// significantly, both in total and in at least one component. The difference may still be within
-// the equivalence margin.
+// differencesInParts returns a finding for each configuration in which two protocols differ
+// significantly, both in total latency and in at least one latency component. The difference may
+// still be small enough for the protocols to count as equivalent.
 func (t *Table) differencesInParts() (all []*finding) {
 	for _, row := range t.Rows {
 		for i, d := range row.Differences {
@@ -147,13 +147,13 @@ func largestDifference(rows []Row, other int) Row {
 func (t *Table) steepestCurve(m Measure) (found []*finding) {
 	curves := t.rowsByCurve(m)
 	comparisons := 0
-	for _, rows := range curves { // any pair of points could have been selected as the extremes
+	for _, rows := range curves { // correct for multiple comparisons: any two points could have been the best and worst
 		comparisons += len(t.plan.study.Measure) * len(t.Protocols) * len(rows) * (len(rows) - 1) / 2
 	}
 	largest := 0.0
 	for protocol := 0; protocol < len(t.Protocols) && found == nil; protocol++ {
 		for i, rows := range curves {
-			// prefer an effect of Vary to an effect of By
+			// prefer an effect of the first variable (Vary) to one of the second (By)
 			if i == len(t.plan.study.By.orOne()) && found != nil && !found[0].isFlat {
 				break
 			}
@@ -172,8 +172,9 @@ func (t *Table) steepestCurve(m Measure) (found []*finding) {
 	return found
 }
 
-// endsOfCurve returns the best and worst of the points. If their difference is inconclusive because
-// of noise, it instead returns the most distant pair whose verdict is Different, if there is one.
+// endsOfCurve returns the data points with the best and worst values of metric m. If they are too
+// noisy to compare, it instead returns the pair with the largest difference that is both
+// significant and beyond the equivalence margin, if there is one.
 func (t *Table) endsOfCurve(m Measure, points []side, comparisons int) (best, worst side, d Difference) {
 	best, worst = slices.MinFunc(points, byBadness), slices.MaxFunc(points, byBadness)
 	d = t.plan.compare(m, best.estimate(), worst.estimate(), comparisons)
@@ -192,8 +193,8 @@ func (t *Table) endsOfCurve(m Measure, points []side, comparisons int) (best, wo
 	return best, worst, d
 }
 
-// rowsByCurve groups the rows of metric m into curves: first a curve along Vary for each value of
-// By, and then a curve along By for each value of Vary.
+// rowsByCurve groups the rows of metric m into series in which only one variable changes. The
+// series that vary Study.Vary come first, followed by those that vary Study.By.
 func (t *Table) rowsByCurve(m Measure) [][]Row {
 	values := len(t.plan.study.Vary.orOne())
 	alongBy := make([][]Row, values)
@@ -203,9 +204,9 @@ func (t *Table) rowsByCurve(m Measure) [][]Row {
 	return append(slices.Collect(slices.Chunk(t.rowsOf(m), values)), alongBy...)
 }
 
-// pointsToCompare returns the protocol's data points that have a finite value. If the rows are
-// split into components, it omits overloaded points, which have no components, unless fewer than
-// two points would remain.
+// pointsToCompare returns the protocol's data points that have a finite value. If latencies are
+// broken down into components, it omits points at which the cluster is overloaded, which have no
+// breakdown, unless fewer than two points would remain.
 func pointsToCompare(rows []Row, protocol int) []side {
 	var all, steady []side
 	for _, row := range rows {

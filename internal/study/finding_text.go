@@ -44,8 +44,9 @@ func (t *Table) Explanations() (paragraphs []string) {
 	return slices.Concat(paragraphs, t.limitSentences(), t.smallerDifferences())
 }
 
-// smallerDifferences describes the latency components of the differences that Answer omits. No
-// control experiments are run for these differences.
+// smallerDifferences returns a paragraph for each significant difference between protocols that the
+// summary omits, naming the latency components responsible. No control experiments are run for
+// these differences.
 func (t *Table) smallerDifferences() (paragraphs []string) {
 	for _, f := range t.differencesInParts() {
 		isSame := func(other *finding) bool {
@@ -115,8 +116,8 @@ func (t *Table) opening(f *finding) string {
 	return fmt.Sprintf("For %s, the %s %s.", withSettings(name, where), t.labelAndVerb(m), value)
 }
 
-// otherPoints returns a sentence that states whether a finding about one data point also holds at
-// the other positions.
+// otherPoints returns a sentence for a study in which no variable had a clear effect, stating
+// whether the effect is negligible or merely inconclusive.
 func (t *Table) otherPoints(f *finding) []string {
 	if f.kind != ofPoint || len(t.plan.positions) == 1 {
 		return nil
@@ -135,8 +136,9 @@ func (t *Table) otherPoints(f *finding) []string {
 	return []string{fmt.Sprintf("The effect of %s on the %s%s is inconclusive.", list(names), label, t.overWholeRun())}
 }
 
-// overWholeRun returns a qualifier for statements that a variable has no effect. It is needed if
-// the study has a timeline, which may show a temporary effect during the fault.
+// overWholeRun returns the phrase " over the whole run" if the study plots a timeline. It qualifies
+// statements that a variable has no effect, because the timeline may show a temporary effect during
+// the fault.
 func (t *Table) overWholeRun() string {
 	if t.plan.study.Timeline {
 		return " over the whole run"
@@ -144,9 +146,9 @@ func (t *Table) overWholeRun() string {
 	return ""
 }
 
-// omittedOverload returns a sentence that mentions the overloaded data points that finding f
-// skipped, or "" if there are none. Such points have no components to explain, but they are the
-// worst results.
+// omittedOverload returns a sentence that mentions the configurations in which the cluster was
+// overloaded, or "" if there are none. Findings skip these configurations because they have no
+// latency breakdown, although they are the worst results.
 func (t *Table) omittedOverload(f *finding) string {
 	protocol := f.subject.protocol
 	isSteady := func(r Row) bool { return !r.measured[protocol].Overloaded }
@@ -197,8 +199,8 @@ func (t *Table) labelAndVerb(m Measure) string {
 	return t.labelOf(m) + " is"
 }
 
-// settingsOfCurve returns the variable assignment at each of the finding's two data points, and the
-// assignment that they share, if any.
+// settingsOfCurve returns the name=value setting that distinguishes each of the two data points
+// that f compares, and the setting that they share, if any.
 func (t *Table) settingsOfCurve(f *finding) (subject, other, shared string) {
 	s, a, b := t.plan.study, f.subject.row.at, f.other.row.at
 	if a.vary.text == b.vary.text {
@@ -267,8 +269,8 @@ func (t *Table) lackOfCause(f *finding) []string {
 	return []string{"No known cause explains the difference."}
 }
 
-// faultSentences describes how the finding's subject changes when faults are removed. It names only
-// the faults that an experiment has implicated.
+// faultSentences describes how the result in f changes when faults are removed. It names only the
+// faults whose removal was shown to have an effect.
 func (t *Table) faultSentences(f *finding) (sentences []string) {
 	m, subject := f.subject.row.Measure, "it"
 	switch f.kind {

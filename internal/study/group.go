@@ -82,8 +82,8 @@ func (r *run) groups(g Grouping) map[string]*run {
 	return all
 }
 
-// inGroup returns the run restricted to the jobs in the position's group, or r itself if the
-// position has no group.
+// inGroup returns a view of the run that contains only the requests in the selected group, such as
+// writes or one region's clients. It returns r itself if no group is selected.
 func (r *run) inGroup(g Grouping, at position) *run {
 	if at.group == "" {
 		return r
@@ -92,7 +92,8 @@ func (r *run) inGroup(g Grouping, at position) *run {
 	return cmp.Or(all[at.group], all[""])
 }
 
-// addGroups replaces the latencies in outcome o with a separate outcome for each group.
+// addGroups splits the latencies in o by operation type or client region, as Study.GroupBy
+// specifies, and stores a separate outcome for each group.
 func (p *Plan) addGroups(o *outcome, r *run) error {
 	if p.study.GroupBy == "" {
 		return nil
@@ -107,14 +108,15 @@ func (p *Plan) addGroups(o *outcome, r *run) error {
 		o.groups[name].Timeline = group.timeline(p.study)
 	}
 	o.latencies = latencies{}
-	o.Timeline = o.groups[""].Timeline // contains no jobs, but still records that the run has the fault
+	o.Timeline = o.groups[""].Timeline // an empty timeline, kept to record that the run contains the fault
 	if o.Causes != nil {
 		o.Causes.Jobs = nil
 	}
 	return nil
 }
 
-// inGroup returns the outcome for the position's group, or o itself if the position has no group.
+// inGroup returns the run's results for the selected group of requests, such as writes or one
+// region's clients. It returns o itself if no group is selected.
 func (o *outcome) inGroup(at position) *outcome {
 	if at.group == "" {
 		return o
@@ -232,7 +234,8 @@ func (p *Plan) withGroups() *Plan {
 	return grouped
 }
 
-// withoutGroups returns the original plan, in which every position has separate runs.
+// withoutGroups returns the plan as it was before its results were split by operation type or
+// client region.
 func (p *Plan) withoutGroups() *Plan { return cmp.Or(p.ungrouped, p) }
 
 func (g Grouping) variable(groups []string) Variable {

@@ -98,10 +98,11 @@ func phasesOf(faults sim.Schedule, whole served.Span) (phases []phase) {
 	return phases
 }
 
-// lastingStretch returns the interval that best shows whether the backlog would grow without bound,
-// and reports whether any faults are active in it. It chooses the longest phase with the same
-// faults as the final phase, because the backlog of a past outage is irrelevant. If every phase is
-// shorter than a batch, the faults are part of the steady state, and it returns the whole span.
+// lastingStretch returns the interval that best shows whether the backlog of requests would grow
+// without bound, and reports whether any faults are active in it. It chooses the longest period
+// with the same active faults as the end of the run, because the backlog of a past outage is
+// irrelevant. If faults start and stop frequently throughout, they are part of the steady state,
+// and it returns the whole span.
 func lastingStretch(phases []phase, whole served.Span) (stretch served.Span, faulty bool) {
 	if !slices.ContainsFunc(phases, func(p phase) bool { return p.Length() > whole.Length()/batches }) {
 		return whole, true
@@ -115,8 +116,9 @@ func lastingStretch(phases []phase, whole served.Span) (stretch served.Span, fau
 	return longest.Span, len(longest.active) > 0
 }
 
-// endsRecovering reports whether the backlog shrank during the final phase, but is still far larger
-// than it was in the first phase.
+// endsRecovering reports whether the run ends while a backlog is still draining. This is so if the
+// backlog has shrunk since a fault last started or ended, but is still far larger than at the
+// start.
 func (r *run) endsRecovering(phases []phase) bool {
 	const far = 5
 	jobs, last := r.served.Waiting(), phases[len(phases)-1]
@@ -160,8 +162,8 @@ func growthOf(bySeed []backlogTrend) growth {
 		rises = append(rises, stats.Mean(t.Means[batches-2:])-stats.Mean(t.Means[:2]))
 	}
 	const (
-		minRise    = 0.25 // as a fraction of the final backlog; linear growth from zero yields 0.86
-		minStep    = 0.1  // between quarters, as a fraction of the total rise; linear growth yields 0.33
+		minRise    = 0.25 // minimum backlog growth, as a fraction of the final backlog; linear growth from zero yields 0.86
+		minStep    = 0.1  // minimum growth per quarter of the run, as a fraction of the total; linear growth yields 0.33
 		certainty  = 0.99
 		correlated = 0.45
 	)
@@ -181,9 +183,10 @@ func growthOf(bySeed []backlogTrend) growth {
 	return steady
 }
 
-// startFactor returns the factor by which the mean backlog would increase if the first batch, which
-// starts empty, were excluded. It is used to widen the upper bound of a confidence interval. The
-// factor is 1 if successive batches are uncorrelated, or if faults affect the backlog.
+// startFactor returns the factor by which the mean backlog would increase if the first interval of
+// each run, which starts with no backlog, were excluded. It is used to widen the upper bound of a
+// confidence interval. The factor is 1 if the backlogs of successive intervals are uncorrelated, or
+// if faults affect them.
 func startFactor(bySeed []backlogTrend) float64 {
 	const correlated = 0.1
 	later := 0.0
@@ -206,9 +209,9 @@ func meanOfFirstBatch(bySeed []backlogTrend) (first float64) {
 	return first
 }
 
-// serialCorrelation estimates the correlation between the backlogs of successive batches, from
-// about 0 for independent batches to about 1. It is based on von Neumann's ratio of the mean square
-// successive difference to the variance.
+// serialCorrelation estimates the correlation between the mean backlogs of successive intervals of
+// a run, from about 0 for independent intervals to about 1. It is based on von Neumann's ratio of
+// the mean square successive difference to the variance.
 func serialCorrelation(bySeed []backlogTrend) float64 {
 	var all, squares []float64
 	for _, t := range bySeed {

@@ -27,8 +27,9 @@ type Measure struct {
 	// Otherwise, it is the mean of the per-run values that the function of computes.
 	quantile float64
 	of       func(r *run) reading
-	// periods returns the intervals that make up a duration metric, so that they can be split into
-	// components. It is nil for latency metrics, which use the jobs instead.
+	// periods returns the intervals that the metric measures, such as outages, so that they can be
+	// broken down by cause. It is nil for latency metrics, which measure individual requests
+	// instead.
 	periods func(r *run) []period
 
 	// margin, if non-zero, is an absolute equivalence margin in the metric's unit. It overrides

@@ -17,7 +17,8 @@ type Panel struct {
 	Formulas []Curve   `json:"formulas"`
 	Shades   []Shade   `json:"shades,omitempty"` // shaded fault periods, in a timeline
 	Controls []Control `json:"controls,omitempty"`
-	// HasFinding indicates that this panel shows the data for the slide's finding.
+	// HasFinding indicates that this panel shows the data behind the conclusion in the figure's
+	// title.
 	HasFinding bool `json:"-"`
 	// Key is the title of the legend, if the curves are named after the values of a variable.
 	Key string `json:"-"`
@@ -46,7 +47,7 @@ type Curve struct {
 	Name     string  `json:"name"`
 	Protocol string  `json:"protocol"` // the protocol's name as used in URLs; empty for a formula
 	Points   []Point `json:"points"`
-	// Labelled lists the points that the slide's finding refers to. Each is annotated with its
+	// Labelled lists the points whose values the figure's title quotes. Each is annotated with its
 	// Text.
 	Labelled []Point `json:"-"`
 }
@@ -80,8 +81,8 @@ type Point struct {
 	// Busy lists the utilisation of each resource. It is set only for throughput, and only if
 	// Study.Why is set.
 	Busy []BusyShare `json:"busy,omitempty"`
-	// Verdict is the result of comparing this point with the first protocol. It is set only if the
-	// slide marks verdicts individually.
+	// Verdict is the result of statistically comparing this point with the first protocol. It is
+	// set only if the result varies between points, so that the figure labels each one.
 	Verdict Verdict `json:"-"`
 }
 
@@ -162,8 +163,8 @@ func (t *Table) curves(rows []Row, by string) (curves []Curve) {
 	return curves
 }
 
-// pointAt converts an estimate in the given row to a point. Its X is the value of Vary if that is
-// numeric, and the given index otherwise.
+// pointAt converts an estimate in the given row to a point on a chart. Its X is the value of the
+// varied setting if that is numeric, and the index place otherwise.
 func (t *Table) pointAt(row Row, place int, e Estimate) Point {
 	s := t.plan.study
 	point := Point{
@@ -279,7 +280,7 @@ func (t *Table) yAxis(m Measure) Axis {
 	switch {
 	case axis.Log:
 		axis.Min = max(axis.Min, lowest/2)
-	case m.margin > 0: // for a percentage, the distance from 100 is what matters
+	case m.margin > 0: // for a percentage such as availability, what matters is how far it is below 100
 		axis.Min, axis.Max = min(axis.Min, m.maxValue-m.margin), m.maxValue
 	default:
 		axis.Min = min(axis.Min, 0)

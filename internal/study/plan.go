@@ -239,9 +239,10 @@ func (p *Plan) seedOf(index, protocol int) uint64 {
 	return p.study.FirstSeed + uint64(index) + uint64(protocol)*p.seedOffset
 }
 
-// CheckSlowProtocols must be called after the last run. A run that fails the liveness check is
-// excused if its settings could overload any protocol. If every run of a protocol was excused,
-// CheckSlowProtocols runs the scenario once without the varied settings, and returns any failure.
+// CheckSlowProtocols detects a protocol that never makes progress, and must be called after the
+// last run. A study tolerates liveness failures under settings that could overload any protocol. If
+// all of a protocol's runs failed in this way, CheckSlowProtocols runs the scenario once with its
+// original settings, and returns any failure.
 func (p *Plan) CheckSlowProtocols() error {
 	for i, protocol := range p.study.Protocols {
 		if p.count(i, func(o *outcome) bool { return !o.tooSlow }) > 0 {

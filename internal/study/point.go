@@ -17,8 +17,8 @@ const (
 	infinite      = "infinite"
 )
 
-// estimate combines a data point's outcomes into an estimate of metric m. The index is the metric's
-// position in outcome.values.
+// estimate combines the per-seed results for one protocol and configuration into an estimate of
+// metric m. The index locates m in outcome.values.
 func estimate(bySeed []*outcome, m Measure, index int) Estimate {
 	if why := whyInvalid(bySeed); why != "" {
 		return missingEstimate(why)
@@ -62,8 +62,8 @@ func whyInvalid(bySeed []*outcome) string {
 	return ""
 }
 
-// withLeader returns the outcomes except those in which a fault targeted the leader before the
-// first election.
+// withLeader returns the per-run results, omitting runs in which a fault targeted the leader before
+// any leader had been elected.
 func withLeader(bySeed []*outcome) []*outcome {
 	return slices.DeleteFunc(slices.Clone(bySeed), func(o *outcome) bool { return o.missesLeader })
 }
@@ -118,8 +118,9 @@ func meanOfReadings(bySeed []*outcome, m Measure, index int) Estimate {
 	return e.between(low, high)
 }
 
-// proportionOf reports whether m is a custom metric whose values are all either 0 or whole, so that
-// its mean is a proportion. The result whole is 100 if the unit is "%", and 1 otherwise.
+// proportionOf reports whether m is a custom metric with only yes-or-no values, so that its mean is
+// a proportion. The result whole is the value that means yes: 100 if the unit is "%", and 1
+// otherwise.
 func (m Measure) proportionOf(values []float64) (whole float64, ok bool) {
 	whole = 1
 	if m.unit == "%" {

@@ -57,7 +57,7 @@ func meanOfEvents(bySeed []float64, step float64) Estimate {
 		variance = stats.PoissonVariance(e.bySeed, base)
 	}
 	e.bounds = func(level float64) (low, high float64) {
-		if modeCount == n { // all runs agree, so an event could change the value in either direction
+		if modeCount == n { // every run has the same value, so an unseen event could move it either way
 			_, maxShift := stats.GammaInterval(0, 0, weight, level)
 			return base - maxShift, base + maxShift
 		}
@@ -66,7 +66,7 @@ func meanOfEvents(bySeed []float64, step float64) Estimate {
 		if base == highest {
 			low, high = base-maxShift, base-minShift
 		}
-		if base != 0 || 2*modeCount < n { // the runs may agree by chance, so also cover Student's interval
+		if base != 0 || 2*modeCount < n { // the runs may agree by chance, so never be narrower than Student's t interval
 			studentLow, studentHigh := student(level)
 			return min(low, studentLow), max(high, studentHigh)
 		}

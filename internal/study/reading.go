@@ -168,9 +168,10 @@ func (r *run) losses() reading {
 		return lostEffects(handled)
 	}
 	count := perHundred(r.Messages.Lost+r.Messages.Discarded, r.Messages.Confirmed)
-	// A single redelivery is the queue's normal way to avoid a loss. The count is a lower bound
-	// only if redelivery was not helping, because the final drain may then have saved a message
-	// from the delivery limit.
+	// The run ends by draining the queue with faster consumers, which may save a message that would
+	// have hit the delivery limit. The loss count is therefore only a lower bound if a message was
+	// still being retried by then. One redelivery alone does not count, because it is the normal
+	// way to avoid a loss.
 	count.atLeast = slices.ContainsFunc(r.served.Jobs, func(j served.Job) bool {
 		return r.isStillRepeated(j) && (r.Messages.Messages[j.Message()].Deliveries > 2 || r.Messages.Discarded > 0)
 	})

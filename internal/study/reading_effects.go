@@ -65,8 +65,9 @@ func lostEffects(byQueue map[string][]handledMessage) reading {
 
 func (m handledMessage) lacks(effect string) bool { return len(m.Effects[effect]) == 0 }
 
-// commonEffects returns the effects shared by all messages that were handled without a fault. Any
-// other effect is assumed to come from a conditional branch in the handler.
+// commonEffects returns the side effects that the consumer's handler performed for every message
+// that it handled without a fault. Any other side effect is assumed to come from a conditional
+// branch in the handler.
 func commonEffects(messages []handledMessage) (common []string) {
 	for _, m := range messages {
 		switch {

@@ -52,8 +52,8 @@ func (r *run) flowsTooLate() bool {
 		!slices.ContainsFunc(r.Faults, isEarlier)
 }
 
-// dropsMessages reports whether any messages other than discarded ones are excluded from the
-// latency metrics.
+// dropsMessages reports whether the latency metrics omit any queue message for a reason other than
+// the queue discarding it.
 func (r *run) dropsMessages() bool {
 	isJob := make([]bool, len(r.Messages.Messages))
 	for _, j := range r.served.Jobs {

@@ -77,8 +77,8 @@ func (r Request) Study() (s Study, err error) {
 }
 
 // withSet returns the study with the given fixed settings applied. Some settings are valid only in
-// combination with a variable's values, such as leader=S7 with servers=7,9, so they are applied
-// separately at each position.
+// combination with a varied setting, such as leader=S7 with servers=7,9, so they are applied later,
+// together with each varied value.
 func (s Study) withSet(set []string) (Study, error) {
 	named := s.Scenario
 	var err error

@@ -84,7 +84,8 @@ func newRun(result *lab.Result, seen events) *run {
 	return r
 }
 
-// Served prepares a result for computing metrics, in the same way as the result's Summary does.
+// Served extracts a run's requests and measurement window from r, for computing latency, throughput
+// and availability in the same way as r.Summary.
 func Served(r *lab.Result) *served.Run {
 	h := served.History{
 		Operations: r.Operations,
@@ -211,7 +212,8 @@ type outcome struct {
 // details holds the fields of an outcome that version 1 shard files do not contain. Its zero value
 // must therefore be a safe default.
 type details struct {
-	// AtLeast and Steps store the atLeast and step fields of each reading, keyed by metric index.
+	// AtLeast records which of the run's metric values are only lower bounds, and Steps records how
+	// much one more event would change each value. Both are keyed by metric index.
 	AtLeast map[int]bool    `json:"atLeast,omitempty"`
 	Steps   map[int]float64 `json:"steps,omitempty"`
 	Backlog backlogTrend    `json:"backlog,omitzero"`

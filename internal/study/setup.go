@@ -80,7 +80,7 @@ func describeLoad(s lab.Scenario) string {
 	if IsQueue(s) && rate > 0 {
 		return fmt.Sprintf("%.6g messages per second", rate)
 	}
-	if s.Workload.Driver != nil { // a custom driver may interpret the loads differently
+	if s.Workload.Driver != nil { // a custom workload driver may interpret the session counts and rates differently
 		return ""
 	}
 	var parts []string

@@ -23,7 +23,8 @@ type Slide struct {
 	// itself.
 	Details string
 	Panels  []Panel
-	// Cause, if not nil, is an additional panel that explains the finding when Panels cannot.
+	// Cause, if not nil, is an extra bar chart, such as a latency breakdown, that explains the
+	// result shown in Panels.
 	Cause *Panel
 }
 
@@ -76,7 +77,8 @@ func lowerBoundWarning(reasons ...string) string {
 // isCurve reports whether the results are plotted as curves over Vary, rather than as bars.
 func (t *Table) isCurve() bool {
 	s := t.plan.study
-	// two points show no shape, whereas bars can show components
+	// With only two values, a line has no shape to show, whereas stacked bars can show the latency
+	// components.
 	if len(s.Vary.values) == 2 && s.Why && len(s.Formulas) == 0 {
 		return false
 	}
@@ -111,8 +113,8 @@ func (t *Table) slidePanels(m Measure, f *finding) (panels []Panel) {
 	return panels
 }
 
-// labelFinding annotates the finding's data points with their values, if they belong to the given
-// rows.
+// labelFinding prints the values that the figure's title quotes next to their points on the chart,
+// if those points are among the given rows.
 func (t *Table) labelFinding(p *Panel, rows []Row, f *finding) {
 	if f == nil {
 		return
@@ -161,8 +163,8 @@ func (t *Table) slideAxis(m Measure) Axis {
 	return axis
 }
 
-// barPanel returns a bar chart with one group of bars per row. If the finding's subject is among
-// the rows, the chart includes its control experiments.
+// barPanel returns a bar chart with one group of bars per row. If f describes one of the rows, the
+// chart also shows the control experiments that support f.
 func (t *Table) barPanel(rows []Row, f *finding) Panel {
 	s, m := t.plan.study, rows[0].Measure
 	p := Panel{X: Axis{Label: s.Vary.axisLabel()}, Y: t.slideAxis(m), Curves: make([]Curve, len(t.Protocols))}
@@ -184,8 +186,9 @@ func (t *Table) barPanel(rows []Row, f *finding) Panel {
 	return p
 }
 
-// shownProofs returns the control experiments to draw as bars. It returns nil for a finding about a
-// variable, because a control's bar could be mistaken for another value of that variable.
+// shownProofs returns the control experiments to draw as extra bars. It returns nil if f describes
+// the effect of a varied setting, because an extra bar could be mistaken for another value of that
+// setting.
 func (f *finding) shownProofs() [][]controlled {
 	if f.kind == ofCurve {
 		return nil
@@ -193,8 +196,8 @@ func (f *finding) shownProofs() [][]controlled {
 	return f.proofs()
 }
 
-// controlsAt returns the control experiments that support a finding, positioned at the bar index of
-// the finding's subject.
+// controlsAt returns the bars for the control experiments that support f. They are assigned the x
+// position place, which is that of the measurement that they repeat.
 func (t *Table) controlsAt(f *finding, place int) (controls []Control) {
 	for _, points := range f.shownProofs() {
 		control := Control{Label: displayName(points[0].control)}
@@ -226,7 +229,7 @@ func (t *Table) causePanel(f *finding) *Panel {
 	}
 	rows := slices.DeleteFunc(slices.Clone(t.rowsOf(m)), func(r Row) bool { return r.By != f.subject.row.By })
 	slices.SortStableFunc(rows, func(a, b Row) int { return byNumber(a.at.vary, b.at.vary) })
-	contrast := rows[0] // show only two values, because showing all would duplicate the curve
+	contrast := rows[0] // show bars for only two values, because the line chart already shows them all
 	if f.kind == ofCurve && f.other.row.By == contrast.By {
 		contrast = f.other.row
 	}
@@ -243,7 +246,8 @@ func (t *Table) causePanel(f *finding) *Panel {
 	return &p
 }
 
-// limited returns the data point whose bottleneck is reported in a finding about throughput.
+// limited returns the data point whose bottleneck the report should name for a throughput result.
+// If f compares two values of a setting, this is the one with the higher throughput.
 func (f *finding) limited() side {
 	if f.kind == ofCurve {
 		return f.other

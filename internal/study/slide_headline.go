@@ -36,7 +36,8 @@ func (t *Table) headlineFinding() *finding {
 	return nil
 }
 
-// untilPlateau shortens a finding about a curve so that it ends where the curve levels off.
+// untilPlateau adjusts a finding about the effect of a setting, so that it quotes the value at
+// which the curve levels off instead of a later one.
 func (t *Table) untilPlateau(f *finding) *finding {
 	plateau := t.plateau(f)
 	if plateau == nil {
@@ -51,8 +52,9 @@ func (t *Table) untilPlateau(f *finding) *finding {
 	return &shorter
 }
 
-// plateau returns the trailing points of a finding's curve that are equivalent to the finding's
-// rightmost point. It returns nil unless there are at least two such points.
+// plateau returns the flat end of a curve: the trailing points whose values are statistically
+// equivalent to the rightmost point that f quotes. It returns nil unless there are at least two
+// such points.
 func (t *Table) plateau(f *finding) (points []side) {
 	if f.kind != ofCurve || f.isFlat || !t.isCurve() || f.subject.row.By != f.other.row.By {
 		return nil
@@ -80,15 +82,16 @@ func (t *Table) plateau(f *finding) (points []side) {
 	return points
 }
 
-// weight returns the effect size of a finding, from 0 to 1. Differences between protocols are
-// weighted up, because comparing protocols is the purpose of a study. Effects of By are weighted
-// down, because By is not plotted on an axis.
+// weight returns the effect size of a finding, from 0 to 1, for choosing the figure's title.
+// Differences between protocols are weighted up, because comparing protocols is the purpose of a
+// study. Effects of the second variable, Study.By, are weighted down, because it has no axis.
 func (t *Table) weight(f *finding) float64 {
 	if f.kind == ofPoint {
 		return 0
 	}
 	a, b := f.subject.estimate().Value, f.other.estimate().Value
-	if m := f.subject.row.Measure; m.margin > 0 { // for a percentage, the distance from 100 is what matters
+	// For a percentage such as availability, what matters is how far it is below 100.
+	if m := f.subject.row.Measure; m.margin > 0 {
 		a, b = m.maxValue-a, m.maxValue-b
 	}
 	share := math.Abs(a-b) / max(math.Abs(a), math.Abs(b))
@@ -176,9 +179,9 @@ func (t *Table) amountAt(s side) string {
 	return t.amount(s.row.Measure, s.estimate().asShown(s.row.Measure), t.digitsOf(s.row.Measure))
 }
 
-// digitsOf returns the number of significant digits for the labels of metric m. Bars need enough
-// digits to distinguish all their values. A curve labels only the finding's values, so two digits
-// suffice unless the curve is flat.
+// digitsOf returns the number of significant digits for the value labels of metric m. A bar chart
+// needs enough digits to distinguish all its values. A line chart labels only the values quoted in
+// its title, so two digits suffice unless the line is flat.
 func (t *Table) digitsOf(m Measure) digits.Count {
 	var numbers []digits.Number
 	for _, row := range t.rowsOf(m) {
@@ -336,12 +339,12 @@ func (t *Table) areEquivalentIn(m Measure) bool {
 	return true
 }
 
-// qualifiers returns the clauses about overload and bottlenecks to append to a finding about a
-// variable.
+// qualifiers returns clauses that mention overload and the throughput bottleneck, to be appended to
+// a sentence about the effect of a varied setting.
 func (t *Table) qualifiers(f *finding) string { return t.overloadClause(f) + t.limitClause(f) }
 
-// overloadClause returns a clause that names the first overloaded data point, if the finding
-// skipped it.
+// overloadClause returns a clause that names the first configuration in which the cluster is
+// overloaded, or "" if there is none or f already describes an overloaded configuration.
 func (t *Table) overloadClause(f *finding) string {
 	rows := t.rowsOf(f.subject.row.Measure)
 	first := slices.IndexFunc(rows, func(r Row) bool { return r.measured[f.subject.protocol].Overloaded })
@@ -360,6 +363,6 @@ func (t *Table) limitClause(f *finding) string {
 	return "; the bottleneck is " + l.limit()
 }
 
-// causesInSentences is the set of rules whose causes are phrased as clauses, which follow "because"
-// rather than "because of".
+// causesInSentences is the set of control experiments whose causes are worded as full clauses, so
+// that a sentence must introduce them with "because" rather than "because of".
 const causesInSentences = control.UpToDateLeaders | control.NoHoles | control.PausedTransfers | control.SmallWindow

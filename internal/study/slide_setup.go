@@ -28,8 +28,8 @@ const (
 	decisive // user-specified settings, the client workload and the faults
 )
 
-// setupLine returns the slide's summary of the setup and the number of seeds. It uses a second line
-// if that is necessary to keep the decisive conditions.
+// setupLine returns the figure's one-line summary of the setup and the number of seeds. It drops
+// minor details to fit, and uses a second line only if the essential ones do not fit on one.
 func (t *Table) setupLine(intervals string) string {
 	const lineLength = 145
 	end := strings.TrimSuffix(names.Count(t.Seeds, "seed")+", "+intervals, ", ") + "."

@@ -35,8 +35,9 @@ func (t *Table) SlideOf(v View) Slide {
 	return slide
 }
 
-// viewWarnings returns notes that explain any lower-bound arrows in the panels, and any confidence
-// band that is clipped.
+// viewWarnings returns the footnotes for a distribution or timeline figure. They explain the arrows
+// that mark values known only as lower bounds, and any confidence band that extends beyond the
+// plot.
 func (t *Table) viewWarnings(panels []Panel) (warnings []string) {
 	for _, panel := range panels {
 		for p := range pointsOf([]Panel{panel}) {
@@ -102,7 +103,8 @@ func removeBand(points []Point) {
 	}
 }
 
-// viewFinding is the finding that serves as the title of a distribution or timeline.
+// viewFinding is the title of a distribution or timeline figure: a one-sentence conclusion and the
+// values that it quotes.
 type viewFinding struct {
 	sentence string
 	about    viewPoint
@@ -230,8 +232,9 @@ func tailsOf(m Measure) []float64 {
 	return []float64{90}
 }
 
-// distributionHeadline returns a title that compares the worst tail of the first metric with the
-// best. If there is only one curve, it compares that curve's tail with its median.
+// distributionHeadline returns a title that contrasts the worst tail percentile of the study's
+// first metric with that of a better protocol or configuration. If there is only one distribution,
+// it contrasts its tail with its median.
 func (t *Table) distributionHeadline() viewFinding {
 	m := t.plan.study.distributed()[0]
 	numberAt := func(p viewPoint, percent float64) viewNumber {
@@ -304,9 +307,10 @@ func (t *Table) ranked(m Measure, numberOf func(position, protocol int) float64)
 	return points
 }
 
-// contrastTo chooses the curve to compare with the worst curve. If the protocols differ at that
-// position, it chooses the best other protocol. Otherwise, it chooses the best other position. If
-// there is no other curve, it returns worst and false.
+// contrastTo chooses the distribution that a title compares with the worst one. It prefers the best
+// other protocol in the same configuration if the protocols differ there, and otherwise the same
+// protocol's best other configuration. If there is no other distribution, it returns worst and
+// false.
 func (t *Table) contrastTo(worst viewPoint, ranked []viewPoint) (viewPoint, bool) {
 	protocol := slices.IndexFunc(ranked, func(p viewPoint) bool { return p.position == worst.position && p.protocol != worst.protocol })
 	position := slices.IndexFunc(ranked, func(p viewPoint) bool { return p.position != worst.position && p.protocol == worst.protocol })
@@ -319,8 +323,9 @@ func (t *Table) contrastTo(worst viewPoint, ranked []viewPoint) (viewPoint, bool
 	return worst, false
 }
 
-// aside returns a remark about curve p, to be appended to a sentence about subject. If the remark
-// needs a full clause, lead is placed before fact.
+// aside returns a short remark that states fact about curve p, to be appended to a title about the
+// curve subject. For another protocol, it has the form " (Paxos: fact)". For another configuration,
+// it is a clause in which lead precedes fact.
 func (t *Table) aside(p, subject viewPoint, lead, fact string) string {
 	if p.protocol != subject.protocol {
 		return fmt.Sprintf(" (%s: %s)", t.Protocols[p.protocol], fact)

@@ -220,7 +220,8 @@ func byNumber(a, b value) int { return cmp.Compare(a.number, b.number) }
 // inWords replaces "p50" with "median" in a label for metric m.
 func inWords(m Measure, label string) string {
 	if m.quantile == 0.5 {
-		return strings.Replace(label, "p50", "median", 1) // no effect on a distribution's label, which names no percentile
+		// This does nothing if the label names no percentile, as on a distribution's axis.
+		return strings.Replace(label, "p50", "median", 1)
 	}
 	return label
 }
@@ -255,8 +256,9 @@ func (v *Variable) wordFaults(all [][]faultFields, differing []faultField) {
 	v.sharedWords = sharedInWords(all, differing)
 }
 
-// sharedInWords describes the fault parameters that the values' names omit: the start time and
-// length if all faults share them, followed by the remaining fields of each kind of fault.
+// sharedInWords describes the fault parameters that stay the same when a study varies its faults,
+// and that the axis labels therefore omit. It lists the start time and length if all faults share
+// them, followed by the remaining fields of each kind of fault.
 func sharedInWords(all [][]faultFields, differing []faultField) (clauses []string) {
 	faults := slices.Concat(all...)
 	isShared := func(name string) bool {

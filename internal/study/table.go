@@ -121,8 +121,8 @@ func (t *Table) outcomesAt(position, protocol int) (all []*outcome) {
 	return all
 }
 
-// runsAt returns the outcomes of all protocols at a position, omitting runs whose causes were not
-// recorded.
+// runsAt returns the results of every protocol's runs for one combination of settings, omitting
+// runs without root-cause data.
 func (t *Table) runsAt(position int) (all []*outcome) {
 	for protocol := range t.Protocols {
 		all = append(all, t.outcomesAt(position, protocol)...)

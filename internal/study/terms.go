@@ -9,9 +9,9 @@ import (
 	"quorumlab/sim"
 )
 
-// termsSetting returns the default setting terms=equal explicitly if the study uses VaryFunc. This
-// fills in the default options before the user's function runs, so that the function can inspect or
-// disable them.
+// termsSetting returns the setting terms=equal, which enables matching options in Raft and Paxos,
+// if the study uses VaryFunc. Although this is the default, applying it explicitly sets those
+// options before the user's function runs, so that the function can inspect or disable them.
 func (s Study) termsSetting() []string {
 	if !s.Vary.isFunction() && !s.By.isFunction() {
 		return nil

@@ -12,8 +12,8 @@ import (
 // docs/reference/terms.md.
 type knownDifference struct {
 	warning
-	// tookPart reports whether the runs show that this difference contributed to the gap between
-	// the two data points.
+	// tookPart reports whether the runs show that this implementation difference helped to make one
+	// protocol's result worse than the other's.
 	tookPart func(t *Table, worse, better side) bool
 }
 
@@ -114,8 +114,9 @@ func (t *Table) showsPlacement(worse, better side) bool {
 	return further.Low > 0 && m.dependsOnReplication() && !m.countsTraffic()
 }
 
-// showsInTraffic returns a function that reports whether the messages counted by count make up a
-// substantial fraction of the worse protocol's additional messages.
+// showsInTraffic returns a function that reports whether one kind of message, counted by count,
+// accounts for a substantial fraction of the extra messages that one protocol sends compared with
+// the other.
 func showsInTraffic(count func(*outcome) int) func(t *Table, worse, better side) bool {
 	return func(t *Table, worse, better side) bool {
 		these := t.excess(worse, better, (*outcome).hasSigns, func(o *outcome) float64 { return float64(count(o)) })

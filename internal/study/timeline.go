@@ -211,20 +211,22 @@ func (s Study) option(inCommand, inGo string) string {
 	return inGo
 }
 
-// aligned holds the timelines of one data point's runs, aligned at the same fault.
+// aligned holds the timelines of all runs of one protocol and configuration, with time measured
+// from the start of the same fault in each run.
 type aligned struct {
 	runs []*timeline
 	// until holds the time at which each run stops contributing to the timeline.
 	until []float64
-	// shades lists the faults that start at the same offset from the aligned fault in every run.
+	// shades lists the fault periods to shade on the timeline. It includes only faults that start
+	// at the same relative time in every run.
 	shades []Shade
 	// isCut indicates that some runs were truncated at a later fault. endsVary indicates that a
 	// shaded fault ends at different times in different runs, so that its median end is shown.
 	isCut, endsVary bool
 }
 
-// minTimelineLength is the time after the aligned fault, in milliseconds, for which a run is
-// included even if another fault starts.
+// minTimelineLength is the minimum time, in milliseconds, for which a timeline follows a run after
+// the fault of interest, even if another fault starts sooner.
 const minTimelineLength = 1000
 
 // align combines the timelines of multiple runs. If a later fault starts at a different offset in
@@ -252,8 +254,8 @@ func align(runs []*timeline) (a aligned) {
 	return a
 }
 
-// addShade adds a shaded region for a fault in the first run, provided that every run has a fault
-// that starts at the same time.
+// addShade shades the period of the given fault on the timeline, provided that every run has a
+// fault that starts at the same time. The shading ends at the median end time.
 func (a *aligned) addShade(first timedFault) {
 	var ends []float64
 	label := first.Label

@@ -164,7 +164,7 @@ func binWidth(m Measure, curves []aligned, from, until float64) float64 {
 		return roundWidth(width)
 	}
 	jobs, widest := float64(smoothJobs), length/minBins
-	if m.quantile > 0 { // a bin with too few jobs has no percentile, and rounding may cut the width to 2/5
+	if m.quantile > 0 { // a percentile needs enough samples per bin, even after rounding shrinks the bin to 2/5 of its width
 		jobs = max(jobs, 3*latency.LeastBeyond/min(m.quantile, 1-m.quantile))
 		widest = length / 4
 	}

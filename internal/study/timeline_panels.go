@@ -85,7 +85,7 @@ func (t *Table) addTimelineAxes(panels []Panel, m Measure) {
 	if !m.isLatency { // metrics other than latency need a linear axis, so that zero is visible
 		y = linearAxisAround(panels, y.Label, m)
 	}
-	each := len(all.curves) / len(panels) // curves per panel; positions share a panel only if their faults match
+	each := len(all.curves) / len(panels) // curves per panel; configurations share a panel only if their fault periods match
 	for p := range panels {
 		panels[p].X, panels[p].Y = x, y
 		panels[p].Shades = sharedShades(all.curves[p*each:(p+1)*each], x)
@@ -175,9 +175,9 @@ type recovery struct {
 	Before Number `json:"before"`
 	Lowest Number `json:"lowest"` // minimum of the bins after the fault
 	AtEnd  Number `json:"atEnd"`  // mean over the last tenth of the timeline
-	// Dips indicates that throughput fell significantly below recoveredShare times Before.
-	// BackAfter is the start time, in milliseconds, of the first bin after the dip that regains
-	// that level.
+	// Dips indicates that throughput fell significantly below recoveredShare of its level before
+	// the fault. BackAfter is the time, in milliseconds after the fault, at which it regained that
+	// threshold.
 	Dips      bool   `json:"dips"`
 	BackAfter Number `json:"backAfter"`
 }
@@ -215,9 +215,9 @@ func (ts *timelines) recovery(curve int) recovery {
 	if first == end {
 		return r
 	}
-	// Correct for multiple comparisons, because any bin could have been the lowest, and any range
-	// of bins could have been the dip. If the bins are narrow, only the whole range may be
-	// significant.
+	// Correct for multiple comparisons, because we searched all time bins for the lowest
+	// throughput, and all ranges of bins for the deepest dip. Test both, because a single narrow
+	// bin may be too noisy to be significant.
 	choices := float64(len(after))
 	_, ofBin := after[lowest].bounds(1 - (1-confidence)/choices)
 	_, ofRow := a.estimate(Throughput, b.start(first), b.start(end)).bounds(1 - (1-confidence)/(choices*choices))

@@ -33,15 +33,16 @@ func (r *Recording) GapBefore(result *lab.Result, answer time.Duration) critical
 	return critical.Path{}
 }
 
-// MeanPoint returns a point at x that shows the mean of the trials, with its confidence interval.
+// MeanPoint returns a chart point at x that shows the mean of the given measurements, with its
+// confidence interval.
 func MeanPoint(x float64, trials []float64) Point {
 	point := pointOf(MeanOf(trials))
 	point.X = x
 	return point
 }
 
-// DistributionCurve returns a curve of the trials' percentiles, for a panel whose x axis is
-// [RunsAxis].
+// DistributionCurve returns a curve that plots the given measurements against their percentiles,
+// for a panel whose x axis is [RunsAxis].
 func DistributionCurve(name string, trials []float64) Curve {
 	readings := make([]reading, len(trials))
 	for i, value := range trials {

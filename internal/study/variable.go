@@ -27,7 +27,8 @@ type Variable struct {
 	shared      string   // fault parameters that all values share, and that their labels omit
 	sharedWords []string // like shared, but worded for figures
 	grouping    Grouping // set if the values are groups of jobs, which share the same runs
-	// read converts a user-supplied value to a value struct. It does not set the change field.
+	// read converts a value that the user passed for this variable to its text and axis position.
+	// It leaves value.change unset.
 	read func(raw any) value
 }
 

@@ -61,8 +61,9 @@ func splitFaults(list string) ([]string, error) {
 	return values, nil // parsing the setting will report the error
 }
 
-// severalValues matches a field whose alternative starts like a number, a machine or a role, and
-// therefore cannot be the start of another fault.
+// severalValues matches a fault field with multiple values, such as target=leader|follower. The
+// text after the | must start like a number, a machine or a role, so that it cannot be the start of
+// another fault.
 var severalValues = regexp.MustCompile(`=[^=|]*\|([0-9A-Z]|leader|follower|all|majority|minority|random|clients)`)
 
 func isInvalidFaults(text string) bool {
@@ -80,8 +81,9 @@ func hasSeveralValues(text string) bool {
 	return slices.ContainsFunc(faults, hasValue) || len(faults) > 1 && slices.Contains(faults, noFaults)
 }
 
-// expandField treats the pieces as alternatives for a single field, and returns a complete value
-// for each by adding the surrounding text. It returns nil if the pieces are not of that form.
+// expandField expands a fault in which one field lists alternatives, such as
+// "pause,target=leader|follower", into one complete fault per alternative. The pieces are that text
+// split at each |. It returns nil if they are not of that form.
 func expandField(pieces []string) (values []string) {
 	last := len(pieces) - 1
 	start := strings.LastIndexByte(pieces[0], '=') + 1
@@ -191,9 +193,9 @@ func haveSameKinds(all [][]faultFields) bool {
 	return !slices.ContainsFunc(all, func(faults []faultFields) bool { return !slices.EqualFunc(faults, all[0], sameKind) })
 }
 
-// differingFields returns the fields that differ between the values. A field that is absent from a
-// different kind of fault is not considered a difference, except for length, which applies to every
-// kind that has a duration.
+// differingFields returns the fault parameters, such as start or target, that differ between the
+// fault schedules being compared. A parameter that another kind of fault simply does not have is
+// not a difference, except for length, which applies to every kind that has a duration.
 func differingFields(all [][]faultFields) (differing []faultField) {
 	for _, faults := range all {
 		for i, f := range faults {
@@ -274,8 +276,9 @@ func (v *Variable) labelByField(all [][]faultFields, field faultField) {
 	v.placeOmittedZero(field, all)
 }
 
-// placeOmittedZero positions a value at zero if its text omits the varied numeric field, as happens
-// for loss=0. This does not apply to durations, because a fault without an end is permanent.
+// placeOmittedZero plots a fault at zero on the x axis if its text omits the varied numeric
+// parameter, as happens for loss=0. This does not apply to durations, because a fault without an
+// end is permanent.
 func (v *Variable) placeOmittedZero(field faultField, all [][]faultFields) {
 	hasNumber := func(one value) bool { return !math.IsNaN(one.number) }
 	if field.name == "length" || field.name == "duration" || !slices.ContainsFunc(v.values, hasNumber) {

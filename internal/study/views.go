@@ -173,7 +173,7 @@ func linearAxisAround(panels []Panel, label string, m Measure) Axis {
 	switch {
 	case lowest > highest:
 		return Axis{Label: label}
-	case m.margin > 0: // for a percentage, the distance from 100 is what matters
+	case m.margin > 0: // for a percentage such as availability, what matters is how far it is below 100
 		return Axis{Label: label, Min: min(lowest, m.maxValue-m.margin), Max: m.maxValue}
 	}
 	return Axis{Label: label, Min: min(lowest, 0), Max: max(highest, 0)}

@@ -33,8 +33,9 @@ func (r *run) periodsWithoutLeader() critical.Leadership {
 	return l
 }
 
-// periodKind determines how a period's critical path is computed. Its values appear in URLs, so
-// they must not change.
+// periodKind identifies the kind of interval being analysed, such as an operation or an outage,
+// which determines how its critical path is computed. Its values appear in URLs, so they must not
+// change.
 type periodKind string
 
 const (

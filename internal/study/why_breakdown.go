@@ -15,11 +15,12 @@ import (
 type breakdown struct {
 	mean  split
 	total Estimate
-	// bySeed holds the components for each valid seed, and weights holds the weight of each seed.
-	// The weights are normalised to a mean of 1.
+	// bySeed holds the latency breakdown of each valid run, and weights holds each run's weight in
+	// the average. The weights are normalised to a mean of 1.
 	bySeed  []split
 	weights []float64
-	// shifts holds each seed's influence on a percentile, in milliseconds. It is nil for a mean.
+	// shifts holds how far each run moves the estimated latency percentile, in milliseconds. It is
+	// nil if the metric is a mean.
 	shifts []float64
 }
 
@@ -118,8 +119,9 @@ func breakdownOfQuantile(valid []*outcome, total Estimate, q float64) breakdown 
 		b.bySeed[i].add(sum, 1/meanJobs)
 		b.weights[i] /= meanJobs
 	}
-	// Use the percentile's confidence interval to convert a change in the fraction of slower jobs
-	// to milliseconds.
+	// Each run's contribution to a percentile is expressed as a fraction of requests that are
+	// slower. Convert it to milliseconds, using the slope implied by the percentile's confidence
+	// interval.
 	slope := (total.High - total.Low) / (2 * stats.StudentT(confidence, len(valid)-1) * total.standardError)
 	for _, share := range total.bySeed {
 		b.shifts = append(b.shifts, slope*share)
@@ -127,10 +129,11 @@ func breakdownOfQuantile(valid []*outcome, total Estimate, q float64) breakdown 
 	return b.withMean()
 }
 
-// radiusAround returns how close a job's latency must be to a percentile for the job to be included
-// in the percentile's breakdown. The radius covers 40% as many jobs as lie beyond the percentile,
-// but is at most a quarter of its value. Jobs are selected by latency rather than by rank, because
-// the next slower jobs may have been delayed by something entirely different.
+// radiusAround returns how close a request's latency must be to a percentile for the request to be
+// included in that percentile's latency breakdown. The radius covers 40% as many requests as lie
+// beyond the percentile, but is at most a quarter of its value. Requests are selected by latency
+// rather than by rank, because the next slower ones may have been delayed by something entirely
+// different.
 func radiusAround(valid []*outcome, value, q float64) float64 {
 	const minJobs = 5
 	var distances []float64

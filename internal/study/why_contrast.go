@@ -28,7 +28,8 @@ func (s side) breakdown() breakdown {
 	return s.row.breakdowns[s.protocol]
 }
 
-// claim records that a latency component differs between two data points.
+// claim records how much one latency component, such as disk time, differs between two
+// measurements.
 type claim struct {
 	part critical.Part
 	Difference
@@ -59,8 +60,8 @@ func claimsOf(slower, faster breakdown, comparisons int) (claims []claim) {
 	return claims
 }
 
-// largestPart returns a claim for the component in which s exceeds beyond by the most. If beyond is
-// nil, this is simply the largest component of s.
+// largestPart returns the latency component in which the breakdown s exceeds the baseline beyond by
+// the most, along with that excess. If beyond is nil, this is simply the largest component of s.
 func largestPart(s, beyond split) []claim {
 	if len(s.parts()) == 0 {
 		return nil
@@ -70,9 +71,9 @@ func largestPart(s, beyond split) []claim {
 	return []claim{{part, Difference{Value: extra(part)}}}
 }
 
-// detailsOf returns up to two step details that account for most of the extra time in more compared
-// with less. It returns nil if no such details exist, or if the two amounts use different details,
-// as with the message types of two protocols.
+// detailsOf returns up to two subcategories of a latency component, such as message types, that
+// account for most of the extra time in more compared with less. It returns nil if there are none,
+// or if the two use different subcategories, as with the message types of two protocols.
 func detailsOf(more, less *amount) (details []string) {
 	const minCoverage = 0.75
 	difference := more.Time - less.Time

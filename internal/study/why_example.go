@@ -186,7 +186,8 @@ func (t *Table) typicalOf(point int, part string) (typical, error) {
 	return c, nil
 }
 
-// partsShownAs returns the path components that the table reports under the given name.
+// partsShownAs returns the latency components that the table merges under the given name. For
+// example, failed elections include split votes if the two cannot be distinguished.
 func (t *Table) partsShownAs(part critical.Part) []critical.Part {
 	switch {
 	case part == "":

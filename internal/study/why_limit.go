@@ -73,11 +73,11 @@ func (r *run) loadOf(jobs []critical.Path) *load {
 	return l
 }
 
-// completedPaths returns the critical paths of the operations that the servers completed after the
-// start of flow. Only these paths reveal the bottleneck. With a long backlog, they differ from the
-// operations in the latency metrics, because they started during the warm-up or their clients timed
-// out. The argument counted provides the already computed paths of the operations in the latency
-// metrics.
+// completedPaths returns the critical paths of the operations that the servers completed after
+// throughput measurement began. Only these paths reveal the bottleneck. With a long backlog, the
+// latency metrics cover different operations, because the completed ones started during the warm-up
+// or their clients timed out. To save work, counted supplies the paths already computed for the
+// latency metrics.
 func (r *run) completedPaths(flow served.Span, counted []critical.Path) (paths []critical.Path) {
 	if r.Messages != nil {
 		return nil
@@ -100,8 +100,9 @@ func (r *run) completedPaths(flow served.Span, counted []critical.Path) (paths [
 	return paths
 }
 
-// meanLoad averages the load over a data point's runs. KeepsUp and SharesSyncs are decided by
-// majority. It returns false if there are no valid runs, or if any run has no load data.
+// meanLoad averages resource utilisation over the protocol's runs for a table row. The flags
+// KeepsUp and SharesSyncs are set if they hold in most runs. It returns false if there are no valid
+// runs, or if any run has no utilisation data.
 func (t *Table) meanLoad(row Row, protocol int) (l load, ok bool) {
 	valid, _ := t.validRuns(row.index%len(t.plan.positions), protocol)
 	lacksLoad := func(o *outcome) bool { return o.Causes == nil || o.Causes.Load == nil }
@@ -207,7 +208,8 @@ func isOrAre(subjects []string) string {
 	return "are"
 }
 
-// limitGroup collects the data points that have the same bottleneck and the same value of By.
+// limitGroup collects measurements that have the same throughput bottleneck, so that one sentence
+// can describe them. They also share the value of the second variable, Study.By.
 type limitGroup struct {
 	sentence  string
 	protocols []string

@@ -94,7 +94,8 @@ type stall struct {
 	part critical.Part
 }
 
-// stallsOf returns the client's stalls, sorted and without overlaps.
+// stallsOf returns the periods in which the client's commands could not be replicated, for example
+// because there was no leader. They are sorted and do not overlap.
 func (r *run) stallsOf(client int) []stall {
 	if known, ok := r.stalls[client]; ok {
 		return known
@@ -164,7 +165,8 @@ func stallsIn(span served.Span, stalls []stall) (parts []stall) {
 	return parts
 }
 
-// withStall inserts the portions of added that the existing stalls do not already cover.
+// withStall inserts a period into a sorted list of non-overlapping periods, keeping only the
+// portions of added that the list does not already cover.
 func withStall(stalls []stall, added stall) []stall {
 	i := sort.Search(len(stalls), func(i int) bool { return stalls[i].End > added.Start })
 	for ; added.Length() > 0; i++ {
@@ -182,8 +184,8 @@ func withStall(stalls []stall, added stall) []stall {
 	return stalls
 }
 
-// failoversOf returns a stall for each leaderless period, each followed by a stall for the time
-// that the client needed to find the new leader.
+// failoversOf returns the periods in which leader changes blocked the client: each period without a
+// leader, followed by the time that the client needed to find the new leader.
 func (r *run) failoversOf(client int) (stalls []stall) {
 	requests := r.served.Requests
 	for i, without := range r.paths.Leaderless {
@@ -221,8 +223,9 @@ func (ms *messageSteps) addUntil(end time.Duration, part critical.Part, machine 
 	}
 }
 
-// skipStalls selects the stalls that subsequent calls to add will insert, up to end. It returns the
-// time that remains after subtracting both the stalls and the time that is already assigned.
+// skipStalls prepares subsequent calls to add to account for the periods before end in which
+// replication was blocked. It returns the time left until end, after subtracting those periods and
+// the time that is already assigned to other latency components.
 func (ms *messageSteps) skipStalls(stalls []stall, end, assigned time.Duration) time.Duration {
 	left := max(0, end-ms.at-assigned)
 	first := sort.Search(len(stalls), func(i int) bool { return stalls[i].End > ms.at })
@@ -235,7 +238,8 @@ func (ms *messageSteps) skipStalls(stalls []stall, end, assigned time.Duration) 
 	return left - ms.skips
 }
 
-// add appends a component of the given length, interrupted by any stalls that fall within it.
+// add appends a latency component of the given length to the message's path. If replication was
+// blocked during that time, it splits the component and inserts the blocked period.
 func (ms *messageSteps) add(length time.Duration, part critical.Part, machine node.ID) {
 	for _, s := range ms.stalls {
 		before := max(0, s.Start-ms.at)
@@ -251,9 +255,9 @@ func (ms *messageSteps) add(length time.Duration, part critical.Part, machine no
 	ms.addUntil(ms.at+length, part, machine)
 }
 
-// reassign attributes the time in which the consumer was unreachable to the corresponding stall,
-// starting at the step with index first. Lost messages affect only replication steps, because a
-// consumer that is merely partitioned continues to work.
+// reassign relabels the time in which the consumer was down, paused or partitioned, in the steps
+// from index first onwards. A partition affects only replication steps, because a consumer that is
+// merely partitioned continues to work.
 func (ms *messageSteps) reassign(first int, away []stall, consumer node.ID) {
 	if len(away) == 0 {
 		return

@@ -93,7 +93,9 @@ func (r *run) outlastsFault(j served.Job) bool {
 
 // addQueue adds the queue-specific statistics to l.
 func (r *run) addQueue(l *load, flow served.Span) {
-	const nearlyAll = 0.95 // more lenient than for requests, because a queue's backlog varies more
+	// A queue keeps up if this fraction of its messages complete. The threshold is lower than for
+	// requests, because a queue's backlog varies more.
+	const nearlyAll = 0.95
 	l.IsQueue = true
 	l.Queue = r.queueLoad(flow)
 	l.SharesSyncs = !r.Scenario.Settings.NoBatching
@@ -147,7 +149,7 @@ func (r *run) outagesOf(consumer int) []stall {
 	})
 }
 
-// outside returns the portions of span that no stall covers.
+// outside returns the portions of span that lie outside all the given periods.
 func outside(span served.Span, stalls []stall) (parts []served.Span) {
 	for _, s := range stallsIn(span, stalls) {
 		parts = append(parts, served.Span{Start: span.Start, End: s.Start})

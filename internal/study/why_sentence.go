@@ -25,7 +25,7 @@ func (t *Table) partSentences(f *finding) (sentences []string) {
 	named := 0.0
 	for _, c := range f.claims[:min(len(f.claims), maxClaims)] {
 		if c.blamesFault() && !f.confirms(c) {
-			break // naming only a smaller component would suggest that it is the main cause
+			break // the fault is unconfirmed, and naming only a smaller component would misstate the main cause
 		}
 		sentences = append(sentences, t.partSentence(f, c))
 		named += max(c.Value, 0)
@@ -85,8 +85,8 @@ func (t *Table) timeLabel(m Measure) string {
 	return t.labelOf(m)
 }
 
-// describePart describes a component, with remarks on how amount a differs from amount b, as in
-// "split votes (seen in 24 of 100 runs)".
+// describePart names a latency component, with remarks on how its statistics in a differ from the
+// baseline b, as in "split votes (seen in 24 of 100 runs)".
 func (t *Table) describePart(m Measure, part critical.Part, a, b *amount, runs int) string {
 	if a.Time < b.Time {
 		return part.Phrase()

@@ -13,14 +13,16 @@ import (
 // set of critical paths.
 type split map[critical.Part]*amount
 
-// amount holds the statistics for one component of a split.
+// amount holds the statistics for one component of a latency breakdown, such as the time spent
+// waiting for disks.
 type amount struct {
 	Time  float64 `json:"ms"`
 	Steps float64 `json:"steps"`
-	// Share is the fraction of paths that contain the component. A sum of paths is treated as a
-	// single path.
+	// Share is the fraction of critical paths in which this latency component occurs. If paths are
+	// summed, as for all of a run's outages, the sum counts as one path.
 	Share float64 `json:"share"`
-	// Details subdivides Time by Step.Detail. Steps without a detail are not included.
+	// Details breaks Time down by subcategory (Step.Detail), such as the message type. Steps
+	// without a subcategory are not included.
 	Details map[string]float64 `json:"details,omitempty"`
 }
 
@@ -42,8 +44,8 @@ func (s split) time(parts ...critical.Part) (ms float64) {
 	return ms
 }
 
-// addPath adds the steps of one path to s with the given weight, scaling their durations by
-// stretch.
+// addPath adds one critical path to the latency breakdown s with the given weight, after
+// multiplying the duration of each step by stretch.
 func (s split) addPath(steps []critical.Step, weight, stretch float64) {
 	for i, step := range steps {
 		a := s.of(step.Part)

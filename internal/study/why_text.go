@@ -49,7 +49,8 @@ func (t *Table) PartAt(p lab.Protocol, m Measure, name string, values ...any) Es
 		return missingEstimate(row.Estimates[i].missing)
 	}
 	parts := []critical.Part{part}
-	if part == critical.FailedElections { // tests written for release 0.5 expect this name to cover both
+	// In release 0.5, failed elections included failed pre-votes, and existing tests rely on that.
+	if part == critical.FailedElections {
 		parts = append(parts, critical.FailedPreVotes)
 	}
 	e := row.breakdowns[i].estimate(parts...)

@@ -19,9 +19,9 @@ type typical struct {
 	bar      split           // mean components of a latency metric, or nil
 }
 
-// distance measures how much a job differs from the data point, in milliseconds. It compares the
-// components as well as the total. For example, if most messages wait in the queue, a message that
-// takes equally long because of slow processing is not representative.
+// distance measures how atypical a request is, in milliseconds, by comparing both its total latency
+// and its latency breakdown with the measured ones. For example, if most messages wait in the
+// queue, a message that takes equally long because of slow processing is not representative.
 func (ty typical) distance(took float64, steps []critical.Step) float64 {
 	distance := math.Abs(took - ty.value)
 	if ty.bar == nil {
@@ -35,7 +35,8 @@ func (ty typical) distance(took float64, steps []critical.Step) float64 {
 	return distance + (took - shared) + (ty.value - shared)
 }
 
-// timeIn returns the total time in s of the requested components, in milliseconds.
+// timeIn returns the milliseconds that the breakdown s spends in the latency components for which
+// an example was requested.
 func (ty typical) timeIn(s split) (ms float64) {
 	for _, part := range ty.parts {
 		ms += s.time(part)
@@ -43,14 +44,15 @@ func (ty typical) timeIn(s split) (ms float64) {
 	return ms
 }
 
-// accepts reports whether a path contains one of the requested components, or whether no components
-// were requested.
+// accepts reports whether a critical path can serve as an example of the requested latency
+// components, because it contains at least one of them. If none were requested, any path is
+// accepted.
 func (ty typical) accepts(steps []critical.Step) bool {
 	return ty.parts == nil || slices.ContainsFunc(steps, func(s critical.Step) bool { return slices.Contains(ty.parts, s.Part) })
 }
 
-// seed returns the index of the median run or, for a percentile, the run that contains the closest
-// job.
+// seed returns the index of the most representative run. This is the median run or, for a latency
+// percentile, the run that contains the request closest to that percentile.
 func (ty typical) seed(bySeed []*outcome) (index int, found bool) {
 	var seeds []int
 	sizes := make([]float64, len(bySeed))
@@ -70,9 +72,10 @@ func (ty typical) seed(bySeed []*outcome) (index int, found bool) {
 	return seeds[len(seeds)/2], true
 }
 
-// sizeOf returns the key by which runs are ranked. For a percentile, this is the distance of the
-// run's closest job. Otherwise, it is the run's value, or its time in the requested components. It
-// returns NaN if the run cannot serve as an example.
+// sizeOf returns the sort key for choosing a representative run. For a latency percentile, it
+// measures how closely any request in the run matches the percentile. Otherwise, it is the run's
+// metric value, or its time in the requested latency components. It returns NaN if the run cannot
+// serve as an example.
 func (ty typical) sizeOf(o *outcome) float64 {
 	var sizes []float64
 	switch {

@@ -74,8 +74,8 @@ func (l *lateClient) Timeout(t node.Timer) {
 	l.Handler.Start()
 }
 
-// adaptForChannels returns a copy of roles with the options that are incompatible with channels
-// cleared.
+// adaptForChannels returns a copy of the client roles without the options, such as polling, that
+// are incompatible with pipelined commands and pushed deliveries.
 func adaptForChannels(roles []Role) []Role {
 	roles = slices.Clone(roles)
 	for i, role := range roles {
@@ -133,9 +133,10 @@ func (d *driver) pipelines(p Publisher) bool {
 	return d.channels.used && (p.Producer == 0 || p.FullPause >= 0 && !p.Mandatory)
 }
 
-// bootWithChannel returns a client that uses a channel, or nil if the client's role does not use
-// channels. A channel records its own traffic in the transcript, so it is connected directly to
-// network rather than to the recording env.
+// bootWithChannel returns a client that uses a channel, a connection with pipelined commands and
+// pushed deliveries, or nil if the client's role does not use one. A channel records its own
+// traffic for the checkers, so it is connected directly to network rather than to the recording
+// env.
 func (d *driver) bootWithChannel(env, network node.Env, number int, load workload.Load) node.Handler {
 	open := func(config mq.ClientConfig, events channel.Events) *channel.Client {
 		return channel.NewClient(network, channel.Config{

@@ -278,15 +278,16 @@ func (f *pushFollower) fetched(partition uint32, fetched mq.Fetched, err error) 
 	}
 }
 
-// followSoon requests more records once at least half of the follower's credit has been used.
+// followSoon asks the leader for more records once at least half of the requested records have
+// arrived.
 func (f *pushFollower) followSoon(p *followed) {
 	if int(p.allowed-p.received) <= f.Max/2 {
 		f.follow(p)
 	}
 }
 
-// confirm queues the records covered by an acknowledged commit for processing. It has an effect
-// only with CommitFirst.
+// confirm queues records for processing once the commit of their offsets has been acknowledged. It
+// applies only to consumers that commit before processing (CommitFirst).
 func (f *pushFollower) confirm(c mq.Commit) {
 	p := f.partition(c.Partition)
 	if p == nil || c.Generation != f.generation {

@@ -88,8 +88,8 @@ type visit struct {
 	lastChance bool
 }
 
-// pass records that the task has reached call site s, and crashes or pauses the machine if a fault
-// is armed for that site.
+// pass records that a consumer's handler has reached call site s, and crashes or pauses the machine
+// if a fault targets that site.
 func (t *task) pass(s *site) {
 	h := t.driver.handlers
 	reached := place{t.place, s}
@@ -185,8 +185,8 @@ type trapCount struct {
 	calls      int
 }
 
-// add counts a call at site s if it matches f. The start of a handler matches only if f names its
-// line.
+// add counts a call that a handler made at site s, if the crash point fault f targets that site.
+// The start of a handler counts only if f names its source line.
 func (c *trapCount) add(f sim.CrashPoint, s *site) {
 	if !s.isStart && !slices.Contains(c.sites, s) {
 		c.sites = append(c.sites, s)
@@ -218,7 +218,7 @@ func countVisits(visits []visit, line string) (n int) {
 func (d *driver) CrashPoints(r *rand.Rand, downtime time.Duration) (crashes, pauses map[string]sim.CrashPoint) {
 	names := make(map[*place]string)
 	seen := make(map[string]int)
-	chosen := make(map[string][]visit) // a worker's visits, up to and including the chosen visit
+	chosen := make(map[string][]visit) // the crash points that a consumer passed, up to and including the chosen one
 	targets := make(map[string]sim.Target)
 	for _, w := range d.handlers.workers {
 		for i, v := range w.visits {

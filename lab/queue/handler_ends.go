@@ -28,8 +28,8 @@ func (r *receiver) recordSettlement(l mq.Lease) {
 	}
 }
 
-// recordLateSettlement undoes recordSettlement when the settlement fails because the lease has
-// expired.
+// recordLateSettlement marks a message as incomplete again if its acknowledgement or rejection
+// failed because the lease had expired.
 func (r *receiver) recordLateSettlement(l mq.Lease) {
 	stored := r.driver.handlers.copies[queueMessage{r.Queue, l.Message}]
 	if l.Attempt >= stored.latest && !stored.removed {

@@ -109,8 +109,8 @@ func (t *task) timeBeforeHandler() time.Duration {
 	return time.Duration(t.env.Rand().ExpFloat64() * float64(t.load.Think))
 }
 
-// call runs a Job method on behalf of the handler, and then passes the crash point that follows it.
-// After a crash, calls from the handler's deferred functions have no effect.
+// call runs a Job method on behalf of the handler, and then gives a fault the chance to crash or
+// pause the consumer. After a crash, calls from the handler's deferred functions have no effect.
 func (t *task) call(do func()) {
 	if !t.active {
 		panic(errOutsideHandler)

@@ -85,7 +85,7 @@ func (w *worker) proceed() {
 	switch {
 	case w.stopped, w.driver.handlers.halted:
 	case w.frozen:
-		w.env.SetTimer(workTimer, 1) // resume if the fault ends before it is injected
+		w.env.SetTimer(workTimer, 1) // keep a timer running, in case the pending crash or pause never happens
 	case slices.ContainsFunc(w.tasks, func(t *task) bool { return t.due == immediately }):
 		w.env.SetTimer(workTimer, 0)
 	case next != untilResponse:

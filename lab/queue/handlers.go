@@ -87,8 +87,8 @@ func (m *handledMessage) publishesTo(queue string) (n int) {
 	return n
 }
 
-// origin is a message from a producer. Any messages that handlers publish while processing it share
-// the same origin.
+// origin is a message that a producer published. Follow-up messages that handlers publish while
+// processing it point to the same origin.
 type origin struct {
 	body        string
 	life        *effects.Life
@@ -145,9 +145,9 @@ func (h *handlers) crashed(e *sim.Event) {
 	}
 }
 
-// noteHandlerActivity records that a handler is active, and invalidates any audit that found the
-// queues empty. An at-most-once message may have been in flight during the audit, and its handler
-// may publish more messages.
+// noteHandlerActivity records that a consumer's handler is running, and discards any earlier
+// finding that the queues were empty. An at-most-once message may have been in flight at that time,
+// and its handler may publish more messages.
 func (d *driver) noteHandlerActivity() {
 	d.handlers.activeAt = d.Now()
 	d.drained = false

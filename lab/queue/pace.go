@@ -15,7 +15,7 @@ import (
 
 // KeepPace keeps the consumers running at their normal speed after the publishers stop, for extra
 // plus the longest lease duration (at most maxAwaitedLease). It returns the time at which the
-// consumers start to hurry.
+// consumers speed up to drain the queues.
 func (d *driver) KeepPace(extra time.Duration) (until time.Duration) {
 	d.overtime = extra + min(maxLease(d.Messaging), maxAwaitedLease)
 	return d.Until + d.overtime

@@ -36,8 +36,10 @@ type narrator struct {
 	items         map[int][]picture.Item // messages held by each client
 	groups        map[int]string         // consumer group of each client that has joined a group
 
-	state   mqview.State
-	applied map[string]bool // commands already shown, keyed by command (with timestamp) and response
+	state mqview.State
+	// applied records the commands already shown, because every replica applies them. It is keyed
+	// by the encoded command and its response.
+	applied map[string]bool
 	leases  map[string]picture.Item
 	leader  node.ID
 	term    uint64

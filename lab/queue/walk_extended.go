@@ -25,8 +25,8 @@ func (w *extendedWalk) single() mq.Command {
 		return w.ofBoundedMemory()
 	}
 	if w.chance(3) {
-		// Skip extensions to MaxLease. Whether they succeed depends on timing, and so would the
-		// results of the rest of a batch.
+		// Skip commands that extend a lease to the maximum duration. Whether they succeed depends
+		// on timing, and so would the results of the rest of a batch.
 		c := w.walk.next()
 		if extend, ok := c.(mq.Extend); !ok || extend.Timeout < mq.MaxLease {
 			return c

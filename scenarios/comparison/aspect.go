@@ -47,8 +47,8 @@ type Aspect struct {
 	// counts lists the metrics that count events. They need a different confidence interval,
 	// because the events may be rare.
 	counts []string
-	// typical names a representative case. If the protocols are equivalent in this case on the
-	// first metric in results, the summary shows it as an example.
+	// typical names a representative benchmark case. If the protocols are equivalent in this case
+	// on the main metric, the summary shows it as an example.
 	typical     string
 	experiments []experiment
 	// explain, if not nil, returns additional sentences that interpret each protocol's

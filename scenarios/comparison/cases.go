@@ -40,7 +40,7 @@ func (c numberedCases) find(which string) (number float64, err error) {
 	return number, nil
 }
 
-// count is like find, but requires the number to be an integer.
+// count returns the number in a case name such as "n=5", or an error if it is not an integer.
 func (c numberedCases) count(which string) (int, error) {
 	number, err := c.find(which)
 	if number != math.Trunc(number) {
@@ -49,7 +49,8 @@ func (c numberedCases) count(which string) (int, error) {
 	return int(number), err
 }
 
-// among returns the numbers and names of the cases that match the format c.
+// among returns the benchmark cases whose names match the format c, such as "n=%g", along with the
+// number in each name.
 func (c numberedCases) among(cases []string) (numbers []float64, names []string) {
 	for _, which := range cases {
 		if number, err := c.find(which); err == nil {

@@ -76,9 +76,9 @@ func (e *elections) onCandidacy(s sending) {
 	}
 }
 
-// checkLeader increments e.led if server id has just become leader and was missing entries as a
-// candidate. Checking only when a server sends a message is sufficient, because a new leader sends
-// messages immediately.
+// checkLeader counts server id if it has just become leader although it was missing log entries as
+// a candidate. Checking only when a server sends a message is sufficient, because a new leader
+// sends messages immediately.
 func (e *elections) checkLeader(at time.Duration, id node.ID) {
 	leader, ok := e.world.Handler(id).(node.Leader)
 	if !ok {

@@ -16,8 +16,8 @@ type cause struct {
 	why     string
 	section string // the section of the paper that describes the rule
 	when    string // completes the sentence "Prefer Raft when ..."
-	// without is appended to the name of a case to name its control experiment, which reruns the
-	// same seeds under conditions in which the rule has no effect.
+	// without is the suffix that turns a benchmark case's name into the name of its control
+	// experiment, which reruns the same seeds under conditions in which the rule has no effect.
 	without string
 }
 
@@ -36,8 +36,8 @@ var (
 	}
 )
 
-// experiment tests whether a cause explains the difference in a metric. Aspect.measure must
-// implement the control experiment for each of the listed cases.
+// experiment tests whether a protocol rule explains why Raft and Paxos differ in a metric. For each
+// listed case, Aspect.measure must support a rerun in which the rule has no effect.
 type experiment struct {
 	cause
 	metric string
@@ -50,7 +50,8 @@ func (t *Table) comparesRaftAndPaxos() bool {
 	return slices.Contains(t.Protocols, lab.Raft.Family) && slices.Contains(t.Protocols, lab.Paxos.Family)
 }
 
-// controls returns the causes to test with control experiments for the given case and protocol.
+// controls returns the protocol rules that may put the given protocol at a disadvantage in a
+// benchmark case. Each is tested by rerunning the case without that rule's effect.
 func (t *Table) controls(which, protocol string) (all []cause) {
 	for _, e := range t.Aspect.experiments {
 		if t.comparesRaftAndPaxos() && e.worse == protocol && slices.Contains(e.cases, which) {
@@ -60,8 +61,9 @@ func (t *Table) controls(which, protocol string) (all []cause) {
 	return all
 }
 
-// confirm reports whether a control experiment removed more than half of the difference in f. If
-// so, it records the cause and the experiment's result in f.
+// confirm reports whether rerunning the benchmark without a suspected cause removed more than half
+// of the difference between the protocols in f. If so, it records the cause and that run's result
+// in f.
 func (t *Table) confirm(f *Finding, which, metric string) bool {
 	worse := 1 - f.Better
 	for _, e := range t.Aspect.experiments {

@@ -182,7 +182,8 @@ func measureFailOver(p lab.Protocol, at trial) (numbers, error) {
 	return measured, nil
 }
 
-// longestPart returns a sentence that names the largest component of the outage in the first case.
+// longestPart returns a sentence that names the longest phase of the outage after a leader crash,
+// such as failure detection, in the first benchmark case.
 func (t *Table) longestPart(protocol int) string {
 	which := t.Aspect.Cases[0]
 	if !t.has(protocol, which, "outage") {

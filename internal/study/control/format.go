@@ -23,8 +23,8 @@ type envelope struct{ node.Message }
 func (e envelope) TypeName() string      { return reflect.TypeOf(e.Message).Name() }
 func (e envelope) Content() node.Content { return contentOf(e.Message) }
 
-// Size returns the size of the equivalent Paxos message. Using the Paxos format for both protocols
-// leaves the Paxos measurements unchanged.
+// Size returns the size of the equivalent Paxos message, so that Raft and Paxos have the same
+// message overhead. Choosing the Paxos format leaves the Paxos measurements unchanged.
 func (e envelope) Size() int {
 	switch m := e.Message.(type) {
 	case raft.AppendEntries:

@@ -52,8 +52,9 @@ func (r *Run) electingCall(l lab.Leadership) index {
 	return calls[0]
 }
 
-// chainTo returns the chain of calls that caused the electing call, in chronological order. The
-// chain starts just after the most recent call on a leader or a client.
+// chainTo returns the causal chain of handler calls that led to a server becoming leader in the
+// call electing, in chronological order. The chain starts just after the most recent call on a
+// leader or a client.
 func (r *Run) chainTo(electing index) (chain []index) {
 	for c := electing; c != none && isServer(r.calls[c].machine); c = r.calls[c].cause {
 		if r.calls[c].leads && c != electing {
@@ -117,8 +118,9 @@ func (r *Run) findRetries() map[index]bool {
 	return retries
 }
 
-// opens reports whether m is of a type that starts an election attempt. If the run has no
-// successful election to learn from, it relies on the message's Candidacy flag.
+// opens reports whether m has the type of the first message in an election, such as PreVote. These
+// types are learned from the run's successful elections. If there were none, it reports whether m
+// is a vote request.
 func (c *candidacies) opens(m *message) bool {
 	return slices.Contains(c.opening, m.name) || len(c.opening) == 0 && m.candidacy
 }
@@ -232,8 +234,9 @@ func (r *Run) startOfElection(electing index, attempts []*attempt) time.Duration
 	return winning.at
 }
 
-// winningTimeout returns the call that starts the last election attempt in chain. An attempt may
-// use additional timers, so the result is the last timeout that precedes an opening message.
+// winningTimeout returns the timeout that started the successful election attempt, given the causal
+// chain of handler calls that led to it. An attempt may use additional timers, so the result is the
+// last timeout before the attempt's first message, such as PreVote.
 func (r *Run) winningTimeout(chain []index) index {
 	opened := len(r.candidacies.opening) == 0 // a single-server cluster sends no messages
 	for _, c := range slices.Backward(chain) {

@@ -99,8 +99,8 @@ func (r *Run) busyTimes(period served.Span) map[unit]time.Duration {
 	return times
 }
 
-// neededMachines returns the clients that appear on the paths, and the servers that appear on more
-// than a negligible fraction of them.
+// neededMachines returns the machines that operations actually wait for: the clients on any of the
+// critical paths, and the servers on more than a negligible fraction of them.
 func neededMachines(paths []Path) map[node.ID]bool {
 	const minFraction = 0.02
 	visits := make(map[node.ID]int)
@@ -120,9 +120,9 @@ func neededMachines(paths []Path) map[node.ID]bool {
 	return needed
 }
 
-// windowShare returns the fraction of the period during which at least one request was waiting for
-// space in the window. Under overload, only the earliest requests complete and have a path, so the
-// period is truncated at the last message on any path.
+// windowShare returns the fraction of the period during which at least one request was blocked by
+// the limit on in-flight commands. Under overload, only the earliest requests complete and have a
+// critical path, so the period is truncated at the last message on any path.
 func windowShare(period served.Span, paths []Path) float64 {
 	var waits []served.Span
 	var lastAnswered time.Duration

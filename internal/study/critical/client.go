@@ -34,8 +34,8 @@ func (r *Recorder) NoteLinks(connected func(from, to node.ID) bool) {
 	}
 }
 
-// assignCutOff attributes to CutOff any client timeouts and unassigned time during which the client
-// was partitioned from the server. If server is zero, the most recent leader is used.
+// assignCutOff relabels client timeouts and unexplained time in p as CutOff wherever the client was
+// partitioned from the server. If server is zero, the most recent leader is used.
 func (r *Run) assignCutOff(p *Path, client, server node.ID) {
 	if server == 0 {
 		server = 1
@@ -52,8 +52,8 @@ func (r *Run) assignCutOff(p *Path, client, server node.ID) {
 	}
 }
 
-// stepAfter returns the step that explains why a client waited between the message last and its
-// retry, next.
+// stepAfter explains the time that a client waited between the message last and its retry, next: it
+// is attributed either to message loss or to the client's timeout.
 func (r *Run) stepAfter(last, next *message) Step {
 	if isServer(last.to) && r.wasLost(last, next.sent) {
 		return on(next.from, LostMessages, untilClientTimeout)

@@ -49,8 +49,9 @@ func (r *Run) operation(j served.Job) (p Path, arrived time.Duration) {
 	return p, arrived
 }
 
-// assignNoLeader attributes a leaderless period to NoLeader. If the leader was merely paused and no
-// election took place, the steps keep the more specific component Paused.
+// assignNoLeader labels the part of the critical path that falls in a period without a leader as
+// NoLeader. If the leader was merely paused and no election took place, the more specific label
+// Paused is kept.
 func (r *Run) assignNoLeader(p *Path, without served.Span) {
 	if len(r.electedIn(without)) > 0 || p.Within(without).Time(Paused) == 0 {
 		p.assign(without, NoLeader, "")
@@ -109,13 +110,14 @@ func (r *Run) customContacts(all []contact, client node.ID, job served.Span) (ow
 	return own
 }
 
-// followTries walks backwards from the response to the client's first attempt. It returns the time
-// at which the successful attempt reached its server.
+// followTries builds an operation's critical path backwards, from the response through any retries
+// and redirects to the client's first request. It returns the time at which the successful request
+// reached its server.
 func (w *walk) followTries(contacts []contact) (arrived time.Duration) {
 	arrived = w.at
 	for last := len(contacts) - 1; last >= 0; {
 		k := contacts[last]
-		if isServer(k.message.to) { // a request, triggered by a timeout unless a reply caused it
+		if isServer(k.message.to) { // a request; the client sent it either on a reply or after a timeout
 			last--
 			if last >= 0 && contacts[last].call != k.call {
 				w.wait(&w.calls[contacts[last].call], &w.calls[k.call], w.stepAfter(contacts[last].message, k.message))

@@ -49,8 +49,8 @@ func (r *Run) Outage(gap served.Span) Path {
 	return p
 }
 
-// followWaiting fills in p, up to the given time, using the critical paths of the oldest pending
-// requests.
+// followWaiting explains an outage, up to the given time, by copying into p the critical path of
+// whichever pending request is oldest at each point.
 func (r *Run) followWaiting(p *Path, until time.Duration) {
 	covered := p.Start
 	for _, j := range r.served.Requests {
@@ -100,8 +100,8 @@ func (r *Run) WithoutLeader(period served.Span) Path {
 	return p
 }
 
-// electing returns the critical path from the given time to the election of leader l. The winning
-// election is attributed to the given component.
+// electing returns the critical path from the given time to the election of leader l. The time
+// spent in the successful election is labelled with the latency component election.
 func (r *Run) electing(since time.Duration, l lab.Leadership, election Part) Path {
 	period := served.Span{Start: since, End: l.At}
 	electing := r.electingCall(l)
@@ -116,8 +116,8 @@ func (r *Run) electing(since time.Duration, l lab.Leadership, election Part) Pat
 	return p
 }
 
-// causesOf returns the critical path through the period, by following the causes of the call last,
-// which ran on the given machine.
+// causesOf returns the critical path through the period. It starts at the handler call last, which
+// ran on the given server, and works backwards through the calls that triggered it.
 func (r *Run) causesOf(last index, period served.Span, server node.ID) Path {
 	w := r.walkBack(period)
 	for at := last; at != none && w.at > period.Start && r.calls[at].cause != none; at = r.calls[at].cause {

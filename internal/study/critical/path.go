@@ -37,7 +37,8 @@ func (p Path) Time(part Part) (total time.Duration) {
 	return total
 }
 
-// assign attributes every step within the period to the given component and detail.
+// assign labels the part of the critical path that lies within the period with the given latency
+// component and detail.
 func (p *Path) assign(period served.Span, part Part, detail string) {
 	p.change(period, func(s *Step) {
 		s.Part = part
@@ -45,8 +46,8 @@ func (p *Path) assign(period served.Span, part Part, detail string) {
 	})
 }
 
-// enclose is like assign, but keeps each step's previous component as its detail. It is used for
-// the phases of an outage.
+// enclose labels the part of the critical path that lies within the period as one phase of an
+// outage, such as the election. Each step's previous label is kept as its Detail.
 func (p *Path) enclose(period served.Span, part Part) {
 	p.change(period, func(s *Step) {
 		s.Detail = s.Part.Phrase()

@@ -49,8 +49,8 @@ type message struct {
 	// it is an empty interval at the send time.
 	onWire served.Span
 
-	// request is the number assigned to the message's requestID, starting at 1. It is zero unless
-	// the message is an rsm.Request or rsm.Reply.
+	// request identifies the client operation that the message belongs to, numbered from 1. It is
+	// zero unless the message is an rsm.Request or rsm.Reply.
 	request   int32
 	redirects bool
 	candidacy bool
@@ -87,8 +87,8 @@ type machine struct {
 	timers []setTimer
 	syncs  []begunSync // pending syncs, oldest first
 
-	// The following fields describe the machine's next call, and are set before its event is
-	// observed.
+	// The following fields describe the machine's next handler call. The simulator reports them
+	// just before the event that triggers the call.
 	inInbox  served.Span
 	syncedBy index
 
@@ -263,7 +263,9 @@ func (r *Recorder) addDrop(e *sim.Event) {
 func (r *Recorder) addCall(e *sim.Event) {
 	m := r.machine(e.Machine)
 	c := call{machine: e.Machine, event: e.Kind, cause: none, before: m.lastCall(), ready: e.At, at: e.At, done: e.At}
-	if m.inInbox.End == e.At { // ignore a stale span left by a timer that was stopped while in the inbox
+	// Use the recorded inbox wait only if it ends now. Otherwise, it belongs to a timer that was
+	// stopped before it was handled.
+	if m.inInbox.End == e.At {
 		c.ready = m.inInbox.Start
 	}
 	c.resumed = min(max(c.ready, m.resumed), c.at)

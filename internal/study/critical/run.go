@@ -38,7 +38,7 @@ type Run struct {
 	// exchanges lists the attempts and replies for each request, in the order in which the client
 	// sent or received them.
 	exchanges [][]contact
-	// arrivals lists, for each request, the calls in which a server received it.
+	// arrivals lists, for each request, the handler calls in which a server received it.
 	arrivals [][]index
 
 	quotedNames []string     // indexed by nameID
@@ -127,8 +127,8 @@ func (r *Run) collectRequests() {
 			}
 		}
 	}
-	// Entry 0 mixes the messages of all clients that use a custom protocol, so a slow client's
-	// messages may be out of order.
+	// Messages without a request ID, which come from clients with a custom protocol, all share
+	// entry 0. A slow client's messages may be out of order there, so sort them.
 	slices.SortStableFunc(r.exchanges[0], func(a, b contact) int { return int(a.call - b.call) })
 }
 
@@ -143,13 +143,14 @@ func lists[T any](count, capacity int) [][]T {
 
 func (r *Run) messageOf(c *call) *message { return &r.messages[c.message-1] }
 
-// callsOf returns the calls on machine id that start within the period, including its endpoints.
+// callsOf returns the handler calls on machine id that start within the period, including its
+// endpoints.
 func (r *Run) callsOf(id node.ID, period served.Span) []index {
 	return r.during(r.machine(id).calls, period)
 }
 
-// during returns the calls that start within the period, including its endpoints. The calls must be
-// in chronological order.
+// during returns the handler calls that start within the period, including its endpoints. The calls
+// must be in chronological order.
 func (r *Run) during(calls []index, period served.Span) []index {
 	first := sort.Search(len(calls), func(i int) bool { return r.calls[calls[i]].at >= period.Start })
 	end := sort.Search(len(calls), func(i int) bool { return r.calls[calls[i]].at > period.End })
@@ -160,7 +161,7 @@ func (r *Run) lossesSince(at time.Duration) []loss {
 	return r.losses[sort.Search(len(r.losses), func(i int) bool { return r.losses[i].at >= at }):]
 }
 
-// firstCallAt returns the first call on any machine that starts at or after the given time.
+// firstCallAt returns the first handler call on any machine that starts at or after the given time.
 func (r *Run) firstCallAt(at time.Duration) index {
 	return index(sort.Search(len(r.calls), func(i int) bool { return r.calls[i].at >= at }))
 }

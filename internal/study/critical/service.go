@@ -17,7 +17,8 @@ import (
 // service traces one request through the servers.
 type service struct {
 	*walk
-	// origins lists the calls in which servers received the request and retained it.
+	// origins lists the handler calls in which a server received the request and kept it for
+	// processing.
 	origins []index
 }
 
@@ -100,8 +101,8 @@ func (r *Run) isFromServer(c index) bool {
 	return r.calls[c].message != 0 && isServer(r.messageOf(&r.calls[c]).from)
 }
 
-// previous adds the steps that lead to the given call, and returns the call at which those steps
-// begin.
+// previous extends a request's critical path backwards from the given handler call, and returns the
+// earlier call from which to continue.
 func (s service) previous(at index) index {
 	c := &s.calls[at]
 	if c.delayed && s.followsLoss(c) {
@@ -130,9 +131,10 @@ func (s service) previous(at index) index {
 	return c.cause
 }
 
-// waitFor adds a step that covers the time from when a machine first learned of the request until
-// the given call, and returns the call in which the machine learned of it. If the two calls are the
-// same, the request arrived with that call's message, so waitFor follows the message instead.
+// waitFor extends the critical path backwards from the given handler call to the call in which the
+// same machine first learned of the request, and returns that call. If the two calls are the same,
+// the request arrived with that call's message, so waitFor follows the message back to its sender
+// instead.
 func (s service) waitFor(at index, step Step) index {
 	c := &s.calls[at]
 	calls := s.callsOf(c.machine, served.Span{Start: s.period.Start, End: c.at})
@@ -186,8 +188,8 @@ func (r *Run) isTick(c *call) bool {
 	return c.delayed && c.cause != none && r.calls[c.cause].delayed && r.calls[c.cause].name == c.name
 }
 
-// lastWork returns the latest call since the previous tick that may have created work for the
-// request, or none if there is no such call.
+// lastWork finds the handler call that gave a periodic timer something to do for the request being
+// traced. It returns the latest such call since the timer's previous tick, or none.
 func (s service) lastWork(tick index) index {
 	c := &s.calls[tick]
 	for _, at := range slices.Backward(s.callsOf(c.machine, served.Span{Start: s.calls[c.cause].at, End: c.at})) {
@@ -216,8 +218,9 @@ func (s service) followsLoss(c *call) bool {
 	return false
 }
 
-// needs reports whether the path from call c onwards contains a message of the named type. The loss
-// of any other type of message is assumed not to delay the path.
+// needs reports whether the request's critical path, from handler call c onwards, contains a
+// message of the named type. Losing a message of any other type is assumed not to delay the
+// request.
 func (s service) needs(name nameID, c *call) bool {
 	hasType := func(step Step) bool { return step.Message != 0 && s.messages[step.Message-1].name == name }
 	return c.message != 0 && c.name == name || slices.ContainsFunc(s.steps, hasType)
@@ -236,8 +239,8 @@ func (s service) firstSending(timeout index) index {
 	return none
 }
 
-// nextPeer returns the server that sent c's message. If c was not triggered by a server's message,
-// it returns the next other server on the path, or zero if there is none.
+// nextPeer returns the server that handler call c was communicating with: the sender of its message
+// or, failing that, the next other server on the critical path. It returns zero if there is none.
 func (s service) nextPeer(c *call) node.ID {
 	if c.message != 0 && isServer(s.messageOf(c).from) {
 		return s.messageOf(c).from

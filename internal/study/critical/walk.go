@@ -9,7 +9,8 @@ import (
 	"quorumlab/sim"
 )
 
-// Values of Step.Detail for OtherWork, which specify what the operation was queued for.
+// Values of Step.Detail that specify what an operation was waiting for while it was queued behind
+// other work.
 const (
 	forProcessor     = "for a CPU"
 	forDisk          = "for a disk"
@@ -32,8 +33,8 @@ func (r *Run) walkBack(period served.Span) *walk {
 	return &walk{Run: r, period: period, at: period.End, steps: r.scratch[:0]}
 }
 
-// back extends the path backwards to start, using step s. It does nothing if the path already
-// reaches that time.
+// back prepends step s to the critical path, so that the path begins at the time start. It does
+// nothing if the path already begins that early.
 func (w *walk) back(start time.Duration, s Step) {
 	s.Start = max(start, w.period.Start)
 	s.End = w.at
@@ -58,7 +59,8 @@ func (w *walk) path(id node.ID) Path {
 	return Path{w.period, steps}
 }
 
-// follow adds the steps between call c and its cause.
+// follow extends the critical path backwards from handler call c to the call that triggered it by
+// sending a message, setting a timer or starting a disk sync.
 func (w *walk) follow(c *call) {
 	cause := &w.calls[c.cause]
 	switch c.event {
@@ -79,8 +81,8 @@ func (w *walk) follow(c *call) {
 	w.work(cause, cause.at)
 }
 
-// wait adds the steps between two calls on the same machine. Step s covers the time from the end of
-// the earlier call until the later call's event is ready.
+// wait extends the critical path backwards between two handler calls on the same machine. Step s
+// labels the time from the end of the earlier call until the later call's event is ready.
 func (w *walk) wait(earlier, later *call, s Step) {
 	w.throughInbox(later, earlier.done)
 	w.back(earlier.done, s)
@@ -100,7 +102,8 @@ func (w *walk) throughInbox(c *call, notBefore time.Duration) {
 	w.back(max(c.ready, notBefore), on(c.machine, Paused, ""))
 }
 
-// leadsToTry reports whether following the causes of call c leads to the request being traced.
+// leadsToTry reports whether handler call c was triggered, directly or indirectly, by the arrival
+// of the request being traced.
 func (w *walk) leadsToTry(c index) bool {
 	for c != none && len(w.tries) > 0 && c >= w.tries[0] && isServer(w.calls[c].machine) {
 		if slices.Contains(w.tries, c) {
@@ -111,8 +114,8 @@ func (w *walk) leadsToTry(c index) bool {
 	return false
 }
 
-// work adds the CPU time of call c, starting at from. The walk must already have reached the end of
-// the call.
+// work prepends the CPU time of handler call c, starting at the time from, to the critical path.
+// The path must already extend back to the end of that call.
 func (w *walk) work(c *call, from time.Duration) {
 	w.back(from, on(c.machine, Processor, roleOf(c)))
 }

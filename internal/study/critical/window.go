@@ -11,23 +11,24 @@ import (
 // If a server responds to other requests just before it resumes a request that it had already
 // received, that request was waiting for space in the window.
 
-// freesWindow reports whether the given call resumes the request because other requests have just
-// completed.
+// freesWindow reports whether the given handler call resumes a request that was blocked by the
+// limit on in-flight commands, because other requests have just completed.
 func (s service) freesWindow(at index) bool {
 	c := &s.calls[at]
 	if c.event != sim.Expired {
 		return c.responds
 	}
-	// Another request may have set the batching timer just before space became available.
+	// A batching timer has fired. Another request may have set it just before earlier commands
+	// completed and made room for this request.
 	if c.delayed || !s.knows(c.cause) || slices.Contains(s.tries, c.cause) {
 		return false
 	}
 	return slices.ContainsFunc(s.callsSinceCause(at), func(k index) bool { return s.calls[k].responds })
 }
 
-// admittedDuring returns the call in which the request was appended to the machine's log while the
-// given sync was in progress, or none. With group commit, if the machine knew of a request before a
-// sync started but included it only in the next sync, the request was not waiting for the disk the
+// admittedDuring returns the handler call in which the in-flight limit let the request into the
+// machine's log while the given disk sync was in progress, or none. With group commit, a request
+// that arrived before a sync but was included only in the next one was not waiting for the disk the
 // whole time.
 func (s service) admittedDuring(synced index) index {
 	if !s.GroupCommit || !s.knows(s.calls[synced].cause) {
@@ -41,8 +42,9 @@ func (s service) admittedDuring(synced index) index {
 	return none
 }
 
-// followsFreedWindow reports whether the given call frees space in the window for the request, or
-// receives a message that another server sent as soon as it had space.
+// followsFreedWindow reports whether the given handler call is the direct result of the request
+// ceasing to be blocked by the limit on in-flight commands, on this server or on the one that sent
+// the call's message.
 func (s service) followsFreedWindow(at index) bool {
 	if s.isFromServer(at) && !s.calls[at].responds {
 		at = s.calls[at].cause

@@ -29,8 +29,8 @@ func draw(s study.Slide, command string, chartsOf func([]study.Panel) []plots.Ch
 	return withTexts(s, command, chartsOf(findingFirst(s.Panels, first, cause)))
 }
 
-// findingFirst reorders the panels so that panels[first] comes first, followed by the cause panels,
-// the other panels for the same metric, and then the rest.
+// findingFirst orders a figure's charts by relevance: panels[first], which shows the main result,
+// then the charts that explain its cause, the other charts for the same metric, and the rest.
 func findingFirst(panels []study.Panel, first int, cause []study.Panel) []study.Panel {
 	var same, others []study.Panel
 	for i, p := range panels {

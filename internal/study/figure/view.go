@@ -42,8 +42,8 @@ func Lines(panels []study.Panel) (charts []plots.Chart) {
 // The arrows are at least distance apart, so that they do not overlap.
 func arrowPositions(points []study.Point, distance float64) (positions []float64) {
 	for i, p := range points {
-		// Skip the edge of a step, where an arrow would also appear to mark the preceding exact
-		// value.
+		// At a vertical edge of the step curve, an arrow would also appear to mark the exact value
+		// on its left as a lower bound, so skip that point.
 		followsExact := i > 0 && points[i-1].X == p.X && !points[i-1].AtLeast
 		if p.AtLeast && !followsExact && (len(positions) == 0 || p.X >= positions[len(positions)-1]+distance) {
 			positions = append(positions, p.X)

@@ -46,7 +46,7 @@ func (h History) EachMessage() iter.Seq[Job] {
 func (r *Run) addMessages() {
 	for j := range r.EachMessage() {
 		m := &r.Messages.Messages[j.index]
-		isGone := j.Outcome == data.Unknown && !m.Held // the queue was drained, so the message cannot still be waiting
+		isGone := j.Outcome == data.Unknown && !m.Held // the outcome is unknown, but the queue no longer holds the message
 		switch {
 		case j.Outcome == data.Failed || isGone:
 			j.End = max(j.Start, cmp.Or(m.Removed, m.Times.Ended, m.Confirmed))

@@ -21,8 +21,9 @@ type choice struct {
 	implied bool // derived from another role that the fault targets
 }
 
-// AddChoice records the servers that a fault chose for a role. It also records the roles that this
-// choice implies; for example, choosing the leader determines the followers.
+// AddChoice records the servers that a fault selected for a role such as "leader" or "minority", so
+// that expectations can refer to them. It also records the roles that this implies; for example,
+// selecting the leader determines the followers.
 func (r *Recorder) AddChoice(role sim.Target, servers []node.ID) {
 	now := r.world.Now()
 	r.choices = append(r.choices, choice{now, role, servers, false})

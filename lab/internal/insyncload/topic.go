@@ -97,8 +97,8 @@ type topicDriver struct {
 	records []*record
 	byValue map[string]*record
 	worked  []mqjudge.Work
-	// tooFewInSync becomes mqjudge.Record.TooFewInSync. The End of the last period is zero while
-	// that period is still open.
+	// tooFewInSync lists the periods in which a partition had fewer in-sync replicas than the
+	// minimum. The End of the last period is zero while that period is still open.
 	tooFewInSync []mqjudge.Period
 }
 
@@ -155,7 +155,8 @@ func (d *topicDriver) bootCoordinator(env node.Env) node.Handler {
 	return c
 }
 
-// committed records the commit time of every processed record that c covers.
+// committed records the current time as the commit time of every processed record below the offset
+// that c commits.
 func (d *topicDriver) committed(c commit) {
 	p := &d.partitions[c.Partition]
 	p.uncommitted = slices.DeleteFunc(p.uncommitted, func(r fetchedRecord) bool {

@@ -32,7 +32,8 @@ func consume(from topics.Position, f topics.Fetched) (all []promise.Record, next
 	return all, next
 }
 
-// fetchBytes returns a byte limit for a fetch request. The limit is random, except for the auditor.
+// fetchBytes returns a byte limit for a fetch request. The limit is small and random, except for
+// the client that reads everything at the end of the run.
 func (c *client) fetchBytes() int32 {
 	if c.last {
 		return 20_000
@@ -226,7 +227,8 @@ func (c *copier) commit(i int, next int64, then func()) {
 	})
 }
 
-// finish copies all remaining records without joining the group.
+// finish copies all remaining records from the "in" topic to the "out" topic at the end of a run,
+// without joining the consumer group.
 func (c *copier) finish(then func()) {
 	for i := range int32(partitions) {
 		c.assigned = append(c.assigned, in(i))

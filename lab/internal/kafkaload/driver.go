@@ -41,8 +41,9 @@ func Swarm() workload.Workload {
 	})
 }
 
-// newWorkload returns a workload in which each client repeatedly runs the step function that role
-// returns. Every step must end by calling the client's rest method.
+// newWorkload returns a workload in which each client repeatedly calls the function that role
+// returns for it. Each call issues a short sequence of Kafka commands, and must end by calling the
+// client's rest method.
 func newWorkload(role func(*client) (step func())) workload.Workload {
 	return workload.Workload{
 		Name:    "Kafka",
@@ -160,7 +161,7 @@ type client struct {
 	load    workload.Load
 	r       *rand.Rand // random stream for the current step
 	made    int        // number of steps started
-	call    int        // number of the current step; reset once its first command is recorded
+	call    int        // operation number of the current command sequence; zero after its first command
 	ready   bool       // the topics have been created
 	session *mq.Session
 
@@ -204,7 +205,8 @@ func (c *client) sleep(d time.Duration, then func()) {
 	c.env.SetTimer(sleepTimer, max(d, 0))
 }
 
-// rest ends the current step, and schedules the next step according to the client's workload.
+// rest marks the client as idle after it has finished a sequence of commands, and schedules its
+// next sequence according to its workload.
 func (c *client) rest() {
 	delete(c.busy, c.number)
 	call, ok := c.load.Next(c.env.Rand(), c.Now(), c.made)
@@ -233,7 +235,8 @@ func (c *client) createTopics(then func()) {
 	})
 }
 
-// sometimes returns true with probability 1/oneIn. It always returns false for a calm client.
+// sometimes returns true with probability 1/oneIn. It decides when a client deliberately
+// misbehaves, so it always returns false if c.calm is set.
 func (c *client) sometimes(oneIn int) bool { return !c.calm && c.r.IntN(oneIn) == 0 }
 
 // request sends a command and calls then with the result.

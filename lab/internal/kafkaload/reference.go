@@ -16,14 +16,15 @@ import (
 // forever and uses linear searches. It ignores limits on sizes and counts that the clients never
 // reach.
 type reference struct {
-	clock        *mq.Machine // receives only timestamps; queue-swarm tests its timekeeping
+	clock        *mq.Machine // a queue state machine used only as a clock; another scenario tests its timekeeping
 	topics       map[string]*topic
 	groups       map[string]*group
 	transactions map[string]*transaction
 	memberIDs    map[string]bool // every member ID that has ever been used
 
 	lastProducer, lastAtDeletion int64
-	// time of the previous command; transactions time out before idle producers are forgotten
+	// swept is when the service last looked for idle producers to forget. It does so on every
+	// command, but only after it has timed out transactions.
 	swept time.Duration
 }
 
@@ -145,7 +146,7 @@ func compare[C topics.Command[R], R any](c C, response []byte, right func(c C, g
 
 // topic holds a topic's settings and the log of each partition.
 type topic struct {
-	id           string // empty until a compaction plan reveals it
+	id           string // the topic ID, unknown until the service includes it in a compaction plan
 	settings     topics.Settings
 	reconfigured bool
 	logs         []*log

@@ -40,7 +40,8 @@ func (t *topic) duration(setting string) time.Duration {
 	return time.Duration(t.number(setting)) * time.Millisecond
 }
 
-// planCleanings accepts any compaction plans, and records the topic IDs that they contain.
+// planCleanings accepts whatever log compaction plans the service returns, and learns the topic IDs
+// from them.
 func (r *reference) planCleanings(_ topics.PlanCleanings, got topics.DueCleanings) topics.DueCleanings {
 	for _, plan := range got.Plans {
 		if t := r.topics[plan.Topic]; t != nil && t.id == "" {

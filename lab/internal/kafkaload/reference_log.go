@@ -29,7 +29,7 @@ type entry struct {
 	offset, end int64
 	bytes       int
 	at          time.Duration
-	swept       time.Duration // when idle producers were last expired before this entry
+	swept       time.Duration // when the service last looked for idle producers to forget, before this entry
 	timestamp   int64
 	appendTime  int64  // -1 unless the topic uses LogAppendTime
 	marker      *entry // marker that ended this batch's transaction
@@ -112,8 +112,9 @@ func (l *log) retain(now time.Duration) {
 	}
 }
 
-// bounds returns the log's expected offsets. For the start offset, it uses the valid value closest
-// to start, which comes from the actual response.
+// bounds returns the start, last stable and end offsets that the service should report for the log.
+// Retention allows a range of start offsets, so it picks the valid one closest to start, the offset
+// that the service actually reported.
 func (l *log) bounds(now time.Duration, start int64) topics.Bounds {
 	l.retain(now)
 	l.lowestStart = min(max(start, l.lowestStart), l.highestStart)
@@ -270,7 +271,9 @@ func (r *reference) findOffset(c topics.FindOffset, got topics.FoundOffset) topi
 	for _, e := range l.visible(want.Bounds, max(c.From, want.Start), c.Committed) {
 		if c.Timestamp >= 0 && e.timestamp >= c.Timestamp {
 			if !e.matches(got.Batch) {
-				want.Batch = append(slices.Clip(e.batch), 0) // guaranteed to differ from the actual response
+				// The service returned the wrong batch, so append a byte to make sure that the
+				// comparison fails.
+				want.Batch = append(slices.Clip(e.batch), 0)
 			} else {
 				want.Batch = got.Batch
 			}

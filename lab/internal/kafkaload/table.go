@@ -40,7 +40,8 @@ func (u *tableUser) step() {
 	pick(u.r, u.write, u.write, u.write, u.transact, u.read, u.clean, u.clean, u.clean)()
 }
 
-// last sends the final command of a step, passes the result to learn, and ends the step.
+// last sends a command, passes its result to learn, and then leaves the client idle until its next
+// scheduled action.
 func last[R any](u *tableUser, c topics.Command[R], learn func(R)) {
 	request(u.client, c, func(result R) {
 		learn(result)
@@ -146,7 +147,7 @@ func (u *tableUser) clean() {
 
 func (u *tableUser) feedCleaner() {
 	fetch := u.cleaner.Next()
-	// a low limit makes even a small table need multiple commands
+	// With a low fetch limit, compacting even a small topic takes multiple commands.
 	fetch.MaxBytes = pick(u.r, 500, fetch.MaxBytes, fetch.MaxBytes)
 	last(u, fetch, func(fetched []topics.Fetched) {
 		compact, err := u.cleaner.Take(fetched[0])

@@ -31,7 +31,8 @@ func newWalker(c *client) *walker {
 	return w
 }
 
-// try sends a command, passes the result to each learn function, and ends the step.
+// try sends a command, passes its result to each learn function, and then leaves the client idle
+// until its next scheduled action.
 func try[R any](w *walker, c topics.Command[R], learn ...func(R)) {
 	request(w.client, c, func(result R) {
 		for _, f := range learn {

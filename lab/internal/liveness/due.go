@@ -33,9 +33,9 @@ func (l Limits) DueBy(faults sim.Schedule) (from time.Duration, due bool) {
 	return l.AfterFaults(faults)
 }
 
-// DueFrom is like DueBy, but also reports false if the run shows that the faults were still in
-// effect at the deadline. This happens if a heal left too few healthy servers, or if a clock was
-// still far behind.
+// DueFrom returns the liveness deadline, after which every operation must receive a response.
+// Unlike DueBy, it also reports false if the run shows that faults were still in effect then,
+// because too few servers were healed or a clock was still far behind.
 func (r *Run) DueFrom() (from time.Duration, due bool) {
 	from, due = r.DueBy(r.Faults)
 	if !due || r.TrustsSchedule || r.Due > 0 || len(r.Periods) == 0 {
@@ -72,7 +72,8 @@ func Core(p sim.Period) []node.ID {
 // members.
 func (s Service) HasQuorum(p sim.Period) bool { return s.membersInCore(p) >= s.Needed }
 
-// membersInCore returns the number of servers in Core(p), not counting spares.
+// membersInCore returns how many of the initial members, excluding spares, can communicate with
+// each other during period p.
 func (s Service) membersInCore(p sim.Period) (count int) {
 	for _, id := range Core(p) {
 		if int(id) <= s.Servers {

@@ -60,7 +60,7 @@ func (r *Run) periodsToCheck(due bool) []sim.Period {
 	case r.WhileFaulty == NoPeriod, r.WhileFaulty == PeriodsUnlessDue && due:
 		return nil
 	case due && !r.allowsUnluckyOperations():
-		return r.Periods[:len(r.Periods)-1] // the last period is covered by the stricter pendingFrom check
+		return r.Periods[:len(r.Periods)-1] // the last period follows the liveness deadline, where a stricter check applies
 	}
 	return r.Periods
 }

@@ -63,8 +63,8 @@ func (r *Run) pendingIn(p sim.Period) *Outage {
 	return outage
 }
 
-// findOutage calls firstOfOutage for all operations, then for writes only, and then for reads only.
-// It returns the first match.
+// findOutage returns an operation that proves that the service stopped responding between from and
+// until, or nil. It considers all operations first, then only writes, and then only reads.
 func (r *Run) findOutage(from, until time.Duration) (*workload.Operation, Kind) {
 	for _, kind := range []Kind{Any, Write, Read} {
 		if o := r.firstOfOutage(from, until, kind); o != nil {

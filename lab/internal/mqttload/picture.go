@@ -89,9 +89,9 @@ func packetOf(m node.Message) (string, uint16) {
 	return "", 0
 }
 
-// store shows that a machine is storing a message or packet ID until the named packet arrives. If
-// what is empty, it clears the stored item instead. It reports whether the machine already had
-// state for the handshake.
+// store updates the diagram to show that a machine keeps a message or packet ID, described by what,
+// until the MQTT packet named by until arrives. If what is empty, it removes the item instead. It
+// reports whether the machine already had state for this handshake.
 func (n *narrator) store(id node.ID, f flow, what, until string) (before bool) {
 	if n.stored[id] == nil {
 		n.stored[id] = make(map[flow]bool)

@@ -199,7 +199,7 @@ func (m storedMachine) SnapshotBlobs() blob.List {
 
 func (m storedMachine) RestoreBlobs(snapshot blob.List) error {
 	err := m.restore(snapshot, m.inner.RestoreBlobs)
-	// report it here, because the server would treat it as corruption and repair it from its peers
+	// report a failed restore now, because the server would treat it as corruption and repair it
 	if err != nil && m.replicas.violation == nil {
 		m.replicas.violation = &node.Violation{Invariant: StateEquality, Detail: "a replica cannot restore a snapshot: " + err.Error()}
 	}

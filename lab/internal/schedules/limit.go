@@ -63,8 +63,8 @@ func limitDown(schedule sim.Schedule, maxDown, servers int, r *rand.Rand) sim.Sc
 	return limited
 }
 
-// confine returns a version of f that stops only the stoppable servers, or nil if that is not
-// possible.
+// confine retargets fault f so that it stops only servers in stoppable, the few that may be down.
+// It returns nil if that is not possible.
 func confine(f sim.Fault, stoppable []node.ID, servers int, r *rand.Rand) sim.Fault {
 	stopped, traits := stoppedBy(f, servers), sim.TraitsOf(f)
 	switch {

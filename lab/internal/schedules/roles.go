@@ -92,9 +92,9 @@ func referredTo(target sim.Target, f sim.Fault, schedule sim.Schedule) sim.Targe
 	return sim.Target(strings.Join(parts, "+"))
 }
 
-// Choices matches previously recorded server choices to the faults in schedule. The choices may
-// come from a slightly different schedule, because shrinking removes and moves faults, and message
-// types are translated for each protocol.
+// Choices assigns each fault in schedule the servers that its roles, such as "leader", selected in
+// an earlier run. That run's schedule may differ slightly, because shrinking removes and moves
+// faults, and message types are translated for each protocol.
 func Choices(schedule sim.Schedule, made []sim.Choice) (kept []sim.Choice) {
 	if len(made) == 0 {
 		return nil

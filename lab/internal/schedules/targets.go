@@ -55,9 +55,9 @@ func HealedTarget(schedule sim.Schedule) (target sim.Target, heals bool) {
 	return "", false
 }
 
-// HealsNewMembers reports whether schedule heals a majority of every membership that it requests.
-// This may be false if the heal was chosen for a different membership, or if its target is a role
-// that can select spare machines.
+// HealsNewMembers reports whether the schedule's sim.Heal restores a majority of every membership
+// that the schedule requests. This may be false if the healed servers were chosen for a different
+// membership, or by a role that can select spare machines.
 func HealsNewMembers(schedule sim.Schedule) bool {
 	for _, f := range schedule {
 		if !ChangesMembers(f) {

@@ -10,8 +10,9 @@ import (
 	"quorumlab/sim"
 )
 
-// A membership change must complete within this many rounds and retry intervals, once the servers
-// that it depends on have caught up with the leader.
+// Once the servers involved have caught up with the leader, a membership change is reported as
+// stuck only after both this many rounds of message exchange and this many retransmission
+// intervals.
 const changeRounds, changeRetries = 100, 5
 
 // changeAttempt tracks a membership change request to which the leader has not yet responded.
@@ -19,8 +20,8 @@ type changeAttempt struct {
 	stall
 	request   rsm.ChangeMembership
 	before    []node.ID
-	committed uint64        // leader's commit index one retry interval before check
-	check     time.Duration // time by which the servers must have applied up to committed
+	committed uint64        // the leader's commit index, sampled one retransmission interval before the next check
+	check     time.Duration // time of the next check, by which servers should have applied the sampled commit index
 
 	members []node.ID // membership at the last check; changes with each step of the reconfiguration
 	backlog uint64    // leader's last log index when the current step began

@@ -28,7 +28,8 @@ const (
 const (
 	// starvationInterval is the interval between checks of the followers' progress.
 	starvationInterval = 20 * time.Millisecond
-	// A lagging follower must make progress within this many rounds and retry intervals.
+	// A lagging follower is reported as stuck only if it makes no progress for both this many
+	// rounds of message exchange and this many retransmission intervals.
 	followerRounds, followerRetries = 20, 10
 	// snapshotRestarts is the number of times that a snapshot transfer may restart and still count
 	// as progress.
@@ -40,11 +41,11 @@ type Checker struct {
 	world   *sim.World
 	servers int
 	next    time.Duration // time of the next periodic check
-	leader  node.ID       // zero if there is no leader, or if it guarantees no pace
+	leader  node.ID       // zero if there is no leader, or if it reports no timing guarantees
 	term    uint64
 	pace    node.Pace // the leader's pace
 
-	paced        bool // at least one server guarantees a pace
+	paced        bool // at least one server reports timing guarantees (node.Pace)
 	administered bool // a client may request a leadership transfer or membership change
 
 	addressed []time.Duration  // when a leader last sent a message to each server
@@ -66,8 +67,9 @@ type stall struct {
 	idle   bool // at some point, no messages or syncs were in flight
 }
 
-// measure returns the length of the stall, in time and in rounds. If a fault has affected the
-// servers, the measurement restarts once they have had time to retransmit lost messages.
+// measure returns how long the servers have made no progress, both in time and in rounds of message
+// exchange. If a fault has affected them, the measurement restarts once they have had time to
+// retransmit lost messages.
 func (s *stall) measure(now, retry time.Duration) (length time.Duration, rounds int) {
 	if from := max(s.from, s.rounds.Disturbed()+retry); from > s.from || from >= now {
 		s.restart(from)
@@ -77,7 +79,8 @@ func (s *stall) measure(now, retry time.Duration) (length time.Duration, rounds 
 	return now - s.from, s.rounds.Count()
 }
 
-// restart resets the stall, so that it is measured from the given time at the earliest.
+// restart discards the time measured without progress so far, and resumes measuring no earlier than
+// the given time.
 func (s *stall) restart(from time.Duration) {
 	s.from, s.idle = max(s.from, from), false
 	s.rounds.Reset()
@@ -126,7 +129,8 @@ func (c *Checker) AfterCall() {
 	}
 }
 
-// findPace records whether any server guarantees a pace through node.PaceReporter.
+// findPace records whether any server reports timing guarantees, such as its retransmission
+// interval, through node.PaceReporter.
 func (c *Checker) findPace() {
 	for id := node.ID(1); int(id) <= c.servers && !c.paced; id++ {
 		if c.paceOf(id).Retry > 0 {

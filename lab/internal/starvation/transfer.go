@@ -14,8 +14,8 @@ import (
 // deadline.
 
 const (
-	// offerRounds and electionRounds are the number of rounds allowed for the successor to start an
-	// election and to win it.
+	// offerRounds and electionRounds are the rounds of message exchange allowed for the target of a
+	// leadership transfer to start an election and to win it.
 	offerRounds, electionRounds = 8, 16
 	// lostTransfers is the number of consecutive elections that successors must lose before we
 	// report a violation. A single loss may be bad luck, if another server's election timer expires
@@ -84,8 +84,8 @@ func (c *Checker) transferRequested(server, to node.ID) {
 	}
 }
 
-// checkTransfer checks the progress of the current transfer. It is called after every handler call
-// during the attempt.
+// checkTransfer checks the progress of the current leadership transfer. It is called after every
+// call to a server's handler during the attempt.
 func (c *Checker) checkTransfer(now time.Duration) {
 	t, a := &c.transfers, c.transfers.attempt
 	leader, successor, received := c.status(a.leader), c.status(a.to), c.paceOf(a.to).Received
@@ -99,7 +99,8 @@ func (c *Checker) checkTransfer(now time.Duration) {
 		return
 	case a.isCandidate:
 	case successor.Role == node.CandidateRole:
-		// other servers may time out after this
+		// Shorten the deadline, because other servers may start competing elections after one
+		// election timeout.
 		a.isCandidate, a.deadline = true, min(a.deadline, now+a.pace.Retry-a.pace.Heartbeat)
 		a.from = now
 		a.restart(now)

@@ -24,7 +24,8 @@ import (
 // end, they must recover with a bare quorum. The pattern does not depend on any protocol's messages
 // or rules.
 
-// isComeback reports whether the run for seed uses the comeback pattern.
+// isComeback reports whether the run for seed uses the comeback fault pattern, in which two servers
+// take turns as leader and overwrite each other's logs.
 func (sw Swarm) isComeback(seed uint64) bool {
 	return sw.Theme == BareRun && draws.Stream(seed, "swarm comeback").IntN(6) == 0
 }
@@ -44,7 +45,7 @@ func (sw Swarm) comebackPattern(seed uint64) pattern {
 		sw.Latency = sim.Uniform(ms/2, 2*ms)
 		sw.Clients = 1
 		sw.OpenRate = 100 // closed-loop clients would block on a leader that cannot commit, so its log would not grow
-		sw.Plain = false  // Plain and InFlight would both reduce the request rate
+		sw.Plain = false  // disabling batching or limiting in-flight commands would reduce the request rate
 		sw.InFlight = 0
 		sw.Keys = 16
 		sw.Reads = options.ReadLog
@@ -88,9 +89,9 @@ func (sw Swarm) staleReplies(r *rand.Rand, span sim.Span) sim.Schedule {
 	return sim.Schedule{sim.Stragglers{Span: span, Probability: pick(r, 0.5, 1), Limit: 1000}}
 }
 
-// lastQuorum returns the faults that end the comeback pattern. The two alternating leaders restart,
-// which forces an election, and all servers outside a bare quorum crash permanently. It returns nil
-// if the run uses a different pattern, or if the user's settings require more servers.
+// lastQuorum returns the faults that end a run in which two servers have taken turns as leader.
+// Both restart, which forces an election, and all servers outside a minimal quorum crash
+// permanently. It returns nil for other runs, or if the user's settings require more servers.
 func (sw Swarm) lastQuorum(seed uint64, phase time.Duration, damage sim.Schedule) sim.Schedule {
 	needsMore := len(damage) > 0 || sw.Changes > 0 || sw.Spares > 0 || Quorum(sw) == sw.Servers
 	if !sw.isComeback(seed) || needsMore || sw.off.covers(sim.Crash{}) {
