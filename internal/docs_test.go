@@ -58,8 +58,8 @@ func TestIndexListsEveryPage(t *testing.T) {
 // TestGoTest checks the go test commands in the pages: the packages, tests and flags
 // must exist. It doesn't run the tests.
 func TestGoTest(t *testing.T) {
-	known := regexp.MustCompile(`^-(c|run|bench|benchtime|short|v|race|count|timeout|tags|modfile|args|update|rewrite|artifacts|outputdir|coverpkg|seed|seeds|schedule|results|link|grade|fuzz|fuzztime|histories|server|default|amqp)$`)
-	value := regexp.MustCompile(`^-(run|bench|benchtime|count|timeout|tags|modfile|outputdir|coverpkg|seed|seeds|schedule|results|link|fuzz|fuzztime|histories|amqp)$`)
+	known := regexp.MustCompile(`^-(c|run|bench|benchtime|short|v|race|count|timeout|tags|modfile|args|update|rewrite|artifacts|outputdir|coverpkg|seed|seeds|for|schedule|results|link|grade|fuzz|fuzztime|histories|server|default|amqp)$`)
+	value := regexp.MustCompile(`^-(run|bench|benchtime|count|timeout|tags|modfile|outputdir|coverpkg|seed|seeds|for|schedule|results|link|fuzz|fuzztime|histories|amqp)$`)
 	for _, p := range pages(t) {
 		for _, c := range p.Commands("go test ") {
 			where := func(what string) []any { return []any{"%s:%d: %s", c.Page, c.Line, what} }
