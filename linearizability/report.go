@@ -74,8 +74,9 @@ type Report struct {
 	// OverBudget reports whether Porcupine exceeded its step limit before it could confirm the
 	// verdict. Only [CheckerBoth] sets these fields.
 	Agreed, OverBudget bool
-	// Unconfirmed reports whether a model-specific checker found a violation whose counterexample
-	// was too large for Porcupine to confirm. Porcupine confirms all other linearizability
+	// Unconfirmed reports whether a model-specific checker found a violation that Porcupine could
+	// not confirm, because the counterexample was too large, contained too many operations with
+	// unknown outcomes, or took too long to check. Porcupine confirms all other linearizability
 	// violations.
 	Unconfirmed bool
 	// Key is the key on which the violation occurred, or the first key that could not be decided.

@@ -277,8 +277,9 @@ const (
 	costLeader
 )
 
-// chooseFor chooses the servers for a random role, such as "a follower", avoiding those that are
-// down or already targeted. It assigns them to c and to every other target with the same role and
+// chooseFor chooses the servers for a random role, such as "a follower". Unless it reuses a choice
+// saved from an earlier run, it prefers servers that are up and that no conflicting target has
+// selected. It assigns the servers to c and to every other unresolved target with the same role and
 // label.
 func (w *World) chooseFor(c *claim, all []*claim, leader *machine) {
 	sharing := slices.DeleteFunc(slices.Clone(all), func(other *claim) bool {

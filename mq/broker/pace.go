@@ -16,8 +16,9 @@ import (
 const (
 	copyBytes    = 160 // memory overhead of one queued message, excluding its content
 	shareDivisor = 32  // the thresholds below are in shares, where one share is the memory limit divided by this number
-	// A snapshot is due when the messages that it would free occupy one share of the memory limit,
-	// and overdue when they occupy lateShares.
+	// A snapshot is due when the overhead (copyBytes each) of the messages that it would free
+	// reaches one share. It is overdue when either that overhead or the size of the commands
+	// applied since the last snapshot reaches lateShares; see unsavedShares.
 	lateShares = 3
 	// These are the soft and hard limits on the memory used by unacknowledged messages, in
 	// multiples of the memory limit divided by shareDivisor; see LeasePressure.

@@ -76,7 +76,7 @@ func planOf(c, plan mq.Command) mq.Command {
 
 // settledFor returns the consumer's configured receive command (plan) with its queue and consumer
 // ID replaced by those from an acknowledgement, return, rejection or lease extension. The result
-// equals plan only if the client acted on its own lease.
+// equals plan only if the client used its configured queue and consumer ID.
 func settledFor(queue string, consumer mq.ConsumerID, plan mq.Command) mq.Command {
 	receive, _ := plan.(mq.Receive)
 	receive.Queue, receive.Consumer = queue, consumer

@@ -34,7 +34,7 @@ import (
 // The converse is false: a violation may involve messages in different windows, and two windows may
 // rely on the same pending receive. The fast checker therefore still checks the whole history.
 
-// windowSize is the number of messages in each subset (window) of a history that Porcupine
+// windowSize is the maximum number of messages in each subset (window) of a history that Porcupine
 // cross-checks. Adjacent windows overlap by half.
 const windowSize = 4
 

@@ -5,9 +5,10 @@ import (
 	"slices"
 )
 
-// A script is a fixed, long sequence of elections, writes and message deliveries that a random
-// search would almost never produce. If one of them does not have the intended result, the script
-// simply continues, so it can never produce an impossible run.
+// A script is a long, predefined sequence of elections, writes and message deliveries that a random
+// search would almost never produce. Its details, such as which servers take part, are chosen at
+// random. If a step does not have the intended result, the script simply continues, so it can never
+// produce an impossible run.
 
 // driveScript extends a run with one of the predefined sequences of elections and writes that
 // expose known bugs. The sequence is chosen at random, and is sometimes preceded or followed by

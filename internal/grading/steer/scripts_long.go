@@ -10,8 +10,9 @@ import (
 type longDriver struct {
 	*driver
 	limit int // limit under test, in log entries
-	// plain selects the simplest variant of each event sequence, in which the backlog just exceeds
-	// the solution's limit and no random events interrupt or follow the sequence.
+	// plain selects the simplest variant of each event sequence: the backlog just exceeds the
+	// solution's limit, randomStop never cuts replication short, and no random walk follows. Other
+	// choices, such as whether to restart servers, are still random.
 	plain bool
 }
 
