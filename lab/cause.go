@@ -50,7 +50,8 @@ const (
 	FailsAnyway CauseFinding = "anyway"
 	// HardlyAgain means that the failure rate stays low until the failure itself occurs.
 	HardlyAgain CauseFinding = "hardly again"
-	// NoJump means that the failure rate rises gradually, so that no single event is responsible.
+	// NoJump means that the search found no single event at which the failure rate clearly jumps,
+	// for example because the rate rises gradually.
 	NoJump CauseFinding = "no jump"
 )
 
@@ -60,8 +61,8 @@ type CausePoint struct {
 	Rate
 }
 
-// maxRunsPerPoint and minRunsPerPoint bound the number of reruns used to measure the failure rate
-// at one point in time. Within these bounds, the number is proportional to the search's total
+// maxRunsPerPoint and minRunsPerPoint bound the number of reruns that measure the failure rate in
+// each bisection step. Within these bounds, the number is proportional to the search's total
 // budget.
 const (
 	maxRunsPerPoint = 24
@@ -162,8 +163,9 @@ func (s *causeSearch) begin() {
 	s.points = []causePoint{first, {len(s.instants), 1, 1}}
 }
 
-// The failure rate must rise by at least minRise for an event to count as a cause of the failure. A
-// second cause must also produce at least the fraction similar of the largest rise.
+// The search for a failure's cause narrows down only intervals in which the failure rate rises by
+// at least minRise. A second cause must produce a rise of at least minRise, and at least the
+// fraction similar of the largest rise.
 const (
 	minRise = 0.2
 	similar = 0.5

@@ -53,7 +53,8 @@ func (r *Result) Evidence() evidence.Evidence {
 }
 
 // addIgnored records that the run ignored part of its scenario, as described by sentence. This
-// prevents the test from passing if the user wrote that part, and is otherwise only a note.
+// normally prevents the test from passing. It is only a note if the user did not set the ignored
+// field, as in a replay; see excusesIgnored.
 func (p *plan) addIgnored(e *evidence.Evidence, sentence string) {
 	if p.excusesIgnored {
 		e.AddNote(sentence)

@@ -74,7 +74,7 @@ func (d *draft) chooseLiveness() {
 	switch {
 	case measures, d.Due > 0:
 		d.liveness.WhileFaulty = liveness.NoPeriod
-	case d.isSwarm: // with random faults, availability is required only after the schedule heals a quorum
+	case d.isSwarm: // with random faults, check availability during the faults only if the run has no final deadline
 		d.liveness.WhileFaulty = liveness.PeriodsUnlessDue
 	default:
 		d.liveness.WhileFaulty = liveness.EachPeriod

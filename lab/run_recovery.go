@@ -20,8 +20,8 @@ func (r *Result) simulateRecovery() *Result {
 		return r
 	}
 	planned := r.plan.withTimeToRecover()
-	// Use only the fast linearizability checker, because Porcupine has just checked most of this
-	// history.
+	// For a queue, use only the fast linearizability checker, because Porcupine has just checked
+	// most of this history.
 	if r.Messages != nil && !planned.requiresPorcupine {
 		planned.checker = linearizability.CheckerFast
 	}

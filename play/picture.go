@@ -39,8 +39,8 @@ func (r *Run) Steps() []picture.Step {
 	return r.closeUp.Picture.Steps
 }
 
-// stepsOf returns the half-open range of steps in the queue, log or broker diagram that are
-// displayed at any point from just before event first to just after event last.
+// stepsOf returns the half-open range of diagram steps needed to animate the events from first to
+// last. The range includes the step that is already displayed when event first occurs.
 func (r *Run) stepsOf(first, last uint64) (begin, end int) {
 	steps := r.Steps()
 	until := func(event uint64) int {

@@ -41,8 +41,7 @@ func offeredStudies() studyChoices {
 		for _, setting := range s.Settable() {
 			offered.Settings = append(offered.Settings, setting.Name)
 		}
-		// Skip the scenarios that generate their configuration from the seed, since they have no
-		// settings.
+		// Skip scenarios without any settings, such as the Raft and Paxos swarms.
 		if len(offered.Settings) > 0 {
 			c.Scenarios = append(c.Scenarios, offered)
 		}

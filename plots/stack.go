@@ -123,7 +123,7 @@ func (s stack) sections() (all []section) {
 	for _, g := range s.groups {
 		extent, last := g.extent(), len(all)-1
 		hasParts := slices.ContainsFunc(g.bars, func(b stackedBar) bool { return len(b.segments) > 0 })
-		// A bar without segments is readable at any scale, so it needs no separate axis.
+		// A short bar without segments has no detail to lose, so it needs no separate axis.
 		if !hasParts && last >= 0 && extent < all[last].extent {
 			extent = 0
 		}

@@ -35,9 +35,8 @@ func (t *Table) effectNotes(protocol int) (notes []string) {
 	return notes
 }
 
-// hasSameRuns reports whether the protocol's runs are unaffected by a change of settings: for every
-// combination of settings i, they must have the same fingerprints as its runs with combination
-// other(i).
+// hasSameRuns reports whether a change of settings leaves the protocol's runs unchanged. For each
+// configuration i, it compares the fingerprints of the runs with those in configuration other(i).
 func (t *Table) hasSameRuns(protocol int, other func(position int) int) bool {
 	sameRun := func(a, b *outcome) bool { return a.fingerprint == b.fingerprint }
 	for i := range t.plan.positions {

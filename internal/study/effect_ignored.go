@@ -52,10 +52,10 @@ func usesBuiltInServers(p lab.Protocol) bool {
 	return code(p) == code(lab.Raft) || code(p) == code(lab.Paxos)
 }
 
-// serversIgnore reports whether the protocol's servers ignore a varied setting: they receive
-// different values in the configurations i and other(i), yet behave identically. Settings also
-// affect clients and faults, so it reruns the first few seeds whose runs differ, changing only the
-// settings passed to the servers.
+// serversIgnore reports whether the protocol's servers ignore a varied setting. They do if they
+// receive different values in the configurations i and other(i), yet behave identically. Because
+// settings also affect clients and faults, it reruns the first few seeds whose runs differ,
+// changing only the settings passed to the servers.
 func (t *Table) serversIgnore(protocol int, other func(position int) int) bool {
 	p := t.plan.study.Protocols[protocol]
 	getsOthers := false

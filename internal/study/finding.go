@@ -172,9 +172,9 @@ func (t *Table) steepestCurve(m Measure) (found []*finding) {
 	return found
 }
 
-// endsOfCurve returns the data points with the best and worst values of metric m. If they are too
-// noisy to compare, it instead returns the pair with the largest difference that is both
-// significant and beyond the equivalence margin, if there is one.
+// endsOfCurve chooses the two data points that best show how a setting affects metric m. These are
+// normally the points with the best and worst values. If those are too noisy to compare, it prefers
+// the pair with the largest significant difference.
 func (t *Table) endsOfCurve(m Measure, points []side, comparisons int) (best, worst side, d Difference) {
 	best, worst = slices.MinFunc(points, byBadness), slices.MaxFunc(points, byBadness)
 	d = t.plan.compare(m, best.estimate(), worst.estimate(), comparisons)
@@ -204,9 +204,9 @@ func (t *Table) rowsByCurve(m Measure) [][]Row {
 	return append(slices.Collect(slices.Chunk(t.rowsOf(m), values)), alongBy...)
 }
 
-// pointsToCompare returns the protocol's data points that have a finite value. If latencies are
-// broken down into components, it omits points at which the cluster is overloaded, which have no
-// breakdown, unless fewer than two points would remain.
+// pointsToCompare returns the protocol's data points that have a finite value. Points at which the
+// cluster is overloaded have no latency breakdown, so it omits them from a study with breakdowns,
+// provided that at least two points remain.
 func pointsToCompare(rows []Row, protocol int) []side {
 	var all, steady []side
 	for _, row := range rows {

@@ -62,8 +62,8 @@ func whyInvalid(bySeed []*outcome) string {
 	return ""
 }
 
-// withLeader returns the per-run results, omitting runs in which a fault targeted the leader before
-// any leader had been elected.
+// withLeader returns the per-run results, omitting runs that would make the comparison unfair
+// because a fault targeted the leader before the first election; see run.missesLeader.
 func withLeader(bySeed []*outcome) []*outcome {
 	return slices.DeleteFunc(slices.Clone(bySeed), func(o *outcome) bool { return o.missesLeader })
 }

@@ -52,9 +52,9 @@ func (t *Table) untilPlateau(f *finding) *finding {
 	return &shorter
 }
 
-// plateau returns the flat end of a curve: the trailing points whose values are statistically
-// equivalent to the rightmost point that f quotes. It returns nil unless there are at least two
-// such points.
+// plateau returns the points at the end of a curve, if the curve levels off there. Their values
+// must be statistically equivalent to that of the rightmost point that f quotes. It returns nil
+// unless there are at least two such points.
 func (t *Table) plateau(f *finding) (points []side) {
 	if f.kind != ofCurve || f.isFlat || !t.isCurve() || f.subject.row.By != f.other.row.By {
 		return nil

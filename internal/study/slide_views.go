@@ -307,10 +307,10 @@ func (t *Table) ranked(m Measure, numberOf func(position, protocol int) float64)
 	return points
 }
 
-// contrastTo chooses the distribution that a title compares with the worst one. It prefers the best
-// other protocol in the same configuration if the protocols differ there, and otherwise the same
-// protocol's best other configuration. If there is no other distribution, it returns worst and
-// false.
+// contrastTo chooses the distribution that a figure's title compares with the worst one. If the
+// protocols differ in that configuration, it chooses the best other protocol. Otherwise, it prefers
+// the same protocol's best other configuration. If there is no other distribution, it returns worst
+// and false.
 func (t *Table) contrastTo(worst viewPoint, ranked []viewPoint) (viewPoint, bool) {
 	protocol := slices.IndexFunc(ranked, func(p viewPoint) bool { return p.position == worst.position && p.protocol != worst.protocol })
 	position := slices.IndexFunc(ranked, func(p viewPoint) bool { return p.position != worst.position && p.protocol == worst.protocol })

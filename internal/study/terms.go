@@ -10,8 +10,10 @@ import (
 )
 
 // termsSetting returns the setting terms=equal, which enables matching options in Raft and Paxos,
-// if the study uses VaryFunc. Although this is the default, applying it explicitly sets those
-// options before the user's function runs, so that the function can inspect or disable them.
+// for a study that uses VaryFunc. Although this is the default, applying it explicitly sets those
+// options before the user's function runs, so that the function can inspect or disable them. The
+// result is nil if the user varies the setting or chose terms=own, or if the scenario does not
+// support it.
 func (s Study) termsSetting() []string {
 	if !s.Vary.isFunction() && !s.By.isFunction() {
 		return nil

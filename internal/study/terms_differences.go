@@ -115,8 +115,9 @@ func (t *Table) showsPlacement(worse, better side) bool {
 }
 
 // showsInTraffic returns a function that reports whether one kind of message, counted by count,
-// accounts for a substantial fraction of the extra messages that one protocol sends compared with
-// the other.
+// explains why one protocol sends more messages than the other. That kind must account for a
+// substantial fraction of the extra messages. The function reports false for all metrics other than
+// the message count.
 func showsInTraffic(count func(*outcome) int) func(t *Table, worse, better side) bool {
 	return func(t *Table, worse, better side) bool {
 		these := t.excess(worse, better, (*outcome).hasSigns, func(o *outcome) float64 { return float64(count(o)) })

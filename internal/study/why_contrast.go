@@ -71,9 +71,10 @@ func largestPart(s, beyond split) []claim {
 	return []claim{{part, Difference{Value: extra(part)}}}
 }
 
-// detailsOf returns up to two subcategories of a latency component, such as message types, that
-// account for most of the extra time in more compared with less. It returns nil if there are none,
-// or if the two use different subcategories, as with the message types of two protocols.
+// detailsOf explains why a latency component takes longer in more than in less. It returns up to
+// two subcategories, such as message types, that account for most of the extra time. It returns nil
+// if there are none, or if the two measurements use different subcategories, as with the message
+// types of two protocols.
 func detailsOf(more, less *amount) (details []string) {
 	const minCoverage = 0.75
 	difference := more.Time - less.Time

@@ -223,9 +223,9 @@ func (ms *messageSteps) addUntil(end time.Duration, part critical.Part, machine 
 	}
 }
 
-// skipStalls prepares subsequent calls to add to account for the periods before end in which
-// replication was blocked. It returns the time left until end, after subtracting those periods and
-// the time that is already assigned to other latency components.
+// skipStalls sets aside the periods before end in which replication was blocked, so that later
+// calls to add can insert them into the message's path. It returns the time left until end,
+// excluding those periods and the time already assigned to other latency components.
 func (ms *messageSteps) skipStalls(stalls []stall, end, assigned time.Duration) time.Duration {
 	left := max(0, end-ms.at-assigned)
 	first := sort.Search(len(stalls), func(i int) bool { return stalls[i].End > ms.at })

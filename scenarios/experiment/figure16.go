@@ -114,8 +114,8 @@ func neverElected(s Sample) []Row {
 }
 
 // electedLate returns the result rows for a fixed election timeout, with which split votes delay
-// the election for a long time. For the paper's timeout of 150 ms, it checks the minimum election
-// time against the paper's lower bound.
+// the election for a long time. For the paper's timeout of 150 ms, it checks that every election
+// takes at least 9 s, slightly below the minimum in the paper.
 func electedLate(s Sample, name string) []Row {
 	sorted := s.Sorted(0)
 	rows := []Row{measured("trials", float64(s.Trials()))}

@@ -116,9 +116,9 @@ func (ck checker) gatewayLifetimes() {
 	}
 }
 
-// mayHaveLapsed reports whether the gateway could legitimately have expired after KeepAlive command
-// a: a may have been the last renewal to take effect, and its timeout may have elapsed by the time
-// a client found the gateway gone.
+// mayHaveLapsed reports whether the gateway could legitimately have expired after the KeepAlive
+// command a. This requires that no accepted renewal definitely followed a, and that a's timeout
+// could have elapsed before a client found the gateway gone.
 func (g *gateway) mayHaveLapsed(a Asked) bool {
 	follows := func(next Asked) bool { return a.End != 0 && next.Call > a.End && next.accepted() }
 	return a.Called+a.Command.(mq.KeepAlive).Timeout <= g.ended.Ended && !slices.ContainsFunc(g.renewals, follows)

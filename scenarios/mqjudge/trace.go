@@ -163,8 +163,8 @@ func (t *tracer) settle() {
 	}
 }
 
-// markDiscarded flags the delivered messages that are missing from a drained queue even though no
-// consumer can have acknowledged or rejected their last delivery.
+// markDiscarded flags the delivered messages that the queue dropped. Once the queue has drained, we
+// infer this for each message whose last delivery no consumer can have acknowledged or rejected.
 func (t *tracer) markDiscarded() {
 	if !t.Drained {
 		return

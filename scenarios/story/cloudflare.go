@@ -40,10 +40,10 @@ const (
 
 var plain = lab.Settings{NoPreVote: true, NoCheckQuorum: true, NoBackoff: true}
 
-// untilTheMiddleLeads checks a three-server cluster with one broken link. It reports whether
-// clients stalled and elections continued until the middle server, which can reach both of the
-// others, became leader. If the middle server never won, elections must have continued until the
-// link was restored.
+// untilTheMiddleLeads reports whether a broken link disrupted a three-server cluster as expected.
+// Clients must have stalled. If the middle server, which can reach both of the others, became
+// leader, no other election may succeed until the link is restored. Otherwise, elections must have
+// continued until then.
 func untilTheMiddleLeads(e elections, middle node.ID) bool {
 	if i := slices.IndexFunc(e.leaders, func(l lab.Leadership) bool { return l.Leader == middle }); i >= 0 {
 		return e.gap > stallThreshold && (i == len(e.leaders)-1 || e.leaders[i+1].At > chainUntil)

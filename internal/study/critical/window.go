@@ -12,7 +12,8 @@ import (
 // received, that request was waiting for space in the window.
 
 // freesWindow reports whether the given handler call resumes a request that was blocked by the
-// limit on in-flight commands, because other requests have just completed.
+// limit on in-flight commands. We infer this if the server has just responded to other requests,
+// which makes room for this one.
 func (s service) freesWindow(at index) bool {
 	c := &s.calls[at]
 	if c.event != sim.Expired {
@@ -26,10 +27,10 @@ func (s service) freesWindow(at index) bool {
 	return slices.ContainsFunc(s.callsSinceCause(at), func(k index) bool { return s.calls[k].responds })
 }
 
-// admittedDuring returns the handler call in which the in-flight limit let the request into the
-// machine's log while the given disk sync was in progress, or none. With group commit, a request
-// that arrived before a sync but was included only in the next one was not waiting for the disk the
-// whole time.
+// admittedDuring distinguishes waiting for the in-flight command limit from waiting for the disk.
+// It returns the handler call in which the limit stopped blocking the request during the given disk
+// sync, or none. With group commit, a request that arrived before a sync but was included only in
+// the next one was not waiting for the disk the whole time.
 func (s service) admittedDuring(synced index) index {
 	if !s.GroupCommit || !s.knows(s.calls[synced].cause) {
 		return none
@@ -42,9 +43,9 @@ func (s service) admittedDuring(synced index) index {
 	return none
 }
 
-// followsFreedWindow reports whether the given handler call is the direct result of the request
-// ceasing to be blocked by the limit on in-flight commands, on this server or on the one that sent
-// the call's message.
+// followsFreedWindow reports whether the given handler call ran because the limit on in-flight
+// commands had just stopped blocking the request. The request may have been blocked on this server,
+// or on the server that sent the call's message.
 func (s service) followsFreedWindow(at index) bool {
 	if s.isFromServer(at) && !s.calls[at].responds {
 		at = s.calls[at].cause

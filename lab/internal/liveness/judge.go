@@ -60,7 +60,8 @@ func (r *Run) periodsToCheck(due bool) []sim.Period {
 	case r.WhileFaulty == NoPeriod, r.WhileFaulty == PeriodsUnlessDue && due:
 		return nil
 	case due && !r.allowsUnluckyOperations():
-		return r.Periods[:len(r.Periods)-1] // the last period follows the liveness deadline, where a stricter check applies
+		// Skip the last period, which the stricter check of the liveness deadline covers.
+		return r.Periods[:len(r.Periods)-1]
 	}
 	return r.Periods
 }

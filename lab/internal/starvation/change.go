@@ -10,9 +10,9 @@ import (
 	"quorumlab/sim"
 )
 
-// Once the servers involved have caught up with the leader, a membership change is reported as
-// stuck only after both this many rounds of message exchange and this many retransmission
-// intervals.
+// These limits determine when a membership change is reported as stuck. After the servers involved
+// have caught up with the leader, the change may take changeRounds rounds of message exchange or
+// changeRetries retransmission intervals, whichever is longer.
 const changeRounds, changeRetries = 100, 5
 
 // changeAttempt tracks a membership change request to which the leader has not yet responded.

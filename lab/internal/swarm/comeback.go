@@ -91,7 +91,8 @@ func (sw Swarm) staleReplies(r *rand.Rand, span sim.Span) sim.Schedule {
 
 // lastQuorum returns the faults that end a run in which two servers have taken turns as leader.
 // Both restart, which forces an election, and all servers outside a minimal quorum crash
-// permanently. It returns nil for other runs, or if the user's settings require more servers.
+// permanently. It returns nil for other runs, if crashes are disabled, or if the run may need the
+// other servers, for example because of disk corruption or membership changes.
 func (sw Swarm) lastQuorum(seed uint64, phase time.Duration, damage sim.Schedule) sim.Schedule {
 	needsMore := len(damage) > 0 || sw.Changes > 0 || sw.Spares > 0 || Quorum(sw) == sw.Servers
 	if !sw.isComeback(seed) || needsMore || sw.off.covers(sim.Crash{}) {
