@@ -152,8 +152,9 @@ func (r *Report) before(op *Operation) []int {
 	return all[:min(len(all), largeCore)]
 }
 
-// candidates returns responses to try in place of an incorrect one: the values that occur in the
-// counterexample, and the model's responses in each state reached by replaying r.Order.
+// candidates returns up to maxCandidates responses to try in place of an incorrect one. They
+// include the values that occur in the counterexample, and the model's responses in the states
+// reached by replaying r.Order.
 func (r *Report) candidates() []any {
 	all := []any{nil, false, true}
 	add := func(answer any) {
@@ -191,7 +192,7 @@ func (r *Report) candidates() []any {
 }
 
 // unseen reports whether value is a string or register value that no operation in the
-// counterexample r.Core wrote.
+// counterexample r.Core wrote. It returns false for the initial value, and for custom models.
 func (r *Report) unseen(value any) bool {
 	_, isText := value.(string)
 	_, isNumber := value.(int64)

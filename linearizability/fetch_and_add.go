@@ -173,9 +173,10 @@ func (p *positions) coreOfCounter(why conflict) History {
 }
 
 // missed reports a violation in which operation why.late observed a count or log offset that is too
-// low, given the number of updates already acknowledged. If those updates outnumber the lower
-// positions that no response accounts for, the counterexample consists of them, why.late, and the
-// operations in shown, which prove that why.late took effect. Otherwise it is the whole history.
+// low, given the number of updates already acknowledged. A small counterexample exists if those
+// updates outnumber the lower positions that no response accounts for. It consists of the updates,
+// why.late, and the operations in shown, which prove that why.late took effect. Otherwise the
+// counterexample is the whole history.
 func (p *positions) missed(why conflict, shown []int32) finding {
 	gaps := p.gapsUpTo(why.low-1) + max(int64(why.low)-int64(len(p.upper)), 0)
 	var early []int32

@@ -206,8 +206,9 @@ func (f *fifo) sort() Verdict {
 	takeEnds := times.sort(n, func(v int32) int64 { return f.entries[v].take.to })
 
 	f.sorted = make([]int32, 0, n)
-	// Each entry has two obstacles to clear: no other remaining entry may have to be enqueued
-	// before it, and none may have to be dequeued before it.
+	// An entry can come next in the queue order once it has cleared two obstacles. The first is any
+	// remaining entry that must be enqueued before it, and the second is any that must be dequeued
+	// before it.
 	obstacles := make([]uint8, n)
 	for v := range obstacles {
 		obstacles[v] = 2

@@ -6,10 +6,11 @@ import "slices"
 // value, and the dequeues with unknown outcomes that may have taken it. This makes it sound to omit
 // all other values.
 
-// present returns the operations that prove that value v stayed in the queue from its latest
-// possible enqueue time to its earliest possible dequeue time, considering only calls up to the
-// time until. If v is not known to have been dequeued, the proof is a counting argument: too few
-// dequeues had been called to remove both v and all such values that were enqueued no later than v.
+// present returns the operations that prove that value v was still in the queue. The proof covers
+// the period from v's latest possible enqueue time to its earliest possible dequeue time, and uses
+// only calls up to the time until. If v is not known to have been dequeued, the proof is a counting
+// argument: too few dequeues had been called to remove both v and all such values that were
+// enqueued no later than v.
 func (f *fifo) present(v int32, until int64) []int32 {
 	e := f.entries[v]
 	rank := slices.Index(f.kept, v)

@@ -157,9 +157,9 @@ func (h History) sortIndices(indices []int32) {
 }
 
 // suspects returns a candidate counterexample after the greedy linearization has failed. It
-// contains the operation that could not be placed, all operations on its value, and all operations
-// on the values that were most recently ahead of it in the queue, up to the given number of
-// blockers.
+// contains the operation that could not be placed, and all operations on its value. It also
+// contains all operations on the values that were most recently ahead of that value in the queue;
+// blockers limits how many such values are included.
 //
 // Omitting the other values is sound, by the argument at unitsOfQueue. Receives with unknown
 // outcomes can take a value only once per enqueue or expiry, and the earliest such receive can

@@ -245,9 +245,9 @@ func (h History) unknown() int {
 	return count
 }
 
-// violationReport builds the report for a violation found by a model-specific checker. Unless the
-// counterexample is too large, it confirms with Porcupine that the counterexample is not
-// linearizable.
+// violationReport builds the report for a violation found by a model-specific checker, and confirms
+// with Porcupine that the counterexample is not linearizable. If that would be too expensive or
+// times out, it marks the report as Unconfirmed.
 func (m Model) violationReport(p part, found finding, clock budget) (Report, error) {
 	core := found.core
 	report := Report{

@@ -102,9 +102,9 @@ func removableFromRegister(h History) []bool {
 			continue
 		}
 		// A failed CompareAndSwap may have observed this write, unless another write definitely
-		// came between them. Of those that had not returned when this write was called, the one
-		// called first leaves the least time for an intervening write, so it is the only one that
-		// we need to check.
+		// came between them. We need to check only one failed CompareAndSwap: the earliest to be
+		// called, among those that had not returned when this write was called. It leaves the least
+		// time for an intervening write.
 		miss, missed := firstMissAfter(op.Call)
 		overwritten := op.Outcome == OutcomeOK && op.Return < lastWriteBefore(miss)
 		removable[i] = !missed || overwritten

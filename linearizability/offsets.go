@@ -183,9 +183,9 @@ func (l *log) evidence(v int32, offset int64) []placed {
 }
 
 // twoOffsets returns a counterexample for value v, which the given poll found at a second offset.
-// If another value is known to occupy the lower offset, the counterexample includes it. Otherwise
-// the higher offset would be impossible on its own, and shrinking could blame a response that may
-// be correct.
+// If the poll's offset is the lower of the two, the counterexample also includes any other value
+// known to occupy it. Without that value, the higher offset would be impossible on its own, and
+// shrinking could blame a response that may be correct.
 func (l *log) twoOffsets(v int32, poll int32) History {
 	was, is := int64(0), int64(1)
 	core := []placed{{poll, is}}

@@ -103,9 +103,9 @@ func (p *positions) take(k int64, i int32) {
 	p.notAfter(k, i)
 }
 
-// conflict proves that the updates to a counter or log cannot be ordered in time. Operation late
-// shows that position low was still free, yet it was called after the return of operation early,
-// which shows that position high, no lower than low, was already taken.
+// conflict proves that the updates to a counter or log cannot be ordered in time. Operation early
+// shows that position high was already taken. Operation late was called after early returned, yet
+// shows that position low, which is at most high, was still free.
 //
 // There are two variants. If short is true, too few updates had been called when early returned to
 // fill all positions up to low. If missed is true, so many updates had been acknowledged when late

@@ -33,8 +33,9 @@ func (f File) Suggestions(model string) []Suggestion {
 }
 
 // withInitial suggests rechecking the history with the per-key initial states that guess returns.
-// If those states are all equal, it also suggests using that state for every key, provided that the
-// keys that need an initial state outnumber those whose first values the history explains.
+// If those states are all equal, it may also suggest using that state for every key. It does so
+// only if the keys that need an initial state outnumber the keys whose first values the history
+// explains.
 func (f File) withInitial(model, condition string, guess func() (states map[string]any, accounted int)) (all []Suggestion) {
 	states, accounted := guess()
 	if len(states) == 0 {

@@ -51,9 +51,10 @@ func (f File) writes() writes {
 }
 
 // accountFor reports whether a write in the history, rather than an initial state, could explain
-// why a read returned p.value for p.key at time seen. A write to a different key qualifies only if
-// it is the only write of that value. A write to the same key that was called after the read must
-// meet the same condition, and the value must not be a typical default such as 0 or "".
+// why a read returned p.value for p.key at time seen. Any write of that value to that key qualifies
+// if it was called by then. Two more cases qualify if the value was written only once: a write to
+// another key that was called by then, and a later write to the same key. The later write must not
+// have been rejected, and its value must not be a typical default such as 0 or "".
 func (w writes) accountFor(p keyValue, seen int64) bool {
 	possible, isPossible := w.possible[p]
 	rejected, isRejected := w.rejected[p]
@@ -179,9 +180,10 @@ func offsetsOf(op linearizability.Operation) (offsets []int64) {
 	return offsets
 }
 
-// unaccounted returns the first observed counter values or log offsets that the preceding
-// operations could not have reached from 0, even if each operation took effect twice. It also
-// returns the number of non-zero values that they could have reached.
+// unaccounted finds the counters or logs that apparently did not start at 0, and returns their
+// first observed values. A value qualifies if the preceding operations could not have reached it,
+// even by taking effect twice each. The second result counts the non-zero values that they could
+// have reached.
 func (f File) unaccounted(starts map[string]start, effect func(linearizability.Operation) float64) (states map[string]any, accounted int) {
 	reach := make(map[string]float64)
 	for i, op := range f.History {
