@@ -60,7 +60,8 @@ func (b between) check(h History, l Level, timeout time.Duration) (Report, error
 }
 
 // narrow adapts a violation report for the next stronger consistency level to the level that b
-// describes. It keeps only the anomalies that b also forbids, and updates the verdict accordingly.
+// describes. It keeps only the anomalies that b also forbids and that do not depend on an
+// arbitrarily chosen write order, and updates the verdict accordingly.
 func (b between) narrow(r *Report) {
 	r.Anomalies = slices.DeleteFunc(r.Anomalies, func(a Anomaly) bool { return a.chosen || !slices.Contains(b.forbids, a.Name) })
 	switch {
