@@ -107,9 +107,10 @@ func lateAccept(m paxos.Accept) exam.Accept {
 	return exam.Accept{Slot: int(m.First), Ballot: uint64(m.Ballot), Value: string(m.Requests[0].Command)}
 }
 
-// finishCandidacy completes phase 1 for a delayed Accept whose ballot cannot already have had a
-// quorum, by making the available servers promise that ballot. It does so with a Heartbeat, because
-// servers with the keepleader setting might reject a Prepare.
+// finishCandidacy completes Paxos phase 1 for a delayed Accept, by making the available servers
+// promise its ballot. It does nothing if the Accept could already have been sent before the trace
+// began. It obtains the promises with a Heartbeat, because servers with the keepleader setting
+// might reject a Prepare.
 func finishCandidacy(w *World, late Message) {
 	accept := late.Message.(paxos.Accept)
 	if w.initial.start.MayHaveSent(lateAccept(accept)) {

@@ -27,9 +27,9 @@ func (s State) checkHistories(all []proposal) error {
 		if len(values) < 2 {
 			continue
 		}
-		// Quick test: when the last of the distinct values was first proposed, a majority must have
-		// accepted nothing, and each of the other values must have been on a different server
-		// outside that majority.
+		// Quick test: check that there are enough servers for this many values. When the last of
+		// the distinct values was first proposed, a majority must have accepted nothing. Each of
+		// the other values must then have been on a different server outside that majority.
 		tooMany := s.Majority()+len(values)-1 > len(s)
 		if tooMany || !h.exists(proposals) {
 			return impossible(adoptsHighest, "slot %d contains %s, but the proposer of one of these values must have learned of another in phase 1", i+1, Join(values, "and"))
@@ -80,8 +80,9 @@ func (h *history) exists(proposals []proposal) bool {
 	return h.continues(nil, proposal{}, proposals)
 }
 
-// continues reports whether Paxos could have made the remaining proposals, in ballot order, after
-// the proposal last, given the values that the servers had accepted at that point.
+// continues reports whether Paxos could have made the remaining proposals, in ballot order. The
+// search resumes after the proposal last, and held lists the values that the servers had accepted
+// at that point. If the work budget runs out, it returns true.
 func (h *history) continues(held []acceptance, last proposal, remaining []proposal) bool {
 	h.work -= len(h.goal)
 	if len(remaining) == 0 || h.work < 0 {

@@ -22,8 +22,9 @@ func (s State) tryRaft(server int, change func(*Server)) State {
 	return s
 }
 
-// withLogsOfLeaders accounts for log entries that none of the servers described by the user could
-// have created, by giving their leader's log to a server that the user omitted.
+// withLogsOfLeaders ensures that log entries have a leader that could have created them. If none of
+// the servers that the user described could have been that leader, it gives the leader's log to a
+// server that the user omitted.
 func (s State) withLogsOfLeaders() State {
 	for _, log := range slices.Backward(s.leaderLogs()) {
 		leaders := s.leadersOf(log)

@@ -44,9 +44,10 @@ func (sr *Search) Formers(s State) (all []Former) {
 	return s.notIgnored(all)
 }
 
-// WithGuesses returns the known former leaders plus hypothetical leaders that have left no trace on
-// any disk. Such a leader has either had its entries overwritten, or is still waiting for votes
-// from servers whose logs have since become more up to date.
+// WithGuesses returns the known former leaders plus hypothetical leaders that have left no entries
+// on any disk. Such a leader has either had its entries overwritten, or is still waiting for votes.
+// Those votes were sent by servers that have since become unavailable or acquired more up-to-date
+// logs.
 func (sr *Search) WithGuesses(s State, formers []Former) []Former {
 	all := slices.Clone(formers)
 	for i, server := range s {
