@@ -25,9 +25,9 @@ import (
 //   - The acknowledgement timeout closes a consumer's channel (rabbitmq.com/docs/consumers).
 //   - A slow disk delays publisher confirms, although the connection remains healthy.
 
-// cancelConsumers cancels all AMQP subscriptions if exactly one of the broker's servers has crashed
-// since the previous call. This emulates RabbitMQ, which cancels consumers when the node that hosts
-// their queue fails.
+// cancelConsumers emulates RabbitMQ, which cancels consumers when the node that hosts their queue
+// fails. If the Cancellations fault is enabled, it cancels all AMQP subscriptions when there has
+// been exactly one crash of a broker server since the previous call.
 func (r *run) cancelConsumers(listing mq.Listing, server *broker.Server) {
 	before := r.brokerCrashes
 	r.brokerCrashes = r.wire.brokerCrashes()
@@ -193,9 +193,9 @@ func (q *amqpQueue) receive(c front.Question[mq.Received], receive mq.Receive, e
 	})
 }
 
-// brokerRestartsSoon reports whether the fault schedule will crash all of the broker's servers
-// within the next two seconds. It returns false during the last 200 ms, which would be too late for
-// the broker to discard the non-persistent messages.
+// brokerRestartsSoon reports whether the whole broker is about to restart, according to the fault
+// schedule. The restart must be between 200 ms and two seconds away; any closer would be too late
+// for the broker to discard the non-persistent messages.
 func (r *run) brokerRestartsSoon() bool {
 	for _, restart := range r.brokerRestarts {
 		if now() > restart-2*time.Second && now() < restart-200*ms {

@@ -40,8 +40,9 @@ const (
 	// maxSettleFactor limits how long a run waits for a backlog that keeps shrinking, as a multiple
 	// of Settle.
 	maxSettleFactor = 10
-	// shrinkDivisor shortens the recovery deadline to Settle/shrinkDivisor while a failing run is
-	// being minimised, because that takes many runs.
+	// shrinkDivisor speeds up the many runs that are needed to minimise a failure. In those runs,
+	// the violation being reproduced has to persist for at most Settle/shrinkDivisor instead of
+	// Settle; see deadlineFor.
 	shrinkDivisor = 6
 )
 
@@ -73,7 +74,7 @@ type recovery struct {
 	began           time.Duration
 	deadline        time.Duration
 	earlierRequests int           // number of requests that started before recovery began
-	lastWaiting     int           // number of requests that started before the faults ended
+	lastWaiting     int           // messages in the backlog that failed the previous check, or zero
 	passedAt        time.Duration // time at which the built-in checks first passed, or zero
 	nextUserCheck   time.Duration
 }

@@ -100,8 +100,9 @@ func (w *wire) releaseDeliveries(e *entry) {
 	w.held[e.machine] = slices.DeleteFunc(held, e.settles)
 }
 
-// lacksWrite reports whether a consumer has not synced any file while processing a first delivery.
-// A redelivery needs no sync, because the consumer may recognise it as a duplicate.
+// lacksWrite reports whether a consumer seems not to have saved a delivered message, because it has
+// synced no file while processing it. The result is false once the message has been redelivered,
+// since the consumer may recognise a duplicate and skip the write.
 func (w *wire) lacksWrite(delivery *entry) bool {
 	return !delivery.written && w.messages[delivery.Body].deliveries == 1
 }
