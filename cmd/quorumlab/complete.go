@@ -78,8 +78,9 @@ func bugWords() (all []cobra.Completion) {
 	return all
 }
 
-// swarmWords returns a "name=" shell completion for each field of [lab.Swarm], the test
-// configuration that is generated at random from each seed.
+// swarmWords returns "name=" shell completions for the fields of [lab.Swarm], the test
+// configuration that is generated at random from each seed. The names come from the JSON form of
+// the configuration for seed 1, so optional fields that are unset for that seed are missing.
 func swarmWords() (all []cobra.Completion) {
 	text, err := json.Marshal(lab.DrawSwarm(1))
 	if err != nil {
