@@ -108,8 +108,8 @@ func (w *wal) replace(records ...[]byte) {
 	w.exitOn(w.env.Disk().Replace(walFile, content))
 }
 
-// covers reports whether the first written writes since the process started have all been synced to
-// disk.
+// covers reports whether the log is synced to disk up to a given write. The written argument is the
+// number of that write, counting from the start of the process.
 func (w *wal) covers(written uint64) bool { return w.durable >= written }
 
 // send sends a message once everything written so far is durable.
