@@ -125,9 +125,9 @@ func first(list []any) any {
 	return list[0]
 }
 
-// add appends one of the single-value operations into which o is expanded. Because these operations
-// overlap in time, they are assigned to synthetic clients: one for each combination of original
-// client and part, or a new client every time if part is empty.
+// add appends one of the single-value operations into which o is expanded. These operations overlap
+// in time, so they are assigned to synthetic clients. Operations share a synthetic client if they
+// have the same original client and the same non-empty part.
 func (e *expander) add(o operation, name string, key, in, out any, part string) {
 	who := KeyText(o.client) + " " + part
 	if part == "" {

@@ -34,8 +34,8 @@ type logEnd struct {
 }
 
 // checkClients checks the order of each client's sends and polls. For each key, it also returns how
-// far a consumer read after rewinding to the start of that log, preferring consumers that reached
-// the end, and then the latest rewind.
+// far a consumer read after rewinding to the start of that log. If multiple consumers rewound, it
+// prefers one that reached the end, and then the one that rewound last.
 func (l *logs) checkClients() map[string]logEnd {
 	ends := make(map[string]logEnd)
 	for _, operations := range groupBy(l.order, func(i int) string { return l.h[i].Client }) {
