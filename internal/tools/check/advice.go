@@ -14,9 +14,10 @@ import (
 // adviceTimeout is the time limit for an additional check whose only purpose is to produce a hint.
 const adviceTimeout = 5 * time.Second
 
-// suggestFlag adds a hint to r if an invalid history would be valid given an initial state, or if
-// counter increments were taken to return the new value. Both are common causes of false
-// violations, and a flag fixes each.
+// suggestFlag adds a hint to r if a flag would make an invalid history valid. It considers two
+// common causes of false violations: a missing initial state, and counter increments that return
+// the new value. It adds no hint if failed operations that took effect could also explain the
+// violation.
 func (j *job) suggestFlag(r *Result, read *histories.File) {
 	for _, s := range read.Suggestions(j.model.name) {
 		if j.verdict(s.History) != linearizability.VerdictOK {

@@ -16,7 +16,8 @@ type Report struct {
 }
 
 // BugRow reports whether the checkers caught one planted bug. A bug may have to be caught by
-// multiple checkers, in which case the embedded Catch is the result for the first of them.
+// multiple checkers. The embedded Catch is then the result for the first checker, except that
+// Caught is true only if all of them caught the bug.
 type BugRow struct {
 	Name   string `json:"name"`
 	Breaks string `json:"breaks"`

@@ -55,7 +55,7 @@ type Catch struct {
 	// CleanOK reports whether the shrunk run passes without the bug.
 	CleanOK bool `json:"cleanOk"`
 	// Unshrunk explains why the failing run was not minimised: shrinking was disabled, the search
-	// subprocess crashed, or the failure did not reproduce.
+	// subprocess hung or crashed, or the failure did not reproduce.
 	Unshrunk string `json:"unshrunk,omitempty"`
 }
 

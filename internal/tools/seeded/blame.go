@@ -33,7 +33,7 @@ func (s *shrinker) countCauses(ctx context.Context, switches []Switch) (causes i
 func (s *shrinker) isCause(ctx context.Context, at position, failing, other plan) (bool, error) {
 	const (
 		maxSalts    = 16
-		giveUpAfter = 6 // give up if the first this many runs of failing all pass
+		giveUpAfter = 6 // number of attempts after which we give up if the failure has never recurred
 	)
 	failing.saltFrom = at
 	other.saltFrom = at

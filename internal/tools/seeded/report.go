@@ -70,8 +70,9 @@ type Cause struct {
 	Shrunk     *Shrunk      `json:"shrunk,omitempty"`
 }
 
-// maxShrunk caps the total number of runs spent on shrinking, as a multiple of the budget for one
-// kind of failure. More kinds of failure than this usually indicate a more basic problem.
+// maxShrunk limits the total effort spent on shrinking, as a multiple of the budget for one kind of
+// failure. Once that many runs have been used, no more failures are shrunk. More kinds of failure
+// than this usually indicate a more basic problem.
 const maxShrunk = 5
 
 // report builds the report for all tests and seeds, rerunning and shrinking one example of each

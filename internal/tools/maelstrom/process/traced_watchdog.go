@@ -65,9 +65,9 @@ type usage struct {
 	excess time.Duration
 }
 
-// messagesPerLimit determines how much extra CPU time a program may use, before it is considered
-// stuck, for doing visible work. Each step in which it prints a message earns
-// StepLimit/messagesPerLimit.
+// messagesPerLimit keeps the watchdog from mistaking a busy program for one that is stuck in a
+// loop. Each step in which the program prints a message earns it StepLimit/messagesPerLimit of
+// extra CPU time.
 const messagesPerLimit = 100
 
 // watchdog kills a program that runs for too long without blocking. It measures CPU time rather

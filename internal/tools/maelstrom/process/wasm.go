@@ -134,9 +134,9 @@ func (i *instance) Close() {
 	i.cancel(nil)
 }
 
-// wait suspends the WebAssembly module until the simulator next runs it. If the deadline is only a
-// fraction of a millisecond away (see horizon), wait advances the module's clock and returns
-// immediately instead.
+// wait suspends the WebAssembly module until the simulator next runs it. Very short sleeps are an
+// exception: if the deadline is within horizon of the start of the current step, wait advances the
+// module's clock and returns immediately.
 func (i *instance) wait(m api.Module, deadline time.Duration) {
 	if deadline <= i.began+horizon {
 		i.now = max(i.now, deadline)
