@@ -85,9 +85,10 @@ func (c *checker) checkLog(s *cluster.Server) error {
 // calling LogEntry.
 const longBacklog = 16
 
-// storedLog returns the server's own slice of log entries after the snapshot if many entries are
-// still unapplied, or nil otherwise. The checker compares these entries after every handler call,
-// and using LogEntry would copy each command every time.
+// storedLog gives the checker fast access to a server's log entries after the snapshot, by
+// returning the server's own slice. The checker compares these entries after every handler call,
+// and using LogEntry would copy each command every time. The result is nil if only a few entries
+// are unapplied, or if the slice is unavailable.
 func storedLog(s *cluster.Server) []paper.Entry {
 	if s.Now.Last < s.Before.Applied+longBacklog {
 		return nil

@@ -13,10 +13,10 @@ import (
 // restart for the reply to a new request.
 const OldAnswer = "An Answer Belongs to One Question"
 
-// noteStaleReply records the delivery of the reply got if the server m may have mistaken it for the
-// reply to a newer request. This is the case if m sent the same type of request before and after a
-// restart, and the peer sent got without having received the new request. The check runs only when
-// a failure report is being produced.
+// noteStaleReply detects when the server m may have mistaken an old reply, got, for the reply to a
+// newer request, and records the delivery for the failure report. The mistake is possible if m sent
+// the same type of request before and after a restart, and the peer sent got without having
+// received the new request. The check runs only when a failure report is being produced.
 func (w *world) noteStaleReply(m *machine, got *message) {
 	if w.narrator == nil || w.isBroadcast(got) || slices.ContainsFunc(w.sent, func(sent *message) bool { return sent.isReply }) {
 		return

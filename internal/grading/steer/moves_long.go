@@ -61,8 +61,8 @@ func (d *driver) makeLeader(m *machine, voters []*machine) {
 	}
 }
 
-// flow lets the leader, d.actor, exchange messages with the given servers until they have caught up
-// with its log, it is no longer the leader, the run stops making progress, or done returns true.
+// flow lets the leader, d.actor, replicate its log to the given servers until they have caught up.
+// It stops early if the leader steps down, the run stops making progress, or done returns true.
 func (d *driver) flow(servers []*machine, done func() bool) {
 	m := d.actor
 	d.group = groupOf(servers) | 1<<m.id

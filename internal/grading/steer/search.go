@@ -102,9 +102,9 @@ func (s *System) searchScripts(script func(*world, *rand.Rand), steps int) (foun
 	return found
 }
 
-// searchMoves performs randomly scheduled runs within the given budget of steps. If a server
-// deviates from the protocol's paper in any step, searchMoves spends up to a third more steps on
-// runs that continue from such a step, in the hope of exposing a violated guarantee.
+// searchMoves performs randomly scheduled runs within the given budget of steps. A step that
+// deviates from the protocol's paper may lead to a violated guarantee, so searchMoves spends up to
+// a third more steps on runs that continue from such deviations.
 func (s *System) searchMoves(steps int) (found Result) {
 	r := rand.New(rand.NewPCG(1, 1))
 	var rare, forbidden starts
