@@ -31,8 +31,8 @@ func (w *World) changesLink(a *activeFault, l *link) bool {
 	return w.scratchLink != linkCondition{}
 }
 
-// expose records that a message is using a link that a fault affects, so that the fault counts as
-// having taken effect. It is called for each active fault when a link recomputes its condition,
+// expose records that a message is using a link that a fault affects, which is evidence that the
+// fault has taken effect. It is called for each active fault when a link recomputes its condition,
 // which normally happens only for a message. Bandwidth faults are skipped, because they force every
 // link to recompute its condition even without one.
 func (w *World) expose(a *activeFault, l *link) {
@@ -76,9 +76,9 @@ func (w *World) exposeArrival(l *link) {
 	}
 }
 
-// endIdleLinks is called when a fault ends. For each link that the fault affected while a machine
-// at one end was down, it records when the last delayed message will arrive, because the receiver
-// may have restarted by then.
+// endIdleLinks records, when a fault ends, the arrival time of the last message that it delayed on
+// each idle link. A link is idle if a machine at one end was down when the fault affected it. The
+// time matters because the receiver may have restarted by then.
 func (w *World) endIdleLinks(a *activeFault) {
 	_, holds := a.fault.(Clog)
 	for i := range a.idleLinks {

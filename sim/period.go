@@ -109,8 +109,8 @@ func (u underFaults) conditionsVary() bool {
 	})
 }
 
-// largestGroup returns the largest set of servers that consists of one server and all servers whose
-// links with it are free of faults.
+// largestGroup returns the largest group of connected servers. Each candidate group consists of one
+// server and all servers whose links with it are free of faults.
 func (u underFaults) largestGroup(servers []*machine) (largest []*machine) {
 	for _, m := range servers {
 		group := slices.DeleteFunc(slices.Clone(servers), func(peer *machine) bool { return !u.connected(m, peer) })
@@ -124,8 +124,9 @@ func (u underFaults) largestGroup(servers []*machine) (largest []*machine) {
 	return largest
 }
 
-// undisturbed reports whether no fault affects a group of running servers, the clients or the links
-// among them, and no other running server can send to the group. See [Period.Healthy].
+// undisturbed reports whether a group of running servers qualifies as [Period.Healthy]. No fault
+// may affect the group, the clients, or their links with the group's servers. In addition, no other
+// running server may be able to send to the group.
 func (u underFaults) undisturbed(group, running, clients []*machine) bool {
 	for _, peer := range slices.Concat(group, clients) {
 		if !u.isHealthy(peer) || slices.ContainsFunc(group, func(m *machine) bool { return !u.connected(m, peer) }) {

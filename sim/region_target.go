@@ -14,8 +14,8 @@ import (
 func (t Target) region() (name string, ok bool) {
 	name, hasPrefix := strings.CutPrefix(string(t), "region:")
 	isCapitals := !strings.ContainsFunc(name, func(r rune) bool { return r < 'A' || r > 'Z' })
-	// a single letter after O is not a region, because fifteen servers need at most the regions A
-	// to O
+	// without the prefix, a single letter after O is not a region, because fifteen servers need at
+	// most the regions A to O
 	isStrayLetter := len(name) == 1 && name > "O"
 	return name, name != "" && (hasPrefix || isCapitals && !isStrayLetter)
 }

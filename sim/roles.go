@@ -78,7 +78,7 @@ type claim struct {
 }
 
 type claimLabel struct {
-	nth   int    // how many other simultaneous faults of the same kind have named this role before
+	nth   int    // how many times simultaneous faults of this kind have already named this role
 	saved Target // servers chosen in an earlier run
 }
 
@@ -185,9 +185,10 @@ func (w *World) chooseServers(group []*activeFault) {
 	}
 }
 
-// claimsOf returns a claim for each element of the targets of a group of simultaneous faults,
-// initialised with the servers that the element would select if its fault were alone. The order of
-// the result doesn't depend on the order of the faults in the schedule.
+// claimsOf returns a claim for each element of the targets of a group of simultaneous faults. Each
+// claim starts with the servers that the element would select without coordination, or with those
+// saved from an earlier run. The order of the result doesn't depend on the order of the faults in
+// the schedule.
 func (w *World) claimsOf(group []*activeFault) (claims []*claim) {
 	for _, a := range group {
 		a.identity = identity(a.fault)
@@ -219,8 +220,9 @@ func (w *World) claimsOf(group []*activeFault) (claims []*claim) {
 	return claims
 }
 
-// restore assigns c, one element of a fault's target, the servers that it selected in an earlier
-// run, provided that the cluster still contains them.
+// restore lets a replay reuse the servers that c, one element of a fault's target, selected in an
+// earlier run. It does nothing if no servers were saved, or if they no longer fit the target or the
+// cluster.
 func (w *World) restore(c *claim) {
 	saved := c.fault.choice.Servers
 	if len(c.fault.claims) >= len(saved) {
@@ -308,8 +310,8 @@ func (w *World) chooseFor(c *claim, all []*claim, leader *machine) {
 func (w *World) keepsSaved(c *claim) bool { return c.label.saved != "" && !w.roles.diverged }
 
 // addCosts adds to cost, which is indexed by machine, the penalty for choosing each server for the
-// given targets. Servers are penalised if they are down or other targets have already selected
-// them.
+// given targets. A server is penalised if it is down, or if a conflicting target has already
+// selected it.
 func (w *World) addCosts(cost []int, claims, all []*claim) {
 	for _, m := range w.servers {
 		if m.isDown() {

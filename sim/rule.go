@@ -102,8 +102,10 @@ func (r *rule) echoes(message stream) (late int64, again bool) {
 
 // typeSet is a set of message types, specified by name or by purpose.
 type typeSet struct {
-	names    []string
-	written  int            // number of leading type names that the fault listed itself; the rest stand for message purposes
+	names []string
+	// number of names that the fault listed itself; the rest are the message types that its
+	// purposes expand to
+	written  int
 	purposes []node.Purpose // message purposes, such as voting, that have not been translated into type names yet
 	known    []bool         // caches set membership, indexed by type number
 }

@@ -8,7 +8,7 @@ import "quorumlab/node"
 // once complete.
 type settling struct {
 	first, end int      // the range of settled bytes
-	growth     []growth // appended ranges that are durable but not yet followed by later durable data, oldest first
+	growth     []growth // appended ranges that are durable but have not settled yet, oldest first
 	corruption []latentCorruption
 }
 
@@ -27,9 +27,9 @@ type latentCorruption struct {
 	random stream // used to choose the sector that is overwritten
 }
 
-// settle is called after a sync has made an append durable without corruption. It marks as settled
-// the earlier data that the process knew to be durable when it made that append, which exposes that
-// data to faults that corrupt only settled data.
+// settle extends a file's settled range, which is the data that faults with the Settled option may
+// corrupt. It is called after a sync has made the append p durable without corruption. Earlier data
+// becomes settled if the process knew it to be durable when it made that append.
 func (d *disk) settle(p *write, by node.Sync) {
 	if p.kind != appended || p.file.orphaned {
 		return
@@ -52,8 +52,8 @@ func (d *disk) settle(p *write, by node.Sync) {
 	}
 }
 
-// corruptSettled applies the deferred lost and misdirected writes whose bytes are now followed by
-// later durable data.
+// corruptSettled applies a file's deferred lost and misdirected writes. Each takes effect only once
+// all of its bytes have settled; see LostWrite.Settled.
 func (d *disk) corruptSettled(f *file) {
 	s := &f.settling
 	for len(s.corruption) > 0 && s.corruption[0].offset+len(s.corruption[0].before) <= s.end {
@@ -74,8 +74,8 @@ func (d *disk) corruptSettled(f *file) {
 	}
 }
 
-// settledSectors returns every sector on the disk, except the given one, whose data is all followed
-// by later durable data; see LostWrite.Settled.
+// settledSectors returns the sectors that a deferred misdirected write may overwrite. These are all
+// sectors on the disk that contain only settled data (see LostWrite.Settled), except the given one.
 func (d *disk) settledSectors(but sector) (all []sector) {
 	for _, name := range d.names() {
 		f := d.files[name]

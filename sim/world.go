@@ -68,7 +68,7 @@ type World struct {
 	servers  []*machine // indexed by ID - 1
 	clients  []*machine // indexed by ID - firstClient
 	calling  *machine   // the machine whose handler is being called or checked
-	watching bool       // whether the function passed to Watch is currently checking the machine in calling
+	watching bool       // whether the function passed to Watch is currently checking a machine
 
 	// positions in the order of simultaneous events, reserved for the faults passed to InjectMore
 	addedOrder   orderState
