@@ -15,9 +15,9 @@ type ClientConfig struct {
 	// the client would retry as fast as the network allows. The backoff doubles with each such
 	// response, up to MaxPause. If MaxPause does not exceed Pause, the backoff is constant.
 	Pause, MaxPause time.Duration
-	// AskAgain applies if a redirect has sent the client to the server that is also next in its
-	// round-robin order, and that attempt fails. If true, the client retries that server. If false,
-	// it skips to the following server.
+	// AskAgain specifies what the client does if the next server in its round-robin order is the
+	// one that it has just tried, as can happen after a redirect. If true, the client retries that
+	// server. If false, it skips to the following server.
 	AskAgain bool
 }
 
