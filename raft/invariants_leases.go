@@ -164,9 +164,9 @@ func (inv *Invariants) checkConfirmed(h *recorded, s *Server) error {
 	return nil
 }
 
-// checkAnswered checks that every peer that the leader counts as having acknowledged its latest
-// heartbeat round has handled an event since that round started. This detects a leader that counts
-// a response to an earlier message.
+// checkAnswered detects a leader that mistakes a response to an earlier message for an
+// acknowledgement of its latest heartbeat round. A peer cannot have acknowledged that round unless
+// it has handled an event since the round started.
 func (inv *Invariants) checkAnswered(h *recorded, s *Server) error {
 	own := &h.authority
 	if s.reads.round == own.round {

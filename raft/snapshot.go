@@ -196,9 +196,10 @@ func (s *Server) snapshotSaved() {
 	}
 }
 
-// longest returns the maximum total size of the commands that the log keeps before a snapshot's
-// last index, or accumulates after it. The limit grows with the snapshot's size, so that a large
-// snapshot rarely has to be sent to a follower.
+// longest returns the maximum total size of the commands that the log keeps from before a
+// snapshot's last index. The threshold for the next snapshot is also derived from it; see enough.
+// The limit grows with the snapshot's size, so that a large snapshot rarely has to be sent to a
+// follower.
 func (s *Server) longest() int {
 	return max(s.config.SnapshotBytes, min(s.snapshot.length/keptPart, cmp.Or(s.config.MaxLogBytes, math.MaxInt)))
 }
