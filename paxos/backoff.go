@@ -10,7 +10,7 @@ import "time"
 // backoff counts election attempts, which determine how much the timeouts are increased.
 type backoff struct {
 	attempts int // number of elections joined since the server last knew of a leader
-	wonAfter int // leader only: the number of election attempts that it took this server to win
+	wonAfter int // leader only: the number of elections that the server had joined in a row when it won
 }
 
 func (b *backoff) countAttempt() { b.attempts++ }

@@ -23,7 +23,7 @@ type heartbeats struct {
 	// when the latest round that a quorum has acknowledged was sent; initially, when the server
 	// became leader
 	at      time.Duration
-	leased  bool // whether the leader holds a read lease, which starts at the time in the at field
+	leased  bool // whether the leader obtained a read lease at the time in the at field; it may have expired since
 	offered bool // whether the leader has started a transfer, which rules out leases
 }
 
@@ -100,8 +100,8 @@ func (s *Server) isRoundDue() bool {
 	return since < 0 || since >= s.config.HeartbeatInterval/2
 }
 
-// roundIfDue returns a new heartbeat round number if the next Accept should double as a heartbeat.
-// Otherwise, it returns zero.
+// roundIfDue starts a new heartbeat round and returns its number if the next Accept should double
+// as a heartbeat. Otherwise, it returns zero.
 func (s *Server) roundIfDue() uint64 {
 	if s.acceptsLeaveAtOnce() {
 		s.heartbeats.spokeAt = s.env.Now()

@@ -82,8 +82,8 @@ func (inv *Invariants) accepted(m *machine, slot Slot, ballot Ballot) error {
 	return inv.advance(m)
 }
 
-// void reports whether a proposal was made in a configuration that a membership change had ended
-// before the proposal's slot, which is possible only with ByStop. The checks ignore such proposals.
+// void reports whether the checks should ignore a proposal. This is the case if a membership change
+// ended the proposal's configuration before its slot, which is possible only with ByStop.
 func (inv *Invariants) void(slot Slot, p *proposed) bool {
 	if p.since == 0 || len(inv.electorates) == 0 {
 		return false

@@ -208,9 +208,10 @@ func (inv *Invariants) mayFollow(value uint64, p *proposed) bool {
 	return stop && p.since != 0 && value == noOp
 }
 
-// upTo counts the servers in set that could have reported no ballot higher than the given one for
-// p's slot in phase 1. Values accepted in p's ballot or a higher one, or in a configuration that
-// has ended, count as no report.
+// upTo counts the servers in set whose phase 1 report for p's slot would not outrank the given
+// ballot. A server qualifies if it holds no value in that slot, or accepted its value in that
+// ballot or a lower one. A value is ignored if its ballot is at least p's, or if its configuration
+// has ended.
 func (inv *Invariants) upTo(set serverSet, p Proposal, ballot Ballot) (n int) {
 	h := inv.at(p.Slot)
 	for i, other := range inv.machines {

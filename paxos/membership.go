@@ -31,8 +31,8 @@ type members struct {
 	memberships []membership // membership for the next slot to be chosen, then all later memberships
 	roster      roster
 	peers       []node.ID // all other servers in these memberships, and any learners
-	// highest chosen slot that another server is known to have learned, which lets a removed server
-	// stop reporting it; see announce
+	// relieved is the highest chosen slot that another server is known to have learned. A removed
+	// server stops announcing its chosen slots once another server knows them all; see announce.
 	relieved Slot
 }
 

@@ -123,9 +123,10 @@ func (s *Server) snapshotsInUse() []blob.List {
 // 1/keptPart of the snapshot's size.
 const keptPart = 8
 
-// longest returns the maximum total size of the commands that the log keeps before a snapshot's
-// last slot, or accumulates after it, if Config.SnapshotBytes is set. The limit grows with the
-// snapshot's size, so that a large snapshot rarely has to be sent to another server.
+// longest returns the maximum total size of the commands that the log keeps from before a
+// snapshot's last slot, if Config.SnapshotBytes is set. The threshold for the next snapshot is also
+// derived from it; see enough. The limit grows with the snapshot's size, so that a large snapshot
+// rarely has to be sent to another server.
 func (s *Server) longest() int {
 	return max(s.config.SnapshotBytes, min(s.length/keptPart, cmp.Or(s.config.MaxLogBytes, math.MaxInt)))
 }
