@@ -161,7 +161,8 @@ func (m *machine) settle() {
 		m.wakeRun()
 		return
 	}
-	// also postpone the alarm, because resetting it is cheaper than a spurious wake-up
+	// reset the alarm even if the deadline is later, because that is cheaper than a spurious
+	// wake-up
 	if next := m.expire(); next != m.alarmAt {
 		m.alarmAt = next
 		m.alarm.Reset(next - m.Now())

@@ -180,7 +180,7 @@ func (n *network) connect(l *link, address string) {
 		if time.Since(began) > maxBackoff { // the connection lasted a while, so reset the backoff
 			backoff = minBackoff
 		}
-		l.take(nil) // the peer is unreachable, so drop its queued messages as a real network would
+		l.take(nil) // the connection has failed, so drop its queued messages as a real network would
 		select {
 		case <-time.After(backoff):
 		case <-n.stopped.Done():
