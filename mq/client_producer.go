@@ -53,10 +53,10 @@ type ProducerEvents struct {
 	// sequence number. The messages will never be stored, unless a delayed copy of the command from
 	// an earlier session arrives after the cause of the rejection has cleared.
 	Refused func(n Number, messages [][]byte, err error)
-	// Resumed is called when a producer with an ID has asked the service which sequence numbers it
-	// used before a restart, and is ready to continue. The outcome of the command in
-	// ProducerConfig.Last is not known yet. Messages that are republished from this callback are
-	// sent as a single batch if they fit.
+	// Resumed is called when a producer with an ID has learned from the service which sequence
+	// numbers it used before a restart, and is ready to continue. The number in ProducerConfig.Last
+	// is treated as unused, so that its command can be resent. Messages that are republished from
+	// this callback are sent as a single batch if they fit.
 	Resumed func()
 }
 

@@ -124,10 +124,10 @@ func (c *Consumer) settled(response []byte) {
 	}
 }
 
-// dropLate discards the unsent acknowledgements and other settlements whose leases have expired by
-// the consumer's own clock, measured from when it requested the message. Sending them individually
-// would delay later settlements until those leases expired too, and the consumer might never catch
-// up.
+// dropLate discards the unsent acknowledgements and other settlements whose leases have expired.
+// The consumer measures each lease on its own clock, from when it requested the message. Sending
+// these settlements individually would delay later ones until those leases expired too, and the
+// consumer might never catch up.
 func (c *Consumer) dropLate() {
 	now := c.env.Now()
 	var late []settlement

@@ -119,7 +119,7 @@ func (m *Machine) eachPiece(do func(p *piece)) {
 }
 
 // encode serialises the segment's messages if they have changed since the last call. An unchanged
-// segment is probably idle, so encode frees its decoded messages instead.
+// segment is probably idle, so encode frees its decoded messages instead, unless any are leased.
 func (s *segment) encode(w *pieceWriter) {
 	if s.encoded != nil {
 		s.freeze()

@@ -39,9 +39,9 @@ type reading struct {
 type peerClock struct {
 	reading
 	lastSeen time.Duration // local time, as returned by Env.Now
-	// confirmed is how far the leader's timestamps may advance according to the time that has
-	// elapsed on this peer's clock. It is valid only while this server is the leader for the term
-	// stored in the term field.
+	// confirmed is the leader timestamp that this peer's clock has reached, judging by the elapsed
+	// time that the peer has reported. It is valid only while this server is the leader for the
+	// term stored in the term field.
 	confirmed time.Duration
 	term      uint64
 }

@@ -40,8 +40,8 @@ func (s *savedHistory) isValid() bool { return !s.isEmpty() }
 type histories struct {
 	applied hashedMachine
 	saved   savedHistory
-	// hash at the start of the latest leader's term, as of the last check whether the history needs
-	// saving
+	// checked is the most recent leader's checkpoint that observeHistory has seen. It is used to
+	// detect a new leader.
 	checked checkpoint
 }
 
@@ -147,8 +147,9 @@ func (m *member) divergedMembers() []node.ID {
 	})
 }
 
-// isDisputed reports whether some member has applied a different sequence of commands than this
-// server, and no majority has yet sided with this server by committing one of its commands.
+// isDisputed reports whether it is still undecided if this server's data is correct. This is the
+// case if a running member has applied a conflicting sequence of commands, and no majority has yet
+// committed one of this server's commands.
 func (m *member) isDisputed() bool { return !m.machine.current && len(m.divergedMembers()) > 0 }
 
 var errDisputed = errors.New("the servers have different histories, and no majority has confirmed that of this one; see its log")

@@ -17,8 +17,8 @@ const (
 	copyBytes    = 160 // memory overhead of one queued message, excluding its content
 	shareDivisor = 32  // the thresholds below are in shares, where one share is the memory limit divided by this number
 	// A snapshot is due when the overhead (copyBytes each) of the messages that it would free
-	// reaches one share. It is overdue when either that overhead or the size of the commands
-	// applied since the last snapshot reaches lateShares; see unsavedShares.
+	// reaches one share, and overdue at lateShares. It is also overdue when the commands applied
+	// since the last snapshot total lateShares times the larger of one share and snapshotBytes.
 	lateShares = 3
 	// These are the soft and hard limits on the memory used by unacknowledged messages, in
 	// multiples of the memory limit divided by shareDivisor; see LeasePressure.

@@ -28,8 +28,9 @@ import (
 // testimony is the recovery information that a server includes in its identity response. Release
 // 0.2 does not send it.
 type testimony struct {
-	// upper bounds on the term or ballot, slot and log length that the requester may have reached
-	// before losing its data
+	// Loss is the sender's contribution to bounding what the requester may have lost. It contains
+	// the sender's own term or ballot and highest slot, and the longest log that the requester has
+	// reported.
 	Loss    wal.Loss
 	Members []node.ID
 	Lost    bool     // the sender has lost its own votes, so only Loss.Records is valid

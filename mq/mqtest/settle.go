@@ -13,8 +13,8 @@ import (
 // busy machine can stall any thread for a long time.
 const (
 	roundLength  = time.Millisecond
-	silentRounds = 10  // consecutive polls without client traffic after which clients are considered idle
-	maxRounds    = 100 // maximum number of polls, for clients that never stop sending
+	silentRounds = 10  // polls without client traffic or busy goroutines after which clients are considered idle
+	maxRounds    = 100 // limit for clients that never stop sending; polls spent waiting for busy goroutines don't count
 	// These constants limit the wait for busy goroutines, which may belong to other tests.
 	maxComputing  = 100 * time.Millisecond
 	maxWorkRounds = 2000

@@ -63,8 +63,8 @@ func (g *gateway) now() time.Time {
 	return g.wallTime()
 }
 
-// nowFor returns the current time on the clock that produced the stored date, which is either the
-// queue's logical clock or, for dates stored before an upgrade, the wall clock.
+// nowFor returns the current time on the clock that produced a stored date, which is either the
+// queue's logical clock or the wall clock.
 func (g *gateway) nowFor(date time.Time) time.Time {
 	if isQueueDate(date) {
 		return g.queueClock.now()

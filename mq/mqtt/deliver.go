@@ -30,8 +30,8 @@ type deliveries struct {
 	inFlight  map[uint16]*delivery
 	settled   map[string][]mq.Lease // leases waiting to be acknowledged, by queue name
 
-	// sorted IDs of the messages left unacknowledged by an earlier connection that have not been
-	// fetched again yet
+	// resumed lists, in order, the IDs of the messages that an earlier connection left
+	// unacknowledged. Each ID is removed once its message has been fetched again.
 	resumed  []uint64
 	deferred int    // number of groups of outgoing packets that must wait for pending queue commands before being written
 	sharedID uint16 // last packet identifier used for a shared subscription

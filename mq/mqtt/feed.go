@@ -37,7 +37,9 @@ type fetched struct {
 // bytesOf returns the number of bytes charged to the connection for a message until the message is
 // written or dropped.
 func bytesOf(d mq.Delivery) int {
-	if d.Attempt == 0 { // the message comes from the session's saved copy rather than the queue, so it is already counted
+	// the message is the session's saved copy, which was already in memory, and not a delivery from
+	// the queue
+	if d.Attempt == 0 {
 		return 0
 	}
 	return len(d.Properties) + len(d.Body)

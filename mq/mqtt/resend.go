@@ -65,9 +65,9 @@ func (c *connection) rememberSent() {
 	}
 }
 
-// withResumed merges messages fetched from the session's queue with the unacknowledged messages
-// from an earlier connection that are no longer in the queue, for example because they expired. The
-// latter have no lease, which is indicated by an Attempt of zero.
+// withResumed adds to the messages fetched from the session's queue any that must be resent but are
+// no longer queued. These were left unacknowledged by an earlier connection, and may have expired
+// since. They have no lease, which is indicated by an Attempt of zero.
 func (c *connection) withResumed(all []mq.Delivery, more bool) []mq.Delivery {
 	n := len(c.resumed)
 	if n == 0 || more && len(all) == 0 {
