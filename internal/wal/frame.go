@@ -84,9 +84,9 @@ func numbersOf(b []byte) frameNumbers {
 	}
 }
 
-// readChain decodes frames from the start of b for as long as each is intact and directly follows
-// its predecessor, by record number and by checksum. It also returns the offset at which these
-// frames end.
+// readChain decodes the unbroken sequence of frames at the start of b, and also returns the offset
+// at which it ends. The sequence ends at the first frame that is corrupt, or whose record number or
+// checksum link does not follow from the previous frame.
 func readChain(b []byte) (chain []frame, end int) {
 	for {
 		f, ok := decodeFrame(b[end:])

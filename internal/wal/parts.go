@@ -359,8 +359,8 @@ func (p *Parts) Tidy(inUse func() []blob.List) error {
 	return p.remove(now)
 }
 
-// findUnused schedules the removal of each file in p.garbage that is not used by the committed
-// snapshot, the snapshot in progress or the blobs in inUse.
+// findUnused schedules the removal of the files in p.garbage that are no longer needed. A file is
+// still needed if the committed snapshot, the snapshot in progress or a blob in inUse refers to it.
 func (p *Parts) findUnused(inUse []blob.List) {
 	listed, used := numbersIn(p.list), numbersIn(p.staged)
 	for _, parts := range inUse {

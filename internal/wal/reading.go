@@ -152,9 +152,11 @@ func (r *recovery) continues(f frame) bool {
 }
 
 // check returns a *CorruptError if the log has lost durable records, as opposed to an incomplete
-// write at its tail. This is the case if a readable frame or the Numbers counter shows that a
-// record beyond the log's end was durable, if a durable record in the middle is unreadable, or if
-// MarkLoss was called.
+// write at its tail. Any of the following shows such a loss:
+//
+//   - A readable frame or the Numbers counter marks a record beyond the log's end as durable.
+//   - A durable record in the middle of the log is unreadable, and has not been dropped.
+//   - MarkLoss was called.
 func (r *recovery) check(name string) error {
 	corrupt := slices.ContainsFunc(r.strays, func(f frame) bool { return f.mark > r.last() })
 	gap := slices.ContainsFunc(r.gaps, func(g gap) bool { return g.last >= r.dropped })
