@@ -216,7 +216,9 @@ func (c *Client) update(from node.ID, encoded []byte) {
 	c.accepted = max(c.accepted, u.accepted)
 	c.sent = max(c.sent, c.accepted)
 	if c.link.follow(from) {
-		c.sent = c.accepted // the leader has changed, so resend the commands that it has not accepted
+		// earlier frames may not have reached this leader, so resend the commands that it has not
+		// accepted
+		c.sent = c.accepted
 	}
 	if u.wake > 0 {
 		c.wakeAt = min(c.wakeAt, c.link.now()+u.wake)

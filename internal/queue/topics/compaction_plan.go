@@ -173,9 +173,9 @@ func (m *Machine) expiredTombstones(t *topic, p *partition) (end int64, next tim
 	return end, never
 }
 
-// dirtyEnough reports whether the segments that are eligible for compaction contain enough
-// uncompacted data, or old enough uncompacted data, to justify compacting them. Compaction reads
-// all of these segments, so it should not run for every new record.
+// dirtyEnough reports whether a partition's eligible segments are worth compacting. They are if
+// their uncompacted data is a large enough fraction of the total, or is old enough. Compaction
+// reads all of these segments, so it should not run for every new record.
 func (m *Machine) dirtyEnough(t *topic, p *partition, cleanable []*segment) bool {
 	var total, dirty int64
 	for _, s := range cleanable {

@@ -59,7 +59,7 @@ type state struct {
 	// LastProducer is the highest producer ID issued so far.
 	LastProducer int64
 	// LastAtDeletion is the highest producer ID that had been issued when a topic was last deleted.
-	// New partitions accept any sequence number from such producers; see addPartitions.
+	// A new partition accepts any initial sequence number from such a producer; see addPartitions.
 	LastAtDeletion int64
 	// Origin is the Unix time, in milliseconds, at which the replicated time was zero.
 	Origin int64

@@ -56,8 +56,8 @@ type transaction struct {
 
 func (txn *transaction) name() string { return txn.Name }
 
-// isPrevious reports whether p is the producer ID and epoch that the transactional ID's current
-// producer had before its epoch was last incremented.
+// isPrevious reports whether p is the current producer, still using its old identity. That is the
+// producer ID and epoch that it had before its epoch was last incremented.
 func (txn *transaction) isPrevious(p Producer) bool { return p == txn.Previous && p != NoProducer }
 
 func (txn *transaction) hasEnded() bool { return txn.State == wasCommitted || txn.State == wasAborted }
