@@ -159,8 +159,9 @@ func (p *pool) tryTake(a *Account, bytes, needed int64) bool {
 	return true
 }
 
-// fits reports whether the pool would stay within its limit if the account took the given number of
-// bytes. The exempt argument specifies how much of the current usage to disregard.
+// fits reports whether the pool has capacity for the account to take the given number of bytes. The
+// capacity includes the pool's reserve if the account would hold at most shortMessage bytes. The
+// exempt argument specifies how much of the current usage to disregard.
 func (p *pool) fits(a *Account, bytes, exempt int64) bool {
 	limit := p.limit
 	if a.held+bytes <= shortMessage {
@@ -177,8 +178,8 @@ func (p *pool) fitsWithExemption(largest int64, a *Account, bytes, needed int64)
 	return a.held >= largest && a.held < p.exempt || p.fits(a, needed, exempt)
 }
 
-// counted returns the number of bytes that count against the pool's limit: the total usage minus
-// that of the largest account, of which at most p.exempt bytes are subtracted.
+// counted returns the number of bytes that count against the pool's limit. It excludes up to
+// p.exempt bytes held by the largest account.
 func (p *pool) counted() int64 { return p.used.Load() - min(p.maxHeld(), p.exempt) }
 
 func (p *pool) maxHeld() (largest int64) {

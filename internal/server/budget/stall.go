@@ -88,9 +88,9 @@ func (p *pool) check() {
 	}
 }
 
-// countStalls counts one more watchdog check against each account whose client is not making
-// progress. It returns the accounts that are currently stalled and have been for at least
-// overdrawnPatience, the shortest stall timeout.
+// countStalls updates the number of watchdog checks that have found each account stalled. It
+// returns the accounts that are currently stalled and have been for at least overdrawnPatience, the
+// shortest stall timeout.
 func (p *pool) countStalls() (stalled []*Account) {
 	for _, a := range p.holders {
 		switch {
