@@ -98,7 +98,7 @@ func (s *server) firstDifference(from, to uint64) uint64 {
 }
 
 // checkChanges checks that a server was allowed to overwrite or remove the log entries after index
-// kept. A leader must not change its own log, and no server may change entries that it has
+// kept. A leader may only append to its log, and no server may change entries that it has
 // committed.
 func (c *Checker) checkChanges(s *step, kept uint64) {
 	if kept >= uint64(len(s.log)) || s.log[kept] == nil {
