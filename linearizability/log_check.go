@@ -28,13 +28,13 @@ type LogCheck struct {
 	// Unexpected lists polls that returned a value that was never sent to that log.
 	Unexpected []Operation
 	// NonMonotonicPolls lists polls whose offset is not higher than that of the client's previous
-	// poll.
+	// poll of the same log.
 	NonMonotonicPolls []Operation
 	// SkippedPolls lists polls whose offset is more than one beyond that of the client's previous
-	// poll.
+	// poll of the same log.
 	SkippedPolls []Operation
 	// NonMonotonicSends lists sends whose offset is not higher than that of the client's previous
-	// send.
+	// send to the same log.
 	NonMonotonicSends []Operation
 	// Unseen is the number of acknowledged sends whose value was never polled and whose offset is
 	// either unknown or beyond the highest polled offset. Unseen sends are not considered a

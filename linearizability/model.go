@@ -72,8 +72,9 @@ func (m Model) acceptsAll(h History) error {
 // indistinguishable values as equal (see canonicalRegisterInputs). Each rule preserves the verdict,
 // as proved in its comment.
 //
-// A write with an unknown outcome must take effect before the first read of its value returns. This
-// needs no special rule, because the search cannot place the read before the write.
+// If a write with an unknown outcome is the only source of its value, it must take effect before
+// the first read of that value returns. This needs no special rule, because the search cannot place
+// the read before the write.
 func (m Model) normalize(h History) History {
 	h = h.without(func(i int) bool { return h[i].Outcome == OutcomeFailed })
 	units := m.units(h)

@@ -12,7 +12,7 @@ import (
 // The timers that a server uses. [Server.TimerName] returns their display names.
 const (
 	// LeaderTimer fires when the server has not heard from a leader, or has not completed phase 1,
-	// within the leader timeout.
+	// within the leader timeout. [Server.Disconnected] can make it fire sooner.
 	LeaderTimer node.Timer = iota
 	// HeartbeatTimer fires when a leader should send a heartbeat, or a proposer should retransmit
 	// its Prepare.

@@ -66,7 +66,8 @@ func (w *World) Hits(types ...string) []Hit {
 	return all
 }
 
-// aimsAtLeader reports whether a fault's effect depends on which server is leader when it begins.
+// aimsAtLeader reports whether a fault targets the leader, alone or as part of a minority, or
+// blocks links chosen relative to the leader. Targeting followers is not sufficient.
 func aimsAtLeader(f Fault) bool {
 	roles := rolesOf(f)
 	return f.traits().AroundLeader || slices.Contains(roles, Leader) || slices.Contains(roles, LeaderMinority)

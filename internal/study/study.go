@@ -192,7 +192,8 @@ func changed(s lab.Scenario, change func(*lab.Scenario)) lab.Scenario {
 	return s
 }
 
-// IsQueue reports whether the scenario's clients publish and consume messages.
+// IsQueue reports whether the scenario's workload has the same name as a queue or log workload in
+// [SimpleScenarios]. It returns false for other messaging workloads, such as MQTT.
 func IsQueue(s lab.Scenario) bool {
 	return slices.Contains(queueWorkloads(), s.Workload.Name)
 }

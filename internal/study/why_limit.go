@@ -74,10 +74,10 @@ func (r *run) loadOf(jobs []critical.Path) *load {
 }
 
 // completedPaths returns the critical paths of the operations that the servers completed after
-// throughput measurement began. Only these paths reveal the bottleneck. With a long backlog, the
-// latency metrics cover different operations, because the completed ones started during the warm-up
-// or their clients timed out. To save work, counted supplies the paths already computed for the
-// latency metrics.
+// throughput measurement began, or nil for a queue workload. Only these paths reveal the
+// bottleneck. With a long backlog, the latency metrics cover different operations, because the
+// completed ones started during the warm-up or their clients timed out. To save work, counted
+// supplies the paths already computed for the latency metrics.
 func (r *run) completedPaths(flow served.Span, counted []critical.Path) (paths []critical.Path) {
 	if r.Messages != nil {
 		return nil

@@ -40,9 +40,9 @@
 //
 // When running in real time, Messages and the methods that wait for a condition first wait until
 // clients have been quiet for about 10 ms, so that they see data that was still in flight. Time
-// during which another goroutine in the process is running or runnable does not count as quiet.
-// This heuristic cannot detect a program that is blocked on something else, such as a timer or a
-// database.
+// during which another goroutine in the process is running or runnable does not count as quiet. The
+// wait is bounded, so it ends even if clients keep sending or goroutines stay busy. This heuristic
+// cannot detect a program that is blocked on something else, such as a timer or a database.
 //
 // # Virtual time
 //

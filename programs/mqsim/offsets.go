@@ -55,8 +55,8 @@ type groupPartition struct {
 
 func (e *entry) groupPartition() groupPartition { return groupPartition{e.Group, e.Place, e.Partition} }
 
-// rewinds describes each commit that moved a group's offset backwards. Such a commit makes the
-// group reprocess records, or appear never to catch up.
+// rewinds describes each accepted, non-transactional commit that moved a group's offset backwards.
+// Such a commit makes the group reprocess records, or appear never to catch up.
 func (w *wire) rewinds() (lines []string) {
 	offsets := map[groupPartition]int64{}
 	for _, e := range acceptedCommits(w.journal) {

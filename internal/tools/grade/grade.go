@@ -306,8 +306,8 @@ func (g *grader) install(work solution) error {
 	return nil
 }
 
-// removeSolutionTests deletes the tests that check the reference solution. Without those tests, the
-// exercise does not depend on any third-party modules.
+// removeSolutionTests deletes the tests that check the reference solution. Those tests are not
+// needed for grading, and they import additional third-party modules.
 func removeSolutionTests(dir string) error {
 	names, err := filepath.Glob(filepath.Join(dir, "*answers_test.go"))
 	for _, name := range names {

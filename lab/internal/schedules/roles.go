@@ -141,7 +141,8 @@ func isVariantOf(a, b sim.Fault) bool {
 	return Moved(a, 0, 0) == Moved(b, 0, 0) || distance(a, b) == 0 && slices.Equal(targets, others)
 }
 
-// distance returns the mean difference between the start times and the end times of two faults.
+// distance returns the mean of two absolute differences, in nanoseconds: between the faults' start
+// times, and between their end times.
 func distance(a, b sim.Fault) int64 {
 	start, end := a.Window()
 	otherStart, otherEnd := b.Window()
