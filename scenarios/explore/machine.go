@@ -27,6 +27,12 @@ func newMachine(w *world, id node.ID) *machine {
 // Judge implements Machine.
 func (m *machine) Judge() Judge { return m.world.judge }
 
+// SetTimer implements node.Env.
+func (m *machine) SetTimer(t node.Timer, after time.Duration) {
+	m.world.system.emitter.timerSet(m.ID(), t, after)
+	m.Machine.SetTimer(t, after)
+}
+
 // Note implements node.Env.
 func (m *machine) Note(any) {}
 

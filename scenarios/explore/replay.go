@@ -132,3 +132,18 @@ func (em *emitter) crash(id node.ID) {
 	em.passed = restartTime
 	em.emit(sim.Event{Kind: sim.FaultEnded, Note: f})
 }
+
+// timerObserver is an observer that traces each expiry back to the call that set the timer.
+type timerObserver interface {
+	TimerSet(id node.ID, timer node.Timer, after time.Duration)
+}
+
+// timerSet reports that a handler has set a timer.
+func (n *emitter) timerSet(id node.ID, timer node.Timer, after time.Duration) {
+	if n == nil {
+		return
+	}
+	if observer, ok := n.observer.(timerObserver); ok {
+		observer.TimerSet(id, timer, after)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/worlds/causal"
 	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/sim"
@@ -17,13 +18,13 @@ import (
 
 // candidacies describes the message types that the servers in a run use to campaign for leadership.
 type candidacies struct {
-	opening []nameID // type of the first message in each successful election
+	opening []causal.NameID // type of the first message in each successful election
 	// binding holds the type of the last vote request in each successful election. In Raft, this is
 	// RequestVote rather than PreVote.
-	binding []nameID
+	binding []causal.NameID
 	// retries is the set of timeouts at which a candidate merely retransmits its requests, rather
 	// than starting a new attempt.
-	retries map[index]bool
+	retries map[causal.Index]bool
 }
 
 // attempt is one server's attempt to become leader. It consists of a timeout and every event that
@@ -33,30 +34,30 @@ type attempt struct {
 	server node.ID
 	// binds reports whether a real vote request, which can depose a leader, reached another server.
 	binds   bool
-	first   index     // the timeout that started the attempt
-	reached []node.ID // machines that handled an event of the attempt, including the candidate
+	first   causal.Index // the timeout that started the attempt
+	reached []node.ID    // machines that handled an event of the attempt, including the candidate
 }
 
 // electingCall returns the handler call in which the server became leader, or none if it cannot be
 // found.
-func (r *Run) electingCall(l lab.Leadership) index {
+func (r *Run) electingCall(l lab.Leadership) causal.Index {
 	calls := r.callsOf(l.Leader, served.Span{Start: l.At, End: l.At})
 	for _, c := range slices.Backward(calls) {
-		if !r.calls[c].leads {
+		if !r.Calls[c].Leads {
 			return c
 		}
 	}
 	if len(calls) == 0 {
-		return none
+		return causal.None
 	}
 	return calls[0]
 }
 
 // chainTo returns the chain of calls that caused the electing call, in chronological order. The
 // chain starts just after the most recent call on a leader or a client.
-func (r *Run) chainTo(electing index) (chain []index) {
-	for c := electing; c != none && isServer(r.calls[c].machine); c = r.calls[c].cause {
-		if r.calls[c].leads && c != electing {
+func (r *Run) chainTo(electing causal.Index) (chain []causal.Index) {
+	for c := electing; c != causal.None && causal.IsServer(r.Calls[c].Machine); c = r.Calls[c].Cause {
+		if r.Calls[c].Leads && c != electing {
 			break
 		}
 		chain = append(chain, c)
@@ -69,21 +70,21 @@ func (r *Run) findCandidacies() *candidacies {
 	found := &candidacies{retries: r.findRetries()}
 	for _, l := range r.Leaders {
 		chain := r.chainTo(r.electingCall(l))
-		timeout := slices.IndexFunc(chain, func(c index) bool { return r.calls[c].delayed })
+		timeout := slices.IndexFunc(chain, func(c causal.Index) bool { return r.Calls[c].Delayed })
 		if timeout < 0 { // the election was triggered by a leadership transfer
 			continue
 		}
-		var sent []*message
+		var sent []*causal.Message
 		for _, c := range chain[timeout:] {
 			if r.isFromServer(c) {
-				sent = append(sent, r.messageOf(&r.calls[c]))
+				sent = append(sent, r.messageOf(&r.Calls[c]))
 			}
 		}
 		if len(sent) > 0 {
-			found.opening = append(found.opening, sent[0].name)
+			found.opening = append(found.opening, sent[0].Name)
 		}
-		if described := slices.DeleteFunc(sent, func(m *message) bool { return !m.candidacy }); len(described) > 0 {
-			found.binding = append(found.binding, described[len(described)-1].name)
+		if described := slices.DeleteFunc(sent, func(m *causal.Message) bool { return !m.Candidacy }); len(described) > 0 {
+			found.binding = append(found.binding, described[len(described)-1].Name)
 		}
 	}
 	return found
@@ -92,49 +93,49 @@ func (r *Run) findCandidacies() *candidacies {
 // findRetries returns the timeouts at which a server retransmitted its previous vote request. A new
 // attempt can look identical to the previous one, as with PreVote, so a timer that has ever started
 // a new candidacy is not treated as a retransmission timer.
-func (r *Run) findRetries() map[index]bool {
+func (r *Run) findRetries() map[causal.Index]bool {
 	type candidacy struct {
-		name nameID
+		name causal.NameID
 		term uint64
 	}
 	last := make(map[node.ID]candidacy)
-	opensAttempts := make(map[nameID]bool)
-	retries := make(map[index]bool)
-	for _, m := range r.messages {
-		if !m.candidacy || m.cause == none {
+	opensAttempts := make(map[causal.NameID]bool)
+	retries := make(map[causal.Index]bool)
+	for _, m := range r.Messages {
+		if !m.Candidacy || m.Cause == causal.None {
 			continue
 		}
-		this := candidacy{m.name, m.term}
-		switch cause := &r.calls[m.cause]; {
-		case !cause.delayed:
-		case this != last[m.from]:
-			opensAttempts[cause.name] = true
-		case !opensAttempts[cause.name]:
-			retries[m.cause] = true
+		this := candidacy{m.Name, m.Term}
+		switch cause := &r.Calls[m.Cause]; {
+		case !cause.Delayed:
+		case this != last[m.From]:
+			opensAttempts[cause.Name] = true
+		case !opensAttempts[cause.Name]:
+			retries[m.Cause] = true
 		}
-		last[m.from] = this
+		last[m.From] = this
 	}
 	return retries
 }
 
 // opens reports whether m is of a type that starts an election attempt. If the run has no
 // successful election to learn from, it relies on the message's Candidacy flag.
-func (c *candidacies) opens(m *message) bool {
-	return slices.Contains(c.opening, m.name) || len(c.opening) == 0 && m.candidacy
+func (c *candidacies) opens(m *causal.Message) bool {
+	return slices.Contains(c.opening, m.Name) || len(c.opening) == 0 && m.Candidacy
 }
 
 // binds reports whether m requests a real vote, as opposed to a pre-vote.
-func (c *candidacies) binds(m *message) bool {
-	return m.candidacy && !m.preVote && (len(c.binding) == 0 || slices.Contains(c.binding, m.name))
+func (c *candidacies) binds(m *causal.Message) bool {
+	return m.Candidacy && !m.PreVote && (len(c.binding) == 0 || slices.Contains(c.binding, m.Name))
 }
 
 // delays reports whether attempt a may have delayed the server that wins the election at the end of
 // the period. Other attempts, such as those on the far side of a network partition, merely failed
 // while the winner's own timer was running.
-func (r *Run) delays(a *attempt, electing index, period served.Span) bool {
-	winner := r.calls[electing].machine
-	starts := r.machine(winner).starts
-	wasDown := slices.ContainsFunc(starts, func(start index) bool { return a.first < start && start < electing })
+func (r *Run) delays(a *attempt, electing causal.Index, period served.Span) bool {
+	winner := r.Calls[electing].Machine
+	starts := r.Machine(winner).Starts
+	wasDown := slices.ContainsFunc(starts, func(start causal.Index) bool { return a.first < start && start < electing })
 	mayBind := a.binds || len(r.candidacies.binding) == 0
 	hasDeposed := a.binds && a.End <= period.Start
 	return a.server == winner || wasDown || hasDeposed || mayBind && slices.Contains(a.reached, winner)
@@ -144,19 +145,19 @@ func (r *Run) delays(a *attempt, electing index, period served.Span) bool {
 // given time.
 func (r *Run) wasDeposed(l lab.Leadership, before time.Duration) bool {
 	calls := r.callsOf(l.Leader, served.Span{Start: l.At + 1, End: served.Forever})
-	next := slices.IndexFunc(calls, func(c index) bool { return !r.calls[c].leads })
-	if next < 0 || r.calls[calls[next]].event == sim.Started {
+	next := slices.IndexFunc(calls, func(c causal.Index) bool { return !r.Calls[c].Leads })
+	if next < 0 || r.Calls[calls[next]].Event == sim.Started {
 		return false
 	}
-	last := r.calls[calls[next]].before
-	return last != none && r.isFromServer(last) && r.calls[last].at < before
+	last := r.Calls[calls[next]].Before
+	return last != causal.None && r.isFromServer(last) && r.Calls[last].At < before
 }
 
 // TellsSplitVotes reports whether split votes can be distinguished from other failed elections,
 // which requires candidates to report their terms. It returns true if no election has been
 // analysed.
 func (r *Run) TellsSplitVotes() bool {
-	return r.candidacies == nil || slices.ContainsFunc(r.messages, func(m message) bool { return m.term != 0 })
+	return r.candidacies == nil || slices.ContainsFunc(r.Messages, func(m causal.Message) bool { return m.Term != 0 })
 }
 
 // attempts returns the election attempts that are in progress during the period, in order. It also
@@ -178,69 +179,69 @@ func (r *Run) attemptsBegunIn(period served.Span) []*attempt {
 		r.candidacies = r.findCandidacies()
 	}
 	var timeouts []*attempt
-	first, end := r.firstCallAt(period.Start), r.firstCallAt(period.End+1)
+	first, end := r.FirstCallAt(period.Start), r.FirstCallAt(period.End+1)
 	ofCall := make([]*attempt, max(0, end-first))
 	for i := first; i < end; i++ {
-		c := &r.calls[i]
+		c := &r.Calls[i]
 		var a *attempt
 		switch {
-		case !isServer(c.machine), c.delayed && c.leads, r.candidacies.retries[i]:
-		case c.delayed:
-			a = &attempt{Span: served.Span{Start: c.at}, server: c.machine, first: i}
+		case !causal.IsServer(c.Machine), c.Delayed && c.Leads, r.candidacies.retries[i]:
+		case c.Delayed:
+			a = &attempt{Span: served.Span{Start: c.At}, server: c.Machine, first: i}
 			timeouts = append(timeouts, a)
-		case c.cause >= first:
-			a = ofCall[c.cause-first]
+		case c.Cause >= first:
+			a = ofCall[c.Cause-first]
 		}
 		if a != nil {
-			a.End = c.at
-			if !slices.Contains(a.reached, c.machine) {
-				a.reached = append(a.reached, c.machine)
+			a.End = c.At
+			if !slices.Contains(a.reached, c.Machine) {
+				a.reached = append(a.reached, c.Machine)
 			}
 		}
 		ofCall[i-first] = a
 	}
 	asks := make(map[*attempt]bool)
 	for _, m := range r.sentIn(period) {
-		if m.cause < first || m.cause >= end || !isServer(m.to) || ofCall[m.cause-first] == nil {
+		if m.Cause < first || m.Cause >= end || !causal.IsServer(m.To) || ofCall[m.Cause-first] == nil {
 			continue
 		}
-		a := ofCall[m.cause-first]
+		a := ofCall[m.Cause-first]
 		asks[a] = asks[a] || r.candidacies.opens(&m)
-		a.binds = a.binds || !m.dropped && r.candidacies.binds(&m)
+		a.binds = a.binds || !m.Dropped && r.candidacies.binds(&m)
 	}
 	return slices.DeleteFunc(timeouts, func(a *attempt) bool { return !asks[a] })
 }
 
 // sentIn returns the messages that were sent during the period, including its endpoints.
-func (r *Run) sentIn(period served.Span) []message {
-	bySending := func(m message, at time.Duration) int { return int(min(max(m.sent-at, -1), 1)) }
-	first, _ := slices.BinarySearchFunc(r.messages, period.Start, bySending)
-	end, _ := slices.BinarySearchFunc(r.messages, period.End+1, bySending)
-	return r.messages[first:max(first, end)]
+func (r *Run) sentIn(period served.Span) []causal.Message {
+	bySending := func(m causal.Message, at time.Duration) int { return int(min(max(m.Sent-at, -1), 1)) }
+	first, _ := slices.BinarySearchFunc(r.Messages, period.Start, bySending)
+	end, _ := slices.BinarySearchFunc(r.Messages, period.End+1, bySending)
+	return r.Messages[first:max(first, end)]
 }
 
 // startOfElection returns the start time of a successful election. Concurrent candidates take part
 // in the same election, so this is the start of the earliest attempt that was still in progress
 // when the winning attempt began.
-func (r *Run) startOfElection(electing index, attempts []*attempt) time.Duration {
-	winning := &r.calls[r.winningTimeout(r.chainTo(electing))]
+func (r *Run) startOfElection(electing causal.Index, attempts []*attempt) time.Duration {
+	winning := &r.Calls[r.winningTimeout(r.chainTo(electing))]
 	for _, a := range attempts {
-		if a.server != winning.machine && a.Start < winning.at && a.End > winning.at {
+		if a.server != winning.Machine && a.Start < winning.At && a.End > winning.At {
 			return a.Start
 		}
 	}
-	return winning.at
+	return winning.At
 }
 
 // winningTimeout returns the call that starts the last election attempt in chain. An attempt may
 // use additional timers, so the result is the last timeout that precedes an opening message.
-func (r *Run) winningTimeout(chain []index) index {
+func (r *Run) winningTimeout(chain []causal.Index) causal.Index {
 	opened := len(r.candidacies.opening) == 0 // a single-server cluster sends no messages
 	for _, c := range slices.Backward(chain) {
-		if opened && r.calls[c].delayed && !r.candidacies.retries[c] {
+		if opened && r.Calls[c].Delayed && !r.candidacies.retries[c] {
 			return c
 		}
-		opened = opened || r.isFromServer(c) && r.candidacies.opens(r.messageOf(&r.calls[c]))
+		opened = opened || r.isFromServer(c) && r.candidacies.opens(r.messageOf(&r.Calls[c]))
 	}
 	return chain[0]
 }
@@ -280,29 +281,29 @@ func (r *Run) whyFailed(election failedElection) (part Part, detail string) {
 	hasPreVotes := false
 	hasCompetitors := false
 	for _, m := range r.sentIn(served.Span{Start: election.Start, End: election.End - 1}) {
-		if !m.candidacy || r.candidacies.retries[m.cause] {
+		if !m.Candidacy || r.candidacies.retries[m.Cause] {
 			continue
 		}
 		if !r.candidacies.binds(&m) {
 			hasPreVotes = true
 			continue
 		}
-		if term, known := terms[m.from]; known && term != m.term {
+		if term, known := terms[m.From]; known && term != m.Term {
 			return FailedElections, timedOut
 		}
-		competitor := candidates[m.term]
-		hasCompetitors = hasCompetitors || m.term != 0 && competitor != 0 && competitor != m.from
-		candidates[m.term] = m.from
-		terms[m.from] = m.term
-		reached[m.from] = true
-		if !m.dropped {
-			reached[m.to] = true
+		competitor := candidates[m.Term]
+		hasCompetitors = hasCompetitors || m.Term != 0 && competitor != 0 && competitor != m.From
+		candidates[m.Term] = m.From
+		terms[m.From] = m.Term
+		reached[m.From] = true
+		if !m.Dropped {
+			reached[m.To] = true
 		}
 	}
 	switch {
 	case len(candidates) > 0 && election.busyUntil > election.End:
 		return FailedElections, timedOut
-	case len(candidates) > 0 && 2*len(reached) <= len(r.servers):
+	case len(candidates) > 0 && 2*len(reached) <= len(r.Servers):
 		return FailedElections, "candidates that could not reach a majority"
 	case hasCompetitors:
 		return SplitVotes, ""
@@ -317,9 +318,9 @@ func (r *Run) whyFailed(election failedElection) (part Part, detail string) {
 // markIn returns a phrase that quotes the first coverage point that a server reported during the
 // period, or "" if there was none.
 func (r *Run) markIn(period served.Span) string {
-	for _, m := range r.marks {
-		if m.call != none && period.Contains(r.calls[m.call].at) {
-			text := string(m.text)
+	for _, m := range r.Marks {
+		if m.Call != causal.None && period.Contains(r.Calls[m.Call].At) {
+			text := string(m.Text)
 			if _, withoutProtocol, ok := strings.Cut(text, ": "); ok {
 				text = withoutProtocol
 			}

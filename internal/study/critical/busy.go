@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/worlds/causal"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -78,23 +79,23 @@ func (r *Run) busyTimes(period served.Span) map[unit]time.Duration {
 			times[u] += length
 		}
 	}
-	for i := range r.calls {
-		c := &r.calls[i]
-		processor, disk := unit{OtherProcessor, c.machine, 0}, unit{OtherDisk, c.machine, 0}
+	for i := range r.Calls {
+		c := &r.Calls[i]
+		processor, disk := unit{OtherProcessor, c.Machine, 0}, unit{OtherDisk, c.Machine, 0}
 		switch {
-		case c.leads:
+		case c.Leads:
 			processor, disk = unit{resource: LeaderProcessor}, unit{resource: LeaderDisk}
-		case !isServer(c.machine):
+		case !causal.IsServer(c.Machine):
 			processor.resource = ClientProcessor
 		}
-		add(processor, served.Span{Start: c.at, End: c.done})
-		if c.event == sim.Synced && c.cause != none {
-			add(disk, served.Span{Start: max(c.began, r.calls[c.cause].at), End: c.ready})
+		add(processor, served.Span{Start: c.At, End: c.Done})
+		if c.Event == sim.Synced && c.Cause != causal.None {
+			add(disk, served.Span{Start: max(c.Began, r.Calls[c.Cause].At), End: c.Ready})
 		}
 	}
-	for i := range r.messages {
-		m := &r.messages[i]
-		add(unit{Link, m.from, m.to}, m.onWire)
+	for i := range r.Messages {
+		m := &r.Messages[i]
+		add(unit{Link, m.From, m.To}, served.Span(m.OnWire))
 	}
 	return times
 }
@@ -113,7 +114,7 @@ func neededMachines(paths []Path) map[node.ID]bool {
 	}
 	needed := make(map[node.ID]bool)
 	for id, n := range visits {
-		if !isServer(id) || float64(n) >= minFraction*float64(len(paths)) {
+		if !causal.IsServer(id) || float64(n) >= minFraction*float64(len(paths)) {
 			needed[id] = true
 		}
 	}

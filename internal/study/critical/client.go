@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/worlds/causal"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
 )
@@ -19,8 +20,8 @@ type clientLink struct{ client, server node.ID }
 // NoteLinks records which clients are partitioned from which servers. Pass it to
 // sim.World.WatchLinks.
 func (r *Recorder) NoteLinks(connected func(from, to node.ID) bool) {
-	for c := range r.clients {
-		for s := range r.servers {
+	for c := range r.Clients {
+		for s := range r.Servers {
 			link := clientLink{workload.ClientID(c + 1), node.ID(s + 1)}
 			spans := r.cuts[link]
 			wasCut := len(spans) > 0 && spans[len(spans)-1].End == served.Forever
@@ -54,21 +55,21 @@ func (r *Run) assignCutOff(p *Path, client, server node.ID) {
 
 // stepAfter returns the step that explains why a client waited between the message last and its
 // retry, next.
-func (r *Run) stepAfter(last, next *message) Step {
-	if isServer(last.to) && r.wasLost(last, next.sent) {
-		return on(next.from, LostMessages, untilClientTimeout)
+func (r *Run) stepAfter(last, next *causal.Message) Step {
+	if causal.IsServer(last.To) && r.wasLost(last, next.Sent) {
+		return on(next.From, LostMessages, untilClientTimeout)
 	}
-	return on(next.from, ClientTimeouts, "")
+	return on(next.From, ClientTimeouts, "")
 }
 
 const untilClientTimeout = "until the client retries"
 
 // wasLost reports whether the network lost the given request, or lost a reply to it by the given
 // time.
-func (r *Run) wasLost(try *message, before time.Duration) bool {
-	replies := r.lostReplies[try.request]
-	first := sort.Search(len(replies), func(i int) bool { return replies[i].at >= try.sent })
-	end := sort.Search(len(replies), func(i int) bool { return replies[i].at > before })
-	isReply := func(l loss) bool { return l.from == try.to && l.to == try.from }
-	return try.lost || slices.ContainsFunc(replies[first:max(first, end)], isReply)
+func (r *Run) wasLost(try *causal.Message, before time.Duration) bool {
+	replies := r.LostReplies[try.Request]
+	first := sort.Search(len(replies), func(i int) bool { return replies[i].At >= try.Sent })
+	end := sort.Search(len(replies), func(i int) bool { return replies[i].At > before })
+	isReply := func(l causal.Loss) bool { return l.From == try.To && l.To == try.From }
+	return try.Lost || slices.ContainsFunc(replies[first:max(first, end)], isReply)
 }

@@ -6,7 +6,7 @@
 // Tedesco and Tas, "Distributed Latency Profiling through Critical Path Tracing"). The steps of a
 // path are contiguous, so their durations add up to exactly the total.
 //
-//	recorder.go   records handler calls and their causes
+//	recorder.go   starts the causal record (see package causal)
 //	path.go       paths and steps; part.go defines the components
 //	run.go        a recorded run and its vector clocks
 //	walk.go       follows a call back to its cause

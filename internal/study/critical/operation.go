@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/worlds/causal"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
 	"quorumlab/plots/data"
@@ -28,7 +29,7 @@ func (r *Run) operation(j served.Job) (p Path, arrived time.Duration) {
 		w := r.walkBack(j.Span)
 		if contacts := r.contactsOf(j, client); len(contacts) > 0 {
 			answer := contacts[len(contacts)-1].message
-			server, answered = answer.from, answer.sent
+			server, answered = answer.From, answer.Sent
 			arrived = w.followTries(contacts)
 		}
 		p = w.path(client)
@@ -62,16 +63,16 @@ func (r *Run) assignNoLeader(p *Path, without served.Span) {
 func (r *Run) contactsOf(j served.Job, client node.ID) []contact {
 	// Multiple sessions on this client may receive responses at the same instant.
 	for _, c := range r.callsOf(client, served.Span{Start: j.End, End: j.End}) {
-		if r.calls[c].message == 0 || r.messageOf(&r.calls[c]).redirects {
+		if r.Calls[c].Message == 0 || r.messageOf(&r.Calls[c]).Redirects {
 			continue
 		}
-		id := r.messageOf(&r.calls[c]).request
+		id := r.messageOf(&r.Calls[c]).Request
 		contacts := r.exchanges[id]
 		if id == 0 {
 			contacts = r.customContacts(contacts, client, j.Span)
 		}
-		answer := slices.IndexFunc(contacts, func(k contact) bool { return k.call == c && k.message.to == client })
-		if answer > 0 && r.calls[contacts[0].call].at == j.Start {
+		answer := slices.IndexFunc(contacts, func(k contact) bool { return k.call == c && k.message.To == client })
+		if answer > 0 && r.Calls[contacts[0].call].At == j.Start {
 			return withoutStaleRedirects(contacts[:answer+1])
 		}
 	}
@@ -86,7 +87,7 @@ func withoutStaleRedirects(contacts []contact) []contact {
 	}
 	var awaited []contact
 	for _, k := range contacts {
-		if !k.message.redirects || len(awaited) > 0 && awaited[len(awaited)-1].message.to == k.message.from {
+		if !k.message.Redirects || len(awaited) > 0 && awaited[len(awaited)-1].message.To == k.message.From {
 			awaited = append(awaited, k)
 		}
 	}
@@ -97,12 +98,12 @@ func withoutStaleRedirects(contacts []contact) []contact {
 // request ID, so it returns every message that the client sent or received during the job, starting
 // with the first one sent.
 func (r *Run) customContacts(all []contact, client node.ID, job served.Span) (own []contact) {
-	first, _ := slices.BinarySearchFunc(all, r.firstCallAt(job.Start), func(k contact, c index) int { return int(k.call - c) })
+	first, _ := slices.BinarySearchFunc(all, r.FirstCallAt(job.Start), func(k contact, c causal.Index) int { return int(k.call - c) })
 	for _, k := range all[first:] {
-		if r.calls[k.call].at > job.End {
+		if r.Calls[k.call].At > job.End {
 			break
 		}
-		if k.message.from == client || k.message.to == client && len(own) > 0 {
+		if k.message.From == client || k.message.To == client && len(own) > 0 {
 			own = append(own, k)
 		}
 	}
@@ -115,22 +116,22 @@ func (w *walk) followTries(contacts []contact) (arrived time.Duration) {
 	arrived = w.at
 	for last := len(contacts) - 1; last >= 0; {
 		k := contacts[last]
-		if isServer(k.message.to) { // a request, triggered by a timeout unless a reply caused it
+		if causal.IsServer(k.message.To) { // a request, triggered by a timeout unless a reply caused it
 			last--
 			if last >= 0 && contacts[last].call != k.call {
-				w.wait(&w.calls[contacts[last].call], &w.calls[k.call], w.stepAfter(contacts[last].message, k.message))
+				w.wait(&w.Calls[contacts[last].call], &w.Calls[k.call], w.stepAfter(contacts[last].message, k.message))
 			}
 			continue
 		}
 		arrival := w.followService(k.call, contacts[:last])
-		if arrival == none {
+		if arrival == causal.None {
 			break
 		}
 		if last == len(contacts)-1 {
-			arrived = w.calls[arrival].ready
+			arrived = w.Calls[arrival].Ready
 		}
-		try := w.messageOf(&w.calls[arrival])
-		w.follow(&w.calls[arrival])
+		try := w.messageOf(&w.Calls[arrival])
+		w.follow(&w.Calls[arrival])
 		last = slices.IndexFunc(contacts[:last], func(k contact) bool { return k.message == try })
 	}
 	return arrived

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/worlds/causal"
 	"quorumlab/lab"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
@@ -106,7 +107,7 @@ func (r *Run) electing(since time.Duration, l lab.Leadership, election Part) Pat
 	period := served.Span{Start: since, End: l.At}
 	electing := r.electingCall(l)
 	p := r.causesOf(electing, period, l.Leader)
-	if electing == none {
+	if electing == causal.None {
 		return p
 	}
 	attempts := slices.DeleteFunc(r.attempts(period), func(a *attempt) bool { return !r.delays(a, electing, period) })
@@ -118,11 +119,11 @@ func (r *Run) electing(since time.Duration, l lab.Leadership, election Part) Pat
 
 // causesOf returns the critical path through the period, by following the causes of the call last,
 // which ran on the given machine.
-func (r *Run) causesOf(last index, period served.Span, server node.ID) Path {
+func (r *Run) causesOf(last causal.Index, period served.Span, server node.ID) Path {
 	w := r.walkBack(period)
-	for at := last; at != none && w.at > period.Start && r.calls[at].cause != none; at = r.calls[at].cause {
-		w.follow(&r.calls[at])
-		server = r.calls[r.calls[at].cause].machine
+	for at := last; at != causal.None && w.at > period.Start && r.Calls[at].Cause != causal.None; at = r.Calls[at].Cause {
+		w.follow(&r.Calls[at])
+		server = r.Calls[r.Calls[at].Cause].Machine
 	}
 	return w.path(server)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/worlds/causal"
 	"quorumlab/lab"
 	"quorumlab/node"
 )
@@ -34,22 +35,22 @@ type Run struct {
 	// known holds a vector clock for each call, which identifies the latest call on each server
 	// that happened before it (Lamport, "Time, Clocks, and the Ordering of Events"). Only messages
 	// between servers propagate the clocks.
-	known []index
+	known []causal.Index
 	// exchanges lists the attempts and replies for each request, in the order in which the client
 	// sent or received them.
 	exchanges [][]contact
 	// arrivals lists, for each request, the calls in which a server received it.
-	arrivals [][]index
+	arrivals [][]causal.Index
 
-	quotedNames []string     // indexed by nameID
+	quotedNames []string     // indexed by NameID
 	scratch     []Step       // buffer that successive walks reuse
 	candidacies *candidacies // computed lazily
 }
 
 // contact is a message that a client sent or received, along with the call in which it did so.
 type contact struct {
-	call    index
-	message *message
+	call    causal.Index
+	message *causal.Message
 }
 
 // Finish ends the recording, and returns the run ready for analysis.
@@ -57,7 +58,7 @@ func (r *Recorder) Finish(s *served.Run, l Leadership) *Run {
 	run := &Run{Recorder: r, Leadership: l, served: s}
 	run.computeClocks()
 	run.collectRequests()
-	for _, name := range r.names {
+	for _, name := range r.Names {
 		run.quotedNames = append(run.quotedNames, quoted(name))
 	}
 	return run
@@ -70,60 +71,60 @@ func quoted(name string) string {
 	return "“" + name + "”"
 }
 
-func (r *Run) clockOf(c index) []index {
-	n := len(r.servers)
+func (r *Run) clockOf(c causal.Index) []causal.Index {
+	n := len(r.Servers)
 	return r.known[int(c)*n : int(c+1)*n]
 }
 
 func (r *Run) computeClocks() {
-	r.known = slices.Repeat([]index{none}, len(r.servers)*len(r.calls))
-	last := slices.Repeat([]index{none}, len(r.servers))
-	for i := range r.calls {
-		c, clock := &r.calls[i], r.clockOf(index(i))
-		if !isServer(c.machine) {
+	r.known = slices.Repeat([]causal.Index{causal.None}, len(r.Servers)*len(r.Calls))
+	last := slices.Repeat([]causal.Index{causal.None}, len(r.Servers))
+	for i := range r.Calls {
+		c, clock := &r.Calls[i], r.clockOf(causal.Index(i))
+		if !causal.IsServer(c.Machine) {
 			continue
 		}
-		server := c.machine - 1
-		if last[server] != none {
+		server := c.Machine - 1
+		if last[server] != causal.None {
 			copy(clock, r.clockOf(last[server]))
 		}
-		if c.message != 0 && c.cause != none {
-			for other, seen := range r.clockOf(c.cause) {
+		if c.Message != 0 && c.Cause != causal.None {
+			for other, seen := range r.clockOf(c.Cause) {
 				clock[other] = max(clock[other], seen)
 			}
 		}
-		clock[server] = index(i)
-		last[server] = index(i)
+		clock[server] = causal.Index(i)
+		last[server] = causal.Index(i)
 	}
 }
 
 // happenedBefore reports whether the earlier call, which must be on a server, could have influenced
 // the later call. It also returns true if they are the same call.
-func (r *Run) happenedBefore(earlier, later index) bool {
-	return later != none && r.clockOf(later)[r.calls[earlier].machine-1] >= earlier
+func (r *Run) happenedBefore(earlier, later causal.Index) bool {
+	return later != causal.None && r.clockOf(later)[r.Calls[earlier].Machine-1] >= earlier
 }
 
 func (r *Run) collectRequests() {
 	// Most requests have one attempt and one response, so the lists share a backing array until
 	// they outgrow it.
-	r.exchanges = lists[contact](len(r.requests)+1, 2)
-	r.arrivals = lists[index](len(r.requests)+1, 1)
-	unseen := r.messages
-	for i := range r.calls {
-		c := &r.calls[i]
-		if c.message != 0 {
+	r.exchanges = lists[contact](r.Requests()+1, 2)
+	r.arrivals = lists[causal.Index](r.Requests()+1, 1)
+	unseen := r.Messages
+	for i := range r.Calls {
+		c := &r.Calls[i]
+		if c.Message != 0 {
 			m := r.messageOf(c)
 			switch {
-			case !isServer(m.to):
-				r.exchanges[m.request] = append(r.exchanges[m.request], contact{index(i), m})
-			case !isServer(m.from):
-				r.arrivals[m.request] = append(r.arrivals[m.request], index(i))
+			case !causal.IsServer(m.To):
+				r.exchanges[m.Request] = append(r.exchanges[m.Request], contact{causal.Index(i), m})
+			case !causal.IsServer(m.From):
+				r.arrivals[m.Request] = append(r.arrivals[m.Request], causal.Index(i))
 			}
 		}
 		// A message is sent after the call that created it, but before that machine's next call.
-		for ; len(unseen) > 0 && unseen[0].cause <= index(i); unseen = unseen[1:] {
-			if m := &unseen[0]; !isServer(m.from) && m.cause != none {
-				r.exchanges[m.request] = append(r.exchanges[m.request], contact{m.cause, m})
+		for ; len(unseen) > 0 && unseen[0].Cause <= causal.Index(i); unseen = unseen[1:] {
+			if m := &unseen[0]; !causal.IsServer(m.From) && m.Cause != causal.None {
+				r.exchanges[m.Request] = append(r.exchanges[m.Request], contact{m.Cause, m})
 			}
 		}
 	}
@@ -141,28 +142,23 @@ func lists[T any](count, capacity int) [][]T {
 	return all
 }
 
-func (r *Run) messageOf(c *call) *message { return &r.messages[c.message-1] }
+func (r *Run) messageOf(c *causal.Call) *causal.Message { return &r.Messages[c.Message-1] }
 
 // callsOf returns the calls on machine id that start within the period, including its endpoints.
-func (r *Run) callsOf(id node.ID, period served.Span) []index {
-	return r.during(r.machine(id).calls, period)
+func (r *Run) callsOf(id node.ID, period served.Span) []causal.Index {
+	return r.during(r.Machine(id).Calls, period)
 }
 
 // during returns the calls that start within the period, including its endpoints. The calls must be
 // in chronological order.
-func (r *Run) during(calls []index, period served.Span) []index {
-	first := sort.Search(len(calls), func(i int) bool { return r.calls[calls[i]].at >= period.Start })
-	end := sort.Search(len(calls), func(i int) bool { return r.calls[calls[i]].at > period.End })
+func (r *Run) during(calls []causal.Index, period served.Span) []causal.Index {
+	first := sort.Search(len(calls), func(i int) bool { return r.Calls[calls[i]].At >= period.Start })
+	end := sort.Search(len(calls), func(i int) bool { return r.Calls[calls[i]].At > period.End })
 	return calls[first:max(first, end)]
 }
 
-func (r *Run) lossesSince(at time.Duration) []loss {
-	return r.losses[sort.Search(len(r.losses), func(i int) bool { return r.losses[i].at >= at }):]
-}
-
-// firstCallAt returns the first call on any machine that starts at or after the given time.
-func (r *Run) firstCallAt(at time.Duration) index {
-	return index(sort.Search(len(r.calls), func(i int) bool { return r.calls[i].at >= at }))
+func (r *Run) lossesSince(at time.Duration) []causal.Loss {
+	return r.Losses[sort.Search(len(r.Losses), func(i int) bool { return r.Losses[i].At >= at }):]
 }
 
 // electedIn returns the leaders that were elected during the period, excluding its start but

@@ -5,6 +5,7 @@ import (
 	"sort"
 
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/worlds/causal"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -18,27 +19,27 @@ import (
 type service struct {
 	*walk
 	// origins lists the calls in which servers received the request and retained it.
-	origins []index
+	origins []causal.Index
 }
 
 // followService walks backwards from the call in which a client received a reply to the call in
 // which a server received the request. It returns the latter call, or none if it cannot be found.
-func (w *walk) followService(reply index, earlier []contact) index {
-	answering := w.calls[reply].cause
-	if answering == none || !isServer(w.calls[answering].machine) {
-		return none
+func (w *walk) followService(reply causal.Index, earlier []contact) causal.Index {
+	answering := w.Calls[reply].Cause
+	if answering == causal.None || !causal.IsServer(w.Calls[answering].Machine) {
+		return causal.None
 	}
 	w.tries = nil
-	w.follow(&w.calls[reply])
+	w.follow(&w.Calls[reply])
 	s := w.serviceOf(answering, earlier)
 	direct := s.leadsToTry(answering)
 	if !direct && !s.knows(answering) {
-		return none
+		return causal.None
 	}
 	at := answering
-	for at != none && !slices.Contains(s.tries, at) {
+	for at != causal.None && !slices.Contains(s.tries, at) {
 		if !direct && at != answering && s.freesWindow(at) {
-			at = s.waitFor(at, on(s.calls[at].machine, OtherWork, forWindow))
+			at = s.waitFor(at, on(s.Calls[at].Machine, OtherWork, forWindow))
 		} else {
 			at = s.previous(at)
 		}
@@ -47,11 +48,11 @@ func (w *walk) followService(reply index, earlier []contact) index {
 }
 
 // serviceOf finds the client's attempts that may have led to the call that sent the response.
-func (w *walk) serviceOf(answering index, earlier []contact) service {
+func (w *walk) serviceOf(answering causal.Index, earlier []contact) service {
 	s := service{walk: w}
-	server := w.calls[answering].machine
-	for _, c := range w.during(w.arrivals[earlier[0].message.request], w.period) {
-		try := w.messageOf(&w.calls[c])
+	server := w.Calls[answering].Machine
+	for _, c := range w.during(w.arrivals[earlier[0].message.Request], w.period) {
+		try := w.messageOf(&w.Calls[c])
 		if c <= answering && slices.ContainsFunc(earlier, func(k contact) bool { return k.message == try }) {
 			s.tries = append(s.tries, c)
 		}
@@ -63,11 +64,11 @@ func (w *walk) serviceOf(answering index, earlier []contact) service {
 	}
 	// Servers may forward requests, so the responding server did not necessarily receive the
 	// request from the client.
-	isOwn := func(c index) bool { return w.calls[c].machine == server }
+	isOwn := func(c causal.Index) bool { return w.Calls[c].Machine == server }
 	switch own := slices.IndexFunc(s.origins, isOwn); {
 	case own >= 0:
 		s.origins = s.origins[own : own+1]
-		s.tries = slices.DeleteFunc(s.tries, func(c index) bool { return c < s.origins[0] || !isOwn(c) })
+		s.tries = slices.DeleteFunc(s.tries, func(c causal.Index) bool { return c < s.origins[0] || !isOwn(c) })
 	case !s.knows(answering): // a server retained the request even though it redirected the client
 		s.origins = s.tries
 	}
@@ -76,140 +77,140 @@ func (w *walk) serviceOf(answering index, earlier []contact) service {
 
 // wasRedirected reports whether the server that received a request in the given call subsequently
 // redirected the client.
-func (r *Run) wasRedirected(try index, contacts []contact) bool {
+func (r *Run) wasRedirected(try causal.Index, contacts []contact) bool {
 	return slices.ContainsFunc(contacts, func(k contact) bool {
-		return k.message.redirects && k.message.from == r.calls[try].machine && k.message.cause >= try
+		return k.message.Redirects && k.message.From == r.Calls[try].Machine && k.message.Cause >= try
 	})
 }
 
 // hasRestarted reports whether the server that ran call c restarted between c and the later call,
 // which may be on any machine.
-func (r *Run) hasRestarted(c, later index) bool {
-	starts := r.machine(r.calls[c].machine).starts
+func (r *Run) hasRestarted(c, later causal.Index) bool {
+	starts := r.Machine(r.Calls[c].Machine).Starts
 	next, _ := slices.BinarySearch(starts, c)
 	return next < len(starts) && starts[next] <= later
 }
 
 // knows reports whether call c could know about the request, that is, whether the request's arrival
 // happened before c.
-func (s service) knows(c index) bool {
-	return slices.ContainsFunc(s.origins, func(origin index) bool { return s.happenedBefore(origin, c) })
+func (s service) knows(c causal.Index) bool {
+	return slices.ContainsFunc(s.origins, func(origin causal.Index) bool { return s.happenedBefore(origin, c) })
 }
 
-func (r *Run) isFromServer(c index) bool {
-	return r.calls[c].message != 0 && isServer(r.messageOf(&r.calls[c]).from)
+func (r *Run) isFromServer(c causal.Index) bool {
+	return r.Calls[c].Message != 0 && causal.IsServer(r.messageOf(&r.Calls[c]).From)
 }
 
 // previous adds the steps that lead to the given call, and returns the call at which those steps
 // begin.
-func (s service) previous(at index) index {
-	c := &s.calls[at]
-	if c.delayed && s.followsLoss(c) {
-		if first := s.firstSending(at); first != none {
-			s.wait(&s.calls[first], c, on(c.machine, LostMessages, ""))
+func (s service) previous(at causal.Index) causal.Index {
+	c := &s.Calls[at]
+	if c.Delayed && s.followsLoss(c) {
+		if first := s.firstSending(at); first != causal.None {
+			s.wait(&s.Calls[first], c, on(c.Machine, LostMessages, ""))
 			return first
 		}
 	}
 	if s.isTick(c) {
-		if work := s.lastWork(at); work != none {
-			s.wait(&s.calls[work], c, s.timerStep(c))
+		if work := s.lastWork(at); work != causal.None {
+			s.wait(&s.Calls[work], c, s.timerStep(c))
 			return work
 		}
 	}
-	if !s.knows(c.cause) && !s.leadsToTry(c.cause) {
+	if !s.knows(c.Cause) && !s.leadsToTry(c.Cause) {
 		return s.waitFor(at, s.stepBefore(c))
 	}
 	s.follow(c)
-	if c.event == sim.Synced && s.queuesForDisk(c.cause) {
-		if admitted := s.admittedDuring(c.cause); admitted != none {
-			s.wait(&s.calls[admitted], &s.calls[c.cause], on(c.machine, OtherWork, forDisk))
+	if c.Event == sim.Synced && s.queuesForDisk(c.Cause) {
+		if admitted := s.admittedDuring(c.Cause); admitted != causal.None {
+			s.wait(&s.Calls[admitted], &s.Calls[c.Cause], on(c.Machine, OtherWork, forDisk))
 			return admitted
 		}
-		return s.waitFor(c.cause, on(c.machine, OtherWork, forDisk))
+		return s.waitFor(c.Cause, on(c.Machine, OtherWork, forDisk))
 	}
-	return c.cause
+	return c.Cause
 }
 
 // waitFor adds a step that covers the time from when a machine first learned of the request until
 // the given call, and returns the call in which the machine learned of it. If the two calls are the
 // same, the request arrived with that call's message, so waitFor follows the message instead.
-func (s service) waitFor(at index, step Step) index {
-	c := &s.calls[at]
-	calls := s.callsOf(c.machine, served.Span{Start: s.period.Start, End: c.at})
+func (s service) waitFor(at causal.Index, step Step) causal.Index {
+	c := &s.Calls[at]
+	calls := s.callsOf(c.Machine, served.Span{Start: s.period.Start, End: c.At})
 	first := sort.Search(len(calls), func(i int) bool { return s.knows(calls[i]) })
 	switch {
-	case first == len(calls) || calls[first] > at || calls[first] == at && c.cause == none:
-		return none
+	case first == len(calls) || calls[first] > at || calls[first] == at && c.Cause == causal.None:
+		return causal.None
 	case calls[first] == at:
 		s.follow(c)
-		return c.cause
+		return c.Cause
 	}
-	s.wait(&s.calls[calls[first]], c, step)
+	s.wait(&s.Calls[calls[first]], c, step)
 	return calls[first]
 }
 
 // stepBefore returns the step that explains what a machine was waiting for before call c, whose
 // cause is unrelated to the request.
-func (s service) stepBefore(c *call) Step {
+func (s service) stepBefore(c *causal.Call) Step {
 	switch {
-	case c.event == sim.Synced:
-		return on(c.machine, OtherWork, forDisk)
-	case c.event == sim.Expired && c.delayed:
+	case c.Event == sim.Synced:
+		return on(c.Machine, OtherWork, forDisk)
+	case c.Event == sim.Expired && c.Delayed:
 		return s.timerStep(c)
-	case c.event == sim.Expired:
-		return on(c.machine, OtherWork, forProcessor)
-	case c.event == sim.Started:
-		return on(c.machine, NoQuorum, "")
+	case c.Event == sim.Expired:
+		return on(c.Machine, OtherWork, forProcessor)
+	case c.Event == sim.Started:
+		return on(c.Machine, NoQuorum, "")
 	case s.followsLoss(c):
-		return on(c.machine, LostMessages, "")
-	case isServer(s.messageOf(c).from):
-		return on(c.machine, OtherWork, forCommands)
+		return on(c.Machine, LostMessages, "")
+	case causal.IsServer(s.messageOf(c).From):
+		return on(c.Machine, OtherWork, forCommands)
 	}
-	return on(c.machine, OtherWork, forLaterRequests)
+	return on(c.Machine, OtherWork, forLaterRequests)
 }
 
 // queuesForDisk reports whether the given call completes one of a series of back-to-back syncs that
 // started before the machine learned of the request.
-func (s service) queuesForDisk(at index) bool {
-	if s.calls[at].event != sim.Synced {
+func (s service) queuesForDisk(at causal.Index) bool {
+	if s.Calls[at].Event != sim.Synced {
 		return false
 	}
-	for s.knows(at) && s.calls[at].event == sim.Synced {
-		at = s.calls[at].cause
+	for s.knows(at) && s.Calls[at].Event == sim.Synced {
+		at = s.Calls[at].Cause
 	}
 	return !s.knows(at)
 }
 
 // isTick reports whether c was triggered by a periodic timer. The cause of such a call is merely
 // the previous tick, which does not explain why there was work to do.
-func (r *Run) isTick(c *call) bool {
-	return c.delayed && c.cause != none && r.calls[c.cause].delayed && r.calls[c.cause].name == c.name
+func (r *Run) isTick(c *causal.Call) bool {
+	return c.Delayed && c.Cause != causal.None && r.Calls[c.Cause].Delayed && r.Calls[c.Cause].Name == c.Name
 }
 
 // lastWork returns the latest call since the previous tick that may have created work for the
 // request, or none if there is no such call.
-func (s service) lastWork(tick index) index {
-	c := &s.calls[tick]
-	for _, at := range slices.Backward(s.callsOf(c.machine, served.Span{Start: s.calls[c.cause].at, End: c.at})) {
-		bringsWork := s.calls[at].event != sim.Expired && s.knows(s.calls[at].cause) || slices.Contains(s.tries, at)
-		if c.cause < at && at < tick && bringsWork {
+func (s service) lastWork(tick causal.Index) causal.Index {
+	c := &s.Calls[tick]
+	for _, at := range slices.Backward(s.callsOf(c.Machine, served.Span{Start: s.Calls[c.Cause].At, End: c.At})) {
+		bringsWork := s.Calls[at].Event != sim.Expired && s.knows(s.Calls[at].Cause) || slices.Contains(s.tries, at)
+		if c.Cause < at && at < tick && bringsWork {
 			return at
 		}
 	}
-	return none
+	return causal.None
 }
 
 // followsLoss reports whether a relevant message was recently lost between c's machine and its peer
 // on the path. Messages for earlier commands are included, because later commands may have to wait
 // for them.
-func (s service) followsLoss(c *call) bool {
+func (s service) followsLoss(c *causal.Call) bool {
 	peer := s.nextPeer(c)
 	for _, l := range s.lossesSince(s.period.Start - s.period.Length()) {
-		if l.at > c.at {
+		if l.At > c.At {
 			break
 		}
-		isOnLink := l.from == c.machine && l.to == peer || l.from == peer && l.to == c.machine
-		if isOnLink && s.needs(l.name, c) {
+		isOnLink := l.From == c.Machine && l.To == peer || l.From == peer && l.To == c.Machine
+		if isOnLink && s.needs(l.Name, c) {
 			return true
 		}
 	}
@@ -218,32 +219,32 @@ func (s service) followsLoss(c *call) bool {
 
 // needs reports whether the path from call c onwards contains a message of the named type. The loss
 // of any other type of message is assumed not to delay the path.
-func (s service) needs(name nameID, c *call) bool {
-	hasType := func(step Step) bool { return step.Message != 0 && s.messages[step.Message-1].name == name }
-	return c.message != 0 && c.name == name || slices.ContainsFunc(s.steps, hasType)
+func (s service) needs(name causal.NameID, c *causal.Call) bool {
+	hasType := func(step Step) bool { return step.Message != 0 && s.Messages[step.Message-1].Name == name }
+	return c.Message != 0 && c.Name == name || slices.ContainsFunc(s.steps, hasType)
 }
 
 // firstSending returns the call in which a server originally sent the message that it retransmits
 // at the given timeout. It returns none if there was no earlier transmission, in which case the
 // request would have waited for the timer even without message loss.
-func (s service) firstSending(timeout index) index {
-	c := &s.calls[timeout]
-	for _, m := range s.sentIn(served.Span{Start: s.period.Start, End: c.at}) {
-		if m.from == c.machine && isServer(m.to) && m.cause < timeout && s.knows(m.cause) && s.needs(m.name, c) {
-			return m.cause
+func (s service) firstSending(timeout causal.Index) causal.Index {
+	c := &s.Calls[timeout]
+	for _, m := range s.sentIn(served.Span{Start: s.period.Start, End: c.At}) {
+		if m.From == c.Machine && causal.IsServer(m.To) && m.Cause < timeout && s.knows(m.Cause) && s.needs(m.Name, c) {
+			return m.Cause
 		}
 	}
-	return none
+	return causal.None
 }
 
 // nextPeer returns the server that sent c's message. If c was not triggered by a server's message,
 // it returns the next other server on the path, or zero if there is none.
-func (s service) nextPeer(c *call) node.ID {
-	if c.message != 0 && isServer(s.messageOf(c).from) {
-		return s.messageOf(c).from
+func (s service) nextPeer(c *causal.Call) node.ID {
+	if c.Message != 0 && causal.IsServer(s.messageOf(c).From) {
+		return s.messageOf(c).From
 	}
 	for _, step := range slices.Backward(s.steps) {
-		if step.To != c.machine && isServer(step.To) {
+		if step.To != c.Machine && causal.IsServer(step.To) {
 			return step.To
 		}
 	}

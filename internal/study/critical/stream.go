@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/worlds/causal"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
 	"quorumlab/plots/data"
@@ -37,7 +38,7 @@ func (r *Run) streamOutage(gap served.Span, blocked []served.Span) Path {
 	}
 	client := workload.ClientID(max(last.Machine(), 1))
 	calls := r.callsOf(client, served.Span{Start: gap.End, End: gap.End})
-	answer := slices.IndexFunc(calls, func(c index) bool { return r.calls[c].message != 0 })
+	answer := slices.IndexFunc(calls, func(c causal.Index) bool { return r.Calls[c].Message != 0 })
 	if answer < 0 {
 		return p
 	}
@@ -69,27 +70,27 @@ func (r *Run) firstAwaited(gap served.Span) time.Duration {
 // Unheard returns the periods in which none of the client's messages reach a server, in order. Each
 // period starts with a dropped message, and ends when the client sends a message that is delivered.
 func (r *Run) Unheard(client node.ID) []served.Span {
-	return r.lossPeriods(func(m *message) bool { return m.from == client && isServer(m.to) })
+	return r.lossPeriods(func(m *causal.Message) bool { return m.From == client && causal.IsServer(m.To) })
 }
 
 // Unreached is like Unheard, but for messages from the servers to the client.
 func (r *Run) Unreached(client node.ID) []served.Span {
-	return r.lossPeriods(func(m *message) bool { return m.to == client && isServer(m.from) })
+	return r.lossPeriods(func(m *causal.Message) bool { return m.To == client && causal.IsServer(m.From) })
 }
 
-func (r *Run) lossPeriods(includes func(*message) bool) (periods []served.Span) {
+func (r *Run) lossPeriods(includes func(*causal.Message) bool) (periods []served.Span) {
 	lost := false
-	for i := range r.messages {
-		m := &r.messages[i]
+	for i := range r.Messages {
+		m := &r.Messages[i]
 		if !includes(m) {
 			continue
 		}
 		if lost {
-			periods[len(periods)-1].End = m.sent
-		} else if m.dropped {
-			periods = append(periods, served.Span{Start: m.sent, End: m.sent})
+			periods[len(periods)-1].End = m.Sent
+		} else if m.Dropped {
+			periods = append(periods, served.Span{Start: m.Sent, End: m.Sent})
 		}
-		lost = m.dropped
+		lost = m.Dropped
 	}
 	return periods
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/worlds/causal"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -23,9 +24,9 @@ const (
 type walk struct {
 	*Run
 	period served.Span
-	at     time.Duration // start of the earliest step so far
-	steps  []Step        // in reverse chronological order
-	tries  []index       // calls in which a server received the request being traced
+	at     time.Duration  // start of the earliest step so far
+	steps  []Step         // in reverse chronological order
+	tries  []causal.Index // calls in which a server received the request being traced
 }
 
 func (r *Run) walkBack(period served.Span) *walk {
@@ -59,69 +60,69 @@ func (w *walk) path(id node.ID) Path {
 }
 
 // follow adds the steps between call c and its cause.
-func (w *walk) follow(c *call) {
-	cause := &w.calls[c.cause]
-	switch c.event {
+func (w *walk) follow(c *causal.Call) {
+	cause := &w.Calls[c.Cause]
+	switch c.Event {
 	case sim.Delivered:
 		m := w.messageOf(c)
-		w.throughInbox(c, c.ready)
-		w.back(m.onWire.Start, Step{Part: Network, Detail: w.quotedNames[m.name], From: m.from, To: m.to, Message: c.message})
-		w.back(m.sent, on(m.from, OtherWork, forLink))
-		w.back(cause.done, on(m.from, Paused, ""))
+		w.throughInbox(c, c.Ready)
+		w.back(m.OnWire.Start, Step{Part: Network, Detail: w.quotedNames[m.Name], From: m.From, To: m.To, Message: c.Message})
+		w.back(m.Sent, on(m.From, OtherWork, forLink))
+		w.back(cause.Done, on(m.From, Paused, ""))
 	case sim.Synced:
-		w.throughInbox(c, cause.done)
-		w.work(cause, c.ready)
-		w.back(max(c.began, cause.at), on(c.machine, Disk, roleOf(c)))
-		w.back(cause.at, on(c.machine, OtherWork, forDisk))
+		w.throughInbox(c, cause.Done)
+		w.work(cause, c.Ready)
+		w.back(max(c.Began, cause.At), on(c.Machine, Disk, roleOf(c)))
+		w.back(cause.At, on(c.Machine, OtherWork, forDisk))
 	case sim.Expired:
 		w.wait(cause, c, w.timerStep(c))
 	}
-	w.work(cause, cause.at)
+	w.work(cause, cause.At)
 }
 
 // wait adds the steps between two calls on the same machine. Step s covers the time from the end of
 // the earlier call until the later call's event is ready.
-func (w *walk) wait(earlier, later *call, s Step) {
-	w.throughInbox(later, earlier.done)
-	w.back(earlier.done, s)
-	w.work(earlier, earlier.at)
+func (w *walk) wait(earlier, later *causal.Call, s Step) {
+	w.throughInbox(later, earlier.Done)
+	w.back(earlier.Done, s)
+	w.work(earlier, earlier.At)
 }
 
 // throughInbox adds the time that c's event spent waiting in the inbox, ignoring any time before
 // notBefore.
-func (w *walk) throughInbox(c *call, notBefore time.Duration) {
+func (w *walk) throughInbox(c *causal.Call, notBefore time.Duration) {
 	// A leader needs multiple acknowledgements for one request. Handling the earlier
 	// acknowledgements is part of this request's CPU time, rather than queueing behind other work.
-	waiting := max(c.resumed, notBefore)
-	for before := c.before; w.at > waiting && before != none && w.calls[before].done == w.at && w.leadsToTry(before); before = w.calls[before].before {
-		w.work(&w.calls[before], max(w.calls[before].at, waiting))
+	waiting := max(c.Resumed, notBefore)
+	for before := c.Before; w.at > waiting && before != causal.None && w.Calls[before].Done == w.at && w.leadsToTry(before); before = w.Calls[before].Before {
+		w.work(&w.Calls[before], max(w.Calls[before].At, waiting))
 	}
-	w.back(waiting, on(c.machine, OtherWork, forProcessor))
-	w.back(max(c.ready, notBefore), on(c.machine, Paused, ""))
+	w.back(waiting, on(c.Machine, OtherWork, forProcessor))
+	w.back(max(c.Ready, notBefore), on(c.Machine, Paused, ""))
 }
 
 // leadsToTry reports whether following the causes of call c leads to the request being traced.
-func (w *walk) leadsToTry(c index) bool {
-	for c != none && len(w.tries) > 0 && c >= w.tries[0] && isServer(w.calls[c].machine) {
+func (w *walk) leadsToTry(c causal.Index) bool {
+	for c != causal.None && len(w.tries) > 0 && c >= w.tries[0] && causal.IsServer(w.Calls[c].Machine) {
 		if slices.Contains(w.tries, c) {
 			return true
 		}
-		c = w.calls[c].cause
+		c = w.Calls[c].Cause
 	}
 	return false
 }
 
 // work adds the CPU time of call c, starting at from. The walk must already have reached the end of
 // the call.
-func (w *walk) work(c *call, from time.Duration) {
-	w.back(from, on(c.machine, Processor, roleOf(c)))
+func (w *walk) work(c *causal.Call, from time.Duration) {
+	w.back(from, on(c.Machine, Processor, roleOf(c)))
 }
 
-func (r *Run) timerStep(c *call) Step {
-	if !isServer(c.machine) {
-		return on(c.machine, ClientTimeouts, "")
+func (r *Run) timerStep(c *causal.Call) Step {
+	if !causal.IsServer(c.Machine) {
+		return on(c.Machine, ClientTimeouts, "")
 	}
-	return on(c.machine, Timers, r.quotedNames[c.name])
+	return on(c.Machine, Timers, r.quotedNames[c.Name])
 }
 
 // Values of Step.Detail for Disk and Processor, which specify where the work was done.
@@ -131,11 +132,11 @@ const (
 	onClient   = "on a client"
 )
 
-func roleOf(c *call) string {
+func roleOf(c *causal.Call) string {
 	switch {
-	case !isServer(c.machine):
+	case !causal.IsServer(c.Machine):
 		return onClient
-	case c.leads:
+	case c.Leads:
 		return onLeader
 	}
 	return onFollower

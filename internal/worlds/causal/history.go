@@ -1,0 +1,136 @@
+package causal
+
+import (
+	"sort"
+	"time"
+
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// History is a [Record] that also contains the message bodies, the state of each server after each
+// call, and the faults. It must observe all kinds of event, and [History.AfterCall] must be called
+// after every handler call.
+type History struct {
+	*Record
+	Bodies    []node.Message // indexed like Messages
+	Incidents []Incident     // in chronological order
+
+	// Purposes and Legend are the protocol's description of itself, or zero if it provides none.
+	Purposes [node.Purposes]string
+	Legend   node.Legend
+
+	states    []node.Status // after each call; zero for clients
+	logs      map[node.ID]*logHistory
+	described bool // whether Purposes and Legend have been read
+
+	paused map[node.ID]bool
+	cut    []Link
+	latest time.Duration // time of the previous event
+}
+
+// NewHistory returns an empty history of world.
+func NewHistory(world World) *History {
+	h := &History{Record: NewRecord(world), logs: make(map[node.ID]*logHistory), paused: make(map[node.ID]bool)}
+	if simulated, ok := world.(*sim.World); ok {
+		simulated.WatchLinks(h.recordLinks)
+	}
+	return h
+}
+
+// Observe implements sim.Observer.
+func (h *History) Observe(e *sim.Event) {
+	h.recordPauses()
+	h.latest = e.At
+	switch e.Kind {
+	case sim.FaultBegan, sim.FaultEnded:
+		h.recordFault(e)
+		return
+	case sim.Crashed, sim.Exited:
+		h.addIncident(Incident{Kind: Crashed, At: e.At, Machine: e.Machine})
+		return
+	case sim.Started:
+		if len(h.Machine(e.Machine).Starts) > 0 {
+			h.addIncident(Incident{Kind: Restarted, At: e.At, Machine: e.Machine})
+		}
+	case sim.Sent:
+		h.Bodies = append(h.Bodies, e.Message)
+		if !h.isSimulated() && !IsServer(e.Machine) {
+			// The clients of an exploration have no handlers, so each request needs an artificial call.
+			h.Record.Observe(&sim.Event{Kind: sim.Expired, At: e.At, Machine: e.Machine})
+		}
+	}
+	h.Record.Observe(e)
+	// If a handler panics, AfterCall is skipped and the state before the call remains.
+	for i := len(h.states); i < len(h.Calls); i++ {
+		h.states = append(h.states, h.StatusBefore(Index(i)))
+	}
+}
+
+func (h *History) isSimulated() bool {
+	_, ok := h.world.(*sim.World)
+	return ok
+}
+
+// AfterCall records the state in which the latest call has left a machine's handler.
+func (h *History) AfterCall(id node.ID, handler node.Handler) {
+	call := h.Machine(id).LastCall()
+	if !IsServer(id) || call == None {
+		return
+	}
+	h.states[call] = statusOf(handler)
+	if reporter, ok := handler.(node.LogReporter); ok {
+		h.log(id).update(call, h.StatusBefore(call), h.states[call], reporter)
+	}
+	if h.described {
+		return
+	}
+	h.described = true
+	if lister, ok := handler.(node.PurposeLister); ok {
+		h.Purposes = lister.MessagePurposes()
+	}
+	if reporter, ok := handler.(node.LegendReporter); ok {
+		h.Legend = reporter.Legend()
+	}
+}
+
+// statusOf returns a handler's status. If the handler only implements node.Leader, the status
+// contains just the role and term of a leader.
+func statusOf(handler node.Handler) (status node.Status) {
+	if reporter, ok := handler.(node.StatusReporter); ok {
+		status = reporter.Status()
+	}
+	if leader, ok := handler.(node.Leader); ok && status.Role == node.NoRole {
+		if term, leads := leader.Leads(); leads {
+			status.Role = node.LeaderRole
+			status.Term = term
+		}
+	}
+	return status
+}
+
+// StatusAfter returns the status of a call's machine after that call, or zero if call is None.
+func (h *History) StatusAfter(call Index) node.Status {
+	if call == None {
+		return node.Status{}
+	}
+	return h.states[call]
+}
+
+// StatusBefore returns the status of a call's machine before that call, which is zero at a boot.
+func (h *History) StatusBefore(call Index) node.Status {
+	if h.Calls[call].Event == sim.Started {
+		return node.Status{}
+	}
+	return h.StatusAfter(h.Calls[call].Before)
+}
+
+// LastCallBefore returns a machine's last call whose index is less than end, or None.
+func (h *History) LastCallBefore(id node.ID, end Index) Index {
+	calls := h.Machine(id).Calls
+	n := sort.Search(len(calls), func(i int) bool { return calls[i] >= end })
+	if n == 0 {
+		return None
+	}
+	return calls[n-1]
+}

@@ -1,0 +1,107 @@
+package causal
+
+import (
+	"slices"
+	"time"
+
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// Incident is something that happens to the cluster between two handler calls.
+type Incident struct {
+	Kind    IncidentKind
+	At      time.Duration
+	Next    Index     // first call after the incident
+	Machine node.ID   // for Crashed, Restarted, Paused and Resumed
+	Cut     []Link    // for LinksChanged: all links between servers that are now cut
+	Fault   sim.Fault // for FaultBegan
+}
+
+// IncidentKind is the kind of an [Incident].
+type IncidentKind uint8
+
+// The first five kinds are observed effects, whichever fault caused them.
+const (
+	Crashed IncidentKind = iota + 1
+	Restarted
+	Paused
+	Resumed
+	LinksChanged
+	FaultBegan
+)
+
+// Link is one direction of the connection between two machines.
+type Link struct{ From, To node.ID }
+
+func (h *History) addIncident(incident Incident) {
+	incident.Next = Index(len(h.Calls))
+	h.Incidents = append(h.Incidents, incident)
+}
+
+func (h *History) recordFault(e *sim.Event) {
+	fault := e.Note.(sim.Fault)
+	if e.Kind == sim.FaultBegan {
+		h.addIncident(Incident{Kind: FaultBegan, At: e.At, Fault: fault})
+	}
+	// An exploration does not report its links, but it only ever isolates one server at a time.
+	if isolated, _ := sim.TraitsOf(fault).Cuts.Machines(); !h.isSimulated() && len(isolated) > 0 {
+		h.recordLinks(func(from, to node.ID) bool {
+			return e.Kind == sim.FaultEnded || from != isolated[0] && to != isolated[0]
+		})
+	}
+}
+
+func (h *History) recordLinks(connected func(from, to node.ID) bool) {
+	var cut []Link
+	for from := node.ID(1); int(from) <= len(h.Servers); from++ {
+		for to := node.ID(1); int(to) <= len(h.Servers); to++ {
+			if from != to && !connected(from, to) {
+				cut = append(cut, Link{from, to})
+			}
+		}
+	}
+	if slices.Equal(cut, h.cut) {
+		return
+	}
+	h.cut = cut
+	now := h.world.Now()
+	// One fault may change the links in multiple steps, of which only the result matters.
+	if n := len(h.Incidents); n > 0 {
+		if last := &h.Incidents[n-1]; last.Kind == LinksChanged && last.At == now && int(last.Next) == len(h.Calls) {
+			last.Cut = cut
+			return
+		}
+	}
+	h.addIncident(Incident{Kind: LinksChanged, At: now, Cut: cut})
+}
+
+// recordPauses polls the machines, because the simulator has no event for the start of a pause. A
+// pause that is visible now was started by the previous event.
+func (h *History) recordPauses() {
+	world, ok := h.world.(*sim.World)
+	if !ok {
+		return
+	}
+	poll := func(id node.ID) {
+		if world.Paused(id) && !h.paused[id] {
+			h.paused[id] = true
+			h.addIncident(Incident{Kind: Paused, At: h.latest, Machine: id})
+		}
+	}
+	for i := range h.Servers {
+		poll(node.ID(i + 1))
+	}
+	for i := range h.Clients {
+		poll(ClientID(i + 1))
+	}
+}
+
+// Resumed records the end of a machine's pause.
+func (h *History) Resumed(id node.ID) {
+	h.Record.Resumed(id)
+	if h.paused[id] {
+		h.paused[id] = false
+		h.addIncident(Incident{Kind: Resumed, At: h.world.Now(), Machine: id})
+	}
+}

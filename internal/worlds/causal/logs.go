@@ -1,0 +1,86 @@
+package causal
+
+import (
+	"sort"
+
+	"quorumlab/node"
+)
+
+// logHistory contains every version of every entry in a server's log.
+type logHistory struct {
+	versions map[uint64][]version // by log index, oldest first
+}
+
+// version is the content that a call gave to a log index.
+type version struct {
+	call  Index
+	entry node.LogEntry
+}
+
+// rereadWindow limits how many uncommitted entries are read again after an ordinary call, so that
+// recording an overloaded server does not take quadratic time.
+const rereadWindow = 128
+
+func (h *History) log(id node.ID) *logHistory {
+	if h.logs[id] == nil {
+		h.logs[id] = &logHistory{versions: make(map[uint64][]version)}
+	}
+	return h.logs[id]
+}
+
+// update records the entries that a call has changed.
+func (l *logHistory) update(call Index, before, after node.Status, log node.LogReporter) {
+	read := func(first, last uint64) (changed bool) {
+		for index := max(first, after.First, 1); index <= min(last, after.Last); index++ {
+			entry := log.LogEntry(index)
+			if entry != l.entry(index, call) {
+				l.versions[index] = append(l.versions[index], version{call, entry})
+				changed = true
+			}
+		}
+		return changed
+	}
+	// A truncation always changes the old last entry. It may reach committed entries if the
+	// protocol has a bug, so the entire log is read in that case.
+	if after.Last < before.Last || read(before.Last, before.Last) {
+		read(1, after.Last)
+		return
+	}
+	committed := min(before.Committed, after.Committed)
+	read(committed, max(after.Committed, committed+rereadWindow))
+	read(before.Last+1, after.Last)
+}
+
+func (l *logHistory) entry(index uint64, call Index) node.LogEntry {
+	versions := l.versions[index]
+	n := sort.Search(len(versions), func(i int) bool { return versions[i].call > call })
+	if n == 0 {
+		return node.LogEntry{}
+	}
+	return versions[n-1].entry
+}
+
+// HasLogs reports whether the servers implement node.LogReporter.
+func (h *History) HasLogs() bool { return len(h.logs) > 0 }
+
+// Entry returns the entry at index in the log of a call's server, as it was after that call. It
+// returns zero if the log did not contain the index.
+func (h *History) Entry(call Index, index uint64) node.LogEntry {
+	status := h.StatusAfter(call)
+	if index < max(status.First, 1) || index > status.Last || h.logs[h.Calls[call].Machine] == nil {
+		return node.LogEntry{}
+	}
+	return h.logs[h.Calls[call].Machine].entry(index, call)
+}
+
+// Writes returns the calls in which a server stored a different entry at index, in order.
+func (h *History) Writes(id node.ID, index uint64) []Index {
+	if h.logs[id] == nil {
+		return nil
+	}
+	var calls []Index
+	for _, v := range h.logs[id].versions[index] {
+		calls = append(calls, v.call)
+	}
+	return calls
+}
