@@ -38,19 +38,3 @@ func (d dots) Plot(c draw.Canvas, p *plot.Plot) {
 		c.Fill(path)
 	}
 }
-
-// discsOf returns the centres and radius of the discs in a path created by dots or
-// draw.CircleGlyph. For any other path, centres is nil.
-func discsOf(path vg.Path) (centres []vg.Point, radius vg.Length) {
-	if len(path) == 0 || len(path)%3 != 0 {
-		return nil, 0
-	}
-	radius = path[1].Radius
-	for ; len(path) > 0; path = path[3:] {
-		if arc := &path[1]; arc.Type != vg.ArcComp || arc.Angle != 2*math.Pi || arc.Radius != radius || path[2].Type != vg.CloseComp {
-			return nil, 0
-		}
-		centres = append(centres, path[1].Pos)
-	}
-	return centres, radius
-}

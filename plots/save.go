@@ -1,17 +1,14 @@
 package plots
 
 import (
-	"bytes"
 	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/google/renameio/v2/maybe"
-	"gonum.org/v1/plot/vg"
-	"gonum.org/v1/plot/vg/draw"
-	"gonum.org/v1/plot/vg/vgsvg"
+
+	"quorumlab/internal/canvas"
 )
 
 // Save writes the figure to a PNG, SVG or PDF file, choosing the format from the file extension.
@@ -45,14 +42,6 @@ func (f *Figure) Save(path string) error {
 	return nil
 }
 
-func (f *Figure) png() ([]byte, error) {
-	return encoded(f.render(func(width, height vg.Length) vg.CanvasWriterTo { return newPNG(width, height) }))
-}
-
-func (f *Figure) pdf() ([]byte, error) {
-	return encoded(f.render(func(width, height vg.Length) vg.CanvasWriterTo { return newPDF(width, height, f.Title) }))
-}
-
 // SVG renders the figure as SVG. The output is deterministic.
 func (f *Figure) SVG() ([]byte, error) { return f.svg() }
 
@@ -76,41 +65,8 @@ func (f *Figure) Inset() ([]byte, error) {
 	return inset.svg()
 }
 
-func (f *Figure) svg() ([]byte, error) {
-	data, err := encoded(f.render(func(width, height vg.Length) vg.CanvasWriterTo {
-		canvas := &svgCanvas{vgsvg.New(width, height), black}
-		page := draw.New(canvas)
-		fillRectangle(&page, white, 0, 0, width, height)
-		return canvas
-	}))
-	// Add Arial and Helvetica as fallback fonts, because they have the same metrics as Liberation
-	// Sans and browsers would otherwise use a serif font. The pattern cannot match user-supplied
-	// text, in which quotes are escaped.
-	return bytes.ReplaceAll(described(compacted(data), f.Description),
-		[]byte(`style="font-family:Liberation Sans;`),
-		[]byte(`style="font-family:Liberation Sans,Arial,Helvetica,sans-serif;`)), err
-}
+func (f *Figure) png() ([]byte, error) { return canvas.Encode(f.render(canvas.PNG)) }
 
-// described inserts a <desc> element as the first child of the SVG root, unless description is
-// empty.
-func described(svg []byte, description string) []byte {
-	root := bytes.Index(svg, []byte("<svg"))
-	if description == "" || root < 0 {
-		return svg
-	}
-	var w svgWriter
-	w.out.WriteString("\n<desc>")
-	for line := range strings.Lines(description) {
-		w.escape(clean(line))
-		w.out.WriteByte('\n')
-	}
-	w.out.WriteString("</desc>")
-	inside := root + bytes.IndexByte(svg[root:], '>') + 1
-	return slices.Concat(svg[:inside], w.out.Bytes(), svg[inside:])
-}
+func (f *Figure) pdf() ([]byte, error) { return canvas.Encode(f.render(canvas.PDF(f.Title))) }
 
-func encoded(canvas io.WriterTo) ([]byte, error) {
-	var buffer bytes.Buffer
-	_, err := canvas.WriteTo(&buffer)
-	return buffer.Bytes(), err
-}
+func (f *Figure) svg() ([]byte, error) { return canvas.Encode(f.render(canvas.SVG(f.Description))) }

@@ -3,10 +3,12 @@ package plots
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/stretchr/testify/assert"
 	"quorumlab/internal/testing/testflags"
 )
 
@@ -68,4 +70,13 @@ func TestSaveFailsWithoutTrace(t *testing.T) {
 		require.Equal(t, []string{"file", "folder.svg"}, listing(t, folder), name)
 	}
 	require.Equal(t, []string{"inner"}, listing(t, occupied))
+}
+
+// TestDotsAreFew bounds what a dot of a picture takes in its file.
+func TestDotsAreFew(t *testing.T) {
+	run := leaderCrash("Raft", 4000)
+	svg, err := LatencyOverTime(run).SVG()
+	require.NoError(t, err)
+	assert.Greater(t, strings.Count(string(svg), "h0"), 3000)
+	assert.Less(t, len(svg), 30*4000)
 }

@@ -19,7 +19,6 @@ const (
 	figureWidth = 10 * vg.Inch
 	insetWidth  = 6 * vg.Inch
 	margin      = 14 * point
-	dotsPerInch = 144
 
 	soloHeight    = 3.7 * vg.Inch // height of a figure's only panel
 	stackHeight   = 2.4 * vg.Inch // height of a panel in a vertical stack

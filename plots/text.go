@@ -4,28 +4,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"gonum.org/v1/plot/text"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
-)
 
-// clean replaces control characters and invalid UTF-8, which are not allowed in SVG, and trims
-// surrounding white space.
-func clean(s string) string {
-	s = strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) || r == '\u2028' || r == '\u2029' {
-			return ' '
-		}
-		if r == utf8.RuneError || r == '\uFFFE' || r == '\uFFFF' {
-			return '?'
-		}
-		return r
-	}, s)
-	return strings.TrimSpace(s)
-}
+	"quorumlab/internal/canvas"
+)
 
 // words splits s at the points where a line may be broken. A number is never separated from its
 // unit.
@@ -123,3 +109,5 @@ func thousands(n int) string {
 	}
 	return digits
 }
+
+func clean(s string) string { return canvas.Clean(s) }

@@ -1,9 +1,12 @@
-package plots
+package canvas
 
 import (
 	"bytes"
+	"encoding/xml"
 	"fmt"
 	"image/color"
+	"io"
+	"slices"
 	"strings"
 
 	"gonum.org/v1/plot/vg"
@@ -14,7 +17,40 @@ import (
 // a path of move commands, which compacted later turns into visible dots.
 type svgCanvas struct {
 	*vgsvg.Canvas
-	ink color.Color
+	ink         color.Color
+	description string
+}
+
+// WriteTo implements io.WriterTo.
+func (c *svgCanvas) WriteTo(w io.Writer) (int64, error) {
+	svg, err := Encode(c.Canvas)
+	if err != nil {
+		return 0, err
+	}
+	// Add Arial and Helvetica as fallback fonts, because they have the same metrics as Liberation
+	// Sans and browsers would otherwise use a serif font. The pattern cannot match user-supplied
+	// text, in which quotes are escaped.
+	n, err := w.Write(bytes.ReplaceAll(described(compacted(svg), c.description),
+		[]byte(`style="font-family:Liberation Sans;`),
+		[]byte(`style="font-family:Liberation Sans,Arial,Helvetica,sans-serif;`)))
+	return int64(n), err
+}
+
+// described inserts a <desc> element as the first child of the SVG root, unless description is
+// empty.
+func described(svg []byte, description string) []byte {
+	root := bytes.Index(svg, []byte("<svg"))
+	if description == "" || root < 0 {
+		return svg
+	}
+	element := bytes.NewBufferString("\n<desc>")
+	for line := range strings.Lines(description) {
+		_ = xml.EscapeText(element, []byte(Clean(line))) // writing to a buffer cannot fail
+		element.WriteByte('\n')
+	}
+	element.WriteString("</desc>")
+	inside := root + bytes.IndexByte(svg[root:], '>') + 1
+	return slices.Concat(svg[:inside], element.Bytes(), svg[inside:])
 }
 
 // SetColor implements vg.Canvas.

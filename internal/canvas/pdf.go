@@ -1,4 +1,4 @@
-package plots
+package canvas
 
 import (
 	"bytes"
@@ -34,7 +34,7 @@ func newPDF(width, height vg.Length, title string) *pdfCanvas {
 	document.SetCreationDate(epoch)
 	document.SetModificationDate(epoch)
 	document.SetCatalogSort(true)
-	document.SetTitle(strings.Map(basicPlane, clean(title)), true)
+	document.SetTitle(strings.Map(basicPlane, Clean(title)), true)
 	document.AddPage()
 	canvas := &pdfCanvas{document, width, height, make(map[string]bool)}
 	vg.Initialize(canvas)
@@ -71,7 +71,7 @@ func (c *pdfCanvas) SetLineDash(dashes []vg.Length, offset vg.Length) {
 
 func (c *pdfCanvas) SetColor(ink color.Color) {
 	if ink == nil {
-		ink = black
+		ink = color.Black
 	}
 	parts := color.NRGBAModel.Convert(ink).(color.NRGBA)
 	rgb := []vg.Length{vg.Length(parts.R) / 255, vg.Length(parts.G) / 255, vg.Length(parts.B) / 255}

@@ -1,8 +1,7 @@
-package plots
+package canvas
 
 import (
 	"image/color"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -11,6 +10,8 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 	"gonum.org/v1/plot/vg/vgsvg"
 )
+
+var blue = color.NRGBA{R: 0x00, G: 0x72, B: 0xB2, A: 0xFF}
 
 func TestCompacted(t *testing.T) {
 	const (
@@ -36,12 +37,12 @@ func TestCompacted(t *testing.T) {
 
 func TestDiscsInSVG(t *testing.T) {
 	file := func(drawn func(c *draw.Canvas)) string {
-		canvas := &svgCanvas{vgsvg.New(20, 20), black}
+		canvas := &svgCanvas{Canvas: vgsvg.New(20, 20), ink: color.Black}
 		page := draw.New(canvas)
 		drawn(&page)
-		svg, err := encoded(canvas)
+		svg, err := Encode(canvas)
 		require.NoError(t, err)
-		return string(compacted(svg))
+		return string(svg)
 	}
 	disc := func(ink color.Color) string {
 		return file(func(c *draw.Canvas) {
@@ -51,15 +52,6 @@ func TestDiscsInSVG(t *testing.T) {
 	}
 	assert.Contains(t, disc(blue), `<path d="M3,7h0" style="fill:none;stroke:#0072B2;stroke-width:2;stroke-linecap:round" />`)
 	assert.Contains(t, disc(color.NRGBA{A: 128}), `<path d="M4,7A1,1 `, "translucent discs must add up")
-	point := file(func(c *draw.Canvas) { c.StrokeLines(gridLine, []vg.Point{{X: 3, Y: 7}}) })
+	point := file(func(c *draw.Canvas) { c.StrokeLines(draw.LineStyle{Color: blue, Width: 1}, []vg.Point{{X: 3, Y: 7}}) })
 	assert.NotContains(t, point, "<path")
-}
-
-// TestDotsAreFew bounds what a dot of a picture takes in its file.
-func TestDotsAreFew(t *testing.T) {
-	run := leaderCrash("Raft", 4000)
-	svg, err := LatencyOverTime(run).SVG()
-	require.NoError(t, err)
-	assert.Greater(t, strings.Count(string(svg), "h0"), 3000)
-	assert.Less(t, len(svg), 30*4000)
 }

@@ -1,23 +1,28 @@
-package plots
+package canvas
 
 import (
 	"encoding/binary"
 	"image"
+	"image/color"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
-
-	"quorumlab/internal/testing/testflags"
 )
 
 // TestPalette: a PNG file has fewer colours than the picture, but each pixel keeps about its own.
 func TestPalette(t *testing.T) {
-	testflags.OnlySlow(t)
-	canvas := LatencyOverTime(leaderCrash("Raft", 300)).render(func(width, height vg.Length) vg.CanvasWriterTo { return newPNG(width, height) })
-	drawn := canvas.(*pngCanvas).img
+	// The smooth edges of overlapping discs mix their colours in many proportions.
+	canvas := newPNG(200, 100)
+	page := draw.New(canvas)
+	colours := []color.Color{blue, color.Black, color.NRGBA{R: 0xD5, G: 0x5E, A: 0xFF}}
+	for i := range 90 {
+		centre := vg.Point{X: vg.Length(i*37%200) + vg.Length(i)/91, Y: vg.Length(i * 53 % 100)}
+		page.DrawGlyph(draw.GlyphStyle{Color: colours[i%3], Radius: 7, Shape: draw.CircleGlyph{}}, centre)
+	}
+	drawn := canvas.img
 	inks, _ := scanColours(drawn.Pix)
 	require.Greater(t, len(inks), 500)
 	reduced := paletted(&image.RGBA{Pix: slices.Clone(drawn.Pix), Stride: drawn.Stride, Rect: drawn.Rect})
@@ -42,7 +47,7 @@ func TestDiscs(t *testing.T) {
 	for _, canvas := range []vg.CanvasSizer{ours, gonums.Canvas} {
 		page := draw.New(canvas)
 		for _, at := range []vg.Point{{X: 10.3, Y: 5.8}, {X: 12, Y: 7}, {X: 0.5, Y: 19}, {X: 29, Y: 0}} {
-			page.DrawGlyph(outcomeStyles[OK].mark, at)
+			page.DrawGlyph(draw.GlyphStyle{Color: blue, Radius: 2.4, Shape: draw.CircleGlyph{}}, at)
 		}
 	}
 	inks, _ := scanColours(ours.img.Pix)

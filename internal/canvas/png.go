@@ -1,4 +1,4 @@
-package plots
+package canvas
 
 import (
 	"bytes"
@@ -33,7 +33,7 @@ type pngCanvas struct {
 var pixelPool sync.Pool // holds *[]byte values
 
 func newPNG(width, height vg.Length) *pngCanvas {
-	pixels := func(length vg.Length) int { return int(math.Round(length.Dots(dotsPerInch))) }
+	pixels := func(length vg.Length) int { return int(math.Round(length.Dots(DotsPerInch))) }
 	size := image.Rect(0, 0, pixels(width), pixels(height))
 	var memory []byte
 	if old, ok := pixelPool.Get().(*[]byte); ok {
@@ -44,7 +44,7 @@ func newPNG(width, height vg.Length) *pngCanvas {
 	context := gg.NewContextForRGBA(img)
 	context.SetLineCapButt()
 	context.InvertY()
-	return &pngCanvas{vgimg.NewWith(vgimg.UseImageWithContext(img, context), vgimg.UseDPI(dotsPerInch)), img, context, black}
+	return &pngCanvas{vgimg.NewWith(vgimg.UseImageWithContext(img, context), vgimg.UseDPI(DotsPerInch)), img, context, color.Black}
 }
 
 // SetColor implements vg.Canvas.
@@ -65,13 +65,13 @@ func (c *pngCanvas) Fill(path vg.Path) {
 		c.Canvas.Fill(path)
 	}
 	for _, centre := range centres {
-		c.fillDisc(centre, radius.Dots(dotsPerInch))
+		c.fillDisc(centre, radius.Dots(DotsPerInch))
 	}
 }
 
 // fillDisc draws a disc, anti-aliasing its edge over one pixel.
 func (c *pngCanvas) fillDisc(centre vg.Point, radius float64) {
-	x, y := c.context.TransformPoint(centre.X.Dots(dotsPerInch), centre.Y.Dots(dotsPerInch))
+	x, y := c.context.TransformPoint(centre.X.Dots(DotsPerInch), centre.Y.Dots(DotsPerInch))
 	area := image.Rect(int(x-radius), int(y-radius), int(x+radius)+1, int(y+radius)+1).Intersect(c.img.Rect)
 	red, green, blue, alpha := c.ink.RGBA()
 	for row := area.Min.Y; row < area.Max.Y; row++ {
@@ -99,7 +99,7 @@ func blend(red, green, blue, alpha, pixel uint32) uint32 {
 // result, because fault shading covers large areas of mostly identical pixels.
 func (c *pngCanvas) fillRectangle(path vg.Path) {
 	corner := func(at vg.Point) image.Point {
-		x, y := c.context.TransformPoint(at.X.Dots(dotsPerInch), at.Y.Dots(dotsPerInch))
+		x, y := c.context.TransformPoint(at.X.Dots(DotsPerInch), at.Y.Dots(DotsPerInch))
 		return image.Pt(int(math.Round(x)), int(math.Round(y)))
 	}
 	area := image.Rectangle{Min: corner(path[0].Pos), Max: corner(path[2].Pos)}.Canon().Intersect(c.img.Rect)
@@ -129,13 +129,13 @@ func isRectangle(path vg.Path) bool {
 // FillString implements vg.Canvas. The embedded Canvas draws each glyph as a transformed image,
 // which is slow and blurs the text, so we draw unrotated, unscaled text directly.
 func (c *pngCanvas) FillString(f font.Face, at vg.Point, line string) {
-	x, y := at.X.Dots(dotsPerInch), at.Y.Dots(dotsPerInch)
+	x, y := at.X.Dots(DotsPerInch), at.Y.Dots(DotsPerInch)
 	left, baseline := c.context.TransformPoint(x, y)
 	if right, _ := c.context.TransformPoint(x+1, y); math.Abs(right-left-1) > 1e-6 {
 		c.Canvas.FillString(f, at, line)
 		return
 	}
-	face := f.FontFace(dotsPerInch)
+	face := f.FontFace(DotsPerInch)
 	defer face.Close()
 	pen := fixed.Point26_6{X: fixed.Int26_6(64 * left), Y: fixed.Int26_6(64 * baseline)}
 	(&imagefont.Drawer{Dst: c.img, Src: image.NewUniform(c.ink), Face: face, Dot: pen}).DrawString(line)
