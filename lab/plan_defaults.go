@@ -115,7 +115,6 @@ func (d *draft) removeLoad() {
 	d.Transfers = 0
 	d.Changes = Changes{}
 	d.Due = 0
-	d.firstLeader = 0
 	d.slowWorkLasts = false
 	if !d.replicatesQueue() {
 		d.Workload.Driver = nil
