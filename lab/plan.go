@@ -126,9 +126,9 @@ func newDraft(s Scenario, p Protocol, seed uint64) *draft {
 	d.applyEdits()
 	d.fillDefaults() // again, because an assignment may have cleared a field
 	d.resolveOptions()
-	// In interactive runs the user triggers the elections, and plain ballot numbers are easier to
-	// follow.
-	d.drawsTies = !d.interactive
+	// In interactive runs and scripts the user stages the elections, and consecutive ballots are
+	// easier to follow.
+	d.drawsTies = !d.interactive && d.purpose != forScript
 	d.resolveClients()
 	d.stretchTimes()
 	d.resolveFaults()
