@@ -15,6 +15,7 @@ import "embed"
 //go:embed host/[^.]*.go
 //go:embed internal/[^.]*.go
 //go:embed internal/blob/[^.]*.go
+//go:embed internal/canvas/[^.]*.go
 //go:embed internal/grading/README.md
 //go:embed internal/grading/[^.]*.go
 //go:embed internal/grading/cluster/[^.]*.go
@@ -44,6 +45,8 @@ import "embed"
 //go:embed internal/raftrules/[^.]*.go
 //go:embed internal/released/[^.]*.go
 //go:embed internal/released/api/[^.]*.go
+//go:embed internal/sequence/[^.]*.go
+//go:embed internal/sequence/slide/[^.]*.go
 //go:embed internal/server/[^.]*.go
 //go:embed internal/server/budget/[^.]*.go
 //go:embed internal/server/local/[^.]*.go
@@ -129,6 +132,7 @@ import "embed"
 //go:embed internal/tools/seeded/added/testing.go.txt
 //go:embed internal/wal/[^.]*.go
 //go:embed internal/worlds/README.md
+//go:embed internal/worlds/causal/[^.]*.go
 //go:embed internal/worlds/cloud/[^.]*.go
 //go:embed internal/worlds/describe/[^.]*.go
 //go:embed internal/worlds/fakedisk/[^.]*.go

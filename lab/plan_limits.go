@@ -49,7 +49,7 @@ func (d *draft) validate() error {
 
 // validateSigns returns an error if a count or duration in the scenario is negative.
 func (s *Scenario) validateSigns() error {
-	for _, field := range []string{"Servers", "Spares", "Duration", "Settle", "Timeout", "Due", "Transfers"} {
+	for _, field := range []string{"Servers", "Spares", "Duration", "Settle", "Timeout", "Due", "Transfers", "DiagramFrom"} {
 		if value := reflect.ValueOf(s).Elem().FieldByName(field); value.Int() < 0 {
 			return fmt.Errorf("%s: %v is negative; want a positive value, or 0 for the default", strings.ToLower(field), value)
 		}

@@ -20,6 +20,11 @@ type Scenario struct {
 	Title string // one-line description of the scenario
 	Story string // explanation for students of what to watch for
 
+	// DiagramFrom selects the episode that the sequence diagram shows: the first failover that
+	// completes after this time or, if there is none, the first write after it. A failing run shows
+	// its violation instead.
+	DiagramFrom time.Duration
+
 	Servers int // initial number of servers; if zero, it defaults to 3
 	Spares  int // number of extra servers that can join through a membership change
 	// World configures the simulated network, disks and CPUs. World.Seed is ignored, because each

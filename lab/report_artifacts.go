@@ -61,6 +61,7 @@ func (r *Result) WriteArtifactsOf(dir string, w Window) ([]string, error) {
 	files := []Artifact{{"history.jsonl", r.writeHistory}, {"schedule.json", r.writeSchedule}}
 	if draw != nil {
 		files = append(files, draw(r, w)...)
+		files = append(files, sequenceDiagram(r)...)
 	} else {
 		files = append(files, Artifact{"no-report.txt", func(path string) error {
 			return maybe.WriteFile(path, []byte(errNoDrawing.Error()+"\n"), 0o644)

@@ -202,3 +202,10 @@ func (r *replayed) Affected(f sim.Fault) (machines []node.ID, links [][2]node.ID
 	}
 	return nil, links
 }
+
+// TimerSet passes the cause of a timer on to a watcher that records causes.
+func (r *replayed) TimerSet(id node.ID, timer node.Timer, after time.Duration) {
+	if history, ok := r.watcher.(*historyWatcher); ok {
+		history.TimerSet(id, timer, after)
+	}
+}

@@ -16,17 +16,25 @@ var drawTogether func(runs []*Result) []Artifact
 // DrawTogetherWith is [DrawWith] for the figure in which [Test] shows one seed on all its protocols.
 func DrawTogetherWith(f func(runs []*Result) []Artifact) { drawTogether = f }
 
-// writeJointFigure draws the runs that the protocols of a test have made of one seed. It logs the path of the PNG file.
-func writeJointFigure(t *testing.T, runs []*Result) {
+
+// writeJointFigures writes the figures that show one seed on all protocols of a test: the sequence
+// diagram and the latency plot.
+func writeJointFigures(t *testing.T, runs []*Result) {
 	t.Helper()
 	if drawTogether == nil || len(runs) == 0 {
 		return
 	}
-	files := drawTogether(runs)
+	writeJointFigure(t, runs[0], "Sequence diagram", sequenceDiagram(runs...))
+	writeJointFigure(t, runs[0], "Latency plot", drawTogether(runs))
+}
+
+// writeJointFigure writes the files of one figure, and logs the paths of its PNG files.
+func writeJointFigure(t *testing.T, first *Result, name string, files []Artifact) {
+	t.Helper()
 	if len(files) == 0 {
 		return
 	}
-	prefix := runs[0].artifactPrefix() + "-"
+	prefix := first.artifactPrefix() + "-"
 	dir := outfile.FolderWithout(testflags.ArtifactDir(t), prefix+files[0].Name)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		t.Fatal(err)
@@ -37,7 +45,21 @@ func writeJointFigure(t *testing.T, runs []*Result) {
 			t.Fatal(err)
 		}
 		if strings.HasSuffix(path, ".png") {
-			t.Logf("The figure of seed %d: %s", runs[0].Seed, path)
+			t.Logf("%s of seed %d: %s", name, first.Seed, path)
 		}
+	}
+}
+
+// writeScriptDiagram writes the sequence diagram of a script's first seed on all its protocols.
+func writeScriptDiagram(t *testing.T, all []scriptEvidence, seed uint64) {
+	t.Helper()
+	var runs []*Result
+	for i := range all {
+		if r := all[i].drawn; r != nil && r.Seed == seed {
+			runs = append(runs, r)
+		}
+	}
+	if len(runs) > 0 && !t.Failed() {
+		writeJointFigure(t, runs[0], "Sequence diagram", sequenceDiagram(runs...))
 	}
 }

@@ -21,6 +21,8 @@ type scriptEvidence struct {
 	// mustRespond means that the final reads failed although no fault was left. The script's own requests
 	// are different: Put and Get fail the test at once, and TryPut and TryGet may expect no answer.
 	mustRespond bool
+	// drawn is the first run that passed, if the -artifacts flag is set.
+	drawn *Result
 }
 
 // add adds a run without a violation.
@@ -219,4 +221,13 @@ func keyOf(command []byte) string {
 		return ""
 	}
 	return string(arguments[n:][:length])
+}
+
+// offerForDiagram keeps r for the sequence diagram if it has the lowest seed so far.
+func (e *scriptEvidence) offerForDiagram(r *Result) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.drawn == nil || r.Seed < e.drawn.Seed {
+		e.drawn = r
+	}
 }

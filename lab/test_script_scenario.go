@@ -80,6 +80,7 @@ func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Scrip
 	t.Cleanup(func() { // the subtests may be parallel
 		t.Helper()
 		judgeScripts(t, all)
+		writeScriptDiagram(t, all, seeds[0])
 	})
 }
 

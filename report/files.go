@@ -13,6 +13,7 @@ var fileKinds = []struct{ name, content string }{
 	{"violation", "The conflicting operations"},
 	{"replay", "The failing run, for the replay and shrink commands"},
 	{"events", "The last events before the violation"},
+	{"sequence", "Sequence diagram of the violation, the first failover or one write"},
 	{"latency", "Latency of each operation over time, with faults"},
 	{"distribution", "Latency by percentile"},
 	{"throughput", "Operations per second"},

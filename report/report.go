@@ -8,12 +8,15 @@ import (
 	"quorumlab/internal/text/shell"
 	"quorumlab/lab"
 
+	"quorumlab/internal/sequence"
+	"quorumlab/internal/sequence/slide"
 	"quorumlab/linearizability"
 	"quorumlab/plots"
 )
 
 func init() {
 	lab.DrawWith(func(r *lab.Result, w lab.Window) []lab.Artifact { return runRenderer{r}.artifacts(w) })
+	sequence.Render = slide.Render
 	lab.DrawSweepsWith(sweepArtifacts)
 	lab.DrawTogetherWith(comparisonArtifacts)
 	lab.DrawViolationsWith(func(r *lab.Result) ([]byte, error) {

@@ -1,0 +1,167 @@
+package sequence
+
+import (
+	"slices"
+	"strings"
+
+	"quorumlab/internal/text/wrap"
+	"quorumlab/node"
+)
+
+// variant is a label and the arrows that share it.
+type variant struct {
+	node.DiagramLabel
+	arrows []*Arrow
+}
+
+func variantsOf(arrows []*Arrow) (variants []variant) {
+	for _, a := range arrows {
+		i := slices.IndexFunc(variants, func(v variant) bool { return v.DiagramLabel == a.Label })
+		if i < 0 {
+			i = len(variants)
+			variants = append(variants, variant{DiagramLabel: a.Label})
+		}
+		variants[i].arrows = append(variants[i].arrows, a)
+	}
+	return variants
+}
+
+func (r *run) names(ids []node.ID) string {
+	var names []string
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
+		names = append(names, r.Hosts.Of(id))
+	}
+	return strings.Join(names, ", ")
+}
+
+func (r *run) senders(arrows []*Arrow) string {
+	var ids []node.ID
+	for _, a := range arrows {
+		ids = append(ids, a.From)
+	}
+	return r.names(ids)
+}
+
+func (r *run) receivers(arrows []*Arrow) string {
+	var ids []node.ID
+	for _, a := range arrows {
+		ids = append(ids, a.To)
+	}
+	return r.names(ids)
+}
+
+// labelColumn describes the requests above the lifelines, and the responses below them.
+func (b *builder) labelColumn(c *Column) {
+	c.Top = b.requestLines(variantsOf(c.Requests))
+	c.Bottom = b.responseLines(variantsOf(c.Responses))
+	if a := c.Requests[0]; a.Sent == nil {
+		when := "sent earlier"
+		if b.isDuplicate(a.message) {
+			when = "duplicate"
+		}
+		c.Bottom = append(c.Bottom, Line{Plain: "(" + when + " by " + b.Hosts.Of(a.From) + ")"})
+	}
+	for _, a := range slices.Concat(c.Requests, c.Responses) {
+		if a.Label.Notation != "" && !slices.Contains(b.panel.Notation, a.Label.Notation) {
+			b.panel.Notation = append(b.panel.Notation, a.Label.Notation)
+		}
+	}
+}
+
+func bracketed(payload string) string {
+	if payload == "" {
+		return ""
+	}
+	return "[" + payload + "]"
+}
+
+// joinWords joins the words that are not empty with spaces.
+func joinWords(words ...string) string {
+	return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
+}
+
+func (r *run) requestLines(variants []variant) []Line {
+	first := variants[0]
+	lines := []Line{{Bold: first.Name, Rejection: first.arrows[0].Rejection}}
+	if len(variants) == 1 {
+		for _, text := range []string{first.Fields, bracketed(first.Payload)} {
+			if text != "" {
+				lines = append(lines, Line{Plain: text})
+			}
+		}
+		return lines
+	}
+	// The fields that both variants share follow the name, and the others get one line per variant.
+	second := variants[1]
+	fields := func(v, other variant, shared bool) string {
+		return strings.Join(slices.DeleteFunc(strings.Split(v.Fields, ", "), func(field string) bool {
+			return slices.Contains(strings.Split(other.Fields, ", "), field) != shared
+		}), ", ")
+	}
+	lines[0].Plain = fields(first, second, true)
+	for i, v := range variants {
+		who := r.senders(v.arrows)
+		if r.senders(first.arrows) == r.senders(second.arrows) {
+			who = "to " + r.receivers(v.arrows)
+		}
+		lines = append(lines, Line{Plain: joinWords(who+":", fields(v, variants[1-i], false), bracketed(v.Payload))})
+	}
+	return lines
+}
+
+func (e *Episode) responseLines(variants []variant) (lines []Line) {
+	const maxLines, maxJoinedLength = 3, 22
+	if len(variants) == 1 {
+		v := variants[0]
+		name := Line{Bold: v.Name, Rejection: v.arrows[0].Rejection}
+		switch {
+		case v.Payload != "" && len(v.Name)+len(v.Fields) > maxJoinedLength:
+			return []Line{name, {Plain: v.Fields}, {Plain: v.Payload}}
+		case v.Payload != "":
+			name.Plain = v.Fields
+			return []Line{name, {Plain: v.Payload}}
+		case v.Fields != "":
+			return []Line{name, {Plain: v.Fields}}
+		}
+		return []Line{name}
+	}
+	if len(variants) > maxLines || e.detail == Minimal {
+		variants = mergeByName(variants)
+	}
+	for _, v := range variants {
+		detail := v.Fields
+		if v.Payload != "" {
+			detail = v.Payload
+		}
+		lines = append(lines, Line{v.Name, joinWords("("+e.senders(v.arrows)+")", detail), v.arrows[0].Rejection})
+	}
+	return lines
+}
+
+// mergeByName merges the variants that have the same name, and drops their other fields.
+func mergeByName(variants []variant) (merged []variant) {
+	for _, v := range variants {
+		i := slices.IndexFunc(merged, func(other variant) bool { return other.Name == v.Name })
+		if i < 0 {
+			i = len(merged)
+			merged = append(merged, variant{DiagramLabel: node.DiagramLabel{Name: v.Name}})
+		}
+		merged[i].arrows = append(merged[i].arrows, v.arrows...)
+	}
+	return merged
+}
+
+// wrapLabel returns a bold heading above at most two lines of text.
+func wrapLabel(heading, text string) []Line {
+	const width = 16
+	lines := []Line{{Bold: heading}}
+	if text == "" {
+		return lines
+	}
+	wrapped := wrap.Lines(text, max(width, len(text)/2+4))
+	lines = append(lines, Line{Plain: wrapped[0]})
+	if len(wrapped) > 1 {
+		lines = append(lines, Line{Plain: strings.Join(wrapped[1:], " ")})
+	}
+	return lines
+}

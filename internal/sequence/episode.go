@@ -1,0 +1,209 @@
+package sequence
+
+import (
+	"slices"
+	"time"
+
+	"quorumlab/internal/worlds/causal"
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// Detail specifies how much of an episode is selected. Each level omits more than the one before.
+type Detail int
+
+const (
+	Everything   Detail = iota
+	WithoutWrite        // omit the client's write before or after a failover
+	Condensed           // also collapse repeated rounds, keeping the first as an example
+	Minimal             // also collapse that example
+)
+
+// Episode is the part of a run that a diagram shows.
+type Episode struct {
+	Subject string // what happens, such as "Leader crash"
+	Servers int    // number of members at the start of the episode
+
+	// Elapsed and Outcome summarise the episode, as in "205 ms" and "to elect". Both may be empty.
+	Elapsed, Outcome string
+
+	*run
+	detail     Detail
+	start, end position
+	chosen     map[*message]priority
+	responses  map[*message]*message // maps a chosen response to the request that it is drawn with
+	marks      map[causal.Index]Mark
+	skips      []skip
+	faults     []int  // indexes of the FaultBegan incidents to show
+	focus      uint64 // log index that the logs must include, or zero
+
+	// labels replaces the labels of some messages, such as a reply whose result is known.
+	labels map[*message]node.DiagramLabel
+}
+
+// position orders the events of a run. Each call has three successive positions: one for the
+// incidents that precede it, one for the call itself, and one for the messages that it sends.
+type position int
+
+func positionBefore(call causal.Index) position { return position(3 * call) }
+func positionOf(call causal.Index) position     { return position(3*call + 1) }
+func positionAfter(call causal.Index) position  { return position(3*call + 2) }
+
+// nextCall returns the first call at or after p.
+func (p position) nextCall() causal.Index { return causal.Index((p + 1) / 3) }
+
+// priority is the reason for showing a message.
+type priority int
+
+const (
+	optional priority = iota + 1 // completes a round; omitted if it arrives much later
+	causing                      // is on a causal chain; omitted only if its round is collapsed
+	quorum                       // helped to elect a leader or commit an entry; never omitted
+)
+
+// skip is a range of events that a single column summarises.
+type skip struct {
+	start, end position
+	lines      []string // such as "3 failed" and "elections"
+}
+
+// Selector selects the episode of one run at each level of detail.
+type Selector struct {
+	run  *run
+	from time.Duration
+}
+
+// NewSelector returns a selector for the violation in a run. If the run passed, the selector
+// chooses the first failover after from, or else the first write.
+func NewSelector(source *Run, from time.Duration) Selector { return Selector{newRun(source), from} }
+
+// Episode returns the episode at the given level of detail, or nil if there is nothing to show.
+func (s Selector) Episode(detail Detail) *Episode {
+	selections := []func(*Episode, time.Duration) bool{
+		(*Episode).selectViolation,
+		(*Episode).selectFailover,
+		(*Episode).selectWrite,
+		(*Episode).selectFirstElection,
+	}
+	for _, selects := range selections {
+		e := &Episode{
+			run:       s.run,
+			detail:    detail,
+			start:     positionAfter(s.run.lastCall()),
+			chosen:    make(map[*message]priority),
+			responses: make(map[*message]*message),
+			marks:     make(map[causal.Index]Mark),
+			labels:    make(map[*message]node.DiagramLabel),
+		}
+		if len(s.run.Calls) > 0 && selects(e, s.from) {
+			e.Servers = e.countMembers()
+			return e
+		}
+	}
+	return nil
+}
+
+// include extends the episode to contain a position.
+func (e *Episode) include(p position) {
+	e.start = min(e.start, p)
+	e.end = max(e.end, p)
+}
+
+// includeSend extends the episode to contain the call that sent m.
+func (e *Episode) includeSend(m *message) {
+	e.include(positionOf(m.Cause))
+	e.include(positionAfter(m.Cause))
+}
+
+func (e *Episode) mark(call causal.Index, mark Mark) {
+	e.marks[call] = mark
+	e.include(positionOf(call))
+}
+
+// choose adds a message to the episode. Messages that are not optional extend the episode.
+func (e *Episode) choose(m *message, p priority) {
+	if m == nil || m.From == m.To || p == optional && m.Reason == sim.MachineDown {
+		return
+	}
+	e.chosen[m] = max(e.chosen[m], p)
+	if request := e.requestOf(m); request != nil && e.responses[m] == nil {
+		e.responses[m] = request
+	}
+	if p == optional {
+		return
+	}
+	e.includeSend(m)
+	if m.delivered() {
+		e.include(positionOf(m.received))
+	}
+}
+
+// chooseRound adds a message, the rest of the broadcast that it belongs to or responds to, and the
+// responses to that broadcast.
+func (e *Episode) chooseRound(m *message, p priority) {
+	e.choose(m, p)
+	if request := e.responses[m]; request != nil {
+		e.choose(request, p)
+		m = request
+	}
+	for _, sibling := range e.sentIn(m.Cause, m.Cause) {
+		if sibling.id == m.id || sibling.Name == m.Name && sibling.To != m.To && m.Request == 0 && causal.IsServer(sibling.To) {
+			e.choose(sibling, optional)
+			e.choose(e.responseTo(sibling), optional)
+		}
+	}
+}
+
+// chain returns the messages that led to a call and were sent in the call since or later, oldest
+// first. The chain starts at a timeout, a boot or a client's request.
+func (e *Episode) chain(call, since causal.Index) []*message {
+	var chain []*message
+	for m := e.trigger(call); m != nil && m.Cause >= since; m = e.trigger(m.Cause) {
+		chain = append(chain, m)
+		if request := e.requestOf(m); request != nil && request.Cause >= since {
+			chain = append(chain, request)
+			m = request
+		}
+		if m.Request != 0 && !causal.IsServer(m.From) {
+			break
+		}
+	}
+	slices.Reverse(chain)
+	return chain
+}
+
+// chooseChain adds the rounds of a causal chain. If the chain is long, as it is during log repair
+// or a snapshot transfer, the rounds in the middle are collapsed.
+func (e *Episode) chooseChain(chain []*message) {
+	rounds := slices.DeleteFunc(slices.Clone(chain), func(m *message) bool { return e.requestOf(m) != nil })
+	keep := 3 // at each end
+	switch e.detail {
+	case Condensed:
+		keep = 2
+	case Minimal:
+		keep = 1
+	}
+	if omitted := len(rounds) - 2*keep; omitted >= min(keep, 2) {
+		first, next := rounds[keep], rounds[len(rounds)-keep]
+		e.skip(first.Cause, next.Cause, omitted, "more", "round")
+		chain = slices.Concat(chain[:slices.Index(chain, first)], chain[slices.Index(chain, next):])
+	}
+	for _, m := range chain {
+		e.chooseRound(m, causing)
+	}
+}
+
+// countMembers returns the size of the cluster at the start of the episode.
+func (e *Episode) countMembers() int {
+	newest := node.Status{}
+	for id := range e.serverIDs() {
+		status := e.StatusAfter(e.LastCallBefore(id, e.start.nextCall()))
+		if len(status.Members) > 0 && (newest.Members == nil || status.Committed > newest.Committed) {
+			newest = status
+		}
+	}
+	if newest.Members == nil {
+		return len(e.History.Servers)
+	}
+	return len(newest.Members)
+}

@@ -1,0 +1,234 @@
+package sequence
+
+import (
+	"slices"
+	"time"
+
+	"quorumlab/internal/worlds/causal"
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// selectFailover selects the first change of leader that completes at or after from.
+func (e *Episode) selectFailover(from time.Duration) bool {
+	for i := 1; i < len(e.elections); i++ {
+		elected := e.elections[i]
+		// Early elections in which no leader did any work are part of the cluster's start.
+		if e.Calls[elected].At < from || e.isStartup(i) {
+			continue
+		}
+		lost := e.chooseLoss(e.elections[i-1], elected)
+		e.chooseElections(lost.position.nextCall(), elected)
+		e.chooseRecovery(elected, e.lastCall())
+		if e.detail == Everything && !e.chooseInterruptedWrite(e.elections[i-1], lost, elected) {
+			e.chooseNextWrite(elected)
+		}
+		e.Subject = lost.subject
+		e.Elapsed, e.Outcome = formatDuration(e.Calls[elected].At-lost.at), "to elect"
+		return true
+	}
+	return false
+}
+
+// isStartup reports whether the election with the given number replaced a leader that had neither
+// committed anything nor suffered a fault.
+func (r *run) isStartup(number int) bool {
+	tenure := r.tenure(r.elections[number-1])
+	last := tenure[len(tenure)-1]
+	status := r.StatusAfter(last)
+	faulty := len(r.Incidents) > 0 && r.Incidents[0].Next <= r.elections[number]
+	return !faulty && status.Committed == 0 && len(r.Operations) > 0 && r.Operations[0].Ended > r.Calls[last].At
+}
+
+// selectFirstElection selects the election of the first leader. It is the last resort, for runs in
+// which no operation completes.
+func (e *Episode) selectFirstElection(from time.Duration) bool {
+	i := slices.IndexFunc(e.elections, func(call causal.Index) bool { return e.Calls[call].At >= from })
+	if i < 0 {
+		return false
+	}
+	e.chooseElections(0, e.elections[i])
+	e.chooseRecovery(e.elections[i], e.lastCall())
+	e.Subject = "First election"
+	return true
+}
+
+// loss is the event with which a cluster lost its leader.
+type loss struct {
+	position position
+	at       time.Duration
+	subject  string
+}
+
+// chooseLoss finds out why the leader that was elected in the call previous had to be replaced by
+// the call until, and adds that event.
+func (e *Episode) chooseLoss(previous, until causal.Index) loss {
+	leader := e.machineOf(previous)
+	// The leader was still working when it last committed an entry or was acknowledged.
+	working := previous
+	for _, call := range e.tenure(previous) {
+		if call < until && e.StatusAfter(call).Committed > e.StatusBefore(call).Committed {
+			working = call
+		}
+	}
+	lost, found := e.findIncident(leader, previous, until)
+	if !found {
+		lost = e.findSilence(leader, working, until)
+	}
+	e.include(lost.position)
+	// If the old leader is still running, its first lost broadcast shows why the others time out.
+	if e.detail < Minimal {
+		e.chooseLostBroadcast(leader, lost.position.nextCall(), until)
+	}
+	return lost
+}
+
+// findIncident returns the crash, pause or partition that disabled a leader between two calls. An
+// incident from which the leader recovered does not qualify.
+func (e *Episode) findIncident(leader node.ID, previous, until causal.Index) (lost loss, found bool) {
+	campaign := until
+	if elections := e.electionsIn(previous+1, until); len(elections) > 0 {
+		campaign = elections[len(elections)-1].first
+	}
+	for _, incident := range e.Incidents {
+		if incident.Next <= previous || incident.Next > until {
+			continue
+		}
+		subject := ""
+		switch {
+		case incident.Machine == leader && incident.Kind == causal.Crashed:
+			subject = "Leader crash"
+		case incident.Machine == leader && incident.Kind == causal.Paused:
+			subject = "Leader pause"
+		case incident.Kind == causal.LinksChanged && touches(incident.Cut, leader):
+			subject = "Network partition"
+		}
+		recovered := found && e.ledAgain(leader, lost.position.nextCall(), min(incident.Next, campaign))
+		if subject != "" && (!found || recovered) && e.leadsAfter(e.LastCallBefore(leader, incident.Next)) {
+			lost, found = loss{positionBefore(incident.Next), incident.At, subject}, true
+		}
+	}
+	return lost, found && !e.ledAgain(leader, lost.position.nextCall(), campaign)
+}
+
+func touches(cut []causal.Link, id node.ID) bool {
+	return slices.ContainsFunc(cut, func(l causal.Link) bool { return l.From == id || l.To == id })
+}
+
+// ledAgain reports whether a leader exchanged messages with every other running server between two
+// calls, which means that the earlier incident was over.
+func (r *run) ledAgain(leader node.ID, first, last causal.Index) bool {
+	reached := make(map[node.ID]bool)
+	for _, m := range r.sentIn(first, last) {
+		switch {
+		case !m.betweenServers() || m.From == m.To:
+		case m.From == leader && r.leadsAfter(m.Cause) && m.Reason != sim.MachineDown && !reached[m.To]:
+			reached[m.To] = false
+		case m.To == leader && m.deliveredBy(last) && r.leadsAfter(m.received):
+			if request := r.requestOf(m); request != nil && request.Cause >= first {
+				reached[m.From] = true
+			}
+		}
+	}
+	for _, ok := range reached {
+		if !ok {
+			return false
+		}
+	}
+	return len(reached) > 0
+}
+
+// findSilence locates the loss of a leader that was not crashed, paused or partitioned. It returns
+// the last fault that began shortly before the first election, or else the leader's last message
+// to the first candidate.
+func (e *Episode) findSilence(leader node.ID, working, until causal.Index) loss {
+	campaign := until
+	if elections := e.electionsIn(working+1, until); len(elections) > 0 {
+		campaign = elections[0].first
+	}
+	heard := campaign
+	for _, m := range e.sentIn(working, campaign) {
+		if m.From == leader && m.To == e.machineOf(campaign) && m.deliveredBy(campaign) {
+			heard = m.received
+		}
+	}
+	if chain := e.chain(until, working); len(chain) > 0 && e.leadsAfter(chain[0].Cause) {
+		heard = min(heard, chain[0].Cause)
+	}
+	lost := loss{positionOf(heard), e.Calls[heard].At, "Leader change"}
+	for i, incident := range slices.Backward(e.Incidents) {
+		if incident.Kind != causal.FaultBegan || incident.Next > campaign || !isNotable(incident.Fault) {
+			continue
+		}
+		// A fault that began much earlier would dominate the elapsed time without explaining it.
+		if lost.at-incident.At <= max(e.Calls[until].At-lost.at, 100*time.Millisecond) {
+			e.faults = append(e.faults, i)
+			lost.position, lost.at = min(lost.position, positionBefore(incident.Next)), min(lost.at, incident.At)
+		}
+		if sim.TraitsOf(incident.Fault).Successor != "" && len(e.faults) > 0 {
+			lost.subject = "Leadership transfer"
+		}
+		break
+	}
+	return lost
+}
+
+// isNotable reports whether a fault needs a column, because its effect is not drawn as a crash, a
+// pause or a partition.
+func isNotable(f sim.Fault) bool {
+	t := sim.TraitsOf(f)
+	return (t.Stops == "" || t.Wipes) && !t.Pauses && t.Cuts == "" && !t.AroundLeader && !t.Triggered && !t.Marker &&
+		t.Heals == "" && t.Repairs == ""
+}
+
+// chooseLostBroadcast adds the first broadcast in which the network lost a message from leader.
+func (e *Episode) chooseLostBroadcast(leader node.ID, first, last causal.Index) {
+	for _, m := range e.sentIn(first, last) {
+		if !m.betweenServers() {
+			continue
+		}
+		if e.campaigns(m) {
+			return
+		}
+		involved := m.From == leader || m.To == leader
+		if involved && m.Dropped && m.Reason != sim.MachineDown {
+			e.chooseRound(m, causing)
+			return
+		}
+	}
+}
+
+// chooseInterruptedWrite adds the last write that the old leader logged but did not commit. It
+// reports whether there is such a write.
+func (e *Episode) chooseInterruptedWrite(previous causal.Index, lost loss, elected causal.Index) bool {
+	leader := e.machineOf(previous)
+	last := e.LastCallBefore(leader, lost.position.nextCall())
+	status := e.StatusAfter(last)
+	command := e.Entry(last, status.Last).Command
+	if status.Last <= status.Committed || command == "" {
+		return false
+	}
+	for _, m := range slices.Backward(e.sentIn(previous, last)) {
+		if request, ok := m.body.(rsm.Request); ok && m.To == leader && m.deliveredBy(last) && string(request.Command) == command {
+			e.choose(m, causing)
+			e.chooseProposal(m, min(elected, e.FirstCallAt(lost.at+1)))
+			return true
+		}
+	}
+	return false
+}
+
+// chooseNextWrite adds the first write that a new leader commits for a client.
+func (e *Episode) chooseNextWrite(elected causal.Index) {
+	var first Operation
+	for _, o := range e.Operations {
+		if o.Write && o.Completed && o.Ended > e.Calls[elected].At && (!first.Completed || o.Ended < first.Ended) {
+			first = o
+		}
+	}
+	tenure := e.tenure(elected)
+	if reply := e.replyTo(first); reply != nil && slices.Contains(tenure, reply.Cause) {
+		e.chooseService(max(e.start.nextCall(), e.FirstCallAt(first.Called)), reply)
+	}
+}

@@ -1,0 +1,182 @@
+package sequence
+
+import (
+	"slices"
+	"strings"
+
+	"quorumlab/internal/worlds/causal"
+	"quorumlab/node"
+)
+
+// maxFaultsInSkip is the number of incidents that are still drawn within collapsed rounds.
+const maxFaultsInSkip = 2
+
+func (b *builder) addIncident(s step) {
+	incident := s.incident
+	if incident.Machine != 0 && !b.involves(incident.Machine) {
+		return
+	}
+	var c *Column
+	if b.isCrowdedOut(s.position) {
+		c = b.lastColumn()
+		if c != nil && c.Kind == WaitColumn {
+			c.Bottom = []Line{{Plain: "with further"}, {Plain: "faults"}}
+		}
+	} else {
+		c = b.incidentColumn(s)
+	}
+	switch incident.Kind {
+	case causal.FaultBegan:
+	case causal.LinksChanged:
+		for id := range b.serverIDs() {
+			b.addIncidentPoint(id, s, c)
+		}
+	default:
+		point := b.addIncidentPoint(incident.Machine, s, c)
+		if !b.isCrowdedOut(s.position) {
+			point.Mark = map[causal.IncidentKind]Mark{causal.Crashed: Crash, causal.Restarted: Restart}[incident.Kind]
+		}
+	}
+}
+
+func (b *builder) addIncidentPoint(id node.ID, s step, c *Column) *Point {
+	point := b.addPoint(id, causal.None, s.position, s.at)
+	point.Column = c
+	point.After = b.conditionAfter(id, s.incident)
+	return point
+}
+
+// isCrowdedOut reports whether an incident lies within collapsed rounds that contain too many
+// incidents to draw.
+func (e *Episode) isCrowdedOut(p position) bool {
+	for _, s := range e.skips {
+		count := 0
+		for _, incident := range e.Incidents {
+			if at := positionBefore(incident.Next); s.start <= at && at < s.end && incident.Kind != causal.FaultBegan {
+				count++
+			}
+		}
+		if s.start <= p && p < s.end && count > maxFaultsInSkip {
+			return true
+		}
+	}
+	return false
+}
+
+// incidentColumn returns the column of an incident. Simultaneous incidents of one kind share it.
+func (b *builder) incidentColumn(s step) *Column {
+	kind, lines := b.describeIncident(s.incident)
+	last := b.lastColumn()
+	if last != nil && last.Kind == kind && s.at == b.latest && len(last.Top) > 0 && last.Top[0] == lines[0] {
+		last.Top = lines
+		return last
+	}
+	c := b.addColumn(kind, s.position, s.at, false)
+	c.Top = lines
+	c.ClusterWide = s.incident.Machine == 0
+	return c
+}
+
+func (r *run) describeIncident(incident *causal.Incident) (ColumnKind, []Line) {
+	switch incident.Kind {
+	case causal.Crashed:
+		return FaultColumn, []Line{{Bold: "Crash"}}
+	case causal.Restarted:
+		return RepairColumn, []Line{{Bold: "Restart"}}
+	case causal.Paused:
+		return FaultColumn, []Line{{Bold: "Pause"}}
+	case causal.Resumed:
+		return RepairColumn, []Line{{Bold: "Resume"}}
+	case causal.FaultBegan:
+		return FaultColumn, wrapLabel("Fault", r.Hosts.Replace(incident.Fault.Label()))
+	}
+	if len(incident.Cut) == 0 {
+		return RepairColumn, []Line{{Bold: "Partition"}, {Bold: "heals"}}
+	}
+	return FaultColumn, append([]Line{{Bold: "Partition"}}, r.describeCut(incident.Cut)...)
+}
+
+// addStandingPartition adds a column for a partition that began before the episode.
+func (b *builder) addStandingPartition() {
+	cut := b.cutBefore(b.start)
+	changesAtOnce := slices.ContainsFunc(b.Incidents, func(incident causal.Incident) bool {
+		return incident.Kind == causal.LinksChanged && positionBefore(incident.Next) == b.start
+	})
+	if len(cut) > 0 && !changesAtOnce {
+		lines := append([]Line{{Bold: "Partitioned"}}, b.describeCut(cut)...)
+		b.panel.Columns = append(b.panel.Columns, &Column{Kind: FaultColumn, Top: lines, position: b.start})
+	}
+}
+
+// cutBefore returns the links that are cut just before a position.
+func (r *run) cutBefore(p position) (cut []causal.Link) {
+	for _, incident := range r.Incidents {
+		if incident.Kind == causal.LinksChanged && positionBefore(incident.Next) < p {
+			cut = incident.Cut
+		}
+	}
+	return cut
+}
+
+// describeCut names the cut links in at most two lines.
+func (r *run) describeCut(cut []causal.Link) []Line {
+	// Senders that cannot reach the same set of receivers form a group.
+	type group struct{ from, to []node.ID }
+	var groups []group
+	for id := range r.serverIDs() {
+		var to []node.ID
+		for _, link := range cut {
+			if link.From == id {
+				to = append(to, link.To)
+			}
+		}
+		i := slices.IndexFunc(groups, func(g group) bool { return slices.Equal(g.to, to) })
+		if i >= 0 {
+			groups[i].from = append(groups[i].from, id)
+		} else if to != nil {
+			groups = append(groups, group{[]node.ID{id}, to})
+		}
+	}
+	if len(groups) == 1 {
+		return []Line{{Plain: "one way: " + r.names(groups[0].from)}, {Plain: "to " + r.names(groups[0].to)}}
+	}
+	if len(groups) == 2 && slices.Equal(groups[0].from, groups[1].to) && slices.Equal(groups[1].from, groups[0].to) {
+		small, large := groups[0].from, groups[1].from
+		if len(small) > len(large) {
+			small, large = large, small
+		}
+		if len(small)+len(large) == len(r.History.Servers) && len(small) < len(large) {
+			return []Line{{Plain: "isolates"}, {Plain: r.names(small)}}
+		}
+		return []Line{{Plain: r.names(small)}, {Plain: "from " + r.names(large)}}
+	}
+	var links []string
+	for _, link := range cut {
+		switch {
+		case !slices.Contains(cut, causal.Link{From: link.To, To: link.From}):
+			links = append(links, r.Hosts.Of(link.From)+"→"+r.Hosts.Of(link.To))
+		case link.From < link.To:
+			links = append(links, r.Hosts.Of(link.From)+"–"+r.Hosts.Of(link.To))
+		}
+	}
+	if len(links) > 4 {
+		return []Line{{Plain: "many links"}, {Plain: "are cut"}}
+	}
+	half := (len(links) + 1) / 2
+	return []Line{{Plain: "cuts " + strings.Join(links[:half], ", ")}, {Plain: strings.Join(links[half:], ", ")}}
+}
+
+// isIsolated reports whether a server has working links, in both directions, to fewer than a
+// majority of the servers, counting itself.
+func (r *run) isIsolated(id node.ID, cut []causal.Link) bool {
+	if !causal.IsServer(id) || len(cut) == 0 {
+		return false
+	}
+	reachable := 0
+	for other := range r.serverIDs() {
+		if !slices.Contains(cut, causal.Link{From: id, To: other}) && !slices.Contains(cut, causal.Link{From: other, To: id}) {
+			reachable++
+		}
+	}
+	return 2*reachable <= len(r.History.Servers)
+}

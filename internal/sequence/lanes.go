@@ -1,0 +1,101 @@
+package sequence
+
+import (
+	"maps"
+	"slices"
+
+	"quorumlab/internal/worlds/causal"
+	"quorumlab/node"
+)
+
+// involves reports whether a machine has a lane in the episode. Members always have one, whereas
+// clients and spare servers need a message.
+func (e *Episode) involves(id node.ID) bool {
+	for m := range e.chosen {
+		if m.From == id || m.To == id {
+			return true
+		}
+	}
+	if !causal.IsServer(id) {
+		return false
+	}
+	declared := false
+	for server := range e.serverIDs() {
+		for _, p := range []position{e.start, e.end + 1} {
+			members := e.StatusAfter(e.LastCallBefore(server, p.nextCall())).Members
+			if slices.Contains(members, id) {
+				return true
+			}
+			declared = declared || len(members) > 0
+		}
+	}
+	return !declared
+}
+
+// addLanes adds the lifelines, with the clients above the servers, and their conditions.
+func (b *builder) addLanes() {
+	p := b.panel
+	clients := make(map[node.ID]bool)
+	for m := range b.arrows {
+		clients[m.From], clients[m.To] = true, true
+	}
+	for _, point := range p.Points {
+		clients[point.Machine] = true
+	}
+	machines := slices.DeleteFunc(slices.Sorted(maps.Keys(clients)), causal.IsServer)
+	for id := range b.serverIDs() {
+		if b.involves(id) {
+			machines = append(machines, id)
+		}
+	}
+	for _, id := range machines {
+		p.Lanes = append(p.Lanes, Lane{Machine: id, Name: b.Hosts.Of(id), Initial: b.conditionBefore(id, b.start)})
+	}
+	p.Points = slices.DeleteFunc(p.Points, func(point *Point) bool { return !slices.Contains(machines, point.Machine) })
+	for _, point := range p.Points {
+		if point.Call != causal.None {
+			point.After = b.conditionBefore(point.Machine, point.position+1)
+		}
+	}
+}
+
+// conditionBefore returns the condition of a machine just before a position.
+func (r *run) conditionBefore(id node.ID, p position) Condition {
+	count := 0
+	for count < len(r.Incidents) && positionBefore(r.Incidents[count].Next) < p {
+		count++
+	}
+	return r.condition(id, p.nextCall(), r.Incidents[:count])
+}
+
+// conditionAfter returns the condition of a machine just after an incident.
+func (r *run) conditionAfter(id node.ID, incident *causal.Incident) Condition {
+	count := 1
+	for &r.Incidents[count-1] != incident {
+		count++
+	}
+	return r.condition(id, incident.Next, r.Incidents[:count])
+}
+
+// condition returns the condition of a machine before the call next, given all earlier incidents.
+func (r *run) condition(id node.ID, next causal.Index, incidents []causal.Incident) Condition {
+	last := r.LastCallBefore(id, next)
+	c := Condition{Role: r.StatusAfter(last).Role}
+	var cut []causal.Link
+	for _, incident := range incidents {
+		switch {
+		case incident.Kind == causal.LinksChanged:
+			cut = incident.Cut
+		case incident.Machine != id:
+		case incident.Kind == causal.Crashed, incident.Kind == causal.Restarted:
+			c.Down = incident.Kind == causal.Crashed
+			if last < incident.Next {
+				c.Role = node.NoRole
+			}
+		default:
+			c.Paused = incident.Kind == causal.Paused
+		}
+	}
+	c.Isolated = r.isIsolated(id, cut)
+	return c
+}

@@ -1,0 +1,128 @@
+package sequence
+
+import (
+	"time"
+
+	"quorumlab/internal/worlds/causal"
+	"quorumlab/node"
+)
+
+// Panel is the content of one protocol's half of a slide, without any coordinates.
+type Panel struct {
+	Name    string // of the protocol
+	Lanes   []Lane // from top to bottom
+	Columns []*Column
+	Points  []*Point // in the order in which they happened
+
+	Before, After    Logs
+	IndexName        string   // heading of the log indexes, such as "slot"
+	TermName         string   // meaning of the number in a log cell, such as "ballot"
+	Notation         []string // explanations of the labels, for the legend
+	Elapsed, Outcome string   // as in Episode, but empty unless this is the episode's last panel
+}
+
+// Lane is the lifeline of one machine.
+type Lane struct {
+	Machine node.ID
+	Name    string
+	Initial Condition
+}
+
+// Condition determines how a lifeline is drawn.
+type Condition struct {
+	Role                   node.Role
+	Down, Paused, Isolated bool
+}
+
+// Point is an event on a lifeline.
+type Point struct {
+	Machine node.ID
+	Call    causal.Index // None for an incident
+	At      time.Duration
+	Mark    Mark
+	After   Condition
+
+	// Column contains a point that no arrow touches. It is nil for other points, and for those that
+	// only need to follow the previous point on their lifeline.
+	Column *Column
+
+	position position
+}
+
+// Mark is the symbol on a point.
+type Mark int
+
+// The symbols on lifelines.
+const (
+	NoMark Mark = iota
+	Timeout
+	Elected
+	Commit
+	Crash
+	Restart
+)
+
+// Column is one step of a diagram, typically a broadcast and its responses.
+type Column struct {
+	Kind                ColumnKind
+	Requests, Responses []*Arrow
+	Top, Bottom         []Line // labels above and below the lifelines
+	ClusterWide         bool   // whether the column shows a fault that is not confined to one lifeline
+
+	position   position // of the first event
+	generation int      // counts the message delays between the panel's start and this column
+}
+
+// ColumnKind is the kind of a [Column].
+type ColumnKind int
+
+// The kinds from RequestColumn on contain arrows.
+const (
+	FaultColumn     ColumnKind = iota // a crash, a pause, a partition or another fault
+	RepairColumn                      // the end of a fault
+	WaitColumn                        // a break in the time axis
+	ViolationColumn                   // the failure that ends a run
+	RequestColumn                     // from a client to a server
+	ReplyColumn                       // from a server to a client
+	ElectionColumn
+	ReplicationColumn
+)
+
+// Line is a line of a label: bold text followed by regular text.
+type Line struct {
+	Bold, Plain string
+	Rejection   bool
+}
+
+// Arrow is a message.
+type Arrow struct {
+	ID       uint64 // as in sim.Event.MessageID
+	From, To node.ID
+	Label    node.DiagramLabel
+
+	// Sent is nil if the message was sent much earlier. Received is nil if the message was lost, or
+	// if it arrives much later.
+	Sent, Received *Point
+
+	Lost      bool
+	Response  bool
+	Rejection bool
+	Late      bool // whether this response arrived after its receiver already had a quorum
+
+	message *message
+}
+
+// Logs is an excerpt from the logs of all servers at one point in time.
+type Logs struct {
+	Indexes []uint64           // ascending; zero stands for omitted entries
+	Cells   map[node.ID][]Cell // parallel to Indexes
+	Down    map[node.ID]bool
+}
+
+// Cell is a position in a server's log. The zero value is an empty position.
+type Cell struct {
+	Term, Command string
+	Committed     bool
+	Compacted     bool // the entry has been replaced by a snapshot
+	New           bool // the entry has the term of a leader that this episode elects
+}

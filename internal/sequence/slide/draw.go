@@ -1,0 +1,214 @@
+package slide
+
+import (
+	"image/color"
+	"slices"
+
+	"gonum.org/v1/plot/vg"
+
+	"quorumlab/internal/sequence"
+	"quorumlab/internal/worlds/causal"
+	"quorumlab/node"
+)
+
+// Draw draws the slide on a white canvas of 960 by 540 points.
+func (s *Slide) Draw(canvas vg.Canvas) {
+	p := pen{canvas}
+	note := style{minSize, false, muted}
+	space := width - 2*margin - note.width(s.Note) - 12
+	title := style{26, true, ink}.shrink(s.Title, space, maxSize)
+	p.text(title.shorten(s.Title, space), point{margin, 27}, alignLeft, title)
+	p.text(s.Note, point{width - margin, titleBottom - 10}, alignRight, note)
+
+	f := s.frame()
+	for i, content := range s.Panels {
+		top := titleBottom + float64(i)*s.panelHeight()
+		p.stroke(faint, 0.75, nil, point{margin, top}, point{width - margin, top})
+		d := &panel{Slide: s, pen: p, Panel: content, frame: f, lanes: s.lanePositions(content, f)}
+		d.top = top + (s.panelHeight()-f.bottom)/2
+		d.draw()
+	}
+	s.drawLegend(p)
+}
+
+// panel draws one panel of a slide.
+type panel struct {
+	*Slide
+	*sequence.Panel
+	pen
+	frame frame
+	top   float64
+	lanes map[node.ID]float64
+}
+
+func (p *panel) y(id node.ID) float64 { return p.top + p.lanes[id] }
+
+// x converts a position along the lifelines to a slide coordinate.
+func (p *panel) x(position float64) float64 { return p.left + position }
+
+func (p *panel) draw() {
+	for _, c := range p.Columns {
+		p.drawBackground(c)
+	}
+	space := p.left - margin - 4
+	name := protocolStyle.shrink(p.Name, space, maxSize)
+	p.text(name.shorten(p.Name, space), point{margin, p.top + 12}, alignLeft, name)
+	p.text(p.Elapsed, point{width - margin, p.top + 3 + p.lineHeight()/2}, alignRight, p.bold(ink))
+	p.text(p.Outcome, point{width - margin, p.top + 3 + p.lineHeight()*1.45}, alignRight, p.small(ink))
+	if hasLogs(p.Panel) {
+		p.drawLogs()
+	}
+	for _, lane := range p.Lanes {
+		p.drawLane(lane)
+	}
+	for _, c := range p.Columns {
+		p.drawColumn(c)
+	}
+	for _, at := range p.Points {
+		p.drawMark(at)
+	}
+}
+
+// colours returns the colours of a column's arrows, of its late responses, and of its background.
+func colours(c *sequence.Column) (line, late, tint color.Color) {
+	switch c.Kind {
+	case sequence.ElectionColumn:
+		return amber, paleAmber, amberTint
+	case sequence.ReplicationColumn:
+		return blue, paleBlue, blueTint
+	case sequence.FaultColumn:
+		return red, red, nil
+	case sequence.ViolationColumn:
+		return red, red, redTint
+	case sequence.RepairColumn:
+		return green, green, nil
+	}
+	return ink, faint, nil
+}
+
+func (p *panel) drawBackground(c *sequence.Column) {
+	if _, _, tint := colours(c); tint != nil {
+		e := p.columns[c]
+		p.fill(tint, rectangle(p.x(e.start), p.top, p.x(e.end), p.top+p.frame.bottom)...)
+	}
+}
+
+// stretch is a part of a lifeline in which the machine's condition does not change.
+type stretch struct {
+	extent
+	sequence.Condition
+}
+
+func (p *panel) stretches(lane sequence.Lane) []stretch {
+	end := p.right - p.left
+	stretches := []stretch{{extent{0, end}, lane.Initial}}
+	if !causal.IsServer(lane.Machine) {
+		stretches[0].start = p.clientInset()
+	}
+	for _, at := range p.Points {
+		if last := &stretches[len(stretches)-1]; at.Machine == lane.Machine && at.After != last.Condition {
+			last.end = max(last.start, p.points[at].start)
+			stretches = append(stretches, stretch{extent{last.end, end}, at.After})
+		}
+	}
+	return stretches
+}
+
+func (p *panel) drawLane(lane sequence.Lane) {
+	y := p.y(lane.Machine)
+	name := point{margin, y}
+	if !causal.IsServer(lane.Machine) && hasLogs(p.Panel) {
+		name.x = p.left
+	}
+	p.text(p.laneName(lane), name, alignLeft, p.bold(ink))
+	for _, s := range p.stretches(lane) {
+		if s.Isolated {
+			p.isolation(p.x(s.start), p.x(s.end), y)
+		}
+		p.lifeline(s.Condition, p.x(s.start), p.x(s.end), y)
+		for _, c := range p.Columns {
+			if x := p.columns[c].middle(); c.Kind == sequence.WaitColumn && !s.Down && s.start <= x && x < s.end {
+				defer p.timeBreak(point{p.x(x), y}) // on top of the following stretch
+			}
+		}
+	}
+}
+
+func (p *panel) drawColumn(c *sequence.Column) {
+	colour, _, _ := colours(c)
+	x := p.x(p.columns[c].middle())
+	p.drawLines(p.topLines(c), x, p.top+3, colour)
+	p.drawLines(c.Bottom, x, p.top+p.frame.bottomLabel, colour)
+
+	if c.ClusterWide {
+		p.stroke(colour, 1.6, dashed, point{x, p.y(p.Lanes[0].Machine) - 8}, point{x, p.y(p.Lanes[len(p.Lanes)-1].Machine) + 8})
+	}
+	for _, a := range slices.Backward(slices.Concat(c.Requests, c.Responses)) {
+		p.drawArrow(c, a)
+	}
+}
+
+func (p *panel) drawLines(lines []sequence.Line, centre, top float64, colour color.Color) {
+	for i, l := range lines {
+		bold, plain, total := p.lineParts(l)
+		y := top + (float64(i)+0.5)*p.lineHeight()
+		heading := p.bold(colour)
+		if l.Rejection {
+			heading.colour = red
+		}
+		p.text(bold, point{centre - total/2, y}, alignLeft, heading)
+		p.text(plain, point{centre + total/2, y}, alignRight, p.regular(ink))
+	}
+}
+
+// arrowExtent returns where an arrow starts and ends. An end that lies in another column stops
+// short of its lifeline.
+func (p *panel) arrowExtent(c *sequence.Column, a *sequence.Arrow) (from, to point) {
+	from.y, to.y = p.y(a.From), p.y(a.To)
+	direction := 1.0
+	if to.y < from.y {
+		direction = -1
+	}
+	short := direction * 0.4 * min(p.frame.laneGap, direction*(to.y-from.y))
+	send, arrive := p.requestExtent(c)
+	if a.Sent != nil {
+		from.x = p.x(p.points[a.Sent].end)
+	} else {
+		from = point{p.x(send), from.y + short}
+	}
+	if a.Received != nil {
+		return from, point{p.x(p.points[a.Received].start), to.y - 2.5*direction}
+	}
+	return from, point{min(from.x+0.7*(arrive-send), p.right-4), to.y - short}
+}
+
+func (p *panel) drawArrow(c *sequence.Column, a *sequence.Arrow) {
+	colour, late, _ := colours(c)
+	end := solidHead
+	switch {
+	case a.Lost:
+		end = crossEnd
+	case a.Received == nil:
+		end = ringEnd
+	case a.Rejection:
+		colour, end = red, hollowHead
+	case a.Late:
+		colour = late
+	}
+	from, to := p.arrowExtent(c, a)
+	p.arrow(from, to, colour, a.Response, end)
+	if a.Sent == nil {
+		p.outline(paper, colour, 1.4, circle(from, 3)...)
+	}
+}
+
+func (p *panel) drawMark(at *sequence.Point) {
+	x := p.points[at].start
+	switch at.Mark {
+	case sequence.Timeout:
+		x -= markWidth / 2
+	case sequence.Elected, sequence.Commit:
+		x += markWidth / 2
+	}
+	p.mark(at.Mark, point{p.x(x), p.y(at.Machine)})
+}

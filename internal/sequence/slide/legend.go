@@ -1,0 +1,174 @@
+package slide
+
+import (
+	"image/color"
+	"slices"
+	"strings"
+
+	"quorumlab/internal/sequence"
+	"quorumlab/node"
+)
+
+const (
+	legendRowHeight = 17
+	legendItemGap   = 13
+)
+
+var legendStyle = style{minSize, false, muted}
+
+// legendItem explains a symbol, or a notation if symbol is nil.
+type legendItem struct {
+	text        string
+	symbolWidth float64
+	symbol      func(p pen, left point)
+}
+
+func (item legendItem) width() float64 { return item.textOffset() + legendStyle.width(item.text) }
+
+func (item legendItem) textOffset() float64 {
+	if item.symbol == nil {
+		return 0
+	}
+	return item.symbolWidth + 5
+}
+
+// usage collects everything that the panels of a slide display.
+type usage struct {
+	arrows     []*sequence.Arrow
+	conditions []sequence.Condition
+	marks      []sequence.Mark
+	cells      []sequence.Cell
+	termNames  []string
+	notation   []string
+}
+
+func (s *Slide) usage() (u usage) {
+	addOnce := func(list *[]string, text string) {
+		if text != "" && !slices.Contains(*list, text) {
+			*list = append(*list, text)
+		}
+	}
+	for _, p := range s.Panels {
+		for _, c := range p.Columns {
+			u.arrows = slices.Concat(u.arrows, c.Requests, c.Responses)
+		}
+		for _, lane := range p.Lanes {
+			u.conditions = append(u.conditions, lane.Initial)
+			u.cells = slices.Concat(u.cells, p.Before.Cells[lane.Machine], p.After.Cells[lane.Machine])
+		}
+		for _, at := range p.Points {
+			u.conditions = append(u.conditions, at.After)
+			u.marks = append(u.marks, at.Mark)
+		}
+		if hasLogs(p) {
+			addOnce(&u.termNames, p.TermName)
+		}
+		for _, text := range p.Notation {
+			addOnce(&u.notation, text)
+		}
+	}
+	return u
+}
+
+// symbols returns an item for each symbol that the slide uses.
+func (u usage) symbols() (items []legendItem) {
+	arrow := func(text string, colour color.Color, response bool, end arrowEnd, uses func(*sequence.Arrow) bool) {
+		if slices.ContainsFunc(u.arrows, uses) {
+			items = append(items, legendItem{text, 24, func(p pen, at point) { p.arrow(at, point{at.x + 22, at.y}, colour, response, end) }})
+		}
+	}
+	arrow("response", ink, true, solidHead, func(a *sequence.Arrow) bool { return a.Response })
+	arrow("after quorum", faint, true, solidHead, func(a *sequence.Arrow) bool { return a.Late })
+	arrow("rejection", red, true, hollowHead, func(a *sequence.Arrow) bool { return a.Rejection && a.Received != nil })
+	arrow("lost", ink, false, crossEnd, func(a *sequence.Arrow) bool { return a.Lost })
+	arrow("in flight", ink, false, ringEnd, func(a *sequence.Arrow) bool { return !a.Lost && (a.Received == nil || a.Sent == nil) })
+
+	lifeline := func(text string, example sequence.Condition, uses func(sequence.Condition) bool) {
+		if slices.ContainsFunc(u.conditions, uses) {
+			items = append(items, legendItem{text, 20, func(p pen, at point) {
+				if example.Isolated {
+					p.isolation(at.x, at.x+20, at.y)
+				}
+				p.lifeline(example, at.x, at.x+20, at.y)
+			}})
+		}
+	}
+	hasRole := func(role node.Role) func(sequence.Condition) bool {
+		return func(c sequence.Condition) bool { return c.Role == role && !c.Down && !c.Paused }
+	}
+	lifeline("candidate", sequence.Condition{Role: node.CandidateRole}, hasRole(node.CandidateRole))
+	lifeline("leader", sequence.Condition{Role: node.LeaderRole}, hasRole(node.LeaderRole))
+	lifeline("down", sequence.Condition{Down: true}, func(c sequence.Condition) bool { return c.Down })
+	lifeline("paused", sequence.Condition{Paused: true}, func(c sequence.Condition) bool { return c.Paused && !c.Down })
+	lifeline("reaches no majority", sequence.Condition{Isolated: true}, func(c sequence.Condition) bool { return c.Isolated })
+
+	mark := func(text string, mark sequence.Mark) {
+		if slices.Contains(u.marks, mark) {
+			items = append(items, legendItem{text, 16, func(p pen, at point) { p.mark(mark, point{at.x + 8, at.y}) }})
+		}
+	}
+	mark("timeout", sequence.Timeout)
+	mark("elected", sequence.Elected)
+	mark("commit", sequence.Commit)
+	return items
+}
+
+// logItems returns the items that explain the logs and the labels.
+func (u usage) logItems() (items []legendItem) {
+	cell := func(text string, example sequence.Cell, uses func(sequence.Cell) bool) {
+		if slices.ContainsFunc(u.cells, uses) {
+			items = append(items, legendItem{text, 15, func(p pen, at point) {
+				p.cell(rectangle(at.x, at.y-6, at.x+15, at.y+6), example, false)
+			}})
+		}
+	}
+	terms := strings.Join(u.termNames, " or ")
+	cell("committed", sequence.Cell{Committed: true}, func(c sequence.Cell) bool { return c.Committed })
+	cell("not known to be committed", sequence.Cell{}, func(c sequence.Cell) bool { return c.Term != "" && !c.Committed })
+	cell("from the new leader", sequence.Cell{Committed: true, New: true}, func(c sequence.Cell) bool { return c.New })
+	var notes []string
+	if terms != "" {
+		notes = append(notes, "bold: "+terms)
+	}
+	if slices.ContainsFunc(u.cells, func(c sequence.Cell) bool { return c.Compacted }) {
+		notes = append(notes, compactedText+": in a snapshot")
+	}
+	const maxNotations, maxNoteWidth = 4, 400
+	for _, note := range slices.Concat(notes, u.notation[:min(len(u.notation), maxNotations)]) {
+		items = append(items, legendItem{text: legendStyle.shorten(note, maxNoteWidth)})
+	}
+	return items
+}
+
+// legendRows breaks the legend into rows.
+func (s *Slide) legendRows() [][]legendItem {
+	u := s.usage()
+	rows := [][]legendItem{nil}
+	x := float64(margin)
+	for _, item := range slices.Concat(u.symbols(), u.logItems()) {
+		if x+item.width() > width-margin {
+			rows = append(rows, nil)
+			x = margin
+		}
+		rows[len(rows)-1] = append(rows[len(rows)-1], item)
+		x += item.width() + legendItemGap
+	}
+	return rows
+}
+
+func (s *Slide) drawLegend(p pen) {
+	top := s.legendTop()
+	p.stroke(faint, 0.75, nil, point{margin, top}, point{width - margin, top})
+	for i, row := range s.legend {
+		at := point{margin, top + 5 + (float64(i)+0.5)*legendRowHeight}
+		for j, item := range row {
+			if item.symbol != nil {
+				item.symbol(p, at)
+			} else if j > 0 {
+				p.stroke(faint, 0.75, nil, point{at.x - legendItemGap/2, at.y - 6}, point{at.x - legendItemGap/2, at.y + 6})
+			}
+			p.text(item.text, point{at.x + item.textOffset(), at.y}, alignLeft, legendStyle)
+			at.x += item.width() + legendItemGap
+		}
+	}
+}

@@ -1,0 +1,131 @@
+package slide
+
+import (
+	"fmt"
+	"slices"
+
+	"quorumlab/internal/sequence"
+	"quorumlab/internal/worlds/causal"
+)
+
+const (
+	cellGap      = 2
+	maxCellWidth = 84 // longer commands are truncated
+)
+
+func hasLogs(p *sequence.Panel) bool { return len(p.After.Indexes) > 0 }
+
+func (s *Slide) captionWidth(p *sequence.Panel, caption string) float64 {
+	if !hasLogs(p) {
+		return 0
+	}
+	return s.caption().width(caption)
+}
+
+func (s *Slide) caption() style { return style{s.small(muted).size, true, muted} }
+
+// commandsAt returns the distinct commands in one column of the logs.
+func commandsAt(logs sequence.Logs, column int) (commands []string) {
+	for _, cells := range logs.Cells {
+		if c := cells[column]; c.Term != "" && !slices.Contains(commands, c.Command) {
+			commands = append(commands, c.Command)
+		}
+	}
+	return commands
+}
+
+// cellWidth returns the width of one column of the logs.
+func (s *Slide) cellWidth(logs sequence.Logs, column int) float64 {
+	if logs.Indexes[column] == 0 {
+		return 1.3 * s.size
+	}
+	small := s.small(ink)
+	w := max(2.2*small.size, small.width(fmt.Sprint(logs.Indexes[column])))
+	for _, cells := range logs.Cells {
+		c := cells[column]
+		w = max(w, s.caption().width(c.Term), small.width(c.Command))
+		if c.Compacted {
+			w = max(w, small.width(compactedText))
+		}
+	}
+	if len(commandsAt(logs, column)) > 1 {
+		w = max(w, small.width(differsText))
+	}
+	return min(w+6, maxCellWidth)
+}
+
+const (
+	compactedText = "snap"
+	differsText   = "differs"
+)
+
+func (s *Slide) logWidth(logs sequence.Logs) (w float64) {
+	for column := range logs.Indexes {
+		w += s.cellWidth(logs, column) + cellGap
+	}
+	return w
+}
+
+func (p *panel) drawLogs() {
+	size := p.small(ink).size
+	heading := p.top + p.frame.firstServer - p.frame.halfCell - 3 - size/2
+	below := p.y(p.Lanes[len(p.Lanes)-1].Machine) + p.frame.halfCell + 3 + size/2
+	caption := below + 0.1*size
+	if !p.frame.tallCells {
+		caption = below + 1.25*size
+	}
+	p.text(p.indexName(p.Panel), point{margin, heading}, alignLeft, p.small(muted))
+	p.text("Log before", point{margin, caption}, alignLeft, p.caption())
+	p.text("Log after", point{width - margin, caption}, alignRight, p.caption())
+	p.drawLog(p.Before, margin+p.nameWidth(), heading, below)
+	p.drawLog(p.After, p.right+8, heading, below)
+}
+
+// drawLog draws the logs of all servers. If the cells are too low for their commands, the command
+// is written once, below its column.
+func (p *panel) drawLog(logs sequence.Logs, x, heading, below float64) {
+	for column, index := range logs.Indexes {
+		w := p.cellWidth(logs, column)
+		centre := x + w/2
+		if index == 0 {
+			p.text("…", point{centre, heading}, alignCentre, p.small(muted))
+			x += w + cellGap
+			continue
+		}
+		p.text(fmt.Sprint(index), point{centre, heading}, alignCentre, p.small(muted))
+		for _, lane := range p.Lanes {
+			if cells := logs.Cells[lane.Machine]; causal.IsServer(lane.Machine) && cells != nil {
+				p.drawCell(cells[column], extent{x, x + w}, p.y(lane.Machine), logs.Down[lane.Machine])
+			}
+		}
+		if commands := commandsAt(logs, column); !p.frame.tallCells && len(commands) > 0 {
+			if len(commands) > 1 {
+				commands[0] = differsText
+			}
+			p.text(p.small(ink).shorten(commands[0], w-4), point{centre, below}, alignCentre, p.small(ink))
+		}
+		x += w + cellGap
+	}
+}
+
+func (p *panel) drawCell(c sequence.Cell, e extent, y float64, down bool) {
+	if c == (sequence.Cell{}) {
+		return
+	}
+	p.cell(rectangle(e.start, y-p.frame.halfCell, e.end, y+p.frame.halfCell), c, down)
+	command := p.small(ink)
+	if down {
+		command.colour = grey
+	}
+	term := style{command.size, true, command.colour}
+	space := e.end - e.start - 4
+	switch {
+	case c.Compacted:
+		p.text(compactedText, point{e.middle(), y}, alignCentre, command)
+	case p.frame.tallCells:
+		p.text(term.shorten(c.Term, space), point{e.middle(), y - 0.53*term.size}, alignCentre, term)
+		p.text(command.shorten(c.Command, space), point{e.middle(), y + 0.52*term.size}, alignCentre, command)
+	default:
+		p.text(term.shorten(c.Term, space), point{e.middle(), y}, alignCentre, term)
+	}
+}
