@@ -42,7 +42,10 @@ func (s *Server) LogEntry(place uint64) node.LogEntry {
 	case p.Request.Client == 0:
 		e.TermName = p.Ballot.String()
 		e.Text = "no-op"
-		e.Name = "no-op"
+		if servers, ok := membershipOf(p.Request); ok {
+			e.Text = fmt.Sprint(servers) // as Raft shows a configuration
+		}
+		e.Name = e.Text
 	default:
 		var room [64]byte // avoid allocations, because recording a run formats every entry
 		text := p.Ballot.append(room[:0])
