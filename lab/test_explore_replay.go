@@ -181,8 +181,13 @@ func (r *replayed) operations() (all []Operation) {
 // Now implements observed.
 func (r *replayed) Now() time.Duration { return r.now }
 
-// Handler implements observed.
-func (r *replayed) Handler(id node.ID) node.Handler { return r.handlers[id-1] }
+// Handler implements observed. It returns nil for a client, which has no handler in an exploration.
+func (r *replayed) Handler(id node.ID) node.Handler {
+	if int(id) > len(r.handlers) {
+		return nil
+	}
+	return r.handlers[id-1]
+}
 
 // ClockError implements observed.
 func (r *replayed) ClockError(node.ID) time.Duration { return 0 }
