@@ -80,7 +80,11 @@ func (h *History) AfterCall(id node.ID, handler node.Handler) {
 	}
 	h.states[call] = statusOf(handler)
 	if reporter, ok := handler.(node.LogReporter); ok {
-		h.log(id).update(call, h.StatusBefore(call), h.states[call], reporter)
+		var delivered node.Message
+		if number := h.Calls[call].Message; number != 0 {
+			delivered = h.Bodies[number-1]
+		}
+		h.log(id).update(call, delivered, h.StatusBefore(call), h.states[call], reporter)
 	}
 	if h.described {
 		return

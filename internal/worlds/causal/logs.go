@@ -17,9 +17,9 @@ type version struct {
 	entry node.LogEntry
 }
 
-// rereadWindow limits how many uncommitted entries are read again after an ordinary call, so that
-// recording an overloaded server does not take quadratic time.
-const rereadWindow = 128
+// rereadWindow is the number of uncommitted entries that are read again after every call. Reading
+// all of them would take quadratic time on an overloaded server.
+const rereadWindow = 16
 
 func (h *History) log(id node.ID) *logHistory {
 	if h.logs[id] == nil {
@@ -28,8 +28,8 @@ func (h *History) log(id node.ID) *logHistory {
 	return h.logs[id]
 }
 
-// update records the entries that a call has changed.
-func (l *logHistory) update(call Index, before, after node.Status, log node.LogReporter) {
+// update records the entries that a call has changed. The call delivered the message m, if any.
+func (l *logHistory) update(call Index, m node.Message, before, after node.Status, log node.LogReporter) {
 	read := func(first, last uint64) (changed bool) {
 		for index := max(first, after.First, 1); index <= min(last, after.Last); index++ {
 			entry := log.LogEntry(index)
@@ -40,15 +40,24 @@ func (l *logHistory) update(call Index, before, after node.Status, log node.LogR
 		}
 		return changed
 	}
-	// A truncation always changes the old last entry. It may reach committed entries if the
-	// protocol has a bug, so the entire log is read in that case.
-	if after.Last < before.Last || read(before.Last, before.Last) {
-		read(1, after.Last)
-		return
+	// A truncation replaces a suffix, which may include committed entries if the protocol has a bug.
+	index := min(before.Last, after.Last)
+	for index > 0 && read(index, index) {
+		index--
 	}
+	read(before.Last+1, after.Last)
+
 	committed := min(before.Committed, after.Committed)
 	read(committed, max(after.Committed, committed+rereadWindow))
-	read(before.Last+1, after.Last)
+	// Paxos overwrites slots anywhere in the log, either as a new leader or when a message tells it to.
+	if before.Role != after.Role || before.Term != after.Term {
+		read(committed, after.Last)
+	}
+	if labeler, ok := m.(node.DiagramLabeler); ok {
+		if label := labeler.DiagramLabel(func(...[]byte) string { return "entries" }); label.Payload != "" {
+			read(label.First, label.Last)
+		}
+	}
 }
 
 func (l *logHistory) entry(index uint64, call Index) node.LogEntry {
