@@ -64,7 +64,7 @@ func (r *Result) sequenceRun() *sequence.Run {
 	}
 	c := r.describeCase()
 	run.Violation = &sequence.Violation{
-		Name:       cmp.Or(r.Failure.Invariant, r.headline()),
+		Summary:    r.headline(),
 		At:         max(c.At, c.Until),
 		InLastCall: c.IsStep,
 	}
@@ -89,4 +89,3 @@ func (r *Result) sequenceOperation(o *Operation) sequence.Operation {
 	}
 	return operation
 }
-

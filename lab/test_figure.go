@@ -16,7 +16,6 @@ var drawTogether func(runs []*Result) []Artifact
 // DrawTogetherWith is [DrawWith] for the figure in which [Test] shows one seed on all its protocols.
 func DrawTogetherWith(f func(runs []*Result) []Artifact) { drawTogether = f }
 
-
 // writeJointFigures writes the figures that show one seed on all protocols of a test: the sequence
 // diagram and the latency plot.
 func writeJointFigures(t *testing.T, runs []*Result) {

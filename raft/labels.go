@@ -67,7 +67,7 @@ func describeEntries(entries []Entry, describe func(...[]byte) string) string {
 		case e.Configuration == nil:
 			commands = append(commands, e.Request.Command)
 		case len(entries) == 1:
-			return e.Configuration.String()
+			return "members " + e.Configuration.String()
 		default:
 			return fmt.Sprintf("%d entries", len(entries))
 		}

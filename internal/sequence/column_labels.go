@@ -59,7 +59,7 @@ func (b *builder) labelColumn(c *Column) {
 		if b.isDuplicate(a.message) {
 			when = "duplicate"
 		}
-		c.Bottom = append(c.Bottom, Line{Plain: "(" + when + " by " + b.Hosts.Of(a.From) + ")"})
+		c.Top = append(c.Top, Line{Plain: "(" + when + ")"})
 	}
 	for _, a := range slices.Concat(c.Requests, c.Responses) {
 		if a.Label.Notation != "" && !slices.Contains(b.panel.Notation, a.Label.Notation) {
@@ -69,8 +69,8 @@ func (b *builder) labelColumn(c *Column) {
 }
 
 func bracketed(payload string) string {
-	if payload == "" {
-		return ""
+	if payload == "" || strings.HasSuffix(payload, "]") {
+		return payload
 	}
 	return "[" + payload + "]"
 }

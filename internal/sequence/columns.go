@@ -2,7 +2,6 @@ package sequence
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -10,32 +9,6 @@ import (
 	"quorumlab/internal/worlds/causal"
 	"quorumlab/node"
 )
-
-// Page is a range of an episode's events. The zero value is the entire episode.
-type Page struct{ start, end position }
-
-// Pages returns the pages that start where previous ends, from the shortest to the longest. Each
-// ends between two columns, except for the last, which reaches the end of the episode. Pages
-// returns nil if previous reaches that end. The first pages follow a nil previous.
-func (e *Episode) Pages(previous *Page) []Page {
-	var start position
-	if previous != nil {
-		if previous.end == 0 {
-			return nil
-		}
-		start = previous.end
-	}
-	var pages []Page
-	columns := e.Panel(Page{start: start}).Columns
-	for i, c := range columns {
-		// A wait stays with the event that ends it, and the violation with the event that causes it.
-		separable := i > 0 && columns[i-1].Kind != WaitColumn && c.Kind != ViolationColumn
-		if separable && c.position > columns[0].position && c.position > start {
-			pages = append(pages, Page{start, c.position})
-		}
-	}
-	return append(pages, Page{start: start})
-}
 
 // builder turns the steps on one page into a panel.
 type builder struct {
@@ -45,18 +18,21 @@ type builder struct {
 
 	long       time.Duration
 	latest     time.Duration // time of the last event that was drawn
-	started    bool          // whether latest is valid
 	generation int
 	informed   map[node.ID]bool // machines that have received a message in the current generation
 
 	points  map[causal.Index]*Point
-	pending map[node.ID]*Point // changes of role whose column is not known yet
+	pending []*Point                  // changes of condition whose column is not known yet
+	major   map[*causal.Incident]bool // incidents that get a column
 	arrows  map[*message]*Arrow
 	columns map[*message]*Column
 }
 
 // Panel returns the columns, lifelines and logs for one page of the episode.
 func (e *Episode) Panel(page Page) *Panel {
+	if page.start == 0 {
+		page.since = e.startTime()
+	}
 	b := &builder{
 		Episode:  e,
 		panel:    &Panel{Name: e.Name},
@@ -65,7 +41,8 @@ func (e *Episode) Panel(page Page) *Panel {
 		long:     e.longWait(),
 		informed: make(map[node.ID]bool),
 		points:   make(map[causal.Index]*Point),
-		pending:  make(map[node.ID]*Point),
+		major:    e.majorIncidents(),
+		latest:   page.since,
 		arrows:   make(map[*message]*Arrow),
 		columns:  make(map[*message]*Column),
 	}
@@ -73,12 +50,8 @@ func (e *Episode) Panel(page Page) *Panel {
 		b.addStandingPartition()
 	}
 	for _, s := range e.steps() {
-		switch {
-		case s.position >= b.end:
-		case s.position >= b.start:
+		if b.start <= s.position && s.position < b.end {
 			b.add(s)
-		case s.call == nil:
-			b.advance(s.at)
 		}
 	}
 	if page.end == 0 {
@@ -86,6 +59,7 @@ func (e *Episode) Panel(page Page) *Panel {
 		b.addViolation()
 	}
 	b.finish()
+	b.labelBreaks(page)
 	return b.panel
 }
 
@@ -99,47 +73,10 @@ func (b *builder) add(s step) {
 		b.addCall(s)
 	case s.incident != nil:
 		b.addIncident(s)
-	case s.skip != nil:
-		b.addSkip(s)
 	}
 }
 
-func (b *builder) advance(to time.Duration) {
-	b.latest = max(b.latest, to)
-	b.started = true
-}
-
-// point returns the point of a call, creating it if necessary.
-func (b *builder) point(call causal.Index) *Point {
-	if b.points[call] == nil {
-		b.points[call] = b.addPoint(b.machineOf(call), call, positionOf(call), b.Calls[call].At)
-		if positionOf(call) >= b.start { // otherwise the previous page shows the mark
-			b.points[call].Mark = b.marks[call]
-		}
-	}
-	return b.points[call]
-}
-
-func (b *builder) addPoint(id node.ID, call causal.Index, p position, at time.Duration) *Point {
-	if pending := b.pending[id]; pending != nil && pending.position < p {
-		b.panel.Points = append(b.panel.Points, pending)
-	}
-	delete(b.pending, id)
-	point := &Point{Machine: id, Call: call, At: at, position: p}
-	b.panel.Points = append(b.panel.Points, point)
-	return point
-}
-
-// settlePending draws the changes of role that happened up to the given time in column c.
-func (b *builder) settlePending(until time.Duration, c *Column) {
-	for _, id := range slices.Sorted(maps.Keys(b.pending)) {
-		if point := b.pending[id]; point.At <= until {
-			point.Column = c
-			b.panel.Points = append(b.panel.Points, point)
-			delete(b.pending, id)
-		}
-	}
-}
+func (b *builder) advance(to time.Duration) { b.latest = max(b.latest, to) }
 
 func (b *builder) lastColumn() *Column {
 	if n := len(b.panel.Columns); n > 0 {
@@ -151,60 +88,25 @@ func (b *builder) lastColumn() *Column {
 // isOpen reports whether arrows can still end in a column without crossing too many others.
 func (b *builder) isOpen(c *Column) bool { return c != nil && c.generation >= b.generation-1 }
 
+// isPrompt reports whether an event of m follows the previous event closely enough to stay in its
+// round's column. A round that matters is only split by a delay that the reader should notice.
+func (b *builder) isPrompt(m *message, at time.Duration) bool {
+	wait := at - b.latest
+	return wait <= b.long || b.chosen[m] > optional && wait <= b.noticeable()
+}
+
+func (b *builder) noticeable() time.Duration { return max(4*b.long, 100*time.Millisecond) }
+
 // addColumn appends a column for an event, preceded by a break if the event follows a long wait.
 func (b *builder) addColumn(kind ColumnKind, p position, at time.Duration, afterTimeout bool) *Column {
-	if wait := at - b.latest; b.started && wait > b.long {
-		name := "Wait"
-		if afterTimeout {
-			name = "Timeout"
-		}
-		b.addBreak(p, Line{Bold: name}, Line{Plain: "+" + formatDuration(wait)})
+	if b.needsBreak(at) {
+		b.addBreak(p, afterTimeout)
 	}
-	c := &Column{Kind: kind, position: p, generation: b.generation}
+	b.settle(b.lastColumn(), true, func(point *Point) bool { return point.precedes(p) })
+	c := &Column{Kind: kind, At: at, position: p, generation: b.generation}
 	b.panel.Columns = append(b.panel.Columns, c)
-	b.settlePending(at, nil)
 	b.advance(at)
 	return c
-}
-
-func (b *builder) addBreak(p position, lines ...Line) {
-	b.settlePending(b.latest+b.long, nil)
-	b.generation += 2 // no arrow crosses a break
-	c := &Column{Kind: WaitColumn, Top: lines, position: p, generation: b.generation}
-	b.panel.Columns = append(b.panel.Columns, c)
-	b.settlePending(math.MaxInt64, c)
-}
-
-// addSkip adds the column that summarises collapsed rounds. It also absorbs the wait before them.
-func (b *builder) addSkip(s step) {
-	until := b.Calls[min(s.skip.end.nextCall(), b.lastCall())].At
-	if !b.started {
-		b.advance(s.at)
-	}
-	b.addBreak(s.position, Line{Bold: s.skip.lines[0]}, Line{Bold: s.skip.lines[1]}, Line{Plain: "+" + formatDuration(max(0, until-b.latest))})
-	b.advance(until)
-}
-
-func (b *builder) addCall(s step) {
-	call := *s.call
-	mark, marked := b.marks[call]
-	switch {
-	case b.points[call] != nil:
-	case mark == Timeout: // gets its point together with the first message that it causes
-	case marked:
-		point := b.point(call)
-		point.Column = b.lastColumn()
-		if point.Column == nil || s.at-b.latest > b.long {
-			point.Column = b.addColumn(RepairColumn, s.position, s.at, false)
-		}
-		b.advance(s.at)
-	default:
-		id := b.machineOf(call)
-		b.pending[id] = &Point{Machine: id, Call: call, At: s.at, position: s.position}
-		if b.isSkipped(s.position) && b.lastColumn() != nil && b.lastColumn().Kind == WaitColumn {
-			b.pending[id].Column = b.lastColumn()
-		}
-	}
 }
 
 func (b *builder) newArrow(m *message) *Arrow {
@@ -224,7 +126,7 @@ func (b *builder) addSend(s step) {
 	request := b.responses[m]
 	var c *Column
 	switch {
-	case request != nil && b.arrows[request] != nil && b.arrows[request].Received != nil && b.isOpen(b.columns[request]):
+	case request != nil && b.arrows[request] != nil && b.arrows[request].Received != nil && b.isOpen(b.columns[request]) && b.isPrompt(m, s.at):
 		c = b.columns[request]
 		c.Responses = append(c.Responses, b.newArrow(m))
 	case b.chosen[m] == optional && (request != nil || s.position > b.Episode.end):
@@ -234,9 +136,7 @@ func (b *builder) addSend(s step) {
 	}
 	b.columns[m] = c
 	b.arrows[m].Sent = b.point(m.Cause)
-	if s.position <= b.Episode.end {
-		b.advance(s.at)
-	}
+	b.advance(s.at)
 }
 
 // addRequest adds a message to the last column if it belongs there, and otherwise to a new column.
@@ -245,12 +145,15 @@ func (b *builder) addRequest(s step) *Column {
 	a := b.newArrow(m)
 	start, at := s.position, s.at
 	origin := b.origin(m.Cause)
-	timeout := b.marks[origin] == Timeout && b.points[origin] == nil && positionOf(origin) >= b.start
-	if timeout {
+	timeout := b.marks[origin] == Timeout && slices.Contains(b.pending, b.points[origin])
+	// A slow disk may delay the request until after other events, which must not be reordered.
+	if timeout && b.Calls[origin].At >= b.latest && s.at-b.Calls[origin].At <= b.noticeable() {
 		start, at = positionOf(origin), b.Calls[origin].At
+	} else {
+		timeout = false
 	}
 	c := b.lastColumn()
-	if !b.joins(c, a) || at-b.latest > b.long {
+	if !b.joins(c, a) || b.needsBreak(at) {
 		if b.informed[m.From] {
 			b.generation++
 			clear(b.informed)
@@ -258,7 +161,7 @@ func (b *builder) addRequest(s step) *Column {
 		c = b.addColumn(b.kindOf(m), start, at, timeout)
 	}
 	if timeout {
-		b.point(origin).Column = c
+		b.settle(c, false, func(point *Point) bool { return point.Call == origin })
 	}
 	c.Requests = append(c.Requests, a)
 	return c
@@ -301,7 +204,7 @@ func (b *builder) addDelivery(s step) {
 	m := s.received
 	a, c := b.arrows[m], b.columns[m]
 	switch {
-	case a != nil && b.isOpen(c) && (b.chosen[m] > optional || s.at-b.latest <= b.long):
+	case a != nil && b.isOpen(c) && b.isPrompt(m, s.at):
 	case b.chosen[m] == optional:
 		return
 	default:
@@ -313,9 +216,7 @@ func (b *builder) addDelivery(s step) {
 	}
 	a.Received = b.point(m.received)
 	b.informed[m.To] = true
-	if s.position <= b.Episode.end {
-		b.advance(s.at)
-	}
+	b.advance(s.at)
 }
 
 func (b *builder) addViolation() {
@@ -323,12 +224,16 @@ func (b *builder) addViolation() {
 		return
 	}
 	c := b.addColumn(ViolationColumn, b.Episode.end, b.Violation.At, false)
-	c.Top = wrapLabel("Violation", b.Violation.Name)
+	c.Top = []Line{{Bold: "Violation"}}
+	if last := b.Episode.end.nextCall() - 1; b.Violation.InLastCall {
+		b.place(&Point{Machine: b.machineOf(last), Call: causal.None, At: c.At, Mark: Violated, Column: c, position: b.Episode.end,
+			After: b.conditionBefore(b.machineOf(last), b.Episode.end)})
+	}
 }
 
 // finish completes the panel once all steps have been added.
 func (b *builder) finish() {
-	b.settlePending(math.MaxInt64, nil)
+	b.settle(b.lastColumn(), true, func(*Point) bool { return true })
 	p := b.panel
 	slices.SortStableFunc(p.Points, func(x, y *Point) int { return cmp.Compare(x.position, y.position) })
 	for _, c := range p.Columns {

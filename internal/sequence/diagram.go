@@ -40,7 +40,7 @@ type Operation struct {
 
 // Violation describes the failure of a run.
 type Violation struct {
-	Name       string // of the violated property
+	Summary    string // names the violated property, and describes what went wrong
 	At         time.Duration
 	InLastCall bool        // whether the last handler call up to At violated the property
 	Operations []Operation // that the violation names

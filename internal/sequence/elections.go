@@ -1,7 +1,6 @@
 package sequence
 
 import (
-	"fmt"
 	"slices"
 
 	"quorumlab/internal/worlds/causal"
@@ -17,6 +16,7 @@ type election struct {
 
 // electionsIn groups the election messages that were sent from the call first to the call last. A
 // message belongs to an election if it is a candidacy, or if an election message caused it.
+// Retransmissions are omitted.
 func (r *run) electionsIn(first, last causal.Index) (elections []*election) {
 	electionOf := make(map[*message]*election)
 	for _, m := range r.sentIn(first, last) {
@@ -29,11 +29,11 @@ func (r *run) electionsIn(first, last causal.Index) (elections []*election) {
 		}
 		current := electionOf[cause]
 		if current == nil {
-			if !r.campaigns(m) {
+			if !r.campaigns(m) || r.retransmits[r.origin(m.Cause)] {
 				continue
 			}
 			start := max(first, r.origin(m.Cause))
-			if n := len(elections); n == 0 || elections[n-1].last < start && !r.isRetransmission(m, elections[n-1]) {
+			if n := len(elections); n == 0 || elections[n-1].last < start {
 				elections = append(elections, &election{first: start})
 			}
 			current = elections[len(elections)-1]
@@ -45,51 +45,36 @@ func (r *run) electionsIn(first, last causal.Index) (elections []*election) {
 	return elections
 }
 
-// campaigns reports whether a server that sends m is trying to become the leader.
-func (r *run) campaigns(m *message) bool {
-	if r.Purposes[node.AskVote] != "" || m.Candidacy {
-		return r.isCandidacy(m)
-	}
-	return r.StatusAfter(m.Cause).Role == node.CandidateRole && r.requestOf(m) == nil
-}
-
-// isRetransmission reports whether m repeats a candidacy of an election. Successive pre-votes are
-// identical, but each is a new attempt.
-func (r *run) isRetransmission(m *message, e *election) bool {
-	return !m.PreVote && slices.ContainsFunc(e.messages, func(earlier *message) bool {
-		return earlier != m && earlier.From == m.From && earlier.Name == m.Name && r.label(earlier) == r.label(m)
-	})
-}
-
 // chooseElections adds the elections from the call first to the call last, and marks the winner if
-// last elects a leader. Failed elections are collapsed according to the level of detail.
+// last elects a leader. Failed elections are omitted according to the level of detail.
 func (e *Episode) chooseElections(first, last causal.Index) {
 	failed := e.electionsIn(first, last)
-	next := last
 	if e.elects(last) {
 		begin := e.chooseVictory(first, last)
-		won := slices.IndexFunc(failed, func(el *election) bool { return el.last >= begin })
-		if won >= 0 {
-			for _, el := range failed[won:] {
+		timeout := begin
+		if c := e.winningCampaign[last]; c != nil {
+			timeout = c.timeout
+		}
+		failed = slices.DeleteFunc(failed, func(el *election) bool {
+			decisive := el.last >= begin || el.first <= timeout && timeout <= el.last
+			if decisive && e.detail < Minimal {
 				e.chooseElection(el, last)
 			}
-			begin = min(begin, failed[won].first)
-			failed = failed[:won]
-		}
-		next = begin
+			return decisive
+		})
 	}
-	shown, adjective := min(len(failed), 3), "more failed"
+	shown := len(failed)
 	switch {
 	case e.detail == Minimal:
-		shown, adjective = 0, "failed"
-	case e.detail == Condensed || len(failed) > shown:
-		shown = min(len(failed), 1)
+		shown = 0
+	case e.detail == Condensed || shown > 3:
+		shown = min(shown, 1)
 	}
 	for _, el := range failed[:shown] {
 		e.chooseElection(el, last)
 	}
-	if omitted := failed[shown:]; len(omitted) > 0 {
-		e.skip(omitted[0].first, next, len(omitted), adjective, "election")
+	if len(failed) > 0 {
+		e.include(positionOf(failed[0].first))
 	}
 }
 
@@ -126,19 +111,20 @@ func (e *Episode) chooseVictory(first, elected causal.Index) (begin causal.Index
 	begin = e.chooseCampaign(elected, first)
 	term := e.StatusAfter(elected).Term
 	voted := make(map[node.ID]bool)
-	for _, m := range slices.Backward(e.sentIn(first, elected)) {
+	since := min(first, e.candidacyStart(elected))
+	for _, m := range slices.Backward(e.sentIn(since, elected)) {
 		if m.To != winner || !m.deliveredBy(elected) || !e.isVote(m) || m.rejects() || voted[m.From] {
 			continue
 		}
+		// A Paxos proposer may promise its ballot after the acceptors do, and an acceptor may have
+		// moved on by the time that its promise is durable.
 		request := e.requestOf(m)
-		if request != nil && (request.PreVote || e.StatusAfter(request.Cause).Term != term) {
-			continue
-		}
-		if request == nil && e.StatusAfter(m.Cause).Term != term {
+		inTerm := e.StatusAfter(m.Cause).Term == term || request != nil && e.StatusAfter(request.Cause).Term == term
+		if !inTerm || m.content().PreVote || request != nil && request.PreVote {
 			continue
 		}
 		voted[m.From] = true
-		e.choose(m, quorum)
+		e.support(elected, m)
 		e.choose(request, quorum)
 		begin = min(begin, e.chooseCampaign(m.received, first))
 	}
@@ -154,7 +140,7 @@ func (e *Episode) chooseCampaign(call, first causal.Index) (begin causal.Index) 
 			chain = chain[i+1:]
 			break
 		}
-		if e.leadsAfter(m.Cause) && e.requestOf(m) == nil {
+		if (e.leadsAfter(m.Cause) || e.Calls[m.Cause].Leads) && e.requestOf(m) == nil {
 			chain = chain[i:]
 			break
 		}
@@ -169,17 +155,4 @@ func (e *Episode) chooseCampaign(call, first causal.Index) (begin causal.Index) 
 		return origin
 	}
 	return begin
-}
-
-// skip replaces the calls from first up to end with a column such as "3 more rounds".
-func (e *Episode) skip(first, end causal.Index, count int, adjective, noun string) {
-	if count != 1 {
-		noun += "s"
-	}
-	s := skip{positionAfter(first), positionOf(max(first+1, end)), []string{fmt.Sprint(count, " ", adjective), noun}}
-	overlaps := func(other skip) bool { return other.start < s.end && s.start < other.end }
-	if !slices.ContainsFunc(e.skips, overlaps) {
-		e.skips = append(e.skips, s)
-		e.include(positionOf(first))
-	}
 }

@@ -24,6 +24,8 @@ type Episode struct {
 	Subject string // what happens, such as "Leader crash"
 	Servers int    // number of members at the start of the episode
 
+	Truncated bool // whether DropStart has removed any events
+
 	// Elapsed and Outcome summarise the episode, as in "205 ms" and "to elect". Both may be empty.
 	Elapsed, Outcome string
 
@@ -33,9 +35,14 @@ type Episode struct {
 	chosen     map[*message]priority
 	responses  map[*message]*message // maps a chosen response to the request that it is drawn with
 	marks      map[causal.Index]Mark
-	skips      []skip
-	faults     []int  // indexes of the FaultBegan incidents to show
-	focus      uint64 // log index that the logs must include, or zero
+	rounds     map[*message]bool // requests of the rounds that a break summarises
+	faults     []int             // indexes of the incidents that always get a column
+	focus      uint64            // log index that the logs must include, or zero
+
+	sortedSteps []step // cache for steps
+
+	// firstSupport maps an election or a commit to the call that received its first response.
+	firstSupport map[causal.Index]causal.Index
 
 	// labels replaces the labels of some messages, such as a reply whose result is known.
 	labels map[*message]node.DiagramLabel
@@ -57,15 +64,9 @@ type priority int
 
 const (
 	optional priority = iota + 1 // completes a round; omitted if it arrives much later
-	causing                      // is on a causal chain; omitted only if its round is collapsed
-	quorum                       // helped to elect a leader or commit an entry; never omitted
+	causing                      // is on a causal chain
+	quorum                       // helped to elect a leader or commit an entry
 )
-
-// skip is a range of events that a single column summarises.
-type skip struct {
-	start, end position
-	lines      []string // such as "3 failed" and "elections"
-}
 
 // Selector selects the episode of one run at each level of detail.
 type Selector struct {
@@ -92,8 +93,11 @@ func (s Selector) Episode(detail Detail) *Episode {
 			start:     positionAfter(s.run.lastCall()),
 			chosen:    make(map[*message]priority),
 			responses: make(map[*message]*message),
+			rounds:    make(map[*message]bool),
 			marks:     make(map[causal.Index]Mark),
 			labels:    make(map[*message]node.DiagramLabel),
+
+			firstSupport: make(map[causal.Index]causal.Index),
 		}
 		if len(s.run.Calls) > 0 && selects(e, s.from) {
 			e.Servers = e.countMembers()
@@ -122,7 +126,7 @@ func (e *Episode) mark(call causal.Index, mark Mark) {
 
 // choose adds a message to the episode. Messages that are not optional extend the episode.
 func (e *Episode) choose(m *message, p priority) {
-	if m == nil || m.From == m.To || p == optional && m.Reason == sim.MachineDown {
+	if m == nil || m.From == m.To || p == optional && e.isForDownMachine(m) {
 		return
 	}
 	e.chosen[m] = max(e.chosen[m], p)
@@ -136,6 +140,11 @@ func (e *Episode) choose(m *message, p priority) {
 	if m.delivered() {
 		e.include(positionOf(m.received))
 	}
+}
+
+// isForDownMachine reports whether m would have found its receiver down, whatever its fate.
+func (r *run) isForDownMachine(m *message) bool {
+	return m.Reason == sim.MachineDown || m.Dropped && r.conditionBefore(m.To, positionAfter(m.Cause)).Down
 }
 
 // chooseRound adds a message, the rest of the broadcast that it belongs to or responds to, and the
@@ -183,9 +192,11 @@ func (e *Episode) chooseChain(chain []*message) {
 	case Minimal:
 		keep = 1
 	}
-	if omitted := len(rounds) - 2*keep; omitted >= min(keep, 2) {
+	if omitted := len(rounds) - 2*keep; omitted >= 2 {
 		first, next := rounds[keep], rounds[len(rounds)-keep]
-		e.skip(first.Cause, next.Cause, omitted, "more", "round")
+		for _, m := range rounds[keep : len(rounds)-keep] {
+			e.rounds[m] = true
+		}
 		chain = slices.Concat(chain[:slices.Index(chain, first)], chain[slices.Index(chain, next):])
 	}
 	for _, m := range chain {

@@ -54,21 +54,25 @@ func (e *Episode) selectFirstElection(from time.Duration) bool {
 	return true
 }
 
+const transferSubject = "Leadership transfer"
+
 // loss is the event with which a cluster lost its leader.
 type loss struct {
 	position position
 	at       time.Duration
 	subject  string
+	heard    *message // the old leader's last message, if no fault explains the loss
+	faults   []int    // indexes of the incidents that caused the loss
 }
 
 // chooseLoss finds out why the leader that was elected in the call previous had to be replaced by
 // the call until, and adds that event.
 func (e *Episode) chooseLoss(previous, until causal.Index) loss {
 	leader := e.machineOf(previous)
-	// The leader was still working when it last committed an entry or was acknowledged.
-	working := previous
+	// The leader was still working when it last committed an entry before its successor campaigned.
+	working, campaign := previous, e.candidacyStart(until)
 	for _, call := range e.tenure(previous) {
-		if call < until && e.StatusAfter(call).Committed > e.StatusBefore(call).Committed {
+		if call < campaign && e.StatusAfter(call).Committed > e.StatusBefore(call).Committed {
 			working = call
 		}
 	}
@@ -77,6 +81,8 @@ func (e *Episode) chooseLoss(previous, until causal.Index) loss {
 		lost = e.findSilence(leader, working, until)
 	}
 	e.include(lost.position)
+	e.faults = append(e.faults, lost.faults...)
+	e.choose(lost.heard, causing)
 	// If the old leader is still running, its first lost broadcast shows why the others time out.
 	if e.detail < Minimal {
 		e.chooseLostBroadcast(leader, lost.position.nextCall(), until)
@@ -91,7 +97,7 @@ func (e *Episode) findIncident(leader node.ID, previous, until causal.Index) (lo
 	if elections := e.electionsIn(previous+1, until); len(elections) > 0 {
 		campaign = elections[len(elections)-1].first
 	}
-	for _, incident := range e.Incidents {
+	for i, incident := range e.Incidents {
 		if incident.Next <= previous || incident.Next > until {
 			continue
 		}
@@ -106,7 +112,7 @@ func (e *Episode) findIncident(leader node.ID, previous, until causal.Index) (lo
 		}
 		recovered := found && e.ledAgain(leader, lost.position.nextCall(), min(incident.Next, campaign))
 		if subject != "" && (!found || recovered) && e.leadsAfter(e.LastCallBefore(leader, incident.Next)) {
-			lost, found = loss{positionBefore(incident.Next), incident.At, subject}, true
+			lost, found = loss{position: positionBefore(incident.Next), at: incident.At, subject: subject, faults: []int{i}}, true
 		}
 	}
 	return lost, found && !e.ledAgain(leader, lost.position.nextCall(), campaign)
@@ -153,21 +159,32 @@ func (e *Episode) findSilence(leader node.ID, working, until causal.Index) loss 
 			heard = m.received
 		}
 	}
-	if chain := e.chain(until, working); len(chain) > 0 && e.leadsAfter(chain[0].Cause) {
-		heard = min(heard, chain[0].Cause)
+	subject := "Leader change"
+	// A message from the leader that makes its receiver campaign transfers the leadership.
+	if m := e.delivery[e.candidacyStart(until)]; m != nil && m.From == leader && e.Calls[m.Cause].Leads && !e.isResponseType(m) {
+		heard, campaign, subject = m.received, m.received, transferSubject
 	}
-	lost := loss{positionOf(heard), e.Calls[heard].At, "Leader change"}
+	lost := loss{position: positionOf(heard), at: e.Calls[heard].At, subject: subject, heard: e.delivery[heard]}
+	if subject == transferSubject {
+		lost.at = e.Calls[lost.heard.Cause].At
+	}
 	for i, incident := range slices.Backward(e.Incidents) {
 		if incident.Kind != causal.FaultBegan || incident.Next > campaign || !isNotable(incident.Fault) {
 			continue
 		}
+		if subject == transferSubject && !isOperatorRequest(incident.Fault) {
+			continue
+		}
 		// A fault that began much earlier would dominate the elapsed time without explaining it.
 		if lost.at-incident.At <= max(e.Calls[until].At-lost.at, 100*time.Millisecond) {
-			e.faults = append(e.faults, i)
+			lost.faults = []int{i}
+			if subject != transferSubject {
+				lost.heard = nil
+			}
 			lost.position, lost.at = min(lost.position, positionBefore(incident.Next)), min(lost.at, incident.At)
 		}
-		if sim.TraitsOf(incident.Fault).Successor != "" && len(e.faults) > 0 {
-			lost.subject = "Leadership transfer"
+		if _, ok := incident.Fault.(sim.Membership); ok && len(lost.faults) > 0 {
+			lost.subject = "Membership change"
 		}
 		break
 	}

@@ -1,66 +1,64 @@
 package sequence
 
 import (
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"quorumlab/internal/worlds/causal"
 	"quorumlab/node"
+	"quorumlab/sim"
 )
 
-// maxFaultsInSkip is the number of incidents that are still drawn within collapsed rounds.
-const maxFaultsInSkip = 2
+// majorIncidents returns the incidents that get a labelled column. If there are too many, those are
+// the incidents that explain the episode and the last few. The others only appear on the lifelines.
+func (e *Episode) majorIncidents() map[*causal.Incident]bool {
+	remaining := [...]int{Everything: 8, WithoutWrite: 6, Condensed: 4, Minimal: 2}[e.detail]
+	major := make(map[*causal.Incident]bool)
+	isMajorAt := make(map[time.Duration]bool) // simultaneous incidents usually share a column
+	for _, i := range e.faults {
+		isMajorAt[e.Incidents[i].At] = true
+	}
+	for _, s := range slices.Backward(e.steps()) {
+		if s.incident == nil {
+			continue
+		}
+		if !isMajorAt[s.at] && remaining > 0 && (s.incident.Machine == 0 || e.involves(s.incident.Machine)) {
+			isMajorAt[s.at] = true
+			remaining--
+		}
+		major[s.incident] = isMajorAt[s.at]
+	}
+	return major
+}
 
 func (b *builder) addIncident(s step) {
 	incident := s.incident
 	if incident.Machine != 0 && !b.involves(incident.Machine) {
 		return
 	}
-	var c *Column
-	if b.isCrowdedOut(s.position) {
-		c = b.lastColumn()
-		if c != nil && c.Kind == WaitColumn {
-			c.Bottom = []Line{{Plain: "with further"}, {Plain: "faults"}}
-		}
-	} else {
-		c = b.incidentColumn(s)
-	}
+	var points []*Point
 	switch incident.Kind {
 	case causal.FaultBegan:
 	case causal.LinksChanged:
 		for id := range b.serverIDs() {
-			b.addIncidentPoint(id, s, c)
+			points = append(points, b.newIncidentPoint(id, s))
 		}
 	default:
-		point := b.addIncidentPoint(incident.Machine, s, c)
-		if !b.isCrowdedOut(s.position) {
-			point.Mark = map[causal.IncidentKind]Mark{causal.Crashed: Crash, causal.Restarted: Restart}[incident.Kind]
-		}
+		point := b.newIncidentPoint(incident.Machine, s)
+		point.Mark = map[causal.IncidentKind]Mark{causal.Crashed: Crash, causal.Restarted: Restart}[incident.Kind]
+		points = append(points, point)
 	}
-}
-
-func (b *builder) addIncidentPoint(id node.ID, s step, c *Column) *Point {
-	point := b.addPoint(id, causal.None, s.position, s.at)
-	point.Column = c
-	point.After = b.conditionAfter(id, s.incident)
-	return point
-}
-
-// isCrowdedOut reports whether an incident lies within collapsed rounds that contain too many
-// incidents to draw.
-func (e *Episode) isCrowdedOut(p position) bool {
-	for _, s := range e.skips {
-		count := 0
-		for _, incident := range e.Incidents {
-			if at := positionBefore(incident.Next); s.start <= at && at < s.end && incident.Kind != causal.FaultBegan {
-				count++
-			}
-		}
-		if s.start <= p && p < s.end && count > maxFaultsInSkip {
-			return true
-		}
+	if !b.major[incident] {
+		b.pending = append(b.pending, points...)
+		return
 	}
-	return false
+	c := b.incidentColumn(s)
+	for _, point := range points {
+		point.Column = c
+		b.place(point)
+	}
 }
 
 // incidentColumn returns the column of an incident. Simultaneous incidents of one kind share it.
@@ -88,12 +86,25 @@ func (r *run) describeIncident(incident *causal.Incident) (ColumnKind, []Line) {
 	case causal.Resumed:
 		return RepairColumn, []Line{{Bold: "Resume"}}
 	case causal.FaultBegan:
-		return FaultColumn, wrapLabel("Fault", r.Hosts.Replace(incident.Fault.Label()))
+		label := r.Hosts.Replace(incident.Fault.Label())
+		if isOperatorRequest(incident.Fault) {
+			return RepairColumn, wrapLabel("Operator", label)
+		}
+		return FaultColumn, wrapLabel("Fault", label)
 	}
 	if len(incident.Cut) == 0 {
 		return RepairColumn, []Line{{Bold: "Partition"}, {Bold: "heals"}}
 	}
 	return FaultColumn, append([]Line{{Bold: "Partition"}}, r.describeCut(incident.Cut)...)
+}
+
+// isOperatorRequest reports whether an element of a fault schedule is a request rather than a failure.
+func isOperatorRequest(f sim.Fault) bool {
+	switch f.(type) {
+	case sim.Transfer, sim.Membership:
+		return true
+	}
+	return false
 }
 
 // addStandingPartition adds a column for a partition that began before the episode.
@@ -104,7 +115,7 @@ func (b *builder) addStandingPartition() {
 	})
 	if len(cut) > 0 && !changesAtOnce {
 		lines := append([]Line{{Bold: "Partitioned"}}, b.describeCut(cut)...)
-		b.panel.Columns = append(b.panel.Columns, &Column{Kind: FaultColumn, Top: lines, position: b.start})
+		b.panel.Columns = append(b.panel.Columns, &Column{Kind: FaultColumn, At: b.latest, Top: lines, position: b.start})
 	}
 }
 
@@ -138,7 +149,7 @@ func (r *run) describeCut(cut []causal.Link) []Line {
 		}
 	}
 	if len(groups) == 1 {
-		return []Line{{Plain: "one way: " + r.names(groups[0].from)}, {Plain: "to " + r.names(groups[0].to)}}
+		return []Line{{Plain: "drops " + r.names(groups[0].from)}, {Plain: "to " + r.names(groups[0].to)}}
 	}
 	if len(groups) == 2 && slices.Equal(groups[0].from, groups[1].to) && slices.Equal(groups[1].from, groups[0].to) {
 		small, large := groups[0].from, groups[1].from
@@ -148,7 +159,7 @@ func (r *run) describeCut(cut []causal.Link) []Line {
 		if len(small)+len(large) == len(r.History.Servers) && len(small) < len(large) {
 			return []Line{{Plain: "isolates"}, {Plain: r.names(small)}}
 		}
-		return []Line{{Plain: r.names(small)}, {Plain: "from " + r.names(large)}}
+		return []Line{{Plain: "splits " + r.names(small)}, {Plain: "from " + r.names(large)}}
 	}
 	var links []string
 	for _, link := range cut {
@@ -160,7 +171,12 @@ func (r *run) describeCut(cut []causal.Link) []Line {
 		}
 	}
 	if len(links) > 4 {
-		return []Line{{Plain: "many links"}, {Plain: "are cut"}}
+		pairs := make(map[causal.Link]bool)
+		for _, link := range cut {
+			pairs[causal.Link{From: min(link.From, link.To), To: max(link.From, link.To)}] = true
+		}
+		n := len(r.History.Servers)
+		return []Line{{Plain: fmt.Sprint("cuts ", len(pairs))}, {Plain: fmt.Sprintf("of %d links", n*(n-1)/2)}}
 	}
 	half := (len(links) + 1) / 2
 	return []Line{{Plain: "cuts " + strings.Join(links[:half], ", ")}, {Plain: strings.Join(links[half:], ", ")}}

@@ -3,6 +3,7 @@ package sequence
 import (
 	"fmt"
 	"reflect"
+	"regexp"
 	"strings"
 	"time"
 	"unicode"
@@ -37,10 +38,17 @@ func integerFields(v reflect.Value) (fields []string) {
 	}
 	for field, value := range v.Fields() {
 		if field.IsExported() && (value.CanInt() || value.CanUint()) && len(fields) < 2 {
-			fields = append(fields, fmt.Sprintf("%s %v", strings.ToLower(field.Name), value))
+			fields = append(fields, fmt.Sprintf("%s %v", lowerWords(field.Name), value))
 		}
 	}
 	return fields
+}
+
+var wordStart = regexp.MustCompile(`(\p{Ll})(\p{Lu})`)
+
+// lowerWords turns an identifier such as "LastIndex" into "last index".
+func lowerWords(identifier string) string {
+	return strings.ToLower(wordStart.ReplaceAllString(identifier, "$1 $2"))
 }
 
 // commandsIn returns the commands of all client requests that v contains.

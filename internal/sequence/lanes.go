@@ -16,6 +16,9 @@ func (e *Episode) involves(id node.ID) bool {
 			return true
 		}
 	}
+	if slices.ContainsFunc(e.faults, func(i int) bool { return e.Incidents[i].Machine == id }) {
+		return true
+	}
 	if !causal.IsServer(id) {
 		return false
 	}

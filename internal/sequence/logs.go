@@ -12,21 +12,19 @@ import (
 // maxLogColumns returns the maximum number of log columns at the end of a panel. The logs at the
 // start have one column less.
 func (e *Episode) maxLogColumns() int {
-	if e.detail >= Condensed {
-		return 3
-	}
-	return 4
+	return [...]int{Everything: 4, WithoutWrite: 4, Condensed: 3, Minimal: 2}[e.detail]
 }
 
 // addLogs adds the logs at the start and at the end of the panel.
 func (b *builder) addLogs() {
 	p := b.panel
-	if !b.HasLogs() {
-		return
-	}
 	end := b.start
 	if n := len(p.Points); n > 0 {
-		end = p.Points[n-1].position + 1
+		end = max(end, p.Points[n-1].position+1)
+	}
+	if !b.HasLogs() {
+		p.Before.Next, p.After.Next = b.start.nextCall(), end.nextCall()
+		return
 	}
 	before, after := b.snapshot(b.start), b.snapshot(end)
 	first, last := b.logRange(before, after)
@@ -34,7 +32,7 @@ func (b *builder) addLogs() {
 	for _, call := range before {
 		lastBefore = max(lastBefore, b.StatusAfter(call).Last)
 	}
-	p.Before = b.logs(before, b.start, excerpt(first, min(last, lastBefore), b.maxLogColumns()-1))
+	p.Before = b.logs(before, b.start, excerpt(max(1, min(first, lastBefore)), min(last, lastBefore), b.maxLogColumns()-1))
 	p.After = b.logs(after, end, excerpt(first, last, b.maxLogColumns()))
 
 	p.IndexName = cmp.Or(b.Legend.Words.Entry, "index")
@@ -72,19 +70,13 @@ func (b *builder) logRange(before, after []causal.Index) (first, last uint64) {
 			first = min(first, b.StatusAfter(call).Committed)
 		}
 	}
-	// A committed entry gives context, but only if it displaces nothing more interesting.
-	if last-first >= uint64(b.maxLogColumns()-1) {
-		first++
-	}
 	return max(first, 1), last
 }
 
-// excerpt returns at most n indexes from first to last. If there are more, it keeps the first index
-// and the last n-1, with a zero in between.
+// excerpt returns the last n indexes from first to last, or all of them if there are fewer.
 func excerpt(first, last uint64, n int) (indexes []uint64) {
 	if last >= first+uint64(n) {
-		indexes = []uint64{first, 0}
-		first = last - uint64(n-2)
+		first = last + 1 - uint64(n)
 	}
 	for i := first; i <= last; i++ {
 		indexes = append(indexes, i)
@@ -93,7 +85,7 @@ func excerpt(first, last uint64, n int) (indexes []uint64) {
 }
 
 func (b *builder) logs(calls []causal.Index, p position, indexes []uint64) Logs {
-	logs := Logs{Indexes: indexes, Cells: make(map[node.ID][]Cell), Down: make(map[node.ID]bool)}
+	logs := Logs{Next: p.nextCall(), Indexes: indexes, Cells: make(map[node.ID][]Cell), Down: make(map[node.ID]bool)}
 	for _, call := range calls {
 		if call == causal.None {
 			continue
@@ -109,7 +101,7 @@ func (b *builder) logs(calls []causal.Index, p position, indexes []uint64) Logs 
 
 func (b *builder) cell(call causal.Index, index uint64) Cell {
 	status, entry := b.StatusAfter(call), b.Entry(call, index)
-	if index != 0 && index < status.First && index <= status.Committed {
+	if index < status.First && index <= status.Committed {
 		return Cell{Compacted: true, Committed: true}
 	}
 	if entry == (node.LogEntry{}) {
@@ -121,7 +113,7 @@ func (b *builder) cell(call causal.Index, index uint64) Cell {
 		Committed: index <= status.Committed,
 	}
 	if entry.Term == 0 && entry.TermName != "" { // Paxos has learned the value without its ballot
-		cell.Term = "–"
+		cell.Term = UnknownTerm
 	}
 	if entry.Command != "" && b.DescribeCommand != nil {
 		cell.Command = b.DescribeCommand([]byte(entry.Command))

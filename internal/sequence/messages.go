@@ -43,10 +43,20 @@ type run struct {
 	delivery  map[causal.Index]*message // by the call that received the message
 	elections []causal.Index            // calls in which a server became the leader
 	requests  map[*message]*message     // cache for requestOf
+
+	campaignList    []*campaign
+	winningCampaign map[causal.Index]*campaign // by the call that elected the leader
+	retransmits     map[causal.Index]bool      // timeouts that repeat a candidacy
 }
 
 func newRun(source *Run) *run {
-	r := &run{Run: source, delivery: make(map[causal.Index]*message), requests: make(map[*message]*message)}
+	r := &run{
+		Run:             source,
+		delivery:        make(map[causal.Index]*message),
+		requests:        make(map[*message]*message),
+		winningCampaign: make(map[causal.Index]*campaign),
+		retransmits:     make(map[causal.Index]bool),
+	}
 	for i := range r.Messages {
 		r.messages = append(r.messages, &message{&r.Messages[i], uint64(i + 1), r.Bodies[i], causal.None})
 	}
@@ -69,6 +79,7 @@ func newRun(source *Run) *run {
 	// A machine sends only after its CPU time has passed, so message IDs are not in call order.
 	r.messages = slices.DeleteFunc(r.messages, func(m *message) bool { return m.Cause == causal.None })
 	slices.SortStableFunc(r.messages, func(a, b *message) int { return cmp.Compare(a.Cause, b.Cause) })
+	r.findCampaigns()
 	return r
 }
 
@@ -168,14 +179,15 @@ func (r *run) findRequest(m *message) *message {
 // matches reports whether the contents of a request and a response show that they belong together.
 func (r *run) matches(request, response *message) bool {
 	if r.isCandidacy(request) {
-		return r.isVote(response)
+		return r.isVote(response) && request.PreVote == response.PreVote
 	}
 	last := r.label(request).Last
 	return last != 0 && last == r.label(response).Last
 }
 
-// responseTo returns the response to a request, or nil if there was none.
-func (r *run) responseTo(request *message) *message {
+// responseTo returns the response to a request, or nil if there was none. If there are multiple
+// responses, it prefers one that the protocol declares as such.
+func (r *run) responseTo(request *message) (response *message) {
 	if !request.delivered() {
 		return nil
 	}
@@ -183,9 +195,13 @@ func (r *run) responseTo(request *message) *message {
 	first, _ := slices.BinarySearch(calls, request.received)
 	last := calls[min(first+maxLookBack, len(calls)-1)]
 	for _, m := range r.sentIn(request.received, last) {
-		if m.From == request.To && m.To == request.From && r.requestOf(m) == request {
+		if m.From != request.To || m.To != request.From || r.requestOf(m) != request {
+			continue
+		}
+		if r.isVote(m) || r.hasPurpose(m, node.Replicated) || m.rejects() {
 			return m
 		}
+		response = cmp.Or(response, m)
 	}
-	return nil
+	return response
 }

@@ -19,6 +19,8 @@ type Panel struct {
 	TermName         string   // meaning of the number in a log cell, such as "ballot"
 	Notation         []string // explanations of the labels, for the legend
 	Elapsed, Outcome string   // as in Episode, but empty unless this is the episode's last panel
+
+	until time.Duration // time of the last event
 }
 
 // Lane is the lifeline of one machine.
@@ -43,8 +45,9 @@ type Point struct {
 	After   Condition
 
 	// Column contains a point that no arrow touches. It is nil for other points, and for those that
-	// only need to follow the previous point on their lifeline.
-	Column *Column
+	// precede the first column.
+	Column   *Column
+	Trailing bool // whether the point follows all other events in Column
 
 	position position
 }
@@ -60,11 +63,13 @@ const (
 	Commit
 	Crash
 	Restart
+	Violated // on the machine whose last call violated an invariant
 )
 
 // Column is one step of a diagram, typically a broadcast and its responses.
 type Column struct {
 	Kind                ColumnKind
+	At                  time.Duration // of the first event
 	Requests, Responses []*Arrow
 	Top, Bottom         []Line // labels above and below the lifelines
 	ClusterWide         bool   // whether the column shows a fault that is not confined to one lifeline
@@ -79,7 +84,7 @@ type ColumnKind int
 // The kinds from RequestColumn on contain arrows.
 const (
 	FaultColumn     ColumnKind = iota // a crash, a pause, a partition or another fault
-	RepairColumn                      // the end of a fault
+	RepairColumn                      // the end of a fault, or an operator's request
 	WaitColumn                        // a break in the time axis
 	ViolationColumn                   // the failure that ends a run
 	RequestColumn                     // from a client to a server
@@ -114,7 +119,8 @@ type Arrow struct {
 
 // Logs is an excerpt from the logs of all servers at one point in time.
 type Logs struct {
-	Indexes []uint64           // ascending; zero stands for omitted entries
+	Next    causal.Index       // first call after that point in time
+	Indexes []uint64           // consecutive
 	Cells   map[node.ID][]Cell // parallel to Indexes
 	Down    map[node.ID]bool
 }
@@ -126,3 +132,6 @@ type Cell struct {
 	Compacted     bool // the entry has been replaced by a snapshot
 	New           bool // the entry has the term of a leader that this episode elects
 }
+
+// UnknownTerm is the Term of a [Cell] whose value the server has learned without its ballot.
+const UnknownTerm = "–"

@@ -99,6 +99,9 @@ func (e *Episode) chooseReplication(since, until causal.Index, index uint64, com
 				}
 			}
 			e.chooseAcknowledgement(m, acknowledged, offered[m.From])
+			if committed {
+				e.support(until, m)
+			}
 		}
 	}
 }
@@ -129,7 +132,7 @@ func (e *Episode) chooseCommit(since, commit causal.Index, index uint64) {
 	if other := e.label(last).Last; other != 0 && other != index {
 		e.chooseReplication(since, commit, min(other, e.StatusAfter(commit).Committed), true)
 	}
-	e.choose(last, quorum)
+	e.support(commit, last)
 	e.choose(e.responses[last], quorum)
 }
 

@@ -10,7 +10,7 @@ import (
 	"quorumlab/node"
 )
 
-// step is one selected event. Exactly one of its last five fields is set.
+// step is one selected event. Exactly one of its last four fields is set.
 type step struct {
 	position position
 	at       time.Duration
@@ -19,7 +19,6 @@ type step struct {
 	received *message
 	call     *causal.Index // a call with a mark or a change of role
 	incident *causal.Incident
-	skip     *skip
 }
 
 // order sorts the steps at one position: a delivery precedes the mark that it causes, and messages
@@ -36,15 +35,20 @@ func (s step) order() uint64 {
 
 // steps returns the selected events in the order in which they happened.
 func (e *Episode) steps() []step {
+	if e.sortedSteps == nil {
+		e.sortedSteps = e.sortSteps()
+	}
+	return e.sortedSteps
+}
+
+func (e *Episode) sortSteps() []step {
 	var steps []step
+	horizon := e.horizon()
 	atCall := func(call causal.Index, s step) {
 		s.position, s.at = positionOf(call), e.Calls[call].At
 		steps = append(steps, s)
 	}
-	for m, p := range e.chosen {
-		if p < quorum && e.isSkipped(positionAfter(m.Cause)) && (p == optional || e.responses[m] == nil) {
-			continue
-		}
+	for m := range e.chosen {
 		if e.isDuplicate(m) {
 			atCall(m.received, step{received: m})
 			continue
@@ -54,14 +58,10 @@ func (e *Episode) steps() []step {
 			atCall(m.received, step{received: m})
 		}
 	}
-	for call := e.start.nextCall(); call <= e.lastCall() && positionOf(call) <= e.end; call++ {
-		if _, marked := e.marks[call]; marked || e.StatusBefore(call).Role != e.StatusAfter(call).Role {
+	for call := e.start.nextCall(); call <= e.lastCall() && positionOf(call) < horizon; call++ {
+		if _, marked := e.marks[call]; marked || e.changesRole(call) {
 			atCall(call, step{call: &call})
 		}
-	}
-	for i := range e.skips {
-		s := &e.skips[i]
-		steps = append(steps, step{position: s.start, at: e.Calls[s.start.nextCall()-1].At, skip: s})
 	}
 	for i := range e.Incidents {
 		incident := &e.Incidents[i]
@@ -73,11 +73,46 @@ func (e *Episode) steps() []step {
 	slices.SortStableFunc(steps, func(a, b step) int {
 		return cmp.Or(cmp.Compare(a.position, b.position), cmp.Compare(a.order(), b.order()))
 	})
-	return slices.DeleteFunc(steps, func(s step) bool { return s.position < e.start })
+	return slices.DeleteFunc(steps, func(s step) bool { return s.position < e.start || s.position >= horizon })
 }
 
-func (e *Episode) isSkipped(p position) bool {
-	return slices.ContainsFunc(e.skips, func(s skip) bool { return s.start <= p && p < s.end })
+// startTime returns the time of the episode's first event.
+func (e *Episode) startTime() time.Duration {
+	call := e.start.nextCall()
+	if e.start == positionAfter(call-1) || call > e.lastCall() {
+		call--
+	}
+	if steps := e.steps(); len(steps) > 0 && steps[0].position <= max(e.start, positionOf(call)) {
+		return steps[0].at
+	}
+	return e.Calls[call].At
+}
+
+// horizon returns the position up to which the last rounds may complete after the episode's end.
+// They stop at a violation, and at any fault or change of role that the diagram would not show.
+func (e *Episode) horizon() position {
+	if e.Violation != nil {
+		return e.end + 1
+	}
+	horizon := e.end + 1
+	for m := range e.chosen {
+		horizon = max(horizon, positionAfter(max(m.Cause, m.received))+1)
+	}
+	for _, incident := range e.Incidents {
+		if p := positionBefore(incident.Next); p > e.end && incident.Kind != causal.FaultBegan {
+			horizon = min(horizon, p)
+		}
+	}
+	for call := (e.end + 1).nextCall(); positionOf(call) < horizon && call <= e.lastCall(); call++ {
+		if e.changesRole(call) && e.chosen[e.delivery[call]] == 0 {
+			return positionOf(call)
+		}
+	}
+	return horizon
+}
+
+func (r *run) changesRole(call causal.Index) bool {
+	return r.StatusBefore(call).Role != r.StatusAfter(call).Role
 }
 
 // isDuplicate reports whether m is a second delivery of a message.

@@ -96,7 +96,7 @@ func (e *Episode) chooseLeaders(last causal.Index, conflict uint64) {
 		case i < count-shown:
 		case i > 0:
 			e.chooseElections(e.chooseLoss(e.elections[i-1], elected).position.nextCall(), elected)
-		case e.detail == Everything || e.Violation.InLastCall && count == 1 && conflict == 0 && elected == last:
+		case elected == last, e.detail == Everything && e.Violation.InLastCall:
 			e.chooseElections(0, elected)
 		}
 		switch {
@@ -115,6 +115,7 @@ func (e *Episode) chooseLeaders(last causal.Index, conflict uint64) {
 		first := previous + 1
 		if found {
 			e.include(lost.position)
+			e.faults = append(e.faults, lost.faults...)
 			first = lost.position.nextCall()
 		}
 		e.chooseElections(max(first, e.start.nextCall()), last)
@@ -180,10 +181,12 @@ func (e *Episode) chooseFaults(last causal.Index) {
 	if count > 0 && count <= maxIncidents && e.detail < Minimal {
 		e.include(positionBefore(e.Incidents[0].Next))
 	}
+	shown := 0
 	for i, incident := range slices.Backward(e.Incidents[:count]) {
 		visible := positionBefore(incident.Next) >= e.start
-		if visible && incident.Kind == causal.FaultBegan && isNotable(incident.Fault) && len(e.faults) < maxFaults {
+		if visible && incident.Kind == causal.FaultBegan && isNotable(incident.Fault) && shown < maxFaults {
 			e.faults = append(e.faults, i)
+			shown++
 		}
 	}
 }

@@ -18,17 +18,30 @@ func (s *Slide) Draw(canvas vg.Canvas) {
 	space := width - 2*margin - note.width(s.Note) - 12
 	title := style{26, true, ink}.shrink(s.Title, space, maxSize)
 	p.text(title.shorten(s.Title, space), point{margin, 27}, alignLeft, title)
-	p.text(s.Note, point{width - margin, titleBottom - 10}, alignRight, note)
+	p.text(s.Note, point{width - margin, titleBottom - 16}, alignRight, note)
+	for i, line := range s.caption {
+		p.text(line, point{margin, titleBottom + 4 + float64(i)*captionLineHeight}, alignLeft, captionStyle)
+	}
 
-	f := s.frame()
-	for i, content := range s.Panels {
-		top := titleBottom + float64(i)*s.panelHeight()
-		p.stroke(faint, 0.75, nil, point{margin, top}, point{width - margin, top})
-		d := &panel{Slide: s, pen: p, Panel: content, frame: f, lanes: s.lanePositions(content, f)}
-		d.top = top + (s.panelHeight()-f.bottom)/2
-		d.draw()
+	for i := range s.Panels {
+		p.stroke(faint, 0.75, nil, point{margin, s.panelTop(i)}, point{width - margin, s.panelTop(i)})
+		s.panel(i, p).draw()
 	}
 	s.drawLegend(p)
+}
+
+func (s *Slide) panelTop(i int) float64 { return s.headerBottom() + float64(i)*s.panelHeight() }
+
+func (s *Slide) panel(i int, p pen) *panel {
+	f := s.frame()
+	return &panel{
+		Slide: s,
+		Panel: s.Panels[i],
+		pen:   p,
+		frame: f,
+		top:   s.panelTop(i) + (s.panelHeight()-f.bottom)/2,
+		lanes: s.lanePositions(s.Panels[i], f),
+	}
 }
 
 // panel draws one panel of a slide.

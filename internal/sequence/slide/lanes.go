@@ -18,7 +18,10 @@ const (
 	clientLaneShare  = 0.75 // of the distance between two servers
 )
 
-var protocolStyle = style{22, true, ink}
+var (
+	protocolStyle = style{22, true, ink}
+	captionStyle  = style{15, false, red}
+)
 
 func (s *Slide) regular(colour color.Color) style { return style{s.size, false, colour} }
 func (s *Slide) bold(colour color.Color) style    { return style{s.size, true, colour} }
@@ -30,7 +33,13 @@ func (s *Slide) lineHeight() float64 { return 1.15 * s.size }
 
 func (s *Slide) legendTop() float64 { return height - 12 - float64(len(s.legend))*legendRowHeight }
 
-func (s *Slide) panelHeight() float64 { return (s.legendTop() - titleBottom) / float64(len(s.Panels)) }
+func (s *Slide) headerBottom() float64 {
+	return titleBottom + float64(len(s.caption))*captionLineHeight
+}
+
+func (s *Slide) panelHeight() float64 {
+	return (s.legendTop() - s.headerBottom()) / float64(len(s.Panels))
+}
 
 func (s *Slide) laneName(lane sequence.Lane) string {
 	return s.bold(ink).shorten(lane.Name, maxNameWidth)

@@ -200,6 +200,8 @@ func (s *Slide) placePoints(p *sequence.Panel, columns []*sequence.Column) (righ
 	for _, at := range p.Points {
 		switch e := s.columns[at.Column]; {
 		case !slices.Contains(columns, at.Column):
+		case at.Trailing:
+			prefer(at, e.end, 0)
 		case at.Mark == sequence.Timeout:
 			prefer(at, e.start+eventGap, 0)
 		case at.Column.Kind == sequence.WaitColumn:
@@ -207,7 +209,7 @@ func (s *Slide) placePoints(p *sequence.Panel, columns []*sequence.Column) (righ
 		case at.Column.Kind < sequence.RequestColumn:
 			prefer(at, e.middle(), 0)
 		default:
-			prefer(at, 0, 0)
+			prefer(at, e.start, 0)
 		}
 	}
 
@@ -246,7 +248,7 @@ func gapBetween(before, at *sequence.Point, incoming map[*sequence.Point]*sequen
 		return markWidth
 	case incoming[at] != nil && incoming[before] != nil:
 		return 2 * eventGap // keep the arrowheads apart
-	case incoming[at] != nil || incoming[before] != nil:
+	case incoming[at] != nil || incoming[before] != nil, at.After != before.After:
 		return eventGap
 	}
 	return 0

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/sequence"
+	"quorumlab/internal/worlds/causal"
 	"quorumlab/node"
 )
 
@@ -58,7 +59,10 @@ func (s *Slide) usage() (u usage) {
 		}
 		for _, at := range p.Points {
 			u.conditions = append(u.conditions, at.After)
-			u.marks = append(u.marks, at.Mark)
+			// A fault with its own column is already labelled.
+			if at.Call != causal.None || at.Mark == sequence.Violated || at.Trailing || at.Column == nil || at.Column.Kind >= sequence.RequestColumn {
+				u.marks = append(u.marks, at.Mark)
+			}
 		}
 		if hasLogs(p) {
 			addOnce(&u.termNames, p.TermName)
@@ -74,7 +78,7 @@ func (s *Slide) usage() (u usage) {
 func (u usage) symbols() (items []legendItem) {
 	arrow := func(text string, colour color.Color, response bool, end arrowEnd, uses func(*sequence.Arrow) bool) {
 		if slices.ContainsFunc(u.arrows, uses) {
-			items = append(items, legendItem{text, 24, func(p pen, at point) { p.arrow(at, point{at.x + 22, at.y}, colour, response, end) }})
+			items = append(items, legendItem{text, 26, func(p pen, at point) { p.arrow(at, point{at.x + 22, at.y}, colour, response, end) }})
 		}
 	}
 	arrow("response", ink, true, solidHead, func(a *sequence.Arrow) bool { return a.Response })
@@ -107,9 +111,12 @@ func (u usage) symbols() (items []legendItem) {
 			items = append(items, legendItem{text, 16, func(p pen, at point) { p.mark(mark, point{at.x + 8, at.y}) }})
 		}
 	}
+	mark("crash", sequence.Crash)
+	mark("restart", sequence.Restart)
 	mark("timeout", sequence.Timeout)
 	mark("elected", sequence.Elected)
 	mark("commit", sequence.Commit)
+	mark("detected here", sequence.Violated)
 	return items
 }
 
@@ -132,6 +139,9 @@ func (u usage) logItems() (items []legendItem) {
 	}
 	if slices.ContainsFunc(u.cells, func(c sequence.Cell) bool { return c.Compacted }) {
 		notes = append(notes, compactedText+": in a snapshot")
+	}
+	if slices.ContainsFunc(u.cells, func(c sequence.Cell) bool { return c.Term == sequence.UnknownTerm }) {
+		notes = append(notes, sequence.UnknownTerm+": learned by catching up")
 	}
 	const maxNotations, maxNoteWidth = 4, 400
 	for _, note := range slices.Concat(notes, u.notation[:min(len(u.notation), maxNotations)]) {

@@ -19,10 +19,10 @@ func (s *Slide) captionWidth(p *sequence.Panel, caption string) float64 {
 	if !hasLogs(p) {
 		return 0
 	}
-	return s.caption().width(caption)
+	return s.logCaption().width(caption)
 }
 
-func (s *Slide) caption() style { return style{s.small(muted).size, true, muted} }
+func (s *Slide) logCaption() style { return style{s.small(muted).size, true, muted} }
 
 // commandsAt returns the distinct commands in one column of the logs.
 func commandsAt(logs sequence.Logs, column int) (commands []string) {
@@ -36,14 +36,11 @@ func commandsAt(logs sequence.Logs, column int) (commands []string) {
 
 // cellWidth returns the width of one column of the logs.
 func (s *Slide) cellWidth(logs sequence.Logs, column int) float64 {
-	if logs.Indexes[column] == 0 {
-		return 1.3 * s.size
-	}
 	small := s.small(ink)
 	w := max(2.2*small.size, small.width(fmt.Sprint(logs.Indexes[column])))
 	for _, cells := range logs.Cells {
 		c := cells[column]
-		w = max(w, s.caption().width(c.Term), small.width(c.Command))
+		w = max(w, s.logCaption().width(c.Term), small.width(c.Command))
 		if c.Compacted {
 			w = max(w, small.width(compactedText))
 		}
@@ -75,8 +72,8 @@ func (p *panel) drawLogs() {
 		caption = below + 1.25*size
 	}
 	p.text(p.indexName(p.Panel), point{margin, heading}, alignLeft, p.small(muted))
-	p.text("Log before", point{margin, caption}, alignLeft, p.caption())
-	p.text("Log after", point{width - margin, caption}, alignRight, p.caption())
+	p.text("Log before", point{margin, caption}, alignLeft, p.logCaption())
+	p.text("Log after", point{width - margin, caption}, alignRight, p.logCaption())
 	p.drawLog(p.Before, margin+p.nameWidth(), heading, below)
 	p.drawLog(p.After, p.right+8, heading, below)
 }
@@ -87,11 +84,6 @@ func (p *panel) drawLog(logs sequence.Logs, x, heading, below float64) {
 	for column, index := range logs.Indexes {
 		w := p.cellWidth(logs, column)
 		centre := x + w/2
-		if index == 0 {
-			p.text("…", point{centre, heading}, alignCentre, p.small(muted))
-			x += w + cellGap
-			continue
-		}
 		p.text(fmt.Sprint(index), point{centre, heading}, alignCentre, p.small(muted))
 		for _, lane := range p.Lanes {
 			if cells := logs.Cells[lane.Machine]; causal.IsServer(lane.Machine) && cells != nil {

@@ -3,6 +3,7 @@ package slide
 import (
 	"image/color"
 	"math"
+	"strings"
 	"sync"
 
 	xfont "golang.org/x/image/font"
@@ -78,6 +79,22 @@ func (s style) shorten(text string, maxWidth float64) string {
 		runes = runes[:len(runes)-1]
 	}
 	return string(runes) + "…"
+}
+
+// wrap breaks text into at most maxLines lines, and truncates the last line if necessary.
+func (s style) wrap(text string, maxWidth float64, maxLines int) (lines []string) {
+	for _, word := range strings.Fields(canvas.Clean(text)) {
+		n := len(lines)
+		if n == maxLines || n > 0 && s.width(lines[n-1]+" "+word) <= maxWidth {
+			lines[n-1] += " " + word
+		} else {
+			lines = append(lines, word)
+		}
+	}
+	for i, line := range lines {
+		lines[i] = s.shorten(line, maxWidth)
+	}
+	return lines
 }
 
 // shrink reduces the font size until text fits into maxWidth, but not below smallest.

@@ -21,9 +21,15 @@ const (
 	margin        = 20
 	titleBottom   = 52
 
+	maxCaptionLines   = 2
+	captionLineHeight = 18
+
 	minSize         = 12 // of any text, in points
 	comfortableSize = 13 // below this size, omitting the client's write is the better choice
 	maxSize         = 16
+
+	maxSlides        = 3 // for one run
+	maxFailureSlides = 2
 )
 
 // Slide is one laid-out slide with one or two panels.
@@ -32,12 +38,22 @@ type Slide struct {
 	Note   string // in the top right corner, such as "seed 1"
 	Panels []*sequence.Panel
 
+	caption []string // lines below the title that describe a violation
+
 	size        float64 // of the labels
 	stacked     bool    // whether each field of a label has a separate line
 	left, right float64 // ends of the lifelines
 	columns     map[*sequence.Column]extent
 	points      map[*sequence.Point]extent
 	legend      [][]legendItem // one row per element
+}
+
+// add adds a panel with one page of an episode.
+func (s *Slide) add(e *sequence.Episode, page sequence.Page) {
+	s.Panels = append(s.Panels, e.Panel(page))
+	if e.Violation != nil && s.caption == nil {
+		s.caption = captionStyle.wrap(e.Violation.Summary, width-2*margin, maxCaptionLines)
+	}
 }
 
 // Layout returns the slides of a diagram. It pairs the runs in order, and returns nil if no run
@@ -67,11 +83,12 @@ func layOut(selectors []sequence.Selector, d sequence.Diagram) []*Slide {
 	var slides []*Slide
 	for detail := sequence.Everything; detail <= sequence.Minimal && slides == nil; detail++ {
 		episodes = nil
-		whole := &Slide{}
 		for _, s := range selectors {
-			e := s.Episode(detail)
-			episodes = append(episodes, e)
-			whole.Panels = append(whole.Panels, e.Panel(sequence.Page{}))
+			episodes = append(episodes, s.Episode(detail))
+		}
+		whole := &Slide{}
+		for _, e := range episodes {
+			whole.add(e, sequence.Page{})
 		}
 		smallest := float64(minSize)
 		if detail == sequence.Everything {
@@ -82,11 +99,14 @@ func layOut(selectors []sequence.Selector, d sequence.Diagram) []*Slide {
 		}
 	}
 	if slides == nil {
-		slides = paginateBest(selectors)
+		slides, episodes = paginateBest(selectors)
 	}
 	for i, s := range slides {
 		s.Title = cmp.Or(d.Title, sequence.Title(episodes))
 		s.Note = fmt.Sprintf("seed %d", d.Seed)
+		if i == 0 && slices.ContainsFunc(episodes, func(e *sequence.Episode) bool { return e.Truncated }) {
+			s.Note = "start omitted, " + s.Note
+		}
 		if len(slides) > 1 {
 			s.Note += fmt.Sprintf(", slide %d of %d", i+1, len(slides))
 		}
@@ -95,23 +115,39 @@ func layOut(selectors []sequence.Selector, d sequence.Diagram) []*Slide {
 }
 
 // paginateBest spreads the episodes over multiple slides, keeping as much detail as it can without
-// needing more slides.
-func paginateBest(selectors []sequence.Selector) (best []*Slide) {
-	for detail := sequence.Minimal; detail >= sequence.Everything; detail-- {
-		var episodes []*sequence.Episode
+// needing more slides. If even the least detail needs too many, it omits the start of the episodes.
+func paginateBest(selectors []sequence.Selector) (best []*Slide, shown []*sequence.Episode) {
+	episodesAt := func(detail sequence.Detail) (episodes []*sequence.Episode) {
 		for _, s := range selectors {
 			episodes = append(episodes, s.Episode(detail))
 		}
-		if slides := paginate(episodes); slides != nil && (best == nil || len(slides) <= len(best)) {
-			best = slides
+		return episodes
+	}
+	shown = episodesAt(sequence.Minimal)
+	limit := maxSlides
+	if shown[0].Violation != nil {
+		limit = maxFailureSlides
+	}
+	best, unfinished := paginate(shown, limit)
+	for unfinished != nil {
+		// Two panels may fit on separate slides without losing their start.
+		if len(shown) > 1 || !unfinished.DropStart() {
+			return nil, nil
+		}
+		best, unfinished = paginate(shown, limit)
+	}
+	for detail := sequence.Everything; detail < sequence.Minimal && !shown[0].Truncated; detail++ {
+		episodes := episodesAt(detail)
+		if slides, unfinished := paginate(episodes, len(best)); unfinished == nil {
+			return slides, episodes
 		}
 	}
-	return best
+	return best, shown
 }
 
-// paginate fills each slide with as many columns of each episode as fit. It returns nil if even a
-// single column does not fit.
-func paginate(episodes []*sequence.Episode) (slides []*Slide) {
+// paginate fills up to limit slides, each with as many columns of each episode as fit. If that is
+// not enough, it returns an episode that remains unfinished.
+func paginate(episodes []*sequence.Episode, limit int) (slides []*Slide, unfinished *sequence.Episode) {
 	previous := make([]*sequence.Page, len(episodes))
 	for {
 		var shown []int // indexes of the episodes that continue on this slide
@@ -123,13 +159,16 @@ func paginate(episodes []*sequence.Episode) (slides []*Slide) {
 			}
 		}
 		if shown == nil {
-			return slides
+			return slides, nil
+		}
+		if len(slides) == limit {
+			return nil, episodes[shown[0]]
 		}
 		lengths := make([]int, len(shown))
 		try := func() *Slide {
 			s := &Slide{}
 			for k, i := range shown {
-				s.Panels = append(s.Panels, episodes[i].Panel(choices[k][lengths[k]]))
+				s.add(episodes[i], choices[k][lengths[k]])
 			}
 			if !s.fit(minSize) {
 				return nil
@@ -138,7 +177,7 @@ func paginate(episodes []*sequence.Episode) (slides []*Slide) {
 		}
 		best := try()
 		if best == nil {
-			return nil
+			return nil, episodes[shown[0]]
 		}
 		for grown := true; grown; {
 			grown = false

@@ -74,6 +74,10 @@ func (p pen) mark(mark sequence.Mark, at point) {
 		p.outline(greenTint, green, 1.6, left, point{at.x, at.y - 7}, point{at.x + 7, at.y}, point{at.x, at.y + 7}, left)
 	case sequence.Crash:
 		p.cross(at, 6.5, 3.5)
+	case sequence.Violated:
+		p.fill(red, circle(at, 8)...)
+		p.stroke(paper, 2.4, nil, point{at.x, at.y - 5.5}, point{at.x, at.y + 1.5})
+		p.stroke(paper, 2.4, nil, point{at.x, at.y + 3}, point{at.x, at.y + 5.5})
 	case sequence.Restart:
 		p.fill(green, point{at.x - 4, at.y - 7}, point{at.x + 8, at.y}, point{at.x - 4, at.y + 7})
 	}

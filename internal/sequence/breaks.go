@@ -1,0 +1,125 @@
+package sequence
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"quorumlab/internal/worlds/causal"
+	"quorumlab/node"
+)
+
+// This file adds the breaks in the time axis. A break is labelled with whatever really happened
+// between the events on either side, so its counts are true however those events were selected.
+
+// needsBreak reports whether a long wait or an omitted round precedes an event at the given time.
+func (b *builder) needsBreak(at time.Duration) bool {
+	return at-b.latest > b.long || b.countRounds(b.latest, at) > 0
+}
+
+// addBreak adds a break before the event at p. Each lifeline shows only the condition in which the
+// break leaves it.
+func (b *builder) addBreak(p position, afterTimeout bool) {
+	b.settle(b.lastColumn(), true, func(point *Point) bool { return point.At <= b.latest && point.precedes(p) })
+	b.generation += 2 // no arrow crosses a break
+	c := &Column{Kind: WaitColumn, At: b.latest, Top: []Line{{Bold: "Wait"}}, position: p, generation: b.generation}
+	if afterTimeout {
+		c.Top[0].Bold = "Timeout"
+	}
+	b.panel.Columns = append(b.panel.Columns, c)
+
+	final := make(map[node.ID]*Point)
+	for _, point := range b.pending {
+		if point.precedes(p) {
+			final[point.Machine] = point
+			if point.Call == causal.None {
+				c.Bottom = []Line{{Plain: "(other faults)"}}
+			}
+		}
+	}
+	b.pending = slices.DeleteFunc(b.pending, func(point *Point) bool {
+		if !point.precedes(p) {
+			return false
+		}
+		point.Mark = NoMark
+		return final[point.Machine] != point
+	})
+	b.settle(c, false, func(point *Point) bool { return point.precedes(p) })
+}
+
+// labelBreaks labels each break with its duration and with the events that it replaces.
+func (b *builder) labelBreaks(page Page) {
+	p := b.panel
+	p.until = page.since
+	adjective := ""
+	for i, c := range p.Columns {
+		if c.Kind == ElectionColumn {
+			adjective = "more "
+		}
+		if c.Kind != WaitColumn {
+			p.until = max(p.until, p.lastEventIn(c))
+			continue
+		}
+		start, end := p.until, p.Columns[i+1].At
+		failed, leaders := b.countElections(start, end)
+		summary := slices.Concat(
+			countLines(leaders, "leader", "change"),
+			countLines(failed, adjective+"failed", "election"),
+			countLines(b.countRounds(start, end), "more", "round"),
+		)
+		if len(summary) > 0 {
+			// There is only space for one count above the lifelines.
+			c.Top, c.Bottom = slices.Clone(summary[:2]), slices.Concat(summary[2:min(4, len(summary))], c.Bottom)
+		}
+		if lost := b.countLosses(start, end); failed > 0 && lost > 0 {
+			c.Bottom = append(c.Bottom, Line{Plain: fmt.Sprint("messages lost: ", lost)})
+		}
+		c.Top = append(c.Top, Line{Plain: "+" + formatDuration(end-start)})
+	}
+}
+
+// countLines returns two lines such as "3 failed" and "elections", or nil if count is zero.
+func countLines(count int, adjective, noun string) []Line {
+	if count == 0 {
+		return nil
+	}
+	if count > 1 {
+		noun += "s"
+	}
+	return []Line{{Bold: fmt.Sprint(count, " ", adjective)}, {Bold: noun}}
+}
+
+func (b *builder) countRounds(start, end time.Duration) (count int) {
+	for m := range b.rounds {
+		if at := b.Calls[m.Cause].At; start <= at && at < end && b.chosen[m] == 0 {
+			count++
+		}
+	}
+	return count
+}
+
+// countLosses counts the messages between servers that were lost although their links were up.
+func (b *builder) countLosses(start, end time.Duration) (count int) {
+	for _, loss := range b.Losses {
+		if start < loss.At && loss.At < end {
+			count++
+		}
+	}
+	return count
+}
+
+// countElections counts the failed campaigns and the new leaders that are not drawn.
+func (b *builder) countElections(start, end time.Duration) (failed, leaders int) {
+	for _, c := range b.campaignList {
+		at, point := b.Calls[c.timeout].At, b.points[c.timeout]
+		if start <= at && at <= end && !c.won && (point == nil || point.Mark != Timeout) {
+			failed++
+		}
+	}
+	for _, call := range b.elections {
+		if at := b.Calls[call].At; start < at && at < end {
+			leaders++
+		}
+	}
+	return failed, leaders
+}

@@ -1,0 +1,102 @@
+package sequence
+
+import (
+	"slices"
+	"time"
+
+	"quorumlab/internal/worlds/causal"
+	"quorumlab/node"
+)
+
+// This file creates the points on the lifelines. A point that no arrow touches, such as a change of
+// role, remains pending until the next event shows whether it belongs to a column or to a break.
+
+// point returns the point at which a call sends or receives a message.
+func (b *builder) point(call causal.Index) *Point {
+	point := b.points[call]
+	if point == nil {
+		point = b.newCallPoint(call)
+	} else if !slices.Contains(b.pending, point) {
+		return point
+	}
+	b.pending = slices.DeleteFunc(b.pending, func(pending *Point) bool { return pending == point })
+	b.place(point)
+	return point
+}
+
+func (b *builder) newCallPoint(call causal.Index) *Point {
+	point := &Point{Machine: b.machineOf(call), Call: call, At: b.Calls[call].At, position: positionOf(call)}
+	if point.position >= b.start { // otherwise the previous page shows the mark
+		point.Mark = b.marks[call]
+	}
+	b.points[call] = point
+	return point
+}
+
+func (b *builder) newIncidentPoint(id node.ID, s step) *Point {
+	return &Point{Machine: id, Call: causal.None, At: s.at, After: b.conditionAfter(id, s.incident), position: s.position}
+}
+
+// precedes reports whether a pending point belongs before the column that starts at p. The call that
+// sends the column's first message does not.
+func (point *Point) precedes(p position) bool {
+	if point.Call == causal.None {
+		return point.position <= p
+	}
+	return positionAfter(point.Call) < p
+}
+
+// place adds a point to the panel, after the pending points on its lifeline.
+func (b *builder) place(point *Point) {
+	b.settle(b.lastColumn(), false, func(pending *Point) bool { return pending.Machine == point.Machine })
+	b.panel.Points = append(b.panel.Points, point)
+}
+
+// settle adds the selected pending points to the panel, in the column c.
+func (b *builder) settle(c *Column, trailing bool, selects func(*Point) bool) {
+	b.pending = slices.DeleteFunc(b.pending, func(point *Point) bool {
+		if !selects(point) {
+			return false
+		}
+		point.Column, point.Trailing = c, trailing
+		b.panel.Points = append(b.panel.Points, point)
+		return true
+	})
+}
+
+// addCall adds a call that has a mark or changes a role, unless an arrow already ends there.
+func (b *builder) addCall(s step) {
+	call := *s.call
+	if b.points[call] != nil {
+		return
+	}
+	point := b.newCallPoint(call)
+	if _, marked := b.marks[call]; !marked || point.Mark == Timeout {
+		b.pending = append(b.pending, point)
+		return
+	}
+	point.Column = b.lastColumn()
+	if point.Column == nil || point.Column.Kind < RequestColumn || b.needsBreak(s.at) {
+		point.Column = b.addColumn(RepairColumn, s.position, s.at, false)
+	}
+	b.place(point)
+	b.advance(s.at)
+}
+
+// lastEventIn returns the time of the last event that is drawn in a column.
+func (p *Panel) lastEventIn(c *Column) time.Duration {
+	latest := c.At
+	for _, a := range slices.Concat(c.Requests, c.Responses) {
+		for _, point := range []*Point{a.Sent, a.Received} {
+			if point != nil {
+				latest = max(latest, point.At)
+			}
+		}
+	}
+	for _, point := range p.Points {
+		if point.Column == c {
+			latest = max(latest, point.At)
+		}
+	}
+	return latest
+}
