@@ -20,7 +20,7 @@ type election struct {
 func (r *run) electionsIn(first, last causal.Index) (elections []*election) {
 	electionOf := make(map[*message]*election)
 	for _, m := range r.sentIn(first, last) {
-		if !m.betweenServers() {
+		if !m.betweenServers() || len(elections) == 0 && !r.campaigns(m) {
 			continue
 		}
 		cause := r.requestOf(m)

@@ -15,6 +15,13 @@ import (
 
 // label returns the label that a message provides, or else one derived from its fields.
 func (r *run) label(m *message) node.DiagramLabel {
+	if m.label == nil {
+		m.label = new(r.deriveLabel(m))
+	}
+	return *m.label
+}
+
+func (r *run) deriveLabel(m *message) node.DiagramLabel {
 	switch body := m.body.(type) {
 	case node.DiagramLabeler:
 		return body.DiagramLabel(r.describeCommands)

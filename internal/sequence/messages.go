@@ -17,7 +17,8 @@ type message struct {
 	*causal.Message
 	id       uint64
 	body     node.Message
-	received causal.Index // None if the message was never delivered
+	received causal.Index       // None if the message was never delivered
+	label    *node.DiagramLabel // cache for run.label
 }
 
 func (m *message) delivered() bool { return m.received != causal.None }
@@ -58,7 +59,7 @@ func newRun(source *Run) *run {
 		retransmits:     make(map[causal.Index]bool),
 	}
 	for i := range r.Messages {
-		r.messages = append(r.messages, &message{&r.Messages[i], uint64(i + 1), r.Bodies[i], causal.None})
+		r.messages = append(r.messages, &message{Message: &r.Messages[i], id: uint64(i + 1), body: r.Bodies[i], received: causal.None})
 	}
 	for i := range r.Calls {
 		call := causal.Index(i)

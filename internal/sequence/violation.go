@@ -29,6 +29,9 @@ func (e *Episode) selectViolation(time.Duration) bool {
 		}
 	}
 	operations := v.Operations
+	if len(operations) == 0 && v.InLastCall && !e.HasLogs() { // only the writes show the servers' state
+		operations = e.lastWrites(v.At)
+	}
 	if e.detail == Minimal {
 		operations = operations[max(0, len(operations)-2):]
 	}
@@ -43,12 +46,21 @@ func (e *Episode) selectViolation(time.Duration) bool {
 	if v.InLastCall {
 		e.chooseLastCall(last)
 	}
+	if conflict == 0 && v.InLastCall {
+		conflict = e.findDivergence(last)
+	}
 	if conflict != 0 {
 		e.focus = conflict
 	}
 	e.chooseFaults(last)
 	e.end = positionAfter(last)
 	return true
+}
+
+// lastWrites returns the last two writes that were invoked by the given time.
+func (r *run) lastWrites(at time.Duration) []Operation {
+	writes := slices.DeleteFunc(slices.Clone(r.Operations), func(o Operation) bool { return !o.Write || o.Called > at })
+	return writes[max(0, len(writes)-2):]
 }
 
 // chooseLastCall adds the call that violated an invariant, and the round that triggered it.
@@ -170,23 +182,40 @@ func (r *run) findConflict(last causal.Index) uint64 {
 	return lowest
 }
 
-// chooseFaults adds the last few faults before the call last that are not otherwise visible. A
-// short run, such as a shrunk one, needs all its faults, so the episode is extended to contain them.
+// findDivergence returns the lowest index at which a call stored a command that differs from the
+// command in another server's log, or zero.
+func (r *run) findDivergence(call causal.Index) uint64 {
+	before, after := r.StatusBefore(call), r.StatusAfter(call)
+	for i := min(before.Committed, after.Committed) + 1; i <= after.Last; i++ {
+		if !slices.Contains(r.Writes(r.machineOf(call), i), call) {
+			continue
+		}
+		for id := range r.serverIDs() {
+			if other := r.Entry(r.LastCallBefore(id, call), i); other.Term != 0 && other.Command != r.Entry(call, i).Command {
+				return i
+			}
+		}
+	}
+	return 0
+}
+
+// chooseFaults adds the faults before the call last if there are only a few, as in a shrunk run,
+// which needs all its faults. In a longer run, most faults are irrelevant to the violation.
 func (e *Episode) chooseFaults(last causal.Index) {
-	const maxFaults, maxIncidents = 3, 12
+	const maxIncidents = 12
 	count := 0
 	for count < len(e.Incidents) && e.Incidents[count].Next <= last {
 		count++
 	}
-	if count > 0 && count <= maxIncidents && e.detail < Minimal {
+	if count == 0 || count > maxIncidents {
+		return
+	}
+	if e.detail < Minimal {
 		e.include(positionBefore(e.Incidents[0].Next))
 	}
-	shown := 0
-	for i, incident := range slices.Backward(e.Incidents[:count]) {
-		visible := positionBefore(incident.Next) >= e.start
-		if visible && incident.Kind == causal.FaultBegan && isNotable(incident.Fault) && shown < maxFaults {
+	for i, incident := range e.Incidents[:count] {
+		if incident.Kind == causal.FaultBegan && isNotable(incident.Fault) {
 			e.faults = append(e.faults, i)
-			shown++
 		}
 	}
 }

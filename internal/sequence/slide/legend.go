@@ -104,7 +104,7 @@ func (u usage) symbols() (items []legendItem) {
 	lifeline("leader", sequence.Condition{Role: node.LeaderRole}, hasRole(node.LeaderRole))
 	lifeline("down", sequence.Condition{Down: true}, func(c sequence.Condition) bool { return c.Down })
 	lifeline("paused", sequence.Condition{Paused: true}, func(c sequence.Condition) bool { return c.Paused && !c.Down })
-	lifeline("reaches no majority", sequence.Condition{Isolated: true}, func(c sequence.Condition) bool { return c.Isolated })
+	lifeline("partitioned from most servers", sequence.Condition{Isolated: true}, func(c sequence.Condition) bool { return c.Isolated })
 
 	mark := func(text string, mark sequence.Mark) {
 		if slices.Contains(u.marks, mark) {
