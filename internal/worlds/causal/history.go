@@ -22,7 +22,8 @@ type History struct {
 
 	states    []node.Status // after each call; zero for clients
 	logs      map[node.ID]*logHistory
-	described bool // whether Purposes and Legend have been read
+	exitedIn  Index // latest call in which a process exited, or None
+	described bool  // whether Purposes and Legend have been read
 
 	paused map[node.ID]bool
 	cut    []Link
@@ -31,7 +32,12 @@ type History struct {
 
 // NewHistory returns an empty history of world.
 func NewHistory(world World) *History {
-	h := &History{Record: NewRecord(world), logs: make(map[node.ID]*logHistory), paused: make(map[node.ID]bool)}
+	h := &History{
+		Record:   NewRecord(world),
+		logs:     make(map[node.ID]*logHistory),
+		exitedIn: None,
+		paused:   make(map[node.ID]bool),
+	}
 	if simulated, ok := world.(*sim.World); ok {
 		simulated.WatchLinks(h.recordLinks)
 	}
@@ -47,6 +53,9 @@ func (h *History) Observe(e *sim.Event) {
 		h.recordFault(e)
 		return
 	case sim.Crashed, sim.Exited:
+		if e.Kind == sim.Exited {
+			h.exitedIn = h.Machine(e.Machine).LastCall()
+		}
 		h.addIncident(Incident{Kind: Crashed, At: e.At, Machine: e.Machine})
 		return
 	case sim.Started:
@@ -76,6 +85,9 @@ func (h *History) isSimulated() bool {
 func (h *History) AfterCall(id node.ID, handler node.Handler) {
 	call := h.Machine(id).LastCall()
 	if !IsServer(id) || call == None {
+		return
+	}
+	if h.exitedIn == call { // the rest of the call had no effect
 		return
 	}
 	h.states[call] = statusOf(handler)

@@ -108,6 +108,16 @@ func TestRecordingUncommittedLogTakesLinearTime(t *testing.T) {
 	}
 }
 
+func TestPauseEndsWhileServerIsDown(t *testing.T) {
+	h, _ := record(t, 50*ms, 0,
+		sim.Pause{Span: sim.Between(10*ms, 30*ms), Target: "S1"},
+		sim.Crash{Span: sim.Between(20*ms, 40*ms), Target: "S1"},
+	)
+	if !slices.ContainsFunc(h.Incidents, func(i causal.Incident) bool { return i.Kind == causal.Resumed && i.At == 30*ms }) {
+		t.Errorf("the pause never ends: %+v", h.Incidents)
+	}
+}
+
 func TestHistoryRecordsIncidents(t *testing.T) {
 	h, _ := record(t, 100*ms, 0,
 		sim.Crash{Span: sim.Between(10*ms, 20*ms), Target: "S1"},

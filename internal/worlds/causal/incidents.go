@@ -76,18 +76,23 @@ func (h *History) recordLinks(connected func(from, to node.ID) bool) {
 	h.addIncident(Incident{Kind: LinksChanged, At: now, Cut: cut})
 }
 
-// recordPauses polls the machines, because the simulator has no event for the start of a pause. A
-// pause that is visible now was started by the previous event.
+// recordPauses polls the machines, because the simulator does not report the start of a pause, or
+// its end if the machine is down. A change that is visible now was made by the previous event.
 func (h *History) recordPauses() {
 	world, ok := h.world.(*sim.World)
 	if !ok {
 		return
 	}
 	poll := func(id node.ID) {
-		if world.Paused(id) && !h.paused[id] {
-			h.paused[id] = true
-			h.addIncident(Incident{Kind: Paused, At: h.latest, Machine: id})
+		if world.Paused(id) == h.paused[id] {
+			return
 		}
+		h.paused[id] = !h.paused[id]
+		kind := Resumed
+		if h.paused[id] {
+			kind = Paused
+		}
+		h.addIncident(Incident{Kind: kind, At: h.latest, Machine: id})
 	}
 	for i := range h.Servers {
 		poll(node.ID(i + 1))
