@@ -77,6 +77,7 @@ func checkDiagram(t *testing.T, counts tally, results ...*lab.Result) []*Slide {
 		diagram = diagramOf(t, r)
 		diagram.Runs = append(others, diagram.Runs...)
 	}
+	counts["diagrams"]++
 	slides := Layout(diagram)
 	for i, s := range slides {
 		(&checker{T: t, name: fmt.Sprint("slide ", i+1), counts: counts}).checkCanvas(s)
@@ -102,14 +103,14 @@ func checkRun(t *testing.T, counts tally, r *lab.Result, run *sequence.Run, slid
 			k.panels = append(k.panels, s.panel(i, pen{}))
 		}
 	}
-	maxSlides := 3
+	limit := 3
 	if r.Violation != "" {
-		maxSlides = 2
+		limit = 2
 		k.count("failing runs")
 	}
 	k.count(fmt.Sprintf("runs on %d slides", len(k.panels)))
-	if len(k.panels) == 0 || len(k.panels) > maxSlides {
-		k.fail("length", "the run is shown on %d slides, want 1 to %d", len(k.panels), maxSlides)
+	if len(k.panels) == 0 || len(k.panels) > limit {
+		k.fail("length", "the run is shown on %d slides, want 1 to %d", len(k.panels), limit)
 		return
 	}
 	var sameRun bool
@@ -131,12 +132,13 @@ func runBoth(s lab.Scenario, seed uint64) []*lab.Result {
 
 func TestDiagramsMatchTheirRuns(t *testing.T) {
 	counts := tally{}
-	for seed := range uint64(testflags.Amount(4, 100)) {
+	swarmSeeds, listedSeeds := testflags.Amount(4, 100), testflags.Amount(len(listedFaults), 100)
+	for seed := range uint64(swarmSeeds) {
 		t.Run(fmt.Sprint("swarm-", seed+1), func(t *testing.T) {
 			checkDiagram(t, counts, runBoth(swarmScenario(t, seed+1), seed+1)...)
 		})
 	}
-	for seed := range uint64(testflags.Amount(len(listedFaults), 100)) {
+	for seed := range uint64(listedSeeds) {
 		s := listedScenario(seed + 1)
 		t.Run(fmt.Sprint(s.Name, "-", seed+1), func(t *testing.T) { checkDiagram(t, counts, runBoth(s, seed+1)...) })
 	}
@@ -145,7 +147,9 @@ func TestDiagramsMatchTheirRuns(t *testing.T) {
 	if testflags.Slow() {
 		required = append(required, "compacted entries", "counts of losses", "counts of rounds")
 	}
-	counts.require(t, required...)
+	if counts["diagrams"] == swarmSeeds+listedSeeds { // unless the -run flag selects a few
+		counts.require(t, required...)
+	}
 }
 
 func TestDiagramsOfFailingRuns(t *testing.T) {

@@ -104,7 +104,7 @@ func (u usage) symbols() (items []legendItem) {
 	lifeline("leader", sequence.Condition{Role: node.LeaderRole}, hasRole(node.LeaderRole))
 	lifeline("down", sequence.Condition{Down: true}, func(c sequence.Condition) bool { return c.Down })
 	lifeline("paused", sequence.Condition{Paused: true}, func(c sequence.Condition) bool { return c.Paused && !c.Down })
-	lifeline("partitioned from most servers", sequence.Condition{Isolated: true}, func(c sequence.Condition) bool { return c.Isolated })
+	lifeline("partitioned", sequence.Condition{Isolated: true}, func(c sequence.Condition) bool { return c.Isolated })
 
 	mark := func(text string, mark sequence.Mark) {
 		if slices.Contains(u.marks, mark) {
@@ -141,7 +141,7 @@ func (u usage) logItems() (items []legendItem) {
 		notes = append(notes, compactedText+": in a snapshot")
 	}
 	if slices.ContainsFunc(u.cells, func(c sequence.Cell) bool { return c.Term == sequence.UnknownTerm }) {
-		notes = append(notes, sequence.UnknownTerm+": learned by catching up")
+		notes = append(notes, sequence.UnknownTerm+": ballot unknown")
 	}
 	const maxNotations, maxNoteWidth = 4, 400
 	for _, note := range slices.Concat(notes, u.notation[:min(len(u.notation), maxNotations)]) {
