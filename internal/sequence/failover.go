@@ -183,7 +183,7 @@ func (e *Episode) findSilence(leader node.ID, working, until causal.Index) loss 
 			}
 			lost.position, lost.at = min(lost.position, positionBefore(incident.Next)), min(lost.at, incident.At)
 		}
-		if _, ok := incident.Fault.(sim.Membership); ok && len(lost.faults) > 0 {
+		if sim.TraitsOf(incident.Fault).Members != "" && len(lost.faults) > 0 {
 			lost.subject = "Membership change"
 		}
 		break

@@ -100,11 +100,8 @@ func (r *run) describeIncident(incident *causal.Incident) (ColumnKind, []Line) {
 
 // isOperatorRequest reports whether an element of a fault schedule is a request rather than a failure.
 func isOperatorRequest(f sim.Fault) bool {
-	switch f.(type) {
-	case sim.Transfer, sim.Membership:
-		return true
-	}
-	return false
+	t := sim.TraitsOf(f)
+	return t.Successor != "" || t.Members != ""
 }
 
 // addStandingPartition adds a column for a partition that began before the episode.
