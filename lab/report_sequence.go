@@ -25,6 +25,7 @@ func sequenceDiagram(runs ...*Result) (files []Artifact) {
 	var commands []string
 	for _, r := range runs {
 		run := r.sequenceRun()
+		r.addQueueMessages(run)
 		// Variants of one protocol share its family name.
 		if slices.ContainsFunc(runs, func(other *Result) bool { return other != r && other.Protocol.Family == r.Protocol.Family }) {
 			run.Name = r.Protocol.Name

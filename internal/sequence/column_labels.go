@@ -52,6 +52,9 @@ func (r *run) receivers(arrows []*Arrow) string {
 
 // labelColumn describes the requests above the lifelines, and the responses below them.
 func (b *builder) labelColumn(c *Column) {
+	if b.labelQueueColumn(c) {
+		return
+	}
 	c.Top = b.requestLines(variantsOf(c.Requests))
 	c.Bottom = b.responseLines(variantsOf(c.Responses))
 	if a := c.Requests[0]; a.Sent == nil {

@@ -189,6 +189,7 @@ func (b *builder) addCall(s step) {
 	call := *s.call
 	mark, marked := b.marks[call]
 	switch {
+	case b.addNote(s):
 	case b.points[call] != nil:
 	case mark == Timeout: // gets its point together with the first message that it causes
 	case marked:
@@ -211,6 +212,9 @@ func (b *builder) newArrow(m *message) *Arrow {
 	label, replaced := b.labels[m]
 	if !replaced {
 		label = b.label(m)
+	}
+	if queued, ok := b.queueLabelOf(m); ok {
+		label = queued.diagramLabel()
 	}
 	a := &Arrow{ID: m.id, From: m.From, To: m.To, Label: label, Rejection: m.rejects(), message: m}
 	a.Lost = m.Dropped && !m.delivered()
@@ -282,6 +286,9 @@ func (b *builder) joins(c *Column, a *Arrow) bool {
 	if c == nil || len(c.Requests) == 0 || c.Kind != b.kindOf(a.message) {
 		return false
 	}
+	if _, ok := b.queueLabelOf(a.message); ok {
+		return b.joinsQueueColumn(c, a)
+	}
 	for _, other := range c.Requests {
 		sameLink := other.From == a.From && other.To == a.To
 		follows := other.To == a.From && other.message.deliveredBy(b.origin(a.message.Cause))
@@ -342,6 +349,10 @@ func (b *builder) finish() {
 		b.labelColumn(c)
 	}
 	b.addLanes()
+	if b.story != nil {
+		b.finishQueuePanel()
+		return
+	}
 	b.addLogs()
 }
 

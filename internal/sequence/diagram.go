@@ -25,6 +25,9 @@ type Run struct {
 	Operations []Operation // in order of invocation
 	Violation  *Violation  // nil if the run passed
 
+	// QueueMessages lists the messages that producers published, if the service is a queue.
+	QueueMessages []QueueMessage
+
 	// DescribeCommand returns a short description of a state machine command. It may be nil.
 	DescribeCommand func(command []byte) string
 }

@@ -39,6 +39,8 @@ type Episode struct {
 
 	// labels replaces the labels of some messages, such as a reply whose result is known.
 	labels map[*message]node.DiagramLabel
+
+	story *queueStory // nil unless the episode is the life of a queue message
 }
 
 // position orders the events of a run. Each call has three successive positions: one for the
@@ -80,6 +82,7 @@ func NewSelector(source *Run, from time.Duration) Selector { return Selector{new
 // Episode returns the episode at the given level of detail, or nil if there is nothing to show.
 func (s Selector) Episode(detail Detail) *Episode {
 	selections := []func(*Episode, time.Duration) bool{
+		(*Episode).selectMessage,
 		(*Episode).selectViolation,
 		(*Episode).selectFailover,
 		(*Episode).selectWrite,

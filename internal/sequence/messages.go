@@ -43,6 +43,7 @@ type run struct {
 	delivery  map[causal.Index]*message // by the call that received the message
 	elections []causal.Index            // calls in which a server became the leader
 	requests  map[*message]*message     // cache for requestOf
+	lives     *lives                    // cache for selectMessage
 }
 
 func newRun(source *Run) *run {

@@ -26,6 +26,7 @@ type Lane struct {
 	Machine node.ID
 	Name    string
 	Initial Condition
+	Below   bool // whether this is a client that is drawn below the servers
 }
 
 // Condition determines how a lifeline is drawn.
@@ -60,6 +61,15 @@ const (
 	Commit
 	Crash
 	Restart
+
+	// The remaining symbols appear in the life of a queue message. If multiple symbols apply to a
+	// point, the last one takes precedence.
+	Expiry
+	Removal
+	DatabaseWrite
+	SkippedEffect
+	Effect
+	DuplicateEffect
 )
 
 // Column is one step of a diagram, typically a broadcast and its responses.
@@ -82,6 +92,7 @@ const (
 	RepairColumn                      // the end of a fault
 	WaitColumn                        // a break in the time axis
 	ViolationColumn                   // the failure that ends a run
+	NoteColumn                        // an event in the life of a queue message, such as a side effect
 	RequestColumn                     // from a client to a server
 	ReplyColumn                       // from a server to a client
 	ElectionColumn

@@ -8,6 +8,9 @@ import (
 // Title returns a title that is true of all the given episodes, such as "Leader crash with five
 // servers".
 func Title(episodes []*Episode) string {
+	if title := queueTitle(episodes); title != "" {
+		return title
+	}
 	first := episodes[0]
 	subject := first.Subject
 	if slices.ContainsFunc(episodes, func(e *Episode) bool { return e.Subject != first.Subject }) {

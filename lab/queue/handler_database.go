@@ -1,6 +1,10 @@
 package queue
 
-import "fmt"
+import (
+	"fmt"
+
+	"quorumlab/internal/history/effects"
+)
 
 // row is a value in the database that the handlers share.
 type row struct {
@@ -49,6 +53,7 @@ func (t *task) compareAndSet(key, old, value string) bool {
 }
 
 func (t *task) write(key, value string) {
+	t.recordAction(effects.Wrote, key)
 	t.acted = true
 	t.message.written[key] = value
 	if value == "" {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/history/effects"
 	"quorumlab/internal/text/names"
 	"quorumlab/mq"
 	"quorumlab/node"
@@ -101,6 +102,7 @@ func (t *task) createMessage(text string) (body string) {
 	d.record.Made[body] = mqjudge.Making{At: d.Now(), Machine: t.number, Poison: t.message.poison, ByHandler: true}
 	d.handlers.messages[body] = &handledMessage{text: text, origin: t.message.origin, ancestors: t.message.ancestors + 1, isRepetition: t.isRepetition}
 	t.message.descendants++
+	t.recordAction(effects.Published, body)
 	return body
 }
 

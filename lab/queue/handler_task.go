@@ -149,6 +149,12 @@ func (t *task) logStep(format string, arguments ...any) {
 	t.message.life.Add(t.driver.Now(), fmt.Sprintf("%s %s.", subject, fmt.Sprintf(format, arguments...)))
 }
 
+// recordAction records an action for the message's sequence diagram.
+func (t *task) recordAction(kind effects.ActionKind, name string) {
+	life := t.message.life
+	life.Actions = append(life.Actions, effects.Action{Kind: kind, At: t.driver.Now(), Client: t.number, Name: name})
+}
+
 // applyEffect records a side effect. If the effect has an idempotency key, withKey is the phrase
 // that describes the key in the timeline.
 func (t *task) applyEffect(name, withKey string) {
@@ -158,6 +164,7 @@ func (t *task) applyEffect(name, withKey string) {
 		again = " again"
 	}
 	life.Effects[name] = append(life.Effects[name], t.driver.Now())
+	t.recordAction(effects.Performed, name)
 	t.acted = true
 	t.logStep("performed the effect %q%s%s", name, withKey, again)
 	life.MarkLast(effects.Effect)
@@ -178,6 +185,7 @@ func (t *task) applyEffectOnce(name, key string) (first bool) {
 	}
 	t.message.life.AddKey(use)
 	if user != nil {
+		t.recordAction(effects.Skipped, name)
 		t.message.life.SawOthers = t.message.life.SawOthers || user != t.message.origin
 		t.logStep("skipped the effect %q, because the key %s had already been used%s", name, quoted(key), t.otherWriter(user))
 		return false

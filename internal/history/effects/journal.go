@@ -38,6 +38,8 @@ type Life struct {
 	// SawOthers reports whether a handler observed a database write or an idempotency key from
 	// another message's job.
 	SawOthers bool
+	// Actions lists the handlers' side effects, database writes and publishes in chronological order.
+	Actions []Action
 
 	keys  map[string]*keys // idempotency keys, indexed by effect name
 	steps []step

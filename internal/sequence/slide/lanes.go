@@ -13,7 +13,7 @@ import (
 const (
 	panelPad         = 6
 	minLaneGap       = 17
-	maxNameWidth     = 90
+	maxNameWidth     = 115
 	maxProtocolWidth = 150
 	clientLaneShare  = 0.75 // of the distance between two servers
 )
@@ -105,9 +105,10 @@ func (s *Slide) frame() frame {
 
 func (s *Slide) lanesFit() bool { return s.frame().laneGap >= max(minLaneGap, 1.3*s.size) }
 
+// countClients returns the number of lanes above the servers.
 func countClients(p *sequence.Panel) (n int) {
 	for _, lane := range p.Lanes {
-		if !causal.IsServer(lane.Machine) {
+		if !causal.IsServer(lane.Machine) && !lane.Below {
 			n++
 		}
 	}

@@ -110,6 +110,9 @@ func (u usage) symbols() (items []legendItem) {
 	mark("timeout", sequence.Timeout)
 	mark("elected", sequence.Elected)
 	mark("commit", sequence.Commit)
+	for _, symbol := range queueMarks {
+		mark(symbol.text, symbol.mark)
+	}
 	return items
 }
 

@@ -76,6 +76,8 @@ func (p pen) mark(mark sequence.Mark, at point) {
 		p.cross(at, 6.5, 3.5)
 	case sequence.Restart:
 		p.fill(green, point{at.x - 4, at.y - 7}, point{at.x + 8, at.y}, point{at.x - 4, at.y + 7})
+	default:
+		p.queueMark(mark, at)
 	}
 }
 

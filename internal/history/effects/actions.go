@@ -1,0 +1,22 @@
+package effects
+
+import "time"
+
+// Action is something that a handler did, in the structured form that a diagram needs.
+type Action struct {
+	Kind   ActionKind
+	At     time.Duration
+	Client int    // number of the consumer
+	Name   string // the effect, the database key, or the body of the follow-up message
+}
+
+// ActionKind is the kind of an [Action].
+type ActionKind int
+
+// The kinds of action.
+const (
+	Performed ActionKind = iota // performed a side effect
+	Skipped                     // skipped a side effect, because its idempotency key had been used
+	Wrote                       // changed the database
+	Published                   // published a follow-up message
+)

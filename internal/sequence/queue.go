@@ -1,0 +1,221 @@
+package sequence
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"quorumlab/internal/history/effects"
+	"quorumlab/internal/worlds/causal"
+	"quorumlab/node"
+)
+
+// QueueMessage contains the facts about a queue message that are not visible on the network.
+type QueueMessage struct {
+	Body    string
+	Failed  bool          // whether the run's violation is about this message
+	Removed time.Duration // when a queue discarded or dead-lettered the message, or zero
+	Life    *effects.Life // what the handlers did; empty if there are no handlers
+}
+
+// queueStory is the state of an episode that shows the life of a queue message.
+type queueStory struct {
+	QueueMessage
+	life      []*stage // including the stages of the follow-up messages that handlers published
+	consumers map[node.ID]bool
+	labels    map[*message]queueLabel
+	notes     map[causal.Index][]Line // labels of the calls that have a column to themselves
+
+	omitsReplication bool
+}
+
+// selectMessage selects the life of one queue message. It selects nothing if the run's violation
+// is not about a particular message.
+func (e *Episode) selectMessage(from time.Duration) bool {
+	if len(e.QueueMessages) == 0 {
+		return false
+	}
+	if e.lives == nil {
+		e.lives = e.readLives()
+	}
+	chosen, life := e.findMessage(from)
+	if life == nil {
+		return false
+	}
+	e.story = &queueStory{
+		QueueMessage: chosen,
+		life:         life,
+		consumers:    make(map[node.ID]bool),
+		labels:       make(map[*message]queueLabel),
+		notes:        make(map[causal.Index][]Line),
+	}
+	e.chooseLife()
+	e.Subject = e.describeLife()
+	if last := life[len(life)-1]; last.settles() && e.Violation == nil {
+		e.Elapsed, e.Outcome = formatDuration(e.Calls[last.lastCall()].At-life[0].first().Sent), "end to end"
+	}
+	return true
+}
+
+// findMessage returns the message that failed. In a passing run, it returns the first message after
+// from that a fault affected, or else the first that was redelivered or dead-lettered, or else the
+// first that was delivered.
+func (r *run) findMessage(from time.Duration) (chosen QueueMessage, life []*stage) {
+	best := -1
+	for _, candidate := range r.QueueMessages {
+		stages := r.lifeOf(candidate)
+		if len(stages) == 0 || r.Violation != nil && !candidate.Failed || r.Violation == nil && stages[0].first().Sent < from {
+			continue
+		}
+		rank := 0
+		switch {
+		case r.faultIn(stages) != "":
+			rank = 3
+		case isRedelivered(stages) || isDeadLetter(stages):
+			rank = 2
+		case slices.ContainsFunc(stages, (*stage).isDelivery):
+			rank = 1
+		}
+		if rank > best || rank == best && stages[0].first().Cause < life[0].first().Cause {
+			best, chosen, life = rank, candidate, stages
+		}
+	}
+	return chosen, life
+}
+
+// lifeOf returns the stages of a message and of its follow-up messages.
+func (r *run) lifeOf(m QueueMessage) []*stage {
+	stages := slices.Clone(r.lives.stages[m.Body])
+	for _, action := range m.Life.Actions {
+		if action.Kind == effects.Published {
+			stages = append(stages, r.lives.stages[action.Name]...)
+		}
+	}
+	sortStages(stages)
+	return stages
+}
+
+// faultIn names the fault that affected a message, such as "consumer crash". It returns "" if no
+// fault did.
+func (r *run) faultIn(life []*stage) string {
+	first, last := life[0].first().Cause, causal.None
+	for _, s := range life {
+		last = max(last, s.lastCall())
+	}
+	for _, s := range life {
+		if !s.isDelivery() && s.kind != publishing {
+			continue
+		}
+		if outage := r.outageOf(s.client, s.first().Cause, releaseOf(s, life, last)); outage != nil {
+			role := "consumer"
+			if s.kind == publishing {
+				role = "producer"
+			}
+			return role + " " + outageName(outage)
+		}
+	}
+	for i, elected := range r.elections {
+		if i == 0 || elected < first || elected > last || r.isStartup(i) {
+			continue
+		}
+		if lost, found := r.findIncidentOf(i); found {
+			return strings.ToLower(lost.subject)
+		}
+		return "leader change"
+	}
+	for _, s := range life {
+		for _, m := range slices.Concat(s.requests[:min(len(s.requests), 1)], s.responses[:min(len(s.responses), 1)]) {
+			if m.Dropped && m.Cause >= first {
+				return "message loss"
+			}
+		}
+	}
+	return ""
+}
+
+// findIncidentOf returns the incident that led to the election with the given number.
+func (r *run) findIncidentOf(number int) (lost loss, found bool) {
+	previous := r.elections[number-1]
+	return (&Episode{run: r}).findIncident(r.machineOf(previous), previous, r.elections[number])
+}
+
+// releaseOf returns the call up to which the client of a publish or a delivery is responsible for
+// the message. The message's life ends with the call last.
+func releaseOf(held *stage, life []*stage, last causal.Index) causal.Index {
+	if response, _ := held.response(); held.kind == publishing && response != nil && response.delivered() {
+		return response.received
+	}
+	for _, s := range life[slices.Index(life, held)+1:] {
+		if s.client == held.client && s.lease == held.lease && !s.isDelivery() && s.kind != publishing && s.kind != extending {
+			return s.lastCall()
+		}
+	}
+	return last
+}
+
+// outageOf returns the first crash or pause that kept a machine from working at any time between
+// two calls, or nil.
+func (r *run) outageOf(id node.ID, first, last causal.Index) (outage *causal.Incident) {
+	for i := range r.Incidents {
+		incident := &r.Incidents[i]
+		switch {
+		case incident.Next > last:
+			return outage
+		case incident.Machine != id:
+		case incident.Kind == causal.Crashed || incident.Kind == causal.Paused:
+			outage = cmp.Or(outage, incident)
+		case incident.Next <= first:
+			outage = nil
+		}
+	}
+	return outage
+}
+
+func outageName(incident *causal.Incident) string {
+	if incident.Kind == causal.Paused {
+		return "pause"
+	}
+	return "crash"
+}
+
+// describeLife returns the subject of a queue episode, which is the same at every level of detail.
+func (e *Episode) describeLife() string {
+	life := e.story.life
+	var outcome string
+	switch {
+	case e.story.Life.Repetitions() > 0:
+		outcome = "duplicate effect"
+	case isDeadLetter(life):
+		outcome = "dead letter"
+	case isRedelivered(life):
+		outcome = "redelivery"
+	}
+	events := slices.DeleteFunc([]string{e.faultIn(life), outcome}, func(text string) bool { return text == "" })
+	if len(events) > 0 {
+		return lifeOfMessage + ": " + strings.Join(events, " and ")
+	}
+	switch last := life[len(life)-1]; {
+	case last.settles() && last.kind == acknowledging:
+		return lifeOfMessage + ": publish, delivery and acknowledgement"
+	case last.settles() && last.kind == committing:
+		return lifeOfMessage + ": publish, fetch and offset commit"
+	}
+	return lifeOfMessage
+}
+
+const lifeOfMessage = "Life of a message"
+
+// queueTitle returns a title that is true of all episodes, or "" unless they all show a message.
+func queueTitle(episodes []*Episode) string {
+	title := episodes[0].Subject
+	for _, e := range episodes {
+		if e.story == nil {
+			return ""
+		}
+		if e.Subject != title {
+			title = lifeOfMessage
+		}
+	}
+	return title
+}

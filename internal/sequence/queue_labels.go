@@ -1,0 +1,100 @@
+package sequence
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"quorumlab/mq"
+	"quorumlab/node"
+)
+
+// queueLabel describes a message between a client and a server in the terms of the queue.
+type queueLabel struct {
+	name   string // such as "Deliver"
+	body   string // of the queue message; empty if the name suffices
+	detail string // such as "attempt 2"
+
+	stacked  bool // whether the body needs a separate line, to save width
+	rejects  bool
+	delivers bool
+}
+
+func (l queueLabel) diagramLabel() node.DiagramLabel {
+	return node.DiagramLabel{Name: l.name, Fields: l.detail, Payload: l.body}
+}
+
+func (l queueLabel) lines() []Line {
+	lines := []Line{{Bold: l.name, Plain: l.body, Rejection: l.rejects}}
+	if l.stacked && l.body != "" {
+		lines = []Line{{Bold: l.name, Rejection: l.rejects}, {Plain: l.body}}
+	}
+	if l.detail != "" {
+		lines = append(lines, Line{Plain: l.detail})
+	}
+	return lines
+}
+
+// shorten truncates a user's text, such as a message body, to the width of a column.
+func shorten(text string) string {
+	const maxCharacters = 20
+	if runes := []rune(text); len(runes) > maxCharacters {
+		return string(runes[:maxCharacters-1]) + "…"
+	}
+	return text
+}
+
+var requestNames = [...]string{
+	publishing:    "Publish",
+	delivering:    "Receive",
+	fetching:      "Fetch",
+	acknowledging: "Ack",
+	returning:     "Return",
+	rejecting:     "Reject",
+	extending:     "Extend",
+	committing:    "Commit",
+}
+
+// requestLabel returns the label of one of the stage's requests.
+func (s *stage) requestLabel(request *message, detail Detail) queueLabel {
+	label := queueLabel{name: requestNames[s.kind], stacked: detail >= Condensed}
+	if s.isDelivery() {
+		return label
+	}
+	label.body = shorten(s.body)
+	if s.kind == committing {
+		label.body, label.stacked = fmt.Sprint("offset ", s.offset), true
+	}
+	if retries := slices.Index(s.requests, request); retries > 0 {
+		label.detail = fmt.Sprint("retry ", retries)
+	}
+	return label
+}
+
+func (s *stage) responseLabel(detail Detail) queueLabel {
+	var code mq.Code
+	switch {
+	case errors.As(s.err, &code):
+		text := code.Error()
+		if code == mq.ErrSettled {
+			text = "already settled"
+		}
+		return queueLabel{name: "Error", detail: text, rejects: true}
+	case s.kind == publishing:
+		return queueLabel{name: "Confirm"}
+	case !s.isDelivery():
+		return queueLabel{name: "OK"}
+	}
+	label := queueLabel{name: "Deliver", body: shorten(s.body), stacked: detail >= Condensed, delivers: true}
+	switch {
+	case s.kind == fetching:
+		label.detail = fmt.Sprint("offset ", s.offset)
+	case s.death != nil && s.lease.Attempt == 1:
+		label.detail = "dead letter"
+	default:
+		label.detail = fmt.Sprint("attempt ", s.lease.Attempt)
+	}
+	return label
+}
+
+func redirectLabel() queueLabel { return queueLabel{name: "Not leader", rejects: true} }

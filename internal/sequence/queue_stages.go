@@ -1,0 +1,262 @@
+package sequence
+
+import (
+	"fmt"
+	"slices"
+
+	"quorumlab/internal/queue/channel"
+	"quorumlab/internal/worlds/causal"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// The levels of detail apply to the life of a message as follows:
+//
+//   - Everything shows the replication of every stage.
+//   - WithoutWrite shows only the replication of the publish.
+//   - Condensed also omits polls, redirects and the messages of elections.
+//   - Minimal also omits the failed attempts of consumers, and all deliveries but the first and last.
+
+// chooseLife adds the stages of the story's message, and the events that explain them.
+func (e *Episode) chooseLife() {
+	stages := e.abridge(e.story.life)
+	for _, s := range stages {
+		e.chooseStage(s)
+	}
+	for _, s := range stages {
+		e.noteExpiry(s)
+	}
+	e.noteRemoval()
+	e.noteActions()
+	// Whatever made an unfinished message fail, such as a crash, may have happened much later.
+	if e.Violation != nil && !stages[len(stages)-1].settles() {
+		e.include(positionOf(max(e.FirstCallAt(e.Violation.At+1)-1, 0)))
+	}
+	e.chooseOutages()
+	e.chooseLeaderChanges()
+	for _, s := range stages {
+		e.pairResponse(s)
+	}
+}
+
+// abridge returns the stages to show, and collapses the deliveries in the middle of a long life.
+func (e *Episode) abridge(life []*stage) (shown []*stage) {
+	var deliveries []causal.Index // the calls that sent them
+	for i, s := range life {
+		if s.isDelivery() && e.Violation != nil && len(deliveries) > 0 && s.first().Sent > e.Violation.At {
+			break
+		}
+		repeatsExtension := s.kind == extending && s.err == nil && slices.ContainsFunc(life[:i], func(earlier *stage) bool {
+			return earlier.kind == extending && earlier.lease == s.lease
+		})
+		if !repeatsExtension {
+			shown = append(shown, s)
+		}
+		if s.isDelivery() {
+			deliveries = append(deliveries, s.first().Cause)
+		}
+	}
+	keep := map[Detail]int{Everything: 4, WithoutWrite: 3, Condensed: 2, Minimal: 1}[e.detail]
+	rounds := slices.Compact(slices.Clone(deliveries))
+	if len(rounds) <= keep+1 {
+		return shown
+	}
+	first, end := rounds[keep], rounds[len(rounds)-1]
+	count := slices.Index(deliveries, end) - slices.Index(deliveries, first)
+	noun := "deliveries"
+	if count == 1 {
+		noun = "delivery"
+	}
+	e.skips = append(e.skips, skip{positionAfter(first), positionOf(end), []string{fmt.Sprint(count, " more"), noun}})
+	return slices.DeleteFunc(shown, func(s *stage) bool { return e.isSkipped(positionAfter(s.first().Cause)) })
+}
+
+// chooseStage adds the request, the replication and the response of a stage.
+func (e *Episode) chooseStage(s *stage) {
+	if s.kind != publishing {
+		e.story.consumers[s.client] = true
+	}
+	request := s.request()
+	response, _ := s.response()
+	showsAttempts := e.detail < Minimal || s.kind == publishing
+	switch {
+	case s.isDelivery() && request != nil && e.detail < Condensed:
+		// A reply from the session table may come long after the poll that obtained the message.
+		if s.lostResponse() == nil {
+			e.chooseLabelled(request, s.requestLabel(request, e.detail))
+		}
+	case !s.isDelivery():
+		if first := s.requests[0]; first != request && showsAttempts {
+			e.chooseFailedAttempt(s, first)
+		}
+		e.chooseLabelled(request, s.requestLabel(request, e.detail))
+	}
+	if response == nil {
+		if s.kind == publishing {
+			e.chooseUncommitted(request, e.lastCall())
+		}
+		return
+	}
+	if lost := s.lostResponse(); lost != nil && (showsAttempts || s.isDelivery()) {
+		e.chooseLabelled(lost, s.responseLabel(e.detail))
+	}
+	e.chooseLabelled(response, s.responseLabel(e.detail))
+	switch {
+	case e.chosen[response] == 0 || s.kind == fetching:
+	case s.kind == publishing || e.detail == Everything:
+		e.chooseRelease(s.requests, s.responses[0])
+	default:
+		e.story.omitsReplication = true
+	}
+}
+
+// chooseLabelled adds a message between a client and a server. If the message belongs to multiple
+// stages, the label of a delivery takes precedence.
+func (e *Episode) chooseLabelled(m *message, label queueLabel) {
+	if e.isSkipped(positionAfter(m.Cause)) {
+		return
+	}
+	e.choose(m, causing)
+	if !e.story.labels[m].delivers {
+		e.story.labels[m] = label
+	}
+}
+
+// chooseFailedAttempt adds a request that the client had to repeat, and the reason for that.
+func (e *Episode) chooseFailedAttempt(s *stage, request *message) {
+	e.chooseLabelled(request, s.requestLabel(request, e.detail))
+	if redirect := e.lives.redirects[request]; redirect != nil {
+		e.chooseLabelled(redirect, redirectLabel())
+		e.responses[redirect] = request
+	}
+	if s.kind == publishing && e.detail < Condensed {
+		e.chooseUncommitted(request, s.request().Cause)
+	}
+}
+
+// entryOf returns the index at which a leader logged a request, or zero.
+func (r *run) entryOf(request *message) uint64 {
+	if !request.delivered() || !r.leadsAfter(request.received) {
+		return 0
+	}
+	command := request.body.(rsm.Request).Command
+	tenure := r.tenure(request.received)
+	for _, call := range tenure[:min(len(tenure), maxLookBack)] {
+		for i := r.StatusBefore(call).Last + 1; i <= r.StatusAfter(call).Last; i++ {
+			if channel.SameCommand(r.Entry(call, i).Command, command) {
+				return i
+			}
+		}
+	}
+	return 0
+}
+
+// chooseUncommitted adds the replication of a request up to the call until, if the leader that
+// logged the request never committed it.
+func (e *Episode) chooseUncommitted(request *message, until causal.Index) {
+	if index := e.entryOf(request); index != 0 && e.commitOf(request.received, index) == causal.None {
+		tenure := e.tenure(request.received)
+		e.chooseReplication(request.received, min(until, tenure[len(tenure)-1]), index, false)
+	}
+}
+
+// chooseRelease adds the replication and the commit that allowed a server to send a response.
+func (e *Episode) chooseRelease(requests []*message, response *message) {
+	if !e.HasLogs() {
+		chain := e.chain(response.Cause, e.start.nextCall())
+		e.chooseChain(slices.DeleteFunc(chain, func(m *message) bool { return !m.betweenServers() }))
+		return
+	}
+	for _, request := range requests {
+		if request.To != response.From || !request.deliveredBy(response.Cause) {
+			continue
+		}
+		if index := e.entryOf(request); index != 0 {
+			if commit := e.commitOf(request.received, index); commit != causal.None && commit <= response.Cause {
+				e.chooseVisibleCommit(request.received, commit, index)
+				return
+			}
+		}
+	}
+	// Another client's command, or an entry that a new leader inherited, triggered this response.
+	commit := e.origin(response.Cause)
+	if e.StatusAfter(response.Cause).Committed > e.StatusBefore(response.Cause).Committed {
+		commit = response.Cause
+	}
+	index := e.StatusAfter(commit).Committed
+	if _, marked := e.marks[commit]; !marked && e.leadsAfter(commit) && index > e.StatusBefore(commit).Committed {
+		e.chooseVisibleCommit(e.storedSince(commit, index), commit, index)
+	}
+}
+
+// chooseVisibleCommit is like chooseCommit, but does nothing if the replication overlaps collapsed
+// deliveries.
+func (e *Episode) chooseVisibleCommit(since, commit causal.Index, index uint64) {
+	if !slices.ContainsFunc(e.skips, func(s skip) bool { return s.start <= positionAfter(commit) && positionOf(since) < s.end }) {
+		e.chooseCommit(since, commit, index)
+	}
+}
+
+// pairResponse draws the response to a settlement in the column of its request, unless another
+// event comes between them.
+func (e *Episode) pairResponse(s *stage) {
+	response, _ := s.response()
+	request := s.request()
+	if s.kind == publishing || s.isDelivery() || e.chosen[response] == 0 || e.story.labels[response].delivers {
+		return
+	}
+	between := func(call causal.Index) bool { return request.Cause < call && call <= response.Cause }
+	for call := range e.marks {
+		if between(call) {
+			return
+		}
+	}
+	for m := range e.chosen {
+		if m != response && between(m.Cause) {
+			return
+		}
+	}
+	if request.To == response.From && e.Calls[response.Cause].At-request.Sent <= e.longWait() {
+		e.responses[response] = request
+	}
+}
+
+// chooseOutages extends the episode back to the crashes and pauses of the machines to which its
+// messages were sent, and adds the faults that are not visible on a lifeline.
+func (e *Episode) chooseOutages() {
+	const maxFaults = 2
+	for m := range e.story.labels {
+		if outage := e.outageOf(m.To, m.Cause, m.Cause); outage != nil {
+			e.include(positionBefore(outage.Next))
+		}
+	}
+	for i, incident := range e.Incidents {
+		p := positionBefore(incident.Next)
+		visible := e.start <= p && p <= e.end && !e.isSkipped(p)
+		if visible && incident.Kind == causal.FaultBegan && isNotable(incident.Fault) && len(e.faults) < maxFaults {
+			if sim.TraitsOf(incident.Fault).Wipes || e.detail < Minimal {
+				e.faults = append(e.faults, i)
+			}
+		}
+	}
+}
+
+// chooseLeaderChanges adds the elections during the episode.
+func (e *Episode) chooseLeaderChanges() {
+	start, end := e.start, e.end
+	for i, elected := range e.elections {
+		if p := positionOf(elected); p < start || p > end || e.isSkipped(p) {
+			continue
+		}
+		if i > 0 {
+			if lost, found := e.findIncidentOf(i); found {
+				e.include(lost.position)
+			}
+		}
+		if i == 0 || e.detail >= Condensed || len(e.skips) > 0 {
+			e.note(elected, Elected, Line{Bold: "New"}, Line{Bold: "leader"})
+			continue
+		}
+		e.chooseElections(max(e.start.nextCall(), e.elections[i-1]+1), elected)
+	}
+}
