@@ -141,9 +141,8 @@ func (p *diagramPainter) defs() {
 	p.end()
 }
 
-// themeColours maps the colours that are too dark for dark mode to CSS variables that adapt to the
-// theme.
-var themeColours = map[color.Color]string{black: "var(--ink)", blue: "var(--blue)", skyBlue: "var(--sky)"}
+// themeColours maps the colours that are too dark for dark mode to their names in the palettes.
+var themeColours = map[color.Color]string{black: "$ink", blue: "$blue", skyBlue: "$sky"}
 
 // typeStyles returns the CSS rules that set the colour and dash pattern of each message type.
 func (p *diagramPainter) typeStyles() string {
@@ -182,22 +181,43 @@ func hex(c color.Color) string {
 	return fmt.Sprintf("#%02x%02x%02x", r>>8, g>>8, b>>8)
 }
 
-// diagramStyle is the style sheet for space-time diagrams. It follows the reader's preference for
-// light or dark mode, and an enclosing page may override its CSS variables.
+// styleSheet returns the diagram's CSS, which follows the reader's preference for light or dark
+// mode. It repeats the rules for each mode instead of using CSS variables, because viewers such as
+// librsvg do not support variables and would paint everything black.
+func (p *diagramPainter) styleSheet() string {
+	rules := diagramStyle + p.typeStyles()
+	return lightPalette.Replace(rules) + "@media (prefers-color-scheme:dark){" + darkPalette.Replace(rules) + "}"
+}
+
+// The palettes replace the colour names in the style rules.
+var (
+	lightPalette = strings.NewReplacer(
+		"$ink", "#1b1b1b", "$faint", "#8a8a8a", "$paper", "#ffffff", "$grid", "#e3e3e3",
+		"$blue", "#0072b2", "$sky", "#56b4e9", "$shade", "rgba(150,150,150,.25)", "$lane", "#cfcfcf",
+		"$r0", "#dcdcdc", "$r1", "#badcf4", "$r2", "#fadea0", "$r3", "#b0e2cd", "$r4", "#f0cde1",
+	)
+	darkPalette = strings.NewReplacer(
+		"$ink", "#ececec", "$faint", "#9a9a9a", "$paper", "#17191d", "$grid", "#2c3036",
+		"$blue", "#3f9fe0", "$sky", "#a8d8f5", "$shade", "rgba(160,160,160,.2)", "$lane", "#4a4e55",
+		"$r0", "#4a4d52", "$r1", "#1f4c6b", "$r2", "#6b5316", "$r3", "#1c5c46", "$r4", "#63385a",
+	)
+)
+
+// diagramStyle contains the style rules for space-time diagrams. Names such as $ink stand for the
+// colours of a palette.
 const diagramStyle = `
-svg.spacetime{--ink:#1b1b1b;--faint:#8a8a8a;--paper:#ffffff;--grid:#e3e3e3;--blue:#0072b2;--sky:#56b4e9;--shade:rgba(150,150,150,.25);--lane:#cfcfcf;--r0:#dcdcdc;--r1:#badcf4;--r2:#fadea0;--r3:#b0e2cd;--r4:#f0cde1;font:11px "Liberation Sans",Arial,Helvetica,sans-serif}
-@media (prefers-color-scheme:dark){svg.spacetime{--ink:#ececec;--faint:#9a9a9a;--paper:#17191d;--grid:#2c3036;--blue:#3f9fe0;--sky:#a8d8f5;--shade:rgba(160,160,160,.2);--lane:#4a4e55;--r0:#4a4d52;--r1:#1f4c6b;--r2:#6b5316;--r3:#1c5c46;--r4:#63385a}}
-.spacetime text{fill:var(--ink)}.spacetime .paper{fill:var(--paper)}
-.spacetime .title{font-size:16px}.spacetime .note{fill:var(--ink);opacity:.8}.spacetime .name{font-size:13px;font-weight:bold}
-.spacetime .tick{stroke:var(--grid)}.spacetime .when{text-anchor:middle}.spacetime .tight{display:none}.spacetime .label{pointer-events:none}.spacetime .labels .label{paint-order:stroke;stroke:var(--paper);stroke-opacity:.8;stroke-width:3px}
-.spacetime .life{stroke:var(--faint);stroke-width:1}
-.spacetime .fault{fill:var(--shade)}.spacetime .lane{fill:var(--lane)}
-.spacetime .stretch{stroke:var(--faint);stroke-width:.6}
-.spacetime .reign0{fill:var(--r0)}.spacetime .reign1{fill:var(--r1)}.spacetime .reign2{fill:var(--r2)}.spacetime .reign3{fill:var(--r3)}.spacetime .reign4{fill:var(--r4)}
-.spacetime .leading{stroke:var(--ink);stroke-width:2.2}.spacetime .standing{stroke:var(--ink);stroke-width:1.4;stroke-dasharray:4 2}.spacetime .plain{fill:none;stroke:none}
-.spacetime .stretch.down{stroke:var(--faint)}.spacetime .hatchline{stroke:var(--faint);stroke-width:2}
-.spacetime .m{stroke:var(--ink);stroke-width:1.2;fill:none}.spacetime .copy{opacity:.55}.spacetime .cross{stroke:#d55e00;stroke-width:2;fill:none}
-.spacetime .i{stroke:var(--ink);fill:var(--paper);stroke-width:1}.spacetime .noted{fill:#e69f00}.spacetime .booted{fill:#009e73}.spacetime .crashed{stroke:#d55e00;stroke-width:3;fill:none}.spacetime .syncfailed{stroke:#d55e00}
-.spacetime .call{stroke:var(--blue);fill:var(--blue);fill-opacity:.18;stroke-width:1}.spacetime .call.unknown{stroke:#e69f00;fill:#e69f00;stroke-dasharray:3 2}.spacetime .call.failed{stroke:#d55e00;fill:#d55e00}.spacetime .call.blamed{stroke:#d55e00;fill:#d55e00;fill-opacity:.45;stroke-width:2.4}
-.spacetime .focus line{stroke:#cc79a7;stroke-width:2;stroke-dasharray:6 3}.spacetime .focuslabel{fill:var(--ink);font-weight:bold}
+svg.spacetime{font:11px "Liberation Sans",Arial,Helvetica,sans-serif}
+.spacetime text{fill:$ink}.spacetime .paper{fill:$paper}
+.spacetime .title{font-size:16px}.spacetime .note{fill:$ink;opacity:.8}.spacetime .name{font-size:13px;font-weight:bold}
+.spacetime .tick{stroke:$grid}.spacetime .when{text-anchor:middle}.spacetime .tight{display:none}.spacetime .label{pointer-events:none}.spacetime .labels .label{paint-order:stroke;stroke:$paper;stroke-opacity:.8;stroke-width:3px}
+.spacetime .life{stroke:$faint;stroke-width:1}
+.spacetime .fault{fill:$shade}.spacetime .lane{fill:$lane}
+.spacetime .stretch{stroke:$faint;stroke-width:.6}
+.spacetime .reign0{fill:$r0}.spacetime .reign1{fill:$r1}.spacetime .reign2{fill:$r2}.spacetime .reign3{fill:$r3}.spacetime .reign4{fill:$r4}
+.spacetime .leading{stroke:$ink;stroke-width:2.2}.spacetime .standing{stroke:$ink;stroke-width:1.4;stroke-dasharray:4 2}.spacetime .plain{fill:none;stroke:none}
+.spacetime .stretch.down{stroke:$faint}.spacetime .hatchline{stroke:$faint;stroke-width:2}
+.spacetime .m{stroke:$ink;stroke-width:1.2;fill:none}.spacetime .copy{opacity:.55}.spacetime .cross{stroke:#d55e00;stroke-width:2;fill:none}
+.spacetime .i{stroke:$ink;fill:$paper;stroke-width:1}.spacetime .noted{fill:#e69f00}.spacetime .booted{fill:#009e73}.spacetime .crashed{stroke:#d55e00;stroke-width:3;fill:none}.spacetime .syncfailed{stroke:#d55e00}
+.spacetime .call{stroke:$blue;fill:$blue;fill-opacity:.18;stroke-width:1}.spacetime .call.unknown{stroke:#e69f00;fill:#e69f00;stroke-dasharray:3 2}.spacetime .call.failed{stroke:#d55e00;fill:#d55e00}.spacetime .call.blamed{stroke:#d55e00;fill:#d55e00;fill-opacity:.45;stroke-width:2.4}
+.spacetime .focus line{stroke:#cc79a7;stroke-width:2;stroke-dasharray:6 3}.spacetime .focuslabel{fill:$ink;font-weight:bold}
 `

@@ -161,7 +161,7 @@ func (p *diagramPainter) paint() {
 		tags = append(tags, "id", p.ID)
 	}
 	p.begin("svg", tags...)
-	fmt.Fprintf(&p.out, "<style>%s%s</style>\n", diagramStyle, p.typeStyles())
+	fmt.Fprintf(&p.out, "<style>%s</style>\n", p.styleSheet())
 	p.defs()
 	p.element("rect", "class", "paper", "width", "100%", "height", "100%")
 	p.begin("g", "class", "fixed")

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -86,6 +87,20 @@ func TestDiagram(t *testing.T) {
 }
 
 // TestDiagramKeepsToItsWindow draws things that begin before the window or end after it.
+// Outside a browser, a colour that a viewer cannot resolve turns black.
+func TestDiagramUsesPlainColours(t *testing.T) {
+	colour := regexp.MustCompile(`[{;](?:fill|stroke):([^;}]*)`)
+	for name, svg := range map[string][]byte{"diagram": election().SVG(800), "animation": Animation(election()).SVG()} {
+		light, dark, found := strings.Cut(string(svg), "prefers-color-scheme:dark")
+		require.True(t, found, name)
+		assert.Regexp(t, `\.paper\{fill:#fff(fff)?\}`, light, name)
+		assert.Regexp(t, `\.paper\{fill:#[01]`, dark, name)
+		for _, match := range colour.FindAllStringSubmatch(string(svg), -1) {
+			assert.Regexp(t, `^(#[0-9a-f]+|rgba\([\d,.]+\)|url\(#\w+\)|none)$`, match[1], name)
+		}
+	}
+}
+
 func TestDiagramKeepsToItsWindow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		at := func(name string) time.Duration {
