@@ -55,8 +55,8 @@ func (h *History) Observe(e *sim.Event) {
 		}
 	case sim.Sent:
 		h.Bodies = append(h.Bodies, e.Message)
-		if !h.isSimulated() && !IsServer(e.Machine) {
-			// The clients of an exploration have no handlers, so each request needs an artificial call.
+		if last := h.Machine(e.Machine).LastCall(); !IsServer(e.Machine) && (!h.isSimulated() || last != None && h.Calls[last].Done < e.At) {
+			// Explorations and scripts send requests outside any handler, so each needs an artificial call.
 			h.Record.Observe(&sim.Event{Kind: sim.Expired, At: e.At, Machine: e.Machine})
 		}
 	}
