@@ -25,8 +25,10 @@ type queueStory struct {
 	life      []*stage // including the stages of the follow-up messages that handlers published
 	consumers map[node.ID]bool
 	labels    map[*message]queueLabel
-	notes     map[causal.Index][]Line // labels of the calls that have a column to themselves
+	notes     map[causal.Index][]Line        // labels of the calls that have a column to themselves
+	deadlines map[causal.Index]time.Duration // exact times of the notes about expired leases
 
+	cutOff           causal.Index // the first delivery after the violation, or the end of the run
 	omitsReplication bool
 }
 
@@ -46,14 +48,16 @@ func (e *Episode) selectMessage(from time.Duration) bool {
 	e.story = &queueStory{
 		QueueMessage: chosen,
 		life:         life,
+		cutOff:       e.lastCall() + 1,
 		consumers:    make(map[node.ID]bool),
 		labels:       make(map[*message]queueLabel),
 		notes:        make(map[causal.Index][]Line),
+		deadlines:    make(map[causal.Index]time.Duration),
 	}
 	e.chooseLife()
 	e.Subject = e.describeLife()
-	if last := life[len(life)-1]; last.settles() && e.Violation == nil {
-		e.Elapsed, e.Outcome = formatDuration(e.Calls[last.lastCall()].At-life[0].first().Sent), "end to end"
+	if last := life[len(life)-1]; last.settles() && e.Violation == nil && slices.ContainsFunc(last.responses, (*message).delivered) {
+		e.Elapsed, e.Outcome = formatDuration(e.Calls[last.lastCall()].At-life[0].first().Sent), "in total"
 	}
 	return true
 }
@@ -62,22 +66,30 @@ func (e *Episode) selectMessage(from time.Duration) bool {
 // from that a fault affected, or else the first that was redelivered or dead-lettered, or else the
 // first that was delivered.
 func (r *run) findMessage(from time.Duration) (chosen QueueMessage, life []*stage) {
-	best := -1
+	const (
+		published = iota + 1
+		delivered
+		redelivered
+		affected
+	)
+	best := 0
 	for _, candidate := range r.QueueMessages {
 		stages := r.lifeOf(candidate)
 		if len(stages) == 0 || r.Violation != nil && !candidate.Failed || r.Violation == nil && stages[0].first().Sent < from {
 			continue
 		}
-		rank := 0
+		earlier := life != nil && stages[0].first().Cause < life[0].first().Cause
+		rank := published
 		switch {
+		case best == affected && !earlier: // saves the search for a fault, which is slow
 		case r.faultIn(stages) != "":
-			rank = 3
+			rank = affected
 		case isRedelivered(stages) || isDeadLetter(stages):
-			rank = 2
+			rank = redelivered
 		case slices.ContainsFunc(stages, (*stage).isDelivery):
-			rank = 1
+			rank = delivered
 		}
-		if rank > best || rank == best && stages[0].first().Cause < life[0].first().Cause {
+		if rank > best || rank == best && earlier {
 			best, chosen, life = rank, candidate, stages
 		}
 	}
@@ -125,10 +137,8 @@ func (r *run) faultIn(life []*stage) string {
 		return "leader change"
 	}
 	for _, s := range life {
-		for _, m := range slices.Concat(s.requests[:min(len(s.requests), 1)], s.responses[:min(len(s.responses), 1)]) {
-			if m.Dropped && m.Cause >= first {
-				return "message loss"
-			}
+		if s.first().Dropped && !s.first().delivered() || s.kind == publishing && s.lostResponse() != nil {
+			return "message loss"
 		}
 	}
 	return ""
@@ -148,10 +158,20 @@ func releaseOf(held *stage, life []*stage, last causal.Index) causal.Index {
 	}
 	for _, s := range life[slices.Index(life, held)+1:] {
 		if s.client == held.client && s.lease == held.lease && !s.isDelivery() && s.kind != publishing && s.kind != extending {
-			return s.lastCall()
+			return s.first().Cause
 		}
 	}
 	return last
+}
+
+// minWait returns the shortest wait that deserves a column in the life of a message, which may last
+// a thousand times as long as a round trip. It returns zero for other episodes.
+func (e *Episode) minWait() time.Duration {
+	if e.story == nil {
+		return 0
+	}
+	life := e.story.life
+	return min((life[len(life)-1].first().Sent-life[0].first().Sent)/20, 100*time.Millisecond)
 }
 
 // outageOf returns the first crash or pause that kept a machine from working at any time between

@@ -1,9 +1,13 @@
 package sequence
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 
+	"quorumlab/internal/text/wrap"
 	"quorumlab/internal/worlds/causal"
 	"quorumlab/node"
 )
@@ -39,7 +43,7 @@ func (b *builder) addNote(s step) bool {
 	if b.story == nil || b.story.notes[*s.call] == nil {
 		return false
 	}
-	c := b.addColumn(NoteColumn, s.position, s.at, false)
+	c := b.addColumn(NoteColumn, s.position, cmp.Or(b.story.deadlines[*s.call], s.at), false)
 	c.Top = b.story.notes[*s.call]
 	b.point(*s.call).Column = c
 	return true
@@ -61,6 +65,9 @@ func (b *builder) labelQueueColumn(c *Column) bool {
 		}
 		if i < len(c.Requests) && len(*side) > 0 {
 			continue // the same message for another consumer
+		}
+		if i >= len(c.Requests) && !label.rejects && len(*side) > 1 && b.detail >= Condensed {
+			continue // a third line for "OK" would cost a large cluster its second panel
 		}
 		*side = append(*side, label.lines()...)
 		if a.Sent == nil {
@@ -89,6 +96,9 @@ func (b *builder) finishQueuePanel() {
 		if c.Kind < RequestColumn && c.Kind != WaitColumn && b.concernsOnlyConsumers(c) {
 			c.Top, c.Bottom = nil, c.Top
 		}
+		if c.Kind == ViolationColumn && b.detail >= Condensed {
+			c.Top = b.narrowViolation(c.Top)
+		}
 		c.Top, c.Bottom = limitLines(c.Top), limitLines(c.Bottom)
 	}
 	p.Notation = append(b.queueNotation(), p.Notation...)
@@ -102,6 +112,21 @@ func (b *builder) concernsOnlyConsumers(c *Column) bool {
 		}
 	}
 	return len(machines) > 0 && !slices.ContainsFunc(machines, func(id node.ID) bool { return !b.story.consumers[id] })
+}
+
+// narrowViolation returns the label of the violation without the message's body, which the Publish
+// column shows, and with shorter lines if the text permits.
+func (b *builder) narrowViolation(label []Line) []Line {
+	const width = 9
+	text := strings.TrimPrefix(b.Violation.Name, strconv.Quote(b.story.Body)+" ")
+	narrow := label[:1:1]
+	for _, line := range wrap.Lines(text, width) {
+		narrow = append(narrow, Line{Plain: line})
+	}
+	if len(narrow) > maxQueueLines || slices.ContainsFunc(strings.Fields(text), func(word string) bool { return len(word) > width }) {
+		return wrapLabel(label[0].Bold, text)
+	}
+	return narrow
 }
 
 func limitLines(lines []Line) []Line {

@@ -57,13 +57,14 @@ var requestNames = [...]string{
 
 // requestLabel returns the label of one of the stage's requests.
 func (s *stage) requestLabel(request *message, detail Detail) queueLabel {
-	label := queueLabel{name: requestNames[s.kind], stacked: detail >= Condensed}
-	if s.isDelivery() {
+	label := queueLabel{name: requestNames[s.kind]}
+	switch {
+	case s.isDelivery():
 		return label
-	}
-	label.body = shorten(s.body)
-	if s.kind == committing {
+	case s.kind == committing:
 		label.body, label.stacked = fmt.Sprint("offset ", s.offset), true
+	case s.kind == publishing || detail < Condensed:
+		label.body, label.stacked = shorten(s.body), detail >= Condensed
 	}
 	if retries := slices.Index(s.requests, request); retries > 0 {
 		label.detail = fmt.Sprint("retry ", retries)
@@ -79,13 +80,16 @@ func (s *stage) responseLabel(detail Detail) queueLabel {
 		if code == mq.ErrSettled {
 			text = "already settled"
 		}
-		return queueLabel{name: "Error", detail: text, rejects: true}
+		return queueLabel{name: text, rejects: true}
 	case s.kind == publishing:
 		return queueLabel{name: "Confirm"}
 	case !s.isDelivery():
 		return queueLabel{name: "OK"}
 	}
-	label := queueLabel{name: "Deliver", body: shorten(s.body), stacked: detail >= Condensed, delivers: true}
+	label := queueLabel{name: "Deliver", delivers: true}
+	if detail < Minimal {
+		label.body = shorten(s.body)
+	}
 	switch {
 	case s.kind == fetching:
 		label.detail = fmt.Sprint("offset ", s.offset)

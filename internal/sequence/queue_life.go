@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"time"
 
 	"quorumlab/internal/worlds/causal"
 	"quorumlab/mq"
@@ -19,7 +20,9 @@ type stage struct {
 
 	queue string // or log
 	lease mq.Lease
-	death *mq.Death // nil unless this is the delivery of a dead letter
+	// leased is the start of a delivery's lease on the queue's clock, and duration is its length.
+	leased, duration time.Duration
+	death            *mq.Death // nil unless this is the delivery of a dead letter
 	// offset is the position of a log record, or the offset that a consumer commits.
 	offset uint64
 }
@@ -137,7 +140,10 @@ func (l *lives) addExchange(x *exchange) {
 		received, _ := c.Result(result)
 		for _, d := range received.Deliveries {
 			l.bodies[queuedMessage{c.Queue, d.Message}] = string(d.Body)
-			l.add(stage{exchange: x, kind: delivering, body: string(d.Body), queue: c.Queue, lease: d.Lease, death: d.Death})
+			l.add(stage{
+				exchange: x, kind: delivering, body: string(d.Body), queue: c.Queue,
+				lease: d.Lease, leased: received.Now, duration: received.Lease, death: d.Death,
+			})
 		}
 	case mq.Fetch:
 		fetched, _ := c.Result(result)

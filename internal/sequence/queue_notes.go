@@ -2,17 +2,19 @@ package sequence
 
 import (
 	"slices"
+	"time"
 
 	"quorumlab/internal/history/effects"
 	"quorumlab/internal/worlds/causal"
+	"quorumlab/mq"
 	"quorumlab/sim"
 )
 
 // A note is an event in the life of a message that has a symbol and a column, but no arrow.
 
-// note adds a note to a call, unless the call lies among the collapsed deliveries.
+// note adds a note to a call, unless the call belongs to an omitted delivery.
 func (e *Episode) note(call causal.Index, mark Mark, lines ...Line) {
-	if call == causal.None || e.isSkipped(positionOf(call)) {
+	if call == causal.None || call > e.story.cutOff || e.isSkipped(positionOf(call)) {
 		return
 	}
 	// A commit keeps its symbol, and so does the most important action of a handler.
@@ -27,8 +29,7 @@ func (e *Episode) note(call causal.Index, mark Mark, lines ...Line) {
 	}
 }
 
-// noteExpiry marks the expired lease that precedes a redelivery. The queue's clock advances only
-// with its commands, so the lease expires with the command that redelivers the message.
+// noteExpiry marks the expired lease that precedes a redelivery.
 func (e *Episode) noteExpiry(s *stage) {
 	if !followsExpiry(s, e.story.life) {
 		return
@@ -37,25 +38,57 @@ func (e *Episode) noteExpiry(s *stage) {
 	if e.marks[call] == Commit {
 		call = e.storedSince(call, e.StatusAfter(call).Committed)
 	}
+	if deadline, known := e.deadlineBefore(s); known {
+		earlier := e.FirstCallAt(deadline)
+		for earlier < call && (e.machineOf(earlier) != e.machineOf(call) || e.marks[earlier] != NoMark) {
+			earlier++
+		}
+		if earlier < call {
+			call = earlier
+			e.story.deadlines[call] = deadline
+		}
+	}
 	e.note(call, Expiry, Line{Bold: "Lease"}, Line{Bold: "expired"})
+}
+
+// deadlineBefore returns the time at which the lease before a redelivery expired. Leases follow the
+// queue's clock, so the time is unknown if that clock did not keep pace with the simulator's, as
+// after a leader change or a clock fault. It is also unknown for a lease that was extended.
+func (e *Episode) deadlineBefore(redelivery *stage) (deadline time.Duration, known bool) {
+	for _, s := range e.story.life {
+		if s.queue != redelivery.queue || s.lease != (mq.Lease{Message: redelivery.lease.Message, Attempt: redelivery.lease.Attempt - 1}) {
+			continue
+		}
+		switch s.kind {
+		case extending:
+			return 0, false
+		case delivering:
+			before, after := s.first(), redelivery.first()
+			drift := after.Sent - before.Sent - (redelivery.leased - s.leased)
+			deadline, known = before.Sent+s.duration, before.From == after.From && drift.Abs() < s.duration/20
+		}
+	}
+	return deadline, known
 }
 
 // noteRemoval marks the call in which a queue discarded or dead-lettered the message.
 func (e *Episode) noteRemoval() {
-	at := e.story.Removed
-	if at == 0 {
-		return
-	}
 	lines := []Line{{Bold: "Removed"}, {Plain: "by the queue"}}
 	if i := slices.IndexFunc(e.story.life, func(s *stage) bool { return s.death != nil }); i >= 0 {
 		lines = []Line{{Bold: "Dead letter"}, {Plain: e.story.life[i].death.Reason.String()}}
 	}
-	for call := e.FirstCallAt(at); call < e.FirstCallAt(at+1); call++ {
+	e.note(e.removalCall(), Removal, lines...)
+}
+
+// removalCall returns the call in which a queue discarded or dead-lettered the message, or None.
+func (e *Episode) removalCall() causal.Index {
+	at := e.story.Removed
+	for call := e.FirstCallAt(at); at > 0 && call < e.FirstCallAt(at+1); call++ {
 		if e.StatusAfter(call).Committed > e.StatusBefore(call).Committed {
-			e.note(call, Removal, lines...)
-			return
+			return call
 		}
 	}
+	return causal.None
 }
 
 // noteActions marks the side effects and database writes of the handlers.
@@ -68,7 +101,7 @@ func (e *Episode) noteActions() {
 		}
 		call, name := e.callOf(action), shorten(action.Name)
 		switch {
-		case !e.story.consumers[causal.ClientID(action.Client)] || e.isAfterLastStage(call):
+		case !e.story.consumers[causal.ClientID(action.Client)]:
 		case action.Kind == effects.Performed && performed[action.Name] > life.Due(action.Name):
 			e.note(call, DuplicateEffect, Line{Bold: "Duplicate", Rejection: true}, Line{Plain: name})
 		case action.Kind == effects.Performed:
@@ -79,15 +112,6 @@ func (e *Episode) noteActions() {
 			e.note(call, DatabaseWrite, Line{Bold: "Write"}, Line{Plain: name})
 		}
 	}
-}
-
-// isAfterLastStage reports whether a call follows a delivery that is omitted because it happened
-// after the violation.
-func (e *Episode) isAfterLastStage(call causal.Index) bool {
-	return e.Violation != nil && slices.ContainsFunc(e.story.life, func(s *stage) bool {
-		first := s.first()
-		return s.isDelivery() && first.Sent > e.Violation.At && e.chosen[first] == 0 && first.Cause < call
-	})
 }
 
 // callOf returns the call in which a handler performed an action. Handlers run only from timers.

@@ -1,13 +1,13 @@
 package sequence
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"quorumlab/internal/queue/channel"
 	"quorumlab/internal/worlds/causal"
 	"quorumlab/rsm"
-	"quorumlab/sim"
 )
 
 // The levels of detail apply to the life of a message as follows:
@@ -15,7 +15,9 @@ import (
 //   - Everything shows the replication of every stage.
 //   - WithoutWrite shows only the replication of the publish.
 //   - Condensed also omits polls, redirects and the messages of elections.
-//   - Minimal also omits the failed attempts of consumers, and all deliveries but the first and last.
+//   - Minimal also omits the failed attempts of consumers.
+//
+// Each level also collapses more of the redeliveries.
 
 // chooseLife adds the stages of the story's message, and the events that explain them.
 func (e *Episode) chooseLife() {
@@ -33,17 +35,19 @@ func (e *Episode) chooseLife() {
 		e.include(positionOf(max(e.FirstCallAt(e.Violation.At+1)-1, 0)))
 	}
 	e.chooseOutages()
+	e.collapseFaults()
 	e.chooseLeaderChanges()
 	for _, s := range stages {
 		e.pairResponse(s)
 	}
 }
 
-// abridge returns the stages to show, and collapses the deliveries in the middle of a long life.
+// abridge returns the stages to show. It omits repeated extensions of a lease, and any deliveries
+// after the violation.
 func (e *Episode) abridge(life []*stage) (shown []*stage) {
-	var deliveries []causal.Index // the calls that sent them
 	for i, s := range life {
-		if s.isDelivery() && e.Violation != nil && len(deliveries) > 0 && s.first().Sent > e.Violation.At {
+		if i > 0 && s.isDelivery() && e.Violation != nil && s.first().Sent > e.Violation.At {
+			e.story.cutOff = s.first().Cause
 			break
 		}
 		repeatsExtension := s.kind == extending && s.err == nil && slices.ContainsFunc(life[:i], func(earlier *stage) bool {
@@ -52,23 +56,38 @@ func (e *Episode) abridge(life []*stage) (shown []*stage) {
 		if !repeatsExtension {
 			shown = append(shown, s)
 		}
-		if s.isDelivery() {
-			deliveries = append(deliveries, s.first().Cause)
-		}
 	}
-	keep := map[Detail]int{Everything: 4, WithoutWrite: 3, Condensed: 2, Minimal: 1}[e.detail]
-	rounds := slices.Compact(slices.Clone(deliveries))
-	if len(rounds) <= keep+1 {
-		return shown
-	}
-	first, end := rounds[keep], rounds[len(rounds)-1]
-	count := slices.Index(deliveries, end) - slices.Index(deliveries, first)
-	noun := "deliveries"
-	if count == 1 {
-		noun = "delivery"
-	}
-	e.skips = append(e.skips, skip{positionAfter(first), positionOf(end), []string{fmt.Sprint(count, " more"), noun}})
+	e.collapseDeliveries(shown)
 	return slices.DeleteFunc(shown, func(s *stage) bool { return e.isSkipped(positionAfter(s.first().Cause)) })
+}
+
+// collapseDeliveries summarises the deliveries in the middle of a long life. The first few remain,
+// as do the last delivery, the message's removal and its first delivery as a dead letter.
+func (e *Episode) collapseDeliveries(stages []*stage) {
+	deliveries := slices.DeleteFunc(slices.Clone(stages), func(s *stage) bool { return !s.isDelivery() })
+	keep := [...]int{Everything: 4, WithoutWrite: 3, Condensed: 2, Minimal: 1}[e.detail]
+	if len(deliveries) <= keep+1 {
+		return
+	}
+	ends := []causal.Index{e.removalCall(), deliveries[len(deliveries)-1].first().Cause}
+	if i := slices.IndexFunc(deliveries, func(s *stage) bool { return s.death != nil }); i >= 0 {
+		ends = append(ends, deliveries[i].first().Cause)
+	}
+	slices.Sort(ends)
+	after := deliveries[keep-1].first().Cause
+	for _, end := range ends {
+		omitted := slices.DeleteFunc(slices.Clone(deliveries), func(s *stage) bool { return s.first().Cause <= after || s.first().Cause >= end })
+		after = max(after, end)
+		if len(omitted) == 0 {
+			continue
+		}
+		lines := []string{fmt.Sprint(len(omitted), " more"), "deliveries"}
+		if len(omitted) == 1 {
+			lines[1] = "delivery"
+		}
+		e.skips = append(e.skips, skip{positionAfter(omitted[0].first().Cause), positionOf(end), lines})
+		e.include(positionOf(end))
+	}
 }
 
 // chooseStage adds the request, the replication and the response of a stage.
@@ -104,9 +123,9 @@ func (e *Episode) chooseStage(s *stage) {
 	switch {
 	case e.chosen[response] == 0 || s.kind == fetching:
 	case s.kind == publishing || e.detail == Everything:
-		e.chooseRelease(s.requests, s.responses[0])
+		e.chooseRelease(s, cmp.Or(s.lostResponse(), response))
 	default:
-		e.story.omitsReplication = true
+		e.story.omitsReplication = len(e.History.Servers) > 1
 	}
 }
 
@@ -161,18 +180,19 @@ func (e *Episode) chooseUncommitted(request *message, until causal.Index) {
 }
 
 // chooseRelease adds the replication and the commit that allowed a server to send a response.
-func (e *Episode) chooseRelease(requests []*message, response *message) {
+func (e *Episode) chooseRelease(s *stage, response *message) {
 	if !e.HasLogs() {
 		chain := e.chain(response.Cause, e.start.nextCall())
 		e.chooseChain(slices.DeleteFunc(chain, func(m *message) bool { return !m.betweenServers() }))
 		return
 	}
-	for _, request := range requests {
+	for _, request := range slices.Backward(s.requests) {
 		if request.To != response.From || !request.deliveredBy(response.Cause) {
 			continue
 		}
 		if index := e.entryOf(request); index != 0 {
 			if commit := e.commitOf(request.received, index); commit != causal.None && commit <= response.Cause {
+				e.chooseLabelled(request, s.requestLabel(request, e.detail))
 				e.chooseVisibleCommit(request.received, commit, index)
 				return
 			}
@@ -221,42 +241,3 @@ func (e *Episode) pairResponse(s *stage) {
 	}
 }
 
-// chooseOutages extends the episode back to the crashes and pauses of the machines to which its
-// messages were sent, and adds the faults that are not visible on a lifeline.
-func (e *Episode) chooseOutages() {
-	const maxFaults = 2
-	for m := range e.story.labels {
-		if outage := e.outageOf(m.To, m.Cause, m.Cause); outage != nil {
-			e.include(positionBefore(outage.Next))
-		}
-	}
-	for i, incident := range e.Incidents {
-		p := positionBefore(incident.Next)
-		visible := e.start <= p && p <= e.end && !e.isSkipped(p)
-		if visible && incident.Kind == causal.FaultBegan && isNotable(incident.Fault) && len(e.faults) < maxFaults {
-			if sim.TraitsOf(incident.Fault).Wipes || e.detail < Minimal {
-				e.faults = append(e.faults, i)
-			}
-		}
-	}
-}
-
-// chooseLeaderChanges adds the elections during the episode.
-func (e *Episode) chooseLeaderChanges() {
-	start, end := e.start, e.end
-	for i, elected := range e.elections {
-		if p := positionOf(elected); p < start || p > end || e.isSkipped(p) {
-			continue
-		}
-		if i > 0 {
-			if lost, found := e.findIncidentOf(i); found {
-				e.include(lost.position)
-			}
-		}
-		if i == 0 || e.detail >= Condensed || len(e.skips) > 0 {
-			e.note(elected, Elected, Line{Bold: "New"}, Line{Bold: "leader"})
-			continue
-		}
-		e.chooseElections(max(e.start.nextCall(), e.elections[i-1]+1), elected)
-	}
-}

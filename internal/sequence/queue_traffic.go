@@ -55,7 +55,17 @@ func (r *run) readTraffic() *trafficReader {
 			t.addEvents(m, t.channels.Push(body))
 		}
 	}
+	// Before any fault, a redirect only means that a new client has not found the leader yet.
+	for _, x := range t.exchanges {
+		for len(x.requests) > 1 && t.redirects[x.requests[0]] != nil && !r.followsIncident(x.requests[0].received) {
+			x.requests = x.requests[1:]
+		}
+	}
 	return t
+}
+
+func (r *run) followsIncident(call causal.Index) bool {
+	return len(r.Incidents) > 0 && r.Incidents[0].Next <= call
 }
 
 func (t *trafficReader) newExchange(client node.ID, command mq.Command) *exchange {

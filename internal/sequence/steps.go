@@ -95,7 +95,7 @@ func (e *Episode) longWait() time.Duration {
 		return 10 * time.Millisecond
 	}
 	slices.Sort(latencies)
-	return max(min(6*latencies[len(latencies)/2], 100*time.Millisecond), 5*time.Millisecond)
+	return max(min(6*latencies[len(latencies)/2], 100*time.Millisecond), 5*time.Millisecond, e.minWait())
 }
 
 func (r *run) serverIDs() iter.Seq[node.ID] {
