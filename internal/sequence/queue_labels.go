@@ -14,6 +14,8 @@ type queueLabel struct {
 	name   string // such as "Deliver"
 	body   string // of the queue message; empty if the name suffices
 	detail string // such as "attempt 2"
+	// failure is set for a delivery that arrives together with the rejection of a settlement.
+	failure string
 
 	stacked  bool // whether the body needs a separate line, to save width
 	rejects  bool
@@ -31,6 +33,9 @@ func (l queueLabel) lines() []Line {
 	}
 	if l.detail != "" {
 		lines = append(lines, Line{Plain: l.detail})
+	}
+	if l.failure != "" {
+		lines = append(lines, Line{Bold: l.failure, Rejection: true})
 	}
 	return lines
 }

@@ -182,8 +182,7 @@ func (e *Episode) chooseUncommitted(request *message, until causal.Index) {
 // chooseRelease adds the replication and the commit that allowed a server to send a response.
 func (e *Episode) chooseRelease(s *stage, response *message) {
 	if !e.HasLogs() {
-		chain := e.chain(response.Cause, e.start.nextCall())
-		e.chooseChain(slices.DeleteFunc(chain, func(m *message) bool { return !m.betweenServers() }))
+		e.chooseUnloggedRelease(s, response)
 		return
 	}
 	for _, request := range slices.Backward(s.requests) {
@@ -209,6 +208,21 @@ func (e *Episode) chooseRelease(s *stage, response *message) {
 	}
 }
 
+// chooseUnloggedRelease is like chooseRelease, for servers that do not report their logs. It adds
+// the messages that led to the response or, if replication is asynchronous, those sent along with it.
+func (e *Episode) chooseUnloggedRelease(s *stage, response *message) {
+	isForClient := func(m *message) bool { return !m.betweenServers() }
+	chain := slices.DeleteFunc(e.chain(response.Cause, e.start.nextCall()), isForClient)
+	if request := s.request(); len(chain) == 0 && request != nil && request.delivered() {
+		for _, m := range e.sentIn(request.received, response.Cause) {
+			if m.betweenServers() && e.trigger(m.Cause) == request {
+				chain = append(chain, m)
+			}
+		}
+	}
+	e.chooseChain(chain)
+}
+
 // chooseVisibleCommit is like chooseCommit, but does nothing if the replication overlaps collapsed
 // deliveries.
 func (e *Episode) chooseVisibleCommit(since, commit causal.Index, index uint64) {
@@ -218,11 +232,18 @@ func (e *Episode) chooseVisibleCommit(since, commit causal.Index, index uint64) 
 }
 
 // pairResponse draws the response to a settlement in the column of its request, unless another
-// event comes between them.
+// event comes between them or the response also carries a delivery.
 func (e *Episode) pairResponse(s *stage) {
 	response, _ := s.response()
 	request := s.request()
-	if s.kind == publishing || s.isDelivery() || e.chosen[response] == 0 || e.story.labels[response].delivers {
+	if s.kind == publishing || s.isDelivery() || e.chosen[response] == 0 {
+		return
+	}
+	if label := e.story.labels[response]; label.delivers {
+		if s.err != nil {
+			label.failure = requestNames[s.kind] + " rejected"
+			e.story.labels[response] = label
+		}
 		return
 	}
 	between := func(call causal.Index) bool { return request.Cause < call && call <= response.Cause }
