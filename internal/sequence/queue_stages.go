@@ -214,7 +214,7 @@ func (e *Episode) chooseUnloggedRelease(s *stage, response *message) {
 	isForClient := func(m *message) bool { return !m.betweenServers() }
 	chain := slices.DeleteFunc(e.chain(response.Cause, e.start.nextCall()), isForClient)
 	if request := s.request(); len(chain) == 0 && request != nil && request.delivered() {
-		for _, m := range e.sentIn(request.received, response.Cause) {
+		for _, m := range e.sentIn(request.received, e.FirstCallAt(response.Sent+1)-1) {
 			if m.betweenServers() && e.trigger(m.Cause) == request {
 				chain = append(chain, m)
 			}
@@ -261,4 +261,3 @@ func (e *Episode) pairResponse(s *stage) {
 		e.responses[response] = request
 	}
 }
-
