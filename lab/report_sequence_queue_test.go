@@ -116,7 +116,7 @@ func TestQueueDiagramOfBrokenRule(t *testing.T) {
 	assert.Contains(t, slides[0].Title, "Life of a message")
 	assert.Regexp(t, `\b`+queueBodyOf(slides[0].Panels[0])+`\b`, r.Violation)
 	assert.True(t, slices.ContainsFunc(queueArrows(slides[0].Panels[0]), func(a *sequence.Arrow) bool { return a.To == 2 && a.Lost }))
-	assert.Contains(t, queueHeadings(slides[len(slides)-1].Panels[0]), "Violation")
+	assert.Subset(t, queueHeadings(slides[0].Panels[0]), []string{"Crash", "New", "leader", "Violation"})
 }
 
 func TestQueueDiagramFrom(t *testing.T) {

@@ -45,7 +45,8 @@ func (e *Episode) chooseLeaderChanges() {
 				e.include(lost.position)
 			}
 		}
-		if i == 0 || e.detail >= Condensed || len(e.skips) > 0 {
+		// A backup takes over without an election, so there are no messages to show.
+		if i == 0 || e.detail >= Condensed || len(e.skips) > 0 || e.trigger(elected) == nil {
 			e.note(elected, Elected, Line{Bold: "New"}, Line{Bold: "leader"})
 			continue
 		}
