@@ -12,9 +12,10 @@ import (
 // This file adds the breaks in the time axis. A break is labelled with whatever really happened
 // between the events on either side, so its counts are true however those events were selected.
 
-// needsBreak reports whether a long wait or an omitted round precedes an event at the given time.
+// needsBreak reports whether a long wait, an omitted round or an omitted delivery precedes an event
+// at the given time.
 func (b *builder) needsBreak(at time.Duration) bool {
-	return at-b.latest > b.long || b.countRounds(b.latest, at) > 0
+	return at-b.latest > b.long || b.countRounds(b.latest, at) > 0 || b.countDeliveries(b.latest, at) > 0
 }
 
 // addBreak adds a break before the event at p. Each lifeline shows only the condition in which the
@@ -63,9 +64,10 @@ func (b *builder) labelBreaks(page Page) {
 		start, end := p.until, p.Columns[i+1].At
 		failed, leaders := b.countElections(start, end)
 		summary := slices.Concat(
-			countLines(leaders, "leader", "change"),
-			countLines(failed, adjective+"failed", "election"),
-			countLines(b.countRounds(start, end), "more", "round"),
+			countLines(b.countDeliveries(start, end), "more", "delivery", "deliveries"),
+			countLines(leaders, "leader", "change", "changes"),
+			countLines(failed, adjective+"failed", "election", "elections"),
+			countLines(b.countRounds(start, end), "more", "round", "rounds"),
 		)
 		if len(summary) > 0 {
 			// There is only space for one count above the lifelines.
@@ -79,12 +81,12 @@ func (b *builder) labelBreaks(page Page) {
 }
 
 // countLines returns two lines such as "3 failed" and "elections", or nil if count is zero.
-func countLines(count int, adjective, noun string) []Line {
+func countLines(count int, adjective, noun, plural string) []Line {
 	if count == 0 {
 		return nil
 	}
 	if count > 1 {
-		noun += "s"
+		noun = plural
 	}
 	return []Line{{Bold: fmt.Sprint(count, " ", adjective)}, {Bold: noun}}
 }
@@ -92,6 +94,19 @@ func countLines(count int, adjective, noun string) []Line {
 func (b *builder) countRounds(start, end time.Duration) (count int) {
 	for m := range b.rounds {
 		if at := b.Calls[m.Cause].At; start <= at && at < end && b.chosen[m] == 0 {
+			count++
+		}
+	}
+	return count
+}
+
+// countDeliveries counts the omitted deliveries of a queue message.
+func (b *builder) countDeliveries(start, end time.Duration) (count int) {
+	if b.story == nil {
+		return 0
+	}
+	for _, m := range b.story.omittedDeliveries {
+		if at := b.Calls[m.Cause].At; start <= at && at < end {
 			count++
 		}
 	}

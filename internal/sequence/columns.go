@@ -91,6 +91,9 @@ func (b *builder) isOpen(c *Column) bool { return c != nil && c.generation >= b.
 // isPrompt reports whether an event of m follows the previous event closely enough to stay in its
 // round's column. A round that matters is only split by a delay that the reader should notice.
 func (b *builder) isPrompt(m *message, at time.Duration) bool {
+	if b.countDeliveries(b.latest, at) > 0 {
+		return false
+	}
 	wait := at - b.latest
 	return wait <= b.long || b.chosen[m] > optional && wait <= b.noticeable()
 }
@@ -113,6 +116,9 @@ func (b *builder) newArrow(m *message) *Arrow {
 	label, replaced := b.labels[m]
 	if !replaced {
 		label = b.label(m)
+	}
+	if queued, ok := b.queueLabelOf(m); ok {
+		label = queued.diagramLabel()
 	}
 	a := &Arrow{ID: m.id, From: m.From, To: m.To, Label: label, Rejection: m.rejects(), message: m}
 	a.Lost = m.Dropped && !m.delivered()
@@ -185,6 +191,9 @@ func (b *builder) joins(c *Column, a *Arrow) bool {
 	if c == nil || len(c.Requests) == 0 || c.Kind != b.kindOf(a.message) {
 		return false
 	}
+	if _, ok := b.queueLabelOf(a.message); ok {
+		return b.joinsQueueColumn(c, a)
+	}
 	for _, other := range c.Requests {
 		sameLink := other.From == a.From && other.To == a.To
 		follows := other.To == a.From && other.message.deliveredBy(b.origin(a.message.Cause))
@@ -225,7 +234,7 @@ func (b *builder) addViolation() {
 	}
 	c := b.addColumn(ViolationColumn, b.Episode.end, b.Violation.At, false)
 	c.Top = []Line{{Bold: "Violation"}}
-	if last := b.Episode.end.nextCall() - 1; b.Violation.InLastCall {
+	if last := b.violatingCall(); b.Violation.InLastCall {
 		b.place(&Point{Machine: b.machineOf(last), Call: causal.None, At: c.At, Mark: Violated, Column: c, position: b.Episode.end,
 			After: b.conditionBefore(b.machineOf(last), b.Episode.end)})
 	}
@@ -247,6 +256,10 @@ func (b *builder) finish() {
 		b.labelColumn(c)
 	}
 	b.addLanes()
+	if b.story != nil {
+		b.finishQueuePanel()
+		return
+	}
 	b.addLogs()
 }
 

@@ -24,7 +24,8 @@ func (e *Episode) majorIncidents() map[*causal.Incident]bool {
 		if s.incident == nil {
 			continue
 		}
-		if !isMajorAt[s.at] && remaining > 0 && (s.incident.Machine == 0 || e.involves(s.incident.Machine)) {
+		relevant := !e.isOmitted(s.position) && (s.incident.Machine == 0 || e.involves(s.incident.Machine))
+		if relevant && !isMajorAt[s.at] && remaining > 0 {
 			isMajorAt[s.at] = true
 			remaining--
 		}

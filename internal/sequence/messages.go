@@ -44,6 +44,7 @@ type run struct {
 	delivery  map[causal.Index]*message // by the call that received the message
 	elections []causal.Index            // calls in which a server became the leader
 	requests  map[*message]*message     // cache for requestOf
+	lives     *lives                    // cache for selectMessage
 
 	campaignList    []*campaign
 	winningCampaign map[causal.Index]*campaign // by the call that elected the leader

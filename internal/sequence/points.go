@@ -67,7 +67,7 @@ func (b *builder) settle(c *Column, trailing bool, selects func(*Point) bool) {
 // addCall adds a call that has a mark or changes a role, unless an arrow already ends there.
 func (b *builder) addCall(s step) {
 	call := *s.call
-	if b.points[call] != nil {
+	if b.addNote(s) || b.points[call] != nil {
 		return
 	}
 	point := b.newCallPoint(call)
@@ -85,6 +85,9 @@ func (b *builder) addCall(s step) {
 
 // lastEventIn returns the time of the last event that is drawn in a column.
 func (p *Panel) lastEventIn(c *Column) time.Duration {
+	if c.Kind == NoteColumn { // a lease expires before the call that carries its symbol
+		return c.At
+	}
 	latest := c.At
 	for _, a := range slices.Concat(c.Requests, c.Responses) {
 		for _, point := range []*Point{a.Sent, a.Received} {

@@ -18,7 +18,7 @@ func (e *Episode) selectViolation(time.Duration) bool {
 	if v == nil {
 		return false
 	}
-	last := max(e.FirstCallAt(v.At+1)-1, 0)
+	last := e.violatingCall()
 	e.Subject = "Events leading to the violation"
 	e.include(positionOf(last))
 
@@ -56,6 +56,9 @@ func (e *Episode) selectViolation(time.Duration) bool {
 	e.end = positionAfter(last)
 	return true
 }
+
+// violatingCall returns the last call up to the time of the violation.
+func (r *run) violatingCall() causal.Index { return max(r.FirstCallAt(r.Violation.At+1)-1, 0) }
 
 // lastWrites returns the last two writes that were invoked by the given time.
 func (r *run) lastWrites(at time.Duration) []Operation {

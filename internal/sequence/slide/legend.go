@@ -116,6 +116,9 @@ func (u usage) symbols() (items []legendItem) {
 	mark("timeout", sequence.Timeout)
 	mark("elected", sequence.Elected)
 	mark("commit", sequence.Commit)
+	for _, symbol := range queueMarks {
+		mark(symbol.text, symbol.mark)
+	}
 	mark("detected here", sequence.Violated)
 	return items
 }

@@ -80,6 +80,8 @@ func (p pen) mark(mark sequence.Mark, at point) {
 		p.stroke(paper, 2.4, nil, point{at.x, at.y + 3}, point{at.x, at.y + 5.5})
 	case sequence.Restart:
 		p.fill(green, point{at.x - 4, at.y - 7}, point{at.x + 8, at.y}, point{at.x - 4, at.y + 7})
+	default:
+		p.queueMark(mark, at)
 	}
 }
 
