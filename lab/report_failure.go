@@ -16,8 +16,10 @@ import (
 	"quorumlab/sim"
 )
 
-// Account is the report of a failure: what is wrong, the few events that led to it, the servers' logs if they matter,
-// and a command to watch the run. [Result.Details] has the rest. It is empty for a run without a violation.
+// Account returns the failure report for the run, or "" if there is no violation. The report
+// contains the violated property, a short timeline of the events that led to the failure, the
+// servers' logs if they are relevant, and a command that replays the run. For more information, see
+// [Result.Details].
 func (r *Result) Account() string {
 	if r.Violation == "" {
 		return ""
@@ -27,12 +29,12 @@ func (r *Result) Account() string {
 	return a.String()
 }
 
-// account is the report of a failure. Each kind of failure has this form, wherever it is printed.
+// account is a failure report. All kinds of failure use this layout, wherever they are printed.
 type account struct {
-	what    string // is wrong, in one sentence; further lines may add to it
-	where   string // how many seeds fail, and which run the story is of
+	what    string // one-sentence headline, optionally followed by lines of detail
+	where   string // how many seeds failed, and which run the timeline describes
 	story   narrator.Story
-	facts   []string // that other runs or checks have shown
+	facts   []string // additional findings and advice
 	command string
 }
 
@@ -48,7 +50,7 @@ func (a account) String() string {
 	return visible(strings.Join(append(paragraphs, strings.Join(last, "\n")), "\n\n"))
 }
 
-// account repeats a run that has failed, and tells it.
+// account builds the failure report, repeating the run if necessary to produce the timeline.
 func (r *Result) account() account {
 	a := account{command: cmp.Or(r.Scenario.command, r.PlayCommand(), r.Command())}
 	more := r.moreOfViolation()
@@ -59,8 +61,9 @@ func (r *Result) account() account {
 		a.what = strings.Join(append([]string{r.headline()}, abridged(unindented(more))...), "\n")
 		a.story.Lines = r.suspectTimeline()
 	}
-	if r.followsMessages() { // its reader has written some programs, and knows nothing of the broker's servers
-		a.facts = append(a.facts, "The faults:\n"+indent(cmp.Or(strings.Join(r.describeFaults(), "\n"), "none")))
+	// The reader wrote the client programs, so a timeline of the broker's internals would not help.
+	if r.followsMessages() {
+		a.facts = append(a.facts, "Faults:\n"+indent(cmp.Or(strings.Join(r.describeFaults(), "\n"), "none")))
 	} else if a.story.Lines == nil {
 		a.story = r.story()
 	}
@@ -68,10 +71,11 @@ func (r *Result) account() account {
 	return a
 }
 
-// hasCustomTimeline reports whether the story is that of a message, and not of the servers.
+// hasCustomTimeline reports whether the failure's timeline follows a queue message rather than the
+// servers.
 func (r *Result) hasCustomTimeline() bool { return r.blamesHandler() || r.followsMessages() }
 
-// headline says in one sentence what is wrong.
+// headline returns a one-sentence summary of the failure.
 func (r *Result) headline() string {
 	first, _, _ := strings.Cut(r.withoutLocation(), "\n")
 	if r.Report.Verdict == linearizability.VerdictViolation && r.Failure.Invariant == linearizable {
@@ -80,13 +84,16 @@ func (r *Result) headline() string {
 	if r.Failure.Invariant == "panic" && !strings.Contains(first, "panic") {
 		first = "panic: " + first
 	}
-	if name := r.Failure.Invariant; name != "" && strings.HasPrefix(first, name) { // users search for it as it is spelled
+	// don't capitalise the invariant name, which users search for
+	if name := r.Failure.Invariant; name != "" && strings.HasPrefix(first, name) {
 		return strings.TrimRight(first, " :.") + "."
 	}
 	return sentence(first)
 }
 
-// withoutLocation returns the violation without its time and machine, which the story shows. That of programs doesn't.
+// withoutLocation returns the violation text without its time and machine, which the timeline
+// already shows. For runs of real programs, the timeline doesn't show them, so the text is returned
+// unchanged.
 func (r *Result) withoutLocation() string {
 	if r.Protocol.Programs != nil {
 		return r.Violation
@@ -94,35 +101,39 @@ func (r *Result) withoutLocation() string {
 	return strings.Replace(r.Violation, r.location, "", 1)
 }
 
-// describeWrongResponse returns nothing if no single answer is to blame.
+// describeWrongResponse describes the response that makes the history non-linearizable. It returns
+// "" if no single response is responsible.
 func (r *Result) describeWrongResponse() string {
 	why := r.Report.Explain()
 	wrong := r.operationOf(why.Wrong)
 	switch {
 	case why.Wrong.Outcome == 0:
 		return ""
-	case why.OfCore && len(r.operationsInViolation()) > 0: // its answers may be those of a history without the others
-		return linearizable + ": no order explains that " + describeResponses(r.operationsInViolation())
+	// The explanation is based on a reduced history, so the alternative responses that it suggests
+	// may not be valid in the full history.
+	case why.OfCore && len(r.operationsInViolation()) > 0:
+		return linearizable + ": no sequential order explains these results: " + describeResponses(r.operationsInViolation())
 	case wrong == nil || why.OfCore || why.Unseen || why.Failed.Outcome != 0 || len(why.Because) == 0:
 		return linearizable + ": " + lowerFirst(why.String())
 	}
 	client := sim.Name(workload.ClientID(wrong.Machine))
-	return fmt.Sprintf("%s: %s got the answer %s to %s, but %s would have been correct", linearizable, client, wrong.Answer(), describeOperation(wrong), why.Instead[0])
+	return fmt.Sprintf("%s: %s received %s in response to %s, but %s would have been correct", linearizable, client, wrong.Answer(), describeOperation(wrong), why.Instead[0])
 }
 
 func describeResponses(operations []*Operation) string {
 	var all []string
 	for _, o := range operations {
-		answer := "no answer"
+		answer := "no response"
 		if o.Outcome != linearizability.OutcomeUnknown {
 			answer = fmt.Sprintf("%.60s", o.Answer())
 		}
-		all = append(all, fmt.Sprintf("%s got %s to %s", sim.Name(workload.ClientID(o.Machine)), answer, describeOperation(o)))
+		all = append(all, fmt.Sprintf("%s received %s for %s", sim.Name(workload.ClientID(o.Machine)), answer, describeOperation(o)))
 	}
 	return strings.Join(all, ", and ")
 }
 
-// moreOfViolation returns its lines after the first, without the states of the servers.
+// moreOfViolation returns the lines of the violation text after the first, excluding the server
+// states.
 func (r *Result) moreOfViolation() []string {
 	text := r.withoutLocation()
 	if len(r.States) > 0 {
@@ -131,40 +142,42 @@ func (r *Result) moreOfViolation() []string {
 	return strings.Split(strings.TrimRight(text, "\n"), "\n")[1:]
 }
 
-// facts returns what is known beside the story. Some may be empty.
+// facts returns the diagnostics and advice that follow the timeline. Some elements may be empty.
 func (r *Result) facts(story narrator.Story) []string {
 	const shownCalls = 3
 	var all []string
 	if calls := r.PanicCalls(); len(calls) > 0 && (r.raisedAt() != "" || !r.Protocol.isBuiltIn()) && r.Failure.Invariant != wellFormedResponse {
-		all = append(all, "Where in the source, the innermost call first:\n"+indent(strings.Join(calls[:min(len(calls), shownCalls)], "\n")))
+		all = append(all, "Stack trace (innermost call first):\n"+indent(strings.Join(calls[:min(len(calls), shownCalls)], "\n")))
 	}
 	if r.Failure.Judge == Live && story.Logs == "" && !r.followsMessages() {
-		all = append(all, fmt.Sprintf("The servers at %.3f s:\n%s", r.Length.Seconds(), indent(strings.Join(r.States, "\n"))))
+		all = append(all, fmt.Sprintf("Server states at %.3f s:\n%s", r.Length.Seconds(), indent(strings.Join(r.States, "\n"))))
 	}
 	return append(all, strings.TrimSpace(r.overload()), r.plan.describeProbes(), r.adviseOnQuorumCheck(story), r.adviseOnMethods(story))
 }
 
-// adviseOnQuorumCheck is for a user's protocol that doesn't recover in a swarm that has healed only a quorum.
+// adviseOnQuorumCheck returns a hint about CheckQuorum and PreVote if a user's protocol fails to
+// recover after the swarm has healed only a quorum. Otherwise, it returns "".
 func (r *Result) adviseOnQuorumCheck(story narrator.Story) string {
 	isDisturbed := story.IsCut || len(r.periods) > 0 && r.periods[len(r.periods)-1].Disturbed
 	hasLeader := story.HasLeader && !r.Protocol.isBuiltIn()
 	if r.Failure != livenessFailure || !isDisturbed || !hasLeader || !swarm.IsConfiguration(r.plan.Config) || r.plan.Settings.NoCheckQuorum {
 		return ""
 	}
-	return "A server that is still faulty can reach the others. Raft needs CheckQuorum and PreVote to recover then.\n" +
-		`If your protocol doesn't promise that, add "check-quorum": "off" to the scenario's Set.`
+	return "A server that is still faulty can disrupt the others. Raft needs CheckQuorum and PreVote to recover from this.\n" +
+		`If your protocol doesn't guarantee such recovery, add "check-quorum": "off" to the scenario's Set.`
 }
 
-// adviseOnMethods is for a user's protocol with a leader.
+// adviseOnMethods returns a hint that names the methods that a user's leader-based protocol should
+// implement to get a more detailed timeline, or "" if there are none.
 func (r *Result) adviseOnMethods(story narrator.Story) string {
 	p := r.Protocol
 	if story.Lacks == "" || p.isBuiltIn() || p.Programs != nil || r.driverServers || p.Promises().NoLeader || r.Scenario.Servers == 1 {
 		return ""
 	}
-	return fmt.Sprintf("For a fuller story, give your server %s. See go doc quorumlab/node Status.", story.Lacks)
+	return fmt.Sprintf("For a more detailed timeline, implement %s on your server. See go doc quorumlab/node Status.", story.Lacks)
 }
 
-// sentence gives a text its capital letter and its full stop.
+// sentence capitalises text and ends it with a full stop.
 func sentence(text string) string {
 	runes := []rune(strings.TrimRight(text, " :."))
 	if len(runes) > 0 {
@@ -173,7 +186,7 @@ func sentence(text string) string {
 	return string(runes) + "."
 }
 
-// unindented removes the spaces with which all lines begin.
+// unindented removes the leading spaces that all non-blank lines have in common.
 func unindented(lines []string) (all []string) {
 	common := math.MaxInt
 	for _, line := range lines {
@@ -187,12 +200,13 @@ func unindented(lines []string) (all []string) {
 	return all
 }
 
-// abridged limits a text of the user or of a checker, and indents it. Its end stays, because that may say what to do.
+// abridged indents a message from the user or a checker, omitting the middle if it is too long. The
+// last lines are kept because they often suggest a fix.
 func abridged(lines []string) (all []string) {
 	const first, last = 9, 3
 	lines = slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return strings.TrimSpace(line) == "" })
 	if leftOut := len(lines) - first - last; leftOut > 1 {
-		lines = slices.Replace(lines, first, len(lines)-last, fmt.Sprintf("(%d lines left out)", leftOut))
+		lines = slices.Replace(lines, first, len(lines)-last, fmt.Sprintf("(%d lines omitted)", leftOut))
 	}
 	for _, line := range lines {
 		all = append(all, indent(line))
@@ -200,11 +214,11 @@ func abridged(lines []string) (all []string) {
 	return all
 }
 
-// lastLines limits a list of events.
+// lastLines truncates a list of steps to the most recent ones, and notes how many were omitted.
 func lastLines(lines []string) []string {
 	const maxLines = 20
 	if earlier := len(lines) - maxLines; earlier > 0 {
-		return append([]string{fmt.Sprintf("(%s before)", names.Count(earlier, "step"))}, lines[earlier:]...)
+		return append([]string{fmt.Sprintf("(%s omitted)", names.Count(earlier, "earlier step"))}, lines[earlier:]...)
 	}
 	return lines
 }

@@ -7,8 +7,8 @@ import (
 	"quorumlab/sim"
 )
 
-// Stories lists the scenarios that show a classic bug, each followed by one with the right rule. Package
-// scenarios/story explains them.
+// Stories returns the scenarios for the case studies of classic bugs. A scenario whose name ends in
+// "-fixed" shows the correct behaviour. Package scenarios/story explains each case.
 func Stories() []Scenario {
 	const cut, end = time.Second, 3 * time.Second
 	plain := Settings{NoPreVote: true, NoCheckQuorum: true}
@@ -19,28 +19,29 @@ func Stories() []Scenario {
 		sim.Crash{Span: sim.Between(1500*time.Millisecond, 1600*time.Millisecond), Target: sim.All},
 	}
 	return allNamed(
-		staleLease("stale-lease", "A leader with a slow clock returns old values",
-			"C4 stays with the old leader, while the others write through a new one. The old leader's clock runs at a tenth of the normal speed. So its lease lasts too long, and C4 reads old values.", ReadLease),
-		staleLease("stale-lease-fixed", "A leader with a slow clock asks before it answers",
-			"The leader asks a majority before it answers a read (ReadIndex). C4 waits until the network is repaired.", ReadQuorum),
-		story("prevote-rejoin", "A server returns from a partition and deposes a working leader",
-			"A follower is cut off for two seconds. It runs for election again and again, each time in a higher term. When it returns, the leader steps down, although it worked well.", 5, plain, rejoin),
-		story("prevote-rejoin-fixed", "A server returns from a partition, and the leader stays",
-			"With PreVote, a server first asks whether it could win. It gets no answer, so its term doesn't rise.", 5, Settings{}, rejoin),
-		story("cloudflare-2020", "One broken link changes the leader again and again",
-			"The leader and another server can't reach each other, but the third one reaches both. The server without a leader raises the term, and the leader steps down.", 3, plain, chained),
-		story("cloudflare-2020-fixed", "One broken link, and the leader stays",
-			"With PreVote, the server in the middle says that it still hears from the leader. So no election begins.", 3, Settings{}, chained),
-		story("fsync-failure-fixed", "A sync fails, and nothing is lost",
-			"For a fifth of a second, no sync of one server succeeds. Then all servers crash. After a failed sync, a server exits instead of trying again, because a second sync would succeed without writing the data.", 3, Settings{}, lostSyncs...),
-		lateCommit("late-commit", "A late commit ends the wrong transaction",
-			"The network delays a Kafka producer's commit, so the producer repeats it and begins the next transaction. Then the first copy arrives and commits that one, which the producer wanted to abort.", false),
-		lateCommit("late-commit-fixed", "A late commit is refused",
-			"With KIP-890, each transaction has its own epoch. The late commit has the old one, so it has no effect.", true),
+		staleLease("stale-lease", "A leader with a slow clock serves stale reads",
+			"C4 is partitioned together with the old leader, while the other clients write through a new leader. The old leader's clock runs at a tenth of normal speed, so its read lease lasts too long and C4 reads stale values.", ReadLease),
+		staleLease("stale-lease-fixed", "A leader with a slow clock confirms its leadership before each read",
+			"The leader confirms its leadership with a majority before it serves a read (ReadIndex), so C4 has to wait until the partition heals.", ReadQuorum),
+		story("prevote-rejoin", "A server rejoins after a partition and deposes a healthy leader",
+			"A follower is isolated for two seconds. It repeatedly starts elections, each time with a higher term. When it rejoins, its term forces the healthy leader to step down.", 5, plain, rejoin),
+		story("prevote-rejoin-fixed", "A server rejoins after a partition without disrupting the leader",
+			"With PreVote, a server first asks the others whether it could win an election. The isolated server receives no response, so it never increments its term.", 5, Settings{}, rejoin),
+		story("cloudflare-2020", "A single broken link causes repeated leader changes",
+			"The leader and one follower can't reach each other, but the third server can reach both. The follower that has lost contact increments its term, which forces the leader to step down.", 3, plain, chained),
+		story("cloudflare-2020-fixed", "A single broken link does not disrupt the leader",
+			"With PreVote, the server in the middle refuses to support an election, because it still hears from the leader. No election starts.", 3, Settings{}, chained),
+		story("fsync-failure-fixed", "A disk sync fails without losing acknowledged data",
+			"For 200 ms, every sync on one server fails. Then all servers crash. A server exits after a failed sync instead of retrying, because a second sync would report success without writing the data.", 3, Settings{}, lostSyncs...),
+		lateCommit("late-commit", "A delayed commit ends the wrong transaction",
+			"The network delays a Kafka producer's commit request, so the producer retries it and begins the next transaction. The original request then arrives and commits the new transaction, which the producer intended to abort.", false),
+		lateCommit("late-commit-fixed", "A delayed commit is rejected",
+			"With KIP-890, each transaction has its own epoch. The delayed commit carries the previous epoch, so it has no effect.", true),
 	)
 }
 
-// story returns a small cluster in a quiet data centre, with clients that ask all the time.
+// story returns a case study scenario: a small cluster on a fast, reliable network, with clients
+// that send requests continuously.
 func story(name, title, about string, servers int, settings Settings, faults ...sim.Fault) Scenario {
 	s := base(name, title, about)
 	s.Servers, s.Settings = servers, settings
@@ -52,8 +53,9 @@ func story(name, title, about string, servers int, settings Settings, faults ...
 	return s
 }
 
-// staleLease cuts off a leader whose clock is slow, together with one client. Only what clients see is
-// checked: the invariants notice a second leader before a client can.
+// staleLease returns a scenario that partitions a leader with a slow clock, together with one
+// client, from the rest of the cluster. Invariant checks are disabled, because they would detect
+// the problem before any client could observe a stale read.
 func staleLease(name, title, about string, reads Reads) Scenario {
 	span := sim.Between(time.Second, 2*time.Second)
 	s := story(name, title, about, 3, Settings{Reads: reads},

@@ -8,8 +8,9 @@ import (
 	"quorumlab/sim"
 )
 
-// savedChoices returns what a replay has to know about the roles of the run. That is nothing if they would get the same
-// servers anyway, whichever faults are removed.
+// savedChoices returns the servers to which the run's fault roles resolved, for storing in a
+// replay. It returns nil if the roles would resolve to the same servers regardless of which faults
+// are removed.
 func (r *Result) savedChoices() []sim.Choice {
 	mayMove := func(c sim.Choice) bool { return len(r.Faults) > 1 && schedules.HasUncertainTarget(c.Fault) }
 	if !r.correctedRoles && !slices.ContainsFunc(r.choices, mayMove) {
@@ -39,7 +40,7 @@ func parseChoices(files []choiceFile) (choices []sim.Choice, err error) {
 		}
 		for _, servers := range file.Servers {
 			if _, named := servers.Machines(); !named && servers != "" {
-				return nil, fmt.Errorf("roles: fault %d: servers: %.40q are no names; want a list such as S1+S2", i+1, servers)
+				return nil, fmt.Errorf("roles: fault %d: servers: invalid value %.40q; want server names such as S1+S2", i+1, servers)
 			}
 		}
 		choices = append(choices, sim.Choice{Fault: f, Servers: file.Servers})

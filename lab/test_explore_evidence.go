@@ -13,37 +13,39 @@ import (
 	"quorumlab/internal/text/shell"
 )
 
-// validateExplored returns an error for a field that an exploration can't use.
+// validateExplored returns an error if the scenario sets a field that Explore does not support.
 func (s Scenario) validateExplored() error {
-	const why = "has no effect, because an exploration has its own clients and no time: leave it out, or use Test"
+	const why = "is not supported, because Explore uses its own clients and does not simulate time; remove it or use Test"
 	switch {
 	case s.userBites() != nil:
-		return fmt.Errorf("the function Bites %s", why)
+		return fmt.Errorf("the Bites field %s", why)
 	case len(s.Expect) > 0:
-		return fmt.Errorf("the field Expect %s", why)
+		return fmt.Errorf("the Expect field %s", why)
 	case s.Schedule != nil:
-		return fmt.Errorf("the field Schedule %s", why)
+		return fmt.Errorf("the Schedule field %s", why)
 	case s.userPromises() != nil:
-		return fmt.Errorf("the field Promises %s", why)
+		return fmt.Errorf("the Promises field %s", why)
 	case s.Vary != nil && !s.hasFields():
-		return fmt.Errorf("the function Vary %s", why)
+		return fmt.Errorf("the Vary field %s", why)
 	}
 	for _, setting := range slices.Concat(s.edits.settings(), settingsOf(s.Set)) {
 		name, value, _ := cutSetting(setting)
-		// An exploration does nothing that is switched off, but it keeps the options of the protocols.
+		// An exploration can honour settings that disable something, but it always uses the
+		// protocols' default options.
 		if protocolAliases[name] != nil || name != "servers" && !slices.Contains([]string{"off", "0", "0s", "false"}, value) {
-			return fmt.Errorf("%q in Set has no effect, because an exploration can only switch faults off: leave it out, or use Test", name)
+			return fmt.Errorf("%q in Set is not supported, because Explore can only disable faults; remove it or use Test", name)
 		}
 	}
 	return nil
 }
 
-// checkWholeRun makes a run without faults. Unlike a schedule, it has an end, at which CheckAll can be called.
+// checkWholeRun performs a normal, fault-free run. Unlike an explored schedule, the run has a
+// well-defined end at which CheckAll can be called.
 func (s Scenario) checkWholeRun(t *testing.T, p Protocol) {
 	t.Helper()
 	for _, field := range []string{"Clients", "Duration", "Settle"} {
 		if s.has(field) {
-			t.Logf("note: %s had no effect on the schedules, only on one more run without faults.", field)
+			t.Logf("note: %s applies only to the final fault-free run, not to the explored schedules.", field)
 		}
 	}
 	var r *Result
@@ -57,7 +59,7 @@ func (s Scenario) checkWholeRun(t *testing.T, p Protocol) {
 	}
 }
 
-// wholeRun returns the scenario for checkWholeRun.
+// wholeRun returns the fault-free scenario that checkWholeRun runs.
 func (s Scenario) wholeRun() Scenario {
 	run := Scenario{
 		Name:       exploreName,
@@ -75,7 +77,8 @@ func (s Scenario) wholeRun() Scenario {
 	return run.WithDefaults()
 }
 
-// exploredOperation returns the counts for a command that was sent, or else answered.
+// exploredOperation returns the evidence counts to add when a command is sent or, if answered is
+// set, when it completes.
 func exploredOperation(command *Invocation, answered bool) evidence.Operations {
 	writes, reads := oneIf(!command.ReadOnly), oneIf(command.ReadOnly)
 	if answered {
@@ -84,15 +87,22 @@ func exploredOperation(command *Invocation, answered bool) evidence.Operations {
 	return evidence.Operations{Called: 1, Writes: writes, Reads: reads}
 }
 
-// judgeExplored ends an exploration that has found no violation.
+// judgeExplored verifies that an exploration that found no violation provides enough evidence to
+// pass.
 func (s Scenario) judgeExplored(t *testing.T, p Protocol, tried string, operations evidence.Operations) {
 	t.Helper()
-	// A single schedule is run to see that a bug is fixed, and may have no answer without it.
+	// Users rerun a single schedule with -seed to confirm a fix. Once the bug is fixed, that
+	// schedule may complete no operations, so don't require evidence from it.
 	e := evidence.Evidence{Runs: 1, Operations: operations, Waived: s.AllowNoEvidence || testflags.Given("seed")}
 	for _, name := range p.invariantNames() {
 		if !s.outsideOnly && (s.only == "" || strings.EqualFold(name, s.only)) {
 			e.AddInvariant(name)
 		}
 	}
-	reportJudgement(t, "no violation in "+tried+": ", evidence.Judge(e, evidence.Options{Waiver: evidence.InGo}))
+	e.Protocol = "no violation in " + tried
+	if j := evidence.Judge(e, evidence.Options{Waiver: evidence.InGo}); j.Passes() {
+		fmt.Fprintln(t.Output(), evidence.Report([]evidence.Passed{{Evidence: e, Judgement: j}}, ""))
+	} else {
+		t.Errorf("%s: %v", e.Protocol, j)
+	}
 }

@@ -10,10 +10,13 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// drawTogether makes the figure of one seed on several protocols, see draw.
+// drawTogether renders the figure that compares multiple protocols on the same seed. It is nil
+// unless package report is imported.
 var drawTogether func(runs []*Result) []Artifact
 
-// DrawTogetherWith is [DrawWith] for the figure in which [Test] shows one seed on all its protocols.
+// DrawTogetherWith registers the function that renders the figure in which [Test] compares all its
+// protocols on the same seed. It is exported for Quorumlab's own packages. Users should import
+// package report instead of calling it.
 func DrawTogetherWith(f func(runs []*Result) []Artifact) { drawTogether = f }
 
 // writeJointFigures writes the figures that show one seed on all protocols of a test: the sequence
@@ -44,7 +47,7 @@ func writeJointFigure(t *testing.T, first *Result, name string, files []Artifact
 			t.Fatal(err)
 		}
 		if strings.HasSuffix(path, ".png") {
-			t.Logf("%s of seed %d: %s", name, first.Seed, path)
+			t.Logf("%s for seed %d: %s", name, first.Seed, path)
 		}
 	}
 }

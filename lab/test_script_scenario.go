@@ -13,22 +13,29 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// Script makes the cluster of a scenario, for a test that controls it line by line. It uses these
-// fields:
+// Script creates the scenario's cluster and returns a [Script] that controls it one step at a time.
+// It uses the following fields:
 //
-//   - Server, or else the first of the Protocols. [Scenario.RunScript] runs all.
-//   - Servers (default 3), and Spares, which ChangeMembership can make members.
-//   - Workload: Machine is the state machine that the servers replicate, by default a key-value
-//     store. Without a Model, answers are compared with those of the machine itself. With the Workload of
-//     a [Messaging], they replicate a message queue, and the script begins with its Declarations.
-//   - Settings, Set and World: by default all messages and syncs take a millisecond.
-//   - Schedule and Faults happen beside the faults of the script. The run lasts at least for Duration, and
-//     includes the faults of the first minute.
-//   - Timeout is how long a client tries a request, and Settle how long the final reads are tried.
-//   - Expect, Invariants, Guarantees, SafetyOnly, Bites and AllowNoEvidence, as in [Test].
+//   - Server is the implementation to run. If it is nil, Script runs the first of the Protocols.
+//     Use [Scenario.RunScript] to run them all.
+//   - Servers is the cluster size, which defaults to 3. Spares adds machines that ChangeMembership
+//     can turn into members.
+//   - Workload.Machine is the replicated state machine, which defaults to a key-value store. If the
+//     workload has no Model, responses are checked against the state machine itself. With a
+//     [Messaging] workload, the servers replicate a message queue, and the script starts by sending
+//     its Declarations.
+//   - Settings, Set and World configure the cluster. By default, every message and disk sync takes
+//     1 ms.
+//   - Schedule and Faults are injected in addition to the script's own faults. The run lasts at
+//     least as long as Duration, and long enough to include the faults in the first minute.
+//   - Timeout limits how long a client retries a request, and Settle limits how long the final
+//     reads are retried.
+//   - Expect, Invariants, Guarantees, SafetyOnly, Bites and AllowNoEvidence work as they do in
+//     [Test].
 //
-// A script sends all requests itself. Clients, and the other fields that would send some, leave it without a verdict,
-// unless AllowNoEvidence is set. It refuses your own Promises, which need many runs.
+// A script issues all requests itself. Setting Clients, or any other field that would generate
+// requests, leaves the test with no verdict unless AllowNoEvidence is set. Setting Promises is an
+// error, because coverage goals require many runs.
 func (s Scenario) Script(t T) *Script {
 	t.Helper()
 	defer failOnPanic(t)
@@ -40,25 +47,25 @@ func (s Scenario) Script(t T) *Script {
 	}
 	script := s.startScript(t, s.Protocols[0], seeds[0])
 	if len(s.Protocols) > 1 {
-		script.notes = append(script.notes, fmt.Sprintf("The script ran only on %s. Use RunScript to run it on all Protocols.", s.Protocols[0].Name))
+		script.notes = append(script.notes, fmt.Sprintf("The script ran only on %s. Use RunScript to run it on every protocol in Protocols.", s.Protocols[0].Name))
 	}
 	if s.Seeds > 1 {
-		script.notes = append(script.notes, "Seeds had no effect. Use RunScript to run the script several times.")
+		script.notes = append(script.notes, "Seeds had no effect. Use RunScript to run the script with multiple seeds.")
 	}
 	t.Cleanup(script.check)
 	return script
 }
 
-// RunScript runs a script on each protocol of the scenario, by default on Raft and Paxos. Each is a subtest:
+// RunScript calls play in a subtest for each of the scenario's protocols, which default to Raft and
+// Paxos:
 //
 //	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, cluster *lab.Script) {
 //		cluster.Put("x", "1")
 //		cluster.Crash(sim.Leader)
 //	})
 //
-// With Seeds or the flag -seeds, it runs the script that many times, each with other random numbers. The
-// flag -seed chooses the first seed. [Scenario.Script]
-// explains the other fields.
+// To run the script with multiple seeds, set the Seeds field or pass the -seeds flag. The -seed
+// flag specifies the first seed. See [Scenario.Script] for the other fields.
 func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Script)) {
 	t.Helper()
 	defer failOnPanic(t)
@@ -77,14 +84,14 @@ func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Scrip
 			s.playSeeds(t, p, seeds, &all[i], play)
 		})
 	}
-	t.Cleanup(func() { // the subtests may be parallel
+	t.Cleanup(func() { // wait for the subtests, which may be parallel
 		t.Helper()
 		judgeScripts(t, all)
 		writeScriptDiagram(t, all, seeds[0])
 	})
 }
 
-// playSeeds runs a script on one protocol, and adds up its evidence.
+// playSeeds runs the script on protocol p once for each seed, and accumulates the evidence in sum.
 func (s Scenario) playSeeds(t *testing.T, p Protocol, seeds []uint64, sum *scriptEvidence, play func(*testing.T, *Script)) {
 	t.Helper()
 	for _, seed := range seeds {
@@ -103,7 +110,9 @@ func (s Scenario) playSeeds(t *testing.T, p Protocol, seeds []uint64, sum *scrip
 	}
 }
 
-// judgeScripts judges all protocols together, because a script may have a filter for each.
+// judgeScripts verifies that the runs of each protocol provide enough evidence. It considers all
+// protocols together, because a script may contain a message filter that applies to only one of
+// them.
 func judgeScripts(t *testing.T, all []scriptEvidence) {
 	t.Helper()
 	var options evidence.Options
@@ -111,28 +120,31 @@ func judgeScripts(t *testing.T, all []scriptEvidence) {
 		options.Others = append(options.Others, all[i].Evidence)
 		options.Partial = options.Partial || all[i].Runs == 0
 	}
+	var ran []*scriptEvidence
 	for i := range all {
-		if sum := &all[i]; sum.Runs > 0 {
-			sum.judge(t, sum.Protocol+": ", options)
+		if all[i].Runs > 0 {
+			ran = append(ran, &all[i])
 		}
 	}
+	judgeScriptEvidence(t, ran, options)
 }
 
-// unusedByScripts says what to do instead of setting a field.
+// unusedByScripts maps each Scenario field that scripts ignore to advice on what to do instead.
 var unusedByScripts = map[string]string{
 	"Clients":        "Send requests with Put, Get or Start.",
-	"Roam":           "Choose the servers with Script.Client.",
+	"Roam":           "Use Script.Client to choose which servers to contact.",
 	"Transfers":      "Call TransferLeadership.",
 	"TransfersUntil": "Call TransferLeadership.",
 	"Changes":        "Call ChangeMembership.",
-	"Due":            "Call Put or Get when an answer is due.",
-	"Vary":           "Set the fields themselves.",
+	"Due":            "Call Put or Get when the cluster must be available.",
+	"Vary":           "Set the scenario's fields directly.",
 }
 
-// withoutUnscripted returns a written scenario without what a script can't use, and a note for each such thing.
+// withoutUnscripted returns a copy of s with Vary and any settings that scripts do not support
+// removed. It also returns a note for each field or setting that the script will ignore.
 func (s Scenario) withoutUnscripted() (_ Scenario, notes []string) {
 	note := func(what, advice string) {
-		notes = append(notes, what+" had no effect on the script. Leave it out. "+advice)
+		notes = append(notes, what+" had no effect on the script and should be removed. "+advice)
 	}
 	for _, e := range s.edits.list {
 		_, err := parseChange(e.name, e.value)
@@ -140,9 +152,9 @@ func (s Scenario) withoutUnscripted() (_ Scenario, notes []string) {
 		case e.isAssignment():
 			continue
 		case err != nil:
-			note(fmt.Sprintf("%q in Set", e.name), "It is a field of the swarm.")
+			note(fmt.Sprintf("%q in Set", e.name), "It applies only to the swarm.")
 		case e.name == "retries", e.name == "client-backoff":
-			note("The setting "+e.name, "Its clients ask until their Timeout.")
+			note("The setting "+e.name, "Script clients retry until their Timeout expires.")
 		case settingsTable[i].needs == needsCommands:
 			note("The setting "+e.name, unusedByScripts["Clients"])
 		default:
@@ -159,14 +171,14 @@ func (s Scenario) withoutUnscripted() (_ Scenario, notes []string) {
 	s.Vary = nil
 	switch d := s.draft(0); {
 	case all.Workload.Driver != nil && !d.replicatesQueue():
-		note("The Workload's Driver and its checks", "Send requests with Do or Read.")
+		note("The Workload's Driver, including its checks,", "Send requests with Do or Read.")
 	case len(d.scriptMessaging().Roles) > 0:
-		note("The Roles", "Call Queue or Log.")
+		note("Messaging.Roles", "Call Queue or Log.")
 	}
 	return s, notes
 }
 
-// forScript returns the scenario with everything that a script needs.
+// forScript validates the scenario and returns a copy with the defaults for scripts filled in.
 func (s Scenario) forScript() (Scenario, error) {
 	if err := s.validateScriptFields(); err != nil {
 		return s, err
@@ -174,7 +186,7 @@ func (s Scenario) forScript() (Scenario, error) {
 	s.Protocols = slices.Clone(s.Protocols)
 	for i, p := range s.Protocols {
 		if p.Server == nil {
-			return s, fmt.Errorf("the protocol %q has no Server", p.Name)
+			return s, fmt.Errorf("protocol %q has no Server", p.Name)
 		}
 		s.Protocols[i] = s.extended(p)
 	}
@@ -182,7 +194,7 @@ func (s Scenario) forScript() (Scenario, error) {
 		s.Protocols = append([]Protocol{s.implementation()}, s.Protocols...)
 	}
 	if len(s.Protocols) == 0 {
-		return s, errors.New("the scenario has no Server and no Protocols: set one of them")
+		return s, errors.New("the scenario has neither Server nor Protocols; set one of them")
 	}
 	s.Name = cmp.Or(s.Name, "script")
 	s.purpose = forScript
@@ -190,7 +202,8 @@ func (s Scenario) forScript() (Scenario, error) {
 	return s, cmp.Or(s.invalid, s.validateOnly(s.Protocols))
 }
 
-// scriptSeeds returns the seeds that the flags choose, or else those of the scenario.
+// scriptSeeds returns the seeds on which to run a script. Command-line flags take precedence over
+// Seeds and World.Seed.
 func (s Scenario) scriptSeeds() ([]uint64, error) {
 	seeds, err := testflags.Chosen(max(s.Seeds, 1))
 	if first := s.applyAssignments().World.Seed; first > 0 && !testflags.Given("seed") {
@@ -201,10 +214,10 @@ func (s Scenario) scriptSeeds() ([]uint64, error) {
 	return seeds, err
 }
 
-// validateScriptFields returns an error for the first field that a script refuses.
+// validateScriptFields returns an error for the first field that is invalid in a script.
 func (s Scenario) validateScriptFields() error {
 	if len(s.userPromises()) > 0 {
-		return errors.New("a script doesn't check Promises: leave them out, and look at Result.Marks in Bites")
+		return errors.New("scripts do not support Promises; remove the field, and check Result.Marks in a Bites function instead")
 	}
 	for _, field := range []string{"Servers", "Spares", "Seeds", "Duration", "Settle", "Timeout"} {
 		if value := reflect.ValueOf(s).FieldByName(field); value.Int() < 0 {
@@ -212,7 +225,7 @@ func (s Scenario) validateScriptFields() error {
 		}
 	}
 	if w := s.Workload; w.Machine == nil && !isEmptyWorkload(w) && s.Server == nil {
-		return errors.New("the Workload has no Machine, which Protocols replicate")
+		return errors.New("the Workload has no Machine for the Protocols to replicate")
 	}
 	return nil
 }

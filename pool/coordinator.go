@@ -17,26 +17,27 @@ import (
 	"quorumlab/lab"
 )
 
-// coordinator hands out the seeds of a job and collects the results.
+// coordinator distributes a job's seeds to workers and collects their results.
 type coordinator struct {
-	job       job
-	protocols []lab.Protocol
-	results   string
-	workers   int
-	listen    string
-	page      string
-	nats      string
-	patience  time.Duration // with a silent worker
-	out       io.Writer
+	job           job
+	protocols     []lab.Protocol
+	results       string
+	workers       int
+	listen        string
+	page          string
+	nats          string
+	leaseDuration time.Duration // time after which a silent worker's range is reassigned
+	out           io.Writer
 
-	lock   sync.Mutex // of what follows
+	lock   sync.Mutex // guards the fields below
 	file   *resultsFile
 	leases leases
 	points []point
 }
 
-// mostWorkers limits --workers. One is enough, because it uses all cores.
-const mostWorkers = 256
+// maxWorkers is the upper limit for --workers. One worker is normally enough, because it uses all
+// cores.
+const maxWorkers = 256
 
 func (c *coordinator) run(interrupted context.Context) error {
 	if err := c.open(); err != nil {
@@ -68,14 +69,14 @@ func (c *coordinator) run(interrupted context.Context) error {
 	if err := c.serve(ctx); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.out, "To add another computer, type there: quorumlab-pool work %s\n", url)
+	fmt.Fprintf(c.out, "To add another machine, run this command on it: quorumlab-pool work %s\n", url)
 	for range c.workers {
-		workers.Go(func() { stop(work(ctx, url, c.protocols)) }) // it ends early only with an error
+		workers.Go(func() { stop(work(ctx, url, c.protocols)) }) // a worker returns early only on error
 	}
 	for !c.file.complete() {
 		select {
 		case m := <-requests:
-			if err := c.answer(m); err != nil {
+			if err := c.handle(m); err != nil {
 				return err
 			}
 		case <-ctx.Done():
@@ -86,15 +87,15 @@ func (c *coordinator) run(interrupted context.Context) error {
 		}
 	}
 	if nc.Publish(c.job.prefix()+endSubject, nil) == nil {
-		_ = nc.FlushTimeout(requestLimit) // a worker that misses it gives up after a while
+		_ = nc.FlushTimeout(requestLimit) // a worker that misses the message eventually times out
 	}
 	return c.report()
 }
 
-// open checks the job and opens the file of results.
+// open validates the job and opens the results file.
 func (c *coordinator) open() (err error) {
-	if c.workers < 0 || c.workers > mostWorkers {
-		return fmt.Errorf("--workers: %d is not between 0 and %d", c.workers, mostWorkers)
+	if c.workers < 0 || c.workers > maxWorkers {
+		return fmt.Errorf("--workers: %d is not between 0 and %d", c.workers, maxWorkers)
 	}
 	if err := (lab.Batch{Count: c.job.Seeds}).Validate(); err != nil {
 		return fmt.Errorf("--%w", err)
@@ -110,40 +111,40 @@ func (c *coordinator) open() (err error) {
 	if c.file, err = openResults(c.results, c.job, s, p); err != nil {
 		return fmt.Errorf("--results: %w", err)
 	}
-	c.leases = leases{duration: c.patience, ranges: c.job.ranges(), done: c.file.hasRange, open: make(map[int]*lease)}
+	c.leases = leases{duration: c.leaseDuration, ranges: c.job.ranges(), done: c.file.hasRange, open: make(map[int]*lease)}
 	return nil
 }
 
-// merged is the summary of the job's results. Call it with the lock.
+// merged returns the summary of the job's results. The caller must hold c.lock.
 func (c *coordinator) merged() *lab.Merged { return c.file.merger.Sweeps()[0] }
 
-// subscribe offers the job, and returns the requests of its workers.
+// subscribe advertises the job, and returns a channel that receives the workers' requests.
 func (c *coordinator) subscribe(nc *nats.Conn) (<-chan *nats.Msg, error) {
-	if other, err := askForJob(nc); err == nil {
-		return nil, fmt.Errorf("another sweep is in progress: %s on %s, %d seeds; wait until it ends, or stop it", other.Scenario, other.Protocol, other.Seeds)
+	if other, err := requestJob(nc); err == nil {
+		return nil, fmt.Errorf("another sweep is in progress (%s on %s, %d seeds); wait for it to finish, or stop it", other.Scenario, other.Protocol, other.Seeds)
 	}
-	requests := make(chan *nats.Msg, 1<<14) // if it overflows, workers repeat their requests
+	requests := make(chan *nats.Msg, 1<<14) // on overflow, NATS drops requests and the workers retry
 	if _, err := nc.ChanSubscribe(c.job.prefix()+"*", requests); err != nil {
 		return nil, err
 	}
 	if _, err := nc.Subscribe(jobSubject, func(m *nats.Msg) { _ = m.Respond(c.job.encode()) }); err != nil {
 		return nil, err
 	}
-	if _, err := askForJob(nc); err != nil {
+	if _, err := requestJob(nc); err != nil {
 		return nil, fmt.Errorf("%w; allow this user to publish and subscribe to quorumlab.> and _INBOX.>", err)
 	}
 	return requests, nil
 }
 
-// answer handles a message of a worker.
-func (c *coordinator) answer(m *nats.Msg) (err error) {
+// handle processes a message from a worker.
+func (c *coordinator) handle(m *nats.Msg) (err error) {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	var reply []byte
 	switch now := time.Now(); strings.TrimPrefix(m.Subject, c.job.prefix()) {
 	case takeSubject:
 		if r, ok := c.leases.take(now); ok {
-			reply, err = json.Marshal(grant{r, c.patience})
+			reply, err = json.Marshal(grant{r, c.leaseDuration})
 		}
 	case renewSubject:
 		var r int
@@ -157,25 +158,25 @@ func (c *coordinator) answer(m *nats.Msg) (err error) {
 		}
 		if lines := c.leases.assemble(p, now); lines != nil {
 			err = c.file.add(lines)
-			c.leases.renew(p.Range, now) // ends the lease, unless results are missing
+			c.leases.renew(p.Range, now) // releases the lease if the range is now complete
 		}
 	}
 	if err == nil && m.Reply != "" {
-		_ = m.Respond(reply) // the worker repeats its request
+		_ = m.Respond(reply) // if the reply is lost, the worker retries
 	}
 	return err
 }
 
-// report prints the result of a complete sweep.
+// report prints the summary of a completed sweep. It returns errFailed if any seed failed.
 func (c *coordinator) report() error {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	m := c.merged()
-	fmt.Fprintf(c.out, "%d seeds, %d failed; true rate %v\n", m.Seeds, m.Failing.Times, m.Failing)
+	fmt.Fprintf(c.out, "%d seeds, %d failed; failure rate %v\n", m.Seeds, m.Failing.Times, m.Failing)
 	for _, seed := range slices.Sorted(maps.Keys(c.file.crashes)) {
 		fmt.Fprintf(c.out, "seed %d: %s\n", seed, c.file.crashes[seed])
 	}
-	fmt.Fprintln(c.out, "To see the kinds of failures:", shell.Line("quorumlab", "merge", shell.File(c.results)))
+	fmt.Fprintln(c.out, "To list the failures by kind, run:", shell.Line("quorumlab", "merge", shell.File(c.results)))
 	if m.Failing.Times > 0 {
 		return errFailed
 	}

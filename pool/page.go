@@ -19,23 +19,23 @@ import (
 //go:embed page.html
 var pageHTML []byte
 
-// point is a moment of the sweep.
+// point is one sample of the sweep's progress.
 type point struct {
-	Seconds    float64 `json:"seconds"` // since the start
+	Seconds    float64 `json:"seconds"` // time since the coordinator started
 	Seeds      int     `json:"seeds"`
 	Situations int     `json:"situations"`
 }
 
-// status is what the page shows.
+// status is the data that the progress page displays.
 type status struct {
-	Seeds  int         `json:"seeds"` // of the whole sweep
+	Seeds  int         `json:"seeds"` // total number of seeds in the sweep
 	Points []point     `json:"points"`
 	Sweep  *lab.Merged `json:"sweep"`
-	// Playable says whether the player has this scenario and protocol.
+	// Playable reports whether the player can replay this scenario and protocol.
 	Playable bool `json:"playable"`
 }
 
-// serve starts the page and records the points for it.
+// serve starts the HTTP server for the progress page, and begins to sample the sweep's progress.
 func (c *coordinator) serve(ctx context.Context) error {
 	listener, err := net.Listen("tcp", c.page)
 	if err != nil {
@@ -65,30 +65,30 @@ func (c *coordinator) pages() http.Handler {
 		_, _ = w.Write(text)
 	})
 	pages.Handle("/play/", http.StripPrefix("/play", site.Handler()))
-	return refuseOtherSites(c.page, pages)
+	return rejectOtherSites(c.page, pages)
 }
 
-// refuseOtherSites refuses requests that other sites make through the user's browser. Such a site can
-// give its own name our address, so the only names are localhost and that of --page.
-func refuseOtherSites(address string, next http.Handler) http.Handler {
+// rejectOtherSites rejects cross-origin requests made through the user's browser. To prevent DNS
+// rebinding, it accepts only IP addresses, localhost and the host name given in --page.
+func rejectOtherSites(address string, next http.Handler) http.Handler {
 	given, _, _ := net.SplitHostPort(address)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name, origin := (&url.URL{Host: r.Host}).Hostname(), r.Header.Get("Origin")
 		known := name == "localhost" || strings.EqualFold(name, given) || net.ParseIP(name) != nil
 		if !known || origin != "" && origin != "http://"+r.Host {
-			http.Error(w, "open this page with its IP address, or with the host name that --page has", http.StatusForbidden)
+			http.Error(w, "open this page by its IP address, or by the host name given in --page", http.StatusForbidden)
 			return
 		}
-		r = r.Clone(r.Context()) // the player's own rule allows only this computer
+		r = r.Clone(r.Context()) // rewrite the request, because the player's handler accepts only localhost
 		r.Host = "localhost"
 		r.Header.Del("Origin")
 		next.ServeHTTP(w, r)
 	})
 }
 
-// mostPoints limits the points. At this number, every second one is dropped and the time between
-// new ones doubles.
-const mostPoints = 1000
+// maxPoints limits the number of progress samples. When the limit is reached, every other sample is
+// dropped and the sampling interval doubles.
+const maxPoints = 1000
 
 func (c *coordinator) record(ctx context.Context) {
 	started, pause := time.Now(), time.Second
@@ -96,11 +96,11 @@ func (c *coordinator) record(ctx context.Context) {
 		c.lock.Lock()
 		m := c.merged()
 		c.points = append(c.points, point{time.Since(started).Seconds(), m.Seeds, len(m.Marks)})
-		if len(c.points) == mostPoints {
-			for i := range mostPoints / 2 {
+		if len(c.points) == maxPoints {
+			for i := range maxPoints / 2 {
 				c.points[i] = c.points[2*i]
 			}
-			c.points, pause = c.points[:mostPoints/2], 2*pause
+			c.points, pause = c.points[:maxPoints/2], 2*pause
 		}
 		c.lock.Unlock()
 		select {

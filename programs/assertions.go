@@ -12,13 +12,14 @@ import (
 	"quorumlab/node"
 )
 
-// assertions receives the calls of package expect.
+// assertions handles the assertions that programs make through package expect.
 type assertions struct {
 	kernel  *kernel
-	reached map[string]bool // what the test has been told
+	reached map[string]bool // assertions already reported to the test, and whether each has ever held
 }
 
-// do reports a record for the calling machine. The invariant belongs to none.
+// do reports a record on behalf of the calling machine. Calls from Cluster.Invariant belong to no
+// machine, and use incarnation 0.
 func (a *assertions) do(r record) {
 	r.Life = labMachine()
 	a.kernel.do(r)
@@ -26,7 +27,7 @@ func (a *assertions) do(r record) {
 
 func (a *assertions) Fail(name string, details []any) {
 	_, file, line, _ := runtime.Caller(2)
-	text := fmt.Sprintf("%s\nthe assertion at %s:%d is broken", strings.ReplaceAll(name, "\n", " "), filepath.Base(file), line)
+	text := fmt.Sprintf("%s\nassertion failed at %s:%d", strings.ReplaceAll(name, "\n", " "), filepath.Base(file), line)
 	if len(details) > 0 {
 		text += ": " + strings.TrimSuffix(fmt.Sprintln(details...), "\n")
 	}
@@ -49,30 +50,32 @@ func (a *assertions) Publish(key string, value any) {
 }
 
 func (a *assertions) Leads(term uint64, leading bool) {
-	if l := a.kernel.here(); l != nil {
-		l.machine.Leads(term, leading)
+	if inc := a.kernel.current(); inc != nil {
+		inc.machine.Leads(term, leading)
 	}
 }
 
-// panics ends the run, because the calling goroutine has panicked. What its program printed before
-// still reaches the report.
+// panics handles an unrecovered panic in the calling goroutine. It fails the run, unless
+// RestartAfterPanic applies. Output that the program printed before the panic still appears in the
+// report.
 func (k *kernel) panics(value any) {
-	l, stack := k.here(), string(debug.Stack())
+	inc, stack := k.current(), string(debug.Stack())
 	if at := strings.Index(stack, "\npanic("); at >= 0 {
 		stack = stack[at:]
 	}
 	text := firstLines(fmt.Sprintf("%v\n%s", value, stack), 40)
-	if k.cluster.RestartAfterPanic && k.cluster.isUsersServer(l.machine.id) {
+	if k.cluster.RestartAfterPanic && k.cluster.isUserServer(inc.machine.id) {
 		reason := "panic: " + firstLines(text, 1)
-		k.do(record{Kind: output, Life: l.number, Data: []byte("panic: " + text + "\n")})
-		k.exit(l, 2, "exit status 2, "+errorText(reason))
+		k.do(record{Kind: output, Life: inc.number, Data: []byte("panic: " + text + "\n")})
+		k.exit(inc, 2, "exit status 2, "+errorText(reason))
 	}
-	k.do(record{Kind: failed, Life: l.number, Data: []byte("panic\n" + text + sharedStateAdvice("panic: "+text))})
-	k.exit(l, 0, "panic")
+	k.do(record{Kind: failed, Life: inc.number, Data: []byte("panic\n" + text + sharedStateAdvice("panic: "+text))})
+	k.exit(inc, 0, "panic")
 }
 
-// isUsersServer reports whether a machine is a server, but not one that an extension has added.
-func (c Cluster) isUsersServer(id node.ID) bool {
+// isUserServer reports whether a machine is a server that runs user code, as opposed to a client or
+// a server added by an extension.
+func (c Cluster) isUserServer(id node.ID) bool {
 	s := c.layout.at(id)
 	return id < firstClient && (s == nil || s.Program != c.extension.Program)
 }

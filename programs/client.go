@@ -7,45 +7,45 @@ import (
 	"quorumlab/rsm"
 )
 
-// client is a client machine. Package lab decides when a session makes which operation, and writes
-// down the outcome. The machine's program performs the operation.
+// client is the handler for a client machine. Package lab schedules the operations of each session
+// and records their outcomes, while the program on the machine performs them.
 type client struct {
 	*host
 	inner    node.Handler
 	attempts map[attempt]progress
-	numbers  []started // by the number that the program gets
+	numbers  []started // indexed by the operation ID sent to the program, minus 1
 }
 
-// attempt identifies an operation: the session and its sequence number.
+// attempt identifies an operation by its session and sequence number.
 type attempt struct {
 	session  rsm.ClientID
 	sequence uint64
 }
 
-// started is an attempt that the program has got.
+// started describes an attempt that has been handed to the program.
 type started struct {
 	attempt
 	command string
 	at      time.Duration
 }
 
-// progress is what has become of an operation.
+// progress is the state of a client operation.
 type progress uint8
 
 const (
 	unknown     progress = iota
-	underWay             // or over
-	hadNoEffect          // so it can be tried again
+	inFlight             // started, and possibly finished; must not be repeated
+	hadNoEffect          // failed without any effect, so it can be retried
 )
 
-func newClient(m *host, inner node.Factory) *client {
-	c := &client{host: m, attempts: make(map[attempt]progress)}
-	c.inner = inner(clientEnv{m.env, c})
+func newClient(h *host, inner node.Factory) *client {
+	c := &client{host: h, attempts: make(map[attempt]progress)}
+	c.inner = inner(clientEnv{h.env, c})
 	return c
 }
 
-// clientEnv is the environment of the inner client. Its requests go to the machine itself, and its
-// timers come after the machine's own.
+// clientEnv is the environment of the wrapped lab client. It redirects requests to the local
+// machine, and offsets timer IDs so that they do not collide with the host's timer.
 type clientEnv struct {
 	node.Env
 	client *client
@@ -54,8 +54,8 @@ type clientEnv struct {
 const machineTimers = 1
 
 func (e clientEnv) Send(_ node.ID, m node.Message) {
-	if r, ok := m.(rsm.Request); ok && e.client.attempts[attempt{r.Client, r.Sequence}] == underWay {
-		return // the program performs it once
+	if r, ok := m.(rsm.Request); ok && e.client.attempts[attempt{r.Client, r.Sequence}] == inFlight {
+		return // drop the retry, because the program must perform the operation only once
 	}
 	e.Env.Send(e.ID(), m)
 }
@@ -101,29 +101,29 @@ func (c *client) TimerName(t node.Timer) string {
 	return c.host.TimerName(t)
 }
 
-// begin lets the program perform an operation. The inner client repeats requests without an answer.
-// An operation that may have had an effect isn't tried again.
+// begin asks the program to perform an operation. The wrapped client retries requests that receive
+// no response, so begin ignores retries of an operation that may already have taken effect.
 func (c *client) begin(r rsm.Request) {
 	a := attempt{r.Client, r.Sequence}
-	if c.attempts[a] == underWay {
+	if c.attempts[a] == inFlight {
 		return
 	}
 	if c.attempts[a] != hadNoEffect {
 		c.run.noteBegun(string(r.Command))
 	}
-	c.attempts[a] = underWay
+	c.attempts[a] = inFlight
 	c.numbers = append(c.numbers, started{a, string(r.Command), c.run.world.Now()})
 	c.sendRecord(record{Kind: perform, ID: uint64(len(c.numbers)), Data: r.Command})
 }
 
-// The outcomes of an operation, as the program reports them.
+// Operation outcomes that the program can report.
 const (
 	outcomeOK = iota
 	outcomeNoEffect
 	outcomeUnknown
 )
 
-// performed handles an outcome.
+// performed handles the outcome that the program reported for an operation.
 func (c *client) performed(r record) {
 	a := c.numbers[r.ID-1]
 	c.noteOutcome(a, r)
@@ -131,19 +131,20 @@ func (c *client) performed(r record) {
 		c.env.Send(c.env.ID(), rsm.Reply{Client: a.session, Sequence: a.sequence, Result: r.Data})
 		return
 	}
-	c.env.Note(string(r.Data)) // the error
-	c.run.log(c.env.ID(), "--- an operation fails: "+string(r.Data))
+	c.env.Note(string(r.Data)) // r.Data is the error message
+	c.run.log(c.env.ID(), "--- operation failed: "+string(r.Data))
 	if r.Number == outcomeNoEffect {
 		c.attempts[a.attempt] = hadNoEffect
 	}
 }
 
-// noteOutcome keeps what a report may need to know about an outcome.
+// noteOutcome records whether an attempt succeeded, failed or was too slow, so that a failure
+// report can explain it later.
 func (c *client) noteOutcome(a started, outcome record) {
-	s := setback{client: c.env.ID(), command: a.command, began: a.at, ended: c.run.world.Now()}
+	s := failedAttempt{client: c.env.ID(), command: a.command, began: a.at, ended: c.run.world.Now()}
 	isStep := c.run.cluster.Step != nil
 	switch {
-	case isStep && a.command == "": // Check
+	case isStep && a.command == "": // an empty command is the final call to Check
 		return
 	case outcome.Number != outcomeOK || isStep && len(outcome.Data) > 0:
 		s.err = errorText(string(outcome.Data))
@@ -151,5 +152,5 @@ func (c *client) noteOutcome(a started, outcome record) {
 		c.run.noteSucceeded(a.command)
 		return
 	}
-	c.run.setbacks = append(c.run.setbacks, s)
+	c.run.failedAttempts = append(c.run.failedAttempts, s)
 }

@@ -11,23 +11,26 @@ import (
 	"quorumlab/sim"
 )
 
-// drawn says which parts of a cluster are drawn from the seed. Bugs need different conditions, such as busy
-// clients, a slow disk or values that span pages, so no single setting finds them all.
-type drawn struct{ faults, clients, world, keys, values bool }
+// randomized specifies which cluster settings are chosen at random for each seed. Different bugs
+// need different conditions, such as busy clients, a slow disk or values that span pages, so no
+// fixed configuration finds them all.
+type randomized struct{ faults, clients, world, keys, values bool }
 
-// toDraw returns what a cluster leaves open. A cluster with its own Faults gets constant defaults.
-func (c Cluster) toDraw() drawn {
+// toRandomize returns the settings that the user left unset and that should vary by seed. A cluster
+// that sets Faults or EveryCrashPoint uses fixed defaults instead.
+func (c Cluster) toRandomize() randomized {
 	if c.Faults != nil || c.EveryCrashPoint {
-		return drawn{}
+		return randomized{}
 	}
 	keys := c.Workload.Client == nil
-	return drawn{
+	return randomized{
 		faults: true, clients: c.Clients == nil, world: reflect.ValueOf(c.World).IsZero(), keys: keys && c.Step == nil,
 		values: c.ValueSize == 0 && (keys || slices.Contains([]string{"register", "queue", "log"}, c.Workload.Name)),
 	}
 }
 
-// Each part has its own random numbers. Package lab uses stream 0 for the faults.
+// Each group of settings uses a separate random stream. Stream 0 matches the stream that package
+// lab uses for faults.
 const (
 	faultStream = iota
 	loadStream
@@ -35,8 +38,9 @@ const (
 	switchStream
 )
 
-// switches returns how goroutines are interrupted in the run of a seed. The other seeds keep the order
-// that is most common on a real machine, in which a goroutine runs until it waits.
+// switches returns the goroutine preemption strategy for a seed. Three seeds in eight use
+// preemption. In the remaining seeds a goroutine runs until it blocks, which is the most common
+// behaviour on a real machine.
 func (c Cluster) switches(seed uint64) lab.Switches {
 	by := map[uint64]string{3: "random", 4: "pct", 5: "random"}[seed%8]
 	if by == "" || c.NoSwitches || c.EveryCrashPoint {
@@ -45,9 +49,10 @@ func (c Cluster) switches(seed uint64) lab.Switches {
 	return lab.Switches{By: by, Every: pick(rand.New(rand.NewPCG(seed, switchStream)), 4, 16, 64, 256)}
 }
 
-// varied returns the scenario with the parts that are drawn.
+// varied returns the scenario with a Vary function that chooses the randomised settings for each
+// seed.
 func (c Cluster) varied(s lab.Scenario) lab.Scenario {
-	if !c.drawn.faults {
+	if !c.randomized.faults {
 		return s
 	}
 	base := s
@@ -56,46 +61,47 @@ func (c Cluster) varied(s lab.Scenario) lab.Scenario {
 		const ms = time.Millisecond
 		clients, think := pick(r, 2, 2, 3, 4), pick(r, 10*ms, 30*ms, 100*ms, 100*ms, 300*ms)
 		latency, sync, keys := pick(r, ms/5, ms, ms, 5*ms), pick(r, ms/5, ms, 5*ms, 10*ms), pick(r, 2, 3, 3, 20)
-		if c.drawn.clients {
+		if c.randomized.clients {
 			s.Clients = slices.Repeat([]lab.Load{{Sessions: 1, Think: think * time.Duration(clients*min(c.Servers, 2)) / 2}}, clients)
 		}
-		if c.drawn.world {
+		if c.randomized.world {
 			s.World = sim.Config{Network: sim.Network{Latency: sim.LogNormal(latency, 0.3)}, Disk: sim.DiskTiming{Sync: sim.LogNormal(sync, 0.5)}}
 		}
-		if c.drawn.keys {
+		if c.randomized.keys {
 			s.Workload = adapted(lab.KeyValueWorkload(keys, false))
 		}
-		draw := Faults
-		if groups := c.replicas(); len(groups) > 0 && c.Check == nil && r.IntN(5) == 0 { // a final check may need all
+		generate := Faults
+		// a final Check may need every server
+		if groups := c.replicas(); len(groups) > 0 && c.Check == nil && r.IntN(5) == 0 {
 			replicas := pick(r, groups...)
-			draw = func(r *rand.Rand, _ int) sim.Schedule { return lostServers(r, replicas) }
+			generate = func(r *rand.Rand, _ int) sim.Schedule { return lostServers(r, replicas) }
 		}
-		faults := c.layout.withUpgrades(draw)(rand.New(rand.NewPCG(seed, faultStream)), c.Servers)
+		faults := c.layout.withUpgrades(generate)(rand.New(rand.NewPCG(seed, faultStream)), c.Servers)
 		s.Duration = max(s.Duration, lastChange(faults)+c.Settle+2*time.Second)
 		return s.WithFaults(faults)
 	}
 	return s
 }
 
-// replicas returns the groups of at least three servers that run the same program. Commands with the same
-// package belong together, whatever their names and arguments are.
+// replicas returns each group of three or more servers that run the same program. Commands built
+// from the same package count as the same program, regardless of their names and arguments.
 func (c Cluster) replicas() (groups [][]node.ID) {
-	places := make(map[string]int) // in groups
+	indexes := make(map[string]int) // index into groups, by program
 	for _, id := range firstServers(c.Servers) {
 		program := c.version(id, 0).pkg
 		if s := c.layout.at(id); program == "" && s != nil {
 			program = "function " + s.Program
 		}
-		if _, known := places[program]; !known {
-			places[program] = len(groups)
+		if _, known := indexes[program]; !known {
+			indexes[program] = len(groups)
 			groups = append(groups, nil)
 		}
-		groups[places[program]] = append(groups[places[program]], id)
+		groups[indexes[program]] = append(groups[indexes[program]], id)
 	}
 	return slices.DeleteFunc(groups, func(ids []node.ID) bool { return len(ids) < 3 })
 }
 
-// lastChange returns when the last fault begins or ends.
+// lastChange returns the latest time at which any fault starts or ends.
 func lastChange(faults sim.Schedule) (last time.Duration) {
 	for _, f := range faults {
 		start, end := f.Window()

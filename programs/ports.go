@@ -9,40 +9,40 @@ import (
 	"syscall"
 )
 
-// ports are the sockets of a program that accept connections, or receive datagrams, by their port.
-// Several can share a port if their addresses differ, or if all have the option SO_REUSEPORT.
+// ports maps port numbers to a program's listening or datagram sockets. Multiple sockets can share
+// a port if they are bound to different addresses, or if they all set SO_REUSEPORT.
 type ports map[uint16][]*socket
 
 var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
-func (l *life) portsOf(s *socket) ports {
+func (inc *incarnation) portsOf(s *socket) ports {
 	if s.stream {
-		return l.ports
+		return inc.ports
 	}
-	return l.datagrams
+	return inc.datagrams
 }
 
-// freePort returns a port that no socket uses.
-func (l *life) freePort() uint16 {
+// freePort returns an ephemeral port to which no socket is bound.
+func (inc *incarnation) freePort() uint16 {
 	for {
-		l.lastPort++
-		if l.lastPort < 32768 {
-			l.lastPort = 32768
+		inc.lastPort++
+		if inc.lastPort < 32768 {
+			inc.lastPort = 32768
 		}
-		if l.ports[l.lastPort] == nil && l.datagrams[l.lastPort] == nil {
-			return l.lastPort
+		if inc.ports[inc.lastPort] == nil && inc.datagrams[inc.lastPort] == nil {
+			return inc.lastPort
 		}
 	}
 }
 
-// bind adds a socket at its local address. Port 0 stands for any free one.
-func (l *life) bind(s *socket) error {
+// bind binds a socket to its local address. If the port is 0, bind chooses a free port.
+func (inc *incarnation) bind(s *socket) error {
 	if s.local.Port() == 0 {
-		s.local = netip.AddrPortFrom(s.local.Addr(), l.freePort())
+		s.local = netip.AddrPortFrom(s.local.Addr(), inc.freePort())
 	}
 	port, own := s.local.Port(), s.local.Addr()
 	s.shared = s.reusesPort()
-	all := l.portsOf(s)
+	all := inc.portsOf(s)
 	for _, other := range all[port] {
 		a := other.local.Addr()
 		if (own == a || own.IsUnspecified() || a.IsUnspecified()) && !(s.shared && other.shared) {
@@ -50,13 +50,13 @@ func (l *life) bind(s *socket) error {
 		}
 	}
 	all[port] = append(all[port], s)
-	l.announce(s)
+	inc.announce(s)
 	return nil
 }
 
-// release removes a socket, if it was bound.
-func (l *life) release(s *socket) {
-	all, port := l.portsOf(s), s.local.Port()
+// release unbinds a socket. It does nothing if the socket is not bound.
+func (inc *incarnation) release(s *socket) {
+	all, port := inc.portsOf(s), s.local.Port()
 	for i, other := range all[port] {
 		if other != s {
 			continue
@@ -65,18 +65,19 @@ func (l *life) release(s *socket) {
 		if len(all[port]) == 0 {
 			delete(all, port)
 		}
-		l.announce(s)
+		inc.announce(s)
 		return
 	}
 }
 
-// announce tells the simulator which connections the port of a socket accepts.
-func (l *life) announce(s *socket) {
+// announce tells the simulator whether the socket's port accepts connections, and from which
+// machines.
+func (inc *incarnation) announce(s *socket) {
 	if !s.stream {
 		return
 	}
-	r := record{Kind: unlisten, Life: l.number, Number: int64(s.local.Port())}
-	for _, other := range l.ports[s.local.Port()] {
+	r := record{Kind: unlisten, Life: inc.number, Number: int64(s.local.Port())}
+	for _, other := range inc.ports[s.local.Port()] {
 		r.Kind = listen
 		if !other.local.Addr().IsLoopback() {
 			r.ID = fromAll
@@ -85,8 +86,8 @@ func (l *life) announce(s *socket) {
 	s.kernel.do(r)
 }
 
-// at returns the socket for a connection or datagram from a machine, or nil. The number decides
-// between sockets that share the port.
+// at returns the socket that should receive an incoming connection or datagram, or nil if there is
+// none. If multiple sockets share the port, number selects one of them.
 func (p ports) at(port uint16, ownMachine bool, number uint64) *socket {
 	var found []*socket
 	for _, s := range p[port] {
@@ -103,10 +104,11 @@ func (p ports) at(port uint16, ownMachine bool, number uint64) *socket {
 	return found[number%uint64(len(found))]
 }
 
-// atPath returns the port that stands for the path of a Unix socket. To listen, it makes the path.
-func (l *life) atPath(path string, connects bool) (uint16, error) {
+// atPath returns the port number that represents the path of a Unix socket. For a listening socket,
+// it also creates the socket file.
+func (inc *incarnation) atPath(path string, connects bool) (uint16, error) {
 	abstract := strings.HasPrefix(path, "@")
-	port, known := l.paths[path]
+	port, known := inc.paths[path]
 	if connects {
 		if _, err := os.Lstat(path); err != nil && !abstract {
 			return 0, os.NewSyscallError("connect", syscall.ENOENT)
@@ -123,7 +125,7 @@ func (l *life) atPath(path string, connects bool) (uint16, error) {
 			return 0, os.NewSyscallError("bind", err)
 		}
 	}
-	port = l.freePort()
-	l.paths[path] = port
+	port = inc.freePort()
+	inc.paths[path] = port
 	return port, nil
 }

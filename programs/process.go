@@ -23,60 +23,63 @@ import (
 	"quorumlab/node"
 )
 
-// inProcess is the environment variable that tells a test binary to run programs. Its value is the
-// number of the call of Test in its test, counted from 1.
+// inProcess is the environment variable that tells a test binary to execute the programs of a run.
+// Its value specifies which call to Test within the test function to serve, starting at 1.
 const inProcess = "QUORUMLAB_PROGRAMS"
 
-// ownFolder is the folder of a process, under the same name in all processes.
-const ownFolder = "/proc/self/cwd"
+// processDir is the working directory of a run's process. This path is the same in every process,
+// although the real directory differs.
+const processDir = "/proc/self/cwd"
 
-// packageLink leads to the folder of the package under test.
-const packageLink = ownFolder + "/package"
+// packageLink is a symbolic link to the directory of the package under test.
+const packageLink = processDir + "/package"
 
-// testBinary is how to start a test binary for one call of Test.
+// testBinary describes how to start the rebuilt test binary for one call to Test.
 type testBinary struct {
 	path    string
-	test    string // name of the test that calls Test
+	test    string // name of the test function that calls Test
 	call    int
 	cluster Cluster
 	options options
 
-	oldTimers []string // packages of commands, see builtCommand
+	oldTimers []string // command packages that normally use Go 1.22 timers; see builtCommand
 
 	pairs
-	started atomic.Int64 // processes, without those of the first run
-	stuck   atomic.Bool  // a run was stuck
+	started atomic.Int64 // number of processes started, excluding the initial fault-free run
+	stuck   atomic.Bool  // some run of this test has got stuck
 }
 
-// process runs the programs of one run: the test binary, built with the overlay. It sends what they
-// do.
+// process is the test's handle to the subprocess that executes the programs of one run. The
+// subprocess is the test binary, rebuilt with the overlay, and it reports the programs' actions
+// through a pipe.
 type process struct {
 	command *exec.Cmd
 	pipe    io.Closer
 	out     *bufio.Reader
 	printed bytes.Buffer
-	folder  string
+	dir     string
 	once    sync.Once
-	failed  error // why it could not be started
+	failed  error // error from starting the process or reading from it
 
-	next batch // read, but not yet due
+	next batch // batch that has been read but is not yet due
 	read bool
 	over bool
 
-	binaryOf func(node.ID) string // that has the program of a machine
+	binaryOf func(node.ID) string // returns the path of the binary that contains a machine's program
 
 	pair     *pair
 	leave    func()
-	received atomic.Uint64 // messages
-	waiting  atomic.Bool   // for the next one
+	received atomic.Uint64 // number of batches received
+	waiting  atomic.Bool   // the test is blocked waiting for the next batch
 	ended    chan struct{}
 }
 
-// start starts the process of a run. The first run of a test has no faults, see firstrun.go.
+// start starts the process for a run. If first is true, this is the initial fault-free run; see
+// firstrun.go.
 func (b *testBinary) start(r lab.Replay, first bool) *process {
 	p := &process{ended: make(chan struct{}), binaryOf: b.binaryOf}
-	if named := len(b.cluster.layout); named > 0 && r.Servers != named { // shrinking tries that
-		p.failed = fmt.Errorf("the run has %d servers, but Programs names %d", r.Servers, named)
+	if named := len(b.cluster.layout); named > 0 && r.Servers != named { // the shrinker tries to remove servers
+		p.failed = fmt.Errorf("the run has %d servers, but Programs defines %d", r.Servers, named)
 		return p
 	}
 	p.failed = p.start(b, r, first)
@@ -86,7 +89,8 @@ func (b *testBinary) start(r lab.Replay, first bool) *process {
 	return p
 }
 
-// binaryOf returns the path of a machine's program, or "" if it has several.
+// binaryOf returns the path of the binary that a machine runs, or "" if upgrades make this
+// ambiguous.
 func (b *testBinary) binaryOf(id node.ID) string {
 	switch first := b.cluster.version(id, 0).pkg; first {
 	case "":
@@ -98,7 +102,7 @@ func (b *testBinary) binaryOf(id node.ID) string {
 }
 
 func (p *process) start(b *testBinary, r lab.Replay, first bool) (err error) {
-	if p.folder, err = os.MkdirTemp("", "quorumlab-"); err != nil {
+	if p.dir, err = os.MkdirTemp("", "quorumlab-"); err != nil {
 		return err
 	}
 	text, err := json.Marshal(r)
@@ -111,13 +115,13 @@ func (p *process) start(b *testBinary, r lab.Replay, first bool) (err error) {
 		b.started.Add(1)
 	}
 	if b.started.Load() > 1 {
-		o.Debug = breakpoint{} // the report repeats the run
+		o.Debug = breakpoint{} // stop only in the first process, because reporting a failure repeats the run
 	}
-	more, _ := json.Marshal(o) // Test has checked the date
-	if err := errors.Join(os.WriteFile(filepath.Join(p.folder, runFile), text, 0o644), os.WriteFile(filepath.Join(p.folder, optionsFile), more, 0o644)); err != nil {
+	more, _ := json.Marshal(o) // cannot fail: Test has validated the date
+	if err := errors.Join(os.WriteFile(filepath.Join(p.dir, runFile), text, 0o644), os.WriteFile(filepath.Join(p.dir, optionsFile), more, 0o644)); err != nil {
 		return err
 	}
-	if err := os.Symlink(packageFolder, filepath.Join(p.folder, filepath.Base(packageLink))); err != nil {
+	if err := os.Symlink(packageDir, filepath.Join(p.dir, filepath.Base(packageLink))); err != nil {
 		return err
 	}
 	out, in, err := reportPipe()
@@ -127,7 +131,7 @@ func (p *process) start(b *testBinary, r lab.Replay, first bool) (err error) {
 	defer in.Close()
 	p.pipe, p.out = out, bufio.NewReaderSize(out, 1<<16)
 	c := exec.Command(b.path, "-test.run="+runPattern(b.test), "-test.timeout=0", "-test.count=1")
-	c.Dir = p.folder
+	c.Dir = p.dir
 	c.Env = append(append(os.Environ(), environment...), dateVariable(o.Date), fmt.Sprintf("%s=%d", inProcess, b.call))
 	c.ExtraFiles = []*os.File{in}
 	c.Stdout, c.Stderr = &p.printed, &p.printed
@@ -147,14 +151,14 @@ func (p *process) start(b *testBinary, r lab.Replay, first bool) (err error) {
 	return nil
 }
 
-// environment is all that programs see. The test itself also has the usual variables, because it may
-// look at them before it calls Test.
+// environment lists the only environment variables that programs inherit. The test function also
+// sees the user's real environment, because it may read variables before it calls Test.
 var environment = []string{
 	"GOMAXPROCS=1", "GOGC=off", "GODEBUG=multipathtcp=0,invalidptr=0,asynctimerchan=0", "GOTRACEBACK=single", "TZ=UTC", "LANG=C",
-	"HOME=/nonexistent", "TMPDIR=" + ownFolder, "PATH=/usr/bin:/bin",
+	"HOME=/nonexistent", "TMPDIR=" + processDir, "PATH=/usr/bin:/bin",
 }
 
-// advance implements source. It returns what the process has sent for this turn.
+// advance implements source by returning the batch that the process has sent for this turn.
 func (p *process) advance(turn uint64, _, until time.Duration, _ []record) (batch, error) {
 	if p.failed != nil {
 		return batch{}, p.failed
@@ -170,7 +174,7 @@ func (p *process) advance(turn uint64, _, until time.Duration, _ []record) (batc
 	case p.over || p.next.Turn > turn || p.next.Turn == turn && p.next.At > until:
 		return batch{}, nil
 	case p.next.Turn < turn:
-		return batch{}, fmt.Errorf("the run in the process of the programs went another way after event %d", p.next.Turn)
+		return batch{}, fmt.Errorf("the process that runs the programs diverged from the test process after event %d", p.next.Turn)
 	}
 	p.read = false
 	return p.next, nil
@@ -182,7 +186,7 @@ func (p *process) receive() (batch, error) {
 	p.waiting.Store(false)
 	p.received.Add(1)
 	if err == nil {
-		p.over = len(d.All) == 0 // the last message
+		p.over = len(d.All) == 0 // an empty batch marks the end of the run
 		return d, p.pair.compare(p, d)
 	}
 	if !errors.Is(err, io.EOF) {
@@ -192,51 +196,54 @@ func (p *process) receive() (batch, error) {
 	return d, p.pair.explain(newEarlyExit(p.printed.String(), ended))
 }
 
-// earlyExit is the end of the process in the middle of a run, usually by a panic.
+// earlyExit is the error for a process that exited in the middle of a run, usually because of a
+// panic.
 type earlyExit struct {
-	life  int32 // of the machine whose program is to blame, or zero
-	text  string
-	stuck bool // see watch
+	incarnation int32 // incarnation whose program caused the exit, or zero if unknown
+	text        string
+	stuck       bool // the process was terminated by watch
 }
 
 var panics = regexp.MustCompile(`(?m)^life (\d+) panics\n`)
 
-// sharedStatePanic matches panics of packages that don't expect the same program to start twice.
+// sharedStatePanic matches the panics that packages raise when a program registers the same global
+// state twice in one process.
 var sharedStatePanic = regexp.MustCompile(`panic: (pattern .* conflicts with pattern|http: multiple registrations|duplicate metrics collector|Reuse of exported var name|.*flag redefined)`)
 
 func newEarlyExit(printed string, ended error) *earlyExit {
-	c := &earlyExit{}
+	e := &earlyExit{}
 	if found := panics.FindStringSubmatch(printed); found != nil {
-		life, _ := strconv.Atoi(found[1])
-		c.life = int32(life)
+		incarnation, _ := strconv.Atoi(found[1])
+		e.incarnation = int32(incarnation)
 		printed = panics.ReplaceAllString(printed, "")
 	}
-	c.text, c.stuck = explainStuck(printed)
-	if c.stuck {
-		return c
+	e.text, e.stuck = explainStuck(printed)
+	if e.stuck {
+		return e
 	}
 	if strings.HasSuffix(strings.TrimSpace(printed), "PASS") {
-		c.text = "the test calls programs.Test, but did not do so in the process of the programs. Up to this call, it must not depend on flags or on other tests."
-		return c
+		e.text = "the test did not call programs.Test when it was rerun in a subprocess. The code before that call must not depend on flags or on other tests."
+		return e
 	}
 	if at := strings.Index(printed, "panic: "); at > 0 {
 		printed = printed[at:]
 	}
-	c.text = fmt.Sprintf("%s\n(%v)", firstLines(string(withoutAddresses([]byte(printed))), 40), ended) + sharedStateAdvice(printed)
-	return c
+	e.text = fmt.Sprintf("%s\n(%v)", firstLines(string(withoutAddresses([]byte(printed))), 40), ended) + sharedStateAdvice(printed)
+	return e
 }
 
-// sharedStateAdvice returns a line to add to a panic, or nothing.
+// sharedStateAdvice returns a hint to append to a panic message if the panic was probably caused by
+// shared package variables, and "" otherwise.
 func sharedStateAdvice(panicked string) string {
 	if !sharedStatePanic.MatchString(panicked) {
 		return ""
 	}
-	return "\nThe servers of a run share the variables of packages, and so do their restarts. Give each server its own, such as a flag.FlagSet instead of flag.CommandLine, or use programs.Command."
+	return "\nPackage variables are shared between the servers of a run, and survive restarts. Give each server separate state, such as a flag.FlagSet instead of flag.CommandLine, or use programs.Command."
 }
 
-func (c *earlyExit) Error() string { return c.text }
+func (e *earlyExit) Error() string { return e.text }
 
-// close ends the process and removes its files.
+// close terminates the process and removes its temporary directory.
 func (p *process) close() {
 	p.once.Do(func() {
 		if p.pipe != nil {
@@ -247,8 +254,9 @@ func (p *process) close() {
 			close(p.ended)
 		}
 		if p.command != nil && p.command.ProcessState == nil {
-			// Without the pipe, the process ends its children and then itself. If it is killed, Linux kills
-			// them. They have its output, so Wait waits for them too.
+			// Once the pipe is closed, the process terminates its children and exits. If we have to
+			// kill it, Linux kills the children too. They inherit its standard output, so Wait also
+			// waits for them.
 			kill := time.AfterFunc(5*time.Second, func() { _ = p.command.Process.Kill() })
 			_ = p.command.Wait()
 			kill.Stop()
@@ -257,11 +265,11 @@ func (p *process) close() {
 			cputime.AddChild(p.command.ProcessState.UserTime() + p.command.ProcessState.SystemTime())
 		}
 		if target := coverTarget(); target != "" && p.command != nil {
-			if err := collectCoverage(p.folder, target); err != nil {
+			if err := collectCoverage(p.dir, target); err != nil {
 				fmt.Fprintln(os.Stderr, "-cover:", err)
 			}
 		}
-		_ = os.RemoveAll(p.folder)
+		_ = os.RemoveAll(p.dir)
 	})
 }
 

@@ -18,10 +18,10 @@ import (
 
 const expectPackage = "quorumlab/programs/expect"
 
-// assertion is a call of expect.Sometimes or expect.Reached.
-type assertion struct{ name, place string }
+// assertion describes a call to expect.Sometimes or expect.Reached in the source code.
+type assertion struct{ name, position string }
 
-// assertions returns those in the source of a package and of all that it imports.
+// assertions returns the Sometimes and Reached assertions in a package and all its dependencies.
 func (b builder) assertions(ctx context.Context, pkg string) (all []assertion, err error) {
 	const files = `{{$p := .}}{{range .Imports}}{{if eq . "` + expectPackage + `"}}{{range $p.GoFiles}}{{$p.Dir}}/{{.}}{{"\n"}}{{end}}{{end}}{{end}}`
 	out, err := b.run(ctx, "list", "-e", "-deps", "-f", files, pkg)
@@ -31,28 +31,30 @@ func (b builder) assertions(ctx context.Context, pkg string) (all []assertion, e
 	return all, err
 }
 
-// sourceOf returns the package of a function. If a file of the test has it, it returns that too.
+// sourceOf returns the package that defines a function. If the function is defined in a test file,
+// it also returns that file's path.
 func sourceOf(main func(*Machine) error) (pkg, testFile string) {
 	f := runtime.FuncForPC(reflect.ValueOf(main).Pointer())
 	if file, _ := f.FileLine(f.Entry()); strings.HasSuffix(file, "_test.go") {
-		return packageFolder, filepath.Join(packageFolder, filepath.Base(file))
+		return packageDir, filepath.Join(packageDir, filepath.Base(file))
 	}
-	name, _, _ := strings.Cut(f.Name(), "[") // without type arguments
+	name, _, _ := strings.Cut(f.Name(), "[") // strip any type arguments
 	last := strings.LastIndex(name, "/") + 1
 	base, _, _ := strings.Cut(name[last:], ".")
 	pkg = name[:last] + strings.ReplaceAll(base, "%2e", ".")
 	if pkg == "main" {
-		return packageFolder, ""
+		return packageDir, ""
 	}
 	return pkg, ""
 }
 
-// assertionsIn returns those of a file whose names are literals.
+// assertionsIn returns the Sometimes and Reached assertions in a file whose names are string
+// literals.
 func assertionsIn(path string) (all []assertion) {
 	positions := token.NewFileSet()
 	file, err := parser.ParseFile(positions, path, nil, parser.SkipObjectResolution)
 	if err != nil {
-		return nil // the compiler has accepted it, so it is in an overlay
+		return nil // the file compiled, so it must come from an overlay
 	}
 	imported := ""
 	for _, i := range file.Imports {
@@ -79,23 +81,25 @@ func assertionsIn(path string) (all []assertion) {
 	return all
 }
 
-// reach collects which assertions and lines the runs of a test have reached, and in which a function kept exiting.
+// reach aggregates results across all runs of a test: which assertions and crash point lines were
+// reached, and whether a server function kept exiting.
 type reach struct {
-	mu      sync.Mutex
-	reached map[string]bool // false if the condition never held
-	aims    map[string]bool // the lines of crash points; false if none has struck there
-	loop    string          // of the lowest seed
-	seed    uint64
+	mu          sync.Mutex
+	reached     map[string]bool // by assertion name; false if the condition never held
+	targetLines map[string]bool // source lines targeted by crash points; true once a crash has occurred there
+	loop        string          // description of the crash loop with the lowest seed
+	seed        uint64
 }
 
-// noteAim notes a crash point that waits for a line, or has struck. The process of the programs has no reach.
-func (r *reach) noteAim(line string, struck bool) {
+// noteTargetLine records that a crash point targets a source line, and whether it has triggered.
+// The receiver is nil in the process that runs the programs.
+func (r *reach) noteTargetLine(line string, triggered bool) {
 	if r == nil || line == "" {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.aims[line] = r.aims[line] || struck
+	r.targetLines[line] = r.targetLines[line] || triggered
 }
 
 func (r *reach) noteLoop(seed uint64, detail string) {
@@ -112,24 +116,25 @@ func (r *reach) note(name string, reached bool) {
 	r.reached[name] = r.reached[name] || reached
 }
 
-// missed describes the assertions that no run has reached, except for those that it needn't.
-func (r *reach) missed(inSource []assertion, excused []string) (lines []string) {
+// missed returns a description of each assertion that no run has satisfied, except for the exempt
+// assertions.
+func (r *reach) missed(inSource []assertion, exempt []string) (lines []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	places := make(map[string]string)
+	positions := make(map[string]string)
 	for name := range r.reached {
-		places[name] = ""
+		positions[name] = ""
 	}
 	for _, a := range inSource {
-		places[a.name] = " at " + a.place
+		positions[a.name] = " at " + a.position
 	}
-	for _, name := range slices.Sorted(maps.Keys(places)) {
+	for _, name := range slices.Sorted(maps.Keys(positions)) {
 		switch held, called := r.reached[name]; {
-		case held || slices.Contains(excused, name):
+		case held || slices.Contains(exempt, name):
 		case called:
-			lines = append(lines, fmt.Sprintf("%q%s was never true", name, places[name]))
+			lines = append(lines, fmt.Sprintf("%q%s was never true", name, positions[name]))
 		default:
-			lines = append(lines, fmt.Sprintf("%q%s was never reached", name, places[name]))
+			lines = append(lines, fmt.Sprintf("%q%s was never reached", name, positions[name]))
 		}
 	}
 	return lines

@@ -25,7 +25,7 @@ import (
 	"quorumlab/sim"
 )
 
-// These functions are in package runtime, see package toolchain.
+// These functions are implemented in the patched runtime; see package toolchain.
 
 //go:linkname labSeed runtime.labSeed
 func labSeed(seed uint64, ranked bool)
@@ -37,22 +37,22 @@ func labSwitchEvery(every, seed uint64)
 func labMachine() int32
 
 //go:linkname labEnter runtime.labEnter
-func labEnter(life int32)
+func labEnter(incarnation int32)
 
 //go:linkname labPause runtime.labPause
-func labPause(life int32)
+func labPause(incarnation int32)
 
 //go:linkname labResume runtime.labResume
-func labResume(life int32)
+func labResume(incarnation int32)
 
 //go:linkname labEnd runtime.labEnd
-func labEnd(life int32)
+func labEnd(incarnation int32)
 
 //go:linkname labDrift runtime.labDrift
-func labDrift(life int32, rate float64)
+func labDrift(incarnation int32, rate float64)
 
 //go:linkname labClock runtime.labClock
-func labClock(life int32, ahead int64)
+func labClock(incarnation int32, ahead int64)
 
 //go:linkname labTimer runtime.labTimer
 func labTimer() int64
@@ -63,63 +63,67 @@ func labGoroutine() (number uint64, function uintptr)
 //go:linkname labHandle runtime.labHandle
 func labHandle(command func(inBubble func(func()), main func()), onPanic func(value any))
 
-// newKernel begins a run in a new bubble. The life is that of a Command, or zero in the hub.
-func newKernel(c Cluster, o options, r lab.Replay, life int32) *kernel {
+// newKernel creates the kernel for a run in a new bubble. The incarnation argument is that of the
+// Command in a child process, and zero in the hub.
+func newKernel(c Cluster, o options, r lab.Replay, incarnation int32) *kernel {
 	time.Sleep(time.Until(c.Date))
-	own := r.Seed + uint64(life)*0xd1342543de82ef95
+	own := r.Seed + uint64(incarnation)*0xd1342543de82ef95
 	ranked := r.Switches.By == "pct" || r.Switches.By == "" && r.Seed%2 == 0
 	labSeed(own, ranked)
 	labSwitchEvery(uint64(r.Switches.Every), own)
-	k := &kernel{cluster: c, options: o, seed: r.Seed, ranked: ranked, servers: r.Servers, start: time.Now(), ends: make(map[uint64]*socket), syncs: make(map[uint64]chan syscall.Errno)}
-	k.lives = append(k.lives, nil)
+	k := &kernel{cluster: c, options: o, seed: r.Seed, ranked: ranked, servers: r.Servers, start: time.Now(), sockets: make(map[uint64]*socket), syncs: make(map[uint64]chan syscall.Errno)}
+	k.incarnations = append(k.incarnations, nil)
 	k.upgrades = make(map[node.ID]int)
-	k.last = uint64(life) << 32 // so that numbers differ between processes
+	k.last = uint64(incarnation) << 32 // keep IDs unique across processes
 	k.disks, k.settled = make(map[node.ID]*disk), lastChange(r.Schedule)+c.Settle
 	k.install()
 	return k
 }
 
-// kernel is what the programs of a process have in common: their operating system. All
-// goroutines run on one processor and are never interrupted in this package, so its lock is always free.
+// kernel is the simulated operating system that all programs in a process share. All goroutines run
+// on one processor and are never preempted inside this package, so the kernel's mutex is never
+// contended.
 type kernel struct {
 	cluster Cluster
 	options options
 	seed    uint64
-	ranked  bool // goroutines have priorities
-	servers int  // a shrunk run may have fewer
+	ranked  bool // goroutines are scheduled by priority
+	servers int  // may be less than cluster.Servers in a shrunk run
 	start   time.Time
-	settled time.Duration // when Check may begin
-	next    time.Duration // the programs do nothing before, unless the network or a disk causes it
-	calls   int           // of step
-	sent    int           // bytes, since collect looked at the memory
+	settled time.Duration // earliest time at which Check may start
+	next    time.Duration // expiry of the next timer; until then, only external events wake the programs
+	calls   int           // number of calls to step
+	sent    int           // bytes sent since collect last checked the heap size
 
-	upgrades map[node.ID]int // how many each machine has had
+	upgrades map[node.ID]int // number of upgrades applied to each machine
 
-	mu      sync.Mutex
-	pending []record
-	lives   []*life
-	disks   map[node.ID]*disk
-	ends    map[uint64]*socket // of connections
-	last    uint64             // number of the last connection or sync
-	syncs   map[uint64]chan syscall.Errno
+	mu           sync.Mutex
+	pending      []record
+	incarnations []*incarnation
+	disks        map[node.ID]*disk
+	sockets      map[uint64]*socket // connected sockets, by endpoint ID
+	last         uint64             // last ID assigned to a connection or sync
+	syncs        map[uint64]chan syscall.Errno
 }
 
-// life is a machine from a boot to its end.
-type life struct {
+// incarnation is the kernel's state for one execution of a machine's program, from boot until it
+// exits or crashes.
+type incarnation struct {
 	number     int32
 	machine    *Machine
-	ports      ports             // that accept connections
-	datagrams  ports             // that receive datagrams
-	paths      map[string]uint16 // ports that stand for the paths of Unix sockets
+	ports      ports             // listening stream sockets
+	datagrams  ports             // bound datagram sockets
+	paths      map[string]uint16 // maps Unix socket paths to the ports that represent them
 	lastPort   uint16
-	operations chan record // for a client
+	operations chan record // operations to perform; nil on servers
 	disk       *disk
 	files
 	traps []*trap
 	ended bool
 }
 
-// step handles commands at some time, runs the programs until they are idle, and returns what they did.
+// step advances the clock to now, handles the commands, runs the programs until they are idle, and
+// returns their actions.
 func (k *kernel) step(now time.Duration, commands []record) []record {
 	k.collect()
 	k.awaitDebugger(now, commands)
@@ -132,7 +136,7 @@ func (k *kernel) step(now time.Duration, commands []record) []record {
 	return k.take()
 }
 
-// take returns what the programs did since the last call.
+// take returns and clears the actions that the programs have performed since the last call.
 func (k *kernel) take() (done []record) {
 	done, k.pending = k.pending, nil
 	return done
@@ -140,14 +144,15 @@ func (k *kernel) take() (done []record) {
 
 func (k *kernel) now() time.Duration { return time.Since(k.start) }
 
-// wait lets time pass.
+// wait sleeps until the given virtual time.
 func (k *kernel) wait(until time.Duration) {
 	if d := until - k.now(); d > 0 {
 		time.Sleep(d)
 	}
 }
 
-// timer returns when the next timer of a program expires.
+// timer returns the virtual time at which the next program timer expires, or never if there are no
+// timers.
 func (k *kernel) timer() time.Duration {
 	at := labTimer()
 	if at == 0 {
@@ -156,7 +161,7 @@ func (k *kernel) timer() time.Duration {
 	return max(time.Duration(at-k.start.UnixNano()), k.now())
 }
 
-// do reports what a program did.
+// do queues a program's action to be reported to the simulator.
 func (k *kernel) do(r record) {
 	goroutine, function := labGoroutine()
 	r.Goroutine, r.Function = goroutine, uint64(function)
@@ -167,157 +172,160 @@ func (k *kernel) do(r record) {
 	defer k.mu.Unlock()
 	k.sent += len(r.Data)
 	if last := len(k.pending) - 1; r.Kind == send && last >= 0 && k.pending[last].Kind == send && k.pending[last].ID == r.ID {
-		k.pending[last].Data = append(k.pending[last].Data, r.Data...) // one part of the stream
+		k.pending[last].Data = append(k.pending[last].Data, r.Data...) // merge consecutive writes into one segment
 		return
 	}
 	k.pending = append(k.pending, r)
 }
 
-// here returns the life to which the calling goroutine belongs, or nil.
-func (k *kernel) here() *life { return k.lives[labMachine()] }
+// current returns the incarnation to which the calling goroutine belongs, or nil if it belongs to
+// no machine.
+func (k *kernel) current() *incarnation { return k.incarnations[labMachine()] }
 
-// handle does what the simulator tells.
+// handle executes a command from the simulator.
 func (k *kernel) handle(r record) {
 	switch r.Kind {
 	case boot:
 		k.boot(r)
 	case kill:
-		k.lives[r.Life].ended = true
+		k.incarnations[r.Life].ended = true
 		labEnd(r.Life)
 	case terminate:
-		k.terminate(k.lives[r.Life], syscall.Signal(r.Number))
+		k.terminate(k.incarnations[r.Life], syscall.Signal(r.Number))
 	case check:
-		k.check(k.lives[r.Life])
+		k.check(k.incarnations[r.Life])
 	case powerFails:
-		d := k.lives[r.Life].disk
+		d := k.incarnations[r.Life].disk
 		d.fail(rand.New(rand.NewPCG(k.seed, uint64(r.Life)<<32|d.Last)), k.now(), r.Number == 1)
 	case arm:
-		k.lives[r.Life].arm(r)
+		k.incarnations[r.Life].arm(r)
 	case pause:
 		labPause(r.Life)
 	case resume:
 		labResume(r.Life)
 	case diskState:
-		k.lives[r.Life].disk.setState(r.Disk)
+		k.incarnations[r.Life].disk.setState(r.Disk)
 	case clock:
 		labClock(r.Life, r.Number)
 		labDrift(r.Life, math.Float64frombits(r.ID))
 	case accepted:
 		from, _ := unpackAddress(r.Data)
-		k.accept(k.lives[r.Life], r.ID, uint16(r.Number), from)
+		k.accept(k.incarnations[r.Life], r.ID, uint16(r.Number), from)
 	case datagram:
 		from, data := unpackAddress(r.Data)
-		l := k.lives[r.Life]
-		if s := l.datagrams.at(uint16(r.Number), from.Addr() == addressOf(l.machine.id), uint64(from.Port())); s != nil {
+		inc := k.incarnations[r.Life]
+		if s := inc.datagrams.at(uint16(r.Number), from.Addr() == addressOf(inc.machine.id), uint64(from.Port())); s != nil {
 			s.receive(packet{from, data})
 		}
 	case synced:
 		k.syncs[r.ID] <- syscall.Errno(r.Number)
 		delete(k.syncs, r.ID)
 	case perform:
-		k.lives[r.Life].operations <- r
+		k.incarnations[r.Life].operations <- r
 	default:
-		if s := k.ends[r.ID]; s != nil {
+		if s := k.sockets[r.ID]; s != nil {
 			s.handle(r)
 		}
 	}
 }
 
-// boot starts the program of a machine.
+// boot creates a new incarnation of a machine and starts its program.
 func (k *kernel) boot(r record) {
-	l := &life{number: r.Life, ports: make(ports), datagrams: make(ports), paths: make(map[string]uint16), lastPort: 32767}
-	l.machine = k.machine(node.ID(r.ID))
-	l.machine.report = func(r record) {
-		r.Life = l.number
+	inc := &incarnation{number: r.Life, ports: make(ports), datagrams: make(ports), paths: make(map[string]uint16), lastPort: 32767}
+	inc.machine = k.machine(node.ID(r.ID))
+	inc.machine.report = func(r record) {
+		r.Life = inc.number
 		k.do(r)
 	}
-	for int(r.Life) >= len(k.lives) {
-		k.lives = append(k.lives, nil)
+	for int(r.Life) >= len(k.incarnations) {
+		k.incarnations = append(k.incarnations, nil)
 	}
-	k.lives[r.Life] = l
-	if k.disks[l.machine.id] == nil {
-		k.disks[l.machine.id] = newDisk(l.machine.disk(), k.cluster.POSIX)
+	k.incarnations[r.Life] = inc
+	if k.disks[inc.machine.id] == nil {
+		k.disks[inc.machine.id] = newDisk(inc.machine.disk(), k.cluster.POSIX)
 	}
-	l.disk = k.disks[l.machine.id]
-	l.disk.state, l.disk.random = sim.DiskState{}, rand.New(rand.NewPCG(k.seed, uint64(r.Life)<<32))
-	if l.machine.id >= firstClient {
-		l.operations = make(chan record, 1000)
+	inc.disk = k.disks[inc.machine.id]
+	inc.disk.state, inc.disk.random = sim.DiskState{}, rand.New(rand.NewPCG(k.seed, uint64(r.Life)<<32))
+	if inc.machine.id >= firstClient {
+		inc.operations = make(chan record, 1000)
 	}
-	if err := l.mount(r.Number == 1); err != nil {
+	if err := inc.mount(r.Number == 1); err != nil {
 		panic(err)
 	}
 	go func() {
 		labEnter(r.Life)
-		l.setEnvironment()
+		inc.setEnvironment()
 		switch {
-		case l.operations != nil && k.cluster.Step != nil:
-			k.performSteps(l)
+		case inc.operations != nil && k.cluster.Step != nil:
+			k.performSteps(inc)
 			return
-		case l.operations != nil:
-			k.client(l)
+		case inc.operations != nil:
+			k.client(inc)
 			return
 		}
-		v := k.cluster.version(l.machine.id, k.upgrades[l.machine.id])
-		setEnvironment(l.machine.expand(v.env))
-		if err := v.main(l.machine); err != nil {
-			k.exit(l, 1, fmt.Sprintf("Main returned an error: %v", err))
+		v := k.cluster.version(inc.machine.id, k.upgrades[inc.machine.id])
+		setEnvironment(inc.machine.expand(v.env))
+		if err := v.main(inc.machine); err != nil {
+			k.exit(inc, 1, fmt.Sprintf("Main returned an error: %v", err))
 		}
-		k.exit(l, 0, "Main returned")
+		k.exit(inc, 0, "Main returned")
 	}()
 }
 
-// machine describes a machine of the run.
+// machine returns the Machine value for the given ID.
 func (k *kernel) machine(id node.ID) *Machine {
 	return &Machine{id: id, servers: k.servers, layout: k.cluster.layout, timeout: k.cluster.Timeout}
 }
 
-// exit ends the program to which the calling goroutine belongs.
-func (k *kernel) exit(l *life, status int, reason string) {
-	k.end(l, status, reason)
-	select {} // for ever
+// exit terminates the program to which the calling goroutine belongs. It never returns.
+func (k *kernel) exit(inc *incarnation, status int, reason string) {
+	k.end(inc, status, reason)
+	select {}
 }
 
-// end ends a program. The status is its exit code, and 0 if it did not exit by itself.
-func (k *kernel) end(l *life, status int, reason string) {
-	k.do(record{Kind: exit, Life: l.number, Number: int64(status), Data: []byte(reason)})
-	l.ended = true
-	labEnd(l.number)
+// end terminates a program. The status is the program's exit code, or 0 if it did not exit by
+// itself.
+func (k *kernel) end(inc *incarnation, status int, reason string) {
+	k.do(record{Kind: exit, Life: inc.number, Number: int64(status), Data: []byte(reason)})
+	inc.ended = true
+	labEnd(inc.number)
 }
 
-// checkTime is how long Check may take.
-const checkTime = 2 * time.Minute
+// checkTimeout is the time limit for Cluster.Check.
+const checkTimeout = 2 * time.Minute
 
-// check runs Check beside the operations of a client machine.
-func (k *kernel) check(l *life) {
+// check starts Cluster.Check on a client machine, concurrently with any outstanding operations.
+func (k *kernel) check(inc *incarnation) {
 	go func() {
-		labEnter(l.number)
+		labEnter(inc.number)
 		k.wait(k.settled)
 		done := make(chan error, 1)
-		go func() { done <- k.cluster.Check(l.machine) }()
+		go func() { done <- k.cluster.Check(inc.machine) }()
 		var err error
 		select {
 		case err = <-done:
-		case <-time.After(checkTime):
-			err = fmt.Errorf("it has not returned within %v", checkTime)
+		case <-time.After(checkTimeout):
+			err = fmt.Errorf("the function did not return within %v", checkTimeout)
 		}
 		if err != nil {
-			k.do(record{Kind: failed, Life: l.number, Data: packViolation("Check", err)})
+			k.do(record{Kind: failed, Life: inc.number, Data: packViolation("Check", err)})
 		}
-		k.do(record{Kind: checked, Life: l.number})
+		k.do(record{Kind: checked, Life: inc.number})
 	}()
 }
 
-// client performs the operations of a client machine.
-func (k *kernel) client(l *life) {
-	do := k.cluster.withLongValues(k.seed, k.cluster.Client(l.machine))
-	for r := range l.operations {
+// client is the main loop of a client machine that uses Cluster.Client. It performs each operation
+// in a separate goroutine.
+func (k *kernel) client(inc *incarnation) {
+	do := k.cluster.withLongValues(k.seed, k.cluster.Client(inc.machine))
+	for r := range inc.operations {
 		go func() {
 			op, err := readLine(r.Data)
 			if err != nil {
 				panic(err)
 			}
 			o := Operation{op.Key, op.Input}
-			done := record{Kind: answer, Life: l.number, ID: r.ID}
+			done := record{Kind: response, Life: inc.number, ID: r.ID}
 			output, err := do(o)
 			var none noEffect
 			switch {
@@ -333,23 +341,25 @@ func (k *kernel) client(l *life) {
 	}
 }
 
-// performSteps performs the steps of a client machine, and the check.
-func (k *kernel) performSteps(l *life) {
-	for r := range l.operations {
+// performSteps is the main loop of a client machine that uses Cluster.Step. It also runs the final
+// Check.
+func (k *kernel) performSteps(inc *incarnation) {
+	for r := range inc.operations {
 		var err error
 		if len(r.Data) == 0 {
 			k.wait(k.settled)
 			if k.cluster.Check != nil {
-				err = k.cluster.Check(l.machine)
+				err = k.cluster.Check(inc.machine)
 			}
 		} else {
-			err = k.cluster.Step(l.machine, rand.New(rand.NewPCG(binary.LittleEndian.Uint64(r.Data), 0)))
+			err = k.cluster.Step(inc.machine, rand.New(rand.NewPCG(binary.LittleEndian.Uint64(r.Data), 0)))
 		}
-		k.do(record{Kind: answer, Life: l.number, ID: r.ID, Data: packError(err)})
+		k.do(record{Kind: response, Life: inc.number, ID: r.ID, Data: packError(err)})
 	}
 }
 
-// install replaces the operating system for the programs.
+// install sets the hooks in the patched standard library, so that programs use this kernel instead
+// of the real operating system.
 func (k *kernel) install() {
 	labHandle(nil, k.panics)
 	expect.Connect(&assertions{k, make(map[string]bool)})
@@ -361,26 +371,27 @@ func (k *kernel) install() {
 		return k.cluster.layout.lookUp(name)
 	}
 	net.LabAddress = func() netip.Addr {
-		if l := k.here(); l != nil {
-			return addressOf(l.machine.id)
+		if inc := k.current(); inc != nil {
+			return addressOf(inc.machine.id)
 		}
 		return netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	}
 	os.LabHostname = func() string {
-		if l := k.here(); l != nil {
-			return strings.ToLower(l.machine.Name())
+		if inc := k.current(); inc != nil {
+			return strings.ToLower(inc.machine.Name())
 		}
 		return "simulator"
 	}
 	os.LabExit = func(code int) {
-		if l := k.here(); l != nil {
-			k.exit(l, code, fmt.Sprintf("exit status %d", code))
+		if inc := k.current(); inc != nil {
+			k.exit(inc, code, fmt.Sprintf("exit status %d", code))
 		}
 	}
 	syscall.LabCall = k.systemCall
 }
 
-// packError returns the invariant of an error and its text as lines, or nothing for nil.
+// packError encodes an error as the name of the violated invariant, which may be empty, followed by
+// a newline and the message. It returns nil for a nil error.
 func packError(err error) []byte {
 	if err == nil {
 		return nil
@@ -391,7 +402,8 @@ func packError(err error) []byte {
 	return []byte("\n" + err.Error())
 }
 
-// packViolation is packError with a default for the invariant.
+// packViolation is like packError, but uses the given invariant name if the error does not specify
+// one.
 func packViolation(invariant string, err error) []byte {
 	packed := packError(err)
 	if packed[0] == '\n' {

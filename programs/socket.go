@@ -13,45 +13,45 @@ import (
 	"time"
 )
 
-// socket is a socket of a program: one end of a connection, or a port that accepts connections or
-// receives datagrams. It implements net.LabSocket.
+// socket is a simulated socket: one endpoint of a connection, a listener, or a datagram socket. It
+// implements net.LabSocket.
 type socket struct {
-	kernel *kernel
-	life   *life
-	stream bool
-	unix   bool
-	id     uint64 // of a connection
-	local  netip.AddrPort
-	remote netip.AddrPort
-	shared bool // the port
+	kernel      *kernel
+	incarnation *incarnation
+	stream      bool
+	unix        bool
+	id          uint64 // endpoint ID; zero unless the socket is part of a connection
+	local       netip.AddrPort
+	remote      netip.AddrPort
+	shared      bool // SO_REUSEPORT was set when the socket was bound
 
-	options int    // a real socket, see rawsocket.go
-	pair    [2]int // two more
+	options int    // real socket that stores options; see rawsocket.go
+	pair    [2]int // real socket pair for raw reads and writes
 
-	mu       sync.Mutex
-	changed  sync.Cond
-	open     bool // connected
-	buffer   []byte
-	full     bool          // the buffer
-	finished bool          // nothing more will arrive
-	shut     bool          // nothing more may be sent
-	err      syscall.Errno // the connection is broken
-	reported bool          // the error, which Linux does once
-	closed   bool
-	resets   bool  // when it is closed
-	room     int64 // how much may be sent
-	packets  []packet
-	waiting  []*socket // accepted connections
-	deadline [2]time.Time
+	mu         sync.Mutex
+	changed    sync.Cond
+	open       bool // the connection has been established
+	buffer     []byte
+	full       bool          // the receive buffer is full
+	finished   bool          // no more data will arrive
+	shut       bool          // the write side has been shut down
+	err        syscall.Errno // non-zero if the connection is broken
+	reported   bool          // err has been returned to the program; Linux reports it only once
+	closed     bool
+	resets     bool  // Close resets the connection, because SO_LINGER is zero
+	sendWindow int64 // number of bytes that can be sent without blocking
+	packets    []packet
+	waiting    []*socket // established connections that Accept has not yet returned
+	deadline   [2]time.Time
 }
 
-// packet is a datagram and its sender.
+// packet is a received datagram and its sender's address.
 type packet struct {
 	from netip.AddrPort
 	data []byte
 }
 
-// The deadlines of a socket.
+// Indexes into socket.deadline.
 const (
 	reading = iota
 	writing
@@ -59,28 +59,28 @@ const (
 
 // newSocket implements net.LabNewSocket.
 func (k *kernel) newSocket(stream bool) (net.LabSocket, error) {
-	l := k.here()
-	if l == nil {
-		return nil, os.NewSyscallError("socket", syscall.ENETDOWN) // not on a machine
+	inc := k.current()
+	if inc == nil {
+		return nil, os.NewSyscallError("socket", syscall.ENETDOWN) // the caller does not belong to a machine
 	}
-	return k.socketOf(l, stream), nil
+	return k.socketOf(inc, stream), nil
 }
 
-func (k *kernel) socketOf(l *life, stream bool) *socket {
-	s := &socket{kernel: k, life: l, stream: stream, room: window}
+func (k *kernel) socketOf(inc *incarnation, stream bool) *socket {
+	s := &socket{kernel: k, incarnation: inc, stream: stream, sendWindow: window}
 	s.changed.L = &s.mu
 	return s
 }
 
 // Open implements net.LabSocket.
 func (s *socket) Open(ctx context.Context, connects bool, local, remote netip.AddrPort, path string) (netip.AddrPort, error) {
-	own := addressOf(s.life.machine.id)
+	own := addressOf(s.incarnation.machine.id)
 	if path != "" {
 		s.unix = true
-		if path[0] != '@' && !filepath.IsAbs(path) { // with @, it isn't in the file system
-			path = filepath.Join(s.life.folder, path)
+		if path[0] != '@' && !filepath.IsAbs(path) { // a leading @ denotes an abstract socket, which has no file
+			path = filepath.Join(s.incarnation.dir, path)
 		}
-		port, err := s.life.atPath(path, connects)
+		port, err := s.incarnation.atPath(path, connects)
 		if err != nil {
 			return local, err
 		}
@@ -102,26 +102,26 @@ func (s *socket) Open(ctx context.Context, connects bool, local, remote netip.Ad
 	}
 	s.local, s.remote = local, remote
 	if !s.stream || !connects {
-		err := s.life.bind(s)
+		err := s.incarnation.bind(s)
 		return s.local, err
 	}
 	if local.Port() == 0 {
-		s.local = netip.AddrPortFrom(own, s.life.freePort())
+		s.local = netip.AddrPortFrom(own, s.incarnation.freePort())
 	}
 	return s.local, s.connect(ctx)
 }
 
 func (s *socket) do(k kind, data []byte) {
-	s.kernel.do(record{Kind: k, Life: s.life.number, ID: s.id, Data: data})
+	s.kernel.do(record{Kind: k, Life: s.incarnation.number, ID: s.id, Data: data})
 }
 
-// connect waits until the connection exists.
+// connect initiates a connection, and blocks until it is established, it fails, or ctx is done.
 func (s *socket) connect(ctx context.Context) error {
 	k := s.kernel
 	k.last++
 	s.id = 2 * k.last
-	k.ends[s.id] = s
-	k.do(record{Kind: dial, Life: s.life.number, ID: s.id, Number: int64(s.local.Port()), Data: packAddress(s.remote, nil)})
+	k.sockets[s.id] = s
+	k.do(record{Kind: dial, Life: s.incarnation.number, ID: s.id, Number: int64(s.local.Port()), Data: packAddress(s.remote, nil)})
 	stop := context.AfterFunc(ctx, s.wake)
 	defer stop()
 	s.mu.Lock()
@@ -135,7 +135,7 @@ func (s *socket) connect(ctx context.Context) error {
 	case open:
 		return nil
 	case err != 0:
-		delete(k.ends, s.id)
+		delete(k.sockets, s.id)
 		return os.NewSyscallError("connect", err)
 	}
 	s.Close()
@@ -148,11 +148,11 @@ func (s *socket) wake() {
 	s.mu.Unlock()
 }
 
-// accept handles a new connection from the network.
-func (k *kernel) accept(l *life, id uint64, port uint16, from netip.AddrPort) {
-	own := addressOf(l.machine.id)
-	listener := l.ports.at(port, from.Addr() == own, id/2)
-	s := k.socketOf(l, true)
+// accept queues an incoming connection on the socket that listens on the port.
+func (k *kernel) accept(inc *incarnation, id uint64, port uint16, from netip.AddrPort) {
+	own := addressOf(inc.machine.id)
+	listener := inc.ports.at(port, from.Addr() == own, id/2)
+	s := k.socketOf(inc, true)
 	s.local = netip.AddrPortFrom(own, port)
 	s.remote = from
 	s.id = id
@@ -161,14 +161,14 @@ func (k *kernel) accept(l *life, id uint64, port uint16, from netip.AddrPort) {
 		s.do(hangUp, nil)
 		return
 	}
-	k.ends[id] = s
+	k.sockets[id] = s
 	listener.mu.Lock()
 	listener.waiting = append(listener.waiting, s)
 	listener.changed.Broadcast()
 	listener.mu.Unlock()
 }
 
-// handle notes what the network did to a connection.
+// handle applies a network event to the socket's connection.
 func (s *socket) handle(r record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -177,24 +177,24 @@ func (s *socket) handle(r record) {
 		s.open = true
 	case arrived:
 		s.buffer = append(s.buffer, r.Data...)
-		s.announceRoom()
+		s.reportCongestion()
 	case finished:
 		s.finished = true
 	case broken:
 		s.err = syscall.Errno(r.Number)
 		if s.finished && s.err == syscall.ECONNRESET {
-			s.err = syscall.EPIPE // the peer had closed the connection before
+			s.err = syscall.EPIPE // the peer had already closed the connection
 		}
 	case credit:
-		s.room += r.Number
+		s.sendWindow += r.Number
 	}
 	s.changed.Broadcast()
 }
 
-// announceRoom tells the simulator if the buffer has become full, or is no longer.
-func (s *socket) announceRoom() {
+// reportCongestion notifies the simulator when the receive buffer becomes full or stops being full.
+func (s *socket) reportCongestion() {
 	if full := len(s.buffer) >= window; full != s.full {
-		r := record{Kind: congested, Life: s.life.number, ID: s.id}
+		r := record{Kind: congested, Life: s.incarnation.number, ID: s.id}
 		s.full = full
 		if full {
 			r.Number = 1
@@ -203,7 +203,8 @@ func (s *socket) announceRoom() {
 	}
 }
 
-// receive takes a datagram. Like an operating system, it drops datagrams that are not read.
+// receive queues an incoming datagram. Like a real operating system, it drops the datagram if the
+// queue is full.
 func (s *socket) receive(p packet) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -213,8 +214,8 @@ func (s *socket) receive(p packet) {
 	}
 }
 
-// await waits until ready returns true, the socket is closed, or the deadline is over. It returns
-// with the lock.
+// await blocks until ready returns true, the socket is closed, or the deadline expires. It always
+// returns with s.mu held.
 func (s *socket) await(side int, ready func() bool) error {
 	s.mu.Lock()
 	for {
@@ -307,19 +308,19 @@ func (s *socket) Close() error {
 		s.hangUp()
 		return nil
 	}
-	s.life.release(s)
+	s.incarnation.release(s)
 	for _, c := range s.waiting {
 		c.hangUp()
 	}
 	return nil
 }
 
-// hangUp ends a connection. Unread data makes Linux reset it.
+// hangUp closes a connection. As on Linux, closing a connection with unread data resets it.
 func (s *socket) hangUp() {
 	if len(s.buffer) > 0 || s.resets {
 		s.do(abort, nil)
 	} else {
 		s.do(hangUp, nil)
 	}
-	delete(s.kernel.ends, s.id)
+	delete(s.kernel.sockets, s.id)
 }

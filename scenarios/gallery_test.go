@@ -1,6 +1,7 @@
 package scenarios_test
 
-// This file runs the studies of the gallery, and keeps their page in the docs current:
+// This file contains the helpers that run the gallery's studies and keep docs/gallery up to date.
+// To regenerate the page, run:
 //
 //	go test ./scenarios -run Gallery -update
 
@@ -29,14 +30,14 @@ import (
 
 const ms = time.Millisecond
 
-var update = flag.Bool("update", false, "write the page and the figures of the gallery again")
+var update = flag.Bool("update", false, "regenerate the gallery page and its figures")
 
-// gallery runs a study, and compares its figures with those in the docs.
+// gallery runs a study and checks that its figures in docs/gallery are up to date.
 func gallery(t *testing.T, s comparison.Study) *comparison.Results {
 	t.Helper()
 	askedFor := flag.Lookup("test.run").Value.String() != "" || testflags.Artifacts() || *update
 	if !askedFor && !testflags.Slow() {
-		t.Skip("only with -run Gallery, -artifacts or QUORUMLAB_SLOW=1")
+		t.Skip("requires -run Gallery, -artifacts or QUORUMLAB_SLOW=1")
 	}
 	parallel(t)
 	s.Seeds = cmp.Or(s.Seeds, 20)
@@ -50,43 +51,45 @@ func gallery(t *testing.T, s comparison.Study) *comparison.Results {
 		svg, err := picture.Figure.SVG()
 		require.NoError(t, err)
 		name := figureOf(t.Name(), picture.Name)
-		assert.Len(t, picture.Figure.Pages(), 1, "%s has to fit a slide", name)
+		assert.Len(t, picture.Figure.Pages(), 1, "%s must fit on one slide", name)
 		legible.Check(t, name, svg)
 		keepInDocs(t, name, string(svg))
 	}
 	return results
 }
 
-// with returns a scenario with other settings.
+// with returns a copy of s with the given settings applied.
 func with(t *testing.T, s lab.Scenario, settings ...string) lab.Scenario {
 	s, err := s.With(settings...)
 	require.NoError(t, err)
 	return s
 }
 
-// named returns a scenario of the catalogue.
+// named returns the built-in scenario with the given name.
 func named(t *testing.T, name string) lab.Scenario {
 	s, err := lab.ByName(name)
 	require.NoError(t, err)
 	return s
 }
 
-// assertNear checks that a prediction lies within twice the interval of an estimate. A 95 % interval itself
-// would miss one true prediction in twenty.
+// assertNear checks that a prediction lies within twice the confidence interval of an estimate. The
+// plain 95% interval would reject one correct prediction in twenty.
 func assertNear(t *testing.T, predicted float64, e comparison.Estimate) {
 	t.Helper()
-	assert.False(t, e.AtLeast, "a lower bound is near nothing: %v", e)
+	assert.False(t, e.AtLeast, "the estimate is only a lower bound: %v", e)
 	assert.InDelta(t, predicted, e.Value, e.High-e.Low, "measured: %v", e)
 }
 
-// figureOf returns the name of a test's figure in the docs. The view is empty for the figure of the means.
+// figureOf returns the file name of a test's figure in docs/gallery. An empty view selects the main
+// figure.
 func figureOf(test, view string) string {
 	words := regexp.MustCompile(`[A-Z][a-z]*`).FindAllString(strings.TrimPrefix(test, "TestGallery"), -1)
 	return strings.TrimSuffix(strings.ToLower(strings.Join(append(words, view), "-")), "-") + ".svg"
 }
 
-// keepInDocs checks that a file of the gallery is current, or writes it. With -artifacts alone it does
-// neither, because users change the studies to see what happens.
+// keepInDocs rewrites a gallery file if -update is set, and checks that the file is up to date if
+// slow tests are enabled. Otherwise it does nothing, so that users can experiment with the studies
+// without failing the test.
 func keepInDocs(t *testing.T, name, content string) {
 	path := filepath.Join("..", "docs", "gallery", name)
 	switch {
@@ -95,15 +98,15 @@ func keepInDocs(t *testing.T, name, content string) {
 	case testflags.Slow():
 		kept, err := os.ReadFile(path)
 		require.NoError(t, err)
-		assert.True(t, string(kept) == content, "%s is out of date; type go test ./scenarios -run Gallery -update, and look at it", path)
+		assert.True(t, string(kept) == content, "%s is out of date; run go test ./scenarios -run Gallery -update and review the changes", path)
 	}
 }
 
 const galleryIntroduction = `# Gallery
 
-This page is for anybody who needs a finished figure, or a study to start from. Each study answers one question, and is a test that checks its own answer.
+This page collects ready-made figures and the studies that produce them. Each study answers one question, and is written as a test that verifies the answer.
 
-Copy one as the start of your own; [Ask a question](../guide/studies.md) explains the parts. This command runs them all, and writes each figure as SVG, PNG and PDF:
+You can copy any of them as a starting point; [Ask a question](../guide/studies.md) explains how studies work. The following command runs them all and writes each figure as SVG, PNG and PDF:
 
 ` + "```" + `
 go test ./scenarios -run Gallery -v -artifacts
@@ -112,7 +115,8 @@ go test ./scenarios -run Gallery -v -artifacts
 In the tests, ` + "`gallery` is `comparison.Test` with 20 seeds by default, `with` is `Scenario.With`, and `named` is `lab.ByName`" + `. The thin dotted lines come from [formulas](../../scenarios/gallery_formulas_test.go).
 `
 
-// TestGalleryPage makes the page from the tests, so that its sentences are those that the tests check.
+// TestGalleryPage generates the gallery page from the tests' source, so that the page makes only
+// claims that the tests verify.
 func TestGalleryPage(t *testing.T) {
 	page := galleryIntroduction
 	for _, file := range []string{"gallery_consensus_test.go", "gallery_queues_test.go", "gallery_logs_test.go"} {

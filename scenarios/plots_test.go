@@ -1,6 +1,6 @@
 package scenarios_test
 
-// These tests make plots for a lecture. Change them, and look at the result:
+// These tests generate plots for a lecture. Edit them as you like, and view the results with:
 //
 //	go test ./scenarios -run Plot -v -artifacts
 
@@ -22,13 +22,15 @@ import (
 	"quorumlab/sim"
 )
 
-// Ready-made plots of two runs: what clients notice when the leader crashes.
+// This test uses the built-in plots to show how a leader crash affects clients in Raft and in
+// Paxos.
 func TestPlotOutage(t *testing.T) {
 	s := lab.Scenario{
 		Title:   "The leader crashes",
 		Servers: 3,
-		// Requests keep arriving during the outage, so it delays about 3 % of them. If most clients waited for
-		// each answer, that would be about 1 %, and chance would decide whether p99 shows the outage.
+		// Use an open-loop client, so that requests keep arriving during the outage and about 3% of
+		// them are delayed. With mostly closed-loop clients, only about 1% would be, and whether
+		// the p99 showed the outage would be down to chance.
 		Clients:  []lab.Load{{Rate: 200}},
 		Duration: 7 * time.Second,
 		Schedule: sim.Schedule{sim.Crash{Span: sim.Between(2*time.Second, 3*time.Second), Target: sim.Leader}},
@@ -44,8 +46,8 @@ func TestPlotOutage(t *testing.T) {
 	save(t, "distribution", plots.LatencyDistribution(raft.Plot(), paxos.Plot()))
 }
 
-// An outage has two lengths. The cluster is without a leader until the election ends. Clients wait longer, because
-// they find the new leader only with their next try.
+// An outage can be measured in two ways. The cluster is leaderless until the election ends, but
+// clients wait longer, because they discover the new leader only on their next retry.
 func TestPlotTimeWithoutLeader(t *testing.T) {
 	const crash, crashes = time.Second, 20
 	s := lab.Scenario{
@@ -56,8 +58,8 @@ func TestPlotTimeWithoutLeader(t *testing.T) {
 	}
 	x := plots.Axis{Label: "time since the crash (ms)", Max: 600}
 	y := plots.Axis{Label: "fraction of crashes", Max: 1}
-	cluster := plots.Chart{Heading: "Until there is a new leader", X: x, Y: y}
-	client := plots.Chart{Heading: "Until the client has an answer; it tries another server every 100 ms", X: x, Y: y}
+	cluster := plots.Chart{Heading: "Time until a new leader is elected", X: x, Y: y}
+	client := plots.Chart{Heading: "Time until the client gets a response (it retries every 100 ms)", X: x, Y: y}
 	for _, p := range lab.Protocols() {
 		var leaderless, waited []float64
 		for i := range uint64(crashes) {
@@ -72,19 +74,19 @@ func TestPlotTimeWithoutLeader(t *testing.T) {
 		}
 		slices.Sort(leaderless)
 		slices.Sort(waited)
-		fmt.Fprintf(t.Output(), "%-5s median: %.0f ms without a leader, %.0f ms without an answer\n", p.Family, leaderless[crashes/2], waited[crashes/2])
-		assert.Greater(t, waited[crashes/2], leaderless[crashes/2]+5, "an answer takes longer than one commit")
+		fmt.Fprintf(t.Output(), "%-5s median: %.0f ms without a leader, %.0f ms without a response\n", p.Family, leaderless[crashes/2], waited[crashes/2])
+		assert.Greater(t, waited[crashes/2], leaderless[crashes/2]+5, "the client should wait longer than the election plus one commit")
 		cluster.Curves = append(cluster.Curves, plots.Curve{Name: p.Family, Points: plots.Distribution(leaderless), Style: plots.Step})
 		client.Curves = append(client.Curves, plots.Curve{Name: p.Family, Points: plots.Distribution(waited), Style: plots.Step})
 	}
-	figure := plots.Charts(fmt.Sprintf("The outage after %d leader crashes", crashes), cluster, client)
-	figure.Caption = "These are too few crashes to tell the protocols apart. quorumlab compare fail-over measures more."
+	figure := plots.Charts(fmt.Sprintf("Outage duration over %d leader crashes", crashes), cluster, client)
+	figure.Caption = "This sample is too small to distinguish the protocols. For a larger sample, run quorumlab compare fail-over."
 	save(t, "outage", figure)
 }
 
-// A chart of your own: the more messages are lost, the fewer operations get done.
+// This test builds a custom chart, which shows throughput falling as message loss increases.
 func TestPlotLoss(t *testing.T) {
-	chart := plots.Chart{X: plots.Axis{Label: "messages lost (%)"}, Y: plots.Axis{Label: "operations per second"}}
+	chart := plots.Chart{X: plots.Axis{Label: "message loss (%)"}, Y: plots.Axis{Label: "operations per second"}}
 	for _, p := range lab.Protocols() {
 		curve := plots.Curve{Name: p.Family, Style: plots.Marked}
 		for _, percent := range []float64{0, 1, 2, 5, 10} {
@@ -97,10 +99,10 @@ func TestPlotLoss(t *testing.T) {
 			}, p, firstSeed())
 			require.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 			answered := slices.DeleteFunc(r.Operations, func(o lab.Operation) bool {
-				return o.Outcome != linearizability.OutcomeOK || o.Called < time.Second // leave out the first election
+				return o.Outcome != linearizability.OutcomeOK || o.Called < time.Second // exclude the initial election
 			})
 			perSecond := float64(len(answered)) / (r.Scenario.Duration - time.Second).Seconds()
-			fmt.Fprintf(t.Output(), "%-5s %2.0f %% lost: %3.0f operations per second\n", p.Family, percent, perSecond)
+			fmt.Fprintf(t.Output(), "%-5s %2.0f %% loss: %3.0f operations per second\n", p.Family, percent, perSecond)
 			curve.Points = append(curve.Points, plots.Point{X: percent, Y: perSecond})
 		}
 		assert.Less(t, curve.Points[len(curve.Points)-1].Y, curve.Points[0].Y)
@@ -109,7 +111,8 @@ func TestPlotLoss(t *testing.T) {
 	save(t, "loss", plots.Charts("Throughput of four clients on a lossy network", chart))
 }
 
-// save draws a figure. With -artifacts it is kept, as SVG, PNG and PDF.
+// save renders a figure as SVG. With -artifacts, it keeps the file and also writes PNG and PDF
+// versions.
 func save(t *testing.T, name string, f *plots.Figure) {
 	command := fmt.Sprintf("go test ./scenarios -run %s -seed %d -artifacts", t.Name(), firstSeed())
 	if testflags.Seeds > 0 {

@@ -13,7 +13,8 @@ import (
 	"quorumlab/sim"
 )
 
-// printRuns prints with -v what happened in runs of the same seed, and compares them.
+// printRuns prints a timeline for each run, followed by a table that compares them. It prints
+// nothing unless -v is set.
 func printRuns(t *testing.T, runs ...*lab.Result) {
 	if !testing.Verbose() {
 		return
@@ -33,24 +34,24 @@ func printRuns(t *testing.T, runs ...*lab.Result) {
 	}
 	row("", "%s", func(r *lab.Result) any { return r.Protocol.Family })
 	row("verdict", "%v", func(r *lab.Result) any { return r.Verdict })
-	row("operations answered", "%d", func(r *lab.Result) any { return r.Summary().Operations.OK })
+	row("operations completed", "%d", func(r *lab.Result) any { return r.Summary().Operations.OK })
 	row("outcome unknown", "%d", func(r *lab.Result) any { return r.Summary().Operations.Unknown })
-	if runs[0].Summary().LatencyMs.Max > 0 { // not every service measures it
+	if runs[0].Summary().LatencyMs.Max > 0 { // some services do not measure latency
 		row("median latency", "%s", func(r *lab.Result) any { return r.Summary().Percentile(50) })
 		row("99th percentile", "%s", func(r *lab.Result) any { return r.Summary().Percentile(99) })
 	}
-	row("longest gap", "%d ms", func(r *lab.Result) any { return r.LongestGap().Milliseconds() })
+	row("longest response gap", "%d ms", func(r *lab.Result) any { return r.LongestGap().Milliseconds() })
 	row("first leader after", "%s", func(r *lab.Result) any { return r.Summary().FirstLeader() })
 	row("leader changes", "%d", func(r *lab.Result) any { return r.LeaderChanges() })
 	row("network messages", "%d", func(r *lab.Result) any { return r.Stats.MessagesSent })
-	fmt.Fprintln(w, "\nLatencies and gaps leave out the operations that were called before the first leader existed.")
+	fmt.Fprintln(w, "\nLatencies and response gaps exclude operations issued before the first leader was elected.")
 	if slices.ContainsFunc(runs, func(r *lab.Result) bool { return r.Summary().Percentile(99) == "-" }) {
-		fmt.Fprintln(w, `A percentile with fewer than five operations beyond it is "-".`)
+		fmt.Fprintln(w, `A percentile is shown as "-" if fewer than five operations exceed it.`)
 	}
 	fmt.Fprintln(w)
 }
 
-// printTimeline prints the faults and the leaders of a run.
+// printTimeline prints a run's faults and leader changes in chronological order.
 func printTimeline(w io.Writer, r *lab.Result) {
 	type event struct {
 		at   time.Duration
@@ -66,13 +67,13 @@ func printTimeline(w io.Writer, r *lab.Result) {
 	}
 	slices.SortStableFunc(events, func(a, b event) int { return cmp.Compare(a.at, b.at) })
 
-	const most = 12
+	const maxEvents = 12
 	fmt.Fprintf(w, "%s:\n", r.Protocol.Family)
-	for _, e := range events[:min(most, len(events))] {
+	for _, e := range events[:min(maxEvents, len(events))] {
 		fmt.Fprintf(w, "  %6.3f s  %s\n", e.at.Seconds(), e.text)
 	}
-	if len(events) > most {
-		fmt.Fprintf(w, "  and %d more\n", len(events)-most)
+	if len(events) > maxEvents {
+		fmt.Fprintf(w, "  and %d more\n", len(events)-maxEvents)
 	}
 	fmt.Fprintln(w)
 }

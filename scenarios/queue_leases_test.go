@@ -7,7 +7,7 @@ import (
 	"quorumlab/lab"
 )
 
-// A consumer that needs longer for one message keeps only that one.
+// Extending one message's lease does not affect the consumer's other leases.
 func TestQueueExtendsOneLease(t *testing.T) {
 	lab.Queues{"orders": {Lease: time.Second}}.RunScript(t, func(t *testing.T, cluster *lab.Script) {
 		orders := cluster.Queue("orders")
@@ -19,14 +19,14 @@ func TestQueueExtendsOneLease(t *testing.T) {
 		cluster.Wait(2 * time.Second)
 		book := orders.Receive()
 		if book.Text != "book" {
-			t.Errorf("received %q, want the book again", book.Text)
+			t.Errorf("received %q, want the book to be redelivered", book.Text)
 		}
 		book.Acknowledge()
 		piano.Acknowledge()
 	})
 }
 
-// Extend can also bring the end of a lease forward. That is how a consumer asks for another attempt in a second.
+// Extend can also shorten a lease, which lets a consumer schedule a retry after a delay.
 func TestQueueShortensALease(t *testing.T) {
 	lab.Queues{"orders": {Lease: time.Minute}}.RunScript(t, func(t *testing.T, cluster *lab.Script) {
 		orders := cluster.Queue("orders")
@@ -35,7 +35,7 @@ func TestQueueShortensALease(t *testing.T) {
 		cluster.Wait(2 * time.Second)
 		book := orders.Receive()
 		if book.Attempt != 2 {
-			t.Errorf("this is attempt %d, want 2", book.Attempt)
+			t.Errorf("got attempt %d, want 2", book.Attempt)
 		}
 		book.Acknowledge()
 	})

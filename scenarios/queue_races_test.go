@@ -16,7 +16,8 @@ var (
 	atMostOnce  = lab.AtMostOnce("orders", "charge")
 )
 
-// twoConsumers returns a short scenario in which both consumers of the orders have the same handler.
+// twoConsumers returns a short scenario in which two consumers process the orders queue with the
+// same handler.
 func twoConsumers(handler func(*lab.Job), expect ...lab.Expectation) lab.Scenario {
 	consumer := lab.Consumer{Queue: "orders"}.Handle(handler)
 	return briefly(lab.Queues{"orders": {Lease: time.Second}}.Scenario(lab.Producer{Queue: "orders", Rate: 3}, consumer, consumer), expect...)
@@ -30,8 +31,9 @@ func briefly(s lab.Scenario, expect ...lab.Expectation) lab.Scenario {
 	return s
 }
 
-// wantFailure runs the calling test in another process, where it calls lab.Test. That has to fail, and print some
-// texts. It returns the output.
+// wantFailure reruns the calling test in a child process, where it calls lab.Test on s. It checks
+// that the test fails and that the output contains each of the given strings, and returns the
+// output.
 func wantFailure(t *testing.T, s lab.Scenario, texts ...string) string {
 	t.Helper()
 	const variable = "FAILING_TEST"
@@ -43,20 +45,21 @@ func wantFailure(t *testing.T, s lab.Scenario, texts ...string) string {
 	child.Env = append(os.Environ(), variable+"=1")
 	output, err := child.CombinedOutput()
 	if err == nil {
-		t.Fatal("the test passes")
+		t.Fatal("the test passed, want a failure")
 	}
 	for _, text := range texts {
 		if !strings.Contains(string(output), text) {
-			t.Errorf("the output lacks %q", text)
+			t.Errorf("the output does not contain %q", text)
 		}
 	}
 	t.Logf("%s", output)
 	return string(output)
 }
 
-const onlyByPause = "The test passes with crashes. It fails only if a consumer pauses"
+const onlyByPause = "The test fails only if a consumer pauses"
 
-// No crash makes this charge twice, because the mark comes first. But two consumers can both look before one marks.
+// A crash cannot cause a double charge here, because the handler records the order before it
+// charges. However, two consumers can both check the record before either of them writes it.
 func TestCheckThenAct(t *testing.T) {
 	t.Run("mistake", func(t *testing.T) {
 		wantFailure(t, twoConsumers(func(job *lab.Job) {
@@ -65,7 +68,7 @@ func TestCheckThenAct(t *testing.T) {
 				job.Effect("charge")
 			}
 			job.Acknowledge()
-		}, atMostOnce), "had it 2 times", "in the database", "paused for 1.5s after", onlyByPause)
+		}, atMostOnce), "produced it 2 times", "in the database", "paused for 1.5s after", onlyByPause)
 	})
 	t.Run("cure", func(t *testing.T) {
 		lab.Test(t, twoConsumers(func(job *lab.Job) {
@@ -77,20 +80,21 @@ func TestCheckThenAct(t *testing.T) {
 	})
 }
 
-// takeLock takes a lock that is free, or has expired. Its value is the time at which it expires.
-func takeLock(job *lab.Job, key string, life time.Duration) bool {
+// takeLock tries to acquire a lock that is free or has expired, and reports whether it succeeded.
+// The lock's value is its expiry time.
+func takeLock(job *lab.Job, key string, ttl time.Duration) bool {
 	held, now := job.Get(key), job.Now()
 	if expires, err := time.ParseDuration(held); err == nil && now < expires {
 		return false
 	}
-	return job.CompareAndSet(key, held, (now + life).String())
+	return job.CompareAndSet(key, held, (now + ttl).String())
 }
 
 func TestLockOutlivesACrash(t *testing.T) {
-	lockedFor := func(life time.Duration) func(*lab.Job) {
+	lockedFor := func(ttl time.Duration) func(*lab.Job) {
 		return func(job *lab.Job) {
-			if !takeLock(job, job.Text, life) {
-				return // the message comes again
+			if !takeLock(job, job.Text, ttl) {
+				return // the message will be redelivered
 			}
 			job.EffectOnce("charge", job.Text)
 			job.Delete(job.Text)
@@ -99,7 +103,7 @@ func TestLockOutlivesACrash(t *testing.T) {
 	}
 	t.Run("mistake", func(t *testing.T) {
 		const forever = 1000 * time.Hour
-		output := wantFailure(t, twoConsumers(lockedFor(forever), exactlyOnce), "crashed after", "gave up")
+		output := wantFailure(t, twoConsumers(lockedFor(forever), exactlyOnce), "crashed after", "reason: delivery limit")
 		if strings.Contains(output, onlyByPause) {
 			t.Error("the report blames only a pause")
 		}
@@ -107,13 +111,14 @@ func TestLockOutlivesACrash(t *testing.T) {
 	t.Run("cure", func(t *testing.T) { lab.Test(t, twoConsumers(lockedFor(2*time.Second), exactlyOnce)) })
 }
 
-// If the lease has ended, the acknowledgement fails, and the next attempt charges too.
+// If the lease has expired, the acknowledgement fails, so a handler that ignores the error charges
+// the card on both attempts.
 func TestChargeAfterAFailedAcknowledge(t *testing.T) {
 	t.Run("mistake", func(t *testing.T) {
 		wantFailure(t, twoConsumers(func(job *lab.Job) {
 			job.Acknowledge()
 			job.Effect("charge")
-		}, atMostOnce), "had it 2 times", "was too late to acknowledge it", onlyByPause)
+		}, atMostOnce), "produced it 2 times", "acknowledgement too late", onlyByPause)
 	})
 	t.Run("cure", func(t *testing.T) {
 		lab.Test(t, twoConsumers(func(job *lab.Job) {

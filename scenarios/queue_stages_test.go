@@ -9,7 +9,8 @@ import (
 	"quorumlab/sim"
 )
 
-// twoStages has a consumer that passes each order on, and one that ships it.
+// twoStages returns a two-stage pipeline, in which one consumer forwards each order and a second
+// consumer ships it.
 func twoStages(passOn func(*lab.Job)) lab.Scenario {
 	ship := func(job *lab.Job) {
 		job.EffectOnce("ship", job.Text)
@@ -25,7 +26,7 @@ func twoStages(passOn func(*lab.Job)) lab.Scenario {
 	return scenario
 }
 
-// Between the two calls, the order is in neither queue.
+// Between Acknowledge and Publish, the order is in neither queue, so a crash there loses it.
 func TestLostBetweenStages(t *testing.T) {
 	scenario := twoStages(func(job *lab.Job) {
 		job.Acknowledge()
@@ -34,12 +35,13 @@ func TestLostBetweenStages(t *testing.T) {
 	scenario.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, 2*time.Second), Target: "C2", Call: 1}}
 	result := lab.Run(scenario, lab.Raft, 1)
 	t.Log(result.Violation)
-	if !strings.Contains(result.Violation, "never had it") {
+	if !strings.Contains(result.Violation, "never produced it") {
 		t.Errorf("the verdict is %v, want a lost order", result.Verdict)
 	}
 }
 
-// Now the order is in both queues for a moment. A crash there publishes it twice, so the second stage needs its key.
+// Publishing first briefly leaves the order in both queues. A crash at that point publishes it
+// twice, so the second stage needs an idempotency key.
 func TestPublishBeforeAcknowledging(t *testing.T) {
 	scenario := twoStages(func(job *lab.Job) {
 		job.Publish("parcels", job.Text)

@@ -10,28 +10,28 @@ import (
 	"quorumlab/rsm"
 )
 
-// askAgain is the time after which a server repeats a message to those that have not
-// answered.
-const askAgain = 50 * time.Millisecond
+// retryInterval is how often a server retransmits a request to the servers that have not responded.
+const retryInterval = 50 * time.Millisecond
 
-const askTimer node.Timer = 0
+const retryTimer node.Timer = 0
 
-// present is the name of a file that shows that the server has run before.
-const present = "present"
+// startedFile is the name of a marker file that indicates that the server has run before.
+const startedFile = "present"
 
-// tag orders the versions of the value.
+// tag is a logical timestamp that totally orders the register's versions.
 type tag struct {
 	number uint64
-	by     node.ID // breaks the tie if two servers chose the same number
+	by     node.ID // breaks ties between servers that choose the same number
 }
 
-// version is a value with its tag. Before the first write, it is the zero value.
+// version is a register value together with its tag. The zero value represents a register that has
+// never been written.
 type version struct {
 	tag   tag
 	value string
 }
 
-// The messages of the two phases of each operation.
+// Each operation has a query phase and a store phase, which use these messages.
 type (
 	query      struct{ operation uint64 }
 	queryReply struct {
@@ -50,45 +50,45 @@ type operation struct {
 	number  uint64
 	from    node.ID
 	request rsm.Request
-	storing bool    // whether it is in the second phase
-	newest  version // the newest version heard of, which the second phase stores
+	storing bool    // whether the operation has reached the store phase
+	newest  version // newest version seen, which the store phase writes
 	heard   []node.ID
 }
 
 // Server is a replica of the register.
 type Server struct {
-	env     node.Env
-	servers []node.ID
-	hasty   bool
+	env           node.Env
+	servers       []node.ID
+	skipWriteBack bool
 
-	joined     bool
-	held       version
-	numbered   uint64 // number of operations so far
-	tagged     uint64 // the highest number in a tag that this server has used
-	operations []*operation
-	answered   map[rsm.ClientID]rsm.Reply // the reply to the last write of each client
+	joined      bool
+	held        version
+	numbered    uint64 // number of operations started so far
+	tagged      uint64 // highest tag number that this server has used
+	operations  []*operation
+	lastReplies map[rsm.ClientID]rsm.Reply // response to each client's latest write
 }
 
-// New returns a server.
+// New returns a replica for a register that is shared by the given servers.
 func New(env node.Env, servers []node.ID) *Server {
-	return &Server{env: env, servers: servers, answered: make(map[rsm.ClientID]rsm.Reply)}
+	return &Server{env: env, servers: servers, lastReplies: make(map[rsm.ClientID]rsm.Reply)}
 }
 
-// NewHasty returns a server that doesn't write back what it has read.
+// NewHasty returns a deliberately broken replica that skips the write-back phase of reads.
 func NewHasty(env node.Env, servers []node.ID) *Server {
 	s := New(env, servers)
-	s.hasty = true
+	s.skipWriteBack = true
 	return s
 }
 
-// Start implements node.Handler. A server takes part only until its first crash. So it
-// first makes a file durable that shows that it has run.
+// Start implements node.Handler. A server may participate only until its first crash, so it syncs a
+// marker file before it joins, and stays inactive if the file already exists.
 func (s *Server) Start() {
 	disk := s.env.Disk()
-	if _, err := disk.Read(present); err == nil {
+	if _, err := disk.Read(startedFile); err == nil {
 		return
 	}
-	if err := disk.Replace(present, []byte{1}); err != nil {
+	if err := disk.Replace(startedFile, []byte{1}); err != nil {
 		s.env.Exit(err)
 		return
 	}
@@ -102,15 +102,15 @@ func (s *Server) Synced(_ node.Sync, err error) {
 		return
 	}
 	s.joined = true
-	s.env.SetTimer(askTimer, askAgain)
+	s.env.SetTimer(retryTimer, retryInterval)
 }
 
-// Timeout implements node.Handler. It repeats messages that may have been lost.
+// Timeout implements node.Handler by retransmitting the messages for all pending operations.
 func (s *Server) Timeout(node.Timer) {
 	for _, o := range s.operations {
-		s.ask(o)
+		s.sendPhase(o)
 	}
-	s.env.SetTimer(askTimer, askAgain)
+	s.env.SetTimer(retryTimer, retryInterval)
 }
 
 // Receive implements node.Handler.
@@ -130,7 +130,7 @@ func (s *Server) Receive(from node.ID, m node.Message) {
 		if o := s.find(m.operation); o != nil && !o.storing {
 			o.newest = newer(o.newest, m.newest)
 			if s.majority(o, from) {
-				s.second(o)
+				s.startSecondPhase(o)
 			}
 		}
 	case storeReply:
@@ -140,14 +140,14 @@ func (s *Server) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// serve starts a client's operation, unless it is a copy of an earlier request.
+// serve starts an operation for a client request, unless the request is a duplicate.
 func (s *Server) serve(from node.ID, r rsm.Request) {
 	if _, writes := written(r.Command); writes {
 		if writer := s.writer(r.Client); writer != s.env.ID() {
 			s.env.Send(from, rsm.Reply{Client: r.Client, Sequence: r.Sequence, Status: rsm.NotLeader, Leader: writer})
 			return
 		}
-		if last := s.answered[r.Client]; r.Sequence <= last.Sequence {
+		if last := s.lastReplies[r.Client]; r.Sequence <= last.Sequence {
 			if r.Sequence == last.Sequence {
 				s.env.Send(from, last)
 			}
@@ -163,7 +163,7 @@ func (s *Server) serve(from node.ID, r rsm.Request) {
 	s.numbered++
 	o := &operation{number: s.numbered, from: from, request: r}
 	s.operations = append(s.operations, o)
-	s.ask(o)
+	s.sendPhase(o)
 }
 
 // writer returns the server that executes a client's writes.
@@ -171,8 +171,9 @@ func (s *Server) writer(client rsm.ClientID) node.ID {
 	return s.servers[uint64(client)%uint64(len(s.servers))]
 }
 
-// ask sends the message of the current phase to all servers that have not answered it.
-func (s *Server) ask(o *operation) {
+// sendPhase sends the request for the operation's current phase to every server that has not yet
+// responded.
+func (s *Server) sendPhase(o *operation) {
 	for _, id := range s.servers {
 		switch {
 		case slices.Contains(o.heard, id):
@@ -184,7 +185,7 @@ func (s *Server) ask(o *operation) {
 	}
 }
 
-// majority counts an answer and reports whether a majority has answered.
+// majority records a response and reports whether a majority of the servers has now responded.
 func (s *Server) majority(o *operation, from node.ID) bool {
 	if !slices.Contains(o.heard, from) {
 		o.heard = append(o.heard, from)
@@ -192,27 +193,27 @@ func (s *Server) majority(o *operation, from node.ID) bool {
 	return len(o.heard) > len(s.servers)/2
 }
 
-// second starts the second phase. A write stores its value with a higher tag than any
-// that a majority has reported. A read writes back the newest version.
-func (s *Server) second(o *operation) {
+// startSecondPhase starts the store phase. A write stores its value with a higher tag than any
+// reported in the query phase. A read writes back the newest version that it saw.
+func (s *Server) startSecondPhase(o *operation) {
 	if value, writes := written(o.request.Command); writes {
 		s.tagged = max(s.tagged, o.newest.tag.number) + 1
 		o.newest = version{tag{s.tagged, s.env.ID()}, value}
-	} else if s.hasty {
+	} else if s.skipWriteBack {
 		s.finish(o)
 		return
 	}
 	o.storing, o.heard = true, nil
-	s.ask(o)
+	s.sendPhase(o)
 }
 
-// finish answers the client.
+// finish responds to the client and removes the operation.
 func (s *Server) finish(o *operation) {
 	reply := rsm.Reply{Client: o.request.Client, Sequence: o.request.Sequence}
 	if _, writes := written(o.request.Command); writes {
-		s.answered[o.request.Client] = reply
+		s.lastReplies[o.request.Client] = reply
 	} else if o.newest != (version{}) {
-		reply.Result = append([]byte{some}, o.newest.value...)
+		reply.Result = append([]byte{valuePrefix}, o.newest.value...)
 	}
 	s.env.Send(o.from, reply)
 	s.operations = slices.DeleteFunc(s.operations, func(other *operation) bool { return other == o })
@@ -234,7 +235,7 @@ func newer(a, b version) version {
 	return a
 }
 
-// String shows the server's state in a failure's report.
+// String describes the server's state for failure reports.
 func (s *Server) String() string {
 	if !s.joined {
 		return "takes no part after a crash"

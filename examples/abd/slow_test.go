@@ -5,19 +5,19 @@ import (
 	"testing"
 )
 
-// runsSlowTests reports whether the tests may take longer.
+// runsSlowTests reports whether slow tests are enabled.
 func runsSlowTests() bool { return os.Getenv("QUORUMLAB_SLOW") != "" }
 
 func onlySlow(t *testing.T) {
 	t.Helper()
 	if !runsSlowTests() {
-		t.Skip("only with QUORUMLAB_SLOW=1")
+		t.Skip("requires QUORUMLAB_SLOW=1")
 	}
 }
 
-func seeds(usual, slow int) int {
+func seeds(normal, slow int) int {
 	if runsSlowTests() {
 		return slow
 	}
-	return usual
+	return normal
 }

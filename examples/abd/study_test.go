@@ -1,6 +1,7 @@
 package abd_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -8,7 +9,8 @@ import (
 	"quorumlab/scenarios/comparison"
 )
 
-// TestWhy: each operation has two phases, so it waits for six messages in a row, and for nothing else.
+// TestWhy checks the latency breakdown. Each operation has two phases, so its latency consists
+// entirely of six sequential message delays.
 func TestWhy(t *testing.T) {
 	onlySlow(t)
 	s, err := lab.Scenario{Servers: 3, Server: right, Workload: workload, Guarantees: lab.Guarantees{NoLeader: true}}.With("clients=1", "duration=3s")
@@ -23,7 +25,7 @@ func TestWhy(t *testing.T) {
 		Why:      true,
 	})
 	text := strings.ReplaceAll(results.String(), "\n", " ")
-	if !strings.Contains(text, "30 ms instead of 6 ms on messages in the network") || strings.Contains(text, "unassigned") {
-		t.Error("want six messages of 4 ms more each, and no time without a cause")
+	if !strings.Contains(text, "30 ms instead of 6 ms on network delays") || regexp.MustCompile("unassigned|unattributed").MatchString(text) {
+		t.Error("want six message delays that each grow by 4 ms, and no unassigned time")
 	}
 }

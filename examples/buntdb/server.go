@@ -1,4 +1,4 @@
-// Package buntdb tests BuntDB, an embedded database, in a small web server that keeps documents.
+// Package buntdb tests the BuntDB embedded database by wrapping it in a small HTTP document store.
 package buntdb
 
 import (
@@ -11,7 +11,7 @@ import (
 	"quorumlab/programs"
 )
 
-// Main runs the server. The database syncs each change before the answer.
+// Main runs the server. The database syncs each write before the server responds.
 func Main(m *programs.Machine) error {
 	db, err := buntdb.Open("documents.db")
 	if err != nil {
@@ -31,7 +31,7 @@ func Main(m *programs.Machine) error {
 			http.NotFound(w, r)
 			return
 		}
-		answer(w, document, err)
+		respond(w, document, err)
 	})
 	mux.HandleFunc("PUT /{name}", func(w http.ResponseWriter, r *http.Request) {
 		document, err := io.ReadAll(r.Body)
@@ -41,12 +41,12 @@ func Main(m *programs.Machine) error {
 				return err
 			})
 		}
-		answer(w, "", err)
+		respond(w, "", err)
 	})
 	return http.ListenAndServe(":80", mux)
 }
 
-func answer(w http.ResponseWriter, text string, err error) {
+func respond(w http.ResponseWriter, text string, err error) {
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return

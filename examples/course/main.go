@@ -1,4 +1,4 @@
-// Command course has the programs of the lesson docs/course/q5-real-code.md:
+// Command course contains the example programs for the lesson in docs/course/q5-real-code.md:
 //
 //	go run ./examples/course counter
 //	go run ./examples/course channel
@@ -32,7 +32,7 @@ func main() {
 	case "consume":
 		err = withQueue(url, consume)
 	default:
-		fmt.Fprintln(os.Stderr, "type one of: counter, channel, produce [URL], consume [URL]")
+		fmt.Fprintln(os.Stderr, "usage: course counter | channel | produce [URL] | consume [URL]")
 		os.Exit(2)
 	}
 	if err != nil {

@@ -9,39 +9,39 @@ import (
 	"quorumlab/node"
 )
 
-// etcd's raft takes its random election timeouts from crypto/rand.Reader and has no
-// other option. So during each call of a server, that variable holds the machine's own
-// random stream. Other runs have to wait meanwhile, and no other code in this process
-// may create keys. Use this only in tests.
+// etcd-io/raft always generates its election timeouts from crypto/rand.Reader. To make runs
+// deterministic, we replace that variable with the machine's seeded generator for the duration of
+// each handler call. This serialises parallel runs, and makes it unsafe for any other code in the
+// process to generate keys. Use this technique only in tests.
 
-// diceLock is held while rand.Reader is replaced.
-var diceLock sync.Mutex
+// readerLock is held while rand.Reader is overridden.
+var readerLock sync.Mutex
 
-// dice is a machine's random stream, as bytes.
-type dice struct{ env node.Env }
+// seededReader adapts a machine's random number generator to io.Reader.
+type seededReader struct{ env node.Env }
 
 // Read implements io.Reader.
-func (d *dice) Read(p []byte) (int, error) {
+func (r *seededReader) Read(p []byte) (int, error) {
 	var word [8]byte
 	for rest := p; len(rest) > 0; {
-		binary.LittleEndian.PutUint64(word[:], d.env.Rand().Uint64())
+		binary.LittleEndian.PutUint64(word[:], r.env.Rand().Uint64())
 		rest = rest[copy(rest, word[:]):]
 	}
 	return len(p), nil
 }
 
-// rolling holds the previous value of rand.Reader.
-type rolling struct{ before io.Reader }
+// readerOverride saves the original rand.Reader so that it can be restored.
+type readerOverride struct{ before io.Reader }
 
-// roll replaces rand.Reader by the machine's stream until done is called.
-func (d *dice) roll() rolling {
-	diceLock.Lock()
+// override installs r as rand.Reader until the result's done method is called.
+func (r *seededReader) override() readerOverride {
+	readerLock.Lock()
 	before := rand.Reader
-	rand.Reader = d
-	return rolling{before}
+	rand.Reader = r
+	return readerOverride{before}
 }
 
-func (r rolling) done() {
+func (r readerOverride) done() {
 	rand.Reader = r.before
-	diceLock.Unlock()
+	readerLock.Unlock()
 }

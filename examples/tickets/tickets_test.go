@@ -13,10 +13,10 @@ import (
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/node"
-	_ "quorumlab/report" // -artifacts writes a page with the player
+	_ "quorumlab/report" // lets -artifacts write an HTML report with the player
 )
 
-var flawed = flag.Bool("flawed", false, "servers forget to sync their disks")
+var flawed = flag.Bool("flawed", false, "introduce a bug: servers do not sync their disks")
 
 func TestTickets(t *testing.T) {
 	lab.Test(t, lab.Scenario{
@@ -28,7 +28,7 @@ func TestTickets(t *testing.T) {
 		Guarantees: lab.Guarantees{NoLeader: true},
 		Workload: lab.Workload{
 			Name:     "tickets",
-			Promises: []node.Invariant{{Name: unique, Text: "No ticket is handed out twice."}},
+			Promises: []node.Invariant{{Name: unique, Text: "No ticket is issued twice."}},
 			Driver: func(ctx workload.Context) workload.Driver {
 				return &driver{Context: ctx, history: workload.NewRecorder(ctx)}
 			},
@@ -38,11 +38,11 @@ func TestTickets(t *testing.T) {
 
 const unique = "Unique Tickets"
 
-// driver makes the clients of one run, and checks what they saw.
+// driver creates the clients for one run and checks their history.
 type driver struct {
 	workload.Context
 	history *workload.Recorder
-	waiting int // clients without an answer
+	waiting int // number of clients waiting for a response
 }
 
 func (d *driver) Client(number int, load workload.Load) node.Factory {
@@ -58,7 +58,7 @@ func (d *driver) Check(workload.End) workload.Findings {
 		if owner, taken := owners[o.Output]; taken && o.Outcome == linearizability.OutcomeOK {
 			found.Violations = append(found.Violations, workload.Violation{
 				Invariant: unique, At: o.Ended,
-				Detail: fmt.Sprintf("C%d got ticket %v at %v, but C%d had it already", o.Machine, o.Output, o.Ended, owner),
+				Detail: fmt.Sprintf("C%d received ticket %v at %v, but it had already been issued to C%d", o.Machine, o.Output, o.Ended, owner),
 			})
 		}
 		owners[o.Output] = o.Machine
@@ -66,16 +66,18 @@ func (d *driver) Check(workload.End) workload.Findings {
 	return found
 }
 
-// client takes one ticket after the other. It asks random servers until one answers.
+// client requests one ticket at a time, retrying on random servers until it receives a response.
 type client struct {
 	workload.Idle
 	*driver
-	env     node.Env
-	number  int
-	load    workload.Load
-	made    int
-	next    workload.Call
-	choices *rand.Rand          // of the current operation, so that they stay the same when shrinking removes others
+	env    node.Env
+	number int
+	load   workload.Load
+	made   int
+	next   workload.Call
+	// choices is seeded separately for each operation, so that an operation's random choices do not
+	// change when shrinking removes other operations.
+	choices *rand.Rand
 	current *workload.Operation // nil between operations
 }
 

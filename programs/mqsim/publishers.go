@@ -9,13 +9,14 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// faultyQueue stands between a front end and the replicated queue. It refuses and blocks publishes.
+// faultyQueue sits between a front end and the replicated queue, where it rejects or blocks
+// publishes during faults.
 type faultyQueue struct {
 	*broker.Server
 	run *run
 }
 
-// withPublisherFaults puts a faultyQueue behind a port of MQTT or Kafka.
+// withPublisherFaults makes an MQTT or Kafka front end use a faultyQueue.
 func (r *run) withPublisherFaults(port server.Port) server.Port {
 	newFrontend := port.New
 	port.New = func(b server.Backend) server.Frontend {
@@ -25,9 +26,9 @@ func (r *run) withPublisherFaults(port server.Port) server.Port {
 	return port
 }
 
-// Blocked is what a front end asks before a publish.
+// Blocked reports why publishers must wait, if they must. Front ends call it before each publish.
 func (q *faultyQueue) Blocked() (reason string, changed <-chan struct{}) {
-	a := q.run.strike(blockPublishers)
+	a := q.run.trigger(blockPublishers)
 	if a == nil {
 		return q.Server.Blocked()
 	}
@@ -38,34 +39,35 @@ func (q *faultyQueue) Blocked() (reason string, changed <-chan struct{}) {
 
 // Do implements front.Queue for MQTT and Kafka.
 func (q *faultyQueue) Do(c mq.Command, done func([]byte, error)) {
-	if q.run.ongoing(refusePublishes) == nil {
+	if q.run.ongoing(rejectPublishes) == nil {
 		q.Server.Do(c, done)
 		return
 	}
 	switch c := c.(type) {
 	case mq.Fenced:
-		q.Server.Do(q.refuseMQTT(c), done)
+		q.Server.Do(q.rejectMQTT(c), done)
 	case mq.Topics:
-		q.refuseKafka(c, done)
+		q.rejectKafka(c, done)
 	default:
 		q.Server.Do(c, done)
 	}
 }
 
-// refuses reports whether the broker refuses a publish now. It refuses only what a program wants confirmed,
-// because no program could notice the loss of other messages, such as a will.
-func (q *faultyQueue) refuses(c mq.Publish) bool {
-	return q.run.ongoing(refusePublishes) != nil &&
+// rejects reports whether the broker should reject a publish now. It rejects only messages for
+// which a program expects a confirm, because no program could notice the loss of other messages,
+// such as an MQTT will.
+func (q *faultyQueue) rejects(c mq.Publish) bool {
+	return q.run.ongoing(rejectPublishes) != nil &&
 		q.run.wire.awaitsConfirmation(string(c.Messages[0])) &&
-		q.run.strike(refusePublishes) != nil
+		q.run.trigger(rejectPublishes) != nil
 }
 
-// refuseMQTT replaces the publishes among some commands by ones that fail.
-func (q *faultyQueue) refuseMQTT(c mq.Fenced) mq.Fenced {
+// rejectMQTT replaces each publish that should be rejected in a batch with a command that fails.
+func (q *faultyQueue) rejectMQTT(c mq.Fenced) mq.Fenced {
 	var batch mq.Batch
 	for _, part := range c.Batch.Commands() {
-		if p, ok := part.(mq.Publish); ok && p.Exchange == mqttExchange && q.refuses(p) {
-			part = mq.Publish{} // the queue refuses it, because it has no messages
+		if p, ok := part.(mq.Publish); ok && p.Exchange == mqttExchange && q.rejects(p) {
+			part = mq.Publish{} // the queue rejects a publish that contains no messages
 		}
 		batch.Add(part)
 	}
@@ -73,20 +75,20 @@ func (q *faultyQueue) refuseMQTT(c mq.Fenced) mq.Fenced {
 	return c
 }
 
-// refuseKafka refuses a command if it is a publish. The error is that of a cluster with too few replicas in
-// sync. Libraries retry, and some give up.
-func (q *faultyQueue) refuseKafka(c mq.Topics, done func([]byte, error)) {
+// rejectKafka rejects produce requests and passes other commands through. It returns the error for
+// too few in-sync replicas, which client libraries retry, although some eventually give up.
+func (q *faultyQueue) rejectKafka(c mq.Topics, done func([]byte, error)) {
 	if _, ok := topics.Decode(c.Command).(topics.Produce); !ok {
 		q.Server.Do(c, done)
 		return
 	}
-	q.run.strike(refusePublishes)
+	q.run.trigger(rejectPublishes)
 	const notEnoughReplicas topics.Code = 19
-	refusal := topics.NotProduced(topics.Refuse(notEnoughReplicas, "too few replicas are in sync"))
-	q.answerInTurn(topics.AppendAnswer([]byte{0}, refusal), done)
+	rejection := topics.NotProduced(topics.Refuse(notEnoughReplicas, "too few replicas are in sync"))
+	q.replyInOrder(topics.AppendAnswer([]byte{0}, rejection), done)
 }
 
-// answerInTurn passes an answer to done, after those to all earlier commands.
-func (q *faultyQueue) answerInTurn(answer []byte, done func([]byte, error)) {
-	q.Server.Do(mq.DescribeProducer{}, func(_ []byte, err error) { done(answer, err) }) // it has no effect
+// replyInOrder passes a response to done after the responses to all earlier commands.
+func (q *faultyQueue) replyInOrder(response []byte, done func([]byte, error)) {
+	q.Server.Do(mq.DescribeProducer{}, func(_ []byte, err error) { done(response, err) }) // a no-op command
 }

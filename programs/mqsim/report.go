@@ -12,59 +12,62 @@ import (
 )
 
 const (
-	maxListed        = 6 // lines in a section of a report
-	maxWaitingListed = 3 // messages of a backlog; the first one is usually what the others wait for
+	maxListed        = 6 // maximum number of items in a report section
+	maxWaitingListed = 3 // maximum number of messages listed per backlog; the first usually blocks the rest
 )
 
-// explain adds the faults and the lives of some messages to a finding.
+// explain turns a finding into a failure report by adding the lifecycles of the affected messages,
+// the faults that took effect, and advice.
 func (w *wire) explain(f *finding) *node.Violation {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	headline, details, _ := strings.Cut(f.Detail, "\n")
-	lives := w.story().Lines()
-	messages := section(f.title, describeMessages(livesOf(lives, f.bodies)))
-	if f.isUsers {
-		messages = w.explainUsersError(lives, headline)
+	lifecycles := w.story().Lines()
+	messages := section(f.title, describeMessages(lifecyclesOf(lifecycles, f.bodies)))
+	if f.fromUser {
+		messages = w.explainUserError(lifecycles, headline)
 	}
 	faults := w.faults()
-	if len(faults) == 1 { // among several, any might be the cause
+	if len(faults) == 1 { // with multiple faults, we cannot tell which was the cause
 		headline += "; " + faults[0].text
 	}
 
 	report := strings.TrimSpace(headline+"\n"+details) + messages
-	report += section("Offsets that went back:", w.rewinds())
-	report += section("The faults that struck:", describeFaults(faults))
-	report += adviceSection(w.advise(f, lives))
+	report += section("Offsets that moved backwards:", w.rewinds())
+	report += section("Faults that took effect:", describeFaults(faults))
+	report += adviceSection(w.advise(f, lifecycles))
 	return &node.Violation{Invariant: f.Invariant, Detail: report}
 }
 
-// explainUsersError shows the messages that an error of Check names. If the error has no number or ID, it shows
-// the ones that are most likely to matter.
-func (w *wire) explainUsersError(lives []mqstory.Line, text string) string {
+// explainUserError describes the messages that an error from System.Check refers to. If the error
+// contains no number or ID, it describes the messages that are most likely to be relevant.
+func (w *wire) explainUserError(lifecycles []mqstory.Line, text string) string {
 	id, found := firstIdentifier(text, w.hosts)
 	if !found {
-		return section("Messages that took an unusual way:", describeMessages(unusualMessages(lives)))
+		return section("Messages with an unusual history:", describeMessages(unusualMessages(lifecycles)))
 	}
-	named := namedMessages(lives, text, w.hosts)
+	named := namedMessages(lifecycles, text, w.hosts)
 	if len(named) == 0 {
-		return fmt.Sprintf("\nNo message with the number or ID %s has reached the broker.", id) +
-			"\nIf the application has refused this request, let System.Request return an error for it."
+		return fmt.Sprintf("\nNo message with the number or ID %s reached the broker.", id) +
+			"\nIf the application rejected this request, make System.Request return an error for it."
 	}
-	return section("The messages that it names:", describeMessages(named))
+	return section("Messages that the error refers to:", describeMessages(named))
 }
 
-// livesOf returns the lives of the messages with some bodies, in the order of those.
-func livesOf(lives []mqstory.Line, bodies []string) (chosen []mqstory.Line) {
+// lifecyclesOf returns the lifecycles of the messages with the given bodies, in the same order as
+// bodies.
+func lifecyclesOf(lifecycles []mqstory.Line, bodies []string) (chosen []mqstory.Line) {
 	for _, body := range bodies {
-		i := slices.IndexFunc(lives, func(life mqstory.Line) bool { return life.Body == body })
-		if i >= 0 && !slices.Contains(chosen, lives[i]) {
-			chosen = append(chosen, lives[i])
+		i := slices.IndexFunc(lifecycles, func(lifecycle mqstory.Line) bool { return lifecycle.Body == body })
+		if i >= 0 && !slices.Contains(chosen, lifecycles[i]) {
+			chosen = append(chosen, lifecycles[i])
 		}
 	}
 	return chosen
 }
 
-// section returns a title with the first few lines below it, or nothing if there are no lines.
+// section formats a report section with a title and at most maxListed items. It returns "" if there
+// are no lines.
 func section(title string, lines []string) string {
 	if len(lines) == 0 {
 		return ""
@@ -76,19 +79,20 @@ func section(title string, lines []string) string {
 	return "\n" + title + "\n  " + strings.Join(lines, "\n  ")
 }
 
-func describeMessages(lives []mqstory.Line) []string {
+func describeMessages(lifecycles []mqstory.Line) []string {
 	var lines []string
-	for _, life := range lives {
-		if life.Deliveries == 0 {
-			lines = append(lines, life.Text+", never delivered")
+	for _, lifecycle := range lifecycles {
+		if lifecycle.Deliveries == 0 {
+			lines = append(lines, lifecycle.Text+", never delivered")
 		} else {
-			lines = append(lines, life.Text)
+			lines = append(lines, lifecycle.Text)
 		}
 	}
 	return lines
 }
 
-// describeFaults has one line for equal faults, such as the exits of a program that publishes one message.
+// describeFaults returns one line for each distinct fault. It merges repeated faults, such as the
+// exits of a program that publishes one message each time it starts.
 func describeFaults(faults []*entry) []string {
 	var firsts []*entry
 	counts := map[string]int{}
@@ -102,7 +106,7 @@ func describeFaults(faults []*entry) []string {
 	for _, f := range firsts {
 		line := fmt.Sprintf("%v: %s", f.at.Round(ms), f.text)
 		if n := counts[f.text]; n > 1 {
-			line += fmt.Sprintf(" (the first of %d times)", n)
+			line += fmt.Sprintf(" (first of %d occurrences)", n)
 		}
 		lines = append(lines, line)
 	}
@@ -119,7 +123,8 @@ func (w *wire) faults() []*entry {
 	return faults
 }
 
-// story sorts the journal by message. It is built only at the end, when it is known which steps were lost.
+// story groups the journal entries by message. It is called only at the end of the run, when we
+// know which steps were lost.
 func (w *wire) story() *mqstory.Story {
 	story := new(mqstory.Story)
 	for _, e := range w.journal {
@@ -139,17 +144,17 @@ func (w *wire) story() *mqstory.Story {
 	return story
 }
 
-// unusualMessages returns the messages for which something went wrong or was repeated. The stuck ones come
-// first, and among them those that were delivered most often, such as a poison message.
-func unusualMessages(lives []mqstory.Line) []mqstory.Line {
+// unusualMessages returns the messages for which a step failed or was repeated. Stuck messages come
+// first, sorted by descending number of deliveries, which puts a poison message at the top.
+func unusualMessages(lifecycles []mqstory.Line) []mqstory.Line {
 	var stuck, ended []mqstory.Line
-	for _, life := range lives {
+	for _, lifecycle := range lifecycles {
 		switch {
-		case !life.Unusual:
-		case life.Ended:
-			ended = append(ended, life)
+		case !lifecycle.Unusual:
+		case lifecycle.Ended:
+			ended = append(ended, lifecycle)
 		default:
-			stuck = append(stuck, life)
+			stuck = append(stuck, lifecycle)
 		}
 	}
 	mostDeliveriesFirst := func(a, b mqstory.Line) int { return cmp.Compare(b.Deliveries, a.Deliveries) }
@@ -158,46 +163,49 @@ func unusualMessages(lives []mqstory.Line) []mqstory.Line {
 	return append(stuck, ended...)
 }
 
-// namedMessages returns the messages that the error of the user's Check is about, the unusual ones first. In
-// "order 17 was charged twice", those are the messages whose bodies contain 17.
-func namedMessages(lives []mqstory.Line, errorText string, hosts []string) []mqstory.Line {
+// namedMessages returns the messages that an error from System.Check refers to, with unusual
+// messages first. For "order 17 was charged twice", it returns the messages whose bodies contain
+// 17.
+func namedMessages(lifecycles []mqstory.Line, errorText string, hosts []string) []mqstory.Line {
 	id, found := firstIdentifier(errorText, hosts)
 	if !found {
 		return nil
 	}
-	// A match is the ID with the text before it, such as `"id":17}`. Digits may not adjoin, so 170 is no match.
+	// Match the ID together with its context, such as `"id":17}`. Adjacent digits are not allowed,
+	// so 17 does not match 170.
 	withContext := regexp.MustCompile(`(^|\PN{1,12})` + regexp.QuoteMeta(id) + `(\PN|$)`)
 	counts := map[string]int{}
-	for _, life := range lives {
-		for _, match := range withContext.FindAllString(life.Body, -1) {
+	for _, lifecycle := range lifecycles {
+		for _, match := range withContext.FindAllString(lifecycle.Body, -1) {
 			counts[match]++
 		}
 	}
-	// A match that most messages have is a constant, such as `"version":1,`. A few messages can't show that.
-	tooFewToTell := len(counts) == 1 && len(lives) <= 3
+	// A match that occurs in most messages is a constant, such as `"version":1,`. With only a few
+	// messages, we cannot tell.
+	tooFewToTell := len(counts) == 1 && len(lifecycles) <= 3
 	identifies := func(match string) bool {
-		return tooFewToTell || counts[match] <= max(1, len(lives)*3/4)
+		return tooFewToTell || counts[match] <= max(1, len(lifecycles)*3/4)
 	}
 
-	var unusual, usual []mqstory.Line
-	for _, life := range lives {
-		matches := withContext.FindAllString(life.Body, -1)
+	var unusual, ordinary []mqstory.Line
+	for _, lifecycle := range lifecycles {
+		matches := withContext.FindAllString(lifecycle.Body, -1)
 		switch {
 		case !slices.ContainsFunc(matches, identifies):
-		case life.Unusual:
-			unusual = append(unusual, life)
+		case lifecycle.Unusual:
+			unusual = append(unusual, lifecycle)
 		default:
-			usual = append(usual, life)
+			ordinary = append(ordinary, lifecycle)
 		}
 	}
-	return append(unusual, usual...)
+	return append(unusual, ordinary...)
 }
 
-// identifier matches numbers and words with digits, such as 17, order-17 or a UUID.
+// identifier matches numbers and words that contain digits, such as 17, order-17 or a UUID.
 var identifier = regexp.MustCompile(`[\pL\pN-]*\pN[\pL\pN-]*`)
 
-// firstIdentifier returns the first identifier of a text that is not a host, such as billing2. Later ones are
-// often counts.
+// firstIdentifier returns the first identifier in text, skipping host names such as billing2. It
+// ignores later identifiers, which are often counts.
 func firstIdentifier(text string, hosts []string) (id string, found bool) {
 	for _, id := range identifier.FindAllString(text, -1) {
 		if !slices.Contains(hosts, id) {

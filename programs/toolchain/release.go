@@ -11,26 +11,29 @@ import (
 	"strings"
 )
 
-// releases are those that the overlay is tested with, the oldest first. .ci/run tests each of them.
+// releases lists the supported Go releases, oldest first. The .ci/run script tests the overlay with
+// each of them.
 var releases = []string{"1.26", "1.27"}
 
-// substitute replaces a Go that doesn't work. It is of the newest release, which accepts the most modules.
-const substitute = "go1.27.3"
+// fallbackVersion is the toolchain to use if the installed Go is unsuitable. It belongs to the
+// newest supported release, so that it can build as many modules as possible.
+const fallbackVersion = "go1.27.3"
 
-// oldestOnLinux is the first release in which an overlay can add a package to the standard library. On Linux,
-// quorumlab test adds its kernel that way.
-const oldestOnLinux = "1.26.5"
+// minLinuxVersion is the first Go version in which an overlay can add a package to the standard
+// library. On Linux, "quorumlab test" needs this feature to add its simulated kernel.
+const minLinuxVersion = "1.26.5"
 
-// Supported returns a toolchain to which the overlay applies, and which can build a module with the given go
-// line, such as "1.22". That is [Installed] if possible. Otherwise the go command gets one through GOTOOLCHAIN,
-// which may download it, and the note tells the user so.
+// Supported returns a toolchain that the overlay supports and that can build a module with the
+// given go directive, such as "1.22". It prefers the [Installed] toolchain. Otherwise it selects a
+// fallback through GOTOOLCHAIN, which the go command may have to download, and returns a note that
+// explains the switch to the user.
 func Supported(ctx context.Context, goLine string) (g Go, note string, err error) {
-	installed, err := askGo(ctx)
+	installed, err := queryGo(ctx)
 	if errors.Is(err, errNoGo) {
 		return Go{}, "", err
 	}
-	if err != nil { // it may have failed to get the toolchain that go.mod names
-		installed, err = askGo(ctx, "GOTOOLCHAIN=local")
+	if err != nil { // the go command may have failed to download the toolchain named in go.mod
+		installed, err = queryGo(ctx, "GOTOOLCHAIN=local")
 	}
 	if err != nil {
 		return Go{}, "", err
@@ -41,58 +44,61 @@ func Supported(ctx context.Context, goLine string) (g Go, note string, err error
 	case !installed.isSupported():
 		reason = installed.describeUnsupported()
 	case !installed.accepts(goLine):
-		reason = fmt.Sprintf("your go.mod needs Go %s, but the go command is %s", goLine, installed.Version)
-	case runtime.GOOS == "linux" && !installed.accepts(oldestOnLinux):
-		reason = fmt.Sprintf("on Linux, this needs Go %s or later, but the go command is %s", oldestOnLinux, installed.Version)
+		reason = fmt.Sprintf("your go.mod requires Go %s, but the go command is %s", goLine, installed.Version)
+	case runtime.GOOS == "linux" && !installed.accepts(minLinuxVersion):
+		reason = fmt.Sprintf("on Linux, Quorumlab requires Go %s or later, but the go command is %s", minLinuxVersion, installed.Version)
 	default:
 		return installed, "", nil
 	}
-	if !(Go{Version: substitute}).accepts(goLine) {
-		return Go{}, "", fmt.Errorf("your go.mod needs Go %s, but this version of Quorumlab would use %s. In your module, type: go mod edit -go %s -toolchain none",
-			goLine, substitute, releases[0])
+	if !(Go{Version: fallbackVersion}).accepts(goLine) {
+		return Go{}, "", fmt.Errorf("your go.mod requires Go %s, but this version of Quorumlab would use %s. In your module, run: go mod edit -go %s -toolchain none",
+			goLine, fallbackVersion, releases[0])
 	}
-	g, err = getSubstitute(ctx)
+	g, err = fetchFallback(ctx)
 	if err != nil {
-		return Go{}, "", fmt.Errorf("%s, and it could not switch to %s: %w\n%s", reason, substitute, err, adviceToInstall)
+		return Go{}, "", fmt.Errorf("%s, and switching to %s failed: %w\n%s", reason, fallbackVersion, err, adviceToInstall)
 	}
-	return g, fmt.Sprintf("These runs use %s, through GOTOOLCHAIN: %s.", g.Version, reason), nil
+	return g, fmt.Sprintf("These runs use %s, selected through GOTOOLCHAIN, because %s.", g.Version, reason), nil
 }
 
-// adviceToInstall needs no GOTOOLCHAIN, which Go has only had since 1.21.
-const adviceToInstall = "Install " + substitute + " from https://go.dev/dl, and put its bin folder first in PATH. On Linux and macOS, type:\n" +
+// adviceToInstall explains how to install Go manually, because releases before 1.21 do not support
+// GOTOOLCHAIN.
+const adviceToInstall = "Install " + fallbackVersion + " from https://go.dev/dl, and put its bin directory first in PATH. On Linux and macOS, run:\n" +
 	"\texport PATH=/usr/local/go/bin:$PATH"
 
-func getSubstitute(ctx context.Context) (Go, error) {
-	g, err := askGo(ctx, "GOTOOLCHAIN="+substitute)
-	if err == nil && g.number() != substitute {
-		return Go{}, errors.New("it ignores GOTOOLCHAIN")
+func fetchFallback(ctx context.Context) (Go, error) {
+	g, err := queryGo(ctx, "GOTOOLCHAIN="+fallbackVersion)
+	if err == nil && g.number() != fallbackVersion {
+		return Go{}, errors.New("the go command ignores GOTOOLCHAIN")
 	}
 	return g, err
 }
 
-// versionNumber matches the number in a version such as go1.26.8, go1.27rc1 or "go1.26.8 X:nodwarf5".
+// versionNumber matches the version number in strings such as "go1.26.8", "go1.27rc1" and "go1.26.8
+// X:nodwarf5".
 var versionNumber = regexp.MustCompile(`go\d+\.\d+(\.\d+|rc\d+)?`)
 
-// number returns the version as package go/version takes it.
+// number returns the toolchain's version in the format that package go/version expects.
 func (g Go) number() string { return versionNumber.FindString(g.Version) }
 
-// accepts reports whether the toolchain builds a module with this go line, which may be empty.
+// accepts reports whether the toolchain can build a module with the given go directive, which may
+// be empty.
 func (g Go) accepts(goLine string) bool { return version.Compare(g.number(), "go"+goLine) >= 0 }
 
-// isSupported reports whether the overlay was tested with this release. Even if all changes apply to another
-// one, it may have a new source of randomness.
+// isSupported reports whether the overlay has been tested with this Go release. An untested release
+// may have new sources of nondeterminism, even if all the patches apply cleanly.
 func (g Go) isSupported() bool {
 	release := strings.TrimPrefix(version.Lang(g.number()), "go")
 	return slices.Contains(releases, release)
 }
 
 func (g Go) describeUnsupported() string {
-	return fmt.Sprintf("this version of Quorumlab works with Go %s, but the go command is %s", strings.Join(releases, " and "), g.Version)
+	return fmt.Sprintf("this version of Quorumlab supports Go %s, but the go command is %s", strings.Join(releases, " and "), g.Version)
 }
 
 func (g Go) checkRelease() error {
 	if g.isSupported() {
 		return nil
 	}
-	return fmt.Errorf("%s. Put GOTOOLCHAIN=%s before your command in bash or zsh, and Go downloads that release", g.describeUnsupported(), substitute)
+	return fmt.Errorf("%s. In bash or zsh, prefix your command with GOTOOLCHAIN=%s to download and use that release", g.describeUnsupported(), fallbackVersion)
 }

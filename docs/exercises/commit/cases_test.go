@@ -7,8 +7,8 @@ import (
 	"quorumlab/docs/exercises/grading"
 )
 
-// reference is Raft's rule, as in raft/commit.go: an entry of the leader's own term is
-// committed once a majority stores it (Figure 2; §5.4.2).
+// reference is the correct commit rule, as implemented in raft/commit.go: an entry from the
+// leader's current term is committed once it is stored on a majority (Figure 2; §5.4.2).
 func reference(l Leader) uint64 {
 	match := slices.Clone(l.Match)
 	slices.Sort(match)
@@ -19,8 +19,8 @@ func reference(l Leader) uint64 {
 	return index
 }
 
-// repeated applies a rule until the commit index doesn't change any more. Figure 2
-// allows any N that fits, so a leader may choose the lowest first.
+// repeated returns a function that applies rule until the commit index stops advancing. Figure 2
+// allows any N that satisfies the condition, so a correct rule may return the lowest N first.
 func repeated(rule func(Leader) uint64) func(Leader) uint64 {
 	return func(l Leader) uint64 {
 		for {
@@ -34,8 +34,8 @@ func repeated(rule func(Leader) uint64) func(Leader) uint64 {
 	}
 }
 
-// leaders calls a function with every leader of a cluster with up to five members,
-// three entries and three terms.
+// leaders calls do for every leader state with up to five members, three log entries and three
+// terms. It stops at the first error.
 func leaders(do func(l Leader, log []uint64) error) error {
 	var logs [][]uint64
 	for a := range uint64(3) {
@@ -55,7 +55,7 @@ func leaders(do func(l Leader, log []uint64) error) error {
 						Term: 3, Commit: uint64(commit), Last: uint64(len(log)), Match: match,
 						TermOf: func(index uint64) uint64 {
 							if index <= uint64(commit) || index > uint64(len(log)) {
-								panic(fmt.Sprintf("TermOf(%d): it is there for indexes from %d to %d", index, commit+1, len(log)))
+								panic(fmt.Sprintf("TermOf(%d): index out of range; want %d to %d", index, commit+1, len(log)))
 							}
 							return log[index-1]
 						},
@@ -70,7 +70,8 @@ func leaders(do func(l Leader, log []uint64) error) error {
 	return nil
 }
 
-// matches lists what the members may store of a log that the leader has completely.
+// matches returns every combination of match indexes for a cluster whose leader stores the given
+// number of entries.
 func matches(members, entries int) [][]uint64 {
 	all := [][]uint64{{uint64(entries)}}
 	for range members - 1 {
@@ -86,24 +87,26 @@ func matches(members, entries int) [][]uint64 {
 }
 
 func describe(l Leader, log []uint64) string {
-	return fmt.Sprintf("a leader with Term %d, Commit %d and Match %v, whose entries have the terms %v", l.Term, l.Commit, l.Match, log)
+	return fmt.Sprintf("with Term=%d, Commit=%d, Match=%v and log terms %v", l.Term, l.Commit, l.Match, log)
 }
 
-// tooLittle finds a leader whose new commit index is too low. With ownOnly, all entries
-// are of its own term.
+// tooLittle returns an error if rule produces a commit index that is too low for some leader. If
+// ownOnly is true, it tests logs that contain only entries from the current term; otherwise, it
+// tests logs that also contain older entries.
 func tooLittle(rule func(Leader) uint64, ownOnly bool) error {
 	return leaders(func(l Leader, log []uint64) error {
 		if (log[0] == l.Term) != ownOnly {
 			return nil
 		}
 		if got, want := rule(l), reference(l); got < want {
-			return fmt.Errorf("%s,\nhas the new commit index %d; want %d", describe(l, log), got, want)
+			return fmt.Errorf("%s,\nIndex returned %d; want %d", describe(l, log), got, want)
 		}
 		return nil
 	})
 }
 
-// tooMuch finds a leader whose new commit index is too high, or goes back.
+// tooMuch returns an error if rule decreases the commit index of some leader, or commits an entry
+// that is not stored on a majority.
 func tooMuch(rule func(Leader) uint64) error {
 	return leaders(func(l Leader, log []uint64) error {
 		got := rule(l)
@@ -115,23 +118,24 @@ func tooMuch(rule func(Leader) uint64) error {
 		}
 		switch {
 		case got < l.Commit:
-			return fmt.Errorf("%s,\nhas the new commit index %d: it must not go back", describe(l, log), got)
+			return fmt.Errorf("%s,\nIndex returned %d, but the commit index must never decrease", describe(l, log), got)
 		case got > l.Commit && holders <= len(l.Match)/2:
-			return fmt.Errorf("%s,\nhas the new commit index %d, but only %d of %d members store that entry", describe(l, log), got, holders, len(l.Match))
+			return fmt.Errorf("%s,\nIndex returned %d, but that entry is stored on only %d of %d members", describe(l, log), got, holders, len(l.Match))
 		}
 		return nil
 	})
 }
 
-// tooEarly finds a leader that commits an entry which a later leader may lack, in clusters that are too
-// large to try every order of moves. The entry is of term 1, and the leader's log has none of term 2. So
-// a member without the entry may have led term 2, and can still win an election.
+// tooEarly returns an error if rule commits an entry that a later leader might not have. It covers
+// clusters that are too large for an exhaustive search. In each case tested, the entry is from term
+// 1 and the leader's log has no entry from term 2. A member without the entry may therefore have
+// been the leader in term 2, and could still win an election.
 func tooEarly(rule func(Leader) uint64) error {
 	return leaders(func(l Leader, log []uint64) error {
 		got := rule(l)
 		if got <= reference(l) || got > l.Last || log[got-1] != 1 || slices.Contains(log, 2) || slices.Min(l.Match) >= got {
 			return nil
 		}
-		return fmt.Errorf("%s,\nhas the new commit index %d, but a member with an entry of term 2 can still be elected and replace that entry", describe(l, log), got)
+		return fmt.Errorf("%s,\nIndex returned %d, but a member with an entry from term 2 could still be elected and overwrite that entry", describe(l, log), got)
 	})
 }

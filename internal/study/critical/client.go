@@ -62,7 +62,7 @@ func (r *Run) stepAfter(last, next *causal.Message) Step {
 	return on(next.From, ClientTimeouts, "")
 }
 
-const untilClientTimeout = "until the client retries"
+const untilClientTimeout = "until the client asks again"
 
 // wasLost reports whether the network lost the given request, or lost a reply to it by the given
 // time.

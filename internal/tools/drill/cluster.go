@@ -14,14 +14,14 @@ import (
 	"quorumlab/node"
 )
 
-// cluster is the running machines of a layout.
+// cluster holds the running machines of a layout.
 type cluster struct {
 	all, servers []*machine.Machine
 	ready        *regexp.Regexp
-	starting     map[*machine.Machine]int // where the output of its current run begins, until it is ready
+	starting     map[*machine.Machine]int // log offset at which each server's current run starts; deleted once it is ready
 }
 
-// start starts all machines. Even after an error, the cluster has to be closed.
+// start starts all machines. The caller must close the cluster even if start returns an error.
 func (c *cluster) start(l *layout) error {
 	c.ready, c.starting = regexp.MustCompile("(?m)"+l.Ready), make(map[*machine.Machine]int)
 	for _, config := range l.machines {
@@ -53,11 +53,12 @@ func (c *cluster) close() {
 }
 
 func output(m *machine.Machine) []byte {
-	text, _ := os.ReadFile(m.Log()) // There is none before the first start.
+	text, _ := os.ReadFile(m.Log()) // The log does not exist before the first start.
 	return text
 }
 
-// order gives machines an order at the same time. It is an error if a server has ended by itself.
+// order sends an order to all the given machines concurrently. It returns an error if any server
+// has exited on its own.
 func order(machines []*machine.Machine, o machine.Order, peers ...string) ([]machine.Status, error) {
 	statuses, errs := make([]machine.Status, len(machines)), make([]error, len(machines))
 	var all sync.WaitGroup
@@ -66,7 +67,7 @@ func order(machines []*machine.Machine, o machine.Order, peers ...string) ([]mac
 			statuses[i], errs[i] = m.Do(o, peers...)
 			if statuses[i].Ended != "" {
 				lines := strings.Split(string(bytes.TrimSpace(output(m))), "\n")
-				errs[i] = fmt.Errorf("%s has ended by itself (%s), and its output ends with %.400q", m.Name, statuses[i].Ended, strings.Join(lines[max(0, len(lines)-3):], " / "))
+				errs[i] = fmt.Errorf("%s exited unexpectedly (%s); its last output was %.400q", m.Name, statuses[i].Ended, strings.Join(lines[max(0, len(lines)-3):], " / "))
 				if statuses[i].Succeeded {
 					errs[i] = fmt.Errorf("%w; its command must stay in the foreground", errs[i])
 				}
@@ -77,7 +78,8 @@ func order(machines []*machine.Machine, o machine.Order, peers ...string) ([]mac
 	return statuses, cmp.Or(errs...)
 }
 
-// notReady says which server has not yet printed that it is ready.
+// notReady describes the first server that has not yet logged its ready message, or returns "" if
+// all servers are ready.
 func (c *cluster) notReady() string {
 	for _, m := range c.servers {
 		if from, is := c.starting[m]; is {
@@ -90,7 +92,7 @@ func (c *cluster) notReady() string {
 	return ""
 }
 
-// split returns the servers that a step affects, and the others.
+// split divides the servers into those that s targets and the rest.
 func (c *cluster) split(s step) (targets, others []*machine.Machine) {
 	for i, m := range c.servers {
 		if slices.Contains(s.servers, node.ID(i+1)) {
@@ -102,15 +104,15 @@ func (c *cluster) split(s step) (targets, others []*machine.Machine) {
 	return targets, others
 }
 
-// begin begins a fault, and returns what it has undone. A doubt says why the fault
-// doesn't test what it should.
+// begin injects a fault and returns the unsynced changes that it discarded. If the fault may not
+// have had its intended effect, doubt explains why.
 func (c *cluster) begin(s step) (forgotten machine.Forgotten, doubt string, err error) {
 	targets, others := c.split(s)
 	if s.kind == partition {
 		near, err1 := cut(targets, others)
 		far, err2 := cut(others, targets)
 		if near+far == 0 {
-			doubt = fmt.Sprintf("the partition may have cut nothing, because no message had passed between %s and the others; send them through the ports of the description, not compressed or encrypted", s.target())
+			doubt = fmt.Sprintf("the partition may have had no effect, because no messages were seen between %s and the other servers; make the servers communicate over the ports in the description, without compression or encryption", s.target())
 		}
 		return forgotten, doubt, cmp.Or(err1, err2)
 	}
@@ -123,12 +125,13 @@ func (c *cluster) begin(s step) (forgotten machine.Forgotten, doubt string, err 
 		writes += status.Writes
 	}
 	if s.kind == power && writes == 0 {
-		doubt = "the power failure was only a kill, because no server had written a message to {{data}}; store them there, not compressed or encrypted"
+		doubt = "the power failure acted only as a kill, because no server had written a message to {{data}}; make the servers store messages there, without compression or encryption"
 	}
 	return forgotten, doubt, cmp.Or(err, failed)
 }
 
-// cut holds back the connections that some machines open to others. It returns how many messages these have carried.
+// cut blocks the connections opened by the machines in from to the machines in to. It returns the
+// number of messages that those connections have carried so far.
 func cut(from, to []*machine.Machine) (messages int, err error) {
 	var peers []string
 	for _, m := range to {

@@ -19,14 +19,15 @@ import (
 	"quorumlab/internal/text/userfile"
 )
 
-// Description says how to start a broker and how to use it. quorumlab drill --help explains the fields.
+// Description specifies how to start a broker and connect to it. The fields are documented in
+// "quorumlab drill --help".
 type Description struct {
 	Install, Ready, Advice string
 	Servers                int
 	Needs, Ports, Command  []string
 	Timeout, Patience      time.Duration
 	Env, Files             map[string]string
-	Settings               map[string][]string // the choices; the first is in effect
+	Settings               map[string][]string // allowed values of each setting; the first is the current value
 	Helper                 struct{ Ports, Command []string }
 	Client                 struct {
 		Protocol, Port, User, Password string
@@ -34,10 +35,10 @@ type Description struct {
 		QueueRules                     bool `toml:"queue_rules"`
 	}
 
-	name, dir string // of the file
+	name, dir string // base name and directory of the description file
 }
 
-// defaultPatience is twice the 30 seconds after which NATS and others deliver a message again.
+// defaultPatience is twice the 30-second redelivery timeout used by NATS and other brokers.
 const defaultPatience = time.Minute
 
 var fields = strings.Fields(`install ready advice servers needs ports command timeout patience env files settings helper helper.ports
@@ -46,10 +47,11 @@ var fields = strings.Fields(`install ready advice servers needs ports command ti
 //go:embed brokers/*.toml
 var brokers embed.FS
 
-// Brokers returns the names of the built-in descriptions.
+// Brokers returns the names of the built-in broker descriptions.
 func Brokers() []string { return []string{"mosquitto", "nats", "quorumlab", "rabbitmq"} }
 
-// Text returns a built-in description, or the contents of a file.
+// Text returns the TOML source of a description. The broker argument is either the name of a
+// built-in broker or a file path.
 func Text(broker string) ([]byte, error) {
 	if slices.Contains(Brokers(), broker) {
 		return brokers.ReadFile("brokers/" + broker + ".toml")
@@ -68,7 +70,7 @@ func Text(broker string) ([]byte, error) {
 	return text, nil
 }
 
-// Load reads the description of a broker, and chooses its settings.
+// Load reads and validates a broker description, and applies the given settings to it.
 func Load(broker string, settings map[string]string) (*Description, error) {
 	text, err := Text(broker)
 	if err != nil {
@@ -86,11 +88,11 @@ func Load(broker string, settings map[string]string) (*Description, error) {
 		choices := d.Settings[name]
 		switch {
 		case len(d.Settings) == 0:
-			return nil, fmt.Errorf("--set: %s has no settings; leave this out", broker)
+			return nil, fmt.Errorf("--set: %s has no settings; remove the flag", broker)
 		case choices == nil:
-			return nil, fmt.Errorf("--set: %q is unknown; %s", name, names.Suggest(name, slices.Sorted(maps.Keys(d.Settings))))
+			return nil, fmt.Errorf("--set: unknown setting %q; %s", name, names.Suggest(name, slices.Sorted(maps.Keys(d.Settings))))
 		case !slices.Contains(choices, value):
-			return nil, fmt.Errorf("--set %s: %q is unknown; %s", name, value, names.Suggest(value, choices))
+			return nil, fmt.Errorf("--set %s: unknown value %q; %s", name, value, names.Suggest(value, choices))
 		}
 		d.Settings[name] = []string{value}
 	}
@@ -99,17 +101,18 @@ func Load(broker string, settings map[string]string) (*Description, error) {
 
 func parse(text []byte) (*Description, error) {
 	if bytes.Count(text, []byte("["))+bytes.Count(text, []byte("{"))+bytes.Count(text, []byte(".")) > 5000 {
-		return nil, errors.New("it has more than 5000 brackets and dots; move long configurations to files of their own") // They may nest.
+		// Brackets and dots can nest, so limit their number to bound the parser's depth.
+		return nil, errors.New("the file contains more than 5000 brackets and dots; move long configurations to separate files")
 	}
 	d := &Description{Servers: 1, Timeout: 2 * time.Minute, Patience: defaultPatience}
 	read, err := toml.Decode(strings.ReplaceAll(string(text), "\r\n", "\n"), d)
 	if read.Type("command") == "String" {
-		d.Command = nil // validate says what to type.
+		d.Command = nil // validate then reports the expected format.
 	} else if err != nil {
 		return nil, errors.New(strings.TrimPrefix(err.Error(), "toml: "))
 	}
 	if rest := read.Undecoded(); len(rest) > 0 && err == nil {
-		return nil, fmt.Errorf("the field %q is unknown; %s", rest[0].String(), names.Suggest(rest[0].String(), fields))
+		return nil, fmt.Errorf("unknown field %q; %s", rest[0].String(), names.Suggest(rest[0].String(), fields))
 	}
 	return d, d.validate()
 }
@@ -121,35 +124,35 @@ func (d *Description) validate() error {
 	case err != nil:
 		return fmt.Errorf("ready: %w", err)
 	case d.Servers < 1 || d.Servers > 9:
-		return fmt.Errorf("servers: want 1 to 9, not %d", d.Servers)
+		return fmt.Errorf("servers: invalid value %d; want 1 to 9", d.Servers)
 	case len(d.Command) == 0:
 		return errors.New(`command: want a program and its arguments as a list, such as ["broker", "--data", "{{data}}"]`)
 	case len(d.Ports) == 0 || len(ports) > 20 || len(slices.Compact(ports)) < len(ports):
-		return errors.New(`ports: want 1 to 20 different names, such as ["client", "peer"]`)
+		return errors.New(`ports: want 1 to 20 distinct names, such as ["client", "peer"]`)
 	case !slices.Contains(d.Ports, d.Client.Port):
 		return fmt.Errorf("client.port: want one of the names in ports, %q", d.Ports)
 	case len(d.Helper.Ports) > 0 && len(d.Helper.Command) == 0:
 		return errors.New("helper.command: missing; want a program and its arguments")
 	case d.Timeout < time.Second || d.Timeout > time.Hour:
-		return errors.New(`timeout: want "1s" to "1h"`)
+		return errors.New(`timeout: want a duration between "1s" and "1h"`)
 	case d.Patience < time.Second || d.Patience > time.Hour:
-		return errors.New(`patience: want "1s" to "1h"`)
+		return errors.New(`patience: want a duration between "1s" and "1h"`)
 	}
 	for name := range d.Files {
 		if !filepath.IsLocal(name) || slices.Contains([]string{".", "log", "data", "data-disk"}, strings.Split(filepath.ToSlash(filepath.Clean(name)), "/")[0]) {
-			return fmt.Errorf("files: %q: want a name within {{dir}}, other than log and data", name)
+			return fmt.Errorf("files: invalid name %q; want a path within {{dir}}, other than log and data", name)
 		}
 	}
 	for name, choices := range d.Settings {
 		if len(choices) == 0 {
-			return fmt.Errorf("settings.%s: want its choices, with the default first", name)
+			return fmt.Errorf("settings.%s: want a list of allowed values, with the default first", name)
 		}
 	}
 	for name, value := range d.Client.Arguments {
 		switch value.(type) {
 		case string, int64, bool:
 		default:
-			return fmt.Errorf("client.arguments.%s: want a text, a whole number, true or false; put a name with dots in quotes", name)
+			return fmt.Errorf("client.arguments.%s: want a string, an integer or a boolean; quote the name if it contains dots", name)
 		}
 	}
 	return nil

@@ -17,12 +17,12 @@ import (
 	"quorumlab/internal/tools/maelstrom/process"
 )
 
-// program is the program of the nodes, with the way to run it.
+// program describes the node executable and how to run it.
 type program struct {
 	command  process.Command
-	module   *process.Module // if it is a .wasm file
-	realTime string          // why it runs in real time, or empty
-	// runner returns the runner for one run.
+	module   *process.Module // non-nil for a .wasm file
+	realTime string          // why the nodes run in real time, or empty for virtual time
+	// runner returns the process.Runner to use for one run.
 	runner func() process.Runner
 }
 
@@ -34,14 +34,15 @@ func findProgram(ctx context.Context, o *Options) (*program, error) {
 	p := &program{command: process.Command{Context: ctx, Path: path, Env: environment(), StepLimit: o.StepLimit}}
 	p.runner = p.nativeRunner
 	for _, argument := range o.Args {
-		if info, err := os.Stat(argument); err == nil && info.Mode().IsRegular() && strings.ContainsAny(argument, "./") { // nodes run in another folder
+		// nodes run in a different working directory
+		if info, err := os.Stat(argument); err == nil && info.Mode().IsRegular() && strings.ContainsAny(argument, "./") {
 			argument, _ = filepath.Abs(argument)
 		}
 		p.command.Args = append(p.command.Args, argument)
 	}
 	switch {
 	case isModule(path) && o.RealTime:
-		return nil, errors.New("--real-time: a .wasm file always runs in virtual time; leave it out")
+		return nil, errors.New("--real-time: not supported for .wasm files, which always run in virtual time")
 	case isModule(path):
 		defer o.Working("compiling " + o.Bin)()
 		if p.module, err = process.Compile(p.command); err != nil {
@@ -49,7 +50,7 @@ func findProgram(ctx context.Context, o *Options) (*program, error) {
 		}
 		p.runner = func() process.Runner { return p.module }
 	case o.RealTime:
-		p.realTime = "you asked for it"
+		p.realTime = "--real-time was specified"
 	case process.CanTrace() != nil:
 		p.realTime = process.CanTrace().Error()
 	}
@@ -60,36 +61,37 @@ func (p *program) isTraced() bool { return p.module == nil && p.realTime == "" }
 
 func isModule(path string) bool { return strings.EqualFold(filepath.Ext(path), ".wasm") }
 
-// findFile returns the absolute path of a program in the current folder, or else in the PATH.
+// findFile returns the absolute path of the named program, searching the current directory first
+// and then PATH.
 func findFile(name string) (string, error) {
 	if name == "" {
-		return "", errors.New("missing; want the program of a node, such as ./node.py")
+		return "", errors.New("required; want the node's program, such as ./node.py")
 	}
 	info, err := os.Stat(name)
 	if err != nil || info.IsDir() {
 		if path, missing := exec.LookPath(name); missing == nil {
 			return filepath.Abs(path)
 		} else if err == nil {
-			return "", fmt.Errorf("%s is a folder; want a program", name)
+			return "", fmt.Errorf("%s is a directory; want a program", name)
 		}
-		return "", fmt.Errorf("%s doesn't exist", name)
+		return "", fmt.Errorf("%s does not exist", name)
 	}
 	path, err := filepath.Abs(name)
 	if err != nil || isModule(path) {
 		return path, err
 	}
 	if _, err := exec.LookPath(path); err != nil {
-		return "", fmt.Errorf("%s is not executable; type %s, or name its interpreter, as in --bin python3 %s", name, shell.Line("chmod", "+x", name), shell.Line(name))
+		return "", fmt.Errorf("%s is not executable; run %s, or specify its interpreter, as in --bin python3 %s", name, shell.Line("chmod", "+x", name), shell.Line(name))
 	}
 	return path, checkInterpreter(name)
 }
 
-// checkInterpreter explains the mistakes in the first line of a script, for which the system only says
-// "exec format error" or "no such file".
+// checkInterpreter diagnoses mistakes in a script's shebang line, which the operating system
+// reports only as "exec format error" or "no such file".
 func checkInterpreter(name string) error {
 	file, err := os.Open(name)
 	if err != nil {
-		return nil // it may still be executable
+		return nil // an unreadable file may still be executable
 	}
 	defer file.Close()
 	start, _ := io.ReadAll(io.LimitReader(file, 256))
@@ -98,18 +100,19 @@ func checkInterpreter(name string) error {
 	switch {
 	case os.PathSeparator != '/' || bytes.ContainsRune(start, 0):
 	case !bytes.HasPrefix(line, []byte("#!")) || len(words) == 0:
-		return fmt.Errorf("%s doesn't say how to run it; begin it with a line such as #!/usr/bin/env python3", name)
+		return fmt.Errorf("%s has no shebang line; start the file with a line such as #!/usr/bin/env python3", name)
 	case bytes.HasSuffix(line, []byte("\r")):
 		return fmt.Errorf("the first line of %s ends with a carriage return; save the file with Unix line endings", name)
 	default:
 		if _, err := os.Stat(words[0]); err != nil {
-			return fmt.Errorf("the first line of %s names %q, which doesn't exist", name, words[0])
+			return fmt.Errorf("the first line of %s specifies the interpreter %q, which does not exist", name, words[0])
 		}
 	}
 	return nil
 }
 
-// environment returns the user's variables, without what would make two runs differ.
+// environment returns the user's environment variables, adjusted to remove sources of
+// nondeterminism between runs.
 func environment() []string {
 	env := slices.DeleteFunc(os.Environ(), func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")
@@ -119,19 +122,19 @@ func environment() []string {
 	return append(env, "PYTHONDONTWRITEBYTECODE=1", "JAVA_TOOL_OPTIONS="+strings.TrimSpace(os.Getenv("JAVA_TOOL_OPTIONS")+" -XX:-UsePerfData"))
 }
 
-// nativeRunner returns a runner whose nodes share an empty folder. So files survive the nemesis kill, but
-// don't reach another run.
+// nativeRunner returns a runner whose nodes share a new, empty working directory. Files therefore
+// survive the kill nemesis, but do not carry over to other runs.
 func (p *program) nativeRunner() process.Runner {
 	c := p.command
-	c.Dir = filepath.Join(os.TempDir(), "maelstrom-"+rand.Text()) // of the same length in every run
-	_ = os.Mkdir(c.Dir, 0o700)                                    // otherwise the start of a node fails, and says so
+	c.Dir = filepath.Join(os.TempDir(), "maelstrom-"+rand.Text()) // the name has the same length in every run
+	_ = os.Mkdir(c.Dir, 0o700)                                    // any error is reported when a node fails to start
 	if p.realTime != "" {
 		return tempDirRunner{process.NewRealTime(c), c.Dir}
 	}
 	return tempDirRunner{process.NewTraced(c), c.Dir}
 }
 
-// tempDirRunner is a runner that removes its folder at the end.
+// tempDirRunner is a process.Runner that removes its working directory when it is closed.
 type tempDirRunner struct {
 	process.Runner
 	dir string

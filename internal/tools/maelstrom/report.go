@@ -13,23 +13,24 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Report is the result of a test, as --json prints it. Fields may be added, but are never renamed.
+// Report is the result of a test, as printed by "maelstrom test --json". For compatibility, fields
+// may be added but never renamed.
 type Report struct {
 	Workload string `json:"workload"`
 	Bin      string `json:"bin"`
-	// Summary is that of the first seed with the worst verdict.
+	// Summary describes the lowest seed that has the worst verdict.
 	Summary
 	RealTime string       `json:"realTime,omitempty"` // why the test ran in real time
 	Seeds    []SeedResult `json:"seeds"`
 	Shrunk   *Summary     `json:"shrunk,omitempty"`
 	Folder   string       `json:"folder,omitempty"`
 
-	command func(flags ...string) string // see Options
+	command func(flags ...string) string // see Options.Command
 	replay  string
 	hasPage bool
 }
 
-// SeedResult is the verdict on one seed.
+// SeedResult is the verdict for one seed.
 type SeedResult struct {
 	Seed        uint64 `json:"seed"`
 	Verdict     string `json:"verdict"`
@@ -41,16 +42,18 @@ type SeedResult struct {
 type Summary struct {
 	Seed        uint64 `json:"seed"`
 	Verdict     string `json:"verdict"`             // "ok", "violation" or "unknown"
-	Invariant   string `json:"invariant,omitempty"` // that is broken
-	Problem     string `json:"problem,omitempty"`   // what is wrong, or why there is no verdict
-	Warning     string `json:"warning,omitempty"`   // a mistake that breaks no promise
-	Differs     string `json:"differs,omitempty"`   // how two runs of this seed or of another one differed
-	Checked     string `json:"checked,omitempty"`   // the promise, such as "linearizable"
+	Invariant   string `json:"invariant,omitempty"` // name of the violated invariant
+	Problem     string `json:"problem,omitempty"`   // description of the violation, or why there is no verdict
+	Warning     string `json:"warning,omitempty"`   // a problem that does not violate any guarantee
+	Differs     string `json:"differs,omitempty"`   // how two runs of the same seed differed, for any seed in the test
+	Checked     string `json:"checked,omitempty"`   // the guarantee that was checked, such as "linearizable"
 	Unexamined  string `json:"unexamined,omitempty"`
 	Fingerprint string `json:"fingerprint"`
-	// Stricter says why Maelstrom may pass a run with this violation. It is empty if Maelstrom has the rule.
+	// Stricter explains why Maelstrom might pass a run with this violation. It is empty if
+	// Maelstrom enforces the same rule.
 	Stricter string `json:"stricter,omitempty"`
-	// Others are the further violations of the run, and Rest is the promise that holds apart from all of them.
+	// Others lists any additional violations in the run. Rest is the guarantee that still holds if
+	// all the violations are set aside.
 	Others []Finding `json:"others,omitempty"`
 	Rest   string    `json:"rest,omitempty"`
 
@@ -58,24 +61,26 @@ type Summary struct {
 	VirtualSeconds float64       `json:"virtualSeconds"`
 	Operations     Counts        `json:"operations"`
 	LatencyMs      lab.LatencyMs `json:"latencyMs"`
-	// StableLatenciesMs says how long values took to be in every read, by quantile as in Maelstrom.
+	// StableLatenciesMs contains quantiles of the time, in milliseconds, until a value appeared in
+	// every read, as reported by Maelstrom.
 	StableLatenciesMs map[string]float64 `json:"stableLatenciesMs,omitempty"`
 	Messages          Messages           `json:"messages"`
 	Faults            []string           `json:"faults"`
 
 	Outcome linearizability.Verdict `json:"-"`
 	traffic traffic
-	latency string // the percentiles that have enough operations
+	latency string // formatted percentiles, omitting any with too few operations
 }
 
-// Finding is a violation, with the fields of [Summary].
+// Finding describes a violation. Its fields have the same meaning as in [Summary].
 type Finding struct {
 	Invariant string `json:"invariant"`
 	Problem   string `json:"problem"`
 	Stricter  string `json:"stricter,omitempty"`
 }
 
-// Messages counts messages as Maelstrom does. Those with services count as between servers.
+// Messages contains message counts, computed as in Maelstrom. Messages to and from services are
+// counted as server messages.
 type Messages struct {
 	Clients      int     `json:"clients"`
 	Servers      int     `json:"servers"`
@@ -124,7 +129,8 @@ func (t *test) summary(r *run) Summary {
 	return s
 }
 
-// describeLatency lists the percentiles for which a run has enough operations.
+// describeLatency formats the latency percentiles, omitting any for which there are too few
+// operations.
 func describeLatency(s lab.Summary) string {
 	var known []string
 	for _, p := range []struct {
@@ -138,7 +144,8 @@ func describeLatency(s lab.Summary) string {
 	return cmp.Or(strings.Join(known, ", "), "too few operations")
 }
 
-// withoutClientCrashes leaves out the crashes of clients. They have no answer, because they are no requests.
+// withoutClientCrashes returns a copy of the result without the client crash pseudo-operations,
+// which are not requests and never receive a response.
 func (r *run) withoutClientCrashes() *lab.Result {
 	result := *r.Result
 	result.Operations = slices.DeleteFunc(slices.Clone(r.Operations), func(o lab.Operation) bool {
@@ -147,21 +154,21 @@ func (r *run) withoutClientCrashes() *lab.Result {
 	return &result
 }
 
-// warnings returns the mistakes that break no promise.
+// warnings returns the problems in the run that do not violate any guarantee.
 func (r *run) warnings() []string {
 	if !r.differs.exists() {
 		return r.driver.warnings
 	}
-	title := "Two runs of this seed differ, so the seed doesn't repeat this run:\n"
+	title := "Two runs of this seed produced different output, so this run is not reproducible:\n"
 	if r.differs.seed != r.Seed {
-		title = fmt.Sprintf("Two runs of seed %d differ, so seed %d may not repeat this run either:\n", r.differs.seed, r.Seed)
+		title = fmt.Sprintf("Two runs of seed %d produced different output, so seed %d may not be reproducible either:\n", r.differs.seed, r.Seed)
 	}
 	return append(slices.Clip(r.driver.warnings), title+r.differs.text+
-		"\nThe program uses something outside the simulator, such as std::random_device, a shared file or a socket."+
-		"\nBoth runs were checked, but a failure can't be shrunk.")
+		"\nThe program depends on something outside the simulator, such as std::random_device, a shared file or a socket."+
+		"\nBoth runs were checked, but failures cannot be shrunk.")
 }
 
-// Text returns the report for people. Paint colours a verdict.
+// Text returns the human-readable report. The paint function adds colour to the verdict.
 func (r *Report) Text(paint func(verdict string) string) string {
 	var b textBuilder
 	fmt.Fprintf(&b, "%s with %s on %s, seed %d: %s\n", r.Workload, printable(r.Bin), names.Count(r.Nodes, "node"), r.Seed, paint(r.Verdict))
@@ -169,7 +176,7 @@ func (r *Report) Text(paint func(verdict string) string) string {
 	r.writeFigures(&b)
 	b.faults(r.Faults)
 	if r.RealTime != "" {
-		b.field("real time", "This run can't be repeated or shrunk: %s.", r.RealTime)
+		b.field("real time", "This run cannot be reproduced or shrunk: %s.", r.RealTime)
 	} else {
 		b.field("fingerprint", "%s after %.1f virtual seconds", r.Fingerprint, r.VirtualSeconds)
 	}
@@ -188,7 +195,7 @@ func (r *Report) Text(paint func(verdict string) string) string {
 	return b.String()
 }
 
-// pageText returns what the page of a run says besides its violation.
+// pageText returns the text that the run's HTML report shows in addition to the main violation.
 func (s Summary) pageText() string {
 	var b textBuilder
 	s.writeFigures(&b)
@@ -202,7 +209,7 @@ func (s *Summary) writeFigures(b *textBuilder) {
 	if s.Outcome == linearizability.VerdictOK {
 		b.field("checked", "the history is %s", s.Checked)
 	} else if s.Rest != "" {
-		b.field("checked", "apart from what follows, the history is %s", s.Rest)
+		b.field("checked", "apart from the violations below, the history is %s", s.Rest)
 	}
 	if s.Unexamined != "" {
 		b.field("not checked", "%s", s.Unexamined)
@@ -212,7 +219,7 @@ func (s *Summary) writeFigures(b *textBuilder) {
 	if stable := s.StableLatenciesMs; stable != nil {
 		b.field("stable latency", "median %.0f ms, p95 %.0f ms, p99 %.0f ms, max %.0f ms", stable["0.5"], stable["0.95"], stable["0.99"], stable["1"])
 	}
-	b.field("msgs-per-op", "%.2f between servers (%d sent, %d lost), %.2f in all", s.Messages.ServersPerOp, s.Messages.Servers, s.Messages.Lost, s.Messages.AllPerOp)
+	b.field("msgs-per-op", "%.2f between servers (%d sent, %d lost), %.2f in total", s.Messages.ServersPerOp, s.Messages.Servers, s.Messages.Lost, s.Messages.AllPerOp)
 }
 
 func (s *Summary) writeWarning(b *textBuilder) {
@@ -242,7 +249,8 @@ func (r *Report) writeSeeds(b *textBuilder) {
 	}
 }
 
-// describeShrinking says how much smaller the run became, if at all.
+// describeShrinking returns a sentence that states how much smaller shrinking made the run, if at
+// all.
 func (r *Report) describeShrinking() string {
 	s := r.Shrunk
 	nodes := names.Count(s.Nodes, "node")
@@ -261,12 +269,12 @@ func (r *Report) writeShrunk(b *textBuilder) {
 	s := r.Shrunk
 	fmt.Fprintf(b, "\n%s\n", r.describeShrinking())
 	b.faults(s.Faults)
-	fmt.Fprintf(b, "\n%s: %s\n", s.Invariant, strings.Replace(s.Problem, " of history.jsonl ", " of shrunk/history.jsonl ", 1))
-	b.stricter(r.Stricter) // of the whole run, which is what Maelstrom would see
+	fmt.Fprintf(b, "\n%s: %s\n", s.Invariant, strings.Replace(s.Problem, " in history.jsonl ", " in shrunk/history.jsonl ", 1))
+	b.stricter(r.Stricter) // use the original run, which is what Maelstrom would see
 	if t := s.traffic; len(t.first) > 0 && len(t.first) <= maxShownEvents {
-		fmt.Fprintf(b, "The messages of this run:\n%s\n", printable(strings.Join(t.first, "\n")))
+		fmt.Fprintf(b, "Messages in this run:\n%s\n", printable(strings.Join(t.first, "\n")))
 	} else if len(t.lost) > 0 {
-		fmt.Fprintf(b, "The first lost messages of this run:\n%s\n", printable(strings.Join(t.lost, "\n")))
+		fmt.Fprintf(b, "First messages lost in this run:\n%s\n", printable(strings.Join(t.lost, "\n")))
 	}
 }
 
@@ -284,7 +292,7 @@ func (r *Report) writeCommands(b *textBuilder) {
 	if r.again() != "" && r.RealTime == "" && r.Differs == "" {
 		fmt.Fprintf(b, "To run it again: %s\n", r.again())
 		if r.Shrunk != nil && r.Folder != "" && r.againShrunk() != "" {
-			fmt.Fprintf(b, "To run the smallest again: %s\n", r.againShrunk())
+			fmt.Fprintf(b, "To run the shrunk version: %s\n", r.againShrunk())
 		}
 	}
 }
@@ -308,21 +316,22 @@ func (b *textBuilder) field(label, format string, arguments ...any) {
 
 func (b *textBuilder) stricter(reason string) {
 	if reason != "" {
-		fmt.Fprintf(b, "This is stricter than Maelstrom, which may pass it. %s\n", reason)
+		fmt.Fprintf(b, "This check is stricter than Maelstrom, which may pass this run. %s\n", reason)
 	}
 }
 
 func (b *textBuilder) faults(all []string) {
 	const maxShown = 6
 	for _, f := range all[:min(len(all), maxShown)] {
-		b.field("fault", "%s", strings.ReplaceAll(f, "the other servers", "the other nodes")) // Maelstrom's word
+		b.field("fault", "%s", strings.ReplaceAll(f, "the other servers", "the other nodes")) // use Maelstrom's term
 	}
 	if len(all) > maxShown {
-		b.field("", "and %d more; --json prints all", len(all)-maxShown)
+		b.field("", "and %d more; use --json to list them all", len(all)-maxShown)
 	}
 }
 
-// printable replaces the characters of a node's output that would control a terminal.
+// printable replaces control characters other than newline and tab, so that a node's output is safe
+// to print on a terminal.
 func printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && r != '\n' && r != '\t' {

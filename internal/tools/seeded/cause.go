@@ -7,43 +7,46 @@ import (
 	"strings"
 )
 
-// The verdicts.
+// Verdicts for runs, tests and reports.
 const (
 	VerdictOK        = "ok"
 	VerdictViolation = "violation"
 	VerdictUnknown   = "unknown"
-	VerdictSkipped   = "skipped" // only of a test
+	VerdictSkipped   = "skipped" // used for individual tests, but never for a whole report
 )
 
-// cause is why a run has failed, or has no verdict.
+// cause explains why a run failed or has no verdict.
 type cause struct {
-	verdict string
-	place   string // the file and line, if known
-	message string
+	verdict  string
+	location string // file and line, if known
+	message  string
 }
 
-func violation(place, message string) cause {
-	// JSON has only valid UTF-8, and a cause must stay the same in a file of results.
+func violation(location, message string) cause {
+	// Sanitise the message now. JSON allows only valid UTF-8, and a cause must not change when it
+	// is saved to a results file.
 	message = strings.ToValidUTF8(strings.TrimSpace(message), "\ufffd")
-	return cause{VerdictViolation, place, fmt.Sprintf("%.200s", message)}
+	return cause{VerdictViolation, location, fmt.Sprintf("%.200s", message)}
 }
 
 func unknown(message string) cause { return cause{verdict: VerdictUnknown, message: message} }
 
 func (c cause) String() string {
-	if c.place == "" {
+	if c.location == "" {
 		return c.message
 	}
-	return c.place + ": " + c.message
+	return c.location + ": " + c.message
 }
 
-// values matches the parts of a message that differ between failures with one cause.
+// values matches the parts of a message that vary between failures with the same cause, such as
+// numbers and quoted strings.
 var values = regexp.MustCompile(`-?\b\d[\w.µ]*|\[.*|\{.*|".*"`)
 
 // temporaryPath matches the path of a temporary file, whose name is often random.
 var temporaryPath = regexp.MustCompile(`\$TMPDIR\S*`)
 
-// kind is the same for failures with one cause.
+// kind returns the cause with its variable parts masked, so that failures with the same cause
+// compare equal.
 func (c cause) kind() cause {
 	c.message = temporaryPath.ReplaceAllString(c.message, "…")
 	if c.verdict == VerdictViolation {
@@ -55,20 +58,22 @@ func (c cause) kind() cause {
 var (
 	crash     = regexp.MustCompile(`(?m)(panic|fatal error): .*$`)
 	recovered = regexp.MustCompile(` \[recovered.*\]$`)
-	// logged matches a line of t.Log or t.Error, and dated the beginning of a line of package log.
+	// logged matches a line written by t.Log or t.Error, and dated matches the timestamp prefix of
+	// package log.
 	logged = regexp.MustCompile(`^\s*(\S+\.go:\d+): ?(.*)`)
 	dated  = regexp.MustCompile(`^(\d{4}/\d\d/\d\d )?\d\d:\d\d:\d\d(\.\d+)? `)
-	// testifyError matches the line with which package testify names a failure.
+	// testifyError matches the line in which testify describes a failed assertion.
 	testifyError = regexp.MustCompile(`\tError: +\t(.*)`)
 )
 
-// causeOf explains a process that has ended with an error.
+// causeOf determines why a test process failed.
 func (t *test) causeOf(o output, exitCode int) cause {
 	c := t.causeOfExit(o, exitCode)
 	if o.passed && len(o.leaked) == 0 && c.verdict == VerdictViolation && !strings.Contains(o.text, raceWarning) {
-		// With go test, the process would have ended before. The cause may be a watchdog that the test hasn't stopped.
+		// Under go test, the process would already have exited, so this is not a real failure. The
+		// likely cause is a watchdog timer that the test did not stop.
 		c.verdict = VerdictUnknown
-		c.message += ". This happened after the test had passed, and ended the check for leaks"
+		c.message += ". This happened after the test had passed, and interrupted the leak check"
 	}
 	return c
 }
@@ -77,41 +82,43 @@ func (t *test) causeOfExit(o output, exitCode int) cause {
 	message, stack := crashIn(o.text)
 	switch {
 	case o.refused != "":
-		return unknown("the test " + o.refused + "; that can't run from a seed")
+		return unknown("the test " + o.refused + "; this cannot be simulated")
 	case strings.Contains(message, "synctest.Run called from within"):
-		return unknown("the test uses testing/synctest, so it has virtual time already; run it with go test")
+		return unknown("the test uses testing/synctest, so it already runs in virtual time; run it with go test")
 	case strings.Contains(message, "from outside bubble") || strings.Contains(message, "outside synctest bubble"):
-		return unknown("a finalizer or cleanup uses a channel or a timer; that can't run from a seed")
+		return unknown("a finalizer or cleanup function uses a channel or a timer; this cannot be simulated")
 	case strings.Contains(message, "out of memory"):
-		return unknown("the memory is full")
+		return unknown("the test ran out of memory")
 	case strings.Contains(o.text, raceWarning):
 		return t.raceIn(o.text)
 	case message != "":
 		return violation(t.firstOwn(stack), message)
 	case len(o.leaked) > 0:
 		return t.leakIn(o)
-	case o.failed: // if it hangs after that, the first failure says more
+	case o.failed: // even if the test hung afterwards, its first failure is more informative
 		return lastMessage(o.failure)
 	case o.gaveUp == "deadlock":
-		return violation("", "deadlock: all goroutines wait for each other")
+		return violation("", "deadlock: all goroutines are blocked")
 	case o.gaveUp == "timeout":
-		return violation("", fmt.Sprintf("timeout: the test has not ended after %v of virtual time", t.options.Timeout))
+		return violation("", fmt.Sprintf("timeout: the test did not finish within %v of virtual time", t.options.Timeout))
 	}
 	c := lastMessage(o.text)
-	return violation(c.place, strings.TrimSuffix(fmt.Sprintf("exit status %d: %s", exitCode, c.message), ": "))
+	return violation(c.location, strings.TrimSuffix(fmt.Sprintf("exit status %d: %s", exitCode, c.message), ": "))
 }
 
-// leakIn names the first of the goroutines that were stuck after the test.
+// leakIn returns a cause that describes the first goroutine that was still blocked after the test
+// ended.
 func (t *test) leakIn(o output) cause {
 	g := t.goroutinesOf(o)[0]
-	place, _, _ := strings.Cut(g.Calls[0], " in ")
-	return violation(place, "leak: after the test, a goroutine stays "+describeState(g.State))
+	location, _, _ := strings.Cut(g.Calls[0], " in ")
+	return violation(location, "leak: after the test, a goroutine is still "+describeState(g.State))
 }
 
-// flagError matches the errors of package flag.
+// flagError matches the error messages of package flag.
 var flagError = regexp.MustCompile(`(?m)^(flag provided but not defined: |flag needs an argument: |bad flag syntax: |invalid (boolean )?value .* for (flag )?-|invalid boolean flag ).*`)
 
-// rejectedFlag returns the error of a test binary that has ended before its test because of a flag, or "".
+// rejectedFlag returns the error message if the test binary rejected a flag before running any
+// test, and "" otherwise.
 func rejectedFlag(o output, exitCode int) string {
 	if exitCode != 2 || o.truncated || strings.Contains(o.text, "=== RUN") {
 		return ""
@@ -119,10 +126,12 @@ func rejectedFlag(o output, exitCode int) string {
 	return flagError.FindString(o.text)
 }
 
-// crashIn returns the message and the stack of a panic or a fatal error that has ended the process.
+// crashIn extracts the message and stack trace of the panic or fatal error that terminated the
+// process, if any.
 func crashIn(text string) (message, stack string) {
 	at := strings.LastIndex(text, "\n\ngoroutine ")
-	if fatal := strings.Index(text, "\n\nruntime stack:\n"); fatal >= 0 { // all goroutines follow
+	// the stacks of all goroutines follow the runtime stack
+	if fatal := strings.Index(text, "\n\nruntime stack:\n"); fatal >= 0 {
 		at = fatal
 	}
 	found := crash.FindAllString(text[:max(at, 0)], -1)
@@ -134,17 +143,18 @@ func crashIn(text string) (message, stack string) {
 
 const raceWarning = "WARNING: DATA RACE\n"
 
-// raceIn names the two accesses of the first data race.
+// raceIn returns a cause that identifies the two conflicting accesses of the first data race.
 func (t *test) raceIn(text string) cause {
 	_, report, _ := strings.Cut(text, raceWarning)
 	first, rest, _ := strings.Cut(report, "\n\n")
 	second, _, _ := strings.Cut(rest, "\n\n")
-	places := []string{t.firstOwn(first), t.firstOwn(second)}
-	slices.Sort(places)
-	return violation(strings.Join(places, " and "), "data race")
+	locations := []string{t.firstOwn(first), t.firstOwn(second)}
+	slices.Sort(locations)
+	return violation(strings.Join(locations, " and "), "data race")
 }
 
-// lastMessage returns the last message of a text. It may have further lines, which are indented.
+// lastMessage returns a cause that contains the last log message in text, ignoring its indented
+// continuation lines.
 func lastMessage(text string) cause {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	for i, line := range slices.Backward(lines) {
@@ -163,18 +173,19 @@ func lastMessage(text string) cause {
 		}
 		return violation(parts[1], parts[2])
 	}
-	return violation("", "the test fails without a message")
+	return violation("", "the test failed without a message")
 }
 
-// tooSlow explains a run that was ended in real time. It takes the stacks out of the output.
+// tooSlow explains a run that exceeded the real-time limit. It also moves the stack traces from
+// o.text to o.stacks.
 func (t *test) tooSlow(o *output) cause {
 	var stacks string
 	o.text, stacks, _ = strings.Cut(o.text, "SIGQUIT: quit\n")
 	o.stacks = stacks
 	if slices.ContainsFunc(t.goroutinesIn(stacks), func(g Goroutines) bool { return g.State == "syscall" }) {
-		return unknown(fmt.Sprintf("the run has not ended after %v of real time. A goroutine is in a system call, "+
-			"and virtual time stands still until that returns. If the test only needs longer, raise --real-timeout", t.options.RealTimeout))
+		return unknown(fmt.Sprintf("the run did not finish within %v of real time. A goroutine is in a system call, "+
+			"and virtual time cannot advance until the call returns. If the test just needs more time, increase --real-timeout", t.options.RealTimeout))
 	}
-	return unknown(fmt.Sprintf("the run has not ended after %v of real time. If it only needs longer, raise --real-timeout. "+
-		"Otherwise a loop neither sleeps nor synchronises, or the test waits for something outside", t.options.RealTimeout))
+	return unknown(fmt.Sprintf("the run did not finish within %v of real time. If it just needs more time, increase --real-timeout. "+
+		"Otherwise, a loop is spinning without sleeping or synchronising, or the test is waiting for something outside the simulator", t.options.RealTimeout))
 }

@@ -16,36 +16,39 @@ import (
 	"quorumlab/internal/system/outfile"
 )
 
-// outsideFiles follows what a run does to files outside its temporary folder. The next run of the seed draws the
-// same names, so the new files are moved away. A file that was there before stays.
+// outsideFiles tracks a run's changes to files outside its temporary directory. Newly created files
+// must be moved away afterwards, because the next run of the same seed would generate the same
+// names. Pre-existing files are left in place.
 type outsideFiles struct {
-	isNew map[string]bool // by path
-	// movedOld is set once the run has renamed a file that was there before. Any later target may be that file.
+	isNew map[string]bool // whether each changed path was created by the run
+	// movedOld is set once the run has renamed a pre-existing file. From then on, the target of any
+	// rename might be that file.
 	movedOld bool
 }
 
-// change notes that the run is about to change a path.
+// change records that the run is about to modify a path.
 func (f *outsideFiles) change(path string, exists bool) {
 	if f.isNew == nil {
 		f.isNew = map[string]bool{}
 	}
 	if _, known := f.isNew[path]; !known {
-		f.isNew[path] = !exists && !f.inReplacedFolder(path)
+		f.isNew[path] = !exists && !f.inReplacedDir(path)
 	}
 }
 
-// inReplacedFolder reports whether the run has removed or renamed an old folder above a path. A file there may take
-// the place of an old one.
-func (f *outsideFiles) inReplacedFolder(path string) bool {
-	for folder := filepath.Dir(path); folder != path; path, folder = folder, filepath.Dir(folder) {
-		if isNew, known := f.isNew[folder]; known && !isNew {
+// inReplacedDir reports whether the run has removed or renamed a pre-existing ancestor directory of
+// path. A file created there may be replacing a pre-existing file.
+func (f *outsideFiles) inReplacedDir(path string) bool {
+	for dir := filepath.Dir(path); dir != path; path, dir = dir, filepath.Dir(dir) {
+		if isNew, known := f.isNew[dir]; known && !isNew {
 			return true
 		}
 	}
 	return false
 }
 
-// move notes a new name. Both paths were passed to change before, unless they are temporary.
+// move records a rename or link. Both paths must already have been passed to change, unless they
+// are in the temporary directory.
 func (f *outsideFiles) move(from, to string) {
 	if isNew, outside := f.isNew[from]; outside && !isNew {
 		f.movedOld = true
@@ -57,14 +60,15 @@ func (f *outsideFiles) move(from, to string) {
 		if f.movedOld && (path == to || strings.HasPrefix(path, to+string(filepath.Separator))) {
 			f.isNew[path] = false
 		}
-		// The content of a folder moves with it. The call may fail, so the target must be new too.
+		// A directory's contents move with it. The rename may fail, so treat them as new only if
+		// the target is new too.
 		if rest, inside := strings.CutPrefix(path, from+string(filepath.Separator)); inside && f.isNew[to] && !f.movedOld {
 			f.change(filepath.Join(to, rest), !isNew)
 		}
 	}
 }
 
-// created returns the new paths, each folder after its content.
+// created returns the paths that the run created, with each directory listed after its contents.
 func (f *outsideFiles) created() (paths []string) {
 	for _, path := range slices.Backward(slices.Sorted(maps.Keys(f.isNew))) {
 		if f.isNew[path] {
@@ -74,27 +78,28 @@ func (f *outsideFiles) created() (paths []string) {
 	return paths
 }
 
-// changedOld reports whether the run has changed a path that was there before.
+// changedOld reports whether the run has modified a pre-existing path.
 func (f *outsideFiles) changedOld() bool { return len(f.created()) < len(f.isNew) }
 
-// removeFolder removes the folder of a run, even if the test has made parts of it read-only.
-func removeFolder(folder string) {
-	if os.RemoveAll(folder) == nil {
+// removeDir removes a run's directory, even if the test has made parts of it read-only.
+func removeDir(dir string) {
+	if os.RemoveAll(dir) == nil {
 		return
 	}
-	_ = filepath.WalkDir(folder, func(path string, entry fs.DirEntry, err error) error {
+	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.IsDir() {
 			_ = os.Chmod(path, 0o755)
 		}
 		return nil
 	})
-	_ = os.RemoveAll(folder) // no other run uses it
+	_ = os.RemoveAll(dir) // leftovers are harmless, because no other run uses this directory
 }
 
-// keptFor is how long the files of a run stay in the user's cache folder at least.
-const keptFor = 7 * 24 * time.Hour
+// retention is the minimum time for which a run's files are kept in the user's cache directory.
+const retention = 7 * 24 * time.Hour
 
-// keepFiles copies the files that a run has left into a folder, and returns that, or "" if there are none.
+// keepFiles copies the files that a run left behind into the user's cache directory. It returns the
+// directory that contains the copies, or "" if there are no files.
 func (t *test) keepFiles(p plan, temporary string, outside []string) (string, error) {
 	sources := t.filesLeft(temporary, outside)
 	if len(sources) == 0 {
@@ -105,27 +110,28 @@ func (t *test) keepFiles(p plan, temporary string, outside []string) (string, er
 		return "", err
 	}
 	all := filepath.Join(cache, "quorumlab", "files")
-	removeOlder(all, keptFor)
-	key := sha256.Sum256(fmt.Appendln(nil, t.folder, t.flags(), t.options.Switches))
-	folder := filepath.Join(all, fmt.Sprintf("%.40s-%d-%x", t.name, p.seed, key[:4]))
-	return folder, outfile.SaveFolder(folder, func(folder string) error { return copyFiles(folder, sources) })
+	removeOlder(all, retention)
+	key := sha256.Sum256(fmt.Appendln(nil, t.dir, t.flags(), t.options.Switches))
+	dir := filepath.Join(all, fmt.Sprintf("%.40s-%d-%x", t.name, p.seed, key[:4]))
+	return dir, outfile.SaveFolder(dir, func(dir string) error { return copyFiles(dir, sources) })
 }
 
-func copyFiles(folder string, sources map[string]string) (err error) {
+func copyFiles(dir string, sources map[string]string) (err error) {
 	for name, source := range sources {
-		err = errors.Join(err, copyFile(filepath.Join(folder, name), source))
+		err = errors.Join(err, copyFile(filepath.Join(dir, name), source))
 	}
 	return err
 }
 
-// filesLeft returns the regular files that a run has left, by the names of their copies.
+// filesLeft returns the paths of the regular files that a run left behind, keyed by the relative
+// names for their copies.
 func (t *test) filesLeft(temporary string, outside []string) map[string]string {
 	sources := map[string]string{}
 	_ = filepath.WalkDir(temporary, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type().IsRegular() {
 			sources[strings.TrimPrefix(path, temporary)] = path
 		}
-		return nil // the other files are still of use
+		return nil // keep going after an error, because the remaining files are still useful
 	})
 	for _, path := range outside {
 		if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {
@@ -136,21 +142,23 @@ func (t *test) filesLeft(temporary string, outside []string) map[string]string {
 	return sources
 }
 
-// nameOfCopy returns the relative path under which a file from outside the temporary folder is kept.
+// nameOfCopy returns the relative path under which to save a file from outside the temporary
+// directory.
 func (t *test) nameOfCopy(path string) string {
-	if name, inPackage := strings.CutPrefix(path, t.folder+string(filepath.Separator)); inPackage {
+	if name, inPackage := strings.CutPrefix(path, t.dir+string(filepath.Separator)); inPackage {
 		return filepath.Join("package", name)
 	}
 	volume := filepath.VolumeName(path)
 	return filepath.Join("elsewhere", strings.Trim(volume, `\/?.:`), path[len(volume):])
 }
 
-// removeOlder removes the old entries of a folder, unless the user has changed them.
-func removeOlder(folder string, age time.Duration) {
-	entries, _ := os.ReadDir(folder)
+// removeOlder removes the entries of dir that are older than age, unless the user has modified
+// them.
+func removeOlder(dir string, age time.Duration) {
+	entries, _ := os.ReadDir(dir)
 	for _, entry := range entries {
 		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > age {
-			_ = outfile.RemoveUnchanged(filepath.Join(folder, entry.Name()))
+			_ = outfile.RemoveUnchanged(filepath.Join(dir, entry.Name()))
 		}
 	}
 }
@@ -169,5 +177,5 @@ func copyFile(target, source string) error {
 		return err
 	}
 	_, err = io.Copy(to, from)
-	return errors.Join(err, to.Sync(), to.Close()) // the original may be removed next
+	return errors.Join(err, to.Sync(), to.Close()) // sync, because the original may be removed next
 }

@@ -53,12 +53,12 @@ func results(t *testing.T, o Options, verdict string) map[string]*Result {
 func checkFlaky(t *testing.T, o Options) {
 	o.Seeds = 30
 	all := results(t, o, VerdictViolation)
-	bugs := map[string]struct{ cause, place string }{
+	bugs := map[string]struct{ cause, location string }{
 		"TestTwoLocks":        {"flaky_test.go:35: the count is 1, want 2", "(after flaky_test.go:27|before flaky_test.go:28)"},
 		"TestAtomicFunctions": {"an update is lost", "before flaky_test.go:41"},
 		"TestAtomicTypes":     {"an update is lost", "before flaky_test.go:50"},
 		"TestClosesTwice":     {"flaky_test.go:63: panic: close of closed channel", "before flaky_test.go:63"},
-		"TestStartsTooEarly":  {"saw no peers", "started at flaky_test.go:69 was interrupted after flaky_test.go:72"},
+		"TestStartsTooEarly":  {"saw no peers", "started at flaky_test.go:69 was preempted after flaky_test.go:72"},
 		"TestLockOrder":       {"deadlock", "before flaky_test.go:86"},
 		"TestLostSignal":      {"timeout", "before flaky_test.go:104"},
 		"TestStaleTerm":       {"with the votes of term 1", "(after flaky_test.go:120|before flaky_test.go:121), for"},
@@ -75,11 +75,11 @@ func checkFlaky(t *testing.T, o Options) {
 		assert.Contains(t, r.Causes[0].Cause, want.cause, name)
 		shrunk := r.Causes[0].Shrunk
 		require.True(t, shrunk.Minimal, name)
-		if want.place == "" {
+		if want.location == "" {
 			assert.Empty(t, shrunk.Switches, name)
 		} else {
 			assert.LessOrEqual(t, shrunk.Left, 2, name) // one may decide which goroutine begins
-			assert.Regexp(t, want.place, fmt.Sprint(shrunk.Switches), name)
+			assert.Regexp(t, want.location, fmt.Sprint(shrunk.Switches), name)
 		}
 	}
 	assert.Contains(t, all["TestLockOrder"].Causes[0].Goroutines, Goroutines{
@@ -141,20 +141,20 @@ func TestNoVerdict(t *testing.T) {
 	o := options(t, "limits", "withc")
 	t.Setenv("CGO_ENABLED", "1")
 	o.Seed, o.Seeds, o.Skip = 2, 1, "Spins"
-	folder := t.TempDir()
+	dir := t.TempDir()
 	for _, name := range []string{"once", "printed"} {
-		require.NoError(t, os.WriteFile(filepath.Join(folder, name), nil, 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o644))
 	}
-	o.Arguments = []string{"-folder", folder}
+	o.Arguments = []string{"-folder", dir}
 	all := results(t, o, VerdictUnknown)
 	assert.Contains(t, all["TestStartsProgram"].Causes[0].Cause, "the test starts the program ")
 	assert.Contains(t, all["TestHasBubble"].Causes[0].Cause, "run it with go test")
-	assert.Contains(t, all["TestFailsOnlyOnce"].Causes[0].Cause, "passes when it runs again")
+	assert.Contains(t, all["TestFailsOnlyOnce"].Causes[0].Cause, "passed when it was rerun")
 	assert.Contains(t, all["TestPrintsOnlyOnce"].Problem, "two runs of seed 2 differ")
 	assert.Contains(t, all["TestOne"].Problem, "course/withc uses cgo")
 
 	o.Run, o.Skip, o.RealTimeout = "Spins", "", 300*time.Millisecond
-	assert.Contains(t, results(t, o, VerdictUnknown)["TestSpins"].Causes[0].Cause, "raise --real-timeout")
+	assert.Contains(t, results(t, o, VerdictUnknown)["TestSpins"].Causes[0].Cause, "increase --real-timeout")
 }
 
 func TestCarelessMain(t *testing.T) {
@@ -174,12 +174,12 @@ func TestCarelessMain(t *testing.T) {
 // TestSyntaxErrorHidesTest has its tag in GOFLAGS. Without the tag, the package would have no tests.
 func TestSyntaxErrorHidesTest(t *testing.T) {
 	o := options(t)
-	folder := t.TempDir()
+	dir := t.TempDir()
 	const source = "//go:build extra\n\npackage raft\nimport \"testing\"\nfunc open() {\nfunc TestHidden(*testing.T) {}\n"
-	require.NoError(t, os.WriteFile(filepath.Join(folder, "go.mod"), []byte("module raft\n"), 0o644))
-	require.NoError(t, os.WriteFile(filepath.Join(folder, "raft_test.go"), []byte(source), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module raft\n"), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "raft_test.go"), []byte(source), 0o644))
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -tags=extra")
-	o.Packages = []string{folder}
+	o.Packages = []string{dir}
 	_, err := Test(t.Context(), o)
 	assert.ErrorContains(t, err, "raft_test.go:6")
 }
@@ -187,9 +187,9 @@ func TestSyntaxErrorHidesTest(t *testing.T) {
 // TestEdits follows a student who repeats a failure, adds prints, and fixes the bug.
 func TestEdits(t *testing.T) {
 	o := options(t)
-	folder := t.TempDir()
-	require.NoError(t, os.CopyFS(folder, os.DirFS("testdata")))
-	file := filepath.Join(folder, "flaky", "flaky_test.go")
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata")))
+	file := filepath.Join(dir, "flaky", "flaky_test.go")
 	source, err := os.ReadFile(file)
 	require.NoError(t, err)
 	const between = "mu.Unlock() // another goroutine may run here\n\t\tmu.Lock()"
@@ -202,16 +202,16 @@ func TestEdits(t *testing.T) {
 	one := o
 	one.Seed, one.Seeds = found.Seed, 1
 	edit("t.Log(next, time.Now(), map[int]int{1: 2})\n" + between)
-	assert.Contains(t, results(t, one, VerdictViolation)["TestTwoLocks"].Changed, "still the same run")
+	assert.Contains(t, results(t, one, VerdictViolation)["TestTwoLocks"].Changed, "still produces the same run")
 	shrunk := one
 	shrunk.Switches = strings.TrimPrefix(found.Shrunk.Command, "--switches ")
 	assert.Equal(t, 1, results(t, shrunk, VerdictViolation)["TestTwoLocks"].Causes[0].Shrunk.Before)
 
 	edit("")
-	assert.Contains(t, results(t, one, VerdictOK)["TestTwoLocks"].Changed, "has changed this run")
+	assert.Contains(t, results(t, one, VerdictOK)["TestTwoLocks"].Changed, "has altered this run")
 	fixed := results(t, o, VerdictOK)["TestTwoLocks"].Fixed
 	require.Len(t, fixed, 1)
-	assert.Contains(t, fixed[0], fmt.Sprintf("%d of 20 seeds failed before, and none of 20 since. It is fixed with", len(found.Seeds)))
+	assert.Contains(t, fixed[0], fmt.Sprintf("%d of 20 seeds failed previously, and 20 have passed since. The failure is fixed with", len(found.Seeds)))
 }
 
 // The following tests each build the standard library once more.

@@ -10,7 +10,7 @@ import (
 	"quorumlab/sim"
 )
 
-// Request is an operation with all its retries.
+// Request is a client operation, including all its retries.
 type Request struct {
 	Client        node.ID
 	Key           string
@@ -25,13 +25,13 @@ func (r Request) String() string {
 	if r.Key != "" {
 		what += " on " + r.Key
 	}
-	return fmt.Sprintf("%s asked for %s at %s", sim.Name(r.Client), what, timestamp(r.Called))
+	return fmt.Sprintf("%s issued %s at %s", sim.Name(r.Client), what, timestamp(r.Called))
 }
 
-// AnswersWithin checks the latency of each request that is called in a span.
+// AnswersWithin checks that every request issued during span receives a response within limit.
 func (r *Run) AnswersWithin(span sim.Span, limit time.Duration) Outcome {
 	start, end := Window(span, r.Duration)
-	outcome := untested("No client made a request in that span. Choose a longer span, or add a client with a Rate.")
+	outcome := untested("No client issued a request during that span. Use a longer span, or add a client with a Rate.")
 	for _, q := range r.Requests {
 		if q.Called < start || q.Called >= end {
 			continue
@@ -47,14 +47,15 @@ func (r *Run) AnswersWithin(span sim.Span, limit time.Duration) Outcome {
 		return endsTooEarly
 	}
 	if q := r.stuck(start, min(start+limit, end)); q != nil && q.Ended > start+limit && outcome.Status == Met {
-		late := broken(start+limit, "%v and still waited at %s", q, rounded(start+limit))
+		late := broken(start+limit, "%v and was still waiting at %s", q, rounded(start+limit))
 		return r.withFirstElection(late, start).about(q.Client, q.Called)
 	}
 	return outcome
 }
 
-// stuck returns a request that has waited throughout a time in which no other was made or answered, or nil. Clients
-// that wait for each answer make no requests during an outage, and would otherwise hide it.
+// stuck returns a request that was pending for the whole interval, provided that no request was
+// issued or completed in that interval. Otherwise, it returns nil. Closed-loop clients issue no
+// requests during an outage, so without this check the outage would go unnoticed.
 func (r *Run) stuck(from, to time.Duration) (waiting *Request) {
 	isWithin := func(at time.Duration) bool { return from <= at && at < to }
 	for i, q := range r.Requests {
@@ -68,12 +69,12 @@ func (r *Run) stuck(from, to time.Duration) (waiting *Request) {
 	return waiting
 }
 
-// anyResponseBy reports whether some request was answered by a time.
+// anyResponseBy reports whether any request had succeeded by the given time.
 func (r *Run) anyResponseBy(at time.Duration) bool {
 	return slices.ContainsFunc(r.Requests, func(q Request) bool { return q.Outcome == linearizability.OutcomeOK && q.Ended <= at })
 }
 
-// anyWriteBy reports whether some write was confirmed by a time.
+// anyWriteBy reports whether any write had been acknowledged by the given time.
 func (r *Run) anyWriteBy(at time.Duration) bool {
 	return slices.ContainsFunc(r.Requests, func(q Request) bool {
 		return !q.ReadOnly && q.Outcome == linearizability.OutcomeOK && q.Ended <= at
@@ -88,17 +89,17 @@ func (r *Run) checkLatency(q Request, limit time.Duration) Outcome {
 	case r.crashed(q.Client, q.Called, min(due, q.Ended)):
 		return Outcome{Status: Untested}
 	case completed:
-		return broken(due, "%v and waited %s", q, rounded(q.Ended-q.Called))
+		return broken(due, "%v and waited %s for a response", q, rounded(q.Ended-q.Called))
 	case q.Outcome == linearizability.OutcomeFailed:
-		return broken(min(due, q.Ended), "%v and was refused", q)
+		return broken(min(due, q.Ended), "%v and the request was rejected", q)
 	case q.Ended >= due:
-		return broken(due, "%v and got no answer", q)
+		return broken(due, "%v and received no response", q)
 	}
-	advice := "Let it try for longer"
+	advice := "Let it retry for longer"
 	if r.Timeout > 0 {
-		advice = fmt.Sprintf("Scenario.Timeout is %s. Set a longer Timeout", Time(r.Timeout))
+		advice = fmt.Sprintf("Scenario.Timeout is %s. Increase the Timeout", Time(r.Timeout))
 	}
-	return Outcome{Status: Undecided, Text: "A client gave up before that time was over. " + advice + ", or expect an earlier answer."}
+	return Outcome{Status: Undecided, Text: "A client gave up before the time limit was reached. " + advice + ", or lower the expected response time."}
 }
 
 func (r *Recorder) crashed(id node.ID, from, to time.Duration) bool {

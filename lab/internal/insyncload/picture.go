@@ -12,28 +12,28 @@ import (
 	"quorumlab/sim"
 )
 
-// narrator draws partitions with a row for each replica.
+// narrator draws the log's partitions, with one row for each replica.
 type narrator struct {
 	board      *picture.Board
 	servers    []node.ID
 	partitions []*shownPartition
-	sending    map[call]insync.Produce // until it is answered
+	sending    map[call]insync.Produce // latest produce request from each client to each partition
 	polling    map[node.ID]insync.Poll
-	keys       map[string]string // of the records that have one
-	compacted  map[string]bool   // the records that the picture no longer shows
+	keys       map[string]string // record keys by value, for records that have a key
+	compacted  map[string]bool   // records that compaction has removed from the diagram
 }
 
-// call identifies the requests of a client to a partition.
+// call identifies a client and the partition to which it sends requests.
 type call struct {
 	client    node.ID
 	partition int
 }
 
-// shownPartition is a partition as the picture has it.
+// shownPartition is the state of a partition as currently shown in the diagram.
 type shownPartition struct {
 	box      string
-	decided  insync.Partition // the newest that a broker knows
-	high     int64            // of the leader
+	decided  insync.Partition // latest controller decision known to any broker
+	high     int64            // leader's high watermark
 	replicas map[node.ID]insync.Replica
 }
 
@@ -44,7 +44,7 @@ func (d *Driver) Narrate(b *picture.Board) picture.Narrator {
 		if id := workload.ClientID(number); number <= 1+d.Producers {
 			n.showProducer(id)
 		} else {
-			b.Machine(id, consumerBox(id, "in no group"))
+			b.Machine(id, consumerBox(id, "no group"))
 			b.Show("link "+sim.Name(id), picture.Link{From: partitionBox(0), To: sim.Name(id)})
 		}
 	}
@@ -73,7 +73,7 @@ func partitionBox(partition int) string { return fmt.Sprint("partition ", partit
 func (p *shownPartition) row(id node.ID) string { return p.box + " on " + sim.Name(id) }
 
 func consumerBox(id node.ID, note string) picture.Box {
-	return picture.Box{Title: "Consumer " + sim.Name(id), Note: note, Shape: picture.Process, Column: 2, Empty: "waits"}
+	return picture.Box{Title: "Consumer " + sim.Name(id), Note: note, Shape: picture.Process, Column: 2, Empty: "waiting"}
 }
 
 func names(ids []node.ID) string {
@@ -107,7 +107,7 @@ func (n *narrator) showHigh(p *shownPartition) {
 	n.board.Show("high "+p.box, picture.Mark{Box: p.box, Place: p.high, Label: "high watermark", Limit: true})
 }
 
-// Observe implements picture.Narrator. It tells what clients send and receive.
+// Observe implements picture.Narrator. It narrates the messages that clients send and receive.
 func (n *narrator) Observe(e *sim.Event) {
 	if e.Kind != sim.Sent && e.Kind != sim.Delivered {
 		return
@@ -129,7 +129,7 @@ func (n *narrator) Observe(e *sim.Event) {
 		step := picture.Via(picture.Published, m.Value, name, p.row(e.Peer))
 		n.board.Show(held, picture.Item{Box: name, Message: m.Value, Note: "sending"})
 		if first && inPlayground {
-			n.board.Say(step.Says("%s sends %s to %s, which it has chosen by the hash of the key “%s”.", name, m.Value, p.box, n.keys[m.Value]))
+			n.board.Say(step.Says("%s sends %s to %s, chosen by hashing the key “%s”.", name, m.Value, p.box, n.keys[m.Value]))
 		} else if first {
 			n.board.Say(step.Says("%s sends %s to %s.", name, m.Value, sim.Name(e.Peer)))
 		}
@@ -139,11 +139,11 @@ func (n *narrator) Observe(e *sim.Event) {
 		case sent || m.Attempt != requested.Attempt:
 		case m.Status == insync.OK:
 			n.board.Show(held)
-			n.board.Say(step.As("confirm").Says("%s gets the confirmation that %s has offset %d.", name, requested.Value, m.Offset))
+			n.board.Say(step.As("confirm").Says("%s receives confirmation that %s is stored at offset %d.", name, requested.Value, m.Offset))
 		case m.Status == insync.TooFew:
 			step.Kind = picture.Dropped
 			n.board.Show(held)
-			n.board.Say(step.As("refusal").Says("%s refuses %s, because too few replicas are in sync.", sim.Name(e.Peer), requested.Value))
+			n.board.Say(step.As("rejected").Says("%s rejects %s, because too few replicas are in sync.", sim.Name(e.Peer), requested.Value))
 		}
 	case insync.Poll:
 		if sent {
@@ -156,7 +156,7 @@ func (n *narrator) Observe(e *sim.Event) {
 				offset := requested.Offset + int64(i)
 				n.board.Show("position "+name, picture.Mark{Box: p.box, Place: offset + 1, Label: name})
 				n.board.Show("read by "+name, picture.Item{Box: name, Message: value, Note: fmt.Sprint("offset ", offset)})
-				n.board.Say(picture.Via(picture.Delivered, value, p.row(e.Peer), name).Says("%s reads %s at offset %d, and the log keeps it.", name, value, offset))
+				n.board.Say(picture.Via(picture.Delivered, value, p.row(e.Peer), name).Says("%s reads %s at offset %d. The record remains in the log.", name, value, offset))
 			}
 		}
 	}
@@ -174,7 +174,7 @@ func (n *narrator) Look(id node.ID, h node.Handler) {
 	}
 }
 
-// compare tells what has changed in a replica.
+// compare updates the diagram and narrates the changes to a replica since the previous call.
 func (n *narrator) compare(i int, id node.ID, r insync.Replica) {
 	p, name := n.partitions[i], sim.Name(id)
 	if r.Version > p.decided.Version {
@@ -195,7 +195,7 @@ func (n *narrator) compare(i int, id node.ID, r insync.Replica) {
 		n.board.Say(picture.Via(picture.Dropped, value, row).Says("%s no longer has %s at offset %d.", name, value, same-1))
 	}
 	for offset := max(old.Start, same-picture.Window); offset < min(r.Start, same); offset++ {
-		n.board.Record(row, offset, "") // retention
+		n.board.Record(row, offset, "") // deleted by retention
 	}
 	for offset := max(same, r.Start); offset < end(r); offset++ {
 		value := at(r, offset).Value
@@ -212,7 +212,7 @@ func (n *narrator) compare(i int, id node.ID, r insync.Replica) {
 	if id != p.decided.Leader || r.Epoch != p.decided.Epoch {
 		return
 	}
-	if p.high > end(r) || p.high < r.Start { // records were lost, or removed
+	if p.high > end(r) || p.high < r.Start { // records were lost, or deleted by retention
 		p.high = min(max(p.high, r.Start), end(r))
 		n.showHigh(p)
 	}
@@ -226,7 +226,7 @@ func (n *narrator) compare(i int, id node.ID, r insync.Replica) {
 
 func end(r insync.Replica) int64 { return r.Start + int64(len(r.Records)) }
 
-// decided tells a decision of the controller.
+// decided narrates a change of leader or of in-sync replicas.
 func (n *narrator) decided(i int, now insync.Partition) {
 	p := n.partitions[i]
 	before := p.decided
@@ -236,7 +236,7 @@ func (n *narrator) decided(i int, now insync.Partition) {
 	case now.Leader != 0 && now.Epoch != before.Epoch:
 		n.board.Say(step.Says("The controller makes %s the leader of %s.", sim.Name(now.Leader), p.box))
 	case now.Leader != before.Leader:
-		n.board.Say(step.Says("The controller takes the leadership of %s from %s.", p.box, sim.Name(before.Leader)))
+		n.board.Say(step.Says("The controller removes %s as the leader of %s.", sim.Name(before.Leader), p.box))
 	case names(now.InSync) != names(before.InSync):
 		n.board.Say(step.Says("The in-sync replicas of %s are now %s.", p.box, names(now.InSync)))
 	}

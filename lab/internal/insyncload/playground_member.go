@@ -11,27 +11,28 @@ import (
 	"quorumlab/sim"
 )
 
-// The times of the playground's group.
+// Timing of the playground's consumer group.
 const (
 	beatEvery    = 250 * time.Millisecond
-	groupSession = 3 * time.Second // after which a silent member is removed
-	workTime     = time.Second     // for each record
+	groupSession = 3 * time.Second // session timeout, after which a silent member is removed
+	workTime     = time.Second     // processing time per record
 )
 
-// member is a consumer. It processes one record at a time, and then commits.
+// member is a consumer in the playground's group. It processes one record at a time, and commits
+// its offset after each record.
 type member struct {
 	workload.Idle
 	*playground
 	env        node.Env
-	assignment assignment // its Committed are this member's positions
+	assignment assignment // Committed holds this member's read positions
 	asks       [partitions]int
 	awaits     [partitions]bool
 	epochs     [partitions]uint64
 	attempt    uint64
-	job        *commit // for the record that it works on
+	job        *commit // pending commit for the record being processed
 }
 
-// The timers of a member.
+// Timers used by a member.
 const (
 	beatTimer node.Timer = iota
 	workTimer
@@ -56,7 +57,7 @@ func (m *member) Timeout(t node.Timer) {
 	m.attempt++
 	for i, owner := range m.assignment.Owners {
 		if owner == id && m.job == nil {
-			if m.awaits[i] { // that broker is down, or doesn't lead
+			if m.awaits[i] { // the last broker was down or not the leader, so try the next
 				m.asks[i]++
 			}
 			m.awaits[i] = true
@@ -71,16 +72,16 @@ func (m *member) Receive(from node.ID, message node.Message) {
 	case verb == joinVerb && !m.members[id]:
 		m.members[id] = true
 		m.Start()
-		m.env.Note(picture.Via("", "", name).Says("%s joins the group, so the members give up their partitions.", name))
+		m.env.Note(picture.Via("", "", name).Says("%s joins the group, so all members give up their partitions for a rebalance.", name))
 	case verb == loseVerb && m.members[id]:
 		m.loses[id] = true
-		m.env.Note(picture.Via("", "", name).Says("The next commit of %s will be lost.", name))
+		m.env.Note(picture.Via("", "", name).Says("The next commit from %s will be lost.", name))
 	}
 	switch message := message.(type) {
 	case assignment:
 		if message.Generation > m.assignment.Generation {
 			m.assignment = message.clone()
-			m.attempt++ // earlier polls were for other offsets
+			m.attempt++ // ignore responses to polls for the old offsets
 		} else if message.Generation == m.assignment.Generation {
 			m.assignment.Owners = message.Owners
 		}
@@ -103,7 +104,7 @@ func (m *member) polled(from node.ID, partition int, p insync.Polled) {
 	m.env.SetTimer(workTimer, min(workTime, max(m.Until-m.Now(), 0)))
 	step := picture.Via(picture.Delivered, m.job.Value, partitionBox(partition)+" on "+sim.Name(from), name)
 	step.Partition = partitionBox(partition)
-	m.env.Note(step.Says("%s reads %s at offset %d, and the log keeps it.", name, m.job.Value, offset))
+	m.env.Note(step.Says("%s reads %s at offset %d. The record remains in the log.", name, m.job.Value, offset))
 }
 
 func (m *member) finish() {
@@ -118,5 +119,5 @@ func (m *member) finish() {
 		return
 	}
 	m.loses[id] = false
-	m.env.Note(picture.Via(picture.Dropped, job.Value, sim.Name(id), partitionBox(job.Partition)).As("commit").Says("The commit is lost, so only %s knows that %s is done.", sim.Name(id), job.Value))
+	m.env.Note(picture.Via(picture.Dropped, job.Value, sim.Name(id), partitionBox(job.Partition)).As("commit").Says("The commit is lost, so only %s knows that %s has been processed.", sim.Name(id), job.Value))
 }
