@@ -117,6 +117,7 @@ func applyAssignment[T Scenario | plan](target *T, e edit) {
 // the user's changes, unless the user overrides those fields.
 func named(s Scenario) Scenario {
 	s.initialDuration = s.Duration
+	s.builtInTitle = s.Title
 	origin := s
 	origin.Clients = slices.Clone(s.Clients)
 	s.origin = &origin

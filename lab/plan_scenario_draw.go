@@ -133,6 +133,8 @@ func (s Scenario) passOn(drawn Scenario) Scenario {
 	drawn.ignored = s.ignoredFieldNote(&drawn)
 	drawn.Name = s.Name
 	drawn.Title = s.Title
+	drawn.builtInTitle = s.builtInTitle
+	drawn.DiagramFrom = cmp.Or(s.DiagramFrom, drawn.DiagramFrom)
 	drawn.Story = s.Story
 	drawn.Flags = s.Flags
 	drawn.Vary = nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/sim"
 )
 
@@ -101,10 +102,12 @@ func (s Scenario) describedWith(faults sim.Schedule) Scenario {
 	s.Story = ""
 	switch {
 	case s.Name == "":
+		return s
 	case len(faults) == 0:
 		s.Title = s.Name + ", without faults"
 	default:
-		s.Title = s.Name + ", with your own faults"
+		s.Title = names.WithCustomFaults(s.Name)
 	}
+	s.builtInTitle = s.Title
 	return s
 }

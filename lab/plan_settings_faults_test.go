@@ -29,7 +29,7 @@ func TestFaultsReplaceTheScenarios(t *testing.T) {
 			assert.Zero(t, s.Due, named.Name)
 			assert.Greater(t, s.Duration, 9*time.Second+s.Settle, named.Name)
 			assert.NoError(t, s.Bites(&Result{}), named.Name)
-			assert.Equal(t, named.Name+", with your own faults", s.Title)
+			assert.Equal(t, named.Name+", with custom faults", s.Title)
 		}
 	}
 	r := Run(namedWith(t, "leader-crash", "faults=none", "duration=3s"), Raft, 1)

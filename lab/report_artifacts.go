@@ -65,12 +65,12 @@ func (r *Result) WriteArtifacts(dir string) ([]string, error) {
 }
 
 // WriteArtifactsOf is like [Result.WriteArtifacts], but limits the space-time diagram to the time
-// window w.
+// window w. If w.At is not zero, it also overrides [Scenario.DiagramFrom].
 func (r *Result) WriteArtifactsOf(dir string, w Window) ([]string, error) {
 	files := []Artifact{{"history.jsonl", r.writeHistory}, {"schedule.json", r.writeSchedule}}
 	if draw != nil {
 		files = append(files, draw(r, w)...)
-		files = append(files, sequenceDiagram(r)...)
+		files = append(files, sequenceDiagram(w.At, r)...)
 	} else {
 		files = append(files, Artifact{"no-report.txt", func(path string) error {
 			return maybe.WriteFile(path, []byte(errNoDrawing.Error()+"\n"), 0o644)

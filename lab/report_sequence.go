@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"quorumlab/internal/sequence"
+	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
@@ -14,14 +16,14 @@ import (
 
 // sequenceDiagram returns the files of a sequence diagram with one panel for each run. It repeats
 // the runs in order to record them. The result is empty if package report is not imported, or if
-// the runs contain nothing to show.
-func sequenceDiagram(runs ...*Result) (files []Artifact) {
+// the runs contain nothing to show. If from is not zero, it overrides [Scenario.DiagramFrom].
+func sequenceDiagram(from time.Duration, runs ...*Result) (files []Artifact) {
 	runs = slices.DeleteFunc(slices.Clone(runs), func(r *Result) bool { return !r.hasHandlerCalls() })
 	if sequence.Render == nil || len(runs) == 0 {
 		return nil
 	}
 	first := runs[0]
-	diagram := sequence.Diagram{Title: first.Scenario.Title, From: first.Scenario.DiagramFrom, Seed: first.Seed}
+	diagram := sequence.Diagram{Title: first.Scenario.userTitle(), From: cmp.Or(from, first.Scenario.DiagramFrom), Seed: first.Seed}
 	var commands []string
 	for _, r := range runs {
 		run := r.sequenceRun()
@@ -40,6 +42,15 @@ func sequenceDiagram(runs ...*Result) (files []Artifact) {
 	return files
 }
 
+// userTitle returns the scenario's title if the user set it. A built-in title describes the whole
+// scenario, so it is less informative than the default title of an episode.
+func (s *Scenario) userTitle() string {
+	if s.Title == s.builtInTitle || s.Title == names.WithCustomFaults(s.Name) {
+		return ""
+	}
+	return s.Title
+}
+
 // hasHandlerCalls reports whether the run can be repeated as a series of handler calls. Existing
 // programs exchange bytes rather than messages, so a sequence diagram cannot label them.
 func (r *Result) hasHandlerCalls() bool {
@@ -51,6 +62,7 @@ func (r *Result) sequenceRun() *sequence.Run {
 		History: r.causalHistory(),
 		Name:    cmp.Or(r.Protocol.Family, r.Protocol.Name),
 		Hosts:   r.Protocol.hosts(),
+		Spares:  r.Scenario.Spares,
 	}
 	if machine := r.plan.Workload.Machine; machine != nil {
 		if describer := logDescriber(machine()); describer != nil {

@@ -39,6 +39,7 @@ func (c *counterexample) result(command string) *Result {
 		},
 		repeat: c.repeat,
 	}
+	r.Scenario.builtInTitle = r.Scenario.Title
 	r.plan = r.Scenario.draft(c.seed).plan
 	o := &outline{result: r, after: [][]node.Status{make([]node.Status, c.servers)}}
 	w := c.replay(o)

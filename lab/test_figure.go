@@ -26,7 +26,7 @@ func writeJointFigures(t *testing.T, runs []*Result) {
 	if drawTogether == nil || len(runs) == 0 {
 		return
 	}
-	writeJointFigure(t, runs[0], "Sequence diagram", sequenceDiagram(runs...))
+	writeJointFigure(t, runs[0], "Sequence diagram", sequenceDiagram(0, runs...))
 	writeJointFigure(t, runs[0], "Latency plot", drawTogether(runs))
 }
 
@@ -62,6 +62,6 @@ func writeScriptDiagram(t *testing.T, all []scriptEvidence, seed uint64) {
 		}
 	}
 	if len(runs) > 0 && !t.Failed() {
-		writeJointFigure(t, runs[0], "Sequence diagram", sequenceDiagram(runs...))
+		writeJointFigure(t, runs[0], "Sequence diagram", sequenceDiagram(0, runs...))
 	}
 }

@@ -99,7 +99,7 @@ func (f *artifactFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&f.out, "out", "", "write the report, history, faults and plots to `DIR`")
 	c.Flags().BoolVar(&f.trace, "trace", false, "also write an event log as JSON Lines and in ShiViz and Perfetto formats; requires --out")
 	f.at.at = &f.window.At
-	c.Flags().Var(&f.at, "at", "`POSITION` to show in the space-time diagram: a virtual time, or a name such as election:2, crash, fault:2 or end:2 (default: the violation, or else the first fault)")
+	c.Flags().Var(&f.at, "at", "`POSITION` to show in the space-time diagram, and from which the sequence diagram looks for an episode: a virtual time, or a name such as election:2, crash, fault:2 or end:2 (default: the violation, or else the first fault)")
 	c.Flags().DurationVar(&f.window.Length, "window", 0, "length of virtual time to show in the space-time diagram (default: as much as fits)")
 }
 

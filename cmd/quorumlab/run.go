@@ -16,6 +16,7 @@ import (
 
 	"quorumlab"
 	"quorumlab/internal/system/shard"
+	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
 	"quorumlab/internal/tools/cli"
 	"quorumlab/internal/tools/hunt"
@@ -172,7 +173,7 @@ func (f *runFlags) runLink(c *cobra.Command, text string) error {
 	link.At = ""
 	if len(link.Faults) > 0 {
 		s = s.RepeatedBy(shell.Quorumlab("run", link.String()))
-		s.Title = titleWithCustomFaults(s)
+		s.Title = names.WithCustomFaults(s.Name)
 	}
 	return f.runOnce(c, s, p)
 }
@@ -249,7 +250,7 @@ func (f *runFlags) scenario(name string) (lab.Scenario, error) {
 	if s, err = s.WithScheduleFile(f.schedule); err != nil {
 		return s, fmt.Errorf("--schedule: %w", err)
 	}
-	s.Title = titleWithCustomFaults(s)
+	s.Title = names.WithCustomFaults(s.Name)
 	return s, nil
 }
 
@@ -265,10 +266,6 @@ func (f *runFlags) withChecker(s lab.Scenario) (lab.Scenario, error) {
 	s.Flags += " " + shell.Line("--checker", f.checker)
 	return s.WithChecker(checker), nil
 }
-
-// titleWithCustomFaults returns the title for a scenario that runs with user-specified faults. The
-// original title, such as "Nothing goes wrong", would no longer be accurate.
-func titleWithCustomFaults(s lab.Scenario) string { return s.Name + ", with custom faults" }
 
 func (f *runFlags) runOnce(c *cobra.Command, s lab.Scenario, p lab.Protocol) error {
 	done := showActivity(c.ErrOrStderr(), "running")

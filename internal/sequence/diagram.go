@@ -22,6 +22,7 @@ type Run struct {
 	*causal.History
 	Name       string // of the protocol
 	Hosts      hosts.Names
+	Spares     int         // number of servers, at the end of Servers, that are not initially members
 	Operations []Operation // in order of invocation
 	Violation  *Violation  // nil if the run passed
 

@@ -3,6 +3,10 @@ package slide
 import (
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/sequence"
 	"quorumlab/lab"
@@ -46,6 +50,22 @@ func TestScenarioTitleReplacesDefault(t *testing.T) {
 	s.Title = "A custom title"
 	if got := Layout(diagramOf(t, lab.Run(s, lab.Raft, 1)))[0].Title; got != s.Title {
 		t.Errorf("got the title %q, want %q", got, s.Title)
+	}
+}
+
+func TestOnlyUserTitleReplacesDefault(t *testing.T) {
+	swarm := swarmScenario(t, 1)
+	steady, err := lab.ByName("steady")
+	require.NoError(t, err)
+	steady.Duration = time.Second
+	withoutFaults, err := steady.With("faults=none")
+	require.NoError(t, err)
+	withCrash, err := steady.With("faults=crash,start=500ms,target=S1")
+	require.NoError(t, err)
+	for _, s := range []lab.Scenario{swarm, steady, withoutFaults, withCrash} {
+		assert.Empty(t, diagramOf(t, lab.Run(s, lab.Raft, 1)).Title)
+		s.Title = "A custom title"
+		assert.Equal(t, s.Title, diagramOf(t, lab.Run(s, lab.Raft, 1)).Title)
 	}
 }
 
