@@ -151,12 +151,9 @@ func (b *builder) addRequest(s step) *Column {
 	a := b.newArrow(m)
 	start, at := s.position, s.at
 	origin := b.origin(m.Cause)
-	timeout := b.marks[origin] == Timeout && slices.Contains(b.pending, b.points[origin])
-	// A slow disk may delay the request until after other events, which must not be reordered.
-	if timeout && b.Calls[origin].At >= b.latest && s.at-b.Calls[origin].At <= b.noticeable() {
+	timeout := b.isPendingTimeout(origin, at)
+	if timeout {
 		start, at = positionOf(origin), b.Calls[origin].At
-	} else {
-		timeout = false
 	}
 	c := b.lastColumn()
 	if !b.joins(c, a) || b.needsBreak(at) {

@@ -123,7 +123,10 @@ func (e *Episode) includeSend(m *message) {
 }
 
 func (e *Episode) mark(call causal.Index, mark Mark) {
-	e.marks[call] = mark
+	// A server that needs no votes becomes the leader in the call in which it times out.
+	if mark != Timeout || e.marks[call] != Elected {
+		e.marks[call] = mark
+	}
 	e.include(positionOf(call))
 }
 
@@ -217,7 +220,7 @@ func (e *Episode) countMembers() int {
 		}
 	}
 	if newest.Members == nil {
-		return len(e.History.Servers)
+		return len(e.History.Servers) - e.Spares
 	}
 	return len(newest.Members)
 }

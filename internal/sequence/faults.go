@@ -21,17 +21,39 @@ func (e *Episode) majorIncidents() map[*causal.Incident]bool {
 		isMajorAt[e.Incidents[i].At] = true
 	}
 	for _, s := range slices.Backward(e.steps()) {
-		if s.incident == nil {
+		if s.incident == nil || !e.affectsLanes(s.incident) {
 			continue
 		}
-		relevant := !e.isOmitted(s.position) && (s.incident.Machine == 0 || e.involves(s.incident.Machine))
-		if relevant && !isMajorAt[s.at] && remaining > 0 {
+		if !isMajorAt[s.at] && remaining > 0 && !e.isOmitted(s.position) {
 			isMajorAt[s.at] = true
 			remaining--
 		}
 		major[s.incident] = isMajorAt[s.at]
 	}
 	return major
+}
+
+// affectsLanes reports whether an incident affects a machine that has a lane, or a link between two
+// such machines.
+func (e *Episode) affectsLanes(incident *causal.Incident) bool {
+	if incident.Kind != causal.LinksChanged {
+		return incident.Machine == 0 || e.involves(incident.Machine)
+	}
+	var before []causal.Link
+	for i := 0; &e.Incidents[i] != incident; i++ {
+		if e.Incidents[i].Kind == causal.LinksChanged {
+			before = e.Incidents[i].Cut
+		}
+	}
+	return !slices.Equal(e.betweenLanes(before), e.betweenLanes(incident.Cut))
+}
+
+// betweenLanes returns the links for which both ends have a lane.
+func (e *Episode) betweenLanes(links []causal.Link) []causal.Link {
+	shown := e.serverLanes()
+	return slices.DeleteFunc(slices.Clone(links), func(l causal.Link) bool {
+		return !slices.Contains(shown, l.From) || !slices.Contains(shown, l.To)
+	})
 }
 
 func (b *builder) addIncident(s step) {
@@ -76,7 +98,7 @@ func (b *builder) incidentColumn(s step) *Column {
 	return c
 }
 
-func (r *run) describeIncident(incident *causal.Incident) (ColumnKind, []Line) {
+func (e *Episode) describeIncident(incident *causal.Incident) (ColumnKind, []Line) {
 	switch incident.Kind {
 	case causal.Crashed:
 		return FaultColumn, []Line{{Bold: "Crash"}}
@@ -87,16 +109,17 @@ func (r *run) describeIncident(incident *causal.Incident) (ColumnKind, []Line) {
 	case causal.Resumed:
 		return RepairColumn, []Line{{Bold: "Resume"}}
 	case causal.FaultBegan:
-		label := r.Hosts.Replace(incident.Fault.Label())
+		label := e.Hosts.Replace(incident.Fault.Label())
 		if isOperatorRequest(incident.Fault) {
 			return RepairColumn, wrapLabel("Operator", label)
 		}
 		return FaultColumn, wrapLabel("Fault", label)
 	}
-	if len(incident.Cut) == 0 {
+	cut := e.betweenLanes(incident.Cut)
+	if len(cut) == 0 {
 		return RepairColumn, []Line{{Bold: "Partition"}, {Bold: "heals"}}
 	}
-	return FaultColumn, append([]Line{{Bold: "Partition"}}, r.describeCut(incident.Cut)...)
+	return FaultColumn, append([]Line{{Bold: "Partition"}}, e.describeCut(cut)...)
 }
 
 // isOperatorRequest reports whether an element of a fault schedule is a request rather than a failure.
@@ -107,11 +130,8 @@ func isOperatorRequest(f sim.Fault) bool {
 
 // addStandingPartition adds a column for a partition that began before the episode.
 func (b *builder) addStandingPartition() {
-	cut := b.cutBefore(b.start)
-	changesAtOnce := slices.ContainsFunc(b.Incidents, func(incident causal.Incident) bool {
-		return incident.Kind == causal.LinksChanged && positionBefore(incident.Next) == b.start
-	})
-	if len(cut) > 0 && !changesAtOnce {
+	cut := b.betweenLanes(b.cutBefore(b.start))
+	if len(cut) > 0 && slices.Equal(cut, b.betweenLanes(b.cutBefore(b.start+1))) {
 		lines := append([]Line{{Bold: "Partitioned"}}, b.describeCut(cut)...)
 		b.panel.Columns = append(b.panel.Columns, &Column{Kind: FaultColumn, At: b.latest, Top: lines, position: b.start})
 	}
@@ -127,12 +147,13 @@ func (r *run) cutBefore(p position) (cut []causal.Link) {
 	return cut
 }
 
-// describeCut names the cut links in at most two lines.
-func (r *run) describeCut(cut []causal.Link) []Line {
+// describeCut names the cut links, which must be between lanes, in at most two lines.
+func (e *Episode) describeCut(cut []causal.Link) []Line {
+	servers := e.serverLanes()
 	// Senders that cannot reach the same set of receivers form a group.
 	type group struct{ from, to []node.ID }
 	var groups []group
-	for id := range r.serverIDs() {
+	for _, id := range servers {
 		var to []node.ID
 		for _, link := range cut {
 			if link.From == id {
@@ -147,25 +168,25 @@ func (r *run) describeCut(cut []causal.Link) []Line {
 		}
 	}
 	if len(groups) == 1 {
-		return []Line{{Plain: "drops " + r.names(groups[0].from)}, {Plain: "to " + r.names(groups[0].to)}}
+		return []Line{{Plain: "drops " + e.names(groups[0].from)}, {Plain: "to " + e.names(groups[0].to)}}
 	}
 	if len(groups) == 2 && slices.Equal(groups[0].from, groups[1].to) && slices.Equal(groups[1].from, groups[0].to) {
 		small, large := groups[0].from, groups[1].from
 		if len(small) > len(large) {
 			small, large = large, small
 		}
-		if len(small)+len(large) == len(r.History.Servers) && len(small) < len(large) {
-			return []Line{{Plain: "isolates"}, {Plain: r.names(small)}}
+		if len(small)+len(large) == len(servers) && len(small) < len(large) {
+			return []Line{{Plain: "isolates"}, {Plain: e.names(small)}}
 		}
-		return []Line{{Plain: "splits " + r.names(small)}, {Plain: "from " + r.names(large)}}
+		return []Line{{Plain: "splits " + e.names(small)}, {Plain: "from " + e.names(large)}}
 	}
 	var links []string
 	for _, link := range cut {
 		switch {
 		case !slices.Contains(cut, causal.Link{From: link.To, To: link.From}):
-			links = append(links, r.Hosts.Of(link.From)+"→"+r.Hosts.Of(link.To))
+			links = append(links, e.Hosts.Of(link.From)+"→"+e.Hosts.Of(link.To))
 		case link.From < link.To:
-			links = append(links, r.Hosts.Of(link.From)+"–"+r.Hosts.Of(link.To))
+			links = append(links, e.Hosts.Of(link.From)+"–"+e.Hosts.Of(link.To))
 		}
 	}
 	if len(links) > 4 {
@@ -173,24 +194,9 @@ func (r *run) describeCut(cut []causal.Link) []Line {
 		for _, link := range cut {
 			pairs[causal.Link{From: min(link.From, link.To), To: max(link.From, link.To)}] = true
 		}
-		n := len(r.History.Servers)
+		n := len(servers)
 		return []Line{{Plain: fmt.Sprint("cuts ", len(pairs))}, {Plain: fmt.Sprintf("of %d links", n*(n-1)/2)}}
 	}
 	half := (len(links) + 1) / 2
 	return []Line{{Plain: "cuts " + strings.Join(links[:half], ", ")}, {Plain: strings.Join(links[half:], ", ")}}
-}
-
-// isIsolated reports whether a server has working links, in both directions, to fewer than a
-// majority of the servers, counting itself.
-func (r *run) isIsolated(id node.ID, cut []causal.Link) bool {
-	if !causal.IsServer(id) || len(cut) == 0 {
-		return false
-	}
-	reachable := 0
-	for other := range r.serverIDs() {
-		if !slices.Contains(cut, causal.Link{From: id, To: other}) && !slices.Contains(cut, causal.Link{From: other, To: id}) {
-			reachable++
-		}
-	}
-	return 2*reachable <= len(r.History.Servers)
 }

@@ -22,17 +22,19 @@ func (e *Episode) involves(id node.ID) bool {
 	if !causal.IsServer(id) {
 		return false
 	}
-	declared := false
 	for server := range e.serverIDs() {
 		for _, p := range []position{e.start, e.end + 1} {
-			members := e.StatusAfter(e.LastCallBefore(server, p.nextCall())).Members
-			if slices.Contains(members, id) {
+			if slices.Contains(e.membersKnownTo(server, p.nextCall()), id) {
 				return true
 			}
-			declared = declared || len(members) > 0
 		}
 	}
-	return !declared
+	return false
+}
+
+// serverLanes returns the servers that have a lane.
+func (e *Episode) serverLanes() []node.ID {
+	return slices.DeleteFunc(slices.Collect(e.serverIDs()), func(id node.ID) bool { return !e.involves(id) })
 }
 
 // addLanes adds the lifelines, with the clients above the servers, and their conditions.
@@ -46,11 +48,7 @@ func (b *builder) addLanes() {
 		clients[point.Machine] = true
 	}
 	machines := slices.DeleteFunc(slices.Sorted(maps.Keys(clients)), causal.IsServer)
-	for id := range b.serverIDs() {
-		if b.involves(id) {
-			machines = append(machines, id)
-		}
-	}
+	machines = append(machines, b.serverLanes()...)
 	for _, id := range machines {
 		p.Lanes = append(p.Lanes, Lane{Machine: id, Name: b.Hosts.Of(id), Initial: b.conditionBefore(id, b.start)})
 	}
@@ -99,6 +97,6 @@ func (r *run) condition(id node.ID, next causal.Index, incidents []causal.Incide
 			c.Paused = incident.Kind == causal.Paused
 		}
 	}
-	c.Isolated = r.isIsolated(id, cut)
+	c.Isolated = r.isIsolated(id, next, cut)
 	return c
 }

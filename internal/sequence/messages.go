@@ -40,11 +40,12 @@ func (m *message) rejects() bool { return describe.IsRefusal(m.body) || m.conten
 // run is a Run with the indexes that selection needs.
 type run struct {
 	*Run
-	messages  []*message                // in the order in which they were sent
-	delivery  map[causal.Index]*message // by the call that received the message
-	elections []causal.Index            // calls in which a server became the leader
-	requests  map[*message]*message     // cache for requestOf
-	lives     *lives                    // cache for selectMessage
+	messages    []*message                // in the order in which they were sent
+	delivery    map[causal.Index]*message // by the call that received the message
+	elections   []causal.Index            // calls in which a server became the leader
+	requests    map[*message]*message     // cache for requestOf
+	memberships map[node.ID][]membership  // in chronological order
+	lives       *lives                    // cache for selectMessage
 
 	campaignList    []*campaign
 	winningCampaign map[causal.Index]*campaign // by the call that elected the leader
@@ -56,6 +57,7 @@ func newRun(source *Run) *run {
 		Run:             source,
 		delivery:        make(map[causal.Index]*message),
 		requests:        make(map[*message]*message),
+		memberships:     make(map[node.ID][]membership),
 		winningCampaign: make(map[causal.Index]*campaign),
 		retransmits:     make(map[causal.Index]bool),
 	}
@@ -64,6 +66,7 @@ func newRun(source *Run) *run {
 	}
 	for i := range r.Calls {
 		call := causal.Index(i)
+		r.recordMembers(call)
 		if r.elects(call) {
 			r.elections = append(r.elections, call)
 		}

@@ -97,7 +97,7 @@ const (
 	RepairColumn                      // the end of a fault, or an operator's request
 	WaitColumn                        // a break in the time axis
 	ViolationColumn                   // the failure that ends a run
-	NoteColumn                        // an event in the life of a queue message, such as a side effect
+	NoteColumn                        // an event without messages, such as a takeover or a side effect
 	RequestColumn                     // from a client to a server
 	ReplyColumn                       // from a server to a client
 	ElectionColumn

@@ -6,6 +6,7 @@ import (
 
 	"quorumlab/internal/worlds/causal"
 	"quorumlab/node"
+	"quorumlab/sim"
 )
 
 // This file creates the points on the lifelines. A point that no arrow touches, such as a change of
@@ -76,18 +77,49 @@ func (b *builder) addCall(s step) {
 		return
 	}
 	point.Column = b.lastColumn()
-	if point.Column == nil || point.Column.Kind < RequestColumn || b.needsBreak(s.at) {
+	if point.Mark == Elected && !b.followsMessage(call) {
+		point.Column = b.addTakeover(s)
+	} else if point.Column == nil || point.Column.Kind < RequestColumn || b.needsBreak(s.at) {
 		point.Column = b.addColumn(RepairColumn, s.position, s.at, false)
 	}
 	b.place(point)
 	b.advance(s.at)
 }
 
+// followsMessage reports whether a message contributed to the election in a call.
+func (e *Episode) followsMessage(elected causal.Index) bool {
+	_, supported := e.firstSupport[elected]
+	return supported || e.trigger(elected) != nil
+}
+
+// addTakeover adds the column in which a server becomes the leader without any votes, as a backup
+// or a single server does. The column includes the server's timeout.
+func (b *builder) addTakeover(s step) *Column {
+	origin := b.origin(*s.call)
+	start, at := s.position, s.at
+	timeout := b.isPendingTimeout(origin, at)
+	if timeout {
+		start, at = positionOf(origin), b.Calls[origin].At
+	}
+	c := b.addColumn(NoteColumn, start, at, b.Calls[origin].Event == sim.Expired)
+	c.Top = newLeaderLines()
+	if timeout {
+		b.settle(c, false, func(point *Point) bool { return point.Call == origin })
+	}
+	return c
+}
+
+func newLeaderLines() []Line { return []Line{{Bold: "New"}, {Bold: "leader"}} }
+
+// isPendingTimeout reports whether a call is a timeout that can start the column of an event at the
+// given time. A slow disk may delay that event until after others, which must not be reordered.
+func (b *builder) isPendingTimeout(call causal.Index, at time.Duration) bool {
+	pending := b.marks[call] == Timeout && slices.Contains(b.pending, b.points[call])
+	return pending && b.Calls[call].At >= b.latest && at-b.Calls[call].At <= b.noticeable()
+}
+
 // lastEventIn returns the time of the last event that is drawn in a column.
 func (p *Panel) lastEventIn(c *Column) time.Duration {
-	if c.Kind == NoteColumn { // a lease expires before the call that carries its symbol
-		return c.At
-	}
 	latest := c.At
 	for _, a := range slices.Concat(c.Requests, c.Responses) {
 		for _, point := range []*Point{a.Sent, a.Received} {
@@ -97,7 +129,7 @@ func (p *Panel) lastEventIn(c *Column) time.Duration {
 		}
 	}
 	for _, point := range p.Points {
-		if point.Column == c {
+		if point.Column == c && point.Mark != Expiry { // a lease expires before the call that shows it
 			latest = max(latest, point.At)
 		}
 	}

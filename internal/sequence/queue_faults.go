@@ -63,7 +63,7 @@ func (e *Episode) chooseLeaderChanges() {
 		}
 		// A backup takes over without an election, so there are no messages to show.
 		if i == 0 || e.detail >= Condensed || len(e.story.omitted) > 0 || e.trigger(elected) == nil {
-			e.note(elected, Elected, Line{Bold: "New"}, Line{Bold: "leader"})
+			e.note(elected, Elected, newLeaderLines()...)
 			continue
 		}
 		e.chooseElections(max(e.start.nextCall(), e.elections[i-1]+1), elected)

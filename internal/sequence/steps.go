@@ -17,7 +17,7 @@ type step struct {
 
 	sent     *message
 	received *message
-	call     *causal.Index // a call with a mark or a change of role
+	call     *causal.Index // a call with a mark or a change of condition
 	incident *causal.Incident
 }
 
@@ -59,7 +59,7 @@ func (e *Episode) sortSteps() []step {
 		}
 	}
 	for call := e.start.nextCall(); call <= e.lastCall() && positionOf(call) < horizon; call++ {
-		if _, marked := e.marks[call]; marked || e.changesRole(call) {
+		if _, marked := e.marks[call]; marked || e.changesCondition(call) {
 			atCall(call, step{call: &call})
 		}
 	}
@@ -104,11 +104,16 @@ func (e *Episode) horizon() position {
 		}
 	}
 	for call := (e.end + 1).nextCall(); positionOf(call) < horizon && call <= e.lastCall(); call++ {
-		if e.changesRole(call) && e.chosen[e.delivery[call]] == 0 {
+		if e.changesCondition(call) && e.chosen[e.delivery[call]] == 0 {
 			return positionOf(call)
 		}
 	}
 	return horizon
+}
+
+// changesCondition reports whether a call changes the way in which its lifeline is drawn.
+func (r *run) changesCondition(call causal.Index) bool {
+	return r.changesRole(call) || r.changesIsolation(call)
 }
 
 func (r *run) changesRole(call causal.Index) bool {

@@ -78,7 +78,7 @@ func (k *checker) checkLifelines() {
 			k.checkMark(at)
 		}
 		for _, c := range p.Columns {
-			k.checkPartition(c)
+			k.checkPartition(p, c)
 		}
 	}
 }
@@ -154,13 +154,17 @@ func serversIn(text string) (ids []node.ID) {
 	return ids
 }
 
-// checkPartition parses the label of a partition, and compares it with the links that were cut.
-func (k *checker) checkPartition(c *sequence.Column) {
+// checkPartition parses the label of a partition, and compares it with the links that were cut
+// between the panel's lanes.
+func (k *checker) checkPartition(p *panel, c *sequence.Column) {
 	text := textOf(c.Top)
 	if !strings.HasPrefix(text, "Partition") {
 		return
 	}
 	k.count("partitions")
+	hasLane := func(id node.ID) bool {
+		return slices.ContainsFunc(p.Lanes, func(lane sequence.Lane) bool { return lane.Machine == id })
+	}
 	said := make(map[[2]node.ID]bool)
 	cut := func(senders, receivers []node.ID, bothWays bool) {
 		for _, from := range senders {
@@ -175,7 +179,7 @@ func (k *checker) checkPartition(c *sequence.Column) {
 	if match := isolatesText.FindStringSubmatch(text); match != nil {
 		side := serversIn(match[1])
 		for id := node.ID(1); k.isServer(id); id++ {
-			if !slices.Contains(side, id) {
+			if hasLane(id) && !slices.Contains(side, id) {
 				cut(side, []node.ID{id}, true)
 			}
 		}
@@ -196,7 +200,9 @@ func (k *checker) checkPartition(c *sequence.Column) {
 			candidates = nil
 		}
 		if real.at <= c.At {
-			candidates = append(candidates, real.links)
+			links := maps.Clone(real.links)
+			maps.DeleteFunc(links, func(link [2]node.ID, _ bool) bool { return !hasLane(link[0]) || !hasLane(link[1]) })
+			candidates = append(candidates, links)
 		}
 	}
 	matches := func(real map[[2]node.ID]bool) bool {

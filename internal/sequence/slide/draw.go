@@ -3,6 +3,7 @@ package slide
 import (
 	"image/color"
 	"slices"
+	"strings"
 
 	"gonum.org/v1/plot/vg"
 
@@ -63,9 +64,7 @@ func (p *panel) draw() {
 	for _, c := range p.Columns {
 		p.drawBackground(c)
 	}
-	space := p.left - margin - 4
-	name := protocolStyle.shrink(p.Name, space, maxSize)
-	p.text(name.shorten(p.Name, space), point{margin, p.top + 12}, alignLeft, name)
+	p.drawName()
 	p.text(p.Elapsed, point{width - margin, p.top + 3 + p.lineHeight()/2}, alignRight, p.bold(ink))
 	p.text(p.Outcome, point{width - margin, p.top + 3 + p.lineHeight()*1.45}, alignRight, p.small(ink))
 	if hasLogs(p.Panel) {
@@ -79,6 +78,26 @@ func (p *panel) draw() {
 	}
 	for _, at := range p.Points {
 		p.drawMark(at)
+	}
+}
+
+// drawName draws the protocol's name, on two lines if it would be too small on one.
+func (p *panel) drawName() {
+	const wrappedSize = 14 // two lines must fit above the first lane and the logs
+	space := p.left - margin - 4
+	name := protocolStyle.shrink(p.Name, space, maxSize)
+	if name.width(p.Name) <= space {
+		p.text(p.Name, point{margin, p.top + 12}, alignLeft, name)
+		return
+	}
+	name.size = wrappedSize
+	lines := name.wrap(p.Name, space, 2)
+	if slices.ContainsFunc(lines, func(line string) bool { return strings.HasSuffix(line, "…") }) {
+		name.size = minSize
+		lines = name.wrap(p.Name, space, 2)
+	}
+	for i, line := range lines {
+		p.text(line, point{margin, p.top + 8 + float64(i)*(name.size+1)}, alignLeft, name)
 	}
 }
 

@@ -33,6 +33,7 @@ type observation struct {
 	unread   node.ID                  // server whose status after its latest call is not yet known
 	polled   time.Duration            // when readPauses last ran
 	current  map[node.ID]sequence.Condition
+	members  map[node.ID][]node.ID // as last reported by each server
 }
 
 type machineAt struct {
@@ -89,6 +90,12 @@ func observe(r *lab.Result, panels []*panel) (o *observation, sameRun bool) {
 		handlers: make(map[node.ID]node.Handler),
 		latest:   make(map[node.ID]int),
 		current:  make(map[node.ID]sequence.Condition),
+		members:  make(map[node.ID][]node.ID),
+	}
+	for id := node.ID(1); o.isServer(id); id++ {
+		for member := range r.Scenario.Servers {
+			o.members[id] = append(o.members[id], node.ID(member+1))
+		}
 	}
 	for _, p := range panels {
 		for _, logs := range []sequence.Logs{p.Before, p.After} {
@@ -183,7 +190,10 @@ func (o *observation) readServer() {
 			call.after = node.Status{Role: node.LeaderRole, Term: term}
 		}
 	}
-	o.update(id, true, func(c *sequence.Condition) { c.Role = call.after.Role })
+	if len(call.after.Members) > 0 {
+		o.members[id] = call.after.Members
+	}
+	o.update(id, true, func(c *sequence.Condition) { c.Role, c.Isolated = call.after.Role, o.lacksMajority(id) })
 }
 
 func (o *observation) readPauses() {
@@ -222,19 +232,30 @@ func (o *observation) observeLinks(connected func(from, to node.ID) bool) {
 	o.readServer()
 	cut := observedCut{o.world.Now(), make(map[[2]node.ID]bool)}
 	for id := node.ID(1); o.isServer(id); id++ {
-		reached := 1
 		for other := node.ID(1); o.isServer(other); other++ {
-			switch {
-			case other == id:
-			case !connected(id, other):
+			if other != id && !connected(id, other) {
 				cut.links[[2]node.ID{id, other}] = true
-			case connected(other, id):
-				reached++
 			}
 		}
-		o.update(id, false, func(c *sequence.Condition) { c.Isolated = reached < o.servers/2+1 })
 	}
 	o.cuts = append(o.cuts, cut)
+	for id := node.ID(1); o.isServer(id); id++ {
+		o.update(id, false, func(c *sequence.Condition) { c.Isolated = o.lacksMajority(id) })
+	}
+}
+
+// lacksMajority reports whether a server is connected to no majority of the members that it knows.
+func (o *observation) lacksMajority(id node.ID) bool {
+	if len(o.cuts) == 0 {
+		return false
+	}
+	cut, reached := o.cuts[len(o.cuts)-1].links, 0
+	for _, other := range o.members[id] {
+		if !cut[[2]node.ID{id, other}] && !cut[[2]node.ID{other, id}] {
+			reached++
+		}
+	}
+	return reached < len(o.members[id])/2+1
 }
 
 func (o *observation) update(id node.ID, inCall bool, edit func(*sequence.Condition)) {

@@ -81,14 +81,23 @@ func (s style) shorten(text string, maxWidth float64) string {
 	return string(runes) + "…"
 }
 
-// wrap breaks text into at most maxLines lines, and truncates the last line if necessary.
+// wrap breaks text at spaces and after hyphens into at most maxLines lines, and truncates any line
+// that is still too wide.
 func (s style) wrap(text string, maxWidth float64, maxLines int) (lines []string) {
 	for _, word := range strings.Fields(canvas.Clean(text)) {
-		n := len(lines)
-		if n == maxLines || n > 0 && s.width(lines[n-1]+" "+word) <= maxWidth {
-			lines[n-1] += " " + word
-		} else {
-			lines = append(lines, word)
+		pieces := []string{word}
+		if s.width(word) > maxWidth {
+			pieces = strings.SplitAfter(word, "-")
+		}
+		separator := " "
+		for _, piece := range pieces {
+			n := len(lines)
+			if n == maxLines || n > 0 && s.width(lines[n-1]+separator+piece) <= maxWidth {
+				lines[n-1] += separator + piece
+			} else {
+				lines = append(lines, piece)
+			}
+			separator = ""
 		}
 	}
 	for i, line := range lines {

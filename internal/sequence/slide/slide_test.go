@@ -1,0 +1,84 @@
+package slide
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/sequence"
+	"quorumlab/lab"
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+func TestSparesDoNotCountTowardsMajority(t *testing.T) {
+	s := crashScenario(3)
+	s.Spares, s.Set = 2, map[string]string{"leader": "S1"}
+	s.Schedule = sim.Schedule{sim.Partition{Span: outage, Side: "S1+S4+S5"}}
+	for _, p := range checkDiagram(t, tally{}, runBoth(s, 1)...)[0].Panels {
+		isolated := make(map[node.ID]bool)
+		for _, at := range p.Points {
+			if at.After.Isolated {
+				isolated[at.Machine] = true
+			}
+		}
+		assert.Equal(t, map[node.ID]bool{1: true}, isolated, p.Name)
+		i := slices.IndexFunc(p.Columns, func(c *sequence.Column) bool { return c.Kind == sequence.FaultColumn })
+		assert.Equal(t, "Partition isolates S1", textOf(p.Columns[i].Top), p.Name)
+	}
+}
+
+func TestLeaderWithoutVotesIsMarked(t *testing.T) {
+	backup, single := crashScenario(2), crashScenario(1)
+	for name, r := range map[string]*lab.Result{
+		"backup": lab.Run(backup, lab.Backup, 1),
+		"raft":   lab.Run(single, lab.Raft, 1),
+		"paxos":  lab.Run(single, lab.Paxos, 1),
+	} {
+		t.Run(name, func(t *testing.T) {
+			slides := checkDiagram(t, tally{}, r)
+			points := slides[len(slides)-1].Panels[0].Points
+			i := slices.IndexFunc(points, func(at *sequence.Point) bool { return at.Mark == sequence.Elected && at.At > 700*ms })
+			require.GreaterOrEqual(t, i, 0, "no election is marked")
+			assert.Equal(t, node.LeaderRole, points[i].After.Role)
+			require.NotNil(t, points[i].Column)
+			assert.Equal(t, "New leader", textOf(points[i].Column.Top))
+		})
+	}
+}
+
+func TestLongProtocolNamesWrap(t *testing.T) {
+	results := runBoth(crashScenario(5), 1)
+	results[0].Protocol.Family = "Viewstamped Replication Revisited"
+	results[1].Protocol.Family = "multi-paxos-with-local-reads-and-leases"
+	canvas := &recordingCanvas{}
+	checkDiagram(t, tally{}, results...)[0].Draw(canvas)
+	var text string
+	for _, drawn := range canvas.texts {
+		text += drawn.text
+	}
+	for _, r := range results {
+		assert.Contains(t, strings.ReplaceAll(text, " ", ""), strings.ReplaceAll(r.Protocol.Family, " ", ""))
+	}
+}
+
+// A short failing run shows all its faults, and their wide labels need more than two slides.
+func TestLongEpisodeLosesItsStart(t *testing.T) {
+	s := crashScenario(3)
+	s.Expect = []lab.Expectation{lab.AnswersWithin(outage, 50*ms)}
+	for i := range time.Duration(9) {
+		span := sim.Between(710*ms+i*10*ms, 1500*ms)
+		s.Schedule = append(slices.Clip(s.Schedule), sim.Disturbance{Span: span, Loss: 0.001, Duplication: 0.001})
+	}
+	slides := checkDiagram(t, tally{}, lab.Run(s, lab.Raft, 1))
+	require.Len(t, slides, maxFailureSlides)
+	assert.Equal(t, "start omitted, seed 1, slide 1 of 2", slides[0].Note)
+	assert.Equal(t, "seed 1, slide 2 of 2", slides[1].Note)
+	assert.Greater(t, slides[0].Panels[0].Columns[0].At, 700*ms, "the diagram still starts at the crash")
+	columns := slides[1].Panels[0].Columns
+	assert.Equal(t, sequence.ViolationColumn, columns[len(columns)-1].Kind)
+}
