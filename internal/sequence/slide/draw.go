@@ -204,7 +204,7 @@ func (p *panel) arrowExtent(c *sequence.Column, a *sequence.Arrow) (from, to poi
 	short := direction * 0.4 * min(p.frame.laneGap, direction*(to.y-from.y))
 	send, arrive := p.requestExtent(c)
 	if a.Sent != nil {
-		from.x = p.x(p.points[a.Sent].end)
+		from.x = p.x(p.departures[a])
 	} else {
 		from = point{p.x(send), from.y + short}
 	}

@@ -19,7 +19,8 @@ const (
 	maxStretch    = 240 // by which a column is widened to fill the slide
 )
 
-// extent is a horizontal range. For a point, messages arrive at start and leave at end.
+// extent is a horizontal range. For a point, a message arrives at start, and the last message
+// leaves at end.
 type extent struct{ start, end float64 }
 
 func (e extent) middle() float64 { return (e.start + e.end) / 2 }
@@ -117,6 +118,7 @@ func (s *Slide) columnWidth(c *sequence.Column, stretch float64) float64 {
 func (s *Slide) arrange(stretch float64) (total float64) {
 	s.columns = make(map[*sequence.Column]extent)
 	s.points = make(map[*sequence.Point]extent)
+	s.departures = make(map[*sequence.Arrow]float64)
 	widths := make(map[*sequence.Column]float64)
 	for _, p := range s.Panels {
 		for _, c := range p.Columns {
@@ -176,6 +178,7 @@ func (s *Slide) arrangePanel(p *sequence.Panel, widths map[*sequence.Column]floa
 func (s *Slide) placePoints(p *sequence.Panel, columns []*sequence.Column) (rightmost float64) {
 	preferred := make(map[*sequence.Point]extent)
 	incoming := make(map[*sequence.Point]*sequence.Arrow)
+	outgoing := make(map[*sequence.Point][]*sequence.Arrow)
 	prefer := func(at *sequence.Point, in, out float64) {
 		if at != nil {
 			preferred[at] = extent{max(preferred[at].start, in), max(preferred[at].end, out)}
@@ -186,6 +189,8 @@ func (s *Slide) placePoints(p *sequence.Panel, columns []*sequence.Column) (righ
 		send, arrive := s.requestExtent(c)
 		for _, a := range c.Requests {
 			prefer(a.Sent, 0, send)
+			s.departures[a] = send
+			outgoing[a.Sent] = append(outgoing[a.Sent], a)
 			prefer(a.Received, arrive, 0)
 			incoming[a.Received] = a
 		}
@@ -193,6 +198,8 @@ func (s *Slide) placePoints(p *sequence.Panel, columns []*sequence.Column) (righ
 		spread := float64(min(len(c.Responses)-1, max(len(c.Requests)/2-1, 0))) * 2 * eventGap
 		for _, a := range c.Responses {
 			prefer(a.Sent, 0, 0)
+			s.departures[a] = 0
+			outgoing[a.Sent] = append(outgoing[a.Sent], a)
 			prefer(a.Received, e.end-1.5*eventGap-spread, 0)
 			incoming[a.Received] = a
 		}
@@ -221,14 +228,21 @@ func (s *Slide) placePoints(p *sequence.Panel, columns []*sequence.Column) (righ
 			in = max(in, s.points[before].end+gapBetween(before, at, incoming))
 		}
 		if a := incoming[at]; a != nil && a.Sent != nil {
-			in = max(in, s.points[a.Sent].end+2*eventGap)
+			in = max(in, s.departures[a]+2*eventGap)
 		}
-		out := max(in, want.end)
-		switch {
-		case at.Mark == sequence.Elected || at.Mark == sequence.Commit:
-			out = max(out, in+markWidth)
-		case incoming[at] == nil && at.Mark == sequence.NoMark && at.Column == nil:
-			in = out // the point only sends
+		earliest := in
+		if at.Mark == sequence.Elected || at.Mark == sequence.Commit {
+			earliest += markWidth
+		}
+		// A call may send messages in multiple columns, and each message leaves in its column.
+		out := max(earliest, want.end)
+		first := out
+		for _, a := range outgoing[at] {
+			s.departures[a] = max(s.departures[a], earliest)
+			first = min(first, s.departures[a])
+		}
+		if incoming[at] == nil && at.Mark == sequence.NoMark && at.Column == nil {
+			in = first // the point only sends
 		}
 		s.points[at] = extent{in, out}
 		previous[at.Machine] = at

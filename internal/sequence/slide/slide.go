@@ -45,6 +45,7 @@ type Slide struct {
 	left, right float64 // ends of the lifelines
 	columns     map[*sequence.Column]extent
 	points      map[*sequence.Point]extent
+	departures  map[*sequence.Arrow]float64
 	legend      [][]legendItem // one row per element
 }
 

@@ -82,3 +82,24 @@ func TestLongEpisodeLosesItsStart(t *testing.T) {
 	columns := slides[1].Panels[0].Columns
 	assert.Equal(t, sequence.ViolationColumn, columns[len(columns)-1].Kind)
 }
+
+// The naive protocol responds to its client and replicates the write in the same call.
+func TestArrowsLeaveInTheirColumns(t *testing.T) {
+	s := crashScenario(3)
+	s.Schedule, s.Duration = sim.Schedule{}, 300*ms
+	diagram := diagramOf(t, lab.Run(s, naiveProtocol, 1))
+	run := diagram.Runs[0]
+	write := run.Operations[slices.IndexFunc(run.Operations, func(o sequence.Operation) bool { return o.Write })]
+	run.Violation = &sequence.Violation{Summary: "A short run is shown in full.", At: write.Ended}
+	p := Layout(diagram)[0].panel(0, pen{})
+	columnOf, shared := make(map[*sequence.Point]*sequence.Column), false
+	for _, c := range p.Columns {
+		for _, a := range c.Requests {
+			from, _ := p.arrowExtent(c, a)
+			assert.Less(t, from.x, p.x(p.columns[c].end), a.Label)
+			shared = shared || columnOf[a.Sent] != nil && columnOf[a.Sent] != c
+			columnOf[a.Sent] = c
+		}
+	}
+	assert.True(t, shared, "no call sends messages in two columns")
+}
