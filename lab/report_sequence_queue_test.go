@@ -3,6 +3,7 @@ package lab
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"quorumlab/internal/sequence"
 	"quorumlab/internal/sequence/slide"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/mq"
 	"quorumlab/sim"
 )
@@ -216,6 +218,9 @@ func TestQueueDiagramOfBuiltInScenarios(t *testing.T) {
 	}
 	for name, title := range titles {
 		t.Run(name, func(t *testing.T) {
+			if !strings.HasSuffix(name, "-simple") {
+				testflags.OnlySlow(t)
+			}
 			s, err := ByName(name)
 			require.NoError(t, err)
 			slides := slide.Layout(queueDiagramOf(0, Run(s, Raft, 1), Run(s, Paxos, 1)))
