@@ -127,7 +127,9 @@ func (b *builder) countLosses(start, end time.Duration) (count int) {
 func (b *builder) countElections(start, end time.Duration) (failed, leaders int) {
 	for _, c := range b.campaignList {
 		at, point := b.Calls[c.timeout].At, b.points[c.timeout]
-		if start <= at && at <= end && !c.won && (point == nil || point.Mark != Timeout) {
+		onPreviousPage := b.marks[c.timeout] == Timeout && positionOf(c.timeout) < b.start
+		drawn := onPreviousPage || point != nil && point.Mark == Timeout
+		if start <= at && at <= end && !c.won && !drawn {
 			failed++
 		}
 	}
