@@ -39,6 +39,7 @@ func (c *counterexample) result(command string) *Result {
 		},
 		repeat: c.repeat,
 	}
+	r.Scenario.builtInTitle = r.Scenario.Title
 	r.plan = r.Scenario.draft(c.seed).plan
 	o := &outline{result: r, after: [][]node.Status{make([]node.Status, c.servers)}}
 	w := c.replay(o)
@@ -185,8 +186,13 @@ func (r *replayed) operations() (all []Operation) {
 // Now implements observed.
 func (r *replayed) Now() time.Duration { return r.now }
 
-// Handler implements observed.
-func (r *replayed) Handler(id node.ID) node.Handler { return r.handlers[id-1] }
+// Handler implements observed. It returns nil for a client, which has no handler in an exploration.
+func (r *replayed) Handler(id node.ID) node.Handler {
+	if int(id) > len(r.handlers) {
+		return nil
+	}
+	return r.handlers[id-1]
+}
 
 // ClockError implements observed.
 func (r *replayed) ClockError(node.ID) time.Duration { return 0 }
@@ -206,4 +212,11 @@ func (r *replayed) Affected(f sim.Fault) (machines []node.ID, links [][2]node.ID
 		}
 	}
 	return nil, links
+}
+
+// TimerSet passes the cause of a timer on to a watcher that records causes.
+func (r *replayed) TimerSet(id node.ID, timer node.Timer, after time.Duration) {
+	if history, ok := r.watcher.(*historyWatcher); ok {
+		history.TimerSet(id, timer, after)
+	}
 }

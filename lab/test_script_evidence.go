@@ -22,6 +22,8 @@ type scriptEvidence struct {
 	// active. The script's own requests don't affect it: Put and Get fail the test immediately, and
 	// callers of TryPut and TryGet may expect no response.
 	mustRespond bool
+	// drawn is the first run that passed, if the -artifacts flag is set.
+	drawn *Result
 }
 
 // add records the evidence from a passing run.
@@ -230,4 +232,13 @@ func keyOf(command []byte) string {
 		return ""
 	}
 	return string(arguments[n:][:length])
+}
+
+// offerForDiagram keeps r for the sequence diagram if it has the lowest seed so far.
+func (e *scriptEvidence) offerForDiagram(r *Result) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.drawn == nil || r.Seed < e.drawn.Seed {
+		e.drawn = r
+	}
 }

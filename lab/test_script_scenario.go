@@ -87,6 +87,7 @@ func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Scrip
 	t.Cleanup(func() { // wait for the subtests, which may be parallel
 		t.Helper()
 		judgeScripts(t, all)
+		writeScriptDiagram(t, all, seeds[0])
 	})
 }
 

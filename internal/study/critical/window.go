@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/worlds/causal"
 	"quorumlab/sim"
 )
 
@@ -14,56 +15,56 @@ import (
 // freesWindow reports whether the given handler call resumes a request that was blocked by the
 // limit on in-flight commands. We infer this if the server has just responded to other requests,
 // which makes room for this one.
-func (s service) freesWindow(at index) bool {
-	c := &s.calls[at]
-	if c.event != sim.Expired {
-		return c.responds
+func (s service) freesWindow(at causal.Index) bool {
+	c := &s.Calls[at]
+	if c.Event != sim.Expired {
+		return c.Responds
 	}
 	// A batching timer has fired. Another request may have set it just before earlier commands
 	// completed and made room for this request.
-	if c.delayed || !s.knows(c.cause) || slices.Contains(s.tries, c.cause) {
+	if c.Delayed || !s.knows(c.Cause) || slices.Contains(s.tries, c.Cause) {
 		return false
 	}
-	return slices.ContainsFunc(s.callsSinceCause(at), func(k index) bool { return s.calls[k].responds })
+	return slices.ContainsFunc(s.callsSinceCause(at), func(k causal.Index) bool { return s.Calls[k].Responds })
 }
 
 // admittedDuring distinguishes waiting for the in-flight command limit from waiting for the disk.
 // It returns the handler call in which the limit stopped blocking the request during the given disk
 // sync, or none. With group commit, a request that arrived before a sync but was included only in
 // the next one was not waiting for the disk the whole time.
-func (s service) admittedDuring(synced index) index {
-	if !s.GroupCommit || !s.knows(s.calls[synced].cause) {
-		return none
+func (s service) admittedDuring(synced causal.Index) causal.Index {
+	if !s.GroupCommit || !s.knows(s.Calls[synced].Cause) {
+		return causal.None
 	}
 	for _, k := range s.callsSinceCause(synced) {
 		if s.followsFreedWindow(k) {
 			return k
 		}
 	}
-	return none
+	return causal.None
 }
 
 // followsFreedWindow reports whether the given handler call ran because the limit on in-flight
 // commands had just stopped blocking the request. The request may have been blocked on this server,
 // or on the server that sent the call's message.
-func (s service) followsFreedWindow(at index) bool {
-	if s.isFromServer(at) && !s.calls[at].responds {
-		at = s.calls[at].cause
+func (s service) followsFreedWindow(at causal.Index) bool {
+	if s.isFromServer(at) && !s.Calls[at].Responds {
+		at = s.Calls[at].Cause
 	}
 	if !s.knows(at) {
 		return false
 	}
-	c := &s.calls[at]
-	collectsBatch := c.event == sim.Expired && !c.delayed
-	return s.freesWindow(at) || collectsBatch && s.knows(c.cause) && s.freesWindow(c.cause)
+	c := &s.Calls[at]
+	collectsBatch := c.Event == sim.Expired && !c.Delayed
+	return s.freesWindow(at) || collectsBatch && s.knows(c.Cause) && s.freesWindow(c.Cause)
 }
 
 // callsSinceCause returns the calls that ran on a machine between setting a timer or starting a
 // sync and the given call, which handles its completion.
-func (r *Run) callsSinceCause(at index) []index {
-	c := &r.calls[at]
-	calls := r.callsOf(c.machine, served.Span{Start: r.calls[c.cause].at, End: c.at})
-	first, _ := slices.BinarySearch(calls, c.cause+1)
+func (r *Run) callsSinceCause(at causal.Index) []causal.Index {
+	c := &r.Calls[at]
+	calls := r.callsOf(c.Machine, served.Span{Start: r.Calls[c.Cause].At, End: c.At})
+	first, _ := slices.BinarySearch(calls, c.Cause+1)
 	end, _ := slices.BinarySearch(calls, at)
 	return calls[first:end]
 }

@@ -1,0 +1,158 @@
+package sequence
+
+import (
+	"slices"
+
+	"quorumlab/internal/worlds/causal"
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// election is a set of overlapping attempts to become the leader.
+type election struct {
+	first, last causal.Index
+	messages    []*message
+}
+
+// electionsIn groups the election messages that were sent from the call first to the call last. A
+// message belongs to an election if it is a candidacy, or if an election message caused it.
+// Retransmissions are omitted.
+func (r *run) electionsIn(first, last causal.Index) (elections []*election) {
+	electionOf := make(map[*message]*election)
+	for _, m := range r.sentIn(first, last) {
+		if !m.betweenServers() || len(elections) == 0 && !r.campaigns(m) {
+			continue
+		}
+		cause := r.requestOf(m)
+		if cause == nil && !r.leadsAfter(m.Cause) {
+			cause = r.trigger(m.Cause)
+		}
+		current := electionOf[cause]
+		if current == nil {
+			if !r.campaigns(m) || r.retransmits[r.origin(m.Cause)] {
+				continue
+			}
+			start := max(first, r.origin(m.Cause))
+			if n := len(elections); n == 0 || elections[n-1].last < start {
+				elections = append(elections, &election{first: start})
+			}
+			current = elections[len(elections)-1]
+		}
+		electionOf[m] = current
+		current.messages = append(current.messages, m)
+		current.last = max(current.last, m.Cause, m.received)
+	}
+	return elections
+}
+
+// chooseElections adds the elections from the call first to the call last, and marks the winner if
+// last elects a leader. Failed elections are omitted according to the level of detail.
+func (e *Episode) chooseElections(first, last causal.Index) {
+	failed := e.electionsIn(first, last)
+	if e.elects(last) {
+		begin := e.chooseVictory(first, last)
+		timeout := begin
+		if c := e.winningCampaign[last]; c != nil {
+			timeout = c.timeout
+		}
+		failed = slices.DeleteFunc(failed, func(el *election) bool {
+			decisive := el.last >= begin || el.first <= timeout && timeout <= el.last
+			if decisive && e.detail < Minimal {
+				e.chooseElection(el, last)
+			}
+			return decisive
+		})
+	}
+	shown := len(failed)
+	switch {
+	case e.detail == Minimal:
+		shown = 0
+	case e.detail == Condensed || shown > 3:
+		shown = min(shown, 1)
+	}
+	for _, el := range failed[:shown] {
+		e.chooseElection(el, last)
+	}
+	if len(failed) > 0 {
+		e.include(positionOf(failed[0].first))
+	}
+}
+
+// chooseElection adds the messages of an election up to the call until, without retransmissions.
+func (e *Episode) chooseElection(el *election, until causal.Index) {
+	type content struct {
+		link  causal.Link
+		label node.DiagramLabel
+	}
+	seen := make(map[content]bool)
+	for _, m := range el.messages {
+		c := content{causal.Link{From: m.From, To: m.To}, e.label(m)}
+		if e.requestOf(m) != nil || seen[c] || !e.campaigns(m) && !m.deliveredBy(until) {
+			continue
+		}
+		seen[c] = true
+		if !e.campaigns(m) && e.detail >= Condensed {
+			continue
+		}
+		e.choose(m, optional)
+		e.choose(e.responseTo(m), optional)
+		e.includeSend(m)
+		if origin := e.origin(m.Cause); e.Calls[origin].Event == sim.Expired && e.campaigns(m) {
+			e.mark(origin, Timeout)
+		}
+	}
+}
+
+// chooseVictory adds the messages that made a server the leader in the call elected. It returns the
+// first call of the winning attempt.
+func (e *Episode) chooseVictory(first, elected causal.Index) (begin causal.Index) {
+	e.mark(elected, Elected)
+	winner := e.machineOf(elected)
+	begin = e.chooseCampaign(elected, first)
+	term := e.StatusAfter(elected).Term
+	voted := make(map[node.ID]bool)
+	since := min(first, e.candidacyStart(elected))
+	for _, m := range slices.Backward(e.sentIn(since, elected)) {
+		if m.To != winner || !m.deliveredBy(elected) || !e.isVote(m) || m.rejects() || voted[m.From] {
+			continue
+		}
+		// A Paxos proposer may promise its ballot after the acceptors do, and an acceptor may have
+		// moved on by the time that its promise is durable.
+		request := e.requestOf(m)
+		inTerm := e.StatusAfter(m.Cause).Term == term || request != nil && e.StatusAfter(request.Cause).Term == term
+		if !inTerm || m.content().PreVote || request != nil && request.PreVote {
+			continue
+		}
+		voted[m.From] = true
+		e.support(elected, m)
+		e.choose(request, quorum)
+		begin = min(begin, e.chooseCampaign(m.received, first))
+	}
+	return begin
+}
+
+// chooseCampaign adds the chain of messages that led a candidate to a call, and returns the call
+// that started the chain. After a leadership transfer, that call belongs to the old leader.
+func (e *Episode) chooseCampaign(call, first causal.Index) (begin causal.Index) {
+	chain := e.chain(call, first)
+	for i, m := range slices.Backward(chain) {
+		if !m.betweenServers() {
+			chain = chain[i+1:]
+			break
+		}
+		if (e.leadsAfter(m.Cause) || e.Calls[m.Cause].Leads) && e.requestOf(m) == nil {
+			chain = chain[i:]
+			break
+		}
+	}
+	begin = call
+	if len(chain) > 0 {
+		begin = chain[0].Cause
+	}
+	e.chooseChain(chain)
+	if origin := e.origin(begin); e.Calls[origin].Event == sim.Expired && origin >= first && !e.Calls[origin].Leads {
+		e.mark(origin, Timeout)
+		return origin
+	}
+	return begin
+}

@@ -1,0 +1,126 @@
+package sequence
+
+import (
+	"slices"
+	"time"
+
+	"quorumlab/internal/history/effects"
+	"quorumlab/internal/worlds/causal"
+	"quorumlab/mq"
+	"quorumlab/sim"
+)
+
+// A note is an event in the life of a message that has a symbol and a column, but no arrow.
+
+// note adds a note to a call, unless the call belongs to an omitted delivery.
+func (e *Episode) note(call causal.Index, mark Mark, lines ...Line) {
+	if call == causal.None || call > e.story.cutOff || e.isOmitted(positionOf(call)) {
+		return
+	}
+	// A commit keeps its symbol, and so does the most important action of a handler.
+	if old := e.marks[call]; old == Commit || old > mark {
+		mark = old
+	}
+	e.mark(call, mark)
+	for _, line := range lines {
+		if !slices.Contains(e.story.notes[call], line) {
+			e.story.notes[call] = append(e.story.notes[call], line)
+		}
+	}
+}
+
+// noteExpiry marks the expired lease that precedes a redelivery.
+func (e *Episode) noteExpiry(s *stage) {
+	if !followsExpiry(s, e.story.life) {
+		return
+	}
+	call := s.first().Cause
+	if e.marks[call] == Commit {
+		call = e.storedSince(call, e.StatusAfter(call).Committed)
+	}
+	if deadline, known := e.deadlineBefore(s); known {
+		earlier := e.FirstCallAt(deadline)
+		for earlier < call && (e.machineOf(earlier) != e.machineOf(call) || e.marks[earlier] != NoMark) {
+			earlier++
+		}
+		if earlier < call {
+			call = earlier
+			e.story.deadlines[call] = deadline
+		}
+	}
+	e.note(call, Expiry, Line{Bold: "Lease"}, Line{Bold: "expired"})
+}
+
+// deadlineBefore returns the time at which the lease before a redelivery expired. Leases follow the
+// queue's clock, so the time is unknown if that clock did not keep pace with the simulator's, as
+// after a leader change or a clock fault. It is also unknown for a lease that was extended.
+func (e *Episode) deadlineBefore(redelivery *stage) (deadline time.Duration, known bool) {
+	for _, s := range e.story.life {
+		if s.queue != redelivery.queue || s.lease != (mq.Lease{Message: redelivery.lease.Message, Attempt: redelivery.lease.Attempt - 1}) {
+			continue
+		}
+		switch s.kind {
+		case extending:
+			return 0, false
+		case delivering:
+			before, after := s.first(), redelivery.first()
+			drift := after.Sent - before.Sent - (redelivery.leased - s.leased)
+			deadline, known = before.Sent+s.duration, before.From == after.From && drift.Abs() < s.duration/20
+		}
+	}
+	return deadline, known
+}
+
+// noteRemoval marks the call in which a queue discarded or dead-lettered the message.
+func (e *Episode) noteRemoval() {
+	lines := []Line{{Bold: "Removed"}, {Plain: "by the queue"}}
+	if i := slices.IndexFunc(e.story.life, func(s *stage) bool { return s.death != nil }); i >= 0 {
+		lines = []Line{{Bold: "Dead letter"}, {Plain: e.story.life[i].death.Reason.String()}}
+	}
+	e.note(e.removalCall(), Removal, lines...)
+}
+
+// removalCall returns the call in which a queue discarded or dead-lettered the message, or None.
+func (e *Episode) removalCall() causal.Index {
+	at := e.story.Removed
+	for call := e.FirstCallAt(at); at > 0 && call < e.FirstCallAt(at+1); call++ {
+		if e.StatusAfter(call).Committed > e.StatusBefore(call).Committed {
+			return call
+		}
+	}
+	return causal.None
+}
+
+// noteActions marks the side effects and database writes of the handlers.
+func (e *Episode) noteActions() {
+	life := e.story.Life
+	performed := make(map[string]int)
+	for _, action := range life.Actions {
+		if action.Kind == effects.Performed {
+			performed[action.Name]++
+		}
+		call, name := e.callOf(action), shorten(action.Name)
+		switch {
+		case !e.story.consumers[causal.ClientID(action.Client)]:
+		case action.Kind == effects.Performed && performed[action.Name] > life.Due(action.Name):
+			e.note(call, DuplicateEffect, Line{Bold: "Duplicate", Rejection: true}, Line{Plain: name})
+		case action.Kind == effects.Performed:
+			e.note(call, Effect, Line{Bold: "Effect"}, Line{Plain: name})
+		case action.Kind == effects.Skipped:
+			e.note(call, SkippedEffect, Line{Bold: "Skip"}, Line{Plain: name})
+		case action.Kind == effects.Wrote:
+			e.note(call, DatabaseWrite, Line{Bold: "Write"}, Line{Plain: name})
+		}
+	}
+}
+
+// callOf returns the call in which a handler performed an action. Handlers run only from timers.
+func (r *run) callOf(action effects.Action) causal.Index {
+	id, end := causal.ClientID(action.Client), r.FirstCallAt(action.At+1)
+	for call := r.FirstCallAt(action.At); call < end; call++ {
+		if r.machineOf(call) == id && r.Calls[call].Event == sim.Expired {
+			return call
+		}
+	}
+	return r.LastCallBefore(id, end)
+}

@@ -1,0 +1,202 @@
+// Package slide lays out sequence diagrams and draws them as 16:9 slides.
+//
+// The protocols are stacked, with time running to the right, so that corresponding phases line up.
+// Each broadcast occupies one column, with the request's label above the lifelines and the
+// response's label below them. Because all text lies outside the band of lifelines, no arrow can
+// cross it. If an episode does not fit, the layout first uses a smaller font, then omits detail,
+// and finally continues on more slides.
+package slide
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"quorumlab/internal/sequence"
+)
+
+// A slide measures 13⅓ by 7½ inches, so font sizes mean the same as in presentation software.
+const (
+	width, height = 960, 540
+	margin        = 20
+	titleBottom   = 52
+
+	maxCaptionLines   = 2
+	captionLineHeight = 18
+
+	minSize         = 12 // of any text, in points
+	comfortableSize = 13 // below this size, omitting the client's write is the better choice
+	maxSize         = 16
+
+	maxSlides        = 3 // for one run
+	maxFailureSlides = 2
+)
+
+// Slide is one laid-out slide with one or two panels.
+type Slide struct {
+	Title  string
+	Note   string // in the top right corner, such as "seed 1"
+	Panels []*sequence.Panel
+
+	caption []string // lines below the title that describe a violation
+
+	size        float64 // of the labels
+	stacked     bool    // whether each field of a label has a separate line
+	left, right float64 // ends of the lifelines
+	columns     map[*sequence.Column]extent
+	points      map[*sequence.Point]extent
+	departures  map[*sequence.Arrow]float64
+	legend      [][]legendItem // one row per element
+}
+
+// add adds a panel with one page of an episode.
+func (s *Slide) add(e *sequence.Episode, page sequence.Page) {
+	s.Panels = append(s.Panels, e.Panel(page))
+	if e.Violation != nil && s.caption == nil {
+		s.caption = captionStyle.wrap(e.Violation.Summary, width-2*margin, maxCaptionLines)
+	}
+}
+
+// Layout returns the slides of a diagram. It pairs the runs in order, and returns nil if no run
+// has anything to show.
+func Layout(d sequence.Diagram) []*Slide {
+	var selectors []sequence.Selector
+	for _, run := range d.Runs {
+		if s := sequence.NewSelector(run, d.From); s.Episode(sequence.Minimal) != nil {
+			selectors = append(selectors, s)
+		}
+	}
+	var slides []*Slide
+	for pair := range slices.Chunk(selectors, 2) {
+		group := layOut(pair, d)
+		// Two large clusters do not fit above each other.
+		if group == nil && len(pair) == 2 {
+			group = slices.Concat(layOut(pair[:1], d), layOut(pair[1:], d))
+		}
+		slides = append(slides, group...)
+	}
+	return slides
+}
+
+// layOut returns the slides that show the given runs together, or nil if their lanes do not fit.
+func layOut(selectors []sequence.Selector, d sequence.Diagram) []*Slide {
+	var episodes []*sequence.Episode
+	var slides []*Slide
+	for detail := sequence.Everything; detail <= sequence.Minimal && slides == nil; detail++ {
+		episodes = nil
+		for _, s := range selectors {
+			episodes = append(episodes, s.Episode(detail))
+		}
+		whole := &Slide{}
+		for _, e := range episodes {
+			whole.add(e, sequence.Page{})
+		}
+		smallest := float64(minSize)
+		if detail == sequence.Everything {
+			smallest = comfortableSize
+		}
+		if whole.fit(smallest) {
+			slides = []*Slide{whole}
+		}
+	}
+	if slides == nil {
+		slides, episodes = paginateBest(selectors)
+	}
+	for i, s := range slides {
+		s.Title = cmp.Or(d.Title, sequence.Title(episodes))
+		s.Note = fmt.Sprintf("seed %d", d.Seed)
+		if i == 0 && slices.ContainsFunc(episodes, func(e *sequence.Episode) bool { return e.Truncated }) {
+			s.Note = "start omitted, " + s.Note
+		}
+		if len(slides) > 1 {
+			s.Note += fmt.Sprintf(", slide %d of %d", i+1, len(slides))
+		}
+	}
+	return slides
+}
+
+// paginateBest spreads the episodes over multiple slides, keeping as much detail as it can without
+// needing more slides. If even the least detail needs too many, it omits the start of the episodes.
+func paginateBest(selectors []sequence.Selector) (best []*Slide, shown []*sequence.Episode) {
+	episodesAt := func(detail sequence.Detail) (episodes []*sequence.Episode) {
+		for _, s := range selectors {
+			episodes = append(episodes, s.Episode(detail))
+		}
+		return episodes
+	}
+	shown = episodesAt(sequence.Minimal)
+	limit := maxSlides
+	if shown[0].Violation != nil {
+		limit = maxFailureSlides
+	}
+	best, unfinished := paginate(shown, limit)
+	for unfinished != nil {
+		// Two panels may fit on separate slides without losing their start.
+		if len(shown) > 1 || !unfinished.DropStart() {
+			return nil, nil
+		}
+		best, unfinished = paginate(shown, limit)
+	}
+	for detail := sequence.Everything; detail < sequence.Minimal && !shown[0].Truncated; detail++ {
+		episodes := episodesAt(detail)
+		if slides, unfinished := paginate(episodes, len(best)); unfinished == nil {
+			return slides, episodes
+		}
+	}
+	return best, shown
+}
+
+// paginate fills up to limit slides, each with as many columns of each episode as fit. If that is
+// not enough, it returns an episode that remains unfinished.
+func paginate(episodes []*sequence.Episode, limit int) (slides []*Slide, unfinished *sequence.Episode) {
+	previous := make([]*sequence.Page, len(episodes))
+	for {
+		var shown []int // indexes of the episodes that continue on this slide
+		var choices [][]sequence.Page
+		for i, e := range episodes {
+			if pages := e.Pages(previous[i]); pages != nil {
+				shown = append(shown, i)
+				choices = append(choices, pages)
+			}
+		}
+		if shown == nil {
+			return slides, nil
+		}
+		if len(slides) == limit {
+			return nil, episodes[shown[0]]
+		}
+		lengths := make([]int, len(shown))
+		try := func() *Slide {
+			s := &Slide{}
+			for k, i := range shown {
+				s.add(episodes[i], choices[k][lengths[k]])
+			}
+			if !s.fit(minSize) {
+				return nil
+			}
+			return s
+		}
+		best := try()
+		if best == nil {
+			return nil, episodes[shown[0]]
+		}
+		for grown := true; grown; {
+			grown = false
+			for k := range shown {
+				if lengths[k]+1 == len(choices[k]) {
+					continue
+				}
+				lengths[k]++
+				if s := try(); s != nil {
+					best, grown = s, true
+				} else {
+					lengths[k]--
+				}
+			}
+		}
+		for k, i := range shown {
+			previous[i] = &choices[k][lengths[k]]
+		}
+		slides = append(slides, best)
+	}
+}

@@ -1,0 +1,149 @@
+package sequence
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"time"
+
+	"quorumlab/internal/worlds/causal"
+	"quorumlab/node"
+)
+
+// step is one selected event. Exactly one of its last four fields is set.
+type step struct {
+	position position
+	at       time.Duration
+
+	sent     *message
+	received *message
+	call     *causal.Index // a call with a mark or a change of condition
+	incident *causal.Incident
+}
+
+// order sorts the steps at one position: a delivery precedes the mark that it causes, and messages
+// keep the order in which they were sent.
+func (s step) order() uint64 {
+	switch {
+	case s.sent != nil:
+		return s.sent.id
+	case s.call != nil:
+		return 1
+	}
+	return 0
+}
+
+// steps returns the selected events in the order in which they happened.
+func (e *Episode) steps() []step {
+	if e.sortedSteps == nil {
+		e.sortedSteps = e.sortSteps()
+	}
+	return e.sortedSteps
+}
+
+func (e *Episode) sortSteps() []step {
+	var steps []step
+	horizon := e.horizon()
+	atCall := func(call causal.Index, s step) {
+		s.position, s.at = positionOf(call), e.Calls[call].At
+		steps = append(steps, s)
+	}
+	for m := range e.chosen {
+		if e.isDuplicate(m) {
+			atCall(m.received, step{received: m})
+			continue
+		}
+		steps = append(steps, step{position: positionAfter(m.Cause), at: e.Calls[m.Cause].At, sent: m})
+		if m.delivered() {
+			atCall(m.received, step{received: m})
+		}
+	}
+	for call := e.start.nextCall(); call <= e.lastCall() && positionOf(call) < horizon; call++ {
+		if _, marked := e.marks[call]; marked || e.changesCondition(call) {
+			atCall(call, step{call: &call})
+		}
+	}
+	for i := range e.Incidents {
+		incident := &e.Incidents[i]
+		p := positionBefore(incident.Next)
+		if e.start <= p && p <= e.end && (incident.Kind != causal.FaultBegan || slices.Contains(e.faults, i)) {
+			steps = append(steps, step{position: p, at: incident.At, incident: incident})
+		}
+	}
+	slices.SortStableFunc(steps, func(a, b step) int {
+		return cmp.Or(cmp.Compare(a.position, b.position), cmp.Compare(a.order(), b.order()))
+	})
+	return slices.DeleteFunc(steps, func(s step) bool { return s.position < e.start || s.position >= horizon })
+}
+
+// startTime returns the time of the episode's first event.
+func (e *Episode) startTime() time.Duration {
+	call := e.start.nextCall()
+	if e.start == positionAfter(call-1) || call > e.lastCall() {
+		call--
+	}
+	if steps := e.steps(); len(steps) > 0 && steps[0].position <= max(e.start, positionOf(call)) {
+		return steps[0].at
+	}
+	return e.Calls[call].At
+}
+
+// horizon returns the position up to which the last rounds may complete after the episode's end.
+// They stop at a violation, and at any fault or change of role that the diagram would not show.
+func (e *Episode) horizon() position {
+	if e.Violation != nil {
+		return e.end + 1
+	}
+	horizon := e.end + 1
+	for m := range e.chosen {
+		horizon = max(horizon, positionAfter(max(m.Cause, m.received))+1)
+	}
+	for _, incident := range e.Incidents {
+		if p := positionBefore(incident.Next); p > e.end && incident.Kind != causal.FaultBegan {
+			horizon = min(horizon, p)
+		}
+	}
+	for call := (e.end + 1).nextCall(); positionOf(call) < horizon && call <= e.lastCall(); call++ {
+		if e.changesCondition(call) && e.chosen[e.delivery[call]] == 0 {
+			return positionOf(call)
+		}
+	}
+	return horizon
+}
+
+// changesCondition reports whether a call changes the way in which its lifeline is drawn.
+func (r *run) changesCondition(call causal.Index) bool {
+	return r.changesRole(call) || r.changesIsolation(call)
+}
+
+func (r *run) changesRole(call causal.Index) bool {
+	return r.StatusBefore(call).Role != r.StatusAfter(call).Role
+}
+
+// isDuplicate reports whether m is a second delivery of a message.
+func (r *run) isDuplicate(m *message) bool { return !slices.Contains(r.sentIn(m.Cause, m.Cause), m) }
+
+// longWait returns the idle time above which the time axis gets a break.
+func (e *Episode) longWait() time.Duration {
+	var latencies []time.Duration
+	for m := range e.chosen {
+		if m.delivered() {
+			latencies = append(latencies, e.Calls[m.received].Ready-m.Sent)
+		}
+	}
+	if len(latencies) == 0 {
+		return 10 * time.Millisecond
+	}
+	slices.Sort(latencies)
+	return max(min(6*latencies[len(latencies)/2], 100*time.Millisecond), 5*time.Millisecond, e.minWait())
+}
+
+func (r *run) serverIDs() iter.Seq[node.ID] {
+	return func(yield func(node.ID) bool) {
+		for id := node.ID(1); int(id) <= len(r.History.Servers); id++ {
+			if !yield(id) {
+				return
+			}
+		}
+	}
+}
