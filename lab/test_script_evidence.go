@@ -23,7 +23,9 @@ type scriptEvidence struct {
 	// callers of TryPut and TryGet may expect no response.
 	mustRespond bool
 	// drawn is the first run that passed, if the -artifacts flag is set.
-	drawn *Result
+	drawn firstRun
+	// oneSeed is set if the script runs once per protocol, without a subtest for the seed.
+	oneSeed bool
 }
 
 // add records the evidence from a passing run.
@@ -235,10 +237,10 @@ func keyOf(command []byte) string {
 }
 
 // offerForDiagram keeps r for the sequence diagram if it has the lowest seed so far.
-func (e *scriptEvidence) offerForDiagram(r *Result) {
+func (e *scriptEvidence) offerForDiagram(r firstRun) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.drawn == nil || r.Seed < e.drawn.Seed {
+	if e.drawn.Result == nil || r.Seed < e.drawn.Seed {
 		e.drawn = r
 	}
 }

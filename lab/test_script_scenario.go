@@ -86,14 +86,24 @@ func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Scrip
 	}
 	t.Cleanup(func() { // wait for the subtests, which may be parallel
 		t.Helper()
+		var firstRuns []firstRun
+		for i := range all {
+			if run := all[i].drawn; run.Result != nil && run.Seed == seeds[0] {
+				firstRuns = append(firstRuns, run)
+			}
+		}
+		files := writeFirstRuns(t, firstRuns)
 		judgeScripts(t, all)
-		writeScriptDiagram(t, all, seeds[0])
+		if !t.Failed() {
+			files.finish(false)
+		}
 	})
 }
 
 // playSeeds runs the script on protocol p once for each seed, and accumulates the evidence in sum.
 func (s Scenario) playSeeds(t *testing.T, p Protocol, seeds []uint64, sum *scriptEvidence, play func(*testing.T, *Script)) {
 	t.Helper()
+	sum.oneSeed = s.Seeds <= 1 && len(seeds) == 1
 	for _, seed := range seeds {
 		run := func(t *testing.T) {
 			t.Helper()
@@ -102,7 +112,7 @@ func (s Scenario) playSeeds(t *testing.T, p Protocol, seeds []uint64, sum *scrip
 			t.Cleanup(script.check)
 			play(t, script)
 		}
-		if s.Seeds > 1 || len(seeds) > 1 {
+		if !sum.oneSeed {
 			t.Run(strconv.FormatUint(seed, 10), run)
 		} else {
 			run(t)

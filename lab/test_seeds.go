@@ -212,8 +212,15 @@ func (pt *protocolTest) reportSeed(t *testing.T, seed uint64, o seedOutcome) {
 	switch r := o.result; {
 	case r == nil:
 	case r.Verdict == linearizability.VerdictOK && testflags.Artifacts():
-		writeArtifacts(t, r)
-		pt.drawn = cmp.Or(pt.drawn, r)
+		run := firstRun{Result: r}
+		if t.Name() == pt.group && pt.drawn.Result == nil { // the test's only seed has no subtest
+			run.subtest = t.Name()
+		} else {
+			writeArtifacts(t, r)
+		}
+		if pt.drawn.Result == nil {
+			pt.drawn = run
+		}
 	case r.Violation != "":
 		t.Fail() // the protocol's subtest prints the failure report
 	}

@@ -15,10 +15,13 @@ import (
 func ArtifactDir(t interface{ ArtifactDir() string }) string {
 	dir := t.ArtifactDir()
 	if named, ok := t.(interface{ Name() string }); ok && Artifacts() {
-		_ = linkLatest(dir, named.Name())
+		LinkLatest(dir, named.Name())
 	}
 	return dir
 }
+
+// LinkLatest points the link _artifacts/TEST/latest at dir, if the system allows that.
+func LinkLatest(dir, test string) { _ = linkLatest(dir, test) }
 
 func linkLatest(dir, test string) error {
 	// Search upwards for _artifacts, because Go 1.27 inserts directories for the package and the

@@ -1,0 +1,28 @@
+package tour_test
+
+import (
+	"testing"
+	"time"
+
+	"quorumlab/lab"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+func TestRecovery(t *testing.T) {
+	lab.Scenario{
+		Name:  "recovery",
+		Title: "Raft elects a server that has the write; Paxos fetches it",
+		Set:   map[string]string{"leader": "S1", "additions": "off", "latency": "5ms"},
+	}.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+		cluster.Put("x", "1")
+		cluster.Wait(100 * time.Millisecond)
+		cluster.Begin(sim.Filter{Types: "replicate", From: "S1", To: "S3", Drop: 1})
+		cluster.Client(1).Start(rsm.Put("y", "2"))
+		cluster.Wait(12 * time.Millisecond) // S2 has stored the write
+		cluster.Crash("S1")
+		cluster.Wait(120 * time.Millisecond)
+		cluster.Begin(sim.Expiry{Target: "S3"}) // the server without the write times out first
+		cluster.Wait(time.Second)
+	})
+}
