@@ -187,8 +187,8 @@ func TestScriptUsesOrRefusesEachField(t *testing.T) {
 		if !field.IsExported() {
 			continue
 		}
-		if value.IsZero() { // texts, and a field that only excuses unanswered final reads
-			assert.Contains(t, []string{"Name", "Title", "Story", "Config", "Flags", "SafetyOnly"}, field.Name)
+		if value.IsZero() { // these fields only affect reports, or excuse unanswered final reads
+			assert.Contains(t, []string{"Name", "Title", "Story", "DiagramFrom", "Config", "Flags", "SafetyOnly"}, field.Name)
 			continue
 		}
 		var s Scenario

@@ -141,6 +141,12 @@ func TestPositionOfTheDiagram(t *testing.T) {
 	picture, err := os.ReadFile(dir + "/leader-crash-raft-5-spacetime.svg")
 	require.NoError(t, err)
 	assert.Contains(t, string(picture), "2.375903958s")
+	// No failover follows the given time, so the sequence diagram shows a write.
+	code, _, complaint = call("run", "leader-crash", "--seed", "5", "--out", dir, "--at", "11s")
+	require.Equal(t, exitOK, code, complaint)
+	picture, err = os.ReadFile(dir + "/leader-crash-raft-5-sequence.svg")
+	require.NoError(t, err)
+	assert.Contains(t, string(picture), "One write with five servers")
 	for _, wrong := range []string{"election:0", "soon", "election:99"} {
 		code, _, complaint = call("run", "leader-crash", "--seed", "5", "--out", dir, "--at", wrong)
 		assert.Equal(t, exitUsage, code, wrong)
