@@ -52,8 +52,9 @@ func (r *Result) Evidence() evidence.Evidence {
 	return e
 }
 
-// addIgnored records that the run ignored part of its scenario. If the user did not write that
-// part, the sentence is only a note. Otherwise, it counts as missing evidence.
+// addIgnored records that the run ignored part of its scenario, as described by sentence. This
+// normally prevents the test from passing. It is only a note if the user did not set the ignored
+// field, as in a replay; see excusesIgnored.
 func (p *plan) addIgnored(e *evidence.Evidence, sentence string) {
 	if p.excusesIgnored {
 		e.AddNote(sentence)

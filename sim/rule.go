@@ -102,9 +102,11 @@ func (r *rule) echoes(message stream) (late int64, again bool) {
 
 // typeSet is a set of message types, specified by name or by purpose.
 type typeSet struct {
-	names    []string
-	written  int            // number of leading names that the fault specified; the rest were expanded from purposes
-	purposes []node.Purpose // purposes that have not been expanded into names yet
+	names []string
+	// number of names that the fault listed itself; the rest are the message types that its
+	// purposes expand to
+	written  int
+	purposes []node.Purpose // message purposes, such as voting, that have not been translated into type names yet
 	known    []bool         // caches set membership, indexed by type number
 }
 

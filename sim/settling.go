@@ -8,7 +8,7 @@ import "quorumlab/node"
 // once complete.
 type settling struct {
 	first, end int      // the range of settled bytes
-	growth     []growth // durable but unsettled extensions of the file, oldest first
+	growth     []growth // appended ranges that are durable but have not settled yet, oldest first
 	corruption []latentCorruption
 }
 
@@ -18,8 +18,8 @@ type growth struct {
 	by  node.Sync
 }
 
-// latentCorruption is a lost or misdirected write that takes effect only once the affected bytes
-// have settled.
+// latentCorruption is a lost or misdirected write that takes effect only once later data in the
+// same file has become durable; see LostWrite.Settled.
 type latentCorruption struct {
 	offset int
 	before []byte // previous contents, which reappear
@@ -27,7 +27,9 @@ type latentCorruption struct {
 	random stream // used to choose the sector that is overwritten
 }
 
-// settle updates a file's settled range after a sync has made a write durable without corruption.
+// settle extends a file's settled range, which is the data that faults with the Settled option may
+// corrupt. It is called after a sync has made the append p durable without corruption. Earlier data
+// becomes settled if the process knew it to be durable when it made that append.
 func (d *disk) settle(p *write, by node.Sync) {
 	if p.kind != appended || p.file.orphaned {
 		return
@@ -50,7 +52,8 @@ func (d *disk) settle(p *write, by node.Sync) {
 	}
 }
 
-// corruptSettled applies any latent corruption whose bytes have now settled.
+// corruptSettled applies a file's deferred lost and misdirected writes. Each takes effect only once
+// all of its bytes have settled; see LostWrite.Settled.
 func (d *disk) corruptSettled(f *file) {
 	s := &f.settling
 	for len(s.corruption) > 0 && s.corruption[0].offset+len(s.corruption[0].before) <= s.end {
@@ -71,7 +74,8 @@ func (d *disk) corruptSettled(f *file) {
 	}
 }
 
-// settledSectors returns every fully settled sector on the disk, except the given one.
+// settledSectors returns the sectors that a deferred misdirected write may overwrite. These are all
+// sectors on the disk that contain only settled data (see LostWrite.Settled), except the given one.
 func (d *disk) settledSectors(but sector) (all []sector) {
 	for _, name := range d.names() {
 		f := d.files[name]
@@ -85,8 +89,8 @@ func (d *disk) settledSectors(but sector) (all []sector) {
 	return all
 }
 
-// onlySettled returns the phrase that a fault's description uses to indicate that only settled data
-// is affected, or "" if only is false.
+// onlySettled returns the suffix that a fault's description uses if its Settled option is set, or
+// "" if only is false.
 func onlySettled(only bool) string {
 	if only {
 		return " (settled data only)"

@@ -85,9 +85,10 @@ func (c *checker) checkLog(s *cluster.Server) error {
 // calling LogEntry.
 const longBacklog = 16
 
-// storedLog returns direct access to the entries after the snapshot if the server has a long
-// backlog, or nil otherwise. The entries are compared after every call, and using LogEntry would
-// copy each command every time.
+// storedLog gives the checker fast access to a server's log entries after the snapshot, by
+// returning the server's own slice. The checker compares these entries after every handler call,
+// and using LogEntry would copy each command every time. The result is nil if only a few entries
+// are unapplied, or if the slice is unavailable.
 func storedLog(s *cluster.Server) []paper.Entry {
 	if s.Now.Last < s.Before.Applied+longBacklog {
 		return nil

@@ -53,8 +53,9 @@ func (r *Run) electingCall(l lab.Leadership) causal.Index {
 	return calls[0]
 }
 
-// chainTo returns the chain of calls that caused the electing call, in chronological order. The
-// chain starts just after the most recent call on a leader or a client.
+// chainTo returns the causal chain of handler calls that led to a server becoming leader in the
+// call electing, in chronological order. The chain starts just after the most recent call on a
+// leader or a client.
 func (r *Run) chainTo(electing causal.Index) (chain []causal.Index) {
 	for c := electing; c != causal.None && causal.IsServer(r.Calls[c].Machine); c = r.Calls[c].Cause {
 		if r.Calls[c].Leads && c != electing {
@@ -118,8 +119,9 @@ func (r *Run) findRetries() map[causal.Index]bool {
 	return retries
 }
 
-// opens reports whether m is of a type that starts an election attempt. If the run has no
-// successful election to learn from, it relies on the message's Candidacy flag.
+// opens reports whether m has the type of the first message in an election, such as PreVote. These
+// types are learned from the run's successful elections. If there were none, it reports whether m
+// is a vote request.
 func (c *candidacies) opens(m *causal.Message) bool {
 	return slices.Contains(c.opening, m.Name) || len(c.opening) == 0 && m.Candidacy
 }
@@ -233,8 +235,9 @@ func (r *Run) startOfElection(electing causal.Index, attempts []*attempt) time.D
 	return winning.At
 }
 
-// winningTimeout returns the call that starts the last election attempt in chain. An attempt may
-// use additional timers, so the result is the last timeout that precedes an opening message.
+// winningTimeout returns the timeout that started the successful election attempt, given the causal
+// chain of handler calls that led to it. An attempt may use additional timers, so the result is the
+// last timeout before the attempt's first message, such as PreVote.
 func (r *Run) winningTimeout(chain []causal.Index) causal.Index {
 	opened := len(r.candidacies.opening) == 0 // a single-server cluster sends no messages
 	for _, c := range slices.Backward(chain) {

@@ -39,7 +39,7 @@ type Run struct {
 	// exchanges lists the attempts and replies for each request, in the order in which the client
 	// sent or received them.
 	exchanges [][]contact
-	// arrivals lists, for each request, the calls in which a server received it.
+	// arrivals lists, for each request, the handler calls in which a server received it.
 	arrivals [][]causal.Index
 
 	quotedNames []string     // indexed by NameID
@@ -128,8 +128,8 @@ func (r *Run) collectRequests() {
 			}
 		}
 	}
-	// Entry 0 mixes the messages of all clients that use a custom protocol, so a slow client's
-	// messages may be out of order.
+	// Messages without a request ID, which come from clients with a custom protocol, all share
+	// entry 0. A slow client's messages may be out of order there, so sort them.
 	slices.SortStableFunc(r.exchanges[0], func(a, b contact) int { return int(a.call - b.call) })
 }
 
@@ -144,13 +144,14 @@ func lists[T any](count, capacity int) [][]T {
 
 func (r *Run) messageOf(c *causal.Call) *causal.Message { return &r.Messages[c.Message-1] }
 
-// callsOf returns the calls on machine id that start within the period, including its endpoints.
+// callsOf returns the handler calls on machine id that start within the period, including its
+// endpoints.
 func (r *Run) callsOf(id node.ID, period served.Span) []causal.Index {
 	return r.during(r.Machine(id).Calls, period)
 }
 
-// during returns the calls that start within the period, including its endpoints. The calls must be
-// in chronological order.
+// during returns the handler calls that start within the period, including its endpoints. The calls
+// must be in chronological order.
 func (r *Run) during(calls []causal.Index, period served.Span) []causal.Index {
 	first := sort.Search(len(calls), func(i int) bool { return r.Calls[calls[i]].At >= period.Start })
 	end := sort.Search(len(calls), func(i int) bool { return r.Calls[calls[i]].At > period.End })

@@ -18,7 +18,8 @@ import (
 // service traces one request through the servers.
 type service struct {
 	*walk
-	// origins lists the calls in which servers received the request and retained it.
+	// origins lists the handler calls in which a server received the request and kept it for
+	// processing.
 	origins []causal.Index
 }
 
@@ -101,8 +102,8 @@ func (r *Run) isFromServer(c causal.Index) bool {
 	return r.Calls[c].Message != 0 && causal.IsServer(r.messageOf(&r.Calls[c]).From)
 }
 
-// previous adds the steps that lead to the given call, and returns the call at which those steps
-// begin.
+// previous extends a request's critical path backwards from the given handler call, and returns the
+// earlier call from which to continue.
 func (s service) previous(at causal.Index) causal.Index {
 	c := &s.Calls[at]
 	if c.Delayed && s.followsLoss(c) {
@@ -131,9 +132,10 @@ func (s service) previous(at causal.Index) causal.Index {
 	return c.Cause
 }
 
-// waitFor adds a step that covers the time from when a machine first learned of the request until
-// the given call, and returns the call in which the machine learned of it. If the two calls are the
-// same, the request arrived with that call's message, so waitFor follows the message instead.
+// waitFor extends the critical path backwards from the given handler call to the call in which the
+// same machine first learned of the request, and returns that call. If the two calls are the same,
+// the request arrived with that call's message, so waitFor follows the message back to its sender
+// instead.
 func (s service) waitFor(at causal.Index, step Step) causal.Index {
 	c := &s.Calls[at]
 	calls := s.callsOf(c.Machine, served.Span{Start: s.period.Start, End: c.At})
@@ -187,8 +189,8 @@ func (r *Run) isTick(c *causal.Call) bool {
 	return c.Delayed && c.Cause != causal.None && r.Calls[c.Cause].Delayed && r.Calls[c.Cause].Name == c.Name
 }
 
-// lastWork returns the latest call since the previous tick that may have created work for the
-// request, or none if there is no such call.
+// lastWork finds the handler call that gave a periodic timer something to do for the request being
+// traced. It returns the latest such call since the timer's previous tick, or none.
 func (s service) lastWork(tick causal.Index) causal.Index {
 	c := &s.Calls[tick]
 	for _, at := range slices.Backward(s.callsOf(c.Machine, served.Span{Start: s.Calls[c.Cause].At, End: c.At})) {
@@ -217,8 +219,9 @@ func (s service) followsLoss(c *causal.Call) bool {
 	return false
 }
 
-// needs reports whether the path from call c onwards contains a message of the named type. The loss
-// of any other type of message is assumed not to delay the path.
+// needs reports whether the request's critical path, from handler call c onwards, contains a
+// message of the named type. Losing a message of any other type is assumed not to delay the
+// request.
 func (s service) needs(name causal.NameID, c *causal.Call) bool {
 	hasType := func(step Step) bool { return step.Message != 0 && s.Messages[step.Message-1].Name == name }
 	return c.Message != 0 && c.Name == name || slices.ContainsFunc(s.steps, hasType)
@@ -237,8 +240,8 @@ func (s service) firstSending(timeout causal.Index) causal.Index {
 	return causal.None
 }
 
-// nextPeer returns the server that sent c's message. If c was not triggered by a server's message,
-// it returns the next other server on the path, or zero if there is none.
+// nextPeer returns the server that handler call c was communicating with: the sender of its message
+// or, failing that, the next other server on the critical path. It returns zero if there is none.
 func (s service) nextPeer(c *causal.Call) node.ID {
 	if c.Message != 0 && causal.IsServer(s.messageOf(c).From) {
 		return s.messageOf(c).From

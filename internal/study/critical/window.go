@@ -12,24 +12,26 @@ import (
 // If a server responds to other requests just before it resumes a request that it had already
 // received, that request was waiting for space in the window.
 
-// freesWindow reports whether the given call resumes the request because other requests have just
-// completed.
+// freesWindow reports whether the given handler call resumes a request that was blocked by the
+// limit on in-flight commands. We infer this if the server has just responded to other requests,
+// which makes room for this one.
 func (s service) freesWindow(at causal.Index) bool {
 	c := &s.Calls[at]
 	if c.Event != sim.Expired {
 		return c.Responds
 	}
-	// Another request may have set the batching timer just before space became available.
+	// A batching timer has fired. Another request may have set it just before earlier commands
+	// completed and made room for this request.
 	if c.Delayed || !s.knows(c.Cause) || slices.Contains(s.tries, c.Cause) {
 		return false
 	}
 	return slices.ContainsFunc(s.callsSinceCause(at), func(k causal.Index) bool { return s.Calls[k].Responds })
 }
 
-// admittedDuring returns the call in which the request was appended to the machine's log while the
-// given sync was in progress, or none. With group commit, if the machine knew of a request before a
-// sync started but included it only in the next sync, the request was not waiting for the disk the
-// whole time.
+// admittedDuring distinguishes waiting for the in-flight command limit from waiting for the disk.
+// It returns the handler call in which the limit stopped blocking the request during the given disk
+// sync, or none. With group commit, a request that arrived before a sync but was included only in
+// the next one was not waiting for the disk the whole time.
 func (s service) admittedDuring(synced causal.Index) causal.Index {
 	if !s.GroupCommit || !s.knows(s.Calls[synced].Cause) {
 		return causal.None
@@ -42,8 +44,9 @@ func (s service) admittedDuring(synced causal.Index) causal.Index {
 	return causal.None
 }
 
-// followsFreedWindow reports whether the given call frees space in the window for the request, or
-// receives a message that another server sent as soon as it had space.
+// followsFreedWindow reports whether the given handler call ran because the limit on in-flight
+// commands had just stopped blocking the request. The request may have been blocked on this server,
+// or on the server that sent the call's message.
 func (s service) followsFreedWindow(at causal.Index) bool {
 	if s.isFromServer(at) && !s.Calls[at].Responds {
 		at = s.Calls[at].Cause

@@ -92,9 +92,9 @@ func referredTo(target sim.Target, f sim.Fault, schedule sim.Schedule) sim.Targe
 	return sim.Target(strings.Join(parts, "+"))
 }
 
-// Choices matches previously recorded server choices to the faults in schedule. The choices may
-// come from a slightly different schedule, because shrinking removes and moves faults, and message
-// types are translated for each protocol.
+// Choices assigns each fault in schedule the servers that its roles, such as "leader", selected in
+// an earlier run. That run's schedule may differ slightly, because shrinking removes and moves
+// faults, and message types are translated for each protocol.
 func Choices(schedule sim.Schedule, made []sim.Choice) (kept []sim.Choice) {
 	if len(made) == 0 {
 		return nil
@@ -141,7 +141,8 @@ func isVariantOf(a, b sim.Fault) bool {
 	return Moved(a, 0, 0) == Moved(b, 0, 0) || distance(a, b) == 0 && slices.Equal(targets, others)
 }
 
-// distance returns the mean difference between the start times and the end times of two faults.
+// distance returns the mean of two absolute differences, in nanoseconds: between the faults' start
+// times, and between their end times.
 func distance(a, b sim.Fault) int64 {
 	start, end := a.Window()
 	otherStart, otherEnd := b.Window()

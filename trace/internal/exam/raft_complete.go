@@ -22,8 +22,9 @@ func (s State) tryRaft(server int, change func(*Server)) State {
 	return s
 }
 
-// withLogsOfLeaders assigns a leader's log to an unspecified server if none of the specified
-// servers could have been that leader.
+// withLogsOfLeaders ensures that log entries have a leader that could have created them. If none of
+// the servers that the user described could have been that leader, it gives the leader's log to a
+// server that the user omitted.
 func (s State) withLogsOfLeaders() State {
 	for _, log := range slices.Backward(s.leaderLogs()) {
 		leaders := s.leadersOf(log)
