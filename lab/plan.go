@@ -128,7 +128,7 @@ func newDraft(s Scenario, p Protocol, seed uint64) *draft {
 	d.fillDefaults() // again, because an assignment may have cleared a field
 	d.resolveOptions()
 	// Normally, the seed decides which server wins tied elections. In interactive runs and scripts,
-	// the user stages the elections, and consecutive ballot numbers are easier to follow.
+	// the user triggers the elections, and consecutive ballot numbers are easier to follow.
 	d.drawsTies = !d.interactive && d.purpose != forScript
 	d.resolveClients()
 	d.stretchTimes()

@@ -118,7 +118,7 @@ func (w *walk) followTries(contacts []contact) (arrived time.Duration) {
 	arrived = w.at
 	for last := len(contacts) - 1; last >= 0; {
 		k := contacts[last]
-		if causal.IsServer(k.message.To) { // a request, triggered by a timeout unless a reply caused it
+		if causal.IsServer(k.message.To) { // a request; the client sent it either on a reply or after a timeout
 			last--
 			if last >= 0 && contacts[last].call != k.call {
 				w.wait(&w.Calls[contacts[last].call], &w.Calls[k.call], w.stepAfter(contacts[last].message, k.message))

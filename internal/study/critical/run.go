@@ -150,8 +150,8 @@ func (r *Run) callsOf(id node.ID, period served.Span) []causal.Index {
 	return r.during(r.Machine(id).Calls, period)
 }
 
-// during returns the calls that start within the period, including its endpoints. The calls must be
-// in chronological order.
+// during returns the handler calls that start within the period, including its endpoints. The calls
+// must be in chronological order.
 func (r *Run) during(calls []causal.Index, period served.Span) []causal.Index {
 	first := sort.Search(len(calls), func(i int) bool { return r.Calls[calls[i]].At >= period.Start })
 	end := sort.Search(len(calls), func(i int) bool { return r.Calls[calls[i]].At > period.End })
