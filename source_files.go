@@ -588,6 +588,13 @@ var Exercises embed.FS
 //go:embed docs/gallery/reads.svg
 //go:embed docs/gallery/retries.svg
 //go:embed docs/gallery/saturation.svg
+//go:embed docs/gallery/sequence-custom-protocol.svg
+//go:embed docs/gallery/sequence-election.svg
+//go:embed docs/gallery/sequence-partition.svg
+//go:embed docs/gallery/sequence-redelivery.svg
+//go:embed docs/gallery/sequence-split-vote.svg
+//go:embed docs/gallery/sequence-violation.svg
+//go:embed docs/gallery/sequence-write.svg
 //go:embed docs/gallery/slow-leader.svg
 //go:embed docs/gallery/waiting.svg
 //go:embed docs/glossary.md
@@ -623,6 +630,7 @@ var Exercises embed.FS
 //go:embed docs/server/mqtt.md
 //go:embed docs/server/repairs.md
 //go:embed docs/server/serve.md
+//go:embed docs/teaching/diagrams.md
 //go:embed docs/teaching/papers.md
 //go:embed docs/teaching/play-queue.png
 //go:embed docs/teaching/play.md
@@ -639,6 +647,7 @@ var Exercises embed.FS
 //go:embed docs/tools/maelstrom.md
 //go:embed docs/tools/programs.md
 //go:embed docs/tour-faults.svg
+//go:embed docs/tour-recovery.svg
 //go:embed docs/tour-study.svg
 //go:embed docs/transactions.json
 //go:embed docs/trust/benchmarks.md

@@ -4,10 +4,14 @@
 //	1  text, system, testing  text input and output, operating system access, test helpers
 //	2  wal, blob              the protocols' write-ahead log, and large snapshots
 //	3  worlds                 code shared by sim, trace and explore
+//	3  worlds/causal          the record of which event caused which
 //	4  history                history file parsers, and checkers for weaker guarantees
 //	5  queue                  Kafka's state machine, consumer channels, views of the queue
 //	5  server                 the real queue server: setup, virtual hosts, HTTP interface
 //	6  study                  measurements across multiple values of a setting
+//	6  sequence               selection of the events in a sequence diagram
+//	7  sequence/slide         layout and drawing of sequence diagrams
+//	7  canvas                 SVG, PNG and PDF canvases for diagrams and plots
 //	7  study/figure           figures for studies
 //	8  tools                  implementations of the subcommands
 //	8  grading                the graders for the exercises in docs/exercises

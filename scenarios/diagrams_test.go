@@ -4,13 +4,16 @@ import (
 	"testing"
 	"time"
 
+	"quorumlab/examples/vr"
 	"quorumlab/lab"
+	"quorumlab/node"
+	_ "quorumlab/report" // enables the diagrams for -artifacts
+	"quorumlab/rsm"
 	"quorumlab/sim"
 )
 
-// These scripts stage the cases that lectures on Raft and Paxos draw. With the -artifacts flag, each
-// test writes a sequence diagram that shows both protocols. The tour contains one more case,
-// TestRecovery.
+// These scripts stage the cases that lectures on consensus and queues draw. With the -artifacts flag, each
+// test writes a sequence diagram. The tour contains one more case, TestRecovery.
 
 // lecture returns a scenario with three servers that run the protocols as the papers describe them.
 func lecture(name, title string) lab.Scenario {
@@ -49,6 +52,53 @@ func TestDiagramOfSplitVote(t *testing.T) {
 		cluster.Crash("S1")
 		cluster.Wait(100 * time.Millisecond)
 		cluster.Begin(sim.Expiry{Target: "S2+S3"})
+		cluster.Wait(time.Second)
+	})
+}
+
+func TestDiagramOfPartition(t *testing.T) {
+	scenario := lecture("partition", "An isolated leader cannot commit; the majority elects a new one")
+	scenario.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+		cluster.Put("x", "1")
+		cluster.Wait(100 * time.Millisecond)
+		cluster.Partition("S1", "S2+S3")
+		cluster.Client(1).Start(rsm.Put("y", "2"))
+		cluster.Wait(time.Second)
+	})
+}
+
+func TestDiagramOfRedelivery(t *testing.T) {
+	scenario := lab.Queues{"orders": {Lease: time.Second}}.Scenario(
+		lab.Producer{Queue: "orders", Rate: 5},
+		lab.Consumer{Queue: "orders"}.Handle(func(job *lab.Job) {
+			job.EffectOnce("charge", job.Text)
+			job.Acknowledge()
+		}),
+	)
+	scenario.Name = "redelivery"
+	scenario.Seeds = 1
+	scenario.Protocols = []lab.Protocol{lab.Raft}
+	scenario.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(3*time.Second, 5*time.Second), Target: "C2"}}
+	scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
+	lab.Test(t, scenario)
+}
+
+func TestDiagramOfCustomProtocol(t *testing.T) {
+	viewstamped := lab.Protocol{
+		Name: "vr", Family: "Viewstamped Replication",
+		Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
+			return func(env node.Env) node.Handler { return vr.New(env, servers, machine()) }
+		},
+		Guarantees: lab.Guarantees{NoDisk: true},
+	}
+	lab.Scenario{
+		Name:      "custom-protocol",
+		Protocols: []lab.Protocol{viewstamped},
+		Set:       map[string]string{"latency": "5ms"},
+	}.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+		cluster.Put("x", "1")
+		cluster.Wait(100 * time.Millisecond)
+		cluster.CrashLeader()
 		cluster.Wait(time.Second)
 	})
 }

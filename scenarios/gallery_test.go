@@ -35,10 +35,7 @@ var update = flag.Bool("update", false, "regenerate the gallery page and its fig
 // gallery runs a study and checks that its figures in docs/gallery are up to date.
 func gallery(t *testing.T, s comparison.Study) *comparison.Results {
 	t.Helper()
-	askedFor := flag.Lookup("test.run").Value.String() != "" || testflags.Artifacts() || *update
-	if !askedFor && !testflags.Slow() {
-		t.Skip("requires -run Gallery, -artifacts or QUORUMLAB_SLOW=1")
-	}
+	skipUnlessRequested(t)
 	parallel(t)
 	s.Seeds = cmp.Or(s.Seeds, 20)
 	if testflags.Given("seed") || testflags.Given("seeds") {
@@ -56,6 +53,15 @@ func gallery(t *testing.T, s comparison.Study) *comparison.Results {
 		keepInDocs(t, name, string(svg))
 	}
 	return results
+}
+
+// skipUnlessRequested keeps the gallery out of the default test suite.
+func skipUnlessRequested(t *testing.T) {
+	t.Helper()
+	askedFor := flag.Lookup("test.run").Value.String() != "" || testflags.Artifacts() || *update
+	if !askedFor && !testflags.Slow() {
+		t.Skip("requires -run Gallery, -artifacts or QUORUMLAB_SLOW=1")
+	}
 }
 
 // with returns a copy of s with the given settings applied.
@@ -104,9 +110,9 @@ func keepInDocs(t *testing.T, name, content string) {
 
 const galleryIntroduction = `# Gallery
 
-This page collects ready-made figures and the studies that produce them. Each study answers one question, and is written as a test that verifies the answer.
+This page collects ready-made figures and the studies that produce them. Each study answers one question, and is written as a test that verifies the answer. The page ends with [sequence diagrams](#sequence-diagrams) of single runs.
 
-You can copy any of them as a starting point; [Ask a question](../guide/studies.md) explains how studies work. The following command runs them all and writes each figure as SVG, PNG and PDF:
+You can copy any study as a starting point; [Ask a question](../guide/studies.md) explains how studies work. The following command runs them all and writes each figure as SVG, PNG and PDF:
 
 ` + "```" + `
 go test ./scenarios -run Gallery -v -artifacts
@@ -141,5 +147,5 @@ func TestGalleryPage(t *testing.T) {
 			page += fmt.Sprintf("```go\n%s\n```\n", code)
 		}
 	}
-	keepInDocs(t, "README.md", page)
+	keepInDocs(t, "README.md", page+diagramSection())
 }

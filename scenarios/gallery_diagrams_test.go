@@ -1,0 +1,109 @@
+package scenarios_test
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/examples/naive"
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab"
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// galleryDiagram is a sequence diagram in the gallery.
+type galleryDiagram struct {
+	test    string // name of the test that writes the diagram, without the TestDiagramOf prefix
+	heading string
+	caption string
+}
+
+var galleryDiagrams = []galleryDiagram{
+	{"Write", "A write", "With a stable leader, the two protocols exchange the same messages under different names. The leader commits as soon as one follower responds, because the two of them form a majority. The followers do not yet know that the entry is committed."},
+	{"Election", "An election", "After the leader crashes, one round of votes or promises elects its successor. The Raft leader then commits a no-op in its new term, whereas the Paxos leader has nothing to recover and proposes nothing until the next write."},
+	{"SplitVote", "A split vote", "S2 and S3 time out simultaneously. In Raft, each has already voted for itself in term 2, so the election requires another timeout. In Paxos, ballot 2.3 outranks ballot 2.2, and S3 wins in the first round."},
+	{"Partition", "A network partition", "S1 still considers itself the leader and appends `y←2`, but cannot commit the entry because its messages are lost. Meanwhile, S2 and S3 elect a new leader whose log does not contain that entry."},
+	{"Redelivery", "A consumer crash", "The consumer has already crashed when the queue first delivers the message, so that delivery is lost. The lease expires, and the restarted consumer receives the message again, charges the order and acknowledges it."},
+	{"Violation", "A violation", "The [naive primary-backup service](../../examples/naive/naive.go) keeps its state only in memory. S1 acknowledges a write, crashes and restarts, and then responds to a read as if the write had never happened."},
+	{"CustomProtocol", "A custom protocol", "The primary crashes in [Viewstamped Replication](../../examples/vr), and S2 completes a view change. This implementation contains no code for diagrams, so the labels are derived from the names and fields of its message types."},
+}
+
+func (d galleryDiagram) file() string { return "sequence-" + figureOf(d.test, "") }
+
+// TestGalleryDiagrams checks that the diagrams in docs/gallery are up to date. Tests write diagrams
+// only with -artifacts, so it runs each of them in a subprocess.
+func TestGalleryDiagrams(t *testing.T) {
+	skipUnlessRequested(t)
+	for _, d := range galleryDiagrams {
+		t.Run(d.test, func(t *testing.T) {
+			dir := t.TempDir()
+			test := exec.Command(os.Args[0], "-test.run=^TestDiagramOf"+d.test+"$", "-test.artifacts", "-test.outputdir="+dir)
+			test.Env = append(test.Environ(), "QUORUMLAB_SLOW=")
+			output, err := test.CombinedOutput()
+			require.NoError(t, err, "%s", output)
+
+			// The diagram of all protocols has a shorter name than the diagrams of single runs.
+			var diagram string
+			require.NoError(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+				if strings.HasSuffix(path, "-sequence.svg") && (diagram == "" || len(path) < len(diagram)) {
+					diagram = path
+				}
+				return err
+			}))
+			require.NotEmpty(t, diagram, "the test wrote no diagram")
+			require.NoFileExists(t, strings.TrimSuffix(diagram, ".svg")+"-2.svg", "the diagram must fit on one slide")
+			svg, err := os.ReadFile(diagram)
+			require.NoError(t, err)
+			keepInDocs(t, d.file(), string(svg))
+		})
+	}
+}
+
+// TestDiagramOfViolation uses lab.Run instead of a script, because a violation would fail a script.
+func TestDiagramOfViolation(t *testing.T) {
+	primaryBackup := lab.Protocol{
+		Name: "naive",
+		Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
+			return func(env node.Env) node.Handler { return naive.New(env, servers, machine()) }
+		},
+	}
+	scenario := with(t, lab.Scenario{
+		Name:     "violation",
+		Duration: 3 * time.Second,
+		Clients:  []lab.Load{{Rate: 20}},
+		Schedule: sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 1200*ms), Target: "S1"}},
+	}, "latency=5ms")
+	result := lab.Run(scenario, primaryBackup, 1)
+	require.NotEmpty(t, result.Violation)
+	if testflags.Artifacts() {
+		_, err := result.WriteArtifacts(t.ArtifactDir())
+		require.NoError(t, err)
+	}
+}
+
+const diagramIntroduction = `
+## Sequence diagrams
+
+Each [sequence diagram](../teaching/diagrams.md) shows the messages of one episode in a run. The tests are in [diagrams_test.go](../../scenarios/diagrams_test.go), except for [the violation](../../scenarios/gallery_diagrams_test.go). The following command writes the diagrams as SVG, PNG and PDF:
+
+` + "```" + `
+go test ./scenarios -run TestDiagramOf -v -artifacts
+` + "```\n"
+
+// diagramSection returns the section of the gallery page that shows the sequence diagrams.
+func diagramSection() string {
+	section := diagramIntroduction
+	for _, d := range galleryDiagrams {
+		section += fmt.Sprintf("\n### %s\n\n![Sequence diagram of %s](%s)\n\n%s\n", d.heading, strings.ToLower(d.heading), d.file(), d.caption)
+	}
+	return section
+}
