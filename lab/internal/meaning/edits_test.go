@@ -111,7 +111,7 @@ func (noInvariants) CheckAll() error                   { return nil }
 
 // harmless has a value for each field that doesn't choose what is tested.
 var harmless = lab.Scenario{
-	Name: "steady", Title: "title", Story: "story", Flags: " --flag", Config: "config",
+	Name: "steady", Title: "title", Story: "story", Flags: " --flag", Config: "config", DiagramFrom: second,
 	Servers: 5, Spares: 1, Roam: true, Seeds: 2,
 	World:     sim.Config{Network: sim.Network{Latency: sim.Uniform(milli, 3*milli), Duplication: 0.01}, Disk: sim.DiskTiming{Sync: sim.Constant(milli)}},
 	Workload:  lab.KeyValueWorkload(8, false),
