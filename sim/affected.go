@@ -6,9 +6,9 @@ import (
 	"quorumlab/node"
 )
 
-// Affected returns the machines that the active fault f affects, and the links on which it blocks,
-// holds or filters messages. Roles such as "leader" are resolved to the machines that were selected
-// when the fault began.
+// Affected returns the machines whose process, clock or disk the active fault f affects, and the
+// links on which it blocks, holds or filters messages. Roles such as "leader" are resolved to the
+// machines that were selected when the fault began.
 func (w *World) Affected(f Fault) (machines []node.ID, links [][2]node.ID) {
 	for _, a := range w.active {
 		if a.fault != f {

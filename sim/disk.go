@@ -63,7 +63,7 @@ type disk struct {
 	idleAt     int64  // time at which the device will have completed all requested syncs
 	generation uint64 // incremented to invalidate the completion events that are already scheduled for syncs
 	cold       bool   // the cache must be reloaded because the machine crashed
-	damaged    bool   // a current or past fault has corrupted or lost data
+	damaged    bool   // see World.DiskDamaged
 
 	reads, writes uint64    // operation counts, which seed the random I/O errors
 	reported      node.Sync // last sync whose success was reported to the process
@@ -113,7 +113,8 @@ func newDisk(m *machine) disk {
 	return d
 }
 
-// names returns the sorted names of all files that have ever existed on the disk.
+// names returns the sorted names of all files that have existed since the disk was created or last
+// wiped.
 func (d *disk) names() []string { return slices.Sorted(maps.Keys(d.files)) }
 
 // file returns the record for the named file, creating the record if necessary. The file itself may

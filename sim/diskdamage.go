@@ -6,8 +6,8 @@ import (
 	"quorumlab/node"
 )
 
-// DiskDamaged reports whether a fault has corrupted a machine's disk or caused it to lose
-// acknowledged data.
+// DiskDamaged reports whether a machine's disk has been corrupted or wiped, or has falsely reported
+// writes as synced. A call to [World.LoadDisk] counts as a wipe.
 func (w *World) DiskDamaged(id node.ID) bool {
 	m := w.machine(id)
 	return m != nil && m.disk.damaged

@@ -9,7 +9,8 @@ import (
 )
 
 // A machine implements node.Env for its handler. The current handler call keeps running after it
-// calls Exit, so every method with a side effect first checks that the process is still up.
+// calls Exit, so the methods that send a message, write to disk, set a timer or record a note first
+// check that the process is still up.
 
 func (m *machine) ID() node.ID { return m.id }
 

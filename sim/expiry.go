@@ -36,8 +36,8 @@ func (f Expiry) String() string {
 	return fmt.Sprintf("%s on %s expires early, %v", f.what(), f.Target.phrase(), f.Instant)
 }
 
-// sendsRequest reports whether the fault makes a client send a request, which is what happens when
-// a client's next timer fires.
+// sendsRequest reports whether the fault fires the next timer of a single, named client. Such a
+// fault is described as making that client send a request.
 func (f Expiry) sendsRequest() bool {
 	id, named := f.Target.machine()
 	return f.Timer == "" && named && id >= firstClient

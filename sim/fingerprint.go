@@ -6,9 +6,9 @@ import (
 	"quorumlab/node"
 )
 
-// fingerprint is a non-cryptographic rolling hash of a run's trace. If two runs have the same
-// fingerprint after every event, they are identical, except possibly for the contents of their
-// messages.
+// fingerprint is a non-cryptographic rolling hash of a run's trace. Barring hash collisions, two
+// runs with the same fingerprint have the same events, although the contents of their messages and
+// notes may differ.
 type fingerprint uint64
 
 // mix adds an event to the hash, given its time, a hash of its kind and machines, and an

@@ -15,7 +15,7 @@ const (
 	// maxEchoes limits the concurrent Echo and Stragglers faults. Each can duplicate any message,
 	// including the replies to other duplicates.
 	maxEchoes   = 100
-	maxSwitches = 20_000_000 // total toggles by Flapping and ClockStrobe faults
+	maxSwitches = 20_000_000 // total Flapping periods and ClockStrobe jumps
 	maxRestarts = 5000       // per Restart fault, because every reboot reads the whole disk
 )
 
@@ -62,8 +62,8 @@ func (w *windows) validate(limit int) error {
 	return nil
 }
 
-// validateLimits checks a single fault that is active for the given duration. If the fault toggles
-// on and off, the number of toggles is added to *switches.
+// validateLimits checks a single fault that is active for the given duration. It adds the number of
+// periods of a Flapping fault, or jumps of a ClockStrobe fault, to *switches.
 func validateLimits(f Fault, lasts time.Duration, switches *float64) error {
 	for _, field := range fieldsOf(reflect.TypeOf(f)) {
 		if d, ok := field.of(f).(Duration); ok && field.name != "end" && d > Duration(maxFieldDuration) {

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// isMild reports whether a fault merely slows its machines down. A fault that exceeds the
+// isMild reports whether a fault merely degrades its machines or links, for example through
+// moderate message loss, short delays, duplicates or clock skew. A fault that exceeds the
 // thresholds below is effectively a network partition or a crash.
 func isMild(a *activeFault) bool {
 	const (
@@ -39,9 +40,11 @@ func isShort(delay Distribution) bool {
 	return median <= time.Second
 }
 
-// EndDelays sets the network latency and sync time to one millisecond, removes CPU costs and
-// bandwidth limits, and ends all faults that only cause delays. Other faults remain active. It is
-// used to determine whether a service has stalled only because its timeouts are too short.
+// EndDelays sets the network latency and sync time to one millisecond, and removes CPU costs and
+// bandwidth limits. It also ends the active [SlowNetwork], [SlowCPU], [SlowDisk] and [Bandwidth]
+// faults, and each [Filter] that only delays messages. Other faults, including [Pause] and [Clog],
+// remain active. It is used to determine whether a service has stalled only because its timeouts
+// are too short.
 func (w *World) EndDelays() {
 	fast := w.config
 	fast.Network.Latency = Constant(time.Millisecond)

@@ -50,7 +50,8 @@ func (n *Network) condition() linkCondition {
 	}
 }
 
-// sizeOf returns the length of a message on the wire, in bytes.
+// sizeOf returns the length of a message on the wire, in bytes. It assumes 64 bytes if the message
+// does not implement node.Sizer.
 func sizeOf(m node.Message) int {
 	if s, ok := m.(node.Sizer); ok {
 		return s.Size()

@@ -46,7 +46,7 @@ func (w *World) needsAllServers(f Fault) bool {
 }
 
 // isNoOp reports whether a fault's parameters, such as a probability of zero, prevent it from
-// changing anything.
+// changing anything. It checks only the fault types listed below, and returns false for the rest.
 func isNoOp(f Fault) bool {
 	switch f := f.(type) {
 	case Filter:

@@ -14,7 +14,8 @@ type Period struct {
 	// servers, the running clients, or the links among them, and every other server is down, paused
 	// or unable to send to the group.
 	Healthy []node.ID
-	// Disturbed reports that some servers are running, but no group of them qualifies as Healthy.
+	// Disturbed reports that no group of servers qualifies as Healthy. If all servers are down or
+	// paused, it can be false even though Healthy is empty.
 	Disturbed bool
 	// Slowed lists the servers that would qualify as Healthy if mild faults, such as moderate
 	// message loss or a slow disk, were ignored. It is nil unless Disturbed is true.
@@ -109,8 +110,9 @@ func (u underFaults) conditionsVary() bool {
 	})
 }
 
-// largestGroup returns the largest group of connected servers. Each candidate group consists of one
-// server and all servers whose links with it are free of faults.
+// largestGroup returns the first group of connected servers that contains a majority of the given
+// servers, or else the largest group. Each candidate group consists of one server and all servers
+// whose links with it are free of faults.
 func (u underFaults) largestGroup(servers []*machine) (largest []*machine) {
 	for _, m := range servers {
 		group := slices.DeleteFunc(slices.Clone(servers), func(peer *machine) bool { return !u.connected(m, peer) })

@@ -1,7 +1,7 @@
 package sim
 
 // queue is a priority queue of scheduled events, ordered by time. Simultaneous events are ordered
-// by when they were scheduled.
+// by when they were scheduled, unless shuffle is set.
 //
 // It uses four optimisations:
 //
@@ -201,5 +201,5 @@ func (q *queue) removeStale() {
 	q.later.set(q.slab, slot, q.later.vacancy(slot))
 }
 
-// pending returns the number of scheduled events.
+// pending returns the number of stored events, including those in inboxes or held on clogged links.
 func (q *queue) pending() int { return q.used }

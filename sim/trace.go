@@ -17,7 +17,7 @@ const (
 	Expired                    // Timer expired on Machine
 	Synced                     // a sync completed on Machine; Err is set if it failed
 	Started                    // Machine booted
-	Crashed                    // Machine lost its memory and its unsynced data
+	Crashed                    // Machine lost its memory, and possibly unsynced data
 	Exited                     // the process on Machine exited; Err is the reason
 	Noted                      // the handler on Machine passed Note to Env.Note
 	FaultBegan                 // the fault in Note began

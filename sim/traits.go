@@ -39,7 +39,8 @@ type Traits struct {
 	// Peers selects the machines at the other end of the links that the fault blocks or repairs. If
 	// empty, the default of [Partition.Other] or [Recovery.To] applies.
 	Peers Target
-	// AroundLeader indicates that the set of blocked links depends on which server is leader.
+	// AroundLeader indicates that the fault's topology, such as [IsolateLeader], depends on which
+	// server is leader. It is not set for a fault that merely names the leader in a target.
 	AroundLeader bool
 	// Duplicates indicates that messages may be delivered more than once.
 	Duplicates bool
@@ -70,9 +71,9 @@ type Traits struct {
 	Does string
 	Doer Target
 
-	// OnlyPrograms indicates that the fault affects only programs run by package programs.
-	// OnlyHandlers indicates that the fault relies on handler features that those programs lack,
-	// such as numbered timers.
+	// OnlyPrograms indicates that the fault affects only programs run by package programs, and
+	// queue consumers with a handler. OnlyHandlers indicates that the fault relies on handler
+	// features that those programs lack, such as numbered timers.
 	OnlyPrograms, OnlyHandlers bool
 }
 

@@ -154,7 +154,8 @@ func (w *World) Fingerprint() uint64 { return uint64(w.fingerprint) }
 // Events returns the number of events in the trace so far.
 func (w *World) Events() uint64 { return w.events }
 
-// Pending returns the number of scheduled events.
+// Pending returns the number of events that have not been handled yet, including those waiting in
+// inboxes or held on clogged links.
 func (w *World) Pending() int { return w.queue.pending() }
 
 // Observe registers an observer for events of the given kinds, or for all events if no kinds are
@@ -217,7 +218,7 @@ func (w *World) Run(until time.Duration) error {
 	return nil
 }
 
-// Step handles the next event. It returns false if there is none.
+// Step handles the next event. It returns false if there is none, or if the run has already failed.
 func (w *World) Step() bool { return w.steps(math.MaxInt64, 1) == 1 }
 
 // steps handles up to count events that are due no later than limit, and returns the number

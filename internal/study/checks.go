@@ -117,8 +117,8 @@ func (t *Table) NoVerdict() (reasons []string) {
 	return reasons
 }
 
-// Checks returns a line for each protocol that summarises what its runs exercised and checked.
-// Notes that apply to every protocol are listed once, at the end.
+// Checks returns a line for each protocol whose runs tested enough to pass, summarising what those
+// runs exercised and checked. Notes that apply to every protocol are listed once, at the end.
 func (t *Table) Checks() (lines []string) {
 	var shared []string
 	for i, j := range t.judged {

@@ -57,7 +57,8 @@ const confidence = 0.95
 
 func noEstimate() Estimate { return missingEstimate(tooLittleData) }
 
-// lacksData reports whether some or all of the runs produced no value.
+// lacksData reports whether the estimate omits some runs, or is missing because there is too little
+// data. It returns false if the estimate is missing for another reason.
 func (e Estimate) lacksData() bool { return e.partial || e.missing == tooLittleData }
 
 func missingEstimate(why string) Estimate {

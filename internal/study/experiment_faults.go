@@ -90,8 +90,8 @@ func (f *finding) confirms(c claim) bool {
 	return c.Value > 0 && slices.ContainsFunc(f.blamed, removes)
 }
 
-// isHarmful reports whether f is an actual fault, rather than a schedule entry that repairs
-// something or instructs the clients.
+// isHarmful reports whether control experiments treat f as an actual fault. It returns false for
+// heals, recoveries, actions and markers.
 func isHarmful(f sim.Fault) bool {
 	t := sim.TraitsOf(f)
 	return t.Heals == "" && t.Repairs == "" && t.Does == "" && !t.Marker

@@ -18,9 +18,9 @@ func (s Study) variesFaults() bool {
 	return s.Vary.setting && s.Vary.name == faultsName || s.By.setting && s.By.name == faultsName
 }
 
-// withOneDuration makes every run as long as the longest fault schedule requires. Otherwise, a
-// longer fault would result in a longer run, and metrics such as availability would not be
-// comparable.
+// withOneDuration makes every run as long as the longest fault schedule requires, if the study
+// varies the faults but not the duration. Otherwise, a longer fault would result in a longer run,
+// and metrics such as availability would not be comparable.
 func (s Study) withOneDuration() Study {
 	if !s.variesFaults() || s.Scenario.Vary != nil || s.Vary.name == "duration" || s.By.name == "duration" {
 		return s

@@ -142,8 +142,8 @@ func largestDifference(rows []Row, other int) Row {
 }
 
 // steepestCurve returns a finding for the largest significant difference between two data points
-// that share a protocol and differ in only one variable. It returns nil if there is no such
-// difference.
+// that differ in only one variable. It uses the first protocol that has such a difference, and
+// prefers an effect of Vary to an effect of By. It returns nil if there is no such difference.
 func (t *Table) steepestCurve(m Measure) (found []*finding) {
 	curves := t.rowsByCurve(m)
 	comparisons := 0

@@ -147,8 +147,8 @@ func (t *Table) overWholeRun() string {
 }
 
 // omittedOverload returns a sentence that mentions the configurations in which the cluster was
-// overloaded, or "" if there are none. Findings skip these configurations because they have no
-// latency breakdown, although they are the worst results.
+// overloaded, or "" if there are none or f already describes one. Findings may skip these
+// configurations because they have no latency breakdown, although they are the worst results.
 func (t *Table) omittedOverload(f *finding) string {
 	protocol := f.subject.protocol
 	isSteady := func(r Row) bool { return !r.measured[protocol].Overloaded }

@@ -123,8 +123,8 @@ func (t *Table) discardedShare() string {
 	return fmt.Sprintf("up to %.0f %% of a run's messages", math.Ceil(100*maxFraction))
 }
 
-// hasUnevenRegions reports whether clients are assigned to the servers' regions in round-robin
-// order, in a way that may load the regions unequally.
+// hasUnevenRegions reports whether the "regions" setting assigns clients to the servers' regions in
+// round-robin order, in a way that may load the regions unequally.
 func (t *Table) hasUnevenRegions() bool {
 	return slices.ContainsFunc(t.plan.positions, func(at position) bool {
 		s := scenarioForSeed(at.scenario, t.plan.study.FirstSeed).WithDefaults()

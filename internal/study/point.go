@@ -63,7 +63,8 @@ func whyInvalid(bySeed []*outcome) string {
 }
 
 // withLeader returns the per-run results, omitting runs that would make the comparison unfair
-// because a fault targeted the leader before the first election; see run.missesLeader.
+// because a fault targeted the leader or a follower before the first election; see
+// run.missesLeader.
 func withLeader(bySeed []*outcome) []*outcome {
 	return slices.DeleteFunc(slices.Clone(bySeed), func(o *outcome) bool { return o.missesLeader })
 }

@@ -110,7 +110,8 @@ type latencies struct {
 	unfinished int
 }
 
-// latencies returns the latencies of the jobs that started within the measurement window.
+// latencies returns the latencies of the jobs that started within the measurement window. For a
+// queue, it also includes messages that were published after the window.
 func (r *run) latencies() latencies {
 	if r.Messages != nil {
 		return r.messageLatencies()
@@ -151,9 +152,10 @@ func (r *run) messageLatencies() latencies {
 	return l
 }
 
-// missesLeader reports whether a fault targeted the leader before the first election. Such a run
-// would make the comparison unfair, because another protocol may already have had a leader to lose.
-// Swarm runs are exempt, because their faults strike at random anyway.
+// missesLeader reports whether a fault targeted the leader or a follower before the first election.
+// Such a run would make the comparison unfair, because another protocol may already have had a
+// leader to lose. It returns false if no leader was ever elected, and for swarm runs, whose faults
+// are random anyway.
 func (r *run) missesLeader() bool {
 	if len(r.Leaders) == 0 || r.Scenario.Config != nil {
 		return false

@@ -343,8 +343,8 @@ func (t *Table) faultsInWords(s lab.Scenario) string {
 	return strings.TrimPrefix(text, faultsPrefix)
 }
 
-// sameFaults describes the scenario's faults if every seed produces the same description, and
-// returns "" otherwise.
+// sameFaults describes the scenario's faults if its first seeds, up to DefaultSeeds, all produce
+// the same description. It returns "" otherwise.
 func (t *Table) sameFaults(s lab.Scenario) string {
 	var each []string
 	for i := range min(t.Seeds, DefaultSeeds) {

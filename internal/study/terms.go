@@ -165,9 +165,9 @@ func (r Row) differs() bool {
 	return slices.ContainsFunc(r.Differences, func(d Difference) bool { return d.Verdict == Different })
 }
 
-// mayShowLockstep reports whether the protocols differ in a row whose timing is fully deterministic
-// after the election. Clients with no think time can then fall into lockstep, which may cause a
-// spurious difference.
+// mayShowLockstep reports whether the protocols differ in a row in which some clients have no think
+// time, and the network, disk and CPU delays are essentially constant. Such clients can fall into
+// lockstep, which may cause a spurious difference.
 func (t *Table) mayShowLockstep(row Row) bool {
 	s := scenarioForSeed(row.at.scenario, t.plan.study.FirstSeed).WithDefaults()
 	varies := func(d sim.Distribution) bool {

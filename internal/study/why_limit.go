@@ -18,11 +18,11 @@ type load struct {
 	// leader.
 	Busy       map[critical.Resource]float64 `json:"busy,omitempty"`
 	Leaderless float64                       `json:"leaderless,omitempty"` // fraction of the time without a leader
-	// KeepsUp indicates that the clients send at a fixed rate, and that nearly all of their jobs
-	// completed.
+	// KeepsUp indicates that nearly all jobs completed. Except for a queue, it also requires that
+	// no client is closed-loop.
 	KeepsUp bool `json:"keepsUp,omitempty"`
 	// SharesSyncs indicates that jobs typically wait for at most one other disk sync, as with group
-	// commit.
+	// commit. For a queue, it indicates that batching is enabled.
 	SharesSyncs bool `json:"sharesSyncs,omitempty"`
 	IsQueue     bool `json:"isQueue,omitempty"`
 	// Waits indicates that some clients are closed-loop, so they wait for each response before
@@ -216,8 +216,7 @@ type limitGroup struct {
 	values    []value // values of Vary
 }
 
-// limitSentences describes the bottleneck at each data point, if the study measures throughput or
-// the point is overloaded.
+// limitSentences describes the bottleneck at each data point that loadToExplain selects.
 func (t *Table) limitSentences() (sentences []string) {
 	s := t.plan.study
 	values := len(s.Vary.orOne())
@@ -282,7 +281,9 @@ func (v Variable) alternatives(values []value) string {
 }
 
 // loadToExplain returns a data point's load, and reports whether its bottleneck should be
-// described. This is the case if the study measures throughput, or if the point is overloaded.
+// described. The load must have been recorded, and either the study must measure throughput, or the
+// point must be overloaded and failing to keep up. Except for a queue, an overloaded point also
+// needs a saturated resource.
 func (t *Table) loadToExplain(position, protocol int) (load, bool) {
 	for _, m := range t.plan.study.Measure {
 		row := t.rowsOf(m)[position]

@@ -227,7 +227,7 @@ func (l load) queueLimit() (limit, sentence string) {
 }
 
 // busiest returns a sentence that names the resource with the highest utilisation, or "" if no
-// resource is busy more than half of the time.
+// resource is busy more than half of the time. It ignores disks that use group commit.
 func (l load) busiest() string {
 	isShared := func(r critical.Resource) bool { return r.IsDisk() && l.SharesSyncs }
 	resources := slices.DeleteFunc(slices.Concat(critical.Resources(), critical.QueueResources()), isShared)

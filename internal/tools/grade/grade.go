@@ -198,8 +198,8 @@ type gradedSolution struct {
 	rows     []tableRow
 }
 
-// grade grades each exercise in a submission. Each result has one row per stage, or a single row
-// that explains why the exercise could not be graded.
+// grade grades each exercise in a submission. Each result has one row per graded stage. If grading
+// could not start or finish, a final row explains why.
 func (g *grader) grade(ctx context.Context, s submission) (all []gradedSolution) {
 	if s.problem != "" {
 		return []gradedSolution{{"", []tableRow{{student: s.student, result: "nothing to grade", why: s.problem}}}}

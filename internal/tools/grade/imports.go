@@ -23,7 +23,8 @@ var importable = map[string][]string{
 	"paxos":    {"docs/exercises/disk", "docs/exercises/paxos/paper", "internal/wal", "node", "rsm"},
 }
 
-// checkImports returns an error if the submission uses a reference solution.
+// checkImports returns an error if the submission imports a Quorumlab package that the exercise
+// does not allow, or uses the reference solution in an allowed package.
 func (s solution) checkImports() error {
 	for _, name := range slices.Sorted(maps.Keys(s.files)) {
 		// the compiler reports any syntax errors later

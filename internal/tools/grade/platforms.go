@@ -19,8 +19,8 @@ var (
 )
 
 // owner returns the student to whom an entry in the submissions directory belongs, and the entry's
-// path within that student's submission. The student name includes the numeric ID, because two
-// students may have the same name.
+// path within that student's submission. For Moodle and Canvas, the student name includes the
+// numeric ID, because two students may have the same name.
 func owner(name string, isDir bool) (student, within string) {
 	if m := moodleName.FindStringSubmatch(name); m != nil {
 		return m[1], path.Clean(m[2])
@@ -37,8 +37,9 @@ func owner(name string, isDir bool) (student, within string) {
 	return name, name
 }
 
-// wrapper reports whether entries consists of a single directory that contains all the students'
-// submissions, as in an export from Moodle or Canvas, and if so returns its name.
+// wrapper reports whether entries consists of a single directory that appears to contain all the
+// students' submissions, and if so returns its name. The directory must contain an entry named by
+// Moodle or Canvas, or have a name that ends in "submissions".
 func wrapper(files fs.FS, entries []fs.DirEntry) (dir string, ok bool) {
 	if len(entries) != 1 || !entries[0].IsDir() {
 		return "", false

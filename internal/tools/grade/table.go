@@ -20,7 +20,7 @@ type tableRow struct {
 	result                   string // passed, failed, not tried, does not compile, ...
 	points, of               int
 	why                      string // explanation of the failure; may span multiple lines
-	summary                  string // short form of why, used if its first sentence is uninformative
+	summary                  string // if not empty, replaces why in the CSV table
 	warning                  string // a problem that did not cost any points
 	page                     string // path of the HTML or text report for the failure, or empty
 }
@@ -116,8 +116,8 @@ func formatTable(rows []tableRow, dir string) []byte {
 	return b.Bytes()
 }
 
-// summaryLine returns the first sentence of an explanation, skipping the "# package" header that
-// the go command prints.
+// summaryLine returns the first line of an explanation, skipping the "# package" header that the go
+// command prints. A line that ends in a comma is joined with the next line.
 func summaryLine(why string) string {
 	lines := strings.Split(strings.TrimSpace(why), "\n")
 	for len(lines) > 1 && strings.HasPrefix(lines[0], "#") {
