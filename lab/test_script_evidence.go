@@ -237,10 +237,10 @@ func keyOf(command []byte) string {
 }
 
 // offerForDiagram keeps r for the sequence diagram if it has the lowest seed so far.
-func (e *scriptEvidence) offerForDiagram(r firstRun) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.drawn.Result == nil || r.Seed < e.drawn.Seed {
-		e.drawn = r
+func (sum *scriptEvidence) offerForDiagram(r firstRun) {
+	sum.mu.Lock()
+	defer sum.mu.Unlock()
+	if sum.drawn.Result == nil || r.Seed < sum.drawn.Seed {
+		sum.drawn = r
 	}
 }

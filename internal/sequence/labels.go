@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
 	"quorumlab/node"
@@ -114,12 +113,4 @@ func formatDuration(d time.Duration) string {
 	default:
 		return fmt.Sprintf("%.1f ms", milliseconds)
 	}
-}
-
-func capitalise(text string) string {
-	if text == "" {
-		return ""
-	}
-	first, size := utf8.DecodeRuneInString(text)
-	return string(unicode.ToUpper(first)) + text[size:]
 }

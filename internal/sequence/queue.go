@@ -63,7 +63,7 @@ func (e *Episode) selectMessage(from time.Duration) bool {
 	e.chooseLife()
 	e.Subject = e.describeLife()
 	if last := life[len(life)-1]; last.settles() && e.Violation == nil && slices.ContainsFunc(last.responses, (*message).delivered) {
-		e.Elapsed, e.Outcome = formatDuration(e.Calls[last.lastCall()].At-life[0].first().Sent), "in total"
+		e.Elapsed, e.Outcome = formatDuration(e.Calls[last.lastCall()].At-life[0].first().Sent), "after publish"
 	}
 	return true
 }

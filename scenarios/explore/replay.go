@@ -139,11 +139,11 @@ type timerObserver interface {
 }
 
 // timerSet reports that a handler has set a timer.
-func (n *emitter) timerSet(id node.ID, timer node.Timer, after time.Duration) {
-	if n == nil {
+func (em *emitter) timerSet(id node.ID, timer node.Timer, after time.Duration) {
+	if em == nil {
 		return
 	}
-	if observer, ok := n.observer.(timerObserver); ok {
+	if observer, ok := em.observer.(timerObserver); ok {
 		observer.TimerSet(id, timer, after)
 	}
 }

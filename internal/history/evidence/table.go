@@ -165,7 +165,7 @@ func footnote(all []Evidence) string {
 // that evidence.
 type Passed struct {
 	Evidence
-	Judgement
+	Judgement Judgement
 }
 
 // Report returns the summary of a passing test, followed by the notes on each protocol. A single
@@ -177,7 +177,7 @@ func Report(passed []Passed, unit string) string {
 		all = append(all, p.Evidence)
 	}
 	if len(passed) == 1 {
-		lines = hanging(passed[0].Protocol + ": " + passed[0].Summary)
+		lines = hanging(passed[0].Protocol + ": " + passed[0].Judgement.Summary)
 	} else if len(passed) > 1 {
 		lines = []string{compare(all, unit)}
 	}

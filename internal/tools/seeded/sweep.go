@@ -77,7 +77,7 @@ func buildTests(ctx context.Context, o Options, work string) (all []*tally, err 
 		}
 	}
 	if len(all) == 0 && o.Run+o.Skip != "" {
-		return nil, fmt.Errorf("--run, --skip: no test in %s matches; list the test names with go test -list .", strings.Join(patterns, " "))
+		return nil, fmt.Errorf("--run, --skip: no test in %s matches; run \"go test -list .\" to see the test names", strings.Join(patterns, " "))
 	} else if len(all) == 0 {
 		return nil, fmt.Errorf("there are no tests in %s; pass the directory of a package that has tests", strings.Join(patterns, " "))
 	}
