@@ -100,6 +100,7 @@ func newSweep(s Scenario, p Protocol, first uint64, requested int) *Sweep {
 func (s *Sweep) run(ctx context.Context, scenario Scenario, p Protocol, seeds iter.Seq[uint64], keep func(Summary) error, progress func(*Sweep)) error {
 	var lock sync.Mutex // guards the sweep, the results file and err
 	var err error
+	scenario.effects = new(effectLog)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	untilStopped := func(yield func(uint64) bool) {

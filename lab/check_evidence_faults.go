@@ -15,11 +15,7 @@ import (
 // addFaults records in e whether each of the run's faults took effect and, if not, why.
 func (r *Result) addFaults(e *evidence.Evidence) {
 	for _, h := range r.hits {
-		e.AddHit(evidence.LeaderCrashed, h.LeaderCrashes)
-		e.AddHit(evidence.ServerCrashed, h.Crashes-h.LeaderCrashes)
-		if h.Crashes == 0 && !isRepair(h.Fault) && r.hadIntendedEffect(h) {
-			e.AddHit(h.Fault.Kind(), 1)
-		}
+		r.addHit(e, h)
 	}
 	s := &r.plan
 	if s.Faults == nil || r.repeat != nil {
@@ -60,7 +56,9 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 		begun[f] = h
 		switch {
 		case !isCopy || !fixed[f] || builtIn[f] || !isRedundantCopy(h, first):
-			add(f, "", r.withIntendedEffect(h, r.recordOfHit(h)))
+			record := r.withIntendedEffect(h, r.recordOfHit(h))
+			record.Experiment = r.experimentOn(h)
+			add(f, "", record)
 		case due[f]:
 			add(f, " (repeated)", evidence.Fault{Miss: "There was no other server for it to target. Remove it, or add servers."})
 		default:
@@ -80,6 +78,30 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 			add(f, "", evidence.Fault{Obstacle: evidence.InGuarantees, Why: r.Protocol.Promises().whyExcluded(f)})
 		}
 	}
+}
+
+// addHit adds the effects of one fault to the totals in e.
+func (r *Result) addHit(e *evidence.Evidence, h sim.Hit) {
+	e.AddHit(evidence.LeaderCrashed, h.LeaderCrashes)
+	e.AddHit(evidence.ServerCrashed, h.Crashes-h.LeaderCrashes)
+	if h.Crashes == 0 && !isRepair(h.Fault) && r.hadIntendedEffect(h) {
+		e.AddHit(h.Fault.Kind(), 1)
+	}
+}
+
+// experimentOn returns the outcome of repeating the run without a fault, or nil if there was no
+// such experiment.
+func (r *Result) experimentOn(h sim.Hit) *evidence.Experiment {
+	effective, tried := r.effective[h.Fault]
+	switch {
+	case !tried:
+		return nil
+	case effective:
+		return &evidence.Experiment{Differs: true}
+	}
+	var counted evidence.Evidence
+	r.addHit(&counted, h)
+	return &evidence.Experiment{Hits: counted.Hits}
 }
 
 // writtenFaults maps each message filter, as it was injected after translating its message types
@@ -103,11 +125,11 @@ func isRedundantCopy(h, first sim.Hit) bool {
 	return isSame && !addsUp && schedules.HasRandomTarget(h.Fault)
 }
 
-// hadIntendedEffect reports whether a fault took effect as intended: it affected a machine, it
-// found the leader if it targeted the leader, and any administrative request that it sent
-// succeeded.
+// hadIntendedEffect reports whether a fault passes the direct checks: it affected a machine in a
+// way that the machine could notice, it found the leader if it targeted the leader, and any
+// administrative request that it sent succeeded.
 func (r *Result) hadIntendedEffect(h sim.Hit) bool {
-	return len(h.Machines) > 0 && !r.missedLeader(h) && (!isRequest(h.Fault) || r.whyNotGranted(h) == "")
+	return len(h.Machines) > 0 && h.Unnoticed == "" && !r.missedLeader(h) && (!isRequest(h.Fault) || r.whyNotGranted(h) == "")
 }
 
 // missedLeader reports whether a fault that targeted the leader affected a different server
@@ -125,6 +147,8 @@ func (r *Result) withIntendedEffect(h sim.Hit, record evidence.Fault) evidence.F
 		return record
 	case r.missedLeader(h):
 		record.Miss = r.whyNoLeader(h.Fault)
+	case h.Unnoticed != "":
+		record.Miss = h.Unnoticed
 	case slices.Contains(r.requests.prevented, h.Fault):
 		record.Prevented = 1
 	case isRequest(h.Fault):

@@ -46,6 +46,7 @@ type Result struct {
 	requests      requestLog
 	checks        evidence.Evidence // evidence contributed by the checkers
 	hits          []sim.Hit
+	effective     map[sim.Fault]bool // outcome of each fault's experiment; see simulateWithoutFaults
 	periods       []sim.Period
 	commands      commandKinds
 	finalReads    []Operation // nil if the final reads are included in Operations

@@ -64,6 +64,7 @@ type plan struct {
 	listedFaults sim.Schedule                       // faults that the user listed for every seed
 	namedFaults  sim.Schedule                       // faults that come from a built-in scenario
 	unusedFields []string                           // notes about ignored fields; see unusedBy
+	effects      *effectLog                         // faults that have taken effect in other seeds; may be nil
 	evidenceRules
 	listedRules
 
@@ -79,6 +80,7 @@ func resolve(s Scenario, p Protocol, seed uint64) (*plan, error) {
 	d.lengthenForPrograms()
 	d.finishClients()
 	d.scenario = d.written.withoutChecks().showing(d.showRun)
+	d.scenario.effects = nil // a caller that reruns Result.Scenario must not inherit outcomes
 	d.finishWorld()
 	resolved := d.plan
 	// Skip validation when repeating a run inside the program under test. The original run was
@@ -165,6 +167,7 @@ func copyFields(s *Scenario, p Protocol, seed uint64) *draft {
 		Due:            s.Due,
 		SafetyOnly:     s.SafetyOnly,
 		expectations:   s.Expect,
+		effects:        s.effects,
 		extras:         s.extras,
 		endings:        s.endings,
 	}}

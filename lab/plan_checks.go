@@ -114,6 +114,7 @@ type evidenceRules struct {
 	wantsTransfer bool // at least one request from Transfers must succeed
 	wantsCalls    bool // every operation in the clients' Calls must be issued
 	wantsEffects  bool // if consumers have handlers, note when no expectation checks their effects
+	experiments   bool // repeat the run without each listed fault; see run_experiment.go
 	standsAlone   bool // this is a single run, so no other seed can exercise an expectation
 }
 
@@ -125,6 +126,7 @@ func (d *draft) chooseEvidence() {
 		wantsTransfer: d.isChosen("transfers"),
 		wantsCalls:    !d.replayed && !d.isSwarm,
 		wantsEffects:  d.purpose == forTest,
+		experiments:   !d.hasPrograms && !d.interactive && !d.replayed && d.purpose != forScript,
 		standsAlone:   d.purpose == forRun && !d.replayed,
 	}
 }

@@ -178,6 +178,7 @@ type harness struct {
 	control       *control                  // known-correct implementation to compare with, or nil
 	chosenChecker linearizability.Checker   // set by WithChecker
 	needsLeases   bool                      // a replayed failure requires lease order checking; see mqjudge.Case
+	effects       *effectLog                // shared by all seeds of a test, sweep or study; may be nil
 	countExplored func(evidence.Operations) // receives the operation counts of an exploration; may be nil
 	endings
 }

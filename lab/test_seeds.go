@@ -144,6 +144,7 @@ func (pt *protocolTest) runSeed(among series, seed uint64) (o seedOutcome) {
 	}
 	s, p := pt.scenario, pt.protocol
 	s.command = seedCommand(pt.group, seed)
+	s.effects = &pt.effects
 	r, err := pt.simulate(s, among, seed)
 	if err != nil {
 		return seedOutcome{problems: []error{err}}

@@ -117,7 +117,7 @@ type ClockSkew struct {
 // Kind implements Fault.
 func (ClockSkew) Kind() string { return "clock-skew" }
 
-func (ClockSkew) traits() Traits { return Traits{Affects: PartClock} }
+func (ClockSkew) traits() Traits { return Traits{Affects: PartClock, MayBeIgnored: true} }
 
 // Label implements Fault.
 func (f ClockSkew) Label() string { return fmt.Sprintf("clock skew on %s", f.Target) }
@@ -160,7 +160,7 @@ type ClockDrift struct {
 // Kind implements Fault.
 func (ClockDrift) Kind() string { return "clock-drift" }
 
-func (ClockDrift) traits() Traits { return Traits{Affects: PartClock} }
+func (ClockDrift) traits() Traits { return Traits{Affects: PartClock, MayBeIgnored: true} }
 
 // Label implements Fault.
 func (f ClockDrift) Label() string { return fmt.Sprintf("clock drift on %s", f.Target) }
@@ -202,7 +202,7 @@ type ClockJump struct {
 // Kind implements Fault.
 func (ClockJump) Kind() string { return "clock-jump" }
 
-func (ClockJump) traits() Traits { return Traits{Affects: PartClock} }
+func (ClockJump) traits() Traits { return Traits{Affects: PartClock, MayBeIgnored: true} }
 
 // Label implements Fault.
 func (f ClockJump) Label() string { return fmt.Sprintf("clock jump on %s", f.Target) }
@@ -238,7 +238,7 @@ type ClockStrobe struct {
 // Kind implements Fault.
 func (ClockStrobe) Kind() string { return "clock-strobe" }
 
-func (ClockStrobe) traits() Traits { return Traits{Affects: PartClock} }
+func (ClockStrobe) traits() Traits { return Traits{Affects: PartClock, MayBeIgnored: true} }
 
 // Label implements Fault.
 func (f ClockStrobe) Label() string { return fmt.Sprintf("clock strobe on %s", f.Target) }

@@ -63,6 +63,7 @@ type disk struct {
 	idleAt     int64  // time at which the device will have completed all requested syncs
 	generation uint64 // incremented to invalidate the completion events that are already scheduled for syncs
 	cold       bool   // the cache must be reloaded because the machine crashed
+	mountedAt  int64  // last time that the cache was reloaded after a crash, or zero
 	damaged    bool   // a current or past fault has corrupted or lost data
 
 	reads, writes uint64    // operation counts, which seed the random I/O errors
@@ -239,6 +240,9 @@ func (d *disk) Sync() node.Sync {
 	d.last++
 	if w.causes != nil {
 		w.causes.SyncBegun(d.machine.id, d.last)
+	}
+	if len(d.machine.condition.disk.syncTime) > 0 {
+		d.blame(func(c *diskCondition) bool { return len(c.syncTime) > 0 })
 	}
 	d.syncs = append(d.syncs, pendingSync{
 		number:   d.last,

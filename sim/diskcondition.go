@@ -68,6 +68,7 @@ func (d *disk) readError() error {
 		return nil
 	}
 	d.machine.world.stats.DiskErrors++
+	d.blame(func(c *diskCondition) bool { return c.readError > 0 })
 	return node.ErrIO
 }
 
@@ -96,11 +97,13 @@ func (d *disk) outcomeOf(size int, space effectOnSpace) outcome {
 	c := &d.machine.condition.disk
 	if c.full && space == grows {
 		d.machine.world.stats.DiskErrors++
+		d.blame(func(c *diskCondition) bool { return c.full })
 		return outcome{err: node.ErrNoSpace, nothing: true}
 	}
 	if c.writeError > 0 {
 		if s := d.draw(purposeWriteError, d.writes, 0); s.chance(c.writeError) {
 			d.machine.world.stats.DiskErrors++
+			d.blame(func(c *diskCondition) bool { return c.writeError > 0 })
 			return outcome{err: node.ErrIO, nothing: s.chance(0.5), bytes: s.below(size + 1)}
 		}
 	}
@@ -124,17 +127,20 @@ func (d *disk) syncOutcomeOf(done pendingSync) syncOutcome {
 	stats := &d.machine.world.stats
 	if c.syncForgets {
 		stats.DiskErrors++
+		d.blame(func(c *diskCondition) bool { return c.syncForgets })
 		return syncForgets
 	}
 	if c.syncError > 0 {
 		if s := d.draw(purposeSyncError, uint64(done.number), 0); s.chance(c.syncError) {
 			stats.DiskErrors++
+			d.blame(func(c *diskCondition) bool { return c.syncError > 0 })
 			return syncFails
 		}
 	}
 	switch {
 	case c.syncLies:
 		if done.covers > 0 {
+			d.blame(func(c *diskCondition) bool { return c.syncLies })
 			d.countCorruption()
 		}
 		return syncLies

@@ -54,6 +54,7 @@ func (d *disk) mount() (nanoseconds int64) {
 		return 0
 	}
 	d.cold = false
+	d.mountedAt = d.machine.world.now
 	size := 0
 	for _, name := range d.names() {
 		f := d.files[name]

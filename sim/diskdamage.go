@@ -28,6 +28,7 @@ func (d *disk) persistWithFaults(p write, sync node.Sync, index int) {
 	switch {
 	case p.kind == replaced && slices.Contains(d.machine.condition.disk.stale, f.name):
 		f.forget(&p)
+		d.blame(func(c *diskCondition) bool { return slices.Contains(c.stale, f.name) })
 		d.countCorruption()
 		return
 	case p.kind == replaced:
@@ -50,9 +51,11 @@ func (d *disk) persistWithFaults(p write, sync node.Sync, index int) {
 		misdirected := d.draw(purposeMisdirectedWrite, uint64(sync), part)
 		switch {
 		case lost.chance(c.lostWrite):
+			d.blame(func(c *diskCondition) bool { return c.lostWrite > 0 })
 			intact = false
 			d.countCorruption()
 		case misdirected.chance(c.misdirected):
+			d.blame(func(c *diskCondition) bool { return c.misdirected > 0 })
 			intact = false
 			d.countCorruption()
 			d.misdirect(piece, at, &misdirected)
@@ -62,8 +65,10 @@ func (d *disk) persistWithFaults(p write, sync node.Sync, index int) {
 			switch {
 			case p.kind != appended:
 			case lost.chance(c.lostWriteLater):
+				d.blame(func(c *diskCondition) bool { return c.lostWriteLater > 0 })
 				f.settling.corruption = append(f.settling.corruption, later)
 			case misdirected.chance(c.misdirectedLater):
+				d.blame(func(c *diskCondition) bool { return c.misdirectedLater > 0 })
 				later.moved, later.random = d.image(piece, at), misdirected
 				f.settling.corruption = append(f.settling.corruption, later)
 			}

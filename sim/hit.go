@@ -22,6 +22,10 @@ type Hit struct {
 	// Miss explains why a fault had no effect in this run although it could take effect in another,
 	// and suggests a fix. It is exported for Quorumlab's own packages.
 	Miss string
+	// Unnoticed explains why none of the Machines can have noticed the fault, and suggests a fix. For
+	// example, a machine reads corrupt data only after a restart. It is empty if there is no such
+	// reason, and is exported for Quorumlab's own packages.
+	Unnoticed string
 	// Leader is the server that was leader when the fault began, or zero if there was none.
 	// MissedLeader reports that the fault targeted the leader while there was none, and therefore
 	// selected a random server instead. MissedLeader is exported for Quorumlab's own packages.
@@ -44,6 +48,7 @@ type Hit struct {
 // not sent them yet.
 func (w *World) Hits(types ...string) []Hit {
 	w.tallyRestarted()
+	w.tallyPaused()
 	all := make([]Hit, len(w.begun))
 	for i, a := range w.begun {
 		h := Hit{Fault: a.fault, Machines: w.machinesHitBy(a), Crashes: a.crashes, LeaderCrashes: a.leaderCrashes}
@@ -61,6 +66,7 @@ func (w *World) Hits(types ...string) []Hit {
 		h.MissedLeader = a.leader == 0 && aimsAtLeader(a.fault)
 		h.UnknownTypes = w.unknownTypes(a, types)
 		h.DataLostAt = time.Duration(w.dataLostAt(a, h))
+		h.Unnoticed = w.whyUnnoticed(a, h)
 		all[i] = h
 	}
 	return all
@@ -87,10 +93,13 @@ type tally struct {
 	exposed   bool       // a message used an affected link while the receiver was running
 	idleLinks []idleLink
 	rule      *rule // rule with which the fault selects messages, or nil
-	// symptoms counts the events, such as disk errors, that show that the fault took effect. While
-	// the fault is active, it holds the run's total at the time the fault began. Afterwards, it
-	// holds the number that occurred while the fault was active.
+	// symptoms counts the messages that were lost, corrupted or duplicated at random. While the fault
+	// is active, it holds the run's total at the time the fault began. Afterwards, it holds the
+	// number that occurred while the fault was active.
 	symptoms   int
+	changedIO  bool // the fault changed the outcome or duration of a disk operation
+	metPaused  bool // time passed while an affected machine was paused
+	metRunning bool // time passed while an affected machine was neither paused nor down
 	over       bool
 	fileExists bool // the file named by the fault existed when the fault began
 
@@ -132,7 +141,7 @@ func (m *machine) usesDisk() bool { return m.disk.reads+m.disk.writes > 0 || m.d
 func (w *World) beginAndTally(a *activeFault, s *stream) {
 	w.begun = append(w.begun, a)
 	a.began = w.now
-	a.symptoms, _ = w.symptomsOf(a.fault)
+	a.symptoms = w.disturbedMessages()
 	a.fileExists = w.hasFile(fileOf(a.fault))
 	w.beginning = &a.tally
 	w.unresolved = a.claims
@@ -199,8 +208,7 @@ func (w *World) isDownWithout(a *activeFault, m *machine) bool {
 
 // endTally completes the record of a fault's effects when the fault ends.
 func (w *World) endTally(a *activeFault) {
-	now, _ := w.symptomsOf(a.fault)
-	a.symptoms = now - a.symptoms
+	a.symptoms = w.disturbedMessages() - a.symptoms
 	a.over = true
 	a.ended = w.now
 	w.endIdleLinks(a)
@@ -229,39 +237,35 @@ func (w *World) runningTargets(a *activeFault) []node.ID {
 	return slices.DeleteFunc(slices.Clone(a.machines), func(id node.ID) bool { return !runTogether(a.began, end, w.known(id)) })
 }
 
-// symptomsOf returns a running count of the events that show that a fault of this kind is taking
-// effect, and reports whether such evidence is required. For example, a full disk has no effect
-// until a write fails. The counts are global, so overlapping faults share them.
-func (w *World) symptomsOf(f Fault) (count int, needed bool) {
-	s := &w.stats
-	switch f := f.(type) {
-	case Disturbance:
-		return w.randomLosses + s.MessagesCorrupted + s.MessagesDuplicated, f.Reordering == 0
-	case SlowDisk:
-		for _, m := range w.machines {
-			count += int(m.disk.last)
-		}
-		return count, w.driver == nil
-	case BitRot:
-		return 0, false
+// disturbedMessages returns the number of messages that have been lost, corrupted or duplicated at
+// random. The count is global, so overlapping faults share it.
+func (w *World) disturbedMessages() int {
+	return w.randomLosses + w.stats.MessagesCorrupted + w.stats.MessagesDuplicated
+}
+
+// disturbedNothing reports whether a is a [Disturbance] during which no message was disturbed.
+func (w *World) disturbedNothing(a *activeFault) bool {
+	f, ok := a.fault.(Disturbance)
+	if !ok || f.Reordering > 0 {
+		return false
 	}
-	// Don't require such evidence for disk faults under package programs, which simulates a
-	// separate file system and does not update these counters.
-	return s.DiskErrors + s.DiskDamage, w.driver == nil && f.traits().Affects == PartDisk
+	if a.over {
+		return a.symptoms == 0
+	}
+	return a.symptoms == w.disturbedMessages()
 }
 
 // machinesHitBy returns the machines on which a fault has taken effect.
 func (w *World) machinesHitBy(a *activeFault) (hit []node.ID) {
-	symptoms, needed := w.symptomsOf(a.fault)
-	symptoms -= a.symptoms
-	if a.over {
-		symptoms = a.symptoms
-	}
-	if needed && symptoms == 0 || isNoOp(a.fault) {
+	if w.disturbedNothing(a) || isNoOp(a.fault) {
 		return nil
 	}
-	// omit machines that never use their disk, because the error counts cover all machines
-	if needed && a.fault.traits().Affects == PartDisk {
+	// A disk fault must change an operation. We cannot tell whether it has under package programs,
+	// which simulates a separate file system.
+	if a.fault.traits().Affects == PartDisk && a.effect.machine != nil && w.driver == nil {
+		if !a.changedIO {
+			return nil
+		}
 		return slices.DeleteFunc(w.runningTargets(a), func(id node.ID) bool { return !w.known(id).usesDisk() })
 	}
 	if !w.reachesRunningMachines(a) || a.rule != nil && !a.rule.applied {

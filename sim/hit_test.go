@@ -142,3 +142,57 @@ func TestEffectThatOutlastsAnOutage(t *testing.T) {
 		assert.Empty(t, hitAmong(t, fault, "start=100ms")[0].Machines, fault)
 	}
 }
+
+// hitsOf runs the gossip protocol with the given faults, and returns their effects.
+func hitsOf(t *testing.T, prepare func(w *World), faults ...string) []Hit {
+	var schedule Schedule
+	for _, text := range faults {
+		f, err := ParseFault(text)
+		require.NoError(t, err)
+		schedule = append(schedule, f)
+	}
+	w := newGossip(1, false)
+	w.Branch(1, schedule)
+	prepare(w)
+	require.NoError(t, w.Run(time.Second))
+	return w.Hits()
+}
+
+func TestLinkQueryIsNotAnEffect(t *testing.T) {
+	const unused = "partition,side=S1,other=S2,start=200000001ns,end=200000002ns"
+	queries := 0
+	hits := hitsOf(t, func(w *World) {
+		w.WatchLinks(func(connected func(from, to node.ID) bool) {
+			if !connected(1, 2) {
+				queries++
+			}
+		})
+	}, unused)
+	assert.Equal(t, 1, queries)
+	assert.Empty(t, hits[0].Machines)
+}
+
+func TestDiskFaultNeedsItsOwnErrors(t *testing.T) {
+	for _, full := range []string{"S1", "S3"} {
+		hits := hitsOf(t, func(*World) {},
+			"disk-errors,target=S1,sync=1e-9,start=100ms,end=400ms", "full-disk,start=200ms,end=300ms,target="+full)
+		assert.Empty(t, hits[0].Machines, full)
+		assert.NotEmpty(t, hits[1].Machines, full)
+	}
+}
+
+func TestUnnoticedFaults(t *testing.T) {
+	const rot, restart = "bit-rot,target=S3,at=300ms", "crash,target=S3,start=400ms,end=500ms"
+	for _, c := range []struct{ fault, other, want string }{
+		{rot, restart, ""},
+		{rot, "crash,target=S3,start=400ms", "only when it restarts"},
+		{rot, "crash,target=S2,start=400ms,end=500ms", "only when it restarts"},
+		{"lying-disk,target=S3,start=100ms,end=200ms", restart, "No server restarted without"},
+		{"slow-cpu,target=S3,perMessage=1ms,start=200ms,end=300ms", "pause,target=S3,start=200ms,end=300ms", "paused"},
+		{"slow-cpu,target=S3,perMessage=1ms,start=200ms,end=300ms", "pause,target=S3,start=250ms,end=300ms", ""},
+	} {
+		h := hitsOf(t, func(*World) {}, c.fault, c.other)[0]
+		assert.Equal(t, c.want == "", h.Unnoticed == "", c)
+		assert.Contains(t, h.Unnoticed, c.want, c)
+	}
+}

@@ -4,11 +4,12 @@ import "slices"
 
 // activeFault holds the runtime state of a scheduled or active fault.
 type activeFault struct {
-	fault     Fault
-	identity  uint64 // cached result of identity(fault)
-	effect    effect
-	begun     bool
-	cancelled bool // Branch cancelled the fault before it began
+	fault      Fault
+	identity   uint64 // cached result of identity(fault)
+	effect     effect
+	begun      bool
+	cancelled  bool // Branch cancelled the fault before it began
+	suppressed bool // the fault has no effect; see World.Suppress
 	tally
 
 	coordinated bool     // the fault's targets have been chosen together with those of simultaneous faults; see roles.go
@@ -45,7 +46,7 @@ func (w *World) plan(f Fault) {
 	})
 	if end > start {
 		w.At(end, func() {
-			if active.begun {
+			if active.begun && !active.suppressed {
 				w.endFault(active)
 			}
 		})
@@ -76,10 +77,14 @@ func (w *World) beginFault(active *activeFault) {
 	}
 	active.begun = true
 	active.identity = identity(active.fault)
+	s := streamOf(w.config.Seed, purposeFault, active.identity)
+	if active.suppressed {
+		w.beginSuppressed(active, &s)
+		return
+	}
 	w.announced = active
 	w.recordFault(FaultBegan, active)
 	w.announced = nil
-	s := streamOf(w.config.Seed, purposeFault, active.identity)
 	w.beginAndTally(active, &s)
 	if active.effect.machine == nil && active.effect.link == nil {
 		return // an instantaneous fault has already taken effect

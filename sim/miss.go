@@ -8,6 +8,9 @@ func (w *World) whyMissed(a *activeFault) string {
 	if len(a.down)+len(a.machines) > 0 && len(w.runningTargets(a)) == 0 {
 		return "The targeted servers were already down. Choose a different target or time."
 	}
+	if a.onlyMetPaused() {
+		return pausedThroughout
+	}
 	if len(a.idleLinks) > 0 && !w.reachesRunningMachines(a) {
 		return "It affected only messages to or from machines that were down. Choose a different target or time."
 	}

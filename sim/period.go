@@ -38,6 +38,7 @@ func (w *World) Periods() []Period { return append(slices.Clone(w.periods), w.cu
 // endPeriod closes the current period. It must be called before a fault begins or ends.
 func (w *World) endPeriod() {
 	w.tallyRestarted()
+	w.tallyPaused()
 	if w.Now()-w.periodBegan >= minPeriod {
 		w.periods = append(w.periods, w.currentPeriod())
 	}

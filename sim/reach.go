@@ -10,14 +10,19 @@ func (w *World) WatchLinks(changed func(connected func(from, to node.ID) bool)) 
 }
 
 // carriesMessages reports whether messages can currently travel from one machine to another. It
-// evaluates a copy of the link, so that the query doesn't affect the run.
+// does not call computeCondition, which would record that the link's faults affected a message.
 func (w *World) carriesMessages(from, to node.ID) bool {
 	for _, l := range w.known(from).links {
-		if l.to.id == to {
-			copied := *l
-			w.computeCondition(&copied)
-			return !copied.cut && !copied.clogged && copied.loss < 1
+		if l.to.id != to {
+			continue
 		}
+		c := w.config.Network.condition()
+		for _, a := range w.active {
+			if a.effect.link != nil && l.mayFail() {
+				a.effect.link(l.from, l.to, &c)
+			}
+		}
+		return !c.cut && !c.clogged && c.loss < 1
 	}
 	return false
 }

@@ -24,6 +24,10 @@ type Traits struct {
 	// Pauses indicates that the targets are suspended for the whole duration of the fault, but keep
 	// their memory.
 	Pauses bool
+	// MayBeIgnored indicates that the fault counts as having taken effect once it has changed a
+	// running machine, even if the machine then behaves exactly as it would without the fault. It is
+	// set for clock faults, because a test may demonstrate that a protocol ignores its clock.
+	MayBeIgnored bool
 
 	// Damages indicates that stored data can be corrupted or lost while the machine is running.
 	Damages bool

@@ -90,6 +90,8 @@ type Fault struct {
 	// another fault, which may be what the user intended.
 	Prevented  int `json:"prevented,omitempty"`
 	Impossible int `json:"impossible,omitempty"`
+	// Experiment is the outcome of repeating runs without the fault, or nil if none was repeated.
+	Experiment *Experiment `json:"experiment,omitempty"`
 	// Miss explains why the fault had no effect, and suggests a fix.
 	Miss string `json:"miss,omitempty"`
 	// Machines counts how often the fault took effect on each machine.
@@ -167,6 +169,7 @@ func (e *Evidence) AddFault(f Fault) {
 	sum.Planned += f.Planned
 	sum.Listed = sum.Listed || f.Listed
 	sum.Hit += f.Hit
+	sum.Experiment = sum.Experiment.plus(f.Experiment)
 	sum.Prevented += f.Prevented
 	sum.Miss = max(sum.Miss, f.Miss) // keep either message; using max makes the choice independent of the merge order
 	sum.Impossible += f.Impossible

@@ -72,6 +72,7 @@ func (j Judgement) String() string {
 // Judge decides whether one protocol's runs provide enough evidence to pass, assuming that no
 // checker reported a violation.
 func Judge(e Evidence, o Options) Judgement {
+	e = e.withExperiments()
 	j := Judgement{Summary: e.summary(o.Unit)}
 	if reason := e.missingResponses(); reason != "" && !o.OutageExpected {
 		j.Missing = append(j.Missing, reason)

@@ -174,7 +174,7 @@ func Report(passed []Passed, unit string) string {
 	var lines []string
 	var all []Evidence
 	for _, p := range passed {
-		all = append(all, p.Evidence)
+		all = append(all, p.Evidence.withExperiments())
 	}
 	if len(passed) == 1 {
 		lines = hanging(passed[0].Protocol + ": " + passed[0].Summary)

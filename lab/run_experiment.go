@@ -1,0 +1,146 @@
+package lab
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"quorumlab/linearizability"
+	"quorumlab/sim"
+)
+
+// Runs are deterministic and each fault has its own random stream, so we can find out whether a
+// fault took effect by repeating the run without it. The repeated run uses the same plan and only
+// suppresses the fault, which leaves the duration, the timeouts and the other faults unchanged.
+
+const (
+	// comparisonInterval is the virtual time between comparisons of the two runs.
+	comparisonInterval = 10 * time.Millisecond
+	// maxMasking is the maximum number of individually ineffective faults among which we look for
+	// faults that mask each other, because the search takes a quadratic number of runs.
+	maxMasking = 12
+)
+
+// simulateWithoutFaults determines which of the listed faults changed the behaviour of the machines
+// in a passing run, and stores the outcomes for the run's evidence.
+func (r *Result) simulateWithoutFaults() {
+	if r.Verdict != linearizability.VerdictOK || !r.plan.experiments {
+		return
+	}
+	log := r.plan.effects
+	r = cmp.Or(r.recovery, r) // the evidence comes from the recovery run, if there is one
+	faults := r.faultsToSuppress()
+	r.effective = make(map[sim.Fault]bool)
+	var ineffective sim.Schedule
+	for _, f := range faults {
+		r.effective[f] = log.contains(r.Protocol, f) || r.differsWithout(f)
+		if !r.effective[f] {
+			ineffective = append(ineffective, f)
+		}
+	}
+	// A fault that took effect in another seed may still be masked in this one. Include it in the
+	// search, so that the outcome for the other faults does not depend on the order of the seeds.
+	for _, f := range faults {
+		if len(ineffective) > 0 && r.effective[f] && log.contains(r.Protocol, f) && !r.differsWithout(f) {
+			ineffective = append(ineffective, f)
+		}
+	}
+	r.resolveMasking(slices.DeleteFunc(faults, func(f sim.Fault) bool { return !slices.Contains(ineffective, f) }))
+	for f, effective := range r.effective {
+		if effective {
+			log.add(r.Protocol, f)
+		}
+	}
+}
+
+// faultsToSuppress returns the listed faults that need an experiment. It omits administrative
+// requests, which must complete, and faults that have already failed a requirement, such as finding
+// a leader.
+func (r *Result) faultsToSuppress() (faults sim.Schedule) {
+	p := &r.plan
+	listed := setOf(p.dueFaults)
+	if p.fixedAreDue {
+		for f := range p.fixedFaults(p.faultsOf(r.Seed)) {
+			listed[f] = true
+		}
+	}
+	if len(listed) == 0 || len(listed) > maxNamedFaults { // beyond the limit, evidence is grouped by kind
+		return nil
+	}
+	written := r.writtenFaults()
+	for _, h := range r.hits {
+		f := h.Fault
+		switch {
+		case !listed[cmp.Or(written[f], f)], slices.Contains(faults, f):
+		case sim.TraitsOf(f).MayBeIgnored, isRequest(f), isRepair(f) && !restartsMachines(f):
+		case r.missedLeader(h), r.recordOfHit(h).Obstacle != "":
+		// With shuffled ties, even dropping a message to a crashed server reorders later events, so
+		// a difference cannot overrule the direct check.
+		case p.World.ShuffleTies && !r.hadIntendedEffect(h):
+		default:
+			faults = append(faults, f)
+		}
+	}
+	return faults
+}
+
+// resolveMasking takes faults that make no difference individually, and marks as effective those
+// that only mask each other, such as a partition and total loss on the same links. A fault
+// qualifies if it makes a difference after as many of the others as possible have been removed
+// without changing the run. A fault that never matters therefore gains nothing from the group.
+func (r *Result) resolveMasking(faults sim.Schedule) {
+	if len(faults) < 2 || !r.differsWithout(faults...) {
+		return
+	}
+	for _, f := range faults {
+		if r.effective[f] {
+			continue
+		}
+		if len(faults) > maxMasking {
+			delete(r.effective, f) // fall back on the direct check
+			continue
+		}
+		var removed sim.Schedule
+		for _, other := range faults {
+			if more := append(slices.Clip(removed), other); other != f && !r.differsWithout(more...) {
+				removed = more
+			}
+		}
+		r.effective[f] = r.differsWithout(append(removed, f)...)
+	}
+}
+
+// differsWithout reports whether the machines behave differently if the given faults are
+// suppressed. It advances both runs side by side, and stops at the first difference.
+func (r *Result) differsWithout(faults ...sim.Fault) bool {
+	p := r.plan.withoutChecks()
+	p.choices = r.choices
+	from := time.Duration(math.MaxInt64)
+	for _, f := range faults {
+		start, _ := f.Window()
+		from = min(from, start)
+	}
+	defer p.guard.runs()()
+	with, without := p.setUp(), p.setUp()
+	defer with.close()
+	defer without.close()
+	without.world.Suppress(faults)
+	want, got := with.world.HashBehaviour(from), without.world.HashBehaviour(from)
+	for until := from; ; until += comparisonInterval {
+		running, failure := with.advanceTo(until)
+		if failure != nil {
+			return false
+		}
+		now := with.world.Now()
+		if _, failure = without.advanceTo(now); failure == nil {
+			failure = without.pass(now) // the run may have ended sooner, because it had fewer faults to wait for
+		}
+		if failure != nil || got() != want() {
+			return true
+		}
+		if !running {
+			return false
+		}
+	}
+}

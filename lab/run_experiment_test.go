@@ -1,0 +1,209 @@
+package lab
+
+import (
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// ledByS1 returns a small scenario with the given space-separated faults, in which S1 wins the
+// first election.
+func ledByS1(t *testing.T, faults string) Scenario {
+	s, err := smallWithFaults(t, strings.Fields(faults)...).With("leader=S1")
+	require.NoError(t, err)
+	return s
+}
+
+// ineffectiveIn returns the positions of the faults that the judgement reports as having no effect.
+func ineffectiveIn(j evidence.Judgement, faults sim.Schedule) (positions []int) {
+	for i, f := range faults {
+		if strings.Contains(strings.Join(j.Missing, "\n"), fmt.Sprintf("%q", f)) {
+			positions = append(positions, i)
+		}
+	}
+	return positions
+}
+
+const (
+	cutS3  = "partition,start=1s,end=3s,side=S3,other=all+clients"
+	lateS3 = "slow-network,start=1500ms,end=2s,target=S3,latency=20ms"
+)
+
+func TestExperimentFindsIneffectiveFaults(t *testing.T) {
+	for name, c := range map[string]struct {
+		faults      string
+		ineffective []int
+		why         string
+	}{
+		"corruption, then a crash":  {faults: "bit-rot,at=1s,target=S3 crash,start=2s,end=3s,target=S3"},
+		"a crash, then corruption":  {"crash,start=1s,end=2s,target=S3 bit-rot,at=3s,target=S3", []int{1}, "only when it restarts"},
+		"corruption that is erased": {"bit-rot,at=1s,target=S3 wipe,start=2s,end=3s,target=S3", []int{0}, "exactly the same"},
+		"lying disk":                {"lying-disk,start=1s,end=2s,target=S3", []int{0}, "Crash a targeted server"},
+		"slow disk while paused":    {"pause,start=1s,end=3s,target=S3 slow-disk,start=2s,end=3s,target=S3,factor=9", []int{1}, "paused"},
+		"delay behind a partition":  {cutS3 + " " + lateS3, []int{1}, "exactly the same"},
+		"mutual masking":            {faults: "crash,start=1s,end=3s,target=S3 crash,start=1s,end=3s,target=S3+S3"},
+		"mutual masking and a delay": {
+			cutS3 + " partition,start=1s,end=3s,side=all+clients,other=S3 " + lateS3, []int{2}, "exactly the same",
+		},
+		"clock that nobody reads": {faults: "clock-skew,start=1s,end=2s,target=S3,by=1ns"},
+		"reference to a masked fault": {
+			"crash,start=1s,end=4s,target=S3 pause,start=2s,end=3s,target=S3 recovery,at=3500ms,target=pause@2s,of=power", []int{1}, "already down",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := Run(ledByS1(t, c.faults), Raft, 1)
+			require.NoError(t, r.Err)
+			require.Empty(t, r.Violation)
+			j := evidence.Judge(r.Evidence(), evidence.Options{})
+			assert.Equal(t, c.ineffective, ineffectiveIn(j, r.Faults), j)
+			assert.Contains(t, j.String(), c.why)
+			for _, i := range c.ineffective {
+				assert.NotContains(t, j.Summary, r.Faults[i].Kind())
+			}
+		})
+	}
+}
+
+// TestExperimentStopsAtTheFirstSuccess counts the servers that a run creates, which reveals how many
+// times it was repeated.
+func TestExperimentStopsAtTheFirstSuccess(t *testing.T) {
+	var boots atomic.Int64
+	counted := Raft
+	counted.Server = func(servers []node.ID, machine func() rsm.StateMachine, settings Settings) node.Factory {
+		return func(env node.Env) node.Handler {
+			boots.Add(1)
+			return Raft.Server(servers, machine, settings)(env)
+		}
+	}
+	s := smallWithFaults(t, "crash,start=1s,end=2s,target=S3")
+	s.effects = new(effectLog)
+	Run(s, counted, 1)
+	first := boots.Swap(0)
+	e := Run(s, counted, 1).Evidence()
+	assert.EqualValues(t, 6, first-boots.Load(), "two runs of three servers, which end before S3 restarts")
+	assert.True(t, e.Faults[0].Experiment.Differs)
+}
+
+func TestSweepUsesTheExperiment(t *testing.T) {
+	sweep := RunSeeds(t.Context(), ledByS1(t, cutS3+" "+lateS3), Raft, 1, 3, nil)
+	assert.Equal(t, 3, sweep.Unknown)
+	assert.Contains(t, sweep.Judgement.Summary, "3 partition faults took effect")
+	assert.NotContains(t, sweep.Judgement.Summary, "slow-network")
+}
+
+// Faults that can mask another fault. Each lacks its span, and takes its target as an argument.
+const (
+	byCrash     = "crash,target=%s"
+	byPause     = "pause,target=%s"
+	byPartition = "partition,side=%s,other=all+clients"
+)
+
+var (
+	masksOfLinks = []string{byCrash, byPartition}
+	masksOfWork  = []string{byCrash, byPause}
+	onlyCrash    = []string{byCrash}
+)
+
+const thenRestart = " crash,start=4500ms,end=5s,target=S3"
+
+// maskable contains a fault of each kind that acts on a victim between 2 s and 3 s, followed by any
+// faults that it needs in order to have an effect.
+var maskable = map[string]struct {
+	fields, victim string
+	masks          []string
+}{
+	"crash":                {"$span,target=S3", "S3", onlyCrash},
+	"pause":                {"$span,target=S3", "S3", masksOfWork},
+	"slow-cpu":             {"$span,target=S3,perMessage=1ms", "S3", masksOfWork},
+	"wipe":                 {"$span,target=S3", "S3", []string{"wipe,target=%s"}},
+	"crash-point":          {"$span,target=C2,by=kill,length=100ms", "C2", onlyCrash},
+	"downfall":             {"$span,by=pause,after=1ms,length=50ms transfer,at=2200ms,target=follower", "all", onlyCrash},
+	"partition":            {"$span,side=S3", "S3", masksOfLinks},
+	"flapping":             {"$span,side=S3,period=100ms", "S3", masksOfLinks},
+	"shape":                {"$span,name=isolate-leader", "all", masksOfLinks},
+	"constrained-election": {"$span,lag=300ms", "all", onlyCrash},
+	"disturbance":          {"$span,target=S3,loss=0.3", "S3", masksOfLinks},
+	"slow-network":         {"$span,target=S3,latency=20ms", "S3", masksOfLinks},
+	"bandwidth":            {"$span,target=S3,bytesPerSecond=20000", "S3", masksOfLinks},
+	"clog":                 {"$span,from=all,to=S3", "S3", masksOfLinks},
+	"filter":               {"$span,to=S3,drop=1", "S3", masksOfLinks},
+	"restart":              {"$span,target=S3,types=replicated,probability=1,length=20ms", "S3", masksOfWork},
+	"echo":                 {"$span,target=S3,probability=0.5,delay=100ms", "S3", masksOfLinks},
+	"bare-quorums":         {"$span,probability=1,types=replicate", "all", masksOfWork},
+	"stragglers":           {"$span,probability=0.3", "all", masksOfWork},
+	"one-message":          {"$span,from=all,to=S3,is=lost", "S3", masksOfLinks},
+	"clock-skew":           {"$span,target=S3,by=100ms", "S3", masksOfWork},
+	"clock-drift":          {"$span,target=S3,rate=0.05", "S3", onlyCrash},
+	"clock-jump":           {"at=2s,target=S3,by=1s", "S3", onlyCrash},
+	"clock-strobe":         {"$span,target=S3,by=20ms,every=20ms", "S3", masksOfWork},
+	"slow-disk":            {"$span,target=S3,factor=20", "S3", masksOfWork},
+	"full-disk":            {"$span,target=S3", "S3", masksOfWork},
+	"disk-errors":          {"$span,target=S3,write=0.5", "S3", masksOfWork},
+	"failed-sync":          {"$span,target=S3", "S3", masksOfWork},
+	"lying-disk":           {"$span,target=S3 crash,start=2900ms,end=3200ms,target=S3", "S3", masksOfWork},
+	"lost-write":           {"$span,target=S3,probability=0.5" + thenRestart, "S3", masksOfWork},
+	"stale-file":           {"$span,target=S3,file=raft-vote-1 transfer,at=2200ms,target=follower" + thenRestart, "S3", masksOfWork},
+	"misdirected-write":    {"$span,target=S3,probability=0.5" + thenRestart, "S3", masksOfWork},
+	"bit-rot":              {"at=2s,target=S3" + thenRestart, "S3", []string{"wipe,target=%s"}},
+	"transfer":             {"at=2s,target=S3", "S3", []string{"transfer,target=%s"}},
+	"membership":           {"at=2s,members=S1+S2+S4", "S1+S2+S4", []string{"membership,members=%s"}},
+	"expiry":               {"at=2s,target=S3", "S3", onlyCrash},
+	"request":              {"at=2s,from=C1", "C1", onlyCrash},
+	"drop":                 {"at=2s,from=all,to=S3 slow-network,start=1500ms,end=3s,latency=60ms", "S3", masksOfLinks},
+	"action":               {"at=2s,target=C1,do=publish+work+book", "C1", onlyCrash},
+	"recovery":             {"at=2s,target=S3,of=power pause,start=1500ms,end=3s,target=S3", "S3", []string{"heal,target=%s"}},
+}
+
+// maskingTimes returns the times at which a mask hides a fault of the given kind, and times at
+// which it does not.
+func maskingTimes(kind, mask string) (hides, spares string) {
+	switch name, _, _ := strings.Cut(mask, ","); {
+	case name == "transfer", name == "membership", name == "heal":
+		return "at=1s", "at=5200ms"
+	case kind == "clock-drift", kind == "clock-jump": // the clock error outlasts any outage that ends
+		return "start=1s", "start=5200ms"
+	}
+	return "start=1s,end=4s", "start=5200ms,end=5500ms"
+}
+
+// TestPairsOfFaults combines every kind of fault with each fault that can mask it, once at a time
+// when it does and once at a time when it does not.
+func TestPairsOfFaults(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, kind := range sortedKeys(jobs) {
+		if jobs[kind].cannot == alwaysWorks {
+			continue
+		}
+		c, found := maskable[kind]
+		require.True(t, found, "add %s to maskable", kind)
+		fields := strings.ReplaceAll(c.fields, "$span", "start=2s,end=3s")
+		for _, mask := range c.masks {
+			hides, spares := maskingTimes(kind, mask)
+			for _, times := range []string{hides, spares} {
+				other := fmt.Sprintf(mask, c.victim) + "," + times
+				t.Run(kind+"/"+other, func(t *testing.T) {
+					s, name := scenarioOfJob(t, kind, fields+" "+other)
+					s, err := s.With("leader=S1")
+					require.NoError(t, err)
+					sweep := RunSeeds(t.Context(), s, Raft, 1, 3, nil)
+					require.NotNil(t, sweep.Judgement, "%v", sweep.Failures)
+					if times == hides {
+						assert.Contains(t, strings.Join(sweep.Judgement.Missing, "\n"), name, sweep.Judgement)
+					} else {
+						assert.Empty(t, sweep.Judgement.Missing)
+					}
+				})
+			}
+		}
+	}
+}
