@@ -22,6 +22,7 @@ const (
 	whileS2IsDown   = " crash,start=500ms,end=3s,target=S2"
 	whileAllAreDown = " crash,start=500ms,end=3s,target=all"
 	withElection    = " crash,start=1200ms,end=1800ms,target=leader"
+	withRestart     = " crash,start=3s,end=3500ms,target=S3"
 	alwaysWorks     = "" // it has no job that it could miss
 )
 
@@ -56,10 +57,10 @@ var jobs = map[string]struct{ works, cannot string }{
 	"disk-errors":          {"$span,target=one,write=0.5", "$span,target=one,write=0.000000001"},
 	"failed-sync":          {"$span,target=follower", "$span,target=S2" + whileS2IsDown},
 	"lying-disk":           {"$span,target=S3 crash,start=1900ms,end=2500ms,target=S3", "$span,target=one"},
-	"lost-write":           {"$span,target=S3,probability=0.5" + thenRestart, "$span,target=one,probability=0.000000001"},
-	"stale-file":           {"start=1s,end=3s,target=all,file=raft-vote-1" + withElection + " crash,start=4s,end=4500ms,target=all", "$span,target=one,file=raft-vote-1"},
-	"misdirected-write":    {"$span,target=S3,probability=0.5" + thenRestart, "$span,target=one,probability=0.000000001"},
-	"bit-rot":              {"at=1s,target=S3" + thenRestart, "at=1ms,target=one,settled=true"},
+	"lost-write":           {"$span,target=S3,probability=0.5" + withRestart, "$span,target=one,probability=0.000000001"},
+	"stale-file":           {"start=1s,end=3s,target=all,file=raft-vote-1" + withElection + " crash,start=2900ms,end=3200ms,target=all", "$span,target=one,file=raft-vote-1"},
+	"misdirected-write":    {"$span,target=S3,probability=0.5" + withRestart, "$span,target=one,probability=0.000000001"},
+	"bit-rot":              {"at=1s,target=S3" + withRestart, "at=1ms,target=one,settled=true"},
 	"transfer":             {"at=1s,target=follower", "at=2s,target=transfer@1s transfer,at=1s,target=follower"},
 	"membership":           {"at=1s,members=S1+S2+S4", "at=1s,members=S1+S2+S3"},
 	"expiry":               {"at=1s,target=follower", "at=1s,target=S2" + whileS2IsDown},

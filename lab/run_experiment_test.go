@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -50,10 +51,14 @@ func TestExperimentFindsIneffectiveFaults(t *testing.T) {
 		"corruption that is erased": {"bit-rot,at=1s,target=S3 wipe,start=2s,end=3s,target=S3", []int{0}, "exactly the same"},
 		"lying disk":                {"lying-disk,start=1s,end=2s,target=S3", []int{0}, "Crash a targeted server"},
 		"slow disk while paused":    {"pause,start=1s,end=3s,target=S3 slow-disk,start=2s,end=3s,target=S3,factor=9", []int{1}, "paused"},
-		"delay behind a partition":  {cutS3 + " " + lateS3, []int{1}, "exactly the same"},
+		"delay behind a partition":  {cutS3 + " " + lateS3, []int{1}, "never took effect"},
 		"mutual masking":            {faults: "crash,start=1s,end=3s,target=S3 crash,start=1s,end=3s,target=S3+S3"},
 		"mutual masking and a delay": {
-			cutS3 + " partition,start=1s,end=3s,side=all+clients,other=S3 " + lateS3, []int{2}, "exactly the same",
+			cutS3 + " partition,start=1s,end=3s,side=S1+S2+clients,other=S3 " + lateS3, []int{2}, "never took effect",
+		},
+		"partition within a partition": {cutS3 + " clog,start=1500ms,end=2s,from=all,to=S3", []int{1}, "exactly the same"},
+		"stale file that is read but tolerated": {
+			faults: "stale-file,start=1s,end=3s,target=all,file=raft-vote-1 transfer,at=1500ms,target=S2 crash,start=2900ms,end=3200ms,target=all",
 		},
 		"clock that nobody reads": {faults: "clock-skew,start=1s,end=2s,target=S3,by=1ns"},
 		"reference to a masked fault": {
@@ -95,10 +100,10 @@ func TestExperimentStopsAtTheFirstSuccess(t *testing.T) {
 }
 
 func TestSweepUsesTheExperiment(t *testing.T) {
-	sweep := RunSeeds(t.Context(), ledByS1(t, cutS3+" "+lateS3), Raft, 1, 3, nil)
+	sweep := RunSeeds(t.Context(), ledByS1(t, cutS3+" clog,start=1500ms,end=2s,from=all,to=S3"), Raft, 1, 3, nil)
 	assert.Equal(t, 3, sweep.Unknown)
 	assert.Contains(t, sweep.Judgement.Summary, "3 partition faults took effect")
-	assert.NotContains(t, sweep.Judgement.Summary, "slow-network")
+	assert.NotContains(t, sweep.Judgement.Summary, "clog")
 }
 
 // Faults that can mask another fault. Each lacks its span, and takes its target as an argument.
@@ -125,12 +130,12 @@ var maskable = map[string]struct {
 	"crash":                {"$span,target=S3", "S3", onlyCrash},
 	"pause":                {"$span,target=S3", "S3", masksOfWork},
 	"slow-cpu":             {"$span,target=S3,perMessage=1ms", "S3", masksOfWork},
-	"wipe":                 {"$span,target=S3", "S3", []string{"wipe,target=%s"}},
+	"wipe":                 {"$span,target=S3", "S3", onlyCrash},
 	"crash-point":          {"$span,target=C2,by=kill,length=100ms", "C2", onlyCrash},
 	"downfall":             {"$span,by=pause,after=1ms,length=50ms transfer,at=2200ms,target=follower", "all", onlyCrash},
 	"partition":            {"$span,side=S3", "S3", masksOfLinks},
 	"flapping":             {"$span,side=S3,period=100ms", "S3", masksOfLinks},
-	"shape":                {"$span,name=isolate-leader", "all", masksOfLinks},
+	"shape":                {"$span,name=isolate-leader", "all", masksOfWork},
 	"constrained-election": {"$span,lag=300ms", "all", onlyCrash},
 	"disturbance":          {"$span,target=S3,loss=0.3", "S3", masksOfLinks},
 	"slow-network":         {"$span,target=S3,latency=20ms", "S3", masksOfLinks},
@@ -164,16 +169,23 @@ var maskable = map[string]struct {
 	"recovery":             {"at=2s,target=S3,of=power pause,start=1500ms,end=3s,target=S3", "S3", []string{"heal,target=%s"}},
 }
 
-// maskingTimes returns the times at which a mask hides a fault of the given kind, and times at
-// which it does not.
-func maskingTimes(kind, mask string) (hides, spares string) {
-	switch name, _, _ := strings.Cut(mask, ","); {
-	case name == "transfer", name == "membership", name == "heal":
-		return "at=1s", "at=5200ms"
-	case kind == "clock-drift", kind == "clock-jump": // the clock error outlasts any outage that ends
-		return "start=1s", "start=5200ms"
+// masksOf returns two versions of a mask: the first hides a fault of the given kind on the victim,
+// and the second does not.
+func masksOf(kind, mask, victim string) (hides, spares string) {
+	f := fmt.Sprintf(mask, victim)
+	switch kind {
+	case "transfer":
+		return f + ",at=1s", "transfer,target=follower,at=4s"
+	case "membership":
+		return f + ",at=1s", "membership,members=S1+S2+S3,at=4s"
+	case "recovery":
+		return f + ",at=1s", f + ",at=4s"
+	case "bit-rot": // a wipe hides the corruption unless the server has restarted first
+		return f + ",start=3s,end=4s", f + ",start=5200ms,end=5500ms"
+	case "clock-drift", "clock-jump", "wipe": // the effect outlasts any outage that ends
+		return f + ",start=1s", f + ",start=4s"
 	}
-	return "start=1s,end=4s", "start=5200ms,end=5500ms"
+	return f + ",start=1s,end=4s", f + ",start=3500ms,end=3800ms"
 }
 
 // TestPairsOfFaults combines every kind of fault with each fault that can mask it, once at a time
@@ -188,16 +200,17 @@ func TestPairsOfFaults(t *testing.T) {
 		require.True(t, found, "add %s to maskable", kind)
 		fields := strings.ReplaceAll(c.fields, "$span", "start=2s,end=3s")
 		for _, mask := range c.masks {
-			hides, spares := maskingTimes(kind, mask)
-			for _, times := range []string{hides, spares} {
-				other := fmt.Sprintf(mask, c.victim) + "," + times
+			hides, spares := masksOf(kind, mask, c.victim)
+			for _, other := range []string{hides, spares} {
 				t.Run(kind+"/"+other, func(t *testing.T) {
 					s, name := scenarioOfJob(t, kind, fields+" "+other)
+					s.Duration = 7 * time.Second
+					s.outsideOnly = strings.Contains(kind+mask, "wipe") // a wiped server forgets its vote
 					s, err := s.With("leader=S1")
 					require.NoError(t, err)
 					sweep := RunSeeds(t.Context(), s, Raft, 1, 3, nil)
 					require.NotNil(t, sweep.Judgement, "%v", sweep.Failures)
-					if times == hides {
+					if other == hides {
 						assert.Contains(t, strings.Join(sweep.Judgement.Missing, "\n"), name, sweep.Judgement)
 					} else {
 						assert.Empty(t, sweep.Judgement.Missing)

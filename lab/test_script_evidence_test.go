@@ -294,6 +294,14 @@ func TestEachStepOfAScriptMustDoItsJob(t *testing.T) {
 			s.Crash("S2")
 			s.Crash("S2")
 		},
+		"A server reads corrupt data only when it restarts": func(s *Script) {
+			s.Begin(sim.BitRot{Target: sim.All})
+		},
+		"The targeted servers were paused the whole time": func(s *Script) {
+			s.Begin(sim.Pause{Target: "S3"})
+			s.Begin(sim.SlowDisk{Target: "S3", Factor: 500})
+			s.Wait(time.Second)
+		},
 		"is outside the protocol's fault model, because the server restarts without its votes": func(s *Script) {
 			s.Begin(sim.Wipe{Target: sim.All})
 			s.Wait(time.Second)

@@ -141,7 +141,11 @@ func (d *disk) Read(name string) ([]byte, error) {
 	if f == nil || !f.exists {
 		return nil, fs.ErrNotExist
 	}
-	return f.content.bytes(), nil
+	data := f.content.bytes()
+	if w := d.machine.world; w.fileRead != nil {
+		w.fileRead(d.machine.id, data)
+	}
+	return data, nil
 }
 
 // List implements node.Disk.

@@ -39,8 +39,10 @@ func (w *World) tallyPaused() {
 // machines paused or down for as long as it was active.
 func (a *activeFault) onlyMetPaused() bool {
 	switch a.fault.(type) {
-	case SlowCPU, SlowDisk, FullDisk, DiskErrors, ClockSkew, ClockStrobe:
+	case SlowCPU, SlowDisk, ClockSkew, ClockStrobe:
 		return a.metPaused && !a.metRunning
+	case FullDisk, DiskErrors: // a write may still fail at the instant at which the machine resumes
+		return a.metPaused && !a.metRunning && !a.changedIO
 	}
 	return false
 }
@@ -60,7 +62,7 @@ func (w *World) whyUnnoticed(a *activeFault, h Hit) string {
 	// Under package programs, we don't know whether a crash lost any data.
 	case t.Lies && (!rebooted || h.DataLostAt == 0 && w.driver == nil):
 		return "No server restarted without data that it had synced. Crash a targeted server while the fault is active, and restart it."
-	case a.onlyMetPaused() && !a.changedIO:
+	case a.onlyMetPaused():
 		return pausedThroughout
 	}
 	return ""

@@ -172,12 +172,12 @@ func TestLinkQueryIsNotAnEffect(t *testing.T) {
 	assert.Empty(t, hits[0].Machines)
 }
 
-func TestDiskFaultNeedsItsOwnErrors(t *testing.T) {
-	for _, full := range []string{"S1", "S3"} {
+func TestDiskFaultNeedsItsOwnEffect(t *testing.T) {
+	for _, lying := range []string{"S1", "S3"} {
 		hits := hitsOf(t, func(*World) {},
-			"disk-errors,target=S1,sync=1e-9,start=100ms,end=400ms", "full-disk,start=200ms,end=300ms,target="+full)
-		assert.Empty(t, hits[0].Machines, full)
-		assert.NotEmpty(t, hits[1].Machines, full)
+			"disk-errors,target=S1,sync=1e-9,start=100ms,end=400ms", "lying-disk,start=200ms,end=300ms,target="+lying)
+		assert.Empty(t, hits[0].Machines, lying)
+		assert.NotEmpty(t, hits[1].Machines, lying)
 	}
 }
 

@@ -3,6 +3,8 @@ package sim
 import (
 	"slices"
 	"time"
+
+	"quorumlab/node"
 )
 
 // Suppress makes the given faults do nothing when they begin. It must be called after they have
@@ -28,14 +30,19 @@ func (w *World) beginSuppressed(a *activeFault, s *stream) {
 	w.beginning = nil
 }
 
-// HashBehaviour starts hashing the events that machines observe or cause from the given time on,
+// HashBehaviour starts hashing everything that machines observe or cause from the given time on,
 // and returns a function that reports the current hash. Unlike [World.Fingerprint], the hash covers
-// message contents, and omits dropped messages and the beginning and end of faults, which no
-// machine can observe.
+// the contents of messages and of the files that machines read. It omits dropped messages and the
+// beginning and end of faults, which no machine can observe.
 //
 // HashBehaviour is exported for Quorumlab's own packages.
 func (w *World) HashBehaviour(from time.Duration) (sum func() uint64) {
 	var hash fingerprint
+	w.fileRead = func(id node.ID, data []byte) {
+		var contents contentHash
+		contents.addBytes(data)
+		hash.mix(w.now, uint64(id), contents.sum)
+	}
 	w.Observe(ObserverFunc(func(e *Event) {
 		if e.At < from {
 			return

@@ -113,9 +113,10 @@ type World struct {
 	stats       Stats
 	marks       map[string]int
 	observers   []observation
-	causes      causeObserver // the observer that implements causeObserver, or nil
-	listening   uint32        // bit set of the event kinds that have observers
-	current     Event         // the event being published; reused to avoid allocations
+	fileRead    func(id node.ID, data []byte) // set by HashBehaviour; may be nil
+	causes      causeObserver                 // the observer that implements causeObserver, or nil
+	listening   uint32                        // bit set of the event kinds that have observers
+	current     Event                         // the event being published; reused to avoid allocations
 	watch       func(id node.ID, h node.Handler) error
 	failure     *Failure
 	survived    bool // whether a handler has just panicked without ending the run; see PanicsExit
@@ -178,6 +179,7 @@ func (w *World) Observe(o Observer, kinds ...Kind) {
 func (w *World) StopObserving() {
 	w.observers = nil
 	w.causes = nil
+	w.fileRead = nil
 	w.linksChanged = nil
 	w.roleChosen = nil
 	w.listening = 0
