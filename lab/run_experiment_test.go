@@ -106,6 +106,15 @@ func TestSweepUsesTheExperiment(t *testing.T) {
 	assert.NotContains(t, sweep.Judgement.Summary, "clog")
 }
 
+func TestStudyUsesTheExperiment(t *testing.T) {
+	s, err := ledByS1(t, cutS3+" clog,start=1500ms,end=2s,from=all,to=S3").ForStudy()
+	require.NoError(t, err)
+	j := evidence.Judge(Run(s, Raft, 1).Evidence(), evidence.Options{Study: true})
+	assert.True(t, j.Passes(), "a study only warns")
+	assert.Contains(t, j.String(), "exactly the same")
+	assert.True(t, s.effects.contains(Raft, parsed(t, cutS3)[0]))
+}
+
 // Faults that can mask another fault. Each lacks its span, and takes its target as an argument.
 const (
 	byCrash     = "crash,target=%s"
