@@ -32,6 +32,10 @@ func (r *Result) forLiveness() *liveness.Run {
 	for _, members := range r.requests.members {
 		run.Changes = append(run.Changes, liveness.Members{Servers: members, Needed: p.neededOf(len(members))})
 	}
+	if len(r.changesBefore(r.Length)) > 0 && p.Changes.Every == 0 {
+		members := r.membersBefore(r.Length)
+		run.Final = &liveness.Members{Servers: members, Needed: p.neededOf(len(members))}
+	}
 	return run
 }
 

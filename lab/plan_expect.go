@@ -48,6 +48,7 @@ type scope uint8
 const (
 	anyRun   scope = iota // applies to any run, like an invariant
 	thisSpan              // requires the same faults and servers, but allows other clients
+	thisLoad              // requires the same faults, servers and clients, but allows a shorter run
 	thisRun               // requires the same faults, servers and clients
 )
 
@@ -69,7 +70,7 @@ func expectationLabel(text string) string {
 
 func (e Expectation) class() Class { return Class{Expected, visible(e.text)} }
 
-func (e Expectation) isTimed() bool { return e.scope == thisSpan }
+func (e Expectation) isTimed() bool { return e.scope == thisSpan || e.scope == thisLoad }
 
 // AnswersWithin expects every request issued during the span to receive a response within the
 // limit, including any retries. A rejection does not count as a response. For a queue or log, the

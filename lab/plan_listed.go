@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/lab/internal/schedules"
 	"quorumlab/sim"
 )
 
@@ -14,7 +15,9 @@ type listedRules struct {
 	dueFaults    sim.Schedule // faults that must each take effect in at least one seed
 	fixedAreDue  bool         // whether faults that Faults returns for every seed must also take effect
 	requestsDue  bool         // whether Changes and Transfers must each succeed at least once
-	probedFaults sim.Schedule // faults during which a follow-up run probes every server
+	probedFaults sim.Schedule // faults during and after which a follow-up run probes every server
+	// ignoresMembers lets roles select spare, paused and isolated servers, as in release 0.7.
+	ignoresMembers bool
 	// excusesIgnored reports an ignored field as a note rather than as missing evidence, because
 	// the user did not set the field.
 	excusesIgnored bool
@@ -26,6 +29,7 @@ func (d *draft) chooseListedRules() {
 	d.excusesIgnored = d.replayed || !d.isSwarm && s.isNamedAsWritten()
 	if d.replayed {
 		d.choices = e.replay.choices
+		d.ignoresMembers = !e.replay.tracksMembers && !slices.ContainsFunc(e.replay.Schedule, schedules.ChangesMembersByRole)
 		return
 	}
 	own := slices.Concat(d.replacingFaults(), s.Schedule)

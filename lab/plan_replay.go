@@ -53,6 +53,7 @@ type Replay struct {
 	newSessions  bool // clients open new sessions after a crash; absent from files before release 0.5
 
 	shufflesServers bool // see clientRules; absent from files before release 0.7
+	tracksMembers   bool // see sim.World.TrackMembers; absent from files before release 0.8
 }
 
 // follow makes the run reproduce the replay f, by adopting its machines, faults, duration and other

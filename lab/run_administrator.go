@@ -45,8 +45,10 @@ func (a *administrator) Observe(event *sim.Event) {
 			a.startRequest(f, transferRequest, rsm.TransferLeadership{To: to})
 		}
 	case t.Members != "":
-		members, _ := t.Members.Machines()
-		a.startRequest(f, changeRequest, a.sim.requests.newChange(members))
+		// A role can select no servers, such as the followers in a single-server cluster.
+		if members := a.sim.requests.resolveMembers(w, f); len(members) > 0 {
+			a.startRequest(f, changeRequest, a.sim.requests.newChange(members))
+		}
 	}
 }
 
@@ -92,6 +94,7 @@ func (a *administrator) Receive(_ node.ID, m node.Message) {
 	case reply.ID == 0:
 		a.finish(transferRequest, reply)
 	case reply.ID == change.ID && reply.Status == rsm.OK:
+		a.sim.members.acknowledged(change.Servers)
 		a.finish(changeRequest, reply)
 	}
 }

@@ -27,6 +27,9 @@ const (
 	// maxFaultRounds limits how many times in total the probe client contacts each server during
 	// faults, although it does so at least once per fault.
 	maxFaultRounds = 8 * probeRounds
+	// recoveryRounds is the number of times that the probe client contacts each server after a
+	// fault ends. With many faults, maxFaultRounds limits the total in the same way.
+	recoveryRounds = 4
 	// firstReadProbe and firstWriteProbe are the lowest operation numbers of the extra client that
 	// sends requests to every server. In this reserved range, consecutive numbers are sent to
 	// consecutive servers.
@@ -109,11 +112,35 @@ func (p *plan) silentSpans() (spans []sim.Span) {
 	return spans
 }
 
-// faultTimes returns the times at which every server must be probed during the listed faults.
+// faultTimes returns the times at which every server must be probed during and after the
+// listed faults.
 func (p *plan) faultTimes() []time.Duration {
 	spans := p.faultSpans()
 	rounds := min(probeRounds, maxFaultRounds/max(1, len(spans)))
-	return timesIn(spans, max(1, rounds))
+	return slices.Concat(timesIn(spans, max(1, rounds)), p.recoveryTimes())
+}
+
+// recoveryTimes returns the times at which every server must be probed after the listed faults end.
+// A server that has just restarted or reconnected is usually out of date for only one heartbeat
+// interval, so the first probe is immediate. The delay then grows by a factor of four up to a
+// quarter of the election time, in order to reach servers that take longer to start.
+func (p *plan) recoveryTimes() (times []time.Duration) {
+	var ends []time.Duration
+	for _, f := range p.probedFaults {
+		if _, end := f.Window(); !schedules.IsEndless(f) {
+			ends = append(ends, end)
+		}
+	}
+	slices.Sort(ends)
+	ends = slices.Compact(ends)
+	rounds := min(recoveryRounds, maxFaultRounds/max(1, len(ends)))
+	for _, end := range ends {
+		times = append(times, end)
+		for round := 1; round < rounds; round++ {
+			times = append(times, end+p.electionTime()>>(2*(recoveryRounds-round)))
+		}
+	}
+	return slices.DeleteFunc(times, func(at time.Duration) bool { return at >= p.Duration })
 }
 
 // faultSpans returns the distinct time spans of the probed faults, clipped to the period in which
@@ -153,6 +180,9 @@ func timesIn(spans []sim.Span, rounds int) (times []time.Duration) {
 func (p *plan) endOfProbes() (last time.Duration) {
 	for _, span := range slices.Concat(p.silentSpans(), p.faultSpans()) {
 		last = max(last, time.Duration(span.End))
+	}
+	for _, at := range p.recoveryTimes() {
+		last = max(last, at)
 	}
 	return last + p.electionTime()
 }

@@ -29,6 +29,7 @@ type simulation struct {
 	recorder    *recorder
 	leaders     leaderLog
 	victims     victimLog
+	members     memberTracker
 	invariants  Invariants          // nil if no invariants are checked
 	revealed    *revealed.Checker   // nil if the run is unchecked
 	starvation  *starvation.Checker // nil if progress is not checked
@@ -125,6 +126,9 @@ func (s *simulation) watch(id node.ID, h node.Handler) error {
 		return nil
 	}
 	s.leaders.afterCall(s.world.Now(), id, h)
+	if s.members.watches {
+		s.members.afterCall(id, h)
+	}
 	if s.seen != nil {
 		s.seen.AfterCall(id, h)
 	}

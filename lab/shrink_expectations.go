@@ -49,7 +49,10 @@ func (p premise) isKept(candidate *plan, faults sim.Schedule) bool {
 		return true
 	}
 	sameCluster := candidate.Servers == p.plan.Servers && reflect.DeepEqual(candidate.Config, p.plan.Config)
-	if p.scope == thisRun && (candidate.Duration != p.until || !reflect.DeepEqual(candidate.Clients, p.plan.Clients)) {
+	if p.scope == thisRun && candidate.Duration != p.until {
+		return false
+	}
+	if p.scope != thisSpan && !reflect.DeepEqual(candidate.Clients, p.plan.Clients) {
 		return false
 	}
 	return sameCluster && candidate.Duration >= p.until && containsAll(faults, p.faults)

@@ -13,10 +13,19 @@ import (
 // are removed.
 func (r *Result) savedChoices() []sim.Choice {
 	mayMove := func(c sim.Choice) bool { return len(r.Faults) > 1 && schedules.HasUncertainTarget(c.Fault) }
-	if !r.correctedRoles && !slices.ContainsFunc(r.choices, mayMove) {
+	mayChooseSpare := r.plan.hasNonMembers() && !r.plan.ignoresMembers
+	if !r.correctedRoles && !mayChooseSpare && !slices.ContainsFunc(r.choices, mayMove) {
 		return nil
 	}
 	return r.choices
+}
+
+// dependsOnMembers reports whether a replay of the run must track the current members in order to
+// resolve the roles in its faults and expectations.
+func (r *Result) dependsOnMembers() bool {
+	p := &r.plan
+	inExpectations := p.hasNonMembers() && slices.ContainsFunc(p.expectations, Expectation.isTimed)
+	return !p.ignoresMembers && (len(r.savedChoices()) > 0 || inExpectations)
 }
 
 // choiceFile is the JSON format of a sim.Choice.

@@ -56,8 +56,9 @@ func (w *World) announce(t Target, s *stream) effect {
 // Membership asks the leader to change the cluster's membership.
 type Membership struct {
 	Instant
-	// Members lists every server in the new configuration, such as S1+S2+S4. A server that is not
-	// part of the initial cluster runs as a spare machine until it joins.
+	// Members selects every server in the new configuration, by name or by role. For example,
+	// Followers removes the leader, and "followers+S4" replaces the leader with S4. A named server
+	// that is not part of the initial cluster runs as a spare machine until it joins.
 	Members Target `json:"members"`
 }
 
@@ -77,10 +78,17 @@ func (f Membership) String() string {
 }
 
 func (f Membership) validate() error {
-	members, named := f.Members.Machines()
-	slices.Sort(members)
-	if !named || members[len(members)-1] > maxMember || len(slices.Compact(members)) < len(members) {
-		return names.Errorf("members", "%.40q is not a list of distinct servers from S1 to S%d, such as S1+S2+S4", f.Members, maxMember)
+	var named []node.ID
+	for part := range f.Members.Parts() {
+		id, isName := part.machine()
+		switch {
+		case part == All, part.dependsOnRun():
+		case isName && id <= maxMember && !slices.Contains(named, id):
+			named = append(named, id)
+		default:
+			const invalid = "%.40q is not a list of distinct servers from S1 to S%d or server roles, such as S1+S2+S4 or followers+S4"
+			return names.Errorf("members", invalid, f.Members, maxMember)
+		}
 	}
 	return f.Instant.validate()
 }

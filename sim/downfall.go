@@ -140,7 +140,7 @@ func (d *downfall) check(m *machine) {
 	}
 	length := d.fault.Length.sample(&d.draws)
 	spared := make(machineSet, len(d.world.machines))
-	for _, other := range d.world.choose(&d.draws, 1+min(d.fault.Spared, len(d.world.servers)-1), m) {
+	for _, other := range choose(&d.draws, d.world.servers, 1+min(d.fault.Spared, len(d.world.servers)-1), m) {
 		spared[other.index] = true
 	}
 	d.world.after(d.fault.After.sample(&d.draws), func() {

@@ -59,7 +59,8 @@ func (w *World) Choices() (all []Choice, corrected bool) {
 // targets.
 type roleLog struct {
 	choices   []Choice
-	indexes   map[Fault][]int // indexes into choices; a schedule may contain duplicate faults
+	indexes   map[Fault][]int  // indexes into choices; a schedule may contain duplicate faults
+	members   func() []node.ID // set by TrackMembers; may be nil
 	corrected bool
 	diverged  bool // a target resolved to different servers than in the saved run, so later saved choices may be invalid too
 }
@@ -139,6 +140,9 @@ func (w *World) coordinate(first *activeFault) {
 			indexes[a] = listed[copies[a.fault]]
 			copies[a.fault]++
 			a.choice = new(w.roles.choices[indexes[a]])
+			if w.leaderAmong(w.members()) == nil {
+				a.leader = 0
+			}
 		}
 	}
 	if len(indexes) == 0 {
@@ -171,7 +175,7 @@ func (w *World) chooseServers(group []*activeFault) {
 		case c.part == Leader:
 			w.settle(c, []*machine{leader})
 		case c.part == Followers:
-			w.settle(c, w.serversExcept(leader))
+			w.settle(c, excluding(w.members(), leader))
 		case c.part.isReference():
 			w.settle(c, c.servers)
 		}
@@ -199,10 +203,14 @@ func (w *World) claimsOf(group []*activeFault) (claims []*claim) {
 		s := streamOf(w.config.Seed, purposeFault, a.identity)
 		located := w.locate(a.fault)
 		traits := located.traits()
+		candidates := w.servers
+		if a.choice != nil {
+			candidates = w.members()
+		}
 		for _, t := range targetsOf(located) {
 			for part := range t.Parts() {
 				c := &claim{fault: a, target: t, part: part, stops: t == traits.Stops && !traits.Triggered, settled: true}
-				c.servers = slices.DeleteFunc(slices.Clone(w.draw(part, &s)), func(m *machine) bool { return !m.isServer() })
+				c.servers = slices.DeleteFunc(slices.Clone(w.draw(part, &s, candidates)), func(m *machine) bool { return !m.isServer() })
 				claims = append(claims, c)
 				if a.choice == nil || !part.dependsOnRun() {
 					continue
@@ -228,7 +236,11 @@ func (w *World) restore(c *claim) {
 	}
 	target := saved[len(c.fault.claims)]
 	ids, _ := target.Machines()
-	servers := slices.DeleteFunc(slices.Clone(w.servers), func(m *machine) bool { return !slices.Contains(ids, m.id) })
+	candidates := w.members()
+	if c.part.isReference() {
+		candidates = w.servers
+	}
+	servers := slices.DeleteFunc(slices.Clone(candidates), func(m *machine) bool { return !slices.Contains(ids, m.id) })
 	fits := len(servers) == len(c.servers)
 	// the target refers to an earlier fault, which may have been removed or moved since the saved
 	// run
@@ -244,8 +256,9 @@ func (w *World) restore(c *claim) {
 // leaderFor returns the current leader. If there is no leader but one of the given targets depends
 // on it, leaderFor chooses a server to stand in for the leader. Otherwise it returns nil.
 func (w *World) leaderFor(claims []*claim) *machine {
-	if id := w.Leader(); id != 0 {
-		return w.machine(id)
+	members := w.members()
+	if leader := w.leaderAmong(members); leader != nil {
+		return leader
 	}
 	for _, role := range []Target{Leader, LeaderMinority, Followers} {
 		for _, c := range claims {
@@ -254,13 +267,17 @@ func (w *World) leaderFor(claims []*claim) *machine {
 			}
 			preferred := c.servers
 			if role == Followers {
-				preferred = w.serversExcept(c.servers...)
+				preferred = excluding(members, c.servers...)
 			}
 			cost := make([]int, len(w.machines))
-			for _, m := range w.servers {
-				// Choose the stand-in leader so that the target selects servers that are up.
-				if m.isDown() != (role == Followers) && !w.keepsSaved(c) {
-					cost[m.index] = costDown
+			// Choose the stand-in leader so that the target selects servers that are in service.
+			for _, m := range members {
+				switch {
+				case w.keepsSaved(c):
+				case role == Followers:
+					cost[m.index] = -w.outageCost(m, members)
+				default:
+					cost[m.index] = w.outageCost(m, members)
 				}
 			}
 			return w.cheapest(c, preferred, cost)[0]
@@ -271,15 +288,16 @@ func (w *World) leaderFor(claims []*claim) *machine {
 
 // Penalties for selecting a server, in increasing order of severity.
 const (
-	costDown     = 1 << iota // the server is down or about to crash
-	costTaken                // a fault of the same kind has selected the server
-	costOpposite             // the target is a majority, and a minority target has already selected the server
+	costUnreachable = 1 << iota // the server is paused or isolated
+	costDown                    // the server is down or about to crash
+	costTaken                   // a fault of the same kind has selected the server
+	costOpposite                // the target is a majority, and a minority target has already selected the server
 	costLeader
 )
 
 // chooseFor chooses the servers for a random role, such as "a follower", avoiding those that are
-// down or already targeted. It assigns them to c and to every other target with the same role and
-// label.
+// out of service or already targeted. It assigns them to c and to every other target with the same
+// role and label.
 func (w *World) chooseFor(c *claim, all []*claim, leader *machine) {
 	sharing := slices.DeleteFunc(slices.Clone(all), func(other *claim) bool {
 		return other.settled || other.part != c.part || other.label != c.label
@@ -307,13 +325,12 @@ func (w *World) chooseFor(c *claim, all []*claim, leader *machine) {
 func (w *World) keepsSaved(c *claim) bool { return c.label.saved != "" && !w.roles.diverged }
 
 // addCosts adds to cost, which is indexed by machine, the penalty for choosing each server for the
-// given targets. Servers are penalised if they are down or other targets have already selected
-// them.
+// given targets. Servers are penalised if they are out of service or other targets have already
+// selected them.
 func (w *World) addCosts(cost []int, claims, all []*claim) {
-	for _, m := range w.servers {
-		if m.isDown() {
-			cost[m.index] |= costDown
-		}
+	members := w.members()
+	for _, m := range members {
+		cost[m.index] |= w.outageCost(m, members)
 	}
 	for _, other := range all {
 		if !other.settled {
@@ -345,11 +362,12 @@ func (c *claim) costOfSharing(other *claim) int {
 	return 0
 }
 
-// cheapest returns all servers in increasing order of cost. Ties are broken in favour of the
+// cheapest returns all members in increasing order of cost. Ties are broken in favour of the
 // preferred servers, and then at random.
 func (w *World) cheapest(c *claim, preferred []*machine, cost []int) []*machine {
 	s := streamOf(w.config.Seed, purposeRoles, c.fault.identity)
-	others := slices.DeleteFunc(w.choose(&s, len(w.servers), nil), func(m *machine) bool { return slices.Contains(preferred, m) })
+	members := w.members()
+	others := excluding(choose(&s, members, len(members), nil), preferred...)
 	order := slices.Concat(preferred, others)
 	slices.SortStableFunc(order, func(a, b *machine) int { return cmp.Compare(cost[a.index], cost[b.index]) })
 	return order
@@ -363,10 +381,6 @@ func (w *World) settle(c *claim, servers []*machine) {
 	if c.label.saved != "" && c.label.saved != targetOf(servers) {
 		w.roles.diverged = true
 	}
-}
-
-func (w *World) serversExcept(some ...*machine) []*machine {
-	return slices.DeleteFunc(slices.Clone(w.servers), func(m *machine) bool { return slices.Contains(some, m) })
 }
 
 // isDown reports whether the machine is down. A machine that has not had its initial boot at time

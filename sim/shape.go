@@ -143,10 +143,10 @@ func (name ShapeName) shape() (shapeRule, bool) {
 
 func asNumbered(w *World, _ *stream) []*machine { return w.servers }
 
-func atRandom(w *World, s *stream) []*machine { return w.choose(s, len(w.servers), nil) }
+func atRandom(w *World, s *stream) []*machine { return choose(s, w.servers, len(w.servers), nil) }
 
 func leaderFirst(w *World, s *stream) []*machine {
-	return w.choose(s, len(w.servers), w.leaderOrOne(s))
+	return choose(s, w.servers, len(w.servers), w.leaderOrOne(s, w.servers))
 }
 
 // apart separates the servers at positions below few from the rest.

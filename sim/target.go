@@ -22,7 +22,7 @@ import (
 type Target string
 
 // The roles that a target can name. Random roles are resolved using the fault's own random stream.
-// See also [World.CoordinateRoles].
+// See also [World.CoordinateRoles] and [World.TrackMembers].
 const (
 	All            Target = "all"             // every server
 	AnyOne         Target = "one"             // a random server
@@ -214,7 +214,7 @@ func (w *World) resolve(t Target, s *stream) machineSet {
 	for part := range t.Parts() {
 		// Make the random choice even if CoordinateRoles overrides it below, so that the fault's
 		// later random numbers don't change.
-		machines := w.draw(part, s)
+		machines := w.draw(part, s, w.servers)
 		if part.dependsOnRun() && len(w.unresolved) > 0 {
 			chosen := w.unresolved[0].servers
 			w.unresolved = w.unresolved[1:]
@@ -240,29 +240,30 @@ func (w *World) resolve(t Target, s *stream) machineSet {
 }
 
 // draw returns the machines that a single-element target selects, without coordinating with other
-// faults. The caller must not modify the result.
-func (w *World) draw(part Target, s *stream) []*machine {
+// faults. Server roles other than All select among the given members. The caller must not modify
+// the result.
+func (w *World) draw(part Target, s *stream, members []*machine) []*machine {
 	switch part {
 	case All:
 		return w.servers
 	case AnyOne:
-		return w.choose(s, 1, nil)
+		return choose(s, members, 1, nil)
 	case Leader:
-		return w.leaderOrOne(s).alone()
+		return w.leaderOrOne(s, members).alone()
 	case Followers:
-		return w.serversExcept(w.leaderOrOne(s))
+		return excluding(members, w.leaderOrOne(s, members))
 	case Follower:
-		others := w.serversExcept(w.leaderOrOne(s))
+		others := excluding(members, w.leaderOrOne(s, members))
 		if len(others) == 0 {
 			return nil
 		}
 		return others[s.below(len(others))].alone()
 	case Minority:
-		return w.choose(s, (len(w.servers)-1)/2, nil)
+		return choose(s, members, (len(members)-1)/2, nil)
 	case Majority:
-		return w.choose(s, len(w.servers)/2+1, nil)
+		return choose(s, members, len(members)/2+1, nil)
 	case LeaderMinority:
-		return w.choose(s, (len(w.servers)-1)/2, w.leaderOrOne(s))
+		return choose(s, members, (len(members)-1)/2, w.leaderOrOne(s, members))
 	case Clients:
 		return w.clients
 	}
@@ -341,17 +342,17 @@ func (w *World) resolveLinks(t Target, s *stream) machineSet {
 	return w.resolve(t, s)
 }
 
-func (w *World) leaderOrOne(s *stream) *machine {
-	if id := w.Leader(); id != 0 {
-		return w.machine(id)
+func (w *World) leaderOrOne(s *stream, members []*machine) *machine {
+	if leader := w.leaderAmong(members); leader != nil {
+		return leader
 	}
-	return w.choose(s, 1, nil)[0]
+	return choose(s, members, 1, nil)[0]
 }
 
-// choose returns count distinct servers, chosen at random. If first is not nil, it is the first
-// element of the result.
-func (w *World) choose(s *stream, count int, first *machine) []*machine {
-	order := slices.Clone(w.servers)
+// choose returns count distinct elements of servers, chosen at random. If first is not nil, it is
+// the first element of the result.
+func choose(s *stream, servers []*machine, count int, first *machine) []*machine {
+	order := slices.Clone(servers)
 	for i := range order {
 		j := i + s.below(len(order)-i)
 		order[i], order[j] = order[j], order[i]

@@ -62,7 +62,7 @@ type Traits struct {
 
 	// Successor selects the new leader if the fault requests a leadership transfer.
 	Successor Target
-	// Members lists the servers of the new configuration if the fault requests a membership change.
+	// Members selects the servers of the new configuration if the fault requests a membership change.
 	Members Target
 
 	// Does is the action that the machines selected by Doer are instructed to perform. See

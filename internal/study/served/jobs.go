@@ -25,6 +25,19 @@ func Latencies(jobs []Job, began Span) latency.Sample {
 	return latency.NewSample(answered, unanswered)
 }
 
+// MessageLatencies returns the sorted latencies of the messages that were published within the
+// given span. Unlike a request without a response, a pending message is ranked by the time that it
+// has waited so far.
+func (r *Run) MessageLatencies(began Span) (sorted []time.Duration) {
+	for _, j := range r.Jobs {
+		if began.Contains(j.Start) {
+			sorted = append(sorted, j.Length())
+		}
+	}
+	slices.Sort(sorted)
+	return sorted
+}
+
 // Answered returns the number of successful requests and the total number of requests that started
 // within the measurement window. Rejected requests do not count as successful.
 func (r *Run) Answered() (answered, all int) {

@@ -15,6 +15,8 @@ type Recorder struct {
 	down    map[node.ID]bool
 	crashes map[node.ID][]time.Duration
 
+	members  func() []node.ID // returns the current members
+	rosters  []roster
 	choices  []choice
 	leaders  leaderLog
 	wire     wireLog
@@ -29,6 +31,8 @@ func NewRecorder(w *sim.World, servers []node.ID, times []time.Duration) *Record
 	r := &Recorder{
 		world:   w,
 		servers: servers,
+		members: func() []node.ID { return servers },
+		rosters: []roster{{0, servers}},
 		down:    make(map[node.ID]bool),
 		crashes: make(map[node.ID][]time.Duration),
 		leaders: leaderLog{states: []leaders{{}}},
@@ -61,9 +65,10 @@ func (r *Recorder) Observe(e *sim.Event) {
 	}
 }
 
-// AfterCall records whether a server is the leader. It must be called after every call to the
-// server's handler.
+// AfterCall records the current members, and whether a server is the leader. It must be called
+// after every call to the server's handler.
 func (r *Recorder) AfterCall(id node.ID, h node.Handler) {
+	r.recordMembers()
 	if server, ok := h.(node.Leader); ok && !r.down[id] {
 		term, leads := server.Leads()
 		r.leaders.reported = true

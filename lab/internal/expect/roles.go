@@ -32,27 +32,56 @@ func (r *Recorder) AddChoice(role sim.Target, servers []node.ID) {
 	}
 	switch role {
 	case sim.Leader:
-		imply(sim.Followers, r.except(servers))
+		imply(sim.Followers, except(r.members(), servers))
 	case sim.Followers:
-		imply(sim.Leader, r.except(servers))
+		imply(sim.Leader, except(r.members(), servers))
 	case sim.Minority:
-		imply(sim.Majority, r.except(servers))
+		imply(sim.Majority, except(r.members(), servers))
 	case sim.Majority:
-		imply(sim.Minority, r.except(servers))
+		imply(sim.Minority, except(r.members(), servers))
 	case sim.LeaderMinority:
 		leader := slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool { return id != r.world.Leader() })
 		if r.world.Leader() == 0 && len(servers) > 0 { // the leader may have just crashed
 			leader = servers[:1]
 		}
 		imply(sim.Leader, leader)
-		imply(sim.Followers, r.except(leader))
+		imply(sim.Followers, except(r.members(), leader))
 		imply(sim.Minority, servers)
-		imply(sim.Majority, r.except(servers))
+		imply(sim.Majority, except(r.members(), servers))
 	}
 }
 
-func (r *Recorder) except(some []node.ID) []node.ID {
-	return slices.DeleteFunc(slices.Clone(r.servers), func(id node.ID) bool { return slices.Contains(some, id) })
+func except(servers, excluded []node.ID) []node.ID {
+	return slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool { return slices.Contains(excluded, id) })
+}
+
+// roster is the cluster's membership from a given time until the next change.
+type roster struct {
+	since   time.Duration
+	members []node.ID
+}
+
+// TrackMembers restricts roles other than sim.All to the servers that members returns. The caller
+// must not modify a slice that members has returned.
+func (r *Recorder) TrackMembers(members func() []node.ID) {
+	r.members = members
+	r.recordMembers()
+}
+
+func (r *Recorder) recordMembers() {
+	if members := r.members(); !slices.Equal(members, r.rosters[len(r.rosters)-1].members) {
+		r.rosters = append(r.rosters, roster{r.world.Now(), members})
+	}
+}
+
+// membersAt returns the membership after all events at the given time.
+func (r *Recorder) membersAt(at time.Duration) (members []node.ID) {
+	for _, one := range r.rosters {
+		if one.since <= at {
+			members = one.members
+		}
+	}
+	return members
 }
 
 // resolve returns the servers to which target refers between start and end. If there are none, it
@@ -121,7 +150,7 @@ func (r *Recorder) resolveRole(role sim.Target, start, end time.Duration) []node
 	case newest.id != 0 && role == sim.Leader:
 		return []node.ID{newest.id}
 	case newest.id != 0 && role == sim.Followers:
-		return r.except([]node.ID{newest.id})
+		return except(r.membersAt(start), []node.ID{newest.id})
 	}
 	return nil
 }

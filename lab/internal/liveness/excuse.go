@@ -20,16 +20,31 @@ func (r *Run) Excuse(p sim.Period) string {
 		return "a client is still down, and other clients may depend on it. Give the fault an end time."
 	case p.ClocksCaughtUp > 0 && r.deadlineIn(p) >= r.Duration:
 		return "a clock that was set back has not caught up yet. Increase the duration, or set Due."
-	case !r.HasQuorum(p):
+	case !r.hasFinalQuorum(p):
 		return "too few servers are healthy. Give one of the faults an end time."
 	case r.NeedsUnknown:
 		return "a fault never ends, and the service does not declare which servers it needs. Give the fault an end time."
-	case r.mayLackQuorum(p):
+	case !r.HasQuorum(p), r.mayLackQuorum(p):
 		return "a fault never ends, and the membership may have changed. Give the fault an end time, or set Due."
 	case r.hasLostData(p):
 		return "a server has lost data, and may need an unavailable server in order to recover. Give the faults an end time, or set Due."
 	}
 	return ""
+}
+
+// hasFinalQuorum reports whether a quorum of the final members is working during period p.
+func (r *Run) hasFinalQuorum(p sim.Period) bool {
+	if r.Final == nil {
+		return r.HasQuorum(p)
+	}
+	return countInCore(r.Final.Servers, p) >= r.Final.Needed
+}
+
+// servesAfterChange reports whether the final members responded during period p. Losing the earlier
+// members can excuse an outage, because their successors may not have caught up yet, but a response
+// still shows that the service has recovered.
+func (r *Run) servesAfterChange(p sim.Period) bool {
+	return r.Final != nil && !p.Disturbed && r.hasFinalQuorum(p) && r.AnsweredBetween(r.deadlineIn(p), r.Length)
 }
 
 // mayLackQuorum reports whether any requested membership has fewer than a quorum of working servers

@@ -71,7 +71,7 @@ func (r *Run) checkEnd(from time.Duration, due bool) Finding {
 	const unchecked = "Liveness was not checked at the end of the run, because "
 	if !due {
 		last := r.lastPeriod()
-		if excuse := r.Excuse(last); excuse != "" {
+		if excuse := r.Excuse(last); excuse != "" && !r.servesAfterChange(last) {
 			return Finding{Doubt: unchecked + excuse}
 		}
 		from = r.deadlineIn(last)

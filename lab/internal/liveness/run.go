@@ -27,6 +27,7 @@ type Run struct {
 	Hits       []sim.Hit
 	Periods    []sim.Period
 	Changes    []Members // every requested membership change
+	Final      *Members  // result of the last scheduled change that succeeded, or nil
 	Length     time.Duration
 	EndedCalm  bool // the run ended early because every client had received a response
 

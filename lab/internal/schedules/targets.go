@@ -63,7 +63,14 @@ func HealsNewMembers(schedule sim.Schedule) bool {
 		if !ChangesMembers(f) {
 			continue
 		}
-		members, _ := sim.TraitsOf(f).Members.Machines()
+		members, named := sim.TraitsOf(f).Members.Machines()
+		if !named { // a role could select any server
+			healsAll := func(f sim.Fault) bool { return sim.TraitsOf(f).Heals.Includes(sim.All) }
+			if !slices.ContainsFunc(schedule, healsAll) || slices.ContainsFunc(schedule, LosesData) {
+				return false
+			}
+			continue
+		}
 		healed := slices.DeleteFunc(Undamaged(members, schedule), func(id node.ID) bool {
 			return !slices.ContainsFunc(schedule, func(f sim.Fault) bool {
 				heals := sim.TraitsOf(f).Heals
@@ -78,6 +85,16 @@ func HealsNewMembers(schedule sim.Schedule) bool {
 }
 
 func ChangesMembers(f sim.Fault) bool { return sim.TraitsOf(f).Members != "" }
+
+// ChangesMembersByRole reports whether f is a membership change whose servers are not known until
+// it begins.
+func ChangesMembersByRole(f sim.Fault) bool {
+	if !ChangesMembers(f) {
+		return false
+	}
+	_, named := sim.TraitsOf(f).Members.Machines()
+	return !named
+}
 
 func IsHeal(f sim.Fault) bool { return sim.TraitsOf(f).Heals != "" }
 

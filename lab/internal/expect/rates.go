@@ -1,0 +1,118 @@
+package expect
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"quorumlab/internal/study/served"
+	"quorumlab/internal/text/latency"
+	"quorumlab/internal/text/names"
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// minOperations is the minimum number of operations from which a throughput is evaluated.
+const minOperations = 5
+
+// Number formats a percentile or a rate. The format must not change, because it is part of the text
+// that identifies an expectation in replay files.
+func Number(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
+
+// LatencyAtMost checks that the given latency percentile of the jobs that started during span does
+// not exceed limit.
+func (r *Run) LatencyAtMost(service *served.Run, span sim.Span, percentile float64, limit time.Duration) Outcome {
+	start, end := Window(span, r.Duration)
+	if start >= end || end > r.Duration {
+		return endsTooEarly
+	}
+	began := served.Span{Start: start, End: end - 1}
+	quantile := percentile / 100
+	sample := served.Latencies(service.Jobs, began)
+	if !latency.Enough(sample.All(), quantile) {
+		const tooFew = "The span contains only %s, but a percentile needs at least %d on each side of it. " +
+			"Use a longer span, a higher Rate or a percentile closer to 50."
+		return untested(tooFew, names.Count(sample.All(), "operation"), latency.LeastBeyond)
+	}
+	// The latency of an unfinished job is unknown, so the percentile lies between two bounds.
+	endless := slices.Repeat([]time.Duration{served.Forever}, sample.Unanswered)
+	upper := latency.Quantile(slices.Concat(sample.Sorted[:sample.Answered], endless), quantile)
+	lower := latency.Quantile(sample.Sorted, quantile)
+	if service.Messages != nil {
+		lower = latency.Quantile(service.MessageLatencies(began), quantile)
+	}
+	switch {
+	case upper <= limit:
+		return Outcome{}
+	case lower <= limit:
+		const unfinished = "The percentile is unknown, because %s did not finish before a client gave up or the run ended. " +
+			"Increase Timeout or Duration."
+		return Outcome{Status: Undecided, Text: fmt.Sprintf(unfinished, names.Count(sample.Unanswered, "operation"))}
+	}
+	value := rounded(lower)
+	if lower < upper {
+		value = "at least " + value
+	}
+	slow := broken(end, "the p%s latency of %s was %s", Number(percentile), names.Count(sample.All(), "operation"), value)
+	return r.withFirstElection(slow, start)
+}
+
+// ThroughputAtLeast checks that at least perSecond jobs per second completed during span. The
+// closedLoop map contains the maximum request rate of each closed-loop client, which may be
+// infinite.
+func (r *Run) ThroughputAtLeast(service *served.Run, span sim.Span, perSecond float64, closedLoop map[node.ID]float64) Outcome {
+	start, end := Window(span, r.Duration)
+	if start >= end || end > r.Duration {
+		return endsTooEarly
+	}
+	window := served.Span{Start: start, End: end}
+	seconds := window.Length().Seconds()
+	completed := service.Completed(window)
+	throughput := float64(completed) / seconds
+	offered := max(float64(completed), r.offered(service, window, closedLoop))
+	switch {
+	case offered < minOperations, throughput >= perSecond && completed < minOperations:
+		return untested("The span contains fewer than %d operations. Use a longer span or a higher Rate.", minOperations)
+	case throughput >= perSecond:
+		return Outcome{}
+	case offered/seconds < perSecond:
+		return untested("The clients offered at most %s operations per second. Use a higher Rate, more Sessions or a shorter Think time.",
+			roundedDown(offered/seconds))
+	}
+	low := broken(end, "the throughput was %s per second (%s in %s)", roundedDown(throughput), names.Count(completed, "operation"), Time(end-start))
+	return r.withFirstElection(low, start)
+}
+
+// offered returns the number of jobs that an arbitrarily fast service could have completed during
+// window. We can't count the requests of a closed-loop client, because a slow service reduces their
+// number, so we use that client's maximum rate instead.
+func (r *Run) offered(service *served.Run, window served.Span, closedLoop map[node.ID]float64) float64 {
+	// Even a healthy cluster may complete the last requests only after the window ends.
+	isDue := func(began, ended time.Duration) bool { return began <= window.End-r.AnswerTime && ended > window.Start }
+	requests := 0.0
+	counted := make(map[node.ID]bool)
+	for _, q := range r.Requests {
+		switch rate, isClosed := closedLoop[q.Client]; {
+		case !isDue(q.Called, q.Ended), counted[q.Client]:
+		case isClosed:
+			counted[q.Client] = true
+			requests += rate * window.Length().Seconds()
+		default:
+			requests++
+		}
+	}
+	// A queue may also have a backlog of messages that were published before the window.
+	backlog := 0.0
+	for _, j := range service.Jobs {
+		if isDue(j.Start, j.End) {
+			backlog++
+		}
+	}
+	return max(requests, backlog)
+}
+
+// roundedDown formats a rate with one decimal place. It rounds down, so that a measurement just
+// below a minimum does not appear equal to the minimum.
+func roundedDown(rate float64) string { return Number(math.Floor(10*rate) / 10) }
