@@ -31,6 +31,16 @@ func (l *requestLog) newChange(members []node.ID) rsm.ChangeMembership {
 	return rsm.ChangeMembership{ID: uint64(len(l.members)), Servers: members}
 }
 
+// membersOf returns the servers that a scheduled membership change requested, with any roles
+// resolved.
+func (l *requestLog) membersOf(change sim.Fault) []node.ID {
+	if members, resolved := l.resolved[change]; resolved {
+		return members
+	}
+	members, _ := sim.TraitsOf(change).Members.Machines()
+	return members
+}
+
 // isRequest reports whether a fault requests a leadership transfer or a membership change.
 func isRequest(f sim.Fault) bool {
 	t := sim.TraitsOf(f)

@@ -56,7 +56,10 @@ func (s *simulation) checkExpectations(r *Result, until time.Duration) {
 
 func (s *simulation) seenIn(r *Result, until time.Duration) *expect.Run {
 	answerTime, _ := s.plan.responseTimes()
+	history := r.servedHistory()
+	history.Duration = until // a script may run for longer or shorter than the scenario's Duration
 	return &expect.Run{
+		History:    history,
 		AnswerTime: answerTime,
 		StartTime:  s.plan.firstElection,
 		Timeout:    s.plan.decisiveTimeout(),

@@ -6,7 +6,6 @@ import (
 	"math"
 	"time"
 
-	"quorumlab/internal/study/served"
 	"quorumlab/lab/internal/expect"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
@@ -27,9 +26,7 @@ func LatencyAtMost(span sim.Span, percentile float64, limit time.Duration) Expec
 		span:    span,
 		limit:   limit,
 		invalid: cmp.Or(validateSpan(span), validatePercentile(percentile), validatePositive("the limit", limit)),
-		check: func(r *Result, seen *expect.Run) expect.Outcome {
-			return seen.LatencyAtMost(r.servedUntil(seen.Duration), span, percentile, limit)
-		},
+		check:   func(_ *Result, seen *expect.Run) expect.Outcome { return seen.LatencyAtMost(span, percentile, limit) },
 	}
 }
 
@@ -46,7 +43,7 @@ func ThroughputAtLeast(span sim.Span, perSecond float64) Expectation {
 		span:    span,
 		invalid: cmp.Or(validateSpan(span), validateThroughput(perSecond)),
 		check: func(r *Result, seen *expect.Run) expect.Outcome {
-			return seen.ThroughputAtLeast(r.servedUntil(seen.Duration), span, perSecond, r.plan.closedLoopRates())
+			return seen.ThroughputAtLeast(span, perSecond, r.plan.closedLoopRates())
 		},
 	}
 }
@@ -65,14 +62,6 @@ func validateThroughput(perSecond float64) error {
 		return nil
 	}
 	return fmt.Errorf("the throughput is %v; want a positive number of operations per second, such as 100", perSecond)
-}
-
-// servedUntil returns the jobs of a run whose clients stopped at the given time. In a script, this
-// time may differ from the scenario's Duration.
-func (r *Result) servedUntil(stopped time.Duration) *served.Run {
-	history := r.servedHistory()
-	history.Duration = stopped
-	return served.New(history)
 }
 
 // closedLoopRates returns the number of requests per second that each closed-loop client would

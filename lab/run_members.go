@@ -11,8 +11,8 @@ import (
 // memberTracker follows the cluster's membership, so that the roles in faults and expectations can
 // refer to the current members.
 type memberTracker struct {
-	current []node.ID
-	watches bool // whether the servers' status is inspected after each handler call
+	current []node.ID // nil until first needed
+	watches bool      // whether the servers' status is inspected after each handler call
 	// reporter is the first server that reached committed, the highest commit index so far. It is
 	// zero if no server has reported its members.
 	reporter  node.ID
@@ -63,13 +63,19 @@ func (s *simulation) coordinateRoles(faults sim.Schedule) {
 	if p.ignoresMembers {
 		return
 	}
-	_, s.members.current = p.machines()
-	s.members.watches = p.changesMembers() && (len(choices) > 0 || s.seen != nil)
-	current := func() []node.ID { return s.members.current }
-	s.world.TrackMembers(current)
+	s.members.watches = (len(choices) > 0 || s.seen != nil) && p.changesMembers()
+	s.world.TrackMembers(s.currentMembers)
 	if s.seen != nil {
-		s.seen.TrackMembers(current)
+		s.seen.TrackMembers(s.currentMembers)
 	}
+}
+
+// currentMembers returns the cluster's membership. The caller must not modify the result.
+func (s *simulation) currentMembers() []node.ID {
+	if s.members.current == nil {
+		_, s.members.current = s.plan.machines()
+	}
+	return s.members.current
 }
 
 // changesMembers reports whether the run requests any membership changes.
@@ -79,16 +85,6 @@ func (p *plan) changesMembers() bool {
 
 // hasNonMembers reports whether some server may be outside the membership during the run.
 func (p *plan) hasNonMembers() bool { return p.Spares > 0 || p.changesMembers() }
-
-// membersOf returns the servers that a scheduled membership change requested, with any roles
-// resolved.
-func (l *requestLog) membersOf(change sim.Fault) []node.ID {
-	if members, resolved := l.resolved[change]; resolved {
-		return members
-	}
-	members, _ := sim.TraitsOf(change).Members.Machines()
-	return members
-}
 
 // resolveMembers records and returns the servers that a membership change selects as it begins.
 // Explicitly named servers keep the order in which the user wrote them.

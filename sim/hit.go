@@ -69,8 +69,9 @@ func (w *World) Hits(types ...string) []Hit {
 // aimsAtLeader reports whether a fault's effect depends on which server is leader when it begins.
 func aimsAtLeader(f Fault) bool {
 	roles := rolesOf(f)
-	removesLeader := f.traits().Members.Includes(Followers)
-	return removesLeader || f.traits().AroundLeader || slices.Contains(roles, Leader) || slices.Contains(roles, LeaderMinority)
+	t := f.traits()
+	removesLeader := t.Members.Includes(Followers)
+	return removesLeader || t.AroundLeader || slices.Contains(roles, Leader) || slices.Contains(roles, LeaderMinority)
 }
 
 // tally records the effects of a fault for reporting. It never influences the run.

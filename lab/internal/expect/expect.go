@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/study/served"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/sim"
@@ -57,6 +58,7 @@ type Run struct {
 	Duration time.Duration // how long the clients issued requests
 	Length   time.Duration
 	Requests []Request
+	History  served.History // source of latency percentiles and throughput
 	// AnswerTime is the approximate request latency in a fault-free cluster, and StartTime is the
 	// latest time by which such a cluster is ready.
 	AnswerTime, StartTime time.Duration

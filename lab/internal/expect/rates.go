@@ -23,11 +23,12 @@ func Number(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
 
 // LatencyAtMost checks that the given latency percentile of the jobs that started during span does
 // not exceed limit.
-func (r *Run) LatencyAtMost(service *served.Run, span sim.Span, percentile float64, limit time.Duration) Outcome {
+func (r *Run) LatencyAtMost(span sim.Span, percentile float64, limit time.Duration) Outcome {
 	start, end := Window(span, r.Duration)
 	if start >= end || end > r.Duration {
 		return endsTooEarly
 	}
+	service := served.New(r.History)
 	began := served.Span{Start: start, End: end - 1}
 	quantile := percentile / 100
 	sample := served.Latencies(service.Jobs, began)
@@ -62,11 +63,12 @@ func (r *Run) LatencyAtMost(service *served.Run, span sim.Span, percentile float
 // ThroughputAtLeast checks that at least perSecond jobs per second completed during span. The
 // closedLoop map contains the maximum request rate of each closed-loop client, which may be
 // infinite.
-func (r *Run) ThroughputAtLeast(service *served.Run, span sim.Span, perSecond float64, closedLoop map[node.ID]float64) Outcome {
+func (r *Run) ThroughputAtLeast(span sim.Span, perSecond float64, closedLoop map[node.ID]float64) Outcome {
 	start, end := Window(span, r.Duration)
 	if start >= end || end > r.Duration {
 		return endsTooEarly
 	}
+	service := served.New(r.History)
 	window := served.Span{Start: start, End: end}
 	seconds := window.Length().Seconds()
 	completed := service.Completed(window)
