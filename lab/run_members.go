@@ -43,7 +43,7 @@ func (t *memberTracker) afterCall(id node.ID, h node.Handler) {
 // themselves. Their reports are more reliable, because a response can be delayed or lost.
 func (t *memberTracker) acknowledged(members []node.ID) {
 	if t.reporter == 0 {
-		t.current = slices.Clone(members)
+		t.current = members
 	}
 }
 
@@ -60,10 +60,10 @@ func (s *simulation) coordinateRoles(faults sim.Schedule) {
 		}
 	}
 	s.world.CoordinateRoles(choices...)
-	if p.ignoresMembers {
+	if p.ignoresMembers || len(choices) == 0 && s.seen == nil {
 		return
 	}
-	s.members.watches = (len(choices) > 0 || s.seen != nil) && p.changesMembers()
+	s.members.watches = p.changesMembers()
 	s.world.TrackMembers(s.currentMembers)
 	if s.seen != nil {
 		s.seen.TrackMembers(s.currentMembers)

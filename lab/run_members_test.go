@@ -161,6 +161,30 @@ func TestMembershipChangeRemovesTheLeader(t *testing.T) {
 	requireAmongMembers(t, selections[second][0], []node.ID{1, 2, 3}, "a change from a Faults function")
 }
 
+func TestRolesFollowAChangeWhoseResponseIsLost(t *testing.T) {
+	s := lightly(
+		sim.Filter{Types: "AdminReply", Drop: 1},
+		sim.Membership{Instant: sim.At(second), Members: "S3+S4+S5"},
+		sim.Pause{Span: seconds(2.5, 3), Target: sim.Followers},
+	)
+	for _, p := range lab.Protocols() {
+		_, selections := runAndWatchRoles(s, p, 1)
+		requireAmongMembers(t, selections[2500*milli][0], []node.ID{3, 4, 5}, p.Name)
+	}
+}
+
+func TestScriptRolesFollowTheMembers(t *testing.T) {
+	s := lab.Scenario{Protocols: []lab.Protocol{lab.Raft}, Servers: 5}.Script(t)
+	for _, member := range []node.ID{2, 4} {
+		s.ChangeMembership(member)
+		s.Put("x", "1")
+		s.Crash(sim.AnyOne)
+		assert.Zero(t, s.Leader(), "the only member must be the one that crashed")
+		s.Restart(sim.AnyOne)
+	}
+	assert.Equal(t, "1", s.Get("x"))
+}
+
 func TestMembershipRoleWithoutEffect(t *testing.T) {
 	hits := func(servers int, at time.Duration, members sim.Target) int {
 		s := lightly(sim.Membership{Instant: sim.At(at), Members: members})

@@ -163,7 +163,7 @@ func (s *Script) ChangeMembership(servers ...node.ID) {
 	s.note(s.Now(), "change the membership to %s", sim.Machines(servers...))
 	s.changes++
 	s.administer(rsm.ChangeMembership{ID: s.changes, Servers: servers}, func(c *ScriptClient) bool { return c.adminDone })
-	s.sim.members.acknowledged(servers)
+	s.sim.members.acknowledged(slices.Clone(servers))
 }
 
 // administer repeatedly sends an administrative request to all servers until done returns true.
