@@ -76,7 +76,9 @@ func (w *World) Hits(types ...string) []Hit {
 // blocks links chosen relative to the leader. Targeting followers is not sufficient.
 func aimsAtLeader(f Fault) bool {
 	roles := rolesOf(f)
-	return f.traits().AroundLeader || slices.Contains(roles, Leader) || slices.Contains(roles, LeaderMinority)
+	t := f.traits()
+	removesLeader := t.Members.Includes(Followers)
+	return removesLeader || t.AroundLeader || slices.Contains(roles, Leader) || slices.Contains(roles, LeaderMinority)
 }
 
 // tally records the effects of a fault for reporting. It never influences the run.
