@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
+	"quorumlab/internal/history/evidence"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab/internal/expect"
 	"quorumlab/lab/internal/options"
@@ -57,16 +57,7 @@ const (
 func (e Expectation) String() string { return e.text }
 
 // label returns the description that follows "expected" in reports.
-func (e Expectation) label() string { return expectationLabel(e.text) }
-
-// responseClaim matches the text of [AnswersWithin] and [NoAnswersFrom]. It includes the time span
-// so that the wording of a user's [Check] is left alone. Package evidence contains a copy.
-var responseClaim = regexp.MustCompile(`^(no )?answers ((?:within|from) .+ (?:and \S+ m?s|from \S+ m?s on))$`)
-
-// expectationLabel converts the text that identifies an expectation to its display form.
-func expectationLabel(text string) string {
-	return responseClaim.ReplaceAllString(text, "${1}responses $2")
-}
+func (e Expectation) label() string { return evidence.ExpectationLabel(e.text) }
 
 func (e Expectation) class() Class { return Class{Expected, visible(e.text)} }
 
@@ -136,7 +127,8 @@ func LeaderStays(span sim.Span) Expectation {
 // CaughtUpBy expects the given servers to be running and up to date at the deadline. Followers
 // always lag slightly under load, so a server is up to date if it has applied everything that any
 // server had applied one election timeout plus one response time earlier. The servers must report
-// Applied in their [node.Status].
+// Applied in their [node.Status]. A role, including sim.All, covers only the servers that are
+// members at the deadline.
 func CaughtUpBy(deadline time.Duration, servers sim.Target) Expectation {
 	return Expectation{
 		text:     fmt.Sprintf("%s to have caught up by %s", expect.Target(servers, "and"), expect.Time(deadline)),

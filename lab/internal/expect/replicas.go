@@ -60,8 +60,13 @@ func (r *Run) CaughtUp(earlier, by time.Duration, target sim.Target) Outcome {
 	r.sampleBefore(r.Length + 1)
 	goal := r.samples[earlier].furthest
 	servers, whyNone := r.resolve(target, by, by)
-	if members := r.samples[by].furthest.members; target == sim.All && len(members) > 0 {
-		servers = members // exclude spare servers, which apply no entries
+	// Spare and removed servers apply no entries, so they are checked only if the target names them.
+	members := r.samples[by].furthest.members
+	if _, named := target.Machines(); !named && servers != nil && len(members) > 0 {
+		servers = slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool { return !slices.Contains(members, id) })
+		if len(servers) == 0 {
+			return untested("None of the selected servers is a member at %s. Select a current member.", rounded(by))
+		}
 	}
 	switch {
 	case servers == nil:
