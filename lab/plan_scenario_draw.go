@@ -113,7 +113,7 @@ func (s Scenario) ignoredFieldNote(drawn *Scenario) string {
 }
 
 // hasUserFaults reports whether the user has set the Faults field.
-func (s Scenario) hasUserFaults() bool { return s.Faults != nil && s.overrides().faults }
+func (s *Scenario) hasUserFaults() bool { return s.Faults != nil && s.overrides().faults }
 
 // withUserLoad returns the generated swarm scenario with its workload and clients replaced by those
 // of s, where s specifies them.

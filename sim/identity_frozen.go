@@ -303,9 +303,9 @@ func frozenSlowDisk(f SlowDisk) string {
 
 func frozenSpan(s Span) string {
 	if s.End == 0 {
-		return fmt.Sprintf("from %v on", s.Start)
+		return "from " + s.Start.String() + " on"
 	}
-	return fmt.Sprintf("%v to %v", s.Start, s.End)
+	return s.Start.String() + " to " + s.End.String()
 }
 
 func frozenLinks(t Target) string {
