@@ -192,7 +192,7 @@ func describeCause(e *sim.Event) string {
 	case sim.FaultBegan:
 		return fmt.Sprint(e.Note)
 	case sim.FaultEnded:
-		return "end of: " + fmt.Sprint(e.Note)
+		return "end of fault: " + fmt.Sprint(e.Note)
 	case sim.Delivered:
 		return fmt.Sprintf("%s receives %s from %s", sim.Name(e.Machine), MessageName(e.Message), sim.Name(e.Peer))
 	case sim.Sent:

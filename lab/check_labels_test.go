@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -35,6 +36,7 @@ func TestExpectationLabels(t *testing.T) {
 		{AnswersWithin(endless, time.Second), "answers within 1 s from 500 ms on", "responses within 1 s from 500 ms on"},
 		{NoAnswersFrom(bounded, "S1+S2"), "no answers from S1 or S2 between 1 s and 4 s", "no responses from S1 or S2 between 1 s and 4 s"},
 		{NoAnswersFrom(endless, sim.Leader), "no answers from the leader from 500 ms on", "no responses from the leader from 500 ms on"},
+		{AtMostOnce("orders", "charge"), `the effect "charge" at most once for each message of orders`, `the effect "charge" at most once for each message in the orders queue`},
 		{Check("answers from the cache", func(*CheckT, *Result) {}), "answers from the cache", "answers from the cache"},
 	} {
 		assert.Equal(t, Class{Expected, c.stored}, c.expectation.class())
@@ -42,7 +44,7 @@ func TestExpectationLabels(t *testing.T) {
 
 		saved := checkedExpectation{Expectation: c.expectation}.evidence()
 		assert.Equal(t, c.stored, saved.Claim)
-		assert.Contains(t, saved.WhyUnchecked(), `"`+c.shown+`"`)
+		assert.Contains(t, saved.WhyUnchecked(), strconv.Quote(c.shown))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/text/latency"
+	"quorumlab/internal/text/names"
 	"quorumlab/scenarios/mqjudge"
 )
 
@@ -130,8 +131,12 @@ func (c *QueueCounts) String() string {
 		fmt.Fprintln(&b)
 	}
 	if c.WorkedTwice+c.Refused > 0 {
-		fmt.Fprintf(&b, "  consumers       %d messages processed more than once, %d times concurrently; %d acknowledged too late\n",
-			c.WorkedTwice, c.WorksAtOnce, c.Refused)
+		overlaps := "no concurrent processing"
+		if c.WorksAtOnce > 0 {
+			overlaps = names.Count(c.WorksAtOnce, "case") + " of concurrent processing"
+		}
+		fmt.Fprintf(&b, "  consumers       %s processed more than once, %d acknowledged too late; %s\n",
+			names.Count(c.WorkedTwice, "message"), c.Refused, overlaps)
 	}
 	if c.DeadLetters > 0 {
 		var by []string

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/history/evidence"
 	"quorumlab/internal/text/names"
 	"quorumlab/linearizability"
 	"quorumlab/node"
@@ -57,7 +58,7 @@ func (c Class) String() string {
 // invariantLabel returns the display name of the violated invariant or expectation.
 func (c Class) invariantLabel() string {
 	if c.Judge == Expected {
-		return expectationLabel(c.Invariant)
+		return evidence.ExpectationLabel(c.Invariant)
 	}
 	return c.Invariant
 }

@@ -38,7 +38,7 @@ func (r *Result) explainAmnesia() {
 func whyAmnesia(f sim.Fault) string {
 	switch t := sim.TraitsOf(f); {
 	case t.Wipes:
-		return "the server restarts without its votes and its log. Use a crash, or a wipe with no end time"
+		return "the server restarts without its votes and its log. Crash the server without wiping its disk, or keep it down after the wipe"
 	case t.Lies:
 		return "the server restarts without data that it had synced. Remove the fault, or keep the server down after its crash"
 	}

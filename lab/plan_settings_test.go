@@ -146,7 +146,7 @@ func TestInvalidSettings(t *testing.T) {
 		"queue-consumer-crash consumers=1": "faults require more machines",
 		"duels servers=7":                  "provides its own servers",
 		"kafka-swarm clients=2":            "has fixed clients",
-		"swarm ElectionTimeout=1s":         `unknown swarm field "ElectionTimeout"`,
+		"swarm ElectionTimeout=1s":         `unknown setting "ElectionTimeout"`,
 	} {
 		words := strings.Fields(line)
 		_, err := namedWith(t, words[0]).With(words[1:]...)

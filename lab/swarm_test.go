@@ -66,9 +66,9 @@ func TestSwarmSet(t *testing.T) {
 		{"crash", "-2s/1s", `invalid value "-2s/1s"; want "off"`},
 		{"latency", "slow", "not a distribution"},
 		{"latency", "uniform(3ms,1ms)", "upper bound is less"},
-		{"weather", "5", `unknown swarm field "weather"; want one of servers, clients`},
-		{"sevrers", "5", `unknown swarm field "sevrers"; did you mean servers?`},
-		{"Servers", "5", `unknown swarm field "Servers"`},
+		{"weather", "5", `unknown setting "weather"; want one of servers, clients`},
+		{"sevrers", "5", `unknown setting "sevrers"; did you mean servers?`},
+		{"Servers", "5", `unknown setting "Servers"`},
 		{"servers", "null", `servers: invalid value "null"`},
 		{"clients", "0", ""}, // refused only where there is no open loop either
 	} {

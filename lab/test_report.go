@@ -49,20 +49,21 @@ func (pt *protocolTest) mention(r *Result) string {
 	how := "in a different way"
 	switch {
 	case pt.reported[r.Failure]:
-		how = "in the same way"
+		how = "in the same way as above"
 	case len(pt.examples) == 1 && !pt.hasReported:
 		how = "too"
 	}
-	const text = "%s %s. In seed %d:\n%s\nTo watch it: %s"
-	return fmt.Sprintf(text, pt.countSeeds(r.Failure), how, r.Seed, r.headline(), r.Command())
+	intro := fmt.Sprintf("Seed %d fails %s", r.Seed, how)
+	if pt.runs > 1 {
+		intro = fmt.Sprintf("%s %s. In seed %d", pt.countSeeds(r.Failure), how, r.Seed)
+	}
+	return fmt.Sprintf("%s:\n%s\nTo watch it: %s", intro, r.headline(), r.Command())
 }
 
 // countSeeds returns a phrase that states how many seeds failed with class c, such as "2 of 100
 // seeds fail".
 func (pt *protocolTest) countSeeds(c Class) string {
 	switch failed := pt.counts[c]; {
-	case pt.runs == 1:
-		return "The seed fails"
 	case failed == 2 && pt.runs == 2:
 		return "Both seeds fail"
 	case failed == pt.runs:

@@ -61,7 +61,7 @@ func TestScriptEndsTheFaultOfARole(t *testing.T) {
 			step[0](s, "S1")
 			step[1](s, "S2")
 		})
-		assert.Contains(t, complaint, "S2 is not ")
+		assert.Regexp(t, `the call to (Restart .* no Crash|Resume .* no Pause|Reconnect .* no Cut or Partition) of S2 to undo`, complaint)
 	}
 }
 
@@ -73,8 +73,19 @@ func TestScriptRestartsTheLatestLeaderFirst(t *testing.T) {
 	s.Crash(sim.Leader)
 	s.Restart(sim.Leader)
 	s.Restart(sim.Leader)
-	assert.Contains(t, s.steps[2], "end of crash: leader ("+sim.Name(second)+")")
-	assert.Contains(t, s.steps[3], "end of crash: leader ("+sim.Name(first)+")")
+	assert.Contains(t, s.steps[2], "restart leader ("+sim.Name(second)+")")
+	assert.Contains(t, s.steps[3], "restart leader ("+sim.Name(first)+")")
+}
+
+func TestScriptLogsOnlyServersThatRestart(t *testing.T) {
+	s := NewScript(t, Raft, 3)
+	s.WaitForLeader()
+	s.Crash("S3")
+	s.Restart(sim.All)
+	s.Restart(sim.All)
+	require.Len(t, s.steps, 2)
+	assert.Regexp(t, ` restart S3$`, s.steps[1])
+	s.Put("x", "1")
 }
 
 type ignoresReads struct{ node.Handler }

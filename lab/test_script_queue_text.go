@@ -24,11 +24,11 @@ func (r *Request) queueText() string {
 func (s *Script) describeCommand(command mq.Command) string {
 	switch c := command.(type) {
 	case mq.DeclareQueue:
-		return "declare queue " + c.Queue + describeQueueOptions(c.Options)
+		return fmt.Sprintf("declare queue %q%s", c.Queue, describeQueueOptions(c.Options))
 	case mq.DeclareLog:
-		return "declare log " + c.Log + describeOptions(c.Options)
+		return fmt.Sprintf("declare log %q%s", c.Log, describeOptions(c.Options))
 	case mq.DeclareExchange:
-		return fmt.Sprintf("declare %v exchange %s%s", c.Type, c.Exchange, describeOptions(c.Options))
+		return fmt.Sprintf("declare %v exchange %q%s", c.Type, c.Exchange, describeOptions(c.Options))
 	case mq.Bind:
 		return fmt.Sprintf("bind %s to %s with pattern %q", c.Queue, c.Exchange, c.Pattern)
 	case mq.Publish:
@@ -53,7 +53,7 @@ func (s *Script) describeCommand(command mq.Command) string {
 	case mq.Fetch:
 		return fmt.Sprintf("fetch %s/%d from offset %d", c.Log, c.Partition, c.Offset)
 	case mq.Join:
-		return fmt.Sprintf("join group %s of %s", c.Group, c.Log)
+		return fmt.Sprintf("join group %s on the %s log", c.Group, c.Log)
 	case mq.Commit:
 		return fmt.Sprintf("commit offset %d of %s/%d", c.Offset, c.Log, c.Partition)
 	case mq.DescribeLog:
@@ -120,7 +120,7 @@ func (s *Script) describeLeases(queue string, leases []mq.Lease) string {
 				}
 			}
 		}
-		return fmt.Sprintf("message %d of %s", l.Message, queue)
+		return fmt.Sprintf("message %d in the %s queue", l.Message, queue)
 	})
 }
 
@@ -147,11 +147,14 @@ func describeOptions(options any) string {
 	return ""
 }
 
-// describeQueueOptions is like describeOptions, but prints the Overflow option by name. The
-// option's type has no String method, because adding one would change the error responses in saved
-// runs.
+// describeQueueOptions is like describeOptions, but quotes the dead-letter queue and prints the
+// Overflow option by name. That option's type has no String method, because adding one would change
+// the error responses in saved runs.
 func describeQueueOptions(o mq.QueueOptions) string {
-	return strings.Replace(describeOptions(o), fmt.Sprint("overflow ", mq.RejectPublish), "overflow RejectPublish", 1)
+	return strings.NewReplacer(
+		fmt.Sprint("overflow ", mq.RejectPublish), "overflow RejectPublish",
+		"deadLetters "+o.DeadLetters, fmt.Sprintf("dead-letter queue %q", o.DeadLetters),
+	).Replace(describeOptions(o))
 }
 
 func describeBody(body []byte) string {
@@ -167,7 +170,7 @@ func describeRecord(r mq.Record) string { return describeBody(r.Body) }
 func describeDelivery(d mq.Delivery) string {
 	text := describeBody(d.Body)
 	if d.Death != nil {
-		text += fmt.Sprintf(" (dead letter of %s: %v)", d.Death.Queue, d.Death.Reason)
+		text += fmt.Sprintf(" (dead-lettered from the %s queue, reason: %v)", d.Death.Queue, d.Death.Reason)
 	}
 	if d.Redelivered() {
 		text += fmt.Sprintf(" (attempt %d)", d.Attempt)

@@ -43,7 +43,7 @@ func ExampleCheck() {
 	// 3     6       0       write("new")  ok        2
 	// 7     8       1       read()        "old"     -
 	// Considering only the operations in the table:
-	// No operation can extend the sequence in the "order" column, after which the value is "new":
+	// After the operations numbered in the "order" column, the value is "new", so no remaining operation can come next:
 	//   client 1: read() returned "old" instead of "new"
 	// Stale reads: 1
 	//   client 1 key "x": read() → "old", called at 7, is 1 write behind: write("new") was acknowledged at 6
@@ -84,5 +84,5 @@ func ExampleReadHistory() {
 {"client":1,"op":"read","out":"a","call":5,"return":3,"outcome":"ok"}`
 	_, err := linearizability.ReadHistory(strings.NewReader(file))
 	fmt.Println(err)
-	// Output: line 2: return: 3 is before call 5
+	// Output: line 2: return time 3 is earlier than call time 5
 }

@@ -132,7 +132,7 @@ func TestReadHistoryRefuses(t *testing.T) {
 		{"no call", with(`"call":1,`, ``), "call: missing"},
 		{"type of call", with(`"call":1`, `"call":1.5`), "call: a JSON number 1.5 is not allowed here; want a whole number"},
 		{"no return", with(`"return":2,`, ``), "return: missing with outcome ok"},
-		{"return", with(`"return":2`, `"return":0`), "return: 0 is before call 1"},
+		{"return", with(`"return":2`, `"return":0`), "return time 0 is earlier than call time 1"},
 		{"return of unknown", with(`"ok"`, `"unknown"`), "return: not allowed with outcome unknown"},
 		{"no outcome", with(`,"outcome":"ok"`, ``), `outcome: "" is not one of ok, failed, unknown`},
 		{"outcome", with(`"ok"`, `"fine"`), `outcome: "fine" is not one of ok, failed, unknown`},
@@ -257,7 +257,7 @@ func TestReadHistoryRefusesNothing(t *testing.T) {
 func TestWriteHistoryRefuses(t *testing.T) {
 	var written bytes.Buffer
 	err := WriteHistory(&written, History{done(0, 1, 2, Read{}, nil), done(1, 5, 4, Read{}, nil)})
-	require.EqualError(t, err, "operation 2: return: 4 is before call 5")
+	require.EqualError(t, err, "operation 2: return time 4 is earlier than call time 5")
 	require.Empty(t, written.String(), "half a file")
 }
 

@@ -39,7 +39,7 @@ call  return  client  operation   response  order
 3     4       7       write("b")  ok        2
 7     8       90      read()      "a"       -
 Considering only the operations in the table:
-No operation can extend the sequence in the "order" column, after which the value is "b":
+After the operations numbered in the "order" column, the value is "b", so no remaining operation can come next:
   client 90: read() returned "a" instead of "b"
 Stale reads: 1
   client 90 key "x": read() → "a", called at 7, is 1 write behind: write("b") was acknowledged at 4
@@ -212,7 +212,7 @@ func TestHTMLRefuses(t *testing.T) {
 	require.Nil(t, violation.Order)
 	require.ErrorContains(t, violation.WriteHTML(&html), "cannot visualise a core of 3001 operations")
 	require.Empty(t, html.String())
-	require.NotContains(t, violation.String(), "No operation can extend")
+	require.NotContains(t, violation.String(), "operation can come")
 
 	broken := errors.New("disk is full")
 	violation, err = Check(KeyValue(), stale(), 0)

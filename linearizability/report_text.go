@@ -140,11 +140,16 @@ func (r Report) writeReason(text *strings.Builder) {
 	if len(r.Core) < r.recorded { // operations omitted from the counterexample may have changed the value
 		text.WriteString("Considering only the operations in the table:\n")
 	}
-	text.WriteString("No operation can extend the sequence in the \"order\" column")
-	if len(r.Core) > 0 && !r.hasManyObjects() {
-		fmt.Fprintf(text, ", after which the value is %s", formatValue(state(&r.Core[0])))
+	switch hasOneValue := len(r.Core) > 0 && !r.hasManyObjects(); {
+	case len(r.Order) == 0 && hasOneValue:
+		fmt.Fprintf(text, "The initial value is %s, so no operation can come first:\n", formatValue(state(&r.Core[0])))
+	case len(r.Order) == 0:
+		text.WriteString("No operation can come first:\n")
+	case hasOneValue:
+		fmt.Fprintf(text, "After the operations numbered in the \"order\" column, the value is %s, so no remaining operation can come next:\n", formatValue(state(&r.Core[0])))
+	default:
+		text.WriteString("After the operations numbered in the \"order\" column, no remaining operation can come next:\n")
 	}
-	text.WriteString(":\n")
 	for _, i := range r.afterOrder() {
 		op := &r.Core[i]
 		_, answer := r.model.apply(state(op), op.Input)

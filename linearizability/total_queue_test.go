@@ -74,7 +74,7 @@ func TestTotalQueue(t *testing.T) {
 	_, err := CheckTotalQueue(History{done(0, 1, 2, Read{}, nil)})
 	require.EqualError(t, err, "operation 1: op: the queue model does not support read")
 	_, err = CheckTotalQueue(History{done(0, 2, 1, Dequeue{}, nil)})
-	require.EqualError(t, err, "operation 1: return: 1 is before call 2")
+	require.EqualError(t, err, "operation 1: return time 1 is earlier than call time 2")
 }
 
 func TestTotalQueueString(t *testing.T) {

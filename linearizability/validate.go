@@ -36,7 +36,7 @@ func (o Operation) validate() error {
 	switch o.Outcome {
 	case OutcomeOK, OutcomeFailed:
 		if o.Return < o.Call {
-			return fmt.Errorf("return: %d is before call %d", o.Return, o.Call)
+			return fmt.Errorf("return time %d is earlier than call time %d", o.Return, o.Call)
 		}
 	case OutcomeUnknown:
 	default:

@@ -18,4 +18,4 @@ func (m Missing) Content() node.Content { return node.Content{Rejection: true} }
 func (m Prepare) Content() node.Content { return node.Content{Candidacy: true, PreVote: m.Trial} }
 
 // Content implements node.ContentReporter.
-func (m Promise) Content() node.Content { return node.Content{Vote: true} }
+func (m Promise) Content() node.Content { return node.Content{Vote: true, PreVote: m.Trial} }

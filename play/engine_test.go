@@ -56,5 +56,5 @@ func TestNotes(t *testing.T) {
 	require.NoError(t, err)
 	notes := slices.DeleteFunc(Record(s, lab.Raft, 1).Marks, func(m Mark) bool { return m.Kind != "note" })
 	require.NotEmpty(t, notes)
-	assert.Equal(t, "S1 leader without a quorum stepped down", notes[0].Text)
+	assert.Equal(t, "S1 steps down because it cannot reach a quorum", notes[0].Text)
 }

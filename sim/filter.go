@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -36,14 +37,7 @@ func (f Filter) traits() Traits {
 }
 
 // Label implements Fault.
-func (f Filter) Label() string { return f.messages() + " filtered" }
-
-func (f Filter) messages() string {
-	if f.Types == "" {
-		return "messages"
-	}
-	return f.Types
-}
+func (f Filter) Label() string { return cmp.Or(f.Types, "messages") + " filtered" }
 
 func (f Filter) String() string {
 	path := ""
@@ -53,7 +47,8 @@ func (f Filter) String() string {
 	if f.To != "" {
 		path += fmt.Sprintf(" to %s", f.To.phrase())
 	}
-	return fmt.Sprintf("%s%s %s, %v", f.messages(), path, f.action(), f.Span)
+	subject := strings.TrimSpace(f.Types + " messages")
+	return fmt.Sprintf("%s%s %s, %v", subject, path, f.action(), f.Span)
 }
 
 // action describes what the filter does to the selected messages.

@@ -129,7 +129,7 @@ constrained election with one server lagging for 500ms, from 1s on
 extra latency of uniform(1ms,2ms) on links to and from S1, from 1s on
 bandwidth limited to 1000 bytes/s on all links, from 1s on
 messages from S1 to S2+S3 held back, from 1s on
-Snapshot from leader dropped with probability 0.25, otherwise delayed by constant(1s), from 1s on
+Snapshot messages from leader dropped with probability 0.25, otherwise delayed by constant(1s), from 1s on
 message loss 0, duplication 0, reordering 0, corruption 0.5 on all links, from 1s on
 `, schedule.String())
 }

@@ -87,7 +87,7 @@ func (t *Transaction) validate() error {
 	case t.Outcome < linearizability.OutcomeOK || t.Outcome > linearizability.OutcomeUnknown:
 		return fmt.Errorf("outcome: %v is not one of ok, failed, unknown", t.Outcome)
 	case t.Outcome != linearizability.OutcomeUnknown && t.Return < t.Call:
-		return fmt.Errorf("return: %d is before call %d", t.Return, t.Call)
+		return fmt.Errorf("return time %d is earlier than call time %d", t.Return, t.Call)
 	}
 	for _, s := range t.Steps {
 		switch {

@@ -89,7 +89,7 @@ func TestCheckBadInput(t *testing.T) {
 		name, model, content, want string
 	}{
 		{"empty", "queue", "", "line 1: the file is empty"},
-		{"return before call", "register", writeA + backwards, "line 2: return: 2 is before call 3"},
+		{"return before call", "register", writeA + backwards, "line 2: return time 2 is earlier than call time 3"},
 		{"other operations", "queue", enqueueA + strings.Replace(writeA, `"client":0`, `"client":9`, 1), "line 2: op: the queue model does not support write"},
 		{"no model", "", enqueueA, `--model: required; use --model queue if messages must stay in order, or --model total-queue`},
 		{"no such model", "stack", enqueueA, `--model: unknown model "stack"`},

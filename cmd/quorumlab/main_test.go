@@ -130,7 +130,7 @@ func TestBadInput(t *testing.T) {
 		{"run swarm --set servers=five", []string{`servers: invalid value "five"; want a whole number`}},
 		{"run swarm --set patient=yes", []string{`patient: invalid value "yes"; want true or false`}},
 		{"run leader-crsh", []string{`scenario: "leader-crsh" is unknown; did you mean leader-crash?`}},
-		{"run swarm --set sevrers=5", []string{`unknown swarm field "sevrers"; did you mean servers?`}},
+		{"run swarm --set sevrers=5", []string{`unknown setting "sevrers"; did you mean servers?`}},
 		{"play a b", []string{"play takes one link or file, but got 2", "leader-crash/raft/7"}},
 		{"serve data", []string{`serve takes no arguments, but got "data"`, "serve --help"}},
 		{"run steady paxos", []string{"run takes one scenario, but got 2", "--protocol paxos"}},

@@ -50,7 +50,7 @@ func TestStudentAsksAQuestion(t *testing.T) {
 	choose("setting", "faults")
 	until(t, ctx, `location.hash.includes("vary=faults=none") && document.querySelector("#study-numbers").textContent.includes("constrained election") && `+studyEnded)
 	choose("values", "pause,start=1s,end=2s,target=S1+S2;crash,start=1s,target=leader,end=1.5s|2s")
-	until(t, ctx, `document.querySelector("#study-title").textContent.includes("length of fault 2") && `+studyEnded)
+	until(t, ctx, `document.querySelector("#study-title").textContent.includes("duration of fault 2") && `+studyEnded)
 	picture(t, ctx, "study-faults")
 
 	choose("scenario", "queue-steady")

@@ -3,6 +3,7 @@ package study
 import (
 	"cmp"
 	"math"
+	"regexp"
 	"slices"
 
 	"quorumlab/internal/study/control"
@@ -147,7 +148,12 @@ var displayNames = map[string]string{
 }
 
 // displayName returns the text to show for a cause or a control experiment.
-func displayName(name string) string { return cmp.Or(displayNames[name], name) }
+func displayName(name string) string {
+	return cmp.Or(displayNames[name], faultGroup.ReplaceAllString(name, "the $1$2 faults"))
+}
+
+// faultGroup matches the stored name of a group of faults, such as "the 2 faults “pause”".
+var faultGroup = regexp.MustCompile(`the (\d+ )?faults (“.*”)`)
 
 func timeOfElections(parts ...critical.Part) func(o *outcome) float64 {
 	return func(o *outcome) float64 { return o.Causes.elections.time(parts...) }

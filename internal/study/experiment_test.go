@@ -187,7 +187,7 @@ func TestExplanationsAgreeWithOtherMeasures(t *testing.T) {
 				}
 			}
 			if name == "majority-partition" {
-				assert.Regexp(t, `^The cause is the fault “partition: .* the client is partitioned from the server`, table.Explanations()[0])
+				assert.Regexp(t, `^The [\w ]+ is mainly due to the fault “partition: .* the client is partitioned from the server`, table.Explanations()[0])
 			}
 		})
 	}
@@ -270,5 +270,5 @@ func TestTwoFaultsThatActTogether(t *testing.T) {
 	s := mustShorten(t, "steady servers=3 leader=S1 clients=1 think=2ms duration=1s faults=crash,start=500ms,end=800ms,target=S2;pause,start=500ms,end=800ms,target=S3")
 	table := measured(t, Study{Scenario: s, Protocols: onlyRaft, Measure: []Measure{LongestGap}, Seeds: 6, Why: true})
 	assert.ElementsMatch(t, []string{"the fault “crash: S2 down”", "the fault “S3 paused”"}, blamedIn(table.findings()[0]))
-	assert.NotContains(t, table.Explanation(), "The cause is")
+	assert.NotContains(t, table.Explanation(), "mainly due to")
 }

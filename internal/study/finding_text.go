@@ -80,7 +80,11 @@ func (t *Table) explain(f *finding) string {
 	case f.explained != nil:
 		sentences = []string{capitalised(displayName(f.explained.subject.cause)) + "."}
 	case f.hasOneCause():
-		sentences = []string{"The cause is " + f.blamed[0].cause + "."}
+		m, relation := f.subject.row.Measure, "mainly due to"
+		if m.moreIsBetter {
+			relation = "reduced by"
+		}
+		sentences = []string{fmt.Sprintf("The %s %s %s.", t.labelAndVerb(m), relation, displayName(f.blamed[0].cause))}
 	}
 	sentences = slices.Concat(sentences, []string{t.opening(f)}, t.partSentences(f))
 	if f.explained != nil {
@@ -124,7 +128,11 @@ func (t *Table) otherPoints(f *finding) []string {
 	}
 	var names []string
 	for _, v := range t.variables() {
-		names = append(names, v.column())
+		if noun, ok := nouns[v.name]; ok && v.setting {
+			names = append(names, "the "+noun)
+		} else {
+			names = append(names, v.column())
+		}
 	}
 	label := t.labelOf(f.subject.row.Measure)
 	switch {
@@ -289,8 +297,11 @@ func (t *Table) faultSentences(f *finding) (sentences []string) {
 	}
 	for i, points := range f.proofs() {
 		control := displayName(points[0].control)
-		if i == 0 && f.hasOneCause() && points[0].isOneFault { // the paragraph has already named the fault
+		switch isNamed := i == 0 && f.hasOneCause(); { // whether the paragraph has already named the cause
+		case isNamed && points[0].isOneFault:
 			control = "without that fault"
+		case isNamed && faultGroup.MatchString(points[0].cause):
+			control = "without those faults"
 		}
 		sentences = append(sentences, fmt.Sprintf("%s, %s is %s.", capitalised(control), subject, t.quantity(m, points[0].estimate)))
 		subject = "it"

@@ -98,7 +98,7 @@ func (t *Table) Title() string {
 		title += ", by " + s.Vary.label
 	}
 	if s.Scenario.Name != "" { // use the scenario's name, because changed settings may invalidate its title
-		title += ", in " + s.Scenario.Name
+		title += ", in the " + s.Scenario.Name + " scenario"
 	}
 	return title
 }

@@ -242,7 +242,7 @@ func (t *Table) because(f *finding) string {
 	case f.explained != nil:
 		return ", because of " + displayName(f.explained.subject.cause)
 	case f.hasOneCause():
-		return ", because of " + f.blamed[0].cause
+		return ", because of " + displayName(f.blamed[0].cause)
 	}
 	return ""
 }

@@ -1,6 +1,7 @@
 package study
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -241,20 +242,24 @@ func (f faultFields) isInLabel(name string) bool {
 	return slices.Contains(strings.Fields(f.Label()), f.values[name])
 }
 
+// fieldNouns contains axis labels for the fault fields whose names are not suitable nouns.
+var fieldNouns = map[string]string{"length": "duration", "start": "start time", "at": "time", "after": "delay", "by": "type"}
+
 // labelByField labels each value with its setting of the only field in which the values differ.
 func (v *Variable) labelByField(all [][]faultFields, field faultField) {
 	v.heading = "fault " + field.name
-	v.label = field.name + " of the fault"
+	noun := cmp.Or(fieldNouns[field.name], fieldName(field.name))
+	v.label = "fault " + noun
 	for i, faults := range all {
 		if len(faults) == 0 {
 			continue
 		}
 		if len(faults) > 1 {
-			v.label = fmt.Sprintf("%s of fault %d", field.name, field.index+1)
+			v.label = fmt.Sprintf("%s of fault %d", noun, field.index+1)
 		}
-		v.slideLabel = fmt.Sprintf("%s of the fault “%s”", fieldName(field.name), faults[field.index].Label())
+		v.slideLabel = fmt.Sprintf("%s of the fault “%s”", noun, faults[field.index].Label())
 		if faults[field.index].isInLabel(field.name) {
-			v.slideLabel = fmt.Sprintf("%s of the fault “%s”", fieldName(field.name), faults[field.index].Kind())
+			v.slideLabel = fmt.Sprintf("%s of the fault “%s”", noun, faults[field.index].Kind())
 		}
 		if name := fieldName(field.name); strings.HasPrefix(name, "per ") { // the setup line names the fault instead
 			v.slideLabel = "extra time " + name

@@ -23,14 +23,14 @@ func planned(r Request) (*Plan, error) {
 
 func TestAxisShowsWhatDiffersBetweenFaults(t *testing.T) {
 	for values, want := range map[string]Axis{
-		"slow-network,start=1s,latency=500us|2ms,target=S1":                     {Label: "latency of the fault (ms)", Ticks: []float64{0.5, 2}},
-		"crash,start=1s,end=2s,target=S1|crash,start=1s,end=4s,target=S1":       {Label: "length of the fault (ms)", Ticks: []float64{1000, 3000}},
-		"crash,start=1s,end=2s,target=S1|crash,start=2s,end=3s,target=S1":       {Label: "start of the fault (ms)", Ticks: []float64{1000, 2000}},
-		"disturbance,start=1s,loss=0|0.5":                                       {Label: "loss of the fault", Ticks: []float64{0, 0.5}},
+		"slow-network,start=1s,latency=500us|2ms,target=S1":                     {Label: "fault latency (ms)", Ticks: []float64{0.5, 2}},
+		"crash,start=1s,end=2s,target=S1|crash,start=1s,end=4s,target=S1":       {Label: "fault duration (ms)", Ticks: []float64{1000, 3000}},
+		"crash,start=1s,end=2s,target=S1|crash,start=2s,end=3s,target=S1":       {Label: "fault start time (ms)", Ticks: []float64{1000, 2000}},
+		"disturbance,start=1s,loss=0|0.5":                                       {Label: "fault loss", Ticks: []float64{0, 0.5}},
 		"crash,start=1s,target=S1;pause,start=2s,target=S2|S3+S4":               {Label: "target of fault 2", Names: []string{"S2", "S3+S4"}},
-		"pause,start=1s,target=S1,end=2s|0s":                                    {Label: "length of the fault", Names: []string{"1s", "no end"}},
-		"downfall,start=1s,after=1ms,length=1s,by=crash|pause":                  {Label: "by of the fault", Names: []string{"crash", "pause"}},
-		"slow-network,start=1s,latency=1ms|uniform(1ms,2ms)":                    {Label: "latency of the fault", Names: []string{"1ms", "uniform(1ms,2ms)"}},
+		"pause,start=1s,target=S1,end=2s|0s":                                    {Label: "fault duration", Names: []string{"1s", "no end"}},
+		"downfall,start=1s,after=1ms,length=1s,by=crash|pause":                  {Label: "fault type", Names: []string{"crash", "pause"}},
+		"slow-network,start=1s,latency=1ms|uniform(1ms,2ms)":                    {Label: "fault latency", Names: []string{"1ms", "uniform(1ms,2ms)"}},
 		"none|shape,start=1s,name=chained|constrained-election,start=1s,lag=1s": {Label: "faults", Names: []string{"none", "chained", "constrained election"}},
 		"crash,start=1s,target=leader|pause,start=1s,target=leader|pause,start=1s,end=2s,target=leader": {
 			Label: "faults", Names: []string{"leader down", "leader paused", "leader paused (length=1s)"},

@@ -86,7 +86,7 @@ func TestMistakes(t *testing.T) {
 		good + `{"a":1}`:                                     "line 2: an etcd operation requires the Input, Call and Output fields",
 		strings.Replace(good, `"txn"`, `1`, 1):               `line 1: field Type: invalid value "1"; want range`,
 		strings.Replace(good, `:2,`, `:"x",`, 1):             `line 1: "x" is not a 64-bit integer`,
-		strings.Replace(good, `"Return":2`, `"Return":0`, 1): "line 1: field Return: 0 is before call 1",
+		strings.Replace(good, `"Return":2`, `"Return":0`, 1): "line 1: return time 0 is earlier than call time 1",
 	} {
 		var h History
 		err := h.Add(strings.NewReader(text), "operations.json")

@@ -38,7 +38,7 @@ func (h *History) Add(r io.Reader, name string) error {
 		w := watch{line: o.line, file: o.file}
 		isWatch := h.read(&s, &o, &w)
 		if s.Err == nil && o.ret < o.call && !o.unknown {
-			s.Err = fmt.Errorf("field Return: %d is before call %d", o.ret, o.call)
+			s.Err = fmt.Errorf("return time %d is earlier than call time %d", o.ret, o.call)
 		}
 		if s.Err != nil {
 			return fmt.Errorf("line %d: %w", splitter.Line, s.Err)

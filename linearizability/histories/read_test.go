@@ -117,7 +117,7 @@ func TestMistakes(t *testing.T) {
 		"client,op,in,out,call,return\n1,read,,a,1":                                 "line 2: the header has 6 columns, but this line has 5",
 		"0\t:invoke\t:read\tnil\n0 ok":                                              `line 2: "0 ok" is not of the form PROCESS :TYPE :F VALUE`,
 		`{"ClientId":0,"Input":{"Op":1,"Value":1},"Call":1,"Output":{},"Return":2}`: "line 1: op: unknown operation code 1; map each code to a name, for example with --operations 0=read,1=write",
-		`[{"client":1,"op":"write","in":1,"call":3,"return":2}]`:                    "line 1: return: 2 is before call 3",
+		`[{"client":1,"op":"write","in":1,"call":3,"return":2}]`:                    "line 1: return time 2 is earlier than call time 3",
 		"[{\"client\":1,\"op\":\"write\",\"in\":1,\"call\":1,\"return\":5},\n\n" + `{"client":1,"op":"write","in":2,"call":3,"return":6}]`: "line 3: call: 3 is before return 5 of line 1; operations by client 1 must not overlap",
 	} {
 		_, err := Read(strings.NewReader(content), Options{})

@@ -17,15 +17,23 @@ type Expectation struct {
 	Why string `json:"why,omitempty"`
 }
 
-// responseClaim matches the descriptions of the expectations that lab.AnswersWithin and
-// lab.NoAnswersFrom create. Saved results are merged by description, so the stored text must keep
-// the word "answers". It is changed to "responses" only for display, as in package lab.
-var responseClaim = regexp.MustCompile(`^(no )?answers ((?:within|from) .+ (?:and \S+ m?s|from \S+ m?s on))$`)
+// These patterns match the stored descriptions of built-in expectations. They are strict enough to
+// leave the wording of a user's lab.Check alone.
+var (
+	responseClaim = regexp.MustCompile(`^(no )?answers ((?:within|from) .+ (?:and \S+ m?s|from \S+ m?s on))$`)
+	effectClaim   = regexp.MustCompile(`^(the effect ".*" (?:exactly|at least|at most) once for each message) of (.+)$`)
+)
+
+// ExpectationLabel converts the description that identifies an expectation to its display form.
+// Replays and saved results are matched by the stored description, so it cannot be reworded.
+func ExpectationLabel(claim string) string {
+	claim = responseClaim.ReplaceAllString(claim, "${1}responses $2")
+	return effectClaim.ReplaceAllString(claim, "$1 in the $2 queue")
+}
 
 // WhyUnchecked returns a message that explains why the expectation was not checked.
 func (e Expectation) WhyUnchecked() string {
-	label := responseClaim.ReplaceAllString(e.Claim, "${1}responses $2")
-	return fmt.Sprintf("The expectation %q was not checked. %s", label, e.Why)
+	return fmt.Sprintf("The expectation %q was not checked. %s", ExpectationLabel(e.Claim), e.Why)
 }
 
 // AddExpectation merges x's counts into the entry with the same claim, creating the entry if

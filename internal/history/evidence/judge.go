@@ -93,7 +93,7 @@ func Judge(e Evidence, o Options) Judgement {
 		j.Missing = nil
 	}
 	if !j.Passes() && o.Waiver != "" {
-		j.Missing[len(j.Missing)-1] += " To allow this, " + o.Waiver + "."
+		j.Missing[len(j.Missing)-1] += " To pass despite the missing evidence, " + o.Waiver + "."
 	}
 	return j
 }

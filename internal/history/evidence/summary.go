@@ -50,10 +50,23 @@ func (e Evidence) describeHits(unit string) (parts []string) {
 		return append(parts, fmt.Sprintf("%s of %d kinds took effect", count(e.otherHits(), other+"fault"), len(kinds)))
 	}
 	for _, kind := range kinds {
-		parts = append(parts, e.describeHit(kind, "the", kind+" fault", "took effect", unit))
+		parts = append(parts, e.describeHit(kind, "the", faultNoun(kind), "took effect", unit))
 	}
 	return parts
 }
+
+// faultNouns contains two-word nouns for the fault kinds whose names are unclear on their own.
+var faultNouns = map[string]string{
+	"expiry":     "forced timeout",
+	"downfall":   "new-leader failure",
+	"echo":       "duplication fault",
+	"stragglers": "stale-message fault",
+	"transfer":   "leadership transfer",
+	"membership": "membership change",
+}
+
+// faultNoun returns the singular noun for a kind of fault, such as "partition fault".
+func faultNoun(kind string) string { return cmp.Or(faultNouns[kind], kind+" fault") }
 
 // otherKinds returns the kinds of fault that took effect, except for server crashes.
 func (e Evidence) otherKinds() []string {
@@ -100,13 +113,20 @@ func (e Evidence) linearizableOperations() (total int) {
 	return total
 }
 
+// checkerLabels overrides how some checkers are shown to readers. The keys appear in JSON output,
+// so they must not change.
+var checkerLabels = map[string]string{
+	"fast checker, and Porcupine in windows": "fast checker on the whole history, Porcupine on slices of it",
+}
+
 // describeCheckers lists the linearizability checkers that were used. If there is more than one, it
 // includes the number of operations that each verified.
 func (e Evidence) describeCheckers() string {
 	checkers := slices.Sorted(maps.Keys(e.Linearizable))
 	for i, checker := range checkers {
+		checkers[i] = cmp.Or(checkerLabels[checker], checker)
 		if len(checkers) > 1 {
-			checkers[i] = checker + ": " + grouped(e.Linearizable[checker])
+			checkers[i] += ": " + grouped(e.Linearizable[checker])
 		}
 	}
 	return strings.Join(checkers, "; ")

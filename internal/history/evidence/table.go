@@ -86,7 +86,9 @@ func faultColumns(all []Evidence, unit string) []column {
 	kinds = slices.Compact(kinds)
 	if len(kinds) <= maxKindsShown {
 		for _, kind := range kinds {
-			columns = append(columns, hits(kind, kind, "faults"))
+			noun := faultNoun(kind)
+			space := strings.LastIndex(noun, " ")
+			columns = append(columns, hits(kind, noun[:space], noun[space+1:]+"s"))
 		}
 		return columns
 	}

@@ -144,7 +144,7 @@ func convert[T any](f *File, one func(o *operation, common promise.Operation, ke
 		case o.lacksResponse():
 			err = errors.New("out: missing with outcome ok; want the response, or null if it was empty")
 		case o.to < o.from:
-			err = fmt.Errorf("return: %s is before call %s", Show(o.ret), Show(o.call))
+			err = fmt.Errorf("return time %s is earlier than call time %s", Show(o.ret), Show(o.call))
 		default:
 			common := promise.Operation{Client: KeyText(o.client), Call: o.from, Return: o.to, Outcome: outcome, Line: o.line}
 			h[i], err = one(o, common, strings.TrimPrefix(KeyText(o.key), ":"))

@@ -169,14 +169,14 @@ func (j *job) queueVerdicts() string {
 		trial.Timeout = min(j.Timeout, adviceTimeout)
 		if trial.prepare() == nil {
 			if r, err := trial.checkWith(m, trial.checkObjects); err == nil {
-				verdicts = append(verdicts, m.name+": "+r.Verdict)
+				verdicts = append(verdicts, fmt.Sprintf("%q with %s", r.Verdict, m.name))
 			}
 		}
 	}
 	if len(verdicts) == 0 {
 		return ""
 	}
-	return " (" + strings.Join(verdicts, ", ") + ")"
+	return " (the verdict would be " + strings.Join(verdicts, " and ") + ")"
 }
 
 var errWhichQueue = errors.New("--model: required; use --model queue if messages must stay in order, or --model total-queue if any order is allowed")

@@ -160,7 +160,8 @@ func (r *Result) noResponse() *Result {
 func (r *Result) complete() {
 	var text strings.Builder
 	qualifier := map[linearizability.Verdict]string{linearizability.VerdictViolation: "not ", linearizability.VerdictUnknown: "cannot tell whether the history is "}[r.Outcome]
-	fmt.Fprintf(&text, "%s: %s%s (%s)", r.Verdict, qualifier, r.Promise, r.Model)
+	guarantee := strings.Replace(r.Promise, "made-up", "unexpected", 1) // the JSON field keeps its released wording
+	fmt.Fprintf(&text, "%s: %s%s (%s)", r.Verdict, qualifier, guarantee, r.Model)
 	if r.summary != "" {
 		text.WriteString(": " + r.summary)
 	}

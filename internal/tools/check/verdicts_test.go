@@ -120,7 +120,7 @@ func TestWorkloads(t *testing.T) {
 		"cycle": {jepsen(`0 txn [[:send "a" 1] [:poll]] -> [[:send "a" [0 1]] [:poll {"b" [[0 1]]}]] &`, `1 txn [[:send "b" 1] [:poll]] -> [[:send "b" [0 1]] [:poll {"a" [[0 1]]}]]`),
 			"", "violation", "G1c"},
 		"weaker level": {jepsen("0 txn [[:r 1 nil] [:w 1 1]]", "1 txn [[:r 1 nil] [:w 1 2]]"), "", "violation", "add --consistency read-committed"},
-		"either queue": {jepsen("0 enqueue 1", "0 enqueue 2", "1 drain nil -> [2 1]"), "", "refused", "(queue: violation, total-queue: ok)"},
+		"either queue": {jepsen("0 enqueue 1", "0 enqueue 2", "1 drain nil -> [2 1]"), "", "refused", `(the verdict would be "violation" with queue and "ok" with total-queue)`},
 	})
 }
 
@@ -218,8 +218,8 @@ func TestExplanations(t *testing.T) {
 		"initial count":   {jepsen("0 read nil -> 5", "0 add 1", "0 read nil -> 6"), "", "violation", "add --initial 5"},
 		"latest write":    {jepsen("0 write 1", "0 write 2", "0 write 3", "0 write 4", "0 read nil -> 1"), "", "violation", "It should have returned 4, because the write(4)"},
 		"incr":            {jsonLines(`"op":"incr","in":1,"out":1`, `"op":"incr","in":1,"out":1`), "", "violation", "The incr(1) by client 1, called at 3, returned 1. It should have returned 2"},
-		"omitted write":   {jepsen("0 write 1", "0 read nil -> 2"), "", "violation", "Considering only the operations in the table:\nNo operation can extend"},
-		"made-up message": {jepsen("0 enqueue 1", "0 dequeue nil -> 1", "0 dequeue nil -> 2"), "total-queue", "violation", "not free of lost and made-up messages"},
+		"omitted write":   {jepsen("0 write 1", "0 read nil -> 2"), "", "violation", "Considering only the operations in the table:\nThe initial value is null, so no operation can come first"},
+		"made-up message": {jepsen("0 enqueue 1", "0 dequeue nil -> 1", "0 dequeue nil -> 2"), "total-queue", "violation", "not free of lost and unexpected messages"},
 		"own write":       {jepsen("0 txn [[:w 1 1] [:r 1 nil]]"), "", "violation", "T1 read 1 = nothing, which contradicts"},
 		"not renumbered":  {jsonLines(`"op":"add","out":0`, `"op":"add","out":1`, `"op":"add","out":2`, `"op":"add","out":2`), "", "violation", "add(1)     2"},
 		"fractions":       {"client,op,in,out,call,return\n1,write,a,,0.5,1.25\n1,read,,b,1.5,2", "", "violation", "called at 1.5,"},

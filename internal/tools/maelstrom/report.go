@@ -132,14 +132,21 @@ func (t *test) summary(r *run) Summary {
 // describeLatency formats the latency percentiles, omitting any for which there are too few
 // operations.
 func describeLatency(s lab.Summary) string {
-	var known []string
+	var known, unknown []string
 	for _, p := range []struct {
 		name    string
 		percent int
 	}{{"median", 50}, {"p99", 99}, {"max", 100}} {
-		if value := s.Percentile(p.percent); value != "-" {
+		switch value := s.Percentile(p.percent); value {
+		case "-":
+		case "no response":
+			unknown = append(unknown, p.name)
+		default:
 			known = append(known, p.name+" "+value)
 		}
+	}
+	if len(unknown) > 0 {
+		known = append(known, strings.Join(unknown, "/")+" unknown because some operations received no response")
 	}
 	return cmp.Or(strings.Join(known, ", "), "too few operations")
 }

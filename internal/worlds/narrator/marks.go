@@ -1,9 +1,7 @@
 package narrator
 
 import (
-	"cmp"
 	"fmt"
-	"strings"
 
 	"quorumlab/internal/worlds/hosts"
 	"quorumlab/node"
@@ -98,8 +96,7 @@ func (m *Marker) OfEvent(e *sim.Event) Mark {
 		}
 	case sim.Noted:
 		if mark, ok := e.Note.(node.Mark); ok {
-			protocol, text, _ := strings.Cut(string(mark), ": ") // strip the protocol prefix, which the reader doesn't need
-			return Mark{Note, cmp.Or(text, protocol)}
+			return Mark{Note, describeCoverage(mark)}
 		}
 	}
 	return Mark{}

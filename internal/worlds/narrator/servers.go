@@ -33,6 +33,7 @@ type server struct {
 type step struct {
 	cause         sim.Event
 	late          *item // set if the call was triggered by a delayed message
+	restart       *item // set if the call restarted the server
 	before, after node.Status
 	sent          []sim.Event
 	vote          string   // describes the vote granted during the call, if any
@@ -59,6 +60,7 @@ func (n *Narrator) beginStep(s *server, e *sim.Event) {
 	case sim.Started:
 		s.up = true
 		s.startedAt = e.At
+		s.step.restart = s.restart
 	case sim.Delivered:
 		s.step.late = n.lateness(s, e)
 		n.receive(s, e)
@@ -140,11 +142,19 @@ func (n *Narrator) noteRole(s *server) {
 		n.beginElection(s, "%s has not heard from a leader for %s, so it %s", name, length(n.now-s.heardAt), mark.Text)
 	case mark.Kind == Candidacy:
 		n.beginElection(s, "%s %s", name, mark.Text)
+	case after.Role == node.CandidateRole && s.ballot != nil && s.step.receivesPreVote():
+		// A successful pre-vote continues the same election.
 	case after.Role == node.CandidateRole && after.Term != before.Term && (after.RoleName == before.RoleName || s.ballot == nil):
 		n.beginElection(s, "%s starts another election", name)
 	case before.Role == node.LeaderRole && after.Role != node.LeaderRole && s.restart == nil:
 		n.add(stepDown, s.id, "%s steps down.", name)
 	}
+}
+
+// receivesPreVote reports whether the handler call was triggered by a pre-vote response.
+func (s *step) receivesPreVote() bool {
+	content := contentOf(s.cause.Message)
+	return s.cause.Kind == sim.Delivered && content.Vote && content.PreVote
 }
 
 func (n *Narrator) beginElection(s *server, format string, arguments ...any) {
@@ -202,6 +212,8 @@ func (n *Narrator) describeStep(s *step) string {
 	switch {
 	case s.late != nil:
 		cause = s.late.text
+	case s.restart != nil:
+		cause = s.restart.text
 	case e.Kind == sim.Delivered:
 		cause = fmt.Sprintf("%s receives %s from %s.", name, n.message(e.Message), n.name(e.Peer))
 	case e.Kind == sim.Expired:

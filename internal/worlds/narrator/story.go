@@ -36,7 +36,11 @@ func (n *Narrator) Tell() Story {
 	if n.Topic == Safety && len(n.servers) > 0 {
 		index = n.entryConcerned()
 	}
-	items := n.withoutRepetitions(n.withRequests(append(n.joined(n.choose(index)), n.notes...)))
+	chosen := n.choose(index)
+	if n.IsStep && n.last != nil { // if the last step is a restart, it is described below
+		chosen = slices.DeleteFunc(slices.Clone(chosen), func(m *item) bool { return m == n.last.restart })
+	}
+	items := n.withoutRepetitions(n.withRequests(append(n.joined(chosen), n.notes...)))
 	items, omitted := n.limited(withCauses(items))
 	story := Story{Logs: n.formatLogs(index), Lacks: n.missingMethods(), IsCut: len(n.cut) > 0}
 	story.HasLeader = slices.ContainsFunc(n.items, func(m *item) bool { return m.kind == Election })

@@ -107,7 +107,7 @@ func (r *Recorder) resolve(target sim.Target, start, end time.Duration) (servers
 func (r *Recorder) whyNone(part sim.Target, end time.Duration) string {
 	switch {
 	case slices.Contains(roles, part):
-		return fmt.Sprintf("No fault had selected servers for the %q role by that time. %s", part, r.adviceOnRoles(end))
+		return fmt.Sprintf("It refers to the %q role, but no fault had targeted that role by then. %s", part, r.adviceOnRoles(end))
 	case schedules.HasReference(part):
 		return fmt.Sprintf("The fault %s did not affect any server. Pass a fault from the Schedule to sim.HitBy.", part)
 	}
@@ -120,7 +120,7 @@ func (r *Recorder) adviceOnRoles(end time.Duration) string {
 	if slices.ContainsFunc(r.choices, hitsLeader) {
 		return "A fault targeted the leader. Use sim.Leader for that server, and sim.Followers for the others."
 	}
-	return "Use the same target as a fault, or server names such as S1+S2."
+	return "Use a role that one of the faults targets, or name the servers, as in S1+S2."
 }
 
 // resolveRole returns the servers chosen for role by the last fault before the span or, failing
