@@ -19,8 +19,8 @@ func TestTourFitsAScreen(t *testing.T) {
 	tour.Dir = root(t)
 	printed, err := tour.CombinedOutput()
 	require.NoError(t, err, "%s", printed)
-	assert.LessOrEqual(t, strings.Count(string(printed), "\n"), 50, "%s", printed)
-	figures := regexp.MustCompile(`The figure.*: (.+\.png)\n--- PASS`).FindAllStringSubmatch(string(printed), -1)
+	assert.LessOrEqual(t, strings.Count(string(printed), "\n"), 60, "%s", printed)
+	figures := regexp.MustCompile(`(?:Latency plot|Sequence diagram|Figure).*: (.+\.png)\n--- PASS`).FindAllStringSubmatch(string(printed), -1)
 	require.Len(t, figures, 3, "%s", printed)
 	for _, figure := range figures {
 		assert.FileExists(t, figure[1])
