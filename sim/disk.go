@@ -63,7 +63,8 @@ type disk struct {
 	idleAt     int64  // time at which the device will have completed all requested syncs
 	generation uint64 // incremented to invalidate the completion events that are already scheduled for syncs
 	cold       bool   // the cache must be reloaded because the machine crashed
-	damaged    bool   // a current or past fault has corrupted or lost data
+	mountedAt  int64  // last time that the cache was reloaded after a crash, or zero
+	damaged    bool   // see World.DiskDamaged
 
 	reads, writes uint64    // operation counts, which seed the random I/O errors
 	reported      node.Sync // last sync whose success was reported to the process
@@ -113,7 +114,8 @@ func newDisk(m *machine) disk {
 	return d
 }
 
-// names returns the sorted names of all files that have ever existed on the disk.
+// names returns the sorted names of all files that have existed since the disk was created or last
+// wiped.
 func (d *disk) names() []string { return slices.Sorted(maps.Keys(d.files)) }
 
 // file returns the record for the named file, creating the record if necessary. The file itself may
@@ -140,7 +142,11 @@ func (d *disk) Read(name string) ([]byte, error) {
 	if f == nil || !f.exists {
 		return nil, fs.ErrNotExist
 	}
-	return f.content.bytes(), nil
+	data := f.content.bytes()
+	if w := d.machine.world; w.fileRead != nil {
+		w.fileRead(d.machine.id, data)
+	}
+	return data, nil
 }
 
 // List implements node.Disk.
@@ -239,6 +245,9 @@ func (d *disk) Sync() node.Sync {
 	d.last++
 	if w.causes != nil {
 		w.causes.SyncBegun(d.machine.id, d.last)
+	}
+	if len(d.machine.condition.disk.syncTime) > 0 {
+		d.blame(func(c *diskCondition) bool { return len(c.syncTime) > 0 })
 	}
 	d.syncs = append(d.syncs, pendingSync{
 		number:   d.last,

@@ -24,6 +24,10 @@ type Traits struct {
 	// Pauses indicates that the targets are suspended for the whole duration of the fault, but keep
 	// their memory.
 	Pauses bool
+	// MayBeIgnored indicates that the fault counts as having taken effect once it has changed a
+	// running machine, even if the machine then behaves exactly as it would without the fault. It is
+	// set for clock faults, because a test may demonstrate that a protocol ignores its clock.
+	MayBeIgnored bool
 
 	// Damages indicates that stored data can be corrupted or lost while the machine is running.
 	Damages bool
@@ -39,7 +43,8 @@ type Traits struct {
 	// Peers selects the machines at the other end of the links that the fault blocks or repairs. If
 	// empty, the default of [Partition.Other] or [Recovery.To] applies.
 	Peers Target
-	// AroundLeader indicates that the set of blocked links depends on which server is leader.
+	// AroundLeader indicates that the fault's topology, such as [IsolateLeader], depends on which
+	// server is leader. It is not set for a fault that merely names the leader in a target.
 	AroundLeader bool
 	// Duplicates indicates that messages may be delivered more than once.
 	Duplicates bool
@@ -62,7 +67,7 @@ type Traits struct {
 
 	// Successor selects the new leader if the fault requests a leadership transfer.
 	Successor Target
-	// Members lists the servers of the new configuration if the fault requests a membership change.
+	// Members selects the servers of the new configuration if the fault requests a membership change.
 	Members Target
 
 	// Does is the action that the machines selected by Doer are instructed to perform. See
@@ -70,9 +75,9 @@ type Traits struct {
 	Does string
 	Doer Target
 
-	// OnlyPrograms indicates that the fault affects only programs run by package programs.
-	// OnlyHandlers indicates that the fault relies on handler features that those programs lack,
-	// such as numbered timers.
+	// OnlyPrograms indicates that the fault affects only programs run by package programs, and
+	// queue consumers with a handler. OnlyHandlers indicates that the fault relies on handler
+	// features that those programs lack, such as numbered timers.
 	OnlyPrograms, OnlyHandlers bool
 }
 

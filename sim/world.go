@@ -113,9 +113,10 @@ type World struct {
 	stats       Stats
 	marks       map[string]int
 	observers   []observation
-	causes      causeObserver // the observer that implements causeObserver, or nil
-	listening   uint32        // bit set of the event kinds that have observers
-	current     Event         // the event being published; reused to avoid allocations
+	fileRead    func(id node.ID, data []byte) // set by HashBehaviour; may be nil
+	causes      causeObserver                 // the observer that implements causeObserver, or nil
+	listening   uint32                        // bit set of the event kinds that have observers
+	current     Event                         // the event being published; reused to avoid allocations
 	watch       func(id node.ID, h node.Handler) error
 	failure     *Failure
 	survived    bool // whether a handler has just panicked without ending the run; see PanicsExit
@@ -154,7 +155,8 @@ func (w *World) Fingerprint() uint64 { return uint64(w.fingerprint) }
 // Events returns the number of events in the trace so far.
 func (w *World) Events() uint64 { return w.events }
 
-// Pending returns the number of scheduled events.
+// Pending returns the number of events that have not been handled yet, including those waiting in
+// inboxes or held on clogged links.
 func (w *World) Pending() int { return w.queue.pending() }
 
 // Observe registers an observer for events of the given kinds, or for all events if no kinds are
@@ -178,6 +180,7 @@ func (w *World) Observe(o Observer, kinds ...Kind) {
 func (w *World) StopObserving() {
 	w.observers = nil
 	w.causes = nil
+	w.fileRead = nil
 	w.linksChanged = nil
 	w.roleChosen = nil
 	w.listening = 0
@@ -217,7 +220,7 @@ func (w *World) Run(until time.Duration) error {
 	return nil
 }
 
-// Step handles the next event. It returns false if there is none.
+// Step handles the next event. It returns false if there is none, or if the run has already failed.
 func (w *World) Step() bool { return w.steps(math.MaxInt64, 1) == 1 }
 
 // steps handles up to count events that are due no later than limit, and returns the number
