@@ -208,6 +208,23 @@ func TestQueueDiagramOfScript(t *testing.T) {
 	assert.Equal(t, sent, p.Columns[len(p.Columns)-1].Requests[0].Sent.At)
 }
 
+func TestQueueDiagramOfExpiryAtUnknownTime(t *testing.T) {
+	cluster := Scenario{Protocols: []Protocol{Raft}, Workload: Messaging{}.Workload()}.Script(t)
+	orders := cluster.Queue("orders", mq.QueueOptions{Lease: time.Second})
+	orders.Publish("book")
+	orders.Receive()
+	cluster.Crash(sim.Leader)
+	cluster.Wait(2 * time.Second)
+	orders.Receive().Acknowledge()
+
+	p := sequence.NewSelector(queueDiagramOf(0, cluster.sim.judge(nil)).Runs[0], 0).Episode(sequence.Condensed).Panel(sequence.Page{})
+	var labels [][]sequence.Line
+	for _, c := range p.Columns {
+		labels = append(labels, c.Top)
+	}
+	assert.Contains(t, labels, []sequence.Line{{Bold: "Lease"}, {Bold: "expired"}, {Plain: "earlier"}})
+}
+
 func TestQueueDiagramOfBuiltInScenarios(t *testing.T) {
 	titles := map[string]string{
 		"queue-simple":         "Life of a message: publish, delivery and acknowledgement",

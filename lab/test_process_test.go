@@ -157,3 +157,15 @@ func TestTwoScriptsKeepTheirFiles(t *testing.T) {
 		assert.Contains(t, string(histories), value)
 	}
 }
+
+func TestArtifactDirectoryOfSingleSeed(t *testing.T) {
+	if inChild() {
+		Test(t, Scenario{Seeds: 1, Duration: time.Second, Protocols: []Protocol{Raft}})
+		return
+	}
+	subtestDirectory := "=== ARTIFACTS " + t.Name() + "/"
+	out := runChild(t, "-test.v", "-test.artifacts", "-test.outputdir", t.TempDir())
+	assert.Contains(t, out, "=== ARTIFACTS "+t.Name()+" ")
+	assert.NotContains(t, out, subtestDirectory)
+	assert.Contains(t, runChild(t, "-test.v", "-test.artifacts", "-test.outputdir", t.TempDir(), "-seed=1"), subtestDirectory)
+}

@@ -140,3 +140,22 @@ func (b *builder) countElections(start, end time.Duration) (failed, leaders int)
 	}
 	return failed, leaders
 }
+
+// labelRetransmissions distinguishes a resent candidacy from an election timeout. It removes the
+// timeout symbol, and relabels the preceding break.
+func (b *builder) labelRetransmissions() {
+	columns := b.panel.Columns
+	for _, point := range b.panel.Points {
+		if point.Mark == Timeout && b.retransmits[point.Call] {
+			point.Mark = NoMark
+		}
+	}
+	for i, c := range columns {
+		if c.Kind != WaitColumn || c.Top[0].Bold != "Timeout" {
+			continue
+		}
+		if next := columns[i+1].Requests; len(next) > 0 && b.retransmits[b.origin(next[0].message.Cause)] {
+			c.Top[0].Bold = "Resend"
+		}
+	}
+}

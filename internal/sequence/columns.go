@@ -35,7 +35,7 @@ func (e *Episode) Panel(page Page) *Panel {
 	}
 	b := &builder{
 		Episode:  e,
-		panel:    &Panel{Name: e.Name},
+		panel:    &Panel{Name: e.Name, Continues: page.end != 0},
 		start:    max(page.start, e.start),
 		end:      cmp.Or(page.end, math.MaxInt),
 		long:     e.longWait(),
@@ -60,6 +60,7 @@ func (e *Episode) Panel(page Page) *Panel {
 	}
 	b.finish()
 	b.labelBreaks(page)
+	b.labelRetransmissions()
 	return b.panel
 }
 
@@ -231,6 +232,10 @@ func (b *builder) addViolation() {
 	}
 	c := b.addColumn(ViolationColumn, b.Episode.end, b.Violation.At, false)
 	c.Top = []Line{{Bold: "Violation"}}
+	if !b.Violation.InLastCall {
+		// This column follows the evidence, but the property may have been violated earlier.
+		c.Top = append(c.Top, Line{Plain: "by now"})
+	}
 	if last := b.violatingCall(); b.Violation.InLastCall {
 		b.place(&Point{Machine: b.machineOf(last), Call: causal.None, At: c.At, Mark: Violated, Column: c, position: b.Episode.end,
 			After: b.conditionBefore(b.machineOf(last), b.Episode.end)})

@@ -29,6 +29,10 @@ type Episode struct {
 	// Elapsed and Outcome summarise the episode, as in "205 ms" and "to elect". Both may be empty.
 	Elapsed, Outcome string
 
+	// Failover is the number of the leader change shown, starting at 1, and Failovers is the number
+	// of leader changes in the run. Both are zero for other kinds of episode.
+	Failover, Failovers int
+
 	*run
 	detail     Detail
 	start, end position
@@ -37,6 +41,7 @@ type Episode struct {
 	marks      map[causal.Index]Mark
 	rounds     map[*message]bool // requests of the rounds that a break summarises
 	faults     []int             // indexes of the incidents that always get a column
+	repair     *int              // index of the incident that ends the fault behind a failover, or nil
 	focus      uint64            // log index that the logs must include, or zero
 
 	sortedSteps []step // cache for steps

@@ -25,10 +25,22 @@ func (e *Episode) selectFailover(from time.Duration) bool {
 			e.chooseNextWrite(elected)
 		}
 		e.Subject = lost.subject
+		e.Failover, e.Failovers = e.countFailovers(i+1), e.countFailovers(len(e.elections))
+		e.repair = e.findRepair(lost, e.machineOf(e.elections[i-1]))
 		e.Elapsed, e.Outcome = formatDuration(e.Calls[elected].At-lost.at), "to elect"
 		return true
 	}
 	return false
+}
+
+// countFailovers returns the number of leader changes among the first n elections.
+func (r *run) countFailovers(n int) (count int) {
+	for i := 1; i < n; i++ {
+		if !r.isStartup(i) {
+			count++
+		}
+	}
+	return count
 }
 
 // isStartup reports whether the election with the given number replaced a leader that had neither
@@ -54,7 +66,11 @@ func (e *Episode) selectFirstElection(from time.Duration) bool {
 	return true
 }
 
-const transferSubject = "Leadership transfer"
+const (
+	transferSubject     = "Leadership transfer"
+	membershipSubject   = "Membership change"
+	clusterCrashSubject = "Crash of all servers"
+)
 
 // loss is the event with which a cluster lost its leader.
 type loss struct {
@@ -105,10 +121,16 @@ func (e *Episode) findIncident(leader node.ID, previous, until causal.Index) (lo
 		switch {
 		case incident.Machine == leader && incident.Kind == causal.Crashed:
 			subject = "Leader crash"
+			if e.areAllDown(e.membersKnownTo(leader, incident.Next), i) {
+				subject = clusterCrashSubject
+			}
 		case incident.Machine == leader && incident.Kind == causal.Paused:
 			subject = "Leader pause"
 		case incident.Kind == causal.LinksChanged && touches(incident.Cut, leader):
 			subject = "Network partition"
+			if isOneWay(e.cutBefore(positionOf(incident.Next))) {
+				subject = "One-way partition"
+			}
 		}
 		recovered := found && e.ledAgain(leader, lost.position.nextCall(), min(incident.Next, campaign))
 		if subject != "" && (!found || recovered) && e.leadsAfter(e.LastCallBefore(leader, incident.Next)) {
@@ -120,6 +142,22 @@ func (e *Episode) findIncident(leader node.ID, previous, until causal.Index) (lo
 
 func touches(cut []causal.Link, id node.ID) bool {
 	return slices.ContainsFunc(cut, func(l causal.Link) bool { return l.From == id || l.To == id })
+}
+
+// isOneWay reports whether links are cut, but none of them in both directions.
+func isOneWay(cut []causal.Link) bool {
+	return len(cut) > 0 && !slices.ContainsFunc(cut, func(l causal.Link) bool {
+		return slices.Contains(cut, causal.Link{From: l.To, To: l.From})
+	})
+}
+
+// areAllDown reports whether there are multiple servers, and all of them are down after the incident
+// with index i and any simultaneous incidents.
+func (r *run) areAllDown(servers []node.ID, i int) bool {
+	for i+1 < len(r.Incidents) && r.Incidents[i+1].At == r.Incidents[i].At {
+		i++
+	}
+	return len(servers) > 1 && !slices.ContainsFunc(servers, func(id node.ID) bool { return !r.conditionAfter(id, &r.Incidents[i]).Down })
 }
 
 // ledAgain reports whether a leader exchanged messages with every other running server between two
@@ -184,9 +222,13 @@ func (e *Episode) findSilence(leader node.ID, working, until causal.Index) loss 
 			lost.position, lost.at = min(lost.position, positionBefore(incident.Next)), min(lost.at, incident.At)
 		}
 		if sim.TraitsOf(incident.Fault).Members != "" && len(lost.faults) > 0 {
-			lost.subject = "Membership change"
+			lost.subject = membershipSubject
 		}
 		break
+	}
+	// A script changes the membership without a fault, so only the member lists reveal the cause.
+	if !slices.Contains(e.membersKnownTo(e.machineOf(until), until+1), leader) {
+		lost.subject = membershipSubject
 	}
 	return lost
 }

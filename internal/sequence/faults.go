@@ -168,7 +168,7 @@ func (e *Episode) describeCut(cut []causal.Link) []Line {
 		}
 	}
 	if len(groups) == 1 {
-		return []Line{{Plain: "drops " + e.names(groups[0].from)}, {Plain: "to " + e.names(groups[0].to)}}
+		return []Line{{Plain: e.names(groups[0].from) + " cannot send"}, {Plain: "to " + e.names(groups[0].to)}}
 	}
 	if len(groups) == 2 && slices.Equal(groups[0].from, groups[1].to) && slices.Equal(groups[1].from, groups[0].to) {
 		small, large := groups[0].from, groups[1].from

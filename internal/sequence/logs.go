@@ -85,13 +85,20 @@ func excerpt(first, last uint64, n int) (indexes []uint64) {
 }
 
 func (b *builder) logs(calls []causal.Index, p position, indexes []uint64) Logs {
-	logs := Logs{Next: p.nextCall(), Indexes: indexes, Cells: make(map[node.ID][]Cell), Down: make(map[node.ID]bool)}
+	logs := Logs{
+		Next:    p.nextCall(),
+		Indexes: indexes,
+		Cells:   make(map[node.ID][]Cell),
+		Down:    make(map[node.ID]bool),
+		Last:    make(map[node.ID]uint64),
+	}
 	for _, call := range calls {
 		if call == causal.None {
 			continue
 		}
 		id := b.machineOf(call)
 		logs.Down[id] = b.conditionBefore(id, p).Down
+		logs.Last[id] = b.StatusAfter(call).Last
 		for _, index := range indexes {
 			logs.Cells[id] = append(logs.Cells[id], b.cell(call, index))
 		}

@@ -102,6 +102,22 @@ func (r *run) machineOf(call causal.Index) node.ID { return r.Calls[call].Machin
 // origin follows a call back through syncs and zero-delay timers, which merely continue earlier
 // work, and returns the delivery, timeout or boot that started the work.
 func (r *run) origin(call causal.Index) causal.Index {
+	start := r.firstCause(call)
+	if r.StatusAfter(call).Role != node.CandidateRole {
+		return start
+	}
+	// A candidacy may share its sync with an earlier message, such as the heartbeat that accompanies
+	// a leadership transfer. Its real cause is the message that made the server a candidate.
+	for c := call; c > start; c = r.Calls[c].Before {
+		if r.Calls[c].Event == sim.Delivered && r.changesRole(c) && r.StatusAfter(c).Role == node.CandidateRole {
+			return c
+		}
+	}
+	return start
+}
+
+// firstCause returns the call that started the syncs and zero-delay timers leading to a call.
+func (r *run) firstCause(call causal.Index) causal.Index {
 	for {
 		c := &r.Calls[call]
 		continues := c.Event == sim.Synced || c.Event == sim.Expired && !c.Delayed

@@ -20,6 +20,8 @@ type Panel struct {
 	Notation         []string // explanations of the labels, for the legend
 	Elapsed, Outcome string   // as in Episode, but empty unless this is the episode's last panel
 
+	Continues bool // whether the episode continues on another slide
+
 	until time.Duration // time of the last event
 }
 
@@ -134,6 +136,7 @@ type Logs struct {
 	Indexes []uint64           // consecutive
 	Cells   map[node.ID][]Cell // parallel to Indexes
 	Down    map[node.ID]bool
+	Last    map[node.ID]uint64 // index of each server's last entry, which may lie outside Indexes
 }
 
 // Cell is a position in a server's log. The zero value is an empty position.

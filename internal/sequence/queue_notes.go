@@ -38,7 +38,11 @@ func (e *Episode) noteExpiry(s *stage) {
 	if e.marks[call] == Commit {
 		call = e.storedSince(call, e.StatusAfter(call).Committed)
 	}
-	if deadline, known := e.deadlineBefore(s); known {
+	lines := []Line{{Bold: "Lease"}, {Bold: "expired"}}
+	if deadline, known := e.deadlineBefore(s); !known {
+		// The note is drawn at the redelivery, which may be long after the deadline.
+		lines = append(lines, Line{Plain: "earlier"})
+	} else {
 		earlier := e.FirstCallAt(deadline)
 		for earlier < call && (e.machineOf(earlier) != e.machineOf(call) || e.marks[earlier] != NoMark) {
 			earlier++
@@ -48,7 +52,7 @@ func (e *Episode) noteExpiry(s *stage) {
 			e.story.deadlines[call] = deadline
 		}
 	}
-	e.note(call, Expiry, Line{Bold: "Lease"}, Line{Bold: "expired"})
+	e.note(call, Expiry, lines...)
 }
 
 // deadlineBefore returns the time at which the lease before a redelivery expired. Leases follow the

@@ -19,16 +19,22 @@ func Title(episodes []*Episode) string {
 			subject = "Leader change"
 		}
 	}
-	if first.Violation != nil || slices.ContainsFunc(episodes, func(e *Episode) bool { return e.Servers != first.Servers }) {
+	// During a membership change, there are more lifelines than members, so any count would mislead.
+	differs := func(e *Episode) bool { return e.Servers != first.Servers || len(e.serverLanes()) != e.Servers }
+	if first.Violation != nil || subject == membershipSubject || slices.ContainsFunc(episodes, differs) {
 		return subject
 	}
 	numbers := []string{"no", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine"}
-	switch n := first.Servers; {
-	case n == 1:
+	count := fmt.Sprint(first.Servers)
+	if first.Servers < len(numbers) {
+		count = numbers[first.Servers]
+	}
+	switch {
+	case first.Servers == 1:
 		return subject + " with one server"
-	case n < len(numbers):
-		return fmt.Sprintf("%s with %s servers", subject, numbers[n])
+	case subject == clusterCrashSubject:
+		return fmt.Sprintf("Crash of all %s servers", count)
 	default:
-		return fmt.Sprintf("%s with %d servers", subject, n)
+		return fmt.Sprintf("%s with %s servers", subject, count)
 	}
 }

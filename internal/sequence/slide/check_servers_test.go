@@ -33,6 +33,9 @@ func (k *checker) checkLogs() {
 
 func (k *checker) checkLog(logs sequence.Logs, id node.ID) {
 	log := k.logs[int(logs.Next)][id]
+	if logs.Cells[id] != nil && logs.Last[id] != log.status.Last {
+		k.fail("log", "before call %d, the log of server %d ends at %d, want %d", logs.Next, id, logs.Last[id], log.status.Last)
+	}
 	for column, index := range logs.Indexes {
 		var got, want sequence.Cell
 		if cells := logs.Cells[id]; cells != nil {
@@ -141,7 +144,7 @@ func isSubsequence[T comparable](part, whole []T) bool {
 var (
 	serverName   = regexp.MustCompile(`S(\d)`)
 	isolatesText = regexp.MustCompile(`^Partition(?:ed)? isolates (.*)$`)
-	oneWayText   = regexp.MustCompile(`^Partition(?:ed)? drops (.*) to (.*)$`)
+	oneWayText   = regexp.MustCompile(`^Partition(?:ed)? (.*) cannot send to (.*)$`)
 	splitText    = regexp.MustCompile(`^Partition(?:ed)? splits (.*) from (.*)$`)
 	linkText     = regexp.MustCompile(`S(\d)([–→])S(\d)`)
 	countText    = regexp.MustCompile(`^Partition(?:ed)? cuts (\d+) of \d+ links$`)

@@ -73,6 +73,7 @@ func (p *panel) draw() {
 	for _, lane := range p.Lanes {
 		p.drawLane(lane)
 	}
+	p.drawEnd()
 	for _, c := range p.Columns {
 		p.drawColumn(c)
 	}
@@ -131,8 +132,44 @@ type stretch struct {
 	sequence.Condition
 }
 
+// lifelineEnd returns the position at which the lifelines stop. A panel that is shorter than the
+// slide must not suggest that its machines remain in their last condition.
+func (p *panel) lifelineEnd() (end float64) {
+	const minGap = 24 // a smaller gap would look like a drawing error
+	for _, at := range p.Points {
+		end = max(end, p.points[at].end+markWidth+eventGap)
+	}
+	for _, c := range p.Columns {
+		end = max(end, p.columns[c].end)
+		for _, a := range slices.Concat(c.Requests, c.Responses) {
+			_, to := p.arrowExtent(c, a)
+			end = max(end, to.x-p.left+eventGap)
+		}
+	}
+	if full := p.right - p.left; end > full-minGap {
+		return full
+	}
+	return end
+}
+
+// drawEnd labels the space after the lifelines, if it is wide enough.
+func (p *panel) drawEnd() {
+	lines := []string{"later events", "not shown"}
+	if p.Continues {
+		lines = []string{"continues on", "next slide"}
+	}
+	x, note := p.x(p.lifelineEnd())+2*eventGap, p.small(muted)
+	if x+note.width(lines[0]) > p.right {
+		return
+	}
+	y := (p.y(p.Lanes[0].Machine) + p.y(p.Lanes[len(p.Lanes)-1].Machine)) / 2
+	for i, line := range lines {
+		p.text(line, point{x, y + (float64(i)-0.5)*p.lineHeight()}, alignLeft, note)
+	}
+}
+
 func (p *panel) stretches(lane sequence.Lane) []stretch {
-	end := p.right - p.left
+	end := p.lifelineEnd()
 	stretches := []stretch{{extent{0, end}, lane.Initial}}
 	if !causal.IsServer(lane.Machine) {
 		stretches[0].start = p.clientInset()

@@ -1,6 +1,7 @@
 package slide
 
 import (
+	"fmt"
 	"image/color"
 	"slices"
 	"strings"
@@ -41,6 +42,7 @@ type usage struct {
 	cells      []sequence.Cell
 	termNames  []string
 	notation   []string
+	longLog    uint64 // last index of a log that continues beyond its excerpt, or zero
 }
 
 func (s *Slide) usage() (u usage) {
@@ -56,6 +58,11 @@ func (s *Slide) usage() (u usage) {
 		for _, lane := range p.Lanes {
 			u.conditions = append(u.conditions, lane.Initial)
 			u.cells = slices.Concat(u.cells, p.Before.Cells[lane.Machine], p.After.Cells[lane.Machine])
+			for _, logs := range []sequence.Logs{p.Before, p.After} {
+				if continuesBeyond(logs, lane.Machine) {
+					u.longLog = logs.Last[lane.Machine]
+				}
+			}
 		}
 		for _, at := range p.Points {
 			u.conditions = append(u.conditions, at.After)
@@ -145,6 +152,9 @@ func (u usage) logItems() (items []legendItem) {
 	}
 	if slices.ContainsFunc(u.cells, func(c sequence.Cell) bool { return c.Term == sequence.UnknownTerm }) {
 		notes = append(notes, sequence.UnknownTerm+": ballot unknown")
+	}
+	if u.longLog != 0 {
+		notes = append(notes, fmt.Sprintf("…%d: log continues to %[1]d", u.longLog))
 	}
 	const maxNotations, maxNoteWidth = 4, 400
 	for _, note := range slices.Concat(notes, u.notation[:min(len(u.notation), maxNotations)]) {

@@ -6,6 +6,7 @@ import (
 
 	"quorumlab/internal/sequence"
 	"quorumlab/internal/worlds/causal"
+	"quorumlab/node"
 )
 
 const (
@@ -56,11 +57,37 @@ const (
 	differsText   = "differs"
 )
 
-func (s *Slide) logWidth(logs sequence.Logs) (w float64) {
+func (s *Slide) cellsWidth(logs sequence.Logs) (w float64) {
 	for column := range logs.Indexes {
 		w += s.cellWidth(logs, column) + cellGap
 	}
 	return w
+}
+
+func (s *Slide) logWidth(logs sequence.Logs) float64 {
+	w := s.cellsWidth(logs)
+	for id := range logs.Last {
+		text, offset := s.logEnd(logs, id)
+		w = max(w, offset+s.small(muted).width(text))
+	}
+	return w
+}
+
+// continuesBeyond reports whether a server's log has entries after the excerpt.
+func continuesBeyond(logs sequence.Logs, id node.ID) bool {
+	return len(logs.Indexes) > 0 && logs.Last[id] > logs.Indexes[len(logs.Indexes)-1]
+}
+
+// logEnd returns a label for a log whose last entry lies outside the excerpt, and the label's
+// distance from the first column. The label is empty for other logs.
+func (s *Slide) logEnd(logs sequence.Logs, id node.ID) (text string, offset float64) {
+	switch last := logs.Last[id]; {
+	case continuesBeyond(logs, id):
+		return fmt.Sprint("…", last), s.cellsWidth(logs)
+	case last > 0 && len(logs.Indexes) > 0 && last < logs.Indexes[0] && logs.Cells[id][0] == (sequence.Cell{}):
+		return fmt.Sprint("ends at ", last), 0
+	}
+	return "", 0
 }
 
 func (p *panel) drawLogs() {
@@ -81,6 +108,11 @@ func (p *panel) drawLogs() {
 // drawLog draws the logs of all servers. If the cells are too low for their commands, the command
 // is written once, below its column.
 func (p *panel) drawLog(logs sequence.Logs, x, heading, below float64) {
+	for _, lane := range p.Lanes {
+		if text, offset := p.logEnd(logs, lane.Machine); text != "" {
+			p.text(text, point{x + offset, p.y(lane.Machine)}, alignLeft, p.small(muted))
+		}
+	}
 	for column, index := range logs.Indexes {
 		w := p.cellWidth(logs, column)
 		centre := x + w/2
@@ -113,7 +145,8 @@ func (p *panel) drawCell(c sequence.Cell, e extent, y float64, down bool) {
 	space := e.end - e.start - 4
 	switch {
 	case c.Compacted:
-		p.text(compactedText, point{e.middle(), y}, alignCentre, command)
+		// The word has a descender but no ascender, so we raise it to clear the border of a low cell.
+		p.text(compactedText, point{e.middle(), y - 1}, alignCentre, command)
 	case p.frame.tallCells:
 		p.text(term.shorten(c.Term, space), point{e.middle(), y - 0.53*term.size}, alignCentre, term)
 		p.text(command.shorten(c.Command, space), point{e.middle(), y + 0.52*term.size}, alignCentre, command)

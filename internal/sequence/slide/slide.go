@@ -83,10 +83,7 @@ func layOut(selectors []sequence.Selector, d sequence.Diagram) []*Slide {
 	var episodes []*sequence.Episode
 	var slides []*Slide
 	for detail := sequence.Everything; detail <= sequence.Minimal && slides == nil; detail++ {
-		episodes = nil
-		for _, s := range selectors {
-			episodes = append(episodes, s.Episode(detail))
-		}
+		episodes = episodesAt(selectors, detail)
 		whole := &Slide{}
 		for _, e := range episodes {
 			whole.add(e, sequence.Page{})
@@ -105,6 +102,9 @@ func layOut(selectors []sequence.Selector, d sequence.Diagram) []*Slide {
 	for i, s := range slides {
 		s.Title = cmp.Or(d.Title, sequence.Title(episodes))
 		s.Note = fmt.Sprintf("seed %d", d.Seed)
+		if note := laterFailovers(episodes); note != "" {
+			s.Note = note + ", " + s.Note
+		}
 		if i == 0 && slices.ContainsFunc(episodes, func(e *sequence.Episode) bool { return e.Truncated }) {
 			s.Note = "start omitted, " + s.Note
 		}
@@ -115,16 +115,40 @@ func layOut(selectors []sequence.Selector, d sequence.Diagram) []*Slide {
 	return slides
 }
 
+// episodesAt returns the episodes that share a slide, at the given level of detail.
+func episodesAt(selectors []sequence.Selector, detail sequence.Detail) (episodes []*sequence.Episode) {
+	for _, s := range selectors {
+		episodes = append(episodes, s.Episode(detail))
+	}
+	sequence.MatchRepairs(episodes)
+	return episodes
+}
+
+// laterFailovers returns a note about the leader changes after the episodes, or "" if there are none.
+func laterFailovers(episodes []*sequence.Episode) string {
+	const maxRunNameWidth = 80
+	followed := slices.DeleteFunc(slices.Clone(episodes), func(e *sequence.Episode) bool { return e.Failover == e.Failovers })
+	if len(followed) == 0 {
+		return ""
+	}
+	first, last := followed[0], followed[len(followed)-1]
+	note := fmt.Sprintf("leader change %d of %d", first.Failover, first.Failovers)
+	switch {
+	case first.Failover != last.Failover || first.Failovers != last.Failovers:
+		note = "more leader changes follow"
+	case first.Failover == 1:
+		note = fmt.Sprintf("first of %d leader changes", first.Failovers)
+	}
+	if len(followed) < len(episodes) {
+		note += " in " + legendStyle.shorten(first.Name, maxRunNameWidth)
+	}
+	return note
+}
+
 // paginateBest spreads the episodes over multiple slides, keeping as much detail as it can without
 // needing more slides. If even the least detail needs too many, it omits the start of the episodes.
 func paginateBest(selectors []sequence.Selector) (best []*Slide, shown []*sequence.Episode) {
-	episodesAt := func(detail sequence.Detail) (episodes []*sequence.Episode) {
-		for _, s := range selectors {
-			episodes = append(episodes, s.Episode(detail))
-		}
-		return episodes
-	}
-	shown = episodesAt(sequence.Minimal)
+	shown = episodesAt(selectors, sequence.Minimal)
 	limit := maxSlides
 	if shown[0].Violation != nil {
 		limit = maxFailureSlides
@@ -138,7 +162,7 @@ func paginateBest(selectors []sequence.Selector) (best []*Slide, shown []*sequen
 		best, unfinished = paginate(shown, limit)
 	}
 	for detail := sequence.Everything; detail < sequence.Minimal && !shown[0].Truncated; detail++ {
-		episodes := episodesAt(detail)
+		episodes := episodesAt(selectors, detail)
 		if slides, unfinished := paginate(episodes, len(best)); unfinished == nil {
 			return slides, episodes
 		}

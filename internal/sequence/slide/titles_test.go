@@ -18,7 +18,9 @@ func TestDefaultTitles(t *testing.T) {
 		"pause":      "Leader pause with three servers",
 		"partition":  "Network partition with three servers",
 		"transfer":   "Leadership transfer with three servers",
-		"membership": "Membership change with three servers",
+		"membership": "Membership change",
+		"one-way":    "One-way partition with three servers",
+		"all-down":   "Crash of all three servers",
 		"fault-free": "One write with three servers",
 	}
 	for i, listed := range listedFaults {
