@@ -132,6 +132,7 @@ import "embed"
 //go:embed internal/tools/seeded/added/testing.go.txt
 //go:embed internal/wal/[^.]*.go
 //go:embed internal/worlds/README.md
+//go:embed internal/worlds/ablation/[^.]*.go
 //go:embed internal/worlds/causal/[^.]*.go
 //go:embed internal/worlds/cloud/[^.]*.go
 //go:embed internal/worlds/describe/[^.]*.go

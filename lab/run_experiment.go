@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/worlds/ablation"
 	"quorumlab/linearizability"
 	"quorumlab/sim"
 )
@@ -125,8 +126,8 @@ func (r *Result) differsWithout(faults ...sim.Fault) bool {
 	with, without := p.setUp(), p.setUp()
 	defer with.close()
 	defer without.close()
-	without.world.Suppress(faults)
-	want, got := with.world.HashBehaviour(from), without.world.HashBehaviour(from)
+	ablation.Suppress(without.world, sim.Schedule(faults))
+	want, got := ablation.HashBehaviour(with.world, from), ablation.HashBehaviour(without.world, from)
 	for until := from; ; until += comparisonInterval {
 		running, failure := with.advanceTo(until)
 		if failure != nil {

@@ -213,3 +213,7 @@ func TestInjectRefusesThePast(t *testing.T) {
 	require.NoError(t, w.Run(time.Second))
 	require.PanicsWithValue(t, "sim: At(1ms) is in the past; the current time is 1s", func() { w.Inject(Schedule{Crash{Between(ms, 0), "S1"}}) })
 }
+
+func TestLinksOfAnEarlierFaultsServers(t *testing.T) {
+	require.Equal(t, "links to and from the servers affected by crash@1s", Target("crash@1s").links())
+}

@@ -24,7 +24,7 @@ type Hit struct {
 	Miss string
 	// Unnoticed explains why none of the Machines can have noticed the fault, and suggests a fix. For
 	// example, a machine reads corrupt data only after a restart. It is empty if there is no such
-	// reason, and is exported for Quorumlab's own packages.
+	// reason.
 	Unnoticed string
 	// Leader is the server that was leader when the fault began, or zero if there was none.
 	// MissedLeader reports that the fault targeted the leader while there was none, and therefore

@@ -9,7 +9,7 @@ type activeFault struct {
 	effect     effect
 	begun      bool
 	cancelled  bool // Branch cancelled the fault before it began
-	suppressed bool // the fault has no effect; see World.Suppress
+	suppressed bool // the fault has no effect; see World.suppress
 	tally
 
 	coordinated bool     // the fault's targets have been chosen together with those of simultaneous faults; see roles.go

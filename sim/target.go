@@ -159,6 +159,9 @@ func (t Target) links() string {
 	if t == "" {
 		return "all links"
 	}
+	if t.isReference() {
+		return "links to and from the servers affected by " + string(t)
+	}
 	return "links to and from " + t.phrase()
 }
 

@@ -113,7 +113,7 @@ type World struct {
 	stats       Stats
 	marks       map[string]int
 	observers   []observation
-	fileRead    func(id node.ID, data []byte) // set by HashBehaviour; may be nil
+	fileRead    func(id node.ID, data []byte) // set by hashBehaviour; may be nil
 	causes      causeObserver                 // the observer that implements causeObserver, or nil
 	listening   uint32                        // bit set of the event kinds that have observers
 	current     Event                         // the event being published; reused to avoid allocations
