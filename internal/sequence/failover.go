@@ -219,7 +219,11 @@ func (e *Episode) findSilence(leader node.ID, working, until causal.Index) loss 
 			if subject != transferSubject {
 				lost.heard = nil
 			}
-			lost.position, lost.at = min(lost.position, positionBefore(incident.Next)), min(lost.at, incident.At)
+			// The elapsed time starts at the fault, because that is the first event in the diagram.
+			lost.position, lost.at = positionBefore(incident.Next), incident.At
+			if lost.heard != nil {
+				lost.position = min(lost.position, positionOf(heard))
+			}
 		}
 		if sim.TraitsOf(incident.Fault).Members != "" && len(lost.faults) > 0 {
 			lost.subject = membershipSubject

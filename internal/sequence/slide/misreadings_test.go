@@ -142,3 +142,13 @@ func TestViolationOfExpectationHasNoExactTime(t *testing.T) {
 	slides := Layout(diagramOf(t, lab.Run(c.scenario, c.protocol, 1)))
 	assert.Contains(t, textsOf(slides[len(slides)-1]), "by now")
 }
+
+// With a latency of 5 ms, one round trip and two syncs elect the leader. The old leader's last
+// heartbeat is not drawn, so it must not count.
+func TestElectionIsTimedFromTheDrawnFault(t *testing.T) {
+	s := onlySlide(t, staged(sim.Expiry{Instant: sim.At(740 * ms), Target: "S3", Timer: "0"}))
+	for _, p := range s.Panels {
+		require.Equal(t, "to elect", p.Outcome, p.Name)
+		assert.Regexp(t, `^1\d ms$`, p.Elapsed, p.Name)
+	}
+}
