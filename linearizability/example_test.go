@@ -43,7 +43,7 @@ func ExampleCheck() {
 	// 3     6       0       write("new")  ok        2
 	// 7     8       1       read()        "old"     -
 	// Considering only the operations in the table:
-	// After the operations numbered in the "order" column, the value is "new", so no remaining operation can come next:
+	// Applying the operations in the order shown leaves the value "new", so none of the remaining operations can come next:
 	//   client 1: read() returned "old" instead of "new"
 	// Stale reads: 1
 	//   client 1 key "x": read() → "old", called at 7, is 1 write behind: write("new") was acknowledged at 6

@@ -94,6 +94,6 @@ func ExampleOwn() {
 	// 1     2       1       deposit 5   "done"    1
 	// 3     6       1       withdraw 5  "done"    -
 	// 4     5       2       withdraw 5  "done"    2
-	// After the operations numbered in the "order" column, the value is 0, so no remaining operation can come next:
+	// Applying the operations in the order shown leaves the value 0, so none of the remaining operations can come next:
 	//   client 1: withdraw 5 returned "done" instead of "refused"
 }

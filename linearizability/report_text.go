@@ -146,9 +146,9 @@ func (r Report) writeReason(text *strings.Builder) {
 	case len(r.Order) == 0:
 		text.WriteString("No operation can come first:\n")
 	case hasOneValue:
-		fmt.Fprintf(text, "After the operations numbered in the \"order\" column, the value is %s, so no remaining operation can come next:\n", formatValue(state(&r.Core[0])))
+		fmt.Fprintf(text, "Applying the operations in the order shown leaves the value %s, so none of the remaining operations can come next:\n", formatValue(state(&r.Core[0])))
 	default:
-		text.WriteString("After the operations numbered in the \"order\" column, no remaining operation can come next:\n")
+		text.WriteString("Once the operations are applied in the order shown, none of the remaining operations can come next:\n")
 	}
 	for _, i := range r.afterOrder() {
 		op := &r.Core[i]

@@ -141,7 +141,7 @@ func (f *artifactFlags) write(c *cobra.Command, r *lab.Result) (written []string
 
 // patchFlag adds the --dir flag, which specifies a directory of planted-bug patches.
 func patchFlag(c *cobra.Command, dir *string) {
-	c.Flags().StringVar(dir, "dir", "", "`DIR` that contains the planted bug's patch, if the bug is not built in")
+	c.Flags().StringVar(dir, "dir", "", "look in `DIR` for the planted bug's patch, if the bug is not built in")
 }
 
 // validateBudget checks that the run limit and --cpu-seconds are positive. The flag argument is the

@@ -116,15 +116,15 @@ func newList() *cobra.Command {
 		Short: "List scenarios, protocols, settings, metrics, bugs and more",
 		Long: `List the names that other commands accept. KIND is one of:
 
-  scenarios    scenarios for run and compare
+  scenarios    scenarios for the run and compare commands
   protocols    protocols for --protocol
   settings     settings for --set and --vary, with example values
   measures     metrics for --measure
-  aspects      built-in comparisons for compare
-  facts        properties for explore
-  experiments  published experiments for experiment
-  stories      case studies for story
-  bugs         planted bugs for bugs
+  aspects      built-in comparisons for the compare command
+  facts        properties for the explore command
+  experiments  published experiments for the experiment command
+  stories      case studies for the story command
+  bugs         planted bugs for the bugs command
 
 By default, every list is printed. If KIND is specified, only that list is
 printed, and each entry includes its source, if it has one.`,

@@ -292,7 +292,7 @@ func printSweep(w io.Writer, s *lab.Sweep) error {
 		s.Messages.Sent, s.Messages.Delivered, s.Messages.Dropped, s.Messages.Duplicated,
 		describeCrashes(s.Crashes, s.Exits), s.UnsyncedBytesLost, s.Queue)
 	if rate := s.FailureRate(); rate.Runs > 0 {
-		fmt.Fprintf(w, "  failure rate    %v of all seeds (95 %% confidence)\n", rate)
+		fmt.Fprintf(w, "  failure rate    estimated to be %v (95 %% confidence)\n", rate)
 	}
 	printEvidence(w, s)
 	if s.TooSlow > 0 {

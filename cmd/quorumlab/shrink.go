@@ -79,8 +79,8 @@ other.
 
 If interrupted, shrink writes the smallest run that it has found so far.
 
-Exit codes: 0 ok, 2 bad input, or the run does not reproduce the recorded
-failure.`,
+The exit code is 0 on success, and 2 if the input is invalid or the run does
+not reproduce the recorded failure.`,
 		Example: `  quorumlab shrink out/swarm-raft-7-replay.json
   quorumlab shrink replay.json --out smallest.json --cpu-seconds 300`,
 		Args: oneFile,

@@ -37,8 +37,8 @@ failure rate jumps.
 If the file refers to a planted bug, the command first builds a copy of this
 program that contains the bug.
 
-Exit codes: 0 ok, 2 bad input, or the run does not reproduce the recorded
-failure.`,
+The exit code is 0 on success, and 2 if the input is invalid or the run does
+not reproduce the recorded failure.`,
 		Example: `  quorumlab when out/swarm-raft-7-replay.json
   quorumlab when out/swarm-raft-7-shrunk.json --runs 2000`,
 		Args: oneFile,

@@ -60,7 +60,7 @@ func (m Measure) growsWithBacklog() bool { return m.isLatency || m.isBacklog }
 // if it lasts at least threshold.
 func AvailabilityWith(threshold time.Duration) Measure {
 	m := Measure{
-		name: "availability", about: "percentage of time outside outages, which are response gaps of at least 100 ms (or 1 s with availability-1s)",
+		name: "availability", about: "uptime percentage; a response gap of at least 100 ms (1 s for availability-1s) is counted as downtime",
 		label: "availability", unit: "%", margin: 1, maxValue: 100, moreIsBetter: true,
 		of:      func(r *run) reading { return r.availability(threshold) },
 		periods: func(r *run) []period { return r.outagePeriods(threshold) },

@@ -16,7 +16,7 @@ var partitions = Aspect{
 	Name:  "partitions",
 	Title: "Availability under network partitions",
 	Setup: "Five servers in one data centre, partitioned for four seconds. Eight writing clients can reach every server. " +
-		"Availability is the percentage of time outside outages, which are response gaps of 100 ms or more. " +
+		"Availability is the uptime percentage; a response gap of 100 ms or more is counted as downtime. " +
 		"A leader has missing entries if its log was missing a committed entry when it became a candidate.",
 	Cases: []string{
 		"halves", "random-halves", "isolate-one", "isolate-leader", "minority-third", "bridge", "majorities-ring", "one-way",

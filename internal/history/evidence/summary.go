@@ -13,7 +13,7 @@ import (
 func (e Evidence) summary(unit string) string {
 	parts := append(e.describeHits(unit), e.describeResponses())
 	if e.WritesRead > 0 {
-		parts = append(parts, count(e.WritesRead, "acknowledged write")+" followed by a read")
+		parts = append(parts, count(e.WritesRead, "acknowledged write")+" read back")
 	}
 	if len(e.Invariants) > 0 {
 		parts = append(parts, count(len(e.Invariants), "invariant")+" held")
@@ -116,7 +116,8 @@ func (e Evidence) linearizableOperations() (total int) {
 // checkerLabels overrides how some checkers are shown to readers. The keys appear in JSON output,
 // so they must not change.
 var checkerLabels = map[string]string{
-	"fast checker, and Porcupine in windows": "fast checker on the whole history, Porcupine on slices of it",
+	"Porcupine and fast checker":             "Porcupine and the fast checker",
+	"fast checker, and Porcupine in windows": "the fast checker, with sections cross-checked by Porcupine",
 }
 
 // describeCheckers lists the linearizability checkers that were used. If there is more than one, it

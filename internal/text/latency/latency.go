@@ -15,9 +15,11 @@ const LeastBeyond = 5
 // Highest returns the highest quantile that is meaningful for the given number of operations.
 func Highest(operations int) float64 { return 1 - LeastBeyond/float64(max(operations, LeastBeyond)) }
 
+// rounding absorbs floating-point error: 0.07 * 100, for example, is slightly more than 7.
+const rounding = 1e-6
+
 // rank returns the one-based nearest rank of quantile q in a sample of the given size.
 func rank(values int, q float64) int {
-	const rounding = 1e-6 // in floating point, 0.07 * 100 is slightly more than 7
 	return max(1, min(int(math.Ceil(q*float64(values)-rounding)), values))
 }
 
@@ -34,6 +36,9 @@ func Quantile[T time.Duration | float64](sorted []T, q float64) T {
 func Enough(operations int, q float64) bool {
 	return operations-rank(operations, max(q, 1-q)) >= LeastBeyond
 }
+
+// Needed returns the minimum number of operations that is [Enough] for quantile q, where 0 < q < 1.
+func Needed(q float64) int { return int(math.Ceil((LeastBeyond - rounding) / min(q, 1-q))) }
 
 // Counts holds the number of operations in a sample that did and did not receive a response.
 type Counts struct{ Answered, Unanswered int }

@@ -33,9 +33,9 @@ func (r *Run) LatencyAtMost(span sim.Span, percentile float64, limit time.Durati
 	quantile := percentile / 100
 	sample := served.Latencies(service.Jobs, began)
 	if !latency.Enough(sample.All(), quantile) {
-		const tooFew = "The span contains only %s, but a percentile needs at least %d on each side of it. " +
+		const tooFew = "The span contains only %s, but measuring p%s requires at least %d. " +
 			"Use a longer span, a higher Rate or a percentile closer to 50."
-		return untested(tooFew, names.Count(sample.All(), "operation"), latency.LeastBeyond)
+		return untested(tooFew, names.Count(sample.All(), "operation"), Number(percentile), latency.Needed(quantile))
 	}
 	// The latency of an unfinished job is unknown, so the percentile lies between two bounds.
 	endless := slices.Repeat([]time.Duration{served.Forever}, sample.Unanswered)
