@@ -21,8 +21,8 @@ import (
 	"quorumlab/sim"
 )
 
-// describingFields only say what a scenario is.
-var describingFields = []string{"Name", "Title", "Story", "Config", "Flags"}
+// describingFields affect only how a scenario is presented.
+var describingFields = []string{"Name", "Title", "Story", "DiagramFrom", "Config", "Flags"}
 
 // fieldProbe is a value of a field that shows if it is used.
 type fieldProbe struct {
