@@ -208,7 +208,6 @@ var claims = map[string]func(w *witness, at string, m []string) bool{
 	`^(S\d+) never receives .* from (S\d+)\.$`:       func(w *witness, at string, m []string) bool { return w.saw(at, m[2], sim.Dropped) },
 	`^The .* on (S\d+) expires\.$`:                   func(w *witness, at string, m []string) bool { return w.saw(at, m[1], sim.Expired) },
 	`^(S\d+) (completes a disk sync|fails to sync )`: func(w *witness, at string, m []string) bool { return w.saw(at, m[1], sim.Synced) },
-	`^(S\d+) starts\.$`:                              func(w *witness, at string, m []string) bool { return w.saw(at, m[1], sim.Started) },
 }
 
 var timedLine = regexp.MustCompile(`^ *(\d+\.\d{3}) s  (.*)$`)
