@@ -119,10 +119,9 @@ func server(target sim.Target) (id node.ID) {
 	return id
 }
 
-// listening is a server that accepts and records every membership change.
+// listening is a server that gives a random response to every membership change.
 type listening struct {
-	env   node.Env
-	asked *[]rsm.ChangeMembership
+	env node.Env
 }
 
 func (l listening) Start()                  {}
@@ -130,7 +129,6 @@ func (l listening) Timeout(node.Timer)      {}
 func (l listening) Synced(node.Sync, error) {}
 func (l listening) Receive(from node.ID, m node.Message) {
 	if change, ok := m.(rsm.ChangeMembership); ok && l.env.ID() == 1 {
-		*l.asked = append(*l.asked, change)
 		l.env.Send(from, rsm.AdminReply{ID: change.ID, Status: []rsm.Status{rsm.OK, rsm.Refused, rsm.NotLeader}[l.env.Rand().IntN(3)]})
 	}
 }
@@ -156,9 +154,16 @@ func TestAdministratorKeepsAQuorum(t *testing.T) {
 			}
 			p := lab.Protocol{Name: "listening", Reconfigures: true,
 				Server: func([]node.ID, func() rsm.StateMachine, lab.Settings) node.Factory {
-					return func(env node.Env) node.Handler { return listening{env, &asked} }
+					return func(env node.Env) node.Handler { return listening{env} }
 				}}
-			lab.Run(s, p, seed)
+			// Observe only the run itself, and not its repetition without the wipe.
+			lab.Observe(s, p, seed, func(w *sim.World) {
+				w.Observe(sim.ObserverFunc(func(e *sim.Event) {
+					if change, ok := e.Message.(rsm.ChangeMembership); ok && e.Machine == 1 {
+						asked = append(asked, change)
+					}
+				}), sim.Delivered)
+			})
 			require.NotEmpty(t, asked)
 			before := []node.ID{1, 2, 3, 4, 5}
 			for i, change := range asked {
