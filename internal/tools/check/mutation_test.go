@@ -57,7 +57,7 @@ func TestMutations(t *testing.T) {
 					require.NoError(t, err, "seed %d:\n%s", seed, write(h))
 					require.Equal(t, s.verdict(h), result.Verdict, "seed %d:\n%s\n%s", seed, write(h), result.Text)
 					guarantee := strings.Replace(result.Promise, "made-up", "unexpected", 1) // as displayed
-				require.Contains(t, strings.SplitN(result.Text, "\n", 2)[0], guarantee+" ("+result.Model+")")
+					require.Contains(t, strings.SplitN(result.Text, "\n", 2)[0], guarantee+" ("+result.Model+")")
 					seen[result.Verdict]++
 					s.checkExplanation(t, h, write, result)
 					s.mutate(r, h)
