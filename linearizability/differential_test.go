@@ -320,6 +320,7 @@ func TestComparisonNoticesBrokenMonitors(t *testing.T) {
 		for _, b := range breakers {
 			t.Run(g.name+" "+b.name, func(t *testing.T) {
 				t.Parallel()
+				g := g // each parallel subtest replaces the monitor of its own copy
 				right := g.model.monitor
 				g.model.monitor = func(p part) finding {
 					h := slices.Clone(p.whole.(History))
