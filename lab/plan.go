@@ -116,7 +116,7 @@ type draft struct {
 }
 
 // newDraft starts to compute the plan for a run, by applying defaults and settings to a scenario
-// that drawnFor has generated for the seed. It leaves out the values that depend on the protocol's
+// that drawnFor has generated for the seed. It omits the values that depend on the protocol's
 // guarantees.
 func newDraft(s Scenario, p Protocol, seed uint64) *draft {
 	if err := cmp.Or(s.validateSigns(), s.validateSchedule()); err != nil {

@@ -10,9 +10,9 @@ import (
 	"quorumlab/node"
 )
 
-// The queue's logical clock advances only between commands from the same leader. So that time also
-// passes while there is no leader, each server estimates the queue's time from its local clock. A
-// running server uses the monotonic clock, and the wall clock is used only to measure downtime (see
+// The queue's logical clock advances only between commands from the same leader. To let time pass
+// while there is no leader, each server estimates the queue's time from its local clock. A running
+// server uses the monotonic clock, and the wall clock is used only to measure downtime (see
 // clock_file.go).
 //
 // Because data expires as time passes, no single clock is trusted to advance the queue's time.

@@ -46,7 +46,7 @@ func (l *lingering) tick() {
 	l.Timeout(lingerTimer)
 }
 
-// response answers the batch that is under way, and returns the number of its commands.
+// respond completes the pending batch and returns the number of commands in it.
 func (l *lingering) respond() int {
 	if l.batch == nil {
 		return 0

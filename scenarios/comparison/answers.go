@@ -24,7 +24,7 @@ func latenciesOf(o *observed, from time.Duration) map[int][]float64 {
 	return all
 }
 
-// responseTimes returns the completion times of all successful operations, in ascending order.
+// responses returns the completion times of all successful operations, in ascending order.
 func responses(o *observed) (at []time.Duration) {
 	for _, op := range o.Operations {
 		if op.Outcome == linearizability.OutcomeOK {

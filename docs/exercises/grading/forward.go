@@ -87,7 +87,7 @@ func Panicked(reason any) error { return grading.Panicked(reason) }
 // to "out" in the module root.
 func Page(name string) (string, error) { return grading.Page(name) }
 
-// RunGo runs a go subcommand in the directory folder, for a part that tests the student's code in
+// RunGo runs a go subcommand in the given directory, for a part that tests the student's code in
 // another program. The replaced map is an overlay from file paths to the contents that the go
 // command should use. If the student's code terminates the program, the error identifies the line;
 // after any other failure, the error includes the command's output.
