@@ -20,10 +20,9 @@ import (
 
 // Why is Raft's election sometimes twice as long?
 //
-// The leader of a three-server cluster crashes. Raft usually elects a new leader as quickly as
-// Paxos does. However, if both survivors become candidates at nearly the same time, each votes for
-// itself, and they must wait for another timeout. With a latency of 20 ms, this split vote occurs
-// in 131 of 500 runs. In Paxos, the candidate with the higher ballot wins.
+// After the leader of a three-server Raft cluster crashes, both survivors may become candidates at
+// nearly the same time, and must then wait for another timeout. With a latency of 20 ms, this split
+// vote occurs in 131 of 500 runs. In Paxos, the higher ballot simply wins.
 func TestGalleryElection(t *testing.T) {
 	results := gallery(t, comparison.Study{
 		Scenario:     with(t, lab.Scenario{Clients: []lab.Load{{Rate: 20}}}, "faults=crash,start=1s,end=3s,target=leader", "duration=4s"),
@@ -45,11 +44,9 @@ func TestGalleryElection(t *testing.T) {
 
 // Which partition stops Raft but not Paxos?
 //
-// Both protocols elect a new leader if the old leader is isolated, or if only one other server can
-// still reach a majority. In a constrained election, however, that server is missing some commands.
-// Raft's voters reject a candidate whose log is less up to date than their own, so there is no
-// leader until the partition heals. Paxos elects the server anyway, and the new leader learns the
-// missing commands from the promises.
+// In the constrained election, only one server can still reach a majority, and its log is out of
+// date. Raft's voters reject that server, so there is no leader until the network partition heals.
+// Paxos elects the server, which learns the missing commands from the promises.
 func TestGalleryPartitions(t *testing.T) {
 	const (
 		isolated    = "shape,start=1s,end=4s,name=isolate-leader"
@@ -73,10 +70,9 @@ func TestGalleryPartitions(t *testing.T) {
 
 // Where does a request's time go, in one data centre and across five regions?
 //
-// Within one data centre, a message takes 0.1 ms, so the 2 ms disk sync dominates write latency.
-// With servers and clients in Virginia, California, Oregon, Ireland and Japan, the same sync is
-// negligible. Nearly all of the latency then comes from two round trips: one from the client to the
-// leader in Virginia, and one from the leader to the nearest majority.
+// Within one data centre, the 2 ms disk sync dominates write latency. Across five regions, nearly
+// all of the latency comes from two round trips: one from the client to the leader, and one from
+// the leader to the nearest majority.
 func TestGalleryDistance(t *testing.T) {
 	results := gallery(t, comparison.Study{
 		Scenario: with(t, lab.Scenario{Servers: 5}, "latency=100us", "sync=2ms", "cpu=20us", "leader=S1", "rate=20", "duration=10s"),
@@ -98,8 +94,8 @@ func TestGalleryDistance(t *testing.T) {
 // Where does it saturate?
 //
 // Without batching, the leader of a three-server cluster processes three messages per command. If
-// each message takes 0.2 ms of CPU time and the disks are fast, throughput saturates at 1,667
-// commands per second. Beyond that point, adding clients only increases latency.
+// each message takes 0.2 ms of CPU time, throughput saturates at 1,667 commands per second, and
+// adding clients only increases latency.
 func TestGallerySaturation(t *testing.T) {
 	results := gallery(t, comparison.Study{
 		Scenario: with(t, lab.Scenario{}, "cpu=200us", "sync=100us", "think=0s", "batching=off", "duration=1s"),
@@ -120,10 +116,9 @@ func TestGallerySaturation(t *testing.T) {
 
 // Why does a slow leader hurt, and a slow follower not?
 //
-// A write requires four messages: from the client to the leader, to a follower, back to the leader,
-// and back to the client. Each message crosses one of the leader's links, so adding 10 ms to those
-// links adds 40 ms to the write. Slowing down one follower's links has no effect, because the
-// leader waits only for the fastest majority.
+// A write waits for four messages that cross the leader's links, so adding 10 ms to those links
+// adds 40 ms to the write. Slowing down one follower has no effect, because the leader waits only
+// for the fastest majority.
 func TestGallerySlowLeader(t *testing.T) {
 	const (
 		follower = "slow-network,start=500ms,latency=10ms,target=follower"
@@ -145,11 +140,9 @@ func TestGallerySlowLeader(t *testing.T) {
 
 // When do retries keep a cluster down after the fault has ended?
 //
-// All servers pause for 0.8 s, and the figure shows the cluster three seconds later. The leader can
-// process 500 messages per second, and each command requires three, so without retries it catches
-// up at all of these request rates. Each retry adds another message, however. If the total exceeds
-// 500 per second, the leader never catches up, all of its responses arrive too late, and the
-// retries never stop. This is a metastable failure.
+// The figure shows a cluster three seconds after a brief pause of all servers. If client retries
+// push the load above the leader's capacity of 500 messages per second, responses keep arriving too
+// late and the retries never stop. This is a metastable failure.
 func TestGalleryRetries(t *testing.T) {
 	goodput := comparison.MeasureFunc("goodput 3 s after the fault", "requests/s", func(r *lab.Result) float64 {
 		return answeredPerSecond(r, 4800*ms)
@@ -172,11 +165,9 @@ func TestGalleryRetries(t *testing.T) {
 
 // What does a smaller quorum buy, and what does it cost?
 //
-// A smaller write quorum makes writes faster, because the leader waits for fewer disks and
-// messages. In return, an election needs more servers: four of five if the write quorum is two.
-// Here, the leader and one other server are down for two seconds, and only a majority quorum of
-// three keeps the cluster available. Smaller write quorums cannot elect a leader, and larger ones
-// cannot commit.
+// A smaller write quorum makes writes faster, but requires more servers for an election. With two
+// of five servers down, including the leader, only a write quorum of three keeps the cluster
+// available: a smaller quorum prevents elections, and a larger quorum prevents commits.
 func TestGalleryQuorums(t *testing.T) {
 	crash := with(t, lab.Scenario{Servers: 5}, "faults=crash,start=3s,end=5s,target=leader-minority", "duration=6s")
 	results := gallery(t, comparison.Study{
@@ -197,10 +188,8 @@ func TestGalleryQuorums(t *testing.T) {
 
 // Where should the leader be, among five regions?
 //
-// There are servers and clients in Virginia, California, Oregon, Ireland and Japan. A write needs
-// one round trip to the leader, and another from the leader to the nearest majority. The mean
-// latency is about 140 ms with the leader in Oregon, and almost twice that with the leader in
-// Ireland or Japan.
+// With servers and clients in Virginia, California, Oregon, Ireland and Japan, the mean latency is
+// about 140 ms if the leader is in Oregon, and almost twice as high if it is in Ireland or Japan.
 func TestGalleryLeaderRegion(t *testing.T) {
 	results := gallery(t, comparison.Study{
 		Scenario: with(t, lab.Scenario{Servers: 5}, "regions=cloud", "rate=20", "duration=10s"),
@@ -218,8 +207,7 @@ func TestGalleryLeaderRegion(t *testing.T) {
 // Which election timeout is best?
 //
 // A long election timeout is slow to detect a crash, while a timeout shorter than the 20 ms round
-// trip causes failed or unnecessary elections. Here, the cluster spends less time without a leader
-// with a timeout of 40 ms than with either 10 ms or 320 ms.
+// trip causes failed or unnecessary elections.
 func TestGalleryElectionTimeout(t *testing.T) {
 	crash := lab.Scenario{Servers: 5, Duration: 3 * time.Second, Faults: leaderCrashesAt(1500 * ms)}
 	results := gallery(t, comparison.Study{
@@ -267,7 +255,8 @@ func TestGalleryAvailability(t *testing.T) {
 // What does a read cost?
 //
 // A read through the log waits for four 1 ms messages and a 1 ms disk sync. A quorum read avoids
-// only the sync. With a lease, the leader responds in 2 ms, without contacting any other server.
+// only the sync. With a read lease, the leader responds without contacting any other server, so a
+// read takes 2 ms.
 func TestGalleryReads(t *testing.T) {
 	results := gallery(t, comparison.Study{
 		Scenario: with(t, lab.Scenario{Servers: 5}, "read-share=100%", "latency=1ms", "sync=1ms", "rate=50", "duration=3s"),

@@ -28,13 +28,13 @@ type galleryDiagram struct {
 }
 
 var galleryDiagrams = []galleryDiagram{
-	{"Write", "A write", "With a stable leader, the two protocols exchange the same messages under different names. The leader commits as soon as one follower responds, because the two of them form a majority. The followers do not yet know that the entry is committed."},
+	{"Write", "A write", "With a stable leader, Raft and Paxos exchange the same messages under different names. The leader commits as soon as one of its two followers responds."},
 	{"Election", "An election", "After the leader crashes, one round of votes or promises elects its successor. The Raft leader then commits a no-op in its new term, whereas the Paxos leader has nothing to recover and proposes nothing until the next write."},
 	{"SplitVote", "A split vote", "S2 and S3 time out simultaneously. In Raft, each has already voted for itself in term 2, so the election requires another timeout. In Paxos, ballot 2.3 outranks ballot 2.2, and S3 wins in the first round."},
-	{"Partition", "A network partition", "S1 still considers itself the leader and appends `y←2`, but cannot commit the entry because its messages are lost. Meanwhile, S2 and S3 elect a new leader whose log does not contain that entry."},
-	{"Redelivery", "A consumer crash", "The consumer has already crashed when the queue first delivers the message, so that delivery is lost. The lease expires, and the restarted consumer receives the message again, charges the order and acknowledges it."},
+	{"Partition", "A network partition", "The isolated leader, S1, appends `y←2` but cannot commit the entry. Meanwhile, S2 and S3 elect a new leader whose log does not contain that entry."},
+	{"Redelivery", "A consumer crash", "The first delivery is lost because the consumer has crashed. After the lease expires, the queue redelivers the message to the restarted consumer."},
 	{"Violation", "A violation", "The [naive primary-backup service](../../examples/naive/naive.go) keeps its state only in memory. S1 acknowledges a write, crashes and restarts, and then responds to a read as if the write had never happened."},
-	{"CustomProtocol", "A custom protocol", "The primary crashes in [Viewstamped Replication](../../examples/vr), and S2 completes a view change. This implementation contains no code for diagrams, so the labels are derived from the names and fields of its message types."},
+	{"CustomProtocol", "A custom protocol", "The primary crashes in [Viewstamped Replication](../../examples/vr), and S2 completes a view change. The labels are derived automatically from the message types."},
 }
 
 func (d galleryDiagram) file() string { return "sequence-" + figureOf(d.test, "") }
@@ -93,7 +93,7 @@ func TestDiagramOfViolation(t *testing.T) {
 const diagramIntroduction = `
 ## Sequence diagrams
 
-Each [sequence diagram](../teaching/diagrams.md) shows the messages of one episode in a run. The tests are in [diagrams_test.go](../../scenarios/diagrams_test.go), except for [the violation](../../scenarios/gallery_diagrams_test.go). The following command writes the diagrams as SVG, PNG and PDF:
+Most of these [sequence diagrams](../teaching/diagrams.md) come from the scripts in [diagrams_test.go](../../scenarios/diagrams_test.go). The following command writes them as SVG, PNG and PDF:
 
 ` + "```" + `
 go test ./scenarios -run TestDiagramOf -v -artifacts

@@ -14,11 +14,9 @@ import (
 
 // What does acks=all cost, and what does acks=1 lose?
 //
-// The network latency is 10 ms, and the leader crashes once. With `acks=all`, no records are lost,
-// but the producer waits more than twice as long as with `acks=1`, because the followers must first
-// fetch each record. `acks=1` loses the few records that no follower had fetched, and `acks=0`
-// loses every record sent until a new leader is elected. Consumers gain nothing from `acks=1`,
-// because they can read a record only once all in-sync replicas have it.
+// When the leader crashes, `acks=all` loses no records, `acks=1` loses the records that no follower
+// had fetched, and `acks=0` loses every record sent until a new leader is elected. The price of
+// `acks=all` is that the producer waits more than twice as long as with `acks=1`.
 func TestGalleryAcks(t *testing.T) {
 	results := gallery(t, comparison.Study{
 		Scenario: with(t, named(t, "insync-simple"), "latency=10ms", "publish-rate=300", "work-time=0s", "duration=2s",
@@ -37,9 +35,7 @@ func TestGalleryAcks(t *testing.T) {
 // Why doesn't one more consumer than partitions help?
 //
 // A consumer group assigns each partition to a single consumer, so that its records are processed
-// in order. This log has four partitions and receives more records than the group can process. Each
-// of the first four consumers adds 50 records per second of throughput. A fifth consumer is
-// assigned no partition, and sits idle.
+// in order. This log has four partitions, so a fifth consumer sits idle.
 func TestGalleryIdleConsumer(t *testing.T) {
 	busy := func(consumers float64) float64 { return 50 * min(consumers, 4) }
 	results := gallery(t, comparison.Study{

@@ -16,9 +16,8 @@ import (
 
 // Why does waiting explode near full load?
 //
-// A consumer that takes 50 ms per message can process 20 messages per second. At just 16 per
-// second, however, a message's total latency is already about five times its processing time.
-// The backlog always equals the arrival rate times the mean latency, which is Little's law.
+// A consumer that takes 50 ms per message on average can process 20 messages per second. At just 16
+// per second, however, queueing raises the mean latency to about five times the processing time.
 func TestGalleryWaiting(t *testing.T) {
 	mm1 := func(rate float64) float64 { return 1000 * meanTimeInQueue(1, rate, 20) }
 	results := gallery(t, comparison.Study{
@@ -43,9 +42,8 @@ func TestGalleryWaiting(t *testing.T) {
 
 // How many consumers are enough?
 //
-// With 30 messages per second and a processing time of 50 ms, adding a third consumer more than
-// halves the time that a message waits for a free consumer. A fifth consumer saves less than 5 ms,
-// because the remaining latency is almost all processing time.
+// With 30 messages per second and a mean processing time of 50 ms, adding a third consumer more
+// than halves the queueing delay, whereas a fifth consumer saves less than 5 ms.
 func TestGalleryConsumers(t *testing.T) {
 	erlang := func(consumers float64) float64 { return 1000 * meanTimeInQueue(int(consumers), 30, 20) }
 	results := gallery(t, comparison.Study{
@@ -63,10 +61,9 @@ func TestGalleryConsumers(t *testing.T) {
 
 // Which prefetch is enough?
 //
-// A consumer receives its next message one round trip after it sends an acknowledgement, so it
-// needs enough prefetched messages to stay busy in the meantime. With a 20 ms round trip and 4 ms
-// of processing per message, a prefetch of 1 + 20/4 = 6 is enough. If processing times vary, it
-// needs about twice as many. A larger prefetch does not increase throughput.
+// A consumer needs enough prefetched messages to stay busy for one round trip to the queue. With a
+// 20 ms round trip and 4 ms of processing per message, a prefetch of 1 + 20/4 = 6 is enough. If
+// processing times vary, the prefetch must be about twice as large.
 func TestGalleryPrefetch(t *testing.T) {
 	constant := func(prefetch float64) float64 { return min(prefetch/0.024, 250) }
 	exponential := func(prefetch float64) float64 { return 250 * (1 - erlangLoss(int(prefetch), 20/4)) }
@@ -95,9 +92,9 @@ func TestGalleryPrefetch(t *testing.T) {
 
 // How does a short lease cause duplicates?
 //
-// A message is redelivered whenever processing takes longer than the lease, even though nothing has
+// A message is redelivered whenever processing takes longer than its lease, even though nothing has
 // failed. With a lease of twice the mean processing time, more than one message in ten is still
-// redelivered. With eight times the mean, almost none are.
+// redelivered.
 func TestGalleryLease(t *testing.T) {
 	formula := func(lease float64) float64 {
 		tooSlow := math.Exp(-lease / 50)

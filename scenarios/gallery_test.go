@@ -41,13 +41,14 @@ var galleryViews = map[string][]string{
 
 // viewCaptions contains the caption of each additional figure, by file name.
 var viewCaptions = map[string]string{
-	"election-breakdown.svg":    "This breakdown splits each outage into its components. The control experiment allows only one candidate at a time, which removes the difference between Raft and Paxos.",
-	"election-distribution.svg": "The distribution of outage durations shows that the protocols have similar medians. With a latency of 20 ms, Raft has a longer tail because of the runs with a split vote.",
-	"election-timeline.svg":     "The timeline shows throughput dropping after the crash, and then overshooting briefly while the new leader clears the backlog of requests.",
+	"election-breakdown.svg":    "Split votes account for the difference between Raft and Paxos, which disappears if only one server at a time can become a candidate.",
+	"election-distribution.svg": "Raft and Paxos have similar median outages, but split votes give Raft a longer tail.",
+	"election-timeline.svg":     "Throughput drops after the crash, and then overshoots briefly while the new leader clears the backlog of requests.",
 	"quorums-breakdown-gap.svg": "With any write quorum other than three, the cluster spends most of the outage waiting for the crashed servers to restart.",
 }
 
-// gallery runs a study and checks that its figures in docs/gallery are up to date.
+// gallery is like comparison.Test, but defaults to 20 seeds and checks that the study's figures in
+// docs/gallery are up to date.
 func gallery(t *testing.T, s comparison.Study) *comparison.Results {
 	t.Helper()
 	skipUnlessRequested(t)
@@ -130,33 +131,24 @@ func keepInDocs(t *testing.T, name, content string) {
 
 const galleryIntroduction = `# Gallery
 
-This page collects ready-made figures and the studies that produce them. Each study answers one question, and is written as a test that verifies the answer. The page ends with [sequence diagrams](#sequence-diagrams) of single runs.
-
-You can copy any study as a starting point; [Ask a question](../guide/studies.md) explains how studies work. The following command runs them all and writes each figure as SVG, PNG and PDF:
+This page collects ready-made plots and [sequence diagrams](#sequence-diagrams). Each plot comes from a [study](../guide/studies.md), written as a Go test that you can copy. Thin dotted lines show [theoretical predictions](../../scenarios/gallery_formulas_test.go). The following command writes every plot as SVG, PNG and PDF:
 
 ` + "```" + `
 go test ./scenarios -run Gallery -v -artifacts
-` + "```" + `
-
-In the tests, ` + "`gallery` is `comparison.Test` with 20 seeds by default, `with` is `Scenario.With`, and `named` is `lab.ByName`" + `. The thin dotted lines come from [formulas](../../scenarios/gallery_formulas_test.go).
-`
+` + "```\n"
 
 // TestGalleryPage generates the gallery page from the tests' source, so that the page makes only
 // claims that the tests verify.
 func TestGalleryPage(t *testing.T) {
 	page := galleryIntroduction
 	for _, file := range []string{"gallery_consensus_test.go", "gallery_queues_test.go", "gallery_logs_test.go"} {
-		source, err := os.ReadFile(file)
-		require.NoError(t, err)
-		files := token.NewFileSet()
-		parsed, err := parser.ParseFile(files, file, source, parser.ParseComments)
+		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ParseComments)
 		require.NoError(t, err)
 		for _, declaration := range parsed.Decls {
 			test, ok := declaration.(*ast.FuncDecl)
 			if !ok || !strings.HasPrefix(test.Name.Name, "TestGallery") {
 				continue
 			}
-			code := string(source[files.Position(test.Pos()).Offset:files.Position(test.End()).Offset])
 			question, answer, _ := strings.Cut(test.Doc.Text(), "\n\n")
 			require.True(t, strings.HasSuffix(question, "?"), "the comment of %s must begin with a question", test.Name)
 			answer = strings.Join(strings.Fields(answer), " ")
@@ -167,7 +159,7 @@ func TestGalleryPage(t *testing.T) {
 				require.NotEmpty(t, viewCaptions[figure], "add a caption for %s to viewCaptions", figure)
 				page += fmt.Sprintf("![A %s of the same runs](%s)\n\n%s\n\n", kind, figure, viewCaptions[figure])
 			}
-			page += fmt.Sprintf("```go\n%s\n```\n", code)
+			page += fmt.Sprintf("Source: [%s](../../scenarios/%s)\n", test.Name.Name, file)
 		}
 	}
 	keepInDocs(t, "README.md", page+diagramSection())
