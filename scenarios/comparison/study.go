@@ -56,7 +56,8 @@ type Study struct {
 	// network, disk or failed elections, and reports which components differ. For [Throughput], it
 	// identifies the saturated resource. To confirm a cause, it runs control experiments, which
 	// repeat a data point's seeds with a fault removed or with one rule of Raft or Paxos changed.
-	// Setting Why does not affect the study's other results.
+	// Setting Why does not affect the study's other results, and the additional runs are not passed
+	// to the scenario's Expect or Bites functions.
 	Why bool
 
 	// Distribution adds a figure and a table that show the distribution of each metric across runs.
