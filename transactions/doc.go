@@ -60,6 +60,10 @@
 // snapshot isolation and above, and the linearizable-keys assumption at strong snapshot isolation
 // and strict serializability. The transaction-order option is not supported.
 //
+// Elle's cyclic-versions anomaly is reported as a cycle of transactions, and dirty-update as G1a.
+// For an uncommon level such as consistent-view, Check tests the nearest stronger and weaker levels
+// instead. If only the weaker level holds, the verdict may be unknown.
+//
 // The anomalies that are not listed under Method first violate these levels:
 //
 //   - Read uncommitted: duplicate-elements, and garbage-read, which is a read of a value that was
