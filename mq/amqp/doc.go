@@ -81,6 +81,9 @@
 //
 //   - Queues: passive declarations; exclusive, auto-delete and server-named queues; purge; delete,
 //     including if-unused and if-empty.
+//   - Queue arguments: x-queue-type, x-message-ttl, x-expires, x-max-length, x-max-length-bytes,
+//     x-overflow (drop-head or reject-publish), x-dead-letter-exchange, x-dead-letter-routing-key,
+//     x-delivery-limit, x-max-priority and x-single-active-consumer.
 //   - Exchanges: direct, fanout, topic and headers types; the default and amq.* exchanges;
 //     exchange-to-exchange bindings; alternate, auto-delete and internal exchanges.
 //   - Publishing: publisher confirms, mandatory and returns, priority, expiration, the CC and BCC
