@@ -36,11 +36,11 @@ type Summary struct {
 	// GapMs is the longest response gap: the longest period in which clients were waiting but
 	// received no response. Studies use the same definition. GapMs is nil in files written before
 	// release 0.5. GapAtLeast reports that GapMs is only a lower bound, because the run ended
-	// during a significant gap.
+	// during a significant gap. A rejection does not end a gap.
 	GapMs      *float64 `json:"gapMs,omitempty"`
 	GapAtLeast bool     `json:"gapAtLeast,omitempty"`
 	// FirstLeaderMs is the time at which the first leader was elected, or nil if there never was a
-	// leader.
+	// leader. If it is not nil, latencies and gaps exclude the operations that started earlier.
 	FirstLeaderMs *float64 `json:"firstLeaderMs,omitempty"`
 	// LatencyOf counts the operations from which LatencyMs is computed.
 	LatencyOf LatencyCounts `json:"latencyOf"`
