@@ -26,6 +26,22 @@ import (
 // servers expose too little information to check a rule, the run has no verdict, and its error
 // explains what is missing.
 //
+// Some designs require adjustments to these methods:
+//   - If a ballot is a struct, convert it to a number with the same order, such as
+//     round*100 + server, in all four methods.
+//   - If the server promises each slot separately, return that slot's promise from PromisedBallot,
+//     and set OnlySlot in the message's [node.Promise].
+//   - If the same message also rejects a Prepare or responds to a pre-vote, return the zero
+//     [node.Promise] in those cases.
+//   - If the server learns a chosen value without its ballot, return the value from LogEntry with
+//     any Term, including zero. If it accepts and learns a value in the same step, return the
+//     accepted ballot.
+//   - If the server takes snapshots, set First in its [node.Status] to the first slot after the
+//     snapshot.
+//   - If the server follows §2.2 literally, so that accepting does not raise the promise but a lower
+//     proposal never replaces a higher one, return the higher of the promise and the slot's
+//     accepted ballot from PromisedBallot.
+//
 // The four rules that depend on a majority are skipped if the [Guarantees] include ChangesMembers
 // or RepairsDisks, or if the protocol sets TakesWriteQuorum. With NoDisk or MayForget, the rules
 // about an acceptor's promise are skipped as well. With NoLeader, a ballot may have multiple leaders.

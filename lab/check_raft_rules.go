@@ -20,8 +20,9 @@ import (
 // The server must implement the Status and LogEntry methods (see [node.Status]), and its messages
 // must carry their term in a field named Term. A vote request must set Candidacy in its
 // [node.Content], and the response must implement [node.Voter]. Pre-vote requests and responses
-// must set PreVote in their Content. If the servers expose too little information to check a rule,
-// the run has no verdict, and its error explains what is missing.
+// must set PreVote in their Content. A [node.LogEntry] without a command needs a Name, such as
+// "no-op". If the servers expose too little information to check a rule, the run has no verdict, and
+// its error explains what is missing.
 //
 // The two rules that depend on a majority are skipped if the [Guarantees] include ChangesMembers or
 // RepairsDisks. With NoDisk or MayForget, the rules about terms and votes are skipped as well.

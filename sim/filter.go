@@ -18,7 +18,8 @@ type Filter struct {
 	//
 	// The list may also contain the name of a [node.Purpose], such as "replicate" or
 	// node.Replicate.String(). A purpose selects the types that the servers list for it through
-	// [node.PurposeLister], so the same filter works for both Raft and Paxos.
+	// [node.PurposeLister], so the same filter works for both Raft and Paxos. No purpose includes
+	// Raft's PreVote and PreVoteReply messages, so list them by name.
 	Types string `json:"types,omitempty"`
 	// From and To select messages by sender and receiver. An empty target matches any machine.
 	From Target `json:"from,omitempty"`

@@ -19,6 +19,9 @@ import (
 //   - a role, such as "leader", which is resolved when the fault begins
 //   - a region, such as "JP", or "region:east" if the name is not upper case (see [Regions.Locate])
 //   - a reference to the servers affected by an earlier fault (see [HitBy])
+//
+// In the faults that you list in a scenario, a repeated random role selects different servers. For
+// example, "follower+follower" selects two followers.
 type Target string
 
 // The roles that a target can name. Random roles are resolved using the fault's own random stream.
