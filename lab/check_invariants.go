@@ -36,7 +36,8 @@ const (
 // Names of the invariants that are checked if the Workload has a Reference.
 const (
 	// StateEquality requires that replicas have identical state after applying the same number of
-	// commands.
+	// commands. Like [ReplicasAgree], it disregards a command if every server that applied it crashed
+	// while still waiting for a disk sync.
 	StateEquality = replicas.StateEquality
 	// RightAnswer requires that the response to each command matches the reference implementation.
 	RightAnswer = replicas.RightAnswer
@@ -45,12 +46,17 @@ const (
 // newRevealed returns the checker for the run's protocol-independent invariants.
 func (s *simulation) newRevealed() *revealed.Checker {
 	c := revealed.New(s.world, s.recorder.reads, s.plan.protocol.Promises().MayForget)
-	c.Syncing = func(id node.ID) bool {
+	s.reportSyncsAndStops(&c.Tracker)
+	return c
+}
+
+// reportSyncsAndStops lets t see each server's pending syncs, crashes and exits.
+func (s *simulation) reportSyncsAndStops(t *replicas.Tracker) {
+	t.Syncing = func(id node.ID) bool {
 		events, syncs := s.world.Waiting(id) // a completed sync may be waiting in the inbox
 		return events+syncs > 0
 	}
-	s.world.Observe(sim.ObserverFunc(func(e *sim.Event) { c.Stopped(e.Machine) }), sim.Crashed, sim.Exited)
-	return c
+	s.world.Observe(sim.ObserverFunc(func(e *sim.Event) { t.Stopped(e.Machine) }), sim.Crashed, sim.Exited)
 }
 
 // setUpInvariants creates the run's invariant checkers. It returns the state machine constructor
@@ -68,7 +74,13 @@ func (s *simulation) setUpInvariants(protocol Protocol, machine func() rsm.State
 		all = append(all, protocol.newInvariants())
 	}
 	if w := p.Workload; p.hasReference(protocol) {
-		r := replicas.New(w.Reference(), w.HashEvery)
+		// The built-in Raft and Paxos never lose an applied command, so their runs avoid the cost of
+		// keeping every command for the reference.
+		if protocol.Invariants == nil || !comparesLogs(protocol.Invariants()) {
+			s.durability = new(replicas.Tracker)
+			s.reportSyncsAndStops(s.durability)
+		}
+		r := replicas.New(w.Reference, w.HashEvery, s.durability)
 		all = append(all, r)
 		inner := machine
 		machine = func() rsm.StateMachine { return r.Wrap(inner()) }

@@ -1,6 +1,8 @@
 package lab_test
 
 import (
+	"bytes"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -9,6 +11,7 @@ import (
 	"quorumlab/examples/textbookpaxos"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
+	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -204,6 +207,29 @@ func TestFollowersMayApplyBeforeTheySync(t *testing.T) {
 	p := alteredPaxos{hide: func(a alteredPaxos) node.Handler { return eagerLearner{a.Server} }}.protocol()
 	p.Guarantees.SafetyOnly = true // the leader does not retransmit a proposal that it has accepted
 	lab.Test(t, lab.Scenario{Protocols: []lab.Protocol{p}, Servers: 3, Set: map[string]string{"theme": "short"}, Seeds: 200})
+}
+
+// keyValueReference is a reference implementation of the key-value store.
+type keyValueReference struct{ machine rsm.StateMachine }
+
+func (r keyValueReference) Apply(command, response []byte) error {
+	if want := r.machine.Apply(command); !bytes.Equal(response, want) {
+		return fmt.Errorf("%q returned %q, want %q", command, response, want)
+	}
+	return nil
+}
+
+func (r keyValueReference) Read(command, response []byte) error { return r.Apply(command, response) }
+
+func (keyValueReference) Describe(command []byte) string { return fmt.Sprintf("%q", command) }
+
+func TestReferenceAllowsApplyingBeforeSync(t *testing.T) {
+	testflags.OnlySlow(t)
+	p := alteredPaxos{hide: func(a alteredPaxos) node.Handler { return eagerLearner{a.Server} }}.protocol()
+	p.Guarantees.SafetyOnly = true
+	w := lab.KeyValueWorkload(3, false)
+	w.Reference = func() workload.Reference { return keyValueReference{rsm.NewKeyValue()} }
+	lab.Test(t, lab.Scenario{Protocols: []lab.Protocol{p}, Workload: w, Servers: 3, Set: map[string]string{"theme": "short"}, Seeds: 200})
 }
 
 func TestTextbookPaxosPasses(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	"quorumlab/lab/internal/expect"
 	"quorumlab/lab/internal/peek"
+	"quorumlab/lab/internal/replicas"
 	"quorumlab/lab/internal/revealed"
 	"quorumlab/lab/internal/starvation"
 	"quorumlab/lab/workload"
@@ -32,6 +33,7 @@ type simulation struct {
 	members     memberTracker
 	invariants  Invariants          // nil if no invariants are checked
 	revealed    *revealed.Checker   // nil if the run is unchecked
+	durability  *replicas.Tracker   // nil unless StateEquality must allow for lost commands
 	starvation  *starvation.Checker // nil if progress is not checked
 	seen        *expect.Recorder    // nil unless an expectation needs it
 	headStart   *headStart          // nil unless the first leader is specified
@@ -138,6 +140,9 @@ func (s *simulation) watch(id node.ID, h node.Handler) error {
 	}
 	if s.revealed != nil {
 		s.revealed.AfterCall(id, h)
+	}
+	if s.durability != nil {
+		s.durability.Update(id)
 	}
 	if s.starvation != nil {
 		s.starvation.AfterCall()

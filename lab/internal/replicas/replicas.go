@@ -3,6 +3,7 @@
 package replicas
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -17,17 +18,26 @@ import (
 // Checker verifies that all replicas apply the same commands, return the same results and reach the
 // same states. It observes only the state machines, so it works with any protocol.
 type Checker struct {
-	every     uint64 // commands between full state comparisons; zero disables them
-	reference workload.Reference
-	after     []outcome // after[i] is the first outcome observed for command i+1
-	violation *node.Violation
+	every        uint64 // commands between full state comparisons; zero disables them
+	newReference func() workload.Reference
+	reference    workload.Reference
+	after        []outcome // after[i] is the first outcome observed for command i+1
+	violation    *node.Violation
+
+	tracker *Tracker   // nil if an applied command can never be lost
+	history []exchange // the reference's input, kept only if there is a tracker
 }
 
-// New returns a checker that validates results against reference. The every argument is the number
-// of commands between comparisons of the replicas' full states, or zero to disable them.
-func New(reference workload.Reference, every uint64) *Checker {
-	return &Checker{reference: reference, every: every}
+// New returns a checker that validates results against a reference created by newReference. The
+// every argument is the number of commands between comparisons of the replicas' full states, or zero
+// to disable them. If tracker is not nil, a replica may apply a different command in place of one
+// that tracker reports as lost.
+func New(newReference func() workload.Reference, every uint64, tracker *Tracker) *Checker {
+	return &Checker{newReference: newReference, reference: newReference(), every: every, tracker: tracker}
 }
+
+// exchange holds a command and its result.
+type exchange struct{ command, result []byte }
 
 // outcome holds hashes of the latest command, of its result, and of the entire history so far.
 type outcome struct{ last, result, all uint64 }
@@ -49,6 +59,30 @@ func (c *Checker) CheckAll() error {
 		return c.violation
 	}
 	return nil
+}
+
+// discardLost discards the nth command and all later commands if they were lost in a crash, and a
+// replica has now applied a different nth command. If the command is the same, its result and the
+// state that it produces must still match.
+func (c *Checker) discardLost(n int, o outcome) {
+	if c.tracker == nil || n > len(c.after) || c.after[n-1].last == o.last || !c.tracker.isLost(n) {
+		return
+	}
+	c.after = c.after[:n-1]
+	c.history = c.history[:n-1]
+	// A reference cannot undo a command, so we replay the remaining commands on a new reference.
+	c.reference = c.newReference()
+	for _, e := range c.history {
+		c.recordWrongResult(c.reference.Apply(e.command, e.result))
+	}
+}
+
+// applyToReference checks the result of a command that no other replica has applied yet.
+func (c *Checker) applyToReference(command, result []byte) {
+	if c.tracker != nil {
+		c.history = append(c.history, exchange{bytes.Clone(command), bytes.Clone(result)})
+	}
+	c.recordWrongResult(c.reference.Apply(command, result))
 }
 
 // compare checks one replica's outcome for a command against the first outcome recorded at the same
@@ -87,6 +121,9 @@ func (c *Checker) recordWrongResult(wrong error) {
 // Wrap returns a state machine that forwards to inner and reports every command to the checker.
 func (c *Checker) Wrap(inner rsm.StateMachine) rsm.StateMachine {
 	m := &comparedMachine{StateMachine: inner, replicas: c}
+	if c.tracker != nil {
+		m.replica = c.tracker.Add()
+	}
 	if s, ok := inner.(storable); ok {
 		return storedMachine{stampedMachine{m, s}, s}
 	}
@@ -101,6 +138,7 @@ func (c *Checker) Wrap(inner rsm.StateMachine) rsm.StateMachine {
 type comparedMachine struct {
 	rsm.StateMachine
 	replicas *Checker
+	replica  *Replica // nil if the checker has no tracker
 	commands uint64
 	hash     uint64 // hash of all commands and results so far
 }
@@ -125,11 +163,21 @@ func (m *comparedMachine) Apply(command []byte) []byte {
 	// Hash may read from the disk, and a read error terminates the simulated process. We therefore
 	// apply the command to the reference only now, when the outcome is certain to be recorded.
 	// Otherwise, the next replica would apply the same command to the reference again.
+	o := outcome{rsm.HashBytes(0, command), rsm.HashBytes(0, result), m.hash}
+	m.replicas.discardLost(int(m.commands), o)
 	if m.commands == uint64(len(m.replicas.after))+1 {
-		m.replicas.recordWrongResult(m.replicas.reference.Apply(command, result))
+		m.replicas.applyToReference(command, result)
 	}
-	m.replicas.compare(m.commands, outcome{rsm.HashBytes(0, command), rsm.HashBytes(0, result), m.hash}, command)
+	m.replicas.compare(m.commands, o, command)
+	m.trackProgress()
 	return result
+}
+
+// trackProgress reports the number of commands in the replica's state to the tracker.
+func (m *comparedMachine) trackProgress() {
+	if m.replica != nil {
+		m.replica.Applied = max(m.replica.Applied, int(m.commands))
+	}
 }
 
 // Read implements rsm.StateMachine. It checks the result only if this replica is fully up to date.
@@ -176,6 +224,7 @@ func (m *comparedMachine) restore(snapshot blob.List, inner func(blob.List) erro
 	}
 	prefix := snapshot.Slice(0, comparedPrefix)
 	m.commands, m.hash = binary.LittleEndian.Uint64(prefix), binary.LittleEndian.Uint64(prefix[8:])
+	m.trackProgress()
 	return nil
 }
 

@@ -5,8 +5,10 @@ package revealed
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
+	"quorumlab/lab/internal/replicas"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -23,23 +25,19 @@ const (
 // not stop the run at a violation, because an incorrect response to a client later on would be
 // better evidence.
 type Checker struct {
+	replicas.Tracker
+
 	world     faulty
 	mayForget bool                // servers may lose data even without a disk fault
 	reads     map[string]bool     // read-only commands
 	next      map[uint64]step     // next command, keyed by the hash of the preceding history
 	saved     map[uint64]position // position of each snapshot, keyed by its content hash
 	leaders   map[uint64]node.ID
-	booted    []*replica // replicas created since the last handler call
-	running   []*replica // replicas whose servers have not stopped
-	differs   *[2]step   // conflicting steps, reported when the current handler call ends
+	differs   *[2]step // conflicting steps, reported when the current handler call ends
 	describe  func(command []byte) string
 	newest    leadership // most recently observed leader
 	Broken    *node.Violation
 	At        time.Duration // time of the violation
-
-	// Syncing reports whether a server may still be waiting for a disk sync. If it is nil, every
-	// command counts as durable as soon as it is applied.
-	Syncing func(id node.ID) bool
 }
 
 type leadership struct {
@@ -51,7 +49,18 @@ type leadership struct {
 type step struct {
 	position
 	command string
-	by      []*replica // replicas that applied the command, until it is durable on one of them
+	by      []*replicas.Replica // replicas that applied the command, until it is durable on one of them
+}
+
+// isDurable reports whether some server has completed its pending syncs since it applied the step.
+func (s step) isDurable() bool {
+	return slices.ContainsFunc(s.by, func(r *replicas.Replica) bool { return r.Durable >= s.writes })
+}
+
+// isLost reports whether every server that applied the step stopped before the step was durable.
+// It returns true for the zero step.
+func (s step) isLost() bool {
+	return !s.isDurable() && !slices.ContainsFunc(s.by, func(r *replicas.Replica) bool { return !r.Stopped })
 }
 
 // position identifies a point in a replica's command history.
@@ -90,8 +99,7 @@ func (c *Checker) violate(invariant, format string, details ...any) {
 // AfterCall checks a server's invariants. It must be called after every call to the server's
 // handler.
 func (c *Checker) AfterCall(id node.ID, h node.Handler) {
-	c.assignBooted(id)
-	c.updateDurable(id)
+	c.Update(id)
 	if c.differs != nil {
 		isFirst := c.Broken == nil
 		c.violate(ReplicasAgree, "%s", c.explain(c.differs[0], c.differs[1]))
@@ -113,7 +121,7 @@ func (c *Checker) AfterCall(id node.ID, h node.Handler) {
 
 // explain describes two conflicting steps that follow the same history.
 func (c *Checker) explain(first, second step) string {
-	one, other := sim.Name(first.by[0].server), sim.Name(second.by[0].server)
+	one, other := sim.Name(first.by[0].Server), sim.Name(second.by[0].Server)
 	if one == other {
 		other += ", after a restart,"
 	}
@@ -160,8 +168,7 @@ func (c *Checker) Follow(inner rsm.StateMachine) rsm.StateMachine {
 	if inner == nil {
 		return nil
 	}
-	m := &trackedMachine{StateMachine: inner, checker: c, replica: new(replica)}
-	c.booted = append(c.booted, m.replica)
+	m := &trackedMachine{StateMachine: inner, checker: c, replica: c.Add()}
 	_, inPieces := inner.(rsm.Piecewise)
 	stamper, stamps := inner.(rsm.Stamper)
 	switch {
@@ -185,7 +192,7 @@ func (c *Checker) Follow(inner rsm.StateMachine) rsm.StateMachine {
 type trackedMachine struct {
 	rsm.StateMachine
 	checker *Checker
-	replica *replica
+	replica *replicas.Replica
 	position
 }
 
@@ -206,13 +213,13 @@ func (m *trackedMachine) Apply(command []byte) []byte {
 		other.by = append(other.by, m.replica)
 		m.checker.next[m.history] = other
 	case other.isLost():
-		m.checker.next[m.history] = step{reached, string(command), []*replica{m.replica}}
+		m.checker.next[m.history] = step{reached, string(command), []*replicas.Replica{m.replica}}
 	case m.checker.differs == nil:
-		m.checker.differs = &[2]step{other, {reached, string(command), []*replica{m.replica}}}
+		m.checker.differs = &[2]step{other, {reached, string(command), []*replicas.Replica{m.replica}}}
 		m.checker.describe = describerOf(m.StateMachine)
 	}
 	m.position = reached
-	m.replica.applied = max(m.replica.applied, reached.writes)
+	m.replica.Applied = max(m.replica.Applied, reached.writes)
 	return result
 }
 
