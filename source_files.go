@@ -37,6 +37,7 @@ import "embed"
 //go:embed internal/history/notation/[^.]*.go
 //go:embed internal/history/position/[^.]*.go
 //go:embed internal/history/promise/[^.]*.go
+//go:embed internal/paperrules/[^.]*.go
 //go:embed internal/paxosrules/[^.]*.go
 //go:embed internal/queue/README.md
 //go:embed internal/queue/channel/[^.]*.go

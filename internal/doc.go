@@ -6,6 +6,8 @@
 //	3  worlds                 code shared by sim, trace and explore
 //	3  worlds/causal          the record of which event caused which
 //	4  history                history file parsers, and checkers for weaker guarantees
+//	4  raftrules, paxosrules  checkers for the rules in the Raft and Paxos papers
+//	4  paperrules             code shared by raftrules and paxosrules
 //	5  queue                  Kafka's state machine, consumer channels, views of the queue
 //	5  server                 the real queue server: setup, virtual hosts, HTTP interface
 //	6  study                  measurements across multiple values of a setting

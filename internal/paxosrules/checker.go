@@ -106,12 +106,11 @@ func (c *Checker) Exited(id node.ID) []Violation {
 // Check must be called after every call to a server's handler. It returns the violations that the
 // call caused, with the most informative first.
 func (c *Checker) Check(id node.ID, h node.Handler) []Violation {
-	reporter, ok := h.(node.StatusReporter)
+	status, ok := c.reported.StatusOf(h)
 	if !ok {
-		c.reported.setMissing("%T has no Status method; add Status() node.Status", h)
 		return nil
 	}
-	return c.CheckStatus(id, h, reporter.Status())
+	return c.CheckStatus(id, h, status)
 }
 
 // CheckStatus is like Check, but takes the server's status as an argument.
@@ -151,7 +150,7 @@ func (c *Checker) CheckStatus(id node.ID, h node.Handler, status node.Status) []
 func (c *Checker) CheckAll() []Violation {
 	c.violations = nil
 	for _, s := range c.servers {
-		if s.reader != nil && c.reported.missing == nil {
+		if s.reader != nil && c.reported.Missing == nil {
 			c.checkApplied(s)
 		}
 	}

@@ -12,10 +12,7 @@
 package paxosrules
 
 import (
-	"cmp"
-	"fmt"
-	"strings"
-
+	"quorumlab/internal/paperrules"
 	"quorumlab/node"
 )
 
@@ -47,44 +44,21 @@ const (
 	messageRules = Promises | MajorityPromises | AdoptsHighest
 )
 
-// description holds a rule's name, a statement of the rule, and the section of the paper that
-// defines it.
-type description struct {
-	rule                Rules
-	name, section, text string
-}
-
-var descriptions = []description{
-	{PromisesNeverGoBack, "Promises Never Go Back", "§2.2", "an acceptor remembers the highest ballot that it has promised, even if it restarts"},
-	{PromiseCoversAccepted, "A Promise Covers What Was Accepted", "§2.2", "an acceptor must be able to report its highest-numbered proposal, so its promised ballot is never lower than a ballot that it has accepted"},
-	{PromisesAreKept, "An Acceptor Keeps Its Promise", "§2.2 (P1a)", "an acceptor accepts a proposal only if it has not promised a higher ballot"},
-	{OneLeader, "A Ballot Has One Leader", "§2.5", "different proposers choose their ballots from disjoint sets"},
-	{OneValuePerBallot, "A Ballot Has One Value", "§2.2 and §2.5", "a ballot proposes at most one value for each slot, even if its proposer restarts"},
-	{MajorityPromises, "A Majority Promises Before a Proposal", "§2.2 (phase 2a)", "a proposer issues a proposal only after a majority has promised its ballot"},
-	{AdoptsHighest, "A Proposer Adopts the Highest Accepted Value", "§2.2 (P2c)", "each promise reports the acceptor's highest-numbered proposal, and the proposer must use the value with the highest ballot among a majority of the promises"},
-	{ChosenStays, "Higher Ballots Keep the Chosen Value", "§2.2 (P2b)", "once a value is chosen, every higher ballot proposes that value"},
-	{ChosenByMajority, "A Majority Accepts a Chosen Value", "§2.2 and §2.3", "a value is chosen only when a majority has accepted it in the same ballot"},
-	{SingleValue, "Only a Single Value Is Chosen", "§2.1", "only one value is chosen for each slot, and it never changes"},
-}
+var paper = paperrules.Paper[Rules]{Title: "Paxos Made Simple", Rules: []paperrules.Rule[Rules]{
+	{Bit: PromisesNeverGoBack, Name: "Promises Never Go Back", Section: "§2.2", Text: "an acceptor remembers the highest ballot that it has promised, even if it restarts"},
+	{Bit: PromiseCoversAccepted, Name: "A Promise Covers What Was Accepted", Section: "§2.2", Text: "an acceptor must be able to report its highest-numbered proposal, so its promised ballot is never lower than a ballot that it has accepted"},
+	{Bit: PromisesAreKept, Name: "An Acceptor Keeps Its Promise", Section: "§2.2 (P1a)", Text: "an acceptor accepts a proposal only if it has not promised a higher ballot"},
+	{Bit: OneLeader, Name: "A Ballot Has One Leader", Section: "§2.5", Text: "different proposers choose their ballots from disjoint sets"},
+	{Bit: OneValuePerBallot, Name: "A Ballot Has One Value", Section: "§2.2 and §2.5", Text: "a ballot proposes at most one value for each slot, even if its proposer restarts"},
+	{Bit: MajorityPromises, Name: "A Majority Promises Before a Proposal", Section: "§2.2 (phase 2a)", Text: "a proposer issues a proposal only after a majority has promised its ballot"},
+	{Bit: AdoptsHighest, Name: "A Proposer Adopts the Highest Accepted Value", Section: "§2.2 (P2c)", Text: "each promise reports the acceptor's highest-numbered proposal, and the proposer must use the value with the highest ballot among a majority of the promises"},
+	{Bit: ChosenStays, Name: "Higher Ballots Keep the Chosen Value", Section: "§2.2 (P2b)", Text: "once a value is chosen, every higher ballot proposes that value"},
+	{Bit: ChosenByMajority, Name: "A Majority Accepts a Chosen Value", Section: "§2.2 and §2.3", Text: "a value is chosen only when a majority has accepted it in the same ballot"},
+	{Bit: SingleValue, Name: "Only a Single Value Is Chosen", Section: "§2.1", Text: "only one value is chosen for each slot, and it never changes"},
+}}
 
 // List returns the name and description of each rule in the set.
-func (r Rules) List() (all []node.Invariant) {
-	for _, d := range descriptions {
-		if r&d.rule != 0 {
-			all = append(all, node.Invariant{Name: d.name, Text: strings.ToUpper(d.text[:1]) + d.text[1:] + "."})
-		}
-	}
-	return all
-}
-
-func describe(rule Rules) description {
-	for _, d := range descriptions {
-		if d.rule == rule {
-			return d
-		}
-	}
-	panic(fmt.Sprintf("paxosrules: %b is not a single rule", rule))
-}
+func (r Rules) List() []node.Invariant { return paper.List(r) }
 
 // Violation describes a handler call that violated one of the Paxos rules.
 type Violation struct {
@@ -94,23 +68,17 @@ type Violation struct {
 	advice advice
 }
 
-// advice is a more specific explanation that replaces a rule's general description when the
-// violation shows which part of the paper the server ignored.
-type advice struct{ section, text string }
+type advice = paperrules.Advice
 
 var (
-	saveResponse = advice{"§2.5", "an acceptor records its response in stable storage before it sends the response"}
-	keepHighest  = advice{"§2.2", "an acceptor remembers the highest-numbered proposal that it has ever accepted"}
-	learnValue   = advice{"§2.3", "a learner must find out which value was chosen, because it may have accepted a different value"}
+	saveResponse = advice{Section: "§2.5", Text: "an acceptor records its response in stable storage before it sends the response"}
+	keepHighest  = advice{Section: "§2.2", Text: "an acceptor remembers the highest-numbered proposal that it has ever accepted"}
+	learnValue   = advice{Section: "§2.3", Text: "a learner must find out which value was chosen, because it may have accepted a different value"}
 )
 
 // Name returns the name of the violated rule.
-func (v Violation) Name() string { return describe(v.Rule).name }
+func (v Violation) Name() string { return paper.Name(v.Rule) }
 
 // Explained converts v to a node.Violation whose detail states what happened, followed by what the
 // paper requires.
-func (v Violation) Explained() *node.Violation {
-	d := describe(v.Rule)
-	requirement := cmp.Or(v.advice, advice{d.section, d.text})
-	return &node.Violation{Invariant: d.name, Detail: fmt.Sprintf("%s. According to %s of Paxos Made Simple, %s", v.Fact, requirement.section, requirement.text)}
-}
+func (v Violation) Explained() *node.Violation { return paper.Explain(v.Rule, v.Fact, v.advice) }

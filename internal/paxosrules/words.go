@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"quorumlab/node"
+	"quorumlab/internal/paperrules"
 )
 
 // violate records a violation of rule, unless that rule is disabled or has already been violated in
@@ -20,28 +20,14 @@ func (c *Checker) violate(rule Rules, a advice, format string, details ...any) {
 			return
 		}
 	}
-	var words []any
-	for _, detail := range details {
-		words = append(words, c.formatDetail(detail))
-	}
-	c.violations = append(c.violations, Violation{Rule: rule, Fact: fmt.Sprintf(format, words...), advice: a})
+	fact := paperrules.Sprintf(c.formatDetail, format, details...)
+	c.violations = append(c.violations, Violation{Rule: rule, Fact: fact, advice: a})
 }
 
 // formatDetail formats a server ID, a list of IDs, a ballot, a slot or a value for a violation
 // message. It returns any other detail unchanged.
 func (c *Checker) formatDetail(detail any) any {
 	switch d := detail.(type) {
-	case node.ID:
-		return fmt.Sprintf("S%d", d)
-	case []node.ID:
-		var names []string
-		for _, id := range d {
-			names = append(names, fmt.Sprintf("S%d", id))
-		}
-		if last := len(names) - 1; last > 0 {
-			return strings.Join(names[:last], ", ") + " and " + names[last]
-		}
-		return cmp.Or(strings.Join(names, ""), "no server")
 	case ballot:
 		if d == 0 {
 			return "no ballot"
@@ -52,7 +38,7 @@ func (c *Checker) formatDetail(detail any) any {
 	case proposal:
 		return cmp.Or(c.config.Describe(d.LogEntry), "a no-op")
 	}
-	return detail
+	return paperrules.FormatServers(detail)
 }
 
 // noteName records how the servers write a ballot, such as "2.1" or "ballot 2.1".

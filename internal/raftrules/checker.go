@@ -1,10 +1,9 @@
 package raftrules
 
 import (
-	"cmp"
 	"fmt"
-	"strings"
 
+	"quorumlab/internal/paperrules"
 	"quorumlab/node"
 )
 
@@ -106,12 +105,11 @@ func (c *Checker) Exited(id node.ID) []Violation {
 // Check must be called after every call to a server's handler. It returns the violations that the
 // call caused, with the most informative first.
 func (c *Checker) Check(id node.ID, h node.Handler) []Violation {
-	reporter, ok := h.(node.StatusReporter)
+	status, ok := c.reported.StatusOf(h)
 	if !ok {
-		c.reported.setMissing("%T has no Status method; add Status() node.Status", h)
 		return nil
 	}
-	return c.CheckStatus(id, h, reporter.Status())
+	return c.CheckStatus(id, h, status)
 }
 
 // CheckStatus is like Check, but takes the server's status as an argument.
@@ -151,7 +149,7 @@ func (c *Checker) CheckStatus(id node.ID, h node.Handler, status node.Status) []
 func (c *Checker) CheckAll() []Violation {
 	c.violations = nil
 	for _, s := range c.servers {
-		if s.reader != nil && c.reported.missing == nil {
+		if s.reader != nil && c.reported.Missing == nil {
 			last := &step{server: s, before: s.status}
 			c.checkChanges(last, s.firstDifference(s.status.First, s.status.Last)-1)
 		}
@@ -167,33 +165,19 @@ func (c *Checker) violate(rule Rules, a advice, format string, details ...any) {
 	if c.config.Rules&rule == 0 {
 		return
 	}
-	var words []any
-	for _, detail := range details {
-		words = append(words, c.formatDetail(detail))
-	}
-	c.violations = append(c.violations, Violation{Rule: rule, Fact: fmt.Sprintf(format, words...), advice: a})
+	fact := paperrules.Sprintf(c.formatDetail, format, details...)
+	c.violations = append(c.violations, Violation{Rule: rule, Fact: fact, advice: a})
 }
 
 // formatDetail formats a server ID, a list of IDs or a log entry for a violation message. It
 // returns any other value unchanged.
 func (c *Checker) formatDetail(detail any) any {
-	switch d := detail.(type) {
-	case node.ID:
-		return fmt.Sprintf("S%d", d)
-	case []node.ID:
-		var names []string
-		for _, id := range d {
-			names = append(names, fmt.Sprintf("S%d", id))
-		}
-		if last := len(names) - 1; last > 0 {
-			return strings.Join(names[:last], ", ") + " and " + names[last]
-		}
-		return cmp.Or(strings.Join(names, ""), "no server")
-	case *entry:
-		if command := c.config.Describe(d.LogEntry); command != "" {
-			return fmt.Sprintf("%s, term %d", command, d.Term)
-		}
-		return fmt.Sprintf("term %d", d.Term)
+	e, ok := detail.(*entry)
+	if !ok {
+		return paperrules.FormatServers(detail)
 	}
-	return detail
+	if command := c.config.Describe(e.LogEntry); command != "" {
+		return fmt.Sprintf("%s, term %d", command, e.Term)
+	}
+	return fmt.Sprintf("term %d", e.Term)
 }

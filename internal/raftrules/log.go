@@ -30,7 +30,7 @@ func (c *Checker) checkLog(s *step, elected bool) {
 	}
 	c.checkChanges(s, kept)
 	c.readEntries(s, kept)
-	if c.reported.missing != nil {
+	if c.reported.Missing != nil {
 		return
 	}
 	c.checkSnapshot(s)

@@ -5,25 +5,16 @@ import (
 	"fmt"
 	"slices"
 
+	"quorumlab/internal/paperrules"
 	"quorumlab/node"
 )
 
-// reported tracks which fields of node.Status and node.LogEntry the servers have set during a run.
-// If an implementation never sets a field, the rules that depend on it cannot detect a violation,
-// so the run must not count as a pass.
+// reported extends paperrules.Reported with the information that only Raft's rules need.
 type reported struct {
-	missing error // describes the missing information; stops further checks
+	paperrules.Reported
 
-	// Each flag is set once any server has reported a nonzero value for the corresponding field.
-	term, leader, last, committed, entryTerm, command bool
-
-	election bool // whether any leader has needed votes from other servers
-}
-
-func (r *reported) setMissing(format string, details ...any) {
-	if r.missing == nil {
-		r.missing = fmt.Errorf(format, details...)
-	}
+	committed bool // whether any server has reported a nonzero Status.Committed
+	election  bool // whether any leader has needed votes from other servers
 }
 
 // canRead reports whether the servers provide enough information for the checks to continue. A
@@ -31,35 +22,32 @@ func (r *reported) setMissing(format string, details ...any) {
 // value, a zero is taken at face value and checked as usual.
 func (c *Checker) canRead(s *server, h node.Handler, status node.Status) bool {
 	reported := &c.reported
-	reported.term = reported.term || status.Term > 0
-	reported.leader = reported.leader || status.Role == node.LeaderRole
-	reported.last = reported.last || status.Last > 0
+	reported.NoteStatus(status)
 	reported.committed = reported.committed || status.Committed > 0
 	if c.config.Rules&logRules != 0 && s.reader == nil {
 		s.reader, _ = h.(node.LogReporter)
 		if s.reader == nil {
-			reported.setMissing("%T has no LogEntry method; add LogEntry(index uint64) node.LogEntry", h)
+			reported.SetMissing("%T has no LogEntry method; add LogEntry(index uint64) node.LogEntry", h)
 		}
 	}
 	if c.config.Complete {
-		return reported.missing == nil
+		return reported.Missing == nil
 	}
-	if !reported.term && (reported.leader || reported.committed) {
-		reported.setMissing("the Status method of %T does not set Term; set it to currentTerm", h)
+	if !reported.Term && (reported.Leader || reported.committed) {
+		reported.SetMissing("the Status method of %T does not set Term; set it to currentTerm", h)
 	}
-	if !reported.last && (reported.committed || status.Applied > 0) {
-		reported.setMissing("the Status method of %T does not set Last; set it to the index of the last log entry", h)
+	if !reported.Last && (reported.committed || status.Applied > 0) {
+		reported.SetMissing("the Status method of %T does not set Last; set it to the index of the last log entry", h)
 	}
-	return reported.missing == nil
+	return reported.Missing == nil
 }
 
 // noteEntry records which fields are set in a new log entry.
 func (c *Checker) noteEntry(h node.LogReporter, e node.LogEntry) {
 	reported := &c.reported
-	reported.entryTerm = reported.entryTerm || e.Term > 0
-	reported.command = reported.command || e.Command != "" || e.Text != ""
-	if !reported.entryTerm && e.Name == "" && !c.config.Complete {
-		reported.setMissing("the LogEntry method of %T does not set Term; set it to the entry's term", h)
+	reported.NoteEntry(e.Term, e.Command != "" || e.Text != "")
+	if !reported.EntryTerm && e.Name == "" && !c.config.Complete {
+		reported.SetMissing("the LogEntry method of %T does not set Term; set it to the entry's term", h)
 	}
 }
 
@@ -68,13 +56,13 @@ func (c *Checker) noteEntry(h node.LogReporter, e node.LogEntry) {
 // which case some leader must have committed a command.
 func (c *Checker) Missing(hasWritten bool) error {
 	switch reported := &c.reported; {
-	case reported.missing != nil:
-		return reported.missing
-	case hasWritten && !reported.leader:
+	case reported.Missing != nil:
+		return reported.Missing
+	case hasWritten && !reported.Leader:
 		return errors.New("the Status method never reports a leader; set Role to node.LeaderRole while the server is the leader")
 	case hasWritten && !reported.committed:
 		return errors.New("the Status method does not set Committed; set it to commitIndex")
-	case hasWritten && !reported.command && len(c.entries) > 0 && c.hasSeenAllEntries():
+	case hasWritten && !reported.Command && len(c.entries) > 0 && c.hasSeenAllEntries():
 		return errors.New("the LogEntry method does not set Command; set it to string(request.Command)")
 	case !reported.election || c.config.Rules&Promises == 0:
 		return nil

@@ -12,10 +12,7 @@
 package raftrules
 
 import (
-	"cmp"
-	"fmt"
-	"strings"
-
+	"quorumlab/internal/paperrules"
 	"quorumlab/node"
 )
 
@@ -48,44 +45,21 @@ const (
 	logRules = All &^ ElectionSafety &^ Promises
 )
 
-// description holds a rule's name, a statement of the rule, and the section of the paper that
-// defines it.
-type description struct {
-	rule                Rules
-	name, section, text string
-}
-
-var descriptions = []description{
-	{ElectionSafety, "Election Safety", "§5.2", "at most one leader is elected in a term"},
-	{LeaderAppendOnly, "Leader Append-Only", "§5.3", "a leader never overwrites or deletes entries in its log"},
-	{LogMatching, "Log Matching", "§5.3", "two logs that contain an entry with the same index and term are identical up to that entry"},
-	{LeaderCompleteness, "Leader Completeness", "§5.4", "a committed entry is in the logs of all later leaders"},
-	{StateMachineSafety, "State Machine Safety", "§5.4.3", "no two servers commit or apply different entries at the same index"},
-	{CommittedNeverChange, "Committed Entries Never Change", "§5.3", "a server never overwrites or deletes an entry that it has committed"},
-	{CommittedOnMajority, "Committed Entries Are on a Majority", "§5.3", "a majority of the servers stores each committed entry"},
-	{NoWinnerLacksCommitted, "No Server Can Win Without a Committed Entry", "§5.4.1", "a server that is missing a committed entry cannot win a majority of the votes"},
-	{TermsNeverGoBack, "Terms Never Go Back", "§5.1 and Figure 2", "a server's currentTerm never decreases, and is durable before the server sends it in a message"},
-	{OneVote, "One Vote in Each Term", "§5.2 and Figure 2", "a server votes for at most one candidate per term, even across restarts"},
-}
+var paper = paperrules.Paper[Rules]{Title: "the Raft paper", Rules: []paperrules.Rule[Rules]{
+	{Bit: ElectionSafety, Name: "Election Safety", Section: "§5.2", Text: "at most one leader is elected in a term"},
+	{Bit: LeaderAppendOnly, Name: "Leader Append-Only", Section: "§5.3", Text: "a leader never overwrites or deletes entries in its log"},
+	{Bit: LogMatching, Name: "Log Matching", Section: "§5.3", Text: "two logs that contain an entry with the same index and term are identical up to that entry"},
+	{Bit: LeaderCompleteness, Name: "Leader Completeness", Section: "§5.4", Text: "a committed entry is in the logs of all later leaders"},
+	{Bit: StateMachineSafety, Name: "State Machine Safety", Section: "§5.4.3", Text: "no two servers commit or apply different entries at the same index"},
+	{Bit: CommittedNeverChange, Name: "Committed Entries Never Change", Section: "§5.3", Text: "a server never overwrites or deletes an entry that it has committed"},
+	{Bit: CommittedOnMajority, Name: "Committed Entries Are on a Majority", Section: "§5.3", Text: "a majority of the servers stores each committed entry"},
+	{Bit: NoWinnerLacksCommitted, Name: "No Server Can Win Without a Committed Entry", Section: "§5.4.1", Text: "a server that is missing a committed entry cannot win a majority of the votes"},
+	{Bit: TermsNeverGoBack, Name: "Terms Never Go Back", Section: "§5.1 and Figure 2", Text: "a server's currentTerm never decreases, and is durable before the server sends it in a message"},
+	{Bit: OneVote, Name: "One Vote in Each Term", Section: "§5.2 and Figure 2", Text: "a server votes for at most one candidate per term, even across restarts"},
+}}
 
 // List returns the name and description of each rule in the set.
-func (r Rules) List() (all []node.Invariant) {
-	for _, d := range descriptions {
-		if r&d.rule != 0 {
-			all = append(all, node.Invariant{Name: d.name, Text: strings.ToUpper(d.text[:1]) + d.text[1:] + "."})
-		}
-	}
-	return all
-}
-
-func describe(rule Rules) description {
-	for _, d := range descriptions {
-		if d.rule == rule {
-			return d
-		}
-	}
-	panic(fmt.Sprintf("raftrules: %b is not a single rule", rule))
-}
+func (r Rules) List() []node.Invariant { return paper.List(r) }
 
 // Violation describes a handler call that violated one of Raft's rules.
 type Violation struct {
@@ -95,28 +69,22 @@ type Violation struct {
 	advice advice
 }
 
-// advice is a more specific explanation that replaces a rule's general description when the
-// violation shows which part of the paper the server ignored.
-type advice struct{ section, text string }
+type advice = paperrules.Advice
 
 var (
-	countOwnTerm   = advice{"§5.4.2 and Figure 8", "a leader commits by counting replicas only for entries from its current term"}
-	countVotes     = advice{"§5.2", "a candidate needs votes from a majority, all in its current term"}
-	rejectOldTerm  = advice{"§5.1 and Figure 2", "a server rejects requests with a stale term"}
-	saveEntries    = advice{"Figure 2", "a server must store an entry durably before it acknowledges or counts that entry"}
-	keepMatching   = advice{"§5.3", "a follower truncates its log only at the first entry that conflicts with the leader's log"}
-	limitCommit    = advice{"Figure 2", "a follower sets commitIndex to min(leaderCommit, index of last new entry)"}
-	discardSuffix  = advice{"§7 and Figure 13", "a server keeps the entries that follow a snapshot only if its log contains the snapshot's last entry"}
-	followerCommit = advice{"§5.3", "a follower commits only entries that a leader has committed"}
+	countOwnTerm   = advice{Section: "§5.4.2 and Figure 8", Text: "a leader commits by counting replicas only for entries from its current term"}
+	countVotes     = advice{Section: "§5.2", Text: "a candidate needs votes from a majority, all in its current term"}
+	rejectOldTerm  = advice{Section: "§5.1 and Figure 2", Text: "a server rejects requests with a stale term"}
+	saveEntries    = advice{Section: "Figure 2", Text: "a server must store an entry durably before it acknowledges or counts that entry"}
+	keepMatching   = advice{Section: "§5.3", Text: "a follower truncates its log only at the first entry that conflicts with the leader's log"}
+	limitCommit    = advice{Section: "Figure 2", Text: "a follower sets commitIndex to min(leaderCommit, index of last new entry)"}
+	discardSuffix  = advice{Section: "§7 and Figure 13", Text: "a server keeps the entries that follow a snapshot only if its log contains the snapshot's last entry"}
+	followerCommit = advice{Section: "§5.3", Text: "a follower commits only entries that a leader has committed"}
 )
 
 // Name returns the name of the violated rule.
-func (v Violation) Name() string { return describe(v.Rule).name }
+func (v Violation) Name() string { return paper.Name(v.Rule) }
 
 // Explained converts v to a node.Violation whose detail states what happened, followed by what the
 // paper requires.
-func (v Violation) Explained() *node.Violation {
-	d := describe(v.Rule)
-	requirement := cmp.Or(v.advice, advice{d.section, d.text})
-	return &node.Violation{Invariant: d.name, Detail: fmt.Sprintf("%s. According to %s of the Raft paper, %s", v.Fact, requirement.section, requirement.text)}
-}
+func (v Violation) Explained() *node.Violation { return paper.Explain(v.Rule, v.Fact, v.advice) }
