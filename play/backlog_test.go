@@ -107,13 +107,13 @@ func TestWhyQueuesExist(t *testing.T) {
 
 	sale := burst.with(t)
 	claim("50 more orders arrive within one second", sale.at(5).created() <= calm.at(5).created()+1 && sale.at(6).created() == calm.at(6).created()+50)
-	claim("takes the burst at once", sale.at(6).Blocked == 0)
+	claim("absorbs the burst immediately", sale.at(6).Blocked == 0)
 	claim("needs about 15 s to drain", near(sale.emptyAfter(6)-6, 15, 2))
 	claim("still there at the end", burst.with(t, "publish-rate=8").emptyAfter(6) == 0)
 
 	update := away.with(t)
 	claim("stops for 8 s", update.at(5).Done == update.at(12).Done && update.at(14).Done > update.at(12).Done)
-	claim("producer notices nothing", update.at(12).created() == calm.at(12).created() && update.at(12).Blocked == 0)
+	claim("producer is unaffected", update.at(12).created() == calm.at(12).created() && update.at(12).Blocked == 0)
 	claim("no message is lost", update.end().Done == calm.end().Done)
 	claim("more than 40 messages, and drains", update.longestQueue() > 40 && update.emptyAfter(13) > 0)
 
@@ -121,15 +121,15 @@ func TestWhyQueuesExist(t *testing.T) {
 	created := float64(overloaded.end().created())
 	for _, b := range []*backlog{block, drop, refuse} {
 		claim("holds 20 messages", b.longestQueue() == 20)
-		claim("the same number of messages in all three cases", b.end().Done == overloaded.end().Done)
+		claim("the same number of messages under all three overflow policies", b.end().Done == overloaded.end().Done)
 		assert.Equal(t, overloaded.end().created(), b.end().created())
 	}
 	claim("Nothing is lost", block.end().Dropped+block.end().Refused == 0)
-	claim("as long as without a limit", near(block.MeanWait, overloaded.MeanWait, 0.01))
+	claim("as long as they would with an unbounded queue", near(block.MeanWait, overloaded.MeanWait, 0.01))
 	claim("They now wait at the producer", block.end().Blocked > 100)
 	claim("less than 3 s, but about a third of them are lost", drop.maxWait() < 3 && near(float64(drop.end().Dropped)/created, 1.0/3, 0.04))
 	claim("the producer isn't told", drop.end().Refused == 0)
-	claim("About a third of the messages are refused", near(float64(refuse.end().Refused)/created, 1.0/3, 0.04) && refuse.end().Dropped == 0)
+	claim("About a third of the messages are rejected", near(float64(refuse.end().Refused)/created, 1.0/3, 0.04) && refuse.end().Dropped == 0)
 	claim("the others wait less than 4 s", refuse.maxWait() < 4)
 }
 

@@ -87,7 +87,7 @@ func TestTextAndPlayerMoveTogether(t *testing.T) {
 	until(t, ctx, inFrame(scene+`.servers.map(s => s.summary).join() === "x=1" && `+controls+`.join() === "Send a request,Previous step,Play,Next step,Time"`))
 
 	clickStep(t, ctx, "C1 sends its request to the leader")
-	for _, next := range []string{"S1 adds the command", "Each follower writes", "After the second confirmation"} {
+	for _, next := range []string{"S1 adds the command", "Each follower writes", "Once two followers have acknowledged"} {
 		clickInFrame(t, ctx, "#forward")
 		untilStep(t, ctx, next)
 	}
@@ -119,17 +119,17 @@ func TestStepsInStepModeAndInAQueue(t *testing.T) {
 	address := player(t)
 	ctx := read(t, address+"/course/04-one-value.html")
 	const boxes = `[...document.querySelectorAll(".step-chosen dd")].map(line => line.innerText).join("; ")`
-	clickStep(t, ctx, "Now A is chosen, but no machine knows that")
+	clickStep(t, ctx, "The value is now chosen, although no machine knows this yet")
 	until(t, ctx, inFrame(boxes+` === "A, accepted by S3 and S4; nothing"`))
 	clickStep(t, ctx, "the two proposers disagree")
 	until(t, ctx, inFrame(boxes+` === "A, accepted by S3 and S4; B, accepted by S4 and S5; A, known to S1; B, known to S2"`))
-	clickStep(t, ctx, "S2 asks S4 and S5")
+	clickStep(t, ctx, "S4 reports that it has accepted A")
 	clickInFrame(t, ctx, ".step-next")
-	untilStep(t, ctx, "so S2 proposes A")
+	untilStep(t, ctx, "so it proposes A instead of its own value")
 	until(t, ctx, inFrame(`play.step.moment() === 13`))
 
 	ctx = read(t, address+"/course/q2-a-queue.html")
-	clickStep(t, ctx, "C2 receives m1. The queue keeps it")
+	clickStep(t, ctx, "C2 receives m1. The queue keeps the message")
 	until(t, ctx, inFrame(`play.service.scene().box.filter(b => b.shape !== "below").map(b => b.title).join() === "Producer C1,orders,Consumer C2"`))
 	clickInFrame(t, ctx, "#forward")
 	untilStep(t, ctx, "Only now does the queue delete it")
