@@ -292,3 +292,12 @@ func TestTwoFaultsThatActTogether(t *testing.T) {
 	assert.ElementsMatch(t, []string{"the fault “crash: S2 down”", "the fault “S3 paused”"}, blamedIn(table.findings()[0]))
 	assert.NotContains(t, table.Explanation(), "mainly due to")
 }
+
+// The fault adds less than the equivalence margin here, but it causes most of the difference
+// between the protocols.
+func TestSmallEffectOfFaultsIsStated(t *testing.T) {
+	testflags.OnlySlow(t)
+	s := mustShorten(t, "steady leader=S1 rate=50 regions=A+A+B+B+C/A:20ms duration=3s faults=flapping,start=1s,end=1800ms,side=leader,period=100ms")
+	table := measured(t, Study{Scenario: s, Measure: []Measure{Messages}, Seeds: 64, Why: true})
+	assert.Regexp(t, `Without any faults, Paxos's result is (7\.9|8\.0)\d`, table.Explanation())
+}

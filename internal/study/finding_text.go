@@ -314,6 +314,9 @@ func (t *Table) faultSentences(f *finding) (sentences []string) {
 	switch all := f.withoutFaults; {
 	case sentences != nil, all == nil, math.IsNaN(all.estimate.Value):
 		return sentences
+	case t.effectOf(*all, 1).Verdict == Alike && t.effectOf(*all, 1).isCertain():
+		// Even a shift within the equivalence margin can be most of the difference between protocols.
+		return []string{fmt.Sprintf("Without any faults, %s is %s.", subject, t.quantity(m, all.estimate))}
 	case t.effectOf(*all, 1).Verdict == Alike, all.shift() == 0 && !all.estimate.AtLeast:
 		return []string{fmt.Sprintf("Without any faults, %s is about the same.", subject)}
 	}
