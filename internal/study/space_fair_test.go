@@ -115,7 +115,16 @@ var unexplained = map[string][]string{
 	"types=replicate,drop=0.3":        {"mean", "throughput"}, // the fault hits more of Raft's messages
 	"probability=1,types=replicate":   {"mean", "throughput"}, // likewise
 
-	"loss=0.5": {"messages"}, // an acceptor reports each gap separately
+	// A Raft leader restarts its heartbeat timer after each batch, whereas a Paxos leader lets it
+	// run. On a saturated CPU, Raft's heartbeats are therefore later and fewer.
+	"steady heartbeat=10ms cpu=2ms": {"mean"},
+	// Raft resends every entry after a rejected one. This and the message formats act together.
+	"leader-crash rate=2000 reorder-buffer=off": {"bytes"},
+
+	// An acceptor reports each gap separately.
+	"loss=0.5": {"messages"},
+	"regions=A+A+B+B+C/A:20ms duration=3s faults=flapping,start=1s,end=1800ms,side=leader,period=100ms": {"messages"},
+
 	"by=-1s;clock-drift,start=1200ms,end=1900ms,target=S2,rate=5": {"messages"},                // a rejected proposer catches up
 	"end=1200ms,target=followers,by=-1s":                          {"p99", "failed-elections"}, // split votes and up-to-date logs act together
 
