@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // withKeys returns a journal in which message i has used counts[i] keys, and has read the clock if
@@ -123,4 +124,44 @@ func TestStoryCollapsesRepetitionsAndEndsAtTheViolation(t *testing.T) {
    3.000 s  C2 returned.
             (The previous 2 steps were repeated 4 more times, until 11.000 s.)
   12.000 s  C2 charged again.`, r.StoryOfDuplicate("C1-1", "charge"))
+}
+
+func TestSummaryOfSummariesEndsAtTheLastStep(t *testing.T) {
+	r := recorder{Journal: make(Journal)}
+	for round := range 20 {
+		r.add(1, Step{Text: fmt.Sprint("began round ", round)})
+		for range 3 {
+			r.add(1, Step{Text: "polled"})
+		}
+	}
+	r.add(1, Step{Text: "gave up"})
+	assert.Contains(t, r.Story("C1-1"), "19 more times, until 80.000 s.)")
+}
+
+// TestEffectOnBehalfOfAnotherMessageIsShown has a step that is in two timelines, but is an effect
+// in only one of them.
+func TestEffectOnBehalfOfAnotherMessageIsShown(t *testing.T) {
+	r := recorder{Journal: make(Journal)}
+	r.add(1, Step{Text: "read", Key: "list", Access: Read})
+	r.add(2, Step{Text: "wrote", Key: "list", Access: Write})
+	r.add(2, Step{Text: "charged"})
+	r.add(1, Step{Text: "overwrote", Key: "list", Access: StaleWrite})
+	effect := r.Journal["C1-2"].steps[1]
+	effect.Kind = Effect
+	r.Journal["C1-3"] = &Life{steps: []Step{effect}}
+	for range 50 { // the order of map iteration must not matter
+		require.Contains(t, r.Story("C1-1"), "charged")
+	}
+}
+
+func TestEmptyKeyDoesNotRelateOtherSteps(t *testing.T) {
+	r := recorder{Journal: make(Journal)}
+	r.add(1, Step{Text: "read", Key: "list", Access: Read})
+	r.add(2, Step{Text: "wrote", Key: "list", Access: Write})
+	r.add(2, Step{Text: "acknowledged"})
+	r.add(3, Step{Text: "crashed", Kind: Fault})
+	r.add(1, Step{Text: "read the empty key", Access: Read})
+	r.add(1, Step{Text: "overwrote", Key: "list", Access: StaleWrite})
+	assert.NotContains(t, r.Story("C1-1"), "acknowledged")
+	assert.NotContains(t, r.Story("C1-1"), "crashed")
 }

@@ -27,6 +27,9 @@ func chronologically(a, b Step) int {
 	return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Order, b.Order))
 }
 
+// usesAny reports whether the step uses one of the keys. The empty string is a valid key.
+func (s Step) usesAny(keys map[string]bool) bool { return s.Access != NoAccess && keys[s.Key] }
+
 // relatedSteps returns the steps of other messages, up to lastOrder, that help to explain the given
 // steps of a message: the injected faults, and the steps of the jobs that used the same keys.
 func (j Journal) relatedSteps(message string, own []Step, lastOrder int) (related []Step) {
@@ -46,15 +49,17 @@ func (j Journal) relatedSteps(message string, own []Step, lastOrder int) (relate
 			}
 		}
 	}
-	slices.SortFunc(others, chronologically)
-	others = slices.CompactFunc(others, func(a, b Step) bool { return a.Order == b.Order }) // see Job.For in lab/queue
+	// Job.For in lab/queue adds a step to two timelines, and marks one copy as routine. We keep the
+	// other copy.
+	slices.SortFunc(others, func(a, b Step) int { return cmp.Or(chronologically(a, b), cmp.Compare(b.Kind, a.Kind)) })
+	others = slices.CompactFunc(others, func(a, b Step) bool { return a.Order == b.Order })
 	relations := relate(own, others, keys)
 	chosen := closestJobs(relations, own, others)
 	writes := decisiveWrites(own, others, lastOrder == math.MaxInt)
 	injected := 0
 	for _, s := range slices.Backward(others) {
 		switch {
-		case chosen[s.Job.ID] && (keys[s.Key] || s.isFault() || s.Kind == Effect), slices.Contains(writes, s.Order):
+		case chosen[s.Job.ID] && (s.usesAny(keys) || s.isFault() || s.Kind == Effect), slices.Contains(writes, s.Order):
 			related = append(related, s)
 		case s.Kind == Injected && injected < maxInjected && len(own) > 0 && s.At <= own[len(own)-1].At:
 			injected++
@@ -181,7 +186,7 @@ func (a span) racesWith(b span) bool {
 
 func spansOf(steps []Step, keys map[string]bool) (spans []span) {
 	for _, s := range steps {
-		if !keys[s.Key] {
+		if !s.usesAny(keys) {
 			continue
 		}
 		i := slices.IndexFunc(spans, func(p span) bool { return p.job == s.Job.ID && p.key == s.Key })

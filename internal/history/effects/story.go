@@ -104,7 +104,7 @@ func collapse(lines []line, variable *regexp.Regexp, verb string) (collapsed []l
 			subject = fmt.Sprintf("The previous %d steps were", size)
 		}
 		text := fmt.Sprintf("(%s %s %d more times, until %.3f s.)", subject, verb, repeats, lines[i-1].at.Seconds())
-		collapsed = append(collapsed, line{text: text, isSummary: true})
+		collapsed = append(collapsed, line{at: lines[i-1].at, text: text, isSummary: true})
 	}
 	return collapsed
 }

@@ -238,10 +238,10 @@ func fateOf(m *causal.Journey, noun string) string {
 
 func (t *timeline) addDelivery(s *Stage) {
 	m := s.First()
-	server, consumer, body := t.hosts.Of(m.From), t.hosts.Of(s.Client), quoted(s.Body)
 	if response, _ := s.Response(); response.Delivered() {
 		m = response
 	}
+	server, consumer, body := t.hosts.Of(m.From), t.hosts.Of(s.Client), quoted(s.Body)
 	if s.Kind == Fetching {
 		t.add(m, fmt.Sprint(body, consumer, s.Offset), "%s fetches %s from %s, at offset %d%s.", consumer, body, server, s.Offset, fateOf(m, "the response"))
 		return
@@ -302,15 +302,16 @@ func (t *timeline) addSettlement(s *Stage) {
 		action = fmt.Sprintf("%s commits offset %d", t.hosts.Of(s.Client), s.Offset)
 	}
 	outcome := ", but no server responds"
-	switch response, _ := s.Response(); {
+	response, _ := s.Response()
+	switch {
 	case response == nil:
 	case s.Err != nil:
 		outcome = fmt.Sprintf(", but %s rejects that at %s: %v", t.hosts.Of(response.From), seconds(response.Sent), s.Err)
 	default:
 		outcome = fmt.Sprintf(", and %s accepts that at %s", t.hosts.Of(response.From), seconds(response.Sent))
 	}
-	t.add(s.Requests[0], fmt.Sprint(s.Kind, s.Body, s.Err), "%s%s.", action, outcome)
-	if response, _ := s.Response(); response != nil {
+	t.add(s.Requests[0], fmt.Sprint(s.Kind, s.Body, s.Err, response == nil), "%s%s.", action, outcome)
+	if response != nil {
 		last := &t.Events[len(t.Events)-1]
 		last.Messages = append(last.Messages, response)
 	}

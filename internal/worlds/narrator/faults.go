@@ -133,7 +133,7 @@ func (n *narrator) endOfIncident(i int) time.Duration {
 	incident := &n.Incidents[i]
 	switch incident.Kind {
 	case causal.FaultBegan:
-		if start, end := incident.Fault.Window(); end >= start {
+		if _, end := incident.Fault.Window(); end > 0 {
 			return end
 		}
 		return n.end

@@ -72,6 +72,9 @@ func precisely(d time.Duration) string {
 	if d < time.Millisecond {
 		return fmt.Sprintf("%d µs", d.Round(time.Microsecond).Microseconds())
 	}
+	if d.Round(time.Millisecond) >= time.Second {
+		return Length(d)
+	}
 	return fmt.Sprintf("%.3g ms", d.Seconds()*1000)
 }
 
