@@ -79,13 +79,13 @@ func RunBatch(ctx context.Context, s Scenario, p Protocol, b Batch, progress fun
 	if err := b.Validate(); err != nil {
 		return nil, err
 	}
-	sweep := newSweep(s, p, b.First, b.Count)
+	sweep := newSweep(s, p, Batch{First: b.First, Count: b.Count, Shard: b.Shard, Shards: b.Shards})
 	untimed := ctx
 	if b.For > 0 {
 		timed, stop := context.WithTimeout(ctx, b.For)
 		defer stop()
 		ctx = timed
-		defer func() { sweep.requested = min(sweep.requested, sweep.Seeds) }()
+		defer func() { sweep.requested.Count = min(b.Count, sweep.Seeds*max(b.Shards, 1)) }()
 	}
 	if b.Results == "" {
 		return sweep, sweep.run(ctx, s, p, b.seeds, nil, progress)
@@ -142,11 +142,21 @@ func ReadResults(path string, s Scenario, p Protocol) (*Sweep, error) {
 	if len(seeds) == 0 {
 		return nil, fmt.Errorf("%s: the file contains no results", path)
 	}
-	sweep := newSweep(s, p, seeds[0], len(seeds))
+	sweep := newSweep(s, p, batchOf(seeds, kept.head.Plan))
 	for _, seed := range seeds {
 		sweep.add(kept.seeds[seed])
 	}
 	sweep.scatter.sort()
 	sweep.judge()
 	return sweep, nil
+}
+
+// batchOf returns the batch that repeats the given seeds, which must be in ascending order. The batch
+// is sharded if the seeds are the first seeds of the plan's shard.
+func batchOf(seeds []uint64, plan batchPlan) Batch {
+	sharded := Batch{First: plan.First, Count: min(plan.Count, len(seeds)*plan.Shards), Shard: plan.Shard, Shards: plan.Shards}
+	if plan.Shards > 1 && slices.Equal(slices.Collect(sharded.seeds), seeds) {
+		return sharded
+	}
+	return Batch{First: seeds[0], Count: len(seeds)}
 }

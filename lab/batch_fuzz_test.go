@@ -21,7 +21,7 @@ func FuzzReadResults(f *testing.F) {
 		if err != nil {
 			return
 		}
-		sweep := newSweep(Scenario{Name: "steady"}, Raft, 1, len(kept.seeds))
+		sweep := newSweep(Scenario{Name: "steady"}, Raft, Batch{First: 1, Count: len(kept.seeds)})
 		for _, summary := range kept.seeds {
 			sweep.add(summary)
 		}

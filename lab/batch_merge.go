@@ -151,7 +151,7 @@ func (m *Merger) mergedFor(h resultsHead) *Merged {
 		return m.all[i]
 	}
 	added := &Merged{
-		Sweep: newSweep(Scenario{Name: h.Scenario}, Protocol{Name: h.Protocol}, 0, 0),
+		Sweep: newSweep(Scenario{Name: h.Scenario}, Protocol{Name: h.Protocol}, Batch{}),
 		Flags: h.Flags, Commit: h.Commit, Kinds: []FailureKind{}, NotReached: []string{}, Differing: []uint64{}, Missing: []MissingPart{},
 		Program: h.Program, schedule: h.Schedule, fingerprints: make(map[uint64]string),
 	}

@@ -334,6 +334,6 @@ func (s *Sweep) SinceFailures(scenario Scenario, program string) ([]OpenFailure,
 	}
 	return sweepOutcome{
 		runs:  OpenFailure{Scenario: s.Scenario, Protocol: s.Protocol, Flags: scenario.Flags, Commit: commit(), Program: program},
-		kinds: s.kinds, first: s.FirstSeed, last: s.last, count: s.tested(),
+		kinds: s.kinds, first: s.FirstSeed, last: s.LastSeed, count: s.tested(),
 	}.since()
 }

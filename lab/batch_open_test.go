@@ -23,7 +23,7 @@ func TestSince(t *testing.T) {
 	ownCache(t)
 	sweep := func(program string, first uint64, count, failed int) []OpenFailure {
 		t.Helper()
-		w := newSweep(Scenario{Name: "swarm"}, Protocol{Name: "mine"}, first, count)
+		w := newSweep(Scenario{Name: "swarm"}, Protocol{Name: "mine"}, Batch{First: first, Count: count})
 		for i := range count {
 			s := Summary{Seed: first + uint64(i), Verdict: "ok"}
 			if i < failed {

@@ -81,8 +81,13 @@ func (s *Sweep) WritePictures(dir string, scenario Scenario, p Protocol) (writte
 	if drawSweep == nil {
 		return nil, errNoDrawing
 	}
-	command := runCommand(scenario, p, "--seed", strconv.FormatUint(s.FirstSeed, 10), "--seeds", strconv.Itoa(s.requested))
-	name, mark := fmt.Sprintf("%s-%s-%d-", scenario.Name, p.Name, s.requested), commandMark(command)
+	b := s.requested
+	flags := []string{"--seed", strconv.FormatUint(b.First, 10), "--seeds", strconv.Itoa(b.Count)}
+	if b.Shards > 1 {
+		flags = append(flags, "--shard", fmt.Sprintf("%d/%d", b.Shard, b.Shards))
+	}
+	command := runCommand(scenario, p, flags...)
+	name, mark := fmt.Sprintf("%s-%s-%d-", scenario.Name, p.Name, b.Count), commandMark(command)
 	pictures := drawSweep(s, scenario, p, command)
 	for _, a := range pictures {
 		if old, err := os.ReadFile(filepath.Join(dir, name+a.Name)); err == nil && isSVG(a) && !bytes.Contains(old, []byte(mark)) {

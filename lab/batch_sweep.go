@@ -20,7 +20,8 @@ type Sweep struct {
 	Scenario    string   `json:"scenario"`
 	Protocol    string   `json:"protocol"`
 	FirstSeed   uint64   `json:"firstSeed"`
-	Seeds       int      `json:"seeds"` // number of runs, starting with FirstSeed
+	LastSeed    uint64   `json:"lastSeed"`
+	Seeds       int      `json:"seeds"` // number of runs; a shard skips seeds between FirstSeed and LastSeed
 	OK          int      `json:"ok"`
 	Violations  int      `json:"violations"`
 	Unknown     int      `json:"unknown"`
@@ -66,8 +67,7 @@ type Sweep struct {
 	promised  []string            // the user's coverage goals for this protocol
 	unproven  int                 // number of seeds counted as Unknown for lack of evidence
 	others    []evidence.Evidence // evidence from other protocols that ran the same scenario
-	requested int                 // number of seeds requested
-	last      uint64
+	requested Batch               // the seeds that a command must request to repeat the sweep
 	kinds     failureKinds
 	scatter   scatter
 }
@@ -80,15 +80,16 @@ const maxFailures = 10
 // nil, it is called after each run, never concurrently. If ctx is cancelled, RunSeeds returns the
 // results so far.
 func RunSeeds(ctx context.Context, s Scenario, p Protocol, first uint64, count int, progress func(*Sweep)) *Sweep {
-	sweep := newSweep(s, p, first, count)
+	b := Batch{First: first, Count: count}
+	sweep := newSweep(s, p, b)
 	// Without a results file, run cannot fail.
-	_ = sweep.run(ctx, s, p, Batch{First: first, Count: count}.seeds, nil, progress)
+	_ = sweep.run(ctx, s, p, b.seeds, nil, progress)
 	return sweep
 }
 
-func newSweep(s Scenario, p Protocol, first uint64, requested int) *Sweep {
+func newSweep(s Scenario, p Protocol, requested Batch) *Sweep {
 	return &Sweep{
-		Scenario: s.Name, Protocol: p.Name, FirstSeed: first, requested: requested,
+		Scenario: s.Name, Protocol: p.Name, FirstSeed: requested.First + uint64(max(requested.Shard-1, 0)), requested: requested,
 		FailedSeeds: []uint64{}, Failures: []Summary{}, Marks: map[string]int{}, Artifacts: []string{},
 		Evidence: evidence.Evidence{Waived: s.AllowNoEvidence},
 		promised: s.userPromises()[p.Name],
@@ -130,7 +131,7 @@ func (s *Sweep) run(ctx context.Context, scenario Scenario, p Protocol, seeds it
 // add adds a run to the sweep. The totals must not depend on the order in which runs are added.
 func (s *Sweep) add(summary Summary) {
 	s.Seeds++
-	s.last = max(s.last, summary.Seed)
+	s.LastSeed = max(s.LastSeed, summary.Seed)
 	switch summary.Verdict {
 	case linearizability.VerdictOK.String():
 		s.OK++

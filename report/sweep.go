@@ -30,7 +30,7 @@ func sweepArtifacts(w *lab.Sweep, s lab.Scenario, p lab.Protocol, command string
 	f.Caption = "Latencies and response gaps exclude operations invoked before the first leader was elected. " +
 		"For an operation without a response, the latency is the time that the client waited. " +
 		"Each percentile excludes runs in which fewer than five operations exceed it.\n" +
-		fmt.Sprintf("%d seeds from %d: %s", w.Seeds, w.FirstSeed, shell.WithoutPath(command))
+		fmt.Sprintf("%d seeds: %s", w.Seeds, shell.WithoutPath(command))
 	name := fmt.Sprintf("seeds-from-%d", w.FirstSeed)
 	return []lab.Artifact{{Name: name + ".png", Write: f.Save}, {Name: name + ".svg", Write: f.Save}, {Name: name + ".pdf", Write: f.Save}}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 )
 
@@ -237,6 +238,17 @@ func TestPartCountsOnlyItsOwnSeeds(t *testing.T) {
 	t.Chdir(t.TempDir())
 	mustCall(t, exitOK, shortSweep+"--seeds 6 --results sweep.jsonl")
 	out := mustCall(t, exitOK, shortSweep+"--seed 3 --seeds 3 --shard 2/2 --results sweep.jsonl")
-	assert.Contains(t, out, ": 1 ok")
+	assert.Contains(t, out, "1 seed starting at 4: 1 ok")
 	assert.Regexp(t, `shard +2/2`, out)
+}
+
+func TestShardDescribesItsSeeds(t *testing.T) {
+	testflags.OnlySlow(t)
+	t.Chdir(t.TempDir())
+	for _, flags := range []string{"--seeds 9 --shard 2/3", ""} { // without --seeds, the file is only read
+		dir := t.TempDir()
+		out := mustCall(t, exitOK, shortSweep+flags+" --results sweep.jsonl --out "+dir)
+		assert.Contains(t, out, "3 of the seeds from 2 to 8: 3 ok")
+		assert.Contains(t, textOf(t, filepath.Join(dir, "steady-raft-9-seeds-from-2.svg")), "--seed 1 --seeds 9 --shard 2/3")
+	}
 }

@@ -280,14 +280,23 @@ func printNumbers(w io.Writer, r *lab.Result, s lab.Summary) error {
 	return err
 }
 
+// describeSeeds formats the number and range of a sweep's seeds. The seeds of a shard are not
+// consecutive, so it states both ends of their range.
+func describeSeeds(s *lab.Sweep) string {
+	if s.Seeds > 1 && s.LastSeed-s.FirstSeed >= uint64(s.Seeds) {
+		return fmt.Sprintf("%d of the seeds from %d to %d", s.Seeds, s.FirstSeed, s.LastSeed)
+	}
+	return fmt.Sprintf("%s starting at %d", names.Count(s.Seeds, "seed"), s.FirstSeed)
+}
+
 func printSweep(w io.Writer, s *lab.Sweep) error {
-	_, err := fmt.Fprintf(w, `%s on %s, %s starting at %d: %d ok, %s, %d unknown
+	_, err := fmt.Fprintf(w, `%s on %s, %s: %d ok, %s, %d unknown
   operations      %d ok, %d failed, %d unknown in %.0f virtual seconds%s
   leader changes  %d
   messages        %d sent, %d delivered, %d dropped, %d duplicated
   crashes         %s; %d unsynced bytes lost
 %v`,
-		s.Scenario, s.Protocol, names.Count(s.Seeds, "seed"), s.FirstSeed, s.OK, names.Count(s.Violations, "violation"), s.Unknown,
+		s.Scenario, s.Protocol, describeSeeds(s), s.OK, names.Count(s.Violations, "violation"), s.Unknown,
 		s.Operations.OK, s.Operations.Failed, s.Operations.Unknown, s.VirtualSeconds, describeRetries(s.Retried), s.LeaderChanges,
 		s.Messages.Sent, s.Messages.Delivered, s.Messages.Dropped, s.Messages.Duplicated,
 		describeCrashes(s.Crashes, s.Exits), s.UnsyncedBytesLost, s.Queue)
