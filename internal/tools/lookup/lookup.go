@@ -39,10 +39,10 @@ func Protocol(s lab.Scenario, name string) (p lab.Protocol, err error) {
 // Replay looks up the scenario and protocol named in a replay file.
 func Replay(f lab.Replay) (s lab.Scenario, p lab.Protocol, err error) {
 	if _, unknown := lab.ProtocolByName(f.Protocol); f.Protocol != "" && unknown != nil {
-		return s, p, fmt.Errorf("protocol %q is defined in your test; run go test -schedule FILE, which also reports when the run went wrong", f.Protocol)
+		return s, p, notBuiltIn("protocol", f.Protocol)
 	}
 	if s, err = lab.ByName(f.Scenario); err != nil {
-		return s, p, err
+		return s, p, notBuiltIn("scenario", f.Scenario)
 	}
 	if err = checkConfig(f); err != nil {
 		return s, p, err
@@ -51,6 +51,13 @@ func Replay(f lab.Replay) (s lab.Scenario, p lab.Protocol, err error) {
 		return s, p, err
 	}
 	return s, p, nil
+}
+
+// notBuiltIn returns the error for a replay file whose scenario or protocol exists only in the user's
+// code.
+func notBuiltIn(field, name string) error {
+	return fmt.Errorf("%s: %.80q is not built in, so only the Go test that defines it can replay and shrink this run; "+
+		"in that test's package, run go test -run TEST -schedule FILE, with the test's name and this file's absolute path", field, name)
 }
 
 // checkConfig returns an error if the randomly generated configuration saved in the replay f
