@@ -1,7 +1,6 @@
 package lab
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"runtime"
@@ -98,12 +97,16 @@ func (t *CheckT) run(check func(*CheckT, *Result), r *Result) expect.Outcome {
 	return expect.Outcome{}
 }
 
-// describe formats the recorded failures. Messages from testify start with a newline and include a
-// stack trace, so describe supplies a headline and removes our own stack frames.
+// describe formats the recorded failures as a clause that follows "but". The user's message need not
+// be a clause, so it comes after a colon. Messages from testify start with a newline and include a
+// stack trace, from which describe removes our own stack frames.
 func (t *CheckT) describe() string {
 	_, thisFile, _, _ := runtime.Caller(0)
 	lines := strings.Split(strings.Join(t.failures, "\n"), "\n")
-	headline := cmp.Or(lines[0], "the check failed")
+	headline := "the check failed"
+	if first := strings.TrimSpace(lines[0]); first != "" {
+		headline += ": " + first
+	}
 	details := slices.DeleteFunc(lines[1:], func(line string) bool {
 		return line == "" || strings.Contains(line, thisFile) || strings.Contains(line, "runtime/asm_")
 	})

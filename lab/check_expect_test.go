@@ -194,6 +194,33 @@ func TestUntestedExpectationHasNoVerdict(t *testing.T) {
 	}
 }
 
+func TestNoAnswersFromAPartitionedRegion(t *testing.T) {
+	testflags.OnlySlow(t)
+	run := func(other sim.Target) *lab.Result {
+		s := expecting(lab.NoAnswersFrom(cutSpan, "C"), sim.Partition{Span: cutSpan, Side: "C", Other: other})
+		s.Set = map[string]string{"regions": "A+B+C:10ms", "leader": "A"}
+		return lab.Run(s, lab.Raft, 1)
+	}
+	r := run("")
+	assert.Equal(t, linearizability.VerdictUnknown, r.Verdict)
+	assert.ErrorContains(t, r.Err, "No request reached S3")
+	assert.ErrorContains(t, r.Err, "set its Other field to sim.All")
+	requirePass(t, run(sim.All))
+}
+
+func TestCheckHeadlineFitsAnyMessage(t *testing.T) {
+	for message, want := range map[string]string{
+		"got 2, want 1":  "expected one leader, but the check failed: got 2, want 1",
+		" Too many.\nS2": "expected one leader, but the check failed: Too many.\nS2",
+		"\nS2":           "expected one leader, but the check failed\nS2",
+		" ":              "expected one leader, but the check failed",
+	} {
+		s := expecting(lab.Check("one leader", func(t *lab.CheckT, _ *lab.Result) { t.Errorf("%s", message) }))
+		s.Duration = second
+		assert.Equal(t, want, lab.Run(s, lab.Raft, 1).Violation)
+	}
+}
+
 func TestOneSeedMustTestAnExpectation(t *testing.T) {
 	var sum evidence.Evidence
 	sum.AddExpectation(evidence.Expectation{Claim: "x", Untested: 1, Why: "No request."})

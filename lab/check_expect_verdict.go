@@ -68,6 +68,7 @@ func (s *simulation) seenIn(r *Result, until time.Duration) *expect.Run {
 		Length:     r.Length,
 		Requests:   r.awaitedRequests(),
 		Describe:   s.plan.describeCommand,
+		HasRegions: len(s.plan.World.Network.Regions.Servers) > 0,
 	}
 }
 

@@ -89,6 +89,10 @@ func AnswersWithin(span sim.Span, limit time.Duration) Expectation {
 // issued in that span. They may still reject or redirect requests. Because clients quickly learn to
 // avoid such servers, the run is repeated with an additional client that sends requests to every
 // server.
+//
+// The additional client is subject to the same faults as C1, and the expectation has no verdict if
+// no request reaches the servers. A [sim.Partition] of a region blocks the clients in other regions,
+// unless its Other field is sim.All.
 func NoAnswersFrom(span sim.Span, servers sim.Target) Expectation {
 	return Expectation{
 		text:        fmt.Sprintf("no answers from %s %s", expect.Target(servers, "or"), expect.Span(span)),

@@ -76,6 +76,7 @@ type Run struct {
 	AnswerTime, StartTime time.Duration
 	Timeout               time.Duration // client timeout; zero if clients give up for another reason
 	Describe              func(command []byte) string
+	HasRegions            bool // whether the machines are assigned to regions
 }
 
 // Window returns the half-open time interval of span. If span has no end, the interval ends at

@@ -88,7 +88,16 @@ func (r *Run) NoAnswersFrom(span sim.Span, target sim.Target) Outcome {
 	case len(notContacted) > 0:
 		return untested("No client sent a new rsm.Request to %s during that span. Make sure that clients contact each of these servers.", list(notContacted))
 	case !slices.ContainsFunc(r.wire.requests, func(x exchange) bool { return concerns(x) && !r.wire.lost[x.message] }):
-		return untested("No request reached these servers during that span. Do not partition them from the clients.")
+		return untested("No request reached %s during that span. %s", list(servers), r.adviceOnReach())
 	}
 	return Outcome{}
+}
+
+// adviceOnReach explains how to let requests reach partitioned servers.
+func (r *Run) adviceOnReach() string {
+	const advice = "Partition these servers only from the other servers, not from the clients."
+	if !r.HasRegions {
+		return advice
+	}
+	return advice + " By default, a partition of a region also blocks clients in other regions, so set its Other field to sim.All."
 }
