@@ -28,12 +28,19 @@ func (t *Table) setupLine(panels []Panel) string {
 // intervalsInWords returns a clause that explains the panels' error bars or bands, or "" if they
 // have neither.
 func intervalsInWords(panels []Panel) string {
-	for p := range pointsOf(panels) {
-		if p.Low < p.High {
-			return ", 95 % confidence intervals"
-		}
+	if hasIntervals(panels...) {
+		return ", 95 % confidence intervals"
 	}
 	return ""
+}
+
+func hasIntervals(panels ...Panel) bool {
+	for p := range pointsOf(panels) {
+		if p.Low < p.High {
+			return true
+		}
+	}
+	return false
 }
 
 // conditions returns the conditions that all positions have in common. Some may be empty.

@@ -20,11 +20,16 @@ func (t *Table) SlideOf(v View) Slide {
 	return slide
 }
 
+const oneBandWarning = "For legibility, each panel shows the confidence band of only one curve."
+
 // viewWarnings returns the footnotes for a distribution or timeline figure. They explain the arrows
-// that mark values known only as lower bounds, and any confidence band that extends beyond the
-// plot.
+// that mark values known only as lower bounds, and any confidence band that is omitted or extends
+// beyond the plot.
 func (t *Table) viewWarnings(panels []Panel) (warnings []string) {
 	for _, panel := range panels {
+		if len(panel.Curves)+len(panel.Formulas) > 1 && hasIntervals(panel) {
+			warnings = append(warnings, oneBandWarning)
+		}
 		for p := range pointsOf([]Panel{panel}) {
 			if float64(p.High) > panel.Y.Max {
 				warnings = append(warnings, "The confidence band extends above the plot.")

@@ -42,6 +42,7 @@ func (t *Table) timelineSlide(v View) Slide {
 	warn(slices.ContainsFunc(lines.curves, func(a aligned) bool { return a.omitsRuns }), "Runs without the "+t.plan.study.alignedEvent()+" are excluded.")
 	warn(slices.ContainsFunc(lines.curves, func(a aligned) bool { return a.isCut }), "Each run is shown until its next fault.")
 	warn(slices.ContainsFunc(metrics, lines.hasGapInLatency), "Latency is not shown where too few "+t.jobs()+" complete.")
+	warn(indexOf(plotted, Leaderless) >= 0, "The percentage of runs without a leader has no confidence band.")
 	warn(slices.Contains(metrics, 0) && lines.overshoots(), "The overshoot is the backlog being cleared.")
 	return slide
 }
@@ -149,6 +150,9 @@ func (t *Table) timelineCurves(metric int, f timelineFinding) []Panel {
 	baseline, hasBaseline := t.baselinePosition()
 	if hasBaseline {
 		positions--
+	}
+	if hasBaseline && f.about.position == baseline { // a reference line cannot show the confidence band
+		f.about.position = (baseline + 1) % len(t.plan.positions)
 	}
 	byProtocol := lines.hasSameShades() && positions > 1 && (len(t.Protocols) == 1 || positions > panelsInRow)
 	panels := t.overlaid(m, byProtocol, f.viewFinding, func(position, protocol int) []Point {

@@ -1,6 +1,8 @@
 package study
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -45,8 +47,20 @@ func TestTimelineSlides(t *testing.T) {
 			require.Len(t, slide.Panels, 1)
 			assert.Contains(t, slide.Panels[0].Y.Label, c.axis)
 			assert.Len(t, slide.Panels[0].Formulas, len(c.faults)-1, "the baseline is a reference line")
+			assert.Equal(t, len(c.faults) > 1, slices.Contains(slide.Warnings, oneBandWarning))
+			assert.Equal(t, !hasIntervals(slide.Panels...), strings.Contains(strings.Join(slide.Warnings, " "), "no confidence band"))
 		})
 	}
+}
+
+func TestBaselineDoesNotTakeTheOnlyBand(t *testing.T) {
+	testflags.OnlySlow(t)
+	harmless := Vary("faults", "none", "slow-disk,start=1s,target=follower,perSync=1ms", "slow-disk,start=1s,target=follower,perSync=2ms")
+	table, view := timelineOf(t, Study{Scenario: mustShorten(t, "steady servers=3 rate=100 duration=2s"), Vary: harmless, Measure: []Measure{Throughput}, Seeds: 4})
+	slide := table.SlideOf(view)
+	require.Len(t, slide.Panels, 1)
+	assert.True(t, hasIntervals(slide.Panels...))
+	assert.Contains(t, slide.Warnings, oneBandWarning)
 }
 
 func TestSubtitleComparesProtocolsOnlyIfTheyClearlyDiffer(t *testing.T) {
