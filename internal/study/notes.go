@@ -10,7 +10,6 @@ import (
 	"quorumlab/internal/study/watch"
 	"quorumlab/internal/text/latency"
 	"quorumlab/lab"
-	"quorumlab/sim"
 )
 
 // warning alerts the reader that the runs differ from what they might expect.
@@ -150,15 +149,13 @@ func (t *Table) hasUnevenRegions() bool {
 func (t *Table) hasFreeBytes() bool {
 	seed := t.plan.study.FirstSeed
 	isSize := func(setting string) bool { return strings.HasPrefix(setting, "value-size=") }
-	isLimit := func(f sim.Fault) bool { return f.Kind() == sim.Bandwidth{}.Kind() }
 	setsSize := false
 	for _, at := range t.plan.positions {
 		s := scenarioForSeed(at.scenario, seed)
 		if set, _ := s.Changed(); !slices.ContainsFunc(set, isSize) {
 			continue
 		}
-		s = s.WithDefaults()
-		if s.World.Network.Bandwidth > 0 || slices.ContainsFunc(faultsOf(s, seed), isLimit) {
+		if t.limitsBandwidth(at) {
 			return false
 		}
 		setsSize = true

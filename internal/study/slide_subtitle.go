@@ -107,9 +107,9 @@ func (t *Table) isImplementationDetail(f *finding) bool {
 // limitsBandwidth reports whether the size of messages affects the results at a position.
 func (t *Table) limitsBandwidth(at position) bool {
 	seed := t.plan.study.FirstSeed
-	s := scenarioForSeed(at.scenario, seed)
-	hasLimit := func(f sim.Fault) bool { return fieldsOf(f).values["bytesPerSecond"] != "" }
-	return s.World.Network.Bandwidth > 0 || slices.ContainsFunc(faultsOf(s, seed), hasLimit)
+	s := scenarioForSeed(at.scenario, seed).WithDefaults()
+	isLimit := func(f sim.Fault) bool { return f.Kind() == sim.Bandwidth{}.Kind() }
+	return s.World.Network.Bandwidth > 0 || slices.ContainsFunc(faultsOf(s, seed), isLimit)
 }
 
 // isMinor reports whether f is an unexplained difference between protocols that is smaller than the

@@ -207,6 +207,7 @@ func TestPhrases(t *testing.T) {
 		"5 % message loss":            Vary("loss", "5%"),
 		"disk syncs of 100 µs":        Vary("sync", "100us"),
 		"disk syncs of exactly 2 ms":  Vary("sync", "2ms", "exponential(2ms)"),
+		"a message lease of 90 s":     Vary("lease", "90s"),
 		"batching off":                Vary("batching", "off"),
 		"no fault":                    Vary("faults", "none", "crash,start=1s,target=leader"),
 		"disk syncs of 5 ms to 15 ms": Vary("sync", "uniform(5ms,15ms)"),

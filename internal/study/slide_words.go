@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"quorumlab/internal/study/served"
 )
@@ -56,6 +58,7 @@ var (
 	plural   = strings.NewReplacer("[s]", "s", "[ies]", "ies")
 
 	durationUnit = regexp.MustCompile(`(\d)(ns|us|µs|ms|s|%)($|[^a-zA-Z0-9])`)
+	withMinutes  = regexp.MustCompile(`\b(?:\d+h)?\d+m[\d.]+s\b`)
 	innerCapital = regexp.MustCompile(`[a-z][A-Z]`)
 )
 
@@ -101,8 +104,14 @@ var distributions = []struct {
 var hiddenBrackets = regexp.MustCompile(`\[(exponential|log-normal|Pareto)(?:;( [^\]]+))?\]`)
 
 // spaced formats a setting's value for display. It inserts a space between each number and its
-// unit, and describes distributions in words.
+// unit, converts minutes to seconds, and describes distributions in words.
 func spaced(text string) string {
+	text = withMinutes.ReplaceAllStringFunc(text, func(match string) string {
+		if d, err := time.ParseDuration(match); err == nil {
+			return strconv.FormatFloat(d.Seconds(), 'f', -1, 64) + "s"
+		}
+		return match
+	})
 	for _, d := range distributions {
 		text = d.text.ReplaceAllString(text, d.words)
 	}

@@ -187,6 +187,13 @@ func TestPlainIsAdditionsOff(t *testing.T) {
 	assert.Equal(t, milliseconds(4*delay+2*syncTime), plain.quantile(0.5))
 }
 
+func TestComparisonNeedsACase(t *testing.T) {
+	a := small(t, "size", 1)
+	a.Cases = nil
+	_, err := Run(t.Context(), Options{Aspects: []Aspect{a}})
+	assert.EqualError(t, err, "size: Cases is empty; want at least one case")
+}
+
 func TestOtherSeed(t *testing.T) {
 	a := small(t, "distance", 1, "RTT 20 ms")
 	one, two := tables(t, Options{Aspects: []Aspect{a}, Seed: 1}), tables(t, Options{Aspects: []Aspect{a}, Seed: 2})

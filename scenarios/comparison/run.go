@@ -64,6 +64,9 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	r := &Report{Seed: o.Seed}
 	var jobs []*job
 	for _, a := range o.Aspects {
+		if len(a.Cases) == 0 {
+			return nil, fmt.Errorf("%s: Cases is empty; want at least one case", a.Name)
+		}
 		if o.Plain {
 			a = plainAspect(a)
 		}
