@@ -28,6 +28,10 @@ import (
 //
 // If multiple faults have the same role, the expectation uses the last fault that has begun by the
 // start of the span or, if there is none, the first fault within the span.
+//
+// The test also has no verdict if the outcome is undecided in any one run. This happens if a
+// [Check] function panics, if the scenario's Timeout makes a client give up before the
+// [AnswersWithin] limit, or if unfinished operations could change the result of [LatencyAtMost].
 type Expectation struct {
 	text    string // identifies the expectation in replays, so it must not change; see label
 	scope   scope

@@ -20,7 +20,8 @@ const (
 	// maxReceived is the server's Receive Maximum.
 	maxReceived = 10_000
 	// maxAtomicPayload is the largest payload that can be both published and retained in a single
-	// log entry.
+	// log entry. A larger message is retained first, and stays retained even if a full queue then
+	// rejects it.
 	maxAtomicPayload = mq.MaxMessageBytes / 4
 )
 

@@ -86,7 +86,8 @@ var (
 func Percentile(percent float64) Measure { return study.Percentile(percent) }
 
 // AvailabilityWith is like [Availability], but sets the minimum length of an outage to
-// shortestOutage instead of 100 ms.
+// shortestOutage instead of 100 ms. With either metric, an outage must also last at least three
+// times the 10th-percentile latency, so that a slow network is not mistaken for downtime.
 func AvailabilityWith(shortestOutage time.Duration) Measure {
 	return study.AvailabilityWith(shortestOutage)
 }

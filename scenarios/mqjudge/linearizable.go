@@ -31,6 +31,10 @@ const (
 
 // leasedQueues checks the linearizability of the queues that are not plain FIFO queues. It runs
 // last, because the other rules produce more informative reports.
+//
+// The model has no clock, so a lease may expire at any time. It treats each priority as a separate
+// queue, and does not predict when dead letters arrive or which messages a TTL, a length limit or a
+// purge removes. The other rules and the reference implementation cover those behaviours.
 func (ck checker) leasedQueues() {
 	if !ck.OrdersLeases || len(ck.found.Broken) > 0 {
 		return

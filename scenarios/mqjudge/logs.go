@@ -7,7 +7,8 @@ import (
 	"quorumlab/linearizability"
 )
 
-// logs checks each log for common anomalies and for linearizability.
+// logs checks each log for common anomalies and for linearizability. It skips the linearizability
+// check if the same record was sent more than once, because the copies cannot be told apart.
 func (ck checker) logs() {
 	if len(ck.Topology.Logs) == 0 {
 		return
