@@ -222,6 +222,7 @@ func TestRace(t *testing.T) {
 	o.Race, o.Seeds = true, 2
 	all := results(t, o, VerdictViolation)
 	assert.Equal(t, "racy_test.go:13 and racy_test.go:16: data race", all["TestRace"].Causes[0].Cause)
+	require.Len(t, all["TestBusyRace"].Causes, 1)
 	assert.False(t, all["TestBusyRace"].Causes[0].Busy, "a data race is not a missed deadline")
 	o.Packages = []string{"testdata/correct"}
 	checkCorrect(t, o)

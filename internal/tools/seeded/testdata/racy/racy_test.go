@@ -21,6 +21,7 @@ func TestBusyRace(t *testing.T) {
 	term := 0
 	go func() { term++ }()
 	term++
+	time.Sleep(time.Millisecond) // the race detector would forget the write during the long loop
 	for start := time.Now(); time.Since(start) < 50*time.Millisecond; {
 	}
 }
