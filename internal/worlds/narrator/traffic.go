@@ -171,10 +171,22 @@ func (n *narrator) explainLosses(first causal.Index) {
 	if lost := flows[0].dropped; len(flows) == 1 && len(lost) == 1 {
 		text = fmt.Sprintf("The network loses %s from %s to %s", n.message(lost[0].Body), n.name(lost[0].From), n.name(lost[0].To))
 	}
-	if flows[0].dropped[0].Reason == sim.Overflow {
+	if allOverflowed(flows) {
 		text += ", because the queue of a link is full"
 	}
 	n.add(call, Event{Text: text + ".", Messages: flows[0].dropped[:1], Distance: 1})
+}
+
+// allOverflowed reports whether every message that the flows lost was dropped by a full link queue.
+func allOverflowed(flows []*flow) bool {
+	for _, f := range flows {
+		for _, m := range f.dropped {
+			if m.Reason != sim.Overflow {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // explainStall shows what the servers keep sending each other while they make no progress. If the

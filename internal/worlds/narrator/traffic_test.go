@@ -1,0 +1,19 @@
+package narrator
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"quorumlab/internal/worlds/causal"
+	"quorumlab/sim"
+)
+
+func TestFullLinkIsBlamedOnlyForItsOwnLosses(t *testing.T) {
+	overflowed, filtered := &causal.Journey{Reason: sim.Overflow}, &causal.Journey{Reason: sim.Filtered}
+	onlyOverflows := &flow{dropped: []*causal.Journey{overflowed, overflowed}}
+	mixed := &flow{dropped: []*causal.Journey{overflowed, filtered}}
+	assert.True(t, allOverflowed([]*flow{onlyOverflows}))
+	assert.False(t, allOverflowed([]*flow{mixed}))
+	assert.False(t, allOverflowed([]*flow{onlyOverflows, mixed}))
+}
