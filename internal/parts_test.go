@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
 )
 
 // parts of package lab, in order: a part uses only itself and those before it. The name of
@@ -96,6 +98,7 @@ func checkTypesOfLab(t *testing.T) *typedLab {
 // TestPartsOfLab checks in which part each name that a file uses is declared. Released signatures tie the types of
 // the first three parts into a cycle, so among those only functions have an order.
 func TestPartsOfLab(t *testing.T) {
+	testflags.OnlySlow(t)
 	lab := checkTypesOfLab(t)
 	for used, object := range lab.Uses {
 		_, isFunction := object.(*types.Func)
@@ -109,6 +112,7 @@ func TestPartsOfLab(t *testing.T) {
 // TestRunsReadOnlyThePlan: where a scenario came from is known to the part plan, and to those that make scenarios or
 // print commands. The parts that run and check must not ask.
 func TestRunsReadOnlyThePlan(t *testing.T) {
+	testflags.OnlySlow(t)
 	lab := checkTypesOfLab(t)
 	origin := slices.Concat(lab.fieldsOf("provenance"), lab.fieldsOf("edits"), lab.fieldsOf("draft"), lab.fieldsOf("legacyDefaults"), lab.fieldsOf("legacyRunDefaults"))
 	for _, f := range slices.Concat(lab.fieldsOf("Scenario"), lab.fieldsOf("harness"), lab.fieldsOf("Protocol"), lab.fieldsOf("Replay")) {
@@ -145,6 +149,7 @@ func TestRunsReadOnlyThePlan(t *testing.T) {
 
 // TestHiddenStateOfLab checks that a single file accesses the hidden copies in a Scenario and compares fields with them.
 func TestHiddenStateOfLab(t *testing.T) {
+	testflags.OnlySlow(t)
 	const owner = "plan_assigned.go"
 	lab := checkTypesOfLab(t)
 	hidden := []string{"Scenario.origin", "edits.written", "edits.shown", "edit.assigned"}
@@ -162,6 +167,7 @@ func TestHiddenStateOfLab(t *testing.T) {
 
 // TestLegacyDefaultsOfLab checks that only the code for links and replays depends on a version number.
 func TestLegacyDefaultsOfLab(t *testing.T) {
+	testflags.OnlySlow(t)
 	const owner = "plan_legacy.go"
 	lab := checkTypesOfLab(t)
 	numbers := []string{"edits.version", "Replay.version", "version1", "version2", "latestVersion"}

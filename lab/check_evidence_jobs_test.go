@@ -88,6 +88,7 @@ func scenarioOfJob(t *testing.T, kind, fields string) (Scenario, string) {
 }
 
 func TestEachKindOfFaultMustDoItsJob(t *testing.T) {
+	testflags.OnlySlow(t)
 	page, err := os.ReadFile("../docs/reference/faults.md")
 	require.NoError(t, err)
 	kinds := regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| `sim\\.").FindAllStringSubmatch(string(page), -1)
@@ -202,6 +203,7 @@ func TestTestNeedsItsLeader(t *testing.T) {
 }
 
 func TestTestAsksEveryServer(t *testing.T) {
+	testflags.OnlySlow(t)
 	stale := raftExcept(func(env node.Env, own rsm.StateMachine, from node.ID, m node.Message) bool {
 		request, ok := m.(rsm.Request)
 		isStale := ok && request.ReadOnly && env.Now() > time.Second // by then, the clients have found the leader

@@ -267,6 +267,7 @@ func TestExpectationWithTestify(t *testing.T) {
 }
 
 func TestScheduleAndFaultsAddUp(t *testing.T) {
+	testflags.OnlySlow(t)
 	pause := func(at time.Duration) sim.Fault { return sim.Pause{Span: sim.Between(at, at+milli), Target: "S1"} }
 	fixed, drawn, other := pause(second), pause(2*second), pause(20*second)
 	base := lab.Scenario{Clients: []lab.Load{{Rate: 5}}, Schedule: sim.Schedule{fixed}, Faults: listed(drawn)}

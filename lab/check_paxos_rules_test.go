@@ -57,6 +57,7 @@ func TestPaxosRulesAllowOtherQuorums(t *testing.T) {
 }
 
 func TestPaxosRulesListWhatTheyCheck(t *testing.T) {
+	testflags.OnlySlow(t)
 	plain := textbookpaxos.Protocol
 	plain.Invariants = nil
 	for rules, guarantees := range map[int]lab.Guarantees{10: {}, 9: {NoLeader: true}, 6: {RepairsDisks: true}, 3: {NoDisk: true}} {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
 	"quorumlab/sim"
@@ -21,6 +22,7 @@ func underLoad(load lab.Load, x lab.Expectation, faults ...sim.Fault) lab.Scenar
 // This test computes both quantities directly from the operations, and requires each expectation to
 // change its verdict at exactly that value.
 func TestRateExpectationsMatchTheHistory(t *testing.T) {
+	testflags.OnlySlow(t)
 	crash := sim.Crash{Span: seconds(1.5, 2), Target: sim.Leader}
 	start, end := second, 2500*milli
 	span := sim.Between(start, end)

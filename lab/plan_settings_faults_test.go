@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/linearizability"
 	"quorumlab/sim"
 )
@@ -19,6 +20,7 @@ const twoFaults = "crash,start=1s,end=2s,target=S1;disturbance,start=2s,end=9s,l
 
 // The user's faults replace those of any scenario, and no other setting changes them.
 func TestFaultsReplaceTheScenarios(t *testing.T) {
+	testflags.OnlySlow(t)
 	for _, named := range Catalogue() {
 		for _, others := range [][]string{nil, {"loss=0"}, {"election-timeout=2s"}, {"servers=7"}} {
 			if named.Vary != nil && others != nil {
@@ -39,6 +41,7 @@ func TestFaultsReplaceTheScenarios(t *testing.T) {
 
 // A study applies settings in several steps, and a link all at once.
 func TestStepsOfSettingsDontMatter(t *testing.T) {
+	testflags.OnlySlow(t)
 	settings := []string{
 		"faults=" + twoFaults, "faults=pause,start=30s,target=S2", "faults=none", "election-timeout=2s", "duration=4s", "servers=9",
 		"regions=cloud", "regions=A+B+C:10ms", "leader=S2", "rate=50", "write-quorum=2", "retries=1",

@@ -7,12 +7,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
 
 // With this latency, most elections have rivals. The counts must pass Pearson's test of a uniform distribution.
 func TestNoServerLeadsMoreOften(t *testing.T) {
+	testflags.OnlySlow(t)
 	const seeds = 200
 	critical := map[int]float64{1: 10.83, 2: 13.82} // by the degrees of freedom, for p = 0.001
 	for _, running := range [][]node.ID{{1, 2, 3}, {1, 2}, {1, 3}} {

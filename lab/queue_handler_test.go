@@ -46,6 +46,7 @@ func handledBy(handler func(*Job), options mq.QueueOptions) Scenario {
 func crashedEverywhere(s Scenario) *Result { return new(handlerWatch).simulateSeed(s, Raft, 1, nil) }
 
 func TestCrashPointsFindEachMistake(t *testing.T) {
+	testflags.OnlySlow(t)
 	const lost, doubled = "never produced it", "produced it 2 times"
 	for name, c := range map[string]struct {
 		handler func(*Job)

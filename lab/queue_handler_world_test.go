@@ -60,6 +60,7 @@ func TestWhichBoundsNeedAGoodEnd(t *testing.T) {
 }
 
 func TestEndlessHandlerFailsWithItsStory(t *testing.T) {
+	testflags.OnlySlow(t)
 	loops := func(j *Job) {
 		for j.Get("go") == "" {
 		}
@@ -79,6 +80,7 @@ func TestEndlessHandlerFailsWithItsStory(t *testing.T) {
 
 // The queue may send the message to the paused consumer again, because that has room for it.
 func TestRaceHappensWithAnyPrefetch(t *testing.T) {
+	testflags.OnlySlow(t)
 	for _, prefetch := range []int{1, 2, 5, 100} {
 		for consumers := 2; consumers <= 3; consumers++ {
 			consumer := Consumer{Queue: "orders", Prefetch: prefetch}.Handle(func(j *Job) {
@@ -194,6 +196,7 @@ func TestPlacesNeverAccuseACorrectHandler(t *testing.T) {
 
 // A fault at the first order lets the second one win, or makes the first one late.
 func TestKeysMayDependOnOtherMessagesAndOnTime(t *testing.T) {
+	testflags.OnlySlow(t)
 	const ms = time.Millisecond
 	for name, shipsFree := range map[string]func(*Job) bool{
 		"database": func(j *Job) bool {

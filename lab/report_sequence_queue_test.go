@@ -249,6 +249,7 @@ func TestQueueDiagramOfBuiltInScenarios(t *testing.T) {
 
 // Services that do not use the commands of package mq get a generic diagram, or none.
 func TestQueueDiagramOfOtherServices(t *testing.T) {
+	testflags.OnlySlow(t)
 	for name, protocol := range map[string]Protocol{"kafka-swarm": Raft, "insync-simple": InSync, "mqtt-swarm": MQTT} {
 		t.Run(name, func(t *testing.T) {
 			s, err := ByName(name)

@@ -67,6 +67,7 @@ func generateChanges(random *rand.Rand) (faults sim.Schedule) {
 }
 
 func TestRolesFollowGeneratedMembershipChanges(t *testing.T) {
+	testflags.OnlySlow(t)
 	protocols := []lab.Protocol{lab.Raft, lab.Paxos, raftWithoutStatus()}
 	for seed := range uint64(testflags.SlowAmount(15, 300)) {
 		random := rand.New(rand.NewPCG(seed, 0))

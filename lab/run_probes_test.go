@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -55,6 +56,7 @@ func staleAfterRestart(length time.Duration) Protocol {
 }
 
 func TestProbesFindStaleReadsAfterARestart(t *testing.T) {
+	testflags.OnlySlow(t)
 	schedules := map[string]sim.Schedule{
 		"the crash ends": {sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Follower}},
 		"a recovery ends the crash": {

@@ -165,6 +165,7 @@ func TestReportOfReplicas(t *testing.T) {
 }
 
 func TestShrinkingKeepsAWorkingSize(t *testing.T) {
+	testflags.OnlySlow(t)
 	out := reportOf(t, "peer")
 	assert.Contains(t, out, "shrunk to 2 servers and 1 fault")
 	assert.Regexp(t, `(?s)crash.*restart.*S1 and S2 did not reply.*built-in Raft passes the shrunk run\.`, out)

@@ -8,11 +8,13 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/sim"
 )
 
 // TestSeedSelection runs a scenario that fails with every seed under each go test flag that suppresses subtests.
 func TestSeedSelection(t *testing.T) {
+	testflags.OnlySlow(t)
 	if inChild() {
 		down := sim.Between(500*time.Millisecond, time.Second)
 		Test(t, Scenario{

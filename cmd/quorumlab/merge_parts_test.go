@@ -54,6 +54,7 @@ func cutLastLine(t *testing.T, path string) {
 }
 
 func TestMergeFindsMissingSeeds(t *testing.T) {
+	testflags.OnlySlow(t)
 	t.Chdir(t.TempDir())
 	const sweep = "run steady --protocol raft --set duration=500ms --seed 5 --seeds 6 "
 	t.Setenv("SLURM_ARRAY_TASK_ID", "1")
@@ -88,6 +89,7 @@ func TestMergeWithoutPlan(t *testing.T) {
 }
 
 func TestMergedStudyEqualsWholeOne(t *testing.T) {
+	testflags.OnlySlow(t)
 	t.Chdir(t.TempDir())
 	const compare = "compare steady --vary servers=3,5 --measure p50,throughput --set duration=1s --seeds 3 "
 	mustCall(t, exitOK, compare+"--shard 1/3 --results part-1.jsonl")
@@ -148,6 +150,7 @@ func TestTimedPartMustEnd(t *testing.T) {
 
 // TestAdviceFinishesPart: whatever has happened to the second part, the printed command finishes it.
 func TestAdviceFinishesPart(t *testing.T) {
+	testflags.OnlySlow(t)
 	for name, command := range map[string]string{"sweep": shortSweep + "--seeds 2 ", "study": shortStudy} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir())

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/examples/naive"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -26,6 +27,7 @@ var naiveProtocol = lab.Protocol{
 // TestReleasedOwnRunsFromReplays has both terms. Invariants are off in these runs, because they would
 // end most of them before the clients react to a fault.
 func TestReleasedOwnRunsFromReplays(t *testing.T) {
+	testflags.OnlySlow(t)
 	forReleasedRuns(t, "own/runs.jsonl", func(t *testing.T, want releasedRun, replay lab.Replay) {
 		s, err := lab.ByName(replay.Scenario)
 		require.NoError(t, err)

@@ -103,6 +103,7 @@ func TestNamesAreKept(t *testing.T) {
 // TestReleasedReplays: a replay keeps its configuration, faults and random numbers, whatever later
 // swarms draw. The protocol backup never changes, so its runs must be exactly the same.
 func TestReleasedReplays(t *testing.T) {
+	testflags.OnlySlow(t)
 	for _, path := range releasedFiles(t, "*-[rs]*.json", released, release03, release04, release05, release07) { // replay and shrunk
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			text, err := os.ReadFile(path)
@@ -136,6 +137,7 @@ func TestReleasedReplays(t *testing.T) {
 
 // TestReleasedSchedule runs schedules with every kind of fault of their release.
 func TestReleasedSchedule(t *testing.T) {
+	testflags.OnlySlow(t)
 	for _, path := range releasedFiles(t, "schedule.json", released, release03) {
 		text, err := os.ReadFile(path)
 		require.NoError(t, err)

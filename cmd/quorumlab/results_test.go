@@ -36,6 +36,7 @@ func requireRefused(t *testing.T, command, path string) (complaint string) {
 }
 
 func TestResultsOfOtherCommandsAreRefused(t *testing.T) {
+	testflags.OnlySlow(t)
 	t.Chdir(t.TempDir())
 	mustCall(t, exitOK, commandsWithResults["run"]+"--protocol paxos --results run.jsonl")
 	mustCall(t, exitOK, commandsWithResults["compare"]+"--seed 7 --results compare.jsonl")

@@ -38,6 +38,7 @@ func TestSettings(t *testing.T) {
 }
 
 func TestRunSaysWhatOKOmits(t *testing.T) {
+	testflags.OnlySlow(t)
 	schedule := filepath.Join(t.TempDir(), "point.json")
 	const point = `{"version":1,"faults":[{"kind":"crash-point","start":"1s","end":"2s","target":"S1","call":1,"length":"1s"}]}`
 	require.NoError(t, os.WriteFile(schedule, []byte(point), 0o644))

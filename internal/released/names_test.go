@@ -9,11 +9,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
 )
 
 // TestNewNamesAreDocumented keeps the public API from growing by accident, because every exported
 // name becomes permanent at the next release.
 func TestNewNamesAreDocumented(t *testing.T) {
+	testflags.OnlySlow(t)
 	const root = "../.."
 	missing, undocumented := checkNames(t, root, filepath.Join(root, namesFile))
 	for _, name := range missing {

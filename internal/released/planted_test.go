@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
 )
 
 // checkout maps file names to their contents.
@@ -57,6 +59,7 @@ func checkChanges(t *testing.T, changes checkout) (missing, undocumented []strin
 }
 
 func TestPlantedNames(t *testing.T) {
+	testflags.OnlySlow(t)
 	for name, c := range map[string]struct {
 		changes  checkout
 		rejected string

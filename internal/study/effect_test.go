@@ -6,12 +6,14 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
 
 func TestIgnoredSettingComesFirst(t *testing.T) {
+	testflags.OnlySlow(t)
 	deaf := lab.Protocol{Name: "mine", Server: withSettingsOf(lab.Raft, lab.Settings{}).Server}
 	obedient := lab.Protocol{Name: "yours", Server: func(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
 		return lab.Raft.Server(servers, machine, s)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
 	"quorumlab/sim"
@@ -15,6 +16,7 @@ import (
 
 // Over a study's measurement window, each expectation must change its verdict at the metric's value.
 func TestExpectationsAgreeWithMetrics(t *testing.T) {
+	testflags.OnlySlow(t)
 	queue := lab.Queues{"q": {Lease: time.Second}}.Scenario(lab.Producer{Queue: "q", Rate: 40}, lab.Consumer{Queue: "q", Work: time.Millisecond})
 	for name, s := range map[string]lab.Scenario{"key-value store": {Clients: []lab.Load{{Sessions: 2}}}, "queue": queue} {
 		s.Duration = 3 * time.Second

@@ -50,6 +50,7 @@ func TestRunsShowNoCauseThatTheyLack(t *testing.T) {
 
 // Raft is slower here because it doesn't hand over. None of its elections fails.
 func TestRemovedLeaderHasNoFalseCause(t *testing.T) {
+	testflags.OnlySlow(t)
 	s := mustShorten(t, "steady servers=3 leader=S1 clients=2 duration=1500ms faults=membership,at=700ms,members=S2+S3+S4")
 	stepsDown := lab.Raft
 	stepsDown.Server = func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {

@@ -276,6 +276,7 @@ func TestLossIsNamedOnlyAfterAnExperiment(t *testing.T) {
 }
 
 func TestManyFaultsAreGrouped(t *testing.T) {
+	testflags.OnlySlow(t)
 	s := mustShorten(t, "steady servers=3 clients=1 think=2ms duration=1s")
 	for i := range time.Duration(30) {
 		s.Schedule = append(s.Schedule, sim.Pause{Span: sim.Between((400+i)*ms, (500+i)*ms), Target: sim.All})

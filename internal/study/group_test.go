@@ -81,6 +81,7 @@ func savedGroups(t *testing.T, r *raw, g Grouping, regions []string) map[string]
 }
 
 func TestGroupsEqualThoseOfTheHistory(t *testing.T) {
+	testflags.OnlySlow(t)
 	const seeds = 3
 	p90 := Percentile(90)
 	s := mustShorten(t, "steady servers=3 regions=A+B+C/B+C:30ms reads=lease clients=5 duration=3s faults=crash,start=1500ms,target=leader")
@@ -109,6 +110,7 @@ func TestGroupsEqualThoseOfTheHistory(t *testing.T) {
 
 // Each combination gives a table whose groups add up to the study without them, or an error that names the flag.
 func TestCombinationsWithGroups(t *testing.T) {
+	testflags.OnlySlow(t)
 	const crash = "faults=crash,start=1s,target=leader"
 	scenarios := []Request{
 		{Scenario: "steady", Set: []string{"regions=A+B+C:10ms", "clients=3", crash}},
@@ -120,7 +122,7 @@ func TestCombinationsWithGroups(t *testing.T) {
 	}
 	varied := [][]string{nil, {"servers=3,5"}, {"servers=3,5", "loss=0,1%"}}
 	measures := [][]string{{"mean", "p50"}, {"p50", "throughput"}}
-	for _, r := range scenarios[:testflags.Amount(2, len(scenarios))] {
+	for _, r := range scenarios {
 		r.Set = append(r.Set, "duration=2s")
 		r.Seeds = 3
 		for _, r.GroupBy = range []string{"operation", "region"} {
@@ -133,7 +135,7 @@ func TestCombinationsWithGroups(t *testing.T) {
 						if !isValid {
 							_, err := planned(r)
 							assert.Equal(t, "group-by", names.FieldOf(err), r.Command())
-						} else if more == (r.Vary == nil) || testflags.Slow() {
+						} else {
 							t.Run(r.Command(), func(t *testing.T) { checkGroups(t, r) })
 						}
 					}

@@ -139,6 +139,7 @@ func TestLeaderThatIsCutOffDoesNotCount(t *testing.T) {
 
 // A consumer that crashes holds its messages until the lease of 500 ms ends. No request shows that time.
 func TestQueueLatencyIncludesRedelivery(t *testing.T) {
+	testflags.OnlySlow(t)
 	table := measured(t, Study{
 		Scenario: scenario(t, "queue-consumer-crash"), Protocols: []lab.Protocol{lab.Raft},
 		Measure: []Measure{p99, Redeliveries, Losses}, Seeds: 5,

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/mq"
 	"quorumlab/scenarios/comparison"
@@ -49,6 +50,7 @@ func TestAtMostOnceLosesThePrefetch(t *testing.T) {
 // TestNoContractOutrunsItsConsumers checks that a message in a prefetch buffer does not count as
 // completed, even if the queue has already deleted it.
 func TestNoContractOutrunsItsConsumers(t *testing.T) {
+	testflags.OnlySlow(t)
 	for _, contract := range []mq.Contract{mq.AtMostOnce, mq.AtLeastOnce, mq.EffectivelyOnce} {
 		for _, prefetch := range []int{20, 1000} {
 			results := comparison.Test(t, comparison.Study{

@@ -201,6 +201,7 @@ func TestDiagramsOfCustomProtocols(t *testing.T) {
 }
 
 func TestDiagramsOfAllClusterSizes(t *testing.T) {
+	testflags.OnlySlow(t)
 	for servers := 1; servers <= 9; servers++ {
 		t.Run(fmt.Sprint(servers), func(t *testing.T) {
 			checkDiagram(t, tally{}, runBoth(crashScenario(servers), 1)...)
@@ -217,6 +218,7 @@ func TestThreeProtocolsNeedTwoSlides(t *testing.T) {
 }
 
 func TestHostileTextStaysLegible(t *testing.T) {
+	testflags.OnlySlow(t)
 	for i, text := range hostileTexts {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			s, protocols := hostileScenario(text)
@@ -226,6 +228,7 @@ func TestHostileTextStaysLegible(t *testing.T) {
 }
 
 func TestPartitionOfTourFitsOnOneSlide(t *testing.T) {
+	testflags.OnlySlow(t)
 	for _, servers := range []int{3, 5} {
 		t.Run(fmt.Sprint(servers), func(t *testing.T) {
 			slides := checkDiagram(t, tally{}, runBoth(tourScenario(servers), 1)...)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/sequence"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/sim"
 )
@@ -56,6 +57,7 @@ func textsOf(s *Slide) (texts []string) {
 }
 
 func TestEndOfFaultIsInBothPanelsOrNeither(t *testing.T) {
+	testflags.OnlySlow(t)
 	seen := make(map[bool]bool)
 	for end := 840 * ms; end < 1200*ms; end += 30 * ms {
 		s := onlySlide(t, staged(sim.Crash{Span: sim.Between(700*ms, end), Target: "S1"}))

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/sequence"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 )
 
@@ -56,6 +57,7 @@ func TestScenarioTitleReplacesDefault(t *testing.T) {
 }
 
 func TestOnlyUserTitleReplacesDefault(t *testing.T) {
+	testflags.OnlySlow(t)
 	swarm := swarmScenario(t, 1)
 	steady, err := lab.ByName("steady")
 	require.NoError(t, err)

@@ -103,6 +103,7 @@ func restatedFields(s lab.Scenario) (all []edit) {
 }
 
 func TestSpellingsAgree(t *testing.T) {
+	testflags.OnlySlow(t)
 	for _, setting := range lab.AllSettings() {
 		assert.Contains(t, fieldOf, setting.Name)
 	}
@@ -171,6 +172,7 @@ func TestQueueSpellingsAgree(t *testing.T) {
 }
 
 func TestEditsCommute(t *testing.T) {
+	testflags.OnlySlow(t)
 	forBases(t, func(t *testing.T, s lab.Scenario) {
 		for _, pair := range sampled(pairsOf(t, s, 200)) {
 			forEdits(t, s, []edit{both(pair[0], pair[1])}, func(t *testing.T, _ edit, edited lab.Scenario) {
@@ -255,6 +257,7 @@ func TestEntryPointsAgree(t *testing.T) {
 
 // A test without Faults draws the same swarm for With as for Set.
 func TestSettingsKeepTheSwarm(t *testing.T) {
+	testflags.OnlySlow(t)
 	edits := append(sampled(settingEdits(lab.Scenario{})), settingEdit("servers=3"), settingEdit("crash=off"))
 	edits = slices.DeleteFunc(edits, func(e edit) bool { return e.changes("faults", "leader", "write-quorum") })
 	forEdits(t, lab.Scenario{}, edits, func(t *testing.T, e edit, with lab.Scenario) {
@@ -305,6 +308,7 @@ func varying(s lab.Scenario) lab.Scenario {
 }
 
 func TestVaryLosesNothingSilently(t *testing.T) {
+	testflags.OnlySlow(t)
 	forBases(t, func(t *testing.T, s lab.Scenario) {
 		assert.Equal(t, runOf(s), runOf(varying(varying(s))))
 

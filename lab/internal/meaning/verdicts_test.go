@@ -162,6 +162,7 @@ func TestNoEditAccusesRaftOrPaxos(t *testing.T) {
 
 // Viewstamped Replication stands for a user's correct protocol. Unlike ours, it never adapts its timeouts.
 func TestNoEditAccusesFixedTimeouts(t *testing.T) {
+	testflags.OnlySlow(t)
 	viewstamped := lab.Protocol{
 		Name: "vr", Guarantees: lab.Guarantees{NoDisk: true},
 		Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
