@@ -42,6 +42,9 @@ type reply func() []byte
 
 func serve(g *gateway, client net.Conn, share *budget.Client) {
 	defer client.Close()
+	if g == nil { // the server stopped just after it accepted the connection
+		return
+	}
 	if share.Refusal != nil { // the Kafka protocol has no way to report the reason
 		g.logClose(client, share.Refusal)
 		return
