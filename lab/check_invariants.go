@@ -33,7 +33,8 @@ const (
 	NoPanic = "No Panic"
 )
 
-// Names of the invariants that are checked if the Workload has a Reference.
+// Names of the invariants that are checked if the Workload has a Reference. For a leaderless
+// protocol, they are checked only until two replicas apply commands in different orders.
 const (
 	// StateEquality requires that replicas have identical state after applying the same number of
 	// commands. Like [ReplicasAgree], it disregards a command if every server that applied it crashed
@@ -81,6 +82,7 @@ func (s *simulation) setUpInvariants(protocol Protocol, machine func() rsm.State
 			s.reportSyncsAndStops(s.durability)
 		}
 		r := replicas.New(w.Reference, w.HashEvery, s.durability)
+		r.MayReorder = protocol.Promises().NoLeader
 		all = append(all, r)
 		inner := machine
 		machine = func() rsm.StateMachine { return r.Wrap(inner()) }
@@ -198,13 +200,17 @@ func (r *Result) CheckedInvariants() []node.Invariant {
 		}
 	}
 	g := p.Promises()
+	equalStates := "After the same number of commands, all servers have the same state."
+	if g.NoLeader {
+		equalStates = "After the same commands in the same order, all servers have the same state."
+	}
 	for _, i := range []struct {
 		checked    bool
 		name, text string
 	}{
 		{!r.missing.terms, OneLeaderPerTerm, "At most one server reports being the leader in each term."},
 		{s.followsReplicas(p) && !r.missing.machine, ReplicasAgree, "After the same commands, all servers apply the same next command with the same result."},
-		{s.hasReference(p) && !r.missing.machine, StateEquality, "After the same number of commands, all servers have the same state."},
+		{s.hasReference(p) && !r.missing.machine, StateEquality, equalStates},
 		{s.hasReference(p) && !r.missing.machine, RightAnswer, "Every command returns the correct response."},
 		{g.RepairsDisks && !g.MayForget && !r.missing.damage, DamageHasACause, "A server detects corruption only if a fault has corrupted its disk."},
 	} {

@@ -18,6 +18,11 @@ import (
 // Checker verifies that all replicas apply the same commands, return the same results and reach the
 // same states. It observes only the state machines, so it works with any protocol.
 type Checker struct {
+	// MayReorder specifies that replicas may apply commands in different orders. Once they do, no
+	// single history describes them all, so the checker stops checking commands.
+	MayReorder bool
+	reordered  bool
+
 	every        uint64 // commands between full state comparisons; zero disables them
 	newReference func() workload.Reference
 	reference    workload.Reference
@@ -59,6 +64,22 @@ func (c *Checker) CheckAll() error {
 		return c.violation
 	}
 	return nil
+}
+
+// checkCommand checks a replica's nth command against the reference and the other replicas.
+func (c *Checker) checkCommand(n uint64, o outcome, command, result []byte) {
+	if c.reordered {
+		return
+	}
+	c.discardLost(int(n), o)
+	if c.MayReorder && n <= uint64(len(c.after)) && c.after[n-1].last != o.last {
+		c.reordered = true
+		return
+	}
+	if n == uint64(len(c.after))+1 {
+		c.applyToReference(command, result)
+	}
+	c.compare(n, o, command)
 }
 
 // discardLost discards the nth command and all later commands if they were lost in a crash, and a
@@ -164,11 +185,7 @@ func (m *comparedMachine) Apply(command []byte) []byte {
 	// apply the command to the reference only now, when the outcome is certain to be recorded.
 	// Otherwise, the next replica would apply the same command to the reference again.
 	o := outcome{rsm.HashBytes(0, command), rsm.HashBytes(0, result), m.hash}
-	m.replicas.discardLost(int(m.commands), o)
-	if m.commands == uint64(len(m.replicas.after))+1 {
-		m.replicas.applyToReference(command, result)
-	}
-	m.replicas.compare(m.commands, o, command)
+	m.replicas.checkCommand(m.commands, o, command, result)
 	m.trackProgress()
 	return result
 }
@@ -183,7 +200,7 @@ func (m *comparedMachine) trackProgress() {
 // Read implements rsm.StateMachine. It checks the result only if this replica is fully up to date.
 func (m *comparedMachine) Read(command []byte) []byte {
 	result := m.StateMachine.Read(command)
-	if m.commands == uint64(len(m.replicas.after)) {
+	if !m.replicas.reordered && m.commands == uint64(len(m.replicas.after)) {
 		m.replicas.recordWrongResult(m.replicas.reference.Read(command, result))
 	}
 	return result

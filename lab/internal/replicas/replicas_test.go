@@ -43,8 +43,6 @@ func (r *reference) Read(_, response []byte) error {
 
 func (*reference) Describe(command []byte) string { return string(command) }
 
-// TestLostCommandsAreDisregarded runs sequences of events, each written as a server number followed
-// by an action or a command. A server that applies a command is syncing until its next "sync".
 func TestLostCommandsAreDisregarded(t *testing.T) {
 	for events, want := range map[string]string{
 		"1a 1stop 2b 2read 3b 3c 2c":          "",
@@ -62,42 +60,62 @@ func TestLostCommandsAreDisregarded(t *testing.T) {
 		"1a 1stop 2corrupt 2b":                RightAnswer,
 		"1a 2a 1b 1stop 2c 2corrupt 2read":    RightAnswer,
 	} {
-		syncing := map[node.ID]bool{}
-		tracker := &Tracker{Syncing: func(id node.ID) bool { return syncing[id] }}
-		c := New(func() workload.Reference { return new(reference) }, 0, tracker)
-		var inner [4]concatenation
-		var machines [4]rsm.StateMachine
-		for id := node.ID(1); id <= 3; id++ {
-			machines[id] = c.Wrap(&inner[id])
-			tracker.Update(id)
-		}
-		for event := range strings.FieldsSeq(events) {
-			id := node.ID(event[0] - '0')
-			switch action := event[1:]; action {
-			case "sync":
-				syncing[id] = false
-			case "stop":
-				tracker.Stopped(id)
-			case "read":
-				machines[id].Read(nil)
-			case "corrupt":
-				inner[id].state += "?"
-			case "restore":
-				if err := machines[id].Restore(machines[1].Snapshot()); err != nil {
-					t.Fatal(err)
-				}
-			default:
-				syncing[id] = true
-				machines[id].Apply([]byte(action))
-			}
-			tracker.Update(id)
-		}
-		got := ""
-		if c.violation != nil {
-			got = c.violation.Invariant
-		}
-		if got != want {
+		if got := violationIn(t, events, false); got != want {
 			t.Errorf("%s: violated %q, want %q", events, got, want)
 		}
 	}
+}
+
+func TestReorderingEndsTheChecks(t *testing.T) {
+	for events, want := range map[string]string{
+		"1a 2b 2read 1b 2a 2read 2c 1c": "",
+		"1a 2a 2corrupt 1b 2b":          StateEquality,
+		"1a 1corrupt 1b":                RightAnswer,
+		"1a 1stop 2b 2corrupt 2read":    RightAnswer,
+	} {
+		if got := violationIn(t, events, true); got != want {
+			t.Errorf("%s: violated %q, want %q", events, got, want)
+		}
+	}
+}
+
+// violationIn runs a sequence of events, and returns the name of the violated invariant or "". Each
+// event is a server number followed by an action or a command. A server that applies a command is
+// syncing until its next "sync".
+func violationIn(t *testing.T, events string, mayReorder bool) string {
+	syncing := map[node.ID]bool{}
+	tracker := &Tracker{Syncing: func(id node.ID) bool { return syncing[id] }}
+	c := New(func() workload.Reference { return new(reference) }, 0, tracker)
+	c.MayReorder = mayReorder
+	var inner [4]concatenation
+	var machines [4]rsm.StateMachine
+	for id := node.ID(1); id <= 3; id++ {
+		machines[id] = c.Wrap(&inner[id])
+		tracker.Update(id)
+	}
+	for event := range strings.FieldsSeq(events) {
+		id := node.ID(event[0] - '0')
+		switch action := event[1:]; action {
+		case "sync":
+			syncing[id] = false
+		case "stop":
+			tracker.Stopped(id)
+		case "read":
+			machines[id].Read(nil)
+		case "corrupt":
+			inner[id].state += "?"
+		case "restore":
+			if err := machines[id].Restore(machines[1].Snapshot()); err != nil {
+				t.Fatal(err)
+			}
+		default:
+			syncing[id] = true
+			machines[id].Apply([]byte(action))
+		}
+		tracker.Update(id)
+	}
+	if c.violation == nil {
+		return ""
+	}
+	return c.violation.Invariant
 }
