@@ -68,6 +68,9 @@ func TestLeaderOfTerm(t *testing.T) {
 		{voted, "leader=2 term=2", "^no.*omit term=\n$"},
 		{typed("term=5", "term=5", "term=1"), "leader=3 term=3", "^no.*S1 denies its vote: it is already in term 5"},
 		{typed("term=5", "term=3 vote=none", "term=1"), "leader=3 term=3", "^yes.*can get 2: S2 and S3"},
+		{"cluster n=3;timeout server=1", "leader=1 term=1", "^unknown.*already a candidate in term 1"},
+		{"cluster n=3;timeout server=1", "leader term=1", "^unknown.*already a candidate in term 1"},
+		{"cluster n=3;timeout server=1;crash server=1", "leader=1 term=1", "^no"},
 		// Term 5 already had a leader, although the question omits its votes.
 		{raftLogs("", "15", "1", "1"), "leader=3 term=5", "^no: [^\n]*given the assumed"},
 	} {

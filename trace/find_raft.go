@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorumlab/node"
 	"quorumlab/trace/internal/exam"
 )
 
@@ -57,6 +58,9 @@ func (s raftSolver) leaderOfTerm(candidate int) finding {
 	f := s.noAmong("every majority, with no other leader before term %d", term)
 	if s.atInitialState {
 		f.omitted = "late messages from former leaders; to search those, omit term="
+	}
+	if c.Term == term && s.world.machines[candidate].status().Role == node.CandidateRole {
+		return finding{verdict: unknown}.because("it is already a candidate in term %d, and find does not search an election that is in progress", term)
 	}
 	if c.Term >= term {
 		if s.atInitialState && c.Term == term && (c.Vote == 0 || c.Vote == candidate+1) {
