@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/scenarios/comparison"
 	"quorumlab/sim"
@@ -20,7 +19,6 @@ var crash = lab.Scenario{
 }
 
 func TestTimeout(t *testing.T) {
-	testflags.OnlySlow(t)
 	results := comparison.Test(t, comparison.Study{
 		Title:    "How long do clients wait after a crash?",
 		Scenario: crash,
