@@ -10,7 +10,8 @@ import (
 )
 
 func TestFullLinkIsBlamedOnlyForItsOwnLosses(t *testing.T) {
-	overflowed, filtered := &causal.Journey{Reason: sim.Overflow}, &causal.Journey{Reason: sim.Filtered}
+	overflowed := &causal.Journey{Message: &causal.Message{Reason: sim.Overflow}}
+	filtered := &causal.Journey{Message: &causal.Message{Reason: sim.Filtered}}
 	onlyOverflows := &flow{dropped: []*causal.Journey{overflowed, overflowed}}
 	mixed := &flow{dropped: []*causal.Journey{overflowed, filtered}}
 	assert.True(t, allOverflowed([]*flow{onlyOverflows}))
