@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/table"
 	"quorumlab/internal/tools/hunt"
 	"quorumlab/lab"
@@ -153,8 +154,8 @@ func (f *bugsFlags) printMarkdown(w io.Writer, r *hunt.Report) error {
 	if len(faults) > 0 {
 		slices.Sort(faults)
 		slices.Sort(took)
-		fmt.Fprintf(&b, "\nAfter shrinking, the median run has %d faults (maximum %d). The median shrinking time is %.1f CPU seconds (maximum %.1f).\n",
-			faults[len(faults)/2], faults[len(faults)-1], took[len(took)/2], took[len(took)-1])
+		fmt.Fprintf(&b, "\nAfter shrinking, the median run has %s (maximum %d). The median shrinking time is %.1f CPU seconds (maximum %.1f).\n",
+			names.Count(faults[len(faults)/2], "fault"), faults[len(faults)-1], took[len(took)/2], took[len(took)-1])
 	}
 	b.WriteString("\n| no bug | seeds | ok |\n|---|---|---|\n")
 	for _, row := range r.Clean {
