@@ -39,6 +39,14 @@ func TestLatencyEqualsItsFormula(t *testing.T) {
 			switch setting.Name {
 			case "latency", "election-timeout", "duration", "terms": // the test chooses these
 			case "loss", "cpu", "clients", "rate", "faults", "regions": // the formula has no term for these
+			case "election-spread":
+				// Raft splits its votes repeatedly if the spread is shorter than the latency (§5.6), and
+				// the formula requires a leader.
+				for _, value := range setting.Examples {
+					spread, err := time.ParseDuration(value)
+					require.NoError(t, err)
+					generated = append(generated, fmt.Sprintf("%selection-spread=%v", common, spread+5*latency))
+				}
 			default:
 				for _, value := range setting.Examples {
 					generated = append(generated, common+setting.Name+"="+value)
