@@ -80,6 +80,9 @@ func scenarioOfJob(t *testing.T, kind, fields string) (Scenario, string) {
 		s = Queues{"work": {}}.Scenario(Producer{Queue: "work", Rate: 5}, Consumer{Queue: "work"}.Handle(func(job *Job) { job.Acknowledge() }))
 	case "action":
 		s = mustFind("queue-playground")
+	case "lying-disk":
+		// The fault destroys synced data, which the protocols' invariants rightly report.
+		s = s.OutsideOnly()
 	}
 	s.Schedule = parsed(t, strings.Fields(kind+","+strings.ReplaceAll(fields, "$span", "start=1s,end=2s"))...)
 	s.Duration = 4 * time.Second

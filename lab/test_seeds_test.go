@@ -28,14 +28,14 @@ func TestSeedSelection(t *testing.T) {
 	for flags, want := range map[string]string{
 		"-for 1m":                "1 2 3",
 		"-for 1m -test.failfast": "1",
-		"-for 1m -test.failfast -test.run SEEDS/^7$":    "7",
-		"-for 50ms -test.run SEEDS/^1$":                 "1",
-		"-for 50ms -test.skip SEEDS/^[^2]|SEEDS/..":     "2",
-		"-test.run SEEDS/^(1|2|4|5)$":                   "1 2 4 5",
-		"-test.run TestA/raft|TestB/raft|SEEDS":         "1 2 3",
-		"-test.run TestA/raft/scenario/1|SEEDS":         "1 2 3",
-		"-test.run TestA|SEEDS/4":                       "4",
-		"-test.skip TestA/raft|TestB/raft|TestC/[/]/x/": "1 2 3",
+		"-for 1m -test.failfast -test.run SEEDS/^7$":                   "7",
+		"-for 50ms -test.run SEEDS/^1$":                                "1",
+		"-for 50ms -test.skip SEEDS/^[^2]|SEEDS/..":                    "2",
+		"-test.run SEEDS/^(1|2|4|5)$":                                  "1 2 4 5",
+		"-test.run TestOther1/raft|TestOther2/raft|SEEDS":              "1 2 3",
+		"-test.run TestOther1/raft/scenario/1|SEEDS":                   "1 2 3",
+		"-test.run TestOther1|SEEDS/4":                                 "4",
+		"-test.skip TestOther1/raft|TestOther2/raft|TestOther3/[/]/x/": "1 2 3",
 	} {
 		arguments := strings.Fields(strings.ReplaceAll(flags, "SEEDS", t.Name()+"/raft/scenario"))
 		// The timeout only bounds a search that never ends, and has to leave room for -for and reportTime.
