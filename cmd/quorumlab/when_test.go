@@ -34,10 +34,10 @@ func TestWhen(t *testing.T) {
 	own := filepath.Join(t.TempDir(), "own.json") // as the test of a program writes it
 	require.NoError(t, os.WriteFile(own, bytes.Replace(text, []byte(`"protocol": "backup"`), []byte(`"protocol": "program"`), 1), 0o600))
 	for want, arguments := range map[string][]string{
-		"run go test -schedule FILE, which also reports when": {own},
-		"the run does not fail":                               {"steady/raft/1"},
-		"--runs: invalid value 10; want at least":             {file, "--runs", "10"},
-		"no such file": {"missing.json"},
+		"run go test -run TEST -schedule FILE":    {own},
+		"the run does not fail":                   {"steady/raft/1"},
+		"--runs: invalid value 10; want at least": {file, "--runs", "10"},
+		"no such file":                            {"missing.json"},
 	} {
 		code, _, errOut = call(append([]string{"when"}, arguments...)...)
 		assert.Equal(t, exitUsage, code)
