@@ -248,12 +248,12 @@ func TestPlotOfTheLessonOnPaxos(t *testing.T) {
 	lesson := lessons(t)["07-paxos"]
 	assert.Contains(t, lesson, "(../gallery/election-breakdown.svg)")
 	for said, drawn := range map[string]string{
-		"the leader of a three-server cluster crashes":          "crash of the leader.*3 servers",
-		"the mean of 500 runs":                                  "mean across runs.*500 seeds",
-		"176 ms for Raft and 175 ms for Paxos. Most":            `1 ms Raft Paxos .* detection: 1[2-6]\d \d+ 176 failure detection: 1[2-6]\d \d+ 175`,
-		"20 ms, Raft takes 480 ms and Paxos 385 ms to recover.": "Split votes. With latency=20ms.* 480 ms for Raft and 385 ms for Paxos",
+		"the leader of a three-server cluster crashes":                             "crash of the leader.*3 servers",
+		"the mean of 500 runs":                                                     "mean across runs.*500 seeds",
+		"176 ms for Raft and 175 ms for Paxos. Most":                               `1 ms Raft Paxos .* detection: 1[2-6]\d \d+ 176 failure detection: 1[2-6]\d \d+ 175`,
+		"20 ms, Raft takes 480 ms and Paxos 385 ms to recover.":                    "Split votes. With latency=20ms.* 480 ms for Raft and 385 ms for Paxos",
 		"one candidate at a time. The difference between the protocols disappears": "With one candidate at a time, the protocols are equivalent",
-		"a split vote occurs in only 131 of 500 runs":           `split votes \(seen in 131 of 500 runs`,
+		"a split vote occurs in only 131 of 500 runs":                              `split votes \(seen in 131 of 500 runs`,
 	} {
 		assert.True(t, strings.Contains(lesson, said), "the lesson no longer says: %s", said)
 		assert.Regexp(t, drawn, labels)
