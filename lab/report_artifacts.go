@@ -434,6 +434,7 @@ func (r *Result) sequenceRun() *sequence.Run {
 		Name:   cmp.Or(r.Protocol.Family, r.Protocol.Name),
 		Hosts:  r.Protocol.hosts(),
 		Spares: r.Scenario.Spares,
+		Until:  r.scriptEnd,
 	}
 	for i := range r.Operations {
 		run.Operations = append(run.Operations, r.causalOperation(&r.Operations[i]))

@@ -61,6 +61,7 @@ type Result struct {
 	isLaterPass   bool        // whether the test has already drawn the history of a passing seed
 	endedCalm     bool        // whether the run ended early; see untilCalm
 	serverCalls   int
+	scriptEnd     time.Duration // when a script's own steps ended; zero for a scenario
 
 	expectations []checkedExpectation
 	tolerated    toleratedViolations // includes those of the follow-up runs

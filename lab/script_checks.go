@@ -53,6 +53,7 @@ func (s *Script) check() {
 	}
 	failure := s.runUntil(s.Now())
 	r := s.sim.judge(failure)
+	r.scriptEnd = ownEnd
 	if r.Violation == "" {
 		s.steps = s.steps[:ownSteps]
 	}

@@ -29,6 +29,10 @@ type Run struct {
 	Operations []causal.Operation // in order of invocation
 	Violation  *Violation         // nil if the run passed
 
+	// Until is the time at which a script's own steps ended and the harness began its final reads.
+	// It is zero unless the run is a script.
+	Until time.Duration
+
 	// QueueMessages lists the messages that producers published, if the service is a queue.
 	QueueMessages []QueueMessage
 }
