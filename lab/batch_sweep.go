@@ -17,6 +17,7 @@ import (
 	"sync"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/study/stats"
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/system/parallel"
 	"quorumlab/lab/internal/guard"
@@ -351,24 +352,14 @@ type Rate struct {
 	High float64 `json:"high"`
 }
 
-// RateOf estimates a rate using the Wilson score interval (Wilson, "Probable Inference, the Law of
-// Succession, and Statistical Inference", 1927), which remains valid if the event occurred in none
-// or all of the runs.
+// RateOf estimates a rate with the exact two-sided Clopper-Pearson interval, as studies do. The
+// interval remains valid if the event occurred in none or all of the runs.
 func RateOf(times, runs int) Rate {
-	const z = 1.96 // z-score for a two-sided 95% interval
+	const tail = 0.025 // on each side of a 95% interval
 	if runs == 0 {
 		return Rate{High: 1}
 	}
-	n, p := float64(runs), float64(times)/float64(runs)
-	middle, half := p+z*z/(2*n), z*math.Sqrt(p*(1-p)/n+z*z/(4*n*n))
-	r := Rate{Times: times, Runs: runs, Low: (middle - half) / (1 + z*z/n), High: (middle + half) / (1 + z*z/n)}
-	if times == 0 {
-		r.Low = 0 // avoid rounding errors
-	}
-	if times == runs {
-		r.High = 1
-	}
-	return r
+	return Rate{Times: times, Runs: runs, Low: stats.LowestShare(times, runs, tail), High: stats.HighestShare(times, runs, tail)}
 }
 
 // String returns the confidence interval as percentages.

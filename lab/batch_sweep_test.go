@@ -20,13 +20,14 @@ func TestSweepHasTheGapOfItsRuns(t *testing.T) {
 }
 
 func TestRate(t *testing.T) {
-	// The limits of Wilson's interval, from published tables for these counts.
+	// The Clopper-Pearson limits. If no run or every run fails, they follow from 0.025^(1/n).
 	r := RateOf(10, 100)
-	assert.InDelta(t, 0.0552, r.Low, 0.0001)
-	assert.InDelta(t, 0.1744, r.High, 0.0001)
-	assert.Equal(t, "5.5 to 17 %", r.String())
-	assert.Equal(t, "below 0.38 %", RateOf(0, 1000).String())
-	assert.Equal(t, "80 to 100 %", RateOf(15, 15).String())
+	assert.InDelta(t, 0.0490, r.Low, 0.0001)
+	assert.InDelta(t, 0.1762, r.High, 0.0001)
+	assert.Equal(t, "4.9 to 18 %", r.String())
+	assert.Equal(t, "below 71 %", RateOf(0, 3).String())
+	assert.Equal(t, "below 0.37 %", RateOf(0, 1000).String())
+	assert.Equal(t, "78 to 100 %", RateOf(15, 15).String())
 	assert.Equal(t, Rate{High: 1}, RateOf(0, 0), "nothing is known")
 }
 

@@ -9,6 +9,15 @@ func HighestShare(hits, n int, tail float64) float64 {
 	return bisect(0, 1, func(p float64) bool { return BinomialAtMost(hits, n, p) > tail })
 }
 
+// LowestShare is like HighestShare, but returns the lower bound. Its cost depends on hits rather
+// than n, which matters for rare failures among millions of seeds.
+func LowestShare(hits, n int, tail float64) float64 {
+	if hits == 0 {
+		return 0
+	}
+	return HighestShare(hits-1, n, 1-tail)
+}
+
 // PoissonVariance returns the variance of the mean of values, treating each value's deviation from
 // base as a single Poisson event of that weight.
 func PoissonVariance(values []float64, base float64) (variance float64) {
