@@ -370,3 +370,16 @@ func beginningsOfTerms(t *testing.T, s lab.Scenario, seed uint64) map[serverTerm
 	require.NoError(t, err)
 	return began
 }
+
+// If syncs are slower than the election timeout, the disks are never idle, so no chain of causes
+// leads from a leader back to its timeout.
+func TestFirstTimeoutWithBusyDisks(t *testing.T) {
+	for _, sync := range []string{"200ms", "300ms", "500ms"} {
+		s := mustShorten(t, "steady servers=3 additions=off rate=5 duration=2s sync="+sync)
+		table := measured(t, Study{Scenario: s, Measure: []Measure{FirstLeader}, Seeds: 3, Why: true})
+		for _, p := range []lab.Protocol{lab.Raft, lab.Paxos} {
+			waited := table.PartAt(p, FirstLeader, string(critical.FirstTimeout)).Value
+			assert.InDelta(t, 225, waited, 75, "%s with sync=%s: timeouts range from 150 to 300 ms", p.Name, sync)
+		}
+	}
+}

@@ -75,7 +75,7 @@ func (r *Run) findCandidacies() *candidacies {
 	for _, l := range r.Leaders {
 		chain := r.chainTo(r.electingCall(l))
 		timeout := slices.IndexFunc(chain, func(c causal.Index) bool { return r.Calls[c].Delayed })
-		if timeout < 0 { // the election was triggered by a leadership transfer
+		if timeout < 0 { // a leadership transfer triggered the election, or a busy disk hides its timeout
 			continue
 		}
 		if !found.retries[chain[timeout]] {
@@ -94,7 +94,28 @@ func (r *Run) findCandidacies() *candidacies {
 			found.binding = append(found.binding, described[len(described)-1].Name)
 		}
 	}
+	if len(found.timers) == 0 {
+		found.timers = r.firstCandidateTimer()
+	}
 	return found
+}
+
+// firstCandidateTimer returns the name of the first timer that expired on the run's first candidate
+// before it requested votes, or nil if there is none. It identifies the election timer if no
+// successful election does, for example because the disks were never idle, so that each chain of
+// causes leads through the syncs back to the server's start.
+func (r *Run) firstCandidateTimer() []causal.NameID {
+	first := slices.IndexFunc(r.Messages, func(m causal.Message) bool { return m.Candidacy })
+	if first < 0 {
+		return nil
+	}
+	request := &r.Messages[first]
+	for _, c := range r.callsOf(request.From, served.Span{End: request.Sent}) {
+		if r.Calls[c].Delayed {
+			return []causal.NameID{r.Calls[c].Name}
+		}
+	}
+	return nil
 }
 
 // findRetries returns the timeouts at which a server retransmitted its previous vote request. A new
