@@ -1,6 +1,7 @@
 package paxos
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -88,7 +89,7 @@ func TestAccept(t *testing.T) {
 			[]node.Message{Accept{b(1, 2), 1, requests(8), 0, 0, 0}}, Accept{b(1, 3), 1, requests(7), 0, 0, 0}, "3 Accepted(1.3 1)", "[1=7/1@1.3]",
 		},
 		"beyond a hole": {
-			[]node.Message{Heartbeat{Ballot: b(1, 3)}}, Accept{b(1, 3), 3, requests(7), 0, 0, 0}, "3 Accepted(1.3 3)", "[3=7/1@1.3]",
+			[]node.Message{Heartbeat{Ballot: b(1, 3)}}, Accept{b(1, 3), 3, requests(7), 0, 0, 0}, "3 Missing(1.3 1-2); 3 Accepted(1.3 3)", "[3=7/1@1.3]",
 		},
 		"the same again": {
 			[]node.Message{Accept{b(1, 3), 1, requests(7), 0, 0, 0}}, Accept{b(1, 3), 1, requests(7), 0, 0, 0}, "3 Accepted(1.3 1)", "[1=7/1@1.3]",
@@ -104,7 +105,7 @@ func TestAccept(t *testing.T) {
 			}
 			l.sent = nil
 			l.receive(3, test.m)
-			l.expect(test.answer)
+			l.expect(strings.Split(test.answer, "; ")...)
 			require.Equal(t, test.held, summary(l.server.slots.after(0)))
 		})
 	}
@@ -153,7 +154,21 @@ func TestRestartRemembers(t *testing.T) {
 	require.Equal(t, string(counterAt(7+8)), string(l.counter.Snapshot()))
 
 	l.receive(2, Prepare{Ballot: b(1, 2), First: 1})
-	l.expect("2 Nack(1.2 promised 2.3)", "2 Known(chosen=2)")
+	l.expect("2 Nack(1.2 promised 2.3)")
+}
+
+func TestOnlyOutsidersAreToldWhatIsChosen(t *testing.T) {
+	l := boot(t, 1, 3)
+	l.receive(3, Accept{Ballot: b(1, 3), First: 1, Requests: requests(7), Chosen: 1})
+	l.sent = nil
+	l.receive(2, Prepare{Ballot: b(2, 2), First: 1})
+	l.expect("2 Nack(2.2 promised 1.3)")
+	l.receive(4, Prepare{Ballot: b(2, 4), First: 1})
+	l.expect("4 Nack(2.4 promised 1.3)", "4 Known(chosen=1)")
+
+	l.server.config.PromiseFirst = false // as in saved traces
+	l.receive(2, Prepare{Ballot: b(2, 2), First: 1})
+	l.expect("2 Nack(2.2 promised 1.3)", "2 Known(chosen=1)")
 }
 
 func TestACrashTakesWhatWasNotPromised(t *testing.T) {

@@ -105,12 +105,30 @@ func (s *Server) isRoundDue() bool {
 func (s *Server) roundIfDue() uint64 {
 	if s.acceptsLeaveAtOnce() {
 		s.heartbeats.spokeAt = s.env.Now()
+		s.postponeHeartbeat()
 	}
 	if !s.isRoundDue() {
 		return 0
 	}
 	s.beginRound()
 	return s.heartbeats.round
+}
+
+// postponeHeartbeat restarts the heartbeat timer after a message that replaces a heartbeat, as a
+// Raft leader does. It leaves the timer running if heartbeatTimeout has other work to do, which a
+// busy leader would otherwise postpone forever.
+func (s *Server) postponeHeartbeat() {
+	if !s.config.FastRetransmit {
+		return // only the timer detects lost Accepts
+	}
+	s.noteProgress() // retransmit.go
+	reconfiguring := s.change.from != 0 || s.preparedTo != allSlots
+	leaving := s.transfer.to != 0 || !s.isMember(s.env.ID())
+	if reconfiguring || leaving || s.withheld || s.isStalled() {
+		return
+	}
+	s.overdue = s.next() - 1
+	s.env.SetTimer(HeartbeatTimer, s.config.HeartbeatInterval)
 }
 
 // receiveHeartbeat handles a leader's heartbeat.

@@ -66,7 +66,11 @@ func (s *Server) protectFormerLeader() {
 // promised ballot.
 func (s *Server) refuseRival(from node.ID, m Prepare) {
 	s.refuse(from, m.Ballot)
-	if m.First <= s.chosen { // the proposer may not know that it was removed from the cluster
+	// A server outside the configuration may not know that it was removed, whereas a member catches
+	// up from the leader. Without Config.PromiseFirst, members are told too, because saved traces
+	// depend on the message.
+	mustTell := !s.isMember(from) || !s.config.PromiseFirst
+	if mustTell && m.First <= s.chosen {
 		s.env.Send(from, Known{Chosen: s.chosen})
 	}
 }

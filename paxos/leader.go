@@ -28,7 +28,7 @@ type leader struct {
 	heartbeats heartbeats
 
 	checked      uint64        // progress counter at the last quorum check; see checkquorum.go
-	chosenAtBeat Slot          // the last chosen slot when the heartbeat timer last fired; see retransmit.go
+	chosenAtBeat Slot          // the last chosen slot when the heartbeat timer last restarted; see retransmit.go
 	progressAt   time.Duration // when the leader last saw the chosen slot advance
 
 	inheritedTo Slot   // the last slot with an inherited value

@@ -61,6 +61,7 @@ func (s *Server) receiveRead(from node.ID, r rsm.Request) {
 func (s *Server) startReads() {
 	if n := len(s.reads); n > 0 && s.reads[n-1].round > s.heartbeats.round {
 		s.sendHeartbeat(0)
+		s.postponeHeartbeat()
 	}
 }
 

@@ -13,9 +13,9 @@ import (
 
 // gaps holds the state with which an acceptor detects lost or delayed Accepts.
 type gaps struct {
-	held  heldSlots
-	early int           // number of Accepts received for later slots while an earlier slot is missing
-	since time.Duration // arrival time of the first such Accept, or when the gap was last reported
+	held       heldSlots
+	reported   bool          // whether the acceptor has reported a gap
+	reportedAt time.Duration // when it last did so
 }
 
 // heldSlots is a range of consecutive slots that an acceptor has accepted in a single ballot and
@@ -25,10 +25,6 @@ type heldSlots struct {
 	since       Slot
 	first, last Slot
 }
-
-// fewEarly is the number of Accepts that may arrive out of order before the missing Accept is
-// suspected to be lost.
-const fewEarly = 2
 
 // acknowledgeFrom returns the first slot that the response to m should acknowledge. With
 // Config.FastRetransmit, the acknowledgement is cumulative, which makes up for earlier responses
@@ -46,28 +42,25 @@ func (s *Server) acknowledgeFrom(leader node.ID, m Accept, inContact bool) Slot 
 		held.last++
 	}
 	if m.First > held.last+1 {
-		s.reportLastingGap(leader, m, inContact)
+		s.reportGap(leader, m, inContact)
 		return m.First
 	}
-	s.gaps.early = 0
 	return min(m.First, max(held.first, m.Chosen+1))
 }
 
-// reportLastingGap asks the leader to retransmit the missing slots before m, once the gap has
-// persisted for too long to be explained by reordering. Like a Raft follower, the server reports the
-// gap immediately if it has been out of contact, and reports it again at later messages.
-func (s *Server) reportLastingGap(leader node.ID, m Accept, inContact bool) {
-	if s.gaps.early == 0 {
-		s.gaps.since = s.env.Now()
+// reportGap asks the leader to retransmit the missing slots before m. Like a Raft follower, the
+// acceptor reports a gap immediately. To limit needless retransmissions if messages are merely out
+// of order, it then waits a tenth of the heartbeat interval before it reports any gap again.
+func (s *Server) reportGap(leader node.ID, m Accept, inContact bool) {
+	waited := s.env.Now() - s.gaps.reportedAt
+	reportedRecently := s.gaps.reported && waited >= 0 && waited <= s.config.HeartbeatInterval/10
+	if inContact && reportedRecently {
+		return
 	}
-	s.gaps.early++
-	waited := s.env.Now() - s.gaps.since
-	isOverdue := waited < 0 || waited > s.config.HeartbeatInterval/10
-	isLasting := s.gaps.early > fewEarly && isOverdue
-	if !inContact || isLasting {
-		s.gaps.since = s.env.Now()
-		s.reportOverdue(leader, Heartbeat{Ballot: m.Ballot, Chosen: m.Chosen, Overdue: m.First - 1})
-	}
+	s.gaps.reported = true
+	s.gaps.reportedAt = s.env.Now()
+	// omit the slots before the gap, which have been acknowledged cumulatively
+	s.reportOverdue(leader, Heartbeat{Ballot: m.Ballot, Chosen: s.gaps.held.last, Overdue: m.First - 1})
 }
 
 // updateOverdue decides which proposals the next heartbeat asks about. An idle leader asks about
@@ -77,18 +70,27 @@ func (s *Server) updateOverdue(silent bool) {
 	if !s.config.FastRetransmit {
 		return // ask about all proposals that were open at the previous heartbeat
 	}
+	s.noteProgress()
+	switch {
+	case silent && s.change.from == 0: // a membership change needs ordinary HeartbeatReply messages
+		s.overdue = s.next() - 1
+	case !s.isStalled():
+		s.overdue = 0
+	}
+}
+
+// noteProgress records the current time if a slot has been chosen since the last call, or if no
+// proposal is overdue.
+func (s *Server) noteProgress() {
 	now := s.env.Now()
 	if s.chosen > s.chosenAtBeat || s.overdue <= s.chosen || now < s.progressAt {
 		s.chosenAtBeat = s.chosen
 		s.progressAt = now
 	}
-	switch {
-	case silent && s.change.from == 0: // a membership change needs ordinary HeartbeatReply messages
-		s.overdue = s.next() - 1
-	case now-s.progressAt < s.config.LeaderTimeoutMax:
-		s.overdue = 0
-	}
 }
+
+// isStalled reports whether the leader has made no progress for a whole leader timeout.
+func (s *Server) isStalled() bool { return s.env.Now()-s.progressAt >= s.config.LeaderTimeoutMax }
 
 // answerHeartbeat acknowledges a heartbeat's round, and reports the status of its overdue slots.
 func (s *Server) answerHeartbeat(leader node.ID, m Heartbeat) {

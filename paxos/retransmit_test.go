@@ -6,19 +6,19 @@ import "testing"
 func TestWhenAGapIsReported(t *testing.T) {
 	l := boot(t, 1, 3)
 	accept := func(slot Slot) {
-		l.clock += l.config.HeartbeatInterval / 5
 		l.receive(3, Accept{Ballot: b(1, 3), First: slot, Requests: requests(7)})
 	}
 	accept(1)
+	l.expect("3 Accepted(1.3 1)")
 	accept(3)
-	accept(4)
-	l.expect("3 Accepted(1.3 1)", "3 Accepted(1.3 3)", "3 Accepted(1.3 4)")
-	accept(5)
-	l.expect("3 Missing(1.3 2)", "3 Accepted(1.3 1)", "3 Accepted(1.3 3-4)", "3 Accepted(1.3 5)")
+	l.expect("3 Missing(1.3 2)", "3 Accepted(1.3 3)")
+	accept(5) // too soon for another report
+	l.expect("3 Accepted(1.3 5)")
+	l.clock += l.config.HeartbeatInterval / 5
 	accept(6) // the report or the retransmission was lost
-	l.expect("3 Missing(1.3 2)", "3 Accepted(1.3 1)", "3 Accepted(1.3 3-5)", "3 Accepted(1.3 6)")
+	l.expect("3 Missing(1.3 2)", "3 Missing(1.3 4)", "3 Accepted(1.3 3)", "3 Accepted(1.3 5)", "3 Accepted(1.3 6)")
 
 	l.restart()
-	accept(7) // nothing can still be in flight
-	l.expect("3 Missing(1.3 2)", "3 Accepted(1.3 1)", "3 Accepted(1.3 3-6)", "3 Accepted(1.3 7)")
+	accept(7)
+	l.expect("3 Missing(1.3 2)", "3 Missing(1.3 4)", "3 Accepted(1.3 3)", "3 Accepted(1.3 5-6)", "3 Accepted(1.3 7)")
 }

@@ -104,7 +104,8 @@ type Config struct {
 	// the leader first sends a single entry as a probe and waits for the response.
 	SkipProbes bool
 	// NoReorderBuffer makes a follower reject entries that arrive out of order, as in the paper. By
-	// default, the follower buffers them briefly until the preceding entries arrive.
+	// default, the follower buffers them until the preceding entries arrive. It reports the gap
+	// immediately if SkipProbes is set, and otherwise only if the gap persists.
 	NoReorderBuffer bool
 	// ParallelWrite lets the leader send entries to the followers while it is still writing them to
 	// its own disk (dissertation §10.2.1), which removes one disk write from the commit latency. If

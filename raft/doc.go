@@ -118,8 +118,8 @@
 //
 // The leader sends entries without waiting for responses. It does not track in-flight messages,
 // because the consistency check detects every gap: the follower rejects the next message, which may
-// be a heartbeat, and reports where to resume. If a message merely arrives out of order, the
-// follower buffers it until its predecessor arrives (early.go).
+// be a heartbeat, and reports where to resume. Because the missing message may merely be late, the
+// follower also buffers the messages that follow it (early.go).
 //
 // In an otherwise idle cluster of n servers, committing a command takes n-1 messages, their
 // responses, and one round trip. ThriftyDelay reduces the number of messages (thrifty.go).

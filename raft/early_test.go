@@ -10,9 +10,11 @@ import (
 )
 
 // early starts server 2 with a log that ends at index 1 in term 1. It also returns the
-// messages with the entries from index 2 on from the leader, server 1.
+// messages with the entries from index 2 on from the leader, server 1. As in saved traces,
+// SkipProbes is disabled.
 func early(t *testing.T) (*fixture, []AppendEntries) {
 	f := bootWith(t, 2, 3, 1)
+	f.Server.config.SkipProbes = false
 	f.receive(1, AppendEntries{Term: 1, Entries: []Entry{testEntry(1, 1)}})
 	f.sync()
 	f.take()
@@ -61,6 +63,21 @@ func TestBurstOfEarlyMessages(t *testing.T) {
 		f.receive(1, AppendEntries{Term: 1, PrevLogIndex: i - 1, PrevLogTerm: 1, Entries: []Entry{testEntry(i, 1)}})
 	}
 	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: maxEarly + 2, ConflictIndex: 2}}, f.replies())
+}
+
+func TestGapIsReportedPromptly(t *testing.T) {
+	f, messages := early(t)
+	f.Server.config.SkipProbes = true
+	f.receive(1, messages[1])
+	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 2, ConflictIndex: 2}}, f.replies())
+	f.receive(1, messages[2])
+	require.Empty(t, f.replies(), "it is too soon for another report")
+	f.env.now += 6 * time.Millisecond
+	f.receive(1, messages[3])
+	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 4, ConflictIndex: 2}}, f.replies())
+	f.receive(1, messages[0])
+	require.Equal(t, Index(5), f.LastIndex(), "the rejected messages were buffered too")
+	require.Empty(t, f.early)
 }
 
 func TestLastingGapIsALoss(t *testing.T) {

@@ -14,9 +14,9 @@ func (s *Server) receiveAppendEntries(from node.ID, m AppendEntries) {
 		s.sendWhenDurable(from, AppendEntriesReply{Term: s.currentTerm, PrevLogIndex: m.PrevLogIndex})
 		return
 	}
-	buffered := s.bufferIfEarly(from, m) // early.go
+	deferred := s.bufferIfEarly(from, m) // early.go
 	s.follow(from)
-	if buffered {
+	if deferred {
 		return
 	}
 	reply := AppendEntriesReply{Term: s.currentTerm, PrevLogIndex: m.PrevLogIndex, Round: m.Round}

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -557,4 +558,17 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			require.Equal(t, test.invariant, v.Invariant, v.Detail)
 		})
 	}
+}
+
+// A vote that could not be written must not count as durable, or the invariants would demand too
+// much of a later repair.
+func TestFailedVoteIsNotDurable(t *testing.T) {
+	f := bootWith(t, 1, 3, 1)
+	judge := NewInvariants()
+	require.NoError(t, judge.Check(1, f.Server))
+	f.env.disk.Broken = errors.New("the disk is full")
+	f.expire(ElectionTimer)
+	require.Equal(t, Term(2), f.currentTerm)
+	require.NoError(t, judge.Check(1, f.Server))
+	require.Equal(t, Term(1), judge.servers[0].voteOnDisk().term)
 }

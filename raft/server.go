@@ -94,6 +94,7 @@ type Server struct {
 	backoff    backoff
 	succession offer          // the leadership transfer that this leader started when it was removed, for Invariants
 	early      []earlyMessage // messages that arrived before their predecessor
+	reported   gapReport
 
 	// Volatile state on candidates and leaders.
 	votes      member       // whether this server is among the current voters and, during joint consensus, the old voters

@@ -107,30 +107,19 @@ func differences(t *testing.T, s Study, measures []Measure, repeats int) (_ []Me
 // unexplained lists the differences that no control is shown to remove, by the end of their cases.
 // docs/reference/terms.md refers readers to this list.
 var unexplained = map[string][]string{
-	"leader-crash latency=200ms":      {"availability"},       // one candidate at a time removes it, but moves Paxos too
-	"leader-crash sync=200ms":         {"bytes"},              // promises carry commands, and formats work the other way
-	"queue-failover publish-rate=500": {"messages"},           // only an acceptor gets new commands during a snapshot
-	"members=S1+S2+S3":                {"messages"},           // of removed servers
-	"members=S2+S3+S4+S5":             {"messages"},           // likewise
-	"types=replicate,drop=0.3":        {"mean", "throughput"}, // the fault hits more of Raft's messages
-	"probability=1,types=replicate":   {"mean", "throughput"}, // likewise
+	"leader-crash latency=200ms":      {"availability"}, // one candidate at a time removes it, but moves Paxos too
+	"leader-crash sync=200ms":         {"bytes"},        // promises carry commands, and formats work the other way
+	"queue-failover publish-rate=500": {"messages"},     // only an acceptor gets new commands during a snapshot
+	"members=S1+S2+S3":                {"messages"},     // of removed servers
+	"members=S2+S3+S4+S5":             {"messages"},     // likewise
 
-	// A Raft leader restarts its heartbeat timer after each batch, whereas a Paxos leader lets it
-	// run. On a saturated CPU, Raft's heartbeats are therefore later and fewer.
-	"steady heartbeat=10ms cpu=2ms": {"mean"},
 	// Raft resends every entry after a rejected one. This and the message formats act together.
 	"leader-crash rate=2000 reorder-buffer=off": {"bytes"},
 
-	// An acceptor reports each gap separately.
-	"loss=0.5": {"messages"},
-	"regions=A+A+B+B+C/A:20ms duration=3s faults=flapping,start=1s,end=1800ms,side=leader,period=100ms": {"messages"},
+	"end=1200ms,target=followers,by=-1s": {"p99", "failed-elections"}, // split votes and up-to-date logs act together
 
-	"by=-1s;clock-drift,start=1200ms,end=1900ms,target=S2,rate=5": {"messages"},                // a rejected proposer catches up
-	"end=1200ms,target=followers,by=-1s":                          {"p99", "failed-elections"}, // split votes and up-to-date logs act together
-
-	// These differ by about one percentage point, and no control removes that.
-	"side=S1;pause,start=1200ms,end=1900ms,target=S2":                                                  {"availability"},
-	"pause,start=1s,end=1600ms,target=S1;slow-cpu,start=1200ms,end=1900ms,target=S2+S3,perMessage=5ms": {"availability"},
+	// This differs by about one percentage point, and no control removes that.
+	"side=S1;pause,start=1200ms,end=1900ms,target=S2": {"availability"},
 
 	// The leader steps down with uncommitted commands, which promises then carry.
 	"end=1800ms,side=followers,direction=outward":                              {"bytes"},
@@ -190,4 +179,11 @@ func TestBytesDifferByOurFormats(t *testing.T) {
 func TestLossSlowsPaxosNoMoreThanRaft(t *testing.T) {
 	table := measured(t, Study{Scenario: mustShorten(t, "steady loss=0.2 rate=200"), Measure: []Measure{p50}, Seeds: 4})
 	assert.Less(t, table.At(lab.Paxos, p50).Value, table.At(lab.Raft, p50).Value)
+}
+
+// The reorder buffer must not delay the recovery from a lost message.
+func TestReorderBufferUnderLoss(t *testing.T) {
+	s := Study{Scenario: mustShorten(t, "steady loss=0.2 rate=100"), Vary: Vary("reorder-buffer", "off", "on"), Protocols: onlyRaft, Measure: []Measure{p50}, Seeds: 5}
+	table := measured(t, s)
+	assert.Less(t, table.At(lab.Raft, p50, "on").Value, 1.3*table.At(lab.Raft, p50, "off").Value)
 }

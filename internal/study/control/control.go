@@ -138,6 +138,7 @@ func (g *gate) receive(from node.ID, m node.Message) {
 		g.server.Receive(from, m)
 	}
 	if g.rules&NoHoles != 0 {
+		g.resendChosen(from, m)
 		g.closeHoles(m)
 	}
 }

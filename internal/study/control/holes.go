@@ -3,7 +3,6 @@ package control
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"quorumlab/node"
 	"quorumlab/paxos"
@@ -11,11 +10,10 @@ import (
 
 // orderedReplies holds back each Accepted reply until the acceptor has all earlier slots.
 type orderedReplies struct {
-	ballot    paxos.Ballot
-	chosen    paxos.Slot
-	complete  paxos.Slot // the acceptor has every slot up to and including this one
-	held      []paxos.Accepted
-	heldSince time.Duration // when the acceptor last replied, or started to hold replies
+	ballot   paxos.Ballot
+	chosen   paxos.Slot
+	complete paxos.Slot // the acceptor has every slot up to and including this one
+	held     []paxos.Accepted
 }
 
 func (g *gate) replyInOrder(accepted paxos.Accepted) {
@@ -24,9 +22,6 @@ func (g *gate) replyInOrder(accepted paxos.Accepted) {
 		o.ballot = accepted.Ballot
 		o.complete = o.chosen
 		o.held = nil
-	}
-	if len(o.held) == 0 {
-		o.heldSince = g.Now()
 	}
 	o.held = append(o.held, accepted)
 	slices.SortStableFunc(o.held, func(a, b paxos.Accepted) int { return cmp.Compare(a.First, b.First) })
@@ -39,18 +34,22 @@ func (g *gate) closeHoles(m node.Message) {
 	o := &g.replies
 	o.chosen = paxos.Slot(g.server.Status().Committed)
 	o.complete = max(o.complete, o.chosen)
-	if accept, ok := m.(paxos.Accept); ok && g.waitedLikeRaft() {
-		o.complete = max(o.complete, accept.Chosen)
-	}
 	g.releaseReplies()
+	// An acceptor requests missing chosen values once, and retries only after a long timeout. A Raft
+	// follower reports the gap again when more entries arrive.
+	if accept, ok := m.(paxos.Accept); ok && len(o.held) > 0 && accept.Chosen > o.complete {
+		g.transmit(accept.Ballot.Server(), paxos.CatchUpRequest{First: o.chosen + 1})
+	}
 }
 
-// waitedLikeRaft reports whether a Raft follower would have requested the lost message by now. A
-// Paxos acceptor does not urgently fetch a value that is already chosen. Without this limit, the
-// experiment would keep the acceptor silent until the next heartbeat, which is longer than a Raft
-// follower would wait.
-func (g *gate) waitedLikeRaft() bool {
-	return len(g.replies.held) >= 3 && g.Now()-g.replies.heldSince > 5*time.Millisecond
+// resendChosen makes the leader fill a reported gap even if its slots have since been chosen, as a
+// Raft leader does. Otherwise, the acceptor would hold its replies until the next heartbeat.
+func (g *gate) resendChosen(from node.ID, m node.Message) {
+	missing, isMissing := m.(paxos.Missing)
+	acceptor, isPaxos := g.cluster[from].(*paxos.Server)
+	if isMissing && isPaxos && missing.First <= paxos.Slot(g.server.Status().Committed) {
+		g.server.Receive(from, paxos.CatchUpRequest{First: acceptor.Chosen() + 1})
+	}
 }
 
 func (g *gate) releaseReplies() {
@@ -58,7 +57,6 @@ func (g *gate) releaseReplies() {
 	for len(o.held) > 0 && o.held[0].First <= o.complete+1 {
 		m := o.held[0]
 		o.held = o.held[1:]
-		o.heldSince = g.Now()
 		o.complete = max(o.complete, m.Last)
 		m.First = 1 // the reply also acknowledges all earlier slots
 		g.transmit(m.Ballot.Server(), m)
