@@ -651,6 +651,8 @@ var Exercises embed.FS
 //go:embed docs/server/repairs.md
 //go:embed docs/server/serve.md
 //go:embed docs/teaching/diagrams.md
+//go:embed docs/teaching/differences.md
+//go:embed docs/teaching/differences.svg
 //go:embed docs/teaching/papers.md
 //go:embed docs/teaching/play-queue.png
 //go:embed docs/teaching/play.md

@@ -19,6 +19,10 @@ import (
 // protocol.
 type knownCause struct {
 	experiment
+	// replicated indicates that other implementations of Raft and Paxos reproduce the effect, as
+	// TestReplication in examples/etcdraft verifies. Only then is it attributed to the protocols
+	// without qualification.
+	replicated bool
 	// harms is the only protocol family that the cause can make worse, or "" if it can affect both.
 	harms string
 	// events measures how much the suspected cause, such as split votes, occurs in a run. If the
@@ -60,10 +64,11 @@ const (
 	upToDateLeaders = "with only up-to-date leaders in Paxos too"
 )
 
-// The known causes, which docs/teaching/why.md summarises.
+// The known causes, which docs/teaching/differences.md and docs/reference/terms.md summarise.
 var (
 	splitVotes = knownCause{
 		experiment:  experiment{cause: "split votes", control: oneCandidate, rules: control.OneCandidate},
+		replicated:  true,
 		harms:       lab.Raft.Family,
 		events:      timeOfElections(critical.SplitVotes),
 		outageParts: []critical.Part{critical.SplitVotes},
@@ -87,6 +92,7 @@ var (
 	}
 	whoCanLead = knownCause{
 		experiment:  experiment{cause: "Raft elects only an up-to-date server", control: upToDateLeaders, rules: control.UpToDateLeaders},
+		replicated:  true,
 		harms:       lab.Raft.Family,
 		events:      func(o *outcome) float64 { return o.Causes.afterRejections },
 		outageParts: []critical.Part{critical.Noticing, critical.FailedPreVotes, critical.FailedElections},
@@ -102,6 +108,7 @@ var (
 	}
 	transfers = knownCause{
 		experiment:  experiment{cause: "Raft takes no requests during a transfer", control: "with such a pause in Paxos too", rules: control.PausedTransfers},
+		replicated:  true,
 		harms:       lab.Raft.Family,
 		events:      func(o *outcome) float64 { return float64(o.Signs.HeldRequests) },
 		outageParts: slices.Concat(travelling, []critical.Part{critical.Noticing, critical.Timers, critical.ClientTimeouts}),
@@ -137,12 +144,30 @@ var (
 	}
 )
 
+// commonCauses lists the known causes that can affect any metric, most likely first.
+var commonCauses = []knownCause{splitVotes, transfers, whoCanLead, placement, competingCandidates, outdatedLeaders, noOps, snapshots, holes}
+
+// These flags are shared with the built-in comparisons, which test the same two causes.
+var (
+	SplitVotesReplicated          = splitVotes.replicated
+	ElectionRestrictionReplicated = whoCanLead.replicated
+)
+
+// QualifiedCause returns the wording of a cause, with a qualification unless it is replicated. The
+// qualification applies to the measured effect, because the rule itself may come from the papers.
+func QualifiedCause(text string, replicated bool) string {
+	if replicated {
+		return text
+	}
+	return text + " (measured in these implementations)"
+}
+
 // displayNames overrides how some causes and control experiments are shown to readers. The keys
 // appear in JSON output, so they must not change.
 var displayNames = map[string]string{
 	competingCandidates.cause: "competing candidates",
 	placement.cause:           "leader placement",
-	formats.cause:             "the implementations' message formats",
+	formats.cause:             "the message formats in these implementations",
 	formats.control:           "with identical message formats",
 	transfers.cause:           "Raft accepts no requests during a leadership transfer",
 	transfers.control:         "with Paxos also pausing during transfers",
@@ -150,9 +175,16 @@ var displayNames = map[string]string{
 	withoutLoss:               "without network loss",
 }
 
-// displayName returns the text to show for a cause or a control experiment.
+// displayName returns the text to show for a cause or a control experiment. For a known cause that
+// is not replicated, the text contains "in these implementations".
 func displayName(name string) string {
-	return cmp.Or(displayNames[name], faultGroup.ReplaceAllString(name, "the $1$2 faults"))
+	text := cmp.Or(displayNames[name], faultGroup.ReplaceAllString(name, "the $1$2 faults"))
+	for _, c := range commonCauses {
+		if c.cause == name {
+			return QualifiedCause(text, c.replicated)
+		}
+	}
+	return text
 }
 
 // faultGroup matches the stored name of a group of faults, such as "the 2 faults “pause”".
@@ -223,7 +255,7 @@ func (t *Table) areRaftAndPaxos(a, b side) bool {
 // possibleCauses returns the known causes that could explain why the given data point is worse,
 // most likely first.
 func (t *Table) possibleCauses(worse side) []knownCause {
-	all := []knownCause{splitVotes, transfers, whoCanLead, placement, competingCandidates, outdatedLeaders, noOps, snapshots, holes}
+	all := slices.Clone(commonCauses)
 	isLimited := scenarioForSeed(worse.row.at.scenario, t.plan.study.FirstSeed).World.Network.Bandwidth > 0
 	switch {
 	case worse.row.Measure.name == Bytes.name:

@@ -1,6 +1,9 @@
 package study
 
 import (
+	"os"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -93,5 +96,28 @@ func TestControlMustHelpTheWorseProtocol(t *testing.T) {
 		}
 		in := investigation{Table: table}
 		assert.Equal(t, c.explains, in.explains(&finding{subject: side{row, 0}}, p, shown), "%s, %g", c.cause.cause, c.after)
+	}
+}
+
+// TestReplication in examples/etcdraft verifies the same table against its measurements.
+func TestOnlyReplicatedCausesAreUnqualified(t *testing.T) {
+	page, err := os.ReadFile("../../docs/teaching/differences.md")
+	require.NoError(t, err)
+	rows := map[string]string{
+		splitVotes.cause: "Split votes",
+		whoCanLead.cause: "Election restriction",
+		transfers.cause:  "Leadership transfers",
+		placement.cause:  "Leader placement",
+		holes.cause:      "Log holes",
+	}
+	for _, c := range append([]knownCause{formats}, commonCauses...) {
+		replicated := false
+		if name, isTested := rows[c.cause]; isTested {
+			row := regexp.MustCompile(`(?m)^\| ` + name + ` \|.*\| (yes|no) \|`).FindSubmatch(page)
+			require.NotNil(t, row, name)
+			replicated = string(row[1]) == "yes"
+		}
+		assert.Equal(t, replicated, c.replicated, c.cause)
+		assert.Equal(t, !replicated, strings.Contains(displayName(c.cause), "in these implementations"), c.cause)
 	}
 }

@@ -234,7 +234,7 @@ var knownDifferences = []knownDifference{
 	}, func(_ *Table, worse, _ side) bool { return worse.row.Measure.name == FollowerLag.name }},
 	{warning{
 		brief: "The leaders are in different regions.",
-		text:  "The two protocols elected leaders in different regions, and the slower protocol's leaders are more distant.",
+		text:  "In these implementations, the two protocols elected leaders in different regions, and the slower protocol's leaders are more distant.",
 	}, (*Table).showsPlacement},
 	{warning{
 		brief: "Some of the traffic is due to removed servers.",
@@ -254,7 +254,7 @@ var knownDifferences = []knownDifference{
 	}, (*Table).showsLostHeartbeats},
 	{warning{
 		brief: "Quorumlab's Raft buffers out-of-order entries.",
-		text:  "Quorumlab's Raft buffers entries that arrive out of order, which reduces the difference. With reorder-buffer=off, it rejects them, as in the paper.",
+		text:  "Quorumlab's Raft buffers entries that arrive out of order, which affects the difference. With reorder-buffer=off, it discards them, as in the paper.",
 	}, (*Table).showsReorderBuffer},
 }
 

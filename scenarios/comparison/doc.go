@@ -32,7 +32,8 @@
 // the cause must remove more than half of the difference. Only such a [Finding] leads to a
 // recommendation. Other differences may be specific to the implementations in packages raft and
 // paxos, so they are reported without a cause. Each finding also states how many cases show the
-// difference.
+// difference. Unless other implementations reproduce the effect of a cause, the report adds "in
+// these implementations" (see docs/teaching/differences.md).
 //
 // # Limits
 //

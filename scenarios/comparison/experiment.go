@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"quorumlab/internal/study"
 	"quorumlab/lab"
 )
 
@@ -20,16 +21,23 @@ type cause struct {
 	// without is the suffix that turns a benchmark case's name into the name of its control
 	// experiment, which reruns the same seeds under conditions in which the rule has no effect.
 	without string
+	// replicated indicates that other implementations reproduce the rule's effect.
+	replicated bool
 }
+
+// explanation returns the rule as the reason for a measured difference.
+func (c cause) explanation() string { return study.QualifiedCause(c.why, c.replicated) }
 
 var (
 	splitVotes = cause{
 		worse: "Raft", why: "Raft's candidates can split the vote", section: "§4",
 		when: "the round trip is close to the election timeout", without: " with only one candidate",
+		replicated: study.SplitVotesReplicated,
 	}
 	upToDateLeader = cause{
 		worse: "Raft", why: "Raft elects only an up-to-date server", section: "§3.3",
 		when: "only a server with an outdated log can reach a majority", without: " if that server is up to date",
+		replicated: study.ElectionRestrictionReplicated,
 	}
 	entriesInElections = cause{
 		worse: "Paxos", why: "only Paxos sends entries in elections", section: "§4",
@@ -76,7 +84,7 @@ func (t *Table) confirm(f *Finding, which, metric string) bool {
 		}
 		largest := max(good, bad, control)
 		f.When = e.when
-		f.Why = sentence(e.why)
+		f.Why = sentence(e.explanation())
 		f.Source = paper + ", " + e.section
 		f.Shares[f.Better], f.Shares[worse] = percentOf(good, largest), percentOf(bad, largest)
 		f.Control.Name, f.Control.Share = e.worse+e.without, percentOf(control, largest)

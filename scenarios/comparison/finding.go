@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"quorumlab/internal/study"
 )
@@ -38,6 +39,15 @@ type Finding struct {
 	} `json:"control,omitzero"`
 
 	gap float64 // the difference, as a fraction of the larger value
+}
+
+// citedCause returns the sentence Why with its source in parentheses, which the source shares with
+// any qualification.
+func (f Finding) citedCause() string {
+	if qualified, ok := strings.CutSuffix(f.Why, ")."); ok {
+		return qualified + "; " + f.Source + ")."
+	}
+	return strings.TrimSuffix(f.Why, ".") + " (" + f.Source + ")."
 }
 
 // unmeasured is the verdict for a metric that has no value for either protocol.

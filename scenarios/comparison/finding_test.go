@@ -126,6 +126,28 @@ func TestExtremeIsCalledOne(t *testing.T) {
 	}
 	assert.Equal(t, []string{
 		"Raft and Paxos are within 10 % of each other in 11 of 13 measurements.",
-		"Availability during the chained partition: 100 % with Raft, 40 % with Paxos (in 2 of 13 partitions, largest shown). No control experiment attributes this difference to the protocols.",
+		"Availability during the chained partition: 100 % with Raft, 40 % with Paxos (in 2 of 13 partitions, largest shown). No known cause explains this difference in these implementations.",
 	}, table.Sentences())
+}
+
+func TestOnlyReplicatedCausesAreUnqualified(t *testing.T) {
+	for c, qualified := range map[cause]bool{splitVotes: false, upToDateLeader: false, entriesInElections: true} {
+		a := Aspect{
+			Metrics: []Metric{{Name: "latency", Unit: "ms"}}, Cases: []string{"far"},
+			where: func(which string) string { return "if " + which }, results: []result{{metric: "latency"}},
+			experiments: []experiment{{c, "latency", []string{"far"}}},
+		}
+		table := &Table{Aspect: a, Protocols: []string{"Raft", "Paxos"}}
+		worse := slices.Index(table.Protocols, c.worse)
+		table.values = map[cell][]float64{
+			{"far", "latency", worse}:             {40, 40, 40},
+			{"far", "latency", 1 - worse}:         {20, 20, 20},
+			{"far" + c.without, "latency", worse}: {20, 20, 20},
+		}
+		s := (&Report{Tables: []*Table{table}}).Summary()
+		require.Len(t, s.Advice, 1)
+		for _, text := range []string{s.Opening, s.Advice[0].Why, table.Sentences()[2], table.confirmedDifference("latency", a.Cases)} {
+			assert.Equal(t, qualified, strings.Contains(text, "in these implementations"), text)
+		}
+	}
 }

@@ -9,7 +9,6 @@ import (
 	"math"
 	"path/filepath"
 	"strconv"
-	"strings"
 
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/text/shell"
@@ -26,10 +25,10 @@ func (t *Table) Sentences() []string {
 		all = append(all, sentence(fmt.Sprintf("%s: %s with %s, %s with %s (%s)",
 			f.What, f.Values[0], t.Protocols[0], f.Values[1], t.Protocols[1], f.Extent)))
 		if f.Why == "" {
-			all[len(all)-1] += " No control experiment attributes this difference to the protocols."
+			all[len(all)-1] += " No known cause explains this difference in these implementations."
 			continue
 		}
-		all = append(all, fmt.Sprintf("%s (%s). %s: %s.", strings.TrimSuffix(f.Why, "."), f.Source, f.Control.Name, f.Control.Value))
+		all = append(all, fmt.Sprintf("%s %s: %s.", f.citedCause(), f.Control.Name, f.Control.Value))
 	}
 	if t.Aspect.explain != nil {
 		all = append(all, t.Aspect.explain(t)...)

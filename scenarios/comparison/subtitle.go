@@ -31,7 +31,7 @@ func (t *Table) confirmedDifference(metric string, cases []string) (text string)
 		largest = f.gap
 		cause := t.Aspect.experiments[slices.IndexFunc(t.Aspect.experiments, func(e experiment) bool { return e.when == f.When })]
 		text = fmt.Sprintf("%s, %s's %s is %s because %s",
-			t.Aspect.where(which), t.Protocols[1-f.Better], t.Aspect.metric(metric).label(), comparison, cause.why)
+			t.Aspect.where(which), t.Protocols[1-f.Better], t.Aspect.metric(metric).label(), comparison, cause.explanation())
 	}
 	return text
 }

@@ -21,7 +21,8 @@ type Summary struct {
 	Result string    `json:"result"`
 	Alike  []Finding `json:"alike"`
 	// Advice lists the differences that are inherent in the protocols: a paper identifies the
-	// cause, and a control experiment has confirmed it.
+	// cause, and a control experiment has confirmed it. Unless other implementations reproduce the
+	// effect, Why states that it was measured in these implementations.
 	Advice []Finding `json:"advice"`
 	// Others lists the differences without a confirmed cause, which may be specific to the
 	// implementations. If a difference occurs in multiple cases, only the largest is listed.
@@ -70,7 +71,7 @@ func opening(s Summary) string {
 	var causes []string
 	for _, c := range []cause{entriesInElections, upToDateLeader, splitVotes} {
 		if slices.ContainsFunc(s.Advice, func(f Finding) bool { return f.When == c.when }) {
-			causes = append(causes, c.why)
+			causes = append(causes, c.explanation())
 		}
 	}
 	pair := s.Protocols[0] + " and " + s.Protocols[1]
@@ -127,7 +128,7 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	for i, f := range s.Advice {
 		if i == 0 || f.When != s.Advice[i-1].When {
 			writeText("  Prefer " + s.Protocols[f.Better] + " when " + f.When + ".")
-			writeText("  " + strings.TrimSuffix(f.Why, ".") + " (" + f.Source + ").")
+			writeText("  " + f.citedCause())
 		}
 		row("    "+f.What+" ("+f.Extent+")", f.Values)
 		var control [2]string
@@ -138,7 +139,7 @@ func (r *Report) WriteSummary(w io.Writer) error {
 	for _, f := range s.Alike {
 		row("  "+f.What, f.Values)
 	}
-	section("Differences that may be implementation-specific", s.Others)
+	section("Other differences in these implementations", s.Others)
 	for _, f := range s.Others {
 		row("  "+f.What+" ("+f.Extent+")", f.Values)
 	}
