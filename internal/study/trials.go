@@ -25,6 +25,8 @@ func (r *Recording) Record(w *sim.World, servers int) {
 func (r *Recording) GapBefore(result *lab.Result, answer time.Duration) critical.Path {
 	run := newRun(result, r.seen)
 	run.served.Window = served.Span{End: answer}
+	// The run stops soon after this response, so requests that are still pending were not abandoned.
+	run.served.Length = served.Forever
 	for _, gap := range run.served.Gaps() {
 		if gap.End == answer {
 			return run.paths.Outage(gap.Span)

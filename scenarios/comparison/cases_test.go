@@ -9,7 +9,6 @@ import (
 
 	"quorumlab/internal/text/digits"
 	"quorumlab/lab"
-	"quorumlab/linearizability"
 )
 
 // An unknown case must be rejected, rather than measured with the parameters of another case.
@@ -42,14 +41,7 @@ func TestOutageOfFailOverIsTheGapOfItsRun(t *testing.T) {
 		var longest time.Duration
 		times := responses(o)
 		for i, next := range times[1:] {
-			// If all clients are thinking after a response, the gap starts with the next request.
-			waitingSince := next
-			for _, op := range o.Operations {
-				if op.Outcome != linearizability.OutcomeOK || op.Ended > times[i] {
-					waitingSince = min(waitingSince, max(op.Called, times[i]))
-				}
-			}
-			longest = max(longest, next-waitingSince)
+			longest = max(longest, next-times[i])
 		}
 		assert.Equal(t, digits.Milliseconds(longest), measured["outage"])
 
