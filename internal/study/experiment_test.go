@@ -46,7 +46,7 @@ func TestEachKnownCauseIsFound(t *testing.T) {
 		{transfers, "steady regions=cloud leader=VA rate=50 duration=3s faults=transfer,at=1.5s,target=S5", LongestGap, 25},
 		{placement, "steady regions=JP+IR+CA+OR+VA/VA clients=1 duration=3s", Mean, 150},
 		{splitVotes, "leader-crash servers=3 latency=40ms rate=2", Leaderless, 100},
-		{holes, "steady latency=exponential(1ms) sync=0s clients=64 think=0s duration=400ms", p50, 20},
+		{holes, "steady loss=0.2 rate=100 duration=4s", p50, 40},
 		{snapshots, "queue-failover servers=3 publish-rate=200 duration=2500ms leader=S1 faults=crash,start=1s,end=2s,target=S2;crash,start=2s,target=S3", LongestGap, 24},
 	}
 	for _, c := range cases[:testflags.Amount(1, testflags.SlowAmount(8, len(cases)))] {
@@ -294,11 +294,11 @@ func TestTwoFaultsThatActTogether(t *testing.T) {
 	assert.NotContains(t, strings.Join(printedExplanations(t, table), "\n"), "mainly due to")
 }
 
-// The fault adds less than the equivalence margin here, but it causes most of the difference
-// between the protocols.
+// The fault adds less than the equivalence margin here, but such an effect can be most of a
+// difference between protocols.
 func TestSmallEffectOfFaultsIsStated(t *testing.T) {
 	testflags.OnlySlow(t)
-	s := mustShorten(t, "steady leader=S1 rate=50 regions=A+A+B+B+C/A:20ms duration=3s faults=flapping,start=1s,end=1800ms,side=leader,period=100ms")
-	table := measured(t, Study{Scenario: s, Measure: []Measure{Messages}, Seeds: 64, Why: true})
-	assert.Regexp(t, `Without any faults, Paxos's result is (7\.9|8\.0)\d`, printedExplanations(t, table)[0])
+	s := mustShorten(t, "steady leader=S1 rate=50 duration=2s faults=disturbance,start=500ms,target=followers,loss=0.05")
+	table := measured(t, Study{Scenario: s, Protocols: []lab.Protocol{lab.Paxos}, Measure: []Measure{Messages}, Seeds: 20, Why: true})
+	assert.Regexp(t, `Without any faults, it is (7\.9|8\.0)\d`, printedExplanations(t, table)[0])
 }

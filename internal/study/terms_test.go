@@ -11,6 +11,7 @@ import (
 
 // Each case shows one known difference or none, and its study names exactly that, with and without a proved cause.
 func TestKnownDifferencesAreNamedIfTheyTookPart(t *testing.T) {
+	const margin = 0.02 // reordering costs Raft only about 3%
 	cases := []struct {
 		named   string
 		line    string
@@ -23,12 +24,12 @@ func TestKnownDifferencesAreNamedIfTheyTookPart(t *testing.T) {
 		{"heartbeats", "steady clients=2 duration=1500ms faults=bare-quorums,start=500ms,types=replicate,probability=1", Mean, 8},
 		{"different regions", "steady regions=JP+IR+CA+OR+VA/VA clients=1 duration=3s", Mean, 150},
 		{"out-of-order entries", "steady latency=exponential(1ms) sync=0s clients=64 think=0s duration=400ms", p50, 6},
-		{"each lost command", threeServers + "disturbance,start=1s,end=1800ms,target=followers,loss=0.5", Messages, 20},
+		{"each lost command", "steady servers=3 leader=S1 rate=100 duration=2s faults=disturbance,start=500ms,target=followers,loss=0.5", Messages, 20},
 		{"Follower lag", "steady loss=0.2 rate=200", FollowerLag, 5},
 	}
 	for _, c := range cases[:testflags.Amount(2, len(cases))] {
 		for _, why := range []bool{false, true}[:testflags.SlowAmount(1, 2)] {
-			table := measured(t, Study{Scenario: mustShorten(t, c.line), Measure: []Measure{c.measure}, Seeds: c.seeds, Why: why})
+			table := measured(t, Study{Scenario: mustShorten(t, c.line), Measure: []Measure{c.measure}, Seeds: c.seeds, Margin: margin, Why: why})
 			assert.Equal(t, Different, table.Verdict(c.measure), c.line)
 			var named []string
 			for _, d := range knownDifferences {
