@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/study/served"
 	"quorumlab/lab/internal/liveness"
 	"quorumlab/lab/internal/options"
 	"quorumlab/lab/internal/schedules"
@@ -21,8 +22,24 @@ const (
 	recoveryMargin = 2 * time.Second
 )
 
+// scaleSetting lets a study use one fault schedule for all of its points. It is a setting so that the
+// commands, links and replays of a study's runs include it.
+var scaleSetting = Setting{
+	Name:  served.ScaleSetting,
+	kind:  wholeNumber(1, maxStretch),
+	apply: func(d *draft, v settingValue) { d.stretch = time.Duration(v.number) },
+}
+
+func init() {
+	served.TimingOf = func(scenario any, seed uint64) served.Timing {
+		d := scenario.(Scenario).draft(seed)
+		return served.Timing{Duration: d.Duration, IsDurationFixed: d.userDuration, RetryTimeout: d.times.try}
+	}
+}
+
 // stretchTimes scales up any times that the user has not set, if elections are expected to be slow.
 func (d *draft) stretchTimes() {
+	requested := d.stretch // zero without scaleSetting
 	d.stretch = 1
 	d.endsPromptly = d.isSwarm || d.legacy.fixedTimes
 	d.Settle = cmp.Or(d.Settle, DefaultSettle)
@@ -34,7 +51,7 @@ func (d *draft) stretchTimes() {
 	}
 	factor := min(1+d.electionTime()/plannedElection, maxStretch)
 	if d.stretches {
-		d.stretchNamed(factor)
+		d.stretchNamed(cmp.Or(requested, factor))
 	}
 	switch {
 	case d.legacy.fixedTimes:

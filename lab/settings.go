@@ -48,13 +48,16 @@ const (
 	needsInSync         // a log with in-sync replicas
 )
 
-// AllSettings returns all the settings that [Scenario.With] accepts.
-func AllSettings() []Setting { return slices.Clone(settingsTable) }
+// AllSettings returns all the settings that [Scenario.With] accepts, other than time-scale, which
+// studies add to the commands that reproduce their runs.
+func AllSettings() []Setting {
+	return slices.DeleteFunc(slices.Clone(settingsTable), func(s Setting) bool { return s.Name == scaleSetting.Name })
+}
 
 // settingsTable lists all settings, in the order in which they are applied.
 var settingsTable = slices.Concat(
 	clusterSettings, []Setting{faultsSetting, regionsSetting, leaderSetting},
-	loadSettings, protocolSettings, queueSettings, backlogSettings, logSettings, []Setting{duringSetting},
+	loadSettings, protocolSettings, queueSettings, backlogSettings, logSettings, []Setting{duringSetting, scaleSetting},
 )
 
 // Parse validates a value for the setting. It returns the canonical spelling that links use, and
@@ -314,7 +317,7 @@ func parseChange(name, value string) (change, error) {
 	i := settingIndex(name)
 	if i < 0 {
 		var known []string
-		for _, t := range settingsTable {
+		for _, t := range AllSettings() {
 			known = append(known, t.Name)
 		}
 		return change{}, fmt.Errorf("%.80q is not a setting; %s", name, names.Suggest(name, known))

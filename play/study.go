@@ -238,7 +238,7 @@ func resultsOf(t *study.Table, complete bool) *studyResults {
 	r.Sentence = t.Sentence()
 	r.Explanations = t.Explanations()
 	r.Notes = t.Notes()
-	r.Method = append([]string{t.Method()}, t.Checks()...)
+	r.Method = append([]string{t.Assumptions(), t.Method()}, t.Checks()...)
 	r.Text = t.Numbers()
 	r.Files = []studyFile{
 		{"the results", t.FileName() + ".csv", string(t.CSV())},

@@ -102,11 +102,24 @@ func (g *lineGrid) setWidth(width vg.Length) {
 		}
 		g.names = max(g.names, 2*padding+g.text.Width(clean(c.Key)))
 		differsInRow := i%g.columns > 0 && !slices.Equal(names, g.charts[i-1].namesInPlace())
-		if len(names) > maxNames || g.names > 0.3*width || differsInRow {
+		endsRow := (i+1)%g.columns == 0 || i == len(g.charts)-1
+		losesName := endsRow && c.hasEmptyCurve() // names are drawn next to the last chart's curves
+		if len(names) > maxNames || g.names > 0.3*width || differsInRow || losesName {
 			g.names = 0
 			return
 		}
 	}
+}
+
+// hasEmptyCurve reports whether a named curve has nothing to draw.
+func (c slideChart) hasEmptyCurve() bool {
+	_, drawings := c.place(nil)
+	for i, d := range drawings {
+		if c.Curves[i].isNamedInPlace() && len(d.pieces)+len(d.overloaded) == 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func (c slideChart) namesInPlace() (names []string) {

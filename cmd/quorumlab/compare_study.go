@@ -25,7 +25,7 @@ import (
 var studyFlags = []string{"vary", "measure", "group-by", "set", "protocol", "seeds", "margin", "why", "allow-no-evidence", "shard", "results"}
 
 // viewFlags lists the flags that control a study's figures. They also imply study mode.
-var viewFlags = []string{"title", "distribution", "timeline", "align-at"}
+var viewFlags = []string{"title", "subtitle", "distribution", "timeline", "align-at"}
 
 func addStudyFlags(c *cobra.Command, r *study.Request) {
 	flags := c.Flags()
@@ -33,6 +33,7 @@ func addStudyFlags(c *cobra.Command, r *study.Request) {
 	flags.StringSliceVar(&r.Measure, "measure", nil, "comma-separated `LIST` of metrics for a study (default p50,p99)")
 	flags.StringVar(&r.GroupBy, "group-by", "", "group a study's latencies by `KEY`: operation (its type) or region (of the client)")
 	flags.StringVar(&r.Title, "title", "", "use `TEXT` as the title of a study's figures")
+	flags.StringVar(&r.Subtitle, "subtitle", "", "use `TEXT` instead of the sentence that summarises a study")
 	flags.BoolVar(&r.Distribution, "distribution", false, "also show the distribution of each metric across runs, or of latency across operations")
 	flags.BoolVar(&r.Timeline, "timeline", false, "also plot all of a study's runs over time, aligned at the fault")
 	flags.IntVar(&r.AlignAt, "align-at", 0, "align the timeline at the `N`th fault (default: the first)")

@@ -161,7 +161,7 @@ type ignoredVariable struct {
 }
 
 // ignoredWarnings returns a warning for each varied setting that a protocol ignores. These warnings
-// are printed first, because the results then do not answer the user's question.
+// precede the others, because the results then do not answer the user's question.
 func (t *Table) ignoredWarnings() (all []warning) {
 	for _, v := range t.ignored() {
 		name := t.Protocols[v.protocol]

@@ -40,7 +40,15 @@ type Estimate struct {
 	standardError float64
 	// partial indicates that some seeds produced no value.
 	partial bool
+	// excluded is the number of seeds that are omitted because a fault missed its target.
+	excluded int
 }
+
+// isOpenEnded reports whether longer runs could produce an arbitrarily higher value.
+func (e Estimate) isOpenEnded() bool { return e.AtLeast || e.Overloaded || e.unsettled }
+
+// isUnstable reports whether e is a percentile that was measured while the backlog was changing.
+func (e Estimate) isUnstable() bool { return e.isOpenEnded() && !e.AtLeast }
 
 // WithoutUpperLimit sets Value to infinity if e is only a lower bound, so that it exceeds any limit
 // in an assertion. Low and the result of String are unchanged.
@@ -154,9 +162,9 @@ func (e Estimate) withInterval() Estimate {
 }
 
 // correlation returns the correlation between the sampling errors of a and b, or zero if either
-// standard error is zero.
+// standard error is zero or the seeds are not paired.
 func correlation(a, b Estimate) float64 {
-	if a.standardError == 0 || b.standardError == 0 {
+	if a.standardError == 0 || b.standardError == 0 || len(a.bySeed) != len(b.bySeed) {
 		return 0
 	}
 	return stats.Covariance(a.bySeed, b.bySeed) / float64(len(a.bySeed)) / (a.standardError * b.standardError)
@@ -198,7 +206,8 @@ func (d Difference) needsSeeds() bool {
 // given number of comparisons, so that all their verdicts hold simultaneously with 95% confidence.
 func Compare(a, b Estimate, margin float64, comparisons int) Difference {
 	d := Difference{Value: b.Value - a.Value, Low: math.NaN(), High: math.NaN(), Verdict: Undecided}
-	if math.IsNaN(d.Value) || a.partial || b.partial || len(a.bySeed) != len(b.bySeed) || len(a.bySeed) < FewestSeeds {
+	hasSameSeeds := len(a.bySeed)+a.excluded == len(b.bySeed)+b.excluded
+	if math.IsNaN(d.Value) || a.partial || b.partial || !hasSameSeeds || min(len(a.bySeed), len(b.bySeed)) < FewestSeeds {
 		return d
 	}
 	d.noEvents = a.Value == 0 && b.Value == 0 && margin == 0
@@ -213,10 +222,10 @@ func Compare(a, b Estimate, margin float64, comparisons int) Difference {
 	rounding := 1e-6 * max(math.Abs(a.Value), math.Abs(b.Value))
 	d.Low -= rounding
 	d.High += rounding
-	if a.AtLeast {
+	if a.isOpenEnded() {
 		d.Low = math.Inf(-1)
 	}
-	if b.AtLeast {
+	if b.isOpenEnded() {
 		d.High = math.Inf(1)
 	}
 	switch {
@@ -246,7 +255,7 @@ func intervalOfMeans(a, b Estimate, level float64) (low, high float64) {
 // ellipse for the extreme differences.
 func intervalOfQuantiles(a, b Estimate, level float64) (low, high float64) {
 	const steps = 120
-	errors := stats.StudentT(level, len(a.bySeed)-1)
+	errors := stats.StudentT(level, min(len(a.bySeed), len(b.bySeed))-1)
 	phase := math.Acos(min(max(correlation(a, b), -1), 1))
 	low = b.Value - a.Value
 	high = low

@@ -180,7 +180,9 @@ func (in *investigation) runControl(e experiment, at position, protocol int, see
 		return nil, fmt.Errorf("%w: %s %s, seed %d: %v", errControlFailed, in.Protocols[protocol], displayName(e.control), seed, err)
 	}
 	result.Faults = original.Causes.faults // the original faults determine the start of the measurement window
-	return newRun(result, seen).within(at.during).inGroup(in.plan.study.GroupBy, at).outcome(in.measures), nil
+	o := newRun(result, seen).within(at.during).inGroup(in.plan.study.GroupBy, at).outcome(in.measures)
+	o.missesLeader = o.missesLeader || original.missesLeader
+	return o, nil
 }
 
 // pair holds the results of applying the same control experiment to both protocols in a comparison.

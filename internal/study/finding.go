@@ -211,14 +211,18 @@ func (t *Table) worstPoint(m Measure) []*finding {
 	for protocol := range t.Protocols {
 		if points := pointsToCompare(t.rowsOf(m), protocol); len(points) > 0 {
 			worst := slices.MaxFunc(points, byBadness)
-			mayDiffer := func(row Row) bool {
-				e := row.measured[protocol]
-				isSame := e.Value == worst.estimate().Value && !e.AtLeast
-				return !isSame && t.plan.compare(m, e, worst.estimate(), 1).Verdict != Alike
-			}
-			isFlat := !slices.ContainsFunc(t.rowsOf(m), mayDiffer)
-			return []*finding{{kind: ofPoint, subject: worst, isFlat: isFlat, claims: largestPart(worst.breakdown().mean, nil)}}
+			return []*finding{{kind: ofPoint, subject: worst, claims: largestPart(worst.breakdown().mean, nil)}}
 		}
 	}
 	return nil
+}
+
+// findingOf returns the finding for metric m, or nil if the metric has no values. If multiple
+// protocols differ from the first, it prefers a difference with a known cause.
+func (t *Table) findingOf(m Measure) *finding {
+	all := slices.DeleteFunc(slices.Clone(t.findings()), func(f *finding) bool { return f.subject.row.Measure.name != m.name })
+	if len(all) == 0 {
+		return nil
+	}
+	return all[max(slices.IndexFunc(all, (*finding).isExplainedByRule), 0)]
 }

@@ -6,44 +6,25 @@ import (
 	"slices"
 	"strings"
 
-	"quorumlab/internal/study/served"
 	"quorumlab/internal/text/digits"
-	"quorumlab/internal/text/names"
 )
 
-// Answer returns the paragraphs that summarise the findings, which are printed before the tables.
-// They quote only numbers that appear in the figure, so they state two values rather than their
-// difference.
-func (t *Table) Answer() (paragraphs []string) {
-	var differences, others []string
-	for _, f := range t.findings() {
-		if f.kind == ofProtocols {
-			differences = append(differences, t.explain(f))
-		} else {
-			others = append(others, t.explain(f)+t.omittedOverload(f))
-		}
-	}
-	var agreements []string
-	for other := 1; other < len(t.Protocols); other++ {
-		agreements = append(agreements, t.agreements(other)...)
-	}
-	paragraphs = slices.Concat(differences, []string{strings.Join(agreements, " ")}, others, t.limitSentences())
-	paragraphs = slices.DeleteFunc(paragraphs, func(p string) bool { return p == "" })
-	if !t.plan.study.Why && len(paragraphs) > 0 { // without Why, each finding is a single sentence
-		paragraphs = []string{strings.Join(paragraphs, " ")}
-	}
-	return append(textsOf(t.ignoredWarnings()), paragraphs...)
-}
+// Answer returns the study's sentence, followed by the main paragraphs of root-cause analysis.
+func (t *Table) Answer() []string { return append([]string{t.Sentence()}, t.mainExplanations()...) }
 
 // Explanations returns the paragraphs of root-cause analysis, or nil if Study.Why is not set.
-func (t *Table) Explanations() (paragraphs []string) {
+func (t *Table) Explanations() []string {
+	return append(t.mainExplanations(), t.smallerDifferences()...)
+}
+
+func (t *Table) mainExplanations() (paragraphs []string) {
 	if !t.plan.study.Why {
 		return nil
 	}
 	for _, f := range t.findings() {
 		paragraphs = append(paragraphs, t.explain(f))
 	}
-	return slices.Concat(paragraphs, t.limitSentences(), t.smallerDifferences())
+	return append(paragraphs, t.limitSentences()...)
 }
 
 // smallerDifferences returns a paragraph for each significant difference between protocols that the
@@ -79,7 +60,7 @@ func (t *Table) explain(f *finding) string {
 	if f.explained != nil {
 		return strings.Join(append(sentences, t.proof(*f.explained)), " ")
 	}
-	return strings.Join(slices.Concat(sentences, t.lackOfCause(f), t.faultSentences(f), t.otherPoints(f)), " ")
+	return strings.Join(slices.Concat(sentences, t.lackOfCause(f), t.faultSentences(f)), " ")
 }
 
 // opening returns the sentence that states a finding's values.
@@ -89,86 +70,21 @@ func (t *Table) opening(f *finding) string {
 	where := t.plan.describe(f.subject.row.at)
 	switch f.kind {
 	case ofProtocols:
-		if !t.plan.study.Why {
-			return t.verdictSentence(f)
+		values := t.bothValues(f)
+		if t.areRaftAndPaxos(f.subject, f.other) && !f.isExplainedByRule() {
+			values += unattributed
 		}
-		sentence := fmt.Sprintf("the %s %s.", t.labelAndVerb(m), t.bothValues(f))
+		sentence := fmt.Sprintf("the %s %s.", t.labelAndVerb(m), values)
 		if where == "" {
 			return capitalised(sentence)
 		}
 		return "With " + where + ", " + sentence
 	case ofCurve:
 		own, others, shared := t.settingsOfCurve(f)
-		lead := t.labelAndVerb(m)
-		if f.isFlat {
-			lead += " about the same" + t.overMeasuredSpan(m) + ":"
-		}
-		return fmt.Sprintf("For %s, the %s %s with %s, and %s with %s.", withSettings(name, shared), lead,
+		return fmt.Sprintf("For %s, the %s %s with %s, and %s with %s.", withSettings(name, shared), t.labelAndVerb(m),
 			t.quantity(m, f.other.estimate()), others, value, own)
 	}
 	return fmt.Sprintf("For %s, the %s %s.", withSettings(name, where), t.labelAndVerb(m), value)
-}
-
-// otherPoints returns a sentence for a study in which no variable had a clear effect, stating
-// whether the effect is negligible or merely inconclusive.
-func (t *Table) otherPoints(f *finding) []string {
-	if f.kind != ofPoint || len(t.plan.positions) == 1 {
-		return nil
-	}
-	var labels []string
-	for _, v := range t.variables() {
-		if noun, ok := nouns[v.name]; ok && v.setting {
-			labels = append(labels, "the "+noun)
-		} else {
-			labels = append(labels, v.column())
-		}
-	}
-	label := t.labelOf(f.subject.row.Measure)
-	switch {
-	case t.omittedOverload(f) != "": // an overloaded point shows that the variable does have an effect
-		return nil
-	case f.isFlat:
-		return []string{fmt.Sprintf("Varying %s has little effect on the %s%s.", names.Join(labels, "and"), label, t.overMeasuredSpan(f.subject.row.Measure))}
-	}
-	return []string{fmt.Sprintf("The effect of %s on the %s%s is inconclusive.", names.Join(labels, "and"), label, t.overMeasuredSpan(f.subject.row.Measure))}
-}
-
-// overMeasuredSpan returns a phrase such as " over the whole run" or " during the faults". It
-// qualifies statements that a variable has no effect on metric m, because there may be an effect in
-// another span of time. It returns "" if there is no reason to expect one, or if the span varies.
-func (t *Table) overMeasuredSpan(m Measure) string {
-	during, isShared := t.plan.sharedSpan()
-	if isShared && (during != served.WholeRun || t.plan.study.Timeline || t.isDiluted(m)) {
-		return " " + spanWords(during.String())
-	}
-	return ""
-}
-
-// omittedOverload returns a sentence that mentions the configurations in which the cluster was
-// overloaded, or "" if there are none or f already describes one. Findings may skip these
-// configurations because they have no latency breakdown, although they are the worst results.
-func (t *Table) omittedOverload(f *finding) string {
-	protocol := f.subject.protocol
-	isSteady := func(r Row) bool { return !r.measured[protocol].Overloaded }
-	rows := slices.DeleteFunc(slices.Clone(t.rowsOf(f.subject.row.Measure)), isSteady)
-	if len(rows) == 0 || !isSteady(f.subject.row) {
-		return ""
-	}
-	where := t.plan.describe(rows[0].at)
-	if len(rows) == 1 {
-		return fmt.Sprintf(" With %s, the service is overloaded.", where)
-	}
-	return fmt.Sprintf(" The service is overloaded at %d points, such as %s.", len(rows), where)
-}
-
-// verdictSentence returns a sentence that states where two protocols differ most.
-func (t *Table) verdictSentence(f *finding) string {
-	m, other := f.subject.row.Measure, max(f.subject.protocol, f.other.protocol)
-	lead := t.Protocols[0] + " and " + t.Protocols[other] + " differ in " + t.labelOf(m)
-	if len(t.rowsWith(Different, m, other)) > 1 {
-		lead += ", most of all"
-	}
-	return fmt.Sprintf("%s: %s.", withSettings(lead, t.plan.describe(f.subject.row.at)), t.bothValues(f))
 }
 
 // bothValues formats the values of both protocols, as in "434 ms for Raft and 358 ms for Paxos".
@@ -311,69 +227,18 @@ func (t *Table) faultSentences(f *finding) (sentences []string) {
 	return []string{fmt.Sprintf("The effect of the faults on %s is inconclusive.", subject)}
 }
 
-// Sentence summarises the verdicts for each pair of protocols, and lists the protocol options that
-// were enabled.
-func (t *Table) Sentence() string {
-	var sentences []string
-	for other := 1; other < len(t.Protocols); other++ {
-		for _, f := range t.findings() {
-			if f.kind == ofProtocols && max(f.subject.protocol, f.other.protocol) == other {
-				sentences = append(sentences, t.verdictSentence(f))
-			}
-		}
-		sentences = append(sentences, t.agreements(other)...)
-	}
-	return strings.Join(append(sentences, t.options()...), " ")
-}
-
-// agreements summarises the metrics in which the given protocol was not found to differ from the
-// first protocol.
-func (t *Table) agreements(other int) (sentences []string) {
-	pair := t.Protocols[0] + " and " + t.Protocols[other]
-	var equivalent, partly, inconclusive []string
-	needsSeeds := false
-	for _, m := range t.plan.study.Measure {
-		switch open := t.rowsWith(Undecided, m, other); {
-		case len(t.rowsWith(Different, m, other)) > 0:
-			continue
-		case len(open) == 0:
-			equivalent = append(equivalent, t.labelOf(m))
-		case len(open) < len(withOperations(t.rowsOf(m))):
-			partly = append(partly, t.labelOf(m))
-		default:
-			inconclusive = append(inconclusive, t.labelOf(m))
-		}
-		needsSeeds = needsSeeds || slices.ContainsFunc(t.rowsOf(m), func(r Row) bool { return r.Differences[other-1].needsSeeds() })
-	}
-	if len(equivalent) > 0 {
-		sentences = append(sentences, fmt.Sprintf("%s are equivalent in %s.", pair, names.Join(equivalent, "and")))
-	}
-	if len(partly) > 0 {
-		sentences = append(sentences, fmt.Sprintf("In %s, %s are equivalent at some points, and the remaining points are inconclusive.", names.Join(partly, "and"), pair))
-	}
-	if len(inconclusive) == len(t.plan.study.Measure) {
-		sentences = append(sentences, fmt.Sprintf("The comparison of %s is inconclusive.", pair))
-	} else if len(inconclusive) > 0 {
-		sentences = append(sentences, fmt.Sprintf("The comparison of %s is inconclusive for %s.", pair, names.Join(inconclusive, "and")))
-	}
-	if needsSeeds {
-		sentences = append(sentences, "More seeds may produce a verdict.")
-	}
-	return sentences
-}
-
 func (t *Table) anyRun(matches func(*outcome) bool) bool {
 	return slices.ContainsFunc(t.plan.outcomes[:t.Seeds*t.plan.RunsPerSeed()], matches)
 }
 
-// Method describes how the results were measured and compared.
+// Method describes the protocol options, and how the results were measured and compared.
 func (t *Table) Method() string {
 	s := t.plan.study
 	method := fmt.Sprintf("Each value is based on %d seeds, and has a 95 %% confidence interval.", t.Seeds)
 	if t.anyRun(func(o *outcome) bool { return o.hasLeader }) {
 		method += " Operations before the first election are excluded, as are any that queued behind them."
 	}
-	method += t.spanSentence()
+	method = strings.Join(append(t.options(), method), " ") + t.spanSentence()
 	if t.plan.comparisons() == 0 {
 		return method
 	}

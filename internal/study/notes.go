@@ -9,7 +9,9 @@ import (
 
 	"quorumlab/internal/study/watch"
 	"quorumlab/internal/text/latency"
+	"quorumlab/internal/text/names"
 	"quorumlab/lab"
+	"quorumlab/sim"
 )
 
 // warning alerts the reader that the runs differ from what they might expect.
@@ -32,12 +34,6 @@ func textsOf(warnings []warning) (texts []string) {
 func (t *Table) allWarnings() (all []warning) {
 	for _, text := range t.exclusionWarnings() {
 		all = append(all, warning{text: text, brief: text})
-	}
-	if t.anyRun(func(o *outcome) bool { return o.missesLeader }) {
-		all = append(all, warning{
-			brief: "Runs whose fault preceded the first election are excluded.",
-			text:  "In some runs, a fault targeted the leader or a follower before any leader was elected, so it affected a random server. These runs are excluded, as is any point where they make up half of the runs or more. Start the fault later.",
-		})
 	}
 	if t.anyRun(func(o *outcome) bool { return o.hasLateFault }) {
 		all = append(all, warning{
@@ -110,7 +106,66 @@ func (t *Table) allWarnings() (all []warning) {
 			text:  "Large values take no extra time in this scenario, because bandwidth is unlimited. To limit it, add faults=bandwidth,start=0s,bytesPerSecond=1000000.",
 		})
 	}
-	return append(all, t.configurationWarnings()...)
+	return slices.Concat(all, t.loadWarnings(), t.configurationWarnings(), t.excludedSeeds())
+}
+
+// loadWarnings returns a warning if the study varies the load on servers that need no CPU time.
+func (t *Table) loadWarnings() []warning {
+	load := func(s lab.Scenario) string { return "load: " + describeLoad(s) + describeThinkTime(s) }
+	if t.shared(load) != "" || t.shared(describeCPU) != noCPUTime {
+		return nil
+	}
+	w := warning{text: "CPU time is zero, so no load can saturate the servers' processors. To find their capacity, set cpu, as in " + t.plan.study.howToSet("cpu=100us") + "."}
+	if !t.plan.isQueue { // a queue is limited by its consumers
+		w.brief = "CPU time is zero, so no load can saturate the processors."
+	}
+	return []warning{w}
+}
+
+func (s Study) howToSet(setting string) string {
+	return s.option("--set "+setting, fmt.Sprintf("Scenario.With(%q)", setting))
+}
+
+// excludedSeeds returns a warning that lists the seeds in which a fault missed its target.
+func (t *Table) excludedSeeds() []warning {
+	const maxListed = 10
+	var lists []string
+	plan := t.plan.withoutGroups()
+	for position, at := range plan.positions {
+		var seeds []string
+		for i, o := range t.outcomesAt(position, 0) {
+			if o.missesLeader {
+				seeds = append(seeds, fmt.Sprint(plan.seedOf(i, 0)))
+			}
+		}
+		if len(seeds) > maxListed {
+			seeds = append(seeds[:maxListed], fmt.Sprint(len(seeds)-maxListed, " more"))
+		}
+		if len(seeds) > 0 {
+			lists = append(lists, withSettings(names.Join(seeds, "and"), plan.describe(at)))
+		}
+	}
+	if lists == nil {
+		return nil
+	}
+	return []warning{{
+		brief: "Seeds whose fault preceded the first election are excluded.",
+		text: "In some runs, a fault targeted the leader or a follower before any leader was elected, so it affected a random server. " +
+			"These seeds are excluded for every protocol, as is any point where they make up half of the seeds or more. " +
+			"Start the fault later. Excluded seeds: " + strings.Join(lists, "; ") + ".",
+	}}
+}
+
+// advice suggests the options that would make the results more informative.
+func (t *Table) advice() (all []string) {
+	s := t.plan.study
+	if slices.ContainsFunc(s.Measure, t.isDiluted) && !s.Timeline {
+		all = append(all, "The metrics cover the whole run, including the time without faults. To measure only while the faults last, use "+s.howToSet("measure-during=faults")+".")
+	}
+	if slices.ContainsFunc(t.Rows, func(r Row) bool { return slices.ContainsFunc(r.Differences, Difference.needsSeeds) }) {
+		all = append(all, fmt.Sprintf("More seeds may produce a verdict for the inconclusive rows. Try %s %d.", s.option("--seeds", "Seeds:"), 5*t.Seeds))
+	}
+	return all
 }
 
 // discardedShare describes the largest percentage of messages that any run discarded. Older result
@@ -197,12 +252,15 @@ func (t *Table) bounds() (all []string) {
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.Overloaded }) {
 		all = append(all, "Overloaded means that the backlog was still growing when the runs ended, so the mean is undefined. If the load is close to capacity, the backlog may stabilise in a longer run.")
 	}
+	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.isUnstable() }) {
+		all = append(all, "A percentile that has not stabilised was measured while the backlog was growing, and may be higher or lower with a longer duration.")
+	}
 	return all
 }
 
 func (t *Table) whyAtLeast(m Measure, e Estimate) string {
 	switch {
-	case e.unsettled:
+	case e.unsettled && m.quantile == 0:
 		return "the runs are too short for the backlog to stabilise"
 	case !m.isLatency && !m.needsQueue:
 		return "some runs ended during an outage"
@@ -225,10 +283,6 @@ func (t *Table) hidesFailedRequests() bool {
 
 // Notes returns the warnings about the results, followed by further details of the method.
 func (t *Table) Notes() []string {
-	return append(textsOf(t.ignoredWarnings()), t.notesBelowAnswer()...)
-}
-
-func (t *Table) notesBelowAnswer() []string {
 	notes := append(t.cautions(), t.whyNotes()...)
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.Value == 0 && e.High > 0 }) {
 		notes = append(notes, "An event that occurred in none of the runs may simply be rare, so the confidence interval for a zero extends above zero.")
@@ -239,7 +293,7 @@ func (t *Table) notesBelowAnswer() []string {
 // cautions returns the warnings that a reader needs in order to interpret the results correctly.
 func (t *Table) cautions() (notes []string) {
 	s := t.plan.study
-	notes = slices.Concat(t.NoVerdict(), t.warnings(), t.bounds(), t.timelineNotes(), t.whyWarnings())
+	notes = slices.Concat(textsOf(t.ignoredWarnings()), t.NoVerdict(), t.warnings(), t.bounds(), t.timelineNotes(), t.advice(), t.whyWarnings())
 	if t.hidesFailedRequests() {
 		notes = append(notes, "At some points, more than 1 % of the requests were rejected or received no response. Use the \"answered\" metric to see how many.")
 	}
@@ -282,4 +336,12 @@ func (t *Table) anyEstimate(matches func(Measure, Estimate) bool) bool {
 		}
 	}
 	return false
+}
+
+// limitsBandwidth reports whether the size of messages affects the results at a position.
+func (t *Table) limitsBandwidth(at position) bool {
+	seed := t.plan.study.FirstSeed
+	s := scenarioForSeed(at.scenario, seed).WithDefaults()
+	isLimit := func(f sim.Fault) bool { return f.Kind() == sim.Bandwidth{}.Kind() }
+	return s.World.Network.Bandwidth > 0 || slices.ContainsFunc(faultsOf(s, seed), isLimit)
 }

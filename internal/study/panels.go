@@ -172,7 +172,7 @@ func (t *Table) pointAt(row Row, place int, e Estimate) Point {
 	if math.IsInf(e.Value, 0) {
 		point.Y = Number(math.NaN())
 	}
-	if e.AtLeast || math.IsInf(e.Value, 0) { // drawing an interval would imply an upper bound
+	if e.isOpenEnded() || math.IsInf(e.Value, 0) { // drawing an interval would imply an upper bound
 		point.Low, point.High = point.Y, point.Y
 	}
 	if s.Vary.isNumeric() {
@@ -250,7 +250,7 @@ func (t *Table) yAxis(m Measure) Axis {
 			switch {
 			case math.IsNaN(e.Value) || math.IsInf(e.Value, 0):
 				continue
-			case e.AtLeast:
+			case e.isOpenEnded():
 				ends = append(ends, e.Value)
 			default:
 				ends = append(ends, e.Low, e.High)
@@ -258,7 +258,7 @@ func (t *Table) yAxis(m Measure) Axis {
 			values = append(values, e.Value)
 		}
 	}
-	axis := Axis{Label: withUnit(t.labelOf(m), t.unitOf(m))}
+	axis := Axis{Label: t.headingOf(m)}
 	// "longest" could be misread as the maximum across all runs
 	if m.unit == "ms" && !m.isLatency && m.name != ConfirmTime.name {
 		axis.Label = withUnit(t.labelOf(m)+", mean across runs", m.unit)

@@ -133,17 +133,13 @@ func New(s Study) (*Plan, error) {
 	if err := s.validate(); err != nil {
 		return nil, err
 	}
-	s = s.withOneDuration()
 	p := &Plan{study: s}
 	p.idleSettings = sync.OnceValue(p.findIdleSettings)
-	for _, by := range s.By.orOne() {
-		for _, vary := range s.Vary.orOne() {
-			scenario, err := s.scenarioAt(vary, by)
-			if err != nil {
-				return nil, names.Errorf("vary", "%w", err)
-			}
-			p.positions = append(p.positions, position{vary: vary, by: by, scenario: scenario, during: duringOf(scenarioForSeed(scenario, s.FirstSeed))})
-		}
+	if err := p.createPositions(); err != nil {
+		return nil, err
+	}
+	if err := p.shareTiming(); err != nil {
+		return nil, err
 	}
 	if err := p.excludeFixedQuorums(); err != nil {
 		return nil, err
@@ -161,6 +157,21 @@ func New(s Study) (*Plan, error) {
 	}
 	p.outcomes = make([]*outcome, s.Seeds*p.RunsPerSeed())
 	return p, nil
+}
+
+func (p *Plan) createPositions() error {
+	s := p.study
+	p.positions = nil
+	for _, by := range s.By.orOne() {
+		for _, vary := range s.Vary.orOne() {
+			scenario, err := s.scenarioAt(vary, by)
+			if err != nil {
+				return names.Errorf("vary", "%w", err)
+			}
+			p.positions = append(p.positions, position{vary: vary, by: by, scenario: scenario, during: duringOf(scenarioForSeed(scenario, s.FirstSeed))})
+		}
+	}
+	return nil
 }
 
 // Runs returns the total number of runs in the plan.

@@ -34,7 +34,7 @@ func estimate(bySeed []*outcome, m Measure, index int) Estimate {
 	if math.IsNaN(e.Value) {
 		return e
 	}
-	e.partial = e.partial || len(valid) < len(bySeed)
+	e.excluded = len(bySeed) - len(valid)
 	if m.growsWithBacklog() {
 		trends := collect(valid, func(o *outcome) backlogTrend { return o.Backlog })
 		e.High *= startFactor(trends)
@@ -42,7 +42,11 @@ func estimate(bySeed []*outcome, m Measure, index int) Estimate {
 		e.Overloaded = growth == overloaded
 		e.recovering = growth == steady && isRecovering(trends)
 		e.unsettled = growth == unsettled
-		e.AtLeast = e.AtLeast || growth != steady
+		// A growing backlog raises the mean, but a percentile may fall in a longer run, for example once
+		// a slow consumer has reached its prefetch limit.
+		if growth != steady && m.quantile == 0 {
+			e.AtLeast = true
+		}
 	}
 	return e
 }

@@ -26,6 +26,7 @@ type Request struct {
 	Why      bool     `json:"why,omitempty"`
 	GroupBy  string   `json:"groupBy,omitempty"`
 	Title    string   `json:"title,omitempty"`
+	Subtitle string   `json:"subtitle,omitempty"`
 
 	AllowNoEvidence bool `json:"allowNoEvidence,omitempty"`
 
@@ -37,7 +38,7 @@ type Request struct {
 // Study converts the request to a Study. As with [New], error messages start with the name of the
 // invalid field.
 func (r Request) Study() (s Study, err error) {
-	s = Study{Title: r.Title, Seeds: r.Seeds, FirstSeed: r.Seed, Margin: r.Margin, Why: r.Why, isCommand: true}
+	s = Study{Title: r.Title, Subtitle: r.Subtitle, Seeds: r.Seeds, FirstSeed: r.Seed, Margin: r.Margin, Why: r.Why, isCommand: true}
 	s.Distribution, s.Timeline, s.AlignAt = r.Distribution, r.Timeline, r.AlignAt
 	s.GroupBy = Grouping(r.GroupBy)
 	if s.Scenario, err = lab.ByName(r.Scenario); err != nil {
@@ -176,6 +177,9 @@ func (r Request) arguments() []string {
 	}
 	if r.Title != "" {
 		line = append(line, "--title", r.Title)
+	}
+	if r.Subtitle != "" {
+		line = append(line, "--subtitle", r.Subtitle)
 	}
 	return line
 }

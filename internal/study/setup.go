@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/study/served"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab"
 )
@@ -43,7 +44,7 @@ func describeServers(s lab.Scenario) string { return names.Count(s.Servers, "ser
 // describedSettings lists the settings that captions do not print as name=value, because they are
 // described elsewhere or are unimportant.
 var describedSettings = []string{
-	"servers", "clients", "rate", "publish-rate", "faults", "duration",
+	"servers", "clients", "rate", "publish-rate", "faults", "duration", served.ScaleSetting,
 	"terms", "additions", "pre-vote", "check-quorum", "backoff", "batching", "pipelining", "reorder-buffer",
 }
 
@@ -62,13 +63,43 @@ func (t *Table) fixedSettings(s lab.Scenario, except []string) []string {
 	var named []string
 	for _, setting := range slices.Backward(set) {
 		name, _, _ := strings.Cut(setting, "=")
-		if !slices.Contains(skipped, name) {
+		if !slices.Contains(skipped, name) && t.isShared(name) {
 			named = append(named, setting)
-			skipped = append(skipped, name)
 		}
+		skipped = append(skipped, name)
 	}
 	slices.Reverse(named)
 	return named
+}
+
+// fieldsOfSettings maps settings to the fields through which a VaryFunc can override them.
+var fieldsOfSettings = map[string]func(lab.Scenario) any{
+	"latency":          func(s lab.Scenario) any { return s.World.Network.Latency },
+	"loss":             func(s lab.Scenario) any { return s.World.Network.Loss },
+	"sync":             func(s lab.Scenario) any { return s.World.Disk.Sync },
+	"cpu":              func(s lab.Scenario) any { return s.World.CPU },
+	"election-timeout": func(s lab.Scenario) any { return s.Settings.ElectionTimeout },
+	"rate":             func(s lab.Scenario) any { return describeLoad(s) },
+	"publish-rate":     func(s lab.Scenario) any { return describeLoad(s) },
+	"clients":          func(s lab.Scenario) any { return describeLoad(s) },
+}
+
+// isShared reports whether the named setting has the same value at every position.
+func (t *Table) isShared(name string) bool {
+	valueIn := func(s lab.Scenario) (value string) {
+		set, _ := s.Changed()
+		for _, setting := range set {
+			if strings.HasPrefix(setting, name+"=") {
+				value = setting
+			}
+		}
+		if field, ok := fieldsOfSettings[name]; ok {
+			value += fmt.Sprint(field(s))
+		}
+		return value
+	}
+	usesFunction := t.plan.study.Vary.isFunction() || t.plan.study.By.isFunction()
+	return !usesFunction || t.shared(valueIn) != ""
 }
 
 func describeLoad(s lab.Scenario) string {

@@ -107,7 +107,12 @@ func Merge(paths []string, program string) (table *Table, origin Origin, err err
 		return nil, origin, err
 	}
 	origin = Origin{Request: head.Request, OtherBuild: head.Program != program}
-	err = head.Request.withPlan(func(plan *Plan) error {
+	s, err := head.Request.Study()
+	if err != nil {
+		return nil, origin, err
+	}
+	s.hasOldTiming = !head.SharesTiming
+	err = s.withPlan(func(plan *Plan) error {
 		if err := plan.restore(saved, origin); err != nil {
 			return err
 		}
@@ -191,6 +196,8 @@ type shardHeader struct {
 	Request Request `json:"study"`
 	Shard   int     `json:"shard"`
 	Shards  int     `json:"shards"`
+	// SharesTiming is false in the files of release 0.8 and earlier; see Study.hasOldTiming.
+	SharesTiming bool `json:"sharesTiming,omitempty"`
 }
 
 // matches returns an error unless both headers come from the same build and the same study.
@@ -413,7 +420,7 @@ func (o outcomes) add(more outcomes) error {
 // openShard creates a shard's results file, or opens an existing file and returns the outcomes that
 // it already contains.
 func openShard(part Part) (*shard.Journal, outcomes, error) {
-	want := shardHeader{PartFormat, shardVersion, part.Program, part.Request, part.Shard.Number, part.Shard.Count}
+	want := shardHeader{PartFormat, shardVersion, part.Program, part.Request, part.Shard.Number, part.Shard.Count, true}
 	if part.Request.GroupBy != "" {
 		want.Version = groupsVersion
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"quorumlab/internal/study/served"
-	"quorumlab/internal/text/digits"
 )
 
 // Slide holds the text and panels of one figure. Unlike the tables, it describes settings in words
@@ -19,10 +18,11 @@ type Slide struct {
 	Subtitle string // states the finding for the first metric, or is empty
 	Panels   []Panel
 
-	// The footer consists of Faults, which is empty if there are none, Setup and Warnings.
-	Faults   string
-	Setup    string
-	Warnings []string
+	// The footer consists of Faults, which is empty if there are none, Setup, Assumptions and Warnings.
+	Faults      string
+	Setup       string
+	Assumptions string
+	Warnings    []string
 
 	// Details contains the full findings, method and options, which do not fit on the slide.
 	Details string
@@ -41,9 +41,6 @@ func (t *Table) Slide() Slide {
 		removeParts(panels)
 	case f != nil:
 		t.addReruns(&panels[0], t.Rows, f)
-		if len(t.Rows) == 1 && len(t.Protocols) == 1 { // the only bar already shows its total
-			found.text = cmp.Or(t.componentSubtitle(f), found.text)
-		}
 	}
 	return t.resultSlide(t.title(t.subjects("%s", s.Measure)...), found.text, panels)
 }
@@ -68,7 +65,7 @@ func (t *Table) resultSlide(title, subtitle string, panels []Panel) Slide {
 	return slide
 }
 
-// newSlide returns a slide with the study's footer. Study.Title, if set, replaces title.
+// newSlide returns a slide with the study's footer. Study.Title and Study.Subtitle take precedence.
 func (t *Table) newSlide(title, subtitle string, panels []Panel, details string) Slide {
 	hasMultipleCurves := func(p Panel) bool { return len(p.Curves) > 1 }
 	if t.plan.isQueue && len(t.Protocols) == 1 && !slices.ContainsFunc(panels, hasMultipleCurves) {
@@ -80,7 +77,8 @@ func (t *Table) newSlide(title, subtitle string, panels []Panel, details string)
 		}
 	}
 	return Slide{
-		Title: cmp.Or(strings.TrimSpace(t.plan.study.Title), title), Subtitle: t.withSettingNamed(subtitle), Panels: panels,
+		Title: cmp.Or(strings.TrimSpace(t.plan.study.Title), title), Subtitle: t.plan.study.subtitleOr(subtitle),
+		Panels: panels, Assumptions: t.Assumptions(),
 		Faults: t.withClientRoles(t.faultsLine()), Setup: t.setupLine(panels), Warnings: t.studyWarnings(), Details: details,
 	}
 }
@@ -113,7 +111,7 @@ func (t *Table) isCurve() bool {
 
 // slidePanels returns the panels for metric m, and labels the quoted points on any curves. There is
 // one panel per value of By, or a single combined panel if the study has only one protocol.
-func (t *Table) slidePanels(m Measure, quoted []side) (panels []Panel) {
+func (t *Table) slidePanels(m Measure, quoted []quote) (panels []Panel) {
 	s := t.plan.study
 	for rows := range slices.Chunk(t.rowsOf(m), len(s.Vary.orOne())) {
 		p := t.barPanel(rows)
@@ -126,13 +124,14 @@ func (t *Table) slidePanels(m Measure, quoted []side) (panels []Panel) {
 			}
 			p.Y.Max = 1
 		}
-		for _, point := range quoted {
+		for _, q := range quoted {
+			point := q.highest()
 			if !slices.ContainsFunc(rows, func(r Row) bool { return r.index == point.row.index }) {
 				continue
 			}
 			p.HasFinding = true
 			if t.isCurve() {
-				p.Curves[point.protocol].label(point.row.at.vary.number, m, point.shown(), t.digitsOf(m, quoted...))
+				p.Curves[point.protocol].label(point.row.at.vary.number, q)
 			}
 		}
 		if by := s.By.phrase(rows[0].at.by); by != "" && len(t.Protocols) == 1 {
@@ -150,13 +149,13 @@ func (t *Table) slidePanels(m Measure, quoted []side) (panels []Panel) {
 	return panels
 }
 
-// label annotates the curve with the value of e at x.
-func (c *Curve) label(x float64, m Measure, e Estimate, count digits.Count) {
-	text := numberOf(m, e, count)
-	if e.AtLeast {
+// label annotates the curve with a quoted value at x.
+func (c *Curve) label(x float64, q quote) {
+	text := q.number
+	if q.atLeast {
 		text = "≥ " + text
 	}
-	c.Labelled = append(c.Labelled, Point{X: x, Y: Number(e.Value), Text: text})
+	c.Labelled = append(c.Labelled, Point{X: x, Y: Number(q.highest().shown().Value), Text: text})
 }
 
 // slideXAxis returns the x axis of a curve. It is linear unless the values would be crowded, because
@@ -225,7 +224,7 @@ func (t *Table) barPanel(rows []Row) Panel {
 // SlideOf returns the slide for a distribution or timeline.
 func (t *Table) SlideOf(v View) Slide {
 	slideOf := t.timelineSlide
-	if v.Name == distributionView {
+	if v.Name != timelineView {
 		slideOf = t.distributionSlide
 	}
 	slide := slideOf(v)
@@ -282,41 +281,31 @@ func removeBand(points []Point) {
 	}
 }
 
-// viewFinding is the subtitle of a distribution or timeline, together with the values that it
-// quotes.
+// viewFinding is the subtitle of a distribution or timeline.
 type viewFinding struct {
-	sentence string
-	about    viewPoint
-	numbers  []viewNumber
-}
-
-// digitsFor returns the number of significant digits needed to distinguish the numbers in a subtitle.
-func digitsFor(numbers ...viewNumber) digits.Count {
-	var shown []digits.Number
-	for _, n := range numbers {
-		shown = append(shown, digits.Number{Value: n.Value, IsLowerBound: n.AtLeast})
-	}
-	return digits.Needed(shown...)
-}
-
-// viewNumber is a value that a subtitle quotes, along with its location on a curve.
-type viewNumber struct {
-	viewPoint
-	x float64
-	Estimate
-}
-
-// viewPoint identifies one curve in a distribution or timeline.
-type viewPoint struct {
-	measure            Measure
+	statement
+	measure Measure
+	// position and protocol identify the curve with the highest quoted value.
 	position, protocol int
+	// xOf returns the location of a quoted value on its curve. It is nil if the value is not on the curve.
+	xOf func(side) float64
+}
+
+// describeView returns the finding for a series that is derived from the curves of metric m.
+func (t *Table) describeView(m Measure, s series, xOf func(side) float64) viewFinding {
+	f := viewFinding{statement: t.describe(s), measure: m, xOf: xOf}
+	if f.quoted != nil {
+		highest := slices.MaxFunc(f.quoted, func(a, b quote) int { return byValue(a.highest(), b.highest()) }).highest()
+		f.position, f.protocol = highest.row.index, highest.protocol
+	}
+	return f
 }
 
 // overlaid returns one panel per protocol with a curve for each position if byProtocol is true, and
 // one panel per position with a curve for each protocol otherwise. Only one curve in each panel
 // keeps its confidence band, because overlapping bands would blend into a misleading colour.
 func (t *Table) overlaid(m Measure, byProtocol bool, f viewFinding, points func(position, protocol int) []Point) []Panel {
-	s, about := t.plan.study, f.about
+	s, isDescribed := t.plan.study, f.measure.name == m.name
 	panels := make([]Panel, len(t.plan.positions))
 	if byProtocol {
 		panels = make([]Panel, len(t.Protocols))
@@ -325,18 +314,18 @@ func (t *Table) overlaid(m Measure, byProtocol bool, f viewFinding, points func(
 		for protocol := range t.Protocols {
 			c := t.newCurve(protocol, "")
 			c.Points = points(position, protocol)
-			for _, n := range f.numbers {
-				if n.measure.name == m.name && n.position == position && n.protocol == protocol {
-					c.label(n.x, m, n.Estimate, digitsFor(f.numbers...))
+			for _, q := range f.quoted {
+				if point := q.highest(); isDescribed && f.xOf != nil && point.row.index == position && point.protocol == protocol {
+					c.label(f.xOf(point), q)
 				}
 			}
-			if byProtocol && position != about.position || !byProtocol && protocol != about.protocol {
-				removeBand(c.Points)
-			}
-			index, heading := position, withoutArticle(t.where(at))
+			index, heading, hasBand := position, withoutArticle(t.where(at)), protocol == f.protocol
 			if byProtocol {
-				index = protocol
+				index, hasBand = protocol, position == f.position
 				c.Name, heading = heading, c.Name
+			}
+			if !hasBand {
+				removeBand(c.Points)
 			}
 			panel := &panels[index]
 			if byProtocol && !s.By.isSet() {
@@ -347,26 +336,16 @@ func (t *Table) overlaid(m Measure, byProtocol bool, f viewFinding, points func(
 				panel.Heading = heading
 			}
 			panel.Curves = append(panel.Curves, c)
-			panel.HasFinding = panel.HasFinding || about.measure.name == m.name && about.position == position && about.protocol == protocol
+			if isDescribed && f.position == position && f.protocol == protocol {
+				panel.HasFinding = true
+			}
 		}
 	}
 	return panels
 }
 
-// ranked returns the curves of metric m in ascending order of numberOf, omitting curves for which
-// it returns NaN.
-func (t *Table) ranked(m Measure, numberOf func(position, protocol int) float64) (points []viewPoint) {
-	numbers := make([][]float64, len(t.plan.positions))
-	for position := range t.plan.positions {
-		for protocol := range t.Protocols {
-			numbers[position] = append(numbers[position], numberOf(position, protocol))
-			if !math.IsNaN(numbers[position][protocol]) {
-				points = append(points, viewPoint{m, position, protocol})
-			}
-		}
-	}
-	slices.SortStableFunc(points, func(a, b viewPoint) int {
-		return cmp.Or(cmp.Compare(numbers[a.position][a.protocol], numbers[b.position][b.protocol]), b.protocol-a.protocol)
-	})
-	return points
+// isAlwaysZero reports whether a metric that cannot be negative is zero in every run.
+func (t *Table) isAlwaysZero(m Measure) bool {
+	isOther := func(s side) bool { return s.shown().Value != 0 || s.shown().AtLeast || s.shown().partial }
+	return !m.isCustom && m.quantile == 0 && !slices.ContainsFunc(t.pointsOfMetric(m), isOther)
 }

@@ -2,12 +2,10 @@ package study
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
 	"quorumlab/internal/study/critical"
-	"quorumlab/internal/text/digits"
 	"quorumlab/internal/text/names"
 )
 
@@ -66,14 +64,14 @@ func (t *Table) breakdownSlide(f *finding) (Slide, bool) {
 	if len(rows) > 1 {
 		variables = []Variable{t.plan.study.Vary}
 	}
-	return t.resultSlide(t.titleBy(variables, subjects), t.breakdownSubtitle(f), []Panel{p}), true
+	return t.resultSlide(t.titleBy(variables, subjects), t.breakdownSubtitle(f, rows), []Panel{p}), true
 }
 
 // breakdownRows returns the rows to draw as stacked bars. If the curve has too many rows, it keeps
 // only the row that f describes and one to contrast it with.
 func (t *Table) breakdownRows(f *finding) []Row {
 	const maxBars = 10
-	rows := t.curveThrough(f.subject)
+	rows := t.inAxisOrder(t.rowsOf(f.subject.row.Measure))[max(0, t.plan.study.By.index(f.subject.row.By))]
 	if len(rows)*len(t.Protocols)+len(slices.Concat(f.shownProofs()...)) <= maxBars {
 		return rows
 	}
@@ -87,47 +85,30 @@ func (t *Table) breakdownRows(f *finding) []Row {
 	return slices.DeleteFunc(rows, func(r Row) bool { return r.index != f.subject.row.index && r.index != contrast.index })
 }
 
-// breakdownSubtitle quotes the control experiment that explains f, or else the component that
-// contributes most to it.
-func (t *Table) breakdownSubtitle(f *finding) string {
+// breakdownSubtitle states the confirmed cause of f, or else describes the component that contributes
+// most to f in the given rows.
+func (t *Table) breakdownSubtitle(f *finding, rows []Row) string {
 	if f.isExplainedByRule() {
-		c := f.explained.subject
-		if math.Abs(f.explained.other.shift()) > math.Abs(c.shift()) {
-			c = f.explained.other
-		}
-		if c.estimate.AtLeast || c.original.estimate().AtLeast {
-			return ""
-		}
-		m := c.original.row.Measure
-		count := t.digitsOf(m)
-		change := span(t.amountAt(c.original, count), t.amount(m, c.estimate, count))
-		sentence := fmt.Sprintf("%s %s from %s", t.measureOf(c.original), direction(c.shift()), change)
-		return subtitle(t.at(c.original.row.at) + sentence + " " + displayName(c.control))
+		return t.describeCause(f).text
 	}
-	return t.componentSubtitle(f)
-}
-
-// componentSubtitle quotes the component of the finding's worse point that exceeds the better
-// point's by the most, or its largest component if there is no such difference.
-func (t *Table) componentSubtitle(f *finding) string {
-	s, claims := f.subject, f.claims
-	if f.kind == ofPoint || len(claims) == 0 || claims[0].Value <= 0 {
-		claims = largestPart(s.breakdown().mean, nil)
+	m, claims := f.subject.row.Measure, f.claims
+	if len(claims) == 0 || claims[0].Value <= 0 {
+		claims = largestPart(f.subject.breakdown().mean, nil)
 	}
-	if len(claims) == 0 || !s.row.Measure.hasBars() || s.estimate().AtLeast {
-		return ""
+	if len(claims) == 0 || !m.hasBars() {
+		return t.describe(series{noun: t.noun(m), rows: rows}).text
 	}
 	part := claims[0].part
-	spent := "on " + part.Phrase()
-	if strings.HasPrefix(part.Phrase(), "waiting ") {
-		spent = part.Phrase()
-	}
-	time := digits.Two.Text(s.breakdown().mean.time(part), false)
-	claim := fmt.Sprintf("%s ms of %s %s is spent %s", time, t.owner(s.protocol), t.amountAt(s, t.digitsOf(s.row.Measure)), spent)
-	if v := t.plan.study.Vary; v.isNumeric() && !t.plan.study.By.namesFaults() { // "At 10 ms, 8 ms of" would be confusing
-		return subtitle("with "+t.where(s.row.at)+", "+claim, t.at(s.row.at)+claim)
-	}
-	return subtitle(t.at(s.row.at) + claim)
+	noun := strings.Replace("time spent on "+part.Phrase(), "on waiting ", "waiting ", 1)
+	return t.describe(t.derived(noun, m, func(position, protocol int) Estimate {
+		s := side{t.rowsOf(m)[position], protocol}
+		if s.breakdown().mean == nil || !slices.ContainsFunc(rows, func(r Row) bool { return r.index == s.row.index }) {
+			return noEstimate()
+		}
+		e := s.breakdown().estimate(part)
+		e.excluded = s.estimate().excluded
+		return e
+	})).text
 }
 
 // isExplainedByRule reports whether changing a protocol rule removed the difference between two
@@ -183,7 +164,7 @@ func (t *Table) utilisationSlide(f *finding) (Slide, bool) {
 	at := shown[0]
 	sentence := fmt.Sprintf("%s%s is limited by %s", t.at(at.row.at), t.measureOf(at), t.loadAt(at).limit())
 	title := t.fitTitle([]string{"utilisation of resources on the critical path"}, []string{""})
-	slide := t.resultSlide(title, subtitle(sentence), panels)
+	slide := t.resultSlide(title, capitalised(sentence), panels)
 	sharesSyncs := func(s side) bool {
 		_, disks := t.loadAt(s).bottlenecks()
 		return len(disks) > 0

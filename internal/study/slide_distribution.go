@@ -4,16 +4,24 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"quorumlab/internal/study/stats"
 )
 
-// distributionSlide returns the slide for the distributions of a study's metrics.
+// distributionSlide returns the slide for the distributions of a study's metrics, or for the cumulative
+// distribution of latency.
 func (t *Table) distributionSlide(v View) Slide {
-	f := t.distributionFinding()
-	title := t.title(t.subjectsOfKind("distribution", t.plan.study.distributed())...)
-	slide := t.newSlide(title, f.sentence, t.distributionCurves(f), v.Caption)
+	if v.Name == CDFView {
+		return t.cdfSlide(v)
+	}
+	measures := t.plan.study.distributed()
+	s, percent := t.tailSeries(measures[0])
+	x := percent
+	if measures[0].isLatency {
+		x = ninesOf(percent)
+	}
+	f := t.describeView(measures[0], s, func(side) float64 { return x })
+	slide := t.newSlide(t.title(t.subjectsOfKind("distribution", measures)...), f.text, t.distributionCurves(f), v.Caption)
 	if t.hasUnfinishedRuns() {
 		slide.Warnings = append(slide.Warnings, "A curve stops below 100 % if the remaining runs provide only lower bounds.")
 	}
@@ -24,76 +32,48 @@ func (t *Table) hasUnfinishedRuns() bool {
 	return t.anyEstimate(func(m Measure, e Estimate) bool { return !m.isLatency && e.AtLeast })
 }
 
-// distributionFinding contrasts the worst tail percentile of the study's first metric with that of
-// a better protocol or configuration. If there is only one distribution, it contrasts the tail with
-// the median.
-func (t *Table) distributionFinding() viewFinding {
-	m := t.plan.study.distributed()[0]
-	numberAt := func(p viewPoint, percent float64) viewNumber {
-		n := viewNumber{p, percent, t.distributionAt(m, p.position, p.protocol).quantile(percent / 100)}
-		if m.isLatency {
-			n.x = ninesOf(percent)
-		}
-		return n
-	}
+// tailSeries returns the first tail percentile of metric m that every curve has enough data for, or
+// else the median.
+func (t *Table) tailSeries(m Measure) (s series, percent float64) {
+	isVague := func(e Estimate) bool { return !e.AtLeast && !stats.IsFinite(e.High-e.Low) }
 	for _, percent := range tailsOf(m) {
-		points := t.distributionsByTail(m, percent)
-		if len(points) == 0 || len(points) < len(t.plan.positions)*len(t.Protocols) && percent == 99 {
-			continue
+		s := t.percentileSeries(m, percent)
+		if !slices.ContainsFunc(s.rows, func(r Row) bool { return slices.ContainsFunc(r.measured, isVague) }) {
+			return s, percent
 		}
-		worst := points[len(points)-1]
-		tail, contrast := numberAt(worst, percent), numberAt(worst, 50)
-		if other, ok := t.contrastTo(worst, points); ok {
-			contrast = numberAt(other, percent)
-		}
-		if sentence := t.tailSentence(percent, tail, contrast); sentence != "" {
-			return viewFinding{sentence, worst, []viewNumber{tail, contrast}}
-		}
-		return viewFinding{about: worst}
 	}
-	return viewFinding{}
+	return t.percentileSeries(m, 50), 50
 }
 
-// tailSentence returns a subtitle that quotes the given percentile of the tail's distribution, and
-// the contrasting value.
-func (t *Table) tailSentence(percent float64, tail, contrast viewNumber) string {
-	if math.IsNaN(contrast.Value) {
-		return ""
+func (t *Table) percentileSeries(m Measure, percent float64) series {
+	name := Percentile(percent)
+	source := indexOf(t.plan.study.Measure, m)
+	if m.isLatency {
+		source = slices.IndexFunc(t.plan.study.Measure, func(other Measure) bool { return other.isLatency })
 	}
-	amount := func(n viewNumber) string { return t.amount(n.measure, n.Estimate, digitsFor(tail, contrast)) }
-	at, percentile := t.plan.positions[tail.position], fmt.Sprintf("%gth percentile", percent)
-	if len(t.plan.study.distributed()) > 1 {
-		percentile += " of " + t.noun(tail.measure)
-	}
-	switch {
-	case contrast.position == tail.position && contrast.protocol == tail.protocol:
-		return subtitle(fmt.Sprintf("%s%s median is %s, and the %s is %s",
-			t.at(at), t.owner(tail.protocol), amount(contrast), percentile, amount(tail)))
-	case contrast.protocol != tail.protocol:
-		return subtitle(fmt.Sprintf("%sthe %s is %s with %s and %s with %s",
-			t.at(at), percentile, amount(tail), t.Protocols[tail.protocol], amount(contrast), t.Protocols[contrast.protocol]))
-	case amount(contrast) == amount(tail):
-		return ""
-	}
-	sentence := func(first string) string {
-		return fmt.Sprintf("%s %s is %s %s and %s %s", t.owner(tail.protocol), percentile, amount(contrast), first, amount(tail), t.qualifier(at))
-	}
-	other := t.plan.positions[contrast.position]
-	if strings.HasPrefix(t.qualifier(other), "at ") { // name the setting once, because "192 ms at 50 ms" is unclear
-		return subtitle(sentence("with "+t.where(other)), sentence(t.qualifier(other)))
-	}
-	return subtitle(sentence(t.qualifier(other)))
+	return t.derived(inWords(name, name.name)+" "+t.noun(m), m, func(position, protocol int) Estimate {
+		e := t.distributionAt(m, position, protocol).quantile(percent / 100)
+		inTable := t.rowsOf(t.plan.study.Measure[source])[position].measured[protocol]
+		e.Overloaded, e.unsettled, e.excluded = inTable.Overloaded, inTable.unsettled, inTable.excluded
+		return e
+	})
 }
 
-// distributionCurves returns the panels of the distribution slide. The curves that f contrasts
-// share a panel, unless that would require too many panels. Latency is plotted against the
+// splitsByProtocol reports whether a distribution slide has one panel per protocol. It has one panel
+// per position instead if the subtitle contrasts the protocols, and the panels fit in a row.
+func (t *Table) splitsByProtocol(f viewFinding) bool {
+	contrastsProtocols := slices.ContainsFunc(f.quoted, func(q quote) bool { return len(q.points) < len(t.Protocols) })
+	if contrastsProtocols {
+		return len(t.plan.positions) > panelsInRow
+	}
+	return len(t.plan.positions) > 1
+}
+
+// distributionCurves returns the panels of the distribution slide. Latency is plotted against the
 // percentile, because the slowest 1% would be only a few pixels high on a cumulative curve.
 func (t *Table) distributionCurves(f viewFinding) (all []Panel) {
-	positions := len(t.plan.positions)
-	contrastsProtocols := len(f.numbers) == 2 && f.numbers[0].protocol != f.numbers[1].protocol
-	byProtocol := positions > panelsInRow || positions > 1 && !contrastsProtocols
 	for _, m := range t.plan.study.distributed() {
-		panels := t.overlaid(m, byProtocol, f, func(position, protocol int) []Point {
+		panels := t.overlaid(m, t.splitsByProtocol(f), f, func(position, protocol int) []Point {
 			return t.distributionAt(m, position, protocol).points()
 		})
 		t.addDistributionAxes(panels, m)
@@ -144,34 +124,6 @@ func tailsOf(m Measure) []float64 {
 		return []float64{10}
 	}
 	return []float64{90}
-}
-
-// distributionsByTail ranks the curves of metric m from best to worst at the given percentile,
-// omitting curves with too little data.
-func (t *Table) distributionsByTail(m Measure, percent float64) []viewPoint {
-	return t.ranked(m, func(position, protocol int) float64 {
-		value := t.distributionAt(m, position, protocol).quantile(percent / 100).Value
-		if m.moreIsBetter {
-			return -value
-		}
-		return value
-	})
-}
-
-// contrastTo chooses the distribution that a slide's subtitle compares with the worst one. If the
-// protocols differ in that configuration, it chooses the best other protocol. Otherwise, it prefers
-// the same protocol's best other configuration. If there is no other distribution, it returns worst
-// and false.
-func (t *Table) contrastTo(worst viewPoint, ranked []viewPoint) (viewPoint, bool) {
-	protocol := slices.IndexFunc(ranked, func(p viewPoint) bool { return p.position == worst.position && p.protocol != worst.protocol })
-	position := slices.IndexFunc(ranked, func(p viewPoint) bool { return p.position != worst.position && p.protocol == worst.protocol })
-	switch differs := t.rowsOf(t.plan.study.Measure[0])[worst.position].differs(); {
-	case protocol >= 0 && (differs || position < 0):
-		return ranked[protocol], true
-	case position >= 0:
-		return ranked[position], true
-	}
-	return worst, false
 }
 
 // Cumulative converts a panel of per-run distributions to cumulative distribution functions, as in

@@ -278,8 +278,9 @@ func readableFault(text string) string {
 	})
 	text = byteRate.ReplaceAllStringFunc(text, func(match string) string {
 		rate, _ := strconv.ParseFloat(strings.TrimSuffix(match, " bytes/s"), 64) // the fault formatted it
-		return bandwidthInWords(rate)
+		return bandwidthInWords(rate) + " on each link"
 	})
+	text = strings.Replace(text, " on each link on links ", " on each link ", 1)
 	return spaced(needless.ReplaceAllString(text, "$1"))
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/study/served"
 	"quorumlab/internal/text/digits"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab"
@@ -29,6 +30,77 @@ func (t *Table) setupLine(panels []Panel) string {
 		method = capitalised(strings.Join(conditions, ", ")) + ". " + method
 	}
 	return strings.Join(append([]string{method}, t.definitions()...), " ")
+}
+
+// Assumptions returns the footer line that states the defaults on which many results depend.
+func (t *Table) Assumptions() string {
+	var costs []string
+	var timeouts []float64
+	for _, at := range t.plan.positions {
+		for i := range min(max(t.Seeds, 1), DefaultSeeds) {
+			seed := t.plan.seedOf(i, 0)
+			costs = append(costs, describeCPU(scenarioForSeed(at.scenario, seed)))
+			timeouts = append(timeouts, digits.Milliseconds(served.TimingOf(at.scenario, seed).RetryTimeout))
+		}
+	}
+	cost := "varies"
+	if costs = distinct(costs); len(costs) == 1 {
+		cost = costs[0]
+	}
+	timeout := rangeText(twoDigits(slices.Min(timeouts)), twoDigits(slices.Max(timeouts))) + " ms"
+	return AssumptionsLine(cost, timeout, t.extensionStates())
+}
+
+// AssumptionsLine formats the footer line that every slide contains.
+func AssumptionsLine(cpu, retryTimeout, extensions string) string {
+	return fmt.Sprintf("CPU time per message: %s. Client retry timeout: %s. Protocol extensions: %s.", cpu, retryTimeout, extensions)
+}
+
+const noCPUTime = "zero"
+
+func describeCPU(s lab.Scenario) string {
+	cpu, text := s.World.CPU, noCPUTime
+	if _, slow := cpu.PerMessage.Typical(); slow > 0 {
+		text = spaced(cpu.PerMessage.String())
+	}
+	if cpu.PerByte > 0 {
+		text += " plus " + spaced(cpu.PerByte.String()) + " per byte"
+	}
+	return text
+}
+
+// extensionStates describes which extensions of Raft and Paxos the runs used.
+func (t *Table) extensionStates() string {
+	var on, off, varied []string
+	for _, option := range options {
+		switch {
+		case option.name == "batching": // additions=off keeps it
+		case !t.anyRun(func(o *outcome) bool { return !option.isOn(o.settings) }):
+			on = append(on, option.name)
+		case !t.anyRun(func(o *outcome) bool { return option.isOn(o.settings) }):
+			off = append(off, option.name)
+		default:
+			varied = append(varied, option.name)
+		}
+	}
+	switch {
+	case len(t.builtIn()) == 0:
+		return "not applicable"
+	case on == nil && varied == nil:
+		return "off"
+	case on == nil:
+		return "varied"
+	case off == nil && varied == nil:
+		return "on (PreVote and others)"
+	}
+	text := "on"
+	if off != nil {
+		text += ", " + names.Join(off, "and") + " off"
+	}
+	if varied != nil {
+		text += ", " + names.Join(varied, "and") + " varied"
+	}
+	return text
 }
 
 // intervalsInWords returns a clause that explains the panels' error bars or bands, or "" if they
@@ -59,7 +131,10 @@ func (t *Table) conditions() (all []string) {
 		all = append(all, t.worded("queue on ")+"each protocol")
 	}
 	first := t.plan.positions[0].scenario
-	said := []string{faultsName}
+	said := []string{faultsName, served.ScaleSetting, "cpu", "client-timeout", "additions"} // see assumptions
+	if s.termsSetting() != nil {
+		said = append(said, "terms")
+	}
 	if s.Scenario.Vary != nil {
 		all = append(all, "random configurations and faults")
 		return append(all, t.settingsInWords(first, said)...)
@@ -386,10 +461,13 @@ func (t *Table) estimateWarnings() (all []string) {
 		all = append(all, "In some runs, over 1 % of requests were rejected or received no response.")
 	}
 	dependsOnSizes := func(f *finding) bool {
-		return f.kind == ofProtocols && t.isImplementationDetail(f) && t.limitsBandwidth(f.subject.row.at)
+		return f.kind == ofProtocols && t.areRaftAndPaxos(f.subject, f.other) && t.limitsBandwidth(f.subject.row.at)
 	}
 	if slices.ContainsFunc(t.findings(), dependsOnSizes) {
 		all = append(all, "With limited bandwidth, differences may be due to our message formats.")
+	}
+	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.isUnstable() }) {
+		all = append(all, "Where the backlog grows, percentiles depend on the run length.")
 	}
 	if reasons := t.reasonsForBounds(); len(reasons) > 0 {
 		all = append(all, lowerBoundWarning(reasons...))

@@ -1,177 +1,330 @@
 package study
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"quorumlab/internal/study/control"
 	"quorumlab/internal/study/stats"
 	"quorumlab/internal/text/digits"
 	"quorumlab/internal/text/names"
-	"quorumlab/sim"
 )
 
-// This file and slide_subtitle_curve.go contain the sentence patterns for subtitles. Each pattern
-// returns an empty statement unless the data supports it.
+// This file generates the sentence that opens a study's report and is the subtitle of its slides.
+// There are three patterns: the values at the ends of the axis, a confirmed cause, and overload.
 
-const maxSubtitleWords = 20
-
-// subtitle returns the first candidate that is short enough, or "" if none is.
-func subtitle(candidates ...string) string {
-	for _, text := range candidates {
-		if text != "" && wordCount(text) <= maxSubtitleWords {
-			return capitalisedUnlessPercentile(text)
-		}
-	}
-	return ""
-}
-
-// withSettingNamed expands an opening such as "At 20 ms" to name the varied setting, if the subtitle
-// has space for it.
-func (t *Table) withSettingNamed(text string) string {
-	v := t.plan.study.Vary
-	for _, one := range v.values {
-		if rest, ok := strings.CutPrefix(text, "At "+v.words(one)+", "); ok {
-			return subtitle("with "+v.phrase(one)+", "+rest, "at "+v.words(one)+" "+v.noun()+", "+rest, text)
-		}
-	}
-	return text
-}
-
-// statement is a subtitle, together with the data points whose values it quotes.
+// statement is a sentence without its full stop, together with the values that it quotes.
 type statement struct {
 	text   string
-	quoted []side
+	quoted []quote
 }
 
-// findingOf returns the finding for metric m, or nil if the metric has no values. If multiple
-// protocols differ from the first, it prefers a difference with a known cause.
-func (t *Table) findingOf(m Measure) *finding {
-	all := slices.DeleteFunc(slices.Clone(t.findings()), func(f *finding) bool { return f.subject.row.Measure.name != m.name })
-	if len(all) == 0 {
-		return nil
+// quote is the value of one or more protocols in one row. Protocols that do not clearly differ share
+// a quote, which states their range without ranking them.
+type quote struct {
+	points  []side // in ascending order of value
+	number  string // such as "134–139"
+	atLeast bool
+}
+
+func (q quote) highest() side { return q.points[len(q.points)-1] }
+
+// series is the quantity that a sentence describes: a metric, or a value that a view derives from the
+// runs, such as the recovery time.
+type series struct {
+	noun string
+	rows []Row
+	// shown lists the table's rows whose verdicts the sentence summarises. It is nil for a derived value.
+	shown []Row
+}
+
+// derived returns a series with the given value at each position, in the unit of metric m.
+func (t *Table) derived(noun string, m Measure, valueAt func(position, protocol int) Estimate) series {
+	s := series{noun: noun}
+	for position, at := range t.plan.positions {
+		row := Row{Measure: m, at: at, index: position}
+		for protocol := range t.Protocols {
+			row.measured = append(row.measured, valueAt(position, protocol))
+		}
+		s.rows = append(s.rows, row)
 	}
-	return all[max(slices.IndexFunc(all, (*finding).isExplainedByRule), 0)]
+	return s
 }
 
-// statement returns the subtitle of the main slide, which describes the study's first metric.
+// Sentence returns Study.Subtitle, or else a sentence that describes the first metric.
+func (t *Table) Sentence() string { return t.plan.study.subtitleOr(t.statement().text + ".") }
+
+func (s Study) subtitleOr(generated string) string {
+	return cmp.Or(strings.TrimSpace(s.Subtitle), generated)
+}
+
+// statement describes the study's first metric.
 func (t *Table) statement() statement {
 	m := t.plan.study.Measure[0]
-	f := t.findingOf(m)
-	if f != nil && f.kind == ofProtocols && (t.isImplementationDetail(f) || t.isMinor(f) || t.isOvershadowed(f)) {
-		f = nil
-		if curves := t.steepestCurve(m); curves != nil {
-			f = curves[0]
-		}
+	if f := t.findingOf(m); f != nil && f.isExplainedByRule() {
+		return t.describeCause(f)
 	}
-	found := t.tailGrows(m)
+	return t.describe(series{t.noun(m), t.rowsOf(m), withOperations(t.Rows)})
+}
+
+// describeCause states a difference between two protocols, and the cause that a control experiment
+// confirmed.
+func (t *Table) describeCause(f *finding) statement {
+	count := t.digitsOf(f.subject.row.Measure, f.subject, f.other)
+	quoted := []quote{newQuote(count, f.subject), newQuote(count, f.other)}
+	text := fmt.Sprintf("%sthe %s is %s", t.at(f.subject.row.at), t.noun(f.subject.row.Measure), t.valuesText(quoted))
+	return statement{capitalised(text + becauseOf(f.explained.subject.experiment)), quoted}
+}
+
+// describe states the values at the ends of a series, and where the service is overloaded.
+func (t *Table) describe(s series) statement {
+	study, rows := t.plan.study, s.rows
+	opening, variables := "", t.variables()
+	if study.Vary.isNumeric() {
+		rows = slices.MaxFunc(t.inAxisOrder(rows), func(a, b []Row) int { return cmp.Compare(spreadOf(a), spreadOf(b)) })
+		opening, variables = openingFor(rows[0].at, Variable{}, study.By), variables[:1]
+	}
+	ends := t.endsOf(slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.isOverloaded() || r.points() == nil }))
+	found := t.describeEnds(s.noun, ends, variables)
+	overload := t.describeOverload(rows, variables)
 	switch {
-	case found.text != "" && (f == nil || f.kind != ofProtocols):
-	case f == nil && len(t.plan.positions) > 1:
-		found = t.variableMattersLittle(m)
-	case f == nil:
-	case f.kind == ofProtocols:
-		found = t.protocolsDiffer(f)
-	case f.kind == ofCurve && !f.isFlat:
-		if found = t.variableMattersLittle(m); found.text == "" {
-			found = t.variableMatters(f)
-		}
-	case t.isAlwaysZero(m):
-		found.text = subtitle("the " + t.noun(m) + " is zero in every run")
-	case len(t.plan.positions) == 1:
-		found = t.onlyPosition(f.subject.row)
+	case ends == nil:
+		found.text = cmp.Or(overload, "the "+s.noun+" has no valid value")
+	case overload != "":
+		found.text += t.verdictClause(found.quoted, nil) + "; " + overload
 	default:
-		found = t.variableMattersLittle(m)
+		found.text += t.verdictClause(found.quoted, s.shown)
 	}
-	if found.text == "" {
-		return statement{}
+	found.text = capitalised(opening + found.text)
+	return found
+}
+
+// points returns the row's points that have a finite value, in ascending order.
+func (r Row) points() (points []side) {
+	for protocol, e := range r.measured {
+		if stats.IsFinite(e.Value) {
+			points = append(points, side{r, protocol})
+		}
+	}
+	slices.SortStableFunc(points, byValue)
+	return points
+}
+
+func pointsIn(rows []Row) (points []side) {
+	for _, row := range rows {
+		points = append(points, row.points()...)
+	}
+	return points
+}
+
+func byValue(a, b side) int { return cmp.Compare(a.estimate().Value, b.estimate().Value) }
+
+func (r Row) isOverloaded() bool {
+	return slices.ContainsFunc(r.measured, func(e Estimate) bool { return e.Overloaded })
+}
+
+// spreadOf returns the difference between the rows' highest and lowest values, or -1 if they have none.
+func spreadOf(rows []Row) float64 {
+	points := pointsIn(rows)
+	if points == nil {
+		return -1
+	}
+	return slices.MaxFunc(points, byValue).estimate().Value - slices.MinFunc(points, byValue).estimate().Value
+}
+
+// endsOf returns the rows to quote. On an ordered axis, these are the first and the last, and an
+// extreme between them that clearly differs from both. Otherwise, they are the lowest and the highest.
+func (t *Table) endsOf(rows []Row) []Row {
+	if len(rows) < 2 {
+		return slices.Concat(rows)
+	}
+	first, last := rows[0], rows[len(rows)-1]
+	points := slices.SortedStableFunc(slices.Values(pointsIn(rows)), byValue)
+	lowest, highest := points[0], points[len(points)-1]
+	if !t.plan.study.Vary.isNumeric() {
+		if lowest.row.index == highest.row.index { // contrast it with the lowest of the other rows
+			lowest = points[slices.IndexFunc(points, func(s side) bool { return s.row.index != highest.row.index })]
+		}
+		return []Row{lowest.row, highest.row}
+	}
+	for _, s := range []side{highest, lowest} {
+		if t.verdictOf(side{first, s.protocol}, s) == Different && t.verdictOf(s, side{last, s.protocol}) == Different {
+			return []Row{first, s.row, last}
+		}
+	}
+	return []Row{first, last}
+}
+
+// verdictOf compares two protocols in one row, as the table does, or one protocol in two rows.
+func (t *Table) verdictOf(a, b side) Verdict {
+	if a.protocol > b.protocol {
+		a, b = b, a
+	}
+	first, second, comparisons := a.estimate(), b.estimate(), t.plan.comparisons()
+	if n := len(t.plan.positions); a.protocol == b.protocol { // any two rows could have been the extremes
+		comparisons = n * (n - 1) / 2
+	}
+	if first.bounds != nil && second.bounds != nil {
+		return t.plan.compare(a.row.Measure, first, second, comparisons).Verdict
+	}
+	// A percentile across runs has only an interval.
+	isBelow := func(low, high Estimate) bool { return !low.AtLeast && low.High < high.Low }
+	if isBelow(first, second) || isBelow(second, first) {
+		return Different
+	}
+	return Undecided
+}
+
+// describeEnds states the values in the given rows, which differ in the given variables.
+func (t *Table) describeEnds(noun string, ends []Row, variables []Variable) (found statement) {
+	for i, row := range ends {
+		quoted := t.quotesOf(row, t.digitsOf(row.Measure, pointsIn(ends)...))
+		found.quoted = append(found.quoted, quoted...)
+		values := t.valuesText(quoted) + placeOf(row.at, variables, i > 0)
+		if i == 0 {
+			found.text = "the " + noun + " is " + values
+			continue
+		}
+		found.text += ", "
+		if i == len(ends)-1 {
+			found.text += "and "
+		}
+		verb, caveat := t.changeBetween(ends[i-1], row)
+		found.text += verb + values + caveat
 	}
 	return found
 }
 
-// isImplementationDetail reports whether f is a difference between Raft and Paxos that may come from
-// our implementations rather than from the protocols.
-func (t *Table) isImplementationDetail(f *finding) bool {
-	if !t.areRaftAndPaxos(f.subject, f.other) {
-		return false
+// changeBetween returns a verb if every protocol clearly changes in the same direction between two
+// rows, and a caveat if the change is inconclusive for any protocol.
+func (t *Table) changeBetween(from, to Row) (verb, caveat string) {
+	var inconclusive []string
+	rising, falling := 0, 0
+	for protocol, name := range t.Protocols {
+		a, b := side{from, protocol}, side{to, protocol}
+		switch change, verdict := b.estimate().Value-a.estimate().Value, t.verdictOf(a, b); {
+		case change == 0, math.IsNaN(change), verdict == Alike:
+		case verdict == Undecided:
+			inconclusive = append(inconclusive, name)
+		case change > 0:
+			rising++
+		default:
+			falling++
+		}
 	}
-	if f.isExplainedByRule() {
-		return f.explained.subject.rules == control.OneFormat
+	switch all := len(t.Protocols); {
+	case inconclusive != nil && rising+falling == 0:
+		return "", " (no clear change)"
+	case inconclusive != nil:
+		return "", " (no clear change for " + names.Join(inconclusive, "or") + ")"
+	case !t.plan.study.Vary.isNumeric():
+	case rising == all:
+		return "rises to ", ""
+	case falling == all:
+		return "falls to ", ""
 	}
-	name := f.subject.row.Measure.name
-	return name == Bytes.name || name == FollowerLag.name || t.limitsBandwidth(f.subject.row.at)
+	return "", ""
 }
 
-// limitsBandwidth reports whether the size of messages affects the results at a position.
-func (t *Table) limitsBandwidth(at position) bool {
-	seed := t.plan.study.FirstSeed
-	s := scenarioForSeed(at.scenario, seed).WithDefaults()
-	isLimit := func(f sim.Fault) bool { return f.Kind() == sim.Bandwidth{}.Kind() }
-	return s.World.Network.Bandwidth > 0 || slices.ContainsFunc(faultsOf(s, seed), isLimit)
-}
-
-// isMinor reports whether f is an unexplained difference between protocols that is smaller than the
-// equivalence margin, in a study that has a variable to describe instead.
-func (t *Table) isMinor(f *finding) bool {
-	a, b := f.subject.estimate(), f.other.estimate()
-	isSmall := math.Abs(a.Value-b.Value) <= t.plan.marginOf(f.subject.row.Measure, a, b)
-	return isSmall && !f.isExplainedByRule() && len(t.plan.positions) > 1
-}
-
-// isOvershadowed reports whether f is an unexplained difference between protocols that is much smaller
-// than the effect of a variable.
-func (t *Table) isOvershadowed(f *finding) bool {
-	const minRatio = 2
-	size := func(f *finding) float64 { return math.Abs(f.subject.estimate().Value - f.other.estimate().Value) }
-	curves := t.steepestCurve(f.subject.row.Measure)
-	return !f.isExplainedByRule() && curves != nil && size(curves[0]) >= minRatio*size(f)
-}
-
-// protocolsDiffer states the largest difference between two protocols, and its cause if a control
-// experiment confirmed one.
-func (t *Table) protocolsDiffer(f *finding) statement {
-	worse, better, m := f.subject, f.other, f.subject.row.Measure
-	count, at := t.digitsOf(m, worse, better), t.at(worse.row.at)
-	values := fmt.Sprintf("%sthe %s is %s with %s and %s with %s", at, t.noun(m),
-		t.amountAt(worse, count), t.Protocols[worse.protocol], t.amountAt(better, count), t.Protocols[better.protocol])
-	if !f.isExplainedByRule() {
-		return statement{subtitle(values), []side{worse, better}}
+// quotesOf divides a row's protocols into quotes, highest first. It separates them only where every
+// protocol above is different from every protocol below.
+func (t *Table) quotesOf(row Row, count digits.Count) (quoted []quote) {
+	points := row.points()
+	for i := len(points) - 1; i >= 0; i-- {
+		below, above := points[:i], points[i:]
+		isClose := func(a side) bool {
+			return slices.ContainsFunc(below, func(b side) bool { return t.verdictOf(a, b) != Different })
+		}
+		if !slices.ContainsFunc(above, isClose) {
+			quoted, points = append(quoted, newQuote(count, above...)), below
+		}
 	}
-	comparison := "higher"
+	return quoted
+}
+
+func newQuote(count digits.Count, points ...side) quote {
+	m, low, high := points[0].row.Measure, points[0].estimate(), points[len(points)-1].estimate()
+	if slices.ContainsFunc(points, func(s side) bool { return s.estimate().AtLeast }) {
+		low.AtLeast = true
+		high = low
+	}
+	return quote{points, rangeText(numberOf(m, low, count), numberOf(m, high, count)), low.AtLeast}
+}
+
+// valuesText formats the quotes of one row. It names the protocols, unless a quote covers all of them.
+func (t *Table) valuesText(quoted []quote) string {
+	var texts []string
+	for _, q := range quoted {
+		text := strings.TrimSpace(q.number + " " + t.unitOf(q.highest().row.Measure))
+		if q.atLeast {
+			text = "at least " + text
+		}
+		var protocols []string
+		for protocol, name := range t.Protocols {
+			if slices.ContainsFunc(q.points, func(s side) bool { return s.protocol == protocol }) {
+				protocols = append(protocols, name)
+			}
+		}
+		if len(protocols) < len(t.Protocols) {
+			text += " for " + names.Join(protocols, "and")
+		}
+		texts = append(texts, text)
+	}
+	return strings.Join(texts, " vs. ")
+}
+
+// unattributed qualifies a difference between Raft and Paxos that has no confirmed cause.
+const unattributed = " in these implementations"
+
+// verdictClause returns the ending of a sentence with the given quotes. It qualifies a quoted
+// difference, or else summarises the verdicts of the shown rows.
+func (t *Table) verdictClause(quoted []quote, shown []Row) string {
+	separates := func(q quote) bool { return len(q.points) < len(t.Protocols) }
+	isOpen := func(r Row) bool {
+		return slices.ContainsFunc(r.Differences, func(d Difference) bool { return d.Verdict != Alike })
+	}
+	protocols, qualifier := "the protocols", ""
+	if len(t.Protocols) == 2 {
+		protocols = names.Join(t.Protocols, "and")
+	}
+	if t.comparesRaftAndPaxos() {
+		qualifier = "," + unattributed
+	}
 	switch {
-	case m.moreIsBetter:
-		comparison = "lower"
-	case m.unit == "ms":
-		comparison = "longer"
+	case len(t.Protocols) == 1:
+		return ""
+	case slices.ContainsFunc(quoted, separates):
+		return qualifier
+	case slices.ContainsFunc(shown, Row.differs):
+		return "; " + protocols + " differ in other results" + qualifier
+	case shown == nil, len(t.Protocols) > 2: // the table compares each protocol only with the first
+		return ", across " + protocols
+	case slices.ContainsFunc(shown, isOpen):
+		return "; " + protocols + " show no clear difference"
 	}
-	if len(t.Protocols) > 2 {
-		comparison += " than " + t.owner(better.protocol)
-	}
-	lead, because := at+t.measureOf(worse)+" is ", becauseOf(f.explained.subject.experiment)
-	var withSize string
-	if size := t.difference(worse, better, count); size != "" {
-		withSize = lead + size + " " + comparison + because
-	}
-	return statement{subtitle(withSize, lead+comparison+because, values), []side{worse, better}}
+	return "; " + protocols + " are equivalent"
 }
 
-// difference returns the difference between two durations as the figure labels them, so that the
-// reader can verify it. It returns "" if rounding or a lower bound would make it misleading.
-func (t *Table) difference(a, b side, count digits.Count) string {
-	const maxError = 0.05
-	m := a.row.Measure
-	rounded := func(s side) float64 {
-		value, _ := strconv.ParseFloat(numberOf(m, s.shown(), count), 64) // cannot fail
-		return value
-	}
-	size, exact := rounded(a)-rounded(b), a.shown().Value-b.shown().Value
-	if m.unit != "ms" || a.shown().AtLeast || b.shown().AtLeast || !(math.Abs(size-exact) <= maxError*exact) {
+// describeOverload names the rows in which the service is overloaded, or returns "" if there are none.
+func (t *Table) describeOverload(rows []Row, variables []Variable) string {
+	overloaded := slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return !r.isOverloaded() })
+	if len(overloaded) == 0 {
 		return ""
 	}
-	return digits.Two.Text(size, false) + " ms"
+	first, last, others := overloaded[0], overloaded[len(overloaded)-1], len(overloaded)-1
+	clause := func(r Row) string { return "overload makes the backlog grow" + placeOf(r.at, variables, false) }
+	switch isOrdered := t.plan.study.Vary.isNumeric(); {
+	case others == 0:
+		return clause(first)
+	case isOrdered && rows[len(rows)-1-others].index == first.index:
+		return clause(first) + " and above"
+	case isOrdered && rows[others].index == last.index:
+		return clause(last) + " and below"
+	}
+	return clause(first) + " and in " + names.Count(others, "other case")
 }
 
 // causesInSentences is the set of control experiments whose causes are worded as full clauses, so
@@ -184,73 +337,3 @@ func becauseOf(e experiment) string {
 	}
 	return " because of " + displayName(e.cause)
 }
-
-// isAlwaysZero reports whether a metric that cannot be negative is zero in every run.
-func (t *Table) isAlwaysZero(m Measure) bool {
-	isOther := func(s side) bool { return s.shown().Value != 0 || s.shown().AtLeast || s.shown().partial }
-	return !m.isCustom && m.quantile == 0 && !slices.ContainsFunc(t.pointsOfMetric(m), isOther)
-}
-
-// onlyPosition states the results of a study without variables, in which no protocols differ.
-func (t *Table) onlyPosition(row Row) statement {
-	m := row.Measure
-	points, count := t.pointsOfMetric(m), t.digitsOf(m)
-	var amounts, values []string
-	for _, s := range points {
-		if math.IsNaN(s.shown().Value) {
-			return statement{}
-		}
-		amounts = append(amounts, t.amountAt(s, count))
-		values = append(values, t.amountAt(s, count)+" with "+t.Protocols[s.protocol])
-	}
-	lead := "the " + t.noun(m) + " is "
-	isOpen := func(d Difference) bool { return d.Verdict != Alike }
-	switch {
-	case len(points) == 1:
-		return statement{subtitle(lead + amounts[0]), points}
-	case len(distinct(slices.Clone(amounts))) == 1 && !slices.ContainsFunc(row.Differences, isOpen):
-		return statement{subtitle(lead + amounts[0] + " " + t.inAllProtocols()), points}
-	case len(points) == 2 && isOpen(row.Differences[0]) && stats.IsFinite(row.Differences[0].High-row.Differences[0].Low):
-		return statement{subtitle(lead+names.Join(values, "and")+"; the difference is not significant", lead+names.Join(values, "and")), points}
-	case slices.ContainsFunc(row.Differences, isOpen):
-		return statement{subtitle(lead + names.Join(values, "and")), points}
-	}
-	return statement{subtitle(lead + "about the same: " + names.Join(values, "and")), points}
-}
-
-func (t *Table) inAllProtocols() string {
-	if len(t.Protocols) == 2 {
-		return "in both protocols"
-	}
-	return "in all protocols"
-}
-
-// variableMattersLittle states the range of a metric, if all its values are within the equivalence
-// margin of each other.
-func (t *Table) variableMattersLittle(m Measure) statement {
-	points := t.pointsOfMetric(m)
-	if slices.ContainsFunc(points, func(s side) bool { return !s.isExact() }) {
-		return statement{}
-	}
-	low, high := slices.MinFunc(points, byValue), slices.MaxFunc(points, byValue)
-	if high.shown().Value-low.shown().Value > t.plan.marginOf(m, low.shown(), high.shown()) {
-		return statement{}
-	}
-	count := t.digitsOf(m, low, high)
-	from, to := t.amountAt(low, count), t.amountAt(high, count)
-	claim := "is " + from + " in all cases"
-	if from != to {
-		claim = "stays between " + strings.Replace(span(from, to), " to ", " and ", 1)
-	}
-	sentence, ending := "the "+t.noun(m)+" "+claim, ""
-	if t.isDiluted(m) {
-		sentence = "over the whole run, " + sentence
-	}
-	if from != to && len(t.Protocols) > 1 {
-		ending = " " + t.inAllProtocols()
-	}
-	return statement{text: subtitle(sentence+ending, sentence)}
-}
-
-// isExact reports whether the point has a finite value that is not merely a lower bound.
-func (s side) isExact() bool { return stats.IsFinite(s.shown().Value) && !s.shown().AtLeast }

@@ -3,7 +3,6 @@ package study
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -191,6 +190,8 @@ func (v Variable) phrase(one value) string {
 		return text + " " + v.axisLabel()
 	case v.isNumeric() && v.setting && v.name == faultsName:
 		return withArticle(v.axisLabel()) + " of " + text
+	case v.isNumeric() && v.isFunction(): // we cannot inflect the user's label
+		return v.axisLabel() + " = " + text
 	case v.isNumeric():
 		return v.axisLabel() + " " + text
 	}
@@ -240,32 +241,55 @@ func (v Variable) axisLabel() string {
 
 // where describes the variables' values at a position, in a form that can follow "with".
 func (t *Table) where(at position) string {
-	s := t.plan.study
-	return strings.TrimSuffix(s.Vary.phrase(at.vary)+" and "+s.By.phrase(at.by), " and ")
+	return valuesInWords(at, t.plan.study.Vary, t.plan.study.By)
 }
 
-// at returns the opening of a sentence about a position, such as "At 20 ms, ", "With 5 servers, "
-// or "Leader down: ". It returns "" if the study has no variables.
-func (t *Table) at(p position) string {
-	switch s := t.plan.study; {
-	case !s.Vary.isSet():
+// valuesInWords is like Table.where, but for the given variables, which stand for Vary and By.
+func valuesInWords(at position, variables ...Variable) string {
+	var all []string
+	for i, v := range variables {
+		if v.isSet() {
+			all = append(all, v.phrase([]value{at.vary, at.by}[i]))
+		}
+	}
+	return strings.Join(all, " and ")
+}
+
+// at returns the opening of a sentence about a position, such as "with 5 servers, " or "leader
+// down: ". It returns "" if the study has no variables.
+func (t *Table) at(p position) string { return openingFor(p, t.plan.study.Vary, t.plan.study.By) }
+
+func openingFor(at position, vary, by Variable) string {
+	switch words := valuesInWords(at, vary, by); {
+	case words == "":
 		return ""
-	case s.Vary.namesFaults() || s.By.namesFaults():
-		return t.where(p) + ": "
+	case vary.namesFaults() || by.namesFaults():
+		return words + ": "
+	default:
+		return "with " + words + ", "
 	}
-	return t.qualifier(p) + ", "
 }
 
-// qualifier returns a phrase that identifies a position after a value, such as "at 20 ms", "with 5
-// servers" or "(leader down)".
-func (t *Table) qualifier(p position) string {
-	switch s := t.plan.study; {
-	case s.Vary.namesFaults() || s.By.namesFaults():
-		return "(" + t.where(p) + ")"
-	case s.Vary.isNumeric() && s.Vary.unit == "ms" && p.vary.number != 0 && !s.By.isSet():
-		return "at " + s.Vary.words(p.vary)
+// placeOf returns a phrase that identifies a position after a value, such as " with 5 servers" or
+// " (leader down)". If the sentence has already named the setting, a quantity needs only its unit.
+func placeOf(at position, variables []Variable, isNamed bool) string {
+	switch {
+	case len(variables) == 0:
+		return ""
+	case slices.ContainsFunc(variables, Variable.namesFaults):
+		return " (" + valuesInWords(at, variables...) + ")"
+	case isNamed && variables[0].isNumeric() && variables[0].unit != "":
+		return " at " + variables[0].words(at.vary)
 	}
-	return "with " + t.where(p)
+	return " with " + valuesInWords(at, variables...)
+}
+
+// rangeText joins two formatted numbers with a dash, unless they are equal.
+func rangeText(low, high string) string {
+	if low == high {
+		return low
+	}
+	return low + "–" + high
 }
 
 // span formats a range, such as "5 to 10 ms". If both ends have the same unit, it appears only
@@ -336,11 +360,7 @@ func (t *Table) owner(protocol int) string {
 }
 
 // measureOf returns a noun phrase for a data point's metric, such as "Raft's median latency".
-func (t *Table) measureOf(s side) string { return t.measureFor(s.row.Measure, s.protocol) }
-
-func (t *Table) measureFor(m Measure, protocol int) string {
-	return t.owner(protocol) + " " + t.noun(m)
-}
+func (t *Table) measureOf(s side) string { return t.owner(s.protocol) + " " + t.noun(s.row.Measure) }
 
 // shown returns the estimate as figures show it.
 func (s side) shown() Estimate { return s.estimate().asShown(s.row.Measure) }
@@ -348,7 +368,8 @@ func (s side) shown() Estimate { return s.estimate().asShown(s.row.Measure) }
 // digitsOf returns the number of significant digits for the value labels of metric m. A bar chart
 // labels all its values, whereas a line chart labels only the quoted points.
 func (t *Table) digitsOf(m Measure, quoted ...side) digits.Count {
-	if !t.isCurve() || len(quoted) == 0 {
+	isDerived := quoted[0].row.Estimates == nil
+	if !t.isCurve() && !isDerived {
 		quoted = t.pointsOfMetric(m)
 	}
 	var numbers []digits.Number
@@ -365,25 +386,6 @@ func (t *Table) pointsOfMetric(m Measure) (all []side) {
 		}
 	}
 	return all
-}
-
-func (t *Table) amountAt(s side, count digits.Count) string {
-	return t.amount(s.row.Measure, s.shown(), count)
-}
-
-// amount formats an estimate with its unit, rounded in the same way as a bar's label.
-func (t *Table) amount(m Measure, e Estimate, count digits.Count) string {
-	text := numberOf(m, e, count)
-	switch {
-	case math.IsNaN(e.Value):
-		return "no value"
-	case math.IsInf(e.Value, 0):
-		return "unbounded"
-	}
-	if e.AtLeast {
-		text = "at least " + text
-	}
-	return strings.TrimSpace(text + " " + t.unitOf(m))
 }
 
 const bandwidthLabel = "bandwidth"

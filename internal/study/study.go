@@ -20,6 +20,7 @@ import (
 // comparison.Study.
 type Study struct {
 	Title     string
+	Subtitle  string
 	Scenario  lab.Scenario
 	Vary      Variable
 	By        Variable
@@ -39,6 +40,10 @@ type Study struct {
 	isCommand bool // whether hints should mention command-line flags instead of Go fields
 	timelineOrigin
 	atEachPoint []string // fixed settings that must be applied together with the variables' values
+	timing      sharedTiming
+	// hasOldTiming indicates that the runs were saved by release 0.8 or earlier, which scaled each
+	// point separately.
+	hasOldTiming bool
 }
 
 // Formula is a theoretical prediction for a metric. Figures show it as a thin line.
@@ -151,7 +156,7 @@ func (s Study) validateMeasures() error {
 // scenarioAt returns the scenario for the given values of Vary and By. It applies all settings in
 // one step, because two settings may be valid only in combination.
 func (s Study) scenarioAt(vary, by value) (lab.Scenario, error) {
-	scenario, err := s.Scenario.With(s.settingsAt(vary, by)...)
+	scenario, err := s.Scenario.With(s.requestedAt(vary, by)...)
 	if err != nil {
 		return scenario, err
 	}
@@ -161,12 +166,17 @@ func (s Study) scenarioAt(vary, by value) (lab.Scenario, error) {
 			ablation.Enable(&scenario) // the function may have replaced the whole scenario
 		}
 	}
-	return scenario, nil
+	return s.timed(scenario)
 }
 
-// settingsAt returns the name=value settings for the given values of Vary and By, followed by the
+// settingsAt returns the name=value settings that reproduce a point.
+func (s Study) settingsAt(vary, by value) []string {
+	return append(s.requestedAt(vary, by), s.timing.settings()...)
+}
+
+// requestedAt returns the name=value settings for the given values of Vary and By, followed by the
 // settings that apply at every position.
-func (s Study) settingsAt(vary, by value) (settings []string) {
+func (s Study) requestedAt(vary, by value) (settings []string) {
 	if s.By.setting {
 		settings = append(settings, s.By.name+"="+by.text)
 	}

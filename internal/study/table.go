@@ -112,12 +112,19 @@ func (p *Plan) marginOf(m Measure, a, b Estimate) float64 {
 // comparisons returns the number of verdicts in the study, for the Bonferroni correction.
 func (p *Plan) comparisons() int { return len(p.study.Measure) * len(p.positions) * (len(p.names) - 1) }
 
-// outcomesAt returns the outcomes of one data point, in seed order.
+// outcomesAt returns the outcomes of one data point, in seed order. If a fault missed the leader of
+// any protocol, that seed counts as a miss for all protocols, so that their runs remain paired.
 func (t *Table) outcomesAt(position, protocol int) (all []*outcome) {
 	perSeed := t.plan.RunsPerSeed()
-	point := (position*len(t.Protocols) + protocol) % perSeed // all groups share the same runs
+	first := position * len(t.Protocols) % perSeed // all groups share the same runs
 	for seed := range t.Seeds {
-		all = append(all, t.plan.outcomes[seed*perSeed+point].inGroup(t.plan.positions[position]))
+		paired := t.plan.outcomes[seed*perSeed+first:][:len(t.Protocols)]
+		o := paired[protocol].inGroup(t.plan.positions[position])
+		if slices.ContainsFunc(paired, func(o *outcome) bool { return o.missesLeader }) {
+			o = new(*o)
+			o.missesLeader = true
+		}
+		all = append(all, o)
 	}
 	return all
 }
@@ -137,7 +144,7 @@ func (t *Table) positionOf(row Row) int { return row.index % len(t.plan.position
 // value for each variable that the study uses. At panics if the study has no such data point.
 func (t *Table) At(p lab.Protocol, m Measure, values ...any) Estimate {
 	e := t.row(m, values).Estimates[t.protocolIndex(p)]
-	if e.AtLeast { // make any assertion of an upper limit fail
+	if e.isOpenEnded() { // make any assertion of an upper limit fail
 		e.High = math.Inf(1)
 	}
 	return e
@@ -232,6 +239,27 @@ func (t *Table) labelOf(m Measure) string {
 		return t.worded(cmp.Or(m.queueLabel, m.label))
 	}
 	return m.label
+}
+
+// headingOf returns the heading of metric m for a table or an axis.
+func (t *Table) headingOf(m Measure) string {
+	if m.countsTraffic() && t.anyRun(func(o *outcome) bool { return !o.unmarkedHeartbeats }) {
+		return t.labelOf(m) + ", excluding heartbeats"
+	}
+	return withUnit(t.labelOf(m), t.unitOf(m))
+}
+
+// inAxisOrder splits the rows of a metric into one curve for each value of By. If Vary is numeric, the
+// rows of each curve are in ascending order.
+func (t *Table) inAxisOrder(rows []Row) (curves [][]Row) {
+	v := t.plan.study.Vary
+	for curve := range slices.Chunk(slices.Clone(rows), len(v.orOne())) {
+		if v.isNumeric() {
+			slices.SortStableFunc(curve, func(a, b Row) int { return byNumber(a.at.vary, b.at.vary) })
+		}
+		curves = append(curves, curve)
+	}
+	return curves
 }
 
 // logWords replaces queue terminology with log terminology. The latency of a log record ends when a

@@ -22,22 +22,21 @@ import (
 // adds.
 const lineWidth = 76
 
-// Summary returns a short text report that contains the findings, the main tables, and any warnings
-// that affect their interpretation.
+// Summary returns a short text report that contains the sentence, the main tables, the root-cause
+// analysis, and any warnings that affect their interpretation.
 func (t *Table) Summary() string {
 	var tables []string
 	for _, m := range t.plan.study.Measure {
 		tables = append(tables, t.titledTable(m))
 	}
 	numbers := strings.Join(append(tables, t.viewTables()...), "\n")
-	return layOut(t.Answer(), numbers, slices.Concat(t.cautions(), t.evidenceNotes(), []string{t.basis()}))
+	return layOut(t.Sentence(), numbers, slices.Concat(t.mainExplanations(), t.cautions(), t.evidenceNotes(), []string{t.basis()}))
 }
 
 // String returns the full text report, which contains the findings, all tables, and a description
 // of how the runs were measured and checked.
 func (t *Table) String() string {
-	method := []string{strings.Join(t.options(), " "), t.Method()}
-	return layOut(t.Answer(), t.Numbers(), slices.Concat(t.smallerDifferences(), method, t.notesBelowAnswer(), t.Checks()))
+	return layOut(t.Sentence(), t.Numbers(), slices.Concat(t.Explanations(), t.Notes(), []string{t.Method()}, t.Checks()))
 }
 
 // Report returns text preceded by the study's title.
@@ -45,9 +44,8 @@ func (t *Table) Report(text string) string {
 	return names.ReplaceControls(t.Title(), "\n", ' ') + "\n\n" + text
 }
 
-// layOut formats a report that consists of wrapped paragraphs, then the tables, and then more
-// paragraphs.
-func layOut(before []string, tables string, after []string) string {
+// layOut formats a report that consists of a sentence, the tables and wrapped paragraphs.
+func layOut(sentence, tables string, after []string) string {
 	wrapAll := func(paragraphs []string) (wrapped []string) {
 		for _, p := range paragraphs {
 			if p != "" {
@@ -56,7 +54,7 @@ func layOut(before []string, tables string, after []string) string {
 		}
 		return wrapped
 	}
-	blocks := slices.Concat(wrapAll(before), []string{tables}, wrapAll(after))
+	blocks := slices.Concat(wrapAll([]string{sentence}), []string{tables}, wrapAll(after))
 	return names.ReplaceControls(strings.Join(blocks, "\n"), "\n", ' ')
 }
 
@@ -84,7 +82,7 @@ func (t *Table) Numbers() string {
 }
 
 func (t *Table) titledTable(m Measure) string {
-	return fmt.Sprintf("%s\n%s", withUnit(t.labelOf(m), t.unitOf(m)), t.tableOf(m))
+	return fmt.Sprintf("%s\n%s", t.headingOf(m), t.tableOf(m))
 }
 
 func (t *Table) tableOf(m Measure) *table.Table {
@@ -102,7 +100,7 @@ func (t *Table) tableOf(m Measure) *table.Table {
 	}
 	rows := table.New(heading...)
 	rows.Indent = 2
-	for _, row := range t.rowsOf(m) {
+	for _, row := range slices.Concat(t.inAxisOrder(t.rowsOf(m))...) {
 		cells := t.valueCells(row)
 		for _, e := range row.Estimates {
 			cells = append(cells, e)
@@ -124,9 +122,9 @@ func (t *Table) valueCells(row Row) (cells []any) {
 }
 
 // String formats the value and its confidence interval, as in "4.91 (4.88 to 4.95)". The interval
-// is omitted if it has zero width, or if the value is not finite or is only a lower bound.
+// is omitted if it has zero width, or if the value is infinite, a lower bound or unstable.
 func (e Estimate) String() string {
-	if !stats.IsFinite(e.Value) || e.AtLeast || e.High-e.Low <= 1e-9*math.Abs(e.Value) {
+	if !stats.IsFinite(e.Value) || e.isOpenEnded() || e.High-e.Low <= 1e-9*math.Abs(e.Value) {
 		return valueText(e)
 	}
 	return fmt.Sprintf("%s (%.*f to %.*f)", valueText(e), e.decimals(), e.Low, e.decimals(), e.High)
@@ -149,7 +147,9 @@ func valueText(e Estimate) string {
 	if e.partial {
 		text += "*"
 	}
-	if e.Overloaded {
+	if e.isUnstable() {
+		text += ", not stabilised"
+	} else if e.Overloaded {
 		text += ", overloaded"
 	}
 	return text
@@ -159,7 +159,7 @@ func valueText(e Estimate) string {
 // two more if the confidence interval is narrow, so that an availability of 99.98 is not shown as
 // 100.0.
 func (e Estimate) decimals() int {
-	if e.AtLeast { // the interval of a lower bound is not displayed
+	if e.isOpenEnded() { // its interval is not displayed
 		e.Low, e.High = e.Value, e.Value
 	}
 	largest := max(math.Abs(e.Value), math.Abs(e.High))

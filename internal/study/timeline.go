@@ -414,6 +414,17 @@ func (a aligned) extent() (from, until float64) {
 	return starts[enough-1], ends[len(ends)-enough]
 }
 
+// faultEnd returns the time at which the faults that start at time zero have ended, or zero if there
+// are no such faults.
+func (a aligned) faultEnd() (end float64) {
+	for _, s := range a.shades {
+		if s.Start == 0 {
+			end = max(end, 1000*s.End)
+		}
+	}
+	return end
+}
+
 func (a aligned) enoughRuns() int { return max((len(a.runs)+1)/2, FewestSeeds) }
 
 // covering returns the runs whose timelines cover the whole interval, or nil if there are too few

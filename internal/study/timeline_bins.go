@@ -46,7 +46,7 @@ func (a aligned) estimates(m Measure, b bins) (all []Estimate) {
 }
 
 // estimate returns the estimate of metric m in one bin. A job's latency is assigned to the bin in
-// which the job ended.
+// which the job started, because no job ends during an outage.
 func (a aligned) estimate(m Measure, from, until float64) Estimate {
 	runs := a.covering(from, until)
 	each := func(of func(*timeline) float64) (values []float64) {
@@ -84,10 +84,17 @@ func latencyBetween(runs []*timeline, m Measure, from, until float64) Estimate {
 		slices.Sort(one.sorted)
 		bySeed = append(bySeed, one)
 	}
-	if m.quantile > 0 {
-		return quantileOf(bySeed, m.quantile)
+	if m.quantile == 0 {
+		return pooledMean(bySeed)
 	}
-	return pooledMean(bySeed)
+	// A bin that is narrow enough to resolve an outage rarely has enough jobs for a confidence interval
+	// of a high percentile.
+	d := distributionOfOperations(bySeed)
+	if n := len(d.sorted); n >= latency.LeastBeyond && !latency.Enough(n, m.quantile) {
+		value := latency.Quantile(d.sorted, m.quantile)
+		return Estimate{Value: value, Low: math.NaN(), High: math.NaN(), AtLeast: value >= d.exactBelow}
+	}
+	return d.quantileOfOperations(m.quantile)
 }
 
 // pooledMean estimates the mean of the pooled latencies of all seeds. A single run has too few jobs
@@ -121,10 +128,12 @@ func (tl *timeline) backlog(from, until float64) float64 {
 	return tl.Done.meanOpen(from, until) + tl.Unfinished.meanOpen(from, until) + tl.GivenUp.meanOpen(from, until)
 }
 
-// lengths returns the durations of the spans that end within the given interval.
+// lengths returns the durations of the spans that start within the given interval.
 func (s spans) lengths(from, until float64) (lengths []float64) {
-	for i := sort.SearchFloat64s(s.Ends, from); i < len(s.Ends) && s.Ends[i] < until; i++ {
-		lengths = append(lengths, s.Ends[i]-s.Starts[i])
+	for i := sort.SearchFloat64s(s.Ends, from); i < len(s.Ends); i++ {
+		if from <= s.Starts[i] && s.Starts[i] < until {
+			lengths = append(lengths, s.Ends[i]-s.Starts[i])
+		}
 	}
 	return lengths
 }
@@ -171,7 +180,7 @@ func binWidth(m Measure, curves []aligned, from, until float64) float64 {
 	jobs, widest := float64(smoothJobs), length/minBins
 	if m.quantile > 0 { // a percentile needs enough samples per bin, even after rounding shrinks the bin to 2/5 of its width
 		jobs = max(jobs, 3*latency.LeastBeyond/min(m.quantile, 1-m.quantile))
-		widest = length / 4
+		widest = length / (2 * minBins)
 	}
 	finest := math.Inf(1)
 	for _, a := range curves {
@@ -181,7 +190,7 @@ func binWidth(m Measure, curves []aligned, from, until float64) float64 {
 		}
 		width = max(width, min(jobs*apart, widest))
 		switch pause, recurs := a.longestPause(until); {
-		case m.isLatency || pause/2 < minJobs*apart:
+		case pause/2 < minJobs*apart:
 		case recurs: // jobs complete in batches, so narrow bins would show only spikes
 			width = max(width, min(2*pause, widest))
 		default:
@@ -256,6 +265,9 @@ func settledAt(measures []Measure, curves []aligned, until float64) (settled flo
 		for _, m := range measures {
 			final := a.estimate(m, 0.75*covered, covered).Value
 			for i, e := range a.estimates(m, b) {
+				if m.isLatency && e.bounds == nil { // without an interval, allow for a factor of two
+					e.Low, e.High = 0, final
+				}
 				if math.Abs(e.Value-final) > max(final/5, e.High-e.Low) {
 					settled = max(settled, b.start(i+1))
 				}

@@ -19,8 +19,6 @@ type runRecovery struct {
 	// the time at which the run's timeline ends.
 	at           float64
 	hasRecovered bool
-	// dipsAt is the time at which throughput starts to dip. It is zero for other metrics.
-	dipsAt float64
 }
 
 // recoveryTimes summarises the recovery times of the runs, in milliseconds on the timeline. The
@@ -50,34 +48,16 @@ func summariseRecovery(byRun []runRecovery) recoveryTimes {
 	return times
 }
 
-// lateDip returns the median time at which throughput starts to dip, and reports whether that is so
-// long after time zero that the recovery time would be mistaken for the length of the outage.
-func (r recoveryTimes) lateDip() (start Number, isLate bool) {
-	var starts []float64
+// median returns the median recovery time of the affected runs, which is a lower bound if it depends
+// on runs that do not recover.
+func (r recoveryTimes) median() Estimate {
+	var readings []reading
 	for _, run := range r.byRun {
 		if run.isAffected {
-			starts = append(starts, run.dipsAt)
+			readings = append(readings, reading{value: run.at, atLeast: !run.hasRecovered})
 		}
 	}
-	if len(starts) == 0 {
-		return 0, false
-	}
-	start = Number(median(starts))
-	return start, start > r.BackAfter/2 && start > minTimelineLength/4
-}
-
-// clearlyDiffers reports whether a quantile of the recovery times differs by more than chance
-// explains. It requires that all affected runs recover. Two 84% confidence intervals that do not
-// overlap correspond to a test at the 5% level.
-func (r recoveryTimes) clearlyDiffers(other recoveryTimes, fraction float64) bool {
-	interval := func(r recoveryTimes) (low, high Number) {
-		const z = 1.4
-		margin := z * math.Sqrt(fraction*(1-fraction)/float64(r.Affected))
-		return r.quantile(fraction - margin), r.quantile(min(fraction+margin, 1))
-	}
-	low, high := interval(r)
-	otherLow, otherHigh := interval(other)
-	return high < otherLow || otherHigh < low
+	return distributionOfRuns(readings, make([]uint64, len(readings))).quantile(0.5)
 }
 
 // quantile returns the time by which the given fraction of the affected runs has recovered,
@@ -153,13 +133,10 @@ func (a aligned) throughputRecoveries() []runRecovery {
 			stall, stalls = l.longestPauseDuring(pooled, a.until[i])
 		}
 		byRun = append(byRun, a.followRun(i, func(until float64) runRecovery {
-			r := runRecovery{isAffected: stalls && stall.start < until, dipsAt: stall.start, at: stall.end, hasRecovered: stall.end < until}
+			r := runRecovery{isAffected: stalls && stall.start < until, at: stall.end, hasRecovered: stall.end < until}
 			last, found := detectors[i].last(a.onset, until)
 			if !found || r.isAffected && last.end <= r.at {
 				return r
-			}
-			if !r.isAffected {
-				r.dipsAt = strongestDip(l.Completed, a.onset, until, detectors[i].level).start
 			}
 			r.isAffected, r.at, r.hasRecovered = true, last.end, detectors[i].hasEnded(last, until)
 			return r
@@ -169,23 +146,6 @@ func (a aligned) throughputRecoveries() []runRecovery {
 		return nil
 	}
 	return byRun
-}
-
-// dropDuringFault returns the mean throughput before and during the first fault, and reports
-// whether it fell significantly. It finds reductions that are too small to locate in single runs.
-func (a aligned) dropDuringFault() (before, during float64, drops bool) {
-	from, until := a.extent()
-	first := slices.IndexFunc(a.shades, func(s Shade) bool { return s.Start == 0 && s.End > 0 })
-	if first < 0 || from >= 0 {
-		return 0, 0, false
-	}
-	until = min(until, 1000*a.shades[first].End)
-	var changes []float64
-	for _, l := range a.covering(from, until) {
-		changes = append(changes, float64(l.completed(0, until))/until-float64(l.completed(from, 0))/-from)
-	}
-	before, during = a.estimate(Throughput, from, 0).Value, a.estimate(Throughput, 0, until).Value
-	return before, during, during < recoveredShare*before && studentMean(changes).High < 0
 }
 
 // leaderRecoveries returns the time at which each run has a leader again, after it first loses one.

@@ -1,10 +1,10 @@
 package study
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"quorumlab/sim"
@@ -26,25 +26,89 @@ func (t *Table) timelineSlide(v View) Slide {
 	if _, ok := t.baselinePosition(); ok && len(t.plan.positions) == 2 {
 		title = t.fitTitle(subjects, []string{", with and without the " + t.plan.study.alignedEvent(), ""})
 	}
-	slide := t.newSlide(title, f.sentence, panels, v.Caption)
+	slide := t.newSlide(title, f.text, panels, v.Caption)
 	slide.Faults = t.withClientRoles(t.timelineFaultsLine())
-	if plotted[0].name == Throughput.name && strings.Contains(f.sentence, "recover") {
-		slide.Setup += " A run recovers when its last dip in throughput ends."
-	}
 	warn := func(applies bool, text string) {
 		if applies {
 			slide.Warnings = append(slide.Warnings, text)
 		}
 	}
+	affected, unrecovered, runs := 0, 0, 0
+	for _, times := range lines.recoveryTimes(plotted[0]) {
+		affected, unrecovered, runs = affected+times.Affected, unrecovered+times.Unrecovered, runs+len(times.byRun)
+	}
+	warn(0 < affected && affected < runs, "Recovery times include only the affected runs.")
+	warn(unrecovered > 0, fmt.Sprintf("%d of %d affected runs do not recover before their timeline ends.", unrecovered, affected))
 	for _, m := range omitted {
 		warn(m.isLatency, "There are too few "+t.jobs()+" to plot the "+t.noun(m)+".")
 	}
 	warn(slices.ContainsFunc(lines.curves, func(a aligned) bool { return a.omitsRuns }), "Runs without the "+t.plan.study.alignedEvent()+" are excluded.")
 	warn(slices.ContainsFunc(lines.curves, func(a aligned) bool { return a.isCut }), "Each run is shown until its next fault.")
-	warn(slices.ContainsFunc(metrics, lines.hasGapInLatency), "Latency is not shown where too few "+t.jobs()+" complete.")
+	warn(slices.ContainsFunc(metrics, lines.hasGapInLatency), "Latency is not shown where too few "+t.jobs()+" start.")
+	warn(slices.ContainsFunc(metrics, lines.hasRoughPercentile), "Percentiles of bins with few "+t.jobs()+" are approximate.")
 	warn(indexOf(plotted, Leaderless) >= 0, "The percentage of runs without a leader has no confidence band.")
 	warn(slices.Contains(metrics, 0) && lines.overshoots(), "The overshoot is the backlog being cleared.")
 	return slide
+}
+
+// timelineFinding describes the timeline metric with the given index: the peak of a latency, and the
+// recovery time of any other metric. If no run is clearly affected, it describes the metric's level.
+func (t *Table) timelineFinding(metric int) viewFinding {
+	lines := t.timelines()
+	m := lines.measures[metric]
+	byCurve := func(noun string, unit Measure, valueOf func(curve int) Estimate) series {
+		return t.derived(noun, unit, func(position, protocol int) Estimate { return valueOf(position*len(t.Protocols) + protocol) })
+	}
+	times := lines.recoveryTimes(m)
+	switch {
+	case m.isLatency:
+		peaks := byCurve("peak of the "+t.noun(m), m, func(curve int) Estimate { return lines.rise(metric, curve).highest })
+		return t.describeView(m, peaks, func(s side) float64 {
+			return lines.rise(metric, s.row.index*len(t.Protocols)+s.protocol).highestAt / 1000
+		})
+	case slices.ContainsFunc(times, func(r recoveryTimes) bool { return r.Affected > 0 }):
+		return t.describeView(m, byCurve(t.recoveryNoun(m), Measure{unit: "ms"}, func(curve int) Estimate {
+			e := times[curve].median()
+			e.Overloaded = m.isBacklog && lines.backlogs[curve].KeepsGrowing
+			return e
+		}), nil)
+	case m.name == Leaderless.name, t.plan.study.alignment == atRunStart:
+		return viewFinding{measure: m}
+	}
+	noun := t.noun(m) + " during the " + t.plan.study.alignedEvent()
+	return t.describeView(m, byCurve(noun, m, func(curve int) Estimate {
+		a := lines.curves[curve]
+		_, until := a.extent()
+		return a.estimate(m, 0, min(until, cmp.Or(a.faultEnd(), until)))
+	}), nil)
+}
+
+func (t *Table) recoveryNoun(m Measure) string {
+	origin, event := t.plan.study.alignedEvent()+"'s start", "throughput recovers"
+	if t.plan.study.alignment == atRunStart {
+		origin = "run's start"
+	}
+	if m.isBacklog {
+		event = "the backlog drains"
+	} else if m.name == Leaderless.name {
+		event = "a leader is back"
+	}
+	return "median time from the " + origin + " until " + event
+}
+
+// recoveryTimes returns each curve's recovery times for metric m, or nil for a latency.
+func (ts *timelines) recoveryTimes(m Measure) (all []recoveryTimes) {
+	for curve, a := range ts.curves {
+		switch {
+		case m.isBacklog:
+			all = append(all, ts.backlogs[curve].recoveryTimes)
+		case m.name == Leaderless.name:
+			all = append(all, summariseRecovery(a.leaderRecoveries()))
+		case !m.isLatency:
+			all = append(all, ts.recoveries[curve].recoveryTimes)
+		}
+	}
+	return all
 }
 
 // timelineFaultsLine describes the faults for the footer. The x axis starts at the fault, so the
@@ -105,7 +169,7 @@ func (t *Table) timelineMetrics() (metrics []int, omitted []Measure) {
 	lines := t.timelines()
 	for i, m := range t.plan.study.Measure {
 		metric := indexOf(lines.measures, m)
-		if metric > 0 && !lines.hasEnoughData(metric) {
+		if metric > 0 && !t.canPlot(metric) {
 			omitted = append(omitted, m)
 			metric = -1
 		}
@@ -119,9 +183,11 @@ func (t *Table) timelineMetrics() (metrics []int, omitted []Measure) {
 	return metrics, omitted
 }
 
-// hasEnoughData reports whether at least a third of the bins of some curve have a value.
-func (ts *timelines) hasEnoughData(metric int) bool {
-	return slices.ContainsFunc(ts.estimates[metric], func(bins []Estimate) bool {
+// canPlot reports whether a timeline metric has a value in the table, and in at least a third of the
+// bins of some curve.
+func (t *Table) canPlot(metric int) bool {
+	lines := t.timelines()
+	return pointsIn(t.rowsOf(lines.measures[metric])) != nil && slices.ContainsFunc(lines.estimates[metric], func(bins []Estimate) bool {
 		return 3*len(slices.DeleteFunc(slices.Clone(bins), isEmptyBin)) >= len(bins)
 	})
 }
@@ -130,6 +196,12 @@ func isEmptyBin(e Estimate) bool { return math.IsNaN(e.Value) }
 
 func (ts *timelines) hasGapInLatency(metric int) bool {
 	return ts.measures[metric].isLatency && slices.ContainsFunc(slices.Concat(ts.estimates[metric]...), isEmptyBin)
+}
+
+// hasRoughPercentile reports whether some bin has too few jobs for a confidence interval.
+func (ts *timelines) hasRoughPercentile(metric int) bool {
+	isRough := func(e Estimate) bool { return !isEmptyBin(e) && e.bounds == nil }
+	return slices.ContainsFunc(slices.Concat(ts.estimates[metric]...), isRough)
 }
 
 // overshoots reports whether some curve's throughput briefly rises far above normal after a dip.
@@ -144,18 +216,18 @@ func (ts *timelines) overshoots() bool {
 }
 
 // timelineCurves returns the slide's panels for the metric with the given index.
-func (t *Table) timelineCurves(metric int, f timelineFinding) []Panel {
+func (t *Table) timelineCurves(metric int, f viewFinding) []Panel {
 	lines := t.timelines()
 	m, positions := lines.measures[metric], len(t.plan.positions)
 	baseline, hasBaseline := t.baselinePosition()
 	if hasBaseline {
 		positions--
 	}
-	if hasBaseline && f.about.position == baseline { // a reference line cannot show the confidence band
-		f.about.position = (baseline + 1) % len(t.plan.positions)
+	if hasBaseline && f.position == baseline { // a reference line cannot show the confidence band
+		f.position = (baseline + 1) % len(t.plan.positions)
 	}
 	byProtocol := lines.hasSameShades() && positions > 1 && (len(t.Protocols) == 1 || positions > panelsInRow)
-	panels := t.overlaid(m, byProtocol, f.viewFinding, func(position, protocol int) []Point {
+	panels := t.overlaid(m, byProtocol, f, func(position, protocol int) []Point {
 		return lines.points(metric, position*len(t.Protocols)+protocol)
 	})
 	t.addTimelineAxes(panels, m)
@@ -174,9 +246,6 @@ func (t *Table) timelineCurves(metric int, f timelineFinding) []Panel {
 			panel.Key = ""
 		}
 	}
-	if positions <= 2 || byProtocol {
-		addTimeMarks(panels, m, f.marks, byProtocol)
-	}
 	if hasBaseline {
 		panels = t.withBaseline(panels, baseline, byProtocol)
 	}
@@ -184,18 +253,6 @@ func (t *Table) timelineCurves(metric int, f timelineFinding) []Panel {
 		unlabelShades(panels)
 	}
 	return panels
-}
-
-func addTimeMarks(panels []Panel, m Measure, marks []timeMark, byProtocol bool) {
-	for _, mark := range marks {
-		p, curve := mark.position, mark.protocol
-		if byProtocol {
-			p, curve = curve, p
-		}
-		if c := &panels[p].Curves[curve]; mark.measure.name == m.name && mark.X <= panels[p].X.Max {
-			c.Labelled = append(c.Labelled, mark.Point)
-		}
-	}
 }
 
 // unlabelShades removes the fault labels, which would be truncated in narrow panels.

@@ -45,7 +45,14 @@ func (t *Table) newTimelines() *timelines {
 	}
 	// Zoom in once the curves have settled and most runs have recovered. Otherwise, a short outage in
 	// a long run would appear as a thin line.
-	if end := max(2*settledAt(all.measures, all.curves, all.until), 1.25*all.lateRecovery(), minTimelineLength); end < all.until {
+	end := max(2*settledAt(all.measures, all.curves, all.until), 1.25*all.lateRecovery(), minTimelineLength)
+	_, hasLatency := t.plan.study.latencyMeasure()
+	for _, a := range all.curves {
+		if hasLatency && a.faultEnd() < all.until { // a returning server can raise latency again
+			end = max(end, 1.25*a.faultEnd())
+		}
+	}
+	if end < all.until {
 		all.until = end
 		all.isZoomed = true
 	}
@@ -118,6 +125,9 @@ func (t *Table) addTimelineAxes(panels []Panel, m Measure) {
 	if m.isBacklog {
 		label = strings.TrimPrefix(label, "mean ")
 	}
+	if m.isLatency {
+		label += ", by start time"
+	}
 	y := axisAround(panels, withUnit(label, t.unitOf(m)), m)
 	if !m.isLatency { // metrics other than latency need a linear axis, so that zero is visible
 		y = linearAxisAround(panels, y.Label, m)
@@ -172,7 +182,7 @@ func (t *Table) timelineCaption() []string {
 	const format = "Curves combine %d runs in bins of %s, and bands show 95 %% confidence intervals."
 	sentences = append(sentences, fmt.Sprintf(format, t.Seeds, names.Join(widths, "and")))
 	if slices.ContainsFunc(all.measures, func(m Measure) bool { return m.isLatency }) {
-		sentences = append(sentences, fmt.Sprintf("Latency is computed from the %s that end in each bin, if there are enough of them.", t.jobs()))
+		sentences = append(sentences, fmt.Sprintf("Latency is computed from the %s that start in each bin, if there are enough of them.", t.jobs()))
 	}
 	if slices.ContainsFunc(all.recoveries, func(r recovery) bool { return r.Dips }) {
 		sentences = append(sentences, "A run recovers when its own throughput is back to 90 % of its earlier level.")

@@ -318,28 +318,3 @@ func labelOfFaults(faults []faultFields, differing []faultField) string {
 func (s Study) variesFaults() bool {
 	return s.Vary.setting && s.Vary.name == faultsName || s.By.setting && s.By.name == faultsName
 }
-
-// withOneDuration makes every run as long as the longest fault schedule requires, if the study
-// varies the faults but not the duration. Otherwise, a longer fault would result in a longer run,
-// and metrics such as availability would not be comparable.
-func (s Study) withOneDuration() Study {
-	if !s.variesFaults() || s.Scenario.Vary != nil || s.Vary.name == "duration" || s.By.name == "duration" {
-		return s
-	}
-	var longest time.Duration
-	differs := false
-	for _, by := range s.By.orOne() {
-		for _, vary := range s.Vary.orOne() {
-			scenario, err := s.Scenario.With(s.settingsAt(vary, by)...)
-			if err != nil {
-				return s // New reports the error
-			}
-			differs = differs || longest != 0 && longest != scenario.Duration
-			longest = max(longest, scenario.Duration)
-		}
-	}
-	if differs {
-		s.atEachPoint = append(slices.Clip(s.atEachPoint), fmt.Sprint("duration=", longest))
-	}
-	return s
-}

@@ -16,7 +16,7 @@ import (
 // View is an additional figure that shows more detail than the main figure: either a distribution
 // or a timeline.
 type View struct {
-	Name    string  `json:"name"` // "distribution" or "timeline"
+	Name    string  `json:"name"` // "distribution", "timeline" or "cdf"
 	Panels  []Panel `json:"panels"`
 	Caption string  `json:"caption"`
 }
@@ -25,6 +25,7 @@ type View struct {
 const (
 	distributionView = "distribution"
 	timelineView     = "timeline"
+	CDFView          = "cdf"
 )
 
 // Shade is a shaded region that marks a fault in a timeline. Start and End are in seconds.
@@ -41,6 +42,9 @@ func (t *Table) Views() (views []View) {
 	}
 	if t.plan.study.Timeline {
 		views = append(views, t.view(timelineView, t.timelinePanels(), t.timelineCaption()))
+	}
+	if m, ok := t.plan.study.latencyMeasure(); ok && t.plan.study.Distribution {
+		views = append(views, t.cdfView(m))
 	}
 	return slices.DeleteFunc(views, func(v View) bool { return len(v.Panels) == 0 })
 }
@@ -382,7 +386,7 @@ func (o *outcome) cells(measures []Measure) (cells []string) {
 }
 
 // CSV returns the view's data in CSV format, with one row per point. The x column holds the
-// percentile for a distribution, and the midpoint of the bin for a timeline.
+// percentile for a distribution, the latency for a CDF, and the midpoint of the bin for a timeline.
 func (v View) CSV() []byte {
 	lines := [][]string{{"panel", "curve", "x axis", "x", "y axis", "y", "low", "high", "at least"}}
 	for _, panel := range v.Panels {

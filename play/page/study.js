@@ -17,6 +17,7 @@
  * @property {boolean} distribution
  * @property {boolean} timeline
  * @property {number} alignAt
+ * @property {string} subtitle
  */
 /** @typedef {{name: string, title: string, isQueue: boolean, settings: string[]}} StudyScenario */
 /** @typedef {{name: string, about: string, examples: string[], separator?: string}} StudySetting */
@@ -72,6 +73,7 @@
       distribution: isOn("distribution", false),
       timeline: isOn("timeline", false),
       alignAt: number("align-at"),
+      subtitle: query.get("subtitle") ?? "",
     };
   }
 
@@ -142,6 +144,7 @@
   function readQuestion(event) {
     event.preventDefault();
     const wanted = { ...request, scenario: part("scenario").value, measure: part("measure").value.split(",") };
+    wanted.subtitle = ""; // it describes the previous results
     for (const name of switches) wanted[name] = part(name).checked;
     wanted.set = part("set").value.split(/\s+(?=[a-z-]+=)/).map((text) => text.trim()).filter(Boolean);
     let setting = part("setting").value;

@@ -20,6 +20,9 @@ type Study struct {
 	// Title replaces the title of every figure. If it is empty, each title names what the figure
 	// plots, such as "Outage after a leader crash, by network latency".
 	Title string
+	// Subtitle replaces the sentence that summarises the results, in the report and in every figure.
+	// If it is empty, the sentence describes the first metric.
+	Subtitle string
 	// Scenario specifies the cluster, its clients and the faults to inject. Unset fields are filled
 	// in by [lab.Scenario.WithDefaults].
 	Scenario lab.Scenario
@@ -61,7 +64,8 @@ type Study struct {
 	Why bool
 
 	// Distribution adds a figure and a table that show the distribution of each metric across runs.
-	// For latency, they show the distribution across the operations of all runs.
+	// For latency, they show the distribution across the operations of all runs, and a second figure
+	// shows the cumulative distribution function (CDF).
 	Distribution bool
 	// Timeline adds a figure that shows the runs over time, and a table of their recovery times. The
 	// runs are aligned at the start of a fault. If there are no faults, they are aligned at a burst of
@@ -129,6 +133,7 @@ type Formula = study.Formula
 func (s Study) Run(ctx context.Context) (*Results, error) {
 	question := study.Study{
 		Title:     s.Title,
+		Subtitle:  s.Subtitle,
 		Scenario:  s.Scenario,
 		Vary:      s.Vary,
 		By:        s.By,
@@ -171,7 +176,7 @@ type Results struct {
 //   - Low and High, the bounds of its 95% confidence interval.
 //   - AtLeast, which indicates that Value is only a lower bound. High is then infinite.
 //   - Overloaded, which indicates that the backlog was still growing when the runs ended. A mean is
-//     then infinite.
+//     then infinite. A percentile is the measured value, which has not stabilised, so High is infinite.
 //
 // Value, Low and High are NaN if there is not enough data, for example if there are too few
 // operations to estimate a percentile.
@@ -267,15 +272,22 @@ func (r *Results) Figure() *plots.Figure { return figure.Draw(r.table, r.Command
 
 // Views returns the study's additional figures. [Study.Distribution] and [Study.Timeline] add the
 // figures named "distribution" and "timeline". [Study.Why] adds "breakdown", unless the main figure
-// already shows the components, and names such as "breakdown-p99" for any additional metrics.
+// already shows the components, and names such as "breakdown-p99" for any additional metrics. If
+// Distribution is set for a latency metric, the last figure is "cdf".
 func (r *Results) Views() (pictures []Picture) {
+	var last []Picture // callers may rely on the indexes of the other figures
 	for _, v := range r.table.Views() {
-		pictures = append(pictures, Picture{v.Name, figure.DrawView(r.table, v, r.Command)})
+		picture := Picture{v.Name, figure.DrawView(r.table, v, r.Command)}
+		if v.Name == study.CDFView {
+			last = append(last, picture)
+		} else {
+			pictures = append(pictures, picture)
+		}
 	}
 	for _, s := range r.table.Breakdowns() {
 		pictures = append(pictures, Picture{s.Name, figure.DrawBreakdown(s, r.Command)})
 	}
-	return pictures
+	return append(pictures, last...)
 }
 
 // Save writes the results to dir, creating it if necessary, and returns the paths of the files.

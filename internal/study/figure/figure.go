@@ -31,7 +31,7 @@ func draw(s study.Slide, command string, chartsOf func([]study.Panel) []plots.Ch
 func withTexts(s study.Slide, command string, charts []plots.Chart) *plots.Figure {
 	f := plots.Slide(s.Title, charts...)
 	f.Finding = s.Subtitle
-	f.Caption = s.Faults + "\n" + s.Setup
+	f.Caption = s.Faults + "\n" + s.Setup + "\n" + s.Assumptions
 	if len(s.Warnings) > 0 {
 		f.Caption += "\nNote: " + strings.Join(s.Warnings, " ")
 	}
