@@ -257,3 +257,12 @@ func TestDescriptionStaysText(t *testing.T) {
 	assert.Contains(t, svgText(t, f), "<desc>&lt;/desc&gt;&lt;b&gt; &amp;\n</desc>")
 	checkSlide(t, "description", f)
 }
+
+func TestEmptyLastPanelKeepsTheLegend(t *testing.T) {
+	points := []Point{{X: 1, Y: 1}, {X: 2, Y: 2}}
+	full := Chart{Curves: []Curve{{Name: "Raft", Points: points}, {Name: "Paxos", Points: points}}}
+	for _, ofRaft := range [][]Point{nil, points} {
+		svg := svgText(t, Slide("Latency", full, Chart{Curves: []Curve{{Name: "Raft", Points: ofRaft}, {Name: "Paxos"}}}))
+		assert.True(t, strings.Contains(svg, ">Raft<") && strings.Contains(svg, ">Paxos<"))
+	}
+}

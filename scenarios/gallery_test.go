@@ -12,6 +12,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -103,7 +104,7 @@ func named(t *testing.T, name string) lab.Scenario {
 // plain 95% interval would reject one correct prediction in twenty.
 func assertNear(t *testing.T, predicted float64, e comparison.Estimate) {
 	t.Helper()
-	assert.False(t, e.AtLeast, "the estimate is only a lower bound: %v", e)
+	assert.False(t, math.IsInf(e.High, 1), "the estimate is unstable or only a lower bound: %v", e)
 	assert.InDelta(t, predicted, e.Value, e.High-e.Low, "measured: %v", e)
 }
 

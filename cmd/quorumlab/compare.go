@@ -51,7 +51,7 @@ different or inconclusive. It also writes a figure (SVG, PNG and PDF), the data
 --why breaks each duration down into components, such as network, disk or failed
 elections, and identifies the throughput bottleneck. To find the cause of a
 difference, it reruns the seeds with a fault removed or one rule changed.
---distribution and --timeline each add a figure and a table. --group-by reports
+--distribution and --timeline each add figures and a table. --group-by reports
 latency separately for each operation type or client region.
 
 "list settings" and "list measures" show the available settings and metrics.

@@ -34,7 +34,7 @@ func addStudyFlags(c *cobra.Command, r *study.Request) {
 	flags.StringVar(&r.GroupBy, "group-by", "", "group a study's latencies by `KEY`: operation (its type) or region (of the client)")
 	flags.StringVar(&r.Title, "title", "", "use `TEXT` as the title of a study's figures")
 	flags.StringVar(&r.Subtitle, "subtitle", "", "use `TEXT` instead of the sentence that summarises a study")
-	flags.BoolVar(&r.Distribution, "distribution", false, "also show the distribution of each metric across runs, or of latency across operations")
+	flags.BoolVar(&r.Distribution, "distribution", false, "also show the distribution of each metric across runs, or of latency with its CDF")
 	flags.BoolVar(&r.Timeline, "timeline", false, "also plot all of a study's runs over time, aligned at the fault")
 	flags.IntVar(&r.AlignAt, "align-at", 0, "align the timeline at the `N`th fault (default: the first)")
 	flags.StringArrayVar(&r.Set, "set", nil, "apply a setting to the whole study, as `NAME=VALUE`; repeatable")

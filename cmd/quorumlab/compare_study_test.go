@@ -111,7 +111,7 @@ func TestStudyOfTheManual(t *testing.T) {
 	_, out, _ := call("compare", "steady", "--vary", "servers=3,5,7,9", "--measure", "p50,p99", "--out", t.TempDir())
 	printed, _, found := strings.Cut(out, "\nFull report")
 	require.True(t, found, out)
-	assert.Contains(t, printed, "Raft and Paxos are equivalent in p50 latency and p99 latency.")
+	assert.Regexp(t, `Raft\sand\sPaxos\sare\sequivalent\.`, printed)
 	assert.True(t, strings.Contains(string(page), printed), "the page must show:\n%s", printed)
 }
 

@@ -26,7 +26,8 @@ func (t *Table) cdfView(m Measure) View {
 
 func (t *Table) cdfSlide(v View) Slide {
 	m, _ := t.plan.study.latencyMeasure()
-	f := t.describeView(m, t.percentileSeries(m, 50), nil) // on steep curves, labels would hide the data
+	s, _ := t.tailSeries(m)
+	f := t.describeView(m, s, nil) // on steep curves, labels would hide the data
 	panels := t.asCDF(m, t.overlaid(m, t.splitsByProtocol(f), f, t.percentilePoints(m)))
 	slide := t.newSlide(t.title("cumulative distribution of latency", "latency CDF"), f.text, panels, v.Caption)
 	stopsEarly := func(c Curve) bool { return len(c.Points) == 0 || c.Points[len(c.Points)-1].Y < 100 }

@@ -52,7 +52,7 @@ func TestEachKnownCauseIsFound(t *testing.T) {
 	for _, c := range cases[:testflags.Amount(1, testflags.SlowAmount(8, len(cases)))] {
 		t.Run(c.want.cause, func(t *testing.T) {
 			table := measured(t, Study{Scenario: mustShorten(t, c.line), Measure: []Measure{c.measure}, Seeds: c.seeds, Why: true})
-			require.True(t, strings.HasPrefix(table.Summary(), capitalised(displayName(c.want.cause))+"."), "%v", table)
+			require.True(t, strings.HasPrefix(table.Explanations()[0], capitalised(displayName(c.want.cause))+"."), "%v", table)
 			assert.Equal(t, displayName(c.want.control), table.Panels()[0].Controls[0].Label)
 			assert.Equal(t, c.want.control, table.findings()[0].tried[0].control)
 		})

@@ -3,6 +3,7 @@ package study
 import (
 	"math"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,7 +18,7 @@ func TestSummaryHasTheAnswerAndTheWarnings(t *testing.T) {
 	s := mustShorten(t, "steady servers=3 clients=1 terms=own duration=1s faults=crash,start=600ms,target=all")
 	table := measured(t, Study{Scenario: s, Measure: []Measure{LongestGap}, Seeds: 3, Why: true})
 	text := strings.Join(strings.Fields(table.Summary()), " ")
-	assert.Regexp(t, `is mainly due to the fault “crash: all down”.* at least .* verdict .* lower bound.* Raft and Paxos are not matched`, text)
+	assert.Regexp(t, `^The outage is at least .* verdict .* is mainly due to the fault “crash: all down”.* lower bound.* Raft and Paxos are not matched`, text)
 	for _, detail := range []string{"components of the", "control experiments for", "PreVote", "invariants"} {
 		assert.NotContains(t, text, detail)
 		assert.Contains(t, table.String(), detail)
@@ -75,8 +76,8 @@ func TestNoisyPointHidesNoRise(t *testing.T) {
 		return 10.5*float64(r.Scenario.Servers) + float64(r.Seed)/100
 	})
 	s.Scenario = mustShorten(t, "steady clients=1 duration=600ms")
-	s.Vary = Vary("servers", 1, 2, 3)
-	assert.Regexp(t, `10.5\d* with servers=1, and 21.0\d* with servers=2`, measured(t, s).Answer()[0])
+	s.Vary, s.Why = Vary("servers", 1, 2, 3), true
+	assert.Regexp(t, `10.5\d* with servers=1, and 21.0\d* with servers=2`, measured(t, s).Explanations()[0])
 }
 
 func TestAnswerNamesAnOverloadedPoint(t *testing.T) {
@@ -85,7 +86,7 @@ func TestAnswerNamesAnOverloadedPoint(t *testing.T) {
 	for _, steady := range []string{"1ns", "2ms"} { // without and with a rise before the overload
 		s.Vary = Vary("cpu", "0s", steady, "20ms")
 		answer := measured(t, s).Answer()[0]
-		assert.Contains(t, answer, "With cpu=20ms, the service is overloaded.")
+		assert.Contains(t, answer, "the service is overloaded with 20 ms of CPU time per message.")
 		assert.NotContains(t, answer, "inconclusive")
 	}
 }
@@ -143,4 +144,45 @@ func printedExplanations(t *testing.T, table *Table) []string {
 		assert.Contains(t, report, unwrap(paragraph))
 	}
 	return paragraphs
+}
+
+func TestMissedSeedIsExcludedFromEveryProtocol(t *testing.T) {
+	s := slideStudy(t, "duration=1s")
+	s.Protocols, s.Vary, s.Measure, s.Seeds = []lab.Protocol{lab.Raft, lab.Alone}, Vary("latency", "1ms", "5ms"), []Measure{Mean}, 5
+	plan := measured(t, s).plan
+	secondSeed := plan.outcomes[plan.RunsPerSeed():]
+	secondSeed[0].missesLeader = true
+	secondSeed[1].values[0] = 1e6
+	table := plan.Table()
+	assert.InDelta(t, 2, table.At(lab.Alone, Mean, "1ms").Value, 0.01)
+	assert.Equal(t, Different, table.Verdict(Mean, "1ms"))
+	assert.Contains(t, table.Sentence(), "rises to")
+	assert.Contains(t, strings.Join(strings.Fields(table.Summary()), " "), "Excluded seeds: 2 with latency=1ms.")
+	assert.Equal(t, 2, strings.Count(string(table.RunsCSV()), faultsMissed))
+}
+
+func TestGrowingBacklogDoesNotBoundAPercentile(t *testing.T) {
+	growing := &outcome{values: []float64{7}, latencies: latencies{sorted: slices.Repeat([]float64{7}, 20), exactBelow: math.Inf(1)}}
+	growing.Backlog.Means = [batches]float64{1, 2, 3, 4, 5, 6, 7, 8}
+	runs := []*outcome{growing, growing, growing}
+	median := estimate(runs, Percentile(50), 0)
+	assert.False(t, median.AtLeast)
+	assert.Equal(t, "7.00, not stabilised", median.String())
+	assert.Equal(t, Undecided, Compare(median, median, 1, 1).Verdict)
+	assert.True(t, estimate(runs, Mean, 0).AtLeast)
+}
+
+func TestAdviceAboutCPUAndSpan(t *testing.T) {
+	const crash = "faults=crash,start=500ms,end=800ms,target=follower"
+	notes := func(vary Variable, settings ...string) string {
+		s := raftThroughput(t, append(settings, "duration=1s")...)
+		s.Vary = vary
+		return strings.Join(measured(t, s).Notes(), " ")
+	}
+	assert.Contains(t, notes(Vary("rate", 10, 20)), "set cpu")
+	assert.Contains(t, notes(Vary("clients", 1, 2)), "set cpu")
+	assert.NotContains(t, notes(Vary("rate", 10, 20), "cpu=10us"), "set cpu")
+	assert.NotRegexp(t, "set cpu|measure-during", notes(Vary("servers", 1, 3)))
+	assert.Contains(t, notes(Variable{}, crash), "measure-during=faults")
+	assert.NotContains(t, notes(Variable{}, crash, "measure-during=faults"), "measure-during")
 }

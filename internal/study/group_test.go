@@ -268,5 +268,5 @@ func TestGroupsWithoutOperationsAreNotUndecided(t *testing.T) {
 	s := mustShorten(t, "steady servers=3 rate=200 latency=1ms sync=1ms duration=1s")
 	table := measured(t, Study{Scenario: s, Vary: Vary("read-share", 0, 1), Measure: []Measure{Mean}, GroupBy: OperationKind, Seeds: 4})
 	assert.Contains(t, table.Summary(), noOperations)
-	assert.Contains(t, table.Answer()[0], "Raft and Paxos are equivalent in mean latency.")
+	assert.Contains(t, table.Answer()[0], "Raft and Paxos are equivalent.")
 }

@@ -5,28 +5,13 @@ import (
 	"slices"
 	"strings"
 
-	"quorumlab/internal/study/served"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab"
 )
 
-// setup describes the servers, client workload and faults that all positions have in common. It
-// returns nil for a swarm, whose setup varies with the seed.
+// setup returns the lines of a slide's footer that describe the faults, the cluster and its clients.
 func (t *Table) setup() []string {
-	if t.plan.study.Scenario.Vary != nil {
-		return nil
-	}
-	var parts []string
-	for _, describe := range []func(lab.Scenario) string{describeServers, describeLoad, t.describeSettings, t.describeFaults} {
-		if text := t.shared(describe); text != "" {
-			parts = append(parts, text)
-		}
-	}
-	parts = append(parts, t.faultsSetup()...)
-	if len(parts) == 0 {
-		return nil
-	}
-	return []string{"Setup: " + strings.Join(parts, "; ") + "."}
+	return []string{strings.TrimSpace(t.withClientRoles(t.faultsLine()) + " " + t.setupLine(nil)), t.Assumptions()}
 }
 
 // shared returns the result of describe if it is the same for every position's scenario, and ""
@@ -40,17 +25,6 @@ func (t *Table) shared(describe func(lab.Scenario) string) string {
 }
 
 func describeServers(s lab.Scenario) string { return names.Count(s.Servers, "server") }
-
-// describedSettings lists the settings that captions do not print as name=value, because they are
-// described elsewhere or are unimportant.
-var describedSettings = []string{
-	"servers", "clients", "rate", "publish-rate", "faults", "duration", served.ScaleSetting,
-	"terms", "additions", "pre-vote", "check-quorum", "backoff", "batching", "pipelining", "reorder-buffer",
-}
-
-func (t *Table) describeSettings(s lab.Scenario) string {
-	return strings.Join(t.fixedSettings(s, describedSettings), ", ")
-}
 
 // fixedSettings returns the settings that the study does not vary, except those named in except. If
 // a setting was assigned more than once, only its last value is returned.
@@ -124,47 +98,7 @@ func describeLoad(s lab.Scenario) string {
 	return strings.Join(parts, ", and ")
 }
 
-const faultsPrefix = "faults: "
-
-// describeFaults lists the labels of the scenario's faults, or only their kinds if the seeds
-// produce more than two distinct labels.
-func (t *Table) describeFaults(s lab.Scenario) string {
-	const fewToName = 2
-	var labels, kinds []string
-	for i := range min(t.Seeds, DefaultSeeds) {
-		for _, f := range faultsOf(s, t.plan.study.FirstSeed+uint64(i)) {
-			labels = append(labels, f.Label())
-			kinds = append(kinds, f.Kind())
-		}
-	}
-	switch labels = distinct(labels); {
-	case len(labels) == 0:
-		return withoutFaults
-	case len(labels) > fewToName:
-		labels = distinct(kinds)
-	}
-	return faultsPrefix + strings.Join(labels, ", ")
-}
-
 func distinct(words []string) []string {
 	slices.Sort(words)
 	return slices.Compact(words)
-}
-
-// faultsSetup returns caption fragments for the fault parameters that the axis labels omit, and for
-// the run length, which the faults may have extended.
-func (t *Table) faultsSetup() (parts []string) {
-	for _, v := range t.variables() {
-		if v.shared != "" {
-			parts = append(parts, v.shared)
-		}
-	}
-	first := t.plan.positions[0].scenario
-	set, _ := first.Changed()
-	isFaults := func(setting string) bool { return strings.HasPrefix(setting, faultsName+"=") }
-	differs := func(at position) bool { return at.scenario.Duration != first.Duration }
-	if slices.ContainsFunc(set, isFaults) && !slices.ContainsFunc(t.plan.positions, differs) {
-		parts = append(parts, fmt.Sprintf("%g s runs", first.Duration.Seconds()))
-	}
-	return parts
 }

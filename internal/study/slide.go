@@ -15,7 +15,7 @@ import (
 type Slide struct {
 	Name     string // distinguishes the slide's files from those of the main slide, whose Name is empty
 	Title    string // names what is plotted
-	Subtitle string // states the finding for the first metric, or is empty
+	Subtitle string // states the finding, or is empty
 	Panels   []Panel
 
 	// The footer consists of Faults, which is empty if there are none, Setup, Assumptions and Warnings.
@@ -130,8 +130,10 @@ func (t *Table) slidePanels(m Measure, quoted []quote) (panels []Panel) {
 				continue
 			}
 			p.HasFinding = true
-			if t.isCurve() {
-				p.Curves[point.protocol].label(point.row.at.vary.number, q)
+			for protocol := range t.Protocols {
+				if label, ok := q.label(protocol, point.row.at.vary.number); ok && t.isCurve() {
+					p.Curves[protocol].Labelled = append(p.Curves[protocol].Labelled, label)
+				}
 			}
 		}
 		if by := s.By.phrase(rows[0].at.by); by != "" && len(t.Protocols) == 1 {
@@ -147,15 +149,6 @@ func (t *Table) slidePanels(m Measure, quoted []quote) (panels []Panel) {
 		panels[0].HasFinding = panels[0].HasFinding || p.HasFinding
 	}
 	return panels
-}
-
-// label annotates the curve with a quoted value at x.
-func (c *Curve) label(x float64, q quote) {
-	text := q.number
-	if q.atLeast {
-		text = "≥ " + text
-	}
-	c.Labelled = append(c.Labelled, Point{X: x, Y: Number(q.highest().shown().Value), Text: text})
 }
 
 // slideXAxis returns the x axis of a curve. It is linear unless the values would be crowded, because
@@ -210,6 +203,9 @@ func (t *Table) barPanel(rows []Row) Panel {
 		name := s.Vary.words(row.at.vary)
 		if hasPhrases {
 			name = withoutArticle(s.Vary.phrase(row.at.vary))
+		}
+		if slices.ContainsFunc(row.Estimates, Estimate.isUnstable) {
+			name = strings.TrimSpace(name + " (not stabilised)")
 		}
 		p.X.Names = append(p.X.Names, name)
 		for protocol, c := range t.curves(rows[place:place+1], "") {
@@ -315,8 +311,11 @@ func (t *Table) overlaid(m Measure, byProtocol bool, f viewFinding, points func(
 			c := t.newCurve(protocol, "")
 			c.Points = points(position, protocol)
 			for _, q := range f.quoted {
-				if point := q.highest(); isDescribed && f.xOf != nil && point.row.index == position && point.protocol == protocol {
-					c.label(f.xOf(point), q)
+				if !isDescribed || f.xOf == nil || q.highest().row.index != position {
+					continue
+				}
+				if label, ok := q.label(protocol, f.xOf(side{q.highest().row, protocol})); ok {
+					c.Labelled = append(c.Labelled, label)
 				}
 			}
 			index, heading, hasBand := position, withoutArticle(t.where(at)), protocol == f.protocol

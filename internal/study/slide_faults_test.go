@@ -25,7 +25,7 @@ func TestFaultsInTheFooter(t *testing.T) {
 		"none":                         "",
 		"crash,start=1s,target=leader": "Fault: crash of the leader, from 1 s on.",
 		"partition,start=1s,end=3s,side=leader,direction=inward":    "Fault: one-way partition blocking messages from the other servers to the leader, from 1 s to 3 s.",
-		"bandwidth,start=0s,bytesPerSecond=5000,target=follower":    "Fault: bandwidth limited to 5 kB/s on links to and from a follower, throughout the run.",
+		"bandwidth,start=0s,bytesPerSecond=5000,target=follower":    "Fault: bandwidth limited to 5 kB/s on each link to and from a follower, throughout the run.",
 		"clock-jump,at=1s,target=followers,by=200us":                "Fault: clock jump of 200 µs on all followers, at 1 s.",
 		"filter,start=1s,end=2s,types=vote,drop=1,to=S1":            "Fault: vote messages to S1 dropped, from 1 s to 2 s.",
 		"none|pause,start=1s,target=S1|pause,start=1s,target=S2":    "Faults: pause of S1 or S2, from 1 s on.",

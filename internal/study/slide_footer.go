@@ -34,26 +34,29 @@ func (t *Table) setupLine(panels []Panel) string {
 
 // Assumptions returns the footer line that states the defaults on which many results depend.
 func (t *Table) Assumptions() string {
-	var costs []string
-	var timeouts []float64
+	var scenarios []lab.Scenario
 	for _, at := range t.plan.positions {
-		for i := range min(max(t.Seeds, 1), DefaultSeeds) {
-			seed := t.plan.seedOf(i, 0)
-			costs = append(costs, describeCPU(scenarioForSeed(at.scenario, seed)))
-			timeouts = append(timeouts, digits.Milliseconds(served.TimingOf(at.scenario, seed).RetryTimeout))
+		for i := range min(t.plan.study.Seeds, DefaultSeeds) {
+			if i == 0 || at.scenario.Vary != nil {
+				scenarios = append(scenarios, scenarioForSeed(at.scenario, t.plan.seedOf(i, 0)))
+			}
 		}
 	}
-	cost := "varies"
-	if costs = distinct(costs); len(costs) == 1 {
-		cost = costs[0]
-	}
-	timeout := rangeText(twoDigits(slices.Min(timeouts)), twoDigits(slices.Max(timeouts))) + " ms"
-	return AssumptionsLine(cost, timeout, t.extensionStates())
+	return AssumptionsOf(scenarios, t.extensionStates())
 }
 
-// AssumptionsLine formats the footer line that every slide contains.
-func AssumptionsLine(cpu, retryTimeout, extensions string) string {
-	return fmt.Sprintf("CPU time per message: %s. Client retry timeout: %s. Protocol extensions: %s.", cpu, retryTimeout, extensions)
+// AssumptionsOf returns the footer line for the runs of one or more scenarios.
+func AssumptionsOf(scenarios []lab.Scenario, extensions string) string {
+	var timeouts []float64
+	cost := describeCPU(scenarios[0])
+	for _, s := range scenarios {
+		timeouts = append(timeouts, digits.Milliseconds(served.TimingOf(s, 0).RetryTimeout))
+		if describeCPU(s) != cost {
+			cost = "varied"
+		}
+	}
+	timeout := rangeText(twoDigits(slices.Min(timeouts)), twoDigits(slices.Max(timeouts)))
+	return fmt.Sprintf("CPU time per message: %s. Client retry timeout: %s ms. Protocol extensions: %s.", cost, timeout, extensions)
 }
 
 const noCPUTime = "zero"

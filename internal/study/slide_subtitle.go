@@ -28,9 +28,29 @@ type quote struct {
 	points  []side // in ascending order of value
 	number  string // such as "134–139"
 	atLeast bool
+	count   digits.Count
 }
 
 func (q quote) highest() side { return q.points[len(q.points)-1] }
+
+// label returns the annotation for a protocol's point on a chart. It returns false if the quote does
+// not cover the protocol, or if an earlier protocol has the same annotation.
+func (q quote) label(protocol int, x float64) (Point, bool) {
+	textOf := func(s side) string {
+		text := numberOf(s.row.Measure, s.estimate(), q.count)
+		if s.estimate().AtLeast {
+			return "≥ " + text
+		}
+		return text
+	}
+	own := side{q.highest().row, protocol}
+	isRepeated := slices.ContainsFunc(q.points, func(s side) bool { return s.protocol < protocol && textOf(s) == textOf(own) })
+	return Point{X: x, Y: Number(own.shown().Value), Text: textOf(own)}, q.covers(protocol) && !isRepeated
+}
+
+func (q quote) covers(protocol int) bool {
+	return slices.ContainsFunc(q.points, func(s side) bool { return s.protocol == protocol })
+}
 
 // series is the quantity that a sentence describes: a metric, or a value that a view derives from the
 // runs, such as the recovery time.
@@ -54,18 +74,29 @@ func (t *Table) derived(noun string, m Measure, valueAt func(position, protocol 
 	return s
 }
 
-// Sentence returns Study.Subtitle, or else a sentence that describes the first metric.
+// Sentence returns Study.Subtitle, or else a sentence that summarises the results.
 func (t *Table) Sentence() string { return t.plan.study.subtitleOr(t.statement().text + ".") }
 
 func (s Study) subtitleOr(generated string) string {
 	return cmp.Or(strings.TrimSpace(s.Subtitle), generated)
 }
 
-// statement describes the study's first metric.
+// statement describes the study's first metric. If that is a latency, it prefers another latency that
+// changes far more, because a flat median would suggest that the variable is harmless.
 func (t *Table) statement() statement {
 	m := t.plan.study.Measure[0]
 	if f := t.findingOf(m); f != nil && f.isExplainedByRule() {
 		return t.describeCause(f)
+	}
+	const farMore = 3
+	ratio := func(m Measure) float64 {
+		lowest, highest := extremesOf(t.rowsOf(m))
+		return highest / lowest
+	}
+	for _, other := range t.plan.study.Measure {
+		if m.isLatency && other.isLatency && ratio(other) > farMore*ratio(m) {
+			m = other
+		}
 	}
 	return t.describe(series{t.noun(m), t.rowsOf(m), withOperations(t.Rows)})
 }
@@ -91,7 +122,7 @@ func (t *Table) describe(s series) statement {
 	found := t.describeEnds(s.noun, ends, variables)
 	overload := t.describeOverload(rows, variables)
 	switch {
-	case ends == nil:
+	case len(ends) == 0:
 		found.text = cmp.Or(overload, "the "+s.noun+" has no valid value")
 	case overload != "":
 		found.text += t.verdictClause(found.quoted, nil) + "; " + overload
@@ -126,20 +157,25 @@ func (r Row) isOverloaded() bool {
 	return slices.ContainsFunc(r.measured, func(e Estimate) bool { return e.Overloaded })
 }
 
-// spreadOf returns the difference between the rows' highest and lowest values, or -1 if they have none.
-func spreadOf(rows []Row) float64 {
+// extremesOf returns the rows' lowest and highest values, which are NaN if there are none.
+func extremesOf(rows []Row) (lowest, highest float64) {
 	points := pointsIn(rows)
 	if points == nil {
-		return -1
+		return math.NaN(), math.NaN()
 	}
-	return slices.MaxFunc(points, byValue).estimate().Value - slices.MinFunc(points, byValue).estimate().Value
+	return slices.MinFunc(points, byValue).estimate().Value, slices.MaxFunc(points, byValue).estimate().Value
+}
+
+func spreadOf(rows []Row) float64 {
+	lowest, highest := extremesOf(rows)
+	return highest - lowest
 }
 
 // endsOf returns the rows to quote. On an ordered axis, these are the first and the last, and an
 // extreme between them that clearly differs from both. Otherwise, they are the lowest and the highest.
 func (t *Table) endsOf(rows []Row) []Row {
 	if len(rows) < 2 {
-		return slices.Concat(rows)
+		return rows
 	}
 	first, last := rows[0], rows[len(rows)-1]
 	points := slices.SortedStableFunc(slices.Values(pointsIn(rows)), byValue)
@@ -148,7 +184,7 @@ func (t *Table) endsOf(rows []Row) []Row {
 		if lowest.row.index == highest.row.index { // contrast it with the lowest of the other rows
 			lowest = points[slices.IndexFunc(points, func(s side) bool { return s.row.index != highest.row.index })]
 		}
-		return []Row{lowest.row, highest.row}
+		return slices.DeleteFunc(rows, func(r Row) bool { return r.index != lowest.row.index && r.index != highest.row.index })
 	}
 	for _, s := range []side{highest, lowest} {
 		if t.verdictOf(side{first, s.protocol}, s) == Different && t.verdictOf(s, side{last, s.protocol}) == Different {
@@ -251,7 +287,7 @@ func newQuote(count digits.Count, points ...side) quote {
 		low.AtLeast = true
 		high = low
 	}
-	return quote{points, rangeText(numberOf(m, low, count), numberOf(m, high, count)), low.AtLeast}
+	return quote{points, rangeText(numberOf(m, low, count), numberOf(m, high, count)), low.AtLeast, count}
 }
 
 // valuesText formats the quotes of one row. It names the protocols, unless a quote covers all of them.
@@ -262,9 +298,12 @@ func (t *Table) valuesText(quoted []quote) string {
 		if q.atLeast {
 			text = "at least " + text
 		}
+		if slices.ContainsFunc(q.points, func(s side) bool { return s.estimate().isUnstable() }) {
+			text += " (not stabilised)"
+		}
 		var protocols []string
 		for protocol, name := range t.Protocols {
-			if slices.ContainsFunc(q.points, func(s side) bool { return s.protocol == protocol }) {
+			if q.covers(protocol) {
 				protocols = append(protocols, name)
 			}
 		}
@@ -283,6 +322,7 @@ const unattributed = " in these implementations"
 // difference, or else summarises the verdicts of the shown rows.
 func (t *Table) verdictClause(quoted []quote, shown []Row) string {
 	separates := func(q quote) bool { return len(q.points) < len(t.Protocols) }
+	isRange := func(q quote) bool { return strings.Contains(q.number, "–") }
 	isOpen := func(r Row) bool {
 		return slices.ContainsFunc(r.Differences, func(d Difference) bool { return d.Verdict != Alike })
 	}
@@ -300,6 +340,8 @@ func (t *Table) verdictClause(quoted []quote, shown []Row) string {
 		return qualifier
 	case slices.ContainsFunc(shown, Row.differs):
 		return "; " + protocols + " differ in other results" + qualifier
+	case shown == nil && !slices.ContainsFunc(quoted, isRange):
+		return ""
 	case shown == nil, len(t.Protocols) > 2: // the table compares each protocol only with the first
 		return ", across " + protocols
 	case slices.ContainsFunc(shown, isOpen):
@@ -315,7 +357,11 @@ func (t *Table) describeOverload(rows []Row, variables []Variable) string {
 		return ""
 	}
 	first, last, others := overloaded[0], overloaded[len(overloaded)-1], len(overloaded)-1
-	clause := func(r Row) string { return "overload makes the backlog grow" + placeOf(r.at, variables, false) }
+	claim := "the service is overloaded"
+	if first.Measure.quantile > 0 { // the backlog may delay too few jobs to affect the percentile
+		claim = "the backlog keeps growing"
+	}
+	clause := func(r Row) string { return claim + placeOf(r.at, variables, false) }
 	switch isOrdered := t.plan.study.Vary.isNumeric(); {
 	case others == 0:
 		return clause(first)

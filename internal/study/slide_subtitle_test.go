@@ -1,6 +1,7 @@
 package study
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"regexp"
@@ -33,6 +34,7 @@ func fillAtRandom(table *Table, r *rand.Rand) {
 	}
 	shape, scale := shapes[r.IntN(len(shapes))], math.Exp(8*r.Float64())
 	noise, factor := []float64{0, 0.01, 0.5}[r.IntN(3)], []float64{1, 1, 1, 1.03, 0.5}[r.IntN(5)]
+	overloaded := []string{"9", "79", "34", "37", "log", "", "", "", "", "", "", ""}[r.IntN(12)]
 	for i := range table.Rows {
 		row := &table.Rows[i]
 		servers, _ := strconv.ParseFloat(row.Vary, 64)
@@ -43,7 +45,8 @@ func fillAtRandom(table *Table, r *rand.Rand) {
 				samples = append(samples, level*math.Pow(factor, float64(protocol))*(1+noise*r.Float64()))
 			}
 			e := MeanOf(samples)
-			e.AtLeast = r.IntN(40) == 0
+			e.Overloaded = overloaded != "" && strings.Contains(overloaded, row.Vary)
+			e.AtLeast = r.IntN(40) == 0 || e.Overloaded
 			if r.IntN(60) == 0 {
 				e = noEstimate()
 			}
@@ -54,144 +57,221 @@ func fillAtRandom(table *Table, r *rand.Rand) {
 	table.findings = sync.OnceValue(table.newFindings)
 }
 
-// subtitleReader checks a subtitle about throughput against a table, using only the subtitle's
-// text and the table's exported fields.
-type subtitleReader struct {
+// sentenceReader checks a sentence about throughput against a table. It shares no code with the
+// generator other than Compare, and rejects any text that it cannot verify.
+type sentenceReader struct {
 	*testing.T
 	table *Table
-	text  string
+	rows  []Row // the rows that the sentence covers, in axis order
+	seen  map[string]bool
 }
 
-func (s subtitleReader) at(protocol, servers string) Estimate {
-	i := slices.IndexFunc(s.table.Rows, func(r Row) bool { return r.Vary == servers })
-	require.GreaterOrEqual(s, i, 0, s.text)
-	return s.table.Rows[i].Estimates[slices.Index(s.table.Protocols, protocol)]
+const placePattern = `(?: with (\d|log|quorum|lease) (?:servers|reads))?`
+
+var (
+	openingPattern  = regexp.MustCompile(`^with (\d) retr(?:y|ies), `)
+	overloadPattern = regexp.MustCompile(`(?:^|; )the service is overloaded` + placePattern + `(?: and (above|below|in (\d) other cases?))?$`)
+	endingPattern   = regexp.MustCompile(`(?:; (?:Raft and Paxos|the protocols) ([a-z ]+)|, (across) [\w ]+)?(, in these implementations)?$`)
+	clausePattern   = regexp.MustCompile(`^(?:and )?(?:(rises|falls) to )?(.*?)` + placePattern + `( \(no clear change(?: for (.*))?\))?$`)
+	quotePattern    = regexp.MustCompile(`^(at least )?([\d.]+)(?:–([\d.]+))? operations/s(?: for ((?:Raft|Paxos|One server| and )+))?$`)
+)
+
+func (s sentenceReader) find(value string) int {
+	return slices.IndexFunc(s.rows, func(r Row) bool { return r.Vary == value })
 }
 
-// quotes checks that a number such as "at least 12" is the correctly rounded estimate.
-func (s subtitleReader) quotes(number string, e Estimate) {
-	number, isBound := strings.CutPrefix(number, "at least ")
-	value, err := strconv.ParseFloat(number, 64)
-	require.NoError(s, err, s.text)
-	assert.Equal(s, e.AtLeast, isBound, s.text)
-	if isBound {
-		assert.LessOrEqual(s, value, e.Value+1e-6, s.text)
+func verdictBetween(a, b Estimate, comparisons int) Verdict {
+	return Compare(a, b, DefaultMargin*max(a.Value, b.Value), comparisons).Verdict
+}
+
+func (s sentenceReader) read(text string, isOrdered bool) {
+	text = strings.ToLower(text[:1]) + strings.TrimSuffix(text[1:], ".")
+	s.rows = slices.Clone(s.table.Rows)
+	if m := openingPattern.FindStringSubmatch(text); m != nil {
+		s.rows, text = slices.DeleteFunc(s.rows, func(r Row) bool { return r.By != m[1] }), text[len(m[0]):]
+	}
+	slices.SortFunc(s.rows, func(a, b Row) int { return strings.Compare(a.Vary, b.Vary) })
+	text = s.readOverload(text)
+	s.rows = slices.DeleteFunc(s.rows, func(r Row) bool { return hasOverload(r) || valuesIn(r) == nil })
+	if text == "" || text == "the throughput has no valid value" {
+		assert.Empty(s, s.rows)
 		return
 	}
-	assert.InDelta(s, e.Value, value, min(0.5, 0.05*e.Value)+1e-9, s.text)
+	ending := endingPattern.FindStringSubmatch(text)
+	text, ok := strings.CutPrefix(strings.TrimSuffix(text, ending[0]), "the throughput is ")
+	require.True(s, ok)
+	s.readVerdict(ending[1])
+	if strings.Contains(text, " vs. ") || strings.HasPrefix(ending[1], "differ") {
+		assert.NotEmpty(s, ending[3], "a difference needs a qualifier")
+	}
+	var quoted []Row
+	for i, clause := range strings.Split(text, ", ") {
+		m := clausePattern.FindStringSubmatch(clause)
+		row := s.rows[s.find(m[3])]
+		s.readValues(m[2], row)
+		if i > 0 {
+			s.readChange(quoted[i-1], row, m[1], m[4] != "", m[5])
+		}
+		quoted = append(quoted, row)
+	}
+	all, stated := valuesIn(s.rows...), valuesIn(quoted...)
+	if !isOrdered {
+		assert.Subset(s, stated, []float64{slices.Min(all), slices.Max(all)})
+		return
+	}
+	assert.Equal(s, []int{0, len(s.rows) - 1}, []int{s.find(quoted[0].Vary), s.find(quoted[len(quoted)-1].Vary)})
+	if len(quoted) == 3 {
+		s.seen["turn"] = true
+		assert.True(s, slices.Contains(valuesIn(quoted[1]), slices.Min(all)) || slices.Contains(valuesIn(quoted[1]), slices.Max(all)))
+	}
 }
 
-// subjects returns the protocols that the subtitle describes, and checks any claim of similarity.
-func (s subtitleReader) subjects(servers ...string) []string {
-	if strings.HasSuffix(s.text, " is similar") {
-		for _, n := range servers {
-			a, b := s.at("Raft", n).Value, s.at("Paxos", n).Value
-			assert.InDelta(s, a, b, DefaultMargin*max(a, b), s.text)
-			i := slices.IndexFunc(s.table.Rows, func(r Row) bool { return r.Vary == n })
-			assert.Equal(s, Alike, s.table.Rows[i].Differences[0].Verdict, s.text)
-		}
-	}
-	if owner := regexp.MustCompile(`(\w+)'s throughput`).FindStringSubmatch(s.text); owner != nil {
-		return owner[1:]
-	}
-	return s.table.Protocols
+func hasOverload(r Row) bool {
+	return slices.ContainsFunc(r.Estimates, func(e Estimate) bool { return e.Overloaded })
 }
 
-var allServers = []string{"3", "4", "5", "7", "9"}
-
-// subtitlePatterns maps each sentence pattern to its check. N stands for a quoted number.
-var subtitlePatterns = map[string]func(s subtitleReader, m []string){
-	`^(?:With (\d) servers, t|T)he throughput is N with (\w+) and N with (\w+)(; the difference is not significant)?$`: func(s subtitleReader, m []string) {
-		s.quotes(m[2], s.at(m[3], m[1]))
-		s.quotes(m[4], s.at(m[5], m[1]))
-		row := s.table.Rows[slices.IndexFunc(s.table.Rows, func(r Row) bool { return r.Vary == m[1] })]
-		if d := row.Differences[0]; m[6] != "" {
-			assert.True(s, d.Low <= 0 && 0 <= d.High, s.text)
-		} else if m[1] != "" {
-			assert.Equal(s, Different, d.Verdict, s.text)
-		}
-	},
-	`^The throughput is about the same: N with Raft and N with Paxos$`: func(s subtitleReader, m []string) {
-		s.quotes(m[1], s.at("Raft", ""))
-		s.quotes(m[2], s.at("Paxos", ""))
-		assert.Equal(s, Alike, s.table.Rows[0].Differences[0].Verdict, s.text)
-	},
-	`^The throughput is N(?: in both protocols)?$`: func(s subtitleReader, m []string) {
-		for _, p := range s.table.Protocols {
-			s.quotes(m[1], s.at(p, ""))
-		}
-	},
-	`^The throughput (?:is|stays between N and) N(?: in all cases| in both protocols)?$`: func(s subtitleReader, m []string) {
-		if len(s.table.Rows) == 1 {
-			return // the previous pattern applies
-		}
-		var all []Estimate
-		for _, row := range s.table.Rows {
-			all = append(all, row.Estimates...)
-		}
-		slices.SortFunc(all, func(a, b Estimate) int { return int(math.Copysign(1, a.Value-b.Value)) })
-		s.quotes(m[2], all[len(all)-1])
-		s.quotes(map[bool]string{true: m[2], false: m[1]}[m[1] == ""], all[0])
-		assert.Greater(s, all[0].Value, 0.89*all[len(all)-1].Value, s.text)
-	},
-	`^From 3 to 9 servers, \S+ throughput (rises|falls) from N to N`: func(s subtitleReader, m []string) {
-		for _, p := range s.subjects("3", "9") {
-			s.quotes(m[2], s.at(p, "3"))
-			s.quotes(m[3], s.at(p, "9"))
-			assert.Equal(s, m[1] == "rises", s.at(p, "9").Value > s.at(p, "3").Value, s.text)
-		}
-	},
-	`throughput is N with (\d) servers but N with (\d)`: func(s subtitleReader, m []string) {
-		for _, p := range s.subjects(m[2], m[4]) {
-			s.quotes(m[1], s.at(p, m[2]))
-			s.quotes(m[3], s.at(p, m[4]))
-		}
-	},
-	`throughput is (lowest|highest) \(N\) with (\d) servers`: func(s subtitleReader, m []string) {
-		p := s.subjects(allServers...)[0]
-		s.quotes(m[2], s.at(p, m[3]))
-		for _, n := range allServers {
-			change := s.at(p, n).Value - s.at(p, m[3]).Value
-			assert.True(s, m[1] == "lowest" && change >= 0 || m[1] == "highest" && change <= 0 && !s.at(p, n).AtLeast, s.text)
-		}
-	},
-	`^With ([457]) servers or more, \S+ throughput levels off near N`: func(s subtitleReader, m []string) {
-		p := s.subjects(allServers...)[0]
-		s.quotes(m[2], s.at(p, "9"))
-		for _, n := range allServers[slices.Index(allServers, m[1]):] {
-			assert.InEpsilon(s, s.at(p, m[1]).Value, s.at(p, n).Value, 0.11, s.text)
-			assert.False(s, s.at(p, n).AtLeast, s.text)
-		}
-	},
-}
-
-func TestGeneratedSubtitlesAreTrue(t *testing.T) {
-	patterns := make(map[string]*regexp.Regexp)
-	for pattern := range subtitlePatterns {
-		patterns[pattern] = regexp.MustCompile(strings.ReplaceAll(pattern, "N", `((?:at least )?[\d.]+)(?: operations/s)?`))
-	}
-	seen := make(map[string]bool)
-	for _, vary := range []Variable{{}, Vary("servers", generatedServers...)} {
-		for _, protocols := range [][]lab.Protocol{{lab.Raft}, {lab.Raft, lab.Paxos}} {
-			s := slideStudy(t, "duration=1s", "rate=10")
-			s.Vary, s.Protocols, s.Measure, s.Seeds = vary, protocols, []Measure{Throughput}, 3
-			table := measured(t, s)
-			for seed := range uint64(testflags.Amount(150, 2000)) {
-				fillAtRandom(table, rand.New(rand.NewPCG(seed, 0)))
-				text := table.statement().text
-				assert.LessOrEqual(t, len(strings.Fields(text)), 20, text)
-				isChecked := text == ""
-				for pattern, check := range subtitlePatterns {
-					if m := patterns[pattern].FindStringSubmatch(text); m != nil {
-						check(subtitleReader{t, table, text}, m)
-						seen[pattern], isChecked = true, true
-					}
-				}
-				require.True(t, isChecked && !t.Failed(), "seed %d: %s\n%s", seed, text, table.Numbers())
+func valuesIn(rows ...Row) (values []float64) {
+	for _, row := range rows {
+		for _, e := range row.Estimates {
+			if !math.IsNaN(e.Value) {
+				values = append(values, e.Value)
 			}
 		}
 	}
-	assert.Len(t, seen, len(subtitlePatterns))
+	return values
+}
+
+// readOverload checks that text accounts for every overloaded row, and returns the rest of it.
+func (s sentenceReader) readOverload(text string) string {
+	count := len(s.rows) - len(slices.DeleteFunc(slices.Clone(s.rows), hasOverload))
+	m := overloadPattern.FindStringSubmatch(text)
+	if m == nil {
+		assert.Zero(s, count)
+		return text
+	}
+	i := s.find(m[1])
+	named, isRange := map[string][]Row{"above": s.rows[i:], "below": s.rows[:i+1]}[m[2]]
+	if !isRange {
+		named = s.rows[i : i+1]
+	}
+	for _, row := range named {
+		assert.True(s, hasOverload(row))
+	}
+	others, _ := strconv.Atoi(m[3])
+	assert.Equal(s, count, len(named)+others)
+	s.seen[m[2]] = true
+	return strings.TrimSuffix(text, m[0])
+}
+
+func (s sentenceReader) readVerdict(claim string) {
+	count := make(map[Verdict]int)
+	for _, row := range s.table.Rows {
+		for _, d := range row.Differences {
+			count[d.Verdict]++
+		}
+	}
+	s.seen[claim] = true
+	assert.True(s, map[string]bool{
+		"":                         true,
+		"are equivalent":           count[Different]+count[Undecided] == 0,
+		"show no clear difference": count[Different] == 0,
+		"differ in other results":  count[Different] > 0,
+	}[claim], claim)
+}
+
+func (s sentenceReader) readValues(text string, row Row) {
+	var earlier []Estimate
+	for part := range strings.SplitSeq(text, " vs. ") {
+		m := quotePattern.FindStringSubmatch(part)
+		require.NotNil(s, m, part)
+		var own Row
+		for i, e := range row.Estimates {
+			if m[4] != "" && !strings.Contains(m[4], s.table.Protocols[i]) {
+				continue
+			}
+			own.Estimates = append(own.Estimates, e)
+			for _, other := range earlier {
+				s.seen["vs."] = true
+				assert.Equal(s, Different, verdictBetween(e, other, len(s.table.Rows)*len(row.Differences)))
+			}
+		}
+		earlier = append(earlier, own.Estimates...)
+		low, _ := strconv.ParseFloat(m[2], 64)
+		high, _ := strconv.ParseFloat(cmp.Or(m[3], m[2]), 64)
+		lowest, highest := slices.Min(valuesIn(own)), slices.Max(valuesIn(own))
+		assert.Equal(s, slices.ContainsFunc(own.Estimates, func(e Estimate) bool { return e.AtLeast }), m[1] != "")
+		if m[1] != "" {
+			assert.True(s, 0.9*lowest <= low && low <= lowest+1e-6)
+			continue
+		}
+		assert.InDelta(s, lowest, low, min(0.5, 0.05*lowest)+1e-9)
+		assert.InDelta(s, highest, high, min(0.5, 0.05*highest)+1e-9)
+	}
+	assert.Len(s, earlier, len(valuesIn(row)))
+}
+
+func (s sentenceReader) readChange(from, to Row, verb string, hasCaveat bool, caveatFor string) {
+	s.seen[verb] = true
+	n := len(s.table.Rows)
+	for i, name := range s.table.Protocols {
+		change := to.Estimates[i].Value - from.Estimates[i].Value
+		verdict := verdictBetween(from.Estimates[i], to.Estimates[i], n*(n-1)/2)
+		isCovered := caveatFor == "" || strings.Contains(caveatFor, name)
+		if verdict != Alike && math.Abs(change) > 0 {
+			assert.Equal(s, verdict == Undecided, hasCaveat && isCovered, name)
+		}
+		if verb != "" {
+			assert.Equal(s, Different, verdict)
+			assert.Equal(s, verb == "rises", change > 0)
+		}
+	}
+}
+
+func TestGeneratedSentencesAreTrue(t *testing.T) {
+	seen := make(map[string]bool)
+	servers := Vary("servers", generatedServers...)
+	for _, variables := range [][2]Variable{{}, {servers}, {servers, Vary("retries", 0, 1)}, {Vary("reads", "log", "quorum", "lease")}} {
+		for count := 1; count <= 3; count++ {
+			s := raftThroughput(t)
+			s.Vary, s.By, s.Protocols = variables[0], variables[1], []lab.Protocol{lab.Raft, lab.Paxos, lab.Alone}[:count]
+			plan, err := New(s)
+			require.NoError(t, err)
+			table := plan.Table()
+			for seed := range uint64(testflags.Amount(60, 1000)) {
+				fillAtRandom(table, rand.New(rand.NewPCG(seed, 0)))
+				sentenceReader{T: t, table: table, seen: seen}.read(table.Sentence(), s.Vary.name == "servers")
+				if t.Failed() {
+					t.Fatalf("seed %d: %s\n%s", seed, table.Sentence(), table.Numbers())
+				}
+			}
+		}
+	}
+	for _, claim := range []string{"rises", "falls", "turn", "vs.", "above", "below", "are equivalent", "show no clear difference", "differ in other results"} {
+		assert.True(t, seen[claim], claim)
+	}
+}
+
+func TestUserSubtitleReplacesEverySentence(t *testing.T) {
+	const text = "p99 is <b>100%s</b> & \x1b[31m$HOME"
+	request := Request{
+		Scenario: "steady", Set: []string{"duration=1500ms", "rate=50", "faults=crash,start=700ms,target=leader"},
+		Measure: []string{"p50", "throughput"}, Protocol: []string{"raft"}, Seeds: 3,
+		Why: true, Distribution: true, Timeline: true, Subtitle: text,
+	}
+	table, origin, err := Merge([]string{savedShard(t, request)}, "")
+	require.NoError(t, err)
+	assert.Contains(t, origin.Request.arguments(), text)
+	assert.Equal(t, text, table.Answer()[0])
+	assert.Regexp(t, `^p99 is <b>100%s</b> & +\[31m\$HOME\n\np50 latency`, table.Summary())
+	slides := append(table.Breakdowns(), table.Slide())
+	for _, v := range table.Views() {
+		slides = append(slides, table.SlideOf(v))
+	}
+	require.GreaterOrEqual(t, len(slides), 5)
+	for _, slide := range slides {
+		assert.Equal(t, text, slide.Subtitle, slide.Name)
+		assert.Equal(t, "CPU time per message: zero. Client retry timeout: 100 ms. Protocol extensions: on (PreVote and others).", slide.Assumptions)
+	}
 }
 
 func TestGeneratedTitlesAreShort(t *testing.T) {
@@ -219,51 +299,10 @@ func raftThroughput(t *testing.T, settings ...string) Study {
 	return s
 }
 
-func TestSubtitleOfTwoCurves(t *testing.T) {
-	s := raftThroughput(t, "duration=1s", "rate=10")
-	s.Vary, s.By = Vary("servers", 3, 5, 7), Vary("retries", 0, 1)
-	table := measured(t, s)
-	subtitleOf := func(curves ...[]float64) string {
-		for i := range table.Rows {
-			row := &table.Rows[i]
-			retries, _ := strconv.Atoi(row.By)
-			value := curves[retries][i%3]
-			e := MeanOf([]float64{value - 0.1, value, value + 0.1})
-			row.measured[0], row.Estimates[0] = e, e
-		}
-		table.findings = sync.OnceValue(table.newFindings)
-		return table.statement().text
-	}
-	assert.Equal(t, "With 7 servers, the throughput is 130 operations/s with 0 retries but 20 operations/s with 1 retry",
-		subtitleOf([]float64{40, 100, 130}, []float64{40, 100, 20}))
-	assert.Equal(t, "With 1 retry, the throughput is highest (100 operations/s) with 5 servers",
-		subtitleOf([]float64{50, 105, 30}, []float64{40, 100, 20}), "the other curve has a higher maximum")
-}
-
 func TestSubtitleNamesTheSetting(t *testing.T) {
 	s := raftThroughput(t, "latency=1ms", "clients=1", "duration=1s")
 	s.Vary, s.Measure = Vary("sync", "500us", "5ms", "10ms"), []Measure{Mean}
-	assert.Equal(t, "The mean latency rises from 4.5 to 14 ms as the disk sync time grows", measured(t, s).Slide().Subtitle)
-}
-
-func TestClaimsOfNoEffectNameTheirSpan(t *testing.T) {
-	const crash = "faults=crash,start=500ms,end=1500ms,target=follower"
-	tableOf := func(settings ...string) *Table {
-		s := raftThroughput(t, append(settings, "clients=1", "think=0s", "latency=5ms")...)
-		s.Vary = Vary("servers", 3, 5)
-		return measured(t, s)
-	}
-	whole := tableOf(crash)
-	assert.Contains(t, whole.Slide().Subtitle, "Over the whole run, the throughput")
-	assert.Contains(t, whole.Slide().Faults, "Metrics cover the whole run.")
-	assert.Contains(t, whole.Slide().Details, " over the whole run")
-
-	during := tableOf(crash, "measure-during=faults")
-	assert.Equal(t, " during the faults", during.overMeasuredSpan(Throughput))
-	slide := during.Slide()
-	assert.NotContains(t, slide.Subtitle+slide.Faults+slide.Details, "whole run")
-
-	assert.Empty(t, tableOf().overMeasuredSpan(Throughput))
+	assert.Equal(t, "The mean latency is 4.5 ms with disk syncs of 500 µs, and rises to 14 ms at 10 ms", measured(t, s).Slide().Subtitle)
 }
 
 func TestUtilisationSlideShowsTheSaturatedPoint(t *testing.T) {
@@ -283,7 +322,7 @@ func TestTimelineSubtitleNamesBothCases(t *testing.T) {
 	s := raftThroughput(t, "duration=4s", "faults=partition,start=1s,end=3s,side=leader,direction=inward")
 	s.Vary, s.Seeds = Vary("check-quorum", "off", "on"), 10
 	table, view := timelineOf(t, s)
-	assert.Regexp(t, `median of \d+ ms with CheckQuorum on but 2 s with CheckQuorum off$`, table.SlideOf(view).Subtitle)
+	assert.Regexp(t, `recovers is 2\d{3} ms with CheckQuorum off, and \d{3} ms with CheckQuorum on$`, table.SlideOf(view).Subtitle)
 }
 
 func TestFooterOfAnEndlessOutage(t *testing.T) {
@@ -305,11 +344,9 @@ func TestSubtitleStatesTheMainEffect(t *testing.T) {
 	s := raftThroughput(t, "duration=1s", "rate=10")
 	s.Protocols, s.Vary = []lab.Protocol{lab.Raft, lab.Paxos}, Vary("pre-vote", "off", "on")
 	table := measured(t, s)
-	assert.Equal(t, "Raft's throughput is 100 operations/s with PreVote but 40 operations/s without",
+	assert.Equal(t, "The throughput is 50 operations/s for Paxos vs. 40 operations/s for Raft with PreVote off, and 100 operations/s with PreVote on, in these implementations",
 		withValues(table, 40, 50, 100, 100).Slide().Subtitle)
-	assert.Equal(t, "With PreVote off, the throughput is 40 operations/s with Raft and 90 operations/s with Paxos",
-		withValues(table, 40, 90, 100, 100).Slide().Subtitle)
-	assert.Equal(t, "The throughput stays between 92 and 100 operations/s in both protocols",
+	assert.Equal(t, "The throughput is 92–93 operations/s with PreVote off, and 100 operations/s with PreVote on; Raft and Paxos are equivalent",
 		withValues(table, 92, 93, 100, 100).Slide().Subtitle)
 	assert.Contains(t, table.Slide().Setup, "PreVote: a server first checks")
 }
@@ -318,16 +355,8 @@ func TestSubtitleMentionsAGrowingTail(t *testing.T) {
 	s := raftThroughput(t, "duration=1s", "rate=200")
 	s.Vary, s.Measure = Vary("loss", "0", "0.01"), []Measure{Percentile(50), Percentile(90)}
 	table := measured(t, s)
-	assert.Equal(t, "With 1 % message loss, the median latency is only 6 ms, but p90 reaches 300 ms",
+	assert.Equal(t, "The p90 latency is 7 ms with 0 % message loss, and rises to 300 ms at 1 %",
 		withValues(table, 5, 6, 7, 300).Slide().Subtitle)
-	assert.NotContains(t, withValues(table, 5, 50, 7, 300).Slide().Subtitle, "only")
-	assert.NotContains(t, withValues(table, 5, 6, 7, 9).Slide().Subtitle, "only")
-}
-
-func TestSubtitleOfCoincidingCurves(t *testing.T) {
-	s := raftThroughput(t, "duration=1s", "rate=10")
-	s.Vary, s.By = Vary("servers", 3, 5), Vary("retries", 0, 1)
-	table := measured(t, s)
-	assert.Contains(t, withValues(table, 100, 20, 101, 20).Slide().Subtitle, "; the number of retries barely matters")
-	assert.NotContains(t, withValues(table, 100, 20, 101, 30).Slide().Subtitle, "barely")
+	assert.NotContains(t, withValues(table, 5, 100, 7, 300).Slide().Subtitle, "p90")
+	assert.NotContains(t, withValues(table, 5, 6, 7, 9).Slide().Subtitle, "p90")
 }

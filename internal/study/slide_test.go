@@ -2,6 +2,7 @@ package study
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 
 	"quorumlab/lab"
 	"quorumlab/lab/queue"
+	"quorumlab/sim"
 )
 
 func slideStudy(t *testing.T, settings ...string) Study {
@@ -27,7 +29,7 @@ func TestSlideOfACurve(t *testing.T) {
 	table := measured(t, s)
 	slide := table.Slide()
 	assert.Equal(t, "Median latency, by network latency", slide.Title)
-	assert.Equal(t, "As the network latency grows from 1 to 10 ms, the median latency rises from 5 to 41 ms", slide.Subtitle)
+	assert.Equal(t, "The median latency is 5 ms with a network latency of 1 ms, and rises to 41 ms at 10 ms; Raft and Paxos are equivalent", slide.Subtitle)
 	assert.Equal(t, "3 servers, 50 requests per second, disk syncs of 1 ms, no faults, runs of 2 s. 8 seeds, 95 % confidence intervals.", slide.Setup)
 	require.Len(t, slide.Panels, 1, "the breakdown has its own slide")
 	assert.Equal(t, []float64{1, 5, 10}, slide.Panels[0].X.Ticks)
@@ -38,7 +40,7 @@ func TestSlideOfACurve(t *testing.T) {
 	breakdowns := table.Breakdowns()
 	require.Len(t, breakdowns, 1)
 	assert.Equal(t, "breakdown", breakdowns[0].Name)
-	assert.Equal(t, "With a network latency of 10 ms, 40 ms of Raft's 41 ms is spent on network delays", breakdowns[0].Subtitle)
+	assert.Equal(t, "The time spent on network delays is 4 ms with a network latency of 1 ms, and rises to 40 ms at 10 ms", breakdowns[0].Subtitle)
 	assert.Equal(t, []string{"1 ms", "5 ms", "10 ms"}, breakdowns[0].Panels[0].X.Names)
 
 	table.plan.study.Title = "Why so slow?"
@@ -54,9 +56,9 @@ func TestSubtitleNamesTheSlowerProtocol(t *testing.T) {
 		s.Protocols, s.Distribution = protocols, true
 		table := measured(t, s)
 		slide := table.Slide()
-		assert.Equal(t, "The median latency is 41 ms with Raft and 20 ms with One server", slide.Subtitle)
+		assert.Equal(t, "The median latency is 41 ms for Raft vs. 20 ms for One server", slide.Subtitle)
 		assert.Contains(t, slide.Warnings, "“One server” has no replicas, and writes nothing to disk.")
-		assert.Regexp(t, `99th percentile is 42 ms with Raft and 20 ms with One server$`, table.SlideOf(table.Views()[0]).Subtitle)
+		assert.Regexp(t, `p99 latency is 42 ms for Raft vs. 20 ms for One server$`, table.SlideOf(table.Views()[0]).Subtitle)
 	}
 }
 
@@ -80,30 +82,30 @@ func TestFaultIsNotTheCauseOfADifference(t *testing.T) {
 	f.explained = &pair{subject: controlled{experiment: omittingOne("the fault “clock jump”", 0)}}
 	assert.NotContains(t, table.statement().text, "because")
 	f.explained.subject.experiment = splitVotes.experiment
-	assert.Equal(t, "Raft's median latency is 21 ms longer because of split votes", table.statement().text)
+	assert.Equal(t, "The median latency is 41 ms for Raft vs. 20 ms for One server because of split votes", table.statement().text)
 	f.explained.subject.experiment = whoCanLead.experiment
-	assert.Equal(t, "Raft's median latency is 21 ms longer because Raft elects only an up-to-date server", table.statement().text)
+	assert.Equal(t, "The median latency is 41 ms for Raft vs. 20 ms for One server because Raft elects only an up-to-date server", table.statement().text)
 }
 
 func TestSlideOfZeros(t *testing.T) {
 	s := slideStudy(t)
 	s.Measure, s.Seeds = []Measure{Elections}, 3
 	slide := measured(t, s).Slide()
-	assert.Equal(t, "The number of new leaders is zero in every run", slide.Subtitle)
+	assert.Equal(t, "The number of new leaders is 0; Raft and Paxos show no clear difference", slide.Subtitle)
 	assert.NotContains(t, slide.Setup, "confidence")
 }
 
-func TestMessageSizesAreNoFinding(t *testing.T) {
+func TestMessageSizesAreNotAttributedToTheProtocols(t *testing.T) {
 	s := slideStudy(t)
 	s.Measure, s.Seeds, s.Margin = []Measure{Bytes}, 3, 0.01
 	table := measured(t, s)
 	require.Equal(t, Different, table.Verdict(Bytes))
-	assert.Empty(t, table.Slide().Subtitle)
+	assert.Regexp(t, "for Raft vs. .* for Paxos, in these implementations$", table.Slide().Subtitle)
 }
 
 func TestSetupKeepsWhatTheUserHasSet(t *testing.T) {
-	settings := []string{"batching=off", "latency=2ms", "heartbeat=20ms", "leader=S1", "election-timeout=200ms", "cpu=10us"}
-	words := []string{"batching off", "latency of 2 ms", "every 20 ms", "S1 as the first leader", "timeout of 200 ms", "10 µs of CPU"}
+	settings := []string{"batching=off", "latency=2ms", "heartbeat=20ms", "leader=S1", "election-timeout=200ms"}
+	words := []string{"batching off", "latency of 2 ms", "every 20 ms", "S1 as the first leader", "timeout of 200 ms"}
 	for n := 1; n <= len(settings); n++ {
 		s := slideStudy(t, settings[:n]...)
 		s.Protocols = []lab.Protocol{lab.Raft}
@@ -132,8 +134,9 @@ func TestRoundingOfASlideSaysNothingFalse(t *testing.T) {
 	}
 	set(0, 24.51, false)
 	set(1, 24.49, false)
-	assert.Contains(t, table.Slide().Subtitle, " 24.5 ms ")
+	assert.Contains(t, table.Slide().Subtitle, " 24.5 ms;")
 
+	withValues(table, 24.51, 61.68)
 	set(1, 61.68, true)
 	assert.Contains(t, table.Slide().Subtitle, "at least 61 ms")
 	assert.Equal(t, "≥ 61.6", table.Rows[0].Estimates[1].String())
@@ -156,10 +159,10 @@ func TestDistributionOverRunsIsCumulative(t *testing.T) {
 		first, last := points[0], points[len(points)-1]
 		assert.Equal(t, []float64{table.Percentile(lab.Raft, LongestGap, 0, timeout).Value, 0}, []float64{first.X, float64(first.Y)})
 		assert.Equal(t, []float64{table.Percentile(lab.Raft, LongestGap, 100, timeout).Value, 100}, []float64{last.X, float64(last.Y)})
-		tails = append(tails, table.Percentile(lab.Raft, LongestGap, 90, timeout).Value)
+		tails = append(tails, table.Percentile(lab.Raft, LongestGap, 50, timeout).Value)
 		assert.Equal(t, tails[i], panel.Curves[i].Labelled[0].X)
 	}
-	const format = "is %.0f ms with a minimum election timeout of 50 ms and %.0f ms at 200 ms"
+	const format = "is %.0f ms with a minimum election timeout of 50 ms, and rises to %.0f ms at 200 ms"
 	assert.Contains(t, slide.Subtitle, fmt.Sprintf(format, tails...))
 }
 
@@ -242,12 +245,12 @@ func withValues(table *Table, values ...float64) *Table {
 func TestSlideNamesUnits(t *testing.T) {
 	s := raftThroughput(t, "duration=1s", "rate=10")
 	s.Vary = Vary("value-size", 64, 512)
-	assert.Contains(t, withValues(measured(t, s), 90, 10).Slide().Subtitle, "from 64 to 512 bytes")
+	assert.Contains(t, withValues(measured(t, s), 90, 10).Slide().Subtitle, "with values of 512 bytes")
 
 	const limit = "bandwidth,start=0s,bytesPerSecond="
 	s.Vary = Vary("faults", limit+"100000", limit+"500000", limit+"2500000")
 	slide := withValues(measured(t, s), 10, 88, 90).Slide()
-	assert.Equal(t, "With a bandwidth of 500 kB/s or more, the throughput levels off near 90 operations/s", slide.Subtitle)
+	assert.Equal(t, "The throughput is 10 operations/s with a bandwidth of 100 kB/s, and rises to 90 operations/s with a bandwidth of 2.5 MB/s", slide.Subtitle)
 	x := slide.Panels[0].X
 	assert.Equal(t, "bandwidth (MB/s)", x.Label)
 	assert.Equal(t, []string{"0.1", "0.5", "2.5"}, x.Labels)
@@ -278,4 +281,58 @@ func TestClientsAreNamedByRole(t *testing.T) {
 		assert.Equal(t, want, table.withClientRoles(text))
 	}
 	assert.Equal(t, "up to 8 messages in parallel per consumer", describePrefetch(s))
+}
+
+func TestFooterStatesOnlySharedSettings(t *testing.T) {
+	s := raftThroughput(t, "duration=1s", "latency=3ms", "cpu=10us", "client-timeout=40ms", "pre-vote=off")
+	s.Measure = []Measure{Messages}
+	s.Vary = VaryFunc("scale", func(s *lab.Scenario, n int) {
+		*s, _ = s.With(fmt.Sprint("rate=", 10*n), "heartbeat=20ms")
+		s.World.Network.Latency = sim.Constant(time.Duration(n) * ms)
+	}, 1, 2)
+	slide := measured(t, s).Slide()
+	assert.NotRegexp(t, "per second|latency|terms", slide.Setup)
+	assert.Contains(t, slide.Setup, "heartbeat every 20 ms")
+	assert.Equal(t, "CPU time per message: 10 µs. Client retry timeout: 40 ms. Protocol extensions: on, PreVote off.", slide.Assumptions)
+	assert.Equal(t, "messages per command, excluding heartbeats", slide.Panels[0].Y.Label)
+}
+
+// The expected fractions are counted directly from the clients' histories.
+func TestCDFMatchesTheHistories(t *testing.T) {
+	s := raftThroughput(t, "loss=5%")
+	s.Measure, s.Distribution = []Measure{Mean}, true
+	table := measured(t, s)
+	var latencies []float64
+	for seed := range uint64(s.Seeds) {
+		r := lab.Run(table.plan.positions[0].scenario, lab.Raft, seed+1)
+		window := Served(r).Window
+		for _, op := range r.Operations {
+			if window.Contains(op.Ended - op.Latency()) {
+				latencies = append(latencies, op.Latency().Seconds()*1000)
+			}
+		}
+	}
+	percentUpTo := func(limit float64) float64 {
+		faster := slices.DeleteFunc(slices.Clone(latencies), func(l float64) bool { return l > limit })
+		return 100 * float64(len(faster)) / float64(len(latencies))
+	}
+	view := table.Views()[1]
+	for _, panels := range [][]Panel{view.Panels, table.SlideOf(view).Panels} {
+		points := panels[0].Curves[0].Points
+		assert.EqualValues(t, 100, points[len(points)-1].Y)
+		for _, p := range points {
+			require.LessOrEqual(t, percentUpTo(p.X-1e-7), float64(p.Y))
+			require.GreaterOrEqual(t, percentUpTo(p.X+1e-7), float64(p.Y))
+		}
+	}
+}
+
+func TestCDFOmitsRequestsWithoutAResponse(t *testing.T) {
+	s := raftThroughput(t, "duration=2s", "faults=crash,start=1s,target=all")
+	s.Measure, s.Distribution = []Measure{Mean, Answered}, true
+	table := measured(t, s)
+	slide := table.SlideOf(table.Views()[1])
+	points := slide.Panels[0].Curves[0].Points
+	assert.InDelta(t, table.At(lab.Raft, Answered).Value, float64(points[len(points)-1].Y), 2)
+	assert.Contains(t, slide.Warnings, "A curve stops below 100 % if some operations did not complete.")
 }

@@ -197,7 +197,7 @@ func TestFaultsThatMissGiveNoVerdict(t *testing.T) {
 
 func TestSingleOptionWinsOverAdditions(t *testing.T) {
 	s := Study{Scenario: scenario(t, "steady", "duration=500ms", "batching=off"), Vary: Vary("additions", "on"), Seeds: 3}
-	assert.Contains(t, measured(t, s).Sentence(), "batching off")
+	assert.Contains(t, measured(t, s).Method(), "batching off")
 }
 
 func TestLosses(t *testing.T) {
@@ -272,10 +272,10 @@ func TestSlowerFollowersAreFound(t *testing.T) {
 	table := measured(t, study)
 	assert.Equal(t, Different, table.Verdict(Mean), "%v", table)
 	assert.InDelta(t, 1.1, table.At(slow, Mean).Value/table.At(lab.Raft, Mean).Value, 0.08, "only a little slower")
-	assert.Contains(t, table.Sentence(), "Raft and Raft (slow) differ in")
+	assert.Contains(t, table.Sentence(), "for Raft (slow) vs. ")
 
 	study.Margin = 0.5
-	assert.Contains(t, measured(t, study).Sentence(), "are equivalent in mean latency")
+	assert.Contains(t, measured(t, study).Sentence(), "are equivalent")
 }
 
 // Each study may err with a probability of 5 %, however many comparisons it makes. More than 16 of 200
@@ -328,7 +328,7 @@ func TestFunctionsGetACopy(t *testing.T) {
 
 func TestOptionsAreNamed(t *testing.T) {
 	s := Study{Scenario: scenario(t, "steady", "duration=1s", "pre-vote=off"), Vary: Vary("batching", true, false), Seeds: 3}
-	assert.Contains(t, measured(t, s).Sentence(),
+	assert.Contains(t, measured(t, s).Method(),
 		"Raft and Paxos ran in a matched configuration, with CheckQuorum, back-off, pipelining, parallel writes and Raft's reorder buffer on, and with PreVote off, and with batching on in some runs.")
 }
 

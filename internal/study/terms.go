@@ -134,7 +134,9 @@ func (t *Table) configurationWarnings() (all []warning) {
 		_, stretch := scenarioForSeed(at.scenario, t.plan.study.FirstSeed).Changed()
 		longest = max(longest, stretch)
 	}
-	if longest > 1 {
+	if longest > 1 && len(t.plan.scales()) == 1 { // the footer already states the scaled times
+		all = append(all, warning{text: fmt.Sprintf("To allow for slow elections, the scenario's timings are scaled up by a factor of %d in every run.", longest)})
+	} else if longest > 1 {
 		all = append(all, warning{
 			brief: fmt.Sprintf("The scenario's timings are scaled up to %d× to allow for slow elections.", longest),
 			text:  fmt.Sprintf("If the settings make elections slow, the scenario's timings are scaled up by a factor of at most %d.", longest),

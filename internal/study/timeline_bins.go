@@ -45,8 +45,7 @@ func (a aligned) estimates(m Measure, b bins) (all []Estimate) {
 	return all
 }
 
-// estimate returns the estimate of metric m in one bin. A job's latency is assigned to the bin in
-// which the job started, because no job ends during an outage.
+// estimate returns the estimate of metric m in one bin.
 func (a aligned) estimate(m Measure, from, until float64) Estimate {
 	runs := a.covering(from, until)
 	each := func(of func(*timeline) float64) (values []float64) {
@@ -59,7 +58,7 @@ func (a aligned) estimate(m Measure, from, until float64) Estimate {
 	case len(runs) == 0:
 		return noEstimate()
 	case m.isLatency:
-		return latencyBetween(runs, m, from, until)
+		return a.latencyBetween(runs, m, from, until)
 	case m.isBacklog:
 		backlogs := each(func(l *timeline) float64 { return l.backlog(from, until) })
 		return studentMean(backlogs).between(0, math.Inf(1))
@@ -73,11 +72,15 @@ func (a aligned) estimate(m Measure, from, until float64) Estimate {
 	return meanOfEvents(rates, perSecond).between(0, math.Inf(1))
 }
 
-func latencyBetween(runs []*timeline, m Measure, from, until float64) Estimate {
+func (a aligned) latencyBetween(runs []*timeline, m Measure, from, until float64) Estimate {
 	var bySeed []latencies
 	for _, l := range runs {
-		waited := l.Unfinished.lengths(from, until)
-		one := latencies{sorted: slices.Concat(l.Done.lengths(from, until), waited), exactBelow: math.Inf(1)}
+		nextFault := math.Inf(1)
+		if cut := a.until[slices.Index(a.runs, l)]; cut < l.Until {
+			nextFault = cut
+		}
+		waited := l.Unfinished.lengths(from, until, nextFault)
+		one := latencies{sorted: slices.Concat(l.Done.lengths(from, until, nextFault), waited), exactBelow: math.Inf(1)}
 		if len(waited) > 0 {
 			one.exactBelow = slices.Min(waited)
 		}
@@ -128,10 +131,12 @@ func (tl *timeline) backlog(from, until float64) float64 {
 	return tl.Done.meanOpen(from, until) + tl.Unfinished.meanOpen(from, until) + tl.GivenUp.meanOpen(from, until)
 }
 
-// lengths returns the durations of the spans that start within the given interval.
-func (s spans) lengths(from, until float64) (lengths []float64) {
-	for i := sort.SearchFloat64s(s.Ends, from); i < len(s.Ends); i++ {
-		if from <= s.Starts[i] && s.Starts[i] < until {
+// lengths returns the durations of the spans that belong to a bin and end before limit. A span belongs
+// to the bin in which it starts, because no job ends during an outage. So that latency does not appear
+// to rise before the fault, a span that starts earlier counts when it ends or when the fault begins.
+func (s spans) lengths(from, until, limit float64) (lengths []float64) {
+	for i := sort.SearchFloat64s(s.Ends, from); i < len(s.Ends) && s.Ends[i] < limit; i++ {
+		if at := max(s.Starts[i], min(s.Ends[i], 0)); from <= at && at < until {
 			lengths = append(lengths, s.Ends[i]-s.Starts[i])
 		}
 	}

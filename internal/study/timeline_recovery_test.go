@@ -113,13 +113,13 @@ func TestRecoveryPercentilesCountUnrecoveredRuns(t *testing.T) {
 func TestOutageInSomeRuns(t *testing.T) {
 	testflags.OnlySlow(t)
 	const seeds = 12
-	table, _ := timelineOf(t, Study{Scenario: mustShorten(t, "steady servers=3 rate=50 duration=2s faults=crash,start=1s,target=S1"), Seeds: seeds})
+	table, view := timelineOf(t, Study{Scenario: mustShorten(t, "steady servers=3 rate=50 duration=2s faults=crash,start=1s,target=S1"), Measure: []Measure{Throughput}, Seeds: seeds})
 	failovers := 0
 	for seed := range uint64(seeds) {
 		failovers += min(1, lab.Run(table.plan.positions[0].scenario, lab.Raft, 1+seed).LeaderChanges())
 	}
 	assert.Equal(t, failovers, table.timelineRecords()[0].Affected)
-	assert.Contains(t, table.timelineFinding(0).sentence, strconv.Itoa(failovers)+" of 12 runs")
+	assert.Contains(t, strings.Join(table.SlideOf(view).Warnings, " "), strconv.Itoa(failovers)+" of 12 runs")
 }
 
 // csvColumn returns a column of the per-run CSV.
@@ -181,7 +181,7 @@ func TestBacklogDrainsAsTheFluidModelPredicts(t *testing.T) {
 	assert.True(t, records[2].Backlog.KeepsGrowing)
 	assert.Equal(t, 7, records[2].Backlog.Unrecovered)
 	assert.Contains(t, table.String(), "0 of 7 runs")
-	assert.Regexp(t, `25.*, the backlog keeps growing until the run ends$`, table.SlideOf(table.Views()[0]).Subtitle)
+	assert.Regexp(t, `the service is overloaded with 25 `, table.SlideOf(table.Views()[0]).Subtitle)
 }
 
 func TestTimelineOfAnOutageInTheHandler(t *testing.T) {
@@ -200,6 +200,6 @@ func TestTimelineOfAnOutageInTheHandler(t *testing.T) {
 	assert.InDelta(t, 10, float64(r.Before), 2)
 	assert.InDelta(t, 8050, float64(r.BackAfter), 50)
 	assert.InDelta(t, 8150, float64(r.Backlog.BackAfter), 150)
-	assert.Regexp(t, `^Throughput dips at 5 s and recovers at 8(\.1)? s in the median run$`, table.timelineFinding(0).sentence)
-	assert.Regexp(t, `^The backlog drains at 8(\.\d)? s in the median run$`, table.SlideOf(view).Subtitle)
+	assert.Regexp(t, `run's start until throughput recovers is 8[01]\d\d ms$`, table.timelineFinding(0).text)
+	assert.Regexp(t, `run's start until the backlog drains is 8\d{3} ms$`, table.SlideOf(view).Subtitle)
 }

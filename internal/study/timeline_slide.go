@@ -37,7 +37,7 @@ func (t *Table) timelineSlide(v View) Slide {
 	for _, times := range lines.recoveryTimes(plotted[0]) {
 		affected, unrecovered, runs = affected+times.Affected, unrecovered+times.Unrecovered, runs+len(times.byRun)
 	}
-	warn(0 < affected && affected < runs, "Recovery times include only the affected runs.")
+	warn(0 < affected && affected < runs, fmt.Sprintf("Recovery times cover only the %d of %d runs that are affected.", affected, runs))
 	warn(unrecovered > 0, fmt.Sprintf("%d of %d affected runs do not recover before their timeline ends.", unrecovered, affected))
 	for _, m := range omitted {
 		warn(m.isLatency, "There are too few "+t.jobs()+" to plot the "+t.noun(m)+".")

@@ -21,16 +21,16 @@ func TestTimelineSlides(t *testing.T) {
 		subtitle string
 		axis     string
 	}{
-		"outage":       {[]string{crash}, LongestGap, `^Throughput recovers after a median of \d{3} ms$`, "throughput"},
-		"baseline":     {[]string{"none", crash}, Throughput, `^Throughput recovers after a median of \d{3} ms$`, "throughput"},
-		"no leader":    {[]string{crash}, Leaderless, `^The cluster regains a leader after a median of \d{3} ms$`, "runs without a leader"},
-		"too few jobs": {[]string{crash}, Percentile(99.9), `^Throughput recovers`, "throughput"},
+		"outage":       {[]string{crash}, LongestGap, `until throughput recovers is \d{3} ms$`, "throughput"},
+		"baseline":     {[]string{"none", crash}, Throughput, `until throughput recovers is \d{3} ms \(leader down\)$`, "throughput"},
+		"no leader":    {[]string{crash}, Leaderless, `until a leader is back is \d{3} ms$`, "runs without a leader"},
+		"too few jobs": {[]string{crash}, Percentile(99.9), `until throughput recovers`, "throughput"},
 		"no recovery": {
 			[]string{"crash,start=1s,target=majority"}, Throughput,
-			`^Throughput falls from \d+ to 0 operations/s and does not recover before the run ends$`, "throughput",
+			`until throughput recovers is at least 1000 ms$`, "throughput",
 		},
-		"lasting rise": {[]string{"slow-disk,start=1s,target=all,perSync=30ms"}, p50, `^Median latency rises from [\d.]+ ms to \d+ ms$`, "median latency"},
-		"peak":         {[]string{"slow-disk,start=1s,end=1500ms,target=all,perSync=30ms"}, p50, `to a peak of \d+ ms$`, "median latency"},
+		"lasting rise": {[]string{"slow-disk,start=1s,target=all,perSync=30ms"}, p50, `^The peak of the median latency is \d+ ms$`, "median latency"},
+		"peak":         {[]string{"slow-disk,start=1s,end=1500ms,target=all,perSync=30ms"}, p50, `^The peak of the median latency is \d+ ms$`, "median latency"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := Study{Scenario: mustShorten(t, "steady servers=3 rate=100 duration=2s"), Measure: []Measure{c.measure}, Seeds: 4}
@@ -71,9 +71,31 @@ func TestSubtitleComparesProtocolsOnlyIfTheyClearlyDiffer(t *testing.T) {
 		}
 		return summariseRecovery(runs)
 	}
-	assert.False(t, spread(200).clearlyDiffers(spread(230), 0.5))
-	assert.True(t, spread(200).clearlyDiffers(spread(300), 0.5))
-	assert.True(t, spread(300).clearlyDiffers(spread(200), 0.9))
+	plan, err := New(Study{})
+	require.NoError(t, err)
+	table := plan.Table()
+	sentence := func(shifts ...float64) string {
+		return table.describe(table.derived("time", Mean, func(_, protocol int) Estimate { return spread(shifts[protocol]).median() })).text
+	}
+	assert.Equal(t, "The time is 290–320 ms, across Raft and Paxos", sentence(200, 230))
+	assert.Equal(t, "The time is 390 ms for Paxos vs. 290 ms for Raft, in these implementations", sentence(200, 300))
+}
+
+func TestLatencyTimelineResolvesTheOutage(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, m := range []Measure{p50, Percentile(99), Mean} {
+		table, view := timelineOf(t, Study{Scenario: scenario(t, "leader-crash", "rate=100", "duration=8s"), Measure: []Measure{m}, Seeds: 6})
+		panel := table.SlideOf(view).Panels[0]
+		assert.Greater(t, panel.X.Max, 2.2, "the crash lasts 2 s")
+		latency := view.Panels[1].Curves[0]
+		assert.Greater(t, valueAt(latency, 0.01), 100.0)
+		assert.Greater(t, valueAt(latency, 0.09), 50.0)
+		for _, p := range latency.Points {
+			if p.X < 0 || p.X > 0.8 {
+				assert.Less(t, float64(p.Y), 20.0, "%v at %v s", m, p.X)
+			}
+		}
+	}
 }
 
 func TestConsumersAreCountedPerQueue(t *testing.T) {

@@ -55,7 +55,11 @@ func TestTimelineEqualsASecondCalculation(t *testing.T) {
 			for _, r := range results {
 				crash, _ := r.Faults[0].Window()
 				for _, o := range r.Operations {
-					if o.Outcome == linearizability.OutcomeOK && math.Abs((o.Ended-crash).Seconds()-p.X) < half {
+					at := o.Ended
+					if measure > 0 && o.Ended >= crash {
+						at = max(o.Called, crash)
+					}
+					if o.Outcome == linearizability.OutcomeOK && math.Abs((at+time.Nanosecond-crash).Seconds()-p.X) < half {
 						took = append(took, inMs(o.Ended-o.Called))
 					}
 				}

@@ -182,7 +182,7 @@ func (t *Table) timelineCaption() []string {
 	const format = "Curves combine %d runs in bins of %s, and bands show 95 %% confidence intervals."
 	sentences = append(sentences, fmt.Sprintf(format, t.Seeds, names.Join(widths, "and")))
 	if slices.ContainsFunc(all.measures, func(m Measure) bool { return m.isLatency }) {
-		sentences = append(sentences, fmt.Sprintf("Latency is computed from the %s that start in each bin, if there are enough of them.", t.jobs()))
+		sentences = append(sentences, fmt.Sprintf("After time 0, latency is computed from the %s that start in each bin, if there are enough of them.", t.jobs()))
 	}
 	if slices.ContainsFunc(all.recoveries, func(r recovery) bool { return r.Dips }) {
 		sentences = append(sentences, "A run recovers when its own throughput is back to 90 % of its earlier level.")

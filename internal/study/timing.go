@@ -51,8 +51,8 @@ func (p *Plan) shareTiming() error {
 		if err := p.createPositions(); err != nil {
 			return err
 		}
-		if s.Vary.name == "duration" || s.By.name == "duration" { // the faults must fit into the shortest run
-			s.timing.scale = slices.Min(p.scales())
+		if scales = p.scales(); len(scales) > 1 { // the duration varies, and the faults must fit into the shortest run
+			s.timing.scale = slices.Min(scales)
 			return p.createPositions()
 		}
 	}

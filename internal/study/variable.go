@@ -25,7 +25,6 @@ type Variable struct {
 	setting    bool   // whether name refers to a lab.Setting or a swarm field
 	counts     bool   // whether the variable takes only integer values, such as a server count
 	values     []value
-	shared     string   // fault parameters that all values share, and that their labels omit
 	grouping   Grouping // set if the values are groups of jobs, which share the same runs
 	// read converts a value that the user passed for this variable to its text and axis position.
 	// It leaves value.change unset.

@@ -170,13 +170,6 @@ func (v *Variable) labelFaults() {
 	}
 	differing := differingFields(faulty)
 	v.wordFaults(all)
-	if shared := sharedFields(faulty, differing); len(shared) > 0 {
-		subject := "faults"
-		if haveSameKinds(faulty) && len(faulty[0]) == 1 {
-			subject = faulty[0][0].Kind()
-		}
-		v.shared = subject + " with " + strings.Join(shared, ", ")
-	}
 	if len(differing) == 1 && haveSameKinds(faulty) {
 		v.labelByField(all, differing[0])
 		return
@@ -217,26 +210,6 @@ func differingFields(all [][]faultFields) (differing []faultField) {
 		}
 	}
 	return differing
-}
-
-// sharedFields returns the fields that the labels omit, formatted as name=value. If only some
-// values have a field, it is followed by the kind of fault that it belongs to.
-func sharedFields(all [][]faultFields, differing []faultField) (shared []string) {
-	for _, faults := range all {
-		for i, f := range faults {
-			for _, name := range f.names {
-				text := name + "=" + f.values[name]
-				lacksField := func(other []faultFields) bool { return i >= len(other) || !slices.Contains(other[i].names, name) }
-				if slices.ContainsFunc(all, lacksField) {
-					text = fmt.Sprintf("%s (%s)", text, f.Kind())
-				}
-				if !slices.Contains(differing, faultField{i, name}) && !slices.Contains(shared, text) && !f.isInLabel(name) {
-					shared = append(shared, text)
-				}
-			}
-		}
-	}
-	return shared
 }
 
 // isInLabel reports whether the value of the named field already appears in the fault's label.

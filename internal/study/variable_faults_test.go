@@ -73,7 +73,7 @@ func TestVariedFaultsShareTheirDuration(t *testing.T) {
 	long := sim.Crash{Span: sim.Between(time.Second, 3*time.Second), Target: sim.Leader}
 	table := measured(t, Study{Scenario: scenario(t, "steady", set...), Vary: Vary[any]("faults", "none", long), Measure: []Measure{LongestGap}, Seeds: 3})
 	assert.Greater(t, table.At(lab.Raft, LongestGap, long).Value, 100.0)
-	assert.Contains(t, table.Caption(), "8 s runs")
+	assert.Contains(t, table.Caption(), "runs of 8 s")
 	for i, point := range table.Panels()[0].Curves[0].Points {
 		r := lab.Run(scenario(t, "steady", append(set, point.Settings...)...), lab.Raft, 1)
 		assert.Equal(t, 8*time.Second, r.Scenario.Duration)
@@ -100,7 +100,7 @@ func TestFixedSettingMayNeedAVariedOne(t *testing.T) {
 	plan, err := planned(request)
 	require.NoError(t, err)
 	set, _ := plan.positions[1].scenario.Changed()
-	assert.Equal(t, "terms=own regions=JP+VA leader=JP", strings.Join(set, " "))
+	assert.Equal(t, "terms=own regions=JP+VA leader=JP time-scale=4", strings.Join(set, " "))
 
 	request.Vary = []string{"regions=cloud,CA+VA"}
 	_, err = planned(request)

@@ -88,7 +88,7 @@
       for (const p of curve.points.filter((point) => point.y !== null || point.overloaded)) {
         const beside = x(p.x) + 20 * side;
         if (p.y !== null) group.append(marker(look, across(p), up(p.y)));
-        if (p.atLeast) group.append(arrow(p.overloaded, p.y === null ? beside : across(p), up(p.y)));
+        if (p.atLeast || p.overloaded) group.append(arrow(p.overloaded, p.y === null ? beside : across(p), up(p.y)));
         targets.append(link(curve, p, null, shape("rect", { class: "target", x: beside - 10, y: up(p.y) - 20, width: 20, height: 40, rx: 6 })));
       }
       curves.push(group);
@@ -171,7 +171,7 @@
 
   /** arrowLegend returns an item for each kind of arrow. @param {StudyPanel[]} panels */
   function arrowLegend(panels) {
-    const bounds = panels.flatMap((panel) => panel.curves).flatMap((curve) => curve.points).filter((p) => p.atLeast);
+    const bounds = panels.flatMap((panel) => panel.curves).flatMap((curve) => curve.points).filter((p) => p.atLeast || p.overloaded);
     return [...new Set(bounds.map((p) => p.overloaded))].map((overloaded) => {
       const sample = shape("svg", { width: 16, height: 16 }, arrow(overloaded, 8, arrowLength + 1));
       return play.make("li", {}, sample, overloaded ? "overloaded" : "at least");

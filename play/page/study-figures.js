@@ -121,7 +121,7 @@
   function viewSection({ name, panels, caption }) {
     const width = sharedWidth(panels.length);
     return play.make("section", { id: `study-${name}-figure` },
-      play.make("h2", {}, `The ${name}`),
+      play.make("h2", {}, name === "cdf" ? "The cumulative distribution" : `The ${name}`),
       play.make("ul", { class: "study-legend" }, ...play.studyChart.curveLegend(panels[0].curves, false)),
       play.make("div", { class: "study-panels" }, ...panels.map((panel) => titled(panel, width, play.studyChart.view(panel, width)))),
       play.make("p", { class: "note" }, caption));

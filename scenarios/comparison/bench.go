@@ -129,6 +129,9 @@ func (b bench) run(p lab.Protocol, at trial) (*observed, error) {
 		// transfer that takes multiple messages.
 		s.Promises = map[string][]string{lab.Raft.Name: {string(raft.MarkSnapshotInstalled)}}
 	}
+	if at.onRun != nil {
+		at.onRun(lab.Scenario{Servers: s.Servers, World: s.World, Settings: s.Settings})
+	}
 	r, err := lab.Measure(s, p, at.seed, func(w *sim.World) {
 		b.limit(w, &o.responses)
 		if b.counts {

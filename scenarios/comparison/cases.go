@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"quorumlab/lab"
 	"slices"
 )
 
@@ -16,6 +17,8 @@ type trial struct {
 	without cause // the cause that a control experiment removes; zero for a normal trial
 	seed    uint64
 	plain   bool // see Options.Plain
+	// onRun, if not nil, is called with the cluster configuration of each of the trial's runs.
+	onRun func(lab.Scenario)
 }
 
 // namedCases maps the name of each case to its parameters.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/study"
 	"quorumlab/internal/text/names"
 	"quorumlab/plots"
 )
@@ -67,12 +68,20 @@ func (t *Table) slide(name, title, subtitle string, charts ...plots.Chart) Pictu
 	if slices.ContainsFunc(charts, hasIntervals) {
 		seeds += ", 95 % confidence intervals"
 	}
-	f.Caption = fmt.Sprintf("%s %s.", t.Aspect.brief, seeds)
-	if t.plain {
-		f.Caption += "\nExtensions to the published protocols are disabled."
-	}
+	f.Caption = fmt.Sprintf("%s %s.", t.Aspect.brief, seeds) + t.assumptions()
 	f.Description = strings.TrimSpace(t.Aspect.Setup + "\n" + t.options())
 	return Picture{name, f}
+}
+
+// assumptions returns the footer line that the slides of a study also have, after a newline.
+func (t *Table) assumptions() string {
+	switch {
+	case len(t.clusters) == 0:
+		return ""
+	case t.plain:
+		return "\n" + study.AssumptionsOf(t.clusters, "off")
+	}
+	return "\n" + study.AssumptionsOf(t.clusters, "on")
 }
 
 func hasIntervals(chart plots.Chart) bool {

@@ -45,6 +45,7 @@ type job struct {
 	protocol int
 	trial    int
 	measured numbers
+	clusters []lab.Scenario
 	err      error
 }
 
@@ -89,6 +90,9 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	_ = parallel.For(ctx, o.Workers, len(jobs), func(i int) error { // errors are reported below
 		j := jobs[i]
 		at := trial{which: j.which, without: j.control, seed: j.table.seed(j.which, j.trial), plain: o.Plain}
+		if j.trial == 0 {
+			at.onRun = func(s lab.Scenario) { j.clusters = append(j.clusters, s) }
+		}
 		j.measured, j.err = j.table.Aspect.measure(o.Protocols[j.protocol], at)
 		return j.err
 	}, func(done int) {
@@ -100,6 +104,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		if j.err != nil {
 			return nil, fmt.Errorf("%s, %s, %s: %w", j.table.Aspect.Name, j.which, j.table.Protocols[j.protocol], j.err)
 		}
+		j.table.clusters = append(j.table.clusters, j.clusters...)
 		j.table.put(j.which+j.control.without, j.protocol, j.trial, j.table.Aspect.trials(j.which), j.measured)
 	}
 	return r, ctx.Err()

@@ -21,7 +21,7 @@ type Study struct {
 	// plots, such as "Outage after a leader crash, by network latency".
 	Title string
 	// Subtitle replaces the sentence that summarises the results, in the report and in every figure.
-	// If it is empty, the sentence describes the first metric.
+	// If it is empty, the study generates the sentence.
 	Subtitle string
 	// Scenario specifies the cluster, its clients and the faults to inject. Unset fields are filled
 	// in by [lab.Scenario.WithDefaults].

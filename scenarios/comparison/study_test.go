@@ -13,6 +13,7 @@ import (
 var crash = lab.Scenario{
 	Servers:  5,
 	Duration: 4 * time.Second,
+	Clients:  []lab.Load{{Rate: 50}},
 	Schedule: sim.Schedule{
 		sim.Crash{Span: sim.Between(2*time.Second, 3*time.Second), Target: sim.Leader},
 	},
@@ -25,6 +26,7 @@ func TestTimeout(t *testing.T) {
 		Vary:     comparison.Vary("election-timeout", "100ms", "200ms", "400ms"),
 		Measure:  []comparison.Measure{comparison.LongestGap},
 		Why:      true,
+		Seeds:    100,
 	})
 	if gap := results.At(lab.Raft, comparison.LongestGap, "100ms"); gap.High > 300 {
 		t.Errorf("clients wait for %v ms, want less than 300", gap)

@@ -17,6 +17,7 @@ type Table struct {
 	plain     bool // see Options.Plain
 	values    map[cell][]float64
 	protocols []lab.Protocol
+	clusters  []lab.Scenario // configurations of the first trials, for the figures' footers
 	seed      func(which string, trial int) uint64
 	pictures  []Picture // cached result of Pictures
 }
