@@ -26,8 +26,11 @@ func (t *Table) cdfView(m Measure) View {
 
 func (t *Table) cdfSlide(v View) Slide {
 	m, _ := t.plan.study.latencyMeasure()
-	s, _ := t.tailSeries(m)
-	f := t.describeView(m, s, nil) // on steep curves, labels would hide the data
+	s, percent := t.tailSeries(m)
+	f := t.describeView(m, s)
+	if text, ok := t.describeAlong(t.percentileSeries(m, 50), s); ok && percent != 50 {
+		f.text = text
+	}
 	panels := t.asCDF(m, t.overlaid(m, t.splitsByProtocol(f), f, t.percentilePoints(m)))
 	slide := t.newSlide(t.title("cumulative distribution of latency", "latency CDF"), f.text, panels, v.Caption)
 	stopsEarly := func(c Curve) bool { return len(c.Points) == 0 || c.Points[len(c.Points)-1].Y < 100 }

@@ -13,7 +13,7 @@ import (
 	"quorumlab/rsm"
 )
 
-func TestIgnoredSettingComesFirst(t *testing.T) {
+func TestIgnoredSettingIsTheFirstWarning(t *testing.T) {
 	testflags.OnlySlow(t)
 	deaf := lab.Protocol{Name: "mine", Server: withSettingsOf(lab.Raft, lab.Settings{}).Server}
 	obedient := lab.Protocol{Name: "yours", Server: func(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
@@ -31,7 +31,7 @@ func TestIgnoredSettingComesFirst(t *testing.T) {
 		{latencies, Variable{}, ""},
 	} {
 		table := measured(t, Study{Scenario: s, Protocols: []lab.Protocol{obedient, deaf}, Vary: c.vary, By: c.by, Measure: []Measure{LongestGap}, Seeds: 3})
-		text := strings.Join(strings.Fields(table.Summary()), " ")
+		text := strings.Join(table.Notes(), " ")
 		assert.True(t, strings.HasPrefix(text, c.first), text)
 		assert.Equal(t, min(len(c.first), 1), strings.Count(text, "no effect"), text)
 	}

@@ -73,7 +73,7 @@ func (t *Table) allWarnings() (all []warning) {
 			text:  "Some runs end while the service is still recovering from a fault. Increase the duration to measure the fault's full impact.",
 		})
 	}
-	if t.anyRun(func(o *outcome) bool { return o.LateLeader }) {
+	if t.anyRun(func(o *outcome) bool { return o.LateLeader && !o.missesLeader }) {
 		all = append(all, warning{
 			brief: "Some runs had no leader for their first half, which is excluded.",
 			text:  "Some runs had no leader for their first half, which is excluded from the measurement. The \"first-leader\" metric reports this time.",
@@ -115,7 +115,7 @@ func (t *Table) loadWarnings() []warning {
 	if t.shared(load) != "" || t.shared(describeCPU) != noCPUTime {
 		return nil
 	}
-	w := warning{text: "CPU time is zero, so no load can saturate the servers' processors. To find their capacity, set cpu, as in " + t.plan.study.howToSet("cpu=100us") + "."}
+	w := warning{text: "CPU time is zero, so no load can saturate the servers' processors. To find their capacity, set cpu, as in " + t.plan.study.howToSet("cpu=500us") + "."}
 	if !t.plan.isQueue { // a queue is limited by its consumers
 		w.brief = "CPU time is zero, so no load can saturate the processors."
 	}

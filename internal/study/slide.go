@@ -229,7 +229,7 @@ func (t *Table) SlideOf(v View) Slide {
 	return slide
 }
 
-const oneBandWarning = "For legibility, each panel shows the confidence band of only one curve."
+const oneBandWarning = "Each panel shows one confidence band."
 
 // viewWarnings returns the footnotes for a distribution or timeline figure. They explain the arrows
 // that mark values known only as lower bounds, and any confidence band that is omitted or extends
@@ -283,13 +283,13 @@ type viewFinding struct {
 	measure Measure
 	// position and protocol identify the curve with the highest quoted value.
 	position, protocol int
-	// xOf returns the location of a quoted value on its curve. It is nil if the value is not on the curve.
-	xOf func(side) float64
+	// x is the location of the quoted values on their curves, or zero if they are not labelled.
+	x float64
 }
 
 // describeView returns the finding for a series that is derived from the curves of metric m.
-func (t *Table) describeView(m Measure, s series, xOf func(side) float64) viewFinding {
-	f := viewFinding{statement: t.describe(s), measure: m, xOf: xOf}
+func (t *Table) describeView(m Measure, s series) viewFinding {
+	f := viewFinding{statement: t.describe(s), measure: m}
 	if f.quoted != nil {
 		highest := slices.MaxFunc(f.quoted, func(a, b quote) int { return byValue(a.highest(), b.highest()) }).highest()
 		f.position, f.protocol = highest.row.index, highest.protocol
@@ -311,10 +311,8 @@ func (t *Table) overlaid(m Measure, byProtocol bool, f viewFinding, points func(
 			c := t.newCurve(protocol, "")
 			c.Points = points(position, protocol)
 			for _, q := range f.quoted {
-				if !isDescribed || f.xOf == nil || q.highest().row.index != position {
-					continue
-				}
-				if label, ok := q.label(protocol, f.xOf(side{q.highest().row, protocol})); ok {
+				label, ok := q.label(protocol, f.x)
+				if ok && isDescribed && f.x > 0 && q.highest().row.index == position {
 					c.Labelled = append(c.Labelled, label)
 				}
 			}

@@ -16,11 +16,11 @@ func (t *Table) distributionSlide(v View) Slide {
 	}
 	measures := t.plan.study.distributed()
 	s, percent := t.tailSeries(measures[0])
-	x := percent
+	f := t.describeView(measures[0], s)
+	f.x = percent
 	if measures[0].isLatency {
-		x = ninesOf(percent)
+		f.x = ninesOf(percent)
 	}
-	f := t.describeView(measures[0], s, func(side) float64 { return x })
 	slide := t.newSlide(t.title(t.subjectsOfKind("distribution", measures)...), f.text, t.distributionCurves(f), v.Caption)
 	if t.hasUnfinishedRuns() {
 		slide.Warnings = append(slide.Warnings, "A curve stops below 100 % if the remaining runs provide only lower bounds.")

@@ -497,7 +497,11 @@ func (t *Table) faultEffects() (all []faultEffect) {
 	for position := range t.plan.withoutGroups().positions {
 		for protocol := range t.Protocols {
 			var sum evidence.Evidence
-			for _, o := range t.outcomesAt(position, protocol) {
+			runs := t.outcomesAt(position, protocol)
+			if whyInvalid(runs) == "" { // excluded seeds have a separate warning
+				runs = withLeader(runs)
+			}
+			for _, o := range runs {
 				sum.Add(o.Evidence)
 			}
 			for _, f := range sum.Faults {

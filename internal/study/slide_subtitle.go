@@ -98,7 +98,11 @@ func (t *Table) statement() statement {
 			m = other
 		}
 	}
-	return t.describe(series{t.noun(m), t.rowsOf(m), withOperations(t.Rows)})
+	noun := t.noun(m)
+	if t.isDiluted(m) {
+		noun += " over the whole run"
+	}
+	return t.describe(series{noun, t.rowsOf(m), withOperations(t.Rows)})
 }
 
 // describeCause states a difference between two protocols, and the cause that a control experiment
@@ -115,10 +119,13 @@ func (t *Table) describe(s series) statement {
 	study, rows := t.plan.study, s.rows
 	opening, variables := "", t.variables()
 	if study.Vary.isNumeric() {
-		rows = slices.MaxFunc(t.inAxisOrder(rows), func(a, b []Row) int { return cmp.Compare(spreadOf(a), spreadOf(b)) })
-		opening, variables = openingFor(rows[0].at, Variable{}, study.By), variables[:1]
+		curve := slices.MaxFunc(t.inAxisOrder(rows), func(a, b []Row) int { return cmp.Compare(spreadOf(a), spreadOf(b)) })
+		// If the second variable matters more, no single curve shows the main effect.
+		if missesEffect := 2*spreadOf(curve) < spreadOf(rows); !missesEffect {
+			rows, opening, variables = curve, openingFor(curve[0].at, Variable{}, study.By), variables[:1]
+		}
 	}
-	ends := t.endsOf(slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.isOverloaded() || r.points() == nil }))
+	ends := t.endsOf(slices.DeleteFunc(slices.Clone(rows), Row.isUnquotable), variables)
 	found := t.describeEnds(s.noun, ends, variables)
 	overload := t.describeOverload(rows, variables)
 	switch {
@@ -132,6 +139,19 @@ func (t *Table) describe(s series) statement {
 	found.text = capitalised(opening + found.text)
 	return found
 }
+
+// describeAlong is like describe for the view of a study without variables, whose axis is time or the
+// percentile. It states two values on that axis, and returns false if that is not possible.
+func (t *Table) describeAlong(first, last series) (string, bool) {
+	rows := slices.Concat(first.rows, last.rows)
+	if len(rows) != 2 || slices.ContainsFunc(rows, Row.isUnquotable) {
+		return "", false
+	}
+	from, to := t.describeEnds(first.noun, first.rows, nil), t.describeEnds(last.noun, last.rows, nil)
+	return capitalised(from.text + ", and " + to.text + t.verdictClause(slices.Concat(from.quoted, to.quoted), nil)), true
+}
+
+func (r Row) isUnquotable() bool { return r.isOverloaded() || r.points() == nil }
 
 // points returns the row's points that have a finite value, in ascending order.
 func (r Row) points() (points []side) {
@@ -171,16 +191,19 @@ func spreadOf(rows []Row) float64 {
 	return highest - lowest
 }
 
+// isOrdered reports whether rows that differ in the given variables lie on one numeric axis.
+func isOrdered(variables []Variable) bool { return len(variables) == 1 && variables[0].isNumeric() }
+
 // endsOf returns the rows to quote. On an ordered axis, these are the first and the last, and an
 // extreme between them that clearly differs from both. Otherwise, they are the lowest and the highest.
-func (t *Table) endsOf(rows []Row) []Row {
+func (t *Table) endsOf(rows []Row, variables []Variable) []Row {
 	if len(rows) < 2 {
 		return rows
 	}
 	first, last := rows[0], rows[len(rows)-1]
 	points := slices.SortedStableFunc(slices.Values(pointsIn(rows)), byValue)
 	lowest, highest := points[0], points[len(points)-1]
-	if !t.plan.study.Vary.isNumeric() {
+	if !isOrdered(variables) {
 		if lowest.row.index == highest.row.index { // contrast it with the lowest of the other rows
 			lowest = points[slices.IndexFunc(points, func(s side) bool { return s.row.index != highest.row.index })]
 		}
@@ -229,7 +252,10 @@ func (t *Table) describeEnds(noun string, ends []Row, variables []Variable) (fou
 			found.text += "and "
 		}
 		verb, caveat := t.changeBetween(ends[i-1], row)
-		found.text += verb + values + caveat
+		if isOrdered(variables) {
+			found.text += verb
+		}
+		found.text += values + caveat
 	}
 	return found
 }
@@ -256,7 +282,6 @@ func (t *Table) changeBetween(from, to Row) (verb, caveat string) {
 		return "", " (no clear change)"
 	case inconclusive != nil:
 		return "", " (no clear change for " + names.Join(inconclusive, "or") + ")"
-	case !t.plan.study.Vary.isNumeric():
 	case rising == all:
 		return "rises to ", ""
 	case falling == all:
@@ -362,12 +387,12 @@ func (t *Table) describeOverload(rows []Row, variables []Variable) string {
 		claim = "the backlog keeps growing"
 	}
 	clause := func(r Row) string { return claim + placeOf(r.at, variables, false) }
-	switch isOrdered := t.plan.study.Vary.isNumeric(); {
+	switch {
 	case others == 0:
 		return clause(first)
-	case isOrdered && rows[len(rows)-1-others].index == first.index:
+	case isOrdered(variables) && rows[len(rows)-1-others].index == first.index:
 		return clause(first) + " and above"
-	case isOrdered && rows[others].index == last.index:
+	case isOrdered(variables) && rows[others].index == last.index:
 		return clause(last) + " and below"
 	}
 	return clause(first) + " and in " + names.Count(others, "other case")

@@ -39,6 +39,9 @@ func fillAtRandom(table *Table, r *rand.Rand) {
 		row := &table.Rows[i]
 		servers, _ := strconv.ParseFloat(row.Vary, 64)
 		level := scale * shape(max(servers, 3))
+		if row.By == "1" {
+			level *= 1.5
+		}
 		for protocol := range row.measured {
 			var samples []float64
 			for range 8 {
@@ -66,7 +69,7 @@ type sentenceReader struct {
 	seen  map[string]bool
 }
 
-const placePattern = `(?: with (\d|log|quorum|lease) (?:servers|reads))?`
+const placePattern = `(?: with (\d servers and \d|\d|log|quorum|lease) (?:servers|reads|retry|retries))?`
 
 var (
 	openingPattern  = regexp.MustCompile(`^with (\d) retr(?:y|ies), `)
@@ -77,7 +80,7 @@ var (
 )
 
 func (s sentenceReader) find(value string) int {
-	return slices.IndexFunc(s.rows, func(r Row) bool { return r.Vary == value })
+	return slices.IndexFunc(s.rows, func(r Row) bool { return r.Vary == value || r.Vary+" servers and "+r.By == value })
 }
 
 func verdictBetween(a, b Estimate, comparisons int) Verdict {
@@ -89,6 +92,8 @@ func (s sentenceReader) read(text string, isOrdered bool) {
 	s.rows = slices.Clone(s.table.Rows)
 	if m := openingPattern.FindStringSubmatch(text); m != nil {
 		s.rows, text = slices.DeleteFunc(s.rows, func(r Row) bool { return r.By != m[1] }), text[len(m[0]):]
+	} else if s.rows[0].By != "" {
+		s.seen["grid"], isOrdered = true, false
 	}
 	slices.SortFunc(s.rows, func(a, b Row) int { return strings.Compare(a.Vary, b.Vary) })
 	text = s.readOverload(text)
@@ -246,7 +251,7 @@ func TestGeneratedSentencesAreTrue(t *testing.T) {
 			}
 		}
 	}
-	for _, claim := range []string{"rises", "falls", "turn", "vs.", "above", "below", "are equivalent", "show no clear difference", "differ in other results"} {
+	for _, claim := range []string{"rises", "falls", "turn", "grid", "vs.", "above", "below", "are equivalent", "show no clear difference", "differ in other results"} {
 		assert.True(t, seen[claim], claim)
 	}
 }

@@ -278,7 +278,7 @@ func placeOf(at position, variables []Variable, isNamed bool) string {
 		return ""
 	case slices.ContainsFunc(variables, Variable.namesFaults):
 		return " (" + valuesInWords(at, variables...) + ")"
-	case isNamed && variables[0].isNumeric() && variables[0].unit != "":
+	case isNamed && isOrdered(variables) && variables[0].unit != "":
 		return " at " + variables[0].words(at.vary)
 	}
 	return " with " + valuesInWords(at, variables...)

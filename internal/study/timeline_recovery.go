@@ -406,7 +406,6 @@ func (d dipDetector) hasEnded(last dip, until float64) bool {
 // rise describes how the curve of a metric other than throughput responds to the fault.
 type rise struct {
 	before, highest, atEnd Estimate
-	highestAt              float64 // middle of the highest bin, in milliseconds
 	// isClear indicates that the metric rose by at least half, with confidence intervals that do
 	// not overlap.
 	isClear bool
@@ -433,7 +432,7 @@ func (ts *timelines) rise(metric, curve int) rise {
 		}
 		r.atEnd = e
 		if !(r.highest.Value >= e.Value) {
-			r.highest, r.highestAt = e, start+b.width/2
+			r.highest = e
 		}
 	}
 	r.isClear = a.hasOnset && r.highest.Value >= 1.5*r.before.Value && (r.highest.AtLeast || r.highest.Low > r.before.High)

@@ -181,7 +181,7 @@ func TestBacklogDrainsAsTheFluidModelPredicts(t *testing.T) {
 	assert.True(t, records[2].Backlog.KeepsGrowing)
 	assert.Equal(t, 7, records[2].Backlog.Unrecovered)
 	assert.Contains(t, table.String(), "0 of 7 runs")
-	assert.Regexp(t, `the service is overloaded with 25 `, table.SlideOf(table.Views()[0]).Subtitle)
+	assert.Regexp(t, `the service is overloaded with rate = 25$`, table.SlideOf(table.Views()[0]).Subtitle)
 }
 
 func TestTimelineOfAnOutageInTheHandler(t *testing.T) {

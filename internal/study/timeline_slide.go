@@ -45,7 +45,7 @@ func (t *Table) timelineSlide(v View) Slide {
 	warn(slices.ContainsFunc(lines.curves, func(a aligned) bool { return a.omitsRuns }), "Runs without the "+t.plan.study.alignedEvent()+" are excluded.")
 	warn(slices.ContainsFunc(lines.curves, func(a aligned) bool { return a.isCut }), "Each run is shown until its next fault.")
 	warn(slices.ContainsFunc(metrics, lines.hasGapInLatency), "Latency is not shown where too few "+t.jobs()+" start.")
-	warn(slices.ContainsFunc(metrics, lines.hasRoughPercentile), "Percentiles of bins with few "+t.jobs()+" are approximate.")
+	warn(slices.ContainsFunc(metrics, lines.hasRoughPercentile), "Percentiles of sparse bins are approximate.")
 	warn(indexOf(plotted, Leaderless) >= 0, "The percentage of runs without a leader has no confidence band.")
 	warn(slices.Contains(metrics, 0) && lines.overshoots(), "The overshoot is the backlog being cleared.")
 	return slide
@@ -63,15 +63,19 @@ func (t *Table) timelineFinding(metric int) viewFinding {
 	switch {
 	case m.isLatency:
 		peaks := byCurve("peak of the "+t.noun(m), m, func(curve int) Estimate { return lines.rise(metric, curve).highest })
-		return t.describeView(m, peaks, func(s side) float64 {
-			return lines.rise(metric, s.row.index*len(t.Protocols)+s.protocol).highestAt / 1000
-		})
+		before := byCurve(t.noun(m)+" before the "+t.plan.study.alignedEvent(), m, func(curve int) Estimate { return lines.rise(metric, curve).before })
+		f := t.describeView(m, peaks)
+		peaks.noun = "peak"
+		if text, ok := t.describeAlong(before, peaks); ok {
+			f.text = text
+		}
+		return f
 	case slices.ContainsFunc(times, func(r recoveryTimes) bool { return r.Affected > 0 }):
 		return t.describeView(m, byCurve(t.recoveryNoun(m), Measure{unit: "ms"}, func(curve int) Estimate {
 			e := times[curve].median()
 			e.Overloaded = m.isBacklog && lines.backlogs[curve].KeepsGrowing
 			return e
-		}), nil)
+		}))
 	case m.name == Leaderless.name, t.plan.study.alignment == atRunStart:
 		return viewFinding{measure: m}
 	}
@@ -80,7 +84,7 @@ func (t *Table) timelineFinding(metric int) viewFinding {
 		a := lines.curves[curve]
 		_, until := a.extent()
 		return a.estimate(m, 0, min(until, cmp.Or(a.faultEnd(), until)))
-	}), nil)
+	}))
 }
 
 func (t *Table) recoveryNoun(m Measure) string {

@@ -29,8 +29,8 @@ func TestTimelineSlides(t *testing.T) {
 			[]string{"crash,start=1s,target=majority"}, Throughput,
 			`until throughput recovers is at least 1000 ms$`, "throughput",
 		},
-		"lasting rise": {[]string{"slow-disk,start=1s,target=all,perSync=30ms"}, p50, `^The peak of the median latency is \d+ ms$`, "median latency"},
-		"peak":         {[]string{"slow-disk,start=1s,end=1500ms,target=all,perSync=30ms"}, p50, `^The peak of the median latency is \d+ ms$`, "median latency"},
+		"lasting rise": {[]string{"slow-disk,start=1s,target=all,perSync=30ms"}, p50, `^The median latency before the fault is [\d.]+ ms, and the peak is \d+ ms$`, "median latency"},
+		"peak":         {[]string{"slow-disk,start=1s,end=1500ms,target=all,perSync=30ms"}, p50, `^The median latency before the fault is [\d.]+ ms, and the peak is \d+ ms$`, "median latency"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := Study{Scenario: mustShorten(t, "steady servers=3 rate=100 duration=2s"), Measure: []Measure{c.measure}, Seeds: 4}

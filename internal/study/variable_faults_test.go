@@ -48,7 +48,7 @@ func TestSetupSaysWhichFaultHasAField(t *testing.T) {
 	plan, err := planned(Request{Scenario: "steady", Vary: []string{values}})
 	require.NoError(t, err)
 	assert.Equal(t, []string{"leader down", "leader cannot receive from clients"}, plan.Table().xAxis().Names)
-	assert.Contains(t, plan.Table().faultsSetup(), "faults with start=1s, direction=inward (partition)")
+	assert.Contains(t, plan.Table().Caption(), "one-way partition blocking messages from the clients to the leader; each from 1 s on")
 }
 
 func TestWrongSeparatorsOfFaults(t *testing.T) {
