@@ -151,7 +151,7 @@ func TestMergedViewsEqualThoseOfOneMachine(t *testing.T) {
 	code, again, complaint := call(merge...)
 	require.Equal(t, exitOK, code, complaint)
 	assert.Equal(t, out, strings.ReplaceAll(again, merged, whole))
-	require.Len(t, printed.Artifacts, 14)
+	require.Len(t, printed.Artifacts, 18)
 	for _, path := range printed.Artifacts {
 		want, err := os.ReadFile(path)
 		require.NoError(t, err)

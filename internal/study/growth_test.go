@@ -71,7 +71,7 @@ func TestOverloadedCluster(t *testing.T) {
 	assert.False(t, table.At(lab.Raft, Mean, 50).AtLeast)
 	for _, rate := range []int{130, 400} {
 		assert.Equal(t, "overloaded", table.At(lab.Raft, Mean, rate).String())
-		assert.True(t, table.At(lab.Raft, p50, rate).AtLeast)
+		assert.True(t, table.At(lab.Raft, p50, rate).Overloaded)
 	}
 	point := table.Panels()[0].Curves[0].Points[2]
 	assert.True(t, point.Overloaded && math.IsNaN(float64(point.Y)))
