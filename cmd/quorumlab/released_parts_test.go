@@ -75,7 +75,8 @@ func TestReleasedStudiesKeepNumbers(t *testing.T) {
 			require.NoError(t, json.Unmarshal([]byte(out), &got))
 			for _, table := range tables {
 				want := jsonLines(t, released+"/"+job+"-"+table+".jsonl")
-				deleteFields(want, "name")     // the label of a latency component
+				deleteFields(want, "name") // the label of a latency component
+
 				if job == "0.8/dead-letters" { // release 0.8 wrongly called an unstable median a lower bound
 					want[0].(map[string]any)["atLeast"] = false
 				}

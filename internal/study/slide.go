@@ -179,9 +179,9 @@ func (t *Table) slideAxis(m Measure) Axis {
 		axis.Label = "availability: time outside outages of " + spaced(threshold) + " or more (%)"
 	}
 	// With a linear x axis, a logarithmic y axis would make a linear relationship look curved, so
-	// use it only if the range is very wide.
+	// use it only if the range is very wide, or if an overloaded point would flatten the others.
 	const widestLinear = 1000
-	if axis.Log && !t.slideXAxis().Log && axis.Max < widestLinear*axis.Min {
+	if axis.Log && !t.slideXAxis().Log && axis.Max < widestLinear*axis.Min && !slices.ContainsFunc(t.rowsOf(m), Row.isOverloaded) {
 		axis.Log = false
 		axis.Min = 0
 	}

@@ -227,10 +227,14 @@ func (t *Table) verdictOf(a, b side) Verdict {
 		comparisons = n * (n - 1) / 2
 	}
 	if first.bounds != nil && second.bounds != nil {
-		return t.plan.compare(a.row.Measure, first, second, comparisons).Verdict
+		verdict := t.plan.compare(a.row.Measure, first, second, comparisons).Verdict
+		if verdict != Undecided || a.protocol != b.protocol {
+			return verdict
+		}
 	}
-	// A percentile across runs has only an interval.
-	isBelow := func(low, high Estimate) bool { return !low.AtLeast && low.High < high.Low }
+	// Separate intervals suffice along the axis, where the table has no verdict, and for a percentile
+	// across runs, which has no paired test.
+	isBelow := func(low, high Estimate) bool { return !low.isOpenEnded() && low.High < high.Low }
 	if isBelow(first, second) || isBelow(second, first) {
 		return Different
 	}
@@ -279,9 +283,9 @@ func (t *Table) changeBetween(from, to Row) (verb, caveat string) {
 	}
 	switch all := len(t.Protocols); {
 	case inconclusive != nil && rising+falling == 0:
-		return "", " (no clear change)"
+		return "", " (an inconclusive change)"
 	case inconclusive != nil:
-		return "", " (no clear change for " + names.Join(inconclusive, "or") + ")"
+		return "", " (an inconclusive change for " + names.Join(inconclusive, "and") + ")"
 	case rising == all:
 		return "rises to ", ""
 	case falling == all:

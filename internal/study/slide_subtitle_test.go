@@ -75,7 +75,7 @@ var (
 	openingPattern  = regexp.MustCompile(`^with (\d) retr(?:y|ies), `)
 	overloadPattern = regexp.MustCompile(`(?:^|; )the service is overloaded` + placePattern + `(?: and (above|below|in (\d) other cases?))?$`)
 	endingPattern   = regexp.MustCompile(`(?:; (?:Raft and Paxos|the protocols) ([a-z ]+)|, (across) [\w ]+)?(, in these implementations)?$`)
-	clausePattern   = regexp.MustCompile(`^(?:and )?(?:(rises|falls) to )?(.*?)` + placePattern + `( \(no clear change(?: for (.*))?\))?$`)
+	clausePattern   = regexp.MustCompile(`^(?:and )?(?:(rises|falls) to )?(.*?)` + placePattern + `( \(an inconclusive change(?: for (.*))?\))?$`)
 	quotePattern    = regexp.MustCompile(`^(at least )?([\d.]+)(?:–([\d.]+))? operations/s(?: for ((?:Raft|Paxos|One server| and )+))?$`)
 )
 
@@ -221,6 +221,13 @@ func (s sentenceReader) readChange(from, to Row, verb string, hasCaveat bool, ca
 	for i, name := range s.table.Protocols {
 		change := to.Estimates[i].Value - from.Estimates[i].Value
 		verdict := verdictBetween(from.Estimates[i], to.Estimates[i], n*(n-1)/2)
+		lower, upper := from.Estimates[i], to.Estimates[i]
+		if change < 0 {
+			lower, upper = upper, lower
+		}
+		if verdict == Undecided && !lower.AtLeast && lower.High < upper.Low {
+			verdict = Different
+		}
 		isCovered := caveatFor == "" || strings.Contains(caveatFor, name)
 		if verdict != Alike && math.Abs(change) > 0 {
 			assert.Equal(s, verdict == Undecided, hasCaveat && isCovered, name)

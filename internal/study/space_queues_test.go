@@ -67,7 +67,7 @@ func TestSlowNetworkOverloadsAQueue(t *testing.T) {
 	for _, p := range table.plan.study.Protocols {
 		assert.InEpsilon(t, 1/(0.050+4*0.020), table.At(p, Throughput, 0).Value, 0.05, p.Name)
 		assert.Less(t, table.At(p, Throughput, 0.05).Value, table.At(p, Throughput, 0).Value, p.Name)
-		assert.True(t, table.At(p, p50, 0).Overloaded, p.Name)
+		assert.True(t, table.At(p, p50, 0).isUnstable(), p.Name)
 	}
 	assert.Contains(t, table.String(), "the prefetch limit is the bottleneck")
 }
