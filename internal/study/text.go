@@ -30,7 +30,13 @@ func (t *Table) Summary() string {
 		tables = append(tables, t.titledTable(m))
 	}
 	numbers := strings.Join(append(tables, t.viewTables()...), "\n")
-	return layOut(t.Sentence(), numbers, slices.Concat(t.mainExplanations(), t.cautions(), t.evidenceNotes(), []string{t.basis()}))
+	opening, explanations := t.Sentence(), t.mainExplanations()
+	// If the sentence states a cause, only the evidence remains to be added.
+	if f := t.findingOf(t.plan.study.Measure[0]); f != nil && f.isExplainedByRule() && t.plan.study.Subtitle == "" {
+		opening = strings.Join(slices.Concat([]string{opening}, t.partSentences(f), []string{t.proof(*f.explained)}), " ")
+		explanations = slices.DeleteFunc(explanations, func(paragraph string) bool { return paragraph == t.explain(f) })
+	}
+	return layOut(opening, numbers, slices.Concat(explanations, t.cautions(), t.evidenceNotes(), []string{t.basis()}))
 }
 
 // String returns the full text report, which contains the findings, all tables, and a description
