@@ -409,7 +409,19 @@ func sequenceDiagram(from time.Duration, runs ...*Result) (files []Artifact) {
 	for _, file := range sequence.Render(diagram) {
 		files = append(files, Artifact(file))
 	}
+	if files == nil && diagram.From > 0 {
+		return []Artifact{{noDiagramFile, func(path string) error {
+			return maybe.WriteFile(path, []byte(explainNoDiagram(diagram.From)+"\n"), 0o644)
+		}}}
+	}
 	return files
+}
+
+// noDiagramFile is the Artifact.Name of the note that replaces an empty sequence diagram.
+const noDiagramFile = "no-diagram.txt"
+
+func explainNoDiagram(from time.Duration) string {
+	return fmt.Sprintf("There is no sequence diagram, because nothing happens after %v. Set DiagramFrom or --at to an earlier time.", from)
 }
 
 // userTitle returns the scenario's title if the user set it. A built-in title describes the whole
@@ -434,6 +446,7 @@ func (r *Result) sequenceRun() *sequence.Run {
 		Name:   cmp.Or(r.Protocol.Family, r.Protocol.Name),
 		Hosts:  r.Protocol.hosts(),
 		Spares: r.Scenario.Spares,
+		Loss:   r.plan.World.Network.Loss,
 		Until:  r.scriptEnd,
 	}
 	for i := range r.Operations {

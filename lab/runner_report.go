@@ -665,6 +665,9 @@ func (j *jointFiles) finish(withLatency bool) {
 		if err := outfile.Save(path, f.Write); err != nil {
 			j.t.Fatal(err)
 		}
+		if f.Name == noDiagramFile {
+			j.t.Log(explainNoDiagram(results[0].Scenario.DiagramFrom))
+		}
 		if strings.HasSuffix(path, ".png") {
 			paths = append(paths, path)
 		}

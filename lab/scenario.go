@@ -31,9 +31,9 @@ type Scenario struct {
 	Title string // one-line description of the scenario
 	Story string // explanation for students of what to watch for
 
-	// DiagramFrom selects the episode that the sequence diagram shows: the first failover that
-	// completes after this time or, if there is none, the first write after it. A failing run shows
-	// its violation instead.
+	// DiagramFrom specifies where the sequence diagram starts. A script's diagram shows the steps from
+	// this time on. A scenario's diagram shows the first failover that completes after this time, or
+	// else a fault or a write. A failing run always shows its violation.
 	DiagramFrom time.Duration
 
 	Servers int // initial number of servers; if zero, it defaults to 3

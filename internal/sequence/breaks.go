@@ -7,15 +7,16 @@ import (
 
 	"quorumlab/internal/simulation/causal"
 	"quorumlab/node"
+	"quorumlab/sim"
 )
 
 // This file adds the breaks in the time axis. A break is labelled with whatever really happened
 // between the events on either side, so its counts are true however those events were selected.
 
-// needsBreak reports whether a long wait, an omitted round or an omitted delivery precedes an event
-// at the given time.
+// needsBreak reports whether a gap, a long wait, an omitted round or an omitted delivery precedes an
+// event at the given time.
 func (b *builder) needsBreak(at time.Duration) bool {
-	return at-b.latest > b.long || b.countRounds(b.latest, at) > 0 || b.countDeliveries(b.latest, at) > 0
+	return b.gap != 0 || at-b.latest > b.long || b.countRounds(b.latest, at) > 0 || b.countDeliveries(b.latest, at) > 0
 }
 
 // addBreak adds a break before the event at p. Each lifeline shows only the condition in which the
@@ -24,6 +25,9 @@ func (b *builder) addBreak(p position, afterTimeout bool) {
 	b.settle(b.lastColumn(), true, func(point *Point) bool { return point.At <= b.latest && point.precedes(p) })
 	b.generation += 2 // no arrow crosses a break
 	c := &Column{Kind: WaitColumn, At: b.latest, Top: []Line{{Bold: "Wait"}}, position: p, generation: b.generation}
+	if b.gap != 0 {
+		c.Gap, c.position, b.gap = true, b.gap, 0
+	}
 	if afterTimeout {
 		c.Top[0].Bold = "Timeout"
 	}
@@ -33,6 +37,9 @@ func (b *builder) addBreak(p position, afterTimeout bool) {
 	for _, point := range b.pending {
 		if point.precedes(p) {
 			final[point.Machine] = point
+			if point.Call != causal.None && !c.Gap { // a page break must not separate the point from the break
+				c.position = min(c.position, point.position)
+			}
 			if point.Call == causal.None {
 				c.Bottom = []Line{{Plain: "(other faults)"}}
 			}
@@ -69,6 +76,10 @@ func (b *builder) labelBreaks(page Page) {
 			countLines(failed, adjective+"failed", "election", "elections"),
 			countLines(b.countRounds(start, end), "more", "round", "rounds"),
 		)
+		c.summarises = c.Gap || failed+leaders > 0
+		if len(summary) == 0 && b.story == nil && c.Top[0].Bold == "Wait" {
+			summary = countLines(b.countOperations(start, end), "more", "operation", "operations")
+		}
 		if len(summary) > 0 {
 			// There is only space for one count above the lifelines.
 			c.Top, c.Bottom = slices.Clone(summary[:2]), slices.Concat(summary[2:min(4, len(summary))], c.Bottom)
@@ -76,8 +87,45 @@ func (b *builder) labelBreaks(page Page) {
 		if lost := b.countLosses(start, end); failed > 0 && lost > 0 {
 			c.Bottom = append(c.Bottom, Line{Plain: fmt.Sprint("messages lost: ", lost)})
 		}
+		switch {
+		case c.Gap && i == 0 && page.start != 0:
+			c.Bottom = append(c.Bottom, Line{Plain: "(since last slide)"})
+		case c.Gap:
+			c.Bottom = append(c.Bottom, Line{Plain: omissionNote})
+		case len(summary) == 0 && b.followsSync(p.Columns[i+1], start):
+			c.Top[0].Bold = "Disk sync"
+		case len(summary) == 0 && b.isRetry(p.Columns[i+1]):
+			c.Top = []Line{{Bold: "Client"}, {Bold: "retries"}}
+		}
 		c.Top = append(c.Top, Line{Plain: "+" + formatDuration(end-start)})
 	}
+}
+
+const omissionNote = "(skipped)"
+
+// isRetry reports whether a column contains a request that a script's client has sent before.
+func (r *run) isRetry(c *Column) bool {
+	if c.Kind != RequestColumn || c.Requests[0].Sent == nil || !r.isScript() {
+		return false
+	}
+	m := c.Requests[0].message
+	return m.Request != 0 && slices.ContainsFunc(r.SentIn(0, m.Cause-1), func(other *message) bool { return other.Request == m.Request })
+}
+
+// followsSync reports whether a column waited for a disk sync that had been requested by a given time.
+func (r *run) followsSync(c *Column, since time.Duration) bool {
+	call := r.Calls[min(c.position.call(), r.FinalCall())]
+	return c.Kind != FaultColumn && call.At == c.At && call.Event == sim.Synced && call.Cause != causal.None && r.Calls[call.Cause].At <= since
+}
+
+// countOperations counts the operations that begin and complete within a break.
+func (b *builder) countOperations(start, end time.Duration) (count int) {
+	for _, o := range b.Operations {
+		if o.Completed && start <= o.Called && o.Ended <= end {
+			count++
+		}
+	}
+	return count
 }
 
 // countLines returns two lines such as "3 failed" and "elections", or nil if count is zero.

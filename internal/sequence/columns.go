@@ -15,6 +15,8 @@ type builder struct {
 	*Episode
 	panel      *Panel
 	start, end position
+	logsAt     position // of the logs at the start
+	gap        position // of a gap that has no column yet, or zero
 
 	long       time.Duration
 	latest     time.Duration // time of the last event that was drawn
@@ -30,6 +32,17 @@ type builder struct {
 
 // Panel returns the columns, lifelines and logs for one page of the episode.
 func (e *Episode) Panel(page Page) *Panel {
+	b := e.build(page)
+	if e.story == nil {
+		b.newAudit().markOmissions()
+	}
+	if e.isScript() && e.Violation == nil {
+		b.panel.mergeClients()
+	}
+	return b.panel
+}
+
+func (e *Episode) build(page Page) *builder {
 	if page.start == 0 {
 		page.since = e.startTime()
 	}
@@ -37,6 +50,7 @@ func (e *Episode) Panel(page Page) *Panel {
 		Episode:  e,
 		panel:    &Panel{Name: e.Name, Continues: page.end != 0},
 		start:    max(page.start, e.start),
+		logsAt:   max(page.logsAt, e.start),
 		end:      cmp.Or(page.end, math.MaxInt),
 		long:     e.longWait(),
 		informed: make(map[node.ID]bool),
@@ -48,20 +62,25 @@ func (e *Episode) Panel(page Page) *Panel {
 	}
 	if page.start == 0 {
 		b.addStandingPartition()
+		for _, n := range e.standing {
+			b.panel.Columns = append(b.panel.Columns, &Column{Kind: n.kind, At: b.latest, Top: n.lines, position: b.start})
+		}
 	}
 	for _, s := range e.steps() {
 		if b.start <= s.position && s.position < b.end {
 			b.add(s)
 		}
 	}
-	if page.end == 0 {
+	if measured := cmp.Or(e.measured, math.MaxInt-1); b.start <= measured && measured < b.end {
 		b.panel.Elapsed, b.panel.Outcome = e.Elapsed, e.Outcome
+	}
+	if page.end == 0 {
 		b.addViolation()
 	}
 	b.finish()
 	b.labelBreaks(page)
 	b.labelRetransmissions()
-	return b.panel
+	return b
 }
 
 func (b *builder) add(s step) {
@@ -74,6 +93,11 @@ func (b *builder) add(s step) {
 		b.addCall(s)
 	case s.incident != nil:
 		b.addIncident(s)
+	case s.notice != nil:
+		c := b.addColumn(s.notice.kind, s.position, s.at, false)
+		c.Top, c.ClusterWide = s.notice.lines, s.notice.kind == RepairColumn
+	case s.gap:
+		b.gap = s.position
 	}
 }
 
@@ -92,7 +116,7 @@ func (b *builder) isOpen(c *Column) bool { return c != nil && c.generation >= b.
 // isPrompt reports whether an event of m follows the previous event closely enough to stay in its
 // round's column. A round that matters is only split by a delay that the reader should notice.
 func (b *builder) isPrompt(m *message, at time.Duration) bool {
-	if b.countDeliveries(b.latest, at) > 0 {
+	if b.gap != 0 || b.countDeliveries(b.latest, at) > 0 {
 		return false
 	}
 	wait := at - b.latest
@@ -117,6 +141,9 @@ func (b *builder) newArrow(m *message) *Arrow {
 	label, replaced := b.labels[m]
 	if !replaced {
 		label = b.Label(m)
+	}
+	if request, ok := b.operatorLabel(m); ok {
+		label = request
 	}
 	if queued, ok := b.queueLabelOf(m); ok {
 		label = queued.diagramLabel()
@@ -212,7 +239,7 @@ func (b *builder) addDelivery(s step) {
 	a, c := b.arrows[m], b.columns[m]
 	switch {
 	case a != nil && b.isOpen(c) && b.isPrompt(m, s.at):
-	case b.chosen[m] == optional:
+	case b.chosen[m] == optional && !b.mustArrive(m):
 		return
 	default:
 		// The message took so long that its arrival needs a separate column.
@@ -226,6 +253,12 @@ func (b *builder) addDelivery(s step) {
 	b.advance(s.at)
 }
 
+// mustArrive reports whether later events may rely on the arrival of an optional message, which a
+// page break must then not hide.
+func (e *Episode) mustArrive(m *message) bool {
+	return e.arrives[m.Received] == m && len(e.ChangedIndexes(m.Received)) > 0
+}
+
 func (b *builder) addViolation() {
 	if b.Violation == nil {
 		return
@@ -236,7 +269,7 @@ func (b *builder) addViolation() {
 		// This column follows the evidence, but the property may have been violated earlier.
 		c.Top = append(c.Top, Line{Plain: "by now"})
 	}
-	if last := b.violatingCall(); b.Violation.InLastCall {
+	if last := b.violatingCall(); b.Violation.InLastCall && causal.IsServer(b.MachineOf(last)) {
 		b.place(&Point{Machine: b.MachineOf(last), Call: causal.None, At: c.At, Mark: Violated, Column: c, position: b.Episode.end,
 			After: b.conditionBefore(b.MachineOf(last), b.Episode.end)})
 	}
@@ -244,6 +277,9 @@ func (b *builder) addViolation() {
 
 // finish completes the panel once all steps have been added.
 func (b *builder) finish() {
+	if slices.Contains(b.gaps, b.end) { // the next page starts with the conditions after the gap
+		b.pending = slices.DeleteFunc(b.pending, func(point *Point) bool { return point.At > b.latest })
+	}
 	b.settle(b.lastColumn(), true, func(*Point) bool { return true })
 	p := b.panel
 	slices.SortStableFunc(p.Points, func(x, y *Point) int { return cmp.Compare(x.position, y.position) })

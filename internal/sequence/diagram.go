@@ -29,6 +29,8 @@ type Run struct {
 	Operations []causal.Operation // in order of invocation
 	Violation  *Violation         // nil if the run passed
 
+	Loss float64 // probability of message loss throughout the run
+
 	// Until is the time at which a script's own steps ended and the harness began its final reads.
 	// It is zero unless the run is a script.
 	Until time.Duration

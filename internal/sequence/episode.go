@@ -25,6 +25,7 @@ type Episode struct {
 	Servers int    // number of members at the start of the episode
 
 	Truncated bool // whether DropStart has removed any events
+	Stepwise  bool // whether the episode is a series of steps, which may continue on more slides
 
 	// Elapsed and Outcome summarise the episode, as in "205 ms" and "to elect". Both may be empty.
 	Elapsed, Outcome string
@@ -43,6 +44,19 @@ type Episode struct {
 	faults     []int             // indexes of the incidents that always get a column
 	repair     *int              // index of the incident that ends the fault behind a failover, or nil
 	focus      uint64            // log index that the logs must include, or zero
+
+	opening         opening
+	startsWithWrite bool          // whether a failover starts with the write that it interrupts
+	lostAt          time.Duration // when the old leader of a failover was lost
+	measured        position      // of the event at which Elapsed ends, or zero for the end of the episode
+	limit           position      // of a script's first final read, after which only responses are drawn; or zero
+
+	notices  []notice
+	standing []notice                  // labels of the faults that began before the episode
+	anchors  []position                // at which the steps of a script or fault schedule begin
+	folds    []span                    // repeated operations, which are not drawn
+	gaps     []position                // at which the logs are shown again
+	arrives  map[causal.Index]*message // the drawn deliveries; nil until the causes are complete
 
 	sortedSteps []step // cache for steps
 
@@ -63,6 +77,9 @@ func positionBefore(call causal.Index) position { return position(3 * call) }
 func positionOf(call causal.Index) position     { return position(3*call + 1) }
 func positionAfter(call causal.Index) position  { return position(3*call + 2) }
 
+// call returns the call to which p belongs.
+func (p position) call() causal.Index { return causal.Index(p / 3) }
+
 // nextCall returns the first call at or after p.
 func (p position) nextCall() causal.Index { return causal.Index((p + 1) / 3) }
 
@@ -81,16 +98,28 @@ type Selector struct {
 	from time.Duration
 }
 
-// NewSelector returns a selector for the violation in a run. If the run passed, the selector
-// chooses the first failover after from, or else the first write.
+// NewSelector returns a selector for a run. Unless the run failed, the selector skips the events
+// before from.
 func NewSelector(source *Run, from time.Duration) Selector { return Selector{newRun(source), from} }
 
 // Episode returns the episode at the given level of detail, or nil if there is nothing to show.
 func (s Selector) Episode(detail Detail) *Episode {
+	if !s.HasEpisode() {
+		return nil
+	}
+	return Episodes([]Selector{s}, detail)[0]
+}
+
+// HasEpisode reports whether the run has anything to show.
+func (s Selector) HasEpisode() bool { return s.selectWith(Minimal, s.opening()) != nil }
+
+func (s Selector) selectWith(detail Detail, o opening) *Episode {
 	selections := []func(*Episode, time.Duration) bool{
 		(*Episode).selectMessage,
+		(*Episode).selectScript,
 		(*Episode).selectViolation,
 		(*Episode).selectFailover,
+		(*Episode).selectDisruption,
 		(*Episode).selectWrite,
 		(*Episode).selectFirstElection,
 	}
@@ -98,6 +127,7 @@ func (s Selector) Episode(detail Detail) *Episode {
 		e := &Episode{
 			run:       s.run,
 			detail:    detail,
+			opening:   o,
 			start:     positionAfter(s.run.FinalCall()),
 			chosen:    make(map[*message]priority),
 			responses: make(map[*message]*message),
@@ -108,7 +138,7 @@ func (s Selector) Episode(detail Detail) *Episode {
 			firstSupport: make(map[causal.Index]causal.Index),
 		}
 		if len(s.run.Calls) > 0 && selects(e, s.from) {
-			e.Servers = e.countMembers()
+			e.Servers = len(e.initialMembers())
 			return e
 		}
 	}
@@ -192,9 +222,16 @@ func (e *Episode) chain(call, since causal.Index) []*message {
 	return chain
 }
 
-// chooseChain adds the rounds of a causal chain. If the chain is long, as it is during log repair
-// or a snapshot transfer, the rounds in the middle are collapsed.
+// chooseChain adds the rounds of a causal chain.
 func (e *Episode) chooseChain(chain []*message) {
+	for _, m := range e.collapse(chain) {
+		e.chooseRound(m, causing)
+	}
+}
+
+// collapse removes the rounds in the middle of a long chain, such as a log repair or a snapshot
+// transfer, and returns the other messages.
+func (e *Episode) collapse(chain []*message) []*message {
 	rounds := slices.DeleteFunc(slices.Clone(chain), func(m *message) bool { return e.RequestOf(m) != nil })
 	keep := 3 // at each end
 	switch e.detail {
@@ -210,22 +247,8 @@ func (e *Episode) chooseChain(chain []*message) {
 		}
 		chain = slices.Concat(chain[:slices.Index(chain, first)], chain[slices.Index(chain, next):])
 	}
-	for _, m := range chain {
-		e.chooseRound(m, causing)
-	}
+	return chain
 }
 
-// countMembers returns the size of the cluster at the start of the episode.
-func (e *Episode) countMembers() int {
-	newest := node.Status{}
-	for id := range e.ServerIDs() {
-		status := e.StatusAfter(e.LastCallBefore(id, e.start.nextCall()))
-		if len(status.Members) > 0 && (newest.Members == nil || status.Committed > newest.Committed) {
-			newest = status
-		}
-	}
-	if newest.Members == nil {
-		return len(e.History.Servers) - e.Spares
-	}
-	return len(newest.Members)
-}
+// initialMembers returns the members at the start of the episode.
+func (e *Episode) initialMembers() []node.ID { return e.membersBefore(e.start.nextCall()) }

@@ -12,6 +12,9 @@ import (
 
 // selectFailover selects the first change of leader that completes at or after from.
 func (e *Episode) selectFailover(from time.Duration) bool {
+	if e.opening.noFailover || e.isScript() {
+		return false
+	}
 	for i := 1; i < len(e.Elections); i++ {
 		elected := e.Elections[i]
 		// Early elections in which no leader did any work are part of the cluster's start.
@@ -21,16 +24,63 @@ func (e *Episode) selectFailover(from time.Duration) bool {
 		lost := e.chooseLoss(e.Elections[i-1], elected)
 		e.chooseElections(lost.position.nextCall(), elected)
 		e.chooseRecovery(elected, e.FinalCall())
-		if e.detail == Everything && !e.chooseInterruptedWrite(e.Elections[i-1], lost, elected) {
+		if e.detail == Everything && e.opening.interrupted {
+			e.startsWithWrite = e.chooseInterruptedWrite(e.Elections[i-1], lost, elected)
+		}
+		if e.detail == Everything && !e.startsWithWrite {
 			e.chooseNextWrite(elected)
 		}
 		e.Subject = lost.subject
 		e.Failover, e.Failovers = e.countFailovers(i+1), e.countFailovers(len(e.Elections))
 		e.repair = e.findRepair(lost, e.MachineOf(e.Elections[i-1]))
-		e.Elapsed, e.Outcome = formatDuration(e.Calls[elected].At-lost.at), "to elect"
+		e.lostAt = lost.at
+		e.timeFailover(lost, elected)
+		if lost.subject == quorumSubject {
+			e.chooseQuorumLoss(lost, e.Elections[i-1], elected)
+		}
+		e.chooseStandingFaults(true)
 		return true
 	}
 	return false
+}
+
+// timeFailover reports the time to elect a leader, unless part of it was spent without a quorum.
+func (e *Episode) timeFailover(lost loss, elected causal.Index) {
+	for i, incident := range e.Incidents {
+		if incident.At >= lost.at && incident.Next <= elected && e.lacksQuorum(i) {
+			return
+		}
+	}
+	e.Elapsed, e.Outcome = formatDuration(e.Calls[elected].At-lost.at), "to elect"
+	e.measured = positionOf(elected)
+}
+
+// lacksQuorum reports whether no majority of the members is available after the incident with index i
+// and any simultaneous incidents.
+func (r *run) lacksQuorum(i int) bool {
+	incident := &r.Incidents[r.lastSimultaneous(i)]
+	members, available := r.membersBefore(incident.Next), 0
+	for _, id := range members {
+		if r.conditionAfter(id, incident).isAvailable() {
+			available++
+		}
+	}
+	return 2*available <= len(members)
+}
+
+// chooseQuorumLoss adds a write that the leader cannot commit, and the return of the quorum.
+func (e *Episode) chooseQuorumLoss(lost loss, previous, elected causal.Index) {
+	e.Stepwise = true
+	tenure := e.Tenure(previous)
+	last := tenure[len(tenure)-1]
+	e.chooseFirstProposal(lost.position.nextCall(), min(last, elected))
+	calls := e.Machine(e.MachineOf(previous)).Calls
+	if i := slices.Index(calls, last) + 1; i < len(calls) && calls[i] < elected && e.stepsDown(calls[i]) {
+		e.mark(calls[i], Timeout)
+	}
+	if _, end := e.extentOfOutage(lost.faults[0]); end <= e.Calls[elected].At {
+		e.chooseFaults(end, end)
+	}
 }
 
 // countFailovers returns the number of leader changes among the first n elections.
@@ -57,7 +107,7 @@ func (r *run) isStartup(number int) bool {
 // which no operation completes.
 func (e *Episode) selectFirstElection(from time.Duration) bool {
 	i := slices.IndexFunc(e.Elections, func(call causal.Index) bool { return e.Calls[call].At >= from })
-	if i < 0 {
+	if i < 0 || e.isScript() {
 		return false
 	}
 	e.chooseElections(0, e.Elections[i])
@@ -69,6 +119,7 @@ func (e *Episode) selectFirstElection(from time.Duration) bool {
 const (
 	transferSubject     = "Leadership transfer"
 	membershipSubject   = "Membership change"
+	quorumSubject       = "Loss of the quorum"
 	clusterCrashSubject = "Crash of all servers"
 )
 
@@ -131,11 +182,17 @@ func (e *Episode) findIncident(leader node.ID, previous, until causal.Index) (lo
 			if isOneWay(e.cutBefore(positionOf(incident.Next))) {
 				subject = "One-way partition"
 			}
+		case incident.Machine != 0 && e.lacksQuorum(i) && e.conditionAfter(leader, &e.Incidents[e.lastSimultaneous(i)]).isAvailable():
+			subject = quorumSubject
 		}
 		recovered := found && e.ledAgain(leader, lost.position.nextCall(), min(incident.Next, campaign))
 		if subject != "" && (!found || recovered) && e.LeadsAfter(e.LastCallBefore(leader, incident.Next)) {
 			lost, found = loss{position: positionBefore(incident.Next), at: incident.At, subject: subject, faults: []int{i}}, true
 		}
+	}
+	if lost.subject == quorumSubject { // the leader may still reach every running server
+		_, end := e.extentOfOutage(lost.faults[0])
+		return lost, !e.ledAgain(leader, e.FirstCallAt(end), campaign)
 	}
 	return lost, found && !e.ledAgain(leader, lost.position.nextCall(), campaign)
 }
@@ -154,9 +211,7 @@ func isOneWay(cut []causal.Link) bool {
 // areAllDown reports whether there are multiple servers, and all of them are down after the incident
 // with index i and any simultaneous incidents.
 func (r *run) areAllDown(servers []node.ID, i int) bool {
-	for i+1 < len(r.Incidents) && r.Incidents[i+1].At == r.Incidents[i].At {
-		i++
-	}
+	i = r.lastSimultaneous(i)
 	return len(servers) > 1 && !slices.ContainsFunc(servers, func(id node.ID) bool { return !r.conditionAfter(id, &r.Incidents[i]).Down })
 }
 

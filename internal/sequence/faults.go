@@ -114,7 +114,7 @@ func (e *Episode) describeIncident(incident *causal.Incident) (ColumnKind, []Lin
 	case causal.Resumed:
 		return RepairColumn, []Line{{Bold: "Resume"}}
 	case causal.FaultBegan:
-		label := e.Hosts.Replace(incident.Fault.Label())
+		label := e.describeFault(incident.Fault)
 		if isOperatorRequest(incident.Fault) {
 			return RepairColumn, wrapLabel("Operator", label)
 		}

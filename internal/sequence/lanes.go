@@ -50,12 +50,43 @@ func (b *builder) addLanes() {
 	machines := slices.DeleteFunc(slices.Sorted(maps.Keys(clients)), causal.IsServer)
 	machines = append(machines, b.serverLanes()...)
 	for _, id := range machines {
-		p.Lanes = append(p.Lanes, Lane{Machine: id, Name: b.Hosts.Of(id), Initial: b.conditionBefore(id, b.start)})
+		isSpare := causal.IsServer(id) && !slices.Contains(b.initialMembers(), id)
+		p.Lanes = append(p.Lanes, Lane{Machine: id, Spare: isSpare, Name: b.Hosts.Of(id), Initial: b.conditionBefore(id, b.start)})
 	}
 	p.Points = slices.DeleteFunc(p.Points, func(point *Point) bool { return !slices.Contains(machines, point.Machine) })
 	for _, point := range p.Points {
 		if point.Call != causal.None {
 			point.After = b.conditionBefore(point.Machine, point.position+1)
+		}
+	}
+}
+
+// mergeClients puts all clients on one lifeline if they take turns. A script uses a new client for
+// each operation, and their lanes would crowd out the logs.
+func (p *Panel) mergeClients() {
+	n := slices.IndexFunc(p.Lanes, func(lane Lane) bool { return causal.IsServer(lane.Machine) })
+	var turns []node.ID
+	for _, point := range p.Points {
+		if !causal.IsServer(point.Machine) {
+			turns = append(turns, point.Machine)
+		}
+	}
+	namesClient := func(c *Column) bool {
+		isShared := c.Kind == RequestColumn && len(c.Requests) > 1
+		return isShared || c.Kind == NoteColumn
+	}
+	if n < 2 || len(slices.Compact(turns)) != n || slices.ContainsFunc(p.Columns, namesClient) {
+		return
+	}
+	p.Lanes = slices.Delete(p.Lanes, 1, n)
+	p.Lanes[0].Name = "Clients"
+	shared := p.Lanes[0].Machine // higher than every server, and lower than the other clients
+	for _, point := range p.Points {
+		point.Machine = min(point.Machine, shared)
+	}
+	for _, c := range p.Columns {
+		for _, a := range slices.Concat(c.Requests, c.Responses) {
+			a.From, a.To = min(a.From, shared), min(a.To, shared)
 		}
 	}
 }

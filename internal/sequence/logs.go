@@ -3,6 +3,8 @@ package sequence
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"quorumlab/internal/simulation/causal"
@@ -12,29 +14,47 @@ import (
 // maxLogColumns returns the maximum number of log columns at the end of a panel. The logs at the
 // start have one column less.
 func (e *Episode) maxLogColumns() int {
+	if e.isScript() {
+		return 4
+	}
+	if e.Stepwise && e.detail < Minimal {
+		return 3
+	}
 	return [...]int{Everything: 4, WithoutWrite: 4, Condensed: 3, Minimal: 2}[e.detail]
 }
 
-// addLogs adds the logs at the start and at the end of the panel.
+// addLogs adds the logs at the start of the panel, after each gap, and at its end.
 func (b *builder) addLogs() {
 	p := b.panel
-	end := b.start
+	p.end = b.start
 	if n := len(p.Points); n > 0 {
-		end = max(end, p.Points[n-1].position+1)
+		p.end = max(p.end, p.Points[n-1].position+1)
 	}
+	if c := b.lastColumn(); c != nil {
+		p.end = max(p.end, c.position)
+	}
+	if b.limit > b.Episode.end {
+		p.end = min(p.end, b.limit)
+	}
+	// The first logs are about the events up to the first gap.
+	firstEnd := p.end
+	for i, c := range slices.Backward(p.Columns) {
+		switch {
+		case !c.Gap:
+		case i == 0 && b.start > b.Episode.start:
+			b.logsAt = c.position
+		default:
+			c.Logs = new(b.initialLogs(c.position, firstEnd, min(2, b.maxLogColumns()-1)))
+			firstEnd = c.position
+		}
+	}
+	p.Before = b.initialLogs(b.logsAt, firstEnd, b.maxLogColumns()-1)
+	after := b.snapshot(p.end)
+	first, last := b.logRange(b.snapshot(b.logsAt), after)
+	p.After = b.logs(p.end, excerpt(first, last, b.maxLogColumns()))
 	if !b.HasLogs() {
-		p.Before.Next, p.After.Next = b.start.nextCall(), end.nextCall()
 		return
 	}
-	before, after := b.snapshot(b.start), b.snapshot(end)
-	first, last := b.logRange(before, after)
-	var lastBefore uint64
-	for _, call := range before {
-		lastBefore = max(lastBefore, b.StatusAfter(call).Last)
-	}
-	p.Before = b.logs(before, b.start, excerpt(max(1, min(first, lastBefore)), min(last, lastBefore), b.maxLogColumns()-1))
-	p.After = b.logs(after, end, excerpt(first, last, b.maxLogColumns()))
-
 	p.IndexName = cmp.Or(b.Legend.Words.Entry, "index")
 	p.TermName = "term"
 	for _, call := range after {
@@ -44,13 +64,23 @@ func (b *builder) addLogs() {
 	}
 }
 
-// snapshot returns the last call before a position for each server that has a lane.
+// initialLogs returns up to n columns of the logs that precede the events from start to end.
+func (b *builder) initialLogs(start, end position, n int) Logs {
+	before := b.snapshot(start)
+	first, last := b.logRange(before, b.snapshot(end))
+	var lastBefore uint64
+	for _, call := range before {
+		lastBefore = max(lastBefore, b.StatusAfter(call).Last)
+	}
+	return b.logs(start, excerpt(max(1, min(first, lastBefore)), min(last, lastBefore), n))
+}
+
+// snapshot returns the last call that the logs at a position reflect, for each server that has a lane.
 func (b *builder) snapshot(p position) []causal.Index {
 	var calls []causal.Index
-	for _, lane := range b.panel.Lanes {
-		if causal.IsServer(lane.Machine) {
-			calls = append(calls, b.LastCallBefore(lane.Machine, p.nextCall()))
-		}
+	sampled := b.cutAt(p)
+	for _, id := range slices.Sorted(maps.Keys(sampled)) {
+		calls = append(calls, b.LastCallBefore(id, sampled[id]))
 	}
 	return calls
 }
@@ -61,16 +91,35 @@ func (b *builder) logRange(before, after []causal.Index) (first, last uint64) {
 	for _, call := range after {
 		last = max(last, b.StatusAfter(call).Last)
 	}
-	if b.focus != 0 {
-		last = min(last, b.focus)
+	if focus := b.pageFocus(); focus != 0 {
+		last = min(last, focus)
 	}
 	first = last
 	for _, call := range before {
-		if call != causal.None && !b.conditionBefore(b.MachineOf(call), b.start).Down {
+		if call == causal.None {
+			continue
+		}
+		if id := b.MachineOf(call); !b.conditionBefore(id, b.start).Down || !b.conditionBefore(id, b.panel.end).Down {
 			first = min(first, b.StatusAfter(call).Committed)
 		}
 	}
 	return max(first, 1), last
+}
+
+// pageFocus returns the last log index that the page is about, or zero if it is about all of them.
+func (b *builder) pageFocus() (focus uint64) {
+	if !b.Stepwise || b.isScript() {
+		return b.focus
+	}
+	for m, a := range b.arrows {
+		if !a.Response {
+			focus = max(focus, a.Label.Last)
+		}
+		if a.Received != nil && len(b.ChangedIndexes(m.Received)) > 0 {
+			focus = max(focus, slices.Max(b.ChangedIndexes(m.Received)))
+		}
+	}
+	return cmp.Or(focus, b.focus)
 }
 
 // excerpt returns the last n indexes from first to last, or all of them if there are fewer.
@@ -84,15 +133,19 @@ func excerpt(first, last uint64, n int) (indexes []uint64) {
 	return indexes
 }
 
-func (b *builder) logs(calls []causal.Index, p position, indexes []uint64) Logs {
+func (b *builder) logs(p position, indexes []uint64) Logs {
+	if !b.HasLogs() {
+		return Logs{Next: p.nextCall(), Sampled: b.cutAt(p)}
+	}
 	logs := Logs{
 		Next:    p.nextCall(),
+		Sampled: b.cutAt(p),
 		Indexes: indexes,
 		Cells:   make(map[node.ID][]Cell),
 		Down:    make(map[node.ID]bool),
 		Last:    make(map[node.ID]uint64),
 	}
-	for _, call := range calls {
+	for _, call := range b.snapshot(p) {
 		if call == causal.None {
 			continue
 		}
@@ -125,8 +178,16 @@ func (b *builder) cell(call causal.Index, index uint64) Cell {
 	if entry.Command != "" && b.DescribeCommand != nil {
 		cell.Command = b.DescribeCommand([]byte(entry.Command))
 	}
-	for elected, mark := range b.marks {
-		cell.New = cell.New || mark == Elected && b.StatusAfter(elected).Term == entry.Term
-	}
+	cell.New = entry.Term != 0 && entry.Term == b.newestTerm()
 	return cell
+}
+
+// newestTerm returns the term of the last leader whose election is drawn up to this page, or zero.
+func (b *builder) newestTerm() uint64 {
+	for _, call := range slices.Backward(b.Elections) {
+		if b.marks[call] == Elected && positionOf(call) < b.end {
+			return b.StatusAfter(call).Term
+		}
+	}
+	return 0
 }

@@ -59,3 +59,19 @@ func (r *run) changesIsolation(call causal.Index) bool {
 	cut := r.cutBefore(positionOf(call))
 	return r.isIsolated(id, call, cut) != r.isIsolated(id, call+1, cut)
 }
+
+// membersBefore returns the members before the call next, according to the best-informed server.
+func (r *run) membersBefore(next causal.Index) []node.ID {
+	newest := node.Status{}
+	for id := range r.ServerIDs() {
+		status := r.StatusAfter(r.LastCallBefore(id, next))
+		isNewer := newest.Members == nil || status.Committed > newest.Committed
+		if len(status.Members) > 0 && isNewer {
+			newest = status
+		}
+	}
+	if newest.Members == nil {
+		return r.membersKnownTo(1, next)
+	}
+	return newest.Members
+}

@@ -9,37 +9,93 @@ import (
 	"quorumlab/rsm"
 )
 
-// selectWrite selects the first write after from. It prefers a write that found a leader in place,
-// and falls back to any completed operation.
+// selectWrite selects a typical operation after from.
 func (e *Episode) selectWrite(from time.Duration) bool {
-	settled := from
-	if len(e.Elections) > 0 {
-		settled = max(from, e.Calls[e.Elections[0]].At)
+	o, found := e.typicalOperation(from, forever)
+	if !found || e.isScript() {
+		return false
 	}
-	preferences := []func(causal.Operation) bool{
-		func(o causal.Operation) bool { return o.Write && o.Called >= settled },
-		func(o causal.Operation) bool { return o.Write && o.Called >= from },
-		func(o causal.Operation) bool { return o.Called >= from },
+	e.timeOperation(o, e.chooseOperation(o))
+	e.Subject = "One operation"
+	if o.Write {
+		e.Subject = "One write"
 	}
-	for _, prefers := range preferences {
-		for _, o := range e.Operations {
-			if !o.Completed || !prefers(o) || e.ReplyTo(o) == nil {
-				continue
-			}
-			commit := e.chooseOperation(o)
-			started := e.Calls[e.start.nextCall()].At
-			e.Subject = "One operation"
-			if o.Write {
-				e.Subject = "One write"
-			}
-			e.Elapsed, e.Outcome = formatDuration(o.Ended-started), "to respond"
-			if commit != causal.None {
-				e.Elapsed, e.Outcome = formatDuration(e.Calls[commit].At-started), "to commit"
-			}
-			return true
+	return true
+}
+
+// typicalOperation returns one of the first operations that begin and complete between two times. It
+// prefers a write that found a leader in place and had a message lost or duplicated, with the least
+// concurrent traffic.
+func (r *run) typicalOperation(start, end time.Duration) (best causal.Operation, found bool) {
+	const maxCandidates = 200
+	var lowest []int
+	candidates := 0
+	for _, o := range r.Operations {
+		if o.Called < start || o.Ended > end || r.ReplyTo(o) == nil {
+			continue
+		}
+		if cost := r.clutterOf(o); !found || slices.Compare(cost, lowest) < 0 {
+			best, lowest, found = o, cost, true
+		}
+		if candidates++; candidates >= maxCandidates && best.Write {
+			break
 		}
 	}
-	return false
+	return best, found
+}
+
+// clutterOf returns the penalties of an operation as an example, the most important first.
+func (r *run) clutterOf(o causal.Operation) []int {
+	penalty := func(applies bool) int {
+		if applies {
+			return 1
+		}
+		return 0
+	}
+	reply, attempts := r.ReplyTo(o), r.AttemptsOf(o)
+	first := r.FirstCallAt(o.Called)
+	_, index, _ := r.findEntry(attempts, reply)
+	isAffected, others := false, 0
+	for _, m := range r.SentIn(first, reply.Cause) {
+		if m.BetweenServers() && index != 0 && r.Label(m).Last == index {
+			isAffected = isAffected || m.Lost
+		}
+	}
+	for call := first; call <= reply.Received; call++ {
+		isAffected = isAffected || r.deliversDuplicate(call, index)
+		for _, changed := range r.ChangedIndexes(call) {
+			others += penalty(changed != index)
+		}
+		others += penalty(r.commits(call) && r.StatusAfter(call).Committed != index)
+	}
+	hasElection := slices.ContainsFunc(r.Elections, func(call causal.Index) bool { return first <= call && call <= reply.Cause })
+	return []int{penalty(!o.Write), penalty(hasElection), penalty(index == 0), penalty(!isAffected), others + len(attempts)}
+}
+
+// timeOperation reports the time from the start of the episode to an operation's commit, or to its
+// response if commit is None.
+func (e *Episode) timeOperation(o causal.Operation, commit causal.Index) {
+	end := commit
+	e.Outcome = "to commit"
+	if commit == causal.None {
+		end, e.Outcome = e.ReplyTo(o).Received, "to respond"
+	}
+	e.Elapsed = formatDuration(e.Calls[end].At - e.Calls[e.start.nextCall()].At)
+	e.measured = positionOf(end)
+}
+
+// requestFor returns the client's request for the entry that a leader appended in a call, or nil.
+func (r *run) requestFor(call causal.Index, index uint64) *message {
+	command := r.Entry(call, index).Command
+	for n := 0; call != causal.None && n < causal.MaxLookBack; n++ {
+		if m := r.Deliveries[call]; m != nil {
+			if request, ok := m.Body.(rsm.Request); ok && string(request.Command) == command {
+				return m
+			}
+		}
+		call = r.Calls[call].Before
+	}
+	return nil
 }
 
 // chooseOperation adds an operation from the client's request to the reply. It returns the call
@@ -110,17 +166,19 @@ func (e *Episode) chooseUnanswered(o causal.Operation) {
 		shown = []*message{attempts[0], attempts[len(attempts)-1]}
 	}
 	for _, request := range shown {
-		e.chooseRound(request, causing)
-		if !request.Delivered() {
-			continue
-		}
-		for _, m := range e.SentIn(request.Received, request.Received) {
-			if m.To == o.Client {
-				e.choose(m, optional)
-			}
-		}
+		e.chooseRejected(request)
 		if e.LeadsAfter(request.Received) {
 			e.chooseProposal(request, e.FirstCallAt(o.Ended+1)-1)
+		}
+	}
+}
+
+// chooseRejected adds a client's request and any immediate reply, such as a redirect.
+func (e *Episode) chooseRejected(request *message) {
+	e.chooseRound(request, causing)
+	for _, m := range e.SentIn(request.Received, request.Received) {
+		if m.To == request.From {
+			e.choose(m, optional)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package sequence
 
 import (
+	"slices"
 	"time"
 
 	"quorumlab/internal/simulation/causal"
@@ -10,7 +11,24 @@ import (
 type Page struct {
 	start, end position
 	since      time.Duration // time of the last event on the previous page
+	logsAt     position      // of the last logs on the previous page
+
+	// Step is the number of the script's step with which the next page starts. For the last page, it
+	// is the number of the last step.
+	Step   int
+	Ending Ending
 }
+
+// Ending rates the position of a page break. Higher values are better.
+type Ending int
+
+const (
+	WithinRound Ending = iota // separates a cause from its immediate effect
+	AfterRound
+	AfterPhase // precedes a wait, a request or a fault
+	AfterStep
+	AfterEpisode
+)
 
 // Pages returns the pages that start where previous ends, from the shortest to the longest. Each
 // ends between two columns, except for the last, which reaches the end of the episode. Pages
@@ -21,15 +39,53 @@ func (e *Episode) Pages(previous *Page) []Page {
 		if previous.end == 0 {
 			return nil
 		}
-		rest = Page{start: previous.end, since: e.Panel(*previous).until}
+		p := e.build(*previous).panel
+		rest = Page{start: previous.end, since: p.until, logsAt: p.end}
 	}
 	var pages []Page
-	for _, p := range pageBreaks(e.Panel(rest).Columns) {
+	columns := e.build(rest).panel.Columns
+	for _, p := range slices.Compact(pageBreaks(columns)) {
 		if p > rest.start {
-			pages = append(pages, Page{rest.start, p, rest.since})
+			page := rest
+			page.end = p
+			page.Step, page.Ending = e.rateBreak(columns, slices.IndexFunc(columns, func(c *Column) bool { return c.position == p }))
+			pages = append(pages, page)
 		}
 	}
+	rest.Step, rest.Ending = len(e.anchors), AfterEpisode
 	return append(pages, rest)
+}
+
+// rateBreak describes a page break before the column with index i.
+func (e *Episode) rateBreak(columns []*Column, i int) (step int, ending Ending) {
+	previous, next := columns[i-1], columns[i]
+	if next.Kind == WaitColumn {
+		next = columns[i+1]
+	}
+	step = e.stepAt(next.position)
+	isCause := slices.Contains([]ColumnKind{FaultColumn, RepairColumn, RequestColumn}, previous.Kind)
+	splitsRound := slices.ContainsFunc(slices.Concat(previous.Requests, previous.Responses), func(a *Arrow) bool {
+		return a.Received != nil && a.Received.position >= columns[i].position && e.chosen[a.message] > optional
+	})
+	switch {
+	case isCause || splitsRound || next.Kind == ReplyColumn:
+		return step, WithinRound
+	case step > e.stepAt(previous.position):
+		return step, AfterStep
+	case columns[i].Kind <= RequestColumn:
+		return step, AfterPhase
+	}
+	return step, AfterRound
+}
+
+// stepAt returns the number of steps that have begun by a position.
+func (e *Episode) stepAt(p position) (count int) {
+	for _, anchor := range e.anchors {
+		if anchor <= p {
+			count++
+		}
+	}
+	return count
 }
 
 // pageBreaks returns the positions at which a list of columns can be split.
@@ -60,6 +116,8 @@ func (e *Episode) DropStart() bool {
 			delete(e.marks, call)
 		}
 	}
+	e.standing = nil
+	e.completeCauses()
 	return true
 }
 

@@ -18,11 +18,12 @@ type Panel struct {
 	IndexName        string   // heading of the log indexes, such as "slot"
 	TermName         string   // meaning of the number in a log cell, such as "ballot"
 	Notation         []string // explanations of the labels, for the legend
-	Elapsed, Outcome string   // as in Episode, but empty unless this is the episode's last panel
+	Elapsed, Outcome string   // as in Episode, but empty unless the panel contains the outcome
 
 	Continues bool // whether the episode continues on another slide
 
 	until time.Duration // time of the last event
+	end   position      // of the logs at the end
 }
 
 // Lane is the lifeline of one machine.
@@ -30,6 +31,7 @@ type Lane struct {
 	Machine node.ID
 	Name    string
 	Initial Condition
+	Spare   bool // whether this server is not a member at the start of the episode
 	Below   bool // whether this is a client that is drawn below the servers
 }
 
@@ -38,6 +40,8 @@ type Condition struct {
 	Role                   node.Role
 	Down, Paused, Isolated bool
 }
+
+func (c Condition) isAvailable() bool { return !c.Down && !c.Paused && !c.Isolated }
 
 // Point is an event on a lifeline.
 type Point struct {
@@ -67,6 +71,7 @@ const (
 	Crash
 	Restart
 	Violated // on the machine whose last call violated an invariant
+	Skipped  // a change whose cause is not drawn
 
 	// The remaining symbols appear in the life of a queue message. If multiple symbols apply to a
 	// point, the last one takes precedence.
@@ -86,6 +91,12 @@ type Column struct {
 	Top, Bottom         []Line // labels above and below the lifelines
 	ClusterWide         bool   // whether the column shows a fault that is not confined to one lifeline
 
+	// Gap is set for a break that skips changes on which later events depend. Logs then contains the
+	// logs after the break, unless those are the first logs of the panel.
+	Gap  bool
+	Logs *Logs
+
+	summarises bool     // whether the label of a break mentions omitted events
 	position   position // of the first event
 	generation int      // counts the message delays between the panel's start and this column
 }
@@ -137,6 +148,11 @@ type Logs struct {
 	Cells   map[node.ID][]Cell // parallel to Indexes
 	Down    map[node.ID]bool
 	Last    map[node.ID]uint64 // index of each server's last entry, which may lie outside Indexes
+
+	// Sampled contains the call before which each log was read. It follows Next if the log includes
+	// omitted messages that were in flight.
+	Sampled map[node.ID]causal.Index
+	Skipped map[node.ID]bool // whether omitted events have changed the log since it was last shown
 }
 
 // Cell is a position in a server's log. The zero value is an empty position.
@@ -144,8 +160,8 @@ type Cell struct {
 	Term, Command string
 	Committed     bool
 	Compacted     bool // the entry has been replaced by a snapshot
-	New           bool // the entry has the term of a leader that this episode elects
+	New           bool // the entry has the term of the latest leader that this episode has elected
 }
 
 // UnknownTerm is the Term of a [Cell] whose value the server has learned without its ballot.
-const UnknownTerm = "–"
+const UnknownTerm = "learned"

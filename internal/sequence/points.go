@@ -72,6 +72,12 @@ func (b *builder) addCall(s step) {
 		return
 	}
 	point := b.newCallPoint(call)
+	if point.Mark == Timeout && b.stepsDown(call) {
+		point.Column = b.addColumn(NoteColumn, s.position, s.at, false)
+		point.Column.Top = []Line{{Bold: b.Hosts.Of(point.Machine) + " steps"}, {Bold: "down"}}
+		b.place(point)
+		return
+	}
 	if _, marked := b.marks[call]; !marked || point.Mark == Timeout {
 		b.pending = append(b.pending, point)
 		return
@@ -115,7 +121,7 @@ func newLeaderLines() []Line { return []Line{{Bold: "New"}, {Bold: "leader"}} }
 // given time. A slow disk may delay that event until after others, which must not be reordered.
 func (b *builder) isPendingTimeout(call causal.Index, at time.Duration) bool {
 	pending := b.marks[call] == Timeout && slices.Contains(b.pending, b.points[call])
-	return pending && b.Calls[call].At >= b.latest && at-b.Calls[call].At <= b.noticeable()
+	return pending && positionOf(call) >= b.gap && b.Calls[call].At >= b.latest && at-b.Calls[call].At <= b.noticeable()
 }
 
 // lastEventIn returns the time of the last event that is drawn in a column.

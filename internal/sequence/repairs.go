@@ -27,10 +27,10 @@ func (r *run) findRepair(lost loss, leader node.ID) *int {
 
 func (e *Episode) repairPosition() position { return positionBefore(e.Incidents[*e.repair].Next) }
 
-// MatchRepairs extends failovers so that, if one of them shows the end of its fault, all of them do.
+// matchRepairs extends failovers so that, if one of them shows the end of its fault, all of them do.
 // Otherwise, the fault would appear to last longer in the protocol that needs fewer rounds. An
 // episode is never extended across another election.
-func MatchRepairs(episodes []*Episode) {
+func matchRepairs(episodes []*Episode) {
 	showsRepair := func(e *Episode) bool { return e.repair != nil && e.repairPosition() <= e.end }
 	if len(episodes) < 2 || !slices.ContainsFunc(episodes, showsRepair) {
 		return

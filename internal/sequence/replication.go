@@ -117,3 +117,49 @@ func (e *Episode) chooseAnnouncement(elected, until causal.Index) {
 		}
 	}
 }
+
+// chooseFirstOffer adds a leader's first broadcast of the entry that it appended in the call since.
+func (e *Episode) chooseFirstOffer(since, until causal.Index, index uint64) {
+	for _, m := range e.SentIn(since, until) {
+		if m.From != e.MachineOf(since) || !m.BetweenServers() {
+			continue
+		}
+		if !e.LeadsAfter(m.Cause) {
+			return
+		}
+		if !e.Covers(m, index) {
+			continue
+		}
+		e.chooseRound(m, optional)
+		e.includeSend(m)
+		// Messages to servers that are down explain why an entry is not committed.
+		for _, sibling := range e.SentIn(m.Cause, m.Cause) {
+			if sibling.Name == m.Name && sibling.Dropped && e.marks[e.CommitOf(since, index)] != Commit {
+				e.choose(sibling, causing)
+			}
+		}
+		return
+	}
+}
+
+// chooseExchange adds the messages between two servers that led to a call, such as the rounds of a
+// log repair. They were sent in the call since or later.
+func (e *Episode) chooseExchange(since, call causal.Index) {
+	last := e.Trigger(call)
+	if last == nil || e.chosen[last] != 0 {
+		return
+	}
+	chain := e.chain(call, since)
+	for i, m := range slices.Backward(chain) {
+		if m.From != last.To && m.To != last.To {
+			chain = chain[i+1:]
+			break
+		}
+	}
+	for _, m := range append(e.collapse(chain), last) {
+		if m.BetweenServers() {
+			e.choose(m, causing)
+		}
+	}
+	e.choose(e.ResponseTo(last), optional)
+}

@@ -8,7 +8,7 @@ import (
 	"quorumlab/internal/simulation/causal"
 )
 
-// step is one selected event. Exactly one of its last four fields is set.
+// step is one selected event. Exactly one of its last six fields is set.
 type step struct {
 	position position
 	at       time.Duration
@@ -17,18 +17,24 @@ type step struct {
 	received *message
 	call     *causal.Index // a call with a mark or a change of condition
 	incident *causal.Incident
+	notice   *notice
+	gap      bool
 }
 
-// order sorts the steps at one position: a delivery precedes the mark that it causes, and messages
+// order sorts the steps at one position: a gap comes first, a delivery precedes its mark, and messages
 // keep the order in which they were sent.
 func (s step) order() uint64 {
 	switch {
+	case s.gap:
+		return 0
 	case s.sent != nil:
 		return s.sent.ID
 	case s.call != nil:
+		return 2
+	case s.received != nil:
 		return 1
 	}
-	return 0
+	return 1 + uint64(s.at)
 }
 
 // steps returns the selected events in the order in which they happened.
@@ -61,6 +67,14 @@ func (e *Episode) sortSteps() []step {
 			atCall(call, step{call: &call})
 		}
 	}
+	for _, gap := range e.gaps {
+		if gap > e.start {
+			steps = append(steps, step{position: gap, gap: true})
+		}
+	}
+	for i, n := range e.notices {
+		steps = append(steps, step{position: n.position, at: n.at, notice: &e.notices[i]})
+	}
 	for i := range e.Incidents {
 		incident := &e.Incidents[i]
 		p := positionBefore(incident.Next)
@@ -71,7 +85,12 @@ func (e *Episode) sortSteps() []step {
 	slices.SortStableFunc(steps, func(a, b step) int {
 		return cmp.Or(cmp.Compare(a.position, b.position), cmp.Compare(a.order(), b.order()))
 	})
-	return slices.DeleteFunc(steps, func(s step) bool { return s.position < e.start || s.position >= horizon })
+	return slices.DeleteFunc(steps, func(s step) bool {
+		if m := cmp.Or(s.sent, s.received); e.limit > e.end && s.position >= e.limit && s.position < horizon {
+			return m == nil || !e.IsResponseType(m)
+		}
+		return s.position < e.start || s.position >= horizon
+	})
 }
 
 // startTime returns the time of the episode's first event.
@@ -80,7 +99,7 @@ func (e *Episode) startTime() time.Duration {
 	if e.start == positionAfter(call-1) || call > e.FinalCall() {
 		call--
 	}
-	if steps := e.steps(); len(steps) > 0 && steps[0].position <= max(e.start, positionOf(call)) {
+	if steps := e.steps(); len(steps) > 0 && !steps[0].gap && steps[0].position <= max(e.start, positionOf(call)) {
 		return steps[0].at
 	}
 	return e.Calls[call].At

@@ -2,7 +2,15 @@ package sequence
 
 import (
 	"fmt"
+	"maps"
+	"quorumlab/internal/simulation/causal"
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/sim"
 	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Title returns a title that is true of all the given episodes, such as "Leader crash with five
@@ -15,8 +23,10 @@ func Title(episodes []*Episode) string {
 	subject := first.Subject
 	if slices.ContainsFunc(episodes, func(e *Episode) bool { return e.Subject != first.Subject }) {
 		subject = "Message flow"
-		if !slices.ContainsFunc(episodes, func(e *Episode) bool { return e.Outcome != "to elect" }) {
+		if !slices.ContainsFunc(episodes, func(e *Episode) bool { return e.Failover == 0 }) {
 			subject = "Leader change"
+		} else if neutral := withoutRoles.Replace(first.Subject); neutral == withoutRoles.Replace(episodes[len(episodes)-1].Subject) {
+			subject = neutral
 		}
 	}
 	// During a membership change, there are more lifelines than members, so any count would mislead.
@@ -24,11 +34,7 @@ func Title(episodes []*Episode) string {
 	if first.Violation != nil || subject == membershipSubject || slices.ContainsFunc(episodes, differs) {
 		return subject
 	}
-	numbers := []string{"no", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine"}
-	count := fmt.Sprint(first.Servers)
-	if first.Servers < len(numbers) {
-		count = numbers[first.Servers]
-	}
+	count := spell(first.Servers)
 	switch {
 	case first.Servers == 1:
 		return subject + " with one server"
@@ -37,4 +43,127 @@ func Title(episodes []*Episode) string {
 	default:
 		return fmt.Sprintf("%s with %s servers", subject, count)
 	}
+}
+
+// withoutRoles generalises a subject for runs in which the same server has different roles.
+var withoutRoles = strings.NewReplacer("Leader ", "Server ", "Follower ", "Server ", "leader ", "server ", "follower ", "server ")
+
+func spell(n int) string {
+	numbers := []string{"no", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine"}
+	if n < len(numbers) {
+		return numbers[n]
+	}
+	return fmt.Sprint(n)
+}
+
+func capitalise(text string) string {
+	first, size := utf8.DecodeRuneInString(text)
+	return string(unicode.ToUpper(first)) + text[size:]
+}
+
+// subjectOf names the fault that begins with the incident at index i. It returns "" for a repair,
+// and for a fault whose effects are separate incidents.
+func (r *run) subjectOf(i int) string {
+	incident := r.Incidents[i]
+	switch incident.Kind {
+	case causal.Crashed:
+		return r.subjectOfOutage(i, "crash")
+	case causal.Paused:
+		return r.subjectOfOutage(i, "pause")
+	case causal.LinksChanged:
+		if isOneWay(incident.Cut) {
+			return "One-way partition"
+		}
+		if len(incident.Cut) > 0 {
+			return "Network partition"
+		}
+	case causal.FaultBegan:
+		return r.subjectOfFault(incident.Fault)
+	}
+	return ""
+}
+
+func (r *run) subjectOfFault(f sim.Fault) string {
+	switch t := sim.TraitsOf(f); {
+	case !isNotable(f):
+		return ""
+	case t.Members != "":
+		return membershipSubject
+	case t.Successor != "":
+		return transferSubject
+	}
+	switch f.(type) {
+	case sim.Disturbance:
+		return capitalise(r.describeFault(f))
+	case sim.Filter:
+		return "Message filter"
+	case sim.Expiry:
+		return "Early timeout"
+	case sim.SlowCPU:
+		return "Slow CPU"
+	}
+	return capitalise(strings.ReplaceAll(f.Kind(), "-", " "))
+}
+
+func (r *run) subjectOfOutage(i int, noun string) string {
+	incident := r.Incidents[i]
+	switch status := r.StatusAfter(r.LastCallBefore(incident.Machine, incident.Next)); {
+	case !causal.IsServer(incident.Machine):
+		return "Client " + noun
+	case r.areAllDown(r.membersBefore(incident.Next), i):
+		return clusterCrashSubject
+	case r.lacksQuorum(i) && len(r.History.Servers) > 2:
+		return quorumSubject
+	case status.Role == node.LeaderRole:
+		return "Leader " + noun
+	case status.Role == node.FollowerRole:
+		return "Follower " + noun
+	}
+	return "Server " + noun
+}
+
+// describeScript names the first two kinds of fault in a script's episode, or else its operations.
+func (e *Episode) describeScript(operations []causal.Operation) string {
+	var subjects []string
+	add := func(subject string) {
+		if subject != "" && !slices.Contains(subjects, subject) {
+			subjects = append(subjects, subject)
+		}
+	}
+	for _, i := range e.faults {
+		add(e.subjectOf(i))
+	}
+	for _, m := range e.operatorRequests(e.start.call(), e.end.call()) {
+		if _, transfers := m.Body.(rsm.TransferLeadership); transfers {
+			add(transferSubject)
+		} else {
+			add(membershipSubject)
+		}
+	}
+	switch {
+	case len(subjects) > 1:
+		return subjects[0] + " and " + strings.ToLower(subjects[1][:1]) + subjects[1][1:]
+	case len(subjects) == 1:
+		return subjects[0]
+	case len(e.faults) > 0:
+		return "Recovery"
+	case len(operations) > 0:
+		return describeOperations(operations)
+	case slices.Contains(slices.Collect(maps.Values(e.marks)), Elected):
+		return "Leader election"
+	}
+	return "Message flow"
+}
+
+// describeOperations returns a subject such as "Two writes".
+func describeOperations(operations []causal.Operation) string {
+	writes := len(slices.DeleteFunc(slices.Clone(operations), func(o causal.Operation) bool { return !o.Write }))
+	noun := "operation"
+	if writes == len(operations) {
+		noun = "write"
+	}
+	if len(operations) > 1 {
+		noun += "s"
+	}
+	return capitalise(spell(len(operations))) + " " + noun
 }

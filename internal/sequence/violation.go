@@ -24,7 +24,7 @@ func (e *Episode) selectViolation(time.Duration) bool {
 	e.Subject = "Events leading to the violation"
 	e.include(positionOf(last))
 
-	if messages := e.SentIn(0, last); len(messages) <= maxShownInFull && e.detail == Everything {
+	if messages := e.SentIn(0, last); len(messages) <= maxShownInFull && e.detail == Everything && !e.Stepwise {
 		for _, m := range messages {
 			e.choose(m, optional)
 			e.includeSend(m)

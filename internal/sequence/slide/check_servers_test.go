@@ -23,7 +23,7 @@ func (k *checker) checkLogs() {
 				k.fail("log", "call %d is not between the logs, which precede the calls %d and %d", at.Call, p.Before.Next, p.After.Next)
 			}
 		}
-		for _, logs := range []sequence.Logs{p.Before, p.After} {
+		for _, logs := range logsOf(p.Panel) {
 			for _, lane := range p.Lanes {
 				k.checkLog(logs, lane.Machine)
 			}
@@ -32,7 +32,7 @@ func (k *checker) checkLogs() {
 }
 
 func (k *checker) checkLog(logs sequence.Logs, id node.ID) {
-	log := k.logs[int(logs.Next)][id]
+	log := k.logs[int(logs.Sampled[id])][id]
 	if logs.Cells[id] != nil && logs.Last[id] != log.status.Last {
 		k.fail("log", "before call %d, the log of server %d ends at %d, want %d", logs.Next, id, logs.Last[id], log.status.Last)
 	}
@@ -56,7 +56,7 @@ func (k *checker) checkLog(logs sequence.Logs, id node.ID) {
 				want.Command = k.describe([]byte(entry.Command))
 			}
 			if entry.Term == 0 && entry.TermName != "" {
-				want.Term = "–"
+				want.Term = "learned"
 			}
 			if entry.Command == "" && entry.Name != "" && entry.Name != "no-op" {
 				k.count("membership entries")

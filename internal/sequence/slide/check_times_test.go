@@ -94,7 +94,7 @@ func (k *checker) checkBreaks() {
 	drawn := make(map[int]bool) // calls that send a drawn message or have a mark
 	for _, p := range k.panels {
 		for _, at := range p.Points {
-			drawn[int(at.Call)] = drawn[int(at.Call)] || at.Mark != sequence.NoMark
+			drawn[int(at.Call)] = drawn[int(at.Call)] || !slices.Contains([]sequence.Mark{sequence.NoMark, sequence.Skipped}, at.Mark)
 		}
 	}
 	for i := range k.panels {
@@ -187,13 +187,14 @@ func (k *checker) countRoundTrips(b timeBreak) (longest int) {
 	return longest
 }
 
-// checkElapsed checks that the time in the corner of the last panel runs from a drawn event to the
+// checkElapsed checks that the time in the corner of a panel runs from a drawn event to the
 // election, commit or response that it names.
 func (k *checker) checkElapsed() {
-	last := k.panels[len(k.panels)-1]
-	if last.Outcome == "" {
+	i := slices.IndexFunc(k.panels, func(p *panel) bool { return p.Outcome != "" })
+	if i < 0 {
 		return
 	}
+	last := k.panels[i]
 	k.count("elapsed times")
 	var starts, ends []time.Duration
 	for _, p := range k.panels {

@@ -159,7 +159,7 @@ func (p *panel) drawEnd() {
 		lines = []string{"continues on", "next slide"}
 	}
 	x, note := p.x(p.lifelineEnd())+2*eventGap, p.small(muted)
-	if x+note.width(lines[0]) > p.right {
+	if x+note.width(lines[0]) > p.right-skippedWidth {
 		return
 	}
 	y := (p.y(p.Lanes[0].Machine) + p.y(p.Lanes[len(p.Lanes)-1].Machine)) / 2
@@ -191,16 +191,33 @@ func (p *panel) drawLane(lane sequence.Lane) {
 	}
 	p.text(p.laneName(lane), name, alignLeft, p.bold(ink))
 	for _, s := range p.stretches(lane) {
-		if s.Isolated {
-			p.isolation(p.x(s.start), p.x(s.end), y)
+		for _, piece := range p.aroundLogs(s.extent) {
+			if s.Isolated {
+				p.isolation(p.x(piece.start), p.x(piece.end), y)
+			}
+			p.lifeline(s.Condition, p.x(piece.start), p.x(piece.end), y)
 		}
-		p.lifeline(s.Condition, p.x(s.start), p.x(s.end), y)
 		for _, c := range p.Columns {
 			if x := p.columns[c].middle(); c.Kind == sequence.WaitColumn && !s.Down && s.start <= x && x < s.end {
 				defer p.timeBreak(point{p.x(x), y}) // on top of the following stretch
 			}
 		}
 	}
+	if hasLogs(p.Panel) && p.After.Skipped[lane.Machine] {
+		p.mark(sequence.Skipped, point{p.right - eventGap, y})
+	}
+}
+
+// aroundLogs splits a part of a lifeline where the logs after a gap interrupt it.
+func (p *panel) aroundLogs(e extent) (pieces []extent) {
+	for _, c := range p.Columns {
+		start := p.columns[c].end
+		if w := p.gapWidth(c); w > 0 && e.start < start+w-eventGap && start < e.end {
+			pieces = append(pieces, extent{e.start, start})
+			e.start = start + w - eventGap
+		}
+	}
+	return slices.DeleteFunc(append(pieces, e), func(piece extent) bool { return piece.end < piece.start })
 }
 
 func (p *panel) drawColumn(c *sequence.Column) {

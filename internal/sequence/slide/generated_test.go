@@ -79,6 +79,16 @@ func checkDiagram(t *testing.T, counts tally, results ...*lab.Result) []*Slide {
 	}
 	counts["diagrams"]++
 	slides := Layout(diagram)
+	checkSlides(t, counts, slides)
+	for i, r := range results {
+		checkRun(t, counts, r, diagram.Runs[i], slides)
+	}
+	return slides
+}
+
+// checkSlides checks that slides are legible.
+func checkSlides(t *testing.T, counts tally, slides []*Slide) {
+	t.Helper()
 	for i, s := range slides {
 		(&checker{T: t, name: fmt.Sprint("slide ", i+1), counts: counts}).checkCanvas(s)
 		if testflags.Artifacts() {
@@ -88,10 +98,6 @@ func checkDiagram(t *testing.T, counts tally, results ...*lab.Result) []*Slide {
 			}
 		}
 	}
-	for i, r := range results {
-		checkRun(t, counts, r, diagram.Runs[i], slides)
-	}
-	return slides
 }
 
 func checkRun(t *testing.T, counts tally, r *lab.Result, run *sequence.Run, slides []*Slide) {

@@ -50,7 +50,9 @@ func (s *Slide) nameWidth() (w float64) {
 	for _, p := range s.Panels {
 		w = max(w, s.small(ink).width(s.indexName(p)))
 		for _, lane := range p.Lanes {
-			w = max(w, s.bold(ink).width(s.laneName(lane)))
+			if causal.IsServer(lane.Machine) || !hasLogs(p) {
+				w = max(w, s.bold(ink).width(s.laneName(lane)))
+			}
 		}
 	}
 	return w + 3

@@ -95,7 +95,7 @@ func (s *Slide) lineParts(l sequence.Line) (bold, plain string, total float64) {
 	if bold != "" {
 		total += 0.3 * s.size
 	}
-	plain = s.regular(ink).shorten(l.Plain, maxLabelWidth-total)
+	plain = s.regular(ink).shorten(l.Plain, maxLabelWidth*max(1, s.size/comfortableSize)-total)
 	return bold, plain, total + s.regular(ink).width(plain)
 }
 
@@ -168,9 +168,13 @@ func (s *Slide) arrangePanel(p *sequence.Panel, widths map[*sequence.Column]floa
 			x = max(x, s.placePoints(p, p.Columns[:i])-widths[c]/2+eventGap)
 		}
 		s.columns[c] = extent{x, x + widths[c]}
-		x += widths[c] + columnGap
+		x += widths[c] + s.gapWidth(c) + columnGap
 	}
-	return max(x, s.placePoints(p, p.Columns))
+	total = max(x, s.placePoints(p, p.Columns))
+	if hasSkipped(p) {
+		total += skippedWidth
+	}
+	return total
 }
 
 // placePoints positions the points of the given columns, and returns the rightmost position. Every
@@ -256,7 +260,7 @@ func (s *Slide) placePoints(p *sequence.Panel, columns []*sequence.Column) (righ
 // gapBetween returns the minimum distance between two successive points on a lifeline.
 func gapBetween(before, at *sequence.Point, incoming map[*sequence.Point]*sequence.Arrow) float64 {
 	switch {
-	case at.Mark == sequence.Timeout:
+	case at.Mark == sequence.Timeout || at.Mark == sequence.Skipped || before.Mark == sequence.Skipped:
 		return markWidth + eventGap
 	case at.Mark == sequence.Crash || at.Mark == sequence.Restart || before.Mark == sequence.Crash || before.Mark == sequence.Restart:
 		return markWidth

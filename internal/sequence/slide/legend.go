@@ -42,6 +42,7 @@ type usage struct {
 	cells      []sequence.Cell
 	termNames  []string
 	notation   []string
+	spares     []string
 	longLog    uint64 // last index of a log that continues beyond its excerpt, or zero
 }
 
@@ -57,8 +58,11 @@ func (s *Slide) usage() (u usage) {
 		}
 		for _, lane := range p.Lanes {
 			u.conditions = append(u.conditions, lane.Initial)
-			u.cells = slices.Concat(u.cells, p.Before.Cells[lane.Machine], p.After.Cells[lane.Machine])
-			for _, logs := range []sequence.Logs{p.Before, p.After} {
+			if lane.Spare {
+				addOnce(&u.spares, lane.Name)
+			}
+			for _, logs := range logsOf(p) {
+				u.cells = append(u.cells, logs.Cells[lane.Machine]...)
 				if continuesBeyond(logs, lane.Machine) {
 					u.longLog = logs.Last[lane.Machine]
 				}
@@ -70,6 +74,9 @@ func (s *Slide) usage() (u usage) {
 			if at.Call != causal.None || at.Mark == sequence.Violated || at.Trailing || at.Column == nil || at.Column.Kind >= sequence.RequestColumn {
 				u.marks = append(u.marks, at.Mark)
 			}
+		}
+		if hasSkipped(p) {
+			u.marks = append(u.marks, sequence.Skipped)
 		}
 		if hasLogs(p) {
 			addOnce(&u.termNames, p.TermName)
@@ -126,6 +133,7 @@ func (u usage) symbols() (items []legendItem) {
 	for _, symbol := range queueMarks {
 		mark(symbol.text, symbol.mark)
 	}
+	mark("changed by omitted messages", sequence.Skipped)
 	mark("detected here", sequence.Violated)
 	return items
 }
@@ -151,7 +159,10 @@ func (u usage) logItems() (items []legendItem) {
 		notes = append(notes, compactedText+": in a snapshot")
 	}
 	if slices.ContainsFunc(u.cells, func(c sequence.Cell) bool { return c.Term == sequence.UnknownTerm }) {
-		notes = append(notes, sequence.UnknownTerm+": ballot unknown")
+		notes = append(notes, sequence.UnknownTerm+": chosen value, copied without its ballot")
+	}
+	if u.spares != nil {
+		notes = append(notes, "initially outside the cluster: "+strings.Join(u.spares, ", "))
 	}
 	if u.longLog != 0 {
 		notes = append(notes, fmt.Sprintf("…%d: log continues to %[1]d", u.longLog))

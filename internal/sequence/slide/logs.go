@@ -2,6 +2,7 @@ package slide
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"quorumlab/internal/sequence"
@@ -12,9 +13,33 @@ import (
 const (
 	cellGap      = 2
 	maxCellWidth = 84 // longer commands are truncated
+	skippedWidth = 20 // of the mark for omitted events
 )
 
 func hasLogs(p *sequence.Panel) bool { return len(p.After.Indexes) > 0 }
+
+func hasSkipped(p *sequence.Panel) bool {
+	return hasLogs(p) && slices.Contains(slices.Collect(maps.Values(p.After.Skipped)), true)
+}
+
+// logsOf returns all the logs that a panel shows.
+func logsOf(p *sequence.Panel) []sequence.Logs {
+	all := []sequence.Logs{p.Before}
+	for _, c := range p.Columns {
+		if c.Logs != nil {
+			all = append(all, *c.Logs)
+		}
+	}
+	return append(all, p.After)
+}
+
+// gapWidth returns the space for the logs that follow a column.
+func (s *Slide) gapWidth(c *sequence.Column) float64 {
+	if c.Logs == nil || len(c.Logs.Indexes) == 0 {
+		return 0
+	}
+	return s.logWidth(*c.Logs) + 3*eventGap
+}
 
 func (s *Slide) captionWidth(p *sequence.Panel, caption string) float64 {
 	if !hasLogs(p) {
@@ -103,6 +128,13 @@ func (p *panel) drawLogs() {
 	p.text("Log after", point{width - margin, caption}, alignRight, p.logCaption())
 	p.drawLog(p.Before, margin+p.nameWidth(), heading, below)
 	p.drawLog(p.After, p.right+8, heading, below)
+	for _, c := range p.Columns {
+		if p.gapWidth(c) > 0 {
+			x := p.x(p.columns[c].end) + eventGap
+			p.text("Log", point{x, caption}, alignLeft, p.logCaption())
+			p.drawLog(*c.Logs, x, heading, below)
+		}
+	}
 }
 
 // drawLog draws the logs of all servers. If the cells are too low for their commands, the command

@@ -24,7 +24,7 @@ type observation struct {
 	cuts     []observedCut
 	losses   []time.Duration // of messages between running servers whose link was up
 
-	// logs contains the entries that the slides show, as they were just before the call Logs.Next.
+	// logs contains the entries that the slides show, as they were just before the calls in Logs.Sampled.
 	logs   map[int]map[node.ID]observedLog
 	wanted map[int][]uint64
 
@@ -98,8 +98,10 @@ func observe(r *lab.Result, panels []*panel) (o *observation, sameRun bool) {
 		}
 	}
 	for _, p := range panels {
-		for _, logs := range []sequence.Logs{p.Before, p.After} {
-			o.wanted[int(logs.Next)] = append(o.wanted[int(logs.Next)], logs.Indexes...)
+		for _, logs := range logsOf(p.Panel) {
+			for _, next := range logs.Sampled {
+				o.wanted[int(next)] = append(o.wanted[int(next)], logs.Indexes...)
+			}
 		}
 	}
 	prepare := func(w *sim.World) {

@@ -30,6 +30,7 @@ const (
 
 	maxSlides        = 3 // for one run
 	maxFailureSlides = 2
+	maxScriptSlides  = 6
 )
 
 // Slide is one laid-out slide with one or two panels.
@@ -62,7 +63,7 @@ func (s *Slide) add(e *sequence.Episode, page sequence.Page) {
 func Layout(d sequence.Diagram) []*Slide {
 	var selectors []sequence.Selector
 	for _, run := range d.Runs {
-		if s := sequence.NewSelector(run, d.From); s.Episode(sequence.Minimal) != nil {
+		if s := sequence.NewSelector(run, d.From); s.HasEpisode() {
 			selectors = append(selectors, s)
 		}
 	}
@@ -80,25 +81,7 @@ func Layout(d sequence.Diagram) []*Slide {
 
 // layOut returns the slides that show the given runs together, or nil if their lanes do not fit.
 func layOut(selectors []sequence.Selector, d sequence.Diagram) []*Slide {
-	var episodes []*sequence.Episode
-	var slides []*Slide
-	for detail := sequence.Everything; detail <= sequence.Minimal && slides == nil; detail++ {
-		episodes = episodesAt(selectors, detail)
-		whole := &Slide{}
-		for _, e := range episodes {
-			whole.add(e, sequence.Page{})
-		}
-		smallest := float64(minSize)
-		if detail == sequence.Everything {
-			smallest = comfortableSize
-		}
-		if whole.fit(smallest) {
-			slides = []*Slide{whole}
-		}
-	}
-	if slides == nil {
-		slides, episodes = paginateBest(selectors)
-	}
+	slides, episodes := chooseSlides(selectors)
 	for i, s := range slides {
 		s.Title = cmp.Or(d.Title, sequence.Title(episodes))
 		s.Note = sequence.DescribeSeed(d.Seed, d.Shrunk)
@@ -108,20 +91,22 @@ func layOut(selectors []sequence.Selector, d sequence.Diagram) []*Slide {
 		if i == 0 && slices.ContainsFunc(episodes, func(e *sequence.Episode) bool { return e.Truncated }) {
 			s.Note = "start omitted, " + s.Note
 		}
+		if i == len(slides)-1 && slices.ContainsFunc(s.Panels, func(p *sequence.Panel) bool { return p.Continues }) {
+			s.Note = "end omitted, " + s.Note
+			for _, p := range s.Panels {
+				p.Continues = false
+			}
+		}
+		if len(s.Panels) == 2 && s.Panels[0].Outcome != s.Panels[1].Outcome {
+			for _, p := range s.Panels {
+				p.Elapsed, p.Outcome = "", ""
+			}
+		}
 		if len(slides) > 1 {
 			s.Note += fmt.Sprintf(", slide %d of %d", i+1, len(slides))
 		}
 	}
 	return slides
-}
-
-// episodesAt returns the episodes that share a slide, at the given level of detail.
-func episodesAt(selectors []sequence.Selector, detail sequence.Detail) (episodes []*sequence.Episode) {
-	for _, s := range selectors {
-		episodes = append(episodes, s.Episode(detail))
-	}
-	sequence.MatchRepairs(episodes)
-	return episodes
 }
 
 // laterFailovers returns a note about the leader changes after the episodes, or "" if there are none.
@@ -143,84 +128,4 @@ func laterFailovers(episodes []*sequence.Episode) string {
 		note += " in " + legendStyle.shorten(first.Name, maxRunNameWidth)
 	}
 	return note
-}
-
-// paginateBest spreads the episodes over multiple slides, keeping as much detail as it can without
-// needing more slides. If even the least detail needs too many, it omits the start of the episodes.
-func paginateBest(selectors []sequence.Selector) (best []*Slide, shown []*sequence.Episode) {
-	shown = episodesAt(selectors, sequence.Minimal)
-	limit := maxSlides
-	if shown[0].Violation != nil {
-		limit = maxFailureSlides
-	}
-	best, unfinished := paginate(shown, limit)
-	for unfinished != nil {
-		// Two panels may fit on separate slides without losing their start.
-		if len(shown) > 1 || !unfinished.DropStart() {
-			return nil, nil
-		}
-		best, unfinished = paginate(shown, limit)
-	}
-	for detail := sequence.Everything; detail < sequence.Minimal && !shown[0].Truncated; detail++ {
-		episodes := episodesAt(selectors, detail)
-		if slides, unfinished := paginate(episodes, len(best)); unfinished == nil {
-			return slides, episodes
-		}
-	}
-	return best, shown
-}
-
-// paginate fills up to limit slides, each with as many columns of each episode as fit. If that is
-// not enough, it returns an episode that remains unfinished.
-func paginate(episodes []*sequence.Episode, limit int) (slides []*Slide, unfinished *sequence.Episode) {
-	previous := make([]*sequence.Page, len(episodes))
-	for {
-		var shown []int // indexes of the episodes that continue on this slide
-		var choices [][]sequence.Page
-		for i, e := range episodes {
-			if pages := e.Pages(previous[i]); pages != nil {
-				shown = append(shown, i)
-				choices = append(choices, pages)
-			}
-		}
-		if shown == nil {
-			return slides, nil
-		}
-		if len(slides) == limit {
-			return nil, episodes[shown[0]]
-		}
-		lengths := make([]int, len(shown))
-		try := func() *Slide {
-			s := &Slide{}
-			for k, i := range shown {
-				s.add(episodes[i], choices[k][lengths[k]])
-			}
-			if !s.fit(minSize) {
-				return nil
-			}
-			return s
-		}
-		best := try()
-		if best == nil {
-			return nil, episodes[shown[0]]
-		}
-		for grown := true; grown; {
-			grown = false
-			for k := range shown {
-				if lengths[k]+1 == len(choices[k]) {
-					continue
-				}
-				lengths[k]++
-				if s := try(); s != nil {
-					best, grown = s, true
-				} else {
-					lengths[k]--
-				}
-			}
-		}
-		for k, i := range shown {
-			previous[i] = &choices[k][lengths[k]]
-		}
-		slides = append(slides, best)
-	}
 }

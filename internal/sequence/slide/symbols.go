@@ -78,6 +78,11 @@ func (p pen) mark(mark sequence.Mark, at point) {
 		p.fill(red, circle(at, 8)...)
 		p.stroke(paper, 2.4, nil, point{at.x, at.y - 5.5}, point{at.x, at.y + 1.5})
 		p.stroke(paper, 2.4, nil, point{at.x, at.y + 3}, point{at.x, at.y + 5.5})
+	case sequence.Skipped:
+		p.outline(paper, muted, 1, rectangle(at.x-8, at.y-5, at.x+8, at.y+5)...)
+		for _, dx := range []float64{-4.5, 0, 4.5} {
+			p.fill(ink, circle(point{at.x + dx, at.y}, 1.3)...)
+		}
 	case sequence.Restart:
 		p.fill(green, point{at.x - 4, at.y - 7}, point{at.x + 8, at.y}, point{at.x - 4, at.y + 7})
 	default:

@@ -20,6 +20,9 @@ type History struct {
 	Bodies    []node.Message // indexed like Messages
 	Incidents []Incident     // in chronological order
 
+	FaultEnds []Incident           // like the FaultBegan incidents, but for the end of each fault
+	Victims   map[string][]node.ID // machines that each fault affected, by the fault's description
+
 	FailedSyncs map[Index]bool          // calls that report a failed disk sync
 	BegunSyncs  map[Index]bool          // calls that start a disk sync
 	Timeouts    map[Index]time.Duration // for each timer call, the delay that the handler had requested
@@ -43,6 +46,7 @@ type History struct {
 	promises       map[node.ID][]SentPromise // highest promise that each server still keeps, for each OnlySlot
 	delays         map[timerID]time.Duration // of the timers that are set
 	paused         map[node.ID]bool
+	begun          sim.Fault // whose victims have not been recorded yet, or nil
 	cut            []Link
 	cutClientLinks int
 	latest         time.Duration // time of the previous event
@@ -71,6 +75,7 @@ func NewHistory(world World) *History {
 		FailedSyncs:  make(map[Index]bool),
 		LostPromises: make(map[Index][]SentPromise),
 		promises:     make(map[node.ID][]SentPromise),
+		Victims:      make(map[string][]node.ID),
 		exitedIn:     None,
 		paused:       make(map[node.ID]bool),
 	}
@@ -83,6 +88,7 @@ func NewHistory(world World) *History {
 // Observe implements sim.Observer.
 func (h *History) Observe(e *sim.Event) {
 	h.recordPauses()
+	h.recordVictims()
 	h.latest = e.At
 	switch e.Kind {
 	case sim.FaultBegan, sim.FaultEnded:

@@ -47,6 +47,9 @@ func (h *History) recordFault(e *sim.Event) {
 	fault := e.Note.(sim.Fault)
 	if e.Kind == sim.FaultBegan {
 		h.addIncident(Incident{Kind: FaultBegan, At: e.At, Fault: fault})
+		h.begun = fault
+	} else {
+		h.FaultEnds = append(h.FaultEnds, Incident{At: e.At, Next: Index(len(h.Calls)), Fault: fault})
 	}
 	// An exploration does not report its links, but it only ever isolates one server at a time.
 	if isolated, _ := sim.TraitsOf(fault).Cuts.Machines(); !h.isSimulated() && len(isolated) > 0 {
@@ -54,6 +57,14 @@ func (h *History) recordFault(e *sim.Event) {
 			return e.Kind == sim.FaultEnded || from != isolated[0] && to != isolated[0]
 		})
 	}
+}
+
+// recordVictims runs during the events after the start of a fault, which has only then taken effect.
+func (h *History) recordVictims() {
+	if world, ok := h.world.(*sim.World); ok && h.begun != nil {
+		h.Victims[h.begun.String()], _ = world.Affected(h.begun)
+	}
+	h.begun = nil
 }
 
 func (h *History) recordLinks(connected func(from, to node.ID) bool) {

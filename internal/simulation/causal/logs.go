@@ -10,6 +10,8 @@ import (
 // logHistory contains every version of every entry in a server's log.
 type logHistory struct {
 	versions map[uint64][]version // by log index, oldest first
+	changed  map[Index][]uint64   // indexes that each call wrote, added or removed
+	last     uint64               // after the latest call
 }
 
 // version is the content that a call gave to a log index.
@@ -24,7 +26,7 @@ const rereadWindow = 16
 
 func (h *History) log(id node.ID) *logHistory {
 	if h.logs[id] == nil {
-		h.logs[id] = &logHistory{versions: make(map[uint64][]version)}
+		h.logs[id] = &logHistory{versions: make(map[uint64][]version), changed: make(map[Index][]uint64)}
 	}
 	return h.logs[id]
 }
@@ -36,6 +38,7 @@ func (l *logHistory) update(call Index, m node.Message, before, after node.Statu
 			entry := log.LogEntry(index)
 			if entry != l.entry(index, call) {
 				l.versions[index] = append(l.versions[index], version{call, entry})
+				l.changed[call] = append(l.changed[call], index)
 				changed = true
 			}
 		}
@@ -59,6 +62,22 @@ func (l *logHistory) update(call Index, m node.Message, before, after node.Statu
 			read(label.First, label.Last)
 		}
 	}
+	for index := min(l.last, after.Last) + 1; index <= max(l.last, after.Last); index++ {
+		l.changed[call] = append(l.changed[call], index)
+	}
+	l.last = after.Last
+	if changed := l.changed[call]; len(changed) > 1 {
+		slices.Sort(changed)
+		l.changed[call] = slices.Compact(changed)
+	}
+}
+
+// ChangedIndexes returns the log indexes that a call wrote, added or removed, in ascending order.
+func (h *History) ChangedIndexes(call Index) []uint64 {
+	if log := h.logs[h.Calls[call].Machine]; log != nil {
+		return log.changed[call]
+	}
+	return nil
 }
 
 func (l *logHistory) entry(index uint64, call Index) node.LogEntry {

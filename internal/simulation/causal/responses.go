@@ -48,6 +48,10 @@ func (g *Graph) findRequest(m *Journey) *Journey {
 	// With group commit, the sync that releases a response may have been started for another message.
 	if declared && g.Calls[m.Cause].Event != sim.Delivered {
 		call := g.Calls[m.Cause].Cause
+		// An acceptor may already be syncing the ballot when the candidacy arrives.
+		if latest := g.Calls[m.Cause].Before; g.IsVote(m) && g.StatusAfter(latest).Term == g.StatusAfter(call).Term {
+			call = latest
+		}
 		for n := 0; call != None && n < MaxLookBack; n++ {
 			if q := g.Deliveries[call]; reverses(q) && g.matches(q, m) {
 				return q

@@ -1,0 +1,166 @@
+package sequence
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"quorumlab/internal/simulation/causal"
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// notice is a labelled column that changes no lifeline, such as the end of a network fault.
+type notice struct {
+	kind     ColumnKind
+	position position
+	at       time.Duration
+	lines    []Line
+}
+
+func (e *Episode) addNotice(n notice) {
+	e.notices = append(e.notices, n)
+	e.include(n.position)
+}
+
+// addStanding adds a label for something that happened before the episode.
+func (e *Episode) addStanding(kind ColumnKind, heading, text string) {
+	e.standing = append(e.standing, notice{kind: kind, lines: wrapLabel(heading, text)})
+}
+
+// chooseFaults adds the start and the end of every fault between two times, inclusive.
+func (e *Episode) chooseFaults(start, end time.Duration) {
+	for i, incident := range e.Incidents {
+		if incident.At < start || incident.At > end {
+			continue
+		}
+		e.include(positionBefore(incident.Next))
+		e.anchors = append(e.anchors, positionBefore(incident.Next))
+		// The timeout symbol already shows an expired election timer.
+		_, expires := incident.Fault.(sim.Expiry)
+		if expires && slices.ContainsFunc(e.AllCampaigns, func(c *causal.Campaign) bool { return e.Calls[c.Timeout].At == incident.At }) {
+			continue
+		}
+		if incident.Kind != causal.FaultBegan || isNotable(incident.Fault) {
+			e.faults = append(e.faults, i)
+		}
+	}
+	for _, ended := range e.FaultEnds {
+		if start <= ended.At && ended.At <= end && isLasting(ended.Fault) && !sim.TraitsOf(ended.Fault).Wipes {
+			e.addNotice(notice{RepairColumn, positionBefore(ended.Next), ended.At, wrapLabel("Fault ends", e.describeFault(ended.Fault))})
+		}
+	}
+}
+
+// isLasting reports whether a fault has a duration and needs a label.
+func isLasting(f sim.Fault) bool {
+	start, end := f.Window()
+	isInstant := start == end && start != 0
+	return isNotable(f) && !isInstant && !isOperatorRequest(f)
+}
+
+// endOf returns the end of the fault that began in an incident, or nil if it never ends.
+func (r *run) endOf(began causal.Incident) *causal.Incident {
+	for i, ended := range r.FaultEnds {
+		if ended.Next >= began.Next && ended.At >= began.At && ended.Fault.String() == began.Fault.String() {
+			return &r.FaultEnds[i]
+		}
+	}
+	return nil
+}
+
+// chooseStandingFaults labels the faults that began before the episode and are still active. Unless
+// always is true, it does so only if the episode shows a lost message.
+func (e *Episode) chooseStandingFaults(always bool) {
+	const maxFaults = 2
+	if e.Loss > 0 {
+		e.addStanding(FaultColumn, "Fault", describeLoss(e.Loss))
+	}
+	for m := range e.chosen {
+		always = always || m.Lost
+	}
+	for _, incident := range e.Incidents {
+		if !always || incident.Kind != causal.FaultBegan || positionBefore(incident.Next) >= e.start || !isLasting(incident.Fault) {
+			continue
+		}
+		if ended := e.endOf(incident); ended == nil || positionBefore(ended.Next) > e.start {
+			e.addStanding(FaultColumn, "Fault", e.describeFault(incident.Fault))
+		}
+	}
+	if n := len(e.standing); n > maxFaults {
+		e.standing = nil
+		e.addStanding(FaultColumn, fmt.Sprint(n, " faults"), "active")
+	}
+}
+
+// chooseStandingOutages labels the servers that crashed or were paused before the episode.
+func (e *Episode) chooseStandingOutages() {
+	var down, paused []node.ID
+	for _, id := range e.serverLanes() {
+		if c := e.conditionBefore(id, e.start); c.Down {
+			down = append(down, id)
+		} else if c.Paused {
+			paused = append(paused, id)
+		}
+	}
+	if down != nil {
+		e.addStanding(FaultColumn, "Crashed", e.names(down))
+	}
+	if paused != nil {
+		e.addStanding(FaultColumn, "Paused", e.names(paused))
+	}
+}
+
+func describeLoss(probability float64) string {
+	return fmt.Sprintf("%.3g%% message loss", 100*probability)
+}
+
+// describeFault returns a short description of a fault. It names the server that a role selected.
+func (r *run) describeFault(f sim.Fault) string {
+	label, target := f.Label(), string(sim.TargetOf(f))
+	if victims := r.Victims[f.String()]; len(victims) == 1 && target != "" {
+		label = strings.Replace(label, target, sim.Name(victims[0]), 1)
+	}
+	switch f := f.(type) {
+	case sim.Disturbance:
+		label = cmp.Or(describeDisturbance(f), label)
+	case sim.SlowDisk:
+		if f.Factor > 1 {
+			label += fmt.Sprintf(" (×%.3g)", f.Factor)
+		}
+		label += describeDelay(f.PerSync)
+	case sim.SlowNetwork:
+		label += describeDelay(f.Latency)
+	case sim.Filter:
+		verb := "drops"
+		if f.Drop == 0 {
+			verb = "delays"
+		}
+		label = joinWords(verb, f.Types, "messages")
+	}
+	return r.Hosts.Replace(label)
+}
+
+// describeDisturbance returns "" unless the disturbance has a single effect.
+func describeDisturbance(f sim.Disturbance) string {
+	switch total := f.Loss + f.Duplication + f.Reordering + f.Corruption; total {
+	case f.Loss:
+		return describeLoss(total)
+	case f.Duplication:
+		return fmt.Sprintf("%.3g%% duplication", 100*total)
+	case f.Reordering:
+		return fmt.Sprintf("%.3g%% reordering", 100*total)
+	}
+	return ""
+}
+
+// describeDelay returns a suffix such as " (+20ms)", or "" unless the delay is constant.
+func describeDelay(d sim.Distribution) string {
+	delay, err := time.ParseDuration(strings.Trim(strings.TrimPrefix(d.String(), "constant"), "()"))
+	if err != nil || delay == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (+%v)", delay)
+}

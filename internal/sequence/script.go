@@ -1,0 +1,309 @@
+package sequence
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"quorumlab/internal/simulation/causal"
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// maxScriptOperations limits the work for a long script. More operations never fit on its slides.
+const maxScriptOperations = 30
+
+// selectScript selects the steps of a script and the state changes that they cause.
+func (e *Episode) selectScript(from time.Duration) bool {
+	if !e.isScript() {
+		return false
+	}
+	until := e.Until
+	if e.Violation != nil {
+		until = min(until, e.Violation.At)
+	}
+	start := from
+	if from == 0 {
+		start = e.scriptStart()
+	}
+	operations := e.fold(e.operationsIn(start, until))
+	switch excess := len(operations) - maxScriptOperations; {
+	case excess > 0 && e.Violation != nil:
+		operations, start, e.Truncated = operations[excess:], operations[excess].Called, true
+	case excess > 0:
+		operations, until = operations[:maxScriptOperations], operations[maxScriptOperations].Called
+	}
+	first, last := e.firstScriptCall(start, operations), e.FirstCallAt(until+1)-1
+
+	e.chooseFaults(start, until)
+	commit := causal.None
+	for _, o := range operations {
+		commit = e.chooseScriptOperation(o, last)
+	}
+	for _, m := range e.operatorRequests(first, last) {
+		e.choose(m, causing)
+		e.anchors = append(e.anchors, positionAfter(m.Cause))
+	}
+	e.chooseChanges(first, last)
+	e.Stepwise, e.focus = true, 0
+	if e.selectViolation(from) {
+		return true
+	}
+	if e.start > e.end {
+		return false
+	}
+	e.limit = positionBefore(e.firstFinalRead())
+	e.chooseStandingFaults(from != 0)
+	e.Subject = e.describeScript(e.operationsIn(start, e.Until))
+	e.timeScript(operations, commit)
+	return true
+}
+
+func (r *run) isScript() bool { return r.Until != 0 && len(r.QueueMessages) == 0 }
+
+func (r *run) operationsIn(start, end time.Duration) []causal.Operation {
+	return slices.DeleteFunc(slices.Clone(r.Operations), func(o causal.Operation) bool { return o.Called < start || o.Called >= end })
+}
+
+// firstFinalRead returns the call in which the first of the harness's reads reaches a leader.
+func (r *run) firstFinalRead() causal.Index {
+	call := r.FirstCallAt(r.Until)
+	for ; call <= r.FinalCall(); call++ {
+		if m := r.Deliveries[call]; m != nil && !causal.IsServer(m.From) && m.Sent >= r.Until && r.LeadsAfter(call) {
+			break
+		}
+	}
+	return call
+}
+
+// firstIntervention returns the time of a script's first fault or operator request, or else its end.
+func (r *run) firstIntervention() time.Duration {
+	at := r.Until
+	if len(r.Incidents) > 0 {
+		at = min(at, r.Incidents[0].At)
+	}
+	if requests := r.operatorRequests(0, r.FinalCall()); len(requests) > 0 {
+		at = min(at, requests[0].Sent)
+	}
+	return at
+}
+
+// countPreparations returns the number of operations that only set the stage for the first fault.
+func (r *run) countPreparations() (count int) {
+	at := r.firstIntervention()
+	hasEffect := slices.ContainsFunc(r.SentIn(r.FirstCallAt(at), r.FirstCallAt(r.Until)-1), func(m *message) bool {
+		return !causal.IsServer(m.From) || r.Campaigns(m)
+	})
+	for hasEffect && count < len(r.Operations) && r.Operations[count].Ended <= at {
+		count++
+	}
+	return count
+}
+
+// scriptStart returns the time of the first step that is drawn.
+func (e *Episode) scriptStart() time.Duration {
+	start := e.firstIntervention()
+	if n := e.opening.preparations; n < len(e.Operations) {
+		start = min(start, e.Operations[n].Called)
+	}
+	if start == e.Until {
+		return 0
+	}
+	// The initial logs can replace the writes that a crash interrupts.
+	if at, found := e.interruptingCrash(); found && e.opening.interrupted && e.detail == WithoutWrite {
+		return at
+	}
+	return start
+}
+
+// interruptingCrash returns the time of a script's first outage, if that is a crash and no operation
+// has completed since the preparations.
+func (r *run) interruptingCrash() (at time.Duration, found bool) {
+	i := slices.IndexFunc(r.Incidents, func(incident causal.Incident) bool { return incident.Kind != causal.FaultBegan })
+	if i < 0 || r.Incidents[i].Kind != causal.Crashed {
+		return 0, false
+	}
+	at = r.Incidents[i].At
+	return at, !slices.ContainsFunc(r.Operations[r.countPreparations():], func(o causal.Operation) bool { return o.Ended <= at })
+}
+
+// needsFirstElection reports whether a script's steps overlap with the start of the cluster.
+func (r *run) needsFirstElection() bool {
+	if len(r.Elections) == 0 || len(r.Operations) == 0 || r.firstIntervention() <= r.Calls[r.Elections[0]].At {
+		return true
+	}
+	request := r.effectiveAttempt(r.Operations[0])
+	return request == nil || request.Cause < r.Elections[0]
+}
+
+// effectiveAttempt returns the first attempt of an operation that reached a leader, or nil.
+func (r *run) effectiveAttempt(o causal.Operation) *message {
+	for _, m := range r.AttemptsOf(o) {
+		if r.LeadsAfter(m.Received) {
+			return m
+		}
+	}
+	return nil
+}
+
+// firstScriptCall returns the call from which state changes are drawn. If possible, it skips the
+// first election, which is not a step of the script.
+func (e *Episode) firstScriptCall(start time.Duration, operations []causal.Operation) causal.Index {
+	first := e.FirstCallAt(start)
+	if e.opening.election || len(operations) == 0 || first > e.Elections[0] {
+		return first
+	}
+	if request := e.effectiveAttempt(operations[0]); request != nil {
+		return request.Cause
+	}
+	return first
+}
+
+// fold replaces the middle of each series of similar operations with a gap, and returns the other
+// operations.
+func (e *Episode) fold(operations []causal.Operation) (shown []causal.Operation) {
+	minLength := [...]int{Everything: 4, WithoutWrite: 4, Condensed: 3, Minimal: 2}[e.detail]
+	for len(operations) > 0 {
+		n := 1
+		for n < len(operations) && e.repeats(operations[n-1], operations[n]) {
+			n++
+		}
+		series := operations[:n]
+		operations = operations[n:]
+		// A gap needs a later event, so the script's last step is never folded.
+		if len(operations) == 0 && !e.hasIncident(series[n-1].Ended, e.Until) {
+			n--
+		}
+		if len(series) < minLength || n < 2 {
+			shown = append(shown, series...)
+			continue
+		}
+		folded := span{positionBefore(e.ReplyTo(series[0]).Received + 1), positionBefore(e.ReplyTo(series[n-1]).Received + 1)}
+		e.folds = append(e.folds, folded)
+		e.gaps = append(e.gaps, folded.end)
+		shown = append(append(shown, series[0]), series[n:]...)
+	}
+	return shown
+}
+
+// repeats reports whether an operation follows a similar one, without anything else happening.
+func (e *Episode) repeats(previous, o causal.Operation) bool {
+	before, reply := e.ReplyTo(previous), e.ReplyTo(o)
+	if before == nil || reply == nil || o.Called < previous.Ended || before.From != reply.From {
+		return false
+	}
+	isSimilar := o.Write == previous.Write || e.detail == Minimal
+	return isSimilar && !e.hasIncident(previous.Ended, o.Ended-1) && e.operatorRequests(before.Cause, reply.Cause) == nil
+}
+
+// hasIncident reports whether a fault begins or ends between two times, inclusive.
+func (r *run) hasIncident(start, end time.Duration) bool {
+	isWithin := func(incident causal.Incident) bool { return start <= incident.At && incident.At <= end }
+	return slices.ContainsFunc(r.Incidents, isWithin) || slices.ContainsFunc(r.FaultEnds, isWithin)
+}
+
+// isFolded reports whether a call, or the message that triggered it, belongs to a folded operation.
+func (e *Episode) isFolded(call causal.Index) bool {
+	sent := call
+	if m := e.Trigger(call); m != nil {
+		sent = m.Cause
+	}
+	return slices.ContainsFunc(e.folds, func(s span) bool { return s.start <= positionOf(call) && positionOf(sent) < s.end })
+}
+
+// chooseScriptOperation adds an operation up to the call last. The result is as for chooseOperation.
+func (e *Episode) chooseScriptOperation(o causal.Operation, last causal.Index) causal.Index {
+	attempts, commit := e.AttemptsOf(o), causal.None
+	if len(attempts) == 0 {
+		return commit
+	}
+	request := e.effectiveAttempt(o)
+	if request != nil && request.Received > last {
+		request = nil
+	}
+	e.choose(request, causing)
+	if o.Completed && o.Ended <= e.Until {
+		commit = e.chooseOperation(o)
+	} else {
+		e.chooseRejected(cmp.Or(request, attempts[0]))
+	}
+	if !o.Completed && o.Ended <= e.Until {
+		lines := []Line{{Bold: e.Hosts.Of(o.Client)}, {Bold: "gives up"}}
+		e.addNotice(notice{NoteColumn, positionBefore(e.FirstCallAt(o.Ended)), o.Ended, lines})
+	}
+	if i := slices.IndexFunc(attempts, func(m *message) bool { return e.chosen[m] != 0 }); i >= 0 {
+		e.anchors = append(e.anchors, positionAfter(attempts[i].Cause))
+	}
+	return commit
+}
+
+// operatorRequests returns the first copy of each administrative request that reached a leader.
+func (r *run) operatorRequests(first, last causal.Index) (requests []*message) {
+	var previous node.DiagramLabel
+	for _, m := range r.SentIn(first, last) {
+		if label, ok := r.operatorLabel(m); ok && label != previous && m.Delivered() && r.Calls[m.Received].Leads {
+			requests, previous = append(requests, m), label
+		}
+	}
+	return requests
+}
+
+func (r *run) operatorLabel(m *message) (label node.DiagramLabel, ok bool) {
+	switch body := m.Body.(type) {
+	case rsm.TransferLeadership:
+		return node.DiagramLabel{Name: "Transfer", Fields: "to " + r.Hosts.Of(body.To)}, true
+	case rsm.ChangeMembership:
+		return node.DiagramLabel{Name: "Change members", Fields: r.Hosts.Replace(string(sim.Machines(body.Servers...)))}, true
+	}
+	return label, false
+}
+
+// chooseChanges adds the elections, the commits and the changes to logs between two calls.
+func (e *Episode) chooseChanges(first, last causal.Index) {
+	since := first
+	for call := first; call <= last; call++ {
+		if m := e.Trigger(call); m != nil && m.Cause < first && !e.ChangesRole(call) {
+			continue // the initial logs include the messages in flight
+		}
+		changed := e.ChangedIndexes(call)
+		switch {
+		case e.isFolded(call):
+		case e.Elects(call):
+			e.chooseElections(since, call)
+			e.chooseRecovery(call, last)
+			since = call + 1
+		case e.commits(call):
+			e.chooseCause(call)
+		case len(changed) > 0 && e.proposes(call, changed[0]):
+			e.chooseCause(call)
+			e.chooseFirstOffer(call, last, changed[0])
+		case len(changed) > 0:
+			e.chooseExchange(first, call)
+		case e.Calls[call].Leads && e.ChangesRole(call):
+			e.chooseCause(call)
+		}
+	}
+	if since <= last {
+		e.chooseElections(since, last)
+	}
+}
+
+// timeScript reports the duration of a script's only failover, or else of its only operation.
+func (e *Episode) timeScript(operations []causal.Operation, commit causal.Index) {
+	var shown []int
+	for i, call := range e.Elections {
+		if e.marks[call] == Elected {
+			shown = append(shown, i)
+		}
+	}
+	switch {
+	case len(shown) == 1 && shown[0] > 0:
+		previous, elected := e.Elections[shown[0]-1], e.Elections[shown[0]]
+		if lost, found := e.findIncident(e.MachineOf(previous), previous, elected); found && lost.position >= e.start {
+			e.timeFailover(lost, elected)
+		}
+	case len(shown) == 0 && len(operations) == 1 && len(e.faults) == 0 && commit != causal.None:
+		e.timeOperation(operations[0], commit)
+	}
+}

@@ -1,0 +1,212 @@
+package slide
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/sequence"
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab"
+	"quorumlab/sim"
+)
+
+// everyFault contains settings for each kind of fault, and a pattern for the labels that show it.
+// SPAN stands for the fault's duration.
+var everyFault = []struct{ name, settings, shows string }{
+	{"leader-crash", "faults=crash,SPAN,target=leader", "Crash"},
+	{"follower-crash", "faults=crash,SPAN,target=follower", "Crash"},
+	{"loss-setting", "loss=10%", "10% message loss"},
+	{"quorum-loss", "faults=crash,SPAN,target=followers", "Crash"},
+	{"short-quorum-loss", "faults=crash,start=600ms,end=680ms,target=followers", "Crash"},
+	{"crash-at-zero", "faults=crash,start=0s,end=1s,target=S3", "Crash"},
+	{"cluster-crash", "faults=crash,SPAN,target=all", "Crash"},
+	{"leader-pause", "faults=pause,SPAN,target=leader", "Pause"},
+	{"follower-pause", "faults=pause,SPAN,target=follower", "Pause"},
+	{"leader-partition", "faults=partition,SPAN,side=leader-minority", "Partition"},
+	{"follower-partition", "faults=partition,SPAN,side=minority", "Partition"},
+	{"loss", "faults=disturbance,SPAN,loss=0.2", "20% message loss"},
+	{"reordering", "faults=disturbance,start=0s,duplication=0.2,reordering=0.2", "unreliable"},
+	{"slow-disks", "faults=slow-disk,SPAN,target=all,perSync=20ms", "slow"},
+	{"slow-leader-disk", "faults=slow-disk,SPAN,target=leader,perSync=50ms", "slow"},
+	{"slow-follower-disk", "faults=slow-disk,SPAN,target=follower,perSync=50ms", "slow"},
+	{"slow-network", "faults=slow-network,SPAN,latency=30ms", "slow network"},
+	{"transfer", "faults=transfer,at=600ms,target=follower", "transfer"},
+	{"add-members", "faults=membership,at=600ms,members=S1+S2+S3+S4+S5", "members"},
+	{"replace-member", "faults=membership,at=600ms,members=S2+S3+S4", "members"},
+	{"slow-cpu", "faults=slow-cpu,SPAN,target=leader,perMessage=500us", "slow"},
+	{"wipe", "faults=wipe,SPAN,target=follower", "wiped"},
+	{"downfall", "faults=downfall,start=0s,end=1s,by=crash,after=20ms,length=200ms", "Crash"},
+	{"flapping", "faults=flapping,SPAN,side=leader,period=200ms", "Partition|flapping"},
+	{"shape", "faults=shape,SPAN,name=bridge", "Partition"},
+	{"constrained-election", "faults=constrained-election,SPAN,lag=100ms", "Partition"},
+	{"bandwidth", "faults=bandwidth,SPAN,bytesPerSecond=50000", "bandwidth"},
+	{"clog", "faults=clog,SPAN,from=leader,to=follower", "clogged"},
+	{"filter", "faults=filter,SPAN,types=replicated,drop=0.5", "replicated"},
+	{"restart", "faults=restart,SPAN,target=all,types=replicated,probability=0.02,length=50ms", "Crash"},
+	{"echo", "faults=echo,SPAN,probability=0.2,delay=50ms", "duplicates"},
+	{"bare-quorums", "faults=bare-quorums,SPAN,probability=1", "bare quorums"},
+	{"stragglers", "faults=stragglers,SPAN,probability=0.2", "stale messages"},
+	{"one-message", "faults=one-message,SPAN,types=replicate,from=S1,to=S2,nth=1,is=lost", "lost"},
+	{"clock-skew", "faults=clock-skew,SPAN,target=leader,by=1s", "clock skew"},
+	{"clock-drift", "faults=clock-drift,SPAN,target=follower,rate=2", "clock drift"},
+	{"clock-jump", "faults=clock-jump,at=600ms,target=leader,by=1s", "clock jump"},
+	{"clock-strobe", "faults=clock-strobe,SPAN,target=leader,by=1s,every=50ms", "clock strobe"},
+	{"full-disk", "faults=full-disk,SPAN,target=leader", "full"},
+	{"disk-errors", "faults=disk-errors,SPAN,target=follower,write=0.1", "disk errors"},
+	{"failed-sync", "faults=failed-sync,SPAN,target=follower", "failed syncs"},
+	{"lying-disk", "faults=lying-disk,SPAN,target=follower", "lying disk"},
+	{"lost-write", "faults=lost-write,SPAN,target=follower,probability=0.1", "lost writes"},
+	{"stale-file", "faults=stale-file,SPAN,target=follower,file=raft-vote-1", "stale file"},
+	{"misdirected-write", "faults=misdirected-write,SPAN,target=follower,probability=0.1", "misdirected"},
+	{"bit-rot", "faults=bit-rot,at=600ms,target=follower", "bit rot"},
+	{"expiry", "faults=expiry,at=600ms,target=follower", "expires"},
+	{"request", "faults=request,at=600ms,from=C1,to=S2", "request"},
+	{"drop", "faults=drop,at=600ms,from=S1,to=S2,nth=1", "lost"},
+	{"recovery", "faults=crash,start=600ms,target=S1;recovery,at=1s,target=S1,of=power", "Crash"},
+	{"heal", "faults=crash,start=600ms,target=S1;heal,at=1s,target=S1", "Crash"},
+}
+
+// defaultScenario returns a scenario with the default clients. Even seeds have five servers.
+func defaultScenario(t *testing.T, settings string, seed uint64) lab.Scenario {
+	t.Helper()
+	s := lab.Scenario{Servers: 5 - 2*int(seed%2), Duration: 1800 * ms, SafetyOnly: true}
+	if strings.Contains(settings, "members") {
+		s.Servers, s.Spares = 3, 2
+	}
+	s.Set = map[string]string{"terms": []string{"equal", "equal", "own"}[(seed-1)%3]}
+	name, value, _ := strings.Cut(strings.ReplaceAll(settings, "SPAN", "start=600ms,end=1400ms"), "=")
+	if name != "faults" {
+		s.Set[name] = value
+		return s
+	}
+	for text := range strings.SplitSeq(value, ";") {
+		fault, err := sim.ParseFault(text)
+		require.NoError(t, err)
+		s.Schedule = append(s.Schedule, fault)
+	}
+	return s
+}
+
+func panelsOf(slides []*Slide, name string) (panels []*sequence.Panel) {
+	for _, s := range slides {
+		for _, p := range s.Panels {
+			if p.Name == name {
+				panels = append(panels, p)
+			}
+		}
+	}
+	return panels
+}
+
+// labelsOf returns the labels of all columns, separated by " | ".
+func labelsOf(panels ...*sequence.Panel) string {
+	var labels []string
+	for _, p := range panels {
+		for _, c := range p.Columns {
+			labels = append(labels, textOf(slices.Concat(c.Top, c.Bottom)))
+		}
+	}
+	return strings.Join(labels, " | ")
+}
+
+// checkCauses lets the reader follow Raft and Paxos, and checks that they report the same quantity.
+func checkCauses(t *testing.T, counts tally, slides []*Slide) {
+	t.Helper()
+	for _, name := range []string{"Raft", "Paxos"} {
+		panels := panelsOf(slides, name)
+		require.NotEmpty(t, panels, name)
+		for _, objection := range readPanels(panels, counts) {
+			t.Errorf("%s: %s", name, objection)
+		}
+	}
+	for _, s := range slides {
+		assert.Equal(t, s.Panels[0].Outcome, s.Panels[len(s.Panels)-1].Outcome)
+	}
+}
+
+func TestEveryVisibleChangeHasVisibleCause(t *testing.T) {
+	counts := tally{}
+	faults, seeds := everyFault[:testflags.Amount(2, len(everyFault))], testflags.SlowAmount(1, 6)
+	for _, f := range faults {
+		for seed := uint64(1); seed <= uint64(seeds); seed++ {
+			t.Run(fmt.Sprint(f.name, "-", seed), func(t *testing.T) {
+				slides := checkDiagram(t, counts, runBoth(defaultScenario(t, f.settings, seed), seed)...)
+				checkCauses(t, counts, slides)
+				for _, p := range slides[0].Panels {
+					assert.Regexp(t, f.shows, labelsOf(p), "the first slide must show the fault")
+				}
+			})
+		}
+	}
+	if counts["diagrams"] == len(faults)*seeds { // unless the -run flag selects a few
+		counts.require(t, "derived logs", "derived elections", "derived commits", "role changes")
+		assert.Greater(t, counts["derived logs"], 2*counts["logs after a marked gap"], "gaps must not replace causes")
+	}
+}
+
+func TestEveryFaultKindIsListed(t *testing.T) {
+	manual, err := os.ReadFile("../../../docs/reference/faults.md")
+	require.NoError(t, err)
+	var missing []string
+	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| `sim\\.").FindAllStringSubmatch(string(manual), -1) {
+		if !regexp.MustCompile("[=;]" + row[1] + ",").MatchString(fmt.Sprint(everyFault)) {
+			missing = append(missing, row[1])
+		}
+	}
+	// These apply only to existing programs and to the playground.
+	assert.ElementsMatch(t, []string{"crash-point", "action", "added"}, missing)
+}
+
+func TestReaderFindsPlantedBugs(t *testing.T) {
+	testflags.OnlySlow(t)
+	drop := func(names ...string) func(*sequence.Panel) {
+		matches := func(a *sequence.Arrow) bool { return slices.Contains(names, a.Label.Name) }
+		return func(p *sequence.Panel) {
+			for _, c := range p.Columns {
+				c.Requests, c.Responses = slices.DeleteFunc(c.Requests, matches), slices.DeleteFunc(c.Responses, matches)
+			}
+		}
+	}
+	unmark := func(mark sequence.Mark) func(*sequence.Panel) {
+		return func(p *sequence.Panel) {
+			for _, at := range p.Points {
+				if at.Mark == mark {
+					at.Mark = sequence.NoMark
+				}
+			}
+		}
+	}
+	bugs := map[string]func(*sequence.Panel){
+		"no replication":     drop("AppendEntries", "Accept"),
+		"no vote":            drop("vote granted", "Promise"),
+		"no acknowledgement": drop("success", "Accepted"),
+		"no election":        unmark(sequence.Elected),
+		"no commit":          unmark(sequence.Commit),
+		"log sampled early":  func(p *sequence.Panel) { p.Before.Last[2]--; p.Before.Last[3]-- },
+		"log sampled late":   func(p *sequence.Panel) { p.After.Last[1]++ },
+	}
+	diagram := scriptDiagram(t, lab.Scenario{Set: map[string]string{"leader": "S1"}}, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.Wait(100 * ms)
+		c.Crash("S1")
+		c.Wait(time.Second)
+		c.Put("y", "2")
+	})
+	for _, run := range diagram.Runs {
+		episode := sequence.NewSelector(run, 0).Episode(sequence.Everything)
+		require.Empty(t, readPanels([]*sequence.Panel{episode.Panel(sequence.Page{})}, tally{}))
+		for name, plant := range bugs {
+			p := episode.Panel(sequence.Page{})
+			plant(p)
+			assert.NotEmpty(t, readPanels([]*sequence.Panel{p}, tally{}), "%s: %s", run.Name, name)
+		}
+	}
+}

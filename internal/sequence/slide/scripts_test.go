@@ -1,0 +1,250 @@
+package slide
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/sequence"
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab"
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// scriptHost lets a test finish a script early. It ignores the verdict, because a generated script
+// may contain a fault without any effect.
+type scriptHost struct {
+	lab.T
+	dir      string
+	cleanups []func()
+}
+
+func (h *scriptHost) Errorf(string, ...any) {}
+func (h *scriptHost) Cleanup(f func())      { h.cleanups = append(h.cleanups, f) }
+func (h *scriptHost) ArtifactDir() string   { return h.dir }
+
+// scriptDiagram returns the diagram of a script. By default, it runs Raft and Paxos in the matched
+// configuration.
+func scriptDiagram(t *testing.T, s lab.Scenario, play func(*lab.Script)) (diagram sequence.Diagram) {
+	t.Helper()
+	withoutPlots()
+	defer withoutPlots()
+	sequence.RenderHistory = nil
+	sequence.Render = func(d sequence.Diagram) []sequence.File {
+		d.Runs = append(diagram.Runs, d.Runs...)
+		diagram = d
+		return nil
+	}
+	previous := fmt.Sprint(testflags.Artifacts())
+	require.NoError(t, flag.Set("test.artifacts", "true"))
+	defer func() { require.NoError(t, flag.Set("test.artifacts", previous)) }()
+	if s.Protocols == nil {
+		settings := map[string]string{"terms": "equal"}
+		maps.Copy(settings, s.Set)
+		s.Protocols, s.Set = []lab.Protocol{lab.Raft, lab.Paxos}, settings
+	}
+	for _, p := range s.Protocols {
+		s.Protocols = []lab.Protocol{p}
+		host := &scriptHost{T: t, dir: t.TempDir()}
+		play(s.Script(host))
+		for _, cleanup := range slices.Backward(host.cleanups) {
+			cleanup()
+		}
+	}
+	return diagram
+}
+
+func checkScript(t *testing.T, counts tally, s lab.Scenario, play func(*lab.Script)) []*Slide {
+	t.Helper()
+	slides := Layout(scriptDiagram(t, s, play))
+	checkSlides(t, counts, slides)
+	checkCauses(t, counts, slides)
+	assert.LessOrEqual(t, len(panelsOf(slides, "Raft")), 6)
+	return slides
+}
+
+func putMany(c *lab.Script, n int) {
+	for i := range n {
+		c.Put("n", fmt.Sprint(i))
+	}
+}
+
+var ordinaryScripts = []struct {
+	name     string
+	scenario lab.Scenario
+	shows    string // pattern for the labels of each protocol
+	play     func(*lab.Script)
+}{
+	{"put", lab.Scenario{}, `^Request x←1 \| [^|]* \| Reply ok$`, func(c *lab.Script) { c.Put("x", "1") }},
+	{"put-own-terms", lab.Scenario{Set: map[string]string{"terms": "own"}}, `(PreVote|Prepare).*Reply ok$`, func(c *lab.Script) { c.Put("x", "1") }},
+	{"put-get", lab.Scenario{Servers: 5}, `x←1.*read x.*Reply`, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.Get("x")
+	}},
+	{"many-puts", lab.Scenario{}, `n←0.*18 more operations.*n←19`, func(c *lab.Script) { putMany(c, 20) }},
+	{"election", lab.Scenario{}, `RequestVote|Prepare`, func(c *lab.Script) { c.WaitForLeader() }},
+	{"failover", lab.Scenario{}, `^Crash.*read x.*Reply`, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.CrashLeader()
+		c.Get("x")
+	}},
+	{"leader-returns", lab.Scenario{Servers: 5}, `^Crash.*y←2.*Restart.*y←2`, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.CrashLeader()
+		c.Put("y", "2")
+		c.Restart(sim.Leader)
+		c.WaitForSameState()
+	}},
+	{"catch-up", lab.Scenario{}, `^Crash.*n←0.*n←1.*Restart.*(rejected|CatchUp)`, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.Crash(sim.Follower)
+		putMany(c, 2)
+		c.Restart(sim.Follower)
+		c.WaitForSameState()
+	}},
+	{"stale-leader", lab.Scenario{Servers: 5}, `^Partition.*x←3.*x←8.*heals.*x←8`, func(c *lab.Script) {
+		c.Put("x", "1")
+		old := c.Leader()
+		c.Cut(sim.LeaderMinority)
+		c.Client(old).TryPut("x", "3")
+		c.Client(c.WaitForLeader(old)).Put("x", "8")
+		c.Heal()
+		c.WaitForSameState()
+	}},
+	{"no-quorum", lab.Scenario{}, `^Crash.*x←2.*gives up.*Restart.*x←3`, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.Crash("followers")
+		c.TryPut("x", "2")
+		c.Heal()
+		c.Put("x", "3")
+	}},
+	{"pause", lab.Scenario{}, `^Pause.*x←2.*Resume.*read x`, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.Pause(sim.Leader)
+		c.Put("x", "2")
+		c.Resume(sim.Leader)
+		c.Get("x")
+	}},
+	{"transfer", lab.Scenario{}, `Transfer to S.*(TimeoutNow|HandOver).*x←2`, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.TransferLeadership(c.Followers()[0])
+		c.Put("x", "2")
+	}},
+	{"membership", lab.Scenario{Spares: 1}, `Change members.*x←2`, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.ChangeMembership(1, 2, 3, 4)
+		c.Put("x", "2")
+	}},
+	{"power-cut", lab.Scenario{}, `^Crash.*Restart.*read x`, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.Crash(sim.All)
+		c.Restart(sim.All)
+		c.Get("x")
+	}},
+	{"concurrent", lab.Scenario{}, `x←1.*Reply`, func(c *lab.Script) {
+		c.WaitForLeader()
+		c.Start(rsm.Put("x", "1"))
+		c.Start(rsm.Put("x", "2"))
+		c.Wait(time.Second)
+	}},
+	{"from-heal", lab.Scenario{DiagramFrom: 1999 * ms}, `heals.*y←2`, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.Cut(sim.Follower)
+		c.Put("y", "2")
+		c.Wait(2*time.Second - c.Now())
+		c.Heal()
+		c.WaitForSameState()
+	}},
+}
+
+func TestDiagramShowsScript(t *testing.T) {
+	for _, script := range ordinaryScripts[:testflags.Amount(6, len(ordinaryScripts))] {
+		t.Run(script.name, func(t *testing.T) {
+			slides := checkScript(t, tally{}, script.scenario, script.play)
+			require.Len(t, slides[0].Panels, 2)
+			for _, name := range []string{"Raft", "Paxos"} {
+				assert.Regexp(t, script.shows, labelsOf(panelsOf(slides, name)...), name)
+			}
+		})
+	}
+}
+
+func playRandomScript(c *lab.Script, servers int, seed uint64) {
+	random := rand.New(rand.NewPCG(seed, 0))
+	c.Put("x", "0")
+	for i := range 3 + random.IntN(6) {
+		value := fmt.Sprint(i + 1)
+		target := []sim.Target{sim.Leader, sim.Machines(node.ID(1 + random.IntN(servers)))}[random.IntN(2)]
+		steps := []func(){
+			func() { c.TryPut("x", value) },
+			func() { c.TryPut("y", value) },
+			func() { c.TryGet("x") },
+			func() { c.Start(rsm.Put("z", value)) },
+			func() { c.Wait(3 * ms) },
+			func() { c.Wait(500 * ms) },
+			func() { c.Crash(target) },
+			func() { c.Cut(target) },
+			func() { c.Pause(target) },
+			func() { c.Begin(sim.Disturbance{Loss: 0.2}) },
+			c.Heal,
+		}
+		steps[random.IntN(len(steps))]()
+	}
+	c.Heal()
+	c.Wait(500 * ms)
+}
+
+func TestEveryChangeInGeneratedScriptsHasCause(t *testing.T) {
+	testflags.OnlySlow(t)
+	counts := tally{}
+	for seed := range uint64(testflags.SlowAmount(20, 200)) {
+		t.Run(fmt.Sprint("script-", seed), func(t *testing.T) {
+			s := lab.Scenario{Servers: 3 + 2*int(seed%2), Set: map[string]string{"terms": []string{"equal", "equal", "own"}[seed%3]}}
+			checkScript(t, counts, s, func(c *lab.Script) { playRandomScript(c, s.Servers, seed) })
+		})
+	}
+	counts.require(t, "derived logs")
+}
+
+func TestLongScriptLosesItsEnd(t *testing.T) {
+	testflags.OnlySlow(t)
+	slides := checkScript(t, tally{}, lab.Scenario{}, func(c *lab.Script) {
+		for i := range 20 {
+			c.Put("x", fmt.Sprint(i))
+			c.CrashLeader()
+			c.WaitForLeader()
+			c.Heal()
+		}
+	})
+	require.Len(t, slides, 6)
+	assert.Contains(t, slides[5].Note, "end omitted")
+}
+
+func TestFinalReadAppearsIfItExposesViolation(t *testing.T) {
+	slides := Layout(scriptDiagram(t, lab.Scenario{Protocols: []lab.Protocol{naiveProtocol}}, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.Crash(sim.All)
+		c.Wait(10 * ms)
+		c.Heal()
+	}))
+	checkSlides(t, tally{}, slides)
+	assert.Regexp(t, `x←1.*Crash.*Restart.*read x.*Violation`, labelsOf(panelsOf(slides, "naive")...))
+}
+
+func TestEmptySelectionIsExplained(t *testing.T) {
+	withoutPlots()
+	s := staged()
+	s.DiagramFrom = time.Minute
+	paths, err := lab.Run(s, lab.Raft, 1).WriteArtifacts(t.TempDir())
+	require.NoError(t, err)
+	assert.Contains(t, fmt.Sprint(paths), "no-diagram.txt")
+}
