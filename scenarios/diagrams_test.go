@@ -26,9 +26,10 @@ func lecture(name, title string) lab.Scenario {
 
 func TestDiagramOfWrite(t *testing.T) {
 	scenario := lecture("write", "With a stable leader, both protocols commit in one round trip")
+	scenario.DiagramFrom = time.Second
 	scenario.RunScript(t, func(t *testing.T, cluster *lab.Script) {
 		cluster.Put("x", "1")
-		cluster.Wait(100 * time.Millisecond) // a heartbeat announces the commit
+		cluster.Wait(time.Second)
 		cluster.Put("y", "2")
 	})
 }
@@ -64,6 +65,21 @@ func TestDiagramOfPartition(t *testing.T) {
 		cluster.Partition("S1", "S2+S3")
 		cluster.Client(1).Start(rsm.Put("y", "2"))
 		cluster.Wait(time.Second)
+	})
+}
+
+func TestDiagramOfLogRepair(t *testing.T) {
+	scenario := lecture("log-repair", "The partition heals, and the new leader overwrites y←2 on S1")
+	scenario.Protocols = []lab.Protocol{lab.Raft}
+	scenario.DiagramFrom = 2 * time.Second
+	scenario.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+		cluster.Put("x", "1")
+		cluster.Partition("S1", "S2+S3")
+		cluster.Client(1).Start(rsm.Put("y", "2")) // S1 cannot commit this write
+		cluster.Client(cluster.WaitForLeader(1)).Put("y", "3")
+		cluster.Wait(scenario.DiagramFrom - cluster.Now())
+		cluster.Heal()
+		cluster.WaitForSameState()
 	})
 }
 

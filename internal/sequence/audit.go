@@ -204,6 +204,9 @@ func (a *audit) showsChange(o *omissions, call causal.Index, index uint64) bool 
 		})
 	}
 	if !a.proposes(call, index) {
+		if early := a.bufferedCarrier(call, index); early != nil && a.arrives[early.Received] == nil && a.arrivals[early.Received] == nil {
+			return false
+		}
 		return a.arrivals[a.Origin(call)] != nil
 	}
 	command := a.Entry(call, index).Command

@@ -128,6 +128,9 @@ func (e *Episode) chooseCause(call causal.Index) {
 			e.choose(e.requestFor(call, index), causing)
 		}
 	case m != nil:
+		for _, index := range changed {
+			e.choose(e.bufferedCarrier(call, index), causing)
+		}
 		e.choose(m, causing)
 		e.choose(e.ResponseTo(m), optional)
 		if request := e.responses[m]; request != nil {
@@ -138,6 +141,22 @@ func (e *Episode) chooseCause(call causal.Index) {
 			e.mark(origin, Timeout)
 		}
 	}
+}
+
+// bufferedCarrier returns the message with the entry that a call stored at index, if that message had
+// arrived out of order in an earlier call. Otherwise, it returns nil.
+func (r *run) bufferedCarrier(call causal.Index, index uint64) *message {
+	m := r.Deliveries[call]
+	if m == nil || index <= r.reach(m) || index > r.StatusAfter(call).Last {
+		return nil
+	}
+	for n := 0; call != causal.None && n < causal.MaxLookBack; n++ {
+		if early := r.Deliveries[call]; early != nil && early.Name == m.Name && r.Covers(early, index) {
+			return early
+		}
+		call = r.Calls[call].Before
+	}
+	return nil
 }
 
 // commits reports whether a leader commits one of its own entries in a call.

@@ -67,10 +67,27 @@ func (b *builder) labelColumn(c *Column) {
 		c.Top = append(c.Top, Line{Plain: "(" + when + ")"})
 	}
 	for _, a := range slices.Concat(c.Requests, c.Responses) {
-		if a.Label.Notation != "" && !slices.Contains(b.panel.Notation, a.Label.Notation) {
-			b.panel.Notation = append(b.panel.Notation, a.Label.Notation)
+		b.addNotation(a.Label.Notation)
+		if b.mayBeLoyal(a.message) {
+			b.addNotation("a server may reject candidates while it supports another server")
 		}
 	}
+}
+
+func (b *builder) addNotation(text string) {
+	if text != "" && !slices.Contains(b.panel.Notation, text) {
+		b.panel.Notation = append(b.panel.Notation, text)
+	}
+}
+
+// mayBeLoyal reports whether m rejects a candidate without adopting its higher term. The papers' rules
+// do not explain such a rejection.
+func (r *run) mayBeLoyal(m *message) bool {
+	request := r.RequestOf(m)
+	if !m.Rejects() || request == nil || !r.IsCandidacy(request) {
+		return false
+	}
+	return request.PreVote || r.StatusAfter(m.Cause).Term < max(r.StatusAfter(request.Cause).Term, r.StatusAfter(m.Received).Term)
 }
 
 func bracketed(payload string) string {

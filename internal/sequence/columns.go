@@ -269,7 +269,10 @@ func (b *builder) addViolation() {
 		// This column follows the evidence, but the property may have been violated earlier.
 		c.Top = append(c.Top, Line{Plain: "by now"})
 	}
-	if last := b.violatingCall(); b.Violation.InLastCall && causal.IsServer(b.MachineOf(last)) {
+	// Only a queue's clients run code that can violate a property.
+	last := b.violatingCall()
+	isSuspect := causal.IsServer(b.MachineOf(last)) || len(b.QueueMessages) > 0
+	if b.Violation.InLastCall && isSuspect {
 		b.place(&Point{Machine: b.MachineOf(last), Call: causal.None, At: c.At, Mark: Violated, Column: c, position: b.Episode.end,
 			After: b.conditionBefore(b.MachineOf(last), b.Episode.end)})
 	}

@@ -60,8 +60,13 @@ func (r *run) extentOfOutage(i int) (victims []node.ID, end time.Duration) {
 	return victims, forever
 }
 
+// lastSimultaneous returns the index of the last incident that happens together with the one at index
+// i. An immediate restart is a separate step.
 func (r *run) lastSimultaneous(i int) int {
 	for i+1 < len(r.Incidents) && r.Incidents[i+1].At == r.Incidents[i].At {
+		if r.Incidents[i+1].Kind == causal.Restarted && r.Incidents[i].Kind == causal.Crashed {
+			break
+		}
 		i++
 	}
 	return i

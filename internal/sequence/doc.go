@@ -1,7 +1,7 @@
 // Package sequence selects the events that a sequence diagram shows.
 //
 // A run contains thousands of messages, but a slide has space for about twenty. An [Episode] is the
-// subset that explains one failover, one write, the life of one queue message, or a violation.
+// subset that explains a script, a fault, a write, the life of one queue message, or a violation.
 // Selection starts from the event to explain, such as a commit, and follows the causal record
 // backwards. It then completes each broadcast on that chain with its other requests and their
 // responses. Selection uses only the interfaces in package node, so it works for any protocol.
@@ -11,11 +11,15 @@
 //  1. The life of a queue message: the message that failed a check, or else the first message
 //     affected by a fault, or else an ordinary message. This kind is skipped if a violation does
 //     not concern a particular message.
-//  2. A violation, with the events that led to it.
-//  3. The first failover, from the loss of the leader until its successor has recovered the log.
-//  4. The first write, preferably one that started after a leader was elected, or another
-//     operation if no write completed.
-//  5. The first election.
+//  2. The steps of a script, followed by its violation if it failed.
+//  3. A violation, with the events that led to it.
+//  4. The first failover, from the loss of the leader until its successor has recovered the log.
+//  5. An operation during the first fault, and the recovery from that fault.
+//  6. A write, or another operation if no write completed.
+//  7. The first election.
+//
+// Except for a queue message, the selection is then completed so that every visible change has a
+// visible cause. An omitted change is drawn, marked, or covered by a gap that shows the logs again.
 //
 // [Episode.Panel] groups the selected messages into labelled columns. Package slide, which is
 // separate because it needs fonts, lays out the panels and draws them.

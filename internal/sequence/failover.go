@@ -21,6 +21,9 @@ func (e *Episode) selectFailover(from time.Duration) bool {
 		if e.Calls[elected].At < from || e.isStartup(i) {
 			continue
 		}
+		if e.chooseRemoval(from, i) {
+			return true
+		}
 		lost := e.chooseLoss(e.Elections[i-1], elected)
 		e.chooseElections(lost.position.nextCall(), elected)
 		e.chooseRecovery(elected, e.FinalCall())
@@ -42,6 +45,23 @@ func (e *Episode) selectFailover(from time.Duration) bool {
 		return true
 	}
 	return false
+}
+
+// chooseRemoval adds the membership change that removed a leader, followed by the election with the
+// given number. It reports whether the election has such a cause.
+func (e *Episode) chooseRemoval(from time.Duration, number int) bool {
+	elected := e.Elections[number]
+	d, found := e.findDisruption(from)
+	if !found || d.subject != membershipSubject || d.start > e.Calls[elected].At {
+		return false
+	}
+	members, _ := sim.TraitsOf(d.fault).Members.Machines()
+	if slices.Contains(members, e.MachineOf(e.Elections[number-1])) || !e.chooseMembershipChange(d) {
+		return false
+	}
+	e.Subject, e.Stepwise = membershipSubject, true
+	e.chooseElections(e.FirstCallAt(d.start), elected)
+	return true
 }
 
 // timeFailover reports the time to elect a leader, unless part of it was spent without a quorum.

@@ -55,6 +55,11 @@ func (b *builder) addLogs() {
 	if !b.HasLogs() {
 		return
 	}
+	for _, point := range p.Points {
+		if point.Call != causal.None && b.countPadding(point.Call) > 0 {
+			b.addNotation(fmt.Sprintf("%s adds %d no-ops so that the change takes effect", b.Name, b.countPadding(point.Call)))
+		}
+	}
 	p.IndexName = cmp.Or(b.Legend.Words.Entry, "index")
 	p.TermName = "term"
 	for _, call := range after {
@@ -91,7 +96,7 @@ func (b *builder) logRange(before, after []causal.Index) (first, last uint64) {
 	for _, call := range after {
 		last = max(last, b.StatusAfter(call).Last)
 	}
-	if focus := b.pageFocus(); focus != 0 {
+	if focus := b.pageFocus(last); focus != 0 {
 		last = min(last, focus)
 	}
 	first = last
@@ -107,8 +112,8 @@ func (b *builder) logRange(before, after []causal.Index) (first, last uint64) {
 }
 
 // pageFocus returns the last log index that the page is about, or zero if it is about all of them.
-func (b *builder) pageFocus() (focus uint64) {
-	if !b.Stepwise || b.isScript() {
+func (b *builder) pageFocus(last uint64) (focus uint64) {
+	if !b.Stepwise || b.Violation != nil {
 		return b.focus
 	}
 	for m, a := range b.arrows {
@@ -118,6 +123,9 @@ func (b *builder) pageFocus() (focus uint64) {
 		if a.Received != nil && len(b.ChangedIndexes(m.Received)) > 0 {
 			focus = max(focus, slices.Max(b.ChangedIndexes(m.Received)))
 		}
+	}
+	if b.isScript() && last < focus+minPadding {
+		return 0
 	}
 	return cmp.Or(focus, b.focus)
 }

@@ -23,7 +23,8 @@ type Page struct {
 type Ending int
 
 const (
-	WithinRound Ending = iota // separates a cause from its immediate effect
+	BeforeEffect Ending = iota // separates a cause from its immediate effect
+	WithinRound
 	AfterRound
 	AfterPhase // precedes a wait, a request or a fault
 	AfterStep
@@ -68,10 +69,12 @@ func (e *Episode) rateBreak(columns []*Column, i int) (step int, ending Ending) 
 		return a.Received != nil && a.Received.position >= columns[i].position && e.chosen[a.message] > optional
 	})
 	switch {
-	case isCause || splitsRound || next.Kind == ReplyColumn:
-		return step, WithinRound
+	case isCause || next.Kind == ReplyColumn:
+		return step, BeforeEffect
 	case step > e.stepAt(previous.position):
 		return step, AfterStep
+	case splitsRound:
+		return step, WithinRound
 	case columns[i].Kind <= RequestColumn:
 		return step, AfterPhase
 	}

@@ -267,6 +267,7 @@ func (e *Episode) chooseChanges(first, last causal.Index) {
 			continue // the initial logs include the messages in flight
 		}
 		changed := e.ChangedIndexes(call)
+		e.foldPadding(call, last)
 		switch {
 		case e.isFolded(call):
 		case e.Elects(call):
@@ -289,6 +290,30 @@ func (e *Episode) chooseChanges(first, last causal.Index) {
 	}
 }
 
+// minPadding is the number of no-ops from which they are summarised. After a membership change, a Paxos
+// leader fills its entire pipeline with no-ops, so that the change takes effect.
+const minPadding = 16
+
+// countPadding returns the number of no-ops that a leader appends in a call, or zero if there are few.
+func (r *run) countPadding(call causal.Index) int {
+	changed := r.ChangedIndexes(call)
+	if n := len(changed); n >= minPadding && !r.Elects(call) && r.proposes(call, changed[n-1]) && r.Entry(call, changed[n-1]).Name == "no-op" {
+		return n
+	}
+	return 0
+}
+
+// foldPadding omits the replication of any padding that a call appends.
+func (e *Episode) foldPadding(call, last causal.Index) {
+	if e.countPadding(call) == 0 {
+		return
+	}
+	if commit := e.CommitOf(call, e.StatusAfter(call).Last); commit != causal.None {
+		last = min(last, commit)
+	}
+	e.folds = append(e.folds, span{positionAfter(call), positionAfter(last)})
+}
+
 // timeScript reports the duration of a script's only failover, or else of its only operation.
 func (e *Episode) timeScript(operations []causal.Operation, commit causal.Index) {
 	var shown []int
@@ -303,7 +328,7 @@ func (e *Episode) timeScript(operations []causal.Operation, commit causal.Index)
 		if lost, found := e.findIncident(e.MachineOf(previous), previous, elected); found && lost.position >= e.start {
 			e.timeFailover(lost, elected)
 		}
-	case len(shown) == 0 && len(operations) == 1 && len(e.faults) == 0 && commit != causal.None:
+	case len(shown) == 0 && len(operations) == 1 && len(e.anchors) == 1 && commit != causal.None:
 		e.timeOperation(operations[0], commit)
 	}
 }

@@ -31,7 +31,7 @@ var everyFault = []struct{ name, settings, shows string }{
 	{"leader-pause", "faults=pause,SPAN,target=leader", "Pause"},
 	{"follower-pause", "faults=pause,SPAN,target=follower", "Pause"},
 	{"leader-partition", "faults=partition,SPAN,side=leader-minority", "Partition"},
-	{"follower-partition", "faults=partition,SPAN,side=minority", "Partition"},
+	{"follower-partition", "faults=partition,SPAN,side=follower", "Partition"},
 	{"loss", "faults=disturbance,SPAN,loss=0.2", "20% message loss"},
 	{"reordering", "faults=disturbance,start=0s,duplication=0.2,reordering=0.2", "unreliable"},
 	{"slow-disks", "faults=slow-disk,SPAN,target=all,perSync=20ms", "slow"},

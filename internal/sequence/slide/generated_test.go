@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"quorumlab/internal/canvas"
 	"quorumlab/internal/sequence"
 	"quorumlab/internal/testing/testflags"
@@ -25,7 +27,8 @@ func diagramOf(t *testing.T, r *lab.Result) (diagram sequence.Diagram) {
 		diagram = d
 		return nil
 	}
-	defer func() { sequence.Render = Render }()
+	sequence.RenderHistory = nil
+	defer withoutPlots()
 	if _, err := r.WriteArtifacts(t.TempDir()); err != nil {
 		t.Fatal(err)
 	}
@@ -146,7 +149,9 @@ func TestDiagramsMatchTheirRuns(t *testing.T) {
 	}
 	for seed := range uint64(listedSeeds) {
 		s := listedScenario(seed + 1)
-		t.Run(fmt.Sprint(s.Name, "-", seed+1), func(t *testing.T) { checkDiagram(t, counts, runBoth(s, seed+1)...) })
+		t.Run(fmt.Sprint(s.Name, "-", seed+1), func(t *testing.T) {
+			checkCauses(t, counts, checkDiagram(t, counts, runBoth(s, seed+1)...))
+		})
 	}
 	required := []string{"arrows", "lost messages", "elections", "commits", "log entries", "membership entries", "crashes",
 		"pauses", "partitions", "isolations", "breaks", "counts of elections", "elapsed times"}
@@ -175,6 +180,9 @@ func TestDiagramsOfFailingRuns(t *testing.T) {
 					slides := checkDiagram(t, counts, r)
 					if len(slides) == 0 {
 						return
+					}
+					if panels := panelsOf(slides, c.protocol.Family); panels != nil { // Raft or Paxos
+						assert.Empty(t, readPanels(panels, counts))
 					}
 					columns := slides[len(slides)-1].Panels[0].Columns
 					if columns[len(columns)-1].Kind != sequence.ViolationColumn {

@@ -260,6 +260,8 @@ func (s *Slide) placePoints(p *sequence.Panel, columns []*sequence.Column) (righ
 // gapBetween returns the minimum distance between two successive points on a lifeline.
 func gapBetween(before, at *sequence.Point, incoming map[*sequence.Point]*sequence.Arrow) float64 {
 	switch {
+	case at.Mark == sequence.Skipped && before.Mark == sequence.Skipped:
+		return 3 * markWidth // the role between them must be visible
 	case at.Mark == sequence.Timeout || at.Mark == sequence.Skipped || before.Mark == sequence.Skipped:
 		return markWidth + eventGap
 	case at.Mark == sequence.Crash || at.Mark == sequence.Restart || before.Mark == sequence.Crash || before.Mark == sequence.Restart:

@@ -12,8 +12,8 @@ import (
 
 const (
 	cellGap      = 2
-	maxCellWidth = 84 // longer commands are truncated
-	skippedWidth = 20 // of the mark for omitted events
+	maxCellWidth = 104 // longer commands are truncated
+	skippedWidth = 20  // of the mark for omitted events
 )
 
 func hasLogs(p *sequence.Panel) bool { return len(p.After.Indexes) > 0 }

@@ -92,10 +92,10 @@ func TestRemovedLeaderTransfersLeadership(t *testing.T) {
 	s := staged(sim.Membership{Instant: sim.At(700 * ms), Members: "S2+S3+S4"})
 	s.Spares = 1
 	delete(s.Set, "additions")
-	slide := onlySlide(t, s)
-	assert.Equal(t, "Membership change", slide.Title)
-	assert.Contains(t, headingsOf(slide.Panels[0]), "TimeoutNow")
-	assert.Contains(t, headingsOf(slide.Panels[1]), "HandOver")
+	slides := checkDiagram(t, tally{}, runBoth(s, 1)...)
+	assert.Equal(t, "Membership change", slides[0].Title)
+	assert.Regexp(t, `members \[2 3 4\].*TimeoutNow`, labelsOf(panelsOf(slides, "Raft")...))
+	assert.Regexp(t, `members \[2 3 4\].*HandOver`, labelsOf(panelsOf(slides, "Paxos")...))
 }
 
 func TestTitleOfIdleClusterCrash(t *testing.T) {

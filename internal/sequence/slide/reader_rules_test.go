@@ -194,12 +194,12 @@ func (r *reader) receiveCandidacy(s *readServer, a, response *sequence.Arrow) {
 	if a.Label.Name == "PreVote" {
 		// Section 9.6 of Ongaro's thesis: a server that has heard from a leader recently denies a pre-vote.
 		s.allow(a, "granted", mayGrant)
-		s.allow(a, "denied", mayDeny || term == s.term || r.sawLeader || s.Role == node.CandidateRole)
+		s.allow(a, "denied", mayDeny || term == s.term || r.knowsLoyalty)
 		return
 	}
 	hasVoted := s.votedFor[term] != 0 && s.votedFor[term] != a.From
 	s.allow(a, "vote granted", mayGrant && !hasVoted)
-	s.allow(a, "vote denied", mayDeny || hasVoted || term == s.term)
+	s.allow(a, "vote denied", mayDeny || hasVoted || term == s.term || r.knowsLoyalty)
 	if response != nil {
 		s.term = max(s.term, term)
 	}
@@ -220,6 +220,9 @@ func (r *reader) receiveEntries(s *readServer, a, response *sequence.Arrow) {
 	s.allow(a, "success", mayAccept)
 	s.allow(a, "rejected", !mayAccept || !isCertain)
 	s.term = max(s.term, term)
+	if previous > s.maxLast { // a follower buffers entries that arrive out of order
+		s.early = append(s.early, a)
+	}
 	if !mayAccept || rejects {
 		return
 	}
@@ -242,6 +245,18 @@ func (r *reader) receiveEntries(s *readServer, a, response *sequence.Arrow) {
 		}
 		s.store(index, e)
 	}
+	r.applyEarly(s)
+}
+
+// applyEarly applies the buffered requests that now fit the log, which the server may also have dropped.
+func (r *reader) applyEarly(s *readServer) {
+	early, last := s.early, s.last
+	s.early = nil
+	for _, a := range early {
+		r.receiveEntries(s, a, nil)
+		s.maxCommitted = max(s.maxCommitted, r.announced[a.ID])
+	}
+	s.last = min(s.last, last)
 }
 
 // checkNack checks that an acceptor rejects only a ballot below its promise. It reports whether the
@@ -250,7 +265,7 @@ func (r *reader) checkNack(s *readServer, a, response *sequence.Arrow) (adopts b
 	ballot := rank(ballotOf(numbersIn(a.Label.Fields)))
 	if response != nil && response.Label.Name == "Nack" {
 		r.counts["derived responses: Nack"]++
-		r.require(rank(response.Label.Fields) >= ballot, s, "rejects %q with %q", a.Label.Fields, response.Label.Fields)
+		r.require(rank(response.Label.Fields) >= ballot || r.knowsLoyalty, s, "rejects %q with %q", a.Label.Fields, response.Label.Fields)
 		return false
 	}
 	if response != nil {

@@ -16,12 +16,12 @@ import (
 // logs that a slide shows, and objects to anything that does not follow. It never sees the recorded
 // run, or the calls and times of the points.
 type reader struct {
-	servers    map[node.ID]*readServer
-	announced  map[uint64]int // for each drawn message, the commit index that its sender could know
-	sizes      []int          // of the memberships that the slides show
-	sawLeader  bool
-	objections []string
-	counts     tally
+	servers      map[node.ID]*readServer
+	announced    map[uint64]int // for each drawn message, the commit index that its sender could know
+	sizes        []int          // of the memberships that the slides show
+	knowsLoyalty bool           // whether the legend says that a server may reject a newer candidate
+	objections   []string
+	counts       tally
 }
 
 // readServer is the reader's knowledge of a server.
@@ -36,7 +36,8 @@ type readServer struct {
 	acknowledged  int // value of last when the server last sent a message, or its log was shown
 	maxCommitted  int
 	proposals     []string // commands that the server may append as a leader
-	rebooted      bool     // since the logs were last shown
+	early         []*sequence.Arrow
+	rebooted      bool // since the logs were last shown
 
 	term      int             // highest term or ballot that the server is known to have seen
 	leads     string          // term or ballot of the server's latest candidacy or proposal
@@ -202,9 +203,9 @@ func (r *reader) readPanel(p *sequence.Panel) {
 	for _, lane := range p.Lanes {
 		if s := r.servers[lane.Machine]; s != nil {
 			s.Condition = lane.Initial
-			r.sawLeader = r.sawLeader || s.Role == node.LeaderRole
 		}
 	}
+	r.knowsLoyalty = strings.Contains(fmt.Sprint(p.Notation), "may reject candidates")
 	visited := make(map[*sequence.Point]bool)
 	start := 0
 	for i, c := range p.Columns {
@@ -272,7 +273,6 @@ func marksOmission(c *sequence.Column) bool {
 func (r *reader) readMark(s *readServer, at *sequence.Point, hasArrow bool) {
 	before := s.Condition
 	s.Condition = at.After
-	r.sawLeader = r.sawLeader || s.Role == node.LeaderRole
 	inGap := at.Mark == sequence.Skipped || marksOmission(at.Column)
 	s.sawGap = s.sawGap || inGap
 	if !looksLike(before.Role, s.Role) && !inGap {
