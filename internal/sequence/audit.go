@@ -80,7 +80,11 @@ func (b *builder) newAudit() *audit {
 			start = c.position
 		}
 	}
-	a.follow(start, positionBefore(b.panel.After.Next))
+	end := b.panel.After.Next
+	for _, next := range b.panel.After.Sampled {
+		end = max(end, next)
+	}
+	a.follow(start, positionBefore(end))
 	return a
 }
 
@@ -109,7 +113,7 @@ func (a *audit) follow(start, end position) {
 			for _, m := range a.departures[call] {
 				a.send(o, m)
 			}
-		case call >= a.shown[a.MachineOf(call)]:
+		case a.shown[a.MachineOf(call)] <= call && call < a.panel.After.Sampled[a.MachineOf(call)]:
 			a.handle(o, call)
 		}
 	}

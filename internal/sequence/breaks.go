@@ -94,7 +94,7 @@ func (b *builder) labelBreaks(page Page) {
 			c.Bottom = append(c.Bottom, Line{Plain: omissionNote})
 		case len(summary) == 0 && b.followsSync(p.Columns[i+1], start):
 			c.Top[0].Bold = "Disk sync"
-		case len(summary) == 0 && b.isRetry(p.Columns[i+1]):
+		case len(summary) == 0 && b.isRetry(p.Columns[i+1], start):
 			c.Top = []Line{{Bold: "Client"}, {Bold: "retries"}}
 		}
 		c.Top = append(c.Top, Line{Plain: "+" + formatDuration(end-start)})
@@ -103,13 +103,14 @@ func (b *builder) labelBreaks(page Page) {
 
 const omissionNote = "(skipped)"
 
-// isRetry reports whether a column contains a request that a script's client has sent before.
-func (r *run) isRetry(c *Column) bool {
+// isRetry reports whether a column contains a request that a script's client had first sent by a
+// given time.
+func (r *run) isRetry(c *Column, since time.Duration) bool {
 	if c.Kind != RequestColumn || c.Requests[0].Sent == nil || !r.isScript() {
 		return false
 	}
 	m := c.Requests[0].message
-	return m.Request != 0 && slices.ContainsFunc(r.SentIn(0, m.Cause-1), func(other *message) bool { return other.Request == m.Request })
+	return m.Request != 0 && slices.ContainsFunc(r.SentIn(0, r.FirstCallAt(since+1)-1), func(other *message) bool { return other.Request == m.Request })
 }
 
 // followsSync reports whether a column waited for a disk sync that had been requested by a given time.

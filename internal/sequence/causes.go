@@ -201,6 +201,12 @@ func (e *Episode) settled(id node.ID, p position) causal.Index {
 		}
 	}
 	next, calls := p.nextCall(), e.Machine(id).Calls
+	// While the episode's first request is in flight, nothing that is drawn has reached the servers.
+	if steps := e.steps(); p == e.start && len(steps) > 1 && steps[0].sent != nil && steps[0].sent == steps[1].received {
+		if !causal.IsServer(steps[0].sent.From) {
+			p = steps[1].position
+		}
+	}
 	first, _ := slices.BinarySearch(calls, next)
 	for _, call := range calls[first:] {
 		if positionOf(call) >= end {

@@ -153,9 +153,11 @@ func (e *Episode) chooseStall(start time.Duration, d disruption) {
 func (e *Episode) chooseFirstProposal(first, last causal.Index) (call causal.Index, index uint64) {
 	for call := first; call <= last; call++ {
 		if changed := e.ChangedIndexes(call); len(changed) > 0 && e.proposes(call, changed[0]) {
-			if request := e.requestFor(call, changed[0]); request != nil && request.Cause >= first {
-				e.choose(request, causing)
+			request := e.requestFor(call, changed[0])
+			if request != nil && request.Cause < first {
+				continue
 			}
+			e.choose(request, causing)
 			e.chooseFirstOffer(call, last, changed[0])
 			e.focus = max(e.focus, changed[0])
 			return call, changed[0]

@@ -1,6 +1,7 @@
 package sequence
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -60,6 +61,8 @@ func (e *Episode) chooseRemoval(from time.Duration, number int) bool {
 		return false
 	}
 	e.Subject, e.Stepwise = membershipSubject, true
+	firstCommit := slices.Min(slices.Collect(maps.Keys(e.marks)))
+	e.anchors = append(e.anchors, positionOf(firstCommit))
 	e.chooseElections(e.FirstCallAt(d.start), elected)
 	return true
 }

@@ -137,7 +137,7 @@ func isOperatorRequest(f sim.Fault) bool {
 func (b *builder) addStandingPartition() {
 	cut := b.betweenLanes(b.cutBefore(b.start))
 	if len(cut) > 0 && slices.Equal(cut, b.betweenLanes(b.cutBefore(b.start+1))) {
-		lines := append([]Line{{Bold: "Partitioned"}}, b.describeCut(cut)...)
+		lines := append([]Line{{Bold: "Partition"}}, b.describeCut(cut)...)
 		b.panel.Columns = append(b.panel.Columns, &Column{Kind: FaultColumn, At: b.latest, Top: lines, position: b.start})
 	}
 }

@@ -43,7 +43,7 @@ func (b *builder) addLogs() {
 		case !c.Gap:
 		case i == 0 && b.start > b.Episode.start:
 			b.logsAt = c.position
-		default:
+		case slices.ContainsFunc(p.Columns[i:], needsLogs):
 			c.Logs = new(b.initialLogs(c.position, firstEnd, min(2, b.maxLogColumns()-1)))
 			firstEnd = c.position
 		}
@@ -68,6 +68,9 @@ func (b *builder) addLogs() {
 		}
 	}
 }
+
+// needsLogs reports whether a column contains messages between servers, which depend on their logs.
+func needsLogs(c *Column) bool { return c.Kind >= ElectionColumn }
 
 // initialLogs returns up to n columns of the logs that precede the events from start to end.
 func (b *builder) initialLogs(start, end position, n int) Logs {
@@ -192,7 +195,11 @@ func (b *builder) cell(call causal.Index, index uint64) Cell {
 
 // newestTerm returns the term of the last leader whose election is drawn up to this page, or zero.
 func (b *builder) newestTerm() uint64 {
-	for _, call := range slices.Backward(b.Elections) {
+	for i, call := range slices.Backward(b.Elections) {
+		// DiagramFrom may skip the failover whose consequences a script shows.
+		if b.isScript() && i > 0 && positionOf(call) < b.Episode.start {
+			return b.StatusAfter(call).Term
+		}
 		if b.marks[call] == Elected && positionOf(call) < b.end {
 			return b.StatusAfter(call).Term
 		}

@@ -26,15 +26,15 @@ func (e *Episode) selectWrite(from time.Duration) bool {
 // typicalOperation returns one of the first operations that begin and complete between two times. It
 // prefers a write that found a leader in place and had a message lost or duplicated, with the least
 // concurrent traffic.
-func (r *run) typicalOperation(start, end time.Duration) (best causal.Operation, found bool) {
+func (e *Episode) typicalOperation(start, end time.Duration) (best causal.Operation, found bool) {
 	const maxCandidates = 200
 	var lowest []int
 	candidates := 0
-	for _, o := range r.Operations {
-		if o.Called < start || o.Ended > end || r.ReplyTo(o) == nil {
+	for _, o := range e.Operations {
+		if o.Called < start || o.Ended > end || e.ReplyTo(o) == nil {
 			continue
 		}
-		if cost := r.clutterOf(o); !found || slices.Compare(cost, lowest) < 0 {
+		if cost := e.sharedClutter(o, end); !found || slices.Compare(cost, lowest) < 0 {
 			best, lowest, found = o, cost, true
 		}
 		if candidates++; candidates >= maxCandidates && best.Write {
@@ -44,8 +44,31 @@ func (r *run) typicalOperation(start, end time.Duration) (best causal.Operation,
 	return best, found
 }
 
+// sharedClutter adds the penalties of the same operation in the paired run. Its first element is 1
+// unless the operation is a write that both runs complete by the time end.
+func (e *Episode) sharedClutter(o causal.Operation, end time.Duration) []int {
+	total := append([]int{0}, e.clutterOf(o)...)
+	for _, other := range e.opening.runs {
+		if other == e.run {
+			continue
+		}
+		i := slices.IndexFunc(other.Operations, func(twin causal.Operation) bool { return twin.Client == o.Client && twin.Called == o.Called })
+		if i < 0 || !o.Write || other.Operations[i].Ended > end || other.ReplyTo(other.Operations[i]) == nil {
+			total[0] = 1
+			continue
+		}
+		for k, penalty := range other.clutterOf(other.Operations[i]) {
+			total[k+1] += penalty
+		}
+	}
+	return total
+}
+
 // clutterOf returns the penalties of an operation as an example, the most important first.
 func (r *run) clutterOf(o causal.Operation) []int {
+	if cached := r.clutter[o]; cached != nil {
+		return cached
+	}
 	penalty := func(applies bool) int {
 		if applies {
 			return 1
@@ -69,7 +92,8 @@ func (r *run) clutterOf(o causal.Operation) []int {
 		others += penalty(r.commits(call) && r.StatusAfter(call).Committed != index)
 	}
 	hasElection := slices.ContainsFunc(r.Elections, func(call causal.Index) bool { return first <= call && call <= reply.Cause })
-	return []int{penalty(!o.Write), penalty(hasElection), penalty(index == 0), penalty(!isAffected), others + len(attempts)}
+	r.clutter[o] = []int{penalty(!o.Write), penalty(hasElection), penalty(index == 0), penalty(!isAffected), others + len(attempts)}
+	return r.clutter[o]
 }
 
 // timeOperation reports the time from the start of the episode to an operation's commit, or to its

@@ -65,7 +65,11 @@ func (e *Episode) rateBreak(columns []*Column, i int) (step int, ending Ending) 
 	}
 	step = e.stepAt(next.position)
 	isCause := slices.Contains([]ColumnKind{FaultColumn, RepairColumn, RequestColumn}, previous.Kind)
-	splitsRound := slices.ContainsFunc(slices.Concat(previous.Requests, previous.Responses), func(a *Arrow) bool {
+	var earlier []*Arrow
+	for _, c := range columns[:i] {
+		earlier = append(append(earlier, c.Requests...), c.Responses...)
+	}
+	splitsRound := slices.ContainsFunc(earlier, func(a *Arrow) bool {
 		return a.Received != nil && a.Received.position >= columns[i].position && e.chosen[a.message] > optional
 	})
 	switch {

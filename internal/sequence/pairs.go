@@ -11,6 +11,8 @@ type opening struct {
 	election     bool // whether a script that starts with the cluster shows the first election
 	interrupted  bool // whether the leader's loss interrupts a write
 	noFailover   bool // whether to show the first fault even if there is a failover
+
+	runs []*run // that should show the same operation
 }
 
 func (s Selector) opening() opening {
@@ -30,6 +32,9 @@ func Episodes(selectors []Selector, detail Detail) []*Episode {
 		shared.preparations = min(shared.preparations, own.preparations)
 		shared.election = shared.election || own.election
 		shared.interrupted = shared.interrupted && own.interrupted
+	}
+	for _, s := range selectors {
+		shared.runs = append(shared.runs, s.run)
 	}
 	selectAll := func() (episodes []*Episode) {
 		for _, s := range selectors {

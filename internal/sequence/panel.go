@@ -92,7 +92,7 @@ type Column struct {
 	ClusterWide         bool   // whether the column shows a fault that is not confined to one lifeline
 
 	// Gap is set for a break that skips changes on which later events depend. Logs then contains the
-	// logs after the break, unless those are the first logs of the panel.
+	// logs after the break, unless the first or last logs of the panel serve that purpose.
 	Gap  bool
 	Logs *Logs
 

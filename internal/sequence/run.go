@@ -14,12 +14,13 @@ type (
 // run is a Run with the indexes that selection needs.
 type run struct {
 	*Run
-	memberships map[node.ID][]membership // in chronological order
-	lives       *lifecycle.Lives         // cache for selectMessage
+	memberships map[node.ID][]membership   // in chronological order
+	lives       *lifecycle.Lives           // cache for selectMessage
+	clutter     map[causal.Operation][]int // cache for clutterOf
 }
 
 func newRun(source *Run) *run {
-	r := &run{Run: source, memberships: make(map[node.ID][]membership)}
+	r := &run{Run: source, memberships: make(map[node.ID][]membership), clutter: make(map[causal.Operation][]int)}
 	for call := range r.Calls {
 		r.recordMembers(causal.Index(call))
 	}

@@ -152,6 +152,15 @@ func TestEveryVisibleChangeHasVisibleCause(t *testing.T) {
 	}
 }
 
+func TestPanelsShowTheSameOperation(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, settings := range []string{"loss=10%", "faults=slow-network,SPAN,latency=30ms", "faults=partition,SPAN,side=follower"} {
+		panels := checkDiagram(t, tally{}, runBoth(defaultScenario(t, settings, 2), 2)...)[0].Panels
+		require.Equal(t, sequence.RequestColumn, panels[0].Columns[1].Kind, settings)
+		assert.Equal(t, panels[0].Columns[1].At, panels[1].Columns[1].At, settings)
+	}
+}
+
 func TestEveryFaultKindIsListed(t *testing.T) {
 	manual, err := os.ReadFile("../../../docs/reference/faults.md")
 	require.NoError(t, err)

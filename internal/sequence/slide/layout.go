@@ -213,6 +213,8 @@ func (s *Slide) placePoints(p *sequence.Panel, columns []*sequence.Column) (righ
 		case !slices.Contains(columns, at.Column):
 		case at.Trailing:
 			prefer(at, e.end, 0)
+		case at.Mark == sequence.Timeout && at.Column.Kind == sequence.NoteColumn:
+			prefer(at, e.middle(), 0)
 		case at.Mark == sequence.Timeout:
 			prefer(at, e.start+eventGap, 0)
 		case at.Column.Kind == sequence.WaitColumn:

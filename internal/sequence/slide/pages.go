@@ -36,7 +36,11 @@ func chooseSlides(selectors []sequence.Selector) ([]*Slide, []*sequence.Episode)
 			return slides, shown
 		}
 	}
-	return truncate(levels[sequence.Minimal]), levels[sequence.Minimal]
+	shown := levels[sequence.Minimal]
+	if shown[0].Stepwise && shown[0].Until == 0 { // the first steps of a fault matter most
+		shown = levels[sequence.Condensed]
+	}
+	return truncate(shown), shown
 }
 
 func slideLimit(e *sequence.Episode) int {
@@ -155,7 +159,7 @@ func fill(shown []*remainder) (best *Slide, lengths []int) {
 
 // alignBreaks shortens the pages so that they end at the same step, and at a natural break.
 func alignBreaks(shown []*remainder, longest []int) []int {
-	const columnsPerEnding = 2 // number of columns that a better ending is worth
+	const columnsPerEnding = 3 // number of columns that a better ending is worth
 	last := len(shown) - 1
 	best, bestScore := longest, -1
 	for i, upper := range shown[0].pages[:longest[0]+1] {

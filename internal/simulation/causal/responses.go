@@ -118,6 +118,10 @@ func (g *Graph) Acknowledges(m *Journey, index uint64) bool {
 	if g.StatusAfter(m.Cause).Last < index {
 		return false
 	}
+	// A follower may also respond to an entry by requesting earlier ones.
+	if g.Purposes[node.Replicated] != "" && !g.HasPurpose(m, node.Replicated) {
+		return false
+	}
 	// Without log indexes in the labels, we rely on the state of the sender.
 	request := g.RequestOf(m)
 	if request != nil && g.Label(request).Last != 0 {
@@ -125,7 +129,8 @@ func (g *Graph) Acknowledges(m *Journey, index uint64) bool {
 	}
 	if g.Purposes[node.Replicated] != "" {
 		_, labelled := m.Body.(node.DiagramLabeler)
-		return g.HasPurpose(m, node.Replicated) && (!labelled || request != nil && g.HasPurpose(request, node.Replicate))
+		followsEntries := request != nil && g.HasPurpose(request, node.Replicate)
+		return !labelled || followsEntries
 	}
 	return request != nil && g.StatusAfter(request.Cause).Last >= index
 }
