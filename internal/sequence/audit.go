@@ -125,12 +125,21 @@ func (a *audit) dependsOn(p position, causes []causal.Index) {
 	}
 }
 
-// reach returns the highest log index on which a message depends.
-func (r *run) reach(m *message) uint64 {
-	if last := r.Label(m).Last; last != 0 {
+// reach returns the highest log index on which a message depends. If the protocol does not label its
+// messages, we assume that they are about the entry that the episode follows.
+func (e *Episode) reach(m *message) uint64 {
+	if last := e.Label(m).Last; last != 0 {
 		return last
 	}
+	if !isLabelled(m) && e.focus != 0 {
+		return e.focus
+	}
 	return entireLog
+}
+
+func isLabelled(m *message) bool {
+	_, ok := m.Body.(node.DiagramLabeler)
+	return ok
 }
 
 func (a *audit) send(o *omissions, m *message) {
@@ -141,7 +150,8 @@ func (a *audit) send(o *omissions, m *message) {
 	// A leader's broadcast shows the entries that it has appended, even without the clients' requests.
 	if a.LeadsAfter(m.Cause) && !a.IsResponseType(m) {
 		maps.DeleteFunc(o.entries, func(index uint64, call causal.Index) bool {
-			return a.Covers(m, index) && a.proposes(call, index) && a.StatusAfter(call).Term == a.StatusAfter(m.Cause).Term
+			mayCarry := a.Covers(m, index) || !isLabelled(m)
+			return mayCarry && a.proposes(call, index) && a.StatusAfter(call).Term == a.StatusAfter(m.Cause).Term
 		})
 	}
 	a.dependsOn(positionAfter(m.Cause), o.causes(a.reach(m)))
@@ -206,6 +216,9 @@ func (a *audit) showsChange(o *omissions, call causal.Index, index uint64) bool 
 		return isTruncated && slices.ContainsFunc(a.panel.Points, func(point *Point) bool {
 			return point.Mark == Restart && point.position == positionBefore(call)
 		})
+	}
+	if m := a.Trigger(call); m != nil && m.From == m.To { // the server's own copy of a broadcast
+		return a.departures[m.Cause] != nil || a.markOf(call) == Commit
 	}
 	if !a.proposes(call, index) {
 		if early := a.bufferedCarrier(call, index); early != nil && a.arrives[early.Received] == nil && a.arrivals[early.Received] == nil {

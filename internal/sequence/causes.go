@@ -20,7 +20,9 @@ func (e *Episode) completeCauses() {
 	}
 	// Under load, each added message can depend on others, so the additions need a limit.
 	budget := [...]int{Everything: 12, WithoutWrite: 12, Condensed: 8, Minimal: 4}[e.detail]
-	if e.Truncated {
+	// A failure that is short of space needs its slides for the events in its report.
+	isCrowded := e.Violation != nil && e.detail == Minimal
+	if e.Truncated || isCrowded {
 		budget = 0
 	}
 	tried := make(map[causal.Index]bool)
@@ -118,7 +120,7 @@ func (e *Episode) chooseCause(call causal.Index) {
 		}
 	case e.commits(call):
 		index := e.StatusAfter(call).Committed
-		if since := e.storedSince(call, index); positionOf(since) >= e.start && e.marks[call] != Commit {
+		if since := e.storedSince(call, index); positionOf(since) >= e.start && since < call && e.marks[call] != Commit {
 			e.chooseCommit(since, call, index)
 		}
 	case e.stepsDown(call):
@@ -147,7 +149,7 @@ func (e *Episode) chooseCause(call causal.Index) {
 // arrived out of order in an earlier call. Otherwise, it returns nil.
 func (r *run) bufferedCarrier(call causal.Index, index uint64) *message {
 	m := r.Deliveries[call]
-	if m == nil || index <= r.reach(m) || index > r.StatusAfter(call).Last {
+	if m == nil || r.Label(m).Last == 0 || index <= r.Label(m).Last || index > r.StatusAfter(call).Last {
 		return nil
 	}
 	for n := 0; call != causal.None && n < causal.MaxLookBack; n++ {

@@ -230,6 +230,9 @@ func (s *Slide) placePoints(p *sequence.Panel, columns []*sequence.Column) (righ
 	for _, at := range p.Points {
 		want, shown := preferred[at]
 		in := want.start
+		if at.Mark == sequence.Skipped {
+			in = max(in, eventGap)
+		}
 		if before := previous[at.Machine]; before != nil {
 			in = max(in, s.points[before].end+gapBetween(before, at, incoming))
 		}

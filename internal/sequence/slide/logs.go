@@ -182,6 +182,8 @@ func (p *panel) drawCell(c sequence.Cell, e extent, y float64, down bool) {
 	case p.frame.tallCells:
 		p.text(term.shorten(c.Term, space), point{e.middle(), y - 0.53*term.size}, alignCentre, term)
 		p.text(command.shorten(c.Command, space), point{e.middle(), y + 0.52*term.size}, alignCentre, command)
+	case c.Term == sequence.UnknownTerm:
+		p.text(c.Term, point{e.middle(), y - 0.5}, alignCentre, command)
 	default:
 		p.text(term.shorten(c.Term, space), point{e.middle(), y}, alignCentre, term)
 	}

@@ -199,7 +199,9 @@ func (r *reader) receiveCandidacy(s *readServer, a, response *sequence.Arrow) {
 	}
 	hasVoted := s.votedFor[term] != 0 && s.votedFor[term] != a.From
 	s.allow(a, "vote granted", mayGrant && !hasVoted)
-	s.allow(a, "vote denied", mayDeny || hasVoted || term == s.term || r.knowsLoyalty)
+	mayHaveVoted := hasVoted || s.Role == node.CandidateRole || term <= max(s.term, s.askedIn)
+	s.allow(a, "vote denied", mayDeny || mayHaveVoted || r.knowsLoyalty)
+	s.askedIn = max(s.askedIn, term)
 	if response != nil {
 		s.term = max(s.term, term)
 	}

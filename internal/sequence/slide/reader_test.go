@@ -42,6 +42,7 @@ type readServer struct {
 	term      int             // highest term or ballot that the server is known to have seen
 	leads     string          // term or ballot of the server's latest candidacy or proposal
 	votedFor  map[int]node.ID // by term
+	askedIn   int             // highest term in which a candidate has requested the server's vote
 	sawGap    bool            // whether the server may have voted in a marked gap
 	votes     map[node.ID]bool
 	stored    map[int]map[node.ID]bool // acknowledgements, by index
