@@ -271,6 +271,11 @@ func (a *audit) commit(o *omissions, call causal.Index) {
 func (a *audit) unexplained(id node.ID, last uint64) []causal.Index {
 	o, logs := a.servers[id], a.panel.After
 	calls := o.causes(last)
+	// The next page may show entries that lie outside this excerpt.
+	committed := a.StatusAfter(a.LastCallBefore(id, logs.Sampled[id])).Committed
+	if a.panel.Continues && committed > o.committed && o.lastCommit != causal.None {
+		return append(calls, o.lastCommit)
+	}
 	for i, cell := range logs.Cells[id] {
 		if cell.Committed && logs.Indexes[i] > o.committed && o.lastCommit != causal.None {
 			return append(calls, o.lastCommit)

@@ -81,7 +81,9 @@ func (a *audit) looseEnds() (groups [][]causal.Index) {
 			groups = append(groups, []causal.Index{point.Call})
 		}
 	}
-	if indexes := a.panel.After.Indexes; len(indexes) > 0 && a.detail < Condensed {
+	// Next to a single operation, the rounds of other clients would look like additional phases.
+	hasManyRounds := a.isScript() || a.Failover > 0
+	if indexes := a.panel.After.Indexes; len(indexes) > 0 && a.detail < Condensed && hasManyRounds {
 		for _, id := range slices.Sorted(maps.Keys(a.servers)) {
 			groups = append(groups, a.unexplained(id, indexes[len(indexes)-1]))
 		}

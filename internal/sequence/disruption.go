@@ -24,13 +24,11 @@ const forever = time.Duration(math.MaxInt64 - 1)
 func (r *run) findDisruption(from time.Duration) (d disruption, found bool) {
 	for i, incident := range r.Incidents {
 		d = disruption{start: incident.At, end: forever, subject: r.subjectOf(i), fault: incident.Fault}
-		if d.subject == "" {
+		if d.subject == "" || causesOutage(d.fault) {
 			continue
 		}
 		if incident.Kind != causal.FaultBegan {
 			d.victims, d.end = r.extentOfOutage(i)
-		} else if sim.TraitsOf(d.fault).Wipes {
-			continue // the crash follows
 		} else if ended := r.endOf(incident); ended != nil && isLasting(d.fault) {
 			d.end = ended.At
 		}
@@ -40,6 +38,16 @@ func (r *run) findDisruption(from time.Duration) (d disruption, found bool) {
 		}
 	}
 	return disruption{end: forever, subject: describeLoss(r.Loss)}, r.Loss > 0
+}
+
+// causesOutage reports whether a labelled fault acts through crashes or partitions, which are separate
+// incidents.
+func causesOutage(f sim.Fault) bool {
+	switch f.(type) {
+	case sim.Wipe, sim.Flapping:
+		return true
+	}
+	return false
 }
 
 // extentOfOutage returns the servers that are down, paused or isolated after the incident with index
@@ -204,6 +212,9 @@ func (e *Episode) chooseMembershipChange(d disruption) (found bool) {
 			}
 			if commit := e.CommitOf(call, index); commit != causal.None {
 				e.chooseCommit(call, commit, index)
+				if !found { // Raft may need a second entry, which is a separate step
+					e.anchors = append(e.anchors, positionOf(commit))
+				}
 				found = true
 			}
 		}

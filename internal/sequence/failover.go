@@ -1,7 +1,6 @@
 package sequence
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -61,8 +60,6 @@ func (e *Episode) chooseRemoval(from time.Duration, number int) bool {
 		return false
 	}
 	e.Subject, e.Stepwise = membershipSubject, true
-	firstCommit := slices.Min(slices.Collect(maps.Keys(e.marks)))
-	e.anchors = append(e.anchors, positionOf(firstCommit))
 	e.chooseElections(e.FirstCallAt(d.start), elected)
 	return true
 }

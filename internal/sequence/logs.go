@@ -17,6 +17,9 @@ func (e *Episode) maxLogColumns() int {
 	if e.isScript() {
 		return 4
 	}
+	if e.Subject == membershipSubject && e.detail > Everything { // its entries are wide
+		return 2
+	}
 	if e.Stepwise && e.detail < Minimal {
 		return 3
 	}
@@ -55,9 +58,9 @@ func (b *builder) addLogs() {
 	if !b.HasLogs() {
 		return
 	}
-	for _, point := range p.Points {
-		if point.Call != causal.None && b.countPadding(point.Call) > 0 {
-			b.addNotation(fmt.Sprintf("%s adds %d no-ops so that the change takes effect", b.Name, b.countPadding(point.Call)))
+	for call := b.logsAt.nextCall(); call < min(p.After.Next, b.FinalCall()); call++ {
+		if n := b.countPadding(call); n > 0 {
+			b.addNotation(fmt.Sprintf("%s adds %d no-ops so that the change takes effect", b.Name, n))
 		}
 	}
 	p.IndexName = cmp.Or(b.Legend.Words.Entry, "index")

@@ -203,8 +203,14 @@ func (r *run) hasIncident(start, end time.Duration) bool {
 	return slices.ContainsFunc(r.Incidents, isWithin) || slices.ContainsFunc(r.FaultEnds, isWithin)
 }
 
-// isFolded reports whether a call, or the message that triggered it, belongs to a folded operation.
+// isFolded reports whether a call, or the message that triggered it, belongs to a folded operation or
+// stores padding.
 func (e *Episode) isFolded(call causal.Index) bool {
+	if changed := e.ChangedIndexes(call); len(changed) >= minPadding && len(e.folds) > 0 && !e.LeadsAfter(call) {
+		if e.Entry(call, changed[len(changed)/2]).Name == "no-op" {
+			return true
+		}
+	}
 	sent := call
 	if m := e.Trigger(call); m != nil {
 		sent = m.Cause
@@ -276,6 +282,7 @@ func (e *Episode) chooseChanges(first, last causal.Index) {
 			since = call + 1
 		case e.commits(call):
 			e.chooseCause(call)
+		case e.countPadding(call) > 0:
 		case len(changed) > 0 && e.proposes(call, changed[0]):
 			e.chooseCause(call)
 			e.chooseFirstOffer(call, last, changed[0])
@@ -297,8 +304,11 @@ const minPadding = 16
 // countPadding returns the number of no-ops that a leader appends in a call, or zero if there are few.
 func (r *run) countPadding(call causal.Index) int {
 	changed := r.ChangedIndexes(call)
-	if n := len(changed); n >= minPadding && !r.Elects(call) && r.proposes(call, changed[n-1]) && r.Entry(call, changed[n-1]).Name == "no-op" {
-		return n
+	if len(changed) < minPadding || r.Elects(call) {
+		return 0
+	}
+	if last := slices.Max(changed); r.proposes(call, last) && r.Entry(call, last).Name == "no-op" {
+		return len(changed)
 	}
 	return 0
 }

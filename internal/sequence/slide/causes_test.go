@@ -44,7 +44,7 @@ var everyFault = []struct{ name, settings, shows string }{
 	{"slow-cpu", "faults=slow-cpu,SPAN,target=leader,perMessage=500us", "slow"},
 	{"wipe", "faults=wipe,SPAN,target=follower", "wiped"},
 	{"downfall", "faults=downfall,start=0s,end=1s,by=crash,after=20ms,length=200ms", "Crash"},
-	{"flapping", "faults=flapping,SPAN,side=leader,period=200ms", "Partition|flapping"},
+	{"flapping", "faults=flapping,SPAN,side=leader,period=200ms", "Partition"},
 	{"shape", "faults=shape,SPAN,name=bridge", "Partition"},
 	{"constrained-election", "faults=constrained-election,SPAN,lag=100ms", "Partition"},
 	{"bandwidth", "faults=bandwidth,SPAN,bytesPerSecond=50000", "bandwidth"},

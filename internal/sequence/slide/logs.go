@@ -12,7 +12,7 @@ import (
 
 const (
 	cellGap      = 2
-	maxCellWidth = 104 // longer commands are truncated
+	maxCellWidth = 116 // longer commands are truncated
 	skippedWidth = 20  // of the mark for omitted events
 )
 

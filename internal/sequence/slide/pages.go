@@ -113,6 +113,13 @@ func paginate(episodes []*sequence.Episode, limit int) (slides []*Slide, complet
 				s, lengths = shorter, aligned
 			}
 		}
+		// The first slide of a scenario must make sense alone, even if that requires separate slides.
+		isFirstPair := len(slides) == 0 && len(shown) == 2
+		if first := shown[0]; isFirstPair && first.Stepwise && first.Until == 0 {
+			if min(first.pages[lengths[0]].Ending, shown[1].pages[lengths[1]].Ending) <= sequence.WithinRound {
+				break
+			}
+		}
 		slides = append(slides, s)
 		for i, r := range shown {
 			page := r.pages[lengths[i]]
@@ -166,6 +173,9 @@ func alignBreaks(shown []*remainder, longest []int) []int {
 		for j, lower := range shown[last].pages[:longest[last]+1] {
 			score := i + j + 2*columnsPerEnding*int(min(upper.Ending, lower.Ending))
 			matches := upper.Step == lower.Step && (upper.Ending == sequence.AfterStep) == (lower.Ending == sequence.AfterStep)
+			if max(upper.Ending, lower.Ending) == sequence.AfterEpisode && shown[0].Until == 0 {
+				matches = true // only one protocol has another step
+			}
 			if last == 0 {
 				matches = i == j
 			}
