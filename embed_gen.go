@@ -610,6 +610,7 @@ var Exercises embed.FS
 //go:embed docs/gallery/saturation.svg
 //go:embed docs/gallery/sequence-custom-protocol.svg
 //go:embed docs/gallery/sequence-election.svg
+//go:embed docs/gallery/sequence-log-repair.svg
 //go:embed docs/gallery/sequence-partition.svg
 //go:embed docs/gallery/sequence-redelivery.svg
 //go:embed docs/gallery/sequence-split-vote.svg

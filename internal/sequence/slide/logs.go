@@ -183,7 +183,7 @@ func (p *panel) drawCell(c sequence.Cell, e extent, y float64, down bool) {
 		p.text(term.shorten(c.Term, space), point{e.middle(), y - 0.53*term.size}, alignCentre, term)
 		p.text(command.shorten(c.Command, space), point{e.middle(), y + 0.52*term.size}, alignCentre, command)
 	case c.Term == sequence.UnknownTerm:
-		p.text(c.Term, point{e.middle(), y - 0.5}, alignCentre, command)
+		p.text(c.Term, point{e.middle(), y - 1}, alignCentre, command)
 	default:
 		p.text(term.shorten(c.Term, space), point{e.middle(), y}, alignCentre, term)
 	}
