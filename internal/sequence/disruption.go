@@ -24,7 +24,7 @@ const forever = time.Duration(math.MaxInt64 - 1)
 func (r *run) findDisruption(from time.Duration) (d disruption, found bool) {
 	for i, incident := range r.Incidents {
 		d = disruption{start: incident.At, end: forever, subject: r.subjectOf(i), fault: incident.Fault}
-		if d.subject == "" || causesOutage(d.fault) {
+		if d.subject == "" || r.causesOutage(i) {
 			continue
 		}
 		if incident.Kind != causal.FaultBegan {
@@ -40,14 +40,10 @@ func (r *run) findDisruption(from time.Duration) (d disruption, found bool) {
 	return disruption{end: forever, subject: describeLoss(r.Loss)}, r.Loss > 0
 }
 
-// causesOutage reports whether a labelled fault acts through crashes or partitions, which are separate
-// incidents.
-func causesOutage(f sim.Fault) bool {
-	switch f.(type) {
-	case sim.Wipe, sim.Flapping:
-		return true
-	}
-	return false
+// causesOutage reports whether the incident with index i begins a fault that immediately causes a
+// crash or a partition, which is a separate incident.
+func (r *run) causesOutage(i int) bool {
+	return r.Incidents[i].Kind == causal.FaultBegan && r.lastSimultaneous(i) > i && r.Incidents[i+1].Kind != causal.FaultBegan
 }
 
 // extentOfOutage returns the servers that are down, paused or isolated after the incident with index

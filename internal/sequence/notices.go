@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -39,7 +40,7 @@ func (e *Episode) chooseFaults(start, end time.Duration) {
 		e.include(positionBefore(incident.Next))
 		e.anchors = append(e.anchors, positionBefore(incident.Next))
 		// The timeout symbol already shows an expired election timer.
-		_, expires := incident.Fault.(sim.Expiry)
+		expires := incident.Fault != nil && sim.TraitsOf(incident.Fault).OnlyHandlers && !isLasting(incident.Fault)
 		if expires && slices.ContainsFunc(e.AllCampaigns, func(c *causal.Campaign) bool { return e.Calls[c.Timeout].At == incident.At }) {
 			continue
 		}
@@ -123,44 +124,43 @@ func (r *run) describeFault(f sim.Fault) string {
 	if victims := r.Victims[f.String()]; len(victims) == 1 && target != "" {
 		label = strings.Replace(label, target, sim.Name(victims[0]), 1)
 	}
-	switch f := f.(type) {
-	case sim.Disturbance:
-		label = cmp.Or(describeDisturbance(f), label)
-	case sim.SlowDisk:
-		if f.Factor > 1 {
-			label += fmt.Sprintf(" (×%.3g)", f.Factor)
-		}
-		label += describeDelay(f.PerSync)
-	case sim.SlowNetwork:
-		label += describeDelay(f.Latency)
-	case sim.Filter:
-		verb := "drops"
-		if f.Drop == 0 {
-			verb = "delays"
-		}
-		label = joinWords(verb, f.Types, "messages")
+	fields := fieldsOf(f)
+	label = cmp.Or(describeRate(fields), label)
+	if fields["drop"] != "" {
+		label = joinWords("drops", fields["types"], "messages")
+	}
+	if factor := fields["factor"]; factor != "" {
+		label += " (×" + factor + ")"
+	}
+	delay := cmp.Or(fields["latency"], fields["perSync"], fields["perMessage"], fields["delay"])
+	if d, err := time.ParseDuration(strings.Trim(strings.TrimPrefix(delay, "constant"), "()")); err == nil && d > 0 {
+		label += fmt.Sprintf(" (+%v)", d)
 	}
 	return r.Hosts.Replace(label)
 }
 
-// describeDisturbance returns "" unless the disturbance has a single effect.
-func describeDisturbance(f sim.Disturbance) string {
-	switch total := f.Loss + f.Duplication + f.Reordering + f.Corruption; total {
-	case f.Loss:
-		return describeLoss(total)
-	case f.Duplication:
-		return fmt.Sprintf("%.3g%% duplication", 100*total)
-	case f.Reordering:
-		return fmt.Sprintf("%.3g%% reordering", 100*total)
+// fieldsOf returns the non-zero fields of a fault, by their names in schedule files. A random
+// distribution may be cut short.
+func fieldsOf(f sim.Fault) map[string]string {
+	fields := make(map[string]string)
+	for field := range strings.SplitSeq(sim.FaultText(f), ",") {
+		if name, value, _ := strings.Cut(field, "="); value != "0" {
+			fields[name] = value
+		}
 	}
-	return ""
+	return fields
 }
 
-// describeDelay returns a suffix such as " (+20ms)", or "" unless the delay is constant.
-func describeDelay(d sim.Distribution) string {
-	delay, err := time.ParseDuration(strings.Trim(strings.TrimPrefix(d.String(), "constant"), "()"))
-	if err != nil || delay == 0 {
+// describeRate returns a label such as "20% message loss", or "" unless a fault has exactly one such rate.
+func describeRate(fields map[string]string) string {
+	var rates []string
+	for _, name := range []string{"loss", "duplication", "reordering", "corruption"} {
+		if probability, err := strconv.ParseFloat(fields[name], 64); err == nil {
+			rates = append(rates, fmt.Sprintf("%.3g%% message %s", 100*probability, name))
+		}
+	}
+	if len(rates) != 1 {
 		return ""
 	}
-	return fmt.Sprintf(" (+%v)", delay)
+	return rates[0]
 }

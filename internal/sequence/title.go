@@ -1,6 +1,7 @@
 package sequence
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"quorumlab/internal/simulation/causal"
@@ -92,17 +93,7 @@ func (r *run) subjectOfFault(f sim.Fault) string {
 	case t.Successor != "":
 		return transferSubject
 	}
-	switch f.(type) {
-	case sim.Disturbance:
-		return capitalise(r.describeFault(f))
-	case sim.Filter:
-		return "Message filter"
-	case sim.Expiry:
-		return "Early timeout"
-	case sim.SlowCPU:
-		return "Slow CPU"
-	}
-	return capitalise(strings.ReplaceAll(f.Kind(), "-", " "))
+	return capitalise(cmp.Or(describeRate(fieldsOf(f)), r.Hosts.Replace(f.Label())))
 }
 
 func (r *run) subjectOfOutage(i int, noun string) string {
@@ -141,6 +132,8 @@ func (e *Episode) describeScript(operations []causal.Operation) string {
 		}
 	}
 	switch {
+	case len(subjects) > 1 && strings.IndexFunc(subjects[1], unicode.IsDigit) == 1: // starts with a name such as S2
+		return subjects[0] + " and " + subjects[1]
 	case len(subjects) > 1:
 		return subjects[0] + " and " + strings.ToLower(subjects[1][:1]) + subjects[1][1:]
 	case len(subjects) == 1:
