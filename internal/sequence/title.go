@@ -92,6 +92,8 @@ func (r *run) subjectOfFault(f sim.Fault) string {
 		return membershipSubject
 	case t.Successor != "":
 		return transferSubject
+	case fieldsOf(f)["drop"] != "":
+		return "Dropped messages"
 	}
 	return capitalise(cmp.Or(describeRate(fieldsOf(f)), r.Hosts.Replace(f.Label())))
 }
