@@ -114,7 +114,7 @@ func (e *Episode) describeIncident(incident *causal.Incident) (ColumnKind, []Lin
 	case causal.Resumed:
 		return RepairColumn, []Line{{Bold: "Resume"}}
 	case causal.FaultBegan:
-		label := e.Hosts.Replace(incident.Fault.Label())
+		label := e.describeFault(incident.Fault)
 		if isOperatorRequest(incident.Fault) {
 			return RepairColumn, wrapLabel("Operator", label)
 		}
@@ -137,7 +137,7 @@ func isOperatorRequest(f sim.Fault) bool {
 func (b *builder) addStandingPartition() {
 	cut := b.betweenLanes(b.cutBefore(b.start))
 	if len(cut) > 0 && slices.Equal(cut, b.betweenLanes(b.cutBefore(b.start+1))) {
-		lines := append([]Line{{Bold: "Partitioned"}}, b.describeCut(cut)...)
+		lines := append([]Line{{Bold: "Partition"}}, b.describeCut(cut)...)
 		b.panel.Columns = append(b.panel.Columns, &Column{Kind: FaultColumn, At: b.latest, Top: lines, position: b.start})
 	}
 }

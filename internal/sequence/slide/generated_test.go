@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"quorumlab/internal/canvas"
 	"quorumlab/internal/sequence"
 	"quorumlab/internal/testing/testflags"
@@ -25,7 +27,8 @@ func diagramOf(t *testing.T, r *lab.Result) (diagram sequence.Diagram) {
 		diagram = d
 		return nil
 	}
-	defer func() { sequence.Render = Render }()
+	sequence.RenderHistory = nil
+	defer withoutPlots()
 	if _, err := r.WriteArtifacts(t.TempDir()); err != nil {
 		t.Fatal(err)
 	}
@@ -79,6 +82,16 @@ func checkDiagram(t *testing.T, counts tally, results ...*lab.Result) []*Slide {
 	}
 	counts["diagrams"]++
 	slides := Layout(diagram)
+	checkSlides(t, counts, slides)
+	for i, r := range results {
+		checkRun(t, counts, r, diagram.Runs[i], slides)
+	}
+	return slides
+}
+
+// checkSlides checks that slides are legible.
+func checkSlides(t *testing.T, counts tally, slides []*Slide) {
+	t.Helper()
 	for i, s := range slides {
 		(&checker{T: t, name: fmt.Sprint("slide ", i+1), counts: counts}).checkCanvas(s)
 		if testflags.Artifacts() {
@@ -88,10 +101,6 @@ func checkDiagram(t *testing.T, counts tally, results ...*lab.Result) []*Slide {
 			}
 		}
 	}
-	for i, r := range results {
-		checkRun(t, counts, r, diagram.Runs[i], slides)
-	}
-	return slides
 }
 
 func checkRun(t *testing.T, counts tally, r *lab.Result, run *sequence.Run, slides []*Slide) {
@@ -140,7 +149,9 @@ func TestDiagramsMatchTheirRuns(t *testing.T) {
 	}
 	for seed := range uint64(listedSeeds) {
 		s := listedScenario(seed + 1)
-		t.Run(fmt.Sprint(s.Name, "-", seed+1), func(t *testing.T) { checkDiagram(t, counts, runBoth(s, seed+1)...) })
+		t.Run(fmt.Sprint(s.Name, "-", seed+1), func(t *testing.T) {
+			checkCauses(t, counts, checkDiagram(t, counts, runBoth(s, seed+1)...))
+		})
 	}
 	required := []string{"arrows", "lost messages", "elections", "commits", "log entries", "membership entries", "crashes",
 		"pauses", "partitions", "isolations", "breaks", "counts of elections", "elapsed times"}
@@ -169,6 +180,9 @@ func TestDiagramsOfFailingRuns(t *testing.T) {
 					slides := checkDiagram(t, counts, r)
 					if len(slides) == 0 {
 						return
+					}
+					if panels := panelsOf(slides, c.protocol.Family); panels != nil { // Raft or Paxos
+						assert.Empty(t, readPanels(panels, counts))
 					}
 					columns := slides[len(slides)-1].Panels[0].Columns
 					if columns[len(columns)-1].Kind != sequence.ViolationColumn {
