@@ -176,7 +176,7 @@ func (w *World) obstacleInServers(a *activeFault, types []string) string {
 		}
 	case Expiry:
 		if f.Timer != "" && w.noHandlerIs(func(m *machine) bool { return m.hasTimer(f.Timer) }) {
-			return fmt.Sprintf("No machine has a timer named %q. Use a timer name from the trace.", f.Timer)
+			return fmt.Sprintf("No machine has a timer named %q. %s", f.Timer, w.suggestTimers())
 		}
 	case Action:
 		if w.noHandlerIs(implements[interface{ TakesActions() }]) {
@@ -204,6 +204,23 @@ func (m *machine) hasTimer(name string) bool {
 		}
 	}
 	return false
+}
+
+// suggestTimers returns a sentence that lists the named timers that the servers have used.
+func (w *World) suggestTimers() string {
+	var known []string
+	for _, m := range w.servers {
+		if namer, ok := m.handler.(node.TimerNamer); ok {
+			for t := range m.timers {
+				known = append(known, fmt.Sprintf("%q", namer.TimerName(node.Timer(t))))
+			}
+		}
+	}
+	if len(known) == 0 {
+		return "Use a timer's number, or implement node.TimerNamer."
+	}
+	slices.Sort(known)
+	return fmt.Sprintf("Choose from: %s.", strings.Join(slices.Compact(known), ", "))
 }
 
 // obstacleInMessages explains why a fault that selects messages by type can never match a message
