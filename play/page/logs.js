@@ -3,7 +3,8 @@
 // with its term and command. Below the boxes is what the leader knows about each follower.
 (() => {
   const { clamp } = play.geometry;
-  const minColumns = 3;
+  const minColumns = 3, maxFontSize = 26;
+  const namesWidth = 3.6; // in multiples of the font size
 
   /** @type {(s: SceneServer, index: number) => LogEntry | null} */
   const entryOf = (s, index) => (index >= s.first && index <= s.last ? s.entry(index) : null);
@@ -85,6 +86,22 @@
     return words.term && play.shows("terms") ? [...key, { text: words.term }] : key;
   }
 
+  /** @type {(logs: SceneServer[]) => LogEntry[]} */
+  const lastEntries = (logs) => logs.flatMap((s) => [0, 1, 2].map((back) => entryOf(s, s.last - back) || { term: "1", text: "" }));
+  /** @type {(entries: LogEntry[], size: number) => number} */
+  const boxWidth = (entries, size) => clamp(Math.ceil(Math.max(...entries.map((e) => play.textWidth(e.text, size * 0.8)), 0) / size) + 0.6, 3.2, 7) * size;
+
+  /**
+   * Returns the size at which drawLogs shows every index in the largest font.
+   * @type {(scene: Scene) => {width: number, height: number}}
+   */
+  play.completeLogsSize = ({ servers }) => {
+    const minWidth = 720, keyHeight = 90, logs = servers.filter((s) => s.first);
+    const columns = Math.max(...logs.map((s) => s.last + 1), minColumns);
+    const width = (namesWidth + 1) * maxFontSize + columns * boxWidth(lastEntries(logs), maxFontSize);
+    return { width: Math.ceil(Math.max(width, minWidth)), height: (servers.length + 0.5) * 4 * maxFontSize + keyHeight };
+  };
+
   /**
    * Draws the logs, and returns a function that finds the server and the index at a point.
    * @type {(pen: any, width: number, height: number, scene: Scene, selected?: Selected) => (x: number, y: number) => number[]}
@@ -94,11 +111,11 @@
     const leaders = play.leaders(scene), leader = servers[leaders.includes(selected.server) ? selected.server : leaders[0]];
     const items = keyOf(pen, scene, small, leader), font = play.fitKey(items, width, small);
     const key = height > servers.length * 40 ? play.keyRows(items, width, font) : [], keyHeight = key.length && (Math.max(key.length, width < small * 30 ? 3 : 2) * 1.45 + 0.5) * small;
-    const size = clamp(Math.min((height - keyHeight) / (servers.length + 0.5) * 0.25, width * 0.042), 11, 26), names = size * 3.6, header = size * 1.6;
+    const size = clamp(Math.min((height - keyHeight) / (servers.length + 0.5) * 0.25, width * 0.042), 11, maxFontSize), names = size * namesWidth, header = size * 1.6;
     const row = Math.min((height - keyHeight - header) / servers.length, size * 4.2), high = row - Math.min(size * 1.15, row * 0.34), top = header + (height - keyHeight - header - row * servers.length) / 2;
     // Boxes are as wide as the last commands if there is room, or else only show the term.
-    const last = logs.flatMap((s) => [0, 1, 2].map((back) => entryOf(s, s.last - back) || { term: "1", text: "" })), room = width - names - 4;
-    const wanted = clamp(Math.ceil(Math.max(...last.map((e) => play.textWidth(e.text, size * 0.8)), 0) / size) + 0.6, 3.2, 7) * size;
+    const last = lastEntries(logs), room = width - names - 4;
+    const wanted = boxWidth(last, size);
     const whole = Math.min(room / (Math.max(...logs.map((s) => s.last), 0) + 1), wanted), termless = last.some((e) => e.text && !e.term);
     const wide = !termless && whole >= 24 && logs.every((s) => s.last < 14) ? whole : termless || (room / wanted >= 5 && high > size * 2.2) ? wanted : size * 2.8;
     // The grid ends with the first free index, but is never so narrow that it stops looking like a log.

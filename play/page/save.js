@@ -2,6 +2,7 @@
 // Saving a run as a schedule, a replay file or a link, and its pictures as SVG or PNG.
 (() => {
   const state = play.state;
+  const isStepping = () => Boolean(document.querySelector("#step:not([hidden])"));
 
   function download(name, blob) {
     const link = play.make("a", { href: URL.createObjectURL(blob), download: name });
@@ -12,6 +13,7 @@
 
   // picture returns all pictures of the runs as one SVG, with the title and caption of lecture mode.
   play.picture = () => {
+    if (isStepping()) return play.step.picture();
     if (play.service.shown()) return play.service.picture();
     const pen = new play.SvgPen(), runs = state.runs.length, width = 1600, column = width / runs, caption = play.captions();
     const tall = 500, low = runs > 1 ? 260 : 320, top = 70, height = top + (runs > 1 ? 2 * tall * 0.8 : tall) + low + 60;
@@ -33,7 +35,8 @@
     return { text: pen.finish(width, height), width, height };
   };
 
-  const name = () => state.runs.map((r) => [r.recording.scenario, r.recording.protocol, r.recording.seed].join("-")).join("-vs-") || "run";
+  const runName = () => state.runs.map((r) => [r.recording.scenario, r.recording.protocol, r.recording.seed].join("-")).join("-vs-") || "run";
+  const name = () => (isStepping() ? play.step.pictureName() : runName());
   const saves = {
     svg: () => download(`${name()}.svg`, new Blob([play.picture().text], { type: "image/svg+xml" })),
     async png() {
@@ -45,7 +48,7 @@
       download(`${name()}.png`, await new Promise((resolve) => canvas.toBlob(resolve)));
     },
     async link() {
-      play.keepAddress();
+      if (!isStepping()) play.keepAddress();
       try {
         await navigator.clipboard.writeText(location.href);
         play.say("Copied the link");

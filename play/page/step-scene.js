@@ -33,6 +33,19 @@
     };
   };
 
+  /**
+   * Returns the complete logs as an SVG image, or the cluster if the protocol has no logs.
+   * @type {(view: any) => {text: string, width: number, height: number}}
+   */
+  play.stepPicture = (view) => {
+    const scene = play.stepScene(view), pen = new play.SvgPen(), margin = 24;
+    const inner = scene.hasLogs ? play.completeLogsSize(scene) : { width: 1000, height: 700 };
+    const width = inner.width + 2 * margin, height = inner.height + 2 * margin;
+    pen.box(0, 0, width, height, { fill: play.colour("paper") });
+    pen.move(margin, margin, () => (scene.hasLogs ? play.drawLogs : play.drawScene)(pen, inner.width, inner.height, scene));
+    return { text: pen.finish(width, height), width, height };
+  };
+
   /** Returns the message of a view that a moment delivers. @type {(view: any, moment?: {delivered?: number}) => any} */
   play.deliveredBy = (view, moment) => view.messages.find((/** @type {any} */ m) => m.id === moment?.delivered);
 

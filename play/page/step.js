@@ -329,6 +329,8 @@
     idle: () => pending === 0,
     moment: () => now.at,
     goTo(at) { setPlaying(false); return goTo(() => at); },
+    picture: () => play.stepPicture(now.view),
+    pictureName: () => `${name || now.protocol}-step-${now.at}`,
     repaint() { if (now) paint(); },
     async go(rest) {
       try {
