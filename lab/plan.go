@@ -292,6 +292,10 @@ func (s Scenario) WithDefaults() Scenario {
 
 // fillDefaults assigns a default value to each required field that is unset.
 func (d *draft) fillDefaults() {
+	if d.runsSynod() && isEmptyWorkload(d.Workload) {
+		d.Workload = decreeWorkload()
+		d.Servers = cmp.Or(d.Servers, defaultSynodServers)
+	}
 	d.Servers = cmp.Or(d.Servers, defaultServers)
 	if d.Faults == nil {
 		d.Faults = always(nil)
@@ -308,6 +312,15 @@ func (d *draft) fillDefaults() {
 		}
 		d.fillLoad(defaultKeys)
 	}
+}
+
+// runsSynod reports whether the draft is for Synod. A draft without a protocol is for Synod if the
+// scenario lists no other protocol.
+func (d *draft) runsSynod() bool {
+	if listed := d.written.Protocols; d.protocol.Name == "" && len(listed) == 1 {
+		return listed[0].isSynod()
+	}
+	return d.protocol.isSynod()
 }
 
 func (d *draft) fillLoad(keys int) {
@@ -403,13 +416,14 @@ func mixedClients() []Load {
 func (d *draft) chooseTerms() {
 	terms := d.written.edits.valueOf(termsName)
 	drawsOptions := swarm.IsConfiguration(d.Config)
+	isSoloScript := d.purpose == forScript && !d.written.comparesPair
 	switch {
 	case terms == "own":
 		d.Settings.EqualTerms = false
 		if d.alwaysEqual && d.legacy.ownTerms {
 			d.Settings.CandidateBackoff = true
 		}
-	case terms == "equal", d.alwaysEqual, !drawsOptions && !d.legacy.ownTerms && d.purpose != forScript:
+	case terms == "equal", d.alwaysEqual, !drawsOptions && !d.legacy.ownTerms && !isSoloScript:
 		d.Settings.EqualTerms = true
 		d.Settings.CandidateBackoff = true
 	}

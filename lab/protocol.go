@@ -160,15 +160,15 @@ func (p Protocol) hosts() hosts.Names { return p.Hosts }
 //   - NoCheckQuorum lets a leader stay in office without hearing from a quorum.
 //   - EagerCommit makes a leader send each new commit index to its followers immediately.
 //   - Plain is equivalent to the setting additions=off, except that lease reads keep the
-//     optimisations that they require. With terms=own, in scripts and in swarms, Plain disables
-//     only batching, pipelining, and writing to the leader's disk in parallel with replication.
+//     optimisations that they require. With terms=own, in single-protocol scripts and in swarms,
+//     Plain disables only batching, pipelining, and the leader's parallel disk writes.
 //     Raft still skips whole terms when it searches for the last matching entry. Otherwise, a
 //     follower that is thousands of entries behind would need thousands of round trips, and would
 //     miss any recovery deadline.
 //   - InFlight (int) is the maximum number of uncommitted entries or slots. If zero, the protocol's
 //     default is used.
 //   - CandidateBackoff makes servers wait longer after each failed election. It is enabled by
-//     default, except with terms=own and in scripts. Set NoBackoff to disable it.
+//     default, except with terms=own and in single-protocol scripts. NoBackoff disables it.
 //   - OneByOne restricts each membership change to a single server. Paxos does not need this
 //     restriction, but receives the same changes as Raft.
 //   - NoLearning lets new servers vote immediately, before they have caught up.
@@ -186,7 +186,8 @@ func (p Protocol) hosts() hosts.Names { return p.Hosts }
 //   - EarlyRequests makes open-loop clients start before the first election. A Paxos server then
 //     accepts requests before it is the leader, and its first request triggers an election.
 //   - EqualTerms configures Paxos to match Raft's options, instead of using paxos.DefaultConfig. It
-//     is enabled by default, except with terms=own and in scripts. See docs/reference/terms.md.
+//     is enabled by default, except with terms=own and in single-protocol scripts. See
+//     docs/reference/terms.md.
 //   - ElectionTimeout (time.Duration) is the minimum time that a server waits to hear from the
 //     leader. If zero, it defaults to 150 ms.
 //   - ElectionSpread (time.Duration) is the maximum random time that is added to ElectionTimeout.

@@ -201,6 +201,7 @@ const (
 // harness specifies how a run is checked and reported.
 type harness struct {
 	purpose          purpose
+	comparesPair     bool                        // whether a script runs on both Raft and Paxos
 	command          string                      // command line that reproduces the run; if empty, it is derived from the run
 	control          *control                    // known-correct implementation to compare with, or nil
 	chosenChecker    linearizability.Checker     // set by WithChecker

@@ -16,6 +16,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/guard"
 	"quorumlab/lab/internal/schedules"
+	"quorumlab/lab/internal/synodservice"
 	"quorumlab/node"
 	"quorumlab/scenarios/mqjudge"
 	"quorumlab/sim"
@@ -109,6 +110,9 @@ func (s Scenario) startScript(t T, p Protocol, seed uint64) *Script {
 	if err != nil {
 		t.Fatalf("%v", err)
 		return placeholderScript(t)
+	}
+	if p.isSynod() && p.isBuiltIn() {
+		planned.protocol.Server = synodServer(synodservice.ByReceiver)
 	}
 	script := planned.newScript(t)
 	script.notes = notes
@@ -250,7 +254,7 @@ func (s *Script) TryGet(key string) (value string, ok bool) {
 // if no server responds.
 func (s *Script) Do(command []byte) []byte {
 	s.t.Helper()
-	return s.Client().Do(command)
+	return s.commandClient().Do(command)
 }
 
 // Read sends a read-only command and returns the response. It fails the test if no server responds.
@@ -262,7 +266,23 @@ func (s *Script) Read(query []byte) []byte {
 // Start sends a command without waiting for the response. Call [Request.Wait] to wait for it.
 func (s *Script) Start(command []byte) *Request {
 	s.t.Helper()
-	return s.Client().Start(command)
+	return s.commandClient().Start(command)
+}
+
+// commandClient creates the client for a command. With Synod, the running proposers take turns,
+// because a proposer ignores every value after its first.
+func (s *Script) commandClient() *ScriptClient {
+	s.t.Helper()
+	if !s.plan.protocol.isSynod() {
+		return s.Client()
+	}
+	proposers := synodRoles(s.servers).Proposers
+	for i := range proposers {
+		if id := proposers[(len(s.requests)+i)%len(proposers)]; !s.isHeldDown(id) {
+			return s.Client(id)
+		}
+	}
+	return s.Client()
 }
 
 // Script creates the scenario's cluster and returns a [Script] that controls it one step at a time.
@@ -321,6 +341,9 @@ func (s Scenario) Script(t T) *Script {
 //		cluster.Crash(sim.Leader)
 //	})
 //
+// If the protocols include both Raft and Paxos, they use the matched configuration, unless the
+// scenario sets terms=own.
+//
 // To run the script with multiple seeds, set the Seeds field or pass the -seeds flag. The -seed
 // flag specifies the first seed. See [Scenario.Script] for the other fields.
 func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Script)) {
@@ -329,6 +352,8 @@ func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Scrip
 	if s.Server == nil && len(s.Protocols) == 0 {
 		s.Protocols = Protocols()
 	}
+	// This depends on the scenario alone, so that rerunning one subtest repeats the same run.
+	s.comparesPair = hasFamily(s.Protocols, Raft) && hasFamily(s.Protocols, Paxos)
 	s, err := s.forScript()
 	seeds, wrongFlags := s.scriptSeeds()
 	if err := cmp.Or(err, wrongFlags); err != nil {
@@ -355,6 +380,11 @@ func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Scrip
 			files.finish(false)
 		}
 	})
+}
+
+// hasFamily reports whether protocols contains p or a variant of p.
+func hasFamily(protocols []Protocol, p Protocol) bool {
+	return slices.ContainsFunc(protocols, func(other Protocol) bool { return other.Family == p.Family })
 }
 
 // playSeeds runs the script on protocol p once for each seed, and accumulates the evidence in sum.

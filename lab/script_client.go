@@ -182,6 +182,11 @@ func (c *ScriptClient) start(i Invocation) *Request {
 		s.t.Fatalf("%.40v is not a valid mq command: %v; use Queue, Log or lab.Ask", i.Input, err)
 		return &Request{client: c, ended: true, index: -1}
 	}
+	_, isCommand := i.Input.(linearizability.Command)
+	if isValue := isCommand && len(i.Command) > 0; s.plan.protocol.isSynod() && !isValue {
+		s.t.Fatalf(`synod chooses a single, non-empty value and has no keys; propose a value with Do([]byte("A"))`)
+		return &Request{client: c, ended: true, index: -1}
+	}
 	c.act(func(c *ScriptClient) { c.call(i) })
 	return c.last
 }

@@ -15,9 +15,10 @@ import (
 // proposer starts when a client sends it a value, and any machine that knows the chosen value
 // responds to its waiting clients.
 type server struct {
-	env   node.Env
-	roles synod.Config
-	role  node.Handler // nil for a proposer that has no value yet
+	env     node.Env
+	roles   synod.Config
+	routing Routing
+	role    node.Handler // nil for a proposer that has no value yet
 
 	waiting []pendingRequest
 	sent    []node.Message // messages sent since the last check
@@ -30,9 +31,17 @@ type pendingRequest struct {
 	request rsm.Request
 }
 
+// Routing determines which proposer handles a client's value.
+type Routing int
+
+const (
+	ByValue    Routing = iota // each value belongs to one proposer, which spreads random clients evenly
+	ByReceiver                // any proposer handles the values that it receives, so a script can select one
+)
+
 // New returns a handler for the role that roles assigns to env's ID.
-func New(env node.Env, roles synod.Config) node.Handler {
-	d := &server{roles: roles}
+func New(env node.Env, roles synod.Config, routing Routing) node.Handler {
+	d := &server{roles: roles, routing: routing}
 	d.env = &recordingEnv{env, d}
 	switch id := env.ID(); {
 	case slices.Contains(roles.Acceptors, id):
@@ -105,6 +114,9 @@ func (s *server) addressee(r rsm.Request) node.ID {
 	}
 	if len(to) == 0 {
 		return 0
+	}
+	if s.routing == ByReceiver && slices.Contains(to, s.env.ID()) {
+		return s.env.ID()
 	}
 	return to[int(r.Command[0])%len(to)]
 }
