@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"regexp"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"quorumlab/node"
@@ -19,6 +20,11 @@ func (g *Graph) Label(m *Journey) node.DiagramLabel {
 	return *m.label
 }
 
+// playerLabeler is implemented by messages that provide a label for the player.
+type playerLabeler interface {
+	Label(describe func(command []byte) string) string
+}
+
 func (g *Graph) deriveLabel(m *Journey) node.DiagramLabel {
 	switch body := m.Body.(type) {
 	case node.DiagramLabeler:
@@ -27,6 +33,9 @@ func (g *Graph) deriveLabel(m *Journey) node.DiagramLabel {
 		return node.DiagramLabel{Name: "Request", Fields: g.describeCommands(body.Command)}
 	case rsm.Reply:
 		return node.DiagramLabel{Name: "Reply", Fields: body.Status.String()}
+	case playerLabeler:
+		fields := body.Label(func(command []byte) string { return g.describeCommands(command) })
+		return node.DiagramLabel{Name: g.Names[m.Name], Fields: fields}
 	}
 	value := reflect.Indirect(reflect.ValueOf(m.Body))
 	return node.DiagramLabel{
@@ -49,11 +58,18 @@ func integerFields(v reflect.Value) (fields []string) {
 	return fields
 }
 
-var wordStart = regexp.MustCompile(`(\p{Ll})(\p{Lu})`)
+var wordStart = regexp.MustCompile(`(\p{Ll})(\p{Lu}.)`)
 
-// lowerWords turns an identifier such as "LastIndex" into "last index".
+// lowerWords turns an identifier such as "LastIndex" into "last index". Abbreviations such as "ID"
+// and "QoS" keep their case.
 func lowerWords(identifier string) string {
-	return strings.ToLower(wordStart.ReplaceAllString(identifier, "$1 $2"))
+	words := strings.Fields(wordStart.ReplaceAllString(identifier, "$1 $2"))
+	for i, word := range words {
+		if strings.LastIndexFunc(word, unicode.IsUpper) == 0 {
+			words[i] = strings.ToLower(word)
+		}
+	}
+	return strings.Join(words, " ")
 }
 
 // commandsIn returns the commands of all client requests that v contains.

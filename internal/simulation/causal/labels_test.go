@@ -7,6 +7,10 @@ import (
 	"quorumlab/rsm"
 )
 
+type labelled struct{ Number int }
+
+func (labelled) Label(describe func([]byte) string) string { return "set " + describe([]byte("x")) }
+
 func TestLabelOfCustomMessage(t *testing.T) {
 	type prepare struct {
 		hidden                  int
@@ -32,6 +36,8 @@ func TestLabelOfCustomMessage(t *testing.T) {
 		{cyclic, "view 0, last index 0", ""},
 		{(*prepare)(nil), "", ""},
 		{"text", "", ""},
+		{struct{ QoS, PacketID int }{2, 7}, "QoS 2, packet ID 7", ""},
+		{labelled{Number: 1}, "set x", ""},
 	} {
 		want := node.DiagramLabel{Name: "prepare", Fields: test.fields, Payload: test.payload}
 		if got := g.Label(&Journey{Message: &Message{}, Body: test.body}); got != want {
