@@ -30,6 +30,9 @@ type builder struct {
 
 // Panel returns the columns, lifelines and logs for one page of the episode.
 func (e *Episode) Panel(page Page) *Panel {
+	if e.outline != nil {
+		return e.outlinePanel(page)
+	}
 	if page.start == 0 {
 		page.since = e.startTime()
 	}

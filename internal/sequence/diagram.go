@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"quorumlab/internal/history/witness"
+	"quorumlab/internal/queue/lifecycle"
 	"quorumlab/internal/simulation/causal"
 	"quorumlab/internal/simulation/hosts"
 	"quorumlab/internal/simulation/narrator"
@@ -35,6 +36,7 @@ type Run struct {
 
 	// QueueMessages lists the messages that producers published, if the service is a queue.
 	QueueMessages []QueueMessage
+	QueueChanges  *lifecycle.Changes // nil unless the service is a queue
 }
 
 // Violation describes the failure of a run.

@@ -53,6 +53,8 @@ type Episode struct {
 	labels map[*message]node.DiagramLabel
 
 	story *queueStory // nil unless the episode is the life of a queue message
+
+	outline *outline // nil unless the episode is a queue script or single-decree Paxos
 }
 
 // position orders the events of a run. Each call has three successive positions: one for the
@@ -88,6 +90,8 @@ func NewSelector(source *Run, from time.Duration) Selector { return Selector{new
 // Episode returns the episode at the given level of detail, or nil if there is nothing to show.
 func (s Selector) Episode(detail Detail) *Episode {
 	selections := []func(*Episode, time.Duration) bool{
+		(*Episode).selectDecree,
+		(*Episode).selectQueueScript,
 		(*Episode).selectMessage,
 		(*Episode).selectViolation,
 		(*Episode).selectFailover,

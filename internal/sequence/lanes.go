@@ -11,6 +11,9 @@ import (
 // involves reports whether a machine has a lane in the episode. Members always have one, whereas
 // clients and spare servers need a message.
 func (e *Episode) involves(id node.ID) bool {
+	if e.outline != nil {
+		return e.outline.hasLane(id)
+	}
 	for m := range e.chosen {
 		if m.From == id || m.To == id {
 			return true

@@ -67,6 +67,7 @@ const (
 	Crash
 	Restart
 	Violated // on the machine whose last call violated an invariant
+	Chosen   // on the acceptor that completes a majority in single-decree Paxos
 
 	// The remaining symbols appear in the life of a queue message. If multiple symbols apply to a
 	// point, the last one takes precedence.

@@ -123,6 +123,7 @@ func (u usage) symbols() (items []legendItem) {
 	mark("timeout", sequence.Timeout)
 	mark("elected", sequence.Elected)
 	mark("commit", sequence.Commit)
+	mark("chosen: completes a majority", sequence.Chosen)
 	for _, symbol := range queueMarks {
 		mark(symbol.text, symbol.mark)
 	}

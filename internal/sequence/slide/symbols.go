@@ -69,7 +69,7 @@ func (p pen) mark(mark sequence.Mark, at point) {
 			star = append(star, point{at.x + radius*sin, at.y - radius*cos})
 		}
 		p.outline(gold, ink, 1.1, star...)
-	case sequence.Commit:
+	case sequence.Commit, sequence.Chosen:
 		left := point{at.x - 7, at.y}
 		p.outline(greenTint, green, 1.6, left, point{at.x, at.y - 7}, point{at.x + 7, at.y}, point{at.x, at.y + 7}, left)
 	case sequence.Crash:

@@ -19,6 +19,7 @@ type History struct {
 	*Record
 	Bodies    []node.Message // indexed like Messages
 	Incidents []Incident     // in chronological order
+	Endings   []Incident     // the ends of faults, in chronological order; their Kind is zero
 
 	FailedSyncs map[Index]bool          // calls that report a failed disk sync
 	BegunSyncs  map[Index]bool          // calls that start a disk sync
@@ -103,13 +104,15 @@ func (h *History) Observe(e *sim.Event) {
 			h.FailedSyncs[Index(len(h.Calls))] = true
 		}
 	case sim.Started:
-		if len(h.Machine(e.Machine).Starts) > 0 {
+		// A script can crash a machine before its first boot.
+		isCrash := func(i Incident) bool { return i.Kind == Crashed && i.Machine == e.Machine }
+		if len(h.Machine(e.Machine).Starts) > 0 || slices.ContainsFunc(h.Incidents, isCrash) {
 			h.addIncident(Incident{Kind: Restarted, At: e.At, Machine: e.Machine})
 		}
 	case sim.Sent:
 		h.Bodies = append(h.Bodies, e.Message)
 		h.recordPromise(e)
-		if last := h.Machine(e.Machine).LastCall(); !IsServer(e.Machine) && (!h.isSimulated() || last != None && h.Calls[last].Done < e.At) {
+		if !IsServer(e.Machine) && h.isOutsideCall(e) {
 			// Explorations and scripts send requests outside any handler, so each needs an artificial call.
 			h.Record.Observe(&sim.Event{Kind: sim.Expired, At: e.At, Machine: e.Machine})
 		}
@@ -119,6 +122,21 @@ func (h *History) Observe(e *sim.Event) {
 	for i := len(h.states); i < len(h.Calls); i++ {
 		h.states = append(h.states, h.StatusBefore(Index(i)))
 	}
+}
+
+// isOutsideCall reports whether a client sent a message after its last call had ended.
+func (h *History) isOutsideCall(sent *sim.Event) bool {
+	last := h.Machine(sent.Machine).LastCall()
+	if !h.isSimulated() || last == None {
+		return !h.isSimulated()
+	}
+	// A script can receive a response, change a fault and send a request without any time passing.
+	for _, changes := range [][]Incident{h.Incidents, h.Endings} {
+		if n := len(changes); n > 0 && changes[n-1].Next > last && h.Calls[last].At == sent.At {
+			return true
+		}
+	}
+	return h.Calls[last].Done < sent.At
 }
 
 // TimerSet records the delay of a timer, in addition to its cause.

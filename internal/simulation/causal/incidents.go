@@ -47,6 +47,8 @@ func (h *History) recordFault(e *sim.Event) {
 	fault := e.Note.(sim.Fault)
 	if e.Kind == sim.FaultBegan {
 		h.addIncident(Incident{Kind: FaultBegan, At: e.At, Fault: fault})
+	} else {
+		h.Endings = append(h.Endings, Incident{At: e.At, Next: Index(len(h.Calls)), Fault: fault})
 	}
 	// An exploration does not report its links, but it only ever isolates one server at a time.
 	if isolated, _ := sim.TraitsOf(fault).Cuts.Machines(); !h.isSimulated() && len(isolated) > 0 {
