@@ -57,6 +57,9 @@ var errSeen = errors.New("the recording is complete")
 // observe attaches a watcher to the simulation. It must be called before the run starts.
 func (s *simulation) observe(w watcher, machines *machineTap) {
 	part, _ := w.(*CloseUp)
+	if queue, ok := w.(*queueWatcher); ok {
+		queue.tap = machines
+	}
 	w.begin(s.world, machines.describe)
 	s.world.Observe(w)
 	if service, ok := s.pluggedIn().(picture.Narrated); ok && part != nil {

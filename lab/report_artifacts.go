@@ -28,6 +28,7 @@ import (
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
 	"quorumlab/linearizability"
+	"quorumlab/mq"
 	"quorumlab/node"
 	"quorumlab/scenarios/mqjudge"
 	"quorumlab/sim"
@@ -454,11 +455,16 @@ func (r *Result) sequenceRun() *sequence.Run {
 }
 
 // addQueueMessages adds the messages of a queue to a recorded run, so that its sequence diagram can
-// follow one of them.
+// follow them. It repeats the run to find the events that no network message reports.
 func (r *Result) addQueueMessages(run *sequence.Run) {
 	if r.Messages == nil {
 		return
 	}
+	changes := &queueWatcher{Watcher: lifecycle.NewWatcher(run.Graph), isScript: run.Until != 0}
+	if r.plan.replicatesQueue() {
+		r.watched(changes)
+	}
+	run.QueueChanges = &changes.Changes
 	failed, anyFailed := r.failedMessage(run.Graph)
 	index := make(map[string]int)
 	for _, trace := range r.Messages.Messages {
@@ -477,6 +483,28 @@ func (r *Result) addQueueMessages(run *sequence.Run) {
 			})
 		}
 		run.QueueMessages[i].Removed = max(run.QueueMessages[i].Removed, trace.Removed)
+		isUnprocessed := trace.Delivered == 0 || trace.Discarded
+		if isUnprocessed && trace.Confirmed > 0 && trace.Removed == 0 && r.Messages.Drained {
+			run.QueueMessages[i].Lost = true
+		}
+	}
+}
+
+// queueWatcher passes the servers' state machines to a lifecycle.Watcher.
+type queueWatcher struct {
+	*lifecycle.Watcher
+	tap      *machineTap
+	isScript bool
+}
+
+func (w *queueWatcher) begin(observed, func(node.ID) string) {}
+
+func (w *queueWatcher) afterCall(id node.ID, _ node.Handler) {
+	if machine, ok := w.tap.machines[id].(*mq.Machine); ok {
+		if w.isScript { // a scenario's driver needs the callback, and records removals itself
+			machine.Follow(w.Moved)
+		}
+		w.AfterCall(machine)
 	}
 }
 

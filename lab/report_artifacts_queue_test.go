@@ -243,7 +243,7 @@ func TestQueueDiagramOfBuiltInScenarios(t *testing.T) {
 		"queue-consumer-crash": "Life of a message: consumer crash and redelivery",
 		"queue-failover":       "Life of a message: leader crash",
 		"log-simple":           "Life of a message: publish, fetch and offset commit",
-		"log-groups":           "Life of a message: consumer crash",
+		"log-groups":           "Life of a message: consumer crash and redelivery",
 	}
 	for name, title := range titles {
 		t.Run(name, func(t *testing.T) {

@@ -35,6 +35,10 @@ var galleryDiagrams = []galleryDiagram{
 	{"Redelivery", "A consumer crash", "The first delivery is lost because the consumer has crashed. After the lease expires, the queue redelivers the message to the restarted consumer."},
 	{"Violation", "A violation", "The [naive primary-backup service](../../examples/naive/naive.go) keeps its state only in memory. S1 acknowledges a write, crashes and restarts, and then responds to a read as if the write had never happened."},
 	{"CustomProtocol", "A custom protocol", "The primary crashes in [Viewstamped Replication](../../examples/vr), and S2 completes a view change. The labels are derived automatically from the message types."},
+	{"BasicPaxos", "Single-decree Paxos", "The proposer collects promises from a majority, and then asks the acceptors to accept its value. The value is chosen as soon as a majority has accepted it, before any machine knows that. This figure and the next three come from [lecture_figures_test.go](../../scenarios/lecture_figures_test.go)."},
+	{"ChosenValue", "A value that was already chosen", "S3 and S4 choose A. Any later majority includes one of them, so S2 learns of A in phase 1 and must propose it instead of B."},
+	{"DuellingProposers", "Duelling proposers", "Each proposer's Prepare reaches the acceptors just before the other's Accept, which they must then reject. Only the random delay before each retry ends the duel."},
+	{"LostAcknowledgement", "A lost acknowledgement", "C2 processes the message, but its acknowledgement never arrives. The queue cannot distinguish this from a consumer crash, so it redelivers the message after the lease expires."},
 }
 
 func (d galleryDiagram) file() string { return "sequence-" + figureOf(d.test, "") }
@@ -103,7 +107,7 @@ go test ./scenarios -run TestDiagramOf -v -artifacts
 func diagramSection() string {
 	section := diagramIntroduction
 	for _, d := range galleryDiagrams {
-		section += fmt.Sprintf("\n### %s\n\n![Sequence diagram of %s](%s)\n\n%s\n", d.heading, strings.ToLower(d.heading), d.file(), d.caption)
+		section += fmt.Sprintf("\n### %s\n\n![Sequence diagram of %s](%s)\n\n%s\n", d.heading, strings.ToLower(d.heading[:1])+d.heading[1:], d.file(), d.caption)
 	}
 	return section + historySection
 }

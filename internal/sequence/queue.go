@@ -9,13 +9,16 @@ import (
 	"quorumlab/internal/history/effects"
 	"quorumlab/internal/queue/lifecycle"
 	"quorumlab/internal/simulation/causal"
+	"quorumlab/mq"
 	"quorumlab/node"
+	"quorumlab/sim"
 )
 
 // QueueMessage contains the facts about a queue message that are not visible on the network.
 type QueueMessage struct {
 	Body    string
 	Failed  bool          // whether the run's violation is about this message
+	Lost    bool          // whether the message was confirmed, but never processed
 	Removed time.Duration // when a queue discarded or dead-lettered the message, or zero
 	Life    *effects.Life // what the handlers did; empty if there are no handlers
 }
@@ -29,8 +32,12 @@ type queueStory struct {
 	notes     map[causal.Index][]Line        // labels of the calls that have a column to themselves
 	deadlines map[causal.Index]time.Duration // exact times of the notes about expired leases
 
+	fault      *causal.Incident               // the run's first fault, if it preceded the message without disrupting it
+	faultNotes map[causal.Index][]faultChange // by the call that follows them
+
 	cutOff           causal.Index // the first delivery after the violation, or the end of the run
 	omitsReplication bool
+	omitsElection    bool
 
 	omittedDeliveries []*message
 	omitted           []span // stretches of the life that belong to those deliveries
@@ -60,47 +67,84 @@ func (e *Episode) selectMessage(from time.Duration) bool {
 		labels:       make(map[*message]queueLabel),
 		notes:        make(map[causal.Index][]Line),
 		deadlines:    make(map[causal.Index]time.Duration),
+		faultNotes:   make(map[causal.Index][]faultChange),
+	}
+	fault := e.firstFaultAfter(positionBefore(e.FirstCallAt(from)))
+	if fault != nil && fault.Next <= lastCallOf(life) && e.Violation == nil && e.faultIn(chosen, life) == "" {
+		e.story.fault = fault
+	}
+	for _, x := range e.lives.Exchanges { // a consumer may fail without ever receiving this message
+		if isConsumer := commandIs[mq.Receive](x) || commandIs[mq.Fetch](x); isConsumer && e.story.fault != nil && x.Client == fault.Machine {
+			e.story.consumers[x.Client] = true
+		}
 	}
 	e.chooseLife()
 	e.Subject = e.describeLife()
-	if last := life[len(life)-1]; last.Settles() && e.Violation == nil && slices.ContainsFunc(last.Responses, (*message).Delivered) {
+	last := life[len(life)-1]
+	endsSettled := last.Settles() && last.LastCall() == lastCallOf(life) && slices.ContainsFunc(last.Responses, (*message).Delivered)
+	if endsSettled && !chosen.Lost && e.Violation == nil {
 		e.Elapsed, e.Outcome = formatDuration(e.Calls[last.LastCall()].At-life[0].First().Sent), "after publish"
 	}
 	return true
 }
 
+// messageRank orders the messages of a run by how much their lives reveal about it.
+type messageRank int
+
+const (
+	rankPublished messageRank = iota + 1
+	rankDelivered
+	rankAfterFault // delivered after the first fault began
+	rankUnusual    // redelivered, removed or lost
+	rankAffected   // by a fault
+	rankHarmed     // unusual because of a client's outage or a lost message
+	rankLostAcknowledgement
+)
+
 // findMessage returns the message that failed. In a passing run, it returns the first message after
-// from that a fault affected, or else the first that was redelivered or dead-lettered, or else the
-// first that was delivered.
+// from that has the highest rank.
 func (r *run) findMessage(from time.Duration) (chosen QueueMessage, life []*stage) {
-	const (
-		published = iota + 1
-		delivered
-		redelivered
-		affected
-	)
-	best := 0
+	var best messageRank
+	fault := r.firstFaultAfter(positionBefore(r.FirstCallAt(from)))
 	for _, candidate := range r.QueueMessages {
 		stages := r.lifeOf(candidate)
-		if len(stages) == 0 || r.Violation != nil && !candidate.Failed || r.Violation == nil && stages[0].First().Sent < from {
+		isEligible := len(stages) > 0 && candidate.Failed
+		if r.Violation == nil {
+			isEligible = len(stages) > 0 && stages[0].First().Sent >= from
+		}
+		if !isEligible {
 			continue
 		}
-		earlier := life != nil && stages[0].First().Cause < life[0].First().Cause
-		rank := published
-		switch {
-		case best == affected && !earlier: // saves the search for a fault, which is slow
-		case r.faultIn(stages) != "":
-			rank = affected
-		case isRedelivered(stages) || isDeadLetter(stages):
-			rank = redelivered
-		case slices.ContainsFunc(stages, (*stage).IsDelivery):
-			rank = delivered
+		isEarlier := life != nil && stages[0].First().Cause < life[0].First().Cause
+		if best >= rankAffected && !isEarlier && r.outcomeOf(candidate, stages) == "" {
+			continue // saves the search for a fault, which is slow
 		}
-		if rank > best || rank == best && earlier {
+		rank := r.rankOf(candidate, stages, fault)
+		if winsTie := rank == best && isEarlier; rank > best || winsTie {
 			best, chosen, life = rank, candidate, stages
 		}
 	}
 	return chosen, life
+}
+
+func (r *run) rankOf(m QueueMessage, life []*stage, firstFault *causal.Incident) messageRank {
+	isUnusual, fault := r.outcomeOf(m, life) != "", r.faultIn(m, life)
+	isAfterFault := firstFault != nil && life[0].First().Cause >= firstFault.Next
+	switch {
+	case isUnusual && fault == lostRequestName(mq.Acknowledge{}):
+		return rankLostAcknowledgement
+	case isUnusual && fault != "" && r.leaderFaultIn(life) == "":
+		return rankHarmed
+	case fault != "":
+		return rankAffected
+	case isUnusual && firstFault == nil, isUnusual && isAfterFault:
+		return rankUnusual
+	case !slices.ContainsFunc(life, (*stage).IsDelivery):
+		return rankPublished
+	case isAfterFault:
+		return rankAfterFault
+	}
+	return rankDelivered
 }
 
 // lifeOf returns the stages of a message and of its follow-up messages.
@@ -112,16 +156,19 @@ func (r *run) lifeOf(m QueueMessage) []*stage {
 		}
 	}
 	lifecycle.Sort(stages)
-	return stages
+	if r.Violation != nil {
+		return stages
+	}
+	return withoutEndlessReturns(r.withoutSoloReaders(stages))
 }
 
 // faultIn names the fault that affected a message, such as "consumer crash". It returns "" if no
 // fault did.
-func (r *run) faultIn(life []*stage) string {
-	first, last := life[0].First().Cause, causal.None
-	for _, s := range life {
-		last = max(last, s.LastCall())
+func (r *run) faultIn(m QueueMessage, life []*stage) string {
+	if outage := r.crashBeforeProcessing(m, life); outage != nil {
+		return "consumer " + outageName(outage)
 	}
+	last := lastCallOf(life)
 	for _, s := range life {
 		if outage := r.outageDuring(s, life, last); outage != nil {
 			role := "consumer"
@@ -131,6 +178,12 @@ func (r *run) faultIn(life []*stage) string {
 			return role + " " + outageName(outage)
 		}
 	}
+	return cmp.Or(r.leaderFaultIn(life), r.lossIn(life))
+}
+
+// leaderFaultIn names the reason for the first leader change in a message's life, or returns "".
+func (r *run) leaderFaultIn(life []*stage) string {
+	first, last := life[0].First().Cause, lastCallOf(life)
 	for i, elected := range r.Elections {
 		if i == 0 || elected < first || elected > last || r.isStartup(i) {
 			continue
@@ -140,12 +193,35 @@ func (r *run) faultIn(life []*stage) string {
 		}
 		return "leader change"
 	}
+	return ""
+}
+
+// lossIn names the first request or response that the network lost, or returns "".
+func (r *run) lossIn(life []*stage) string {
 	for _, s := range life {
-		if s.First().Dropped && !s.First().Delivered() || s.Kind == lifecycle.Publishing && s.LostResponse() != nil {
-			return "message loss"
+		isLost := s.First().Dropped && !s.First().Delivered()
+		switch m := s.First(); {
+		case m.Reason == sim.MachineDown && causal.IsServer(m.To):
+			if outage := r.outageOf(m.To, m.Cause, s.LastCall()); outage != nil {
+				return r.faultName(outage, false)
+			}
+		case isLost && s.IsDelivery():
+			return "lost delivery"
+		case isLost:
+			return lostRequestName(s.Command)
+		case s.Kind == lifecycle.Publishing && s.LostResponse() != nil:
+			return "lost confirmation"
 		}
 	}
 	return ""
+}
+
+func lastCallOf(life []*stage) causal.Index {
+	last := causal.None
+	for _, s := range life {
+		last = max(last, s.LastCall())
+	}
+	return last
 }
 
 // findIncidentOf returns the incident that led to the election with the given number.
@@ -159,6 +235,9 @@ func (r *run) findIncidentOf(number int) (lost loss, found bool) {
 func (r *run) outageDuring(s *stage, life []*stage, last causal.Index) *causal.Incident {
 	if !s.IsDelivery() && s.Kind != lifecycle.Publishing {
 		return nil
+	}
+	if m := s.First(); s.IsDelivery() && m.Reason == sim.MachineDown { // it may have crashed with m in flight
+		last = max(last, r.FirstCallAt(m.Sent+time.Second))
 	}
 	return r.outageOf(s.Client, s.First().Cause, releaseOf(s, life, last))
 }
@@ -212,19 +291,33 @@ func outageName(incident *causal.Incident) string {
 	return "crash"
 }
 
+// outcomeOf names anything unusual that happened to a message, or returns "".
+func (r *run) outcomeOf(m QueueMessage, life []*stage) string {
+	switch {
+	case m.Life.Repetitions() > 0:
+		return "duplicate effect"
+	case isDeadLetter(life):
+		return "dead letter"
+	case r.isRedelivered(life):
+		return "redelivery"
+	case m.Removed > 0:
+		return "removal by the queue"
+	case r.crashBeforeProcessing(m, life) != nil:
+		return "skipped record"
+	case m.Lost && slices.ContainsFunc(life, func(s *stage) bool { return s.Kind == lifecycle.Delivering && s.Duration == 0 }):
+		return "loss (at most once)"
+	}
+	return ""
+}
+
 // describeLife returns the subject of a queue episode, which is the same at every level of detail.
 func (e *Episode) describeLife() string {
 	life := e.story.life
-	var outcome string
-	switch {
-	case e.story.Life.Repetitions() > 0:
-		outcome = "duplicate effect"
-	case isDeadLetter(life):
-		outcome = "dead letter"
-	case isRedelivered(life):
-		outcome = "redelivery"
+	fault := e.faultIn(e.story.QueueMessage, life)
+	if incident := e.story.fault; incident != nil {
+		fault = e.faultName(incident, e.story.consumers[incident.Machine])
 	}
-	events := slices.DeleteFunc([]string{e.faultIn(life), outcome}, func(text string) bool { return text == "" })
+	events := slices.DeleteFunc([]string{fault, e.outcomeOf(e.story.QueueMessage, life)}, func(text string) bool { return text == "" })
 	if len(events) > 0 {
 		return lifeOfMessage + ": " + strings.Join(events, " and ")
 	}
@@ -239,29 +332,39 @@ func (e *Episode) describeLife() string {
 
 const lifeOfMessage = "Life of a message"
 
-// queueTitle returns a title that is true of all episodes, or "" unless they all show a message.
+// queueTitle returns a title that is true of all episodes, or "" unless they all show a message
+// or an outline.
 func queueTitle(episodes []*Episode) string {
 	title := episodes[0].Subject
 	for _, e := range episodes {
-		if e.story == nil {
+		switch {
+		case e.story == nil && e.outline == nil:
 			return ""
-		}
-		if e.Subject != title {
+		case e.Subject == title:
+		case e.outline != nil:
+			title = e.outline.topic
+		default:
 			title = lifeOfMessage
 		}
 	}
 	return title
 }
 
-// isRedelivered reports whether a queue delivered the message again, or a log's consumer fetched
-// the record again.
-func isRedelivered(life []*stage) bool {
-	fetched := make(map[node.ID]bool)
+// isRedelivered reports whether a queue delivered the message again, or a log's consumer or group
+// fetched the record again.
+func (r *run) isRedelivered(life []*stage) bool {
+	fetched := make(map[string]bool)
 	for _, s := range life {
-		if s.Lease.Attempt > 1 || s.Kind == lifecycle.Fetching && fetched[s.Client] {
+		if s.Lease.Attempt > 1 {
 			return true
 		}
-		fetched[s.Client] = fetched[s.Client] || s.Kind == lifecycle.Fetching
+		if s.Kind == lifecycle.Fetching {
+			reader := cmp.Or(r.lives.Joins[s.Client].Group, r.Hosts.Of(s.Client))
+			if fetched[reader] {
+				return true
+			}
+			fetched[reader] = true
+		}
 	}
 	return false
 }

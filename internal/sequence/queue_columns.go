@@ -37,8 +37,16 @@ func (b *builder) joinsQueueColumn(c *Column, a *Arrow) bool {
 
 // addNote adds the column of a call's note, and reports whether the call has a note.
 func (b *builder) addNote(s step) bool {
-	if b.story == nil || b.story.notes[*s.call] == nil {
+	if b.story == nil {
 		return false
+	}
+	faults := b.story.faultNotes[*s.call]
+	for _, fault := range faults {
+		c := b.addColumn(fault.kind, s.position, fault.At, false)
+		c.Top, c.ClusterWide = fault.lines, true
+	}
+	if b.story.notes[*s.call] == nil {
+		return faults != nil && b.marks[*s.call] == NoMark && !b.changesCondition(*s.call)
 	}
 	c := b.addColumn(NoteColumn, s.position, cmp.Or(b.story.deadlines[*s.call], s.at), false)
 	c.Top = b.story.notes[*s.call]
@@ -89,7 +97,11 @@ func (b *builder) finishQueuePanel() {
 	}
 	p.Lanes = append(slices.DeleteFunc(p.Lanes, func(lane Lane) bool { return lane.Below }), consumers...)
 
+	crash := b.crashBeforeProcessing(b.story.QueueMessage, b.story.life)
 	for _, c := range p.Columns {
+		if crash != nil && c.Kind == FaultColumn && c.At == crash.At {
+			c.Top = append(c.Top, Line{Plain: "before processing"}, Line{Plain: shorten(b.story.Body)})
+		}
 		if c.Kind < RequestColumn && c.Kind != WaitColumn && c.Kind != ViolationColumn && b.concernsOnlyConsumers(c) {
 			c.Top, c.Bottom = nil, c.Top
 		}
@@ -122,8 +134,14 @@ func (b *builder) queueNotation() (notation []string) {
 	if generatedBody.MatchString(b.story.Body) {
 		notation = append(notation, generatedBody.ReplaceAllString(b.story.Body, "$0: message $2 from $1"))
 	}
-	if b.story.omitsReplication {
+	switch {
+	case b.story.omitsReplication && !b.showsPublishReplication():
+		notation = append(notation, "replication is omitted")
+	case b.story.omitsReplication:
 		notation = append(notation, "replication of the consumers' commands is omitted")
 	}
-	return notation
+	if b.story.omitsElection {
+		notation = append(notation, "election messages are omitted")
+	}
+	return append(notation, b.groupNotation()...)
 }

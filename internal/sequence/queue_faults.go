@@ -1,17 +1,21 @@
 package sequence
 
 import (
+	"cmp"
+	"fmt"
+	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"quorumlab/internal/simulation/causal"
+	"quorumlab/node"
 	"quorumlab/sim"
 )
 
 // chooseOutages adds the crashes and pauses that kept a machine from receiving or processing the
 // message, and the faults that are not visible on a lifeline.
 func (e *Episode) chooseOutages(stages []*stage) {
-	const maxFaults = 2
 	for m := range e.story.labels {
 		until := m.Cause
 		if m.Reason == sim.MachineDown { // the receiver may have crashed while m was in flight
@@ -26,17 +30,182 @@ func (e *Episode) chooseOutages(stages []*stage) {
 			e.chooseIncident(outage)
 		}
 	}
-	added := 0
-	for i, incident := range e.Incidents {
-		p := positionBefore(incident.Next)
-		visible := e.start <= p && p <= e.end && !e.isOmitted(p)
-		if visible && incident.Kind == causal.FaultBegan && isNotable(incident.Fault) && added < maxFaults {
-			if sim.TraitsOf(incident.Fault).Wipes || e.detail < Minimal {
-				e.faults = append(e.faults, i)
-				added++
-			}
+	if crash := e.crashBeforeProcessing(e.story.QueueMessage, e.story.life); crash != nil {
+		e.chooseIncident(crash)
+	}
+	if fault := e.story.fault; fault != nil && fault.Kind != causal.FaultBegan {
+		e.chooseIncident(fault)
+	}
+	e.noteFaults()
+}
+
+// noteFaults marks the start and the end of the faults that are not visible on a lifeline, including
+// those that began before the message was published.
+func (e *Episode) noteFaults() {
+	const maxChanges = 3
+	var shown []faultChange
+	for _, change := range e.faultChanges() {
+		p := positionBefore(change.Next)
+		isSubject := e.story.fault != nil && e.story.fault.Next == change.Next
+		overlaps := change.lastsUntil >= e.start && p <= e.end && !e.isOmitted(p)
+		if isSubject || overlaps {
+			shown = append(shown, change)
 		}
 	}
+	if len(shown) > maxChanges { // with random faults, keep those that begin during the message's life
+		shown = slices.DeleteFunc(shown, func(c faultChange) bool {
+			isMinor := e.detail == Minimal && !sim.TraitsOf(c.Fault).Wipes
+			return c.Kind != causal.FaultBegan || positionBefore(c.Next) < e.start || isMinor
+		})
+		shown = shown[:min(len(shown), maxChanges-1)]
+	}
+	for _, change := range shown {
+		call := min(change.Next, e.FinalCall())
+		e.mark(call, e.marks[call])
+		e.story.faultNotes[call] = append(e.story.faultNotes[call], change)
+	}
+}
+
+// faultChange is the start or the end of a fault that is not visible on a lifeline, such as message
+// loss or the partition of a client.
+type faultChange struct {
+	causal.Incident
+	lastsUntil position
+	kind       ColumnKind
+	lines      []Line
+}
+
+func (c faultChange) column() *Column { return &Column{Kind: c.kind, Top: c.lines, ClusterWide: true} }
+
+// faultChanges returns the changes in chronological order.
+func (r *run) faultChanges() (changes []faultChange) {
+	for _, began := range r.Incidents {
+		if began.Kind != causal.FaultBegan {
+			continue
+		}
+		isPartition := sim.TraitsOf(began.Fault).Cuts != ""
+		cutsOnlyClients := isPartition && r.effectOf(&began) == nil
+		if !cutsOnlyClients && !isNotable(began.Fault) {
+			continue
+		}
+		text := r.Hosts.Replace(r.describeHiddenFault(began.Fault))
+		start := faultChange{began, positionAfter(r.FinalCall()), FaultColumn, wrapLabel("Fault", text)}
+		ending := wrapLabel("Fault ends", text)
+		switch {
+		case isPartition:
+			start.lines, ending = wrapLabel("Partition", text), []Line{{Bold: "Partition"}, {Bold: "heals"}}
+		case isOperatorRequest(began.Fault):
+			start.kind, start.lines = RepairColumn, wrapLabel("Operator", text)
+		}
+		i := slices.IndexFunc(r.Endings, func(end causal.Incident) bool { return end.At > began.At && reflect.DeepEqual(end.Fault, began.Fault) })
+		if first, last := began.Fault.Window(); first == last && first > 0 {
+			start.lastsUntil = positionBefore(began.Next)
+		} else if i >= 0 {
+			start.lastsUntil = positionBefore(r.Endings[i].Next)
+			changes = append(changes, faultChange{r.Endings[i], start.lastsUntil, RepairColumn, ending})
+		}
+		changes = append(changes, start)
+	}
+	slices.SortStableFunc(changes, func(a, b faultChange) int { return cmp.Compare(a.At, b.At) })
+	return changes
+}
+
+// describeHiddenFault is like Label, but states the effect of the most common faults.
+func (r *run) describeHiddenFault(fault sim.Fault) string {
+	switch f := fault.(type) {
+	case sim.Partition:
+		others, _ := f.Other.Machines()
+		isFromAll := f.Other == "" || f.Other == sim.All || slices.Equal(others, slices.Collect(r.ServerIDs()))
+		if f.Direction == sim.BothWays && isFromAll {
+			return "isolates " + string(f.Side)
+		}
+		if f.Direction == sim.BothWays {
+			return strings.ReplaceAll(fmt.Sprintf("cuts %s from %s", f.Side, f.Other), "+", ", ")
+		}
+	case sim.Filter:
+		text := "delays "
+		if f.Drop == 1 {
+			text = "drops "
+		} else if f.Drop > 0 {
+			text = fmt.Sprintf("drops %.3g%% of ", 100*f.Drop)
+		}
+		text += cmp.Or(f.Types, "messages")
+		if f.From != "" {
+			text += " from " + string(f.From)
+		}
+		if f.To != "" {
+			text += " to " + string(f.To)
+		}
+		return strings.ReplaceAll(text, "+", ", ")
+	case sim.Disturbance:
+		if f.Loss > 0 {
+			return fmt.Sprintf("%.3g%% message loss", 100*f.Loss)
+		}
+	}
+	return fault.Label()
+}
+
+// effectOf returns the crash, pause or server partition with which a fault began, or nil.
+func (r *run) effectOf(began *causal.Incident) *causal.Incident {
+	t := sim.TraitsOf(began.Fault)
+	causes := map[causal.IncidentKind]bool{causal.Crashed: t.Stops != "", causal.Paused: t.Pauses, causal.LinksChanged: t.Cuts != "" || t.AroundLeader}
+	for i, incident := range r.Incidents {
+		if incident.At == began.At && causes[incident.Kind] {
+			return &r.Incidents[i]
+		}
+	}
+	return nil
+}
+
+// firstFaultAfter returns the first fault at or after p, as its visible effect if it has one. It
+// returns nil if there is no such fault.
+func (r *run) firstFaultAfter(p position) *causal.Incident {
+	for i := range r.Incidents {
+		began := &r.Incidents[i]
+		if began.Kind != causal.FaultBegan || positionBefore(began.Next) < p {
+			continue
+		}
+		if effect := r.effectOf(began); effect != nil {
+			return effect
+		}
+		if isNotable(began.Fault) || sim.TraitsOf(began.Fault).Cuts != "" {
+			return began
+		}
+	}
+	return nil
+}
+
+// faultName names the result of firstFaultAfter for a title, as in "follower crash".
+func (r *run) faultName(fault *causal.Incident, affectsConsumer bool) string {
+	if fault.Machine == 0 {
+		if fault.Fault == nil || sim.TraitsOf(fault.Fault).Cuts != "" {
+			return "network partition"
+		}
+		if _, filters := fault.Fault.(sim.Filter); filters {
+			return "network fault"
+		}
+		return r.Hosts.Replace(fault.Fault.Label())
+	}
+	victims := 0
+	for _, other := range r.Incidents {
+		if other.At == fault.At && other.Kind == fault.Kind && causal.IsServer(other.Machine) {
+			victims++
+		}
+	}
+	role := "server"
+	switch status := r.StatusAfter(r.LastCallBefore(fault.Machine, fault.Next)); {
+	case affectsConsumer:
+		role = "consumer"
+	case !causal.IsServer(fault.Machine):
+		role = "producer"
+	case victims > 1:
+		return fmt.Sprintf("%s of %d servers", outageName(fault), victims)
+	case status.Role == node.LeaderRole:
+		role = "leader"
+	case status.Role == node.FollowerRole:
+		role = "follower"
+	}
+	return role + " " + outageName(fault)
 }
 
 // chooseIncident extends the episode to an incident, and ensures that the incident gets a column.
@@ -64,6 +233,7 @@ func (e *Episode) chooseLeaderChanges() {
 		// A backup takes over without an election, so there are no messages to show.
 		if i == 0 || e.detail >= Condensed || len(e.story.omitted) > 0 || e.Trigger(elected) == nil {
 			e.note(elected, Elected, newLeaderLines()...)
+			e.story.omitsElection = e.story.omitsElection || e.Trigger(elected) != nil
 			continue
 		}
 		e.chooseElections(max(e.start.nextCall(), e.Elections[i-1]+1), elected)

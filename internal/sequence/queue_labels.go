@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"quorumlab/internal/queue/lifecycle"
 	"quorumlab/mq"
@@ -21,6 +22,7 @@ type queueLabel struct {
 	stacked  bool // whether the body needs a separate line, to save width
 	rejects  bool
 	delivers bool
+	resent   bool // whether this response repeats one that was lost
 }
 
 func (l queueLabel) diagramLabel() node.DiagramLabel {
@@ -34,6 +36,9 @@ func (l queueLabel) lines() []Line {
 	}
 	if l.detail != "" {
 		lines = append(lines, Line{Plain: l.detail})
+	}
+	if l.resent {
+		lines = append(lines, Line{Plain: "(resent)"})
 	}
 	if l.failure != "" {
 		lines = append(lines, Line{Bold: l.failure, Rejection: true})
@@ -82,11 +87,7 @@ func responseLabel(s *stage, detail Detail) queueLabel {
 	var code mq.Code
 	switch {
 	case errors.As(s.Err, &code):
-		text := code.Error()
-		if code == mq.ErrSettled {
-			text = "already settled"
-		}
-		return queueLabel{name: text, rejects: true}
+		return queueLabel{name: describeCode(code), rejects: true}
 	case s.Kind == lifecycle.Publishing:
 		return queueLabel{name: "Confirm"}
 	case !s.IsDelivery():
@@ -108,3 +109,41 @@ func responseLabel(s *stage, detail Detail) queueLabel {
 }
 
 func redirectLabel() queueLabel { return queueLabel{name: "Not leader", rejects: true} }
+
+func describeCode(code mq.Code) string {
+	if code == mq.ErrSettled {
+		return "already settled"
+	}
+	return code.Error()
+}
+
+func describeReason(reason mq.Reason) string {
+	if reason == mq.ReasonLength {
+		return "queue full"
+	}
+	return reason.String()
+}
+
+// requestNoun returns the word for a command in a title.
+func requestNoun(command mq.Command) string {
+	switch command.(type) {
+	case mq.Acknowledge:
+		return "acknowledgement"
+	case mq.Publish, mq.Append:
+		return "publish request"
+	case mq.Commit:
+		return "offset commit"
+	}
+	return "request"
+}
+
+func lostRequestName(command mq.Command) string { return "lost " + requestNoun(command) }
+
+// listValues lists a few values, or else the first and the last.
+func listValues(values []string) string {
+	const maxValues = 3
+	if len(values) > maxValues {
+		return values[0] + " … " + values[len(values)-1]
+	}
+	return strings.Join(values, ", ")
+}

@@ -56,6 +56,20 @@ func (e *Episode) noteExpiry(s *stage) {
 	e.note(call, Expiry, lines...)
 }
 
+// noteLastExpiries marks the expired leases that no redelivery follows, because they explain a dead
+// letter or a rejected acknowledgement.
+func (e *Episode) noteLastExpiries(stages []*stage) {
+	for _, s := range stages {
+		next := mq.Lease{Message: s.Lease.Message, Attempt: s.Lease.Attempt + 1}
+		isRedelivered := slices.ContainsFunc(stages, func(other *stage) bool { return other.Queue == s.Queue && other.Lease == next })
+		call := e.QueueChanges.ExpiryOf(s, e.lives.Stages[s.Body])
+		isRelevant := e.spansCall(call) || call == e.removalCall()
+		if !isRedelivered && isRelevant {
+			e.note(call, Expiry, Line{Bold: "Lease"}, Line{Bold: "expired"})
+		}
+	}
+}
+
 // deadlineBefore returns the time at which the lease before a redelivery expired. Leases follow the
 // queue's clock, so the time is unknown if that clock did not keep pace with the simulator's, as
 // after a leader change or a clock fault. It is also unknown for a lease that was extended.
@@ -80,7 +94,7 @@ func (e *Episode) deadlineBefore(redelivery *stage) (deadline time.Duration, kno
 func (e *Episode) noteRemoval() {
 	lines := []Line{{Bold: "Removed"}, {Plain: "by the queue"}}
 	if i := slices.IndexFunc(e.story.life, func(s *stage) bool { return s.Death != nil }); i >= 0 {
-		lines = []Line{{Bold: "Dead letter"}, {Plain: e.story.life[i].Death.Reason.String()}}
+		lines = []Line{{Bold: "Dead letter"}, {Plain: describeReason(e.story.life[i].Death.Reason)}}
 	}
 	e.note(e.removalCall(), Removal, lines...)
 }

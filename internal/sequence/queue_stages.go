@@ -13,7 +13,7 @@ import (
 //   - Everything shows the replication of every stage.
 //   - WithoutWrite shows only the replication of the publish.
 //   - Condensed also omits polls, redirects and the messages of elections.
-//   - Minimal also omits the failed attempts of consumers.
+//   - Minimal also omits the replication of the publish, unless a server fault may have affected it.
 //
 // Each level also collapses more of the redeliveries.
 
@@ -26,12 +26,14 @@ func (e *Episode) chooseLife() {
 	for _, s := range stages {
 		e.noteExpiry(s)
 	}
+	e.noteLastExpiries(stages)
 	e.noteRemoval()
 	e.noteActions()
 	// Whatever made an unfinished message fail, such as a crash, may have happened much later.
 	if e.Violation != nil && !stages[len(stages)-1].Settles() {
 		e.include(positionAfter(e.violatingCall()))
 	}
+	e.noteRebalances()
 	e.chooseOutages(stages)
 	e.chooseLeaderChanges()
 	for _, s := range stages {
@@ -71,6 +73,10 @@ func (e *Episode) collapseDeliveries(stages []*stage) {
 	if i := slices.IndexFunc(deliveries, func(s *stage) bool { return s.Death != nil }); i >= 0 {
 		ends = append(ends, deliveries[i].First().Cause)
 	}
+	// If a consumer returns the message many times, the delivery whose lease expires explains the end.
+	if n := len(deliveries); firstExpiry(deliveries, stages) == n-1 {
+		ends = append(ends, deliveries[n-2].First().Cause)
+	}
 	slices.Sort(ends)
 	after := deliveries[keep-1].First().Cause
 	for _, end := range ends {
@@ -87,6 +93,25 @@ func (e *Episode) collapseDeliveries(stages []*stage) {
 	}
 }
 
+// firstExpiry returns the index of the first of the stages that redelivers after an expiry, or -1.
+func firstExpiry(stages, life []*stage) int {
+	return slices.IndexFunc(stages, func(s *stage) bool { return lifecycle.FollowsExpiry(s, life) })
+}
+
+// withoutEndlessReturns shortens the life of a message that consumers keep returning, such as a lock
+// token. The result ends with the first delivery as a dead letter, or else after an expired lease.
+func withoutEndlessReturns(life []*stage) []*stage {
+	const maxStages = 50
+	i := slices.IndexFunc(life, func(s *stage) bool { return s.Death != nil })
+	if i < 0 {
+		i = firstExpiry(life, life)
+	}
+	if i < 0 || len(life) <= maxStages {
+		return life
+	}
+	return life[:i+1]
+}
+
 // isOmitted reports whether a position lies among the omitted deliveries of a queue message.
 func (e *Episode) isOmitted(p position) bool {
 	return e.story != nil && slices.ContainsFunc(e.story.omitted, func(s span) bool { return s.start <= p && p < s.end })
@@ -99,7 +124,6 @@ func (e *Episode) chooseStage(s *stage) {
 	}
 	request := s.Request()
 	response, _ := s.Response()
-	showsAttempts := e.detail < Minimal || s.Kind == lifecycle.Publishing
 	switch {
 	case s.IsDelivery() && request != nil && e.detail < Condensed:
 		// A reply from the session table may come long after the poll that obtained the message.
@@ -107,7 +131,7 @@ func (e *Episode) chooseStage(s *stage) {
 			e.chooseLabelled(request, requestLabel(s, request, e.detail))
 		}
 	case !s.IsDelivery():
-		if first := s.Requests[0]; first != request && showsAttempts {
+		if first := s.Requests[0]; first != request {
 			e.chooseFailedAttempt(s, first)
 		}
 		e.chooseLabelled(request, requestLabel(s, request, e.detail))
@@ -118,17 +142,24 @@ func (e *Episode) chooseStage(s *stage) {
 		}
 		return
 	}
-	if lost := s.LostResponse(); lost != nil && (showsAttempts || s.IsDelivery()) {
-		e.chooseLabelled(lost, responseLabel(s, e.detail))
+	label := responseLabel(s, e.detail)
+	if lost := s.LostResponse(); lost != nil {
+		e.chooseLabelled(lost, label)
+		label.resent = true
 	}
-	e.chooseLabelled(response, responseLabel(s, e.detail))
+	e.chooseLabelled(response, label)
 	switch {
 	case e.chosen[response] == 0 || s.Kind == lifecycle.Fetching:
-	case s.Kind == lifecycle.Publishing || e.detail == Everything:
+	case s.Kind == lifecycle.Publishing && e.showsPublishReplication(), e.detail == Everything:
 		e.chooseRelease(s, cmp.Or(s.LostResponse(), response))
 	default:
 		e.story.omitsReplication = len(e.History.Servers) > 1
 	}
+}
+
+// showsPublishReplication reports whether the episode includes the replication of the publish.
+func (e *Episode) showsPublishReplication() bool {
+	return e.detail < Minimal || e.Violation != nil || e.story.fault != nil
 }
 
 // chooseLabelled adds a message between a client and a server. If the message belongs to multiple

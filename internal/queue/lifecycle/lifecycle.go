@@ -79,6 +79,8 @@ func Sort(stages []*Stage) {
 // Lives contains the stages of all messages in a run.
 type Lives struct {
 	Stages    map[string][]*Stage                 // by body, in chronological order
+	Exchanges []*Exchange                         // all commands, in the order of their first messages
+	Joins     map[node.ID]mq.Join                 // the last Join command of each client
 	Redirects map[*causal.Journey]*causal.Journey // by the request that a server redirected
 
 	count        int // number of stages
@@ -105,6 +107,7 @@ func Read(g *causal.Graph) *Lives {
 	l := &Lives{
 		Stages:       make(map[string][]*Stage),
 		Redirects:    traffic.redirects,
+		Joins:        make(map[node.ID]mq.Join),
 		bodies:       make(map[queuedMessage]string),
 		declarations: make(map[string]*Exchange),
 		commits:      make(map[reader][]*Exchange),
@@ -117,6 +120,7 @@ func Read(g *causal.Graph) *Lives {
 	}
 	for _, batch := range traffic.exchanges {
 		for _, x := range batch.unbatched() {
+			l.Exchanges = append(l.Exchanges, x)
 			l.addExchange(x)
 		}
 	}
@@ -129,9 +133,7 @@ func Read(g *causal.Graph) *Lives {
 func (l *Lives) add(s Stage) {
 	l.count++
 	s.order = l.count
-	if response, result := s.Response(); response != nil && (len(result) == 0 || result[0] != 0) {
-		s.Err = mq.Acknowledge{}.Result(result) // all commands encode errors in the same way
-	}
+	s.Err = s.Exchange.Err()
 	sameExchange := func(other *Stage) bool { return other.Exchange == s.Exchange && other.Lease == s.Lease }
 	if !slices.ContainsFunc(l.Stages[s.Body], sameExchange) {
 		l.Stages[s.Body] = append(l.Stages[s.Body], &s)
@@ -145,6 +147,8 @@ func (l *Lives) addExchange(x *Exchange) {
 		if l.declarations[c.Queue] == nil && len(x.Requests) > 0 {
 			l.declarations[c.Queue] = x
 		}
+	case mq.Join:
+		l.Joins[x.Client] = c
 	case mq.Publish:
 		for _, body := range c.Messages {
 			l.add(Stage{Exchange: x, Kind: Publishing, Body: string(body)})

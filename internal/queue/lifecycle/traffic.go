@@ -131,6 +131,15 @@ func (x *Exchange) Response() (first *causal.Journey, result []byte) {
 	return first, result
 }
 
+// Err returns the error with which the service rejected the command, or nil.
+func (x *Exchange) Err() error {
+	response, result := x.Response()
+	if isSuccess := len(result) > 0 && result[0] == 0; response == nil || isSuccess {
+		return nil
+	}
+	return mq.Acknowledge{}.Result(result) // all commands encode errors in the same way
+}
+
 // Request returns the attempt that a server responded to. If there is no response, it returns the
 // last attempt. It returns nil for a pushed delivery.
 func (x *Exchange) Request() *causal.Journey {
