@@ -97,12 +97,12 @@ func (r *run) faultChanges() (changes []faultChange) {
 		case isOperatorRequest(began.Fault):
 			start.kind, start.lines = RepairColumn, wrapLabel("Operator", text)
 		}
-		i := slices.IndexFunc(r.Endings, func(end causal.Incident) bool { return end.At > began.At && reflect.DeepEqual(end.Fault, began.Fault) })
+		i := slices.IndexFunc(r.FaultEnds, func(end causal.Incident) bool { return end.At > began.At && reflect.DeepEqual(end.Fault, began.Fault) })
 		if first, last := began.Fault.Window(); first == last && first > 0 {
 			start.lastsUntil = positionBefore(began.Next)
 		} else if i >= 0 {
-			start.lastsUntil = positionBefore(r.Endings[i].Next)
-			changes = append(changes, faultChange{r.Endings[i], start.lastsUntil, RepairColumn, ending})
+			start.lastsUntil = positionBefore(r.FaultEnds[i].Next)
+			changes = append(changes, faultChange{r.FaultEnds[i], start.lastsUntil, RepairColumn, ending})
 		}
 		changes = append(changes, start)
 	}

@@ -19,7 +19,9 @@ type History struct {
 	*Record
 	Bodies    []node.Message // indexed like Messages
 	Incidents []Incident     // in chronological order
-	Endings   []Incident     // the ends of faults, in chronological order; their Kind is zero
+
+	FaultEnds []Incident           // like the FaultBegan incidents, but for the end of each fault
+	Victims   map[string][]node.ID // machines that each fault affected, by the fault's description
 
 	FailedSyncs map[Index]bool          // calls that report a failed disk sync
 	BegunSyncs  map[Index]bool          // calls that start a disk sync
@@ -44,6 +46,7 @@ type History struct {
 	promises       map[node.ID][]SentPromise // highest promise that each server still keeps, for each OnlySlot
 	delays         map[timerID]time.Duration // of the timers that are set
 	paused         map[node.ID]bool
+	begun          sim.Fault // whose victims have not been recorded yet, or nil
 	cut            []Link
 	cutClientLinks int
 	latest         time.Duration // time of the previous event
@@ -72,6 +75,7 @@ func NewHistory(world World) *History {
 		FailedSyncs:  make(map[Index]bool),
 		LostPromises: make(map[Index][]SentPromise),
 		promises:     make(map[node.ID][]SentPromise),
+		Victims:      make(map[string][]node.ID),
 		exitedIn:     None,
 		paused:       make(map[node.ID]bool),
 	}
@@ -84,6 +88,7 @@ func NewHistory(world World) *History {
 // Observe implements sim.Observer.
 func (h *History) Observe(e *sim.Event) {
 	h.recordPauses()
+	h.recordVictims()
 	h.latest = e.At
 	switch e.Kind {
 	case sim.FaultBegan, sim.FaultEnded:
@@ -131,7 +136,7 @@ func (h *History) isOutsideCall(sent *sim.Event) bool {
 		return !h.isSimulated()
 	}
 	// A script can receive a response, change a fault and send a request without any time passing.
-	for _, changes := range [][]Incident{h.Incidents, h.Endings} {
+	for _, changes := range [][]Incident{h.Incidents, h.FaultEnds} {
 		if n := len(changes); n > 0 && changes[n-1].Next > last && h.Calls[last].At == sent.At {
 			return true
 		}
