@@ -492,6 +492,7 @@ func (r *Result) addQueueMessages(run *sequence.Run) {
 			run.QueueMessages = append(run.QueueMessages, sequence.QueueMessage{
 				Body:   trace.Value,
 				Failed: anyFailed && trace.Value == failed,
+				Poison: trace.Poison,
 				Life:   r.Messages.Journal.Of(trace.Value),
 			})
 		}

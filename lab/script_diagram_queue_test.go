@@ -91,6 +91,11 @@ func TestQueueScriptDiagrams(t *testing.T) {
 				orders.Publish(fmt.Sprint("m", i))
 			}
 		}, []string{"Publish m0 → OK", "18 more times m1 … m18", "Publish m19 → OK"}},
+		"a client for each step": {func(c *Script) {
+			for i := range 30 {
+				c.Queue("orders").Publish(fmt.Sprint("m", i))
+			}
+		}, []string{"Publish m0 → OK", "28 more times m1 … m28", "Publish m29 → OK"}},
 		"overflow and TTL": {func(c *Script) {
 			orders := c.Queue("orders", mq.QueueOptions{MaxLength: 1, TTL: time.Second})
 			orders.Publish("a")
@@ -103,7 +108,7 @@ func TestQueueScriptDiagrams(t *testing.T) {
 			events.Join("g").Poll()
 			c.Wait(mq.DefaultSessionTimeout + time.Second)
 			events.Join("g").Poll()
-		}, []string{"Append a → offset 0", "Join g → partition 0", "Fetch offset 0 → a", "Session expired C2", "Join g → partition 0", "Fetch offset 0 → a"}},
+		}, []string{"Append a → offset 0", "Join group g → partition 0", "Fetch offset 0 → a", "Session expired C2", "Join group g → partition 0", "Fetch offset 0 → a"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, d := drawnScript(t, queueOn(Raft), 1, test.play)
@@ -314,4 +319,13 @@ func TestBuiltInQueueDiagramsShowTheirSubject(t *testing.T) {
 			assert.Regexp(t, want, columnTexts(slide.Layout(queueDiagramOf(0, Run(s, p, 1)))[0].Panels[0]), "%s on %s", name, p.Name)
 		}
 	}
+}
+
+// The expected packets are those of section 4.3.3 of the MQTT specification.
+func TestMQTTDiagramShowsCompleteHandshake(t *testing.T) {
+	s, err := ByName("mqtt-swarm")
+	require.NoError(t, err)
+	slides := slide.Layout(queueDiagramOf(0, Run(s, MQTT, 1)))
+	require.Len(t, slides, 1)
+	assert.Regexp(t, "Publish.*QoS 2.*Pubrec.*Pubrel.*Pubcomp", columnTexts(slides[0].Panels[0]))
 }

@@ -123,6 +123,7 @@ func (r *decreeReader) readColumn(c *sequence.Column, points []*sequence.Point) 
 			}
 		}
 	}
+	r.checkChoice(c, heading)
 }
 
 func (r *decreeReader) checkProposal(proposer node.ID, proposal drawnProposal) {
@@ -150,21 +151,26 @@ func (r *decreeReader) checkReply(request, reply *sequence.Arrow) {
 			possible[state], possible[next] = true, true
 		case reply.Label.Name == name && readProposal(reply.Label.Fields) == content:
 			possible[next] = true
-		case reply.Rejection: // a Nack does not wait for the disk, so a crash may still restore this state
-			possible[state] = false
 		}
 	}
-	isExplained := false
-	for _, explains := range possible {
-		isExplained = isExplained || explains
+	require.NotEmpty(r.t, possible, "the reply of S%d to %v does not follow from %v", request.To, proposal, r.acceptors[request.To])
+	if reply == nil || !reply.Rejection { // a Nack does not wait for the disk, so it rules out no state
+		r.acceptors[request.To] = possible
 	}
-	require.True(r.t, isExplained, "the reply of S%d to %v does not follow from %v", request.To, proposal, r.acceptors[request.To])
-	r.acceptors[request.To] = possible
 	if reply != nil && reply.Label.Name == "Accepted" {
 		r.accepted[proposal][request.To] = true
 	}
+}
+
+// checkChoice checks that the first column in which a majority has accepted a proposal marks the
+// choice on one of those acceptors, and that no other column does.
+func (r *decreeReader) checkChoice(c *sequence.Column, proposal drawnProposal) {
 	chooses := r.chosen == "" && len(r.accepted[proposal]) > len(r.acceptors)/2
-	require.Equal(r.t, chooses, request.Received.Mark == sequence.Chosen, "choice of %v on S%d", proposal, request.To)
+	isMarked := slices.ContainsFunc(c.Requests, func(a *sequence.Arrow) bool {
+		return a.Received != nil && a.Received.Mark == sequence.Chosen && r.accepted[proposal][a.To]
+	})
+	require.Equal(r.t, chooses, isMarked, "choice of %v", proposal)
+	require.Equal(r.t, chooses, strings.HasSuffix(columnText(c), proposal.value+" is chosen"))
 	if chooses {
 		r.chosen = proposal.value
 	}

@@ -20,6 +20,7 @@ type decree struct {
 	byNumber  map[synod.Number]*decreeAttempt
 	replies   map[*message][]*message // to a Prepare or an Accept: the proposer's, then the learners'
 	choices   map[causal.Index]synod.Value
+	unmarked  map[synod.Value]bool // values chosen in the episode whose column is yet to come
 }
 
 // decreeAttempt contains both phases for one proposal number.
@@ -29,6 +30,7 @@ type decreeAttempt struct {
 	proposal        synod.Proposal
 	prepare, accept []*message
 	arrivals        []*message // of both broadcasts, including duplicates
+	drawn           []node.ID  // acceptors whose acceptance is in a column so far
 
 	// These calls are after the end of the run if the event never happens.
 	prepared  causal.Index // the proposer received promises from a majority
@@ -45,6 +47,7 @@ func (e *Episode) selectDecree(from time.Duration) bool {
 		byNumber: make(map[synod.Number]*decreeAttempt),
 		replies:  make(map[*message][]*message),
 		choices:  make(map[causal.Index]synod.Value),
+		unmarked: make(map[synod.Value]bool),
 	}
 	if !d.readAttempts() {
 		return false
@@ -52,7 +55,7 @@ func (e *Episode) selectDecree(from time.Duration) bool {
 	d.readReplies()
 	e.outline = newOutline("Single-decree Paxos", d.describe)
 	e.spanScript(from)
-	last := e.FinalCall() // in which an attempt may start
+	last := e.FinalCall()
 	endsAtChoice := e.Until == 0 && e.Violation == nil
 	if endsAtChoice {
 		e.end = positionAfter(e.FinalCall())
@@ -68,14 +71,12 @@ func (e *Episode) selectDecree(from time.Duration) bool {
 			last = call
 		}
 	}
-	shown := slices.DeleteFunc(slices.Clone(d.attempts), func(a *decreeAttempt) bool {
-		return !e.spansCall(a.prepare[0].Cause) || a.prepare[0].Cause > last
-	})
+	shown := slices.DeleteFunc(slices.Clone(d.attempts), func(a *decreeAttempt) bool { return !e.spansCall(a.prepare[0].Cause) })
 	if len(shown) == 0 {
 		return false
 	}
 	d.summarise(shown, last)
-	if endsAtChoice && e.detail == Minimal {
+	if endsAtChoice && e.detail > Everything {
 		shown = d.essential(shown)
 	}
 	if e.Until != 0 {
@@ -88,6 +89,7 @@ func (e *Episode) selectDecree(from time.Duration) bool {
 	d.addRoles()
 	d.addFaults()
 	e.arrangeOutline()
+	e.outline.shareLane("Client")
 	if endsAtChoice {
 		d.dropRoundsAfterChoice()
 	}
@@ -222,7 +224,7 @@ func (d *decree) requestFor(reply *message) *message {
 	return nil
 }
 
-// findChoices marks the first call in which each value had been accepted by a majority (Paxos Made
+// findChoices finds the first call in which each value had been accepted by a majority (Paxos Made
 // Simple §2.2). No machine knows of the choice at that point.
 func (d *decree) findChoices() {
 	first := make(map[synod.Value]causal.Index)
@@ -241,7 +243,7 @@ func (d *decree) findChoices() {
 	}
 	for value, call := range first {
 		if positionOf(call) <= d.end {
-			d.choices[call], d.outline.marks[call] = value, Chosen
+			d.choices[call], d.unmarked[value] = value, d.spansCall(call)
 		}
 	}
 }
@@ -263,7 +265,7 @@ func (d *decree) summarise(shown []*decreeAttempt, last causal.Index) {
 		event = "multiple values are chosen"
 	case slices.ContainsFunc(shown, adopts):
 		event = "a later proposal adopts the accepted value"
-	case slices.ContainsFunc(shown, func(a *decreeAttempt) bool { return a.proposer != shown[0].proposer }):
+	case slices.ContainsFunc(shown, func(a *decreeAttempt) bool { return a.proposer != shown[0].proposer && a.prepare[0].Cause <= last }):
 		event = "proposers compete, and " + event
 	}
 	d.Subject = d.outline.topic + ": " + event
@@ -471,9 +473,32 @@ func (d *decree) describe(c *Column) {
 		c.Top = append(c.Top[:2], Line{Plain: "(sent earlier)"})
 	}
 	c.Bottom = d.replyLines(replies)
-	for _, a := range c.Requests {
-		if a.Received != nil && a.Received.Mark == Chosen {
-			c.Bottom = append(c.Bottom, Line{Bold: shorten(string(d.choices[a.Received.Call])) + " is chosen"})
+	d.markChoice(c)
+}
+
+// markChoice marks the acceptance that completes a majority, if it is in c. It counts in the order of
+// the columns, which may differ from the real order of concurrent acceptances.
+func (d *decree) markChoice(c *Column) {
+	// A column's arrivals look simultaneous, so we count from the top, and leave late replies for last.
+	var prompt, late []*Arrow
+	for _, arrow := range c.Requests {
+		switch replies := d.replies[arrow.message]; {
+		case arrow.Received == nil || !slices.ContainsFunc(replies, bodyIs[synod.Accepted]):
+		case d.followsQuorum(replies[0]):
+			late = append(late, arrow)
+		default:
+			prompt = append(prompt, arrow)
+		}
+	}
+	for _, arrow := range slices.Concat(prompt, late) {
+		request := arrow.message
+		a := d.byNumber[proposalNumber(request)]
+		if !slices.Contains(a.drawn, request.To) {
+			a.drawn = append(a.drawn, request.To)
+		}
+		if value := a.proposal.Value; len(a.drawn) == d.majority() && d.unmarked[value] {
+			arrow.Received.Mark, d.unmarked[value] = Chosen, false
+			c.Bottom = append(c.Bottom, Line{Bold: shorten(string(value)) + " is chosen"})
 		}
 	}
 }

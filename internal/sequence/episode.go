@@ -68,7 +68,7 @@ type Episode struct {
 
 	story *queueStory // nil unless the episode is the life of a queue message
 
-	outline *outline // nil unless the episode is a queue script or single-decree Paxos
+	outline *outline // nil unless the episode is a queue script, an MQTT handshake or single-decree Paxos
 }
 
 // position orders the events of a run. Each call has three successive positions: one for the
@@ -118,6 +118,7 @@ func (s Selector) HasEpisode() bool { return s.selectWith(Minimal, s.opening()) 
 func (s Selector) selectWith(detail Detail, o opening) *Episode {
 	selections := []func(*Episode, time.Duration) bool{
 		(*Episode).selectDecree,
+		(*Episode).selectHandshake,
 		(*Episode).selectQueueScript,
 		(*Episode).selectMessage,
 		(*Episode).selectScript,

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"quorumlab/internal/simulation/causal"
@@ -231,7 +232,9 @@ func (o *outline) drawRound(events []*outlineEvent) {
 			break
 		}
 		isNext := !blocked[event.machine] && !blocked[0]
-		if isNext || event.ignored {
+		condition := o.conditions[event.machine]
+		mayOvertake := event.ignored && !condition.Down && !condition.Paused
+		if isNext || mayOvertake {
 			event.drawn = o.extendRound(c, event)
 		}
 		if event.drawn {
@@ -314,6 +317,38 @@ func (o *outline) pointIn(c *Column, call causal.Index, event *outlineEvent) *Po
 	return point
 }
 
+// shareLane puts the clients with a role on one lifeline if there are many of them, as there are
+// when a loop creates a client for each step. A client that crashes or pauses keeps its lane.
+func (o *outline) shareLane(role string) {
+	const maxLanes = 4
+	var clients []node.ID
+	for _, lane := range o.lanes {
+		fails := slices.ContainsFunc(o.events, func(event *outlineEvent) bool { return event.machine == lane.Machine && event.conditions != nil })
+		if strings.HasPrefix(lane.Name, role) && !fails {
+			clients = append(clients, lane.Machine)
+		}
+	}
+	if len(clients) <= maxLanes {
+		return
+	}
+	shared := func(id node.ID) node.ID {
+		if slices.Contains(clients, id) {
+			return clients[0]
+		}
+		return id
+	}
+	o.lanes = slices.DeleteFunc(o.lanes, func(lane Lane) bool { return shared(lane.Machine) != lane.Machine })
+	o.lanes[slices.IndexFunc(o.lanes, func(lane Lane) bool { return lane.Machine == clients[0] })].Name = role + "s"
+	for _, c := range o.columns {
+		for _, a := range slices.Concat(c.Requests, c.Responses) {
+			a.From, a.To = shared(a.From), shared(a.To)
+		}
+		for _, point := range o.points[c] {
+			point.Machine = shared(point.Machine)
+		}
+	}
+}
+
 // fold replaces the middle of each long series of repeated columns with a break that counts them.
 // The first and the last repetition remain.
 func (o *outline) fold() {
@@ -382,9 +417,7 @@ func foldedColumn(omitted []*Column, count int) *Column {
 func (e *Episode) outlinePanel(page Page) *Panel {
 	o := e.outline
 	p := &Panel{Name: e.Name, Notation: o.notation, Continues: page.end != 0}
-	if !p.Continues {
-		p.Elapsed, p.Outcome = e.Elapsed, e.Outcome
-	}
+	p.Complete = e.isScript() && !p.Continues
 	initial := make(map[node.ID]Condition)
 	added := make(map[*Point]bool)
 	for _, c := range o.columns {
@@ -426,6 +459,7 @@ func (o *outline) machines() []node.ID {
 
 // spanScript sets the episode's range to a script's steps, or to the run up to its violation.
 func (e *Episode) spanScript(from time.Duration) {
+	e.Stepwise = e.isScript()
 	e.start, e.end = positionBefore(e.FirstCallAt(from)), positionBefore(e.FirstCallAt(e.Until+1))
 	if e.Violation != nil {
 		e.start, e.end = 0, positionAfter(e.violatingCall())

@@ -21,6 +21,7 @@ type Panel struct {
 	Elapsed, Outcome string   // as in Episode, but empty unless the panel contains the outcome
 
 	Continues bool // whether the episode continues on another slide
+	Complete  bool // whether the panel reaches the end of a script
 
 	until time.Duration // time of the last event
 	end   position      // of the logs at the end

@@ -19,6 +19,7 @@ type QueueMessage struct {
 	Body    string
 	Failed  bool          // whether the run's violation is about this message
 	Lost    bool          // whether the message was confirmed, but never processed
+	Poison bool // whether consumers fail to process the message
 	Removed time.Duration // when a queue discarded or dead-lettered the message, or zero
 	Life    *effects.Life // what the handlers did; empty if there are no handlers
 }
@@ -97,7 +98,8 @@ const (
 	rankAfterFault // delivered after the first fault began
 	rankUnusual    // redelivered, removed or lost
 	rankAffected   // by a fault
-	rankHarmed     // unusual because of a client's outage or a lost message
+	rankHarmed     // unusual because of a consumer's outage or a lost delivery
+	rankPoisonVictim
 	rankLostAcknowledgement
 )
 
@@ -129,11 +131,14 @@ func (r *run) findMessage(from time.Duration) (chosen QueueMessage, life []*stag
 
 func (r *run) rankOf(m QueueMessage, life []*stage, firstFault *causal.Incident) messageRank {
 	isUnusual, fault := r.outcomeOf(m, life) != "", r.faultIn(m, life)
+	affectsConsumer := strings.HasPrefix(fault, "consumer") || fault == lostDelivery
 	isAfterFault := firstFault != nil && life[0].First().Cause >= firstFault.Next
 	switch {
 	case isUnusual && fault == lostRequestName(mq.Acknowledge{}):
 		return rankLostAcknowledgement
-	case isUnusual && fault != "" && r.leaderFaultIn(life) == "":
+	case affectsConsumer && r.isPoisonVictim(m, life):
+		return rankPoisonVictim
+	case isUnusual && affectsConsumer:
 		return rankHarmed
 	case fault != "":
 		return rankAffected
@@ -145,6 +150,19 @@ func (r *run) rankOf(m QueueMessage, life []*stage, firstFault *causal.Incident)
 		return rankAfterFault
 	}
 	return rankDelivered
+}
+
+// isPoisonVictim reports whether a valid message became a dead letter after it was delivered to a
+// consumer that crashed on a poison message.
+func (r *run) isPoisonVictim(m QueueMessage, life []*stage) bool {
+	if m.Poison || !isDeadLetter(life) || !slices.ContainsFunc(r.QueueMessages, func(other QueueMessage) bool { return other.Poison }) {
+		return false
+	}
+	last := lastCallOf(life)
+	return slices.ContainsFunc(life, func(s *stage) bool {
+		outage := r.outageDuring(s, life, last)
+		return s.IsDelivery() && outage != nil && outage.Exit != ""
+	})
 }
 
 // lifeOf returns the stages of a message and of its follow-up messages.
@@ -206,7 +224,7 @@ func (r *run) lossIn(life []*stage) string {
 				return r.faultName(outage, false)
 			}
 		case isLost && s.IsDelivery():
-			return "lost delivery"
+			return lostDelivery
 		case isLost:
 			return lostRequestName(s.Command)
 		case s.Kind == lifecycle.Publishing && s.LostResponse() != nil:
@@ -330,7 +348,10 @@ func (e *Episode) describeLife() string {
 	return lifeOfMessage
 }
 
-const lifeOfMessage = "Life of a message"
+const (
+lifeOfMessage = "Life of a message"
+lostDelivery = "lost delivery"
+)
 
 // queueTitle returns a title that is true of all episodes, or "" unless they all show a message
 // or an outline.

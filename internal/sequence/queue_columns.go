@@ -134,6 +134,11 @@ func (b *builder) queueNotation() (notation []string) {
 	if generatedBody.MatchString(b.story.Body) {
 		notation = append(notation, generatedBody.ReplaceAllString(b.story.Body, "$0: message $2 from $1"))
 	}
+	if b.story.Poison {
+		notation = append(notation, shorten(b.story.Body)+" is a poison message")
+	} else if b.isPoisonVictim(b.story.QueueMessage, b.story.life) {
+		notation = append(notation, shorten(b.story.Body)+" is valid; a poison message crashes its consumer")
+	}
 	switch {
 	case b.story.omitsReplication && !b.showsPublishReplication():
 		notation = append(notation, "replication is omitted")

@@ -48,6 +48,9 @@ func (e *Episode) noteFaults() {
 		p := positionBefore(change.Next)
 		isSubject := e.story.fault != nil && e.story.fault.Next == change.Next
 		overlaps := change.lastsUntil >= e.start && p <= e.end && !e.isOmitted(p)
+		if isContext := change.kind == RepairColumn || p < e.start; isContext && e.Violation != nil && e.detail == Minimal {
+			continue // the violation needs the space
+		}
 		if isSubject || overlaps {
 			shown = append(shown, change)
 		}
@@ -110,7 +113,7 @@ func (r *run) faultChanges() (changes []faultChange) {
 	return changes
 }
 
-// describeHiddenFault is like Label, but states the effect of the most common faults.
+// describeHiddenFault is like describeFault, but also names the ends of the affected links.
 func (r *run) describeHiddenFault(fault sim.Fault) string {
 	switch f := fault.(type) {
 	case sim.Partition:
@@ -137,12 +140,8 @@ func (r *run) describeHiddenFault(fault sim.Fault) string {
 			text += " to " + string(f.To)
 		}
 		return strings.ReplaceAll(text, "+", ", ")
-	case sim.Disturbance:
-		if f.Loss > 0 {
-			return fmt.Sprintf("%.3g%% message loss", 100*f.Loss)
-		}
 	}
-	return fault.Label()
+	return r.describeFault(fault)
 }
 
 // effectOf returns the crash, pause or server partition with which a fault began, or nil.

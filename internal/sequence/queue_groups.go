@@ -75,7 +75,7 @@ func (e *Episode) consumersByGroup() map[string][]node.ID {
 func (e *Episode) groupNotation() (notation []string) {
 	groups := e.consumersByGroup()
 	for _, group := range slices.Sorted(maps.Keys(groups)) {
-		notation = append(notation, e.names(groups[group])+": consumer group “"+shorten(group)+"”")
+		notation = append(notation, e.names(groups[group])+": consumer group "+quoteName(group))
 	}
 	return notation
 }

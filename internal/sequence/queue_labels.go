@@ -55,6 +55,8 @@ func shorten(text string) string {
 	return text
 }
 
+func quoteName(name string) string { return "“" + shorten(name) + "”" }
+
 var requestNames = [...]string{
 	lifecycle.Publishing:    "Publish",
 	lifecycle.Delivering:    "Receive",

@@ -53,6 +53,7 @@ func (e *Episode) selectQueueScript(from time.Duration) bool {
 	q.addLeaders()
 	for _, x := range q.commands {
 		q.addCommand(x)
+		e.anchors = append(e.anchors, positionOf(x.Requests[0].Cause))
 	}
 	q.addReplication()
 	q.addExpiries()
@@ -61,7 +62,9 @@ func (e *Episode) selectQueueScript(from time.Duration) bool {
 	q.addClientLanes()
 	e.outlineFaults(true)
 	e.arrangeOutline()
-	if e.detail == Minimal {
+	e.outline.shareLane("Producer")
+	e.outline.shareLane("Consumer")
+	if e.detail >= Condensed {
 		q.dropElectionWaits()
 	}
 	if e.detail > Everything {
@@ -210,10 +213,10 @@ func (q *queueScript) addAttempt(x *lifecycle.Exchange, request *message, isRetr
 // replication of the first message, and of the first message after a fault.
 func (q *queueScript) addReplication() {
 	note := "replication and election messages are omitted"
-	needsExample := q.detail < Minimal
+	needsExample := q.detail < Condensed
 	fault := q.firstFaultAfter(q.start)
 	for _, x := range q.commands {
-		if fault != nil && x.Requests[0].Cause >= fault.Next && q.detail < Condensed {
+		if fault != nil && x.Requests[0].Cause >= fault.Next && q.detail == Everything {
 			needsExample, fault = true, nil
 		}
 		for _, request := range x.Requests {
@@ -314,6 +317,9 @@ func (q *queueScript) dropElectionWaits() {
 			previous, next := o.columns[i-1], o.columns[i+1]
 			isRetryDelay := elects(previous) && next.Kind == RequestColumn
 			if isRoutine := elects(next) || isRetryDelay; isRoutine && next.At-c.At < time.Second/2 {
+				if elects(next) {
+					next.Top = append(next.Top, c.Top[1]) // the duration
+				}
 				continue
 			}
 		}

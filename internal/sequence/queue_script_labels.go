@@ -41,7 +41,7 @@ func (q *queueScript) readDeclarations() {
 		switch c := x.Command.(type) {
 		case mq.DeclareQueue:
 			queues++
-			name = "queue " + shorten(c.Queue)
+			name = "queue " + quoteName(c.Queue)
 			o := c.Options
 			expires := slices.ContainsFunc(q.QueueChanges.Expiries, func(e lifecycle.Expiry) bool { return e.Queue == c.Queue && q.spansCall(e.Call) })
 			option(o.Contract == mq.AtMostOnce, "at most once")
@@ -50,13 +50,13 @@ func (q *queueScript) readDeclarations() {
 			option(o.TTL > 0, "TTL ", o.TTL)
 			option(o.MaxLength > 0, "maximum length ", o.MaxLength)
 			option(o.DeliveryLimit > 0 && o.DeliveryLimit != mq.NoDeliveryLimit, "delivery limit ", o.DeliveryLimit)
-			option(o.DeadLetters != "", "dead letters go to ", shorten(o.DeadLetters))
+			option(o.DeadLetters != "", "dead letters go to ", quoteName(o.DeadLetters))
 		case mq.DeclareLog:
 			logs++
-			name = "log " + shorten(c.Log)
+			name = "log " + quoteName(c.Log)
 			o := c.Options
 			q.namesPartitions = q.namesPartitions || o.Partitions > 1
-			option(o.Partitions > 1, "partitions p0 to p", o.Partitions-1)
+			option(o.Partitions > 1, o.Partitions, " partitions, numbered from p0")
 			option(o.RetainCount > 0, "retains the last ", o.RetainCount)
 			option(o.RetainAge > 0, "retains records for ", o.RetainAge)
 		}
@@ -128,9 +128,9 @@ func (q *queueScript) requestText(x *lifecycle.Exchange) stepText {
 			t.lines[0].Bold = "Rejoin"
 			q.find("rebalance")
 		}
-		t.add("%s", shorten(c.Group))
+		t.add("group %s", shorten(c.Group))
 	case mq.Leave:
-		t.add("%s", shorten(c.Group))
+		t.add("group %s", shorten(c.Group))
 	}
 	return t
 }

@@ -13,7 +13,7 @@ import (
 //   - Everything shows the replication of every stage.
 //   - WithoutWrite shows only the replication of the publish.
 //   - Condensed also omits polls, redirects and the messages of elections.
-//   - Minimal also omits the replication of the publish, unless a server fault may have affected it.
+//   - Minimal also omits the replication of the publish, unless a fault or a violation needs it.
 //
 // Each level also collapses more of the redeliveries.
 

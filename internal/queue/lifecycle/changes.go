@@ -24,6 +24,7 @@ type Expiry struct {
 	Call  causal.Index
 	Queue string
 	Held  []mq.Lease // the leases that remain
+	Queued []uint64 // the messages that remain, whether leased or not
 }
 
 // Removal is a message that a queue dead-lettered or discarded.
@@ -44,14 +45,22 @@ func (c *Changes) ExpiryOf(delivery *Stage, life []*Stage) causal.Index {
 	if delivery.Kind != Delivering || delivery.Duration == 0 {
 		return causal.None
 	}
+	mayBeSettled := false
 	for _, s := range life {
 		releases := s.Kind == Acknowledging || s.Kind == Returning || s.Kind == Rejecting
-		if releases && s.Queue == delivery.Queue && s.Lease == delivery.Lease && s.Err == nil && len(s.Responses) > 0 {
+		if !releases || s.Queue != delivery.Queue || s.Lease != delivery.Lease || s.Err != nil {
+			continue
+		}
+		if len(s.Responses) > 0 {
 			return causal.None
 		}
+		mayBeSettled = mayBeSettled || slices.ContainsFunc(s.Requests, (*causal.Journey).Delivered)
 	}
 	for _, e := range c.Expiries {
 		if e.Queue == delivery.Queue && e.Call > delivery.First().Cause && !slices.Contains(e.Held, delivery.Lease) {
+			if mayBeSettled && !slices.Contains(e.Queued, delivery.Lease.Message) {
+				break
+			}
 			return e.Call
 		}
 	}
@@ -144,6 +153,7 @@ func (w *Watcher) AfterCall(machine *mq.Machine) {
 		w.expired[queue] = statistics.LeasesExpired
 		expiry := Expiry{Call: w.call, Queue: queue}
 		machine.Peek(queue, func(p mq.Peeked) bool {
+			expiry.Queued = append(expiry.Queued, p.Message)
 			if p.Leased {
 				expiry.Held = append(expiry.Held, p.Lease)
 			}

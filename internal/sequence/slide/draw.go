@@ -158,6 +158,9 @@ func (p *panel) drawEnd() {
 	if p.Continues {
 		lines = []string{"continues on", "next slide"}
 	}
+	if p.Complete {
+		lines = []string{"end of", "script"}
+	}
 	x, note := p.x(p.lifelineEnd())+2*eventGap, p.small(muted)
 	if x+note.width(lines[0]) > p.right-skippedWidth {
 		return
