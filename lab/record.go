@@ -177,6 +177,7 @@ func (t *machineTap) describe(id node.ID) string {
 // historyWatcher records the causal history of a repeated run, and the notes of its programs.
 type historyWatcher struct {
 	*causal.History
+	servers   int           // including spares; zero if the workload or a program creates them
 	describer noteDescriber // may be nil
 	until     time.Duration // later notes are ignored
 	faults    []narrator.Event
@@ -194,6 +195,10 @@ const maxNotes = 4
 
 func (w *historyWatcher) begin(world observed, _ func(node.ID) string) {
 	w.History = causal.NewHistory(world)
+	// A partition may begin before any server has booted, and the history must know which links it cuts.
+	if _, isSimulated := world.(*sim.World); isSimulated && w.servers > 0 {
+		w.Machine(node.ID(w.servers))
+	}
 }
 
 func (w *historyWatcher) afterCall(id node.ID, h node.Handler) { w.AfterCall(id, h) }
@@ -219,6 +224,9 @@ func (w *historyWatcher) Observe(e *sim.Event) {
 // causalGraph repeats the run, and returns its causal record and the notes of its programs.
 func (r *Result) causalGraph() (*causal.Graph, []narrator.Event) {
 	w := &historyWatcher{until: r.seenBy()}
+	if r.Protocol.Server != nil && r.Protocol.Programs == nil {
+		w.servers = r.plan.Servers + r.plan.Spares
+	}
 	w.describer, _ = r.reporter.(noteDescriber)
 	r.watched(w)
 	var describe func([]byte) string

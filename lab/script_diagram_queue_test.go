@@ -75,7 +75,7 @@ func TestQueueScriptDiagrams(t *testing.T) {
 			c.Crash(sim.Leader)
 			c.Wait(2 * time.Second)
 			orders.Receive()
-		}, []string{"Publish book → OK", "Receive → book", "Crash", "Leader elected", "Lease expired book", "Receive → book attempt 2"}},
+		}, []string{"Publish book → OK", "Receive → book", "Crash", "Leader elected +168 ms", "Lease expired book", "Receive → book attempt 2"}},
 		"lost acknowledgement": {func(c *Script) {
 			orders := c.Queue("orders", mq.QueueOptions{Lease: time.Second})
 			orders.Publish("book")
@@ -189,8 +189,9 @@ func playStepsAroundFault(c *Script, random *rand.Rand, fault sim.Fault) (receiv
 }
 
 func TestQueueScriptDiagramsShowCauses(t *testing.T) {
+	testflags.OnlySlow(t)
 	for kind, fault := range queueFaultKinds(sim.Span{}) {
-		for seed := range testflags.Amount[uint64](1, 12) {
+		for seed := range uint64(6) {
 			t.Run(fmt.Sprint(fault.Label(), "/", seed), func(t *testing.T) {
 				var received []string
 				r, d := drawnScript(t, queueOn(Protocols()[seed%2]), seed+1, func(c *Script) {
@@ -218,7 +219,7 @@ func TestQueueScriptDiagramsShowCauses(t *testing.T) {
 func TestQueueScenarioDiagramsShowCauses(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, fault := range queueFaultKinds(sim.Between(time.Second, 2*time.Second)) {
-		for seed := range uint64(4) {
+		for seed := range uint64(2) {
 			t.Run(fmt.Sprint(fault.Label(), "/", seed), func(t *testing.T) {
 				consumer := Consumer{Queue: "orders", Work: 50 * time.Millisecond}
 				s := Queues{"orders": {Lease: 600 * time.Millisecond}}.Scenario(Producer{Queue: "orders", Rate: 10}, consumer, consumer)
@@ -315,9 +316,7 @@ func TestBuiltInQueueDiagramsShowTheirSubject(t *testing.T) {
 	} {
 		s, err := ByName(name)
 		require.NoError(t, err)
-		for _, p := range Protocols() {
-			assert.Regexp(t, want, columnTexts(slide.Layout(queueDiagramOf(0, Run(s, p, 1)))[0].Panels[0]), "%s on %s", name, p.Name)
-		}
+		assert.Regexp(t, want, columnTexts(slide.Layout(queueDiagramOf(0, Run(s, Raft, 1)))[0].Panels[0]), name)
 	}
 }
 

@@ -218,6 +218,24 @@ func TestSynodScriptDiagramsFollowTheRules(t *testing.T) {
 	}
 }
 
+func TestSynodScriptDiagramShowsFaultsBeforeBoot(t *testing.T) {
+	_, d := drawnScript(t, Scenario{Protocols: []Protocol{Synod}}, 1, func(c *Script) {
+		c.Cut("S3")
+		c.Crash("S4")
+		request := c.Start([]byte("A"))
+		c.Wait(10 * time.Millisecond)
+		c.Restart("S4")
+		request.Wait()
+	})
+	want := []string{
+		"Partition isolates S3", "Crash", "Propose A", "Prepare n=1.1 Promise no value", "Restart",
+		"Prepare n=2.1 (retry) Promise no value", "Accept n=2.1, v=A Accepted n=2.1, v=A A is chosen", "Result A",
+	}
+	p := panelAt(d, sequence.Everything)
+	assert.Equal(t, want, columnTexts(p))
+	assert.True(t, slices.ContainsFunc(p.Points, func(at *sequence.Point) bool { return at.Machine == 3 && at.After.Isolated }))
+}
+
 // fatalRecorder records the message of Fatalf instead of ending the test.
 type fatalRecorder struct {
 	*testing.T

@@ -152,17 +152,15 @@ func (r *run) rankOf(m QueueMessage, life []*stage, firstFault *causal.Incident)
 	return rankDelivered
 }
 
-// isPoisonVictim reports whether a valid message became a dead letter after it was delivered to a
-// consumer that crashed on a poison message.
+// isPoisonVictim reports whether a valid message became a dead letter after its first consumer
+// crashed on a poison message.
 func (r *run) isPoisonVictim(m QueueMessage, life []*stage) bool {
 	if m.Poison || !isDeadLetter(life) || !slices.ContainsFunc(r.QueueMessages, func(other QueueMessage) bool { return other.Poison }) {
 		return false
 	}
-	last := lastCallOf(life)
-	return slices.ContainsFunc(life, func(s *stage) bool {
-		outage := r.outageDuring(s, life, last)
-		return s.IsDelivery() && outage != nil && outage.Exit != ""
-	})
+	first := life[slices.IndexFunc(life, (*stage).IsDelivery)]
+	outage := r.outageDuring(first, life, lastCallOf(life))
+	return first.First().Delivered() && outage != nil && outage.Exit != ""
 }
 
 // lifeOf returns the stages of a message and of its follow-up messages.
