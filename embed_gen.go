@@ -608,8 +608,12 @@ var Exercises embed.FS
 //go:embed docs/gallery/reads.svg
 //go:embed docs/gallery/retries.svg
 //go:embed docs/gallery/saturation.svg
+//go:embed docs/gallery/sequence-basic-paxos.svg
+//go:embed docs/gallery/sequence-chosen-value.svg
 //go:embed docs/gallery/sequence-custom-protocol.svg
+//go:embed docs/gallery/sequence-duelling-proposers.svg
 //go:embed docs/gallery/sequence-election.svg
+//go:embed docs/gallery/sequence-lost-acknowledgement.svg
 //go:embed docs/gallery/sequence-partition.svg
 //go:embed docs/gallery/sequence-redelivery.svg
 //go:embed docs/gallery/sequence-split-vote.svg

@@ -201,7 +201,9 @@ func (d *decree) majority() int { return len(d.acceptors)/2 + 1 }
 
 // sameIncarnation reports whether a machine made two of its calls without restarting in between.
 func (d *decree) sameIncarnation(first, last causal.Index) bool {
-	return !slices.ContainsFunc(d.Machine(d.MachineOf(first)).Starts, func(start causal.Index) bool { return first < start && start <= last })
+	return !slices.ContainsFunc(d.Machine(d.MachineOf(first)).Starts, func(start causal.Index) bool {
+		return first < start && start <= last
+	})
 }
 
 // requestFor returns the request that an acceptor's reply responds to, or nil. A Nack is sent

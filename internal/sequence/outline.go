@@ -294,7 +294,9 @@ func (o *outline) arrivesWith(first *Arrow, m *message) bool {
 	if o.requests[a] != nil && o.requests[b] != nil {
 		a, b = o.requests[a], o.requests[b]
 	}
-	wasSent := slices.ContainsFunc(o.events, func(event *outlineEvent) bool { return event.drawn && slices.Contains(event.sent, m) })
+	wasSent := slices.ContainsFunc(o.events, func(event *outlineEvent) bool {
+		return event.drawn && slices.Contains(event.sent, m)
+	})
 	return first.Sent == nil && a.Cause == b.Cause && a.Name == b.Name && wasSent
 }
 
@@ -323,7 +325,9 @@ func (o *outline) shareLane(role string) {
 	const maxLanes = 4
 	var clients []node.ID
 	for _, lane := range o.lanes {
-		fails := slices.ContainsFunc(o.events, func(event *outlineEvent) bool { return event.machine == lane.Machine && event.conditions != nil })
+		fails := slices.ContainsFunc(o.events, func(event *outlineEvent) bool {
+			return event.machine == lane.Machine && event.conditions != nil
+		})
 		if strings.HasPrefix(lane.Name, role) && !fails {
 			clients = append(clients, lane.Machine)
 		}

@@ -19,7 +19,7 @@ type QueueMessage struct {
 	Body    string
 	Failed  bool          // whether the run's violation is about this message
 	Lost    bool          // whether the message was confirmed, but never processed
-	Poison bool // whether consumers fail to process the message
+	Poison  bool          // whether consumers fail to process the message
 	Removed time.Duration // when a queue discarded or dead-lettered the message, or zero
 	Life    *effects.Life // what the handlers did; empty if there are no handlers
 }
@@ -75,7 +75,8 @@ func (e *Episode) selectMessage(from time.Duration) bool {
 		e.story.fault = fault
 	}
 	for _, x := range e.lives.Exchanges { // a consumer may fail without ever receiving this message
-		if isConsumer := commandIs[mq.Receive](x) || commandIs[mq.Fetch](x); isConsumer && e.story.fault != nil && x.Client == fault.Machine {
+		isConsumer := commandIs[mq.Receive](x) || commandIs[mq.Fetch](x)
+		if isConsumer && e.story.fault != nil && x.Client == fault.Machine {
 			e.story.consumers[x.Client] = true
 		}
 	}
@@ -347,8 +348,8 @@ func (e *Episode) describeLife() string {
 }
 
 const (
-lifeOfMessage = "Life of a message"
-lostDelivery = "lost delivery"
+	lifeOfMessage = "Life of a message"
+	lostDelivery  = "lost delivery"
 )
 
 // queueTitle returns a title that is true of all episodes, or "" unless they all show a message

@@ -48,7 +48,8 @@ func (e *Episode) noteFaults() {
 		p := positionBefore(change.Next)
 		isSubject := e.story.fault != nil && e.story.fault.Next == change.Next
 		overlaps := change.lastsUntil >= e.start && p <= e.end && !e.isOmitted(p)
-		if isContext := change.kind == RepairColumn || p < e.start; isContext && e.Violation != nil && e.detail == Minimal {
+		isContext := change.kind == RepairColumn || p < e.start
+		if isContext && e.Violation != nil && e.detail == Minimal {
 			continue // the violation needs the space
 		}
 		if isSubject || overlaps {
@@ -100,7 +101,9 @@ func (r *run) faultChanges() (changes []faultChange) {
 		case isOperatorRequest(began.Fault):
 			start.kind, start.lines = RepairColumn, wrapLabel("Operator", text)
 		}
-		i := slices.IndexFunc(r.FaultEnds, func(end causal.Incident) bool { return end.At > began.At && reflect.DeepEqual(end.Fault, began.Fault) })
+		i := slices.IndexFunc(r.FaultEnds, func(end causal.Incident) bool {
+			return end.At > began.At && reflect.DeepEqual(end.Fault, began.Fault)
+		})
 		if first, last := began.Fault.Window(); first == last && first > 0 {
 			start.lastsUntil = positionBefore(began.Next)
 		} else if i >= 0 {

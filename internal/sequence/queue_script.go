@@ -368,7 +368,10 @@ func (q *queueScript) addRemovals() {
 			continue
 		}
 		bodies = append(bodies, shorten(r.Body))
-		if next := i + 1; next < len(removals) && removals[next].Call == r.Call && removals[next].Queue == r.Queue && removals[next].Reason == r.Reason {
+		sharesNote := func(next lifecycle.Removal) bool {
+			return next.Call == r.Call && next.Queue == r.Queue && next.Reason == r.Reason
+		}
+		if i+1 < len(removals) && sharesNote(removals[i+1]) {
 			continue
 		}
 		heading, finding := "Discarded", "discarded message"
@@ -376,7 +379,9 @@ func (q *queueScript) addRemovals() {
 			heading, finding = "Dead letter", "dead letter"
 		}
 		q.find(finding)
-		endsLease := r.Reason == mq.ReasonDeliveryLimit && slices.ContainsFunc(q.QueueChanges.Expiries, func(e lifecycle.Expiry) bool { return e.Call == r.Call })
+		endsLease := r.Reason == mq.ReasonDeliveryLimit && slices.ContainsFunc(q.QueueChanges.Expiries, func(e lifecycle.Expiry) bool {
+			return e.Call == r.Call
+		})
 		q.addChange(r.Call, endsLease || r.Reason == mq.ReasonTTL, Removal,
 			Line{Bold: heading}, Line{Plain: listValues(bodies)}, Line{Plain: "(" + describeReason(r.Reason) + ")"})
 		bodies = nil
@@ -437,7 +442,9 @@ func (q *queueScript) subject() string {
 	const maxWords = 3
 	words := q.findings
 	if fault := q.firstFaultAfter(q.start); fault != nil && positionBefore(fault.Next) <= q.end {
-		isConsumer := slices.ContainsFunc(q.outline.lanes, func(lane Lane) bool { return lane.Machine == fault.Machine && lane.Below })
+		isConsumer := slices.ContainsFunc(q.outline.lanes, func(lane Lane) bool {
+			return lane.Machine == fault.Machine && lane.Below
+		})
 		words = append([]string{q.faultName(fault, isConsumer)}, words...)
 	}
 	if len(words) == 0 {

@@ -43,7 +43,9 @@ func (q *queueScript) readDeclarations() {
 			queues++
 			name = "queue " + quoteName(c.Queue)
 			o := c.Options
-			expires := slices.ContainsFunc(q.QueueChanges.Expiries, func(e lifecycle.Expiry) bool { return e.Queue == c.Queue && q.spansCall(e.Call) })
+			expires := slices.ContainsFunc(q.QueueChanges.Expiries, func(e lifecycle.Expiry) bool {
+				return e.Queue == c.Queue && q.spansCall(e.Call)
+			})
 			option(o.Contract == mq.AtMostOnce, "at most once")
 			option(o.Contract == mq.EffectivelyOnce, "effectively once")
 			option(o.Lease > 0 || expires, "lease ", cmp.Or(o.Lease, mq.DefaultLease))
@@ -123,7 +125,9 @@ func (q *queueScript) requestText(x *lifecycle.Exchange) stepText {
 	case mq.Commit:
 		t.add("%s", q.offsetText(c.Partition, c.Offset))
 	case mq.Join:
-		isMember := slices.ContainsFunc(q.commands[:slices.Index(q.commands, x)], func(earlier *lifecycle.Exchange) bool { return earlier.Command == x.Command })
+		isMember := slices.ContainsFunc(q.commands[:slices.Index(q.commands, x)], func(earlier *lifecycle.Exchange) bool {
+			return earlier.Command == x.Command
+		})
 		if isMember {
 			t.lines[0].Bold = "Rejoin"
 			q.find("rebalance")
@@ -257,7 +261,9 @@ func (q *queueScript) describeReplication(c *Column) {
 	c.Kind, c.Top = ReplicationColumn, []Line{{Bold: "Replicate"}}
 	for _, a := range slices.Concat(c.Requests, c.Responses) {
 		a.Label, a.Rejection = q.Label(a.message), a.message.Rejects()
-		a.Late = a.Response && slices.ContainsFunc(q.outline.points[c], func(p *Point) bool { return p.Mark == Commit && p.Call < a.message.Received })
+		a.Late = a.Response && slices.ContainsFunc(q.outline.points[c], func(p *Point) bool {
+			return p.Mark == Commit && p.Call < a.message.Received
+		})
 	}
 	if c.Requests[0].Sent == nil {
 		c.Top = append(c.Top, Line{Plain: "(sent earlier)"})
