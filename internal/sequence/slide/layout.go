@@ -213,6 +213,8 @@ func (s *Slide) placePoints(p *sequence.Panel, columns []*sequence.Column) (righ
 		case !slices.Contains(columns, at.Column):
 		case at.Trailing:
 			prefer(at, e.end, 0)
+		case at.Mark == sequence.Timeout && at.Column.Kind == sequence.NoteColumn:
+			prefer(at, e.middle(), 0)
 		case at.Mark == sequence.Timeout:
 			prefer(at, e.start+eventGap, 0)
 		case at.Column.Kind == sequence.WaitColumn:
@@ -228,6 +230,9 @@ func (s *Slide) placePoints(p *sequence.Panel, columns []*sequence.Column) (righ
 	for _, at := range p.Points {
 		want, shown := preferred[at]
 		in := want.start
+		if at.Mark == sequence.Skipped {
+			in = max(in, eventGap)
+		}
 		if before := previous[at.Machine]; before != nil {
 			in = max(in, s.points[before].end+gapBetween(before, at, incoming))
 		}
