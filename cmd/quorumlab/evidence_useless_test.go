@@ -77,7 +77,7 @@ func uselessCases(t *testing.T) map[string]uselessCase {
 		"nanoseconds":    {faulty(lab.Raft, "crash,start=1ns,end=2ns,target=leader"), "Add units"},
 		"too-late":       {faulty(lab.Raft, "crash,start=10m,target=leader"), "after the run ends"},
 		"no-such-file":   {faulty(lab.Paxos, "bit-rot,at=1s,target=S1,file=raft-vote-1"), "No server has a file named"},
-		"raft-timer":     {faulty(lab.Paxos, "expiry,at=1s,target=S1,timer=election timer"), `"leader timer"`},
+		"raft-timer":     {faulty(lab.Paxos, "expiry,at=1s,target=S1,timer=election timer"), "leader timer"},
 		"no-such-timer":  {faulty(lab.Raft, "expiry,at=1s,target=S1,timer=egg"), "No machine has a timer named"},
 		"no-disk":        {faulty(lab.Alone, "full-disk,target=all"+during), "don't use their disks"},
 		"not-promised":   {faulty(lab.Alone, "bit-rot,at=1s,target=S1"), "RepairsDisks"},

@@ -84,7 +84,7 @@ func (e *Episode) selectMessage(from time.Duration) bool {
 	e.Subject = e.describeLife()
 	last := life[len(life)-1]
 	endsSettled := last.Settles() && last.LastCall() == lastCallOf(life) && slices.ContainsFunc(last.Responses, (*message).Delivered)
-	if endsSettled && !chosen.Lost && e.Violation == nil {
+	if endsSettled && last.LastCall() < e.story.cutOff && !chosen.Lost && e.Violation == nil {
 		e.Elapsed, e.Outcome = formatDuration(e.Calls[last.LastCall()].At-life[0].First().Sent), "after publish"
 	}
 	return true

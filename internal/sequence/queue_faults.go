@@ -118,33 +118,26 @@ func (r *run) faultChanges() (changes []faultChange) {
 
 // describeHiddenFault is like describeFault, but also names the ends of the affected links.
 func (r *run) describeHiddenFault(fault sim.Fault) string {
-	switch f := fault.(type) {
-	case sim.Partition:
-		others, _ := f.Other.Machines()
-		isFromAll := f.Other == "" || f.Other == sim.All || slices.Equal(others, slices.Collect(r.ServerIDs()))
-		if f.Direction == sim.BothWays && isFromAll {
-			return "isolates " + string(f.Side)
+	t := sim.TraitsOf(fault)
+	if t.Cuts != "" && t.Direction == sim.BothWays {
+		peers, _ := t.Peers.Machines()
+		if t.Peers == "" || t.Peers == sim.All || slices.Equal(peers, slices.Collect(r.ServerIDs())) {
+			return "isolates " + string(t.Cuts)
 		}
-		if f.Direction == sim.BothWays {
-			return strings.ReplaceAll(fmt.Sprintf("cuts %s from %s", f.Side, f.Other), "+", ", ")
-		}
-	case sim.Filter:
-		text := "delays "
-		if f.Drop == 1 {
-			text = "drops "
-		} else if f.Drop > 0 {
-			text = fmt.Sprintf("drops %.3g%% of ", 100*f.Drop)
-		}
-		text += cmp.Or(f.Types, "messages")
-		if f.From != "" {
-			text += " from " + string(f.From)
-		}
-		if f.To != "" {
-			text += " to " + string(f.To)
-		}
-		return strings.ReplaceAll(text, "+", ", ")
+		return strings.ReplaceAll(fmt.Sprintf("cuts %s from %s", t.Cuts, t.Peers), "+", ", ")
+	}
+	// The full description of a filter ends with its time span, which the diagram shows anyway.
+	text := fault.String()
+	if end := strings.LastIndex(text, ", "); end > 0 && filtersMessages(fault) {
+		text, _, _ = strings.Cut(text[:end], " by ") // a distribution is too long for a label
+		return strings.Replace(strings.TrimSuffix(text, " with probability 1"), " messages", "", 1)
 	}
 	return r.describeFault(fault)
+}
+
+func filtersMessages(fault sim.Fault) bool {
+	t := sim.TraitsOf(fault)
+	return t.ByType && t.Affects == sim.PartLinks && !t.OnlyHandlers
 }
 
 // effectOf returns the crash, pause or server partition with which a fault began, or nil.
@@ -183,7 +176,7 @@ func (r *run) faultName(fault *causal.Incident, affectsConsumer bool) string {
 		if fault.Fault == nil || sim.TraitsOf(fault.Fault).Cuts != "" {
 			return "network partition"
 		}
-		if _, filters := fault.Fault.(sim.Filter); filters {
+		if filtersMessages(fault.Fault) {
 			return "network fault"
 		}
 		return r.Hosts.Replace(fault.Fault.Label())

@@ -49,6 +49,11 @@ func (e *Episode) abridge(life []*stage) (shown []*stage) {
 			e.story.cutOff = s.First().Cause
 			break
 		}
+		// The crashes need the space, so such a story ends when the message becomes a dead letter.
+		if s.Death != nil && e.Violation == nil && e.isPoisonVictim(e.story.QueueMessage, life) {
+			e.story.cutOff = s.First().Cause
+			break
+		}
 		repeatsExtension := s.Kind == lifecycle.Extending && s.Err == nil && slices.ContainsFunc(life[:i], func(earlier *stage) bool {
 			return earlier.Kind == lifecycle.Extending && earlier.Lease == s.Lease
 		})
@@ -76,6 +81,9 @@ func (e *Episode) collapseDeliveries(stages []*stage) {
 	// If a consumer returns the message many times, the delivery whose lease expires explains the end.
 	if n := len(deliveries); firstExpiry(deliveries, stages) == n-1 {
 		ends = append(ends, deliveries[n-2].First().Cause)
+	}
+	if e.Violation == nil && e.story.cutOff <= e.FinalCall() { // the story ends with the removal
+		ends = ends[:1]
 	}
 	slices.Sort(ends)
 	after := deliveries[keep-1].First().Cause
