@@ -15,7 +15,7 @@ import (
 
 // completeCauses adds messages and gaps until the episode contains no surprise.
 func (e *Episode) completeCauses() {
-	if e.story != nil {
+	if e.story != nil || e.outline != nil {
 		return
 	}
 	// Under load, each added message can depend on others, so the additions need a limit.

@@ -32,6 +32,9 @@ type builder struct {
 
 // Panel returns the columns, lifelines and logs for one page of the episode.
 func (e *Episode) Panel(page Page) *Panel {
+	if e.outline != nil {
+		return e.outlinePanel(page)
+	}
 	b := e.build(page)
 	if e.story == nil {
 		b.newAudit().markOmissions()
@@ -43,6 +46,9 @@ func (e *Episode) Panel(page Page) *Panel {
 }
 
 func (e *Episode) build(page Page) *builder {
+	if e.outline != nil {
+		return &builder{Episode: e, panel: e.outlinePanel(page)}
+	}
 	if page.start == 0 {
 		page.since = e.startTime()
 	}

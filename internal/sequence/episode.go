@@ -67,6 +67,8 @@ type Episode struct {
 	labels map[*message]node.DiagramLabel
 
 	story *queueStory // nil unless the episode is the life of a queue message
+
+	outline *outline // nil unless the episode is a queue script, an MQTT handshake or single-decree Paxos
 }
 
 // position orders the events of a run. Each call has three successive positions: one for the
@@ -115,6 +117,9 @@ func (s Selector) HasEpisode() bool { return s.selectWith(Minimal, s.opening()) 
 
 func (s Selector) selectWith(detail Detail, o opening) *Episode {
 	selections := []func(*Episode, time.Duration) bool{
+		(*Episode).selectDecree,
+		(*Episode).selectHandshake,
+		(*Episode).selectQueueScript,
 		(*Episode).selectMessage,
 		(*Episode).selectScript,
 		(*Episode).selectViolation,

@@ -21,6 +21,7 @@ type Panel struct {
 	Elapsed, Outcome string   // as in Episode, but empty unless the panel contains the outcome
 
 	Continues bool // whether the episode continues on another slide
+	Complete  bool // whether the panel reaches the end of a script
 
 	until time.Duration // time of the last event
 	end   position      // of the logs at the end
@@ -71,6 +72,7 @@ const (
 	Crash
 	Restart
 	Violated // on the machine whose last call violated an invariant
+	Chosen   // on the acceptor that completes a majority in single-decree Paxos
 	Skipped  // a change whose cause is not drawn
 
 	// The remaining symbols appear in the life of a queue message. If multiple symbols apply to a
