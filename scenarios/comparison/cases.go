@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"quorumlab/lab"
 	"slices"
+
+	"quorumlab/lab"
 )
 
 // Users select cases by listing their names in Aspect.Cases. This file maps each name to the
