@@ -62,13 +62,23 @@ func (a *account) nameDiagram(written []string) {
 }
 
 func describeDiagrams(written []string) (lines []string) {
-	describe := func(name, suffix string) {
-		if i := slices.IndexFunc(written, func(path string) bool { return strings.HasSuffix(path, suffix) }); i >= 0 {
-			lines = append(lines, name+": "+written[i])
-		}
+	find := func(suffix string) int {
+		return slices.IndexFunc(written, func(path string) bool { return strings.HasSuffix(path, suffix) })
 	}
-	describe("Sequence diagram", "-sequence.svg")
-	describe("History slide", "-violation.svg")
+	if i := find("-sequence.svg"); i >= 0 {
+		slides := 1
+		for find(fmt.Sprintf("-sequence-%d.svg", slides+1)) >= 0 {
+			slides++
+		}
+		line := "Sequence diagram: " + written[i]
+		if slides > 1 {
+			line += fmt.Sprintf(" (slide 1 of %d)", slides)
+		}
+		lines = append(lines, line)
+	}
+	if i := find("-violation.svg"); i >= 0 {
+		lines = append(lines, "History slide: "+written[i])
+	}
 	return lines
 }
 

@@ -301,7 +301,7 @@ func (s *Script) writeFiles(r *Result, dir string, account Artifact) {
 		if draw == nil {
 			t.Log(errNoDrawing)
 		}
-		if diagrams := describeDiagrams(written); diagrams != nil && r.Violation != "" {
+		if diagrams := describeDiagrams(written); diagrams != nil {
 			t.Log(strings.Join(diagrams, "\n"))
 		}
 	}

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"fmt"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -14,7 +15,7 @@ var fileKinds = []struct{ name, content string }{
 	{"violation-porcupine", "The conflicting operations, in Porcupine's interactive page"},
 	{"replay", "The failing run, for the replay and shrink commands"},
 	{"events", "The last events before the violation"},
-	{"sequence", "Sequence diagram of the violation, the first failover or one write"},
+	{"sequence", "Sequence diagram"},
 	{"latency", "Latency of each operation over time, with faults"},
 	{"distribution", "Latency by percentile"},
 	{"throughput", "Operations per second"},
@@ -48,17 +49,23 @@ func siblingFiles(page string) (files []listedFile) {
 		return nil
 	}
 	for _, kind := range fileKinds {
-		file := listedFile{Content: kind.content}
-		for _, format := range fileFormats {
-			path := prefix + "-" + kind.name + "." + format
-			_, err := os.Stat(path)
-			if err == nil {
-				file.Formats = append(file.Formats, fileLink{strings.ToUpper(format), "./" + url.PathEscape(filepath.Base(path))})
-			}
-		}
-		if len(file.Formats) > 0 {
+		base := prefix + "-" + kind.name
+		file := listedFile{kind.content, savedFormats(base)}
+		for slide := 2; file.Formats != nil; slide++ {
 			files = append(files, file)
+			file = listedFile{fmt.Sprint(kind.content, ", slide ", slide), savedFormats(fmt.Sprint(base, "-", slide))}
 		}
 	}
 	return files
+}
+
+// savedFormats returns a link to each existing file whose path without the extension is base.
+func savedFormats(base string) (links []fileLink) {
+	for _, format := range fileFormats {
+		path := base + "." + format
+		if _, err := os.Stat(path); err == nil {
+			links = append(links, fileLink{strings.ToUpper(format), "./" + url.PathEscape(filepath.Base(path))})
+		}
+	}
+	return links
 }

@@ -19,3 +19,13 @@ func TestPageListsTheImportantFilesFirst(t *testing.T) {
 	assert.Equal(t, []fileLink{{"PNG", "./a%20%231-latency.png"}, {"CSV", "./a%20%231-latency.csv"}}, files[0].Formats)
 	assert.Empty(t, siblingFiles(filepath.Join(dir, "alone.html")))
 }
+
+func TestPageListsEverySlide(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"a-sequence.svg", "a-sequence-2.svg", "a-sequence-3.svg"} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o644))
+	}
+	files := siblingFiles(filepath.Join(dir, "a-report.html"))
+	require.Len(t, files, 3)
+	assert.Equal(t, listedFile{"Sequence diagram, slide 3", []fileLink{{"SVG", "./a-sequence-3.svg"}}}, files[2])
+}
