@@ -11,6 +11,7 @@ import (
 
 	"quorumlab/internal/study"
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab"
 )
 
 // releasedParts returns the files of a job that a release ran in two parts.
@@ -40,7 +41,9 @@ func TestReleasedPartsOfSweepAndTest(t *testing.T) {
 		for _, dir := range dirs {
 			var got any
 			require.NoError(t, json.Unmarshal([]byte(mustCall(t, exitViolation, "merge --json "+releasedParts(dir, job))), &got))
-			requireFields(t, jsonLines(t, dir+"/"+job+"-merged.json")[0], got, dir+"/"+job)
+			want := jsonLines(t, dir+"/"+job+"-merged.json")[0]
+			correctRates(want)
+			requireFields(t, want, got, dir+"/"+job)
 		}
 	}
 }
@@ -53,7 +56,27 @@ func TestReleasedSweepKeepsFacts(t *testing.T) {
 		require.NoError(t, json.Unmarshal([]byte(mustCall(t, code, "merge --json "+releasedParts(dir, "sweep"))), &got))
 		want := jsonLines(t, dir+"/sweep-merged.json")[0]
 		deleteFields(want, "violation")
+		correctRates(want)
 		requireFields(t, want, got, dir+"/sweep")
+	}
+}
+
+// correctRates replaces the approximate confidence intervals of releases up to 0.8 with the exact
+// intervals for the same counts.
+func correctRates(value any) {
+	switch value := value.(type) {
+	case map[string]any:
+		if times, ok := value["times"].(float64); ok && value["high"] != nil {
+			exact := lab.RateOf(int(times), int(value["runs"].(float64)))
+			value["low"], value["high"] = exact.Low, exact.High
+		}
+		for _, field := range value {
+			correctRates(field)
+		}
+	case []any:
+		for _, element := range value {
+			correctRates(element)
+		}
 	}
 }
 
