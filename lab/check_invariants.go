@@ -122,6 +122,9 @@ func (p *plan) needsReplicasCompared(protocol Protocol) bool {
 	if g.NoLeader || g.MayForget || p.Workload.Driver != nil || protocol.Programs != nil {
 		return false
 	}
+	if protocol.isSynod() { // its servers choose one value, and have no state machines
+		return false
+	}
 	// A single server may legitimately apply a command before syncing it and then lose it in a
 	// crash, as long as it has not responded yet.
 	if p.Servers+p.Spares == 1 {

@@ -255,3 +255,9 @@ func TestSynodScriptRejectsKeysAndEmptyValues(t *testing.T) {
 		assert.Equal(t, "apple", string(cluster.Do([]byte("apple"))))
 	}
 }
+
+func TestSynodHasNoReplicasToCompare(t *testing.T) {
+	cluster := Scenario{Protocols: []Protocol{Synod}}.Script(t)
+	cluster.Do([]byte("A"))
+	assert.False(t, cluster.plan.needsReplicasCompared(Synod))
+}

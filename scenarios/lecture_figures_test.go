@@ -13,20 +13,21 @@ import (
 )
 
 // With -artifacts, each of these scripts draws a standard figure from lectures on Paxos or queues.
-
-// synod returns a scenario for single-decree Paxos. S1 and S2 are proposers, S3 to S5 are acceptors,
-// and S6 is a learner.
-func synod(title string) lab.Scenario {
-	return lab.Scenario{Title: title, Protocols: []lab.Protocol{lab.Synod}}
-}
+// With lab.Synod, S1 and S2 are proposers, S3 to S5 are acceptors, and S6 is a learner.
 
 func TestDiagramOfBasicPaxos(t *testing.T) {
-	cluster := synod("Single-decree Paxos chooses a value in two phases").Script(t)
+	cluster := lab.Scenario{
+		Title:     "Single-decree Paxos chooses a value in two phases",
+		Protocols: []lab.Protocol{lab.Synod},
+	}.Script(t)
 	require.Equal(t, "A", string(cluster.Do([]byte("A"))))
 }
 
 func TestDiagramOfChosenValue(t *testing.T) {
-	cluster := synod("A later proposer must adopt the value that was already chosen").Script(t)
+	cluster := lab.Scenario{
+		Title:     "A later proposer must adopt the value that was already chosen",
+		Protocols: []lab.Protocol{lab.Synod},
+	}.Script(t)
 	cluster.Crash("S5")
 	cluster.Client(1).Do([]byte("A"))
 	cluster.Restart("S5")
@@ -35,7 +36,10 @@ func TestDiagramOfChosenValue(t *testing.T) {
 }
 
 func TestDiagramOfDuellingProposers(t *testing.T) {
-	cluster := synod("Duelling proposers: each Prepare defeats the other's Accept").Script(t)
+	cluster := lab.Scenario{
+		Title:     "Duelling proposers: each Prepare defeats the other's Accept",
+		Protocols: []lab.Protocol{lab.Synod},
+	}.Script(t)
 	// Slow promises leave time for the other proposer to start between the two phases.
 	cluster.Begin(sim.Filter{Types: "Promise", Delay: sim.Constant(45 * time.Millisecond)})
 	first := cluster.Client(1).Start([]byte("A"))
