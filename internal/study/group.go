@@ -256,6 +256,8 @@ func (g Grouping) variable(groups []string) Variable {
 // phrase describes a group in a figure, as in "clients in JP".
 func (g Grouping) phrase(group string) string {
 	switch {
+	case g == OperationKind && group == "cas":
+		return "compare-and-swap operations"
 	case g == OperationKind:
 		return group + " operations"
 	case group == noRegion, group == otherGroup:

@@ -106,7 +106,7 @@ func (t *Table) allWarnings() (all []warning) {
 			text:  "Large values take no extra time in this scenario, because bandwidth is unlimited. To limit it, add faults=bandwidth,start=0s,bytesPerSecond=1000000.",
 		})
 	}
-	return slices.Concat(all, t.loadWarnings(), t.configurationWarnings(), t.excludedSeeds())
+	return slices.Concat(all, t.loadWarnings(), t.workloadPitfalls(), t.configurationWarnings(), t.excludedSeeds())
 }
 
 // loadWarnings returns a warning if the study varies the load on servers that need no CPU time.
@@ -122,8 +122,8 @@ func (t *Table) loadWarnings() []warning {
 	return []warning{w}
 }
 
-func (s Study) howToSet(setting string) string {
-	return s.option("--set "+setting, fmt.Sprintf("Scenario.With(%q)", setting))
+func (s Study) howToSet(settings ...string) string {
+	return s.option("--set "+strings.Join(settings, " --set "), `Scenario.With("`+strings.Join(settings, `", "`)+`")`)
 }
 
 // excludedSeeds returns a warning that lists the seeds in which a fault missed its target.
@@ -293,7 +293,7 @@ func (t *Table) Notes() []string {
 // cautions returns the warnings that a reader needs in order to interpret the results correctly.
 func (t *Table) cautions() (notes []string) {
 	s := t.plan.study
-	notes = slices.Concat(textsOf(t.ignoredWarnings()), t.NoVerdict(), t.warnings(), t.bounds(), t.timelineNotes(), t.advice(), t.whyWarnings())
+	notes = slices.Concat(textsOf(t.ignoredWarnings()), t.NoVerdict(), textsOf(t.metricPitfalls()), t.warnings(), t.bounds(), t.timelineNotes(), t.advice(), t.whyWarnings())
 	if t.hidesFailedRequests() {
 		notes = append(notes, "At some points, more than 1 % of the requests were rejected or received no response. Use the \"answered\" metric to see how many.")
 	}

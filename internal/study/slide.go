@@ -74,6 +74,9 @@ func (t *Table) newSlide(title, subtitle string, panels []Panel, details string)
 	for _, p := range panels {
 		for i := range p.Shades {
 			p.Shades[i].Label = withoutArticle(t.withClientRoles(p.Shades[i].Label))
+			if strings.HasPrefix(p.Shades[i].Label, "leader ") && t.anyRun(func(o *outcome) bool { return o.ChangesLeader }) {
+				p.Shades[i].Label = "old " + p.Shades[i].Label // a new leader serves while the fault lasts
+			}
 		}
 	}
 	return Slide{
@@ -174,6 +177,9 @@ func (t *Table) slideAxis(m Measure) Axis {
 	if m.name == LongestGap.name && t.hasOutages() {
 		axis.Label = "outage: " + axis.Label
 	}
+	if m.name == Elections.name && !m.isCustom {
+		axis.Label = "leader changes per run, after the first election"
+	}
 	if threshold, ok := strings.CutPrefix(m.name, Availability.name); ok && !m.isCustom {
 		threshold = cmp.Or(strings.TrimPrefix(threshold, "-"), served.DefaultOutage.String())
 		axis.Label = "availability: time outside outages of " + spaced(threshold) + " or more (%)"
@@ -229,7 +235,7 @@ func (t *Table) SlideOf(v View) Slide {
 	return slide
 }
 
-const oneBandWarning = "Each panel shows one confidence band."
+const oneBandWarning = "Overlaid curves show only one confidence band."
 
 // viewWarnings returns the footnotes for a distribution or timeline figure. They explain the arrows
 // that mark values known only as lower bounds, and any confidence band that is omitted or extends

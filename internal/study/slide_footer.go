@@ -161,7 +161,6 @@ func (t *Table) conditions() (all []string) {
 		all = append(all, cmp.Or(unlessSet("election-timeout", describeElectionTimeout), unlessSet("election-timeout", describeMinTimeout)))
 	}
 	all = append(all, t.settingsInWords(first, said)...)
-	losesMessages := func(at position) bool { return at.scenario.World.Network.Loss > 0 }
 	if t.faultsLine() == "" && s.alignment != atRunStart && !slices.ContainsFunc(t.plan.positions, losesMessages) {
 		all = append(all, withoutFaults)
 	}
@@ -219,7 +218,7 @@ func describeLatency(s lab.Scenario) string {
 	if strings.Count(words, "(") == 1 && strings.HasSuffix(words, ")") {
 		words, _, _ = strings.Cut(words, " (")
 	}
-	return "network latency of " + words
+	return "one-way network latency of " + words
 }
 
 // describeConsumers counts the consumers, separately for each queue if there is more than one.
@@ -344,6 +343,7 @@ var settingDefinitions = map[string]string{
 	"election-spread": "Range: the maximum random time added to the election timeout.",
 	"write-quorum":    "Write quorum: the servers that must store a command.",
 	"reads":           "Reads are replicated (log), confirmed by a majority (quorum) or local to the leader (lease).",
+	"loss":            "Clients' messages are also lost, and are retried after a timeout.",
 	"push":            "Without push delivery, consumers poll the queue.",
 	"prefetch":        "Prefetch: the messages that a consumer may hold at a time.",
 	"lease":           "A message is redelivered if its lease expires before it is acknowledged.",
@@ -351,14 +351,38 @@ var settingDefinitions = map[string]string{
 	"acks":            "A publisher waits for no replica (acks=0), the leader (1) or all in-sync replicas (all).",
 }
 
-// definitions returns a sentence for each varied setting that needs an explanation.
+// definitions returns a sentence for each setting or metric that needs an explanation.
 func (t *Table) definitions() (all []string) {
 	for _, v := range t.variables() {
 		if text, ok := settingDefinitions[v.name]; ok && v.setting {
 			all = append(all, text)
 		}
 	}
+	measures := t.plan.study.Measure
+	if t.shared(describeJitter) != "" {
+		all = append(all, t.shared(describeJitter))
+	}
+	if indexOf(measures, Elections) >= 0 && t.dependsOnElections() && t.shared(describeHeartbeat) != "" {
+		all = append(all, t.shared(describeHeartbeat))
+	}
+	if slices.ContainsFunc(measures, Measure.countsTraffic) {
+		all = append(all, "Messages to and from clients are not counted.")
+	}
 	return all
+}
+
+func describeJitter(s lab.Scenario) string {
+	if median, p99 := s.World.Network.Latency.Typical(); median == 0 || median != p99 || s.Vary != nil {
+		return ""
+	}
+	return "Network latency is one-way, without jitter."
+}
+
+func describeHeartbeat(s lab.Scenario) string {
+	if s.Settings.Heartbeat > 0 {
+		return "Heartbeat interval: " + durationText(digits.Milliseconds(s.Settings.Heartbeat)) + "."
+	}
+	return "Heartbeat interval: a third of the minimum election timeout."
 }
 
 var (
@@ -452,8 +476,14 @@ func (t *Table) studyWarnings() []string {
 	return all
 }
 
-// estimateWarnings returns the warnings about estimates that are missing or incomplete.
+// estimateWarnings returns the warnings about estimates that are missing, incomplete or easily misread.
 func (t *Table) estimateWarnings() (all []string) {
+	for _, w := range t.metricPitfalls() {
+		all = append(all, w.brief)
+	}
+	if _, hasLatency := t.plan.study.latencyMeasure(); hasLatency && t.varies("servers", "batching") && t.shared(describeCPU) == noCPUTime {
+		all = append(all, "CPU time is zero, so handling more messages does not slow the leader.")
+	}
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return math.IsNaN(e.Value) || e.missing == infinite }) {
 		all = append(all, "Some points have no valid value.")
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"quorumlab/internal/study/control"
@@ -26,12 +27,14 @@ type statement struct {
 // a quote, which states their range without ranking them.
 type quote struct {
 	points  []side // in ascending order of value
-	number  string // such as "134–139"
+	number  string // such as "about 700" or "134–139"
 	atLeast bool
 	count   digits.Count
 }
 
 func (q quote) highest() side { return q.points[len(q.points)-1] }
+
+func (q quote) isRange() bool { return strings.Contains(q.number, "–") }
 
 // label returns the annotation for a protocol's point on a chart. It returns false if the quote does
 // not cover the protocol, or if an earlier protocol has the same annotation.
@@ -99,6 +102,12 @@ func (t *Table) statement() statement {
 		}
 	}
 	noun := t.noun(m)
+	if m.isLatency && t.pooledReads() != "" {
+		noun += " of reads and writes combined"
+	}
+	if m.isLatency && t.poolsRegions() {
+		noun += " across all client regions"
+	}
 	if t.isDiluted(m) {
 		noun += " over the whole run"
 	}
@@ -118,7 +127,12 @@ func (t *Table) describeCause(f *finding) statement {
 func (t *Table) describe(s series) statement {
 	study, rows := t.plan.study, s.rows
 	opening, variables := "", t.variables()
-	if study.Vary.isNumeric() {
+	if isConstant(rows) { // naming a point or a curve would suggest that the others differ
+		found := t.describeEnds(s.noun, rows[:1], nil)
+		found.text = capitalised(found.text + " at every point" + t.ending(found.quoted, s, rows, variables))
+		return found
+	}
+	if study.Vary.isNumeric() || study.By.grouping != "" {
 		curve := slices.MaxFunc(t.inAxisOrder(rows), func(a, b []Row) int { return cmp.Compare(spreadOf(a), spreadOf(b)) })
 		// If the second variable matters more, no single curve shows the main effect.
 		if missesEffect := 2*spreadOf(curve) < spreadOf(rows); !missesEffect {
@@ -127,17 +141,28 @@ func (t *Table) describe(s series) statement {
 	}
 	ends := t.endsOf(slices.DeleteFunc(slices.Clone(rows), Row.isUnquotable), variables)
 	found := t.describeEnds(s.noun, ends, variables)
-	overload := t.describeOverload(rows, variables)
-	switch {
-	case len(ends) == 0:
-		found.text = cmp.Or(overload, "the "+s.noun+" has no valid value")
-	case overload != "":
-		found.text += t.verdictClause(found.quoted, nil) + "; " + overload
-	default:
-		found.text += t.verdictClause(found.quoted, s.shown)
+	if len(ends) == 0 {
+		found.text = cmp.Or(describeOverload(rows, variables), "the "+s.noun+" has no valid value")
+	} else {
+		found.text += t.ending(found.quoted, s, rows, variables)
 	}
 	found.text = capitalised(opening + found.text)
 	return found
+}
+
+// isConstant reports whether there are several rows, all of whose values are known and equal.
+func isConstant(rows []Row) bool {
+	isUnknown := func(e Estimate) bool { return e.isOpenEnded() || e.Overloaded || !stats.IsFinite(e.Value) }
+	return len(rows) > 1 && spreadOf(rows) == 0 && !slices.ContainsFunc(rows, func(r Row) bool { return slices.ContainsFunc(r.measured, isUnknown) })
+}
+
+// ending returns the text that follows the values quoted from some rows of a series. Overload or a
+// pitfall replaces the verdict, which would say little about the protocols.
+func (t *Table) ending(quoted []quote, s series, rows []Row, variables []Variable) string {
+	if clause := cmp.Or(describeOverload(rows, variables), t.describePitfall(rows, variables)); clause != "" {
+		return t.verdictClause(quoted, nil) + "; " + clause
+	}
+	return t.verdictClause(quoted, s.shown)
 }
 
 // describeAlong is like describe for the view of a study without variables, whose axis is time or the
@@ -245,6 +270,11 @@ func (t *Table) verdictOf(a, b side) Verdict {
 func (t *Table) describeEnds(noun string, ends []Row, variables []Variable) (found statement) {
 	for i, row := range ends {
 		quoted := t.quotesOf(row, t.digitsOf(row.Measure, pointsIn(ends)...))
+		for j, q := range quoted {
+			if number, ok := commonNumber(q.points, pointsIn(ends)); ok && q.isRange() {
+				quoted[j].number = "about " + number
+			}
+		}
 		found.quoted = append(found.quoted, quoted...)
 		values := t.valuesText(quoted) + placeOf(row.at, variables, i > 0)
 		if i == 0 {
@@ -319,6 +349,34 @@ func newQuote(count digits.Count, points ...side) quote {
 	return quote{points, rangeText(numberOf(m, low, count), numberOf(m, high, count)), low.AtLeast, count}
 }
 
+// commonNumber returns a round number that can stand for all the points, because a narrow range would
+// look like a confidence interval. The number must be within 1 % of each value, or else within both
+// 5 % and the value's interval.
+func commonNumber(points, inSentence []side) (string, bool) {
+	middle := (points[0].estimate().Value + points[len(points)-1].estimate().Value) / 2
+	negligible, precisions := 0.01, []int{2, 3}
+	isFar := func(s side) bool { return math.Abs(s.estimate().Value/middle-1) > 0.2 }
+	if near := slices.DeleteFunc(slices.Clone(inSentence), isFar); len(near) > len(points) {
+		precisions = []int{3} // "203, and about 200" would suggest a change
+	}
+	if points[0].row.Measure.margin > 0 { // an availability of 99.5 % is not about 100 %
+		negligible, precisions = 0, []int{3}
+	}
+	for _, precision := range precisions {
+		number, _ := strconv.ParseFloat(strconv.FormatFloat(middle, 'g', precision, 64), 64)
+		misstates := func(s side) bool {
+			e := s.estimate()
+			deviation := math.Abs(number/e.Value - 1)
+			isSupported := deviation <= 0.05 && e.Low <= number && number <= e.High
+			return deviation > negligible && !isSupported
+		}
+		if !slices.ContainsFunc(points, misstates) {
+			return strconv.FormatFloat(number, 'f', -1, 64), true
+		}
+	}
+	return "", false
+}
+
 // valuesText formats the quotes of one row. It names the protocols, unless a quote covers all of them.
 func (t *Table) valuesText(quoted []quote) string {
 	var texts []string
@@ -351,7 +409,6 @@ const unattributed = " in these implementations"
 // difference, or else summarises the verdicts of the shown rows.
 func (t *Table) verdictClause(quoted []quote, shown []Row) string {
 	separates := func(q quote) bool { return len(q.points) < len(t.Protocols) }
-	isRange := func(q quote) bool { return strings.Contains(q.number, "–") }
 	isOpen := func(r Row) bool {
 		return slices.ContainsFunc(r.Differences, func(d Difference) bool { return d.Verdict != Alike })
 	}
@@ -368,8 +425,8 @@ func (t *Table) verdictClause(quoted []quote, shown []Row) string {
 	case slices.ContainsFunc(quoted, separates):
 		return qualifier
 	case slices.ContainsFunc(shown, Row.differs):
-		return "; " + protocols + " differ in other results" + qualifier
-	case shown == nil && !slices.ContainsFunc(quoted, isRange):
+		return "; " + protocols + " differ" + t.whereDifferent(quoted[0].highest().row.Measure, shown) + qualifier
+	case shown == nil && !slices.ContainsFunc(quoted, quote.isRange):
 		return ""
 	case shown == nil, len(t.Protocols) > 2: // the table compares each protocol only with the first
 		return ", across " + protocols
@@ -379,17 +436,31 @@ func (t *Table) verdictClause(quoted []quote, shown []Row) string {
 	return "; " + protocols + " are equivalent"
 }
 
-// describeOverload names the rows in which the service is overloaded, or returns "" if there are none.
-func (t *Table) describeOverload(rows []Row, variables []Variable) string {
-	overloaded := slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return !r.isOverloaded() })
-	if len(overloaded) == 0 {
-		return ""
+// whereDifferent identifies the first row in which the protocols differ, for a sentence about metric m.
+func (t *Table) whereDifferent(m Measure, rows []Row) string {
+	row := rows[slices.IndexFunc(rows, Row.differs)]
+	if row.Measure.name != m.name {
+		return " in the " + t.noun(row.Measure)
 	}
-	first, last, others := overloaded[0], overloaded[len(overloaded)-1], len(overloaded)-1
+	return placeOf(row.at, t.variables(), false)
+}
+
+// describeOverload names the rows in which the service is overloaded, or returns "" if there are none.
+func describeOverload(rows []Row, variables []Variable) string {
 	claim := "the service is overloaded"
-	if first.Measure.quantile > 0 { // the backlog may delay too few jobs to affect the percentile
+	if rows[0].Measure.quantile > 0 { // the backlog may delay too few jobs to affect the percentile
 		claim = "the backlog keeps growing"
 	}
+	return claimWhere(claim, Row.isOverloaded, rows, variables)
+}
+
+// claimWhere returns a claim followed by the rows for which it holds, or "" if there are none.
+func claimWhere(claim string, holds func(Row) bool, rows []Row, variables []Variable) string {
+	matching := slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return !holds(r) })
+	if len(matching) == 0 {
+		return ""
+	}
+	first, last, others := matching[0], matching[len(matching)-1], len(matching)-1
 	clause := func(r Row) string { return claim + placeOf(r.at, variables, false) }
 	switch {
 	case others == 0:

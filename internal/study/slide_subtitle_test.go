@@ -74,9 +74,9 @@ const placePattern = `(?: with (\d servers and \d|\d|log|quorum|lease) (?:server
 var (
 	openingPattern  = regexp.MustCompile(`^with (\d) retr(?:y|ies), `)
 	overloadPattern = regexp.MustCompile(`(?:^|; )the service is overloaded` + placePattern + `(?: and (above|below|in (\d) other cases?))?$`)
-	endingPattern   = regexp.MustCompile(`(?:; (?:Raft and Paxos|the protocols) ([a-z ]+)|, (across) [\w ]+)?(, in these implementations)?$`)
+	endingPattern   = regexp.MustCompile(`(?:; (?:Raft and Paxos|the protocols) ([a-z\d ]+)|, (across) [\w ]+)?(, in these implementations)?$`)
 	clausePattern   = regexp.MustCompile(`^(?:and )?(?:(rises|falls) to )?(.*?)` + placePattern + `( \(an inconclusive change(?: for (.*))?\))?$`)
-	quotePattern    = regexp.MustCompile(`^(at least )?([\d.]+)(?:–([\d.]+))? operations/s(?: for ((?:Raft|Paxos|One server| and )+))?$`)
+	quotePattern    = regexp.MustCompile(`^(at least |about )?([\d.]+)(?:–([\d.]+))? operations/s(?: for ((?:Raft|Paxos|One server| and )+))?$`)
 )
 
 func (s sentenceReader) find(value string) int {
@@ -108,6 +108,13 @@ func (s sentenceReader) read(text string, isOrdered bool) {
 	s.readVerdict(ending[1])
 	if strings.Contains(text, " vs. ") || strings.HasPrefix(ending[1], "differ") {
 		assert.NotEmpty(s, ending[3], "a difference needs a qualifier")
+	}
+	if value, ok := strings.CutSuffix(text, " at every point"); ok {
+		s.seen["constant"] = true
+		for _, row := range s.table.Rows {
+			s.readValues(value, row)
+		}
+		return
 	}
 	var quoted []Row
 	for i, clause := range strings.Split(text, ", ") {
@@ -175,12 +182,17 @@ func (s sentenceReader) readVerdict(claim string) {
 			count[d.Verdict]++
 		}
 	}
+	if place, ok := strings.CutPrefix(claim, "differ"); ok {
+		s.rows, claim = s.table.Rows, "differ"
+		row := s.rows[s.find(regexp.MustCompile(placePattern).FindStringSubmatch(place)[1])]
+		assert.True(s, slices.ContainsFunc(row.Differences, func(d Difference) bool { return d.Verdict == Different }))
+	}
 	s.seen[claim] = true
 	assert.True(s, map[string]bool{
 		"":                         true,
 		"are equivalent":           count[Different]+count[Undecided] == 0,
 		"show no clear difference": count[Different] == 0,
-		"differ in other results":  count[Different] > 0,
+		"differ":                   count[Different] > 0,
 	}[claim], claim)
 }
 
@@ -204,7 +216,15 @@ func (s sentenceReader) readValues(text string, row Row) {
 		low, _ := strconv.ParseFloat(m[2], 64)
 		high, _ := strconv.ParseFloat(cmp.Or(m[3], m[2]), 64)
 		lowest, highest := slices.Min(valuesIn(own)), slices.Max(valuesIn(own))
-		assert.Equal(s, slices.ContainsFunc(own.Estimates, func(e Estimate) bool { return e.AtLeast }), m[1] != "")
+		assert.Equal(s, slices.ContainsFunc(own.Estimates, func(e Estimate) bool { return e.AtLeast }), m[1] == "at least ")
+		if m[1] == "about " {
+			s.seen["about"] = true
+			for _, e := range own.Estimates {
+				assert.GreaterOrEqual(s, low, min(0.99*e.Value, max(e.Low, 0.95*e.Value)))
+				assert.LessOrEqual(s, low, max(1.01*e.Value, min(e.High, 1.05*e.Value)))
+			}
+			continue
+		}
 		if m[1] != "" {
 			assert.True(s, 0.9*lowest <= low && low <= lowest+1e-6)
 			continue
@@ -258,7 +278,7 @@ func TestGeneratedSentencesAreTrue(t *testing.T) {
 			}
 		}
 	}
-	for _, claim := range []string{"rises", "falls", "turn", "grid", "vs.", "above", "below", "are equivalent", "show no clear difference", "differ in other results"} {
+	for _, claim := range []string{"rises", "falls", "turn", "grid", "about", "constant", "vs.", "above", "below", "are equivalent", "show no clear difference", "differ"} {
 		assert.True(t, seen[claim], claim)
 	}
 }
@@ -334,7 +354,7 @@ func TestTimelineSubtitleNamesBothCases(t *testing.T) {
 	s := raftThroughput(t, "duration=4s", "faults=partition,start=1s,end=3s,side=leader,direction=inward")
 	s.Vary, s.Seeds = Vary("check-quorum", "off", "on"), 10
 	table, view := timelineOf(t, s)
-	assert.Regexp(t, `recovers is 2\d{3} ms with CheckQuorum off, and \d{3} ms with CheckQuorum on$`, table.SlideOf(view).Subtitle)
+	assert.Regexp(t, `recovers is 2(\.\d+)? s with CheckQuorum off, and 0\.\d+ s with CheckQuorum on$`, table.SlideOf(view).Subtitle)
 }
 
 func TestFooterOfAnEndlessOutage(t *testing.T) {
@@ -353,13 +373,15 @@ func TestOnlyASlowCPUIsLabelledAsOne(t *testing.T) {
 }
 
 func TestSubtitleStatesTheMainEffect(t *testing.T) {
-	s := raftThroughput(t, "duration=1s", "rate=10")
+	s := raftThroughput(t, "duration=1s", "rate=10", "faults=crash,start=0s,target=S1")
 	s.Protocols, s.Vary = []lab.Protocol{lab.Raft, lab.Paxos}, Vary("pre-vote", "off", "on")
 	table := measured(t, s)
 	assert.Equal(t, "The throughput is 50 operations/s for Paxos vs. 40 operations/s for Raft with PreVote off, and 100 operations/s with PreVote on, in these implementations",
 		withValues(table, 40, 50, 100, 100).Slide().Subtitle)
-	assert.Equal(t, "The throughput is 92–93 operations/s with PreVote off, and 100 operations/s with PreVote on; Raft and Paxos are equivalent",
+	assert.Equal(t, "The throughput is about 92.5 operations/s with PreVote off, and 100 operations/s with PreVote on; Raft and Paxos are equivalent",
 		withValues(table, 92, 93, 100, 100).Slide().Subtitle)
+	assert.Contains(t, withValues(table, 702, 705, 100, 100).Sentence(), "is about 700 operations/s")
+	assert.Contains(t, withValues(table, 702, 704, 701, 701).Sentence(), "is about 703 operations/s", "rounding must not reverse the order")
 	assert.Contains(t, table.Slide().Setup, "PreVote: a server first checks")
 }
 

@@ -30,7 +30,7 @@ func TestSlideOfACurve(t *testing.T) {
 	slide := table.Slide()
 	assert.Equal(t, "Median latency, by network latency", slide.Title)
 	assert.Equal(t, "The median latency is 5 ms with a network latency of 1 ms, and rises to 41 ms at 10 ms; Raft and Paxos are equivalent", slide.Subtitle)
-	assert.Equal(t, "3 servers, 50 requests per second, disk syncs of 1 ms, no faults, runs of 2 s. 8 seeds, 95 % confidence intervals.", slide.Setup)
+	assert.Equal(t, "3 servers, 50 requests per second, disk syncs of 1 ms, no faults, runs of 2 s. 8 seeds, 95 % confidence intervals. Network latency is one-way, without jitter.", slide.Setup)
 	require.Len(t, slide.Panels, 1, "the breakdown has its own slide")
 	assert.Equal(t, []float64{1, 5, 10}, slide.Panels[0].X.Ticks)
 	labels := slide.Panels[0].Curves[0].Labelled
@@ -91,7 +91,7 @@ func TestSlideOfZeros(t *testing.T) {
 	s := slideStudy(t)
 	s.Measure, s.Seeds = []Measure{Elections}, 3
 	slide := measured(t, s).Slide()
-	assert.Equal(t, "The number of new leaders is 0; Raft and Paxos show no clear difference", slide.Subtitle)
+	assert.Equal(t, "The number of new leaders is 0; the first leader is never replaced in these runs", slide.Subtitle)
 	assert.NotContains(t, slide.Setup, "confidence")
 }
 
@@ -243,7 +243,7 @@ func withValues(table *Table, values ...float64) *Table {
 }
 
 func TestSlideNamesUnits(t *testing.T) {
-	s := raftThroughput(t, "duration=1s", "rate=10")
+	s := raftThroughput(t, "duration=1s", "rate=200")
 	s.Vary = Vary("value-size", 64, 512)
 	assert.Contains(t, withValues(measured(t, s), 90, 10).Slide().Subtitle, "with values of 512 bytes")
 
@@ -291,7 +291,7 @@ func TestFooterStatesOnlySharedSettings(t *testing.T) {
 		s.World.Network.Latency = sim.Constant(time.Duration(n) * ms)
 	}, 1, 2)
 	slide := measured(t, s).Slide()
-	assert.NotRegexp(t, "per second|latency|terms", slide.Setup)
+	assert.NotRegexp(t, "per second|latency of|terms", slide.Setup)
 	assert.Contains(t, slide.Setup, "heartbeat every 20 ms")
 	assert.Equal(t, "CPU time per message: 10 µs. Client retry timeout: 40 ms. Protocol extensions: on, PreVote off.", slide.Assumptions)
 	assert.Equal(t, "messages per command, excluding heartbeats", slide.Panels[0].Y.Label)

@@ -221,6 +221,7 @@ func (v Variable) noun() string {
 // slideLabels overrides the labels of the settings that are too technical for a slide.
 var slideLabels = map[string]string{
 	"election-timeout": "election timeout",
+	"latency":          "one-way network latency",
 	"pre-vote":         "PreVote",
 	"check-quorum":     "CheckQuorum",
 	"backoff":          "election back-off",
@@ -278,6 +279,8 @@ func placeOf(at position, variables []Variable, isNamed bool) string {
 		return ""
 	case slices.ContainsFunc(variables, Variable.namesFaults):
 		return " (" + valuesInWords(at, variables...) + ")"
+	case len(variables) == 2 && variables[1].grouping != "":
+		return " for " + variables[1].phrase(at.by) + " with " + variables[0].phrase(at.vary)
 	case isNamed && isOrdered(variables) && variables[0].unit != "":
 		return " at " + variables[0].words(at.vary)
 	}

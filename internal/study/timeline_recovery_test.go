@@ -200,6 +200,6 @@ func TestTimelineOfAnOutageInTheHandler(t *testing.T) {
 	assert.InDelta(t, 10, float64(r.Before), 2)
 	assert.InDelta(t, 8050, float64(r.BackAfter), 50)
 	assert.InDelta(t, 8150, float64(r.Backlog.BackAfter), 150)
-	assert.Regexp(t, `run's start until throughput recovers is 8[01]\d\d ms$`, table.timelineFinding(0).text)
-	assert.Regexp(t, `run's start until the backlog drains is 8\d{3} ms$`, table.SlideOf(view).Subtitle)
+	assert.Regexp(t, `run's start until throughput recovers is 8(\.[12])? s$`, table.timelineFinding(0).text)
+	assert.Regexp(t, `run's start until the backlog drains is 8(\.\d)? s$`, table.SlideOf(view).Subtitle)
 }

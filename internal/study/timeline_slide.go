@@ -39,6 +39,7 @@ func (t *Table) timelineSlide(v View) Slide {
 	}
 	warn(0 < affected && affected < runs, fmt.Sprintf("Recovery times cover only the %d of %d runs that are affected.", affected, runs))
 	warn(unrecovered > 0, fmt.Sprintf("%d of %d affected runs do not recover before their timeline ends.", unrecovered, affected))
+	warn(affected > 0 && plotted[0].isBacklog, "Slow runs can keep the mean high after the median run has drained.")
 	for _, m := range omitted {
 		warn(m.isLatency, "There are too few "+t.jobs()+" to plot the "+t.noun(m)+".")
 	}
@@ -71,8 +72,9 @@ func (t *Table) timelineFinding(metric int) viewFinding {
 		}
 		return f
 	case slices.ContainsFunc(times, func(r recoveryTimes) bool { return r.Affected > 0 }):
-		return t.describeView(m, byCurve(t.recoveryNoun(m), Measure{unit: "ms"}, func(curve int) Estimate {
+		return t.describeView(m, byCurve(t.recoveryNoun(m), Measure{unit: "s"}, func(curve int) Estimate {
 			e := times[curve].median()
+			e.Value, e.Low, e.High = e.Value/1000, e.Low/1000, e.High/1000 // in the unit of the time axis
 			e.Overloaded = m.isBacklog && lines.backlogs[curve].KeepsGrowing
 			return e
 		}))
@@ -240,6 +242,9 @@ func (t *Table) timelineCurves(metric int, f viewFinding) []Panel {
 	for p := range panels {
 		panel := &panels[p]
 		panel.Y.Label = inWords(m, panel.Y.Label)
+		if m.isBacklog || metric == 0 {
+			panel.Y.Label += ", mean of all runs"
+		}
 		if metrics, _ := t.timelineMetrics(); len(metrics) == 1 { // panels for different metrics have different bins, but share the axis
 			panel.X.Min, panel.X.Max = b.start(b.first)/1000, b.start(b.last)/1000
 		}

@@ -21,13 +21,13 @@ func TestTimelineSlides(t *testing.T) {
 		subtitle string
 		axis     string
 	}{
-		"outage":       {[]string{crash}, LongestGap, `until throughput recovers is \d{3} ms$`, "throughput"},
-		"baseline":     {[]string{"none", crash}, Throughput, `until throughput recovers is \d{3} ms \(leader down\)$`, "throughput"},
-		"no leader":    {[]string{crash}, Leaderless, `until a leader is back is \d{3} ms$`, "runs without a leader"},
+		"outage":       {[]string{crash}, LongestGap, `until throughput recovers is 0\.\d\d? s$`, "throughput"},
+		"baseline":     {[]string{"none", crash}, Throughput, `until throughput recovers is 0\.\d\d? s \(leader down\)$`, "throughput"},
+		"no leader":    {[]string{crash}, Leaderless, `until a leader is back is 0\.\d\d? s$`, "runs without a leader"},
 		"too few jobs": {[]string{crash}, Percentile(99.9), `until throughput recovers`, "throughput"},
 		"no recovery": {
 			[]string{"crash,start=1s,target=majority"}, Throughput,
-			`until throughput recovers is at least 1000 ms$`, "throughput",
+			`until throughput recovers is at least 1 s$`, "throughput",
 		},
 		"lasting rise": {[]string{"slow-disk,start=1s,target=all,perSync=30ms"}, p50, `^The median latency before the fault is [\d.]+ ms, and the peak is \d+ ms$`, "median latency"},
 		"peak":         {[]string{"slow-disk,start=1s,end=1500ms,target=all,perSync=30ms"}, p50, `^The median latency before the fault is [\d.]+ ms, and the peak is \d+ ms$`, "median latency"},

@@ -47,8 +47,11 @@ func (t *Table) newTimelines() *timelines {
 	// a long run would appear as a thin line.
 	end := max(2*settledAt(all.measures, all.curves, all.until), 1.25*all.lateRecovery(), minTimelineLength)
 	_, hasLatency := t.plan.study.latencyMeasure()
+	const maxOutagesPerAxis = 40 // on a longer axis, the outage would be too narrow to read
 	for _, a := range all.curves {
-		if hasLatency && a.faultEnd() < all.until { // a returning server can raise latency again
+		// A returning server can disturb the service again.
+		showsEnd := hasLatency || a.faultEnd() <= max(minTimelineLength, maxOutagesPerAxis*all.lateRecovery())
+		if showsEnd && a.faultEnd() < all.until {
 			end = max(end, 1.25*a.faultEnd())
 		}
 	}
@@ -210,6 +213,13 @@ func (t *Table) timelineNotes() (notes []string) {
 		const format = "The time until the next fault varies, so each run is truncated at that fault, but no earlier than 1 s. Use %s to align the runs at the next fault instead."
 		next := s.alignedFault() + 1
 		notes = append(notes, fmt.Sprintf(format, s.option(fmt.Sprintf("--align-at %d", next), fmt.Sprintf("AlignAt: %d", next))))
+	}
+	endsEarly := func(m Measure) bool {
+		return slices.ContainsFunc(all.recoveryTimes(m), func(r recoveryTimes) bool { return r.Unrecovered > 0 })
+	}
+	if slices.ContainsFunc(all.measures, endsEarly) {
+		longer := fmt.Sprint("duration=", 2*t.plan.positions[0].scenario.Duration)
+		notes = append(notes, "Some runs do not recover before their timeline ends. If the fault is temporary, try longer runs, as in "+s.howToSet(longer)+".")
 	}
 	return notes
 }

@@ -1,0 +1,186 @@
+package study
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"quorumlab/lab"
+)
+
+// This file detects the setups in which a correct result answers a different question from the one
+// that a reader would assume, and explains how to ask the intended question.
+
+// capacitySettings saturate the leader's processor.
+var capacitySettings = []string{"clients=32", "think=0s", "cpu=500us"}
+
+// isClientLimited reports whether a row's throughput reflects the load rather than the capacity.
+func (t *Table) isClientLimited(row Row) bool {
+	s := row.at.scenario
+	hasCustomDriver := s.Workload.Driver != nil && !t.plan.isQueue
+	if row.Measure.name != Throughput.name || row.Estimates == nil || t.Seeds == 0 || s.Vary != nil || hasCustomDriver {
+		return false
+	}
+	open, closed := 0.0, 0.0 // requests per second, if responses took no time
+	for _, l := range s.Clients {
+		if l.Sessions == 0 {
+			open += l.Rate
+		} else if !t.plan.isQueue { // a queue's sessions are its consumers
+			closed += float64(l.Sessions) / l.Think.Seconds()
+		}
+	}
+	if closed > 0 && t.cannotSaturate(row.at) {
+		return true
+	}
+	// Open-loop requests must nearly all complete, and closed-loop clients must be mostly idle.
+	const tolerance, minIdleShare = 0.05, 0.7
+	low, high := (1-tolerance)*open+minIdleShare*closed, (1+tolerance)*(open+closed)
+	return high > 0 && !slices.ContainsFunc(row.Estimates, func(e Estimate) bool {
+		matchesLoad := e.Value >= (1-tolerance)*low && e.High >= low && e.Low <= high
+		return !matchesLoad
+	})
+}
+
+func (t *Table) areClientLimited(rows []Row) bool {
+	return !slices.ContainsFunc(rows, func(r Row) bool { return !t.isClientLimited(r) })
+}
+
+// cannotSaturate reports whether no resource limits the servers, so that more clients would always
+// raise the throughput.
+func (t *Table) cannotSaturate(at position) bool {
+	s := at.scenario
+	sharesWork := len(t.builtIn()) == len(t.Protocols) && !s.Settings.NoBatching
+	return sharesWork && describeCPU(s) == noCPUTime && !t.limitsBandwidth(at) && !t.injectsFaults(at)
+}
+
+func (t *Table) injectsFaults(at position) bool {
+	return at.scenario.Vary != nil || len(faultsOf(at.scenario, t.plan.study.FirstSeed)) > 0
+}
+
+func losesMessages(at position) bool { return at.scenario.World.Network.Loss > 0 }
+
+// varies reports whether the study varies any of the named settings.
+func (t *Table) varies(settings ...string) bool {
+	return slices.ContainsFunc(t.variables(), func(v Variable) bool { return v.setting && slices.Contains(settings, v.name) })
+}
+
+// lacksFailover reports whether the study asks how failover affects metric m, although no run has a
+// fault or a second leader.
+func (t *Table) lacksFailover(m Measure) bool {
+	coversFirstElection := m.isCustom || m.name == FirstLeader.name || m.name == FailedElections.name
+	if coversFirstElection || slices.ContainsFunc(t.plan.positions, t.injectsFaults) {
+		return false
+	}
+	isOutage := m.periods != nil && !t.plan.isQueue && !slices.ContainsFunc(t.plan.positions, losesMessages)
+	isAsked := isOutage || m.name == Elections.name || t.varies("election-timeout", "election-spread", "pre-vote", "check-quorum", "backoff")
+	return isAsked && t.Seeds > 0 && !t.anyRun(func(o *outcome) bool { return o.ChangesLeader || !o.hasLeader })
+}
+
+// describePitfall returns the clause that ends a sentence about the rows, or "" if they need none.
+func (t *Table) describePitfall(rows []Row, variables []Variable) string {
+	claim := "the clients limit the throughput"
+	if t.plan.isQueue {
+		claim = "the publish rate limits the throughput"
+	}
+	switch {
+	case t.areClientLimited(rows):
+		return claim + ", so this is not the capacity"
+	case t.lacksFailover(rows[0].Measure):
+		return "the first leader is never replaced in these runs"
+	case isOrdered(variables):
+		return claimWhere(claim, t.isClientLimited, rows, variables)
+	}
+	return ""
+}
+
+// metricPitfalls returns the warnings that apply to the table's metrics, but not to a timeline.
+func (t *Table) metricPitfalls() (all []warning) {
+	s := t.plan.study
+	if slices.ContainsFunc(t.Rows, t.isClientLimited) {
+		brief := "Throughput reflects the offered load rather than the capacity"
+		if !t.areClientLimited(t.rowsOf(Throughput)) {
+			brief += " at some points"
+		}
+		remedy := "use " + s.howToSet(capacitySettings...)
+		if t.plan.isQueue {
+			remedy = "raise publish-rate until the throughput stops growing"
+		}
+		all = append(all, warning{brief: brief + ".", text: brief + ". To measure the capacity, " + remedy + "."})
+	}
+	if slices.ContainsFunc(s.Measure, t.lacksFailover) {
+		const brief = "No run contains a failover."
+		text := brief + " To cause one, use " + s.howToSet("faults=crash,start=2s,target=leader") + "."
+		if indexOf(s.Measure, Elections) >= 0 {
+			text += " To provoke needless elections, combine a short election-timeout with " + s.howToSet("rate=10", "loss=20%", "pre-vote=off") + "."
+		}
+		all = append(all, warning{brief: brief, text: text})
+	}
+	if indexOf(s.Measure, Duplicates) >= 0 && !t.plan.isLog && t.isAlwaysZero(Duplicates) && !hasHandlers(s.Scenario) {
+		const brief = "These consumers finish and acknowledge in one step, so crashes rarely cause duplicates."
+		all = append(all, warning{brief: brief, text: brief + ` Measure "redeliveries", or give the consumers a handler.`})
+	}
+	return all
+}
+
+func bypassesLog(at position) bool {
+	reads := at.scenario.Settings.Reads
+	return reads == lab.ReadQuorum || reads == lab.ReadLease
+}
+
+// pooledReads returns the measured percentage of reads, if the results pool reads and writes that
+// take different paths. Otherwise, it returns "".
+func (t *Table) pooledReads() string {
+	if t.plan.isQueue || t.plan.study.GroupBy == OperationKind || !slices.ContainsFunc(t.plan.positions, bypassesLog) {
+		return ""
+	}
+	lowest, highest, isMixed := 100.0, 0.0, false
+	for position := range t.plan.positions {
+		called, writes := 0, 0
+		for _, o := range t.outcomesAt(position, 0) {
+			called, writes = called+o.Evidence.Called, writes+o.Evidence.Writes
+		}
+		share := 100 * float64(called-writes) / float64(max(called, 1))
+		lowest, highest = min(lowest, share), max(highest, share)
+		if 0 < writes && writes < called {
+			isMixed = true
+		}
+	}
+	if !isMixed {
+		return ""
+	}
+	rounded := func(share float64) string { return fmt.Sprint(5 * math.Round(share/5)) }
+	return "about " + rangeText(rounded(lowest), rounded(highest)) + " % reads"
+}
+
+func (t *Table) poolsRegions() bool {
+	return t.plan.study.GroupBy != ClientRegion && slices.ContainsFunc(t.plan.positions, func(at position) bool {
+		regions := clientRegions(at.scenario.World.Network.Regions)
+		used := regions[:min(len(regions), len(at.scenario.Clients))]
+		return len(distinct(slices.Clone(used))) > 1
+	})
+}
+
+// workloadPitfalls returns the warnings about the mix of operations and clients behind the results.
+func (t *Table) workloadPitfalls() (all []warning) {
+	s := t.plan.study
+	_, hasLatency := s.latencyMeasure()
+	add := func(brief, remedy string) { all = append(all, warning{brief: brief, text: brief + " " + remedy}) }
+	if mix := t.pooledReads(); mix != "" {
+		add("Results pool reads and writes ("+mix+"), which take different paths.",
+			"To separate their latencies, use "+s.option("--group-by operation", "GroupBy: comparison.OperationKind")+".")
+	}
+	if hasLatency && t.poolsRegions() {
+		add("Latencies pool clients in different regions.", "To separate them, use "+s.option("--group-by region", "GroupBy: comparison.ClientRegion")+".")
+	}
+	if t.varies("read-share") && len(t.builtIn()) == len(t.Protocols) && !slices.ContainsFunc(t.plan.positions, bypassesLog) {
+		add("Reads go through the log, just like writes.", "For faster reads, use "+s.howToSet("reads=lease")+".")
+	}
+	hidesOutage := func(at position) bool {
+		return t.injectsFaults(at) && slices.ContainsFunc(at.scenario.Clients, func(l lab.Load) bool { return l.Sessions > 0 })
+	}
+	hasOutage := !t.plan.isQueue && t.anyRun(func(o *outcome) bool { return o.ChangesLeader })
+	if hasLatency && hasOutage && slices.ContainsFunc(t.plan.positions, hidesOutage) {
+		add("Closed-loop clients stall in an outage, so latencies understate it.", "For open-loop clients, use "+s.howToSet("rate=100")+".")
+	}
+	return all
+}
