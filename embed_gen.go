@@ -106,6 +106,7 @@ import "embed"
 //go:embed internal/text/README.md
 //go:embed internal/text/difference/[^.]*.go
 //go:embed internal/text/digits/[^.]*.go
+//go:embed internal/text/explain/[^.]*.go
 //go:embed internal/text/latency/[^.]*.go
 //go:embed internal/text/names/[^.]*.go
 //go:embed internal/text/shell/[^.]*.go

@@ -12,8 +12,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/google/renameio/v2/maybe"
@@ -27,9 +29,12 @@ import (
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
+	"quorumlab/lab/internal/expect"
+	"quorumlab/lab/internal/workloads"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 	"quorumlab/node"
+	"quorumlab/rsm"
 	"quorumlab/scenarios/mqjudge"
 	"quorumlab/sim"
 )
@@ -451,7 +456,7 @@ func (r *Result) sequenceRun() *sequence.Run {
 		Until:  r.scriptEnd,
 	}
 	for i := range r.Operations {
-		run.Operations = append(run.Operations, r.causalOperation(&r.Operations[i]))
+		run.Operations = append(run.Operations, r.diagramOperation(&r.Operations[i]))
 	}
 	if r.Violation == "" {
 		return run
@@ -462,9 +467,85 @@ func (r *Result) sequenceRun() *sequence.Run {
 	run.Violation = &sequence.Violation{Summary: r.headline(), At: c.At, InLastCall: c.IsStep, Events: story.Events, Index: story.Index}
 	for _, o := range concerned {
 		run.Violation.At = max(run.Violation.At, o.Ended)
-		run.Violation.Operations = append(run.Violation.Operations, r.causalOperation(o))
+		run.Violation.Operations = append(run.Violation.Operations, r.diagramOperation(o))
+		if decoded, ok := r.decodeOperation(o); ok {
+			plain := strings.NewReplacer(fmt.Sprint(o.Input), describeOperation(decoded), o.Answer(), decoded.Answer())
+			run.Violation.Summary = plain.Replace(run.Violation.Summary)
+		}
 	}
+	run.Violation.Machine = r.noticedOn
+	r.endAtResponseLimit(run.Violation)
 	return run
+}
+
+// endAtResponseLimit moves the violation of a response limit to the time at which the limit expired.
+func (r *Result) endAtResponseLimit(v *sequence.Violation) {
+	broken := r.brokenExpectations()
+	if r.Failure.Judge != Expected || len(broken) == 0 || len(v.Operations) != 1 || r.Messages != nil {
+		return
+	}
+	x, o := broken[0], &v.Operations[0]
+	start, _ := expect.Window(x.span, r.Length)
+	deadline := max(start, x.Called) + x.limit
+	if x.scope == thisSpan && x.limit > 0 && o.Called < deadline && deadline <= o.Ended {
+		v.At, v.Limit = deadline, x.limit
+		o.Ended, o.Completed = deadline, false
+	}
+}
+
+// decodeOperation returns the key-value operation that a script issued as raw bytes.
+func (r *Result) decodeOperation(o *Operation) (_ *Operation, ok bool) {
+	decoded := *o
+	if r.rawKeyValue {
+		decoded.Operation, ok = workloads.DecodeKeyValue(o.Operation)
+	}
+	return &decoded, ok
+}
+
+// diagramOperation is like causalOperation, but the result is empty unless it is worth a label.
+func (r *Result) diagramOperation(o *Operation) causal.Operation {
+	if decoded, ok := r.decodeOperation(o); ok {
+		o = decoded
+	}
+	operation := r.causalOperation(o)
+	switch o.Input.(type) {
+	case linearizability.Command:
+		operation.Result = r.describeRawResult(o.Output)
+	case linearizability.CompareAndSwap:
+		operation.Result = "not swapped"
+		if o.Output == true {
+			operation.Result = "swapped"
+		}
+	default:
+		if operation.Write {
+			operation.Result = ""
+		}
+	}
+	return operation
+}
+
+// describeRawResult returns a state machine's response as text, or "" if the response is binary.
+func (r *Result) describeRawResult(output any) string {
+	text, _ := output.(string)
+	if unquoted, err := strconv.Unquote(text); err == nil {
+		text = unquoted
+	}
+	if machine := r.plan.Workload.Machine; machine != nil {
+		switch machine().(type) {
+		case *rsm.Counter:
+			if result, err := rsm.DecodeCounterResult([]byte(text)); err == nil {
+				return fmt.Sprint("value was ", result.Value)
+			}
+		case *rsm.Register:
+			if result, err := rsm.DecodeRegisterResult([]byte(text)); err == nil && result.Found {
+				text = result.Value
+			}
+		}
+	}
+	if !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
+		return ""
+	}
+	return fmt.Sprintf("%.60s", text)
 }
 
 // addQueueMessages adds the messages of a queue to a recorded run, so that its sequence diagram can

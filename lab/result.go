@@ -69,6 +69,7 @@ type Result struct {
 
 	seenAt          time.Duration     // when a client or an expectation saw the violation, or zero
 	noticedAt       time.Duration     // when a check detected the violation during the run, or zero
+	noticedOn       node.ID           // machine on which a check detected the violation, or zero
 	logs            map[string][]byte // output of external programs, keyed by file name
 	reporter        programsReporter  // may be nil
 	location        string            // suffix of Violation that gives its time and machine

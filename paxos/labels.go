@@ -3,6 +3,7 @@ package paxos
 import (
 	"fmt"
 
+	"quorumlab/internal/text/explain"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
@@ -45,7 +46,9 @@ func describeValues(requests []rsm.Request, describe func(...[]byte) string) str
 // DiagramLabel implements [node.DiagramLabeler].
 func (m Prepare) DiagramLabel(func(...[]byte) string) node.DiagramLabel {
 	if m.Trial {
-		return ballotLabel("Trial Prepare", m.Ballot)
+		label := ballotLabel("Trial Prepare", m.Ballot)
+		label.Notation = "Trial: non-binding pre-vote"
+		return label
 	}
 	return ballotLabel("Prepare", m.Ballot, fmt.Sprintf("slots ≥ %d", m.First))
 }
@@ -157,4 +160,30 @@ func (m SnapshotRequest) DiagramLabel(func(...[]byte) string) node.DiagramLabel 
 // DiagramLabel implements [node.DiagramLabeler].
 func (m FillRequest) DiagramLabel(func(...[]byte) string) node.DiagramLabel {
 	return node.DiagramLabel{Name: "FillRequest", Fields: fmt.Sprintf("slots ≤ %d", m.Through)}
+}
+
+func init() {
+	explain.Denials = append(explain.Denials, func(voter node.Handler, _ node.ID, request node.Message) string {
+		if s, ok := voter.(denier); ok {
+			return s.explainDenial(request)
+		}
+		return ""
+	})
+}
+
+// denier is implemented by Server, and by any handler that embeds it.
+type denier interface {
+	explainDenial(request node.Message) string
+}
+
+// explainDenial returns the reason for rejecting a Prepare, unless the Nack names a higher ballot.
+func (s *Server) explainDenial(request node.Message) string {
+	m, ok := request.(Prepare)
+	switch {
+	case !ok || s.withOwnBallot(Nack{Ballot: m.Ballot, Promised: s.promised}).Promised > m.Ballot:
+		return ""
+	case m.Trial && s.hasBegun(m.Ballot, s.promised):
+		return "election has begun"
+	}
+	return explain.HeardLeader
 }

@@ -3,6 +3,7 @@ package raft
 import (
 	"fmt"
 
+	"quorumlab/internal/text/explain"
 	"quorumlab/node"
 )
 
@@ -83,7 +84,11 @@ func (m AppendEntriesReply) DiagramLabel(func(...[]byte) string) node.DiagramLab
 	case m.ConflictIndex == 0: // the request came from an earlier term
 		return node.DiagramLabel{Name: "rejected", Fields: fmt.Sprintf("term %d", m.Term)}
 	}
-	return node.DiagramLabel{Name: "rejected", Fields: fmt.Sprintf("retry from %d", m.ConflictIndex)}
+	return node.DiagramLabel{
+		Name:     "rejected",
+		Fields:   fmt.Sprintf("retry from %d", m.ConflictIndex),
+		Notation: "retry from 5: log mismatch, resend from index 5",
+	}
 }
 
 // DiagramLabel implements [node.DiagramLabeler].
@@ -122,4 +127,48 @@ func (m BoundRequest) DiagramLabel(func(...[]byte) string) node.DiagramLabel {
 // DiagramLabel implements [node.DiagramLabeler].
 func (m Bound) DiagramLabel(func(...[]byte) string) node.DiagramLabel {
 	return node.DiagramLabel{Name: "Bound", Fields: fmt.Sprintf("last index %d", m.LastIndex)}
+}
+
+func init() {
+	explain.Denials = append(explain.Denials, func(voter node.Handler, candidate node.ID, request node.Message) string {
+		if s, ok := voter.(denier); ok {
+			return s.explainDenial(candidate, request)
+		}
+		return ""
+	})
+}
+
+// denier is implemented by Server, and by any handler that embeds it.
+type denier interface {
+	explainDenial(candidate node.ID, request node.Message) string
+}
+
+// explainDenial returns the reason for denying a vote or pre-vote. A stale log takes precedence,
+// because no retry can overcome it.
+func (s *Server) explainDenial(candidate node.ID, request node.Message) string {
+	var isUpToDate, isOldTerm bool
+	otherwise := ""
+	switch m := request.(type) {
+	case PreVote:
+		isUpToDate = s.log.candidateIsUpToDate(m.LastLogIndex, m.LastLogTerm)
+		isOldTerm = m.Term <= s.currentTerm
+		otherwise = explain.HeardLeader
+	case RequestVote:
+		isUpToDate = s.log.candidateIsUpToDate(m.LastLogIndex, m.LastLogTerm)
+		isOldTerm = m.Term < s.currentTerm
+		if m.Term == s.currentTerm && s.votedFor != 0 && s.votedFor != candidate {
+			otherwise = "already voted"
+		}
+	default:
+		return ""
+	}
+	switch {
+	case !isUpToDate:
+		return "has newer log"
+	case isOldTerm:
+		return fmt.Sprintf("already in term %d", s.currentTerm)
+	case s.Repairing():
+		return "repairing its log"
+	}
+	return otherwise
 }

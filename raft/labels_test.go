@@ -2,6 +2,7 @@ package raft
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 
 	"quorumlab/node"
@@ -44,7 +45,8 @@ func TestDiagramLabels(t *testing.T) {
 		{InstallSnapshotReply{LastIndex: 9, Installed: true}, node.DiagramLabel{Name: "installed", Fields: "up to 9", First: 1, Last: 9}},
 	} {
 		got := test.message.DiagramLabel(describe)
-		if explained := got.Notation != ""; explained != bytes.ContainsRune([]byte(got.Fields), '@') {
+		isShorthand := strings.Contains(got.Fields, "@") || strings.HasPrefix(got.Fields, "retry")
+		if explained := got.Notation != ""; explained != isShorthand {
 			t.Errorf("%v has the fields %q and the notation %q", test.message, got.Fields, got.Notation)
 		}
 		if got.Notation = ""; got != test.want {

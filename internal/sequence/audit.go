@@ -25,11 +25,12 @@ type audit struct {
 
 // omissions is the part of a server's state that a reader cannot derive from a panel.
 type omissions struct {
-	entries    map[uint64]causal.Index // maps a log index to the omitted call that changed it
-	committed  uint64                  // highest commit index that has a visible cause
-	lastCommit causal.Index            // latest call that advanced the real commit index
-	vote       causal.Index            // latest change of term, if it was omitted, or else None
-	requested  map[string]bool         // commands in the drawn requests
+	entries      map[uint64]causal.Index // maps a log index to the omitted call that changed it
+	committed    uint64                  // highest commit index that has a visible cause
+	lastCommit   causal.Index            // latest call that advanced the real commit index
+	vote         causal.Index            // latest change of term, if it was omitted, or else None
+	reconfigures bool                    // whether a drawn request for a membership change awaits its entry
+	requested    map[string]bool         // commands in the drawn requests
 }
 
 // surprise is a drawn event that depends on omitted calls.
@@ -177,6 +178,9 @@ func (a *audit) handle(o *omissions, call causal.Index) {
 		if request, ok := m.Body.(rsm.Request); ok {
 			o.requested[string(request.Command)] = true
 		}
+		if _, ok := m.Body.(rsm.ChangeMembership); ok {
+			o.reconfigures = true
+		}
 		if m.BetweenServers() && !a.IsResponseType(m) && !a.LeadsAfter(call) {
 			a.dependsOn(positionOf(call), o.causes(a.reach(m)))
 		}
@@ -184,6 +188,8 @@ func (a *audit) handle(o *omissions, call causal.Index) {
 	for _, index := range a.ChangedIndexes(call) {
 		if !a.showsChange(o, call, index) {
 			o.entries[index] = call
+		} else if a.Calls[call].Event == sim.Started {
+			delete(o.entries, index) // the restart has visibly discarded the entry
 		}
 	}
 	before, after := a.StatusAfter(a.Calls[call].Before), a.StatusAfter(call)
@@ -225,6 +231,10 @@ func (a *audit) showsChange(o *omissions, call causal.Index, index uint64) bool 
 			return false
 		}
 		return a.arrivals[a.Origin(call)] != nil
+	}
+	if name := a.Entry(call, index).Name; o.reconfigures && name != "" && name != "no-op" {
+		o.reconfigures = false
+		return true
 	}
 	command := a.Entry(call, index).Command
 	if o.requested[command] {

@@ -80,6 +80,9 @@ func (b *builder) labelBreaks(page Page) {
 		if len(summary) == 0 && b.story == nil && c.Top[0].Bold == "Wait" {
 			summary = countLines(b.countOperations(start, end), "more", "operation", "operations")
 		}
+		if len(summary) == 0 && c.Gap {
+			summary = countLines(b.countPaddingIn(start, end), "more", "no-op", "no-ops")
+		}
 		if len(summary) > 0 {
 			// There is only space for one count above the lifelines.
 			c.Top, c.Bottom = slices.Clone(summary[:2]), slices.Concat(summary[2:min(4, len(summary))], c.Bottom)
@@ -89,7 +92,7 @@ func (b *builder) labelBreaks(page Page) {
 		}
 		switch {
 		case c.Gap && i == 0 && page.start != 0:
-			c.Bottom = append(c.Bottom, Line{Plain: "(since last slide)"})
+			c.Bottom = append(c.Bottom, Line{Plain: "(included in"}, Line{Plain: "Log before)"})
 		case c.Gap:
 			c.Bottom = append(c.Bottom, Line{Plain: omissionNote})
 		case len(summary) == 0 && b.followsSync(p.Columns[i+1], start):
@@ -125,6 +128,13 @@ func (b *builder) countOperations(start, end time.Duration) (count int) {
 		if o.Completed && start <= o.Called && o.Ended <= end {
 			count++
 		}
+	}
+	return count
+}
+
+func (r *run) countPaddingIn(start, end time.Duration) (count int) {
+	for call, next := r.FirstCallAt(start), r.FirstCallAt(end); call < next; call++ {
+		count += r.countPadding(call)
 	}
 	return count
 }
@@ -207,4 +217,31 @@ func (b *builder) labelRetransmissions() {
 			c.Top[0].Bold = "Resend"
 		}
 	}
+}
+
+// labelForcedTimeouts labels the timeouts that a script forced, on the preceding break if possible.
+func (b *builder) labelForcedTimeouts() {
+	for i, c := range b.panel.Columns {
+		isForced := func(point *Point) bool {
+			return point.Column == c && point.Mark == Timeout && b.hidesForcedTimer(point.At)
+		}
+		if !slices.ContainsFunc(b.panel.Points, isForced) {
+			continue
+		}
+		if wait := b.panel.Columns[max(i-1, 0)]; wait.Kind == WaitColumn && wait.Top[0].Bold == "Timeout" {
+			wait.Top = slices.Replace(wait.Top, 0, 1, Line{Bold: "Forced"}, Line{Bold: "timeout"})
+		} else {
+			c.Top = append(c.Top, Line{Plain: "(forced timeout)"})
+		}
+	}
+}
+
+// hidesForcedTimer reports whether a fault that has no column makes a timer expire at a given time.
+func (e *Episode) hidesForcedTimer(at time.Duration) bool {
+	for i, incident := range e.Incidents {
+		if incident.At == at && forcesTimer(incident) && !slices.Contains(e.faults, i) {
+			return true
+		}
+	}
+	return false
 }

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
+	"quorumlab/internal/text/explain"
 	"quorumlab/internal/text/wrap"
 	"quorumlab/node"
 )
@@ -66,10 +68,16 @@ func (b *builder) labelColumn(c *Column) {
 		}
 		c.Top = append(c.Top, Line{Plain: "(" + when + ")"})
 	}
+	if copies := slices.DeleteFunc(slices.Clone(c.Requests), func(a *Arrow) bool { return !a.Duplicate }); len(copies) > 0 {
+		c.Top = append(c.Top, Line{Plain: "(reaches " + b.receivers(copies) + " twice)"})
+	}
 	for _, a := range slices.Concat(c.Requests, c.Responses) {
 		b.addNotation(a.Label.Notation)
-		if b.mayBeLoyal(a.message) {
-			b.addNotation("a server may reject candidates while it supports another server")
+		if a.Label.Payload == explain.HeardLeader {
+			b.addNotation(explain.HeardLeader + ": less than an election timeout ago")
+		}
+		if b.omitsCopy(a.message) {
+			b.panel.OmitsUndeliverable = true
 		}
 	}
 }
@@ -80,14 +88,11 @@ func (b *builder) addNotation(text string) {
 	}
 }
 
-// mayBeLoyal reports whether m rejects a candidate without adopting its higher term. The papers' rules
-// do not explain such a rejection.
-func (r *run) mayBeLoyal(m *message) bool {
-	request := r.RequestOf(m)
-	if !m.Rejects() || request == nil || !r.IsCandidacy(request) {
-		return false
-	}
-	return request.PreVote || r.StatusAfter(m.Cause).Term < max(r.StatusAfter(request.Cause).Term, r.StatusAfter(m.Received).Term)
+// omitsCopy reports whether m is part of a broadcast whose copy to a crashed server is not drawn.
+func (b *builder) omitsCopy(m *message) bool {
+	return slices.ContainsFunc(b.SentIn(m.Cause, m.Cause), func(other *message) bool {
+		return other.Name == m.Name && other.BetweenServers() && b.chosen[other] == 0 && b.isForDownMachine(other)
+	})
 }
 
 func bracketed(payload string) string {
@@ -132,10 +137,13 @@ func (r *run) requestLines(variants []variant) []Line {
 }
 
 func (e *Episode) responseLines(variants []variant) (lines []Line) {
-	const maxLines, maxJoinedLength = 3, 22
+	const maxLines, maxJoinedLength, maxDetailLength = 3, 22, 28
 	if len(variants) == 1 {
 		v := variants[0]
 		name := Line{Bold: v.Name, Rejection: v.arrows[0].Rejection}
+		if len(v.arrows) == 1 && e.DenialReason(v.arrows[0].message) != "" {
+			v.Payload = e.senders(v.arrows) + " " + v.Payload
+		}
 		switch {
 		case v.Payload != "" && len(v.Name)+len(v.Fields) > maxJoinedLength:
 			return []Line{name, {Plain: v.Fields}, {Plain: v.Payload}}
@@ -155,18 +163,29 @@ func (e *Episode) responseLines(variants []variant) (lines []Line) {
 		if v.Payload != "" {
 			detail = v.Payload
 		}
-		lines = append(lines, Line{v.Name, joinWords("("+e.senders(v.arrows)+")", detail), v.arrows[0].Rejection})
+		line := Line{v.Name, "(" + e.senders(v.arrows) + ")", v.arrows[0].Rejection}
+		if utf8.RuneCountInString(detail) > maxDetailLength && len(variants) < maxLines {
+			lines = append(lines, line, Line{Plain: detail})
+			continue
+		}
+		line.Plain = joinWords(line.Plain, detail)
+		lines = append(lines, line)
 	}
 	return lines
 }
 
-// mergeByName merges the variants that have the same name, and drops their other fields.
+// mergeByName merges the variants that have the same name, and drops their other fields except
+// for the reason for a denial.
 func mergeByName(variants []variant) (merged []variant) {
 	for _, v := range variants {
-		i := slices.IndexFunc(merged, func(other variant) bool { return other.Name == v.Name })
+		label := node.DiagramLabel{Name: v.Name}
+		if v.arrows[0].Rejection {
+			label.Payload = v.Payload
+		}
+		i := slices.IndexFunc(merged, func(other variant) bool { return other.DiagramLabel == label })
 		if i < 0 {
 			i = len(merged)
-			merged = append(merged, variant{DiagramLabel: node.DiagramLabel{Name: v.Name}})
+			merged = append(merged, variant{DiagramLabel: label})
 		}
 		merged[i].arrows = append(merged[i].arrows, v.arrows...)
 	}

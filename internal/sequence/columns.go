@@ -86,6 +86,7 @@ func (e *Episode) build(page Page) *builder {
 	b.finish()
 	b.labelBreaks(page)
 	b.labelRetransmissions()
+	b.labelForcedTimeouts()
 	return b
 }
 
@@ -153,6 +154,9 @@ func (b *builder) newArrow(m *message) *Arrow {
 	}
 	if queued, ok := b.queueLabelOf(m); ok {
 		label = queued.diagramLabel()
+	}
+	if reason := b.DenialReason(m); reason != "" {
+		label.Payload = reason
 	}
 	a := &Arrow{ID: m.ID, From: m.From, To: m.To, Label: label, Rejection: m.Rejects(), message: m}
 	a.Lost = m.Dropped && !m.Delivered()
@@ -242,6 +246,7 @@ func (b *builder) joins(c *Column, a *Arrow) bool {
 
 func (b *builder) addDelivery(s step) {
 	m := s.received
+	b.forkDuplicate(m, s.at)
 	a, c := b.arrows[m], b.columns[m]
 	switch {
 	case a != nil && b.isOpen(c) && b.isPrompt(m, s.at):
@@ -259,6 +264,23 @@ func (b *builder) addDelivery(s step) {
 	b.advance(s.at)
 }
 
+// forkDuplicate starts the arrow of a duplicate at its original, if it arrives during that round. In
+// a separate column, the duplicate would appear to cause the response to the original.
+func (b *builder) forkDuplicate(m *message, at time.Duration) {
+	if b.story != nil || !b.IsDuplicate(m) || !b.isPrompt(m, at) {
+		return
+	}
+	for _, c := range b.panel.Columns {
+		i := slices.IndexFunc(c.Requests, func(a *Arrow) bool { return a.ID == m.ID && a.Sent != nil })
+		if i >= 0 && b.isOpen(c) {
+			a := b.newArrow(m)
+			a.Sent, a.Duplicate = c.Requests[i].Sent, true
+			c.Requests = append(c.Requests, a)
+			b.columns[m] = c
+		}
+	}
+}
+
 // mustArrive reports whether later events may rely on the arrival of an optional message, which a
 // page break must then not hide.
 func (e *Episode) mustArrive(m *message) bool {
@@ -271,16 +293,18 @@ func (b *builder) addViolation() {
 	}
 	c := b.addColumn(ViolationColumn, b.Episode.end, b.Violation.At, false)
 	c.Top = []Line{{Bold: "Violation"}}
-	if !b.Violation.InLastCall {
+	if limit := b.Violation.Limit; limit > 0 {
+		c.Top = append(c.Top, Line{Plain: "no response"}, Line{Plain: "in " + formatDuration(limit)})
+	} else if !b.Violation.InLastCall {
 		// This column follows the evidence, but the property may have been violated earlier.
 		c.Top = append(c.Top, Line{Plain: "by now"})
 	}
 	// Only a queue's clients run code that can violate a property.
-	last := b.violatingCall()
-	isSuspect := causal.IsServer(b.MachineOf(last)) || len(b.QueueMessages) > 0
+	suspect := cmp.Or(b.Violation.Machine, b.MachineOf(b.violatingCall()))
+	isSuspect := causal.IsServer(suspect) || len(b.QueueMessages) > 0
 	if b.Violation.InLastCall && isSuspect {
-		b.place(&Point{Machine: b.MachineOf(last), Call: causal.None, At: c.At, Mark: Violated, Column: c, position: b.Episode.end,
-			After: b.conditionBefore(b.MachineOf(last), b.Episode.end)})
+		b.place(&Point{Machine: suspect, Call: causal.None, At: c.At, Mark: Violated, Column: c, position: b.Episode.end,
+			After: b.conditionBefore(suspect, b.Episode.end)})
 	}
 }
 
@@ -296,7 +320,10 @@ func (b *builder) finish() {
 		if c.Kind < RequestColumn {
 			continue
 		}
-		c.Responses = slices.DeleteFunc(c.Responses, func(a *Arrow) bool { return a.Received == nil && !a.Lost })
+		c.Responses = slices.DeleteFunc(c.Responses, func(a *Arrow) bool {
+			arrivesOnNextPage := b.arrives[a.message.Received] == a.message && positionOf(a.message.Received) >= b.end
+			return a.Received == nil && !a.Lost && !arrivesOnNextPage
+		})
 		for _, a := range c.Responses {
 			a.Late = b.isLate(a, c)
 		}
@@ -308,6 +335,7 @@ func (b *builder) finish() {
 		return
 	}
 	b.addLogs()
+	b.explainPoints()
 }
 
 // isLate reports whether a response arrived after its receiver had acted on a quorum.

@@ -9,6 +9,7 @@ import (
 	"quorumlab/internal/simulation/causal"
 	"quorumlab/internal/simulation/hosts"
 	"quorumlab/internal/simulation/narrator"
+	"quorumlab/node"
 )
 
 // Diagram describes a sequence diagram with one panel for each run.
@@ -46,6 +47,8 @@ type Violation struct {
 	Summary    string // names the violated property, and describes what went wrong
 	At         time.Duration
 	InLastCall bool               // whether the last handler call up to At violated the property
+	Machine    node.ID            // on which the violation was detected, or zero if unknown
+	Limit      time.Duration      // response limit that expires at At, or zero
 	Operations []causal.Operation // that the violation names
 
 	// Events is the timeline of the failure report, which the diagram illustrates. Index is the log

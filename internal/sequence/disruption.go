@@ -122,6 +122,16 @@ func (e *Episode) chooseDuplicates() {
 	for call, last := e.start.nextCall(), e.end.call(); call <= last; call++ {
 		if e.deliversDuplicate(call, e.focus) {
 			e.choose(e.Deliveries[call], causing)
+			e.chooseResponses(e.Deliveries[call], last)
+		}
+	}
+}
+
+// chooseResponses adds the responses to every copy of a request, up to the call last.
+func (e *Episode) chooseResponses(request *message, last causal.Index) {
+	for _, m := range e.SentIn(request.Cause, last) {
+		if answered := e.RequestOf(m); answered != nil && answered.ID == request.ID {
+			e.choose(m, optional)
 		}
 	}
 }

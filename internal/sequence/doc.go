@@ -8,17 +8,19 @@
 //
 // The first kind of episode that the run contains is selected, in this order:
 //
-//  1. The life of a queue message: the message that failed a check, or else the first message
+//  1. The rounds of single-decree Paxos.
+//  2. An MQTT handshake, or else the steps of a queue script.
+//  3. The life of a queue message: the message that failed a check, or else the first message
 //     affected by a fault, or else an ordinary message. This kind is skipped if a violation does
 //     not concern a particular message.
-//  2. The steps of a script, followed by its violation if it failed.
-//  3. A violation, with the events that led to it.
-//  4. The first failover, from the loss of the leader until its successor has recovered the log.
-//  5. An operation during the first fault, and the recovery from that fault.
-//  6. A write, or another operation if no write completed.
-//  7. The first election.
+//  4. The steps of any other script, followed by its violation if it failed.
+//  5. A violation, with the events that led to it.
+//  6. The first failover, from the loss of the leader until its successor has recovered the log.
+//  7. An operation during the first fault, and the recovery from that fault.
+//  8. A write, or another operation if no write completed.
+//  9. The first election.
 //
-// Except for a queue message, the selection is then completed so that every visible change has a
+// From the fourth kind on, the selection is then completed so that every visible change has a
 // visible cause. An omitted change is drawn, marked, or covered by a gap that shows the logs again.
 //
 // [Episode.Panel] groups the selected messages into labelled columns. Package slide, which is

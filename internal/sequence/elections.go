@@ -33,7 +33,10 @@ func (r *run) electionsIn(first, last causal.Index) (elections []*election) {
 				continue
 			}
 			start := max(first, r.Origin(m.Cause))
-			if n := len(elections); n == 0 || elections[n-1].last < start {
+			// A pre-vote that succeeds only when it is resent continues the election that it began.
+			continues := cause != nil && r.IsVote(cause)
+			isSeparate := len(elections) > 0 && elections[len(elections)-1].last < start && !continues
+			if len(elections) == 0 || isSeparate {
 				elections = append(elections, &election{first: start})
 			}
 			current = elections[len(elections)-1]
@@ -97,6 +100,12 @@ func (e *Episode) chooseElection(el *election, until causal.Index) {
 		e.choose(m, optional)
 		e.choose(e.ResponseTo(m), optional)
 		e.includeSend(m)
+		if vote := e.Trigger(m.Cause); vote != nil && e.IsVote(vote) {
+			if resent := e.RequestOf(vote); resent != nil && resent.Cause >= el.first && e.Retransmits[e.Origin(resent.Cause)] {
+				e.chooseRound(vote, causing)
+				e.mark(e.Origin(resent.Cause), Timeout)
+			}
+		}
 		if origin := e.Origin(m.Cause); e.Calls[origin].Event == sim.Expired && e.Campaigns(m) {
 			e.mark(origin, Timeout)
 		}

@@ -46,6 +46,7 @@ type Episode struct {
 	focus      uint64            // log index that the logs must include, or zero
 
 	opening         opening
+	foldedWrite     *partialWrite // that only the initial logs and a label show, or nil
 	startsWithWrite bool          // whether a failover starts with the write that it interrupts
 	lostAt          time.Duration // when the old leader of a failover was lost
 	measured        position      // of the event at which Elapsed ends, or zero for the end of the episode

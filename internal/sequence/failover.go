@@ -329,6 +329,9 @@ func (e *Episode) chooseLostBroadcast(leader node.ID, first, last causal.Index) 
 		if e.Campaigns(m) {
 			return
 		}
+		if request := e.RequestOf(m); request != nil && request.Cause < first {
+			continue // the round would start before the fault
+		}
 		involved := m.From == leader || m.To == leader
 		if involved && m.Dropped && m.Reason != sim.MachineDown {
 			e.chooseRound(m, causing)

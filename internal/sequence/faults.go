@@ -89,7 +89,7 @@ func (b *builder) incidentColumn(s step) *Column {
 	kind, lines := b.describeIncident(s.incident)
 	last := b.lastColumn()
 	if last != nil && last.Kind == kind && s.at == b.latest && len(last.Top) > 0 && last.Top[0] == lines[0] {
-		if s.incident.Kind != causal.Restarted || len(lines) > 1 { // keep the note about a lost promise
+		if s.incident.Kind != causal.Restarted || len(lines) > 1 { // keep the note about lost state
 			last.Top = lines
 		}
 		return last
@@ -103,10 +103,19 @@ func (b *builder) incidentColumn(s step) *Column {
 func (e *Episode) describeIncident(incident *causal.Incident) (ColumnKind, []Line) {
 	switch incident.Kind {
 	case causal.Crashed:
+		if w := e.foldedWrite; w != nil && w.crash == incident {
+			return FaultColumn, []Line{{Bold: "Crash"}, {Plain: "during"}, {Plain: w.command}}
+		}
 		return FaultColumn, []Line{{Bold: "Crash"}}
 	case causal.Restarted:
+		if e.followsWipe(incident) {
+			return RepairColumn, []Line{{Bold: "Restart"}, {Plain: "with empty"}, {Plain: "disk"}}
+		}
 		if e.losesPromise(incident) {
 			return RepairColumn, []Line{{Bold: "Restart"}, {Plain: "promise"}, {Plain: "forgotten"}}
+		}
+		if e.HasLogs() && e.StatusAfter(incident.Next).Last < e.StatusAfter(e.LastCallBefore(incident.Machine, incident.Next)).Last {
+			return RepairColumn, []Line{{Bold: "Restart"}, {Plain: "log tail"}, {Plain: "lost"}}
 		}
 		return RepairColumn, []Line{{Bold: "Restart"}}
 	case causal.Paused:
@@ -125,6 +134,15 @@ func (e *Episode) describeIncident(incident *causal.Incident) (ColumnKind, []Lin
 		return RepairColumn, []Line{{Bold: "Partition"}, {Bold: "heals"}}
 	}
 	return FaultColumn, append([]Line{{Bold: "Partition"}}, e.describeCut(cut)...)
+}
+
+// followsWipe reports whether a server's disk was wiped between its previous call and its restart.
+func (r *run) followsWipe(restart *causal.Incident) bool {
+	previous := r.LastCallBefore(restart.Machine, restart.Next)
+	wiped := slices.ContainsFunc(r.Incidents, func(began causal.Incident) bool {
+		return began.Fault != nil && sim.TraitsOf(began.Fault).Wipes && previous < began.Next && began.Order < restart.Order
+	})
+	return wiped && r.StatusAfter(previous).Last > 0 && r.StatusAfter(restart.Next).Last == 0
 }
 
 // isOperatorRequest reports whether an element of a fault schedule is a request rather than a failure.

@@ -1,14 +1,13 @@
 package sequence
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/text/explain"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -19,6 +18,7 @@ type notice struct {
 	position position
 	at       time.Duration
 	lines    []Line
+	order    int // as in causal.Incident, or zero
 }
 
 func (e *Episode) addNotice(n notice) {
@@ -39,9 +39,8 @@ func (e *Episode) chooseFaults(start, end time.Duration) {
 		}
 		e.include(positionBefore(incident.Next))
 		e.anchors = append(e.anchors, positionBefore(incident.Next))
-		// The timeout symbol already shows an expired election timer.
-		expires := incident.Fault != nil && sim.TraitsOf(incident.Fault).OnlyHandlers && !isLasting(incident.Fault)
-		if expires && slices.ContainsFunc(e.AllCampaigns, func(c *causal.Campaign) bool { return e.Calls[c.Timeout].At == incident.At }) {
+		// A forced election timeout is labelled together with its campaign.
+		if forcesTimer(incident) && slices.ContainsFunc(e.AllCampaigns, func(c *causal.Campaign) bool { return e.Calls[c.Timeout].At == incident.At }) {
 			continue
 		}
 		if incident.Kind != causal.FaultBegan || isNotable(incident.Fault) {
@@ -50,7 +49,7 @@ func (e *Episode) chooseFaults(start, end time.Duration) {
 	}
 	for _, ended := range e.FaultEnds {
 		if start <= ended.At && ended.At <= end && isLasting(ended.Fault) && !sim.TraitsOf(ended.Fault).Wipes {
-			e.addNotice(notice{RepairColumn, positionBefore(ended.Next), ended.At, wrapLabel("Fault ends", e.describeFault(ended.Fault))})
+			e.addNotice(notice{RepairColumn, positionBefore(ended.Next), ended.At, wrapLabel("Fault ends", e.describeFault(ended.Fault)), ended.Order})
 		}
 	}
 }
@@ -65,7 +64,7 @@ func isLasting(f sim.Fault) bool {
 // endOf returns the end of the fault that began in an incident, or nil if it never ends.
 func (r *run) endOf(began causal.Incident) *causal.Incident {
 	for i, ended := range r.FaultEnds {
-		if ended.Next >= began.Next && ended.At >= began.At && ended.Fault.String() == began.Fault.String() {
+		if ended.Order > began.Order && ended.Fault.String() == began.Fault.String() {
 			return &r.FaultEnds[i]
 		}
 	}
@@ -120,47 +119,15 @@ func describeLoss(probability float64) string {
 
 // describeFault returns a short description of a fault. It names the server that a role selected.
 func (r *run) describeFault(f sim.Fault) string {
-	label, target := f.Label(), string(sim.TargetOf(f))
+	_, label := explain.Fault(f, r.Purposes)
+	target := string(sim.TargetOf(f))
 	if victims := r.Victims[f.String()]; len(victims) == 1 && target != "" {
 		label = strings.Replace(label, target, sim.Name(victims[0]), 1)
-	}
-	fields := fieldsOf(f)
-	label = cmp.Or(describeRate(fields), label)
-	if fields["drop"] != "" {
-		label = joinWords("drops", fields["types"], "messages")
-	}
-	if factor := fields["factor"]; factor != "" {
-		label += " (×" + factor + ")"
-	}
-	delay := cmp.Or(fields["latency"], fields["perSync"], fields["perMessage"], fields["delay"])
-	if d, err := time.ParseDuration(strings.Trim(strings.TrimPrefix(delay, "constant"), "()")); err == nil && d > 0 {
-		label += fmt.Sprintf(" (+%v)", d)
 	}
 	return r.Hosts.Replace(label)
 }
 
-// fieldsOf returns the non-zero fields of a fault, by their names in schedule files. A random
-// distribution may be cut short.
-func fieldsOf(f sim.Fault) map[string]string {
-	fields := make(map[string]string)
-	for field := range strings.SplitSeq(sim.FaultText(f), ",") {
-		if name, value, _ := strings.Cut(field, "="); value != "0" {
-			fields[name] = value
-		}
-	}
-	return fields
-}
-
-// describeRate returns a label such as "20% message loss", or "" unless a fault has exactly one such rate.
-func describeRate(fields map[string]string) string {
-	var rates []string
-	for _, name := range []string{"loss", "duplication", "reordering", "corruption"} {
-		if probability, err := strconv.ParseFloat(fields[name], 64); err == nil {
-			rates = append(rates, fmt.Sprintf("%.3g%% message %s", 100*probability, name))
-		}
-	}
-	if len(rates) != 1 {
-		return ""
-	}
-	return rates[0]
+// forcesTimer reports whether an incident makes a timer expire early.
+func forcesTimer(incident causal.Incident) bool {
+	return incident.Fault != nil && sim.TraitsOf(incident.Fault).OnlyHandlers && !isLasting(incident.Fault)
 }

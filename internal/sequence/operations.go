@@ -130,7 +130,7 @@ func (e *Episode) chooseOperation(o causal.Operation) causal.Index {
 		e.chooseUnanswered(o)
 		return causal.None
 	}
-	if body, ok := reply.Body.(rsm.Reply); ok && body.Status == rsm.OK && !o.Write && o.Result != "" {
+	if body, ok := reply.Body.(rsm.Reply); ok && body.Status == rsm.OK && o.Result != "" {
 		e.labels[reply] = node.DiagramLabel{Name: "Reply", Fields: o.Result}
 	}
 	return e.chooseService(e.FirstCallAt(o.Called), reply)
@@ -219,6 +219,9 @@ func (e *Episode) chooseProposal(request *message, until causal.Index) {
 		if e.Entry(last, i).Command == string(body.Command) {
 			e.focus = max(e.focus, i)
 			e.chooseReplication(request.Received, until, i, false)
+			if e.Violation != nil {
+				e.chooseFirstOffer(request.Received, until, i)
+			}
 			return
 		}
 	}

@@ -38,6 +38,7 @@ type outlineEvent struct {
 	position position
 	at       time.Duration
 	machine  node.ID // zero for a note about all machines
+	order    int     // of a fault, as in causal.Incident
 	drawn    bool
 
 	sent []*message
@@ -104,7 +105,7 @@ func (e *Episode) outlineFaults(labelled bool) {
 	o := e.outline
 	for _, change := range e.faultChanges() {
 		if p := positionBefore(change.Next); labelled && p <= e.end && change.lastsUntil >= e.start {
-			o.add(&outlineEvent{position: max(p, e.start), at: change.At, note: change.column()})
+			o.add(&outlineEvent{position: max(p, e.start), at: change.At, order: change.Order, note: change.column()})
 		}
 	}
 	for i := range e.Incidents {
@@ -114,7 +115,7 @@ func (e *Episode) outlineFaults(labelled bool) {
 		if !isVisible || p < e.start || p > e.end {
 			continue
 		}
-		event := o.add(&outlineEvent{position: p, at: incident.At, machine: incident.Machine, conditions: make(map[node.ID]Condition)})
+		event := o.add(&outlineEvent{position: p, at: incident.At, order: incident.Order, machine: incident.Machine, conditions: make(map[node.ID]Condition)})
 		event.mark = map[causal.IncidentKind]Mark{causal.Crashed: Crash, causal.Restarted: Restart}[incident.Kind]
 		for _, lane := range o.lanes {
 			if incident.Machine == 0 || incident.Machine == lane.Machine {
@@ -132,7 +133,7 @@ func (e *Episode) outlineFaults(labelled bool) {
 func (e *Episode) arrangeOutline() {
 	o := e.outline
 	slices.SortStableFunc(o.events, func(a, b *outlineEvent) int {
-		return cmp.Or(cmp.Compare(a.position, b.position), cmp.Compare(a.at, b.at))
+		return cmp.Or(cmp.Compare(a.position, b.position), cmp.Compare(a.at, b.at), cmp.Compare(a.order, b.order))
 	})
 	latencies := []time.Duration{0}
 	for _, event := range o.events {
@@ -421,7 +422,7 @@ func foldedColumn(omitted []*Column, count int) *Column {
 func (e *Episode) outlinePanel(page Page) *Panel {
 	o := e.outline
 	p := &Panel{Name: e.Name, Notation: o.notation, Continues: page.end != 0}
-	p.Complete = e.isScript() && !p.Continues
+	p.Complete = e.Until != 0 && !p.Continues
 	initial := make(map[node.ID]Condition)
 	added := make(map[*Point]bool)
 	for _, c := range o.columns {
@@ -463,7 +464,7 @@ func (o *outline) machines() []node.ID {
 
 // spanScript sets the episode's range to a script's steps, or to the run up to its violation.
 func (e *Episode) spanScript(from time.Duration) {
-	e.Stepwise = e.isScript()
+	e.Stepwise = e.Until != 0
 	e.start, e.end = positionBefore(e.FirstCallAt(from)), positionBefore(e.FirstCallAt(e.Until+1))
 	if e.Violation != nil {
 		e.start, e.end = 0, positionAfter(e.violatingCall())

@@ -50,6 +50,10 @@ func (e *Episode) Pages(previous *Page) []Page {
 			page := rest
 			page.end = p
 			page.Step, page.Ending = e.rateBreak(columns, slices.IndexFunc(columns, func(c *Column) bool { return c.position == p }))
+			// A round that overlaps with the next step moves to that step's page.
+			if n := len(pages) - 1; n >= 0 && page.Ending == WithinRound && pages[n].Ending == AfterRound && pages[n].Step < page.Step {
+				pages[n].Step, pages[n].Ending = page.Step, AfterStep
+			}
 			pages = append(pages, page)
 		}
 	}
@@ -70,15 +74,16 @@ func (e *Episode) rateBreak(columns []*Column, i int) (step int, ending Ending) 
 		earlier = append(append(earlier, c.Requests...), c.Responses...)
 	}
 	splitsRound := slices.ContainsFunc(earlier, func(a *Arrow) bool {
-		return a.Received != nil && a.Received.position >= columns[i].position && e.chosen[a.message] > optional
+		matters := e.chosen[a.message] > optional || a.message.Candidacy
+		return a.Received != nil && a.Received.position >= columns[i].position && matters
 	})
 	switch {
 	case isCause || next.Kind == ReplyColumn:
 		return step, BeforeEffect
-	case step > e.stepAt(previous.position):
-		return step, AfterStep
 	case splitsRound:
 		return step, WithinRound
+	case step > e.stepAt(previous.position):
+		return step, AfterStep
 	case columns[i].Kind <= RequestColumn:
 		return step, AfterPhase
 	}

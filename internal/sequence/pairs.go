@@ -19,7 +19,7 @@ func (s Selector) opening() opening {
 	if !s.run.isScript() {
 		return opening{interrupted: true}
 	}
-	_, interrupted := s.run.interruptingCrash()
+	interrupted := s.run.findPartialWrite() != nil
 	return opening{preparations: s.run.countPreparations(), election: s.run.needsFirstElection(), interrupted: interrupted}
 }
 

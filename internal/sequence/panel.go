@@ -23,6 +23,8 @@ type Panel struct {
 	Continues bool // whether the episode continues on another slide
 	Complete  bool // whether the panel reaches the end of a script
 
+	OmitsUndeliverable bool // whether a broadcast is drawn without its copy to a crashed server
+
 	until time.Duration // time of the last event
 	end   position      // of the logs at the end
 }
@@ -138,6 +140,7 @@ type Arrow struct {
 	Lost      bool
 	Response  bool
 	Rejection bool
+	Duplicate bool // whether this is the second arrival of another arrow in its column
 	Late      bool // whether this response arrived after its receiver already had a quorum
 
 	message *message

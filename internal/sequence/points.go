@@ -75,10 +75,14 @@ func (b *builder) addCall(s step) {
 	if point.Mark == Timeout && b.stepsDown(call) {
 		point.Column = b.addColumn(NoteColumn, s.position, s.at, false)
 		point.Column.Top = []Line{{Bold: b.Hosts.Of(point.Machine) + " steps"}, {Bold: "down"}}
+		if !b.heardMajority(call) {
+			point.Column.Top = append(point.Column.Top, Line{Plain: "no quorum"})
+		}
 		b.place(point)
 		return
 	}
-	if _, marked := b.marks[call]; !marked || point.Mark == Timeout {
+	isPlainBoot := point.Mark == NoMark && b.Calls[call].Event == sim.Started && b.story == nil
+	if _, marked := b.marks[call]; !marked || isPlainBoot || point.Mark == Timeout {
 		b.pending = append(b.pending, point)
 		return
 	}
@@ -90,6 +94,18 @@ func (b *builder) addCall(s step) {
 	}
 	b.place(point)
 	b.advance(s.at)
+}
+
+// heardMajority reports whether a majority responded to a server while one of its timers was running.
+func (r *run) heardMajority(timeout causal.Index) bool {
+	id := r.MachineOf(timeout)
+	heard := map[node.ID]bool{id: true}
+	for call := timeout; call > r.Calls[timeout].Cause; call = r.Calls[call].Before {
+		if m := r.Deliveries[call]; m != nil && r.IsResponseType(m) {
+			heard[m.From] = true
+		}
+	}
+	return 2*len(heard) > len(r.membersKnownTo(id, timeout))
 }
 
 // followsMessage reports whether a message contributed to the election in a call.
@@ -140,4 +156,38 @@ func (p *Panel) lastEventIn(c *Column) time.Duration {
 		}
 	}
 	return latest
+}
+
+// explainPoints adds legend notes for the commits and restarts whose effects depend on the disks.
+func (b *builder) explainPoints() {
+	for _, point := range b.panel.Points {
+		id := point.Machine
+		if point.Mark == Commit && b.commitsBeforeSync(point.Call) {
+			b.addNotation("followers alone form a quorum while the leader's disk is syncing")
+		}
+		if point.Mark != Restart {
+			continue
+		}
+		before := b.StatusAfter(b.LastCallBefore(id, point.position.call()))
+		after := b.StatusAfter(b.LastCallBefore(id, b.panel.After.Next))
+		if after.Committed < min(before.Committed, after.Last) {
+			b.addNotation("a restart may forget which entries are committed")
+		}
+	}
+}
+
+// commitsBeforeSync reports whether a majority acknowledged an entry before the leader had synced it.
+func (e *Episode) commitsBeforeSync(commit causal.Index) bool {
+	leader, index := e.MachineOf(commit), e.StatusAfter(commit).Committed
+	since := e.storedSince(commit, index)
+	stored := make(map[node.ID]bool)
+	for call := commit; call > since; call = e.Calls[call].Before {
+		if c := e.Calls[call]; c.Event == sim.Synced && c.Cause >= since {
+			return false
+		}
+		if m := e.Deliveries[call]; e.chosen[m] == quorum && e.Covers(m, index) {
+			stored[m.From] = true
+		}
+	}
+	return len(e.BegunSyncs) > 0 && 2*len(stored) > len(e.membersKnownTo(leader, commit))
 }

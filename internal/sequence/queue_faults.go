@@ -3,13 +3,11 @@ package sequence
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
 
 	"quorumlab/internal/simulation/causal"
-	"quorumlab/node"
 	"quorumlab/sim"
 )
 
@@ -101,22 +99,19 @@ func (r *run) faultChanges() (changes []faultChange) {
 		case isOperatorRequest(began.Fault):
 			start.kind, start.lines = RepairColumn, wrapLabel("Operator", text)
 		}
-		i := slices.IndexFunc(r.FaultEnds, func(end causal.Incident) bool {
-			return end.At > began.At && reflect.DeepEqual(end.Fault, began.Fault)
-		})
 		if first, last := began.Fault.Window(); first == last && first > 0 {
 			start.lastsUntil = positionBefore(began.Next)
-		} else if i >= 0 {
-			start.lastsUntil = positionBefore(r.FaultEnds[i].Next)
-			changes = append(changes, faultChange{r.FaultEnds[i], start.lastsUntil, RepairColumn, ending})
+		} else if ended := r.endOf(began); ended != nil {
+			start.lastsUntil = positionBefore(ended.Next)
+			changes = append(changes, faultChange{*ended, start.lastsUntil, RepairColumn, ending})
 		}
 		changes = append(changes, start)
 	}
-	slices.SortStableFunc(changes, func(a, b faultChange) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(changes, func(a, b faultChange) int { return cmp.Compare(a.Order, b.Order) })
 	return changes
 }
 
-// describeHiddenFault is like describeFault, but also names the ends of the affected links.
+// describeHiddenFault is like describeFault, but also names the sides of a partition.
 func (r *run) describeHiddenFault(fault sim.Fault) string {
 	t := sim.TraitsOf(fault)
 	if t.Cuts != "" && t.Direction == sim.BothWays {
@@ -125,12 +120,6 @@ func (r *run) describeHiddenFault(fault sim.Fault) string {
 			return "isolates " + string(t.Cuts)
 		}
 		return strings.ReplaceAll(fmt.Sprintf("cuts %s from %s", t.Cuts, t.Peers), "+", ", ")
-	}
-	// The full description of a filter ends with its time span, which the diagram shows anyway.
-	text := fault.String()
-	if end := strings.LastIndex(text, ", "); end > 0 && filtersMessages(fault) {
-		text, _, _ = strings.Cut(text[:end], " by ") // a distribution is too long for a label
-		return strings.Replace(strings.TrimSuffix(text, " with probability 1"), " messages", "", 1)
 	}
 	return r.describeFault(fault)
 }
@@ -179,7 +168,7 @@ func (r *run) faultName(fault *causal.Incident, affectsConsumer bool) string {
 		if filtersMessages(fault.Fault) {
 			return "network fault"
 		}
-		return r.Hosts.Replace(fault.Fault.Label())
+		return r.titleOf(fault.Fault)
 	}
 	victims := 0
 	for _, other := range r.Incidents {
@@ -187,18 +176,14 @@ func (r *run) faultName(fault *causal.Incident, affectsConsumer bool) string {
 			victims++
 		}
 	}
-	role := "server"
-	switch status := r.StatusAfter(r.LastCallBefore(fault.Machine, fault.Next)); {
+	role := r.victimRole(fault)
+	switch {
 	case affectsConsumer:
 		role = "consumer"
 	case !causal.IsServer(fault.Machine):
 		role = "producer"
 	case victims > 1:
 		return fmt.Sprintf("%s of %d servers", outageName(fault), victims)
-	case status.Role == node.LeaderRole:
-		role = "leader"
-	case status.Role == node.FollowerRole:
-		role = "follower"
 	}
 	return role + " " + outageName(fault)
 }

@@ -60,6 +60,7 @@ func (e *Episode) selectScript(from time.Duration) bool {
 	return true
 }
 
+// isScript reports whether the run is a script that is drawn with logs, unlike a queue script.
 func (r *run) isScript() bool { return r.Until != 0 && len(r.QueueMessages) == 0 }
 
 func (r *run) operationsIn(start, end time.Duration) []causal.Operation {
@@ -110,22 +111,59 @@ func (e *Episode) scriptStart() time.Duration {
 	if start == e.Until {
 		return 0
 	}
-	// The initial logs can replace the writes that a crash interrupts.
-	if at, found := e.interruptingCrash(); found && e.opening.interrupted && e.detail == WithoutWrite {
-		return at
+	// The initial logs cannot include the operations that follow the first event of a failure.
+	if evidence := e.firstEvidence(); evidence < start {
+		if i := slices.IndexFunc(e.Operations, func(o causal.Operation) bool { return o.Ended >= evidence }); i >= 0 {
+			return min(evidence, e.Operations[i].Called)
+		}
+	}
+	if w := e.findPartialWrite(); w != nil && e.opening.interrupted && e.detail == WithoutWrite {
+		e.foldedWrite = w
+		return w.crash.At
 	}
 	return start
 }
 
-// interruptingCrash returns the time of a script's first outage, if that is a crash and no operation
-// has completed since the preparations.
-func (r *run) interruptingCrash() (at time.Duration, found bool) {
+// partialWrite is a write that had reached only some followers when the leader crashed.
+type partialWrite struct {
+	crash   *causal.Incident
+	command string
+}
+
+// findPartialWrite returns a script's only operation after the preparations, if the logs at the
+// first crash show everything that has happened to that operation. Otherwise, it returns nil.
+func (r *run) findPartialWrite() *partialWrite {
 	i := slices.IndexFunc(r.Incidents, func(incident causal.Incident) bool { return incident.Kind != causal.FaultBegan })
-	if i < 0 || r.Incidents[i].Kind != causal.Crashed {
-		return 0, false
+	operations := r.Operations[r.countPreparations():]
+	if i < 0 || r.Incidents[i].Kind != causal.Crashed || len(operations) != 1 {
+		return nil
 	}
-	at = r.Incidents[i].At
-	return at, !slices.ContainsFunc(r.Operations[r.countPreparations():], func(o causal.Operation) bool { return o.Ended <= at })
+	crash, request := &r.Incidents[i], r.effectiveAttempt(operations[0])
+	if request == nil || request.To != crash.Machine || request.Received >= crash.Next {
+		return nil
+	}
+	leader, copies := r.StatusAfter(r.LastCallBefore(crash.Machine, crash.Next)), 0
+	for id := range r.ServerIDs() {
+		if r.StatusAfter(r.LastCallBefore(id, crash.Next)).Last == leader.Last {
+			copies++
+		}
+	}
+	endsFault := slices.ContainsFunc(r.FaultEnds, func(end causal.Incident) bool { return end.At < r.Until && isLasting(end.Fault) })
+	if endsFault || leader.Committed == leader.Last || copies == 1 || copies == len(r.membersBefore(crash.Next)) {
+		return nil
+	}
+	return &partialWrite{crash, r.Label(request).Fields}
+}
+
+// firstEvidence returns the time of the first event in the failure report, or forever.
+func (r *run) firstEvidence() time.Duration {
+	at := forever
+	if r.Violation != nil {
+		for _, event := range r.Violation.Events {
+			at = min(at, event.At)
+		}
+	}
+	return at
 }
 
 // needsFirstElection reports whether a script's steps overlap with the start of the cluster.
@@ -151,7 +189,7 @@ func (r *run) effectiveAttempt(o causal.Operation) *message {
 // first election, which is not a step of the script.
 func (e *Episode) firstScriptCall(start time.Duration, operations []causal.Operation) causal.Index {
 	first := e.FirstCallAt(start)
-	if e.opening.election || len(operations) == 0 || first > e.Elections[0] {
+	if e.opening.election || len(operations) == 0 || first > e.Elections[0] || e.firstEvidence() <= e.Calls[e.Elections[0]].At {
 		return first
 	}
 	if request := e.effectiveAttempt(operations[0]); request != nil {
@@ -231,12 +269,13 @@ func (e *Episode) chooseScriptOperation(o causal.Operation, last causal.Index) c
 	e.choose(request, causing)
 	if o.Completed && o.Ended <= e.Until {
 		commit = e.chooseOperation(o)
+		e.chooseDuplicates()
 	} else {
 		e.chooseRejected(cmp.Or(request, attempts[0]))
 	}
 	if !o.Completed && o.Ended <= e.Until {
 		lines := []Line{{Bold: e.Hosts.Of(o.Client)}, {Bold: "gives up"}}
-		e.addNotice(notice{NoteColumn, positionBefore(e.FirstCallAt(o.Ended)), o.Ended, lines})
+		e.addNotice(notice{NoteColumn, positionBefore(e.FirstCallAt(o.Ended)), o.Ended, lines, 0})
 	}
 	if i := slices.IndexFunc(attempts, func(m *message) bool { return e.chosen[m] != 0 }); i >= 0 {
 		e.anchors = append(e.anchors, positionAfter(attempts[i].Cause))

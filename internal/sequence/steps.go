@@ -37,6 +37,17 @@ func (s step) order() uint64 {
 	return 1 + uint64(s.at)
 }
 
+// faultOrder keeps simultaneous faults in the order of the script or schedule.
+func (s step) faultOrder() int {
+	switch {
+	case s.incident != nil:
+		return s.incident.Order
+	case s.notice != nil:
+		return s.notice.order
+	}
+	return 0
+}
+
 // steps returns the selected events in the order in which they happened.
 func (e *Episode) steps() []step {
 	if e.sortedSteps == nil {
@@ -83,7 +94,7 @@ func (e *Episode) sortSteps() []step {
 		}
 	}
 	slices.SortStableFunc(steps, func(a, b step) int {
-		return cmp.Or(cmp.Compare(a.position, b.position), cmp.Compare(a.order(), b.order()))
+		return cmp.Or(cmp.Compare(a.position, b.position), cmp.Compare(a.order(), b.order()), cmp.Compare(a.faultOrder(), b.faultOrder()))
 	})
 	return slices.DeleteFunc(steps, func(s step) bool {
 		if m := cmp.Or(s.sent, s.received); e.limit > e.end && s.position >= e.limit && s.position < horizon {

@@ -1,17 +1,18 @@
 package sequence
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
-	"quorumlab/internal/simulation/causal"
-	"quorumlab/node"
-	"quorumlab/rsm"
-	"quorumlab/sim"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/text/explain"
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/sim"
 )
 
 // Title returns a title that is true of all the given episodes, such as "Leader crash with five
@@ -92,27 +93,38 @@ func (r *run) subjectOfFault(f sim.Fault) string {
 		return membershipSubject
 	case t.Successor != "":
 		return transferSubject
-	case fieldsOf(f)["drop"] != "":
-		return "Dropped messages"
 	}
-	return capitalise(cmp.Or(describeRate(fieldsOf(f)), r.Hosts.Replace(f.Label())))
+	return capitalise(r.titleOf(f))
+}
+
+// titleOf names a fault in a way that does not depend on the protocol.
+func (r *run) titleOf(f sim.Fault) string {
+	title, _ := explain.Fault(f, r.Purposes)
+	return r.Hosts.Replace(title)
 }
 
 func (r *run) subjectOfOutage(i int, noun string) string {
 	incident := r.Incidents[i]
-	switch status := r.StatusAfter(r.LastCallBefore(incident.Machine, incident.Next)); {
+	switch {
 	case !causal.IsServer(incident.Machine):
 		return "Client " + noun
 	case r.areAllDown(r.membersBefore(incident.Next), i):
 		return clusterCrashSubject
 	case r.lacksQuorum(i) && len(r.History.Servers) > 2:
 		return quorumSubject
-	case status.Role == node.LeaderRole:
-		return "Leader " + noun
-	case status.Role == node.FollowerRole:
-		return "Follower " + noun
 	}
-	return "Server " + noun
+	return capitalise(r.victimRole(&incident)) + " " + noun
+}
+
+// victimRole names the role that a server had before it crashed or was paused.
+func (r *run) victimRole(incident *causal.Incident) string {
+	switch r.StatusAfter(r.LastCallBefore(incident.Machine, incident.Next)).Role {
+	case node.LeaderRole:
+		return "leader"
+	case node.FollowerRole:
+		return "follower"
+	}
+	return "server"
 }
 
 // describeScript names the first two kinds of fault in a script's episode, or else its operations.

@@ -33,6 +33,7 @@ var everyFault = []struct{ name, settings, shows string }{
 	{"leader-partition", "faults=partition,SPAN,side=leader-minority", "Partition"},
 	{"follower-partition", "faults=partition,SPAN,side=follower", "Partition"},
 	{"loss", "faults=disturbance,SPAN,loss=0.2", "20% message loss"},
+	{"duplication", "faults=disturbance,SPAN,duplication=0.3", `reaches S.* twice`},
 	{"reordering", "faults=disturbance,start=0s,duplication=0.2,reordering=0.2", "unreliable"},
 	{"slow-disks", "faults=slow-disk,SPAN,target=all,perSync=20ms", "slow"},
 	{"slow-leader-disk", "faults=slow-disk,SPAN,target=leader,perSync=50ms", "slow"},
@@ -49,7 +50,7 @@ var everyFault = []struct{ name, settings, shows string }{
 	{"constrained-election", "faults=constrained-election,SPAN,lag=100ms", "Partition"},
 	{"bandwidth", "faults=bandwidth,SPAN,bytesPerSecond=50000", "bandwidth"},
 	{"clog", "faults=clog,SPAN,from=leader,to=follower", "clogged"},
-	{"filter", "faults=filter,SPAN,types=replicated,drop=0.5", "replicated"},
+	{"filter", "faults=filter,SPAN,types=replicated,drop=0.5", "50% of (AppendEntriesReply|Accepted) dropped"},
 	{"restart", "faults=restart,SPAN,target=all,types=replicated,probability=0.02,length=50ms", "Crash"},
 	{"echo", "faults=echo,SPAN,probability=0.2,delay=50ms", "duplicates"},
 	{"bare-quorums", "faults=bare-quorums,SPAN,probability=1", "bare quorums"},
@@ -216,6 +217,27 @@ func TestReaderFindsPlantedBugs(t *testing.T) {
 			p := episode.Panel(sequence.Page{})
 			plant(p)
 			assert.NotEmpty(t, readPanels([]*sequence.Panel{p}, tally{}), "%s: %s", run.Name, name)
+		}
+	}
+}
+
+func TestViolationIsDrawnAtResponseLimit(t *testing.T) {
+	testflags.OnlySlow(t)
+	s := defaultScenario(t, "faults=crash,SPAN,target=followers", 1)
+	s.Expect = []lab.Expectation{lab.AnswersWithin(sim.Between(600*ms, 1400*ms), 700*ms)}
+	for _, r := range runBoth(s, 1) {
+		panels := panelsOf(checkDiagram(t, tally{}, r), r.Protocol.Family)
+		assert.Regexp(t, `Request.*(AppendEntries|Accept).*steps down no quorum.*Violation no response in 700 ms$`, labelsOf(panels...))
+		assert.NotContains(t, labelsOf(panels...), "Restart")
+	}
+}
+
+func TestLegendExplainsCommitBeforeSync(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, target := range []string{"leader", "follower"} {
+		s := defaultScenario(t, "faults=slow-disk,SPAN,perSync=50ms,target="+target, 1)
+		for _, p := range checkDiagram(t, tally{}, runBoth(s, 1)...)[0].Panels {
+			assert.Equal(t, target == "leader", strings.Contains(fmt.Sprint(p.Notation), "followers alone"), target)
 		}
 	}
 }

@@ -51,6 +51,9 @@ func (k *checker) checkFate(a *sequence.Arrow, m *observedMessage) {
 	if lost := m.dropped && m.receivedBy == nil; a.Lost != lost {
 		k.fail("fate", "%v: Lost is %v, want %v", m.body, a.Lost, lost)
 	}
+	if a.Duplicate && slices.Index(m.receivedBy, int(a.Received.Call)) < 1 {
+		k.fail("fate", "%v is not a duplicate", m.body)
+	}
 	if a.Lost {
 		k.count("lost messages")
 	}
@@ -170,7 +173,7 @@ func (k *checker) checkOrder() {
 				if from, to := p.arrowExtent(c, a); to.x <= from.x || to.x > p.right || from.x < p.left {
 					k.fail("order", "the arrow of %+v goes from x=%.1f to x=%.1f", a.Label, from.x, to.x)
 				}
-				if _, repeated := sentOn[a.ID]; repeated && a.Sent != nil {
+				if _, repeated := sentOn[a.ID]; repeated && a.Sent != nil && !a.Duplicate {
 					k.fail("order", "%+v is sent after it was already drawn", a.Label)
 				}
 				sentOn[a.ID] = i

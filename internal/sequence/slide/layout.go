@@ -125,7 +125,7 @@ func (s *Slide) arrange(stretch float64) (total float64) {
 			widths[c] = s.columnWidth(c, stretch)
 		}
 	}
-	if len(s.Panels) == 2 {
+	if len(s.Panels) == 2 && !s.unaligned {
 		align(s.Panels[0].Columns, s.Panels[1].Columns, widths)
 	}
 	for _, p := range s.Panels {
@@ -271,6 +271,8 @@ func gapBetween(before, at *sequence.Point, incoming map[*sequence.Point]*sequen
 		return markWidth + eventGap
 	case at.Mark == sequence.Crash || at.Mark == sequence.Restart || before.Mark == sequence.Crash || before.Mark == sequence.Restart:
 		return markWidth
+	case at.Mark == sequence.Commit && incoming[at] != nil && incoming[before] == nil:
+		return 2 * markWidth // the symbol must not cover the start of a broadcast
 	case incoming[at] != nil && incoming[before] != nil:
 		return 2 * eventGap // keep the arrowheads apart
 	case incoming[at] != nil || incoming[before] != nil, at.After != before.After:

@@ -36,14 +36,15 @@ func (item legendItem) textOffset() float64 {
 
 // usage collects everything that the panels of a slide display.
 type usage struct {
-	arrows     []*sequence.Arrow
-	conditions []sequence.Condition
-	marks      []sequence.Mark
-	cells      []sequence.Cell
-	termNames  []string
-	notation   []string
-	spares     []string
-	longLog    uint64 // last index of a log that continues beyond its excerpt, or zero
+	arrows             []*sequence.Arrow
+	conditions         []sequence.Condition
+	marks              []sequence.Mark
+	cells              []sequence.Cell
+	termNames          []string
+	notation           []string
+	spares             []string
+	omitsUndeliverable bool
+	longLog            uint64 // last index of a log that continues beyond its excerpt, or zero
 }
 
 func (s *Slide) usage() (u usage) {
@@ -75,6 +76,7 @@ func (s *Slide) usage() (u usage) {
 				u.marks = append(u.marks, at.Mark)
 			}
 		}
+		u.omitsUndeliverable = u.omitsUndeliverable || p.OmitsUndeliverable
 		if hasSkipped(p) {
 			u.marks = append(u.marks, sequence.Skipped)
 		}
@@ -116,7 +118,11 @@ func (u usage) symbols() (items []legendItem) {
 	}
 	lifeline("candidate", sequence.Condition{Role: node.CandidateRole}, hasRole(node.CandidateRole))
 	lifeline("leader", sequence.Condition{Role: node.LeaderRole}, hasRole(node.LeaderRole))
-	lifeline("down", sequence.Condition{Down: true}, func(c sequence.Condition) bool { return c.Down })
+	down := "down"
+	if u.omitsUndeliverable {
+		down += " (most messages to it omitted)"
+	}
+	lifeline(down, sequence.Condition{Down: true}, func(c sequence.Condition) bool { return c.Down })
 	lifeline("paused", sequence.Condition{Paused: true}, func(c sequence.Condition) bool { return c.Paused && !c.Down })
 	lifeline("partitioned", sequence.Condition{Isolated: true}, func(c sequence.Condition) bool { return c.Isolated })
 
@@ -168,7 +174,7 @@ func (u usage) logItems() (items []legendItem) {
 	if u.longLog != 0 {
 		notes = append(notes, fmt.Sprintf("…%d: log continues to %[1]d", u.longLog))
 	}
-	const maxNotations, maxNoteWidth = 4, 400
+	const maxNotations, maxNoteWidth = 6, 400
 	for _, note := range slices.Concat(notes, u.notation[:min(len(u.notation), maxNotations)]) {
 		items = append(items, legendItem{text: legendStyle.shorten(note, maxNoteWidth)})
 	}

@@ -99,6 +99,9 @@ func paginate(episodes []*sequence.Episode, limit int) (slides []*Slide, complet
 		// A panel that is a step ahead waits for the other.
 		step := min(rest[0].step, rest[len(rest)-1].step)
 		shown := slices.DeleteFunc(slices.Clone(rest), func(r *remainder) bool { return r.step > step })
+		if s := fitRest(shown); s != nil && len(shown) == len(rest) {
+			return append(slides, s), true
+		}
 		s, lengths := fill(shown)
 		if s == nil && len(slides) > 0 && shown[0].Stepwise { // a column with tall labels needs the whole slide
 			shown = shown[:1]
@@ -107,7 +110,7 @@ func paginate(episodes []*sequence.Episode, limit int) (slides []*Slide, complet
 		if s == nil {
 			break
 		}
-		if shown[0].Stepwise {
+		if shown[0].Stepwise || shown[0].Failover > 0 {
 			aligned := alignBreaks(shown, lengths)
 			if shorter := fitPages(shown, aligned); shorter != nil {
 				s, lengths = shorter, aligned
@@ -128,6 +131,21 @@ func paginate(episodes []*sequence.Episode, limit int) (slides []*Slide, complet
 		rest = slices.DeleteFunc(rest, func(r *remainder) bool { return r.pages == nil })
 	}
 	return slides, len(rest) == 0
+}
+
+// fitRest returns a slide with the entire remainders, or nil if they do not fit. Saving a slide is
+// worth more than lining up the columns.
+func fitRest(shown []*remainder) *Slide {
+	s := &Slide{}
+	for _, r := range shown {
+		s.add(r.Episode, r.pages[len(r.pages)-1])
+	}
+	for _, s.unaligned = range []bool{false, true} {
+		if s.fit(minSize) {
+			return s
+		}
+	}
+	return nil
 }
 
 // fitPages returns a slide with the given page of each remainder, or nil if they do not fit.
@@ -172,6 +190,9 @@ func alignBreaks(shown []*remainder, longest []int) []int {
 	for i, upper := range shown[0].pages[:longest[0]+1] {
 		for j, lower := range shown[last].pages[:longest[last]+1] {
 			score := i + j + 2*columnsPerEnding*int(min(upper.Ending, lower.Ending))
+			if upper.Ending != lower.Ending { // one protocol would appear to be ahead
+				score = max(0, score-columnsPerEnding-1)
+			}
 			matches := upper.Step == lower.Step && (upper.Ending == sequence.AfterStep) == (lower.Ending == sequence.AfterStep)
 			if max(upper.Ending, lower.Ending) == sequence.AfterEpisode && shown[0].Until == 0 {
 				matches = true // only one protocol has another step

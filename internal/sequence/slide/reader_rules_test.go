@@ -74,6 +74,8 @@ func (r *reader) send(s *readServer, a *sequence.Arrow) {
 		r.require(!slices.Contains(allowed, "not "+name), s, "responds to S%d with %q against the rules", a.To, name)
 	}
 	switch name {
+	case "denied", "vote denied":
+		r.require(a.Label.Payload != "", s, "denies S%d its vote without a reason", a.To)
 	case "PreVote", "RequestVote":
 		r.require(n[1] >= s.last && s.mayContain(n[1], n[2]), s, "ends at %d but campaigns with %q", s.last, a.Label.Fields)
 		if name == "RequestVote" {
@@ -143,6 +145,10 @@ func (r *reader) receive(s *readServer, a, response *sequence.Arrow) {
 		s.install(n[1])
 	case "Snapshot":
 		s.install(n[0])
+	case "Trial Prepare":
+		if response != nil && response.Rejection {
+			r.checkNack(s, a, response)
+		}
 	case "Prepare":
 		s.allow(a, "Promise", rank(ballotOf(n)) >= s.term)
 		r.checkNack(s, a, response)
@@ -190,17 +196,29 @@ func (r *reader) receiveCandidacy(s *readServer, a, response *sequence.Arrow) {
 		newest[0] = math.MaxInt
 	}
 	mayGrant := slices.Compare(candidate, oldest) >= 0 && term >= s.term
-	mayDeny := slices.Compare(candidate, newest) < 0 || term < s.term || s.sawGap
+	hasVoted := s.votedFor[term] != 0 && s.votedFor[term] != a.From
+	if response != nil && response.Rejection {
+		r.counts["derived denials"]++
+		reason, follows := response.Label.Payload, false
+		switch {
+		case reason == "has newer log":
+			follows = slices.Compare(candidate, newest) < 0
+		case slices.Compare(candidate, oldest) < 0: // a stale log takes precedence
+		case reason == "already voted":
+			mayHaveVoted := hasVoted || s.Role == node.CandidateRole || term <= max(s.term, s.askedIn) || s.sawGap
+			follows = mayHaveVoted && a.Label.Name == "RequestVote"
+		case strings.HasPrefix(reason, "already in term"):
+			follows = rank(reason) >= max(term, s.term)
+		default:
+			follows = a.Label.Name == "PreVote" && s.maySupportLeader(reason)
+		}
+		r.require(follows, s, "denies %q with the reason %q", a.Label.Fields, reason)
+	}
 	if a.Label.Name == "PreVote" {
-		// Section 9.6 of Ongaro's thesis: a server that has heard from a leader recently denies a pre-vote.
 		s.allow(a, "granted", mayGrant)
-		s.allow(a, "denied", mayDeny || term == s.term || r.knowsLoyalty)
 		return
 	}
-	hasVoted := s.votedFor[term] != 0 && s.votedFor[term] != a.From
 	s.allow(a, "vote granted", mayGrant && !hasVoted)
-	mayHaveVoted := hasVoted || s.Role == node.CandidateRole || term <= max(s.term, s.askedIn)
-	s.allow(a, "vote denied", mayDeny || mayHaveVoted || r.knowsLoyalty)
 	s.askedIn = max(s.askedIn, term)
 	if response != nil {
 		s.term = max(s.term, term)
@@ -208,6 +226,15 @@ func (r *reader) receiveCandidacy(s *readServer, a, response *sequence.Arrow) {
 	if response != nil && !response.Rejection {
 		s.votedFor[term] = a.From
 	}
+}
+
+// maySupportLeader reports whether a reason fits the rule in section 9.6 of Ongaro's thesis: a server
+// rejects candidates while it believes that there is a leader.
+func (s *readServer) maySupportLeader(reason string) bool {
+	if s.Role == node.LeaderRole {
+		return reason == "is the leader"
+	}
+	return slices.Contains([]string{"heard from leader", "was just leader", "just started"}, reason)
 }
 
 func (r *reader) receiveEntries(s *readServer, a, response *sequence.Arrow) {
@@ -267,7 +294,9 @@ func (r *reader) checkNack(s *readServer, a, response *sequence.Arrow) (adopts b
 	ballot := rank(ballotOf(numbersIn(a.Label.Fields)))
 	if response != nil && response.Label.Name == "Nack" {
 		r.counts["derived responses: Nack"]++
-		r.require(rank(response.Label.Fields) >= ballot || r.knowsLoyalty, s, "rejects %q with %q", a.Label.Fields, response.Label.Fields)
+		reason := response.Label.Payload
+		isLate := reason == "election has begun" && a.Label.Name == "Trial Prepare"
+		r.require(rank(response.Label.Fields) >= ballot || isLate || s.maySupportLeader(reason), s, "rejects %q with %q", a.Label.Fields, response.Label.Fields)
 		return false
 	}
 	if response != nil {

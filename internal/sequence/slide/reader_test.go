@@ -16,12 +16,11 @@ import (
 // logs that a slide shows, and objects to anything that does not follow. It never sees the recorded
 // run, or the calls and times of the points.
 type reader struct {
-	servers      map[node.ID]*readServer
-	announced    map[uint64]int // for each drawn message, the commit index that its sender could know
-	sizes        []int          // of the memberships that the slides show
-	knowsLoyalty bool           // whether the legend says that a server may reject a newer candidate
-	objections   []string
-	counts       tally
+	servers    map[node.ID]*readServer
+	announced  map[uint64]int // for each drawn message, the commit index that its sender could know
+	sizes      []int          // of the memberships that the slides show
+	objections []string
+	counts     tally
 }
 
 // readServer is the reader's knowledge of a server.
@@ -206,7 +205,6 @@ func (r *reader) readPanel(p *sequence.Panel) {
 			s.Condition = lane.Initial
 		}
 	}
-	r.knowsLoyalty = strings.Contains(fmt.Sprint(p.Notation), "may reject candidates")
 	visited := make(map[*sequence.Point]bool)
 	start := 0
 	for i, c := range p.Columns {
@@ -265,7 +263,7 @@ func responseIn(c *sequence.Column, request *sequence.Arrow) *sequence.Arrow {
 	return nil
 }
 
-var omissionText = regexp.MustCompile(`skipped|since last slide|failed election|leader change|other faults`)
+var omissionText = regexp.MustCompile(`skipped|included in Log before|failed election|leader change|other faults`)
 
 func marksOmission(c *sequence.Column) bool {
 	return c != nil && omissionText.MatchString(textOf(slices.Concat(c.Top, c.Bottom)))

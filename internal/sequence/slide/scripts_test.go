@@ -156,6 +156,32 @@ var ordinaryScripts = []struct {
 		c.Start(rsm.Put("x", "2"))
 		c.Wait(time.Second)
 	}},
+	{"split-vote", lab.Scenario{}, `Forced timeout.*heard from leader.*Resend.*(already voted|Nack \(S.\) promised)`, playSplitVote},
+	{"stale-candidate", lab.Scenario{}, `Forced timeout.*(denied S. has newer log|Nack.*heard from leader)`, playStaleCandidate},
+	{"immediate-timeout", lab.Scenario{}, `forced timeout.*is the leader`, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.Begin(sim.Expiry{Target: sim.Follower})
+		c.Wait(20 * ms)
+	}},
+	{"lost-acknowledgements", lab.Scenario{}, `^Fault (Accepted|AppendEntriesReply) dropped \| Request y←2.*Crash \| Fault ends.*Reply "2"$`, func(c *lab.Script) {
+		c.Put("x", "1")
+		end := c.Begin(sim.Filter{Types: "replicated", Drop: 1})
+		c.Client(c.Leader()).Start(rsm.Put("y", "2"))
+		c.Wait(12 * ms)
+		c.CrashLeader()
+		end()
+		c.Get("y")
+	}},
+	{"failed-swap", lab.Scenario{}, `Reply ok.*Reply not swapped$`, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.Start(rsm.CompareAndSet("x", "2", "3"))
+		c.Wait(100 * ms)
+	}},
+	{"duplicates", lab.Scenario{}, `x←2.*twice`, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.Begin(sim.Disturbance{Duplication: 1})
+		c.Put("x", "2")
+	}},
 	{"from-heal", lab.Scenario{DiagramFrom: 1999 * ms}, `heals.*y←2`, func(c *lab.Script) {
 		c.Put("x", "1")
 		c.Cut(sim.Follower)
@@ -164,6 +190,28 @@ var ordinaryScripts = []struct {
 		c.Heal()
 		c.WaitForSameState()
 	}},
+}
+
+func playSplitVote(c *lab.Script) {
+	c.Put("x", "1")
+	c.Wait(100 * ms)
+	followers := sim.Machines(c.Followers()...)
+	c.CrashLeader()
+	c.Wait(100 * ms)
+	c.Begin(sim.Expiry{Target: followers})
+	c.Wait(time.Second)
+}
+
+func playStaleCandidate(c *lab.Script) {
+	c.Put("x", "1")
+	stale := sim.Machine(c.Followers()[0])
+	c.Cut(stale)
+	c.Put("y", "2")
+	c.CrashLeader()
+	c.Reconnect(stale)
+	c.Wait(120 * ms)
+	c.Begin(sim.Expiry{Target: stale})
+	c.Wait(time.Second)
 }
 
 func TestDiagramShowsScript(t *testing.T) {
@@ -247,4 +295,56 @@ func TestEmptySelectionIsExplained(t *testing.T) {
 	paths, err := lab.Run(s, lab.Raft, 1).WriteArtifacts(t.TempDir())
 	require.NoError(t, err)
 	assert.Contains(t, fmt.Sprint(paths), "no-diagram.txt")
+}
+
+func TestReaderRejectsWrongReasons(t *testing.T) {
+	planted := 0
+	for _, play := range []func(*lab.Script){playSplitVote, playStaleCandidate} {
+		for _, run := range scriptDiagram(t, lab.Scenario{}, play).Runs {
+			panels := []*sequence.Panel{sequence.NewSelector(run, 0).Episode(sequence.Everything).Panel(sequence.Page{})}
+			for _, c := range panels[0].Columns {
+				if len(c.Responses) == 0 || !c.Responses[0].Rejection || c.Responses[0].Label.Payload == "" {
+					continue
+				}
+				label := &c.Responses[0].Label
+				reason := label.Payload
+				for _, label.Payload = range []string{"", "has newer log", "already voted", "heard from leader", "is the leader", reason} {
+					assert.Equal(t, label.Payload == reason, readPanels(panels, tally{}) == nil, "%q instead of %q", label.Payload, reason)
+				}
+				planted++
+			}
+		}
+	}
+	assert.GreaterOrEqual(t, planted, 5)
+}
+
+func TestPageBreakKeepsRoundTogether(t *testing.T) {
+	testflags.OnlySlow(t)
+	slides := checkScript(t, tally{}, lab.Scenario{}, func(c *lab.Script) {
+		c.Put("x", "1")
+		old := c.Leader()
+		c.Cut(sim.Leader)
+		c.Client(old).Start(rsm.Put("x", "2"))
+		c.Client(c.WaitForLeader(old)).Put("x", "3")
+		c.Heal()
+		c.WaitForSameState()
+	})
+	for _, s := range slides {
+		assert.NotContains(t, labelsOf(s.Panels...), "sent earlier")
+		assert.Len(t, s.Panels, 2)
+	}
+}
+
+func TestWipeExplainsViolation(t *testing.T) {
+	s := lab.Scenario{Protocols: []lab.Protocol{lab.Raft}, WantViolation: "Election Safety", Set: map[string]string{"leader": "S1"}}
+	diagram := scriptDiagram(t, s, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.Begin(sim.Wipe{Target: "S2+S3"})()
+		c.Wait(time.Second)
+	})
+	panels := panelsOf(Layout(diagram), "Raft")
+	assert.Regexp(t, `Request x←1.*wiped.*Restart with empty disk \| Violation$`, labelsOf(panels...))
+	last := panels[len(panels)-1]
+	assert.Contains(t, diagram.Runs[0].Violation.Summary, fmt.Sprintf("server %d lost", last.Points[len(last.Points)-1].Machine))
+	assert.False(t, hasSkipped(last))
 }

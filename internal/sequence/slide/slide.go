@@ -42,6 +42,7 @@ type Slide struct {
 	caption []string // lines below the title that describe a violation
 
 	size        float64 // of the labels
+	unaligned   bool    // whether the panels' columns keep their own widths, which saves space
 	stacked     bool    // whether each field of a label has a separate line
 	left, right float64 // ends of the lifelines
 	columns     map[*sequence.Column]extent

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorumlab/internal/simulation/describe"
+	"quorumlab/internal/text/explain"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -38,7 +39,8 @@ type History struct {
 	Purposes [node.Purposes]string
 	Legend   node.Legend
 
-	states    []node.Status // after each call; zero for clients
+	states    []node.Status    // after each call; zero for clients
+	denials   map[Index]string // for each call that receives a candidacy, the reason if it is denied
 	logs      map[node.ID]*logHistory
 	exitedIn  Index // latest call in which a process exited, or None
 	described bool  // whether Purposes and Legend have been read
@@ -68,6 +70,7 @@ func NewHistory(world World) *History {
 	h := &History{
 		Record:       NewRecord(world),
 		logs:         make(map[node.ID]*logHistory),
+		denials:      make(map[Index]string),
 		BegunSyncs:   make(map[Index]bool),
 		Timeouts:     make(map[Index]time.Duration),
 		VotesNeeded:  make(map[Index]int),
@@ -102,6 +105,8 @@ func (h *History) Observe(e *sim.Event) {
 		}
 		h.addIncident(crash)
 		return
+	case sim.Delivered:
+		h.recordDenial(e)
 	case sim.Expired:
 		h.Timeouts[Index(len(h.Calls))] = h.delays[timerID{e.Machine, e.Timer}]
 	case sim.Synced:
@@ -126,6 +131,19 @@ func (h *History) Observe(e *sim.Event) {
 	// If a handler panics, AfterCall is skipped and the state before the call remains.
 	for i := len(h.states); i < len(h.Calls); i++ {
 		h.states = append(h.states, h.StatusBefore(Index(i)))
+	}
+}
+
+// recordDenial queries a voter before it handles a candidacy, which may change its term and vote.
+func (h *History) recordDenial(delivery *sim.Event) {
+	m := &h.Messages[delivery.MessageID-1]
+	if !m.Candidacy {
+		return
+	}
+	for _, denial := range explain.Denials {
+		if reason := denial(h.world.Handler(m.To), m.From, h.Bodies[delivery.MessageID-1]); reason != "" {
+			h.denials[Index(len(h.Calls))] = reason
+		}
 	}
 }
 

@@ -13,6 +13,7 @@ type Incident struct {
 	Kind    IncidentKind
 	At      time.Duration
 	Next    Index     // first call after the incident
+	Order   int       // position among all incidents and fault ends, which may be simultaneous
 	Machine node.ID   // for Crashed, Restarted, Paused and Resumed
 	Cut     []Link    // for LinksChanged: all links between servers that are now cut
 	Fault   sim.Fault // for FaultBegan
@@ -40,8 +41,11 @@ type Link struct{ From, To node.ID }
 
 func (h *History) addIncident(incident Incident) {
 	incident.Next = Index(len(h.Calls))
+	incident.Order = h.nextOrder()
 	h.Incidents = append(h.Incidents, incident)
 }
+
+func (h *History) nextOrder() int { return len(h.Incidents) + len(h.FaultEnds) + 1 }
 
 func (h *History) recordFault(e *sim.Event) {
 	fault := e.Note.(sim.Fault)
@@ -49,7 +53,7 @@ func (h *History) recordFault(e *sim.Event) {
 		h.addIncident(Incident{Kind: FaultBegan, At: e.At, Fault: fault})
 		h.begun = fault
 	} else {
-		h.FaultEnds = append(h.FaultEnds, Incident{At: e.At, Next: Index(len(h.Calls)), Fault: fault})
+		h.FaultEnds = append(h.FaultEnds, Incident{At: e.At, Next: Index(len(h.Calls)), Order: h.nextOrder(), Fault: fault})
 	}
 	// An exploration does not report its links, but it only ever isolates one server at a time.
 	if isolated, _ := sim.TraitsOf(fault).Cuts.Machines(); !h.isSimulated() && len(isolated) > 0 {

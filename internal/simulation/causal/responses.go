@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/text/explain"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -133,4 +134,29 @@ func (g *Graph) Acknowledges(m *Journey, index uint64) bool {
 		return !labelled || followsEntries
 	}
 	return request != nil && g.StatusAfter(request.Cause).Last >= index
+}
+
+// DenialReason returns the reason for which m denies a candidacy, as a phrase whose subject is the
+// voter. It returns "" for other messages, and if the protocol reports no reason.
+func (g *Graph) DenialReason(m *Journey) string {
+	if !m.Rejects() || g.RequestOf(m) == nil {
+		return ""
+	}
+	call := g.RequestOf(m).Received
+	if reason := g.denials[call]; reason != explain.HeardLeader {
+		return reason
+	}
+	if g.Calls[call].Leads {
+		return "is the leader"
+	}
+	// A restarted server assumes that it heard from a leader just before its crash.
+	for ; call != None && g.Calls[call].Event != sim.Started; call = g.Calls[call].Before {
+		if g.Calls[call].Leads {
+			return "was just leader"
+		}
+		if heard := g.Deliveries[call]; heard != nil && g.LeadsAfter(heard.Cause) {
+			return explain.HeardLeader
+		}
+	}
+	return "just started"
 }

@@ -1,0 +1,18 @@
+// Package explain lets faults and protocols describe themselves in sequence diagrams. Packages sim,
+// raft and paxos set these hooks instead of exporting methods, which would have to be supported
+// forever.
+package explain
+
+import "quorumlab/node"
+
+// Fault returns a title for a sim.Fault, and a short label that includes its main parameters. The
+// purposes are the protocol's message types, as listed by node.PurposeLister.
+var Fault func(fault any, purposes [node.Purposes]string) (title, label string)
+
+// Denials contains one function for each protocol. It is called just before a server receives a
+// candidacy, and returns the reason that applies if the server then denies it. The result is empty
+// for the servers of other protocols, and if the response states the reason itself.
+var Denials []func(voter node.Handler, candidate node.ID, request node.Message) string
+
+// HeardLeader is the reason of a voter that still expects the previous leader to be alive.
+const HeardLeader = "heard from leader"
