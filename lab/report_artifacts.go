@@ -447,6 +447,9 @@ func (r *Result) hasHandlerCalls() bool {
 
 func (r *Result) sequenceRun() *sequence.Run {
 	g, notes := r.causalGraph()
+	if g.DescribeCommand == nil && g.HasLogs() { // the logs would otherwise show session numbers
+		g.DescribeCommand = func(command []byte) string { return cmp.Or(plainText(string(command)), "command") }
+	}
 	run := &sequence.Run{
 		Graph:  g,
 		Name:   cmp.Or(r.Protocol.Family, r.Protocol.Name),
@@ -474,12 +477,13 @@ func (r *Result) sequenceRun() *sequence.Run {
 		}
 	}
 	run.Violation.Machine = r.noticedOn
-	r.endAtResponseLimit(run.Violation)
+	r.addDeadline(run.Violation)
 	return run
 }
 
-// endAtResponseLimit moves the violation of a response limit to the time at which the limit expired.
-func (r *Result) endAtResponseLimit(v *sequence.Violation) {
+// addDeadline records when a violated response limit expired. The diagram ends at that time, unless
+// a late response shows what the client was waiting for.
+func (r *Result) addDeadline(v *sequence.Violation) {
 	broken := r.brokenExpectations()
 	if r.Failure.Judge != Expected || len(broken) == 0 || len(v.Operations) != 1 || r.Messages != nil {
 		return
@@ -488,8 +492,10 @@ func (r *Result) endAtResponseLimit(v *sequence.Violation) {
 	start, _ := expect.Window(x.span, r.Length)
 	deadline := max(start, x.Called) + x.limit
 	if x.scope == thisSpan && x.limit > 0 && o.Called < deadline && deadline <= o.Ended {
-		v.At, v.Limit = deadline, x.limit
-		o.Ended, o.Completed = deadline, false
+		v.Deadline, v.Limit = deadline, x.limit
+		if !o.Completed {
+			v.At, o.Ended = deadline, deadline
+		}
 	}
 }
 
@@ -542,6 +548,11 @@ func (r *Result) describeRawResult(output any) string {
 			}
 		}
 	}
+	return plainText(text)
+}
+
+// plainText returns the start of text, or "" if text contains binary data.
+func plainText(text string) string {
 	if !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
 		return ""
 	}

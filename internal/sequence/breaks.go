@@ -90,8 +90,11 @@ func (b *builder) labelBreaks(page Page) {
 		if lost := b.countLosses(start, end); failed > 0 && lost > 0 {
 			c.Bottom = append(c.Bottom, Line{Plain: fmt.Sprint("messages lost: ", lost)})
 		}
+		opensPage := c.Gap && i == 0 && page.start != 0
 		switch {
-		case c.Gap && i == 0 && page.start != 0:
+		case opensPage && len(summary) == 0:
+			c.Bottom = append(c.Bottom, Line{Plain: "(since last slide)"})
+		case opensPage:
 			c.Bottom = append(c.Bottom, Line{Plain: "(included in"}, Line{Plain: "Log before)"})
 		case c.Gap:
 			c.Bottom = append(c.Bottom, Line{Plain: omissionNote})

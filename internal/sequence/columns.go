@@ -171,7 +171,7 @@ func (b *builder) addSend(s step) {
 	var c *Column
 	switch {
 	case request != nil && b.arrows[request] != nil && b.arrows[request].Received != nil && b.isOpen(b.columns[request]) && b.isPrompt(m, s.at):
-		c = b.columns[request]
+		c = b.responseColumn(m, request)
 		c.Responses = append(c.Responses, b.newArrow(m))
 	case b.chosen[m] == optional && (request != nil || s.position > b.Episode.end):
 		return
@@ -181,6 +181,24 @@ func (b *builder) addSend(s step) {
 	b.columns[m] = c
 	b.arrows[m].Sent = b.point(m.Cause)
 	b.advance(s.at)
+}
+
+// responseColumn returns the column in which a response leaves its sender. If more entries arrive
+// during a disk sync, the acknowledgement follows the last of them, and so must its label.
+func (b *builder) responseColumn(m, request *message) *Column {
+	column := b.columns[request]
+	if b.story != nil || m.Rejects() || b.Label(m).Last == 0 {
+		return column
+	}
+	isLaterRequest := func(a *Arrow) bool {
+		return a.From == m.To && a.To == m.From && a.message.Name == request.Name && a.Received != nil
+	}
+	for _, c := range b.panel.Columns[slices.Index(b.panel.Columns, column):] {
+		if slices.ContainsFunc(c.Requests, isLaterRequest) {
+			column = c
+		}
+	}
+	return column
 }
 
 // addRequest adds a message to the last column if it belongs there, and otherwise to a new column.
@@ -293,7 +311,7 @@ func (b *builder) addViolation() {
 	}
 	c := b.addColumn(ViolationColumn, b.Episode.end, b.Violation.At, false)
 	c.Top = []Line{{Bold: "Violation"}}
-	if limit := b.Violation.Limit; limit > 0 {
+	if limit := b.Violation.Limit; limit > 0 && b.Violation.Deadline == c.At {
 		c.Top = append(c.Top, Line{Plain: "no response"}, Line{Plain: "in " + formatDuration(limit)})
 	} else if !b.Violation.InLastCall {
 		// This column follows the evidence, but the property may have been violated earlier.

@@ -48,7 +48,8 @@ type Violation struct {
 	At         time.Duration
 	InLastCall bool               // whether the last handler call up to At violated the property
 	Machine    node.ID            // on which the violation was detected, or zero if unknown
-	Limit      time.Duration      // response limit that expires at At, or zero
+	Limit      time.Duration      // response limit that was exceeded, or zero
+	Deadline   time.Duration      // at which Limit expired
 	Operations []causal.Operation // that the violation names
 
 	// Events is the timeline of the failure report, which the diagram illustrates. Index is the log

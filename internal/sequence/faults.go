@@ -77,6 +77,9 @@ func (b *builder) addIncident(s step) {
 		b.pending = append(b.pending, points...)
 		return
 	}
+	if incident.Kind == causal.Resumed && b.story == nil {
+		b.generation += 2 // the messages that were waiting arrive in separate columns
+	}
 	c := b.incidentColumn(s)
 	for _, point := range points {
 		point.Column = c
@@ -115,6 +118,9 @@ func (e *Episode) describeIncident(incident *causal.Incident) (ColumnKind, []Lin
 			return RepairColumn, []Line{{Bold: "Restart"}, {Plain: "promise"}, {Plain: "forgotten"}}
 		}
 		if e.HasLogs() && e.StatusAfter(incident.Next).Last < e.StatusAfter(e.LastCallBefore(incident.Machine, incident.Next)).Last {
+			if e.crashedWhileSyncing(incident) {
+				return RepairColumn, []Line{{Bold: "Restart"}, {Plain: "unsynced"}, {Plain: "tail lost"}}
+			}
 			return RepairColumn, []Line{{Bold: "Restart"}, {Plain: "log tail"}, {Plain: "lost"}}
 		}
 		return RepairColumn, []Line{{Bold: "Restart"}}
@@ -134,6 +140,16 @@ func (e *Episode) describeIncident(incident *causal.Incident) (ColumnKind, []Lin
 		return RepairColumn, []Line{{Bold: "Partition"}, {Bold: "heals"}}
 	}
 	return FaultColumn, append([]Line{{Bold: "Partition"}}, e.describeCut(cut)...)
+}
+
+// crashedWhileSyncing reports whether the crash before a restart interrupted a disk sync.
+func (r *run) crashedWhileSyncing(restart *causal.Incident) bool {
+	for _, crash := range slices.Backward(r.Incidents) {
+		if crash.Kind == causal.Crashed && crash.Machine == restart.Machine && crash.Order < restart.Order {
+			return crash.Syncing
+		}
+	}
+	return false
 }
 
 // followsWipe reports whether a server's disk was wiped between its previous call and its restart.

@@ -36,6 +36,12 @@ func (b *builder) addLogs() {
 	if c := b.lastColumn(); c != nil {
 		p.end = max(p.end, c.position)
 	}
+	// A leader appends a request in a later call, which a page break must not hide.
+	for call := p.end.nextCall(); p.Continues && call <= b.FinalCall() && positionOf(call) < b.end; call++ {
+		if m := b.Trigger(call); b.arrows[m] != nil && m.Request != 0 && len(b.ChangedIndexes(call)) > 0 {
+			p.end = positionAfter(call)
+		}
+	}
 	if b.limit > b.Episode.end {
 		p.end = min(p.end, b.limit)
 	}

@@ -49,7 +49,8 @@ func (e *Episode) chooseFaults(start, end time.Duration) {
 	}
 	for _, ended := range e.FaultEnds {
 		if start <= ended.At && ended.At <= end && isLasting(ended.Fault) && !sim.TraitsOf(ended.Fault).Wipes {
-			e.addNotice(notice{RepairColumn, positionBefore(ended.Next), ended.At, wrapLabel("Fault ends", e.describeFault(ended.Fault)), ended.Order})
+			lines := wrapLabel("Fault ends", e.describeFault(ended.Fault))
+			e.addNotice(notice{RepairColumn, positionBefore(ended.Next), ended.At, lines, ended.Order})
 		}
 	}
 }

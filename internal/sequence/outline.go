@@ -115,7 +115,8 @@ func (e *Episode) outlineFaults(labelled bool) {
 		if !isVisible || p < e.start || p > e.end {
 			continue
 		}
-		event := o.add(&outlineEvent{position: p, at: incident.At, order: incident.Order, machine: incident.Machine, conditions: make(map[node.ID]Condition)})
+		event := o.add(&outlineEvent{position: p, at: incident.At, order: incident.Order, machine: incident.Machine})
+		event.conditions = make(map[node.ID]Condition)
 		event.mark = map[causal.IncidentKind]Mark{causal.Crashed: Crash, causal.Restarted: Restart}[incident.Kind]
 		for _, lane := range o.lanes {
 			if incident.Machine == 0 || incident.Machine == lane.Machine {

@@ -17,6 +17,8 @@ type Page struct {
 	// is the number of the last step.
 	Step   int
 	Ending Ending
+
+	ElectsLater bool // whether a later page shows a server becoming the leader
 }
 
 // Ending rates the position of a page break. Higher values are better.
@@ -49,6 +51,9 @@ func (e *Episode) Pages(previous *Page) []Page {
 		if p > rest.start {
 			page := rest
 			page.end = p
+			page.ElectsLater = slices.ContainsFunc(e.Elections, func(call causal.Index) bool {
+				return e.marks[call] == Elected && positionOf(call) >= p
+			})
 			page.Step, page.Ending = e.rateBreak(columns, slices.IndexFunc(columns, func(c *Column) bool { return c.position == p }))
 			// A round that overlaps with the next step moves to that step's page.
 			if n := len(pages) - 1; n >= 0 && page.Ending == WithinRound && pages[n].Ending == AfterRound && pages[n].Step < page.Step {

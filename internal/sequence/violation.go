@@ -50,6 +50,10 @@ func (e *Episode) selectViolation(time.Duration) bool {
 	if v.InLastCall {
 		e.chooseLastCall(last)
 	}
+	if v.Limit > 0 && v.Deadline < v.At {
+		lines := []Line{{Bold: "Deadline"}, {Bold: "missed"}, {Plain: "(" + formatDuration(v.Limit) + ")"}}
+		e.addNotice(notice{kind: FaultColumn, position: positionBefore(e.FirstCallAt(v.Deadline)), at: v.Deadline, lines: lines})
+	}
 	if v.Index != 0 {
 		e.focus = v.Index
 	}

@@ -223,13 +223,21 @@ func TestReaderFindsPlantedBugs(t *testing.T) {
 
 func TestViolationIsDrawnAtResponseLimit(t *testing.T) {
 	testflags.OnlySlow(t)
-	s := defaultScenario(t, "faults=crash,SPAN,target=followers", 1)
+	s := defaultScenario(t, "faults=crash,start=600ms,end=2600ms,target=followers", 1)
+	s.Duration = 3 * time.Second
 	s.Expect = []lab.Expectation{lab.AnswersWithin(sim.Between(600*ms, 1400*ms), 700*ms)}
 	for _, r := range runBoth(s, 1) {
 		panels := panelsOf(checkDiagram(t, tally{}, r), r.Protocol.Family)
 		assert.Regexp(t, `Request.*(AppendEntries|Accept).*steps down no quorum.*Violation no response in 700 ms$`, labelsOf(panels...))
 		assert.NotContains(t, labelsOf(panels...), "Restart")
 	}
+}
+
+func TestLateResponseFollowsDeadline(t *testing.T) {
+	s := crashScenario(3)
+	s.Expect = []lab.Expectation{lab.AnswersWithin(outage, 50*ms)}
+	panels := panelsOf(checkDiagram(t, tally{}, lab.Run(s, lab.Raft, 1)), "Raft")
+	assert.Regexp(t, `Request.*\+50 ms \| Deadline missed.*RequestVote.*Reply`, labelsOf(panels...))
 }
 
 func TestLegendExplainsCommitBeforeSync(t *testing.T) {

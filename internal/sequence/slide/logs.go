@@ -109,6 +109,8 @@ func (s *Slide) logEnd(logs sequence.Logs, id node.ID) (text string, offset floa
 	switch last := logs.Last[id]; {
 	case continuesBeyond(logs, id):
 		return fmt.Sprint("…", last), s.cellsWidth(logs)
+	case last == 0 && len(logs.Cells[id]) > 0:
+		return "empty", 0
 	case last > 0 && len(logs.Indexes) > 0 && last < logs.Indexes[0] && logs.Cells[id][0] == (sequence.Cell{}):
 		return fmt.Sprint("ends at ", last), 0
 	}

@@ -190,7 +190,7 @@ func alignBreaks(shown []*remainder, longest []int) []int {
 	for i, upper := range shown[0].pages[:longest[0]+1] {
 		for j, lower := range shown[last].pages[:longest[last]+1] {
 			score := i + j + 2*columnsPerEnding*int(min(upper.Ending, lower.Ending))
-			if upper.Ending != lower.Ending { // one protocol would appear to be ahead
+			if upper.Ending != lower.Ending || upper.ElectsLater != lower.ElectsLater { // one protocol would appear to be ahead
 				score = max(0, score-columnsPerEnding-1)
 			}
 			matches := upper.Step == lower.Step && (upper.Ending == sequence.AfterStep) == (lower.Ending == sequence.AfterStep)

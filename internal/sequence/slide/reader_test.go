@@ -263,7 +263,7 @@ func responseIn(c *sequence.Column, request *sequence.Arrow) *sequence.Arrow {
 	return nil
 }
 
-var omissionText = regexp.MustCompile(`skipped|included in Log before|failed election|leader change|other faults`)
+var omissionText = regexp.MustCompile(`skipped|since last slide|included in Log before|failed election|leader change|other faults`)
 
 func marksOmission(c *sequence.Column) bool {
 	return c != nil && omissionText.MatchString(textOf(slices.Concat(c.Top, c.Bottom)))

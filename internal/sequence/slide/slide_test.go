@@ -70,7 +70,7 @@ func TestLongProtocolNamesWrap(t *testing.T) {
 // A short failing run shows all its faults, and their wide labels need more than two slides.
 func TestLongEpisodeLosesItsStart(t *testing.T) {
 	s := crashScenario(3)
-	s.Expect = []lab.Expectation{lab.AnswersWithin(outage, 120*ms)}
+	s.Expect = []lab.Expectation{lab.AnswersWithin(outage, 50*ms)}
 	for i := range time.Duration(9) {
 		span := sim.Between(710*ms+i*10*ms, 1500*ms)
 		s.Schedule = append(slices.Clip(s.Schedule), sim.Disturbance{Span: span, Loss: 0.001 * float64(i+1), Duplication: 0.001})
