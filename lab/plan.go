@@ -292,9 +292,10 @@ func (s Scenario) WithDefaults() Scenario {
 
 // fillDefaults assigns a default value to each required field that is unset.
 func (d *draft) fillDefaults() {
-	if d.runsSynod() && isEmptyWorkload(d.Workload) {
-		d.Workload = decreeWorkload()
-		d.Servers = cmp.Or(d.Servers, defaultSynodServers)
+	if p := d.soleProtocol(); p.isSynod() && isEmptyWorkload(d.Workload) {
+		const synodServers = 6 // two proposers, three acceptors and a learner
+		d.Workload = p.decree()
+		d.Servers = cmp.Or(d.Servers, synodServers)
 	}
 	d.Servers = cmp.Or(d.Servers, defaultServers)
 	if d.Faults == nil {
@@ -314,13 +315,13 @@ func (d *draft) fillDefaults() {
 	}
 }
 
-// runsSynod reports whether the draft is for Synod. A draft without a protocol is for Synod if the
-// scenario lists no other protocol.
-func (d *draft) runsSynod() bool {
+// soleProtocol returns the draft's protocol or, if it has none, the only protocol that the scenario
+// lists. The result is the zero Protocol if neither exists.
+func (d *draft) soleProtocol() Protocol {
 	if listed := d.written.Protocols; d.protocol.Name == "" && len(listed) == 1 {
-		return listed[0].isSynod()
+		return listed[0]
 	}
-	return d.protocol.isSynod()
+	return d.protocol
 }
 
 func (d *draft) fillLoad(keys int) {

@@ -78,6 +78,7 @@ type Protocol struct {
 	original   *Protocol             // the built-in protocol that this one was copied from, or nil
 	fixed      bool                  // whether Server ignores its arguments
 	minServers int                   // minimum cluster size, for protocols that need one server per role
+	decree     func() Workload       // returns the default workload of single-decree Paxos; nil for other protocols
 	purposes   [node.Purposes]string // message types for each purpose; see node.PurposeLister
 	// rareMessages lists additional message types that a filter may name, even though a given run
 	// might never send them.
@@ -490,3 +491,6 @@ func typeName(m node.Message) string {
 	}
 	return name
 }
+
+// isSynod reports whether p is [Synod] or a copy of it.
+func (p Protocol) isSynod() bool { return p.decree != nil }

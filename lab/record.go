@@ -8,10 +8,12 @@ import (
 	"sort"
 	"time"
 
+	"quorumlab/internal/queue/lifecycle"
 	"quorumlab/internal/simulation/causal"
 	"quorumlab/internal/simulation/narrator"
 	"quorumlab/internal/simulation/picture"
 	"quorumlab/linearizability"
+	"quorumlab/mq"
 	"quorumlab/node"
 	"quorumlab/plots/data"
 	"quorumlab/rsm"
@@ -473,4 +475,22 @@ func (r *Result) judgeTime(at time.Duration) int64 {
 		return r.Operations[i-1].Call + 1
 	}
 	return r.Operations[i].Call
+}
+
+// queueWatcher passes the servers' state machines to a lifecycle.Watcher.
+type queueWatcher struct {
+	*lifecycle.Watcher
+	tap      *machineTap
+	isScript bool
+}
+
+func (w *queueWatcher) begin(observed, func(node.ID) string) {}
+
+func (w *queueWatcher) afterCall(id node.ID, _ node.Handler) {
+	if machine, ok := w.tap.machines[id].(*mq.Machine); ok {
+		if w.isScript { // a scenario's driver needs the callback, and records removals itself
+			machine.Follow(w.Moved)
+		}
+		w.AfterCall(machine)
+	}
 }

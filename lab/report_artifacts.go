@@ -32,7 +32,6 @@ import (
 	"quorumlab/lab/internal/expect"
 	"quorumlab/lab/internal/workloads"
 	"quorumlab/linearizability"
-	"quorumlab/mq"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/scenarios/mqjudge"
@@ -593,24 +592,6 @@ func (r *Result) addQueueMessages(run *sequence.Run) {
 		if isUnprocessed && trace.Confirmed > 0 && trace.Removed == 0 && r.Messages.Drained {
 			run.QueueMessages[i].Lost = true
 		}
-	}
-}
-
-// queueWatcher passes the servers' state machines to a lifecycle.Watcher.
-type queueWatcher struct {
-	*lifecycle.Watcher
-	tap      *machineTap
-	isScript bool
-}
-
-func (w *queueWatcher) begin(observed, func(node.ID) string) {}
-
-func (w *queueWatcher) afterCall(id node.ID, _ node.Handler) {
-	if machine, ok := w.tap.machines[id].(*mq.Machine); ok {
-		if w.isScript { // a scenario's driver needs the callback, and records removals itself
-			machine.Follow(w.Moved)
-		}
-		w.AfterCall(machine)
 	}
 }
 
