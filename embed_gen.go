@@ -49,6 +49,7 @@ import "embed"
 //go:embed internal/raftrules/[^.]*.go
 //go:embed internal/released/[^.]*.go
 //go:embed internal/released/api/[^.]*.go
+//go:embed internal/reorder/[^.]*.go
 //go:embed internal/sequence/[^.]*.go
 //go:embed internal/sequence/slide/[^.]*.go
 //go:embed internal/server/[^.]*.go

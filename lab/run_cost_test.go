@@ -35,9 +35,9 @@ type budget struct {
 }
 
 var budgets = []budget{
-	{"leader-crash", lab.Raft, 1, cost{64871, 34260, 6411}},
-	{"leader-crash", lab.Paxos, 1, cost{64837, 39581, 7399}},
-	{"swarm", lab.Raft, 8, cost{77855, 96209, 9431}},
+	{"leader-crash", lab.Raft, 1, cost{62820, 33262, 6341}},
+	{"leader-crash", lab.Paxos, 1, cost{63409, 38361, 7325}},
+	{"swarm", lab.Raft, 8, cost{74832, 94210, 9229}},
 	{"swarm", lab.Paxos, 4, cost{19859, 44358, 3822}},
 	{"queue-swarm", lab.Raft, 2, cost{21899, 216082, 17342}},
 }

@@ -1,7 +1,6 @@
 package paxos
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -89,7 +88,7 @@ func TestAccept(t *testing.T) {
 			[]node.Message{Accept{b(1, 2), 1, requests(8), 0, 0, 0}}, Accept{b(1, 3), 1, requests(7), 0, 0, 0}, "3 Accepted(1.3 1)", "[1=7/1@1.3]",
 		},
 		"beyond a hole": {
-			[]node.Message{Heartbeat{Ballot: b(1, 3)}}, Accept{b(1, 3), 3, requests(7), 0, 0, 0}, "3 Missing(1.3 1-2); 3 Accepted(1.3 3)", "[3=7/1@1.3]",
+			[]node.Message{Heartbeat{Ballot: b(1, 3)}}, Accept{b(1, 3), 3, requests(7), 0, 0, 0}, "3 Accepted(1.3 3)", "[3=7/1@1.3]",
 		},
 		"the same again": {
 			[]node.Message{Accept{b(1, 3), 1, requests(7), 0, 0, 0}}, Accept{b(1, 3), 1, requests(7), 0, 0, 0}, "3 Accepted(1.3 1)", "[1=7/1@1.3]",
@@ -105,7 +104,7 @@ func TestAccept(t *testing.T) {
 			}
 			l.sent = nil
 			l.receive(3, test.m)
-			l.expect(strings.Split(test.answer, "; ")...)
+			l.expect(test.answer)
 			require.Equal(t, test.held, summary(l.server.slots.after(0)))
 		})
 	}

@@ -3,6 +3,7 @@ package paxos
 import (
 	"time"
 
+	"quorumlab/internal/reorder"
 	"quorumlab/node"
 )
 
@@ -13,9 +14,10 @@ import (
 
 // gaps holds the state with which an acceptor detects lost or delayed Accepts.
 type gaps struct {
-	held       heldSlots
-	reported   bool          // whether the acceptor has reported a gap
-	reportedAt time.Duration // when it last did so
+	reorder.Detector
+	held  heldSlots
+	open  bool          // whether the latest Accept revealed a gap
+	since time.Duration // when that gap was first revealed
 }
 
 // heldSlots is a range of consecutive slots that an acceptor has accepted in a single ballot and
@@ -34,6 +36,10 @@ func (s *Server) acknowledgeFrom(leader node.ID, m Accept, inContact bool) Slot 
 	if !s.config.FastRetransmit {
 		return m.First
 	}
+	// An Accept that is still missing when its slot has been chosen is late by a whole round trip.
+	if m.Chosen > s.chosen && !s.holds(m.Ballot, m.Chosen, m.Chosen) {
+		s.gaps.RecordLoss(s.env.Now())
+	}
 	held, chosen := &s.gaps.held, max(m.Chosen, s.chosen)
 	if held.ballot != m.Ballot || held.since != m.Since || held.last < chosen {
 		*held = heldSlots{ballot: m.Ballot, since: m.Since, first: chosen + 1, last: chosen}
@@ -45,20 +51,25 @@ func (s *Server) acknowledgeFrom(leader node.ID, m Accept, inContact bool) Slot 
 		s.reportGap(leader, m, inContact)
 		return m.First
 	}
+	s.gaps.open = false
 	return min(m.First, max(held.first, m.Chosen+1))
 }
 
-// reportGap asks the leader to retransmit the missing slots before m. Like a Raft follower, the
-// acceptor reports a gap immediately. To limit needless retransmissions if messages are merely out
-// of order, it then waits a tenth of the heartbeat interval before it reports any gap again.
+// reportGap asks the leader to retransmit the missing slots before m, if they were probably lost.
+// Like a Raft follower, an acceptor that has been out of contact always reports the gap.
 func (s *Server) reportGap(leader node.ID, m Accept, inContact bool) {
-	waited := s.env.Now() - s.gaps.reportedAt
-	reportedRecently := s.gaps.reported && waited >= 0 && waited <= s.config.HeartbeatInterval/10
-	if inContact && reportedRecently {
+	now, heartbeat := s.env.Now(), s.config.HeartbeatInterval
+	if !s.gaps.open {
+		s.gaps.open = true
+		s.gaps.since = now
+	}
+	if reorder.IsOverdue(s.gaps.since, now, heartbeat) {
+		s.gaps.RecordLoss(now)
+	}
+	isDue := s.gaps.Report(now, heartbeat)
+	if inContact && !isDue {
 		return
 	}
-	s.gaps.reported = true
-	s.gaps.reportedAt = s.env.Now()
 	// omit the slots before the gap, which have been acknowledged cumulatively
 	s.reportOverdue(leader, Heartbeat{Ballot: m.Ballot, Chosen: s.gaps.held.last, Overdue: m.First - 1})
 }

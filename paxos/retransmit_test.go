@@ -11,14 +11,22 @@ func TestWhenAGapIsReported(t *testing.T) {
 	accept(1)
 	l.expect("3 Accepted(1.3 1)")
 	accept(3)
-	l.expect("3 Missing(1.3 2)", "3 Accepted(1.3 3)")
-	accept(5) // too soon for another report
-	l.expect("3 Accepted(1.3 5)")
+	accept(5)
+	l.expect("3 Accepted(1.3 3)", "3 Accepted(1.3 5)") // the first gap may be due to reordering
 	l.clock += l.config.HeartbeatInterval / 5
-	accept(6) // the report or the retransmission was lost
+	accept(6)
 	l.expect("3 Missing(1.3 2)", "3 Missing(1.3 4)", "3 Accepted(1.3 3)", "3 Accepted(1.3 5)", "3 Accepted(1.3 6)")
 
 	l.restart()
 	accept(7)
 	l.expect("3 Missing(1.3 2)", "3 Missing(1.3 4)", "3 Accepted(1.3 3)", "3 Accepted(1.3 5-6)", "3 Accepted(1.3 7)")
+}
+
+func TestGapIsReportedImmediatelyAfterALoss(t *testing.T) {
+	l := boot(t, 1, 3)
+	l.receive(3, Accept{Ballot: b(1, 3), First: 1, Requests: requests(7)})
+	l.receive(3, Accept{Ballot: b(1, 3), First: 3, Requests: requests(7), Chosen: 2})
+	l.sent = nil
+	l.receive(3, Accept{Ballot: b(1, 3), First: 5, Requests: requests(7)})
+	l.expect("3 Missing(1.3 4)", "3 Accepted(1.3 5)")
 }

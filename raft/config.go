@@ -105,7 +105,7 @@ type Config struct {
 	SkipProbes bool
 	// NoReorderBuffer makes a follower reject entries that arrive out of order, as in the paper. By
 	// default, the follower buffers them until the preceding entries arrive. It reports the gap
-	// immediately if SkipProbes is set, and otherwise only if the gap persists.
+	// if it persists or, with SkipProbes, immediately if another message was recently lost.
 	NoReorderBuffer bool
 	// ParallelWrite lets the leader send entries to the followers while it is still writing them to
 	// its own disk (dissertation §10.2.1), which removes one disk write from the commit latency. If

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/reorder"
 	"quorumlab/node"
 )
 
@@ -11,14 +12,13 @@ import (
 //
 // With pipelining, multiple AppendEntries messages are in flight to a follower and may arrive out
 // of order. The follower buffers a message whose predecessor is missing, so that it can continue as
-// soon as the predecessor arrives. It cannot tell whether the predecessor is late or lost, so it
-// also reports the gap immediately by rejecting the message. To limit needless retransmissions, it
-// then waits a tenth of the heartbeat interval before it reports any gap again. Package paxos
-// follows the same rule. An out-of-order heartbeat is always rejected.
+// soon as the predecessor arrives. If the predecessor was probably lost, the follower also reports
+// the gap by rejecting the message; package reorder makes that decision. An out-of-order heartbeat
+// is always rejected.
 //
-// Without Config.SkipProbes, a rejection stalls the leader's pipeline, so the follower reports a
-// gap only once it has persisted for both fewEarly messages and a tenth of the heartbeat interval.
-// Saved traces depend on this behaviour.
+// If a gap is overdue and fewEarly messages are waiting, the follower rejects later messages without
+// buffering them. Without Config.SkipProbes, a rejection stalls the leader's pipeline, so this is
+// the only case in which the follower reports the gap. Saved traces depend on that behaviour.
 //
 // Buffering is safe only if the follower's log is missing entries but has no conflicting ones. This
 // is guaranteed if its last entry is from the leader's term, because the two logs are then
@@ -36,12 +36,6 @@ type earlyMessage struct {
 	AppendEntries
 }
 
-// gapReport records when a follower last reported a gap while buffering messages.
-type gapReport struct {
-	sent bool
-	at   time.Duration
-}
-
 // bufferIfEarly buffers a message whose entries start beyond the end of the log, provided that it
 // may be merely out of order. It reports whether the response can wait until the gap is filled. If
 // not, the caller must reject the message now, even if it was buffered.
@@ -52,40 +46,18 @@ func (s *Server) bufferIfEarly(from node.ID, m AppendEntries) bool {
 	if s.leader != from {
 		return false // the server has been out of contact, so the missing entries are not in flight
 	}
+	now, heartbeat := s.env.Now(), s.config.HeartbeatInterval
+	isOverdue := len(s.early) > 0 && reorder.IsOverdue(s.early[0].at, now, heartbeat)
+	if isOverdue && s.config.SkipProbes {
+		s.gaps.RecordLoss(now)
+	}
 	gap := s.log.lastTerm() == m.Term && !s.loss.any()
-	if !gap || len(m.Entries) == 0 || s.stopsBuffering() {
+	givesUp := isOverdue && len(s.early) >= fewEarly
+	if !gap || len(m.Entries) == 0 || givesUp || len(s.early) == maxEarly {
 		return false
 	}
-	s.early = append(s.early, earlyMessage{from, s.env.Now(), m})
-	if !s.mustReportGap() {
-		return true
-	}
-	s.reported = gapReport{sent: true, at: s.env.Now()}
-	return false
-}
-
-// stopsBuffering reports whether the buffer is full or, without Config.SkipProbes, whether the
-// missing message is so late that it should be considered lost.
-func (s *Server) stopsBuffering() bool {
-	if len(s.early) == maxEarly {
-		return true
-	}
-	return !s.config.SkipProbes && len(s.early) >= fewEarly && s.reorderWindowPassed(s.early[0].at)
-}
-
-// mustReportGap reports whether the follower should reject a message that it has just buffered.
-func (s *Server) mustReportGap() bool {
-	if !s.config.SkipProbes {
-		return false
-	}
-	return !s.reported.sent || s.reorderWindowPassed(s.reported.at)
-}
-
-// reorderWindowPassed reports whether more than a tenth of the heartbeat interval has passed since
-// the given time, or the clock has jumped backwards.
-func (s *Server) reorderWindowPassed(since time.Duration) bool {
-	waited := s.env.Now() - since
-	return waited < 0 || waited > s.config.HeartbeatInterval/10
+	s.early = append(s.early, earlyMessage{from, now, m})
+	return !s.gaps.Report(now, heartbeat)
 }
 
 // receiveBuffered processes the buffered messages whose preceding entries have now arrived.
@@ -100,7 +72,4 @@ func (s *Server) receiveBuffered() {
 }
 
 // dropBuffered discards the buffered messages when the term changes.
-func (s *Server) dropBuffered() {
-	s.early = nil
-	s.reported = gapReport{}
-}
+func (s *Server) dropBuffered() { s.early = nil }

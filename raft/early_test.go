@@ -69,15 +69,17 @@ func TestGapIsReportedPromptly(t *testing.T) {
 	f, messages := early(t)
 	f.Server.config.SkipProbes = true
 	f.receive(1, messages[1])
-	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 2, ConflictIndex: 2}}, f.replies())
-	f.receive(1, messages[2])
-	require.Empty(t, f.replies(), "it is too soon for another report")
+	require.Empty(t, f.replies(), "the first gap may be due to reordering")
 	f.env.now += 6 * time.Millisecond
-	f.receive(1, messages[3])
-	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 4, ConflictIndex: 2}}, f.replies())
+	f.receive(1, messages[2])
+	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 3, ConflictIndex: 2}}, f.replies())
 	f.receive(1, messages[0])
-	require.Equal(t, Index(5), f.LastIndex(), "the rejected messages were buffered too")
-	require.Empty(t, f.early)
+	require.Equal(t, Index(4), f.LastIndex(), "the rejected message was buffered too")
+	f.replies()
+
+	f.env.now += 6 * time.Millisecond
+	f.receive(1, messages[4])
+	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 5, ConflictIndex: 5}}, f.replies(), "the network loses messages")
 }
 
 func TestLastingGapIsALoss(t *testing.T) {

@@ -157,7 +157,8 @@ func TestFlushIsNotPostponed(t *testing.T) {
 	require.Contains(t, leader.env.timers, FlushTimer)
 }
 
-// A lost message is noticed with the next message, which may be a heartbeat, and sent again.
+// A lost message is noticed some time and three messages later, or with a heartbeat, and sent
+// again.
 func TestLostMessageIsSentAgain(t *testing.T) {
 	leader := newLeader(t)
 	follower := bootWith(t, 2, 3, 1)
@@ -165,15 +166,21 @@ func TestLostMessageIsSentAgain(t *testing.T) {
 	leader.request(1, 1)
 	leader.take() // lost
 	leader.request(1, 2)
+	require.Zero(t, exchange(leader, follower))
+	leader.request(1, 3)
+	require.Zero(t, exchange(leader, follower))
+	require.Equal(t, Index(1), follower.LastIndex())
+	follower.env.now += follower.config.HeartbeatInterval / 5
+	leader.request(1, 4)
 	require.Equal(t, 1, exchange(leader, follower))
 	require.Equal(t, leader.log.all(), follower.log.all())
 
-	leader.request(1, 3)
+	leader.request(1, 5)
 	leader.take() // lost, and only a heartbeat follows
 	leader.expire(HeartbeatTimer)
 	require.Equal(t, 1, exchange(leader, follower))
 	require.Equal(t, leader.log.all(), follower.log.all())
-	require.Equal(t, Index(4), leader.CommitIndex())
+	require.Equal(t, Index(6), leader.CommitIndex())
 }
 
 // The next heartbeat repeats a lost probe, including its entry. So a single message is

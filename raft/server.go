@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"quorumlab/internal/reorder"
 	"quorumlab/internal/wal"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -94,7 +95,7 @@ type Server struct {
 	backoff    backoff
 	succession offer          // the leadership transfer that this leader started when it was removed, for Invariants
 	early      []earlyMessage // messages that arrived before their predecessor
-	reported   gapReport
+	gaps       reorder.Detector
 
 	// Volatile state on candidates and leaders.
 	votes      member       // whether this server is among the current voters and, during joint consensus, the old voters

@@ -11,7 +11,7 @@ import (
 
 // Each case shows one known difference or none, and its study names exactly that, with and without a proved cause.
 func TestKnownDifferencesAreNamedIfTheyTookPart(t *testing.T) {
-	const margin = 0.02 // reordering costs Raft only about 3%
+	const margin = 0.02 // reordering costs Raft less than the default margin
 	cases := []struct {
 		named   string
 		line    string

@@ -45,7 +45,7 @@ type Finding struct {
 // any qualification.
 func (f Finding) citedCause() string {
 	if qualified, ok := strings.CutSuffix(f.Why, ")."); ok {
-		return qualified + "; " + f.Source + ")."
+		return qualified + ", and described in " + f.Source + ")."
 	}
 	return strings.TrimSuffix(f.Why, ".") + " (" + f.Source + ")."
 }
