@@ -134,7 +134,7 @@ func (t *Table) conditions() (all []string) {
 		all = append(all, t.worded("queue on ")+"each protocol")
 	}
 	first := t.plan.positions[0].scenario
-	said := []string{faultsName, served.ScaleSetting, "cpu", "client-timeout", "additions"} // see assumptions
+	said := []string{faultsName, served.ScaleSetting, "cpu", "client-timeout", "additions"} // see Assumptions
 	if s.termsSetting() != nil {
 		said = append(said, "terms")
 	}
