@@ -104,7 +104,8 @@ var loadSettings = []Setting{
 		apply: func(d *draft, v settingValue) { d.setValueSize(int(v.number)) },
 	},
 	{
-		Name: "client-timeout", About: "time after which a client retries a request; by default, it adapts to the network and to election-timeout",
+		Name: "client-timeout", About: "time after which a client retries a request; " +
+			"by default, it adapts to the network and to election-timeout",
 		Label: "client timeout", Unit: "ms", Examples: []string{"25ms", "50ms", "100ms", "400ms"},
 		kind: timeSpan(time.Millisecond, time.Minute, time.Millisecond), needs: needsConsensus,
 		apply: func(d *draft, v settingValue) { d.clients.timeout = v.duration },

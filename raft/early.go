@@ -48,7 +48,11 @@ func (s *Server) bufferIfEarly(from node.ID, m AppendEntries) bool {
 	}
 	now, heartbeat := s.env.Now(), s.config.HeartbeatInterval
 	isOverdue := len(s.early) > 0 && reorder.IsOverdue(s.early[0].at, now, heartbeat)
-	if isOverdue && s.config.SkipProbes {
+	// An entry that is still missing when it has been committed is late by a whole round trip. A
+	// follower that is far behind is catching up, and another report would repeat a large transfer.
+	missedCommit := m.LeaderCommit > s.log.lastIndex() && m.LeaderCommit <= s.log.lastIndex()+maxEarly
+	isLost := isOverdue || missedCommit
+	if isLost && s.config.SkipProbes {
 		s.gaps.RecordLoss(now)
 	}
 	gap := s.log.lastTerm() == m.Term && !s.loss.any()

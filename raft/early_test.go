@@ -68,6 +68,9 @@ func TestBurstOfEarlyMessages(t *testing.T) {
 func TestGapIsReportedPromptly(t *testing.T) {
 	f, messages := early(t)
 	f.Server.config.SkipProbes = true
+	for i := range messages {
+		messages[i].LeaderCommit = 0
+	}
 	f.receive(1, messages[1])
 	require.Empty(t, f.replies(), "the first gap may be due to reordering")
 	f.env.now += 6 * time.Millisecond
@@ -133,4 +136,12 @@ func TestEarlyMessagesOfAnEarlierTerm(t *testing.T) {
 	require.Equal(t, []AppendEntriesReply{{Term: 2, PrevLogIndex: 1, Success: true, MatchIndex: 2}}, f.replies())
 	f.receive(node.ID(3), AppendEntries{Term: 2, PrevLogIndex: 3, PrevLogTerm: 2, Entries: []Entry{testEntry(9, 2)}})
 	require.Empty(t, f.replies(), "there is room for it")
+}
+
+func TestMissingCommittedEntryIsALoss(t *testing.T) {
+	f, messages := early(t)
+	f.Server.config.SkipProbes = true
+	messages[1].LeaderCommit = 2
+	f.receive(1, messages[1])
+	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 2, ConflictIndex: 2}}, f.replies())
 }

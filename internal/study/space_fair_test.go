@@ -116,6 +116,9 @@ var unexplained = map[string][]string{
 	// Raft resends every entry after a rejected one. This and the message formats act together.
 	"leader-crash rate=2000 reorder-buffer=off": {"bytes"},
 
+	// An acceptor reports each gap separately.
+	"loss=0.5": {"messages"},
+
 	"end=1200ms,target=followers,by=-1s": {"p99", "failed-elections"}, // split votes and up-to-date logs act together
 
 	// This differs by about one percentage point, and no control removes that.
