@@ -45,6 +45,7 @@ const (
 	maxPitch         = 80 * point
 	rowGap           = 0.3 // gap between rows, as a fraction of the distance between adjacent bars
 	minBarsWidth     = 100 * point
+	minErrorBar      = 2.5 * point // next to a value, a narrower error bar looks like the digit 1
 	axisHeight       = 20 * point
 	maxSharedBars    = 20 // maximum bars per chart when charts are side by side
 )
@@ -354,6 +355,10 @@ func (t *barTable) drawBar(c draw.Canvas, scale barScale, b stackedBar, middle v
 		y, arm = middle, min(half/2, 4*point)
 	}
 	low, high := scale.at(b.low), scale.at(b.high)
+	isCollapsed := high-low < minErrorBar && b.high <= scale.high
+	if isCollapsed && t.lift() == 0 {
+		return
+	}
 	c.StrokeLine2(intervalLine, low, y, high, y)
 	c.StrokeLine2(intervalLine, low, y-arm, low, y+arm)
 	wings := high

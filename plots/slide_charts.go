@@ -341,14 +341,14 @@ func spanning(texts []string, style text.Style, each vg.Length, centred bool) bl
 }
 
 // headings returns the two heading rows for charts that are side by side. The first row names the
-// metrics, and the second contains each chart's Heading.
+// metrics, and the second contains each chart's Heading, in bold so that the rows do not read as one.
 func headings(charts []slideChart, style text.Style, each vg.Length, centred bool) []block {
 	var measures, own []string
 	for _, c := range charts {
 		measures = append(measures, c.measure())
 		own = append(own, c.Heading)
 	}
-	return []block{spanning(measures, style, each, false), spanning(own, style, each, centred)}
+	return []block{spanning(measures, style, each, false), spanning(own, bold(style), each, centred)}
 }
 
 // measure returns the y axis label to show on a slide. It never mentions a log scale for bar

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
+	"gonum.org/v1/plot/vg/recorder"
 
 	"quorumlab/internal/testing/testflags"
 )
@@ -265,4 +266,22 @@ func TestEmptyLastPanelKeepsTheLegend(t *testing.T) {
 		svg := svgText(t, Slide("Latency", full, Chart{Curves: []Curve{{Name: "Raft", Points: ofRaft}, {Name: "Paxos"}}}))
 		assert.True(t, strings.Contains(svg, ">Raft<") && strings.Contains(svg, ">Paxos<"))
 	}
+}
+
+func TestCollapsedErrorBarIsOmitted(t *testing.T) {
+	strokes := func(low float64) int {
+		canvas := new(recorder.Canvas)
+		table := barTable{content: &slideContent{}, pitch: 40}
+		table.drawBar(draw.NewCanvas(canvas, 500, 100), barScale{0, 400, 0, 8}, stackedBar{total: 8, low: low, high: 8}, 50)
+		return len(canvas.Actions)
+	}
+	assert.Equal(t, strokes(8), strokes(7.99))
+	assert.Greater(t, strokes(7), strokes(8))
+}
+
+func TestPanelHeadingStandsOutFromAxisLabel(t *testing.T) {
+	curve := Curve{Name: "Raft", Points: []Point{{0, 1}, {1, 2}}}
+	svg := svgText(t, Slide("title", Chart{Heading: "5 servers", Y: Axis{Label: "elections"}, Curves: []Curve{curve}}))
+	assert.Regexp(t, `bold[^>]*>5 servers<`, svg)
+	assert.NotRegexp(t, `bold[^>]*>elections<`, svg)
 }

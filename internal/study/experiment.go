@@ -8,6 +8,7 @@ import (
 
 	"quorumlab/internal/study/control"
 	"quorumlab/internal/study/stats"
+	"quorumlab/internal/text/names"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
 	"quorumlab/sim"
@@ -159,9 +160,7 @@ func (in *investigation) repeat(e experiment, position, protocol int) []*outcome
 }
 
 func (t *Table) noteObstacle(sentence string) {
-	if !slices.Contains(t.obstacles, sentence) {
-		t.obstacles = append(t.obstacles, sentence)
-	}
+	t.obstacles = names.AppendNew(t.obstacles, sentence)
 }
 
 // runControl performs one run of a control experiment. It measures the run without evaluating the

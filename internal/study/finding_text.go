@@ -60,7 +60,14 @@ func (t *Table) explain(f *finding) string {
 	if f.explained != nil {
 		return strings.Join(append(sentences, t.proof(*f.explained)), " ")
 	}
-	return strings.Join(slices.Concat(sentences, t.lackOfCause(f), t.faultSentences(f)), " ")
+	sentences = slices.Concat(sentences, t.lackOfCause(f), t.faultSentences(f))
+	if m := f.subject.row.Measure; !m.hasParts() && !m.hasLimit() && !m.isCustom {
+		if f.kind == ofPoint && len(sentences) == 1 { // the opening would only repeat the table
+			sentences = nil
+		}
+		sentences = append(sentences, "There is no breakdown of the "+t.noun(m)+".")
+	}
+	return strings.Join(sentences, " ")
 }
 
 // opening returns the sentence that states a finding's values.

@@ -11,14 +11,16 @@ import (
 // This file detects the setups in which a correct result answers a different question from the one
 // that a reader would assume, and explains how to ask the intended question.
 
-// capacitySettings saturate the leader's processor.
-var capacitySettings = []string{"clients=32", "think=0s", "cpu=500us"}
+// capacitySettings saturate the leader's processor, with enough clients to form large batches.
+var capacitySettings = []string{"clients=128", "think=0s", "cpu=500us"}
 
 // isClientLimited reports whether a row's throughput reflects the load rather than the capacity.
 func (t *Table) isClientLimited(row Row) bool {
 	s := row.at.scenario
 	hasCustomDriver := s.Workload.Driver != nil && !t.plan.isQueue
-	if row.Measure.name != Throughput.name || row.Estimates == nil || t.Seeds == 0 || s.Vary != nil || hasCustomDriver {
+	followsFault := t.plan.study.Timeline && t.plan.study.alignment == atFault
+	suggestsCapacity := row.Measure.name == Throughput.name && !followsFault
+	if !suggestsCapacity || row.Estimates == nil || t.Seeds == 0 || s.Vary != nil || hasCustomDriver {
 		return false
 	}
 	open, closed := 0.0, 0.0 // requests per second, if responses took no time

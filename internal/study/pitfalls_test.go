@@ -27,7 +27,7 @@ func TestPitfallsAreExplained(t *testing.T) {
 		measure          Measure
 		slide, advice    string
 	}{
-		"servers":       {"steady", capacity, "", Vary("servers", 3, 5), Throughput, "; the clients limit", `"clients=32", "think=0s"`},
+		"servers":       {"steady", capacity, "", Vary("servers", 3, 5), Throughput, "; the clients limit", `"clients=128", "think=0s"`},
 		"batching":      {"steady", capacity, "", Vary("batching", "off", "on"), Throughput, "; the clients limit", "offered load"},
 		"open loop":     {"steady rate=300", "cpu=4ms", "", Variable{}, Throughput, "; the clients limit", "offered load"},
 		"no think time": {"steady clients=2 think=0s", "cpu=4ms", "", Variable{}, Throughput, "; the clients limit", "offered load"},
@@ -83,4 +83,50 @@ func TestTimelineExplainsItsCurve(t *testing.T) {
 
 	table, _ = timelineOf(t, raftThroughput(t, "duration=2s", "faults=crash,start=1s,target=majority"))
 	assert.Contains(t, table.Summary(), "duration=4s")
+}
+
+func TestRepeatedRolesAreCounted(t *testing.T) {
+	for text, want := range map[string]string{
+		"crash of one server":               "crash of 1 random server",
+		"crash of one+one+one":              "crash of 3 random servers",
+		"pause of follower+leader+follower": "pause of 2 random followers and the leader",
+		"crash of leader+follower":          "crash of the leader and a follower",
+		"crash of minority+minority":        "crash of 2 random minorities",
+		"delay of one job on C2":            "delay of one job on C2",
+		"one-way partition":                 "one-way partition",
+	} {
+		assert.Equal(t, want, readableFault(text))
+	}
+	for _, fault := range []string{"crash,start=1s,target=", "pause,start=1s,target=", "partition,start=1s,side="} {
+		v := Vary("faults", "none", fault+"one", fault+"one+one")
+		assert.Equal(t, "number of affected servers", v.noun())
+		assert.Contains(t, v.words(v.values[1]), "1 random server")
+		assert.Contains(t, v.words(v.values[2]), "2 random servers")
+		assert.NotContains(t, Vary("faults", fault+"one", fault+"follower").noun(), "number")
+	}
+}
+
+func TestPercentageIsNoMorePreciseThanItsLabels(t *testing.T) {
+	row := Row{Measure: Availability, measured: []Estimate{{Value: 5.31, High: 9}, {Value: 5.53, High: 9}}}
+	number, _ := commonNumber(quote{points: row.points(), number: "5.3–5.5"}, nil)
+	assert.Equal(t, "5.4", number)
+}
+
+func TestMissingTimelineIsReported(t *testing.T) {
+	s := raftThroughput(t, "duration=2s", "rate=50", "faults=crash,start=1s,target=follower")
+	s.Measure = []Measure{Messages, Throughput, Elections}
+	table, view := timelineOf(t, s)
+	for _, notes := range [][]string{table.cautions(), table.SlideOf(view).Warnings} {
+		assert.Contains(t, notes, "The number of messages per command has no timeline, so throughput is plotted instead.")
+		assert.Contains(t, notes, "The number of new leaders has no timeline.")
+	}
+	assert.NotContains(t, table.Summary(), "capacity")
+	table.plan.study.Timeline = false
+	assert.Contains(t, fmt.Sprint(table.cautions()), "capacity")
+}
+
+func TestMissingBreakdownIsReported(t *testing.T) {
+	s := raftThroughput(t, "duration=1s", "rate=10")
+	s.Measure, s.Why = []Measure{Messages}, true
+	assert.Equal(t, []string{"There is no breakdown of the number of messages per command."}, measured(t, s).Explanations())
 }

@@ -145,10 +145,10 @@ func (e Estimate) asShown(m Measure) Estimate {
 	return e
 }
 
-func collect[T any](bySeed []*outcome, of func(*outcome) T) []T {
-	all := make([]T, len(bySeed))
-	for i, o := range bySeed {
-		all[i] = of(o)
+func collect[E, T any](elements []E, of func(E) T) []T {
+	all := make([]T, len(elements))
+	for i, e := range elements {
+		all[i] = of(e)
 	}
 	return all
 }

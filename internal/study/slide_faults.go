@@ -264,14 +264,39 @@ var (
 		"leader": "the leader", "followers": "all followers", "follower": "a follower", "clients": "the clients",
 		"majority": "a majority", "minority": "a minority", "leader-minority": "a minority that includes the leader",
 	}
+	randomRoles = map[string]string{"one": "server[s]", "follower": "follower[s]", "minority": "minorit[ies]", "majority": "majorit[ies]"}
+	// possibleTarget matches whole phrases that start with "one", so that "one job" is not read as a role.
+	possibleTarget = regexp.MustCompile(`one (?:job|of|\w+ message|server lagging|server)\b|[\w@.+-]+`)
 )
+
+// countRoles rewrites the targets in text that contain random roles. For example, "one+one down"
+// becomes "2 random servers down".
+func countRoles(text string) string {
+	return possibleTarget.ReplaceAllStringFunc(text, func(target string) string {
+		parts := strings.Split(strings.TrimSuffix(target, " server"), "+")
+		if !slices.ContainsFunc(parts, func(part string) bool { return randomRoles[part] != "" }) {
+			return target
+		}
+		var words []string
+		for _, part := range parts {
+			count := len(slices.DeleteFunc(slices.Clone(parts), func(other string) bool { return other != part }))
+			if noun := randomRoles[part]; noun != "" && count > 1 {
+				part = fmt.Sprintf("%d random %s", count, plural.Replace(noun))
+			} else if part == string(sim.AnyOne) {
+				part = "1 random server"
+			}
+			words = names.AppendNew(words, part)
+		}
+		return names.Join(words, "and")
+	})
+}
 
 // readableFault rewrites a fault's description for a slide. For example, "crash of leader" becomes
 // "crash of the leader".
 func readableFault(text string) string {
-	text = bareRole.ReplaceAllStringFunc(text, func(match string) string {
+	text = bareRole.ReplaceAllStringFunc(countRoles(text), func(match string) string {
 		parts := bareRole.FindStringSubmatch(match)
-		if slices.Contains([]string{"the ", "a ", "new ", "bare ", "including "}, parts[1]) {
+		if slices.Contains([]string{"the ", "a ", "new ", "bare ", "random ", "including "}, parts[1]) {
 			return match
 		}
 		return strings.Replace(parts[1], "+", " and ", 1) + roleWords[parts[2]]
@@ -294,7 +319,7 @@ func faultLabel(f sim.Fault) string {
 		return what
 	}
 	if target == "" || strings.Contains(label, string(target)) {
-		return label
+		return countRoles(label)
 	}
 	return label + " at " + readableFault(string(target))
 }
@@ -337,7 +362,7 @@ func fieldInWords(name, text string) string {
 	case strings.Contains(fieldName(name), "per "): // as in "30 ms per sync"
 		return spaced(text) + " " + fieldName(name)
 	}
-	return fieldName(name) + " " + spaced(text)
+	return fieldName(name) + " " + spaced(countRoles(text))
 }
 
 // numericFieldLabels contains the axis labels for studies that vary one numeric field of a fault.

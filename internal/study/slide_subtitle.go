@@ -271,12 +271,17 @@ func (t *Table) describeEnds(noun string, ends []Row, variables []Variable) (fou
 	for i, row := range ends {
 		quoted := t.quotesOf(row, t.digitsOf(row.Measure, pointsIn(ends)...))
 		for j, q := range quoted {
-			if number, ok := commonNumber(q.points, pointsIn(ends)); ok && q.isRange() {
+			if number, ok := commonNumber(q, pointsIn(ends)); ok {
 				quoted[j].number = "about " + number
 			}
 		}
+		values := t.valuesText(quoted)
+		spansProtocols := func(q quote) bool { return q.isRange() && len(q.points) == len(t.Protocols) }
+		if slices.ContainsFunc(quoted, spansProtocols) && !slices.ContainsFunc(found.quoted, spansProtocols) {
+			values += " across protocols" // a bare range would look like a confidence interval
+		}
+		values += placeOf(row.at, variables, i > 0)
 		found.quoted = append(found.quoted, quoted...)
-		values := t.valuesText(quoted) + placeOf(row.at, variables, i > 0)
 		if i == 0 {
 			found.text = "the " + noun + " is " + values
 			continue
@@ -350,17 +355,23 @@ func newQuote(count digits.Count, points ...side) quote {
 }
 
 // commonNumber returns a round number that can stand for all the points, because a narrow range would
-// look like a confidence interval. The number must be within 1 % of each value, or else within both
-// 5 % and the value's interval.
-func commonNumber(points, inSentence []side) (string, bool) {
+// look like a confidence interval. The number must lie in the quoted range, and be within 1 % of each
+// value, or else within both 5 % and the value's interval.
+func commonNumber(q quote, inSentence []side) (string, bool) {
+	var low, high float64
+	if _, err := fmt.Sscanf(q.number, "%f–%f", &low, &high); err != nil {
+		return "", false
+	}
+	points := q.points
 	middle := (points[0].estimate().Value + points[len(points)-1].estimate().Value) / 2
-	negligible, precisions := 0.01, []int{2, 3}
+	negligible, precisions := 0.01, []int{2, 3, 4}
 	isFar := func(s side) bool { return math.Abs(s.estimate().Value/middle-1) > 0.2 }
 	if near := slices.DeleteFunc(slices.Clone(inSentence), isFar); len(near) > len(points) {
-		precisions = []int{3} // "203, and about 200" would suggest a change
+		precisions = []int{3, 4} // "203, and about 200" would suggest a change
 	}
 	if points[0].row.Measure.margin > 0 { // an availability of 99.5 % is not about 100 %
 		negligible, precisions = 0, []int{3}
+		middle = math.Round(10*middle) / 10 // no more precise than the labels
 	}
 	for _, precision := range precisions {
 		number, _ := strconv.ParseFloat(strconv.FormatFloat(middle, 'g', precision, 64), 64)
@@ -370,7 +381,7 @@ func commonNumber(points, inSentence []side) (string, bool) {
 			isSupported := deviation <= 0.05 && e.Low <= number && number <= e.High
 			return deviation > negligible && !isSupported
 		}
-		if !slices.ContainsFunc(points, misstates) {
+		if low <= number && number <= high && !slices.ContainsFunc(points, misstates) {
 			return strconv.FormatFloat(number, 'f', -1, 64), true
 		}
 	}
@@ -426,10 +437,8 @@ func (t *Table) verdictClause(quoted []quote, shown []Row) string {
 		return qualifier
 	case slices.ContainsFunc(shown, Row.differs):
 		return "; " + protocols + " differ" + t.whereDifferent(quoted[0].highest().row.Measure, shown) + qualifier
-	case shown == nil && !slices.ContainsFunc(quoted, quote.isRange):
-		return ""
 	case shown == nil, len(t.Protocols) > 2: // the table compares each protocol only with the first
-		return ", across " + protocols
+		return ""
 	case slices.ContainsFunc(shown, isOpen):
 		return "; " + protocols + " show no clear difference"
 	}

@@ -74,9 +74,9 @@ const placePattern = `(?: with (\d servers and \d|\d|log|quorum|lease) (?:server
 var (
 	openingPattern  = regexp.MustCompile(`^with (\d) retr(?:y|ies), `)
 	overloadPattern = regexp.MustCompile(`(?:^|; )the service is overloaded` + placePattern + `(?: and (above|below|in (\d) other cases?))?$`)
-	endingPattern   = regexp.MustCompile(`(?:; (?:Raft and Paxos|the protocols) ([a-z\d ]+)|, (across) [\w ]+)?(, in these implementations)?$`)
+	endingPattern   = regexp.MustCompile(`(?:; (?:Raft and Paxos|the protocols) ([a-z\d ]+))?(, in these implementations)?$`)
 	clausePattern   = regexp.MustCompile(`^(?:and )?(?:(rises|falls) to )?(.*?)` + placePattern + `( \(an inconclusive change(?: for (.*))?\))?$`)
-	quotePattern    = regexp.MustCompile(`^(at least |about )?([\d.]+)(?:–([\d.]+))? operations/s(?: for ((?:Raft|Paxos|One server| and )+))?$`)
+	quotePattern    = regexp.MustCompile(`^(at least |about )?([\d.]+)(?:–([\d.]+))? operations/s(?: for ((?:Raft|Paxos|One server| and )+)| across protocols)?$`)
 )
 
 func (s sentenceReader) find(value string) int {
@@ -107,7 +107,7 @@ func (s sentenceReader) read(text string, isOrdered bool) {
 	require.True(s, ok)
 	s.readVerdict(ending[1])
 	if strings.Contains(text, " vs. ") || strings.HasPrefix(ending[1], "differ") {
-		assert.NotEmpty(s, ending[3], "a difference needs a qualifier")
+		assert.NotEmpty(s, ending[2], "a difference needs a qualifier")
 	}
 	if value, ok := strings.CutSuffix(text, " at every point"); ok {
 		s.seen["constant"] = true
@@ -380,7 +380,9 @@ func TestSubtitleStatesTheMainEffect(t *testing.T) {
 		withValues(table, 40, 50, 100, 100).Slide().Subtitle)
 	assert.Equal(t, "The throughput is about 92.5 operations/s with PreVote off, and 100 operations/s with PreVote on; Raft and Paxos are equivalent",
 		withValues(table, 92, 93, 100, 100).Slide().Subtitle)
-	assert.Contains(t, withValues(table, 702, 705, 100, 100).Sentence(), "is about 700 operations/s")
+	assert.Contains(t, withValues(table, 698, 705, 100, 100).Sentence(), "is about 700 operations/s")
+	assert.Contains(t, withValues(table, 702, 706, 100, 100).Sentence(), "is about 704 operations/s", "700 is outside both values")
+	assert.Contains(t, withValues(table, 130, 136, 100, 100).Sentence(), "is 130–136 operations/s across protocols with")
 	assert.Contains(t, withValues(table, 702, 704, 701, 701).Sentence(), "is about 703 operations/s", "rounding must not reverse the order")
 	assert.Contains(t, table.Slide().Setup, "PreVote: a server first checks")
 }

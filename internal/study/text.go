@@ -91,12 +91,15 @@ func (t *Table) titledTable(m Measure) string {
 	return fmt.Sprintf("%s\n%s", t.headingOf(m), t.tableOf(m))
 }
 
+// emptyTable returns a table whose headings are the variables, followed by the given columns.
+func (t *Table) emptyTable(columns ...string) *table.Table {
+	rows := table.New(append(collect(t.variables(), Variable.column), columns...)...)
+	rows.Indent = 2
+	return rows
+}
+
 func (t *Table) tableOf(m Measure) *table.Table {
-	var heading []string
-	for _, v := range t.variables() {
-		heading = append(heading, v.column())
-	}
-	heading = append(heading, t.Protocols...)
+	heading := slices.Clone(t.Protocols)
 	for _, other := range t.Protocols[1:] {
 		if len(t.Protocols) == 2 {
 			heading = append(heading, "verdict")
@@ -104,8 +107,7 @@ func (t *Table) tableOf(m Measure) *table.Table {
 			heading = append(heading, t.Protocols[0]+" and "+other)
 		}
 	}
-	rows := table.New(heading...)
-	rows.Indent = 2
+	rows := t.emptyTable(heading...)
 	for _, row := range slices.Concat(t.inAxisOrder(t.rowsOf(m))...) {
 		cells := t.valueCells(row)
 		for _, e := range row.Estimates {
@@ -276,10 +278,7 @@ func (t *Table) MarshalJSON() ([]byte, error) {
 // CSV returns the results in CSV format, with one row for each metric and data point. The verdict
 // column compares each protocol with the first.
 func (t *Table) CSV() []byte {
-	var heading []string
-	for _, v := range t.variables() {
-		heading = append(heading, cell(v.name))
-	}
+	heading := collect(t.variables(), Variable.csvHeading)
 	lines := [][]string{append(heading, "protocol", "measure", "unit", "value", "low", "high", "at least", "seeds", "verdict", "overloaded", "missing")}
 	for _, r := range t.records() {
 		var line []string
@@ -294,6 +293,8 @@ func (t *Table) CSV() []byte {
 	}
 	return csvOf(lines)
 }
+
+func (v Variable) csvHeading() string { return cell(v.name) }
 
 func csvOf(lines [][]string) []byte {
 	var b bytes.Buffer

@@ -376,9 +376,7 @@ func (a *aligned) addShade(first timedFault) {
 	}
 	slices.Sort(ends)
 	a.endsVary = a.endsVary || ends[0] != ends[len(ends)-1]
-	if shade := (Shade{Start: first.Start / 1000, End: ends[len(ends)/2] / 1000, Label: label}); !slices.Contains(a.shades, shade) {
-		a.shades = append(a.shades, shade)
-	}
+	a.shades = names.AppendNew(a.shades, Shade{Start: first.Start / 1000, End: ends[len(ends)/2] / 1000, Label: countRoles(label)})
 }
 
 // faultLike returns the fault in the timeline that is most similar to other, among the faults that

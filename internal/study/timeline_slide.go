@@ -33,6 +33,7 @@ func (t *Table) timelineSlide(v View) Slide {
 			slide.Warnings = append(slide.Warnings, text)
 		}
 	}
+	slide.Warnings = append(slide.Warnings, t.missingTimelines()...)
 	affected, unrecovered, runs := 0, 0, 0
 	for _, times := range lines.recoveryTimes(plotted[0]) {
 		affected, unrecovered, runs = affected+times.Affected, unrecovered+times.Unrecovered, runs+len(times.byRun)

@@ -77,7 +77,7 @@ func TestSubtitleComparesProtocolsOnlyIfTheyClearlyDiffer(t *testing.T) {
 	sentence := func(shifts ...float64) string {
 		return table.describe(table.derived("time", Mean, func(_, protocol int) Estimate { return spread(shifts[protocol]).median() })).text
 	}
-	assert.Equal(t, "The time is 290–320 ms, across Raft and Paxos", sentence(200, 230))
+	assert.Equal(t, "The time is 290–320 ms across protocols", sentence(200, 230))
 	assert.Equal(t, "The time is 390 ms for Paxos vs. 290 ms for Raft, in these implementations", sentence(200, 300))
 }
 

@@ -178,9 +178,7 @@ func (t *Table) timelineCaption() []string {
 	}
 	var widths []string
 	for _, b := range all.bins {
-		if width := durationText(b.width); !slices.Contains(widths, width) {
-			widths = append(widths, width)
-		}
+		widths = names.AppendNew(widths, durationText(b.width))
 	}
 	const format = "Curves combine %d runs in bins of %s, and bands show 95 %% confidence intervals."
 	sentences = append(sentences, fmt.Sprintf(format, t.Seeds, names.Join(widths, "and")))
@@ -199,7 +197,7 @@ func (t *Table) timelineCaption() []string {
 	return append(sentences, t.timelineNotes()...)
 }
 
-// timelineNotes returns notes about runs that the timeline omits or truncates.
+// timelineNotes returns notes about the runs and metrics that the timeline omits or truncates.
 func (t *Table) timelineNotes() (notes []string) {
 	s := t.plan.study
 	if !s.Timeline {
@@ -220,6 +218,20 @@ func (t *Table) timelineNotes() (notes []string) {
 	if slices.ContainsFunc(all.measures, endsEarly) {
 		longer := fmt.Sprint("duration=", 2*t.plan.positions[0].scenario.Duration)
 		notes = append(notes, "Some runs do not recover before their timeline ends. If the fault is temporary, try longer runs, as in "+s.howToSet(longer)+".")
+	}
+	return append(notes, t.missingTimelines()...)
+}
+
+// missingTimelines returns a note for each metric that cannot be plotted over time.
+func (t *Table) missingTimelines() (notes []string) {
+	for i, m := range t.plan.study.Measure {
+		switch {
+		case indexOf(t.plan.study.overTime(), m) >= 0:
+		case i == 0:
+			notes = append(notes, "The "+t.noun(m)+" has no timeline, so throughput is plotted instead.")
+		default:
+			notes = append(notes, "The "+t.noun(m)+" has no timeline.")
+		}
 	}
 	return notes
 }

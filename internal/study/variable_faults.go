@@ -248,6 +248,14 @@ func (v *Variable) labelByField(all [][]faultFields, field faultField) {
 			v.values[i].label = "no " + strings.Replace(field.name, "length", "end", 1)
 		}
 	}
+	for _, role := range []string{"one", "follower"} {
+		hasOtherTarget := func(one value) bool {
+			return one.text != noFaults && strings.ReplaceAll(one.label, role+"+", "") != role
+		}
+		if !slices.ContainsFunc(v.values, hasOtherTarget) {
+			v.slideLabel = "number of affected " + plural.Replace(randomRoles[role])
+		}
+	}
 	v.placeOmittedZero(field, all)
 }
 

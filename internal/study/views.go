@@ -318,20 +318,11 @@ func (t *Table) distributionTable(m Measure) string {
 // tableOfPoints returns an empty table whose headings are the variables, the protocol, and then the
 // given columns. Use cellsOf to fill in the leading cells of each row.
 func (t *Table) tableOfPoints(columns ...string) *table.Table {
-	var heading []string
-	for _, v := range t.variables() {
-		heading = append(heading, v.column())
-	}
-	rows := table.New(append(append(heading, "protocol"), columns...)...)
-	rows.Indent = 2
-	return rows
+	return t.emptyTable(append([]string{"protocol"}, columns...)...)
 }
 
-func (t *Table) cellsOf(p pointName) (cells []any) {
-	for i, v := range t.variables() {
-		cells = append(cells, v.show([]value{p.at.vary, p.at.by}[i]))
-	}
-	return append(cells, p.Protocol)
+func (t *Table) cellsOf(p pointName) []any {
+	return append(t.valueCells(Row{at: p.at}), p.Protocol)
 }
 
 // RunsCSV returns the per-run results in CSV format, with one row per run and one column per
@@ -339,10 +330,7 @@ func (t *Table) cellsOf(p pointName) (cells []any) {
 // metrics whose values are only lower bounds. A timeline adds each run's recovery time.
 func (t *Table) RunsCSV() []byte {
 	s := t.plan.study
-	var heading []string
-	for _, v := range t.variables() {
-		heading = append(heading, cell(v.name))
-	}
+	heading := collect(t.variables(), Variable.csvHeading)
 	heading = append(heading, "protocol", "seed")
 	for _, m := range s.Measure {
 		heading = append(heading, cell(withUnit(m.name, t.unitOf(m))))

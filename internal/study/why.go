@@ -197,9 +197,5 @@ func (r *run) causesOf(measures []Measure) *causes {
 }
 
 func (r *run) pathsOf(periods []period) []critical.Path {
-	paths := make([]critical.Path, len(periods))
-	for i, p := range periods {
-		paths[i] = r.pathOf(p)
-	}
-	return paths
+	return collect(periods, r.pathOf)
 }

@@ -54,7 +54,7 @@ func (t *Table) breakdownOf(valid []*outcome, e Estimate, m Measure, index int) 
 		b = breakdownOfMean(valid, e, index, t.hidesSplitVotes)
 	}
 	if b.mean != nil && m.unit != "ms" { // the components of availability add up to the total outage time
-		b.total = studentMean(collectSplits(b.bySeed, split.total))
+		b.total = studentMean(collect(b.bySeed, split.total))
 		b.total.partial = e.partial
 	}
 	return b
@@ -63,14 +63,6 @@ func (t *Table) breakdownOf(valid []*outcome, e Estimate, m Measure, index int) 
 // amount returns the mean amount of the given component, which is zero if the component does not
 // occur.
 func (b breakdown) amount(part critical.Part) *amount { return cmp.Or(b.mean[part], &amount{}) }
-
-func collectSplits(bySeed []split, of func(split) float64) []float64 {
-	all := make([]float64, len(bySeed))
-	for i, s := range bySeed {
-		all[i] = of(s)
-	}
-	return all
-}
 
 func breakdownOfMean(valid []*outcome, total Estimate, measure int, hidesSplitVotes bool) breakdown {
 	b := breakdown{total: total}

@@ -11,7 +11,6 @@ import (
 	"quorumlab/internal/study/critical"
 	"quorumlab/internal/text/digits"
 	"quorumlab/internal/text/names"
-	"quorumlab/internal/text/table"
 	"quorumlab/lab"
 )
 
@@ -94,12 +93,7 @@ func (t *Table) tablesOfCauses(m Measure) []string {
 // tableOfCauses formats a table by calling lines for each row of metric m. Each line consists of a
 // name followed by one cell per protocol.
 func (t *Table) tableOfCauses(m Measure, title, kind string, lines func(Row) [][]any) []string {
-	var heading []string
-	for _, v := range t.variables() {
-		heading = append(heading, v.column())
-	}
-	rows := table.New(slices.Concat(heading, []string{kind}, t.Protocols)...)
-	rows.Indent = 2
+	rows := t.emptyTable(append([]string{kind}, t.Protocols...)...)
 	isEmpty := true
 	for _, row := range t.rowsOf(m) {
 		values := t.valueCells(row)
