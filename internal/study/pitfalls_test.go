@@ -130,3 +130,13 @@ func TestMissingBreakdownIsReported(t *testing.T) {
 	s.Measure, s.Why = []Measure{Messages}, true
 	assert.Equal(t, []string{"There is no breakdown of the number of messages per command."}, measured(t, s).Explanations())
 }
+
+func TestCapacityRecipeExceedsASustainableLoad(t *testing.T) {
+	testflags.OnlySlow(t)
+	throughput := func(settings ...string) float64 {
+		s := raftThroughput(t)
+		s.Scenario = scenario(t, "steady", append(settings, "duration=2s")...)
+		return measured(t, s).Rows[0].Estimates[0].Value
+	}
+	assert.Greater(t, throughput(capacitySettings...), throughput("rate=1800", "cpu=500us"))
+}
