@@ -3,6 +3,8 @@ package sim
 import (
 	"cmp"
 	"fmt"
+	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,7 +12,7 @@ import (
 	"quorumlab/node"
 )
 
-func init() { explain.Fault = summarise }
+func init() { explain.Fault, explain.ResolveLinks = summarise, resolveLinkFault }
 
 // summarise describes a fault for a sequence diagram, which shows the fault's time span itself.
 func summarise(fault any, purposes [node.Purposes]string) (title, label string) {
@@ -20,15 +22,22 @@ func summarise(fault any, purposes [node.Purposes]string) (title, label string) 
 		return f.summarise(purposes)
 	case OneMessage:
 		f.Types = typesFor(f.Types, purposes)
-		return fmt.Sprintf("one %s message", f.Is), f.Label()
+		label = f.Label()
+		if f.Nth <= 1 {
+			label = "next " + label
+		}
+		return fmt.Sprintf("one %s message", f.Is), label
 	case Disturbance:
 		title = cmp.Or(f.onlyRate(), title)
+		return title, title + linksSuffix(f.Target)
+	case Bandwidth:
+		return title, title + linksSuffix(f.Target)
 	case Wipe:
 		return "disk wipe", fmt.Sprintf("disk wiped on %s", f.Target)
 	case Echo:
-		return title, title + delaySuffix(f.Delay)
+		return title, title + delaySuffix(f.Delay) + linksSuffix(f.Target)
 	case SlowNetwork:
-		return title, title + delaySuffix(f.Latency)
+		return title, title + delaySuffix(f.Latency) + linksSuffix(f.Target)
 	case SlowCPU:
 		return title, title + delaySuffix(f.PerMessage)
 	case SlowDisk:
@@ -94,4 +103,71 @@ func delaySuffix(d Distribution) string {
 		return fmt.Sprintf(" (+%v)", delay)
 	}
 	return ""
+}
+
+// linksSuffix returns a suffix such as " on links of S2", or "" if a fault affects all servers.
+func linksSuffix(t Target) string {
+	if t == "" || t == All {
+		return ""
+	}
+	return " on links of " + string(t)
+}
+
+// resolveLinkFault implements [explain.ResolveLinks].
+func resolveLinkFault(world, fault any) any {
+	senders, receivers, both := world.(*World).linkEnds(fault.(Fault))
+	named := func(t Target, ids []node.ID) Target {
+		if t == "" || t == All || len(ids) == 0 {
+			return t
+		}
+		return Machines(slices.Compact(slices.Sorted(slices.Values(ids)))...)
+	}
+	switch f := fault.(type) {
+	case Disturbance:
+		f.Target = named(f.Target, both)
+		return f
+	case SlowNetwork:
+		f.Target = named(f.Target, both)
+		return f
+	case Bandwidth:
+		f.Target = named(f.Target, both)
+		return f
+	case Echo:
+		f.Target = named(f.Target, both)
+		return f
+	case Filter:
+		f.From, f.To = named(f.From, senders), named(f.To, receivers)
+		return f
+	case OneMessage:
+		f.From, f.To = named(f.From, senders), named(f.To, receivers)
+		return f
+	case Clog:
+		f.From, f.To = named(f.From, senders), named(f.To, receivers)
+		return f
+	}
+	return nil
+}
+
+// linkEnds returns the machines that an active fault selects as senders, as receivers, and as both
+// ends of a link.
+func (w *World) linkEnds(f Fault) (senders, receivers, both []node.ID) {
+	for _, a := range w.active {
+		if a.effect.link == nil || a.fault != f {
+			continue
+		}
+		for _, from := range w.machines {
+			for _, to := range w.machines[:len(from.links)] {
+				var c linkCondition
+				a.effect.link(from, to, &c)
+				if reflect.ValueOf(c).IsZero() {
+					continue
+				}
+				senders, receivers = append(senders, from.id), append(receivers, to.id)
+				if from == to {
+					both = append(both, from.id)
+				}
+			}
+		}
+	}
+	return senders, receivers, both
 }

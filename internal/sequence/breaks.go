@@ -69,11 +69,11 @@ func (b *builder) labelBreaks(page Page) {
 			continue
 		}
 		start, end := p.until, p.Columns[i+1].At
-		failed, leaders := b.countElections(start, end)
+		failed, leaders, attempt := b.countElections(start, end)
 		summary := slices.Concat(
 			countLines(b.countDeliveries(start, end), "more", "delivery", "deliveries"),
 			countLines(leaders, "leader", "change", "changes"),
-			countLines(failed, adjective+"failed", "election", "elections"),
+			countLines(failed, adjective+"failed", attempt, attempt+"s"),
 			countLines(b.countRounds(start, end), "more", "round", "rounds"),
 		)
 		c.summarises = c.Gap || failed+leaders > 0
@@ -185,14 +185,19 @@ func (b *builder) countLosses(start, end time.Duration) (count int) {
 	return count
 }
 
-// countElections counts the failed campaigns and the new leaders that are not drawn.
-func (b *builder) countElections(start, end time.Duration) (failed, leaders int) {
+// countElections counts the failed campaigns and the new leaders that are not drawn. It also
+// returns the noun for those campaigns.
+func (b *builder) countElections(start, end time.Duration) (failed, leaders int, attempt string) {
+	attempt = "pre-vote"
 	for _, c := range b.AllCampaigns {
 		at, point := b.Calls[c.Timeout].At, b.points[c.Timeout]
 		onPreviousPage := b.marks[c.Timeout] == Timeout && positionOf(c.Timeout) < b.start
 		drawn := onPreviousPage || point != nil && point.Mark == Timeout
 		if start <= at && at <= end && !c.Won && !drawn {
 			failed++
+			if c.Binding {
+				attempt = "election"
+			}
 		}
 	}
 	for _, call := range b.Elections {
@@ -200,7 +205,7 @@ func (b *builder) countElections(start, end time.Duration) (failed, leaders int)
 			leaders++
 		}
 	}
-	return failed, leaders
+	return failed, leaders, attempt
 }
 
 // labelRetransmissions distinguishes a resent candidacy from an election timeout. It removes the

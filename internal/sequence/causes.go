@@ -46,6 +46,7 @@ func (e *Episode) completeCauses() {
 	}
 	e.arrives = nil
 	for {
+		e.completeRounds()
 		e.sortedSteps = nil
 		a := e.build(Page{}).newAudit()
 		if s := a.surprise; s != nil {
@@ -200,7 +201,7 @@ func (e *Episode) settled(id node.ID, p position) causal.Index {
 	end := e.end
 	for _, s := range e.steps() {
 		if s.position >= p && e.involvesStep(id, s) {
-			end = min(end, s.position)
+			end = s.position
 			break
 		}
 	}

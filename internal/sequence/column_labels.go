@@ -71,7 +71,16 @@ func (b *builder) labelColumn(c *Column) {
 	if copies := slices.DeleteFunc(slices.Clone(c.Requests), func(a *Arrow) bool { return !a.Duplicate }); len(copies) > 0 {
 		c.Top = append(c.Top, Line{Plain: "(reaches " + b.receivers(copies) + " twice)"})
 	}
+	if b.story == nil {
+		b.labelMissingResponses(c)
+	}
+	if len(b.standing) > 0 && c.Kind == ReplicationColumn && b.detail < Condensed {
+		b.labelSlowCopy(c)
+	}
 	for _, a := range slices.Concat(c.Requests, c.Responses) {
+		if c.Kind == ElectionColumn && a.Label.Name == "CatchUp" {
+			b.addNotation("CatchUp: chosen values for the candidate, not a vote")
+		}
 		b.addNotation(a.Label.Notation)
 		if a.Label.Payload == explain.HeardLeader {
 			b.addNotation(explain.HeardLeader + ": less than an election timeout ago")
@@ -156,7 +165,10 @@ func (e *Episode) responseLines(variants []variant) (lines []Line) {
 		return []Line{name}
 	}
 	if len(variants) > maxLines || e.detail == Minimal {
-		variants = mergeByName(variants)
+		variants = mergeByName(variants, true)
+	}
+	if len(variants) > maxLines {
+		variants = mergeByName(variants, false)
 	}
 	for _, v := range variants {
 		detail := v.Fields
@@ -175,11 +187,12 @@ func (e *Episode) responseLines(variants []variant) (lines []Line) {
 }
 
 // mergeByName merges the variants that have the same name, and drops their other fields except
-// for the reason for a denial.
-func mergeByName(variants []variant) (merged []variant) {
+// for the reason for a denial and, if keepValues is true, the values that a vote reports.
+func mergeByName(variants []variant, keepValues bool) (merged []variant) {
 	for _, v := range variants {
 		label := node.DiagramLabel{Name: v.Name}
-		if v.arrows[0].Rejection {
+		reportsValues := keepValues && v.arrows[0].message.Content().Vote
+		if v.arrows[0].Rejection || reportsValues {
 			label.Payload = v.Payload
 		}
 		i := slices.IndexFunc(merged, func(other variant) bool { return other.DiagramLabel == label })

@@ -38,6 +38,7 @@ func (e *Episode) Panel(page Page) *Panel {
 	b := e.build(page)
 	if e.story == nil {
 		b.newAudit().markOmissions()
+		b.moveCrashesIntoRounds()
 	}
 	if e.isScript() && e.Violation == nil {
 		b.panel.mergeClients()
@@ -103,6 +104,7 @@ func (b *builder) add(s step) {
 	case s.notice != nil:
 		c := b.addColumn(s.notice.kind, s.position, s.at, false)
 		c.Top, c.ClusterWide = s.notice.lines, s.notice.kind == RepairColumn
+		c.client = s.notice.client
 	case s.gap:
 		b.gap = s.position
 	}
@@ -338,10 +340,9 @@ func (b *builder) finish() {
 		if c.Kind < RequestColumn {
 			continue
 		}
-		c.Responses = slices.DeleteFunc(c.Responses, func(a *Arrow) bool {
-			arrivesOnNextPage := b.arrives[a.message.Received] == a.message && positionOf(a.message.Received) >= b.end
-			return a.Received == nil && !a.Lost && !arrivesOnNextPage
-		})
+		if b.story != nil {
+			c.Responses = slices.DeleteFunc(c.Responses, func(a *Arrow) bool { return a.Received == nil && !a.Lost })
+		}
 		for _, a := range c.Responses {
 			a.Late = b.isLate(a, c)
 		}

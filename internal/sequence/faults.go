@@ -95,12 +95,38 @@ func (b *builder) incidentColumn(s step) *Column {
 		if s.incident.Kind != causal.Restarted || len(lines) > 1 { // keep the note about lost state
 			last.Top = lines
 		}
+		if s.incident.Kind == causal.Restarted && len(last.Top) > 1 {
+			b.nameDamagedServers(last, s.incident)
+		}
 		return last
 	}
 	c := b.addColumn(kind, s.position, s.at, false)
 	c.Top = lines
 	c.ClusterWide = s.incident.Machine == 0
 	return c
+}
+
+// nameDamagedServers names the servers to which a note about lost state applies, in a column that
+// contains multiple restarts up to latest. A note that applies to all of them needs no names.
+func (b *builder) nameDamagedServers(c *Column, latest *causal.Incident) {
+	var damaged []node.ID
+	var note []Line
+	restarts := 0
+	for i := range b.Incidents {
+		restart := &b.Incidents[i]
+		if restart.Kind != causal.Restarted || restart.At != latest.At || restart.Order > latest.Order {
+			continue
+		}
+		restarts++
+		if _, lines := b.describeIncident(restart); len(lines) > 1 && lines[1] == c.Top[1] {
+			damaged = append(damaged, restart.Machine)
+			note = lines
+		}
+	}
+	if note != nil && len(damaged) < restarts {
+		note[len(note)-1].Plain += " on " + b.names(damaged)
+		c.Top = note
+	}
 }
 
 func (e *Episode) describeIncident(incident *causal.Incident) (ColumnKind, []Line) {

@@ -50,6 +50,11 @@ func (b *builder) addLanes() {
 	for _, point := range p.Points {
 		clients[point.Machine] = true
 	}
+	for _, c := range p.Columns {
+		if c.client != 0 {
+			clients[c.client] = true
+		}
+	}
 	machines := slices.DeleteFunc(slices.Sorted(maps.Keys(clients)), causal.IsServer)
 	machines = append(machines, b.serverLanes()...)
 	for _, id := range machines {

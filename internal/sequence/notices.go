@@ -18,7 +18,8 @@ type notice struct {
 	position position
 	at       time.Duration
 	lines    []Line
-	order    int // as in causal.Incident, or zero
+	order    int     // as in causal.Incident, or zero
+	client   node.ID // that the label names, or zero
 }
 
 func (e *Episode) addNotice(n notice) {
@@ -50,7 +51,7 @@ func (e *Episode) chooseFaults(start, end time.Duration) {
 	for _, ended := range e.FaultEnds {
 		if start <= ended.At && ended.At <= end && isLasting(ended.Fault) && !sim.TraitsOf(ended.Fault).Wipes {
 			lines := wrapLabel("Fault ends", e.describeFault(ended.Fault))
-			e.addNotice(notice{RepairColumn, positionBefore(ended.Next), ended.At, lines, ended.Order})
+			e.addNotice(notice{kind: RepairColumn, position: positionBefore(ended.Next), at: ended.At, lines: lines, order: ended.Order})
 		}
 	}
 }
@@ -120,6 +121,9 @@ func describeLoss(probability float64) string {
 
 // describeFault returns a short description of a fault. It names the server that a role selected.
 func (r *run) describeFault(f sim.Fault) string {
+	if resolved := r.LinkFaults[f.String()]; resolved != nil {
+		f = resolved
+	}
 	_, label := explain.Fault(f, r.Purposes)
 	target := string(sim.TargetOf(f))
 	if victims := r.Victims[f.String()]; len(victims) == 1 && target != "" {

@@ -79,9 +79,13 @@ func (r *run) clutterOf(o causal.Operation) []int {
 	first := r.FirstCallAt(o.Called)
 	_, index, _ := r.findEntry(attempts, reply)
 	isAffected, others := false, 0
+	followsLoss := false // of an earlier entry, whose repair would have to be drawn too
 	for _, m := range r.SentIn(first, reply.Cause) {
 		if m.BetweenServers() && index != 0 && r.Label(m).Last == index {
 			isAffected = isAffected || m.Lost
+			if m.Delivered() && r.Label(m).First > r.StatusAfter(m.Received).Last+1 {
+				followsLoss = true
+			}
 		}
 	}
 	for call := first; call <= reply.Received; call++ {
@@ -92,7 +96,7 @@ func (r *run) clutterOf(o causal.Operation) []int {
 		others += penalty(r.commits(call) && r.StatusAfter(call).Committed != index)
 	}
 	hasElection := slices.ContainsFunc(r.Elections, func(call causal.Index) bool { return first <= call && call <= reply.Cause })
-	r.clutter[o] = []int{penalty(!o.Write), penalty(hasElection), penalty(index == 0), penalty(!isAffected), others + len(attempts)}
+	r.clutter[o] = []int{penalty(!o.Write), penalty(hasElection), penalty(index == 0), penalty(!isAffected), penalty(followsLoss), others + len(attempts)}
 	return r.clutter[o]
 }
 

@@ -100,6 +100,7 @@ type Column struct {
 	Gap  bool
 	Logs *Logs
 
+	client     node.ID  // that the label names, or zero
 	summarises bool     // whether the label of a break mentions omitted events
 	position   position // of the first event
 	generation int      // counts the message delays between the panel's start and this column
@@ -141,6 +142,7 @@ type Arrow struct {
 	Response  bool
 	Rejection bool
 	Duplicate bool // whether this is the second arrival of another arrow in its column
+	Slow      bool // whether this copy of a broadcast took much longer than another copy
 	Late      bool // whether this response arrived after its receiver already had a quorum
 
 	message *message

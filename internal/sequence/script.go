@@ -275,7 +275,7 @@ func (e *Episode) chooseScriptOperation(o causal.Operation, last causal.Index) c
 	}
 	if !o.Completed && o.Ended <= e.Until {
 		lines := []Line{{Bold: e.Hosts.Of(o.Client)}, {Bold: "gives up"}}
-		e.addNotice(notice{NoteColumn, positionBefore(e.FirstCallAt(o.Ended)), o.Ended, lines, 0})
+		e.addNotice(notice{kind: NoteColumn, position: positionBefore(e.FirstCallAt(o.Ended)), at: o.Ended, lines: lines, client: o.Client})
 	}
 	if i := slices.IndexFunc(attempts, func(m *message) bool { return e.chosen[m] != 0 }); i >= 0 {
 		e.anchors = append(e.anchors, positionAfter(attempts[i].Cause))

@@ -62,7 +62,7 @@ func (k *checker) breaksOf(panel int) (breaks []timeBreak) {
 
 var (
 	durationText  = regexp.MustCompile(`([\d.]+) (m?s)\b`)
-	electionsText = regexp.MustCompile(`(\d+) (?:more )?failed election`)
+	electionsText = regexp.MustCompile(`(\d+) (?:more )?failed (?:election|pre-vote)`)
 	roundsText    = regexp.MustCompile(`(\d+) more round`)
 	lossesText    = regexp.MustCompile(`messages lost: (\d+)`)
 	leadersText   = regexp.MustCompile(`(\d+) (?:more )?leader`)

@@ -268,7 +268,9 @@ func (p *panel) arrowExtent(c *sequence.Column, a *sequence.Arrow) (from, to poi
 	if a.Received != nil {
 		return from, point{p.x(p.points[a.Received].start), to.y - 2.5*direction}
 	}
-	return from, point{min(from.x+0.7*(arrive-send), p.right-4), to.y - short}
+	// A steeper arrow would end on top of the copy for the next server.
+	fraction := max(0.7, 1-short/(to.y-from.y))
+	return from, point{min(from.x+fraction*(arrive-send), p.right-4), to.y - short}
 }
 
 func (p *panel) drawArrow(c *sequence.Column, a *sequence.Arrow) {

@@ -94,6 +94,7 @@ func checkSlides(t *testing.T, counts tally, slides []*Slide) {
 	t.Helper()
 	for i, s := range slides {
 		(&checker{T: t, name: fmt.Sprint("slide ", i+1), counts: counts}).checkCanvas(s)
+		checkCrashOrder(t, s)
 		if testflags.Artifacts() {
 			file := fileOf(fmt.Sprintf("%d.png", i+1), canvas.PNG, s.Draw)
 			if err := file.Write(filepath.Join(t.ArtifactDir(), file.Name)); err != nil {
@@ -127,6 +128,7 @@ func checkRun(t *testing.T, counts tally, r *lab.Result, run *sequence.Run, slid
 		t.Fatal("observing the run changed it")
 	}
 	k.checkArrows()
+	k.checkCopies()
 	k.checkOrder()
 	k.checkQuorums()
 	k.checkLogs()

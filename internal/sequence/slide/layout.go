@@ -66,8 +66,11 @@ func (s *Slide) setMargins() {
 	var before, after float64
 	for _, p := range s.Panels {
 		name := min(protocolStyle.shrink(p.Name, 0, maxSize).width(p.Name), maxProtocolWidth)
-		before = max(before, name, s.nameWidth()+s.logWidth(p.Before), s.captionWidth(p, "Log before"))
-		after = max(after, s.logWidth(p.After), s.captionWidth(p, "Log after"))
+		before = max(before, name, s.nameWidth())
+		if hasLogs(p) {
+			before = max(before, s.nameWidth()+s.logWidth(p.Before), s.captionWidth(p, "Log before"))
+			after = max(after, s.logWidth(p.After), s.captionWidth(p, "Log after"))
+		}
 		after = max(after, s.bold(ink).width(p.Elapsed), s.small(ink).width(p.Outcome))
 	}
 	s.left, s.right = margin+before+8, width-margin-after-8
@@ -92,10 +95,12 @@ func (s *Slide) lineParts(l sequence.Line) (bold, plain string, total float64) {
 	if l.Plain == "" {
 		return bold, "", total
 	}
+	limit := float64(maxLabelWidth)
 	if bold != "" {
+		limit *= 1.2 // for a name, its senders and a value with its ballot
 		total += 0.3 * s.size
 	}
-	plain = s.regular(ink).shorten(l.Plain, maxLabelWidth*max(1, s.size/comfortableSize)-total)
+	plain = s.regular(ink).shorten(l.Plain, limit*max(1, s.size/comfortableSize)-total)
 	return bold, plain, total + s.regular(ink).width(plain)
 }
 
@@ -227,6 +232,8 @@ func (s *Slide) placePoints(p *sequence.Panel, columns []*sequence.Column) (righ
 	}
 
 	previous := make(map[node.ID]*sequence.Point)
+	var committed float64        // position of the latest commit
+	var crashed, reached float64 // positions of the latest crash, and of the rightmost other event
 	for _, at := range p.Points {
 		want, shown := preferred[at]
 		in := want.start
@@ -238,6 +245,17 @@ func (s *Slide) placePoints(p *sequence.Panel, columns []*sequence.Column) (righ
 		}
 		if a := incoming[at]; a != nil && a.Sent != nil {
 			in = max(in, s.departures[a]+2*eventGap)
+			if a.Slow {
+				in = max(in, committed+markWidth)
+			}
+		}
+		if at.Mark != sequence.Crash {
+			in = max(in, crashed)
+		} else if shown {
+			if at.Column.Kind >= sequence.ElectionColumn {
+				in = max(in, reached+eventGap)
+			}
+			crashed = max(crashed, in)
 		}
 		earliest := in
 		if at.Mark == sequence.Elected || at.Mark == sequence.Commit {
@@ -255,6 +273,12 @@ func (s *Slide) placePoints(p *sequence.Panel, columns []*sequence.Column) (righ
 		}
 		s.points[at] = extent{in, out}
 		previous[at.Machine] = at
+		if at.Mark == sequence.Commit {
+			committed = in
+		}
+		if at.Mark != sequence.Crash {
+			reached = max(reached, out)
+		}
 		if shown {
 			rightmost = max(rightmost, out+eventGap)
 		}

@@ -106,10 +106,10 @@ func continuesBeyond(logs sequence.Logs, id node.ID) bool {
 // logEnd returns a label for a log whose last entry lies outside the excerpt, and the label's
 // distance from the first column. The label is empty for other logs.
 func (s *Slide) logEnd(logs sequence.Logs, id node.ID) (text string, offset float64) {
-	switch last := logs.Last[id]; {
+	switch last, hasLog := logs.Last[id]; {
 	case continuesBeyond(logs, id):
 		return fmt.Sprint("…", last), s.cellsWidth(logs)
-	case last == 0 && len(logs.Cells[id]) > 0:
+	case last == 0 && hasLog:
 		return "empty", 0
 	case last > 0 && len(logs.Indexes) > 0 && last < logs.Indexes[0] && logs.Cells[id][0] == (sequence.Cell{}):
 		return fmt.Sprint("ends at ", last), 0
@@ -125,7 +125,9 @@ func (p *panel) drawLogs() {
 	if !p.frame.tallCells {
 		caption = below + 1.25*size
 	}
-	p.text(p.indexName(p.Panel), point{margin, heading}, alignLeft, p.small(muted))
+	if len(p.Before.Indexes) > 0 {
+		p.text(p.indexName(p.Panel), point{margin, heading}, alignLeft, p.small(muted))
+	}
 	p.text("Log before", point{margin, caption}, alignLeft, p.logCaption())
 	p.text("Log after", point{width - margin, caption}, alignRight, p.logCaption())
 	p.drawLog(p.Before, margin+p.nameWidth(), heading, below)

@@ -99,6 +99,7 @@ func readPanels(panels []*sequence.Panel, counts tally) []string {
 		}
 		r.load(p.Before, i == 0 || startsWithGap)
 		r.readPanel(p)
+		r.readRounds(p)
 		r.compare(p.After)
 		r.load(p.After, false)
 	}
@@ -263,7 +264,7 @@ func responseIn(c *sequence.Column, request *sequence.Arrow) *sequence.Arrow {
 	return nil
 }
 
-var omissionText = regexp.MustCompile(`skipped|since last slide|included in Log before|failed election|leader change|other faults`)
+var omissionText = regexp.MustCompile(`skipped|since last slide|included in Log before|failed election|failed pre-vote|leader change|other faults`)
 
 func marksOmission(c *sequence.Column) bool {
 	return c != nil && omissionText.MatchString(textOf(slices.Concat(c.Top, c.Bottom)))

@@ -13,6 +13,7 @@ import (
 type Campaign struct {
 	Timeout Index
 	Won     bool
+	Binding bool // whether the server went beyond a pre-vote
 }
 
 // Campaigns reports whether a server that sends m is trying to become the leader.
@@ -79,6 +80,9 @@ func (g *Graph) findCampaigns() {
 		}
 		timer, isNew := g.Calls[origin].Name, firstSent[key] == origin
 		if g.Calls[origin].Event != sim.Expired || latest[m.From] != nil && latest[m.From].Timeout == origin {
+			if c := latest[m.From]; c != nil && !m.PreVote {
+				c.Binding = true
+			}
 			continue
 		}
 		if electionTimer == 0 && isNew {
@@ -88,7 +92,7 @@ func (g *Graph) findCampaigns() {
 			g.Retransmits[origin] = true
 			continue
 		}
-		latest[m.From] = &Campaign{Timeout: origin}
+		latest[m.From] = &Campaign{Timeout: origin, Binding: !m.PreVote}
 		g.AllCampaigns = append(g.AllCampaigns, latest[m.From])
 	}
 	settle(g.FinalCall())

@@ -24,6 +24,9 @@ type History struct {
 	FaultEnds []Incident           // like the FaultBegan incidents, but for the end of each fault
 	Victims   map[string][]node.ID // machines that each fault affected, by the fault's description
 
+	// LinkFaults is indexed like Victims, and contains link faults with machine names instead of roles.
+	LinkFaults map[string]sim.Fault
+
 	FailedSyncs map[Index]bool          // calls that report a failed disk sync
 	BegunSyncs  map[Index]bool          // calls that start a disk sync
 	Timeouts    map[Index]time.Duration // for each timer call, the delay that the handler had requested

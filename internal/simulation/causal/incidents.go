@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/text/explain"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -67,6 +68,10 @@ func (h *History) recordFault(e *sim.Event) {
 func (h *History) recordVictims() {
 	if world, ok := h.world.(*sim.World); ok && h.begun != nil {
 		h.Victims[h.begun.String()], _ = world.Affected(h.begun)
+		if h.LinkFaults == nil {
+			h.LinkFaults = make(map[string]sim.Fault)
+		}
+		h.LinkFaults[h.begun.String()], _ = explain.ResolveLinks(world, h.begun).(sim.Fault)
 	}
 	h.begun = nil
 }

@@ -2,6 +2,7 @@ package causal
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -53,6 +54,9 @@ func (g *Graph) findRequest(m *Journey) *Journey {
 		if latest := g.Calls[m.Cause].Before; g.IsVote(m) && g.StatusAfter(latest).Term == g.StatusAfter(call).Term {
 			call = latest
 		}
+		if _, ok := previousIndex(m); ok && m.Rejects() { // a rejection waits for any sync in progress
+			call = g.Calls[m.Cause].Before
+		}
 		for n := 0; call != None && n < MaxLookBack; n++ {
 			if q := g.Deliveries[call]; reverses(q) && g.matches(q, m) {
 				return q
@@ -77,8 +81,22 @@ func (g *Graph) matches(request, response *Journey) bool {
 	if g.IsCandidacy(request) {
 		return g.IsVote(response) && request.PreVote == response.PreVote
 	}
+	if rejected, ok := previousIndex(response); ok && response.Rejects() {
+		requested, ok := previousIndex(request)
+		return ok && requested == rejected
+	}
 	last := g.Label(request).Last
 	return last != 0 && last == g.Label(response).Last
+}
+
+// previousIndex returns the PrevLogIndex field, by which a Raft rejection identifies its request.
+func previousIndex(m *Journey) (index uint64, ok bool) {
+	if body := reflect.ValueOf(m.Body); body.Kind() == reflect.Struct {
+		if field := body.FieldByName("PrevLogIndex"); field.CanUint() {
+			return field.Uint(), true
+		}
+	}
+	return 0, false
 }
 
 // ResponseTo returns the response to a request, or nil if there was none. If there are multiple

@@ -16,3 +16,7 @@ var Denials []func(voter node.Handler, candidate node.ID, request node.Message) 
 
 // HeardLeader is the reason of a voter that still expects the previous leader to be alive.
 const HeardLeader = "heard from leader"
+
+// ResolveLinks returns a copy of an active link fault in a *sim.World, with machine names instead of
+// roles. It returns nil for other faults. Package sim sets it.
+var ResolveLinks func(world, fault any) any
