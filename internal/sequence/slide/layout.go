@@ -249,13 +249,12 @@ func (s *Slide) placePoints(p *sequence.Panel, columns []*sequence.Column) (righ
 				in = max(in, committed+markWidth)
 			}
 		}
-		if at.Mark != sequence.Crash {
-			in = max(in, crashed)
-		} else if shown {
+		in = max(in, crashed)
+		if at.Mark == sequence.Crash && shown {
 			if at.Column.Kind >= sequence.ElectionColumn {
 				in = max(in, reached+eventGap)
 			}
-			crashed = max(crashed, in)
+			crashed = in
 		}
 		earliest := in
 		if at.Mark == sequence.Elected || at.Mark == sequence.Commit {
