@@ -28,8 +28,14 @@ func summarise(fault any, purposes [node.Purposes]string) (title, label string) 
 		}
 		return fmt.Sprintf("one %s message", f.Is), label
 	case Disturbance:
-		title = cmp.Or(f.onlyRate(), title)
-		return title, title + linksSuffix(f.Target)
+		label = title
+		switch rates := f.rates(); len(rates) {
+		case 1:
+			title, label = rates[0], rates[0]
+		case 2: // more would not fit
+			label = strings.ReplaceAll(strings.Join(rates, ", "), " message", "")
+		}
+		return title, label + linksSuffix(f.Target)
 	case Bandwidth:
 		return title, title + linksSuffix(f.Target)
 	case Wipe:
@@ -79,9 +85,8 @@ func typesFor(list string, purposes [node.Purposes]string) string {
 	return strings.Join(types, ", ")
 }
 
-// onlyRate returns a label such as "20% message loss", or "" unless exactly one rate is set.
-func (f Disturbance) onlyRate() string {
-	var rates []string
+// rates returns a label such as "20% message loss" for each rate that is set.
+func (f Disturbance) rates() (rates []string) {
 	add := func(name string, probability float64) {
 		if probability > 0 {
 			rates = append(rates, fmt.Sprintf("%.3g%% message %s", 100*probability, name))
@@ -91,10 +96,7 @@ func (f Disturbance) onlyRate() string {
 	add("duplication", f.Duplication)
 	add("reordering", f.Reordering)
 	add("corruption", f.Corruption)
-	if len(rates) != 1 {
-		return ""
-	}
-	return rates[0]
+	return rates
 }
 
 // delaySuffix returns a suffix such as " (+5ms)". A random distribution is too long for a label.

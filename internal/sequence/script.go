@@ -46,6 +46,7 @@ func (e *Episode) selectScript(from time.Duration) bool {
 		e.anchors = append(e.anchors, positionAfter(m.Cause))
 	}
 	e.chooseChanges(first, last)
+	e.chooseLateDuplicate(first, last)
 	e.Stepwise, e.focus = true, 0
 	if e.selectViolation(from) {
 		return true
@@ -333,6 +334,25 @@ func (e *Episode) chooseChanges(first, last causal.Index) {
 	}
 	if since <= last {
 		e.chooseElections(since, last)
+	}
+}
+
+// chooseLateDuplicate adds the first duplicate of a chosen message, unless a duplicate is already
+// drawn. A duplicate that arrives after its operation changes no state, so nothing else selects it.
+func (e *Episode) chooseLateDuplicate(first, last causal.Index) {
+	drawn := make(map[uint64]bool)
+	for m := range e.chosen {
+		if e.IsDuplicate(m) {
+			return
+		}
+		drawn[m.ID] = true
+	}
+	for call := first; call <= last; call++ {
+		if m := e.Deliveries[call]; m != nil && drawn[m.ID] && e.IsDuplicate(m) && !e.isFolded(call) {
+			e.choose(m, causing)
+			e.chooseResponses(m, last)
+			return
+		}
 	}
 }
 

@@ -33,6 +33,7 @@ var everyFault = []struct{ name, settings, shows string }{
 	{"leader-partition", "faults=partition,SPAN,side=leader-minority", "Partition"},
 	{"follower-partition", "faults=partition,SPAN,side=follower", "Partition"},
 	{"loss", "faults=disturbance,SPAN,loss=0.2", "20% message loss"},
+	{"two-rates", "faults=disturbance,SPAN,loss=0.1,duplication=0.1", `10% loss, 10% duplication`},
 	{"duplication", "faults=disturbance,SPAN,duplication=0.3", `reaches S.* twice`},
 	{"reordering", "faults=disturbance,start=0s,duplication=0.2,reordering=0.2", "unreliable"},
 	{"slow-disks", "faults=slow-disk,SPAN,target=all,perSync=20ms", "slow"},

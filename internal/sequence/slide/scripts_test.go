@@ -78,6 +78,17 @@ func putMany(c *lab.Script, n int) {
 	}
 }
 
+// repeating returns a script in which one message of a write arrives again after a delay.
+func repeating(types string, delay time.Duration) func(*lab.Script) {
+	return func(c *lab.Script) {
+		c.Put("x", "1")
+		c.Wait(10 * time.Millisecond)
+		c.Begin(sim.OneMessage{Types: types, From: sim.All, To: sim.All, Is: sim.Repeated, After: sim.Duration(delay)})
+		c.Put("x", "2")
+		c.Wait(time.Second)
+	}
+}
+
 var ordinaryScripts = []struct {
 	name     string
 	scenario lab.Scenario
@@ -177,6 +188,9 @@ var ordinaryScripts = []struct {
 		c.Start(rsm.CompareAndSet("x", "2", "3"))
 		c.Wait(100 * ms)
 	}},
+	{"late-duplicate", lab.Scenario{}, `x←2.*reaches S\d twice`, repeating("replicate", 10*time.Millisecond)},
+	{"very-late-duplicate", lab.Scenario{}, `x←2.*Reply ok.*\(duplicate\)`, repeating("replicate", 300*time.Millisecond)},
+	{"late-duplicate-response", lab.Scenario{}, `x←2.*Reply ok.*\(duplicate\)`, repeating("replicated", 20*time.Millisecond)},
 	{"duplicates", lab.Scenario{}, `x←2.*twice`, func(c *lab.Script) {
 		c.Put("x", "1")
 		c.Begin(sim.Disturbance{Duplication: 1})
