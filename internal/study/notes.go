@@ -24,15 +24,13 @@ type warning struct {
 
 func (t *Table) warnings() []string { return textsOf(t.allWarnings()) }
 
-func textsOf(warnings []warning) (texts []string) {
-	for _, w := range warnings {
-		texts = append(texts, w.text)
-	}
-	return texts
+func textsOf(warnings []warning) []string {
+	return collect(warnings, func(w warning) string { return w.text })
 }
 
 func (t *Table) allWarnings() (all []warning) {
-	for _, text := range t.exclusionWarnings() {
+	for _, name := range t.plan.excluded { // see excludeFixedQuorums
+		text := name + " does not support write-quorum, so it is excluded from the comparison."
 		all = append(all, warning{text: text, brief: text})
 	}
 	if t.anyRun(func(o *outcome) bool { return o.hasLateFault }) {

@@ -89,6 +89,8 @@ func (t *Table) describePitfall(rows []Row, variables []Variable) string {
 		return claim + ", so this is not the capacity"
 	case t.lacksFailover(rows[0].Measure):
 		return "the first leader is never replaced in these runs"
+	case t.varies("heartbeat") && rows[0].Measure.countsTraffic() && len(t.builtIn()) > 0:
+		return "the heartbeats themselves are not counted"
 	case isOrdered(variables):
 		return claimWhere(claim, t.isClientLimited, rows, variables)
 	}

@@ -140,3 +140,16 @@ func TestCapacityRecipeExceedsASustainableLoad(t *testing.T) {
 	}
 	assert.Greater(t, throughput(capacitySettings...), throughput("rate=1800", "cpu=500us"))
 }
+
+func TestSlideStatesRandomWork(t *testing.T) {
+	for distribution, isRandom := range map[string]bool{"exponential": true, "constant": false} {
+		s := Study{Scenario: scenario(t, "queue-simple", "duration=1s", "work-distribution="+distribution), Protocols: onlyRaft, Seeds: 2}
+		assert.Equal(t, isRandom, strings.Contains(textOfSlide(measured(t, s).Slide()), "Work times are random"))
+	}
+}
+
+func TestSentenceStatesThatHeartbeatsAreExcluded(t *testing.T) {
+	s := raftThroughput(t, "duration=1s", "rate=10")
+	s.Vary, s.Measure = Vary("heartbeat", "10ms", "50ms"), []Measure{Messages}
+	assert.Contains(t, measured(t, s).Sentence(), "heartbeats themselves are not counted")
+}

@@ -359,8 +359,10 @@ func (t *Table) definitions() (all []string) {
 		}
 	}
 	measures := t.plan.study.Measure
-	if t.shared(describeJitter) != "" {
-		all = append(all, t.shared(describeJitter))
+	for _, text := range []string{t.shared(describeJitter), t.shared(describeRandomWork)} {
+		if text != "" {
+			all = append(all, text)
+		}
 	}
 	if indexOf(measures, Elections) >= 0 && t.dependsOnElections() && t.shared(describeHeartbeat) != "" {
 		all = append(all, t.shared(describeHeartbeat))
@@ -376,6 +378,16 @@ func describeJitter(s lab.Scenario) string {
 		return ""
 	}
 	return "Network latency is one-way, without jitter."
+}
+
+func describeRandomWork(s lab.Scenario) string {
+	for i, role := range clientRoles(s) {
+		receiver, ok := role.(queue.Receiver)
+		if ok && !receiver.ConstantWork && i < len(s.Clients) && s.Clients[i].Think > 0 {
+			return "Work times are random (exponential)."
+		}
+	}
+	return ""
 }
 
 func describeHeartbeat(s lab.Scenario) string {

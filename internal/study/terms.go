@@ -390,14 +390,6 @@ func suits(s lab.Scenario, p lab.Protocol) error {
 	return s.Suits(p)
 }
 
-// exclusionWarnings returns a warning for each protocol that excludeFixedQuorums removed.
-func (t *Table) exclusionWarnings() (all []string) {
-	for _, name := range t.plan.excluded {
-		all = append(all, fmt.Sprintf("%s does not support write-quorum, so it is excluded from the comparison.", name))
-	}
-	return all
-}
-
 // withQuorumOf returns s with WriteQuorum set to the quorum size that protocol p uses if
 // FlexibleQuorums is enabled.
 func withQuorumOf(p lab.Protocol, s lab.Scenario) lab.Scenario {

@@ -250,11 +250,7 @@ func pooledCompletions(runs []*timeline) (times []float64) {
 
 // normalWait returns the longest wait before the fault in a typical run.
 func (a aligned) normalWait() float64 {
-	var waits []float64
-	for _, l := range a.runs {
-		waits = append(waits, l.NormalWait)
-	}
-	return median(waits)
+	return median(collect(a.runs, func(l *timeline) float64 { return l.NormalWait }))
 }
 
 // firstStall returns the run's first stall that lasts much longer than the normal wait of a typical
