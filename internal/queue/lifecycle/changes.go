@@ -21,10 +21,10 @@ type Changes struct {
 
 // Expiry is the expiry of one or more leases in a queue.
 type Expiry struct {
-	Call  causal.Index
-	Queue string
-	Held  []mq.Lease // the leases that remain
-	Queued []uint64 // the messages that remain, whether leased or not
+	Call   causal.Index
+	Queue  string
+	Held   []mq.Lease // the leases that remain
+	Queued []uint64   // the messages that remain, whether leased or not
 }
 
 // Removal is a message that a queue dead-lettered or discarded.
