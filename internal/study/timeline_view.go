@@ -49,8 +49,10 @@ func (t *Table) newTimelines() *timelines {
 	_, hasLatency := t.plan.study.latencyMeasure()
 	const maxOutagesPerAxis = 40 // on a longer axis, the outage would be too narrow to read
 	for _, a := range all.curves {
-		// A returning server can disturb the service again.
-		showsEnd := hasLatency || a.faultEnd() <= max(minTimelineLength, maxOutagesPerAxis*all.lateRecovery())
+		// A returning server can disturb the service again. Older results keep their range, on which
+		// their recovery tables depend.
+		hasSpace := !t.plan.study.hasOldTiming && a.faultEnd() <= max(minTimelineLength, maxOutagesPerAxis*all.lateRecovery())
+		showsEnd := hasLatency || hasSpace
 		if showsEnd && a.faultEnd() < all.until {
 			end = max(end, 1.25*a.faultEnd())
 		}
