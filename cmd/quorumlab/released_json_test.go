@@ -53,6 +53,7 @@ func TestJSONFieldsAreKept(t *testing.T) {
 		{"replay --json " + released + "/insync-swarm-insync-4-replay.json", exitOK},
 		{"replay --json " + released + "/mqtt-swarm-mqtt-1-replay.json", exitOK},
 		{"run duels --json", exitOK},
+		{"run steady --set duration=1s --set faults=crash,start=500ms,target=all --json", exitOK}, // has a note
 		{"run transactions --json", exitOK},
 		{"run swarm --protocol backup --seed 16 --seeds 2 --json --results " + copyOfReleased(t, "swarm-backup-results.jsonl"), exitViolation},
 		{"replay --json " + released + "/queue-swarm-backup-13-shrunk.json", exitViolation},

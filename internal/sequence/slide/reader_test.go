@@ -145,7 +145,7 @@ func (r *reader) load(logs sequence.Logs, afterGap bool) {
 		for i, c := range logs.Cells[id] {
 			index := int(logs.Indexes[i])
 			if index <= s.last {
-				s.log[index] = readEntry{strings.Trim(c.Term, sequence.UnknownTerm), c.Command, c == sequence.Cell{}}
+				s.log[index] = readEntry{strings.TrimPrefix(c.Term, sequence.UnknownTerm), c.Command, c == sequence.Cell{}}
 			}
 			if !c.Committed && afterGap {
 				s.maxCommitted = min(s.maxCommitted, index-1)
@@ -196,7 +196,7 @@ func (s *readServer) mayHold(index int, c sequence.Cell) bool {
 	case agree(c.Term, s.leads) && slices.ContainsFunc(s.proposals, func(p string) bool { return agree(p, c.Command) }):
 		return true
 	}
-	return !want.hole && agree(want.command, c.Command) && agree(want.term, strings.Trim(c.Term, sequence.UnknownTerm))
+	return !want.hole && agree(want.command, c.Command) && agree(want.term, strings.TrimPrefix(c.Term, sequence.UnknownTerm))
 }
 
 // readPanel applies the events between each pair of gaps in the order of their points.
