@@ -143,7 +143,7 @@ func TestCapacityRecipeExceedsASustainableLoad(t *testing.T) {
 
 func TestSlideStatesRandomWork(t *testing.T) {
 	for distribution, isRandom := range map[string]bool{"exponential": true, "constant": false} {
-		s := Study{Scenario: scenario(t, "queue-simple", "duration=1s", "work-distribution="+distribution), Protocols: onlyRaft, Seeds: 2}
+		s := Study{Scenario: scenario(t, "queue-simple", "duration=1s", "work-distribution="+distribution), Protocols: onlyRaft, Seeds: 3}
 		assert.Equal(t, isRandom, strings.Contains(textOfSlide(measured(t, s).Slide()), "Work times are random"))
 	}
 }
