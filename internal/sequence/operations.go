@@ -37,7 +37,8 @@ func (e *Episode) typicalOperation(start, end time.Duration) (best causal.Operat
 		if cost := e.sharedClutter(o, end); !found || slices.Compare(cost, lowest) < 0 {
 			best, lowest, found = o, cost, true
 		}
-		if candidates++; candidates >= maxCandidates && best.Write {
+		candidates++
+		if candidates >= maxCandidates && best.Write {
 			break
 		}
 	}

@@ -132,8 +132,8 @@ func (tl *timeline) backlog(from, until float64) float64 {
 }
 
 // lengths returns the durations of the spans that belong to a bin and end before limit. A span belongs
-// to the bin in which it starts, because no job ends during an outage. So that latency does not appear
-// to rise before the fault, a span that starts earlier counts when it ends or when the fault begins.
+// to the bin in which it starts, because no job ends during an outage. A span that starts before the fault
+// is binned at its end or at the fault, whichever is earlier, so that latency does not rise early.
 func (s spans) lengths(from, until, limit float64) (lengths []float64) {
 	for i := sort.SearchFloat64s(s.Ends, from); i < len(s.Ends) && s.Ends[i] < limit; i++ {
 		if at := max(s.Starts[i], min(s.Ends[i], 0)); from <= at && at < until {

@@ -56,7 +56,8 @@ func (p *Plan) shareTiming() error {
 			return p.createPositions()
 		}
 	}
-	if s.timing.duration = p.commonDuration(); s.timing.duration > 0 {
+	s.timing.duration = p.commonDuration()
+	if s.timing.duration > 0 {
 		return p.createPositions()
 	}
 	return nil
