@@ -9,8 +9,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"quorumlab/internal/history/witness"
+	"quorumlab/internal/text/wrap"
 )
 
 // figure converts a selection to the labels and states that a slide shows.
@@ -173,9 +175,8 @@ var (
 )
 
 // abbreviate escapes the characters of text that a slide cannot show, and omits the middle of text
-// if it has more than maxLength characters.
+// if it occupies more than maxLength columns.
 func (l *labeller) abbreviate(text string, maxLength int) string {
-	const lastCyrillic = 0x45f // the font lacks most later scripts
 	if short, known := l.short[text]; known {
 		return short
 	}
@@ -183,7 +184,7 @@ func (l *labeller) abbreviate(text string, maxLength int) string {
 	previous := rune(0)
 	for _, r := range text {
 		character := string(r)
-		if r > lastCyrillic || !strconv.IsPrint(r) {
+		if !isLegible(r) {
 			character = strings.Trim(strconv.QuoteRuneToASCII(r), "'")
 		} else if r == ' ' && previous == ' ' { // SVG collapses spaces
 			character = `\x20`
@@ -192,10 +193,10 @@ func (l *labeller) abbreviate(text string, maxLength int) string {
 		previous = r
 	}
 	short := strings.Join(characters, "")
-	if len([]rune(short)) <= maxLength {
+	if wrap.Columns(short) <= maxLength {
 		return short
 	}
-	for kept := min(maxLength, len(characters)) / 2; kept > 0 && len([]rune(short)) > maxLength; kept-- {
+	for kept := min(maxLength, len(characters)) / 2; kept > 0 && wrap.Columns(short) > maxLength; kept-- {
 		short = strings.Join(characters[:kept], "") + "…" + strings.Join(characters[len(characters)-kept:], "")
 	}
 	l.taken[short]++
@@ -204,6 +205,16 @@ func (l *labeller) abbreviate(text string, maxLength int) string {
 	}
 	l.short[text] = short
 	return short
+}
+
+// isLegible reports whether a slide can show r, given a font for wide characters.
+func isLegible(r rune) bool {
+	const lastCyrillic = 0x45f // the built-in font does not have most later scripts
+	if r <= lastCyrillic {
+		return strconv.IsPrint(r)
+	}
+	isEmojiOrMark := unicode.In(r, unicode.So, unicode.Sk, unicode.Mark)
+	return wrap.IsWide(r) && strconv.IsPrint(r) && !isEmojiOrMark
 }
 
 // sentence rewrites the values in the explanation of the response to in, so that they match the labels.

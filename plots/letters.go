@@ -3,16 +3,17 @@ package plots
 import (
 	"io"
 	"slices"
-	"unicode"
+
+	"quorumlab/internal/canvas"
 
 	"gonum.org/v1/plot/font"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/recorder"
 )
 
-// MissingLetters returns the characters in the figure that its font cannot display, such as Chinese
-// characters. They appear as boxes in PNG and PDF output. SVG output is unaffected, because it
-// contains the original text and browsers fall back to another font.
+// MissingLetters returns the characters in the figure that the built-in font cannot display, such
+// as Chinese characters. PNG and PDF output uses an installed font for them, and shows boxes if
+// there is no such font. SVG output contains the original text, for which the viewer chooses a font.
 func (f *Figure) MissingLetters() string {
 	var c glyphCanvas
 	f.render(func(_, _ vg.Length) vg.CanvasWriterTo { return &c })
@@ -31,10 +32,7 @@ func (c *glyphCanvas) WriteTo(io.Writer) (int64, error) { return 0, nil }
 
 func (c *glyphCanvas) FillString(face font.Face, _ vg.Point, text string) {
 	for _, r := range text {
-		if r <= unicode.MaxASCII || slices.Contains(c.missing, r) {
-			continue
-		}
-		if glyph, err := face.Face.GlyphIndex(nil, r); err != nil || glyph == 0 {
+		if canvas.IsMissing(face, r) && !slices.Contains(c.missing, r) {
 			c.missing = append(c.missing, r)
 		}
 	}

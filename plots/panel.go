@@ -59,9 +59,11 @@ func newPlot(xLabel, yLabel string) *plot.Plot {
 	p.BackgroundColor = nil // the page is already white
 	p.X.Label.Text, p.Y.Label.Text = xLabel, yLabel
 	for _, axis := range []*plot.Axis{&p.X, &p.Y} {
-		// Set only the font, because the alignment depends on the axis.
+		// Set only the font and its handler, because the alignment depends on the axis.
 		axis.Label.TextStyle.Font = axisText.Font
+		axis.Label.TextStyle.Handler = axisText.Handler
 		axis.Tick.Label.Font = tickText.Font
+		axis.Tick.Label.Handler = tickText.Handler
 		axis.Label.Padding = 3
 		axis.Padding = 0
 		axis.Tick.Length = 5

@@ -15,6 +15,9 @@ import (
 // The output is deterministic. The directory must already exist, and an existing file is replaced
 // only once the new file is complete.
 //
+// PNG and PDF files use an installed font for Chinese, Japanese and Korean text. If there is no
+// suitable font, Save prints a warning to standard error, once per process.
+//
 // If the extension is ".csv", Save writes the figure's underlying data instead. This is supported
 // for figures created by [Charts], [Slide], [LatencyOverTime], [LatencyDistribution] and
 // [ThroughputOverTime].

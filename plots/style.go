@@ -3,6 +3,8 @@ package plots
 import (
 	"image/color"
 
+	"quorumlab/internal/canvas"
+
 	xfont "golang.org/x/image/font"
 	"gonum.org/v1/plot"
 	"gonum.org/v1/plot/font"
@@ -87,7 +89,7 @@ func textStyle(size vg.Length, ink color.Color) text.Style {
 	return text.Style{
 		Color:   ink,
 		Font:    font.Font{Typeface: "Liberation", Variant: "Sans", Size: size},
-		Handler: plot.DefaultTextHandler,
+		Handler: canvas.TextHandler{Handler: plot.DefaultTextHandler},
 	}
 }
 

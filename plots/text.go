@@ -11,6 +11,7 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 
 	"quorumlab/internal/canvas"
+	"quorumlab/internal/text/wrap"
 )
 
 // words splits s at the points where a line may be broken. A number or label is never
@@ -43,6 +44,9 @@ func wrapToFit(s string, style text.Style, width vg.Length) []string {
 				line = joined
 				continue
 			}
+			if pieces := wrap.SplitWide(word); len(pieces) > 1 && style.Width(word) > width/2 {
+				line, word = fillLine(line, pieces, style, width)
+			}
 			if line != "" {
 				lines = append(lines, line)
 			}
@@ -60,12 +64,28 @@ func wrapToFit(s string, style text.Style, width vg.Length) []string {
 	return lines
 }
 
+// fillLine appends as many of a word's pieces to line as fit within width, and returns the new line
+// and the rest of the word.
+func fillLine(line string, pieces []string, style text.Style, width vg.Length) (filled, rest string) {
+	if line != "" {
+		line += " "
+	}
+	for len(pieces) > 0 && style.Width(line+pieces[0]) <= width {
+		line += pieces[0]
+		pieces = pieces[1:]
+	}
+	return strings.TrimSpace(line), strings.Join(pieces, "")
+}
+
 // wordBreaks lists the characters after which an overlong word, such as "crash,start=1s", may be
 // broken.
 const wordBreaks = ",;=-/(+"
 
 // firstLineOf returns the prefix of an overlong word that should go on the first line.
 func firstLineOf(word string, style text.Style, width vg.Length) string {
+	if head, _ := fillLine("", wrap.SplitWide(word), style, width); head != "" {
+		return head
+	}
 	head := prefix(word, style, width)
 	if i := strings.LastIndexAny(head, wordBreaks); i > 0 {
 		return head[:i+1]

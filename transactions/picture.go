@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"html"
 	"strings"
+
+	"quorumlab/internal/text/wrap"
 )
 
 // SVG renders the cycle in anomaly a as an SVG diagram. Each transaction is a box, with an arrow to
@@ -18,16 +20,13 @@ func (r Report) SVG(a Anomaly) string {
 	height := 50 + len(rows)*(box+gap)
 	var b strings.Builder
 	text := func(x, y int, class, format string, arguments ...any) {
-		words := []rune(fmt.Sprintf(format, arguments...))
-		if maxChars := int(float64(width-x-10) / charWidth); len(words) > maxChars {
-			words = append(words[:maxChars-3], []rune("...")...)
-		}
+		words := truncate(fmt.Sprintf(format, arguments...), int(float64(width-x-10)/charWidth))
 		// In a wide font, a line that needs most of the space could extend beyond the picture.
 		fixed := ""
-		if length := charWidth * float64(len(words)); length > 0.7*float64(width-x-10) {
+		if length := charWidth * float64(wrap.Columns(words)); length > 0.7*float64(width-x-10) {
 			fixed = fmt.Sprintf(` textLength="%.0f" lengthAdjust="spacingAndGlyphs"`, length)
 		}
-		fmt.Fprintf(&b, `<text x="%d" y="%d" class="%s"%s>%s</text>`+"\n", x, y, class, fixed, html.EscapeString(string(words)))
+		fmt.Fprintf(&b, `<text x="%d" y="%d" class="%s"%s>%s</text>`+"\n", x, y, class, fixed, html.EscapeString(words))
 	}
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" font-family="sans-serif" font-size="13">
 <style>.title{font-weight:bold;font-size:16px}.why{fill:#b3261e}.step{font-family:monospace;font-size:11px}</style>
@@ -56,4 +55,17 @@ func (r Report) SVG(a Anomaly) string {
 	fmt.Fprintf(&b, `<path d="M%d %dV%dH%dV%dH%d" stroke="#b3261e" fill="none" marker-end="url(#end)"/>`+"\n</svg>\n",
 		left+25, last, last+gap-8, left-50, 40+box/2, left)
 	return b.String()
+}
+
+// truncate shortens text to at most maxColumns columns, and replaces any invalid UTF-8.
+func truncate(text string, maxColumns int) string {
+	runes := []rune(text)
+	if wrap.Columns(text) <= maxColumns {
+		return string(runes)
+	}
+	runes = runes[:min(len(runes), maxColumns)]
+	for wrap.Columns(string(runes)+"...") > maxColumns {
+		runes = runes[:len(runes)-1]
+	}
+	return string(runes) + "..."
 }

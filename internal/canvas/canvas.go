@@ -1,5 +1,6 @@
 // Package canvas provides the PNG, PDF and SVG canvases on which figures and sequence diagrams are
-// drawn. Equal drawings always produce identical files.
+// drawn. Equal drawings produce identical files on every machine, except that PNG and PDF files take
+// glyphs from the installed fonts if the built-in font does not have them.
 package canvas
 
 import (

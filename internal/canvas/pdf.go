@@ -101,7 +101,7 @@ func (c *pdfCanvas) paint(path vg.Path, operator string) {
 	if len(path) == 0 {
 		return
 	}
-	for _, part := range path {
+	for i, part := range path {
 		switch part.Type {
 		case vg.MoveComp:
 			c.operate("m", part.Pos.X, part.Pos.Y)
@@ -111,11 +111,22 @@ func (c *pdfCanvas) paint(path vg.Path, operator string) {
 			c.arc(part)
 		case vg.CloseComp:
 			c.operate("h")
-		default:
-			c.document.SetError(errors.New("curved paths are not supported"))
+		case vg.CurveComp:
+			c.curve(path[i-1].Pos, part)
 		}
 	}
 	c.operate(operator)
+}
+
+// curve appends a Bézier curve to the current path, which ends at from. PDF has only cubic curves,
+// so we convert a quadratic curve to its cubic equivalent.
+func (c *pdfCanvas) curve(from vg.Point, curve vg.PathComp) {
+	first, second := curve.Control[0], curve.Control[len(curve.Control)-1]
+	if len(curve.Control) == 1 {
+		first = from.Add(first.Sub(from).Scale(2.0 / 3))
+		second = curve.Pos.Add(second.Sub(curve.Pos).Scale(2.0 / 3))
+	}
+	c.operate("c", first.X, first.Y, second.X, second.Y, curve.Pos.X, curve.Pos.Y)
 }
 
 // arc appends a circular arc to the current path. PDF has no arc operator, so we approximate each
@@ -138,6 +149,21 @@ func (c *pdfCanvas) arc(arc vg.PathComp) {
 }
 
 func (c *pdfCanvas) FillString(face font.Face, at vg.Point, line string) {
+	fillString(c, face, at, line)
+}
+
+// fillGlyph implements textCanvas. Most CJK fonts are collections or contain PostScript outlines,
+// which fpdf cannot embed, so we draw the glyph as a path. An invisible character of the same width
+// (§9.3.4 and §9.3.6) keeps the text searchable.
+func (c *pdfCanvas) fillGlyph(face font.Face, at vg.Point, character string, outline vg.Path) {
+	c.Fill(outline)
+	c.document.RawWriteStr("3 Tr")
+	c.operate("Tz", 100*Width(face, character)/face.Width(character))
+	c.fillText(face, at, character)
+	c.document.RawWriteStr("0 Tr 100 Tz")
+}
+
+func (c *pdfCanvas) fillText(face font.Face, at vg.Point, line string) {
 	name := face.Name()
 	if !c.fonts[name] {
 		var file bytes.Buffer

@@ -126,9 +126,18 @@ func isRectangle(path vg.Path) bool {
 	return a.Y == b.Y && b.X == c.X && c.Y == d.Y && d.X == a.X
 }
 
-// FillString implements vg.Canvas. The embedded Canvas draws each glyph as a transformed image,
+// FillString implements vg.Canvas.
+func (c *pngCanvas) FillString(face font.Face, at vg.Point, line string) {
+	fillString(c, face, at, line)
+}
+
+func (c *pngCanvas) fillGlyph(_ font.Face, _ vg.Point, _ string, outline vg.Path) {
+	c.Canvas.Fill(outline)
+}
+
+// fillText implements textCanvas. The embedded Canvas draws each glyph as a transformed image,
 // which is slow and blurs the text, so we draw unrotated, unscaled text directly.
-func (c *pngCanvas) FillString(f font.Face, at vg.Point, line string) {
+func (c *pngCanvas) fillText(f font.Face, at vg.Point, line string) {
 	x, y := at.X.Dots(DotsPerInch), at.Y.Dots(DotsPerInch)
 	left, baseline := c.context.TransformPoint(x, y)
 	if right, _ := c.context.TransformPoint(x+1, y); math.Abs(right-left-1) > 1e-6 {

@@ -41,7 +41,7 @@ func (c *svgCanvas) WriteTo(w io.Writer) (int64, error) {
 
 // FillString implements vg.Canvas.
 func (c *svgCanvas) FillString(face font.Face, at vg.Point, text string) {
-	c.widths = append(c.widths, face.Width(text))
+	c.widths = append(c.widths, Width(face, text))
 	c.Canvas.FillString(face, at, text)
 }
 

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode"
 
+	"quorumlab/internal/canvas"
+
 	"gonum.org/v1/plot/font"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/recorder"
@@ -87,7 +89,7 @@ func (c *recordingCanvas) FillString(face font.Face, at vg.Point, text string) {
 	if strings.Trim(text, "0123456789.–") == "" {
 		descent = 0
 	}
-	corner := vg.Point{X: at.X + face.Width(text), Y: at.Y + ascent*size}
+	corner := vg.Point{X: at.X + canvas.Width(face, text), Y: at.Y + ascent*size}
 	c.texts = append(c.texts, drawnText{boxAround(vg.Point{X: at.X, Y: at.Y - descent*size}, corner), text, float64(size)})
 }
 

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 
+	"quorumlab/internal/canvas"
+
 	"github.com/stretchr/testify/require"
 	"gonum.org/v1/plot/font"
 	"gonum.org/v1/plot/vg"
@@ -62,7 +64,7 @@ func (r *historyReader) SetColor(c color.Color) { r.colour = c }
 
 func (r *historyReader) FillString(face font.Face, at vg.Point, text string) {
 	x, y, size := float64(at.X), height-float64(at.Y), float64(face.Font.Size)
-	r.texts = append(r.texts, seen{x, y - 0.75*size, x + float64(face.Width(text)), y + 0.2*size, text, r.colour})
+	r.texts = append(r.texts, seen{x, y - 0.75*size, x + float64(canvas.Width(face, text)), y + 0.2*size, text, r.colour})
 }
 
 func (r *historyReader) Fill(path vg.Path) {

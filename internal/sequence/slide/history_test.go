@@ -285,6 +285,14 @@ func TestHistorySlideKeepsValuesDistinct(t *testing.T) {
 	}
 }
 
+func TestHistorySlideShowsWideText(t *testing.T) {
+	for _, value := range []string{"已付款。", "リーダー", "주문 완료"} {
+		h := inTurn(lin.Write{Value: value}, nil, lin.Write{Value: "b"}, nil, lin.Read{}, value)
+		s, _ := slideOf(t, lin.CheckerFast, lin.Register(), h)
+		assert.Contains(t, readHistory(t, s).allText(), `read x → "`+value+`"`)
+	}
+}
+
 // The whole history's explanation demands the last value, whose write need not be in the core.
 func TestHistorySlideSubtitleAgreesWithStrip(t *testing.T) {
 	h := inTurn(lin.Write{Value: "a"}, nil, lin.Write{Value: "b"}, nil, lin.Write{Value: "c"}, nil, lin.Write{Value: "d"}, nil, lin.Read{}, "a")

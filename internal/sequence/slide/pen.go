@@ -12,6 +12,7 @@ import (
 	"gonum.org/v1/plot/vg"
 
 	"quorumlab/internal/canvas"
+	"quorumlab/internal/text/wrap"
 )
 
 func rgb(v uint32) color.Color { return color.RGBA{uint8(v >> 16), uint8(v >> 8), uint8(v), 255} }
@@ -61,7 +62,7 @@ func (s style) width(text string) float64 {
 	if !ok {
 		const size = 1000
 		face := style{size: size, bold: s.bold}.face()
-		w = float64(face.Width(canvas.Clean(text))) / size
+		w = float64(canvas.Width(face, canvas.Clean(text))) / size
 		widths.Store(k, w)
 	}
 	return w.(float64) * s.size
@@ -81,18 +82,13 @@ func (s style) shorten(text string, maxWidth float64) string {
 	return string(runes) + "…"
 }
 
-// wrap breaks text at spaces and after hyphens into at most maxLines lines, and truncates any line
-// that is still too wide.
+// wrap breaks text into at most maxLines lines, and truncates any line that is still too wide.
 func (s style) wrap(text string, maxWidth float64, maxLines int) (lines []string) {
 	for _, word := range strings.Fields(canvas.Clean(text)) {
-		pieces := []string{word}
-		if s.width(word) > maxWidth {
-			pieces = strings.SplitAfter(word, "-")
-		}
 		separator := " "
-		for _, piece := range pieces {
+		for _, piece := range s.splitWord(word, maxWidth) {
 			n := len(lines)
-			if n == maxLines || n > 0 && s.width(lines[n-1]+separator+piece) <= maxWidth {
+			if n == maxLines || s.fitsOnLast(lines, separator+piece, maxWidth) {
 				lines[n-1] += separator + piece
 			} else {
 				lines = append(lines, piece)
@@ -104,6 +100,26 @@ func (s style) wrap(text string, maxWidth float64, maxLines int) (lines []string
 		lines[i] = s.shorten(line, maxWidth)
 	}
 	return lines
+}
+
+func (s style) fitsOnLast(lines []string, text string, maxWidth float64) bool {
+	return len(lines) > 0 && s.width(lines[len(lines)-1]+text) <= maxWidth
+}
+
+// splitWord splits a long word at the points where a line may break: around wide characters, and
+// after hyphens if the word would not otherwise fit.
+func (s style) splitWord(word string, maxWidth float64) (pieces []string) {
+	if s.width(word) <= maxWidth/2 {
+		return []string{word}
+	}
+	for _, piece := range wrap.SplitWide(word) {
+		if s.width(piece) > maxWidth {
+			pieces = append(pieces, strings.SplitAfter(piece, "-")...)
+		} else {
+			pieces = append(pieces, piece)
+		}
+	}
+	return pieces
 }
 
 // wrapSentences is like wrap, but omits whole sentences from the end of text instead of truncating

@@ -19,16 +19,12 @@ type Saved struct {
 
 	images  []string // path of each PNG file
 	details string
-	missing string // characters that the font cannot display
 }
 
 // String lists the text report and the figures, for printing at the end of a study's output. The
 // main figure comes last.
 func (s Saved) String() string {
 	text := fmt.Sprintf("Full report (all tables, options, method and checks): %s\n", s.details)
-	if len(s.missing) > 0 {
-		text += fmt.Sprintf("The PNG and PDF font cannot display the characters %.12q, which appear as boxes. Use the SVG instead.\n", s.missing)
-	}
 	if len(s.images) > 1 {
 		text += fmt.Sprintf("Additional figures:\n  %s\n", strings.Join(s.images[1:], "\n  "))
 	}
@@ -81,9 +77,6 @@ func (f *files) draw(name string, pages []*plots.Figure) {
 			})
 		}
 		f.images = append(f.images, f.base+ending+".png")
-		if len(f.missing) == 0 {
-			f.missing = page.MissingLetters()
-		}
 	}
 }
 
