@@ -1,7 +1,9 @@
 package canvas
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"io/fs"
@@ -226,7 +228,57 @@ func (f *fontFile) parse() (fonts []*sfnt.Font) {
 			fonts = append(fonts, font)
 		}
 	}
-	return fonts
+	if len(fonts) > 0 {
+		return fonts
+	}
+	content, err := os.ReadFile(f.path)
+	if err != nil {
+		return nil
+	}
+	font, err := sfnt.Parse(extractFirstFont(content))
+	if err != nil {
+		return nil
+	}
+	return []*sfnt.Font{font}
+}
+
+// extractFirstFont copies the first font out of a collection, and aligns its tables to four bytes.
+// Package sfnt requires this alignment, which the widely used WenQuanYi and Arphic collections do
+// not have. It returns nil for invalid input. See "Organization of an OpenType Font" in the OpenType
+// specification.
+func extractFirstFont(collection []byte) []byte {
+	const headerSize, recordSize = 12, 16
+	order := binary.BigEndian
+	section := func(offset, length uint32) []byte {
+		if uint64(offset)+uint64(length) > uint64(len(collection)) {
+			return nil
+		}
+		return collection[offset:][:length]
+	}
+	if !bytes.HasPrefix(section(0, headerSize+4), []byte("ttcf")) {
+		return nil
+	}
+	start := order.Uint32(collection[headerSize:])
+	header := section(start, headerSize)
+	if header == nil {
+		return nil
+	}
+	directory := section(start, headerSize+recordSize*uint32(order.Uint16(header[4:])))
+	font := slices.Clone(directory)
+	for record := headerSize; record < len(directory); record += recordSize {
+		offset, length := record+8, record+12
+		table := section(order.Uint32(directory[offset:]), order.Uint32(directory[length:]))
+		tablesOverlap := len(font) > 2*len(collection)
+		if table == nil || tablesOverlap {
+			return nil
+		}
+		for len(font)%4 != 0 {
+			font = append(font, 0)
+		}
+		order.PutUint32(font[offset:], uint32(len(font)))
+		font = append(font, table...)
+	}
+	return font
 }
 
 // lookup returns the glyph for r, preferably from the font for the given region, or nil.
