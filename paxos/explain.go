@@ -24,7 +24,10 @@ func (s *Server) Insight() node.Insight {
 			in.Vote = "pre-vote"
 		}
 		for i, p := range s.promises {
-			if m.members.has(i) && s.counts(p) {
+			// Like a Raft candidate's vote, the proposer's own promise is shown from the start, even
+			// if it is made last. Otherwise, the last promise to arrive would appear to count twice.
+			supports := i == self || s.counts(p)
+			if m.members.has(i) && supports {
 				in.Votes = append(in.Votes, s.roster[i])
 			}
 		}
