@@ -61,8 +61,9 @@ var claims = map[string][][]claim{
 	}},
 	"06-raft": {{
 		says("commits it without S3", "S1 has entry 2", "!S3 has entry 2", "C1 ← S1 Reply.* ok"),
-		says("S3 doesn't have that entry, so it rejects the heartbeat.", "S3 started", `S3 ← S1 AppendEntries\(.*prev=2/1 entries=\[\]`, "S1 ← S3 AppendEntriesReply.*rejected"),
-		says("sends entry 2 again", "rejected", "S3 has entry 2 of term 1"),
+		says("S3 doesn't have that entry, so it rejects them.", "S3 started", `S3 ← S5 AppendEntries\(.*prev=2/1`, "S5 ← S3 AppendEntriesReply.*rejected", "S5 ← S3 AppendEntriesReply.*rejected"),
+		says("and sends entry 2.", "rejected", "S3 has entry 2 of term 1"),
+		says("S3 acknowledges entry 2 and then entry 3", "S5 ← S3.*match=2", "S5 ← S3.*match=3"),
 	}, {
 		says("No client was told that c1 or c2 was applied", "!S1 -> client.* ok", "S1 raft: entries replaced", "!S1 -> client.* ok"),
 	}, {

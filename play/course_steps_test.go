@@ -1,6 +1,8 @@
 package play
 
 import (
+	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -12,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/node"
 )
 
 // stepEvents has a pattern for each numbered step of a lesson, in the order of the page. A line of the
@@ -61,7 +64,7 @@ var stepEvents = map[string][]string{
 	},
 	"05-a-leader": {"S1 crashed", "S4 became candidate", "S3 ← S4 RequestVote", "S4 became leader"},
 	"06-raft": {
-		"S1 → C1 Reply.* ok", "S3 started", "S3 ← S1 AppendEntries", "S3 has entry 2",
+		"S1 → C1 Reply.* ok", "S3 started", "S5 has entry 3 of term 2: no-op", "S3 ← S5 AppendEntries", "S5 ← S3.*rejected", "S5 ← S3.*match=3",
 
 		showing("no-op | c1 c2; | no-op; | no-op"),
 		showing("no-op | c1 c2; no-op no-op c3 |; no-op no-op | c3"),
@@ -185,5 +188,93 @@ func TestStepsOfLessonsLeadToTheirMoments(t *testing.T) {
 			}
 			assert.Empty(t, patterns)
 		})
+	}
+}
+
+// findStep returns the run and the position of the lesson step that contains the given words.
+func findStep(t *testing.T, lesson, words string) (link string, at time.Duration) {
+	t.Helper()
+	for _, m := range runOrStep.FindAllStringSubmatch(lessons(t)[lesson], -1) {
+		if m[1] != "" {
+			link = m[1]
+		} else if strings.Contains(m[0], words) {
+			return link, stepPosition(t, m[2])
+		}
+	}
+	t.Fatalf("%s has no step that contains %q", lesson, words)
+	return "", 0
+}
+
+// detailAtStep returns the data that the player draws, up to a lesson step.
+func detailAtStep(t *testing.T, lesson, words string) Detail {
+	t.Helper()
+	link, at := findStep(t, lesson, words)
+	_, d := beginning(t, link, at)
+	return d
+}
+
+// logIndexes returns each server's last index and commit index at the end of d.
+func logIndexes(d Detail) (last, committed []uint64) {
+	last, committed = make([]uint64, len(d.Base)), make([]uint64, len(d.Base))
+	for _, s := range d.States {
+		last[s.Server], committed[s.Server] = s.View.Last, s.View.Committed
+	}
+	return last, committed
+}
+
+func TestLessonShowsACommitByABareMajority(t *testing.T) {
+	for words, wantCommitted := range map[string]uint64{
+		"S2 and S3 are the first":           1,
+		"three of the five servers have it": 2,
+	} {
+		last, committed := logIndexes(detailAtStep(t, "01-one-message", words))
+		assert.Equal(t, []uint64{2, 2, 2, 1, 1}, last, words)
+		assert.Equal(t, wantCommitted, committed[0], words)
+	}
+}
+
+func TestLessonShowsNextIndexDecrease(t *testing.T) {
+	const s3, s5 = 2, 4
+	for _, step := range []struct {
+		words             string
+		match, next, last uint64 // for S3
+	}{
+		{"each nextIndex is now 4", 0, 4, 1},
+		{"so it rejects them", 0, 4, 1},
+		{"S5 lowers its nextIndex for S3 to 2", 0, 2, 1},
+		{"its matchIndex reaches 3", 3, 4, 3},
+	} {
+		d := detailAtStep(t, "06-raft", step.words)
+		assert.Contains(t, lastInsight(d, s5).Followers, node.Progress{Server: 3, Match: step.match, Next: step.next}, step.words)
+		last, _ := logIndexes(d)
+		assert.Equal(t, step.last, last[s3], step.words)
+	}
+}
+
+func TestLessonShowsOneMissingPromise(t *testing.T) {
+	link, at := findStep(t, "07-paxos", "With S2's promise and its own, S3 becomes leader")
+	steps, err := new(Engine).stepsOf(fmt.Sprintf("%s/%d", path.Dir(link), at))
+	require.NoError(t, err)
+	assert.Regexp(t, `^S2 -> S3 Promise.*\s+S3 became leader`, steps.Moments[at-1].Results)
+	candidate := steps.Before.Servers[2].Insight
+	assert.Equal(t, []node.ID{3}, candidate.Votes)
+	assert.Equal(t, 2, candidate.Needed)
+}
+
+// TestOneVoteCompletesTheTally checks, for each way of electing a leader, that the tally
+// in step mode is exactly one short before the deciding message arrives.
+func TestOneVoteCompletesTheTally(t *testing.T) {
+	for protocol, preVote := range map[string]string{"raft": "prevote", "paxos": "keepleader askfirst"} {
+		for _, settings := range []string{"n=3", "n=4", "n=5", "n=3 " + preVote, "n=5 " + preVote} {
+			commands := "cluster " + settings + "\nwait ms=400\ntimeout server=1\ndeliver"
+			steps, err := new(Engine).step(protocol, commands, -1, "")
+			require.NoError(t, err)
+			elected := slices.IndexFunc(steps.Moments, func(m Moment) bool { return strings.Contains(m.Results, "became leader") })
+			require.Positive(t, elected, "%s %s", protocol, settings)
+			steps, err = new(Engine).step(protocol, commands, elected+1, "")
+			require.NoError(t, err)
+			candidate := steps.Before.Servers[0].Insight
+			assert.Len(t, candidate.Votes, candidate.Needed-1, "%s %s", protocol, settings)
+		}
 	}
 }
