@@ -85,8 +85,17 @@ func TestTextAndPlayerMoveTogether(t *testing.T) {
 	ctx := read(t, player(t)+"/course/01-one-message.html")
 	clickStep(t, ctx, "S1 sets x to 1")
 	until(t, ctx, inFrame(scene+`.servers.map(s => s.summary).join() === "x=1" && `+controls+`.join() === "Send a request,Previous step,Play,Next step,Time"`))
+	const clientSymbols = `(() => {
+		const pen = new play.SvgPen();
+		for (const name of ["Request", "Reply"]) play.drawMessage(pen, ` + scene + `, {name}, 10, 10, 5);
+		return pen.parts.join();
+	})()`
+	withOneServer := ask[string](t, ctx, inFrame(clientSymbols))
 
 	clickStep(t, ctx, "C1 sends its request to the leader")
+	if withRaft := ask[string](t, ctx, inFrame(clientSymbols)); withRaft != withOneServer {
+		t.Errorf("the client's messages change from %s to %s", withOneServer, withRaft)
+	}
 	for _, next := range []string{"S1 adds the command", "Each follower writes", "Once two followers have acknowledged"} {
 		clickInFrame(t, ctx, "#forward")
 		untilStep(t, ctx, next)
@@ -108,11 +117,29 @@ func TestTextAndPlayerMoveTogether(t *testing.T) {
 	clickInFrame(t, ctx, `[data-action="request"]`)
 	until(t, ctx, `!document.querySelector("li[aria-current]")`)
 	clickStep(t, ctx, "S1 adds the command")
-	until(t, ctx, inFrame(`play.state.runs[0].recording.faults.length === 1 && play.state.time === 419e6`))
+	until(t, ctx, inFrame(`play.state.runs[0].recording.faults.length === 2 && play.state.time === 419e6`))
 
 	do(t, ctx, click(`//a[text()="Show the diagram"]`))
 	until(t, ctx, inFrame(`document.querySelector(".spacetime").clientHeight > 400 && !document.querySelector(".cluster").checkVisibility()`))
 	picture(t, ctx, "lesson-1-diagram")
+}
+
+func TestLessonExplainsItsSymbolsOnAPhone(t *testing.T) {
+	ctx := read(t, player(t)+"/course/06-raft.html")
+	resize(t, ctx, 390, 664)
+	clickStep(t, ctx, "S5 lowers its nextIndex")
+	picture(t, ctx, "lesson-6-phone-key")
+	drawn := ask[string](t, ctx, inFrame(`(() => {
+		const pen = new play.SvgPen(), cluster = play.find("#runs .cluster"), logs = play.find("#runs .logs");
+		play.drawScene(pen, cluster.clientWidth, cluster.clientHeight, `+scene+`);
+		play.drawLogs(pen, logs.clientWidth, logs.clientHeight, `+scene+`);
+		return pen.parts.join();
+	})()`))
+	for _, want := range []string{"AppendEntries", "AppendEntriesReply", "rejection", "Request", ">Reply", "committed", "matchIndex", "nextIndex"} {
+		if !strings.Contains(drawn, want+"</text>") {
+			t.Errorf("the keys omit %q", want)
+		}
+	}
 }
 
 func TestStepsInStepModeAndInAQueue(t *testing.T) {

@@ -89,11 +89,20 @@
     return placed;
   }
 
-  /** Returns the rows that the key gets. In a wide picture, one is enough. @type {(width: number, height: number) => number} */
-  function keyRowsFor(width, height) {
+  /** @type {(scene: Scene, width: number, height: number) => Ring} */
+  const ringOf = (scene, width, height) => play.ring(scene.servers.length, Boolean(scene.clients), scene.hasLogs ? 2 : 3, width, height);
+  /** @type {(rows: number, size: number) => number} */
+  const keyHeightOf = (rows, size) => rows && size * (rows * 1.45 + 0.5);
+
+  /** Returns the number of rows in the key. In a wide picture, one is enough. @type {(scene: Scene, width: number, height: number) => number} */
+  function keyRowsFor(scene, width, height) {
     if (!play.shows("key")) return 0;
     if (height > 330) return 2;
-    return width > 600 && height > 180 ? 1 : 0;
+    if (width > 600) return height > 180 ? 1 : 0;
+    if (height < 230) return 0;
+    // On a phone, the servers' labels take precedence over the key.
+    const withKey = ringOf(scene, width, height - keyHeightOf(2, play.keySize(width, height)));
+    return withKey.lines >= Math.max(ringOf(scene, width, height).lines, 1) ? 2 : 0;
   }
 
   /**
@@ -101,9 +110,9 @@
    * @type {(pen: any, width: number, height: number, scene: Scene, selected?: Selected) => {ring: Ring, messages: PlacedMessage[]}}
    */
   play.drawScene = (pen, width, height, scene, selected = { kind: "none" }) => {
-    const small = play.keySize(width, height), rows = keyRowsFor(width, height), keyHeight = rows && small * (rows * 1.45 + 0.5);
+    const small = play.keySize(width, height), rows = keyRowsFor(scene, width, height), keyHeight = keyHeightOf(rows, small);
     const sides = play.sides(scene.servers.length, scene.cut);
-    const { ring, walls } = play.divide(play.ring(scene.servers.length, Boolean(scene.clients), scene.hasLogs ? 2 : 3, width, height - keyHeight), sides), { size } = ring;
+    const { ring, walls } = play.divide(ringOf(scene, width, height - keyHeight), sides), { size } = ring;
     drawLinks(pen, scene, ring, sides, selected);
     for (const wall of walls) {
       pen.line(wall, { stroke: play.colour("wall"), width: size * 0.75 });

@@ -1,5 +1,5 @@
 "use strict";
-// The key below a picture: symbols with what they mean, in rows.
+// The key of a picture: symbols with what they mean, in rows.
 
 /** @typedef {{text: string, draw?: (x: number, y: number) => void}} KeyItem */
 (() => {
@@ -11,6 +11,9 @@
 
   /** Returns the font size for items, which exceeds the minimum size if they still fit on one line. @type {(items: KeyItem[], width: number, size: number) => number} */
   play.fitKey = (items, width, size) => (size < 13 && play.keyRows(items, width, 13).length === 1 ? 13 : size);
+
+  /** Returns the size of a key with one item in each row. @type {(items: KeyItem[], size: number) => {width: number, height: number}} */
+  play.keyColumnSize = (items, size) => ({ width: Math.max(...items.map((item) => widthOf(item, size))) + size * 0.5, height: items.length * size * 1.45 });
 
   /** @type {(items: KeyItem[], width: number, size: number) => KeyItem[][]} */
   play.keyRows = (items, width, size) => {
@@ -25,10 +28,13 @@
     return rows;
   };
 
-  /** @type {(pen: any, rows: KeyItem[][], width: number, top: number, size: number, align?: "middle" | "left") => void} */
-  play.drawKey = (pen, rows, width, top, size, align = "middle") => rows.forEach((row, i) => {
+  /**
+   * Draws rows that start at left, or centred rows if left is omitted.
+   * @type {(pen: any, rows: KeyItem[][], width: number, top: number, size: number, left?: number) => void}
+   */
+  play.drawKey = (pen, rows, width, top, size, left) => rows.forEach((row, i) => {
     const y = top + (i + 0.5) * size * 1.45;
-    let x = align === "left" ? 2 : Math.max((width + size * 0.8 - row.reduce((sum, item) => sum + widthOf(item, size), 0)) / 2, 0);
+    let x = left ?? Math.max((width + size * 0.8 - row.reduce((sum, item) => sum + widthOf(item, size), 0)) / 2, 0);
     for (const item of row) {
       item.draw?.(x + size * 0.5, y);
       pen.text(x + (item.draw ? size * 1.3 : 0), y + size * 0.35, item.text, { fill: play.colour("muted"), size, max: width - size * 1.3 });

@@ -90,6 +90,16 @@
   const lastEntries = (logs) => logs.flatMap((s) => [0, 1, 2].map((back) => entryOf(s, s.last - back) || { term: "1", text: "" }));
   /** @type {(entries: LogEntry[], size: number) => number} */
   const boxWidth = (entries, size) => clamp(Math.ceil(Math.max(...entries.map((e) => play.textWidth(e.text, size * 0.8)), 0) / size) + 0.6, 3.2, 7) * size;
+  /** @type {(width: number, height: number, scene: Scene) => number} */
+  const fontSize = (width, height, { servers }) => clamp(Math.min(height / (servers.length + 0.5) * 0.25, width * 0.042), 11, maxFontSize);
+
+  /** Returns the width that the logs need to show every index legibly. @type {(scene: Scene, size: number) => number} */
+  function minLogsWidth({ servers }, size) {
+    const logs = servers.filter((s) => s.first), last = lastEntries(logs);
+    const columns = Math.max(...logs.map((s) => s.last + 1), minColumns);
+    const termless = last.some((e) => e.text && !e.term); // only a box with a term may omit its command
+    return namesWidth * size + 4 + columns * boxWidth(last, size) * (termless ? 1 : 0.9);
+  }
 
   /**
    * Returns the size at which drawLogs shows every index in the largest font.
@@ -103,18 +113,40 @@
   };
 
   /**
+   * Places the key below the logs or, in a low picture such as a phone's, beside them. A key never displaces
+   * entries, so it is omitted if neither position has space. Returns the size that remains for the logs.
+   * @type {(pen: any, width: number, height: number, scene: Scene, leader?: SceneServer) => {width: number, height: number}}
+   */
+  function drawLogKey(pen, width, height, scene, leader) {
+    const { servers } = scene, small = play.keySize(width, height), items = keyOf(pen, scene, small, leader);
+    const column = play.keyColumnSize(items, small), left = width - column.width;
+    const fitsBelow = height > servers.length * 40;
+    const fitsBeside = column.height <= height && minLogsWidth(scene, fontSize(left, height, scene)) <= left;
+    const isLow = height < 180 || !fitsBelow;
+    if (isLow && fitsBeside) {
+      const rows = items.map((item) => [item]);
+      play.drawKey(pen, rows, column.width, (height - column.height) / 2, small, left + small);
+      return { width: left, height };
+    }
+    if (!fitsBelow) return { width, height };
+    const font = play.fitKey(items, width, small), rows = play.keyRows(items, width, font);
+    const top = height - (Math.max(rows.length, width < small * 30 ? 3 : 2) * 1.45 + 0.5) * small;
+    play.drawKey(pen, rows, width, top + small * 0.4, font, 2);
+    return { width, height: top };
+  }
+
+  /**
    * Draws the logs, and returns a function that finds the server and the index at a point.
    * @type {(pen: any, width: number, height: number, scene: Scene, selected?: Selected) => (x: number, y: number) => number[]}
    */
   play.drawLogs = (pen, width, height, scene, selected = { kind: "none" }) => {
-    const { servers } = scene, logs = servers.filter((s) => s.first), muted = play.colour("muted"), small = play.keySize(width, height);
+    const { servers } = scene, logs = servers.filter((s) => s.first), muted = play.colour("muted");
     const leaders = play.leaders(scene), leader = servers[leaders.includes(selected.server) ? selected.server : leaders[0]];
-    const items = keyOf(pen, scene, small, leader), font = play.fitKey(items, width, small);
-    const key = height > servers.length * 40 ? play.keyRows(items, width, font) : [], keyHeight = key.length && (Math.max(key.length, width < small * 30 ? 3 : 2) * 1.45 + 0.5) * small;
-    const size = clamp(Math.min((height - keyHeight) / (servers.length + 0.5) * 0.25, width * 0.042), 11, maxFontSize), names = size * namesWidth, header = size * 1.6;
-    const row = Math.min((height - keyHeight - header) / servers.length, size * 4.2), high = row - Math.min(size * 1.15, row * 0.34), top = header + (height - keyHeight - header - row * servers.length) / 2;
+    const grid = drawLogKey(pen, width, height, scene, leader);
+    const size = fontSize(grid.width, grid.height, scene), names = size * namesWidth, header = size * 1.6;
+    const row = Math.min((grid.height - header) / servers.length, size * 4.2), high = row - Math.min(size * 1.15, row * 0.34), top = header + (grid.height - header - row * servers.length) / 2;
     // Boxes are as wide as the last commands if there is room, or else only show the term.
-    const last = lastEntries(logs), room = width - names - 4;
+    const last = lastEntries(logs), room = grid.width - names - 4;
     const wanted = boxWidth(last, size);
     const whole = Math.min(room / (Math.max(...logs.map((s) => s.last), 0) + 1), wanted), termless = last.some((e) => e.text && !e.term);
     const wide = !termless && whole >= 24 && logs.every((s) => s.last < 14) ? whole : termless || (room / wanted >= 5 && high > size * 2.2) ? wanted : size * 2.8;
@@ -135,7 +167,6 @@
       if (progress?.match && columns.includes(progress.match)) drawMatch(pen, left(progress.match) + wide / 2, lane, size);
       if (progress?.next && columns.includes(progress.next)) drawNext(pen, left(progress.next) + wide / 2, lane, size);
     });
-    play.drawKey(pen, key, width, height - keyHeight + small * 0.4, font, "left");
     return (x, y) => [clamp(Math.floor((y - top) / row), 0, servers.length - 1), columns[Math.floor((x - names) / wide)]];
   };
 

@@ -21,10 +21,24 @@
     (pen, x, y, r, s) => pen.line([[x, y - r * 1.15], [x + r * 1.15, y + r * 0.85], [x - r * 1.15, y + r * 0.85], [x, y - r * 1.15]], s),
   ];
   const isReply = (legend, name) => name === "Reply" || (legend.replies || []).includes(name);
+
+  const clientTypes = ["Request", "Reply"], firstClientStyle = 4; // their positions in Raft and Paxos
+  /**
+   * Returns the number of a message type's colour and shape. Client messages look the same in every protocol.
+   * @type {(types: string[], name: string) => number}
+   */
+  function styleNumber(types, name) {
+    if (clientTypes.includes(name)) return firstClientStyle + clientTypes.indexOf(name);
+    const others = types.filter((type) => !clientTypes.includes(type));
+    const position = others.includes(name) ? others.indexOf(name) : others.length;
+    const hasClients = others.length < types.length;
+    return hasClients && position >= firstClientStyle ? position + clientTypes.length : position;
+  }
+
   // message returns the style of a message type in a run. Replies are hollow: those to clients, which all
   // protocols have, and those in the legend. After seven types, the colours come again with other shapes.
   play.message = (run, name) => {
-    const { messages, legend } = run.recording, known = messages.indexOf(name), i = known < 0 ? messages.length : known;
+    const { messages, legend } = run.recording, i = styleNumber(messages, name);
     const hollow = isReply(legend, name);
     return { colour: play.colour(`message-${i % 7}`), draw: shapes[i % shapes.length], hollow };
   };
