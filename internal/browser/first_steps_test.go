@@ -5,17 +5,19 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/chromedp/chromedp"
 )
 
 // smallScreens are the visible parts of a small laptop and of a phone.
 var smallScreens = [][2]int64{{1366, 680}, {390, 664}}
 
-// wantInSight checks that elements are on the first screen, above the controls that stay at its bottom.
+// wantInSight checks that elements are on the first screen, above any controls that stay at its bottom.
 func wantInSight(t *testing.T, ctx context.Context, selectors ...string) {
 	t.Helper()
 	for _, selector := range selectors {
 		below := ask[float64](t, ctx, fmt.Sprintf(`document.querySelector(%q).getBoundingClientRect().bottom + scrollY -
-			[...document.querySelectorAll(".transport")].find(e => e.checkVisibility()).getBoundingClientRect().top`, selector))
+			([...document.querySelectorAll(".transport")].find(e => e.checkVisibility())?.getBoundingClientRect().top ?? innerHeight)`, selector))
 		if below > 1 || ask[bool](t, ctx, `document.documentElement.scrollWidth > innerWidth`) {
 			t.Errorf("%s is out of sight by %v pixels, or the page is too wide", selector, below)
 		}
@@ -37,6 +39,30 @@ func TestFirstScreens(t *testing.T) {
 		resize(t, ctx, size[0], size[1])
 		picture(t, ctx, fmt.Sprint("first-synod-", size[0]))
 		wantInSight(t, ctx, "#step .cluster", ".step-chosen")
+	}
+}
+
+func TestFirstScreensOfCourseAndPlots(t *testing.T) {
+	address := player(t)
+	for _, size := range smallScreens {
+		ctx := read(t, address+"/course/")
+		resize(t, ctx, size[0], size[1])
+		picture(t, ctx, fmt.Sprint("first-course-", size[0]))
+		wantInSight(t, ctx, `a[href$="01-one-message.html"]`, `a[href$="q1-why-queues.html"]`)
+		if strings.Contains(ask[string](t, ctx, `document.body.innerText`), "go run") {
+			t.Error("the course page explains how to launch itself")
+		}
+
+		// This is the page's first question, with fewer seeds.
+		do(t, ctx, chromedp.Navigate(address+"/study.html#scenario=leader-crash&vary=latency=1ms,10ms,20ms&set=servers=3&measure=gap&seeds=3"))
+		until(t, ctx, studyEnded)
+		picture(t, ctx, fmt.Sprint("first-plots-", size[0]))
+		wantInSight(t, ctx, "#study-title", "#study-sentence", "#study-legend", "#study-panels svg")
+		if size[0] < 1000 {
+			do(t, ctx, click("#study-edit"))
+		}
+		do(t, ctx, visible("#question"))
+		wantInSight(t, ctx, "#question")
 	}
 }
 

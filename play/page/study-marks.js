@@ -27,7 +27,8 @@
 /** @typedef {(value: number) => number} StudyScale */
 
 (() => {
-  const height = 320;
+  // On a phone, a lower chart fits on the first screen together with its title and conclusion.
+  const height = matchMedia("(max-width: 520px)").matches ? 270 : 320;
   const margin = { left: 52, right: 24, top: 24, bottom: 48 };
   const arrowLength = 20;
 

@@ -203,6 +203,7 @@
    */
   function showProgress(done, runs, controls) {
     part("progress").hidden = false;
+    part("progress").classList.toggle("complete", done === runs);
     play.find("#study-progress progress").value = done / runs;
     const underWay = controls ? `Looking for the cause: control experiments, run ${controls}` : `${done} of ${runs} runs`;
     play.find("#study-progress span").textContent = done < runs ? underWay : `All ${runs} runs have been checked.`;
@@ -264,6 +265,9 @@
       readQuestion(event);
     });
   }
+  part("edit").addEventListener("click", () => {
+    part("edit").ariaExpanded = String(part("edit").ariaExpanded === "false");
+  });
   play.find("#question").addEventListener("change", readQuestion);
   play.find("#question").addEventListener("submit", readQuestion);
   addEventListener("hashchange", runStudy);

@@ -16,6 +16,9 @@
 // comment links a list item to a point in the preceding run, given as a time or as a step number in
 // step mode.
 //
+// The site omits the text between the lines <!-- site: omit --> and <!-- site: end -->, such as the
+// instructions for launching the site itself.
+//
 // A lesson's file name starts with its number, which is prefixed with q in the queues track. The
 // name is part of the lesson's URL, so if it changes, add a redirect in moved.go. A lesson's track
 // is the section of the table of contents that lists it. Lessons can also load custom scripts and

@@ -131,3 +131,13 @@ func TestCommandsBecomeButtons(t *testing.T) {
 	assert.Contains(t, page, button)
 	assert.NotContains(t, page, "<iframe")
 }
+
+func TestSiteOmitsMarkedText(t *testing.T) {
+	const omitted = "<!-- site: omit -->\nRun this:\n\n```\ngo run\n```\n<!-- site: end -->\n"
+	for _, newline := range []string{"\n", "\r\n"} {
+		text := strings.ReplaceAll("One\n\n"+omitted+"Two\n\n"+omitted+"Three\n", "\n", newline)
+		files, err := Files(fstest.MapFS{"docs/page.md": {Data: []byte(text)}})
+		require.NoError(t, err)
+		assert.Contains(t, string(files["docs/page.html"]), "<p>One</p>\n<p>Two</p>\n<p>Three</p>")
+	}
+}

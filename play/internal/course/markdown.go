@@ -33,8 +33,12 @@ var (
 	stepComment   = regexp.MustCompile(`^<!-- at: (\S+) -->$`)
 )
 
+// omittedText matches a passage that is only for readers of the Markdown file.
+var omittedText = regexp.MustCompile(`(?ms)^<!-- site: omit -->.*?^<!-- site: end -->`)
+
 // render converts the Markdown source to HTML, and sets the page's title and body.
 func (p *page) render(docs sources, name string, source []byte) error {
+	source = omittedText.ReplaceAll(source, nil)
 	document := markdown.Parser().Parse(text.NewReader(source))
 	var nodes []ast.Node // collect the nodes first, since Walk cannot handle a changing tree
 	ast.Walk(document, func(n ast.Node, entering bool) (ast.WalkStatus, error) {
