@@ -120,7 +120,7 @@ func TestTextAndPlayerMoveTogether(t *testing.T) {
 	until(t, ctx, inFrame(`play.state.runs[0].recording.faults.length === 2 && play.state.time === 419e6`))
 
 	do(t, ctx, click(`//a[text()="Show the diagram"]`))
-	until(t, ctx, inFrame(`document.querySelector(".spacetime").clientHeight > 400 && !document.querySelector(".cluster").checkVisibility()`))
+	until(t, ctx, inFrame(`play.settled() && play.state.time === 456e6 && document.querySelector(".spacetime").clientHeight > 400 && !document.querySelector(".cluster").checkVisibility()`))
 	picture(t, ctx, "lesson-1-diagram")
 }
 

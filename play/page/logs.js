@@ -115,9 +115,9 @@
   /**
    * Places the key below the logs or, in a low picture such as a phone's, beside them. A key never displaces
    * entries, so it is omitted if neither position has space. Returns the size that remains for the logs.
-   * @type {(pen: any, width: number, height: number, scene: Scene, leader?: SceneServer) => {width: number, height: number}}
+   * @type {(pen: any, width: number, height: number, scene: Scene, leader?: SceneServer) => {width: number, height: number, drawKey?: () => void}}
    */
-  function drawLogKey(pen, width, height, scene, leader) {
+  function placeKey(pen, width, height, scene, leader) {
     const { servers } = scene, small = play.keySize(width, height), items = keyOf(pen, scene, small, leader);
     const column = play.keyColumnSize(items, small), left = width - column.width;
     const fitsBelow = height > servers.length * 40;
@@ -125,14 +125,14 @@
     const isLow = height < 180 || !fitsBelow;
     if (isLow && fitsBeside) {
       const rows = items.map((item) => [item]);
-      play.drawKey(pen, rows, column.width, (height - column.height) / 2, small, left + small);
-      return { width: left, height };
+      const drawKey = () => play.drawKey(pen, rows, column.width, (height - column.height) / 2, small, left + small);
+      return { width: left, height, drawKey };
     }
     if (!fitsBelow) return { width, height };
     const font = play.fitKey(items, width, small), rows = play.keyRows(items, width, font);
     const top = height - (Math.max(rows.length, width < small * 30 ? 3 : 2) * 1.45 + 0.5) * small;
-    play.drawKey(pen, rows, width, top + small * 0.4, font, 2);
-    return { width, height: top };
+    const drawKey = () => play.drawKey(pen, rows, width, top + small * 0.4, font, 2);
+    return { width, height: top, drawKey };
   }
 
   /**
@@ -142,7 +142,7 @@
   play.drawLogs = (pen, width, height, scene, selected = { kind: "none" }) => {
     const { servers } = scene, logs = servers.filter((s) => s.first), muted = play.colour("muted");
     const leaders = play.leaders(scene), leader = servers[leaders.includes(selected.server) ? selected.server : leaders[0]];
-    const grid = drawLogKey(pen, width, height, scene, leader);
+    const grid = placeKey(pen, width, height, scene, leader);
     const size = fontSize(grid.width, grid.height, scene), names = size * namesWidth, header = size * 1.6;
     const row = Math.min((grid.height - header) / servers.length, size * 4.2), high = row - Math.min(size * 1.15, row * 0.34), top = header + (grid.height - header - row * servers.length) / 2;
     // Boxes are as wide as the last commands if there is room, or else only show the term.
@@ -167,6 +167,7 @@
       if (progress?.match && columns.includes(progress.match)) drawMatch(pen, left(progress.match) + wide / 2, lane, size);
       if (progress?.next && columns.includes(progress.next)) drawNext(pen, left(progress.next) + wide / 2, lane, size);
     });
+    grid.drawKey?.();
     return (x, y) => [clamp(Math.floor((y - top) / row), 0, servers.length - 1), columns[Math.floor((x - names) / wide)]];
   };
 
