@@ -89,10 +89,10 @@ func Example_partition() {
 	_ = w.Run(5 * time.Second)
 	fmt.Printf("%d sent, %d delivered\n", w.Stats().MessagesSent, w.Stats().MessagesDelivered)
 	// Output:
-	// 0.500000s fault began: clients partitioned from the other servers, 500ms to 2.5s
+	// 0.500000s fault began: clients partitioned from all servers, 500ms to 2.5s
 	// 1.000000s C1 ✗ S1  sim_test.ping{Number:2} (cut)
 	// 2.000000s C1 ✗ S1  sim_test.ping{Number:3} (cut)
-	// 2.500000s fault ended: clients partitioned from the other servers, 500ms to 2.5s
+	// 2.500000s fault ended: clients partitioned from all servers, 500ms to 2.5s
 	// 9 sent, 6 delivered
 }
 

@@ -63,6 +63,8 @@ func (f Partition) describe() string {
 	side, other := f.Side.phrase(), "the other servers"
 	if f.Other != "" {
 		other = f.Other.phrase()
+	} else if f.Side.hasOnlyClients() {
+		other = All.phrase()
 	}
 	switch f.Direction {
 	case Outward:

@@ -45,24 +45,36 @@ func (w *World) whyMissed(a *activeFault) string {
 	case a.fault.traits().Affects == PartDisk:
 		return "It did not affect any disk operations. Extend the fault to cover client writes, or raise its probability."
 	case a.rule != nil && a.rule.types != nil:
-		return "It did not affect any messages of the selected types. " + a.rule.types.advice()
+		return "It did not affect any messages of the selected types. " + a.rule.types.advice(w)
 	}
 	return "It did not affect any messages. Target machines that communicate with each other, extend the fault, or raise its probability."
 }
 
 // advice tells the user how to make the servers send messages of these types while a fault is
 // active, because a healthy cluster never sends some of them.
-func (t *typeSet) advice() string {
+func (t *typeSet) advice(w *World) string {
 	names := strings.ToLower(strings.Join(t.names, "+"))
 	switch {
 	case strings.Contains(names, "snapshot"):
-		return "A server needs a snapshot only if it has fallen far behind. Keep a server down for longer, or lower Settings.SnapshotEvery."
+		return t.adviceOnSnapshots(w)
 	case strings.Contains(names, "timeoutnow"), strings.Contains(names, "handover"):
 		return "Servers send these messages only during a leadership transfer. Add a transfer while the fault is active."
 	case strings.Contains(names, "vote"), strings.Contains(names, "prepare"), strings.Contains(names, "promise"):
 		return "Servers send these messages only during an election. Crash the leader while the fault is active."
 	}
 	return "Select different types or links, extend the fault, or raise its probability."
+}
+
+// adviceOnSnapshots implements advice for the messages of a snapshot transfer.
+func (t *typeSet) adviceOnSnapshots(w *World) string {
+	sent := slices.DeleteFunc(slices.Clone(w.types), func(name string) bool { return !strings.Contains(strings.ToLower(name), "snapshot") })
+	switch {
+	case len(sent) == 0:
+		return "A server needs a snapshot only if it has fallen far behind. Keep a server down for longer, or lower Settings.SnapshotEvery."
+	case slices.ContainsFunc(sent, func(name string) bool { return slices.Contains(t.names, name) }):
+		return "A snapshot was sent, but the fault missed the transfer. Choose a different target or time, or raise its probability."
+	}
+	return "A snapshot was sent without any such message, which can happen if it fits in one chunk. Select catch-up messages, or raise the value-size setting."
 }
 
 // A fault that had no effect was either unlucky or could never have taken effect. The functions

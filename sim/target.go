@@ -419,3 +419,15 @@ func (w *World) referredTo(t Target) []*machine {
 	}
 	return slices.DeleteFunc(slices.Clone(w.servers), func(m *machine) bool { return !hit.has(m) })
 }
+
+// hasOnlyClients reports whether every element of the target refers to clients.
+func (t Target) hasOnlyClients() bool {
+	for part := range t.Parts() {
+		id, named := part.machine()
+		isClient := named && id >= firstClient
+		if !isClient && part != Clients {
+			return false
+		}
+	}
+	return true
+}
