@@ -394,7 +394,7 @@ func TestMistakenExpectationsGetAdvice(t *testing.T) {
 		advice   string
 	}{
 		{expecting(lab.LeaderCount(laterSpan, sim.Leader, 1), sim.Crash{Span: cutSpan, Target: sim.Leader}), "its successor, use sim.Followers"},
-		{expecting(lab.LeaderCount(laterSpan, sim.Majority, 1), sim.Partition{Span: cutSpan, Side: sim.Leader}), "sim.Followers for the others"},
+		{expecting(lab.LeaderCount(laterSpan, sim.Majority, 1), sim.Crash{Span: cutSpan, Target: sim.Leader}), "sim.Followers for the others"},
 		{expecting(lab.LeaderStays(cutSpan), sim.Partition{Span: cutSpan, Side: "S1, S2"}), "write S1+S2"},
 		{expecting(lab.LeaderStays(start)), "first leader was not elected until"},
 		{expecting(lab.LeaderCount(start, sim.All, 1)), "first leader was not elected until"},

@@ -29,6 +29,9 @@ import (
 // minority that a fault selected. If no fault targets the leader, sim.Leader is the leader at the
 // start of the span. See also [sim.HitBy].
 //
+// If no fault targets sim.Minority or sim.Majority, they are the smaller and the larger side of a
+// network partition that divides the members into two unequal sides.
+//
 // If multiple faults have the same role, the expectation uses the last fault that has begun by the
 // start of the span or, if there is none, the first fault within the span.
 //

@@ -18,6 +18,7 @@ type Recorder struct {
 	members  func() []node.ID // returns the current members
 	rosters  []roster
 	choices  []choice
+	splits   []split
 	leaders  leaderLog
 	wire     wireLog
 	due      []time.Duration // remaining sample times, in ascending order
@@ -42,6 +43,7 @@ func NewRecorder(w *sim.World, servers []node.ID, times []time.Duration) *Record
 	}
 	w.Observe(r)
 	w.WatchRoles(r.AddChoice)
+	w.WatchLinks(r.recordLinks)
 	return r
 }
 
