@@ -194,9 +194,15 @@ func (w *World) Affected(f Fault) (machines []node.ID, links [][2]node.ID) {
 // WatchLinks registers a function that is called whenever a fault may have broken or restored a
 // link. The function is passed a predicate that reports whether the link from one machine to
 // another is currently up, meaning that it is not partitioned or clogged, and its loss probability
-// is below 1.
+// is below 1. Multiple functions are called in the order in which they were registered.
 func (w *World) WatchLinks(changed func(connected func(from, to node.ID) bool)) {
-	w.linksChanged = func() { changed(w.carriesMessages) }
+	earlier := w.linksChanged
+	w.linksChanged = func() {
+		if earlier != nil {
+			earlier()
+		}
+		changed(w.carriesMessages)
+	}
 }
 
 // carriesMessages reports whether the link from one machine to another is neither partitioned nor

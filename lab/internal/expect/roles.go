@@ -95,7 +95,7 @@ func (r *Recorder) resolve(target sim.Target, start, end time.Duration) (servers
 			meant = r.world.Targets(sim.Crash{Target: part}, part)
 		}
 		if len(meant) == 0 {
-			return nil, r.whyNone(part, end)
+			return nil, r.whyNone(part, start, end)
 		}
 		servers = append(servers, meant...)
 	}
@@ -103,9 +103,11 @@ func (r *Recorder) resolve(target sim.Target, start, end time.Duration) (servers
 	return slices.Compact(servers), ""
 }
 
-// whyNone explains why one element of a target does not refer to any server before the given time.
-func (r *Recorder) whyNone(part sim.Target, end time.Duration) string {
-	switch {
+// whyNone explains why one element of a target does not refer to any server between start and end.
+func (r *Recorder) whyNone(part sim.Target, start, end time.Duration) string {
+	switch sides := r.sidesFor(start, end); {
+	case isSide(part) && sides != nil:
+		return fmt.Sprintf("It refers to the %q role, but the network partition %s. %s", part, describeSides(sides), r.adviceOnRoles(end))
 	case slices.Contains(roles, part):
 		return fmt.Sprintf("It refers to the %q role, but no fault had targeted that role by then. %s", part, r.adviceOnRoles(end))
 	case schedules.HasReference(part):
@@ -125,7 +127,7 @@ func (r *Recorder) adviceOnRoles(end time.Duration) string {
 
 // resolveRole returns the servers chosen for role by the last fault before the span or, failing
 // that, by the first fault within the span. If there is no such fault, the leader and followers are
-// those at the start of the span.
+// those at the start of the span, and the minority and majority are the sides of a network partition.
 func (r *Recorder) resolveRole(role sim.Target, start, end time.Duration) []node.ID {
 	if role == sim.All {
 		return r.servers
@@ -146,6 +148,9 @@ func (r *Recorder) resolveRole(role sim.Target, start, end time.Duration) []node
 	if chosen != nil {
 		return chosen.servers
 	}
+	if isSide(role) {
+		return r.resolveSide(role, start, end)
+	}
 	switch newest := r.leaders.between(start, start)[0].newest(); {
 	case newest.id != 0 && role == sim.Leader:
 		return []node.ID{newest.id}
@@ -153,4 +158,94 @@ func (r *Recorder) resolveRole(role sim.Target, start, end time.Duration) []node
 		return except(r.membersAt(start), []node.ID{newest.id})
 	}
 	return nil
+}
+
+// split is the state of the links between servers, from a given time until the next change.
+type split struct {
+	since time.Duration
+	cut   [][2]node.ID // pairs of servers that cannot exchange messages, in both orders
+}
+
+// recordLinks records the combined effect of all faults on the links, because the sides of one
+// fault mean little if another fault divides them again.
+func (r *Recorder) recordLinks(connected func(from, to node.ID) bool) {
+	now := split{since: r.world.Now()}
+	for i, a := range r.servers {
+		for _, b := range r.servers[:i] {
+			if !connected(a, b) || !connected(b, a) {
+				now.cut = append(now.cut, [2]node.ID{a, b}, [2]node.ID{b, a})
+			}
+		}
+	}
+	// Simultaneous faults take effect one at a time, and only their result matters.
+	if last := len(r.splits) - 1; last >= 0 && r.splits[last].since == now.since {
+		r.splits = r.splits[:last]
+	}
+	if last := len(r.splits) - 1; last < 0 || !slices.Equal(r.splits[last].cut, now.cut) {
+		r.splits = append(r.splits, now)
+	}
+}
+
+// sides returns the connected groups of members, smallest first, or nil if no link between members
+// is cut.
+func (s split) sides(members []node.ID) (sides [][]node.ID) {
+	joinsMembers := func(pair [2]node.ID) bool { return len(except(pair[:], members)) == 0 }
+	if !slices.ContainsFunc(s.cut, joinsMembers) {
+		return nil
+	}
+	for len(members) > 0 {
+		side := []node.ID{members[0]}
+		for i := 0; i < len(side); i++ {
+			for _, peer := range except(members, side) {
+				if !slices.Contains(s.cut, [2]node.ID{side[i], peer}) {
+					side = append(side, peer)
+				}
+			}
+		}
+		sides = append(sides, side)
+		members = except(members, side)
+	}
+	slices.SortStableFunc(sides, func(a, b []node.ID) int { return len(a) - len(b) })
+	return sides
+}
+
+// sidesFor returns the sides of the last network partition before a span or, failing that, of the
+// first within the span. It returns nil if there is no such partition.
+func (r *Recorder) sidesFor(start, end time.Duration) (chosen [][]node.ID) {
+	for _, s := range r.splits {
+		isFirstWithin := chosen == nil && s.since < end
+		if s.since > start && !isFirstWithin {
+			break
+		}
+		if sides := s.sides(r.membersAt(s.since)); sides != nil {
+			chosen = sides
+		}
+	}
+	return chosen
+}
+
+func isSide(role sim.Target) bool { return role == sim.Minority || role == sim.Majority }
+
+// resolveSide returns the smaller or larger side of a network partition, or nil unless there are
+// two unequal sides.
+func (r *Recorder) resolveSide(role sim.Target, start, end time.Duration) []node.ID {
+	switch sides := r.sidesFor(start, end); {
+	case len(sides) != 2 || len(sides[0]) == len(sides[1]):
+		return nil
+	case role == sim.Minority:
+		return sides[0]
+	default:
+		return sides[1]
+	}
+}
+
+// describeSides returns a verb phrase that explains why a partition has no minority and majority.
+func describeSides(sides [][]node.ID) string {
+	if len(sides) == 1 {
+		return "does not separate the members into two sides"
+	}
+	if len(sides) == 2 {
+		return "has two sides of equal size"
+	}
+	return fmt.Sprintf("has %d sides instead of two", len(sides))
 }
