@@ -155,7 +155,7 @@ var sentenceClaims = map[string]func(c claim) bool{
 	`Its election timeout is <time>, but its clock is ahead`: func(c claim) bool {
 		return slices.ContainsFunc(c.Faults, func(f sim.Fault) bool { return sim.TraitsOf(f).Affects == sim.PartClock })
 	},
-	`It needs (\d+) \w+`: func(c claim) bool { return int(number(c.m[1])) <= c.plan.Servers+c.plan.Spares },
+	`It needs (\d+) \w+, including its own`: func(c claim) bool { return int(number(c.m[1])) <= c.plan.Servers+c.plan.Spares },
 	`<machine> sent it<term>, but <machine> (?:is already|stays)<term>`: func(c claim) bool {
 		inTerm := func(term string) func(*witnessedCall) bool {
 			return func(s *witnessedCall) bool { return narrator.TermOf(s.status) == term }
@@ -240,15 +240,6 @@ var sentenceClaims = map[string]func(c claim) bool{
 	},
 	`The last, to <machine>, is <message>`: func(c claim) bool {
 		return c.saw(period{c.at, c.end}, sim.Sent, c.subject, c.m[1], describedBy(c.m[2]))
-	},
-	`This happens (\d+) times, until <time>`: func(c claim) bool {
-		span, count := period{c.at, parseMilliseconds(c.m[2])}, int(number(c.m[1]))
-		for verb, kind := range map[string]sim.Kind{" restarts": sim.Started, " crashes": sim.Crashed, " exits": sim.Exited, " starts an election": sim.Expired} {
-			if strings.Contains(c.line, verb) && !strings.HasPrefix(c.line, "Fault") {
-				return c.saw(instant(span.last), kind, c.subject, "") && c.count(span, kind, c.subject, "") >= count
-			}
-		}
-		return span.first <= span.last
 	},
 
 	`(C\d+) (?:publishes|has no confirmation, so it resends) "(.*)" to (S\d+).*`: func(c claim) bool {
@@ -375,6 +366,10 @@ func (c claim) hasOutcome(clause string) bool {
 			return c.saw(later, sim.Dropped, candidate, voter, isCandidacy, matches)
 		}
 		switch outcome, reason, _ := strings.Cut(strings.Replace(m[2], " shortly ", " because ", 1), " because "); {
+		case strings.Contains(outcome, "unanswered before"):
+			return c.saw(later, sim.Crashed, voter, "") || c.saw(later, sim.Exited, voter, "")
+		case strings.HasSuffix(outcome, "paused"):
+			return slices.ContainsFunc(c.Faults, func(f sim.Fault) bool { return strings.Contains(f.String(), "pause") })
 		case strings.HasSuffix(outcome, "down"):
 			return isDropped(isDroppedFor(sim.MachineDown))
 		case strings.Contains(outcome, "partitioned"):
@@ -402,6 +397,14 @@ func (c claim) hasReason(voter string, at int, reason string) bool {
 				own, other := v.log[v.status.Last], s.log[s.status.Last]
 				return v.status.Last > s.status.Last || own.Term > other.Term
 			})
+		case strings.Contains(reason, "just started"), strings.Contains(reason, "after restarting"):
+			return c.saw(period{at - 1000, at}, sim.Started, voter, "")
+		case strings.Contains(reason, "recently heard"):
+			return c.saw(period{at - 1000, at}, sim.Delivered, voter, "", func(e sim.Event) bool { return contentOf(e).Heartbeat || contentOf(e).Entries > 0 })
+		case strings.Contains(reason, "stepped down"):
+			return c.was(period{at - 1000, at}, voter, hasRole(node.LeaderRole))
+		case strings.Contains(reason, "made a promise"), strings.Contains(reason, "voted in this term"):
+			return v.status.Term > 0
 		case strings.Contains(reason, "a higher"):
 			return c.is(c.at, c.subject, func(s *witnessedCall) bool { return v.status.Term > s.status.Term })
 		case strings.Contains(reason, "already voted"):

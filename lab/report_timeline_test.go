@@ -220,7 +220,7 @@ func TestReportExplainsWait(t *testing.T) {
 	quickly := AnswersWithin(span, 100*time.Millisecond)
 	constrained := sim.ConstrainedElection{Span: sim.Between(500*time.Millisecond, 4*time.Second), Lag: sim.Duration(500 * time.Millisecond)}
 
-	assert.Regexp(t, `(?s)The pre-vote fails: .*reject it because the candidate's log is out of date.* This happens \d+ times.* on failed pre-votes`,
+	assert.Regexp(t, `(?s)The pre-vote fails: .*reject it because the candidate's log is out of date.* fails in this way \d+ more times.* on failed pre-votes`,
 		reportWith(t, Raft, "servers=5", quickly, constrained))
 	assert.Regexp(t, `(?s)the leader, is overloaded.* of its CPU time on \d+ Request messages, at 10 ms each.*waiting behind other work`,
 		reportWith(t, Raft, "cpu=10ms", quickly))

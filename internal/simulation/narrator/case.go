@@ -93,6 +93,9 @@ type Event struct {
 
 	subject node.ID // with plural, lets consecutive events of different machines share a sentence
 	plural  string
+	// repetition is a sentence, without its full stop, that is true of the %d later events with the
+	// same Key even if their details differ. It may be empty.
+	repetition string
 }
 
 // Story is the explanation of a failure.
