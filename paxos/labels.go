@@ -183,7 +183,7 @@ func (s *Server) explainDenial(request node.Message) string {
 	case !ok || s.withOwnBallot(Nack{Ballot: m.Ballot, Promised: s.promised}).Promised > m.Ballot:
 		return ""
 	case m.Trial && s.hasBegun(m.Ballot, s.promised):
-		return "election has begun"
+		return explain.ElectionBegun
 	}
 	return explain.HeardLeader
 }

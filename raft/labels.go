@@ -157,18 +157,18 @@ func (s *Server) explainDenial(candidate node.ID, request node.Message) string {
 		isUpToDate = s.log.candidateIsUpToDate(m.LastLogIndex, m.LastLogTerm)
 		isOldTerm = m.Term < s.currentTerm
 		if m.Term == s.currentTerm && s.votedFor != 0 && s.votedFor != candidate {
-			otherwise = "already voted"
+			otherwise = explain.AlreadyVoted
 		}
 	default:
 		return ""
 	}
 	switch {
 	case !isUpToDate:
-		return "has newer log"
+		return explain.NewerLog
 	case isOldTerm:
 		return fmt.Sprintf("already in term %d", s.currentTerm)
 	case s.Repairing():
-		return "repairing its log"
+		return explain.Repairing
 	}
 	return otherwise
 }

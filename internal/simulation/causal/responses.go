@@ -165,16 +165,16 @@ func (g *Graph) DenialReason(m *Journey) string {
 		return reason
 	}
 	if g.Calls[call].Leads {
-		return "is the leader"
+		return explain.IsLeader
 	}
 	// A restarted server assumes that it heard from a leader just before its crash.
 	for ; call != None && g.Calls[call].Event != sim.Started; call = g.Calls[call].Before {
 		if g.Calls[call].Leads {
-			return "was just leader"
+			return explain.WasLeader
 		}
 		if heard := g.Deliveries[call]; heard != nil && g.LeadsAfter(heard.Cause) {
 			return explain.HeardLeader
 		}
 	}
-	return "just started"
+	return explain.JustStarted
 }

@@ -26,13 +26,18 @@ func (n *narrator) explainLeadership(since time.Duration) {
 		}
 	}
 	explained := make(map[node.ID]causal.Index) // each candidate's last message from a leader
+	told := make(map[*causal.Journey]bool)      // requests whose outcome a failed campaign describes
 	for i, c := range n.AllCampaigns {
-		if c.Timeout < first || c.Timeout > n.last || n.HasStatuses && n.StatusAfter(c.Timeout).Role == node.NoRole {
+		// Without roles, we cannot tell whether a campaign succeeds.
+		if c.Timeout < first || c.Timeout > n.last || n.StatusAfter(c.Timeout).Role == node.NoRole {
 			continue
 		}
 		e := n.describeCampaign(c, n.endOfCampaign(i))
-		if n.isHarmless(e, since) {
+		if n.isHarmless(e, since, n.endOfCampaign(i)) {
 			continue
+		}
+		if e.Detail != "" {
+			n.markOutcomes(c, n.endOfCampaign(i), told)
 		}
 		id := n.MachineOf(c.Timeout)
 		if heard := n.lastHeard(c.Timeout); heard != nil && explained[id] != heard.Received {
@@ -43,6 +48,9 @@ func (n *narrator) explainLeadership(since time.Duration) {
 			e.Detail = strings.TrimSpace(reason + "\n" + e.Detail)
 		}
 		n.add(c.Timeout, e)
+	}
+	if n.Topic != Safety {
+		n.explainRejections(max(first, n.FirstCallAt(since)), told)
 	}
 	for call := first; call <= n.last; call++ {
 		switch {
@@ -58,6 +66,40 @@ func (n *narrator) explainLeadership(since time.Duration) {
 	}
 }
 
+// explainLeaders shows the elections of the servers that consider themselves the leader after a call.
+func (n *narrator) explainLeaders(call causal.Index, distance int) {
+	seen := make(map[node.ID]bool)
+	for _, elected := range slices.Backward(n.Elections) {
+		id := n.MachineOf(elected)
+		if elected <= call && !seen[id] && n.leads(id, call) {
+			seen[id] = true
+			n.stepOf(elected, distance).standsAlone = true
+		}
+	}
+}
+
+// predatesPeriod reports whether the leadership was already wrong at the start of the period that
+// the violation is about, so that the cause must be earlier.
+func (n *narrator) predatesPeriod() bool { return n.Topic == Leadership && n.At == n.Since }
+
+// startOfFailover returns the time from which events explain the leadership at the start of the
+// period. That is just after the election of the last leader to have been lost or replaced.
+func (n *narrator) startOfFailover() time.Duration {
+	next := n.FirstCallAt(n.Since + 1)
+	count, _ := slices.BinarySearch(n.Elections, next)
+	if count > 0 {
+		latest := n.Elections[count-1]
+		isStartup := count == 1 && !n.hasIncidentBefore(latest)
+		if !isStartup && n.leads(n.MachineOf(latest), next-1) {
+			count--
+		}
+	}
+	if count == 0 {
+		return 0
+	}
+	return n.Calls[n.Elections[count-1]].At + 1
+}
+
 // explainInaction points out the running servers that have not campaigned for multiple election
 // timeouts, if the timeline ends without a leader.
 func (n *narrator) explainInaction() {
@@ -66,11 +108,11 @@ func (n *narrator) explainInaction() {
 		longest = max(longest, n.Timeouts[c.Timeout])
 	}
 	servers := slices.Collect(n.ServerIDs())
-	if longest == 0 || slices.ContainsFunc(servers, func(id node.ID) bool { return n.leads(id, n.last) }) {
+	if longest == 0 || !n.HasStatuses || slices.ContainsFunc(servers, func(id node.ID) bool { return n.leads(id, n.last) }) {
 		return
 	}
 	for _, id := range servers {
-		if n.isStopped(id, n.last) || n.isSpare(id, n.last) || n.LastCallBefore(id, n.last+1) == causal.None {
+		if n.isStopped(id, n.last+1) || n.isSpare(id, n.last) || n.LastCallBefore(id, n.last+1) == causal.None {
 			continue
 		}
 		active := n.bootOf(n.LastCallBefore(id, n.last+1))
@@ -91,13 +133,22 @@ func (n *narrator) explainInaction() {
 
 // isHarmless reports whether a campaign is a failed pre-vote that cannot have contributed to the
 // failure, because it ended before the period in question or the cluster still had its leader.
-func (n *narrator) isHarmless(campaign Event, since time.Duration) bool {
+func (n *narrator) isHarmless(campaign Event, since time.Duration, last causal.Index) bool {
 	if campaign.Detail == "" || !campaign.Messages[0].PreVote {
 		return false
 	}
+	request, start := campaign.Messages[0], n.FirstCallAt(since)
+	continues := last >= start && n.StatusAfter(n.LastCallBefore(request.From, start)).Role == node.CandidateRole
+	if request.Sent < since && !continues {
+		return true
+	}
 	reachesLeader := slices.ContainsFunc(campaign.Messages, func(m *causal.Journey) bool { return m.Delivered() && n.LeadsAfter(m.Received) })
-	return campaign.Messages[0].Sent < since || n.Topic == Leadership && reachesLeader
+	return reachesLeader && n.isAboutChange()
 }
+
+// isAboutChange reports whether the violation is a change of leadership, which a failed pre-vote
+// cannot cause.
+func (n *narrator) isAboutChange() bool { return n.Topic == Leadership && !n.predatesPeriod() }
 
 // endOfCampaign returns the call at which the candidate of a campaign starts its next campaign, or
 // the end of the timeline.
@@ -115,7 +166,9 @@ func (n *narrator) endOfCampaign(i int) causal.Index {
 func (n *narrator) describeCampaign(c *causal.Campaign, last causal.Index) Event {
 	id := n.MachineOf(c.Timeout)
 	e := Event{Text: n.name(id) + " starts an election.", Distance: 2}
-	e.Key = e.Text
+	if c.Won {
+		e.Key, e.repetition = e.Text, "The same candidate starts %d more successful elections"
+	}
 	requests := n.requestsOfCampaign(c, last)
 	if c.Won || len(requests) == 0 {
 		return e
@@ -150,10 +203,12 @@ func (n *narrator) describeCampaign(c *causal.Campaign, last causal.Index) Event
 	if len(outcomes) == 1 && outcomes[0] == support {
 		summary = fmt.Sprintf("The %s fails, although %s.", stage, clauses[0])
 	}
-	if needed := n.VotesNeeded[c.Timeout]; needed > (len(n.Servers)-n.Spares)/2+1 {
-		summary += fmt.Sprintf(" It needs %d %ss.", needed, n.words.Vote)
+	needed, supporters := n.VotesNeeded[c.Timeout], len(servers[support.singular])
+	hasTooFew := supporters > 0 && supporters+1 < needed
+	if hasTooFew || needed > (len(n.Servers)-n.Spares)/2+1 {
+		summary += fmt.Sprintf(" It needs %d %ss, including its own.", needed, n.words.Vote)
 	}
-	e.Key += summary
+	e.Key, e.repetition = e.Text+summary, "The same candidate fails in this way %d more times"
 	e.Detail = strings.TrimSpace(summary + " " + example)
 	e.Distance = 1
 	return e
@@ -177,114 +232,6 @@ func (n *narrator) requestsOfCampaign(c *causal.Campaign, last causal.Index) map
 		}
 	}
 	return requests
-}
-
-// outcome describes how a server responded to a candidate, in the singular and the plural. The
-// example is a sentence with details that vary from one election to the next.
-type outcome struct{ singular, plural, example string }
-
-var (
-	pending = outcome{"has not responded in time", "have not responded in time", ""}
-	support = outcome{"supports it", "support it", ""}
-)
-
-func (n *narrator) outcomeOf(requests []*causal.Journey, last causal.Index) outcome {
-	result := pending
-	for _, request := range requests {
-		switch {
-		case request.Reason == sim.MachineDown:
-			result = outcome{"is down", "are down", ""}
-		case request.Reason == sim.Cut:
-			result = outcome{"is partitioned from it", "are partitioned from it", ""}
-		case request.Dropped && !request.Delivered():
-			result = outcome{"never receives its request", "never receive its request", ""}
-		}
-	}
-	for _, request := range requests {
-		if !request.DeliveredBy(last) {
-			continue
-		}
-		response := n.ResponseTo(request)
-		switch {
-		case response == nil:
-			result = n.withReason("ignores it", "ignore it", request)
-		case !n.grants(response):
-			result = n.withReason("rejects it", "reject it", request)
-			if result.singular == "rejects it" {
-				result.example = fmt.Sprintf("%s responds with %s.", n.name(response.From), n.message(response.Body))
-			}
-			return result
-		case response.DeliveredBy(last):
-			return support
-		case response.Dropped:
-			result = outcome{"supports it, but the response is lost", "support it, but the responses are lost", ""}
-		default:
-			result = outcome{"supports it too late", "support it too late", ""}
-		}
-	}
-	return result
-}
-
-// withReason adds to an outcome the fact about the voter's state that rules out a vote, if any.
-func (n *narrator) withReason(singular, plural string, request *causal.Journey) outcome {
-	state := n.Calls[request.Received].Before
-	voter, candidate := n.StatusBefore(request.Received), n.StatusAfter(request.Cause)
-	because := func(one, many string) outcome {
-		return outcome{singular + " because " + one, plural + " because " + many, ""}
-	}
-	if n.hasNewerLog(state, request.Cause) {
-		o := because("the candidate's log is out of date", "the candidate's log is out of date")
-		o.example = fmt.Sprintf("%s's log %s, and %s's log %s.", n.name(request.From), n.describeLogEnd(request.Cause), n.name(request.To), n.describeLogEnd(state))
-		return o
-	}
-	heard := n.lastHeard(request.Received)
-	switch other := n.votedFor(request); {
-	case voter.Term > candidate.Term && candidate.Term != 0 && n.hasSlots():
-		return because("it has promised a higher ballot", "they have promised a higher ballot")
-	case voter.Term > candidate.Term && candidate.Term != 0:
-		return because("it is in a higher term", "they are in a higher term")
-	case voter.Role == node.LeaderRole && n.LeadsAfter(request.Received):
-		return because("it is the leader", "they are leaders")
-	case other != 0:
-		return because("it has already voted for "+n.name(other), "they have already voted for "+n.name(other))
-	case voter.Role == node.CandidateRole:
-		return because("it is a candidate too", "they are candidates too")
-	case heard != nil && n.Calls[request.Received].At-n.Calls[heard.Received].At < n.minElectionTimeout():
-		// Not every protocol protects its leader, so we state only the circumstance.
-		circumstance := " shortly after hearing from the leader " + n.name(heard.From)
-		return outcome{singular + circumstance, plural + circumstance, ""}
-	}
-	return outcome{singular, plural, ""}
-}
-
-// hasNewerLog reports whether the log after one call is more up to date than the log after another,
-// as defined in §5.4.1 of the Raft paper.
-func (n *narrator) hasNewerLog(call, other causal.Index) bool {
-	if n.hasSlots() || !n.HasLogs() || call == causal.None {
-		return false
-	}
-	last, otherLast := n.StatusAfter(call).Last, n.StatusAfter(other).Last
-	entry, otherEntry := n.Entry(call, last), n.Entry(other, otherLast)
-	if isEmpty(entry) || isEmpty(otherEntry) { // compacted, so only the indexes are known
-		return last > otherLast
-	}
-	return cmp.Or(cmp.Compare(entry.Term, otherEntry.Term), cmp.Compare(last, otherLast)) > 0
-}
-
-// votedFor returns the competitor that a request's receiver has voted for in the same term, or zero.
-func (n *narrator) votedFor(request *causal.Journey) node.ID {
-	term := n.StatusAfter(request.Cause).Term
-	if request.PreVote || term == 0 {
-		return 0
-	}
-	for call := n.Calls[request.Received].Before; call != causal.None && n.StatusAfter(call).Term == term; call = n.Calls[call].Before {
-		if other := n.Deliveries[call]; other != nil && other.From != request.From && !other.PreVote && other.BetweenServers() && n.Campaigns(other) {
-			if response := n.ResponseTo(other); response != nil && n.grants(response) {
-				return other.From
-			}
-		}
-	}
-	return 0
 }
 
 // minElectionTimeout returns the shortest timeout that started a campaign in this run.
@@ -313,11 +260,16 @@ func (n *narrator) respondsToCandidate(m *causal.Journey) bool {
 	return trigger != nil && trigger.From == m.To && trigger.BetweenServers() && n.Campaigns(trigger)
 }
 
-// describeEarlyTimeout returns a sentence if a faulty clock made a timer expire too early, or "".
+// describeEarlyTimeout returns a sentence if a fault made a timer expire too early, or "".
 func (n *narrator) describeEarlyTimeout(timeout causal.Index) string {
 	c := &n.Calls[timeout]
 	if c.Cause == causal.None || c.At-n.Calls[c.Cause].At >= n.Timeouts[timeout]*9/10 {
 		return ""
+	}
+	for _, incident := range n.Incidents {
+		if incident.Kind == causal.FaultBegan && incident.At == c.Ready && sim.TraitsOf(incident.Fault).Affects != sim.PartClock {
+			return "A fault makes its timer expire early."
+		}
 	}
 	return fmt.Sprintf("Its election timeout is %s, but its clock is ahead.", Length(n.Timeouts[timeout]))
 }

@@ -15,6 +15,7 @@
 //	state.go      a server's state depends on its last restart and snapshot
 //	requests.go   a response depends on the request and on the responder's state
 //	campaigns.go  a wait depends on failed elections
+//	votes.go      an election depends on each voter's reason for withholding its vote
 //	traffic.go    a wait also depends on overloaded machines and lost messages
 //
 // If the timeline is too long, the most distant events are omitted.

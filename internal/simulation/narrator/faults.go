@@ -3,6 +3,7 @@ package narrator
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"quorumlab/internal/simulation/causal"
@@ -77,6 +78,9 @@ func (n *narrator) describeIncident(i int) (e Event, ok bool) {
 	switch incident.Kind {
 	case causal.FaultBegan:
 		sentence, affected := n.Fault(incident.Fault)
+		if end, ok := n.unplannedEnd(incident); ok && sentence != "" {
+			sentence = fmt.Sprintf("%s, until %s.", strings.TrimSuffix(sentence, "."), n.Clock(end))
+		}
 		if len(affected) < len(n.Servers) {
 			sentence += n.nameLeader(affected, incident.Next)
 		}
@@ -104,6 +108,19 @@ func (n *narrator) describeIncident(i int) (e Event, ok bool) {
 		return e, false // a pause is described by its fault
 	}
 	return e, true
+}
+
+// unplannedEnd returns the time at which a fault without an end time was ended, as by a script.
+func (n *narrator) unplannedEnd(began *causal.Incident) (at time.Duration, ok bool) {
+	if _, end := began.Fault.Window(); end > 0 || n.InSteps {
+		return 0, false
+	}
+	for _, ended := range n.FaultEnds {
+		if ended.Order > began.Order && ended.Fault == began.Fault {
+			return ended.At, true
+		}
+	}
+	return 0, false
 }
 
 func (n *narrator) describeCrash(incident *causal.Incident) Event {

@@ -174,8 +174,15 @@ func (n *narrator) explainDelay() {
 		since = o.Called
 		n.explainWait(o)
 	}
+	if n.Topic == Leadership {
+		n.explainLeaders(n.FirstCallAt(n.At+1)-1, 0)
+		n.explainLeaders(n.FirstCallAt(n.Since)-1, 2)
+	}
 	if n.Topic == Leadership && len(n.Operations) > 0 {
 		return // a server responded when it should not have, which no delay can explain
+	}
+	if n.predatesPeriod() {
+		since = n.startOfFailover()
 	}
 	n.explainLeadership(since)
 	first := n.FirstCallAt(since)
@@ -183,6 +190,8 @@ func (n *narrator) explainDelay() {
 	n.explainLosses(first)
 	if n.Topic == Stall {
 		n.explainStall(since)
+	}
+	if n.Topic == Stall || n.predatesPeriod() {
 		n.explainInaction()
 	}
 	if n.violator != causal.None {

@@ -328,7 +328,7 @@ func (n *narrator) describeAttempts(attempts []*causal.Journey, final *causal.Jo
 	return fmt.Sprintf("It made %s: %s.", names.Count(len(attempts), "attempt"), strings.Join(outcomes, "; "))
 }
 
-// describeOutcome describes the last thing that happened to the attempts that went to one server.
+// describeOutcome describes what happened to the attempts that went to one server.
 func (n *narrator) describeOutcome(attempts, replies []*causal.Journey, last causal.Index) string {
 	var latest *causal.Journey
 	for _, m := range replies {
@@ -349,14 +349,37 @@ func (n *narrator) describeOutcome(attempts, replies []*causal.Journey, last cau
 		return "did not reply"
 	}
 	retries := len(attempts) - slices.IndexFunc(append(slices.Clip(attempts), nil), func(m *causal.Journey) bool { return m == nil || m.Cause >= latest.Received })
-	reply, _ := latest.Body.(rsm.Reply)
 	switch {
 	case !latest.Redirects:
 		return "replied too late"
 	case retries > 1: // a single retry without a reply may just be in flight
 		return fmt.Sprintf("did not reply to the last %d attempts", retries)
-	case reply.Leader == 0:
-		return "did not know the leader"
 	}
-	return "redirected it to " + n.name(reply.Leader)
+	return n.describeRedirects(attempts, replies, last)
+}
+
+// describeRedirects lists the different outcomes of the attempts that went to a server that
+// redirected the client.
+func (n *narrator) describeRedirects(attempts, replies []*causal.Journey, last causal.Index) string {
+	var outcomes, leaders []string
+	for _, m := range replies {
+		switch reply, _ := m.Body.(rsm.Reply); {
+		case !m.Redirects || !m.DeliveredBy(last):
+		case reply.Leader == 0:
+			outcomes = names.AppendNew(outcomes, "did not know the leader")
+		default:
+			leaders = names.AppendNew(leaders, n.name(reply.Leader))
+		}
+	}
+	if leaders != nil {
+		outcomes = slices.Insert(outcomes, 0, "redirected it to "+names.Join(leaders, "or"))
+	}
+	if slices.ContainsFunc(attempts, func(m *causal.Journey) bool { return m.Dropped && !m.Delivered() }) {
+		outcomes = append(outcomes, "could not be reached")
+	}
+	received := slices.DeleteFunc(slices.Clone(attempts), func(m *causal.Journey) bool { return !m.DeliveredBy(last) })
+	if len(received) > len(replies)+1 { // the reply to the last attempt is not among these
+		outcomes = append(outcomes, "did not reply")
+	}
+	return names.Join(outcomes, "or")
 }

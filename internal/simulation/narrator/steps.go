@@ -23,6 +23,7 @@ type step struct {
 	committed     []uint64          // log indexes whose commitment to describe
 	sent          []*causal.Journey // messages to describe
 	respondsEarly bool              // whether the call sends a response without waiting for the sync that it starts
+	standsAlone   bool              // whether the step must not be collapsed with similar steps
 	remarks       []string          // further sentences
 }
 
@@ -113,8 +114,9 @@ func (n *narrator) describeStep(s *step) (e Event, ok bool) {
 	}
 	if n.Elects(s.call) {
 		sentences = append(sentences, n.describeElection(s.call))
-		if n.Topic != Safety && effects == nil {
-			e.Key = "election of " + n.name(c.Machine)
+		isPlain := len(sentences) == 1 && effects == nil && s.remarks == nil
+		if isPlain && !s.standsAlone && !n.needsEveryElection() {
+			e.Key = electionPrefix + n.name(c.Machine)
 		}
 	}
 	if effects != nil {
@@ -131,6 +133,12 @@ func (n *narrator) describeStep(s *step) (e Event, ok bool) {
 	}
 	e.Text, e.Detail = wrap(append(sentences, s.remarks...))
 	return e, true
+}
+
+// needsEveryElection reports whether each election in the timeline may be evidence of the violation.
+func (n *narrator) needsEveryElection() bool {
+	hasSubject := n.InSteps || n.violator != causal.None || len(n.indexes) > 0 || len(n.Operations) > 0
+	return n.Topic == Safety && hasSubject
 }
 
 // effectsOf returns verb phrases for the selected effects of a step.
@@ -183,10 +191,11 @@ func (n *narrator) describeTrigger(call causal.Index) string {
 	case sim.Delivered:
 		return n.describeDelivery(n.Deliveries[call])
 	case sim.Expired:
-		if timer := n.Names[c.Name]; strings.HasSuffix(timer, "timer") {
+		timer := n.timerName(call)
+		if strings.HasSuffix(timer, " timer") {
 			return fmt.Sprintf("The %s on %s expires.", timer, name)
 		}
-		return fmt.Sprintf("%s's %s expires.", name, cmp.Or(n.Names[c.Name], "timer"))
+		return fmt.Sprintf("%s's %s expires.", name, timer)
 	case sim.Synced:
 		if n.FailedSyncs[call] {
 			return name + " fails to sync its disk."
@@ -194,6 +203,19 @@ func (n *narrator) describeTrigger(call causal.Index) string {
 		return name + " completes a disk sync."
 	}
 	return name + " starts."
+}
+
+// timerName returns the name of the timer that expires in a call. A mere number would mean nothing to
+// the reader, so such a timer is named after its effect, if that is known.
+func (n *narrator) timerName(call causal.Index) string {
+	name := n.Names[n.Calls[call].Name]
+	switch {
+	case name != "" && strings.TrimRight(name, "0123456789") != "timer ":
+		return name
+	case slices.ContainsFunc(n.AllCampaigns, func(c *causal.Campaign) bool { return c.Timeout == call }):
+		return "election timer"
+	}
+	return "timer"
 }
 
 func (n *narrator) describeDelivery(m *causal.Journey) string {
@@ -259,5 +281,8 @@ func wrap(sentences []string) (first, rest string) {
 // plural converts a verb phrase such as "appends entry 3 to its log" to the plural.
 func plural(phrase string) string {
 	verb, rest, _ := strings.Cut(phrase, " ")
+	if stem, ok := strings.CutSuffix(verb, "ies"); ok {
+		verb = stem + "y"
+	}
 	return strings.TrimSuffix(verb, "s") + " " + strings.NewReplacer(" its log", " their logs", "and discards", "and discard").Replace(rest)
 }

@@ -58,7 +58,7 @@ func countLines(events []Event) (lines int) {
 // minRepetitions is the number of occurrences from which an event is collapsed.
 const minRepetitions = 3
 
-// collapsed replaces each series of repeated events by its first event and a count.
+// collapsed replaces each series of repeated events by a summary.
 func (n *narrator) collapsed(events []Event) (kept []Event) {
 	series := make(map[string][]Event)
 	for _, e := range events {
@@ -66,28 +66,64 @@ func (n *narrator) collapsed(events []Event) (kept []Event) {
 	}
 	told := make(map[string]bool)
 	for _, e := range events {
-		same := series[e.Key]
-		if e.Key == "" || len(same) < minRepetitions {
+		switch same := series[e.Key]; {
+		case e.Key == "" || len(same) < minRepetitions:
 			kept = append(kept, e)
-			continue
+		case !told[e.Key]:
+			told[e.Key] = true
+			kept = append(kept, n.summaryOf(same)...)
 		}
-		if told[e.Key] {
-			continue
-		}
-		told[e.Key] = true
-		for _, other := range same {
-			e.Distance = min(e.Distance, other.Distance)
-		}
-		count := fmt.Sprintf(" This happens %d times, until %s.", len(same), n.Clock(same[len(same)-1].At))
-		if e.Detail != "" {
-			e.Detail += count
-		} else {
-			e.Text += count
-		}
-		e.plural = ""
-		kept = append(kept, e)
 	}
+	slices.SortStableFunc(kept, inOrder)
 	return kept
+}
+
+// summaryOf returns the events that stand for a series. The events of a series may differ in their
+// details, such as a term, so the summary claims that the first one recurs only if none of them do.
+func (n *narrator) summaryOf(series []Event) []Event {
+	first, last := series[0], series[len(series)-1]
+	first.plural = ""
+	isUniform := true
+	for _, e := range series {
+		first.Distance = min(first.Distance, e.Distance)
+		isUniform = isUniform && e.Text == first.Text && e.Detail == first.Detail
+	}
+	until := n.Clock(last.At)
+	switch {
+	case isUniform:
+		first.addSentence(fmt.Sprintf("This happens %d times, until %s.", len(series), until))
+	case strings.HasPrefix(first.Key, electionPrefix):
+		first.Text = fmt.Sprintf("%s is elected %d times%s, until %s.", n.name(n.MachineOf(first.Call)), len(series), n.inTerms(series), until)
+	case first.repetition != "":
+		first.addSentence(fmt.Sprintf(first.repetition+", until %s.", len(series)-1, until))
+	case len(series) == minRepetitions:
+		return series
+	default:
+		first.addSentence(fmt.Sprintf("The timeline omits %d similar events before the last, at %s.", len(series)-2, until))
+		return []Event{first, last}
+	}
+	return []Event{first}
+}
+
+// electionPrefix starts the Key of an event that describes only an election.
+const electionPrefix = "election of "
+
+// inTerms returns a phrase such as ", first in term 2 and last in term 9" for a series of elections,
+// or "" if the protocol has no terms.
+func (n *narrator) inTerms(elections []Event) string {
+	first, last := inTerm(n.StatusAfter(elections[0].Call)), inTerm(n.StatusAfter(elections[len(elections)-1].Call))
+	if first == "" || last == "" {
+		return ""
+	}
+	return ", first" + first + " and last" + last
+}
+
+func (e *Event) addSentence(sentence string) {
+	if e.Detail != "" {
+		e.Detail += " " + sentence
+	} else {
+		e.Text += " " + sentence
+	}
 }
 
 // restart is the plural verb for machines that restart.

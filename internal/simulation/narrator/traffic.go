@@ -18,18 +18,22 @@ type backlog struct {
 	longest time.Duration
 	slowest time.Duration            // highest cost of one piece of work
 	count   map[string]int           // by type of work
+	varies  map[string]bool          // whether the pieces of each type of work differ in cost
 	cost    map[string]time.Duration // total time spent on each type of work
 }
 
 func (b *backlog) add(call causal.Index, kind string, wait, cost, threshold time.Duration) {
 	if b.count == nil {
-		*b = backlog{first: causal.None, count: make(map[string]int), cost: make(map[string]time.Duration)}
+		*b = backlog{first: causal.None, count: make(map[string]int), varies: make(map[string]bool), cost: make(map[string]time.Duration)}
 	}
 	if wait > threshold && b.first == causal.None {
 		b.first = call
 	}
 	b.longest = max(b.longest, wait)
 	b.slowest = max(b.slowest, cost)
+	if b.cost[kind] != cost*time.Duration(b.count[kind]) {
+		b.varies[kind] = true
+	}
 	b.count[kind]++
 	b.cost[kind] += cost
 }
@@ -75,7 +79,11 @@ func (n *narrator) explainOverload(first causal.Index) {
 		if cpu.isOverloaded() {
 			kind, percentage, mean := cpu.busiest()
 			text := fmt.Sprintf("%s is overloaded: events wait up to %s in its inbox.", n.subject(id, cpu.first), Length(cpu.longest))
-			detail := fmt.Sprintf("It spends %d%% of its CPU time on %d %s, at %s each.", percentage, cpu.count[kind], kind, precisely(mean))
+			cost := precisely(mean) + " each"
+			if cpu.varies[kind] {
+				cost += " on average"
+			}
+			detail := fmt.Sprintf("It spends %d%% of its CPU time on %d %s, at %s.", percentage, cpu.count[kind], kind, cost)
 			n.add(cpu.first, Event{Text: text, Detail: detail, Distance: n.distanceOfWork(id, cpu.first)})
 		}
 		if disk.isOverloaded() {
@@ -143,6 +151,15 @@ func (n *narrator) flows(first causal.Index, key func(*causal.Journey) string) (
 	return flows
 }
 
+// senderOf names the only sender of a flow, and calls it the leader if it led throughout.
+func (n *narrator) senderOf(f *flow) string {
+	first := f.messages[0]
+	if slices.ContainsFunc(f.messages, func(m *causal.Journey) bool { return !n.LeadsAfter(m.Cause) }) {
+		return n.name(first.From)
+	}
+	return n.subject(first.From, first.Cause)
+}
+
 // explainLosses counts the messages that the network lost after the call first, by type. Messages
 // lost to partitions and crashes are skipped, because the timeline already shows those faults.
 func (n *narrator) explainLosses(first causal.Index) {
@@ -166,6 +183,13 @@ func (n *narrator) explainLosses(first causal.Index) {
 	var counts []string
 	for _, f := range flows[:min(len(flows), maxTypes)] {
 		counts = append(counts, fmt.Sprintf("%d %s", len(f.dropped), n.Names[f.messages[0].Name]))
+	}
+	others := 0
+	for _, f := range flows[len(counts):] {
+		others += len(f.dropped)
+	}
+	if others > 0 {
+		counts = append(counts, fmt.Sprintf("%d other", others))
 	}
 	text := fmt.Sprintf("Until %s, the network loses %s messages", n.Clock(until), names.Join(counts, "and"))
 	if lost := flows[0].dropped; len(flows) == 1 && len(lost) == 1 {
@@ -224,7 +248,7 @@ func (n *narrator) explainStall(since time.Duration) {
 			continue
 		}
 		slices.Sort(f.receivers)
-		text := fmt.Sprintf("Until %s, %s sends %d %s messages to %s", n.Clock(last.Sent), n.subject(first.From, first.Cause), len(f.messages), n.Names[first.Name], n.list(f.receivers))
+		text := fmt.Sprintf("Until %s, %s sends %d %s messages to %s", n.Clock(last.Sent), n.senderOf(f), len(f.messages), n.Names[first.Name], n.list(f.receivers))
 		if len(f.dropped) > 0 {
 			text += fmt.Sprintf(", of which the network drops %d", len(f.dropped))
 		}

@@ -14,8 +14,17 @@ var Fault func(fault any, purposes [node.Purposes]string) (title, label string)
 // for the servers of other protocols, and if the response states the reason itself.
 var Denials []func(voter node.Handler, candidate node.ID, request node.Message) string
 
-// HeardLeader is the reason of a voter that still expects the previous leader to be alive.
-const HeardLeader = "heard from leader"
+// Reasons for denying a candidacy. Diagrams print these phrases, and failure reports expand them.
+const (
+	HeardLeader   = "heard from leader" // the voter still expects the previous leader to be alive
+	IsLeader      = "is the leader"
+	WasLeader     = "was just leader"
+	JustStarted   = "just started"
+	NewerLog      = "has newer log"
+	AlreadyVoted  = "already voted"
+	Repairing     = "repairing its log"
+	ElectionBegun = "election has begun"
+)
 
 // ResolveLinks returns a copy of an active link fault in a *sim.World, with machine names instead of
 // roles. It returns nil for other faults. Package sim sets it.

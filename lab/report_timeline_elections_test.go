@@ -1,0 +1,237 @@
+package lab
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/simulation/narrator"
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+func millisecondSpan(start, end time.Duration) sim.Span {
+	return sim.Between(start*time.Millisecond, end*time.Millisecond)
+}
+
+func TestLeadershipReportLooksBeforeSpan(t *testing.T) {
+	outage, later := millisecondSpan(500, 2000), millisecondSpan(1500, 1900)
+	for _, p := range Protocols() {
+		check := func(want string, x Expectation, f sim.Fault) {
+			report := reportWith(t, p, "leader=S1", x, f)
+			t.Log(report)
+			assert.Regexp(t, "(?s)"+want, report)
+		}
+		check(`S1 is elected.*pause of S1.*starts an election.*S[23] is elected`, LeaderCount(later, sim.All, 1), sim.Pause{Span: outage, Target: "S1"})
+		check(`is partitioned.*S[23] is elected`, LeaderCount(later, "S1", 1), sim.Partition{Span: outage, Side: "S1"})
+		check(`fails: S1 and S2 are down`, LeaderCount(later, sim.All, 1), sim.Crash{Span: outage, Target: "S1+S2"})
+		check(`S1 steps down.*S2 and S3 are down`, LeaderStays(later), sim.Crash{Span: outage, Target: "S2+S3"})
+	}
+}
+
+func TestWaitReportShowsRejectionsAfterRestart(t *testing.T) {
+	for _, p := range Protocols() {
+		report := reportWith(t, p, "leader=S1", AnswersWithin(millisecondSpan(1500, 2000), 100*time.Millisecond),
+			sim.Crash{Span: millisecondSpan(500, 1500), Target: sim.Followers})
+		t.Log(report)
+		assert.Regexp(t, `rejects? .* just started`, report)
+	}
+}
+
+func TestReportBlamesExpiryRatherThanClock(t *testing.T) {
+	report := reportWith(t, Raft, "leader=S1 additions=off", LeaderStays(millisecondSpan(900, 2000)), sim.Expiry{Instant: sim.At(time.Second), Target: "S2"})
+	assert.Contains(t, report, "A fault makes its timer expire early.")
+}
+
+// TestSummariesAndRejectionsMatchRun explains whole runs with many elections as one long wait, and
+// compares the timelines with an independent recording.
+func TestSummariesAndRejectionsMatchRun(t *testing.T) {
+	testflags.OnlySlow(t)
+	schedules := make([]sim.Schedule, 4)
+	for at := time.Duration(500); at < 7500; at += 800 {
+		span := millisecondSpan(at, at+500)
+		schedules[0] = append(schedules[0], sim.Crash{Span: span, Target: sim.Leader})
+		schedules[1] = append(schedules[1], sim.Crash{Span: span, Target: sim.Followers})
+		schedules[2] = append(schedules[2], sim.Partition{Span: span, Side: sim.Leader})
+		schedules[3] = append(schedules[3], sim.Disturbance{Span: span, Target: sim.All, Loss: 0.7})
+	}
+	met := make(map[string]int)
+	for seed := range uint64(testflags.SlowAmount(1, 10)) {
+		for _, p := range Protocols() {
+			for _, setting := range []string{"terms=own", "terms=equal", "pre-vote=off", "additions=off", "servers=5"} {
+				for i, faults := range schedules {
+					t.Run(fmt.Sprint(p.Name, "/", setting, "/", i, "/", seed), func(t *testing.T) {
+						s, err := Scenario{Duration: 8 * time.Second, Clients: []Load{{Rate: 5}}, Schedule: faults}.With(setting)
+						require.NoError(t, err)
+						checkWholeRun(t, Run(s, p, seed), met)
+					})
+				}
+			}
+		}
+	}
+	for _, form := range []string{"elections", "identical", "campaigns", "rejections"} {
+		assert.Greater(t, met[form], 10, form)
+	}
+}
+
+func checkWholeRun(t *testing.T, r *Result, met map[string]int) {
+	g, _ := r.causalGraph()
+	c := r.describeCase()
+	c.Topic, c.At, c.MaxLines = narrator.Waiting, r.Length, 1000
+	story := narrator.Tell(g, c)
+	t.Log(strings.Join(story.Lines, "\n"))
+	w := witnessOf(r, "")
+	w.end = stamp(r.Length)
+	var claims []claim
+	for _, e := range story.Events {
+		line := strings.TrimSpace(e.Text + " " + strings.ReplaceAll(e.Detail, "\n", " "))
+		c := claim{runWitness: w, at: stamp(e.At), line: line, subject: machineNames.FindString(line)}
+		claims = append(claims, c)
+		for form, pattern := range map[string]string{"elections": repeatedElections, "identical": repeatedEvent, "campaigns": repeatedCampaigns} {
+			c.m = compile(pattern).FindStringSubmatch(line)
+			if c.m != nil {
+				met[form]++
+				assert.True(t, sentenceClaims[pattern](c), line)
+			}
+		}
+		assert.NotRegexp(t, `rejects? (it|S\d's request for a [\w-]+)[.;]`, line, "a rejection needs a reason")
+	}
+	for _, e := range w.events {
+		if e.Kind == sim.Sent && w.rejectsCandidate(e) {
+			met["rejections"]++
+			assert.True(t, slices.ContainsFunc(claims, func(c claim) bool { return c.coversRejection(e) }), "omitted: %v", &e)
+		}
+	}
+}
+
+// rejectsCandidate reports whether a sent message denies a vote. Paxos also uses Nack for old leaders.
+func (w *runWitness) rejectsCandidate(e sim.Event) bool {
+	if !contentOf(e).Vote || !isRefusal(e) {
+		return false
+	}
+	return !contentOf(e).Rejection || w.saw(instant(stamp(e.At)), sim.Delivered, sim.Name(e.Machine), sim.Name(e.Peer), isCandidacy)
+}
+
+// coversRejection reports whether a line describes the rejection that an event sends.
+func (c claim) coversRejection(e sim.Event) bool {
+	voter, candidate := sim.Name(e.Machine), sim.Name(e.Peer)
+	last := c.at
+	if m := compile(`, until <time>`).FindStringSubmatch(c.line); m != nil {
+		last = parseMilliseconds(m[1])
+	}
+	for _, m := range compile(`<machines> rejects? (it|S\d+)`).FindAllStringSubmatch(c.line, -1) {
+		const maxCampaign = 1000 // a campaign's line has the time of its start
+		inCampaign := m[2] == "it" && c.subject == candidate && period{c.at, last + maxCampaign}.contains(stamp(e.At))
+		isSeparate := m[2] == candidate && period{c.at - 1, last + 1}.contains(stamp(e.At))
+		isJoined := m[2] == candidate && m[1] != voter && stamp(e.At) <= c.at+1
+		isCovered := inCampaign || isSeparate || isJoined
+		if isCovered && strings.Contains(m[1], voter) {
+			return true
+		}
+	}
+	return false
+}
+
+// The forms of sentence that summarise a series of events.
+const (
+	repeatedEvent     = `This happens (\d+) times, until <time>`
+	repeatedElections = `<machine> is elected (\d+) times, first<term> and last<term>, until <time>`
+	repeatedCampaigns = `The same candidate (?:fails in this way|starts) (\d+) more (?:times|successful elections), until <time>`
+)
+
+// recurs reports whether all sentences of a text are true at the last time and, in total, at count
+// or more of the times from first to last at which the subject has an event or the links change.
+func (c claim) recurs(text string, count, first, last int) bool {
+	sentences := strings.Split(sentenceEnd.ReplaceAllString(strings.TrimRight(text, ". "), "\n$1"), "\n")
+	holdsAt := func(at int) bool {
+		c.at = at
+		return !slices.ContainsFunc(sentences, func(sentence string) bool {
+			known, holds := c.check(sentence, map[string]int{})
+			return !known || !holds
+		})
+	}
+	var times []int
+	for _, cut := range c.cuts {
+		times = append(times, cut.at)
+	}
+	isCampaign := strings.Contains(text, "starts an election.")
+	for _, e := range c.events {
+		if isCampaign && e.Kind != sim.Expired {
+			continue
+		}
+		if e.Machine == 0 || sim.Name(e.Machine) == c.subject {
+			times = append(times, stamp(e.At))
+		}
+	}
+	slices.Sort(times)
+	for _, at := range slices.Compact(times) {
+		if count > 0 && first <= at && at <= last && holdsAt(at) {
+			count--
+		}
+	}
+	return count == 0 && holdsAt(last)
+}
+
+// These checks call the others, so they cannot be part of the initial value of sentenceClaims.
+func init() {
+	sentenceClaims[repeatedEvent] = func(c claim) bool {
+		text, _, _ := strings.Cut(c.line, c.m[0])
+		return c.recurs(text, int(number(c.m[1])), c.at, parseMilliseconds(c.m[2]))
+	}
+	sentenceClaims[repeatedCampaigns] = func(c claim) bool {
+		text := c.subject + " starts an election. " + compile(`The \S+ fails[^.]*`).FindString(c.line)
+		return c.recurs(text, int(number(c.m[1])), c.at+1, parseMilliseconds(c.m[2]))
+	}
+	sentenceClaims[repeatedElections] = func(c claim) bool {
+		var terms []string
+		for _, s := range c.calls {
+			wins := s.status.Role == node.LeaderRole && s.previous.status.Role != node.LeaderRole
+			if wins && s.server == c.m[1] && c.at <= s.at && s.at <= parseMilliseconds(c.m[5]) {
+				terms = append(terms, narrator.TermOf(s.status))
+			}
+		}
+		return len(terms) == int(number(c.m[2])) && terms[0] == c.m[3] && terms[len(terms)-1] == c.m[4]
+	}
+	sentenceClaims[`The timeline omits \d+ similar events before the last, at <time>`] = func(c claim) bool {
+		return period{c.at, c.end}.contains(parseMilliseconds(c.m[1]))
+	}
+	sentenceClaims[`A fault makes its timer expire early`] = func(c claim) bool { return c.saw(c.now(), sim.FaultBegan, "", "") }
+	sentenceClaims[`<machines> rejects? (S\d+)'s request for a [\w-]+(?: (?:because|shortly) (.*))?`] = func(c claim) bool {
+		when := period{c.at, c.at + 50} // a slow CPU delays the response
+		if len(machineNames.FindAllString(c.m[1], -1)) > 1 {
+			when.first = 0
+		}
+		c.subject = c.m[2]
+		return eachMachine(c.m[1], func(voter string) bool {
+			hasReason := func(e sim.Event) bool {
+				// The reason concerns the candidate's state when it sent the request.
+				sent := slices.IndexFunc(c.events, func(other sim.Event) bool { return other.MessageID == e.MessageID })
+				then := c
+				then.at = stamp(c.events[sent].At)
+				return then.hasReason(voter, stamp(e.At), c.m[3])
+			}
+			return c.saw(when, sim.Sent, voter, c.subject, isRefusal) && c.saw(period{when.first - 1000, c.at}, sim.Delivered, voter, c.subject, isCandidacy, hasReason)
+		})
+	}
+}
+
+// Redeliveries share a Key, although their attempt numbers and consumers differ.
+func TestSeriesWithDifferentDetailsKeepsBothEnds(t *testing.T) {
+	r := Run(Scenario{Duration: time.Second, Clients: []Load{{Rate: 5}}}, Raft, 1)
+	g, _ := r.causalGraph()
+	c := r.describeCase()
+	c.MaxLines = maxTimelineLines
+	for i := range 5 {
+		c.Notes = append(c.Notes, narrator.Event{At: time.Duration(i) * time.Millisecond, Text: fmt.Sprintf("Attempt %d.", i), Key: "attempt"})
+	}
+	assert.Equal(t, []string{
+		" 0.000 s  Attempt 0. The timeline omits 3 similar events before the last, at 0.004 s.",
+		" 0.004 s  Attempt 4.",
+	}, narrator.Tell(g, c).Lines[:2])
+}
