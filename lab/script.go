@@ -24,7 +24,7 @@ import (
 
 // Script is a simulated cluster that a test controls one step at a time: for example, write a
 // value, crash the leader, read the value back, and restart the server. Virtual time advances only
-// during calls that wait, whether for a response, a leader or a fixed duration.
+// during calls that wait, whether for a response, a leader, a message or a fixed duration.
 //
 // Its methods fall into four groups:
 //
@@ -34,13 +34,13 @@ import (
 //   - Message queues: Queue, Exchange and Log. See [NewQueueScript].
 //   - Faults: Crash and Restart; Pause and Resume; Cut, Partition, CutOneWay and Reconnect; and
 //     Begin for any other fault in package sim. Heal ends all of them.
-//   - Servers: Leader, WaitForLeader, State, Applied, WaitForSameState, TransferLeadership and
-//     ChangeMembership.
+//   - Servers: Leader, WaitForLeader, WaitForMessage, State, Applied, WaitForSameState,
+//     TransferLeadership and ChangeMembership.
 //
 // When the test ends, a client reads back any writes that the script has not read, and the checkers
-// examine the whole run. Failures are reported in the same format as for [Test]. The test also
-// fails if a fault cannot take effect or a handler never returns. With -artifacts, the run is
-// written to files; see [Result.WriteArtifacts].
+// examine the whole run. Failures, including calls that time out, are reported in the same format
+// as for [Test]. The test also fails if a fault cannot take effect or a handler never returns. With
+// -artifacts, the run is written to files; see [Result.WriteArtifacts].
 type Script struct {
 	t        T
 	plan     *plan // the plan without the wrappers that record state machines
@@ -63,6 +63,9 @@ type Script struct {
 	outages    []*outage   // active faults that can be ended for individual machines
 	ends       []func()    // functions that end the faults started by Begin
 	untargeted []sim.Fault // faults that were skipped because they matched no machines
+
+	arrivals      arrivals // see WaitForMessage
+	timeoutReport string   // failure report of the first call that timed out
 
 	endings []ending // calls to Restart, Resume and Reconnect
 
@@ -117,6 +120,7 @@ func (s Scenario) startScript(t T, p Protocol, seed uint64) *Script {
 	script := planned.newScript(t)
 	script.notes = notes
 	script.start(planned, script.scheduled())
+	script.arrivals.watch(script.sim.world)
 	script.declare()
 	return script
 }
@@ -205,15 +209,6 @@ func (s *Script) Wait(d time.Duration) {
 	if failure := s.runUntil(s.Now() + d); failure != nil {
 		s.fail()
 	}
-}
-
-// waitUntil advances virtual time until the condition holds or limit has elapsed, and reports
-// whether the condition holds.
-func (s *Script) waitUntil(limit time.Duration, holds func() bool) bool {
-	s.t.Helper()
-	end := s.Now() + limit
-	s.stepWhile(func() bool { return !holds() && s.Now() < end })
-	return !s.hangs && holds()
 }
 
 // Now returns the current virtual time.

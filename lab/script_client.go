@@ -1,15 +1,18 @@
 package lab
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
+	"quorumlab/internal/simulation/narrator"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 	"quorumlab/node"
 	"quorumlab/rsm"
+	"quorumlab/sim"
 )
 
 // ScriptClient is a client in a [Script]. It sends one request at a time and keeps its session
@@ -29,8 +32,10 @@ type ScriptClient struct {
 	current   *Request // nil if no request is pending
 	last      *Request
 
-	admin     node.Message // pending administrative request, or nil
-	adminDone bool
+	admin          node.Message // pending administrative request, or nil
+	adminDone      bool
+	adminHeard     bool   // whether any server has responded to that request
+	adminRejection string // sentence that describes the last rejection of that request
 }
 
 // Request is a pending or completed request sent by a [ScriptClient].
@@ -72,7 +77,7 @@ func (s *Script) Client(servers ...node.ID) *ScriptClient {
 func (c *ScriptClient) Put(key, value string) {
 	c.script.t.Helper()
 	if !c.TryPut(key, value) {
-		c.script.t.Fatalf("put %s=%s: no response within %v (at %v)", key, value, c.script.plan.timeout(), c.script.Now())
+		c.failRequest(fmt.Sprintf("put %s=%s", key, value), noResponse)
 	}
 }
 
@@ -94,7 +99,7 @@ func (c *ScriptClient) Get(key string) string {
 	c.script.t.Helper()
 	value, ok := c.TryGet(key)
 	if !ok {
-		c.script.t.Fatalf("get %s: no response within %v (at %v)", key, c.script.plan.timeout(), c.script.Now())
+		c.failRequest("get "+key, noResponse)
 	}
 	return value
 }
@@ -262,8 +267,45 @@ func (r *Request) must(what string) []byte {
 	if command, err := mq.Decode(r.request.Command); s.transcript != nil && err == nil {
 		what = visible(s.describeCommand(command))
 	}
-	s.t.Fatalf("%s: no response within %v (at %v)", what, s.plan.timeout(), s.Now())
+	r.client.failRequest(what, noResponse)
 	return nil
+}
+
+const noResponse = "no response"
+
+// failRequest fails the test because the client's last request did not succeed. The problem is the
+// phrase to use if the request timed out.
+func (c *ScriptClient) failRequest(what, problem string) {
+	s, r := c.script, c.last
+	s.t.Helper()
+	if r == nil || !r.ended || r.Answered() || r.index < 0 {
+		return // another error has failed the test, but t.Fatalf returned
+	}
+	wait := failedWait{topic: narrator.Waiting, request: r, since: s.sim.recorder.operations[r.index].Called}
+	wait.headline = fmt.Sprintf("%s: %s within %v", what, problem, s.plan.timeout())
+	if r.status == linearizability.OutcomeFailed {
+		wait.headline = what + ": the request was rejected"
+	}
+	if len(without(s.servers, c.servers)) > 0 {
+		wait.facts = []string{fmt.Sprintf("The script lets C%d contact only %s.", c.number, s.listOf(c.servers))}
+	}
+	s.failWait(wait)
+}
+
+// narrated describes the request for the timeline of a result that contains it.
+func (r *Request) narrated(result *Result) narrator.Operation {
+	s, o := r.client.script, &result.Operations[r.index]
+	narrated := result.narratedOperation(o)
+	if len(without(s.servers, r.client.servers)) == 0 { // the analysis assumes that clients follow redirects
+		narrated.Breakdown = result.describeWait(o)
+	}
+	_, isRaw := o.Input.(linearizability.Command)
+	if command, err := mq.Decode(r.request.Command); s.transcript != nil && err == nil {
+		narrated.What = "its request to " + s.describeCommand(command)
+	} else if isRaw {
+		narrated.What = cmp.Or(entryDescriber(s.plan.Workload)(node.LogEntry{Command: string(r.request.Command)}), narrated.What)
+	}
+	return narrated
 }
 
 // Answered reports whether the request has completed successfully.
@@ -337,8 +379,14 @@ func (h *scriptHandler) Start() {
 // Receive implements node.Handler.
 func (h *scriptHandler) Receive(from node.ID, m node.Message) {
 	c := (*ScriptClient)(h)
-	if reply, ok := m.(rsm.AdminReply); ok && reply.Status == rsm.OK && c.admin != nil {
-		c.adminDone = true
+	if reply, ok := m.(rsm.AdminReply); ok && c.admin != nil {
+		c.adminHeard = true
+		switch reply.Status {
+		case rsm.OK:
+			c.adminDone = true
+		case rsm.Refused:
+			c.adminRejection = sentence(fmt.Sprintf("%s last rejected the request at %.3f s: %s", sim.Name(from), c.script.Now().Seconds(), reply.Reason))
+		}
 	}
 	reply, ok := m.(rsm.Reply)
 	r := c.current
@@ -378,6 +426,9 @@ func (h *scriptHandler) Timeout(node.Timer) {
 	}
 	c.take(c.client.Timeout())
 }
+
+// TimerName implements node.TimerNamer.
+func (h *scriptHandler) TimerName(node.Timer) string { return "retry timer" }
 
 // Synced implements node.Handler.
 func (h *scriptHandler) Synced(node.Sync, error) {}

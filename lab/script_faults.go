@@ -1,6 +1,8 @@
 package lab
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -45,7 +47,7 @@ func (s *Script) CrashLeader() {
 // leader since. The same rule applies to Resume and Reconnect.
 func (s *Script) Restart(target sim.Target) {
 	s.t.Helper()
-	machines, ended := s.release(target, sim.Crash{})
+	machines, ended := s.release("Restart", target, sim.Crash{})
 	for _, id := range machines {
 		if hasExited := s.Now() > 0 && s.sim.world.Handler(id) == nil && !s.isHeldDown(id); hasExited {
 			ended = append(ended, id)
@@ -74,7 +76,7 @@ func (s *Script) Pause(target sim.Target) {
 // Resume resumes servers that were suspended by Pause.
 func (s *Script) Resume(target sim.Target) {
 	s.t.Helper()
-	machines, ended := s.release(target, sim.Pause{})
+	machines, ended := s.release("Resume", target, sim.Pause{})
 	s.recordEnding("Resume", "Pause", target, machines, ended)
 }
 
@@ -106,7 +108,7 @@ func (s *Script) CutOneWay(from, to sim.Target) {
 // CutOneWay. Partitions between other machines remain in effect.
 func (s *Script) Reconnect(target sim.Target) {
 	s.t.Helper()
-	machines, ended := s.release(target, sim.Partition{})
+	machines, ended := s.release("Reconnect", target, sim.Partition{})
 	s.recordEnding("Reconnect", "Cut or Partition", target, machines, ended)
 }
 
@@ -172,6 +174,17 @@ func (s *Script) accepts(f sim.Fault) bool {
 		return false
 	}
 	return true
+}
+
+// acceptsTarget reports whether the target passed to a method is valid, and fails the test if not.
+func (s *Script) acceptsTarget(method string, target sim.Target) bool {
+	s.t.Helper()
+	// Package sim validates a target only as part of a fault, which the error must not mention.
+	err := s.plan.located(sim.Schedule{sim.Crash{Target: target}}, len(s.clients)).ValidateFor(len(s.servers), len(s.clients))
+	if err != nil {
+		s.t.Fatalf("%s: %v", method, cmp.Or(errors.Unwrap(err), err))
+	}
+	return err == nil
 }
 
 // beginFault starts a crash, pause or network partition, after resolving its targets to specific
@@ -328,9 +341,9 @@ func (s *Script) reportIdleSteps() {
 
 // release ends all outages of the given kind for the target machines. It returns all of the target
 // machines, and the machines for which an outage ended.
-func (s *Script) release(target sim.Target, kind sim.Fault) (free, ended []node.ID) {
+func (s *Script) release(method string, target sim.Target, kind sim.Fault) (free, ended []node.ID) {
 	s.t.Helper()
-	if !s.accepts(sim.Crash{Target: target}) {
+	if !s.acceptsTarget(method, target) {
 		return nil, nil
 	}
 	for part := range target.Parts() {

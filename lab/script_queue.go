@@ -120,6 +120,10 @@ func (q *ScriptQueue) Receive() *ScriptMessage {
 	if m != nil {
 		return m
 	}
+	if errors.Is(err, ErrNoAnswer) {
+		q.consumer.failCommand("receive from "+q.name, err)
+		return &ScriptMessage{queue: q}
+	}
 	if err == nil {
 		err = errors.New("no message is ready")
 	}
@@ -332,7 +336,7 @@ func (m *ScriptMember) Commit() {
 	s := m.client.script
 	s.t.Helper()
 	if err := m.TryCommit(); err != nil {
-		s.t.Fatalf("commit offsets for group %s: %v (at %v)", m.group, err, s.Now())
+		m.client.failCommand("commit offsets for group "+m.group, err)
 	}
 }
 

@@ -97,18 +97,28 @@ func (c *ScriptClient) try(command mq.Command) (answer []byte, err error) {
 
 // must is like try, but fails the test on error.
 func (c *ScriptClient) must(command mq.Command) []byte {
-	s := c.script
-	s.t.Helper()
+	c.script.t.Helper()
 	answer, err := c.try(command)
-	s.requireSuccess(command, err)
+	c.requireSuccess(command, err)
 	return answer
 }
 
-func (s *Script) requireSuccess(command mq.Command, err error) {
-	s.t.Helper()
+func (c *ScriptClient) requireSuccess(command mq.Command, err error) {
+	c.script.t.Helper()
 	if err != nil {
-		s.t.Fatalf("%s: %s (at %v)", visible(s.describeCommand(command)), visible(err.Error()), s.Now())
+		c.failCommand(c.script.describeCommand(command), err)
 	}
+}
+
+// failCommand fails the test because the client's last queue command returned an error.
+func (c *ScriptClient) failCommand(what string, err error) {
+	s := c.script
+	s.t.Helper()
+	if errors.Is(err, ErrNoAnswer) {
+		c.failRequest(what, err.Error())
+		return
+	}
+	s.t.Fatalf("%s: %s (at %v)", visible(what), visible(err.Error()), s.Now())
 }
 
 // scriptProducers is the offset added to a client's number to form its producer ID. It leaves small
@@ -140,7 +150,7 @@ func (c *ScriptClient) publish(p mq.Publish) error {
 
 func (c *ScriptClient) mustPublish(p mq.Publish) {
 	c.script.t.Helper()
-	c.script.requireSuccess(p, c.publish(p))
+	c.requireSuccess(p, c.publish(p))
 }
 
 // needsNumber reports whether the message may be routed to a queue that requires sequence numbers.
@@ -215,6 +225,14 @@ func (t *timekeeper) Timeout(timer node.Timer) {
 	} else {
 		t.session.Timeout()
 	}
+}
+
+// TimerName implements node.TimerNamer.
+func (t *timekeeper) TimerName(timer node.Timer) string {
+	if timer == tickTimer {
+		return "tick timer"
+	}
+	return "retry timer"
 }
 
 // transcriber is implemented by drivers that record their clients' requests and responses.

@@ -113,3 +113,16 @@ func TestFollowerGetsASnapshot(t *testing.T) {
 		assert.Less(t, len(s.Applied(away)), 50, "most commands should have been covered by the snapshot")
 	})
 }
+
+// A write completes even if the leader crashes before committing it.
+func TestCrashDuringWrite(t *testing.T) {
+	lab.Scenario{}.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+		cluster.Put("x", "1")
+		write := cluster.Start(rsm.Put("x", "2"))
+		cluster.WaitForMessage("replicate", sim.Follower)
+		cluster.Crash(sim.Leader)
+		assert.False(t, write.Answered())
+		assert.True(t, write.Wait())
+		assert.Equal(t, "2", cluster.Get("x"))
+	})
+}
