@@ -236,6 +236,9 @@ func (s *Script) report(r *Result) {
 	default:
 		s.reportEvidence(r, text)
 	}
+	if s.timeoutReport != "" {
+		text = s.timeoutReport + "\n\n" + text
+	}
 	if keeper, ok := s.t.(artifactKeeper); ok && testflags.Artifacts() && r.repeat != nil {
 		account := Artifact{"account.txt", func(path string) error { return maybe.WriteFile(path, []byte(text), 0o644) }}
 		r.isLaterPass = r.Violation == "" && s.sum != nil && s.sum.hasPassed.Swap(true)
