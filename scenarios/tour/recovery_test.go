@@ -19,7 +19,7 @@ func TestRecovery(t *testing.T) {
 		cluster.Wait(100 * time.Millisecond)
 		cluster.Begin(sim.Filter{Types: "replicate", From: "S1", To: "S3", Drop: 1})
 		cluster.Client(1).Start(rsm.Put("y", "2"))
-		cluster.Wait(12 * time.Millisecond) // S2 has stored the write
+		cluster.WaitForMessage("replicate", "S2")
 		cluster.Crash("S1")
 		cluster.Wait(120 * time.Millisecond)
 		cluster.Begin(sim.Expiry{Target: "S3"}) // the server without the write times out first
