@@ -33,6 +33,7 @@ type History struct {
 	VotesNeeded map[Index]int           // for a candidate's timer calls, if it reports the number
 	HasPromises bool                    // whether the servers implement node.Acceptor
 	HasStatuses bool                    // whether the servers implement node.StatusReporter
+	HasLeads    bool                    // whether the servers implement node.Leader
 
 	// LostPromises maps each call that lowered an acceptor's promised ballot to the promises that the
 	// acceptor had sent and no longer keeps.
@@ -210,6 +211,7 @@ func (h *History) AfterCall(id node.ID, handler node.Handler) {
 	}
 	h.described = true
 	_, h.HasStatuses = handler.(node.StatusReporter)
+	_, h.HasLeads = handler.(node.Leader)
 	_, h.HasPromises = handler.(node.Acceptor)
 	if lister, ok := handler.(node.PurposeLister); ok {
 		h.Purposes = lister.MessagePurposes()

@@ -29,7 +29,9 @@ func (n *narrator) explainLeadership(since time.Duration) {
 	told := make(map[*causal.Journey]bool)      // requests whose outcome a failed campaign describes
 	for i, c := range n.AllCampaigns {
 		// Without roles, we cannot tell whether a campaign succeeds.
-		if c.Timeout < first || c.Timeout > n.last || n.StatusAfter(c.Timeout).Role == node.NoRole {
+		reportsOnlyLeader := n.HasLeads && !n.HasStatuses
+		hasRole := reportsOnlyLeader || n.StatusAfter(c.Timeout).Role != node.NoRole
+		if c.Timeout < first || c.Timeout > n.last || !hasRole {
 			continue
 		}
 		e := n.describeCampaign(c, n.endOfCampaign(i))
