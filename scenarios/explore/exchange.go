@@ -298,7 +298,7 @@ func (w *world) describeExchange(s Step) string {
 	case duplicate:
 		text = fmt.Sprintf("a duplicate of an earlier message from %s reaches %s: %s", name(s.from), name(s.machine), describe.Value(w.pastMessage(s).Message))
 	default:
-		text = fmt.Sprintf("%s's %s fires", name(s.machine), w.machine(s.machine).TimerName(s.timer))
+		text = fmt.Sprintf("%s's %s fires", name(s.machine), describeTimer(w.machine(s.machine).TimerName(s.timer), s.timer))
 	}
 	switch {
 	case s.cut != 0 && s.rounds == 0:

@@ -46,7 +46,7 @@ func (w *world) describeStep(s Step) string {
 		}
 		return text
 	case expiry:
-		return fmt.Sprintf("%s's %s fires", name(s.machine), w.machine(s.machine).TimerName(s.timer))
+		return fmt.Sprintf("%s's %s fires", name(s.machine), describeTimer(w.machine(s.machine).TimerName(s.timer), s.timer))
 	case synced:
 		return fmt.Sprintf("%s's disk completes a sync", name(s.machine))
 	case forgetCrash:
@@ -57,4 +57,12 @@ func (w *world) describeStep(s Step) string {
 		return fmt.Sprintf("%s restarts", name(s.machine))
 	}
 	return "nothing"
+}
+
+// describeTimer returns a timer's name or, if it has only a number, shows what that number means.
+func describeTimer(name string, t node.Timer) string {
+	if name == describe.Timer(nil, t) {
+		return fmt.Sprintf("unnamed timer, node.Timer(%d),", t)
+	}
+	return name
 }
