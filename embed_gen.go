@@ -100,6 +100,9 @@ import "embed"
 //go:embed internal/testing/docs/[^.]*.go
 //go:embed internal/testing/golden/[^.]*.go
 //go:embed internal/testing/legible/[^.]*.go
+//go:embed internal/testing/resultpage/[^.]*.go
+//go:embed internal/testing/resultpage/base.css
+//go:embed internal/testing/resultpage/results.css
 //go:embed internal/testing/testflags/[^.]*.go
 //go:embed internal/testing/testgc/[^.]*.go
 //go:embed internal/testing/testtls/[^.]*.go
@@ -358,7 +361,6 @@ import "embed"
 //go:embed raft/testdata/traces/two-majorities
 //go:embed report/[^.]*.go
 //go:embed report/frame.html
-//go:embed report/report.css
 //go:embed report/report.html
 //go:embed report/report.js
 //go:embed report/run.css
@@ -635,6 +637,7 @@ var Exercises embed.FS
 //go:embed docs/history.jsonl
 //go:embed docs/install.md
 //go:embed docs/outage.svg
+//go:embed docs/reference/artifacts.md
 //go:embed docs/reference/expectations.md
 //go:embed docs/reference/faults.md
 //go:embed docs/reference/faults.png

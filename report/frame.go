@@ -9,14 +9,13 @@ import (
 	"strings"
 	"sync"
 
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/play/page"
 
 	"github.com/google/renameio/v2/maybe"
 )
 
 var (
-	//go:embed report.css
-	reportStyle string
 	//go:embed report.js
 	reportScript string
 	//go:embed frame.html
@@ -45,7 +44,7 @@ var sharedFrame = sync.OnceValue(func() PageFrame {
 	script := "const PLAYER = \"" + packed + "\";\n" + reportScript
 	sum := sha256.Sum256([]byte(script))
 	return PageFrame{
-		Style: template.CSS(reportStyle), Script: template.JS(script),
+		Style: template.CSS(resultpage.BaseStyle), Script: template.JS(script),
 		Policy: "default-src 'none'; img-src data: blob:; frame-src blob:; style-src 'unsafe-inline'; script-src 'sha256-" +
 			base64.StdEncoding.EncodeToString(sum[:]) + "' " + scripts,
 	}

@@ -9,6 +9,9 @@
 package outfile
 
 import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -24,6 +27,31 @@ import (
 // WriteFile writes content to path, following the rules of [Save]. The parent directory must exist.
 func WriteFile(path string, content []byte) error {
 	return Save(path, func(path string) error { return maybe.WriteFile(path, content, 0o644) })
+}
+
+// Rewrite is like [WriteFile], for a large file that is written repeatedly. The previous argument
+// is the content that the caller last wrote to path, or nil. Comparing the file with previous is
+// much faster than computing its checksum.
+func Rewrite(path string, previous, content []byte) error {
+	if previous == nil || !isWritableCopy(path, previous) {
+		return WriteFile(path, content)
+	}
+	sum := sha256.Sum256(content)
+	if err := maybe.WriteFile(path, content, 0o644); err != nil {
+		return err
+	}
+	record(path, hex.EncodeToString(sum[:]))
+	return nil
+}
+
+// isWritableCopy reports whether path is a writable, regular file with the given content.
+func isWritableCopy(path string, content []byte) bool {
+	info, err := os.Lstat(path)
+	if err != nil || !info.Mode().IsRegular() || info.Mode().Perm()&0o200 == 0 {
+		return false
+	}
+	current, err := os.ReadFile(path)
+	return err == nil && bytes.Equal(current, content)
 }
 
 // Save calls write to create or replace the file at path. If an existing file may contain the

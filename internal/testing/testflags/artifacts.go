@@ -3,9 +3,12 @@ package testflags
 import (
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/text/names"
+	"quorumlab/internal/text/shell"
 )
 
 // ArtifactDir returns t.ArtifactDir(). Because the go command gives that directory a random name,
@@ -23,15 +26,29 @@ func ArtifactDir(t interface{ ArtifactDir() string }) string {
 // LinkLatest points the link _artifacts/TEST/latest at dir, if the system allows that.
 func LinkLatest(dir, test string) { _ = linkLatest(dir, test) }
 
-func linkLatest(dir, test string) error {
+// ArtifactRoot returns the _artifacts directory that contains dirs. Without arguments, it derives
+// the directory from the -outputdir flag.
+func ArtifactRoot(dirs ...string) (root string, ok bool) {
+	if len(dirs) == 0 {
+		root, err := filepath.Abs(filepath.Join(valueOf("test.outputdir"), "_artifacts"))
+		return root, err == nil
+	}
 	// Search upwards for _artifacts, because Go 1.27 inserts directories for the package and the
 	// test, whereas Go 1.26 does not.
-	root := dir
+	root = dirs[0]
 	for filepath.Base(root) != "_artifacts" {
 		if root == filepath.Dir(root) {
-			return os.ErrNotExist
+			return "", false
 		}
 		root = filepath.Dir(root)
+	}
+	return root, true
+}
+
+func linkLatest(dir, test string) error {
+	root, ok := ArtifactRoot(dir)
+	if !ok {
+		return os.ErrNotExist
 	}
 	parent := filepath.Join(root, names.File(test, "_"))
 	target, err := filepath.Rel(parent, dir)
@@ -42,4 +59,33 @@ func linkLatest(dir, test string) error {
 		return err
 	}
 	return outfile.Link(target, filepath.Join(parent, "latest"))
+}
+
+// Rerun returns the command that repeats the named test with -artifacts, and with the current flags
+// that determine its runs.
+func Rerun(test string) string {
+	var arguments []string
+	depth := strings.Count(test, "/") + 1
+	if slices.ContainsFunc(CurrentFilter().run, func(a alternative) bool { return len(a) > depth }) {
+		test = "" // keep the user's selection of subtests
+		arguments = append(arguments, "-run", valueOf("test.run"))
+	}
+	if skip := valueOf("test.skip"); skip != "" {
+		arguments = append(arguments, "-skip", skip)
+	}
+	if valueOf("test.short") == "true" {
+		arguments = append(arguments, "-short")
+	}
+	if For > 0 {
+		arguments = append(arguments, "-timeout", "0")
+	}
+	for _, name := range []string{"seed", "seeds", "for", "schedule"} {
+		if Given(name) {
+			arguments = append(arguments, Name(name), valueOf(prefix+name))
+		}
+	}
+	if !Shrink {
+		arguments = append(arguments, Name("shrink")+"=false")
+	}
+	return shell.GoTest(test, append(arguments, "-artifacts")...)
 }

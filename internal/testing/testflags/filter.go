@@ -47,6 +47,9 @@ func (f Filter) Selects(name string) bool {
 	return slices.ContainsFunc(f.run, matches)
 }
 
+// SelectsAll reports whether the test with the given full name runs with all its subtests.
+func (f Filter) SelectsAll(name string) bool { return f.Selects(name) && !f.Restricts(name) }
+
 // Restricts reports whether the filter may exclude some direct subtests of the running test with the given full name.
 func (f Filter) Restricts(parent string) bool {
 	levels := strings.Split(parent, "/")

@@ -27,15 +27,23 @@ func GoTest(test string, arguments ...string) string {
 	if tags := setting("-tags"); tags != "" {
 		line = append(line, "-tags", tags)
 	}
-	if path := strings.TrimSuffix(built().Path, ".test"); path != "command-line-arguments" && path != "" {
-		line = append(line, path)
-	} else if dir, err := os.Getwd(); err == nil { // go test was called with file names
-		line = append(line, dir)
-	}
+	line = append(line, TestPackage())
 	if test != "" {
 		line = append(line, "-run", pattern(test))
 	}
 	return Line(slices.Concat(line, arguments, packageFlags(flag.CommandLine, arguments))...)
+}
+
+// TestPackage returns the import path of the package under test, or its directory if go test was
+// called with file names.
+func TestPackage() string {
+	if path := strings.TrimSuffix(built().Path, ".test"); path != "command-line-arguments" && path != "" {
+		return path
+	}
+	if dir, err := os.Getwd(); err == nil {
+		return dir
+	}
+	return "."
 }
 
 // packageFlags returns the flags that are defined by the package under test and were set on the

@@ -1,0 +1,367 @@
+package resultpage
+
+import (
+	"bytes"
+	"cmp"
+	_ "embed"
+	"fmt"
+	"html"
+	"net/url"
+	"slices"
+	"strings"
+
+	"quorumlab/internal/text/names"
+)
+
+// BaseStyle is the style sheet that this page shares with the pages of package report.
+//
+//go:embed base.css
+var BaseStyle string
+
+//go:embed results.css
+var resultsStyle string
+
+const pageHead = `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; img-src 'self' file:; style-src 'unsafe-inline'">
+`
+
+const timeLayout = "2 Jan 2006, 15:04:05 MST"
+
+// maxOpenRows is the number of passing tests above which the table of contents collapses them.
+const maxOpenRows = 12
+
+// markup builds HTML. We avoid html/template, because every program that imports lab would have to
+// link it, and because it is slow for thousands of links.
+type markup struct{ bytes.Buffer }
+
+// add is like Fprintf, but escapes every argument.
+func (m *markup) add(format string, texts ...string) {
+	escaped := make([]any, len(texts))
+	for i, text := range texts {
+		escaped[i] = html.EscapeString(names.EscapeControls(text, "\n\t"))
+	}
+	fmt.Fprintf(m, format, escaped...)
+}
+
+// verdict adds a label in the colour of v.
+func (m *markup) verdict(v Verdict, label string) {
+	class := "neutral"
+	switch v {
+	case Failed, NoVerdict:
+		class = "violation"
+	case Passed, Expected:
+		class = "ok"
+	}
+	m.add(`<span class="%s">%s</span>`, class, label)
+}
+
+// renderPage returns the whole page, with failures first.
+func renderPage(entries []*entry, unreadable int) []byte {
+	slices.SortFunc(entries, func(a, b *entry) int {
+		return cmp.Or(strings.Compare(a.Package, b.Package), strings.Compare(a.Test, b.Test))
+	})
+	groups := make(map[Verdict][]*entry)
+	size := 16 << 10 // for the head and the styles
+	for _, e := range entries {
+		v := e.overall()
+		groups[v] = append(groups[v], e)
+		size += len(e.row) + len(e.body)
+	}
+	failures := slices.Concat(groups[Failed], groups[NoVerdict])
+	others := slices.Concat(groups[Passed], groups[skipped])
+	totals := fmt.Sprintf("%d failed, %d passed", len(failures), len(groups[Passed]))
+	if n := len(groups[skipped]); n > 0 {
+		totals += fmt.Sprintf(", %d skipped", n)
+	}
+
+	var m markup
+	m.Grow(size)
+	m.WriteString(pageHead + "<style>" + BaseStyle + resultsStyle + "</style>\n")
+	m.add("<title>Test results: %[1]s</title>\n<header><h1>Test results <small>%[1]s</small></h1>\n", totals)
+	m.add(`<p class="help">The latest run with <code>-artifacts</code> of each Quorumlab test that produced figures or failed. Select a figure to enlarge it.</p>`)
+	if unreadable > 0 {
+		m.add(`<p class="violation">This page omits %s, because of corruption or a newer Quorumlab release. Rerun the tests, or delete this directory.</p>`,
+			names.Count(unreadable, "unreadable result"))
+	}
+	m.add("</header>\n<nav>")
+	m.contents(failures)
+	if len(others) > maxOpenRows {
+		m.add("<details><summary>%s without failures</summary>", names.Count(len(others), "test"))
+		m.contents(others)
+		m.add("</details>")
+	} else {
+		m.contents(others)
+	}
+	m.add("</nav>\n<main>\n")
+	for _, e := range slices.Concat(failures, others) {
+		m.Write(e.body)
+	}
+	m.add("</main>\n</html>\n")
+	return m.Bytes()
+}
+
+func (m *markup) contents(entries []*entry) {
+	m.add("<ul>\n")
+	for _, e := range entries {
+		m.Write(e.row)
+	}
+	m.add("</ul>")
+}
+
+// renderRow returns a section's row in the table of contents.
+func renderRow(s *section) []byte {
+	var m markup
+	m.add("<li>")
+	m.verdict(s.overall(), string(s.overall()))
+	m.add(" <span><a href=\"#%s\">%s</a> <small>%s</small></span>\n", s.id(), s.Test, s.Package)
+	return m.Bytes()
+}
+
+// sectionWriter renders one section. It links only to files that exist.
+type sectionWriter struct {
+	markup
+	listings map[string][]string // sorted file names, by directory
+	linked   map[string]bool     // addresses that the list of other files omits
+
+	failsElsewhere bool // whether the test failed although none of its parts did
+}
+
+const unrecordedFailure = "The failure message is only in the output of go test. It usually comes from an assertion or a panic in the test itself."
+
+func renderSection(s *section, listings map[string][]string) []byte {
+	w := &sectionWriter{listings: listings, linked: make(map[string]bool)}
+	failedNow := func(p *Part) bool { return p.Verdict.fails() && p.Earlier == nil }
+	w.failsElsewhere = s.Verdict.fails() && !slices.ContainsFunc(s.parts(), failedNow)
+
+	w.add(`<section id="%s"><h2>%s `, s.id(), s.Test)
+	w.verdict(s.overall(), string(s.overall()))
+	w.add("</h2>\n<p class=\"help\">%s · %s · <a href=\"#\">All tests</a></p>\n", s.Package, s.Time.Format(timeLayout))
+	w.add("<p>To reproduce: <code>%s</code></p>\n", s.Command)
+	if w.failsElsewhere {
+		w.add("<p class=\"violation\">%s</p>\n", unrecordedFailure)
+	}
+	if advice := s.advice(); advice != "" {
+		w.add("<p>%s</p>\n", advice)
+	}
+	for _, call := range severeFirst(s.Calls) {
+		title := call.Name
+		if len(s.Calls) > 1 {
+			title = strings.TrimSuffix(fmt.Sprintf("%d of %d: %s", slices.Index(s.Calls, call)+1, len(s.Calls), title), ": ")
+		}
+		if title != "" {
+			w.add("<h3>%s</h3>\n", title)
+		}
+		w.call(call)
+	}
+	w.otherFiles(s)
+	w.add("</section>\n")
+	return w.Bytes()
+}
+
+// worst returns the most severe verdict of a part and its protocols.
+func (p *Part) worst() Verdict {
+	v := p.Verdict
+	for _, protocol := range p.Protocols {
+		v = worse(v, protocol.Verdict)
+	}
+	return v
+}
+
+func severeFirst(parts []*Part) []*Part {
+	return slices.SortedStableFunc(slices.Values(parts), func(a, b *Part) int { return b.worst().severity() - a.worst().severity() })
+}
+
+// call renders the verdicts, reports and figures of one call of an entry point.
+func (w *sectionWriter) call(call *Part) {
+	w.add(`<p class="protocols">`)
+	for _, p := range call.Protocols {
+		v, label := p.Verdict, string(p.Verdict)
+		if p.Earlier != nil {
+			label += " in an earlier run"
+		} else if v == Passed && w.failsElsewhere {
+			v, label = notRun, "no violation found"
+		}
+		w.verdict(v, p.Name+": "+label)
+	}
+	w.add("</p>\n")
+	if call.Description != "" {
+		w.add("<p>%s</p>\n", call.Description)
+	}
+
+	var passing []*Part
+	for _, p := range severeFirst(call.Protocols) {
+		if p.Verdict.severity() > Passed.severity() {
+			w.protocol(p, violationFigures)
+		} else {
+			passing = append(passing, p)
+		}
+	}
+	w.reports(call)
+	hasJointFigures := false
+	for _, f := range call.Files {
+		shown := w.figures(f, "", passingFigures)
+		hasJointFigures = hasJointFigures || shown > 0
+	}
+	for i, p := range passing {
+		switch {
+		case len(passing) < len(call.Protocols): // these figures would distract from the violation
+			w.protocol(p, nil)
+		case !hasJointFigures || p.Earlier != nil:
+			w.protocol(p, passingFigures)
+		case i == 0:
+			w.protocol(p, []figureKind{historySlide})
+		default:
+			w.protocol(p, nil)
+		}
+	}
+}
+
+// protocol renders a protocol's reports, and the given figures of its most relevant run.
+func (w *sectionWriter) protocol(p *Part, kinds []figureKind) {
+	if len(p.Files) == 0 && len(p.Reports) == 0 && !p.Verdict.fails() {
+		return
+	}
+	var run Files
+	if len(p.Files) > 0 {
+		run = slices.MaxFunc(p.Files, func(a, b Files) int { return cmp.Compare(a.Rank, b.Rank) })
+	}
+	w.add("<h4>%s</h4>\n", p.Name)
+	if p.Earlier != nil {
+		w.add("<p>The latest run did not include this protocol. This result is from %s: <code>%s</code></p>\n",
+			p.Earlier.Time.Format(timeLayout), p.Earlier.Command)
+	}
+	isUnexplained := p.Verdict.fails() && !slices.ContainsFunc(p.Reports, func(r report) bool { return r.Verdict.fails() })
+	if isUnexplained {
+		w.add("<p class=\"violation\">%s</p>\n", unrecordedFailure)
+	}
+	w.reports(p)
+	w.add(`<p class="links">`)
+	w.link(run.Dir, run.Prefix+"report.html", strings.TrimSuffix("Replay the run ("+run.Label+")", " ()"))
+	w.link(run.Dir, run.Prefix+"violation-porcupine.html", "Conflicting operations in Porcupine")
+	w.link(run.Dir, run.Prefix+"history-porcupine.html", "Client history in Porcupine")
+	w.add("</p>\n")
+	if run.Steps != "" {
+		open := ""
+		if isUnexplained || w.failsElsewhere {
+			open = " open"
+		}
+		w.add("<details%s><summary>Script steps</summary><pre tabindex=\"0\">%s</pre></details>\n", open, run.Steps)
+	}
+	w.figures(run, p.Name, kinds)
+}
+
+func (w *sectionWriter) reports(p *Part) {
+	for _, r := range p.Reports {
+		text := r.Text
+		if r.Verdict != Passed {
+			headline, rest, _ := strings.Cut(text, "\n")
+			w.add("<p class=\"headline\">%s</p>\n", headline)
+			text = rest
+		}
+		if text != "" {
+			w.add("<pre tabindex=\"0\">%s</pre>\n", text)
+		}
+	}
+	if p.Omitted > 0 {
+		w.add("<p>The output of go test contains %s.</p>\n", names.Count(p.Omitted, "more report"))
+	}
+}
+
+// figureKind is a figure whose file name follows the prefix of a run.
+type figureKind struct{ name, caption string }
+
+var (
+	latencyPlot     = figureKind{"latency", "Latency over time"}
+	sequenceDiagram = figureKind{"sequence", "Sequence diagram"}
+	historySlide    = figureKind{"history", "Client history"}
+	violationSlide  = figureKind{"violation", "Conflicting operations"}
+
+	passingFigures   = []figureKind{latencyPlot, sequenceDiagram, historySlide}
+	violationFigures = []figureKind{violationSlide, sequenceDiagram, latencyPlot}
+)
+
+// figures renders f.Figures or, if there are none, every slide of the given kinds. It returns the
+// number of slides of those kinds.
+func (w *sectionWriter) figures(f Files, protocol string, kinds []figureKind) (shown int) {
+	for _, stem := range f.Figures {
+		w.figure(f.Dir, stem, stem)
+	}
+	if len(f.Figures) > 0 {
+		return 0
+	}
+	source := strings.Trim(protocol+", "+f.Label, ", ")
+	for _, kind := range kinds {
+		if kind == latencyPlot && f.NoPlots {
+			continue
+		}
+		var slides []string
+		first := f.Prefix + kind.name
+		for stem := first; w.exists(f.Dir, stem+".svg"); stem = fmt.Sprint(first, "-", len(slides)+1) {
+			slides = append(slides, stem)
+		}
+		for i, stem := range slides {
+			caption := kind.caption
+			if len(slides) > 1 {
+				caption += fmt.Sprintf(", slide %d of %d", i+1, len(slides))
+			}
+			w.figure(f.Dir, stem, caption+" ("+source+")")
+		}
+		shown += len(slides)
+	}
+	return shown
+}
+
+func (w *sectionWriter) figure(dir, stem, caption string) {
+	if !w.exists(dir, stem+".svg") {
+		return
+	}
+	// The dimensions reserve the space of a slide until the image has loaded.
+	w.add(`<figure><a href="%[1]s"><img loading="lazy" width="960" height="540" src="%[1]s" alt="%[2]s"></a><figcaption class="links">%[2]s: `,
+		address(dir, stem+".svg"), caption)
+	for _, format := range []string{"svg", "png", "pdf", "csv"} {
+		w.link(dir, stem+"."+format, strings.ToUpper(format))
+	}
+	w.link(dir, stem+".txt", "Details")
+	w.link(dir, stem+"-porcupine.html", "Porcupine")
+	w.add("</figcaption></figure>\n")
+}
+
+// otherFiles renders a collapsed list of the files that have no link yet.
+func (w *sectionWriter) otherFiles(s *section) {
+	var list markup
+	count := 0
+	for _, dir := range s.dirs() {
+		list.add(`<p>%s</p><div class="files">`, dir+"/")
+		for _, name := range w.listings[dir] {
+			if target := address(dir, name); !w.linked[target] {
+				list.add(`<a href="%s">%s</a>`, target, name)
+				count++
+			}
+		}
+		list.add("</div>")
+	}
+	w.add("<details><summary>%s</summary>", names.Count(count, "other file"))
+	w.Write(list.Bytes())
+	w.add("</details>\n")
+}
+
+func (w *sectionWriter) exists(dir, name string) bool {
+	_, found := slices.BinarySearch(w.listings[dir], name)
+	return found
+}
+
+func (w *sectionWriter) link(dir, name, label string) {
+	if w.exists(dir, name) {
+		target := address(dir, name)
+		w.linked[target] = true
+		w.add(`<a href="%s">%s</a> `, target, label)
+	}
+}
+
+// address returns the relative URL of a file.
+func address(dir, name string) string {
+	return (&url.URL{Path: "./" + dir + "/" + name}).EscapedPath()
+}

@@ -1,0 +1,188 @@
+package resultpage
+
+import (
+	"encoding/json"
+	"fmt"
+	"html"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// touch creates dir and the named files in it.
+func touch(t testing.TB, dir string, names ...string) string {
+	require.NoError(t, os.MkdirAll(dir, 0o755))
+	for _, name := range names {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o644))
+	}
+	return dir
+}
+
+// sample returns a section with one protocol and one figure, which it creates in dir.
+func sample(t testing.TB, dir, test string, v Verdict) *section {
+	raft := &Part{Name: "raft", Verdict: v, Files: []Files{{Dir: touch(t, dir, "sequence.svg")}}}
+	return &section{Version: version, Package: "p", Test: test, Verdict: v, Calls: []*Part{{Verdict: Passed, Protocols: []*Part{raft}}}}
+}
+
+// add publishes s and returns the page.
+func add(t testing.TB, root string, s *section) string {
+	_, err := publish(root, s, func(*section) bool { return false })
+	require.NoError(t, err)
+	return read(t, filepath.Join(root, pageName))
+}
+
+func read(t testing.TB, path string) string {
+	data, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return string(data)
+}
+
+// find returns the groups of each match, joined by spaces.
+func find(page, pattern string) (all []string) {
+	for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(page, -1) {
+		all = append(all, html.UnescapeString(strings.Join(match[1:], " ")))
+	}
+	return all
+}
+
+func headings(page string) []string { return find(page, `<h2>(.*) <span[^>]*>(.*)</span></h2>`) }
+
+func TestLatestRunsWithFailuresFirst(t *testing.T) {
+	root := t.TempDir()
+	add(t, root, sample(t, root+"/1", "A", Failed))
+	add(t, root, sample(t, root+"/2", "B", NoVerdict))
+	namesake := sample(t, root+"/3", "A", Failed)
+	namesake.Package = "q"
+	add(t, root, namesake)
+	page := add(t, root, sample(t, root+"/4", "A", Passed))
+	assert.Equal(t, []string{"A failed", "B no verdict", "A passed"}, headings(page))
+	assert.Contains(t, page, "2 failed, 1 passed")
+	assert.NotContains(t, page, "./1/")
+
+	require.NoError(t, os.RemoveAll(root+"/3"))
+	page = add(t, root, sample(t, root+"/5", "B", Passed))
+	assert.Equal(t, []string{"A passed", "B passed"}, headings(page))
+	assert.Len(t, fragments(root, ""), 2)
+}
+
+func TestUnreadableFragments(t *testing.T) {
+	root := t.TempDir()
+	dir := touch(t, filepath.Join(root, fragmentDir), ".half-written.json")
+	for i, text := range []string{
+		``,
+		`{"version":1,"test":"cut`,
+		`{"version":2,"verdict":"passed"}`,
+		`{"version":1,"verdict":"fine"}`,
+		`{"version":1,"verdict":"passed","calls":[null]}`,
+		`{"version":1,"verdict":"passed","calls":[{"verdict":"passed","files":[{"dir":".."}]}]}`,
+	} {
+		require.NoError(t, os.WriteFile(fmt.Sprint(dir, "/", i, ".json"), []byte(text), 0o644))
+	}
+	page := add(t, root, sample(t, root+"/1", "A", Passed))
+	assert.Equal(t, []string{"A passed"}, headings(page))
+	assert.Contains(t, page, "6 unreadable results")
+	assert.Len(t, fragments(root, ""), 7, "a newer release may still need its fragments")
+}
+
+func TestUserPageIsKept(t *testing.T) {
+	root := t.TempDir()
+	for i, text := range []string{"created", "edited"} {
+		require.NoError(t, os.WriteFile(filepath.Join(root, pageName), []byte(text), 0o644))
+		add(t, root, sample(t, root+"/1", "A", Failed))
+		add(t, root, sample(t, root+"/1", "A", Passed))
+		assert.Equal(t, text, read(t, fmt.Sprint(root, "/index.old-", i+1, ".html")))
+	}
+	assert.NoFileExists(t, root+"/index.old-3.html")
+}
+
+func TestUserTextStaysText(t *testing.T) {
+	const text = `<b id="x">50%s #1? 选举 &amp;`
+	root := t.TempDir()
+	s := sample(t, root+"/a #1 %41 &amp; 选举", text, Failed)
+	raft := s.Calls[0].Protocols[0]
+	s.Package, s.Command, s.Calls[0].Name, raft.Name = text, text, text, text
+	raft.Files[0].Label, raft.Files[0].Steps = text, text
+	raft.Report(Failed, text+"\n"+text)
+	touch(t, raft.Files[0].Dir, "b #2%.txt")
+	page := add(t, root, s)
+	assert.NotContains(t, page, `<b id`)
+	assert.NotContains(t, page, `"x"`)
+	assert.Equal(t, []string{text + " failed"}, headings(page))
+	links := find(page, `(?:href|src)="([^#][^"]*)"`)
+	require.Len(t, links, 4)
+	for _, link := range links {
+		parsed, err := url.Parse(link)
+		require.NoError(t, err)
+		assert.FileExists(t, filepath.Join(root, parsed.Path))
+	}
+	assert.Equal(t, "./a%3F/b", address("a?", "b")) // Windows does not allow this name
+}
+
+func TestEverySlideOfTheShrunkRunIsShown(t *testing.T) {
+	root := t.TempDir()
+	s := sample(t, root+"/1", "A", Failed)
+	dir := touch(t, root+"/2", "sequence.svg", "sequence-2.svg", "sequence-3.svg", "latency.svg", "violation.svg")
+	s.Calls[0].Protocols[0].AddFiles(Files{Dir: dir, Rank: ShrunkRun, NoPlots: true})
+	page := add(t, root, s)
+	assert.Equal(t, []string{"2/violation", "2/sequence", "2/sequence-2", "2/sequence-3"}, find(page, `src="\./(.*?)\.svg"`))
+	assert.Contains(t, page, "2 other files")
+}
+
+// firstVersion is a fragment that every later release must be able to read.
+const firstVersion = `{"version":1,"package":"p","test":"A","time":"2026-01-02T03:04:05Z","command":"go test","verdict":"passed",
+"calls":[{"name":"title","description":"text","verdict":"passed","protocols":[{"name":"raft","verdict":"failed","omitted":1,
+"reports":[{"verdict":"failed","text":"why"}],"earlier":{"time":"2026-01-01T03:04:05Z","command":"go test -short"},
+"files":[{"dir":"1","prefix":"a-","figures":["b"],"label":"seed 1","rank":3,"noPlots":true,"steps":"put","advice":"import"}]}]}]}`
+
+func TestFirstVersionIsReadCompletely(t *testing.T) {
+	s, err := parseFragment([]byte(firstVersion))
+	require.NoError(t, err)
+	saved, err := json.Marshal(s)
+	require.NoError(t, err)
+	assert.JSONEq(t, firstVersion, string(saved))
+}
+
+func FuzzFragment(f *testing.F) {
+	f.Add([]byte(firstVersion))
+	f.Add([]byte(strings.ReplaceAll(firstVersion, "raft", "<script>")))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		s, err := parseFragment(data)
+		if err != nil {
+			return
+		}
+		e := &entry{section: s, row: renderRow(s), body: renderSection(s, map[string][]string{"1": {"a-sequence.svg", "b.svg"}})}
+		assert.NotContains(t, string(renderPage([]*entry{e}, 0)), "<script")
+		rerun := section{Calls: []*Part{{Name: "title", Protocols: []*Part{{Name: "raft", Verdict: notRun}}}}}
+		rerun.keepExcluded(s)
+	})
+}
+
+// BenchmarkPublish updates a page of 200 tests that have as many files as a run of two protocols.
+func BenchmarkPublish(b *testing.B) {
+	root := b.TempDir()
+	var files []string
+	for i := range 70 {
+		files = append(files, fmt.Sprint("scenario-raft-1-figure-", i, ".png"))
+	}
+	for i := range 200 {
+		add(b, root, sample(b, touch(b, fmt.Sprint(root, "/", 1000000000+i), files...), fmt.Sprint("Test", i), Passed))
+	}
+	for _, name := range []string{"first", "later"} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				if name == "first" {
+					clear(cache.entries)
+					cache.page = nil
+				}
+				_, err := publish(root, sample(b, root+"/1", "A", Passed), isRerun)
+				require.NoError(b, err)
+			}
+		})
+	}
+}
