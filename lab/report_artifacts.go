@@ -86,9 +86,7 @@ func (r *Result) WriteArtifacts(dir string) ([]string, error) {
 func (r *Result) WriteArtifactsOf(dir string, w Window) ([]string, error) {
 	files := []Artifact{{"history.jsonl", r.writeHistory}, {"schedule.json", r.writeSchedule}}
 	if draw != nil {
-		files = append(files, draw(r, w)...)
-		files = append(files, sequenceDiagram(w.At, r)...)
-		files = append(files, r.historySlide()...)
+		files = append(files, r.drawWithSlides(w)...)
 	} else {
 		files = append(files, Artifact{"no-report.txt", func(path string) error {
 			return maybe.WriteFile(path, []byte(errNoDrawing.Error()+"\n"), 0o644)
@@ -114,6 +112,13 @@ func (r *Result) WriteArtifactsOf(dir string, w Window) ([]string, error) {
 	return r.write(dir, files)
 }
 
+// drawWithSlides returns the run's figures, its slides, and an HTML report that embeds the slides.
+func (r *Result) drawWithSlides(w Window) []Artifact {
+	drawn := *r
+	drawn.slides = append(sequenceDiagram(w.At, r), r.historySlide()...)
+	return append(draw(&drawn, w), drawn.slides...)
+}
+
 // reportPage is the Artifact.Name of the HTML report.
 const reportPage = "report.html"
 
@@ -122,11 +127,16 @@ const reportPage = "report.html"
 // violation, it also shows a smaller run that reproduces the failure. WriteReport returns an error
 // unless the program has import _ "quorumlab/report".
 func (r *Result) WriteReport(path string, w Window) error {
-	if draw != nil {
-		for _, a := range draw(r, w) {
-			if a.Name == reportPage {
-				return a.Write(path)
-			}
+	if draw == nil {
+		return errNoDrawing
+	}
+	render := (*Result).drawWithSlides
+	if r.Protocol.Recorded { // its history was checked elsewhere, so r cannot draw the slide
+		render = draw
+	}
+	for _, a := range render(r, w) {
+		if a.Name == reportPage {
+			return a.Write(path)
 		}
 	}
 	return errNoDrawing
@@ -371,6 +381,12 @@ func (r *Result) historyEvents() (events []witness.Event) {
 
 func init() {
 	sequence.SeedOf = func(result any) (uint64, bool) { return result.(*Result).reportedSeed() }
+	sequence.SlidesOf = func(result any) (files []sequence.File) {
+		for _, slide := range result.(*Result).slides {
+			files = append(files, sequence.File(slide))
+		}
+		return files
+	}
 }
 
 // reportedSeed returns the seed that the test's report names. For a shrunk run, that is the original

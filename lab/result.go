@@ -59,9 +59,11 @@ type Result struct {
 	finalReads    []Operation // nil if the final reads are included in Operations
 	driverServers bool        // whether the workload's driver created the servers
 	isLaterPass   bool        // whether the test has already drawn the history of a passing seed
-	endedCalm     bool        // whether the run ended early; see untilCalm
-	serverCalls   int
-	scriptEnd     time.Duration // when a script's own steps ended; zero for a scenario
+	// slides is set only in the copy of a result that package report receives.
+	slides      []Artifact
+	endedCalm   bool // whether the run ended early; see untilCalm
+	serverCalls int
+	scriptEnd   time.Duration // when a script's own steps ended; zero for a scenario
 
 	expectations []checkedExpectation
 	tolerated    toleratedViolations // includes those of the follow-up runs

@@ -75,6 +75,9 @@ var RenderHistory func(request witness.Request, violationName string) []File
 // that seed's run. Package lab sets it.
 var SeedOf func(result any) (seed uint64, shrunk bool)
 
+// SlidesOf returns the slides to embed in the HTML report of a *lab.Result. Package lab sets it.
+var SlidesOf func(result any) []File
+
 // DescribeSeed returns the note that identifies the run on a slide.
 func DescribeSeed(seed uint64, shrunk bool) string {
 	if shrunk {
