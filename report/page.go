@@ -2,11 +2,14 @@ package report
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	_ "embed"
 	"encoding/json"
 	"fmt"
 	"html/template"
+	"os"
+	"path/filepath"
 	"slices"
 	"sort"
 	"strings"
@@ -14,6 +17,7 @@ import (
 
 	"github.com/google/renameio/v2/maybe"
 
+	"quorumlab/internal/sequence"
 	"quorumlab/lab"
 	"quorumlab/play/page"
 
@@ -39,6 +43,7 @@ type runPage struct {
 	Figures  string  // see labeller
 	Note     string  // describes which part of the run the player shows
 	Pieces   []piece // links to the separate recordings into which a long test script is split
+	Slides   []reportPicture
 	Pictures []reportPicture
 	Slowest  *slowest
 	Core     string
@@ -84,6 +89,10 @@ func (r runRenderer) writeReport(path string, w lab.Window, o *lab.Overview, pic
 	below.Files = siblingFiles(path)
 	var err error
 	if below.Pictures, err = inlinePictures(pictures); err != nil {
+		return err
+	}
+	below.Slides, err = inlineSlides(sequence.SlidesOf(r.Result))
+	if err != nil {
 		return err
 	}
 	var recordings []page.Recording
@@ -155,6 +164,35 @@ func inlinePictures(all []namedFigure) ([]reportPicture, error) {
 			return nil, err
 		}
 		pictures = append(pictures, reportPicture{p.figure.Title, Inline(svg)})
+	}
+	return pictures, nil
+}
+
+// inlineSlides renders the SVG files among slides as data URLs. It does not read the report's
+// directory, which may contain no slides, or additional slides from an earlier run.
+func inlineSlides(slides []sequence.File) (pictures []reportPicture, err error) {
+	dir, err := os.MkdirTemp("", "quorumlab-slides")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	for _, slide := range slides {
+		if filepath.Ext(slide.Name) != ".svg" {
+			continue
+		}
+		path := filepath.Join(dir, slide.Name)
+		if err := slide.Write(path); err != nil {
+			return nil, err
+		}
+		svg, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		title := "Client history"
+		if strings.HasPrefix(slide.Name, "sequence") { // these slides come first
+			title = fmt.Sprint("Sequence diagram, slide ", len(pictures)+1)
+		}
+		pictures = append(pictures, reportPicture{title, Inline(svg)})
 	}
 	return pictures, nil
 }
@@ -231,6 +269,12 @@ func (r runRenderer) shrinkWithinSecond() *shrunk {
 		found.Faults = append(found.Faults, f.String())
 	}
 	return found
+}
+
+// Heading returns the run's protocol, scenario and seed.
+func (r runPage) Heading() string {
+	protocol := cmp.Or(r.Result.Protocol.Title, r.Result.Protocol.Name)
+	return fmt.Sprintf("%s: %s, %s", protocol, titleOf(r.Result.Scenario), sequence.DescribeSeed(sequence.SeedOf(r.Result)))
 }
 
 // Judged returns a short explanation of the verdict.
