@@ -14,6 +14,7 @@ import (
 	"quorumlab/internal/history/effects"
 	"quorumlab/internal/history/evidence"
 	"quorumlab/internal/simulation/draws"
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/internal/trials"
 	"quorumlab/linearizability"
@@ -54,7 +55,7 @@ func (s Scenario) watchHandlers(t *testing.T, seed uint64) *handlerWatch {
 	}
 	w := &handlerWatch{test: t}
 	if err := w.requireNoState(s, s.Protocols[0], seed); err != nil {
-		t.Fatalf("seed %d: %v\n%s", seed, err, seedCommand(t.Name(), seed))
+		resultpage.Fatalf(t, "seed %d: %v\n%s", seed, err, seedCommand(t.Name(), seed))
 	}
 	return w
 }
@@ -163,7 +164,7 @@ func (w *handlerWatch) report(someSeedFailed bool) (failedByHandler bool) {
 	}
 	t.Helper()
 	if w.failsByPause.Load() > 0 && w.failsOtherwise.Load() == 0 && !w.differs.Load() {
-		t.Error("The handlers tolerated crashes and short delays. They failed when a job stalled until its lease expired, as in a long garbage collection.")
+		resultpage.Errorf(t, "The handlers tolerated crashes and short delays. They failed when a job stalled until its lease expired, as in a long garbage collection.")
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -174,11 +175,11 @@ func (w *handlerWatch) report(someSeedFailed bool) (failedByHandler bool) {
 		failedByHandler = true
 		const advice = "In a handler, call panic instead of assert, require or t.Error, because a panic produces a full failure report."
 		if run.replay == nil {
-			t.Errorf("seed %d: the test failed while this seed was running. %s\n%s", run.seed, advice, seedCommand(t.Name(), run.seed))
+			resultpage.Errorf(t, "seed %d: the test failed while this seed was running. %s\n%s", run.seed, advice, seedCommand(t.Name(), run.seed))
 			continue
 		}
 		faults := fmt.Sprint(run.replay.Schedule)
-		t.Errorf("seed %d: the test failed during a run with these faults:\n%s\n%s\n%s",
+		resultpage.Errorf(t, "seed %d: the test failed during a run with these faults:\n%s\n%s\n%s",
 			run.seed, faults, advice, replayCommand(t.Name(), *run.replay))
 	}
 	return failedByHandler

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/guard"
 	"quorumlab/lab/internal/schedules"
@@ -95,7 +96,7 @@ type T interface {
 func NewScript(t T, p Protocol, servers int) *Script {
 	t.Helper()
 	if servers < 1 {
-		t.Fatalf("servers: %d is not positive", servers)
+		resultpage.Fatalf(t, "servers: %d is not positive", servers)
 	}
 	return Scenario{Protocols: []Protocol{p}, Servers: servers}.Script(t)
 }
@@ -111,7 +112,7 @@ func (s Scenario) startScript(t T, p Protocol, seed uint64) *Script {
 		err = fmt.Errorf("invalid World: %w", invalid)
 	}
 	if err != nil {
-		t.Fatalf("%v", err)
+		resultpage.Fatalf(t, "%v", err)
 		return placeholderScript(t)
 	}
 	if p.isSynod() && p.isBuiltIn() {
@@ -198,7 +199,7 @@ func (s *Script) pass(what func()) {
 	})
 	if err != nil {
 		s.hangs = true
-		s.t.Fatalf("%v", err)
+		resultpage.Fatalf(s.t, "%v", err)
 	}
 }
 
@@ -305,17 +306,19 @@ func (s *Script) commandClient() *ScriptClient {
 // error, because coverage goals require many runs.
 func (s Scenario) Script(t T) *Script {
 	t.Helper()
+	page := resultpage.Begin(t, s.Title)
 	defer failOnPanic(t)
 	s, err := s.forScript()
 	seeds, wrongFlags := s.scriptSeeds()
 	if err := cmp.Or(err, wrongFlags); err != nil {
-		t.Fatalf("%v", err)
+		resultpage.Fatalf(t, "%v", err)
 		return placeholderScript(t)
 	}
+	page.AddProtocol(s.Protocols[0].Name).Start(t)
 	script := s.startScript(t, s.Protocols[0], seeds[0])
 	script.search = s.newViolationSearch()
 	if len(s.Protocols) > 1 && s.wanted != "" {
-		t.Errorf("WantViolation applies to every protocol, but Script runs only the first; use RunScript")
+		resultpage.Errorf(t, "WantViolation applies to every protocol, but Script runs only the first; use RunScript")
 	}
 	if len(s.Protocols) > 1 {
 		note := fmt.Sprintf("The script ran only on %s. Use RunScript to run it on every protocol in Protocols.", s.Protocols[0].Name)
@@ -343,6 +346,7 @@ func (s Scenario) Script(t T) *Script {
 // flag specifies the first seed. See [Scenario.Script] for the other fields.
 func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Script)) {
 	t.Helper()
+	page := resultpage.Begin(t, s.Title)
 	defer failOnPanic(t)
 	if s.Server == nil && len(s.Protocols) == 0 {
 		s.Protocols = Protocols()
@@ -352,12 +356,14 @@ func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Scrip
 	s, err := s.forScript()
 	seeds, wrongFlags := s.scriptSeeds()
 	if err := cmp.Or(err, wrongFlags); err != nil {
-		t.Fatal(err)
+		resultpage.Fatalf(t, "%v", err)
 	}
 	all := make([]scriptEvidence, len(s.Protocols))
 	for i, p := range s.Protocols {
+		part := page.AddProtocol(p.Name)
 		t.Run(p.Name, func(t *testing.T) {
 			t.Helper()
+			part.Start(t)
 			s.playSeeds(t, p, seeds, &all[i], play)
 		})
 	}
