@@ -12,6 +12,7 @@ import (
 	"quorumlab/internal/history/evidence"
 	"quorumlab/internal/simulation/fakedisk"
 	"quorumlab/internal/system/parallel"
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/shell"
 	"quorumlab/lab/internal/guard"
@@ -60,6 +61,7 @@ const exploreName = "explore"
 // schedules if N is 0.
 func Explore(t *testing.T, s Scenario) {
 	t.Helper()
+	page := resultpage.Begin(t, s.Title)
 	defer failOnPanic(t)
 	if s.Seeds == 0 {
 		s.Seeds = exploreSeeds
@@ -75,7 +77,7 @@ func Explore(t *testing.T, s Scenario) {
 		_, err = s.testSeeds(nil) // called only to validate the flags
 	}
 	if err != nil {
-		t.Fatalf("lab.Explore: %v", err)
+		resultpage.Fatalf(t, "lab.Explore: %v", err)
 	}
 	requireTime(t, len(s.Protocols))
 	seeds := s.Seeds
@@ -84,11 +86,13 @@ func Explore(t *testing.T, s Scenario) {
 	}
 	for _, p := range s.Protocols {
 		if why := s.unexplored(p); why != "" {
-			t.Errorf("cannot explore %s: %s", p.Name, why)
+			resultpage.Errorf(t, "cannot explore %s: %s", p.Name, why)
 			continue
 		}
+		part := page.AddProtocol(p.Name)
 		t.Run(p.Name, func(t *testing.T) {
 			t.Helper()
+			part.Start(t)
 			requireTime(t, 1)
 			search := s.newViolationSearch()
 			s.explore(t, p, seeds, testflags.For, search)
@@ -146,7 +150,7 @@ func (s Scenario) explore(t *testing.T, p Protocol, seeds int, length time.Durat
 	})
 	switch {
 	case err != nil:
-		t.Errorf("%v\nTo reproduce: %s", err, shell.GoTest(t.Name()))
+		resultpage.Errorf(t, "%v\nTo reproduce: %s", err, shell.GoTest(t.Name()))
 	case search != nil:
 		search.endExploration(t, found, tried)
 	case found == nil:
@@ -539,13 +543,13 @@ func (s Scenario) checkWholeRun(t *testing.T, p Protocol, search *violationSearc
 	var r *Result
 	run := s.wholeRun().RepeatedBy(shell.GoTest(t.Name()))
 	if err := run.guarded(testLimits(), func(run Scenario) { r = Run(run, p, 1) }); err != nil {
-		t.Error(err)
+		resultpage.Errorf(t, "%v", err)
 	} else if search != nil && search.add(r) {
 		reportExpected(t, r, r.account)
 	} else if r.Violation != "" {
-		t.Error(r.Account())
+		resultpage.Errorf(t, "%v", r.Account())
 	} else if r.Err != nil {
-		t.Error(r.Err)
+		resultpage.Errorf(t, "%v", r.Err)
 	}
 }
 
@@ -592,8 +596,10 @@ func (s Scenario) judgeExplored(t *testing.T, p Protocol, tried string, operatio
 	}
 	e.Protocol = "no violation in " + tried
 	if j := evidence.Judge(e, evidence.Options{Waiver: evidence.InGo}); j.Passes() {
-		fmt.Fprintln(t.Output(), evidence.Report([]evidence.Passed{{Evidence: e, Judgement: j}}, ""))
+		summary := evidence.Report([]evidence.Passed{{Evidence: e, Judgement: j}}, "")
+		resultpage.For(t).Report(resultpage.Passed, summary)
+		fmt.Fprintln(t.Output(), summary)
 	} else {
-		t.Errorf("%s: %v", e.Protocol, j)
+		resultpage.NoVerdictf(t, "%s: %v", e.Protocol, j)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab/internal/peek"
@@ -33,9 +34,9 @@ func (c *counterexample) report(t *testing.T) {
 	r := c.result(seedCommand(t.Name(), c.seed))
 	a := c.account(r)
 	if testflags.Artifacts() {
-		a.nameDiagram(writeArtifacts(t, r))
+		writeArtifacts(t, r)
 	}
-	t.Error(a)
+	resultpage.Errorf(t, "%v", a)
 }
 
 // account builds the failure report. The timeline is a numbered list of steps, because times have

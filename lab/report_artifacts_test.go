@@ -97,12 +97,9 @@ func TestExpectedViolationNamesItsSlide(t *testing.T) {
 		Test(t, Scenario{Protocols: []Protocol{Backup}, WantViolation: linearizable})
 		return
 	}
-	out := runChild(t, "-shrink=false", "-test.artifacts", "-test.outputdir="+t.TempDir())
-	assert.Regexp(t, `History slide: .*-violation\.svg`, out)
-}
-
-func TestDiagramPathMentionsLaterSlides(t *testing.T) {
-	written := []string{"a-sequence.svg", "a-sequence-2.svg", "a-sequence-2.png", "a-sequence-3.svg"}
-	assert.Equal(t, []string{"Sequence diagram: a-sequence.svg"}, describeDiagrams(written[:1]))
-	assert.Equal(t, []string{"Sequence diagram: a-sequence.svg (slide 1 of 3)"}, describeDiagrams(written))
+	dir := t.TempDir()
+	out := runChild(t, "-shrink=false", "-test.artifacts", "-test.outputdir="+dir)
+	page, err := os.ReadFile(filepath.Join(dir, "_artifacts", "index.html"))
+	require.NoError(t, err, out)
+	assert.Regexp(t, `<img [^>]*-violation\.svg`, string(page))
 }

@@ -17,8 +17,10 @@ import (
 	"time"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/sequence"
 	"quorumlab/internal/system/ballast"
 	"quorumlab/internal/system/watchdog"
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/guard"
 	"quorumlab/lab/internal/swarm"
@@ -91,7 +93,8 @@ import (
 // With -artifacts, Test writes the full details of a failure to the ArtifactDir of each protocol's
 // subtest. It also writes the files of the first passing seed, or of every passing seed that you
 // select with Scenario.Seeds, -seed, -seeds or -run. A passing test adds a figure that compares the
-// protocols' latencies for the first seed.
+// protocols' latencies for the first seed. The page _artifacts/index.html shows the verdicts, the
+// reports and the main figures of all tests.
 //
 // # Flags
 //
@@ -109,6 +112,7 @@ import (
 // -quorumlab.seed.
 func Test(t *testing.T, s Scenario) {
 	t.Helper()
+	page := resultpage.Begin(t, s.Title)
 	defer failOnPanic(t)
 	release := ballast.Hold()
 	defer release()
@@ -120,31 +124,33 @@ func Test(t *testing.T, s Scenario) {
 		s, err = s.wanting(checksOfTest)
 	}
 	if err != nil {
-		t.Fatalf("lab.Test: %v", err)
+		resultpage.Fatalf(t, "lab.Test: %v", err)
 	}
 	replay, err := s.applySchedule(testflags.Schedule)
 	if err != nil {
-		t.Fatalf("-schedule: %v", err)
+		resultpage.Fatalf(t, "-schedule: %v", err)
 	}
 	if replay != nil && !slices.ContainsFunc(s.Protocols, func(p Protocol) bool { return p.Name == replay.Protocol }) {
-		t.Fatalf("-schedule: the replay uses protocol %s, which this test does not run", replay.Protocol)
+		resultpage.Fatalf(t, "-schedule: the replay uses protocol %s, which this test does not run", replay.Protocol)
 	}
 	seeds, err := s.testSeeds(replay)
 	if err != nil {
-		t.Fatal(err)
+		resultpage.Fatalf(t, "%v", err)
 	}
 	requireTime(t, len(s.Protocols))
+	page.Describe(describeExpectations(s.Expect))
 	handlers := s.watchHandlers(t, seeds[0])
 	var tested []*findings
-	var firstRuns []firstRun
+	var firstRuns []testRun
 	for _, p := range s.Protocols {
+		part := page.AddProtocol(p.Name)
 		replaysOtherProtocol := replay != nil && replay.Protocol != p.Name
 		if replaysOtherProtocol || handlers.differs.Load() {
 			continue
 		}
 		if !p.isBuiltIn() && s.Vary != nil {
 			if p, err = p.withMessages(s); err != nil {
-				t.Fatalf("%s: %v", p.Name, err)
+				resultpage.Fatalf(t, "%s: %v", p.Name, err)
 			}
 		}
 		test := &protocolTest{scenario: s, protocol: p.withRareMessages(s, seeds[0]), replay: replay, root: t.Name(), handlers: handlers}
@@ -154,6 +160,7 @@ func Test(t *testing.T, s Scenario) {
 		// that called Test.
 		t.Run(p.Name, func(t *testing.T) {
 			t.Helper()
+			part.Start(t)
 			if variesSize && replay == nil {
 				test.scenario = s.withLargerClusters(t, test.protocol)
 			}
@@ -170,7 +177,6 @@ func Test(t *testing.T, s Scenario) {
 	if !failedByHandler && s.wanted == "" { // an expected violation is evidence enough
 		s.judge(t, tested, replay)
 	}
-	// After a failure, the last line of output should be the command that reproduces it.
 	if !t.Failed() {
 		files.finish(true)
 	}
@@ -191,7 +197,7 @@ type protocolTest struct {
 	group    string  // name of the subtest that contains the seeds
 	handlers *handlerWatch
 	search   *violationSearch // nil without WantViolation
-	drawn    firstRun         // first passing run; set only with -artifacts
+	drawn    testRun          // first passing run; set only with -artifacts
 	findings
 
 	seedsSelected bool // whether the user selected the seeds, instead of running the default range
@@ -288,7 +294,7 @@ func (s Scenario) testSeeds(replay *Replay) ([]uint64, error) {
 // the other tests in the package. It must be deferred.
 func failOnPanic(t T) {
 	if value := recover(); value != nil {
-		t.Fatalf("%v", guard.NewCallbackError("the test", watchdog.Recovered(value)))
+		resultpage.Fatalf(t, "%v", guard.NewCallbackError("the test", watchdog.Recovered(value)))
 	}
 }
 
@@ -303,33 +309,54 @@ func (s Scenario) validateFaults(p Protocol, seed uint64) error {
 	)
 }
 
-// writeArtifacts writes the run's artifacts to the test's artifact directory, logs their location
-// and returns their paths.
-func writeArtifacts(t *testing.T, r *Result) []string {
+// writeArtifacts writes the run's artifacts to the test's artifact directory, and adds them to the
+// results page.
+func writeArtifacts(t *testing.T, r *Result) {
 	t.Helper()
 	dir, err := r.unusedDir(testflags.ArtifactDir(t))
+	if err == nil {
+		err = newTestRun(t, r).save(dir)
+	}
 	if err != nil {
-		t.Fatal(err)
+		resultpage.Fatalf(t, "%v", err)
 	}
-	written, err := r.WriteArtifacts(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("Seed %d: %s", r.Seed, toOpen(written))
-	if draw == nil {
-		t.Log(errNoDrawing)
-	}
-	return written
 }
 
-// toOpen returns a log message that points to the HTML report among the written files. If there is
-// no report, the message lists all the files.
-func toOpen(written []string) string {
-	i := slices.IndexFunc(written, func(path string) bool { return strings.HasSuffix(path, "-"+reportPage) })
-	if i < 0 {
-		return "wrote " + strings.Join(written, " ")
+// testRun is a run whose files a test writes because of the -artifacts flag.
+type testRun struct {
+	*Result
+	// subtest is set if the run's files have not been written yet. A test with a single seed writes
+	// all its files to one directory, instead of one directory per protocol.
+	subtest string
+	extra   []Artifact       // files in addition to those of Result.WriteArtifacts
+	part    *resultpage.Part // the run's protocol on the results page
+	files   resultpage.Files
+}
+
+func newTestRun(t T, r *Result) testRun {
+	isAboutSafety := r.Violation != "" && r.Failure.Judge != Live && r.Failure.Judge != Expected
+	files := resultpage.Files{Label: sequence.DescribeSeed(r.reportedSeed()), NoPlots: isAboutSafety || !r.Seeded()}
+	test, isTest := t.(*testing.T)
+	switch {
+	case r.shrunkFrom != nil:
+		files.Rank = resultpage.ShrunkRun
+	case r.Violation != "":
+		files.Rank = resultpage.ViolatingRun
+	case isTest && test.Failed():
+		files.Rank = resultpage.FailingRun
 	}
-	return fmt.Sprintf("open %s (%d more files in the same directory)", written[i], len(written)-1)
+	if draw == nil {
+		files.Advice = errNoDrawing.Error()
+	}
+	return testRun{Result: r, part: resultpage.For(t), files: files}
+}
+
+// save writes the run's files to dir, and adds them to the results page.
+func (run testRun) save(dir string) error {
+	_, extraErr := run.write(dir, run.extra)
+	written, err := run.WriteArtifacts(dir)
+	run.part.AddRun(run.files, written)
+	return cmp.Or(extraErr, err)
 }
 
 // applySchedule handles the -schedule flag. If the argument is a replay, applySchedule returns the
@@ -595,11 +622,13 @@ func (s Scenario) judge(t *testing.T, all []*findings, replay *Replay) {
 		if j.Passes() {
 			passed = append(passed, evidence.Passed{Evidence: f.evidence, Judgement: j})
 		} else {
-			t.Errorf("%s: %v", f.evidence.Protocol, j)
+			resultpage.For(t).Protocol(f.evidence.Protocol).Failf(t, resultpage.NoVerdict, "%s: %v", f.evidence.Protocol, j)
 		}
 	}
 	if len(passed) > 0 {
-		fmt.Fprintln(t.Output(), evidence.Report(passed, options.Unit))
+		summary := evidence.Report(passed, options.Unit)
+		resultpage.For(t).Report(resultpage.Passed, summary)
+		fmt.Fprintln(t.Output(), summary)
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 
 	"quorumlab/internal/history/evidence"
 	"quorumlab/internal/system/outfile"
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
@@ -50,7 +51,7 @@ func (pt *protocolTest) report(t *testing.T) {
 			parts = append(parts, pt.mention(other))
 		}
 	}
-	t.Error(strings.Join(parts[:min(len(parts), maxKinds)], "\n"))
+	resultpage.Errorf(t, "%v", strings.Join(parts[:min(len(parts), maxKinds)], "\n"))
 }
 
 // maxKinds is the maximum number of failure kinds to report for each protocol. A single bug often
@@ -100,7 +101,7 @@ func (pt *protocolTest) fullReport(t *testing.T) string {
 			"other sources of randomness, map iteration order, or state left over from another run (%v)"
 		return fmt.Sprintf(text, original.headline(), original.Seed, err)
 	}
-	a.nameDiagram(pt.writeFiles(t, original, shown))
+	pt.writeFiles(t, original, shown)
 	return a.String()
 }
 
@@ -199,7 +200,7 @@ func (pt *protocolTest) hasInformativeControl(r *Result) bool {
 // named run.
 func describeControl(name string, passes bool, run string) string {
 	if name != withoutBug {
-		name = "the built-in " + name
+		name = "when substituted for your protocol, the built-in " + name
 	}
 	if passes {
 		return sentence(name + " passes " + run)
@@ -274,33 +275,29 @@ func (e *edits) missingIn(c swarm.Configuration) (missing []string) {
 }
 
 // writeFiles writes the artifacts of the original failing run if -artifacts is set. The shrunk
-// run's artifacts go in a subdirectory. It returns the paths of the artifacts of the run shown.
-func (pt *protocolTest) writeFiles(t *testing.T, original, shown *Result) (written []string) {
+// run's artifacts go in a subdirectory.
+func (pt *protocolTest) writeFiles(t *testing.T, original, shown *Result) {
 	t.Helper()
 	if !testflags.Artifacts() {
-		return nil
+		return
 	}
-	written = writeArtifacts(t, original)
+	writeArtifacts(t, original)
 	if shown == original && pt.replay == nil {
-		return written
+		return
 	}
 	dir := testflags.ArtifactDir(t)
 	if shown != original {
 		dir = filepath.Join(dir, "smallest")
 		if err := os.MkdirAll(dir, 0o755); err != nil {
-			t.Fatal(err)
+			resultpage.Fatalf(t, "%v", err)
 		}
-		var err error
-		written, err = shown.WriteArtifacts(dir)
-		if err != nil {
-			t.Fatal(err)
+		if err := newTestRun(t, shown).save(dir); err != nil {
+			resultpage.Fatalf(t, "%v", err)
 		}
-		t.Logf("Shrunk run: %s", toOpen(written))
 	}
 	if _, err := shown.WriteTraces(dir); err != nil {
-		t.Fatal(err)
+		resultpage.Fatalf(t, "%v", err)
 	}
-	return written
 }
 
 // seedCommand returns the go test command that reruns a single seed of the given subtest.
@@ -520,11 +517,11 @@ func (f *findings) save(t *testing.T, s Scenario, p Protocol) {
 	}
 	head, err := headOf(s, p, "")
 	if err != nil {
-		t.Fatal(err)
+		resultpage.Fatalf(t, "%v", err)
 	}
 	text, err := json.Marshal(head)
 	if err != nil {
-		t.Fatal(err)
+		resultpage.Fatalf(t, "%v", err)
 	}
 	file, err := os.OpenFile(testflags.Results, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err == nil {
@@ -533,7 +530,7 @@ func (f *findings) save(t *testing.T, s Scenario, p Protocol) {
 		err = errors.Join(err, file.Close())
 	}
 	if err != nil {
-		t.Fatalf("-results: %v", err)
+		resultpage.Fatalf(t, "-results: %v", err)
 	}
 }
 
@@ -584,25 +581,28 @@ var drawTogether func(runs []*Result) []Artifact
 // package report instead of calling it.
 func DrawTogetherWith(f func(runs []*Result) []Artifact) { drawTogether = f }
 
-// firstRun is a protocol's passing run of the first seed in a test with the -artifacts flag.
-type firstRun struct {
-	*Result
-	// subtest is set if the run's files have not been written yet. A test with a single seed writes
-	// all its files to one directory, instead of one directory per protocol.
-	subtest string
-	extra   []Artifact // files in addition to those of Result.WriteArtifacts
+// describeExpectations lists a test's expectations for the results page, because the summary table
+// only counts them.
+func describeExpectations(all []Expectation) string {
+	if len(all) == 0 {
+		return ""
+	}
+	var labels []string
+	for _, e := range all {
+		labels = append(labels, e.label())
+	}
+	return "Expectations: " + strings.Join(labels, "; ")
 }
 
 // jointFiles collects the files that a test writes to its own artifact directory.
 type jointFiles struct {
-	t       *testing.T
-	runs    []firstRun
-	dir     string
-	reports []string // paths of the runs' HTML reports
+	t    *testing.T
+	runs []testRun
+	dir  string
 }
 
 // writeFirstRuns writes the files of the runs that have not been written yet.
-func writeFirstRuns(t *testing.T, runs []firstRun) *jointFiles {
+func writeFirstRuns(t *testing.T, runs []testRun) *jointFiles {
 	t.Helper()
 	j := &jointFiles{t: t, runs: runs}
 	for _, run := range runs {
@@ -611,17 +611,9 @@ func writeFirstRuns(t *testing.T, runs []firstRun) *jointFiles {
 		}
 		dir := j.directory()
 		testflags.LinkLatest(dir, run.subtest)
-		_, err := run.write(dir, run.extra)
-		written, writeErr := run.WriteArtifacts(dir)
-		if err := cmp.Or(err, writeErr); err != nil {
-			t.Fatal(err)
+		if err := run.save(dir); err != nil {
+			resultpage.Fatalf(t, "%v", err)
 		}
-		report := slices.IndexFunc(written, func(path string) bool { return strings.HasSuffix(path, "-"+reportPage) })
-		if report < 0 {
-			t.Logf("Seed %d: %s\n%v", run.Seed, toOpen(written), errNoDrawing)
-			continue
-		}
-		j.reports = append(j.reports, written[report])
 	}
 	return j
 }
@@ -640,12 +632,12 @@ func (j *jointFiles) directory() string {
 		j.dir = outfile.FolderWithout(j.dir, name)
 	}
 	if err := os.MkdirAll(j.dir, 0o755); err != nil {
-		j.t.Fatal(err)
+		resultpage.Fatalf(j.t, "%v", err)
 	}
 	return j.dir
 }
 
-// finish writes the figures that show the first seed on all protocols, and logs which files to open.
+// finish writes the figures that show the first seed on all protocols, and adds them to the results page.
 func (j *jointFiles) finish(withLatency bool) {
 	j.t.Helper()
 	var results []*Result
@@ -659,30 +651,16 @@ func (j *jointFiles) finish(withLatency bool) {
 			files = append(files, drawTogether(results)...)
 		}
 	}
-	var paths []string
 	for _, f := range files {
 		path := filepath.Join(j.directory(), results[0].artifactPrefix()+"-"+f.Name)
 		if err := outfile.Save(path, f.Write); err != nil {
-			j.t.Fatal(err)
+			resultpage.Fatalf(j.t, "%v", err)
 		}
 		if f.Name == noDiagramFile {
 			j.t.Log(explainNoDiagram(results[0].Scenario.DiagramFrom))
 		}
-		if strings.HasSuffix(path, ".png") {
-			paths = append(paths, path)
-		}
 	}
-	paths = append(paths, j.reports...)
-	if len(paths) == 0 {
-		return
+	if len(files) > 0 {
+		resultpage.For(j.t).AddFiles(resultpage.Files{Dir: j.dir, Prefix: results[0].artifactPrefix() + "-", Label: j.runs[0].files.Label, NoPlots: !withLatency})
 	}
-	message := fmt.Sprintf("Seed %d: open %s", results[0].Seed, paths[0])
-	var others []string
-	for _, path := range paths[1:] {
-		others = append(others, filepath.Base(path))
-	}
-	if len(others) > 0 {
-		message += " (also in that directory: " + strings.Join(others, ", ") + ")"
-	}
-	j.t.Log(message)
 }

@@ -168,7 +168,7 @@ func TestShrinkingKeepsAWorkingSize(t *testing.T) {
 	testflags.OnlySlow(t)
 	out := reportOf(t, "peer")
 	assert.Contains(t, out, "shrunk to 2 servers and 1 fault")
-	assert.Regexp(t, `(?s)crash.*restart.*S1 and S2 did not reply.*built-in Raft passes the shrunk run\.`, out)
+	assert.Regexp(t, `(?s)crash.*restart.*S1 and S2 did not reply.*When substituted for your protocol, the built-in Raft passes the shrunk run\.`, out)
 	assert.NotContains(t, out, "NeedsAllLinks")
 }
 

@@ -19,6 +19,7 @@ import (
 	"quorumlab/internal/history/evidence"
 	"quorumlab/internal/system/parallel"
 	"quorumlab/internal/system/watchdog"
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/guard"
 	"quorumlab/lab/internal/swarm"
@@ -227,12 +228,12 @@ func (r *Result) explainNoVerdict() error {
 func (pt *protocolTest) reportSeed(t *testing.T, seed uint64, o seedOutcome) {
 	t.Helper()
 	defer failOnPanic(t)
-	command := seedCommand(pt.group, seed)
+	pt.reportProblems(t, seed, o)
 	switch r := o.result; {
 	case r == nil:
 	case r.Verdict == linearizability.VerdictOK && testflags.Artifacts():
 		r.isLaterPass = pt.drawn.Result != nil
-		run := firstRun{Result: r}
+		run := newTestRun(t, r)
 		if t.Name() == pt.group && pt.drawn.Result == nil { // the test's only seed has no subtest
 			run.subtest = t.Name()
 		} else if pt.drawn.Result == nil || pt.keepsEverySeed() {
@@ -248,8 +249,17 @@ func (pt *protocolTest) reportSeed(t *testing.T, seed uint64, o seedOutcome) {
 	}
 	pt.subtests += oneIf(o.fails())
 	pt.explained = pt.explained || len(o.problems) > 0
+}
+
+// reportProblems fails t with each of a seed's errors other than a violation.
+func (pt *protocolTest) reportProblems(t *testing.T, seed uint64, o seedOutcome) {
+	t.Helper()
+	verdict := resultpage.Failed
+	if o.result != nil && o.result.Verdict == linearizability.VerdictUnknown {
+		verdict = resultpage.NoVerdict
+	}
 	for _, problem := range o.problems {
-		t.Errorf("seed %d: %v\n%s", seed, problem, command)
+		resultpage.For(t).Failf(t, verdict, "seed %d: %v\n%s", seed, problem, seedCommand(pt.group, seed))
 	}
 }
 
@@ -325,7 +335,7 @@ func (f *findings) reportMemory(t *testing.T) {
 	t.Helper()
 	if len(f.suspects) > 0 && f.filled.Load() == 0 {
 		slices.Sort(f.suspects)
-		t.Errorf("%s: the memory limit was exceeded while running seeds %v, but not when each was rerun alone; either the implementation depends on state outside the run, or it needs a lower -parallel value",
+		resultpage.Errorf(t, "%s: the memory limit was exceeded while running seeds %v, but not when each was rerun alone; either the implementation depends on state outside the run, or it needs a lower -parallel value",
 			guard.MemoryIsBounded, slices.Compact(f.suspects))
 	}
 }
@@ -499,7 +509,7 @@ func requireTime(t *testing.T, protocols int) {
 	}
 	left := time.Until(deadline)
 	if testflags.For > (left-reportTime)/time.Duration(protocols) {
-		t.Fatalf("-for: the test needs %v per protocol plus %v for reporting, but go test will time out in %v; add -timeout 0",
+		resultpage.Fatalf(t, "-for: the test needs %v per protocol plus %v for reporting, but go test will time out in %v; add -timeout 0",
 			testflags.For, reportTime, left.Round(time.Second))
 	}
 }

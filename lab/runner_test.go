@@ -2,6 +2,7 @@ package lab_test
 
 import (
 	"math/rand/v2"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -135,8 +136,11 @@ func TestItBreaks(t *testing.T) {
 	} {
 		assert.Contains(t, string(out), want)
 	}
-	page := regexp.MustCompile(`\S+/smallest/swarm-server-\d+-report\.html`).FindString(string(out))
+	index, err := os.ReadFile(filepath.Join(dir, "_artifacts", "index.html"))
+	require.NoError(t, err, "%s", out)
+	page := regexp.MustCompile(`[^"]+/smallest/swarm-server-\d+-report\.html`).FindString(string(index))
 	require.NotEmpty(t, page, "%s", out)
+	page = filepath.Join(dir, "_artifacts", page)
 	for _, name := range []string{"report.html", "replay.json", "events.txt", "history.jsonl", "schedule.json", "latency.svg", "trace.jsonl", "shiviz.log", "perfetto.json"} {
 		assert.FileExists(t, strings.TrimSuffix(page, "report.html")+name)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"quorumlab/internal/system/parallel"
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab/internal/guard"
@@ -269,7 +270,7 @@ func (v *violationSearch) requireFound(t T) {
 		why = fmt.Sprintf("%q could no longer be checked after a violation of %s stopped the protocol's checker",
 			v.wanted, strings.Join(slices.Sorted(maps.Keys(v.hiddenBy)), " or "))
 	}
-	t.Errorf("WantViolation: found no violation of %q in %s.\n%s\nThis does not prove safety, because %s.",
+	resultpage.Errorf(t, "WantViolation: found no violation of %q in %s.\n%s\nThis does not prove safety, because %s.",
 		v.wanted, strings.Join(tried, ", or in "), visible(instead), why)
 }
 
@@ -311,9 +312,7 @@ func (pt *protocolTest) addToSearch(t *testing.T, seed uint64, o seedOutcome) {
 	if r != nil && r.checkPanic() != nil {
 		o.problems = append(o.problems, r.checkPanic())
 	}
-	for _, problem := range o.problems {
-		t.Errorf("seed %d: %v\n%s", seed, problem, seedCommand(pt.group, seed))
-	}
+	pt.reportProblems(t, seed, o)
 	if r == nil {
 		return
 	}
@@ -350,10 +349,10 @@ func (pt *protocolTest) reportSearch(t *testing.T) {
 	var err error
 	stopped := pt.scenario.guarded(testLimits(), func(s Scenario) { a, original, shown, err = pt.explain(t, s) })
 	if err := cmp.Or(stopped, err); err != nil {
-		t.Errorf("seed %d: the expected violation could not be repeated: %v", pt.failures[0].Seed, err)
+		resultpage.Errorf(t, "seed %d: the expected violation could not be repeated: %v", pt.failures[0].Seed, err)
 		return
 	}
-	a.nameDiagram(pt.writeFiles(t, original, shown))
+	pt.writeFiles(t, original, shown)
 	printExpected(t, a)
 }
 
@@ -379,10 +378,10 @@ func (s *Script) addToSearch(r *Result) bool {
 		return false
 	}
 	if err := cmp.Or(r.Err, r.checkPanic()); err != nil {
-		s.t.Errorf("no verdict: %v", err)
+		resultpage.NoVerdictf(s.t, "no verdict: %v", err)
 	}
 	if len(s.notes) > 0 && !r.Scenario.AllowNoEvidence {
-		s.t.Errorf("no verdict: %s", strings.Join(s.notes, " "))
+		resultpage.NoVerdictf(s.t, "no verdict: %s", strings.Join(s.notes, " "))
 	}
 	return true
 }
@@ -411,11 +410,13 @@ func reportExpected(t *testing.T, r *Result, explain func() account) {
 	}
 	a := explain()
 	if testflags.Artifacts() {
-		a.nameDiagram(writeArtifacts(t, r))
+		writeArtifacts(t, r)
 	}
 	printExpected(t, a)
 }
 
 func printExpected(t T, a account) {
-	printVerbose(t, "This violation is expected. "+a.String())
+	text := "This violation is expected. " + a.String()
+	resultpage.For(t).Report(resultpage.Expected, text)
+	printVerbose(t, text)
 }

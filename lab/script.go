@@ -369,7 +369,7 @@ func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Scrip
 	}
 	t.Cleanup(func() { // wait for the subtests, which may be parallel
 		t.Helper()
-		var firstRuns []firstRun
+		var firstRuns []testRun
 		for i := range all {
 			if run := all[i].drawn; run.Result != nil && run.Seed == seeds[0] {
 				firstRuns = append(firstRuns, run)

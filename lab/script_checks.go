@@ -20,6 +20,7 @@ import (
 	"quorumlab/internal/history/evidence"
 	"quorumlab/internal/history/witness"
 	"quorumlab/internal/simulation/narrator"
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/shell"
 	"quorumlab/lab/internal/guard"
@@ -197,7 +198,7 @@ func (s *Script) fail() {
 	if err := s.sim.world.Run(s.Now()); err != nil {
 		why, _, _ = strings.Cut(err.Error(), "\n")
 	}
-	s.t.Fatalf("the script cannot continue: %s", why)
+	resultpage.Fatalf(s.t, "the script cannot continue: %s", why)
 }
 
 // artifactKeeper is implemented by a T that has an artifact directory.
@@ -224,13 +225,13 @@ func (s *Script) report(r *Result) {
 			printExpected(s.t, a)
 		} else {
 			a.facts = append(a.facts, r.suggestWantViolation()...)
-			s.t.Errorf("%s", a)
+			resultpage.Errorf(s.t, "%s", a)
 		}
 		text = fmt.Sprintf("%s\n\nScript steps:\n%s\n%s", a, indent(text), r.Details())
 	case r.Err != nil:
-		s.t.Errorf("no verdict: %v", r.Err)
+		resultpage.NoVerdictf(s.t, "no verdict: %v", r.Err)
 	case r.Verdict != linearizability.VerdictOK:
-		s.t.Errorf("no verdict: the linearizability check timed out; send fewer concurrent requests")
+		resultpage.NoVerdictf(s.t, "no verdict: the linearizability check timed out; send fewer concurrent requests")
 	case s.search != nil:
 		printVerbose(s.t, text)
 	default:
@@ -242,11 +243,13 @@ func (s *Script) report(r *Result) {
 	if keeper, ok := s.t.(artifactKeeper); ok && testflags.Artifacts() && r.repeat != nil {
 		account := Artifact{"account.txt", func(path string) error { return maybe.WriteFile(path, []byte(text), 0o644) }}
 		r.isLaterPass = r.Violation == "" && s.sum != nil && s.sum.hasPassed.Swap(true)
-		run := firstRun{Result: r, extra: []Artifact{account}}
+		run := newTestRun(s.t, r)
+		run.extra = []Artifact{account}
+		run.files.Steps = strings.Join(s.steps, "\n")
 		if t, ok := s.t.(*testing.T); ok && s.sum != nil && s.sum.oneSeed && !t.Failed() && s.search == nil {
 			run.subtest = t.Name()
 		} else {
-			s.writeFiles(r, testflags.ArtifactDir(keeper), account)
+			s.writeFiles(run, testflags.ArtifactDir(keeper))
 		}
 		if s.sum != nil && r.Violation == "" && s.search == nil {
 			s.sum.offerForDiagram(run)
@@ -265,7 +268,7 @@ func (s *Script) reportEvidence(r *Result, steps string) {
 		printVerbose(s.t, steps)
 	}
 	if err := allBites(s.plan.scenario.userBites())(r); err != nil {
-		s.t.Errorf("the script did not exercise the scenario's intended behaviour: %v", err)
+		resultpage.Errorf(s.t, "the script did not exercise the scenario's intended behaviour: %v", err)
 		return
 	}
 	if s.sum != nil {
@@ -281,32 +284,14 @@ func (s *Script) reportEvidence(r *Result, steps string) {
 }
 
 // writeFiles writes the failure report and the run's artifacts to dir.
-func (s *Script) writeFiles(r *Result, dir string, account Artifact) {
+func (s *Script) writeFiles(run testRun, dir string) {
 	s.t.Helper()
-	dir, err := r.unusedDir(dir)
-	if err != nil {
-		s.t.Errorf("%v", err)
-		return
+	dir, err := run.unusedDir(dir)
+	if err == nil {
+		err = run.save(dir)
 	}
-	if _, err := r.write(dir, []Artifact{account}); err != nil {
-		s.t.Errorf("%v", err)
-	}
-	written, err := r.WriteArtifacts(dir)
 	if err != nil {
-		s.t.Errorf("%v", err)
-	} else if t, ok := s.t.(*testing.T); ok {
-		figure := slices.IndexFunc(written, func(path string) bool { return strings.HasSuffix(path, "-violation.png") })
-		if figure >= 0 && r.plan.wants(r.Failure) { // the figure is the purpose of a demonstration
-			t.Logf("open %s (%d more files in the same directory)", written[figure], len(written)-1)
-			return
-		}
-		t.Log(toOpen(written))
-		if draw == nil {
-			t.Log(errNoDrawing)
-		}
-		if diagrams := describeDiagrams(written); diagrams != nil {
-			t.Log(strings.Join(diagrams, "\n"))
-		}
+		resultpage.Errorf(s.t, "%v", err)
 	}
 }
 
@@ -332,7 +317,7 @@ type scriptEvidence struct {
 	// callers of TryPut and TryGet may expect no response.
 	mustRespond bool
 	// drawn is the first run that passed, if the -artifacts flag is set.
-	drawn     firstRun
+	drawn     testRun
 	hasPassed atomic.Bool
 	// oneSeed is set if the script runs once per protocol, without a subtest for the seed.
 	oneSeed bool
@@ -374,10 +359,12 @@ func judgeScriptEvidence(t T, all []*scriptEvidence, options evidence.Options) {
 		if j := evidence.Judge(sum.Evidence, options); j.Passes() {
 			passed = append(passed, evidence.Passed{Evidence: sum.Evidence, Judgement: j})
 		} else {
-			t.Errorf("%s: %v", sum.Protocol, j)
+			resultpage.For(t).Protocol(sum.Protocol).Failf(t, resultpage.NoVerdict, "%s: %v", sum.Protocol, j)
 		}
 	}
-	printVerbose(t, evidence.Report(passed, options.Unit))
+	summary := evidence.Report(passed, options.Unit)
+	resultpage.For(t).Report(resultpage.Passed, summary)
+	printVerbose(t, summary)
 }
 
 // printVerbose prints text to the test's output if go test is running with -v.
@@ -552,7 +539,7 @@ func keyOf(command []byte) string {
 }
 
 // offerForDiagram keeps r for the sequence diagram if it has the lowest seed so far.
-func (sum *scriptEvidence) offerForDiagram(r firstRun) {
+func (sum *scriptEvidence) offerForDiagram(r testRun) {
 	sum.mu.Lock()
 	defer sum.mu.Unlock()
 	if sum.drawn.Result == nil || r.Seed < sum.drawn.Seed {

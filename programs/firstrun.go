@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/shell"
 	"quorumlab/lab"
@@ -113,14 +114,15 @@ func (c Cluster) tryWithoutFaults(t *testing.T, b *testBinary) *lab.Result {
 	result.Failure = lab.Class{Judge: lab.Live, Invariant: "Liveness"}
 	result.Violation = violation
 	result.Report = linearizability.Report{}
+	resultpage.Begin(t, "").AddProtocol(result.Protocol.Name).Start(t)
 	if testflags.Artifacts() {
 		written, err := result.WriteArtifacts(testflags.ArtifactDir(t))
 		if err != nil {
 			t.Error(err)
 		}
-		t.Logf("Initial fault-free run: wrote %s", strings.Join(written, " "))
+		resultpage.For(t).AddRun(resultpage.Files{Label: "without faults"}, written)
 	}
-	t.Fatalf("%s\nThe runs with faults were skipped, so they have no verdict.", firstReport(t, result))
+	resultpage.Fatalf(t, "%s\nThe runs with faults were skipped, so they have no verdict.", firstReport(t, result))
 	return nil
 }
 

@@ -51,9 +51,11 @@ func TestReleasedSwitches(t *testing.T) {
 		if strings.HasPrefix(runtime.Version(), "go1.26") { // another Go draws differently
 			assert.Contains(t, out, "the count is "+count)
 		}
-		written := regexp.MustCompile(regexp.QuoteMeta(dir) + `\S*` + name).FindStringSubmatch(out) // the folder depends on Go's release
+		page, err := os.ReadFile(filepath.Join(dir, "_artifacts", "index.html"))
+		require.NoError(t, err, out)
+		written := regexp.MustCompile(`\./[^"]*` + name).FindStringSubmatch(string(page)) // the directory depends on Go's release
 		require.Len(t, written, 1, out)
-		assert.Equal(t, readSwitchedRun(t, path), readSwitchedRun(t, written[0]))
+		assert.Equal(t, readSwitchedRun(t, path), readSwitchedRun(t, filepath.Join(dir, "_artifacts", written[0])))
 	}
 }
 

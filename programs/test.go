@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/node"
@@ -226,7 +227,7 @@ func Test(t *testing.T, c Cluster) {
 	// Report a failure of the initial fault-free run only if the test uses the default faults. A
 	// test with custom Faults may depend on them, and legitimately fail without them.
 	if failedFirst != nil && c.randomized.faults && !t.Failed() {
-		t.Errorf("All seeds passed, but the initial fault-free run failed: %s", firstReport(t, failedFirst))
+		resultpage.Errorf(t, "All seeds passed, but the initial fault-free run failed: %s", firstReport(t, failedFirst))
 	}
 	if b.started.Load() > 0 { // nothing was started if the -run flag excluded all subtests
 		c.conclude(t, &seen, assertions)
@@ -243,11 +244,11 @@ func (c Cluster) conclude(t *testing.T, seen *reach, assertions []assertion) {
 	missed := seen.missed(assertions, c.MayMiss)
 	oneSeed := testflags.Schedule == "" && testflags.Given("seed") && testflags.Seeds == 0
 	if missed != nil && !oneSeed && testflags.Schedule == "" && !t.Failed() {
-		t.Errorf("No run satisfied these assertions. Add seeds or faults, or list their names in MayMiss:\n  %s", strings.Join(missed, "\n  "))
+		resultpage.Errorf(t, "No run satisfied these assertions. Add seeds or faults, or list their names in MayMiss:\n  %s", strings.Join(missed, "\n  "))
 	}
 	for _, line := range slices.Sorted(maps.Keys(seen.targetLines)) {
 		if !seen.targetLines[line] && !oneSeed && !t.Failed() {
-			t.Errorf("The crash point after %s never triggered, so it was not tested. If the source code has changed, update the line number. The line must contain a call that modifies a file, syncs, sends or receives.", line)
+			resultpage.Errorf(t, "The crash point after %s never triggered, so it was not tested. If the source code has changed, update the line number. The line must contain a call that modifies a file, syncs, sends or receives.", line)
 		}
 	}
 	// Show which server number each host name has. Users of mqsim do not write fault schedules, so

@@ -70,7 +70,7 @@ func TestSlideChild(t *testing.T) {
 }
 
 // childFigures returns the output of a child test, and the visible text of each SVG file whose path
-// matches pattern.
+// matches pattern. It appends those paths to the output.
 func childFigures(t *testing.T, child, pattern string) (output string, figures []string) {
 	t.Helper()
 	testflags.OnlySlow(t)
@@ -83,6 +83,7 @@ func childFigures(t *testing.T, child, pattern string) (output string, figures [
 		if err != nil || !wanted.MatchString(path) {
 			return err
 		}
+		printed = append(printed, path+"\n"...)
 		svg, err := os.ReadFile(path)
 		figures = append(figures, strings.Join(text.FindAllString(string(svg), -1), ""))
 		return err

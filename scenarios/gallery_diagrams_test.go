@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/examples/naive"
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/node"
@@ -90,8 +91,11 @@ func TestDiagramOfViolation(t *testing.T) {
 	result := lab.Run(scenario, primaryBackup, 1)
 	require.NotEmpty(t, result.Violation)
 	if testflags.Artifacts() {
-		_, err := result.WriteArtifacts(t.ArtifactDir())
+		written, err := result.WriteArtifacts(t.ArtifactDir())
 		require.NoError(t, err)
+		part := resultpage.Begin(t, "").AddProtocol(primaryBackup.Name)
+		part.Report(resultpage.Expected, result.Violation)
+		part.AddRun(resultpage.Files{NoPlots: true}, written)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
@@ -124,6 +125,6 @@ func save(t *testing.T, name string, f *plots.Figure) {
 	if testflags.Artifacts() {
 		require.NoError(t, f.Save(path+".png"))
 		require.NoError(t, f.Save(path+".pdf"))
-		fmt.Fprintln(t.Output(), "open", path+".png")
+		resultpage.Begin(t, f.Title).AddFigures(filepath.Dir(path), path+".svg")
 	}
 }

@@ -116,7 +116,7 @@ func (r *pageReader) currentOutput(t *testing.T, shown docs.MarkedBlock) string 
 // withoutTemporaryPaths replaces the directories that differ each time this test runs.
 func (r *pageReader) withoutTemporaryPaths(text string) string {
 	artifactDir := regexp.MustCompile(regexp.QuoteMeta(r.artifacts) + `\S*/\d+/`)
-	return strings.ReplaceAll(artifactDir.ReplaceAllString(text, "…/"), r.cache, "~/.cache")
+	return strings.NewReplacer(r.artifacts, "…", r.cache, "~/.cache").Replace(artifactDir.ReplaceAllString(text, "…/"))
 }
 
 // run runs a command of the page.

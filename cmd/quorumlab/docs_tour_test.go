@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -12,7 +13,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// The README's first command fits a screen, and each of its tests ends with the path of a figure.
+// The README's first command fits a screen, and each of its tests ends with the path of the results page.
 func TestTourFitsAScreen(t *testing.T) {
 	testflags.OnlySlow(t)
 	tour := exec.Command("go", "test", "./scenarios/tour", "-v", "-artifacts", "-count=1", "-vet=off", "-outputdir="+t.TempDir())
@@ -20,10 +21,14 @@ func TestTourFitsAScreen(t *testing.T) {
 	printed, err := tour.CombinedOutput()
 	require.NoError(t, err, "%s", printed)
 	assert.LessOrEqual(t, strings.Count(string(printed), "\n"), 90, "%s", printed)
-	figures := regexp.MustCompile(`(?:open|Figure.*:) (\S+\.png).*\n--- PASS`).FindAllStringSubmatch(string(printed), -1)
-	require.Len(t, figures, 5, "%s", printed)
-	for _, figure := range figures {
-		assert.FileExists(t, figure[1])
+	pages := regexp.MustCompile(`Results: (\S+index\.html)\n--- PASS`).FindAllStringSubmatch(string(printed), -1)
+	require.Len(t, pages, 5, "%s", printed)
+	page, err := os.ReadFile(pages[0][1])
+	require.NoError(t, err)
+	sections := strings.Split(string(page), "<section")[1:]
+	require.Len(t, sections, 5)
+	for _, section := range sections {
+		assert.Contains(t, section, "<img")
 	}
 }
 

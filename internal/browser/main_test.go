@@ -15,6 +15,9 @@ var browser context.Context
 
 func TestMain(m *testing.M) {
 	flag.Parse()
+	if os.Getenv(resultsChild) != "" { // needs no browser
+		os.Exit(m.Run())
+	}
 	quit, err := start()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

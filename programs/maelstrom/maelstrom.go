@@ -23,6 +23,7 @@ import (
 	"testing"
 	"time"
 
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/shell"
 	"quorumlab/internal/tools/maelstrom"
@@ -67,15 +68,17 @@ type Result struct {
 // Test calls t.Fatal with an explanation.
 func Test(t testing.TB, o Options) Result {
 	t.Helper()
+	page := resultpage.Begin(t, "")
 	options, err := o.convert(t)
 	if err != nil {
-		t.Fatal(err)
+		resultpage.Fatalf(t, "%v", err)
 	}
 	report, err := maelstrom.Test(t.Context(), options)
 	if err != nil {
-		t.Fatal(err)
+		resultpage.Fatalf(t, "%v", err)
 	}
 	text := report.Text(func(verdict string) string { return verdict })
+	addToPage(page.AddProtocol(options.Workload), report.Outcome, text, report.Folder)
 	if report.Outcome != linearizability.VerdictOK {
 		t.Fatal(text)
 	}
@@ -84,6 +87,26 @@ func Test(t testing.TB, o Options) Result {
 		return time.Duration(report.StableLatenciesMs[quantile] * float64(time.Millisecond))
 	}
 	return Result{report.Messages.ServersPerOp, stable("0.5"), stable("1")}
+}
+
+// addToPage adds a test's report and the files in dir to the results page.
+func addToPage(part *resultpage.Part, outcome linearizability.Verdict, text, dir string) {
+	switch outcome {
+	case linearizability.VerdictOK:
+		part.Report(resultpage.Passed, text)
+	case linearizability.VerdictUnknown:
+		part.Report(resultpage.NoVerdict, text)
+	default:
+		part.Report(resultpage.Failed, text)
+	}
+	if dir == "" {
+		return
+	}
+	// The page shows the first of these runs that exists.
+	for _, run := range []string{filepath.Join(dir, "shrunk"), dir} {
+		part.AddFigures(run, "core.svg", "history.svg")
+		part.AddFiles(resultpage.Files{Dir: filepath.Join(run, "node-logs")})
+	}
 }
 
 func (o Options) convert(t testing.TB) (maelstrom.Options, error) {

@@ -346,7 +346,7 @@ func TestFailures(t *testing.T) {
 				assert.NotRegexp(t, `Data |Connect port`, string(out), "the report shows no segments of TCP")
 			} else if name == "twice" {
 				assert.NotRegexp(t, ` at (read|write)\.go`, string(out), "a line of a library needs its folder")
-				assert.Regexp(t, `open \S+-report.html`, string(out))
+				assert.Regexp(t, `Results: \S+index.html`, string(out))
 			}
 		})
 	}

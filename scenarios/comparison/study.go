@@ -9,6 +9,7 @@ import (
 
 	"quorumlab/internal/study"
 	"quorumlab/internal/study/figure"
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/lab"
 	"quorumlab/plots"
 )
@@ -242,7 +243,7 @@ func (r *Results) forTest(e Estimate, p lab.Protocol, m Measure, values []any) E
 	}
 	if math.IsNaN(e.Value) {
 		r.test.Helper()
-		r.test.Errorf("comparison: %v of %s has no value at %v: %v. See the notes below the table for a fix.", m, p.Name, values, e)
+		resultpage.Errorf(r.test, "comparison: %v of %s has no value at %v: %v. See the notes below the table for a fix.", m, p.Name, values, e)
 	}
 	return study.WithoutUpperLimit(e)
 }
@@ -257,7 +258,7 @@ func (r *Results) forTest(e Estimate, p lab.Protocol, m Measure, values []any) E
 func (r *Results) Verdict(m Measure, values ...any) Verdict {
 	if r.test != nil && r.table.LacksNumber(m, values...) {
 		r.test.Helper()
-		r.test.Errorf("comparison: %v has no value to compare at %v. See the notes below the table for a fix.", m, values)
+		resultpage.Errorf(r.test, "comparison: %v has no value to compare at %v. See the notes below the table for a fix.", m, values)
 	}
 	return r.table.Verdict(m, values...)
 }

@@ -10,6 +10,7 @@ import (
 	"quorumlab/internal/study/figure"
 	"quorumlab/internal/system/ballast"
 	"quorumlab/internal/system/outfile"
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/shell"
 	_ "quorumlab/report" // registers the HTML report for failed runs
@@ -20,10 +21,11 @@ import (
 // without a verdict fails the test, but the other points are still printed.
 //
 // With go test -artifacts, Test writes the figure (SVG, PNG and PDF), its data (CSV) and a full
-// text report to the test's ArtifactDir. The -seeds and -seed flags override s.Seeds and
-// s.FirstSeed.
+// text report to the test's ArtifactDir, and shows the results in _artifacts/index.html. The -seeds
+// and -seed flags override s.Seeds and s.FirstSeed.
 func Test(t testing.TB, s Study) *Results {
 	t.Helper()
+	page := resultpage.Begin(t, s.Title)
 	defer ballast.Hold()()
 	var flags []string
 	if testflags.Given("seed") {
@@ -38,21 +40,27 @@ func Test(t testing.TB, s Study) *Results {
 	}
 	results, err := s.Run(t.Context())
 	if failure, ok := errors.AsType[*study.Failure](err); ok {
-		t.Fatalf("%v\n%s", failure, explain(t, failure))
+		page.AddProtocol(failure.Result.Protocol.Name).Start(t)
+		resultpage.Fatalf(t, "%v\n%s", failure, explain(t, failure))
 	}
 	if stopped, ok := errors.AsType[*study.CallbackError](err); ok {
 		again := shell.GoTest(t.Name(), testflags.Name("seed"), strconv.FormatUint(stopped.Seed, 10))
-		t.Fatalf("%v\nTo rerun starting at this seed: %s", stopped, again)
+		resultpage.Fatalf(t, "%v\nTo rerun starting at this seed: %s", stopped, again)
 	}
 	if results == nil {
-		t.Fatalf("comparison.Test: %v", err)
+		resultpage.Fatalf(t, "comparison.Test: %v", err)
 	}
 	if err != nil {
-		t.Errorf("comparison.Test: %v", err)
+		resultpage.NoVerdictf(t, "comparison.Test: %v", err) // the error names the protocols
+	} else {
+		for _, name := range results.table.Protocols {
+			page.AddProtocol(name).Report(resultpage.Passed, "")
+		}
 	}
 	results.test = t
 	results.Command = shell.GoTest(t.Name(), append(flags, "-artifacts")...)
 	summary := results.table.Summary()
+	page.Report(resultpage.Passed, summary)
 	if s.Title != "" { // without a title, the test's name serves as the heading
 		summary = results.table.Report(summary)
 	}
@@ -61,11 +69,12 @@ func Test(t testing.TB, s Study) *Results {
 		fmt.Fprintf(t.Output(), "To save the figure: %s\n", results.Command)
 		return results
 	}
-	saved, err := figure.Save(results.table, results.Command, outfile.FolderWithout(testflags.ArtifactDir(t), results.table.FileName()+".svg"))
+	dir := outfile.FolderWithout(testflags.ArtifactDir(t), results.table.FileName()+".svg")
+	saved, err := figure.Save(results.table, results.Command, dir)
 	if err != nil {
-		t.Fatalf("comparison.Test: %v", err)
+		resultpage.Fatalf(t, "comparison.Test: %v", err)
 	}
-	fmt.Fprint(t.Output(), saved)
+	page.AddFigures(dir, saved.Paths...)
 	return results
 }
 
@@ -79,9 +88,10 @@ func explain(t testing.TB, failure *study.Failure) string {
 		return failure.Details() + "To save a report of this run: " + again
 	}
 	r.Scenario = r.Scenario.RepeatedBy(again)
-	dir := testflags.ArtifactDir(t)
-	if _, err := r.WriteArtifacts(dir); err != nil {
-		t.Errorf("comparison.Test: %v", err)
+	written, err := r.WriteArtifacts(testflags.ArtifactDir(t))
+	if err != nil {
+		resultpage.Errorf(t, "comparison.Test: %v", err)
 	}
-	return failure.Details() + "The report for this run is in " + dir
+	resultpage.For(t).AddRun(resultpage.Files{Label: fmt.Sprint("seed ", r.Seed)}, written)
+	return failure.Details() + "To rerun starting at this seed: " + again
 }

@@ -1,0 +1,118 @@
+package browser
+
+import (
+	"archive/zip"
+	"bytes"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"quorumlab/lab"
+	"quorumlab/sim"
+)
+
+const resultsChild = "BROWSER_RESULTS_CHILD"
+
+// TestResultsChild is a user's test. It runs in a separate process, because it needs -artifacts.
+func TestResultsChild(t *testing.T) {
+	if os.Getenv(resultsChild) == "" {
+		t.Skip("only runs as a child process")
+	}
+	cut := sim.Partition{Span: sim.Between(time.Second, 3*time.Second), Side: sim.Leader}
+	s := lab.Scenario{Name: "选举 #1", Seeds: 1, Duration: 4 * time.Second, Schedule: sim.Schedule{cut}}
+	t.Run("<script> 50% #1?", func(t *testing.T) { lab.Test(t, s) })
+	s.Protocols = []lab.Protocol{lab.Backup}
+	t.Run("split brain", func(t *testing.T) { lab.Test(t, s) })
+}
+
+// movedResults runs TestResultsChild, and returns a copy of its artifacts that has been through a
+// zip file without symbolic links. The originals are deleted.
+func movedResults(t *testing.T) string {
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	dir := t.TempDir()
+	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestResultsChild$", "-test.artifacts", "-test.outputdir="+dir)
+	child.Env = append(os.Environ(), resultsChild+"=1", "XDG_CACHE_HOME="+t.TempDir())
+	output, _ := child.CombinedOutput() // one subtest is meant to fail
+	t.Logf("%s", output)
+	check(filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Type() == fs.ModeSymlink {
+			return os.Remove(path)
+		}
+		return err
+	}))
+	var archive bytes.Buffer
+	writer := zip.NewWriter(&archive)
+	check(writer.AddFS(os.DirFS(filepath.Join(dir, "_artifacts"))))
+	check(writer.Close())
+	check(os.RemoveAll(dir))
+	reader, err := zip.NewReader(bytes.NewReader(archive.Bytes()), int64(archive.Len()))
+	check(err)
+	moved := filepath.Join(t.TempDir(), "moved #2")
+	check(os.CopyFS(moved, reader))
+	return moved
+}
+
+func TestResultsPage(t *testing.T) {
+	dir := movedResults(t)
+	address := (&url.URL{Scheme: "file", Path: dir + "/index.html"}).String()
+	ctx := emptyTab(t, address)
+	want := func(condition string) {
+		t.Helper()
+		if !ask[bool](t, ctx, condition) {
+			t.Errorf("false: %s", condition)
+		}
+	}
+	for _, size := range [][2]int64{{1366, 680}, {390, 664}} {
+		do(t, ctx, chromedp.EmulateViewport(size[0], size[1]), chromedp.Navigate(address))
+		picture(t, ctx, fmt.Sprint("results-", size[0]))
+		want(`document.scripts.length == 0 && document.images.length >= 5`)
+		want(`document.querySelector("h2").textContent == "TestResultsChild/split_brain failed"`)
+		want(`document.querySelector(".headline").getBoundingClientRect().top < innerHeight`)
+		for i := range ask[int](t, ctx, `document.images.length`) {
+			image := fmt.Sprintf("document.images[%d]", i)
+			do(t, ctx, chromedp.Evaluate(image+".scrollIntoView()", nil), poll(image+".complete"))
+			want(image + ".naturalWidth > 0")
+			want(image + ".width >= Math.min(1000, 0.9 * innerWidth)")
+			want(image + `.closest("figure").offsetHeight <= innerHeight`)
+			picture(t, ctx, fmt.Sprint("results-", size[0], "-figure-", i))
+		}
+		do(t, ctx, click("nav ul:last-child a"), poll(`document.querySelector("section:last-child:target")`))
+		picture(t, ctx, fmt.Sprint("results-", size[0], "-passed"))
+		do(t, ctx, chromedp.Evaluate(`document.querySelectorAll("details").forEach(d => d.open = true)`, nil))
+		want(`document.documentElement.scrollWidth <= innerWidth`)
+	}
+
+	linked := make(map[string]bool)
+	for _, link := range ask[[]string](t, ctx, `[...document.links].map(a => decodeURIComponent(a.pathname))`) {
+		linked[link] = true
+		if _, err := os.Stat(link); err != nil || !strings.HasPrefix(link, dir) {
+			t.Errorf("the link to %s is broken or leaves the directory: %v", link, err)
+		}
+	}
+	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() && !strings.Contains(path, ".quorumlab-") && !linked[path] {
+			t.Errorf("the page has no link to %s", path)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	ctx = visit(t, ask[string](t, ctx, `document.querySelector('a[href$="report.html"]').href`))
+	want(`[...document.querySelectorAll("#report .slides img")].filter(image => image.naturalWidth > 0).length >= 2`)
+	shootWhole(t, ctx, "results-report", "#report")
+}

@@ -1,0 +1,147 @@
+package report_test
+
+import (
+	"html"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/examples/naive"
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab"
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/scenarios/comparison"
+	"quorumlab/sim"
+)
+
+const resultsChild = "REPORT_RESULTS_CHILD"
+
+func shortScenario(protocols ...lab.Protocol) lab.Scenario {
+	cut := sim.Partition{Span: sim.Between(time.Second, 3*time.Second), Side: sim.Leader}
+	return lab.Scenario{Name: "s", Seeds: 1, Duration: 4 * time.Second, Protocols: protocols, Schedule: sim.Schedule{cut}}
+}
+
+var naiveProtocol = lab.Protocol{
+	Name:       "naive",
+	Guarantees: lab.Guarantees{NoLeader: true},
+	Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
+		return func(env node.Env) node.Handler { return naive.New(env, servers, machine()) }
+	},
+}
+
+// entryPoints lists users' tests, with patterns for their section's text and embedded figures.
+var entryPoints = []struct {
+	name, text, figures string
+	run                 func(t *testing.T)
+}{
+	{
+		"pass", `passed.*raft: passed.*paxos: passed.*Expectations: .*1 ?s.*linearizable.*CSV.*Replay.*Porcupine`, `s-latency (s-sequence\S* )+s-raft-1-history `,
+		func(t *testing.T) {
+			s := shortScenario()
+			s.Expect = []lab.Expectation{lab.AnswersWithin(sim.Between(2*time.Second, 3*time.Second), time.Second)}
+			lab.Test(t, s)
+		},
+	},
+	{
+		"violation", `failed.*backup: failed.*shrunk to.*To watch it`, `smallest/\S+-violation (smallest/\S+-sequence\S* )+`,
+		func(t *testing.T) { lab.Test(t, shortScenario(lab.Backup)) },
+	},
+	{
+		"unknown", `no verdict.*raft: no verdict`, `s-raft-1-sequence s-raft-1-latency `,
+		func(t *testing.T) {
+			s := shortScenario(lab.Raft)
+			s.Schedule = sim.Schedule{sim.Filter{Span: sim.Between(time.Second, 2*time.Second), Types: "vote", Drop: 1}}
+			lab.Test(t, s)
+		},
+	},
+	{
+		"expected", `passed.*naive: expected violation.*Linearizability`, `\S+-violation (\S+-sequence\S* )+`,
+		func(t *testing.T) {
+			lab.Explore(t, lab.Scenario{Protocols: []lab.Protocol{naiveProtocol}, WantViolation: "Linearizability"})
+		},
+	},
+	{
+		"assertion", `failed.*raft: passed.*paxos: failed.*an assertion.*Script steps`, `s-paxos-1-sequence `,
+		func(t *testing.T) {
+			lab.Scenario{Name: "s"}.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+				t.Parallel()
+				cluster.Put("x", "1")
+				assert.NotContains(t, t.Name(), "paxos")
+			})
+		},
+	},
+	{
+		"scripts", `passed.*1 of 2.*raft: passed.*apple.*2 of 2.*paxos: passed.*cherry`, `(\S+-(sequence|history) )+`,
+		func(t *testing.T) {
+			lab.NewScript(t, lab.Raft, 3).Put("x", "apple")
+			lab.NewQueueScript(t, lab.Paxos, 3).Queue("fruit").Publish("cherry")
+		},
+	},
+	{
+		"study", `failed.*an assertion.*Raft: no violation found.*confidence.*CSV`, `\S*gap\S* `,
+		func(t *testing.T) {
+			comparison.Test(t, comparison.Study{Scenario: shortScenario().WithSeeds(6), Measure: []comparison.Measure{comparison.LongestGap}})
+			t.Fail()
+		},
+	},
+	{
+		"brokenStudy", `failed.*backup: failed.*Linearizability.*Replay`, `\S+-violation .*`,
+		func(t *testing.T) {
+			comparison.Test(t, comparison.Study{Scenario: shortScenario().WithSeeds(3), Protocols: []lab.Protocol{lab.Backup}})
+		},
+	},
+}
+
+func TestResultsOfEachEntryPoint(t *testing.T) {
+	for _, c := range entryPoints {
+		t.Run(c.name, func(t *testing.T) {
+			if os.Getenv(resultsChild) != "" {
+				c.run(t)
+				return
+			}
+			testflags.OnlySlow(t)
+			dir := t.TempDir()
+			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run="+t.Name()+"$", "-test.v", "-test.artifacts", "-test.outputdir="+dir)
+			cmd.Env = append(os.Environ(), resultsChild+"=1", "QUORUMLAB_SLOW=", "XDG_CACHE_HOME="+t.TempDir())
+			printed, err := cmd.CombinedOutput()
+			output := string(printed)
+			assert.Equal(t, strings.HasPrefix(c.text, "passed"), err == nil, output)
+			assert.Equal(t, 1, strings.Count(output, dir)-strings.Count(output, "=== ARTIFACTS"), output)
+
+			page, err := os.ReadFile(filepath.Join(dir, "_artifacts", "index.html"))
+			require.NoError(t, err, output)
+			sections := strings.Split(string(page), "<h2>")[1:]
+			require.Len(t, sections, 1)
+			text := html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(sections[0], ""))
+			assert.Regexp(t, "(?s)^"+t.Name()+" "+c.text, text)
+			figures := ""
+			for _, match := range regexp.MustCompile(`src="[^"]*/\d+/([^"]*)\.svg"`).FindAllStringSubmatch(sections[0], -1) {
+				figures += match[1] + " "
+			}
+			assert.Regexp(t, "^"+c.figures+"$", figures)
+		})
+	}
+}
+
+func TestReportEmbedsEverySlide(t *testing.T) {
+	testflags.OnlySlow(t)
+	dir := t.TempDir()
+	_, err := lab.Run(shortScenario(), lab.Backup, 1).WriteArtifacts(dir)
+	require.NoError(t, err)
+	slides, err := filepath.Glob(filepath.Join(dir, "*-sequence*.svg"))
+	require.NoError(t, err)
+	require.Greater(t, len(slides), 1)
+	page, err := os.ReadFile(filepath.Join(dir, "s-backup-1-report.html"))
+	require.NoError(t, err)
+	assert.Equal(t, len(slides), strings.Count(string(page), `alt="Sequence diagram, slide`))
+	assert.Equal(t, 1, strings.Count(string(page), `alt="Client history"`))
+	assert.Equal(t, 1, strings.Count(string(page), ": s, seed 1</h2>"))
+}
