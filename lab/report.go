@@ -55,33 +55,6 @@ func (a account) String() string {
 	return visible(strings.Join(append(paragraphs, strings.Join(last, "\n")), "\n\n"))
 }
 
-// nameDiagram adds the paths of the figures that show the violation, if they are among the written
-// artifacts.
-func (a *account) nameDiagram(written []string) {
-	a.facts = append(a.facts, describeDiagrams(written)...)
-}
-
-func describeDiagrams(written []string) (lines []string) {
-	find := func(suffix string) int {
-		return slices.IndexFunc(written, func(path string) bool { return strings.HasSuffix(path, suffix) })
-	}
-	if i := find("-sequence.svg"); i >= 0 {
-		slides := 1
-		for find(fmt.Sprintf("-sequence-%d.svg", slides+1)) >= 0 {
-			slides++
-		}
-		line := "Sequence diagram: " + written[i]
-		if slides > 1 {
-			line += fmt.Sprintf(" (slide 1 of %d)", slides)
-		}
-		lines = append(lines, line)
-	}
-	if i := find("-violation.svg"); i >= 0 {
-		lines = append(lines, "History slide: "+written[i])
-	}
-	return lines
-}
-
 // account builds the failure report, repeating the run if necessary to produce the timeline.
 func (r *Result) account() account { return r.accountIn(timelineStyle{}) }
 
