@@ -134,3 +134,20 @@ func TestSlideOfExploration(t *testing.T) {
 	require.NotNil(t, reader, output)
 	assert.Contains(t, figures[0], " by "+reader[1]+" returned")
 }
+
+func TestReportEmbedsEverySlide(t *testing.T) {
+	testflags.OnlySlow(t)
+	cut := sim.Partition{Span: sim.Between(time.Second, 3*time.Second), Side: sim.Leader}
+	untitled := lab.Scenario{Name: "s", Duration: 4 * time.Second, Schedule: sim.Schedule{cut}}
+	dir := t.TempDir()
+	_, err := lab.Run(untitled, lab.Backup, 1).WriteArtifacts(dir)
+	require.NoError(t, err)
+	slides, err := filepath.Glob(filepath.Join(dir, "*-sequence*.svg"))
+	require.NoError(t, err)
+	require.Greater(t, len(slides), 1)
+	page, err := os.ReadFile(filepath.Join(dir, "s-backup-1-report.html"))
+	require.NoError(t, err)
+	assert.Equal(t, len(slides), strings.Count(string(page), `alt="Sequence diagram, slide`))
+	assert.Equal(t, 1, strings.Count(string(page), `alt="Client history"`))
+	assert.Equal(t, 1, strings.Count(string(page), ": s, seed 1</h2>"))
+}

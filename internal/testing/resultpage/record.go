@@ -6,6 +6,7 @@
 package resultpage
 
 import (
+	"flag"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -44,7 +45,7 @@ func Begin(t T, title string) *Part {
 	s := running.sections[test.Name()]
 	if s == nil {
 		s = &section{Version: version, Package: shell.TestPackage(), Test: test.Name()}
-		s.Time, s.Command = time.Now(), testflags.Rerun(test.Name())
+		s.Time, s.Command = time.Now(), rerunCommand(test.Name())
 		running.sections[s.Test] = s
 		cleanUpLast(test, func() { finish(test, s) })
 	}
@@ -52,6 +53,35 @@ func Begin(t T, title string) *Part {
 	s.Calls = append(s.Calls, call)
 	call.receive(test)
 	return call
+}
+
+// rerunCommand returns the command that repeats the named test with -artifacts, and with the current flags
+// that determine its runs.
+func rerunCommand(test string) string {
+	valueOf := func(name string) string { return flag.Lookup(name).Value.String() }
+	var arguments []string
+	if testflags.CurrentFilter().GoesBelow(test) {
+		test = "" // keep the user's selection of subtests
+		arguments = append(arguments, "-run", valueOf("test.run"))
+	}
+	if skip := valueOf("test.skip"); skip != "" {
+		arguments = append(arguments, "-skip", skip)
+	}
+	if testing.Short() {
+		arguments = append(arguments, "-short")
+	}
+	if testflags.For > 0 {
+		arguments = append(arguments, "-timeout", "0")
+	}
+	for _, name := range []string{"seed", "seeds", "for", "schedule"} {
+		if testflags.Given(name) {
+			arguments = append(arguments, testflags.Name(name), valueOf("quorumlab."+name))
+		}
+	}
+	if !testflags.Shrink {
+		arguments = append(arguments, testflags.Name("shrink")+"=false")
+	}
+	return shell.GoTest(test, append(arguments, "-artifacts")...)
 }
 
 // receive directs t's results to p. The caller must hold the lock.

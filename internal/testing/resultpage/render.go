@@ -129,7 +129,8 @@ type sectionWriter struct {
 	failsElsewhere bool // whether the test failed although none of its parts did
 }
 
-const unrecordedFailure = "The failure message is only in the output of go test. It usually comes from an assertion or a panic in the test itself."
+const unrecordedFailure = "The failure message is only in the output of go test. " +
+	"It usually comes from an assertion or a panic in the test itself."
 
 func renderSection(s *section, listings map[string][]string) []byte {
 	w := &sectionWriter{listings: listings, linked: make(map[string]bool)}

@@ -3,12 +3,9 @@ package testflags
 import (
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/text/names"
-	"quorumlab/internal/text/shell"
 )
 
 // ArtifactDir returns t.ArtifactDir(). Because the go command gives that directory a random name,
@@ -59,33 +56,4 @@ func linkLatest(dir, test string) error {
 		return err
 	}
 	return outfile.Link(target, filepath.Join(parent, "latest"))
-}
-
-// Rerun returns the command that repeats the named test with -artifacts, and with the current flags
-// that determine its runs.
-func Rerun(test string) string {
-	var arguments []string
-	depth := strings.Count(test, "/") + 1
-	if slices.ContainsFunc(CurrentFilter().run, func(a alternative) bool { return len(a) > depth }) {
-		test = "" // keep the user's selection of subtests
-		arguments = append(arguments, "-run", valueOf("test.run"))
-	}
-	if skip := valueOf("test.skip"); skip != "" {
-		arguments = append(arguments, "-skip", skip)
-	}
-	if valueOf("test.short") == "true" {
-		arguments = append(arguments, "-short")
-	}
-	if For > 0 {
-		arguments = append(arguments, "-timeout", "0")
-	}
-	for _, name := range []string{"seed", "seeds", "for", "schedule"} {
-		if Given(name) {
-			arguments = append(arguments, Name(name), valueOf(prefix+name))
-		}
-	}
-	if !Shrink {
-		arguments = append(arguments, Name("shrink")+"=false")
-	}
-	return shell.GoTest(test, append(arguments, "-artifacts")...)
 }

@@ -58,6 +58,12 @@ func (f Filter) Restricts(parent string) bool {
 	return !slices.ContainsFunc(f.run, runsAll) || slices.ContainsFunc(f.skip, skipsSome)
 }
 
+// GoesBelow reports whether the -run pattern has more levels than the given full test name.
+func (f Filter) GoesBelow(name string) bool {
+	depth := strings.Count(name, "/") + 1
+	return slices.ContainsFunc(f.run, func(a alternative) bool { return len(a) > depth })
+}
+
 // Mentions reports whether -run spells out the name of a direct subtest of parent.
 func (f Filter) Mentions(parent, subtest string) bool {
 	levels := strings.Split(parent, "/")

@@ -1,4 +1,4 @@
-package report_test
+package comparison_test
 
 import (
 	"html"
@@ -22,7 +22,7 @@ import (
 	"quorumlab/sim"
 )
 
-const resultsChild = "REPORT_RESULTS_CHILD"
+const resultsChild = "RESULTS_PAGE_CHILD"
 
 func shortScenario(protocols ...lab.Protocol) lab.Scenario {
 	cut := sim.Partition{Span: sim.Between(time.Second, 3*time.Second), Side: sim.Leader}
@@ -100,6 +100,7 @@ var entryPoints = []struct {
 	},
 }
 
+// This test is here because only this package can import every entry point without recompiling any.
 func TestResultsOfEachEntryPoint(t *testing.T) {
 	for _, c := range entryPoints {
 		t.Run(c.name, func(t *testing.T) {
@@ -129,19 +130,4 @@ func TestResultsOfEachEntryPoint(t *testing.T) {
 			assert.Regexp(t, "^"+c.figures+"$", figures)
 		})
 	}
-}
-
-func TestReportEmbedsEverySlide(t *testing.T) {
-	testflags.OnlySlow(t)
-	dir := t.TempDir()
-	_, err := lab.Run(shortScenario(), lab.Backup, 1).WriteArtifacts(dir)
-	require.NoError(t, err)
-	slides, err := filepath.Glob(filepath.Join(dir, "*-sequence*.svg"))
-	require.NoError(t, err)
-	require.Greater(t, len(slides), 1)
-	page, err := os.ReadFile(filepath.Join(dir, "s-backup-1-report.html"))
-	require.NoError(t, err)
-	assert.Equal(t, len(slides), strings.Count(string(page), `alt="Sequence diagram, slide`))
-	assert.Equal(t, 1, strings.Count(string(page), `alt="Client history"`))
-	assert.Equal(t, 1, strings.Count(string(page), ": s, seed 1</h2>"))
 }
