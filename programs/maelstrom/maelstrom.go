@@ -71,11 +71,13 @@ func Test(t testing.TB, o Options) Result {
 	page := resultpage.Begin(t, "")
 	options, err := o.convert(t)
 	if err != nil {
-		resultpage.Fatalf(t, "%v", err)
+		page.Report(resultpage.Failed, err.Error())
+		t.Fatal(err)
 	}
 	report, err := maelstrom.Test(t.Context(), options)
 	if err != nil {
-		resultpage.Fatalf(t, "%v", err)
+		page.Report(resultpage.Failed, err.Error())
+		t.Fatal(err)
 	}
 	text := report.Text(func(verdict string) string { return verdict })
 	addToPage(page.AddProtocol(options.Workload), report.Outcome, text, report.Folder)
