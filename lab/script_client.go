@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorumlab/internal/simulation/narrator"
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
@@ -57,7 +58,7 @@ func (s *Script) Client(servers ...node.ID) *ScriptClient {
 	s.t.Helper()
 	for _, id := range servers {
 		if !slices.Contains(s.servers, id) {
-			s.t.Fatalf("server %d does not exist; the cluster has %d servers", id, len(s.servers))
+			resultpage.Fatalf(s.t, "server %d does not exist; the cluster has %d servers", id, len(s.servers))
 			return s.Client()
 		}
 	}
@@ -164,7 +165,7 @@ func rawInvocation(command []byte, readOnly bool) Invocation {
 func (c *ScriptClient) Repeat() *Request {
 	c.script.t.Helper()
 	if c.last == nil || c.current != nil {
-		c.script.t.Fatalf("C%d has no completed request to repeat", c.number)
+		resultpage.Fatalf(c.script.t, "C%d has no completed request to repeat", c.number)
 		return &Request{client: c, ended: true}
 	}
 	c.script.note(c.script.Now(), "C%d repeats its last request", c.number)
@@ -180,16 +181,16 @@ func (c *ScriptClient) start(i Invocation) *Request {
 	s := c.script
 	s.t.Helper()
 	if c.current != nil {
-		s.t.Fatalf("C%d already has a pending request; call Wait first, or use another client", c.number)
+		resultpage.Fatalf(s.t, "C%d already has a pending request; call Wait first, or use another client", c.number)
 		return c.current
 	}
 	if _, err := mq.Decode(i.Command); s.transcript != nil && err != nil {
-		s.t.Fatalf("%.40v is not a valid mq command: %v; use Queue, Log or lab.Ask", i.Input, err)
+		resultpage.Fatalf(s.t, "%.40v is not a valid mq command: %v; use Queue, Log or lab.Ask", i.Input, err)
 		return &Request{client: c, ended: true, index: -1}
 	}
 	_, isCommand := i.Input.(linearizability.Command)
 	if isValue := isCommand && len(i.Command) > 0; s.plan.protocol.isSynod() && !isValue {
-		s.t.Fatalf(`synod chooses a single, non-empty value and has no keys; propose a value with Do([]byte("A"))`)
+		resultpage.Fatalf(s.t, `synod chooses a single, non-empty value and has no keys; propose a value with Do([]byte("A"))`)
 		return &Request{client: c, ended: true, index: -1}
 	}
 	c.act(func(c *ScriptClient) { c.call(i) })

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/sim"
@@ -166,11 +167,11 @@ func (s *Script) timed(f sim.Fault) sim.Fault {
 func (s *Script) accepts(f sim.Fault) bool {
 	s.t.Helper()
 	if err := s.plan.located(sim.Schedule{f}, len(s.clients)).ValidateFor(len(s.servers), len(s.clients)); err != nil {
-		s.t.Fatalf("%v", err)
+		resultpage.Fatalf(s.t, "%v", err)
 		return false
 	}
 	if t := sim.TraitsOf(f); t.Successor != "" || t.Members != "" {
-		s.t.Fatalf("%s: not supported as a fault in a script; call TransferLeadership or ChangeMembership instead", f.Kind())
+		resultpage.Fatalf(s.t, "%s: not supported as a fault in a script; call TransferLeadership or ChangeMembership instead", f.Kind())
 		return false
 	}
 	return true
@@ -182,7 +183,7 @@ func (s *Script) acceptsTarget(method string, target sim.Target) bool {
 	// Package sim validates a target only as part of a fault, which the error must not mention.
 	err := s.plan.located(sim.Schedule{sim.Crash{Target: target}}, len(s.clients)).ValidateFor(len(s.servers), len(s.clients))
 	if err != nil {
-		s.t.Fatalf("%s: %v", method, cmp.Or(errors.Unwrap(err), err))
+		resultpage.Fatalf(s.t, "%s: %v", method, cmp.Or(errors.Unwrap(err), err))
 	}
 	return err == nil
 }
@@ -332,7 +333,7 @@ func (s *Script) reportIdleSteps() {
 	s.t.Helper()
 	for _, e := range s.endings {
 		if e.idle != "" && !slices.Contains(s.endings, ending{at: e.at, method: e.method, undoes: e.undoes}) {
-			s.t.Errorf("the call to %s at %v had no effect, because there is no %s of %s to undo; "+
+			resultpage.Errorf(s.t, "the call to %s at %v had no effect, because there is no %s of %s to undo; "+
 				"pass the same target that started the fault, call the function that Begin returned, or call Heal",
 				e.method, e.at, e.undoes, e.idle)
 		}

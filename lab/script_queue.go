@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/text/names"
 	"quorumlab/mq"
 )
@@ -74,7 +75,7 @@ func (s *Script) Queue(name string, options ...mq.QueueOptions) *ScriptQueue {
 	for _, o := range options {
 		declared := slices.Sorted(maps.Keys(s.topology().Queues))
 		if err := cmp.Or(validateQueueTimes(name, o), validateDeadLetters(name, o, declared)); err != nil {
-			s.t.Fatalf("%v", err)
+			resultpage.Fatalf(s.t, "%v", err)
 		}
 		q.producer.must(mq.DeclareQueue{Queue: name, Options: o})
 	}
@@ -90,7 +91,7 @@ func (s *Script) isNew(kind, name string, known []string) bool {
 		return false
 	}
 	if len(s.plan.scriptMessaging().Declarations) > 0 {
-		s.t.Fatalf("%s %q is not declared in the scenario; %s", kind, name, names.Suggest(name, known))
+		resultpage.Fatalf(s.t, "%s %q is not declared in the scenario; %s", kind, name, names.Suggest(name, known))
 	}
 	return true
 }
@@ -127,7 +128,7 @@ func (q *ScriptQueue) Receive() *ScriptMessage {
 	if err == nil {
 		err = errors.New("no message is ready")
 	}
-	s.t.Fatalf("%s", strings.TrimSpace(fmt.Sprintf("receive from %s: %v (at %v)\n%s", q.name, err, s.Now(), s.misspelledQueue(q.name))))
+	resultpage.Fatalf(s.t, "%s", strings.TrimSpace(fmt.Sprintf("receive from %s: %v (at %v)\n%s", q.name, err, s.Now(), s.misspelledQueue(q.name))))
 	return &ScriptMessage{queue: q}
 }
 
@@ -192,7 +193,7 @@ func (m *ScriptMessage) Reject() {
 	c.script.t.Helper()
 	if err := c.script.validateDeadLetterExchange(m.queue.name); err != nil {
 		c.script.queues = nil // prevent reviewQueues from reporting the same error
-		c.script.t.Fatalf("reject %s: %v", describeBody([]byte(m.Text)), err)
+		resultpage.Fatalf(c.script.t, "reject %s: %v", describeBody([]byte(m.Text)), err)
 	}
 	c.must(mq.Reject{Queue: m.queue.name, Consumer: c.consumerID(), Leases: m.leases})
 }
@@ -393,7 +394,7 @@ func ask(a Asker, c mq.Command) []byte {
 		s = client.script
 	}
 	if s != nil && s.replicatesStore() {
-		s.t.Fatalf(notAQueue)
+		resultpage.Fatalf(s.t, notAQueue)
 		return nil
 	}
 	if c.ReadOnly() {
@@ -414,7 +415,7 @@ func (s *Script) reviewQueues() {
 		}
 		reviewed[q.name] = true
 		if err := s.validateDeadLetterExchange(q.name); err != nil {
-			s.t.Errorf("%v", err)
+			resultpage.Errorf(s.t, "%v", err)
 		}
 		if hint := s.misspelledQueue(q.name); hint != "" && q.consumer != nil {
 			s.notes = append(s.notes, hint)
@@ -495,7 +496,7 @@ func (e *ScriptExchange) requireNoLostDeadLetters() {
 			continue
 		}
 		if lost := mustQuery(e.producer, mq.Statistics{Queue: name}).Discarded; lost > 0 {
-			s.t.Fatalf("DeadLetterExchange of queue %q: the queue discarded %s because exchange %q did not exist yet; declare the exchange earlier",
+			resultpage.Fatalf(s.t, "DeadLetterExchange of queue %q: the queue discarded %s because exchange %q did not exist yet; declare the exchange earlier",
 				name, names.Count(int(lost), "dead letter"), e.name)
 		}
 	}

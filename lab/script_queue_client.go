@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/workload"
@@ -68,7 +69,7 @@ func (s *Script) topology() mqjudge.Topology { return mqjudge.NewTopology(s.decl
 func (s *Script) queueClient() *ScriptClient {
 	s.t.Helper()
 	if s.transcript == nil {
-		s.t.Fatalf(notAQueue)
+		resultpage.Fatalf(s.t, notAQueue)
 	}
 	s.keepsTime = true
 	return s.Client()
@@ -118,7 +119,7 @@ func (c *ScriptClient) failCommand(what string, err error) {
 		c.failRequest(what, err.Error())
 		return
 	}
-	s.t.Fatalf("%s: %s (at %v)", visible(what), visible(err.Error()), s.Now())
+	resultpage.Fatalf(s.t, "%s: %s (at %v)", visible(what), visible(err.Error()), s.Now())
 }
 
 // scriptProducers is the offset added to a client's number to form its producer ID. It leaves small

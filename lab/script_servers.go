@@ -10,6 +10,7 @@ import (
 
 	"quorumlab/internal/simulation/describe"
 	"quorumlab/internal/simulation/narrator"
+	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab/internal/admin"
 	"quorumlab/lab/internal/peek"
@@ -87,7 +88,7 @@ func (s *Script) failWait(wait failedWait) {
 	a.facts = slices.Concat(s.describeStopped(), wait.facts, []string{r.adviseOnMethods(a.story)})
 	a.facts = slices.DeleteFunc(a.facts, func(fact string) bool { return fact == "" })
 	s.timeoutReport = cmp.Or(s.timeoutReport, a.String())
-	s.t.Fatalf("%s", a)
+	resultpage.Fatalf(s.t, "%s", a)
 }
 
 // storyOfWait repeats the script so far, and returns the timeline of a failed wait.
@@ -308,7 +309,7 @@ func (s *Script) WaitForMessage(types string, to sim.Target) node.ID {
 	}
 	wanted := strings.Split(types, "+")
 	if err := s.validateAwaited(wanted, to); err != nil {
-		s.t.Fatalf("WaitForMessage: %v", err)
+		resultpage.Fatalf(s.t, "WaitForMessage: %v", err)
 		return 0
 	}
 	var receiver node.ID

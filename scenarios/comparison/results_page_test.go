@@ -79,6 +79,15 @@ var entryPoints = []struct {
 		},
 	},
 	{
+		"timeout", `failed.*raft: failed.*no response.*To watch it`, `(\S+-sequence\S* )+`,
+		func(t *testing.T) {
+			cluster := lab.NewScript(t, lab.Raft, 3)
+			cluster.Put("x", "1")
+			cluster.Crash("S1+S2")
+			cluster.Put("x", "2")
+		},
+	},
+	{
 		"scripts", `passed.*1 of 2.*raft: passed.*apple.*2 of 2.*paxos: passed.*cherry`, `(\S+-(sequence|history) )+`,
 		func(t *testing.T) {
 			lab.NewScript(t, lab.Raft, 3).Put("x", "apple")
