@@ -2,10 +2,12 @@ package resultpage
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"reflect"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -32,6 +34,7 @@ func finish(t testing.TB, s *section) {
 		}
 	}
 	s.Verdict = finalVerdict(t, recorded)
+	s.StoppedAt = stoppingLine()
 	if s.Verdict.fails() && s.dirs() == nil {
 		// Deleting this empty directory is the user's way to remove the section.
 		s.Calls[0].AddFiles(Files{Dir: testflags.ArtifactDir(t)})
@@ -91,15 +94,36 @@ func finalVerdict(t testing.TB, recorded Verdict) Verdict {
 // isPanicking reports whether the goroutine is unwinding after a panic. Package testing marks a
 // panicking test as failed only after running its cleanup functions, which cannot call recover.
 func isPanicking() bool {
+	return slices.ContainsFunc(callStack(), func(f runtime.Frame) bool { return f.Function == "runtime.gopanic" })
+}
+
+// stoppingLine returns the position and source of the line at which a panic or t.FailNow stopped the
+// test, or "". Package testing does not expose the failure message, but that line is still on the
+// stack while the cleanup functions run.
+func stoppingLine() string {
+	for _, frame := range callStack() {
+		if !strings.HasSuffix(frame.File, "_test.go") {
+			continue
+		}
+		position := fmt.Sprintf("%s:%d", filepath.Base(frame.File), frame.Line)
+		source, err := os.ReadFile(frame.File)
+		lines := strings.Split(string(source), "\n")
+		if err != nil || frame.Line > len(lines) {
+			return position
+		}
+		return shorten(position + ": " + strings.TrimSpace(lines[frame.Line-1]))
+	}
+	return ""
+}
+
+func callStack() (stack []runtime.Frame) {
 	callers := make([]uintptr, 64)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers)])
 	for {
 		frame, more := frames.Next()
-		if frame.Function == "runtime.gopanic" {
-			return true
-		}
+		stack = append(stack, frame)
 		if !more {
-			return false
+			return stack
 		}
 	}
 }

@@ -117,6 +117,8 @@ func TestVerdicts(t *testing.T) {
 		{"expected", "passed", "raft: expected violation"},
 		{"assertion inside", "failed", "raft: failed"},
 		{"assertion after", "failed", "raft: no violation found"},
+		{"assertion after", "failed", ": t.FailNow()</code>"},
+		{"assertion inside", "failed", "stopped at <code>finish_test.go:"},
 		{"assertion in cleanup", "failed", unrecordedFailure},
 		{"panic after", "failed", unrecordedFailure},
 		{"panic inside", "failed", "raft: failed"},

@@ -157,7 +157,10 @@ func (p *Part) Start(t T) {
 			return
 		}
 		test.Cleanup(func() {
-			p.update(func() { p.Verdict = finalVerdict(test, p.Verdict) })
+			p.update(func() {
+				p.Verdict = finalVerdict(test, p.Verdict)
+				p.StoppedAt = stoppingLine()
+			})
 		})
 	})
 }

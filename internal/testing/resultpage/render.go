@@ -142,7 +142,7 @@ func renderSection(s *section, listings map[string][]string) []byte {
 	w.add("</h2>\n<p class=\"help\">%s · %s · <a href=\"#\">All tests</a></p>\n", s.Package, s.Time.Format(timeLayout))
 	w.add("<p>To reproduce: <code>%s</code></p>\n", s.Command)
 	if w.failsElsewhere {
-		w.add("<p class=\"violation\">%s</p>\n", unrecordedFailure)
+		w.unrecorded(s.StoppedAt)
 	}
 	if advice := s.advice(); advice != "" {
 		w.add("<p>%s</p>\n", advice)
@@ -160,6 +160,14 @@ func renderSection(s *section, listings map[string][]string) []byte {
 	w.otherFiles(s)
 	w.add("</section>\n")
 	return w.Bytes()
+}
+
+// unrecorded renders a failure that Quorumlab did not report itself.
+func (w *sectionWriter) unrecorded(stoppedAt string) {
+	w.add("<p class=\"violation\">%s</p>\n", unrecordedFailure)
+	if stoppedAt != "" {
+		w.add("<p>The test stopped at <code>%s</code></p>\n", stoppedAt)
+	}
 }
 
 // worst returns the most severe verdict of a part and its protocols.
@@ -236,7 +244,7 @@ func (w *sectionWriter) protocol(p *Part, kinds []figureKind) {
 	}
 	isUnexplained := p.Verdict.fails() && !slices.ContainsFunc(p.Reports, func(r report) bool { return r.Verdict.fails() })
 	if isUnexplained {
-		w.add("<p class=\"violation\">%s</p>\n", unrecordedFailure)
+		w.unrecorded(p.StoppedAt)
 	}
 	w.reports(p)
 	w.add(`<p class="links">`)

@@ -21,8 +21,9 @@ type section struct {
 	Package string `json:"package"`
 	Test    string `json:"test"`
 	execution
-	Verdict Verdict `json:"verdict"` // excludes the protocols that were kept from earlier runs
-	Calls   []*Part `json:"calls"`
+	Verdict   Verdict `json:"verdict"`             // excludes the protocols that were kept from earlier runs
+	StoppedAt string  `json:"stoppedAt,omitempty"` // see stoppingLine
+	Calls     []*Part `json:"calls"`
 }
 
 // execution identifies a run of a test.
@@ -36,8 +37,9 @@ type Part struct {
 	Name        string     `json:"name"`
 	Description string     `json:"description,omitempty"`
 	Verdict     Verdict    `json:"verdict"`
-	Reports     []report   `json:"reports,omitempty"` // most severe first
-	Omitted     int        `json:"omitted,omitempty"` // number of reports beyond maxReports
+	Reports     []report   `json:"reports,omitempty"`   // most severe first
+	Omitted     int        `json:"omitted,omitempty"`   // number of reports beyond maxReports
+	StoppedAt   string     `json:"stoppedAt,omitempty"` // see stoppingLine
 	Files       []Files    `json:"files,omitempty"`
 	Protocols   []*Part    `json:"protocols,omitempty"`
 	Earlier     *execution `json:"earlier,omitempty"` // set if the latest run excluded this protocol
