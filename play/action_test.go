@@ -138,6 +138,19 @@ func TestFaultsNameTheirLinks(t *testing.T) {
 	assert.Equal(t, [][2]int{{0, 4}, {1, 4}, {2, 4}, {3, 4}, {4, 0}, {4, 1}, {4, 2}, {4, 3}}, r.Faults[0].Links)
 }
 
+// The player draws a wall across the links of any fault for which ByType is false.
+func TestOnlyCutLinksBecomeWalls(t *testing.T) {
+	testflags.OnlySlow(t)
+	for fault, isWall := range map[string]bool{
+		"partition,side=S4": true, "slow-network,target=S4,latency=25ms": false, "echo,probability=0.1,delay=25ms": false,
+	} {
+		var e Engine
+		r := call[Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=2&faults=" + fault + ",start=1s,end=2s"})
+		assert.NotEmpty(t, r.Faults[0].Links, fault)
+		assert.Equal(t, isWall, !r.Faults[0].ByType, fault)
+	}
+}
+
 func TestRecoveriesNameWhatTheyRepair(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine

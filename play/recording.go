@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorumlab/internal/simulation/hosts"
+	"quorumlab/internal/text/explain"
 	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/sim"
@@ -79,7 +80,7 @@ type Fault struct {
 	// such as the disk or the network links, whose earlier faults it ends.
 	Repairs sim.Part `json:"repairs,omitempty"`
 	Affects sim.Part `json:"affects,omitempty"` // see sim.Traits
-	ByType  bool     `json:"byType,omitempty"`
+	ByType  bool     `json:"byType,omitempty"`  // whether the fault acts on individual messages instead of cutting its links
 	Pauses  bool     `json:"pauses,omitempty"`
 	Wipes   bool     `json:"wipes,omitempty"`
 	Damages bool     `json:"damages,omitempty"` // whether the disk may lose synced data
@@ -264,7 +265,8 @@ func (r *Run) addFaults(own int) {
 	for n, i := range r.order {
 		f, t := faults[i], sim.TraitsOf(faults[i])
 		start, end := r.result.FaultSpan(f)
-		shown := Fault{n + 1, f.Kind(), r.result.FaultLabel(f), r.hosts().Replace(f.String()), start, end, []int{}, r.repairedBy(f), i >= len(faults)-own, t.Repairs, t.Affects, t.ByType, t.Pauses, t.Wipes, t.Damages || t.Lies}
+		keepsLinks := explain.KeepsLinksUp(f)
+		shown := Fault{n + 1, f.Kind(), r.result.FaultLabel(f), r.hosts().Replace(f.String()), start, end, []int{}, r.repairedBy(f), i >= len(faults)-own, t.Repairs, t.Affects, keepsLinks, t.Pauses, t.Wipes, t.Damages || t.Lies}
 		named, _ := sim.TargetOf(f).Machines()
 		if a := slices.IndexFunc(r.closeUp.Affected, func(a lab.Affected) bool { return a.Fault == f }); a >= 0 {
 			named = r.closeUp.Affected[a].Servers

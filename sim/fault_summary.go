@@ -12,7 +12,17 @@ import (
 	"quorumlab/node"
 )
 
-func init() { explain.Fault, explain.ResolveLinks = summarise, resolveLinkFault }
+func init() {
+	explain.Fault = summarise
+	explain.ResolveLinks = resolveLinkFault
+	explain.KeepsLinksUp = keepsLinksUp
+}
+
+func keepsLinksUp(fault any) bool {
+	_, onlyDelays := fault.(SlowNetwork)
+	traits := TraitsOf(fault.(Fault))
+	return onlyDelays || traits.ByType || traits.Duplicates
+}
 
 // summarise describes a fault for a sequence diagram, which shows the fault's time span itself.
 func summarise(fault any, purposes [node.Purposes]string) (title, label string) {

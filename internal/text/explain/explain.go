@@ -29,3 +29,7 @@ const (
 // ResolveLinks returns a copy of an active link fault in a *sim.World, with machine names instead of
 // roles. It returns nil for other faults. Package sim sets it.
 var ResolveLinks func(world, fault any) any
+
+// KeepsLinksUp reports whether a sim.Fault delays, duplicates or drops individual messages, rather
+// than cutting the links that it affects. Package sim sets it.
+var KeepsLinksUp func(fault any) bool
