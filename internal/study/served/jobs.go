@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"quorumlab/internal/text/latency"
+	"quorumlab/linearizability"
 	"quorumlab/plots/data"
 	"quorumlab/sim"
 )
@@ -39,9 +40,14 @@ func (r *Run) MessageLatencies(began Span) (sorted []time.Duration) {
 }
 
 // Answered returns the number of successful requests and the total number of requests that started
-// within the measurement window. Rejected requests do not count as successful.
+// within the measurement window. Rejected requests do not count as successful. For a queue, it counts
+// each published message once, as successful if any attempt was confirmed.
 func (r *Run) Answered() (answered, all int) {
-	for _, j := range r.Requests {
+	requests := r.Requests
+	if r.Messages != nil {
+		requests = r.publications()
+	}
+	for _, j := range requests {
 		if !r.Window.Contains(j.Start) {
 			continue
 		}
@@ -51,6 +57,26 @@ func (r *Run) Answered() (answered, all int) {
 		}
 	}
 	return answered, all
+}
+
+// publications returns a job for each published message, which combines all attempts to publish it.
+func (r *Run) publications() (jobs []Job) {
+	indexes := make(map[linearizability.Input]int) // each message's index in jobs
+	for _, attempt := range r.Requests {
+		o := r.Operations[attempt.index]
+		if !publishes(o) {
+			continue
+		}
+		switch i, isRetry := indexes[o.Input]; {
+		case !isRetry:
+			indexes[o.Input] = len(jobs)
+			jobs = append(jobs, attempt)
+		case jobs[i].Outcome != data.OK:
+			jobs[i].End = attempt.End
+			jobs[i].Outcome = attempt.Outcome
+		}
+	}
+	return jobs
 }
 
 // Flow returns the portion of the measurement window over which rates such as throughput are
