@@ -95,6 +95,7 @@ func (d *draft) finishClients() {
 		FixedClients: !d.followsLeader,
 		BuiltIn:      d.builtInClients && (!d.showsPolling || d.legacy.alwaysBuiltInQueue),
 		Heartbeat:    d.clientHeartbeat(),
+		Abandons:     !d.replayed || d.written.edits.replay.abandons,
 	}
 	d.keepsPace = !d.endsPromptly && len(d.verbs) == 0 // playground consumers wait for user input
 	if d.mayBeSlow && d.builtInClients {               // the workload's Drain assumes the built-in scenario's load

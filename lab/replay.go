@@ -57,6 +57,7 @@ type Replay struct {
 	tracksMembers   bool // see sim.World.TrackMembers; absent from files before release 0.8
 	strictOnly      bool // see endings.looseOnly; absent from files before release 0.9
 	fullChunks      bool // see options.WithFullChunks; absent from files before release 0.9
+	abandons        bool // see channel.Offer; absent from files before release 0.9
 }
 
 // follow makes the run reproduce the replay f, by adopting its machines, faults, duration and other

@@ -47,6 +47,7 @@ func (r *Result) Freeze() Replay {
 	}
 	f.shufflesServers = p.shufflesServers
 	f.fullChunks = p.fullChunks
+	f.abandons = p.channels.Abandons && r.Messages != nil && p.hasAtMostOnceQueue()
 	f.wanted = p.wanted
 	f.strictOnly = p.only != "" && !p.looseOnly
 	f.tracksMembers = r.dependsOnMembers()
@@ -199,6 +200,7 @@ type replayFile struct {
 	TracksMembers   bool `json:"tracksMembers,omitempty"`
 	FullChunks      bool `json:"fullChunks,omitempty"`
 	StrictOnly      bool `json:"strictOnly,omitempty"`
+	Abandons        bool `json:"abandons,omitempty"`
 }
 
 type loadFile struct {
@@ -231,7 +233,8 @@ func (r Replay) MarshalJSON() ([]byte, error) {
 		SlowWorkEnds: r.slowWorkEnds, FinalReads: r.finalReads, NewSessions: r.newSessions, MayBeSlow: r.mayBeSlow,
 		Roles: choiceFilesOf(schedules.Choices(r.Schedule, r.choices)), Timeout: sim.Duration(r.timeout),
 		ShufflesServers: r.shufflesServers, TracksMembers: r.tracksMembers, FullChunks: r.fullChunks, StrictOnly: r.strictOnly,
-		Wanted: r.wanted,
+		Abandons: r.abandons,
+		Wanted:   r.wanted,
 	}
 	if r.version == version1 {
 		file.Version = oldestReplayVersion
@@ -343,7 +346,7 @@ func parseReplay(source []byte) (f Replay, err error) {
 		Fingerprint: visible(file.Fingerprint), branch: file.Branch, set: file.Set, Switches: file.Switches,
 		slowWorkEnds: file.SlowWorkEnds, finalReads: file.FinalReads, newSessions: file.NewSessions, mayBeSlow: file.MayBeSlow,
 		timeout: time.Duration(file.Timeout), shufflesServers: file.ShufflesServers, tracksMembers: file.TracksMembers,
-		fullChunks: file.FullChunks, strictOnly: file.StrictOnly, wanted: file.Wanted,
+		fullChunks: file.FullChunks, strictOnly: file.StrictOnly, wanted: file.Wanted, abandons: file.Abandons,
 	}
 	if file.Version == oldestReplayVersion {
 		f.version = version1

@@ -86,6 +86,14 @@ func (p *plan) hasWorkQueue() bool {
 	return len(m.Roles) == len(p.Clients) && len(clientsWith[queue.Publisher](m)) > 0 && len(clientsWith[queue.Receiver](m)) > 0
 }
 
+func (p *plan) hasAtMostOnceQueue() bool {
+	m, _ := p.messaging()
+	return slices.ContainsFunc(m.Declarations, func(c mq.Command) bool {
+		declaration, ok := c.(mq.DeclareQueue)
+		return ok && declaration.Options.Contract == mq.AtMostOnce
+	})
+}
+
 // clientsWith returns the indexes of the clients whose role has type R.
 func clientsWith[R queue.Role](m queue.Messaging) (positions []int) {
 	for i, role := range m.Roles {

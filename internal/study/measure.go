@@ -168,7 +168,7 @@ var (
 		needsQueue: true, of: (*run).redeliveries,
 	}
 	Losses = Measure{
-		name: "losses", about: "confirmed messages that are discarded or never delivered, per 100 messages",
+		name: "losses", about: "confirmed or abandoned messages that are discarded or never delivered, per 100 messages",
 		label:      "losses per 100 messages",
 		needsQueue: true, maxValue: 100, of: (*run).losses,
 	}

@@ -176,7 +176,8 @@ func (r *run) losses() reading {
 	if handled := r.messagesWithEffects(); len(handled) > 0 {
 		return lostEffects(handled)
 	}
-	count := perHundred(r.Messages.Lost+r.Messages.Discarded, r.Messages.Confirmed)
+	abandoned, lost := r.abandonedMessages()
+	count := perHundred(r.Messages.Lost+r.Messages.Discarded+lost, r.Messages.Confirmed+abandoned)
 	// The run ends by draining the queue with faster consumers, which may save a message that would
 	// have hit the delivery limit. The loss count is therefore only a lower bound if a message was
 	// still being retried by then. One redelivery alone does not count, because it is the normal
@@ -185,6 +186,22 @@ func (r *run) losses() reading {
 		return r.isStillRepeated(j) && (r.Messages.Messages[j.Message()].Deliveries > 2 || r.Messages.Discarded > 0)
 	})
 	return count
+}
+
+// abandonedMessages returns the number of messages that producers abandoned without a confirm, and how
+// many of those were lost. An undelivered message may still be queued unless the queues were drained.
+func (r *run) abandonedMessages() (abandoned, lost int) {
+	for _, m := range r.Messages.Messages {
+		if m.Abandoned == 0 {
+			continue
+		}
+		abandoned++
+		neverArrived := m.Deliveries == 0 && r.Messages.Drained
+		if neverArrived || m.Discarded {
+			lost++
+		}
+	}
+	return abandoned, lost
 }
 
 // boundedIfCutShort marks a count of redeliveries or duplicates as a lower bound if some message
@@ -371,14 +388,14 @@ func (r *run) outOfOrder() reading {
 // If a queue's consumers run handlers with side effects, the loss and duplicate metrics count
 // missing and repeated effects instead of deliveries.
 
-// handledMessage is a confirmed message from a producer, along with the effects of handling it.
+// handledMessage is a message from a producer, along with the effects of handling it.
 type handledMessage struct {
 	*mqjudge.Trace
 	*effects.Life
 }
 
-// messagesWithEffects returns the producers' confirmed messages, keyed by queue. It omits queues in
-// which no message led to an effect.
+// messagesWithEffects returns the producers' confirmed and abandoned messages, keyed by queue. It omits
+// queues in which no message led to an effect.
 func (r *run) messagesWithEffects() map[string][]handledMessage {
 	journal := r.Messages.Journal
 	if journal == nil {
@@ -386,7 +403,8 @@ func (r *run) messagesWithEffects() map[string][]handledMessage {
 	}
 	byQueue := make(map[string][]handledMessage)
 	for i, m := range r.Messages.Messages {
-		if m.Confirmed > 0 && !m.ByHandler {
+		wasPublished := m.Confirmed > 0 || m.Abandoned > 0
+		if wasPublished && !m.ByHandler {
 			byQueue[m.Queue] = append(byQueue[m.Queue], handledMessage{&r.Messages.Messages[i], journal.Of(m.Value)})
 		}
 	}

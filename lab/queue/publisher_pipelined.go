@@ -21,7 +21,14 @@ type pipelinedPublisher struct {
 
 func newPipelinedPublisher(p *publisher, open openChannel) node.Handler {
 	piped := &pipelinedPublisher{publisher: p}
-	piped.channel = open(p.ClientConfig, channel.Events{Answered: piped.answered})
+	events := channel.Events{Answered: piped.answered}
+	if p.abandons {
+		events.Abandoned = func() {
+			p.abandonSent()
+			piped.resume()
+		}
+	}
+	piped.channel = open(p.ClientConfig, events)
 	p.setup.ready = piped.resume
 	return flushing{piped, piped.channel}
 }

@@ -40,7 +40,7 @@ func (d *driver) RetryingProducers() (numbers []int) {
 // passConfirms gives a fault the chance to lose the confirm of each of the given messages.
 func (p *publisher) passConfirms(bodies [][]byte) {
 	d, h := p.driver, p.driver.handlers
-	if h == nil || !slices.Contains(d.RetryingProducers(), p.number) {
+	if h == nil || p.abandons || !slices.Contains(d.RetryingProducers(), p.number) {
 		return
 	}
 	for _, body := range bodies {

@@ -27,6 +27,11 @@ type Record struct {
 	// These fields count messages. Lost messages were confirmed but never delivered. Duplicated
 	// messages were delivered more than once, for any reason. Reordered messages were first
 	// delivered after a newer message from the same producer.
+	//
+	// The study metrics in package comparison measure processing rather than delivery, so they can
+	// be positive when these fields are zero. comparison.Losses also counts Discarded messages and
+	// abandoned messages that never arrived (see [Trace.Abandoned]). comparison.Duplicates counts
+	// repeated processing, and comparison.OutOfOrder compares the times at which processing ended.
 	Confirmed, Delivered, Lost, Duplicated, Reordered int
 	// Dead is the number of messages delivered as dead letters. Refused is the number of
 	// settlements that were rejected because the lease had already ended.

@@ -90,6 +90,9 @@ func (t *tap) recordReply(r rsm.Reply) {
 	for i, c := range t.calls {
 		if c.client == r.Client && c.sequence == r.Sequence {
 			a := &t.transcript.Asked[c.place]
+			if t.transcript.isAbandoned(a.Command) { // the client has closed this session
+				return
+			}
 			a.End, a.Ended = t.transcript.tick(), t.transcript.now()
 			a.Answer, a.Refused = r.Result, r.Status == rsm.Refused
 			t.transcript.answered[t.machine] = c.place

@@ -43,6 +43,9 @@ type Trace struct {
 	// ByHandler reports that the message was published by a consumer's handler rather than by a
 	// producer.
 	ByHandler bool
+	// Abandoned is the time at which the producer for an at-most-once queue stopped waiting for the
+	// message's confirm, because it reconnected or restarted. The queue may still have stored the message.
+	Abandoned time.Duration
 }
 
 // good reports whether the message reached its delivery limit although it was not a poison message;
@@ -77,7 +80,7 @@ func (t *tracer) trace(queue, value string) *Trace {
 		making := t.Transcript.Made[value]
 		t.traces[name] = &Trace{
 			Queue: queue, Value: value, Machine: making.Machine, Made: making.At, Poison: making.Poison,
-			Removed: t.Transcript.removed[name].at, ByHandler: making.ByHandler,
+			Removed: t.Transcript.removed[name].at, ByHandler: making.ByHandler, Abandoned: making.Abandoned,
 		}
 		t.names = append(t.names, name)
 	}
@@ -219,6 +222,9 @@ func (t *tracer) isAtMostOnce(queue string) bool {
 // the message was dead-lettered, a drop cannot be distinguished from TTL expiry, so it is not
 // counted in a queue with a TTL.
 func (t *tracer) overflowed(trace *Trace) bool {
+	if trace.Abandoned > 0 && trace.Removed == 0 { // the message may never have reached the queue
+		return false
+	}
 	options := t.Topology.Queues[trace.Queue]
 	vanished := t.Drained && trace.Deliveries == 0 && (trace.Confirmed == 0 || options.TTL == 0)
 	return trace.Reason == mq.ReasonLength || options.MaxLength > 0 && vanished

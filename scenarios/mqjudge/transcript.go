@@ -67,6 +67,8 @@ type Making struct {
 	// ByHandler reports that a consumer's handler created the message. Unlike a producer, a handler
 	// does not resend the message after a crash.
 	ByHandler bool
+	// Abandoned is the time at which the producer stopped waiting for a confirm; see [Trace.Abandoned].
+	Abandoned time.Duration
 }
 
 // givenUp holds the virtual time and the service time at which a queue discarded or dead-lettered a
@@ -83,6 +85,12 @@ func (t *Transcript) Remove(m mq.Movement) (isNew bool) {
 	}
 	t.removed[name] = givenUp{t.now(), m.At}
 	return true
+}
+
+// isAbandoned reports whether c publishes messages that their producer has abandoned.
+func (t *Transcript) isAbandoned(c mq.Command) bool {
+	publish, _ := c.(mq.Publish)
+	return len(publish.Messages) > 0 && t.Made[string(publish.Messages[0])].Abandoned > 0
 }
 
 func (t *Transcript) tick() int64 {

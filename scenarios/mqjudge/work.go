@@ -34,7 +34,7 @@ func (ck checker) unprocessed() {
 }
 
 // unsent checks that publishers retry every message until they learn its outcome. By the end of the
-// run, each message must have been confirmed or rejected.
+// run, each message must have been confirmed, rejected or deliberately abandoned.
 func (ck checker) unsent() {
 	if !ck.Drained {
 		return
@@ -60,7 +60,7 @@ func (ck checker) unsent() {
 		case !sent[value]:
 			ck.reportViolation(lostMessage, "C%d never sent %s, which was created at %v", making.Machine, value, making.At)
 			return
-		case !known[value]:
+		case !known[value] && making.Abandoned == 0:
 			ck.reportViolation(lostMessage, "C%d sent %s (created at %v), but gave up without learning whether it was stored", making.Machine, value, making.At)
 			return
 		}

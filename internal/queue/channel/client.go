@@ -42,6 +42,9 @@ type Events struct {
 	// Fetched is called with records from a followed partition. A client either consumes from a
 	// queue or follows a log, but not both.
 	Fetched func(partition uint32, f mq.Fetched, err error)
+	// Abandoned is optional. If it is set, the client drops its pending commands when it opens a new
+	// channel, and calls Abandoned instead of resending them.
+	Abandoned func()
 }
 
 // Client is the client endpoint of a channel. It retransmits indefinitely. Its owner must call
@@ -286,14 +289,18 @@ func (c *Client) deliver(response []byte) {
 	c.events.Received(received, err)
 }
 
-// reopen abandons the channel and continues on a new one. Pending commands are resent, so they may
-// be applied twice. Messages that were in flight to the client are requeued when their leases
-// expire.
+// reopen abandons the channel and continues on a new one. Unless Events.Abandoned is set, pending
+// commands are resent, so they may be applied twice. Messages that were in flight to the client are
+// requeued when their leases expire.
 func (c *Client) reopen() {
 	old := *c
 	*c = Client{config: old.config, events: old.events, link: old.link, wakeAt: never}
 	c.link.abandon()
 	c.channel, c.recorder = c.config.Open()
+	if c.events.Abandoned != nil {
+		old.pending = nil
+		c.events.Abandoned()
+	}
 	if old.consumer.Max > 0 {
 		c.Grant(old.consumer)
 	}

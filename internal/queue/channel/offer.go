@@ -14,4 +14,7 @@ type Offer struct {
 	// are incompatible with channels are ignored in runs that use channels.
 	BuiltIn   bool
 	Heartbeat time.Duration
+	// Abandons reports whether the publishers for at-most-once queues abandon their unconfirmed
+	// messages when a connection ends. In replay files from before release 0.9, they resend them.
+	Abandons bool
 }
