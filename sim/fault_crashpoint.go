@@ -59,19 +59,24 @@ const (
 	// ByJobFailure kills one job of a handler and returns its message to the queue. Each later
 	// delivery of that message fails at the same call, or else just before its acknowledgement.
 	ByJobFailure Interruption = "job-failure"
+	// ByCallFailure kills one job of a handler just before its next call, and returns its message to the
+	// queue. Later deliveries fail if they reach the same call, but only for a limited time, for at most
+	// 25 attempts, and never at the delivery limit.
+	ByCallFailure Interruption = "call-failure"
 )
 
 // interruptions maps each valid Interruption to the phrase that introduces it in a fault's
 // description, such as "crash of".
 var interruptions = map[Interruption]string{
-	"":           "crash of",
-	ByKill:       "kill of",
-	ByPower:      "power failure on",
-	ByTotalLoss:  "power failure with loss of all unsynced data on",
-	ByDisconnect: "connection reset on",
-	ByLongPause:  "pause of",
-	ByDelay:      "delay of one job on",
-	ByJobFailure: "repeated failure of one job on",
+	"":            "crash of",
+	ByKill:        "kill of",
+	ByPower:       "power failure on",
+	ByTotalLoss:   "power failure with loss of all unsynced data on",
+	ByDisconnect:  "connection reset on",
+	ByLongPause:   "pause of",
+	ByDelay:       "delay of one job on",
+	ByJobFailure:  "repeated failure of one job on",
+	ByCallFailure: "temporary failure of a job's next call on",
 }
 
 // Kind implements Fault.
@@ -81,7 +86,7 @@ func (f CrashPoint) traits() Traits {
 	switch f.By {
 	case ByDisconnect:
 		return Traits{Affects: PartLinks, Triggered: true, OnlyPrograms: true}
-	case ByJobFailure:
+	case ByJobFailure, ByCallFailure:
 		return Traits{Affects: PartPower, Triggered: true, OnlyPrograms: true, OnlyHandlers: true}
 	case ByLongPause, ByDelay:
 		return Traits{Affects: PartPower, Triggered: true, Delays: true, OnlyPrograms: true, OnlyHandlers: true}
@@ -105,7 +110,7 @@ func (f CrashPoint) String() string {
 	if f.Starting {
 		where += " in a newly started process"
 	}
-	stopsProcess := f.By != ByDisconnect && f.By != ByJobFailure
+	stopsProcess := f.By != ByDisconnect && f.By != ByJobFailure && f.By != ByCallFailure
 	if f.Length > 0 || stopsProcess {
 		where += fmt.Sprintf(", for %v", f.Length)
 	}
@@ -129,8 +134,8 @@ func (f CrashPoint) validate() error {
 	case f.Length < 0:
 		return names.Errorf("length", "%v is negative", f.Length)
 	case interruptions[f.By] == "":
-		return names.Errorf("by", "%q is not one of %s, %s, %s, %s, %s, %s, %s", string(f.By),
-			ByKill, ByPower, ByTotalLoss, ByDisconnect, ByLongPause, ByDelay, ByJobFailure)
+		return names.Errorf("by", "%q is not one of %s, %s, %s, %s, %s, %s, %s, %s", string(f.By),
+			ByKill, ByPower, ByTotalLoss, ByDisconnect, ByLongPause, ByDelay, ByJobFailure, ByCallFailure)
 	}
 	return nil
 }
@@ -204,12 +209,13 @@ func (w *World) Traps(id node.ID) (waiting []*Trap) {
 
 // Strike triggers the armed crash point t. The caller passes the source location that the program
 // reached and the number of calls made from that location. The machine then crashes or pauses,
-// except with [ByDisconnect], [ByDelay] and [ByJobFailure], which the caller must carry out.
+// except with [ByDisconnect], [ByDelay], [ByJobFailure] and [ByCallFailure], which the caller must
+// carry out.
 func (w *World) Strike(t *Trap, line string, call int) {
 	t.over = true
 	t.line = line
 	t.call = call
-	if by := t.Fault.By; by == ByDisconnect || by == ByDelay || by == ByJobFailure {
+	if by := t.Fault.By; by == ByDisconnect || by == ByDelay || by == ByJobFailure || by == ByCallFailure {
 		t.tally.hit(t.machine)
 		return
 	}
