@@ -28,7 +28,9 @@ func ExactlyOnce(queue, effect string) Expectation {
 // AtLeastOnce expects every message that the queue confirms to a producer to produce the named
 // effect in a consumer's handler (see [Consumer.Handle]). The handler may belong to a downstream
 // queue. Poison messages are exempt, as is a message that [Test] deliberately turns into a dead
-// letter. All other messages need the effect, even if they are rejected or dropped.
+// letter. All other messages need the effect, even if they are rejected or dropped. When Test makes a
+// message fail repeatedly, the handler may reject it or publish it to another queue, but must not
+// acknowledge it without the effect.
 //
 // The expectation also fails if a queue discards a message at its delivery limit, or if the
 // handlers retry a message forever.
@@ -121,14 +123,14 @@ func (c effectClaim) checkMessage(r *Result, m mqjudge.Trace) expect.Outcome {
 			Status: expect.Broken, At: times[due], Text: text, Subject: subject, Since: lifecycle.Start(), Symptom: expect.DuplicateEffect,
 		}
 	case needed && len(times) == 0:
-		text := fmt.Sprintf("%q never produced it%s%s", m.Value, c.spellingHint(journal), c.attributionHint(r))
+		text := fmt.Sprintf("%q never produced it%s%s", m.Value, c.spellingHint(journal), c.attributionHint(r)) + whyDropped(lifecycle)
 		symptom := expect.MissingEffect
 		if lifecycle.BadEnd != nil {
 			symptom = expect.NotAcknowledged
 		}
 		return r.brokenBy(symptom, m.Value, lifecycle.End(), text, fmt.Sprintf("%q never produced %q", m.Value, c.effect))
 	case needed && len(missing) > 0:
-		text := fmt.Sprintf("%q never produced it with the key %q, as it does in a fault-free run", m.Value, missing[0])
+		text := fmt.Sprintf("%q never produced it with the key %q, as it does in a fault-free run", m.Value, missing[0]) + whyDropped(lifecycle)
 		return r.brokenBy(expect.MissingKey, m.Value, lifecycle.End(), text, fmt.Sprintf("%q is missing a %q effect", m.Value, c.effect))
 	case c.needed && lifecycle.BadEnd != nil:
 		return r.badEnd(m.Value)
@@ -139,6 +141,17 @@ func (c effectClaim) checkMessage(r *Result, m mqjudge.Trace) expect.Outcome {
 		return expect.Outcome{Status: expect.Undecided, Text: text}
 	}
 	return expect.Outcome{Status: expect.Met}
+}
+
+// whyDropped returns a clause that explains a missing effect if the handler gave up on the message after
+// temporary failures. Otherwise, it returns "".
+func whyDropped(lifecycle *effects.Life) string {
+	if !lifecycle.ClaimedComplete() {
+		return ""
+	}
+	const format = ", because the handler acknowledged attempt %d without finishing its work " +
+		"(to give up on a message, reject it or publish it to another queue)"
+	return fmt.Sprintf(format, lifecycle.AcknowledgedAttempt)
 }
 
 func (r *Result) badEnd(message string) expect.Outcome {

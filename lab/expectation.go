@@ -80,6 +80,11 @@ func (e Expectation) name() string { return cmp.Or(e.kind, e.text) }
 
 func (e Expectation) isTimed() bool { return e.scope == thisSpan || e.scope == thisLoad }
 
+// requiresEffects reports whether the expectations include ExactlyOnce or AtLeastOnce.
+func requiresEffects(all []Expectation) bool {
+	return slices.ContainsFunc(all, func(x Expectation) bool { return x.needsGoodEnd })
+}
+
 // AnswersWithin expects every request issued during the span to receive a response within the
 // limit, including any retries. A rejection does not count as a response. For a queue or log, the
 // expectation applies to published messages that await a confirmation.

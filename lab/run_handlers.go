@@ -102,7 +102,7 @@ func (r *Result) checkHandlers() {
 		return r.plan.simulateHandlers(slices.Concat(others, r.handlers.JobFailures())).journal
 	})
 	message, endless := journal.Endless()
-	if endless && !slices.ContainsFunc(r.plan.expectations, func(x Expectation) bool { return x.needsGoodEnd }) {
+	if endless && !requiresEffects(r.plan.expectations) {
 		lifecycle := journal[message]
 		violation := guard.HandlersReturn + ": " + lifecycle.BadEnd.Text + ":\n" + r.timelineOf(message)
 		r.fail(Class{Judge: Inside, Invariant: guard.HandlersReturn}, violation)

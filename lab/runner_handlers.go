@@ -233,12 +233,13 @@ type crashPointTrial struct {
 
 // hitNames specifies how the summary of a passing test counts each kind of trial.
 var hitNames = [trials.Kinds]string{
-	trials.Crash:      sim.CrashPoint{}.Kind(),
-	trials.Delay:      "job-delay",
-	trials.Retry:      "lost-confirm",
-	trials.DeadLetter: "job-failure",
-	trials.Stall:      sim.Pause{}.Kind(),
-	trials.Race:       "job-delay",
+	trials.Crash:       sim.CrashPoint{}.Kind(),
+	trials.Delay:       "job-delay",
+	trials.Retry:       "lost-confirm",
+	trials.DeadLetter:  "job-failure",
+	trials.Stall:       sim.Pause{}.Kind(),
+	trials.Race:        "job-delay",
+	trials.CallFailure: "job-failure",
 }
 
 // withCrashPoints repeats the passing run r with faults at each crash point. It returns the first
@@ -280,6 +281,9 @@ func (p *crashPointSearch) addTrialsOf(run *Result, kind trials.Kind) {
 	idle := run.handlers.IdleHandlers()
 	p.idle = slices.DeleteFunc(p.idle, func(handler string) bool { return !slices.Contains(idle, handler) })
 	for _, trial := range run.handlers.Trials(p.random, restartAfter, p.known) {
+		if trial.Kind == trials.CallFailure && !requiresEffects(run.plan.expectations) {
+			continue // no expectation would notice a dropped message
+		}
 		listed := max(kind, trial.Kind)
 		p.pending[listed] = append(p.pending[listed], crashPointTrial{trial, run.Faults})
 	}

@@ -94,7 +94,7 @@ func (d *driver) Downtimes() (bands []data.Band) {
 		for _, s := range d.handlers.strikes {
 			struck := s.fault
 			struck.Target = sim.Machine(workload.ClientID(s.client))
-			if s.fault.By == sim.ByJobFailure {
+			if s.failsJobs() {
 				s.end = max(s.start, s.task.stored.endedAt)
 			}
 			bands = append(bands, data.Band{Start: s.start, End: s.end, Label: struck.Label()})

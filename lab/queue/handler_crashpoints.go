@@ -91,6 +91,7 @@ type visit struct {
 	lastChance   bool
 	released     bool // the job has acknowledged or rejected its message
 	usedDatabase bool // the job has read or written the database
+	isOutput     bool // the preceding call performed a side effect or published, for the job's own message
 }
 
 // pass records that a consumer's handler has reached call site s, and injects any fault that targets
@@ -109,7 +110,7 @@ func (t *task) pass(s *site) {
 	t.visits = append(t.visits, visit{
 		place: t.place, task: t, at: t.driver.Now(), pause: t.pauseBeyondLease(), leaseLeft: t.leaseLeft(),
 		lastChance: t.delivery.Attempt > 1 && t.delivery.Attempt >= t.driver.deliveryLimit(t.Queue),
-		released:   t.released, usedDatabase: t.usedDatabase, calls: t.calls, access: t.access,
+		released:   t.released, usedDatabase: t.usedDatabase, calls: t.calls, access: t.access, isOutput: t.isOutput,
 	})
 	for _, trap := range h.world.Traps(t.env.ID()) {
 		if t.traps[trap] == nil {

@@ -58,7 +58,7 @@ func (d *driver) recordRemoval(m mq.Movement) {
 			stored.removed = true
 			stored.endedAt = d.Now()
 			isDeadLetter = stored.isDeadLetter
-			wasFailed = wasFailed || stored.failsAt != nil
+			wasFailed = wasFailed || stored.isFailing()
 		}
 	}
 	switch {

@@ -19,6 +19,11 @@ type strike struct {
 // stalls reports whether the fault suspends a job, either alone or with its whole consumer.
 func (s strike) stalls() bool { return s.fault.By == sim.ByLongPause || s.fault.By == sim.ByDelay }
 
+// failsJobs reports whether the fault repeatedly kills the jobs for one message.
+func (s strike) failsJobs() bool {
+	return s.fault.By == sim.ByJobFailure || s.fault.By == sim.ByCallFailure
+}
+
 // crashes reports whether the fault stops the consumer's process.
 func (s strike) crashes() bool { return sim.TraitsOf(s.fault).Stops != "" }
 
@@ -37,7 +42,7 @@ func (t *task) strike(trap *sim.Trap, line string, call int) {
 	world := t.driver.handlers.world
 	switch by := trap.Fault.By; {
 	case by == sim.ByDisconnect: // affects only producers
-	case by != sim.ByDelay && by != sim.ByJobFailure:
+	case by != sim.ByDelay && by != sim.ByJobFailure && by != sim.ByCallFailure:
 		t.stopMachine(trap, line, call)
 	case slices.Contains(world.Traps(t.env.ID()), trap): // the fault may have ended during an earlier stall
 		world.Strike(trap, line, call)
@@ -45,6 +50,10 @@ func (t *task) strike(trap *sim.Trap, line string, call int) {
 		s := t.driver.recordStrike(trap.Fault, t.number, t)
 		if by == sim.ByDelay {
 			t.delay(s.end - s.start)
+			return
+		}
+		if by == sim.ByCallFailure {
+			t.startCallFailures()
 			return
 		}
 		t.stored.failsAt = t.place
@@ -70,7 +79,7 @@ func (t *task) stopMachine(trap *sim.Trap, line string, call int) {
 			for _, held := range t.tasks {
 				held.logFault("paused for %v %s", (s.end - s.start).Round(time.Millisecond), held.where())
 			}
-		} else if life := t.message.life; life.Exhausted && t.stored.failsAt == nil {
+		} else if life := t.message.life; life.Exhausted && !t.stored.isFailing() {
 			life.RecoveryCrashed = true
 		}
 		world.Strike(trap, line, call)
@@ -87,6 +96,9 @@ func (t *task) delay(length time.Duration) {
 // maxFailures limits the deliveries that sim.ByJobFailure fails, so that a run ends even if the
 // queue has no delivery limit.
 const maxFailures = 1000
+
+// isFailing reports whether a fault makes the jobs for this copy fail repeatedly.
+func (c *storedCopy) isFailing() bool { return c.failsAt != nil || c.failingCall != nil }
 
 // mustFail reports whether an earlier job failure requires this delivery to fail too.
 func (t *task) mustFail() bool {
@@ -149,10 +161,10 @@ func (w *worker) hasOtherConsumer() bool {
 // isConcurrent reports whether the consumer can run multiple jobs at the same time.
 func (w *worker) isConcurrent() bool { return !w.Serial && w.load.Sessions > 1 }
 
-// JobFailures returns the sim.ByJobFailure faults that have taken effect.
+// JobFailures returns the sim.ByJobFailure and sim.ByCallFailure faults that have taken effect.
 func (d *driver) JobFailures() (faults sim.Schedule) {
 	for _, s := range d.handlers.strikes {
-		if s.fault.By == sim.ByJobFailure {
+		if s.failsJobs() {
 			faults = append(faults, s.fault)
 		}
 	}

@@ -90,6 +90,10 @@ func (t *task) publish(subject *origin, queue, text string) {
 	for errors.Is(t.send(command), mq.ErrQueueFull) {
 		t.sleep(fullPause)
 	}
+	if subject == t.message.origin {
+		t.isOutput = true
+		t.notePublish(queue)
+	}
 	p.next.Sequence++
 	p.waiting = p.waiting[1:]
 	if len(p.waiting) > 0 {

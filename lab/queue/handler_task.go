@@ -45,6 +45,8 @@ type task struct {
 
 	earlierEffects int            // number of distinct side effects that the message had when the handler started
 	access         effects.Access // how the current call used the database
+	isOutput       bool           // see visit
+	publishedTo    []string       // queues to which the job has published
 	usedDatabase   bool
 	isTargeted     bool // a crash point fault has selected this job, and is not in the timeline yet
 	killed         bool // see task.fail
@@ -134,11 +136,14 @@ func (t *task) call(do func()) {
 	t.active = false
 	t.calls++
 	t.access = effects.NoAccess
+	t.isOutput = false
 	if t.calls > maxCalls {
 		t.halt(fmt.Sprintf("%q never completed: its handler exceeded the limit of %d calls per job", t.message.body, maxCalls))
 	}
+	s := t.driver.handlers.callingSite()
+	t.enter(s)
 	do()
-	t.pass(t.driver.handlers.callingSite())
+	t.pass(s)
 	t.active = true
 }
 
@@ -198,6 +203,7 @@ func (t *task) settle(how mq.Settlement, timeout time.Duration) error {
 		t.logStep("rejected the message")
 	default:
 		t.logStep("acknowledged the message")
+		t.noteAcknowledgement()
 	}
 	return t.answer
 }
@@ -218,7 +224,8 @@ func (t *task) finish() {
 	if t.leases && !t.killed {
 		t.logStep("returned from its handler without acknowledging the message")
 	}
-	if t.leases && t.mustFail() { // don't wait for the lease, which may be long
+	failed := t.killed || t.mustFail()
+	if t.leases && failed { // don't wait for the lease, which may be long
 		t.sendSettlement(t.delivery.Lease, mq.Returning)
 		return
 	}

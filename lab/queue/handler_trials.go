@@ -51,6 +51,9 @@ type planner struct {
 // and Trials adds to it. The downtime argument is the duration of a crash, and r chooses the message
 // for each crash and pause.
 func (d *driver) Trials(r *rand.Rand, downtime time.Duration, known map[string]bool) []trials.Trial {
+	if d.handlers.hasCallFailure() { // the runs with job failures explore the branches of late attempts
+		return nil
+	}
 	p := planner{driver: d, random: d.Rand("handler trials"), downtime: downtime, known: known, names: make(map[*place]string)}
 	isFirstRun := p.isNew("first run")
 	atPlace := make(map[string][]target)
@@ -91,6 +94,9 @@ func (d *driver) Trials(r *rand.Rand, downtime time.Duration, known map[string]b
 		p.addRetries()
 	}
 	p.addJobFailures(atPlace)
+	if isFirstRun {
+		p.addCallFailures(beforeCall)
+	}
 	return p.trials
 }
 

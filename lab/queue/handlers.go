@@ -74,6 +74,7 @@ type storedCopy struct {
 	endedAt      time.Duration // when the copy was acknowledged, rejected or removed; zero if not known to be
 	removed      bool
 	failsAt      *place // where every job fails; see sim.ByJobFailure
+	failingCall  *callFailure
 }
 
 // copyOf returns the copy of m that delivery d refers to, creating it if necessary.

@@ -27,9 +27,13 @@ type Life struct {
 	// Excused reports whether a queue removed the message because the test stalled a job or added
 	// load. The handler is not to blame, because the test may exceed any limit of the queue.
 	Excused bool
-	// Exhausted reports whether a fault made every delivery of the message fail, so that it could
-	// only become a dead letter.
+	// Exhausted reports whether a fault made the deliveries of the message fail repeatedly, so that it
+	// may become a dead letter.
 	Exhausted bool
+	// AcknowledgedAttempt is the delivery attempt in which a handler acknowledged an exhausted message,
+	// or zero. PassedOn reports whether a handler republished the message after the failures began.
+	AcknowledgedAttempt int
+	PassedOn            bool
 	// RecoveryCrashed reports whether a crash point fault interrupted the handling of an exhausted
 	// message after it had become a dead letter. In that case, Recoverable lists the side effects that
 	// the message produces without that crash.
@@ -114,8 +118,13 @@ func (j Journal) SameStories(other Journal) bool {
 // MayLack reports whether the test's own faults justify that the message never produced the named
 // side effect.
 func (l *Life) MayLack(effect string) bool {
-	return l.Excused || l.Exhausted && !slices.Contains(l.Recoverable, effect)
+	wasForcedOut := l.Exhausted && !l.ClaimedComplete() && !slices.Contains(l.Recoverable, effect)
+	return l.Excused || wasForcedOut
 }
+
+// ClaimedComplete reports whether a handler acknowledged an exhausted message without passing it on.
+// Nobody can recover such a message, so it must have produced its side effects.
+func (l *Life) ClaimedComplete() bool { return l.AcknowledgedAttempt > 0 && !l.PassedOn }
 
 // Start returns the time of the first timeline entry, or zero if the timeline is empty.
 func (l *Life) Start() time.Duration {

@@ -10,13 +10,14 @@ type Kind int
 
 // The kinds of trial.
 const (
-	Crash      Kind = iota // a consumer crashes
-	Delay                  // one job is delayed, but finishes within its lease
-	Retry                  // a producer loses a confirm, and publishes the message again
-	DeadLetter             // every delivery of one message fails
-	Stall                  // a consumer or one job is suspended until its lease has expired
-	Race                   // a delay is combined with a duplicate of the job's message, or with a second delay
-	Kinds                  // the number of kinds
+	Crash       Kind = iota // a consumer crashes
+	Delay                   // one job is delayed, but finishes within its lease
+	Retry                   // a producer loses a confirm, and publishes the message again
+	DeadLetter              // every delivery of one message fails
+	Stall                   // a consumer or one job is suspended until its lease has expired
+	Race                    // a delay is combined with a duplicate of the job's message, or with a second delay
+	CallFailure             // one call fails in the first deliveries of a message
+	Kinds                   // the number of kinds
 )
 
 // Trial is a set of faults to add to a run.

@@ -1,0 +1,99 @@
+package queue
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"quorumlab/internal/simulation/draws"
+	"quorumlab/lab/internal/trials"
+	"quorumlab/sim"
+)
+
+// sim.ByCallFailure models a temporary outage of a service that a handler calls. Unlike sim.ByJobFailure,
+// it never prevents an acknowledgement and ends before the last delivery, so it shows what a handler
+// does when it gives up on a good message.
+
+// maxCallFailures is the last delivery attempt in which a call fails. It exceeds common retry limits.
+const maxCallFailures = 25
+
+// callFailure is the state of a sim.ByCallFailure fault for one stored message.
+type callFailure struct {
+	site *site // the call that fails; nil until the job makes its next call
+	// until ends the failures of a slow handler early, so that the queue still has time to drain.
+	until time.Duration
+	// usualQueues lists the queues to which the first job published before it failed. Publishing to any
+	// other queue passes the message on.
+	usualQueues []string
+}
+
+// startCallFailures makes the job's next call fail, now and in later deliveries.
+func (t *task) startCallFailures() {
+	t.stored.failingCall = &callFailure{until: t.driver.Now() + t.driver.Drain/4, usualQueues: t.publishedTo}
+	t.message.life.Exhausted = true
+	t.driver.handlers.recordForcedRemoval(t.Queue, t.message.origin)
+}
+
+// enter kills the job if the call that it is about to make at site s must fail.
+func (t *task) enter(s *site) {
+	f := t.stored.failingCall
+	if f == nil || t.released {
+		return
+	}
+	isFirst := f.site == nil
+	if isFirst {
+		f.site = s
+	}
+	attempt := t.delivery.Attempt
+	continues := attempt <= maxCallFailures && attempt < t.driver.deliveryLimit(t.Queue) && t.driver.Now() < f.until
+	failsAgain := continues && s == f.site
+	if isFirst || failsAgain {
+		t.fail("just before its call at " + s.line())
+	}
+}
+
+// notePublish records that the job has published a message to the given queue.
+func (t *task) notePublish(queue string) {
+	t.publishedTo = append(t.publishedTo, queue)
+	if f := t.stored.failingCall; f != nil && !slices.Contains(f.usualQueues, queue) {
+		t.message.life.PassedOn = true
+	}
+}
+
+// noteAcknowledgement records that the queue has accepted the job's acknowledgement.
+func (t *task) noteAcknowledgement() {
+	if t.stored.failingCall != nil {
+		t.message.life.AcknowledgedAttempt = int(t.delivery.Attempt)
+	}
+}
+
+func (h *handlers) hasCallFailure() bool {
+	return slices.ContainsFunc(h.strikes, func(s strike) bool { return s.fault.By == sim.ByCallFailure })
+}
+
+// addCallFailures adds a trial for each call site at which a handler performs a side effect or
+// publishes a message. With a delivery limit of two, a single crash already reaches the last attempt.
+func (p *planner) addCallFailures(beforeCall map[string][]target) {
+	var sites []string
+	bySite := make(map[string][]target)
+	for _, name := range slices.Sorted(maps.Keys(beforeCall)) {
+		for _, t := range beforeCall[name] {
+			call := t.next()
+			canRetry := t.worker.leases && !call.released && p.deliveryLimit(t.worker.Queue) > 2
+			if !canRetry || !call.isOutput || call.task.message.poison {
+				continue
+			}
+			key := fmt.Sprint(t.worker.Queue, call.site.lines)
+			if bySite[key] == nil {
+				sites = append(sites, key)
+			}
+			bySite[key] = append(bySite[key], t)
+		}
+	}
+	for _, key := range sites {
+		f := draws.Pick(p.random, bySite[key]...).fault(sim.ByCallFailure, p.downtime)
+		f.Length = 0
+		p.add(trials.CallFailure, f)
+	}
+}
