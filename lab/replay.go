@@ -47,6 +47,7 @@ type Replay struct {
 	timeout     time.Duration   // client timeout, if an expectation raised it; absent before release 0.7
 	version     version         // version1 or latestVersion; see plan_legacy.go
 
+	untimed      bool // timing expectations do not apply; set by scenarioFrom, and not saved
 	mirrors      bool // whether this replay is being run by Mirror
 	mayBeSlow    bool // whether a correct cluster may miss deadlines; saved because shrinking may remove the load
 	slowWorkEnds bool // slowed work ends with its fault; absent from files before release 0.5
@@ -73,6 +74,9 @@ func (d *draft) follow(f *Replay) {
 	d.branch = f.branch
 	d.mirrors = f.mirrors
 	d.queueProbes = f.queueProbes
+	if f.untimed {
+		d.expectations = slices.DeleteFunc(slices.Clone(d.expectations), Expectation.isTimed)
+	}
 	d.expectations = f.expectationsAmong(d.expectations)
 	d.readsAtEnd = f.finalReads
 	d.slowWorkLasts = !f.slowWorkEnds

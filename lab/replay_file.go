@@ -102,6 +102,7 @@ func (r Replay) scenarioFrom(base Scenario) Scenario {
 		s.Vary = nil
 	}
 	s = s.drawnFor(r.Seed).withSettingsOf(r)
+	r.untimed = r.skipsTiming(s, base.edits.replay)
 	s.Bites = nil
 	s.edits.added = nil
 	s.edits.lengthen = false
@@ -112,6 +113,20 @@ func (r Replay) scenarioFrom(base Scenario) Scenario {
 	s.chosenChecker = linearizability.CheckerFast // speed matters, because shrinking performs thousands of runs
 	s.needsLeases = r.Failure.Invariant == "Linearizability"
 	return s
+}
+
+// skipsTiming reports whether the replay must skip the timing expectations of s, because it contains
+// automatic handler faults. Those may stall a consumer for longer than any reasonable time limit. If
+// the scenario comes from the result of another replay, earlier is that replay.
+func (r Replay) skipsTiming(s Scenario, earlier *Replay) bool {
+	switch {
+	case !slices.ContainsFunc(r.Schedule, isCrashPoint), !slices.ContainsFunc(s.Expect, Expectation.isTimed), r.mirrors:
+		return false
+	case earlier != nil && slices.ContainsFunc(earlier.Schedule, isCrashPoint):
+		return earlier.untimed
+	}
+	s.edits.replay = nil
+	return s.triesCrashPoints(r.Seed) && s.draft(r.Seed).handlerMachines() != nil
 }
 
 // withSettingsOf returns a copy of the generated scenario s with its settings replaced by the

@@ -195,17 +195,6 @@ const (
 	maxHandlerPause = 10 * time.Minute
 )
 
-// triesCrashPoints reports whether Test should inject faults at the crash points of consumer
-// handlers. Users disable this by passing an empty fault schedule, or by scheduling a crash point
-// themselves.
-func (s Scenario) triesCrashPoints(seed uint64) bool {
-	written, drawn := s.asWritten(), s.draft(seed)
-	faults := drawn.faultsOf(seed)
-	isListed := written.Schedule != nil || written.edits.faults != nil
-	isEmpty := isListed && len(faults) == 0
-	return !isEmpty && drawn.Config == nil && !slices.ContainsFunc(faults, isCrashPoint)
-}
-
 // crashPointSearch repeats a passing run with additional faults at the crash points of its
 // handlers. If a fault drives a handler to a new crash point, the search also tries that point, on
 // top of the first fault.
