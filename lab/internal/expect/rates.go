@@ -32,7 +32,10 @@ func (r *Run) LatencyAtMost(span sim.Span, percentile float64, limit time.Durati
 	began := served.Span{Start: start, End: end - 1}
 	quantile := percentile / 100
 	sample := served.Latencies(service.Jobs, began)
-	if !latency.Enough(sample.All(), quantile) {
+	if percentile == 100 && sample.All() == 0 {
+		return untested("The span contains no operations. Use a longer span or a higher Rate.")
+	}
+	if percentile < 100 && !latency.Enough(sample.All(), quantile) {
 		const tooFew = "The span contains only %s, but measuring p%s requires at least %d. " +
 			"Use a longer span, a higher Rate or a percentile closer to 50."
 		return untested(tooFew, names.Count(sample.All(), "operation"), Number(percentile), latency.Needed(quantile))
