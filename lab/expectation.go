@@ -87,7 +87,8 @@ func requiresEffects(all []Expectation) bool {
 
 // AnswersWithin expects every request issued during the span to receive a response within the
 // limit, including any retries. A rejection does not count as a response. For a queue or log, the
-// expectation applies to published messages that await a confirmation.
+// expectation applies to published messages that await a confirmation. To limit the time until every
+// message is acknowledged, use [LatencyAtMost] with percentile 100.
 //
 // A request is ignored if its client crashes first, but a client's pause counts as waiting time.
 // Closed-loop clients issue no requests during an outage, so the expectation also fails if a request
@@ -193,7 +194,7 @@ func (p *plan) lagBefore(deadline time.Duration) time.Duration {
 // a queue, it measures each message from publication to acknowledgement.
 //
 // A run has no verdict unless at least five operations lie on each side of the percentile, so the
-// 99th percentile requires 500 operations.
+// 99th percentile requires 500 operations. Percentile 100 is the maximum, and requires only one.
 func LatencyAtMost(span sim.Span, percentile float64, limit time.Duration) Expectation {
 	return Expectation{
 		kind:    "LatencyAtMost",
@@ -276,11 +277,10 @@ func validateServers(servers sim.Target) error {
 // validatePercentile rejects values below 1 because they are almost certainly fractions, such as
 // 0.99 for the 99th percentile.
 func validatePercentile(percentile float64) error {
-	if percentile >= 1 && percentile < 100 {
+	if percentile >= 1 && percentile <= 100 {
 		return nil
 	}
-	return fmt.Errorf("the percentile is %v; want at least 1 and less than 100, such as 99.9, or use lab.AnswersWithin for the maximum",
-		percentile)
+	return fmt.Errorf("the percentile is %v; want 1 to 100, such as 99.9, or 100 for the maximum", percentile)
 }
 
 func validateThroughput(perSecond float64) error {

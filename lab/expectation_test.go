@@ -77,7 +77,7 @@ func TestRateExpectationsWithoutVerdict(t *testing.T) {
 		{lab.Load{Rate: 20}, lab.ThroughputAtLeast(span, 100), "The clients offered at most"},
 		{lab.Load{Sessions: 2, Think: 100 * milli}, lab.ThroughputAtLeast(span, 100), "The clients offered at most"},
 		{lab.Load{Rate: 20}, lab.LatencyAtMost(span, 0.99, second), "the percentile is 0.99"},
-		{lab.Load{Rate: 20}, lab.LatencyAtMost(span, 100, second), "the percentile is 100"},
+		{lab.Load{Rate: 20}, lab.LatencyAtMost(span, 100.1, second), "the percentile is 100.1"},
 		{lab.Load{Rate: 20}, lab.LatencyAtMost(span, math.NaN(), second), "the percentile is NaN"},
 		{lab.Load{Rate: 20}, lab.LatencyAtMost(span, 99, 50), "the limit is 50ns"},
 		{lab.Load{Rate: 20}, lab.ThroughputAtLeast(span, 0), "the throughput is 0"},
