@@ -28,6 +28,7 @@ type handlers struct {
 	lost        []mqjudge.Work             // at-most-once messages lost in a crash
 	activeAt    time.Duration              // when a handler last received a message or ran
 	halted      bool                       // see task.halt
+	endsLoops   bool                       // see EndPoisonLoops
 	deliveries  map[string][]time.Duration // times of each queue's deliveries
 	jobs, steps int                        // number of jobs and timeline steps so far
 
@@ -211,7 +212,8 @@ func (d *driver) messageOf(body string) *handledMessage {
 }
 
 func (r *receiver) recordArrival(d mq.Delivery) {
-	stored := r.driver.messageOf(string(d.Body)).copyOf(r.Queue, d)
+	m := r.driver.messageOf(string(d.Body))
+	stored := m.copyOf(r.Queue, d)
 	r.driver.handlers.copies[queueMessage{r.Queue, d.Message}] = stored
 	r.driver.handlers.deliveries[r.Queue] = append(r.driver.handlers.deliveries[r.Queue], r.driver.Now())
 	switch {
@@ -221,6 +223,7 @@ func (r *receiver) recordArrival(d mq.Delivery) {
 		stored.endedAt = 0
 	}
 	stored.latest = max(stored.latest, d.Attempt)
+	r.driver.haltIfLooping(m, stored)
 }
 
 // completeJournal returns the journal, after adding entries for confirmed messages that never
