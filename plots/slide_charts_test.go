@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -284,4 +285,18 @@ func TestPanelHeadingStandsOutFromAxisLabel(t *testing.T) {
 	svg := svgText(t, Slide("title", Chart{Heading: "5 servers", Y: Axis{Label: "elections"}, Curves: []Curve{curve}}))
 	assert.Regexp(t, `bold[^>]*>5 servers<`, svg)
 	assert.NotRegexp(t, `bold[^>]*>elections<`, svg)
+}
+
+func TestNameOfDotsAvoidsAnOutlier(t *testing.T) {
+	name := regexp.MustCompile(`<text[^>]*>Raft</text>`)
+	placeName := func(outlier int) string {
+		run := Run{Name: "Raft"}
+		for i := range 20 {
+			run.Operations = append(run.Operations, Operation{Call: time.Duration(i) * time.Second, Latency: time.Millisecond, Outcome: OK})
+		}
+		run.Operations[outlier].Latency = 500 * time.Millisecond
+		return name.FindString(svgText(t, LatencyOfRuns(run)))
+	}
+	require.NotEmpty(t, placeName(5))
+	assert.Equal(t, placeName(5), placeName(19))
 }

@@ -395,6 +395,9 @@ func (g *lineGrid) drawNames(c draw.Canvas, p *plot.Plot, chart slideChart, draw
 			last := d.pieces[len(d.pieces)-1]
 			y = c.Y(p.Y.Norm(last[len(last)-1].Y))
 		}
+		if d.style == Dots && len(d.pieces) > 0 {
+			y = d.heightForName(c, p, y, lineHeightOf(g.text))
+		}
 		if chart.Curves[i].isNamedInPlace() && len(d.pieces)+len(d.overloaded) > 0 {
 			labels = append(labels, label{clean(chart.Curves[i].Name), d, y, y})
 		}
@@ -439,6 +442,21 @@ func (g *lineGrid) drawNames(c draw.Canvas, p *plot.Plot, chart slideChart, draw
 		l.drawing.Thumbnail(&sample)
 		writeAround(c, g.text, left+nameSampleWidth+padding, l.y, l.text)
 	}
+}
+
+// heightForName returns the height at which to name a scatter plot whose last dot is at height last. An
+// isolated dot next to the name would look like a legend marker, so if the last dot is an outlier, the
+// name goes next to the median instead.
+func (d *drawing) heightForName(c draw.Canvas, p *plot.Plot, last, lineHeight vg.Length) vg.Length {
+	var heights []vg.Length
+	for _, xy := range slices.Concat(d.pieces...) {
+		heights = append(heights, c.Y(p.Y.Norm(xy.Y)))
+	}
+	slices.Sort(heights)
+	if median := heights[len(heights)/2]; last > median+lineHeight {
+		return median
+	}
+	return last
 }
 
 // endsEarly reports whether the curve ends well before the right edge of the plot.
