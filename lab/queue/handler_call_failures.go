@@ -23,20 +23,20 @@ type callFailure struct {
 	site *site // the call that fails; nil until the job makes its next call
 	// until ends the failures of a slow handler early, so that the queue still has time to drain.
 	until time.Duration
-	// usualQueues lists the queues to which the first job published before it failed. Publishing to any
-	// other queue passes the message on.
-	usualQueues []string
+	// path is the sequence of calls that the first job made before it failed.
+	path *place
 }
 
 // startCallFailures makes the job's next call fail, now and in later deliveries.
 func (t *task) startCallFailures() {
-	t.stored.failingCall = &callFailure{until: t.driver.Now() + t.driver.Drain/4, usualQueues: t.publishedTo}
+	t.stored.failingCall = &callFailure{until: t.driver.Now() + t.driver.Drain/4, path: t.place}
 	t.message.life.Exhausted = true
 	t.driver.handlers.recordForcedRemoval(t.Queue, t.message.origin)
 }
 
-// enter kills the job if the call that it is about to make at site s must fail.
+// enter records that the job is about to make a call at site s, and kills the job if that call must fail.
 func (t *task) enter(s *site) {
+	t.callSite = s
 	f := t.stored.failingCall
 	if f == nil || t.released {
 		return
@@ -53,12 +53,19 @@ func (t *task) enter(s *site) {
 	}
 }
 
-// notePublish records that the job has published a message to the given queue.
-func (t *task) notePublish(queue string) {
-	t.publishedTo = append(t.publishedTo, queue)
-	if f := t.stored.failingCall; f != nil && !slices.Contains(f.usualQueues, queue) {
-		t.message.life.PassedOn = true
+// notePublish records that the job has passed a failing message on. It ignores the publishes that also
+// preceded the first failure, such as an audit event.
+func (t *task) notePublish() {
+	f := t.stored.failingCall
+	if f == nil {
+		return
 	}
+	for p := f.path; p != nil; p = p.before {
+		if p.site == t.callSite {
+			return
+		}
+	}
+	t.message.life.PassedOn = true
 }
 
 // noteAcknowledgement records that the queue has accepted the job's acknowledgement.

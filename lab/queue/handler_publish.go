@@ -92,7 +92,7 @@ func (t *task) publish(subject *origin, queue, text string) {
 	}
 	if subject == t.message.origin {
 		t.isOutput = true
-		t.notePublish(queue)
+		t.notePublish()
 	}
 	p.next.Sequence++
 	p.waiting = p.waiting[1:]

@@ -46,7 +46,7 @@ type task struct {
 	earlierEffects int            // number of distinct side effects that the message had when the handler started
 	access         effects.Access // how the current call used the database
 	isOutput       bool           // see visit
-	publishedTo    []string       // queues to which the job has published
+	callSite       *site          // site of the current call
 	usedDatabase   bool
 	isTargeted     bool // a crash point fault has selected this job, and is not in the timeline yet
 	killed         bool // see task.fail
