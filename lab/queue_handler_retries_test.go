@@ -1,0 +1,169 @@
+package lab
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/linearizability"
+	"quorumlab/mq"
+	"quorumlab/sim"
+)
+
+// withParking returns a scenario with the queue "parked", whose consumer performs no effects.
+func withParking(handler func(*Job), options mq.QueueOptions, poison float64) Scenario {
+	options.Lease = 300 * time.Millisecond
+	s := Queues{"orders": options, "parked": {Lease: options.Lease}}.Scenario(
+		Producer{Queue: "orders", Rate: 8, Poison: poison}, Consumer{Queue: "orders"}.Handle(handler), Consumer{Queue: "parked"})
+	s.Servers = 1
+	s.Duration = time.Second
+	s.Expect = []Expectation{ExactlyOnce("orders", "charge")}
+	return s
+}
+
+func givesUpAfter(tries int, giveUp func(*Job)) func(*Job) {
+	return func(j *Job) {
+		if j.Attempt > tries {
+			giveUp(j)
+			return
+		}
+		chargeOnce(j)
+	}
+}
+
+func dropMessage(j *Job) { j.Acknowledge() }
+
+func parkMessage(j *Job) {
+	j.Publish("parked", j.Text)
+	j.Acknowledge()
+}
+
+// dropsPoisonAfter returns a handler that gives up only on poison messages.
+func dropsPoisonAfter(tries int) func(*Job) {
+	return func(j *Job) {
+		if !j.Poison {
+			chargeOnce(j)
+		} else if j.Attempt > tries {
+			j.Acknowledge()
+		}
+	}
+}
+
+func TestGivingUpOnAMessage(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, tries := range testflags.SlowAmount([]int{2, 10}, []int{2, 3, 5, 10}) {
+		for _, limit := range []uint32{0, uint32(tries) + 1, mq.NoDeliveryLimit} {
+			for _, dead := range []string{"", "parked"} {
+				name := fmt.Sprintf("%d tries, limit %d, dead letters %q", tries, limit, dead)
+				options := mq.QueueOptions{DeliveryLimit: limit, DeadLetters: dead}
+				r := crashedEverywhere(withParking(givesUpAfter(tries, dropMessage), options, 0))
+				assert.Contains(t, r.Violation, fmt.Sprintf("never produced it, because the handler acknowledged attempt %d ", tries+1), name)
+				for how, s := range map[string]Scenario{
+					"rejects":      withParking(givesUpAfter(tries, func(j *Job) { j.Reject() }), options, 0),
+					"republishes":  withParking(givesUpAfter(tries, parkMessage), options, 0),
+					"drops poison": withParking(dropsPoisonAfter(tries), options, 0.3),
+				} {
+					r := crashedEverywhere(s)
+					assert.Equal(t, linearizability.VerdictOK, r.Verdict, "%s, %s: %s", name, how, r.Violation)
+				}
+			}
+		}
+	}
+}
+
+func TestGivingUpInOtherWays(t *testing.T) {
+	testflags.OnlySlow(t)
+	for name, handler := range map[string]func(*Job){
+		"counts in the database": func(j *Job) {
+			tries := j.Get(j.Text) + "x"
+			j.Set(j.Text, tries)
+			if len(tries) <= 5 {
+				j.EffectOnce("charge", j.Text)
+			}
+			j.Acknowledge()
+		},
+		"always publishes an event": func(j *Job) {
+			j.Publish("parked", "seen")
+			givesUpAfter(5, dropMessage)(j)
+		},
+		"logs the drop": givesUpAfter(5, func(j *Job) {
+			j.Effect("log")
+			j.Acknowledge()
+		}),
+	} {
+		assert.Contains(t, crashedEverywhere(withParking(handler, mq.QueueOptions{}, 0)).Violation, "acknowledged attempt 6 ", name)
+	}
+	forwards := handledBy(func(j *Job) {
+		if j.Attempt <= 5 {
+			j.Publish("later", j.Text)
+		}
+		j.Acknowledge()
+	}, mq.QueueOptions{})
+	assert.Contains(t, crashedEverywhere(forwards).Violation, "acknowledged attempt 6 ")
+}
+
+func TestCallFailuresEnd(t *testing.T) {
+	for limit, deliveries := range map[uint32]int{4: 4, mq.NoDeliveryLimit: 26} {
+		s := withParking(func(j *Job) {
+			j.Get("start")
+			chargeOnce(j)
+		}, mq.QueueOptions{DeliveryLimit: limit}, 0)
+		s.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2", By: sim.ByCallFailure}}
+		record := Run(s, Raft, 1).Messages
+		assert.Equal(t, deliveries, record.Messages[0].Deliveries)
+		assert.Equal(t, 1, record.Effects("charge")["C1-1"])
+	}
+}
+
+func TestPoisonLoopEndsEarly(t *testing.T) {
+	testflags.OnlySlow(t)
+	unlimited := mq.QueueOptions{DeliveryLimit: mq.NoDeliveryLimit}
+	r := Run(withParking(dropsPoisonAfter(1e9), unlimited, 0.3), Raft, 1)
+	assert.Contains(t, r.Violation, "had delivered it 151 times")
+	assert.Less(t, r.Length, time.Minute)
+	for _, s := range []Scenario{
+		withParking(dropsPoisonAfter(100), unlimited, 0.3),
+		withParking(dropsPoisonAfter(1e9), mq.QueueOptions{DeliveryLimit: 160}, 0.3),
+	} {
+		assert.Empty(t, Run(s, Raft, 1).Violation)
+	}
+}
+
+func TestTimingIgnoresAutomaticFaults(t *testing.T) {
+	timed := func(handler func(*Job)) Scenario {
+		s := withParking(handler, mq.QueueOptions{}, 0)
+		s.Expect = append(s.Expect, LatencyAtMost(sim.Between(0, time.Second), 100, 100*time.Millisecond))
+		return s
+	}
+	assert.Equal(t, linearizability.VerdictOK, crashedEverywhere(timed(chargeOnce)).Verdict)
+	slow := timed(func(j *Job) {
+		j.Work(110 * time.Millisecond)
+		chargeOnce(j)
+	})
+	assert.Contains(t, crashedEverywhere(slow).Violation, "p100")
+
+	s := timed(chargeThenAcknowledge)
+	failed := crashedEverywhere(s)
+	saved, err := ReadReplay(strings.NewReader(oneLine(failed.Freeze())))
+	require.NoError(t, err)
+	saved.Failure = Class{} // so that the replay checks every expectation that applies
+	for _, r := range []*Result{failed, saved.Run(s, Raft), saved.Run(failed.Scenario, Raft)} {
+		assert.Contains(t, r.Violation, "produced it 2 times")
+		assert.NotContains(t, r.Violation, "p100")
+	}
+
+	// The same crash is subject to timing expectations if the user schedules it.
+	added, err := s.WithMoreFaults(1, failed.Faults)
+	require.NoError(t, err)
+	listed := s
+	listed.Schedule = failed.Faults
+	for _, own := range []Scenario{listed, s.WithFaults(failed.Faults), added} {
+		assert.Contains(t, crashedEverywhere(own).Violation, "p100")
+		assert.Contains(t, saved.Run(own, Raft).Violation, "p100")
+	}
+}
