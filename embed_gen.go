@@ -602,6 +602,7 @@ var Exercises embed.FS
 //go:embed docs/gallery/election-timeline.svg
 //go:embed docs/gallery/election-timeout.svg
 //go:embed docs/gallery/election.svg
+//go:embed docs/gallery/guarantees.svg
 //go:embed docs/gallery/idle-consumer.svg
 //go:embed docs/gallery/leader-region.svg
 //go:embed docs/gallery/lease.svg

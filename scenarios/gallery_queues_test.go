@@ -7,11 +7,14 @@ package scenarios_test
 import (
 	"math"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
 	"quorumlab/lab"
+	"quorumlab/mq"
 	"quorumlab/scenarios/comparison"
+	"quorumlab/sim"
 )
 
 // Why does waiting explode near full load?
@@ -110,4 +113,37 @@ func TestGalleryLease(t *testing.T) {
 	assert.Greater(t, results.At(lab.Raft, comparison.Redeliveries, 100*ms).Value, 10.0)
 	assert.Less(t, results.At(lab.Raft, comparison.Redeliveries, 400*ms).Value, 0.5)
 	assertNear(t, formula(100), results.At(lab.Raft, comparison.Redeliveries, 100*ms))
+}
+
+// What does each delivery guarantee risk?
+//
+// When the leader crashes, the producer reconnects without knowing which of its unconfirmed messages
+// were stored. An at-most-once producer abandons them, and loses those that were not stored. An
+// at-least-once producer resends them, and duplicates those that were. An effectively-once queue
+// recognises the resent messages, so it has neither losses nor duplicates.
+func TestGalleryGuarantees(t *testing.T) {
+	declare := func(s *lab.Scenario, contract mq.Contract) {
+		*s = lab.Queues{"orders": {Contract: contract}}.Scenario(
+			lab.Producer{Queue: "orders", Rate: 100, Reconnect: 100 * ms},
+			lab.Consumer{Queue: "orders", Prefetch: 10, Work: 2 * ms},
+		)
+		s.World.Network.Latency = sim.Constant(10 * ms)
+		s.Duration = 4 * time.Second
+		s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(2*time.Second, 3*time.Second), Target: sim.Leader}}
+	}
+	var scenario lab.Scenario
+	declare(&scenario, mq.AtLeastOnce)
+	results := gallery(t, comparison.Study{
+		Title:     "At most once loses messages, at least once duplicates them, and effectively once does neither",
+		Scenario:  scenario,
+		Vary:      comparison.VaryFunc("delivery guarantee", declare, mq.AtMostOnce, mq.AtLeastOnce, mq.EffectivelyOnce),
+		Measure:   []comparison.Measure{comparison.Losses, comparison.Duplicates},
+		Protocols: []lab.Protocol{lab.Raft},
+	})
+	assert.Positive(t, results.At(lab.Raft, comparison.Losses, mq.AtMostOnce).Low)
+	assert.Zero(t, results.At(lab.Raft, comparison.Duplicates, mq.AtMostOnce).Value)
+	assert.Zero(t, results.At(lab.Raft, comparison.Losses, mq.AtLeastOnce).Value)
+	assert.Positive(t, results.At(lab.Raft, comparison.Duplicates, mq.AtLeastOnce).Low)
+	assert.Zero(t, results.At(lab.Raft, comparison.Losses, mq.EffectivelyOnce).Value)
+	assert.Zero(t, results.At(lab.Raft, comparison.Duplicates, mq.EffectivelyOnce).Value)
 }
