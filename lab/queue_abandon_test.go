@@ -116,3 +116,15 @@ func TestOlderReplaysKeepTheResendingProducer(t *testing.T) {
 	assert.Positive(t, older.Messages.Duplicated)
 	assert.NotContains(t, oneLine(older.Freeze()), "abandons")
 }
+
+func TestConfirmAfterAbandoningIsIgnored(t *testing.T) {
+	late := sim.Pause{Span: sim.Between(time.Second, 1500*time.Millisecond), Target: sim.All}
+	s := publisherMode{reconnects: true}.scenario(t, sim.Schedule{late})
+	s.Servers = 1
+	s.Clients = []Load{{Calls: []Call{{At: 1100 * time.Millisecond, Number: 1}}}, {Sessions: 1}}
+	r := Run(s, Raft, 1)
+	require.Equal(t, linearizability.VerdictOK, r.Verdict, "%s %v", r.Violation, r.Err)
+	assert.True(t, abandonsAny(r))
+	assert.Equal(t, 1, r.Messages.Delivered)
+	assert.Zero(t, r.Messages.Confirmed)
+}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/history/effects"
 	"quorumlab/mq"
 )
 
@@ -55,11 +56,8 @@ func (d *driver) laterBindings() (bindings []mq.Command) {
 // abandonSent removes the messages that await a confirm from the outbox. Messages that have never been
 // sent remain, because they cannot become duplicates.
 func (p *publisher) abandonSent() {
-	made := p.driver.record.Made
 	for _, body := range p.outbox.messages[:p.outbox.sent] {
-		making := made[string(body)]
-		making.Abandoned = p.driver.Now()
-		made[string(body)] = making
+		p.driver.record.Tell(p.number, effects.Abandoned{Body: string(body)})
 	}
 	p.outbox.messages = p.outbox.messages[p.outbox.sent:]
 	p.outbox.sent = 0

@@ -80,7 +80,7 @@ func (t *tracer) trace(queue, value string) *Trace {
 		making := t.Transcript.Made[value]
 		t.traces[name] = &Trace{
 			Queue: queue, Value: value, Machine: making.Machine, Made: making.At, Poison: making.Poison,
-			Removed: t.Transcript.removed[name].at, ByHandler: making.ByHandler, Abandoned: making.Abandoned,
+			Removed: t.Transcript.removed[name].at, ByHandler: making.ByHandler, Abandoned: t.Transcript.abandoned[value],
 		}
 		t.names = append(t.names, name)
 	}

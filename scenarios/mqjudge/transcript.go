@@ -3,6 +3,7 @@ package mqjudge
 import (
 	"time"
 
+	"quorumlab/internal/history/effects"
 	"quorumlab/mq"
 	"quorumlab/mq/reference"
 )
@@ -28,6 +29,8 @@ type Transcript struct {
 	removed  map[queueValue]givenUp
 	answered map[int]int    // index in Asked of each client's most recently completed command
 	meant    map[int]string // command that each client intends to send next
+
+	abandoned map[string]time.Duration // keyed by message body; see Trace.Abandoned
 }
 
 // NewTranscript returns an empty transcript. The now function must return the current virtual time.
@@ -35,6 +38,7 @@ func NewTranscript(now func() time.Duration) *Transcript {
 	return &Transcript{
 		now: now, Made: make(map[string]Making), Leased: make(map[string]map[uint64]time.Duration),
 		answered: make(map[int]int), meant: make(map[int]string), removed: make(map[queueValue]givenUp),
+		abandoned: make(map[string]time.Duration),
 	}
 }
 
@@ -67,8 +71,6 @@ type Making struct {
 	// ByHandler reports that a consumer's handler created the message. Unlike a producer, a handler
 	// does not resend the message after a crash.
 	ByHandler bool
-	// Abandoned is the time at which the producer stopped waiting for a confirm; see [Trace.Abandoned].
-	Abandoned time.Duration
 }
 
 // givenUp holds the virtual time and the service time at which a queue discarded or dead-lettered a
@@ -90,7 +92,7 @@ func (t *Transcript) Remove(m mq.Movement) (isNew bool) {
 // isAbandoned reports whether c publishes messages that their producer has abandoned.
 func (t *Transcript) isAbandoned(c mq.Command) bool {
 	publish, _ := c.(mq.Publish)
-	return len(publish.Messages) > 0 && t.Made[string(publish.Messages[0])].Abandoned > 0
+	return len(publish.Messages) > 0 && t.abandoned[string(publish.Messages[0])] > 0
 }
 
 func (t *Transcript) tick() int64 {
@@ -152,6 +154,10 @@ func (t *Transcript) Mean(machine int, c mq.Command) { t.meant[machine] = refere
 
 // Tell records an event that the client library reported to the application.
 func (t *Transcript) Tell(machine int, what any) {
+	if message, ok := what.(effects.Abandoned); ok { // unlike the other events, it does not stem from a response
+		t.abandoned[message.Body] = t.now()
+		return
+	}
 	at, any := t.answered[machine]
 	if !any {
 		at = -1

@@ -60,7 +60,7 @@ func (ck checker) unsent() {
 		case !sent[value]:
 			ck.reportViolation(lostMessage, "C%d never sent %s, which was created at %v", making.Machine, value, making.At)
 			return
-		case !known[value] && making.Abandoned == 0:
+		case !known[value] && ck.Transcript.abandoned[value] == 0:
 			ck.reportViolation(lostMessage, "C%d sent %s (created at %v), but gave up without learning whether it was stored", making.Machine, value, making.At)
 			return
 		}

@@ -24,3 +24,7 @@ const (
 // LostConfirm is an event in a producer's transcript. It reports that a fault discarded the publisher
 // confirm of a message after the client had received it, so that the producer will resend the message.
 type LostConfirm struct{ Body string }
+
+// Abandoned is an event in a producer's transcript. It reports that the producer has stopped waiting for
+// the publisher confirm of a message, and will not resend the message.
+type Abandoned struct{ Body string }
