@@ -108,6 +108,7 @@ import "embed"
 //go:embed internal/testing/testtls/[^.]*.go
 //go:embed internal/testing/textbook/[^.]*.go
 //go:embed internal/text/README.md
+//go:embed internal/text/blame/[^.]*.go
 //go:embed internal/text/difference/[^.]*.go
 //go:embed internal/text/digits/[^.]*.go
 //go:embed internal/text/explain/[^.]*.go
