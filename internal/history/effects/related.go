@@ -199,3 +199,50 @@ func spansOf(steps []Step, keys map[string]bool) (spans []span) {
 	}
 	return spans
 }
+
+// RelatedJob is a job of another message that appears in a message's timeline.
+type RelatedJob struct {
+	Job
+	Origin     string        // the producer's message, under which the journal records the job
+	Start, End time.Duration // times of the job's first and last steps in that timeline
+}
+
+// RelatedJobs returns the jobs of other messages that interfered with a message's keys by the given
+// time, and that its timeline shows. The most closely related job comes first.
+func (j Journal) RelatedJobs(message string, until time.Duration) (jobs []RelatedJob) {
+	own, lastOrder := j.Of(message).steps, math.MaxInt
+	if later := slices.IndexFunc(own, func(s Step) bool { return s.At > until }); later > 0 {
+		own, lastOrder = own[:later], own[later-1].Order
+	}
+	related := j.relatedSteps(message, own, lastOrder)
+	slices.SortFunc(related, chronologically)
+	keys := make(map[string]bool)
+	for _, s := range related {
+		if s.Access == NoAccess || s.Job.ID == 0 || s.At > until {
+			continue
+		}
+		keys[s.Key] = true
+		if i := slices.IndexFunc(jobs, func(known RelatedJob) bool { return known.ID == s.Job.ID }); i >= 0 {
+			jobs[i].End = s.At
+		} else {
+			jobs = append(jobs, RelatedJob{Job: s.Job, Origin: j.originOf(s), Start: s.At, End: s.At})
+		}
+	}
+	relations := relate(own, related, keys)
+	// The other jobs merely wrote a value before or after this message.
+	jobs = slices.DeleteFunc(jobs, func(job RelatedJob) bool {
+		_, found := relations[job.ID]
+		return !found
+	})
+	slices.SortStableFunc(jobs, func(a, b RelatedJob) int { return cmp.Compare(relations[a.ID], relations[b.ID]) })
+	return jobs
+}
+
+func (j Journal) originOf(s Step) string {
+	for _, message := range slices.Sorted(maps.Keys(j)) {
+		if slices.Contains(j[message].steps, s) {
+			return message
+		}
+	}
+	return ""
+}
