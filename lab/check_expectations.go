@@ -135,6 +135,15 @@ func (r *Result) brokenExpectations() []checkedExpectation {
 	return broken
 }
 
+// failedExpectation returns the expectation that determined the run's verdict, if one did.
+func (r *Result) failedExpectation() (x checkedExpectation, found bool) {
+	broken := r.brokenExpectations()
+	if r.Failure.Judge != Expected || len(broken) == 0 {
+		return x, false
+	}
+	return broken[0], true
+}
+
 // BrokenSpans returns the time intervals that plots highlight for violated expectations. These are
 // the span of each expectation, and the lifetime of any message that caused a violation.
 func (r *Result) BrokenSpans() (bands []data.Band) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab/internal/workloads"
 	"quorumlab/linearizability"
@@ -114,6 +115,11 @@ type queueDriver interface {
 // accepted, along with any notes or error that they produced.
 func (r *Result) recordQueueChecks(found mqjudge.Findings) {
 	r.Err = found.Err
+	for _, broken := range found.Broken {
+		if subject, ok := blame.Lookup(found, broken.Invariant); ok {
+			r.recordSubject(Class{Outside, broken.Invariant}, subject)
+		}
+	}
 	for _, a := range found.Accepted {
 		if a.InWindows {
 			r.checks.AddLinearizable("fast checker, and Porcupine in windows", a.Answered)

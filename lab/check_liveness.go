@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/lab/internal/liveness"
 	"quorumlab/linearizability"
 )
@@ -138,10 +139,13 @@ func (r *Result) checkServers() {
 	if r.Violation != "" || !r.plan.mustRespond {
 		return
 	}
+	if subject, ok := blame.From(r.behind); ok {
+		r.recordSubject(Class{Live, leftBehind}, subject)
+	}
 	_, due := r.livenessDeadline()
 	if _, ends := r.plan.limits().AfterFaults(r.Faults); !ends {
-		if r.behind != "" && !r.isExcusedAtEnd() {
-			r.excuse(slowness{class: Class{Live, leftBehind}, text: r.behind, until: r.Length})
+		if r.behind != nil && !r.isExcusedAtEnd() {
+			r.excuse(slowness{class: Class{Live, leftBehind}, text: r.behind.Error(), until: r.Length})
 		}
 		return
 	}
@@ -151,7 +155,7 @@ func (r *Result) checkServers() {
 	if r.membershipStuck != "" {
 		r.violate(Class{Judge: Live, Invariant: administratorCheck}, r.membershipStuck)
 	}
-	if r.behind != "" {
-		r.violate(Class{Judge: Live, Invariant: leftBehind}, r.behind)
+	if r.behind != nil {
+		r.violate(Class{Judge: Live, Invariant: leftBehind}, r.behind.Error())
 	}
 }

@@ -112,7 +112,7 @@ type stepChecker[R any] interface {
 type ruleChecker = stepChecker[error]
 
 // ruleViolation is a violation that can cite its paper.
-type ruleViolation interface{ Explained() *node.Violation }
+type ruleViolation interface{ Err() error }
 
 // explaining adapts a checker that returns a list of violations to the ruleChecker interface.
 type explaining[V ruleViolation] struct{ stepChecker[[]V] }
@@ -138,7 +138,7 @@ func explainViolations[V ruleViolation](violations []V) error {
 	}
 	var all brokenRules
 	for _, v := range violations {
-		all = append(all, v.Explained())
+		all = append(all, v.Err())
 	}
 	return all
 }

@@ -14,6 +14,7 @@ import (
 	"quorumlab/internal/system/parallel"
 	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/internal/text/blame"
 	"quorumlab/internal/text/shell"
 	"quorumlab/lab/internal/guard"
 	"quorumlab/lab/internal/revealed"
@@ -360,7 +361,7 @@ func (s Scenario) exploredRun(p Protocol, members []node.ID, seed uint64) *explo
 			}
 		}
 		if seen.Broken != nil {
-			return seen.Broken
+			return blame.Wrap(seen.Broken, seen.Subject)
 		}
 		return nil
 	}

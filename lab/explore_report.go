@@ -77,6 +77,7 @@ func (c *counterexample) result(command string) *Result {
 	r.plan = r.Scenario.draft(c.seed).plan
 	r.plan.wanted = c.scenario.wanted
 	w := c.replay(&outline{result: r})
+	r.recordSubjectOf(c.Failure)
 	r.stack = stackOf(c.Failure)
 	// Every check except linearizability fails inside the handler call that violates it, which ends
 	// the run, so the failure was detected at its very end.

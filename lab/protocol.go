@@ -10,6 +10,7 @@ import (
 	"quorumlab/internal/simulation/describe"
 	"quorumlab/internal/simulation/draws"
 	"quorumlab/internal/simulation/hosts"
+	"quorumlab/internal/text/blame"
 	"quorumlab/lab/internal/options"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
@@ -130,7 +131,7 @@ type typed[S node.Handler] struct {
 }
 
 func (t typed[S]) Check(id node.ID, server node.Handler) error {
-	return t.judge.Check(id, server.(S))
+	return blame.Attach(t.judge, t.judge.Check(id, server.(S)))
 }
 
 // Invariants implements node.InvariantLister.
@@ -141,7 +142,7 @@ func (t typed[S]) Invariants() []node.Invariant {
 	return nil
 }
 
-func (t typed[S]) CheckAll() error { return t.judge.CheckAll() }
+func (t typed[S]) CheckAll() error { return blame.Attach(t.judge, t.judge.CheckAll()) }
 
 // hosts returns the user-defined server names.
 func (p Protocol) hosts() hosts.Names { return p.Hosts }

@@ -12,7 +12,9 @@ import (
 	"time"
 	"unicode"
 
+	"quorumlab/internal/history/witness"
 	"quorumlab/internal/simulation/narrator"
+	"quorumlab/internal/text/digits"
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
 	"quorumlab/lab/internal/schedules"
@@ -30,7 +32,11 @@ func (r *Result) Account() string {
 		return ""
 	}
 	a := r.account()
-	a.where = fmt.Sprintf("In seed %d:", r.Seed)
+	seed, shrunk := r.reportedSeed()
+	a.where = fmt.Sprintf("In seed %d:", seed)
+	if shrunk {
+		a.where = fmt.Sprintf("In seed %d, after shrinking:", seed)
+	}
 	return a.String()
 }
 
@@ -118,26 +124,69 @@ func (r *Result) describeWrongResponse() string {
 	switch {
 	case why.Wrong.Outcome == 0:
 		return ""
+	case r.queueRequests != nil:
+		return linearizable + ": " + lowerFirst(r.explainQueueOrder())
 	// The explanation is based on a reduced history, so the alternative responses that it suggests
 	// may not be valid in the full history.
 	case why.OfCore && len(r.operationsInViolation()) > 0:
-		return linearizable + ": no sequential order explains these results: " + describeResponses(r.operationsInViolation())
+		return linearizable + ": no sequential order explains these results: " + r.describeResponses(r.operationsInViolation())
 	case wrong == nil || why.OfCore || why.Unseen || why.Failed.Outcome != 0 || len(why.Because) == 0:
-		return linearizable + ": " + lowerFirst(why.String())
+		return linearizable + ": " + lowerFirst(r.withDecodedValues(why))
 	}
 	client := sim.Name(workload.ClientID(wrong.Machine))
 	return fmt.Sprintf("%s: %s received %s in response to %s, but %s would have been correct",
-		linearizable, client, wrong.Answer(), describeOperation(wrong), why.Instead[0])
+		linearizable, client, r.describeResult(wrong), r.describeOperation(wrong), r.describeAlternative(*wrong, why.Instead[0]))
 }
 
-func describeResponses(operations []*Operation) string {
+// describeAlternative is like describeResult, for another response that o could have received.
+func (r *Result) describeAlternative(o Operation, response string) string {
+	output, err := strconv.Unquote(response)
+	if err != nil {
+		return response
+	}
+	o.Output = output
+	return r.describeResult(&o)
+}
+
+// withDecodedValues returns the text of an explanation, with any raw commands and results decoded.
+func (r *Result) withDecodedValues(why linearizability.Explanation) string {
+	var pairs []string
+	for _, raw := range slices.Concat([]linearizability.Operation{why.Wrong, why.Failed}, why.Because) {
+		o := Operation{Operation: raw}
+		if _, isCommand := o.Input.(linearizability.Command); !isCommand {
+			continue
+		}
+		if _, ok := r.decodeOperation(&o); ok {
+			pairs = append(pairs, fmt.Sprint(o.Input), r.describeOperation(&o))
+		}
+		for _, response := range append([]string{o.Answer()}, why.Instead...) {
+			pairs = append(pairs, response, r.describeAlternative(o, response))
+		}
+	}
+	return strings.NewReplacer(pairs...).Replace(why.String())
+}
+
+// explainQueueOrder explains why a queue's history is not linearizable. That history renumbers the
+// clients and has a logical clock, so we substitute the names and times that the timeline uses.
+func (r *Result) explainQueueOrder() string {
+	report := r.Report
+	report.Times = make(map[int64]string)
+	for _, request := range r.queueRequests {
+		report.Times[request.Call], report.Times[request.End] = digits.Timestamp(request.Called), digits.Timestamp(request.Ended)
+	}
+	why := report.Explain()
+	named := slices.Concat(linearizability.History{why.Failed}, report.Core, why.Because, linearizability.History{why.Wrong})
+	return witness.Explain(why, r.clientNames(named))
+}
+
+func (r *Result) describeResponses(operations []*Operation) string {
 	var all []string
 	for _, o := range operations {
 		answer := "no response"
 		if o.Outcome != linearizability.OutcomeUnknown {
-			answer = fmt.Sprintf("%.60s", o.Answer())
+			answer = r.describeResult(o)
 		}
-		all = append(all, fmt.Sprintf("%s received %s for %s", sim.Name(workload.ClientID(o.Machine)), answer, describeOperation(o)))
+		all = append(all, fmt.Sprintf("%s received %s for %s", sim.Name(workload.ClientID(o.Machine)), answer, r.describeOperation(o)))
 	}
 	return strings.Join(all, ", and ")
 }
@@ -165,7 +214,22 @@ func (r *Result) facts(story narrator.Story) []string {
 	if r.Failure.Judge == Live && story.Logs == "" && !r.followsMessages() {
 		all = append(all, fmt.Sprintf("Server states at %.3f s:\n%s", r.Length.Seconds(), indent(strings.Join(r.States, "\n"))))
 	}
-	return append(all, r.plan.describeProbes(), r.adviseOnLinks(), r.adviseOnMethods(story))
+	return append(all, r.plan.describeProbes(), r.adviseOnLinks(), r.adviseOnMethods(story), r.adviseOnCheck(story))
+}
+
+// adviseOnCheck returns a hint for a queue's Check that names no message, and "" for any other failure.
+func (r *Result) adviseOnCheck(story narrator.Story) string {
+	const advice = "To follow a particular message, include its Value in the check's error."
+	x, _ := r.failedExpectation()
+	switch {
+	case !x.isCheck || r.Messages == nil || r.hasCustomTimeline():
+	case story.Message == nil:
+		return advice
+	case story.Message.IsExample:
+		body, fate := r.unusualMessage()
+		return fmt.Sprintf("The check names no message, so the timeline follows %.40q, which %s.\n%s", body, fate, advice)
+	}
+	return ""
 }
 
 // adviseOnMethods returns a hint that names the methods that a user's leader-based protocol should

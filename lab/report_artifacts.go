@@ -486,9 +486,8 @@ func (r *Result) sequenceRun() *sequence.Run {
 	for _, o := range concerned {
 		run.Violation.At = max(run.Violation.At, o.Ended)
 		run.Violation.Operations = append(run.Violation.Operations, r.diagramOperation(o))
-		if decoded, ok := r.decodeOperation(o); ok {
-			plain := strings.NewReplacer(fmt.Sprint(o.Input), describeOperation(decoded), o.Answer(), decoded.Answer())
-			run.Violation.Summary = plain.Replace(run.Violation.Summary)
+		if _, ok := r.decodeOperation(o); ok {
+			run.Violation.Summary = strings.ReplaceAll(run.Violation.Summary, fmt.Sprint(o.Input), r.describeOperation(o))
 		}
 	}
 	run.Violation.Machine = r.noticedOn
@@ -505,7 +504,7 @@ func (r *Result) addDeadline(v *sequence.Violation) {
 	}
 	x, o := broken[0], &v.Operations[0]
 	start, _ := expect.Window(x.span, r.Length)
-	deadline := max(start, x.Called) + x.limit
+	deadline := max(start, o.Called) + x.limit
 	if x.scope == thisSpan && x.limit > 0 && o.Called < deadline && deadline <= o.Ended {
 		v.Deadline, v.Limit = deadline, x.limit
 		if !o.Completed {
@@ -571,7 +570,7 @@ func plainText(text string) string {
 	if !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
 		return ""
 	}
-	return fmt.Sprintf("%.60s", text)
+	return names.Truncate(text, maxValueLength)
 }
 
 // addQueueMessages adds the messages of a queue to a recorded run, so that its sequence diagram can
@@ -586,6 +585,13 @@ func (r *Result) addQueueMessages(run *sequence.Run) {
 	}
 	run.QueueChanges = &changes.Changes
 	failed, anyFailed := r.failedMessage(run.Graph)
+	if path, job := r.slowMessage(); path != nil {
+		run.Violation.SlowQueue = path[len(path)-1].Queue
+		waits := lifecycle.Read(run.Graph).ExplainLatency(run.Graph, run.Hosts, r.Messages.Worked, path, job.End)
+		run.Violation.Summary = strings.Join(append([]string{run.Violation.Summary}, waits[:min(len(waits), 2)]...), " ")
+	} else if anyFailed && r.blamesHandler() {
+		run.Violation.RelatedJobs = r.Messages.Journal.RelatedJobs(failed, run.Violation.At)
+	}
 	index := make(map[string]int)
 	for _, trace := range r.Messages.Messages {
 		// A handler's follow-up message belongs to the life of the message that it was handling.
@@ -618,9 +624,9 @@ func (r *Result) failedMessage(g *causal.Graph) (body string, found bool) {
 		return body, found
 	}
 	if r.checkBlamesHandler {
-		return r.Messages.Journal.Suspect(r.Violation)
+		return r.Messages.Journal.Suspect(r.userText())
 	}
-	if named := r.namedMessages(g, lifecycle.Read(g)); len(named) > 0 {
+	if named, _ := r.followedMessages(g, lifecycle.Read(g)); len(named) > 0 {
 		return named[0], true
 	}
 	return "", false

@@ -3,7 +3,6 @@ package lab
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"quorumlab/internal/study/critical"
 	"quorumlab/internal/study/served"
 	"quorumlab/internal/study/watch"
+	"quorumlab/internal/text/blame"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab/internal/expect"
 	"quorumlab/lab/internal/replicas"
@@ -23,6 +23,7 @@ import (
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/node"
+	"quorumlab/plots/data"
 	"quorumlab/scenarios/explore"
 	"quorumlab/scenarios/mqjudge"
 	"quorumlab/sim"
@@ -61,7 +62,23 @@ func (r *Result) storyOf(g *causal.Graph, notes []narrator.Event, style timeline
 		c.InSteps = true
 	}
 	r.addMessageTimeline(g, &c)
+	if x, _ := r.failedExpectation(); x.asksServers && c.Operations == nil {
+		c.Notes = append(slices.Clip(notes), r.responseEvent(g, x.Rejected))
+	}
 	return narrator.Tell(g, c)
+}
+
+// responseEvent describes a forbidden response to a request that is not in the history, such as a
+// consumer's poll.
+func (r *Result) responseEvent(g *causal.Graph, rejected blame.Subject) narrator.Event {
+	request, hosts := rejected.Requests[0], r.Protocol.hosts()
+	e := narrator.Event{At: request.Ended, Call: g.LastCallBefore(request.Client, g.FirstCallAt(request.Ended+1))}
+	e.Text = fmt.Sprintf("%s receives a successful response from %s to the request that it sent at %.3f s.",
+		hosts.Of(request.Client), hosts.Of(rejected.Servers[0]), request.Called.Seconds())
+	if m := g.Deliveries[e.Call]; m != nil {
+		e.Messages = []*causal.Journey{m}
+	}
+	return e
 }
 
 // maxExplainedFaults is the number of faults up to which the timeline shows all of them. A run with
@@ -73,6 +90,7 @@ const maxExplainedFaults = 12
 func (r *Result) describeCase() narrator.Case {
 	c := narrator.Case{
 		AllFaults: len(r.Faults) <= maxExplainedFaults,
+		OmitsLogs: r.Failure.Judge == Expected && r.userText() != "",
 		Spares:    r.Scenario.Spares,
 		Hosts:     r.Protocol.hosts(),
 		Describe:  entryDescriber(r.plan.Workload),
@@ -85,20 +103,25 @@ func (r *Result) describeCase() narrator.Case {
 	if len(concerned) == 1 && (c.Topic == narrator.Waiting || c.Topic == narrator.Stall) {
 		c.Operations[0].Breakdown = r.describeWait(concerned[0])
 	}
-	if r.Failure.Judge == Expected && r.Messages == nil {
-		c.Representatives = r.representativeOperations
-	}
 	return c
+}
+
+// reportSubject returns the subject from which both the timeline and the sequence diagram start.
+func (r *Result) reportSubject() blame.Subject {
+	if subject, known := r.subject(); known {
+		return subject
+	}
+	return blame.Parse(r.userText())
 }
 
 // concernedOperations returns the operations that the failure is about, and sets the topic and the
 // times of its case.
 func (r *Result) concernedOperations(c *narrator.Case) (concerned []*Operation) {
-	c.Violation = strings.Join(append([]string{r.headline()}, r.moreOfViolation()...), "\n")
+	c.Subject, c.UserText, c.DetectedOn = r.reportSubject(), r.userText(), r.noticedOn
 	c.At = r.seenBy()
-	switch broken := r.brokenExpectations(); {
-	case r.Failure.Judge == Expected && len(broken) > 0 && broken[0].isTimed():
-		concerned = r.describeExpectation(broken[0], c)
+	switch x, _ := r.failedExpectation(); {
+	case x.isTimed():
+		concerned = r.describeExpectation(x, c)
 	case r.Failure.Judge == Live:
 		c.Topic = narrator.Stall
 		c.Since = max(0, c.At-2*time.Second)
@@ -110,7 +133,7 @@ func (r *Result) concernedOperations(c *narrator.Case) (concerned []*Operation) 
 		c.IsStep = r.noticedAt > 0 && r.Protocol.Programs == nil
 		concerned = r.operationsInViolation()
 		if concerned == nil && !c.IsStep {
-			concerned = r.namedOperations(c.Violation)
+			concerned = r.namedOperations(c.UserText)
 		}
 	}
 	return concerned
@@ -119,69 +142,33 @@ func (r *Result) concernedOperations(c *narrator.Case) (concerned []*Operation) 
 // describeExpectation sets the topic and period of a violated expectation that applies to a span of
 // time. It returns the operation that violated the expectation or, if the expectation is about many
 // operations, a representative.
-func (r *Result) describeExpectation(x checkedExpectation, c *narrator.Case) []*Operation {
-	start, end := expect.Window(x.span, r.Length)
-	c.Since, c.Until = start, end
+func (r *Result) describeExpectation(x checkedExpectation, c *narrator.Case) (concerned []*Operation) {
+	c.Since, c.Until = expect.Window(x.span, r.Length)
+	for _, request := range x.Rejected.Requests {
+		concerned = append(concerned, r.operationsOf(request)...)
+	}
 	switch {
+	case x.asksServers:
+		c.Topic = narrator.Leadership
+		return slices.DeleteFunc(concerned, func(o *Operation) bool { return o.Ended != x.At })
 	case x.needsLag:
 		c.Topic = narrator.Stall
 		c.Since = 0
 	case x.scope == thisLoad:
 		c.Topic = narrator.Waiting
-		shown, slowest := r.typicalAndSlowest(start, end)
-		if x.limit > 0 {
-			shown = slowest
+		c.At = c.Subject.At
+		if concerned != nil {
+			c.At = concerned[0].Ended
 		}
-		if shown != nil {
-			c.At = shown[0].Ended
-		}
-		return shown
 	case x.limit > 0:
 		c.Topic = narrator.Waiting
 	default:
 		c.Topic = narrator.Leadership
 	}
-	return r.operationsOf(x.Client, x.Called)
+	return concerned
 }
 
-// typicalAndSlowest returns two of the awaited operations that overlap a period, each as a
-// one-element slice, or nil if there are none. The typical operation is the weighted median: clients
-// spent half of their waiting time on slower operations.
-func (r *Result) typicalAndSlowest(start, end time.Duration) (typical, slowest []*Operation) {
-	requests := slices.DeleteFunc(r.awaitedRequests(), func(q expect.Request) bool { return q.Called >= end || q.Ended <= start })
-	if len(requests) == 0 {
-		return nil, nil
-	}
-	wait := func(q expect.Request) time.Duration { return min(q.Ended, end) - q.Called }
-	slices.SortStableFunc(requests, func(a, b expect.Request) int { return cmp.Compare(wait(b), wait(a)) })
-	var remaining time.Duration
-	for _, q := range requests {
-		remaining += wait(q)
-	}
-	median := 0
-	for remaining /= 2; remaining > wait(requests[median]); median++ {
-		remaining -= wait(requests[median])
-	}
-	return r.operationsOf(requests[median].Client, requests[median].Called), r.operationsOf(requests[0].Client, requests[0].Called)
-}
-
-// representativeOperations returns a typical operation after the first election, and the slowest
-// operation if that is much slower.
-func (r *Result) representativeOperations() (operations []narrator.Operation) {
-	const factor = 3
-	typical, slowest := r.typicalAndSlowest(r.measuredFrom()+r.Length/10, r.Length)
-	if typical != nil && slowest != nil && slowest[0].Latency() > factor*typical[0].Latency() {
-		typical = append(typical, slowest...)
-	}
-	for _, o := range typical {
-		narrated := r.narratedOperation(o)
-		narrated.Breakdown = r.describeWait(o)
-		operations = append(operations, narrated)
-	}
-	return operations
-}
-
-// namedOperations returns up to two operations that a violation's text identifies, either by their
+// namedOperations returns up to two operations that a user's text identifies, either by their
 // input or by their client and time.
 func (r *Result) namedOperations(violation string) (named []*Operation) {
 	inputs := make(map[string]int)
@@ -201,7 +188,7 @@ func (r *Result) namedOperations(violation string) (named []*Operation) {
 }
 
 func (r *Result) narratedOperation(o *Operation) narrator.Operation {
-	narrated := narrator.Operation{Operation: r.causalOperation(o), What: describeOperation(o)}
+	narrated := narrator.Operation{Operation: r.causalOperation(o), What: r.describeOperation(o)}
 	for _, other := range r.Operations {
 		if other.Machine == o.Machine && other.Called == o.Called {
 			narrated.Together++
@@ -220,26 +207,51 @@ func (r *Result) causalOperation(o *Operation) causal.Operation {
 		Completed: o.Outcome != linearizability.OutcomeUnknown,
 	}
 	if operation.Completed {
-		operation.Result = fmt.Sprintf("%.60s", o.Answer())
+		operation.Result = r.describeResult(o)
 	}
 	return operation
 }
 
-func describeOperation(o *Operation) string {
-	what := fmt.Sprintf("%.60s", fmt.Sprint(o.Input))
+// maxValueLength limits the number of characters in a command or result that a report quotes.
+const maxValueLength = 60
+
+func (r *Result) describeOperation(o *Operation) string {
+	if decoded, ok := r.decodeOperation(o); ok {
+		o = decoded
+	}
+	what := names.Truncate(fmt.Sprint(o.Input), maxValueLength)
 	if o.Key != "" {
-		what += fmt.Sprintf(" on %.40s", o.Key)
+		what += " on " + names.Truncate(o.Key, 40)
 	}
 	return what
 }
 
-// operationsOf returns the slowest of the operations that client issued at the given time, as a
-// one-element slice. It returns nil if there are none.
-func (r *Result) operationsOf(client node.ID, called time.Duration) (found []*Operation) {
+// describeResult returns an operation's response, which it decodes if it knows the state machine.
+func (r *Result) describeResult(o *Operation) string {
+	if decoded, ok := r.decodeOperation(o); ok {
+		o = decoded
+	}
+	text := o.Answer()
+	raw, isText := o.Output.(string)
+	if _, isCommand := o.Input.(linearizability.Command); isCommand && isText && o.Outcome == linearizability.OutcomeOK {
+		if bytes, err := strconv.Unquote(raw); err == nil {
+			text = strconv.Quote(cmp.Or(r.describeRawResult(raw), bytes))
+		}
+	}
+	return names.Truncate(text, maxValueLength)
+}
+
+// operationsOf returns the operation that a request identifies, as a one-element slice, or nil if
+// there is none. If no operation matches the request's end, it returns the slowest that matches its start.
+func (r *Result) operationsOf(request blame.Request) (found []*Operation) {
 	for i := range r.Operations {
 		o := &r.Operations[i]
-		isIt := workload.ClientID(o.Machine) == client && (o.Called == called || o.Made == called)
-		if isIt && (found == nil || o.Ended > found[0].Ended) {
+		startsThen := o.Called == request.Called || o.Made == request.Called
+		switch {
+		case workload.ClientID(o.Machine) != request.Client || !startsThen:
+		case o.Ended == request.Ended:
+			return []*Operation{o}
+		case found == nil || o.Ended > found[0].Ended:
 			found = []*Operation{o}
 		}
 	}
@@ -434,6 +446,17 @@ func (r *Result) criticalPath(o *Operation) (steps []critical.Step) {
 		steps = append(steps, paths.WithoutLeader(served.Span{Start: all[0].Start, End: all[end-1].End}).Steps...)
 		all = all[end:]
 	}
+	// A failed election lasts until the next one, so it may have ended long before the operation began.
+	requestsVotes := func(m causal.Message) bool {
+		return m.Candidacy && !m.PreVote && o.Called <= m.Sent && m.Sent <= o.Ended
+	}
+	if !slices.ContainsFunc(paths.Messages, requestsVotes) {
+		for i := range steps {
+			if steps[i].Part == critical.FailedElections {
+				steps[i].Part = critical.NoLeader
+			}
+		}
+	}
 	return steps
 }
 
@@ -443,22 +466,67 @@ func (r *Result) addMessageTimeline(g *causal.Graph, c *narrator.Case) {
 		return
 	}
 	lives := lifecycle.Read(g)
-	bodies := r.namedMessages(g, lives)
+	bodies, isExample := r.followedMessages(g, lives)
 	if len(bodies) == 0 {
 		return
 	}
 	c.Message = lives.Timeline(g, r.Protocol.hosts(), bodies)
+	c.Message.IsExample = isExample
 	for _, trace := range r.traces() {
 		if slices.Contains(bodies, trace.Value) {
 			c.Message.Events = append(c.Message.Events, r.eventsOfTrace(g, trace)...)
 		}
 	}
+	if path, job := r.slowMessage(); path != nil {
+		c.Since = job.Start
+		c.Message.Events = append(c.Message.Events, r.latencyEvent(g, lives, path, job))
+	}
 	if c.Topic != narrator.Safety {
 		return
 	}
 	c.Operations = nil // the messages' lives include them
-	if at := latestTimeIn(c.Violation); at > 0 && !c.IsStep {
+	if at := c.Subject.At; at > 0 && !c.IsStep {
 		c.At = min(c.At, at)
+	}
+}
+
+// slowMessage returns the job of the message that a latency or throughput expectation rejected. The
+// path contains that message and the follow-up messages that determined its latency, and is nil if
+// there is no such message.
+func (r *Result) slowMessage() (path []mqjudge.Trace, job served.Job) {
+	x, _ := r.failedExpectation()
+	if x.scope != thisLoad || len(x.Rejected.Messages) == 0 {
+		return nil, job
+	}
+	history := r.servedHistory()
+	history.Duration = cmp.Or(r.scriptEnd, history.Duration)
+	service := served.New(history)
+	for _, job := range service.Waiting() {
+		if m := &r.Messages.Messages[job.Message()]; x.Rejected.Messages[0] != (blame.Message{Queue: m.Queue, Body: m.Value}) {
+			continue
+		}
+		for _, stage := range service.CriticalStages(job) {
+			path = append(path, r.Messages.Messages[stage.Message()])
+		}
+		return path, job
+	}
+	return nil, job
+}
+
+// latencyEvent returns the last event in the timeline of a slow message, which explains its latency.
+func (r *Result) latencyEvent(g *causal.Graph, lives *lifecycle.Lives, path []mqjudge.Trace, job served.Job) narrator.Event {
+	outcome := "is complete, %s after its creation"
+	switch job.Outcome {
+	case data.Unknown:
+		outcome = "is still incomplete when the measurement ends, %s after its creation"
+	case data.Failed:
+		outcome = "is dropped or dead-lettered, so it never completes. It lasted %s"
+	}
+	return narrator.Event{
+		At:     job.End,
+		Call:   min(g.FirstCallAt(job.End+1), g.FinalCall()),
+		Text:   fmt.Sprintf("%.40q "+outcome+".", path[0].Value, narrator.Length(job.Length())),
+		Detail: strings.Join(lives.ExplainLatency(g, r.Protocol.hosts(), r.Messages.Worked, path, job.End), "\n"),
 	}
 }
 
@@ -487,18 +555,6 @@ func (r *Result) traces() []mqjudge.Trace {
 	return r.Messages.Messages
 }
 
-var timeMention = regexp.MustCompile(`\b(?:at|by|to|until) ([\d.]+[mµ]?s)\b`)
-
-// latestTimeIn returns the latest point in time that a violation mentions, or zero.
-func latestTimeIn(violation string) (latest time.Duration) {
-	for _, match := range timeMention.FindAllStringSubmatch(violation, -1) {
-		if at, err := time.ParseDuration(match[1]); err == nil {
-			latest = max(latest, at)
-		}
-	}
-	return latest
-}
-
 // eventsOfTrace returns the events in the life of a message that are not visible on the network.
 func (r *Result) eventsOfTrace(g *causal.Graph, trace mqjudge.Trace) (events []narrator.Event) {
 	add := func(e narrator.Event) {
@@ -507,9 +563,16 @@ func (r *Result) eventsOfTrace(g *causal.Graph, trace mqjudge.Trace) (events []n
 	}
 	producer := r.Protocol.hosts().Of(workload.ClientID(trace.Machine))
 	if waited := trace.Sent - trace.Made; trace.Made > 0 && trace.Sent > 0 && waited > r.Length/100 {
+		reason := "to be sent"
+		isAhead := func(m mqjudge.Trace) bool {
+			return m.Machine == trace.Machine && m.Made < trace.Made && m.Confirmed > trace.Made
+		}
+		if slices.ContainsFunc(r.traces(), isAhead) {
+			reason = "behind earlier messages"
+		}
 		add(narrator.Event{
 			At:   trace.Made,
-			Text: fmt.Sprintf("%s creates %.40q, which waits %s behind earlier messages.", producer, trace.Value, narrator.Length(waited)),
+			Text: fmt.Sprintf("%s creates %.40q, which waits %s %s.", producer, trace.Value, narrator.Length(waited), reason),
 		})
 	}
 	if blocked := trace.Times.Blocked; blocked > 0 {
@@ -527,41 +590,84 @@ func (r *Result) eventsOfTrace(g *causal.Graph, trace mqjudge.Trace) (events []n
 // maxTimelineMessages limits the number of messages in one timeline.
 const maxTimelineMessages = 2
 
-var messageNumber = regexp.MustCompile(`(?:[Mm]essage =? ?|instead of )(\d+)`)
+// followedMessages returns the bodies of the messages that the timeline follows, most important
+// first. If a Check names nothing, the result is an example of a message with an unusual fate.
+func (r *Result) followedMessages(g *causal.Graph, lives *lifecycle.Lives) (bodies []string, isExample bool) {
+	path, _ := r.slowMessage()
+	for _, trace := range path {
+		bodies = names.AppendNew(bodies, trace.Value)
+	}
+	if bodies != nil {
+		return bodies, false
+	}
+	subject := r.reportSubject()
+	bodies = r.namedMessages(g, lives, subject)
+	x, _ := r.failedExpectation()
+	if !x.isCheck || len(bodies)+len(subject.Servers)+len(subject.Indexes) > 0 {
+		return bodies, false
+	}
+	if example, fate := r.unusualMessage(); fate != "" {
+		return []string{example}, true
+	}
+	return nil, false
+}
 
-// namedMessages returns the bodies of the messages that the run's violation is about, most
-// important first. A violation can name a message by its body, its number or its operation. If it
-// only shows that the queue's state is wrong, the latest unsettled messages are the suspects.
-func (r *Result) namedMessages(g *causal.Graph, lives *lifecycle.Lives) (bodies []string) {
-	positions := make(map[string]int)
-	add := func(body string, position int) {
-		if _, known := positions[body]; !known && position >= 0 && len(lives.Stages[body]) > 0 {
-			positions[body] = position
-			bodies = append(bodies, body)
+// unusualMessage returns the first message with the worst fate, and a verb phrase for that fate. The
+// phrase is empty if every message was delivered once.
+func (r *Result) unusualMessage() (body, fate string) {
+	for _, kind := range []struct {
+		fate    string
+		matches func(m mqjudge.Trace) bool
+	}{
+		{"was dead-lettered", func(m mqjudge.Trace) bool { return m.Dead }},
+		{"was discarded", func(m mqjudge.Trace) bool { return m.Discarded || m.Removed > 0 }},
+		{"was never delivered", func(m mqjudge.Trace) bool { return m.Deliveries == 0 }},
+		{"was delivered more than once", func(m mqjudge.Trace) bool { return m.Deliveries > 1 || m.Times.Redelivery > 0 }},
+	} {
+		if i := slices.IndexFunc(r.traces(), kind.matches); i >= 0 {
+			return r.traces()[i].Value, kind.fate
 		}
 	}
-	all := lives.Bodies(g.FinalCall())
-	for _, body := range all {
-		add(body, indexOfMention(r.Violation, body))
-	}
-	for _, queue := range lives.Queues() {
-		for _, match := range messageNumber.FindAllStringSubmatchIndex(r.Violation, maxTimelineMessages) {
-			number, _ := strconv.ParseUint(r.Violation[match[2]:match[3]], 10, 64)
-			if body, found := lives.BodyOf(g, queue, number); found && indexOfMention(r.Violation, queue) >= 0 {
-				add(body, match[0])
+	return "", ""
+}
+
+// namedMessages returns the bodies of the messages that a violation names, by their body, their number
+// or their operation. If it only shows that the queue's state is wrong, the latest unsettled messages
+// are the suspects.
+func (r *Result) namedMessages(g *causal.Graph, lives *lifecycle.Lives, subject blame.Subject) (bodies []string) {
+	text, all := r.userText(), lives.Bodies(g.FinalCall())
+	add := func(more ...string) {
+		for _, body := range more {
+			if len(lives.Stages[body]) > 0 && len(bodies) < maxTimelineMessages {
+				bodies = names.AppendNew(bodies, body)
 			}
 		}
 	}
-	slices.SortStableFunc(bodies, func(a, b string) int { return cmp.Compare(positions[a], positions[b]) })
-	if len(bodies) == 0 {
-		for _, body := range r.messagesOfOperations(all) {
-			add(body, 0)
+	mentioned := slices.DeleteFunc(slices.Clone(all), func(body string) bool { return indexOfMention(text, body) < 0 })
+	slices.SortStableFunc(mentioned, func(a, b string) int { return cmp.Compare(indexOfMention(text, a), indexOfMention(text, b)) })
+	add(mentioned...)
+	queues := lives.Queues()
+	for _, m := range subject.Messages {
+		if m.Number == 0 {
+			add(m.Body)
+			continue
+		}
+		for _, queue := range queues {
+			if queue != m.Queue && indexOfMention(text, queue) < 0 {
+				continue
+			}
+			if body, found := lives.BodyOf(g, queue, m.Number); found {
+				add(body)
+			}
 		}
 	}
-	if len(bodies) == 0 && r.blamesStateMachine() {
-		bodies = all
+	if len(bodies) == 0 {
+		add(r.messagesOfOperations(all)...)
 	}
-	return bodies[:min(len(bodies), maxTimelineMessages)]
+	if len(bodies) == 0 && r.blamesStateMachine() {
+		add(all...)
+	}
+	return bodies
 }
 
 // messagesOfOperations returns the messages of the operations that a violation is about. For a
@@ -613,7 +719,7 @@ func indexOfMention(text, body string) int {
 func (r *Result) suspectTimeline() []string {
 	message, found := r.panickedMessage()
 	if r.checkBlamesHandler {
-		message, found = r.Messages.Journal.Suspect(r.Violation)
+		message, found = r.Messages.Journal.Suspect(r.userText())
 	}
 	if !found {
 		return nil

@@ -49,6 +49,9 @@ var sentenceClaims = map[string]func(c claim) bool{
 		hasSnapshot := c.m[2] == "" || c.was(c.now(), c.m[1], func(s *witnessedCall) bool { return s.status.First == number(c.m[2])+1 })
 		return hasSnapshot && c.hasLost(c.m[1], c.m[3]) && eachMachine(c.m[1], func(name string) bool { return c.saw(c.now(), sim.Started, name, "") })
 	},
+	`It acknowledges the proposal, having already learned the value in <position>`: func(c claim) bool {
+		return c.was(c.now(), c.subject, func(s *witnessedCall) bool { return s.previous.status.Committed >= number(c.m[1]) })
+	},
 	`(?:Fault|Repair): .*`: func(c claim) bool { return c.saw(c.now(), sim.FaultBegan, "", "") },
 	`<machines> (?:is|each claim to be) the leader`: func(c claim) bool {
 		return eachMachine(c.m[1], func(name string) bool { return c.is(c.at, name, hasRole(node.LeaderRole)) })

@@ -238,10 +238,11 @@ func TestReportExplainsWait(t *testing.T) {
 	assert.Contains(t, Run(failingQueue(AnswersWithin(span, 100*time.Millisecond)), Raft, 1).Account(), `The queue "q" is full`)
 }
 
-func TestReportOfCheckShowsTypicalOperation(t *testing.T) {
+func TestReportOfCheckShowsNoUnrelatedRequest(t *testing.T) {
 	slow := Check("low latency", func(t *CheckT, _ *Result) { t.Errorf("the latency is high") })
-	report := reportWith(t, Raft, "cpu=4ms", slow)
-	assert.Regexp(t, `It spent .* on CPU work`, report)
+	report := reportWith(t, Raft, "cpu=10ms", slow)
+	assert.Contains(t, report, "is overloaded")
+	assert.NotContains(t, report, "C1")
 	assert.NotContains(t, report, "Logs at")
 }
 

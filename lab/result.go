@@ -9,6 +9,7 @@ import (
 
 	"quorumlab/internal/history/evidence"
 	"quorumlab/internal/simulation/narrator"
+	"quorumlab/internal/text/blame"
 	"quorumlab/lab/internal/admin"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/linearizability"
@@ -69,6 +70,10 @@ type Result struct {
 	tolerated    toleratedViolations // includes those of the follow-up runs
 	trials       int                 // number of additional runs in the crash point search
 
+	// subjects contains the subject of each class of violation that a built-in checker found.
+	subjects    map[Class]blame.Subject
+	checkerText string // Violation as its checker worded it, before any explanations were added
+
 	seenAt          time.Duration     // when a client or an expectation saw the violation, or zero
 	noticedAt       time.Duration     // when a check detected the violation during the run, or zero
 	noticedOn       node.ID           // machine on which a check detected the violation, or zero
@@ -77,7 +82,7 @@ type Result struct {
 	location        string            // suffix of Violation that gives its time and machine
 	stack           []byte            // stack trace of the panic that ended the run, or nil
 	membershipStuck string            // description of an overdue membership change, or empty
-	behind          string            // description of a server that has not caught up, or empty
+	behind          error             // describes a server that has not caught up; may be nil
 	missing         missingState      // information that the checks did not get from the servers
 	victims         []victim          // servers affected by faults that target a role
 	choices         []sim.Choice      // the servers chosen for roles such as "leader" in the user's faults

@@ -1,12 +1,14 @@
 package lab
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/text/blame"
 	"quorumlab/lab/internal/guard"
 	"quorumlab/lab/internal/options"
 	"quorumlab/lab/internal/schedules"
@@ -118,7 +120,7 @@ func (r *Result) fail(class Class, what string) {
 	if r.endedByTolerated() { // the history up to that point is still valid evidence
 		r.tolerated.add(toleratedViolation{class: r.Failure, text: r.Violation})
 		r.Violation, r.location = "", ""
-		r.noticedAt = 0
+		r.noticedAt, r.noticedOn = 0, 0
 		r.stack = nil
 	}
 	r.setViolation(class, what)
@@ -130,6 +132,7 @@ func (r *Result) setViolation(class Class, what string) {
 		class.Invariant = visible(class.Invariant)
 		r.Verdict = linearizability.VerdictViolation
 		r.Violation = visible(what)
+		r.checkerText = r.Violation
 		r.Failure = class
 	}
 }
@@ -140,8 +143,52 @@ func (r *Result) recordFailure(failure error) {
 	if failure != nil {
 		r.stack = stackOf(failure)
 		r.location = r.locate(failure)
+		r.recordSubjectOf(failure)
 		r.setViolation(classOf(failure), r.describeFailure(failure))
 	}
+}
+
+// recordSubject records the subject of a violation, unless its class already has one.
+func (r *Result) recordSubject(class Class, s blame.Subject) {
+	if r.subjects == nil {
+		r.subjects = make(map[Class]blame.Subject)
+	}
+	if _, known := r.subjects[class]; !known {
+		r.subjects[class] = s
+	}
+}
+
+// recordSubjectOf records the subject of the error that ended the run, if that error has one.
+func (r *Result) recordSubjectOf(failure error) {
+	if s, ok := blame.From(failure); ok {
+		r.recordSubject(classOf(failure), s)
+	}
+}
+
+// selfContainedChecks lists the built-in checks that record no subject, because Result.Report or
+// Result.noticedOn already identifies what they rejected.
+var selfContainedChecks = []string{linearizable, wellFormedResponse, guard.HandlersReturn, guard.MemoryIsBounded}
+
+// subject returns the subject of the run's violation. It returns false if the violation comes from
+// the user's code, which provides only text.
+func (r *Result) subject() (s blame.Subject, known bool) {
+	s, known = r.subjects[r.Failure]
+	if x, ok := r.failedExpectation(); ok {
+		s, known = x.Rejected, !x.isCheck
+	} else if r.Failure.Judge == Live || slices.Contains(selfContainedChecks, r.Failure.Invariant) {
+		known = true
+	}
+	s.At = cmp.Or(s.At, r.seenBy())
+	return s, known
+}
+
+// userText returns the words with which the user's Check, invariant or panic described the
+// violation. It returns "" if a built-in checker found the violation.
+func (r *Result) userText() string {
+	if _, known := r.subject(); known {
+		return ""
+	}
+	return strings.Replace(cmp.Or(r.checkerText, r.Violation), r.location, "", 1)
 }
 
 // stackOf returns the stack trace of the panic that caused failure, or nil if there was no panic.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"quorumlab/internal/history/witness"
 )
 
 // Explanation identifies the incorrect response in a violation, and the reason that it is
@@ -230,6 +232,12 @@ func (o *Operation) writesValue(value any) bool {
 // String returns the explanation as a few sentences, or "" if no explanation was found.
 func (e Explanation) String() string {
 	return e.text(func(client int) string { return "client " + e.report.Client(client) }, operationsBelow, true)
+}
+
+func init() {
+	witness.Explain = func(explanation any, clients map[int]string) string {
+		return explanation.(Explanation).text(func(client int) string { return clients[client] }, "a subset of the history", true)
+	}
 }
 
 const operationsBelow = "the operations below"

@@ -3,6 +3,7 @@ package paxos
 import (
 	"fmt"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/node"
 )
 
@@ -75,6 +76,8 @@ const (
 // the protocol must not reveal it before then. A disk that loses synced data causes a violation,
 // because Paxos is not designed to tolerate such a loss.
 type Invariants struct {
+	subjects
+
 	machines []*machine // in the order in which they were first seen
 	history  []slotHistory
 	leaders  map[Ballot]node.ID
@@ -118,6 +121,9 @@ type change struct {
 	slot    Slot
 }
 
+// subjects lets package lab retrieve the subject of a violation, without an exported method.
+type subjects = blame.Table
+
 // NewInvariants returns an invariant checker for a single run of a cluster.
 func NewInvariants() *Invariants {
 	return &Invariants{leaders: make(map[Ballot]node.ID), snapshots: make(map[Slot]uint64)}
@@ -127,6 +133,10 @@ func NewInvariants() *Invariants {
 // handler methods, unless the server exited during that call. If an invariant is violated, Check
 // returns a *node.Violation, and the checker must not be used again.
 func (inv *Invariants) Check(id node.ID, s *Server) error {
+	return blame.Detach(&inv.subjects, inv.checkServer(id, s))
+}
+
+func (inv *Invariants) checkServer(id node.ID, s *Server) error {
 	m := inv.machine(id)
 	if m == nil {
 		m = &machine{id: id, position: len(inv.machines)}
@@ -165,7 +175,9 @@ var checks = [...]func(v *Invariants, m *machine) error{
 // CheckAll compares the complete state of every server with the recorded history. Check examines
 // only the slots that an event has written, so call CheckAll at the end of a run to detect changes
 // elsewhere.
-func (inv *Invariants) CheckAll() error {
+func (inv *Invariants) CheckAll() error { return blame.Detach(&inv.subjects, inv.checkWholeLogs()) }
+
+func (inv *Invariants) checkWholeLogs() error {
 	for _, m := range inv.machines {
 		again := &machine{id: m.id, server: m.server}
 		for slot := m.server.First(); slot <= m.server.Last(); slot++ {
@@ -256,16 +268,20 @@ func quorum(setting, n int) int {
 	return setting
 }
 
+// violation returns an error whose subject consists of m, and the servers and slots among arguments.
 func violation(invariant string, m *machine, format string, arguments ...any) error {
+	subject := blame.Servers(m.id)
 	for i, argument := range arguments {
-		if p, ok := argument.(Proposal); ok {
-			arguments[i] = describeProposal(p)
+		switch a := argument.(type) {
+		case Slot:
+			arguments[i] = blame.Index(a)
+		case Proposal:
+			arguments[i] = blame.Argument{Value: describeProposal(a), Subject: blame.Index(a.Slot).Subject}
 		}
 	}
-	return &node.Violation{
-		Invariant: invariant,
-		Detail:    fmt.Sprintf("server %d: ", m.id) + fmt.Sprintf(format, arguments...),
-	}
+	subject.Add(blame.Of(arguments...))
+	detail := fmt.Sprintf("server %d: ", m.id) + fmt.Sprintf(format, arguments...)
+	return blame.Wrap(&node.Violation{Invariant: invariant, Detail: detail}, subject)
 }
 
 // describeProposal returns a phrase for a proposal. Its String method is too terse for a report.

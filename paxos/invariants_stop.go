@@ -13,7 +13,7 @@ func (inv *Invariants) checkStopped(m *machine) error {
 		if h := &inv.history[i]; h.chosen {
 			return violation(beyondStop, m,
 				"a stop command was chosen in slot %d, but slot %d had already been chosen in ballot %v",
-				inv.prefix, i+1, h.ballot)
+				inv.prefix, Slot(i+1), h.ballot)
 		}
 	}
 	return nil

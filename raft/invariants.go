@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/node"
 )
 
@@ -50,6 +51,8 @@ const (
 // it causes any harm. The cause may be a protocol bug, or a disk that ignored a sync or was wiped,
 // which Raft is not designed to tolerate.
 type Invariants struct {
+	subjects
+
 	servers   []*recorded               // in the order in which they were first seen
 	ids       []node.ID                 // IDs of the servers, in the same order
 	leaders   map[Term]leaderRecord     // the leader of each term
@@ -102,6 +105,9 @@ type recorded struct {
 	contacts  []contact // which peers the leader has heard from
 }
 
+// subjects lets package lab retrieve the subject of a violation, without an exported method.
+type subjects = blame.Table
+
 // NewInvariants returns an invariant checker for a single run of a cluster.
 func NewInvariants() *Invariants {
 	return &Invariants{
@@ -116,6 +122,10 @@ func NewInvariants() *Invariants {
 // handler methods, unless the server exited during that call. If an invariant is violated, Check
 // returns a *node.Violation, and the checker must not be used again.
 func (inv *Invariants) Check(id node.ID, s *Server) error {
+	return blame.Detach(&inv.subjects, inv.checkServer(id, s))
+}
+
+func (inv *Invariants) checkServer(id node.ID, s *Server) error {
 	h := inv.recorded(id)
 	h.calls++
 	inv.looks++
@@ -267,7 +277,9 @@ func (inv *Invariants) checkService(h *recorded, s *Server, restarted, office bo
 // CheckAll compares the complete log of every server with its recorded history. Check examines only
 // the ends of a log, where changes normally occur, so call CheckAll at the end of a run to detect
 // changes elsewhere.
-func (inv *Invariants) CheckAll() error {
+func (inv *Invariants) CheckAll() error { return blame.Detach(&inv.subjects, inv.checkWholeLogs()) }
+
+func (inv *Invariants) checkWholeLogs() error {
 	for _, h := range inv.servers {
 		if h.server == nil {
 			continue // the server has never run; only its vote has been recorded
@@ -294,6 +306,12 @@ func (inv *Invariants) recorded(id node.ID) *recorded {
 	return h
 }
 
+// violation returns an error whose subject consists of the servers and log indexes among args.
 func violation(invariant, format string, args ...any) error {
-	return &node.Violation{Invariant: invariant, Detail: fmt.Sprintf(format, args...)}
+	for i, arg := range args {
+		if index, ok := arg.(Index); ok {
+			args[i] = blame.Index(index)
+		}
+	}
+	return blame.Wrap(&node.Violation{Invariant: invariant, Detail: fmt.Sprintf(format, args...)}, blame.Of(args...))
 }

@@ -78,7 +78,7 @@ func (inv *Invariants) checkCommit(h *recorded, s *Server, restarted bool) error
 	if !inv.holdMajority(inv.quorum) {
 		return violation(committedMajority,
 			"the entry at index %d is committed, but is not durable on a majority of %v (detected at server %d)",
-			inv.committed.length, inv.quorum, h.id)
+			inv.lastCommitted(), inv.quorum, h.id)
 	}
 	return nil
 }

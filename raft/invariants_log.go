@@ -168,7 +168,7 @@ func (inv *Invariants) reconsider(h *recorded, s *Server, restarted bool) error 
 	base := s.FirstIndex() - 1
 	if base > inv.lastCommitted() {
 		return violation(snapshotSafety, "server %d compacted its log up to index %d, but entries are committed only up to index %d",
-			h.id, base, inv.committed.length)
+			h.id, base, inv.lastCommitted())
 	}
 	if base > 0 && (restarted || base != h.base) && s.log.baseTerm != inv.commitment(base).of {
 		return violation(logMatching,

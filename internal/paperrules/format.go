@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/internal/text/names"
 	"quorumlab/node"
 )
@@ -31,4 +32,15 @@ func FormatServers(detail any) any {
 		return cmp.Or(names.Join(servers, "and"), "no server")
 	}
 	return detail
+}
+
+// SubjectOf is like blame.Of, but also includes the servers in any list among the details.
+func SubjectOf(details ...any) blame.Subject {
+	subject := blame.Of(details...)
+	for _, detail := range details {
+		if servers, ok := detail.([]node.ID); ok {
+			subject.Add(blame.Servers(servers...))
+		}
+	}
+	return subject
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/node"
 )
 
@@ -83,11 +84,14 @@ func (c *Checker) describeContent(p proposal) string {
 }
 
 // describeDecision describes the evidence that a slot's learned value is chosen.
-func (c *Checker) describeDecision(sl *slot) string {
+func (c *Checker) describeDecision(sl *slot) blame.Argument {
 	if chosen := sl.chosen; chosen != nil && chosen.value() == sl.learned.value() {
-		return fmt.Sprintf("%s chose %s there", c.formatDetail(sl.appendAcceptors(nil, *chosen)), c.describeContent(*chosen))
+		acceptors := sl.appendAcceptors(nil, *chosen)
+		text := fmt.Sprintf("%s chose %s there", c.formatDetail(acceptors), c.describeContent(*chosen))
+		return blame.Argument{Value: text, Subject: blame.Servers(acceptors...)}
 	}
-	return fmt.Sprintf("%s applied %s there", c.formatDetail(sl.learners), c.describeContent(*sl.learned))
+	text := fmt.Sprintf("%s applied %s there", c.formatDetail(sl.learners), c.describeContent(*sl.learned))
+	return blame.Argument{Value: text, Subject: blame.Servers(sl.learners...)}
 }
 
 // maxListedBallots is the maximum number of ballots that describeSupport lists.

@@ -13,6 +13,7 @@ package paxosrules
 
 import (
 	"quorumlab/internal/paperrules"
+	"quorumlab/internal/text/blame"
 	"quorumlab/node"
 )
 
@@ -62,8 +63,9 @@ func (r Rules) List() []node.Invariant { return paper.List(r) }
 
 // Violation describes a handler call that violated one of the Paxos rules.
 type Violation struct {
-	Rule Rules
-	Fact string // what the servers did, as a sentence without a final full stop
+	Rule    Rules
+	Fact    string // what the servers did, as a sentence without a final full stop
+	Subject blame.Subject
 
 	advice advice
 }
@@ -82,3 +84,6 @@ func (v Violation) Name() string { return paper.Name(v.Rule) }
 // Explained converts v to a node.Violation whose detail states what happened, followed by what the
 // paper requires.
 func (v Violation) Explained() *node.Violation { return paper.Explain(v.Rule, v.Fact, v.advice) }
+
+// Err is like Explained, but returns an error that also carries the subject.
+func (v Violation) Err() error { return blame.Wrap(v.Explained(), v.Subject) }

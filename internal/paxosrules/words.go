@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/paperrules"
+	"quorumlab/internal/text/blame"
 )
 
 // violate records a violation of rule, unless that rule is disabled or has already been violated in
@@ -21,7 +22,18 @@ func (c *Checker) violate(rule Rules, a advice, format string, details ...any) {
 		}
 	}
 	fact := paperrules.Sprintf(c.formatDetail, format, details...)
-	c.violations = append(c.violations, Violation{Rule: rule, Fact: fact, advice: a})
+	c.violations = append(c.violations, Violation{Rule: rule, Fact: fact, Subject: subjectOf(details), advice: a})
+}
+
+// subjectOf returns the servers and slots among the details of a violation.
+func subjectOf(details []any) blame.Subject {
+	subject := paperrules.SubjectOf(details...)
+	for _, detail := range details {
+		if sl, ok := detail.(*slot); ok {
+			subject.Indexes = append(subject.Indexes, sl.number)
+		}
+	}
+	return subject
 }
 
 // formatDetail formats a server ID, a list of IDs, a ballot, a slot or a value for a violation

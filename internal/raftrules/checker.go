@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"quorumlab/internal/paperrules"
+	"quorumlab/internal/text/blame"
 	"quorumlab/node"
 )
 
@@ -167,7 +168,20 @@ func (c *Checker) violate(rule Rules, a advice, format string, details ...any) {
 		return
 	}
 	fact := paperrules.Sprintf(c.formatDetail, format, details...)
-	c.violations = append(c.violations, Violation{Rule: rule, Fact: fact, advice: a})
+	c.violations = append(c.violations, Violation{Rule: rule, Fact: fact, Subject: c.subjectOf(details), advice: a})
+}
+
+// subjectOf returns the servers and log indexes among the details of a violation.
+func (c *Checker) subjectOf(details []any) blame.Subject {
+	subject := paperrules.SubjectOf(details...)
+	var commands []string
+	for _, detail := range details {
+		if e, ok := detail.(*entry); ok {
+			commands = append(commands, c.config.Describe(e.LogEntry))
+		}
+	}
+	subject.SameCommand = len(commands) == 2 && commands[0] != "" && commands[0] == commands[1]
+	return subject
 }
 
 // formatDetail formats a server ID, a list of IDs or a log entry for a violation message. It

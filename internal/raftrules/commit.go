@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/node"
 )
 
@@ -46,7 +47,7 @@ func (c *Checker) readCommitted(s *step) {
 	status := &s.status
 	upTo := max(status.Committed, status.Applied, status.First-1)
 	if upTo > status.Last {
-		c.violate(StateMachineSafety, s.commitAdvice(limitCommit), "%s commits or applies entry %d, but its last log index is %d", s.id, upTo, status.Last)
+		c.violate(StateMachineSafety, s.commitAdvice(limitCommit), "%s commits or applies entry %d, but its last log index is %d", s.id, blame.Index(upTo), blame.Index(status.Last))
 		upTo = status.Last
 	}
 	for index := s.committed + 1; index <= upTo; index++ {
@@ -61,7 +62,7 @@ func (c *Checker) readCommitted(s *step) {
 		case known.entry == nil:
 			*known = commit{e, s.id, status.Term}
 		case !known.entry.equals(e.LogEntry):
-			c.violate(StateMachineSafety, advice{}, "%s commits entry %d (%s), but %s has committed a different entry at that index (%s)", s.id, index, e, known.by, known.entry)
+			c.violate(StateMachineSafety, advice{}, "%s commits entry %d (%s), but %s has committed a different entry at that index (%s)", s.id, blame.Index(index), e, known.by, known.entry)
 		}
 	}
 	s.committed = min(max(s.committed, upTo), status.Last)
@@ -89,7 +90,7 @@ func (c *Checker) checkComplete(leader *server, from uint64) {
 	for index := max(from, leader.status.First); index <= uint64(len(c.committed)); index++ {
 		known := c.committed[index-1]
 		if known.entry != nil && known.in < term && !leader.holds(index, known.entry) {
-			c.violate(LeaderCompleteness, advice{}, "%s is the leader of term %d, but is missing entry %d (%s), which %s committed in term %d", leader.id, term, index, known.entry, known.by, known.in)
+			c.violate(LeaderCompleteness, advice{}, "%s is the leader of term %d, but is missing entry %d (%s), which %s committed in term %d", leader.id, term, blame.Index(index), known.entry, known.by, known.in)
 			return
 		}
 	}
@@ -114,14 +115,14 @@ func (c *Checker) checkSafe(s *step, index uint64, e *entry) {
 	a := s.commitAdvice(followerCommit)
 	var buf [8]node.ID
 	if holders := c.appendHolders(buf[:0], index, e); !c.isMajority(holders) {
-		c.violate(CommittedOnMajority, a, "%s commits entry %d (%s), which is stored only on %s in a cluster of %d", s.id, index, e, slices.Clone(holders), c.config.Members)
+		c.violate(CommittedOnMajority, a, "%s commits entry %d (%s), which is stored only on %s in a cluster of %d", s.id, blame.Index(index), e, slices.Clone(holders), c.config.Members)
 		return
 	}
 	if s.status.Role == node.LeaderRole && e.Term < s.status.Term {
 		a = countOwnTerm
 	}
 	if winner, voters := c.possibleWinner(index, e); winner != 0 {
-		c.violate(NoWinnerLacksCommitted, a, "%s commits entry %d (%s) in term %d, but %s is missing that entry and could still be elected by %s", s.id, index, e, s.status.Term, winner, voters)
+		c.violate(NoWinnerLacksCommitted, a, "%s commits entry %d (%s) in term %d, but %s is missing that entry and could still be elected by %s", s.id, blame.Index(index), e, s.status.Term, winner, voters)
 	}
 }
 
@@ -139,9 +140,9 @@ func (c *Checker) checkLoss(s *step) {
 	}
 	by := c.committed[index-1].by
 	if holders := c.appendHolders(nil, index, e); !c.isMajority(holders) {
-		c.violate(CommittedOnMajority, a, "%s %s entry %d (%s), which %s has committed, leaving it only on %s in a cluster of %d", s.id, verb, index, e, by, holders, c.config.Members)
+		c.violate(CommittedOnMajority, a, "%s %s entry %d (%s), which %s has committed, leaving it only on %s in a cluster of %d", s.id, verb, blame.Index(index), e, by, holders, c.config.Members)
 	} else if winner, voters := c.possibleWinner(index, e); winner != 0 {
-		c.violate(NoWinnerLacksCommitted, a, "%s %s entry %d (%s), which %s has committed, so %s could be elected without that entry by %s", s.id, verb, index, e, by, winner, voters)
+		c.violate(NoWinnerLacksCommitted, a, "%s %s entry %d (%s), which %s has committed, so %s could be elected without that entry by %s", s.id, verb, blame.Index(index), e, by, winner, voters)
 	}
 }
 

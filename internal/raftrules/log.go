@@ -3,6 +3,7 @@ package raftrules
 import (
 	"cmp"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/node"
 )
 
@@ -105,10 +106,10 @@ func (c *Checker) checkChanges(s *step, kept uint64) {
 		return
 	}
 	if s.keepsLeading() {
-		c.violate(LeaderAppendOnly, advice{}, "%s, the leader of term %d, overwrites or deletes entry %d (%s) in its own log", s.id, s.status.Term, kept+1, s.log[kept])
+		c.violate(LeaderAppendOnly, advice{}, "%s, the leader of term %d, overwrites or deletes entry %d (%s) in its own log", s.id, s.status.Term, blame.Index(kept+1), s.log[kept])
 	}
 	if kept < s.committed {
-		c.violate(CommittedNeverChange, advice{}, "%s overwrites or deletes entry %d (%s), which it has already committed", s.id, kept+1, s.log[kept])
+		c.violate(CommittedNeverChange, advice{}, "%s overwrites or deletes entry %d (%s), which it has already committed", s.id, blame.Index(kept+1), s.log[kept])
 	}
 }
 
@@ -139,7 +140,7 @@ func (c *Checker) match(id node.ID, index uint64, current node.LogEntry, previou
 	if known != nil && known.equals(current) {
 		known.previous = cmp.Or(known.previous, previous)
 		if previous != 0 && previous != known.previous {
-			c.violate(LogMatching, advice{}, "%s has entry %d (%s) after an entry from term %d, but on %s it followed an entry from term %d", id, index, known, previous, known.by, known.previous)
+			c.violate(LogMatching, advice{}, "%s has entry %d (%s) after an entry from term %d, but on %s it followed an entry from term %d", id, blame.Index(index), known, previous, known.by, known.previous)
 		}
 		return known
 	}
@@ -149,7 +150,7 @@ func (c *Checker) match(id node.ID, index uint64, current node.LogEntry, previou
 	added := &entry{LogEntry: current, by: id, previous: previous, other: c.entries[index-1]}
 	c.entries[index-1] = added
 	if known != nil {
-		c.violate(LogMatching, advice{}, "%s has entry %d (%s), but %s had a different command with the same index and term (%s)", id, index, added, known.by, known)
+		c.violate(LogMatching, advice{}, "%s has entry %d (%s), but %s had a different command with the same index and term (%s)", id, blame.Index(index), added, known.by, known)
 	}
 	return added
 }
@@ -184,6 +185,6 @@ func (c *Checker) checkSnapshot(s *step) {
 	}
 	included, next := c.committedAt(first-1), s.log[first-1]
 	if included != nil && next.previous != 0 && next.previous != included.Term {
-		c.violate(LogMatching, discardSuffix, "%s has entry %d (%s) after a snapshot that ends in term %d, but on %s it followed an entry from term %d", s.id, first, next, included.Term, next.by, next.previous)
+		c.violate(LogMatching, discardSuffix, "%s has entry %d (%s) after a snapshot that ends in term %d, but on %s it followed an entry from term %d", s.id, blame.Index(first), next, included.Term, next.by, next.previous)
 	}
 }

@@ -12,9 +12,8 @@
 package raftrules
 
 import (
-	"regexp"
-
 	"quorumlab/internal/paperrules"
+	"quorumlab/internal/text/blame"
 	"quorumlab/node"
 )
 
@@ -65,8 +64,9 @@ func (r Rules) List() []node.Invariant { return paper.List(r) }
 
 // Violation describes a handler call that violated one of Raft's rules.
 type Violation struct {
-	Rule Rules
-	Fact string // what the servers did, as a sentence without a final full stop
+	Rule    Rules
+	Fact    string // what the servers did, as a sentence without a final full stop
+	Subject blame.Subject
 
 	advice advice
 }
@@ -91,11 +91,5 @@ func (v Violation) Name() string { return paper.Name(v.Rule) }
 // paper requires.
 func (v Violation) Explained() *node.Violation { return paper.Explain(v.Rule, v.Fact, v.advice) }
 
-var quotedEntry = regexp.MustCompile(`\((.+?), term \d+\)`)
-
-// RepeatsCommand reports whether the text of a violation contrasts two entries that contain the same
-// command. Such entries break a rule, but do not show the harm.
-func RepeatsCommand(violation string) bool {
-	entries := quotedEntry.FindAllStringSubmatch(violation, 2)
-	return len(entries) == 2 && entries[0][1] == entries[1][1]
-}
+// Err is like Explained, but returns an error that also carries the subject.
+func (v Violation) Err() error { return blame.Wrap(v.Explained(), v.Subject) }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"quorumlab/internal/history/effects"
 	"quorumlab/internal/history/witness"
 	"quorumlab/internal/queue/lifecycle"
 	"quorumlab/internal/simulation/causal"
@@ -51,6 +52,9 @@ type Violation struct {
 	Limit      time.Duration      // response limit that was exceeded, or zero
 	Deadline   time.Duration      // at which Limit expired
 	Operations []causal.Operation // that the violation names
+
+	SlowQueue   string               // queue whose consumers the failed message needed, if that message was too slow
+	RelatedJobs []effects.RelatedJob // jobs of other messages that the report shows
 
 	// Events is the timeline of the failure report, which the diagram illustrates. Index is the log
 	// index that the timeline is about, or zero.

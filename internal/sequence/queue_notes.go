@@ -111,8 +111,7 @@ func (e *Episode) removalCall() causal.Index {
 }
 
 // noteActions marks the side effects and database writes of the handlers.
-func (e *Episode) noteActions() {
-	life := e.story.Life
+func (e *Episode) noteActions(life *effects.Life, isShown func(effects.Action) bool) {
 	performed := make(map[string]int)
 	for _, action := range life.Actions {
 		if action.Kind == effects.Performed {
@@ -120,7 +119,7 @@ func (e *Episode) noteActions() {
 		}
 		call, name := e.callOf(action), shorten(action.Name)
 		switch {
-		case !e.story.consumers[causal.ClientID(action.Client)]:
+		case !isShown(action):
 		case action.Kind == effects.Performed && performed[action.Name] > life.Due(action.Name):
 			e.note(call, DuplicateEffect, Line{Bold: "Duplicate", Rejection: true}, Line{Plain: name})
 		case action.Kind == effects.Performed:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"quorumlab/internal/history/effects"
 	"quorumlab/internal/queue/lifecycle"
 	"quorumlab/internal/simulation/causal"
 )
@@ -28,7 +29,11 @@ func (e *Episode) chooseLife() {
 	}
 	e.noteLastExpiries(stages)
 	e.noteRemoval()
-	e.noteActions()
+	e.noteActions(e.story.Life, func(a effects.Action) bool { return e.story.consumers[causal.ClientID(a.Client)] })
+	if e.Violation != nil {
+		e.chooseRelatedJobs()
+		e.chooseAwaitedConsumers(stages)
+	}
 	// Whatever made an unfinished message fail, such as a crash, may have happened much later.
 	if e.Violation != nil && !stages[len(stages)-1].Settles() {
 		e.include(positionAfter(e.violatingCall()))
@@ -38,6 +43,50 @@ func (e *Episode) chooseLife() {
 	e.chooseLeaderChanges()
 	for _, s := range stages {
 		e.pairResponse(s)
+	}
+}
+
+// chooseRelatedJobs adds the deliveries and actions of the jobs that raced with the failed message.
+func (e *Episode) chooseRelatedJobs() {
+	for _, job := range e.Violation.RelatedJobs {
+		i := slices.IndexFunc(e.QueueMessages, func(m QueueMessage) bool { return m.Body == job.Origin })
+		if i < 0 {
+			continue
+		}
+		other, consumer := e.QueueMessages[i], causal.ClientID(job.Client)
+		e.story.consumers[consumer] = true
+		for _, s := range slices.Backward(e.lifeOf(other)) {
+			if s.IsDelivery() && s.Client == consumer && s.First().Sent <= job.Start {
+				response, _ := s.Response()
+				e.chooseLabelled(response, responseLabel(s, Condensed)) // only the body distinguishes the deliveries
+				break
+			}
+		}
+		e.noteActions(other.Life, func(a effects.Action) bool { return a.Client == job.Client && job.Start <= a.At && a.At <= job.End })
+	}
+}
+
+// chooseAwaitedConsumers adds the consumer outages that kept a slow message in its queue. If no
+// consumer appears otherwise, it marks a consumer that has not received the message.
+func (e *Episode) chooseAwaitedConsumers(stages []*stage) {
+	queue := e.Violation.SlowQueue
+	if queue == "" {
+		return
+	}
+	until := e.violatingCall()
+	if i := slices.IndexFunc(stages, func(s *stage) bool { return s.IsDelivery() && s.Queue == queue }); i >= 0 {
+		until = stages[i].First().Cause
+	}
+	consumers := e.lives.Consumers(queue)
+	for _, id := range consumers {
+		if outage := e.outageOf(id, stages[0].First().Cause, until); outage != nil {
+			e.story.consumers[id] = true
+			e.chooseIncident(outage)
+		}
+	}
+	if len(consumers) > 0 && !slices.ContainsFunc(consumers, e.involves) {
+		e.story.consumers[consumers[0]] = true
+		e.note(e.LastCallBefore(consumers[0], until+1), NoMark, Line{Bold: "Not"}, Line{Bold: "delivered"})
 	}
 }
 

@@ -48,7 +48,11 @@ func (e *Episode) selectViolation(time.Duration) bool {
 		}
 	}
 	if v.InLastCall {
-		e.chooseLastCall(last)
+		violator := last
+		if v.Machine != 0 && causal.IsServer(v.Machine) { // other servers may have run at the same instant
+			violator = max(e.LastCallBefore(v.Machine, last+1), 0)
+		}
+		e.chooseLastCall(violator)
 	}
 	if v.Limit > 0 && v.Deadline < v.At {
 		lines := []Line{{Bold: "Deadline"}, {Bold: "missed"}, {Plain: "(" + formatDuration(v.Limit) + ")"}}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/node"
 )
 
@@ -30,6 +31,8 @@ const (
 // after a crash when Config.Flush is off. Once either has happened, the checks on committed records
 // are skipped for the rest of the run.
 type Invariants struct {
+	subjects
+
 	config       Config
 	controller   *Controller
 	brokers      []*brokerRecord // in the same order as config.Brokers
@@ -59,6 +62,9 @@ type recordID struct {
 	epoch  uint64
 }
 
+// subjects lets package lab retrieve the subject of a violation, without an exported method.
+type subjects = blame.Table
+
 // NewInvariants returns an invariant checker for a partition with the given configuration.
 func NewInvariants(config Config) *Invariants {
 	i := &Invariants{config: config, leaders: map[uint64]node.ID{}, known: map[recordID]Record{}}
@@ -80,7 +86,8 @@ func (i *Invariants) Skipped() []string {
 	return []string{highWatermark, committedStays, leaderComplete, minimumHolds, readsCommitted}
 }
 
-func violation(invariant, format string, arguments ...any) error {
+func (i *Invariants) violation(invariant, format string, arguments ...any) error {
+	blame.Record(&i.subjects, invariant, blame.Of(arguments...))
 	return &node.Violation{Invariant: invariant, Detail: fmt.Sprintf(format, arguments...)}
 }
 
@@ -118,7 +125,7 @@ func (i *Invariants) checkRecords(s *brokerRecord, b *Broker) error {
 	for at := max(s.seen, l.start); at < l.end(); at++ {
 		r := l.records[at-l.start]
 		if before, exists := i.known[recordID{at, r.Epoch}]; exists && before != r {
-			return violation(logMatching, "S%d has record %v at offset %d, but record %v was seen at the same offset and epoch", s.id, r, at, before)
+			return i.violation(logMatching, "S%d has record %v at offset %d, but record %v was seen at the same offset and epoch", s.id, r, at, before)
 		}
 		i.known[recordID{at, r.Epoch}] = r
 		if err := i.checkOrder(s, l, at); err != nil {
@@ -135,7 +142,7 @@ func (i *Invariants) checkRecords(s *brokerRecord, b *Broker) error {
 func (i *Invariants) checkOrder(s *brokerRecord, l *log, at int64) error {
 	r := l.records[at-l.start]
 	if at > l.start && l.records[at-1-l.start].Epoch > r.Epoch {
-		return violation(logMatching, "S%d has a record from epoch %d at offset %d, after a record from the later epoch %d", s.id, r.Epoch, at, l.records[at-1-l.start].Epoch)
+		return i.violation(logMatching, "S%d has a record from epoch %d at offset %d, after a record from the later epoch %d", s.id, r.Epoch, at, l.records[at-1-l.start].Epoch)
 	}
 	for before := at - 1; r.Producer != 0 && before >= l.start; before-- {
 		other := l.records[before-l.start]
@@ -143,7 +150,7 @@ func (i *Invariants) checkOrder(s *brokerRecord, l *log, at int64) error {
 			continue
 		}
 		if other.Number >= r.Number {
-			return violation(recordOnce, "S%d stored sequence number %d from producer %d at offset %d, but already had sequence number %d at offset %d", s.id, r.Number, r.Producer, at, other.Number, before)
+			return i.violation(recordOnce, "S%d stored sequence number %d from producer %d at offset %d, but already had sequence number %d at offset %d", s.id, r.Number, r.Producer, at, other.Number, before)
 		}
 		return nil
 	}
@@ -158,7 +165,7 @@ func (i *Invariants) checkCommits(s *brokerRecord, b *Broker) error {
 		return nil
 	}
 	if b.high > b.log.end() {
-		return violation(highWatermark, "S%d has high watermark %d, but its log ends at offset %d", s.id, b.high, b.log.end())
+		return i.violation(highWatermark, "S%d has high watermark %d, but its log ends at offset %d", s.id, b.high, b.log.end())
 	}
 	for at := s.high; at < b.high; at++ {
 		var r Record
@@ -167,7 +174,7 @@ func (i *Invariants) checkCommits(s *brokerRecord, b *Broker) error {
 		}
 		switch {
 		case at < int64(len(i.committed)) && i.differs(at, r):
-			return violation(committedStays, "S%d considers record %v committed at offset %d, but record %v was already committed there", s.id, r, at, i.committed[at])
+			return i.violation(committedStays, "S%d considers record %v committed at offset %d, but record %v was already committed there", s.id, r, at, i.committed[at])
 		case at == int64(len(i.committed)):
 			if err := i.checkStored(s, b, at); err != nil {
 				return err
@@ -192,12 +199,12 @@ func (i *Invariants) differs(at int64, r Record) bool {
 // replicas.
 func (i *Invariants) checkStored(s *brokerRecord, b *Broker, at int64) error {
 	if n := len(b.partition.InSync); b.leads() && n < i.config.MinInSync {
-		return violation(highWatermark, "S%d committed offset %d with an ISR of size %d, below the minimum of %d", s.id, at, n, i.config.MinInSync)
+		return i.violation(highWatermark, "S%d committed offset %d with an ISR of size %d, below the minimum of %d", s.id, at, n, i.config.MinInSync)
 	}
 	for _, other := range i.brokers {
 		counts := b.inSync(other.id) || slices.Contains(b.candidate, other.id)
 		if b.leads() && counts && other.held <= at {
-			return violation(highWatermark, "S%d committed offset %d, but S%d, which is in the ISR or proposed for it, has stored only the records before offset %d", s.id, at, other.id, other.held)
+			return i.violation(highWatermark, "S%d committed offset %d, but S%d, which is in the ISR or proposed for it, has stored only the records before offset %d", s.id, at, other.id, other.held)
 		}
 	}
 	return nil
@@ -211,7 +218,7 @@ func (i *Invariants) checkLeader(s *brokerRecord, b *Broker) error {
 		return nil
 	}
 	if other, exists := i.leaders[epoch]; exists && other != s.id {
-		return violation(oneLeader, "S%d and S%d are both leaders in epoch %d", other, s.id, epoch)
+		return i.violation(oneLeader, "S%d and S%d are both leaders in epoch %d", other, s.id, epoch)
 	}
 	first := i.leaders[epoch] == 0
 	i.leaders[epoch] = s.id
@@ -222,7 +229,7 @@ func (i *Invariants) checkLeader(s *brokerRecord, b *Broker) error {
 	// check only the records committed in earlier epochs.
 	for at := b.log.start; at < int64(len(i.committed)) && i.since[at] < epoch; at++ {
 		if at >= b.log.end() || i.differs(at, b.log.records[at-b.log.start]) {
-			return violation(leaderComplete, "S%d is the leader in epoch %d but is missing record %v, which was committed at offset %d", s.id, epoch, i.committed[at], at)
+			return i.violation(leaderComplete, "S%d is the leader in epoch %d but is missing record %v, which was committed at offset %d", s.id, epoch, i.committed[at], at)
 		}
 	}
 	return nil

@@ -16,11 +16,11 @@ func (i *Invariants) checkController(*brokerRecord, *Broker) error {
 	if c.unclean > 0 {
 		i.lossPossible = true
 		if !i.config.Unclean {
-			return violation(uncleanIsChosen, "the controller elected an out-of-sync replica as leader, although unclean elections are disabled")
+			return i.violation(uncleanIsChosen, "the controller elected an out-of-sync replica as leader, although unclean elections are disabled")
 		}
 	}
 	if leader := c.partition.Leader; leader != 0 && !slices.Contains(c.partition.InSync, leader) {
-		return violation(leaderInSync, "S%d is the leader in epoch %d but is not in the ISR %v", leader, c.partition.Epoch, c.partition.InSync)
+		return i.violation(leaderInSync, "S%d is the leader in epoch %d but is not in the ISR %v", leader, c.partition.Epoch, c.partition.InSync)
 	}
 	for n, s := range i.brokers {
 		if !slices.Contains(c.partition.InSync, s.id) {
@@ -42,13 +42,13 @@ func (i *Invariants) checkInSync(s *brokerRecord, incarnation uint64) error {
 	stays := slices.Contains(i.inSync, s.id)
 	switch {
 	case stays && incarnation != 0 && s.joined != 0 && incarnation != s.joined && len(i.controller.partition.InSync) > 1:
-		return violation(sameIncarnation, "S%d is still in the ISR, although it has crashed since it joined", s.id)
+		return i.violation(sameIncarnation, "S%d is still in the ISR, although it has crashed since it joined", s.id)
 	// Skip a broker that has crashed if the controller has not noticed yet.
 	case s.broker != nil && s.broker.incarnation != incarnation:
 	case !stays && i.leader() != nil:
 		leader := i.leader()
 		if s.held < leader.high && leader.partition.Epoch == i.controller.partition.Epoch {
-			return violation(joinsComplete, "S%d joined the ISR with only the records before offset %d, but the high watermark is %d", s.id, s.held, leader.high)
+			return i.violation(joinsComplete, "S%d joined the ISR with only the records before offset %d, but the high watermark is %d", s.id, s.held, leader.high)
 		}
 	}
 	if incarnation != 0 {
@@ -79,7 +79,7 @@ func (i *Invariants) Acknowledged(offset int64) error {
 		}
 	}
 	if copies < i.config.MinInSync {
-		return violation(minimumHolds, "the record at offset %d was acknowledged, but only %d of the required %d brokers have stored it", offset, copies, i.config.MinInSync)
+		return i.violation(minimumHolds, "the record at offset %d was acknowledged, but only %d of the required %d brokers have stored it", offset, copies, i.config.MinInSync)
 	}
 	return nil
 }
@@ -89,7 +89,7 @@ func (i *Invariants) Polled(by node.ID, offset int64, values []string) error {
 	for n, value := range values {
 		at := offset + int64(n)
 		if !i.lossPossible && (at >= int64(len(i.committed)) || i.committed[at] != (Record{}) && i.committed[at].Value != value) {
-			return violation(readsCommitted, "consumer %d received %q at offset %d, but that record is not committed at that offset", by, value, at)
+			return i.violation(readsCommitted, "consumer %d received %q at offset %d, but that record is not committed at that offset", by, value, at)
 		}
 	}
 	return nil

@@ -46,6 +46,10 @@ type Time struct {
 // or the order cannot be recovered in time. Package linearizability sets it.
 var Select func(Request) func(limit int) *Figure
 
+// Explain returns the text of a linearizability.Explanation, with the given names in place of the
+// client numbers. Package linearizability sets it.
+var Explain func(explanation any, clients map[int]string) string
+
 // RequireQueueOrder makes a *mqjudge.Evidence check every queue for linearizability, and keep the
 // report, even if another rule is violated. Package mqjudge sets it.
 var RequireQueueOrder func(evidence any)

@@ -3,6 +3,7 @@ package narrator
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 
 	"quorumlab/internal/simulation/causal"
@@ -82,6 +83,51 @@ func (n *narrator) ballot(number uint64) string {
 func (n *narrator) learns(call causal.Index, index uint64) bool {
 	isChosen := n.HasPromises && index <= decided(n.StatusAfter(call)) && !isEmpty(n.Entry(call, index))
 	return isChosen && n.Calls[call].Event == sim.Delivered && !n.BegunSyncs[call]
+}
+
+// explainHiddenAcceptances shows each ballot that a server accepts at index after it has learned the
+// chosen value there. Its reported log does not change, but its response still counts towards a quorum.
+func (n *narrator) explainHiddenAcceptances(index uint64, distance int) {
+	if !n.hasSlots() {
+		return
+	}
+	type acceptance struct {
+		server node.ID
+		ballot uint64
+	}
+	shown := make(map[acceptance]bool)
+	for _, response := range n.SentIn(0, n.last) {
+		if !response.BetweenServers() || decided(n.StatusAfter(response.Cause)) < index {
+			continue
+		}
+		request := n.RequestOf(response)
+		if request == nil || !request.Delivered() || !n.proposes(request, index) || !n.Acknowledges(response, index) {
+			continue
+		}
+		call := request.Received
+		a := acceptance{request.To, n.StatusAfter(request.Cause).Term}
+		held := n.entryBefore(call, index)
+		isHidden := decided(n.StatusBefore(call)) >= index && isIdentical(held, n.Entry(call, index))
+		if !isHidden || held.Term == a.ballot || shown[a] {
+			continue
+		}
+		shown[a] = true
+		s := n.stepOf(call, distance)
+		s.showsTrigger = true
+		s.remark("It acknowledges the proposal, having already learned the value in %s.", n.position(index))
+	}
+}
+
+// proposes reports whether m is a leader's request to accept a value at index.
+func (n *narrator) proposes(m *causal.Journey, index uint64) bool {
+	if !n.LeadsAfter(m.Cause) || decided(n.StatusAfter(m.Cause)) >= index {
+		return false
+	}
+	if n.Label(m).Last != 0 {
+		return n.Covers(m, index)
+	}
+	body := reflect.ValueOf(m.Body)
+	return slices.Contains(commandsIn(body, 0), n.Entry(m.Cause, index).Command) && hasInteger(body, index, 0)
 }
 
 // lastAccepted returns the last proposal at index that a call's server is known to have accepted.

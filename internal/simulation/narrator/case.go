@@ -5,25 +5,28 @@ import (
 
 	"quorumlab/internal/simulation/causal"
 	"quorumlab/internal/simulation/hosts"
+	"quorumlab/internal/text/blame"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
 
 // Case describes a failure that needs an explanation.
 type Case struct {
-	Topic     Topic
-	Violation string        // text of the violation, which may name servers, log entries and commands
-	At        time.Duration // time at which the failure became visible
-	Since     time.Duration // start of the period that the violation is about, unless Topic is Safety
-	Until     time.Duration // end of that period, if Topic is Leadership
-	IsStep    bool          // whether the last server handler call up to At violated an invariant
+	Topic      Topic
+	Subject    blame.Subject
+	UserText   string        // the user's description of the violation, which may quote values; empty for a built-in check
+	At         time.Duration // time at which the failure became visible
+	Since      time.Duration // start of the period that the violation is about, unless Topic is Safety
+	Until      time.Duration // end of that period, if Topic is Leadership
+	IsStep     bool          // whether the last server handler call up to At violated an invariant
+	DetectedOn node.ID       // machine whose handler call revealed the violation, or zero if unknown
 
 	Operations []Operation // client operations that the violation is about
-	// Representatives returns operations that show where the clients spent their time. It is called
-	// only if the violation names nothing in the run, and may be nil.
-	Representatives func() []Operation
-	Message         *Message // queue message that the violation is about, or nil
-	Notes           []Event  // events that only the caller can describe, such as a program's output
+	Message    *Message    // queue message that the violation is about, or nil
+	Notes      []Event     // events that only the caller can describe, such as a program's output
+
+	// OmitsLogs specifies that the servers' logs are irrelevant, unless Subject contains an index.
+	OmitsLogs bool
 
 	// AllFaults specifies that every fault may have contributed to the failure, as in a shrunk run.
 	// Otherwise, the timeline shows only the faults that overlap the events that it explains.
@@ -69,6 +72,8 @@ type Message struct {
 	Events    []Event
 	Publishes []*causal.Journey // requests that carried the messages to a server
 	Confirmed causal.Index      // first call that sent a confirmation, or zero
+	// IsExample specifies that the violation names no message, so it may be about the servers instead.
+	IsExample bool
 	// IndexOf returns the log index at which the receiver of a publish stored it, or zero.
 	IndexOf func(publish *causal.Journey) uint64
 }
@@ -106,6 +111,8 @@ type Story struct {
 	// It is empty if the logs are irrelevant or unknown.
 	Logs  string
 	Index uint64 // log index that the failure is about, or zero
+	// Message is the Message of the Case.
+	Message *Message
 	// Lacks names the methods that the servers should implement to get a more detailed timeline. It
 	// is empty if none are missing.
 	Lacks string

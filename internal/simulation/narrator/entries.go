@@ -29,6 +29,7 @@ func (n *narrator) explainEntry(index uint64, distance int) {
 	for _, call := range n.commitsOf(index) {
 		n.explainCommit(call, index, distance)
 	}
+	n.explainHiddenAcceptances(index, distance)
 	n.explainContradiction(changes, index, distance)
 	n.explainLostPromises(changes, index, distance-1)
 	// Each later leader had to preserve the entry, but only those that touched it can be at fault.

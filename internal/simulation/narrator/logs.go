@@ -19,7 +19,9 @@ func (n *narrator) formatLogs() string {
 	for id := range n.ServerIDs() {
 		last = max(last, n.StatusAfter(n.stateOf(id, next)).Last)
 	}
-	if n.Topic == Waiting || n.Topic == Leadership || n.Message != nil && len(n.indexes) == 0 || !n.HasLogs() || last == 0 {
+	needsIndex := n.Message != nil || n.OmitsLogs
+	isIrrelevant := needsIndex && len(n.indexes) == 0
+	if n.Topic == Waiting || n.Topic == Leadership || isIrrelevant || !n.HasLogs() || last == 0 {
 		return ""
 	}
 	columns := n.chooseColumns(next, last)

@@ -55,10 +55,11 @@ func Tell(g *causal.Graph, c Case) Story {
 	}
 	events, omitted := n.arrange()
 	story := Story{
-		Events: events,
-		Lines:  format(events, omitted),
-		Logs:   n.formatLogs(),
-		Lacks:  n.missingMethods(),
+		Events:  events,
+		Message: c.Message,
+		Lines:   format(events, omitted),
+		Logs:    n.formatLogs(),
+		Lacks:   n.missingMethods(),
 	}
 	if len(n.indexes) > 0 {
 		story.Index = n.indexes[0]
@@ -151,20 +152,11 @@ func (n *narrator) explainMentions() {
 }
 
 // summarise describes a run whose violation names nothing, such as a Check of the latency. It shows
-// the changes of leader, and where typical operations spent their time.
+// the changes of leader, and any overload or message loss.
 func (n *narrator) summarise() {
 	n.explainLeadership(0)
-	if n.Representatives == nil {
-		return
-	}
-	n.Topic = Waiting
-	since := n.end
-	for _, o := range n.Representatives() {
-		n.addOperation(o)
-		since = min(since, o.Called)
-	}
-	n.explainOverload(n.FirstCallAt(since))
-	n.explainLosses(n.FirstCallAt(since))
+	n.explainOverload(0)
+	n.explainLosses(0)
 }
 
 // explainDelay explains a failure to make progress, or to keep a leader.
@@ -231,6 +223,9 @@ func (n *narrator) explainMessage() {
 				n.explainHandover(first, m.Cause)
 			}
 		}
+	}
+	if n.Message.IsExample {
+		n.summarise()
 	}
 	if n.Topic != Safety {
 		n.explainDelay()

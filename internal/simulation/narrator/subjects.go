@@ -2,37 +2,18 @@ package narrator
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/text/blame"
 	"quorumlab/internal/text/names"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
 
-// This file finds the servers, log entries and commands that a violation is about. Any user's
-// invariant or Check can produce a violation, and its only content is text, so we have to look for
-// names in that text. They select what the report shows, and never affect a verdict.
-
-var (
-	indexPattern  = regexp.MustCompile(`(?i)(?:slots?|index|entry|applied)[ =]?(?:decreased )?(?:from |to )?(\d+)(?: to (\d+))?`)
-	serverPattern = regexp.MustCompile(`\b(?:S|[Ss]ervers? )(\d+)(?: and (\d+))?\b`)
-)
-
-// numbersIn returns the distinct positive numbers that a pattern captures in the violation.
-func (n *narrator) numbersIn(pattern *regexp.Regexp) (numbers []uint64) {
-	for _, match := range pattern.FindAllStringSubmatch(n.Violation, -1) {
-		for _, digits := range match[1:] {
-			if number, err := strconv.ParseUint(digits, 10, 64); err == nil && number > 0 {
-				numbers = names.AppendNew(numbers, number)
-			}
-		}
-	}
-	return numbers
-}
+// This file locates the subject of a violation in the recorded run.
 
 // namedIndexes returns the log indexes that the violation names, if a log ever reached them.
 func (n *narrator) namedIndexes() []uint64 {
@@ -40,40 +21,25 @@ func (n *narrator) namedIndexes() []uint64 {
 	for call := range n.last + 1 {
 		highest = max(highest, n.StatusAfter(call).Last)
 	}
-	return slices.DeleteFunc(n.numbersIn(indexPattern), func(index uint64) bool { return index > highest })
+	return slices.DeleteFunc(slices.Clone(n.Subject.Indexes), func(index uint64) bool { return index > highest })
 }
 
-func (n *narrator) namedServers() (servers []node.ID) {
-	for _, number := range n.numbersIn(serverPattern) {
-		if number <= uint64(len(n.Servers)) {
-			servers = append(servers, node.ID(number))
-		}
-	}
-	return servers
+func (n *narrator) namedServers() []node.ID {
+	return slices.DeleteFunc(slices.Clone(n.Subject.Servers), func(id node.ID) bool { return id < 1 || int(id) > len(n.Servers) })
 }
 
-// findViolator returns the call that violated an invariant. Most violations end the run. If the run
-// continued, other servers may have had calls at the same instant, so we prefer the server that the
-// violation names last.
-func (n *narrator) findViolator() (violator causal.Index) {
-	violator = causal.None
-	end, named := n.FirstCallAt(n.At+1), n.namedServers()
-	for call := end - 1; call >= 0; call-- {
+// findViolator returns the call that violated an invariant. Other servers may have had later calls
+// at the same instant, for example because they restarted together.
+func (n *narrator) findViolator() causal.Index {
+	isKnown := n.DetectedOn != 0 && causal.IsServer(n.DetectedOn)
+	for call := n.FirstCallAt(n.At+1) - 1; call >= 0; call-- {
 		id := n.MachineOf(call)
-		switch {
-		case !causal.IsServer(id):
-			continue
-		case violator == causal.None:
-			violator = call
-		}
-		if int(end) == len(n.Calls) || len(named) == 0 || n.Calls[call].At < n.At {
-			break
-		}
-		if id == named[len(named)-1] {
+		isSuspect := !isKnown || id == n.DetectedOn
+		if causal.IsServer(id) && isSuspect {
 			return call
 		}
 	}
-	return violator
+	return causal.None
 }
 
 // namedRequests returns the last delivery of each client command that the violation quotes.
@@ -92,15 +58,14 @@ func (n *narrator) namedRequests() (requests []*causal.Journey) {
 	return requests
 }
 
-// valuePattern matches a word that contains a digit, such as "v12" or "S2-1-1".
-var valuePattern = regexp.MustCompile(`[\w-]*\d[\w-]*(?:\.\d\w*)?`)
-
 // namedResponses returns the last few messages to clients that contain a value that the violation
-// mentions. Numbers and machine names occur in too many messages to identify any.
+// mentions.
 func (n *narrator) namedResponses() (responses []*causal.Journey) {
 	const maxResponses, maxExamined = 2, 5000
-	isCommon := regexp.MustCompile(`^[SC]?\d+$`).MatchString
-	values := slices.DeleteFunc(valuePattern.FindAllString(n.Violation, -1), isCommon)
+	values := blame.Values(n.UserText)
+	for _, m := range n.Subject.Messages {
+		values = append(values, m.Body)
+	}
 	examined := 0
 	for call := n.last; call >= 0 && len(values) > 0 && len(responses) < maxResponses && examined < maxExamined; call-- {
 		m := n.Deliveries[call]
@@ -108,7 +73,7 @@ func (n *narrator) namedResponses() (responses []*causal.Journey) {
 			continue
 		}
 		examined++
-		if slices.ContainsFunc(valuePattern.FindAllString(n.message(m.Body), -1), func(value string) bool { return slices.Contains(values, value) }) {
+		if slices.ContainsFunc(blame.Values(n.message(m.Body)), func(value string) bool { return slices.Contains(values, value) }) {
 			responses = append(responses, m)
 		}
 	}
@@ -174,7 +139,7 @@ func (n *narrator) isBound(index uint64) bool {
 // the index that a new leader is said to be missing, or an index whose values the violation quotes.
 func (n *narrator) findConflict() uint64 {
 	conflicts := n.findConflicts()
-	for _, index := range n.numbersIn(indexPattern) {
+	for _, index := range n.Subject.Indexes {
 		if slices.Contains(conflicts, index) && n.violator != causal.None && n.Elects(n.violator) {
 			return index
 		}
@@ -193,7 +158,7 @@ func (n *narrator) findConflict() uint64 {
 }
 
 func (n *narrator) isQuoted(command string) bool {
-	return strings.Contains(n.Violation, strconv.Quote(n.command([]byte(command))))
+	return slices.Contains(n.Subject.Commands, command) || strings.Contains(n.UserText, strconv.Quote(n.command([]byte(command))))
 }
 
 // findConflicts returns the first few indexes at which a server decides a different value than

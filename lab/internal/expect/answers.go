@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/sim"
@@ -21,7 +22,7 @@ type Request struct {
 }
 
 func (r Request) String() string {
-	what := fmt.Sprintf("%.60s", fmt.Sprint(r.Input))
+	what := names.Truncate(fmt.Sprint(r.Input), 60)
 	if r.Key != "" {
 		what += " on " + r.Key
 	}
@@ -38,7 +39,7 @@ func (r *Run) AnswersWithin(span sim.Span, limit time.Duration) Outcome {
 		}
 		switch one := r.checkLatency(q, limit); {
 		case one.Status == Broken:
-			return r.withFirstElection(one, q.Called).about(q.Client, q.Called)
+			return r.withFirstElection(one, q.Called).about(q.Client, q.Called, q.Ended)
 		case one.Status != Untested && outcome.Status != Undecided:
 			outcome = one
 		}
@@ -48,7 +49,7 @@ func (r *Run) AnswersWithin(span sim.Span, limit time.Duration) Outcome {
 	}
 	if q := r.stuck(start, min(start+limit, end)); q != nil && q.Ended > start+limit && outcome.Status == Met {
 		late := broken(start+limit, "%v and was still waiting at %s", q, rounded(start+limit))
-		return r.withFirstElection(late, start).about(q.Client, q.Called)
+		return r.withFirstElection(late, start).about(q.Client, q.Called, q.Ended)
 	}
 	return outcome
 }

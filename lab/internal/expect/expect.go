@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"quorumlab/internal/study/served"
+	"quorumlab/internal/text/blame"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/sim"
@@ -34,16 +35,14 @@ type Outcome struct {
 	// Text describes the violation, as a clause that completes "expected ..., but". If the status
 	// is Untested or Undecided, it is instead a full sentence that explains why and suggests a fix.
 	Text string
-	// Subject identifies the queue message that violated the expectation, if any, and Since is the
-	// time at which that message was published.
+	// Subject is a plot label for the queue message that violated the expectation, if any, and Since is
+	// the time at which that message was published.
 	Subject string
 	Since   time.Duration
 	// Symptom distinguishes the ways in which one expectation can be violated. Shrinking preserves it.
 	Symptom Symptom
-	// Client and Called identify the client and start time of the request that violated the
-	// expectation. Client is zero if no request was responsible.
-	Client node.ID
-	Called time.Duration
+	// Rejected identifies the requests, messages or servers that violated the expectation.
+	Rejected blame.Subject
 }
 
 // Symptom is a way in which a message can violate an expectation about its effects.
@@ -56,8 +55,9 @@ const (
 	NotAcknowledged
 )
 
+// broken returns a violation whose subject consists of the blame.Argument values among arguments.
 func broken(at time.Duration, format string, arguments ...any) Outcome {
-	return Outcome{Status: Broken, At: at, Text: fmt.Sprintf(format, arguments...)}
+	return Outcome{Status: Broken, At: at, Text: fmt.Sprintf(format, arguments...), Rejected: blame.Of(arguments...)}
 }
 
 func untested(format string, arguments ...any) Outcome {
@@ -152,9 +152,13 @@ func Target(target sim.Target, conjunction string) string {
 
 func list(servers []node.ID) string { return Target(sim.Machines(servers...), "and") }
 
+// blamed is like list, but also makes the servers the subject of a violation.
+func blamed(servers []node.ID) blame.Argument {
+	return blame.Argument{Value: list(servers), Subject: blame.Servers(servers...)}
+}
+
 // about returns a copy of o that identifies the request responsible for the outcome.
-func (o Outcome) about(client node.ID, called time.Duration) Outcome {
-	o.Client = client
-	o.Called = called
+func (o Outcome) about(client node.ID, called, ended time.Duration) Outcome {
+	o.Rejected.Requests = []blame.Request{{Client: client, Called: called, Ended: ended}}
 	return o
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -96,16 +97,16 @@ func (r *Run) LeaderCount(span sim.Span, target sim.Target, want int) Outcome {
 		switch at := state.since; len(leading) {
 		case want:
 		case 0:
-			none := broken(at, "there was no leader among %s at %s", list(servers), timestamp(at))
+			none := broken(at, "there was no leader among %s at %s", blamed(servers), timestamp(at))
 			if target == sim.Leader {
 				none.Text += fmt.Sprintf(". Here, sim.Leader refers to the previous leader, %s. To select its successor, use sim.Followers", list(servers))
 				return none
 			}
 			return r.withFirstElection(none, at)
 		case 1:
-			return broken(at, "%s was leader at %s", list(leading), timestamp(at))
+			return broken(at, "%s was leader at %s", blamed(leading), timestamp(at))
 		default:
-			return broken(at, "%s were leaders at %s", list(leading), timestamp(at))
+			return broken(at, "%s were leaders at %s", blamed(leading), timestamp(at))
 		}
 	}
 	if end > r.Length {
@@ -127,6 +128,7 @@ func (r *Run) LeaderStays(span sim.Span) Outcome {
 		return endsTooEarly
 	case first.id == 0:
 		none := broken(start, "there was no leader at %s", timestamp(start))
+		none.Rejected = blame.Servers(r.servers...)
 		return r.withFirstElection(none, start)
 	}
 	for _, state := range states {
@@ -134,11 +136,11 @@ func (r *Run) LeaderStays(span sim.Span) Outcome {
 		elected := slices.IndexFunc(state.all, func(l leader) bool { return !slices.Contains(states[0].all, l) })
 		switch {
 		case elected >= 0:
-			return broken(at, "%s was elected at %s", sim.Name(state.all[elected].id), timestamp(at))
+			return broken(at, "%s was elected at %s", blame.Server(state.all[elected].id), timestamp(at))
 		case r.crashed(first.id, at, at):
-			return broken(at, "%s crashed at %s", sim.Name(first.id), timestamp(at))
+			return broken(at, "%s crashed at %s", blame.Server(first.id), timestamp(at))
 		case !state.has(first.id):
-			return broken(at, "%s stepped down at %s", sim.Name(first.id), timestamp(at))
+			return broken(at, "%s stepped down at %s", blame.Server(first.id), timestamp(at))
 		}
 	}
 	if end > r.Length {

@@ -60,6 +60,7 @@ func (r *Run) LatencyAtMost(span sim.Span, percentile float64, limit time.Durati
 		value = "at least " + value
 	}
 	slow := broken(end, "the p%s latency of %s was %s", Number(percentile), names.Count(sample.All(), "operation"), value)
+	slow.Rejected = subjectOf(service, jobAtLatency(service.Jobs, began, lower))
 	return r.withFirstElection(slow, start)
 }
 
@@ -87,6 +88,7 @@ func (r *Run) ThroughputAtLeast(span sim.Span, perSecond float64, closedLoop map
 			roundedDown(offered/seconds))
 	}
 	low := broken(end, "the throughput was %s per second (%s in %s)", roundedDown(throughput), names.Count(completed, "operation"), Time(end-start))
+	low.Rejected = r.explainShortfall(service, window, perSecond*seconds-float64(completed))
 	return r.withFirstElection(low, start)
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -82,10 +83,11 @@ func (r *Run) CaughtUp(earlier, by time.Duration, target sim.Target) Outcome {
 		switch {
 		case !slices.Contains(servers, server.id):
 		case !server.up:
-			return broken(by, "%s was down", sim.Name(server.id))
+			return broken(by, "%s was down", blame.Server(server.id))
 		case server.applied < goal.applied:
 			const behind = "%s had applied entries only up to index %d, whereas %s had reached index %d by %s"
-			return broken(by, behind, sim.Name(server.id), server.applied, sim.Name(goal.id), goal.applied, rounded(earlier))
+			return broken(by, behind, blame.Server(server.id), blame.Index(server.applied),
+				blame.Server(goal.id), blame.Index(goal.applied), rounded(earlier))
 		}
 	}
 	return Outcome{}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -72,7 +73,8 @@ func (r *Run) NoAnswersFrom(span sim.Span, target sim.Target) Outcome {
 	}
 	for _, x := range r.wire.responses {
 		if concerns(x) {
-			return broken(x.at, "%s responded to %s at %s", sim.Name(x.server), r.Describe(x.command), timestamp(x.at)).about(x.client, x.called)
+			responded := broken(x.at, "%s responded to %s at %s", blame.Server(x.server), r.Describe(x.command), timestamp(x.at))
+			return responded.about(x.client, x.called, x.at)
 		}
 	}
 	notContacted := slices.DeleteFunc(slices.Clone(servers), func(id node.ID) bool {

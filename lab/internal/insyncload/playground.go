@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorumlab/internal/simulation/picture"
+	"quorumlab/internal/text/blame"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
@@ -94,7 +95,7 @@ func (p partitionInvariants) Check(id node.ID, server node.Handler) error {
 	replicas := server.(interface{ of(int) *insync.Broker })
 	for i, invariants := range p {
 		if err := invariants.Check(id, replicas.of(i)); err != nil {
-			return err
+			return blame.Attach(invariants, err)
 		}
 	}
 	return nil
@@ -152,7 +153,7 @@ func (p *producer) boot(i int, env node.Env) node.Handler {
 		},
 		Stored: func(offset int64, _ bool) {
 			pg.recorder.Return(sending, linearizability.OutcomeOK, offset)
-			pg.note(pg.invariants[i].Acknowledged(offset))
+			pg.note(pg.invariants[i], pg.invariants[i].Acknowledged(offset))
 			pg.confirmed, p.waiting[i] = append(pg.confirmed, p.waiting[i][0]), p.waiting[i][1:]
 		},
 		Refused: func() {

@@ -99,7 +99,7 @@ func (m *member) polled(from node.ID, partition int, p insync.Polled) {
 		return
 	}
 	offset, name := m.assignment.Committed[partition], sim.Name(m.env.ID())
-	m.note(m.invariants[partition].Polled(m.env.ID(), offset, p.Values))
+	m.note(m.invariants[partition], m.invariants[partition].Polled(m.env.ID(), offset, p.Values))
 	m.job = &commit{m.assignment.Generation, partition, offset + 1, p.Values[0]}
 	m.env.SetTimer(workTimer, min(workTime, max(m.Until-m.Now(), 0)))
 	step := picture.Via(picture.Delivered, m.job.Value, partitionBox(partition)+" on "+sim.Name(from), name)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/node"
@@ -83,10 +84,10 @@ func (d *topicDriver) checkRecords(partition int, log insync.Replica, done bool)
 		switch {
 		case r.partition != partition:
 		case !stored && d.mustStay(r, log.Epoch):
-			d.violate(lostRecord, "%s was confirmed at %v, but is missing from %s", r.Value, r.Confirmed, partitionBox(partition))
+			d.violate(lostRecord, "%s was confirmed at %v, but is missing from %s", blame.Body(r.Value), r.Confirmed, partitionBox(partition))
 			return
 		case stored && offset < log.High && r.Deliveries == 0 && done && d.consumers > 0:
-			d.violate(skippedRecord, "the group committed all of %s, but never processed %s at offset %d", partitionBox(partition), r.Value, offset)
+			d.violate(skippedRecord, "the group committed all of %s, but never processed %s at offset %d", partitionBox(partition), blame.Body(r.Value), offset)
 			return
 		}
 	}

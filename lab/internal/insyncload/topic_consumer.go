@@ -210,7 +210,7 @@ func (c *topicConsumer) polled(partition int, answer insync.Polled) {
 		return
 	}
 	p.attempt = 0
-	c.note(c.invariants[partition].Polled(c.env.ID(), p.fetched, answer.Values))
+	c.note(c.invariants[partition], c.invariants[partition].Polled(c.env.ID(), p.fetched, answer.Values))
 	for _, value := range answer.Values[:min(len(answer.Values), c.capacity(p))] {
 		o := c.recorder.Call(c.number, 0, linearizability.Poll{Offset: p.fetched})
 		o.Key = partitionBox(partition)

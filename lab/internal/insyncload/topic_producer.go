@@ -180,7 +180,7 @@ func (p *topicProducer) Receive(_ node.ID, m node.Message) {
 		}
 		p.confirm(m.Partition, answer.Attempt, answer.Offset)
 		if p.Acks == insync.AcksAll {
-			p.note(p.invariants[m.Partition].Acknowledged(answer.Offset))
+			p.note(p.invariants[m.Partition], p.invariants[m.Partition].Acknowledged(answer.Offset))
 		}
 	}
 }

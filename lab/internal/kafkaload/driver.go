@@ -7,6 +7,7 @@ import (
 
 	"quorumlab/internal/history/consistency"
 	"quorumlab/internal/queue/topics"
+	"quorumlab/internal/text/blame"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
@@ -73,6 +74,7 @@ func key(p topics.Partition) string { return fmt.Sprint(p.Topic, "/", p.Index) }
 
 type driver struct {
 	workload.Context
+	blame.Table
 	role     func(*client) func()
 	recorder *workload.Recorder
 	history  []*consistency.LogOperation
@@ -143,6 +145,7 @@ func (d *driver) Check(workload.End) workload.Findings {
 		Complete: d.audited && (report.Verdict == linearizability.VerdictOK || report.Counts[0].Number == 0),
 	}
 	for _, a := range report.Anomalies {
+		blame.Record(&d.Table, a.Name, blame.Of(blame.Body(a.Element)))
 		found.Violations = append(found.Violations, workload.Violation{Invariant: a.Name, Detail: a.Text + " Times are in milliseconds."})
 	}
 	return found

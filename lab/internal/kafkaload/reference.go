@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorumlab/internal/queue/topics"
+	"quorumlab/internal/text/blame"
 	"quorumlab/internal/text/difference"
 	"quorumlab/mq"
 )
@@ -56,6 +57,13 @@ func (r *reference) Apply(command, response []byte) error {
 
 // Read implements workload.Reference.
 func (r *reference) Read(command, response []byte) error {
+	if err := r.check(command, response); err != nil {
+		return blame.Wrap(err, blame.Subject{Commands: []string{string(command)}})
+	}
+	return nil
+}
+
+func (r *reference) check(command, response []byte) error {
 	response, err := mq.Topics{}.Result(response)
 	if err != nil {
 		return fmt.Errorf("%s was rejected: %w", r.Describe(command), err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"quorumlab/internal/blob"
+	"quorumlab/internal/text/blame"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -30,6 +31,7 @@ type Checker struct {
 	reference    workload.Reference
 	after        []outcome // after[i] is the first outcome observed for command i+1
 	violation    *node.Violation
+	subject      *blame.Subject // nil if a user's reference described the violation
 
 	tracker *Tracker   // nil if an applied command can never be lost
 	history []exchange // the reference's input, kept only if there is a tracker
@@ -58,20 +60,29 @@ const StateEquality = "State Equality"
 const RightAnswer = "Right Answer"
 
 // Check implements lab.Invariants.
-func (c *Checker) Check(node.ID, node.Handler) error { return c.CheckAll() }
+func (c *Checker) Check(id node.ID, _ node.Handler) error {
+	// State machines do not know their server, but they run only within its handler calls.
+	if c.subject != nil && c.subject.Servers == nil {
+		c.subject.Servers = []node.ID{id}
+	}
+	return c.CheckAll()
+}
 
 // CheckAll implements lab.Invariants.
 func (c *Checker) CheckAll() error {
-	if c.violation != nil {
+	switch {
+	case c.violation == nil:
+		return nil
+	case c.subject == nil:
 		return c.violation
 	}
-	return nil
+	return blame.Wrap(c.violation, *c.subject)
 }
 
-func (c *Checker) violate(invariant, detail string) {
+func (c *Checker) violate(invariant string, subject *blame.Subject, detail string) {
 	v := &node.Violation{Invariant: invariant, Detail: detail}
 	if c.Ignores == nil || !c.Ignores(v) {
-		c.violation = v
+		c.violation, c.subject = v, subject
 	}
 }
 
@@ -122,9 +133,9 @@ func (c *Checker) compare(commands uint64, o outcome, command []byte) {
 	case commands == uint64(len(c.after))+1:
 		c.after = append(c.after, o)
 	case commands > uint64(len(c.after)):
-		c.violate(StateEquality, fmt.Sprintf("one replica has applied %d commands, but the others have applied only %d", commands, len(c.after)))
+		c.violate(StateEquality, new(blame.Subject), fmt.Sprintf("one replica has applied %d commands, but the others have applied only %d", commands, len(c.after)))
 	case c.after[commands-1] != o && c.violation == nil:
-		c.violate(StateEquality, fmt.Sprintf(
+		c.violate(StateEquality, new(blame.Subject), fmt.Sprintf(
 			"two replicas diverged after %d commands: %s; the last command on this replica was %s", commands, o.differsIn(c.after[commands-1]), c.reference.Describe(command)))
 	}
 }
@@ -143,9 +154,14 @@ func (o outcome) differsIn(other outcome) string {
 // recordWrongResult records a RightAnswer violation if wrong is not nil and there is no earlier
 // violation.
 func (c *Checker) recordWrongResult(wrong error) {
-	if wrong != nil && c.violation == nil {
-		c.violate(RightAnswer, wrong.Error())
+	if wrong == nil || c.violation != nil {
+		return
 	}
+	var subject *blame.Subject
+	if s, ok := blame.From(wrong); ok {
+		subject = &s
+	}
+	c.violate(RightAnswer, subject, wrong.Error())
 }
 
 // Wrap returns a state machine that forwards to inner and reports every command to the checker.
@@ -276,7 +292,7 @@ func (m storedMachine) RestoreBlobs(snapshot blob.List) error {
 	err := m.restore(snapshot, m.inner.RestoreBlobs)
 	// report a failed restore now, because the server would treat it as corruption and repair it
 	if err != nil && m.replicas.violation == nil {
-		m.replicas.violate(StateEquality, "a replica cannot restore a snapshot: "+err.Error())
+		m.replicas.violate(StateEquality, new(blame.Subject), "a replica cannot restore a snapshot: "+err.Error())
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/lab/internal/replicas"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -40,6 +41,8 @@ type Checker struct {
 	newest    leadership // most recently observed leader
 	Broken    *node.Violation
 	At        time.Duration // time of the violation
+	On        node.ID       // server whose handler call revealed the violation
+	Subject   blame.Subject
 }
 
 type leadership struct {
@@ -87,7 +90,7 @@ func New(w faulty, reads map[string]bool, mayForget bool) *Checker {
 	}
 }
 
-func (c *Checker) violate(invariant, format string, details ...any) {
+func (c *Checker) violate(on node.ID, invariant, format string, details ...any) {
 	if c.Broken != nil {
 		return
 	}
@@ -98,6 +101,7 @@ func (c *Checker) violate(invariant, format string, details ...any) {
 	v := &node.Violation{Invariant: invariant, Detail: detail}
 	if c.Ignores == nil || !c.Ignores(v) {
 		c.Broken, c.At = v, c.world.Now()
+		c.On, c.Subject = on, blame.Of(details...)
 	}
 }
 
@@ -107,7 +111,10 @@ func (c *Checker) AfterCall(id node.ID, h node.Handler) {
 	c.Update(id)
 	if c.differs != nil {
 		isFirst := c.Broken == nil
-		c.violate(ReplicasAgree, "%s", c.explain(c.differs[0], c.differs[1]))
+		first, second := c.differs[0], c.differs[1]
+		subject := blame.Servers(first.by[0].Server, second.by[0].Server)
+		subject.Commands = []string{first.command, second.command}
+		c.violate(id, ReplicasAgree, "%s", blame.Argument{Value: c.explain(first, second), Subject: subject})
 		if _, hasLeader := h.(node.Leader); isFirst && c.Broken != nil && !hasLeader {
 			c.Broken.Detail += "\nIf this protocol does not guarantee a total order, set NoLeader in its Guarantees."
 		}
@@ -120,7 +127,7 @@ func (c *Checker) AfterCall(id node.ID, h node.Handler) {
 		}
 	}
 	if d, ok := h.(node.DamageReporter); ok && !c.mayForget && d.Damaged() && !c.world.DiskDamaged(id) {
-		c.violate(DamageHasACause, "%s reports lost or corrupt data on its disk, but no fault has corrupted that disk", sim.Name(id))
+		c.violate(id, DamageHasACause, "%s reports lost or corrupt data on its disk, but no fault has corrupted that disk", blame.Server(id))
 	}
 }
 
@@ -162,7 +169,7 @@ func (c *Checker) checkTerm(id node.ID, h node.Handler) {
 		return
 	}
 	if other := cmp.Or(c.leaders[term], id); other != id {
-		c.violate(OneLeaderPerTerm, "%s and %s were both leader in term %d", sim.Name(other), sim.Name(id), term)
+		c.violate(id, OneLeaderPerTerm, "%s and %s were both leader in term %d", blame.Server(other), blame.Server(id), term)
 	}
 	c.leaders[term] = id
 }

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/node"
 	"quorumlab/paxos"
 	"quorumlab/raft"
@@ -18,7 +19,7 @@ import (
 )
 
 // Check checks one property during one run. It must be called after every handler call of every
-// server, until it returns a *node.Violation.
+// server, until it returns an error, which wraps a *node.Violation.
 type Check func(id node.ID, server node.Handler) error
 
 // New returns a check for the named invariant of the built-in Raft or Paxos, or nil if the invariant
@@ -41,30 +42,40 @@ func New(invariant string) Check {
 	return nil
 }
 
-// property returns a description of the violation in a server's latest step, or "" if there is none.
+// property returns the violation in a server's latest step, or nil if there is none.
 // Properties key their per-process records by the server pointer, which changes at each restart.
-type property[S node.Handler] func(id node.ID, server S) string
+type property[S node.Handler] func(id node.ID, server S) *finding
+
+type finding struct {
+	detail  string
+	subject blame.Subject
+}
+
+func found(format string, arguments ...any) *finding {
+	return &finding{fmt.Sprintf(format, arguments...), blame.Of(arguments...)}
+}
 
 func named[S node.Handler](invariant string, p property[S]) Check {
 	return func(id node.ID, server node.Handler) error {
-		if detail := p(id, server.(S)); detail != "" {
-			return &node.Violation{Invariant: invariant, Detail: detail}
+		f := p(id, server.(S))
+		if f == nil {
+			return nil
 		}
-		return nil
+		return blame.Wrap(&node.Violation{Invariant: invariant, Detail: f.detail}, f.subject)
 	}
 }
 
 func electionSafety() property[*raft.Server] {
 	leaders := make(map[raft.Term]node.ID)
-	return func(id node.ID, s *raft.Server) string {
+	return func(id node.ID, s *raft.Server) *finding {
 		if s.Role() != raft.Leader {
-			return ""
+			return nil
 		}
 		if other, ok := leaders[s.Term()]; ok && other != id {
-			return fmt.Sprintf("servers %d and %d were both elected in term %d", other, id, s.Term())
+			return found("servers %d and %d were both elected in term %d", other, id, s.Term())
 		}
 		leaders[s.Term()] = id
-		return ""
+		return nil
 	}
 }
 
@@ -76,18 +87,18 @@ type leadership struct {
 
 func leaderAppendOnly() property[*raft.Server] {
 	logs := make(map[leadership]logCopy)
-	return func(id node.ID, s *raft.Server) string {
+	return func(id node.ID, s *raft.Server) *finding {
 		if s.Role() != raft.Leader {
-			return ""
+			return nil
 		}
 		leader := leadership{s, s.Term()}
 		log := logs[leader]
 		last := raft.Index(len(log.entries))
 		if changed := log.update(s); changed <= last {
-			return fmt.Sprintf("server %d, the leader of term %d, deleted or replaced its entry at index %d", id, s.Term(), changed)
+			return found("server %d, the leader of term %d, deleted or replaced its entry at index %d", id, s.Term(), blame.Index(changed))
 		}
 		logs[leader] = log
-		return ""
+		return nil
 	}
 }
 
@@ -100,7 +111,7 @@ func logMatching() property[*raft.Server] {
 	}
 	logs := make(map[*raft.Server]logCopy)
 	entries, predecessors := make(sightings[position]), make(sightings[position])
-	return func(id node.ID, s *raft.Server) string {
+	return func(id node.ID, s *raft.Server) *finding {
 		log := logs[s]
 		for i := log.update(s); i <= s.LastIndex(); i++ {
 			at := position{i, s.Entry(i).Term}
@@ -109,12 +120,12 @@ func logMatching() property[*raft.Server] {
 				other, differs = predecessors.add(at, id, raft.Entry{Term: s.Entry(i - 1).Term})
 			}
 			if differs {
-				return fmt.Sprintf("servers %d and %d both stored a term %d entry at index %d, but their logs differed at or before that entry",
-					other.server, id, at.term, i)
+				return found("servers %d and %d both stored a term %d entry at index %d, but their logs differed at or before that entry",
+					other.server, id, at.term, blame.Index(i))
 			}
 		}
 		logs[s] = log
-		return ""
+		return nil
 	}
 }
 
@@ -127,7 +138,7 @@ func leaderCompleteness() property[*raft.Server] {
 	var commits []commit
 	commitIndex := make(map[*raft.Server]raft.Index)
 	checked := make(map[leadership]int) // number of commits that each leader has been checked against
-	return func(id node.ID, s *raft.Server) string {
+	return func(id node.ID, s *raft.Server) *finding {
 		leader := leadership{s, s.Term()}
 		leads := s.Role() == raft.Leader
 		// a leader may commit and step down in one handler call
@@ -138,26 +149,26 @@ func leaderCompleteness() property[*raft.Server] {
 		}
 		commitIndex[s] = s.CommitIndex()
 		if !leads {
-			return ""
+			return nil
 		}
 		for _, c := range commits[checked[leader]:] {
 			if c.term >= s.Term() || c.index < s.FirstIndex() {
 				continue
 			}
 			if c.index > s.LastIndex() || !sameEntry(c.entry, s.Entry(c.index)) {
-				return fmt.Sprintf("server %d is the leader of term %d, but is missing the entry at index %d, which was committed in term %d",
-					id, s.Term(), c.index, c.term)
+				return found("server %d is the leader of term %d, but is missing the entry at index %d, which was committed in term %d",
+					id, s.Term(), blame.Index(c.index), c.term)
 			}
 		}
 		checked[leader] = len(commits)
-		return ""
+		return nil
 	}
 }
 
 func stateMachineSafety() property[*raft.Server] {
 	applied := make(sightings[raft.Index])
 	lastApplied := make(map[*raft.Server]raft.Index)
-	return func(id node.ID, s *raft.Server) string {
+	return func(id node.ID, s *raft.Server) *finding {
 		from, isRunning := lastApplied[s]
 		lastApplied[s] = s.LastApplied()
 		if !isRunning {
@@ -165,11 +176,11 @@ func stateMachineSafety() property[*raft.Server] {
 		}
 		for i := max(from+1, s.FirstIndex()); i <= min(s.LastApplied(), s.LastIndex()); i++ {
 			if other, differs := applied.add(i, id, s.Entry(i)); differs {
-				return fmt.Sprintf("servers %d and %d applied different entries at index %d, from term %d and term %d",
-					other.server, id, i, other.entry.Term, s.Entry(i).Term)
+				return found("servers %d and %d applied different entries at index %d, from term %d and term %d",
+					other.server, id, blame.Index(i), other.entry.Term, s.Entry(i).Term)
 			}
 		}
-		return ""
+		return nil
 	}
 }
 
@@ -181,7 +192,7 @@ func agreement() property[*paxos.Server] {
 	values := make(map[paxos.Slot]learned)
 	digests := make(map[paxos.Slot]uint64)
 	chosen := make(map[*paxos.Server]paxos.Slot)
-	return func(id node.ID, s *paxos.Server) string {
+	return func(id node.ID, s *paxos.Server) *finding {
 		for slot := max(chosen[s]+1, s.First()); slot <= s.Chosen(); slot++ {
 			p := s.At(slot)
 			switch first, ok := values[slot]; {
@@ -189,17 +200,17 @@ func agreement() property[*paxos.Server] {
 			case !ok:
 				values[slot] = learned{id, p.Request}
 			case !sameRequest(first.value, p.Request):
-				return fmt.Sprintf("server %d learned a value for slot %d, but server %d had learned a different value", id, slot, first.server)
+				return found("server %d learned a value for slot %d, but server %d had learned a different value", id, blame.Index(slot), first.server)
 			}
 		}
 		chosen[s] = s.Chosen()
 		// The digest also covers slots that were compacted before we could see them.
 		slot, digest := s.Applied()
 		if first, ok := digests[slot]; ok && first != digest {
-			return fmt.Sprintf("the commands that server %d applied up to slot %d differ from the values learned earlier", id, slot)
+			return found("the commands that server %d applied up to slot %d differ from the values learned earlier", id, blame.Index(slot))
 		}
 		digests[slot] = digest
-		return ""
+		return nil
 	}
 }
 

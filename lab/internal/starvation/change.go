@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -65,7 +66,7 @@ func (c *Checker) checkChange(now time.Duration, leader node.Status) {
 	length, rounds := change.measure(now, c.pace.Retry)
 	if length >= changeRetries*c.pace.Retry && rounds >= changeRounds {
 		c.violate(changeStarves, change.from, "%s was asked to change the membership to %s, and those servers have caught up, but the change did not complete",
-			sim.Name(c.leader), sim.Machines(change.request.Servers...))
+			blame.Server(c.leader), sim.Machines(change.request.Servers...))
 	}
 }
 

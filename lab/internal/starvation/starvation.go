@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -61,6 +62,7 @@ type Checker struct {
 	transfers transfers
 	Broken    *node.Violation
 	At        time.Duration // time of the violation
+	Subject   blame.Subject
 }
 
 // New returns a checker for the given number of servers in w.
@@ -243,7 +245,7 @@ func (c *Checker) checkFollower(now time.Duration, id node.ID, applied, committe
 	}
 	if length, rounds := l.measure(now, c.pace.Retry); length >= followerRetries*c.pace.Retry && rounds >= followerRounds {
 		c.violate(followerStarves, l.from, "%s has applied entries up to index %d, and the leader %s has committed index %d, but %[1]s made no progress",
-			sim.Name(id), applied, sim.Name(c.leader), committed)
+			blame.Server(id), blame.Index(applied), blame.Server(c.leader), blame.Index(committed))
 	}
 }
 
@@ -284,6 +286,7 @@ func (c *Checker) isServer(id node.ID) bool { return id >= 1 && int(id) <= c.ser
 func (c *Checker) violate(invariant string, from time.Duration, format string, details ...any) {
 	if c.Broken == nil {
 		c.At = c.world.Now()
+		c.Subject = blame.Of(details...)
 		c.Broken = &node.Violation{Invariant: invariant, Detail: fmt.Sprintf(format, details...) + fmt.Sprintf(
 			" between %v and %v, although no messages between the servers were lost", from.Round(time.Millisecond), c.world.Now().Round(time.Millisecond))}
 	}

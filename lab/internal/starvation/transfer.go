@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/node"
-	"quorumlab/sim"
 )
 
 // A leader may abandon a slow leadership transfer, and the next attempt may well succeed. We
@@ -124,12 +124,12 @@ func (c *Checker) checkTransfer(now time.Duration) {
 	case !a.hadTime || a.from >= now:
 	case !a.isCandidate:
 		c.violate(transferStarves, a.from, "%s was asked to transfer leadership to %s, which is up to date, but %[2]s did not start an election",
-			sim.Name(a.leader), sim.Name(a.to))
+			blame.Server(a.leader), blame.Server(a.to))
 	default:
 		t.lost++
 		if t.lost >= lostTransfers {
 			c.violate(transferStarves, a.from, "%d consecutive leadership transfers failed; in the last one, %s was to replace %s, but did not win the election",
-				t.lost, sim.Name(a.to), sim.Name(a.leader))
+				t.lost, blame.Server(a.to), blame.Server(a.leader))
 		}
 	}
 }

@@ -5,6 +5,7 @@ package synodservice
 import (
 	"slices"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/lab/internal/peek"
 	"quorumlab/node"
 	"quorumlab/paxos/synod"
@@ -199,6 +200,13 @@ type Invariants struct{ checker *synod.Invariants }
 
 // Check implements lab.Invariants.
 func (inv *Invariants) Check(id node.ID, h node.Handler) error {
+	if err := inv.check(id, h); err != nil {
+		return blame.Wrap(err, blame.Servers(id))
+	}
+	return nil
+}
+
+func (inv *Invariants) check(id node.ID, h node.Handler) error {
 	d := h.(*server)
 	if inv.checker == nil {
 		inv.checker = synod.NewInvariants(d.roles)
