@@ -11,6 +11,7 @@ import (
 
 	"quorumlab/internal/history/effects"
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/text/blame"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab/internal/expect"
 	"quorumlab/lab/internal/guard"
@@ -121,6 +122,7 @@ func (c effectClaim) checkMessage(r *Result, m mqjudge.Trace) expect.Outcome {
 		subject := fmt.Sprintf("%q produced %q %d times", m.Value, c.effect, len(times))
 		return expect.Outcome{
 			Status: expect.Broken, At: times[due], Text: text, Subject: subject, Since: lifecycle.Start(), Symptom: expect.DuplicateEffect,
+			Rejected: blame.Body(m.Value).Subject,
 		}
 	case needed && len(times) == 0:
 		text := fmt.Sprintf("%q never produced it%s%s", m.Value, c.spellingHint(journal), c.attributionHint(r)) + whyDropped(lifecycle)
@@ -164,7 +166,10 @@ func (r *Result) badEnd(message string) expect.Outcome {
 func (r *Result) brokenBy(symptom expect.Symptom, message string, at time.Duration, text, subject string) expect.Outcome {
 	start := r.Messages.Journal.Of(message).Start()
 	text += ":\n" + r.Messages.Journal.StoryUntil(message, at) + r.faultsBetween(start, at)
-	return expect.Outcome{Status: expect.Broken, At: at, Text: text, Subject: subject, Since: start, Symptom: symptom}
+	return expect.Outcome{
+		Status: expect.Broken, At: at, Text: text, Subject: subject, Since: start, Symptom: symptom,
+		Rejected: blame.Body(message).Subject,
+	}
 }
 
 // timelineOf returns a message's timeline, followed by the scheduled faults that may have affected

@@ -1,10 +1,12 @@
 package lab
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"quorumlab/internal/history/effects"
+	"quorumlab/internal/text/blame"
 	"quorumlab/lab/internal/guard"
 	"quorumlab/lab/workload"
 	"quorumlab/mq"
@@ -65,8 +67,25 @@ func (s *simulation) withMovements(machine func() rsm.StateMachine) func() rsm.S
 }
 
 // busyHandlers explains that a run has no verdict because its consumer handlers had not finished.
-const busyHandlers = "The handlers were still busy when the run ended, so it is unknown whether any messages were lost. " +
-	"Reduce Rate or Duration, add consumers, or make the handler acknowledge each message before its lease expires."
+const busyHandlers = unfinishedHandlers + " " + adviceOnBusyHandlers
+
+const (
+	unfinishedHandlers   = "The handlers were still busy when the run ended, so it is unknown whether any messages were lost."
+	adviceOnBusyHandlers = "Reduce Rate or Duration, add consumers, or make the handler acknowledge each message before its lease expires."
+)
+
+// explainBusyHandlers is like busyHandlers, but includes the timeline of the oldest unfinished job,
+// which distinguishes a deadlock from a backlog.
+func (r *Result) explainBusyHandlers() string {
+	for _, m := range r.Messages.Messages {
+		if m.Settled == 0 && !m.Dead && m.Deliveries > 0 && r.Messages.Journal[m.Value] != nil {
+			const format = "%s The oldest unfinished message is %q:\n%s\n" +
+				"If its handler waits for another message, make sure that a consumer is free to process that message. %s"
+			return visible(fmt.Sprintf(format, unfinishedHandlers, m.Value, r.timelineOf(m.Value), adviceOnBusyHandlers))
+		}
+	}
+	return busyHandlers
+}
 
 // handledRun contains the data needed to compare two runs that have consumer handlers.
 type handledRun struct {
@@ -108,7 +127,9 @@ func (r *Result) checkHandlers() {
 	if endless && !requiresEffects(r.plan.expectations) {
 		lifecycle := journal[message]
 		violation := guard.HandlersReturn + ": " + lifecycle.BadEnd.Text + ":\n" + r.timelineOf(message)
-		r.fail(Class{Judge: Inside, Invariant: guard.HandlersReturn}, violation)
+		class := Class{Judge: Inside, Invariant: guard.HandlersReturn}
+		r.recordSubject(class, blame.Body(message).Subject)
+		r.fail(class, violation)
 	}
 }
 

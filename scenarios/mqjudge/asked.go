@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorumlab/internal/history/effects"
+	"quorumlab/internal/text/blame"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 	"quorumlab/mq/reference"
@@ -109,13 +110,13 @@ func (ck checker) sentAsGiven() {
 			}
 			switch before := last[a.Machine]; {
 			case !given || making.Machine != a.Machine:
-				ck.reportViolation(sentContentRule, "C%d sent %q at %v, but the application never published that message", a.Machine, value, a.Called)
+				ck.reportViolation(sentContentRule, "C%d sent %q at %v, but the application never published that message", a.Machine, blame.Body(value), blame.Time(a.Called))
 				return
 			case sent && end != 0 && end < a.Call:
-				ck.reportViolation(sentContentRule, "C%d resent %s at %v, although the message had already been confirmed", a.Machine, value, a.Called)
+				ck.reportViolation(sentContentRule, "C%d resent %s at %v, although the message had already been confirmed", a.Machine, blame.Body(value), blame.Time(a.Called))
 				return
 			case !sent && making.At < before.At:
-				ck.reportViolation(sentContentRule, "C%d sent its message %d before the older message %s, which it sent at %v", a.Machine, before.Number, value, a.Called)
+				ck.reportViolation(sentContentRule, "C%d sent its message %d before the older message %s, which it sent at %v", a.Machine, before.Number, blame.Body(value), blame.Time(a.Called))
 				return
 			}
 			if !sent {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/mq"
 )
 
@@ -34,7 +35,7 @@ func (ck checker) orderedSettlements() {
 		again.Lease.Attempt = 0
 		if !said[told] && !done[again] {
 			ck.reportViolation(settlementRule, "C%d sent queue %s a request at %v %s message %d (attempt %d), but the application had not requested this",
-				s.machine, s.queue, s.called, settlementWord(s.how), s.lease.Message, s.lease.Attempt)
+				s.machine, s.queue, s.called, settlementWord(s.how), blameNumber(s.lease.Message, s.queue, s.lease.Message), s.lease.Attempt)
 			return
 		}
 	}
@@ -74,7 +75,7 @@ func (ck checker) prefetch() {
 		for _, c := range list {
 			held += c.by
 			if held > ck.Holds[machine] {
-				ck.reportViolation(prefetch, "C%d received %s from queue %s at %v while holding %d other messages, but its prefetch limit is %d", machine, c.Value, c.Queue, c.at, held-1, ck.Holds[machine])
+				ck.reportViolation(prefetch, "C%d received %s from queue %s at %v while holding %d other messages, but its prefetch limit is %d", machine, blame.Body(c.Value), c.Queue, blame.Time(c.at), held-1, ck.Holds[machine])
 				break
 			}
 		}

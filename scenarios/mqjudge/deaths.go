@@ -3,6 +3,7 @@ package mqjudge
 import (
 	"fmt"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/mq"
 )
 
@@ -24,14 +25,14 @@ func (ck checker) deadLettersOnce() {
 		}
 		origin, name := queueMessage{d.origin, d.number}, queueMessage{d.queue, d.lease.Message}
 		if earlier, any := died[origin]; any && earlier != name {
-			ck.reportViolation(deadLetters, "message %d in queue %s (%s) was dead-lettered twice", origin.number, origin.queue, d.value)
+			ck.reportViolation(deadLetters, "message %d in queue %s (%s) was dead-lettered twice", origin.number, origin.queue, blame.Body(d.value))
 		}
 		died[origin] = name
 		if s, any := granted[origin]; any {
-			ck.reportViolation(deadLetters, "message %d in queue %s (%s) was dead-lettered, although C%d had acknowledged it", origin.number, origin.queue, d.value, s.machine)
+			ck.reportViolation(deadLetters, "message %d in queue %s (%s) was dead-lettered, although C%d had acknowledged it", origin.number, origin.queue, d.blamed(), s.machine)
 		}
 		if why := ck.deadLetterProblem(d, all[origin], said[origin]); why != "" {
-			ck.reportViolation(deadLetters, "message %d in queue %s (%s) was dead-lettered with reason \"%v\" after %d deliveries, %s", origin.number, origin.queue, d.value, d.reason, d.died, why)
+			ck.reportViolation(deadLetters, "message %d in queue %s (%s) was dead-lettered with reason \"%v\" after %d deliveries, %s", origin.number, origin.queue, d.blamed(), d.reason, d.died, why)
 		}
 		if want := ck.Topology.Queues[d.origin].DeadLetters; want != d.queue {
 			ck.reportViolation(deadLetters, "a dead letter from queue %s was routed to %s instead of %q", d.origin, d.queue, want)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 )
@@ -30,10 +31,10 @@ func (ck checker) groups() {
 			switch {
 			case s.queue != name.Log || s.outcome == linearizability.OutcomeFailed:
 			case first && n > attempts[linearizability.Message{Key: partitionKey(s.queue, s.partition), Value: s.value}]:
-				ck.reportViolation(duplicateRecord, "group %s commits offsets before processing, but processed %s %d times", name.Name, s.value, n)
+				ck.reportViolation(duplicateRecord, "group %s commits offsets before processing, but processed %s %d times", name.Name, blame.Body(s.value), n)
 			case !first && n == 0 && s.outcome == linearizability.OutcomeOK && ck.Drained && !ck.retains(s.queue):
 				ck.reportViolation(lostRecord, "group %s committed offsets up to the end of log %s, but never processed %s at offset %d",
-					name.Name, name.Log, s.value, s.offset)
+					name.Name, name.Log, blame.Body(s.value), s.offset)
 			}
 		}
 	}

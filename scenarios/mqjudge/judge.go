@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 )
@@ -109,7 +110,12 @@ type Findings struct {
 	Notes    []string
 	// Err reports a failure of the checkers themselves, such as a disagreement between them.
 	Err error
+
+	subjects
 }
+
+// subjects lets package lab retrieve the subject of a violation, without an exported method.
+type subjects = blame.Table
 
 // Accepted describes a history that was found to be linearizable. Answered is the number of
 // completed operations in that history.
@@ -166,7 +172,9 @@ var checks = []func(checker){
 	checker.leasedQueues,
 }
 
-// reportViolation records a violation of the named invariant, with a formatted description.
+// reportViolation records a violation of the named invariant, with a formatted description. Its
+// subject consists of the blame.Argument values among arguments.
 func (ck checker) reportViolation(invariant, format string, arguments ...any) {
+	blame.Record(&ck.found.subjects, invariant, blame.Of(arguments...))
 	ck.found.Broken = append(ck.found.Broken, Finding{invariant, invariant + ": " + fmt.Sprintf(format, arguments...)})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/mq"
 )
 
@@ -26,19 +27,19 @@ func (ck checker) deliveriesDiffer() {
 			}
 			if d.told != leased {
 				ck.reportViolation(leaseExclusion, "message %d in queue %s (%s) was leased to C%d for %v instead of %v",
-					name.number, name.queue, d.value, d.machine, d.told, leased)
+					name.number, name.queue, d.blamed(), d.machine, d.told, leased)
 			}
 			first := all[name][0]
 			if d.value != first.value || d.key != first.key || d.publish != first.publish {
 				ck.reportViolation(unexpectedMessage, "message %d in queue %s changed between deliveries: it is %s with key %s, stored at %v, but was first delivered as %s with key %s, stored at %v",
-					name.number, name.queue, d.value, d.key, d.publish, first.value, first.key, first.publish)
+					name.number, name.queue, blame.Body(d.value), d.key, d.publish, first.value, first.key, first.publish)
 			}
 			want, known := keys[queueValue{d.origin, d.value}]
 			if replaced := ck.Topology.Queues[d.origin].DeadLetterKey; d.reason != 0 && replaced != "" {
 				want = []string{replaced}
 			}
 			if known && !ck.mayHaveDiedTwice(d) && !slices.Contains(want, d.key) {
-				ck.reportViolation(unexpectedMessage, "message %d in queue %s (%s) has key %s, but was published with key %s", name.number, name.queue, d.value, d.key, want[0])
+				ck.reportViolation(unexpectedMessage, "message %d in queue %s (%s) has key %s, but was published with key %s", name.number, name.queue, d.blamed(), d.key, want[0])
 			}
 		}
 	}
@@ -56,10 +57,10 @@ func (ck checker) leases() {
 			switch {
 			case d.lease == before.lease:
 				ck.reportViolation(leaseExclusion, "message %d in queue %s (%s) was delivered twice as attempt %d, to C%d and C%d",
-					name.number, name.queue, d.value, d.lease.Attempt, before.machine, d.machine)
+					name.number, name.queue, blame.Body(d.value), d.lease.Attempt, before.machine, d.machine)
 			case d.now < expiryOf(before, said).earliest && !mayBeReleased(said, before, d):
 				ck.reportViolation(leaseExclusion, "message %d in queue %s (%s) was leased to C%d from %v to %v, but was redelivered at %v to C%d",
-					name.number, name.queue, d.value, before.machine, before.now, expiryOf(before, said).earliest, d.now, d.machine)
+					name.number, name.queue, d.blamed(), before.machine, before.now, expiryOf(before, said).earliest, d.now, d.machine)
 			}
 		}
 	}
@@ -91,8 +92,9 @@ func (ck checker) settling() {
 			continue
 		}
 		name := queueMessage{s.queue, s.lease.Message}
-		what := func() string {
-			return fmt.Sprintf("C%d's settlement of message %d in queue %s (attempt %d)", s.machine, name.number, name.queue, s.lease.Attempt)
+		what := func() blame.Argument {
+			text := fmt.Sprintf("C%d's settlement of message %d in queue %s (attempt %d)", s.machine, name.number, name.queue, s.lease.Attempt)
+			return blameNumber(text, name.queue, name.number)
 		}
 		switch {
 		case s.err == nil:
@@ -113,7 +115,7 @@ func (ck checker) settling() {
 		case errors.Is(s.err, mq.ErrSettled) && !ck.mayBeSettled(s, all[name], said[name]):
 			ck.reportViolation(settledTwice, "%s was rejected as a duplicate, but no client had settled the message", what())
 		case errors.Is(s.err, mq.ErrLeaseExpired) && ck.expiredEarly(s, all[name], ck.settlementsByLease()[queueLease{s.queue, s.lease}]):
-			ck.reportViolation(settledTwice, "%s was rejected as expired at %v, but the lease had not expired", what(), s.ended)
+			ck.reportViolation(settledTwice, "%s was rejected as expired at %v, but the lease had not expired", what(), blame.Time(s.ended))
 		}
 	}
 }
@@ -194,11 +196,11 @@ func (ck checker) limits() {
 	for _, d := range ck.deliveries {
 		if ttl := ck.effectiveTTL(d.queue, d.value); ttl > 0 && d.now >= d.publish+ttl {
 			ck.reportViolation(timeToLive, "message %d in queue %s (%s) was stored at %v and delivered at %v, although its TTL is %v",
-				d.lease.Message, d.queue, d.value, d.publish, d.now, ttl)
+				d.lease.Message, d.queue, d.blamed(), d.publish, d.now, ttl)
 		}
 		if limit := limitOf(ck.Topology.Queues[d.queue]); limit > 0 && d.lease.Attempt > limit {
 			ck.reportViolation(deliveryLimit, "message %d in queue %s (%s) was delivered as attempt %d, but the delivery limit is %d",
-				d.lease.Message, d.queue, d.value, d.lease.Attempt, limit)
+				d.lease.Message, d.queue, d.blamed(), d.lease.Attempt, limit)
 		}
 	}
 }

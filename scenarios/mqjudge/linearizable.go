@@ -106,7 +106,8 @@ func (ck checker) decide(model linearizability.Model, h linearizability.History,
 		if len(ck.found.Broken) == 0 || needsReport {
 			ck.found.Report = report
 		}
-		ck.reportViolation("Linearizability", "no valid order exists for %s on key %q", names.Count(len(report.Core), "operation"), report.Key)
+		ck.reportViolation("Linearizability", "no valid order exists for %s on key %q",
+			blameOperations(names.Count(len(report.Core), "operation"), report.Core...), report.Key)
 	case report.Verdict == linearizability.VerdictOK:
 		ck.found.Accepted = append(ck.found.Accepted, Accepted{report, answered, inWindows})
 	default:

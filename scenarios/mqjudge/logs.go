@@ -35,7 +35,8 @@ func (ck checker) logs() {
 			})
 		}
 		if len(e.Operations) > 0 {
-			ck.reportViolation(e.Name, "%d operations are affected, such as %v on %s", len(e.Operations), e.Operations[0], e.Operations[0].Key)
+			ck.reportViolation(e.Name, "%d operations are affected, such as %v on %s",
+				len(e.Operations), blameOperations(e.Operations[0], e.Operations...), e.Operations[0].Key)
 		}
 	}
 	if ck.Drained && check.Unseen > 0 {

@@ -110,7 +110,7 @@ func (ck checker) checkNotOvertaken(d delivery, place placing, among iter.Seq[pl
 	for x := range among {
 		if certain(x) && place.before(x.placing) {
 			ck.reportViolation(messageOrder, "queue %s delivered %s while the older message %s was ready; that message was delivered later, as attempt %d at %v",
-				d.queue, x.value, d.value, d.lease.Attempt, d.called.Round(time.Microsecond))
+				d.queue, x.blamed(), d.blamed(), d.lease.Attempt, d.called.Round(time.Microsecond))
 			return
 		}
 	}
@@ -124,6 +124,7 @@ func (ck checker) producers() {
 	case err != nil:
 		ck.reportViolation("History", "%v", err)
 	case len(wrong) > 0:
-		ck.reportViolation(producerOrder, "%v was delivered before %v, which the same producer sent first", wrong[0][0].Output, wrong[0][1].Output)
+		ck.reportViolation(producerOrder, "%v was delivered before %v, which the same producer sent first",
+			blameOperations(wrong[0][0].Output, wrong[0][:]...), wrong[0][1].Output)
 	}
 }

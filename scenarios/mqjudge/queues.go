@@ -19,10 +19,10 @@ func (ck checker) totalQueue() {
 		return
 	}
 	if len(total.Unexpected) > 0 {
-		ck.reportViolation(unexpectedMessage, "messages were delivered but never published: %v", firstFew(total.Unexpected))
+		ck.reportViolation(unexpectedMessage, "messages were delivered but never published: %v", blameMessages(firstFew(total.Unexpected), total.Unexpected))
 	}
 	if len(total.Duplicated) > 0 {
-		ck.reportViolation(duplicateMessage, "messages were delivered more often than they were published: %v", firstFew(total.Duplicated))
+		ck.reportViolation(duplicateMessage, "messages were delivered more often than they were published: %v", blameMessages(firstFew(total.Duplicated), total.Duplicated))
 	}
 	if !ck.Drained {
 		return
@@ -34,7 +34,7 @@ func (ck checker) totalQueue() {
 	for _, queue := range slices.Sorted(maps.Keys(lost)) {
 		if gone := ck.mayBeGone(queue, lost[queue]); uint64(len(lost[queue])) > gone {
 			ck.reportViolation(lostMessage, "queue %s confirmed but never delivered %s: %v%s",
-				queue, names.Count(len(lost[queue]), "message"), firstFew(lost[queue]), describeAllowed(gone))
+				queue, names.Count(len(lost[queue]), "message"), blameMessages(firstFew(lost[queue]), lost[queue]), describeAllowed(gone))
 		}
 	}
 }
@@ -117,13 +117,13 @@ func (ck checker) rules(queue string, o mq.QueueOptions) {
 	text := "queue " + queue + ": " + deliveries.String()
 	switch {
 	case len(deliveries.HeldByTwo) > 0:
-		ck.reportViolation(leaseExclusion, "%s", text)
+		ck.reportViolation(leaseExclusion, "%s", blameOperations(text, deliveries.HeldByTwo[0][:]...))
 	case len(deliveries.Revived) > 0:
-		ck.reportViolation(settledTwice, "%s", text)
+		ck.reportViolation(settledTwice, "%s", blameOperations(text, deliveries.Revived[0][:]...))
 	case len(deliveries.TooOften) > 0:
-		ck.reportViolation(deliveryLimit, "%s", text)
+		ck.reportViolation(deliveryLimit, "%s", blameMessages(text, deliveries.TooOften))
 	case len(deliveries.DeadTooEarly) > 0:
-		ck.reportViolation(deadLetters, "%s", text)
+		ck.reportViolation(deadLetters, "%s", blameMessages(text, deliveries.DeadTooEarly))
 	}
 }
 

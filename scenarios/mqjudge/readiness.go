@@ -100,7 +100,7 @@ func (ck checker) notPurged(name queueMessage, d delivery, since int64, purges [
 	for _, p := range purges {
 		if p.call > since && p.end < d.call {
 			ck.reportViolation(purgedMessage, "queue %s: message %d (%s) was ready when the queue was purged at %v, but was still delivered, as attempt %d at %v",
-				name.queue, name.number, d.value, p.called.Round(time.Microsecond), d.lease.Attempt, d.called.Round(time.Microsecond))
+				name.queue, name.number, d.blamed(), p.called.Round(time.Microsecond), d.lease.Attempt, d.called.Round(time.Microsecond))
 			return
 		}
 	}
@@ -150,13 +150,13 @@ func (ck checker) inTurn(name queueMessage, d delivery, priorities knownPrioriti
 			other, alsoKnown := priorities[queueMessage{name.queue, number}]
 			if known && alsoKnown && (other < own || other == own && number > name.number) {
 				ck.reportViolation(queueOrder, "queue %s delivered message %d while message %d (%s) was ready ahead of it; that message was delivered later, as attempt %d at %v",
-					name.queue, number, name.number, d.value, d.lease.Attempt, d.called.Round(time.Microsecond))
+					name.queue, blameNumber(number, name.queue, number), name.number, d.blamed(), d.lease.Attempt, d.called.Round(time.Microsecond))
 				return false
 			}
 		}
 		if n := len(r.numbers); n < r.max {
 			ck.reportViolation(withheldMessage, "queue %s delivered only %d of the %d messages requested at %v, although message %d (%s) was ready; that message was delivered later, as attempt %d at %v",
-				name.queue, n, r.max, r.called.Round(time.Microsecond), name.number, d.value, d.lease.Attempt, d.called.Round(time.Microsecond))
+				name.queue, n, r.max, r.called.Round(time.Microsecond), name.number, d.blamed(), d.lease.Attempt, d.called.Round(time.Microsecond))
 			return false
 		}
 	}

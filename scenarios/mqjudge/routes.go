@@ -1,6 +1,7 @@
 package mqjudge
 
 import (
+	"quorumlab/internal/text/blame"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 	"quorumlab/mq/reference"
@@ -103,7 +104,7 @@ func (ck checker) routing() {
 		}
 		if e.copies < minCopies || e.copies > maxCopies {
 			ck.reportViolation(routing, "C%d published to exchange %q with key %s (for example, %s), and the response reports %d destinations, but between %d and %d queues and logs were bound",
-				e.machine, e.exchange, e.key, e.value, e.copies, minCopies, maxCopies)
+				e.machine, e.exchange, e.key, blame.Body(e.value), e.copies, minCopies, maxCopies)
 		}
 	}
 	for _, e := range ck.enqueues {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/text/blame"
 	"quorumlab/mq"
 )
 
@@ -27,7 +28,7 @@ func (ck checker) unprocessed() {
 		value := values[queueMessage{s.queue, s.lease.Message}]
 		if end, any := ended[queueValue{s.queue, value}]; !any || end > s.called {
 			ck.reportViolation(unworkedMessage, "C%d acknowledged message %d in queue %s (%s) at %v, but no client had processed it",
-				s.machine, s.lease.Message, s.queue, value, s.called)
+				s.machine, s.lease.Message, s.queue, blame.Body(value), blame.Time(s.called))
 			return
 		}
 	}
@@ -58,10 +59,10 @@ func (ck checker) unsent() {
 		switch making := ck.Transcript.Made[value]; {
 		case making.ByHandler:
 		case !sent[value]:
-			ck.reportViolation(lostMessage, "C%d never sent %s, which was created at %v", making.Machine, value, making.At)
+			ck.reportViolation(lostMessage, "C%d never sent %s, which was created at %v", making.Machine, blame.Body(value), making.At)
 			return
 		case !known[value] && ck.Transcript.abandoned[value] == 0:
-			ck.reportViolation(lostMessage, "C%d sent %s (created at %v), but gave up without learning whether it was stored", making.Machine, value, making.At)
+			ck.reportViolation(lostMessage, "C%d sent %s (created at %v), but gave up without learning whether it was stored", making.Machine, blame.Body(value), making.At)
 			return
 		}
 	}
@@ -93,7 +94,7 @@ func (ck checker) renumbered() {
 			told, may := taken[numberedMessage{mq.Number{Producer: number.Producer, Sequence: before}, value}]
 			if any && before != number.Sequence && !(may && told < a.Call) {
 				ck.reportViolation(duplicateMessage, "C%d sent %s with sequence number %d and resent it at %v with number %d, although the service had not reported that number %d was in use",
-					a.Machine, value, before, a.Called, number.Sequence, before)
+					a.Machine, blame.Body(value), before, blame.Time(a.Called), number.Sequence, before)
 				return
 			}
 			newest[name] = number.Sequence
