@@ -183,7 +183,11 @@ func describeSize(r *Result) string {
 	if r.hasCustomTimeline() { // the number of servers is irrelevant to a message's timeline
 		return ", shrunk to " + faults
 	}
-	return fmt.Sprintf(", shrunk to %s and %s", names.Count(r.Scenario.Servers, "server"), faults)
+	cluster := names.Count(r.Scenario.Servers, "server")
+	if spares := r.plan.Spares; spares > 0 {
+		cluster += ", " + names.Count(spares, "spare")
+	}
+	return fmt.Sprintf(", shrunk to %s and %s", cluster, faults)
 }
 
 // hasInformativeControl reports whether the result of a built-in protocol would tell the user
