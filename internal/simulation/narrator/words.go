@@ -85,13 +85,9 @@ func byNumber[T any](things []T, singular, plural string) string {
 	return plural
 }
 
-// Shortened collapses text into a single line and truncates it to at most limit characters.
+// Shortened collapses text into a single line and truncates it to about limit characters.
 func Shortened(text string, limit int) string {
-	runes := []rune(strings.Join(strings.Fields(text), " "))
-	if len(runes) > limit {
-		runes = append(runes[:limit-1], '…')
-	}
-	return string(runes)
+	return names.Truncate(strings.Join(strings.Fields(text), " "), limit)
 }
 
 func (n *narrator) name(id node.ID) string { return n.Hosts.Of(id) }
