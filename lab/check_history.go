@@ -1,17 +1,22 @@
 package lab
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"quorumlab/internal/text/blame"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab/internal/workloads"
 	"quorumlab/linearizability"
+	"quorumlab/rsm"
 	"quorumlab/scenarios/mqjudge"
 )
 
@@ -214,4 +219,71 @@ func (r *Result) checkWithAny(models []linearizability.Model, h linearizability.
 		}
 	}
 	return linearizability.Report{}, false
+}
+
+// maxValueLength limits the number of characters in a command or result that a report quotes.
+const maxValueLength = 60
+
+func (r *Result) describeOperation(o *Operation) string {
+	if decoded, ok := r.decodeOperation(o); ok {
+		o = decoded
+	}
+	what := names.Truncate(fmt.Sprint(o.Input), maxValueLength)
+	if o.Key != "" {
+		what += " on " + names.Truncate(o.Key, 40)
+	}
+	return what
+}
+
+// describeResult returns an operation's response, which it decodes if it knows the state machine.
+func (r *Result) describeResult(o *Operation) string {
+	if decoded, ok := r.decodeOperation(o); ok {
+		o = decoded
+	}
+	text := o.Answer()
+	raw, isText := o.Output.(string)
+	if _, isCommand := o.Input.(linearizability.Command); isCommand && isText && o.Outcome == linearizability.OutcomeOK {
+		if bytes, err := strconv.Unquote(raw); err == nil {
+			text = strconv.Quote(cmp.Or(r.describeRawResult(raw), bytes))
+		}
+	}
+	return names.Truncate(text, maxValueLength)
+}
+
+// decodeOperation returns the key-value operation that a script issued as raw bytes.
+func (r *Result) decodeOperation(o *Operation) (_ *Operation, ok bool) {
+	decoded := *o
+	if r.rawKeyValue {
+		decoded.Operation, ok = workloads.DecodeKeyValue(o.Operation)
+	}
+	return &decoded, ok
+}
+
+// describeRawResult returns a state machine's response as text, or "" if the response is binary.
+func (r *Result) describeRawResult(output any) string {
+	text, _ := output.(string)
+	if unquoted, err := strconv.Unquote(text); err == nil {
+		text = unquoted
+	}
+	if machine := r.plan.Workload.Machine; machine != nil {
+		switch machine().(type) {
+		case *rsm.Counter:
+			if result, err := rsm.DecodeCounterResult([]byte(text)); err == nil {
+				return fmt.Sprint("value was ", result.Value)
+			}
+		case *rsm.Register:
+			if result, err := rsm.DecodeRegisterResult([]byte(text)); err == nil && result.Found {
+				text = result.Value
+			}
+		}
+	}
+	return plainText(text)
+}
+
+// plainText returns the start of text, or "" if text contains binary data.
+func plainText(text string) string {
+	if !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
+		return ""
+	}
+	return names.Truncate(text, maxValueLength)
 }

@@ -12,10 +12,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/google/renameio/v2/maybe"
@@ -30,10 +28,8 @@ import (
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
 	"quorumlab/lab/internal/expect"
-	"quorumlab/lab/internal/workloads"
 	"quorumlab/linearizability"
 	"quorumlab/node"
-	"quorumlab/rsm"
 	"quorumlab/scenarios/mqjudge"
 	"quorumlab/sim"
 )
@@ -513,15 +509,6 @@ func (r *Result) addDeadline(v *sequence.Violation) {
 	}
 }
 
-// decodeOperation returns the key-value operation that a script issued as raw bytes.
-func (r *Result) decodeOperation(o *Operation) (_ *Operation, ok bool) {
-	decoded := *o
-	if r.rawKeyValue {
-		decoded.Operation, ok = workloads.DecodeKeyValue(o.Operation)
-	}
-	return &decoded, ok
-}
-
 // diagramOperation is like causalOperation, but the result is empty unless it is worth a label.
 func (r *Result) diagramOperation(o *Operation) causal.Operation {
 	if decoded, ok := r.decodeOperation(o); ok {
@@ -542,35 +529,6 @@ func (r *Result) diagramOperation(o *Operation) causal.Operation {
 		}
 	}
 	return operation
-}
-
-// describeRawResult returns a state machine's response as text, or "" if the response is binary.
-func (r *Result) describeRawResult(output any) string {
-	text, _ := output.(string)
-	if unquoted, err := strconv.Unquote(text); err == nil {
-		text = unquoted
-	}
-	if machine := r.plan.Workload.Machine; machine != nil {
-		switch machine().(type) {
-		case *rsm.Counter:
-			if result, err := rsm.DecodeCounterResult([]byte(text)); err == nil {
-				return fmt.Sprint("value was ", result.Value)
-			}
-		case *rsm.Register:
-			if result, err := rsm.DecodeRegisterResult([]byte(text)); err == nil && result.Found {
-				text = result.Value
-			}
-		}
-	}
-	return plainText(text)
-}
-
-// plainText returns the start of text, or "" if text contains binary data.
-func plainText(text string) string {
-	if !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
-		return ""
-	}
-	return names.Truncate(text, maxValueLength)
 }
 
 // addQueueMessages adds the messages of a queue to a recorded run, so that its sequence diagram can

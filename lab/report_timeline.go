@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -210,35 +209,6 @@ func (r *Result) causalOperation(o *Operation) causal.Operation {
 		operation.Result = r.describeResult(o)
 	}
 	return operation
-}
-
-// maxValueLength limits the number of characters in a command or result that a report quotes.
-const maxValueLength = 60
-
-func (r *Result) describeOperation(o *Operation) string {
-	if decoded, ok := r.decodeOperation(o); ok {
-		o = decoded
-	}
-	what := names.Truncate(fmt.Sprint(o.Input), maxValueLength)
-	if o.Key != "" {
-		what += " on " + names.Truncate(o.Key, 40)
-	}
-	return what
-}
-
-// describeResult returns an operation's response, which it decodes if it knows the state machine.
-func (r *Result) describeResult(o *Operation) string {
-	if decoded, ok := r.decodeOperation(o); ok {
-		o = decoded
-	}
-	text := o.Answer()
-	raw, isText := o.Output.(string)
-	if _, isCommand := o.Input.(linearizability.Command); isCommand && isText && o.Outcome == linearizability.OutcomeOK {
-		if bytes, err := strconv.Unquote(raw); err == nil {
-			text = strconv.Quote(cmp.Or(r.describeRawResult(raw), bytes))
-		}
-	}
-	return names.Truncate(text, maxValueLength)
 }
 
 // operationsOf returns the operation that a request identifies, as a one-element slice, or nil if

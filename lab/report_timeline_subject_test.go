@@ -89,7 +89,7 @@ func subjectServices(t *testing.T, handler func(*Job)) map[string]Scenario {
 	return map[string]Scenario{
 		"key-value":    {Clients: clients},
 		"counter":      {Clients: clients, Workload: CounterWorkload()},
-		"transactions": {Clients: []Load{{Sessions: 8, Think: 300 * time.Millisecond}}, Workload: TransactionWorkload(3)},
+		"transactions": {Clients: []Load{{Sessions: 10, Think: 250 * time.Millisecond}}, Workload: TransactionWorkload(3)},
 		"queue":        queueWith(mq.AtLeastOnce, consumer),
 		"at-most-once": queueWith(mq.AtMostOnce, consumer),
 		"handlers":     queueWith(mq.EffectivelyOnce, consumer.Handle(queueChargeOnce)),
