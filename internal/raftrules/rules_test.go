@@ -173,3 +173,16 @@ func TestTheEndOfARunReadsAllEntries(t *testing.T) {
 	require.Len(t, found, 2)
 	assert.Equal(t, raftrules.CommittedNeverChange, found[1].Rule)
 }
+
+func TestSubjectReportsSameCommand(t *testing.T) {
+	for entry, same := range map[string]bool{"2a": true, "2b": false} {
+		c := newCluster(3)
+		for _, step := range []string{"S1 leader 1: 1a", "S2 follower 1: 1a", "S1 leader 1: 1a*"} {
+			require.Empty(t, c.take(step))
+		}
+		found := c.take("S3 follower 2: " + entry + "*")
+		require.NotEmpty(t, found)
+		assert.Equal(t, same, found[0].Subject.SameCommand, found[0].Fact)
+		assert.Equal(t, []uint64{1}, found[0].Subject.Indexes)
+	}
+}
