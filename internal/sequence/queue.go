@@ -339,6 +339,7 @@ func (e *Episode) describeLife() string {
 		return lifeOfMessage + ": " + strings.Join(events, " and ")
 	}
 	switch last := life[len(life)-1]; {
+	case last.First().Cause >= e.story.cutOff: // the diagram ends before this stage
 	case last.Settles() && last.Kind == lifecycle.Acknowledging:
 		return lifeOfMessage + ": publish, delivery and acknowledgement"
 	case last.Settles() && last.Kind == lifecycle.Committing:
