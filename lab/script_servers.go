@@ -11,6 +11,7 @@ import (
 	"quorumlab/internal/simulation/describe"
 	"quorumlab/internal/simulation/narrator"
 	"quorumlab/internal/testing/resultpage"
+	"quorumlab/internal/text/blame"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab/internal/admin"
 	"quorumlab/lab/internal/peek"
@@ -96,7 +97,7 @@ func (s *Script) storyOfWait(r *Result, wait failedWait) narrator.Story {
 	c := r.describeCase()
 	c.Topic, c.MaxLines = wait.topic, maxTimelineLines
 	c.Since, c.At, c.Until = wait.since, s.Now(), s.Now()
-	c.Violation = string(sim.Machines(wait.servers...))
+	c.Subject, c.UserText = blame.Servers(wait.servers...), ""
 	if wait.topic == narrator.Leadership {
 		c.Since = c.At // the cause of the present leadership may precede the call
 	}
