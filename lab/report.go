@@ -86,6 +86,40 @@ func (r *Result) accountIn(style timelineStyle) account {
 	return a
 }
 
+// indexOfMention returns the position at which text first names a message body, or -1. A body of one
+// letter could be the article "a", so it must be in quotes or parentheses.
+func indexOfMention(text, body string) int {
+	opening, closing := " \"(", " \"),.:;\n"
+	if len(body) == 1 {
+		opening, closing = "\"(", "\")"
+	}
+	text += "\n"
+	for i := 1; body != ""; i++ {
+		next := strings.Index(text[i:], body)
+		if next < 0 {
+			break
+		}
+		i += next
+		if end := i + len(body); end < len(text) && strings.Contains(opening, text[i-1:i]) && strings.Contains(closing, text[end:end+1]) {
+			return i
+		}
+	}
+	return -1
+}
+
+// suspectTimeline returns the timeline of the message that caused a handler to panic or a Check to
+// fail. It returns nil if there is no such message.
+func (r *Result) suspectTimeline() []string {
+	message, found := r.panickedMessage()
+	if r.checkBlamesHandler {
+		message, found = r.Messages.Journal.Suspect(r.userText())
+	}
+	if !found {
+		return nil
+	}
+	return unindented(strings.Split(r.timelineOf(message), "\n"))
+}
+
 // hasCustomTimeline reports whether the failure's timeline follows a queue message rather than the
 // servers.
 func (r *Result) hasCustomTimeline() bool { return r.blamesHandler() || r.followsMessages() }

@@ -275,6 +275,9 @@ func (r *Result) newFaultDescriber() func(sim.Fault) (string, []node.ID) {
 			return "", nil
 		case isRepair(f):
 			return "Repair: " + r.Protocol.hosts().Replace(schedules.WithoutTimes(f)) + ".", nil
+		case degradesLinks && !traits.Triggered && len(hit) > 0 && len(hit) < r.plan.Servers:
+			f = schedules.WithField(f, "Target", sim.Machines(hit...))
+			hit = nil // the machines at the other ends of the links are affected too
 		case traits.Triggered || degradesLinks:
 			hit = nil // such a fault may affect any machine
 		case len(hit) > 0:
@@ -314,7 +317,7 @@ func (r *Result) describeWait(o *Operation) string {
 	for _, c := range components[:min(len(components), maxComponents)] {
 		if c.total >= attributed/20 {
 			activity := strings.Replace("on "+c.longest.Part.Phrase(), "on waiting", "waiting", 1)
-			phrases = append(phrases, narrator.Length(c.total)+" "+activity+r.locateWait(c))
+			phrases = append(phrases, narrator.ComponentLength(c.total)+" "+activity+r.locateWait(c))
 		}
 	}
 	return fmt.Sprintf("It spent %s.", names.Join(phrases, "and"))
@@ -324,10 +327,12 @@ func (r *Result) describeWait(o *Operation) string {
 type component struct {
 	total   time.Duration
 	longest critical.Step
+	isMixed bool // whether the steps differ in their machine or detail
 }
 
 func (c *component) add(step critical.Step) {
 	c.total += step.Length()
+	c.isMixed = c.isMixed || step.From != c.longest.From || step.Detail != c.longest.Detail
 	if step.Length() > c.longest.Length() {
 		c.longest = step
 	}
@@ -336,15 +341,18 @@ func (c *component) add(step critical.Step) {
 // locateWait returns a parenthesis that says where the longest step of a component took place, or "" if
 // the component has no location.
 func (r *Result) locateWait(c *component) string {
-	step := c.longest
+	step, qualifier := c.longest, ""
+	if c.isMixed {
+		qualifier = "the longest: "
+	}
 	switch step.Part {
 	case critical.Network:
 		return fmt.Sprintf(" (the longest is %s, from %s to %s)",
-			narrator.Length(step.Length()), r.nameWithRegion(step.From), r.nameWithRegion(step.To))
+			narrator.ComponentLength(step.Length()), r.nameWithRegion(step.From), r.nameWithRegion(step.To))
 	case critical.OtherWork, critical.Timers:
-		return fmt.Sprintf(" (%s)", strings.TrimSpace(critical.DetailLabel(step.Detail)+" on "+r.Protocol.hosts().Of(step.From)))
+		return fmt.Sprintf(" (%s%s)", qualifier, strings.TrimSpace(critical.DetailLabel(step.Detail)+" on "+r.Protocol.hosts().Of(step.From)))
 	case critical.Disk, critical.Processor, critical.Paused:
-		return fmt.Sprintf(" (%s)", r.Protocol.hosts().Of(step.From))
+		return fmt.Sprintf(" (%s%s)", qualifier, r.Protocol.hosts().Of(step.From))
 	}
 	return ""
 }
@@ -551,6 +559,10 @@ func (r *Result) eventsOfTrace(g *causal.Graph, trace mqjudge.Trace) (events []n
 			Text: fmt.Sprintf("The queue %q is full, so %.40q waits %s for space.", trace.Queue, trace.Value, narrator.Length(blocked)),
 		})
 	}
+	if trace.Abandoned > 0 {
+		text := fmt.Sprintf("%s abandons the unconfirmed %.40q, because the queue is at-most-once.", producer, trace.Value)
+		add(narrator.Event{At: trace.Abandoned, Text: text})
+	}
 	if trace.Removed > 0 {
 		add(narrator.Event{At: trace.Removed, Distance: 1, Text: fmt.Sprintf("The queue %q removes %.40q.", trace.Queue, trace.Value)})
 	}
@@ -654,6 +666,12 @@ func (r *Result) messagesOfOperations(all []string) (bodies []string) {
 		if _, publishes := o.Input.(linearizability.Enqueue); !publishes || c.Topic == narrator.Safety {
 			continue
 		}
+		isSentImmediately := func(m mqjudge.Trace) bool {
+			return m.Machine == o.Machine && m.Sent == o.Made && slices.Contains(bodies, m.Value)
+		}
+		if slices.ContainsFunc(r.traces(), isSentImmediately) {
+			continue
+		}
 		for _, trace := range r.traces() {
 			if trace.Machine == o.Machine && trace.Sent <= o.Made && o.Made < trace.Confirmed {
 				bodies = append(bodies, trace.Value)
@@ -661,38 +679,4 @@ func (r *Result) messagesOfOperations(all []string) (bodies []string) {
 		}
 	}
 	return bodies
-}
-
-// indexOfMention returns the position at which text first names a message body, or -1. A body of one
-// letter could be the article "a", so it must be in quotes or parentheses.
-func indexOfMention(text, body string) int {
-	opening, closing := " \"(", " \"),.:;\n"
-	if len(body) == 1 {
-		opening, closing = "\"(", "\")"
-	}
-	text += "\n"
-	for i := 1; body != ""; i++ {
-		next := strings.Index(text[i:], body)
-		if next < 0 {
-			break
-		}
-		i += next
-		if end := i + len(body); end < len(text) && strings.Contains(opening, text[i-1:i]) && strings.Contains(closing, text[end:end+1]) {
-			return i
-		}
-	}
-	return -1
-}
-
-// suspectTimeline returns the timeline of the message that caused a handler to panic or a Check to
-// fail. It returns nil if there is no such message.
-func (r *Result) suspectTimeline() []string {
-	message, found := r.panickedMessage()
-	if r.checkBlamesHandler {
-		message, found = r.Messages.Journal.Suspect(r.userText())
-	}
-	if !found {
-		return nil
-	}
-	return unindented(strings.Split(r.timelineOf(message), "\n"))
 }

@@ -80,7 +80,22 @@ var sentenceClaims = map[string]func(c claim) bool{
 	`<machine> starts an election on receiving <message> from <machine>`: func(c claim) bool {
 		return c.saw(c.now(), sim.Delivered, c.m[1], c.m[3], describedBy(c.m[2])) && c.was(c.now(), c.m[1], hasRole(node.CandidateRole))
 	},
-	`The (?:election|pre-vote) fails(?::|, although) (.*)`: func(c claim) bool {
+	`The candidate goes down without being elected`: func(c claim) bool {
+		later := period{c.at, stamp(c.Length)}
+		return c.saw(later, sim.Crashed, c.subject, "") || c.saw(later, sim.Exited, c.subject, "")
+	},
+	`The candidate has not won when this timeline ends`: func(c claim) bool {
+		return !c.was(period{c.at + 1, c.end - 1}, c.subject, hasRole(node.LeaderRole))
+	},
+	`The candidate is not elected in this attempt`: func(c claim) bool {
+		return c.was(period{c.at, stamp(c.Length)}, c.subject, func(s *witnessedCall) bool {
+			return s.previous.status.Role == node.CandidateRole && s.status.Role != node.LeaderRole
+		})
+	},
+	`This covers .* between <time> and <time>`: func(c claim) bool {
+		return period{parseMilliseconds(c.m[1]), parseMilliseconds(c.m[2])}.contains(c.at)
+	},
+	`(?:The|In the) (?:election|pre-vote)(?: fails:| fails, although|,) (.*)`: func(c claim) bool {
 		return !slices.ContainsFunc(strings.Split(c.m[1], "; "), func(outcome string) bool { return !c.hasOutcome(outcome) })
 	},
 	`<machine> responds with <message>`: func(c claim) bool {
@@ -186,7 +201,7 @@ var sentenceClaims = map[string]func(c claim) bool{
 	`It spent (.*)`: func(c claim) bool {
 		total := 0
 		for _, m := range regexp.MustCompile(`([\d.]+ m?s) (?:on|waiting)`).FindAllStringSubmatch(c.m[1], -1) {
-			total += parseMilliseconds(m[1]) - 1 // each time is rounded up
+			total += parseMilliseconds(compile(`\.\d ms`).ReplaceAllString(m[1], " ms")) // whole milliseconds
 		}
 		latency := parseMilliseconds(regexp.MustCompile(`after ([\d.]+ m?s)`).FindStringSubmatch(c.line)[1])
 		return latency/3-4 <= total && total <= latency
@@ -226,19 +241,23 @@ var sentenceClaims = map[string]func(c claim) bool{
 	`It spends \d+% of its CPU time on (\d+) (\w+) (\w*).*`: func(c claim) bool {
 		return c.m[3] != "messages" || c.count(period{0, c.end}, sim.Delivered, c.subject, "", describedBy(c.m[2])) >= int(number(c.m[1]))
 	},
-	`<machine> waits up to <time> for its disk, where a sync takes .*`: func(c claim) bool { return c.saw(c.now(), sim.Synced, c.m[1], "") },
-	`It requests (\d+) syncs?, and the disk performs them one at a time`: func(c claim) bool {
-		return c.count(period{0, c.end}, sim.Synced, c.subject, "") >= int(number(c.m[1]))
+	`<machine> (?:waits|needs) up to <time> for (?:a single disk sync|its disk, where a sync takes .*)`: func(c claim) bool {
+		return c.saw(period{c.at, c.at + parseMilliseconds(c.m[2]) + 1}, sim.Synced, c.m[1], "")
 	},
-	`<machine> saturates its network links: .*`: func(c claim) bool { return c.saw(period{c.at, c.end}, sim.Sent, c.m[1], "") },
-	`(\w+) messages use \d+% of the bandwidth`:  func(c claim) bool { return c.saw(period{0, c.end}, sim.Sent, c.subject, "", describedBy(c.m[1])) },
+	`It requests (\d+) syncs?, and the disk performs them one at a time`: func(c claim) bool {
+		return c.count(period{0, stamp(c.Length)}, sim.Synced, c.subject, "") >= int(number(c.m[1]))
+	},
+	`<machine> saturates its network (?:links|link to <machine>): .*`: func(c claim) bool {
+		return eachMachine(c.m[2], func(to string) bool { return c.saw(period{c.at, stamp(c.Length)}, sim.Sent, c.m[1], to) })
+	},
+	`(\w+) messages use \d+% of the bandwidth`: func(c claim) bool { return c.saw(period{0, c.end}, sim.Sent, c.subject, "", describedBy(c.m[1])) },
 	`The network loses <message> from <machine> to <machine>(?:, because .*)?`: func(c claim) bool {
 		return c.saw(period{c.at, stamp(c.Length)}, sim.Dropped, c.m[2], c.m[3], describedBy(c.m[1]), isRandomLoss)
 	},
 	`Until [\d.]+ s, the network loses (\d+) (\w+).*`: func(c claim) bool {
 		return c.count(period{c.at, stamp(c.Length)}, sim.Dropped, "", "", describedBy(c.m[2]), isRandomLoss) >= int(number(c.m[1]))
 	},
-	`Until [\d.]+ s, <machine> sends (\d+) (\w+) messages to <machines>(?:, of which the network drops \d+)?`: func(c claim) bool {
+	`Until [\d.]+ s, <machine> sends (\d+) (\w+) messages to <machines>(?: \(counting only .*\))?(?:, of which the network drops \d+)?`: func(c claim) bool {
 		return c.count(period{c.at, stamp(c.Length)}, sim.Sent, c.m[1], "", describedBy(c.m[3])) >= int(number(c.m[2]))
 	},
 	`The last, to <machine>, is <message>`: func(c claim) bool {
@@ -368,7 +387,7 @@ func (c claim) hasOutcome(clause string) bool {
 		isDropped := func(matches func(sim.Event) bool) bool {
 			return c.saw(later, sim.Dropped, candidate, voter, isCandidacy, matches)
 		}
-		switch outcome, reason, _ := strings.Cut(strings.Replace(m[2], " shortly ", " because ", 1), " because "); {
+		switch outcome, reason, _ := strings.Cut(strings.NewReplacer(" shortly ", " because ", " while ", " because ").Replace(m[2]), " because "); {
 		case strings.Contains(outcome, "unanswered before"):
 			return c.saw(later, sim.Crashed, voter, "") || c.saw(later, sim.Exited, voter, "")
 		case strings.HasSuffix(outcome, "paused"):
@@ -378,7 +397,8 @@ func (c claim) hasOutcome(clause string) bool {
 		case strings.Contains(outcome, "partitioned"):
 			return isDropped(isDroppedFor(sim.Cut))
 		case strings.HasPrefix(outcome, "never receive"):
-			return isDropped(isRandomLoss)
+			hasMixedReasons := isDropped(isDroppedFor(sim.Cut)) && isDropped(isDroppedFor(sim.MachineDown))
+			return isDropped(isRandomLoss) || hasMixedReasons
 		case strings.HasPrefix(outcome, "support"):
 			return c.saw(later, sim.Sent, voter, candidate, isSupport)
 		case strings.HasPrefix(outcome, "reject") && !c.saw(later, sim.Sent, voter, candidate, isRefusal):

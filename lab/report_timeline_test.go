@@ -215,6 +215,36 @@ func reportWith(t *testing.T, p Protocol, settings string, x Expectation, faults
 	return Run(s, p, 1).Account()
 }
 
+func TestReportsOfSlowQueues(t *testing.T) {
+	span := millisecondSpan(2000, 4000)
+	report := func(options mq.QueueOptions, reconnect time.Duration, x Expectation, f sim.Fault) string {
+		s := Queues{"orders": options}.Scenario(
+			Producer{Queue: "orders", Rate: 10, Reconnect: reconnect}, Consumer{Queue: "orders", Work: 10 * time.Millisecond})
+		s.Duration, s.Expect, s.Schedule = 4*time.Second, []Expectation{x}, sim.Schedule{f}
+		return Run(s, Paxos, 1).Account()
+	}
+	quickly := AnswersWithin(span, 50*time.Millisecond)
+
+	// The leader's sync for C1-20 finishes after the followers have formed a quorum.
+	disks := report(mq.QueueOptions{}, 0, quickly, sim.SlowDisk{Span: span, Target: sim.All, Factor: 40})
+	assert.Regexp(t, `S1, the leader, needs up to 10\d ms for a single disk sync`, disks)
+	assert.NotContains(t, disks, "S2 waits up to", "S2 also waits for its previous sync")
+	assert.NotContains(t, disks, "C1-19")
+
+	slowLinks := sim.SlowNetwork{Span: span, Target: "C2", Latency: sim.Constant(100 * time.Millisecond)}
+	assert.Regexp(t, `prefetch limit.*in transit`, report(mq.QueueOptions{}, 0, LatencyAtMost(span, 100, 100*time.Millisecond), slowLinks))
+
+	outage := sim.Crash{Span: span, Target: sim.All}
+	assert.Contains(t, report(mq.QueueOptions{Contract: mq.AtMostOnce}, 100*time.Millisecond, quickly, outage), "The producer abandoned the message at")
+}
+
+func TestReportNamesSingleServer(t *testing.T) {
+	span := millisecondSpan(500, 2000)
+	assert.Regexp(t, `(?s)links to and from S[23],.*saturates its network link to S[23]:`,
+		reportWith(t, Raft, "leader=S1", CaughtUpBy(1900*time.Millisecond, sim.All), sim.Bandwidth{Span: span, Target: sim.Follower, BytesPerSecond: 500}))
+	assert.Contains(t, reportWith(t, Raft, "leader=S1", LeaderCount(span, "S2", 1)), "S2 was not leader")
+}
+
 func TestReportExplainsWait(t *testing.T) {
 	span := sim.Between(time.Second, 2*time.Second)
 	quickly := AnswersWithin(span, 100*time.Millisecond)

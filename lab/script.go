@@ -217,7 +217,7 @@ func (s *Script) Now() time.Duration { return s.sim.world.Now() }
 
 // note records a step of the script for the failure report.
 func (s *Script) note(at time.Duration, format string, arguments ...any) {
-	s.steps = append(s.steps, fmt.Sprintf("%-12v %s", at, visible(fmt.Sprintf(format, arguments...))))
+	s.steps = append(s.steps, fmt.Sprintf("%-12v %s", at.Round(time.Millisecond), visible(fmt.Sprintf(format, arguments...))))
 }
 
 // Put writes a value. It fails the test if no server responds.

@@ -124,32 +124,52 @@ func (c *ScriptClient) TryGet(key string) (value string, ok bool) {
 // if no server responds.
 func (c *ScriptClient) Do(command []byte) []byte {
 	c.script.t.Helper()
-	return c.Start(command).must("command")
+	return c.startRaw(command, false).must("command")
 }
 
 // Read sends a read-only command and returns the response. The protocol may serve the command
 // without appending it to the log. Read fails the test if no server responds.
 func (c *ScriptClient) Read(query []byte) []byte {
 	c.script.t.Helper()
-	return c.StartRead(query).must("query")
+	return c.startRaw(query, true).must("query")
 }
 
 // Start sends a command without waiting for the response. Call [Request.Wait] to wait for it.
 func (c *ScriptClient) Start(command []byte) *Request {
 	c.script.t.Helper()
-	return c.startRaw(command, false)
+	return c.startRaw(command, false).noteStart()
 }
 
 // StartRead is like Start, but sends a read-only command.
 func (c *ScriptClient) StartRead(query []byte) *Request {
 	c.script.t.Helper()
-	return c.startRaw(query, true)
+	return c.startRaw(query, true).noteStart()
 }
 
 func (c *ScriptClient) startRaw(command []byte, readOnly bool) *Request {
 	c.script.t.Helper()
 	c.script.raw = true
 	return c.start(rawInvocation(command, readOnly))
+}
+
+// noteStart records a step for a request that the script may never wait for, and returns r.
+func (r *Request) noteStart() *Request {
+	if r.ended { // the request was invalid
+		return r
+	}
+	s := r.client.script
+	// Only a built-in state machine describes the command, so that a passing test calls no extra user code.
+	what := ""
+	if replica := s.replicas[s.booting]; replica != nil {
+		if store, ok := replica.machine.(*rsm.KeyValue); ok {
+			what = store.DescribeCommand(r.request.Command)
+		}
+	}
+	if command, err := mq.Decode(r.request.Command); s.transcript != nil && err == nil {
+		what = s.describeCommand(command)
+	}
+	s.note(s.Now(), "C%d starts a request: %s", r.client.number, cmp.Or(what, quotedCommand(r.request.Command)))
+	return r
 }
 
 // rawInvocation returns an invocation for an opaque command, which only the state machine can

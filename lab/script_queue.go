@@ -128,7 +128,7 @@ func (q *ScriptQueue) Receive() *ScriptMessage {
 	if err == nil {
 		err = errors.New("no message is ready")
 	}
-	resultpage.Fatalf(s.t, "%s", strings.TrimSpace(fmt.Sprintf("receive from %s: %v (at %v)\n%s", q.name, err, s.Now(), s.misspelledQueue(q.name))))
+	resultpage.Fatalf(s.t, "%s", strings.TrimSpace(fmt.Sprintf("receive from %s: %v (at %v)\n%s", q.name, err, s.Now().Round(time.Millisecond), s.misspelledQueue(q.name))))
 	return &ScriptMessage{queue: q}
 }
 

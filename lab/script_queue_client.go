@@ -119,7 +119,7 @@ func (c *ScriptClient) failCommand(what string, err error) {
 		c.failRequest(what, err.Error())
 		return
 	}
-	resultpage.Fatalf(s.t, "%s: %s (at %v)", visible(what), visible(err.Error()), s.Now())
+	resultpage.Fatalf(s.t, "%s: %s (at %v)", visible(what), visible(err.Error()), s.Now().Round(time.Millisecond))
 }
 
 // scriptProducers is the offset added to a client's number to form its producer ID. It leaves small

@@ -78,7 +78,7 @@ func (s *Script) failWait(wait failedWait) {
 		}
 	}
 	a := account{
-		what:    fmt.Sprintf("%s (at %v)", wait.headline, s.Now()),
+		what:    fmt.Sprintf("%s (at %v)", wait.headline, s.Now().Round(time.Millisecond)),
 		where:   fmt.Sprintf("In the script, where the call began at %.3f s:", wait.since.Seconds()),
 		story:   s.storyOfWait(r, wait),
 		command: r.Command(),
@@ -408,7 +408,7 @@ func (s *Script) describeArrivals(wanted []string, to sim.Target, start time.Dur
 		purpose, isPurpose := purposeNamed(name)
 		switch {
 		case wasSent:
-			facts = append(facts, fmt.Sprintf("The last %q message was sent at %.3f s, from %s to %s.", name, last.at.Seconds(), sim.Name(last.from), sim.Name(last.to)))
+			facts = append(facts, fmt.Sprintf("The last %q message was sent at %.3f s, from %s to %s.", name, last.at.Seconds(), sim.Name(last.from), sim.Name(last.to))+last.describeDrop())
 		case !slices.Contains(known, name):
 			facts = append(facts, fmt.Sprintf("No machine has sent a message of type %q; %s", name, names.Suggest(name, known)))
 		case !isPurpose || len(s.arrivals.lastSent) == 0:
@@ -448,6 +448,21 @@ type arrivals struct {
 type sending struct {
 	at       time.Duration
 	from, to node.ID
+	id       uint64
+	dropped  sim.Reason // zero unless the message was dropped
+}
+
+// describeDrop returns a sentence, with a leading space, if the message was dropped.
+func (m sending) describeDrop() string {
+	switch m.dropped {
+	case 0:
+		return ""
+	case sim.Cut:
+		return " The network partition dropped it."
+	case sim.MachineDown:
+		return fmt.Sprintf(" It was dropped, because %s was down.", sim.Name(m.to))
+	}
+	return " The network lost it."
 }
 
 func (a *arrivals) watch(w *sim.World) {
@@ -455,11 +470,20 @@ func (a *arrivals) watch(w *sim.World) {
 	a.heartbeatFrom = make(map[node.ID]node.ID)
 	a.heartbeatResponses = make(map[uint64]bool)
 	a.lastSent = make(map[string]sending)
-	w.Observe(a, sim.Sent, sim.Delivered, sim.Expired, sim.Synced, sim.Started)
+	w.Observe(a, sim.Sent, sim.Dropped, sim.Delivered, sim.Expired, sim.Synced, sim.Started)
 }
 
 // Observe implements sim.Observer.
 func (a *arrivals) Observe(e *sim.Event) {
+	if e.Kind == sim.Dropped {
+		for name, last := range a.lastSent {
+			if last.id == e.MessageID {
+				last.dropped = e.Reason
+				a.lastSent[name] = last
+			}
+		}
+		return
+	}
 	if lister, ok := a.world.Handler(e.Machine).(node.PurposeLister); ok && a.purposes == nil {
 		a.purposes = new(lister.MessagePurposes())
 	}
@@ -468,7 +492,7 @@ func (a *arrivals) Observe(e *sim.Event) {
 			a.heartbeatResponses[e.MessageID] = true
 		}
 		for _, name := range a.namesOf(e) {
-			a.lastSent[name] = sending{e.At, e.Machine, e.Peer}
+			a.lastSent[name] = sending{at: e.At, from: e.Machine, to: e.Peer, id: e.MessageID}
 		}
 		return
 	}

@@ -86,6 +86,41 @@ func TestScriptTimeoutsNameTheirCause(t *testing.T) {
 	}
 }
 
+func TestInterruptedCampaignDoesNotFail(t *testing.T) {
+	report := onlyComplaint(t, Scenario{Protocols: []Protocol{Raft}}, func(s *Script) {
+		s.Put("x", "1")
+		s.Begin(sim.FullDisk{Target: sim.All})
+		s.Put("x", "2")
+	})
+	assert.Contains(t, report, "The candidate goes down without being elected.")
+	assert.Contains(t, report, "The candidate has not won when this timeline ends.")
+	assert.NotRegexp(t, `pre-vote fails.*supports it\.`, report)
+	assert.Contains(t, report, "S1 did not reply or could not be reached")
+}
+
+func TestLaterRejectionDoesNotHideLostVote(t *testing.T) {
+	var reported complaints
+	s := NewScript(&reported, Raft, 3)
+	s.Put("x", "1")
+	s.Begin(sim.Filter{Types: "vote", Drop: 1})
+	s.CrashLeader()
+	s.WaitForLeader()
+	require.Len(t, reported, 1)
+	assert.Regexp(t, `S2 has not heard.*\n.*S3 supports it, but the response is lost`, reported[0])
+	assert.Regexp(t, `\(at 10\.\d{1,3}s\)`, reported[0])
+}
+
+func TestScriptReportsStartedWriteAndDroppedMessage(t *testing.T) {
+	report := onlyComplaint(t, Scenario{Protocols: []Protocol{Paxos}}, func(s *Script) {
+		s.Put("x", "1")
+		s.Cut("S3")
+		s.Start(rsm.Put("x", "2"))
+		assert.Contains(t, s.steps[len(s.steps)-1], "C2 starts a request: x←2")
+		s.WaitForMessage("replicate", "S3")
+	})
+	assert.Contains(t, report, "to S3. The network partition dropped it.")
+}
+
 func TestQueueScriptTimeoutsNameTheirCause(t *testing.T) {
 	for _, p := range Protocols() {
 		for _, name := range []string{"declare", "publish", "receive", "acknowledge", "append", "join", "commit"} {

@@ -39,7 +39,7 @@ func (l *Lives) ExplainLatency(g *causal.Graph, names hosts.Names, worked []mqju
 		if i > 0 && one.periods.length() < (end-start)/minFraction {
 			break
 		}
-		sentences = append(sentences, fmt.Sprintf("%s spent %s %s.", quoted(one.body), narrator.Length(one.periods.length()), one.activity))
+		sentences = append(sentences, fmt.Sprintf("%s spent %s %s.", quoted(one.body), narrator.ComponentLength(one.periods.length()), one.activity))
 		sentences = append(sentences, w.explain(one)...)
 	}
 	return sentences
@@ -124,7 +124,10 @@ func (w *waits) followMessage() {
 	}
 	if w.trace.Removed > 0 {
 		w.spendInQueue(w.trace.Removed)
-		w.spend(w.end, "as a dead letter", needs{})
+		if w.trace.Dead {
+			w.spend(w.end, "as a dead letter", needs{})
+		}
+		w.spend(w.end, "outside the queue, which had removed it", needs{})
 	}
 	w.spendInQueue(w.end)
 }
@@ -155,7 +158,7 @@ func (w *waits) followPublish() {
 	}
 	w.spend(sent, unsent, needs{servers: true}, producer)
 	if w.trace.Times.Blocked > (stored-w.now)/2 || w.isFull(producer, stored) {
-		w.spend(stored, unstored+", because the queue was full", needsBoth, w.Consumers(w.trace.Queue)...)
+		w.spend(stored, unstored+", at least partly because the queue was full", needsBoth, w.Consumers(w.trace.Queue)...)
 	}
 	w.spend(stored, unstored, needs{servers: true}, producer)
 }
@@ -188,13 +191,22 @@ func (w *waits) followDelivery(delivery *Stage, next time.Duration) (finished bo
 			return false
 		}
 		if expiry < w.end {
-			w.spend(expiry, fmt.Sprintf("leased to %s, which did not acknowledge it before the lease expired", name), needsBoth, consumer)
+			outcome := "which did not acknowledge it before the lease expired"
+			isTimely := func(s *Stage) bool {
+				return s.Kind == Acknowledging && s.Queue == delivery.Queue && s.Lease == delivery.Lease && s.First().Sent < expiry
+			}
+			if slices.ContainsFunc(w.life, isTimely) {
+				outcome = "whose acknowledgement did not take effect before the lease expired"
+			}
+			w.spend(expiry, fmt.Sprintf("leased to %s, %s", name, outcome), needsBoth, consumer)
 			return false
 		}
 	}
 	received := next
 	if response, _ := delivery.Response(); response.Delivered() {
 		received = w.graph.Calls[response.Received].At
+	} else if response.Dropped {
+		w.spend(next, "waiting after a failed delivery to "+name, needs{servers: true}, consumer)
 	}
 	w.spend(received, "on its way to "+name, needs{servers: true}, consumer)
 	held := next
@@ -297,14 +309,14 @@ func (w *waits) explain(one *wait) (sentences []string) {
 // describeServers returns clauses for the server outages during a wait.
 func (w *waits) describeServers(one *wait) (clauses []string) {
 	if leaderless := one.periods.overlap(w.leaderless()); one.isNotable(leaderless) {
-		clauses = append(clauses, "no server was the leader for "+narrator.Length(leaderless))
+		clauses = append(clauses, "no server was the leader for "+narrator.ComponentLength(leaderless))
 	}
 	for id := range w.graph.ServerIDs() {
 		pauses := slices.DeleteFunc(w.outages(id, causal.Paused), func(p mqjudge.Period) bool {
 			return !w.graph.LeadsAfter(w.graph.LastCallBefore(id, w.graph.FirstCallAt(p.Start)))
 		})
 		if paused := one.periods.overlap(pauses); one.isNotable(paused) {
-			clauses = append(clauses, fmt.Sprintf("%s, which had been the leader, was paused for %s", w.hosts.Of(id), narrator.Length(paused)))
+			clauses = append(clauses, fmt.Sprintf("%s, which had been the leader, was paused for %s", w.hosts.Of(id), narrator.ComponentLength(paused)))
 		}
 	}
 	return clauses
@@ -318,7 +330,7 @@ func (w *waits) describeClient(client node.ID, one *wait) (states []string) {
 	down, paused := w.outages(client, causal.Crashed), w.outages(client, causal.Paused)
 	add := func(p periods, format string, arguments ...any) {
 		if d := one.periods.overlap(p); one.isNotable(d) {
-			states = append(states, fmt.Sprintf(format, arguments...)+" for "+narrator.Length(d))
+			states = append(states, fmt.Sprintf(format, arguments...)+" for "+narrator.ComponentLength(d))
 		}
 	}
 	add(down, "was down")
@@ -332,7 +344,7 @@ func (w *waits) describeClient(client node.ID, one *wait) (states []string) {
 	var own, others periods
 	bodies := make(map[string]bool)
 	for _, work := range w.worked {
-		p := periods{{Start: work.Began, End: work.Ended}}.without(paused)
+		p := periods{{Start: work.Began, End: work.Ended}}.without(paused).without(down)
 		switch {
 		case causal.ClientID(work.Machine) != client || one.periods.overlap(p) == 0:
 		case work.Value == one.body:
@@ -345,20 +357,21 @@ func (w *waits) describeClient(client node.ID, one *wait) (states []string) {
 	add(own, "was processing it")
 	add(others, "was busy with %s", names.Count(len(bodies), "other message"))
 	// An idle consumer may be at its prefetch limit, or in a handler that never returns.
-	if states == nil {
-		held, first, count := w.heldBy(client, one)
-		if count == 1 {
-			add(held, "held the unacknowledged message %s", quoted(first))
-		} else {
-			add(held, "held unacknowledged messages (%d in total)", count)
-		}
+	held, inTransit, first, count := w.heldBy(client, one)
+	switch {
+	case states != nil:
+	case count == 1:
+		add(held, "held the unacknowledged message %s", quoted(first))
+	default:
+		add(held, "held at least one unacknowledged message, which counts towards its prefetch limit,")
 	}
+	add(inTransit, "had other deliveries or their acknowledgements in transit on the network")
 	return states
 }
 
-// heldBy returns the periods in which a consumer had leases on other messages during a wait, one of
-// those messages, and their number.
-func (w *waits) heldBy(consumer node.ID, one *wait) (held periods, example string, count int) {
+// heldBy returns the periods in which a consumer had leases on other messages during a wait, the periods
+// in which their deliveries or acknowledgements were in transit, one of those messages, and their number.
+func (w *waits) heldBy(consumer node.ID, one *wait) (held, inTransit periods, example string, count int) {
 	for _, body := range slices.Sorted(maps.Keys(w.Stages)) {
 		before := len(held)
 		for _, s := range w.Stages[body] {
@@ -371,6 +384,10 @@ func (w *waits) heldBy(consumer node.ID, one *wait) (held periods, example strin
 			}
 			if p := (periods{{Start: s.First().Sent, End: end}}); one.periods.overlap(p) > 0 {
 				held = append(held, p...)
+				inTransit = append(inTransit, w.transit(s.Responses)...)
+				if release != nil && release.Kind == Acknowledging {
+					inTransit = append(inTransit, w.transit(release.Requests)...)
+				}
 			}
 		}
 		if len(held) > before {
@@ -378,7 +395,17 @@ func (w *waits) heldBy(consumer node.ID, one *wait) (held periods, example strin
 			count++
 		}
 	}
-	return held, example, count
+	return held, inTransit, example, count
+}
+
+// transit returns the periods that the delivered messages spent in the network.
+func (w *waits) transit(messages []*causal.Journey) (all periods) {
+	for _, m := range messages {
+		if m.Delivered() {
+			all = append(all, mqjudge.Period{Start: m.Sent, End: w.graph.Calls[m.Received].Ready})
+		}
+	}
+	return all
 }
 
 // countDropped returns the number of a client's messages that the network dropped during some periods.

@@ -34,12 +34,14 @@ func (n *narrator) explainLeadership(since time.Duration) {
 		if c.Timeout < first || c.Timeout > n.last || !hasRole {
 			continue
 		}
-		e := n.describeCampaign(c, n.endOfCampaign(i))
-		if n.isHarmless(e, since, n.endOfCampaign(i)) {
+		end := n.endOfCampaign(i)
+		last := min(end.call, n.last)
+		e := n.describeCampaign(c, end)
+		if n.isHarmless(e, since, last) {
 			continue
 		}
 		if e.Detail != "" {
-			n.markOutcomes(c, n.endOfCampaign(i), told)
+			n.markOutcomes(c, last, told)
 		}
 		id := n.MachineOf(c.Timeout)
 		if heard := n.lastHeard(c.Timeout); heard != nil && explained[id] != heard.Received {
@@ -152,21 +154,38 @@ func (n *narrator) isHarmless(campaign Event, since time.Duration, last causal.I
 // cannot cause.
 func (n *narrator) isAboutChange() bool { return n.Topic == Leadership && !n.predatesPeriod() }
 
-// endOfCampaign returns the call at which the candidate of a campaign starts its next campaign, or
-// the end of the timeline.
-func (n *narrator) endOfCampaign(i int) causal.Index {
+// campaignEnd describes how an unsuccessful campaign ends, which may be after the timeline does.
+// If neither flag is set, the run ends first.
+type campaignEnd struct {
+	call     causal.Index // last call before the candidate campaigns again or goes down, or the run ends
+	givesUp  bool         // the candidate becomes a follower or campaigns again
+	goesDown bool
+}
+
+func (n *narrator) endOfCampaign(i int) campaignEnd {
+	start := n.AllCampaigns[i].Timeout
+	id, end := n.MachineOf(start), campaignEnd{call: n.FinalCall()}
 	for _, later := range n.AllCampaigns[i+1:] {
-		if n.MachineOf(later.Timeout) == n.MachineOf(n.AllCampaigns[i].Timeout) {
-			return min(later.Timeout-1, n.last)
+		if n.MachineOf(later.Timeout) == id {
+			end = campaignEnd{call: later.Timeout - 1, givesUp: true}
+			break
 		}
 	}
-	return n.last
+	if crash := n.firstIncident(id, causal.Crashed, start, end.call+1); crash != nil {
+		end = campaignEnd{call: crash.Next - 1, goesDown: true}
+	}
+	for _, call := range n.callsOf(id, start, end.call) {
+		if n.StatusBefore(call).Role == node.CandidateRole && n.StatusAfter(call).Role == node.FollowerRole {
+			return campaignEnd{call: end.call, givesUp: true}
+		}
+	}
+	return end
 }
 
 // describeCampaign describes an attempt to become the leader and, if the attempt fails, how each
 // server responds. A pre-vote counts as an election.
-func (n *narrator) describeCampaign(c *causal.Campaign, last causal.Index) Event {
-	id := n.MachineOf(c.Timeout)
+func (n *narrator) describeCampaign(c *causal.Campaign, end campaignEnd) Event {
+	id, last := n.MachineOf(c.Timeout), min(end.call, n.last)
 	e := Event{Text: n.name(id) + " starts an election.", Distance: 2}
 	if c.Won {
 		e.Key, e.repetition = e.Text, "The same candidate starts %d more successful elections"
@@ -175,6 +194,8 @@ func (n *narrator) describeCampaign(c *causal.Campaign, last causal.Index) Event
 	if c.Won || len(requests) == 0 {
 		return e
 	}
+	// If the campaign outlasts the timeline, its failure may have reasons that are not yet visible.
+	eventual, isDecided := n.requestsOfCampaign(c, end.call), end.givesUp
 	var outcomes []outcome
 	servers := make(map[string][]node.ID)
 	for peer := range n.ServerIDs() {
@@ -182,6 +203,7 @@ func (n *narrator) describeCampaign(c *causal.Campaign, last causal.Index) Event
 			continue
 		}
 		o := n.outcomeOf(requests[peer], last)
+		isDecided = isDecided && n.outcomeOf(eventual[peer], end.call).singular == o.singular
 		if servers[o.singular] == nil {
 			outcomes = append(outcomes, o)
 		}
@@ -201,13 +223,22 @@ func (n *narrator) describeCampaign(c *causal.Campaign, last causal.Index) Event
 	if e.Messages[0].PreVote {
 		stage = "pre-vote"
 	}
-	summary := fmt.Sprintf("The %s fails: %s.", stage, strings.Join(clauses, "; "))
-	if len(outcomes) == 1 && outcomes[0] == support {
-		summary = fmt.Sprintf("The %s fails, although %s.", stage, clauses[0])
-	}
 	needed, supporters := n.VotesNeeded[c.Timeout], len(servers[support.singular])
+	majority := (len(n.Servers)-n.Spares)/2 + 1
+	format := "The %s fails: %s."
+	switch {
+	case end.goesDown && end.call <= n.last:
+		format = "The candidate goes down without being elected. In the %s, %s."
+	case !isDecided:
+		format = "The candidate has not won when this timeline ends. In the %s, %s."
+	case e.Messages[0].PreVote && supporters+1 >= cmp.Or(needed, majority):
+		format = "The candidate is not elected in this attempt. In the %s, %s."
+	case len(outcomes) == 1 && outcomes[0] == support:
+		format = "The %s fails, although %s."
+	}
+	summary := fmt.Sprintf(format, stage, strings.Join(clauses, "; "))
 	hasTooFew := supporters > 0 && supporters+1 < needed
-	if hasTooFew || needed > (len(n.Servers)-n.Spares)/2+1 {
+	if hasTooFew || needed > majority {
 		summary += fmt.Sprintf(" It needs %d %ss, including its own.", needed, n.words.Vote)
 	}
 	e.Key, e.repetition = e.Text+summary, "The same candidate fails in this way %d more times"
@@ -277,12 +308,14 @@ func (n *narrator) describeEarlyTimeout(timeout causal.Index) string {
 }
 
 // describeSilence returns a sentence that explains why nothing arrived on a link between two calls.
-// It returns "" if the reason is a crash or a partition, which has its own line in the timeline.
+// It returns "" if the reason is a crash, pause or partition, which has its own line in the timeline.
 func (n *narrator) describeSilence(from, to node.ID, first, last causal.Index) string {
-	var lost, late int
+	var lost, late, delivered int
 	for _, m := range n.SentIn(first, last) {
 		switch {
-		case m.From != from || m.To != to || m.DeliveredBy(last):
+		case m.From != from || m.To != to:
+		case m.DeliveredBy(last):
+			delivered++
 		case m.Lost:
 			lost++
 		case m.Dropped:
@@ -293,7 +326,7 @@ func (n *narrator) describeSilence(from, to node.ID, first, last causal.Index) s
 	}
 	sender := n.name(from)
 	switch {
-	case n.isStopped(from, last):
+	case n.isStopped(from, last), n.firstIncident(to, causal.Resumed, first-1, last) != nil:
 		return ""
 	case lost > 0 && late == 0:
 		return fmt.Sprintf("In that time, the network lost %s from %s.", names.Count(lost, "message"), sender)
@@ -301,7 +334,7 @@ func (n *narrator) describeSilence(from, to node.ID, first, last causal.Index) s
 		return fmt.Sprintf("In that time, the network lost %s from %s, and delayed %d.", names.Count(lost, "message"), sender, late)
 	case late > 0:
 		return fmt.Sprintf("%s from %s %s still on the way.", names.Count(late, "message"), sender, byNumber(make([]bool, late), "is", "are"))
-	case n.LeadsAfter(n.LastCallBefore(from, last)):
+	case delivered == 0 && n.LeadsAfter(n.LastCallBefore(from, last)):
 		return fmt.Sprintf("%s is still the leader, but has sent it nothing in that time.", sender)
 	}
 	return ""

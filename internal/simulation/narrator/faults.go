@@ -188,6 +188,16 @@ func (n *narrator) lastIncident(id node.ID, next causal.Index, kinds ...causal.I
 	return kind
 }
 
+// firstIncident returns a machine's first incident of a kind between two calls, or nil.
+func (n *narrator) firstIncident(id node.ID, kind causal.IncidentKind, after, before causal.Index) *causal.Incident {
+	for i, incident := range n.Incidents {
+		if incident.Machine == id && incident.Kind == kind && after < incident.Next && incident.Next <= before {
+			return &n.Incidents[i]
+		}
+	}
+	return nil
+}
+
 // leads reports whether a server is running and considers itself the leader after a call, which may
 // be on any machine.
 func (n *narrator) leads(id node.ID, call causal.Index) bool {

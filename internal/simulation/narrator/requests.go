@@ -315,7 +315,11 @@ func (n *narrator) describeAttempts(attempts []*causal.Journey, final *causal.Jo
 			continue
 		}
 		own := slices.DeleteFunc(slices.Clone(replies), func(m *causal.Journey) bool { return m.From != id || m == final })
-		outcome := n.describeOutcome(contacted[id], own, last)
+		unsuccessful := contacted[id]
+		if final != nil && final.From == id {
+			unsuccessful = unsuccessful[:len(unsuccessful)-1]
+		}
+		outcome := n.describeOutcome(unsuccessful, own, last)
 		if final != nil && final.From == id {
 			outcome += " at first"
 		}
@@ -328,45 +332,20 @@ func (n *narrator) describeAttempts(attempts []*causal.Journey, final *causal.Jo
 	return fmt.Sprintf("It made %s: %s.", names.Count(len(attempts), "attempt"), strings.Join(outcomes, "; "))
 }
 
-// describeOutcome describes what happened to the attempts that went to one server.
+// describeOutcome lists the different outcomes of the attempts that went to one server.
 func (n *narrator) describeOutcome(attempts, replies []*causal.Journey, last causal.Index) string {
-	var latest *causal.Journey
-	for _, m := range replies {
-		if m.DeliveredBy(last) {
-			latest = m
-		}
-	}
-	if latest == nil {
-		all := slices.Concat(attempts, replies)
-		switch {
-		case !slices.ContainsFunc(all, func(m *causal.Journey) bool { return m.Reason != sim.MachineDown && m.Reason != sim.Cut }):
-			return "could not be reached"
-		case slices.ContainsFunc(replies, func(m *causal.Journey) bool { return m.Dropped }):
-			return "sent a reply that was lost"
-		case !slices.ContainsFunc(attempts, (*causal.Journey).Delivered):
-			return "did not receive it"
-		}
-		return "did not reply"
-	}
-	retries := len(attempts) - slices.IndexFunc(append(slices.Clip(attempts), nil), func(m *causal.Journey) bool { return m == nil || m.Cause >= latest.Received })
-	switch {
-	case !latest.Redirects:
-		return "replied too late"
-	case retries > 1: // a single retry without a reply may just be in flight
-		return fmt.Sprintf("did not reply to the last %d attempts", retries)
-	}
-	return n.describeRedirects(attempts, replies, last)
-}
-
-// describeRedirects lists the different outcomes of the attempts that went to a server that
-// redirected the client.
-func (n *narrator) describeRedirects(attempts, replies []*causal.Journey, last causal.Index) string {
 	var outcomes, leaders []string
+	add := func(outcome string) { outcomes = names.AppendNew(outcomes, outcome) }
 	for _, m := range replies {
 		switch reply, _ := m.Body.(rsm.Reply); {
-		case !m.Redirects || !m.DeliveredBy(last):
+		case m.Dropped && !m.Delivered():
+			add("sent a reply that was lost")
+		case !m.DeliveredBy(last):
+			add("sent a reply that it had not yet received")
+		case !m.Redirects:
+			add("sent a reply that did not complete the request")
 		case reply.Leader == 0:
-			outcomes = names.AppendNew(outcomes, "did not know the leader")
+			add("did not know the leader")
 		default:
 			leaders = names.AppendNew(leaders, n.name(reply.Leader))
 		}
@@ -374,12 +353,20 @@ func (n *narrator) describeRedirects(attempts, replies []*causal.Journey, last c
 	if leaders != nil {
 		outcomes = slices.Insert(outcomes, 0, "redirected it to "+names.Join(leaders, "or"))
 	}
-	if slices.ContainsFunc(attempts, func(m *causal.Journey) bool { return m.Dropped && !m.Delivered() }) {
-		outcomes = append(outcomes, "could not be reached")
-	}
 	received := slices.DeleteFunc(slices.Clone(attempts), func(m *causal.Journey) bool { return !m.DeliveredBy(last) })
-	if len(received) > len(replies)+1 { // the reply to the last attempt is not among these
-		outcomes = append(outcomes, "did not reply")
+	if len(received) > len(replies) {
+		add("did not reply")
+	}
+	for i, m := range attempts {
+		switch {
+		case m.DeliveredBy(last):
+		case m.Reason == sim.MachineDown, m.Reason == sim.Cut:
+			add("could not be reached")
+		case m.Dropped:
+			add("did not receive it")
+		case i < len(attempts)-1 || outcomes == nil: // the last attempt may just be in flight
+			add("did not reply")
+		}
 	}
 	return names.Join(outcomes, "or")
 }

@@ -16,24 +16,20 @@ import (
 type backlog struct {
 	first   causal.Index // first call that waited for longer than the threshold
 	longest time.Duration
-	slowest time.Duration            // highest cost of one piece of work
+	slowest map[string]time.Duration // highest cost of one piece of each type of work
 	count   map[string]int           // by type of work
-	varies  map[string]bool          // whether the pieces of each type of work differ in cost
 	cost    map[string]time.Duration // total time spent on each type of work
 }
 
 func (b *backlog) add(call causal.Index, kind string, wait, cost, threshold time.Duration) {
 	if b.count == nil {
-		*b = backlog{first: causal.None, count: make(map[string]int), varies: make(map[string]bool), cost: make(map[string]time.Duration)}
+		*b = backlog{first: causal.None, count: make(map[string]int), slowest: make(map[string]time.Duration), cost: make(map[string]time.Duration)}
 	}
 	if wait > threshold && b.first == causal.None {
 		b.first = call
 	}
 	b.longest = max(b.longest, wait)
-	b.slowest = max(b.slowest, cost)
-	if b.cost[kind] != cost*time.Duration(b.count[kind]) {
-		b.varies[kind] = true
-	}
+	b.slowest[kind] = max(b.slowest[kind], cost)
 	b.count[kind]++
 	b.cost[kind] += cost
 }
@@ -41,9 +37,8 @@ func (b *backlog) add(call causal.Index, kind string, wait, cost, threshold time
 // isOverloaded reports whether work waited for longer than the threshold.
 func (b *backlog) isOverloaded() bool { return b.count != nil && b.first != causal.None }
 
-// busiest returns the type of work that took the most time, its percentage of the total, and the
-// mean cost of one piece of that work.
-func (b *backlog) busiest() (kind string, percentage int, mean time.Duration) {
+// busiest returns the type of work that took the most time, and its percentage of the total.
+func (b *backlog) busiest() (kind string, percentage int) {
 	var total time.Duration
 	for other, cost := range b.cost {
 		total += cost
@@ -51,7 +46,7 @@ func (b *backlog) busiest() (kind string, percentage int, mean time.Duration) {
 			kind = other
 		}
 	}
-	return kind, int(100 * b.cost[kind] / max(total, 1)), b.cost[kind] / time.Duration(b.count[kind])
+	return kind, int(100 * b.cost[kind] / max(total, 1))
 }
 
 // explainOverload shows the CPUs, disks and links at which work queued up after the call first, if
@@ -62,44 +57,84 @@ func (n *narrator) explainOverload(first causal.Index) {
 	}
 	threshold := min(max((n.end-n.Calls[first].At)/4, 10*time.Millisecond), 50*time.Millisecond)
 	for id := range n.ServerIDs() {
-		var cpu, disk, link backlog
-		for _, call := range n.callsOf(id, first, n.last) {
-			c := &n.Calls[call]
-			cpu.add(call, n.describeWork(c), c.At-c.Resumed, c.Done-c.At, threshold)
-			if c.Event == sim.Synced && c.Cause != causal.None {
-				began := max(c.Began, n.Calls[c.Cause].At)
-				disk.add(call, "sync", c.Ready-n.Calls[c.Cause].At, c.Ready-began, threshold)
-			}
-		}
-		for _, m := range n.SentIn(first, n.last) {
-			if m.From == id {
-				link.add(m.Cause, n.Names[m.Name], m.OnWire.End-m.Sent, m.OnWire.End-m.OnWire.Start, threshold)
-			}
-		}
-		if cpu.isOverloaded() {
-			kind, percentage, mean := cpu.busiest()
-			text := fmt.Sprintf("%s is overloaded: events wait up to %s in its inbox.", n.subject(id, cpu.first), Length(cpu.longest))
-			cost := precisely(mean) + " each"
-			if cpu.varies[kind] {
-				cost += " on average"
-			}
-			detail := fmt.Sprintf("It spends %d%% of its CPU time on %d %s, at %s.", percentage, cpu.count[kind], kind, cost)
-			n.add(cpu.first, Event{Text: text, Detail: detail, Distance: n.distanceOfWork(id, cpu.first)})
-		}
-		if disk.isOverloaded() {
-			text := fmt.Sprintf("%s waits up to %s for its disk, where a sync takes up to %s.", n.subject(id, disk.first), Length(disk.longest), Length(disk.slowest))
-			if disk.longest > 4*disk.slowest {
-				text += fmt.Sprintf(" It requests %s, and the disk performs them one at a time.", names.Count(disk.count["sync"], "sync"))
-			}
-			n.add(disk.first, Event{Text: text, Distance: n.distanceOfWork(id, disk.first)})
-		}
-		if link.isOverloaded() {
-			kind, percentage, _ := link.busiest()
-			text := fmt.Sprintf("%s saturates its network links: messages take up to %s to leave.", n.subject(id, link.first), Length(link.longest))
-			detail := fmt.Sprintf("%s messages use %d%% of the bandwidth.", kind, percentage)
-			n.add(link.first, Event{Text: text, Detail: detail, Distance: n.distanceOfWork(id, link.first)})
+		n.explainCPU(id, first, threshold)
+		n.explainDisk(id, first, threshold)
+		n.explainLinks(id, first, threshold)
+	}
+}
+
+// describeWindow returns a sentence that states which work a backlog's figures include.
+func (n *narrator) describeWindow(work string, first causal.Index) string {
+	return fmt.Sprintf("This covers %s between %s and %s.", work, n.Clock(n.Calls[first].At), n.Clock(n.end))
+}
+
+func (n *narrator) explainCPU(id node.ID, first causal.Index, threshold time.Duration) {
+	var cpu backlog
+	for _, call := range n.callsOf(id, first, n.last) {
+		c := &n.Calls[call]
+		cpu.add(call, n.describeWork(c), c.At-c.Resumed, c.Done-c.At, threshold)
+	}
+	if !cpu.isOverloaded() {
+		return
+	}
+	kind, percentage := cpu.busiest()
+	cost := precisely(cpu.slowest[kind])
+	if cpu.cost[kind] < cpu.slowest[kind]*time.Duration(cpu.count[kind]) {
+		cost = "up to " + cost
+	}
+	text := fmt.Sprintf("%s is overloaded: events wait up to %s in its inbox.", n.subject(id, cpu.first), Length(cpu.longest))
+	detail := fmt.Sprintf("It spends %d%% of its CPU time on %d %s, at %s each. ", percentage, cpu.count[kind], kind, cost)
+	detail += n.describeWindow("the events handled", first)
+	n.add(cpu.first, Event{Text: text, Detail: detail, Distance: n.distanceOfWork(id, cpu.first)})
+}
+
+// explainDisk includes the syncs that finish after the timeline ends, which are often the slowest.
+func (n *narrator) explainDisk(id node.ID, first causal.Index, threshold time.Duration) {
+	const sync = "sync"
+	var disk backlog
+	for _, call := range n.callsOf(id, first, n.FinalCall()) {
+		if c := &n.Calls[call]; c.Event == sim.Synced && c.Cause != causal.None && c.Cause <= n.last {
+			requested := n.Calls[c.Cause].At
+			disk.add(max(c.Cause, first), sync, c.Ready-requested, c.Ready-max(c.Began, requested), threshold)
 		}
 	}
+	if !disk.isOverloaded() {
+		return
+	}
+	// A server that batches its writes may wait for longer than any of its syncs, which we cannot see.
+	subject, slowest := n.subject(id, disk.first), Length(disk.slowest[sync])
+	text := fmt.Sprintf("%s needs up to %s for a single disk sync.", subject, Length(disk.longest))
+	if disk.longest > 4*disk.slowest[sync] {
+		text = fmt.Sprintf("%s waits up to %s for its disk, where a sync takes up to %s.", subject, Length(disk.longest), slowest)
+		text += fmt.Sprintf(" It requests %s, and the disk performs them one at a time.", names.Count(disk.count[sync], sync))
+	}
+	detail := n.describeWindow("completed syncs that were in progress", first)
+	n.add(disk.first, Event{Text: text, Detail: detail, Distance: n.distanceOfWork(id, disk.first)})
+}
+
+func (n *narrator) explainLinks(id node.ID, first causal.Index, threshold time.Duration) {
+	var receivers []node.ID
+	for _, m := range n.SentIn(first, n.last) {
+		if m.From == id && m.OnWire.End-m.Sent > threshold {
+			receivers = names.AppendNew(receivers, m.To)
+		}
+	}
+	if receivers == nil {
+		return
+	}
+	slices.Sort(receivers)
+	var link backlog
+	for _, m := range n.SentIn(first, n.last) {
+		if m.From == id && slices.Contains(receivers, m.To) {
+			link.add(m.Cause, n.Names[m.Name], m.OnWire.End-m.Sent, m.OnWire.End-m.OnWire.Start, threshold)
+		}
+	}
+	kind, percentage := link.busiest()
+	links := byNumber(receivers, "link to "+n.list(receivers), "links")
+	text := fmt.Sprintf("%s saturates its network %s: messages take up to %s to leave.", n.subject(id, link.first), links, Length(link.longest))
+	detail := fmt.Sprintf("%s messages use %d%% of the bandwidth. ", kind, percentage)
+	detail += n.describeWindow("only the bandwidth used by its messages to "+n.list(receivers), first)
+	n.add(link.first, Event{Text: text, Detail: detail, Distance: n.distanceOfWork(id, link.first)})
 }
 
 // distanceOfWork returns the distance of a server's backlog. Every request depends on the leader,
@@ -249,6 +284,16 @@ func (n *narrator) explainStall(since time.Duration) {
 		}
 		slices.Sort(f.receivers)
 		text := fmt.Sprintf("Until %s, %s sends %d %s messages to %s", n.Clock(last.Sent), n.senderOf(f), len(f.messages), n.Names[first.Name], n.list(f.receivers))
+		isCounterpart := func(other *flow) bool {
+			return other != f && other.messages[0].From == first.From && other.messages[0].Name == first.Name
+		}
+		switch {
+		case !slices.ContainsFunc(flows, isCounterpart):
+		case first.Rejects():
+			text += " (counting only rejections)"
+		default:
+			text += " (counting only those with the same outcome as the last)"
+		}
 		if len(f.dropped) > 0 {
 			text += fmt.Sprintf(", of which the network drops %d", len(f.dropped))
 		}

@@ -3,9 +3,11 @@ package narrator
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"quorumlab/internal/simulation/causal"
 	"quorumlab/internal/text/explain"
+	"quorumlab/internal/text/names"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -63,24 +65,43 @@ func (n *narrator) markOutcomes(c *causal.Campaign, last causal.Index, told map[
 type outcome struct{ singular, plural, example string }
 
 var (
-	pending = outcome{"has not responded in time", "have not responded in time", ""}
-	support = outcome{"supports it", "support it", ""}
+	pending   = outcome{"has not responded in time", "have not responded in time", ""}
+	unreached = outcome{"never receives its request", "never receive its request", ""}
+	support   = outcome{"supports it", "support it", ""}
 )
 
-func (n *narrator) outcomeOf(requests []*causal.Journey, last causal.Index) outcome {
-	result := pending
+// outcomeOfUndelivered explains why no copy of a request has arrived by the call last. It names a
+// reason only if that reason applies to every copy that is no longer in transit.
+func (n *narrator) outcomeOfUndelivered(requests []*causal.Journey, last causal.Index) outcome {
+	var reasons []outcome
 	for _, request := range requests {
 		switch {
 		case request.Reason == sim.MachineDown:
-			result = outcome{"is down", "are down", ""}
+			reasons = names.AppendNew(reasons, outcome{"is down", "are down", ""})
 		case request.Reason == sim.Cut:
-			result = outcome{"is partitioned from it", "are partitioned from it", ""}
+			reasons = names.AppendNew(reasons, outcome{"is partitioned from it", "are partitioned from it", ""})
 		case request.Dropped && !request.Delivered():
-			result = outcome{"never receives its request", "never receive its request", ""}
-		case !request.DeliveredBy(last) && n.lastIncident(request.To, last, causal.Paused, causal.Resumed) == causal.Paused:
-			result = outcome{"is paused", "are paused", ""}
+			reasons = names.AppendNew(reasons, unreached)
+		case n.lastIncident(request.To, last, causal.Paused, causal.Resumed) == causal.Paused:
+			return outcome{"is paused", "are paused", ""}
+		case request.Delivered():
+			return pending
 		}
 	}
+	switch len(reasons) {
+	case 0:
+		return pending
+	case 1:
+		return reasons[0]
+	}
+	return unreached
+}
+
+// outcomeOf describes a server's response to the copies of a request. A granted vote takes
+// precedence, because the rejection of another copy does not revoke it.
+func (n *narrator) outcomeOf(requests []*causal.Journey, last causal.Index) outcome {
+	result := n.outcomeOfUndelivered(requests, last)
+	var granted outcome
 	hasResponded := false
 	for _, request := range requests {
 		if !request.DeliveredBy(last) {
@@ -91,18 +112,18 @@ func (n *narrator) outcomeOf(requests []*causal.Journey, last causal.Index) outc
 		switch {
 		case response == nil && hasResponded:
 		case response == nil:
-			result = n.reasonForSilence(request, last).after("leaves the request unanswered", "leave the request unanswered")
+			result = n.reasonForSilence(request, last).asCircumstance().after("leaves the request unanswered", "leave the request unanswered")
 		case !n.grants(response):
 			result = n.reasonFor(request, response).after("rejects it", "reject it")
 		case response.DeliveredBy(last):
 			return support
 		case response.Dropped:
-			result = outcome{"supports it, but the response is lost", "support it, but the responses are lost", ""}
+			granted = outcome{"supports it, but the response is lost", "support it, but the responses are lost", ""}
 		default:
-			result = outcome{"supports it too late", "support it too late", ""}
+			granted = outcome{"supports it, but the response is still outstanding", "support it, but the responses are still outstanding", ""}
 		}
 	}
-	return result
+	return cmp.Or(granted, result)
 }
 
 // because returns a reason, which is an outcome without its verb.
@@ -112,6 +133,12 @@ func because(singular, plural string) outcome {
 
 // circumstance is like because, for a fact that may not be the cause.
 func circumstance(phrase string) outcome { return outcome{phrase, phrase, ""} }
+
+// asCircumstance removes the claim of causation from a reason.
+func (o outcome) asCircumstance() outcome {
+	weaken := strings.NewReplacer(" because ", " while ").Replace
+	return outcome{weaken(o.singular), weaken(o.plural), o.example}
+}
 
 // after completes a reason with a verb phrase.
 func (o outcome) after(singular, plural string) outcome {

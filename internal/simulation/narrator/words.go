@@ -66,6 +66,17 @@ func Length(d time.Duration) string {
 	return fmt.Sprintf("%g s", float64(milliseconds)/1000)
 }
 
+// ComponentLength is like Length, but rounds down, so that components never add up to more than their total.
+func ComponentLength(d time.Duration) string {
+	if d < time.Millisecond {
+		return precisely(d.Truncate(time.Microsecond))
+	}
+	if d < 10*time.Millisecond {
+		return precisely(d.Truncate(100 * time.Microsecond))
+	}
+	return Length(d.Truncate(time.Millisecond))
+}
+
 // precisely formats a duration that may be much shorter than a millisecond.
 func precisely(d time.Duration) string {
 	if d < time.Millisecond {

@@ -94,13 +94,27 @@ func (r *Run) checkLatency(q Request, limit time.Duration) Outcome {
 	case q.Outcome == linearizability.OutcomeFailed:
 		return broken(min(due, q.Ended), "%v and the request was rejected", q)
 	case q.Ended >= due:
-		return broken(due, "%v and received no response", q)
+		return broken(due, "%v and received no response%s", q, r.describeAbandonment(q))
 	}
 	advice := "Let it retry for longer"
 	if r.Timeout > 0 {
 		advice = fmt.Sprintf("Scenario.Timeout is %s. Increase the Timeout", Time(r.Timeout))
 	}
 	return Outcome{Status: Undecided, Text: "A client gave up before the time limit was reached. " + advice + ", or lower the expected response time."}
+}
+
+// describeAbandonment returns a suffix for a publish whose producer abandoned the message, or "".
+func (r *Run) describeAbandonment(q Request) string {
+	publish, ok := q.Input.(linearizability.Enqueue)
+	if !ok || r.History.Messages == nil {
+		return ""
+	}
+	for _, m := range r.History.Messages.Messages {
+		if m.Abandoned > 0 && m.Value == publish.Value {
+			return fmt.Sprintf(". The producer abandoned the message at %s, because the queue is at-most-once", timestamp(m.Abandoned))
+		}
+	}
+	return ""
 }
 
 func (r *Recorder) crashed(id node.ID, from, to time.Duration) bool {

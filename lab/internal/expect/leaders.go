@@ -102,6 +102,9 @@ func (r *Run) LeaderCount(span sim.Span, target sim.Target, want int) Outcome {
 				none.Text += fmt.Sprintf(". Here, sim.Leader refers to the previous leader, %s. To select its successor, use sim.Followers", list(servers))
 				return none
 			}
+			if len(servers) == 1 {
+				none = broken(at, "%s was not leader at %s", blamed(servers), timestamp(at))
+			}
 			return r.withFirstElection(none, at)
 		case 1:
 			return broken(at, "%s was leader at %s", blamed(leading), timestamp(at))
