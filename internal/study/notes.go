@@ -39,7 +39,8 @@ func (t *Table) allWarnings() (all []warning) {
 			text:  "Some faults start after the clients have stopped, so their effect is not measured.",
 		})
 	}
-	if t.anyRun(func(o *outcome) bool { return o.dropsMessages }) {
+	measuresMore := slices.ContainsFunc(t.plan.study.Measure, func(m Measure) bool { return !m.isDeliveryRisk() })
+	if measuresMore && t.anyRun(func(o *outcome) bool { return o.dropsMessages }) {
 		all = append(all, warning{
 			brief: "Latencies exclude rejected and undelivered messages.",
 			text:  "Some messages were rejected or never delivered, and are excluded from the latencies.",

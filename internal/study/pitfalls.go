@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorumlab/lab"
+	"quorumlab/lab/queue"
 )
 
 // This file detects the setups in which a correct result answers a different question from the one
@@ -119,11 +120,36 @@ func (t *Table) metricPitfalls() (all []warning) {
 		}
 		all = append(all, warning{brief: brief, text: text})
 	}
+	if t.hidesProducerRisks() {
+		const brief = "The producers never reconnect, so server and network faults do not make them duplicate or abandon messages."
+		all = append(all, warning{brief: brief, text: brief + " To measure that risk, set lab.Producer.Reconnect to less than the outage, such as 100 ms."})
+	}
 	if indexOf(s.Measure, Duplicates) >= 0 && !t.plan.isLog && t.isAlwaysZero(Duplicates) && !hasHandlers(s.Scenario) {
 		const brief = "These consumers finish and acknowledge in one step, so crashes rarely cause duplicates."
 		all = append(all, warning{brief: brief, text: brief + ` Measure "redeliveries", or give the consumers a handler.`})
 	}
 	return all
+}
+
+// hidesProducerRisks reports whether a study with faults finds neither losses nor duplicates while
+// its producers keep their connections. All delivery guarantees would then look alike.
+func (t *Table) hidesProducerRisks() bool {
+	risks := slices.DeleteFunc(slices.Clone(t.plan.study.Measure), func(m Measure) bool { return !m.isDeliveryRisk() })
+	if len(risks) == 0 || slices.ContainsFunc(risks, func(m Measure) bool { return !t.isAlwaysZero(m) }) {
+		return false
+	}
+	return slices.ContainsFunc(t.plan.positions, t.injectsFaults) && !slices.ContainsFunc(t.plan.positions, mayReconnect)
+}
+
+func (m Measure) isDeliveryRisk() bool { return m.name == Losses.name || m.name == Duplicates.name }
+
+// mayReconnect reports whether a producer may open a new connection. It assumes so for unknown clients.
+func mayReconnect(at position) bool {
+	roles := clientRoles(at.scenario)
+	return roles == nil || at.scenario.Vary != nil || slices.ContainsFunc(roles, func(role queue.Role) bool {
+		publisher, _ := role.(queue.Publisher)
+		return publisher.Reconnect > 0
+	})
 }
 
 func bypassesLog(at position) bool {

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
+	"quorumlab/mq"
+	"quorumlab/sim"
 )
 
 func textOfSlide(s Slide) string {
@@ -60,6 +63,18 @@ func TestPitfallsAreExplained(t *testing.T) {
 			assert.NotContains(t, slide, c.slide)
 			assert.NotContains(t, notes, c.advice)
 		})
+	}
+}
+
+func TestProducersThatNeverReconnect(t *testing.T) {
+	testflags.OnlySlow(t)
+	for reconnect, wantWarning := range map[time.Duration]bool{0: true, 100 * time.Millisecond: false} {
+		s := lab.Queues{"orders": {Contract: mq.EffectivelyOnce}}.Scenario(
+			lab.Producer{Queue: "orders", Rate: 20, Reconnect: reconnect}, lab.Consumer{Queue: "orders"})
+		s.Duration = 3 * time.Second
+		s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader}}
+		table := measured(t, Study{Scenario: s, Measure: []Measure{Losses, Duplicates}, Protocols: []lab.Protocol{lab.Raft}, Seeds: 3})
+		assert.Equal(t, wantWarning, strings.Contains(textOfSlide(table.Slide()), "producers never reconnect"), reconnect)
 	}
 }
 
