@@ -62,7 +62,7 @@ const exploreName = "explore"
 // schedules if N is 0.
 func Explore(t *testing.T, s Scenario) {
 	t.Helper()
-	page := resultpage.Begin(t, s.Title)
+	page := s.beginSection(t)
 	defer failOnPanic(t)
 	if s.Seeds == 0 {
 		s.Seeds = exploreSeeds

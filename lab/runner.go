@@ -112,7 +112,7 @@ import (
 // -quorumlab.seed.
 func Test(t *testing.T, s Scenario) {
 	t.Helper()
-	page := resultpage.Begin(t, s.Title)
+	page := s.beginSection(t)
 	defer failOnPanic(t)
 	release := ballast.Hold()
 	defer release()
@@ -322,6 +322,30 @@ func writeArtifacts(t *testing.T, r *Result) {
 	}
 }
 
+// beginSection adds the scenario to the results page, with the settings that the user specified.
+func (s Scenario) beginSection(t T) *resultpage.Part {
+	page := resultpage.Begin(t, s.Title)
+	if page == nil {
+		return nil
+	}
+	written := s.asWritten().recordingSet().applyAssignments()
+	settings := slices.Concat(fieldLines("", written.Settings), fieldLines("", written.World))
+	for _, e := range written.edits.list {
+		settings = append(settings, e.name+": "+e.value)
+	}
+	for i, text := range settings {
+		name, value, _ := strings.Cut(text, ": ")
+		settings[i] = name + "=" + value
+		if known := settingIndex(name); known >= 0 {
+			settings[i] += " (" + settingsTable[known].About + ")"
+		}
+	}
+	if len(settings) > 0 {
+		page.Describe("Settings: " + strings.Join(settings, "; "))
+	}
+	return page
+}
+
 // testRun is a run whose files a test writes because of the -artifacts flag.
 type testRun struct {
 	*Result
@@ -334,7 +358,7 @@ type testRun struct {
 }
 
 func newTestRun(t T, r *Result) testRun {
-	isAboutSafety := r.Violation != "" && r.Failure.Judge != Live && r.Failure.Judge != Expected
+	isAboutSafety := r.Violation != "" && r.Failure.Judge != Live && !r.violatesTiming()
 	files := resultpage.Files{Label: sequence.DescribeSeed(r.reportedSeed()), NoPlots: isAboutSafety || !r.Seeded()}
 	test, isTest := t.(*testing.T)
 	switch {

@@ -157,9 +157,13 @@ func (pt *protocolTest) style() timelineStyle {
 // expectations are not shrunk, because the smaller run would have different latencies and would
 // have to keep its faults anyway.
 func (pt *protocolTest) shrinks(r *Result) bool {
+	return testflags.Shrink && testflags.Debug == "" && pt.replay == nil && !r.violatesTiming()
+}
+
+// violatesTiming reports whether the run failed because of an expectation about time.
+func (r *Result) violatesTiming() bool {
 	broken := r.brokenExpectations()
-	isAboutTime := r.Failure.Judge == Expected && len(broken) > 0 && broken[0].isTimed()
-	return testflags.Shrink && testflags.Debug == "" && pt.replay == nil && !isAboutTime
+	return r.Failure.Judge == Expected && len(broken) > 0 && broken[0].isTimed()
 }
 
 // introduce returns the line that states how many seeds failed and which run the timeline

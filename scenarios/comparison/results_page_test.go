@@ -102,6 +102,13 @@ var entryPoints = []struct {
 		},
 	},
 	{
+		"estimate", `failed.*after the call at.*→ +\d+\s+assert.Negative.*last step: .*of raft → \d`, `\S*gap\S* `,
+		func(t *testing.T) {
+			results := comparison.Test(t, comparison.Study{Scenario: shortScenario().WithSeeds(6), Measure: []comparison.Measure{comparison.LongestGap}})
+			assert.Negative(t, results.At(lab.Raft, comparison.LongestGap).Value)
+		},
+	},
+	{
 		"brokenStudy", `failed.*backup: failed.*Linearizability.*Replay`, `\S+-violation .*`,
 		func(t *testing.T) {
 			comparison.Test(t, comparison.Study{Scenario: shortScenario().WithSeeds(3), Protocols: []lab.Protocol{lab.Backup}})

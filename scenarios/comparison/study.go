@@ -3,6 +3,7 @@ package comparison
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"strings"
 	"testing"
@@ -167,8 +168,9 @@ type Results struct {
 	// and in the SVG description. [Test] sets it automatically.
 	Command string
 
-	table *study.Table
-	test  testing.TB // nil unless the results come from Test
+	table   *study.Table
+	test    testing.TB          // nil unless the results come from Test
+	watcher *resultpage.Watcher // nil without -artifacts
 }
 
 // Estimate is a measured value with a confidence interval. Its fields are:
@@ -241,6 +243,7 @@ func (r *Results) forTest(e Estimate, p lab.Protocol, m Measure, values []any) E
 	if r.test == nil {
 		return e
 	}
+	r.watcher.Call(fmt.Sprintf("%v of %s → %v", m, p.Name, e))
 	if math.IsNaN(e.Value) {
 		r.test.Helper()
 		resultpage.Errorf(r.test, "comparison: %v of %s has no value at %v: %v. See the notes below the table for a fix.", m, p.Name, values, e)
@@ -260,7 +263,9 @@ func (r *Results) Verdict(m Measure, values ...any) Verdict {
 		r.test.Helper()
 		resultpage.Errorf(r.test, "comparison: %v has no value to compare at %v. See the notes below the table for a fix.", m, values)
 	}
-	return r.table.Verdict(m, values...)
+	verdict := r.table.Verdict(m, values...)
+	r.watcher.Call(fmt.Sprintf("verdict on %v → %v", m, verdict))
+	return verdict
 }
 
 // String returns the full text report: the findings, all tables, the method, and a summary of the

@@ -75,6 +75,8 @@ func Test(t testing.TB, s Study) *Results {
 		resultpage.Fatalf(t, "comparison.Test: %v", err)
 	}
 	page.AddFigures(dir, saved.Paths...)
+	results.watcher = resultpage.Watch(t)
+	t.Cleanup(results.watcher.Stop)
 	return results
 }
 

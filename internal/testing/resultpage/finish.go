@@ -2,12 +2,10 @@ package resultpage
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"reflect"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -97,24 +95,10 @@ func isPanicking() bool {
 	return slices.ContainsFunc(callStack(), func(f runtime.Frame) bool { return f.Function == "runtime.gopanic" })
 }
 
-// stoppingLine returns the position and source of the line at which a panic or t.FailNow stopped the
+// stoppingLine returns a source excerpt around the line at which a panic or t.FailNow stopped the
 // test, or "". Package testing does not expose the failure message, but that line is still on the
 // stack while the cleanup functions run.
-func stoppingLine() string {
-	for _, frame := range callStack() {
-		if !strings.HasSuffix(frame.File, "_test.go") {
-			continue
-		}
-		position := fmt.Sprintf("%s:%d", filepath.Base(frame.File), frame.Line)
-		source, err := os.ReadFile(frame.File)
-		lines := strings.Split(string(source), "\n")
-		if err != nil || frame.Line > len(lines) {
-			return position
-		}
-		return shorten(position + ": " + strings.TrimSpace(lines[frame.Line-1]))
-	}
-	return ""
-}
+func stoppingLine() string { return testSite().excerpt() }
 
 func callStack() (stack []runtime.Frame) {
 	callers := make([]uintptr, 64)

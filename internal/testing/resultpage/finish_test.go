@@ -117,7 +117,7 @@ func TestVerdicts(t *testing.T) {
 		{"expected", "passed", "raft: expected violation"},
 		{"assertion inside", "failed", "raft: failed"},
 		{"assertion after", "failed", "raft: no violation found"},
-		{"assertion after", "failed", ": t.FailNow()</code>"},
+		{"assertion after", "failed", "\tt.FailNow()\n"},
 		{"assertion inside", "failed", "stopped at <code>finish_test.go:"},
 		{"assertion in cleanup", "failed", unrecordedFailure},
 		{"panic after", "failed", unrecordedFailure},
@@ -149,11 +149,13 @@ func TestRerunOfOneProtocol(t *testing.T) {
 	assert.Equal(t, []string{"TestChild failed"}, headings(page))
 	assert.Contains(t, page, "raft: passed<")
 	assert.Contains(t, page, "paxos: failed in an earlier run")
-	assert.Contains(t, page, "resultpage -run TestChild/raft -short -seed 7 -artifacts<")
+	assert.Regexp(t, `TestChild\$\S* -artifacts$`, find(page, `To reproduce: <code>(.*)</code>`)[0])
+	assert.Equal(t, []string{"two leaders"}, find(page, `"synopsis">(.*?)<`))
 
 	page = runChild(t, dir, "pass", "-test.run=TestChild/paxos")
 	assert.Equal(t, []string{"TestChild passed"}, headings(page))
 	assert.NotContains(t, page, "two leaders")
+	assert.Contains(t, page, "resultpage -run TestChild/raft -short -seed 7 -artifacts<")
 }
 
 func TestFixedFailuresDisappear(t *testing.T) {
@@ -194,4 +196,12 @@ func TestParallelProcessesSurviveAKilledWriter(t *testing.T) {
 	}
 	assert.Len(t, headings(read(t, filepath.Join(root, pageName))), 12)
 	assert.Equal(t, []string{pageName}, listFiles(root), "no process may mistake the page for the user's")
+}
+
+func TestCommandDoesNotNeedTheCache(t *testing.T) {
+	path := filepath.Join(touch(t, filepath.Join(t.TempDir(), "quorumlab", "replays")), "1.json")
+	require.NoError(t, os.WriteFile(path, []byte(`{ "seed": 5 }`), 0o644))
+	page := runChild(t, t.TempDir(), "violation", "-schedule="+path)
+	assert.NotContains(t, page, path)
+	assert.Regexp(t, `-schedule .*seed.*:5}`, page)
 }

@@ -6,8 +6,11 @@
 package resultpage
 
 import (
+	"bytes"
+	"encoding/json"
 	"flag"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -73,15 +76,32 @@ func rerunCommand(test string) string {
 	if testflags.For > 0 {
 		arguments = append(arguments, "-timeout", "0")
 	}
-	for _, name := range []string{"seed", "seeds", "for", "schedule"} {
+	for _, name := range []string{"seed", "seeds", "for"} {
 		if testflags.Given(name) {
 			arguments = append(arguments, testflags.Name(name), valueOf("quorumlab."+name))
 		}
+	}
+	if testflags.Schedule != "" {
+		arguments = append(arguments, testflags.Name("schedule"), inlineIfCached(testflags.Schedule))
 	}
 	if !testflags.Shrink {
 		arguments = append(arguments, testflags.Name("shrink")+"=false")
 	}
 	return shell.GoTest(test, append(arguments, "-artifacts")...)
+}
+
+// inlineIfCached replaces the path of a cached replay with its JSON, because the page may outlive
+// the cache or move to another machine.
+func inlineIfCached(schedule string) string {
+	if !strings.HasSuffix(filepath.Dir(schedule), filepath.Join("quorumlab", "replays")) {
+		return schedule
+	}
+	var compact bytes.Buffer
+	data, err := os.ReadFile(schedule)
+	if err != nil || json.Compact(&compact, data) != nil {
+		return schedule
+	}
+	return compact.String()
 }
 
 // receive directs t's results to p. The caller must hold the lock.
@@ -120,9 +140,9 @@ func (p *Part) update(change func()) {
 	change()
 }
 
-// Describe sets a paragraph that explains what a call tests.
+// Describe adds a line that explains what a call tests.
 func (p *Part) Describe(text string) {
-	p.update(func() { p.Description = shorten(text) })
+	p.update(func() { p.Description = shorten(strings.TrimSpace(p.Description + "\n" + text)) })
 }
 
 // AddProtocol adds a protocol to a call. If the protocol does not run, for example because -run

@@ -116,7 +116,7 @@ func renderRow(s *section) []byte {
 	var m markup
 	m.add("<li>")
 	m.verdict(s.overall(), string(s.overall()))
-	m.add(" <span><a href=\"#%s\">%s</a> <small>%s</small></span>\n", s.id(), s.Test, s.Package)
+	m.add(" <span><a href=\"#%s\">%s</a> <small>%s</small> <span class=\"synopsis\">%s</span></span>\n", s.id(), s.Test, s.Package, s.synopsis())
 	return m.Bytes()
 }
 
@@ -140,7 +140,7 @@ func renderSection(s *section, listings map[string][]string) []byte {
 	w.add(`<section id="%s"><h2>%s `, s.id(), s.Test)
 	w.verdict(s.overall(), string(s.overall()))
 	w.add("</h2>\n<p class=\"help\">%s · %s · <a href=\"#\">All tests</a></p>\n", s.Package, s.Time.Format(timeLayout))
-	w.add("<p>To reproduce: <code>%s</code></p>\n", s.Command)
+	w.add("<p>To reproduce: <code>%s</code></p>\n", s.reproduction())
 	if w.failsElsewhere {
 		w.unrecorded(s.StoppedAt)
 	}
@@ -165,8 +165,26 @@ func renderSection(s *section, listings map[string][]string) []byte {
 // unrecorded renders a failure that Quorumlab did not report itself.
 func (w *sectionWriter) unrecorded(stoppedAt string) {
 	w.add("<p class=\"violation\">%s</p>\n", unrecordedFailure)
-	if stoppedAt != "" {
-		w.add("<p>The test stopped at <code>%s</code></p>\n", stoppedAt)
+	w.excerpt("The test stopped at", stoppedAt)
+}
+
+// assertion renders the last call before one of the test's own assertions failed.
+func (w *sectionWriter) assertion(a *assertion) {
+	w.unrecorded(a.StoppedAt)
+	w.excerpt(a.Test+" failed after the call at", a.Source)
+	if a.Step != "" {
+		w.add("<p>That call's last step: <code>%s</code></p>\n", a.Step)
+	}
+}
+
+// excerpt renders the result of site.excerpt, unless it is empty.
+func (w *sectionWriter) excerpt(introduction, text string) {
+	position, source, _ := strings.Cut(text, "\n")
+	if position != "" {
+		w.add("<p>%s <code>%s</code></p>\n", introduction, position)
+	}
+	if source != "" {
+		w.add("<pre tabindex=\"0\">%s</pre>\n", source)
 	}
 }
 
@@ -196,8 +214,11 @@ func (w *sectionWriter) call(call *Part) {
 		w.verdict(v, p.Name+": "+label)
 	}
 	w.add("</p>\n")
-	if call.Description != "" {
-		w.add("<p>%s</p>\n", call.Description)
+	for line := range strings.Lines(call.Description) {
+		w.add("<p>%s</p>\n", strings.TrimSpace(line))
+	}
+	if call.Assertion != nil {
+		w.assertion(call.Assertion)
 	}
 
 	var passing []*Part
@@ -242,8 +263,10 @@ func (w *sectionWriter) protocol(p *Part, kinds []figureKind) {
 		w.add("<p>The latest run did not include this protocol. This result is from %s: <code>%s</code></p>\n",
 			p.Earlier.Time.Format(timeLayout), p.Earlier.Command)
 	}
-	isUnexplained := p.Verdict.fails() && !slices.ContainsFunc(p.Reports, func(r report) bool { return r.Verdict.fails() })
-	if isUnexplained {
+	isUnexplained := p.Verdict.fails() && !p.explainsFailure()
+	if p.Assertion != nil {
+		w.assertion(p.Assertion)
+	} else if isUnexplained {
 		w.unrecorded(p.StoppedAt)
 	}
 	w.reports(p)
@@ -264,14 +287,14 @@ func (w *sectionWriter) protocol(p *Part, kinds []figureKind) {
 
 func (w *sectionWriter) reports(p *Part) {
 	for _, r := range p.Reports {
-		text := r.Text
+		text, class := r.Text, "table"
 		if r.Verdict != Passed {
 			headline, rest, _ := strings.Cut(text, "\n")
 			w.add("<p class=\"headline\">%s</p>\n", headline)
-			text = rest
+			text, class = rest, "timeline"
 		}
 		if text != "" {
-			w.add("<pre tabindex=\"0\">%s</pre>\n", text)
+			w.add("<pre class=\"%s\" tabindex=\"0\">%s</pre>\n", class, text)
 		}
 	}
 	if p.Omitted > 0 {

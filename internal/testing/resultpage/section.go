@@ -40,6 +40,7 @@ type Part struct {
 	Reports     []report   `json:"reports,omitempty"`   // most severe first
 	Omitted     int        `json:"omitted,omitempty"`   // number of reports beyond maxReports
 	StoppedAt   string     `json:"stoppedAt,omitempty"` // see stoppingLine
+	Assertion   *assertion `json:"assertion,omitempty"`
 	Files       []Files    `json:"files,omitempty"`
 	Protocols   []*Part    `json:"protocols,omitempty"`
 	Earlier     *execution `json:"earlier,omitempty"` // set if the latest run excluded this protocol
@@ -178,6 +179,39 @@ func (s *section) overall() Verdict {
 	}
 	return v
 }
+
+// reproduction returns the command that reproduces the overall verdict.
+func (s *section) reproduction() string {
+	for _, p := range severeFirst(s.parts()) {
+		if !s.Verdict.fails() && p.Earlier != nil && p.Verdict.fails() {
+			return p.Earlier.Command
+		}
+	}
+	return s.Command
+}
+
+// synopsis returns the first line of the test's failure report, or else the test's title.
+func (s *section) synopsis() (title string) {
+	for _, p := range severeFirst(s.parts()) {
+		if p.explainsFailure() {
+			headline, _, _ := strings.Cut(p.Reports[0].Text, "\n")
+			return headline
+		}
+	}
+	for _, call := range severeFirst(s.Calls) {
+		title = cmp.Or(title, call.Name)
+	}
+	for _, p := range s.parts() {
+		if p.Assertion != nil {
+			position, _, _ := strings.Cut(p.Assertion.Source, "\n")
+			title = cmp.Or(title, "Failed after the call at "+position)
+		}
+	}
+	return title
+}
+
+// explainsFailure reports whether the part contains a failure report.
+func (p *Part) explainsFailure() bool { return len(p.Reports) > 0 && p.Reports[0].Verdict.fails() }
 
 // makeRelative makes the section's directories relative to root.
 func (s *section) makeRelative(root string) error {
