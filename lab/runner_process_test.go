@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -242,4 +243,44 @@ func TestTestsLeaveTheCollectorAsItWas(t *testing.T) {
 	tuned := readCollector()
 	assert.Equal(t, tuned, collectorInTests(t))
 	assert.Equal(t, tuned, readCollector())
+}
+
+func TestPageLocatesAssertions(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, seeds := range []int{0, 1, 2} { // zero stands for Script
+		for _, ending := range []string{"continues", "ends", "stops"} {
+			t.Run(ending+strconv.Itoa(seeds), func(t *testing.T) {
+				play := func(t *testing.T, cluster *Script) {
+					cluster.Put("x", "apple")
+					assert.Empty(t, cluster.Get("x"))
+					switch ending {
+					case "continues":
+						cluster.Put("x", "cherry")
+					case "stops":
+						t.FailNow()
+					}
+				}
+				if inChild() {
+					draw = nil
+					s := Scenario{Title: "Fruit", Protocols: []Protocol{Raft}, Seeds: seeds, Settings: Settings{Reads: ReadLease}}
+					s.Set = map[string]string{"latency": "2ms"}
+					if seeds == 0 {
+						play(t, s.Script(t))
+					} else {
+						s.RunScript(t, play)
+					}
+					return
+				}
+				dir := t.TempDir()
+				out := runChild(t, "-test.artifacts", "-test.outputdir="+dir)
+				data, err := os.ReadFile(filepath.Join(dir, "_artifacts", "index.html"))
+				require.NoError(t, err, out)
+				page := string(data)
+				for _, want := range []string{`raft: failed`, `→ +\d+\s+assert.Empty`, `last step: .*read.*apple`, `reads=lease .*latency=2ms`, `"synopsis">Fruit`} {
+					assert.Regexp(t, want, page)
+				}
+				assert.Equal(t, ending == "stops", strings.Contains(page, "The test stopped at"))
+			})
+		}
+	}
 }

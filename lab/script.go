@@ -70,14 +70,15 @@ type Script struct {
 
 	endings []ending // calls to Restart, Resume and Reconnect
 
-	journal []func(*Script)  // see act
-	steps   []string         // descriptions of the script's steps
-	notes   []string         // notes to include in the evidence summary
-	unread  bool             // whether the final reads received no response
-	own     int              // number of operations issued before the final reads
-	drained *drainer         // client that drained the queues at the end, or nil
-	sum     *scriptEvidence  // evidence accumulated by RunScript, or nil
-	search  *violationSearch // nil without WantViolation
+	journal []func(*Script)     // see act
+	steps   []string            // descriptions of the script's steps
+	notes   []string            // notes to include in the evidence summary
+	unread  bool                // whether the final reads received no response
+	own     int                 // number of operations issued before the final reads
+	drained *drainer            // client that drained the queues at the end, or nil
+	sum     *scriptEvidence     // evidence accumulated by RunScript, or nil
+	search  *violationSearch    // nil without WantViolation
+	watcher *resultpage.Watcher // nil without -artifacts
 	limits  guard.Limits
 	hangs   bool // whether a handler has hung, which makes the simulation unusable
 }
@@ -123,6 +124,8 @@ func (s Scenario) startScript(t T, p Protocol, seed uint64) *Script {
 	script.start(planned, script.scheduled())
 	script.arrivals.watch(script.sim.world)
 	script.declare()
+	script.watcher = resultpage.Watch(t)
+	script.watcher.Call("")
 	return script
 }
 
@@ -188,6 +191,7 @@ func (s *Script) start(p *plan, faults sim.Schedule) {
 // never returns.
 func (s *Script) pass(what func()) {
 	s.t.Helper()
+	s.watcher.Call("")
 	if s.hangs {
 		return // reachable only if t.Fatalf returned
 	}
@@ -218,6 +222,7 @@ func (s *Script) Now() time.Duration { return s.sim.world.Now() }
 // note records a step of the script for the failure report.
 func (s *Script) note(at time.Duration, format string, arguments ...any) {
 	s.steps = append(s.steps, fmt.Sprintf("%-12v %s", at.Round(time.Millisecond), visible(fmt.Sprintf(format, arguments...))))
+	s.watcher.Call(s.steps[len(s.steps)-1])
 }
 
 // Put writes a value. It fails the test if no server responds.
@@ -306,7 +311,7 @@ func (s *Script) commandClient() *ScriptClient {
 // error, because coverage goals require many runs.
 func (s Scenario) Script(t T) *Script {
 	t.Helper()
-	page := resultpage.Begin(t, s.Title)
+	page := s.beginSection(t)
 	defer failOnPanic(t)
 	s, err := s.forScript()
 	seeds, wrongFlags := s.scriptSeeds()
@@ -346,7 +351,7 @@ func (s Scenario) Script(t T) *Script {
 // flag specifies the first seed. See [Scenario.Script] for the other fields.
 func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Script)) {
 	t.Helper()
-	page := resultpage.Begin(t, s.Title)
+	page := s.beginSection(t)
 	defer failOnPanic(t)
 	if s.Server == nil && len(s.Protocols) == 0 {
 		s.Protocols = Protocols()
@@ -546,6 +551,7 @@ func (s Scenario) validateScriptFields() error {
 // act applies an action to the simulation and records it in the journal. The action must use only
 // the Script that is passed to it, because a replay uses a different instance.
 func (s *Script) act(action func(s *Script)) {
+	s.watcher.Call("")
 	s.journal = append(s.journal, action)
 	action(s)
 }

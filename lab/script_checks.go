@@ -38,6 +38,7 @@ import (
 func (s *Script) check() {
 	s.t.Helper()
 	defer failOnPanic(s.t)
+	s.watcher.Stop()
 	s.reportIdleSteps()
 	s.own = len(s.sim.recorder.operations)
 	ownSteps, ownEnd := len(s.steps), max(s.Now(), s.plannedEnd())

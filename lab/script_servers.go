@@ -24,7 +24,10 @@ import (
 
 // Leader returns the server that currently claims leadership, or zero if there is none. If multiple
 // servers claim it, Leader returns the server with the highest term.
-func (s *Script) Leader() node.ID { return s.sim.world.Leader() }
+func (s *Script) Leader() node.ID {
+	s.watcher.Call("")
+	return s.sim.world.Leader()
+}
 
 // Followers returns the running servers other than the leader.
 func (s *Script) Followers() []node.ID {
@@ -184,6 +187,7 @@ func (s *Script) adviseOnLeads() (advice string) {
 // If the server created its own state machine, State describes the server instead. It returns ""
 // while the server is down.
 func (s *Script) State(server node.ID) string {
+	s.watcher.Call("")
 	h := s.sim.world.Handler(server)
 	if h == nil {
 		return ""
@@ -201,6 +205,7 @@ func (s *Script) State(server node.ID) string {
 // Applied returns the commands that a server has applied since it last booted, in order. Commands
 // that were restored from a snapshot are not included.
 func (s *Script) Applied(server node.ID) [][]byte {
+	s.watcher.Call("")
 	if r := s.replicas[server]; r != nil && s.sim.world.Handler(server) != nil {
 		return slices.Clone(r.applied)
 	}
