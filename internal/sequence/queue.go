@@ -195,7 +195,7 @@ func (r *run) faultIn(m QueueMessage, life []*stage) string {
 			return role + " " + outageName(outage)
 		}
 	}
-	return cmp.Or(r.leaderFaultIn(life), r.lossIn(life))
+	return cmp.Or(r.handlerFaultIn(m.Life), r.leaderFaultIn(life), r.lossIn(life))
 }
 
 // leaderFaultIn names the reason for the first leader change in a message's life, or returns "".

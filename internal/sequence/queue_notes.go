@@ -110,7 +110,8 @@ func (e *Episode) removalCall() causal.Index {
 	return causal.None
 }
 
-// noteActions marks the side effects and database writes of the handlers.
+// noteActions marks the side effects and database writes of the handlers, and the faults that
+// interrupted them.
 func (e *Episode) noteActions(life *effects.Life, isShown func(effects.Action) bool) {
 	performed := make(map[string]int)
 	for _, action := range life.Actions {
@@ -128,8 +129,50 @@ func (e *Episode) noteActions(life *effects.Life, isShown func(effects.Action) b
 			e.note(call, SkippedEffect, Line{Bold: "Skip"}, Line{Plain: name})
 		case action.Kind == effects.Wrote:
 			e.note(call, DatabaseWrite, Line{Bold: "Write"}, Line{Plain: name})
+		case action.Kind == effects.Delayed:
+			e.note(call, NoMark, Line{Bold: "Job delayed", Rejection: true})
+		case action.Kind == effects.Killed:
+			e.note(call, NoMark, Line{Bold: "Job killed", Rejection: true})
+		case action.Kind == effects.Unconfirmed:
+			e.note(call, NoMark, Line{Bold: "Confirm lost", Rejection: true})
+		case action.Kind == effects.Stopped:
+			outage := e.outageAt(action)
+			if outage != nil && outage.Next <= e.story.cutOff && !e.isOmitted(positionBefore(outage.Next)) {
+				e.chooseIncident(outage)
+			}
 		}
 	}
+}
+
+// outageAt returns the crash or pause that coincides with an action, or nil.
+func (r *run) outageAt(action effects.Action) *causal.Incident {
+	for i, incident := range r.Incidents {
+		isOutage := incident.Kind == causal.Crashed || incident.Kind == causal.Paused
+		if isOutage && incident.At == action.At && incident.Machine == causal.ClientID(action.Client) {
+			return &r.Incidents[i]
+		}
+	}
+	return nil
+}
+
+// handlerFaultIn names the first fault in a message's journal, or returns "". The network does not
+// reveal such a fault if it affects only one job, or follows the acknowledgement.
+func (r *run) handlerFaultIn(life *effects.Life) string {
+	for _, action := range life.Actions {
+		switch action.Kind {
+		case effects.Stopped:
+			if outage := r.outageAt(action); outage != nil {
+				return "consumer " + outageName(outage)
+			}
+		case effects.Delayed:
+			return "delayed job"
+		case effects.Killed:
+			return "job failure"
+		case effects.Unconfirmed:
+			return "lost confirmation"
+		}
+	}
+	return ""
 }
 
 // callOf returns the call in which a handler performed an action. Handlers run only from timers.

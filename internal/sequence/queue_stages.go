@@ -29,7 +29,9 @@ func (e *Episode) chooseLife() {
 	}
 	e.noteLastExpiries(stages)
 	e.noteRemoval()
-	e.noteActions(e.story.Life, func(a effects.Action) bool { return e.story.consumers[causal.ClientID(a.Client)] })
+	e.noteActions(e.story.Life, func(a effects.Action) bool {
+		return a.Kind == effects.Unconfirmed || e.story.consumers[causal.ClientID(a.Client)]
+	})
 	if e.Violation != nil {
 		e.chooseRelatedJobs()
 		e.chooseAwaitedConsumers(stages)

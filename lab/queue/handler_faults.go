@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/history/effects"
 	"quorumlab/mq"
 	"quorumlab/sim"
 )
@@ -77,6 +78,7 @@ func (t *task) stopMachine(trap *sim.Trap, line string, call int) {
 		s := t.driver.recordStrike(trap.Fault, t.number, t)
 		if s.stalls() {
 			for _, held := range t.tasks {
+				held.recordAction(held.message.origin, effects.Stopped, "")
 				held.logFault("paused for %v %s", (s.end - s.start).Round(time.Millisecond), held.where())
 			}
 		} else if life := t.message.life; life.Exhausted && !t.stored.isFailing() {
@@ -89,6 +91,7 @@ func (t *task) stopMachine(trap *sim.Trap, line string, call int) {
 
 // delay suspends this job, while the consumer's other jobs continue.
 func (t *task) delay(length time.Duration) {
+	t.recordAction(t.message.origin, effects.Delayed, "")
 	t.logFault("was delayed for %v %s, while other jobs continued", rounded(length), t.where())
 	t.sleep(length)
 }
@@ -108,6 +111,7 @@ func (t *task) mustFail() bool {
 // fail kills the job without affecting the rest of the consumer. It does not return. As after a
 // crash, the handler's deferred calls have no effect.
 func (t *task) fail(where string) {
+	t.recordAction(t.message.origin, effects.Killed, "")
 	t.logFault("killed the job %s (an injected failure)", where)
 	t.killed = true
 	t.active = false

@@ -238,6 +238,7 @@ func (t *task) recordCrash() {
 		t.recordWork()
 	}
 	t.driver.handlers.disrupted = true
+	t.recordAction(t.message.origin, effects.Stopped, "")
 	where := t.where()
 	switch {
 	case !t.leases:

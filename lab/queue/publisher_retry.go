@@ -62,6 +62,7 @@ func (p *publisher) loseConfirm(trap *sim.Trap, body []byte) {
 	m.lostConfirm = true
 	d.record.Tell(p.number, effects.LostConfirm{Body: m.body})
 	m.life.Disturbed = true
+	m.life.Actions = append(m.life.Actions, effects.Action{Kind: effects.Unconfirmed, At: d.Now(), Client: p.number})
 	d.logEvent(m.origin, effects.Injected, "The queue had stored %q, but its publisher confirm to C%d was lost", body, p.number)
 	p.outbox.retries = append(p.outbox.retries, retry{body, s.end})
 	slices.SortStableFunc(p.outbox.retries, func(a, b retry) int { return cmp.Compare(a.due, b.due) })

@@ -15,10 +15,14 @@ type ActionKind int
 
 // The kinds of action.
 const (
-	Performed ActionKind = iota // performed a side effect
-	Skipped                     // skipped a side effect, because its idempotency key had been used
-	Wrote                       // changed the database
-	Published                   // published a follow-up message
+	Performed   ActionKind = iota // performed a side effect
+	Skipped                       // skipped a side effect, because its idempotency key had been used
+	Wrote                         // changed the database
+	Published                     // published a follow-up message
+	Stopped                       // a fault crashed or paused the consumer during the job
+	Delayed                       // a fault delayed only this job
+	Killed                        // a fault killed only this job
+	Unconfirmed                   // a fault discarded the publisher confirm; the client is the producer
 )
 
 // LostConfirm is an event in a producer's transcript. It reports that a fault discarded the publisher

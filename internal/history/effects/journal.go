@@ -49,7 +49,8 @@ type Life struct {
 	// SawOthers reports whether a handler observed a database write or an idempotency key that came
 	// from the processing of another message.
 	SawOthers bool
-	// Actions lists the handlers' side effects, database writes and publishes in chronological order.
+	// Actions lists the handlers' side effects, database writes, publishes and faults in
+	// chronological order.
 	Actions []Action
 
 	keys  map[string]*keys // idempotency keys, indexed by effect name
