@@ -333,7 +333,7 @@ func (r *Result) clientNames(h linearizability.History) map[int]string {
 	}
 	callers := make(map[int64]string)
 	for _, request := range r.clientRequests() {
-		callers[request.Call] = fmt.Sprintf("C%d", request.Machine)
+		callers[request.Call] = r.callerName(request)
 	}
 	clients := make(map[int]string)
 	for _, op := range h {
