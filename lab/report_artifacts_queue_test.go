@@ -556,3 +556,59 @@ func checkQueueText(t *testing.T, s *slide.Slide) {
 }
 
 var queueTestFonts = font.NewCache(liberation.Collection())
+
+func TestQueueDiagramShowsHandlerFaults(t *testing.T) {
+	testflags.OnlySlow(t)
+	headings := map[sim.Interruption]string{
+		"": "Crash", sim.ByLongPause: "Pause", sim.ByDelay: "Job delayed",
+		sim.ByJobFailure: "Job killed", sim.ByCallFailure: "Job killed", sim.ByDisconnect: "Confirm lost",
+	}
+	s := queueTour(func(job *Job) {
+		job.Effect("reserve")
+		job.Acknowledge()
+		job.Effect("charge")
+	})
+	s.Duration = 2 * time.Second
+	for by, want := range headings {
+		struck := 0
+		for call := 1; call <= 4; call++ {
+			fault := sim.CrashPoint{Span: sim.Between(time.Second, 2*time.Second), Target: "C2", Call: call, By: by, Length: sim.Duration(time.Second / 2)}
+			if by == sim.ByDisconnect {
+				fault.Target = "C1"
+			}
+			s.Schedule = sim.Schedule{fault}
+			r := Run(s, Raft, 1)
+			require.NoError(t, r.Err)
+			run := queueDiagramOf(0, r).Runs[0]
+			if !slices.ContainsFunc(run.QueueMessages, func(m sequence.QueueMessage) bool { return m.Life.Disturbed }) {
+				continue
+			}
+			struck++
+			for detail := sequence.Everything; detail <= sequence.Minimal; detail++ {
+				panel := sequence.NewSelector(run, 0).Episode(detail).Panel(sequence.Page{})
+				assert.Contains(t, queueHeadings(panel), want, "%v, detail %d", fault, detail)
+			}
+			assert.Equal(t, r.Violation != "", newTestRun(t, r).files.NoPlots)
+		}
+		assert.Positive(t, struck, by)
+	}
+}
+
+func TestLatencyOfMessageCreatedAtTimeZero(t *testing.T) {
+	trace := mqjudge.Trace{Machine: 1, Sent: 202, Confirmed: 205, Delivered: 207, Settled: 212}
+	r := &Result{Messages: &mqjudge.Record{Messages: []mqjudge.Trace{trace}}}
+	assert.Equal(t, trace.Settled, r.messageLatencies()[0].Latency)
+}
+
+func TestHistorySlideNamesFinalDrain(t *testing.T) {
+	cluster := NewQueueScript(t, Raft, 3)
+	cluster.Queue("orders").Publish("book")
+	end := cluster.Now()
+	cluster.drained = cluster.drain()
+	r := cluster.sim.judge(nil)
+	r.scriptEnd = end
+	h := r.History()
+	clients := r.clientNames(h)
+	assert.Equal(t, "C1", clients[h[0].Client])
+	assert.Equal(t, "final drain", clients[h[len(h)-1].Client])
+}
