@@ -81,6 +81,7 @@ func TestResultsPage(t *testing.T) {
 		want(`document.scripts.length == 0 && document.images.length >= 5`)
 		want(`document.querySelector("h2").textContent == "TestResultsChild/split_brain failed"`)
 		want(`document.querySelector(".headline").getBoundingClientRect().top < innerHeight`)
+		want(`document.querySelector(".timeline").scrollWidth <= document.querySelector(".timeline").clientWidth`)
 		for i := range ask[int](t, ctx, `document.images.length`) {
 			image := fmt.Sprintf("document.images[%d]", i)
 			do(t, ctx, chromedp.Evaluate(image+".scrollIntoView()", nil), poll(image+".complete"))
@@ -115,4 +116,24 @@ func TestResultsPage(t *testing.T) {
 	ctx = visit(t, ask[string](t, ctx, `document.querySelector('a[href$="report.html"]').href`))
 	want(`[...document.querySelectorAll("#report .slides img")].filter(image => image.naturalWidth > 0).length >= 2`)
 	shootWhole(t, ctx, "results-report", "#report")
+}
+
+func TestNewClientDoesNotRestart(t *testing.T) {
+	if os.Getenv(resultsChild) != "" {
+		cluster := lab.NewScript(t, lab.Raft, 3)
+		cluster.Put("x", "1")
+		cluster.Crash(sim.Leader)
+		cluster.Put("x", "2")
+		return
+	}
+	dir := t.TempDir()
+	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.artifacts", "-test.outputdir="+dir)
+	child.Env = append(os.Environ(), resultsChild+"=1")
+	if output, err := child.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, output)
+	}
+	ctx := visit(t, "file://"+dir+"/_artifacts/"+t.Name()+"/latest/script-raft-1-report.html")
+	if said := ask[string](t, ctx, `document.querySelector("#said").textContent`); !strings.HasPrefix(said, "C2 starts") {
+		t.Errorf("the replay opens with %q", said)
+	}
 }

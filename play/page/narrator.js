@@ -33,7 +33,7 @@
       }
       case "expired": return step(before && (e.n === words.timer || before.kind !== after.kind || !words.term) ? { sentence: `The ${e.n} on ${name} expires` } : {}, !effects.length);
       case "synced": return step({ predicate: e.x ? "fails to sync its disk" : "completes a disk sync" }, !effects.length && !e.x);
-      case "started": return step({ predicate: e.t ? "restarts from the state on its disk" : "starts" }, !e.t);
+      case "started": return step({ predicate: e.t && e.m < servers ? "restarts from the state on its disk" : "starts" }, !e.t); // a script adds clients at any time
       case "crashed": return step({ predicate: "crashes and loses its in-memory state" }, false);
       case "fault": {
         const next = run.event(number + 1), label = e.f, fault = run.recording.faults.find((/** @type {any} */ f) => f.label === label && f.start === e.t);
