@@ -329,7 +329,7 @@ func (s Scenario) beginSection(t T) *resultpage.Part {
 		return nil
 	}
 	written := s.asWritten().recordingSet().applyAssignments()
-	settings := slices.Concat(fieldLines("", written.Settings), fieldLines("", written.World))
+	settings := fieldLines("", written.Settings)
 	for _, e := range written.edits.list {
 		settings = append(settings, e.name+": "+e.value)
 	}
