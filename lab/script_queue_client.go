@@ -424,13 +424,3 @@ func describeDelivery(d mq.Delivery) string {
 	}
 	return text
 }
-
-// callerName names a request's client on the history slide. The last client of a queue script drains
-// the queues, and does not appear in the user's test.
-func (r *Result) callerName(request mqjudge.Asked) string {
-	followsScript := r.scriptEnd > 0 && request.Called >= r.scriptEnd
-	if followsScript && r.queueRequests != nil && request.Machine == len(r.Scenario.Clients) {
-		return "final drain"
-	}
-	return fmt.Sprintf("C%d", request.Machine)
-}
