@@ -446,8 +446,6 @@ func TestQueueHeadlineUsesClientNames(t *testing.T) {
 func TestShrunkSizeIncludesSpares(t *testing.T) {
 	r := Run(Scenario{Servers: 3, Spares: 2, Duration: 100 * time.Millisecond, Schedule: sim.Schedule{}}, Raft, 1)
 	assert.Equal(t, ", shrunk to 3 servers, 2 spares and no faults", describeSize(r))
-	r.shrunkFrom = r
-	assert.Equal(t, ", replayed with 3 servers, 2 spares and no faults", describeSize(r))
 }
 
 func TestTimelineShowsAcceptanceInLearnedSlot(t *testing.T) {

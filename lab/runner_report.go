@@ -179,36 +179,19 @@ func (pt *protocolTest) introduce(r *Result, size string) string {
 	return pt.countSeeds(r.Failure) + " like this. " + run
 }
 
-// keepsOriginalSize reports whether shrinking removed no server or fault. For a program, whose
-// operations are the main thing to shrink, it must also have removed no operation.
-func (r *Result) keepsOriginalSize() bool {
-	from := r.shrunkFrom
-	if from == nil || len(from.Faults) != len(r.Faults) {
-		return false
-	}
-	if r.Protocol.Programs != nil && len(from.Operations) != len(r.Operations) {
-		return false
-	}
-	return from.plan.Servers+from.plan.Spares == r.plan.Servers+r.plan.Spares
-}
-
 func describeSize(r *Result) string {
 	faults := "no faults"
 	if len(r.Faults) > 0 {
 		faults = names.Count(len(r.Faults), "fault")
 	}
-	verb := "shrunk to"
-	if r.keepsOriginalSize() {
-		verb = "replayed with"
-	}
 	if r.hasCustomTimeline() { // the number of servers is irrelevant to a message's timeline
-		return fmt.Sprintf(", %s %s", verb, faults)
+		return ", shrunk to " + faults
 	}
 	cluster := names.Count(r.Scenario.Servers, "server")
 	if spares := r.plan.Spares; spares > 0 {
 		cluster += ", " + names.Count(spares, "spare")
 	}
-	return fmt.Sprintf(", %s %s and %s", verb, cluster, faults)
+	return fmt.Sprintf(", shrunk to %s and %s", cluster, faults)
 }
 
 // hasInformativeControl reports whether the result of a built-in protocol would tell the user
