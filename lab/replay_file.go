@@ -129,6 +129,17 @@ func (r Replay) skipsTiming(s Scenario, earlier *Replay) bool {
 	return s.triesCrashPoints(r.Seed) && s.draft(r.Seed).handlerMachines() != nil
 }
 
+// triesCrashPoints reports whether Test should inject faults at the crash points of consumer
+// handlers. Users disable this by passing an empty fault schedule, or by scheduling a crash point
+// themselves.
+func (s Scenario) triesCrashPoints(seed uint64) bool {
+	written, drawn := s.asWritten(), s.draft(seed)
+	faults := drawn.faultsOf(seed)
+	isListed := written.Schedule != nil || written.edits.faults != nil
+	isEmpty := isListed && len(faults) == 0
+	return !isEmpty && drawn.Config == nil && !slices.ContainsFunc(faults, isCrashPoint)
+}
+
 // withSettingsOf returns a copy of the generated scenario s with its settings replaced by the
 // replay's settings.
 func (s Scenario) withSettingsOf(f Replay) Scenario {

@@ -34,12 +34,6 @@ import (
 	"quorumlab/sim"
 )
 
-// Artifact is an output file that describes a run, such as a report or a plot.
-type Artifact struct {
-	Name  string // file name suffix, which follows the scenario, protocol and seed
-	Write func(path string) error
-}
-
 // draw renders the HTML report and the figures for a run. It is nil unless package report is
 // imported.
 var draw func(r *Result, w Window) []Artifact

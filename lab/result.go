@@ -363,3 +363,9 @@ func (r *Result) callerName(request mqjudge.Asked) string {
 	}
 	return fmt.Sprintf("C%d", request.Machine)
 }
+
+// Artifact is an output file that describes a run, such as a report or a plot.
+type Artifact struct {
+	Name  string // file name suffix, which follows the scenario, protocol and seed
+	Write func(path string) error
+}

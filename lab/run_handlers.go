@@ -156,14 +156,3 @@ type downtimeRecorder interface{ Downtimes() []data.Band }
 // targetsHandlers reports whether f fires at a crash point in a consumer handler. The span of such
 // a fault is the period in which it may fire, not the duration of its effect.
 func (r *Result) targetsHandlers(f sim.Fault) bool { return r.handlers != nil && isCrashPoint(f) }
-
-// triesCrashPoints reports whether Test should inject faults at the crash points of consumer
-// handlers. Users disable this by passing an empty fault schedule, or by scheduling a crash point
-// themselves.
-func (s Scenario) triesCrashPoints(seed uint64) bool {
-	written, drawn := s.asWritten(), s.draft(seed)
-	faults := drawn.faultsOf(seed)
-	isListed := written.Schedule != nil || written.edits.faults != nil
-	isEmpty := isListed && len(faults) == 0
-	return !isEmpty && drawn.Config == nil && !slices.ContainsFunc(faults, isCrashPoint)
-}
