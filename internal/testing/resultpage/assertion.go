@@ -125,6 +125,10 @@ func (s site) excerpt() string {
 			marker = "→"
 		}
 		text += fmt.Sprintf("\n%s %4d  %s", marker, n, strings.TrimRight(lines[n-1], "\r"))
+		endsFunction := n >= s.line && strings.HasPrefix(lines[n-1], "}")
+		if endsFunction {
+			break
+		}
 	}
 	return shorten(text)
 }

@@ -375,6 +375,10 @@ func (w *sectionWriter) otherFiles(s *section) {
 		}
 		list.add("</div>")
 	}
+	if len(w.linked)+count == 0 {
+		w.add("<p class=\"help\">This test wrote no files. Its directory is %s.</p>\n", strings.Join(s.dirs(), ", "))
+		return
+	}
 	w.add("<details><summary>%s</summary>", names.Count(count, "other file"))
 	w.Write(list.Bytes())
 	w.add("</details>\n")

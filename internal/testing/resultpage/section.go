@@ -190,7 +190,7 @@ func (s *section) reproduction() string {
 	return s.Command
 }
 
-// synopsis returns the first line of the test's failure report, or else the test's title.
+// synopsis returns one line about the test's failure, or else the test's title.
 func (s *section) synopsis() (title string) {
 	for _, p := range severeFirst(s.parts()) {
 		if p.explainsFailure() {
@@ -198,14 +198,14 @@ func (s *section) synopsis() (title string) {
 			return headline
 		}
 	}
-	for _, call := range severeFirst(s.Calls) {
-		title = cmp.Or(title, call.Name)
-	}
 	for _, p := range s.parts() {
 		if p.Assertion != nil {
 			position, _, _ := strings.Cut(p.Assertion.Source, "\n")
-			title = cmp.Or(title, "Failed after the call at "+position)
+			return "Failed after the call at " + position
 		}
+	}
+	for _, call := range severeFirst(s.Calls) {
+		title = cmp.Or(title, call.Name)
 	}
 	return title
 }
