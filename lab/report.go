@@ -82,6 +82,7 @@ func (r *Result) accountIn(style timelineStyle) account {
 	} else if a.story.Lines == nil {
 		a.story = r.story(style)
 	}
+	a.facts = append(a.facts, r.describeAddedConsumers(a.String())...)
 	a.facts = slices.DeleteFunc(append(a.facts, r.facts(a.story)...), func(fact string) bool { return fact == "" })
 	return a
 }
@@ -666,4 +667,15 @@ func (r *Result) PlayCommand() string {
 		return shell.Quorumlab("play", link)
 	}
 	return ""
+}
+
+// describeAddedConsumers identifies the clients that a report mentions but the test did not declare.
+func (r *Result) describeAddedConsumers(report string) (facts []string) {
+	for _, c := range r.Scenario.addedConsumers {
+		name := fmt.Sprint("C", c.number)
+		if indexOfMention(report, name) >= 0 {
+			facts = append(facts, fmt.Sprintf("%s is the consumer that Quorumlab adds for the dead-letter queue %q.", name, c.queue))
+		}
+	}
+	return facts
 }

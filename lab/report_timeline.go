@@ -498,7 +498,7 @@ func (r *Result) latencyEvent(g *causal.Graph, lives *lifecycle.Lives, path []mq
 	case data.Unknown:
 		outcome = "is still incomplete when the measurement ends, %s after its creation"
 	case data.Failed:
-		outcome = "is dropped or dead-lettered, so it never completes. It lasted %s"
+		outcome = describeFate(path) + ", so it never completes. It lasted %s"
 	}
 	return narrator.Event{
 		At:     job.End,
@@ -506,6 +506,23 @@ func (r *Result) latencyEvent(g *causal.Graph, lives *lifecycle.Lives, path []mq
 		Text:   fmt.Sprintf("%.40q "+outcome+".", path[0].Value, narrator.Length(job.Length())),
 		Detail: strings.Join(lives.ExplainLatency(g, r.Protocol.hosts(), r.Messages.Worked, path, job.End), "\n"),
 	}
+}
+
+// describeFate returns a verb phrase that explains why the first message of a path never completes.
+func describeFate(path []mqjudge.Trace) string {
+	for i, trace := range path {
+		switch removal := trace.Removal(); {
+		case removal == "":
+		case i == 0:
+			return "is " + removal
+		default:
+			return "has a follow-up message that is " + removal
+		}
+	}
+	if len(path) > 1 {
+		return "or a follow-up message is lost"
+	}
+	return "is lost"
 }
 
 // mayBeAboutMessage reports whether the run tests a queue, and its violation concerns that queue. A

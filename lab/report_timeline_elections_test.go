@@ -2,6 +2,7 @@ package lab
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -201,6 +202,26 @@ func init() {
 	sentenceClaims[`The timeline omits \d+ similar events before the last, at <time>`] = func(c claim) bool {
 		return period{c.at, c.end}.contains(parseMilliseconds(c.m[1]))
 	}
+	sentenceClaims[`In the first attempt, (.*)`] = func(c claim) bool {
+		known, holds := c.check(c.m[1], map[string]int{})
+		return known && holds
+	}
+	sentenceClaims[`<machine> receives the request in question at <time>`] = func(c claim) bool {
+		return c.saw(instant(parseMilliseconds(c.m[2])), sim.Delivered, c.m[1], c.subject)
+	}
+	sentenceClaims[`<machine> changes the membership to <machines>`] = func(c claim) bool {
+		return c.was(c.now(), c.m[1], func(s *witnessedCall) bool {
+			return len(s.status.Members) == len(machineNames.FindAllString(c.m[2], -1)) && eachMachine(c.m[2], s.hasMember)
+		})
+	}
+	sentenceClaims[`<machine> has been removed from the membership`] = func(c claim) bool {
+		for _, s := range c.calls {
+			if s.at <= c.at && len(s.status.Members) > 0 && !s.hasMember(c.m[1]) {
+				return true
+			}
+		}
+		return false
+	}
 	sentenceClaims[`A fault makes its timer expire early`] = func(c claim) bool { return c.saw(c.now(), sim.FaultBegan, "", "") }
 	sentenceClaims[`<machines> rejects? (S\d+)'s request for a [\w-]+(?: (?:because|shortly) (.*))?`] = func(c claim) bool {
 		when := period{c.at, c.at + 50} // a slow CPU delays the response
@@ -234,4 +255,50 @@ func TestSeriesWithDifferentDetailsKeepsBothEnds(t *testing.T) {
 		" 0.000 s  Attempt 0. The timeline omits 3 similar events before the last, at 0.004 s.",
 		" 0.004 s  Attempt 4.",
 	}, narrator.Tell(g, c).Lines[:2])
+}
+
+func (s *witnessedCall) hasMember(name string) bool {
+	return slices.ContainsFunc(s.status.Members, func(id node.ID) bool { return sim.Name(id) == name })
+}
+
+func TestReportsExplainStepDowns(t *testing.T) {
+	removal := reportWith(t, Raft, "leader=S1", LeaderStays(millisecondSpan(900, 2000)), sim.Membership{Instant: sim.At(time.Second), Members: "S2+S3"})
+	assert.Regexp(t, `(?s)changes the membership to S2 and S3.*S1 steps down[^\n]* S1 has been removed`, removal)
+	for _, p := range Protocols() {
+		report := reportWith(t, p, "leader=S1", LeaderStays(millisecondSpan(1500, 1900)), sim.Crash{Span: millisecondSpan(500, 2000), Target: "S2+S3"})
+		m := regexp.MustCompile(`([\d.]+ s)  S1 steps down after hearing nothing from S2 and S3 for (\d+ ms)`).FindStringSubmatch(report)
+		require.NotNil(t, m, report)
+		silentSince := parseMilliseconds(m[1]) - parseMilliseconds(m[2])
+		assert.True(t, period{440, 505}.contains(silentSince), report)
+	}
+}
+
+func TestCampaignStatesTimeOfLateRequest(t *testing.T) {
+	var reports string
+	for _, restart := range []time.Duration{1400, 1470, 1540} {
+		reports += reportWith(t, Paxos, "leader=S1", AnswersWithin(millisecondSpan(restart, 2000), 100*time.Millisecond),
+			sim.Crash{Span: millisecondSpan(500, restart), Target: sim.Followers})
+	}
+	assert.Regexp(t, `just started.* receives the request in question at 1\.[45]`, reports)
+}
+
+func TestScriptReportsShowMembership(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, p := range Protocols() {
+		report := onlyComplaint(t, Scenario{Servers: 5, Protocols: []Protocol{p}}, func(s *Script) {
+			s.Put("x", "1")
+			s.ChangeMembership(1, 2, 3)
+			s.Wait(time.Second)
+			s.Put("x", "2")
+			s.Crash("S3+S4")
+			s.WaitForMessage("replicate", "S5")
+		})
+		assert.Contains(t, report, "S1 changes the membership to S1, S2 and S3.")
+		assert.Contains(t, report, "Still down: S3 and S4 (1 of 3 members, and 1 non-member).")
+		assert.Contains(t, report, "which excludes S5.")
+		if p.Name == Raft.Name {
+			assert.Contains(t, report, "starts an election. S5 has been removed")
+			assert.NotRegexp(t, `log ends at.*more times`, report)
+		}
+	}
 }

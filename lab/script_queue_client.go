@@ -120,7 +120,7 @@ func (c *ScriptClient) failCommand(what string, err error) {
 	s := c.script
 	s.t.Helper()
 	if errors.Is(err, ErrNoAnswer) {
-		c.failRequest(what, err.Error())
+		c.failRequest(what, "the request did not complete") // servers may have replied, for example with redirects
 		return
 	}
 	resultpage.Fatalf(s.t, "%s: %s (at %v)", visible(what), visible(err.Error()), s.Now().Round(time.Millisecond))

@@ -70,7 +70,7 @@ func TestQueueScriptMistakes(t *testing.T) {
 		"receive from orders: no message is ready": func(s *Script) { s.Queue("orders").Receive() },
 		`queue "daed" is not declared`:             func(s *Script) { s.Queue("work", mq.QueueOptions{DeadLetters: "daed"}) },
 		"is not a valid mq command":                func(s *Script) { s.TryPut("x", "1") },
-		`publish "a" to orders: no server answered`: func(s *Script) {
+		`publish "a" to orders: the request did not complete`: func(s *Script) {
 			s.Crash(sim.All)
 			s.Queue("orders").Publish("a")
 		},

@@ -122,12 +122,26 @@ func (s *Script) describeStopped() (lines []string) {
 		}
 	}
 	if down != nil {
-		lines = append(lines, fmt.Sprintf("Still down: %s (%d of %s).", s.listOf(down), len(down), names.Count(len(s.servers), "server")))
+		lines = append(lines, fmt.Sprintf("Still down: %s (%s).", s.listOf(down), s.countMembers(down)))
 	}
 	if paused != nil {
 		lines = append(lines, fmt.Sprintf("Still paused: %s.", s.listOf(paused)))
 	}
 	return lines
+}
+
+// countMembers returns a phrase such as "2 of 3 members" for the given servers.
+func (s *Script) countMembers(servers []node.ID) string {
+	members, noun := s.sim.currentMembers(), "member"
+	if len(members) == len(s.servers) {
+		noun = "server"
+	}
+	others := without(servers, members)
+	phrase := fmt.Sprintf("%d of %s", len(servers)-len(others), names.Count(len(members), noun))
+	if len(others) > 0 {
+		phrase += ", and " + names.Count(len(others), "non-member")
+	}
+	return phrase
 }
 
 // describeNonMembers returns a line that lists those of the given servers that are not members, or "".
@@ -334,7 +348,9 @@ func (s *Script) WaitForMessage(types string, to sim.Target) node.ID {
 	defer func() { s.arrivals.delivered = nil }()
 	s.waitUntil(func() bool { return receiver != 0 }, func() failedWait {
 		headline := fmt.Sprintf("no %q message was delivered to %s", types, to)
-		return failedWait{headline: headline, topic: narrator.Waiting, facts: s.describeArrivals(wanted, to, start, others)}
+		targets := slices.DeleteFunc(slices.Clone(s.servers), func(id node.ID) bool { return !s.isReceiver(id, to) })
+		facts := append([]string{s.describeNonMembers(targets)}, s.describeArrivals(wanted, to, start, others)...)
+		return failedWait{headline: headline, topic: narrator.Waiting, facts: facts}
 	})
 	return receiver
 }

@@ -141,7 +141,7 @@ func TestQueueScriptTimeoutsNameTheirCause(t *testing.T) {
 						"commit":      member.Commit,
 					}[name]()
 				})
-				assert.Regexp(t, `(?s)^`+name+`.*no server answered.*S2 and S3 are down.*no response to its request to `+name, report)
+				assert.Regexp(t, `(?s)^`+name+`.*the request did not complete.*S2 and S3 are down.*no response to its request to `+name, report)
 			})
 		}
 	}

@@ -46,6 +46,20 @@ type Trace struct {
 	// Abandoned is the time at which the producer for an at-most-once queue stopped waiting for the
 	// message's confirm, because it reconnected or restarted. The queue may still have stored the message.
 	Abandoned time.Duration
+
+	removal givenUp
+}
+
+// Removal returns a phrase such as "dropped (reason: time to live)" if the queue is known to have
+// dropped or dead-lettered the message, and otherwise "".
+func (t *Trace) Removal() string {
+	switch {
+	case t.Dead || t.removal.deadLettered:
+		return "dead-lettered (reason: " + cmp.Or(t.Reason, t.removal.reason).String() + ")"
+	case t.removal.reason != 0:
+		return "dropped (reason: " + t.removal.reason.String() + ")"
+	}
+	return ""
 }
 
 // good reports whether the message reached its delivery limit although it was not a poison message;
@@ -81,6 +95,7 @@ func (t *tracer) trace(queue, value string) *Trace {
 		t.traces[name] = &Trace{
 			Queue: queue, Value: value, Machine: making.Machine, Made: making.At, Poison: making.Poison,
 			Removed: t.Transcript.removed[name].at, ByHandler: making.ByHandler, Abandoned: t.Transcript.abandoned[value],
+			removal: t.Transcript.removed[name],
 		}
 		t.names = append(t.names, name)
 	}

@@ -74,8 +74,12 @@ type Making struct {
 }
 
 // givenUp holds the virtual time and the service time at which a queue discarded or dead-lettered a
-// message.
-type givenUp struct{ at, serviceTime time.Duration }
+// message, and why.
+type givenUp struct {
+	at, serviceTime time.Duration
+	reason          mq.Reason
+	deadLettered    bool
+}
 
 // Remove records that a queue has discarded or dead-lettered a message, and reports whether this is
 // the first report of that event. Clients cannot observe removals, so the checks ignore them; see
@@ -85,7 +89,7 @@ func (t *Transcript) Remove(m mq.Movement) (isNew bool) {
 	if before, known := t.removed[name]; known && before.serviceTime >= m.At {
 		return false
 	}
-	t.removed[name] = givenUp{t.now(), m.At}
+	t.removed[name] = givenUp{t.now(), m.At, m.Reason, m.DeadLettered}
 	return true
 }
 

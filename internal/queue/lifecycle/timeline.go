@@ -134,8 +134,12 @@ type timeline struct {
 	life  []*Stage // of the current message
 }
 
-// add appends an event at the time at which m was sent. Events with the same key repeat each other.
+// add appends an event at the time at which m was sent. Events with the same key repeat each other,
+// unless the network treats their messages differently.
 func (t *timeline) add(m *causal.Journey, key, format string, arguments ...any) {
+	if key != "" {
+		key += fateOf(m, "it")
+	}
 	text := fmt.Sprintf(format, arguments...)
 	t.Events = append(t.Events, narrator.Event{At: m.Sent, Call: m.Cause, Text: text, Messages: []*causal.Journey{m}, Key: key, Distance: 1})
 }
@@ -170,7 +174,9 @@ func (t *timeline) addPublish(s *Stage, isRepeated bool) {
 		}
 		key := ""
 		if i > 0 && m != s.Request() {
-			key = "retry" + body
+			response := t.ResponseTo(m)
+			isRedirected := response != nil && response.Redirects
+			key = fmt.Sprint("retry", body, isRedirected)
 		}
 		t.add(m, key, "%s %s %s to %s%s%s%s.", producer, verb, body, t.hosts.Of(m.To), manner, sequenceOf(s.Command), fateOf(m, "the request"))
 	}

@@ -61,7 +61,9 @@ func (n *narrator) explainLeadership(since time.Duration) {
 		case n.Elects(call):
 			n.stepOf(call, 1)
 		case n.StatusBefore(call).Role == node.LeaderRole && !n.LeadsAfter(call):
-			n.add(call, n.describeStepDown(call))
+			e := n.describeStepDown(call)
+			e.Text += n.noteRemoval(call)
+			n.add(call, e)
 		case n.ChangesRole(call) && n.StatusAfter(call).Role == node.CandidateRole && n.Deliveries[call] != nil:
 			m := n.Deliveries[call]
 			text := fmt.Sprintf("%s starts an election on receiving %s from %s.", n.name(m.To), n.message(m.Body), n.name(m.From))
@@ -182,11 +184,14 @@ func (n *narrator) endOfCampaign(i int) campaignEnd {
 	return end
 }
 
+// maxUnstatedDelay is how late a candidate's request may arrive before the timeline states the time.
+const maxUnstatedDelay = 50 * time.Millisecond
+
 // describeCampaign describes an attempt to become the leader and, if the attempt fails, how each
 // server responds. A pre-vote counts as an election.
 func (n *narrator) describeCampaign(c *causal.Campaign, end campaignEnd) Event {
 	id, last := n.MachineOf(c.Timeout), min(end.call, n.last)
-	e := Event{Text: n.name(id) + " starts an election.", Distance: 2}
+	e := Event{Text: n.name(id) + " starts an election." + n.noteRemoval(c.Timeout), Distance: 2}
 	if c.Won {
 		e.Key, e.repetition = e.Text, "The same candidate starts %d more successful elections"
 	}
@@ -197,12 +202,16 @@ func (n *narrator) describeCampaign(c *causal.Campaign, end campaignEnd) Event {
 	// If the campaign outlasts the timeline, its failure may have reasons that are not yet visible.
 	eventual, isDecided := n.requestsOfCampaign(c, end.call), end.givesUp
 	var outcomes []outcome
+	latest := c.Timeout // last arrival of a request that determines an outcome
 	servers := make(map[string][]node.ID)
 	for peer := range n.ServerIDs() {
 		if requests[peer] == nil {
 			continue
 		}
-		o := n.outcomeOf(requests[peer], last)
+		o, decisive := n.earliestOutcome(requests[peer], last)
+		if decisive.DeliveredBy(last) {
+			latest = max(latest, decisive.Received)
+		}
 		isDecided = isDecided && n.outcomeOf(eventual[peer], end.call).singular == o.singular
 		if servers[o.singular] == nil {
 			outcomes = append(outcomes, o)
@@ -242,7 +251,14 @@ func (n *narrator) describeCampaign(c *causal.Campaign, end campaignEnd) Event {
 		summary += fmt.Sprintf(" It needs %d %ss, including its own.", needed, n.words.Vote)
 	}
 	e.Key, e.repetition = e.Text+summary, "The same candidate fails in this way %d more times"
-	e.Detail = strings.TrimSpace(summary + " " + example)
+	if example != "" {
+		e.examples = append(e.examples, example)
+	}
+	arrival := n.Calls[latest].At
+	if !n.InSteps && arrival-n.Calls[c.Timeout].At > n.typicalDelay+maxUnstatedDelay {
+		e.examples = append(e.examples, fmt.Sprintf("%s receives the request in question at %s.", n.name(n.MachineOf(latest)), n.Clock(arrival)))
+	}
+	e.Detail = strings.TrimSpace(summary + " " + strings.Join(e.examples, " "))
 	e.Distance = 1
 	return e
 }
@@ -346,6 +362,9 @@ func (n *narrator) describeStepDown(call causal.Index) Event {
 	e := Event{Text: n.name(id) + " steps down.", Distance: 1}
 	e.Key = e.Text
 	if m := n.Deliveries[call]; m != nil && m.BetweenServers() {
+		if n.isRemoved(id, call) && n.StatusAfter(m.Cause).Term <= n.StatusBefore(call).Term {
+			return e // the message only completes the removal
+		}
 		e.Text = fmt.Sprintf("%s steps down on receiving %s from %s.", n.name(id), n.message(m.Body), n.name(m.From))
 		if sender := n.StatusAfter(m.Cause); sender.Term > n.StatusBefore(call).Term {
 			e.Text += fmt.Sprintf(" %s is already%s.", n.name(m.From), inTerm(sender))
@@ -362,12 +381,24 @@ func (n *narrator) describeStepDown(call causal.Index) Event {
 		return e
 	}
 	silent := slices.DeleteFunc(slices.Collect(n.ServerIDs()), func(peer node.ID) bool {
-		return peer == id || slices.ContainsFunc(n.callsOf(id, timer.Cause, call), func(earlier causal.Index) bool {
+		return peer == id || n.isRemoved(peer, call) || slices.ContainsFunc(n.callsOf(id, timer.Cause, call), func(earlier causal.Index) bool {
 			return n.Deliveries[earlier] != nil && n.Deliveries[earlier].From == peer
 		})
 	})
 	if len(silent) > 0 {
-		e.Text = fmt.Sprintf("%s steps down after hearing nothing from %s for %s.", n.name(id), n.list(silent), Length(timer.At-n.Calls[timer.Cause].At))
+		e.Text = fmt.Sprintf("%s steps down after hearing nothing from %s for %s.", n.name(id), n.list(silent), Length(n.silenceBefore(call, silent)))
 	}
 	return e
+}
+
+// silenceBefore returns how long a call's server has been running without a message from any of the peers.
+func (n *narrator) silenceBefore(call causal.Index, peers []node.ID) time.Duration {
+	since := n.bootOf(call)
+	for _, earlier := range n.callsOf(n.MachineOf(call), since, call) {
+		m := n.Deliveries[earlier]
+		if m != nil && slices.Contains(peers, m.From) {
+			since = earlier
+		}
+	}
+	return n.Calls[call].At - n.Calls[since].At
 }

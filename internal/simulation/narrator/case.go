@@ -101,6 +101,8 @@ type Event struct {
 	// repetition is a sentence, without its full stop, that is true of the %d later events with the
 	// same Key even if their details differ. It may be empty.
 	repetition string
+	// examples lists the sentences at the end of Detail that may not be true of those later events.
+	examples []string
 }
 
 // Story is the explanation of a failure.

@@ -29,6 +29,7 @@ type narrator struct {
 
 	voteTypes    map[causal.NameID]bool
 	typicalDelay time.Duration
+	memberships  []membership
 }
 
 // subject identifies something that has an explanation, such as an election.
@@ -94,6 +95,7 @@ func newNarrator(g *causal.Graph, c Case) *narrator {
 	if c.IsStep {
 		n.violator = n.findViolator()
 	}
+	n.memberships = n.findMemberships()
 	n.words = n.findWords()
 	n.voteTypes = n.findVoteTypes()
 	n.typicalDelay = n.findTypicalDelay()

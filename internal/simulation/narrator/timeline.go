@@ -20,7 +20,7 @@ func (n *narrator) arrange() (events []Event, omitted int) {
 		}
 	}
 	events = slices.Concat(events, n.events, n.Notes)
-	events = append(n.faultEvents(events), events...)
+	events = slices.Concat(n.faultEvents(events), n.membershipEvents(), events)
 	slices.SortStableFunc(events, inOrder)
 	events = n.collapsed(events)
 	// A long list of faults must not crowd out the explanation.
@@ -95,7 +95,11 @@ func (n *narrator) summaryOf(series []Event) []Event {
 	case strings.HasPrefix(first.Key, electionPrefix):
 		first.Text = fmt.Sprintf("%s is elected %d times%s, until %s.", n.name(n.MachineOf(first.Call)), len(series), n.inTerms(series), until)
 	case first.repetition != "":
+		first.Detail = strings.TrimSuffix(first.Detail, " "+strings.Join(first.examples, " "))
 		first.addSentence(fmt.Sprintf(first.repetition+", until %s.", len(series)-1, until))
+		for _, example := range first.examples {
+			first.addSentence("In the first attempt, " + example)
+		}
 	case len(series) == minRepetitions:
 		return series
 	default:

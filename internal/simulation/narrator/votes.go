@@ -126,6 +126,19 @@ func (n *narrator) outcomeOf(requests []*causal.Journey, last causal.Index) outc
 	return cmp.Or(granted, result)
 }
 
+// earliestOutcome is like outcomeOf, but takes its example from the first copy of the request that
+// produces the final outcome. It also returns that copy.
+func (n *narrator) earliestOutcome(requests []*causal.Journey, last causal.Index) (outcome, *causal.Journey) {
+	final := n.outcomeOf(requests, last)
+	for i, request := range requests[:len(requests)-1] {
+		o := n.outcomeOf(requests[:i+1], last)
+		if o.singular == final.singular {
+			return o, request
+		}
+	}
+	return final, requests[len(requests)-1]
+}
+
 // because returns a reason, which is an outcome without its verb.
 func because(singular, plural string) outcome {
 	return outcome{" because " + singular, " because " + plural, ""}
