@@ -40,7 +40,11 @@ func (h History) eachStage() iter.Seq[Job] {
 			case end == 0:
 				end, outcome = h.Length, data.Unknown
 			}
-			if !yield(Job{Span{cmp.Or(m.Made, m.Sent), end}, outcome, m.Machine, i}) {
+			start := m.Made     // may be zero, especially in a shrunk run
+			if m.Machine == 0 { // the message's creation was not recorded
+				start = cmp.Or(m.Made, m.Sent)
+			}
+			if !yield(Job{Span{start, end}, outcome, m.Machine, i}) {
 				return
 			}
 		}
