@@ -1,6 +1,8 @@
-package scenarios_test
+package comparison_test
 
 import (
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,7 +22,8 @@ var unprocessedOrders = comparison.MeasureFunc("unprocessed", "%", func(r *lab.R
 	processed := make(map[string]bool)
 	for _, w := range r.Messages.Worked {
 		processed[w.Value] = true
-		highest = max(highest, numberIn(w.Value))
+		number, _ := strconv.Atoi(strings.TrimPrefix(w.Value, "C1-"))
+		highest = max(highest, number)
 	}
 	return 100 * float64(highest-len(processed)) / float64(highest)
 })
@@ -35,7 +38,7 @@ func TestLossesOfAPartitionedProducer(t *testing.T) {
 				job.Effect("charge")
 				job.Acknowledge()
 			})} {
-				s := lab.Queues{"orders": {Contract: contract}}.Scenario(lab.Producer{Queue: "orders", Rate: 30, Reconnect: tenth}, client)
+				s := lab.Queues{"orders": {Contract: contract}}.Scenario(lab.Producer{Queue: "orders", Rate: 30, Reconnect: 100 * time.Millisecond}, client)
 				s.Servers = 1
 				s.Duration = 3 * time.Second
 				s.Schedule = sim.Schedule{sim.Partition{Span: sim.Between(time.Second, 2*time.Second), Side: "C1", Other: sim.All, Direction: blocked}}
