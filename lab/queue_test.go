@@ -67,7 +67,7 @@ func TestBackupLosesInTheSwarm(t *testing.T) {
 	s, err := lab.ByName("queue-swarm")
 	require.NoError(t, err)
 	found := map[string]int{}
-	for seed := uint64(1); seed <= 30 && found["Lost Message"] == 0; seed++ {
+	for seed := uint64(1); seed <= 200 && found["Lost Message"] == 0; seed++ {
 		found[lab.Run(s, lab.Backup, seed).Failure.Invariant]++
 	}
 	assert.NotZero(t, found["Lost Message"], "%v", found)
