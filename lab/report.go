@@ -18,6 +18,7 @@ import (
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
 	"quorumlab/lab/internal/schedules"
+	"quorumlab/lab/queue"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/sim"
@@ -671,10 +672,15 @@ func (r *Result) PlayCommand() string {
 
 // describeAddedConsumers identifies the clients that a report mentions but the test did not declare.
 func (r *Result) describeAddedConsumers(report string) (facts []string) {
-	for _, c := range r.Scenario.addedConsumers {
-		name := fmt.Sprint("C", c.number)
-		if indexOfMention(report, name) >= 0 {
-			facts = append(facts, fmt.Sprintf("%s is the consumer that Quorumlab adds for the dead-letter queue %q.", name, c.queue))
+	if r.Scenario.addedConsumers == nil {
+		return nil
+	}
+	m, _ := r.plan.messaging() // settings may have renumbered the clients
+	for i, role := range m.Roles {
+		name := fmt.Sprint("C", i+1)
+		consumer, _ := role.(queue.Receiver)
+		if slices.Contains(r.Scenario.addedConsumers, consumer.Queue) && indexOfMention(report, name) >= 0 {
+			facts = append(facts, fmt.Sprintf("%s is the consumer that Quorumlab adds for the dead-letter queue %q.", name, consumer.Queue))
 		}
 	}
 	return facts

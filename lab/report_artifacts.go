@@ -539,7 +539,7 @@ func (r *Result) addQueueMessages(run *sequence.Run) {
 	failed, anyFailed := r.failedMessage(run.Graph)
 	if path, job := r.slowMessage(); path != nil {
 		run.Violation.SlowQueue = path[len(path)-1].Queue
-		waits := lifecycle.Read(run.Graph).ExplainLatency(run.Graph, run.Hosts, r.Messages.Worked, path, job.End)
+		waits := lifecycle.Read(run.Graph).ExplainLatency(run.Graph, run.Hosts, r.Messages.Worked, path, job.Start, job.End)
 		run.Violation.Summary = strings.Join(append([]string{run.Violation.Summary}, waits[:min(len(waits), 2)]...), " ")
 	} else if anyFailed && r.blamesHandler() {
 		run.Violation.RelatedJobs = r.Messages.Journal.RelatedJobs(failed, run.Violation.At)

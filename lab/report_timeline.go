@@ -504,7 +504,7 @@ func (r *Result) latencyEvent(g *causal.Graph, lives *lifecycle.Lives, path []mq
 		At:     job.End,
 		Call:   min(g.FirstCallAt(job.End+1), g.FinalCall()),
 		Text:   fmt.Sprintf("%.40q "+outcome+".", path[0].Value, narrator.Length(job.Length())),
-		Detail: strings.Join(lives.ExplainLatency(g, r.Protocol.hosts(), r.Messages.Worked, path, job.End), "\n"),
+		Detail: strings.Join(lives.ExplainLatency(g, r.Protocol.hosts(), r.Messages.Worked, path, job.Start, job.End), "\n"),
 	}
 }
 

@@ -209,7 +209,7 @@ type harness struct {
 	effects          *effectLog                  // shared by all seeds of a test, sweep or study; may be nil
 	tolerateExplored func(...toleratedViolation) // receives the tolerated violations of an exploration
 	countExplored    func(evidence.Operations)   // receives the operation counts of an exploration; may be nil
-	addedConsumers   []addedConsumer             // dead-letter consumers that Queues.Scenario has added
+	addedConsumers   []string                    // dead-letter queues for which Queues.Scenario has added a consumer
 	endings
 }
 

@@ -298,7 +298,7 @@ func (r *run) omittedMessages() (undelivered, deadLettered bool) {
 func (r *run) confirmTime() reading {
 	var waits []float64
 	for _, m := range r.Messages.Messages {
-		if start := cmp.Or(m.Made, m.Sent); m.Confirmed > 0 && r.served.Window.Contains(start) {
+		if start := served.StartOf(m); m.Confirmed > 0 && r.served.Window.Contains(start) {
 			waits = append(waits, digits.Milliseconds(m.Confirmed-start))
 		}
 	}

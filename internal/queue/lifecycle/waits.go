@@ -19,12 +19,11 @@ import (
 	"quorumlab/sim"
 )
 
-// ExplainLatency returns sentences that state where a message waited until the time end, and why,
+// ExplainLatency returns sentences that state where a message waited between start and end, and why,
 // starting with the longest wait. The path consists of a producer's message, followed by the
 // follow-up messages that determined its latency.
-func (l *Lives) ExplainLatency(g *causal.Graph, names hosts.Names, worked []mqjudge.Work, path []mqjudge.Trace, end time.Duration) []string {
+func (l *Lives) ExplainLatency(g *causal.Graph, names hosts.Names, worked []mqjudge.Work, path []mqjudge.Trace, start, end time.Duration) []string {
 	const maxWaits, minFraction = 3, 10
-	start := cmp.Or(path[0].Made, path[0].Sent)
 	w := &waits{Lives: l, graph: g, hosts: names, worked: worked, now: start}
 	for i, trace := range path {
 		w.trace, w.end = trace, end

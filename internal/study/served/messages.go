@@ -8,6 +8,7 @@ import (
 
 	"quorumlab/linearizability"
 	"quorumlab/plots/data"
+	"quorumlab/scenarios/mqjudge"
 )
 
 // EachMessage yields a job for each message that a producer published to a queue. The job lasts
@@ -40,11 +41,7 @@ func (h History) eachStage() iter.Seq[Job] {
 			case end == 0:
 				end, outcome = h.Length, data.Unknown
 			}
-			start := m.Made     // may be zero, especially in a shrunk run
-			if m.Machine == 0 { // the message's creation was not recorded
-				start = cmp.Or(m.Made, m.Sent)
-			}
-			if !yield(Job{Span{start, end}, outcome, m.Machine, i}) {
+			if !yield(Job{Span{StartOf(m), end}, outcome, m.Machine, i}) {
 				return
 			}
 		}
@@ -107,4 +104,13 @@ func (h History) acksWithoutResponse() map[[2]string]time.Duration {
 		}
 	}
 	return sent
+}
+
+// StartOf returns the time from which a message's latency is measured. A message may be created at
+// time zero, especially in a shrunk run.
+func StartOf(m mqjudge.Trace) time.Duration {
+	if m.Machine == 0 { // the message's creation was not recorded
+		return cmp.Or(m.Made, m.Sent)
+	}
+	return m.Made
 }
