@@ -44,7 +44,7 @@ func (s *Slide) fitFont(smallest float64) bool {
 		}
 		s.setMargins()
 		space := s.right - s.left - eventGap
-		if s.arrange(0) > space {
+		if s.columnsExceed(space) || s.arrange(0) > space {
 			continue
 		}
 		low, high := 0.0, float64(maxStretch)
@@ -57,6 +57,21 @@ func (s *Slide) fitFont(smallest float64) bool {
 		}
 		s.arrange(low)
 		return true
+	}
+	return false
+}
+
+// columnsExceed reports whether a panel's columns alone are wider than space. It avoids the quadratic
+// cost of arranging a long script that cannot fit anyway.
+func (s *Slide) columnsExceed(space float64) bool {
+	for _, p := range s.Panels {
+		total := 0.0
+		for _, c := range p.Columns {
+			total += s.columnWidth(c, 0)
+			if total > space {
+				return true
+			}
+		}
 	}
 	return false
 }
