@@ -163,7 +163,7 @@ var sentenceClaims = map[string]func(c claim) bool{
 			return s.status.Role == node.LeaderRole && narrator.TermOf(s.status) == c.m[1] && !c.saw(period{s.at + 1, c.at}, sim.Started, c.subject, "")
 		})
 	},
-	`<machine> has had no leader for <time>, but has not started an election in that time`: func(c claim) bool {
+	`<machine> has had no leader for at least <time>, but has not started an election in that time`: func(c claim) bool {
 		return !c.was(period{c.at - parseMilliseconds(c.m[2]) + 2, c.at}, c.m[1], hasRole(node.CandidateRole))
 	},
 	`(C\d+) declares the queue "([^"]*)".*`: func(c claim) bool { return c.saw(c.now(), sim.Sent, c.m[1], "", carries(c.m[2])) },
@@ -250,7 +250,7 @@ var sentenceClaims = map[string]func(c claim) bool{
 	`<machine> saturates its network (?:links|link to <machine>): .*`: func(c claim) bool {
 		return eachMachine(c.m[2], func(to string) bool { return c.saw(period{c.at, stamp(c.Length)}, sim.Sent, c.m[1], to) })
 	},
-	`(\w+) messages use \d+% of the bandwidth`: func(c claim) bool { return c.saw(period{0, c.end}, sim.Sent, c.subject, "", describedBy(c.m[1])) },
+	`(\w+) messages make up \d+% of the data`: func(c claim) bool { return c.saw(period{0, c.end}, sim.Sent, c.subject, "", describedBy(c.m[1])) },
 	`The network loses <message> from <machine> to <machine>(?:, because .*)?`: func(c claim) bool {
 		return c.saw(period{c.at, stamp(c.Length)}, sim.Dropped, c.m[2], c.m[3], describedBy(c.m[1]), isRandomLoss)
 	},
@@ -426,7 +426,7 @@ func (c claim) hasReason(voter string, at int, reason string) bool {
 			return c.saw(period{at - 1000, at}, sim.Delivered, voter, "", func(e sim.Event) bool { return contentOf(e).Heartbeat || contentOf(e).Entries > 0 })
 		case strings.Contains(reason, "stepped down"):
 			return c.was(period{at - 1000, at}, voter, hasRole(node.LeaderRole))
-		case strings.Contains(reason, "made a promise"), strings.Contains(reason, "voted in this term"):
+		case strings.Contains(reason, "competing ballot"), strings.Contains(reason, "voted in this term"):
 			return v.status.Term > 0
 		case strings.Contains(reason, "a higher"):
 			return c.is(c.at, c.subject, func(s *witnessedCall) bool { return v.status.Term > s.status.Term })

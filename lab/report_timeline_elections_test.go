@@ -302,3 +302,16 @@ func TestScriptReportsShowMembership(t *testing.T) {
 		}
 	}
 }
+
+func TestReportOfLateVotes(t *testing.T) {
+	testflags.OnlySlow(t)
+	report := onlyComplaint(t, Scenario{Servers: 7, Protocols: []Protocol{Raft}}, func(s *Script) {
+		s.Put("x", "1")
+		s.Begin(sim.Filter{Types: "vote", Delay: sim.Constant(900 * time.Millisecond)})
+		s.CrashLeader()
+		s.WaitForLeader()
+	})
+	assert.Contains(t, report, "support it, but the responses arrive too late")
+	assert.NotRegexp(t, `election fails: .* support it\.`, report)
+	assert.Contains(t, report, "has had no leader for at least")
+}

@@ -131,7 +131,7 @@ func (n *narrator) explainInaction() {
 			active = max(active, heard.Received)
 		}
 		if idle := n.end - n.Calls[active].At; idle > 3*longest {
-			text := fmt.Sprintf("%s has had no leader for %s, but has not started an election in that time.", n.name(id), Length(idle))
+			text := fmt.Sprintf("%s has had no leader for at least %s, but has not started an election in that time.", n.name(id), Length(idle))
 			n.events = append(n.events, Event{At: n.end, Call: n.last, Text: text, Distance: 1})
 		}
 	}

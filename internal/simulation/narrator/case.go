@@ -101,6 +101,8 @@ type Event struct {
 	// repetition is a sentence, without its full stop, that is true of the %d later events with the
 	// same Key even if their details differ. It may be empty.
 	repetition string
+	// repeats is the number of later events that this event summarises.
+	repeats int
 	// examples lists the sentences at the end of Detail that may not be true of those later events.
 	examples []string
 }

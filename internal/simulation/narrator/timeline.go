@@ -37,8 +37,8 @@ func (n *narrator) arrange() (events []Event, omitted int) {
 		if events[farthest].Distance == 0 {
 			break
 		}
+		omitted += 1 + events[farthest].repeats
 		events = slices.Delete(events, farthest, farthest+1)
-		omitted++
 	}
 	return n.joined(events), omitted
 }
@@ -104,8 +104,10 @@ func (n *narrator) summaryOf(series []Event) []Event {
 		return series
 	default:
 		first.addSentence(fmt.Sprintf("The timeline omits %d similar events before the last, at %s.", len(series)-2, until))
+		first.repeats = len(series) - 2
 		return []Event{first, last}
 	}
+	first.repeats = len(series) - 1
 	return []Event{first}
 }
 

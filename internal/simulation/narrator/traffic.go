@@ -132,8 +132,8 @@ func (n *narrator) explainLinks(id node.ID, first causal.Index, threshold time.D
 	kind, percentage := link.busiest()
 	links := byNumber(receivers, "link to "+n.list(receivers), "links")
 	text := fmt.Sprintf("%s saturates its network %s: messages take up to %s to leave.", n.subject(id, link.first), links, Length(link.longest))
-	detail := fmt.Sprintf("%s messages use %d%% of the bandwidth. ", kind, percentage)
-	detail += n.describeWindow("only the bandwidth used by its messages to "+n.list(receivers), first)
+	detail := fmt.Sprintf("%s messages make up %d%% of the data. ", kind, percentage)
+	detail += n.describeWindow("the messages that it queued for "+n.list(receivers), first)
 	n.add(link.first, Event{Text: text, Detail: detail, Distance: n.distanceOfWork(id, link.first)})
 }
 

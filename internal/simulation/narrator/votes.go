@@ -115,6 +115,8 @@ func (n *narrator) outcomeOf(requests []*causal.Journey, last causal.Index) outc
 			result = n.reasonForSilence(request, last).asCircumstance().after("leaves the request unanswered", "leave the request unanswered")
 		case !n.grants(response):
 			result = n.reasonFor(request, response).after("rejects it", "reject it")
+		case response.DeliveredBy(last) && n.outlivesCandidacy(request, response):
+			granted = outcome{"supports it, but the response arrives too late", "support it, but the responses arrive too late", ""}
 		case response.DeliveredBy(last):
 			return support
 		case response.Dropped:
@@ -124,6 +126,11 @@ func (n *narrator) outcomeOf(requests []*causal.Journey, last causal.Index) outc
 		}
 	}
 	return cmp.Or(granted, result)
+}
+
+// outlivesCandidacy reports whether a delivered vote arrives after its candidate has become a follower.
+func (n *narrator) outlivesCandidacy(request, response *causal.Journey) bool {
+	return n.StatusAfter(request.Cause).Role == node.CandidateRole && n.StatusBefore(response.Received).Role == node.FollowerRole
 }
 
 // earliestOutcome is like outcomeOf, but takes its example from the first copy of the request that
@@ -166,7 +173,7 @@ var reportedReasons = map[string]outcome{
 	explain.JustStarted: because("it has just started, and waits one election timeout for a leader",
 		"they have just started, and wait one election timeout for a leader"),
 	explain.Repairing:     because("it is repairing its log", "they are repairing their logs"),
-	explain.ElectionBegun: because("it has already made a promise in this election", "they have already made a promise in this election"),
+	explain.ElectionBegun: because("it has already promised a competing ballot", "they have already promised competing ballots"),
 }
 
 // reasonFor returns the reason for a rejection. It prefers the reason that the protocol reports.
