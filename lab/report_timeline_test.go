@@ -256,7 +256,7 @@ func TestReportExplainsWait(t *testing.T) {
 		reportWith(t, Raft, "cpu=10ms", quickly))
 	assert.Regexp(t, `on network delays \(the longest is \d+ ms, from \w+ in [A-Z]{2} to \w+ in [A-Z]{2}\)`,
 		reportWith(t, Paxos, "regions=VA+IR+JP duration=3s", AnswersWithin(sim.Between(2*time.Second, 3*time.Second), 50*time.Millisecond)))
-	assert.Regexp(t, `(?s)saturates its network links.*AppendEntries messages use`,
+	assert.Regexp(t, `(?s)saturates its network links.*AppendEntries messages make up`,
 		reportWith(t, Raft, "", LatencyAtMost(span, 50, 20*time.Millisecond), sim.Bandwidth{Span: span, Target: sim.Leader, BytesPerSecond: 3000}))
 
 	report := reportWith(t, Raft, "", quickly, sim.FullDisk{Span: sim.Between(time.Second, 4*time.Second), Target: sim.Majority})
