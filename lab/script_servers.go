@@ -317,8 +317,8 @@ func (c *ScriptClient) sendToAll() {
 //	cluster.Crash(sim.Leader) // before the write is committed
 //
 // As in [sim.Filter], types lists type names or purposes, joined by "+". A type name matches every
-// message of that type. So that a script stops at the same point with every protocol, "replicate"
-// and "replicated" skip heartbeats and their responses, and "ask-vote" and "vote" skip pre-votes.
+// message of that type. The purposes "replicate" and "replicated" skip heartbeats and their
+// responses, and "ask-vote" and "vote" skip pre-votes, so that every protocol stops at the same point.
 //
 // The roles sim.Leader, sim.Follower and sim.Followers match any server that has the role when the
 // message arrives. The receiver may not have synced its disk by the time that the call returns.
