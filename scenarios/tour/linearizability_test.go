@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"quorumlab/lab"
 	_ "quorumlab/report" // enables figures
 	"quorumlab/sim"
@@ -22,5 +24,5 @@ func TestStaleRead(t *testing.T) {
 	cluster.Begin(sim.ClockDrift{Target: sim.Leader, Rate: -0.9})
 	cluster.Cut(sim.Leader)
 	cluster.Client(cluster.WaitForLeader(old)).Put("x", "2")
-	cluster.Client(old).Get("x") // returns "1"
+	require.Equal(t, "1", cluster.Client(old).Get("x"))
 }

@@ -18,7 +18,6 @@ func TestConsumer(t *testing.T) {
 		}),
 	)
 	scenario.Seeds = 1
-	scenario.Protocols = []lab.Protocol{lab.Raft}
 	scenario.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(3*time.Second, 5*time.Second), Target: "C2"}}
 	scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
 	lab.Test(t, scenario)

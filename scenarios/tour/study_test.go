@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"quorumlab/lab"
 	"quorumlab/scenarios/comparison"
 	"quorumlab/sim"
@@ -22,7 +24,6 @@ func TestSlowElection(t *testing.T) {
 		Why:     true,
 		Seeds:   500,
 	})
-	if votes := results.Part(lab.Raft, comparison.LongestGap, "split votes", "20ms"); votes.Low < 50 {
-		t.Errorf("split votes take %v ms, want more than 50", votes)
-	}
+	votes := results.Part(lab.Raft, comparison.LongestGap, "split votes", "20ms")
+	require.Greater(t, votes.Low, 50.0, "milliseconds lost to split votes")
 }
