@@ -227,18 +227,24 @@ func (pt *protocolTest) run(t *testing.T, seeds []uint64, wantsMore bool) {
 		timeToExplore = testflags.For / exploreDivisor
 	}
 	pt.group = t.Name() + "/" + s.Name
-	t.Run(s.Name, func(t *testing.T) {
-		t.Helper()
-		defer failOnPanic(t)
-		pt.group = t.Name()
-		pt.testSeries(t, series{seeds: slices.Values(seeds), listed: true})
-		if last := seeds[len(seeds)-1]; testflags.For > 0 && pt.whyStopped() == "" && !pt.search.isOver(t) {
-			if wantsMore {
-				last = swarm.LastTestSeed
+	main := series{seeds: slices.Values(seeds), listed: true}
+	if pt.needsGroupSubtest(t, main) {
+		t.Run(s.Name, func(t *testing.T) {
+			t.Helper()
+			defer failOnPanic(t)
+			pt.group = t.Name()
+			pt.testSeries(t, main)
+			if last := seeds[len(seeds)-1]; testflags.For > 0 && pt.whyStopped() == "" && !pt.search.isOver(t) {
+				if wantsMore {
+					last = swarm.LastTestSeed
+				}
+				pt.testFor(t, last+1, testflags.For-timeToExplore)
 			}
-			pt.testFor(t, last+1, testflags.For-timeToExplore)
-		}
-	})
+		})
+	} else {
+		main.prefix = s.Name + "/"
+		pt.testSeries(t, main)
+	}
 	if explores && pt.whyStopped() == "" && !pt.search.isOver(t) {
 		t.Run(exploreName, func(t *testing.T) {
 			t.Helper()

@@ -284,3 +284,22 @@ func TestPageLocatesAssertions(t *testing.T) {
 		}
 	}
 }
+
+func TestSubtestsOfASingleSeed(t *testing.T) {
+	if inChild() {
+		s := quickScenario().WithSeeds(1)
+		s.Name = "single"
+		t.Run("passes", func(t *testing.T) { Test(t, s) })
+		s.Expect = []Expectation{Check("nothing", func(t *CheckT, _ *Result) { t.Errorf("never holds") })}
+		t.Run("fails", func(t *testing.T) { Test(t, s) })
+		return
+	}
+	passing, failing := t.Name()+"/passes/raft/single", t.Name()+"/fails/raft/single"
+	out := runChild(t, "-shrink=false")
+	assert.NotContains(t, out, passing)
+	assert.Contains(t, out, "--- FAIL: "+failing+"/1 ")
+	for _, seed := range []string{"", "/1"} {
+		assert.Contains(t, runChild(t, "-test.run="+passing+seed), "--- PASS: "+passing+seed+" ")
+		assert.NotContains(t, runChild(t, "-test.skip="+failing+seed), "never holds")
+	}
+}

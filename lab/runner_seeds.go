@@ -8,6 +8,7 @@ import (
 	"iter"
 	"maps"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,6 +36,7 @@ type series struct {
 	listed     bool
 	skipsBites bool                   // whether to skip the user's Bites function
 	isEnough   func(seedOutcome) bool // reports whether to stop after this seed; may be nil
+	prefix     string                 // precedes the seed in the name of its subtest
 
 	excludes func(seed uint64) bool // reports whether -run or -skip excludes a seed; may be nil
 	deadline time.Time              // ends the series even if every seed is excluded; zero means no deadline
@@ -83,7 +85,7 @@ func (pt *protocolTest) testSeries(t *testing.T, s series) {
 			pt.reportSeed(t, seed, outcome())
 			return true
 		}
-		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
+		t.Run(s.prefix+strconv.FormatUint(seed, 10), func(t *testing.T) {
 			t.Helper()
 			selected = true
 			pt.reportSeed(t, seed, outcome())
@@ -99,6 +101,19 @@ func (pt *protocolTest) testSeries(t *testing.T, s series) {
 // that case, a passing seed doesn't need a subtest.
 func (pt *protocolTest) hasOneSeed(s series) bool {
 	return s.listed && pt.scenario.Seeds == 1 && pt.replay == nil && !testflags.Given("seed") && !testflags.Given("seeds")
+}
+
+// plainName matches names that package testing uses unchanged for a subtest.
+var plainName = regexp.MustCompile(`^[\w-]+$`)
+
+// needsGroupSubtest reports whether the main seeds need a parent subtest below t. For a single seed,
+// the parent only lengthens the output of -v, unless -run or -skip can select it. The full name of a
+// failing seed's subtest is the same either way.
+func (pt *protocolTest) needsGroupSubtest(t *testing.T, main series) bool {
+	filter := testflags.CurrentFilter()
+	isFiltered := filter.Restricts(t.Name()) || filter.Restricts(pt.group)
+	isSingleRun := pt.hasOneSeed(main) && pt.search == nil && testflags.For == 0
+	return isFiltered || !isSingleRun || !plainName.MatchString(pt.scenario.Name)
 }
 
 // runSeries runs seeds in parallel, but processes their outcomes in order, so that the findings do not depend on the
@@ -234,8 +249,9 @@ func (pt *protocolTest) reportSeed(t *testing.T, seed uint64, o seedOutcome) {
 	case r.Verdict == linearizability.VerdictOK && testflags.Artifacts():
 		r.isLaterPass = pt.drawn.Result != nil
 		run := newTestRun(t, r)
-		if t.Name() == pt.group && pt.drawn.Result == nil { // the test's only seed has no subtest
-			run.subtest = t.Name()
+		isOnlySeed := strings.HasPrefix(pt.group, t.Name()) // any other seed has a subtest
+		if isOnlySeed && pt.drawn.Result == nil {
+			run.subtest = pt.group
 		} else if pt.drawn.Result == nil || pt.keepsEverySeed() {
 			writeArtifacts(t, r)
 		}
