@@ -109,26 +109,50 @@ func TestMine(t *testing.T) {
 	})
 }
 
-// followManual types the commands of docs/install.md in an empty folder, and runs the first tests of the manual there.
-func (o outside) followManual(empty string) {
+// TestInstallProvidesTestify checks that the tour's imports resolve in a new module, even if the user
+// runs go mod tidy before writing a test.
+func TestInstallProvidesTestify(t *testing.T) {
+	testflags.OnlySlow(t)
+	o, mine := outside{t, append(os.Environ(), "GOFLAGS=-buildvcs=false", "GOWORK=off")}, t.TempDir()
+	resolveTour := func() {
+		tour := filepath.Join(mine, "tour")
+		require.NoError(t, os.CopyFS(tour, os.DirFS(filepath.Join(root(t), "scenarios", "tour"))))
+		assert.Contains(t, o.run(0, tour, "go", "list", "-test", "-deps"), "testify/require")
+		require.NoError(t, os.RemoveAll(tour))
+	}
+	o.createModule(mine)
+	resolveTour()
+	o.run(0, mine, "go", "mod", "tidy")
+	resolveTour()
+}
+
+// firstBlock returns a manual page's first code block in the given language.
+func (o outside) firstBlock(name, language string) string {
 	pages, err := docs.Pages(root(o.t))
 	require.NoError(o.t, err)
-	firstBlock := func(name, language string) string {
-		at := slices.IndexFunc(pages, func(p docs.Page) bool { return p.Path == "docs/"+name+".md" })
-		return pages[at].Code(language)[0].Text
-	}
-	for line := range strings.Lines(firstBlock("install", "text")) {
+	at := slices.IndexFunc(pages, func(p docs.Page) bool { return p.Path == "docs/"+name+".md" })
+	return pages[at].Code(language)[0].Text
+}
+
+// createModule runs the commands from docs/install.md in an empty directory.
+func (o outside) createModule(empty string) {
+	for line := range strings.Lines(o.firstBlock("install", "text")) {
 		words := strings.Fields(strings.ReplaceAll(line, "CLONE", root(o.t)))
 		o.run(0, empty, words[0], words[1:]...)
 	}
+}
+
+// followManual creates a module in an empty directory, and runs the guide's first tests there.
+func (o outside) followManual(empty string) {
+	o.createModule(empty)
 	save := func(name, code string) {
 		require.NoError(o.t, os.WriteFile(filepath.Join(empty, name+"_test.go"), []byte(code), 0o644))
 	}
 	for _, name := range []string{"scenarios", "studies", "extending"} {
-		save(name, firstBlock("guide/"+name, "go"))
+		save(name, o.firstBlock("guide/"+name, "go"))
 	}
 	// The guide's consumer has a bug, which the reader fixes.
-	save("shop", strings.Replace(firstBlock("guide/queue", "go"), `Effect("charge")`, `EffectOnce("charge", job.Text)`, 1))
+	save("shop", strings.Replace(o.firstBlock("guide/queue", "go"), `Effect("charge")`, `EffectOnce("charge", job.Text)`, 1))
 	out := o.run(0, empty, "go", "test", "-v", "-artifacts")
 	assert.Equal(o.t, 4, strings.Count(out, "\n--- PASS"), out)
 	assert.Contains(o.t, o.run(0, empty, "go", "tool", "quorumlab", "list"), "leader-crash")
