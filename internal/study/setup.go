@@ -79,11 +79,13 @@ func (t *Table) isShared(name string) bool {
 func describeLoad(s lab.Scenario) string {
 	sessions, rate := 0, 0.0
 	for _, l := range s.Clients {
-		sessions += l.Sessions
-		rate += l.Rate
+		if l.Calls == nil { // listed calls override the other fields
+			sessions += l.Sessions
+			rate += l.Rate
+		}
 	}
 	if IsQueue(s) && rate > 0 {
-		return fmt.Sprintf("%.6g messages per second", rate)
+		return describeRate(rate, "message")
 	}
 	if s.Workload.Driver != nil { // a custom workload driver may interpret the session counts and rates differently
 		return ""
@@ -93,9 +95,16 @@ func describeLoad(s lab.Scenario) string {
 		parts = append(parts, names.Count(sessions, "closed-loop client"))
 	}
 	if rate > 0 {
-		parts = append(parts, fmt.Sprintf("%.6g requests per second", rate))
+		parts = append(parts, describeRate(rate, "request"))
 	}
 	return strings.Join(parts, ", and ")
+}
+
+func describeRate(rate float64, noun string) string {
+	if rate != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%.6g %s per second", rate, noun)
 }
 
 func distinct(words []string) []string {
