@@ -391,3 +391,13 @@ func TestScriptRejectsGarbage(t *testing.T) {
 	require.Len(t, reported, 1)
 	assert.Contains(t, reported[0], `S1 sent C1 "garbage", which is not a valid response to write("v")`)
 }
+
+func TestStepsDescribeEncodedCommands(t *testing.T) {
+	write := NewScript(t, Raft, 3).Start(rsm.Put("x", "1"))
+	write.Wait()
+	assert.Contains(t, write.text(), "x←1 → ")
+
+	proposal := Scenario{Protocols: []Protocol{Synod}}.Script(t).Start([]byte("A"))
+	proposal.Wait()
+	assert.Equal(t, `"A" → "A"`, proposal.text())
+}

@@ -158,18 +158,24 @@ func (r *Request) noteStart() *Request {
 		return r
 	}
 	s := r.client.script
-	// Only a built-in state machine describes the command, so that a passing test calls no extra user code.
+	s.note(s.Now(), "C%d starts a request: %s", r.client.number, r.describeCommand())
+	return r
+}
+
+// describeCommand returns the request's encoded command in readable form. Only a built-in state
+// machine describes the command, so that a passing test calls no extra user code.
+func (r *Request) describeCommand() string {
+	s := r.client.script
+	if command, err := mq.Decode(r.request.Command); s.transcript != nil && err == nil {
+		return s.describeCommand(command)
+	}
 	what := ""
 	if replica := s.replicas[s.booting]; replica != nil {
 		if store, ok := replica.machine.(*rsm.KeyValue); ok {
 			what = store.DescribeCommand(r.request.Command)
 		}
 	}
-	if command, err := mq.Decode(r.request.Command); s.transcript != nil && err == nil {
-		what = s.describeCommand(command)
-	}
-	s.note(s.Now(), "C%d starts a request: %s", r.client.number, cmp.Or(what, quotedCommand(r.request.Command)))
-	return r
+	return cmp.Or(what, quotedCommand(r.request.Command))
 }
 
 // rawInvocation returns an invocation for an opaque command, which only the state machine can
@@ -263,7 +269,15 @@ func (r *Request) text() string {
 	if r.client.script.transcript != nil {
 		return r.queueText()
 	}
-	return r.client.script.sim.recorder.operations[r.index].Text()
+	o := r.client.script.sim.recorder.operations[r.index]
+	if _, isEncoded := o.Input.(linearizability.Command); !isEncoded {
+		return o.Text()
+	}
+	response := o.Answer()
+	if isCompleted(&o) {
+		response = quotedCommand(r.answer) // Answer would quote the recorded output a second time
+	}
+	return r.describeCommand() + " → " + response
 }
 
 // await advances virtual time until the request or the simulation ends. It enforces the timeout
