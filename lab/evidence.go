@@ -161,9 +161,26 @@ func (k commandKinds) lastReads(histories ...[]Operation) map[string]int64 {
 	return last
 }
 
+// deliveredMessages returns the messages that consumers received. A consumer's request may already
+// be waiting when its message is published, so lastReads does not cover these deliveries.
+func deliveredMessages(operations []Operation) map[linearizability.Message]bool {
+	delivered := make(map[linearizability.Message]bool)
+	for i := range operations {
+		o := &operations[i]
+		switch o.Input.(type) {
+		case linearizability.Dequeue, linearizability.Receive:
+			if value, ok := o.Output.(string); ok && isCompleted(o) {
+				delivered[linearizability.Message{Key: o.Key, Value: value}] = true
+			}
+		}
+	}
+	return delivered
+}
+
 func (k commandKinds) count(operations, finalReads []Operation) evidence.Operations {
 	counts := evidence.Operations{Called: len(operations), Reads: len(finalReads)}
 	lastRead := k.lastReads(operations, finalReads)
+	delivered := deliveredMessages(operations)
 	for i := range operations {
 		o := &operations[i]
 		answered := oneIf(isCompleted(o))
@@ -175,7 +192,11 @@ func (k commandKinds) count(operations, finalReads []Operation) evidence.Operati
 		case writeAccess:
 			counts.Writes++
 			counts.WritesConfirmed += answered
-			counts.WritesRead += oneIf(isCompleted(o) && o.Return < lastRead[o.Key])
+			published, isMessage := o.Input.(linearizability.Enqueue)
+			isDelivered := isMessage && delivered[linearizability.Message{Key: o.Key, Value: published.Value}]
+			if isDelivered || o.Return < lastRead[o.Key] {
+				counts.WritesRead += answered
+			}
 		}
 	}
 	for i := range finalReads {

@@ -90,9 +90,28 @@ func (r *Result) addFaults(e *evidence.Evidence) {
 func (r *Result) addHit(e *evidence.Evidence, h sim.Hit) {
 	e.AddHit(evidence.LeaderCrashed, h.LeaderCrashes)
 	e.AddHit(evidence.ServerCrashed, h.Crashes-h.LeaderCrashes)
-	if h.Crashes == 0 && !isRepair(h.Fault) && r.hadIntendedEffect(h) {
+	if h.Crashes > 0 || isRepair(h.Fault) || !r.hadIntendedEffect(h) {
+		return
+	}
+	if servers := r.crashedBeforeBoot(h); servers > 0 {
+		e.AddHit(evidence.ServerCrashed, servers)
+	} else {
 		e.AddHit(h.Fault.Kind(), 1)
 	}
+}
+
+// crashedBeforeBoot returns the number of servers that a fault kept down from the start of the run.
+// Hit.Crashes excludes these servers, because they were not running yet.
+func (r *Result) crashedBeforeBoot(h sim.Hit) (servers int) {
+	start, _ := h.Fault.Window()
+	traits := sim.TraitsOf(h.Fault)
+	if start > 0 || traits.Stops == "" || traits.Triggered {
+		return 0
+	}
+	for _, id := range h.Machines {
+		servers += oneIf(int(id) <= r.plan.Servers)
+	}
+	return servers
 }
 
 // experimentOn returns the outcome of repeating the run without a fault, or nil if there was no

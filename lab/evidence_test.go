@@ -72,6 +72,23 @@ func TestEvidenceOfARun(t *testing.T) {
 	assert.Empty(t, e.Notes)
 }
 
+func TestCrashesBeforeBootAreCounted(t *testing.T) {
+	for _, start := range []string{"0s", "1ms"} {
+		r := Run(smallWithFaults(t, "crash,start="+start+",end=1s,target=S1+S2"), Raft, 1)
+		assert.Equal(t, map[string]int{evidence.ServerCrashed: 2}, r.Evidence().Hits, start)
+	}
+}
+
+func TestDeliveredMessagesCountAsRead(t *testing.T) {
+	s := Queues{"q": {}}.Scenario(Producer{Queue: "q", Rate: 5}, Consumer{Queue: "q"})
+	s.Duration = 3 * time.Second
+	for _, p := range Protocols() {
+		r := Run(s, p, 1)
+		require.Positive(t, r.Messages.Delivered)
+		assert.Equal(t, r.Messages.Delivered, r.Evidence().WritesRead, p.Name)
+	}
+}
+
 func TestFiltersOfSeveralProtocols(t *testing.T) {
 	for types, want := range map[string][2]bool{
 		"AppendEntries Accept":        {true, true},

@@ -61,7 +61,8 @@ type Operations struct {
 
 	Writes          int `json:"writes"`
 	WritesConfirmed int `json:"writesConfirmed"`
-	// WritesRead counts the acknowledged writes whose key was subsequently read.
+	// WritesRead counts the acknowledged writes whose key was subsequently read, or whose message
+	// was delivered. Another write may have replaced the value before the read.
 	WritesRead int `json:"writesRead"`
 
 	// Reads counts all reads. Unlike Called, it includes the final reads at the end of a run.

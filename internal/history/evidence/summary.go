@@ -13,7 +13,7 @@ import (
 func (e Evidence) summary(unit string) string {
 	parts := append(e.describeHits(unit), e.describeResponses())
 	if e.WritesRead > 0 {
-		parts = append(parts, count(e.WritesRead, "acknowledged write")+" read back")
+		parts = append(parts, count(e.WritesRead, "acknowledged write")+" followed by a read")
 	}
 	if len(e.Invariants) > 0 {
 		parts = append(parts, count(len(e.Invariants), "invariant")+" held")

@@ -57,7 +57,7 @@ func summaryColumns(all []Evidence, unit string) (columns []column) {
 	}
 	return append(columns,
 		counter("operations", "linearizable", Evidence.linearizableOperations),
-		counter("writes", "read back", func(e Evidence) int { return e.WritesRead }),
+		counter("writes with", "later reads", func(e Evidence) int { return e.WritesRead }),
 		counter("invariants", "held", func(e Evidence) int { return len(e.Invariants) }),
 		counter("expectations", "met", Evidence.expectationsMet),
 		serviceColumn(all),

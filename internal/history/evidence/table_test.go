@@ -78,10 +78,10 @@ func TestWideTableContinuesBelow(t *testing.T) {
 		"       seeds  crashed  crashed  faults           faults               faults",
 		"raft   3      4        5        6                7                    0",
 		"paxos  3      0        0        0                0                    8",
-		"       operations    writes     invariants  expectations  service",
-		"       linearizable  read back  held        met           resumed",
-		"raft   1,000         10         1           0             yes",
-		"paxos  2,000         20         0           1             yes",
+		"       operations    writes with  invariants  expectations  service",
+		"       linearizable  later reads  held        met           resumed",
+		"raft   1,000         10           1           0             yes",
+		"paxos  2,000         20           0           1             yes",
 		"Only faults that took effect are counted. Checkers: Porcupine.",
 	}, report("seed", raft, paxos))
 }

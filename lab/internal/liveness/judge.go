@@ -81,7 +81,7 @@ func (r *Run) checkEnd(from time.Duration, due bool) Finding {
 	case r.AnsweredBetween(from, r.Length), due && (r.EndedCalm || r.OwnClients):
 		return r.checkRejections(from)
 	case r.NeedsLateCalls:
-		return Finding{Doubt: unchecked + "the clients stop too soon after the last fault. Increase the duration."}
+		return Finding{Doubt: unchecked + "the clients stop too soon after the last fault. Increase the duration or, if the clients list their Calls, add later calls."}
 	}
 	return Finding{}
 }
