@@ -35,7 +35,7 @@ type Result struct {
 	Faults      sim.Schedule    // the fault schedule of the run
 	Stats       sim.Stats
 	Marks       map[string]int         // how often each coverage point was reached; see sim.World.Marks
-	States      []string               // description of each server's final state
+	States      []string               // each server's final protocol state, such as its role and term
 	Report      linearizability.Report // the linearizability checker's report
 	// Err is non-nil if the scenario is invalid, the run exceeded a limit, or an expectation could
 	// not be checked. The verdict is then unknown.

@@ -199,7 +199,8 @@ func (s *Script) adviseOnLeads() (advice string) {
 
 // State returns a description of a server's state machine, using its String method if it has one.
 // If the server created its own state machine, State describes the server instead. It returns ""
-// while the server is down.
+// while the server is down. The description may be a summary, so use [Script.WaitForSameState] to
+// compare servers.
 func (s *Script) State(server node.ID) string {
 	s.watcher.Call("")
 	h := s.sim.world.Handler(server)
@@ -216,6 +217,19 @@ func (s *Script) State(server node.ID) string {
 	return fmt.Sprintf("%q", r.machine.Snapshot())
 }
 
+// checksum returns a hash of a running server's complete state, or zero if its state machine offers
+// none. Snapshots are unsuitable, because equal states may have different encodings.
+func (s *Script) checksum(server node.ID) uint64 {
+	r := s.replicas[server]
+	if r == nil || s.sim.world.Handler(server) == nil {
+		return 0
+	}
+	if machine, ok := r.machine.(interface{ Hash() uint64 }); ok {
+		return machine.Hash()
+	}
+	return 0
+}
+
 // Applied returns the commands that a server has applied since it last booted, in order. Commands
 // that were restored from a snapshot are not included.
 func (s *Script) Applied(server node.ID) [][]byte {
@@ -228,6 +242,8 @@ func (s *Script) Applied(server node.ID) [][]byte {
 
 // WaitForSameState advances virtual time until the given servers, or all servers if none are given,
 // are running and have the same state. It fails the test if this takes more than ten seconds.
+// The built-in state machines are compared in full. A custom state machine is compared by its
+// [Script.State], and by its Hash() uint64 method if it has one.
 func (s *Script) WaitForSameState(servers ...node.ID) {
 	s.t.Helper()
 	if len(servers) == 0 {
@@ -235,7 +251,7 @@ func (s *Script) WaitForSameState(servers ...node.ID) {
 	}
 	same := func() bool {
 		return !slices.ContainsFunc(servers, func(id node.ID) bool {
-			return s.sim.world.Handler(id) == nil || s.State(id) != s.State(servers[0])
+			return s.sim.world.Handler(id) == nil || s.State(id) != s.State(servers[0]) || s.checksum(id) != s.checksum(servers[0])
 		})
 	}
 	s.waitUntil(same, func() failedWait { return s.describeDivergence(servers) })
@@ -244,12 +260,15 @@ func (s *Script) WaitForSameState(servers ...node.ID) {
 // describeDivergence describes the failure of WaitForSameState.
 func (s *Script) describeDivergence(servers []node.ID) failedWait {
 	wait := failedWait{headline: "the servers did not converge to the same state", topic: narrator.Stall}
-	reference := s.State(cmp.Or(s.Leader(), servers[0]))
+	leader := cmp.Or(s.Leader(), servers[0])
+	reference := s.State(leader)
 	var states []string
 	for _, id := range servers {
 		state := s.State(id)
 		if s.sim.world.Handler(id) == nil {
 			state = "(down)"
+		} else if state == reference && s.checksum(id) != s.checksum(leader) {
+			state += fmt.Sprintf(" (differs from %s in data that is not shown)", sim.Name(leader))
 		}
 		if state != reference {
 			wait.servers = append(wait.servers, id)

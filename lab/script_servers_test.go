@@ -246,3 +246,49 @@ func TestAdviceOnSnapshotMessages(t *testing.T) {
 		assert.Contains(t, strings.Join(strings.Fields(complaint), " "), want)
 	}
 }
+
+// In each case, an isolated follower misses a change that its state machine's summary does not list.
+func TestSameStateComparesHiddenData(t *testing.T) {
+	cases := map[string]struct {
+		workload        Workload
+		prepare, change func(*Script)
+	}{
+		"store": {
+			prepare: func(s *Script) {
+				for key := 'a'; key <= 'z'; key++ {
+					s.Put(string(key), "old")
+				}
+			},
+			change: func(s *Script) { s.Put("z", "new") },
+		},
+		"queue": {
+			workload: Messaging{HashEvery: 1}.Workload(),
+			prepare:  func(s *Script) { s.Queue("orders").Publish("book") },
+			change: func(s *Script) {
+				s.Queue("orders").Receive().Acknowledge()
+				s.Queue("orders").Publish("pen")
+			},
+		},
+	}
+	for name, c := range cases {
+		for _, p := range Protocols() {
+			for _, heals := range []bool{false, true} {
+				_, complaint := playScript(Scenario{Protocols: []Protocol{p}, Workload: c.workload}, func(s *Script) {
+					c.prepare(s)
+					s.WaitForSameState()
+					s.Cut(sim.Follower)
+					c.change(s)
+					if heals {
+						s.Heal()
+					}
+					s.WaitForSameState()
+				})
+				if heals {
+					assert.Empty(t, complaint, "%s on %s", name, p.Name)
+				} else {
+					assert.Contains(t, complaint, "did not converge", "%s on %s", name, p.Name)
+				}
+			}
+		}
+	}
+}

@@ -10,7 +10,8 @@ import (
 // maxShownKeys is the maximum number of keys that String shows.
 const maxShownKeys = 20
 
-// String returns the first 20 keys in sorted order, along with their values.
+// String returns the first 20 keys in sorted order, along with their values. A checksum stands for
+// any remaining keys, so that stores which differ only in those keys do not look equal.
 func (kv *KeyValue) String() string {
 	if len(kv.cells) == 0 {
 		return "empty"
@@ -21,13 +22,23 @@ func (kv *KeyValue) String() string {
 	text := make([]byte, 0, 256)
 	for i, key := range keys {
 		if i == maxShownKeys {
-			text = fmt.Appendf(text, "and %d more ", len(keys)-maxShownKeys)
+			text = fmt.Appendf(text, "and %d more (checksum %016x) ", len(keys)-maxShownKeys, kv.checksum(keys[i:]))
 			break
 		}
 		text = append(append(text, key...), '=')
 		text = append(append(text, kv.cells[key].value()...), ' ')
 	}
 	return string(text[:len(text)-1])
+}
+
+func (kv *KeyValue) checksum(keys []string) (sum uint64) {
+	var encoded []byte
+	for _, key := range keys {
+		encoded = appendString(encoded[:0], key)
+		encoded = appendString(encoded, kv.cells[key].value())
+		sum = HashBytes(sum, encoded)
+	}
+	return sum
 }
 
 func (c *Counter) String() string { return strconv.FormatInt(c.value, 10) }

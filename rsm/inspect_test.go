@@ -21,3 +21,15 @@ func TestMachinesTellWhatTheyHold(t *testing.T) {
 	c.Apply(Add(-3))
 	assert.Equal(t, "-3", c.String())
 }
+
+func TestStringCoversOmittedKeys(t *testing.T) {
+	store := NewKeyValue()
+	for key := 'a'; key <= 'z'; key++ {
+		store.Apply(Put(string(key), "old"))
+	}
+	before := store.String()
+	store.Apply(Put("z", "new"))
+	assert.NotEqual(t, before, store.String())
+	store.Apply(Put("z", "old"))
+	assert.Equal(t, before, store.String())
+}
