@@ -48,6 +48,8 @@ type account struct {
 	story   narrator.Story
 	facts   []string // additional findings and advice
 	command string
+
+	isSeeded bool // false for a script
 }
 
 func (a account) String() string {
@@ -58,7 +60,11 @@ func (a account) String() string {
 	if heading, table, found := strings.Cut(a.story.Logs, "\n"); found {
 		paragraphs = append(paragraphs, heading+"\n"+indent(table))
 	}
-	last := append(slices.Clip(a.facts), "To watch it: "+a.command)
+	purpose := "To watch it: "
+	if a.isSeeded && a.command == shell.Self() { // this command neither selects the seed nor draws the run
+		purpose = "The run was started by: "
+	}
+	last := append(slices.Clip(a.facts), purpose+a.command)
 	return visible(strings.Join(append(paragraphs, strings.Join(last, "\n")), "\n\n"))
 }
 
@@ -67,7 +73,7 @@ func (r *Result) account() account { return r.accountIn(timelineStyle{}) }
 
 // accountIn is like account, but specifies the style of the timeline.
 func (r *Result) accountIn(style timelineStyle) account {
-	a := account{command: cmp.Or(r.Scenario.command, r.PlayCommand(), r.Command())}
+	a := account{command: cmp.Or(r.Scenario.command, r.PlayCommand(), r.Command()), isSeeded: r.Seeded()}
 	more := r.moreOfViolation()
 	if (r.violationHasMessageTimeline() || r.followsMessages()) && len(more) > 0 {
 		a.what = r.headline()

@@ -61,3 +61,10 @@ func TestConfigurationNamesTheClients(t *testing.T) {
 clients: clients 2 to 3, each with 1 session
 clients: client 4 with a rate of 5 per second`, r.Configuration())
 }
+
+func TestReportOfACustomRunOffersNoReplay(t *testing.T) {
+	never := lab.Check("nothing", func(t *lab.CheckT, _ *lab.Result) { t.Errorf("never holds") })
+	report := lab.Run(lab.Scenario{Duration: time.Second, Schedule: sim.Schedule{}, Expect: []lab.Expectation{never}}, lab.Raft, 1).Account()
+	assert.Contains(t, report, "The run was started by: go test")
+	assert.NotContains(t, report, "To watch it")
+}

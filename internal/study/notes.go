@@ -72,7 +72,8 @@ func (t *Table) allWarnings() (all []warning) {
 			text:  "Some runs end while the service is still recovering from a fault. Increase the duration to measure the fault's full impact.",
 		})
 	}
-	if t.anyRun(func(o *outcome) bool { return o.LateLeader && !o.missesLeader }) {
+	skipsFirstElection := slices.ContainsFunc(t.plan.study.Measure, func(m Measure) bool { return !m.coversFirstElection() })
+	if skipsFirstElection && t.anyRun(func(o *outcome) bool { return o.LateLeader && !o.missesLeader }) {
 		all = append(all, warning{
 			brief: "Some runs had no leader for their first half, which is excluded.",
 			text:  "Some runs had no leader for their first half, which is excluded from the measurement. The \"first-leader\" metric reports this time.",

@@ -67,11 +67,15 @@ func (t *Table) varies(settings ...string) bool {
 	return slices.ContainsFunc(t.variables(), func(v Variable) bool { return v.setting && slices.Contains(settings, v.name) })
 }
 
+// coversFirstElection reports whether m may include the time before the first leader is elected.
+func (m Measure) coversFirstElection() bool {
+	return m.isCustom || m.name == FirstLeader.name || m.name == FailedElections.name
+}
+
 // lacksFailover reports whether the study asks how failover affects metric m, although no run has a
 // fault or a second leader.
 func (t *Table) lacksFailover(m Measure) bool {
-	coversFirstElection := m.isCustom || m.name == FirstLeader.name || m.name == FailedElections.name
-	if coversFirstElection || slices.ContainsFunc(t.plan.positions, t.injectsFaults) {
+	if m.coversFirstElection() || slices.ContainsFunc(t.plan.positions, t.injectsFaults) {
 		return false
 	}
 	isOutage := m.periods != nil && !t.plan.isQueue && !slices.ContainsFunc(t.plan.positions, losesMessages)

@@ -99,3 +99,12 @@ func TestRivalsShareAnElection(t *testing.T) {
 	})
 	assert.Equal(t, table.At(lab.Paxos, lost).Value, table.At(lab.Paxos, FailedElections).Value)
 }
+
+func TestLateLeaderIsNotExcludedFromItsOwnMetric(t *testing.T) {
+	late := lab.Scenario{Duration: time.Second, Clients: []lab.Load{{Rate: 50}}, Set: map[string]string{"election-timeout": "500ms", "election-spread": "100ms"}}
+	report := func(m Measure) string {
+		return measured(t, Study{Scenario: late, Measure: []Measure{m}, Seeds: 3}).String()
+	}
+	assert.Contains(t, report(Throughput), "no leader for their first half")
+	assert.NotContains(t, report(FirstLeader), "no leader for their first half")
+}

@@ -227,6 +227,7 @@ func TestSettingsDoNotExcuseASilentProtocol(t *testing.T) {
 
 	table := measured(t, Study{Scenario: lab.Scenario{Duration: 4 * time.Second}, Vary: Vary("loss", 1), Seeds: 3})
 	assert.Contains(t, table.String(), "too slow to pass the liveness check")
+	assert.NotContains(t, table.basis(), "passed their checks")
 }
 
 type muteEnv struct{ node.Env }

@@ -73,7 +73,11 @@ func (t *Table) basis() string {
 		sentences = append(sentences, names.Join(t.builtIn(), "and")+" ran in a matched configuration.")
 	}
 	if t.judged != nil && len(t.NoVerdict()) == 0 {
-		sentences = append(sentences, fmt.Sprintf("All %d runs passed their checks.", t.plan.Runs()))
+		checks := "checks"
+		if t.anyRun(func(o *outcome) bool { return o.tooSlow }) {
+			checks = "safety checks"
+		}
+		sentences = append(sentences, fmt.Sprintf("All %d runs passed their %s.", t.plan.Runs(), checks))
 	}
 	return strings.Join(sentences, " ")
 }
