@@ -1,12 +1,14 @@
 package study
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
 
 	"quorumlab/lab"
 	"quorumlab/lab/queue"
+	"quorumlab/paxos"
 )
 
 // This file detects the setups in which a correct result answers a different question from the one
@@ -53,7 +55,12 @@ func (t *Table) areClientLimited(rows []Row) bool {
 func (t *Table) cannotSaturate(at position) bool {
 	s := at.scenario
 	sharesWork := len(t.builtIn()) == len(t.Protocols) && !s.Settings.NoBatching
-	return sharesWork && describeCPU(s) == noCPUTime && !t.limitsBandwidth(at) && !t.injectsFaults(at)
+	sessions := 0
+	for _, l := range s.Clients {
+		sessions += l.Sessions
+	}
+	fitsWindow := sessions < cmp.Or(s.Settings.InFlight, paxos.DefaultConfig(nil).Window) // Raft's default is larger
+	return sharesWork && fitsWindow && describeCPU(s) == noCPUTime && !t.limitsBandwidth(at) && !t.injectsFaults(at)
 }
 
 func (t *Table) injectsFaults(at position) bool {

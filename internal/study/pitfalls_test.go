@@ -168,3 +168,12 @@ func TestSentenceStatesThatHeartbeatsAreExcluded(t *testing.T) {
 	s.Vary, s.Measure = Vary("heartbeat", "10ms", "50ms"), []Measure{Messages}
 	assert.Contains(t, measured(t, s).Sentence(), "heartbeats themselves are not counted")
 }
+
+func TestFullWindowIsNotBlamedOnClients(t *testing.T) {
+	for window, blamesClients := range map[int]bool{2: false, 8: false, 64: true} {
+		s := scenario(t, "steady", "duration=1s", "clients=8", "think=0s", "sync=20ms")
+		s.Settings.InFlight = window
+		table := measured(t, Study{Scenario: s, Measure: []Measure{Throughput}, Protocols: []lab.Protocol{lab.Raft}, Seeds: 3})
+		assert.Equal(t, blamesClients, table.isClientLimited(table.Rows[0]), "window of %d", window)
+	}
+}

@@ -53,7 +53,11 @@ func (t *task) recordAction(subject *origin, kind effects.ActionKind, name strin
 // applyEffect records a side effect of subject that has no idempotency key.
 func (t *task) applyEffect(subject *origin, name string) {
 	again := ""
-	if len(subject.life.Effects[name]) > 0 {
+	switch isFollowUp := subject == t.message.origin && t.message.text != subject.body; {
+	case len(subject.life.Effects[name]) == 0:
+	case isFollowUp: // effects are counted for the producer's message, so this one may be new
+		again = fmt.Sprintf(", again on behalf of %q", subject.body)
+	default:
 		again = " again"
 	}
 	t.recordEffect(subject, effects.Step{Effect: name, Text: fmt.Sprintf("performed the effect %q%s", name, again)}, again)

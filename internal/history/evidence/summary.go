@@ -136,7 +136,7 @@ func (e Evidence) describeCheckers() string {
 func (e Evidence) describeService() string {
 	what := "service resumed"
 	if len(e.Hits) == 0 {
-		what = "service stayed available"
+		what = "service available at the end"
 	}
 	switch {
 	case e.Runs == 1:
