@@ -211,3 +211,22 @@ func TestEntriesOfAQueueAreDescribed(t *testing.T) {
 		assert.NotContains(t, texts, "malformed")
 	}
 }
+
+func TestEffectsOfBinaryFollowUps(t *testing.T) {
+	split := func(job *Job) {
+		job.Publish("items", "\xfe")
+		job.Publish("items", "\xff")
+		job.Acknowledge()
+	}
+	pack := func(job *Job) {
+		job.Effect("pack")
+		job.Acknowledge()
+	}
+	s := Queues{"orders": {}, "items": {}}.Scenario(
+		Producer{Queue: "orders", Rate: 5}, Consumer{Queue: "orders"}.Handle(split), Consumer{Queue: "items"}.Handle(pack))
+	s.Duration = 2 * time.Second
+	assert.Equal(t, "ok", Run(s, Raft, 1).Verdict.String())
+
+	s.Expect = []Expectation{AtMostOnce("orders", "pack")}
+	assert.Contains(t, Run(s, Raft, 1).Account(), `"pack", again on behalf of "C1-`)
+}

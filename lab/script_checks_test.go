@@ -401,3 +401,26 @@ func TestStepsDescribeEncodedCommands(t *testing.T) {
 	proposal.Wait()
 	assert.Equal(t, `"A" → "A"`, proposal.text())
 }
+
+func TestBinaryValues(t *testing.T) {
+	values := []string{"\xff", "\xfe", "\x00", "é\xc3"}
+	Scenario{}.RunScript(t, func(t *testing.T, s *Script) {
+		for _, value := range values {
+			s.Put("x", value)
+			assert.Equal(t, value, s.Get("x"))
+			s.Put("read only by the checker", value)
+		}
+	})
+	Queues{}.RunScript(t, func(t *testing.T, s *Script) {
+		orders, events := s.Queue("orders"), s.Log("events")
+		for _, value := range values {
+			orders.Publish(value)
+			message := orders.Receive()
+			assert.Equal(t, value, message.Text)
+			message.Acknowledge()
+			events.Append("key", value)
+		}
+		assert.Equal(t, values, events.Join("group").Poll())
+		orders.Publish("\xfd is left in the queue")
+	})
+}

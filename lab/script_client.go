@@ -8,6 +8,7 @@ import (
 
 	"quorumlab/internal/simulation/narrator"
 	"quorumlab/internal/testing/resultpage"
+	"quorumlab/internal/text/names"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
@@ -90,7 +91,8 @@ func (c *ScriptClient) TryPut(key, value string) bool {
 		_, err := rsm.DecodeKeyValueResult(result)
 		return nil, err
 	}
-	write := Invocation{Key: key, Input: linearizability.Write{Value: value}, Command: rsm.Put(key, value), ReadOnly: false, Output: output}
+	input := linearizability.Write{Value: names.EscapeBinary(value)}
+	write := Invocation{Key: key, Input: input, Command: rsm.Put(key, value), Output: output}
 	return c.start(write).Wait()
 }
 
@@ -113,7 +115,7 @@ func (c *ScriptClient) TryGet(key string) (value string, ok bool) {
 		if err != nil || !answer.Found {
 			return nil, err
 		}
-		return answer.Value, nil
+		return names.EscapeBinary(answer.Value), nil
 	}
 	r := c.start(Invocation{Key: key, Input: linearizability.Read{}, Command: rsm.Get(key), ReadOnly: true, Output: output})
 	ok = r.Wait()

@@ -91,7 +91,11 @@ func (s *Script) isNew(kind, name string, known []string) bool {
 		return false
 	}
 	if len(s.plan.scriptMessaging().Declarations) > 0 {
-		resultpage.Fatalf(s.t, "%s %q is not declared in the scenario; %s", kind, name, names.Suggest(name, known))
+		advice := "use NewQueueScript, which declares queues and logs on first use"
+		if len(known) > 0 {
+			advice = names.Suggest(name, known)
+		}
+		resultpage.Fatalf(s.t, "%s %q is not declared in the scenario; %s", kind, name, advice)
 	}
 	return true
 }

@@ -107,7 +107,7 @@ func (t *task) createMessage(subject *origin, text string) (body string) {
 	d := t.driver
 	made := &d.outboxes[t.number-1].made
 	*made++
-	body = fmt.Sprintf("%s/C%d-%d", text, t.number, *made)
+	body = fmt.Sprintf("%s/C%d-%d", names.EscapeBinary(text), t.number, *made)
 	d.record.Made[body] = mqjudge.Making{At: d.Now(), Machine: t.number, Poison: subject.poison, ByHandler: true}
 	d.handlers.messages[body] = &handledMessage{text: text, origin: subject, ancestors: t.message.ancestors + 1, isRepetition: t.repeatsWorkFor(subject)}
 	if !slices.Contains(d.handlers.followUps[text], subject) {

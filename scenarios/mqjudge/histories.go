@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 )
@@ -237,3 +238,6 @@ func (ev *Evidence) order() linearizability.History {
 
 // partitionKey returns the key that identifies a partition in a history.
 func partitionKey(log string, partition uint32) string { return fmt.Sprintf("%s/%d", log, partition) }
+
+// historyValue returns the value that represents a message body in a history.
+func historyValue(body []byte) string { return names.EscapeBinary(string(body)) }

@@ -76,7 +76,7 @@ func (ck checker) logHistory() linearizability.History {
 	polled := make(map[linearizability.Message]bool)
 	for _, f := range ck.fetches {
 		for _, r := range f.Records {
-			polled[linearizability.Message{Key: partitionKey(f.log, f.partition), Value: string(r.Body)}] = true
+			polled[linearizability.Message{Key: partitionKey(f.log, f.partition), Value: historyValue(r.Body)}] = true
 		}
 	}
 	attempts := ck.sendAttempts()
@@ -115,7 +115,7 @@ func (ck checker) logHistory() linearizability.History {
 			moment = f.end
 		}
 		for i, r := range f.Records {
-			op := f.operation(key, linearizability.Poll{Offset: int64(r.Offset)}, linearizability.OutcomeOK, string(r.Body))
+			op := f.operation(key, linearizability.Poll{Offset: int64(r.Offset)}, linearizability.OutcomeOK, historyValue(r.Body))
 			op.Client = who[reader]
 			op.Call = moment*spread + 2*int64(i)
 			op.Return = op.Call + 1
@@ -147,7 +147,7 @@ func (ck checker) logAnswers() linearizability.History {
 	for _, f := range ck.fetches {
 		key := partitionKey(f.log, f.partition)
 		for _, r := range f.Records {
-			h = append(h, f.operation(key, linearizability.Poll{Offset: int64(r.Offset)}, linearizability.OutcomeOK, string(r.Body)))
+			h = append(h, f.operation(key, linearizability.Poll{Offset: int64(r.Offset)}, linearizability.OutcomeOK, historyValue(r.Body)))
 		}
 		if len(f.Records) == 0 {
 			h = append(h, f.operation(key, linearizability.Poll{Offset: int64(f.offset)}, linearizability.OutcomeOK, nil))

@@ -41,7 +41,7 @@ func (ev *Evidence) Operations() []Operation {
 	l.settlements()
 	for _, f := range ev.fetches {
 		for _, r := range f.Records {
-			l.add(f.interval, f.machine, partitionKey(f.log, f.partition), linearizability.Poll{Offset: int64(r.Offset)}, linearizability.OutcomeOK, string(r.Body))
+			l.add(f.interval, f.machine, partitionKey(f.log, f.partition), linearizability.Poll{Offset: int64(r.Offset)}, linearizability.OutcomeOK, historyValue(r.Body))
 		}
 	}
 	slices.SortStableFunc(l.all, func(a, b Operation) int { return cmp.Compare(a.Call, b.Call) })

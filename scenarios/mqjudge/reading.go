@@ -76,7 +76,7 @@ func (ev *Evidence) publish(a *Asked, c mq.Publish, stored map[attemptKey]*enque
 		_, isLog := ev.Topology.Logs[target]
 		for i, body := range c.Messages {
 			e := enqueue{
-				interval: a.interval(), machine: a.Machine, queue: target, value: string(body), position: i,
+				interval: a.interval(), machine: a.Machine, queue: target, value: historyValue(body), position: i,
 				number: c.Number, outcome: a.outcomeOf(err),
 				exchange: c.Exchange, key: c.Key, copies: copies, ttl: c.TTL, priority: c.Priority,
 			}
@@ -95,7 +95,7 @@ func (ev *Evidence) append(a *Asked, c mq.Append, kept map[attemptKey]*send) {
 	appended, err := c.Result(a.Answer)
 	for i, r := range c.Records {
 		s := send{enqueue{
-			interval: a.interval(), machine: a.Machine, queue: c.Log, value: string(r.Body), position: i,
+			interval: a.interval(), machine: a.Machine, queue: c.Log, value: historyValue(r.Body), position: i,
 			number: c.Number, outcome: a.outcomeOf(err), key: r.Key, copies: -1,
 		}, c.Partition, -1}
 		if s.outcome == linearizability.OutcomeOK && !appended.Forgotten {
@@ -189,7 +189,7 @@ func (ev *Evidence) receive(a *Asked, c mq.Receive) {
 	for _, d := range received.Deliveries {
 		delivered := delivery{
 			interval: r.interval, machine: a.Machine, consumer: c.Consumer, queue: c.Queue, lease: d.Lease, now: received.Now,
-			length: cmp.Or(c.Lease, ev.Topology.Queues[c.Queue].Lease, mq.DefaultLease), value: string(d.Body),
+			length: cmp.Or(c.Lease, ev.Topology.Queues[c.Queue].Lease, mq.DefaultLease), value: historyValue(d.Body),
 			origin: c.Queue, number: d.Message, publish: d.Published, key: d.Key, told: received.Lease,
 		}
 		if d.Death != nil {

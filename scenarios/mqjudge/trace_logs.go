@@ -36,7 +36,7 @@ func (t *tracer) followLogs() {
 	reads := make(map[queueValue][]read)
 	for _, f := range t.fetches {
 		for _, r := range f.Records {
-			name := queueValue{f.log, string(r.Body)}
+			name := queueValue{f.log, historyValue(r.Body)}
 			trace := t.traces[name]
 			if trace == nil {
 				continue

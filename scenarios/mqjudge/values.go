@@ -60,5 +60,5 @@ func registerValue(b []byte) any {
 	if len(b) == 0 {
 		return nil
 	}
-	return string(b)
+	return historyValue(b)
 }

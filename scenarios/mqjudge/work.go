@@ -51,7 +51,7 @@ func (ck checker) unsent() {
 	for _, t := range ck.Transcript.Told {
 		if refused, ok := t.What.(Refused); ok && refused.Code == mq.ErrQueueFull {
 			for _, body := range refused.Messages {
-				known[string(body)] = true
+				known[historyValue(body)] = true
 			}
 		}
 	}
@@ -113,13 +113,13 @@ func sending(a Asked) (number mq.Number, values []string, err error) {
 		number = c.Number
 		_, err = c.Result(a.Answer)
 		for _, body := range c.Messages {
-			values = append(values, string(body))
+			values = append(values, historyValue(body))
 		}
 	case mq.Append:
 		number = c.Number
 		_, err = c.Result(a.Answer)
 		for _, r := range c.Records {
-			values = append(values, string(r.Body))
+			values = append(values, historyValue(r.Body))
 		}
 	}
 	return number, values, err

@@ -1,9 +1,11 @@
 package names
 
 import (
+	"encoding/hex"
 	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 )
 
 // ReplaceControls replaces each control character in text, except for those in keep, so that
@@ -74,4 +76,13 @@ func Truncate(text string, limit int) string {
 		kept = kept[:len(kept)-1]
 	}
 	return string(kept) + `…"` + closing
+}
+
+// EscapeBinary returns text unchanged if it is valid UTF-8, and as a labelled hexadecimal string
+// otherwise. Histories need this form, because their files cannot contain arbitrary bytes.
+func EscapeBinary(text string) string {
+	if utf8.ValidString(text) {
+		return text
+	}
+	return "binary:" + hex.EncodeToString([]byte(text))
 }

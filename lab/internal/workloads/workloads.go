@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/rsm"
@@ -68,7 +69,7 @@ func (k *clientKey) decodeRead(result []byte) (any, error) {
 		return nil, err
 	}
 	k.see(answer.Value)
-	return answer.Value, nil
+	return names.EscapeBinary(answer.Value), nil // a script may have written any bytes
 }
 
 func (k *clientKey) write(value string) workload.Invocation {
