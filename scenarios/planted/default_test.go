@@ -2,18 +2,22 @@ package planted_test
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/scenarios/planted"
 )
 
-var measureDefault = flag.Bool("default", false, "count the bugs that a default lab.Test finds, which builds a program for each")
+var measureDefault = flag.Bool("default", false, "check which bugs a default lab.Test finds, by building a program for each bug")
 
 // invisible matches the line Clients of a bug that clients can't see.
 var invisible = regexp.MustCompile(`^(notice nothing|nothing|are served)\b`)
@@ -21,33 +25,62 @@ var invisible = regexp.MustCompile(`^(notice nothing|nothing|are served)\b`)
 // failedSubtest matches the line of go test for a seed or an exploration that has failed.
 var failedSubtest = regexp.MustCompile(`--- FAIL: TestOutside/\w+/(\w+/\d+|explore)`)
 
-// TestDefaultFinds requires that a default lab.Test without invariants finds nine in ten of the bugs
-// of Raft and Paxos that clients can see.
-func TestDefaultFinds(t *testing.T) {
-	if !*measureDefault {
-		t.Skip("only with -default")
-	}
+// missedByDefault lists the bugs that affect clients, but that a default lab.Test finds only with the
+// protocols' invariants.
+var missedByDefault = []string{
+	"configuration-kept-after-truncation",
+	"leader-self-removed-counts",
+	"refused-trial-promises",
+	"reports-of-an-earlier-configuration",
+	"sync-outlives-truncation",
+	"unreadable-copy-skipped",
+	"votes-outlive-their-configuration",
+}
+
+// visibleBugs returns the Raft and Paxos bugs that affect clients.
+func visibleBugs(t *testing.T) []planted.Bug {
 	bugs, err := planted.All()
 	require.NoError(t, err)
+	return slices.DeleteFunc(bugs, func(b planted.Bug) bool {
+		return b.Scenario != "swarm" || invisible.MatchString(b.Clients)
+	})
+}
+
+// TestDefaultFinds checks that a default lab.Test without invariants misses exactly the listed bugs.
+func TestDefaultFinds(t *testing.T) {
+	if !*measureDefault {
+		t.Skip("requires -default; run bash .ci/run default-finds")
+	}
 	require.Empty(t, runDefault(t, "", ""), "without a bug")
-	tried, found := 0, 0
-	for _, b := range bugs {
-		if b.Scenario != "swarm" || invisible.MatchString(b.Clients) {
-			continue
-		}
+	for _, b := range visibleBugs(t) {
 		t.Run(b.Name, func(t *testing.T) {
-			tried++
 			by := runDefault(t, writeOverlay(t, b), b.Protocols[0])
-			if by == "" {
+			if slices.Contains(missedByDefault, b.Name) {
+				require.Empty(t, by, "the bug is now found, so remove it from missedByDefault and the manual")
 				t.Log("missed")
 				return
 			}
-			found++
+			require.NotEmpty(t, by, "the default test no longer finds the bug")
 			t.Log("found by", by)
 		})
 	}
-	t.Logf("found %d of %d bugs", found, tried)
-	require.GreaterOrEqual(t, 10*found, 9*tried)
+}
+
+func TestMissedBugsAreDocumented(t *testing.T) {
+	manual, err := os.ReadFile(filepath.Join(root, "docs", "trust", "bugs.md"))
+	require.NoError(t, err)
+	bugs := visibleBugs(t)
+	var documented []string
+	for _, b := range bugs {
+		if strings.Contains(string(manual), "| `"+b.Name+"` |") {
+			documented = append(documented, b.Name)
+		}
+	}
+	assert.ElementsMatch(t, missedByDefault, documented)
+
+	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
+	require.NoError(t, err)
+	assert.Contains(t, string(readme), fmt.Sprintf("%d of the %d", len(bugs)-len(missedByDefault), len(bugs)))
 }
 
 // runDefault builds the default test with an overlay, and runs it on a protocol, or on all. It returns
