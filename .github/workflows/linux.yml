@@ -1,4 +1,5 @@
-# Runs .ci/run on Linux. The workflows "test" and "all steps" call it.
+# Runs .ci/run on Linux. The "test" and "nightly" workflows call this workflow. To run a long search,
+# start it manually with arguments such as "--all stress".
 name: linux
 on:
   workflow_call:
@@ -7,12 +8,18 @@ on:
         description: the arguments of .ci/run
         type: string
         default: ""
+  workflow_dispatch:
+    inputs:
+      arguments:
+        description: the arguments of .ci/run
+        type: string
+        default: --release
 permissions:
   contents: read
 jobs:
   run:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 240
     # Debian, as root, because the steps install Chromium and Mosquitto with apt-get. The drills need
     # the privileges for FUSE and network namespaces.
     container:
@@ -23,11 +30,18 @@ jobs:
         with:
           fetch-depth: 0 # the test of upgrades builds earlier releases
       - run: git config --global --add safe.directory "$PWD"
+      - uses: actions/cache@v5
+        with:
+          path: |
+            /go/pkg/mod
+            ~/.cache/go-build
+          key: go-${{ github.workflow }}-${{ hashFiles('**/go.sum') }}
+          restore-keys: go-${{ github.workflow }}-
       - uses: actions/setup-node@v6
         with:
           node-version: 22
       - run: apt-get update -q && apt-get install -qy bzip2 fuse3 iproute2 python3
-      - uses: mamba-org/setup-micromamba@v2 # for RabbitMQ
+      - uses: mamba-org/setup-micromamba@v2 # for actionlint, RabbitMQ and the Kafka clients
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none

@@ -1,5 +1,5 @@
-# Runs new seeds every night on several machines and keeps a list of open failures, with one line each.
-# docs/reference/sweeps.md explains it.
+# Runs the release checks and new seeds every night. The sweep and merge jobs keep a list of open
+# failures, as docs/reference/sweeps.md explains.
 name: nightly
 on:
   schedule:
@@ -8,6 +8,19 @@ on:
 permissions:
   contents: read
 jobs:
+  release-checks:
+    uses: ./.github/workflows/linux.yml
+    with:
+      arguments: --release
+  swarms: # unlike the sweep, this job covers the queues too
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7 # caches modules and builds
+        with:
+          go-version-file: go.mod
+      - run: bash .ci/swarms 20000
   sweep:
     strategy:
       fail-fast: false

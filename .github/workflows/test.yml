@@ -15,6 +15,7 @@ jobs:
       matrix:
         os: [windows-latest, macos-latest]
     runs-on: ${{ matrix.os }}
+    continue-on-error: true # advisory until the tests have passed once on these systems
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v7

@@ -1,0 +1,181 @@
+# The long searches, and the checks that need unusual tools. They run by name or with .ci/run --all.
+
+# The command passes its nightly tests, with the upgrades of the server and all outputs of the manual.
+step_slow-command() {
+	slow_tests ./cmd/quorumlab
+}
+
+# Studies pass their nightly tests, which try all combinations.
+step_slow-studies() {
+	slow_tests ./internal/study
+}
+
+# The parts that build other programs pass their nightly tests.
+step_slow-programs() {
+	need qemu-aarch64 qemu-user
+	slow_tests ./programs ./internal/tools/seeded ./internal/grading
+}
+
+# go vet accepts the code for Windows, macOS, 32 bits and WebAssembly.
+step_other-systems() {
+	for system in windows/amd64 darwin/arm64 linux/386 js/wasm; do
+		for module in . examples/etcdraft; do
+			echo "$system $module"
+			GOOS=${system%/*} GOARCH=${system#*/} go -C $module vet ./...
+		done
+	done
+}
+
+# The commands of the manual work in PowerShell, and so does the one that a failing test prints.
+step_powershell() {
+	micromamba create -qy -p "$work/conda" -c conda-forge powershell
+	export PATH=$PATH:$work/conda/bin DOTNET_ROOT=$work/conda/lib/dotnet POWERSHELL_TELEMETRY_OPTOUT=1 POWERSHELL_UPDATECHECK=Off
+	pwsh -Version # the tests would skip it if it were missing
+	QUORUMLAB_SLOW=1 go test -vet=off -count 1 ./internal ./internal/text/shell -run InShells/pwsh
+	test_fails examples/tickets 'To watch it: ' -flawed -seeds 10
+	echo "$(watch_command) -outputdir '$work'" >"$work/replay.ps1"
+	pwsh -NoProfile -File "$work/replay.ps1" >"$work/replayed.txt" || true
+	grep 'In the replay:' "$work/replayed.txt" || fail "the replay says: $(cat "$work/replayed.txt")"
+}
+
+# The migration of an old data folder survives a crash at every place.
+step_migrations() {
+	QUORUMLAB_SLOW=all go test -vet=off -timeout 60m ./mq/internal/servertest -run AtEveryCrashPoint
+}
+
+# The tests with real sockets, processes or a browser pass again and again on busy cores.
+step_stress() {
+	need openssl openssl
+	need curl curl
+	need mosquitto_sub mosquitto-clients
+	need chromium chromium fonts-liberation
+	bash .ci/stress "${ROUNDS:-3}"
+}
+
+# Each mutant of the exercises' solutions loses points or has a reason, and correct solutions lose none.
+step_mutants() {
+	go test ./internal/grading -timeout 30m -run 'AllMutants|Styles' -complete
+}
+
+# go vet and staticcheck accept the tests that fail on purpose, which need many more libraries.
+step_lint-known() {
+	staticcheck=$(go tool -n staticcheck)
+	in_modules go vet -tags known,broken,whatif ./...
+	in_modules "$staticcheck" -tags known,broken,whatif ./...
+}
+
+# Every scenario passes 100 seeds or more.
+step_scenarios() {
+	QUORUMLAB_SLOW=1 go test ./scenarios -timeout 30m -skip 'Swarm|Compare|Gallery' -seeds 100
+	go test ./scenarios -timeout 30m -run Swarm -seeds 150
+}
+
+# No correct protocol is accused under 2,000 schedules that a user might write.
+step_schedules() {
+	QUORUMLAB_SLOW=1 go test -vet=off -timeout 30m ./cmd/quorumlab -run NoFalseAccusation -schedules 2000
+}
+
+# The race detector finds nothing in the core and the scenarios, and doesn't change a run.
+step_race-all() {
+	need gcc gcc libc6-dev
+	go test -race ./node ./rsm ./sim ./raft ./paxos ./internal/wal
+	go test -race -timeout 30m ./lab ./lab/internal/guard ./scenarios
+	go build -race -o "$work/race" ./cmd/quorumlab
+	for protocol in raft paxos; do
+		quorumlab run rolling-restart --protocol $protocol --seed 7 --json >"$work/plain.json"
+		"$work/race" run rolling-restart --protocol $protocol --seed 7 --json >"$work/race.json"
+		cmp "$work/plain.json" "$work/race.json"
+	done
+}
+
+# Package programs and quorumlab test work with the newest Go release too, which the go command downloads. The step slow-programs tests the one before.
+step_newest-go() {
+	# A Go in the module cache is copied for the simulator. Each test with its own cache would then compile it again.
+	cp -r "$(GOTOOLCHAIN=go1.27.3 go env GOROOT)" "$work/go"
+	chmod -R u+w "$work/go"
+	QUORUMLAB_SLOW=1 PATH=$work/go/bin:$PATH GOROOT=$work/go go test -vet=off -timeout 30m ./programs ./internal/tools/seeded
+}
+
+# quorumlab test works if the go command is the oldest release that go.mod allows.
+step_oldest-go() {
+	quorumlab list >/dev/null # builds it
+	oldest=$(go list -m -f '{{.GoVersion}}')
+	cd "$work"
+	printf 'module mine\ngo %s\n' "$oldest" >go.mod
+	printf 'package mine\nimport "testing"\nfunc TestNothing(*testing.T) {}\n' >mine_test.go
+	GOTOOLCHAIN=go$oldest quorumlab test --seeds 2
+}
+
+# The tests of the wire protocols and the drills pass with the old client libraries of docs/tools/consumers.md.
+step_oldest-clients() {
+	need /usr/sbin/mosquitto mosquitto
+	cp go.mod "$work/oldest.mod"
+	cp go.sum "$work/oldest.sum"
+	old_clients >>"$work/oldest.mod"
+	go mod tidy -modfile "$work/oldest.mod"
+	go test -modfile "$work/oldest.mod" -vet=off ./mq/{amqp,mqtt,kafka,mqtest} ./internal/server/management ./internal/tools/drill
+	go build -modfile "$work/oldest.mod" -o "$work/quorumlab" ./cmd/quorumlab
+	bash .ci/drills "$work/quorumlab"
+}
+
+# Watermill's suite passes with thousands of messages too.
+step_long-watermill() {
+	QUORUMLAB_SLOW=all go -C internal/clients test -vet=off -count 1 -timeout 30m -parallel 4 -run Watermill
+}
+
+# Drills of RabbitMQ, NATS and the other settings have the results in docs/tools/drill.md.
+step_all-drills() {
+	need /usr/sbin/mosquitto mosquitto
+	need /usr/sbin/nats-server nats-server
+	quorumlab list >/dev/null # builds it
+	bash .ci/drills "$temporary/quorumlab" nightly
+}
+
+# The swarms pass 20,000 fixed seeds, other than those of go test.
+step_swarms() {
+	bash .ci/swarms 20000 1001
+	# Much damage together with changes of members has found real bugs.
+	quorumlab run swarm --protocol paxos --seeds 200 --set servers=5 --set bitRot=300ms/1s --set crash=600ms/300ms \
+		--set changes=300ms --set stopToChange=true --set snapshotEvery=20 --set wipe=off --set lyingDisk=off
+	# In two parts, as on two machines.
+	for part in 1 2; do
+		quorumlab run swarm --protocol raft --seed 2001 --seeds 100 --shard $part/2 --results "$work/sweep-$part.jsonl"
+	done
+	quorumlab merge "$work"/sweep-*.jsonl --open "$work/open-failures.jsonl"
+}
+
+# A sweep runs as an array of a real Slurm, and survives a task that is killed.
+step_slurm() {
+	need slurmctld slurmctld slurmd slurm-client munge
+	need ip iproute2
+	quorumlab list >/dev/null # builds it
+	bash .ci/slurm "$temporary/quorumlab"
+}
+
+# A default test finds every planted bug that affects clients, except those listed in the manual.
+step_default-finds() {
+	go test -vet=off -timeout 90m ./scenarios/planted -run DefaultFinds -default -v
+}
+
+# The unmodified textbook protocols pass the tests that readers copy.
+step_textbooks() {
+	go test -vet=off -timeout 30m -tags whatif ./examples/textbookraft ./examples/textbookpaxos
+}
+
+# The tests of the complete queue server find the bugs planted in it.
+step_server-bugs() {
+	go test ./scenarios/planted -timeout 30m -run ServerBugs -server -v
+}
+
+# Each benchmark in the docs runs once, and each go doc finds its text.
+step_benchmarks() {
+	commands=$(grep -ohE 'go (doc |test \./[^`]* -bench )[^`]+' README.md DEVELOPMENT.md docs/*.md docs/{guide,reference,teaching,tools,server,trust,development}/*.md | sort -u)
+	while read -r command; do
+		echo "$command"
+		case $command in
+		*-amqp*) ;; # in the step rabbitmq
+		'go doc'*) eval "$command" >/dev/null ;;
+		*) eval "$command -benchtime 1x" | grep -E '^Benchmark\S*\s+1\s' ;; # go test passes even if no benchmark matches
+		esac
+	done <<<"$commands"
+}

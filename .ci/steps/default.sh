@@ -1,0 +1,161 @@
+# The steps that .ci/run runs for every change.
+
+# All packages and their tests compile.
+step_build() {
+	go list -export -test ./... >/dev/null # compiles them without linking
+}
+
+# Go files are formatted.
+step_gofmt() {
+	unformatted=$(gofmt -l .)
+	[ -z "$unformatted" ] || fail "not formatted:"$'\n'"$unformatted"
+}
+
+# The list of embedded files is current.
+step_generated() {
+	cp embed_gen.go "$work"
+	go generate .
+	diff "$work/embed_gen.go" embed_gen.go || fail 'embed_gen.go was out of date; commit the new one'
+}
+
+# go mod tidy changes no module.
+step_tidy() {
+	in_modules go mod tidy -diff
+	for file in examples/*/{old,v36}.mod internal/clients/old.mod; do
+		go -C "${file%/*}" mod tidy -modfile "${file##*/}" -diff
+	done
+}
+
+# A user's module compiles if it pins the old client libraries as docs/tools/consumers.md says.
+step_old-clients() {
+	go -C "$work" mod init mine
+	go -C "$work" mod edit -replace "quorumlab=$PWD"
+	old_clients >>"$work/go.mod"
+	cp go.sum "$work"
+	packages=(quorumlab/mq/mqtest quorumlab/programs/mqsim quorumlab/cmd/quorumlab)
+	go -C "$work" get "${packages[@]}"
+	go -C "$work" list -export "${packages[@]}"
+}
+
+# go vet accepts every module.
+step_vet() {
+	lint go vet
+	go -C examples/etcdraft vet -modfile v36.mod -tags v36 ./...
+}
+
+# staticcheck accepts every module.
+step_staticcheck() {
+	staticcheck=$(go tool -n staticcheck)
+	lint "$staticcheck"
+}
+
+# ESLint accepts the new JavaScript files, and tsc their JSDoc types.
+step_javascript() {
+	need npm nodejs npm
+	bash .ci/js/check "$work"
+}
+
+# actionlint accepts the workflows.
+step_workflows() {
+	micromamba create -qy -p "$work/conda" -c conda-forge actionlint=1.7.12
+	"$work/conda/bin/actionlint" .github/workflows/*.yml docs/exercises/classroom.yml
+}
+
+# The generator of the released names still works. It doesn't change their list.
+step_released() {
+	go run ./internal/released
+}
+
+# The README's test command passes.
+step_test() {
+	timed_tests ./...
+}
+
+# The slow checks pass. With --all, so do the nightly tests of the packages without a step of their own.
+step_slow() {
+	elsewhere='servertest|mqsim' # in the step server
+	[ "$slow_checks" != all ] || elsewhere+='|cmd/quorumlab|internal/study|programs|seeded|grading' # in the steps slow-…
+	slow_tests $(go list ./... | grep -vE "/($elsewhere)\$")
+	QUORUMLAB_SLOW=$slow_checks go -C pool test -vet=off ./...
+}
+
+# go test -artifacts draws runs and plots.
+step_artifacts() {
+	go test ./scenarios -run 'TestCutOff|Plot|CompareFailover' -seed 7 -v -artifacts -outputdir "$work"
+	has_artifact 'cut-off-raft-7-latency.png'
+	has_artifact 'cut-off-raft-7-report.html'
+	has_artifact 'loss.png'
+	has_artifact 'index.html'
+	has_artifact '*fail-over*.svg'
+}
+
+# Chinese, Japanese and Korean text looks the same in PNG, PDF and SVG figures.
+step_fonts() {
+	need pdftocairo poppler-utils
+	need rsvg-convert librsvg2-bin
+	dpkg -s fonts-noto-cjk fonts-liberation >/dev/null 2>&1 || need fonts-noto-cjk fonts-noto-cjk fonts-liberation
+	QUORUMLAB_FONTS=1 go test -vet=off ./internal/canvas -run InstalledFonts
+}
+
+# The race detector finds nothing in the parts of package lab that have goroutines.
+step_race() {
+	need gcc gcc libc6-dev
+	QUORUMLAB_SLOW=1 go test -vet=off -race -timeout 30m ./lab ./lab/internal/guard -run 'Batch|Cores|Guard|Hunt|Seeds|Shards'
+}
+
+# A service in another module plugs in, and its flaw is found, shrunk, drawn and replayed.
+step_plug-in() {
+	go -C examples/tickets test ./...
+	test_fails examples/tickets 'Unique Tickets: .* had already been issued' -flawed -seeds 10 -artifacts -outputdir "$work"
+	grep -q ', shrunk to ' "$work/output.txt" || fail 'the failure was not shrunk'
+	has_artifact '*-report.html'
+	test_fails examples/tickets 'To watch it: ' -flawed -seeds 10
+	eval "$(watch_command) -outputdir \"\$work\"" >"$work/replayed.txt" || true
+	grep 'In the replay:' "$work/replayed.txt" || fail "the replay says: $(cat "$work/replayed.txt")"
+}
+
+# The pages work in a browser.
+step_browser() {
+	need chromium chromium fonts-liberation
+	QUORUMLAB_SLOW=$slow_checks go -C internal/browser test -timeout 900s ./...
+}
+
+# The MQTT server answers random sequences as Mosquitto does.
+step_mosquitto() {
+	need /usr/sbin/mosquitto mosquitto
+	MOSQUITTO=/usr/sbin/mosquitto go test ./mq/mqtt -count 1 -run Mosquitto -seeds 200
+}
+
+# Drills of Mosquitto and Quorumlab have the results in docs/tools/drill.md.
+step_drills() {
+	need /usr/sbin/mosquitto mosquitto
+	quorumlab list >/dev/null # builds it
+	bash .ci/drills "$temporary/quorumlab"
+}
+
+# Watermill's suite passes with mqtest, for AMQP and Kafka.
+step_watermill() {
+	go -C internal/clients test -vet=off -count 1 -parallel 16 -run Watermill
+}
+
+# The other commands of the README and of the manual's index work.
+step_readme() {
+	# TestDocumented… in cmd/quorumlab runs the tour and the study. Other steps run test, serve and drill.
+	need curl curl
+	go build -o "$work/play" ./cmd/play
+	serves_player "$work/play"
+	pages=(out/index.html out/report.html out/leader-crash-paxos-7-report.html)
+	rm -f "${pages[@]}"
+	go run ./cmd/quorumlab compare
+	quorumlab run leader-crash --protocol paxos --seed 7 --out out
+	for page in "${pages[@]}"; do
+		[ -s "$page" ] || fail "$page was not written"
+	done
+	quorumlab list
+	quorumlab run swarm --protocol raft --seeds 200
+	quorumlab story figure-8 membership-2015 stale-lease prevote-rejoin cloudflare-2020 fsync-failure dueling-proposers late-commit
+	quorumlab experiment raft-figure-16 --case 12-24 --trials 500
+	quorumlab experiment constant-delay membership-2015 kafka-log mqtt-qos queue-rules
+	quorumlab check docs/history.jsonl --model queue
+	test_fails examples/naive 'To watch it: ' -tags broken -seeds 5
+}

@@ -1,0 +1,148 @@
+# The regression checks that .ci/run --release adds to the default steps. They use fixed seeds.
+
+# The tests of the public API in releases 0.5 to 0.8 pass with the current code.
+step_released-tests() {
+	bash .ci/released-tests
+}
+
+# The archive of a release works outside the checkout and without Go, and a command that needs Go says so.
+step_archive() {
+	need curl curl
+	bash .ci/archives "$work" "linux/$(go env GOARCH)"
+	mkdir "$work/class"
+	cp docs/exercises/acceptor/acceptor.go "$work/class/first.go"
+	cd "$work"
+	sha256sum --check SHA256SUMS
+	tar xzf quorumlab-*.tar.gz --strip-components 1
+	for notice in 'FreeType Team' licenses/ftl.txt zstd/internal/xxhash snappy/xerial 'Bigelow & Holmes'; do
+		grep -qF "$notice" LICENSES.txt || fail "LICENSES.txt lacks $notice"
+	done
+	without_go=(env -i PATH=/nowhere "HOME=$work" ./quorumlab)
+	"${without_go[@]}" compare leader-crash --measure gap --why --out out
+	ls out/*.svg
+	serves_player "${without_go[@]}" play
+	for arguments in test 'grade class' 'bugs vote-twice' 'play --out site'; do
+		status=0
+		"${without_go[@]}" $arguments 2>complaint.txt || status=$?
+		grep 'requires the go command' complaint.txt || fail "$arguments says: $(cat complaint.txt)"
+		[ $status = 2 ] || fail "$arguments has the exit code $status"
+	done
+}
+
+# etcd-io/raft v3.7.0 and v3.6.0 pass as a user's own protocol, and reproduce the causes marked as replicated.
+step_etcdraft() {
+	go -C examples/etcdraft test ./...
+	go -C examples/etcdraft test -modfile v36.mod -tags v36 ./...
+}
+
+# Planted bugs are found and shrunk.
+step_planted-bugs() {
+	# Stories name some of these, and don't show them.
+	quorumlab bugs commit-minority acceptor-amnesia reply-before-sync one-server-change --out "$work"
+	quorumlab shrink "$work/reply-before-sync-outside.json"
+	# The program without the bug has to pass the shrunk runs, so they must keep their consumers.
+	quorumlab bugs dead-letter-not-atomic reset-to-latest
+	quorumlab bugs kafka-late-commit
+	quorumlab bugs fsync-retry-believed --set theme=syncs
+}
+
+# The complete queue server passes in the simulator, and so does package mqsim, which contains it.
+step_server() {
+	QUORUMLAB_SLOW=$slow_checks timed_tests -timeout 60m -skip AtEveryCrashPoint ./mq/internal/servertest ./programs/mqsim
+}
+
+# The AMQP server answers random sequences of methods as RabbitMQ does, and the HTTP port its requests.
+step_rabbitmq() {
+	bash .ci/rabbitmq bash -ec '
+		go test ./internal/server/management -count 1 -run LikeRabbitMQ # first, because it compares totals
+		go test ./mq/amqp -count 1 -run LikeRabbitMQ -seeds 200
+		go test ./mq/amqp -run "^$" -bench Server -benchtime 10x -amqp "$RABBITMQ_URL"'
+}
+
+# Kafka's client libraries work while servers are killed.
+step_kafka-clients() {
+	need kcat kcat
+	need npm nodejs npm
+	/usr/bin/python3 -c 'import confluent_kafka' 2>/dev/null || need confluent-kafka python3-confluent-kafka
+	npm install --prefix "$work" --no-audit --no-fund --ignore-scripts --loglevel=error kafkajs@2.2.4 @platformatic/kafka@2.15.0
+	micromamba create -qy -p "$work/conda" -c conda-forge kafka-python=2.3.0 'nodejs>=24.6'
+	quorumlab list >/dev/null # builds it
+	export QUORUMLAB_SLOW=1 NODE_PATH=$work/node_modules
+	go -C internal/clients test -vet=off -count 1 -skip 'EachVersion|Watermill' -bench Speed -benchtime 1x \
+		-quorumlab "$temporary/quorumlab" -new-python "$work/conda/bin/python" -new-node "$work/conda/bin/node"
+	go -C internal/clients test -vet=off -modfile old.mod -count 1 -run EachVersion -quorumlab "$temporary/quorumlab"
+}
+
+# The commands for Maelstrom's nodes in the docs work.
+step_maelstrom() {
+	need node nodejs
+	need python3 python3
+	nodes=programs/maelstrom/testdata
+	quorumlab maelstrom test --out "$work" -w g-counter --bin $nodes/counter.js --time-limit 10
+	quorumlab maelstrom test --out "$work" -w broadcast --bin $nodes/broadcast.py --node-count 5 --time-limit 20 --rate 10 --nemesis partition
+	quorumlab check "$work/latest/history.jsonl"
+	status=0
+	quorumlab maelstrom test --out "$work" -w broadcast --node-count 3 --time-limit 10 --nemesis partition --bin $nodes/broadcast.py forgetful || status=$?
+	[ $status = 1 ] || fail "the forgetful node has the exit code $status"
+}
+
+# The fast monitors agree with Porcupine, and the queue with its reference.
+step_references() {
+	go test ./linearizability -run Monitors -histories 200000
+	go test ./mq -run Reference -rapid.checks=500
+}
+
+# Small facts hold for every schedule.
+step_explore() {
+	quorumlab explore --states 20000
+	quorumlab explore synod --depth 8
+	quorumlab when swarm/backup/4
+}
+
+# Existing programs pass in the simulator.
+step_programs() {
+	for example in hashicorpraft nats etcd redlock buntdb stores; do
+		go -C examples/$example test ./...
+	done
+	go -C examples/stores test -tags known ./seaweedraft -run TestRaft
+}
+
+# The order service passes with package mqsim, which finds each of its mistakes and the bugs of client libraries.
+step_consumers() {
+	go -C examples/orders test .
+	test_fails examples/orders 'charged 2 times; .* after .*\.go:' -tags known -run TestMistakes/amqp/not-idempotent -seed 1
+	test_fails examples/orders TestMistakes -tags known -run 'TestMistakes/amqp/(ack|no-)|TestMistakes/mqtt/reconnect|TestMistakes/kafka/(early|reconnect)' -shrink=false -v
+	[ "$(grep -c -- '--- FAIL: TestMistakes/[a-z]*/[a-z-]* ' "$work/output.txt")" = 7 ] || fail "each mistake must be found"
+	go -C examples/orders/libraries test -tags known -run TestByHand .
+	test_fails examples/orders/libraries 'Publishers Return' -tags known -run TestAMQP091Publish -shrink=false
+	test_fails examples/orders/libraries 'Known Deliveries' -tags known -run TestAMQP091Ack -shrink=false
+	test_fails examples/orders/libraries 'Publishers Return' -tags known -run TestWatermillPool -shrink=false
+	test_fails examples/orders/libraries 'only what was published' -tags known -run TestWatermillEmpty -shrink=false
+	test_fails examples/orders/libraries 'No Message Lost.* has committed' -tags known -run TestFranzStartsAtEnd -shrink=false
+	test_fails examples/orders/libraries 'handled twice' -tags known -run TestPahoPublisher -shrink=false
+	test_fails examples/orders/libraries 'handled twice' -tags known -run TestPahoSubscriber -shrink=false
+}
+
+# The known bugs of the examples are found.
+step_known-bugs() {
+	test_fails examples/nats 'Linearizability: ' -modfile old.mod -shrink=false
+	test_fails examples/nats 'Linearizability: ' -tags known -run TestPower -seeds 100 -shrink=false
+	test_fails examples/etcd 'Linearizability: ' -modfile old.mod -tags known -run TestBusy -shrink=false
+	test_fails examples/etcd 'Liveness: ' -tags known -run TestFirstStart -seeds 10 -shrink=false
+	test_fails examples/redlock 'Linearizability: ' -tags known -run TestCrashes -shrink=false
+	test_fails examples/hashicorpraft 'sealed segment has no index block' -modfile old.mod -run TestWAL -seeds 30 -shrink=false
+	test_fails examples/buntdb 'returned an error: \(unexpected EOF\|invalid database\)' -modfile old.mod -seeds 30 -shrink=false
+	test_fails examples/stores/goleveldb 'manifest corrupted' -tags known -shrink=false
+	test_fails examples/stores/badger 'Create a new file' -tags known -seeds 30 -shrink=false
+	store_fails raftwal 'Liveness: ' TestWAL -seed 6
+	store_fails pogreb 'Linearizability: ' TestPogreb -seed 14
+	store_fails pogreb 'panic: opening index' TestClose -seed 10
+	store_fails seaweedraft 'Linearizability: ' TestTornEntry -seed 1
+	store_fails diskqueue 'At Least Once' TestDiskQueue
+	store_fails fastcache 'Linearizability: ' TestFastcache -seed 1
+	store_fails dque 'panic: .* is corrupted' TestDque -seed 6
+	store_fails tidwallwal 'Linearizability: ' TestWAL -seed 8
+	test_fails examples/stores/diskv 'Linearizability: ' -tags known -seed 7 -shrink=false
+	test_fails examples/abd 'To watch it: ' -tags broken -artifacts -outputdir "$work"
+	has_artifact 'explore-*-report.html'
+}

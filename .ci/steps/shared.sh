@@ -1,0 +1,95 @@
+# The functions that steps can call.
+
+fail() { # MESSAGE
+	echo "$1" >&2
+	exit 1
+}
+
+# Installs Debian packages if a program is missing.
+need() { # PROGRAM PACKAGE...
+	command -v "$1" >/dev/null && return
+	apt-get update -q
+	apt-get install -qy "${@:2}"
+}
+
+# Runs the command, which is built once for all steps.
+quorumlab() { # ARGUMENT...
+	[ -x "$temporary/quorumlab" ] || go build -o "$temporary/quorumlab" ./cmd/quorumlab
+	"$temporary/quorumlab" "$@"
+}
+
+# Runs go test, and prints the longest packages and tests.
+timed_tests() { # ARGUMENT...
+	go test -vet=off -json "$@" | go run .ci/longest.go # vet has its own step
+}
+
+# Runs the slow tests of some packages.
+slow_tests() { # PACKAGE...
+	need zsh zsh
+	need openssl openssl
+	need curl curl
+	need mosquitto_sub mosquitto-clients
+	QUORUMLAB_SLOW=$slow_checks timed_tests -timeout 60m "$@"
+}
+
+# Prints the lines of the manual that pin old client libraries.
+old_clients() {
+	grep '^replace github.com/' docs/tools/consumers.md
+}
+
+# Runs a command in every Go module of the repository.
+in_modules() { # COMMAND...
+	local file
+	for file in $(find . \( -name '.?*' -o -name testdata -o -name node_modules -o -path ./out \) -prune -o -name go.mod -print | sort); do
+		echo "$file"
+		(cd "${file%/*}" && "$@")
+	done
+}
+
+# Runs a linter on every module, and on the files with the tag quorumlab.
+lint() { # COMMAND...
+	in_modules "$@" ./...
+	"$@" .ci/goroot.go
+	"$@" .ci/longest.go
+	echo 'the files with the tag quorumlab'
+	go run .ci/goroot.go "$work/goroot"
+	# Package programs builds with the same settings, so most of what this needs is compiled already.
+	GOROOT=$work/goroot GOEXPERIMENT=norandomizedheapbase64 CGO_ENABLED=0 "$@" -tags quorumlab ./programs ./programs/expect
+}
+
+# Requires that the tests in a folder fail, and print a pattern.
+test_fails() { # FOLDER PATTERN ARGUMENT...
+	if go -C "$1" test . "${@:3}" >"$work/output.txt" 2>&1 || ! grep -q "$2" "$work/output.txt"; then
+		cat "$work/output.txt"
+		fail "go test ${*:3} in $1 must fail with \"$2\""
+	fi
+}
+
+# Prints the command with which the last failing test offers to show its run.
+watch_command() {
+	sed -n 's/.*To watch it: //p' "$work/output.txt" | head -n 1
+}
+
+# Requires that a test of a library in examples/stores fails, and so do its tests without the simulator.
+store_fails() { # FOLDER PATTERN TEST ARGUMENT...
+	test_fails "examples/stores/$1" "$2" -tags known -shrink=false -v -run "$3|TestPlain" "${@:4}"
+	if ! grep -q -- '--- FAIL: TestPlain' "$work/output.txt" || grep -- '--- PASS: TestPlain' "$work/output.txt"; then
+		fail "each TestPlain in examples/stores/$1 must fail"
+	fi
+}
+
+# Starts the player until the step ends, and requires that it serves its pages.
+serves_player() { # COMMAND...
+	local address page
+	exec 3< <(exec "$@")
+	trap "kill $!" EXIT
+	read -r _ address <&3
+	for page in '' course/; do
+		curl -fsS --noproxy '*' "$address$page" | grep -c Quorumlab >/dev/null || fail "$address$page is not the player's"
+	done
+}
+
+# Requires that go test -artifacts -outputdir "$work" has written a file.
+has_artifact() { # PATTERN
+	[ -n "$(find "$work/_artifacts" -name "$1")" ] || fail "no artifact is named $1"
+}
