@@ -40,6 +40,7 @@ type Measure struct {
 	isLatency    bool
 	isBacklog    bool
 	isCustom     bool // whether the metric was created by MeasureFunc
+	isNumeric    bool // whether a custom metric has values other than yes and no in this table
 	needs        need
 	needsQueue   bool
 }

@@ -503,3 +503,14 @@ func TestDeadLetterInALaterStageFailsTheMessage(t *testing.T) {
 	assert.False(t, undelivered)
 	assert.True(t, deadLettered)
 }
+
+func TestCountOfOneIsNotAProportion(t *testing.T) {
+	servers := MeasureFunc("servers", "", func(r *lab.Result) float64 { return float64(r.Scenario.Servers) })
+	always := MeasureFunc("always", "", func(*lab.Result) float64 { return 1 })
+	table := measured(t, Study{
+		Scenario: scenario(t, "steady", "duration=1s", "rate=20"), Protocols: []lab.Protocol{lab.Raft},
+		Vary: Vary("servers", 1, 3), Measure: []Measure{servers, always}, Seeds: 3,
+	})
+	assert.Equal(t, 1.0, table.rowsOf(servers)[0].Estimates[0].Low)
+	assert.InDelta(t, math.Pow(0.025, 1.0/3), table.rowsOf(always)[0].Estimates[0].Low, 1e-6, "the Clopper-Pearson bound for 3 of 3")
+}

@@ -104,8 +104,8 @@ func meanOfReadings(bySeed []*outcome, m Measure, index int) Estimate {
 		return Estimate{Value: value, Low: value, High: value, missing: infinite}
 	}
 	var e Estimate
-	if whole, ok := m.proportionOf(values); ok {
-		e = proportionOf(values, whole)
+	if m.isProportion(values) {
+		e = proportionOf(values, m.valueOfYes())
 	} else {
 		e = meanOfEvents(values, stats.Mean(collect(bySeed, func(o *outcome) float64 { return o.Steps[index] })))
 	}
@@ -123,16 +123,25 @@ func meanOfReadings(bySeed []*outcome, m Measure, index int) Estimate {
 	return e.between(low, high)
 }
 
-// proportionOf reports whether m is a custom metric with only yes-or-no values, so that its mean is
-// a proportion. The result whole is the value that means yes: 100 if the unit is "%", and 1
-// otherwise.
-func (m Measure) proportionOf(values []float64) (whole float64, ok bool) {
-	whole = 1
-	if m.unit == "%" {
-		whole = 100
+// isProportion reports whether m is a custom metric with only yes-or-no values at one data point, so
+// that its mean is a proportion.
+func (m Measure) isProportion(values []float64) bool {
+	if m.isNumeric && !slices.Contains(values, 0) {
+		return false // a count or a ratio that happens to be one in every run
 	}
-	values = stats.Finite(values)
-	return whole, m.isCustom && countOf(values, 0)+countOf(values, whole) == len(values)
+	return m.isCustom && !slices.ContainsFunc(values, func(v float64) bool { return !m.isYesOrNo(v) })
+}
+
+// isYesOrNo reports whether a proportion could have the given value in a run. NaN excludes the run.
+func (m Measure) isYesOrNo(value float64) bool {
+	return value == 0 || value == m.valueOfYes() || math.IsNaN(value)
+}
+
+func (m Measure) valueOfYes() float64 {
+	if m.unit == "%" {
+		return 100
+	}
+	return 1
 }
 
 // asShown replaces the mean of an overloaded data point with infinity, because the measured mean

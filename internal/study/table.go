@@ -68,6 +68,7 @@ func (p *Plan) Table() *Table {
 	t.ignored = sync.OnceValue(t.findIgnored)
 	t.hidesSplitVotes = t.anyRun(func(o *outcome) bool { return o.Causes != nil && o.Causes.HidesSplitVotes })
 	for m, measure := range p.study.Measure {
+		measure.isNumeric = measure.isCustom && t.anyRun(func(o *outcome) bool { return !measure.isYesOrNo(o.values[m]) })
 		for i, at := range p.positions {
 			row := Row{Measure: measure, Vary: at.vary.text, By: at.by.text, at: at, index: len(t.Rows)}
 			for protocol := range p.names {
