@@ -578,7 +578,8 @@ func (r *Result) eventsOfTrace(g *causal.Graph, trace mqjudge.Trace) (events []n
 	}
 	if trace.Abandoned > 0 {
 		text := fmt.Sprintf("%s abandons the unconfirmed %.40q, because the queue is at-most-once.", producer, trace.Value)
-		add(narrator.Event{At: trace.Abandoned, Text: text})
+		last := max(0, g.FirstCallAt(trace.Abandoned+1)-1) // a retry at the same instant came first
+		events = append(events, narrator.Event{At: trace.Abandoned, Call: last, Text: text})
 	}
 	if trace.Removed > 0 {
 		add(narrator.Event{At: trace.Removed, Distance: 1, Text: fmt.Sprintf("The queue %q removes %.40q.", trace.Queue, trace.Value)})

@@ -214,6 +214,8 @@ func (s *Script) report(r *Result) {
 		a.where = "In the script:"
 		if s.transcript != nil && !r.hasCustomTimeline() { // only the script's steps identify the queue messages
 			a.story = narrator.Story{Lines: lastLines(s.steps)}
+		} else if len(a.story.Lines) == 0 {
+			a.story.Lines = lastLines(s.steps)
 		} else if len(r.Operations) > s.own {
 			a.where = fmt.Sprintf("In the script, followed by the final reads at %.3f s:", r.Operations[s.own].Called.Seconds())
 		}

@@ -424,3 +424,9 @@ func TestBinaryValues(t *testing.T) {
 		orders.Publish("\xfd is left in the queue")
 	})
 }
+
+func TestFailedCheckShowsTheSteps(t *testing.T) {
+	never := Check("nothing", func(t *CheckT, _ *Result) { t.Errorf("never holds") })
+	_, complaint := playScript(Scenario{Expect: []Expectation{never}}, func(s *Script) { s.Put("x", "1") })
+	assert.Contains(t, complaint, `x: write("1") → ok`)
+}
