@@ -10,7 +10,7 @@ step_slow-studies() {
 	slow_tests ./internal/study
 }
 
-# The parts that build other programs pass their nightly tests.
+# The packages that build other programs pass their nightly tests.
 step_slow-programs() {
 	need qemu-aarch64 qemu-user
 	slow_tests ./programs ./internal/tools/seeded ./internal/grading
@@ -38,12 +38,12 @@ step_powershell() {
 	grep 'In the replay:' "$work/replayed.txt" || fail "the replay says: $(cat "$work/replayed.txt")"
 }
 
-# The migration of an old data folder survives a crash at every place.
+# The migration of an old data directory survives a crash at every crash point.
 step_migrations() {
 	QUORUMLAB_SLOW=all go test -vet=off -timeout 60m ./mq/internal/servertest -run AtEveryCrashPoint
 }
 
-# The tests with real sockets, processes or a browser pass again and again on busy cores.
+# The tests with real sockets, processes or a browser pass repeatedly on busy cores.
 step_stress() {
 	need openssl openssl
 	need curl curl

@@ -26,7 +26,7 @@ step_tidy() {
 	done
 }
 
-# A user's module compiles if it pins the old client libraries as docs/tools/consumers.md says.
+# A user's module compiles if it pins the old client libraries as docs/tools/consumers.md describes.
 step_old-clients() {
 	go -C "$work" mod init mine
 	go -C "$work" mod edit -replace "quorumlab=$PWD"
@@ -71,7 +71,7 @@ step_test() {
 	timed_tests ./...
 }
 
-# The slow checks pass. With --all, so do the nightly tests of the packages without a step of their own.
+# The slow checks pass. With --all, so do the nightly tests of the packages that have no separate step.
 step_slow() {
 	elsewhere='servertest|mqsim' # in the step server
 	[ "$slow_checks" != all ] || elsewhere+='|cmd/quorumlab|internal/study|programs|seeded|grading' # in the steps slow-…
@@ -120,7 +120,7 @@ step_browser() {
 	QUORUMLAB_SLOW=$slow_checks go -C internal/browser test -timeout 900s ./...
 }
 
-# The MQTT server answers random sequences as Mosquitto does.
+# The MQTT server responds to random sequences as Mosquitto does.
 step_mosquitto() {
 	need /usr/sbin/mosquitto mosquitto
 	MOSQUITTO=/usr/sbin/mosquitto go test ./mq/mqtt -count 1 -run Mosquitto -seeds 200

@@ -5,7 +5,7 @@ step_released-tests() {
 	bash .ci/released-tests
 }
 
-# The archive of a release works outside the checkout and without Go, and a command that needs Go says so.
+# The archive of a release works outside the checkout and without Go, and a command that needs Go reports that requirement.
 step_archive() {
 	need curl curl
 	bash .ci/archives "$work" "linux/$(go env GOARCH)"
@@ -51,7 +51,7 @@ step_server() {
 	QUORUMLAB_SLOW=$slow_checks timed_tests -timeout 60m -skip AtEveryCrashPoint ./mq/internal/servertest ./programs/mqsim
 }
 
-# The AMQP server answers random sequences of methods as RabbitMQ does, and the HTTP port its requests.
+# The AMQP server and the HTTP API respond to random requests as RabbitMQ does.
 step_rabbitmq() {
 	bash .ci/rabbitmq bash -ec '
 		go test ./internal/server/management -count 1 -run LikeRabbitMQ # first, because it compares totals
@@ -92,7 +92,7 @@ step_references() {
 	go test ./mq -run Reference -rapid.checks=500
 }
 
-# Small facts hold for every schedule.
+# The invariants hold for every short schedule.
 step_explore() {
 	quorumlab explore --states 20000
 	quorumlab explore synod --depth 8

@@ -57,8 +57,8 @@ lint() { # COMMAND...
 	GOROOT=$work/goroot GOEXPERIMENT=norandomizedheapbase64 CGO_ENABLED=0 "$@" -tags quorumlab ./programs ./programs/expect
 }
 
-# Requires that the tests in a folder fail, and print a pattern.
-test_fails() { # FOLDER PATTERN ARGUMENT...
+# Requires that the tests in a directory fail and print a pattern.
+test_fails() { # DIRECTORY PATTERN ARGUMENT...
 	if go -C "$1" test . "${@:3}" >"$work/output.txt" 2>&1 || ! grep -q "$2" "$work/output.txt"; then
 		cat "$work/output.txt"
 		fail "go test ${*:3} in $1 must fail with \"$2\""
@@ -71,7 +71,7 @@ watch_command() {
 }
 
 # Requires that a test of a library in examples/stores fails, and so do its tests without the simulator.
-store_fails() { # FOLDER PATTERN TEST ARGUMENT...
+store_fails() { # DIRECTORY PATTERN TEST ARGUMENT...
 	test_fails "examples/stores/$1" "$2" -tags known -shrink=false -v -run "$3|TestPlain" "${@:4}"
 	if ! grep -q -- '--- FAIL: TestPlain' "$work/output.txt" || grep -- '--- PASS: TestPlain' "$work/output.txt"; then
 		fail "each TestPlain in examples/stores/$1 must fail"

@@ -132,7 +132,7 @@ func (t *Table) Checks() (lines []string) {
 			if !t.allHaveNote(note) {
 				sentences = append(sentences, note)
 			} else if i == 0 {
-				shared = append(shared, note)
+				shared = append(shared, t.sharedNote(note))
 			}
 		}
 		lines = append(lines, strings.Join(sentences, " "))
@@ -148,11 +148,19 @@ func (t *Table) evidenceNotes() (notes []string) {
 			if !t.allHaveNote(note) && j.Passes() {
 				notes = append(notes, j.Protocol+": "+note)
 			} else if i == 0 && j.Passes() {
-				notes = append(notes, note)
+				notes = append(notes, t.sharedNote(note))
 			}
 		}
 	}
 	return notes
+}
+
+// sharedNote labels a note that all protocols have, because its counts cover only one protocol's runs.
+func (t *Table) sharedNote(note string) string {
+	if len(t.judged) == 1 {
+		return note
+	}
+	return "For each protocol: " + note
 }
 
 func (t *Table) allHaveNote(note string) bool {

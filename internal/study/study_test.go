@@ -415,3 +415,13 @@ func FuzzRequest(f *testing.F) {
 		}
 	})
 }
+
+func TestSharedNotesCountRunsPerProtocol(t *testing.T) {
+	table := measured(t, Study{
+		Scenario: scenario(t, "steady", "servers=3", "duration=2s", "rate=20"), Measure: []Measure{Availability}, Seeds: 3,
+		Vary: Vary("faults", "none", "crash,start=1s,target=S1+S2"),
+	})
+	for _, notes := range [][]string{table.Checks(), table.evidenceNotes()} {
+		assert.Regexp(t, `(?m)^For each protocol: .*\(3 of 6 runs\)$`, strings.Join(notes, "\n"))
+	}
+}
