@@ -175,7 +175,10 @@ func (p *plan) neededOf(members int) int {
 //
 // Only a scenario with a log performs the experiment. The additional runs call the user's factories
 // and handlers, which would corrupt any counters or servers that a caller of Run has saved.
-type effectLog struct{ effective sync.Map }
+type effectLog struct {
+	mu        sync.Mutex // a sync.Map would be recompiled in every package that uses a Scenario
+	effective map[effectKey]bool
+}
 
 func init() {
 	ablation.Enable = func(scenario any) {
@@ -191,12 +194,18 @@ type effectKey struct {
 }
 
 func (l *effectLog) add(p Protocol, f sim.Fault) {
-	l.effective.Store(effectKey{p.Name, f}, true)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.effective == nil {
+		l.effective = make(map[effectKey]bool)
+	}
+	l.effective[effectKey{p.Name, f}] = true
 }
 
 func (l *effectLog) contains(p Protocol, f sim.Fault) bool {
-	_, found := l.effective.Load(effectKey{p.Name, f})
-	return found
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.effective[effectKey{p.Name, f}]
 }
 
 // The liveness deadlines assume a cluster with spare capacity. We estimate whether a plan's
