@@ -38,8 +38,8 @@ var releasedFolders = map[string]string{
 // command check the complete contents after a migration without crashes.
 func TestMigration(t *testing.T) {
 	testflags.OnlySlow(t)
-	manifestLine := lineOf(t, inModule("internal/server/manifest.go"), "folder.WriteFile(")
-	identityLine := lineOf(t, inModule("mq/broker/identity.go"), "folder.WriteFile(")
+	manifestLine := lineOf(t, inModule("internal/server/manifest.go"), "durable.WriteFile(")
+	identityLine := lineOf(t, inModule("mq/broker/identity.go"), "durable.WriteFile(")
 	for i, release := range []string{"0.2", "0.3"} {
 		t.Run(release, func(t *testing.T) {
 			c := migration(t, release, broker.Protocols()[i], 1)
