@@ -332,6 +332,8 @@ func TestCheckInitialState(t *testing.T) {
 	assert.Equal(t, []json.RawMessage{json.RawMessage("null")}, j.Explanation.Instead)
 	for initial, want := range map[string]string{
 		"4":        `--initial: 4 is an integer, but the values in the file are strings; use '"4"'`,
+		"a=4":      `use an object such as '{"a":0}'`,
+		"a: 4":     `use an object such as '{"a":0}'`,
 		`["4"]`:    `--initial: ["4"] is not a string or an integer`,
 		`{"a":4`:   `--initial: {"a":4 is not valid JSON`,
 		`{"a":{}}`: `--initial: {} is not a string or an integer`,

@@ -9,6 +9,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 
 	"quorumlab/internal/history/historyfile"
 	"quorumlab/internal/text/names"
@@ -66,10 +67,28 @@ func (j *job) addInitial(read *histories.File) error {
 	if err != nil || len(states) == 0 {
 		return err
 	}
+	if err := j.rejectAssignment(read.History); err != nil {
+		return err
+	}
 	if _, err := read.Begin(j.model.name, states); err != nil {
 		return fmt.Errorf("%s: %w", source, err)
 	}
 	return nil
+}
+
+// rejectAssignment returns an error if --initial has the form KEY=VALUE or KEY:VALUE for a key in h.
+// That text would become the value of every key, and cause a false violation.
+func (j *job) rejectAssignment(h linearizability.History) error {
+	separator := strings.IndexAny(j.Initial, "=:")
+	if separator <= 0 {
+		return nil
+	}
+	key := strings.TrimSpace(j.Initial[:separator])
+	if !slices.ContainsFunc(h, func(op linearizability.Operation) bool { return op.Key == key }) {
+		return nil
+	}
+	return fmt.Errorf("--initial: %q is not JSON; to set a key, use an object such as '{%q:0}', or to use the text as a value, add double quotes",
+		j.Initial, key)
 }
 
 // addZeroValue initialises every key in a history read from a Porcupine visualisation, to match the
