@@ -1,4 +1,5 @@
-# The long searches, and the checks that need unusual tools. They run by name or with .ci/run --all.
+# The long searches, and the checks that need unusual tools or large builds.
+# They run by name or with .ci/run --all.
 
 # The command passes its nightly tests, with the upgrades of the server and all outputs of the manual.
 step_slow-command() {
@@ -178,4 +179,36 @@ step_benchmarks() {
 		*) eval "$command -benchtime 1x" | grep -E '^Benchmark\S*\s+1\s' ;; # go test passes even if no benchmark matches
 		esac
 	done <<<"$commands"
+}
+
+# Existing programs pass in the simulator.
+step_programs() {
+	for example in hashicorpraft nats etcd redlock buntdb stores; do
+		go -C examples/$example test ./...
+	done
+	go -C examples/stores test -tags known ./seaweedraft -run TestRaft
+}
+
+# The known bugs of the examples are found.
+step_known-bugs() {
+	test_fails examples/nats 'Linearizability: ' -modfile old.mod -shrink=false
+	test_fails examples/nats 'Linearizability: ' -tags known -run TestPower -seeds 100 -shrink=false
+	test_fails examples/etcd 'Linearizability: ' -modfile old.mod -tags known -run TestBusy -shrink=false
+	test_fails examples/etcd 'Liveness: ' -tags known -run TestFirstStart -seeds 10 -shrink=false
+	test_fails examples/redlock 'Linearizability: ' -tags known -run TestCrashes -shrink=false
+	test_fails examples/hashicorpraft 'sealed segment has no index block' -modfile old.mod -run TestWAL -seeds 30 -shrink=false
+	test_fails examples/buntdb 'returned an error: \(unexpected EOF\|invalid database\)' -modfile old.mod -seeds 30 -shrink=false
+	test_fails examples/stores/goleveldb 'manifest corrupted' -tags known -shrink=false
+	test_fails examples/stores/badger 'Create a new file' -tags known -seeds 30 -shrink=false
+	store_fails raftwal 'Liveness: ' TestWAL -seed 6
+	store_fails pogreb 'Linearizability: ' TestPogreb -seed 14
+	store_fails pogreb 'panic: opening index' TestClose -seed 10
+	store_fails seaweedraft 'Linearizability: ' TestTornEntry -seed 1
+	store_fails diskqueue 'At Least Once' TestDiskQueue
+	store_fails fastcache 'Linearizability: ' TestFastcache -seed 1
+	store_fails dque 'panic: .* is corrupted' TestDque -seed 6
+	store_fails tidwallwal 'Linearizability: ' TestWAL -seed 8
+	test_fails examples/stores/diskv 'Linearizability: ' -tags known -seed 7 -shrink=false
+	test_fails examples/abd 'To watch it: ' -tags broken -artifacts -outputdir "$work"
+	has_artifact 'explore-*-report.html'
 }

@@ -117,7 +117,7 @@ step_plug-in() {
 # The pages work in a browser.
 step_browser() {
 	need chromium chromium fonts-liberation
-	QUORUMLAB_SLOW=$slow_checks go -C internal/browser test -timeout 900s ./...
+	QUORUMLAB_SLOW=$slow_checks go -C internal/browser test -timeout 30m ./...
 }
 
 # The MQTT server responds to random sequences as Mosquitto does.

@@ -99,14 +99,6 @@ step_explore() {
 	quorumlab when swarm/backup/4
 }
 
-# Existing programs pass in the simulator.
-step_programs() {
-	for example in hashicorpraft nats etcd redlock buntdb stores; do
-		go -C examples/$example test ./...
-	done
-	go -C examples/stores test -tags known ./seaweedraft -run TestRaft
-}
-
 # The order service passes with package mqsim, which finds each of its mistakes and the bugs of client libraries.
 step_consumers() {
 	go -C examples/orders test .
@@ -121,28 +113,4 @@ step_consumers() {
 	test_fails examples/orders/libraries 'No Message Lost.* has committed' -tags known -run TestFranzStartsAtEnd -shrink=false
 	test_fails examples/orders/libraries 'handled twice' -tags known -run TestPahoPublisher -shrink=false
 	test_fails examples/orders/libraries 'handled twice' -tags known -run TestPahoSubscriber -shrink=false
-}
-
-# The known bugs of the examples are found.
-step_known-bugs() {
-	test_fails examples/nats 'Linearizability: ' -modfile old.mod -shrink=false
-	test_fails examples/nats 'Linearizability: ' -tags known -run TestPower -seeds 100 -shrink=false
-	test_fails examples/etcd 'Linearizability: ' -modfile old.mod -tags known -run TestBusy -shrink=false
-	test_fails examples/etcd 'Liveness: ' -tags known -run TestFirstStart -seeds 10 -shrink=false
-	test_fails examples/redlock 'Linearizability: ' -tags known -run TestCrashes -shrink=false
-	test_fails examples/hashicorpraft 'sealed segment has no index block' -modfile old.mod -run TestWAL -seeds 30 -shrink=false
-	test_fails examples/buntdb 'returned an error: \(unexpected EOF\|invalid database\)' -modfile old.mod -seeds 30 -shrink=false
-	test_fails examples/stores/goleveldb 'manifest corrupted' -tags known -shrink=false
-	test_fails examples/stores/badger 'Create a new file' -tags known -seeds 30 -shrink=false
-	store_fails raftwal 'Liveness: ' TestWAL -seed 6
-	store_fails pogreb 'Linearizability: ' TestPogreb -seed 14
-	store_fails pogreb 'panic: opening index' TestClose -seed 10
-	store_fails seaweedraft 'Linearizability: ' TestTornEntry -seed 1
-	store_fails diskqueue 'At Least Once' TestDiskQueue
-	store_fails fastcache 'Linearizability: ' TestFastcache -seed 1
-	store_fails dque 'panic: .* is corrupted' TestDque -seed 6
-	store_fails tidwallwal 'Linearizability: ' TestWAL -seed 8
-	test_fails examples/stores/diskv 'Linearizability: ' -tags known -seed 7 -shrink=false
-	test_fails examples/abd 'To watch it: ' -tags broken -artifacts -outputdir "$work"
-	has_artifact 'explore-*-report.html'
 }
