@@ -35,7 +35,7 @@ import (
 //   - Message queues: Queue, Exchange and Log. See [NewQueueScript].
 //   - Faults: Crash and Restart; Pause and Resume; Cut, Partition, CutOneWay and Reconnect; and
 //     Begin for any other fault in package sim. Heal ends all of them.
-//   - Servers: Leader, WaitForLeader, WaitForMessage, State, Applied, WaitForSameState,
+//   - Servers: Leader, WaitForLeader, WaitForMessage, Status, State, Applied, WaitForSameState,
 //     TransferLeadership and ChangeMembership.
 //
 // When the test ends, a client reads back any writes that the script has not read, and the checkers

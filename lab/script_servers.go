@@ -230,6 +230,27 @@ func (s *Script) checksum(server node.ID) uint64 {
 	return 0
 }
 
+// Status returns a server's role, term and log indexes, or the zero value while the server is down.
+// It fails the test if the server does not implement [node.StatusReporter].
+func (s *Script) Status(server node.ID) node.Status {
+	s.t.Helper()
+	s.watcher.Call("")
+	if !slices.Contains(s.servers, server) {
+		resultpage.Fatalf(s.t, "server %d does not exist; the cluster has %d servers", server, len(s.servers))
+		return node.Status{}
+	}
+	switch h := s.sim.world.Handler(server).(type) {
+	case nil:
+	case node.StatusReporter:
+		status := h.Status()
+		status.Members = slices.Clone(status.Members)
+		return status
+	default:
+		resultpage.Fatalf(s.t, "%s does not report its status; implement node.StatusReporter", sim.Name(server))
+	}
+	return node.Status{}
+}
+
 // Applied returns the commands that a server has applied since it last booted, in order. Commands
 // that were restored from a snapshot are not included.
 func (s *Script) Applied(server node.ID) [][]byte {

@@ -292,3 +292,20 @@ func TestSameStateComparesHiddenData(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusFollowsAFailover(t *testing.T) {
+	Scenario{}.RunScript(t, func(t *testing.T, s *Script) {
+		s.Put("x", "1")
+		old := s.Leader()
+		before := s.Status(old)
+		s.Crash(sim.Leader)
+		s.Put("x", "2")
+		after := s.Status(s.Leader())
+		assert.Zero(t, s.Status(old))
+		assert.Equal(t, before.Role, after.Role)
+		assert.Greater(t, after.Term, before.Term)
+		assert.Greater(t, after.Committed, before.Committed)
+	})
+	_, complaint := playScript(Scenario{}, func(s *Script) { s.Status(9) })
+	assert.Contains(t, complaint, "server 9 does not exist")
+}

@@ -41,6 +41,7 @@ func TestIsolatedLeader(t *testing.T) {
 		cluster.Cut(sim.Machines(old))
 		require.False(t, cluster.Client(old).TryPut("x", "2"))
 		cluster.Put("x", "3")
+		require.Greater(t, cluster.Status(cluster.Leader()).Term, cluster.Status(old).Term)
 		cluster.Heal()
 		cluster.WaitForSameState()
 		require.Equal(t, "3", cluster.Get("x"))
