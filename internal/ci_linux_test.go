@@ -66,7 +66,9 @@ func TestCIRunner(t *testing.T) {
 		{"FAILS=archive", "--release", 1, "build=ok archive=FAILED vet=ok total=FAILED", "vet ran"},
 		{"FAILS=vet", "", 1, "build=ok vet=FAILED total=FAILED", "build ran"},
 		{"DIES=vet", "", 1, "build=ok vet=FAILED total=FAILED", "FAILED to finish"},
-		{"", "build --relase", 2, "", `There is no step "--relase"`},
+		{"", "build --relase", 2, "", `The flag "--relase" is unknown`},
+		{"", "build biuld", 2, "", `There is no step "biuld"`},
+		{"", "build build", 0, "build=ok total=ok", "build ran"},
 	} {
 		t.Run(c.environment+" run "+c.arguments, func(t *testing.T) {
 			output, code := runCI(t, c.environment, c.arguments)

@@ -36,7 +36,7 @@ step_powershell() {
 	test_fails examples/tickets 'To watch it: ' -flawed -seeds 10
 	echo "$(watch_command) -outputdir '$work'" >"$work/replay.ps1"
 	pwsh -NoProfile -File "$work/replay.ps1" >"$work/replayed.txt" || true
-	grep 'In the replay:' "$work/replayed.txt" || fail "the replay says: $(cat "$work/replayed.txt")"
+	grep 'In the replay:' "$work/replayed.txt" || fail "the replay printed: $(cat "$work/replayed.txt")"
 }
 
 # The migration of an old data directory survives a crash at every crash point.
@@ -71,7 +71,7 @@ step_scenarios() {
 	go test ./scenarios -timeout 30m -run Swarm -seeds 150
 }
 
-# No correct protocol is accused under 2,000 schedules that a user might write.
+# No correct protocol is reported as incorrect under 2,000 schedules that a user might write.
 step_schedules() {
 	QUORUMLAB_SLOW=1 go test -vet=off -timeout 30m ./cmd/quorumlab -run NoFalseAccusation -schedules 2000
 }
@@ -89,8 +89,9 @@ step_race-all() {
 	done
 }
 
-# Package programs and quorumlab test work with the newest Go release too, which the go command downloads. The step slow-programs tests the one before.
+# Package programs and quorumlab test work with the newest Go release too, which the go command downloads. The slow-programs step tests the previous release.
 step_newest-go() {
+	need gcc gcc libc6-dev
 	# A Go in the module cache is copied for the simulator. Each test with its own cache would then compile it again.
 	cp -r "$(GOTOOLCHAIN=go1.27.3 go env GOROOT)" "$work/go"
 	chmod -R u+w "$work/go"
@@ -135,10 +136,10 @@ step_all-drills() {
 # The swarms pass 20,000 fixed seeds, other than those of go test.
 step_swarms() {
 	bash .ci/swarms 20000 1001
-	# Much damage together with changes of members has found real bugs.
+	# Heavy corruption combined with membership changes has found real bugs.
 	quorumlab run swarm --protocol paxos --seeds 200 --set servers=5 --set bitRot=300ms/1s --set crash=600ms/300ms \
 		--set changes=300ms --set stopToChange=true --set snapshotEvery=20 --set wipe=off --set lyingDisk=off
-	# In two parts, as on two machines.
+	# In two shards, as on two machines.
 	for part in 1 2; do
 		quorumlab run swarm --protocol raft --seed 2001 --seeds 100 --shard $part/2 --results "$work/sweep-$part.jsonl"
 	done

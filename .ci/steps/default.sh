@@ -111,7 +111,7 @@ step_plug-in() {
 	has_artifact '*-report.html'
 	test_fails examples/tickets 'To watch it: ' -flawed -seeds 10
 	eval "$(watch_command) -outputdir \"\$work\"" >"$work/replayed.txt" || true
-	grep 'In the replay:' "$work/replayed.txt" || fail "the replay says: $(cat "$work/replayed.txt")"
+	grep 'In the replay:' "$work/replayed.txt" || fail "the replay printed: $(cat "$work/replayed.txt")"
 }
 
 # The pages work in a browser.

@@ -15,7 +15,7 @@ step_archive() {
 	sha256sum --check SHA256SUMS
 	tar xzf quorumlab-*.tar.gz --strip-components 1
 	for notice in 'FreeType Team' licenses/ftl.txt zstd/internal/xxhash snappy/xerial 'Bigelow & Holmes'; do
-		grep -qF "$notice" LICENSES.txt || fail "LICENSES.txt lacks $notice"
+		grep -qF "$notice" LICENSES.txt || fail "LICENSES.txt is missing $notice"
 	done
 	without_go=(env -i PATH=/nowhere "HOME=$work" ./quorumlab)
 	"${without_go[@]}" compare leader-crash --measure gap --why --out out
@@ -24,12 +24,12 @@ step_archive() {
 	for arguments in test 'grade class' 'bugs vote-twice' 'play --out site'; do
 		status=0
 		"${without_go[@]}" $arguments 2>complaint.txt || status=$?
-		grep 'requires the go command' complaint.txt || fail "$arguments says: $(cat complaint.txt)"
+		grep 'requires the go command' complaint.txt || fail "$arguments printed: $(cat complaint.txt)"
 		[ $status = 2 ] || fail "$arguments has the exit code $status"
 	done
 }
 
-# etcd-io/raft v3.7.0 and v3.6.0 pass as a user's own protocol, and reproduce the causes marked as replicated.
+# etcd-io/raft v3.7.0 and v3.6.0 pass as a user-defined protocol, and reproduce the causes marked as replicated.
 step_etcdraft() {
 	go -C examples/etcdraft test ./...
 	go -C examples/etcdraft test -modfile v36.mod -tags v36 ./...

@@ -25,6 +25,7 @@ timed_tests() { # ARGUMENT...
 
 # Runs the slow tests of some packages.
 slow_tests() { # PACKAGE...
+	need gcc gcc libc6-dev
 	need zsh zsh
 	need openssl openssl
 	need curl curl

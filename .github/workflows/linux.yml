@@ -35,8 +35,8 @@ jobs:
           path: |
             /go/pkg/mod
             ~/.cache/go-build
-          key: go-${{ github.workflow }}-${{ hashFiles('**/go.sum') }}
-          restore-keys: go-${{ github.workflow }}-
+          key: go-${{ inputs.arguments }}-${{ github.workflow }}-${{ hashFiles('**/go.sum') }}
+          restore-keys: go-${{ inputs.arguments }}-${{ github.workflow }}-
       - uses: actions/setup-node@v6
         with:
           node-version: 22

@@ -12,6 +12,10 @@ jobs:
     uses: ./.github/workflows/linux.yml
     with:
       arguments: --release
+  other-systems:
+    uses: ./.github/workflows/linux.yml
+    with:
+      arguments: other-systems
   swarms: # unlike the sweep, this job covers the queues too
     runs-on: ubuntu-latest
     timeout-minutes: 90

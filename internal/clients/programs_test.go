@@ -17,7 +17,7 @@ import (
 func need(t *testing.T, command ...string) {
 	out, err := exec.Command(command[0], command[1:]...).CombinedOutput()
 	if err != nil && os.Getenv("QUORUMLAB_SLOW") == "" {
-		t.Skipf("%s is missing; see the step kafka-clients in .ci/run", command)
+		t.Skipf("%s is missing; run bash .ci/run kafka-clients", command)
 	}
 	require.NoError(t, err, "%s", out)
 }

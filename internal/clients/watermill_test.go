@@ -17,7 +17,7 @@ import (
 )
 
 // watermillFeatures returns what Watermill's suite may expect of any of our brokers. Its tests use
-// thousands of messages only at night.
+// thousands of messages only with QUORUMLAB_SLOW=all.
 func watermillFeatures() tests.Features {
 	return tests.Features{Persistent: true, ForceShort: os.Getenv("QUORUMLAB_SLOW") != "all"}
 }
