@@ -184,7 +184,7 @@ func TestSummaryCountsWhatHappened(t *testing.T) {
 	sweep := RunSeeds(t.Context(), s, Raft, 1, 6, nil)
 	assert.Regexp(t, `^the leader crashed in [1-5] of 6 seeds, some other server crashed in [1-5] of 6 seeds, [^\n]*$`, sweep.Judgement.String())
 	assert.Contains(t, evidence.Judge(sweep.Evidence, evidence.Options{Study: true}).String(), "took effect only")
-	assert.Contains(t, strings.Join(evidence.Judge(sweep.Evidence, evidence.Options{Study: true}).Notes, " "), "times. Where it missed: ")
+	assert.Contains(t, strings.Join(evidence.Judge(sweep.Evidence, evidence.Options{Study: true}).Notes, " "), "times. In the other cases: ")
 	s.Guarantees.NoLeader = true
 	s.Schedule = parsed(t, "crash,start=1ms,end=1s,target=leader")
 	assert.Empty(t, RunSeeds(t.Context(), s, Raft, 1, 1, nil).Judgement.Missing)

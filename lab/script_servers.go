@@ -218,13 +218,16 @@ func (s *Script) State(server node.ID) string {
 }
 
 // checksum returns a hash of a running server's complete state, or zero if its state machine offers
-// none. Snapshots are unsuitable, because equal states may have different encodings.
+// none. Custom snapshots are unsuitable, because equal states may have different encodings.
 func (s *Script) checksum(server node.ID) uint64 {
 	r := s.replicas[server]
 	if r == nil || s.sim.world.Handler(server) == nil {
 		return 0
 	}
-	if machine, ok := r.machine.(interface{ Hash() uint64 }); ok {
+	switch machine := r.machine.(type) {
+	case *rsm.KeyValue:
+		return rsm.HashBytes(0, machine.Snapshot())
+	case interface{ Hash() uint64 }:
 		return machine.Hash()
 	}
 	return 0

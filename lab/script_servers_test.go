@@ -261,6 +261,13 @@ func TestSameStateComparesHiddenData(t *testing.T) {
 			},
 			change: func(s *Script) { s.Put("z", "new") },
 		},
+		"ambiguous text": {
+			prepare: func(s *Script) { s.Put("a", "1 b=2") },
+			change: func(s *Script) {
+				s.Put("a", "1")
+				s.Put("b", "2")
+			},
+		},
 		"queue": {
 			workload: Messaging{HashEvery: 1}.Workload(),
 			prepare:  func(s *Script) { s.Queue("orders").Publish("book") },

@@ -55,7 +55,7 @@ func (t *task) applyEffect(subject *origin, name string) {
 	again := ""
 	switch isFollowUp := subject == t.message.origin && t.message.text != subject.body; {
 	case len(subject.life.Effects[name]) == 0:
-	case isFollowUp: // effects are counted for the producer's message, so this one may be new
+	case isFollowUp: // effects are counted for the producer's message, so the effect may be new for this follow-up
 		again = fmt.Sprintf(", again on behalf of %q", subject.body)
 	default:
 		again = " again"

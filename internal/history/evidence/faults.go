@@ -22,7 +22,7 @@ func (e Evidence) judgeFault(j *Judgement, f Fault, o Options) {
 	}
 	switch worked := f.Hit + f.Prevented; {
 	case worked > 0 && worked < f.Planned && o.Study && f.Miss != "":
-		report(false, "The fault %q took effect only %d of %d times. Where it missed: %s", f.Name, worked, f.Planned, f.Miss)
+		report(false, "The fault %q took effect only %d of %d times. In the other cases: %s", f.Name, worked, f.Planned, f.Miss)
 	case f.Hit == 0 && f.Prevented > 0:
 		report(false, "The fault %q never took effect, because another fault prevented it.", f.Name)
 	case worked > 0:
