@@ -217,6 +217,9 @@ func (s *Script) State(server node.ID) string {
 	return fmt.Sprintf("%q", r.machine.Snapshot())
 }
 
+// stateHasher is implemented by state machines that can hash their complete state.
+type stateHasher interface{ Hash() uint64 }
+
 // checksum returns a hash of a running server's complete state, or zero if its state machine offers
 // none. Custom snapshots are unsuitable, because equal states may have different encodings.
 func (s *Script) checksum(server node.ID) uint64 {
@@ -227,7 +230,7 @@ func (s *Script) checksum(server node.ID) uint64 {
 	switch machine := r.machine.(type) {
 	case *rsm.KeyValue:
 		return rsm.HashBytes(0, machine.Snapshot())
-	case interface{ Hash() uint64 }:
+	case stateHasher:
 		return machine.Hash()
 	}
 	return 0
