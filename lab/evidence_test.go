@@ -73,9 +73,16 @@ func TestEvidenceOfARun(t *testing.T) {
 }
 
 func TestCrashesBeforeBootAreCounted(t *testing.T) {
-	for _, start := range []string{"0s", "1ms"} {
-		r := Run(smallWithFaults(t, "crash,start="+start+",end=1s,target=S1+S2"), Raft, 1)
-		assert.Equal(t, map[string]int{evidence.ServerCrashed: 2}, r.Evidence().Hits, start)
+	for _, isBooted := range []bool{false, true} {
+		r, complaint := playScript(Scenario{Servers: 5}, func(s *Script) {
+			if isBooted {
+				s.Wait(time.Millisecond)
+			}
+			s.Crash("S1+S2")
+			s.Put("x", "1")
+		})
+		require.Empty(t, complaint)
+		assert.Equal(t, map[string]int{evidence.ServerCrashed: 2}, r.Evidence().Hits, "booted: %v", isBooted)
 	}
 }
 
