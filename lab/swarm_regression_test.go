@@ -43,6 +43,7 @@ func TestRareFailures(t *testing.T) {
 		"vote-not-written":      exitAsCandidate,
 		"long-promises":         promiseOutlastsHeartbeat,
 		"promise-goes-down":     exitOnUnreadableCopy("paxos-promise-2"),
+		"mark-lags":             detectsCorruptionWithoutGroupCommit,
 	} {
 		t.Run(file, func(t *testing.T) {
 			frozen, err := ReadReplayFile("testdata/regressions/" + file + ".json")
@@ -57,6 +58,15 @@ func TestRareFailures(t *testing.T) {
 			assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 			assert.True(t, reached, "the run no longer reaches its subject")
 		})
+	}
+}
+
+// detectsCorruptionWithoutGroupCommit matches a Paxos server that restarts with bit rot in a record
+// that waited for several syncs. A durability mark that lags behind those syncs hides the corruption.
+func detectsCorruptionWithoutGroupCommit(e *simulation) func(*sim.Event) bool {
+	return func(event *sim.Event) bool {
+		s, running := e.world.Handler(event.Machine).(*paxos.Server)
+		return e.plan.Settings.NoBatching && running && s.Damaged()
 	}
 }
 

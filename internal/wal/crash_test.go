@@ -47,6 +47,8 @@ func (m *machine) step(letter byte, record string) {
 		m.file++
 		require.NoError(m.t, m.log.ReplaceCopies("file", []byte(strconv.Itoa(m.file))))
 		m.log.Send(1, promise{len(m.records), m.file})
+	case 'u': // disable group commit until the next restart
+		m.log.SyncEachRecord()
 	case 'c':
 		m.log.Cut()
 	case 'd': // drop all records but the newest
@@ -216,10 +218,18 @@ func TestEveryCrashAfterACrash(t *testing.T) {
 // TestLongRunsWithCrashes covers what short scripts can't: many records of different
 // lengths, and many crashes.
 func TestLongRunsWithCrashes(t *testing.T) {
+	t.Run("grouped", func(t *testing.T) { checkLongRuns(t, false) })
+	t.Run("ungrouped", func(t *testing.T) { checkLongRuns(t, true) })
+}
+
+func checkLongRuns(t *testing.T, ungrouped bool) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := newMachine(t)
 		pick := func(n int) int { return rapid.IntRange(0, n-1).Draw(t, "pick") }
 		for range rapid.IntRange(0, 150).Draw(t, "steps") {
+			if ungrouped && m.log.ungrouped == nil {
+				m.log.SyncEachRecord()
+			}
 			if letter := "aaaaafffssssrecdwX"[pick(18)]; letter == 'X' {
 				m.crash(pick)
 			} else {

@@ -178,7 +178,7 @@ func (l *Log) Append(record []byte) error {
 	if len(record) > MaxRecordBytes {
 		return fmt.Errorf("write-ahead log %s: record of %d bytes exceeds the limit of %d bytes", l.name, len(record), MaxRecordBytes)
 	}
-	n := frameNumbers{number: l.written.records + 1, mark: l.durable.records, dropped: l.dropped()}
+	n := frameNumbers{number: l.written.records + 1, mark: l.mark(), dropped: l.dropped()}
 	if l.file == "" {
 		l.begin(n.number)
 	}
@@ -266,6 +266,7 @@ func (l *Log) Synced(s node.Sync, err error) error {
 	}
 	l.syncing = 0
 	l.durable = l.covered
+	l.finishSync()
 	if l.numbers != nil {
 		l.numbers.Raise(l.endName, l.durable.records)
 	}

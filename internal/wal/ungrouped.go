@@ -4,6 +4,10 @@ package wal
 type ungrouped struct {
 	queued  uint64    // number of the last record for which a sync has been queued
 	flushes []flushed // oldest first
+
+	// A sync covers every record on the disk, including those that still wait for their own sync.
+	covering uint64 // number of the last record that the sync in progress covers
+	onDisk   uint64 // number of the last record that a completed sync covered
 }
 
 // flushed represents the records written by one handler call while group commit is disabled. They
@@ -31,7 +35,11 @@ func (l *Log) queueSyncs() {
 // queued for a handler call.
 func (l *Log) takeSync() position {
 	u := l.ungrouped
-	if u == nil || len(u.flushes) == 0 {
+	if u == nil {
+		return l.written
+	}
+	u.covering = l.written.records
+	if len(u.flushes) == 0 {
 		return l.written
 	}
 	oldest := &u.flushes[0]
@@ -41,4 +49,21 @@ func (l *Log) takeSync() position {
 	}
 	u.flushes = u.flushes[1:]
 	return oldest.end
+}
+
+// finishSync records that the sync in progress has completed successfully.
+func (l *Log) finishSync() {
+	if u := l.ungrouped; u != nil {
+		u.onDisk = u.covering
+	}
+}
+
+// mark returns the durability mark for the next frame. With group commit disabled, Durable can lag
+// many syncs behind the disk. If the mark lagged too, Open would mistake corruption in those records
+// for a torn tail, even after they had been acknowledged.
+func (l *Log) mark() uint64 {
+	if u := l.ungrouped; u != nil {
+		return max(l.durable.records, u.onDisk)
+	}
+	return l.durable.records
 }
