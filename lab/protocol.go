@@ -2,6 +2,7 @@ package lab
 
 import (
 	"cmp"
+	"errors"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -495,3 +496,9 @@ func typeName(m node.Message) string {
 
 // isSynod reports whether p is [Synod] or a copy of it.
 func (p Protocol) isSynod() bool { return p.decree != nil }
+
+// rejectsConfig reports whether a Raft or Paxos server refused to start with the configuration from
+// Protocol.Server. That is a mistake in the test, so it must not count as a violation.
+func rejectsConfig(failure error) bool {
+	return errors.As(failure, new(*raft.ConfigError)) || errors.As(failure, new(*paxos.ConfigError))
+}

@@ -16,6 +16,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/internal/swarm"
+	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/paxos"
 	"quorumlab/raft"
@@ -189,6 +190,40 @@ func TestProtocolsNameTimersAndMessages(t *testing.T) {
 				}
 				require.True(t, slices.ContainsFunc(all.States, described), "%s: no server says %q", p.Name, f.Name)
 			}
+		}
+	}
+}
+
+func TestInvalidConfigIsNotAViolation(t *testing.T) {
+	factories := map[string]node.Factory{
+		"HeartbeatInterval": func(env node.Env) node.Handler {
+			config := raft.DefaultConfig([]node.ID{1, 2, 3})
+			config.HeartbeatInterval = 0
+			return raft.New(env, config, rsm.NewKeyValue())
+		},
+		"Quorum": func(env node.Env) node.Handler {
+			config := paxos.DefaultConfig([]node.ID{1, 2, 3})
+			config.Phase1Quorum, config.Phase2Quorum = 1, 1
+			return paxos.New(env, config, rsm.NewKeyValue())
+		},
+	}
+	plain := Scenario{Duration: time.Second, Schedule: sim.Schedule{}}
+	expecting, wanting := plain, plain
+	expecting.Expect = []Expectation{LeaderCount(sim.Between(0, time.Second), sim.All, 1)}
+	wanting.WantViolation = "Linearizability"
+	outside := plain.OutsideOnly()
+	queue := Queues{"q": {}}.Scenario(Producer{Queue: "q", Rate: 1}, Consumer{Queue: "q"})
+	scenarios := map[string]Scenario{"plain": plain, "expecting": expecting, "wanting": wanting, "outside": outside, "queue": queue}
+
+	for field, factory := range factories {
+		server := func([]node.ID, func() rsm.StateMachine, Settings) node.Factory { return factory }
+		for name, s := range scenarios {
+			t.Run(field+"/"+name, func(t *testing.T) {
+				r := Run(s, Protocol{Name: "invalid", Server: server}, 1)
+				require.ErrorContains(t, r.Err, field)
+				require.Equal(t, linearizability.VerdictUnknown, r.Verdict)
+				require.Empty(t, r.Violation)
+			})
 		}
 	}
 }
