@@ -56,3 +56,18 @@ func TestSplitBrain(t *testing.T) {
 		WantViolation: "Linearizability",
 	})
 }
+
+func TestTwoAttempts(t *testing.T) {
+	queues := lab.Queues{
+		"orders": {Lease: time.Second, DeliveryLimit: 2, DeadLetters: "dead"},
+		"dead":   {},
+	}
+	queues.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+		orders := cluster.Queue("orders")
+		orders.Publish("book")
+		orders.Receive() // never acknowledged
+		cluster.Wait(2 * time.Second)
+		orders.Receive().Return()
+		cluster.Queue("dead").Receive().Acknowledge()
+	})
+}
