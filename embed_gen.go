@@ -105,6 +105,7 @@ import "embed"
 //go:embed internal/testing/resultpage/results.css
 //go:embed internal/testing/testflags/[^.]*.go
 //go:embed internal/testing/testgc/[^.]*.go
+//go:embed internal/testing/testport/[^.]*.go
 //go:embed internal/testing/testtls/[^.]*.go
 //go:embed internal/testing/textbook/[^.]*.go
 //go:embed internal/text/README.md

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/internal/testing/testport"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/paxos"
@@ -81,17 +82,6 @@ func (l *load) check(t *testing.T, operations int) {
 
 func testLog(t *testing.T) *slog.Logger { return slog.New(slog.NewTextHandler(t.Output(), nil)) }
 
-// listen listens on an address again after its server has stopped. Another connection of
-// this machine may have its port for a moment.
-func listen(t *testing.T, address string) (l net.Listener) {
-	require.Eventually(t, func() bool {
-		var err error
-		l, err = Listen(address)
-		return err == nil
-	}, patience, 10*time.Millisecond)
-	return l
-}
-
 // TestCluster runs the protocols on real connections and files. One server stops while
 // clients work, and returns with its folder.
 func TestCluster(t *testing.T) {
@@ -102,7 +92,7 @@ func TestCluster(t *testing.T) {
 			dir := t.TempDir()
 			listeners, peers := make(map[node.ID]net.Listener), make(map[node.ID]string)
 			for _, id := range servers {
-				listeners[id] = listen(t, "")
+				listeners[id] = testport.Listen(t)
 				peers[id] = listeners[id].Addr().String()
 			}
 			running := make(map[node.ID]*Server)
@@ -128,7 +118,9 @@ func TestCluster(t *testing.T) {
 			require.NoError(t, running[1].Stop())
 			assert.False(t, running[1].Do(func(node.Handler) {}), "a stopped server calls nothing")
 			l.awaitAnswers(t, 150)
-			listeners[1] = listen(t, peers[1])
+			reopened, err := Listen(peers[1])
+			require.NoError(t, err)
+			listeners[1] = reopened
 			boot(1)
 			l.check(t, 300)
 

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testport"
 	"quorumlab/node"
 )
 
@@ -31,7 +32,7 @@ func startFollower(t *testing.T, c Config) (*Server, *followingProbe) {
 
 func TestBusyHandlerShowsThatItIsAlive(t *testing.T) {
 	t.Parallel()
-	listeners := map[node.ID]net.Listener{1: listen(t, ""), 2: listen(t, "")}
+	listeners := map[node.ID]net.Listener{1: testport.Listen(t), 2: testport.Listen(t)}
 	peers := map[node.ID]string{1: listeners[1].Addr().String(), 2: listeners[2].Addr().String()}
 	leader, _ := startFollower(t, Config{ID: 1, Listener: listeners[1], Peers: peers})
 	_, p := startFollower(t, Config{ID: 2, Listener: listeners[2], Peers: peers})

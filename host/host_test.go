@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testport"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
@@ -77,7 +78,7 @@ func TestTimers(t *testing.T) {
 
 // TestDisconnected: a server learns that a peer has stopped, after the peer's last message.
 func TestDisconnected(t *testing.T) {
-	listeners := map[node.ID]net.Listener{1: listen(t, ""), 2: listen(t, "")}
+	listeners := map[node.ID]net.Listener{1: testport.Listen(t), 2: testport.Listen(t)}
 	peers := map[node.ID]string{1: listeners[1].Addr().String(), 2: listeners[2].Addr().String()}
 	_, p := startProbe(t, Config{ID: 1, Listener: listeners[1], Peers: peers}, nil)
 	peer, _ := startProbe(t, Config{ID: 2, Listener: listeners[2], Peers: peers}, nil)
@@ -102,7 +103,7 @@ func TestDisconnected(t *testing.T) {
 func TestExit(t *testing.T) {
 	dir := t.TempDir()
 	reason := errors.New("tired")
-	listener := listen(t, "")
+	listener := testport.Listen(t)
 	_, peer := startProbe(t, Config{ID: 2, Listener: listener}, nil)
 	s, _ := startProbe(t, Config{ID: 1, Dir: dir, Peers: map[node.ID]string{2: listener.Addr().String()}}, nil)
 	assert.True(t, s.Do(func(h node.Handler) { h.(*probe).env.Send(2, ping{"hello"}) }))
@@ -127,7 +128,7 @@ func TestExit(t *testing.T) {
 // TestSilentPeer: a peer that accepts a connection but never reads costs neither time nor
 // much memory.
 func TestSilentPeer(t *testing.T) {
-	listener := listen(t, "")
+	listener := testport.Listen(t)
 	defer listener.Close()
 	accepted := make(chan net.Conn, 1)
 	go func() {
@@ -152,7 +153,7 @@ func TestSilentPeer(t *testing.T) {
 // TestWrongAddress: a message for another server is refused, and the log says why.
 func TestWrongAddress(t *testing.T) {
 	var log lockedBuffer
-	listener := listen(t, "")
+	listener := testport.Listen(t)
 	_, p := startProbe(t, Config{ID: 3, Listener: listener, Log: slog.New(slog.NewTextHandler(&log, nil))}, nil)
 	s, _ := startProbe(t, Config{ID: 1, Peers: map[node.ID]string{2: listener.Addr().String()}}, nil)
 	require.Eventually(t, func() bool {

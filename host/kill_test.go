@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/internal/testing/testport"
 	"quorumlab/node"
 )
 
@@ -101,6 +102,7 @@ func TestKill(t *testing.T) {
 				peers[id] = children[id].address
 			}
 			for _, id := range servers {
+				peers[id] = testport.Address(t)
 				boot(id)
 			}
 			for _, id := range servers {

@@ -5,13 +5,15 @@ import (
 	"testing"
 	"time"
 
+	"quorumlab/internal/testing/testport"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 )
 
 func TestLimitSilence(t *testing.T) {
-	listener := listen(t, "")
+	listener := testport.Listen(t)
 	defer listener.Close()
 	conn, err := net.Dial("tcp", listener.Addr().String())
 	require.NoError(t, err)

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/internal/testing/testport"
 	"quorumlab/internal/testing/testtls"
 	"quorumlab/node"
 )
@@ -31,7 +32,7 @@ func mutualTLS(t *testing.T) *tls.Config {
 // TestTLS: only peers with a certificate of the same authority get through.
 func TestTLS(t *testing.T) {
 	ours := mutualTLS(t)
-	listener := listen(t, "")
+	listener := testport.Listen(t)
 	_, server := startProbe(t, Config{ID: 1, Listener: listener, TLS: ours}, nil)
 	peers := map[node.ID]string{1: listener.Addr().String()}
 	for id, config := range map[node.ID]*tls.Config{2: ours, 3: mutualTLS(t), 4: nil} {
@@ -57,7 +58,7 @@ func TestClientOnlyCertificate(t *testing.T) {
 
 func TestSilentConnectionIsClosed(t *testing.T) {
 	testflags.OnlySlow(t)
-	listener := listen(t, "")
+	listener := testport.Listen(t)
 	startProbe(t, Config{ID: 1, Listener: listener, TLS: mutualTLS(t)}, nil)
 	conn, err := net.Dial("tcp", listener.Addr().String())
 	require.NoError(t, err)

@@ -9,14 +9,13 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
+	"quorumlab/internal/testing/testport"
+
 	amqp091 "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
-
-	"quorumlab/host"
 )
 
 // servePatience is how long a test waits for what must happen, however slow the machine is.
@@ -170,18 +169,11 @@ func (c amqpClient) bodies(queue string) (all []string) {
 	return all
 }
 
-var portsTried atomic.Int32
-
-// freeAddresses returns addresses for the servers 1 to n. Their ports are below those that the system
-// chooses, because any listener or connection could take one of those while its server is down.
+// freeAddresses returns addresses for the servers 1 to n.
 func freeAddresses(t *testing.T, n int) map[int]string {
 	addresses := make(map[int]string)
-	for tries := 0; len(addresses) < n; tries++ {
-		require.Less(t, tries, 1000, "no port is free")
-		if l, err := host.Listen(fmt.Sprint(":", 17000+(os.Getpid()*100+int(portsTried.Add(1)))%1000)); err == nil {
-			addresses[len(addresses)+1] = l.Addr().String()
-			require.NoError(t, l.Close())
-		}
+	for id := 1; id <= n; id++ {
+		addresses[id] = testport.Address(t)
 	}
 	return addresses
 }

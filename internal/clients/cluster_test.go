@@ -4,8 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -16,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"quorumlab/internal/testing/testport"
 )
 
 var (
@@ -41,19 +41,6 @@ type cluster struct {
 	admin     *kadm.Client
 }
 
-// freeAddress returns a port below those of outgoing connections, which could take it during a restart.
-func freeAddress(t testing.TB, port *int) string {
-	for ; *port < 26000; *port++ {
-		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", *port)); err == nil {
-			*port++
-			require.NoError(t, l.Close())
-			return l.Addr().String()
-		}
-	}
-	t.Fatal("no port is free")
-	return ""
-}
-
 func newCluster(t testing.TB) *cluster {
 	c := &cluster{t: t, dir: t.TempDir(), program: *program}
 	if c.program == "" {
@@ -61,10 +48,9 @@ func newCluster(t testing.TB) *cluster {
 		out, err := exec.Command("go", "-C", "../..", "build", "-o", c.program, "./cmd/quorumlab").CombinedOutput()
 		require.NoError(t, err, "%s", out)
 	}
-	port := 25000 + os.Getpid()%50*10
 	for i := range c.processes {
-		c.peers = append(c.peers, fmt.Sprintf("%d=%s", i+1, freeAddress(t, &port)))
-		c.addresses = append(c.addresses, freeAddress(t, &port))
+		c.peers = append(c.peers, fmt.Sprintf("%d=%s", i+1, testport.Address(t)))
+		c.addresses = append(c.addresses, testport.Address(t))
 	}
 	for i := range c.processes {
 		c.start(i)

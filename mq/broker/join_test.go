@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/host"
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/internal/testing/testport"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
 	"quorumlab/node"
@@ -30,8 +30,7 @@ func TestJoin(t *testing.T) {
 			found, err := broker.Identify(t.Context(), client, c.peers, nil)
 			require.NoError(t, err)
 			require.Equal(t, broker.Identity{Cluster: c.config.Cluster, Protocol: protocol, Highest: 3}, found)
-			l, err := host.Listen("")
-			require.NoError(t, err)
+			l := testport.Listen(t)
 			first := c.peers
 			c.peers = maps.Clone(c.peers)
 			delete(c.peers, 3)

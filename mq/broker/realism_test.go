@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/host"
+	"quorumlab/internal/testing/testport"
 	"quorumlab/mq"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -151,8 +152,7 @@ func simulated(b *testing.B, config sim.Config, protocol string, clients int) *t
 func onHost(b *testing.B, protocol string, clients int) *trial {
 	dir, listeners, peers := b.TempDir(), map[node.ID]net.Listener{}, map[node.ID]string{}
 	for _, id := range trialServers {
-		l, err := host.Listen("")
-		require.NoError(b, err)
+		l := testport.Listen(b)
 		listeners[id], peers[id] = l, l.Addr().String()
 	}
 	quiet := slog.New(slog.DiscardHandler)

@@ -14,6 +14,7 @@ import (
 	"quorumlab/host"
 	"quorumlab/internal/system/cputime"
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/internal/testing/testport"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
 	"quorumlab/node"
@@ -38,8 +39,7 @@ func newCluster(t testing.TB, protocol string, near bool) *cluster {
 	}
 	listeners := make(map[node.ID]net.Listener)
 	for id := node.ID(1); id <= 3; id++ {
-		l, err := host.Listen("")
-		require.NoError(t, err)
+		l := testport.Listen(t)
 		listeners[id], c.peers[id] = l, l.Addr().String()
 	}
 	for id, l := range listeners {

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"quorumlab/host"
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/internal/testing/testport"
 	"quorumlab/mq/broker"
 	"quorumlab/mq/kafka"
 	"quorumlab/node"
@@ -32,8 +32,7 @@ type cluster struct {
 func startCluster(t testing.TB, protocol, dir string) (c cluster) {
 	peers, listeners := map[node.ID]string{}, map[node.ID]net.Listener{}
 	for id := node.ID(1); id <= 3; id++ {
-		l, err := host.Listen("")
-		require.NoError(t, err)
+		l := testport.Listen(t)
 		listeners[id], peers[id] = l, l.Addr().String()
 	}
 	for id := node.ID(1); id <= 3; id++ {
