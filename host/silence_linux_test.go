@@ -5,11 +5,11 @@ import (
 	"testing"
 	"time"
 
-	"quorumlab/internal/testing/testport"
-
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
+
+	"quorumlab/internal/testing/testport"
 )
 
 func TestLimitSilence(t *testing.T) {
