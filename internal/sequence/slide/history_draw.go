@@ -110,7 +110,7 @@ func (h *historySlide) drawOperation(p pen, i int) {
 
 	centre := point{(from + to) / 2, y}
 	if op.Wrong {
-		p.wrongMark(centre, half-1.5)
+		p.wrongMark(point{h.wrongMarkX(from, to), y}, half-1.5)
 	}
 	if i >= h.Ordered {
 		return
@@ -120,6 +120,16 @@ func (h *historySlide) drawOperation(p pen, i int) {
 	}
 	p.fill(green, circle(centre, half-1)...)
 	p.text(strconv.Itoa(i+1), centre, alignCentre, style{max(minSize, 0.8*h.size), true, paper})
+}
+
+// wrongMarkX returns the position of the cross in a bar. The cross follows the last ordered operation,
+// because the response may have been valid in an earlier state.
+func (h *historySlide) wrongMarkX(from, to float64) float64 {
+	if h.Sequential || h.Ordered == 0 {
+		return (from + to) / 2
+	}
+	from = max(from, h.x(h.pointOf(h.Ordered-1)))
+	return min((from+to)/2, to-h.barHeight()/2)
 }
 
 func (h *historySlide) drawStrip(p pen, strip witness.Strip, top float64) {

@@ -132,6 +132,17 @@ func checkBars(t *testing.T, bars []seenBar, h lin.History, valid bool) {
 	}
 }
 
+func checkCrossesComeLast(t *testing.T, bars []seenBar) {
+	t.Helper()
+	for _, crossed := range bars {
+		for _, ordered := range bars {
+			if crossed.wrong && ordered.number > 0 {
+				require.Greater(t, crossed.point, ordered.point, "%q and %q", crossed.text, ordered.text)
+			}
+		}
+	}
+}
+
 func TestHistorySlidesShowValidOrders(t *testing.T) {
 	testflags.OnlySlow(t)
 	for seed := range uint64(1000) {
@@ -160,6 +171,7 @@ func TestHistorySlidesShowValidOrders(t *testing.T) {
 			read.checkOrder(t, valid)
 			if c != sequentialChecker {
 				read.checkPage(t, s, valid)
+				checkCrossesComeLast(t, read.bars)
 			}
 			if distinct {
 				checkBars(t, read.bars, h, valid)
