@@ -321,6 +321,9 @@ func faultLabel(f sim.Fault) string {
 	if target == "" || strings.Contains(label, string(target)) {
 		return countRoles(label)
 	}
+	if target == sim.All {
+		return label + " at every server"
+	}
 	return label + " at " + readableFault(string(target))
 }
 

@@ -87,3 +87,7 @@ func TestTitleMentionsOnlyAFaultThatTookEffect(t *testing.T) {
 		assert.Equal(t, strings.HasPrefix(faults, "filter"), strings.Contains(strings.Join(slide.Warnings, " "), "The fault never took effect."), faults)
 	}
 }
+
+func TestLabelOfAFaultAtEveryServer(t *testing.T) {
+	assert.Equal(t, "unreliable network at every server", faultLabel(sim.Disturbance{Target: sim.All, Loss: 0.1}))
+}

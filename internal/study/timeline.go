@@ -84,8 +84,8 @@ type alignment int
 const (
 	atFault alignment = iota
 	atBurst
-	// atRunStart is for scenarios whose handlers may simulate an outage, which the study cannot see
-	// in advance.
+	// atRunStart is for queues, whose backlog can grow without a fault, either from overload or from
+	// an outage that a handler simulates.
 	atRunStart
 )
 
@@ -251,7 +251,7 @@ func (p *Plan) validateTimeline() error {
 	switch needsNoFault := maxStarts == 0 && s.alignedFault() == 1; {
 	case needsNoFault && anyScenario(hasBurst):
 		p.study.alignment = atBurst
-	case needsNoFault && anyScenario(hasHandlers):
+	case needsNoFault && anyScenario(IsQueue):
 		p.study.alignment = atRunStart
 	case maxStarts == 0:
 		advice := s.option("choose a scenario such as leader-crash", "add a fault with a later start to the scenario's Faults")

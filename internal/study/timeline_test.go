@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/study/stats"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
@@ -178,6 +179,18 @@ func TestTimelineOfAQueue(t *testing.T) {
 	}
 	assert.InDelta(t, waited/4/(2*half), float64(bin.Y), 1e-6)
 	assert.Greater(t, float64(bin.Y), 10.0, "40 messages a second pile up")
+}
+
+// The backlog of an overloaded queue grows at the arrival rate minus the service rate.
+func TestTimelineOfAnOverloadedQueue(t *testing.T) {
+	testflags.OnlySlow(t)
+	scenario := lab.Queues{"q": {}}.Scenario(
+		lab.Producer{Queue: "q", Rate: 100},
+		lab.Consumer{Queue: "q", Work: 20 * ms, ConstantWork: true, Prefetch: 10},
+	)
+	_, view := timelineOf(t, Study{Scenario: scenario, Measure: []Measure{Backlog}, Seeds: 10})
+	backlog := view.Panels[1].Curves[0]
+	assert.InEpsilon(t, (100-50)*6, valueAt(backlog, 8)-valueAt(backlog, 2), 0.1)
 }
 
 func TestTimelineNeedsItsFault(t *testing.T) {

@@ -70,8 +70,8 @@ type Study struct {
 	// shows the cumulative distribution function (CDF).
 	Distribution bool
 	// Timeline adds a figure that shows the runs over time, and a table of their recovery times. The
-	// runs are aligned at the start of a fault. If there are no faults, they are aligned at a burst of
-	// messages or, if consumers have handlers, at their start. The figure shows any throughput,
+	// runs are aligned at the start of a fault. Without faults, a queue's runs are aligned at a burst of
+	// messages or, if there is no burst, at their start. The figure shows any throughput,
 	// latency, backlog or [Leaderless] metric in Measure, and throughput in place of any other first
 	// metric.
 	Timeline bool
