@@ -259,6 +259,16 @@ func (r *Result) decodeOperation(o *Operation) (_ *Operation, ok bool) {
 	return &decoded, ok
 }
 
+// decodeAll returns the operations that decodeOperation can decode.
+func (r *Result) decodeAll(operations []Operation) (all []Operation) {
+	for i := range operations {
+		if decoded, ok := r.decodeOperation(&operations[i]); ok {
+			all = append(all, *decoded)
+		}
+	}
+	return all
+}
+
 // describeRawResult returns a state machine's response as text, or "" if the response is binary.
 func (r *Result) describeRawResult(output any) string {
 	text, _ := output.(string)

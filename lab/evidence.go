@@ -85,6 +85,9 @@ func (r *Result) losesMessagesAsAllowed() bool {
 // countOperations counts the client operations of the run, including the final reads.
 func (r *Result) countOperations() evidence.Operations {
 	counts := r.commands.count(r.Operations, r.finalReads)
+	if r.rawKeyValue { // encoded commands reveal neither their keys nor whether a swap succeeded
+		counts.WritesRead = r.commands.count(r.decodeAll(r.Operations), r.decodeAll(r.finalReads)).WritesRead
+	}
 	if r.plan.Workload.Driver == nil {
 		return counts
 	}
@@ -194,7 +197,8 @@ func (k commandKinds) count(operations, finalReads []Operation) evidence.Operati
 			counts.WritesConfirmed += answered
 			published, isMessage := o.Input.(linearizability.Enqueue)
 			isDelivered := isMessage && delivered[linearizability.Message{Key: o.Key, Value: published.Value}]
-			if isDelivered || o.Return < lastRead[o.Key] {
+			isRead := o.Return < lastRead[o.Key] && !isFailedSwap(o)
+			if isDelivered || isRead {
 				counts.WritesRead += answered
 			}
 		}
@@ -206,6 +210,12 @@ func (k commandKinds) count(operations, finalReads []Operation) evidence.Operati
 }
 
 func isCompleted(o *Operation) bool { return o.Outcome == linearizability.OutcomeOK }
+
+// isFailedSwap reports whether o is a compare-and-swap that wrote nothing.
+func isFailedSwap(o *Operation) bool {
+	_, isSwap := o.Input.(linearizability.CompareAndSwap)
+	return isSwap && o.Output == false
+}
 
 func oneIf(condition bool) int {
 	if condition {

@@ -86,6 +86,21 @@ func TestCrashesBeforeBootAreCounted(t *testing.T) {
 	}
 }
 
+func TestEncodedCommandsInAScript(t *testing.T) {
+	var steps string
+	r, complaint := playScript(Scenario{}, func(s *Script) {
+		s.Do(rsm.Put("x", "0"))
+		s.Do(rsm.CompareAndSet("x", "0", "1"))
+		s.Do(rsm.CompareAndSet("x", "0", "2"))
+		s.Do(rsm.PutIfAbsent("x", "3"))
+		s.Do(rsm.Get("x"))
+		steps = strings.Join(s.steps, "\n")
+	})
+	require.Empty(t, complaint)
+	assert.Equal(t, 2, r.Evidence().WritesRead, "failed swaps and reads write nothing")
+	assert.Regexp(t, `→ ok\n.*→ true\n.*→ false\n.*→ false\n.*→ "1"$`, steps)
+}
+
 func TestDeliveredMessagesCountAsRead(t *testing.T) {
 	s := Queues{"q": {}}.Scenario(Producer{Queue: "q", Rate: 5}, Consumer{Queue: "q"})
 	s.Duration = 3 * time.Second

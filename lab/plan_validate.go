@@ -201,7 +201,8 @@ func validateDeadLetters(queue string, o mq.QueueOptions, declared []string) err
 	case queue:
 		return fmt.Errorf("DeadLetters of queue %q: a queue cannot be its own dead-letter queue; specify a different queue", queue)
 	}
-	if err := requireName("queue", o.DeadLetters, declared); err != nil {
+	others := slices.DeleteFunc(slices.Clone(declared), func(name string) bool { return name == queue })
+	if err := requireName("queue", o.DeadLetters, others); err != nil {
 		return fmt.Errorf("DeadLetters of queue %q: %w", queue, err)
 	}
 	return nil

@@ -157,3 +157,8 @@ func TestListedFaultMayNameASpareServer(t *testing.T) {
 		}
 	}
 }
+
+func TestQueueIsNotSuggestedForItsOwnDeadLetters(t *testing.T) {
+	err := Queues{"orders": {DeadLetters: "dead"}}.validate()
+	require.EqualError(t, err, `DeadLetters of queue "orders": queue "dead" is not declared; declare it`)
+}

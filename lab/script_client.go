@@ -9,6 +9,7 @@ import (
 	"quorumlab/internal/simulation/narrator"
 	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/text/names"
+	"quorumlab/lab/internal/workloads"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
@@ -172,12 +173,20 @@ func (r *Request) describeCommand() string {
 		return s.describeCommand(command)
 	}
 	what := ""
-	if replica := s.replicas[s.booting]; replica != nil {
-		if store, ok := replica.machine.(*rsm.KeyValue); ok {
-			what = store.DescribeCommand(r.request.Command)
-		}
+	if store := s.bootedStore(); store != nil {
+		what = store.DescribeCommand(r.request.Command)
 	}
 	return cmp.Or(what, quotedCommand(r.request.Command))
+}
+
+// bootedStore returns a server's state machine if it is the built-in key-value store, or nil.
+func (s *Script) bootedStore() *rsm.KeyValue {
+	replica := s.replicas[s.booting]
+	if replica == nil {
+		return nil
+	}
+	store, _ := replica.machine.(*rsm.KeyValue)
+	return store
 }
 
 // rawInvocation returns an invocation for an opaque command, which only the state machine can
@@ -278,6 +287,9 @@ func (r *Request) text() string {
 	response := o.Answer()
 	if isCompleted(&o) {
 		response = quotedCommand(r.answer) // Answer would quote the recorded output a second time
+	}
+	if decoded, ok := workloads.DecodeKeyValue(o.Operation); ok && r.client.script.bootedStore() != nil {
+		response = decoded.Answer()
 	}
 	return r.describeCommand() + " → " + response
 }
