@@ -281,6 +281,9 @@ func (e Explanation) text(clientName func(int) string, core string, withTimes bo
 	case e.unwritten:
 		fmt.Fprintf(&text, "That value had not yet been written%s. ", there)
 	}
+	if len(e.Instead) == 0 {
+		return strings.TrimSpace(text.String())
+	}
 	fmt.Fprintf(&text, "It should have returned %s", strings.Join(e.Instead, " or "))
 	because := e.Because
 	if e.otherRead != nil {

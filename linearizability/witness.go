@@ -331,6 +331,13 @@ func (s selector) explanation() Explanation {
 	if ofCore.Wrong == e.Wrong && slices.Equal(ofCore.Instead, e.Instead) && !s.Renumbered {
 		return e
 	}
+	// The core omits the writes that determine the correct response, and the violation is clear
+	// without that response.
+	isUnwritten := e.Unseen || e.unwritten
+	if isUnwritten && ofCore.Wrong == e.Wrong && !s.Renumbered {
+		e.Instead = nil
+		return e
+	}
 	ofCore.OfCore = true
 	ofCore.Unseen, ofCore.unwritten, ofCore.Failed = e.Unseen, e.unwritten, e.Failed
 	return ofCore

@@ -315,6 +315,20 @@ func TestHistorySlideSubtitleAgreesWithStrip(t *testing.T) {
 	}
 }
 
+// The core is the read alone, which must not suggest that the register was still unset.
+func TestHistorySlideOfUnwrittenValue(t *testing.T) {
+	for reason, h := range map[string]lin.History{
+		"No operation wrote that value": inTurn(lin.Write{Value: "a"}, nil, lin.Read{}, "z"),
+		"had not yet been written":      inTurn(lin.Write{Value: "a"}, nil, lin.Read{}, "z", lin.Write{Value: "z"}, nil),
+	} {
+		for _, c := range historyCheckers {
+			s, _ := slideOf(t, c, lin.Register(), h)
+			assert.Contains(t, s.Subtitle, reason)
+			assert.NotContains(t, s.Subtitle, "unset")
+		}
+	}
+}
+
 func TestHistorySlideOfLargeCore(t *testing.T) {
 	testflags.OnlySlow(t)
 	steps := []any{lin.Write{Value: int64(0)}, nil}
