@@ -315,9 +315,17 @@ func (s *Script) TransferLeadership(to node.ID) {
 }
 
 // ChangeMembership changes the cluster's membership to the given servers and waits for the change
-// to complete. It fails the test if this takes more than ten seconds.
+// to complete. It fails the test if this takes more than ten seconds. To add servers, set the
+// scenario's Spares.
 func (s *Script) ChangeMembership(servers ...node.ID) {
 	s.t.Helper()
+	for _, id := range servers {
+		if int(id) > len(s.servers) {
+			const format = "ChangeMembership: server %d does not exist; set the scenario's Spares to %d"
+			resultpage.Fatalf(s.t, format, id, int(slices.Max(servers))-s.sim.plan.Servers)
+			return
+		}
+	}
 	s.note(s.Now(), "change the membership to %s", sim.Machines(servers...))
 	s.changes++
 	what := "the membership change to " + s.listOf(servers)

@@ -316,3 +316,16 @@ func TestStatusFollowsAFailover(t *testing.T) {
 	_, complaint := playScript(Scenario{}, func(s *Script) { s.Status(9) })
 	assert.Contains(t, complaint, "server 9 does not exist")
 }
+
+func TestNewMemberRequiresASpare(t *testing.T) {
+	grow := func(s *Script) {
+		s.Put("x", "1")
+		s.ChangeMembership(1, 2, 3, 4, 5)
+	}
+	for _, p := range Protocols() {
+		_, complaint := playScript(Scenario{Protocols: []Protocol{p}, Spares: 1}, grow)
+		assert.Equal(t, "ChangeMembership: server 5 does not exist; set the scenario's Spares to 2", complaint)
+		_, complaint = playScript(Scenario{Protocols: []Protocol{p}, Spares: 2}, grow)
+		assert.Empty(t, complaint)
+	}
+}
