@@ -6,6 +6,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"sync"
 
 	"quorumlab/internal/history/evidence"
 	"quorumlab/lab/internal/guard"
@@ -87,6 +88,8 @@ func (r *Result) countOperations() evidence.Operations {
 	counts := r.commands.count(r.Operations, r.finalReads)
 	if r.rawKeyValue { // encoded commands reveal neither their keys nor whether a swap succeeded
 		counts.WritesRead = r.commands.count(r.decodeAll(r.Operations), r.decodeAll(r.finalReads)).WritesRead
+	} else if r.updates != nil {
+		counts.WritesRead = r.updates.reclassify(r.commands).count(r.Operations, r.finalReads).WritesRead
 	}
 	if r.plan.Workload.Driver == nil {
 		return counts
@@ -130,6 +133,30 @@ func (k *commandKinds) add(i *Invocation) {
 		*k = make(commandKinds)
 	}
 	(*k)[command] = i.ReadOnly
+}
+
+// observedUpdates records the opaque commands that changed the model's state during the history
+// check. A script may send a query with Do, so the method alone does not identify a write.
+type observedUpdates struct {
+	mutex    sync.Mutex // Porcupine calls the model on other goroutines
+	commands map[string]bool
+}
+
+func (u *observedUpdates) add(command string) {
+	u.mutex.Lock()
+	defer u.mutex.Unlock()
+	u.commands[command] = true
+}
+
+// reclassify returns a copy of declared in which commands that changed nothing are read-only.
+func (u *observedUpdates) reclassify(declared commandKinds) commandKinds {
+	u.mutex.Lock()
+	defer u.mutex.Unlock()
+	kinds := make(commandKinds)
+	for command, readOnly := range declared {
+		kinds[command] = readOnly || !u.commands[command.Text]
+	}
+	return kinds
 }
 
 func (k commandKinds) accessOf(input linearizability.Input) access {

@@ -101,6 +101,24 @@ func TestEncodedCommandsInAScript(t *testing.T) {
 	assert.Regexp(t, `→ ok\n.*→ true\n.*→ false\n.*→ false\n.*→ "1"$`, steps)
 }
 
+func TestQuerySentWithDoIsNotAWrite(t *testing.T) {
+	for _, c := range []struct {
+		workload      Workload
+		update, query []byte
+	}{
+		{CounterWorkload(), rsm.Add(1), rsm.ReadCounter()},
+		{TransactionWorkload(1), []byte(`[["append","x",1]]`), []byte(`[["r","x",null]]`)},
+	} {
+		r, complaint := playScript(Scenario{Workload: c.workload}, func(s *Script) {
+			s.Do(c.update)
+			s.Do(c.query)
+			s.Do(c.query)
+		})
+		require.Empty(t, complaint)
+		assert.Equal(t, 1, r.Evidence().WritesRead, c.workload.Name)
+	}
+}
+
 func TestDeliveredMessagesCountAsRead(t *testing.T) {
 	s := Queues{"q": {}}.Scenario(Producer{Queue: "q", Rate: 5}, Consumer{Queue: "q"})
 	s.Duration = 3 * time.Second

@@ -98,6 +98,7 @@ type Result struct {
 	downtimes          []data.Band                    // periods in which consumers were down; see downtimeRecorder
 	uncheckedQueue     string                         // why the queue's history has no verdict, if known
 	queueRequests      []mqjudge.Asked                // the requests from which queueHistory is built
+	updates            *observedUpdates               // nil unless the model was derived from the state machine
 	rawKeyValue        bool                           // whether the history contains undecoded rsm.KeyValue commands
 	slideHistory       func() linearizability.History // replaces a nil queueHistory on the slide of a failed run
 	queueHistory       func() linearizability.History // returns the full queue history; may be nil

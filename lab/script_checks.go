@@ -168,6 +168,8 @@ func (s *Script) chooseModel(r *Result) bool {
 		}
 	}
 	r.rawKeyValue = s.replicatesStore()
+	updates := &observedUpdates{commands: make(map[string]bool)}
+	r.updates = updates
 	w.Model = linearizability.Own("state machine", string(s.newMachine().Snapshot()), func(state, command string) (next, answer string) {
 		m := s.newMachine()
 		if err := m.Restore([]byte(state)); err != nil {
@@ -178,7 +180,11 @@ func (s *Script) chooseModel(r *Result) bool {
 			panic(err) // unreachable, because quotedCommand produced the string
 		}
 		result := m.Apply([]byte(text))
-		return string(m.Snapshot()), quotedCommand(result)
+		next = string(m.Snapshot())
+		if next != state {
+			updates.add(command)
+		}
+		return next, quotedCommand(result)
 	}, nil)
 	return true
 }
