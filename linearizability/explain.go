@@ -58,7 +58,26 @@ func (r *Report) Explain() Explanation {
 	}
 	e = r.inWhole(e)
 	e.otherRead = r.disagreeingRead(&e)
+	if r.whole.len() <= maxWhole && r.whole.history().hasConcurrentAppends() {
+		e.incomplete = true // each order produces a different text, and the candidates cover only some orders
+	}
 	return e
+}
+
+// hasConcurrentAppends reports whether two appends that may have taken effect overlap in time.
+func (h History) hasConcurrentAppends() bool {
+	appends := h.without(func(i int) bool {
+		_, isAppend := h[i].Input.(Append)
+		return !isAppend || h[i].Outcome == OutcomeFailed
+	})
+	appends.sortByCall()
+	for i := 1; i < len(appends); i++ {
+		previous := appends[i-1]
+		if previous.Outcome == OutcomeUnknown || appends[i].Call <= previous.Return {
+			return true
+		}
+	}
+	return false
 }
 
 // isPossible reports whether op's output has a type that the model could return for its input.

@@ -103,3 +103,17 @@ func TestExplainLog(t *testing.T) {
 		assert.Equal(t, c.want, report.Explain().InLog(h).String())
 	}
 }
+
+func TestExplanationAllowsOtherOrdersOfAppends(t *testing.T) {
+	for secondCall, isConcurrent := range map[int64]bool{0: true, 10: true, 11: false} {
+		report, err := Check(Text(), History{
+			{Client: 1, Input: Append{"a"}, Call: 0, Return: 10, Outcome: OutcomeOK},
+			{Client: 2, Input: Append{"b"}, Call: secondCall, Return: 20, Outcome: OutcomeOK},
+			{Client: 3, Input: Read{}, Output: "b", Call: 30, Return: 40, Outcome: OutcomeOK},
+		}, 0)
+		require.NoError(t, err)
+		text := report.Explain().String()
+		assert.Contains(t, text, "It should have returned")
+		assert.Equal(t, isConcurrent, strings.Contains(text, "for example"), text)
+	}
+}
