@@ -139,6 +139,8 @@ func (s Study) validateMeasures() error {
 	}
 	for i, m := range s.Measure {
 		switch {
+		case m.name == "p100" && !m.isCustom:
+			return names.Errorf("measure", "p100 has no confidence interval; use a lower percentile, or a MeasureFunc for each run's maximum")
 		case m.quantile == 0 && m.of == nil:
 			return names.Errorf("measure", "metric %d is invalid; want a percentile between 0 and 100, or a non-nil function", i+1)
 		case indexOf(s.Measure, m) < i:

@@ -425,3 +425,8 @@ func TestSharedNotesCountRunsPerProtocol(t *testing.T) {
 		assert.Regexp(t, `(?m)^For each protocol: .*\(3 of 6 runs\)$`, strings.Join(notes, "\n"))
 	}
 }
+
+func TestPercentile100SuggestsAnAlternative(t *testing.T) {
+	_, err := New(Study{Measure: []Measure{Percentile(100)}})
+	require.ErrorContains(t, err, "MeasureFunc")
+}
