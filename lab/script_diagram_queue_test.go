@@ -328,3 +328,28 @@ func TestMQTTDiagramShowsCompleteHandshake(t *testing.T) {
 	require.Len(t, slides, 1)
 	assert.Regexp(t, "Publish.*QoS 2.*Pubrec.*Pubrel.*Pubcomp", columnTexts(slides[0].Panels[0]))
 }
+
+// Some of the clients reach the leader directly, and overtake those that are redirected.
+func TestQueueScriptDiagramShowsConcurrentPublishes(t *testing.T) {
+	bodies := []string{"a", "b", "c"}
+	publishConcurrently := func(c *Script) {
+		c.Queue("orders")
+		var requests []*Request
+		for _, body := range bodies {
+			publish := mq.Publish{Key: "orders", Messages: [][]byte{[]byte(body)}}
+			requests = append(requests, c.Client().Start(mq.Encode(publish)))
+		}
+		for _, request := range requests {
+			require.True(t, request.Wait())
+		}
+	}
+	for _, p := range Protocols() {
+		for seed := range uint64(4) {
+			_, d := drawnScript(t, queueOn(p), seed+1, publishConcurrently)
+			labels := strings.Join(columnTexts(panelAt(d, sequence.Everything)), ", ")
+			for _, body := range bodies {
+				assert.Contains(t, labels, "Publish "+body, "%s, seed %d", p.Name, seed+1)
+			}
+		}
+	}
+}

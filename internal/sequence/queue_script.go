@@ -44,6 +44,9 @@ func (e *Episode) selectQueueScript(from time.Duration) bool {
 	}
 	// The declarations and the first election are only preparation.
 	start := positionOf(q.commands[0].Requests[0].Cause)
+	for _, x := range q.commands[1:] { // a concurrent command can overtake a command that was redirected
+		start = min(start, positionOf(x.Requests[0].Cause))
+	}
 	if len(e.Incidents) > 0 {
 		start = min(start, positionBefore(e.Incidents[0].Next))
 	}
