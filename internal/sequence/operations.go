@@ -154,6 +154,9 @@ func (e *Episode) chooseService(since causal.Index, reply *message) causal.Index
 	if request, index, commit := e.findEntry(arrivals, reply); commit != causal.None {
 		e.choose(request, causing)
 		e.chooseCommit(request.Received, commit, index)
+		if retry := e.Deliveries[reply.Cause]; slices.Contains(arrivals, retry) {
+			e.choose(retry, causing) // the leader responded from its session table
+		}
 		return commit
 	}
 	chain := e.chain(reply.Received, since)

@@ -274,6 +274,7 @@ func (e *Episode) chooseScriptOperation(o causal.Operation, last causal.Index) c
 	} else {
 		e.chooseRejected(cmp.Or(request, attempts[0]))
 	}
+	e.choose(e.firstLoss(attempts[0], min(last, e.FirstCallAt(o.Ended+1)-1)), causing)
 	if !o.Completed && o.Ended <= e.Until {
 		lines := []Line{{Bold: e.Hosts.Of(o.Client)}, {Bold: "gives up"}}
 		e.addNotice(notice{kind: NoteColumn, position: positionBefore(e.FirstCallAt(o.Ended)), at: o.Ended, lines: lines, client: o.Client})
@@ -282,6 +283,26 @@ func (e *Episode) chooseScriptOperation(o causal.Operation, last causal.Index) c
 		e.anchors = append(e.anchors, positionAfter(attempts[i].Cause))
 	}
 	return commit
+}
+
+// firstLoss returns the message whose loss explains a client's retry, or nil. That is the first
+// request to a leader, or successful response, that the network dropped by the call last.
+func (r *run) firstLoss(request *message, last causal.Index) *message {
+	if last < request.Cause {
+		return nil
+	}
+	for _, m := range r.SentIn(request.Cause, last) {
+		if !m.Lost || m.Reason == sim.MachineDown || m.Request != request.Request {
+			continue
+		}
+		reply, isReply := m.Body.(rsm.Reply)
+		isSuccess := isReply && m.To == request.From && reply.Status == rsm.OK
+		isToLeader := m.From == request.From && r.LeadsAfter(r.LastCallBefore(m.To, m.Cause))
+		if isSuccess || isToLeader {
+			return m
+		}
+	}
+	return nil
 }
 
 // operatorRequests returns the first copy of each administrative request that reached a leader.

@@ -362,3 +362,24 @@ func TestWipeExplainsViolation(t *testing.T) {
 	assert.Contains(t, diagram.Runs[0].Violation.Summary, fmt.Sprintf("server %d lost", last.Points[len(last.Points)-1].Machine))
 	assert.False(t, hasSkipped(last))
 }
+
+func TestScriptShowsWhyAClientRetries(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, lost := range []struct {
+		from, to sim.Target
+		want     string
+	}{
+		{sim.Leader, sim.Clients, `Fault.*Request x←2.*Reply.*Request.*Reply`},
+		{sim.Clients, sim.Leader, `Fault.*Request x←2.*Request.*Reply`},
+	} {
+		slides := checkScript(t, tally{}, lab.Scenario{}, func(c *lab.Script) {
+			client := c.Client()
+			client.Put("x", "1")
+			c.Begin(sim.OneMessage{From: lost.from, To: lost.to, Is: sim.Lost})
+			client.Put("x", "2")
+		})
+		for _, protocol := range []string{"Raft", "Paxos"} {
+			assert.Regexp(t, lost.want, labelsOf(panelsOf(slides, protocol)...), protocol)
+		}
+	}
+}
