@@ -198,7 +198,7 @@ type collector struct{ percent, limit, ballasts uint64 }
 
 func readCollector() collector {
 	runtime.GC()
-	read := []metrics.Sample{{Name: "/gc/gogc:percent"}, {Name: "/gc/gomemlimit:bytes"}, {Name: "/gc/heap/live:bytes"}}
+	read := []metrics.Sample{{Name: "/gc/gogc:percent"}, {Name: "/gc/gomemlimit:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(read)
 	return collector{read[0].Value.Uint64(), read[1].Value.Uint64(), read[2].Value.Uint64() / ballast.Size}
 }

@@ -39,10 +39,11 @@ func metric(name string) uint64 {
 	return sample[0].Value.Uint64()
 }
 
-// ballasts returns how many ballasts survive a collection.
+// ballasts returns how many ballasts survive a collection. It avoids /gc/heap/live:bytes, which counts
+// an object twice if two of the collector's workers mark it at the same time.
 func ballasts() int {
 	runtime.GC()
-	return int(metric("/gc/heap/live:bytes") / ballast.Size)
+	return int(metric("/memory/classes/heap/objects:bytes") / ballast.Size)
 }
 
 func collectorSettings() [2]uint64 {
