@@ -2,6 +2,7 @@ package amqp_test
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -43,8 +44,7 @@ func TestLikeRabbitMQ(t *testing.T) {
 					// difference counts only if it remains with pauses between the steps.
 					var err error
 					for _, pause := range []time.Duration{0, 20 * time.Millisecond, 100 * time.Millisecond} {
-						s := record(t, seeds[i-1])
-						if err = s.replay(rabbit, pause); err == nil {
+						if err = compareSequence(t, seeds[i-1], rabbit, pause); err == nil {
 							return
 						}
 						if pause == 0 {
@@ -58,6 +58,26 @@ func TestLikeRabbitMQ(t *testing.T) {
 	}
 	workers.Wait()
 	t.Logf("%d sequences; %d were repeated with pauses", len(seeds), repeated.Load())
+}
+
+// errRequeueRace marks a difference in a step for which RabbitMQ has two possible outcomes. Under a
+// global prefetch limit, its channel sends "requeue" to the queue, and its limiter then sends
+// "resume". The queue gives "resume" priority (prioritise_cast in rabbit_amqqueue_process.erl), so if
+// both are waiting, it delivers newer messages before the requeued ones.
+var errRequeueRace = errors.New("the step requeues messages under a global prefetch limit")
+
+// compareSequence runs a seed on both servers, and returns the first difference. A pause cannot
+// prevent errRequeueRace, so the sequence is repeated until RabbitMQ handles the requeue first.
+func compareSequence(t *testing.T, seed uint64, rabbit *url.URL, pause time.Duration) (err error) {
+	const maxRaces = 5
+	for range maxRaces {
+		err = record(t, seed).replay(rabbit, pause)
+		if !errors.Is(err, errRequeueRace) {
+			break
+		}
+		t.Logf("RabbitMQ differs, and %v", errRequeueRace)
+	}
+	return err
 }
 
 // record makes a sequence while it runs on this server. Odd seeds use another virtual host than /.
@@ -93,6 +113,7 @@ type step struct {
 	hangUp bool // closes the socket instead
 	notes  []string
 
+	mayRace bool // see errRequeueRace
 	answers []string
 	queues  map[string]string // the states of those that exist or have just disappeared
 }
@@ -127,6 +148,9 @@ func (s *sequence) replay(server *url.URL, pause time.Duration) error {
 		}
 		time.Sleep(pause)
 		if err := c.expect(next, patience); err != nil {
+			if next.mayRace {
+				err = errors.Join(err, errRequeueRace)
+			}
 			return fmt.Errorf("%s\n%w", strings.Join(story, "\n"), err)
 		}
 		for _, a := range next.answers {

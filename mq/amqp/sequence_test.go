@@ -155,6 +155,7 @@ func (s *sequence) doOn(ch *channelState, operation func()) {
 	s.steps = append(s.steps, next)
 	answers := s.run(next)
 	next.answers = texts(answers)
+	next.mayRace = ch.limited && slices.ContainsFunc(answers, isRedelivery)
 	for _, queue := range s.queues {
 		state := s.observe(queue)
 		if state != s.states[queue] || state != missing && state != locked {
@@ -166,6 +167,8 @@ func (s *sequence) doOn(ch *channelState, operation func()) {
 		s.learn(a)
 	}
 }
+
+func isRedelivery(a answer) bool { return a.method == "basic.deliver" && a.fields[2] == uint64(1) }
 
 // learn updates the state of a channel.
 func (s *sequence) learn(a answer) {
