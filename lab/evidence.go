@@ -207,10 +207,26 @@ func deliveredMessages(operations []Operation) map[linearizability.Message]bool 
 	return delivered
 }
 
+// deadLetters returns the values that were delivered from a queue to which no client published them.
+func deadLetters(operations []Operation, delivered map[linearizability.Message]bool) map[string]bool {
+	moved := maps.Clone(delivered)
+	for i := range operations {
+		if published, ok := operations[i].Input.(linearizability.Enqueue); ok {
+			delete(moved, linearizability.Message{Key: operations[i].Key, Value: published.Value})
+		}
+	}
+	values := make(map[string]bool)
+	for message := range moved {
+		values[message.Value] = true
+	}
+	return values
+}
+
 func (k commandKinds) count(operations, finalReads []Operation) evidence.Operations {
 	counts := evidence.Operations{Called: len(operations), Reads: len(finalReads)}
 	lastRead := k.lastReads(operations, finalReads)
 	delivered := deliveredMessages(operations)
+	dead := deadLetters(operations, delivered)
 	for i := range operations {
 		o := &operations[i]
 		answered := oneIf(isCompleted(o))
@@ -225,7 +241,8 @@ func (k commandKinds) count(operations, finalReads []Operation) evidence.Operati
 			published, isMessage := o.Input.(linearizability.Enqueue)
 			isDelivered := isMessage && delivered[linearizability.Message{Key: o.Key, Value: published.Value}]
 			isRead := o.Return < lastRead[o.Key] && !isFailedSwap(o)
-			if isDelivered || isRead {
+			isDeadLetter := isMessage && dead[published.Value]
+			if isDelivered || isDeadLetter || isRead {
 				counts.WritesRead += answered
 			}
 		}

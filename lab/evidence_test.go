@@ -129,6 +129,18 @@ func TestDeliveredMessagesCountAsRead(t *testing.T) {
 	}
 }
 
+func TestDeadLettersCountAsRead(t *testing.T) {
+	queues := Queues{"q": {TTL: time.Second, DeadLetters: "dead"}, "dead": {}}
+	scenario := Scenario{Workload: Messaging{Declarations: queues.declarations()}.Workload()}
+	r, complaint := playScript(scenario, func(s *Script) {
+		s.Queue("q").Publish("expires")
+		s.Wait(2 * time.Second)
+		s.Queue("dead").Receive().Acknowledge()
+	})
+	require.Empty(t, complaint)
+	assert.Equal(t, 1, r.Evidence().WritesRead)
+}
+
 func TestFiltersOfSeveralProtocols(t *testing.T) {
 	for types, want := range map[string][2]bool{
 		"AppendEntries Accept":        {true, true},
