@@ -203,6 +203,7 @@ func (r *Result) causalOperation(o *Operation) causal.Operation {
 		Called:    o.Called,
 		Ended:     o.Ended,
 		Write:     r.commands.accessOf(o.Input) == writeAccess,
+		Directed:  slices.Contains(r.directedClients, o.Machine),
 		Completed: o.Outcome != linearizability.OutcomeUnknown,
 	}
 	if operation.Completed {

@@ -99,6 +99,7 @@ type Result struct {
 	uncheckedQueue     string                         // why the queue's history has no verdict, if known
 	queueRequests      []mqjudge.Asked                // the requests from which queueHistory is built
 	updates            *observedUpdates               // nil unless the model was derived from the state machine
+	directedClients    []int                          // the clients whose servers a script chose
 	rawKeyValue        bool                           // whether the history contains undecoded rsm.KeyValue commands
 	slideHistory       func() linearizability.History // replaces a nil queueHistory on the slide of a failed run
 	queueHistory       func() linearizability.History // returns the full queue history; may be nil

@@ -104,6 +104,11 @@ func (s *Script) describe(r *Result) {
 	for _, f := range s.faultRecords(r, hits) {
 		r.checks.AddFault(f)
 	}
+	for _, c := range s.clients {
+		if c != nil && c.directed { // a queue's timekeeper is nil
+			r.directedClients = append(r.directedClients, c.number)
+		}
+	}
 	r.repeat = s.repeat
 	r.plan.unusedFields = slices.Concat(s.plan.unusedFields, s.notes)
 	r.Scenario.Clients = make([]Load, len(s.clients))

@@ -23,11 +23,12 @@ import (
 // client retries on the next server. It gives up after the scenario's Timeout, which defaults to
 // two seconds.
 type ScriptClient struct {
-	script  *Script
-	env     node.Env // nil until the machine has booted
-	number  int      // client number, such as 1 for C1
-	servers []node.ID
-	client  rsm.Client
+	script   *Script
+	env      node.Env // nil until the machine has booted
+	number   int      // client number, such as 1 for C1
+	servers  []node.ID
+	directed bool // whether the script chose the servers
+	client   rsm.Client
 
 	session   uint64
 	sequence  uint64
@@ -64,12 +65,13 @@ func (s *Script) Client(servers ...node.ID) *ScriptClient {
 			return s.Client()
 		}
 	}
-	if len(servers) == 0 {
+	directed := len(servers) > 0
+	if !directed {
 		servers = s.servers
 	}
 	servers = slices.Clone(servers)
 	s.act(func(s *Script) {
-		c := &ScriptClient{script: s, number: len(s.clients) + 1, servers: servers}
+		c := &ScriptClient{script: s, number: len(s.clients) + 1, servers: servers, directed: directed}
 		s.clients = append(s.clients, c)
 		s.sim.world.AddClient(s.sim.headStart.client(c.boot, s.plan.Settings))
 	})

@@ -85,6 +85,9 @@ func (b *builder) labelColumn(c *Column) {
 		if a.Label.Payload == explain.HeardLeader {
 			b.addNotation(explain.HeardLeader + ": less than an election timeout ago")
 		}
+		if b.omitsRedirect(a.message) {
+			b.addNotation("redirects to the leader are omitted")
+		}
 		if b.omitsCopy(a.message) {
 			b.panel.OmitsUndeliverable = true
 		}

@@ -268,6 +268,9 @@ func (e *Episode) chooseScriptOperation(o causal.Operation, last causal.Index) c
 		request = nil
 	}
 	e.choose(request, causing)
+	if o.Directed && attempts[0] != request { // the script is about this server's reaction
+		e.chooseRejected(attempts[0])
+	}
 	if o.Completed && o.Ended <= e.Until {
 		commit = e.chooseOperation(o)
 		e.chooseDuplicates()
@@ -283,6 +286,24 @@ func (e *Episode) chooseScriptOperation(o causal.Operation, last causal.Index) c
 		e.anchors = append(e.anchors, positionAfter(attempts[i].Cause))
 	}
 	return commit
+}
+
+// omitsRedirect reports whether m is a script's request that follows a redirect, without any of the
+// operation's redirects being drawn.
+func (e *Episode) omitsRedirect(m *message) bool {
+	if m == nil || !e.isScript() || causal.IsServer(m.From) || m.Request == 0 {
+		return false
+	}
+	omits := false
+	for _, earlier := range e.SentIn(0, m.Cause) {
+		if earlier.Redirects && earlier.Request == m.Request {
+			if e.chosen[earlier] != 0 {
+				return false
+			}
+			omits = true
+		}
+	}
+	return omits
 }
 
 // firstLoss returns the message whose loss explains a client's retry, or nil. That is the first

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -380,6 +381,21 @@ func TestScriptShowsWhyAClientRetries(t *testing.T) {
 		})
 		for _, protocol := range []string{"Raft", "Paxos"} {
 			assert.Regexp(t, lost.want, labelsOf(panelsOf(slides, protocol)...), protocol)
+		}
+	}
+}
+
+func TestScriptShowsOrMentionsRedirects(t *testing.T) {
+	for _, servers := range [][]node.ID{nil, {1, 3}, {3}} {
+		slides := checkScript(t, tally{}, lab.Scenario{Set: map[string]string{"leader": "S3"}}, func(c *lab.Script) {
+			c.Wait(time.Second)
+			c.Client(servers...).Put("x", "1")
+		})
+		for _, protocol := range []string{"Raft", "Paxos"} {
+			panels := panelsOf(slides, protocol)
+			labels := labelsOf(panels...)
+			assert.Equal(t, max(len(servers), 1), strings.Count(labels, "Request x←1"), labels)
+			assert.Equal(t, servers == nil, slices.Contains(panels[0].Notation, "redirects to the leader are omitted"), servers)
 		}
 	}
 }

@@ -12,6 +12,7 @@ type Operation struct {
 	Client        node.ID
 	Called, Ended time.Duration
 	Write         bool
+	Directed      bool   // whether a script chose the servers that the client contacts
 	Completed     bool   // whether the client received a response
 	Result        string // short description of the response
 }
