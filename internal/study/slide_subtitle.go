@@ -101,7 +101,7 @@ func (t *Table) statement() statement {
 			m = other
 		}
 	}
-	noun := t.noun(m)
+	noun := t.nounOfEstimate(m)
 	if m.isLatency && t.pooledReads() != "" {
 		noun += " of reads and writes combined"
 	}
@@ -119,7 +119,7 @@ func (t *Table) statement() statement {
 func (t *Table) describeCause(f *finding) statement {
 	count := t.digitsOf(f.subject.row.Measure, f.subject, f.other)
 	quoted := []quote{newQuote(count, f.subject), newQuote(count, f.other)}
-	text := fmt.Sprintf("%sthe %s is %s", t.at(f.subject.row.at), t.noun(f.subject.row.Measure), t.valuesText(quoted))
+	text := fmt.Sprintf("%sthe %s is %s", t.at(f.subject.row.at), t.nounOfEstimate(f.subject.row.Measure), t.valuesText(quoted))
 	return statement{capitalised(text + becauseOf(f.explained.subject.experiment)), quoted}
 }
 
@@ -144,10 +144,42 @@ func (t *Table) describe(s series) statement {
 	if len(ends) == 0 {
 		found.text = cmp.Or(describeOverload(rows, variables), "the "+s.noun+" has no valid value")
 	} else {
-		found.text += t.ending(found.quoted, s, rows, variables)
+		found.text += t.describePlateau(rows, ends, variables) + t.ending(found.quoted, s, rows, variables)
 	}
 	found.text = capitalised(opening + found.text)
 	return found
+}
+
+// describePlateau names the row from which a curve stays at its final value, because "rises to 1 at
+// 3 s" suggests a rise all the way to 3 s. It returns "" if the curve has no such plateau.
+func (t *Table) describePlateau(rows, ends []Row, variables []Variable) string {
+	if !isOrdered(variables) || len(ends) != 2 || slices.ContainsFunc(rows, Row.isUnquotable) {
+		return ""
+	}
+	first, last := ends[0], ends[1]
+	if verb, _ := t.changeBetween(first, last); verb == "" {
+		return ""
+	}
+	hasFinalValue := func(r Row) bool {
+		const tolerance = 0.02 // of both the final value and the whole change
+		for protocol, e := range r.measured {
+			final := last.measured[protocol]
+			scale := min(math.Abs(final.Value), math.Abs(final.Value-first.measured[protocol].Value))
+			isClose := math.Abs(e.Value-final.Value) <= tolerance*scale
+			if !isClose || e.isOpenEnded() || final.isOpenEnded() {
+				return false
+			}
+		}
+		return true
+	}
+	start := len(rows) - 1
+	for start > 1 && hasFinalValue(rows[start-1]) {
+		start--
+	}
+	if start == len(rows)-1 {
+		return ""
+	}
+	return " (about the same as" + placeOf(rows[start].at, variables, true) + ")"
 }
 
 // isConstant reports whether there are several rows, all of whose values are known and equal.

@@ -74,6 +74,7 @@ const placePattern = `(?: with (\d servers and \d|\d|log|quorum|lease) (?:server
 var (
 	openingPattern  = regexp.MustCompile(`^with (\d) retr(?:y|ies), `)
 	overloadPattern = regexp.MustCompile(`(?:^|; )the service is overloaded` + placePattern + `(?: and (above|below|in (\d) other cases?))?$`)
+	plateauPattern  = regexp.MustCompile(` \(about the same as` + placePattern + `\)$`)
 	endingPattern   = regexp.MustCompile(`(?:; (?:Raft and Paxos|the protocols) ([a-z\d ]+))?(, in these implementations)?$`)
 	clausePattern   = regexp.MustCompile(`^(?:and )?(?:(rises|falls) to )?(.*?)` + placePattern + `( \(an inconclusive change(?: for (.*))?\))?$`)
 	quotePattern    = regexp.MustCompile(`^(at least |about )?([\d.]+)(?:–([\d.]+))? operations/s(?: for ((?:Raft|Paxos|One server| and )+)| across protocols)?$`)
@@ -116,6 +117,7 @@ func (s sentenceReader) read(text string, isOrdered bool) {
 		}
 		return
 	}
+	text = s.readPlateau(text)
 	var quoted []Row
 	for i, clause := range strings.Split(text, ", ") {
 		m := clausePattern.FindStringSubmatch(clause)
@@ -136,6 +138,18 @@ func (s sentenceReader) read(text string, isOrdered bool) {
 		s.seen["turn"] = true
 		assert.True(s, slices.Contains(valuesIn(quoted[1]), slices.Min(all)) || slices.Contains(valuesIn(quoted[1]), slices.Max(all)))
 	}
+}
+
+// readPlateau checks any claim that the curve levels off, and returns the rest of text.
+func (s sentenceReader) readPlateau(text string) string {
+	m := plateauPattern.FindStringSubmatch(text)
+	if m == nil {
+		return text
+	}
+	for _, row := range s.rows[s.find(m[1]):] {
+		assert.InEpsilonSlice(s, valuesIn(s.rows[len(s.rows)-1]), valuesIn(row), 0.02)
+	}
+	return strings.TrimSuffix(text, m[0])
 }
 
 func hasOverload(r Row) bool {
@@ -395,4 +409,27 @@ func TestSubtitleMentionsAGrowingTail(t *testing.T) {
 		withValues(table, 5, 6, 7, 300).Slide().Subtitle)
 	assert.NotContains(t, withValues(table, 5, 100, 7, 300).Slide().Subtitle, "p90")
 	assert.NotContains(t, withValues(table, 5, 6, 7, 9).Slide().Subtitle, "p90")
+}
+
+func TestSubtitleMentionsAPlateau(t *testing.T) {
+	s := raftThroughput(t, "duration=1s", "rate=10")
+	s.Vary = Vary("servers", 1, 3, 5, 7)
+	table := measured(t, s)
+	assert.Contains(t, withValues(table, 10, 99, 100, 100).Sentence(), "rises to 100 operations/s with 7 servers (about the same as with 3 servers)")
+	assert.Contains(t, withValues(table, 100, 50, 0, 0).Sentence(), "(about the same as with 5 servers)")
+	assert.NotContains(t, withValues(table, 10, 100, 90, 100).Sentence(), "the same")
+	assert.NotContains(t, withValues(table, 1000, 4, 2, 1).Sentence(), "the same", "the value still halves")
+}
+
+func TestSubtitleIdentifiesAMean(t *testing.T) {
+	s := raftThroughput(t, "duration=1s", "rate=10")
+	seed := func(r *lab.Result) float64 { return float64(r.Seed) }
+	for want, m := range map[string]Measure{
+		"The mean of “maximum wait” is": MeasureFunc("maximum wait", "ms", seed),
+		"The “mean wait” is":            MeasureFunc("mean wait", "ms", seed),
+		"The mean follower lag is":      FollowerLag,
+	} {
+		s.Measure = []Measure{m}
+		assert.Contains(t, measured(t, s).Sentence(), want)
+	}
 }

@@ -353,6 +353,18 @@ func (t *Table) noun(m Measure) string {
 	return t.metricName(m)
 }
 
+// nounOfEstimate is like noun, but identifies a mean that readers could mistake for a peak.
+func (t *Table) nounOfEstimate(m Measure) string {
+	isNamedMean := strings.Contains(m.label, "mean") || strings.Contains(m.label, "average")
+	switch {
+	case m.isCustom && !isNamedMean:
+		return "mean of " + t.noun(m)
+	case m.isBacklog, m.name == FollowerLag.name:
+		return "mean " + t.noun(m)
+	}
+	return t.noun(m)
+}
+
 // owner returns the word that precedes a protocol's metric: "Raft's", or "the" if the study has only
 // one protocol.
 func (t *Table) owner(protocol int) string {
