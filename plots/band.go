@@ -2,6 +2,7 @@ package plots
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -102,6 +103,18 @@ type bar struct {
 // that did not fit.
 func arrange(faults []Band, c *draw.Canvas, p *plot.Plot, laneLimit int) (bars []bar, lanes, unlabelled int) {
 	return arrangeWithMinScale(minLabelScale, faults, c, p, laneLimit)
+}
+
+// arrangeOnSlide is like arrange, but never scales a label. If some faults do not fit, the last lane
+// counts them, because readers would otherwise attribute their effect to the labelled faults.
+func arrangeOnSlide(faults []Band, c *draw.Canvas, p *plot.Plot) (bars []bar, lanes int) {
+	bars, lanes, unlabelled := arrangeWithMinScale(1, faults, c, p, slideLanes)
+	if unlabelled == 0 {
+		return bars, lanes
+	}
+	bars, lanes, unlabelled = arrangeWithMinScale(1, faults, c, p, slideLanes-1)
+	label := fmt.Sprintf("and %d more faults", unlabelled)
+	return append(bars, bar{lane: lanes, left: c.Min.X, right: c.Min.X, text: c.Min.X, label: label, scale: 1}), lanes + 1
 }
 
 // arrangeWithMinScale is like arrange, but lets the caller specify how far a fault's label may be

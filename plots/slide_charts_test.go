@@ -300,3 +300,15 @@ func TestNameOfDotsAvoidsAnOutlier(t *testing.T) {
 	require.NotEmpty(t, placeName(5))
 	assert.Equal(t, placeName(5), placeName(19))
 }
+
+func TestSlideAccountsForEveryFault(t *testing.T) {
+	for count, labelled := range map[int]int{2: 2, 3: 3, 5: 2} {
+		chart := Chart{Curves: []Curve{{Name: "Raft", Points: []Point{{0, 1}, {10, 1}}}}}
+		for i := range count {
+			chart.Faults = append(chart.Faults, Band{Start: time.Duration(i) * time.Second, End: 10 * time.Second, Label: "down"})
+		}
+		svg := svgText(t, Slide("title", chart))
+		assert.Equal(t, labelled, strings.Count(svg, ">down<"))
+		assert.Equal(t, count == 5, strings.Contains(svg, ">and 3 more faults<"))
+	}
+}

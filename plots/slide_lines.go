@@ -276,7 +276,6 @@ func (g *lineGrid) dataArea(row draw.Canvas, column int, indent vg.Length) draw.
 // lanes lays out the fault labels for a row of charts. It skips faults that are already named in
 // the row above or in the chart's heading.
 func (g *lineGrid) lanes(first int, row []slideChart, indent vg.Length) block {
-	const laneLimit = 2
 	arranged := func(c draw.Canvas, i int) (bars []bar, lanes int) {
 		if !row[i].labelsFaults() {
 			return nil, 0
@@ -287,7 +286,7 @@ func (g *lineGrid) lanes(first int, row []slideChart, indent vg.Length) block {
 		}
 		p, _ := row[i].place(nil)
 		data := g.dataArea(c, i, indent)
-		bars, lanes, _ = arrangeWithMinScale(1, row[i].Faults, &data, p, laneLimit)
+		bars, lanes = arrangeOnSlide(row[i].Faults, &data, p)
 		if row[i].Heading != "" && len(row[i].Faults) == 1 && strings.Contains(row[i].Heading, row[i].Faults[0].Label) {
 			return nil, 0
 		}
