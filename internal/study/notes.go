@@ -250,7 +250,7 @@ func (t *Table) bounds() (all []string) {
 		all = append(all, "A point marked with ≥ or an arrow is a lower bound, because "+strings.Join(reasons, ", or ")+".")
 	}
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.Overloaded }) {
-		all = append(all, "Overloaded means that the backlog was still growing when the runs ended, so the mean is undefined. If the load is close to capacity, the backlog may stabilise in a longer run.")
+		all = append(all, "Overloaded means that the backlog was still growing when the load stopped, so the mean is undefined. If the load is close to capacity, the backlog may stabilise in a longer run.")
 	}
 	if t.anyEstimate(func(_ Measure, e Estimate) bool { return e.isUnstable() }) {
 		all = append(all, "A percentile that has not stabilised was measured while the backlog was growing, and may be higher or lower with a longer duration.")

@@ -376,7 +376,12 @@ func (a *aligned) addShade(first timedFault) {
 	}
 	slices.Sort(ends)
 	a.endsVary = a.endsVary || ends[0] != ends[len(ends)-1]
-	a.shades = names.AppendNew(a.shades, Shade{Start: first.Start / 1000, End: ends[len(ends)/2] / 1000, Label: countRoles(label)})
+	label = countRoles(label)
+	copies := slices.DeleteFunc(slices.Clone(a.runs[0].Faults), func(f timedFault) bool { return f != first })
+	if len(copies) > 1 { // identical faults share a shade
+		label += " (" + names.Count(len(copies), "such fault") + ")"
+	}
+	a.shades = names.AppendNew(a.shades, Shade{Start: first.Start / 1000, End: ends[len(ends)/2] / 1000, Label: label})
 }
 
 // faultLike returns the fault in the timeline that is most similar to other, among the faults that

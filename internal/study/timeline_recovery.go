@@ -164,8 +164,16 @@ func (a aligned) leaderRecoveries() (byRun []runRecovery) {
 
 // followRun returns the first recovery of run i. It calls recoveryBy with the start of each later
 // fault in turn, and then with the end of the timeline, so that a later fault is included only if
-// the run has not recovered before it starts.
+// the run has not recovered before it starts. A run that a permanent fault keeps down has not
+// recovered, even if it survived the earlier faults.
 func (a aligned) followRun(i int, recoveryBy func(until float64) runRecovery) runRecovery {
+	last := recoveryBy(a.until[i])
+	if !last.hasRecovered {
+		last.at = a.until[i]
+	}
+	if last.isAffected && !last.hasRecovered && a.endsInPermanentFault(i) {
+		return last
+	}
 	for _, f := range a.runs[i].Faults {
 		if f.Start <= a.onset || f.Start >= a.until[i] {
 			continue
@@ -174,11 +182,23 @@ func (a aligned) followRun(i int, recoveryBy func(until float64) runRecovery) ru
 			return r
 		}
 	}
-	r := recoveryBy(a.until[i])
-	if !r.hasRecovered {
-		r.at = a.until[i]
+	return last
+}
+
+// endsInPermanentFault reports whether the last fault of run i lasts until the run ends, and starts
+// early enough for the timeline to show a recovery.
+func (a aligned) endsInPermanentFault(i int) bool {
+	l := a.runs[i]
+	if len(l.Faults) == 0 {
+		return false
 	}
-	return r
+	last := l.Faults[len(l.Faults)-1]
+	return last.End >= l.Until && last.Start+minTimelineLength <= a.until[i]
+}
+
+// hasLaterFault reports whether the timeline shades a fault that starts after time zero.
+func (a aligned) hasLaterFault() bool {
+	return slices.ContainsFunc(a.shades, func(s Shade) bool { return s.Start > 0 })
 }
 
 // dipDetectors returns a detector for each run. Runs share their mean rate before the fault, which

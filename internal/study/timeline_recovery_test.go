@@ -98,6 +98,29 @@ func TestLaterFaultDoesNotDelayRecovery(t *testing.T) {
 	assert.InDelta(t, 300, float64(summariseRecovery(align(runs).throughputRecoveries()).BackAfter), 20)
 }
 
+func TestPermanentOutageOverridesAnEarlierRecovery(t *testing.T) {
+	for stop, unrecovered := range map[float64]int{3000: 5, 5800: 0} {
+		runs := poissonRuns(5, 400, 1, func(_ int, at float64) float64 {
+			inFirstOutage := 0 <= at && at < 300
+			if inFirstOutage || at >= stop {
+				return 0
+			}
+			return 1
+		})
+		for _, l := range runs {
+			l.Faults = []timedFault{{Start: 0, End: l.Until}, {Start: stop, End: l.Until}}
+		}
+		assert.Equal(t, unrecovered, summariseRecovery(align(runs).throughputRecoveries()).Unrecovered, stop)
+	}
+}
+
+func TestIdenticalFaultsAreCounted(t *testing.T) {
+	crash := timedFault{End: 500, Label: "down"}
+	run := &timeline{From: -1000, Until: 1000, Faults: []timedFault{crash, crash}}
+	shades := align([]*timeline{run, run, run}).shades
+	assert.Equal(t, []Shade{{End: 0.5, Label: "down (2 such faults)"}}, shades)
+}
+
 func TestRecoveryPercentilesCountUnrecoveredRuns(t *testing.T) {
 	runs := []runRecovery{{}, {isAffected: true, at: 5}, {isAffected: true, at: 900}}
 	for _, at := range []float64{30, 10, 40, 20} {

@@ -40,6 +40,7 @@ func (t *Table) timelineSlide(v View) Slide {
 	}
 	warn(0 < affected && affected < runs, fmt.Sprintf("Recovery times cover only the %d of %d runs that are affected.", affected, runs))
 	warn(unrecovered > 0, fmt.Sprintf("%d of %d affected runs do not recover before their timeline ends.", unrecovered, affected))
+	warn(affected > unrecovered && slices.ContainsFunc(lines.curves, aligned.hasLaterFault), "Only each run's first recovery is timed.")
 	warn(affected > 0 && plotted[0].isBacklog, "Slow runs can keep the mean high after the median run has drained.")
 	for _, m := range omitted {
 		warn(m.isLatency, "There are too few "+t.jobs()+" to plot the "+t.noun(m)+".")
@@ -72,6 +73,8 @@ func (t *Table) timelineFinding(metric int) viewFinding {
 			f.text = text
 		}
 		return f
+	case m.name == Throughput.name && neverRecovers(times):
+		return viewFinding{statement: statement{text: "Throughput falls, and no run has recovered when its timeline ends"}, measure: m}
 	case slices.ContainsFunc(times, func(r recoveryTimes) bool { return r.Affected > 0 }):
 		return t.describeView(m, byCurve(t.recoveryNoun(m), Measure{unit: "s"}, func(curve int) Estimate {
 			e := times[curve].median()
@@ -88,6 +91,11 @@ func (t *Table) timelineFinding(metric int) viewFinding {
 		_, until := a.extent()
 		return a.estimate(m, 0, min(until, cmp.Or(a.faultEnd(), until)))
 	}))
+}
+
+// neverRecovers reports whether every run of every curve is affected and does not recover.
+func neverRecovers(times []recoveryTimes) bool {
+	return !slices.ContainsFunc(times, func(r recoveryTimes) bool { return r.Affected == 0 || r.Unrecovered < len(r.byRun) })
 }
 
 func (t *Table) recoveryNoun(m Measure) string {
@@ -143,9 +151,9 @@ func (t *Table) timelineFaultsLine() string {
 	case isSingle:
 		return line + " Time 0 is the start of the fault."
 	case s.alignedFault() == 1:
-		return line + " Time 0 is the start of the first fault."
+		return line + " These times count from the run's start, but the axis counts from the first fault."
 	}
-	return fmt.Sprintf("%s Time 0 is the start of fault %d.", line, s.alignedFault())
+	return fmt.Sprintf("%s These times count from the run's start, but the axis counts from fault %d.", line, s.alignedFault())
 }
 
 // howLongFaultLasts describes the duration of a fault, given its versions for different seeds.

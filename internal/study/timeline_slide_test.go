@@ -27,7 +27,7 @@ func TestTimelineSlides(t *testing.T) {
 		"too few jobs": {[]string{crash}, Percentile(99.9), `until throughput recovers`, "throughput"},
 		"no recovery": {
 			[]string{"crash,start=1s,target=majority"}, Throughput,
-			`until throughput recovers is at least 1 s$`, "throughput",
+			`no run has recovered when its timeline ends$`, "throughput",
 		},
 		"lasting rise": {[]string{"slow-disk,start=1s,target=all,perSync=30ms"}, p50, `^The median latency before the fault is [\d.]+ ms, and the peak is \d+ ms$`, "median latency"},
 		"peak":         {[]string{"slow-disk,start=1s,end=1500ms,target=all,perSync=30ms"}, p50, `^The median latency before the fault is [\d.]+ ms, and the peak is \d+ ms$`, "median latency"},
