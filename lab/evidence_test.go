@@ -98,7 +98,7 @@ func TestEncodedCommandsInAScript(t *testing.T) {
 	})
 	require.Empty(t, complaint)
 	assert.Equal(t, 2, r.Evidence().WritesRead, "failed swaps and reads write nothing")
-	assert.Regexp(t, `→ ok\n.*→ true\n.*→ false\n.*→ false\n.*→ "1"$`, steps)
+	assert.Regexp(t, `→ ok \(after \d+ms\)\n.*→ true\n.*→ false\n.*→ false\n.*→ "1"$`, steps)
 }
 
 func TestQuerySentWithDoIsNotAWrite(t *testing.T) {
@@ -126,6 +126,14 @@ func TestDeliveredMessagesCountAsRead(t *testing.T) {
 		r := Run(s, p, 1)
 		require.Positive(t, r.Messages.Delivered)
 		assert.Equal(t, r.Messages.Delivered, r.Evidence().WritesRead, p.Name)
+	}
+}
+
+func TestWriteOnlySummaryMentionsTheFinalReads(t *testing.T) {
+	for share, want := range map[string]bool{"0": true, "0.5": false} {
+		s := Scenario{Duration: time.Second, Schedule: sim.Schedule{}, Set: map[string]string{"read-share": share}}
+		summary := evidence.Judge(Run(s, Raft, 1).Evidence(), evidence.Options{}).Summary
+		assert.Equal(t, want, strings.Contains(summary, "final reads"), summary)
 	}
 }
 

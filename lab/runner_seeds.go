@@ -235,7 +235,7 @@ func (r *Result) explainNoVerdict() error {
 	case r.Scenario.Workload.Driver != nil:
 		return errors.New("no verdict: the workload's driver could not finish its checks (Findings.Complete is false)")
 	}
-	return fmt.Errorf("no verdict: the linearizability check timed out after %v; "+
+	return fmt.Errorf("no verdict: the linearizability check reached its memory limit or its time limit of %v; "+
 		"use fewer or slower clients, or more keys, which are checked separately", historyTimeout)
 }
 

@@ -240,7 +240,7 @@ func (s *Script) report(r *Result) {
 	case r.Err != nil:
 		resultpage.NoVerdictf(s.t, "no verdict: %v", r.Err)
 	case r.Verdict != linearizability.VerdictOK:
-		resultpage.NoVerdictf(s.t, "no verdict: the linearizability check timed out; send fewer concurrent requests")
+		resultpage.NoVerdictf(s.t, "no verdict: the linearizability check ran out of time or memory; send fewer concurrent requests")
 	case s.search != nil:
 		printVerbose(s.t, text)
 	default:

@@ -430,3 +430,21 @@ func TestFailedCheckShowsTheSteps(t *testing.T) {
 	_, complaint := playScript(Scenario{Expect: []Expectation{never}}, func(s *Script) { s.Put("x", "1") })
 	assert.Contains(t, complaint, `x: write("1") → ok`)
 }
+
+func TestScriptStepsExplainWaits(t *testing.T) {
+	var steps []string
+	_, complaint := playScript(Scenario{Set: map[string]string{"leader": "S1"}}, func(s *Script) {
+		s.Put("x", "1")
+		s.Client(2).TryPut("x", "2")
+		s.Crash("S1")
+		s.Get("x")
+		s.Client(1).TryGet("x")
+		s.Client(s.Leader()).Get("x")
+		steps = s.steps
+	})
+	require.Empty(t, complaint)
+	assert.Contains(t, steps[1], `(gave up after 2s; the last response was "not leader" from S2, with a redirect to S1)`)
+	assert.Regexp(t, `→ "1" \(after \d{3}ms\)$`, steps[3])
+	assert.Contains(t, steps[4], "→ ? (gave up after 2s)")
+	assert.Regexp(t, `→ "1"$`, steps[5])
+}

@@ -53,6 +53,7 @@ type Request struct {
 	ended    bool
 	status   linearizability.Outcome
 	answer   []byte
+	redirect string // describes the last "not leader" response, if any
 }
 
 // Client creates a client that contacts only the given servers, or all servers if none are given.
@@ -272,9 +273,25 @@ func (r *Request) Wait() bool {
 		s.fail()
 		return false
 	case r.index >= 0:
-		s.note(s.sim.recorder.operations[r.index].Called, "%s", r.text())
+		s.note(s.sim.recorder.operations[r.index].Called, "%s%s", r.text(), r.describeWait())
 	}
 	return r.Answered()
+}
+
+// describeWait returns a suffix for a slow or abandoned request, whose step shows only its start time.
+func (r *Request) describeWait() string {
+	const minWait = 100 * time.Millisecond
+	o := r.client.script.sim.recorder.operations[r.index]
+	wait := (o.Ended - o.Called).Round(time.Millisecond)
+	switch {
+	case r.status == linearizability.OutcomeUnknown && r.redirect != "":
+		return fmt.Sprintf(" (gave up after %v; %s)", wait, r.redirect)
+	case r.status == linearizability.OutcomeUnknown:
+		return fmt.Sprintf(" (gave up after %v)", wait)
+	case wait >= minWait:
+		return fmt.Sprintf(" (after %v)", wait)
+	}
+	return ""
 }
 
 // text describes the request and its response.
@@ -443,6 +460,12 @@ func (h *scriptHandler) Receive(from node.ID, m node.Message) {
 	r := c.current
 	if !ok || r == nil || !c.client.Awaits(from, reply) {
 		return
+	}
+	if reply.Status == rsm.NotLeader {
+		r.redirect = "the last response was \"not leader\" from " + sim.Name(from)
+		if reply.Leader != 0 {
+			r.redirect += ", with a redirect to " + sim.Name(reply.Leader)
+		}
 	}
 	if !slices.Contains(c.servers, reply.Leader) {
 		reply.Leader = 0 // ignore redirects to servers that this client may not contact

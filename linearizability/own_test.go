@@ -89,7 +89,7 @@ func ExampleOwn() {
 	}, 0)
 	fmt.Println(report)
 	// Output:
-	// violation: no ordering of these 3 operations explains their responses (reduced from 3)
+	// violation: no ordering of these 3 operations explains their responses
 	// call  return  client  operation   response  order
 	// 1     2       1       deposit 5   "done"    1
 	// 3     6       1       withdraw 5  "done"    -

@@ -47,7 +47,7 @@ Stale reads: 1
 
 	report, err = Check(Queue(), History{done(0, 1, 2, Dequeue{}, "a")}, 0)
 	require.NoError(t, err)
-	require.Contains(t, report.String(), "violation: this operation's response is impossible (reduced from 1)\n")
+	require.Contains(t, report.String(), "violation: this operation's response is impossible\n")
 
 	report, err = Check(Register(), nil, 0)
 	require.NoError(t, err)

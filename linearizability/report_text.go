@@ -32,7 +32,10 @@ func joinText(v Verdict, summary, details string) string {
 
 // Summary returns a one-line reason for the verdict, or "" for VerdictOK.
 func (r Report) Summary() string {
-	key, keeps := "", ""
+	key, keeps, reduced := "", "", ""
+	if len(r.Core) < r.recorded {
+		reduced = fmt.Sprintf(" (reduced from %d)", r.recorded)
+	}
 	if r.Key != "" {
 		key = fmt.Sprintf("key %q: ", r.Key)
 	}
@@ -45,10 +48,9 @@ func (r Report) Summary() string {
 	case r.Verdict != VerdictViolation:
 		return ""
 	case len(r.Core) == 1:
-		return fmt.Sprintf("%sthis operation's response is impossible (reduced from %d)", key, r.recorded)
+		return fmt.Sprintf("%sthis operation's response is impossible%s", key, reduced)
 	}
-	return fmt.Sprintf("%sno ordering of these %d operations%s explains their responses (reduced from %d)",
-		key, len(r.Core), keeps, r.recorded)
+	return fmt.Sprintf("%sno ordering of these %d operations%s explains their responses%s", key, len(r.Core), keeps, reduced)
 }
 
 // Details returns the multi-line description of a violation that follows the summary. It returns ""

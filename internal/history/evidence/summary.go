@@ -13,7 +13,11 @@ import (
 func (e Evidence) summary(unit string) string {
 	parts := append(e.describeHits(unit), e.describeResponses())
 	if e.WritesRead > 0 {
-		parts = append(parts, count(e.WritesRead, "acknowledged write")+" followed by a read")
+		writes := count(e.WritesRead, "acknowledged write") + " followed by a read"
+		if e.omitsEveryRead() {
+			writes += " (final reads are not counted as operations)"
+		}
+		parts = append(parts, writes)
 	}
 	if len(e.Invariants) > 0 {
 		parts = append(parts, count(len(e.Invariants), "invariant")+" held")
@@ -29,6 +33,12 @@ func (e Evidence) summary(unit string) string {
 		return line
 	}
 	return count(e.Runs, unit) + ": " + line
+}
+
+// omitsEveryRead reports whether the only reads are a scenario's final reads, so that the operation
+// count seems to contradict the number of writes that were read.
+func (e Evidence) omitsEveryRead() bool {
+	return e.WritesRead > 0 && e.Called == e.Writes && e.linearizableOperations() == e.WritesConfirmed
 }
 
 // maxKindsShown is the maximum number of fault kinds, other than crashes, that a summary lists

@@ -148,6 +148,9 @@ func footnote(all []Evidence) string {
 	if slices.ContainsFunc(all, func(e Evidence) bool { return len(e.Hits) > 0 }) {
 		sentences = append(sentences, "Only faults that took effect are counted.")
 	}
+	if slices.ContainsFunc(all, Evidence.omitsEveryRead) {
+		sentences = append(sentences, "Final reads are not counted as operations.")
+	}
 	checked := slices.DeleteFunc(slices.Clone(all), func(e Evidence) bool { return len(e.Linearizable) == 0 })
 	same := true
 	for _, e := range checked {
