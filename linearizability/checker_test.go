@@ -82,7 +82,11 @@ func TestTableBlamesTheExplainedAnswer(t *testing.T) {
 				require.NoError(t, err)
 				if e := report.explainCore(); e.Wrong.Outcome != 0 {
 					explanations++
-					require.Contains(t, report.Details(), report.subject(&e.Wrong)+" returned "+e.Wrong.Answer()+" instead")
+					ending := " instead"
+					if len(report.Order) == 0 && len(report.Core) < report.recorded {
+						ending = "\n" // the correct response depends on omitted operations
+					}
+					require.Contains(t, report.Details(), report.subject(&e.Wrong)+" returned "+e.Wrong.Answer()+ending)
 				}
 			}
 		}

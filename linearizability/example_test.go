@@ -45,7 +45,7 @@ func ExampleCheck() {
 	// Considering only the operations in the table:
 	// Applying the operations in the order shown leaves the value "new", so none of the remaining operations can come next:
 	//   client 1: read() returned "old" instead of "new"
-	// Stale reads: 1
+	// Stale reads of this key: 1
 	//   client 1 key "x": read() → "old", called at 7, is 1 write behind: write("new") was acknowledged at 6
 }
 

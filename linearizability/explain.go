@@ -267,7 +267,11 @@ func (e Explanation) text(clientName func(int) string, core string, withTimes bo
 	if e.Wrong.Outcome == 0 {
 		return ""
 	}
+	spansKeys := e.report != nil && e.report.Sequential && e.report.hasManyObjects()
 	name := func(op *Operation) string {
+		if spansKeys && op.Key != "" {
+			return fmt.Sprintf("%v of key %q by %s", op.Input, op.Key, clientName(op.Client))
+		}
 		return fmt.Sprintf("%v by %s", op.Input, clientName(op.Client))
 	}
 	at := func(t int64) string {
@@ -303,7 +307,11 @@ func (e Explanation) text(clientName func(int) string, core string, withTimes bo
 	if len(e.Instead) == 0 {
 		return strings.TrimSpace(text.String())
 	}
-	fmt.Fprintf(&text, "It should have returned %s", strings.Join(e.Instead, " or "))
+	subject := "It"
+	if e.unwritten && e.Failed.Outcome != 0 { // the previous sentence is about the failed write
+		subject = "The " + name(&e.Wrong)
+	}
+	fmt.Fprintf(&text, "%s should have returned %s", subject, strings.Join(e.Instead, " or "))
 	because := e.Because
 	if e.otherRead != nil {
 		because = nil
@@ -312,6 +320,10 @@ func (e Explanation) text(clientName func(int) string, core string, withTimes bo
 			name(e.otherRead))
 	} else if e.incomplete && !e.OfCore {
 		text.WriteString(", for example")
+	}
+	if spansKeys { // no single earlier operation determines the response
+		because = nil
+		text.WriteString(", given the other responses and each client's order")
 	}
 	for i := range because {
 		op := &because[i]

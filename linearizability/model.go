@@ -41,6 +41,8 @@ type Model struct {
 	canonicalInputs func(h History) []Input
 	// userDefined reports whether apply calls user code, which may panic.
 	userDefined bool
+	// initialClient, if non-nil, is the client whose operations set the initial state.
+	initialClient *int
 }
 
 // String returns the name of the model.

@@ -41,7 +41,7 @@ call  return  client  operation   response  order
 Considering only the operations in the table:
 Applying the operations in the order shown leaves the value "b", so none of the remaining operations can come next:
   client 90: read() returned "a" instead of "b"
-Stale reads: 1
+Stale reads of this key: 1
   client 90 key "x": read() → "a", called at 7, is 1 write behind: write("b") was acknowledged at 4
 `, report.String())
 

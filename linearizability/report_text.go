@@ -87,7 +87,11 @@ func (r Report) writeStale(text *strings.Builder) {
 	slices.SortStableFunc(stalest, func(a, b StaleRead) int {
 		return cmp.Or(cmp.Compare(inCore(a), inCore(b)), cmp.Compare(b.Behind, a.Behind), cmp.Compare(b.Late, a.Late))
 	})
-	fmt.Fprintf(text, "Stale reads: %d\n", len(stalest))
+	scope := ""
+	if r.Key != "" {
+		scope = " of this key"
+	}
+	fmt.Fprintf(text, "Stale reads%s: %d\n", scope, len(stalest))
 	for _, s := range stalest[:min(len(stalest), maxStale)] {
 		fmt.Fprintf(text, "  %s\n", s.text(r))
 	}
@@ -144,6 +148,13 @@ func (r Report) writeReason(text *strings.Builder) {
 		text.WriteString("Considering only the operations in the table:\n")
 	}
 	switch hasOneValue := len(r.Core) > 0 && !r.hasManyObjects(); {
+	case len(r.Order) == 0 && len(r.Core) < r.recorded:
+		// The model's initial value may contradict an omitted write, such as the user's initial state.
+		text.WriteString("No operation can come first, because each candidate needs an earlier operation to explain its response:\n")
+		for _, i := range r.afterOrder() {
+			fmt.Fprintf(text, "  %v returned %s\n", r.subject(&r.Core[i]), r.Core[i].Answer())
+		}
+		return
 	case len(r.Order) == 0 && hasOneValue:
 		fmt.Fprintf(text, "The initial value is %s, so no operation can come first:\n", formatValue(state(&r.Core[0])))
 	case len(r.Order) == 0:

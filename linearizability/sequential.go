@@ -59,6 +59,14 @@ func CheckSequential(m Model, h History, timeout time.Duration) (Report, error) 
 	return report, nil
 }
 
+// WithInitialClient returns a copy of m in which a client's operations set the initial state, so that
+// [CheckSequential] orders them before all others. They must return before any other operation is
+// called, which is sufficient for [Check], but not for a check that ignores real time.
+func (m Model) WithInitialClient(client int) Model {
+	m.initialClient = &client
+	return m
+}
+
 // provedLinearizable reports whether the model-specific checkers prove every object linearizable in
 // a way that implies sequential consistency. A linearization preserves each client's program order
 // unless two operations by the same client share an instant.

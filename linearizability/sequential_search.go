@@ -57,7 +57,7 @@ func (m Model) searchSequential(h History, clock budget) (Verdict, []int) {
 	}
 	// The search tries the client with the earliest call first, because most services stay close to
 	// real-time order.
-	found := s.extend()
+	found := s.placeInitialState() && s.extend()
 	s.seen, s.numbers = nil, nil
 	collectAfterSearch(s.before, MaxSearchMemory)
 	switch {
@@ -67,6 +67,22 @@ func (m Model) searchSequential(h History, clock budget) (Verdict, []int) {
 		return VerdictUnknown, nil
 	}
 	return VerdictViolation, s.longest
+}
+
+// placeInitialState starts the order with the initial client's completed operations, and reports
+// whether their responses match the model.
+func (s *sequential) placeInitialState() bool {
+	if s.initialClient == nil {
+		return true
+	}
+	for c := range s.clients {
+		for op := s.head(c); op != nil && op.Client == *s.initialClient && op.Outcome == OutcomeOK; op = s.head(c) {
+			if !s.place(c) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // extend tries to complete the current order, and reports whether it succeeded. Operations that

@@ -44,6 +44,8 @@ func ParseInitial(text string) ([]Initial, error) {
 // it adds operations by a separate client that precede all other operations in time. For a log,
 // whose initial state is its first offset, it subtracts that offset from all offsets instead. Begin
 // returns the number of operations that it appended to f.History.
+//
+// To check sequential consistency, pass their client to [linearizability.Model.WithInitialClient].
 func (f *File) Begin(model string, states []Initial) (int, error) {
 	byKey := make(map[string]any)
 	first, client := int64(math.MaxInt64), 0

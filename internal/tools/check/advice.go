@@ -53,10 +53,7 @@ func suggestExpiries(r *Result, h linearizability.History) {
 // failuresExplain reports whether an invalid history becomes valid if failed operations are allowed
 // to have taken effect. That is a common bug, so we must not suggest a flag that would hide it.
 func (j *job) failuresExplain(h linearizability.History) bool {
-	client := 0
-	for _, op := range h {
-		client = max(client, op.Client+1)
-	}
+	client := j.initialClient + 1
 	h, hasFailures := slices.Clone(h), false
 	for i, op := range h {
 		if op.Outcome == linearizability.OutcomeFailed {

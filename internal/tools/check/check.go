@@ -47,6 +47,7 @@ type job struct {
 	file        *historyfile.File // nil for etcd reports, and for large files read by checkLong
 	annotations []linearizability.Annotation
 
+	initialClient  int  // the client that histories.File.Begin adds for an initial state
 	fileHasInitial bool // addInitialToFile has already run
 }
 

@@ -28,6 +28,9 @@ func (j *job) checkObjects() (*Result, error) {
 		read.ToText()
 	}
 	r := j.newResult(len(read.History), 0)
+	for _, op := range read.History {
+		j.initialClient = max(j.initialClient, op.Client+1)
+	}
 	if err := j.addInitial(read); err != nil {
 		return nil, err
 	}
@@ -93,7 +96,7 @@ func (j *job) check(h linearizability.History) (linearizability.Report, error) {
 		check = j.Checker.Check
 	}
 	if j.model != versionedModel {
-		return check(j.model.spec(), h, j.Timeout)
+		return check(j.model.spec().WithInitialClient(j.initialClient), h, j.Timeout)
 	}
 	missingKey := consistency.PutWrongVersion
 	if slices.ContainsFunc(h, func(op linearizability.Operation) bool { return op.Output == consistency.PutNoKey }) {
@@ -137,6 +140,9 @@ func (j *job) checkOrder(r *Result, read *histories.File, objects *historyfile.O
 	}
 	if objects.Split {
 		r.Notes = append(r.Notes, "An operation on multiple values is shown as a separate operation for each value.")
+	}
+	if j.model != logModel && j.hasInitial() {
+		r.Notes = append(r.Notes, "The first line counts the operations that set the initial state, but the total below does not.")
 	}
 	if j.model == logModel && j.hasInitial() {
 		r.Notes = append(r.Notes, "The offsets above are relative to the initial offset.")

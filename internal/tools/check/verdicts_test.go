@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"compress/gzip"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -218,7 +219,7 @@ func TestExplanations(t *testing.T) {
 		"initial count":   {jepsen("0 read nil -> 5", "0 add 1", "0 read nil -> 6"), "", "violation", "add --initial 5"},
 		"latest write":    {jepsen("0 write 1", "0 write 2", "0 write 3", "0 write 4", "0 read nil -> 1"), "", "violation", "It should have returned 4, because the write(4)"},
 		"incr":            {jsonLines(`"op":"incr","in":1,"out":1`, `"op":"incr","in":1,"out":1`), "", "violation", "The incr(1) by client 1, called at 3, returned 1. It should have returned 2"},
-		"omitted write":   {jepsen("0 write 1", "0 read nil -> 2"), "", "violation", "Considering only the operations in the table:\nThe initial value is null, so no operation can come first"},
+		"omitted write":   {jepsen("0 write 1", "0 read nil -> 2"), "", "violation", "Considering only the operations in the table:\nNo operation can come first, because each candidate needs an earlier operation to explain its response:\n  client 0: read() returned 2\n"},
 		"made-up message": {jepsen("0 enqueue 1", "0 dequeue nil -> 1", "0 dequeue nil -> 2"), "total-queue", "violation", "not free of lost and unexpected messages"},
 		"own write":       {jepsen("0 txn [[:w 1 1] [:r 1 nil]]"), "", "violation", "T1 read 1 = nothing, which contradicts"},
 		"not renumbered":  {jsonLines(`"op":"add","out":0`, `"op":"add","out":1`, `"op":"add","out":2`, `"op":"add","out":2`), "", "violation", "add(1)     2"},
@@ -293,4 +294,27 @@ func FuzzFile(f *testing.F) {
 			require.True(t, strings.HasPrefix(r.Text, r.Verdict+": "), r.Text)
 		}
 	})
+}
+
+// If no client writes the initial value, then renaming that value to null cannot change the verdict.
+func TestInitialStatePrecedesASequentialOrder(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	verdictOf := func(history string) string {
+		r, err := run(history, "kv", func(o *Options) { o.Consistency = "sequential" })
+		require.NoError(t, err)
+		return r.Verdict
+	}
+	seen := make(map[string]int)
+	for range 300 {
+		history := ""
+		for i := range 5 {
+			action := []string{`"write","in":1`, `"write","in":1`, `"read","out":1`, `"read","out":0`}[random.IntN(4)]
+			const format = `{"client":%d,"key":"k%d","op":%s,"call":%d,"return":%d,"outcome":"ok"}` + "\n"
+			history += fmt.Sprintf(format, random.IntN(2), random.IntN(2), action, 2*i, 2*i+1)
+		}
+		want := verdictOf(strings.ReplaceAll(history, `"out":0`, `"out":null`))
+		require.Equal(t, want, verdictOf(`{"initial":0}`+"\n"+history), history)
+		seen[want]++
+	}
+	assert.Greater(t, min(seen["ok"], seen["violation"]), 50)
 }
