@@ -222,6 +222,9 @@ func (e *Episode) settled(id node.ID, p position) causal.Index {
 		}
 		cause := e.Origin(call)
 		if m := e.Trigger(call); m != nil {
+			if e.isHeldAt(m, p) {
+				break
+			}
 			cause = m.Cause
 		}
 		if positionAfter(cause) >= p {
@@ -230,6 +233,12 @@ func (e *Episode) settled(id node.ID, p position) causal.Index {
 		next = call + 1
 	}
 	return next
+}
+
+// isHeldAt reports whether a clogged link holds m at p. Such a message is not about to arrive.
+func (r *run) isHeldAt(m *message, p position) bool {
+	link := causal.Link{From: m.From, To: m.To}
+	return slices.Contains(r.cutBefore(positionAfter(m.Cause)), link) && slices.Contains(r.cutBefore(p), link)
 }
 
 func (r *run) involvesStep(id node.ID, s step) bool {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/text/names"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -73,7 +74,7 @@ func (b *builder) addIncident(s step) {
 		point.Mark = map[causal.IncidentKind]Mark{causal.Crashed: Crash, causal.Restarted: Restart}[incident.Kind]
 		points = append(points, point)
 	}
-	if !b.major[incident] {
+	if !b.major[incident] || b.followsFromLabel(incident) {
 		b.pending = append(b.pending, points...)
 		return
 	}
@@ -87,11 +88,37 @@ func (b *builder) addIncident(s step) {
 	}
 }
 
+// followsFromLabel reports whether a script's links change only because of faults that have their own
+// labels, such as a clog. An additional "Partition" column would look like another fault.
+func (r *run) followsFromLabel(change *causal.Incident) bool {
+	if change.Kind != causal.LinksChanged || !r.isScript() {
+		return false
+	}
+	causes := slices.DeleteFunc(slices.Concat(r.Incidents, r.FaultEnds), func(other causal.Incident) bool {
+		return other.Fault == nil || other.At != change.At || sim.TraitsOf(other.Fault).Affects != sim.PartLinks
+	})
+	return len(causes) > 0 && !slices.ContainsFunc(causes, func(cause causal.Incident) bool { return !isNotable(cause.Fault) })
+}
+
+// simultaneousLabels returns the distinct labels of the drawn faults that begin with an incident.
+func (e *Episode) simultaneousLabels(incident *causal.Incident) (labels []string) {
+	for _, s := range e.steps() {
+		if other := s.incident; other != nil && other.Kind == causal.FaultBegan && other.At == incident.At && !isOperatorRequest(other.Fault) {
+			labels = names.AppendNew(labels, e.describeFault(other.Fault))
+		}
+	}
+	return labels
+}
+
 // incidentColumn returns the column of an incident. Simultaneous incidents of one kind share it.
 func (b *builder) incidentColumn(s step) *Column {
 	kind, lines := b.describeIncident(s.incident)
 	last := b.lastColumn()
-	if last != nil && last.Kind == kind && s.at == b.latest && len(last.Top) > 0 && last.Top[0] == lines[0] {
+	shares := last != nil && last.Kind == kind && s.at == b.latest && len(last.Top) > 0 && last.Top[0] == lines[0]
+	if shares && s.incident.Kind == causal.FaultBegan { // only the label distinguishes such faults
+		shares = slices.Equal(last.Top, lines)
+	}
+	if shares {
 		if s.incident.Kind != causal.Restarted || len(lines) > 1 { // keep the note about lost state
 			last.Top = lines
 		}
@@ -158,6 +185,10 @@ func (e *Episode) describeIncident(incident *causal.Incident) (ColumnKind, []Lin
 		label := e.describeFault(incident.Fault)
 		if isOperatorRequest(incident.Fault) {
 			return RepairColumn, wrapLabel("Operator", label)
+		}
+		const maxColumns = 2 // a page cannot end between simultaneous faults
+		if labels := e.simultaneousLabels(incident); len(labels) > maxColumns {
+			label = fmt.Sprintf("%s, and %d more", labels[0], len(labels)-1)
 		}
 		return FaultColumn, wrapLabel("Fault", label)
 	}

@@ -370,6 +370,9 @@ func (e *Episode) chooseChanges(first, last causal.Index) {
 			e.chooseFirstOffer(call, last, changed[0])
 		case len(changed) > 0:
 			e.chooseExchange(first, call)
+			if m := e.Trigger(call); m != nil && e.isHeldAt(m, positionAfter(m.Cause)) {
+				e.choose(m, causing) // the script released it, so it matters however late it arrives
+			}
 		case e.Calls[call].Leads && e.ChangesRole(call):
 			e.chooseCause(call)
 		}

@@ -73,6 +73,9 @@ func (r *run) subjectOf(i int) string {
 	case causal.Paused:
 		return r.subjectOfOutage(i, "pause")
 	case causal.LinksChanged:
+		if r.followsFromLabel(&incident) {
+			return ""
+		}
 		if isOneWay(incident.Cut) {
 			return "One-way partition"
 		}

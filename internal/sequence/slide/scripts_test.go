@@ -399,3 +399,34 @@ func TestScriptShowsOrMentionsRedirects(t *testing.T) {
 		}
 	}
 }
+
+func TestSimultaneousFaultsKeepTheirLabels(t *testing.T) {
+	slides := checkScript(t, tally{}, lab.Scenario{Servers: 5, Set: map[string]string{"leader": "S1"}}, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.Begin(sim.Filter{Types: "replicate", From: "S1", To: "S4", Drop: 1})
+		c.Begin(sim.Filter{Types: "replicate", From: "S1", To: "S5", Drop: 1})
+		c.Put("x", "2")
+	})
+	assert.Regexp(t, `Fault[^|]*S4[^|]*\| Fault[^|]*S5`, labelsOf(panelsOf(slides, "Raft")...))
+}
+
+func TestClogsReleasedOneByOne(t *testing.T) {
+	slides := checkScript(t, tally{}, lab.Scenario{Servers: 5, Set: map[string]string{"leader": "S1"}}, func(c *lab.Script) {
+		c.Put("x", "0")
+		c.Wait(100 * time.Millisecond)
+		var releases []func()
+		for _, id := range c.Followers() {
+			releases = append(releases, c.Begin(sim.Clog{From: "S1", To: sim.Machines(id)}))
+		}
+		write := c.Client(1).Start(rsm.Put("x", "1"))
+		c.Wait(10 * time.Millisecond)
+		for _, release := range releases {
+			release()
+			c.WaitForMessage("replicated", "S1")
+		}
+		write.Wait()
+	})
+	labels := labelsOf(panelsOf(slides, "Raft")...)
+	assert.Regexp(t, `and 3 more.*Request x←1(.*Fault ends[^|]*\| AppendEntries){4}`, labels)
+	assert.NotContains(t, labels, "Partition")
+}
