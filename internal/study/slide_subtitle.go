@@ -481,7 +481,7 @@ func (t *Table) verdictClause(quoted []quote, shown []Row) string {
 func (t *Table) whereDifferent(m Measure, rows []Row) string {
 	row := rows[slices.IndexFunc(rows, Row.differs)]
 	if row.Measure.name != m.name {
-		return " in the " + t.noun(row.Measure)
+		return " in the " + t.noun(row.Measure) + placeOf(row.at, t.variables(), false)
 	}
 	return placeOf(row.at, t.variables(), false)
 }

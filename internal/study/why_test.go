@@ -204,6 +204,7 @@ func TestElectionThatDeposesALeaderHasFailed(t *testing.T) {
 func TestPaxosHasNoSplitVotes(t *testing.T) {
 	table := whyStudy(t, "steady servers=3 clients=2 duration=4s faults=slow-network,start=1s,end=3s,target=all,latency=400ms", 5, LongestGap)
 	assert.Zero(t, table.PartAt(lab.Paxos, LongestGap, string(critical.SplitVotes)).Value)
+	assert.Positive(t, table.PartAt(lab.Paxos, LongestGap, "failure detection").Value, "the name in the report")
 	assert.Positive(t, table.PartAt(lab.Paxos, LongestGap, string(critical.FailedElections)).Value)
 }
 

@@ -41,7 +41,7 @@ func (b breakdown) timeParts() (all []TimePart) {
 // data point could not be split into components. PartAt panics if the name is unknown, or if the
 // study did not compute components for m.
 func (t *Table) PartAt(p lab.Protocol, m Measure, name string, values ...any) Estimate {
-	part := critical.Part(name)
+	part := critical.PartNamed(name)
 	if part.Rank() < 0 {
 		panic(fmt.Sprintf("unknown latency component %q; want one of %q", name, critical.Parts()))
 	}

@@ -96,6 +96,16 @@ func Parts() (all []Part) {
 	return all
 }
 
+// PartNamed returns the component with the given name or phrase, since reports print both.
+func PartNamed(name string) Part {
+	for _, d := range descriptions {
+		if d.phrase == name {
+			return d.part
+		}
+	}
+	return Part(name)
+}
+
 // Rank returns the position of p in tables and bar charts. It returns -1 for an unknown component,
 // such as one saved by another release, which therefore sorts first.
 func (p Part) Rank() int {
