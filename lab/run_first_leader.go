@@ -73,6 +73,13 @@ func (h *headStart) end() {
 	}
 }
 
+// endIfDecided starts the timers of the servers that have not yet heard from the first leader.
+func (h *headStart) endIfDecided() {
+	if h != nil && h.isDecided() {
+		h.end()
+	}
+}
+
 // heldTimers is a server environment that suspends all timers with a positive delay. The timers
 // start when the server first acts after the election, because a distant server would otherwise
 // time out before hearing from the leader. The chosen server's timers are never suspended, and it

@@ -448,3 +448,19 @@ func TestScriptStepsExplainWaits(t *testing.T) {
 	assert.Contains(t, steps[4], "→ ? (gave up after 2s)")
 	assert.Regexp(t, `→ "1"$`, steps[5])
 }
+
+func TestForcedTimeoutAfterAChosenLeader(t *testing.T) {
+	for _, p := range []Protocol{Raft, Paxos} {
+		playScript(Scenario{Protocols: []Protocol{p}, Set: map[string]string{"leader": "S1", "additions": "off"}}, func(s *Script) {
+			s.Cut("S3")
+			s.WaitForLeader()
+			s.Begin(sim.Expiry{Target: "S3"})
+			assert.NotContains(t, s.steps[len(s.steps)-1], "no effect")
+			s.Wait(10 * time.Millisecond)
+			assert.Equal(t, node.CandidateRole, s.Status(3).Role, p.Name)
+			s.Crash("S3")
+			s.Begin(sim.Expiry{Target: "S3"})
+			assert.Contains(t, s.steps[len(s.steps)-1], "no effect")
+		})
+	}
+}

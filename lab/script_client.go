@@ -265,6 +265,7 @@ func (c *ScriptClient) begin(r *Request) {
 func (r *Request) Wait() bool {
 	s := r.client.script
 	s.t.Helper()
+	waitsFrom := s.Now()
 	r.await()
 	switch {
 	case s.hangs:
@@ -273,13 +274,14 @@ func (r *Request) Wait() bool {
 		s.fail()
 		return false
 	case r.index >= 0:
-		s.note(s.sim.recorder.operations[r.index].Called, "%s%s", r.text(), r.describeWait())
+		called := s.sim.recorder.operations[r.index].Called
+		s.note(called, "%s%s", r.text(), r.describeWait(waitsFrom > called))
 	}
 	return r.Answered()
 }
 
-// describeWait returns a suffix for a slow or abandoned request, whose step shows only its start time.
-func (r *Request) describeWait() string {
+// describeWait returns a suffix for a slow, concurrent or abandoned request, whose step shows only its start time.
+func (r *Request) describeWait(isConcurrent bool) string {
 	const minWait = 100 * time.Millisecond
 	o := r.client.script.sim.recorder.operations[r.index]
 	wait := (o.Ended - o.Called).Round(time.Millisecond)
@@ -288,7 +290,7 @@ func (r *Request) describeWait() string {
 		return fmt.Sprintf(" (gave up after %v; %s)", wait, r.redirect)
 	case r.status == linearizability.OutcomeUnknown:
 		return fmt.Sprintf(" (gave up after %v)", wait)
-	case wait >= minWait:
+	case wait >= minWait, isConcurrent:
 		return fmt.Sprintf(" (after %v)", wait)
 	}
 	return ""

@@ -123,12 +123,37 @@ func (s *Script) Begin(f sim.Fault) (end func()) {
 		return func() {}
 	}
 	s.note(s.Now(), "%s", schedules.WithoutTimes(f))
-	stop := s.inject(f, false)
+	var stop func()
+	if firesTimer(f) {
+		stop = s.fireTimer(f)
+	} else {
+		stop = s.inject(f, false)
+	}
 	s.ends = append(s.ends, stop)
 	return func() {
 		s.note(s.Now(), "end of fault: %s", schedules.WithoutTimes(f))
 		stop()
 	}
+}
+
+// firesTimer reports whether f acts on a handler's timer, as sim.Expiry does.
+func firesTimer(f sim.Fault) bool {
+	t := sim.TraitsOf(f)
+	return t.Affects == sim.PartPower && t.OnlyHandlers && !t.Triggered
+}
+
+// fireTimer is like inject for a fault that needs a running timer. If there is none, it corrects the
+// script's last step.
+func (s *Script) fireTimer(f sim.Fault) (end func()) {
+	s.act(func(s *Script) { s.sim.headStart.endIfDecided() })
+	end = s.inject(f, false)
+	if s.hangs {
+		return end
+	}
+	if hits := s.sim.world.Hits(); len(hits) > 0 && len(hits[len(hits)-1].Machines) == 0 {
+		s.steps[len(s.steps)-1] += " (no effect, because no such timer is running)"
+	}
+	return end
 }
 
 // Inject injects a fault that lasts until Heal is called.

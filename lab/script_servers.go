@@ -29,7 +29,7 @@ func (s *Script) Leader() node.ID {
 	return s.sim.world.Leader()
 }
 
-// Followers returns the running servers other than the leader.
+// Followers returns the running servers other than the leader, including any spares.
 func (s *Script) Followers() []node.ID {
 	return slices.DeleteFunc(slices.Clone(s.servers), func(id node.ID) bool { return id == s.Leader() || s.sim.world.Handler(id) == nil })
 }
@@ -319,7 +319,11 @@ func (s *Script) TransferLeadership(to node.ID) {
 // scenario's Spares.
 func (s *Script) ChangeMembership(servers ...node.ID) {
 	s.t.Helper()
-	for _, id := range servers {
+	for i, id := range servers {
+		if slices.Contains(servers[:i], id) {
+			resultpage.Fatalf(s.t, "ChangeMembership: server %d is listed twice; note that Followers includes the spares", id)
+			return
+		}
 		if int(id) > len(s.servers) {
 			const format = "ChangeMembership: server %d does not exist; set the scenario's Spares to %d"
 			resultpage.Fatalf(s.t, format, id, int(slices.Max(servers))-s.sim.plan.Servers)

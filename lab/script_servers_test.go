@@ -327,5 +327,7 @@ func TestNewMemberRequiresASpare(t *testing.T) {
 		assert.Equal(t, "ChangeMembership: server 5 does not exist; set the scenario's Spares to 2", complaint)
 		_, complaint = playScript(Scenario{Protocols: []Protocol{p}, Spares: 2}, grow)
 		assert.Empty(t, complaint)
+		_, complaint = playScript(Scenario{Protocols: []Protocol{p}, Spares: 1}, func(s *Script) { s.ChangeMembership(2, 4, 4) })
+		assert.Contains(t, complaint, "server 4 is listed twice")
 	}
 }

@@ -60,7 +60,7 @@ func (e Evidence) describeHits(unit string) (parts []string) {
 		return append(parts, fmt.Sprintf("%s of %d kinds took effect", count(e.otherHits(), other+"fault"), len(kinds)))
 	}
 	for _, kind := range kinds {
-		parts = append(parts, e.describeHit(kind, "the", faultNoun(kind), "took effect", unit))
+		parts = append(parts, e.describeHit(kind, "the", e.nounOfHits(kind), "took effect", unit))
 	}
 	return parts
 }
@@ -77,6 +77,15 @@ var faultNouns = map[string]string{
 
 // faultNoun returns the singular noun for a kind of fault, such as "partition fault".
 func faultNoun(kind string) string { return cmp.Or(faultNouns[kind], kind+" fault") }
+
+// nounOfHits is like faultNoun, but distinguishes the crash faults that are not counted as crashed
+// servers, because they affected a client or prolonged a server's outage.
+func (e Evidence) nounOfHits(kind string) string {
+	if kind == "crash" && e.Hits[LeaderCrashed]+e.Hits[ServerCrashed] > 0 {
+		return "additional " + faultNoun(kind)
+	}
+	return faultNoun(kind)
+}
 
 // otherKinds returns the kinds of fault that took effect, except for server crashes.
 func (e Evidence) otherKinds() []string {

@@ -86,7 +86,7 @@ func faultColumns(all []Evidence, unit string) []column {
 	kinds = slices.Compact(kinds)
 	if len(kinds) <= maxKindsShown {
 		for _, kind := range kinds {
-			noun := faultNoun(kind)
+			noun := all[0].nounOfHits(kind)
 			space := strings.LastIndex(noun, " ")
 			columns = append(columns, hits(kind, noun[:space], noun[space+1:]+"s"))
 		}

@@ -209,3 +209,10 @@ func TestLongFootnoteIsWrapped(t *testing.T) {
 func TestReportOfNoProtocolsIsEmpty(t *testing.T) {
 	assert.Empty(t, Report(nil, "seed"))
 }
+
+func TestCrashFaultsAreDistinguishedFromCrashedServers(t *testing.T) {
+	e := Evidence{Runs: 1, Hits: map[string]int{"crash": 1}}
+	assert.Contains(t, e.summary(""), "1 crash fault took effect")
+	e.AddHit(ServerCrashed, 3)
+	assert.Contains(t, e.summary(""), "3 servers crashed, 1 additional crash fault took effect")
+}
