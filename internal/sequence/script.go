@@ -46,6 +46,7 @@ func (e *Episode) selectScript(from time.Duration) bool {
 		e.anchors = append(e.anchors, positionAfter(m.Cause))
 	}
 	e.chooseChanges(first, last)
+	e.chooseReleased(first, last)
 	e.chooseLateDuplicate(first, last)
 	e.Stepwise, e.focus = true, 0
 	if e.selectViolation(from) {
@@ -370,15 +371,23 @@ func (e *Episode) chooseChanges(first, last causal.Index) {
 			e.chooseFirstOffer(call, last, changed[0])
 		case len(changed) > 0:
 			e.chooseExchange(first, call)
-			if m := e.Trigger(call); m != nil && e.isHeldAt(m, positionAfter(m.Cause)) {
-				e.choose(m, causing) // the script released it, so it matters however late it arrives
-			}
 		case e.Calls[call].Leads && e.ChangesRole(call):
 			e.chooseCause(call)
 		}
 	}
 	if since <= last {
 		e.chooseElections(since, last)
+	}
+}
+
+// chooseReleased keeps the messages of drawn rounds that a clogged link held, however late they arrive,
+// because releasing them is a step of the script.
+func (e *Episode) chooseReleased(first, last causal.Index) {
+	for _, m := range e.SentIn(first, last) {
+		isInDrawnRound := e.chosen[m] != 0 || e.chosen[e.Trigger(m.Cause)] != 0
+		if isInDrawnRound && m.DeliveredBy(last) && e.isHeldAt(m, positionAfter(m.Cause)) {
+			e.choose(m, causing)
+		}
 	}
 }
 

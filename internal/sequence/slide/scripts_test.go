@@ -430,3 +430,16 @@ func TestClogsReleasedOneByOne(t *testing.T) {
 	assert.Regexp(t, `and 3 more.*Request x←1(.*Fault ends[^|]*\| AppendEntries){4}`, labels)
 	assert.NotContains(t, labels, "Partition")
 }
+
+func TestLateVotesAreDrawn(t *testing.T) {
+	s := lab.Scenario{Servers: 5, Set: map[string]string{"pre-vote": "off"}}
+	slides := checkScript(t, tally{}, s, func(c *lab.Script) {
+		release := c.Begin(sim.Clog{From: "S5", To: "S2"})
+		c.Wait(10 * time.Millisecond)
+		c.Begin(sim.Expiry{Target: "S2"})
+		c.Wait(30 * time.Millisecond)
+		release()
+		c.WaitForMessage("vote", "S2")
+	})
+	assert.Regexp(t, `Fault ends.*(?i:grant|vote)`, labelsOf(panelsOf(slides, "Raft")...))
+}
