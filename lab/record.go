@@ -253,6 +253,7 @@ type Overview struct {
 	world   observed
 	Servers int
 	every   time.Duration // sampling interval
+	latest  []View        // state of each server after its last event
 }
 
 // Turn records that a server changed its role or term, crashed or restarted.
@@ -300,13 +301,14 @@ func (r *Result) Overview() *Overview {
 func newOverview(s Scenario, length time.Duration) *Overview {
 	servers := s.Servers + s.Spares
 	return &Overview{
-		Servers: servers, every: max(length/overviewSamples, 1),
+		Servers: servers, every: max(length/overviewSamples, 1), latest: slices.Repeat([]View{viewOf(nil)}, servers),
 		Sent: make(map[string]int), Lost: make(map[string]int), Tracks: make([][]Turn, servers),
 	}
 }
 
 // end takes the final sample and releases the world so that it can be garbage collected.
 func (o *Overview) end(at time.Duration) {
+	o.sampleBefore(at)
 	o.sampleAll(at)
 	o.world = nil
 }
@@ -325,15 +327,14 @@ func (o *Overview) Observe(e *sim.Event) {
 	case sim.Dropped:
 		o.Lost[MessageName(e.Message)]++
 	case sim.Crashed, sim.Exited:
+		o.sampleBefore(e.At)
 		o.turn(e.Machine, e.At, viewOf(nil))
 	}
 }
 
 func (o *Overview) afterCall(id node.ID, h node.Handler) {
 	now := o.world.Now()
-	for due := time.Duration(len(o.Samples)) * o.every; now >= due; due += o.every {
-		o.sampleAll(due)
-	}
+	o.sampleBefore(now)
 	if int(id) <= o.Servers && o.world.Handler(id) != nil { // the handler is nil if the process has exited
 		if lister, ok := h.(node.MessageLister); ok && o.types == nil {
 			o.types = lister.MessageTypes()
@@ -342,11 +343,12 @@ func (o *Overview) afterCall(id node.ID, h node.Handler) {
 	}
 }
 
-// turn records the role and term of a server if they have changed.
+// turn records a server's state, and extends its track if its role or term has changed.
 func (o *Overview) turn(id node.ID, at time.Duration, v View) {
 	if int(id) > o.Servers {
 		return
 	}
+	o.latest[id-1] = v
 	track := &o.Tracks[id-1]
 	if n := len(*track); n > 0 {
 		if last := (*track)[n-1].View; last.Up == v.Up && last.Role == v.Role && last.Reign == v.Reign {
@@ -356,12 +358,18 @@ func (o *Overview) turn(id node.ID, at time.Duration, v View) {
 	*track = append(*track, Turn{at, v})
 }
 
+// sampleBefore takes the samples that are due before an event. It must be called before the event is
+// recorded, because the event would otherwise seem to have happened during the preceding idle time.
+func (o *Overview) sampleBefore(at time.Duration) {
+	for due := time.Duration(len(o.Samples)) * o.every; due < at; due += o.every {
+		o.sampleAll(due)
+	}
+}
+
 func (o *Overview) sampleAll(at time.Duration) {
-	s := Sample{At: at}
+	s := Sample{At: at, Views: slices.Clone(o.latest)}
 	for i := range o.Servers {
-		id := node.ID(i + 1)
-		s.Views = append(s.Views, viewOf(o.world.Handler(id)))
-		s.Clocks = append(s.Clocks, o.world.ClockError(id))
+		s.Clocks = append(s.Clocks, o.world.ClockError(node.ID(i+1)))
 	}
 	o.Samples = append(o.Samples, s)
 }

@@ -284,7 +284,11 @@ func (r *Result) newFaultDescriber() func(sim.Fault) (string, []node.ID) {
 		case len(hit) > 0:
 			f = schedules.WithField(schedules.WithField(f, "Target", sim.Machines(hit...)), "Side", sim.Machines(hit...))
 		}
-		text := "Fault: " + r.Protocol.hosts().Replace(schedules.WithoutTimes(f))
+		text := "Fault: "
+		if traits.NamesMessage { // the message may be sent much later
+			text += "of the messages sent from now on, "
+		}
+		text += r.Protocol.hosts().Replace(schedules.WithoutTimes(f))
 		if start, end := f.Window(); end > start && end <= r.Length && !traits.NamesMessage {
 			text += fmt.Sprintf(", until %.3f s", end.Seconds())
 		}
