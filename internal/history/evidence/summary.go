@@ -119,6 +119,9 @@ func (e Evidence) describeHit(key, article, noun, verb, unit string) string {
 }
 
 func (e Evidence) describeResponses() string {
+	if len(e.Linearizable) == 0 && e.Called == 0 && e.Answered == 0 { // other requests, such as declarations, are not counted
+		return "no reads or writes to check"
+	}
 	if len(e.Linearizable) == 0 {
 		return count(e.Answered, "operation") + " completed"
 	}

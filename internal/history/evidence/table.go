@@ -52,6 +52,9 @@ func summaryColumns(all []Evidence, unit string) (columns []column) {
 	columns = append(columns, faultColumns(all, unit)...)
 	if slices.ContainsFunc(all, func(e Evidence) bool { return len(e.Linearizable) == 0 }) {
 		completed := counter("operations", "completed", func(e Evidence) int { return e.Answered })
+		if !slices.ContainsFunc(all, func(e Evidence) bool { return e.Called+e.Answered > 0 }) {
+			completed.heading = [2]string{"reads and", "writes"}
+		}
 		completed.always = true
 		columns = append(columns, completed)
 	}

@@ -57,10 +57,10 @@ func TestTableOmitsZeroColumnsExceptCompletedOperations(t *testing.T) {
 	paxos := Evidence{Protocol: "paxos", Runs: 1, Invariants: []string{"a"}}
 
 	assert.Equal(t, []string{
-		"       operations  invariants  service",
-		"       completed   held        available",
-		"raft   0           1           yes",
-		"paxos  0           1           0",
+		"       reads and  invariants  service",
+		"       writes     held        available",
+		"raft   0          1           yes",
+		"paxos  0          1           0",
 	}, report("", raft, paxos))
 }
 
@@ -215,4 +215,12 @@ func TestCrashFaultsAreDistinguishedFromCrashedServers(t *testing.T) {
 	assert.Contains(t, e.summary(""), "1 crash fault took effect")
 	e.AddHit(ServerCrashed, 3)
 	assert.Contains(t, e.summary(""), "3 servers crashed, 1 additional crash fault took effect")
+}
+
+func TestEmptyHistoryIsNotReportedAsAStall(t *testing.T) {
+	e := Evidence{Runs: 1}
+	assert.Equal(t, "no reads or writes to check", e.summary(""))
+	assert.NotContains(t, compare([]Evidence{e, e}, ""), "completed")
+	e.Called = 1
+	assert.Equal(t, "0 operations completed", e.summary(""))
 }

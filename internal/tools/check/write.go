@@ -60,6 +60,8 @@ func (j *job) slideRequest(r *Result) witness.Request {
 	}
 	if j.model == logModel && j.hasInitial() {
 		request.Remark = "Offsets are relative to the initial offset."
+	} else if j.hasInitial() {
+		request.Remark = "Setting the initial state is counted among the operations."
 	}
 	for _, a := range j.annotations {
 		request.Events = append(request.Events, witness.Event{
