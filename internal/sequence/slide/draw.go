@@ -273,19 +273,28 @@ func (p *panel) arrowExtent(c *sequence.Column, a *sequence.Arrow) (from, to poi
 	return from, point{min(from.x+fraction*(arrive-send), p.right-4), to.y - short}
 }
 
-func (p *panel) drawArrow(c *sequence.Column, a *sequence.Arrow) {
+// arrowStyle returns an arrow's colour and the symbol at its tip.
+func arrowStyle(c *sequence.Column, a *sequence.Arrow) (colour color.Color, end arrowEnd) {
 	colour, late, _ := colours(c)
-	end := solidHead
+	if a.Rejection { // even if it never arrives, because a denied vote would otherwise look granted
+		colour = red
+	}
+	end = solidHead
 	switch {
 	case a.Lost:
 		end = crossEnd
 	case a.Received == nil:
 		end = ringEnd
 	case a.Rejection:
-		colour, end = red, hollowHead
+		end = hollowHead
 	case a.Late:
 		colour = late
 	}
+	return colour, end
+}
+
+func (p *panel) drawArrow(c *sequence.Column, a *sequence.Arrow) {
+	colour, end := arrowStyle(c, a)
 	from, to := p.arrowExtent(c, a)
 	p.arrow(from, to, colour, a.Response, end)
 	if a.Sent == nil {

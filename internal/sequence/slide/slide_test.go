@@ -105,3 +105,12 @@ func TestArrowsLeaveInTheirColumns(t *testing.T) {
 	}
 	assert.True(t, shared, "no call sends messages in two columns")
 }
+
+func TestRejectionIsRedWhetherOrNotItArrives(t *testing.T) {
+	for _, a := range []sequence.Arrow{{}, {Lost: true}, {Received: &sequence.Point{}}} {
+		for _, a.Rejection = range []bool{false, true} {
+			colour, _ := arrowStyle(&sequence.Column{Kind: sequence.ElectionColumn}, &a)
+			assert.Equal(t, a.Rejection, colour == red)
+		}
+	}
+}
