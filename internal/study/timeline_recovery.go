@@ -133,7 +133,8 @@ func (a aligned) throughputRecoveries() []runRecovery {
 			stall, stalls = l.longestPauseDuring(pooled, a.until[i])
 		}
 		byRun = append(byRun, a.followRun(i, func(until float64) runRecovery {
-			r := runRecovery{isAffected: stalls && stall.start < until, at: stall.end, hasRecovered: stall.end < until}
+			end := max(stall.end, l.endOfRepeatedStalls(normalWait, until))
+			r := runRecovery{isAffected: stalls && stall.start < until, at: end, hasRecovered: end < until}
 			last, found := detectors[i].last(a.onset, until)
 			if !found || r.isAffected && last.end <= r.at {
 				return r
@@ -282,6 +283,23 @@ func (tl *timeline) firstStall(normalWait float64) (stall dip, found bool) {
 		}
 	}
 	return dip{}, false
+}
+
+// endOfRepeatedStalls returns the end of the last stall that starts before until and during a temporary
+// fault at time zero, or else zero. Under message loss, a run's first stall is only one of many.
+func (tl *timeline) endOfRepeatedStalls(normalWait, until float64) (last float64) {
+	faultEnd := 0.0
+	for _, f := range tl.Faults {
+		if f.Start == 0 && f.End < tl.Until {
+			faultEnd = max(faultEnd, f.End)
+		}
+	}
+	for i, start := range tl.Stalls.Starts {
+		if end := tl.Stalls.Ends[i]; start < min(faultEnd, until) && end-start > stallFactor*normalWait {
+			last = end
+		}
+	}
+	return last
 }
 
 // longestPauseDuring returns the longest interval without a completion that overlaps the pooled

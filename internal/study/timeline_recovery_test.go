@@ -114,6 +114,17 @@ func TestPermanentOutageOverridesAnEarlierRecovery(t *testing.T) {
 	}
 }
 
+func TestRecoveryFromMessageLossFollowsItsEnd(t *testing.T) {
+	loss := sim.Filter{Span: sim.Between(2*time.Second, 4*time.Second), From: sim.All, To: sim.All, Drop: 0.3}
+	table, _ := timelineOf(t, Study{
+		Scenario: lab.Scenario{Duration: 6 * time.Second, Schedule: sim.Schedule{loss}},
+		Measure:  []Measure{Throughput}, Seeds: 10,
+	})
+	for _, r := range table.timelines().recoveries {
+		assert.InDelta(t, 2000, float64(r.BackAfter), 300)
+	}
+}
+
 func TestIdenticalFaultsAreCounted(t *testing.T) {
 	crash := timedFault{End: 500, Label: "down"}
 	run := &timeline{From: -1000, Until: 1000, Faults: []timedFault{crash, crash}}
