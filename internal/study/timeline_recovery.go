@@ -133,7 +133,7 @@ func (a aligned) throughputRecoveries() []runRecovery {
 			stall, stalls = l.longestPauseDuring(pooled, a.until[i])
 		}
 		byRun = append(byRun, a.followRun(i, func(until float64) runRecovery {
-			end := max(stall.end, l.endOfRepeatedStalls(normalWait, until))
+			end := max(stall.end, l.endOfRepeatedStalls(stall, normalWait, until))
 			r := runRecovery{isAffected: stalls && stall.start < until, at: end, hasRecovered: end < until}
 			last, found := detectors[i].last(a.onset, until)
 			if !found || r.isAffected && last.end <= r.at {
@@ -286,9 +286,11 @@ func (tl *timeline) firstStall(normalWait float64) (stall dip, found bool) {
 }
 
 // endOfRepeatedStalls returns the end of the last stall that starts before until and during a temporary
-// fault at time zero, or else zero. Under message loss, a run's first stall is only one of many.
-func (tl *timeline) endOfRepeatedStalls(normalWait, until float64) (last float64) {
-	faultEnd := 0.0
+// fault at time zero. Under message loss, a run's first stall is only one of many. The result is zero
+// if the first stall dominates, as in a failover after which a few clients still try the old leader.
+func (tl *timeline) endOfRepeatedStalls(first dip, normalWait, until float64) (last float64) {
+	const maxFirstFraction = 1.0 / 3
+	faultEnd, total := 0.0, 0.0
 	for _, f := range tl.Faults {
 		if f.Start == 0 && f.End < tl.Until {
 			faultEnd = max(faultEnd, f.End)
@@ -297,7 +299,11 @@ func (tl *timeline) endOfRepeatedStalls(normalWait, until float64) (last float64
 	for i, start := range tl.Stalls.Starts {
 		if end := tl.Stalls.Ends[i]; start < min(faultEnd, until) && end-start > stallFactor*normalWait {
 			last = end
+			total += end - start
 		}
+	}
+	if first.end-first.start > maxFirstFraction*total {
+		return 0
 	}
 	return last
 }
