@@ -57,7 +57,14 @@ func (c Class) String() string {
 	if c.Judge == "" {
 		return "none"
 	}
-	return c.Judge.label() + ": " + c.invariantLabel()
+	kind := c.Judge.label()
+	switch c.Invariant {
+	case NoPanic, ReplicasAgree, OneLeaderPerTerm, DamageHasACause:
+		if c.Judge == Outside { // these checks apply to any protocol, but do not examine the history
+			kind = "generic invariant check"
+		}
+	}
+	return kind + ": " + c.invariantLabel()
 }
 
 // invariantLabel returns the display name of the violated invariant or expectation.

@@ -19,6 +19,8 @@ func TestClassString(t *testing.T) {
 		{}:                           "none",
 		{Inside, "Election Safety"}:  "invariant check: Election Safety",
 		{Outside, "Linearizability"}: "history check: Linearizability",
+		{Outside, NoPanic}:           "generic invariant check: No Panic",
+		{Outside, ReplicasAgree}:     "generic invariant check: Replicas Agree",
 		{Live, "Liveness"}:           "liveness check: Liveness",
 		{Expected, "no lost orders"}: "expectation: no lost orders",
 		{"TestOrders", "panic"}:      "TestOrders: panic",
