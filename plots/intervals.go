@@ -94,8 +94,12 @@ func Intervals(t Timeline) *Figure {
 	if len(drawn.intervals) == 0 {
 		layer(p, message("no operations"))
 	}
-	figure.addLegend(barSample{true}, "involved in the violation: %s", thousands(blamed))
-	figure.addLegend(barSample{false}, "other operations: %s", thousands(len(drawn.intervals)-blamed))
+	if blamed > 0 {
+		figure.addLegend(barSample{true}, "involved in the violation: %s", thousands(blamed))
+		figure.addLegend(barSample{false}, "other operations: %s", thousands(len(drawn.intervals)-blamed))
+	} else {
+		figure.addLegend(barSample{false}, "operations: %s", thousands(len(drawn.intervals)))
+	}
 	if len(t.Moments) > 0 {
 		figure.addLegend(leaderChanges(nil), "leader change")
 	}

@@ -64,3 +64,13 @@ func TestIntervalsOfNothingAndOfTooMuch(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(img), "60 more clients are not shown.")
 }
+
+func TestIntervalsWithoutAViolation(t *testing.T) {
+	valid := stale()
+	for i := range valid.Intervals {
+		valid.Intervals[i].Blamed = false
+	}
+	written := texts(t, Intervals(valid))
+	require.Contains(t, written, "operations: 5")
+	require.NotContains(t, written, "violation")
+}
