@@ -1,6 +1,6 @@
 # The regression checks that .ci/run --release adds to the default steps. They use fixed seeds.
 
-# The tests of the public API in releases 0.5 to 0.8 pass with the current code.
+# The tests of the public API in releases 0.5 to 0.9 pass with the current code.
 step_released-tests() {
 	bash .ci/released-tests
 }

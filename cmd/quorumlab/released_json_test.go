@@ -84,6 +84,7 @@ func TestJSONFieldsAreKept(t *testing.T) {
 		{"merge --json " + releasedParts(release08, "sweep"), exitUnknown},
 		{"merge --json --out " + t.TempDir() + " " + releasedParts(release08, "backlog"), exitOK},
 		{"merge --json --out " + t.TempDir() + " " + releasedParts(release08, "timeline"), exitOK},
+		{"merge --json --out " + t.TempDir() + " " + releasedParts(release09, "timing"), exitOK},
 		{"compare queue-simple --set duration=4s --set faults=crash,start=1s,end=2s,target=all --measure backlog --timeline --protocol raft --seeds 3 --json --out " + t.TempDir(), exitOK},
 		{"compare leader-crash --set servers=3 --measure p50,throughput --why --distribution --timeline --seeds 3 --json --out " + t.TempDir(), exitOK},
 	} {

@@ -80,7 +80,7 @@ func correctRates(value any) {
 	}
 }
 
-// TestReleasedStudiesKeepNumbers merges studies of releases 0.7 and 0.8, including both kinds of --group-by.
+// TestReleasedStudiesKeepNumbers merges studies of releases 0.7 to 0.9, including both kinds of --group-by.
 func TestReleasedStudiesKeepNumbers(t *testing.T) {
 	testflags.OnlySlow(t)
 	for job, tables := range map[string][]string{
@@ -91,6 +91,7 @@ func TestReleasedStudiesKeepNumbers(t *testing.T) {
 		"0.8/dead-letters": {"points"},
 		"0.8/span":         {"points"},
 		"0.8/timeline":     {"points", "timelines"},
+		"0.9/timing":       {"points"},
 	} {
 		t.Run(job, func(t *testing.T) {
 			out := mustCall(t, exitOK, "merge --json --out "+t.TempDir()+" "+releasedParts(released, job))

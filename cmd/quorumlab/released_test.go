@@ -38,6 +38,8 @@ const (
 	release07 = released + "/0.7"
 	// release08 contains files written by release 0.8.
 	release08 = released + "/0.8"
+	// release09 contains files written by release 0.9.
+	release09 = released + "/0.9"
 )
 
 // releasedFiles returns the files in some folders that match a pattern.
@@ -106,7 +108,7 @@ func TestNamesAreKept(t *testing.T) {
 // swarms draw. The protocol backup never changes, so its runs must be exactly the same.
 func TestReleasedReplays(t *testing.T) {
 	testflags.OnlySlow(t)
-	for _, path := range releasedFiles(t, "*-[rs]*.json", released, release03, release04, release05, release07, release08) { // replay and shrunk
+	for _, path := range releasedFiles(t, "*-[rs]*.json", released, release03, release04, release05, release07, release08, release09) { // replay and shrunk
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			text, err := os.ReadFile(path)
 			require.NoError(t, err)

@@ -11,10 +11,11 @@ import (
 
 	"quorumlab/internal/system/outfile"
 	"quorumlab/lab"
+	"quorumlab/mq"
 	"quorumlab/sim"
 )
 
-// This file reads the files that users' tests wrote with releases 0.6 and 0.7.
+// This file reads the files that users' tests wrote with releases 0.6 to 0.9.
 
 // TestReleasedReplayOfExpectation: the limit is shorter than an election, so the replay must still fail.
 func TestReleasedReplayOfExpectation(t *testing.T) {
@@ -49,23 +50,46 @@ func TestReleasedReplayOfPausedHandler(t *testing.T) {
 	consumer := lab.Consumer{Queue: "orders"}.Handle(chargeUnlessRecorded)
 	s := lab.Queues{"orders": {Lease: time.Second}}.Scenario(lab.Producer{Queue: "orders", Rate: 2}, consumer, consumer)
 	s.Expect = []lab.Expectation{lab.AtMostOnce("orders", "charge")}
-	requireFailedExpectation(t, "paused-handler.json", s, "raft")
+	requireFailedExpectation(t, release07+"/tests/paused-handler.json", s, "raft")
 }
 
 // TestReleasedReplayWithTimeout replays a run whose expectation raised the client timeout. The scenario
 // now specifies a shorter limit, so only the file's timeout field can reproduce the fingerprint.
 func TestReleasedReplayWithTimeout(t *testing.T) {
 	down := sim.Between(time.Second, 8*time.Second)
-	requireFailedExpectation(t, "timeout.json", lab.Scenario{
+	requireFailedExpectation(t, release07+"/tests/timeout.json", lab.Scenario{
 		Schedule: sim.Schedule{sim.Pause{Span: down, Target: sim.All}},
 		Expect:   []lab.Expectation{lab.AnswersWithin(down, time.Second)},
 	}, "backup")
 }
 
-// requireFailedExpectation replays a file of release 0.7. It ignores the failure's name, which describes
+func TestReleasedReplayOfCallFailure(t *testing.T) {
+	consumer := lab.Consumer{Queue: "orders"}.Handle(dropAfterFiveAttempts)
+	s := lab.Queues{"orders": {Contract: mq.EffectivelyOnce}}.Scenario(lab.Producer{Queue: "orders", Rate: 2}, consumer)
+	s.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
+	requireFailedExpectation(t, release09+"/tests/call-failure.json", s, "raft")
+}
+
+// TestReleasedReplayOptions covers the fullChunks, strictOnly and wantViolation fields of release 0.9.
+func TestReleasedReplayOptions(t *testing.T) {
+	swarm, err := lab.ByName("swarm")
+	require.NoError(t, err)
+	for file, s := range map[string]lab.Scenario{
+		"tests/only.json":            {Name: "snapshots", Settings: lab.Settings{SnapshotEvery: 20}},
+		"swarm-backup-3-replay.json": swarm,
+	} {
+		path := filepath.Join(release09, file)
+		replay, err := lab.ReadReplayFile(path)
+		require.NoError(t, err)
+		p, err := lab.ProtocolByName(replay.Protocol)
+		require.NoError(t, err)
+		requireReleasedReplay(t, json.RawMessage(textOf(t, path)), replay.Run(s, p))
+	}
+}
+
+// requireFailedExpectation replays a file. It ignores the failure's name, which describes
 // the expectation in words.
-func requireFailedExpectation(t *testing.T, file string, s lab.Scenario, protocol string) {
-	path := filepath.Join(release07, "tests", file)
+func requireFailedExpectation(t *testing.T, path string, s lab.Scenario, protocol string) {
 	replay, err := lab.ReadReplayFile(path)
 	require.NoError(t, err)
 	p, err := lab.ProtocolByName(protocol)
@@ -106,6 +130,14 @@ func chargeUnlessRecorded(job *lab.Job) {
 	if job.Get(job.Text) == "" {
 		job.Set(job.Text, "charged")
 		job.Effect("charge")
+	}
+	job.Acknowledge()
+}
+
+//line shop_test.go:30
+func dropAfterFiveAttempts(job *lab.Job) {
+	if job.Attempt <= 5 {
+		job.EffectOnce("charge", job.Text)
 	}
 	job.Acknowledge()
 }

@@ -45,13 +45,13 @@ func FuzzReadPart(f *testing.F) {
 	})
 }
 
-// TestReleasedShardsAreReadInFull loads the shard files of release 0.8 and encodes them again. This
-// covers the fields that affect only a study's text, whose wording may change.
+// TestReleasedShardsAreReadInFull loads the shard files of releases 0.8 and 0.9 and encodes them again.
+// This covers the fields that affect only a study's text, whose wording may change.
 func TestReleasedShardsAreReadInFull(t *testing.T) {
-	for _, job := range []string{"backlog", "dead-letters", "span", "timeline"} {
+	for _, job := range []string{"0.8/backlog", "0.8/dead-letters", "0.8/span", "0.8/timeline", "0.9/timing"} {
 		for _, name := range []string{job + "-1.jsonl", job + "-2.jsonl"} {
 			t.Run(name, func(t *testing.T) {
-				text, err := os.ReadFile("../released/testdata/0.8/" + name)
+				text, err := os.ReadFile("../released/testdata/" + name)
 				require.NoError(t, err)
 				header, saved, _, err := readShard(text)
 				require.NoError(t, err)

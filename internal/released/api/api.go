@@ -331,8 +331,8 @@ var _ = map[bool]lab.Theme{false: "", lab.Holes == "holes": lab.Holes}          
 var _ func(context.Context, lab.Scenario, []lab.Protocol, uint64, lab.Budget, func(lab.Class) bool) lab.Hunted = lab.Hunt
 var _ func(context.Context, lab.Scenario, []lab.Protocol, uint64, lab.Budget, func(lab.Class) bool, func(lab.Hunted)) lab.Hunted = lab.HuntWatched
 
-func _(v *lab.Hunted) (lab.Hunted, **lab.Result, *int, *float64) {
-	return lab.Hunted{Caught: v.Caught, Seeds: v.Seeds, CPUSeconds: v.CPUSeconds}, &v.Caught, &v.Seeds, &v.CPUSeconds
+func _(v *lab.Hunted) (lab.Hunted, **lab.Result, *int, *float64, *error) {
+	return lab.Hunted{Caught: v.Caught, Seeds: v.Seeds, CPUSeconds: v.CPUSeconds, Err: v.Err}, &v.Caught, &v.Seeds, &v.CPUSeconds, &v.Err
 }
 
 var _ map[lab.Hunted]bool
@@ -697,8 +697,8 @@ func _(v *lab.Sample) (lab.Sample, *time.Duration, *[]lab.View, *[]time.Duration
 
 var _ func() lab.Scenario = lab.Sandbox
 
-func _(v *lab.Scenario) (lab.Scenario, *string, *string, *string, *time.Duration, *int, *int, *sim.Config, *lab.Workload, *[]lab.Load, *bool, *lab.Settings, *time.Duration, *time.Duration, *lab.Changes, *sim.Schedule, *func(r *rand.Rand, servers int) sim.Schedule, *[]lab.Expectation, *time.Duration, *func(r *lab.Result) error, *map[string][]string, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *func(seed uint64) lab.Scenario, *any, *string, *node.Factory, *lab.Guarantees, *func() lab.Invariants, *[]lab.Protocol, *int, *map[string]string) {
-	return lab.Scenario{Name: v.Name, Title: v.Title, Story: v.Story, DiagramFrom: v.DiagramFrom, Servers: v.Servers, Spares: v.Spares, World: v.World, Workload: v.Workload, Clients: v.Clients, Roam: v.Roam, Settings: v.Settings, Transfers: v.Transfers, TransfersUntil: v.TransfersUntil, Changes: v.Changes, Schedule: v.Schedule, Faults: v.Faults, Expect: v.Expect, Duration: v.Duration, Bites: v.Bites, Promises: v.Promises, Settle: v.Settle, Timeout: v.Timeout, Due: v.Due, SafetyOnly: v.SafetyOnly, AllowNoEvidence: v.AllowNoEvidence, Vary: v.Vary, Config: v.Config, Flags: v.Flags, Server: v.Server, Guarantees: v.Guarantees, Invariants: v.Invariants, Protocols: v.Protocols, Seeds: v.Seeds, Set: v.Set}, &v.Name, &v.Title, &v.Story, &v.DiagramFrom, &v.Servers, &v.Spares, &v.World, &v.Workload, &v.Clients, &v.Roam, &v.Settings, &v.Transfers, &v.TransfersUntil, &v.Changes, &v.Schedule, &v.Faults, &v.Expect, &v.Duration, &v.Bites, &v.Promises, &v.Settle, &v.Timeout, &v.Due, &v.SafetyOnly, &v.AllowNoEvidence, &v.Vary, &v.Config, &v.Flags, &v.Server, &v.Guarantees, &v.Invariants, &v.Protocols, &v.Seeds, &v.Set
+func _(v *lab.Scenario) (lab.Scenario, *string, *string, *string, *time.Duration, *int, *int, *sim.Config, *lab.Workload, *[]lab.Load, *bool, *lab.Settings, *time.Duration, *time.Duration, *lab.Changes, *sim.Schedule, *func(r *rand.Rand, servers int) sim.Schedule, *[]lab.Expectation, *string, *time.Duration, *func(r *lab.Result) error, *map[string][]string, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *func(seed uint64) lab.Scenario, *any, *string, *node.Factory, *lab.Guarantees, *func() lab.Invariants, *[]lab.Protocol, *int, *map[string]string) {
+	return lab.Scenario{Name: v.Name, Title: v.Title, Story: v.Story, DiagramFrom: v.DiagramFrom, Servers: v.Servers, Spares: v.Spares, World: v.World, Workload: v.Workload, Clients: v.Clients, Roam: v.Roam, Settings: v.Settings, Transfers: v.Transfers, TransfersUntil: v.TransfersUntil, Changes: v.Changes, Schedule: v.Schedule, Faults: v.Faults, Expect: v.Expect, WantViolation: v.WantViolation, Duration: v.Duration, Bites: v.Bites, Promises: v.Promises, Settle: v.Settle, Timeout: v.Timeout, Due: v.Due, SafetyOnly: v.SafetyOnly, AllowNoEvidence: v.AllowNoEvidence, Vary: v.Vary, Config: v.Config, Flags: v.Flags, Server: v.Server, Guarantees: v.Guarantees, Invariants: v.Invariants, Protocols: v.Protocols, Seeds: v.Seeds, Set: v.Set}, &v.Name, &v.Title, &v.Story, &v.DiagramFrom, &v.Servers, &v.Spares, &v.World, &v.Workload, &v.Clients, &v.Roam, &v.Settings, &v.Transfers, &v.TransfersUntil, &v.Changes, &v.Schedule, &v.Faults, &v.Expect, &v.WantViolation, &v.Duration, &v.Bites, &v.Promises, &v.Settle, &v.Timeout, &v.Due, &v.SafetyOnly, &v.AllowNoEvidence, &v.Vary, &v.Config, &v.Flags, &v.Server, &v.Guarantees, &v.Invariants, &v.Protocols, &v.Seeds, &v.Set
 }
 
 var _ func(lab.Scenario) ([]string, int) = lab.Scenario.Changed
@@ -756,11 +756,13 @@ var _ func(*lab.Script, sim.Target) = (*lab.Script).Restart
 var _ func(*lab.Script, sim.Target) = (*lab.Script).Resume
 var _ func(*lab.Script, []byte) *lab.Request = (*lab.Script).Start
 var _ func(*lab.Script, node.ID) string = (*lab.Script).State
+var _ func(*lab.Script, node.ID) node.Status = (*lab.Script).Status
 var _ func(*lab.Script, node.ID) = (*lab.Script).TransferLeadership
 var _ func(*lab.Script, string) (string, bool) = (*lab.Script).TryGet
 var _ func(*lab.Script, string, string) bool = (*lab.Script).TryPut
 var _ func(*lab.Script, time.Duration) = (*lab.Script).Wait
 var _ func(*lab.Script, ...node.ID) node.ID = (*lab.Script).WaitForLeader
+var _ func(*lab.Script, string, sim.Target) node.ID = (*lab.Script).WaitForMessage
 var _ func(*lab.Script, ...node.ID) = (*lab.Script).WaitForSameState
 
 func _(v *lab.ScriptClient) lab.ScriptClient {
@@ -1352,6 +1354,7 @@ func _(v *linearizability.Model) linearizability.Model {
 
 var _ func(linearizability.Model) bool = linearizability.Model.Searched
 var _ func(linearizability.Model) string = linearizability.Model.String
+var _ func(linearizability.Model, int) linearizability.Model = linearizability.Model.WithInitialClient
 var _ func(...linearizability.Record) linearizability.Records = linearizability.NewRecords
 
 func _(v *linearizability.Operation) (linearizability.Operation, *int, *string, *linearizability.Input, *any, *int64, *int64, *linearizability.Outcome) {
@@ -4740,8 +4743,8 @@ var _ = map[bool]lab.Theme{false: "", scenarios.Holes == "holes": scenarios.Hole
 var _ func(context.Context, scenarios.Scenario, []scenarios.Protocol, uint64, scenarios.Budget, func(scenarios.Class) bool) scenarios.Hunted = scenarios.Hunt
 var _ func(context.Context, scenarios.Scenario, []scenarios.Protocol, uint64, scenarios.Budget, func(scenarios.Class) bool, func(scenarios.Hunted)) scenarios.Hunted = scenarios.HuntWatched
 
-func _(v *scenarios.Hunted) (scenarios.Hunted, **lab.Result, *int, *float64) {
-	return scenarios.Hunted{Caught: v.Caught, Seeds: v.Seeds, CPUSeconds: v.CPUSeconds}, &v.Caught, &v.Seeds, &v.CPUSeconds
+func _(v *scenarios.Hunted) (scenarios.Hunted, **lab.Result, *int, *float64, *error) {
+	return scenarios.Hunted{Caught: v.Caught, Seeds: v.Seeds, CPUSeconds: v.CPUSeconds, Err: v.Err}, &v.Caught, &v.Seeds, &v.CPUSeconds, &v.Err
 }
 
 var _ map[scenarios.Hunted]bool
@@ -4958,8 +4961,8 @@ var _ func(scenarios.Scenario, scenarios.Protocol, uint64) *scenarios.Result = s
 var _ func(context.Context, scenarios.Scenario, scenarios.Protocol, scenarios.Batch, func(*scenarios.Sweep)) (*scenarios.Sweep, error) = scenarios.RunBatch
 var _ func(context.Context, scenarios.Scenario, scenarios.Protocol, uint64, int, func(*scenarios.Sweep)) *scenarios.Sweep = scenarios.RunSeeds
 
-func _(v *scenarios.Scenario) (scenarios.Scenario, *string, *string, *string, *time.Duration, *int, *int, *sim.Config, *lab.Workload, *[]lab.Load, *bool, *lab.Settings, *time.Duration, *time.Duration, *lab.Changes, *sim.Schedule, *func(r *rand.Rand, servers int) sim.Schedule, *[]lab.Expectation, *time.Duration, *func(r *lab.Result) error, *map[string][]string, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *func(seed uint64) lab.Scenario, *any, *string, *node.Factory, *lab.Guarantees, *func() lab.Invariants, *[]lab.Protocol, *int, *map[string]string) {
-	return scenarios.Scenario{Name: v.Name, Title: v.Title, Story: v.Story, DiagramFrom: v.DiagramFrom, Servers: v.Servers, Spares: v.Spares, World: v.World, Workload: v.Workload, Clients: v.Clients, Roam: v.Roam, Settings: v.Settings, Transfers: v.Transfers, TransfersUntil: v.TransfersUntil, Changes: v.Changes, Schedule: v.Schedule, Faults: v.Faults, Expect: v.Expect, Duration: v.Duration, Bites: v.Bites, Promises: v.Promises, Settle: v.Settle, Timeout: v.Timeout, Due: v.Due, SafetyOnly: v.SafetyOnly, AllowNoEvidence: v.AllowNoEvidence, Vary: v.Vary, Config: v.Config, Flags: v.Flags, Server: v.Server, Guarantees: v.Guarantees, Invariants: v.Invariants, Protocols: v.Protocols, Seeds: v.Seeds, Set: v.Set}, &v.Name, &v.Title, &v.Story, &v.DiagramFrom, &v.Servers, &v.Spares, &v.World, &v.Workload, &v.Clients, &v.Roam, &v.Settings, &v.Transfers, &v.TransfersUntil, &v.Changes, &v.Schedule, &v.Faults, &v.Expect, &v.Duration, &v.Bites, &v.Promises, &v.Settle, &v.Timeout, &v.Due, &v.SafetyOnly, &v.AllowNoEvidence, &v.Vary, &v.Config, &v.Flags, &v.Server, &v.Guarantees, &v.Invariants, &v.Protocols, &v.Seeds, &v.Set
+func _(v *scenarios.Scenario) (scenarios.Scenario, *string, *string, *string, *time.Duration, *int, *int, *sim.Config, *lab.Workload, *[]lab.Load, *bool, *lab.Settings, *time.Duration, *time.Duration, *lab.Changes, *sim.Schedule, *func(r *rand.Rand, servers int) sim.Schedule, *[]lab.Expectation, *string, *time.Duration, *func(r *lab.Result) error, *map[string][]string, *time.Duration, *time.Duration, *time.Duration, *bool, *bool, *func(seed uint64) lab.Scenario, *any, *string, *node.Factory, *lab.Guarantees, *func() lab.Invariants, *[]lab.Protocol, *int, *map[string]string) {
+	return scenarios.Scenario{Name: v.Name, Title: v.Title, Story: v.Story, DiagramFrom: v.DiagramFrom, Servers: v.Servers, Spares: v.Spares, World: v.World, Workload: v.Workload, Clients: v.Clients, Roam: v.Roam, Settings: v.Settings, Transfers: v.Transfers, TransfersUntil: v.TransfersUntil, Changes: v.Changes, Schedule: v.Schedule, Faults: v.Faults, Expect: v.Expect, WantViolation: v.WantViolation, Duration: v.Duration, Bites: v.Bites, Promises: v.Promises, Settle: v.Settle, Timeout: v.Timeout, Due: v.Due, SafetyOnly: v.SafetyOnly, AllowNoEvidence: v.AllowNoEvidence, Vary: v.Vary, Config: v.Config, Flags: v.Flags, Server: v.Server, Guarantees: v.Guarantees, Invariants: v.Invariants, Protocols: v.Protocols, Seeds: v.Seeds, Set: v.Set}, &v.Name, &v.Title, &v.Story, &v.DiagramFrom, &v.Servers, &v.Spares, &v.World, &v.Workload, &v.Clients, &v.Roam, &v.Settings, &v.Transfers, &v.TransfersUntil, &v.Changes, &v.Schedule, &v.Faults, &v.Expect, &v.WantViolation, &v.Duration, &v.Bites, &v.Promises, &v.Settle, &v.Timeout, &v.Due, &v.SafetyOnly, &v.AllowNoEvidence, &v.Vary, &v.Config, &v.Flags, &v.Server, &v.Guarantees, &v.Invariants, &v.Protocols, &v.Seeds, &v.Set
 }
 
 var _ func(scenarios.Scenario) ([]string, int) = scenarios.Scenario.Changed
@@ -5017,11 +5020,13 @@ var _ func(*scenarios.Script, sim.Target) = (*scenarios.Script).Restart
 var _ func(*scenarios.Script, sim.Target) = (*scenarios.Script).Resume
 var _ func(*scenarios.Script, []byte) *lab.Request = (*scenarios.Script).Start
 var _ func(*scenarios.Script, node.ID) string = (*scenarios.Script).State
+var _ func(*scenarios.Script, node.ID) node.Status = (*scenarios.Script).Status
 var _ func(*scenarios.Script, node.ID) = (*scenarios.Script).TransferLeadership
 var _ func(*scenarios.Script, string) (string, bool) = (*scenarios.Script).TryGet
 var _ func(*scenarios.Script, string, string) bool = (*scenarios.Script).TryPut
 var _ func(*scenarios.Script, time.Duration) = (*scenarios.Script).Wait
 var _ func(*scenarios.Script, ...node.ID) node.ID = (*scenarios.Script).WaitForLeader
+var _ func(*scenarios.Script, string, sim.Target) node.ID = (*scenarios.Script).WaitForMessage
 var _ func(*scenarios.Script, ...node.ID) = (*scenarios.Script).WaitForSameState
 var _ func() []scenarios.Scenario = scenarios.ServiceScenarios
 var _ func() []scenarios.Protocol = scenarios.Services
@@ -5226,8 +5231,8 @@ var _ map[comparison.Row]bool
 var _ func(comparison.Row) ([]byte, error) = comparison.Row.MarshalJSON
 var _ func(context.Context, comparison.Options) (*comparison.Report, error) = comparison.Run
 
-func _(v *comparison.Study) (comparison.Study, *string, *lab.Scenario, *comparison.Variable, *comparison.Variable, *[]comparison.Measure, *comparison.Grouping, *[]lab.Protocol, *[]comparison.Formula, *int, *uint64, *float64, *bool, *bool, *bool, *int) {
-	return comparison.Study{Title: v.Title, Scenario: v.Scenario, Vary: v.Vary, By: v.By, Measure: v.Measure, GroupBy: v.GroupBy, Protocols: v.Protocols, Formulas: v.Formulas, Seeds: v.Seeds, FirstSeed: v.FirstSeed, Margin: v.Margin, Why: v.Why, Distribution: v.Distribution, Timeline: v.Timeline, AlignAt: v.AlignAt}, &v.Title, &v.Scenario, &v.Vary, &v.By, &v.Measure, &v.GroupBy, &v.Protocols, &v.Formulas, &v.Seeds, &v.FirstSeed, &v.Margin, &v.Why, &v.Distribution, &v.Timeline, &v.AlignAt
+func _(v *comparison.Study) (comparison.Study, *string, *string, *lab.Scenario, *comparison.Variable, *comparison.Variable, *[]comparison.Measure, *comparison.Grouping, *[]lab.Protocol, *[]comparison.Formula, *int, *uint64, *float64, *bool, *bool, *bool, *int) {
+	return comparison.Study{Title: v.Title, Subtitle: v.Subtitle, Scenario: v.Scenario, Vary: v.Vary, By: v.By, Measure: v.Measure, GroupBy: v.GroupBy, Protocols: v.Protocols, Formulas: v.Formulas, Seeds: v.Seeds, FirstSeed: v.FirstSeed, Margin: v.Margin, Why: v.Why, Distribution: v.Distribution, Timeline: v.Timeline, AlignAt: v.AlignAt}, &v.Title, &v.Subtitle, &v.Scenario, &v.Vary, &v.By, &v.Measure, &v.GroupBy, &v.Protocols, &v.Formulas, &v.Seeds, &v.FirstSeed, &v.Margin, &v.Why, &v.Distribution, &v.Timeline, &v.AlignAt
 }
 
 var _ func(comparison.Study, context.Context) (*comparison.Results, error) = comparison.Study.Run
@@ -5556,6 +5561,7 @@ var _ func(*insync.Invariants, int64) error = (*insync.Invariants).Acknowledged
 var _ func(*insync.Invariants, node.ID, *insync.Broker) error = (*insync.Invariants).Check
 var _ func(*insync.Invariants) error = (*insync.Invariants).CheckAll
 var _ func(*insync.Invariants, node.ID, int64, []string) error = (*insync.Invariants).Polled
+var _ func(*insync.Invariants) []string = (*insync.Invariants).Skipped
 var _ func(*insync.Invariants, *insync.Controller) = (*insync.Invariants).Watch
 var _ func(node.Env, insync.Config) *insync.Broker = insync.NewBroker
 var _ func(node.Env, insync.ConsumerConfig, insync.ConsumerEvents) *insync.Consumer = insync.NewConsumer
@@ -5759,11 +5765,12 @@ var _ map[mqjudge.Told]bool
 func _(v *mqjudge.Topology) (mqjudge.Topology, *map[string]mq.QueueOptions, *map[string]mq.LogOptions) {
 	return mqjudge.Topology{Queues: v.Queues, Logs: v.Logs}, &v.Queues, &v.Logs
 }
-func _(v *mqjudge.Trace) (mqjudge.Trace, *string, *string, *int, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *mq.Reason, *bool, *mqjudge.Times, *time.Duration, *bool, *bool, *time.Duration, *bool) {
-	return mqjudge.Trace{Queue: v.Queue, Value: v.Value, Machine: v.Machine, Made: v.Made, Sent: v.Sent, Confirmed: v.Confirmed, Delivered: v.Delivered, Settled: v.Settled, Deliveries: v.Deliveries, Dead: v.Dead, Reason: v.Reason, Poison: v.Poison, Times: v.Times, Committed: v.Committed, Discarded: v.Discarded, Held: v.Held, Removed: v.Removed, ByHandler: v.ByHandler}, &v.Queue, &v.Value, &v.Machine, &v.Made, &v.Sent, &v.Confirmed, &v.Delivered, &v.Settled, &v.Deliveries, &v.Dead, &v.Reason, &v.Poison, &v.Times, &v.Committed, &v.Discarded, &v.Held, &v.Removed, &v.ByHandler
+func _(v *mqjudge.Trace) (mqjudge.Trace, *string, *string, *int, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *mq.Reason, *bool, *mqjudge.Times, *time.Duration, *bool, *bool, *time.Duration, *bool, *time.Duration) {
+	return mqjudge.Trace{Queue: v.Queue, Value: v.Value, Machine: v.Machine, Made: v.Made, Sent: v.Sent, Confirmed: v.Confirmed, Delivered: v.Delivered, Settled: v.Settled, Deliveries: v.Deliveries, Dead: v.Dead, Reason: v.Reason, Poison: v.Poison, Times: v.Times, Committed: v.Committed, Discarded: v.Discarded, Held: v.Held, Removed: v.Removed, ByHandler: v.ByHandler, Abandoned: v.Abandoned}, &v.Queue, &v.Value, &v.Machine, &v.Made, &v.Sent, &v.Confirmed, &v.Delivered, &v.Settled, &v.Deliveries, &v.Dead, &v.Reason, &v.Poison, &v.Times, &v.Committed, &v.Discarded, &v.Held, &v.Removed, &v.ByHandler, &v.Abandoned
 }
 
 var _ map[mqjudge.Trace]bool
+var _ func(*mqjudge.Trace) string = (*mqjudge.Trace).Removal
 
 func _(v *mqjudge.Transcript) (mqjudge.Transcript, *[]mqjudge.Asked, *map[string]mqjudge.Making, *[]mqjudge.Work, *[]mqjudge.Said, *[]mqjudge.Told, *map[string]map[uint64]time.Duration) {
 	return mqjudge.Transcript{Asked: v.Asked, Made: v.Made, Work: v.Work, Said: v.Said, Told: v.Told, Leased: v.Leased}, &v.Asked, &v.Made, &v.Work, &v.Said, &v.Told, &v.Leased
@@ -5955,18 +5962,19 @@ var _ func(sim.BitRot) string = sim.BitRot.String
 var _ func(sim.BitRot) (time.Duration, time.Duration) = sim.BitRot.Window
 var _ = (*sim.Blow)((*string)(nil))
 var _ map[sim.Blow]bool
-var _ = map[bool]sim.Direction{false: "", sim.BothWays == "": sim.BothWays}                       // a duplicate key means another value
-var _ = map[bool]sim.ShapeName{false: "", sim.Bridge == "bridge": sim.Bridge}                     // a duplicate key means another value
-var _ = map[bool]sim.Blow{false: "", sim.ByCrash == "crash": sim.ByCrash}                         // a duplicate key means another value
-var _ = map[bool]sim.Interruption{false: "", sim.ByDelay == "delay": sim.ByDelay}                 // a duplicate key means another value
-var _ = map[bool]sim.Interruption{false: "", sim.ByDisconnect == "disconnect": sim.ByDisconnect}  // a duplicate key means another value
-var _ = map[bool]sim.Blow{false: "", sim.ByIsolation == "isolation": sim.ByIsolation}             // a duplicate key means another value
-var _ = map[bool]sim.Interruption{false: "", sim.ByJobFailure == "job-failure": sim.ByJobFailure} // a duplicate key means another value
-var _ = map[bool]sim.Interruption{false: "", sim.ByKill == "kill": sim.ByKill}                    // a duplicate key means another value
-var _ = map[bool]sim.Interruption{false: "", sim.ByLongPause == "pause": sim.ByLongPause}         // a duplicate key means another value
-var _ = map[bool]sim.Blow{false: "", sim.ByPause == "pause": sim.ByPause}                         // a duplicate key means another value
-var _ = map[bool]sim.Interruption{false: "", sim.ByPower == "power": sim.ByPower}                 // a duplicate key means another value
-var _ = map[bool]sim.Interruption{false: "", sim.ByTotalLoss == "total-loss": sim.ByTotalLoss}    // a duplicate key means another value
+var _ = map[bool]sim.Direction{false: "", sim.BothWays == "": sim.BothWays}                          // a duplicate key means another value
+var _ = map[bool]sim.ShapeName{false: "", sim.Bridge == "bridge": sim.Bridge}                        // a duplicate key means another value
+var _ = map[bool]sim.Interruption{false: "", sim.ByCallFailure == "call-failure": sim.ByCallFailure} // a duplicate key means another value
+var _ = map[bool]sim.Blow{false: "", sim.ByCrash == "crash": sim.ByCrash}                            // a duplicate key means another value
+var _ = map[bool]sim.Interruption{false: "", sim.ByDelay == "delay": sim.ByDelay}                    // a duplicate key means another value
+var _ = map[bool]sim.Interruption{false: "", sim.ByDisconnect == "disconnect": sim.ByDisconnect}     // a duplicate key means another value
+var _ = map[bool]sim.Blow{false: "", sim.ByIsolation == "isolation": sim.ByIsolation}                // a duplicate key means another value
+var _ = map[bool]sim.Interruption{false: "", sim.ByJobFailure == "job-failure": sim.ByJobFailure}    // a duplicate key means another value
+var _ = map[bool]sim.Interruption{false: "", sim.ByKill == "kill": sim.ByKill}                       // a duplicate key means another value
+var _ = map[bool]sim.Interruption{false: "", sim.ByLongPause == "pause": sim.ByLongPause}            // a duplicate key means another value
+var _ = map[bool]sim.Blow{false: "", sim.ByPause == "pause": sim.ByPause}                            // a duplicate key means another value
+var _ = map[bool]sim.Interruption{false: "", sim.ByPower == "power": sim.ByPower}                    // a duplicate key means another value
+var _ = map[bool]sim.Interruption{false: "", sim.ByTotalLoss == "total-loss": sim.ByTotalLoss}       // a duplicate key means another value
 func _(v *sim.CPU) (sim.CPU, *sim.Distribution, *time.Duration) {
 	return sim.CPU{PerMessage: v.PerMessage, PerByte: v.PerByte}, &v.PerMessage, &v.PerByte
 }

@@ -53,6 +53,28 @@ func find(page, pattern string) (all []string) {
 
 func headings(page string) []string { return find(page, `<h2>(.*) <span[^>]*>(.*)</span></h2>`) }
 
+// TestReleasedFragments checks that the fragments of release 0.9 are read in full, and stay on the page.
+func TestReleasedFragments(t *testing.T) {
+	root := t.TempDir()
+	require.NoError(t, os.CopyFS(filepath.Join(root, ".quorumlab-results"), os.DirFS("../../released/testdata/0.9/results-page")))
+	for _, path := range fragments(root, "") {
+		s, err := readFragment(path)
+		require.NoError(t, err)
+		encoded, err := json.Marshal(s)
+		require.NoError(t, err)
+		assert.JSONEq(t, read(t, path), string(encoded))
+		assert.Equal(t, filepath.Base(path), s.id()+".json", "a rerun must replace the fragment")
+		for _, dir := range s.dirs() {
+			touch(t, filepath.Join(root, dir))
+		}
+	}
+	page := add(t, root, sample(t, root+"/new", "TestNew", Passed))
+	assert.ElementsMatch(t, []string{
+		"TestAssertion failed", "TestDrop failed", "TestExpected passed",
+		"TestNew passed", "TestScript passed", "TestStudy passed",
+	}, headings(page))
+}
+
 func TestLatestRunsWithFailuresFirst(t *testing.T) {
 	root := t.TempDir()
 	add(t, root, sample(t, root+"/1", "A", Failed))
