@@ -20,7 +20,7 @@ type Estimate struct {
 	// infinite.
 	Overloaded bool
 
-	boundText  string // the formatted lower bound, saved by WithoutUpperLimit
+	boundText  string // the formatted measurement, saved by WithoutUpperLimit
 	missing    string // the reason why there is no value
 	unsettled  bool   // the runs were too short for the backlog to reach a steady state
 	discarded  bool   // some run has no latencies, because its queue discarded the messages
@@ -50,10 +50,10 @@ func (e Estimate) isOpenEnded() bool { return e.AtLeast || e.Overloaded || e.uns
 // isUnstable reports whether e is a percentile that was measured while the backlog was changing.
 func (e Estimate) isUnstable() bool { return e.isOpenEnded() && !e.AtLeast }
 
-// WithoutUpperLimit sets Value to infinity if e is only a lower bound, so that it exceeds any limit
-// in an assertion. Low and the result of String are unchanged.
+// WithoutUpperLimit sets Value to infinity if longer runs could raise it arbitrarily, so that it
+// exceeds any limit in an assertion. Low and the result of String are unchanged.
 func WithoutUpperLimit(e Estimate) Estimate {
-	if e.AtLeast {
+	if e.isOpenEnded() {
 		e.boundText = valueText(e)
 		e.Value = math.Inf(1)
 	}

@@ -59,7 +59,8 @@ func (t *Table) PartAt(p lab.Protocol, m Measure, name string, values ...any) Es
 	}
 	e := row.breakdowns[i].estimate(parts...)
 	e.partial = row.Estimates[i].partial
-	if e.AtLeast {
+	e.unsettled = row.Estimates[i].unsettled
+	if e.isOpenEnded() {
 		e.High = math.Inf(1)
 	}
 	return e

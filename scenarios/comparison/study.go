@@ -179,7 +179,7 @@ type Results struct {
 //   - Low and High, the bounds of its 95% confidence interval.
 //   - AtLeast, which indicates that Value is only a lower bound. High is then infinite.
 //   - Overloaded, which indicates that the backlog was still growing when the runs ended. A mean is
-//     then infinite. A percentile is the measured value, which has not stabilised, so High is infinite.
+//     then infinite. A percentile has not stabilised, so High is infinite; see also [Results.At].
 //
 // Value, Low and High are NaN if there is not enough data, for example if there are too few
 // operations to estimate a percentile.
@@ -207,8 +207,9 @@ const (
 // either. At panics if the study has no such point.
 //
 // If the results come from [Test], a missing value fails the test, because NaN would never exceed a
-// limit. For a similar reason, an estimate that is only a lower bound is returned with an infinite
-// Value. In assertions, compare High with an upper limit and Low with a lower limit.
+// limit. For a similar reason, an estimate that is only a lower bound or has not stabilised is
+// returned with an infinite Value. In assertions, compare High with an upper limit and Low with a
+// lower limit.
 func (r *Results) At(p lab.Protocol, m Measure, values ...any) Estimate {
 	if r.test != nil {
 		r.test.Helper()
@@ -238,7 +239,7 @@ func (r *Results) Part(p lab.Protocol, m Measure, part string, values ...any) Es
 	return r.forTest(r.table.PartAt(p, m, part, values...), p, m, values)
 }
 
-// forTest prevents a missing value or a lower bound from silently passing a test's assertions.
+// forTest prevents a missing or open-ended value from silently passing a test's assertions.
 func (r *Results) forTest(e Estimate, p lab.Protocol, m Measure, values []any) Estimate {
 	if r.test == nil {
 		return e

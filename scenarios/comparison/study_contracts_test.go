@@ -2,6 +2,7 @@ package comparison_test
 
 import (
 	"fmt"
+	"math"
 	"testing"
 	"time"
 
@@ -62,6 +63,30 @@ func TestNoContractOutrunsItsConsumers(t *testing.T) {
 			assert.InEpsilon(t, 4, results.At(lab.Raft, comparison.Throughput).Value, 0.1)
 			assert.Zero(t, results.At(lab.Raft, comparison.Losses).Value)
 			assert.True(t, results.At(lab.Raft, comparison.Mean).Overloaded)
+		}
+	}
+}
+
+// Three seeds show only that the backlog has not settled, whereas ten establish the overload.
+func TestPercentileOfGrowingBacklogExceedsEveryLimit(t *testing.T) {
+	for _, seeds := range testflags.Amount([]int{3}, []int{3, 10}) {
+		results := comparison.Test(t, comparison.Study{
+			Scenario: lab.Queues{"orders": {}}.Scenario(
+				lab.Producer{Queue: "orders", Rate: 30},
+				lab.Consumer{Queue: "orders", Work: 50 * time.Millisecond},
+			),
+			Protocols: []lab.Protocol{lab.Raft},
+			Measure:   []comparison.Measure{comparison.P50},
+			Seeds:     seeds,
+			Why:       true,
+		})
+		median := results.At(lab.Raft, comparison.P50)
+		require.Equal(t, seeds == 10, median.Overloaded)
+		assert.Equal(t, math.Inf(1), median.Value)
+		assert.Regexp(t, `^\d+, not stabilised$`, median.String())
+		assert.Contains(t, results.String(), median.String())
+		if !median.Overloaded { // an overloaded point has no components
+			assert.Equal(t, math.Inf(1), results.Part(lab.Raft, comparison.P50, "disk").Value)
 		}
 	}
 }
