@@ -272,6 +272,7 @@ func (pt *protocolTest) run(t *testing.T, seeds []uint64, wantsMore bool) {
 // WithSeeds returns a copy of the scenario for which [Test] runs n seeds.
 func (s Scenario) WithSeeds(n int) Scenario {
 	s.Seeds = n
+	s.initialSeeds = 0
 	return s
 }
 

@@ -193,6 +193,29 @@ func TestArtifactsOfPassingSeeds(t *testing.T) {
 	}
 }
 
+func TestArtifactsOfDefaultQueueTest(t *testing.T) {
+	s := Queues{"orders": {}}.Scenario(Producer{Queue: "orders", Rate: 8}, Consumer{Queue: "orders"})
+	s.Duration = time.Second
+	s.Protocols = []Protocol{Raft}
+	if inChild() {
+		Test(t, s)
+		return
+	}
+	require.Equal(t, 20, s.Seeds)
+	assert.False(t, s.selectsSeeds())
+	assert.True(t, s.WithSeeds(20).selectsSeeds())
+	s.Seeds = 19
+	assert.True(t, s.selectsSeeds())
+
+	if !testflags.Slow() {
+		return // the rest of the test draws
+	}
+	for flag, want := range map[string]int{"-test.short=false": 1, "-seeds=2": 2} {
+		out := runChild(t, "-test.artifacts", "-test.outputdir", t.TempDir(), flag)
+		assert.Equal(t, want, strings.Count(out, "=== ARTIFACTS "+t.Name()+"/"), "%s\n%s", flag, out)
+	}
+}
+
 // collector is what a user's other tests can see of the garbage collector.
 type collector struct{ percent, limit, ballasts uint64 }
 

@@ -465,13 +465,14 @@ func (r *Result) isShortRun() bool {
 // wantsMoreSeeds reports whether Test should run the "more" subtest, which it does only if the user
 // has specified neither the faults nor the seeds.
 func (s Scenario) wantsMoreSeeds() bool {
-	return s.mixesProfiles() && !s.selectsSeeds() && !testing.Short() && testflags.Schedule == ""
+	return s.mixesProfiles() && s.Seeds == 0 && !s.selectsSeeds() && !testing.Short() && testflags.Schedule == ""
 }
 
-// selectsSeeds reports whether the scenario or a flag specifies which seeds to run. It must be
-// called before the scenario's defaults are filled in.
+// selectsSeeds reports whether the user has chosen the seeds, in the scenario or with a flag. It
+// must be called before the scenario's defaults are filled in.
 func (s Scenario) selectsSeeds() bool {
-	return s.Seeds != 0 || testflags.Seeds != 0 || testflags.Given("seed")
+	isDefault := s.Seeds == 0 || s.Seeds == s.initialSeeds
+	return !isDefault || testflags.Seeds != 0 || testflags.Given("seed")
 }
 
 // testMore runs the "more" subtest, which continues with the seeds after the first 100.
