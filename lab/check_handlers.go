@@ -30,8 +30,8 @@ func ExactlyOnce(queue, effect string) Expectation {
 // effect in a consumer's handler (see [Consumer.Handle]). The handler may belong to a downstream
 // queue. Poison messages are exempt, as is a message that [Test] deliberately turns into a dead
 // letter. All other messages need the effect, even if they are rejected or dropped. When Test makes a
-// message fail repeatedly, the handler may reject it or publish it to another queue, but must not
-// acknowledge it without the effect.
+// message fail repeatedly, the handler may reject it, publish it to another queue or save it in the
+// database, but must not simply acknowledge it without the effect.
 //
 // The expectation also fails if a queue discards a message at its delivery limit, or if the
 // handlers retry a message forever.
@@ -151,9 +151,12 @@ func whyDropped(lifecycle *effects.Life) string {
 	if !lifecycle.ClaimedComplete() {
 		return ""
 	}
-	const format = ", because the handler acknowledged attempt %d without finishing its work " +
-		"(to give up on a message, reject it or publish it to another queue)"
-	return fmt.Sprintf(format, lifecycle.AcknowledgedAttempt)
+	advice := "save it in the database or publish it to another queue"
+	if lifecycle.KeptIfRejected {
+		advice = "reject it, " + advice
+	}
+	const format = ", because the handler acknowledged attempt %d without finishing its work (to give up on a message, %s)"
+	return fmt.Sprintf(format, lifecycle.AcknowledgedAttempt, advice)
 }
 
 func (r *Result) badEnd(message string) expect.Outcome {

@@ -42,7 +42,6 @@ type clientRules struct {
 	// The remaining fields apply only to queue clients.
 	channels    channel.Offer
 	keepsPace   bool            // consumers do not speed up when the producers stop
-	endsLoops   bool            // the run ends early if a poison message loops, because an expectation will fail
 	extraDrain  time.Duration   // time to drain the queues, in addition to the workload's Drain
 	queueProbes []time.Duration // times at which a queueProber queries the servers
 }
@@ -98,7 +97,6 @@ func (d *draft) finishClients() {
 		Heartbeat:    d.clientHeartbeat(),
 		Abandons:     !d.replayed || d.written.edits.replay.abandons,
 	}
-	d.endsLoops = requiresEffects(d.written.Expect)
 	d.keepsPace = !d.endsPromptly && len(d.verbs) == 0 // playground consumers wait for user input
 	if d.mayBeSlow && d.builtInClients {               // the workload's Drain assumes the built-in scenario's load
 		d.extraDrain = max(0, overloadedDrain-d.Workload.Drain)
@@ -254,7 +252,6 @@ func driverIs[T any](p *plan) bool {
 type handlerDriver interface {
 	HandlerClients() []int
 	StartHandlers(w *sim.World)
-	EndPoisonLoops()
 	StopHandlers()
 	HandlersAreBusy() bool
 	HandlersReached(line string) bool

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -63,6 +64,7 @@ func TestGivingUpOnAMessage(t *testing.T) {
 				options := mq.QueueOptions{DeliveryLimit: limit, DeadLetters: dead}
 				r := crashedEverywhere(withParking(givesUpAfter(tries, dropMessage), options, 0))
 				assert.Contains(t, r.Violation, fmt.Sprintf("never produced it, because the handler acknowledged attempt %d ", tries+1), name)
+				assert.Equal(t, dead != "", strings.Contains(r.Violation, "reject it"), name)
 				for how, s := range map[string]Scenario{
 					"rejects":      withParking(givesUpAfter(tries, func(j *Job) { j.Reject() }), options, 0),
 					"republishes":  withParking(givesUpAfter(tries, parkMessage), options, 0),
@@ -107,6 +109,95 @@ func TestGivingUpInOtherWays(t *testing.T) {
 	assert.Contains(t, crashedEverywhere(forwards).Violation, "acknowledged attempt 6 ")
 }
 
+// bookkeeping lists the writes that a handler might make before its work, and before its
+// acknowledgement. None of them saves the message.
+var bookkeeping = map[string]struct{ before, after func(*Job) }{
+	"nothing":         {},
+	"counter":         {before: countAttempt},
+	"deleted counter": {countAttempt, func(j *Job) { j.Delete("attempts/" + j.Text) }},
+	"reset counter":   {countAttempt, func(j *Job) { j.Set("attempts/"+j.Text, "0") }},
+	"tally":           {before: func(j *Job) { j.Set(j.Text, j.Get(j.Text)+"x") }},
+	"named counter":   {before: func(j *Job) { j.Set("attempts", fmt.Sprint(j.Text, ":", j.Attempt)) }},
+	"row per attempt": {before: func(j *Job) { j.Set(fmt.Sprint(j.Text, "/", j.Attempt), j.Now().String()) }},
+	"audit row":       {before: func(j *Job) { j.Set("seen/"+j.Text, j.Text) }},
+	"status":          {before: func(j *Job) { j.Set("status/"+j.Text, "started") }},
+	"done marker":     {after: func(j *Job) { j.Set("done/"+j.Text, "yes") }},
+	"retry counter": {before: func(j *Job) {
+		if j.Attempt > 1 {
+			countAttempt(j)
+		}
+	}},
+}
+
+func countAttempt(j *Job) { j.Set("attempts/"+j.Text, fmt.Sprint(j.Attempt)) }
+
+// finalWrites lists the writes that a handler might make when it gives up.
+var finalWrites = map[string]struct {
+	saves bool
+	write func(*Job)
+}{
+	"message":       {true, func(j *Job) { j.Set("failed/"+j.Text, j.Text) }},
+	"identifier":    {true, func(j *Job) { j.Set("failed/"+j.Text, "1") }},
+	"number":        {true, func(j *Job) { j.Set("failed/"+strings.TrimPrefix(j.Text, "C1-"), "yes") }},
+	"list":          {true, func(j *Job) { j.Set("failed", j.Get("failed")+j.Text+",") }},
+	"status":        {true, func(j *Job) { j.Set("status/"+j.Text, "failed") }},
+	"swap":          {true, func(j *Job) { j.CompareAndSet("failed/"+j.Text, "", j.Text) }},
+	"failed swap":   {false, func(j *Job) { j.CompareAndSet("failed/"+j.Text, "absent", j.Text) }},
+	"nothing":       {false, func(*Job) {}},
+	"total":         {false, func(j *Job) { j.Set("dropped/C1", "1") }},
+	"other message": {false, func(j *Job) { j.Set("failed/"+j.Text+"0", j.Text+"0") }},
+	"deleted row": {false, func(j *Job) {
+		j.Set("failed/"+j.Text, j.Text)
+		j.Delete("failed/" + j.Text)
+	}},
+}
+
+func TestSavingAFailedMessage(t *testing.T) {
+	for routineName, routine := range bookkeeping {
+		for finalName, final := range finalWrites {
+			isSampled := routineName == "counter" && slices.Contains([]string{"nothing", "message"}, finalName)
+			if !isSampled && !testflags.Slow() {
+				continue
+			}
+			t.Run(routineName+" and "+finalName, func(t *testing.T) {
+				s := withParking(func(j *Job) {
+					if routine.before != nil {
+						routine.before(j)
+					}
+					if j.Attempt > 5 {
+						final.write(j)
+					} else {
+						j.EffectOnce("charge", j.Text)
+					}
+					if routine.after != nil {
+						routine.after(j)
+					}
+					j.Acknowledge()
+				}, mq.QueueOptions{}, 0)
+				s.Expect = append(s.Expect, AtLeastOnce("orders", "charge"))
+				r := crashedEverywhere(s)
+				if final.saves {
+					assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
+				} else {
+					assert.Contains(t, r.Violation, "acknowledged attempt 6 ")
+				}
+			})
+		}
+	}
+}
+
+func TestSavingAMessageInAdvance(t *testing.T) {
+	r := crashedEverywhere(withParking(func(j *Job) {
+		j.Set("unfinished/"+j.Text, j.Text)
+		if j.Attempt <= 5 {
+			j.EffectOnce("charge", j.Text)
+			j.Delete("unfinished/" + j.Text)
+		}
+		j.Acknowledge()
+	}, mq.QueueOptions{}, 0))
+	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
+}
+
 func TestCallFailuresEnd(t *testing.T) {
 	for limit, deliveries := range map[uint32]int{4: 4, mq.NoDeliveryLimit: 26} {
 		s := withParking(func(j *Job) {
@@ -120,17 +211,19 @@ func TestCallFailuresEnd(t *testing.T) {
 	}
 }
 
-func TestPoisonLoopEndsEarly(t *testing.T) {
+func TestOnlyEndlessRetriesFail(t *testing.T) {
 	testflags.OnlySlow(t)
 	unlimited := mq.QueueOptions{DeliveryLimit: mq.NoDeliveryLimit}
 	r := Run(withParking(dropsPoisonAfter(1e9), unlimited, 0.3), Raft, 1)
-	assert.Contains(t, r.Violation, "had delivered it 151 times")
-	assert.Less(t, r.Length, time.Minute)
+	assert.Regexp(t, `never completed: .* had delivered it \d+ times`, r.Violation)
 	for _, s := range []Scenario{
 		withParking(dropsPoisonAfter(100), unlimited, 0.3),
+		withParking(dropsPoisonAfter(200), unlimited, 0.3),
+		withParking(dropsPoisonAfter(400), unlimited, 0.3),
 		withParking(dropsPoisonAfter(1e9), mq.QueueOptions{DeliveryLimit: 160}, 0.3),
 	} {
-		assert.Empty(t, Run(s, Raft, 1).Violation)
+		r := Run(s, Raft, 1)
+		assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 	}
 }
 

@@ -32,9 +32,6 @@ func (s *simulation) prepareConsumers() {
 	p := s.plan
 	if h := handlersOf(s.pluggedIn()); h != nil {
 		h.StartHandlers(s.world)
-		if p.endsLoops {
-			h.EndPoisonLoops()
-		}
 	}
 	paced, ok := s.pluggedIn().(pacedDriver)
 	if !ok || !p.keepsPace {

@@ -72,6 +72,8 @@ func (t *task) notePublish() {
 func (t *task) noteAcknowledgement() {
 	if t.stored.failingCall != nil {
 		t.message.life.AcknowledgedAttempt = int(t.delivery.Attempt)
+		options := t.driver.topology.Queues[t.Queue]
+		t.message.life.KeptIfRejected = options.DeadLetters != "" || options.DeadLetterExchange != ""
 	}
 }
 

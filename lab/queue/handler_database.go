@@ -24,7 +24,8 @@ type keyUse struct {
 	key     string
 	index   int // position in handlers.keyUses[key]
 	wrote   bool
-	version int // version of the row when the job last read or wrote it
+	value   string // the last value that the job wrote
+	version int    // version of the row when the job last read or wrote it
 }
 
 // useKey records that the task reads or writes a key.
@@ -110,7 +111,9 @@ func (t *task) write(key, value string) {
 	r.value = value
 	r.writer = t
 	r.version++
-	t.useKey(key, true).version = r.version
+	use := t.useKey(key, true)
+	use.version = r.version
+	use.value = value
 	database[key] = r
 }
 

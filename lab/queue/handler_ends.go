@@ -108,32 +108,6 @@ func (t *task) halt(why string) {
 	t.wait(untilResponse)
 }
 
-// maxPoisonDeliveries is the number of deliveries after which we assume that the handlers will never give
-// up on a poison message.
-const maxPoisonDeliveries = 150
-
-// EndPoisonLoops makes the run end as soon as a poison message appears to be redelivered forever, instead
-// of waiting for the queues to drain. It must be called after StartHandlers.
-func (d *driver) EndPoisonLoops() { d.handlers.endsLoops = true }
-
-// haltIfLooping implements EndPoisonLoops. A handler that reads the clock may be waiting for a deadline,
-// so it is never halted.
-func (d *driver) haltIfLooping(m *handledMessage, stored *storedCopy) {
-	h := d.handlers
-	if !h.endsLoops || h.halted || !m.poison || stored.latest <= maxPoisonDeliveries || !d.hurrying() {
-		return
-	}
-	options := d.topology.Queues[stored.queue]
-	mayEnd := options.DeliveryLimit != mq.NoDeliveryLimit || options.TTL > 0 || m.life.ReadTime || stored.isFailing()
-	if mayEnd {
-		return
-	}
-	const format = "%q never completed: after %v, queue %s had delivered it %d times"
-	text := fmt.Sprintf(format, m.body, d.Now().Round(time.Second), stored.queue, stored.latest)
-	m.life.BadEnd = &effects.BadEnd{At: d.Now(), Text: text, Endless: true}
-	h.halted = true
-}
-
 // markLoops flags the messages that are still keeping handlers busy at the end of a run because
 // they are redelivered, republished or retried in a loop.
 func (d *driver) markLoops() {

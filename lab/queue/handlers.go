@@ -28,7 +28,6 @@ type handlers struct {
 	lost        []mqjudge.Work             // at-most-once messages lost in a crash
 	activeAt    time.Duration              // when a handler last received a message or ran
 	halted      bool                       // see task.halt
-	endsLoops   bool                       // see EndPoisonLoops
 	deliveries  map[string][]time.Duration // times of each queue's deliveries
 	jobs, steps int                        // number of jobs and timeline steps so far
 
@@ -223,7 +222,6 @@ func (r *receiver) recordArrival(d mq.Delivery) {
 		stored.endedAt = 0
 	}
 	stored.latest = max(stored.latest, d.Attempt)
-	r.driver.haltIfLooping(m, stored)
 }
 
 // completeJournal returns the journal, after adding entries for confirmed messages that never
@@ -232,6 +230,7 @@ func (d *driver) completeJournal() effects.Journal {
 	if !d.drained && !d.handlers.halted && d.HandlersAreBusy() {
 		d.markLoops()
 	}
+	d.handlers.markSavedMessages()
 	for _, t := range d.messages.Messages {
 		if d.drained && t.Confirmed > 0 && t.Deliveries == 0 && t.Removed == 0 {
 			m := d.messageOf(t.Value)

@@ -31,9 +31,11 @@ type Life struct {
 	// may become a dead letter.
 	Exhausted bool
 	// AcknowledgedAttempt is the delivery attempt in which a handler acknowledged an exhausted message,
-	// or zero. PassedOn reports whether a handler republished the message after the failures began.
+	// or zero. PassedOn reports whether a handler republished the message or saved it in the database
+	// after the failures began. KeptIfRejected reports whether a rejection would have dead-lettered it.
 	AcknowledgedAttempt int
 	PassedOn            bool
+	KeptIfRejected      bool
 	// RecoveryCrashed reports whether a crash point fault interrupted the handling of an exhausted
 	// message after it had become a dead letter. In that case, Recoverable lists the side effects that
 	// the message produces without that crash.

@@ -1,0 +1,89 @@
+package queue
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// A handler that gives up on a message may save it in a failed-jobs table. Attempt counters and "done"
+// markers also name the message, but nobody could find the failed messages among those rows. We tell
+// them apart by comparing each row with the rows that the handler writes when it does not give up.
+
+// markSavedMessages sets PassedOn for each message that a handler has given up on and saved in the
+// database. It must be called at the end of the run.
+func (h *handlers) markSavedMessages() {
+	if !h.hasCallFailure() {
+		return
+	}
+	var writes []*keyUse // their order does not affect the result
+	for _, uses := range h.keyUses {
+		for _, use := range uses {
+			if use.value != "" {
+				writes = append(writes, use)
+			}
+		}
+	}
+	for _, w := range writes {
+		m := w.task.message
+		isDropped := w.task.stored.failingCall != nil && m.life.ClaimedComplete()
+		isFinal := m.written[w.key] == w.value
+		if isDropped && isFinal && w.identifiesMessage() && !h.isRoutine(w, writes) {
+			m.life.PassedOn = true
+		}
+	}
+}
+
+// identifiesMessage reports whether the written row names the job's message, or the producer's message
+// from which it stems. The 7 of "C1-7" is enough in a key, but as a value it could be a count.
+func (w *keyUse) identifiesMessage() bool {
+	m := w.task.message
+	for _, name := range []string{m.text, m.body} {
+		if containsName(w.key, name) || containsName(w.value, name) {
+			return true
+		}
+	}
+	_, number, _ := strings.Cut(m.body, "-")
+	return slices.Contains(strings.FieldsFunc(w.key, isSeparator), number)
+}
+
+// containsName is like strings.Contains, but does not find "C1-1" in "C1-10".
+func containsName(s, name string) bool {
+	if name == "" {
+		return false
+	}
+	endsName := func(rest string) bool { return strings.IndexFunc(rest, unicode.IsDigit) != 0 }
+	return slices.ContainsFunc(strings.Split(s, name)[1:], endsName)
+}
+
+func isSeparator(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+
+// isRoutine reports whether a row like w's was also left behind by a job that completed its message at
+// the first attempt, or by an attempt that failed.
+func (h *handlers) isRoutine(w *keyUse, writes []*keyUse) bool {
+	// A copy of the message cannot be a counter, so the handler may save it before an attempt.
+	isCopy := h.database[w.key].value == w.task.message.text
+	key, value := wordsOf(w.key), wordsOf(w.value)
+	return slices.ContainsFunc(writes, func(other *keyUse) bool {
+		t := other.task
+		succeeded := t.Queue == w.task.Queue && t.delivery.Attempt == 1 && t.released && !t.message.poison
+		mayCountAttempts := t.stored == w.task.stored && t.killed && !isCopy
+		if !succeeded && !mayCountAttempts {
+			return false
+		}
+		return slices.Equal(wordsOf(other.key), key) && slices.Equal(wordsOf(other.value), value)
+	})
+}
+
+var numberWithUnit = regexp.MustCompile(`\d+\pL*`)
+
+// wordsOf returns the set of words in s. It ignores numbers and repetitions, so that all values of a
+// counter have the same words, even if the counter is a tally such as "xxx".
+func wordsOf(s string) []string {
+	s = numberWithUnit.ReplaceAllString(s, " ")
+	s = string(slices.Compact([]rune(s)))
+	words := strings.FieldsFunc(s, isSeparator)
+	slices.Sort(words)
+	return slices.Compact(words)
+}
