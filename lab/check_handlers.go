@@ -33,8 +33,8 @@ func ExactlyOnce(queue, effect string) Expectation {
 // message fail repeatedly, the handler may reject it, publish it to another queue or save it in the
 // database, but must not simply acknowledge it without the effect.
 //
-// The expectation also fails if a queue discards a message at its delivery limit, or if the
-// handlers retry a message forever.
+// The expectation also fails if a queue discards a non-poison message at its delivery limit, or if
+// the handlers retry a message forever.
 func AtLeastOnce(queue, effect string) Expectation {
 	return effectClaim{queue: queue, effect: effect, needed: true}.expectation("AtLeastOnce", "at least")
 }
@@ -151,7 +151,7 @@ func whyDropped(lifecycle *effects.Life) string {
 	if !lifecycle.ClaimedComplete() {
 		return ""
 	}
-	advice := "save it in the database or publish it to another queue"
+	advice := "save its text in a failed-jobs table or publish it to another queue"
 	if lifecycle.KeptIfRejected {
 		advice = "reject it, " + advice
 	}

@@ -106,7 +106,9 @@ func (t *Table) Percentile(p lab.Protocol, m Measure, percent float64, values ..
 	row := t.row(m, values)
 	position := slices.IndexFunc(t.rowsOf(m), func(r Row) bool { return r.Vary == row.Vary && r.By == row.By })
 	e := t.distributionAt(m, position, t.protocolIndex(p)).quantile(percent / 100)
-	if e.AtLeast {
+	growsWithBacklog := m.isLatency && percent > 0 && !math.IsNaN(e.Value)
+	e.Overloaded = growsWithBacklog && row.Estimates[t.protocolIndex(p)].Overloaded
+	if e.isOpenEnded() {
 		e.High = math.Inf(1)
 	}
 	return e

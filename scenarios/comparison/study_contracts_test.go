@@ -85,7 +85,9 @@ func TestPercentileOfGrowingBacklogExceedsEveryLimit(t *testing.T) {
 		assert.Equal(t, math.Inf(1), median.Value)
 		assert.Regexp(t, `^\d+, not stabilised$`, median.String())
 		assert.Contains(t, results.String(), median.String())
-		if !median.Overloaded { // an overloaded point has no components
+		if median.Overloaded {
+			assert.Equal(t, math.Inf(1), results.Percentile(lab.Raft, comparison.P50, 90).Value)
+		} else { // an overloaded point has no components
 			assert.Equal(t, math.Inf(1), results.Part(lab.Raft, comparison.P50, "disk").Value)
 		}
 	}
