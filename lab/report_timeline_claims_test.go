@@ -67,7 +67,7 @@ var sentenceClaims = map[string]func(c claim) bool{
 		return c.hasLinks(c.m[1], true, func(cut, listed int) bool { return cut == 2*listed })
 	},
 	`All links between servers are cut(.*)`: func(c claim) bool {
-		n := c.plan.Servers + c.plan.Spares
+		n := c.Result.plan.Servers + c.Result.plan.Spares
 		return c.hasLinks(c.m[1], false, func(cut, listed int) bool { return cut == n*(n-1)-2*listed })
 	},
 	`All links between servers are restored`: func(c claim) bool { return c.hasLinks("", true, func(cut, _ int) bool { return cut == 0 }) },
@@ -81,14 +81,14 @@ var sentenceClaims = map[string]func(c claim) bool{
 		return c.saw(c.now(), sim.Delivered, c.m[1], c.m[3], describedBy(c.m[2])) && c.was(c.now(), c.m[1], hasRole(node.CandidateRole))
 	},
 	`The candidate goes down without being elected`: func(c claim) bool {
-		later := period{c.at, stamp(c.Length)}
+		later := period{c.at, stamp(c.Result.Length)}
 		return c.saw(later, sim.Crashed, c.subject, "") || c.saw(later, sim.Exited, c.subject, "")
 	},
 	`The candidate has not won when this timeline ends`: func(c claim) bool {
 		return !c.was(period{c.at + 1, c.end - 1}, c.subject, hasRole(node.LeaderRole))
 	},
 	`The candidate is not elected in this attempt`: func(c claim) bool {
-		return c.was(period{c.at, stamp(c.Length)}, c.subject, func(s *witnessedCall) bool {
+		return c.was(period{c.at, stamp(c.Result.Length)}, c.subject, func(s *witnessedCall) bool {
 			return s.previous.status.Role == node.CandidateRole && s.status.Role != node.LeaderRole
 		})
 	},
@@ -138,7 +138,7 @@ var sentenceClaims = map[string]func(c claim) bool{
 		value, _, _ := strings.Cut(strings.Replace(c.m[1], "…", "", 1), " (")
 		return eachMachine(c.m[2], func(name string) bool {
 			return c.is(c.at, name, func(s *witnessedCall) bool {
-				return index < s.status.First || s.log[index].Term != 0 && strings.HasPrefix(entryDescriber(c.plan.Workload)(s.log[index]), value)
+				return index < s.status.First || s.log[index].Term != 0 && strings.HasPrefix(entryDescriber(c.Result.plan.Workload)(s.log[index]), value)
 			})
 		})
 	},
@@ -171,9 +171,9 @@ var sentenceClaims = map[string]func(c claim) bool{
 		return c.was(period{0, c.at}, c.m[1], func(s *witnessedCall) bool { return narrator.TermOf(s.status) == c.m[2] })
 	},
 	`Its election timeout is <time>, but its clock is ahead`: func(c claim) bool {
-		return slices.ContainsFunc(c.Faults, func(f sim.Fault) bool { return sim.TraitsOf(f).Affects == sim.PartClock })
+		return slices.ContainsFunc(c.Result.Faults, func(f sim.Fault) bool { return sim.TraitsOf(f).Affects == sim.PartClock })
 	},
-	`It needs (\d+) \w+, including its own`: func(c claim) bool { return int(number(c.m[1])) <= c.plan.Servers+c.plan.Spares },
+	`It needs (\d+) \w+, including its own`: func(c claim) bool { return int(number(c.m[1])) <= c.Result.plan.Servers+c.Result.plan.Spares },
 	`<machine> sent it<term>, but <machine> (?:is already|stays)<term>`: func(c claim) bool {
 		inTerm := func(term string) func(*witnessedCall) bool {
 			return func(s *witnessedCall) bool { return narrator.TermOf(s.status) == term }
@@ -245,20 +245,20 @@ var sentenceClaims = map[string]func(c claim) bool{
 		return c.saw(period{c.at, c.at + parseMilliseconds(c.m[2]) + 1}, sim.Synced, c.m[1], "")
 	},
 	`It requests (\d+) syncs?, and the disk performs them one at a time`: func(c claim) bool {
-		return c.count(period{0, stamp(c.Length)}, sim.Synced, c.subject, "") >= int(number(c.m[1]))
+		return c.count(period{0, stamp(c.Result.Length)}, sim.Synced, c.subject, "") >= int(number(c.m[1]))
 	},
 	`<machine> saturates its network (?:links|link to <machine>): .*`: func(c claim) bool {
-		return eachMachine(c.m[2], func(to string) bool { return c.saw(period{c.at, stamp(c.Length)}, sim.Sent, c.m[1], to) })
+		return eachMachine(c.m[2], func(to string) bool { return c.saw(period{c.at, stamp(c.Result.Length)}, sim.Sent, c.m[1], to) })
 	},
 	`(\w+) messages make up \d+% of the data`: func(c claim) bool { return c.saw(period{0, c.end}, sim.Sent, c.subject, "", describedBy(c.m[1])) },
 	`The network loses <message> from <machine> to <machine>(?:, because .*)?`: func(c claim) bool {
-		return c.saw(period{c.at, stamp(c.Length)}, sim.Dropped, c.m[2], c.m[3], describedBy(c.m[1]), isRandomLoss)
+		return c.saw(period{c.at, stamp(c.Result.Length)}, sim.Dropped, c.m[2], c.m[3], describedBy(c.m[1]), isRandomLoss)
 	},
 	`Until [\d.]+ s, the network loses (\d+) (\w+).*`: func(c claim) bool {
-		return c.count(period{c.at, stamp(c.Length)}, sim.Dropped, "", "", describedBy(c.m[2]), isRandomLoss) >= int(number(c.m[1]))
+		return c.count(period{c.at, stamp(c.Result.Length)}, sim.Dropped, "", "", describedBy(c.m[2]), isRandomLoss) >= int(number(c.m[1]))
 	},
 	`Until [\d.]+ s, <machine> sends (\d+) (\w+) messages to <machines>(?: \(counting only .*\))?(?:, of which the network drops \d+)?`: func(c claim) bool {
-		return c.count(period{c.at, stamp(c.Length)}, sim.Sent, c.m[1], "", describedBy(c.m[3])) >= int(number(c.m[2]))
+		return c.count(period{c.at, stamp(c.Result.Length)}, sim.Sent, c.m[1], "", describedBy(c.m[3])) >= int(number(c.m[2]))
 	},
 	`The last, to <machine>, is <message>`: func(c claim) bool {
 		return c.saw(period{c.at, c.end}, sim.Sent, c.subject, c.m[1], describedBy(c.m[2]))
@@ -382,7 +382,7 @@ func (c claim) hasLinks(list string, areCut bool, fits func(cut, listed int) boo
 // hasOutcome checks one clause about a failed election, such as "S1 and S2 are down".
 func (c claim) hasOutcome(clause string) bool {
 	m := compile(`^<machines> (.*)`).FindStringSubmatch(clause)
-	candidate, later := c.subject, period{c.at, stamp(c.Length)}
+	candidate, later := c.subject, period{c.at, stamp(c.Result.Length)}
 	return eachMachine(m[1], func(voter string) bool {
 		isDropped := func(matches func(sim.Event) bool) bool {
 			return c.saw(later, sim.Dropped, candidate, voter, isCandidacy, matches)
@@ -391,7 +391,7 @@ func (c claim) hasOutcome(clause string) bool {
 		case strings.Contains(outcome, "unanswered before"):
 			return c.saw(later, sim.Crashed, voter, "") || c.saw(later, sim.Exited, voter, "")
 		case strings.HasSuffix(outcome, "paused"):
-			return slices.ContainsFunc(c.Faults, func(f sim.Fault) bool { return strings.Contains(f.String(), "pause") })
+			return slices.ContainsFunc(c.Result.Faults, func(f sim.Fault) bool { return strings.Contains(f.String(), "pause") })
 		case strings.HasSuffix(outcome, "down"):
 			return isDropped(isDroppedFor(sim.MachineDown))
 		case strings.Contains(outcome, "partitioned"):
@@ -442,11 +442,11 @@ func (c claim) hasReason(voter string, at int, reason string) bool {
 }
 
 func (c claim) hasOperation(client string, matches func(Operation) bool) bool {
-	return slices.ContainsFunc(c.Operations, func(o Operation) bool { return sim.Name(workload.ClientID(o.Machine)) == client && matches(o) })
+	return slices.ContainsFunc(c.Result.Operations, func(o Operation) bool { return sim.Name(workload.ClientID(o.Machine)) == client && matches(o) })
 }
 
 func (c claim) hasTrace(body string, matches func(mqjudge.Trace) bool) bool {
-	return slices.ContainsFunc(c.traces(), func(t mqjudge.Trace) bool { return t.Value == body && matches(t) })
+	return slices.ContainsFunc(c.Result.traces(), func(t mqjudge.Trace) bool { return t.Value == body && matches(t) })
 }
 
 // carries returns a function that reports whether an event's message contains a message body.

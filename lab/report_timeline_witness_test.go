@@ -20,7 +20,7 @@ import (
 // runWitness records a run without the causal record, so that a test can check a timeline against it.
 // All its times are in whole milliseconds, as in a timeline.
 type runWitness struct {
-	*Result
+	Result  *Result
 	world   observed
 	events  []sim.Event
 	calls   []*witnessedCall
@@ -80,7 +80,7 @@ func (w *runWitness) Observe(e *sim.Event) {
 
 func (w *runWitness) begin(world observed, _ func(node.ID) string) {
 	w.world = world
-	servers := node.ID(w.plan.Servers + w.plan.Spares)
+	servers := node.ID(w.Result.plan.Servers + w.Result.plan.Spares)
 	world.(*sim.World).WatchLinks(func(connected func(from, to node.ID) bool) {
 		cut := witnessedCut{stamp(world.Now()), make(map[string]bool)}
 		for a := range servers {
@@ -157,7 +157,7 @@ func (w *runWitness) isEntry(text string, e node.LogEntry) bool {
 		return e.Term == 0
 	}
 	value, term, _ := strings.Cut(strings.TrimSuffix(text, ")"), " (")
-	hasValue := strings.HasPrefix(entryDescriber(w.plan.Workload)(e), strings.TrimSuffix(value, "…"))
+	hasValue := strings.HasPrefix(entryDescriber(w.Result.plan.Workload)(e), strings.TrimSuffix(value, "…"))
 	return e.Term != 0 && hasValue && strings.HasSuffix(term, " "+cmp.Or(e.TermName, fmt.Sprint(e.Term)))
 }
 

@@ -167,7 +167,7 @@ func Test(t *testing.T, s Scenario) {
 			tested = append(tested, &test.findings)
 			test.run(t, seeds, wantsMore)
 		})
-		if test.drawn.Result != nil && test.drawn.Seed == seeds[0] {
+		if test.drawn.Result != nil && test.drawn.Result.Seed == seeds[0] {
 			firstRuns = append(firstRuns, test.drawn)
 		}
 	}
@@ -355,7 +355,7 @@ func (s Scenario) beginSection(t T) *resultpage.Part {
 
 // testRun is a run whose files a test writes because of the -artifacts flag.
 type testRun struct {
-	*Result
+	Result *Result
 	// subtest is set if the run's files have not been written yet. A test with a single seed writes
 	// all its files to one directory, instead of one directory per protocol.
 	subtest string
@@ -384,8 +384,8 @@ func newTestRun(t T, r *Result) testRun {
 
 // save writes the run's files to dir, and adds them to the results page.
 func (run testRun) save(dir string) error {
-	_, extraErr := run.write(dir, run.extra)
-	written, err := run.WriteArtifacts(dir)
+	_, extraErr := run.Result.write(dir, run.extra)
+	written, err := run.Result.WriteArtifacts(dir)
 	run.part.AddRun(run.files, written)
 	return cmp.Or(extraErr, err)
 }

@@ -635,8 +635,8 @@ func (j *jointFiles) directory() string {
 	}
 	first := j.runs[0]
 	j.dir = testflags.ArtifactDir(j.t)
-	prefix := first.artifactPrefix()
-	for _, name := range []string{first.artifactName() + "-history.jsonl", prefix + "-sequence.svg", prefix + "-latency.svg"} {
+	prefix := first.Result.artifactPrefix()
+	for _, name := range []string{first.Result.artifactName() + "-history.jsonl", prefix + "-sequence.svg", prefix + "-latency.svg"} {
 		j.dir = outfile.FolderWithout(j.dir, name)
 	}
 	if err := os.MkdirAll(j.dir, 0o755); err != nil {

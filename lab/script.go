@@ -376,7 +376,7 @@ func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Scrip
 		t.Helper()
 		var firstRuns []testRun
 		for i := range all {
-			if run := all[i].drawn; run.Result != nil && run.Seed == seeds[0] {
+			if run := all[i].drawn; run.Result != nil && run.Result.Seed == seeds[0] {
 				firstRuns = append(firstRuns, run)
 			}
 		}

@@ -295,7 +295,7 @@ func (s *Script) reportEvidence(r *Result, steps string) {
 // writeFiles writes the failure report and the run's artifacts to dir.
 func (s *Script) writeFiles(run testRun, dir string) {
 	s.t.Helper()
-	dir, err := run.unusedDir(dir)
+	dir, err := run.Result.unusedDir(dir)
 	if err == nil {
 		err = run.save(dir)
 	}
@@ -551,7 +551,7 @@ func keyOf(command []byte) string {
 func (sum *scriptEvidence) offerForDiagram(r testRun) {
 	sum.mu.Lock()
 	defer sum.mu.Unlock()
-	if sum.drawn.Result == nil || r.Seed < sum.drawn.Seed {
+	if sum.drawn.Result == nil || r.Result.Seed < sum.drawn.Result.Seed {
 		sum.drawn = r
 	}
 }

@@ -29,8 +29,8 @@ func (r runRenderer) spaceTime(w lab.Window, o *lab.Overview) plots.Diagram {
 	if w.Length > 0 {
 		limit = maxReportEvents
 	}
-	s := r.Stretch(w, o.Times, limit)
-	d := r.diagram(s, o, r.CloseUp(s.First, s.Last)).Diagram
+	s := r.Result.Stretch(w, o.Times, limit)
+	d := r.diagram(s, o, r.Result.CloseUp(s.First, s.Last)).Diagram
 	d.Caption += w.Flags()
 	return d
 }
@@ -49,8 +49,8 @@ type diagram struct {
 func (r runRenderer) diagram(s lab.Stretch, o *lab.Overview, c *lab.CloseUp) *diagram {
 	d := &diagram{
 		Diagram: plots.Diagram{
-			Title:   fmt.Sprintf("%s (%s, space-time diagram)", titleOf(r.Scenario), cmp.Or(r.Protocol.Family, r.Protocol.Name)),
-			Caption: captionOf(r.Result, r.Command()),
+			Title:   fmt.Sprintf("%s (%s, space-time diagram)", titleOf(r.Result.Scenario), cmp.Or(r.Result.Protocol.Family, r.Result.Protocol.Name)),
+			Caption: captionOf(r.Result, r.Result.Command()),
 			Start:   s.Start, End: s.End, Focus: s.Focus, FocusLabel: s.Label,
 			Types: o.MessageTypes(),
 		},
@@ -59,17 +59,17 @@ func (r runRenderer) diagram(s lab.Stretch, o *lab.Overview, c *lab.CloseUp) *di
 	if s.Note != "" {
 		d.Notes = append(d.Notes, strings.ToUpper(s.Note[:1])+s.Note[1:])
 	}
-	d.Faults = r.Plot().Faults
+	d.Faults = r.Result.Plot().Faults
 	d.chooseMachines()
 	blamed := make(map[int64]bool)
-	for _, op := range r.Report.Core {
+	for _, op := range r.Result.Report.Core {
 		blamed[op.Call] = true
 	}
 	for i, id := range d.machines {
 		d.lineOf[id] = i
 		l := plots.Lifeline{Name: r.hosts().Of(id)}
 		if int(id) <= c.Servers {
-			l.Stretches = stretches(o.Tracks[id-1], shadesOf(o), r.Length)
+			l.Stretches = stretches(o.Tracks[id-1], shadesOf(o), r.Result.Length)
 		} else {
 			l.Calls = r.calls(l.Name, blamed)
 		}
@@ -164,7 +164,7 @@ func shadesOf(o *lab.Overview) map[uint64]int {
 // calls returns the operations of the named client.
 func (r runRenderer) calls(name string, blamed map[int64]bool) []plots.Call {
 	var all []plots.Call
-	for _, o := range r.Operations {
+	for _, o := range r.Result.Operations {
 		if fmt.Sprintf("C%d", o.Machine) == name {
 			all = append(all, plots.Call{
 				Start: o.Called, End: o.Ended, Outcome: lab.PlotOutcome(o.Outcome), Blamed: blamed[o.Call], Label: o.Text(),

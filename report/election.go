@@ -20,12 +20,12 @@ const (
 // election returns an animation of the first election that follows a leader crash. If the run has
 // no such election, ok is false.
 func (r runRenderer) election(o *lab.Overview) (a plots.Animation, ok bool) {
-	for i, next := range r.Leaders {
+	for i, next := range r.Result.Leaders {
 		if i == 0 {
 			continue
 		}
-		for _, turn := range o.Tracks[r.Leaders[i-1].Leader-1] {
-			if !turn.View.Up && turn.At > r.Leaders[i-1].At && turn.At < next.At {
+		for _, turn := range o.Tracks[r.Result.Leaders[i-1].Leader-1] {
+			if !turn.View.Up && turn.At > r.Result.Leaders[i-1].At && turn.At < next.At {
 				return r.animation(turn.At-beforeCrash, next.At+afterElection, o), true
 			}
 		}
@@ -35,11 +35,11 @@ func (r runRenderer) election(o *lab.Overview) (a plots.Animation, ok bool) {
 
 // animation returns an animation of the messages that servers exchange between start and end.
 func (r runRenderer) animation(start, end time.Duration, o *lab.Overview) plots.Animation {
-	s := r.Between(start, end, o.Times)
-	d := r.diagram(s, o, r.CloseUp(s.First, s.Last))
+	s := r.Result.Between(start, end, o.Times)
+	d := r.diagram(s, o, r.Result.CloseUp(s.First, s.Last))
 	servers := d.close.Servers
 	d.Lifelines = d.Lifelines[:servers]
 	d.Arrows = slices.DeleteFunc(d.Arrows, func(a plots.Arrow) bool { return a.From >= servers || a.To >= servers })
-	d.Title = "Leader election after a crash, with " + cmp.Or(r.Protocol.Family, r.Protocol.Name)
+	d.Title = "Leader election after a crash, with " + cmp.Or(r.Result.Protocol.Family, r.Result.Protocol.Name)
 	return plots.Animation(d.Diagram)
 }

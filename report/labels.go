@@ -31,7 +31,7 @@ type labels struct {
 }
 
 // hosts returns the user-defined server names.
-func (r runRenderer) hosts() hosts.Names { return r.Protocol.Hosts }
+func (r runRenderer) hosts() hosts.Names { return r.Result.Protocol.Hosts }
 
 func labelsOf(r *lab.Result) (l labels) {
 	if !r.Protocol.Recorded || r.Scenario.Workload.Driver == nil {

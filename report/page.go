@@ -84,7 +84,7 @@ type shrunk struct {
 
 // writeReport writes the run's HTML report to path.
 func (r runRenderer) writeReport(path string, w lab.Window, o *lab.Overview, pictures []namedFigure) error {
-	s := r.Stretch(w, o.Times, maxReportEvents)
+	s := r.Result.Stretch(w, o.Times, maxReportEvents)
 	below := r.page(s, len(o.Times))
 	below.Files = siblingFiles(path)
 	var err error
@@ -96,7 +96,7 @@ func (r runRenderer) writeReport(path string, w lab.Window, o *lab.Overview, pic
 		return err
 	}
 	var recordings []page.Recording
-	if isScript := !r.Seeded() && !r.Protocol.Recorded; isScript && w == (lab.Window{}) {
+	if isScript := !r.Result.Seeded() && !r.Result.Protocol.Recorded; isScript && w == (lab.Window{}) {
 		recordings, err = r.recordScript(o, &below)
 	} else {
 		recordings, below.Slowest, err = r.recordWithSlowest(o, s)
@@ -129,20 +129,24 @@ func runsReport(runs ...runPage) (template.HTML, error) {
 // page returns the report's template data, except for the figures. The player shows the range s,
 // and events is the total number of events in the run.
 func (r runRenderer) page(s lab.Stretch, events int) runPage {
-	page := runPage{Result: r.Result, Summary: r.Summary(), Command: shell.WithoutPath(r.Command()), Config: r.readableConfiguration(), States: r.States}
-	if s.Note != "" {
-		page.Note = fmt.Sprintf("events %d to %d of %d, from %v to %v in a run of %v", s.First, s.Last, events, s.Start.Round(time.Microsecond), s.End.Round(time.Microsecond), r.Length.Round(time.Microsecond))
+	page := runPage{
+		Result: r.Result, Summary: r.Result.Summary(), Command: shell.WithoutPath(r.Result.Command()),
+		Config: r.readableConfiguration(), States: r.Result.States,
 	}
-	if r.Report.Verdict == linearizability.VerdictViolation {
-		page.Core = r.Report.String()
+	if s.Note != "" {
+		page.Note = fmt.Sprintf("events %d to %d of %d, from %v to %v in a run of %v", s.First, s.Last, events,
+			s.Start.Round(time.Microsecond), s.End.Round(time.Microsecond), r.Result.Length.Round(time.Microsecond))
+	}
+	if r.Result.Report.Verdict == linearizability.VerdictViolation {
+		page.Core = r.Result.Report.String()
 	}
 	labels := labelsOf(r.Result)
 	page.Figures = labels.figures
 	page.History, page.Omitted = r.historyRows(s.Start, labels)
-	for _, f := range r.Faults {
+	for _, f := range r.Result.Faults {
 		page.Faults = append(page.Faults, r.hosts().Replace(f.String()))
 	}
-	if r.Violation != "" && r.Seeded() {
+	if r.Result.Violation != "" && r.Result.Seeded() {
 		page.Shrunk = r.shrinkWithinSecond()
 	}
 	return page
@@ -199,7 +203,7 @@ func inlineSlides(slides []sequence.File) (pictures []reportPicture, err error) 
 
 // readableConfiguration returns the run's configuration, formatted with one field per line.
 func (r runRenderer) readableConfiguration() string {
-	text := r.Configuration()
+	text := r.Result.Configuration()
 	var b bytes.Buffer
 	if json.Indent(&b, []byte(text), "", "  ") != nil { // not valid JSON
 		return text
@@ -213,19 +217,19 @@ func (r runRenderer) readableConfiguration() string {
 func (r runRenderer) historyRows(at time.Duration, labels labels) (rows []historyRow, omitted int) {
 	const maxRows = 200
 	blamed := make(map[int64]bool)
-	for _, op := range r.Report.Core {
+	for _, op := range r.Result.Report.Core {
 		blamed[op.Call] = true
 	}
 	from := 0
-	if len(r.Operations) > maxRows {
+	if len(r.Result.Operations) > maxRows {
 		before := 0
-		if r.Violation != "" {
-			at, before = r.FailedAt(), maxRows*3/4
+		if r.Result.Violation != "" {
+			at, before = r.Result.FailedAt(), maxRows*3/4
 		}
-		middle := sort.Search(len(r.Operations), func(i int) bool { return r.Operations[i].Called >= at })
-		from = min(max(middle-before, 0), len(r.Operations)-maxRows)
+		middle := sort.Search(len(r.Result.Operations), func(i int) bool { return r.Result.Operations[i].Called >= at })
+		from = min(max(middle-before, 0), len(r.Result.Operations)-maxRows)
 	}
-	for i, o := range r.Operations {
+	for i, o := range r.Result.Operations {
 		if (i < from || i >= from+maxRows) && !blamed[o.Call] {
 			omitted++
 			continue
@@ -252,11 +256,12 @@ const (
 func (r runRenderer) shrinkWithinSecond() *shrunk {
 	// Skip runs of external programs. They take too long, and the process that hosts the programs
 	// would generate a different simulation for another seed.
-	if r.Protocol.Programs != nil {
+	if r.Result.Protocol.Programs != nil {
 		return nil
 	}
-	runs := max(min(shrinkMessageBudget/max(r.Stats.MessagesSent, 1), maxShrinkRuns), minShrinkRuns)
-	small, done, err := lab.Shrink(context.Background(), r.Freeze(), r.Scenario, r.Protocol, lab.Budget{Runs: runs}, func(lab.Shrinking) {})
+	runs := max(min(shrinkMessageBudget/max(r.Result.Stats.MessagesSent, 1), maxShrinkRuns), minShrinkRuns)
+	failed := r.Result
+	small, done, err := lab.Shrink(context.Background(), failed.Freeze(), failed.Scenario, failed.Protocol, lab.Budget{Runs: runs}, func(lab.Shrinking) {})
 	if err != nil {
 		return nil
 	}
@@ -264,7 +269,7 @@ func (r runRenderer) shrinkWithinSecond() *shrunk {
 	if err != nil {
 		return nil
 	}
-	found := &shrunk{From: len(r.Faults), Servers: small.Servers, Runs: done.Runs, Replay: string(text), Complete: done.Runs < runs, Checked: done.Checked()}
+	found := &shrunk{From: len(failed.Faults), Servers: small.Servers, Runs: done.Runs, Replay: string(text), Complete: done.Runs < runs, Checked: done.Checked()}
 	for _, f := range small.Schedule {
 		found.Faults = append(found.Faults, f.String())
 	}

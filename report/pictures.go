@@ -20,7 +20,7 @@ type namedFigure struct {
 
 // pictures returns the figures for a run, omitting any that would be empty.
 func (r runRenderer) pictures(o *lab.Overview) []namedFigure {
-	run := r.Plot()
+	run := r.Result.Plot()
 	all := []namedFigure{{"throughput", plots.ThroughputOverTime(run)}}
 	if takesTime(run.Operations) {
 		all = []namedFigure{
@@ -30,12 +30,12 @@ func (r runRenderer) pictures(o *lab.Overview) []namedFigure {
 			{"distribution", plots.LatencyDistribution(run)},
 		}
 	}
-	if r.Messages != nil {
-		all = append(all, namedFigure{"queues", queueFigure(r.Messages, run)})
+	if r.Result.Messages != nil {
+		all = append(all, namedFigure{"queues", queueFigure(r.Result.Messages, run)})
 	}
 	// The remaining figures cover the whole run, because servers keep running after the last client
 	// operation.
-	run.Length = r.Length
+	run.Length = r.Result.Length
 	if lifelines := r.lifelines(o); anyRole(lifelines) {
 		all = append(all, namedFigure{"leaders", plots.Roles(run, lifelines...)})
 	}
@@ -47,7 +47,7 @@ func (r runRenderer) pictures(o *lab.Overview) []namedFigure {
 		all = append(all, namedFigure{"clocks", plots.Gauges("Clock errors", run, clocks)})
 	}
 	for _, p := range all {
-		describe(p.figure, r.Scenario, captionOf(r.Result, r.Command()))
+		describe(p.figure, r.Result.Scenario, captionOf(r.Result, r.Result.Command()))
 	}
 	return all
 }
@@ -70,7 +70,7 @@ func (r runRenderer) lifelines(o *lab.Overview) []plots.Lifeline {
 	var all []plots.Lifeline
 	shades := shadesOf(o)
 	for i, track := range o.Tracks {
-		all = append(all, plots.Lifeline{Name: r.hosts().Of(node.ID(i + 1)), Stretches: stretches(track, shades, r.Length)})
+		all = append(all, plots.Lifeline{Name: r.hosts().Of(node.ID(i + 1)), Stretches: stretches(track, shades, r.Result.Length)})
 	}
 	return all
 }

@@ -44,7 +44,7 @@ func recordParts(runs []*lab.Result, overviews []*lab.Overview, parts []lab.Stre
 
 // addCause adds the cause of the failure to a recording, if a cause is known.
 func (r runRenderer) addCause(run *recordedRun) {
-	if c := r.ShortCause(); c != nil {
+	if c := r.Result.ShortCause(); c != nil {
 		run.Cause = &shownCause{c, c.When(), c.Rates()}
 	}
 }

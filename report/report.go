@@ -25,11 +25,11 @@ func init() {
 }
 
 // runRenderer wraps a lab.Result with methods that render its figures and report.
-type runRenderer struct{ *lab.Result }
+type runRenderer struct{ Result *lab.Result }
 
 // artifacts returns the run's HTML report and figure files.
 func (r runRenderer) artifacts(w lab.Window) []lab.Artifact {
-	o := r.Overview()
+	o := r.Result.Overview()
 	pictures := r.pictures(o)
 	files := []lab.Artifact{
 		{Name: "spacetime.svg", Write: func(path string) error { return r.spaceTime(w, o).Save(path) }},

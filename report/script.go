@@ -26,10 +26,10 @@ type piece struct{ Address, Label string }
 // they cover every step.
 func (r runRenderer) scriptStretches(times []time.Duration) (all []lab.Stretch, complete bool) {
 	if len(times) <= maxScriptEvents {
-		return []lab.Stretch{r.Stretch(lab.Window{}, times, maxScriptEvents)}, true
+		return []lab.Stretch{r.Result.Stretch(lab.Window{}, times, maxScriptEvents)}, true
 	}
 	for _, step := range r.stepTimes() {
-		s := r.Between(step, min(step+afterStep, r.Length), times)
+		s := r.Result.Between(step, min(step+afterStep, r.Result.Length), times)
 		// Include the preceding event, because playback cannot start before the first recorded
 		// event.
 		s.First = max(s.First-1, 1)
@@ -52,12 +52,12 @@ func (r runRenderer) scriptStretches(times []time.Duration) (all []lab.Stretch, 
 // stepTimes returns the start and end times of all operations and faults, in ascending order.
 func (r runRenderer) stepTimes() []time.Duration {
 	steps := []time.Duration{0}
-	for _, o := range r.Operations {
+	for _, o := range r.Result.Operations {
 		steps = append(steps, o.Called, o.Ended)
 	}
-	for _, f := range r.Faults {
-		start, end := r.FaultSpan(f)
-		steps = append(steps, min(start, r.Length), min(end, r.Length))
+	for _, f := range r.Result.Faults {
+		start, end := r.Result.FaultSpan(f)
+		steps = append(steps, min(start, r.Result.Length), min(end, r.Result.Length))
 	}
 	slices.Sort(steps)
 	return slices.Compact(steps)
@@ -68,8 +68,8 @@ func (r runRenderer) stepTimes() []time.Duration {
 func (r runRenderer) recordScript(o *lab.Overview, below *runPage) (recordings []page.Recording, err error) {
 	stretches, complete := r.scriptStretches(o.Times)
 	opening := stretches[0]
-	if len(o.Times) > maxScriptEvents && r.Violation != "" {
-		opening = r.Stretch(lab.Window{}, o.Times, maxReportEvents)
+	if len(o.Times) > maxScriptEvents && r.Result.Violation != "" {
+		opening = r.Result.Stretch(lab.Window{}, o.Times, maxReportEvents)
 	}
 	recordings, below.Slowest, err = r.recordWithSlowest(o, opening)
 	below.Note = ""

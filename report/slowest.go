@@ -90,7 +90,7 @@ func (r runRenderer) recordWithSlowest(o *lab.Overview, s lab.Stretch) ([]page.R
 // limited to maxReportEvents.
 func (r runRenderer) stretchAround(p *play.Path, times []time.Duration) lab.Stretch {
 	margin := (p.End - p.Start) / 10
-	s := r.Between(max(p.Start-margin, 0), p.End+margin, times)
+	s := r.Result.Between(max(p.Start-margin, 0), p.End+margin, times)
 	// Include the preceding event, because playback cannot start before the first recorded event.
 	s.First = max(s.First-1, 1)
 	s.Last = min(s.Last+1, s.First+maxReportEvents-1, uint64(len(times)))
@@ -121,7 +121,7 @@ func (r runRenderer) describeSlowest(p *play.Path, run play.Recording) *slowest 
 		Address:    "#?path=" + p.Name,
 		OtherSteps: max(len(p.Steps)-maxSteps, 0),
 	}
-	if r.Messages != nil {
+	if r.Result.Messages != nil {
 		shown.Title = "The slowest message"
 	}
 	row := func(part play.PathPart, after, takes time.Duration) slowestRow {

@@ -76,7 +76,7 @@ func (w *World) currentPeriod() Period {
 
 // underFaults is a view of a world in which only the given faults are active.
 type underFaults struct {
-	*World
+	World  *World
 	active []*activeFault
 }
 
@@ -108,7 +108,7 @@ func (u underFaults) isHealthy(m *machine) bool {
 // conditionsVary reports whether any active fault changes its effect over time, in which case the
 // current conditions don't represent the whole period.
 func (u underFaults) conditionsVary() bool {
-	unhealed := slices.ContainsFunc(u.servers, func(m *machine) bool { return !m.healed })
+	unhealed := slices.ContainsFunc(u.World.servers, func(m *machine) bool { return !m.healed })
 	return slices.ContainsFunc(u.active, func(a *activeFault) bool {
 		switch a.fault.(type) {
 		case Flapping, ClockStrobe, ConstrainedElection:
@@ -180,15 +180,15 @@ func (u underFaults) connected(a, b *machine) bool {
 
 // faultsOn returns the combined effect of the active faults on a link.
 func (u underFaults) faultsOn(from, to *machine) linkCondition {
-	u.scratchLink = linkCondition{}
+	u.World.scratchLink = linkCondition{}
 	if from.links[to.index].mayFail() {
 		for _, a := range u.active {
 			if a.effect.link != nil {
-				a.effect.link(from, to, &u.scratchLink)
+				a.effect.link(from, to, &u.World.scratchLink)
 			}
 		}
 	}
-	return u.scratchLink
+	return u.World.scratchLink
 }
 
 // isMild reports whether a fault merely degrades its machines or links, for example through

@@ -13,7 +13,7 @@ import (
 
 // audit compares the changes that the servers made during a panel with the events that it draws.
 type audit struct {
-	*builder
+	builder    *builder
 	arrivals   map[causal.Index]*message
 	departures map[causal.Index][]*message
 	servers    map[node.ID]*omissions
@@ -94,7 +94,7 @@ func (a *audit) reset(shown cut) {
 	for id, next := range shown {
 		a.servers[id] = &omissions{
 			entries:    make(map[uint64]causal.Index),
-			committed:  a.StatusAfter(a.LastCallBefore(id, next)).Committed,
+			committed:  a.builder.StatusAfter(a.builder.LastCallBefore(id, next)).Committed,
 			lastCommit: causal.None,
 			vote:       causal.None,
 			requested:  make(map[string]bool),
@@ -103,18 +103,18 @@ func (a *audit) reset(shown cut) {
 }
 
 func (a *audit) follow(start, end position) {
-	for p := start; p < min(end, positionBefore(a.FinalCall()+1)); p++ {
+	for p := start; p < min(end, positionBefore(a.builder.FinalCall()+1)); p++ {
 		call := p.call()
 		if p == positionBefore(call) {
 			continue
 		}
-		switch o := a.servers[a.MachineOf(call)]; {
+		switch o := a.servers[a.builder.MachineOf(call)]; {
 		case o == nil:
 		case p == positionAfter(call):
 			for _, m := range a.departures[call] {
 				a.send(o, m)
 			}
-		case a.shown[a.MachineOf(call)] <= call && call < a.panel.After.Sampled[a.MachineOf(call)]:
+		case a.shown[a.builder.MachineOf(call)] <= call && call < a.builder.panel.After.Sampled[a.builder.MachineOf(call)]:
 			a.handle(o, call)
 		}
 	}
@@ -149,14 +149,14 @@ func (a *audit) send(o *omissions, m *message) {
 	}
 	a.announced[m] = o.committed
 	// A leader's broadcast shows the entries that it has appended, even without the clients' requests.
-	if a.LeadsAfter(m.Cause) && !a.IsResponseType(m) {
+	if a.builder.LeadsAfter(m.Cause) && !a.builder.IsResponseType(m) {
 		maps.DeleteFunc(o.entries, func(index uint64, call causal.Index) bool {
-			mayCarry := a.Covers(m, index) || !isLabelled(m)
-			return mayCarry && a.proposes(call, index) && a.StatusAfter(call).Term == a.StatusAfter(m.Cause).Term
+			mayCarry := a.builder.Covers(m, index) || !isLabelled(m)
+			return mayCarry && a.builder.proposes(call, index) && a.builder.StatusAfter(call).Term == a.builder.StatusAfter(m.Cause).Term
 		})
 	}
-	a.dependsOn(positionAfter(m.Cause), o.causes(a.reach(m)))
-	if m.Rejects() && a.IsVote(m) && o.vote != causal.None {
+	a.dependsOn(positionAfter(m.Cause), o.causes(a.builder.reach(m)))
+	if m.Rejects() && a.builder.IsVote(m) && o.vote != causal.None {
 		a.dependsOn(positionAfter(m.Cause), []causal.Index{o.vote})
 	}
 }
@@ -167,7 +167,7 @@ func (r *run) proposes(call causal.Index, index uint64) bool {
 }
 
 func (a *audit) markOf(call causal.Index) Mark {
-	if point := a.points[call]; point != nil {
+	if point := a.builder.points[call]; point != nil {
 		return point.Mark
 	}
 	return NoMark
@@ -181,19 +181,19 @@ func (a *audit) handle(o *omissions, call causal.Index) {
 		if _, ok := m.Body.(rsm.ChangeMembership); ok {
 			o.reconfigures = true
 		}
-		if m.BetweenServers() && !a.IsResponseType(m) && !a.LeadsAfter(call) {
-			a.dependsOn(positionOf(call), o.causes(a.reach(m)))
+		if m.BetweenServers() && !a.builder.IsResponseType(m) && !a.builder.LeadsAfter(call) {
+			a.dependsOn(positionOf(call), o.causes(a.builder.reach(m)))
 		}
 	}
-	for _, index := range a.ChangedIndexes(call) {
+	for _, index := range a.builder.ChangedIndexes(call) {
 		if !a.showsChange(o, call, index) {
 			o.entries[index] = call
-		} else if a.Calls[call].Event == sim.Started {
+		} else if a.builder.Calls[call].Event == sim.Started {
 			delete(o.entries, index) // the restart has visibly discarded the entry
 		}
 	}
-	before, after := a.StatusAfter(a.Calls[call].Before), a.StatusAfter(call)
-	trigger := a.arrivals[a.Origin(call)]
+	before, after := a.builder.StatusAfter(a.builder.Calls[call].Before), a.builder.StatusAfter(call)
+	trigger := a.arrivals[a.builder.Origin(call)]
 	if after.Term > before.Term {
 		o.vote = call
 		if trigger != nil || a.markOf(call) == Timeout {
@@ -209,7 +209,7 @@ func (a *audit) handle(o *omissions, call causal.Index) {
 	case trigger != nil && trigger.BetweenServers():
 		announced, known := a.announced[trigger]
 		if !known {
-			announced = min(a.servers[trigger.From].committed, a.StatusAfter(trigger.Cause).Committed)
+			announced = min(a.servers[trigger.From].committed, a.builder.StatusAfter(trigger.Cause).Committed)
 		}
 		o.committed = max(o.committed, min(announced, after.Committed))
 	}
@@ -217,26 +217,27 @@ func (a *audit) handle(o *omissions, call causal.Index) {
 
 // showsChange reports whether the panel shows why a call changed the entry at index.
 func (a *audit) showsChange(o *omissions, call causal.Index, index uint64) bool {
-	if a.Calls[call].Event == sim.Started {
-		isTruncated := index > a.StatusAfter(call).Last
-		return isTruncated && slices.ContainsFunc(a.panel.Points, func(point *Point) bool {
+	if a.builder.Calls[call].Event == sim.Started {
+		isTruncated := index > a.builder.StatusAfter(call).Last
+		return isTruncated && slices.ContainsFunc(a.builder.panel.Points, func(point *Point) bool {
 			return point.Mark == Restart && point.position == positionBefore(call)
 		})
 	}
-	if m := a.Trigger(call); m != nil && m.From == m.To { // the server's own copy of a broadcast
+	if m := a.builder.Trigger(call); m != nil && m.From == m.To { // the server's own copy of a broadcast
 		return a.departures[m.Cause] != nil || a.markOf(call) == Commit
 	}
-	if !a.proposes(call, index) {
-		if early := a.bufferedCarrier(call, index); early != nil && a.arrives[early.Received] == nil && a.arrivals[early.Received] == nil {
+	if !a.builder.proposes(call, index) {
+		early := a.builder.bufferedCarrier(call, index)
+		if early != nil && a.builder.arrives[early.Received] == nil && a.arrivals[early.Received] == nil {
 			return false
 		}
-		return a.arrivals[a.Origin(call)] != nil
+		return a.arrivals[a.builder.Origin(call)] != nil
 	}
-	if name := a.Entry(call, index).Name; o.reconfigures && name != "" && name != "no-op" {
+	if name := a.builder.Entry(call, index).Name; o.reconfigures && name != "" && name != "no-op" {
 		o.reconfigures = false
 		return true
 	}
-	command := a.Entry(call, index).Command
+	command := a.builder.Entry(call, index).Command
 	if o.requested[command] {
 		delete(o.requested, command)
 		return true
@@ -245,33 +246,34 @@ func (a *audit) showsChange(o *omissions, call causal.Index, index uint64) bool 
 		return false
 	}
 	// A new leader appends a no-op, or adopts the values of its predecessors.
-	return command == "" || index <= a.StatusBefore(call).Last || index <= a.StatusAfter(a.Calls[call].Cause).Last
+	return command == "" || index <= a.builder.StatusBefore(call).Last || index <= a.builder.StatusAfter(a.builder.Calls[call].Cause).Last
 }
 
 // commit advances the visible commit index over the entries whose quorum is drawn. A commit is only
 // marked together with the quorum for one of its entries, which reveals the size of a quorum.
 func (a *audit) commit(o *omissions, call causal.Index) {
 	var responses []*message
-	for m, p := range a.chosen {
+	for m, p := range a.builder.chosen {
 		isDrawn := a.arrivals[m.Received] == m || p > optional
-		if isDrawn && m.To == a.MachineOf(call) && m.BetweenServers() && m.DeliveredBy(call) && positionOf(m.Received) >= a.Episode.start {
+		hasArrived := m.To == a.builder.MachineOf(call) && m.BetweenServers() && m.DeliveredBy(call)
+		if isDrawn && hasArrived && positionOf(m.Received) >= a.builder.Episode.start {
 			responses = append(responses, m)
 		}
 	}
 	count := func(index uint64) int {
 		senders := make(map[node.ID]bool)
 		for _, m := range responses {
-			if a.Acknowledges(m, index) {
+			if a.builder.Acknowledges(m, index) {
 				senders[m.From] = true
 			}
 		}
 		return len(senders)
 	}
-	committed, needed := a.StatusAfter(call).Committed, 0
-	for index := a.StatusBefore(call).Committed + 1; index <= committed; index++ {
+	committed, needed := a.builder.StatusAfter(call).Committed, 0
+	for index := a.builder.StatusBefore(call).Committed + 1; index <= committed; index++ {
 		needed = max(needed, count(index))
 	}
-	needed = min(needed, len(a.membersKnownTo(a.MachineOf(call), call))/2)
+	needed = min(needed, len(a.builder.membersKnownTo(a.builder.MachineOf(call), call))/2)
 	for o.committed < committed && count(o.committed+1) >= needed {
 		o.committed++
 	}
@@ -279,11 +281,11 @@ func (a *audit) commit(o *omissions, call causal.Index) {
 
 // unexplained returns the omitted calls that changed a server's final log up to an index.
 func (a *audit) unexplained(id node.ID, last uint64) []causal.Index {
-	o, logs := a.servers[id], a.panel.After
+	o, logs := a.servers[id], a.builder.panel.After
 	calls := o.causes(last)
 	// The next page may show entries that lie outside this excerpt.
-	committed := a.StatusAfter(a.LastCallBefore(id, logs.Sampled[id])).Committed
-	if a.panel.Continues && committed > o.committed && o.lastCommit != causal.None {
+	committed := a.builder.StatusAfter(a.builder.LastCallBefore(id, logs.Sampled[id])).Committed
+	if a.builder.panel.Continues && committed > o.committed && o.lastCommit != causal.None {
 		return append(calls, o.lastCommit)
 	}
 	for i, cell := range logs.Cells[id] {
@@ -297,10 +299,10 @@ func (a *audit) unexplained(id node.ID, last uint64) []causal.Index {
 // unexplainedRoles returns the points at which a role changes without an arrow or a mark.
 func (a *audit) unexplainedRoles() (points []*Point) {
 	roles := make(map[node.ID]node.Role)
-	for _, lane := range a.panel.Lanes {
+	for _, lane := range a.builder.panel.Lanes {
 		roles[lane.Machine] = lane.Initial.Role
 	}
-	for _, point := range a.panel.Points {
+	for _, point := range a.builder.panel.Points {
 		// A follower is drawn like a server without a role.
 		changes := max(roles[point.Machine], node.FollowerRole) != max(point.After.Role, node.FollowerRole)
 		roles[point.Machine] = point.After.Role
@@ -314,9 +316,9 @@ func (a *audit) unexplainedRoles() (points []*Point) {
 
 // markOmissions marks the changes whose causes the panel does not draw.
 func (a *audit) markOmissions() {
-	a.panel.After.Skipped = make(map[node.ID]bool)
+	a.builder.panel.After.Skipped = make(map[node.ID]bool)
 	for id := range a.servers {
-		a.panel.After.Skipped[id] = len(a.unexplained(id, entireLog)) > 0
+		a.builder.panel.After.Skipped[id] = len(a.unexplained(id, entireLog)) > 0
 	}
 	for _, point := range a.unexplainedRoles() {
 		switch c := point.Column; {

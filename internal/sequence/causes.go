@@ -50,7 +50,7 @@ func (e *Episode) completeCauses() {
 		e.sortedSteps = nil
 		a := e.build(Page{}).newAudit()
 		if s := a.surprise; s != nil {
-			if draw(s.causes) || e.addGap(a.panel, s) {
+			if draw(s.causes) || e.addGap(a.builder.panel, s) {
 				continue
 			}
 		}
@@ -68,7 +68,7 @@ func (e *Episode) freeze(a *audit) {
 		if s.received != nil {
 			return a.arrivals[s.received.Received] == nil
 		}
-		return s.sent != nil && a.arrows[s.sent] == nil
+		return s.sent != nil && a.builder.arrows[s.sent] == nil
 	})
 }
 
@@ -78,13 +78,13 @@ func (a *audit) looseEnds() (groups [][]causal.Index) {
 		if point.Call == causal.None || point.After.Role != node.FollowerRole {
 			continue
 		}
-		if a.detail < Condensed || a.Calls[point.Call].Leads {
+		if a.builder.detail < Condensed || a.builder.Calls[point.Call].Leads {
 			groups = append(groups, []causal.Index{point.Call})
 		}
 	}
 	// Next to a single operation, the rounds of other clients would look like additional phases.
-	hasManyRounds := a.isScript() || a.Failover > 0
-	if indexes := a.panel.After.Indexes; len(indexes) > 0 && a.detail < Condensed && hasManyRounds {
+	hasManyRounds := a.builder.isScript() || a.builder.Failover > 0
+	if indexes := a.builder.panel.After.Indexes; len(indexes) > 0 && a.builder.detail < Condensed && hasManyRounds {
 		for _, id := range slices.Sorted(maps.Keys(a.servers)) {
 			groups = append(groups, a.unexplained(id, indexes[len(indexes)-1]))
 		}

@@ -14,7 +14,7 @@ import (
 
 // decree selects the messages of single-decree Paxos.
 type decree struct {
-	*Episode
+	Episode   *Episode
 	acceptors []node.ID
 	attempts  []*decreeAttempt // in the order of their Prepare messages
 	byNumber  map[synod.Number]*decreeAttempt
@@ -102,7 +102,7 @@ func (e *Episode) selectDecree(from time.Duration) bool {
 // dropRoundsAfterChoice removes the delayed messages that arrive after a value has been chosen. It
 // keeps a fault that ends the episode.
 func (d *decree) dropRoundsAfterChoice() {
-	o := d.outline
+	o := d.Episode.outline
 	chosen := slices.IndexFunc(o.columns, func(c *Column) bool {
 		return slices.ContainsFunc(o.points[c], func(p *Point) bool { return p.Mark == Chosen })
 	})
@@ -138,9 +138,9 @@ func bodyIs[Body any](m *message) bool {
 // readAttempts finds the proposers' broadcasts. It reports whether the run is single-decree Paxos
 // with separate roles and unique proposal numbers, which a lying disk can break.
 func (d *decree) readAttempts() bool {
-	never := d.FinalCall() + 1
+	never := d.Episode.FinalCall() + 1
 	latest := make(map[node.ID]*decreeAttempt)
-	for _, m := range d.Journeys {
+	for _, m := range d.Episode.Journeys {
 		a := d.byNumber[proposalNumber(m)]
 		if accept, ok := m.Body.(synod.Accept); ok && a != nil {
 			a.accept, a.proposal, a.prepared = append(a.accept, m), accept.Proposal, m.Cause
@@ -153,7 +153,7 @@ func (d *decree) readAttempts() bool {
 			if previous := latest[m.From]; previous != nil {
 				a.wanted, previous.abandoned = previous.wanted, m.Cause
 			}
-			if request := d.Trigger(m.Cause); request != nil && bodyIs[rsm.Request](request) {
+			if request := d.Episode.Trigger(m.Cause); request != nil && bodyIs[rsm.Request](request) {
 				a.wanted = synod.Value(request.Body.(rsm.Request).Command)
 			}
 			d.attempts = append(d.attempts, a)
@@ -173,8 +173,8 @@ func (d *decree) readAttempts() bool {
 // readReplies pairs each reply with its request, and finds the end of each attempt.
 func (d *decree) readReplies() {
 	accepted := make(map[*decreeAttempt][]node.ID)
-	for call := range d.FinalCall() + 1 {
-		if m := d.Deliveries[call]; m != nil {
+	for call := range d.Episode.FinalCall() + 1 {
+		if m := d.Episode.Deliveries[call]; m != nil {
 			switch a := d.byNumber[proposalNumber(m)]; {
 			case a == nil:
 			case m.From == a.proposer:
@@ -189,7 +189,7 @@ func (d *decree) readReplies() {
 				}
 			}
 		}
-		for _, reply := range d.SentIn(call, call) {
+		for _, reply := range d.Episode.SentIn(call, call) {
 			if request := d.requestFor(reply); request != nil {
 				d.replies[request] = append(d.replies[request], reply)
 			}
@@ -201,7 +201,7 @@ func (d *decree) majority() int { return len(d.acceptors)/2 + 1 }
 
 // sameIncarnation reports whether a machine made two of its calls without restarting in between.
 func (d *decree) sameIncarnation(first, last causal.Index) bool {
-	return !slices.ContainsFunc(d.Machine(d.MachineOf(first)).Starts, func(start causal.Index) bool {
+	return !slices.ContainsFunc(d.Episode.Machine(d.Episode.MachineOf(first)).Starts, func(start causal.Index) bool {
 		return first < start && start <= last
 	})
 }
@@ -214,7 +214,7 @@ func (d *decree) requestFor(reply *message) *message {
 		return nil
 	}
 	if bodyIs[synod.Nack](reply) {
-		return d.Deliveries[reply.Cause]
+		return d.Episode.Deliveries[reply.Cause]
 	}
 	for _, request := range a.arrivals {
 		samePhase := bodyIs[synod.Prepare](request) == bodyIs[synod.Promise](reply)
@@ -244,8 +244,8 @@ func (d *decree) findChoices() {
 		}
 	}
 	for value, call := range first {
-		if positionOf(call) <= d.end {
-			d.choices[call], d.unmarked[value] = value, d.spansCall(call)
+		if positionOf(call) <= d.Episode.end {
+			d.choices[call], d.unmarked[value] = value, d.Episode.spansCall(call)
 		}
 	}
 }
@@ -257,7 +257,7 @@ func (d *decree) summarise(shown []*decreeAttempt, last causal.Index) {
 		value = shorten(string(chosen))
 	}
 	adopts := func(a *decreeAttempt) bool {
-		return a.prepared <= last && d.spansCall(a.prepared) && a.proposal.Value != a.wanted
+		return a.prepared <= last && d.Episode.spansCall(a.prepared) && a.proposal.Value != a.wanted
 	}
 	event := value + " is chosen"
 	switch {
@@ -270,8 +270,8 @@ func (d *decree) summarise(shown []*decreeAttempt, last causal.Index) {
 	case slices.ContainsFunc(shown, func(a *decreeAttempt) bool { return a.proposer != shown[0].proposer && a.prepare[0].Cause <= last }):
 		event = "proposers compete, and " + event
 	}
-	d.Subject = d.outline.topic + ": " + event
-	d.outline.notation = []string{"n=2.1: round 2 of proposer S1"}
+	d.Episode.Subject = d.Episode.outline.topic + ": " + event
+	d.Episode.outline.notation = []string{"n=2.1: round 2 of proposer S1"}
 }
 
 // essential returns the attempt that chose a value, and those that its replies refer to.
@@ -284,7 +284,7 @@ func (d *decree) essential(all []*decreeAttempt) []*decreeAttempt {
 		}
 		needed[a] = true
 		for _, request := range a.arrivals {
-			if len(d.replies[request]) == 0 || !d.spansCall(request.Received) {
+			if len(d.replies[request]) == 0 || !d.Episode.spansCall(request.Received) {
 				continue
 			}
 			switch reply := d.replies[request][0].Body.(type) {
@@ -305,7 +305,7 @@ func (d *decree) essential(all []*decreeAttempt) []*decreeAttempt {
 	}
 	kept := slices.DeleteFunc(slices.Clone(all), func(a *decreeAttempt) bool { return !needed[a] })
 	if omitted := len(all) - len(kept); omitted > 0 {
-		d.outline.notation = append(d.outline.notation, fmt.Sprint("other attempts omitted: ", omitted))
+		d.Episode.outline.notation = append(d.Episode.outline.notation, fmt.Sprint("other attempts omitted: ", omitted))
 	}
 	return kept
 }
@@ -316,24 +316,24 @@ func (d *decree) addClients() {
 	shown := make(map[*message]bool)
 	first := make(map[int32]*message)
 	redirected := make(map[*message]bool)
-	for _, m := range d.Journeys {
+	for _, m := range d.Episode.Journeys {
 		if m.Redirects {
-			redirected[d.Deliveries[m.Cause]] = true
+			redirected[d.Episode.Deliveries[m.Cause]] = true
 		}
 	}
 	for _, a := range d.attempts {
-		shown[d.Trigger(a.prepare[0].Cause)] = true
+		shown[d.Episode.Trigger(a.prepare[0].Cause)] = true
 	}
 	completed := make(map[int32]bool)
-	for _, m := range d.Journeys {
+	for _, m := range d.Episode.Journeys {
 		switch earlier := first[m.Request]; {
-		case m.Request == 0 || m.Redirects || redirected[m] || completed[m.Request] || !d.isScriptStep(m):
+		case m.Request == 0 || m.Redirects || redirected[m] || completed[m.Request] || !d.Episode.isScriptStep(m):
 		case bodyIs[rsm.Reply](m):
 			completed[m.Request] = m.Delivered()
-			d.outlineMessage(m)
+			d.Episode.outlineMessage(m)
 		case earlier == nil, shown[m], m.Delivered() && !earlier.Delivered():
 			first[m.Request] = m
-			d.outlineMessage(m)
+			d.Episode.outlineMessage(m)
 		}
 	}
 }
@@ -341,16 +341,16 @@ func (d *decree) addClients() {
 // addAttempt adds both phases of an attempt. Replies to a learner appear only if it is among the
 // machines that clients contacted.
 func (d *decree) addAttempt(a *decreeAttempt, contacted []node.ID) {
-	o := d.outline
+	o := d.Episode.outline
 	o.addSend(a.prepare...)
-	if d.spansCall(a.prepared) {
+	if d.Episode.spansCall(a.prepared) {
 		o.addSend(a.accept...)
 	}
 	for i, request := range a.arrivals {
-		if !d.spansCall(request.Received) || d.isRedundant(a, i) {
+		if !d.Episode.spansCall(request.Received) || d.isRedundant(a, i) {
 			continue
 		}
-		d.outlineArrival(request, false)
+		d.Episode.outlineArrival(request, false)
 		for _, reply := range d.replies[request] {
 			if reply.To != a.proposer && !slices.Contains(contacted, reply.To) {
 				continue
@@ -358,8 +358,8 @@ func (d *decree) addAttempt(a *decreeAttempt, contacted []node.ID) {
 			o.requests[reply] = request
 			// The acceptor decides when the request arrives, even if the disk delays its reply.
 			send := o.addSend(reply)
-			send.position, send.at = positionAfter(request.Received), d.Calls[request.Received].At
-			d.outlineArrival(reply, d.isIgnored(reply))
+			send.position, send.at = positionAfter(request.Received), d.Episode.Calls[request.Received].At
+			d.Episode.outlineArrival(reply, d.isIgnored(reply))
 		}
 	}
 }
@@ -368,7 +368,7 @@ func (d *decree) addAttempt(a *decreeAttempt, contacted []node.ID) {
 func (d *decree) isRedundant(a *decreeAttempt, i int) bool {
 	request := a.arrivals[i]
 	if len(d.replies[request]) == 0 {
-		return d.IsDuplicate(request)
+		return d.Episode.IsDuplicate(request)
 	}
 	reply := d.replies[request][0]
 	return slices.ContainsFunc(a.arrivals[:i], func(earlier *message) bool {
@@ -399,12 +399,12 @@ func (d *decree) isIgnored(reply *message) bool {
 // addRoles adds the lanes: the clients, the proposers, the acceptors and the learners. Package lab
 // numbers its servers in that order.
 func (d *decree) addRoles() {
-	o := d.outline
+	o := d.Episode.outline
 	used := o.machines()
 	for _, id := range slices.DeleteFunc(slices.Clone(used), causal.IsServer) {
-		o.lanes = append(o.lanes, Lane{Machine: id, Name: "Client " + d.Hosts.Of(id)})
+		o.lanes = append(o.lanes, Lane{Machine: id, Name: "Client " + d.Episode.Hosts.Of(id)})
 	}
-	for id := range d.ServerIDs() {
+	for id := range d.Episode.ServerIDs() {
 		role := "Learner "
 		switch {
 		case slices.Contains(d.acceptors, id):
@@ -412,12 +412,12 @@ func (d *decree) addRoles() {
 		case id < d.acceptors[0]:
 			role = "Proposer "
 		}
-		fails := d.hasFewFaults() && slices.ContainsFunc(d.Incidents, func(i causal.Incident) bool { return i.Machine == id })
+		fails := d.hasFewFaults() && slices.ContainsFunc(d.Episode.Incidents, func(i causal.Incident) bool { return i.Machine == id })
 		if fails || slices.Contains(used, id) {
-			o.lanes = append(o.lanes, Lane{Machine: id, Name: role + d.Hosts.Of(id)})
+			o.lanes = append(o.lanes, Lane{Machine: id, Name: role + d.Episode.Hosts.Of(id)})
 		}
 		if role == "Learner " && !slices.Contains(used, id) {
-			o.notation = append(o.notation, "messages to learner "+d.Hosts.Of(id)+" are omitted")
+			o.notation = append(o.notation, "messages to learner "+d.Episode.Hosts.Of(id)+" are omitted")
 		}
 	}
 }
@@ -425,17 +425,17 @@ func (d *decree) addRoles() {
 // hasFewFaults reports whether the faults were listed by hand, so that each deserves a column.
 func (d *decree) hasFewFaults() bool {
 	const maxIncidents = 9
-	return d.Until != 0 || len(d.Incidents) <= maxIncidents
+	return d.Episode.Until != 0 || len(d.Episode.Incidents) <= maxIncidents
 }
 
 func (d *decree) addFaults() {
 	// A value is chosen within milliseconds, often before a scenario's first fault.
-	if d.Until == 0 && d.Violation == nil && d.hasFewFaults() && len(d.Incidents) > 0 {
-		d.include(positionBefore(d.Incidents[0].Next))
+	if d.Episode.Until == 0 && d.Episode.Violation == nil && d.hasFewFaults() && len(d.Episode.Incidents) > 0 {
+		d.Episode.include(positionBefore(d.Episode.Incidents[0].Next))
 	}
-	d.outlineFaults(d.hasFewFaults())
+	d.Episode.outlineFaults(d.hasFewFaults())
 	if !d.hasFewFaults() {
-		d.outline.notation = append(d.outline.notation, "faults lose and delay messages throughout")
+		d.Episode.outline.notation = append(d.Episode.outline.notation, "faults lose and delay messages throughout")
 	}
 }
 
@@ -450,7 +450,7 @@ func (d *decree) describe(c *Column) {
 		}
 	}
 	first := c.Requests[0]
-	request := cmp.Or(d.outline.requests[first.message], first.message)
+	request := cmp.Or(d.Episode.outline.requests[first.message], first.message)
 	c.Top = []Line{{Bold: first.Label.Name}, {Plain: first.Label.Fields}}
 	switch a := d.byNumber[proposalNumber(request)]; request.Body.(type) {
 	case rsm.Request:
@@ -469,7 +469,7 @@ func (d *decree) describe(c *Column) {
 	if first.message != request {
 		c.Top = []Line{{Bold: "Reply"}, {Plain: fmt.Sprint("n=", proposalNumber(request))}}
 	}
-	if d.IsDuplicate(first.message) {
+	if d.Episode.IsDuplicate(first.message) {
 		c.Top = append(c.Top[:2], Line{Plain: "(duplicate)"})
 	} else if first.Sent == nil {
 		c.Top = append(c.Top[:2], Line{Plain: "(sent earlier)"})
@@ -507,10 +507,10 @@ func (d *decree) markChoice(c *Column) {
 
 // reasonFor explains why a proposer starts an attempt.
 func (d *decree) reasonFor(a *decreeAttempt) string {
-	switch trigger := d.Trigger(a.prepare[0].Cause); {
+	switch trigger := d.Episode.Trigger(a.prepare[0].Cause); {
 	case trigger != nil && bodyIs[synod.Ask](trigger):
-		return "for learner " + d.Hosts.Of(trigger.From)
-	case d.Until == 0 && a.wanted != "": // there are no clients to show the value
+		return "for learner " + d.Episode.Hosts.Of(trigger.From)
+	case d.Episode.Until == 0 && a.wanted != "": // there are no clients to show the value
 		return "(wants " + shorten(string(a.wanted)) + ")"
 	case trigger == nil:
 		return "(retry)"
@@ -528,7 +528,7 @@ func (d *decree) replyLines(replies []*Arrow) (lines []Line) {
 		}
 		text := v.Fields
 		if len(variants) > 1 {
-			text = d.senders(v.arrows) + ": " + text
+			text = d.Episode.senders(v.arrows) + ": " + text
 		}
 		lines = append(lines, Line{Plain: text})
 	}

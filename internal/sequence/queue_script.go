@@ -16,7 +16,7 @@ import (
 
 // queueScript selects the steps of a script that uses queues or logs.
 type queueScript struct {
-	*Episode
+	Episode  *Episode
 	commands []*lifecycle.Exchange
 	stages   map[*lifecycle.Exchange][]*stage
 	texts    map[*message]stepText
@@ -79,15 +79,15 @@ func (e *Episode) selectQueueScript(from time.Duration) bool {
 
 // findCommands lists the commands to draw.
 func (q *queueScript) findCommands() {
-	for _, body := range slices.Sorted(maps.Keys(q.lives.Stages)) {
-		for _, s := range q.lives.Stages[body] {
+	for _, body := range slices.Sorted(maps.Keys(q.Episode.lives.Stages)) {
+		for _, s := range q.Episode.lives.Stages[body] {
 			q.stages[s.Exchange] = append(q.stages[s.Exchange], s)
 		}
 	}
 	generations := make(map[node.ID]uint64)
 	var previous *lifecycle.Exchange
-	for _, x := range q.lives.Exchanges {
-		if len(x.Requests) == 0 || !q.isScriptStep(x.Requests[0]) {
+	for _, x := range q.Episode.lives.Exchanges {
+		if len(x.Requests) == 0 || !q.Episode.isScriptStep(x.Requests[0]) {
 			continue
 		}
 		// The first command of a batch stands for the others, because they share one message.
@@ -164,12 +164,14 @@ func (q *queueScript) addCommand(x *lifecycle.Exchange) {
 // failedAttempt returns the first of the requests that came closest to succeeding. It returns nil
 // if the client was merely looking for the leader.
 func (q *queueScript) failedAttempt(x *lifecycle.Exchange, requests []*message) *message {
-	isToLeader := func(m *message) bool { return q.conditionBefore(m.To, positionAfter(m.Cause)).Role == node.LeaderRole }
+	isToLeader := func(m *message) bool {
+		return q.Episode.conditionBefore(m.To, positionAfter(m.Cause)).Role == node.LeaderRole
+	}
 	for _, explains := range []func(*message) bool{
 		func(m *message) bool { return responseTo(x, m) != nil },
-		func(m *message) bool { return lifecycle.IndexOf(q.Graph, m) != 0 },
+		func(m *message) bool { return lifecycle.IndexOf(q.Episode.Graph, m) != 0 },
 		func(m *message) bool { return !m.Delivered() && isToLeader(m) },
-		func(m *message) bool { return m.Lost && !q.HasStatuses },
+		func(m *message) bool { return m.Lost && !q.Episode.HasStatuses },
 	} {
 		if i := slices.IndexFunc(requests, explains); i >= 0 {
 			return requests[i]
@@ -196,30 +198,30 @@ func (q *queueScript) addAttempt(x *lifecycle.Exchange, request *message, isRetr
 		text.lines = append(text.lines, Line{Plain: "(retry)"})
 	}
 	q.texts[request] = text
-	q.outlineMessage(request)
+	q.Episode.outlineMessage(request)
 	if !request.Delivered() && request.Reason != sim.MachineDown {
 		q.find(lostRequestName(x.Command))
 	}
 	response := responseTo(x, request)
-	if response == nil || !q.spansCall(response.Cause) {
+	if response == nil || !q.Episode.spansCall(response.Cause) {
 		return
 	}
 	if !response.Delivered() {
 		q.find("lost response")
 	}
 	q.texts[response] = q.responseText(x)
-	q.outline.requests[response] = request
-	q.outlineMessage(response)
+	q.Episode.outline.requests[response] = request
+	q.Episode.outlineMessage(response)
 }
 
 // addReplication shows why a leader could not commit a command. If there is space, it also shows the
 // replication of the first message, and of the first message after a fault.
 func (q *queueScript) addReplication() {
 	note := "replication and election messages are omitted"
-	needsExample := q.detail < Condensed
-	fault := q.firstFaultAfter(q.start)
+	needsExample := q.Episode.detail < Condensed
+	fault := q.Episode.firstFaultAfter(q.Episode.start)
 	for _, x := range q.commands {
-		if fault != nil && x.Requests[0].Cause >= fault.Next && q.detail == Everything {
+		if fault != nil && x.Requests[0].Cause >= fault.Next && q.Episode.detail == Everything {
 			needsExample, fault = true, nil
 		}
 		for _, request := range x.Requests {
@@ -237,8 +239,8 @@ func (q *queueScript) addReplication() {
 			}
 		}
 	}
-	if len(q.History.Servers) > 1 {
-		q.outline.notation = append([]string{note}, q.outline.notation...)
+	if len(q.Episode.History.Servers) > 1 {
+		q.Episode.outline.notation = append([]string{note}, q.Episode.outline.notation...)
 	}
 }
 
@@ -248,41 +250,41 @@ func isPublish(x *lifecycle.Exchange) bool {
 
 // addEntry adds the first broadcast of a request's log entry, and reports whether there was one.
 func (q *queueScript) addEntry(request *message) bool {
-	index := lifecycle.IndexOf(q.Graph, request)
+	index := lifecycle.IndexOf(q.Episode.Graph, request)
 	if index == 0 {
 		return false
 	}
-	tenure := q.Tenure(request.Received)
+	tenure := q.Episode.Tenure(request.Received)
 	var broadcast []*message
-	for _, m := range q.SentIn(request.Received, tenure[len(tenure)-1]) {
+	for _, m := range q.Episode.SentIn(request.Received, tenure[len(tenure)-1]) {
 		if len(broadcast) > 0 && m.Cause != broadcast[0].Cause {
 			break
 		}
-		if m.From == request.To && m.BetweenServers() && !q.IsResponseType(m) && q.Covers(m, index) && q.spansCall(m.Cause) {
+		if m.From == request.To && m.BetweenServers() && !q.Episode.IsResponseType(m) && q.Episode.Covers(m, index) && q.Episode.spansCall(m.Cause) {
 			broadcast = append(broadcast, m)
 		}
 	}
-	commit := q.CommitOf(request.Received, index)
+	commit := q.Episode.CommitOf(request.Received, index)
 	quorum := 1
 	for _, m := range broadcast {
-		if response := q.ResponseTo(m); response != nil && q.Acknowledges(response, index) && response.DeliveredBy(commit) {
+		if response := q.Episode.ResponseTo(m); response != nil && q.Episode.Acknowledges(response, index) && response.DeliveredBy(commit) {
 			quorum++
 		}
 	}
-	needsMoreRounds := commit != causal.None && quorum <= len(q.History.Servers)/2
+	needsMoreRounds := commit != causal.None && quorum <= len(q.Episode.History.Servers)/2
 	if len(broadcast) == 0 || needsMoreRounds {
 		return false
 	}
-	q.outline.marks[commit] = Commit
-	q.outline.addSend(broadcast...)
+	q.Episode.outline.marks[commit] = Commit
+	q.Episode.outline.addSend(broadcast...)
 	for _, m := range broadcast {
-		response := q.ResponseTo(m)
+		response := q.Episode.ResponseTo(m)
 		isLate := commit != causal.None && !m.DeliveredBy(commit)
-		q.outlineArrival(m, isLate)
+		q.Episode.outlineArrival(m, isLate)
 		if response != nil && !isLate {
-			q.outline.requests[response] = m
-			q.outline.addSend(response).ignored = !response.DeliveredBy(commit)
-			q.outlineArrival(response, !response.DeliveredBy(commit))
+			q.Episode.outline.requests[response] = m
+			q.Episode.outline.addSend(response).ignored = !response.DeliveredBy(commit)
+			q.Episode.outlineArrival(response, !response.DeliveredBy(commit))
 		}
 	}
 	return true
@@ -290,27 +292,28 @@ func (q *queueScript) addEntry(request *message) bool {
 
 // addLeaders adds the calls in which a server becomes the leader or steps down.
 func (q *queueScript) addLeaders() {
-	for call := q.start.nextCall(); call <= q.FinalCall() && q.spansCall(call); call++ {
+	for call := q.Episode.start.nextCall(); call <= q.Episode.FinalCall() && q.Episode.spansCall(call); call++ {
 		var event *outlineEvent
 		switch {
-		case q.Elects(call):
-			event = q.outlineNote(call, Elected, Line{Bold: "Leader"}, Line{Bold: "elected"})
-		case q.StatusBefore(call).Role == node.LeaderRole && !q.LeadsAfter(call):
+		case q.Episode.Elects(call):
+			event = q.Episode.outlineNote(call, Elected, Line{Bold: "Leader"}, Line{Bold: "elected"})
+		case q.Episode.StatusBefore(call).Role == node.LeaderRole && !q.Episode.LeadsAfter(call):
 			reason := "no quorum"
-			if q.Trigger(call) != nil {
+			if q.Episode.Trigger(call) != nil {
 				reason = "deposed"
 			}
-			event = q.outlineNote(call, NoMark, Line{Bold: q.Hosts.Of(q.MachineOf(call)) + " steps"}, Line{Bold: "down"}, Line{Plain: reason})
+			server := q.Episode.Hosts.Of(q.Episode.MachineOf(call))
+			event = q.Episode.outlineNote(call, NoMark, Line{Bold: server + " steps"}, Line{Bold: "down"}, Line{Plain: reason})
 		default:
 			continue
 		}
-		event.conditions = map[node.ID]Condition{event.machine: q.conditionBefore(event.machine, positionAfter(call))}
+		event.conditions = map[node.ID]Condition{event.machine: q.Episode.conditionBefore(event.machine, positionAfter(call))}
 	}
 }
 
 // dropElectionWaits saves the columns of the short waits on either side of an election.
 func (q *queueScript) dropElectionWaits() {
-	o := q.outline
+	o := q.Episode.outline
 	elects := func(c *Column) bool {
 		return slices.ContainsFunc(o.points[c], func(p *Point) bool { return p.Mark == Elected })
 	}
@@ -334,15 +337,15 @@ func (q *queueScript) dropElectionWaits() {
 // addChange adds a note about the queue's state. The queue notices a deadline only when it applies
 // a command, so such a note precedes that command, whereas the command's own effect follows it.
 func (q *queueScript) addChange(call causal.Index, isDeadline bool, mark Mark, lines ...Line) {
-	event := q.outlineNote(call, mark, lines...)
-	for _, response := range q.SentIn(call, call) {
-		switch request := q.outline.requests[response]; {
+	event := q.Episode.outlineNote(call, mark, lines...)
+	for _, response := range q.Episode.SentIn(call, call) {
+		switch request := q.Episode.outline.requests[response]; {
 		case request == nil || response.BetweenServers():
 		case isDeadline:
 			event.position, event.at = positionOf(request.Cause), request.Sent
 		case response.Delivered():
 			event.position = positionOf(response.Received)
-			event.at = q.Calls[response.Received].At
+			event.at = q.Episode.Calls[response.Received].At
 		default:
 			event.position, event.at = positionAfter(call), response.Sent
 		}
@@ -351,9 +354,9 @@ func (q *queueScript) addChange(call causal.Index, isDeadline bool, mark Mark, l
 
 func (q *queueScript) addExpiries() {
 	expired := make(map[causal.Index][]string)
-	for _, x := range q.lives.Exchanges {
+	for _, x := range q.Episode.lives.Exchanges {
 		for _, s := range q.stages[x] {
-			if call := q.QueueChanges.ExpiryOf(s, q.lives.Stages[s.Body]); q.spansCall(call) {
+			if call := q.Episode.QueueChanges.ExpiryOf(s, q.Episode.lives.Stages[s.Body]); q.Episode.spansCall(call) {
 				expired[call] = append(expired[call], shorten(s.Body))
 			}
 		}
@@ -365,9 +368,9 @@ func (q *queueScript) addExpiries() {
 
 func (q *queueScript) addRemovals() {
 	var bodies []string
-	removals := q.QueueChanges.Removals
+	removals := q.Episode.QueueChanges.Removals
 	for i, r := range removals {
-		if !q.spansCall(r.Call) {
+		if !q.Episode.spansCall(r.Call) {
 			continue
 		}
 		bodies = append(bodies, shorten(r.Body))
@@ -382,7 +385,7 @@ func (q *queueScript) addRemovals() {
 			heading, finding = "Dead letter", "dead letter"
 		}
 		q.find(finding)
-		endsLease := r.Reason == mq.ReasonDeliveryLimit && slices.ContainsFunc(q.QueueChanges.Expiries, func(e lifecycle.Expiry) bool {
+		endsLease := r.Reason == mq.ReasonDeliveryLimit && slices.ContainsFunc(q.Episode.QueueChanges.Expiries, func(e lifecycle.Expiry) bool {
 			return e.Call == r.Call
 		})
 		q.addChange(r.Call, endsLease || r.Reason == mq.ReasonTTL, Removal,
@@ -393,9 +396,9 @@ func (q *queueScript) addRemovals() {
 
 // addSessionTimeouts adds the rebalances that no Join or Leave command explains.
 func (q *queueScript) addSessionTimeouts() {
-	for _, r := range q.QueueChanges.Rebalances {
-		if expired := q.timedOut(r); len(expired) > 0 && q.spansCall(r.Call) {
-			q.addChange(r.Call, true, Expiry, Line{Bold: "Session"}, Line{Bold: "expired"}, Line{Plain: q.names(expired)})
+	for _, r := range q.Episode.QueueChanges.Rebalances {
+		if expired := q.Episode.timedOut(r); len(expired) > 0 && q.Episode.spansCall(r.Call) {
+			q.addChange(r.Call, true, Expiry, Line{Bold: "Session"}, Line{Bold: "expired"}, Line{Plain: q.Episode.names(expired)})
 		}
 	}
 }
@@ -404,7 +407,7 @@ func (q *queueScript) addSessionTimeouts() {
 func (q *queueScript) addClientLanes() {
 	lanes := make(map[node.ID]Lane)
 	for _, x := range q.commands {
-		lane := Lane{Machine: x.Client, Name: q.Hosts.Of(x.Client)}
+		lane := Lane{Machine: x.Client, Name: q.Episode.Hosts.Of(x.Client)}
 		switch x.Command.(type) {
 		case mq.Publish, mq.Append:
 			lane.Name = "Producer " + lane.Name
@@ -414,7 +417,7 @@ func (q *queueScript) addClientLanes() {
 			lane.Name = "Client " + lane.Name
 			lane = cmp.Or(lanes[x.Client], lane)
 		}
-		if x.Requests[0].Sent >= q.Until {
+		if x.Requests[0].Sent >= q.Episode.Until {
 			lane.Name, lane.Below = "Final check", true
 		}
 		lanes[x.Client] = lane
@@ -427,10 +430,10 @@ func (q *queueScript) addClientLanes() {
 			above = append(above, lanes[id])
 		}
 	}
-	for id := range q.ServerIDs() {
-		servers = append(servers, Lane{Machine: id, Name: q.Hosts.Of(id)})
+	for id := range q.Episode.ServerIDs() {
+		servers = append(servers, Lane{Machine: id, Name: q.Episode.Hosts.Of(id)})
 	}
-	q.outline.lanes = slices.Concat(above, servers, below)
+	q.Episode.outline.lanes = slices.Concat(above, servers, below)
 }
 
 // find records an event that the title may mention.
@@ -444,11 +447,11 @@ func (q *queueScript) find(finding string) {
 func (q *queueScript) subject() string {
 	const maxWords = 3
 	words := q.findings
-	if fault := q.firstFaultAfter(q.start); fault != nil && positionBefore(fault.Next) <= q.end {
-		isConsumer := slices.ContainsFunc(q.outline.lanes, func(lane Lane) bool {
+	if fault := q.Episode.firstFaultAfter(q.Episode.start); fault != nil && positionBefore(fault.Next) <= q.Episode.end {
+		isConsumer := slices.ContainsFunc(q.Episode.outline.lanes, func(lane Lane) bool {
 			return lane.Machine == fault.Machine && lane.Below
 		})
-		words = append([]string{q.faultName(fault, isConsumer)}, words...)
+		words = append([]string{q.Episode.faultName(fault, isConsumer)}, words...)
 	}
 	if len(words) == 0 {
 		for _, x := range q.commands {
@@ -460,7 +463,7 @@ func (q *queueScript) subject() string {
 	}
 	last := len(words) - 1
 	if last == 0 {
-		return q.outline.topic + ": " + words[0]
+		return q.Episode.outline.topic + ": " + words[0]
 	}
-	return q.outline.topic + ": " + strings.Join(words[:last], ", ") + " and " + words[last]
+	return q.Episode.outline.topic + ": " + strings.Join(words[:last], ", ") + " and " + words[last]
 }

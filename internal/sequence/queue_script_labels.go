@@ -30,7 +30,7 @@ func (t *stepText) add(format string, arguments ...any) {
 // readDeclarations puts the options that explain a queue's behaviour into the legend.
 func (q *queueScript) readDeclarations() {
 	var queues, logs int
-	for _, x := range q.lives.Exchanges {
+	for _, x := range q.Episode.lives.Exchanges {
 		var name string
 		var options []string
 		option := func(isSet bool, text ...any) {
@@ -43,8 +43,8 @@ func (q *queueScript) readDeclarations() {
 			queues++
 			name = "queue " + quoteName(c.Queue)
 			o := c.Options
-			expires := slices.ContainsFunc(q.QueueChanges.Expiries, func(e lifecycle.Expiry) bool {
-				return e.Queue == c.Queue && q.spansCall(e.Call)
+			expires := slices.ContainsFunc(q.Episode.QueueChanges.Expiries, func(e lifecycle.Expiry) bool {
+				return e.Queue == c.Queue && q.Episode.spansCall(e.Call)
 			})
 			option(o.Contract == mq.AtMostOnce, "at most once")
 			option(o.Contract == mq.EffectivelyOnce, "effectively once")
@@ -62,13 +62,13 @@ func (q *queueScript) readDeclarations() {
 			option(o.RetainCount > 0, "retains the last ", o.RetainCount)
 			option(o.RetainAge > 0, "retains records for ", o.RetainAge)
 		}
-		if note := name + ": " + strings.Join(options, ", "); len(options) > 0 && !slices.Contains(q.outline.notation, note) {
-			q.outline.notation = append(q.outline.notation, note)
+		if note := name + ": " + strings.Join(options, ", "); len(options) > 0 && !slices.Contains(q.Episode.outline.notation, note) {
+			q.Episode.outline.notation = append(q.Episode.outline.notation, note)
 		}
 	}
 	q.namesQueues = queues+logs > 1
 	if queues == 0 && logs > 0 {
-		q.outline.topic = "Log"
+		q.Episode.outline.topic = "Log"
 	}
 }
 
@@ -239,7 +239,7 @@ func (q *queueScript) describe(c *Column) {
 	default:
 		c.Top = append(c.Top, q.texts[first.message].outcome...)
 	}
-	if slices.ContainsFunc(q.outline.lanes, func(lane Lane) bool { return lane.Machine == client && lane.Below }) {
+	if slices.ContainsFunc(q.Episode.outline.lanes, func(lane Lane) bool { return lane.Machine == client && lane.Below }) {
 		c.Top, c.Bottom = nil, c.Top
 	}
 }
@@ -260,8 +260,8 @@ func asResult(label node.DiagramLabel) []Line {
 func (q *queueScript) describeReplication(c *Column) {
 	c.Kind, c.Top = ReplicationColumn, []Line{{Bold: "Replicate"}}
 	for _, a := range slices.Concat(c.Requests, c.Responses) {
-		a.Label, a.Rejection = q.Label(a.message), a.message.Rejects()
-		a.Late = a.Response && slices.ContainsFunc(q.outline.points[c], func(p *Point) bool {
+		a.Label, a.Rejection = q.Episode.Label(a.message), a.message.Rejects()
+		a.Late = a.Response && slices.ContainsFunc(q.Episode.outline.points[c], func(p *Point) bool {
 			return p.Mark == Commit && p.Call < a.message.Received
 		})
 	}

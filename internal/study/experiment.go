@@ -66,7 +66,7 @@ type Runner func(n int, run func(i int) error) error
 // investigation searches for the causes of a study's results by rerunning seeds with one factor
 // changed. These extra runs are kept separate from the study's measurements.
 type investigation struct {
-	*Table
+	Table    *Table
 	runner   Runner
 	measures []Measure
 	repeats  map[repeatKey][]*outcome // cached results; an entry is nil if any of its runs failed
@@ -113,10 +113,10 @@ func (t *Table) newInvestigation(runner Runner) *investigation {
 // conclusion.
 func (in *investigation) try(f *finding, e experiment, s side) controlled {
 	c := controlled{e, s, s.estimate(), s.breakdown()}
-	if !e.changes(in.plan.study.Protocols[s.protocol]) {
+	if !e.changes(in.Table.plan.study.Protocols[s.protocol]) {
 		return c
 	}
-	bySeed := in.repeat(e, in.positionOf(s.row), s.protocol)
+	bySeed := in.repeat(e, in.Table.positionOf(s.row), s.protocol)
 	if bySeed == nil {
 		f.isIncomplete = true
 		return controlled{experiment: e, original: s, estimate: noEstimate()}
@@ -124,7 +124,7 @@ func (in *investigation) try(f *finding, e experiment, s side) controlled {
 	m := s.row.Measure
 	index := indexOf(in.measures, m)
 	c.estimate = estimate(bySeed, m, index)
-	c.breakdown = in.breakdownOf(withLeader(bySeed), c.estimate, m, index)
+	c.breakdown = in.Table.breakdownOf(withLeader(bySeed), c.estimate, m, index)
 	f.tried = append(f.tried, c)
 	return c
 }
@@ -139,20 +139,20 @@ func (in *investigation) repeat(e experiment, position, protocol int) []*outcome
 		return known
 	}
 	if len(in.repeats) == maxRepeats {
-		in.noteObstacle("The study reached its limit on control experiments. Measure fewer metrics at a time.")
+		in.Table.noteObstacle("The study reached its limit on control experiments. Measure fewer metrics at a time.")
 		return nil
 	}
 	in.repeats[key] = nil
-	bySeed := in.outcomesAt(position, protocol)
-	err := in.runner(in.Seeds, func(i int) (err error) {
-		bySeed[i], err = in.runControl(e, in.plan.positions[position], protocol, in.plan.seedOf(i, protocol), bySeed[i])
+	bySeed := in.Table.outcomesAt(position, protocol)
+	err := in.runner(in.Table.Seeds, func(i int) (err error) {
+		bySeed[i], err = in.runControl(e, in.Table.plan.positions[position], protocol, in.Table.plan.seedOf(i, protocol), bySeed[i])
 		return err
 	})
 	switch {
 	case err == nil:
 		in.repeats[key] = bySeed
 	case errors.Is(err, errControlFailed):
-		in.noteObstacle(capitalised(err.Error()) + ".")
+		in.Table.noteObstacle(capitalised(err.Error()) + ".")
 	default:
 		in.err = err
 	}
@@ -166,20 +166,20 @@ func (t *Table) noteObstacle(sentence string) {
 // runControl performs one run of a control experiment. It measures the run without evaluating the
 // scenario's assertions (Bites and Expect), which apply only to the unmodified run.
 func (in *investigation) runControl(e experiment, at position, protocol int, seed uint64, original *outcome) (*outcome, error) {
-	s, p := at.scenario, in.plan.study.Protocols[protocol]
+	s, p := at.scenario, in.Table.plan.study.Protocols[protocol]
 	if takesChecker(scenarioForSeed(s, seed)) {
 		s = s.WithChecker(linearizability.CheckerFast)
 	}
 	var seen events
 	result, err := lab.MeasureChanged(s, e.rules.Apply(p), seed, e.apply, func(w *sim.World) {
-		seen = in.plan.observe(w, at, p, seed)
+		seen = in.Table.plan.observe(w, at, p, seed)
 	})
 	defer seen.causes.Release()
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s %s, seed %d: %v", errControlFailed, in.Protocols[protocol], displayName(e.control), seed, err)
+		return nil, fmt.Errorf("%w: %s %s, seed %d: %v", errControlFailed, in.Table.Protocols[protocol], displayName(e.control), seed, err)
 	}
 	result.Faults = original.Causes.faults // the original faults determine the start of the measurement window
-	o := newRun(result, seen).within(at.during).inGroup(in.plan.study.GroupBy, at).outcome(in.measures)
+	o := newRun(result, seen).within(at.during).inGroup(in.Table.plan.study.GroupBy, at).outcome(in.measures)
 	o.missesLeader = o.missesLeader || original.missesLeader
 	return o, nil
 }

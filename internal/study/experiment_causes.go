@@ -206,13 +206,13 @@ func (o *outcome) usesBandwidth() bool {
 // consistent with the original runs, it reruns both protocols with that cause removed, and stops
 // once the difference is explained.
 func (in *investigation) findKnownCause(f *finding) {
-	if f.kind != ofProtocols || !in.areRaftAndPaxos(f.subject, f.other) {
+	if f.kind != ofProtocols || !in.Table.areRaftAndPaxos(f.subject, f.other) {
 		return
 	}
 	tried := make(map[string]bool)
 	for _, wanted := range []support{shown, suggested} {
-		for _, c := range in.possibleCauses(f.subject) {
-			if tried[c.control] || in.supportInRuns(f, c) != wanted {
+		for _, c := range in.Table.possibleCauses(f.subject) {
+			if tried[c.control] || in.Table.supportInRuns(f, c) != wanted {
 				continue
 			}
 			tried[c.control] = true
@@ -230,11 +230,11 @@ func (in *investigation) explains(f *finding, p pair, inRuns support) bool {
 	// If the experiment modifies the protocol with the worse result, that result must change at
 	// least as much as the other protocol's. Making the two equal by degrading the better protocol
 	// explains nothing.
-	changesWorse := p.subject.changes(in.plan.study.Protocols[f.subject.protocol])
+	changesWorse := p.subject.changes(in.Table.plan.study.Protocols[f.subject.protocol])
 	if changesWorse && math.Abs(p.other.shift()) > math.Abs(p.subject.shift()) {
 		return false
 	}
-	switch min(in.supportOf(p), inRuns) {
+	switch min(in.Table.supportOf(p), inRuns) {
 	case shown:
 		f.explained = &p
 	case suggested:
@@ -335,7 +335,7 @@ func (t *Table) excess(more, less side, counts func(*outcome) bool, of func(*out
 // candidate contacted a server with a longer log. Paxos would have elected that candidate. The
 // successful election is excluded, because that same candidate may have won it.
 func (r *run) timeAfterRejections() (ms float64) {
-	if r.Protocol.Family != lab.Raft.Family {
+	if r.Result.Protocol.Family != lab.Raft.Family {
 		return 0
 	}
 	for _, without := range r.leaderlessPeriods() {
@@ -353,11 +353,11 @@ func (r *run) timeAfterRejections() (ms float64) {
 // outdatedLeaders returns the number of Paxos leader changes during which a candidate contacted a
 // server with a longer log.
 func (r *run) outdatedLeaders() (n int) {
-	if r.Protocol.Family != lab.Paxos.Family {
+	if r.Result.Protocol.Family != lab.Paxos.Family {
 		return 0
 	}
-	for i := 1; i < len(r.Leaders); i++ {
-		isBetween := func(at time.Duration) bool { return r.Leaders[i-1].At < at && at <= r.Leaders[i].At }
+	for i := 1; i < len(r.Result.Leaders); i++ {
+		isBetween := func(at time.Duration) bool { return r.Result.Leaders[i-1].At < at && at <= r.Result.Leaders[i].At }
 		if slices.ContainsFunc(r.signs.Outdated, isBetween) {
 			n++
 		}
@@ -369,17 +369,17 @@ func (r *run) outdatedLeaders() (n int) {
 // adds to an operation. It is averaged over the client machines and over the time since the first
 // election.
 func (r *run) remoteness() float64 {
-	if len(r.Scenario.World.Network.Regions.RoundTrips) == 0 {
+	if len(r.Result.Scenario.World.Network.Regions.RoundTrips) == 0 {
 		return 0
 	}
 	sum, total := 0.0, 0.0
-	for i, l := range r.Leaders {
-		until := r.Scenario.Duration
-		if i+1 < len(r.Leaders) {
-			until = min(until, r.Leaders[i+1].At)
+	for i, l := range r.Result.Leaders {
+		until := r.Result.Scenario.Duration
+		if i+1 < len(r.Result.Leaders) {
+			until = min(until, r.Result.Leaders[i+1].At)
 		}
 		led := math.Max(0, (until - l.At).Seconds())
-		sum += led * digits.Milliseconds(roundTripsVia(int(l.Leader), r.Scenario))
+		sum += led * digits.Milliseconds(roundTripsVia(int(l.Leader), r.Result.Scenario))
 		total += led
 	}
 	if total == 0 {

@@ -19,7 +19,7 @@ const maxSuspects = 6
 // same seeds with faults removed, and records the faults whose removal changes the result. Such a
 // fault never explains a difference between protocols, because both protocols are subject to it.
 func (in *investigation) findFaults(f *finding) {
-	s := in.suspectsAt(in.positionOf(f.subject.row))
+	s := in.Table.suspectsAt(in.Table.positionOf(f.subject.row))
 	isAnswered := f.explained != nil || f.kind == ofCurve && !f.isFlat && len(s.singles) == 1
 	if len(s.singles) == 0 || isAnswered && !slices.ContainsFunc(f.claims, claim.blamesFault) {
 		return
@@ -28,7 +28,7 @@ func (in *investigation) findFaults(f *finding) {
 	f.withoutFaults = &all
 	// This result was singled out as the worst in the table, so the significance test needs a
 	// multiple-comparison correction for the number of rows.
-	if !in.hasEffect(all, len(in.Rows)) {
+	if !in.Table.hasEffect(all, len(in.Table.Rows)) {
 		return
 	}
 	explainsMost := func(c controlled) bool { return c.shift()/all.shift() >= 0.5 }
@@ -52,7 +52,7 @@ func (in *investigation) findFaults(f *finding) {
 func (in *investigation) blame(f *finding, suspects []experiment, comparisons int) {
 	for _, e := range suspects[:min(len(suspects), maxSuspects)] {
 		c := in.try(f, e, f.subject)
-		if in.hasEffect(c, comparisons*len(in.findings())) && c.shift()*f.withoutFaults.shift() > 0 {
+		if in.Table.hasEffect(c, comparisons*len(in.Table.findings())) && c.shift()*f.withoutFaults.shift() > 0 {
 			f.blamed = append(f.blamed, c)
 		}
 	}

@@ -39,12 +39,12 @@ const (
 
 // groupOf returns the name of the group that job j belongs to.
 func (g Grouping) groupOf(r *run, j served.Job) string {
-	regions := clientRegions(r.Scenario.World.Network.Regions)
+	regions := clientRegions(r.Result.Scenario.World.Network.Regions)
 	switch {
-	case g == OperationKind && r.Messages != nil:
+	case g == OperationKind && r.Result.Messages != nil:
 		return otherGroup
 	case g == OperationKind:
-		return kindOf(fmt.Sprint(r.Operations[j.Operation()].Input))
+		return kindOf(fmt.Sprint(r.Result.Operations[j.Operation()].Input))
 	case len(regions) == 0:
 		return noRegion
 	case j.Machine() < 1: // a custom driver did not identify the client

@@ -58,10 +58,10 @@ func TestGroupsEqualTheirFormulas(t *testing.T) {
 func savedGroups(t *testing.T, r *raw, g Grouping, regions []string) map[string]*raw {
 	t.Helper()
 	var file bytes.Buffer
-	require.NoError(t, linearizability.WriteHistory(&file, r.History()))
+	require.NoError(t, linearizability.WriteHistory(&file, r.Result.History()))
 	lines := json.NewDecoder(&file)
 	groups := make(map[string]*raw)
-	for _, o := range r.Operations {
+	for _, o := range r.Result.Operations {
 		var line struct {
 			Client      int
 			Op, Outcome string

@@ -41,14 +41,14 @@ type backlogTrend struct {
 // backlogTrend computes the run's backlog trend. The means are all zero if the backlog cannot
 // indicate overload, as with closed-loop clients or during a total outage.
 func (r *run) backlogTrend() (trend backlogTrend) {
-	if r.Messages == nil && !slices.ContainsFunc(r.Scenario.Clients, func(l lab.Load) bool { return l.Rate > 0 }) {
+	if r.Result.Messages == nil && !slices.ContainsFunc(r.Result.Scenario.Clients, func(l lab.Load) bool { return l.Rate > 0 }) {
 		return trend // closed-loop clients slow down with the cluster, so no backlog builds up
 	}
 	if r.endsEarly() {
 		return trend // the metrics of a fixed span are well defined, even if the backlog grows during it
 	}
 	flow := r.served.Flow()
-	phases := phasesOf(r.Faults, flow)
+	phases := phasesOf(r.Result.Faults, flow)
 	stretch, faulty := lastingStretch(phases, flow)
 	trend.Disturbed = len(phases) > 1
 	trend.Recovering = r.endsRecovering(phases)
@@ -59,7 +59,7 @@ func (r *run) backlogTrend() (trend backlogTrend) {
 		return trend
 	}
 	jobs := r.served.Waiting()
-	if !faulty && r.Scenario.World.Network.Loss == 0 {
+	if !faulty && r.Result.Scenario.World.Network.Loss == 0 {
 		jobs = withoutClientTimeouts(jobs)
 	}
 	batch := served.Span{End: stretch.Start}

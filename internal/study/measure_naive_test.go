@@ -22,7 +22,7 @@ const grid = 500 * time.Microsecond
 
 // raw is a run with its events.
 type raw struct {
-	*lab.Result
+	Result   *lab.Result
 	trace    []sim.Event
 	led      []bool    // at each point of the grid
 	lags     []float64 // likewise
@@ -83,8 +83,8 @@ func rawRun(s lab.Scenario, p lab.Protocol, seed uint64) *raw {
 		}
 		w.At(0, look)
 	})
-	r.led = r.led[:r.Length/grid]
-	r.to = r.Scenario.Duration
+	r.led = r.led[:r.Result.Length/grid]
+	r.to = r.Result.Scenario.Duration
 	r.readHistory()
 	r.from = r.startOfWindow()
 	return r
@@ -147,7 +147,7 @@ func isLed(w *sim.World, servers, writeQuorum int, faults sim.Schedule) bool {
 }
 
 func (r *raw) readHistory() {
-	for _, o := range r.Operations {
+	for _, o := range r.Result.Operations {
 		_, receives := o.Input.(linearizability.Receive)
 		_, polls := o.Input.(linearizability.Poll)
 		_, acknowledges := o.Input.(linearizability.Acknowledge)
@@ -156,15 +156,15 @@ func (r *raw) readHistory() {
 		if !receives && !polls && !(acknowledges && refused) {
 			r.requests = append(r.requests, w)
 		}
-		if r.Messages == nil && !refused {
+		if r.Result.Messages == nil && !refused {
 			r.jobs = append(r.jobs, w)
 		}
 	}
-	if r.Messages == nil {
+	if r.Result.Messages == nil {
 		return
 	}
-	r.hurried = max(r.to, r.Messages.UsualUntil)
-	for _, m := range r.Messages.Messages {
+	r.hurried = max(r.to, r.Result.Messages.UsualUntil)
+	for _, m := range r.Result.Messages.Messages {
 		if r.isLog() {
 			m.Settled = r.firstEnd(m.Value)
 		}
@@ -180,15 +180,15 @@ func (r *raw) readHistory() {
 }
 
 func (r *raw) elected() time.Duration {
-	if len(r.Leaders) == 0 || r.Leaders[0].At >= r.to {
+	if len(r.Result.Leaders) == 0 || r.Result.Leaders[0].At >= r.to {
 		return 0
 	}
-	return r.Leaders[0].At
+	return r.Result.Leaders[0].At
 }
 
 // beforeFault returns a moment, or the start of a fault between another moment and that one.
 func (r *raw) beforeFault(since, moment time.Duration) time.Duration {
-	for _, f := range r.Faults {
+	for _, f := range r.Result.Faults {
 		if start, _ := f.Window(); start >= since {
 			moment = min(moment, start)
 		}
@@ -199,7 +199,7 @@ func (r *raw) beforeFault(since, moment time.Duration) time.Duration {
 func (r *raw) startOfWindow() time.Duration {
 	elected, first := r.elected(), r.to
 	begun := r.requests
-	if r.Messages != nil {
+	if r.Result.Messages != nil {
 		begun = r.jobs
 	}
 	for _, w := range begun {
@@ -222,7 +222,7 @@ func (r *raw) latencies() (all []float64, atLeast bool) {
 	counted := slices.DeleteFunc(slices.Clone(r.jobs), func(w wait) bool { return w.start < r.from || w.start > r.to })
 	for _, w := range counted {
 		took := w.end - w.start
-		for i := 0; i < len(counted) && !w.done && r.Messages == nil; i++ {
+		for i := 0; i < len(counted) && !w.done && r.Result.Messages == nil; i++ {
 			if counted[i].done {
 				took = max(took, counted[i].end-counted[i].start)
 			}
@@ -256,7 +256,7 @@ func (r *raw) mean() naiveValue {
 func (r *raw) flow() (start time.Duration, done float64) {
 	start = r.beforeFault(r.from, r.from+(r.to-r.from)/2)
 	heldUp := false // by a fault from before the window
-	for _, f := range r.Faults {
+	for _, f := range r.Result.Faults {
 		begins, ends := f.Window()
 		heldUp = heldUp || begins < r.from && ends > 0 && ends < r.to
 	}
@@ -302,7 +302,7 @@ func (r *raw) answered() naiveValue {
 func (r *raw) gaps() (all []wait) {
 	const never = time.Duration(math.MaxInt64)
 	answers := []time.Duration{r.from, never}
-	for _, o := range r.Operations {
+	for _, o := range r.Result.Operations {
 		if o.Outcome == linearizability.OutcomeOK && o.Ended > r.from && o.Called <= r.to {
 			answers = append(answers, o.Ended)
 		}
@@ -323,10 +323,10 @@ func (r *raw) gaps() (all []wait) {
 			all = append(all, gap)
 		}
 	}
-	if r.Messages != nil {
-		for _, stall := range r.Messages.Stalls {
+	if r.Result.Messages != nil {
+		for _, stall := range r.Result.Messages.Stalls {
 			if stall.End > r.from && stall.Start < r.to {
-				all = append(all, wait{start: max(stall.Start, r.from), end: stall.End, done: stall.End < r.Length})
+				all = append(all, wait{start: max(stall.Start, r.from), end: stall.End, done: stall.End < r.Result.Length})
 			}
 		}
 	}
@@ -397,7 +397,7 @@ func (r *raw) firstLeader() naiveValue {
 	if first := slices.Index(r.led, true); first >= 0 {
 		return naiveValue{value: min(float64(first)*inMs(grid), inMs(r.firstLed)), tolerance: inMs(grid)}
 	}
-	return naiveValue{value: inMs(r.Length), atLeast: true}
+	return naiveValue{value: inMs(r.Result.Length), atLeast: true}
 }
 
 // wonTerms reads from the messages of Raft and Paxos in which terms a server has led.
@@ -424,8 +424,8 @@ func (r *raw) elections() naiveValue { return exactly(float64(max(0, len(r.wonTe
 // failedElections counts Raft's terms and the elections of Paxos's ballots, in which each server has a round.
 func (r *raw) failedElections() naiveValue {
 	round := func(term uint64) uint64 { return term }
-	if r.Protocol.Name == lab.Paxos.Name {
-		servers := uint64(r.Scenario.Servers + r.Scenario.Spares)
+	if r.Result.Protocol.Name == lab.Paxos.Name {
+		servers := uint64(r.Result.Scenario.Servers + r.Result.Scenario.Spares)
 		round = func(ballot uint64) uint64 { return (paxos.Ballot(ballot).Round() + servers - 1) / servers }
 	}
 	open, last := make(map[uint64]bool), uint64(0)
@@ -434,7 +434,7 @@ func (r *raw) failedElections() naiveValue {
 		last = max(last, round(term))
 	}
 	delete(open, last)
-	for term := range r.wonTerms(r.Length) {
+	for term := range r.wonTerms(r.Result.Length) {
 		delete(open, round(term))
 	}
 	return exactly(float64(len(open)))
@@ -456,8 +456,8 @@ func (r *raw) isIdle(sent int, sentAt map[uint64]int) bool {
 		switch {
 		case cause.Machine != e.Machine:
 		case cause.Kind == sim.Expired:
-			return cause.Timer == raft.HeartbeatTimer && r.Protocol.Family == lab.Raft.Family ||
-				cause.Timer == paxos.HeartbeatTimer && r.Protocol.Family == lab.Paxos.Family
+			return cause.Timer == raft.HeartbeatTimer && r.Result.Protocol.Family == lab.Raft.Family ||
+				cause.Timer == paxos.HeartbeatTimer && r.Result.Protocol.Family == lab.Paxos.Family
 		case cause.Kind == sim.Delivered:
 			return content(cause).Heartbeat && r.isIdle(sentAt[cause.MessageID], sentAt)
 		case cause.Kind == sim.Synced, cause.Kind == sim.Started:
@@ -474,7 +474,7 @@ func (r *raw) perCommand(cost func(node.Message) int) naiveValue {
 	}
 	total, sentAt := 0, make(map[uint64]int)
 	for i, e := range r.trace {
-		if e.Kind != sim.Sent || e.Machine == e.Peer || int(max(e.Machine, e.Peer)) > r.Scenario.Servers {
+		if e.Kind != sim.Sent || e.Machine == e.Peer || int(max(e.Machine, e.Peer)) > r.Result.Scenario.Servers {
 			continue
 		}
 		sentAt[e.MessageID] = i
@@ -507,12 +507,12 @@ func (r *raw) backlog() naiveValue {
 // deliveries counts how often consumers got each message, up to a moment.
 func (r *raw) deliveries(until time.Duration) map[any]int {
 	times := make(map[any]int)
-	for _, w := range r.Messages.Worked {
+	for _, w := range r.Result.Messages.Worked {
 		if w.Group != "" && w.Ended <= until {
 			times[w.Value]++
 		}
 	}
-	for _, o := range r.Operations {
+	for _, o := range r.Result.Operations {
 		if _, ok := o.Input.(linearizability.Receive); ok && o.Outcome == linearizability.OutcomeOK && o.Output != nil && o.Ended <= until {
 			times[o.Output]++
 		}
@@ -530,7 +530,7 @@ func (r *raw) redeliveries() naiveValue {
 
 // isNeverAcknowledged reports whether a message was leased, and all its acknowledgements were refused.
 func (r *raw) isNeverAcknowledged(value string) (leased bool) {
-	for _, o := range r.Operations {
+	for _, o := range r.Result.Operations {
 		switch input := o.Input.(type) {
 		case linearizability.Receive:
 			leased = leased || o.Output == value
@@ -544,8 +544,8 @@ func (r *raw) isNeverAcknowledged(value string) (leased bool) {
 }
 
 func (r *raw) losses() naiveValue {
-	delivered, confirmed, lost := r.deliveries(r.Length), 0.0, 0.0
-	for _, o := range r.Operations {
+	delivered, confirmed, lost := r.deliveries(r.Result.Length), 0.0, 0.0
+	for _, o := range r.Result.Operations {
 		if value, ok := confirmedValue(o); ok {
 			confirmed++
 			if delivered[value] == 0 || r.isNeverAcknowledged(value) {
@@ -568,7 +568,7 @@ func confirmedValue(o lab.Operation) (value string, ok bool) {
 }
 
 func (r *raw) isLog() bool {
-	return slices.ContainsFunc(r.Operations, func(o lab.Operation) bool {
+	return slices.ContainsFunc(r.Result.Operations, func(o lab.Operation) bool {
 		_, sends := o.Input.(linearizability.Send)
 		return sends
 	})
@@ -576,7 +576,7 @@ func (r *raw) isLog() bool {
 
 // firstEnd returns when a consumer had first processed a message, or zero.
 func (r *raw) firstEnd(value string) (first time.Duration) {
-	for _, w := range r.Messages.Worked {
+	for _, w := range r.Result.Messages.Worked {
 		if w.Value == value && (first == 0 || w.Ended < first) {
 			first = w.Ended
 		}
@@ -586,7 +586,7 @@ func (r *raw) firstEnd(value string) (first time.Duration) {
 
 // processed returns the messages that consumers had processed when they began to hurry.
 func (r *raw) processed() (all []wait, publishers []int) {
-	for _, m := range r.Messages.Messages {
+	for _, m := range r.Result.Messages.Messages {
 		if end := r.firstEnd(m.Value); end > 0 && end <= r.hurried {
 			all = append(all, wait{m.Made, end, true})
 			publishers = append(publishers, m.Machine)
@@ -598,7 +598,7 @@ func (r *raw) processed() (all []wait, publishers []int) {
 func (r *raw) duplicates() naiveValue {
 	once, _ := r.processed()
 	times := 0
-	for _, w := range r.Messages.Worked {
+	for _, w := range r.Result.Messages.Worked {
 		if w.Ended <= r.hurried {
 			times++
 		}
@@ -622,13 +622,13 @@ func (r *raw) outOfOrder() naiveValue {
 
 func (r *raw) confirmTime() naiveValue {
 	sum, n := 0.0, 0.0
-	for _, m := range r.Messages.Messages {
-		i := slices.IndexFunc(r.Operations, func(o lab.Operation) bool {
+	for _, m := range r.Result.Messages.Messages {
+		i := slices.IndexFunc(r.Result.Operations, func(o lab.Operation) bool {
 			value, ok := confirmedValue(o)
 			return ok && value == m.Value
 		})
 		if i >= 0 && m.Made >= r.from && m.Made <= r.to {
-			sum += inMs(r.Operations[i].Ended - m.Made)
+			sum += inMs(r.Result.Operations[i].Ended - m.Made)
 			n++
 		}
 	}
@@ -640,12 +640,12 @@ func (r *raw) lag() naiveValue {
 	behind, looks := 0.0, 0.0
 	for at := r.from; at < r.to; at += grid {
 		looks++
-		for _, m := range r.Messages.Messages {
+		for _, m := range r.Result.Messages.Messages {
 			if m.Confirmed > 0 && m.Confirmed <= at && at < max(m.Settled, m.Removed) {
 				behind++
 			}
 		}
-		for _, group := range r.Messages.Lag {
+		for _, group := range r.Result.Messages.Lag {
 			if i, _ := slices.BinarySearch(group.At, at+1); i > 0 {
 				behind += float64(max(0, group.To[i-1]))
 			}

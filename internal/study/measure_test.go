@@ -102,7 +102,7 @@ func assertNaive(t *testing.T, s Study) *Table {
 		for i, o := range table.outcomesAt(0, protocol) {
 			require.Empty(t, o.NoVerdict)
 			r := rawRun(table.plan.positions[0].scenario, p, table.plan.study.FirstSeed+uint64(i))
-			require.Equal(t, o.fingerprint, r.Fingerprint, "measuring must not change a run")
+			require.Equal(t, o.fingerprint, r.Result.Fingerprint, "measuring must not change a run")
 			latencies, _ := r.latencies()
 			pooled = append(pooled, latencies...)
 			for index, m := range s.Measure {
@@ -110,12 +110,12 @@ func assertNaive(t *testing.T, s Study) *Table {
 					continue
 				}
 				want := naive[m.name](r)
-				assertAgrees(t, want, o.values[index], o.AtLeast[index], fmt.Sprintf("%v of %s, seed %d", m, p.Name, r.Seed))
+				assertAgrees(t, want, o.values[index], o.AtLeast[index], fmt.Sprintf("%v of %s, seed %d", m, p.Name, r.Result.Seed))
 				sums[index].value += want.value / FewestSeeds
 				sums[index].tolerance += want.tolerance / FewestSeeds
 				sums[index].atLeast = sums[index].atLeast || want.atLeast
 			}
-			if summary := r.Summary(); len(r.requests) > 0 {
+			if summary := r.Result.Summary(); len(r.requests) > 0 {
 				assertAgrees(t, r.gap(), *summary.GapMs, summary.GapAtLeast, "gap of the summary")
 			}
 		}
@@ -318,7 +318,7 @@ func TestExpectationsAgreeWithMetrics(t *testing.T) {
 		passes := func(x lab.Expectation) bool {
 			s.Expect = []lab.Expectation{x}
 			r := lab.Run(s, lab.Raft, 1)
-			require.Equal(t, measured.Fingerprint, r.Fingerprint, name)
+			require.Equal(t, measured.Result.Fingerprint, r.Fingerprint, name)
 			return r.Verdict == linearizability.VerdictOK
 		}
 
@@ -467,7 +467,7 @@ func TestLatencyIncludesWorkOfAnotherMessagesHandler(t *testing.T) {
 		require.Greater(t, len(r.served.Jobs), 20, name)
 		assert.True(t, r.served.HasStages(), name)
 		for _, j := range r.served.Jobs[:20] {
-			finished, err := strconv.ParseInt(r.Messages.Database[r.Messages.Messages[j.Message()].Value], 10, 64)
+			finished, err := strconv.ParseInt(r.Result.Messages.Database[r.Result.Messages.Messages[j.Message()].Value], 10, 64)
 			require.NoError(t, err, name)
 			assert.InDelta(t, inMs(time.Duration(finished))+10, inMs(j.End), 10.001, name)
 			assert.Less(t, r.messagePath(j).Time(critical.Work), 20*ms, "%s: a parked message is not being worked on", name)
@@ -498,7 +498,7 @@ func TestDeadLetterInALaterStageFailsTheMessage(t *testing.T) {
 	s.Duration = time.Second
 	r := newRun(lab.Run(s, lab.Raft, 1), events{})
 	assert.Empty(t, r.served.Jobs)
-	assert.Len(t, r.served.GivenUp, len(r.Messages.Database))
+	assert.Len(t, r.served.GivenUp, len(r.Result.Messages.Database))
 	undelivered, deadLettered := r.omittedMessages()
 	assert.False(t, undelivered)
 	assert.True(t, deadLettered)

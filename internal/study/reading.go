@@ -71,7 +71,7 @@ func (r *run) longestGap() reading {
 // needsLeader reports whether the protocol uses a leader. Leadership metrics are undefined for
 // other protocols.
 func (r *run) needsLeader() bool {
-	return len(r.Leaders) > 0 || r.leadership.CanLead && !r.Protocol.Promises().NoLeader
+	return len(r.Result.Leaders) > 0 || r.leadership.CanLead && !r.Result.Protocol.Promises().NoLeader
 }
 
 // leaderless returns the total time without a leader. It counts from the first election rather than
@@ -97,24 +97,24 @@ func (r *run) leaderless() reading {
 // elected before the clients stopped, it returns the whole run.
 func (r *run) sinceFirstLeader() served.Span {
 	if r.served.FirstLeader >= r.served.Whole().Window.End {
-		return served.Span{End: r.Length}
+		return served.Span{End: r.Result.Length}
 	}
-	return served.Span{Start: r.served.FirstLeader, End: r.Length}
+	return served.Span{Start: r.served.FirstLeader, End: r.Result.Length}
 }
 
 func (r *run) firstLeader() reading {
 	switch {
 	case !r.needsLeader():
 		return noReading()
-	case len(r.Leaders) == 0:
-		return reading{value: digits.Milliseconds(r.Length), atLeast: true}
+	case len(r.Result.Leaders) == 0:
+		return reading{value: digits.Milliseconds(r.Result.Length), atLeast: true}
 	}
-	return reading{value: digits.Milliseconds(r.Leaders[0].At)}
+	return reading{value: digits.Milliseconds(r.Result.Leaders[0].At)}
 }
 
 func (r *run) newLeaders() reading {
 	read := reading{step: 1}
-	for i, l := range r.Leaders {
+	for i, l := range r.Result.Leaders {
 		if i > 0 && l.At >= r.served.Limits().Start && l.At <= r.served.Window.End {
 			read.value++
 		}
@@ -127,7 +127,7 @@ func (r *run) failedElections() reading {
 		return noReading()
 	}
 	var termsWon []uint64
-	for _, l := range r.Leaders {
+	for _, l := range r.Result.Leaders {
 		termsWon = append(termsWon, l.Term)
 	}
 	earlier := r.elections.Failed(termsWon, r.served.Limits().Start-1)
@@ -159,12 +159,12 @@ func (r *run) backlog() reading {
 // the queue, during which the consumers work too fast for a lease to expire.
 func (r *run) redeliveries() reading {
 	first, repeated := 0, r.repeatedRecords()
-	for _, m := range r.Messages.Messages {
+	for _, m := range r.Result.Messages.Messages {
 		if m.Deliveries > 0 && m.Delivered <= r.served.FollowedUntil {
 			first++
 		}
 	}
-	for _, at := range r.Messages.Redelivered {
+	for _, at := range r.Result.Messages.Redelivered {
 		if at <= r.served.FollowedUntil {
 			repeated++
 		}
@@ -177,13 +177,13 @@ func (r *run) losses() reading {
 		return lostEffects(handled)
 	}
 	abandoned, lost := r.abandonedMessages()
-	count := perHundred(r.Messages.Lost+r.Messages.Discarded+lost, r.Messages.Confirmed+abandoned)
+	count := perHundred(r.Result.Messages.Lost+r.Result.Messages.Discarded+lost, r.Result.Messages.Confirmed+abandoned)
 	// The run ends by draining the queue with faster consumers, which may save a message that would
 	// have hit the delivery limit. The loss count is therefore only a lower bound if a message was
 	// still being retried by then. One redelivery alone does not count, because it is the normal
 	// way to avoid a loss.
 	count.atLeast = slices.ContainsFunc(r.served.Stages, func(j served.Job) bool {
-		return r.isStillRepeated(j) && (r.Messages.Messages[j.Message()].Deliveries > 2 || r.Messages.Discarded > 0)
+		return r.isStillRepeated(j) && (r.Result.Messages.Messages[j.Message()].Deliveries > 2 || r.Result.Messages.Discarded > 0)
 	})
 	return count
 }
@@ -191,12 +191,12 @@ func (r *run) losses() reading {
 // abandonedMessages returns the number of messages that producers abandoned without a confirm, and how
 // many of those were lost. An undelivered message may still be queued unless the queues were drained.
 func (r *run) abandonedMessages() (abandoned, lost int) {
-	for _, m := range r.Messages.Messages {
+	for _, m := range r.Result.Messages.Messages {
 		if m.Abandoned == 0 {
 			continue
 		}
 		abandoned++
-		neverArrived := m.Deliveries == 0 && r.Messages.Drained
+		neverArrived := m.Deliveries == 0 && r.Result.Messages.Drained
 		if neverArrived || m.Discarded {
 			lost++
 		}
@@ -214,7 +214,7 @@ func (r *run) boundedIfCutShort(count reading) reading {
 // isStillRepeated reports whether a message from the measurement window was still being redelivered
 // when the final drain of the queue began.
 func (r *run) isStillRepeated(j served.Job) bool {
-	times := r.Messages.Messages[j.Message()].Times
+	times := r.Result.Messages.Messages[j.Message()].Times
 	return j.Outcome == data.Unknown && times.Redelivery > 0 && times.Received-times.Redelivery <= r.served.Window.End
 }
 
@@ -235,18 +235,18 @@ func (r *run) followerLag() reading {
 // consumers, which can take many seconds on a slow network. Swarm runs are exempt, because they may
 // have no publisher.
 func (r *run) whyTooShort(measures []Measure) string {
-	hasRate := slices.ContainsFunc(r.Scenario.Clients, func(l lab.Load) bool { return l.Rate > 0 })
-	if r.Messages == nil || r.Scenario.Config != nil || !hasRate {
+	hasRate := slices.ContainsFunc(r.Result.Scenario.Clients, func(l lab.Load) bool { return l.Rate > 0 })
+	if r.Result.Messages == nil || r.Result.Scenario.Config != nil || !hasRate {
 		return ""
 	}
 	advice := "use a longer duration"
-	if r.served.FirstLeader > r.Scenario.Duration/4 {
+	if r.served.FirstLeader > r.Result.Scenario.Duration/4 {
 		advice = fmt.Sprintf("the first election took %v, so %s", r.served.FirstLeader.Round(time.Millisecond), advice)
 	}
 	switch {
-	case len(r.Messages.Messages) == 0:
+	case len(r.Result.Messages.Messages) == 0:
 		return "no message was published; " + advice
-	case indexOf(measures, Throughput) >= 0 && !r.Scenario.Settings.Polling && r.flowsTooLate():
+	case indexOf(measures, Throughput) >= 0 && !r.Result.Scenario.Settings.Polling && r.flowsTooLate():
 		return "publishing started too late to measure throughput; " + advice
 	}
 	return ""
@@ -256,7 +256,7 @@ func (r *run) whyTooShort(measures []Measure) string {
 // measurement starts, even with an idle consumer, and no fault explains the delay. It assumes that
 // an acknowledgement takes about as long as the publisher confirm did.
 func (r *run) flowsTooLate() bool {
-	first := slices.MinFunc(r.Messages.Messages, func(a, b mqjudge.Trace) int { return cmp.Compare(a.Made, b.Made) })
+	first := slices.MinFunc(r.Result.Messages.Messages, func(a, b mqjudge.Trace) int { return cmp.Compare(a.Made, b.Made) })
 	done := max(first.Made, 2*first.Confirmed-first.Made)
 	isEarlier := func(f sim.Fault) bool {
 		start, _ := f.Window()
@@ -264,26 +264,26 @@ func (r *run) flowsTooLate() bool {
 	}
 	window := r.served.Window
 	return done > window.Start+window.Length()/2 && r.served.Completed(served.Span{End: r.served.Flow().Start}) == 0 &&
-		!slices.ContainsFunc(r.Faults, isEarlier)
+		!slices.ContainsFunc(r.Result.Faults, isEarlier)
 }
 
 // omittedMessages reports why the latency metrics omit some of the producers' messages: because
 // they were rejected or never delivered, or because they were dead-lettered. It ignores discarded
 // messages, which have a separate warning.
 func (r *run) omittedMessages() (undelivered, deadLettered bool) {
-	if r.Messages == nil {
+	if r.Result.Messages == nil {
 		return false, false
 	}
-	isStored := make([]bool, len(r.Messages.Messages))
+	isStored := make([]bool, len(r.Result.Messages.Messages))
 	for _, j := range r.served.Waiting() {
 		isStored[j.Message()] = true
 	}
-	for i, m := range r.Messages.Messages {
+	for i, m := range r.Result.Messages.Messages {
 		undelivered = undelivered || !isStored[i] && !m.ByHandler
 	}
 	for _, j := range r.served.GivenUp {
 		for _, stage := range r.served.StagesOf(j) {
-			m := &r.Messages.Messages[stage.Message()]
+			m := &r.Result.Messages.Messages[stage.Message()]
 			if stage.Outcome == data.Failed {
 				deadLettered = deadLettered || m.Dead
 				undelivered = undelivered || !m.Dead && !m.Discarded
@@ -297,7 +297,7 @@ func (r *run) omittedMessages() (undelivered, deadLettered bool) {
 // are never confirmed, which the Answered metric reports.
 func (r *run) confirmTime() reading {
 	var waits []float64
-	for _, m := range r.Messages.Messages {
+	for _, m := range r.Result.Messages.Messages {
 		if start := served.StartOf(m); m.Confirmed > 0 && r.served.Window.Contains(start) {
 			waits = append(waits, digits.Milliseconds(m.Confirmed-start))
 		}
@@ -313,7 +313,7 @@ func (r *run) confirmTime() reading {
 func (r *run) lag() reading {
 	var behind []served.Job
 	for _, j := range r.served.Waiting() {
-		if m := &r.Messages.Messages[j.Message()]; m.Confirmed > 0 {
+		if m := &r.Result.Messages.Messages[j.Message()]; m.Confirmed > 0 {
 			behind = append(behind, served.Job{Span: served.Span{Start: m.Confirmed, End: cmp.Or(m.Committed, j.End)}})
 		}
 	}
@@ -328,7 +328,7 @@ type processing struct{ queue, group, value string }
 // of completion. During the drain, consumers work too fast to reorder messages or to outlast a
 // lease.
 func (r *run) workInTime() []mqjudge.Work {
-	work := slices.DeleteFunc(slices.Clone(r.Messages.Worked), func(w mqjudge.Work) bool { return w.Ended > r.served.FollowedUntil })
+	work := slices.DeleteFunc(slices.Clone(r.Result.Messages.Worked), func(w mqjudge.Work) bool { return w.Ended > r.served.FollowedUntil })
 	slices.SortStableFunc(work, func(a, b mqjudge.Work) int { return cmp.Compare(a.Ended, b.Ended) })
 	return work
 }
@@ -362,8 +362,8 @@ func (r *run) repeatedRecords() int {
 
 func (r *run) outOfOrder() reading {
 	traces := make(map[processing]*mqjudge.Trace)
-	for i, m := range r.Messages.Messages {
-		traces[processing{queue: m.Queue, value: m.Value}] = &r.Messages.Messages[i]
+	for i, m := range r.Result.Messages.Messages {
+		traces[processing{queue: m.Queue, value: m.Value}] = &r.Result.Messages.Messages[i]
 	}
 	type stream struct {
 		queue, group string
@@ -397,15 +397,15 @@ type handledMessage struct {
 // messagesWithEffects returns the producers' confirmed and abandoned messages, keyed by queue. It omits
 // queues in which no message led to an effect.
 func (r *run) messagesWithEffects() map[string][]handledMessage {
-	journal := r.Messages.Journal
+	journal := r.Result.Messages.Journal
 	if journal == nil {
 		return nil
 	}
 	byQueue := make(map[string][]handledMessage)
-	for i, m := range r.Messages.Messages {
+	for i, m := range r.Result.Messages.Messages {
 		wasPublished := m.Confirmed > 0 || m.Abandoned > 0
 		if wasPublished && !m.ByHandler {
-			byQueue[m.Queue] = append(byQueue[m.Queue], handledMessage{&r.Messages.Messages[i], journal.Of(m.Value)})
+			byQueue[m.Queue] = append(byQueue[m.Queue], handledMessage{&r.Result.Messages.Messages[i], journal.Of(m.Value)})
 		}
 	}
 	maps.DeleteFunc(byQueue, func(_ string, all []handledMessage) bool {

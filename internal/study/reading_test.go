@@ -149,7 +149,7 @@ func TestLossesAndDuplicatesCountEffects(t *testing.T) {
 		s.Duration = time.Second
 		s.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2", Call: call}}
 		r := newRun(lab.Run(s, lab.Raft, 1), events{})
-		one := 100 / float64(r.Messages.Confirmed)
+		one := 100 / float64(r.Result.Messages.Confirmed)
 		assert.InDelta(t, want.lost*one, r.losses().value, 1e-9, call)
 		assert.InDelta(t, want.doubled*one, r.duplicates().value, 1e-9, call)
 	}

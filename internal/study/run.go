@@ -20,7 +20,7 @@ import (
 
 // run is a completed run, prepared for computing metrics.
 type run struct {
-	*lab.Result
+	Result *lab.Result
 	events
 	served      *served.Run
 	paths       *critical.Run   // nil unless causes were recorded
@@ -116,7 +116,7 @@ type latencies struct {
 // latencies returns the latencies of the jobs that started within the measurement window. For a
 // queue, it also includes messages that were published after the window.
 func (r *run) latencies() latencies {
-	if r.Messages != nil {
+	if r.Result.Messages != nil {
 		return r.messageLatencies()
 	}
 	sample := served.Latencies(r.served.Jobs, r.served.Window)
@@ -133,7 +133,7 @@ func (r *run) latencies() latencies {
 // counts reports whether job j is included in the latency metrics. A queue's messages are included
 // even if they were published after the clients stopped, unless the study measures an earlier span.
 func (r *run) counts(j served.Job) bool {
-	return r.served.Window.Contains(j.Start) || r.Messages != nil && j.Start > r.served.Window.End && !r.endsEarly()
+	return r.served.Window.Contains(j.Start) || r.Result.Messages != nil && j.Start > r.served.Window.End && !r.endsEarly()
 }
 
 // messageLatencies returns the latencies of a queue's messages. Unlike a request without a
@@ -160,12 +160,12 @@ func (r *run) messageLatencies() latencies {
 // leader to lose. It returns false if no leader was ever elected, and for swarm runs, whose faults
 // are random anyway.
 func (r *run) missesLeader() bool {
-	if len(r.Leaders) == 0 || r.Scenario.Config != nil {
+	if len(r.Result.Leaders) == 0 || r.Result.Scenario.Config != nil {
 		return false
 	}
-	return slices.ContainsFunc(r.Faults, func(f sim.Fault) bool {
+	return slices.ContainsFunc(r.Result.Faults, func(f sim.Fault) bool {
 		start, _ := f.Window()
-		return start < r.Leaders[0].At && aimsAtLeader(f)
+		return start < r.Result.Leaders[0].At && aimsAtLeader(f)
 	})
 }
 
@@ -186,8 +186,8 @@ func aimsAtLeader(f sim.Fault) bool {
 
 // lateFaults returns the number of faults that start after the clients have stopped.
 func (r *run) lateFaults() (n int) {
-	for _, f := range r.Faults {
-		if start, _ := f.Window(); start >= r.Scenario.Duration {
+	for _, f := range r.Result.Faults {
+		if start, _ := f.Window(); start >= r.Result.Scenario.Duration {
 			n++
 		}
 	}
@@ -249,23 +249,23 @@ type details struct {
 
 func (r *run) outcome(measures []Measure) *outcome {
 	o := &outcome{
-		fingerprint:  r.Fingerprint,
-		settings:     r.Scenario.Settings,
-		hasLeader:    len(r.Leaders) > 0,
+		fingerprint:  r.Result.Fingerprint,
+		settings:     r.Result.Scenario.Settings,
+		hasLeader:    len(r.Result.Leaders) > 0,
 		missesLeader: r.missesLeader(),
 		hasLateFault: r.lateFaults() > 0,
-		tooSlow:      r.TooSlow != "",
-		details:      details{Evidence: r.Evidence(), AtLeast: make(map[int]bool), Steps: make(map[int]float64)},
+		tooSlow:      r.Result.TooSlow != "",
+		details:      details{Evidence: r.Result.Evidence(), AtLeast: make(map[int]bool), Steps: make(map[int]float64)},
 	}
 	o.dropsMessages, o.DeadLetters = r.omittedMessages()
 	o.HasStages = r.served.HasStages()
-	o.OnlyLateFaults = o.hasLateFault && r.lateFaults() == len(r.Faults)
-	o.Discards = r.Messages != nil && r.Messages.Discarded > 0
+	o.OnlyLateFaults = o.hasLateFault && r.lateFaults() == len(r.Result.Faults)
+	o.Discards = r.Result.Messages != nil && r.Result.Messages.Discarded > 0
 	if o.Discards {
-		o.DiscardedShare = float64(r.Messages.Discarded) / float64(r.Messages.Confirmed)
+		o.DiscardedShare = float64(r.Result.Messages.Discarded) / float64(r.Result.Messages.Confirmed)
 	}
 	o.CountsEffects = (o.Discards || o.HasStages) && len(r.messagesWithEffects()) > 0
-	o.ChangesLeader = r.LeaderChanges() > 0
+	o.ChangesLeader = r.Result.LeaderChanges() > 0
 	o.SplitsClients = r.splitsClients()
 	o.Answered, o.Requests = r.served.Answered()
 	window := r.served.Whole().Window
@@ -311,9 +311,9 @@ func (r *run) splitsClients() bool {
 	hasSome := func(side sim.Target) bool {
 		machines, _ := side.Machines()
 		clients := slices.DeleteFunc(machines, func(id node.ID) bool { return id < workload.ClientID(1) })
-		return len(clients) > 0 && len(clients) < len(r.Scenario.Clients)
+		return len(clients) > 0 && len(clients) < len(r.Result.Scenario.Clients)
 	}
-	return r.Messages == nil && slices.ContainsFunc(r.Faults, func(f sim.Fault) bool {
+	return r.Result.Messages == nil && slices.ContainsFunc(r.Result.Faults, func(f sim.Fault) bool {
 		traits := sim.TraitsOf(f)
 		return traits.Cuts != "" && (hasSome(traits.Cuts) || hasSome(traits.Peers))
 	})

@@ -149,8 +149,8 @@ func TestEachMessageIsAccountedFor(t *testing.T) {
 		for _, options := range kinds {
 			name := fmt.Sprintf("%v, %+v", o, options)
 			r := newRun(lab.Run(o.scenario(3*time.Second, options), lab.Raft, 1), events{})
-			require.Empty(t, r.Violation, name)
-			all := r.Messages
+			require.Empty(t, r.Result.Violation, name)
+			all := r.Result.Messages
 			assert.Len(t, r.served.Waiting(), len(all.Messages), name)
 			assert.Len(t, r.served.GivenUp, all.Lost+all.Discarded+all.Dead, name)
 			assert.False(t, slices.ContainsFunc(r.served.Jobs, func(j served.Job) bool { return j.Outcome != data.OK }), name)

@@ -111,7 +111,7 @@ func validateDuring(during served.During, faults sim.Schedule, duration time.Dur
 
 // within restricts the run's metrics to the given span of time, and returns r.
 func (r *run) within(during served.During) *run {
-	r.served = r.served.Restrict(during.In(r.Faults))
+	r.served = r.served.Restrict(during.In(r.Result.Faults))
 	return r
 }
 

@@ -147,7 +147,7 @@ func (s Study) timeZero(scenario lab.Scenario, faults sim.Schedule, end time.Dur
 // ends before time zero.
 func (r *run) timeline(s Study) *timeline {
 	window := r.served.Window
-	zero, hasEvent := s.timeZero(r.Scenario, r.Faults, window.End)
+	zero, hasEvent := s.timeZero(r.Result.Scenario, r.Result.Faults, window.End)
 	if !hasEvent {
 		zero = s.baselineZero
 	}
@@ -160,7 +160,7 @@ func (r *run) timeline(s Study) *timeline {
 		l.From = digits.Milliseconds(start - zero)
 		l.addStalls(r.served.Waits(), start, zero)
 	}
-	for _, f := range r.Faults {
+	for _, f := range r.Result.Faults {
 		start, end := f.Window()
 		if end == 0 {
 			end = window.End
@@ -169,7 +169,7 @@ func (r *run) timeline(s Study) *timeline {
 			l.Faults = append(l.Faults, timedFault{digits.Milliseconds(start - zero), digits.Milliseconds(end - zero), f.Kind(), f.Label()})
 		}
 	}
-	if burst, hasBurst := burstOf(r.Scenario); hasBurst {
+	if burst, hasBurst := burstOf(r.Result.Scenario); hasBurst {
 		l.Faults = append(l.Faults, timedFault{digits.Milliseconds(burst.Start - zero), digits.Milliseconds(burst.End - zero), "burst", "burst"})
 	}
 	slices.SortStableFunc(l.Faults, func(a, b timedFault) int { return cmp.Compare(a.Start, b.Start) })
@@ -194,7 +194,7 @@ func (r *run) timeline(s Study) *timeline {
 	l.CanLead = indexOf(s.Measure, Leaderless) >= 0 && r.needsLeader()
 	if l.CanLead {
 		for _, without := range r.leadership.Leaderless {
-			l.Leaderless.add(served.Span{Start: without.Start, End: min(without.End, r.Length)}, zero)
+			l.Leaderless.add(served.Span{Start: without.Start, End: min(without.End, r.Result.Length)}, zero)
 		}
 	}
 	return l

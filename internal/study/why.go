@@ -26,7 +26,7 @@ func (e *events) recordCauses(w *sim.World, s lab.Scenario) {
 
 func (r *run) periodsWithoutLeader() critical.Leadership {
 	var l critical.Leadership
-	for _, leader := range r.Leaders {
+	for _, leader := range r.Result.Leaders {
 		l.Leaders = append(l.Leaders, critical.Leader(leader))
 	}
 	if r.needsLeader() {
@@ -88,7 +88,7 @@ func (r *run) pathOf(p period) critical.Path {
 // jobPeriods returns a period for each job that is included in the latency metrics.
 func (r *run) jobPeriods() []period {
 	kind := ofOperation
-	if r.Messages != nil {
+	if r.Result.Messages != nil {
 		kind = ofMessage
 	}
 	periods := make([]period, 0, len(r.served.Jobs))
@@ -124,10 +124,10 @@ func (r *run) leaderlessPeriods() (periods []period) {
 }
 
 func (r *run) firstLeaderPeriod() []period {
-	if len(r.Leaders) == 0 {
-		return []period{periodOf(ofLeaderless, served.Span{End: r.Length})}
+	if len(r.Result.Leaders) == 0 {
+		return []period{periodOf(ofLeaderless, served.Span{End: r.Result.Length})}
 	}
-	return []period{periodOf(ofLeaderless, served.Span{End: r.Leaders[0].At})}
+	return []period{periodOf(ofLeaderless, served.Span{End: r.Result.Leaders[0].At})}
 }
 
 // hasParts reports whether the metric can be split into components.
@@ -162,8 +162,8 @@ type causes struct {
 }
 
 func (r *run) causesOf(measures []Measure) *causes {
-	c := &causes{Splits: make(map[int]split), faults: r.Faults}
-	c.hasLossyNetwork = r.Scenario.World.Network.Loss+r.Scenario.World.Network.Corruption > 0
+	c := &causes{Splits: make(map[int]split), faults: r.Result.Faults}
+	c.hasLossyNetwork = r.Result.Scenario.World.Network.Loss+r.Result.Scenario.World.Network.Corruption > 0
 	var jobs []critical.Path
 	if slices.ContainsFunc(measures, func(m Measure) bool { return m.growsWithBacklog() || m.hasLimit() }) {
 		jobs = r.pathsOf(r.jobPeriods())

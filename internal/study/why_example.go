@@ -36,7 +36,7 @@ type Traced struct {
 	isLog bool
 }
 
-func newTraced(r *run) Traced { return Traced{r, isLog(r.Scenario)} }
+func newTraced(r *run) Traced { return Traced{r, isLog(r.Result.Scenario)} }
 
 // Trace repeats a run while recording the cause of each handler call. It returns an error if the
 // run cannot be reproduced.
@@ -92,7 +92,7 @@ func (t Traced) worded(text string) string {
 func (t Traced) firstFault() (at time.Duration, found bool) {
 	window := t.run.served.Window
 	first := window.End
-	for _, f := range t.run.Faults {
+	for _, f := range t.run.Result.Faults {
 		if start, _ := f.Window(); window.Contains(start) {
 			first = min(first, start)
 		}
@@ -106,7 +106,7 @@ func (t Traced) firstFault() (at time.Duration, found bool) {
 // allJobs returns a period for every job in the run, including jobs outside the measurement window.
 func (t Traced) allJobs() (periods []period) {
 	kind := ofOperation
-	if t.run.Messages != nil {
+	if t.run.Result.Messages != nil {
 		kind = ofMessage
 	}
 	for _, j := range t.run.served.Jobs {
@@ -208,8 +208,8 @@ func (t *Table) pointID(m Measure, position, protocol int) int {
 func (t *Table) exampleIn(c typical, seed uint64) (Example, error) {
 	s := t.plan.positions[c.position].scenario.WithChecker(linearizability.CheckerFast)
 	traced := trace(s, t.plan.study.Protocols[c.protocol], seed)
-	if traced.run.Err != nil {
-		return Example{}, traced.run.Err
+	if traced.run.Result.Err != nil {
+		return Example{}, traced.run.Result.Err
 	}
 	at := t.plan.positions[c.position]
 	traced.run = traced.run.within(at.during).inGroup(t.plan.study.GroupBy, at)

@@ -53,7 +53,7 @@ func (r *run) loadOf(jobs []critical.Path) *load {
 	for resource, share := range l.Busy {
 		l.Busy[resource] = min(1, share/max(1-l.Leaderless, 0.5))
 	}
-	if r.Messages != nil {
+	if r.Result.Messages != nil {
 		r.addQueue(l, flow)
 		return l
 	}
@@ -67,7 +67,7 @@ func (r *run) loadOf(jobs []critical.Path) *load {
 			unanswered++
 		}
 	}
-	l.Waits = slices.ContainsFunc(r.Scenario.Clients, func(c lab.Load) bool { return c.Sessions > 0 })
+	l.Waits = slices.ContainsFunc(r.Result.Scenario.Clients, func(c lab.Load) bool { return c.Sessions > 0 })
 	l.KeepsUp = !l.Waits && float64(r.served.Completed(flow)) >= nearlyAll*float64(begun)
 	l.Unanswered = float64(unanswered) / float64(max(begun, 1))
 	l.PhaseLimits = r.limitsOfPhases(flow, jobs)
@@ -80,7 +80,7 @@ func (r *run) loadOf(jobs []critical.Path) *load {
 // completed ones started during the warm-up or their clients timed out. To save work, counted
 // supplies the paths already computed for the latency metrics.
 func (r *run) completedPaths(flow served.Span, counted []critical.Path) (paths []critical.Path) {
-	if r.Messages != nil {
+	if r.Result.Messages != nil {
 		return nil
 	}
 	for _, j := range r.served.Jobs {
@@ -326,7 +326,7 @@ func (t *Table) busyShares(row Row, protocol int) (shares []BusyShare) {
 // Averaging over the whole run would hide a bottleneck that moves between resources.
 func (r *run) limitsOfPhases(flow served.Span, jobs []critical.Path) (limits []string) {
 	const maxPhases = 10 // skip short phases, which are noisy and each cost a pass over the run
-	for _, p := range phasesOf(r.Faults, flow) {
+	for _, p := range phasesOf(r.Result.Faults, flow) {
 		phase := p.Span
 		if phase == flow || phase.Length() < flow.Length()/maxPhases {
 			continue

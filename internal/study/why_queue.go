@@ -36,7 +36,7 @@ func (r *run) messagePath(j served.Job) critical.Path {
 		if r.served.IsBeingHandled(stage, end) {
 			part = critical.Work
 		}
-		p.addUntil(end, part, workload.ClientID(r.Messages.Messages[stage.Message()].Times.Consumer))
+		p.addUntil(end, part, workload.ClientID(r.Result.Messages.Messages[stage.Message()].Times.Consumer))
 	}
 	return critical.Path{Span: j.Span, Steps: p.steps}
 }
@@ -46,7 +46,7 @@ func (r *run) messagePath(j served.Job) critical.Path {
 // The duration of each component is exact. However, waits inside the queue are measured by the
 // queue's own clock, so their positions between sending and receiving are only estimates.
 func (r *run) stagePath(j served.Job) critical.Path {
-	m := &r.Messages.Messages[j.Message()]
+	m := &r.Result.Messages.Messages[j.Message()]
 	t := m.Times
 	p := messageSteps{at: j.Start}
 	if t.Received == 0 {
@@ -85,21 +85,21 @@ func (r *run) stagePath(j served.Job) critical.Path {
 
 // outagePath returns the critical path through a response gap.
 func (r *run) outagePath(gap served.Span) critical.Path {
-	if r.Messages == nil {
+	if r.Result.Messages == nil {
 		return r.paths.Outage(gap)
 	}
 	var blocked, tooFew []served.Span
-	for _, period := range r.Messages.TooFewInSync {
+	for _, period := range r.Result.Messages.TooFewInSync {
 		tooFew = append(tooFew, served.Span(period))
 	}
-	for i := range r.Messages.Messages {
-		m := &r.Messages.Messages[i]
+	for i := range r.Result.Messages.Messages {
+		m := &r.Result.Messages.Messages[i]
 		if wait := (served.Span{Start: m.Sent, End: m.Sent + m.Times.Blocked}); wait.Within(gap) > 0 {
 			blocked = append(blocked, wait)
 		}
 	}
 	var noConsumer []served.Span
-	for _, stall := range r.Messages.Stalls {
+	for _, stall := range r.Result.Messages.Stalls {
 		for _, period := range stall.NoConsumer {
 			noConsumer = append(noConsumer, served.Span(period))
 		}
@@ -111,7 +111,7 @@ func (r *run) outagePath(gap served.Span) critical.Path {
 // been elected.
 func (r *run) leaderAt(at time.Duration) node.ID {
 	leader := node.ID(1)
-	for _, change := range r.Leaders {
+	for _, change := range r.Result.Leaders {
 		if change.At <= at && change.Leader != 0 {
 			leader = change.Leader
 		}
@@ -133,7 +133,7 @@ func (r *run) stallsOf(client int) []stall {
 		return known
 	}
 	stalls := r.failoversOf(client)
-	for _, period := range r.Messages.TooFewInSync {
+	for _, period := range r.Result.Messages.TooFewInSync {
 		stalls = withStall(stalls, stall{served.Span(period), critical.NoQuorum})
 	}
 	sample := served.Latencies(r.served.Requests, r.served.Window)

@@ -42,21 +42,21 @@ func (q *queueLoad) add(one queueLoad, runs int) {
 }
 
 func (r *run) queueLoad(flow served.Span) queueLoad {
-	all := float64(max(1, len(r.Messages.Messages)))
+	all := float64(max(1, len(r.Result.Messages.Messages)))
 	produced := r.produced(served.Span{End: served.Forever})
 	return queueLoad{
 		Expired:     r.expiredShare(flow),
-		Overflowed:  float64(r.Messages.Overflowed) / all,
+		Overflowed:  float64(r.Result.Messages.Overflowed) / all,
 		Dropped:     float64(produced-len(r.served.Jobs)) / float64(max(1, produced)),
 		Overdue:     float64(r.overdueMessages()) / float64(max(1, produced)),
-		IdleMembers: r.Messages.IdleMembers > 0,
+		IdleMembers: r.Result.Messages.IdleMembers > 0,
 	}
 }
 
 // produced returns the number of messages that the producers created during the period, including
 // messages that were later dropped or rejected.
 func (r *run) produced(period served.Span) (n int) {
-	for _, m := range r.Messages.Messages {
+	for _, m := range r.Result.Messages.Messages {
 		if !m.ByHandler && period.Contains(m.Made) {
 			n++
 		}
@@ -68,7 +68,7 @@ func (r *run) produced(period served.Span) (n int) {
 // rejected.
 func (r *run) expiredShare(period served.Span) float64 {
 	rejected, all := 0, 0
-	for _, o := range r.Operations {
+	for _, o := range r.Result.Operations {
 		if _, acknowledges := o.Input.(linearizability.Acknowledge); !acknowledges || !period.Contains(o.Called) {
 			continue
 		}
@@ -98,7 +98,7 @@ func (r *run) overdueMessages() (n int) {
 
 // outlastsFault reports whether any fault ends while job j is in progress.
 func (r *run) outlastsFault(j served.Job) bool {
-	return slices.ContainsFunc(r.Faults, func(f sim.Fault) bool {
+	return slices.ContainsFunc(r.Result.Faults, func(f sim.Fault) bool {
 		_, end := f.Window()
 		return j.Contains(end)
 	})
@@ -111,17 +111,17 @@ func (r *run) addQueue(l *load, flow served.Span) {
 	const nearlyAll = 0.95
 	l.IsQueue = true
 	l.Queue = r.queueLoad(flow)
-	l.SharesSyncs = !r.Scenario.Settings.NoBatching
+	l.SharesSyncs = !r.Result.Scenario.Settings.NoBatching
 
 	l.KeepsUp = float64(r.served.Completed(flow)) >= nearlyAll*float64(r.produced(flow))
 
 	outages := make(map[int][]stall) // keyed by client
-	for i := range r.Scenario.Clients {
+	for i := range r.Result.Scenario.Clients {
 		outages[i+1] = r.outagesOf(i + 1)
 	}
 	var queued, unsent, abandoned []served.Span
 	for _, j := range r.served.Stages {
-		away := outages[r.Messages.Messages[j.Message()].Times.Consumer]
+		away := outages[r.Result.Messages.Messages[j.Message()].Times.Consumer]
 		for _, s := range stallsIn(j.Span, away) {
 			abandoned = append(abandoned, s.Span)
 		}
@@ -169,7 +169,7 @@ func outside(span served.Span, stalls []stall) (parts []served.Span) {
 // process messages concurrently, because they are limited only by their prefetch count.
 func (r *run) busiestConsumer(flow served.Span, outages map[int][]stall) (longest time.Duration) {
 	work := make(map[int][]served.Span)
-	for _, w := range r.Messages.Worked {
+	for _, w := range r.Result.Messages.Worked {
 		work[w.Machine] = append(work[w.Machine], outside(served.Span{Start: w.Began, End: w.Ended}, outages[w.Machine])...)
 	}
 	for _, spans := range work {

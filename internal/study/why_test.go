@@ -140,7 +140,7 @@ func assertPathsAreWhole(t *testing.T, r *run) {
 		}
 		require.Equal(t, path.End, at, p.name())
 		if p.kind == ofOperation && p.Outcome == data.OK {
-			require.Zero(t, path.Time(critical.Unassigned), "%s of %s: %+v", p.name(), r.Protocol.Name, path)
+			require.Zero(t, path.Time(critical.Unassigned), "%s of %s: %+v", p.name(), r.Result.Protocol.Name, path)
 		}
 	}
 }
@@ -331,11 +331,11 @@ func TestOutageWithSlowFollowerDisks(t *testing.T) {
 			steppedDown := r.paths.Leaderless[1].Start
 			assert.InDelta(t, digits.Milliseconds(steppedDown-path.Start), digits.Milliseconds(path.Time(critical.Disk)), 10, "seed %d", seed)
 
-			last := slices.IndexFunc(r.Leaders, func(l lab.Leadership) bool { return l.At > path.End })
+			last := slices.IndexFunc(r.Result.Leaders, func(l lab.Leadership) bool { return l.At > path.End })
 			if last < 0 {
-				last = len(r.Leaders)
+				last = len(r.Result.Leaders)
 			}
-			winner := r.Leaders[last-1]
+			winner := r.Result.Leaders[last-1]
 			began := beginningsOfTerms(t, s, seed)
 			election := path.Time(critical.Election)
 			const preVoteTime = 5 * ms

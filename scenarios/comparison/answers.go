@@ -13,7 +13,7 @@ import (
 // clients.
 func latenciesOf(o *observed, from time.Duration) map[int][]float64 {
 	all := make(map[int][]float64)
-	for _, op := range o.Operations {
+	for _, op := range o.Result.Operations {
 		if op.Outcome == linearizability.OutcomeOK && op.Called >= from {
 			l := digits.Milliseconds(op.Latency())
 			all[0], all[op.Machine] = append(all[0], l), append(all[op.Machine], l)
@@ -27,7 +27,7 @@ func latenciesOf(o *observed, from time.Duration) map[int][]float64 {
 
 // responses returns the completion times of all successful operations, in ascending order.
 func responses(o *observed) (at []time.Duration) {
-	for _, op := range o.Operations {
+	for _, op := range o.Result.Operations {
 		if op.Outcome == linearizability.OutcomeOK {
 			at = append(at, op.Ended)
 		}

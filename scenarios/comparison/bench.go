@@ -210,7 +210,7 @@ func (writeSink) Restore([]byte) error { return nil }
 
 // observed holds the results of one benchmark run.
 type observed struct {
-	*lab.Result
+	Result *lab.Result
 	*counter
 	span      time.Duration
 	responses int // total number of responses received by clients

@@ -24,7 +24,7 @@ func TestWriteSinkChangesNoRun(t *testing.T) {
 			b.machine = func() rsm.StateMachine { return rsm.NewKeyValue() }
 			store, err := b.run(p, trial{seed: 1})
 			require.NoError(t, err)
-			assert.Equal(t, store.Fingerprint, sink.Fingerprint, "%s, reads: %v", p.Name, reads)
+			assert.Equal(t, store.Result.Fingerprint, sink.Result.Fingerprint, "%s, reads: %v", p.Name, reads)
 		}
 	}
 }

@@ -100,12 +100,12 @@ func measureDistance(p lab.Protocol, at trial) (numbers, error) {
 	if err != nil {
 		return nil, err
 	}
-	measured := numbers{"leaders elected": float64(len(o.Leaders))}
+	measured := numbers{"leaders elected": float64(len(o.Result.Leaders))}
 	if len(watch.sent) > 0 {
 		measured["first call for election"] = digits.Milliseconds(watch.sent[0].at)
 	}
-	if n := len(o.Leaders); n > 0 {
-		measured["round trip to a majority"] = toMajority(world.Network.Regions, int(o.Leaders[n-1].Leader))
+	if n := len(o.Result.Leaders); n > 0 {
+		measured["round trip to a majority"] = toMajority(world.Network.Regions, int(o.Result.Leaders[n-1].Leader))
 	}
 	late := latenciesOf(o, firstResponse(o, 0)) // exclude operations that waited for the election
 	best := -1.0

@@ -142,11 +142,11 @@ func measureFailOver(p lab.Protocol, at trial) (numbers, error) {
 	if err != nil {
 		return nil, err
 	}
-	next := slices.IndexFunc(o.Leaders, func(l lab.Leadership) bool { return l.At > crash })
+	next := slices.IndexFunc(o.Result.Leaders, func(l lab.Leadership) bool { return l.At > crash })
 	if next < 1 || len(watch.candidacies) == 0 {
 		return numbers{}, nil // there was no leader to crash, or no successor has been elected yet
 	}
-	stood, leader := watch.candidacies[0].at, o.Leaders[next]
+	stood, leader := watch.candidacies[0].at, o.Result.Leaders[next]
 	back := firstResponse(o, leader.At)
 	if back == 0 {
 		return numbers{}, nil

@@ -80,7 +80,7 @@ func measurePartition(p lab.Protocol, at trial) (numbers, error) {
 	service := study.Served(o.Result)
 	service.Window = served.Span{Start: partitionFrom, End: partitionUntil}
 	elected := 0
-	for _, l := range o.Leaders {
+	for _, l := range o.Result.Leaders {
 		if l.At > partitionFrom && l.At <= partitionUntil {
 			elected++
 		}

@@ -66,7 +66,7 @@ func measureRecovery(p lab.Protocol, at trial) (numbers, error) {
 	measured["until it has anything new"] = digits.Milliseconds(r.fresh - r.up)
 	measured["messages to it"], measured["bytes to it"] = float64(r.messages), float64(r.bytes)
 	var latencies []float64
-	for _, op := range o.Operations {
+	for _, op := range o.Result.Operations {
 		if op.Outcome == linearizability.OutcomeOK && op.Ended > r.up && op.Called <= r.caughtUp {
 			latencies = append(latencies, digits.Milliseconds(op.Latency()))
 		}

@@ -46,12 +46,12 @@ func playMembership(seed uint64, reachesS4 bool) (Outcome, error) {
 	config.CheckQuorum = false
 	config.LearningRounds = 0
 	for range 5 {
-		s.AddServer(func(env node.Env) node.Handler { return raft.New(env, config, rsm.NewRegister()) })
+		s.World.AddServer(func(env node.Env) node.Handler { return raft.New(env, config, rsm.NewRegister()) })
 	}
 	s.checkInvariants()
 	const silent, back = 30 * time.Millisecond, 80 * time.Millisecond
 	var voters []string // servers that vote for S1 after it rejoins
-	s.Observe(sim.ObserverFunc(func(e *sim.Event) {
+	s.World.Observe(sim.ObserverFunc(func(e *sim.Event) {
 		if vote, ok := e.Message.(raft.RequestVoteReply); ok && vote.Granted && e.Peer == 1 && e.At > back {
 			voters = append(voters, sim.Name(e.Machine))
 		}
@@ -65,11 +65,11 @@ func playMembership(seed uint64, reachesS4 bool) (Outcome, error) {
 		startElection(back+5*time.Millisecond, 1, 1),
 		startElection(back+15*time.Millisecond, 1, 2),
 	)
-	s.Inject(membershipFaults(silent, back, reachesS4))
-	if err := s.Run(back); err != nil {
+	s.World.Inject(membershipFaults(silent, back, reachesS4))
+	if err := s.World.Run(back); err != nil {
 		return s.outcome, err
 	}
-	if second, ok := s.Handler(2).(*raft.Server); !ok || second.Role() != raft.Leader {
+	if second, ok := s.World.Handler(2).(*raft.Server); !ok || second.Role() != raft.Leader {
 		return s.outcome, errors.New("S2 is not the leader")
 	}
 	committed, term := committedBy(s.World, 5)
@@ -81,7 +81,7 @@ func playMembership(seed uint64, reachesS4 bool) (Outcome, error) {
 		refused = refused || a.ID == 2 && a.Status == rsm.Refused
 		granted = granted || a.ID == 2 && a.Status == rsm.OK
 	}
-	first := s.Handler(1).(*raft.Server)
+	first := s.World.Handler(1).(*raft.Server)
 	wins := first.Role() == raft.Leader && first.Term() == 3
 	slices.Sort(voters)
 	votes := strings.Join(slices.Compact(voters), " ")

@@ -16,7 +16,7 @@ import (
 
 // stage is a scripted simulation for a case study. It records notable events in a timeline.
 type stage struct {
-	*sim.World
+	World          *sim.World
 	outcome        Outcome
 	scriptedClient *scriptedClient
 	events         []sim.Event // trace for the space-time diagram in Outcome.Account
@@ -28,8 +28,8 @@ const never = 1000 * time.Hour
 // newStage returns a simulation with a constant network latency of 1 ms.
 func newStage(seed uint64) *stage {
 	s := &stage{World: sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})}
-	s.Observe(sim.ObserverFunc(s.note), sim.Noted, sim.Crashed, sim.FaultBegan, sim.FaultEnded)
-	s.Observe(sim.ObserverFunc(func(e *sim.Event) { s.events = append(s.events, *e) }), sim.Sent, sim.Delivered, sim.Dropped, sim.Noted, sim.Crashed)
+	s.World.Observe(sim.ObserverFunc(s.note), sim.Noted, sim.Crashed, sim.FaultBegan, sim.FaultEnded)
+	s.World.Observe(sim.ObserverFunc(func(e *sim.Event) { s.events = append(s.events, *e) }), sim.Sent, sim.Delivered, sim.Dropped, sim.Noted, sim.Crashed)
 	return s
 }
 
@@ -71,13 +71,13 @@ func describeNote(e *sim.Event) (what string, ok bool) {
 
 // addScene appends an entry to the case study's timeline at the current virtual time.
 func (s *stage) addScene(format string, arguments ...any) {
-	s.outcome.Scenes = append(s.outcome.Scenes, Scene{s.Now(), fmt.Sprintf(format, arguments...)})
+	s.outcome.Scenes = append(s.outcome.Scenes, Scene{s.World.Now(), fmt.Sprintf(format, arguments...)})
 }
 
 // addScript adds a client that sends each of the messages at its scheduled time.
 func (s *stage) addScript(script ...scriptedMessage) {
 	s.scriptedClient = &scriptedClient{stage: s, script: script}
-	s.AddClient(func(env node.Env) node.Handler { s.scriptedClient.env = env; return s.scriptedClient })
+	s.World.AddClient(func(env node.Env) node.Handler { s.scriptedClient.env = env; return s.scriptedClient })
 }
 
 // scriptedMessage is a message to send to a server at a fixed time.
@@ -143,7 +143,7 @@ func (*scriptedClient) Synced(node.Sync, error) {}
 // checkInvariants arranges for the Raft safety invariants to be checked after every event.
 func (s *stage) checkInvariants() {
 	invariants := raft.NewInvariants()
-	s.Watch(func(id node.ID, h node.Handler) error {
+	s.World.Watch(func(id node.ID, h node.Handler) error {
 		if server, ok := h.(*raft.Server); ok {
 			return invariants.Check(id, server)
 		}
@@ -154,7 +154,7 @@ func (s *stage) checkInvariants() {
 // finish runs the simulation until the given time and stores a space-time diagram of all messages
 // in the outcome.
 func (s *stage) finish(until time.Duration) error {
-	err := s.Run(until)
+	err := s.World.Run(until)
 	s.outcome.Account = lab.SpaceTime(s.events)
 	return err
 }

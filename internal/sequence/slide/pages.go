@@ -84,9 +84,9 @@ func truncate(episodes []*sequence.Episode) []*Slide {
 
 // remainder is the part of an episode that is not on a slide yet.
 type remainder struct {
-	*sequence.Episode
-	step  int             // with which the remainder starts
-	pages []sequence.Page // candidates for the next slide, from the shortest to the longest
+	Episode *sequence.Episode
+	step    int             // with which the remainder starts
+	pages   []sequence.Page // candidates for the next slide, from the shortest to the longest
 }
 
 // paginate fills up to limit slides, and reports whether they contain the entire episodes.
@@ -103,14 +103,14 @@ func paginate(episodes []*sequence.Episode, limit int) (slides []*Slide, complet
 			return append(slides, s), true
 		}
 		s, lengths := fill(shown)
-		if s == nil && len(slides) > 0 && shown[0].Stepwise { // a column with tall labels needs the whole slide
+		if s == nil && len(slides) > 0 && shown[0].Episode.Stepwise { // a column with tall labels needs the whole slide
 			shown = shown[:1]
 			s, lengths = fill(shown)
 		}
 		if s == nil {
 			break
 		}
-		if shown[0].Stepwise || shown[0].Failover > 0 {
+		if shown[0].Episode.Stepwise || shown[0].Episode.Failover > 0 {
 			aligned := alignBreaks(shown, lengths)
 			if shorter := fitPages(shown, aligned); shorter != nil {
 				s, lengths = shorter, aligned
@@ -118,7 +118,7 @@ func paginate(episodes []*sequence.Episode, limit int) (slides []*Slide, complet
 		}
 		// The first slide of a scenario must make sense alone, even if that requires separate slides.
 		isFirstPair := len(slides) == 0 && len(shown) == 2
-		if first := shown[0]; isFirstPair && first.Stepwise && first.Until == 0 {
+		if first := shown[0]; isFirstPair && first.Episode.Stepwise && first.Episode.Until == 0 {
 			if min(first.pages[lengths[0]].Ending, shown[1].pages[lengths[1]].Ending) <= sequence.WithinRound {
 				break
 			}
@@ -126,7 +126,7 @@ func paginate(episodes []*sequence.Episode, limit int) (slides []*Slide, complet
 		slides = append(slides, s)
 		for i, r := range shown {
 			page := r.pages[lengths[i]]
-			r.step, r.pages = page.Step, r.Pages(&page)
+			r.step, r.pages = page.Step, r.Episode.Pages(&page)
 		}
 		rest = slices.DeleteFunc(rest, func(r *remainder) bool { return r.pages == nil })
 	}
@@ -194,7 +194,7 @@ func alignBreaks(shown []*remainder, longest []int) []int {
 				score = max(0, score-columnsPerEnding-1)
 			}
 			matches := upper.Step == lower.Step && (upper.Ending == sequence.AfterStep) == (lower.Ending == sequence.AfterStep)
-			if max(upper.Ending, lower.Ending) == sequence.AfterEpisode && shown[0].Until == 0 {
+			if max(upper.Ending, lower.Ending) == sequence.AfterEpisode && shown[0].Episode.Until == 0 {
 				matches = true // only one protocol has another step
 			}
 			if last == 0 {
