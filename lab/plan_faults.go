@@ -221,7 +221,8 @@ func (s Scenario) validateServersOnce(first uint64) error {
 // isNamedAsWritten reports whether s is a built-in scenario in which the user has not overridden
 // any field that a run might ignore.
 func (s *Scenario) isNamedAsWritten() bool {
-	return s.ignored == "" && !slices.ContainsFunc(s.overrides().drawnFields, func(field string) bool { return field != "Duration" })
+	isChanged := func(field string) bool { return field != "Duration" && s.overridesField(field) }
+	return s.ignored == "" && !slices.ContainsFunc(drawnFields, isChanged)
 }
 
 // replacingFaults returns the faults supplied by WithFaults or a schedule file, excluding any that

@@ -108,12 +108,12 @@ func (s Scenario) ignoredFieldNote(drawn *Scenario) string {
 		return ""
 	}
 	if s.purpose == forRun { // tests and studies have already rejected these fields
-		ours, overridden := s.isNamedSwarm(), s.overrides().drawnFields
+		ours := s.isNamedSwarm()
 		for _, field := range drawnFields {
 			if !s.has(field) {
 				continue
 			}
-			overridesSwarm := ours && slices.Contains(overridden, field)
+			overridesSwarm := ours && s.overridesField(field)
 			if overridesSwarm || !drawn.has(field) {
 				return field + " had no effect, because Vary is set. Use With or WithFaults instead."
 			}
@@ -129,7 +129,7 @@ func (s Scenario) ignoredFieldNote(drawn *Scenario) string {
 }
 
 // hasUserFaults reports whether the user has set the Faults field.
-func (s *Scenario) hasUserFaults() bool { return s.Faults != nil && s.overrides().faults }
+func (s *Scenario) hasUserFaults() bool { return s.Faults != nil && s.overridesField("Faults") }
 
 // withUserLoad returns the generated swarm scenario with its workload and clients replaced by those
 // of s, where s specifies them.
