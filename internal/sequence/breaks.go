@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/text/digits"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -103,7 +104,7 @@ func (b *builder) labelBreaks(page Page) {
 		case len(summary) == 0 && b.isRetry(p.Columns[i+1], start):
 			c.Top = []Line{{Bold: "Client"}, {Bold: "retries"}}
 		}
-		c.Top = append(c.Top, Line{Plain: "+" + formatDuration(end-start)})
+		c.Top = append(c.Top, Line{Plain: "+" + digits.Duration(end-start)})
 	}
 }
 

@@ -1,10 +1,8 @@
 package sequence
 
 import (
-	"fmt"
 	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"quorumlab/internal/text/explain"
@@ -221,16 +219,4 @@ func wrapLabel(heading, text string) []Line {
 		lines = append(lines, Line{Plain: strings.Join(wrapped[1:], " ")})
 	}
 	return lines
-}
-
-// formatDuration formats d with a precision that suits a slide.
-func formatDuration(d time.Duration) string {
-	switch milliseconds := d.Seconds() * 1000; {
-	case d >= 10*time.Second:
-		return fmt.Sprintf("%.1f s", d.Seconds())
-	case d >= 10*time.Millisecond || d%time.Millisecond == 0:
-		return fmt.Sprintf("%.0f ms", milliseconds)
-	default:
-		return fmt.Sprintf("%.1f ms", milliseconds)
-	}
 }

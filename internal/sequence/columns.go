@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/text/digits"
 	"quorumlab/node"
 )
 
@@ -314,7 +315,7 @@ func (b *builder) addViolation() {
 	c := b.addColumn(ViolationColumn, b.Episode.end, b.Violation.At, false)
 	c.Top = []Line{{Bold: "Violation"}}
 	if limit := b.Violation.Limit; limit > 0 && b.Violation.Deadline == c.At {
-		c.Top = append(c.Top, Line{Plain: "no response"}, Line{Plain: "in " + formatDuration(limit)})
+		c.Top = append(c.Top, Line{Plain: "no response"}, Line{Plain: "in " + digits.Duration(limit)})
 	} else if !b.Violation.InLastCall {
 		// This column follows the evidence, but the property may have been violated earlier.
 		c.Top = append(c.Top, Line{Plain: "by now"})

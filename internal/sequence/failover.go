@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/text/digits"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -71,7 +72,7 @@ func (e *Episode) timeFailover(lost loss, elected causal.Index) {
 			return
 		}
 	}
-	e.Elapsed, e.Outcome = formatDuration(e.Calls[elected].At-lost.at), "to elect"
+	e.Elapsed, e.Outcome = digits.Duration(e.Calls[elected].At-lost.at), "to elect"
 	e.measured = positionOf(elected)
 }
 

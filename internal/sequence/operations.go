@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/text/digits"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
@@ -109,7 +110,7 @@ func (e *Episode) timeOperation(o causal.Operation, commit causal.Index) {
 	if commit == causal.None {
 		end, e.Outcome = e.ReplyTo(o).Received, "to respond"
 	}
-	e.Elapsed = formatDuration(e.Calls[end].At - e.Calls[e.start.nextCall()].At)
+	e.Elapsed = digits.Duration(e.Calls[end].At - e.Calls[e.start.nextCall()].At)
 	e.measured = positionOf(end)
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/text/digits"
 	"quorumlab/node"
 )
 
@@ -180,7 +181,7 @@ func (o *outline) addColumn(c *Column, first *outlineEvent) {
 	if n := len(o.columns); n > 0 {
 		c.position = max(c.position, o.columns[n-1].position+1) // pages need distinct positions
 		if wait := first.at - o.latest; wait >= o.minWait {
-			label := []Line{{Bold: "Wait"}, {Plain: "+" + formatDuration(wait)}}
+			label := []Line{{Bold: "Wait"}, {Plain: "+" + digits.Duration(wait)}}
 			o.columns = append(o.columns, &Column{Kind: WaitColumn, At: o.latest, Top: label, position: c.position})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/text/digits"
 	"quorumlab/node"
 )
 
@@ -146,7 +147,7 @@ func (b *builder) labelSlowCopy(c *Column) {
 	}
 	if longest-shortest >= minDifference && longest >= minFactor*shortest {
 		slowest.Slow = true
-		c.Top = append(c.Top, Line{Plain: "(" + formatDuration(longest) + " to " + b.Hosts.Of(slowest.To) + ")"})
+		c.Top = append(c.Top, Line{Plain: "(" + digits.Duration(longest) + " to " + b.Hosts.Of(slowest.To) + ")"})
 	}
 }
 

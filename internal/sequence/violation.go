@@ -7,6 +7,7 @@ import (
 
 	"quorumlab/internal/simulation/causal"
 	"quorumlab/internal/simulation/narrator"
+	"quorumlab/internal/text/digits"
 	"quorumlab/sim"
 )
 
@@ -55,7 +56,7 @@ func (e *Episode) selectViolation(time.Duration) bool {
 		e.chooseLastCall(violator)
 	}
 	if v.Limit > 0 && v.Deadline < v.At {
-		lines := []Line{{Bold: "Deadline"}, {Bold: "missed"}, {Plain: "(" + formatDuration(v.Limit) + ")"}}
+		lines := []Line{{Bold: "Deadline"}, {Bold: "missed"}, {Plain: "(" + digits.Duration(v.Limit) + ")"}}
 		e.addNotice(notice{kind: FaultColumn, position: positionBefore(e.FirstCallAt(v.Deadline)), at: v.Deadline, lines: lines})
 	}
 	if v.Index != 0 {

@@ -1,10 +1,11 @@
-package queue
+package queue_test
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/lab/queue"
 	"quorumlab/mq"
 )
 
@@ -17,12 +18,13 @@ func TestWrongAnswerNamesTheField(t *testing.T) {
 	commit.Add(mq.Commit{Log: "l", Group: "g", Member: 1, Generation: 1})
 	describe.Add(mq.DescribeLog{Log: "l"})
 	describe.Add(mq.DescribeGroup{Log: "l", Group: "g"})
-	service, reference := mq.New(), new(referenceQueue)
+	service, reference := mq.New(), queue.Messaging{}.Workload().Reference()
 	apply := func(c mq.Command) error { return reference.Apply(mq.Encode(c), service.Apply(mq.Encode(c))) }
 	require.NoError(t, apply(join))
 	require.NoError(t, apply(commit))
 
-	reference.machine.Apply(mq.Commit{Log: "l", Group: "g", Member: 1, Generation: 1, Partition: 1})
+	missed := mq.Commit{Log: "l", Group: "g", Member: 1, Generation: 1, Partition: 1}
+	_ = reference.Apply(mq.Encode(missed), nil) // there is no response to check
 	require.EqualError(t, apply(describe),
 		`command 2 of 2 in a batch: DescribeGroup{Log "l", Group "g"} returned Partitions[1].Committed = false instead of true`)
 }

@@ -2,6 +2,7 @@
 package digits
 
 import (
+	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -72,3 +73,15 @@ func Milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Mi
 
 // Timestamp formats a point in virtual time for a timeline, such as "1.250 s".
 func Timestamp(at time.Duration) string { return strconv.FormatFloat(at.Seconds(), 'f', 3, 64) + " s" }
+
+// Duration formats d with a precision that suits a slide.
+func Duration(d time.Duration) string {
+	switch milliseconds := d.Seconds() * 1000; {
+	case d >= 10*time.Second:
+		return fmt.Sprintf("%.1f s", d.Seconds())
+	case d >= 10*time.Millisecond || d%time.Millisecond == 0:
+		return fmt.Sprintf("%.0f ms", milliseconds)
+	default:
+		return fmt.Sprintf("%.1f ms", milliseconds)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -26,4 +27,18 @@ func TestNeeded(t *testing.T) {
 	assert.Equal(t, Three, Needed(Number{Value: 24.49}, Number{Value: 165}, Number{Value: 24.51}))
 	assert.Equal(t, Three, Needed(Number{62.03, true}, Number{61.64, true}))
 	assert.Equal(t, Two, Needed(Number{Value: 24.1}, Number{Value: 24.4}, Number{Value: 25.2}, Number{Value: math.NaN()}))
+}
+
+func TestFormatDuration(t *testing.T) {
+	for d, want := range map[time.Duration]string{
+		0:                         "0 ms",
+		2340 * time.Microsecond:   "2.3 ms",
+		5 * time.Millisecond:      "5 ms",
+		204600 * time.Microsecond: "205 ms",
+		12340 * time.Millisecond:  "12.3 s",
+	} {
+		if got := Duration(d); got != want {
+			t.Errorf("Duration(%v) = %q, want %q", d, got, want)
+		}
+	}
 }
