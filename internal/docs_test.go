@@ -163,8 +163,8 @@ func TestReading(t *testing.T) {
 }
 
 func TestMarkedBlocks(t *testing.T) {
-	p := docs.Page{Lines: strings.Split("```\nold\n```\n<!-- exit: 0 1 -->\n```\na b\nc\n```\n`d`\n<!-- output: nightly -->\n```text\none\n```", "\n")}
-	assert.Equal(t, []docs.MarkedBlock{{Block: docs.Block{Line: 12, Text: "one\n"}, Argument: "nightly"}}, p.Marked("output"))
+	p := docs.Page{Lines: strings.Split("```\nold\n```\n<!-- exit: 0 1 -->\n```\na b\nc\n```\n`d`\n<!-- output: exhaustive -->\n```text\none\n```", "\n")}
+	assert.Equal(t, []docs.MarkedBlock{{Block: docs.Block{Line: 12, Text: "one\n"}, Argument: "exhaustive"}}, p.Marked("output"))
 	assert.Empty(t, p.Marked("file"))
 	assert.Equal(t, []docs.Command{{Line: 6, Text: "a b", Words: []string{"a", "b"}}, {Line: 7, Text: "c", Words: []string{"c"}, Exit: 1}}, p.CommandsAbove(12))
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // TestScenariosCanBeCopied gives each file of fault scenarios a package of its own, in another module. Running them all
-// takes as many links, so that waits for the night.
+// takes as many links, so only the exhaustive tests do that.
 func TestScenariosCanBeCopied(t *testing.T) {
 	testflags.OnlySlow(t)
 	clone, err := filepath.Abs("..")

@@ -33,7 +33,7 @@ func TestActionsKeepThePast(t *testing.T) {
 }
 
 func TestActionsKeepThePastOfEveryRun(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	checkActionsKeepThePast(t, true)
 }
 

@@ -123,7 +123,7 @@ func TestEveryRightAnswerCounts(t *testing.T) {
 		t.Run(a.challenge+"/"+a.name, func(t *testing.T) {
 			assert.True(t, judge(t, a.challenge, a.linkAt(a.from)).Solved, a.linkAt(a.from))
 			t.Run("later", func(t *testing.T) {
-				testflags.OnlyNightly(t)
+				testflags.OnlyExhaustive(t)
 				for ms := a.from + a.by; ms <= a.to; ms += a.by {
 					assert.True(t, judge(t, a.challenge, a.linkAt(ms)).Solved, a.linkAt(ms))
 				}

@@ -22,7 +22,7 @@ func TestContinuedRunsAreTheSame(t *testing.T) {
 }
 
 func TestManyContinuedRunsAreTheSame(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	compareContinuedRuns(t, 60)
 }
 

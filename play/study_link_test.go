@@ -98,7 +98,7 @@ func TestLinksToAnOutageAtTheEnd(t *testing.T) {
 }
 
 func TestLinksOfEachScenarioAndMeasure(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	for _, s := range offeredStudies().Scenarios {
 		t.Run(s.Name, func(t *testing.T) {
 			r := study.Request{Scenario: s.Name, Measure: []string{"p50", "gap", "leaderless", "availability", "throughput"}}

@@ -46,7 +46,7 @@ func TestCommandsPass(t *testing.T) {
 	}
 	check(t, "TestGraceful|TestUpgrade|TestKilledOnly|TestArgs", "-seed", "3", "-seeds", "1") // TestLogs runs TestTwoPrograms
 	t.Run("all seeds", func(t *testing.T) {
-		testflags.OnlyNightly(t)
+		testflags.OnlyExhaustive(t)
 		check(t, "TestTwoPrograms|TestGraceful|TestUpgrade|TestKilledOnly|TestEveryCrashPoint")
 	})
 }
@@ -103,7 +103,7 @@ func TestCommandsFail(t *testing.T) {
 }
 
 func TestCommandsShrink(t *testing.T) {
-	testflags.OnlyNightly(t) // TestForgetful shrinks a run of a function
+	testflags.OnlyExhaustive(t) // TestForgetful shrinks a run of a function
 	out, _ := commands(t, "TestBadForgets")
 	assert.Contains(t, out, ", shrunk to ")
 	assert.Contains(t, out, "and 1 fault:", "one fault is enough")
@@ -138,7 +138,7 @@ func TestLogs(t *testing.T) {
 }
 
 func TestCover(t *testing.T) {
-	testflags.OnlyNightly(t) // it links six binaries
+	testflags.OnlyExhaustive(t) // it links six binaries
 	cover := func(pattern string, flags ...string) (out string, passed bool) {
 		arguments := []string{"test", "./testdata/commands", "./testdata/commands/store", "-vet=off", "-count=1", "-run", "^(" + pattern + ")$"}
 		return leavesNothing(t, exec.Command("go", append(arguments, flags...)...))

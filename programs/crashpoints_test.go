@@ -24,7 +24,7 @@ import (
 // TestKillBetweenCalls has a store that empties a file before it writes. The default faults find that, and
 // the report has a command with the line.
 func TestKillBetweenCalls(t *testing.T) {
-	testflags.OnlyNightly(t) // it shrinks a long run; TestEveryCrashPoint has the same store
+	testflags.OnlyExhaustive(t) // it shrinks a long run; TestEveryCrashPoint has the same store
 	out := failing(t, "TestInPlace", "-shrink")
 	assert.Regexp(t, `(?s)and 1 fault:.*(kill|crash) of S1 after points_test.go:36\b`, out)
 	assert.Contains(t, out, "of S1 after truncating k")
@@ -56,7 +56,7 @@ func TestLostServers(t *testing.T) {
 	}
 	check(t, "-seed", "17") // S2 never returns
 	t.Run("all seeds", func(t *testing.T) {
-		testflags.OnlyNightly(t)
+		testflags.OnlyExhaustive(t)
 		check(t)
 	})
 }

@@ -125,7 +125,7 @@ func TestDurability(t *testing.T) {
 		for _, posix := range []bool{false, true} {
 			t.Run(fmt.Sprint(c.name, " ", posix), func(t *testing.T) {
 				if posix && c.name != "create and sync" {
-					testflags.OnlyNightly(t)
+					testflags.OnlyExhaustive(t)
 				}
 				seen, wanted := make(map[string]bool), strings.Fields(c.ext4)
 				if posix {
@@ -181,7 +181,7 @@ func TestPowerFailureUndoesCalls(t *testing.T) {
 	}
 	t.Run("POSIX", func(t *testing.T) { check(t, true) })
 	t.Run("ext4", func(t *testing.T) {
-		testflags.OnlyNightly(t)
+		testflags.OnlyExhaustive(t)
 		check(t, false)
 	})
 }

@@ -73,7 +73,7 @@ func TestToolchainElsewhere(t *testing.T) {
 // TestPathsOfToolchainElsewhere builds with the same Go in two folders, and with one build cache. The simulator
 // recognises the standard library by the paths of its files, so they must not be those of the other folder.
 func TestPathsOfToolchainElsewhere(t *testing.T) {
-	testflags.OnlyNightly(t) // it compiles the runtime
+	testflags.OnlyExhaustive(t) // it compiles the runtime
 	installed, err := toolchain.Installed()
 	require.NoError(t, err)
 	program := filepath.Join(t.TempDir(), "main.go")

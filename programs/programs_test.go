@@ -89,7 +89,7 @@ func TestForgetful(t *testing.T) {
 	command := replayCommand.FindString(out)
 	require.NotEmpty(t, command, out)
 	t.Run("again", func(t *testing.T) {
-		testflags.OnlyNightly(t) // it links the test once more; TestDocumentedOutput replays a run too
+		testflags.OnlyExhaustive(t) // it links the test once more; TestDocumentedOutput replays a run too
 		again, err := exec.Command("sh", "-c", command+" -vet=off").CombinedOutput()
 		require.Error(t, err)
 		assert.Contains(t, string(again), "Linearizability: ")
@@ -133,7 +133,7 @@ func TestLimits(t *testing.T) {
 
 // TestStuck has a function and a command that stop virtual time.
 func TestStuck(t *testing.T) {
-	testflags.OnlyNightly(t) // a run is stuck only after ten seconds of processor time
+	testflags.OnlyExhaustive(t) // a run is stuck only after ten seconds of processor time
 	command, _ := commands(t, "TestLoop", "-shrink=false")
 	for _, out := range []string{failing(t, "TestBusy"), command} {
 		assert.Contains(t, out, "spinning in a loop without sleeping")

@@ -1,17 +1,17 @@
 # The long searches, and the checks that need unusual tools or large builds.
 # They run by name or with .ci/run --all.
 
-# The command passes its nightly tests, with the upgrades of the server and all outputs of the manual.
+# The command passes its exhaustive tests, with the upgrades of the server and all outputs of the manual.
 step_slow-command() {
 	slow_tests ./cmd/quorumlab
 }
 
-# Studies pass their nightly tests, which try all combinations.
+# Studies pass their exhaustive tests, which try all combinations.
 step_slow-studies() {
 	slow_tests ./internal/study
 }
 
-# The packages that build other programs pass their nightly tests.
+# The packages that build other programs pass their exhaustive tests.
 step_slow-programs() {
 	need qemu-aarch64 qemu-user
 	slow_tests ./programs ./internal/tools/seeded ./internal/grading

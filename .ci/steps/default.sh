@@ -71,7 +71,7 @@ step_test() {
 	timed_tests ./...
 }
 
-# The slow checks pass. With --all, so do the nightly tests of the packages that have no separate step.
+# The slow checks pass. With --all, so do the exhaustive tests of the packages that have no separate step.
 step_slow() {
 	elsewhere='servertest|mqsim' # in the step server
 	[ "$slow_checks" != all ] || elsewhere+='|cmd/quorumlab|internal/study|programs|seeded|grading' # in the steps slow-…

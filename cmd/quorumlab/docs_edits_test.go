@@ -64,7 +64,7 @@ func writeOverlay(t *testing.T, dir, diff string) string {
 	return overlay
 }
 
-// TestDocumentedEdits checks that the edits in the manual still apply, because only the nightly
+// TestDocumentedEdits checks that the edits in the manual still apply, because only the exhaustive
 // tests run the edited packages.
 func TestDocumentedEdits(t *testing.T) {
 	pages, err := docs.Pages(root(t))

@@ -48,8 +48,8 @@ func checkOutputs(t *testing.T, clone, binaries string, p docs.Page) {
 	for _, shown := range p.Marked("output") {
 		t.Run(strconv.Itoa(shown.Line), func(t *testing.T) {
 			defer func() { skipped = skipped || t.Skipped() }()
-			if shown.Argument == "nightly" {
-				testflags.OnlyNightly(t)
+			if shown.Argument == "exhaustive" {
+				testflags.OnlyExhaustive(t)
 			}
 			current := reader.currentOutput(t, shown)
 			if !*update {

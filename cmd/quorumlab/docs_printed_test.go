@@ -127,7 +127,7 @@ func TestDocumentedClients(t *testing.T) {
 
 // A real run can't be repeated, so only -update looks at the picture.
 func TestDocumentedDrill(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	b := findPrinted(t, "tools/drill.md", "mosquitto")
 	t.Chdir(t.TempDir())
 	c := b.page.CommandsAbove(b.Line)[0]

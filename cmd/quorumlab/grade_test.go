@@ -43,7 +43,7 @@ func TestGradeRefusesBadInput(t *testing.T) {
 
 // TestGrade grades a solution that is correct only as long as its memory survives a crash.
 func TestGrade(t *testing.T) {
-	testflags.OnlyNightly(t) // compiles an exercise, and the standard library with other flags
+	testflags.OnlyExhaustive(t) // compiles an exercise, and the standard library with other flags
 	source, err := os.ReadFile("../../docs/exercises/grading/orders/solution/orders.go")
 	require.NoError(t, err)
 	text := strings.Replace(string(source), "strconv.Itoa(delivery.Order.ID)", "keyOf(delivery.Order)", 1) + `
@@ -61,7 +61,7 @@ func keyOf(o shop.Order) string {
 
 // TestGradeAClass grades good and bad submissions, each of which gives a row.
 func TestGradeAClass(t *testing.T) {
-	testflags.OnlyNightly(t) // links a program for each student
+	testflags.OnlyExhaustive(t) // links a program for each student
 	commit := func(body string) string {
 		source, err := os.ReadFile("../../docs/exercises/commit/commit.go")
 		require.NoError(t, err)

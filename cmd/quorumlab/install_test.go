@@ -41,7 +41,7 @@ func (o outside) run(code int, dir, name string, arguments ...string) string {
 // TestInstall installs the command and the library as docs/install.md says, from a repository with the
 // current files.
 func TestInstall(t *testing.T) {
-	testflags.OnlyNightly(t) // builds the command several times
+	testflags.OnlyExhaustive(t) // builds the command several times
 	work := t.TempDir()
 	folder := func(name string) string {
 		dir := filepath.Join(work, name)

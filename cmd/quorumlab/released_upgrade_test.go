@@ -37,7 +37,7 @@ func TestRollingUpgrade(t *testing.T) {
 	testflags.OnlySlow(t)
 	current := currentProgram(t)
 	t.Run("0.2", func(t *testing.T) {
-		testflags.OnlyNightly(t)
+		testflags.OnlyExhaustive(t)
 		old := buildRelease(t, "0.2")
 		for _, protocol := range []string{"raft", "paxos"} {
 			t.Run(protocol, func(t *testing.T) { startUpgradedCluster(t, old, protocol).upgrade(old, current) })
@@ -45,7 +45,7 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 	})
 	t.Run("0.3", func(t *testing.T) {
-		testflags.OnlyNightly(t)
+		testflags.OnlyExhaustive(t)
 		old := buildRelease(t, "0.3")
 		for _, protocol := range []string{"raft", "paxos"} {
 			t.Run(protocol, func(t *testing.T) {
@@ -58,7 +58,7 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 	})
 	t.Run("0.4", func(t *testing.T) {
-		testflags.OnlyNightly(t)
+		testflags.OnlyExhaustive(t)
 		old := buildRelease(t, "0.4")
 		for _, protocol := range []string{"raft", "paxos"} {
 			t.Run(protocol, func(t *testing.T) {
@@ -73,7 +73,7 @@ func TestRollingUpgrade(t *testing.T) {
 	})
 	for _, number := range []string{"0.5", "0.6", "0.7", "0.8"} {
 		t.Run(number, func(t *testing.T) {
-			testflags.OnlyNightly(t)
+			testflags.OnlyExhaustive(t)
 			testUpgradeInFormat3(t, buildRelease(t, number), current)
 		})
 	}

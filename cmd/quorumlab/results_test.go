@@ -71,7 +71,7 @@ func TestResultsHaveOneWriter(t *testing.T) {
 // TestResultsContinueAfterAnyByte: a file that is cut off never passes, and its command completes it. Package
 // seeded has this test for the third command.
 func TestResultsContinueAfterAnyByte(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	t.Chdir(t.TempDir())
 	for _, name := range []string{"run", "compare"} {
 		command := commandsWithResults[name] + "--results part.jsonl"

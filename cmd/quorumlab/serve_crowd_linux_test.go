@@ -28,9 +28,9 @@ const (
 
 // crowds has each kind of request that can be large, or can have a large answer.
 var crowds = []struct {
-	name          string
-	slow, nightly int // clients; zero if only the nightly checks have time for it
-	run           func(crowd)
+	name             string
+	slow, exhaustive int // clients; zero if only the exhaustive tests have time for it
+	run              func(crowd)
 }{
 	{"amqp-publish", 0, 100, crowd.publishAMQP},
 	{"amqp-longest", 0, 20, crowd.publishLongestAMQP},
@@ -71,16 +71,16 @@ func TestCrowds(t *testing.T) {
 	for _, kind := range crowds {
 		t.Run(kind.name, func(t *testing.T) {
 			if kind.slow == 0 {
-				testflags.OnlyNightly(t)
+				testflags.OnlyExhaustive(t)
 			}
-			checkCrowd(t, kind.run, testflags.SlowAmount(kind.slow, kind.nightly), startLimited(t))
+			checkCrowd(t, kind.run, testflags.SlowAmount(kind.slow, kind.exhaustive), startLimited(t))
 		})
 	}
 }
 
 // TestCrowdsInThreeProcesses has the crowds whose messages or copies go to the other servers.
 func TestCrowdsInThreeProcesses(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	replicated := []string{"amqp-longest", "amqp-burst", "amqp-consume", "kafka-groups"}
 	for _, protocol := range broker.Protocols() {
 		for _, kind := range crowds {
@@ -92,7 +92,7 @@ func TestCrowdsInThreeProcesses(t *testing.T) {
 				start := func(id string) *serveProcess {
 					return startLimited(t, "--protocol", protocol, "--id", id, "--peers", peers)
 				}
-				checkCrowd(t, kind.run, kind.nightly, start("1"), start("2"), start("3"))
+				checkCrowd(t, kind.run, kind.exhaustive, start("1"), start("2"), start("3"))
 			})
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // Long messages leave long buffers in each of the three servers. Together, these must not use so much of
 // the smallest --memory that publishers stay blocked although the queue is empty.
 func TestLongMessagesLeaveNoMemoryBehind(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	server := startServe(t, currentProgram(t), "--dir", t.TempDir(), "--memory", "64MiB")
 	consumer := server.dial()
 	consumer.declare("q", nil)

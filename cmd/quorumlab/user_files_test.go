@@ -33,17 +33,17 @@ var writers = []writer{
 	{line: "check CLONE/docs/course/stale-read.jsonl --out .", exit: exitViolation, only: testflags.OnlySlow},
 	{line: "run steady --set duration=1s --set clients=1 --trace --out out", only: testflags.OnlySlow},
 	{line: "run steady --set duration=1s --set clients=1 --seeds 3 --out out", only: testflags.OnlySlow},
-	{line: "replay replay.json --out .", exit: exitViolation, only: testflags.OnlyNightly, prepare: saveFailingRun},
+	{line: "replay replay.json --out .", exit: exitViolation, only: testflags.OnlyExhaustive, prepare: saveFailingRun},
 	{line: "shrink replay.json --runs 1", only: testflags.OnlySlow, prepare: saveFailingRun},
-	{line: "compare leader-crash cost", only: testflags.OnlyNightly},
+	{line: "compare leader-crash cost", only: testflags.OnlyExhaustive},
 	{line: smallStudy, only: testflags.OnlySlow},
 	{line: "merge study.jsonl", only: testflags.OnlySlow, prepare: saveStudy},
 	{line: "experiment dueling-proposers --trials 200 --out out", only: testflags.OnlySlow},
 	{line: "play --out site", only: testflags.OnlySlow, prepare: cacheEngine},
 	{line: "maelstrom test -w broadcast --node-count 1 --time-limit 1 --bin CLONE/programs/maelstrom/testdata/broadcast.py", only: testflags.OnlySlow, prepare: needPython},
-	{line: "grade class --exercise orders", only: testflags.OnlyNightly, prepare: saveSubmissions},
-	{line: "bugs vote-twice --shrink=false --out out", only: testflags.OnlyNightly},
-	{line: "drill quorumlab --for 5s --faults kill", only: testflags.OnlyNightly},
+	{line: "grade class --exercise orders", only: testflags.OnlyExhaustive, prepare: saveSubmissions},
+	{line: "bugs vote-twice --shrink=false --out out", only: testflags.OnlyExhaustive},
+	{line: "drill quorumlab --for 5s --faults kill", only: testflags.OnlyExhaustive},
 }
 
 func TestUserFilesHaveARowForEachCommand(t *testing.T) {

@@ -194,7 +194,7 @@ func TestChallengesByKeyboard(t *testing.T) {
 	for lesson, solve := range keyboardSolutions {
 		t.Run(lesson, func(t *testing.T) {
 			if lesson != "02-a-bad-network" && lesson != "10-members" {
-				testflags.OnlyNightly(t)
+				testflags.OnlyExhaustive(t)
 			}
 			ctx := read(t, address+"/course/"+lesson+".html")
 			do(t, ctx, emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-reduced-motion", Value: "reduce"}}))

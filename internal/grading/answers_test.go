@@ -88,7 +88,7 @@ func (a answer) name() string  { return a[1] }
 // solutions pass, without a step that is blamed.
 func TestAnswers(t *testing.T) {
 	grading.NotNow(t)
-	testflags.OnlyNightly(t) // compiles many packages
+	testflags.OnlyExhaustive(t) // compiles many packages
 	for _, g := range graders {
 		t.Run(g.name, func(t *testing.T) { checkAnswers(t, g.name, g.mistakes, g.correct) })
 	}

@@ -45,7 +45,7 @@ func giveUp() { switch os.Getenv("ENDING") {
 // TestEndings checks that the report names the line, and that the other parts keep their points.
 func TestEndings(t *testing.T) {
 	grading.NotNow(t)
-	testflags.OnlyNightly(t) // links many programs
+	testflags.OnlyExhaustive(t) // links many programs
 	for _, c := range []struct {
 		exercise, before string
 		points, endings  int

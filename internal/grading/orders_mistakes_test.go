@@ -317,7 +317,7 @@ func TestWrongOrders(t *testing.T) {
 		if !passedBefore[stage] {
 			passedBefore[stage] = true
 			t.Run("the stage before", func(t *testing.T) {
-				testflags.OnlyNightly(t)
+				testflags.OnlyExhaustive(t)
 				require.NoError(t, parts[i-1].Try())
 			})
 		}

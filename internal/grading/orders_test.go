@@ -151,7 +151,7 @@ func TestCorrectOrders(t *testing.T) {
 	for i, s := range correctOrders {
 		t.Run(s.name, func(t *testing.T) {
 			if i > 0 {
-				testflags.OnlyNightly(t)
+				testflags.OnlyExhaustive(t)
 			}
 			parts := ordersgrader.Parts(t, noSource, s.produce, s.consume)
 			// The last stage has the faults and the kinds of orders of all others.

@@ -12,13 +12,13 @@ import (
 
 // TestDefaultFindsMistakes runs the default test of the textbook Paxos with each mistake.
 func TestDefaultFindsMistakes(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	assert.Empty(t, textbook.Paxos.Test(t, mistakes), "the default test must find every mistake")
 }
 
 // TestDefaultPassesStyles runs the default test on correct variants of the textbook Paxos.
 func TestDefaultPassesStyles(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	passed := textbook.Paxos.Test(t, styles)
 	for _, v := range styles {
 		assert.Contains(t, passed, v.Name)

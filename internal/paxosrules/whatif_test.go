@@ -29,7 +29,7 @@ func showsLostPromise(t *testing.T, report string) {
 
 // TestWhatIf checks the answers that a student gets from a modified copy of the example.
 func TestWhatIf(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	textbook.Paxos.Ask(t, questions)
 }
 

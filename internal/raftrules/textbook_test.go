@@ -20,7 +20,7 @@ func variants(mistakes []mistake) (all []textbook.Variant) {
 
 // TestDefaultFindsMistakes runs the default test of the textbook Raft with each mistake.
 func TestDefaultFindsMistakes(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	missed := textbook.Raft.Test(t, variants(slices.Concat(hardMistakes, mistakes)))
 	t.Logf("missed: %q", missed)
 	for _, v := range variants(hardMistakes) {

@@ -49,7 +49,7 @@ func hasFewTerms(t *testing.T, report string) {
 
 // TestWhatIf checks the answers that a student gets from a modified copy of the example.
 func TestWhatIf(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	textbook.Raft.Ask(t, questions)
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // The tests in the files space_*_test.go are generated from the tables of settings and measures, so a
-// new entry is tested too. The slow checks run a sample of the cases, and the nightly checks all.
+// new entry is tested too. The slow checks run a sample of the cases, and the exhaustive tests all.
 
 // extremes widen the examples of settings, from an idle cluster to overload.
 var extremes = map[string][]string{
@@ -53,7 +53,7 @@ func wideRange(s lab.Setting) (all []string) {
 	return all
 }
 
-// sampleOf returns n of the cases, or all of them in the nightly checks.
+// sampleOf returns n of the cases, or all of them in the exhaustive tests.
 func sampleOf[T any](n int, cases []T) []T {
 	if os.Getenv("QUORUMLAB_SLOW") == "all" {
 		return cases

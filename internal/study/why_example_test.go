@@ -196,7 +196,7 @@ func TestSlowestIsTheSlowestInTheHistory(t *testing.T) {
 
 // Reports trace any run, also those that no study would measure.
 func TestSlowestOfEachScenario(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	for _, s := range lab.Catalogue() {
 		protocols := slices.DeleteFunc(lab.AllProtocols(), func(p lab.Protocol) bool { return s.Suits(p) != nil })
 		for _, p := range protocols[:min(len(protocols), 1)] {

@@ -289,7 +289,7 @@ func TestRaftIsNotExplainedAgainstItself(t *testing.T) {
 // Each measure is judged as if it were the only one of its study. The outage delays about 1 % of the operations, so
 // p99 lies at a cliff.
 func TestRaftIsRarelyDifferentFromItself(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	const runs = 1000
 	s := mustShorten(t, "steady servers=3 clients=2 duration=2750ms faults=crash,start=1s,end=2s,target=leader")
 	measures := measuresFor(s)

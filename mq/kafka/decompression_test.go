@@ -64,7 +64,7 @@ func TestHighestLevelOfZstd(t *testing.T) {
 }
 
 func TestLimitOfDecompression(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	for codec := codecGzip; codec <= codecZstd; codec++ {
 		for excess := range 2 {
 			payload, err := records.Codecs{}.Compress(codec, make([]byte, 64<<20+excess))

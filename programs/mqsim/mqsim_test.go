@@ -194,7 +194,7 @@ func TestNoFalseAlarm(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if name != "persistent" && name != "idle-queue" && name != "on-purpose" && name != "panics" {
-				testflags.OnlyNightly(t)
+				testflags.OnlyExhaustive(t)
 			}
 			Test(t, s)
 		})
@@ -293,8 +293,8 @@ func TestFailing(t *testing.T) {
 	t.Run(os.Getenv(failingVariable), func(t *testing.T) { Test(t, s) })
 }
 
-// nightlyFailures are like others, which the slow checks keep as a sample.
-var nightlyFailures = []string{
+// exhaustiveFailures are like others, which the slow checks keep as a sample.
+var exhaustiveFailures = []string{
 	"poison", "deaf", "setup-hangs", "transient", "refused", "ignores-nack", "transient-unchecked", "stops-publishing",
 }
 
@@ -325,8 +325,8 @@ func TestFailures(t *testing.T) {
 		"twice":               `\d+ published, (confirmed, delivered, .*` + writtenAndBroken + `|delivered, .*` + writtenAndBroken + `.*confirmed, ).*delivered again, .*written again`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			if slices.Contains(nightlyFailures, name) {
-				testflags.OnlyNightly(t)
+			if slices.Contains(exhaustiveFailures, name) {
+				testflags.OnlyExhaustive(t)
 			}
 			dir, arguments := t.TempDir(), []string{"-test.run=^TestFailing$", "-shrink=false", "-test.parallel=2"}
 			if name == "twice" {

@@ -40,7 +40,7 @@ func requireFailure(t *testing.T, b planted.Bug, folder, name string) {
 type selection struct{ slow, run string }
 
 // TestServerBugs requires that the default seeds of the complete server find each bug: those of the slow
-// checks, or else the nightly ones. It names no seeds, because any change to the server changes what a seed does.
+// checks, or else the exhaustive ones. It names no seeds, because any change to the server changes what a seed does.
 func TestServerBugs(t *testing.T) {
 	if !*plantInServer {
 		t.Skip("only with -server")
@@ -65,7 +65,7 @@ func TestServerBugs(t *testing.T) {
 			require.NoError(t, err)
 			defer os.RemoveAll(files)
 			likely := "/" + first[1]
-			for _, tests := range []selection{{"1", likely}, {"all", "Nightly" + likely}, {"all", "Nightly"}} {
+			for _, tests := range []selection{{"1", likely}, {"all", "Exhaustive" + likely}, {"all", "Exhaustive"}} {
 				if found := firstViolation(t, program, overlay, files, tests); found != "" {
 					t.Logf("QUORUMLAB_SLOW=%s -run %s: %.300s", tests.slow, tests.run, found)
 					return

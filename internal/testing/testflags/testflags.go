@@ -121,12 +121,12 @@ func OnlySlow(t testing.TB) {
 	}
 }
 
-// OnlyNightly skips the test unless QUORUMLAB_SLOW is "all", as it is under .ci/run --all. Use it
-// for tests that are too slow to run on every change.
-func OnlyNightly(t testing.TB) {
+// OnlyExhaustive skips the test unless QUORUMLAB_SLOW is "all", as it is under .ci/run --all. Use it
+// for tests that are too slow even for the release checks.
+func OnlyExhaustive(t testing.TB) {
 	t.Helper()
 	if os.Getenv("QUORUMLAB_SLOW") != "all" {
-		t.Skip("nightly test; set QUORUMLAB_SLOW=all to run it")
+		t.Skip("exhaustive test; set QUORUMLAB_SLOW=all to run it")
 	}
 }
 
@@ -139,11 +139,11 @@ func Amount[T any](normal, slow T) T {
 	return normal
 }
 
-// SlowAmount returns nightly if QUORUMLAB_SLOW is "all", and normal otherwise. Slow tests use it to
+// SlowAmount returns exhaustive if QUORUMLAB_SLOW is "all", and normal otherwise. Slow tests use it to
 // scale the number of cases.
-func SlowAmount[T any](normal, nightly T) T {
+func SlowAmount[T any](normal, exhaustive T) T {
 	if os.Getenv("QUORUMLAB_SLOW") == "all" {
-		return nightly
+		return exhaustive
 	}
 	return normal
 }

@@ -398,7 +398,7 @@ func TestLatencyIsOnlyBetweenServers(t *testing.T) {
 }
 
 func TestWasm(t *testing.T) {
-	testflags.OnlyNightly(t) // compiles the standard library for WebAssembly
+	testflags.OnlyExhaustive(t) // compiles the standard library for WebAssembly
 	o := short(t, "broadcast")
 	var err error
 	o.Bin, err = build("node.wasm", "GOOS=wasip1", "GOARCH=wasm")

@@ -74,7 +74,7 @@ func TestBugsInChildren(t *testing.T) {
 }
 
 func TestChildThatSpins(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	o := options(t, "daemons")
 	o.Run = "Spins"
 	o.Seeds = 1
@@ -85,7 +85,7 @@ func TestChildThatSpins(t *testing.T) {
 }
 
 func TestRaceInChild(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	o := options(t, "daemons", "sockets")
 	o.Race = true
 	o.Seeds = 2
@@ -103,7 +103,7 @@ func TestRaceInChild(t *testing.T) {
 // TestStaleChild follows a student who builds the server, and then fixes it without building it again. It also shows
 // that the correct tests pass on the real Linux.
 func TestStaleChild(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	o := options(t)
 	module := t.TempDir()
 	require.NoError(t, os.CopyFS(module, os.DirFS("testdata")))

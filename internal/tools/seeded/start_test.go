@@ -81,7 +81,7 @@ func TestNewestGoLine(t *testing.T) {
 
 // TestModuleForNewerGo lets the real go command switch, unless it is that release already.
 func TestModuleForNewerGo(t *testing.T) {
-	testflags.OnlyNightly(t) // it downloads Go
+	testflags.OnlyExhaustive(t) // it downloads Go
 	const source = `package raft
 import ("runtime"; "strings"; "testing")
 func TestRelease(t *testing.T) {

@@ -217,7 +217,7 @@ func TestEdits(t *testing.T) {
 // The following tests each build the standard library once more.
 
 func TestRace(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	o := options(t, "racy")
 	o.Race, o.Seeds = true, 2
 	all := results(t, o, VerdictViolation)
@@ -230,7 +230,7 @@ func TestRace(t *testing.T) {
 
 // TestPortable runs on this system what macOS and Windows get.
 func TestPortable(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	o := options(t, "flaky")
 	o.Portable = true
 	checkFlaky(t, o)
@@ -241,7 +241,7 @@ func TestPortable(t *testing.T) {
 }
 
 func TestARM(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	emulator, err := exec.LookPath("qemu-aarch64")
 	if err != nil {
 		t.Skip("needs qemu-user")
@@ -255,7 +255,7 @@ func TestARM(t *testing.T) {
 }
 
 func TestBuildsForOtherSystems(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	for system, architecture := range map[string]string{"darwin": "arm64", "windows": "amd64"} {
 		o := options(t, "flaky")
 		t.Setenv("GOOS", system)

@@ -150,7 +150,7 @@ func TestNoEditAccusesRaftOrPaxos(t *testing.T) {
 		}
 		forEdits(t, s, slices.Concat(singlesAndPairs(t, s), sampled(extreme), methodEdits(t)[:1]), func(t *testing.T, e edit, s lab.Scenario) {
 			if s.Name == "lossy" && strings.Contains(e.name, "latency=2s") {
-				testflags.OnlyNightly(t) // thousands of requests wait at once
+				testflags.OnlyExhaustive(t) // thousands of requests wait at once
 			}
 			for _, p := range lab.Protocols() {
 				r := lab.Run(s.WithChecker(linearizability.CheckerFast), p, uint64(len(e.name)))

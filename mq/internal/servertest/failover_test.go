@@ -33,7 +33,7 @@ type failoverScenario struct {
 	mayLoseSessions bool          // the servers may close their client connections
 
 	messageBytes int
-	nightly      bool
+	exhaustive   bool
 }
 
 func failoverScenarios() []failoverScenario {
@@ -49,18 +49,18 @@ func failoverScenarios() []failoverScenario {
 		return sim.Schedule{sim.SlowDisk{Span: during, Target: "S2", Factor: factor}, sim.SlowDisk{Span: during, Target: "S3", Factor: factor}}
 	}
 	return []failoverScenario{
-		{name: "isolated-leader", maxWait: 3 * time.Second, nightly: true, faults: sim.Schedule{sim.Partition{Span: during, Side: "S1"}}},
-		{name: "leader-cannot-send", maxWait: 3 * time.Second, nightly: true, faults: sim.Schedule{sim.Partition{Span: during, Side: "S1", Direction: sim.Outward}}},
+		{name: "isolated-leader", maxWait: 3 * time.Second, exhaustive: true, faults: sim.Schedule{sim.Partition{Span: during, Side: "S1"}}},
+		{name: "leader-cannot-send", maxWait: 3 * time.Second, exhaustive: true, faults: sim.Schedule{sim.Partition{Span: during, Side: "S1", Direction: sim.Outward}}},
 		{name: "leader-cannot-receive", maxWait: 4 * time.Second, faults: sim.Schedule{sim.Partition{Span: during, Side: "S1", Direction: sim.Inward}}},
 		// The connections that the leader has dialled still work in both directions.
 		{name: "leader-port-silent", maxWait: 4 * time.Second, silence: func(o *operator) { o.members[0].proxy.silence(faultEnd - faultStart) }},
 		{name: "silent-connections", maxWait: 8 * time.Second, silence: silenceAll(time.Second)},
 		// The first replacement connections are silent from the start.
 		{name: "silent-new-connections", maxWait: 13 * time.Second, mayLoseSessions: true, silence: silenceAll(6 * time.Second)},
-		{name: "slow-disks", reachable: true, keepsLeader: true, nightly: true, faults: slowFollowers(200)},
+		{name: "slow-disks", reachable: true, keepsLeader: true, exhaustive: true, faults: slowFollowers(200)},
 		// Responses are so late that the protocol's quorum check may depose the leader.
 		{name: "stalled-disks", reachable: true, mayLoseSessions: true, faults: slowFollowers(4000)},
-		{name: "overload", reachable: true, keepsLeader: true, mayLoseSessions: true, messageBytes: 500 << 10, nightly: true, faults: sim.Schedule{
+		{name: "overload", reachable: true, keepsLeader: true, mayLoseSessions: true, messageBytes: 500 << 10, exhaustive: true, faults: sim.Schedule{
 			sim.SlowCPU{Span: during, Target: sim.All, PerMessage: sim.Exponential(5 * time.Millisecond)},
 			sim.Bandwidth{Span: during, BytesPerSecond: 2 << 20},
 		}},
@@ -72,15 +72,15 @@ func failoverScenarios() []failoverScenario {
 func TestFailover(t *testing.T) {
 	testflags.OnlySlow(t)
 	for i, s := range failoverScenarios() {
-		if !s.nightly {
+		if !s.exhaustive {
 			testShift(t, shift{name: s.name, work: s.run, faults: s.faults}, broker.Protocols()[i%2], 1)
 		}
 	}
 }
 
-// TestFailoverNightly runs every scenario with both protocols and more seeds.
-func TestFailoverNightly(t *testing.T) {
-	testflags.OnlyNightly(t)
+// TestFailoverExhaustive runs every scenario with both protocols and more seeds.
+func TestFailoverExhaustive(t *testing.T) {
+	testflags.OnlyExhaustive(t)
 	for _, s := range failoverScenarios() {
 		for _, protocol := range broker.Protocols() {
 			testShift(t, shift{name: s.name, work: s.run, faults: s.faults}, protocol, 3)

@@ -56,7 +56,7 @@ func TestMigration(t *testing.T) {
 }
 
 func TestMigrationAtEveryCrashPoint(t *testing.T) {
-	testflags.OnlyNightly(t)
+	testflags.OnlyExhaustive(t)
 	for _, protocol := range broker.Protocols() {
 		t.Run(protocol, func(t *testing.T) {
 			c := migration(t, "0.2", protocol, 0)

@@ -34,7 +34,7 @@ func fileShifts() []shift {
 	}}}
 	for _, h := range append(harms(), replacements()...) {
 		work := func(o *operator) { o.harmEveryKind([]namedHarm{h}, snapshotMessages, snapshotMessageLength) }
-		all = append(all, shift{name: h.name, work: work, nightly: true})
+		all = append(all, shift{name: h.name, work: work, exhaustive: true})
 	}
 	return all
 }

@@ -41,7 +41,7 @@ func replacementShifts() (all []shift) {
 					work:          func(o *operator) { replaceRunningServer(o, role == "leader", trouble.back) },
 					faults:        trouble.faults,
 					servers:       servers,
-					nightly:       !slices.Contains(everyChange, name),
+					exhaustive:    !slices.Contains(everyChange, name),
 					bothProtocols: true,
 				})
 			}

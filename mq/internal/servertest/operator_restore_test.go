@@ -18,7 +18,7 @@ func restoreShifts() []shift {
 		{name: "leftovers", work: copyBackupOverFolders},
 		{name: "moving", work: moveCluster},
 		{name: "two-mistakes", work: func(o *operator) { o.makePairsOfMistakes(4) }},
-		{name: "many-mistakes", work: func(o *operator) { o.makePairsOfMistakes(16) }, nightly: true},
+		{name: "many-mistakes", work: func(o *operator) { o.makePairsOfMistakes(16) }, exhaustive: true},
 		{name: "three-backups", work: restoreThreeBackups, bothProtocols: true},
 	}
 }

@@ -29,8 +29,8 @@ type shift struct {
 	faults sim.Schedule
 	// servers is the size of the cluster; the default is three.
 	servers int
-	// nightly is for a shift that takes too long for every change.
-	nightly bool
+	// exhaustive is for a shift that takes too long for every change.
+	exhaustive bool
 	// bothProtocols is for a shift that needs both for every change.
 	bothProtocols bool
 }
@@ -40,16 +40,16 @@ func TestOperator(t *testing.T) {
 	testflags.OnlySlow(t)
 	for i, s := range shifts() {
 		for j, protocol := range broker.Protocols() {
-			if !s.nightly && (s.bothProtocols || j == i%2) {
+			if !s.exhaustive && (s.bothProtocols || j == i%2) {
 				testShift(t, s, protocol, 1)
 			}
 		}
 	}
 }
 
-// TestOperatorNightly runs each shift with both protocols and more seeds.
-func TestOperatorNightly(t *testing.T) {
-	testflags.OnlyNightly(t)
+// TestOperatorExhaustive runs each shift with both protocols and more seeds.
+func TestOperatorExhaustive(t *testing.T) {
+	testflags.OnlyExhaustive(t)
 	for _, s := range shifts() {
 		for _, protocol := range broker.Protocols() {
 			testShift(t, s, protocol, 2)

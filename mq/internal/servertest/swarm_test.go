@@ -49,9 +49,9 @@ func TestServer(t *testing.T) {
 	}
 }
 
-// TestServerNightly runs all seeds of each theme with both protocols.
-func TestServerNightly(t *testing.T) {
-	testflags.OnlyNightly(t)
+// TestServerExhaustive runs all seeds of each theme with both protocols.
+func TestServerExhaustive(t *testing.T) {
+	testflags.OnlyExhaustive(t)
 	for _, theme := range themes {
 		for _, protocol := range broker.Protocols() {
 			testTheme(t, theme, protocol, theme.seeds)
