@@ -30,6 +30,9 @@ func untilEOF(ctx context.Context, in io.Reader) context.Context {
 	return ctx
 }
 
+// serveDrillSeed selects the faults of "serve --drill". Tests replace it with a fixed seed.
+var serveDrillSeed = uint64(rand.Uint32())
+
 // startDrill implements "serve --drill", which is equivalent to "drill quorumlab --faults kill"
 // with a random seed. It removes the drill's files if the verdict is ok.
 func (o *serveOptions) startDrill(c *cobra.Command) error {
@@ -59,7 +62,7 @@ func (o *serveOptions) startDrill(c *cobra.Command) error {
 	ctx, stop := untilStopped()
 	defer stop()
 	r, err := drill.Run(ctx, drill.Config{
-		Broker: broker, Length: o.drill, Faults: []string{"kill"}, Seed: uint64(rand.Uint32()), Out: dir, KeepData: true, Progress: c.OutOrStdout(),
+		Broker: broker, Length: o.drill, Faults: []string{"kill"}, Seed: serveDrillSeed, Out: dir, KeepData: true, Progress: c.OutOrStdout(),
 	})
 	if err != nil {
 		return err

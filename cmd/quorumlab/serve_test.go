@@ -199,6 +199,7 @@ func TestServeReportsAnEarlyStop(t *testing.T) {
 // TestDrill kills real processes.
 func TestDrill(t *testing.T) {
 	testflags.OnlySlow(t) // takes some seconds for each protocol
+	serveDrillSeed = 1
 	for _, protocol := range []string{"raft", "paxos"} {
 		code, out, complaint := call("serve", "--drill", "6s", "--protocol", protocol)
 		assert.Equal(t, exitOK, code, "%s%s", out, complaint)
