@@ -297,7 +297,7 @@ func TestQueueMessageMentions(t *testing.T) {
 func TestQueueDiagramsMatchSwarm(t *testing.T) {
 	s, err := QueueSwarmScenario(nil)
 	require.NoError(t, err)
-	for seed := uint64(1); seed <= testflags.Amount[uint64](4, 40); seed++ {
+	for seed := uint64(1); seed <= testflags.Amount[uint64](2, 40); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { checkQueueDiagram(t, Run(s, Protocols()[seed%2], seed), false) })
 	}
 }
@@ -305,7 +305,7 @@ func TestQueueDiagramsMatchSwarm(t *testing.T) {
 // TestQueueDiagramsMatchHandlers injects faults into the consumers only. The clients then process
 // each message when it arrives, so the diagram's times must equal those in the record.
 func TestQueueDiagramsMatchHandlers(t *testing.T) {
-	for seed := uint64(1); seed <= testflags.Amount[uint64](4, 40); seed++ {
+	for seed := uint64(1); seed <= testflags.Amount[uint64](2, 40); seed++ {
 		random := rand.New(rand.NewPCG(seed, 0))
 		handle := []func(*Job){queueChargeOnce, queueChargeAlways}[random.IntN(2)]
 		consumer := Consumer{Queue: "orders"}.Handle(func(job *Job) {

@@ -120,11 +120,14 @@ func (p period) contains(at int) bool { return p.first <= at && at <= p.last }
 
 // count returns the number of events of one kind that match. An empty name matches any machine.
 func (w *runWitness) count(p period, kind sim.Kind, machine, peer string, matches ...func(sim.Event) bool) (count int) {
-	for _, e := range w.events {
-		if e.Kind != kind || machine != "" && sim.Name(e.Machine) != machine || peer != "" && sim.Name(e.Peer) != peer {
+	isNamed := func(id node.ID, name string) bool { return name == "" || sim.Name(id) == name }
+	for i := range w.events {
+		e := &w.events[i]
+		// Compare the names last, because formatting them for every event would dominate the test.
+		if e.Kind != kind || !p.contains(stamp(e.At)) || !isNamed(e.Machine, machine) || !isNamed(e.Peer, peer) {
 			continue
 		}
-		if p.contains(stamp(e.At)) && !slices.ContainsFunc(matches, func(match func(sim.Event) bool) bool { return !match(e) }) {
+		if !slices.ContainsFunc(matches, func(match func(sim.Event) bool) bool { return !match(*e) }) {
 			count++
 		}
 	}

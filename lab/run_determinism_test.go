@@ -42,6 +42,9 @@ func brief(s lab.Scenario, longest time.Duration) lab.Scenario {
 // by event and message by message.
 func TestLockstep(t *testing.T) {
 	for i, s := range lab.Catalogue() {
+		if i%testflags.Amount(5, 1) != 0 {
+			continue
+		}
 		s = brief(s, testflags.Amount(500*time.Millisecond, time.Hour))
 		for _, p := range protocolsOf(i) {
 			t.Run(s.Name+"/"+p.Name, func(t *testing.T) {

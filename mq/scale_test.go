@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/mq"
 	"quorumlab/mq/reference"
 )
@@ -30,6 +31,9 @@ func TestWorkIsLinearInTheNumberOfQueues(t *testing.T) {
 			s.do(mq.Batch{})
 		},
 	} {
+		if how != "deleted" && !testflags.Slow() {
+			continue
+		}
 		steps := func(devices int) int {
 			s, random := newService(), rand.New(rand.NewPCG(1, 2))
 			s.must(t, mq.DeclareExchange{Exchange: "mqtt", Type: mq.MQTT})

@@ -262,6 +262,7 @@ func TestReportsOfRaces(t *testing.T) {
 		}, atMostOnce), doubled, "in the database", "paused for 1.5s after", onlyByPause)
 	})
 	t.Run("permanent-lock", func(t *testing.T) {
+		testflags.OnlySlow(t)
 		output := wantFailure(t, twoConsumers(func(job *lab.Job) {
 			if takeLock(job, job.Text, 1000*time.Hour) {
 				job.EffectOnce("charge", job.Text)
@@ -272,12 +273,14 @@ func TestReportsOfRaces(t *testing.T) {
 		assert.NotContains(t, output, onlyByPause)
 	})
 	t.Run("late-acknowledgement", func(t *testing.T) {
+		testflags.OnlySlow(t)
 		wantFailure(t, ordersWith(mq.QueueOptions{Contract: mq.EffectivelyOnce}, lab.Consumer{}, 2, func(job *lab.Job) {
 			job.Acknowledge()
 			job.Effect("charge")
 		}, atMostOnce), doubled, "acknowledgement too late", onlyByPause)
 	})
 	t.Run("duplicate", func(t *testing.T) {
+		testflags.OnlySlow(t)
 		wantFailure(t, twoConsumers(func(job *lab.Job) {
 			if job.Acknowledge() == nil {
 				job.Effect("charge")

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/node"
 )
 
@@ -115,6 +116,10 @@ func TestFaultNeedsARunningMachine(t *testing.T) {
 		"slow-network,target=S3,latency=20ms":     true,
 		"filter,to=S3,delay=20ms":                 true,
 	} {
+		isSampled := fault == "pause,target=S3" || fault == "partition,side=S3"
+		if !isSampled && !testflags.Slow() {
+			continue
+		}
 		idle := []string{"start=100ms,end=600ms", "start=100ms"}
 		if !meetsMessages {
 			idle = append(idle, span[1:])

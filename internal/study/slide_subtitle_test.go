@@ -283,7 +283,7 @@ func TestGeneratedSentencesAreTrue(t *testing.T) {
 			plan, err := New(s)
 			require.NoError(t, err)
 			table := plan.Table()
-			for seed := range uint64(testflags.Amount(60, 300)) {
+			for seed := range uint64(testflags.Amount(20, 300)) {
 				fillAtRandom(table, rand.New(rand.NewPCG(seed, 0)))
 				sentenceReader{T: t, table: table, seen: seen}.read(table.Sentence(), s.Vary.name == "servers")
 				if t.Failed() {

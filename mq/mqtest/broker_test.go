@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/mq/mqtest"
 )
 
@@ -96,8 +97,9 @@ func TestMistakesInTheTest(t *testing.T) {
 // All brokers are there at the same time, on real ports, and each has only its own message.
 func TestHundredBrokers(t *testing.T) {
 	var started, done sync.WaitGroup
-	started.Add(100)
-	for i := range 100 {
+	brokers := testflags.Amount(10, 100)
+	started.Add(brokers)
+	for i := range brokers {
 		done.Go(func() {
 			t.Run(fmt.Sprint(i), func(t *testing.T) {
 				b, s := mqtest.AMQP(t), &billing{}

@@ -14,6 +14,7 @@ import (
 
 	"quorumlab/internal/blob"
 	"quorumlab/internal/testing/golden"
+	"quorumlab/internal/testing/testflags"
 )
 
 // subject is a machine with its surroundings.
@@ -131,7 +132,7 @@ func firstCompact(s *subject) Compact {
 // Replicas take snapshots and restart at different times. That must change neither answers nor state.
 func TestSnapshotsChangeNothing(t *testing.T) {
 	used := map[reflect.Type]bool{}
-	for seed := range uint64(20) {
+	for seed := range testflags.Amount[uint64](5, 20) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		steady, restarting := newSubject(), newSubject()
 		for step := range 400 {

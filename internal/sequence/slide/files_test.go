@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"quorumlab/internal/sequence"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 )
 
@@ -117,6 +118,9 @@ func TestHarnessWritesDiagrams(t *testing.T) {
 		{"explore", true, []string{"-sequence"}},
 	} {
 		t.Run(test.child, func(t *testing.T) {
+			if test.child != "script" {
+				testflags.OnlySlow(t)
+			}
 			dir := t.TempDir()
 			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestChild$", "-test.artifacts", "-test.outputdir="+dir)
 			cmd.Env = append(os.Environ(), childVariable+"="+test.child)
