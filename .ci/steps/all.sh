@@ -1,20 +1,32 @@
 # The long searches, and the checks that need unusual tools or large builds.
 # They run by name or with .ci/run --all.
+#
+# Each step slow-AREA runs the slow tests of one area, for use after a change to that area.
 
-# The command passes its exhaustive tests, with the upgrades of the server and all outputs of the manual.
+# The slow tests of the command pass, including the rolling upgrade and the manual's outputs.
 step_slow-command() {
 	slow_tests ./cmd/quorumlab
 }
 
-# Studies pass their exhaustive tests, which try all combinations.
+# The slow tests of studies and comparisons pass.
 step_slow-studies() {
-	slow_tests ./internal/study
+	slow_tests ./internal/study/... ./scenarios/{comparison,experiment}
 }
 
-# The packages that build other programs pass their exhaustive tests.
+# The slow tests of package lab and of the protocols' rules pass.
+step_slow-lab() {
+	slow_tests ./lab/... ./internal/{raftrules,paxosrules} ./trace/...
+}
+
+# The slow tests of plots, slides, reports and the player pass, and the gallery is current.
+step_slow-figures() {
+	slow_tests ./plots/... ./internal/sequence/... ./report ./play/... ./scenarios
+}
+
+# The slow tests of the graders and of the tools for existing programs pass.
 step_slow-programs() {
-	need qemu-aarch64 qemu-user
-	slow_tests ./programs ./internal/tools/seeded ./internal/grading
+	[ "$slow_checks" != all ] || need qemu-aarch64 qemu-user
+	slow_tests ./programs ./programs/maelstrom ./internal/tools/... ./internal/grading
 }
 
 # go vet accepts the code for Windows, macOS, 32 bits and WebAssembly.

@@ -71,12 +71,24 @@ step_test() {
 	timed_tests ./...
 }
 
-# The slow checks pass. With --all, so do the exhaustive tests of the packages that have no separate step.
-step_slow() {
-	elsewhere='servertest|mqsim' # in the step server
-	[ "$slow_checks" != all ] || elsewhere+='|cmd/quorumlab|internal/study|programs|seeded|grading' # in the steps slow-…
-	slow_tests $(go list ./... | grep -vE "/($elsewhere)\$")
-	QUORUMLAB_SLOW=$slow_checks go -C pool test -vet=off ./...
+# The slow tests of the simulator, the protocols, the queue and the history checkers pass.
+step_core() {
+	slow_tests ./sim ./rsm ./raft ./paxos/... ./mq ./linearizability/... ./transactions ./scenarios/mqjudge ./internal/wal
+}
+
+# The source and the manual follow the project's rules, and the planted bugs still compile.
+step_rules() {
+	slow_tests ./internal ./internal/released ./scenarios/planted -skip ScenariosCanBeCopied
+}
+
+# Released flags, JSON fields, links and saved files still work. The step test has the quick checks.
+step_compatibility() {
+	slow_tests ./cmd/quorumlab ./programs -run 'Released|AreKept'
+}
+
+# The README's first command produces the output and the figures that the README shows.
+step_tour() {
+	slow_tests ./cmd/quorumlab -run 'TestDocumentedOutputs/^README'
 }
 
 # go test -artifacts draws runs and plots.
@@ -114,33 +126,14 @@ step_plug-in() {
 	grep 'In the replay:' "$work/replayed.txt" || fail "the replay printed: $(cat "$work/replayed.txt")"
 }
 
-# The pages work in a browser.
-step_browser() {
-	need chromium chromium fonts-liberation
-	QUORUMLAB_SLOW=$slow_checks go -C internal/browser test -timeout 30m ./...
-}
-
-# The MQTT server responds to random sequences as Mosquitto does.
-step_mosquitto() {
-	need /usr/sbin/mosquitto mosquitto
-	MOSQUITTO=/usr/sbin/mosquitto go test ./mq/mqtt -count 1 -run Mosquitto -seeds 200
-}
-
-# Drills of Mosquitto and Quorumlab have the results in docs/tools/drill.md.
-step_drills() {
-	need /usr/sbin/mosquitto mosquitto
-	quorumlab list >/dev/null # builds it
-	bash .ci/drills "$temporary/quorumlab"
-}
-
-# Watermill's suite passes with mqtest, for AMQP and Kafka.
-step_watermill() {
-	go -C internal/clients test -vet=off -count 1 -parallel 16 -run Watermill
+# The player, the course, a run's report and the results page work in a browser.
+step_short-browser() {
+	browser_tests -run '^Test(Student|PlayerPair|TextAndPlayerMoveTogether|StepThroughFigure8|QueuePlayground|Report|ResultsPage)$'
 }
 
 # The other commands of the README and of the manual's index work.
 step_readme() {
-	# TestDocumented… in cmd/quorumlab runs the tour and the study. Other steps run test, serve and drill.
+	# Other steps run the tour, and the commands test, serve and drill.
 	need curl curl
 	go build -o "$work/play" ./cmd/play
 	serves_player "$work/play"

@@ -1,5 +1,35 @@
 # The regression checks that .ci/run --release adds to the default steps. They use fixed seeds.
 
+# All slow tests pass. With --all, so do the exhaustive tests.
+step_slow() {
+	[ "$slow_checks" != all ] || need qemu-aarch64 qemu-user
+	slow_tests $(go list ./... | grep -vE '/(servertest|mqsim)$') # those two are in the step server
+	QUORUMLAB_SLOW=$slow_checks go -C pool test -vet=off ./...
+}
+
+# All pages work in a browser.
+step_browser() {
+	browser_tests
+}
+
+# The MQTT server responds to random sequences as Mosquitto does.
+step_mosquitto() {
+	need /usr/sbin/mosquitto mosquitto
+	MOSQUITTO=/usr/sbin/mosquitto go test ./mq/mqtt -count 1 -run Mosquitto -seeds 200
+}
+
+# Drills of Mosquitto and Quorumlab have the results in docs/tools/drill.md.
+step_drills() {
+	need /usr/sbin/mosquitto mosquitto
+	quorumlab list >/dev/null # builds it
+	bash .ci/drills "$temporary/quorumlab"
+}
+
+# Watermill's suite passes with mqtest, for AMQP and Kafka.
+step_watermill() {
+	go -C internal/clients test -vet=off -count 1 -parallel 16 -run Watermill
+}
+
 # The tests of the public API in releases 0.5 to 0.9 pass with the current code.
 step_released-tests() {
 	bash .ci/released-tests
@@ -48,7 +78,7 @@ step_planted-bugs() {
 
 # The complete queue server passes in the simulator, and so does package mqsim, which contains it.
 step_server() {
-	QUORUMLAB_SLOW=$slow_checks timed_tests -timeout 60m -skip AtEveryCrashPoint ./mq/internal/servertest ./programs/mqsim
+	QUORUMLAB_SLOW=$slow_checks timed_tests -skip AtEveryCrashPoint ./mq/internal/servertest ./programs/mqsim
 }
 
 # The AMQP server and the HTTP API respond to random requests as RabbitMQ does.

@@ -18,19 +18,26 @@ quorumlab() { # ARGUMENT...
 	"$temporary/quorumlab" "$@"
 }
 
-# Runs go test, and prints the longest packages and tests.
+# Runs go test, and prints the longest packages and tests. All steps use the same timeout, so that they
+# share the cached results of packages that have no slow tests.
 timed_tests() { # ARGUMENT...
-	go test -vet=off -json "$@" | go run .ci/longest.go # vet has its own step
+	go test -vet=off -timeout 120m -json "$@" | go run .ci/longest.go # vet has its own step
 }
 
 # Runs the slow tests of some packages.
-slow_tests() { # PACKAGE...
+slow_tests() { # PACKAGE... FLAG...
 	need gcc gcc libc6-dev
 	need zsh zsh
 	need openssl openssl
 	need curl curl
 	need mosquitto_sub mosquitto-clients
-	QUORUMLAB_SLOW=$slow_checks timed_tests -timeout 60m "$@"
+	QUORUMLAB_SLOW=$slow_checks timed_tests "$@"
+}
+
+# Runs the tests of the web pages in Chromium.
+browser_tests() { # FLAG...
+	need chromium chromium fonts-liberation
+	QUORUMLAB_SLOW=$slow_checks go -C internal/browser test -vet=off -timeout 30m ./... "$@"
 }
 
 # Prints the lines of the manual that pin old client libraries.

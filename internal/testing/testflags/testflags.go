@@ -109,8 +109,7 @@ func Name(name string) string {
 // Artifacts reports whether go test was called with -artifacts.
 func Artifacts() bool { return valueOf("test.artifacts") == "true" }
 
-// Slow reports whether slow tests are enabled by the QUORUMLAB_SLOW environment variable, which
-// .ci/run sets.
+// Slow reports whether slow tests are enabled by the QUORUMLAB_SLOW environment variable.
 func Slow() bool { return os.Getenv("QUORUMLAB_SLOW") != "" }
 
 // OnlySlow skips the test unless slow tests are enabled.
