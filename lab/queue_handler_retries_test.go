@@ -198,6 +198,26 @@ func TestSavingAMessageInAdvance(t *testing.T) {
 	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 }
 
+func TestDeletingASavedMessageLater(t *testing.T) {
+	r := crashedEverywhere(withParking(givesUpAfter(5, func(j *Job) {
+		if !j.CompareAndSet("failed/"+j.Text, "", j.Text) {
+			j.Delete("failed/" + j.Text)
+			j.Acknowledge()
+		}
+	}), mq.QueueOptions{}, 0))
+	assert.Contains(t, r.Violation, "acknowledged attempt 7 ")
+}
+
+func TestRetryMustUseEveryKey(t *testing.T) {
+	r := crashedEverywhere(withParking(func(j *Job) {
+		if j.EffectOnce("charge", j.Text+"/first") {
+			j.EffectOnce("charge", j.Text+"/second")
+		}
+		j.Acknowledge()
+	}, mq.QueueOptions{}, 0))
+	assert.Regexp(t, `never produced it with the key "C1-\d+/second"`, r.Violation)
+}
+
 func TestCallFailuresEnd(t *testing.T) {
 	for limit, deliveries := range map[uint32]int{4: 4, mq.NoDeliveryLimit: 26} {
 		s := withParking(func(j *Job) {
