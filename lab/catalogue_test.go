@@ -58,7 +58,7 @@ func TestCatalogueDoesWhatItSays(t *testing.T) {
 	}
 }
 
-// TestNamedScenariosPass also checks their Bites, and at night their Promises.
+// TestNamedScenariosPass also checks their Bites, and in the exhaustive tier their Promises.
 func TestNamedScenariosPass(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, s := range lab.Catalogue() {

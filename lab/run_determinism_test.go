@@ -39,7 +39,7 @@ func brief(s lab.Scenario, longest time.Duration) lab.Scenario {
 }
 
 // TestLockstep checks that each scenario is deterministic on each protocol. It compares two runs event
-// by event and message by message.
+// by event and message by message. The default tier runs a sample.
 func TestLockstep(t *testing.T) {
 	for i, s := range lab.Catalogue() {
 		if i%testflags.Amount(5, 1) != 0 {

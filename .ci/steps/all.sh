@@ -1,33 +1,5 @@
 # The long searches, and the checks that need unusual tools or large builds.
 # They run by name or with .ci/run --all.
-#
-# Each step slow-AREA runs the slow tests of one area, for use after a change to that area.
-
-# The slow tests of the command pass, including the rolling upgrade and the manual's outputs.
-step_slow-command() {
-	slow_tests ./cmd/quorumlab
-}
-
-# The slow tests of studies and comparisons pass.
-step_slow-studies() {
-	slow_tests ./internal/study/... ./scenarios/{comparison,experiment}
-}
-
-# The slow tests of package lab and of the protocols' rules pass.
-step_slow-lab() {
-	slow_tests ./lab/... ./internal/{raftrules,paxosrules} ./trace/...
-}
-
-# The slow tests of plots, slides, reports and the player pass, and the gallery is current.
-step_slow-figures() {
-	slow_tests ./plots/... ./internal/sequence/... ./report ./play/... ./scenarios
-}
-
-# The slow tests of the graders and of the tools for existing programs pass.
-step_slow-programs() {
-	[ "$slow_checks" != all ] || need qemu-aarch64 qemu-user
-	slow_tests ./programs ./programs/maelstrom ./internal/tools/... ./internal/grading
-}
 
 # go vet accepts the code for Windows, macOS, 32 bits and WebAssembly.
 step_other-systems() {
@@ -142,7 +114,7 @@ step_all-drills() {
 	need /usr/sbin/mosquitto mosquitto
 	need /usr/sbin/nats-server nats-server
 	quorumlab list >/dev/null # builds it
-	bash .ci/drills "$temporary/quorumlab" nightly
+	bash .ci/drills "$temporary/quorumlab" others
 }
 
 # The swarms pass 20,000 fixed seeds, other than those of go test.

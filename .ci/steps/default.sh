@@ -84,11 +84,12 @@ step_rules() {
 # Released flags, JSON fields, links and saved files still work. The step test has the quick checks.
 step_compatibility() {
 	slow_tests ./cmd/quorumlab ./programs -run 'Released|AreKept'
+	go -C pool test -vet=off ./...
 }
 
-# The README's first command produces the output and the figures that the README shows.
+# The README's first command produces the output and figures that the README shows, and its server starts.
 step_tour() {
-	slow_tests ./cmd/quorumlab -run 'TestDocumentedOutputs/^README'
+	slow_tests ./cmd/quorumlab -run 'TestDocumentedOutputs/^README|^Test(Documented)?Serve$'
 }
 
 # go test -artifacts draws runs and plots.
@@ -133,7 +134,7 @@ step_short-browser() {
 
 # The other commands of the README and of the manual's index work.
 step_readme() {
-	# Other steps run the tour, and the commands test, serve and drill.
+	# The step tour runs the tour and serve. The release tier runs the commands test and drill.
 	need curl curl
 	go build -o "$work/play" ./cmd/play
 	serves_player "$work/play"

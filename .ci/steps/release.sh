@@ -1,10 +1,36 @@
 # The regression checks that .ci/run --release adds to the default steps. They use fixed seeds.
 
-# All slow tests pass. With --all, so do the exhaustive tests.
+# The slow tests pass, except for those of the step server. With --all, so do the exhaustive tests.
 step_slow() {
 	[ "$slow_checks" != all ] || need qemu-aarch64 qemu-user
-	slow_tests $(go list ./... | grep -vE '/(servertest|mqsim)$') # those two are in the step server
+	slow_tests $(go list ./... | grep -vE '/(servertest|mqsim)$')
 	QUORUMLAB_SLOW=$slow_checks go -C pool test -vet=off ./...
+}
+
+# Part of slow: the tests of the command pass, including the rolling upgrade and the manual's outputs.
+step_slow-command() {
+	slow_tests ./cmd/quorumlab
+}
+
+# Part of slow: the tests of studies and comparisons pass.
+step_slow-studies() {
+	slow_tests ./internal/study/... ./scenarios/{comparison,experiment}
+}
+
+# Part of slow: the tests of package lab and of the protocols' rules pass.
+step_slow-lab() {
+	slow_tests ./lab/... ./internal/{raftrules,paxosrules} ./trace/...
+}
+
+# Part of slow: the tests of plots, slides, reports and the player pass, and the gallery is current.
+step_slow-figures() {
+	slow_tests ./plots/... ./internal/sequence/... ./report ./play/... ./scenarios
+}
+
+# Part of slow: the tests of the graders and of the tools for existing programs pass.
+step_slow-programs() {
+	[ "$slow_checks" != all ] || need qemu-aarch64 qemu-user
+	slow_tests ./programs ./programs/maelstrom ./internal/tools/... ./internal/grading ./docs/exercises/...
 }
 
 # All pages work in a browser.

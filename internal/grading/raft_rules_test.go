@@ -17,7 +17,8 @@ func newCarefulTickingRaft(env node.Env, servers []node.ID, machine rsm.StateMac
 	return &tickingRaft{State: paper.New(env, servers, machine, snapshotEvery), savesFirst: true}
 }
 
-// TestSolutionsKeepRaftRules runs correct solutions as a user's own protocol. At night, that is the default test.
+// TestSolutionsKeepRaftRules runs correct solutions as a user's own protocol. The exhaustive tier
+// uses the default seeds of lab.Test.
 func TestSolutionsKeepRaftRules(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlySlow(t)

@@ -37,7 +37,7 @@ var troubles = []sim.Schedule{
 	{sim.Crash{Span: sim.Between(1301*ms, 6*time.Second), Target: sim.Followers}},
 }
 
-// Each example of each setting meets each trouble at night. Otherwise, a sample does.
+// The exhaustive tier combines every example of every setting with every fault. Other tiers use a sample.
 func TestMeasuresAgreeWithANaiveCalculation(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, m := range Measures() {

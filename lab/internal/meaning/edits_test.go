@@ -236,7 +236,7 @@ func singlesAndPairs(t *testing.T, s lab.Scenario) []edit {
 	return sampled(all)
 }
 
-// sampled returns one case in 60 by default, one in 12 in the slow checks, and all at night.
+// sampled returns one case in 60 by default, one in 12 in the slow tier, and all in the exhaustive tier.
 func sampled[T any](cases []T) (sample []T) {
 	oneIn := testflags.Amount(60, testflags.SlowAmount(12, 1))
 	for _, i := range rand.New(rand.NewPCG(2, 2)).Perm(len(cases))[:(len(cases)+oneIn-1)/oneIn] {

@@ -29,9 +29,9 @@ type shift struct {
 	faults sim.Schedule
 	// servers is the size of the cluster; the default is three.
 	servers int
-	// exhaustive is for a shift that takes too long for every change.
+	// exhaustive is for a shift that takes too long for the slow tier.
 	exhaustive bool
-	// bothProtocols is for a shift that needs both for every change.
+	// bothProtocols is for a shift that needs both even in the slow tier.
 	bothProtocols bool
 }
 
