@@ -3,6 +3,7 @@ package lab
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"maps"
 	"math"
@@ -271,6 +272,10 @@ func registerOperation(r *rand.Rand, number int) Invocation {
 
 // TestMoreSeedsFindLateMessages: a read that doesn't write back shows only if a write is late on two servers.
 func TestMoreSeedsFindLateMessages(t *testing.T) {
+	if testflags.FailFast() { // the flag would end the search at its first failing seed
+		require.NoError(t, flag.Set("test.failfast", "false"))
+		defer flag.Set("test.failfast", "true")
+	}
 	s, err := Scenario{
 		Server:     func(env node.Env) node.Handler { return abd.NewHasty(env, schedules.Servers(3)) },
 		Workload:   Workload{Model: linearizability.Register(), Client: func() Operations { return registerOperation }},
