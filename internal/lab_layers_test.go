@@ -41,7 +41,7 @@ var labLayers = []labLayer{
 		"run_membership.go", "run_limits.go", "run_first_leader.go", "run_final_reads.go", "run_probes.go",
 		"run_catchup.go", "run_recovery.go", "run_experiment.go", "run_determinism.go",
 	}},
-	{"record", []string{"record.go", "record_closeup.go"}},
+	{"record", []string{"record.go", "record_closeup.go", "record_tape.go"}},
 	{"catalogue", []string{"catalogue.go"}},
 	{"swarm", []string{"swarm.go"}},
 	{"queue", []string{"queue.go", "queue_catalogue.go"}},
@@ -49,13 +49,17 @@ var labLayers = []labLayer{
 	{"shrink", []string{
 		"replay_file.go", "shrink.go", "shrink_passes.go", "shrink_messages.go", "shrink_preconditions.go",
 	}},
-	{"report", []string{"report.go", "report_timeline.go", "report_artifacts.go"}},
+	{"report", []string{
+		"report.go", "report_link.go", "report_timeline.go", "report_wait.go", "report_queue.go",
+		"report_artifacts.go", "report_slides.go", "report_spacetime.go",
+	}},
 	{"batch", []string{"batch.go", "batch_sweep.go", "batch_merge.go", "batch_failures.go"}},
 	{"cause", []string{"cause.go"}},
 	{"runner", []string{
 		"runner.go", "runner_seeds.go", "runner_report.go", "runner_handlers.go", "explore.go",
 		"explore_report.go", "script.go", "script_client.go", "script_faults.go", "script_servers.go",
 		"script_checks.go", "script_queue.go", "script_queue_client.go", "runner_violation.go",
+		"runner_messages.go", "runner_artifacts.go", "runner_findings.go", "script_messages.go", "script_report.go",
 	}},
 }
 
@@ -234,7 +238,7 @@ func TestLegacyDefaultsOfLab(t *testing.T) {
 	const owner = "plan_legacy.go"
 	lab := checkTypesOfLab(t)
 	numbers := []string{"edits.version", "Replay.version", "version1", "version2", "latestVersion"}
-	formats := []string{owner, "report.go", "replay_file.go"}
+	formats := []string{owner, "report_link.go", "replay_file.go"}
 	lab.confine(t, numbers, formats, "add a field to legacyDefaults, and read that field instead")
 	lab.confine(t, []string{"legacyTable"}, []string{owner}, "use draft.legacy or a legacy method")
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"reflect"
 	"slices"
@@ -17,16 +16,13 @@ import (
 	"time"
 
 	"quorumlab/internal/history/evidence"
-	"quorumlab/internal/sequence"
 	"quorumlab/internal/system/ballast"
 	"quorumlab/internal/system/watchdog"
 	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/guard"
 	"quorumlab/lab/internal/swarm"
-	"quorumlab/node"
 	"quorumlab/rsm"
-	"quorumlab/sim"
 )
 
 // Test runs a scenario with many seeds in parallel, and fails t if any run violates a check. The
@@ -182,12 +178,6 @@ func Test(t *testing.T, s Scenario) {
 	}
 }
 
-// The default number of seeds that Test runs, without and with the -short flag.
-const (
-	testSeeds      = 100
-	testSeedsShort = 10
-)
-
 // protocolTest holds the state of a Test call for a single protocol.
 type protocolTest struct {
 	scenario Scenario
@@ -269,34 +259,6 @@ func (pt *protocolTest) run(t *testing.T, seeds []uint64, wantsMore bool) {
 	pt.report(t)
 }
 
-// WithSeeds returns a copy of the scenario for which [Test] runs n seeds.
-func (s Scenario) WithSeeds(n int) Scenario {
-	s.Seeds = n
-	s.initialSeeds = 0
-	return s
-}
-
-// testSeeds returns the seeds to run. Command-line flags take precedence over Scenario.Seeds.
-func (s Scenario) testSeeds(replay *Replay) ([]uint64, error) {
-	switch {
-	case testflags.For < 0:
-		return nil, fmt.Errorf("-for: %v is negative", testflags.For)
-	case testflags.For > 0 && replay != nil:
-		return nil, errors.New("-for: cannot be used when -schedule specifies a replay; remove -for")
-	case testflags.For > 0 && testflags.Seeds > 0:
-		return nil, errors.New("-for: cannot be combined with -seeds; remove one of the two flags")
-	case replay != nil && testflags.Given("seed") && testflags.Seed != replay.Seed:
-		return nil, fmt.Errorf("-seed: the replay in -schedule uses seed %d; remove -seed", replay.Seed)
-	case replay != nil && testflags.Seeds > 1:
-		return nil, errors.New("-seeds: cannot be used when -schedule specifies a replay; remove -seeds")
-	case replay != nil:
-		return []uint64{replay.Seed}, nil
-	case testing.Short():
-		return testflags.Chosen(min(s.Seeds, testSeedsShort))
-	}
-	return testflags.Chosen(s.Seeds)
-}
-
 // failOnPanic converts a panic in user code into a test failure, so that the panic doesn't abort
 // the other tests in the package. It must be deferred.
 func failOnPanic(t T) {
@@ -314,80 +276,6 @@ func (s Scenario) validateFaults(p Protocol, seed uint64) error {
 		faults.ValidateFor(drawn.Servers+drawn.Spares, len(drawn.Clients)),
 		p.checkAffected(faults, drawn.handlerMachines() != nil),
 	)
-}
-
-// writeArtifacts writes the run's artifacts to the test's artifact directory, and adds them to the
-// results page.
-func writeArtifacts(t *testing.T, r *Result) {
-	t.Helper()
-	dir, err := r.unusedDir(testflags.ArtifactDir(t))
-	if err == nil {
-		err = newTestRun(t, r).save(dir)
-	}
-	if err != nil {
-		resultpage.Fatalf(t, "%v", err)
-	}
-}
-
-// beginSection adds the scenario to the results page, with the settings that the user specified.
-func (s Scenario) beginSection(t T) *resultpage.Part {
-	page := resultpage.Begin(t, s.Title)
-	if page == nil {
-		return nil
-	}
-	written := s.asWritten().recordingSet().applyAssignments()
-	settings := fieldLines("", written.Settings)
-	for _, e := range written.edits.list {
-		settings = append(settings, e.name+": "+e.value)
-	}
-	for i, text := range settings {
-		name, value, _ := strings.Cut(text, ": ")
-		settings[i] = name + "=" + value
-		if known := settingIndex(name); known >= 0 {
-			settings[i] += " (" + settingsTable[known].About + ")"
-		}
-	}
-	if len(settings) > 0 {
-		page.Describe("Settings: " + strings.Join(settings, "; "))
-	}
-	return page
-}
-
-// testRun is a run whose files a test writes because of the -artifacts flag.
-type testRun struct {
-	Result *Result
-	// subtest is set if the run's files have not been written yet. A test with a single seed writes
-	// all its files to one directory, instead of one directory per protocol.
-	subtest string
-	extra   []Artifact       // files in addition to those of Result.WriteArtifacts
-	part    *resultpage.Part // the run's protocol on the results page
-	files   resultpage.Files
-}
-
-func newTestRun(t T, r *Result) testRun {
-	isAboutSafety := r.Violation != "" && r.Failure.Judge != Live && !r.violatesTiming()
-	files := resultpage.Files{Label: sequence.DescribeSeed(r.reportedSeed()), NoPlots: isAboutSafety || !r.Seeded()}
-	test, isTest := t.(*testing.T)
-	switch {
-	case r.shrunkFrom != nil:
-		files.Rank = resultpage.ShrunkRun
-	case r.Violation != "":
-		files.Rank = resultpage.ViolatingRun
-	case isTest && test.Failed():
-		files.Rank = resultpage.FailingRun
-	}
-	if draw == nil {
-		files.Advice = errNoDrawing.Error()
-	}
-	return testRun{Result: r, part: resultpage.For(t), files: files}
-}
-
-// save writes the run's files to dir, and adds them to the results page.
-func (run testRun) save(dir string) error {
-	_, extraErr := run.Result.write(dir, run.extra)
-	written, err := run.Result.WriteArtifacts(dir)
-	run.part.AddRun(run.files, written)
-	return cmp.Or(extraErr, err)
 }
 
 // applySchedule handles the -schedule flag. If the argument is a replay, applySchedule returns the
@@ -550,82 +438,6 @@ func (s Scenario) isBeyondSwarm(setting string) bool {
 	return protocolAliases[setting] == nil && commandAliases[setting] == nil && !slices.Contains(swarm.FieldNames(&Swarm{}), setting)
 }
 
-// WithMessages returns a copy of p that lists the types of message that its servers exchange, along
-// with their purposes if the handlers implement [node.PurposeLister]. It discovers the types by
-// observing two runs in which the leader is isolated and servers crash. The result depends only on
-// the protocol and on the scenario's cluster size and workload.
-func (p Protocol) WithMessages(s Scenario) Protocol {
-	p, _ = p.withMessages(s) // the test itself will report the same error
-	return p
-}
-
-// withMessages is like WithMessages, but returns an error if a handler hangs or lists malformed
-// type names.
-func (p Protocol) withMessages(s Scenario) (Protocol, error) {
-	if p.Messages != nil {
-		return p, nil
-	}
-	probe := Scenario{
-		Name: "message-types", Servers: s.draft(1).Servers, Workload: s.Workload, World: localNetwork(), Faults: probeFaults,
-		SafetyOnly: true,
-	}
-	probe.Duration = probeLength
-	found := make(map[string]bool)
-	for seed := range uint64(probeSeeds) {
-		var world *sim.World
-		noteTypes := sim.ObserverFunc(func(e *sim.Event) {
-			if e.Kind == sim.Sent && int(e.Machine) <= probe.Servers && int(e.Peer) <= probe.Servers {
-				found[typeName(e.Message)] = true
-				if lister, ok := world.Handler(e.Machine).(node.PurposeLister); ok {
-					p.purposes = lister.MessagePurposes()
-				}
-			}
-		})
-		err := probe.guarded(testLimits(), func(s Scenario) {
-			// Ignore failures, because a failing run still reveals some message types.
-			_, _ = Measure(s, p, seed, func(w *sim.World) {
-				world = w
-				w.Observe(noteTypes)
-			})
-		})
-		if err != nil {
-			return p, err
-		}
-	}
-	var err error
-	for _, types := range p.purposes {
-		for _, name := range strings.Split(types, "+") {
-			found[name] = true // include types too rare to have been observed
-			if strings.ContainsAny(name, unfiltered+",") {
-				err = fmt.Errorf("MessagePurposes returned %q; want unqualified type names joined by +, such as Prepare+Accept", types)
-			}
-		}
-	}
-	delete(found, "")
-	p.Messages = slices.Sorted(maps.Keys(found))
-	return p, err
-}
-
-const (
-	probeSeeds  = 2
-	probeLength = 4 * time.Second
-)
-
-// probeFaults returns a fault schedule designed to make the servers send as many message types as
-// possible.
-func probeFaults(r *rand.Rand, servers int) sim.Schedule {
-	const ms = time.Millisecond
-	schedule := sim.Schedule{
-		sim.Partition{Span: sim.Between(1000*ms, 1800*ms), Side: sim.Leader},
-		sim.Partition{Span: sim.Between(2200*ms, 2600*ms), Side: sim.AnyOne},
-	}
-	for i := range servers {
-		at := 2800*ms + 500*ms*time.Duration(i)
-		schedule = append(schedule, sim.Crash{Span: sim.Between(at, at+100*ms), Target: sim.Machine(node.ID(i + 1))})
-	}
-	return schedule
-}
-
 // judge verifies, at the end of a test, that the runs of each passing protocol provide enough
 // evidence. It considers all protocols together, because a schedule may contain a message filter
 // that applies to only one of them.
@@ -672,17 +484,4 @@ func (s Scenario) validatePromises() error {
 	}
 	return fmt.Errorf("Promises lists coverage goals for protocol %q, which this test does not run; use the name %q",
 		slices.Sorted(maps.Keys(promises))[0], s.Protocols[0].Name)
-}
-
-// withRareMessages returns a copy of p that lists the message types it can send, including types
-// that the scenario's own faults may never trigger. This distinguishes a filter for a rare message
-// type from a filter with a misspelled type name.
-func (p Protocol) withRareMessages(s Scenario, seed uint64) Protocol {
-	if s.Vary != nil || p.rareMessages != nil || p.Programs != nil {
-		return p
-	}
-	if slices.ContainsFunc(s.draft(seed).faultsOf(seed), func(f sim.Fault) bool { return typesOf(f) != "" }) {
-		p.rareMessages = p.WithMessages(s).Messages
-	}
-	return p
 }

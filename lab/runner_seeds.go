@@ -566,3 +566,37 @@ func (s *timedSearch) series(first uint64) series {
 		return s.failed == enoughFailures
 	}}
 }
+
+// The default number of seeds that Test runs, without and with the -short flag.
+const (
+	testSeeds      = 100
+	testSeedsShort = 10
+)
+
+// WithSeeds returns a copy of the scenario for which [Test] runs n seeds.
+func (s Scenario) WithSeeds(n int) Scenario {
+	s.Seeds = n
+	s.initialSeeds = 0
+	return s
+}
+
+// testSeeds returns the seeds to run. Command-line flags take precedence over Scenario.Seeds.
+func (s Scenario) testSeeds(replay *Replay) ([]uint64, error) {
+	switch {
+	case testflags.For < 0:
+		return nil, fmt.Errorf("-for: %v is negative", testflags.For)
+	case testflags.For > 0 && replay != nil:
+		return nil, errors.New("-for: cannot be used when -schedule specifies a replay; remove -for")
+	case testflags.For > 0 && testflags.Seeds > 0:
+		return nil, errors.New("-for: cannot be combined with -seeds; remove one of the two flags")
+	case replay != nil && testflags.Given("seed") && testflags.Seed != replay.Seed:
+		return nil, fmt.Errorf("-seed: the replay in -schedule uses seed %d; remove -seed", replay.Seed)
+	case replay != nil && testflags.Seeds > 1:
+		return nil, errors.New("-seeds: cannot be used when -schedule specifies a replay; remove -seeds")
+	case replay != nil:
+		return []uint64{replay.Seed}, nil
+	case testing.Short():
+		return testflags.Chosen(min(s.Seeds, testSeedsShort))
+	}
+	return testflags.Chosen(s.Seeds)
+}

@@ -1,0 +1,114 @@
+package lab
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"quorumlab/internal/text/shell"
+	"quorumlab/lab/internal/schedules"
+	"quorumlab/sim"
+)
+
+// Command returns the command line that reproduces the run.
+func (r *Result) Command() string {
+	if r.Scenario.command != "" {
+		return r.Scenario.command
+	}
+	drawsOtherwise := r.plan.distinguishesServers() || slices.ContainsFunc(r.plan.dueFaults, schedules.HasRandomTarget)
+	v := r.Scenario.edits.version
+	needsVersion2 := v == version2 && drawsOtherwise
+	isOld := v == version1 || needsVersion2
+	if isOld && r.Link() != "" { // "quorumlab run" would use the current defaults
+		return r.PlayCommand()
+	}
+	return runCommand(r.Scenario, r.Protocol, "--seed", strconv.FormatUint(r.Seed, 10))
+}
+
+// runCommand returns the command line that runs scenario s on protocol p. The quorumlab command
+// supports only built-in scenarios and protocols, so for any others, runCommand returns the current
+// process's command line.
+func runCommand(s Scenario, p Protocol, arguments ...string) string {
+	_, err := ByName(s.Name)
+	named, unknown := ProtocolByName(p.Name)
+	if err != nil || unknown != nil || !p.is(named) || len(s.Schedule)+len(s.Expect) > 0 {
+		return shell.Self()
+	}
+	return shell.Quorumlab(append([]string{"run", s.Name, "--protocol", p.Name}, arguments...)...) + s.Flags
+}
+
+// Link returns the link that opens the run in the player, such as leader-crash/raft/7?v=2. It
+// returns "" if a link cannot represent the run: for example, if the run uses a custom protocol,
+// settings or clients, if it omits some of its scenario's faults, or if the program contains a
+// planted bug.
+func (r *Result) Link() string {
+	s, err := ByName(r.Scenario.Name)
+	p, unknown := ProtocolByName(r.Protocol.Name)
+	selectsCheck := r.Scenario.only != "" || r.Scenario.wanted != ""
+	changesChecks := r.Scenario.outsideOnly != s.outsideOnly || selectsCheck || r.Scenario.control != nil
+	if err != nil || unknown != nil || !r.Protocol.is(p) || changesChecks {
+		return ""
+	}
+	if r.Failure.Judge == Expected {
+		return "" // built-in scenarios have no expectations
+	}
+	var parameters []string
+	set := r.plan.set
+	if r.Scenario.edits.version == version1 {
+		s = s.ForOldLink()
+		set = slices.DeleteFunc(slices.Clone(set), func(setting string) bool { return setting == "terms=own" })
+	} else if r.correctedRoles || r.plan.shufflesServers {
+		parameters = append(parameters, "v=3")
+	} else {
+		s = s.ForLinkOfVersion2()
+		parameters = append(parameters, "v=2")
+	}
+	if len(set) > 0 {
+		parameters = append(parameters, "set="+strings.Join(set, ";"))
+	}
+	if s, err = s.With(set...); err != nil {
+		return ""
+	}
+	standard, own := linkedRun(s, p, r.Seed)
+	if len(r.Faults) > len(own) && slices.Equal(texts(own), texts(r.Faults[:len(own)])) {
+		added := slices.DeleteFunc(slices.Clone(r.Faults[len(own):]), func(f sim.Fault) bool { return sim.TraitsOf(f).Marker })
+		if s, err = s.WithMoreFaults(r.Seed, added); err != nil {
+			return ""
+		}
+		standard, own = linkedRun(s, p, r.Seed)
+		parameters = append(parameters, "faults="+LinkFaults(added))
+	}
+	if !slices.Equal(texts(own), texts(r.Faults)) || !reflect.DeepEqual(linkedParts(standard), linkedParts(&r.plan)) {
+		return ""
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%s/%s/%d?%s", s.Name, p.Name, r.Seed, strings.Join(parameters, "&")), "?")
+}
+
+// linkedRun returns the plan and the faults of the run that the player would create from a link.
+func linkedRun(s Scenario, p Protocol, seed uint64) (*plan, sim.Schedule) {
+	planned, _ := resolve(s, p, seed) // an invalid plan will fail the caller's comparison
+	return planned, p.withProtocolMessages(planned.schedule, seed)
+}
+
+// linkedParts returns the fields of a plan that a link determines, excluding the faults.
+func linkedParts(p *plan) []any {
+	// The configuration's JSON form omits which kinds of fault the user has disabled, but the
+	// caller also compares the fault schedules.
+	config, _ := json.Marshal(p.Config)
+	return []any{
+		p.Servers, p.Spares, p.World, p.Clients, p.Roam, p.times, p.Settings, p.Duration,
+		p.Transfers, p.Changes, p.readsAtEnd, p.shufflesServers, config,
+	}
+}
+
+// PlayCommand returns the command line that opens the run in the player, or "" if the run has no
+// link (see [Result.Link]).
+func (r *Result) PlayCommand() string {
+	if link := r.Link(); link != "" {
+		return shell.Quorumlab("play", link)
+	}
+	return ""
+}

@@ -1,0 +1,347 @@
+package lab
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/renameio/v2/maybe"
+
+	"quorumlab/internal/history/witness"
+	"quorumlab/internal/queue/lifecycle"
+	"quorumlab/internal/sequence"
+	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/simulation/narrator"
+	"quorumlab/internal/text/names"
+	"quorumlab/internal/text/shell"
+	"quorumlab/lab/internal/expect"
+	"quorumlab/linearizability"
+	"quorumlab/scenarios/mqjudge"
+)
+
+// historySlide returns the files of the slide that shows the client history.
+func (r *Result) historySlide() (files []Artifact) {
+	if sequence.RenderHistory == nil || r.isLaterPass {
+		return nil
+	}
+	request := witness.Request{
+		Porcupine:   r.checker() == linearizability.CheckerPorcupine,
+		Events:      r.historyEvents(),
+		Source:      cmp.Or(r.Protocol.Family, r.Protocol.Name) + ", " + sequence.DescribeSeed(r.reportedSeed()),
+		Description: shell.WithoutPath(r.Command()),
+	}
+	h, report := r.History(), r.Report
+	if r.slideHistory != nil {
+		h = r.slideHistory()
+	}
+	request.InferredExpiries = r.queueHistory != nil || r.slideHistory != nil
+	switch {
+	case r.rawKeyValue:
+		h, report = r.checkDecoded()
+	case request.InferredExpiries && report.Verdict != linearizability.VerdictViolation:
+		all := countRequests(h)
+		h, report = r.checkShownQueue(h)
+		request.Unchecked = all - countRequests(h)
+	}
+	switch {
+	case report.Verdict == linearizability.VerdictViolation:
+		h = report.Core
+		request.Explanation = report.Explain()
+	case r.Violation != "" && r.Failure.Judge == Outside:
+		return nil // clients saw a different violation, which a valid order would seem to deny
+	}
+	request.History, request.Report = h, report
+	request.Names = r.clientNames(h)
+	for _, file := range sequence.RenderHistory(request, "violation") {
+		files = append(files, Artifact(file))
+	}
+	return files
+}
+
+// isLeaseExpiry reports whether op was inferred from a redelivery, rather than sent by a client.
+func isLeaseExpiry(op linearizability.Operation) bool {
+	_, expires := op.Input.(linearizability.Expire)
+	return expires && op.Outcome == linearizability.OutcomeUnknown
+}
+
+func countRequests(h linearizability.History) int {
+	return len(slices.DeleteFunc(slices.Clone(h), isLeaseExpiry))
+}
+
+// clientRequests returns the machine and the times of each request. For a queue, Operations omits
+// some requests, such as receives that found no message.
+func (r *Result) clientRequests() (all []mqjudge.Asked) {
+	if r.queueRequests != nil {
+		return r.queueRequests
+	}
+	for _, o := range r.Operations {
+		request := mqjudge.Asked{Machine: o.Machine, Call: o.Call, Called: o.Called}
+		if o.Outcome != linearizability.OutcomeUnknown {
+			request.End, request.Ended = o.Return, o.Ended
+		}
+		all = append(all, request)
+	}
+	return all
+}
+
+// clientNames returns the name that timelines use for each client in h. Queue histories renumber
+// their clients, so we match operations by call time.
+func (r *Result) clientNames(h linearizability.History) map[int]string {
+	if r.Report.Names != nil {
+		return r.Report.Names
+	}
+	callers := make(map[int64]string)
+	for _, request := range r.clientRequests() {
+		callers[request.Call] = r.callerName(request)
+	}
+	clients := make(map[int]string)
+	for _, op := range h {
+		clients[op.Client] = cmp.Or(callers[op.Call], "unknown")
+		if isLeaseExpiry(op) {
+			clients[op.Client] = "lease timer"
+		}
+	}
+	return clients
+}
+
+// historyEvents returns the faults and leader changes, on the logical clock of the history.
+func (r *Result) historyEvents() (events []witness.Event) {
+	requests := r.clientRequests()
+	logical := func(at time.Duration) witness.Time {
+		next := int64(math.MaxInt64)
+		for i := range requests {
+			if request := &requests[i]; request.Called >= at {
+				next = min(next, request.Call)
+			} else if request.End != 0 && request.Ended > at {
+				next = min(next, request.End)
+			}
+		}
+		return witness.Time{Before: next, Rank: int64(at)}
+	}
+	for _, band := range r.Plot().Faults {
+		if band.Broken {
+			continue
+		}
+		events = append(events, witness.Event{Label: band.Label, Start: logical(band.Start), End: logical(max(band.Start, band.End))})
+	}
+	for i, l := range r.Leaders {
+		if i > 0 {
+			at := logical(l.At)
+			label := r.Protocol.hosts().Of(l.Leader) + " becomes the leader"
+			events = append(events, witness.Event{Label: label, Start: at, End: at, IsLeader: true})
+		}
+	}
+	return events
+}
+
+func init() {
+	sequence.SeedOf = func(result any) (uint64, bool) { return result.(*Result).reportedSeed() }
+	sequence.SlidesOf = func(result any) (files []sequence.File) {
+		for _, slide := range result.(*Result).slides {
+			files = append(files, sequence.File(slide))
+		}
+		return files
+	}
+}
+
+// reportedSeed returns the seed that the test's report names. For a shrunk run, that is the original
+// seed, although shrinking may have switched to another.
+func (r *Result) reportedSeed() (seed uint64, shrunk bool) {
+	if r.shrunkFrom != nil {
+		return r.shrunkFrom.Seed, true
+	}
+	return r.Seed, false
+}
+
+// sequenceDiagram returns the files of a sequence diagram with one panel for each run. It repeats
+// the runs in order to record them. The result is empty if package report is not imported, or if
+// the runs contain nothing to show. If from is not zero, it overrides [Scenario.DiagramFrom].
+func sequenceDiagram(from time.Duration, runs ...*Result) (files []Artifact) {
+	runs = slices.DeleteFunc(slices.Clone(runs), func(r *Result) bool { return !r.hasHandlerCalls() })
+	if sequence.Render == nil || len(runs) == 0 {
+		return nil
+	}
+	first := runs[0]
+	diagram := sequence.Diagram{Title: first.Scenario.userTitle(), From: cmp.Or(from, first.Scenario.DiagramFrom)}
+	diagram.Seed, diagram.Shrunk = first.reportedSeed()
+	var commands []string
+	for _, r := range runs {
+		run := r.sequenceRun()
+		r.addQueueMessages(run)
+		// Variants of one protocol share its family name.
+		if slices.ContainsFunc(runs, func(other *Result) bool { return other != r && other.Protocol.Family == r.Protocol.Family }) {
+			run.Name = r.Protocol.Name
+		}
+		diagram.Runs = append(diagram.Runs, run)
+		commands = append(commands, shell.WithoutPath(r.Command()))
+	}
+	diagram.Description = strings.Join(commands, "\n")
+	for _, file := range sequence.Render(diagram) {
+		files = append(files, Artifact(file))
+	}
+	if files == nil && diagram.From > 0 {
+		return []Artifact{{noDiagramFile, func(path string) error {
+			return maybe.WriteFile(path, []byte(explainNoDiagram(diagram.From)+"\n"), 0o644)
+		}}}
+	}
+	return files
+}
+
+// noDiagramFile is the Artifact.Name of the note that replaces an empty sequence diagram.
+const noDiagramFile = "no-diagram.txt"
+
+func explainNoDiagram(from time.Duration) string {
+	return fmt.Sprintf("There is no sequence diagram, because nothing happens after %v. Set DiagramFrom or --at to an earlier time.", from)
+}
+
+// userTitle returns the scenario's title if the user set it. A built-in title describes the whole
+// scenario, so it is less informative than the default title of an episode.
+func (s *Scenario) userTitle() string {
+	if s.Title == s.builtInTitle || s.Title == names.WithCustomFaults(s.Name) {
+		return ""
+	}
+	return s.Title
+}
+
+// hasHandlerCalls reports whether the run can be repeated as a series of handler calls. Existing
+// programs exchange bytes rather than messages, so a sequence diagram cannot label them.
+func (r *Result) hasHandlerCalls() bool {
+	return r.Protocol.Programs == nil && !r.Protocol.Recorded && r.Length > 0
+}
+
+func (r *Result) sequenceRun() *sequence.Run {
+	g, notes := r.causalGraph()
+	if g.DescribeCommand == nil && g.HasLogs() { // the logs would otherwise show session numbers
+		g.DescribeCommand = func(command []byte) string { return cmp.Or(plainText(string(command)), "command") }
+	}
+	run := &sequence.Run{
+		Graph:  g,
+		Name:   cmp.Or(r.Protocol.Family, r.Protocol.Name),
+		Hosts:  r.Protocol.hosts(),
+		Spares: r.Scenario.Spares,
+		Loss:   r.plan.World.Network.Loss,
+		Until:  r.scriptEnd,
+	}
+	for i := range r.Operations {
+		run.Operations = append(run.Operations, r.diagramOperation(&r.Operations[i]))
+	}
+	if r.Violation == "" {
+		return run
+	}
+	var c narrator.Case
+	concerned := r.concernedOperations(&c)
+	story := r.storyOf(g, notes, timelineStyle{})
+	run.Violation = &sequence.Violation{Summary: r.headline(), At: c.At, InLastCall: c.IsStep, Events: story.Events, Index: story.Index}
+	for _, o := range concerned {
+		run.Violation.At = max(run.Violation.At, o.Ended)
+		run.Violation.Operations = append(run.Violation.Operations, r.diagramOperation(o))
+		if _, ok := r.decodeOperation(o); ok {
+			run.Violation.Summary = strings.ReplaceAll(run.Violation.Summary, fmt.Sprint(o.Input), r.describeOperation(o))
+		}
+	}
+	run.Violation.Machine = r.noticedOn
+	r.addDeadline(run.Violation)
+	return run
+}
+
+// addDeadline records when a violated response limit expired. The diagram ends at that time, unless
+// a late response shows what the client was waiting for.
+func (r *Result) addDeadline(v *sequence.Violation) {
+	broken := r.brokenExpectations()
+	if r.Failure.Judge != Expected || len(broken) == 0 || len(v.Operations) != 1 || r.Messages != nil {
+		return
+	}
+	x, o := broken[0], &v.Operations[0]
+	start, _ := expect.Window(x.span, r.Length)
+	deadline := max(start, o.Called) + x.limit
+	if x.scope == thisSpan && x.limit > 0 && o.Called < deadline && deadline <= o.Ended {
+		v.Deadline, v.Limit = deadline, x.limit
+		if !o.Completed {
+			v.At, o.Ended = deadline, deadline
+		}
+	}
+}
+
+// diagramOperation is like causalOperation, but the result is empty unless it is worth a label.
+func (r *Result) diagramOperation(o *Operation) causal.Operation {
+	if decoded, ok := r.decodeOperation(o); ok {
+		o = decoded
+	}
+	operation := r.causalOperation(o)
+	switch o.Input.(type) {
+	case linearizability.Command:
+		operation.Result = r.describeRawResult(o.Output)
+	case linearizability.CompareAndSwap:
+		operation.Result = "not swapped"
+		if o.Output == true {
+			operation.Result = "swapped"
+		}
+	default:
+		if operation.Write {
+			operation.Result = ""
+		}
+	}
+	return operation
+}
+
+// addQueueMessages adds the messages of a queue to a recorded run, so that its sequence diagram can
+// follow them. It repeats the run to find the events that no network message reports.
+func (r *Result) addQueueMessages(run *sequence.Run) {
+	if r.Messages == nil {
+		return
+	}
+	changes := &queueWatcher{Watcher: lifecycle.NewWatcher(run.Graph), isScript: run.Until != 0}
+	if r.plan.replicatesQueue() {
+		r.watched(changes)
+	}
+	run.QueueChanges = &changes.Changes
+	failed, anyFailed := r.failedMessage(run.Graph)
+	if path, job := r.slowMessage(); path != nil {
+		run.Violation.SlowQueue = path[len(path)-1].Queue
+		waits := lifecycle.Read(run.Graph).ExplainLatency(run.Graph, run.Hosts, r.Messages.Worked, path, job.Start, job.End)
+		run.Violation.Summary = strings.Join(append([]string{run.Violation.Summary}, waits[:min(len(waits), 2)]...), " ")
+	} else if anyFailed && r.blamesHandler() {
+		run.Violation.RelatedJobs = r.Messages.Journal.RelatedJobs(failed, run.Violation.At)
+	}
+	index := make(map[string]int)
+	for _, trace := range r.Messages.Messages {
+		// A handler's follow-up message belongs to the life of the message that it was handling.
+		if trace.ByHandler {
+			continue
+		}
+		i, known := index[trace.Value]
+		if !known {
+			i = len(run.QueueMessages)
+			index[trace.Value] = i
+			run.QueueMessages = append(run.QueueMessages, sequence.QueueMessage{
+				Body:   trace.Value,
+				Failed: anyFailed && trace.Value == failed,
+				Poison: trace.Poison,
+				Life:   r.Messages.Journal.Of(trace.Value),
+			})
+		}
+		run.QueueMessages[i].Removed = max(run.QueueMessages[i].Removed, trace.Removed)
+		isUnprocessed := trace.Delivered == 0 || trace.Discarded
+		if isUnprocessed && trace.Confirmed > 0 && trace.Removed == 0 && r.Messages.Drained {
+			run.QueueMessages[i].Lost = true
+		}
+	}
+}
+
+// failedMessage returns the body of the message that the run's violation is about, if there is one.
+func (r *Result) failedMessage(g *causal.Graph) (body string, found bool) {
+	body, found = r.panickedMessage()
+	if found || r.Violation == "" || !r.mayBeAboutMessage() {
+		return body, found
+	}
+	if r.checkBlamesHandler {
+		return r.Messages.Journal.Suspect(r.userText())
+	}
+	if named, _ := r.followedMessages(g, lifecycle.Read(g)); len(named) > 0 {
+		return named[0], true
+	}
+	return "", false
+}

@@ -1,0 +1,168 @@
+package lab
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"quorumlab/internal/sequence"
+	"quorumlab/internal/system/outfile"
+	"quorumlab/internal/testing/resultpage"
+	"quorumlab/internal/testing/testflags"
+)
+
+// writeArtifacts writes the run's artifacts to the test's artifact directory, and adds them to the
+// results page.
+func writeArtifacts(t *testing.T, r *Result) {
+	t.Helper()
+	dir, err := r.unusedDir(testflags.ArtifactDir(t))
+	if err == nil {
+		err = newTestRun(t, r).save(dir)
+	}
+	if err != nil {
+		resultpage.Fatalf(t, "%v", err)
+	}
+}
+
+// beginSection adds the scenario to the results page, with the settings that the user specified.
+func (s Scenario) beginSection(t T) *resultpage.Part {
+	page := resultpage.Begin(t, s.Title)
+	if page == nil {
+		return nil
+	}
+	written := s.asWritten().recordingSet().applyAssignments()
+	settings := fieldLines("", written.Settings)
+	for _, e := range written.edits.list {
+		settings = append(settings, e.name+": "+e.value)
+	}
+	for i, text := range settings {
+		name, value, _ := strings.Cut(text, ": ")
+		settings[i] = name + "=" + value
+		if known := settingIndex(name); known >= 0 {
+			settings[i] += " (" + settingsTable[known].About + ")"
+		}
+	}
+	if len(settings) > 0 {
+		page.Describe("Settings: " + strings.Join(settings, "; "))
+	}
+	return page
+}
+
+// testRun is a run whose files a test writes because of the -artifacts flag.
+type testRun struct {
+	Result *Result
+	// subtest is set if the run's files have not been written yet. A test with a single seed writes
+	// all its files to one directory, instead of one directory per protocol.
+	subtest string
+	extra   []Artifact       // files in addition to those of Result.WriteArtifacts
+	part    *resultpage.Part // the run's protocol on the results page
+	files   resultpage.Files
+}
+
+func newTestRun(t T, r *Result) testRun {
+	isAboutSafety := r.Violation != "" && r.Failure.Judge != Live && !r.violatesTiming()
+	files := resultpage.Files{Label: sequence.DescribeSeed(r.reportedSeed()), NoPlots: isAboutSafety || !r.Seeded()}
+	test, isTest := t.(*testing.T)
+	switch {
+	case r.shrunkFrom != nil:
+		files.Rank = resultpage.ShrunkRun
+	case r.Violation != "":
+		files.Rank = resultpage.ViolatingRun
+	case isTest && test.Failed():
+		files.Rank = resultpage.FailingRun
+	}
+	if draw == nil {
+		files.Advice = errNoDrawing.Error()
+	}
+	return testRun{Result: r, part: resultpage.For(t), files: files}
+}
+
+// save writes the run's files to dir, and adds them to the results page.
+func (run testRun) save(dir string) error {
+	_, extraErr := run.Result.write(dir, run.extra)
+	written, err := run.Result.WriteArtifacts(dir)
+	run.part.AddRun(run.files, written)
+	return cmp.Or(extraErr, err)
+}
+
+// drawTogether renders the figure that compares multiple protocols on the same seed. It is nil
+// unless package report is imported.
+var drawTogether func(runs []*Result) []Artifact
+
+// DrawTogetherWith registers the function that renders the figure in which [Test] compares all its
+// protocols on the same seed. It is exported for Quorumlab's own packages. Users should import
+// package report instead of calling it.
+func DrawTogetherWith(f func(runs []*Result) []Artifact) { drawTogether = f }
+
+// jointFiles collects the files that a test writes to its own artifact directory.
+type jointFiles struct {
+	t    *testing.T
+	runs []testRun
+	dir  string
+}
+
+// writeFirstRuns writes the files of the runs that have not been written yet.
+func writeFirstRuns(t *testing.T, runs []testRun) *jointFiles {
+	t.Helper()
+	j := &jointFiles{t: t, runs: runs}
+	for _, run := range runs {
+		if run.subtest == "" {
+			continue
+		}
+		dir := j.directory()
+		testflags.LinkLatest(dir, run.subtest)
+		if err := run.save(dir); err != nil {
+			resultpage.Fatalf(t, "%v", err)
+		}
+	}
+	return j
+}
+
+// directory returns the test's artifact directory, or a new subdirectory if the test has already
+// written another scenario with the same name.
+func (j *jointFiles) directory() string {
+	j.t.Helper()
+	if j.dir != "" {
+		return j.dir
+	}
+	first := j.runs[0]
+	j.dir = testflags.ArtifactDir(j.t)
+	prefix := first.Result.artifactPrefix()
+	for _, name := range []string{first.Result.artifactName() + "-history.jsonl", prefix + "-sequence.svg", prefix + "-latency.svg"} {
+		j.dir = outfile.FolderWithout(j.dir, name)
+	}
+	if err := os.MkdirAll(j.dir, 0o755); err != nil {
+		resultpage.Fatalf(j.t, "%v", err)
+	}
+	return j.dir
+}
+
+// finish writes the figures that show the first seed on all protocols, and adds them to the results page.
+func (j *jointFiles) finish(withLatency bool) {
+	j.t.Helper()
+	var results []*Result
+	for _, run := range j.runs {
+		results = append(results, run.Result)
+	}
+	var files []Artifact
+	if drawTogether != nil && len(results) > 0 {
+		files = sequenceDiagram(0, results...)
+		if withLatency {
+			files = append(files, drawTogether(results)...)
+		}
+	}
+	for _, f := range files {
+		path := filepath.Join(j.directory(), results[0].artifactPrefix()+"-"+f.Name)
+		if err := outfile.Save(path, f.Write); err != nil {
+			resultpage.Fatalf(j.t, "%v", err)
+		}
+		if f.Name == noDiagramFile {
+			j.t.Log(explainNoDiagram(results[0].Scenario.DiagramFrom))
+		}
+	}
+	if len(files) > 0 {
+		resultpage.For(j.t).AddFiles(resultpage.Files{Dir: j.dir, Prefix: results[0].artifactPrefix() + "-", Label: j.runs[0].files.Label, NoPlots: !withLatency})
+	}
+}
