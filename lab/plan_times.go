@@ -30,12 +30,16 @@ var scaleSetting = Setting{
 	apply: func(d *draft, v settingValue) { d.stretch = time.Duration(v.number) },
 }
 
-func init() {
-	served.TimingOf = func(scenario any, seed uint64) served.Timing {
-		d := scenario.(Scenario).draft(seed)
-		return served.Timing{Duration: d.Duration, IsDurationFixed: d.userDuration, RetryTimeout: d.times.try}
-	}
+// PlannedDuration returns the duration of the run with the given seed, after applying defaults and
+// settings, and reports whether the user specified that duration.
+func (s Scenario) PlannedDuration(seed uint64) (duration time.Duration, isFixed bool) {
+	d := s.draft(seed)
+	return d.Duration, d.userDuration
 }
+
+// PlannedRetryTimeout returns how long a client waits before its first retry in the run with the
+// given seed, after applying defaults and settings.
+func (s Scenario) PlannedRetryTimeout(seed uint64) time.Duration { return s.draft(seed).times.try }
 
 // stretchTimes scales up any times that the user has not set, if elections are expected to be slow.
 func (d *draft) stretchTimes() {

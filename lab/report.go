@@ -12,7 +12,6 @@ import (
 	"time"
 	"unicode"
 
-	"quorumlab/internal/history/witness"
 	"quorumlab/internal/simulation/narrator"
 	"quorumlab/internal/text/digits"
 	"quorumlab/internal/text/names"
@@ -32,7 +31,7 @@ func (r *Result) Account() string {
 		return ""
 	}
 	a := r.account()
-	seed, shrunk := r.reportedSeed()
+	seed, shrunk := r.ReportedSeed()
 	a.where = fmt.Sprintf("In seed %d:", seed)
 	if shrunk {
 		a.where = fmt.Sprintf("In seed %d, after shrinking:", seed)
@@ -217,7 +216,7 @@ func (r *Result) explainQueueOrder() string {
 	}
 	why := report.Explain()
 	named := slices.Concat(linearizability.History{why.Failed}, report.Core, why.Because, linearizability.History{why.Wrong})
-	return witness.Explain(why, r.clientNames(named))
+	return why.Describe(r.clientNames(named))
 }
 
 func (r *Result) describeResponses(operations []*Operation) string {

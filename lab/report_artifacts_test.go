@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/history/witness"
 	"quorumlab/internal/sequence"
 	"quorumlab/internal/testing/testflags"
 )
@@ -91,7 +90,7 @@ func TestExpectedViolationNamesItsSlide(t *testing.T) {
 	if inChild() {
 		draw = func(*Result, Window) []Artifact { return nil }
 		sequence.Render = nil
-		sequence.RenderHistory = func(_ witness.Request, name string) []sequence.File {
+		sequence.RenderHistory = func(_ sequence.History, name string) []sequence.File {
 			return []sequence.File{{Name: name + ".svg", Write: func(path string) error { return os.WriteFile(path, nil, 0o644) }}}
 		}
 		Test(t, Scenario{Protocols: []Protocol{Backup}, WantViolation: linearizable})

@@ -27,12 +27,12 @@ func (r *Result) historySlide() (files []Artifact) {
 	if sequence.RenderHistory == nil || r.isLaterPass {
 		return nil
 	}
-	request := witness.Request{
+	request := sequence.History{Request: witness.Request{
 		Porcupine:   r.checker() == linearizability.CheckerPorcupine,
 		Events:      r.historyEvents(),
-		Source:      cmp.Or(r.Protocol.Family, r.Protocol.Name) + ", " + sequence.DescribeSeed(r.reportedSeed()),
+		Source:      cmp.Or(r.Protocol.Family, r.Protocol.Name) + ", " + sequence.DescribeSeed(r.ReportedSeed()),
 		Description: shell.WithoutPath(r.Command()),
-	}
+	}}
 	h, report := r.History(), r.Report
 	if r.slideHistory != nil {
 		h = r.slideHistory()
@@ -137,19 +137,13 @@ func (r *Result) historyEvents() (events []witness.Event) {
 	return events
 }
 
-func init() {
-	sequence.SeedOf = func(result any) (uint64, bool) { return result.(*Result).reportedSeed() }
-	sequence.SlidesOf = func(result any) (files []sequence.File) {
-		for _, slide := range result.(*Result).slides {
-			files = append(files, sequence.File(slide))
-		}
-		return files
-	}
-}
+// Slides returns the sequence diagrams and history slides to embed in the run's HTML report. It
+// exists for the function that is registered with [DrawWith], and returns nil at other times.
+func (r *Result) Slides() []Artifact { return r.slides }
 
-// reportedSeed returns the seed that the test's report names. For a shrunk run, that is the original
+// ReportedSeed returns the seed that the test's report names. For a shrunk run, that is the original
 // seed, although shrinking may have switched to another.
-func (r *Result) reportedSeed() (seed uint64, shrunk bool) {
+func (r *Result) ReportedSeed() (seed uint64, shrunk bool) {
 	if r.shrunkFrom != nil {
 		return r.shrunkFrom.Seed, true
 	}
@@ -166,7 +160,7 @@ func sequenceDiagram(from time.Duration, runs ...*Result) (files []Artifact) {
 	}
 	first := runs[0]
 	diagram := sequence.Diagram{Title: first.Scenario.userTitle(), From: cmp.Or(from, first.Scenario.DiagramFrom)}
-	diagram.Seed, diagram.Shrunk = first.reportedSeed()
+	diagram.Seed, diagram.Shrunk = first.ReportedSeed()
 	var commands []string
 	for _, r := range runs {
 		run := r.sequenceRun()

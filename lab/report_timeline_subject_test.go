@@ -410,7 +410,7 @@ func TestDiagramOfRaceShowsBothJobs(t *testing.T) {
 	assert.Subset(t, writers, []string{"C2", "C3"})
 
 	r.shrunkFrom = &Result{Seed: 7}
-	seed, _ := sequence.SeedOf(r)
+	seed, _ := r.ReportedSeed()
 	assert.Contains(t, r.Account(), fmt.Sprintf("In seed %d,", seed))
 }
 

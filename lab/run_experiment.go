@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/simulation/ablation"
 	"quorumlab/lab/internal/admin"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/linearizability"
@@ -130,8 +129,8 @@ func (r *Result) differsWithout(faults ...sim.Fault) bool {
 	with, without := p.setUp(), p.setUp()
 	defer with.close()
 	defer without.close()
-	ablation.Suppress(without.world, sim.Schedule(faults))
-	want, got := ablation.HashBehaviour(with.world, from), ablation.HashBehaviour(without.world, from)
+	without.world.Suppress(faults)
+	want, got := with.world.HashBehaviour(from), without.world.HashBehaviour(from)
 	for until := from; ; until += comparisonInterval {
 		running, failure := with.advanceTo(until)
 		if failure != nil {

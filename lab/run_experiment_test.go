@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/history/evidence"
-	"quorumlab/internal/simulation/ablation"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -30,7 +29,7 @@ func ledByS1(t *testing.T, faults string) Scenario {
 
 // withExperiment returns a copy of s whose runs find out whether each fault took effect, as in a test.
 func withExperiment(s Scenario) Scenario {
-	ablation.Enable(&s)
+	s = s.WithFaultAblation()
 	return s
 }
 

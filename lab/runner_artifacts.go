@@ -63,7 +63,7 @@ type testRun struct {
 
 func newTestRun(t T, r *Result) testRun {
 	isAboutSafety := r.Violation != "" && r.Failure.Judge != Live && !r.violatesTiming()
-	files := resultpage.Files{Label: sequence.DescribeSeed(r.reportedSeed()), NoPlots: isAboutSafety || !r.Seeded()}
+	files := resultpage.Files{Label: sequence.DescribeSeed(r.ReportedSeed()), NoPlots: isAboutSafety || !r.Seeded()}
 	test, isTest := t.(*testing.T)
 	switch {
 	case r.shrunkFrom != nil:

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/internal/history/witness"
 	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab/internal/schedules"
@@ -588,7 +587,7 @@ func (s *Script) checkQueue(r *Result, d *drainer) {
 		return
 	}
 	if r.plan.wants(Class{Outside, linearizable}) {
-		witness.RequireQueueOrder(seen)
+		seen.RequireQueueOrder()
 	}
 	found := seen.Judge()
 	r.recordQueueChecks(found)

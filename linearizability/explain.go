@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"quorumlab/internal/history/witness"
 )
 
 // Explanation identifies the incorrect response in a violation, and the reason that it is
@@ -253,10 +251,10 @@ func (e Explanation) String() string {
 	return e.text(func(client int) string { return "client " + e.report.Client(client) }, operationsBelow, true)
 }
 
-func init() {
-	witness.Explain = func(explanation any, clients map[int]string) string {
-		return explanation.(Explanation).text(func(client int) string { return clients[client] }, "a subset of the history", true)
-	}
+// Describe is like String, but uses the given names instead of the client numbers, and does not
+// assume that a list of operations follows the text.
+func (e Explanation) Describe(clients map[int]string) string {
+	return e.text(func(client int) string { return clients[client] }, "a subset of the history", true)
 }
 
 const operationsBelow = "the operations below"

@@ -18,8 +18,6 @@ import (
 // This file selects the operations for a history slide. Reports do not keep the order of a valid
 // history, because few are ever drawn, so we repeat the check to recover it.
 
-func init() { witness.Select = selectWitness }
-
 const (
 	excerptLength = 10
 	orderingTime  = time.Minute
@@ -67,16 +65,18 @@ type selector struct {
 	request witness.Request
 }
 
-func selectWitness(request witness.Request) func(int) *witness.Figure {
-	report, _ := request.Report.(Report)
-	h, _ := request.History.(History)
+// Witness selects the operations for Quorumlab's history slides, given the checked history and the
+// explanation of any violation. It returns a function that builds a figure of at most limit
+// operations, so that the layout can request fewer until they fit. The result is nil if the history
+// is empty, the verdict is unknown, or the order cannot be recovered in time.
+func Witness(report Report, h History, why Explanation, request witness.Request) func(limit int) *witness.Figure {
 	if request.Reword == nil {
 		request.Reword = func(text string) string { return text }
 	}
 	s := selector{report, request}
 	switch {
 	case report.Verdict == VerdictViolation && len(report.Core) > 0:
-		e := s.explanation()
+		e := s.explanation(why)
 		return func(limit int) *witness.Figure { return s.violation(e, limit) }
 	case report.Verdict == VerdictOK && report.model.apply != nil:
 		return s.valid(h.expandConsumes())
@@ -84,7 +84,7 @@ func selectWitness(request witness.Request) func(int) *witness.Figure {
 	return nil
 }
 
-// valid implements witness.Select for a history without a violation.
+// valid implements Witness for a history without a violation.
 func (s selector) valid(h History) func(int) *witness.Figure {
 	const maxInFull = 16
 	busiest := s.busiestObject(h)
@@ -322,8 +322,7 @@ func (h History) minus(other History) History {
 
 // explanation returns the explanation of the violation. If the requested explanation relies on
 // operations outside the core, it would contradict the figure, so we explain the core instead.
-func (s selector) explanation() Explanation {
-	e, _ := s.request.Explanation.(Explanation)
+func (s selector) explanation(e Explanation) Explanation {
 	if e.Wrong.Outcome == 0 || e.OfCore || s.Order == nil || s.display != nil {
 		return e
 	}

@@ -162,22 +162,11 @@ func (m FillRequest) DiagramLabel(func(...[]byte) string) node.DiagramLabel {
 	return node.DiagramLabel{Name: "FillRequest", Fields: fmt.Sprintf("slots ≤ %d", m.Through)}
 }
 
-func init() {
-	explain.Denials = append(explain.Denials, func(voter node.Handler, _ node.ID, request node.Message) string {
-		if s, ok := voter.(denier); ok {
-			return s.explainDenial(request)
-		}
-		return ""
-	})
-}
+var _ explain.Denier = (*Server)(nil)
 
-// denier is implemented by Server, and by any handler that embeds it.
-type denier interface {
-	explainDenial(request node.Message) string
-}
-
-// explainDenial returns the reason for rejecting a Prepare, unless the Nack names a higher ballot.
-func (s *Server) explainDenial(request node.Message) string {
+// ExplainDenial returns the reason that sequence diagrams show if the server goes on to reject the
+// given Prepare. It returns "" if the Nack would name a higher ballot.
+func (s *Server) ExplainDenial(_ node.ID, request node.Message) string {
 	m, ok := request.(Prepare)
 	switch {
 	case !ok || s.withOwnBallot(Nack{Ballot: m.Ballot, Promised: s.promised}).Promised > m.Ballot:

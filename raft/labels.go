@@ -129,23 +129,11 @@ func (m Bound) DiagramLabel(func(...[]byte) string) node.DiagramLabel {
 	return node.DiagramLabel{Name: "Bound", Fields: fmt.Sprintf("last index %d", m.LastIndex)}
 }
 
-func init() {
-	explain.Denials = append(explain.Denials, func(voter node.Handler, candidate node.ID, request node.Message) string {
-		if s, ok := voter.(denier); ok {
-			return s.explainDenial(candidate, request)
-		}
-		return ""
-	})
-}
+var _ explain.Denier = (*Server)(nil)
 
-// denier is implemented by Server, and by any handler that embeds it.
-type denier interface {
-	explainDenial(candidate node.ID, request node.Message) string
-}
-
-// explainDenial returns the reason for denying a vote or pre-vote. A stale log takes precedence,
-// because no retry can overcome it.
-func (s *Server) explainDenial(candidate node.ID, request node.Message) string {
+// ExplainDenial returns the reason that sequence diagrams show if the server goes on to deny the
+// given vote or pre-vote. A stale log takes precedence, because no retry can overcome it.
+func (s *Server) ExplainDenial(candidate node.ID, request node.Message) string {
 	var isUpToDate, isOldTerm bool
 	otherwise := ""
 	switch m := request.(type) {

@@ -18,12 +18,11 @@ import (
 	"github.com/google/renameio/v2/maybe"
 
 	"quorumlab/internal/sequence"
-	"quorumlab/lab"
-	"quorumlab/play/page"
-
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/shell"
+	"quorumlab/lab"
 	"quorumlab/linearizability"
+	"quorumlab/play/page"
 )
 
 var (
@@ -91,7 +90,7 @@ func (r runRenderer) writeReport(path string, w lab.Window, o *lab.Overview, pic
 	if below.Pictures, err = inlinePictures(pictures); err != nil {
 		return err
 	}
-	below.Slides, err = inlineSlides(sequence.SlidesOf(r.Result))
+	below.Slides, err = inlineSlides(r.Result.Slides())
 	if err != nil {
 		return err
 	}
@@ -174,7 +173,7 @@ func inlinePictures(all []namedFigure) ([]reportPicture, error) {
 
 // inlineSlides renders the SVG files among slides as data URLs. It does not read the report's
 // directory, which may contain no slides, or additional slides from an earlier run.
-func inlineSlides(slides []sequence.File) (pictures []reportPicture, err error) {
+func inlineSlides(slides []lab.Artifact) (pictures []reportPicture, err error) {
 	dir, err := os.MkdirTemp("", "quorumlab-slides")
 	if err != nil {
 		return nil, err
@@ -279,7 +278,7 @@ func (r runRenderer) shrinkWithinSecond() *shrunk {
 // Heading returns the run's protocol, scenario and seed.
 func (r runPage) Heading() string {
 	protocol := cmp.Or(r.Result.Protocol.Title, r.Result.Protocol.Name)
-	return fmt.Sprintf("%s: %s, %s", protocol, titleOf(r.Result.Scenario), sequence.DescribeSeed(sequence.SeedOf(r.Result)))
+	return fmt.Sprintf("%s: %s, %s", protocol, titleOf(r.Result.Scenario), sequence.DescribeSeed(r.Result.ReportedSeed()))
 }
 
 // Judged returns a short explanation of the verdict.

@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"strings"
 
-	"quorumlab/internal/text/shell"
-	"quorumlab/lab"
-
 	"quorumlab/internal/sequence"
 	"quorumlab/internal/sequence/slide"
+	"quorumlab/internal/text/shell"
+	"quorumlab/lab"
 	"quorumlab/plots"
 )
 
@@ -69,7 +68,7 @@ func describe(f *plots.Figure, s lab.Scenario, caption string) {
 // captionOf returns the run's seed and the command that reproduces a figure. It omits the command
 // for a shrunk run, because that command refers to a file in the user's cache directory.
 func captionOf(r *lab.Result, command string) string {
-	seed, shrunk := sequence.SeedOf(r)
+	seed, shrunk := r.ReportedSeed()
 	if shrunk {
 		return fmt.Sprintf("Shrunk from seed %d", seed)
 	}

@@ -4,19 +4,13 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/simulation/ablation"
 	"quorumlab/node"
 )
 
-func init() {
-	ablation.Suppress = func(world, faults any) { world.(*World).suppress(faults.(Schedule)) }
-	ablation.HashBehaviour = func(world any, from time.Duration) func() uint64 { return world.(*World).hashBehaviour(from) }
-}
-
-// suppress makes the given faults do nothing when they begin. It must be called after they have
+// Suppress makes the given faults do nothing when they begin. It must be called after they have
 // been injected. A suppressed fault keeps its place in the event queue and still selects its
 // targets, so that a [HitBy] reference to it selects the same servers as before.
-func (w *World) suppress(faults Schedule) {
+func (w *World) Suppress(faults Schedule) {
 	for _, a := range w.planned {
 		a.suppressed = slices.Contains(faults, a.fault)
 	}
@@ -34,11 +28,11 @@ func (w *World) beginSuppressed(a *activeFault, s *stream) {
 	w.beginning = nil
 }
 
-// hashBehaviour starts hashing everything that machines observe or cause from the given time on,
+// HashBehaviour starts hashing everything that machines observe or cause from the given time on,
 // and returns a function that reports the current hash. Unlike [World.Fingerprint], the hash covers
 // the contents of messages and of the files that machines read. It omits dropped messages and the
 // beginning and end of faults, which no machine can observe.
-func (w *World) hashBehaviour(from time.Duration) (sum func() uint64) {
+func (w *World) HashBehaviour(from time.Duration) (sum func() uint64) {
 	var hash fingerprint
 	w.fileRead = func(id node.ID, data []byte) {
 		var contents contentHash

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"quorumlab/internal/simulation/ablation"
 	"quorumlab/internal/study"
 	"quorumlab/internal/system/shard"
 	"quorumlab/internal/text/names"
@@ -190,7 +189,7 @@ func (f *compareFlags) run(c *cobra.Command, chosen []lab.Scenario, aspects []co
 		}
 	}
 	for i := range chosen {
-		ablation.Enable(&chosen[i]) // the JSON output includes the evidence of each run
+		chosen[i] = chosen[i].WithFaultAblation() // the JSON output includes the evidence of each run
 	}
 	if len(chosen) > 0 {
 		if results.Comparison, err = report.Compare(chosen, uint64(f.seed), f.workers, figureDir, showProgress(c.ErrOrStderr(), "scenarios")); err != nil {

@@ -8,18 +8,16 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/lab"
-
 	"github.com/spf13/cobra"
 
 	"quorumlab"
-	"quorumlab/internal/simulation/ablation"
 	"quorumlab/internal/system/shard"
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
 	"quorumlab/internal/tools/cli"
 	"quorumlab/internal/tools/hunt"
 	"quorumlab/internal/tools/lookup"
+	"quorumlab/lab"
 	"quorumlab/linearizability"
 	"quorumlab/play"
 )
@@ -270,7 +268,7 @@ func (f *runFlags) runOnce(c *cobra.Command, s lab.Scenario, p lab.Protocol) err
 	done := showActivity(c.ErrOrStderr(), "running")
 	var r *lab.Result
 	s.AllowNoEvidence = f.allowNoEvidence
-	ablation.Enable(&s)
+	s = s.WithFaultAblation()
 	err := underGuard(c, s, func(s lab.Scenario) { r = lab.Run(s, p, uint64(f.seed)) })
 	done()
 	if err != nil {

@@ -23,7 +23,7 @@ func TestNewNamesAreDocumented(t *testing.T) {
 		t.Errorf("%s was released but no longer exists; restore it and mark it as deprecated", name)
 	}
 	for _, name := range undocumented {
-		t.Errorf("%s is newly exported, but neither the manual nor an example uses it; "+
+		t.Errorf("%s is newly exported, but no other package, example or page of the manual uses it; "+
 			"unexport it, move it to an internal package, or document it (see docs/development/releasing.md)", name)
 	}
 }
@@ -58,7 +58,7 @@ func checkNames(t *testing.T, root, list string) (missing, undocumented []string
 	}
 
 	used := findUses(t, tree, names)
-	interfaces := documentedInterfaces(t, tree, names, used)
+	interfaces := documentedInterfaces(t, tree, used)
 	for _, name := range added {
 		if slices.ContainsFunc(interfaces, func(i *types.Interface) bool { return implements(name, i) }) {
 			used[name.object] = true
@@ -82,8 +82,8 @@ var standardInterfaces = map[string][]string{
 	"net/http":      {"Handler"},
 }
 
-// documentedInterfaces returns the standard interfaces, and the public ones that the manual or an example uses.
-func documentedInterfaces(t *testing.T, tree *sourceTree, names []exportedName, used map[types.Object]bool) []*types.Interface {
+// documentedInterfaces returns the standard interfaces, and those of our own that are used.
+func documentedInterfaces(t *testing.T, tree *sourceTree, used map[types.Object]bool) []*types.Interface {
 	candidates := []types.Object{types.Universe.Lookup("error")}
 	for path, interfaces := range standardInterfaces {
 		p, err := tree.Import(path)
@@ -92,9 +92,10 @@ func documentedInterfaces(t *testing.T, tree *sourceTree, names []exportedName, 
 			candidates = append(candidates, p.Scope().Lookup(name))
 		}
 	}
-	for _, name := range names {
-		if _, isType := name.object.(*types.TypeName); isType && used[name.object] {
-			candidates = append(candidates, name.object)
+	for object := range used {
+		_, isType := object.(*types.TypeName)
+		if isType && object.Pkg() != nil && inModule(object.Pkg().Path()) {
+			candidates = append(candidates, object)
 		}
 	}
 	var all []*types.Interface

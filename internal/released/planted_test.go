@@ -105,12 +105,22 @@ func TestPlantedNames(t *testing.T) {
 				"lab/new.go":                 "package lab\nfunc F() {}",
 				"CHANGELOG.md":               "`lab.F`",
 				"docs/development/adding.md": "`lab.F`",
-				"cmd/tool/main.go":           program("main", "main()", "lab.F()"),
+				"lab/caller.go":              "package lab\nfunc g() { F() }",
+				"cmd/tool/main_test.go":      program("main", "TestF()", "lab.F()"),
 				"lab/new_test.go":            program("lab_test", "TestF()", "lab.F()"),
 				"lab/example_test.go":        program("lab_test", "TestExample()", "lab.F()"),
 				"internal/a/example_test.go": program("a_test", "Example()", "lab.F()"),
 			},
 			"lab.F",
+		},
+		"uses in another package": {
+			checkout{
+				"lab/new.go":       "package lab\nfunc F() {}\nfunc (Sweep) Explain() {}\nfunc (Sweep) Unused() {}",
+				"cmd/tool/main.go": program("main", "main()", "lab.F()"),
+				"internal/a/a.go":  "package a\ntype Explainer interface{ Explain() }",
+				"internal/b/b.go":  "package b\nimport \"quorumlab/internal/a\"\nvar e a.Explainer",
+			},
+			"lab.Sweep.Unused",
 		},
 		"uses in the manual and the examples": {
 			checkout{

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"go/ast"
+	"go/build"
 	"go/parser"
 	"go/types"
 	"path/filepath"
@@ -26,7 +28,7 @@ type usage struct {
 	spellings map[string][]types.Object // the declarations that text such as "Scenario.Seeds" may denote
 }
 
-// findUses returns the declarations that the manual and the examples use.
+// findUses returns the declarations that the manual, the examples or another package uses.
 func findUses(t *testing.T, tree *sourceTree, names []exportedName) map[types.Object]bool {
 	u := usage{t, tree, make(map[types.Object]bool), make(map[string]string), make(map[string][]types.Object)}
 	for _, name := range names {
@@ -43,6 +45,7 @@ func findUses(t *testing.T, tree *sourceTree, names []exportedName) map[types.Ob
 	require.NoError(t, err)
 	for _, dir := range dirs {
 		u.addExamples(dir)
+		u.addPackage(dir)
 	}
 	return u.used
 }
@@ -145,6 +148,23 @@ func (u usage) addExamples(dir string) {
 	for _, files := range packages {
 		u.addFiles(files)
 	}
+}
+
+// addPackage records the uses in a package's source, excluding its tests. Uses of the package's own
+// names have no effect, because addFiles declares those names anew.
+func (u usage) addPackage(dir string) {
+	found, err := u.tree.context.ImportDir(filepath.Join(u.tree.root, dir), 0)
+	if _, empty := errors.AsType[*build.NoGoError](err); empty {
+		return
+	}
+	require.NoError(u.t, err)
+	var files []*ast.File
+	for _, name := range found.GoFiles {
+		file, err := parser.ParseFile(u.tree.fset, filepath.Join(found.Dir, name), nil, parser.SkipObjectResolution)
+		require.NoError(u.t, err)
+		files = append(files, file)
+	}
+	u.addFiles(files)
 }
 
 func isTest(declaration ast.Decl) bool {

@@ -10,6 +10,7 @@ import (
 	"quorumlab/internal/simulation/causal"
 	"quorumlab/internal/simulation/hosts"
 	"quorumlab/internal/simulation/narrator"
+	"quorumlab/linearizability"
 	"quorumlab/node"
 )
 
@@ -72,15 +73,16 @@ type File struct {
 // report sets it, so that a test that draws nothing does not compile any fonts.
 var Render func(Diagram) []File
 
+// History is a checked client history to draw.
+type History struct {
+	Report      linearizability.Report
+	History     linearizability.History     // not needed for a violation
+	Explanation linearizability.Explanation // needed only for a violation
+	witness.Request
+}
+
 // RenderHistory is like Render, but draws a client history.
-var RenderHistory func(request witness.Request, violationName string) []File
-
-// SeedOf returns the seed that the figures of a *lab.Result show, and reports whether a test shrank
-// that seed's run. Package lab sets it.
-var SeedOf func(result any) (seed uint64, shrunk bool)
-
-// SlidesOf returns the slides to embed in the HTML report of a *lab.Result. Package lab sets it.
-var SlidesOf func(result any) []File
+var RenderHistory func(request History, violationName string) []File
 
 // DescribeSeed returns the note that identifies the run on a slide.
 func DescribeSeed(seed uint64, shrunk bool) string {

@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	"quorumlab/internal/history/evidence"
-	"quorumlab/internal/simulation/ablation"
 	"quorumlab/internal/study/control"
 	"quorumlab/internal/study/served"
 	"quorumlab/internal/system/parallel"
@@ -128,7 +127,7 @@ func New(s Study) (*Plan, error) {
 	if s.Scenario, err = s.Scenario.ForStudy(); err != nil {
 		return nil, names.Errorf("scenario", "%w", err)
 	}
-	ablation.Enable(&s.Scenario)
+	s.Scenario = s.Scenario.WithFaultAblation()
 	s = s.withDefaults()
 	if err := s.validate(); err != nil {
 		return nil, err

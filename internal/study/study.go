@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 
-	"quorumlab/internal/simulation/ablation"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab"
 	"quorumlab/sim"
@@ -165,7 +164,7 @@ func (s Study) scenarioAt(vary, by value) (lab.Scenario, error) {
 	for _, v := range []value{by, vary} {
 		if v.change != nil {
 			scenario = changed(scenario, v.change)
-			ablation.Enable(&scenario) // the function may have replaced the whole scenario
+			scenario = scenario.WithFaultAblation() // the function may have replaced the whole scenario
 		}
 	}
 	return s.timed(scenario)

@@ -80,11 +80,11 @@ func (p *Plan) commonDuration() (longest time.Duration) {
 	for i := range min(p.study.Seeds, DefaultSeeds) {
 		var durations []time.Duration
 		for _, at := range p.positions {
-			timing := served.TimingOf(at.scenario, p.seedOf(i, 0))
-			if timing.IsDurationFixed {
+			duration, isDurationFixed := at.scenario.PlannedDuration(p.seedOf(i, 0))
+			if isDurationFixed {
 				return 0
 			}
-			durations = append(durations, timing.Duration)
+			durations = append(durations, duration)
 		}
 		longest = max(longest, slices.Max(durations))
 		differs = differs || slices.Min(durations) < slices.Max(durations)

@@ -13,7 +13,7 @@ import (
 // observe.
 type Evidence struct {
 	Case
-	alwaysOrders bool // see witness.RequireQueueOrder
+	alwaysOrders bool // see RequireQueueOrder
 
 	enqueues   []*enqueue
 	sends      []*send

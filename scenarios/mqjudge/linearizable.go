@@ -7,15 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/history/witness"
 	"quorumlab/internal/text/names"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 )
-
-func init() {
-	witness.RequireQueueOrder = func(evidence any) { evidence.(*Evidence).alwaysOrders = true }
-}
 
 const (
 	// searchTimeout limits the search for a linearization. Histories from simulated runs normally
@@ -156,3 +151,7 @@ func (ck checker) note(format string, arguments ...any) {
 		ck.found.Notes = append(ck.found.Notes, note)
 	}
 }
+
+// RequireQueueOrder makes the checks verify that every queue is linearizable, and keep the report,
+// even if another rule is violated.
+func (e *Evidence) RequireQueueOrder() { e.alwaysOrders = true }

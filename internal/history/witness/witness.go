@@ -1,16 +1,12 @@
 // Package witness describes the operations on a history slide, and the order that explains them.
-// Package linearizability selects the operations, and package slide draws them. They are connected
-// by hooks instead of exported functions, which would have to be supported forever.
+// Package linearizability selects the operations, and package slide draws them.
 package witness
 
 import "io"
 
-// Request specifies a checked history to draw.
+// Request specifies how to draw a checked history.
 type Request struct {
-	Report      any // a linearizability.Report
-	History     any // the linearizability.History that was checked; not needed for a violation
-	Explanation any // the linearizability.Explanation of a violation
-	// Unchecked is the number of operations that the run performed in addition to History.
+	// Unchecked is the number of operations that the run performed in addition to the history.
 	Unchecked int
 	// InferredExpiries reports whether an Expire with an unknown outcome stands for a lease timer,
 	// rather than for a client's request.
@@ -40,19 +36,6 @@ type Time struct {
 	Before int64 // the event precedes the calls and responses with this timestamp
 	Rank   int64 // orders events that have the same value of Before
 }
-
-// Select returns a function that builds a figure of at most limit operations, so that the layout
-// can ask for fewer until they fit. It returns nil if the history is empty, the verdict is unknown,
-// or the order cannot be recovered in time. Package linearizability sets it.
-var Select func(Request) func(limit int) *Figure
-
-// Explain returns the text of a linearizability.Explanation, with the given names in place of the
-// client numbers. Package linearizability sets it.
-var Explain func(explanation any, clients map[int]string) string
-
-// RequireQueueOrder makes a *mqjudge.Evidence check every queue for linearizability, and keep the
-// report, even if another rule is violated. Package mqjudge sets it.
-var RequireQueueOrder func(evidence any)
 
 // Figure is the content of a history slide.
 type Figure struct {

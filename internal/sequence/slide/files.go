@@ -8,7 +8,6 @@ import (
 	"gonum.org/v1/plot/vg"
 
 	"quorumlab/internal/canvas"
-	"quorumlab/internal/history/witness"
 	"quorumlab/internal/sequence"
 )
 
@@ -27,7 +26,7 @@ func Render(d sequence.Diagram) (files []sequence.File) {
 // RenderHistory returns the files of a history slide, followed by Porcupine's page for the same
 // operations. Their names begin with violationName for a violation, and otherwise with "history".
 // The result is empty if the history has no verdict or no successful operation.
-func RenderHistory(request witness.Request, violationName string) []sequence.File {
+func RenderHistory(request sequence.History, violationName string) []sequence.File {
 	h := layOutHistory(request)
 	if h == nil {
 		return nil

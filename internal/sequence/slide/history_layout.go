@@ -9,7 +9,9 @@ import (
 	"strings"
 
 	"quorumlab/internal/history/witness"
+	"quorumlab/internal/sequence"
 	"quorumlab/internal/text/names"
+	"quorumlab/linearizability"
 )
 
 const (
@@ -28,7 +30,7 @@ const (
 // responses and events, but stretches to fit the labels.
 type historySlide struct {
 	*witness.Figure
-	request witness.Request
+	request sequence.History
 
 	subtitle      []string
 	subtitleStyle style
@@ -138,8 +140,8 @@ func (h *historySlide) stripHeight(strip witness.Strip) float64 {
 }
 
 // layOutHistory returns the slide with as many operations as fit, or nil if there is nothing to draw.
-func layOutHistory(request witness.Request) *historySlide {
-	figureOf := witness.Select(request)
+func layOutHistory(request sequence.History) *historySlide {
+	figureOf := linearizability.Witness(request.Report, request.History, request.Explanation, request.Request)
 	if figureOf == nil {
 		return nil
 	}

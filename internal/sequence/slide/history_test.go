@@ -35,7 +35,9 @@ func slideOf(t *testing.T, c lin.Checker, m lin.Model, h lin.History, events ...
 	}
 	report, err := check(m, h, 0)
 	require.NoError(t, err)
-	request := witness.Request{Report: report, History: h, Explanation: report.Explain(), Porcupine: c == lin.CheckerPorcupine, Events: events}
+	request := sequence.History{Report: report, History: h, Explanation: report.Explain()}
+	request.Porcupine = c == lin.CheckerPorcupine
+	request.Events = events
 	if testflags.Artifacts() {
 		for _, file := range RenderHistory(request, "violation") {
 			require.NoError(t, file.Write(filepath.Join(t.ArtifactDir(), file.Name)))
@@ -278,7 +280,7 @@ func TestHistorySlideNeedsVerdictAndResponse(t *testing.T) {
 	report, err := lin.Check(lin.Register(), h, 0)
 	require.NoError(t, err)
 	report.Verdict = lin.VerdictUnknown
-	assert.Empty(t, RenderHistory(witness.Request{Report: report, History: h}, "violation"))
+	assert.Empty(t, RenderHistory(sequence.History{Report: report, History: h}, "violation"))
 }
 
 func TestHistorySlideKeepsValuesDistinct(t *testing.T) {
@@ -375,7 +377,7 @@ func TestHistorySlidesOfRuns(t *testing.T) {
 	withoutPlots()
 	var s *historySlide
 	sequence.Render = nil
-	sequence.RenderHistory = func(request witness.Request, _ string) []sequence.File {
+	sequence.RenderHistory = func(request sequence.History, _ string) []sequence.File {
 		s = layOutHistory(request)
 		return nil
 	}
@@ -437,7 +439,7 @@ func slideOfScript(t *testing.T, scenario lab.Scenario, script func(*lab.Script)
 	withoutPlots()
 	defer withoutPlots()
 	sequence.Render = nil
-	sequence.RenderHistory = func(request witness.Request, _ string) []sequence.File {
+	sequence.RenderHistory = func(request sequence.History, _ string) []sequence.File {
 		s = layOutHistory(request)
 		return nil
 	}
@@ -524,7 +526,7 @@ func TestHistorySlideUsesClientNames(t *testing.T) {
 	report, err := lin.Check(lin.Register(), h, 0)
 	require.NoError(t, err)
 	report.Names = map[int]string{0: "Dan", 1: "C10", 2: "bob", 3: "C2", 4: "Alice", 5: "7 in the file"}
-	read := readHistory(t, layOutHistory(witness.Request{Report: report, History: h}))
+	read := readHistory(t, layOutHistory(sequence.History{Report: report, History: h}))
 	for i, name := range want {
 		assert.Equal(t, name, read.bars[i].client)
 	}

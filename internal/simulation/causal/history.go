@@ -144,8 +144,8 @@ func (h *History) recordDenial(delivery *sim.Event) {
 	if !m.Candidacy {
 		return
 	}
-	for _, denial := range explain.Denials {
-		if reason := denial(h.world.Handler(m.To), m.From, h.Bodies[delivery.MessageID-1]); reason != "" {
+	if voter, ok := h.world.Handler(m.To).(explain.Denier); ok {
+		if reason := voter.ExplainDenial(m.From, h.Bodies[delivery.MessageID-1]); reason != "" {
 			h.denials[Index(len(h.Calls))] = reason
 		}
 	}

@@ -8,6 +8,10 @@ import (
 	"quorumlab/sim"
 )
 
+// ScaleSetting is the name of the setting that fixes the factor by which a built-in scenario's
+// duration and fault times are scaled.
+const ScaleSetting = "time-scale"
+
 // DuringSetting is the name of the setting that restricts a study's metrics to a span of time.
 const DuringSetting = "measure-during"
 

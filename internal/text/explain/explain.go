@@ -9,10 +9,13 @@ import "quorumlab/node"
 // purposes are the protocol's message types, as listed by node.PurposeLister.
 var Fault func(fault any, purposes [node.Purposes]string) (title, label string)
 
-// Denials contains one function for each protocol. It is called just before a server receives a
-// candidacy, and returns the reason that applies if the server then denies it. The result is empty
-// for the servers of other protocols, and if the response states the reason itself.
-var Denials []func(voter node.Handler, candidate node.ID, request node.Message) string
+// Denier is implemented by servers that can explain why they deny a candidacy.
+type Denier interface {
+	// ExplainDenial is called just before the server receives a candidacy, and returns the reason
+	// that applies if the server then denies it. The result is empty if the response states the
+	// reason itself.
+	ExplainDenial(candidate node.ID, request node.Message) string
+}
 
 // Reasons for denying a candidacy. Diagrams print these phrases, and failure reports expand them.
 const (

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/history/witness"
+	"quorumlab/internal/sequence"
 	"quorumlab/internal/sequence/slide"
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/text/shell"
@@ -45,15 +46,15 @@ func (j *job) writeSlide(r *Result) error {
 
 // slideRequest returns the request for the history slide. The request is empty unless the verdict
 // came from the search for an order.
-func (j *job) slideRequest(r *Result) witness.Request {
+func (j *job) slideRequest(r *Result) sequence.History {
 	if r.report.Verdict != r.Outcome {
-		return witness.Request{}
+		return sequence.History{}
 	}
-	request := witness.Request{
+	request := sequence.History{
 		Report:      r.report,
 		History:     r.history,
 		Explanation: r.because,
-		Porcupine:   j.Checker == linearizability.CheckerPorcupine,
+		Request:     witness.Request{Porcupine: j.Checker == linearizability.CheckerPorcupine},
 	}
 	if j.Out != "" {
 		request.Description = shell.WithoutPath(j.command())
