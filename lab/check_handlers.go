@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
 
 	"quorumlab/internal/history/effects"
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/internal/text/blame"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab/internal/expect"
@@ -290,7 +290,8 @@ func sourceLineOf(f sim.Fault) string {
 	if !isCrashPoint(f) {
 		return ""
 	}
-	return reflect.ValueOf(f).FieldByName("After").String()
+	point, _ := faultfield.As[sim.CrashPoint](f)
+	return point.After
 }
 
 // isAboutHandlers reports whether a failed Check concerns the messages that the consumer handlers

@@ -3,11 +3,11 @@ package lab
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 	"slices"
 	"time"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/lab/internal/admin"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
@@ -134,7 +134,7 @@ func (r *Result) experimentOn(h sim.Hit) *evidence.Experiment {
 func (r *Result) writtenFaults() map[sim.Fault]sim.Fault {
 	written := make(map[sim.Fault]sim.Fault)
 	for i, f := range r.plan.schedule {
-		if len(r.Faults) == len(r.plan.schedule) && r.plan.branch == nil && typesOf(f) != "" {
+		if len(r.Faults) == len(r.plan.schedule) && r.plan.branch == nil && faultfield.Types(f) != "" {
 			written[r.Faults[i]] = f
 		}
 	}
@@ -206,10 +206,10 @@ func (r *Result) whyNoLeader(f sim.Fault) string {
 // isSpecific reports whether a fault is protocol-specific, meaning that it names a message type, a
 // timer or a file.
 func isSpecific(f sim.Fault) bool {
-	return typesOf(f) != "" || slices.ContainsFunc([]string{"Timer", "File"}, func(name string) bool {
-		field := reflect.Indirect(reflect.ValueOf(f)).FieldByName(name)
-		return field.IsValid() && !field.IsZero()
-	})
+	expiry, _ := faultfield.As[sim.Expiry](f)
+	stale, _ := faultfield.As[sim.StaleFile](f)
+	rot, _ := faultfield.As[sim.BitRot](f)
+	return cmp.Or(faultfield.Types(f), expiry.Timer, stale.File, rot.File) != ""
 }
 
 // maxNamedFaults is the maximum number of faults that the evidence lists individually. The limit
@@ -271,8 +271,8 @@ func faultName(f sim.Fault, fixed bool) string {
 	switch {
 	case fixed:
 		return f.String()
-	case typesOf(f) != "":
-		return fmt.Sprintf("%s of %s", f.Kind(), typesOf(f))
+	case faultfield.Types(f) != "":
+		return fmt.Sprintf("%s of %s", f.Kind(), faultfield.Types(f))
 	}
 	return f.Kind()
 }

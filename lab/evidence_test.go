@@ -17,8 +17,8 @@ import (
 
 	"quorumlab/internal/history/evidence"
 	"quorumlab/internal/simulation/draws"
+	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/internal/testing/testflags"
-	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/internal/workloads"
 	"quorumlab/linearizability"
 	"quorumlab/node"
@@ -45,7 +45,8 @@ func TestEachKindOfFaultRecordsItsHits(t *testing.T) {
 		if traits := sim.TraitsOf(f); isRepair(f) || traits.OnlyPrograms || traits.Does != "" {
 			continue
 		}
-		f = schedules.WithField(f, "Nth", 1)
+		f = faultfield.Edit(f, func(m *sim.OneMessage) { m.Nth = 1 })
+		f = faultfield.Edit(f, func(d *sim.Drop) { d.Nth = 1 })
 		s := mustFind("steady").WithFaults(sim.Schedule{f, election})
 		s.Duration = 2 * time.Second
 		hit := false

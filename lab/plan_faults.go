@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/internal/swarm"
 	"quorumlab/sim"
@@ -49,7 +50,7 @@ func (d *draft) adaptNamedFaults() {
 	d.Faults = func(r *rand.Rand, servers int) (adapted sim.Schedule) {
 		for _, f := range draw(r, servers) {
 			if noLoss {
-				f = schedules.WithField(f, "Loss", 0.0)
+				f = faultfield.Edit(f, func(d *sim.Disturbance) { d.Loss = 0 })
 			}
 			start, end := f.Window()
 			adapted = append(adapted, schedules.Moved(f, start*stretch, end*stretch))

@@ -514,7 +514,7 @@ func (r *Result) focus(w Window) (time.Duration, string) {
 	label := ""
 	for _, f := range r.Faults {
 		if start, _ := f.Window(); label == "" || start < first {
-			first, label = start, f.Label()
+			first, label = start, sim.Describe(f).Short
 		}
 	}
 	for _, l := range r.Leaders {

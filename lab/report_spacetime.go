@@ -121,7 +121,7 @@ func brief(e sim.Event, names hosts.Names) string {
 
 func label(note any) string {
 	if f, ok := note.(sim.Fault); ok {
-		return f.Label()
+		return sim.Describe(f).Short
 	}
 	return fmt.Sprint(note)
 }

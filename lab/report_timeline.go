@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/internal/simulation/narrator"
 	"quorumlab/internal/text/blame"
 	"quorumlab/lab/internal/expect"
@@ -268,12 +269,12 @@ func (r *Result) newFaultDescriber() func(sim.Fault) (string, []node.ID) {
 		case isRepair(f):
 			return "Repair: " + r.Protocol.hosts().Replace(schedules.WithoutTimes(f)) + ".", nil
 		case degradesLinks && !traits.Triggered && len(hit) > 0 && len(hit) < r.plan.Servers:
-			f = schedules.WithField(f, "Target", sim.Machines(hit...))
+			f = sim.WithTarget(f, sim.Machines(hit...))
 			hit = nil // the machines at the other ends of the links are affected too
 		case traits.Triggered || degradesLinks:
 			hit = nil // such a fault may affect any machine
 		case len(hit) > 0:
-			f = schedules.WithField(schedules.WithField(f, "Target", sim.Machines(hit...)), "Side", sim.Machines(hit...))
+			f = faultfield.WithVictims(f, sim.Machines(hit...))
 		}
 		text := "Fault: "
 		if traits.NamesMessage { // the message may be sent much later

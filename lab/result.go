@@ -3,11 +3,11 @@ package lab
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/internal/simulation/narrator"
 	"quorumlab/internal/text/blame"
 	"quorumlab/lab/internal/admin"
@@ -333,27 +333,17 @@ func (l *victimLog) Observe(e *sim.Event) {
 // the affected server, as in "S1 down (was leader)", because the role may soon pass to another
 // server.
 func (r *Result) FaultLabel(f sim.Fault) string {
-	return r.Protocol.hosts().Replace(r.labelWithVictim(f))
-}
-
-// labelWithVictim is like FaultLabel, but uses the simulator's server names instead of
-// Protocol.Hosts.
-func (r *Result) labelWithVictim(f sim.Fault) string {
-	label := f.Label()
-	i := slices.IndexFunc(r.victims, func(v victim) bool { return v.fault == f })
-	if i < 0 {
-		return label
+	label := sim.Describe(f).Short
+	if i := slices.IndexFunc(r.victims, func(v victim) bool { return v.fault == f }); i >= 0 {
+		v, role := r.victims[i], roleOf(f)
+		named := sim.Describe(faultfield.WithVictims(f, sim.Machine(v.server))).Short
+		isElectedRole := role == sim.Leader || role == sim.Follower
+		if isElectedRole && v.leader != 0 && named != label { // a custom label may not mention the target
+			named += fmt.Sprintf(" (was %s)", role)
+		}
+		label = named
 	}
-	v, role := r.victims[i], roleOf(f)
-	at := regexp.MustCompile(`\b` + regexp.QuoteMeta(string(role)) + `\b`).FindStringIndex(label)
-	if at == nil {
-		return label
-	}
-	label = label[:at[0]] + sim.Name(v.server) + label[at[1]:]
-	if role == sim.AnyOne || v.leader == 0 || schedules.HasReference(role) {
-		return label
-	}
-	return fmt.Sprintf("%s (was %s)", label, role)
+	return r.Protocol.hosts().Replace(label)
 }
 
 // callerName names a request's client on the history slide. The last client of a queue script drains

@@ -178,7 +178,7 @@ func (r *Result) simulateAlone(h sim.Hit) (succeeds bool) {
 		return false // no other fault could have interfered
 	}
 	try := func(successor node.ID) (whyNot string) {
-		request := schedules.WithField(h.Fault, "Target", sim.Machine(successor))
+		request := sim.WithTarget(h.Fault, sim.Machine(successor))
 		alone := r.plan.variant(append(slices.Clip(earlier), request), r.plan.Duration).withoutChecks()
 		alone.giveUpAt = start + admin.RequestTime + alone.electionTime()
 		s := alone.setUp()

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -95,7 +96,7 @@ func (p Protocol) withRareMessages(s Scenario, seed uint64) Protocol {
 	if s.Vary != nil || p.rareMessages != nil || p.Programs != nil {
 		return p
 	}
-	if slices.ContainsFunc(s.draft(seed).faultsOf(seed), func(f sim.Fault) bool { return typesOf(f) != "" }) {
+	if slices.ContainsFunc(s.draft(seed).faultsOf(seed), func(f sim.Fault) bool { return faultfield.Types(f) != "" }) {
 		p.rareMessages = p.WithMessages(s).Messages
 	}
 	return p

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/guard"
@@ -608,7 +609,7 @@ func (s *Script) addTimes(begun []Affected) {
 	own := s.faults
 	for i := range begun {
 		if len(own) > 0 && own[0].fault == begun[i].Fault {
-			begun[i].Fault = schedules.WithField(own[0].fault, "Span", own[0].span)
+			begun[i].Fault = faultfield.WithSpan(own[0].fault, own[0].span)
 			own = own[1:]
 		}
 	}
@@ -651,7 +652,7 @@ func (f *scriptFault) endAt(now time.Duration) {
 func (s *Script) schedule() (all sim.Schedule) {
 	all = append(all, s.sim.planned...)
 	for _, f := range s.faults {
-		all = append(all, schedules.WithField(f.fault, "Span", f.span))
+		all = append(all, faultfield.WithSpan(f.fault, f.span))
 	}
 	return all
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/lab/internal/guard"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/internal/workloads"
@@ -80,7 +81,7 @@ func (s *Script) describe(r *Result) {
 	r.victims = slices.Clone(r.victims)
 	for _, f := range s.faults { // the victims were recorded before the faults had time spans
 		if i := slices.IndexFunc(r.victims, func(v victim) bool { return v.fault == f.fault }); i >= 0 {
-			r.victims[i].fault = schedules.WithField(f.fault, "Span", f.span)
+			r.victims[i].fault = faultfield.WithSpan(f.fault, f.span)
 		}
 	}
 	hits := s.hits()

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
 
+	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/internal/testing/resultpage"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
@@ -180,12 +180,11 @@ func (s *Script) Heal() {
 // timed returns a copy of f with its At field set to the current time, if f has that field and it
 // is zero.
 func (s *Script) timed(f sim.Fault) sim.Fault {
-	v := reflect.New(reflect.TypeOf(f)).Elem()
-	v.Set(reflect.ValueOf(f))
-	if at := v.FieldByName("At"); at.IsValid() && at.IsZero() {
-		at.SetInt(int64(max(1, s.Now())))
-	}
-	return v.Interface().(sim.Fault)
+	return faultfield.Edit(f, func(instant *sim.Instant) {
+		if instant.At == 0 {
+			*instant = sim.At(max(1, s.Now()))
+		}
+	})
 }
 
 // accepts reports whether a script can inject f, and fails the test if it cannot.

@@ -12,6 +12,7 @@ import (
 	"github.com/google/renameio/v2/maybe"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/internal/simulation/narrator"
 	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
@@ -260,7 +261,7 @@ type scriptHit struct {
 // injects a new fault for the rest, which is not counted separately.
 func (s *Script) hits() (all []scriptHit) {
 	p := s.sim.plan.protocol
-	filters := slices.ContainsFunc(s.schedule(), func(f sim.Fault) bool { return typesOf(f) != "" })
+	filters := slices.ContainsFunc(s.schedule(), func(f sim.Fault) bool { return faultfield.Types(f) != "" })
 	if filters && p.rareMessages == nil && s.transcript == nil {
 		p.rareMessages = p.WithMessages(Scenario{Servers: s.sim.plan.Servers}).Messages
 	}

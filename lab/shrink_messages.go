@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"reflect"
 	"slices"
 	"sort"
 	"time"
 
+	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/lab/internal/ddmin"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/sim"
@@ -188,8 +188,8 @@ func (s *shrinker) groupsOfMessages() {
 // may be reworded. Single-message faults have the same key as in release 0.7.
 func groupOf(f sim.Fault) string {
 	if namesMessage(f) {
-		field := func(name string) string { return reflect.ValueOf(f).FieldByName(name).String() }
-		return fmt.Sprintf("%s from %s to %s %s", cmp.Or(field("Types"), "message"), field("From"), field("To"), field("Is"))
+		m, _ := faultfield.As[sim.OneMessage](f)
+		return fmt.Sprintf("%s from %s to %s %s", cmp.Or(m.Types, "message"), m.From, m.To, m.Is)
 	}
 	if target := cmp.Or(sim.TraitsOf(f).Cuts, sim.TargetOf(f)); target != "" {
 		return string(target) + " " + f.Kind()
@@ -201,12 +201,15 @@ func groupOf(f sim.Fault) string {
 // rounding its delay. The span must not change, because it identifies the message.
 func (s *shrinker) roundMessage(i int) {
 	fault := s.best.Schedule[i]
-	after := time.Duration(reflect.ValueOf(fault).FieldByName("After").Int())
-	with := func(after time.Duration) sim.Fault { return schedules.WithField(fault, "After", sim.Duration(after)) }
-	if after == 0 || s.try(func(f *Replay) { f.Schedule[i] = schedules.WithField(with(0), "Is", sim.Lost) }) {
+	message, _ := faultfield.As[sim.OneMessage](fault)
+	after := time.Duration(message.After)
+	with := func(fate sim.Fate, after time.Duration) sim.Fault {
+		return faultfield.Edit(fault, func(m *sim.OneMessage) { m.Is, m.After = fate, sim.Duration(after) })
+	}
+	if after == 0 || s.try(func(f *Replay) { f.Schedule[i] = with(sim.Lost, 0) }) {
 		return
 	}
-	s.rounded(func(f *Replay, grain time.Duration) { f.Schedule[i] = with(after.Round(grain)) })
+	s.rounded(func(f *Replay, grain time.Duration) { f.Schedule[i] = with(message.Is, after.Round(grain)) })
 }
 
 // withSingleMessages returns variants of the smallest failing run in which each lost, delayed or

@@ -231,7 +231,7 @@ func (r *Run) event(i int) Event {
 		shown.Text = r.hosts().Note(e.Note)
 	case sim.FaultBegan, sim.FaultEnded:
 		shown.Kind = "fault"
-		shown.Fault = r.hosts().Replace(e.Note.(sim.Fault).Label())
+		shown.Fault = r.hosts().Replace(sim.Describe(e.Note.(sim.Fault)).Short)
 		shown.Ends = e.Kind == sim.FaultEnded
 		shown.Text = "begins: " + shown.Fault
 		if shown.Ends {

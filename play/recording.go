@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/internal/simulation/hosts"
-	"quorumlab/internal/text/explain"
 	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/sim"
@@ -265,7 +265,8 @@ func (r *Run) addFaults(own int) {
 	for n, i := range r.order {
 		f, t := faults[i], sim.TraitsOf(faults[i])
 		start, end := r.result.FaultSpan(f)
-		keepsLinks := explain.KeepsLinksUp(f)
+		_, onlyDelays := faultfield.As[sim.SlowNetwork](f)
+		keepsLinks := onlyDelays || t.ByType || t.Duplicates
 		shown := Fault{n + 1, f.Kind(), r.result.FaultLabel(f), r.hosts().Replace(f.String()), start, end, []int{}, r.repairedBy(f), i >= len(faults)-own, t.Repairs, t.Affects, keepsLinks, t.Pauses, t.Wipes, t.Damages || t.Lies}
 		named, _ := sim.TargetOf(f).Machines()
 		if a := slices.IndexFunc(r.closeUp.Affected, func(a lab.Affected) bool { return a.Fault == f }); a >= 0 {

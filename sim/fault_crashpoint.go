@@ -98,6 +98,16 @@ func (f CrashPoint) traits() Traits {
 func (f CrashPoint) Label() string { return fmt.Sprintf("%s %s", interruptions[f.By], f.Target) }
 
 func (f CrashPoint) String() string {
+	where := f.location()
+	stopsProcess := f.By != ByDisconnect && f.By != ByJobFailure && f.By != ByCallFailure
+	if f.Length > 0 || stopsProcess {
+		where += fmt.Sprintf(", for %v", f.Length)
+	}
+	return fmt.Sprintf("%s %s after %s, %v", interruptions[f.By], f.Target.phrase(), where, f.Span)
+}
+
+// location describes the call that triggers the fault.
+func (f CrashPoint) location() string {
 	where := fmt.Sprintf("call %d", max(f.Call, 1))
 	switch {
 	case f.Site > 0:
@@ -110,11 +120,7 @@ func (f CrashPoint) String() string {
 	if f.Starting {
 		where += " in a newly started process"
 	}
-	stopsProcess := f.By != ByDisconnect && f.By != ByJobFailure && f.By != ByCallFailure
-	if f.Length > 0 || stopsProcess {
-		where += fmt.Sprintf(", for %v", f.Length)
-	}
-	return fmt.Sprintf("%s %s after %s, %v", interruptions[f.By], f.Target.phrase(), where, f.Span)
+	return where
 }
 
 var lineOfSource = regexp.MustCompile(`^[^\x00-\x1f]+:[1-9]\d*$`)

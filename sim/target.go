@@ -66,6 +66,20 @@ func TargetOf(f Fault) Target {
 	return ""
 }
 
+// WithTarget returns a copy of f with a new value in its Target field, or f itself if it has no such
+// field.
+func WithTarget(f Fault, target Target) Fault {
+	for _, field := range fieldsOf(reflect.TypeOf(f)) {
+		if _, ok := field.of(f).(Target); ok && field.name == "target" {
+			changed := reflect.New(reflect.TypeOf(f)).Elem()
+			changed.Set(reflect.ValueOf(f))
+			changed.FieldByIndex(field.index).SetString(string(target))
+			return changed.Interface().(Fault)
+		}
+	}
+	return f
+}
+
 // Parts returns an iterator over the elements of the target, which are separated by "+".
 func (t Target) Parts() iter.Seq[Target] {
 	return func(yield func(Target) bool) {

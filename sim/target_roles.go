@@ -476,3 +476,63 @@ func (w *World) isIsolated(m *machine, members []*machine) bool {
 func excluding(servers []*machine, excluded ...*machine) []*machine {
 	return slices.DeleteFunc(slices.Clone(servers), func(m *machine) bool { return slices.Contains(excluded, m) })
 }
+
+// ResolveLinks returns a copy of an active fault that delays, drops or duplicates messages, with
+// machine names instead of roles. It returns nil for other faults.
+func (w *World) ResolveLinks(fault Fault) Fault {
+	senders, receivers, both := w.linkEnds(fault)
+	named := func(t Target, ids []node.ID) Target {
+		if t == "" || t == All || len(ids) == 0 {
+			return t
+		}
+		return Machines(slices.Compact(slices.Sorted(slices.Values(ids)))...)
+	}
+	switch f := fault.(type) {
+	case Disturbance:
+		f.Target = named(f.Target, both)
+		return f
+	case SlowNetwork:
+		f.Target = named(f.Target, both)
+		return f
+	case Bandwidth:
+		f.Target = named(f.Target, both)
+		return f
+	case Echo:
+		f.Target = named(f.Target, both)
+		return f
+	case Filter:
+		f.From, f.To = named(f.From, senders), named(f.To, receivers)
+		return f
+	case OneMessage:
+		f.From, f.To = named(f.From, senders), named(f.To, receivers)
+		return f
+	case Clog:
+		f.From, f.To = named(f.From, senders), named(f.To, receivers)
+		return f
+	}
+	return nil
+}
+
+// linkEnds returns the machines that an active fault selects as senders, as receivers, and as both
+// ends of a link.
+func (w *World) linkEnds(f Fault) (senders, receivers, both []node.ID) {
+	for _, a := range w.active {
+		if a.effect.link == nil || a.fault != f {
+			continue
+		}
+		for _, from := range w.machines {
+			for _, to := range w.machines[:len(from.links)] {
+				var c linkCondition
+				a.effect.link(from, to, &c)
+				if reflect.ValueOf(c).IsZero() {
+					continue
+				}
+				senders, receivers = append(senders, from.id), append(receivers, to.id)
+				if from == to {
+					both = append(both, from.id)
+				}
+			}
+		}
+	}
+	return senders, receivers, both
+}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"quorumlab/internal/simulation/causal"
-	"quorumlab/internal/text/explain"
+	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -116,20 +116,32 @@ func (e *Episode) chooseStandingOutages() {
 }
 
 func describeLoss(probability float64) string {
-	return fmt.Sprintf("%.3g%% message loss", 100*probability)
+	return sim.Describe(sim.Disturbance{Loss: probability}).Short
 }
 
-// describeFault returns a short description of a fault. It names the server that a role selected.
+// describeFault returns a fault's short description, with the servers that its roles selected and
+// the message types of the run's protocol.
 func (r *run) describeFault(f sim.Fault) string {
+	victims := r.Victims[f.String()]
 	if resolved := r.LinkFaults[f.String()]; resolved != nil {
 		f = resolved
+	} else if len(victims) == 1 {
+		f = sim.WithTarget(f, sim.Machine(victims[0]))
 	}
-	_, label := explain.Fault(f, r.Purposes)
-	target := string(sim.TargetOf(f))
-	if victims := r.Victims[f.String()]; len(victims) == 1 && target != "" {
-		label = strings.Replace(label, target, sim.Name(victims[0]), 1)
+	return r.Hosts.Replace(sim.Describe(faultfield.ReplaceTypes(f, r.expandPurposes)).Short)
+}
+
+// expandPurposes replaces the purposes in a list such as sim.Filter.Types with their message types.
+func (r *run) expandPurposes(list string) string {
+	types := strings.Split(list, "+")
+	for i, name := range types {
+		for purpose, listed := range r.Purposes {
+			if listed != "" && name == node.Purpose(purpose).String() {
+				types[i] = listed
+			}
+		}
 	}
-	return r.Hosts.Replace(label)
+	return strings.Join(types, "+")
 }
 
 // forcesTimer reports whether an incident makes a timer expire early.

@@ -101,17 +101,6 @@ func TestTimelineExplainsItsCurve(t *testing.T) {
 }
 
 func TestRepeatedRolesAreCounted(t *testing.T) {
-	for text, want := range map[string]string{
-		"crash of one server":               "crash of 1 random server",
-		"crash of one+one+one":              "crash of 3 random servers",
-		"pause of follower+leader+follower": "pause of 2 random followers and the leader",
-		"crash of leader+follower":          "crash of the leader and a follower",
-		"crash of minority+minority":        "crash of 2 random minorities",
-		"delay of one job on C2":            "delay of one job on C2",
-		"one-way partition":                 "one-way partition",
-	} {
-		assert.Equal(t, want, readableFault(text))
-	}
 	for _, fault := range []string{"crash,start=1s,target=", "pause,start=1s,target=", "partition,start=1s,side="} {
 		v := Vary("faults", "none", fault+"one", fault+"one+one")
 		assert.Equal(t, "number of affected servers", v.noun())

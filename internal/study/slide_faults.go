@@ -3,9 +3,7 @@ package study
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -131,7 +129,7 @@ func (t *Table) sampleFaults(s lab.Scenario) (schedules []sim.Schedule) {
 }
 
 func differOnlyInTimes(schedules []sim.Schedule) bool {
-	isSame := func(a, b sim.Fault) bool { return whatFaultDoes(a) == whatFaultDoes(b) }
+	isSame := func(a, b sim.Fault) bool { return sim.Describe(a).Long == sim.Describe(b).Long }
 	return !slices.ContainsFunc(schedules, func(other sim.Schedule) bool { return !slices.EqualFunc(other, schedules[0], isSame) })
 }
 
@@ -149,27 +147,9 @@ func sampleInWords(schedules []sim.Schedule) (all []faultWords) {
 		for _, schedule := range schedules {
 			versions = append(versions, schedule[i])
 		}
-		all = append(all, faultWords{readableFault(whatFaultDoes(f)) + explainShape(f), whenFaultHappens(versions)})
+		all = append(all, faultWords{sim.Describe(f).Long, whenFaultHappens(versions)})
 	}
 	return all
-}
-
-// shapeWords explains the partition topologies whose names are not self-explanatory.
-var shapeWords = map[sim.ShapeName]string{
-	sim.Bridge:         "two halves, joined by one server",
-	sim.MajoritiesRing: "each server reaches a different majority",
-	sim.OneWay:         "between two random halves",
-	sim.PartialPairs:   "half of all server pairs are disconnected",
-	sim.QuorumLoss:     "only one follower's links work",
-	sim.Chained:        "the leader and one follower are disconnected",
-}
-
-// explainShape returns a parenthesis that explains a partition's topology, or "" if none is needed.
-func explainShape(f sim.Fault) string {
-	if words, ok := shapeWords[sim.ShapeName(f.Label())]; ok {
-		return " (" + words + ")"
-	}
-	return ""
 }
 
 // randomFaultsInWords lists the faults that a sample of random schedules contains, or only their
@@ -183,7 +163,7 @@ func randomFaultsInWords(schedules []sim.Schedule) faultWords {
 		counts = append(counts, len(faults))
 		for _, f := range faults {
 			start, end := f.Window()
-			kinds, whats = append(kinds, strings.ReplaceAll(f.Kind(), "-", " ")), append(whats, readableFault(whatFaultDoes(f)))
+			kinds, whats = append(kinds, sim.Describe(f).Action), append(whats, sim.Describe(f).Long)
 			lengths = append(lengths, end-start)
 		}
 	}
@@ -202,16 +182,6 @@ func randomFaultsInWords(schedules []sim.Schedule) faultWords {
 		when = "for " + timesInWords(lengths) + ", " + when
 	}
 	return faultWords{cmp.Or(what, names.Join(distinct(kinds), "and")), when}
-}
-
-// whatFaultDoes returns the fault's own description without its time.
-func whatFaultDoes(f sim.Fault) string {
-	start, end := f.Window()
-	when := sim.Between(start, end).String()
-	if start == end && end > 0 {
-		when = sim.At(start).String()
-	}
-	return strings.TrimSuffix(f.String(), ", "+when)
 }
 
 // whenFaultHappens describes the time of a fault, given its versions for different seeds.
@@ -256,84 +226,13 @@ func timesInWords(times []time.Duration) string {
 	return "about " + strings.Replace(span(durationText(digits.Milliseconds(low)), durationText(digits.Milliseconds(high))), " to ", "–", 1)
 }
 
-var (
-	bareRole  = regexp.MustCompile(`(^|[^ ]+ |\+)(leader-minority|leader|followers|follower|majority|minority|clients)\b`)
-	needless  = regexp.MustCompile(`(?:,? with probability 1|(?:, (?:duplication|reordering) 0)+)(,| on |$)`)
-	byteRate  = regexp.MustCompile(`[\d.e+]+ bytes/s`)
-	roleWords = map[string]string{
-		"leader": "the leader", "followers": "all followers", "follower": "a follower", "clients": "the clients",
-		"majority": "a majority", "minority": "a minority", "leader-minority": "a minority that includes the leader",
-	}
-	randomRoles = map[string]string{"one": "server[s]", "follower": "follower[s]", "minority": "minorit[ies]", "majority": "majorit[ies]"}
-	// possibleTarget matches whole phrases that start with "one", so that "one job" is not read as a role.
-	possibleTarget = regexp.MustCompile(`one (?:job|of|\w+ message|server lagging|server)\b|[\w@.+-]+`)
-)
-
-// countRoles rewrites the targets in text that contain random roles. For example, "one+one down"
-// becomes "2 random servers down".
-func countRoles(text string) string {
-	return possibleTarget.ReplaceAllStringFunc(text, func(target string) string {
-		parts := strings.Split(strings.TrimSuffix(target, " server"), "+")
-		if !slices.ContainsFunc(parts, func(part string) bool { return randomRoles[part] != "" }) {
-			return target
-		}
-		var words []string
-		for _, part := range parts {
-			count := len(slices.DeleteFunc(slices.Clone(parts), func(other string) bool { return other != part }))
-			if noun := randomRoles[part]; noun != "" && count > 1 {
-				part = fmt.Sprintf("%d random %s", count, plural.Replace(noun))
-			} else if part == string(sim.AnyOne) {
-				part = "1 random server"
-			}
-			words = names.AppendNew(words, part)
-		}
-		return names.Join(words, "and")
-	})
-}
-
-// readableFault rewrites a fault's description for a slide. For example, "crash of leader" becomes
-// "crash of the leader".
-func readableFault(text string) string {
-	text = bareRole.ReplaceAllStringFunc(countRoles(text), func(match string) string {
-		parts := bareRole.FindStringSubmatch(match)
-		if slices.Contains([]string{"the ", "a ", "new ", "bare ", "random ", "including "}, parts[1]) {
-			return match
-		}
-		return strings.Replace(parts[1], "+", " and ", 1) + roleWords[parts[2]]
-	})
-	text = byteRate.ReplaceAllStringFunc(text, func(match string) string {
-		rate, _ := strconv.ParseFloat(strings.TrimSuffix(match, " bytes/s"), 64) // the fault formatted it
-		return bandwidthInWords(rate) + " on each link"
-	})
-	text = strings.Replace(text, " on each link on links ", " on each link ", 1)
-	return spaced(needless.ReplaceAllString(text, "$1"))
-}
-
-// faultLabel returns a short name for a fault that includes its target.
-func faultLabel(f sim.Fault) string {
-	label, target := f.Label(), sim.TargetOf(f)
-	if traits := sim.TraitsOf(f); traits.Affects == sim.PartPower && traits.Delays && !traits.Pauses && !traits.Triggered {
-		label = "slow CPU" // the original label does not name the slow resource
-	}
-	if what := whatFaultDoes(f); what == label+" partition" {
-		return what
-	}
-	if target == "" || strings.Contains(label, string(target)) {
-		return countRoles(label)
-	}
-	if target == sim.All {
-		return label + " at every server"
-	}
-	return label + " at " + readableFault(string(target))
-}
-
 // wordFaults assigns each value of the "faults" setting a short name for figures. If two values
 // would have the same name, it adds the fields in which they differ.
 func (v *Variable) wordFaults(all [][]faultFields) {
 	nameOf := func(faults []faultFields, differing []faultField) string {
 		var labels []string
 		for index, f := range faults {
-			words := []string{faultLabel(f.Fault)}
+			words := []string{sim.Describe(f.Fault).Short}
 			for _, name := range f.names {
 				if slices.Contains(differing, faultField{index, name}) {
 					words = append(words, fieldInWords(name, f.values[name]))
@@ -355,17 +254,13 @@ func (v *Variable) wordFaults(all [][]faultFields) {
 }
 
 func fieldInWords(name, text string) string {
-	switch {
-	case name == "start":
+	switch name {
+	case "start":
 		return "from " + spaced(text)
-	case name == "bytesPerSecond":
-		return readableFault(text + " bytes/s")
-	case name == "length":
+	case "length":
 		return "for " + spaced(text)
-	case strings.Contains(fieldName(name), "per "): // as in "30 ms per sync"
-		return spaced(text) + " " + fieldName(name)
 	}
-	return fieldName(name) + " " + spaced(countRoles(text))
+	return fieldName(name) + " " + spaced(text)
 }
 
 // numericFieldLabels contains the axis labels for studies that vary one numeric field of a fault.
@@ -379,4 +274,28 @@ var numericFieldLabels = map[string]string{
 	"by":             "clock offset",
 	"rate":           "clock drift",
 	"factor":         "slowdown factor",
+}
+
+// describeRecordedFault describes the fault that has the given name in a run's evidence.
+func (t *Table) describeRecordedFault(name string) string {
+	for _, at := range t.plan.positions {
+		for _, f := range faultsOf(at.scenario, t.plan.study.FirstSeed) {
+			if f.String() == name {
+				d := sim.Describe(f)
+				return faultWords{d.Long, d.Time}.String()
+			}
+		}
+	}
+	return name
+}
+
+// nameWithoutAmount names a fault whose amount differs between the runs in a figure.
+func nameWithoutAmount(d sim.Description) string {
+	switch {
+	case d.Amount == "":
+		return d.Short
+	case d.Target == "":
+		return d.Action
+	}
+	return d.Action + " at " + d.Target
 }

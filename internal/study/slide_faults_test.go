@@ -88,6 +88,16 @@ func TestTitleMentionsOnlyAFaultThatTookEffect(t *testing.T) {
 	}
 }
 
-func TestLabelOfAFaultAtEveryServer(t *testing.T) {
-	assert.Equal(t, "unreliable network at every server", faultLabel(sim.Disturbance{Target: sim.All, Loss: 0.1}))
+func TestTimelineOfVariedAmountsSharesAPanel(t *testing.T) {
+	const loss = "disturbance,start=1s,end=1.5s,loss="
+	s := raftThroughput(t, "duration=2s", "faults="+loss+"0.2")
+	table, view := timelineOf(t, s)
+	assert.Equal(t, []Shade{{0, 0.5, "20% message loss"}}, view.Panels[0].Shades)
+	assert.Contains(t, table.faultsLine(), "20% message loss on all links")
+
+	s = raftThroughput(t, "duration=2s")
+	s.Vary = Vary("faults", loss+"0.1", loss+"0.2")
+	_, view = timelineOf(t, s)
+	assert.Len(t, view.Panels[0].Curves, 2)
+	assert.Equal(t, []Shade{{0, 0.5, "message loss"}}, view.Panels[0].Shades)
 }

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"quorumlab/internal/study/served"
 	"quorumlab/internal/text/digits"
 	"quorumlab/internal/text/names"
+	"quorumlab/sim"
 )
 
 // phrases maps each setting to a format string for a phrase that can follow "with". Square brackets
@@ -60,7 +60,6 @@ var (
 	plural   = strings.NewReplacer("[s]", "s", "[ies]", "ies")
 
 	durationUnit = regexp.MustCompile(`(\d)(ns|us|µs|ms|s|%)($|[^a-zA-Z0-9])`)
-	withMinutes  = regexp.MustCompile(`\b(?:\d+h)?\d+m[\d.]+s\b`)
 	innerCapital = regexp.MustCompile(`[a-z][A-Z]`)
 )
 
@@ -88,36 +87,17 @@ var nouns = map[string]string{
 	"leader":           "leader placement",
 }
 
-// distributions lists the rewrite rules that convert a distribution's syntax to words. The rule for
-// mixtures comes last, because a mixture contains other distributions.
-var distributions = []struct {
-	text  *regexp.Regexp
-	words string
-}{
-	{regexp.MustCompile(`\bconstant\(([^(),]+)\)`), "$1"},
-	{regexp.MustCompile(`\buniform\(([^(),]+),([^(),]+)\)`), "$1 to $2"},
-	{regexp.MustCompile(`\bexponential\(([^(),]+)\)`), "$1 on average [exponential]"},
-	{regexp.MustCompile(`\blognormal\(([^(),]+),([^(),]+)\)`), "about $1 [log-normal; σ $2]"},
-	{regexp.MustCompile(`\bnormal\(([^(),]+),([^(),]+)\)`), "$1 ± $2"},
-	{regexp.MustCompile(`\bpareto\(([^(),]+),([^(),]+)\)`), "$1 or more [Pareto; shape $2]"},
-	{regexp.MustCompile(`\bmixture\(([^(),]+),([^(),]+),([^(),]+)\)`), "$1, or $3 with probability $2"},
-}
-
-var hiddenBrackets = regexp.MustCompile(`\[(exponential|log-normal|Pareto)(?:;( [^\]]+))?\]`)
-
 // spaced formats a setting's value for display. It inserts a space between each number and its
 // unit, converts minutes to seconds, and describes distributions in words.
 func spaced(text string) string {
-	text = withMinutes.ReplaceAllStringFunc(text, func(match string) string {
-		if d, err := time.ParseDuration(match); err == nil {
-			return strconv.FormatFloat(d.Seconds(), 'f', -1, 64) + "s"
-		}
-		return match
-	})
-	for _, d := range distributions {
-		text = d.text.ReplaceAllString(text, d.words)
+	var distribution sim.Distribution
+	if strings.HasSuffix(text, ")") && distribution.UnmarshalText([]byte(text)) == nil {
+		_, long := distribution.Describe()
+		return long
 	}
-	text = hiddenBrackets.ReplaceAllStringFunc(text, strings.NewReplacer("[", "(", "]", ")", ";", ",").Replace)
+	if d, err := time.ParseDuration(text); err == nil && d >= time.Minute {
+		return digits.ExactDuration(d)
+	}
 	return durationUnit.ReplaceAllStringFunc(text, func(quantity string) string {
 		return quantity[:1] + " " + strings.Replace(quantity[1:], "us", "µs", 1)
 	})
@@ -138,7 +118,7 @@ func (v Variable) words(one value) string {
 		return one.text + " bytes"
 	}
 	if v.isBandwidth() {
-		return bandwidthInWords(one.number)
+		return digits.Bandwidth(one.number)
 	}
 	isRandom := func(other value) bool {
 		return strings.Contains(other.text, "(") && !strings.HasPrefix(other.text, "constant(")
@@ -407,23 +387,6 @@ const bandwidthLabel = "bandwidth"
 
 // isBandwidth reports whether the variable's values are bandwidths in bytes per second.
 func (v Variable) isBandwidth() bool { return v.slideLabel == bandwidthLabel && v.isNumeric() }
-
-// bandwidthUnit returns the largest decimal unit that does not exceed a bandwidth, and its size in
-// bytes per second.
-func bandwidthUnit(bytesPerSecond float64) (unit string, size float64) {
-	unit, size = "bytes/s", 1
-	for _, larger := range []string{"kB/s", "MB/s", "GB/s"} {
-		if bytesPerSecond >= 1000*size {
-			unit, size = larger, 1000*size
-		}
-	}
-	return unit, size
-}
-
-func bandwidthInWords(bytesPerSecond float64) string {
-	unit, size := bandwidthUnit(bytesPerSecond)
-	return strconv.FormatFloat(bytesPerSecond/size, 'f', -1, 64) + " " + unit
-}
 
 // numberOf formats an estimate without its unit, rounded in the same way as a bar's label.
 func numberOf(m Measure, e Estimate, count digits.Count) string {

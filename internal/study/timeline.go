@@ -48,7 +48,15 @@ type timedFault struct {
 	End   float64 `json:"end"`
 	Kind  string  `json:"kind"`
 	Label string  `json:"label"`
+	// Short and WithoutAmount are the fault's names in figures. Shards from release 0.9 and earlier
+	// contain only Label.
+	Short         string `json:"short,omitempty"`
+	WithoutAmount string `json:"withoutAmount,omitempty"`
 }
+
+func (f timedFault) text() string { return cmp.Or(f.Short, f.Label) }
+
+func (f timedFault) textWithoutAmount() string { return cmp.Or(f.WithoutAmount, f.Label) }
 
 // spans is a list of intervals, sorted by end time.
 type spans struct {
@@ -166,11 +174,15 @@ func (r *run) timeline(s Study) *timeline {
 			end = window.End
 		}
 		if start < window.End {
-			l.Faults = append(l.Faults, timedFault{digits.Milliseconds(start - zero), digits.Milliseconds(end - zero), f.Kind(), f.Label()})
+			d := sim.Describe(f)
+			l.Faults = append(l.Faults, timedFault{
+				Start: digits.Milliseconds(start - zero), End: digits.Milliseconds(end - zero),
+				Kind: f.Kind(), Label: f.Label(), Short: d.Short, WithoutAmount: nameWithoutAmount(d),
+			})
 		}
 	}
 	if burst, hasBurst := burstOf(r.Result.Scenario); hasBurst {
-		l.Faults = append(l.Faults, timedFault{digits.Milliseconds(burst.Start - zero), digits.Milliseconds(burst.End - zero), "burst", "burst"})
+		l.Faults = append(l.Faults, timedFault{Start: digits.Milliseconds(burst.Start - zero), End: digits.Milliseconds(burst.End - zero), Kind: "burst", Label: "burst"})
 	}
 	slices.SortStableFunc(l.Faults, func(a, b timedFault) int { return cmp.Compare(a.Start, b.Start) })
 
@@ -308,6 +320,8 @@ type aligned struct {
 	// shades lists the fault periods to shade on the timeline. It includes only faults that start
 	// at the same relative time in every run.
 	shades []Shade
+	// shadesWithoutAmounts replaces shades if the curves differ only in the amounts of their faults.
+	shadesWithoutAmounts []Shade
 	// isCut indicates that some runs were truncated at a later fault. endsVary indicates that a
 	// shaded fault ends at different times in different runs, so that its median end is shown.
 	isCut, endsVary bool
@@ -358,16 +372,19 @@ func align(runs []*timeline) (a aligned) {
 // fault that starts at the same time. The shading ends at the median end time.
 func (a *aligned) addShade(first timedFault) {
 	var ends []float64
-	label := first.Label
+	label, withoutAmount := first.text(), first.textWithoutAmount()
 	for _, l := range a.runs {
 		other, ok := l.faultLike(first)
 		switch {
 		case !ok:
 			return
 		case other.Kind != first.Kind:
-			label = "fault"
-		case other.Label != first.Label && label == first.Label:
-			label = first.Kind
+			withoutAmount = "fault"
+		case other.textWithoutAmount() != withoutAmount && withoutAmount == first.textWithoutAmount():
+			withoutAmount = first.Kind
+		}
+		if other.text() != label {
+			label = withoutAmount
 		}
 		if other.End >= l.Until {
 			other.End = math.MaxFloat64 // treat faults that last until the end as equal, although the runs differ in length
@@ -376,12 +393,15 @@ func (a *aligned) addShade(first timedFault) {
 	}
 	slices.Sort(ends)
 	a.endsVary = a.endsVary || ends[0] != ends[len(ends)-1]
-	label = countRoles(label)
 	copies := slices.DeleteFunc(slices.Clone(a.runs[0].Faults), func(f timedFault) bool { return f != first })
 	if len(copies) > 1 { // identical faults share a shade
-		label += " (" + names.Count(len(copies), "such fault") + ")"
+		suffix := " (" + names.Count(len(copies), "such fault") + ")"
+		label += suffix
+		withoutAmount += suffix
 	}
-	a.shades = names.AppendNew(a.shades, Shade{Start: first.Start / 1000, End: ends[len(ends)/2] / 1000, Label: label})
+	start, end := first.Start/1000, ends[len(ends)/2]/1000
+	a.shades = names.AppendNew(a.shades, Shade{start, end, label})
+	a.shadesWithoutAmounts = names.AppendNew(a.shadesWithoutAmounts, Shade{start, end, withoutAmount})
 }
 
 // faultLike returns the fault in the timeline that is most similar to other, among the faults that
@@ -390,7 +410,7 @@ func (tl *timeline) faultLike(other timedFault) (like timedFault, ok bool) {
 	best := 0
 	for _, f := range tl.Faults {
 		similarity := 0
-		for _, same := range []bool{true, f.Kind == other.Kind, f.Label == other.Label, f.End == other.End} {
+		for _, same := range []bool{true, f.Kind == other.Kind, f.text() == other.text(), f.End == other.End} {
 			if same && f.Start == other.Start {
 				similarity++
 			}

@@ -40,6 +40,7 @@ func (t *Table) newTimelines() *timelines {
 			all.curves = append(all.curves, a)
 		}
 	}
+	all.omitVariedAmounts()
 	if all.until == 0 {
 		return &timelines{curves: all.curves}
 	}
@@ -162,6 +163,17 @@ func sharedShades(curves []aligned, x Axis) (shades []Shade) {
 func (ts *timelines) hasSameShades() bool {
 	shaded := slices.DeleteFunc(slices.Clone(ts.curves), func(a aligned) bool { return a.isBaseline && len(a.shades) == 0 })
 	return !slices.ContainsFunc(shaded, func(a aligned) bool { return !slices.Equal(a.shades, shaded[0].shades) })
+}
+
+// omitVariedAmounts removes the amounts from the fault labels, if the curves can then share a panel.
+func (ts *timelines) omitVariedAmounts() {
+	without := timelines{curves: slices.Clone(ts.curves)}
+	for i, a := range without.curves {
+		without.curves[i].shades = a.shadesWithoutAmounts
+	}
+	if !ts.hasSameShades() && without.hasSameShades() {
+		ts.curves = without.curves
+	}
 }
 
 // timelineCaption returns the sentences that explain how to read the timeline figure.

@@ -248,12 +248,12 @@ func (v *Variable) labelByField(all [][]faultFields, field faultField) {
 			v.values[i].label = "no " + strings.Replace(field.name, "length", "end", 1)
 		}
 	}
-	for _, role := range []string{"one", "follower"} {
+	for role, noun := range map[string]string{"one": "servers", "follower": "followers"} {
 		hasOtherTarget := func(one value) bool {
 			return one.text != noFaults && strings.ReplaceAll(one.label, role+"+", "") != role
 		}
 		if !slices.ContainsFunc(v.values, hasOtherTarget) {
-			v.slideLabel = "number of affected " + plural.Replace(randomRoles[role])
+			v.slideLabel = "number of affected " + noun
 		}
 	}
 	v.placeOmittedZero(field, all)

@@ -97,7 +97,7 @@ func (d *driver) Downtimes() (bands []data.Band) {
 			if s.failsJobs() {
 				s.end = max(s.start, s.task.stored.endedAt)
 			}
-			bands = append(bands, data.Band{Start: s.start, End: s.end, Label: struck.Label()})
+			bands = append(bands, data.Band{Start: s.start, End: s.end, Label: sim.Describe(struck).Short})
 		}
 	}
 	for _, consumer := range d.consumers() {

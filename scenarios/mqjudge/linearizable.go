@@ -154,4 +154,4 @@ func (ck checker) note(format string, arguments ...any) {
 
 // RequireQueueOrder makes the checks verify that every queue is linearizable, and keep the report,
 // even if another rule is violated.
-func (e *Evidence) RequireQueueOrder() { e.alwaysOrders = true }
+func (ev *Evidence) RequireQueueOrder() { ev.alwaysOrders = true }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"quorumlab/lab"
-
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/paxos"
@@ -97,9 +96,9 @@ func runWithFault(p lab.Protocol, s lab.Scenario, seed uint64, from, until, meas
 			leader := w.Leader()
 			before = highestTerm(w, s.Servers)
 			f := fault(leader)
-			addScene("%s is the leader; %s begins", sim.Name(leader), f.Label())
+			addScene("%s is the leader; %s begins", sim.Name(leader), sim.Describe(f).Short)
 			end := w.Begin(f)
-			w.At(until, func() { end(); addScene("%s ends", f.Label()) })
+			w.At(until, func() { end(); addScene("%s ends", sim.Describe(f).Short) })
 		})
 		w.Observe(sim.ObserverFunc(func(e *sim.Event) {
 			what, ok := describeNote(e)

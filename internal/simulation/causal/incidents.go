@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/text/explain"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -71,7 +70,7 @@ func (h *History) recordVictims() {
 		if h.LinkFaults == nil {
 			h.LinkFaults = make(map[string]sim.Fault)
 		}
-		h.LinkFaults[h.begun.String()], _ = explain.ResolveLinks(world, h.begun).(sim.Fault)
+		h.LinkFaults[h.begun.String()] = world.ResolveLinks(h.begun)
 	}
 	h.begun = nil
 }

@@ -79,7 +79,7 @@ func (m *Marker) Commits(index uint64) bool {
 func (m *Marker) OfEvent(e *sim.Event) Mark {
 	switch e.Kind {
 	case sim.FaultBegan:
-		return Mark{Fault, m.names.Replace(e.Note.(sim.Fault).Label())}
+		return Mark{Fault, m.names.Replace(sim.Describe(e.Note.(sim.Fault)).Short)}
 	case sim.Crashed:
 		return Mark{Crash, "crashes"}
 	case sim.Exited:

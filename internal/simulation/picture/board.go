@@ -179,7 +179,7 @@ func (b *Board) Observe(e *sim.Event) {
 			if e.Kind == sim.FaultEnded || t.Heals != "" || t.Repairs != "" {
 				verb = "ends"
 			}
-			b.Say(Step{}.Says("A fault %s: %s.", verb, b.names.Replace(f.Label())))
+			b.Say(Step{}.Says("A fault %s: %s.", verb, b.names.Replace(sim.Describe(f).Short)))
 		}
 	}
 }

@@ -45,7 +45,7 @@ func limitDown(schedule sim.Schedule, maxDown, servers int, r *rand.Rand) sim.Sc
 			if maxDown == (servers-1)/2 {
 				target = sim.Minority
 			}
-			schedule[i] = WithField(f, "Target", target)
+			schedule[i] = sim.WithTarget(f, target)
 		}
 	}
 	if maxDown > 0 && fewDown(schedule, maxDown, servers) {
@@ -75,9 +75,9 @@ func confine(f sim.Fault, stoppable []node.ID, servers int, r *rand.Rand) sim.Fa
 	case len(stoppable) == 0:
 		return nil
 	case stopped.Count() == 1 && (crashesOnce(f) || traits.Wipes && stopped.Other == 1):
-		return WithField(f, "Target", sim.Machine(stoppable[r.IntN(len(stoppable))]))
+		return sim.WithTarget(f, sim.Machine(stoppable[r.IntN(len(stoppable))]))
 	case !traits.Wipes || stopped.Other > 0:
-		return WithField(f, "Target", sim.Machines(stoppable...))
+		return sim.WithTarget(f, sim.Machines(stoppable...))
 	case slices.ContainsFunc(stopped.Named, func(id node.ID) bool { return !slices.Contains(stoppable, id) }):
 		return nil
 	}
@@ -196,7 +196,7 @@ func HealAll(schedule sim.Schedule, machines int) sim.Schedule {
 	}
 	for i, f := range schedule {
 		if IsHeal(f) {
-			schedule[i] = WithField(f, "Target", target+"+"+sim.Clients)
+			schedule[i] = sim.WithTarget(f, target+"+"+sim.Clients)
 		}
 	}
 	return schedule

@@ -63,7 +63,7 @@ func withoutReferences(schedule sim.Schedule) sim.Schedule {
 	plain := slices.Clone(schedule)
 	for i, f := range schedule {
 		if target := sim.TargetOf(f); HasReference(target) {
-			plain[i] = WithField(f, "Target", referredTo(target, f, schedule))
+			plain[i] = sim.WithTarget(f, referredTo(target, f, schedule))
 		}
 	}
 	return plain

@@ -3,7 +3,6 @@
 package schedules
 
 import (
-	"reflect"
 	"slices"
 	"time"
 
@@ -104,17 +103,6 @@ func IsDamage(f sim.Fault) bool { return sim.TraitsOf(f).Damages }
 func LosesData(f sim.Fault) bool {
 	t := sim.TraitsOf(f)
 	return t.Damages || t.Lies || t.Wipes
-}
-
-// WithField returns a copy of f with the named field set to value. If f has no field with that name
-// and type, the copy is unchanged.
-func WithField[T any](f sim.Fault, name string, value T) sim.Fault {
-	v := reflect.New(reflect.TypeOf(f)).Elem()
-	v.Set(reflect.ValueOf(f))
-	if field := v.FieldByName(name); field.IsValid() && field.Type() == reflect.TypeFor[T]() {
-		field.Set(reflect.ValueOf(value))
-	}
-	return v.Interface().(sim.Fault)
 }
 
 // Undamaged returns the subset of servers whose disks schedule leaves intact. It returns nil if a

@@ -1,11 +1,10 @@
 package schedules
 
 import (
-	"fmt"
-	"reflect"
 	"strings"
 	"time"
 
+	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/sim"
 )
 
@@ -21,9 +20,8 @@ func IsEndless(f sim.Fault) bool {
 // Moved returns a copy of f with new start and end times. For an instantaneous fault, end is
 // ignored.
 func Moved(f sim.Fault, start, end time.Duration) sim.Fault {
-	f = WithField(f, "At", sim.Duration(start))
-	f = WithField(f, "Start", sim.Duration(start))
-	return WithField(f, "End", sim.Duration(end))
+	f = faultfield.Edit(f, func(at *sim.Instant) { *at = sim.At(start) })
+	return faultfield.WithSpan(f, sim.Between(start, end))
 }
 
 // LastChange returns the latest time at which any fault begins or ends, ignoring the ends of
@@ -61,8 +59,8 @@ func LastStart(faults sim.Schedule, until time.Duration) (last time.Duration) {
 // method ending with the fault's span or instant.
 func WithoutTimes(f sim.Fault) string {
 	when := sim.Between(f.Window()).String()
-	if at := reflect.ValueOf(f).FieldByName("Instant"); at.IsValid() {
-		when = fmt.Sprint(at)
+	if at, ok := faultfield.As[sim.Instant](f); ok {
+		when = at.String()
 	}
 	return strings.TrimRight(strings.TrimSuffix(f.String(), when), ", ")
 }
