@@ -131,8 +131,7 @@ func arrangeWithMinScale(
 	slices.SortStableFunc(faults, func(a, b Band) int { return cmp.Compare(a.Start, b.Start) })
 	for _, fault := range faults {
 		left, right := edges(fault, c, p)
-		widest := max((right-left-2*padding)/minScale, c.Max.X-right-2*padding, left-c.Min.X-2*padding)
-		label := shorten(clean(fault.Label), laneText, widest)
+		label := shorten(clean(fault.Label), laneText, c.Max.X-c.Min.X-2*padding)
 		width := laneText.Width(label)
 		scale := vg.Length(1)
 		if available := right - left - 2*padding; available < width && available >= minScale*width {
@@ -165,16 +164,18 @@ func arrangeWithMinScale(
 	return bars, len(open), unlabelled
 }
 
-// labelStart returns the left edge of a label. The label goes inside its bar if it fits, and next
-// to the bar otherwise.
+// labelStart returns the left edge of a label. The label goes inside its bar if it fits, or else
+// next to the bar. As a last resort it overlaps the bar, so that the amount is not cut off.
 func labelStart(left, right, width vg.Length, c *draw.Canvas) vg.Length {
 	switch {
 	case width <= right-left-2*padding:
 		return left + padding
 	case width <= c.Max.X-right-2*padding:
 		return right + padding
+	case width <= left-c.Min.X-2*padding:
+		return left - padding - width
 	}
-	return max(left-padding-width, c.Min.X)
+	return min(left+padding, c.Max.X-padding-width)
 }
 
 // drawLanes draws the fault bars and their labels, starting at the top of the canvas. A bar that

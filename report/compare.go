@@ -7,12 +7,11 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"quorumlab/internal/system/parallel"
-	"quorumlab/lab"
-
 	"quorumlab/internal/system/outfile"
+	"quorumlab/internal/system/parallel"
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
+	"quorumlab/lab"
 	"quorumlab/linearizability"
 	"quorumlab/plots"
 )
@@ -44,7 +43,7 @@ type Pair struct {
 type Inset struct {
 	Title   string
 	Data    template.URL
-	Caption string // optional one-sentence caption
+	Caption string // optional
 }
 
 // Verdict returns the worst verdict of all the runs. A violation takes precedence over an unknown
@@ -94,27 +93,28 @@ func Compare(chosen []lab.Scenario, seed uint64, workers int, dir string, progre
 		func(done int) { progress(runs+done, all) })
 }
 
-// draw writes the figures for one scenario: a space-time diagram and latency over time for each
-// protocol, then the latency distribution and throughput of both. It also sets p.Playback.
+// draw writes the figures for one scenario: the latency comparison that lab.Test also draws, a
+// space-time diagram and latency over time for each protocol, and the latency distribution and
+// throughput of both. It also sets p.Playback.
 func (p *Pair) draw(dir string, overviews []*lab.Overview) error {
+	if f := latencyComparison(p.Results); f != nil {
+		slide, err := f.SVG()
+		if err != nil {
+			return err
+		}
+		if err := p.addFigure(dir, "latency", f, Inset{f.Title, Inline(slide), singleRunCaveat}); err != nil {
+			return err
+		}
+	}
 	var runs []plots.Run
 	save := func(name, command, caption string, f *plots.Figure) error {
 		title := f.Title
-		describe(f, p.Scenario, captionOf(p.Results[0], command))
-		name = names.File(p.Scenario.Name, "-") + "-" + name
-		p.Pictures = append(p.Pictures, name+".png")
+		describe(f, p.Scenario, singleRunCaveat+" "+captionOf(p.Results[0], command))
 		inset, err := f.Inset()
 		if err != nil {
 			return err
 		}
-		p.Insets = append(p.Insets, Inset{title, Inline(inset), caption})
-		slide := f.Slides()[0]
-		for _, extension := range []string{".png", ".svg", ".pdf", ".csv"} {
-			if err := outfile.Save(filepath.Join(dir, name+extension), slide.Save); err != nil {
-				return err
-			}
-		}
-		return nil
+		return p.addFigure(dir, name, f.Slides()[0], Inset{title, Inline(inset), caption})
 	}
 	for i, r := range p.Results {
 		runs = append(runs, r.Plot())
@@ -131,13 +131,26 @@ func (p *Pair) draw(dir string, overviews []*lab.Overview) error {
 		}
 	}
 	command := shell.Quorumlab("compare", p.Scenario.Name, "--seed", strconv.FormatUint(p.Results[0].Seed, 10))
-	if err := save("distribution", command, "A lower curve means lower latency. The tail latency is on the right.", plots.LatencyDistribution(runs...)); err != nil {
+	if err := save("distribution", command, "A lower curve means lower latency. The tail latency is on the right. "+singleRunCaveat, plots.LatencyDistribution(runs...)); err != nil {
 		return err
 	}
-	if err := save("throughput", command, "A drop to zero means that no client received a response.", plots.ThroughputOverTime(runs...)); err != nil {
+	if err := save("throughput", command, "A drop to zero means that no client received a response. "+singleRunCaveat, plots.ThroughputOverTime(runs...)); err != nil {
 		return err
 	}
 	var err error
 	p.Playback, err = p.record(overviews)
 	return err
+}
+
+// addFigure saves a figure in every format, and adds its inset to the page.
+func (p *Pair) addFigure(dir, name string, f *plots.Figure, inset Inset) error {
+	name = names.File(p.Scenario.Name, "-") + "-" + name
+	p.Pictures = append(p.Pictures, name+".png")
+	p.Insets = append(p.Insets, inset)
+	for _, extension := range []string{".png", ".svg", ".pdf", ".csv"} {
+		if err := outfile.Save(filepath.Join(dir, name+extension), f.Save); err != nil {
+			return err
+		}
+	}
+	return nil
 }

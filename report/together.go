@@ -12,9 +12,24 @@ import (
 	"quorumlab/plots"
 )
 
-// comparisonArtifacts returns a figure that compares the latencies of multiple protocols for the
-// same seed. It returns nil if no operation has a non-zero latency.
+// singleRunCaveat appears in every figure that compares single runs of multiple protocols.
+const singleRunCaveat = "A single run does not show which protocol is faster."
+
+// comparisonArtifacts returns the files of [latencyComparison].
 func comparisonArtifacts(results []*lab.Result) (files []lab.Artifact) {
+	f := latencyComparison(results)
+	if f == nil {
+		return nil
+	}
+	for _, extension := range extensionsOf("latency") {
+		files = append(files, lab.Artifact{Name: "latency" + extension, Write: f.Save})
+	}
+	return files
+}
+
+// latencyComparison returns a figure that compares the latencies of multiple protocols for the
+// same seed. It returns nil if no operation has a non-zero latency.
+func latencyComparison(results []*lab.Result) *plots.Figure {
 	var runs []plots.Run
 	var gaps, slowest, commands []string
 	for _, r := range results {
@@ -42,13 +57,10 @@ func comparisonArtifacts(results []*lab.Result) (files []lab.Artifact) {
 	const caption = "%s, seed %d. Excludes the time before the first leader was elected."
 	f.Caption = fmt.Sprintf(caption, names.Count(first.Scenario.Servers, "server"), first.Seed)
 	if len(runs) > 1 {
-		f.Caption += " A single run does not show which protocol is faster."
+		f.Caption += " " + singleRunCaveat
 	}
 	f.Description = strings.Join(commands, "\n")
-	for _, extension := range extensionsOf("latency") {
-		files = append(files, lab.Artifact{Name: "latency" + extension, Write: f.Save})
-	}
-	return files
+	return f
 }
 
 // slowestMessage formats the longest publish-to-acknowledgement latency, ignoring messages
