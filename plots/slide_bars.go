@@ -328,7 +328,7 @@ func (t *barTable) drawBar(c draw.Canvas, scale barScale, b stackedBar, middle v
 	}
 	half := min(0.48*t.pitch-t.lift(), 0.42*t.pitch)
 	if len(b.segments) == 0 {
-		colour := t.content.looks[b.name].colour
+		colour := b.look.colour
 		if len(t.content.fills) > 0 { // colours are reserved for the stacked components
 			colour = laneGrey
 		}

@@ -26,10 +26,13 @@ import (
 func Slide(title string, charts ...Chart) *Figure {
 	f := &Figure{Title: title, numbers: numbersOf(charts)}
 	charts = withFewParts(charts)
-	f.slide = &slideContent{looks: slideLooks(charts), fills: slideFills(charts)}
+	f.slide = &slideContent{fills: slideFills(charts)}
+	looks := slideCurveLooks(charts)
 	outOfRange := 0
 	for _, c := range charts {
 		own := newSlideChart(c)
+		own.setLooks(looks[:len(c.Curves)])
+		looks = looks[len(c.Curves):]
 		if own.hasBars {
 			own.low, own.high = sharedRange(charts, c)
 			own.digits = sharedDigits(charts, c)
@@ -48,7 +51,6 @@ func Slide(title string, charts ...Chart) *Figure {
 // because it depends on text that the caller sets later.
 type slideContent struct {
 	charts []slideChart
-	looks  map[string]look // keyed by curve name
 	fills  map[string]fill // keyed by component name
 	isPage bool            // whether this is a single slide that must not be split again
 }
@@ -56,6 +58,7 @@ type slideContent struct {
 // slideChart is a Chart with the additional data needed to draw it on a slide.
 type slideChart struct {
 	Chart
+	looks         []look // indexed like Curves
 	leaderChanges []time.Duration
 
 	hasBars   bool
@@ -65,11 +68,20 @@ type slideChart struct {
 }
 
 func newSlideChart(c Chart) slideChart {
-	own := slideChart{Chart: c.clone(), hasBars: c.hasBars()}
+	own := slideChart{Chart: c.clone(), looks: make([]look, len(c.Curves)), hasBars: c.hasBars()}
 	if own.hasBars {
 		own.groups = c.stack().groups
 	}
 	return own
+}
+
+func (c *slideChart) setLooks(looks []look) {
+	c.looks = looks
+	for _, group := range c.groups {
+		for i, bar := range group.bars {
+			group.bars[i].look = looks[bar.curve]
+		}
+	}
 }
 
 func (c Chart) hasBars() bool {

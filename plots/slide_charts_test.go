@@ -164,7 +164,7 @@ func TestLabelIsNearestToItsOwnPoint(t *testing.T) {
 			chart.Curves = append(chart.Curves, Curve{Name: name, Points: []Point{{0, 0}, at, {100, 100}}, Labels: []Label{{at, "375"}}})
 		}
 		own := newSlideChart(chart)
-		p, drawings := own.place(nil)
+		p, drawings := own.place()
 		labels := placeLabels(draw.Canvas{Rectangle: vg.Rectangle{Max: vg.Point{X: 500, Y: 250}}}, p, own, drawings, slideText)
 		require.Len(t, labels, 2)
 		for i, l := range labels {
@@ -180,7 +180,7 @@ func TestLabelAvoidsAThirdCurve(t *testing.T) {
 	}
 	chart.Curves[1].Labels = []Label{{chart.Curves[1].Points[1], "50"}}
 	own := newSlideChart(chart)
-	p, drawings := own.place(nil)
+	p, drawings := own.place()
 	c := draw.Canvas{Rectangle: vg.Rectangle{Max: vg.Point{X: 500, Y: 250}}}
 	labels := placeLabels(c, p, own, drawings, slideText)
 	require.Len(t, labels, 1)
@@ -310,5 +310,37 @@ func TestSlideAccountsForEveryFault(t *testing.T) {
 		svg := svgText(t, Slide("title", chart))
 		assert.Equal(t, labelled, strings.Count(svg, ">down<"))
 		assert.Equal(t, count == 5, strings.Contains(svg, ">and 3 more faults<"))
+	}
+}
+
+func TestSlideHonoursSeries(t *testing.T) {
+	points := []Point{{X: 1, Y: 1}}
+	for _, style := range []CurveStyle{Marked, Dots, Bars} {
+		for _, c := range []struct {
+			series [3]int
+			last   string // name of the last curve
+			like   int    // index of the curve that the last curve must resemble
+		}{
+			{[3]int{1, 2, 1}, "", 0},
+			{[3]int{1, 2, 2}, "", 1},
+			{[3]int{1, 2, 1}, "published", 0},
+			{[3]int{}, "", 1},
+		} {
+			var charts []Chart
+			for i, name := range []string{"Raft", "large", c.last} {
+				charts = append(charts, Chart{Curves: []Curve{{Name: name, Series: c.series[i], Points: points, Style: style}}})
+			}
+			var looks []look
+			for _, chart := range Slide("", charts...).slide.charts {
+				if chart.hasBars {
+					looks = append(looks, chart.groups[0].bars[0].look)
+				} else {
+					_, drawings := chart.place()
+					looks = append(looks, drawings[0].look)
+				}
+			}
+			assert.NotEqual(t, looks[0].colour, looks[1].colour, "%v %v", style, c)
+			assert.Equal(t, looks[c.like], looks[2], "%v %v", style, c)
+		}
 	}
 }

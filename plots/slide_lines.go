@@ -113,7 +113,7 @@ func (g *lineGrid) setWidth(width vg.Length) {
 
 // hasEmptyCurve reports whether a named curve has nothing to draw.
 func (c slideChart) hasEmptyCurve() bool {
-	_, drawings := c.place(nil)
+	_, drawings := c.place()
 	for i, d := range drawings {
 		if c.Curves[i].isNamedInPlace() && len(d.pieces)+len(d.overloaded) == 0 {
 			return true
@@ -147,7 +147,7 @@ func (g *lineGrid) legend() []legendEntry {
 		f.legend = append(f.legend, legendEntry{text: g.charts[0].Key + ":"})
 	}
 	for _, c := range g.charts {
-		_, drawings := c.place(g.content.looks)
+		_, drawings := c.place()
 		for i, curve := range c.Curves {
 			if curve.Name != "" && (g.names == 0 || !curve.isNamedInPlace()) && !slices.Contains(inLegend, curve.Name) {
 				inLegend = append(inLegend, curve.Name)
@@ -174,15 +174,15 @@ func (c slideChart) labelsFaults() bool {
 }
 
 // place sets up the chart's axes and converts its curves to plot coordinates.
-func (c slideChart) place(looks map[string]look) (*plot.Plot, []*drawing) {
+func (c slideChart) place() (*plot.Plot, []*drawing) {
 	p := newPlot("", "")
 	xs, ys := c.values()
 	c.X = c.X.aroundTicks(xs)
 	c.X.apply(&p.X, xs, 10)
 	c.Y.apply(&p.Y, ys, 6)
 	var drawings []*drawing
-	for _, curve := range c.Curves {
-		d := curve.drawing(looks[clean(curve.Name)], c.X, c.Y, p)
+	for i, curve := range c.Curves {
+		d := curve.drawing(c.looks[i], c.X, c.Y, p)
 		d.bars = d.bars || d.style == Marked // overlapping bands would blend into a new colour
 		drawings = append(drawings, d)
 	}
@@ -195,7 +195,7 @@ func (c slideChart) place(looks map[string]look) (*plot.Plot, []*drawing) {
 }
 
 func (c slideChart) countOutOfRange() (outOfRange int) {
-	_, drawings := c.place(nil)
+	_, drawings := c.place()
 	for _, d := range drawings {
 		outOfRange += d.outOfRange
 	}
@@ -258,7 +258,7 @@ func (g *lineGrid) xLabels(row []slideChart) block {
 // tickWidth returns the width of the widest y axis tick label in the grid.
 func (g *lineGrid) tickWidth() (width vg.Length) {
 	for _, c := range g.charts {
-		p, _ := c.place(nil)
+		p, _ := c.place()
 		for _, tick := range ticksOf(p.Y) {
 			width = max(width, g.text.Width(tick.Label))
 		}
@@ -284,7 +284,7 @@ func (g *lineGrid) lanes(first int, row []slideChart, indent vg.Length) block {
 		if namedAbove {
 			return nil, 0
 		}
-		p, _ := row[i].place(nil)
+		p, _ := row[i].place()
 		data := g.dataArea(c, i, indent)
 		bars, lanes = arrangeOnSlide(row[i].Faults, &data, p)
 		if row[i].Heading != "" && len(row[i].Faults) == 1 && strings.Contains(row[i].Heading, row[i].Faults[0].Label) {
@@ -306,7 +306,7 @@ func (g *lineGrid) lanes(first int, row []slideChart, indent vg.Length) block {
 }
 
 func (g *lineGrid) drawChart(c draw.Canvas, chart slideChart, endsRow bool) {
-	p, drawings := chart.place(g.content.looks)
+	p, drawings := chart.place()
 	if chart.Y.hasRoundLogTicks(p.Y) {
 		p.Y.Tick.Marker = plot.ConstantTicks(spacedLogTicks(p.Y, c.Size().Y, g.text.Font.Size+padding))
 	}

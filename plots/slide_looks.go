@@ -8,6 +8,28 @@ import (
 	"quorumlab/internal/text/names"
 )
 
+// slideCurveLooks returns the appearance of every curve in the charts, in order, following the rules
+// at [Curve.Series].
+func slideCurveLooks(charts []Chart) (looks []look) {
+	var curves []Curve
+	for _, c := range charts {
+		curves = append(curves, c.Curves...)
+	}
+	if slices.ContainsFunc(curves, func(c Curve) bool { return c.Series != 0 }) {
+		return looksOf(curves)
+	}
+	byName := slideLooks(charts)
+	for i, curve := range curves {
+		followsMeasuredCurve := i > 0 && curves[i-1].Style != Dotted
+		if curve.Name == "" && curve.Style != Dotted && followsMeasuredCurve {
+			looks = append(looks, looks[i-1])
+		} else {
+			looks = append(looks, byName[clean(curve.Name)])
+		}
+	}
+	return looks
+}
+
 // slideLooks assigns a colour and dash pattern to each distinct curve name. The protocol colours
 // are used only for the protocols' own curves.
 func slideLooks(charts []Chart) map[string]look {

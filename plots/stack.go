@@ -33,6 +33,8 @@ type stackedBar struct {
 	total, low, high    float64 // NaN if not available
 	atLeast, overloaded bool
 	segments            []segment
+	curve               int  // index into the chart's curves
+	look                look // used only on slides
 }
 
 type segment struct {
@@ -52,9 +54,11 @@ func (c Chart) stack() stack {
 	slices.Sort(xs)
 	for _, x := range slices.Compact(xs) {
 		group := barGroup{name: c.X.name(x)}
-		for _, curve := range c.Curves {
+		for i, curve := range c.Curves {
 			if slices.ContainsFunc(curve.Points, func(p Point) bool { return p.X == x }) {
-				group.bars = append(group.bars, curve.barAt(x))
+				bar := curve.barAt(x)
+				bar.curve = i
+				group.bars = append(group.bars, bar)
 			}
 		}
 		s.groups = append(s.groups, group)
