@@ -289,7 +289,7 @@ func (t *Table) describeRecordedFault(name string) string {
 	return name
 }
 
-// nameWithoutAmount names a fault whose amount differs between the runs in a figure.
+// nameWithoutAmount names a fault in a title, or in a figure whose runs use different amounts.
 func nameWithoutAmount(d sim.Description) string {
 	switch {
 	case d.Amount == "":
@@ -297,5 +297,5 @@ func nameWithoutAmount(d sim.Description) string {
 	case d.Target == "":
 		return d.Action
 	}
-	return d.Action + " at " + d.Target
+	return d.Action + " on " + d.Target
 }

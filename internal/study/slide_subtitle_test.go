@@ -380,7 +380,7 @@ func TestFooterOfAnEndlessOutage(t *testing.T) {
 func TestOnlyASlowCPUIsLabelledAsOne(t *testing.T) {
 	v := Vary("faults", "slow-cpu,start=1s,target=leader,perMessage=5ms", "pause,start=1s,target=leader",
 		"downfall,start=1s,end=2s,by=pause,after=1ms,length=300ms")
-	assert.Equal(t, "slow CPU at the leader", v.words(v.values[0]))
+	assert.Equal(t, "slow CPU on leader (+5 ms per message)", v.words(v.values[0]))
 	for _, other := range v.values[1:] {
 		assert.NotContains(t, v.words(other), "CPU")
 	}

@@ -154,7 +154,7 @@ func (t *Table) faultInTitle() string {
 	}
 	// Other metrics also cover the time before the fault.
 	isOnlyOutage := len(t.plan.study.Measure) == 1 && t.hasOutages()
-	var formats, withoutAmounts []string
+	var formats []string
 	for _, at := range t.plan.positions {
 		for _, faults := range t.sampleFaults(at.scenario) {
 			faults = slices.DeleteFunc(slices.Clone(faults), func(f sim.Fault) bool { return !isHarmful(f) })
@@ -163,7 +163,6 @@ func (t *Table) faultInTitle() string {
 			}
 			for _, f := range faults {
 				formats = append(formats, t.titleWithFault(f, len(faults), isOnlyOutage))
-				withoutAmounts = names.AppendNew(withoutAmounts, nameWithoutAmount(sim.Describe(f)))
 			}
 		}
 	}
@@ -172,8 +171,6 @@ func (t *Table) faultInTitle() string {
 		return "%s"
 	case len(formats) == 1:
 		return formats[0]
-	case len(withoutAmounts) == 1:
-		return t.withClientRoles(withoutAmounts[0]) + ": %s"
 	case t.plan.study.variesFaults():
 		return "%s"
 	}
@@ -191,7 +188,7 @@ func (t *Table) titleWithFault(f sim.Fault, count int, isOutage bool) string {
 	}
 	switch one, many := t.faultNouns(f); {
 	case one == "": // a label such as "S1 to S2 clogged" does not fit into a phrase
-		return t.withClientRoles(sim.Describe(f).Short) + ": %s"
+		return t.withClientRoles(nameWithoutAmount(sim.Describe(f))) + ": %s"
 	case count == 1:
 		return "%s " + preposition + " a " + one
 	default:

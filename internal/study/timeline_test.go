@@ -134,7 +134,7 @@ func TestTimelineWithSeveralFaults(t *testing.T) {
 
 	question.AlignAt = 3
 	_, view = timelineOf(t, question)
-	assert.Equal(t, []Shade{{0, 0.13, "all paused"}}, view.Panels[0].Shades)
+	assert.Equal(t, []Shade{{0, 0.13, "all servers paused"}}, view.Panels[0].Shades)
 	assert.Zero(t, valueAt(view.Panels[0].Curves[0], 0.07))
 }
 
