@@ -3,12 +3,13 @@ package quorumlab
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"quorumlab/internal/testing/subprocess"
 )
 
 // TestMain catches go test -grade PACKAGE. The go command reads no package after a flag that it doesn't know. It
@@ -25,7 +26,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestFlagBeforePackage(t *testing.T) {
-	out, err := exec.Command(os.Args[0], "-test.run=^$", "-grade", "./docs/exercises/commit").CombinedOutput()
+	out, err := subprocess.Test{Name: "NoTest", Flags: []string{"-grade", "./docs/exercises/commit"}}.Run(t)
 	assert.Error(t, err)
-	assert.Contains(t, string(out), "The package comes first")
+	assert.Contains(t, out, "The package comes first")
 }

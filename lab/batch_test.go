@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/sim"
@@ -213,7 +213,7 @@ func TestKilledBatch(t *testing.T) {
 	const count = 16
 	path := filepath.Join(t.TempDir(), "results.jsonl")
 	batch := lab.Batch{First: 1, Count: count, Results: path}
-	if child := os.Getenv("QUORUMLAB_BATCH"); child != "" {
+	if child := subprocess.Input(); child != "" {
 		batch.Results = child
 		_, err := lab.RunBatch(t.Context(), small(t), lab.Raft, batch, func(*lab.Sweep) { os.Stdout.WriteString("seed\n") })
 		require.NoError(t, err)
@@ -221,8 +221,7 @@ func TestKilledBatch(t *testing.T) {
 	}
 	testflags.OnlySlow(t)
 	for range 3 {
-		child := exec.Command(os.Args[0], "-test.run=^TestKilledBatch$")
-		child.Env = append(os.Environ(), "QUORUMLAB_BATCH="+path)
+		child := subprocess.Test{Input: path}.Command(t)
 		told, err := child.StdoutPipe()
 		require.NoError(t, err)
 		require.NoError(t, child.Start())

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -191,7 +192,7 @@ func TestSummaryCountsWhatHappened(t *testing.T) {
 }
 
 func TestTestNeedsItsLeader(t *testing.T) {
-	if inChild() {
+	if subprocess.IsChild() {
 		Test(t, Scenario{
 			Protocols: []Protocol{Raft},
 			Seeds:     3,

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/sequence"
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 )
 
@@ -77,7 +78,7 @@ func TestSequenceDiagramStart(t *testing.T) {
 }
 
 func TestScriptNamesMissingImport(t *testing.T) {
-	if inChild() {
+	if subprocess.IsChild() {
 		draw = nil
 		NewScript(t, Raft, 3).Put("x", "1")
 		return
@@ -87,7 +88,7 @@ func TestScriptNamesMissingImport(t *testing.T) {
 
 func TestExpectedViolationNamesItsSlide(t *testing.T) {
 	testflags.OnlySlow(t)
-	if inChild() {
+	if subprocess.IsChild() {
 		draw = func(*Result, Window) []Artifact { return nil }
 		sequence.Render = nil
 		sequence.RenderHistory = func(_ sequence.History, name string) []sequence.File {

@@ -2,8 +2,6 @@ package lab_test
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -14,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
 	"quorumlab/sim"
@@ -47,18 +46,15 @@ const (
 	budgetGo = "go1.26"
 	// marginPercent leaves room for the random layout of maps, and for patch releases of Go.
 	marginPercent = 3
-	// aloneVariable is set in the process that counts allocations.
-	aloneVariable = "QUORUMLAB_COST_ALONE"
 )
 
 // TestCost notices when runs get more expensive.
 func TestCost(t *testing.T) {
 	countsMemory := allocatesAsUsual()
-	if countsMemory && os.Getenv(aloneVariable) == "" {
+	if countsMemory && !subprocess.IsChild() {
 		// Go counts the allocations of the whole process, and other tests leave goroutines behind.
-		child := exec.Command(os.Args[0], "-test.run=^TestCost$", "-test.v")
-		child.Env = append(os.Environ(), aloneVariable+"=1", "GOMAXPROCS=1", "GOGC=off")
-		output, err := child.CombinedOutput()
+		child := subprocess.Test{Flags: []string{"-test.v"}, Env: []string{"GOMAXPROCS=1", "GOGC=off"}}
+		output, err := child.Run(t)
 		t.Logf("\n%s", output)
 		require.NoError(t, err)
 		return
@@ -75,9 +71,9 @@ func TestCost(t *testing.T) {
 		if grown := got.beyond(b.cost); grown != nil {
 			t.Errorf("%v has become more expensive: %s.\n"+
 				"To see where, run this before and after your change, and compare the profiles with go tool pprof -diff_base:\n"+
-				"  %s=1 go test ./lab -run '^TestCost$' -memprofile memory.prof -memprofilerate 1\n"+
+				"  QUORUMLAB_TEST_CHILD=1 go test ./lab -run '^TestCost$' -memprofile memory.prof -memprofilerate 1\n"+
 				"If the change is worth it, or these seeds now draw other runs, write %v into budgets in lab/run_cost_test.go.",
-				b, strings.Join(grown, "; "), aloneVariable, got)
+				b, strings.Join(grown, "; "), got)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package lab_test
 
 import (
 	"os"
-	"os/exec"
 	"runtime"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/node"
@@ -105,7 +105,7 @@ func (u *unordered) Receive(from node.ID, m node.Message) {
 func TestFingerprintAcrossProcesses(t *testing.T) {
 	testflags.OnlySlow(t)
 	here := fingerprints(t)
-	if os.Getenv("QUORUMLAB_PRINT_FINGERPRINTS") != "" {
+	if subprocess.IsChild() {
 		os.Stdout.WriteString("fingerprints: " + here + "\n")
 		return
 	}
@@ -113,11 +113,10 @@ func TestFingerprintAcrossProcesses(t *testing.T) {
 	if runtime.GOMAXPROCS(0) == 1 {
 		threads = "2"
 	}
-	child := exec.Command(os.Args[0], "-test.run=^TestFingerprintAcrossProcesses$", "-test.v")
-	child.Env = append(os.Environ(), "QUORUMLAB_PRINT_FINGERPRINTS=yes", "GOMAXPROCS="+threads)
-	output, err := child.Output()
+	child := subprocess.Test{Flags: []string{"-test.v"}, Env: []string{"GOMAXPROCS=" + threads}}
+	output, err := child.Run(t)
 	require.NoError(t, err, "%s", output)
-	_, there, found := strings.Cut(string(output), "fingerprints: ")
+	_, there, found := strings.Cut(output, "fingerprints: ")
 	require.True(t, found, "%s", output)
 	there, _, _ = strings.Cut(there, "\n")
 	require.Equal(t, here, there, "GOMAXPROCS=%s", threads)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
@@ -19,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/system/ballast"
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/testing/testgc"
 	"quorumlab/rsm"
@@ -27,18 +27,13 @@ import (
 
 // These tests need their own process, to see how go test ends or what its flags do.
 
-// inChild reports whether this process was started by runChild.
-func inChild() bool { return os.Getenv("QUORUMLAB_CHILD_TEST") != "" }
-
 // runChild runs the calling test in a new process, where it may fail and have flags, and returns its output.
 func runChild(t *testing.T, flags ...string) string {
 	// With -v, go test mixes the lines of parallel subtests, even within one message.
-	always := []string{"-test.v", "-test.parallel=1", "-test.run=^" + t.Name() + "$"}
-	child := exec.Command(os.Args[0], append(always, flags...)...)
-	child.Env = append(os.Environ(), "QUORUMLAB_CHILD_TEST=1")
-	out, err := child.CombinedOutput()
-	require.NotNil(t, child.ProcessState, err)
-	return string(out)
+	always := []string{"-test.v", "-test.parallel=1"}
+	child := subprocess.Test{Flags: append(always, flags...)}
+	out, _ := child.Run(t)
+	return out
 }
 
 func quickScenario() Scenario {
@@ -95,7 +90,7 @@ var callbacks = map[string]func(t *testing.T, mistake func()){
 }
 
 func TestBrokenCallbackFailsOnlyItsTest(t *testing.T) {
-	if inChild() {
+	if subprocess.IsChild() {
 		for name, test := range callbacks {
 			t.Run(name+"-panic", func(t *testing.T) { test(t, func() { panic("wrong " + name) }) })
 			t.Run(name+"-require", func(t *testing.T) { test(t, t.FailNow) })
@@ -118,7 +113,7 @@ func TestBrokenCallbackFailsOnlyItsTest(t *testing.T) {
 }
 
 func TestForKeepsARedTestRed(t *testing.T) {
-	if inChild() {
+	if subprocess.IsChild() {
 		s := quickScenario()
 		s.Protocols = []Protocol{Raft, Paxos}
 		s.Bites = func(r *Result) error {
@@ -144,7 +139,7 @@ func TestForKeepsARedTestRed(t *testing.T) {
 func TestTwoScriptsKeepTheirFiles(t *testing.T) {
 	testflags.OnlySlow(t) // it draws
 	values := []string{"apple", "cherry"}
-	if inChild() {
+	if subprocess.IsChild() {
 		for _, value := range values {
 			NewScript(t, Raft, 1).Put("x", value)
 		}
@@ -166,7 +161,7 @@ func TestTwoScriptsKeepTheirFiles(t *testing.T) {
 }
 
 func TestArtifactDirectoryOfSingleSeed(t *testing.T) {
-	if inChild() {
+	if subprocess.IsChild() {
 		Test(t, Scenario{Seeds: 1, Duration: time.Second, Protocols: []Protocol{Raft}})
 		return
 	}
@@ -178,7 +173,7 @@ func TestArtifactDirectoryOfSingleSeed(t *testing.T) {
 }
 
 func TestArtifactsOfPassingSeeds(t *testing.T) {
-	if inChild() {
+	if subprocess.IsChild() {
 		Test(t, quickScenario().WithSeeds(0))
 		return
 	}
@@ -197,7 +192,7 @@ func TestArtifactsOfDefaultQueueTest(t *testing.T) {
 	s := Queues{"orders": {}}.Scenario(Producer{Queue: "orders", Rate: 8}, Consumer{Queue: "orders"})
 	s.Duration = time.Second
 	s.Protocols = []Protocol{Raft}
-	if inChild() {
+	if subprocess.IsChild() {
 		Test(t, s)
 		return
 	}
@@ -250,7 +245,7 @@ func collectorInTests(t *testing.T) (seen collector) {
 }
 
 func TestTestsLeaveTheCollectorAsItWas(t *testing.T) {
-	if !inChild() {
+	if !subprocess.IsChild() {
 		t.Setenv("GOGC", "")
 		t.Setenv("GOMEMLIMIT", "")
 		assert.Regexp(t, `(?m)^--- PASS: `+t.Name(), runChild(t, "-test.parallel=3"))
@@ -283,7 +278,7 @@ func TestPageLocatesAssertions(t *testing.T) {
 						t.FailNow()
 					}
 				}
-				if inChild() {
+				if subprocess.IsChild() {
 					draw = nil
 					s := Scenario{Title: "Fruit", Protocols: []Protocol{Raft}, Seeds: seeds, Settings: Settings{Reads: ReadLease}}
 					s.Set = map[string]string{"latency": "2ms"}
@@ -309,7 +304,7 @@ func TestPageLocatesAssertions(t *testing.T) {
 }
 
 func TestSubtestsOfASingleSeed(t *testing.T) {
-	if inChild() {
+	if subprocess.IsChild() {
 		s := quickScenario().WithSeeds(1)
 		s.Name = "single"
 		t.Run("passes", func(t *testing.T) { Test(t, s) })

@@ -1,8 +1,6 @@
 package lab_test
 
 import (
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -11,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/node"
@@ -118,21 +117,18 @@ func (h countsRequests) Receive(from node.ID, m node.Message) {
 	h.Handler.Receive(from, m)
 }
 
-const failingVariable = "QUORUMLAB_FAILING_REPORT"
-
 func TestFailingReport(t *testing.T) {
-	if test := failingTests[os.Getenv(failingVariable)]; test != nil {
+	if test := failingTests[subprocess.Input()]; test != nil {
 		test(t)
 	}
 }
 
 // reportOf returns what one of the failingTests prints.
 func reportOf(t *testing.T, name string, arguments ...string) string {
-	command := exec.Command(os.Args[0], append([]string{"-test.run=^TestFailingReport$"}, arguments...)...)
-	command.Env = append(os.Environ(), failingVariable+"="+name, "XDG_CACHE_HOME="+t.TempDir())
-	out, err := command.CombinedOutput()
+	command := subprocess.Test{Name: "TestFailingReport", Input: name, Flags: arguments, Env: []string{"XDG_CACHE_HOME=" + t.TempDir()}}
+	out, err := command.Run(t)
 	require.Error(t, err, "%s", out)
-	return string(out)
+	return out
 }
 
 func TestFailureFitsAScreen(t *testing.T) {

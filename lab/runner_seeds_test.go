@@ -23,6 +23,7 @@ import (
 
 	"quorumlab/examples/abd"
 	"quorumlab/internal/system/watchdog"
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/guard"
 	"quorumlab/lab/internal/schedules"
@@ -37,7 +38,7 @@ import (
 // TestSeedSelection runs a scenario that fails with every seed under each go test flag that suppresses subtests.
 func TestSeedSelection(t *testing.T) {
 	testflags.OnlySlow(t)
-	if inChild() {
+	if subprocess.IsChild() {
 		down := sim.Between(500*time.Millisecond, time.Second)
 		Test(t, Scenario{
 			Seeds: 5, Protocols: []Protocol{Raft}, Duration: 2 * time.Second, Clients: []Load{{Rate: 10}},

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -144,7 +145,7 @@ func (w *wantingCases) fail(name string, entry func(*testing.T, Scenario), s Sce
 
 // verify runs the cases in a child process, where they may fail.
 func (w wantingCases) verify(t *testing.T) {
-	if inChild() {
+	if subprocess.IsChild() {
 		for _, c := range w {
 			fmt.Printf("<%s>\n", c.name)
 			passed := t.Run("case", func(t *testing.T) { c.entry(t, c.scenario) })
@@ -382,7 +383,7 @@ func TestWantViolationOfBuiltInInvariants(t *testing.T) {
 
 func TestWantViolationFlags(t *testing.T) {
 	testflags.OnlySlow(t)
-	if inChild() {
+	if subprocess.IsChild() {
 		s := withListedPause(wantingOf("third seed", "Early")).WithSeeds(2)
 		s.Expect = []Expectation{Check("third seed", func(t *CheckT, r *Result) { assert.Less(t, r.Seed, uint64(3)) })}
 		Test(t, s)

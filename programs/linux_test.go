@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/lab"
 	"quorumlab/programs"
 	"quorumlab/sim"
@@ -170,18 +171,13 @@ func watchEnd(address string, end func(net.Conn), lastWords string) error {
 
 func askToExit(c net.Conn) { c.Write([]byte("x")) }
 
-// inChild is set for a test that has started itself again.
-const inChild = "PROGRAMS_TEST_CHILD"
-
 func child(t *testing.T) *exec.Cmd {
-	c := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.paniconexit0=false")
-	c.Env = append(os.Environ(), inChild+"=1")
-	return c
+	return subprocess.Test{Flags: []string{"-test.paniconexit0=false"}}.Command(t)
 }
 
 func TestEndOfProcessOnLinux(t *testing.T) {
 	slow(t)
-	if os.Getenv(inChild) != "" {
+	if subprocess.IsChild() {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)
 		fmt.Println(l.Addr())
@@ -252,7 +248,7 @@ func fillDisk(folder string) error {
 // TestFullDiskOnLinux mounts a small file system that only a process of its own sees.
 func TestFullDiskOnLinux(t *testing.T) {
 	slow(t)
-	if os.Getenv(inChild) != "" {
+	if subprocess.IsChild() {
 		folder := t.TempDir()
 		if err := syscall.Mount("none", folder, "tmpfs", 0, fmt.Sprint("size=", smallDisk)); err != nil || os.Getpagesize() != 4096 {
 			t.Skip(err)

@@ -3,7 +3,6 @@ package report
 import (
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/examples/naive"
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/node"
@@ -21,12 +21,10 @@ import (
 	"quorumlab/sim"
 )
 
-const slideChild = "REPORT_TEST_CHILD"
-
 // TestSlideChild is a user's test. It runs in a separate process, because it needs -artifacts.
 func TestSlideChild(t *testing.T) {
 	s := lab.Scenario{Seeds: 1, Protocols: []lab.Protocol{lab.Raft}}
-	switch os.Getenv(slideChild) {
+	switch subprocess.Input() {
 	case "stale":
 		s.Settings.Reads = lab.ReadLease
 		s = s.OutsideOnly()
@@ -75,20 +73,19 @@ func childFigures(t *testing.T, child, pattern string) (output string, figures [
 	t.Helper()
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestSlideChild$", "-test.artifacts", "-test.outputdir="+dir)
-	cmd.Env = append(os.Environ(), slideChild+"="+child, "QUORUMLAB_SLOW=", "XDG_CACHE_HOME="+t.TempDir())
-	printed, _ := cmd.CombinedOutput() // some children are meant to fail
+	cmd := subprocess.Test{Name: "TestSlideChild", Input: child, Artifacts: dir, Env: []string{"QUORUMLAB_SLOW=", "XDG_CACHE_HOME=" + t.TempDir()}}
+	printed, _ := cmd.Run(t) // some children are meant to fail
 	wanted, text := regexp.MustCompile(pattern+`\.svg$`), regexp.MustCompile(`>[^<]*</text>`)
 	require.NoError(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !wanted.MatchString(path) {
 			return err
 		}
-		printed = append(printed, path+"\n"...)
+		printed += path + "\n"
 		svg, err := os.ReadFile(path)
 		figures = append(figures, strings.Join(text.FindAllString(string(svg), -1), ""))
 		return err
 	}))
-	return string(printed), figures
+	return printed, figures
 }
 
 func TestSlideOfStaleRead(t *testing.T) {

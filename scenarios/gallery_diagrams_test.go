@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,6 +13,7 @@ import (
 
 	"quorumlab/examples/naive"
 	"quorumlab/internal/testing/resultpage"
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/node"
@@ -52,9 +52,8 @@ func TestGalleryDiagrams(t *testing.T) {
 	for _, d := range galleryDiagrams {
 		t.Run(d.test, func(t *testing.T) {
 			dir := t.TempDir()
-			test := exec.Command(os.Args[0], "-test.run=^TestDiagramOf"+d.test+"$", "-test.artifacts", "-test.outputdir="+dir)
-			test.Env = append(test.Environ(), "QUORUMLAB_SLOW=")
-			output, err := test.CombinedOutput()
+			test := subprocess.Test{Name: "TestDiagramOf" + d.test, Artifacts: dir, Env: []string{"QUORUMLAB_SLOW="}}
+			output, err := test.Run(t)
 			require.NoError(t, err, "%s", output)
 
 			// The diagram of all protocols has a shorter name than the diagrams of single runs.

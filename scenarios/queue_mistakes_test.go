@@ -2,8 +2,6 @@ package scenarios_test
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/mq"
@@ -32,24 +31,22 @@ var items = []string{"/book", "/pen", "/ink"}
 // output.
 func wantFailure(t *testing.T, s lab.Scenario, texts ...string) string {
 	t.Helper()
-	const variable = "FAILING_TEST"
-	if os.Getenv(variable) != "" {
+	if subprocess.IsChild() {
 		lab.Test(t, s)
 		t.SkipNow()
 	}
-	child := exec.Command(os.Args[0], "-test.run=^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$", "-shrink=false")
-	child.Env = append(os.Environ(), variable+"=1")
-	output, err := child.CombinedOutput()
+	child := subprocess.Test{Flags: []string{"-shrink=false"}}
+	output, err := child.Run(t)
 	if err == nil {
 		t.Fatal("the test passed, want a failure")
 	}
 	for _, text := range texts {
-		if !strings.Contains(string(output), text) {
+		if !strings.Contains(output, text) {
 			t.Errorf("the output does not contain %q", text)
 		}
 	}
 	t.Logf("%s", output)
-	return string(output)
+	return output
 }
 
 const onlyByPause = "They failed when a job stalled until its lease expired"

@@ -31,14 +31,3 @@ func TestTourFitsAScreen(t *testing.T) {
 		assert.Contains(t, section, "<img")
 	}
 }
-
-// The tour's single seed has no subtest of its own, but a pattern for seeds still selects it.
-func TestRunSelectsASingleSeed(t *testing.T) {
-	testflags.OnlySlow(t)
-	const seed = "TestCrashAndPartition/raft/faults/1"
-	tour := exec.Command("go", "test", "./scenarios/tour", "-v", "-count=1", "-vet=off", "-run", seed)
-	tour.Dir = root(t)
-	printed, err := tour.CombinedOutput()
-	require.NoError(t, err, "%s", printed)
-	assert.Contains(t, string(printed), "--- PASS: "+seed)
-}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
 	"quorumlab/scenarios/comparison"
@@ -133,12 +133,10 @@ type subtestResult struct {
 	output string // in one line
 }
 
-const inChild = "QUORUMLAB_TEST_CHILD"
-
 // runApart runs subtests in another process, in which they may fail, and returns their results. In that
 // process it doesn't return.
 func runApart(t *testing.T, subtests map[string]func(*testing.T)) map[string]subtestResult {
-	if os.Getenv(inChild) != "" {
+	if subprocess.IsChild() {
 		for _, name := range slices.Sorted(maps.Keys(subtests)) {
 			passed := t.Run(name, subtests[name])
 			fmt.Printf("\nend of %s: %v\n", name, passed)
@@ -146,9 +144,8 @@ func runApart(t *testing.T, subtests map[string]func(*testing.T)) map[string]sub
 		t.SkipNow()
 	}
 	// With -v, go test mixes the lines of parallel subtests, even within one message.
-	child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.parallel=1", "-quorumlab.shrink=false")
-	child.Env = append(os.Environ(), inChild+"=1", "XDG_CACHE_HOME="+t.TempDir())
-	out, _ := child.CombinedOutput() // it fails if a subtest does
+	child := subprocess.Test{Flags: []string{"-test.v", "-test.parallel=1", "-quorumlab.shrink=false"}, Env: []string{"XDG_CACHE_HOME=" + t.TempDir()}}
+	out, _ := child.Run(t) // it fails if a subtest does
 	headings := regexp.MustCompile(`(?m)^=== .*$`)
 	results := make(map[string]subtestResult)
 	begin := 0

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,15 +14,14 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/lab"
 	"quorumlab/sim"
 )
 
-const resultsChild = "BROWSER_RESULTS_CHILD"
-
 // TestResultsChild is a user's test. It runs in a separate process, because it needs -artifacts.
 func TestResultsChild(t *testing.T) {
-	if os.Getenv(resultsChild) == "" {
+	if !subprocess.IsChild() {
 		t.Skip("only runs as a child process")
 	}
 	cut := sim.Partition{Span: sim.Between(time.Second, 3*time.Second), Side: sim.Leader}
@@ -43,9 +41,8 @@ func movedResults(t *testing.T) string {
 		}
 	}
 	dir := t.TempDir()
-	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestResultsChild$", "-test.artifacts", "-test.outputdir="+dir)
-	child.Env = append(os.Environ(), resultsChild+"=1", "XDG_CACHE_HOME="+t.TempDir())
-	output, _ := child.CombinedOutput() // one subtest is meant to fail
+	child := subprocess.Test{Name: "TestResultsChild", Artifacts: dir, Env: []string{"XDG_CACHE_HOME=" + t.TempDir()}}
+	output, _ := child.Run(t) // one subtest is meant to fail
 	t.Logf("%s", output)
 	check(filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type() == fs.ModeSymlink {
@@ -119,7 +116,7 @@ func TestResultsPage(t *testing.T) {
 }
 
 func TestNewClientDoesNotRestart(t *testing.T) {
-	if os.Getenv(resultsChild) != "" {
+	if subprocess.IsChild() {
 		cluster := lab.NewScript(t, lab.Raft, 3)
 		cluster.Put("x", "1")
 		cluster.Crash(sim.Leader)
@@ -127,9 +124,8 @@ func TestNewClientDoesNotRestart(t *testing.T) {
 		return
 	}
 	dir := t.TempDir()
-	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.artifacts", "-test.outputdir="+dir)
-	child.Env = append(os.Environ(), resultsChild+"=1")
-	if output, err := child.CombinedOutput(); err != nil {
+	child := subprocess.Test{Artifacts: dir}
+	if output, err := child.Run(t); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
 	ctx := visit(t, "file://"+dir+"/_artifacts/"+t.Name()+"/latest/script-raft-1-report.html")

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"runtime"
 	"slices"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/server/mqstory"
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/programs"
 )
@@ -281,16 +281,14 @@ func failing() map[string]System {
 	return all
 }
 
-const failingVariable = "MQSIM_FAILING"
-
 // TestFailing runs in a process of TestFailures.
 func TestFailing(t *testing.T) {
-	s, ok := failing()[os.Getenv(failingVariable)]
+	s, ok := failing()[subprocess.Input()]
 	if !ok {
 		t.Skip("TestFailures runs it")
 	}
 	s.Settle = 30 * time.Second
-	t.Run(os.Getenv(failingVariable), func(t *testing.T) { Test(t, s) })
+	t.Run(subprocess.Input(), func(t *testing.T) { Test(t, s) })
 }
 
 // exhaustiveFailures are like others, which the slow checks keep as a sample.
@@ -328,25 +326,24 @@ func TestFailures(t *testing.T) {
 			if slices.Contains(exhaustiveFailures, name) {
 				testflags.OnlyExhaustive(t)
 			}
-			dir, arguments := t.TempDir(), []string{"-test.run=^TestFailing$", "-shrink=false", "-test.parallel=2"}
+			dir, arguments := t.TempDir(), []string{"-shrink=false", "-test.parallel=2"}
 			if name == "twice" {
 				arguments = append(arguments, "-test.artifacts", "-test.outputdir="+dir)
 			} else if !slices.Contains([]string{"hangs", "transient", "transient-unchecked", "acks-twice"}, name) {
 				arguments = append(arguments, "-seeds=1")
 			}
-			command := exec.Command(os.Args[0], arguments...)
-			command.Env = append(os.Environ(), failingVariable+"="+name)
-			out, err := command.CombinedOutput()
+			command := subprocess.Test{Name: "TestFailing", Input: name, Flags: arguments}
+			out, err := command.Run(t)
 			require.Error(t, err, "%s", out)
-			require.Regexp(t, want, string(out))
+			require.Regexp(t, want, out)
 			if name == "acks-twice" { // each seed fails
-				assert.Contains(t, string(out), "In seed 1:")
-				assert.NotContains(t, string(out), "FAIL: TestFailing/acks-twice/program/faults/5")
+				assert.Contains(t, out, "In seed 1:")
+				assert.NotContains(t, out, "FAIL: TestFailing/acks-twice/program/faults/5")
 			} else if name == "panics" {
-				assert.NotRegexp(t, `Data |Connect port`, string(out), "the report shows no segments of TCP")
+				assert.NotRegexp(t, `Data |Connect port`, out, "the report shows no segments of TCP")
 			} else if name == "twice" {
-				assert.NotRegexp(t, ` at (read|write)\.go`, string(out), "a line of a library needs its folder")
-				assert.Regexp(t, `Results: \S+index.html`, string(out))
+				assert.NotRegexp(t, ` at (read|write)\.go`, out, "a line of a library needs its folder")
+				assert.Regexp(t, `Results: \S+index.html`, out)
 			}
 		})
 	}

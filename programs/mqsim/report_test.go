@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/programs"
 )
 
@@ -51,13 +51,12 @@ func chargingTwice() System {
 
 // failureOf returns what the test of a failing system prints, without the indentation of package testing.
 func failureOf(t *testing.T, name string, arguments ...string) string {
-	command := exec.Command(os.Args[0], append(arguments, "-test.run=^TestFailing$")...)
-	command.Env = append(os.Environ(), failingVariable+"="+name)
-	out, err := command.CombinedOutput()
+	command := subprocess.Test{Name: "TestFailing", Input: name, Flags: arguments}
+	out, err := command.Run(t)
 	require.Error(t, err, "%s", out)
-	indentation := regexp.MustCompile(`(?m)^( +)To watch it:`).FindSubmatch(out)
+	indentation := regexp.MustCompile(`(?m)^( +)To watch it:`).FindStringSubmatch(out)
 	require.NotNil(t, indentation, "%s", out)
-	return strings.ReplaceAll(string(out), "\n"+string(indentation[1]), "\n")
+	return strings.ReplaceAll(out, "\n"+indentation[1], "\n")
 }
 
 // TestDocumentedFailures compares the reports in the manual with real ones. It replays small runs whose events are

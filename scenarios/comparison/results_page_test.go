@@ -3,7 +3,6 @@ package comparison_test
 import (
 	"html"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/examples/naive"
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/node"
@@ -21,8 +21,6 @@ import (
 	"quorumlab/scenarios/comparison"
 	"quorumlab/sim"
 )
-
-const resultsChild = "RESULTS_PAGE_CHILD"
 
 func shortScenario(protocols ...lab.Protocol) lab.Scenario {
 	cut := sim.Partition{Span: sim.Between(time.Second, 3*time.Second), Side: sim.Leader}
@@ -120,16 +118,14 @@ var entryPoints = []struct {
 func TestResultsOfEachEntryPoint(t *testing.T) {
 	for _, c := range entryPoints {
 		t.Run(c.name, func(t *testing.T) {
-			if os.Getenv(resultsChild) != "" {
+			if subprocess.IsChild() {
 				c.run(t)
 				return
 			}
 			testflags.OnlySlow(t)
 			dir := t.TempDir()
-			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run="+t.Name()+"$", "-test.v", "-test.artifacts", "-test.outputdir="+dir)
-			cmd.Env = append(os.Environ(), resultsChild+"=1", "QUORUMLAB_SLOW=", "XDG_CACHE_HOME="+t.TempDir())
-			printed, err := cmd.CombinedOutput()
-			output := string(printed)
+			cmd := subprocess.Test{Artifacts: dir, Flags: []string{"-test.v"}, Env: []string{"QUORUMLAB_SLOW=", "XDG_CACHE_HOME=" + t.TempDir()}}
+			output, err := cmd.Run(t)
 			assert.Equal(t, strings.HasPrefix(c.text, "passed"), err == nil, output)
 			assert.Equal(t, 1, strings.Count(output, dir)-strings.Count(output, "=== ARTIFACTS"), output)
 

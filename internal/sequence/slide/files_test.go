@@ -7,13 +7,13 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"quorumlab/internal/sequence"
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 )
@@ -87,13 +87,11 @@ func TestWriteArtifactsWritesDiagram(t *testing.T) {
 	requireFormats(t, diagramFiles(t, dir), "crash-raft-1-sequence")
 }
 
-const childVariable = "SLIDE_TEST_CHILD"
-
 // TestChild is the user's test that TestHarnessWritesDiagrams runs in a separate process, because
 // it needs the -artifacts flag and may fail.
 func TestChild(t *testing.T) {
 	withoutPlots()
-	switch os.Getenv(childVariable) {
+	switch subprocess.Input() {
 	case "test":
 		s := crashScenario(3)
 		s.Seeds, s.Protocols = 1, []lab.Protocol{lab.Raft, lab.Paxos, viewstamped}
@@ -122,9 +120,8 @@ func TestHarnessWritesDiagrams(t *testing.T) {
 				testflags.OnlySlow(t)
 			}
 			dir := t.TempDir()
-			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestChild$", "-test.artifacts", "-test.outputdir="+dir)
-			cmd.Env = append(os.Environ(), childVariable+"="+test.child)
-			if output, err := cmd.CombinedOutput(); (err != nil) != test.fails {
+			cmd := subprocess.Test{Name: "TestChild", Input: test.child, Artifacts: dir}
+			if output, err := cmd.Run(t); (err != nil) != test.fails {
 				t.Fatalf("the child process returned %v:\n%s", err, output)
 			}
 			requireFormats(t, diagramFiles(t, dir), test.stems...)

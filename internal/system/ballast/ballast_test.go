@@ -1,13 +1,9 @@
 package ballast_test
 
 import (
-	"os"
-	"os/exec"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
-	"slices"
-	"strings"
 	"sync"
 	"testing"
 
@@ -16,20 +12,19 @@ import (
 
 	"quorumlab/internal/system/ballast"
 	"quorumlab/internal/system/parallel"
+	"quorumlab/internal/testing/subprocess"
 )
 
 // inOwnProcess reports whether the test runs alone, with only these settings of the collector. If not, it
 // runs the test again in that way.
 func inOwnProcess(t *testing.T, settings ...string) bool {
-	const alone = "QUORUMLAB_BALLAST_ALONE"
-	if os.Getenv(alone) != "" {
+	if subprocess.IsChild() {
 		return true
 	}
-	child := exec.Command(os.Args[0], "-test.v", "-test.run=^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
-	child.Env = slices.Concat(os.Environ(), []string{alone + "=1", "GOGC=", "GOMEMLIMIT="}, settings)
-	output, err := child.CombinedOutput()
+	child := subprocess.Test{Flags: []string{"-test.v"}, Env: append([]string{"GOGC=", "GOMEMLIMIT="}, settings...)}
+	output, err := child.Run(t)
 	require.NoError(t, err, "%s", output)
-	require.Contains(t, string(output), "--- PASS: "+t.Name())
+	require.Contains(t, output, "--- PASS: "+t.Name())
 	return false
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -15,6 +14,7 @@ import (
 
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/system/parallel"
+	"quorumlab/internal/testing/subprocess"
 )
 
 // describeFolder lists the files of a folder as NAME=CONTENT, without the record.
@@ -86,16 +86,15 @@ func TestOutfileLocksOutOtherProcesses(t *testing.T) {
 		t.Skip("Windows can't lock a folder")
 	}
 	const processes, files = 4, 50
-	if dir := os.Getenv("OUTFILE_FOLDER"); dir != "" {
+	if dir := subprocess.Input(); dir != "" {
 		for i := range files {
 			require.NoError(t, outfile.Link("result", filepath.Join(dir, fmt.Sprint(os.Getpid(), "-", i))))
 		}
 		return
 	}
 	dir := t.TempDir()
-	t.Setenv("OUTFILE_FOLDER", dir)
 	failures := parallel.Map(processes, func(int) error {
-		return exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$").Run()
+		return subprocess.Test{Input: dir}.Command(t).Run()
 	})
 	require.NoError(t, errors.Join(failures...))
 	record, err := os.ReadFile(filepath.Join(dir, outfile.RecordName))

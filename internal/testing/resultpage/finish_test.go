@@ -14,10 +14,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 )
-
-const childVariable = "RESULTPAGE_TEST_CHILD"
 
 // entryPoint imitates lab.Test, and calls body in the subtest of each protocol.
 func entryPoint(t *testing.T, body func(t *testing.T)) {
@@ -38,7 +37,7 @@ var repetitions int
 func TestChild(t *testing.T) {
 	pass := func(*testing.T) {}
 	violate := func(t *testing.T) { Errorf(t, "two leaders") }
-	switch os.Getenv(childVariable) {
+	switch subprocess.Input() {
 	case "pass":
 		entryPoint(t, pass)
 	case "violation":
@@ -95,10 +94,7 @@ func TestChild(t *testing.T) {
 }
 
 func child(t *testing.T, dir, mode string, flags ...string) *exec.Cmd {
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestChild$", "-test.artifacts", "-test.outputdir="+dir)
-	cmd.Args = append(cmd.Args, flags...)
-	cmd.Env = append(os.Environ(), childVariable+"="+mode)
-	return cmd
+	return subprocess.Test{Name: "TestChild", Input: mode, Artifacts: dir, Flags: flags}.Command(t)
 }
 
 // runChild runs TestChild, which may fail, and returns the page.

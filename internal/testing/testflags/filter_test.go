@@ -2,18 +2,18 @@ package testflags
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/subprocess"
 )
 
 // TestTree is run by TestFilterAgreesWithTesting in a child process. It compares each prediction with t.Run.
 func TestTree(t *testing.T) {
-	if os.Getenv("QUORUMLAB_CHILD_TEST") == "" {
+	if !subprocess.IsChild() {
 		t.Skip("only in a child process")
 	}
 	visit(t, [][]string{{"raft", "paxos", "a b", "a|b", "a/b", "(a"}, {"1", "2", "12"}})
@@ -46,11 +46,10 @@ func TestFilterAgreesWithTesting(t *testing.T) {
 	}
 	for _, pattern := range patterns {
 		for _, flags := range [][]string{{"-test.run", pattern}, {"-test.run", "Tree", "-test.skip", pattern}} {
-			child := exec.Command(os.Args[0], flags...)
-			child.Env = append(os.Environ(), "QUORUMLAB_CHILD_TEST=1")
-			out, err := child.CombinedOutput()
+			child := subprocess.Test{Flags: flags}
+			out, err := child.Run(t)
 			require.NoError(t, err, "%q: %s", flags, out)
-			assert.Contains(t, string(out), "visited the tree", flags)
+			assert.Contains(t, out, "visited the tree", flags)
 		}
 	}
 }

@@ -3,13 +3,13 @@ package testflags_test
 import (
 	"flag"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 )
 
@@ -51,16 +51,15 @@ func TestChosen(t *testing.T) {
 	} {
 		t.Run(strings.Join(c.flags, " "), func(t *testing.T) {
 			// The flags that were given cannot be taken back, so each case has its own process.
-			if os.Getenv("QUORUMLAB_CHOSEN") == "" {
-				arguments := []string{"-test.run=" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"}
+			if !subprocess.IsChild() {
+				var arguments []string
 				for i := 0; i < len(c.flags); i += 2 {
 					arguments = append(arguments, "-quorumlab."+c.flags[i]+"="+c.flags[i+1])
 				}
-				child := exec.Command(os.Args[0], arguments...)
-				child.Env = append(os.Environ(), "QUORUMLAB_CHOSEN=1")
-				out, err := child.CombinedOutput()
+				child := subprocess.Test{Flags: arguments}
+				out, err := child.Run(t)
 				assert.NoError(t, err, "%s", out)
-				assert.NotContains(t, string(out), "no tests to run")
+				assert.NotContains(t, out, "no tests to run")
 				return
 			}
 			seeds, err := testflags.Chosen(3)

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	_ "quorumlab/internal/testing/testgc"
 	"quorumlab/internal/tools/check"
@@ -315,7 +316,7 @@ func TestNoChildOutlivesTheTest(t *testing.T) {
 		o.Bin, o.Nodes, o.RealTime, o.Shrink = bin, []string{"n0"}, mode == "real", 0
 		mustRun(t, o)
 	}
-	if bin := os.Getenv("NODE_TO_RUN"); bin != "" {
+	if bin := subprocess.Input(); bin != "" {
 		run(bin, os.Getenv("NODE_MODE"))
 		return
 	}
@@ -331,8 +332,7 @@ func TestNoChildOutlivesTheTest(t *testing.T) {
 			begin := "exec 3<>" + pipe + "; sleep 100 & echo >&3; "
 			if killed {
 				// The loop keeps a run in virtual time from ending by itself.
-				test := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
-				test.Env = append(os.Environ(), "TMPDIR="+t.TempDir(), "NODE_MODE="+mode, "NODE_TO_RUN="+script(t, begin+"while :; do :; done"))
+				test := subprocess.Test{Input: script(t, begin+"while :; do :; done"), Env: []string{"TMPDIR=" + t.TempDir(), "NODE_MODE=" + mode}}.Command(t)
 				require.NoError(t, test.Start())
 				_, err = reader.Read(make([]byte, 1))
 				assert.NoError(t, errors.Join(err, test.Process.Kill()))

@@ -1,22 +1,20 @@
 package seeded
 
 import (
-	"os"
-	"os/exec"
 	"path/filepath"
 	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/subprocess"
 )
 
 // TestPartSurvivesFullDisk: a write ends within its line, and then there is space again.
 func TestPartSurvivesFullDisk(t *testing.T) {
-	const isChild = "QUORUMLAB_FULL_DISK"
-	if os.Getenv(isChild) == "" { // the limit applies to all files of a process
-		child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
-		child.Env = append(os.Environ(), isChild+"=1")
-		out, err := child.CombinedOutput()
+	if !subprocess.IsChild() { // the limit applies to all files of a process
+		child := subprocess.Test{}
+		out, err := child.Run(t)
 		require.NoError(t, err, "%s", out)
 		return
 	}
