@@ -91,9 +91,7 @@ func (f CrashPoint) wording() wording {
 	}
 	w.long = w.short + " after {name}"
 	if f.Length > 0 {
-		w.amount = plain(f.Length.words())
-		w.short += " for {amount}"
-		w.long += ", for {amount}"
+		w.long += ", for " + f.Length.words()
 	}
 	return w
 }

@@ -73,7 +73,7 @@ func TestLongEpisodeLosesItsStart(t *testing.T) {
 	s.Expect = []lab.Expectation{lab.AnswersWithin(outage, 50*ms)}
 	for i := range time.Duration(9) {
 		span := sim.Between(710*ms+i*10*ms, 1500*ms)
-		fault := sim.Disturbance{Span: span, Loss: 0.001 * float64(i+1), Duplication: 0.001, Reordering: 0.001}
+		fault := sim.Disturbance{Span: span, Loss: 0.01 * float64(i+1)}
 		s.Schedule = append(slices.Clip(s.Schedule), fault)
 	}
 	slides := checkDiagram(t, tally{}, lab.Run(s, lab.Raft, 1))
