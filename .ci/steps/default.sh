@@ -73,7 +73,8 @@ step_test() {
 
 # The slow tests of the simulator, the protocols, the queue and the history checkers pass.
 step_core() {
-	slow_tests ./sim ./rsm ./raft ./paxos/... ./mq ./linearizability/... ./transactions ./scenarios/mqjudge ./internal/wal
+	slow_tests ./sim ./rsm ./raft ./paxos/... ./mq ./linearizability/... ./transactions ./scenarios/mqjudge ./internal/wal \
+		./internal/study/performance
 }
 
 # The source and the manual follow the project's rules, and the planted bugs still compile.
