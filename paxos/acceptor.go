@@ -35,7 +35,8 @@ func (s *Server) receivePrepare(from node.ID, m Prepare) {
 	// Promise a higher ballot. A retransmitted Prepare must not reset the timer. Otherwise, a
 	// proposer that can send but not receive would prevent all other servers from starting an
 	// election.
-	if m.Ballot > s.promised {
+	isNew := m.Ballot > s.promised
+	if isNew {
 		if !s.promiseIfHigher(from, m.Ballot) {
 			return
 		}
@@ -43,7 +44,7 @@ func (s *Server) receivePrepare(from node.ID, m Prepare) {
 	}
 
 	// Respond with the promise and the accepted proposals.
-	s.sendPromise(from, m)
+	s.sendPromise(from, m, isNew)
 }
 
 // interceptPrepare handles the cases in which an acceptor departs from the paper's phase 1b: its
@@ -62,10 +63,15 @@ func (s *Server) interceptPrepare(from node.ID, m Prepare) bool {
 	return true
 }
 
-// sendPromise responds to a Prepare whose ballot the server has promised.
-func (s *Server) sendPromise(proposer node.ID, m Prepare) {
-	if m.First <= s.chosen {
-		s.sendChosen(proposer, m.First) // the promise itself omits the chosen slots
+// sendPromise responds to a Prepare whose ballot the server has promised. The argument isNew
+// indicates that this Prepare caused the promise.
+func (s *Server) sendPromise(proposer node.ID, m Prepare, isNew bool) {
+	// The promise itself omits the chosen slots. We send them once, because more copies would clog a
+	// slow link, and a proposer that misses them requests them when the promise arrives. Without
+	// Config.PromiseFirst, we repeat them, because saved traces contain those messages.
+	sendsChosen := isNew || !s.config.PromiseFirst
+	if sendsChosen && m.First <= s.chosen {
+		s.sendChosen(proposer, m.First)
 	}
 	promise := s.ownReport(m.Ballot)
 	if !s.repeatsLong(proposer, longPromise, uint64(m.Ballot), promise.Size()) { // long.go

@@ -41,7 +41,7 @@ func TestFastRetransmit(t *testing.T) {
 	l := boot(t, 2, 3)
 	accept := func(slot Slot) {
 		l.sent = nil
-		l.clock += l.config.HeartbeatInterval / 10
+		l.clock += l.config.HeartbeatInterval / 2
 		l.receive(1, Accept{Ballot: b(1, 1), First: slot, Requests: noOps(1)})
 	}
 	accept(1)

@@ -15,9 +15,10 @@ import (
 // gaps holds the state with which an acceptor detects lost or delayed Accepts.
 type gaps struct {
 	reorder.Detector
-	held  heldSlots
-	open  bool          // whether the latest Accept revealed a gap
-	since time.Duration // when that gap was first revealed
+	held     heldSlots
+	awaited  Slot          // last slot of the oldest gap that is being timed, or zero
+	since    time.Duration // when that gap was revealed
+	reported Slot          // slot up to which gaps have been reported
 }
 
 // heldSlots is a range of consecutive slots that an acceptor has accepted in a single ballot and
@@ -51,27 +52,42 @@ func (s *Server) acknowledgeFrom(leader node.ID, m Accept, inContact bool) Slot 
 		s.reportGap(leader, m, inContact)
 		return m.First
 	}
-	s.gaps.open = false
+	s.gaps.awaited, s.gaps.reported = 0, 0
 	return min(m.First, max(held.first, m.Chosen+1))
 }
 
 // reportGap asks the leader to retransmit the missing slots before m, if they were probably lost.
-// Like a Raft follower, an acceptor that has been out of contact always reports the gap.
+// Like a Raft follower, an acceptor that has been out of contact always reports the gap. Each gap
+// is reported once per reordering window, because every report costs the leader a retransmission.
 func (s *Server) reportGap(leader node.ID, m Accept, inContact bool) {
 	now, heartbeat := s.env.Now(), s.config.HeartbeatInterval
-	if !s.gaps.open {
-		s.gaps.open = true
+	if !inContact {
+		s.gaps.awaited, s.gaps.reported = 0, 0
+	}
+	if s.gaps.awaited <= s.gaps.held.last { // earlier gaps have been filled
+		s.gaps.awaited = m.First - 1
 		s.gaps.since = now
 	}
-	if reorder.IsOverdue(s.gaps.since, now, heartbeat) {
+	if reorder.IsOverdue(s.gaps.since, now, reorder.Window(heartbeat)) {
 		s.gaps.RecordLoss(now)
+		// The report or the retransmission may have been lost too, so start again.
+		s.gaps.reported = 0
+		s.gaps.since = now
+	}
+	first := max(s.gaps.held.last, s.gaps.reported) + 1
+	if first >= m.First || s.holds(m.Ballot, first, m.First-1) {
+		return
 	}
 	isDue := s.gaps.Report(now, heartbeat)
 	if inContact && !isDue {
 		return
 	}
-	// omit the slots before the gap, which have been acknowledged cumulatively
-	s.reportOverdue(leader, Heartbeat{Ballot: m.Ballot, Chosen: s.gaps.held.last, Overdue: m.First - 1})
+	s.gaps.reported = m.First - 1
+	for _, r := range s.splitByHeld(m.Ballot, first, m.First-1) {
+		if !r.isHeld {
+			s.env.Send(leader, Missing{Ballot: m.Ballot, First: r.first, Last: r.last})
+		}
+	}
 }
 
 // updateOverdue decides which proposals the next heartbeat asks about. An idle leader asks about
@@ -119,19 +135,32 @@ func (s *Server) answerHeartbeat(leader node.ID, m Heartbeat) {
 // slots that this acceptor has accepted, in case the original response was lost, and Missing for
 // the rest.
 func (s *Server) reportOverdue(leader node.ID, m Heartbeat) {
-	for first := m.Chosen + 1; first <= m.Overdue; {
-		has := s.holds(m.Ballot, first, first)
-		last := first
-		for last < m.Overdue && s.holds(m.Ballot, last+1, last+1) == has {
-			last++
-		}
-		if has {
-			s.sendWhenDurable(leader, Accepted{Ballot: m.Ballot, First: first, Last: last})
+	for _, r := range s.splitByHeld(m.Ballot, m.Chosen+1, m.Overdue) {
+		if r.isHeld {
+			s.sendWhenDurable(leader, Accepted{Ballot: m.Ballot, First: r.first, Last: r.last})
 		} else {
-			s.env.Send(leader, Missing{Ballot: m.Ballot, First: first, Last: last})
+			s.env.Send(leader, Missing{Ballot: m.Ballot, First: r.first, Last: r.last})
 		}
-		first = last + 1
 	}
+}
+
+// slotSpan is a range of slots that an acceptor has either all accepted or all missed.
+type slotSpan struct {
+	first, last Slot
+	isHeld      bool
+}
+
+// splitByHeld divides the slots from first to last into those accepted in ballot b and the gaps.
+func (s *Server) splitByHeld(b Ballot, first, last Slot) (ranges []slotSpan) {
+	for first <= last {
+		r := slotSpan{first, first, s.holds(b, first, first)}
+		for r.last < last && s.holds(b, r.last+1, r.last+1) == r.isHeld {
+			r.last++
+		}
+		ranges = append(ranges, r)
+		first = r.last + 1
+	}
+	return ranges
 }
 
 // receiveMissing retransmits the proposals that an acceptor is missing. It skips slots that have

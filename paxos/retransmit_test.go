@@ -1,8 +1,13 @@
 package paxos
 
-import "testing"
+import (
+	"fmt"
+	"strings"
+	"testing"
 
-// An acceptor reports a gap at the same messages as a Raft follower with a reorder buffer does.
+	"github.com/stretchr/testify/require"
+)
+
 func TestWhenAGapIsReported(t *testing.T) {
 	l := boot(t, 1, 3)
 	accept := func(slot Slot) {
@@ -13,13 +18,19 @@ func TestWhenAGapIsReported(t *testing.T) {
 	accept(3)
 	accept(5)
 	l.expect("3 Accepted(1.3 3)", "3 Accepted(1.3 5)") // the first gap may be due to reordering
-	l.clock += l.config.HeartbeatInterval / 5
+	l.clock += l.config.HeartbeatInterval
 	accept(6)
-	l.expect("3 Missing(1.3 2)", "3 Missing(1.3 4)", "3 Accepted(1.3 3)", "3 Accepted(1.3 5)", "3 Accepted(1.3 6)")
+	l.expect("3 Missing(1.3 2)", "3 Missing(1.3 4)", "3 Accepted(1.3 6)")
+	l.clock += l.config.HeartbeatInterval / 4
+	accept(6)
+	l.expect("3 Accepted(1.3 6)") // the retransmission may be in flight
+	l.clock += l.config.HeartbeatInterval / 2
+	accept(6)
+	l.expect("3 Missing(1.3 2)", "3 Missing(1.3 4)", "3 Accepted(1.3 6)")
 
 	l.restart()
 	accept(7)
-	l.expect("3 Missing(1.3 2)", "3 Missing(1.3 4)", "3 Accepted(1.3 3)", "3 Accepted(1.3 5-6)", "3 Accepted(1.3 7)")
+	l.expect("3 Missing(1.3 2)", "3 Missing(1.3 4)", "3 Accepted(1.3 7)")
 }
 
 func TestGapIsReportedImmediatelyAfterALoss(t *testing.T) {
@@ -29,4 +40,27 @@ func TestGapIsReportedImmediatelyAfterALoss(t *testing.T) {
 	l.sent = nil
 	l.receive(3, Accept{Ballot: b(1, 3), First: 5, Requests: requests(7)})
 	l.expect("3 Missing(1.3 4)", "3 Accepted(1.3 5)")
+}
+
+// Some slot is always missing, but no slot is missing for long.
+func TestOverlappingGapsAreNotALoss(t *testing.T) {
+	l := boot(t, 1, 3)
+	for _, slot := range []Slot{1, 3, 5, 2, 7, 4, 9, 6, 11, 8, 13, 10} {
+		l.clock += l.config.HeartbeatInterval / 5
+		l.receive(3, Accept{Ballot: b(1, 3), First: slot, Requests: requests(7)})
+	}
+	require.NotContains(t, fmt.Sprint(l.sent), "Missing")
+}
+
+func TestChosenValuesAreSentOncePerBallot(t *testing.T) {
+	l := boot(t, 1, 3)
+	l.receive(2, Accept{Ballot: b(1, 2), First: 1, Requests: requests(7)})
+	l.receive(2, Heartbeat{Ballot: b(1, 2), Chosen: 1})
+	l.clock += l.config.LeaderTimeoutMax
+	l.sent = nil
+	for range 3 {
+		l.receive(3, Prepare{Ballot: b(3, 3), First: 1})
+	}
+	require.Equal(t, 3, strings.Count(fmt.Sprint(l.sent), "Promise"))
+	require.Equal(t, 1, strings.Count(fmt.Sprint(l.sent), "CatchUp"))
 }

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -16,17 +17,19 @@ import (
 // the gap by rejecting the message; package reorder makes that decision. An out-of-order heartbeat
 // is always rejected.
 //
-// If a gap is overdue and fewEarly messages are waiting, the follower rejects later messages without
-// buffering them. Without Config.SkipProbes, a rejection stalls the leader's pipeline, so this is
-// the only case in which the follower reports the gap. Saved traces depend on that behaviour.
+// With Config.SkipProbes, the rejection also specifies where the gap ends, so that the leader does
+// not retransmit the buffered entries that follow it (see probe.go).
 //
 // Buffering is safe only if the follower's log is missing entries but has no conflicting ones. This
 // is guaranteed if its last entry is from the leader's term, because the two logs are then
 // identical up to that entry (Log Matching).
 
 const (
+	// fewEarly and maxEarly limit the buffer if Config.SkipProbes is not set.
 	fewEarly = 2
-	maxEarly = 64 // bounds the buffer's memory usage
+	maxEarly = 64
+	// farBehind is the number of missing committed entries beyond which a follower is catching up.
+	farBehind = 64
 )
 
 // earlyMessage is a message that arrived before its predecessor.
@@ -47,21 +50,56 @@ func (s *Server) bufferIfEarly(from node.ID, m AppendEntries) bool {
 		return false // the server has been out of contact, so the missing entries are not in flight
 	}
 	now, heartbeat := s.env.Now(), s.config.HeartbeatInterval
-	isOverdue := len(s.early) > 0 && reorder.IsOverdue(s.early[0].at, now, heartbeat)
 	// An entry that is still missing when it has been committed is late by a whole round trip. A
 	// follower that is far behind is catching up, and another report would repeat a large transfer.
-	missedCommit := m.LeaderCommit > s.log.lastIndex() && m.LeaderCommit <= s.log.lastIndex()+maxEarly
-	isLost := isOverdue || missedCommit
+	missedCommit := m.LeaderCommit > s.log.lastIndex() && m.LeaderCommit <= s.log.lastIndex()+farBehind
+	isLost := missedCommit || s.hasGapOlderThan(reorder.Window(heartbeat))
 	if isLost && s.config.SkipProbes {
 		s.gaps.RecordLoss(now)
 	}
-	gap := s.log.lastTerm() == m.Term && !s.loss.any()
-	givesUp := isOverdue && len(s.early) >= fewEarly
-	if !gap || len(m.Entries) == 0 || givesUp || len(s.early) == maxEarly {
+	if len(m.Entries) == 0 || !s.canBuffer() {
 		return false
 	}
 	s.early = append(s.early, earlyMessage{from, now, m})
 	return !s.gaps.Report(now, heartbeat)
+}
+
+func (s *Server) hasGapOlderThan(age time.Duration) bool {
+	return len(s.early) > 0 && reorder.IsOverdue(s.early[0].at, s.env.Now(), age)
+}
+
+// canBuffer reports whether the follower may buffer another message from the current leader.
+func (s *Server) canBuffer() bool {
+	if s.config.NoReorderBuffer || s.log.lastTerm() != s.currentTerm || s.loss.any() {
+		return false
+	}
+	if s.config.SkipProbes {
+		entries := 0
+		for _, e := range s.early {
+			entries += len(e.Entries)
+		}
+		return entries < s.config.MaxInFlightEntries
+	}
+	// Without SkipProbes, a rejection stalls the leader's pipeline, so the follower reports a gap only
+	// by ceasing to buffer. Saved traces depend on these limits.
+	givesUp := len(s.early) >= fewEarly && s.hasGapOlderThan(s.config.HeartbeatInterval/10)
+	return !givesUp && len(s.early) < maxEarly
+}
+
+// lastMissing returns the highest index up to last that is not in the buffer. It returns zero if the
+// follower may discard later messages, so that the leader must retransmit those too.
+func (s *Server) lastMissing(last Index) Index {
+	if !s.config.SkipProbes || !s.canBuffer() {
+		return 0
+	}
+	newestFirst := func(a, b earlyMessage) int { return cmp.Compare(b.PrevLogIndex, a.PrevLogIndex) }
+	missing := last
+	for _, e := range slices.SortedFunc(slices.Values(s.early), newestFirst) {
+		if e.PrevLogIndex < missing && missing <= e.PrevLogIndex+Index(len(e.Entries)) {
+			missing = e.PrevLogIndex
+		}
+	}
+	return missing
 }
 
 // receiveBuffered processes the buffered messages whose preceding entries have now arrived.

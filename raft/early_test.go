@@ -73,16 +73,16 @@ func TestGapIsReportedPromptly(t *testing.T) {
 	}
 	f.receive(1, messages[1])
 	require.Empty(t, f.replies(), "the first gap may be due to reordering")
-	f.env.now += 6 * time.Millisecond
+	f.env.now += 26 * time.Millisecond
 	f.receive(1, messages[2])
-	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 3, ConflictIndex: 2}}, f.replies())
+	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 3, ConflictIndex: 2, MatchIndex: 2}}, f.replies())
 	f.receive(1, messages[0])
 	require.Equal(t, Index(4), f.LastIndex(), "the rejected message was buffered too")
 	f.replies()
 
 	f.env.now += 6 * time.Millisecond
 	f.receive(1, messages[4])
-	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 5, ConflictIndex: 5}}, f.replies(), "the network loses messages")
+	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 5, ConflictIndex: 5, MatchIndex: 5}}, f.replies(), "the network loses messages")
 }
 
 func TestLastingGapIsALoss(t *testing.T) {
@@ -143,5 +143,55 @@ func TestMissingCommittedEntryIsALoss(t *testing.T) {
 	f.Server.config.SkipProbes = true
 	messages[1].LeaderCommit = 2
 	f.receive(1, messages[1])
-	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 2, ConflictIndex: 2}}, f.replies())
+	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 2, ConflictIndex: 2, MatchIndex: 2}}, f.replies())
+}
+
+func TestReorderingIsNotALoss(t *testing.T) {
+	f, _ := early(t)
+	f.Server.config.SkipProbes = true
+	const last = 200
+	for i := Index(last); i >= 2; i-- {
+		f.env.now += f.config.HeartbeatInterval / 2 / last
+		f.receive(1, AppendEntries{Term: 1, PrevLogIndex: i - 1, PrevLogTerm: 1, Entries: []Entry{testEntry(i, 1)}})
+	}
+	for _, reply := range f.replies() {
+		require.True(t, reply.Success)
+	}
+	require.Equal(t, Index(last), f.LastIndex())
+}
+
+func TestOnlyMissingEntriesAreResent(t *testing.T) {
+	leader := newLeader(t)
+	leader.receive(2, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 1})
+	for i := range uint64(9) { // entries 2 to 10
+		leader.request(1, i+1)
+	}
+	leader.take()
+	resent := func(prev, lastMissing Index) (indexes []Index) {
+		leader.receive(2, AppendEntriesReply{Term: 1, PrevLogIndex: prev, ConflictIndex: 2, MatchIndex: lastMissing})
+		for _, e := range leader.take() {
+			m := e.message.(AppendEntries)
+			for i := range Index(len(m.Entries)) {
+				indexes = append(indexes, m.PrevLogIndex+1+i)
+			}
+		}
+		require.Equal(t, Index(1), leader.peer(2).matchIndex, "a rejection acknowledges nothing")
+		return indexes
+	}
+	require.Equal(t, []Index{2, 3}, resent(4, 3))
+	require.Empty(t, resent(5, 3), "the retransmission is in flight")
+	require.Equal(t, []Index{6, 7}, resent(7, 7), "another gap")
+	require.Equal(t, []Index{2, 3}, resent(10, 3), "the retransmission was lost")
+	require.Len(t, resent(10, 0), 9, "a follower that does not buffer, or runs an older release")
+}
+
+func TestCommittedEntriesAreNotRequestedAgain(t *testing.T) {
+	for skipProbes, want := range map[bool]Index{true: 4, false: 1} {
+		f := bootWith(t, 2, 3, 1, 1, 1, 1, 1, 1)
+		f.Server.config.SkipProbes = skipProbes
+		f.receive(1, AppendEntries{Term: 1, PrevLogIndex: 5, PrevLogTerm: 1, LeaderCommit: 3})
+		f.replies()
+		f.receive(3, AppendEntries{Term: 2, PrevLogIndex: 5, PrevLogTerm: 2})
+		require.Equal(t, []AppendEntriesReply{{Term: 2, PrevLogIndex: 5, ConflictIndex: want}}, f.replies())
+	}
 }

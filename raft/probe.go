@@ -34,12 +34,31 @@ func (s *Server) isGap(p *peer, m AppendEntriesReply) bool {
 	return s.config.SkipProbes && p.matchIndex > s.inherited && !p.probing && !m.Lost
 }
 
-// resend retransmits all entries from the start of the gap that a rejection reports.
+// resend retransmits the entries in the gap that a rejection reports. Unless the follower buffers
+// the entries that follow the gap, it retransmits those too.
 func (s *Server) resend(p *peer, m AppendEntriesReply) {
-	if m.PrevLogIndex < p.resentTo {
-		return // the rejected message predates the last retransmission
+	first := max(m.ConflictIndex, p.matchIndex+1)
+	// If the rejected message predates the last retransmission, the entries may be in flight.
+	isPending := m.PrevLogIndex < p.resentTo
+	switch isBuffering := m.lastMissing() != 0 && first > s.log.base; {
+	case isBuffering && isPending:
+		s.fillGap(p, max(first, p.filledTo+1), m) // any gap that has opened since
+	case isBuffering:
+		s.fillGap(p, first, m)
+		p.resentTo = p.nextIndex - 1
+	case !isPending:
+		p.nextIndex = first
+		s.replicate(p)
+		p.resentTo = p.nextIndex - 1
+		p.filledTo = p.resentTo
 	}
-	p.nextIndex = max(m.ConflictIndex, p.matchIndex+1)
-	s.replicate(p)
-	p.resentTo = p.nextIndex - 1
+}
+
+// fillGap retransmits the entries from index first up to those that the follower has buffered.
+func (s *Server) fillGap(p *peer, first Index, m AppendEntriesReply) {
+	unsent := p.nextIndex
+	p.nextIndex = first
+	s.replicateUpTo(p, min(m.lastMissing(), unsent-1))
+	p.nextIndex = unsent
+	p.filledTo = max(p.filledTo, m.PrevLogIndex)
 }

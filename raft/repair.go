@@ -102,16 +102,20 @@ func (s *Server) receiveBound(m Bound) {
 // detectLoss lowers matchIndex if a rejection shows that the follower no longer stores
 // everything that it had acknowledged.
 func (s *Server) detectLoss(p *peer, m AppendEntriesReply) {
+	missing := m.PrevLogIndex
+	if m.lastMissing() != 0 { // the follower's log is too short, and the gap starts at its end
+		missing = m.ConflictIndex
+	}
 	switch {
 	case m.Lost: // the follower has detected the corruption itself
 		p.matchIndex = min(p.matchIndex, m.ConflictIndex-1)
-	case m.PrevLogIndex <= p.matchIndex && m.Round > p.matchRound:
+	case missing <= p.matchIndex && m.Round > p.matchRound:
 		s.reportLoss(p)
 	}
 }
 
 // reportLoss resets a follower's matchIndex and notifies the follower that it has lost acknowledged
-// entries. It is called when the follower rejects a message that depends only on those entries and
+// entries. It is called when the follower rejects a message for lack of those entries, although it
 // was sent after the acknowledgement arrived. A rejection that is merely delayed does not qualify,
 // because it echoes an earlier heartbeat round number.
 func (s *Server) reportLoss(p *peer) {

@@ -38,7 +38,11 @@ func (s *Server) sendHeartbeat(p *peer) {
 // AppendEntries with the entries starting at nextIndex (Figure 2). It reports whether it sent any
 // entries.
 func (s *Server) replicate(p *peer) (sent bool) {
-	last := s.lastToSend(p) // pipeline.go
+	return s.replicateUpTo(p, s.lastToSend(p)) // pipeline.go
+}
+
+// replicateUpTo is like replicate, but stops at index last.
+func (s *Server) replicateUpTo(p *peer, last Index) (sent bool) {
 	for last >= p.nextIndex {
 		if p.nextIndex <= s.log.base {
 			s.startSnapshot(p) // install.go
@@ -143,7 +147,7 @@ func (s *Server) decrementedNextIndex(m AppendEntriesReply) Index {
 
 // retry sends a probe at the new nextIndex, and pauses replication to the peer until it responds.
 func (s *Server) retry(p *peer) {
-	p.resentTo = 0
+	p.resentTo, p.filledTo = 0, 0
 	p.probing = true
 	s.probe(p)
 }

@@ -157,8 +157,7 @@ func TestFlushIsNotPostponed(t *testing.T) {
 	require.Contains(t, leader.env.timers, FlushTimer)
 }
 
-// A lost message is noticed some time and three messages later, or with a heartbeat, and sent
-// again.
+// A lost message is noticed after the reordering window, or with a heartbeat, and sent again.
 func TestLostMessageIsSentAgain(t *testing.T) {
 	leader := newLeader(t)
 	follower := bootWith(t, 2, 3, 1)
@@ -170,7 +169,7 @@ func TestLostMessageIsSentAgain(t *testing.T) {
 	leader.request(1, 3)
 	require.Zero(t, exchange(leader, follower))
 	require.Equal(t, Index(1), follower.LastIndex())
-	follower.env.now += follower.config.HeartbeatInterval / 5
+	follower.env.now += follower.config.HeartbeatInterval
 	leader.request(1, 4)
 	require.Equal(t, 1, exchange(leader, follower))
 	require.Equal(t, leader.log.all(), follower.log.all())

@@ -31,20 +31,21 @@ func (e event) within(d, now time.Duration) bool {
 }
 
 // Window returns the longest delay that is attributed to reordering.
-func Window(heartbeat time.Duration) time.Duration { return heartbeat / 10 }
+func Window(heartbeat time.Duration) time.Duration { return heartbeat / 2 }
 
-// IsOverdue reports whether a gap that opened at the time since has outlasted the [Window].
-func IsOverdue(since, now, heartbeat time.Duration) bool {
-	return !event{true, since}.within(Window(heartbeat), now)
+// IsOverdue reports whether a gap that opened at the time since has outlasted the window.
+func IsOverdue(since, now, window time.Duration) bool {
+	return !event{true, since}.within(window, now)
 }
 
 // RecordLoss records evidence that a message was lost, such as an overdue gap.
 func (d *Detector) RecordLoss(now time.Duration) { d.loss = event{true, now} }
 
 // Report is called when a message reveals a gap, and reports whether to tell the leader now. It
-// allows one report per [Window], because a burst of messages reveals the same gap many times.
+// allows ten reports per heartbeat interval, because a burst of messages reveals the same gap many
+// times.
 func (d *Detector) Report(now, heartbeat time.Duration) bool {
-	if !d.loss.within(lossMemory*heartbeat, now) || d.report.within(Window(heartbeat), now) {
+	if !d.loss.within(lossMemory*heartbeat, now) || d.report.within(heartbeat/10, now) {
 		return false
 	}
 	d.report = event{true, now}
