@@ -15,7 +15,7 @@ import (
 // These scripts reproduce common examples from lectures on consensus and queues. With -artifacts, each
 // test writes a sequence diagram. The tour contains one more case, TestRecovery.
 
-// lecture returns a scenario with three servers that run the protocols as the papers describe them.
+// lecture returns a scenario with three servers that run the protocols without their optimisations.
 func lecture(name, title string) lab.Scenario {
 	return lab.Scenario{
 		Name:  name,

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"flag"
+	"fmt"
 	"io/fs"
 	"math"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -19,8 +21,10 @@ import (
 	"quorumlab/examples/textbookpaxos"
 	"quorumlab/examples/textbookraft"
 	"quorumlab/lab"
+	"quorumlab/node"
 	"quorumlab/plots"
 	"quorumlab/scenarios/comparison"
+	"quorumlab/sim"
 )
 
 var update = flag.Bool("update", false, "regenerate the manual's figure of the differences between Raft and Paxos")
@@ -107,11 +111,7 @@ type estimates []comparison.Estimate
 // TestReplication checks that the manual calls a cause replicated if and only if the other
 // implementations reproduce its effect, and that the manual's figure shows these measurements.
 func TestReplication(t *testing.T) {
-	page, err := os.ReadFile(differencesPage)
-	if errors.Is(err, fs.ErrNotExist) {
-		t.Skip("this is a copy of the example, without Quorumlab's manual")
-	}
-	require.NoError(t, err)
+	page := readPage(t)
 	var charts []plots.Chart
 	for _, c := range causes {
 		t.Run(c.name, func(t *testing.T) {
@@ -129,6 +129,53 @@ func TestReplication(t *testing.T) {
 	if len(charts) == len(causes) && etcdraft.Version == figureVersion {
 		checkFigure(t, charts)
 	}
+}
+
+func readPage(t *testing.T) []byte {
+	page, err := os.ReadFile(differencesPage)
+	if errors.Is(err, fs.ErrNotExist) {
+		t.Skip("this is a copy of the example, without Quorumlab's manual")
+	}
+	require.NoError(t, err)
+	return page
+}
+
+// TestReplicationOfElectionTraffic checks the manual's table of the bytes that servers exchange
+// during an election. It omits the textbook pair, whose messages have no sizes.
+func TestReplicationOfElectionTraffic(t *testing.T) {
+	page := readPage(t)
+	for i, implementation := range implementations[:raftTextbook] {
+		if i == raftEtcd && etcdraft.Version != figureVersion {
+			continue
+		}
+		upToDate := electionKilobytes(t, implementation.protocol, "")
+		lagging := electionKilobytes(t, implementation.protocol, ";partition,start=1s,end=3s,side=S3")
+		row := fmt.Sprintf("| %s | %.1f kB | %.1f kB |", implementation.label, upToDate, lagging)
+		t.Log(row)
+		assert.True(t, bytes.Contains(page, []byte(row)), "%s does not contain the row %s", differencesPage, row)
+	}
+}
+
+// electionKilobytes returns the mean traffic that the two followers receive from each other between
+// the leader's crash and the election of its successor.
+func electionKilobytes(t *testing.T, p lab.Protocol, moreFaults string) float64 {
+	const seeds, crash = 100, 3 * time.Second
+	s, err := lab.Scenario{}.With("servers=3", "leader=S1", "duration=4s", "rate=50", "read-share=0", "value-size=1024",
+		"faults=crash,start=3s,target=S1"+moreFaults)
+	require.NoError(t, err)
+	total := 0
+	for seed := range uint64(seeds) {
+		_, err := lab.Measure(s, p, seed+1, func(w *sim.World) {
+			w.Observe(sim.ObserverFunc(func(e *sim.Event) {
+				isBetweenFollowers := min(e.Machine, e.Peer) == 2 && max(e.Machine, e.Peer) == 3
+				if e.At >= crash && w.Leader() == 0 && isBetweenFollowers {
+					total += e.Message.(node.Sizer).Size()
+				}
+			}), sim.Delivered)
+		})
+		require.NoError(t, err)
+	}
+	return float64(total) / seeds / 1000
 }
 
 func (c cause) measure(t *testing.T, trigger string) (all estimates) {
@@ -215,7 +262,7 @@ func (c cause) chart(with, without estimates) plots.Chart {
 }
 
 func checkFigure(t *testing.T, charts []plots.Chart) {
-	figure := plots.Charts("Five differences between Raft and Paxos, in three pairs of implementations", charts...)
+	figure := plots.Slide("Five differences between Raft and Paxos, in three pairs of implementations", charts...)
 	figure.Caption = "Lower is better, and error bars show 95 % confidence intervals. The second pair is etcd-io/raft " + figureVersion +
 		" and our Paxos. The textbook pair has neither pre-vote nor leadership transfers."
 	require.NoError(t, figure.Save(filepath.Join(t.ArtifactDir(), "differences.png")))
