@@ -149,9 +149,9 @@ func runApart(t *testing.T, subtests map[string]func(*testing.T)) map[string]sub
 	headings := regexp.MustCompile(`(?m)^=== .*$`)
 	results := make(map[string]subtestResult)
 	begin := 0
-	for _, at := range regexp.MustCompile(`\nend of (\S+): (true|false)\n`).FindAllSubmatchIndex(out, -1) {
-		output := headings.ReplaceAllString(string(out[begin:at[0]]), "")
-		results[string(out[at[2]:at[3]])] = subtestResult{string(out[at[4]:at[5]]) == "true", strings.Join(strings.Fields(output), " ")}
+	for _, at := range regexp.MustCompile(`\nend of (\S+): (true|false)\n`).FindAllStringSubmatchIndex(out, -1) {
+		output := headings.ReplaceAllString(out[begin:at[0]], "")
+		results[out[at[2]:at[3]]] = subtestResult{out[at[4]:at[5]] == "true", strings.Join(strings.Fields(output), " ")}
 		begin = at[1]
 	}
 	require.Equal(t, len(subtests), len(results), "%s", out[begin:])

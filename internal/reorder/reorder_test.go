@@ -26,7 +26,7 @@ func TestReportsFollowALoss(t *testing.T) {
 }
 
 func TestIsOverdue(t *testing.T) {
-	assert.False(t, IsOverdue(10*ms, 15*ms, heartbeat))
-	assert.True(t, IsOverdue(10*ms, 16*ms, heartbeat))
-	assert.True(t, IsOverdue(10*ms, 9*ms, heartbeat), "the clock jumped back")
+	assert.False(t, IsOverdue(10*ms, 35*ms, Window(heartbeat)))
+	assert.True(t, IsOverdue(10*ms, 36*ms, Window(heartbeat)))
+	assert.True(t, IsOverdue(10*ms, 9*ms, Window(heartbeat)), "the clock jumped back")
 }
