@@ -237,7 +237,7 @@ func TestLegacyDefaultsOfLab(t *testing.T) {
 	testflags.OnlySlow(t)
 	const owner = "plan_legacy.go"
 	lab := checkTypesOfLab(t)
-	numbers := []string{"edits.version", "Replay.version", "version1", "version2", "latestVersion"}
+	numbers := []string{"edits.version", "Replay.version", "version1", "version2", "version3", "latestVersion"}
 	formats := []string{owner, "report_link.go", "replay_file.go"}
 	lab.confine(t, numbers, formats, "add a field to legacyDefaults, and read that field instead")
 	lab.confine(t, []string{"legacyTable"}, []string{owner}, "use draft.legacy or a legacy method")

@@ -19,6 +19,7 @@ func (d *draft) resolveFaults() {
 	if !d.userFaults && !d.isSwarm {
 		d.adaptNamedFaults()
 	}
+	d.chooseEnding()
 	d.resolveDue()
 	if e.faults != nil {
 		d.replaceFaults(e.faults.schedule)
@@ -59,6 +60,34 @@ func (d *draft) adaptNamedFaults() {
 	}
 	d.namedFaults = d.faultsOf(d.seed)
 	d.unchanged = d.unchanged && slices.Equal(d.namedFaults, draw(faultStream(d.seed), d.Servers))
+}
+
+// chooseEnding makes some of a swarm's runs recover with a bare quorum.
+func (d *draft) chooseEnding() {
+	e := &d.written.edits
+	config, isGenerated := d.Config.(Swarm)
+	hasOtherFaults := d.userFaults || e.faults != nil || e.replay != nil || len(d.written.Schedule) > 0
+	if !isGenerated || hasOtherFaults || !d.mustSurviveOnQuorum(config) {
+		return
+	}
+	ended := swarm.EndWithBareQuorum(config, d.seed, d.faultsOf(d.seed))
+	switch {
+	case ended == nil:
+	case d.legacy.healsAllServers, d.purpose == forStudy:
+		d.omitsBareQuorum = true
+	default:
+		d.Faults = always(ended)
+	}
+}
+
+// mustSurviveOnQuorum reports whether a quorum of the swarm's configuration must be enough to pass the
+// run's checks. A user's expectation may need every server, and a protocol that limits its crashes
+// may need every peer to recover a server.
+func (d *draft) mustSurviveOnQuorum(config Swarm) bool {
+	g := d.protocol.Promises()
+	checksLiveness := !d.SafetyOnly && !g.SafetyOnly
+	hasSameQuorums := d.Servers == config.Servers && d.Settings.WriteQuorum == 0 && d.Changes.Every == 0
+	return checksLiveness && hasSameQuorums && len(d.expectations) == 0 && g.MostDown(d.Servers) == d.Servers
 }
 
 // resolveDue scales the Due time of a built-in scenario. That deadline assumes the scenario's own

@@ -14,12 +14,14 @@ const (
 	latestVersion version = iota // zero, so that a scenario written in Go uses the current defaults
 	version1                     // links without v=, and replay files of version 1 (before release 0.6)
 	version2                     // links with v=2; replay files store the affected choices explicitly
+	version3                     // links with v=3
 )
 
 // legacyDefaults lists the ways in which an old version differs from the current behaviour, which is the zero value.
 type legacyDefaults struct {
 	independentRoles bool // each fault chooses the servers for its roles without considering other faults
 	orderedServers   bool // clients always try the servers in numerical order
+	healsAllServers  bool // short swarm runs do not use swarm.EndWithBareQuorum
 
 	lastFaultsWin       bool // a repeated faults setting replaces the earlier one instead of adding to it
 	anyRegionNames      bool // region names are not validated
@@ -58,9 +60,10 @@ type legacyRunDefaults struct {
 // legacyTable contains the defaults of each version. Changing a row changes the runs of released links and replays.
 var legacyTable = [...]legacyDefaults{
 	latestVersion: {},
-	version2:      {independentRoles: true, orderedServers: true},
+	version3:      {healsAllServers: true},
+	version2:      {independentRoles: true, orderedServers: true, healsAllServers: true},
 	version1: {
-		independentRoles: true, orderedServers: true,
+		independentRoles: true, orderedServers: true, healsAllServers: true,
 		lastFaultsWin: true, anyRegionNames: true, defaultSwarmOptions: true, survivesNewVary: true,
 		unrecordedSlowness: true, scheduleLiveness: true, unnamedTestSwarm: true,
 		legacyRunDefaults: legacyRunDefaults{
@@ -117,6 +120,13 @@ func (s Scenario) ForOldLink() Scenario {
 // servers in numerical order. It is exported for Quorumlab's own packages.
 func (s Scenario) ForLinkOfVersion2() Scenario {
 	s.edits.version = older(s.edits.version, version2)
+	return s
+}
+
+// ForLinkOfVersion3 exists for Quorumlab's player, and returns a copy of the scenario that behaves
+// like a link with v=3: short swarm runs keep the endings that they had in release 0.9.
+func (s Scenario) ForLinkOfVersion3() Scenario {
+	s.edits.version = older(s.edits.version, version3)
 	return s
 }
 

@@ -93,7 +93,7 @@ func (r Replay) key() string {
 func (r Replay) scenarioFrom(base Scenario) Scenario {
 	s := base.asWritten().recordingSet()
 	// Replay files distinguish only version 1 from the latest defaults, so a scenario from a
-	// version 2 link keeps its own version.
+	// later link keeps its own version.
 	if r.version == version1 || s.edits.version == version1 {
 		s.edits.version = r.version
 	}

@@ -21,7 +21,7 @@ func (r *Result) Command() string {
 	drawsOtherwise := r.plan.distinguishesServers() || slices.ContainsFunc(r.plan.dueFaults, schedules.HasRandomTarget)
 	v := r.Scenario.edits.version
 	needsVersion2 := v == version2 && drawsOtherwise
-	isOld := v == version1 || needsVersion2
+	isOld := v == version1 || needsVersion2 || r.plan.omitsBareQuorum
 	if isOld && r.Link() != "" { // "quorumlab run" would use the current defaults
 		return r.PlayCommand()
 	}
@@ -45,6 +45,25 @@ func runCommand(s Scenario, p Protocol, arguments ...string) string {
 // settings or clients, if it omits some of its scenario's faults, or if the program contains a
 // planted bug.
 func (r *Result) Link() string {
+	switch {
+	case r.Scenario.edits.version == version1:
+		return r.linkOf(version1)
+	case r.correctedRoles || r.plan.shufflesServers:
+		return r.oldestLink(version3)
+	}
+	return r.oldestLink(version2)
+}
+
+// oldestLink prefers the given version to the latest, so that older releases can open the link.
+func (r *Result) oldestLink(v version) string {
+	if link := r.linkOf(v); link != "" {
+		return link
+	}
+	return r.linkOf(latestVersion)
+}
+
+// linkOf is like Link, but for a particular version.
+func (r *Result) linkOf(v version) string {
 	s, err := ByName(r.Scenario.Name)
 	p, unknown := ProtocolByName(r.Protocol.Name)
 	selectsCheck := r.Scenario.only != "" || r.Scenario.wanted != ""
@@ -57,14 +76,18 @@ func (r *Result) Link() string {
 	}
 	var parameters []string
 	set := r.plan.set
-	if r.Scenario.edits.version == version1 {
+	switch v {
+	case version1:
 		s = s.ForOldLink()
 		set = slices.DeleteFunc(slices.Clone(set), func(setting string) bool { return setting == "terms=own" })
-	} else if r.correctedRoles || r.plan.shufflesServers {
-		parameters = append(parameters, "v=3")
-	} else {
+	case version2:
 		s = s.ForLinkOfVersion2()
 		parameters = append(parameters, "v=2")
+	case version3:
+		s = s.ForLinkOfVersion3()
+		parameters = append(parameters, "v=3")
+	default:
+		parameters = append(parameters, "v=4")
 	}
 	if len(set) > 0 {
 		parameters = append(parameters, "set="+strings.Join(set, ";"))

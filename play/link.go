@@ -30,7 +30,8 @@ type Link struct {
 	// denotes a link from before release 0.6, which keeps its original options and clients. Version
 	// 3 is needed only if faults that target randomly chosen servers would interfere with each
 	// other. In version 3, as in [lab.Run], such faults coordinate their choices, whereas in
-	// version 2 each fault chooses independently.
+	// version 2 each fault chooses independently. Version 4 is needed only for a short swarm run
+	// that recovers with a bare quorum.
 	Version int
 }
 
@@ -40,6 +41,10 @@ const linkVersion = 2
 // rolesVersion is the link format version from which faults that pick random servers avoid
 // interfering with each other, and clients may shuffle the server list.
 const rolesVersion = 3
+
+// quorumVersion is the link format version from which half of the short swarm runs recover with a
+// bare quorum.
+const quorumVersion = 4
 
 // NewLink returns the link to the run that [lab.Run] produces for a built-in scenario, protocol and
 // seed.
@@ -82,10 +87,10 @@ func ParseLink(text string) (l Link, err error) {
 		seen[name] = true
 		switch name {
 		case "v":
-			if value != strconv.Itoa(linkVersion) && value != strconv.Itoa(rolesVersion) {
+			l.Version, _ = strconv.Atoi(value)
+			if l.Version < linkVersion || l.Version > quorumVersion || value != strconv.Itoa(l.Version) {
 				return l, fmt.Errorf("link: v: unknown version %.40q; use v=%d, or upgrade Quorumlab", value, linkVersion)
 			}
-			l.Version, _ = strconv.Atoi(value)
 		case "at":
 			l.At = value
 		case "path":
@@ -155,11 +160,13 @@ func (l Link) resolve() (s lab.Scenario, p lab.Protocol, err error) {
 	if p, err = lab.ProtocolByName(l.Protocol); err != nil {
 		return s, p, Unknown{err}
 	}
-	if l.Version < linkVersion {
+	switch {
+	case l.Version < linkVersion:
 		s = s.ForOldLink()
-	}
-	if l.Version == linkVersion {
+	case l.Version == linkVersion:
 		s = s.ForLinkOfVersion2()
+	case l.Version == rolesVersion:
+		s = s.ForLinkOfVersion3()
 	}
 	if s, err = s.With(l.settingsFor(s)...); err != nil {
 		return s, p, fmt.Errorf("set: %w", err)

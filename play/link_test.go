@@ -137,3 +137,31 @@ func TestLinksKeepTheOrderOfTheirClients(t *testing.T) {
 		assert.Contains(t, open(old).Command(), "v=2")
 	}
 }
+
+func TestLinksKeepTheirEnding(t *testing.T) {
+	s, err := lab.SwarmScenario(map[string]string{"theme": "short"})
+	require.NoError(t, err)
+	open := func(text string) *lab.Result {
+		link, err := ParseLink(text)
+		require.NoError(t, err)
+		s, p, err := link.Setting()
+		require.NoError(t, err)
+		return lab.Run(s, p, link.Seed)
+	}
+	bare := 0
+	for seed := range uint64(10) {
+		r := lab.Run(s, lab.Raft, seed+1)
+		require.Equal(t, r.Fingerprint, open(r.Link()).Fingerprint)
+		require.Equal(t, r.Fingerprint, r.Freeze().Run(s, lab.Raft).Fingerprint)
+		if !strings.Contains(r.Link(), "v=4") {
+			continue
+		}
+		bare++
+		old := open(strings.Replace(r.Link(), "v=4", "v=3", 1))
+		require.Len(t, old.Faults, len(r.Faults)-1)
+		require.Equal(t, old.PlayCommand(), old.Command())
+		require.Equal(t, old.Fingerprint, old.Freeze().Run(s, lab.Raft).Fingerprint)
+		require.Equal(t, r.Faults, open(r.Link() + "&faults=pause,start=100ms,end=200ms,target=S1").Faults[:len(r.Faults)])
+	}
+	require.Positive(t, bare)
+}

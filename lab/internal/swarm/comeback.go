@@ -88,21 +88,3 @@ func (sw Swarm) staleReplies(r *rand.Rand, span sim.Span) sim.Schedule {
 	}
 	return sim.Schedule{sim.Stragglers{Span: span, Probability: draws.Pick(r, 0.5, 1), Limit: 1000}}
 }
-
-// lastQuorum returns the faults that end a run in which two servers have taken turns as leader.
-// Both restart, which forces an election, and all servers outside a minimal quorum crash
-// permanently. It returns nil for other runs, if crashes are disabled, or if the run may need the
-// other servers, for example because of disk corruption or membership changes.
-func (sw Swarm) lastQuorum(seed uint64, phase time.Duration, damage sim.Schedule) sim.Schedule {
-	needsMore := len(damage) > 0 || sw.Changes > 0 || sw.Spares > 0 || Quorum(sw) == sw.Servers
-	if !sw.isComeback(seed) || needsMore || sw.off.covers(sim.Crash{}) {
-		return nil
-	}
-	servers := sw.comebackOrder(seed)
-	at := phase - briefDowntime
-	return sim.Schedule{
-		sim.Crash{Span: sim.Between(at, phase), Target: sim.Machines(servers[:2]...)},
-		sim.Crash{Span: sim.Between(at, 0), Target: sim.Machines(servers[Quorum(sw):]...)},
-		sim.Heal{Instant: sim.At(phase), Target: Join(sim.Machines(servers[:Quorum(sw)]...), sim.Clients)},
-	}
-}
