@@ -49,7 +49,11 @@ func (s *simulation) checkExpectations(r *Result, until time.Duration) {
 			r.checkTolerated(x, seen)
 			continue
 		}
-		r.expectations = append(r.expectations, checkedExpectation{x, x.check(r, seen)})
+		checked := checkedExpectation{x, x.check(r, seen)}
+		if s.plan.wants(x.class()) && !r.Scenario.AllowNoEvidence {
+			checked = r.discountMistakes(checked, seen)
+		}
+		r.expectations = append(r.expectations, checked)
 	}
 	for _, x := range r.brokenExpectations() {
 		if r.Violation == "" {
@@ -60,6 +64,30 @@ func (s *simulation) checkExpectations(r *Result, until time.Duration) {
 			r.Violation += "\nalso " + x.violation()
 		}
 	}
+}
+
+// discountMistakes marks an expectation as untested if it was violated only because of a mistake in
+// the test, which must not satisfy WantViolation. Doing so in every run also keeps shrinking from
+// turning a real violation into such a mistake.
+func (r *Result) discountMistakes(x checkedExpectation, seen *expect.Run) checkedExpectation {
+	firstFault := r.Length
+	for _, f := range r.Faults {
+		if start, _ := f.Window(); !isRepair(f) {
+			firstFault = min(firstFault, start)
+		}
+	}
+	switch {
+	case x.Status != expect.Broken:
+	case x.Misspelling != "":
+		x.Outcome = expect.Outcome{Status: expect.Untested, Text: x.Misspelling}
+	case x.BeforeElection && firstFault >= seen.FirstElection():
+		later := x.check(r, seen.AfterStartup(firstFault))
+		if later.Status == expect.Met || later.Status == expect.Untested {
+			later = expect.Outcome{Status: expect.Untested, Text: "It failed only while the cluster was starting: " + x.Text + "."}
+		}
+		x.Outcome = later
+	}
+	return x
 }
 
 // checkTolerated evaluates an expectation other than the one that WantViolation names. The outcome

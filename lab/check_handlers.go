@@ -61,7 +61,13 @@ func (c effectClaim) expectation(kind, bound string) Expectation {
 		scope:        anyRun,
 		aboutEffects: true,
 		needsGoodEnd: c.needed,
-		check:        func(r *Result, _ *expect.Run) expect.Outcome { return c.check(r) },
+		check: func(r *Result, _ *expect.Run) expect.Outcome {
+			outcome := c.check(r)
+			if outcome.Status == expect.Broken && c.spellingHint(r.Messages.Journal) != "" {
+				outcome.Misspelling = c.whyUnseen(r.Messages)
+			}
+			return outcome
+		},
 	}
 }
 

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"quorumlab/internal/paxosrules"
 	"quorumlab/internal/queue/channel"
 	"quorumlab/internal/raftrules"
+	"quorumlab/internal/text/names"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -87,6 +89,9 @@ type paperRules struct {
 	rules   ruleSet
 	checker ruleChecker // nil until withPaperRules is called
 	exited  []bool      // indexed by server ID - 1
+
+	log     *ruleLog // if not nil, records violations instead of ending the run
+	stopped bool     // whether a violation has been logged, of which later ones may be consequences
 }
 
 // ruleSet is a selection of one paper's rules.
@@ -149,6 +154,7 @@ func (p Protocol) newInvariants() Invariants {
 	checker := p.Invariants()
 	for _, r := range paperRulesIn(checker) {
 		r.rules = r.rules.applicableTo(p)
+		r.log = p.ruleLog
 	}
 	return checker
 }
@@ -264,22 +270,80 @@ func (r *paperRules) Check(id node.ID, server node.Handler) error {
 	case r.checker == nil:
 		return uncheckedRules{r.name, errors.New("they are wrapped in another checker. " +
 			"Assign them to Protocol.Invariants, and your checker to Scenario.Invariants")}
+	case r.stopped:
+		return nil
 	case r.exited[id-1]:
-		return r.checker.Exited(id)
+		return r.enforce(r.checker.Exited(id))
 	}
-	return r.checker.Check(id, server)
+	return r.enforce(r.checker.Check(id, server))
 }
 
 // CheckAll implements Invariants.
 func (r *paperRules) CheckAll() error {
-	if r.checker == nil {
+	if r.checker == nil || r.stopped {
 		return nil
 	}
-	return r.checker.CheckAll()
+	return r.enforce(r.checker.CheckAll())
 }
 
-// Invariants implements node.InvariantLister.
-func (r *paperRules) Invariants() []node.Invariant { return r.rules.list() }
+// enforce returns err, unless the rules are advisory and err is a violation.
+func (r *paperRules) enforce(err error) error {
+	if err == nil || r.log == nil {
+		return err
+	}
+	violation, ok := errors.AsType[*node.Violation](err)
+	if !ok {
+		return err
+	}
+	r.stopped = true
+	for _, rule := range r.rules.list() {
+		if rule.Name == violation.Invariant {
+			r.log.add(rule)
+		}
+	}
+	return nil
+}
+
+// Invariants implements node.InvariantLister. It omits advisory rules, which a passing run may have
+// broken.
+func (r *paperRules) Invariants() []node.Invariant {
+	if r.log != nil {
+		return nil
+	}
+	return r.rules.list()
+}
+
+// WithAdvisoryRules returns a copy of p for which [Test] only names the [RaftRules] or [PaxosRules]
+// that p breaks, and continues to search for harm. The names appear with -v and on the results page.
+// Use it to find out whether a deliberate change to a rule is safe. Other entry points, such as
+// scripts, still enforce the rules.
+func (p Protocol) WithAdvisoryRules() Protocol {
+	p.hasAdvisoryRules = true
+	return p
+}
+
+// ruleLog collects the advisory rules that a test's runs have broken. It is safe for concurrent use.
+type ruleLog struct {
+	mu     sync.Mutex
+	broken []node.Invariant
+}
+
+func (l *ruleLog) add(rule node.Invariant) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.broken = names.AppendNew(l.broken, rule)
+}
+
+// notes returns a sentence for each broken rule, in alphabetical order.
+func (l *ruleLog) notes() (all []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, rule := range l.broken {
+		all = append(all, fmt.Sprintf("The protocol breaks the rule %q: %s", rule.Name, rule.Text))
+	}
+	slices.Sort(all)
+	return all
+}
 
 // breaksPaperRules reports whether the run failed because it violated one of the RaftRules or
 // PaxosRules.
@@ -316,7 +380,7 @@ func (r *Result) requirePaperRules(checker Invariants, failure error) {
 		return
 	}
 	for _, rules := range paperRulesIn(checker) {
-		if err := rules.checker.Missing(r.countOperations().WritesConfirmed > 0); err != nil {
+		if err := rules.checker.Missing(r.countOperations().WritesConfirmed > 0); err != nil && !rules.stopped {
 			r.Verdict, r.Err = linearizability.VerdictUnknown, uncheckedRules{rules.name, err}
 		}
 	}

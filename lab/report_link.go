@@ -75,7 +75,7 @@ func (r *Result) linkOf(v version) string {
 		return "" // built-in scenarios have no expectations
 	}
 	var parameters []string
-	set := r.plan.set
+	set := slices.Concat(settingsOf(r.Scenario.fixedFields), r.plan.set)
 	switch v {
 	case version1:
 		s = s.ForOldLink()

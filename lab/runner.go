@@ -144,6 +144,9 @@ func Test(t *testing.T, s Scenario) {
 		if replaysOtherProtocol || handlers.differs.Load() {
 			continue
 		}
+		if p.hasAdvisoryRules {
+			p.ruleLog = new(ruleLog)
+		}
 		if !p.isBuiltIn() && s.Vary != nil {
 			if p, err = p.withMessages(s); err != nil {
 				resultpage.Fatalf(t, "%s: %v", p.Name, err)
@@ -249,6 +252,7 @@ func (pt *protocolTest) run(t *testing.T, seeds []uint64, wantsMore bool) {
 			pt.testMore(t)
 		})
 	}
+	pt.reportBrokenRules(t)
 	pt.reportMemory(t)
 	pt.save(t, s, p)
 	if pt.search != nil {

@@ -361,3 +361,14 @@ func describeExpectations(all []Expectation) string {
 	}
 	return "Expectations: " + strings.Join(labels, "; ")
 }
+
+// reportBrokenRules names the advisory rules that any run has broken, without failing the test.
+func (pt *protocolTest) reportBrokenRules(t *testing.T) {
+	if pt.protocol.ruleLog == nil {
+		return
+	}
+	for _, note := range pt.protocol.ruleLog.notes() {
+		fmt.Fprintln(t.Output(), "note:", note)
+		resultpage.For(t).Report(resultpage.Passed, "note: "+note)
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"quorumlab/internal/history/evidence"
 	"quorumlab/internal/system/parallel"
 	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
@@ -174,6 +175,9 @@ func (d *draft) enabledInvariants(independent ...string) []string {
 // concurrent use.
 type violationSearch struct {
 	wanted string
+	// protocols is the number of protocols in the test, and messageTypes lists all their messages.
+	protocols    int
+	messageTypes func() []string
 
 	mu       sync.Mutex
 	found    bool
@@ -181,6 +185,8 @@ type violationSearch struct {
 	explored string          // description of the explored schedules, or empty
 	instead  map[string]bool // names of the other checks that failed
 	hiddenBy map[string]bool // names of the invariants whose violation stopped the wanted check
+	evidence evidence.Evidence
+	misspelt []string // advice on the unknown message types in the latest run
 }
 
 // newViolationSearch returns nil if the scenario wants no violation.
@@ -188,7 +194,16 @@ func (s Scenario) newViolationSearch() *violationSearch {
 	if s.wanted == "" {
 		return nil
 	}
-	return &violationSearch{wanted: s.wanted, instead: make(map[string]bool), hiddenBy: make(map[string]bool)}
+	messageTypes := sync.OnceValue(func() (all []string) {
+		for _, p := range s.Protocols {
+			all = slices.Concat(all, p.WithMessages(s).Messages, p.rareMessages)
+		}
+		return all
+	})
+	return &violationSearch{
+		wanted: s.wanted, protocols: len(s.Protocols), messageTypes: messageTypes,
+		instead: make(map[string]bool), hiddenBy: make(map[string]bool),
+	}
 }
 
 // add records a run, and reports whether it has the wanted violation.
@@ -199,9 +214,58 @@ func (v *violationSearch) add(r *Result) bool {
 	for _, other := range r.allTolerated() {
 		v.addOther(r.plan.checkName(other.class), other)
 	}
+	v.misspelt = v.misspeltTypes(r)
 	isWanted := r.plan.wants(r.Failure)
+	if !isWanted {
+		v.evidence.Add(r.Evidence())
+	}
 	v.found = v.found || isWanted
 	return isWanted
+}
+
+// misspeltTypes returns advice for each of the user's faults that names a message type that none of
+// the tested protocols has.
+func (v *violationSearch) misspeltTypes(r *Result) (advice []string) {
+	if r.Scenario.AllowNoEvidence {
+		return nil
+	}
+	for _, h := range r.hits {
+		if len(h.UnknownTypes) == 0 {
+			continue
+		}
+		f := cmp.Or(r.writtenFaults()[h.Fault], h.Fault)
+		isListed := !r.Seeded() || r.plan.fixedAreDue || slices.Contains(r.plan.dueFaults, f)
+		for _, name := range h.UnknownTypes {
+			switch {
+			case !isListed || slices.Contains(v.messageTypes(), name):
+			case h.Obstacle != "":
+				advice = names.AppendNew(advice, fmt.Sprintf(evidence.CannotTakeEffect, f, h.Obstacle))
+			case recordOf(h).UnknownTypes[name] > 0:
+				advice = names.AppendNew(advice, fmt.Sprintf(evidence.UnknownType, name, f))
+			}
+		}
+	}
+	return advice
+}
+
+// rejectMisspelt fails the test if r violates the wanted expectation, but one of its faults names an
+// unknown message type. It reports whether it did so.
+func (v *violationSearch) rejectMisspelt(t T, r *Result) bool {
+	t.Helper()
+	advice := v.misspeltTypes(r)
+	if r.Failure.Judge != Expected || advice == nil {
+		return false
+	}
+	resultpage.NoVerdictf(t, "no verdict: %s To accept the violation anyway, %s.", visible(strings.Join(advice, " ")), evidence.InGo)
+	return true
+}
+
+// missingEvidence returns the reasons for which an ordinary test would have had no verdict.
+func (v *violationSearch) missingEvidence() []string {
+	if v.misspelt != nil {
+		return v.misspelt
+	}
+	return evidence.Judge(v.evidence, evidence.Options{Partial: v.protocols > 1, OutageExpected: true}).Missing
 }
 
 // allTolerated returns the run's tolerated violations, including one that ended the run.
@@ -264,6 +328,11 @@ func (v *violationSearch) requireFound(t T) {
 		instead = "These checks failed instead: " + strings.Join(slices.Sorted(maps.Keys(v.instead)), "; ") + "."
 	} else if t, ok := t.(*testing.T); ok && t.Failed() {
 		return // the search ended early, with an error of its own
+	}
+	if missing := v.missingEvidence(); len(missing) > 0 {
+		resultpage.NoVerdictf(t, "WantViolation: found no violation of %q in %s.\n%s\nno verdict: %s",
+			v.wanted, strings.Join(tried, ", or in "), visible(instead), visible(strings.Join(missing, "\nno verdict: ")))
+		return
 	}
 	why := "other seeds or faults may violate the check"
 	if len(v.hiddenBy) > 0 {
@@ -341,7 +410,11 @@ func (pt *protocolTest) reportSearch(t *testing.T) {
 		return
 	}
 	isReported := len(pt.failures) == 0 // by the exploration
-	if isReported || t.Failed() || !showsExpected() {
+	if isReported || t.Failed() {
+		return
+	}
+	isRejected := pt.search.rejectMisspelt(t, pt.failures[0])
+	if isRejected || !showsExpected() {
 		return
 	}
 	var a account
@@ -353,7 +426,7 @@ func (pt *protocolTest) reportSearch(t *testing.T) {
 		return
 	}
 	pt.writeFiles(t, original, shown)
-	printExpected(t, a)
+	printExpected(t, original, a)
 }
 
 // endExploration records the outcome of an exploration, whose counterexample c may be nil.
@@ -412,10 +485,19 @@ func reportExpected(t *testing.T, r *Result, explain func() account) {
 	if testflags.Artifacts() {
 		writeArtifacts(t, r)
 	}
-	printExpected(t, a)
+	printExpected(t, r, a)
 }
 
-func printExpected(t T, a account) {
+// printExpected prints the report of an expected violation, and names the other checks that failed in
+// the original run r.
+func printExpected(t T, r *Result, a account) {
+	var others []string
+	for _, other := range r.tolerated {
+		others = names.AppendNew(others, r.plan.checkName(other.class))
+	}
+	if others != nil {
+		a.facts = append(a.facts, "These checks also failed in the original run: "+strings.Join(others, "; ")+".")
+	}
 	text := "This violation is expected. " + a.String()
 	resultpage.For(t).Report(resultpage.Expected, text)
 	printVerbose(t, text)

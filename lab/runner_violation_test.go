@@ -459,3 +459,64 @@ func TestWantViolationKnowsTheQueueChecks(t *testing.T) {
 		assert.Contains(t, queueChecks, c[2])
 	}
 }
+
+func TestMistakesDoNotSatisfyWantViolation(t *testing.T) {
+	const ms = time.Millisecond
+	span := sim.Between(1000*ms, 1500*ms)
+	wanting := func(x Expectation, faults ...sim.Fault) Scenario {
+		return Scenario{
+			Seeds: 1, Duration: 2500 * ms, Clients: []Load{{Sessions: 1, Think: 20 * ms}},
+			Schedule: faults, Expect: []Expectation{x}, WantViolation: x.name(),
+		}
+	}
+	script := func(t *testing.T, s Scenario) {
+		s.Clients = nil
+		s.RunScript(t, func(_ *testing.T, cluster *Script) {
+			for cluster.Now() < 2000*ms {
+				cluster.Put("x", "1")
+				cluster.Wait(50 * ms)
+			}
+		})
+	}
+	var cases wantingCases
+	mistake := func(name string, entry func(*testing.T, Scenario), s Scenario, advice string) {
+		cases.fail(name, entry, s, "no verdict", advice)
+		s.AllowNoEvidence = true
+		cases.pass(name+", allowed", entry, s)
+	}
+	for name, entry := range map[string]func(*testing.T, Scenario){"test": Test, "script": script} {
+		always := sim.Span{}
+		for _, x := range []Expectation{LeaderStays(always), LeaderCount(always, sim.All, 1), AnswersWithin(always, 120*ms)} {
+			name := name + " " + x.name()
+			mistake(name, entry, wanting(x, sim.Crash{Span: span, Target: sim.Follower}), "start the span later")
+			cases.pass(name+" fails later too", entry, wanting(x, sim.Crash{Span: span, Target: sim.Leader}))
+			cases.pass(name+" after an early fault", entry, wanting(x, sim.Pause{Span: sim.Between(ms, 500*ms), Target: sim.All}))
+		}
+		tooFast := AnswersWithin(span, ms)
+		filter := func(types string) sim.Fault { return sim.Filter{Span: span, Types: types, Drop: 0.1} }
+		mistake(name+" type", entry, wanting(tooFast, filter("AppendEntrys")), "AppendEntrys")
+		mistake(name+" second type", entry, wanting(tooFast, filter("replicate+Acept")), `Unknown message type "Acept"`)
+		cases.fail(name+" type, not found", entry, wanting(LeaderStays(span), filter("AppendEntrys")), "no verdict", "AppendEntrys")
+		s := wanting(tooFast, filter("Accept"))
+		cases.pass(name+" type of one protocol", entry, s)
+		s.Protocols = []Protocol{Raft}
+		mistake(name+" type of an untested protocol", entry, s, "Accept")
+
+		s = wanting(LeaderStays(span), sim.Crash{Span: sim.Between(1100*ms, 1500*ms), Target: sim.Leader})
+		s.Expect = append(s.Expect, tooFast)
+		cases.pass(name+" other checks", entry, s, "These checks also failed in the original run: AnswersWithin.")
+	}
+	queue := Queues{"orders": {Lease: time.Second}}.Scenario(
+		Producer{Queue: "orders", Rate: 2},
+		Consumer{Queue: "orders"}.Handle(func(job *Job) {
+			job.EffectOnce("charge", job.Text)
+			job.Acknowledge()
+		}),
+	)
+	queue.Protocols, queue.Seeds, queue.WantViolation = []Protocol{Raft}, 1, "ExactlyOnce"
+	queue.Expect = []Expectation{ExactlyOnce("orders", "charged")}
+	mistake("effect", Test, queue, "did you mean charge?")
+	queue.Expect = []Expectation{ExactlyOnce("order", "charge")}
+	cases.fail("queue", Test, queue, "No producer published to this queue")
+	cases.verify(t)
+}

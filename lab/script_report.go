@@ -42,8 +42,9 @@ func (s *Script) report(r *Result) {
 	s.t.Helper()
 	text := strings.Join(s.steps, "\n")
 	isWanted := s.search != nil && s.addToSearch(r)
+	isRejected := isWanted && s.search.rejectMisspelt(s.t, r)
 	switch {
-	case isWanted && !showsExpected():
+	case isRejected, isWanted && !showsExpected():
 		return
 	case r.Violation != "":
 		a := r.account()
@@ -56,7 +57,7 @@ func (s *Script) report(r *Result) {
 			a.where = fmt.Sprintf("In the script, followed by the final reads at %.3f s:", r.Operations[s.own].Called.Seconds())
 		}
 		if isWanted {
-			printExpected(s.t, a)
+			printExpected(s.t, r, a)
 		} else {
 			a.facts = append(a.facts, r.suggestWantViolation()...)
 			resultpage.Errorf(s.t, "%s", a)

@@ -11,8 +11,8 @@ import (
 
 // TestTextbook reports whether a change to the protocol loses safety, or only liveness.
 func TestTextbook(t *testing.T) {
-	p := Protocol
-	p.Invariants = nil // a change may break one of the paper's rules without doing any harm
+	// A change may break one of the paper's rules without doing any harm, so the test only names them.
+	p := Protocol.WithAdvisoryRules()
 
 	// Safety has a separate search, because a liveness failure would end a combined search early.
 	isSafe := t.Run("safety", func(t *testing.T) {

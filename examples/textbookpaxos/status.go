@@ -1,6 +1,10 @@
 package textbookpaxos
 
-import "quorumlab/node"
+import (
+	"fmt"
+
+	"quorumlab/node"
+)
 
 var (
 	_ node.Acceptor = (*Server)(nil)
@@ -41,3 +45,14 @@ func (s *Server) PromisedBallot(slot uint64) uint64 { return uint64(s.promised) 
 
 // Promises identifies this message as a promise.
 func (m Promise) Promises() node.Promise { return node.Promise{Ballot: uint64(m.Ballot)} }
+
+// TimerName implements node.TimerNamer, so that reports can name the timers.
+func (s *Server) TimerName(t node.Timer) string {
+	switch t {
+	case electionTimer:
+		return "election timer"
+	case heartbeatTimer:
+		return "heartbeat timer"
+	}
+	return fmt.Sprint("timer ", t)
+}

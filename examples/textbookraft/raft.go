@@ -119,7 +119,8 @@ func (s *Server) Start() {
 			s.base = from
 			s.restore(snapshot)
 		}
-		s.log = s.log[:from-s.base]
+		// Only a changed rule can leave a gap between records, and a panic would hide its harm.
+		s.log = s.log[:min(from-s.base, uint64(len(s.log)))]
 		for d.More() {
 			s.log = append(s.log, Entry{Term: d.Number(), Request: d.Request()})
 		}

@@ -1,6 +1,10 @@
 package textbookraft
 
-import "quorumlab/node"
+import (
+	"fmt"
+
+	"quorumlab/node"
+)
 
 // Leads implements node.Leader, so that faults can target the leader.
 func (s *Server) Leads() (uint64, bool) { return s.term, s.role == node.LeaderRole }
@@ -22,3 +26,14 @@ func (RequestVote) Content() node.Content { return node.Content{Candidacy: true}
 
 // Votes reports whether this response grants the vote.
 func (m RequestVoteReply) Votes() bool { return m.Granted }
+
+// TimerName implements node.TimerNamer, so that reports can name the timers.
+func (s *Server) TimerName(t node.Timer) string {
+	switch t {
+	case electionTimer:
+		return "election timer"
+	case heartbeatTimer:
+		return "heartbeat timer"
+	}
+	return fmt.Sprint("timer ", t)
+}

@@ -108,7 +108,9 @@ func (s *step) mayHaveMerged(sl *slot, p proposal) bool {
 // accept records that p has appeared in a server's log. If binding is true, the server has accepted
 // p as an acceptor, and accept checks that it was allowed to.
 func (c *Checker) accept(s *step, sl *slot, p proposal, binding bool) {
-	if binding && !s.restarted {
+	// A committed slot may hold a value that the server merely learned, even if no majority accepted it.
+	isCommitted := sl.number <= max(s.status.Committed, s.upTo)
+	if binding && !s.restarted && !isCommitted {
 		c.checkKept(s, sl, p)
 	}
 	if sl.find(func(a *acceptance) bool { return a.server == s.id && !a.lost && a.equals(p) }) != nil {

@@ -6,6 +6,12 @@ import (
 	"slices"
 )
 
+// Formats of the advice that tests with WantViolation share with ordinary tests.
+const (
+	UnknownType      = "Unknown message type %q in the fault %q. Correct the spelling or remove the type."
+	CannotTakeEffect = "The fault %q cannot take effect. %s"
+)
+
 // judgeFault checks the evidence for one fault. A fault that the user specified must take effect in
 // at least one run. For random faults, it is enough that each kind was able to take effect.
 func (e Evidence) judgeFault(j *Judgement, f Fault, o Options) {
@@ -18,7 +24,7 @@ func (e Evidence) judgeFault(j *Judgement, f Fault, o Options) {
 		}
 	}
 	for _, name := range f.typesUnknownTo(o.Others) {
-		report(required && !o.Partial, "Unknown message type %q in the fault %q. Correct the spelling or remove the type.", name, f.Name)
+		report(required && !o.Partial, UnknownType, name, f.Name)
 	}
 	switch worked := f.Hit + f.Prevented; {
 	case worked > 0 && worked < f.Planned && o.Study && f.Miss != "":
@@ -33,7 +39,7 @@ func (e Evidence) judgeFault(j *Judgement, f Fault, o Options) {
 	case f.Obstacle == InNamedScenario:
 		report(false, "The fault %q had no effect. %s", f.Name, f.Why)
 	case !e.isExempt(f, o):
-		report(true, "The fault %q cannot take effect. %s", f.Name, f.Why)
+		report(true, CannotTakeEffect, f.Name, f.Why)
 	case f.Obstacle == InGuarantees:
 		report(false, "The fault %q is outside the protocol's fault model. %s", f.Name, f.Why)
 	}

@@ -152,7 +152,21 @@ func (n *narrator) forgetsOnlyLearned(boot causal.Index, index uint64) bool {
 	}
 	accepted := n.lastAccepted(n.previousState(boot), index)
 	entry := n.Entry(boot, index)
-	return isIdentical(entry, accepted) || entry.Term > accepted.Term
+	if entry.Term > accepted.Term {
+		return n.wasStoredElsewhere(boot, index, entry)
+	}
+	return isIdentical(entry, accepted)
+}
+
+// wasStoredElsewhere reports whether another server held the proposal at index before the given call.
+func (n *narrator) wasStoredElsewhere(call causal.Index, index uint64, proposal node.LogEntry) bool {
+	for earlier := range call {
+		id := n.MachineOf(earlier)
+		if causal.IsServer(id) && id != n.MachineOf(call) && isIdentical(n.Entry(earlier, index), proposal) {
+			return true
+		}
+	}
+	return false
 }
 
 // losesTail reports whether a restart shortens the log by more than holes and learned values.

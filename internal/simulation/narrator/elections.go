@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 
 	"quorumlab/internal/simulation/causal"
 	"quorumlab/internal/text/names"
@@ -31,6 +32,20 @@ func (n *narrator) isDeclaredVote(m *causal.Journey) bool {
 	_, isVoter := m.Body.(node.Voter)
 	_, isPromiser := m.Body.(node.Promiser)
 	return isVoter || isPromiser || n.IsVote(m)
+}
+
+// termOfVote returns the term in a vote's own Term field or, if it has none, the sender's term. The
+// two differ if the sender entered a later term while the vote was waiting for a disk sync.
+func (n *narrator) termOfVote(vote *causal.Journey) uint64 {
+	if body := reflect.Indirect(reflect.ValueOf(vote.Body)); body.Kind() == reflect.Struct {
+		switch term := body.FieldByNameFunc(func(name string) bool { return strings.EqualFold(name, "term") }); {
+		case term.CanUint():
+			return term.Uint()
+		case term.CanInt():
+			return uint64(term.Int())
+		}
+	}
+	return n.StatusAfter(vote.Cause).Term
 }
 
 // grants reports whether m grants a vote, a pre-vote or a promise.
@@ -207,7 +222,8 @@ func (n *narrator) explainTerm(call causal.Index) {
 	votes := make(map[node.ID][]*causal.Journey)
 	for _, m := range n.SentIn(0, call) {
 		isRepeated := slices.ContainsFunc(votes[m.From], func(other *causal.Journey) bool { return other.To == m.To })
-		if m.BetweenServers() && n.StatusAfter(m.Cause).Term == term && !isRepeated && n.grants(m) && !m.Content().PreVote {
+		isVote := m.BetweenServers() && n.grants(m) && !m.Content().PreVote
+		if isVote && !isRepeated && n.termOfVote(m) == term {
 			votes[m.From] = append(votes[m.From], m)
 		}
 	}

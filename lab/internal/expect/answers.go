@@ -31,7 +31,7 @@ func (r Request) String() string {
 
 // AnswersWithin checks that every request issued during span receives a response within limit.
 func (r *Run) AnswersWithin(span sim.Span, limit time.Duration) Outcome {
-	start, end := Window(span, r.Duration)
+	start, end := r.window(span)
 	outcome := untested("No client issued a request during that span. Use a longer span, or add a client with a Rate.")
 	for _, q := range r.Requests {
 		if q.Called < start || q.Called >= end {

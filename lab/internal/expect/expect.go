@@ -43,6 +43,10 @@ type Outcome struct {
 	Symptom Symptom
 	// Rejected identifies the requests, messages or servers that violated the expectation.
 	Rejected blame.Subject
+	// BeforeElection indicates that the violation involves the time before the first election.
+	BeforeElection bool
+	// Misspelling is the advice for a violated expectation that names a misspelt effect.
+	Misspelling string
 }
 
 // Symptom is a way in which a message can violate an expectation about its effects.
@@ -77,6 +81,8 @@ type Run struct {
 	Timeout               time.Duration // client timeout; zero if clients give up for another reason
 	Describe              func(command []byte) string
 	HasRegions            bool // whether the machines are assigned to regions
+
+	from time.Duration // no span starts before this time; see AfterStartup
 }
 
 // Window returns the half-open time interval of span. If span has no end, the interval ends at
@@ -161,4 +167,10 @@ func blamed(servers []node.ID) blame.Argument {
 func (o Outcome) about(client node.ID, called, ended time.Duration) Outcome {
 	o.Rejected.Requests = []blame.Request{{Client: client, Called: called, Ended: ended}}
 	return o
+}
+
+// window returns the part of span that r covers.
+func (r *Run) window(span sim.Span) (start, end time.Duration) {
+	start, end = Window(span, r.Duration)
+	return max(start, min(r.from, end)), end
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorumlab/internal/text/blame"
+	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -68,12 +69,35 @@ func (l *leaderLog) between(start, end time.Duration) (states []leaders) {
 	return states
 }
 
+// FirstElection returns the time at which the first leader was elected, or zero if there was none.
+func (r *Run) FirstElection() time.Duration {
+	for _, state := range r.leaders.states {
+		if len(state.all) > 0 {
+			return state.since
+		}
+	}
+	return 0
+}
+
+// AfterStartup returns a view of the run in which spans exclude the first election and the requests
+// that it delayed, but nothing from the time firstFault on.
+func (r *Run) AfterStartup(firstFault time.Duration) *Run {
+	later, elected := *r, r.FirstElection()
+	later.from = elected
+	for _, q := range r.Requests {
+		if q.Called < elected && q.Outcome == linearizability.OutcomeOK {
+			later.from = max(later.from, min(q.Ended, firstFault))
+		}
+	}
+	return &later
+}
+
 // withFirstElection appends a hint to a violated expectation if the given time is before the first
 // leader was elected.
 func (r *Run) withFirstElection(o Outcome, at time.Duration) Outcome {
-	first := slices.IndexFunc(r.leaders.states, func(l leaders) bool { return len(l.all) > 0 })
-	if first >= 0 && at < r.leaders.states[first].since {
-		o.Text += fmt.Sprintf(". The first leader was not elected until %s, so start the span later", rounded(r.leaders.states[first].since))
+	if elected := r.FirstElection(); at < elected {
+		o.Text += fmt.Sprintf(". The first leader was not elected until %s, so start the span later", rounded(elected))
+		o.BeforeElection = true
 	}
 	return o
 }
@@ -82,7 +106,7 @@ var needsLeads = untested("The servers do not report whether they are the leader
 
 // LeaderCount checks that exactly want of the target servers are leaders at all times during span.
 func (r *Run) LeaderCount(span sim.Span, target sim.Target, want int) Outcome {
-	start, end := Window(span, r.Duration)
+	start, end := r.window(span)
 	servers, whyNone := r.resolve(target, start, end)
 	switch {
 	case !r.leaders.reported:
@@ -98,7 +122,7 @@ func (r *Run) LeaderCount(span sim.Span, target sim.Target, want int) Outcome {
 		case want:
 		case 0:
 			none := broken(at, "there was no leader among %s at %s", blamed(servers), timestamp(at))
-			if target == sim.Leader {
+			if target == sim.Leader && at >= r.FirstElection() {
 				none.Text += fmt.Sprintf(". Here, sim.Leader refers to the previous leader, %s. To select its successor, use sim.Followers", list(servers))
 				return none
 			}
@@ -121,7 +145,7 @@ func (r *Run) LeaderCount(span sim.Span, target sim.Target, want int) Outcome {
 // LeaderStays checks that a single server remains leader in the same term throughout span, and that
 // no other server is elected.
 func (r *Run) LeaderStays(span sim.Span) Outcome {
-	start, end := Window(span, r.Duration)
+	start, end := r.window(span)
 	states := r.leaders.between(start, end)
 	first := states[0].newest()
 	switch {

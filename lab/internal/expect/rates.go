@@ -24,7 +24,7 @@ func Number(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
 // LatencyAtMost checks that the given latency percentile of the jobs that started during span does
 // not exceed limit.
 func (r *Run) LatencyAtMost(span sim.Span, percentile float64, limit time.Duration) Outcome {
-	start, end := Window(span, r.Duration)
+	start, end := r.window(span)
 	if start >= end || end > r.Duration {
 		return endsTooEarly
 	}
@@ -68,7 +68,7 @@ func (r *Run) LatencyAtMost(span sim.Span, percentile float64, limit time.Durati
 // closedLoop map contains the maximum request rate of each closed-loop client, which may be
 // infinite.
 func (r *Run) ThroughputAtLeast(span sim.Span, perSecond float64, closedLoop map[node.ID]float64) Outcome {
-	start, end := Window(span, r.Duration)
+	start, end := r.window(span)
 	if start >= end || end > r.Duration {
 		return endsTooEarly
 	}
