@@ -3,6 +3,7 @@
 //
 //	1  text, system, testing  text input and output, operating system access, test helpers
 //	2  wal, blob              the protocols' write-ahead log, and large snapshots
+//	2  shortcut               local reads and duplicate requests, for simulations only
 //	3  simulation             code shared by sim, trace and explore
 //	3  simulation/causal      the record of which event caused which
 //	4  history                history file parsers, and checkers for weaker guarantees

@@ -114,6 +114,8 @@ func (s Scenario) unexplored(p Protocol) string {
 		return "the service uses its own clients"
 	case !s.hasFields() && isEmptyWorkload(s.Workload) && !s.draft(1).neverRejected:
 		return "the scenario's Vary function chooses the Workload"
+	case shortcutsIn(s.draft(1).Settings) != "":
+		return "explored servers do not support " + shortcutsIn(s.draft(1).Settings)
 	case p.Promises().MayForget && s.wanted == "":
 		return "the protocol is allowed to lose commands"
 	}

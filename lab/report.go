@@ -134,7 +134,9 @@ func (r *Result) hasCustomTimeline() bool { return r.blamesHandler() || r.follow
 func (r *Result) headline() string {
 	first, _, _ := strings.Cut(r.withoutLocation(), "\n")
 	if r.Report.Verdict == linearizability.VerdictViolation && r.Failure.Invariant == linearizable {
-		first = cmp.Or(r.describeWrongResponse(), first)
+		if wrong := r.describeWrongResponse(); wrong != "" {
+			first = strings.TrimRight(wrong, " :.") + r.shortcutSuffix()
+		}
 	}
 	if r.Failure.Invariant == "panic" && !strings.Contains(first, "panic") {
 		first = "panic: " + first
@@ -172,6 +174,9 @@ func (r *Result) describeWrongResponse() string {
 		return linearizable + ": no sequential order explains these results: " + r.describeResponses(r.operationsInViolation())
 	case wrong == nil || why.OfCore || why.Unseen || why.Failed.Outcome != 0 || len(why.Because) == 0:
 		return linearizable + ": " + lowerFirst(r.withDecodedValues(why))
+	}
+	if r.checksDecoded {
+		wrong, _ = r.decodeOperation(wrong)
 	}
 	client := sim.Name(workload.ClientID(wrong.Machine))
 	return fmt.Sprintf("%s: %s received %s in response to %s, but %s would have been correct",
@@ -244,7 +249,7 @@ func (r *Result) moreOfViolation() []string {
 // facts returns the diagnostics and advice that follow the timeline. Some elements may be empty.
 func (r *Result) facts(story narrator.Story) []string {
 	const shownCalls = 3
-	var all []string
+	all := describeShortcuts(r.plan.Settings)
 	calls := r.PanicCalls()
 	stackMayHelp := r.raisedAt() != "" || !r.Protocol.isBuiltIn()
 	// A malformed response panics in our client, whose stack would not help the user.

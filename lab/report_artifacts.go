@@ -216,7 +216,7 @@ func (r *Result) writeSchedule(path string) error {
 
 func (r *Result) writeHistory(path string) error {
 	var b bytes.Buffer
-	if err := linearizability.WriteHistory(&b, r.History()); err != nil {
+	if err := linearizability.WriteHistory(&b, r.decodedHistory()); err != nil {
 		return err
 	}
 	return maybe.WriteFile(path, b.Bytes(), 0o644)

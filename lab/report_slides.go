@@ -27,21 +27,22 @@ func (r *Result) historySlide() (files []Artifact) {
 	if sequence.RenderHistory == nil || r.isLaterPass {
 		return nil
 	}
+	source := cmp.Or(r.Protocol.Family, r.Protocol.Name)
+	if settings := shortcutsIn(r.plan.Settings); settings != "" {
+		source += " with " + settings
+	}
 	request := sequence.History{Request: witness.Request{
 		Porcupine:   r.checker() == linearizability.CheckerPorcupine,
 		Events:      r.historyEvents(),
-		Source:      cmp.Or(r.Protocol.Family, r.Protocol.Name) + ", " + sequence.DescribeSeed(r.ReportedSeed()),
+		Source:      source + ", " + sequence.DescribeSeed(r.ReportedSeed()),
 		Description: shell.WithoutPath(r.Command()),
 	}}
-	h, report := r.History(), r.Report
+	h, report := r.checkedHistory(), r.Report
 	if r.slideHistory != nil {
 		h = r.slideHistory()
 	}
 	request.InferredExpiries = r.queueHistory != nil || r.slideHistory != nil
-	switch {
-	case r.rawKeyValue:
-		h, report = r.checkDecoded()
-	case request.InferredExpiries && report.Verdict != linearizability.VerdictViolation:
+	if request.InferredExpiries && report.Verdict != linearizability.VerdictViolation {
 		all := countRequests(h)
 		h, report = r.checkShownQueue(h)
 		request.Unchecked = all - countRequests(h)
@@ -161,6 +162,7 @@ func sequenceDiagram(from time.Duration, runs ...*Result) (files []Artifact) {
 	first := runs[0]
 	diagram := sequence.Diagram{Title: first.Scenario.userTitle(), From: cmp.Or(from, first.Scenario.DiagramFrom)}
 	diagram.Seed, diagram.Shrunk = first.ReportedSeed()
+	diagram.Settings = shortcutsIn(first.plan.Settings)
 	var commands []string
 	for _, r := range runs {
 		run := r.sequenceRun()
@@ -236,6 +238,7 @@ func (r *Result) sequenceRun() *sequence.Run {
 			run.Violation.Summary = strings.ReplaceAll(run.Violation.Summary, fmt.Sprint(o.Input), r.describeOperation(o))
 		}
 	}
+	run.Violation.HasDuplicates = r.plan.Settings.NoDeduplication
 	run.Violation.Machine = r.noticedOn
 	r.addDeadline(run.Violation)
 	return run
@@ -268,6 +271,11 @@ func (r *Result) diagramOperation(o *Operation) causal.Operation {
 	switch o.Input.(type) {
 	case linearizability.Command:
 		operation.Result = r.describeRawResult(o.Output)
+	case linearizability.Add:
+		operation.Result = ""
+		if r.decoder != nil && o.Output != nil {
+			operation.Result = fmt.Sprint("value was ", o.Output)
+		}
 	case linearizability.CompareAndSwap:
 		operation.Result = "not swapped"
 		if o.Output == true {

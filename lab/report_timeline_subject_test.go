@@ -22,6 +22,7 @@ import (
 	"quorumlab/internal/simulation/narrator"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/blame"
+	"quorumlab/lab/internal/workloads"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
@@ -423,7 +424,7 @@ func TestReportDecodesRawResults(t *testing.T) {
 		o.Outcome = linearizability.OutcomeOK
 		return o
 	}
-	r := &Result{rawKeyValue: true}
+	r := &Result{decoder: workloads.DecoderFor(rsm.NewKeyValue())}
 	machine := KeyValueWorkload(1, false).Machine
 	narrated := r.narratedOperation(raw(machine(), rsm.Put("x", "one"), rsm.Get("x")))
 	assert.Equal(t, `"one"`, narrated.Result)

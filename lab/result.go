@@ -12,6 +12,7 @@ import (
 	"quorumlab/internal/text/blame"
 	"quorumlab/lab/internal/admin"
 	"quorumlab/lab/internal/schedules"
+	"quorumlab/lab/internal/workloads"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/plots/data"
@@ -100,7 +101,8 @@ type Result struct {
 	queueRequests      []mqjudge.Asked                // the requests from which queueHistory is built
 	updates            *observedUpdates               // nil unless the model was derived from the state machine
 	directedClients    []int                          // the clients whose servers a script chose
-	rawKeyValue        bool                           // whether the history contains undecoded rsm.KeyValue commands
+	decoder            *workloads.Decoder             // decodes the raw commands of a script; may be nil
+	checksDecoded      bool                           // whether the checkers received the decoded history
 	slideHistory       func() linearizability.History // replaces a nil queueHistory on the slide of a failed run
 	queueHistory       func() linearizability.History // returns the full queue history; may be nil
 }

@@ -33,7 +33,8 @@ const (
 // the reads expose a violation.
 func (s *simulation) simulateFinalReads(r *Result) *Result {
 	p := s.plan
-	if r.Verdict != linearizability.VerdictOK || !p.mayAddClients || p.readsAtEnd || p.Workload.Driver != nil || s.programs != nil {
+	mayRead := p.mayAddClients && !p.omitsReads
+	if r.Verdict != linearizability.VerdictOK || !mayRead || p.readsAtEnd || p.Workload.Driver != nil || s.programs != nil {
 		return r
 	}
 	onlyWrites := s.onlyWrites()

@@ -621,6 +621,7 @@ type scriptFault struct {
 	span         sim.Span
 	written      sim.Fault // the fault as written, before its roles were resolved
 	missedLeader bool      // whether it targeted the leader when there was no leader
+	clients      int       // number of clients that existed when it began
 	isRest       bool      // whether it continues an outage that has ended for other machines
 	end          func()    // ends the fault; nil after the fault has ended
 }
@@ -630,7 +631,8 @@ func (s *Script) inject(f sim.Fault, isRest bool) (end func()) {
 	index := len(s.faults)
 	s.act(func(s *Script) {
 		s.faults = append(s.faults, scriptFault{
-			fault: f, written: f, span: sim.Between(s.Now(), 0), isRest: isRest, end: s.sim.world.Begin(f),
+			fault: f, written: f, span: sim.Between(s.Now(), 0), isRest: isRest, clients: len(s.clients),
+			end: s.sim.world.Begin(f),
 		})
 	})
 	return func() {

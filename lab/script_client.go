@@ -28,6 +28,7 @@ type ScriptClient struct {
 	number   int      // client number, such as 1 for C1
 	servers  []node.ID
 	directed bool // whether the script chose the servers
+	created  time.Duration
 	client   rsm.Client
 
 	session   uint64
@@ -72,7 +73,7 @@ func (s *Script) Client(servers ...node.ID) *ScriptClient {
 	}
 	servers = slices.Clone(servers)
 	s.act(func(s *Script) {
-		c := &ScriptClient{script: s, number: len(s.clients) + 1, servers: servers, directed: directed}
+		c := &ScriptClient{script: s, number: len(s.clients) + 1, servers: servers, directed: directed, created: s.Now()}
 		s.clients = append(s.clients, c)
 		s.sim.world.AddClient(s.sim.headStart.client(c.boot, s.plan.Settings))
 	})
@@ -176,20 +177,29 @@ func (r *Request) describeCommand() string {
 		return s.describeCommand(command)
 	}
 	what := ""
-	if store := s.bootedStore(); store != nil {
+	if store, ok := s.bootedMachine().(*rsm.KeyValue); ok {
 		what = store.DescribeCommand(r.request.Command)
+	} else if decoded, ok := s.decode(linearizability.Operation{Input: r.invocation.Input}); ok {
+		what = fmt.Sprint(decoded.Input)
 	}
 	return cmp.Or(what, quotedCommand(r.request.Command))
 }
 
-// bootedStore returns a server's state machine if it is the built-in key-value store, or nil.
-func (s *Script) bootedStore() *rsm.KeyValue {
-	replica := s.replicas[s.booting]
-	if replica == nil {
-		return nil
+// bootedMachine returns the state machine of the server that started last, or nil. Creating another
+// machine would call the user's constructor.
+func (s *Script) bootedMachine() rsm.StateMachine {
+	if replica := s.replicas[s.booting]; replica != nil {
+		return replica.machine
 	}
-	store, _ := replica.machine.(*rsm.KeyValue)
-	return store
+	return nil
+}
+
+// decode returns the operation that a raw command performs, if the state machine is built in.
+func (s *Script) decode(o linearizability.Operation) (linearizability.Operation, bool) {
+	if decoder := workloads.DecoderFor(s.bootedMachine()); decoder != nil {
+		return decoder.Decode(o)
+	}
+	return o, false
 }
 
 // rawInvocation returns an invocation for an opaque command, which only the state machine can
@@ -309,7 +319,7 @@ func (r *Request) text() string {
 	if isCompleted(&o) {
 		response = quotedCommand(r.answer) // Answer would quote the recorded output a second time
 	}
-	if decoded, ok := workloads.DecodeKeyValue(o.Operation); ok && r.client.script.bootedStore() != nil {
+	if decoded, ok := r.client.script.decode(o.Operation); ok {
 		response = decoded.Answer()
 	}
 	return r.describeCommand() + " → " + response

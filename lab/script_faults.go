@@ -145,6 +145,9 @@ func firesTimer(f sim.Fault) bool {
 // fireTimer is like inject for a fault that needs a running timer. If there is none, it corrects the
 // script's last step.
 func (s *Script) fireTimer(f sim.Fault) (end func()) {
+	if s.Now() == 0 { // the servers set their timers when they boot
+		_ = s.runUntil(0) // a failure is reported by the next step
+	}
 	s.act(func(s *Script) { s.sim.headStart.endIfDecided() })
 	end = s.inject(f, false)
 	if s.hangs {

@@ -3,6 +3,7 @@ package lab
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -236,10 +237,17 @@ func (s *Script) faultRecords(r *Result, hits []scriptHit) (all []evidence.Fault
 		if h.written != nil && r.missedLeader(h.Hit) {
 			record.Miss = "There was no leader when the fault began, so it affected a random server. Call WaitForLeader first, or name a server."
 		}
+		if h.missedClient && record.Hit == 0 && !h.Unsuited {
+			record = evidence.Fault{Miss: laterClientAdvice}
+		}
 		add(cmp.Or(h.written, h.Fault), record)
 	}
 	for _, f := range s.untargeted {
-		add(f, evidence.Fault{Obstacle: evidence.InSchedule, Why: "One of its targets matches no machines. Choose different targets."})
+		why := "One of its targets matches no machines. Choose different targets."
+		if targetsClients(f) && len(s.clients) > 0 {
+			why = laterClientAdvice
+		}
+		add(f, evidence.Fault{Obstacle: evidence.InSchedule, Why: why})
 	}
 	for _, f := range s.sim.planned {
 		if start, _ := f.Window(); start > r.Length {
@@ -252,10 +260,24 @@ func (s *Script) faultRecords(r *Result, hits []scriptHit) (all []evidence.Fault
 	return all
 }
 
+const laterClientAdvice = "It applies only to the clients that existed when it began, but a client was created later, " +
+	"as happens in each call to the script's Put or Get. Call Client before the fault, and send the requests through that client."
+
+func targetsClients(f sim.Fault) bool {
+	return slices.ContainsFunc(sim.TargetsOf(f), func(t sim.Target) bool { return t.Includes(sim.Clients) })
+}
+
+func anyCreatedDuring(clients []*ScriptClient, span sim.Span) bool {
+	start, end := span.Window()
+	end = cmp.Or(end, math.MaxInt64)
+	return slices.ContainsFunc(clients, func(c *ScriptClient) bool { return c != nil && start <= c.created && c.created < end })
+}
+
 // scriptHit records the effect of a fault in a script.
 type scriptHit struct {
 	sim.Hit
-	written sim.Fault // the fault as written in the script; nil if it came from the scenario
+	written      sim.Fault // the fault as written in the script; nil if it came from the scenario
+	missedClient bool      // whether it targets sim.Clients, and a client was created while it was active
 }
 
 // hits returns the effect of each fault in the script. Ending a fault for only some machines
@@ -270,12 +292,15 @@ func (s *Script) hits() (all []scriptHit) {
 	for _, h := range s.sim.world.Hits(slices.Concat(p.Messages, p.rareMessages)...) {
 		hit := scriptHit{Hit: h}
 		isRest := false
+		span, candidates := sim.Between(h.Fault.Window()), s.clients
 		if len(own) > 0 && own[0].fault == h.Fault {
 			isRest = own[0].isRest
 			hit.written = own[0].written
 			hit.MissedLeader = h.MissedLeader || own[0].missedLeader
+			span, candidates = own[0].span, s.clients[own[0].clients:]
 			own = own[1:]
 		}
+		hit.missedClient = targetsClients(cmp.Or(hit.written, h.Fault)) && anyCreatedDuring(candidates, span)
 		if !isRest {
 			all = append(all, hit)
 		}

@@ -263,16 +263,17 @@ func (s *Script) Applied(server node.ID) [][]byte {
 	return nil
 }
 
-// WaitForSameState advances virtual time until the given servers, or all servers if none are given,
-// are running and have the same state. It fails the test if this takes more than ten seconds.
+// WaitForSameState advances virtual time until the given servers, or the current members if none are
+// given, are running and have the same state. It fails the test if this takes more than ten seconds.
 // The built-in state machines are compared in full. A custom state machine is compared by its
 // [Script.State], and by its Hash() uint64 method if it has one.
 func (s *Script) WaitForSameState(servers ...node.ID) {
 	s.t.Helper()
-	if len(servers) == 0 {
-		servers = s.servers
-	}
+	followsMembers := len(servers) == 0
 	same := func() bool {
+		if followsMembers { // the membership may change during the wait
+			servers = s.sim.currentMembers()
+		}
 		return !slices.ContainsFunc(servers, func(id node.ID) bool {
 			return s.sim.world.Handler(id) == nil || s.State(id) != s.State(servers[0]) || s.checksum(id) != s.checksum(servers[0])
 		})

@@ -329,7 +329,16 @@ func (r *Result) explainAssumptions() {
 		return
 	}
 	headline, _, _ := strings.Cut(r.Violation, "\n")
-	r.Violation = headline + r.whyBeyondRepair() + r.whyLeasesUnsafe() + r.Violation[len(headline):]
+	r.Violation = headline + r.shortcutSuffix() + r.whyBeyondRepair() + r.whyLeasesUnsafe() + r.Violation[len(headline):]
+}
+
+// shortcutSuffix returns a sentence to append to the violation if the run uses a setting such as
+// reads=local. Otherwise, it returns "".
+func (r *Result) shortcutSuffix() string {
+	if settings := shortcutsIn(r.plan.Settings); settings != "" {
+		return ". This run uses " + settings
+	}
+	return ""
 }
 
 // whyBeyondRepair returns a sentence to append to the violation if a majority of the members had

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"quorumlab/lab"
 	"quorumlab/sim"
@@ -50,4 +51,22 @@ func TestLease(t *testing.T) {
 		_, answered := s.Client(old).TryGet("x")
 		assert.False(t, answered)
 	})
+}
+
+// If the clock of an isolated leader is far too slow, the leader trusts its read lease even after its
+// successor has overwritten x.
+func TestSlowClockOutlastsLease(t *testing.T) {
+	cluster := lab.Scenario{
+		Name:          "slow-clock",
+		Protocols:     []lab.Protocol{lab.Raft},
+		Settings:      lab.Settings{Reads: lab.ReadLease},
+		WantViolation: "Linearizability",
+	}.Script(t)
+	cluster.Put("x", "1")
+	cluster.Wait(time.Second)
+	old := cluster.Leader()
+	cluster.Begin(sim.ClockDrift{Target: sim.Leader, Rate: -0.9})
+	cluster.Cut(sim.Leader)
+	cluster.Client(cluster.WaitForLeader(old)).Put("x", "2")
+	require.Equal(t, "1", cluster.Client(old).Get("x"))
 }

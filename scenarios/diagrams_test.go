@@ -118,3 +118,18 @@ func TestDiagramOfCustomProtocol(t *testing.T) {
 		cluster.Wait(time.Second)
 	})
 }
+
+func TestDiagramOfDuplicateWrite(t *testing.T) {
+	scenario := lecture("duplicate-write", "Without deduplication, a retry is applied twice")
+	scenario.Protocols = []lab.Protocol{lab.Raft}
+	scenario.Workload = lab.CounterWorkload()
+	scenario.Set["deduplication"] = "off"
+	scenario.DiagramFrom = time.Second
+	scenario.WantViolation = "Linearizability"
+	scenario.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+		client := cluster.Client(cluster.WaitForLeader())
+		cluster.Wait(time.Second)
+		cluster.Begin(sim.OneMessage{From: "S1", To: "C1", Is: sim.Lost})
+		client.Do(rsm.Add(1))
+	})
+}

@@ -308,3 +308,23 @@ func independentCrashes(up, down, until time.Duration) func(*rand.Rand, int) sim
 		return faults
 	}
 }
+
+// What does a linearizable read cost across regions?
+//
+// With clients in five regions, a read through the log or a quorum travels to the leader, and then
+// waits for the leader's round trip to a majority. A read lease removes the second round trip. A local
+// read stays in the client's region, but may return a stale value.
+func TestGalleryRegionalReads(t *testing.T) {
+	results := gallery(t, comparison.Study{
+		Scenario: with(t, lab.Scenario{Servers: 5}, "regions=cloud", "leader=VA", "read-share=100%", "rate=100", "duration=5s"),
+		Vary:     comparison.Vary("reads", "log", "quorum", "lease", "local"),
+		Measure:  []comparison.Measure{comparison.P50},
+	})
+	for _, p := range lab.Protocols() {
+		median := func(mode string) float64 { return results.At(p, comparison.P50, mode).Value }
+		assert.InDelta(t, 2, median("local"), 0.2, "two messages of 1 ms within a region")
+		// The median client and the leader's majority are both in its second-nearest remote region.
+		assert.InDelta(t, 2*median("lease"), median("quorum"), 2)
+		assert.InDelta(t, median("quorum")+1, median("log"), 1, "one disk sync")
+	}
+}

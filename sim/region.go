@@ -83,13 +83,13 @@ func (r Regions) of(id node.ID) string {
 	return names[number%len(names)]
 }
 
-// distance returns the one-way latency between the regions of two machines, in nanoseconds.
-func (r Regions) distance(from, to node.ID) int64 {
+// Latency returns the one-way latency between the regions of two machines.
+func (r Regions) Latency(from, to node.ID) time.Duration {
 	if len(r.Servers) == 0 {
 		return 0
 	}
 	trip, _ := r.roundTrip(r.of(from), r.of(to))
-	return int64(trip / 2)
+	return trip / 2
 }
 
 // region returns the name of the region that a single-element target refers to. The "region:"

@@ -54,10 +54,10 @@ func TestRegions(t *testing.T) {
 
 func TestRegionsOfClientsByDefault(t *testing.T) {
 	regions := Regions{Servers: []string{"a", "b"}, RoundTrips: []RoundTrip{{"a", "b", 2 * ms}}}
-	require.Zero(t, regions.distance(1, 1001))
-	require.Zero(t, regions.distance(1002, 2))
-	require.EqualValues(t, ms, regions.distance(1, 1002))
-	require.Zero(t, Regions{}.distance(1, 2))
+	require.Zero(t, regions.Latency(1, 1001))
+	require.Zero(t, regions.Latency(1002, 2))
+	require.EqualValues(t, ms, regions.Latency(1, 1002))
+	require.Zero(t, Regions{}.Latency(1, 2))
 }
 
 // TestReorderingOverRegions checks that reordered messages are delayed in proportion to

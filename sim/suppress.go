@@ -21,7 +21,7 @@ func (w *World) beginSuppressed(a *activeFault, s *stream) {
 	w.begun = append(w.begun, a)
 	w.beginning = &a.tally
 	w.unresolved = a.claims
-	for _, t := range targetsOf(w.locate(a.fault)) {
+	for _, t := range TargetsOf(w.locate(a.fault)) {
 		w.resolve(t, s)
 	}
 	w.unresolved = nil

@@ -93,8 +93,8 @@ func (t Target) dependsOnRun() bool {
 	return t == Leader || t == Followers || slices.Contains(randomRoles, t) || t.isReference()
 }
 
-// targetsOf returns a fault's non-empty targets, in the order in which the fault resolves them.
-func targetsOf(f Fault) (all []Target) {
+// TargetsOf returns a fault's non-empty targets, in the order in which the fault resolves them.
+func TargetsOf(f Fault) (all []Target) {
 	for _, field := range fieldsOf(reflect.TypeOf(f)) {
 		if t, ok := field.of(f).(Target); ok && t != "" {
 			all = append(all, t)
@@ -106,7 +106,7 @@ func targetsOf(f Fault) (all []Target) {
 // rolesOf returns the elements of a fault's targets that may select different servers in different
 // runs.
 func rolesOf(f Fault) (all []Target) {
-	for _, t := range targetsOf(f) {
+	for _, t := range TargetsOf(f) {
 		for part := range t.Parts() {
 			if part.dependsOnRun() {
 				all = append(all, part)
@@ -209,7 +209,7 @@ func (w *World) claimsOf(group []*activeFault) (claims []*claim) {
 		if a.choice != nil {
 			candidates = w.members()
 		}
-		for _, t := range targetsOf(located) {
+		for _, t := range TargetsOf(located) {
 			for part := range t.Parts() {
 				c := &claim{fault: a, target: t, part: part, stops: t == traits.Stops && !traits.Triggered, settled: true}
 				c.servers = slices.DeleteFunc(slices.Clone(w.draw(part, &s, candidates)), func(m *machine) bool { return !m.isServer() })

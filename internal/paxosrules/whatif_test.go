@@ -19,6 +19,11 @@ var questions = []textbook.Question{
 	{Variant: variant("promises only a strictly higher ballot", "m Prepare) {\n	if m.Ballot < s.promised", "m Prepare) {\n	if m.Ballot <= s.promised")},
 	{Variant: variant("never catches up", "		s.Send(from, CatchUp{First: s.applied + 1})\n", ""), Loses: "liveness"},
 	{Variant: variant("forgets its promise", "s.promised = Ballot(d.Number())", "d.Number()"), Loses: "safety", Check: showsLostPromise},
+	{Variant: variant("counts acceptances of an earlier ballot", "s.role != node.LeaderRole || m.Ballot != s.ballot", "s.role != node.LeaderRole"),
+		Check: func(t *testing.T, report string) { assert.Contains(t, report, `breaks the rule "A Majority Accepts`) }},
+	{Variant: variant("raises its accepted ballots on restart", "	s.highest = s.promised\n	s.resetElectionTimer()",
+		"for i := range s.log {\nif p := &s.log[i].accepted; p.Ballot != 0 {\np.Ballot = s.promised\n}\n}\ns.highest = s.promised\ns.resetElectionTimer()"),
+		Loses: "safety", Check: func(t *testing.T, report string) { assert.Regexp(t, "restarts.*ballot.*ballot", report) }},
 }
 
 func showsLostPromise(t *testing.T, report string) {

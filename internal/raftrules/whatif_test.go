@@ -29,6 +29,12 @@ var questions = []textbook.Question{
 	{Variant: change("forgets its vote", "s.votedFor = d.ID()", "d.ID()"), Loses: "safety"},
 	{Variant: change("heartbeats skip the log check", "if m.PrevIndex >= s.base &&", "if len(m.Entries) > 0 && m.PrevIndex >= s.base &&"), Loses: "safety", Check: showsHarm},
 	{Variant: change("Figure 8", " && s.entry(n).Term == s.term", ""), Loses: "safety", Check: hasFewTerms},
+	// Only a bare quorum needs the follower that is stuck.
+	{Variant: change("ignores an old snapshot", "m InstallSnapshot) {\n", "m InstallSnapshot) {\nif m.LastIndex <= s.applied {\nreturn\n}\n"), Loses: "liveness"},
+	{Variant: change("a leader does not save its entries", "s.saveFrom(s.last())", ""), Loses: "safety", Check: func(t *testing.T, report string) {
+		showsHarm(t, report)
+		assert.NotRegexp(t, "slice bounds|unnamed timer", report)
+	}},
 }
 
 func showsHarm(t *testing.T, report string) {

@@ -20,6 +20,7 @@ type Diagram struct {
 	From        time.Duration // episodes that end before this time are skipped
 	Seed        uint64
 	Shrunk      bool   // whether the run was shrunk from the run with Seed
+	Settings    string // settings that disable a safeguard of the protocols, such as "reads=local"
 	Description string // not drawn; stored in SVG files
 	Runs        []*Run
 }
@@ -61,6 +62,8 @@ type Violation struct {
 	// index that the timeline is about, or zero.
 	Events []narrator.Event
 	Index  uint64
+	// HasDuplicates indicates that a request may have been applied again after Index.
+	HasDuplicates bool
 }
 
 // File is a file of a rendered diagram.

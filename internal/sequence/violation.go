@@ -16,7 +16,7 @@ import (
 const maxShownInFull = 40
 
 // selectViolation selects the events that lead up to the violation in a run, if there is one.
-func (e *Episode) selectViolation(time.Duration) bool {
+func (e *Episode) selectViolation(from time.Duration) bool {
 	v := e.Violation
 	if v == nil {
 		return false
@@ -44,6 +44,9 @@ func (e *Episode) selectViolation(time.Duration) bool {
 	// Like the report, a diagram that is too long omits the most distant causes.
 	maxDistance := [...]int{Everything: math.MaxInt, WithoutWrite: 2, Condensed: 1, Minimal: 1}[e.detail]
 	for _, event := range v.Events {
+		if e.isScript() && event.At < from && from < v.At {
+			continue // the user chose a later start
+		}
 		if event.Distance <= maxDistance && (event.Call <= last || event.Incident != nil) {
 			e.chooseEvent(event)
 		}

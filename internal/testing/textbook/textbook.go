@@ -81,7 +81,7 @@ func (e Example) Test(t *testing.T, variants []Variant) (passed []string) {
 type Question struct {
 	Variant
 	Loses string // "safety", "liveness", or empty if the test must pass
-	// Check examines the failure report. If it is nil, the failure is not shrunk.
+	// Check examines the output. If it is nil, a failure is not shrunk.
 	Check func(t *testing.T, report string)
 }
 
@@ -96,7 +96,7 @@ func (e Example) Ask(t *testing.T, questions []Question) {
 	program := e.build(t, variants)
 	for i, q := range questions {
 		t.Run(q.Name, func(t *testing.T) {
-			out, passes := run(t, program, fmt.Sprint("TestVariant", i), fmt.Sprint("-shrink=", q.Check != nil))
+			out, passes := run(t, program, fmt.Sprint("TestVariant", i), fmt.Sprint("-shrink=", q.Check != nil), "-test.v")
 			t.Log(out)
 			require.Equal(t, q.Loses == "", passes)
 			if !passes {
@@ -120,7 +120,7 @@ func run(t *testing.T, program, test string, flags ...string) (output string, pa
 	return string(out), err == nil
 }
 
-// rulesTest is the default test with the paper's rules, which the examples' own tests disable.
+// rulesTest is the default test with the paper's rules, which the examples' own tests do not enforce.
 const rulesTest = `
 func TestRules%d(t *testing.T) {
 	lab.Test(t, lab.Scenario{Protocols: []lab.Protocol{variant.Protocol}})

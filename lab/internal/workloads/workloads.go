@@ -4,7 +4,6 @@ package workloads
 
 import (
 	"bytes"
-	"encoding/binary"
 	"math/rand/v2"
 	"strconv"
 
@@ -133,54 +132,4 @@ func ReadFor(write workload.Invocation) func(key string) workload.Invocation {
 		}
 	}
 	return nil
-}
-
-// DecodeKeyValue converts an operation whose input and output are a quoted [rsm.KeyValue] command
-// and result to an operation of [linearizability.KeyValue]. It returns false if either is malformed.
-func DecodeKeyValue(op linearizability.Operation) (linearizability.Operation, bool) {
-	raw, _ := op.Input.(linearizability.Command)
-	command, err := strconv.Unquote(raw.Text)
-	if err != nil {
-		return op, false
-	}
-	op.Key, op.Input = keyValueInput([]byte(command))
-	if op.Input == nil || op.Outcome != linearizability.OutcomeOK {
-		return op, op.Input != nil
-	}
-	quoted, _ := op.Output.(string)
-	encoded, _ := strconv.Unquote(quoted) // an empty result fails to decode
-	result, err := rsm.DecodeKeyValueResult([]byte(encoded))
-	op.Output = nil
-	if result.Found {
-		op.Output = result.Value
-	} else if _, isSwap := op.Input.(linearizability.CompareAndSwap); isSwap {
-		op.Output = result.Swapped
-	}
-	return op, err == nil
-}
-
-// keyValueInput returns the key and the input of a command. The input is nil if the command is
-// malformed. Package rsm does not export its operation codes, so we compare encodings.
-func keyValueInput(command []byte) (key string, input linearizability.Input) {
-	var arguments [3]string
-	rest := command[min(1, len(command)):]
-	for i := range arguments {
-		length, n := binary.Uvarint(rest)
-		if n <= 0 || length > uint64(len(rest)-n) {
-			break
-		}
-		arguments[i], rest = string(rest[n:][:length]), rest[n:][length:]
-	}
-	key, first, second := arguments[0], arguments[1], arguments[2]
-	switch {
-	case bytes.Equal(command, rsm.Get(key)):
-		input = linearizability.Read{}
-	case bytes.Equal(command, rsm.Put(key, first)):
-		input = linearizability.Write{Value: first}
-	case bytes.Equal(command, rsm.PutIfAbsent(key, first)):
-		input = linearizability.CompareAndSwap{New: first}
-	case bytes.Equal(command, rsm.CompareAndSet(key, first, second)):
-		input = linearizability.CompareAndSwap{Old: first, New: second}
-	}
-	return key, input
 }

@@ -1,0 +1,120 @@
+package workloads
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+	"strconv"
+
+	"quorumlab/internal/text/names"
+	"quorumlab/linearizability"
+	"quorumlab/rsm"
+)
+
+// Decoder translates the raw commands that a script sends to a built-in state machine into the
+// operations of the corresponding model.
+type Decoder struct {
+	Model linearizability.Model
+
+	empty  rsm.StateMachine // in the model's initial state
+	input  func(command []byte) (key string, input linearizability.Input)
+	output func(input linearizability.Input, result []byte) (any, error)
+}
+
+// DecoderFor returns the decoder for a key-value store or a counter, and nil for other machines.
+func DecoderFor(machine rsm.StateMachine) *Decoder {
+	switch machine.(type) {
+	case *rsm.KeyValue:
+		return &Decoder{linearizability.KeyValue(), rsm.NewKeyValue(), keyValueInput, keyValueOutput}
+	case *rsm.Counter:
+		return &Decoder{linearizability.Counter(), rsm.NewCounter(), counterInput, counterOutput}
+	}
+	return nil
+}
+
+// Decode converts an operation whose input and output are a quoted command and result. It returns
+// false if either is malformed.
+func (d *Decoder) Decode(op linearizability.Operation) (linearizability.Operation, bool) {
+	raw, _ := op.Input.(linearizability.Command)
+	command, err := strconv.Unquote(raw.Text)
+	if err != nil {
+		return op, false
+	}
+	op.Key, op.Input = d.input([]byte(command))
+	if op.Input == nil || op.Outcome != linearizability.OutcomeOK {
+		return op, op.Input != nil
+	}
+	quoted, _ := op.Output.(string)
+	result, _ := strconv.Unquote(quoted) // an empty result fails to decode
+	op.Output, err = d.output(op.Input, []byte(result))
+	return op, err == nil
+}
+
+// Covers reports whether the model can check a raw history that starts in the given state. The
+// models start empty, have no malformed commands, and do not let a counter wrap around.
+func (d *Decoder) Covers(initial rsm.StateMachine, h linearizability.History) bool {
+	added := 0.0
+	for _, raw := range h {
+		op, ok := d.Decode(raw)
+		if !ok {
+			return false
+		}
+		if add, ok := op.Input.(linearizability.Add); ok {
+			added += math.Abs(float64(add.Delta))
+		}
+	}
+	return added < math.MaxInt64/2 && bytes.Equal(initial.Snapshot(), d.empty.Snapshot())
+}
+
+// keyValueInput returns the key and the input of a command. The input is nil if the command is
+// malformed. Package rsm does not export its operation codes, so we compare encodings.
+func keyValueInput(command []byte) (key string, input linearizability.Input) {
+	var arguments [3]string
+	rest := command[min(1, len(command)):]
+	for i := range arguments {
+		length, n := binary.Uvarint(rest)
+		if n <= 0 || length > uint64(len(rest)-n) {
+			break
+		}
+		arguments[i], rest = string(rest[n:][:length]), rest[n:][length:]
+	}
+	key, first, second := arguments[0], arguments[1], arguments[2]
+	switch {
+	case bytes.Equal(command, rsm.Get(key)):
+		input = linearizability.Read{}
+	case bytes.Equal(command, rsm.Put(key, first)):
+		input = linearizability.Write{Value: names.EscapeBinary(first)}
+	case bytes.Equal(command, rsm.PutIfAbsent(key, first)):
+		input = linearizability.CompareAndSwap{New: names.EscapeBinary(first)}
+	case bytes.Equal(command, rsm.CompareAndSet(key, first, second)):
+		input = linearizability.CompareAndSwap{Old: names.EscapeBinary(first), New: names.EscapeBinary(second)}
+	}
+	return names.EscapeBinary(key), input
+}
+
+func keyValueOutput(input linearizability.Input, encoded []byte) (any, error) {
+	result, err := rsm.DecodeKeyValueResult(encoded)
+	switch input.(type) {
+	case linearizability.CompareAndSwap:
+		return result.Swapped, err
+	case linearizability.Read:
+		if result.Found {
+			return names.EscapeBinary(result.Value), err
+		}
+	}
+	return nil, err
+}
+
+// counterInput is like keyValueInput, for a counter.
+func counterInput(command []byte) (key string, input linearizability.Input) {
+	delta, _ := binary.Varint(command[min(1, len(command)):])
+	switch {
+	case bytes.Equal(command, rsm.ReadCounter()):
+		input = linearizability.Read{}
+	case bytes.Equal(command, rsm.Add(delta)):
+		input = linearizability.Add{Delta: delta}
+	}
+	return "", input
+}
+
+func counterOutput(_ linearizability.Input, result []byte) (any, error) { return decodeCounter(result) }
