@@ -174,7 +174,9 @@ func (r *Result) badEnd(message string) expect.Outcome {
 // up to the given time. The subject labels the failure in plots.
 func (r *Result) brokenBy(symptom expect.Symptom, message string, at time.Duration, text, subject string) expect.Outcome {
 	start := r.Messages.Journal.Of(message).Start()
-	text += ":\n" + r.Messages.Journal.StoryUntil(message, at) + r.faultsBetween(start, at)
+	if !r.Messages.Journal.Of(message).Undelivered { // otherwise, only the network can show the loss
+		text += ":\n" + r.Messages.Journal.StoryUntil(message, at) + r.faultsBetween(start, at)
+	}
 	return expect.Outcome{
 		Status: expect.Broken, At: at, Text: text, Subject: subject, Since: start, Symptom: symptom,
 		Rejected: blame.Body(message).Subject,
@@ -325,8 +327,13 @@ func (r *Result) violationHasMessageTimeline() bool {
 		_, endless := r.Messages.Journal.Endless()
 		return endless
 	}
-	broken := r.brokenExpectations()
-	return r.Failure.Judge == Expected && len(broken) > 0 && broken[0].aboutEffects
+	x, _ := r.failedExpectation()
+	for _, m := range x.Rejected.Messages {
+		if x.Symptom != expect.DuplicateEffect && r.Messages.Journal.Of(m.Body).Undelivered {
+			return false
+		}
+	}
+	return x.aboutEffects
 }
 
 // panickedMessage returns the message that a consumer handler was processing when it panicked, and

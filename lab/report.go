@@ -167,13 +167,13 @@ func (r *Result) describeWrongResponse() string {
 	case why.Wrong.Outcome == 0:
 		return ""
 	case r.queueRequests != nil:
-		return linearizable + ": " + lowerFirst(r.explainQueueOrder())
+		return linearizable + ": " + names.LowerFirst(r.explainQueueOrder())
 	// The explanation is based on a reduced history, so the alternative responses that it suggests
 	// may not be valid in the full history.
 	case why.OfCore && len(r.operationsInViolation()) > 0:
 		return linearizable + ": no sequential order explains these results: " + r.describeResponses(r.operationsInViolation())
 	case wrong == nil || why.OfCore || why.Unseen || why.Failed.Outcome != 0 || len(why.Because) == 0:
-		return linearizable + ": " + lowerFirst(r.withDecodedValues(why))
+		return linearizable + ": " + names.LowerFirst(r.withDecodedValues(why))
 	}
 	if r.checksDecoded {
 		wrong, _ = r.decodeOperation(wrong)
@@ -532,7 +532,7 @@ func fieldLines(name string, value any) []string {
 		var lines []string
 		for _, field := range reflect.VisibleFields(v.Type()) {
 			if field.IsExported() && !field.Anonymous {
-				fieldName := strings.TrimPrefix(name+"."+lowerFirst(field.Name), ".")
+				fieldName := strings.TrimPrefix(name+"."+names.LowerFirst(field.Name), ".")
 				lines = append(lines, fieldLines(fieldName, v.FieldByIndex(field.Index).Interface())...)
 			}
 		}
@@ -566,17 +566,6 @@ func phrase(value any) string {
 		parts = append(parts[:maxParts], "…")
 	}
 	return strings.Join(parts, ", ")
-}
-
-// lowerFirst converts the first letter of name to lower case, unless name is an acronym such as
-// TTL.
-func lowerFirst(name string) string {
-	if len(name) > 1 && name == strings.ToUpper(name) {
-		return name
-	}
-	runes := []rune(name)
-	runes[0] = unicode.ToLower(runes[0])
-	return string(runes)
 }
 
 // describeAddedConsumers identifies the clients that a report mentions but the test did not declare.

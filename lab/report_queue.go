@@ -41,6 +41,10 @@ func (r *Result) addMessageTimeline(g *causal.Graph, c *narrator.Case) {
 		c.Since = job.Start
 		c.Message.Events = append(c.Message.Events, r.latencyEvent(g, lives, path, job))
 	}
+	if len(c.Message.Events) == 0 { // the service does not use the commands of package mq
+		c.Message = nil
+		return
+	}
 	if c.Topic != narrator.Safety {
 		return
 	}

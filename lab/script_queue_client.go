@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/queue/lifecycle"
 	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab/internal/schedules"
@@ -274,7 +275,7 @@ func (r *Request) queueText() string {
 func (s *Script) describeCommand(command mq.Command) string {
 	switch c := command.(type) {
 	case mq.DeclareQueue:
-		return fmt.Sprintf("declare queue %q%s", c.Queue, describeQueueOptions(c.Options))
+		return fmt.Sprintf("declare queue %q%s", c.Queue, lifecycle.DescribeOptions(c.Options))
 	case mq.DeclareLog:
 		return fmt.Sprintf("declare log %q%s", c.Log, describeOptions(c.Options))
 	case mq.DeclareExchange:
@@ -395,16 +396,6 @@ func describeOptions(options any) string {
 		return " with " + text
 	}
 	return ""
-}
-
-// describeQueueOptions is like describeOptions, but quotes the dead-letter queue and prints the
-// Overflow option by name. That option's type has no String method, because adding one would change
-// the error responses in saved runs.
-func describeQueueOptions(o mq.QueueOptions) string {
-	return strings.NewReplacer(
-		fmt.Sprint("overflow ", mq.RejectPublish), "overflow RejectPublish",
-		"deadLetters "+o.DeadLetters, fmt.Sprintf("dead-letter queue %q", o.DeadLetters),
-	).Replace(describeOptions(o))
 }
 
 func describeBody(body []byte) string {

@@ -305,6 +305,14 @@ func (e Explanation) text(clientName func(int) string, core string, withTimes bo
 	if len(e.Instead) == 0 {
 		return strings.TrimSpace(text.String())
 	}
+	failedWrite := ""
+	if !e.unwritten && e.Failed.Outcome != 0 {
+		failedWrite = fmt.Sprintf(" The response would be correct if the %s had taken effect, but that operation was reported as failed%s.",
+			name(&e.Failed), at(e.Failed.Return))
+	}
+	if e.OfCore { // the responses that would suit the core may be wrong in the whole history
+		return text.String() + "No order explains that response." + failedWrite
+	}
 	subject := "It"
 	if e.unwritten && e.Failed.Outcome != 0 { // the previous sentence is about the failed write
 		subject = "The " + name(&e.Wrong)
@@ -316,7 +324,7 @@ func (e Explanation) text(clientName func(int) string, core string, withTimes bo
 		fmt.Fprintf(&text,
 			", as the %s did. The two reads must agree, because all earlier writes had completed before either read began",
 			name(e.otherRead))
-	} else if e.incomplete && !e.OfCore {
+	} else if e.incomplete {
 		text.WriteString(", for example")
 	}
 	if spansKeys { // no single earlier operation determines the response
@@ -332,9 +340,5 @@ func (e Explanation) text(clientName func(int) string, core string, withTimes bo
 		fmt.Fprintf(&text, ", %s the %s %s returned %s%s", word, name(op), had, op.Answer(), at(op.Return))
 	}
 	text.WriteString(".")
-	if !e.unwritten && e.Failed.Outcome != 0 {
-		fmt.Fprintf(&text, " The response would be correct if the %s had taken effect, but that operation was reported as failed%s.",
-			name(&e.Failed), at(e.Failed.Return))
-	}
-	return text.String()
+	return text.String() + failedWrite
 }

@@ -133,6 +133,10 @@ func (r Report) writeReason(text *strings.Builder) {
 	if r.Order == nil {
 		return
 	}
+	if len(r.Core) < r.recorded {
+		r.writeReducedReason(text)
+		return
+	}
 	states := make(map[object]any)
 	state := func(op *Operation) any {
 		if value, known := states[r.model.objectOf(op)]; known {
@@ -144,17 +148,7 @@ func (r Report) writeReason(text *strings.Builder) {
 		op := &r.Core[i]
 		states[r.model.objectOf(op)], _ = r.model.apply(state(op), op.Input)
 	}
-	if len(r.Core) < r.recorded { // operations omitted from the counterexample may have changed the value
-		text.WriteString("Considering only the operations in the table:\n")
-	}
 	switch hasOneValue := len(r.Core) > 0 && !r.hasManyObjects(); {
-	case len(r.Order) == 0 && len(r.Core) < r.recorded:
-		// The model's initial value may contradict an omitted write, such as the user's initial state.
-		text.WriteString("No operation can come first, because each candidate needs an earlier operation to explain its response:\n")
-		for _, i := range r.afterOrder() {
-			fmt.Fprintf(text, "  %v returned %s\n", r.subject(&r.Core[i]), r.Core[i].Answer())
-		}
-		return
 	case len(r.Order) == 0 && hasOneValue:
 		fmt.Fprintf(text, "The initial value is %s, so no operation can come first:\n", formatValue(state(&r.Core[0])))
 	case len(r.Order) == 0:
@@ -170,6 +164,20 @@ func (r Report) writeReason(text *strings.Builder) {
 		op := &r.Core[i]
 		_, answer := r.model.apply(state(op), op.Input)
 		fmt.Fprintf(text, "  %v returned %s instead of %s\n", r.subject(op), op.Answer(), formatValue(answer))
+	}
+}
+
+// writeReducedReason is like writeReason, but names no state or correct response, because those may
+// depend on the operations that the counterexample omits.
+func (r Report) writeReducedReason(text *strings.Builder) {
+	text.WriteString("Considering only the operations in the table:\n")
+	if len(r.Order) == 0 {
+		text.WriteString("No operation can come first, because each candidate needs an earlier operation to explain its response:\n")
+	} else {
+		text.WriteString("Once the operations are applied in the order shown, none of the remaining operations can come next:\n")
+	}
+	for _, i := range r.afterOrder() {
+		fmt.Fprintf(text, "  %v returned %s\n", r.subject(&r.Core[i]), r.Core[i].Answer())
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 // history, because few are ever drawn, so we repeat the check to recover it.
 
 const (
+	maxInFull     = 16
 	excerptLength = 10
 	orderingTime  = time.Minute
 
@@ -77,7 +78,13 @@ func Witness(report Report, h History, why Explanation, request witness.Request)
 	switch {
 	case report.Verdict == VerdictViolation && len(report.Core) > 0:
 		e := s.explanation(why)
-		return func(limit int) *witness.Figure { return s.violation(e, limit) }
+		whole, ofWhole, isShort := s.unreduced(why)
+		return func(limit int) *witness.Figure {
+			if isShort && s.recorded <= limit {
+				return whole.violation(ofWhole, limit)
+			}
+			return s.violation(e, limit)
+		}
 	case report.Verdict == VerdictOK && report.model.apply != nil:
 		return s.valid(h.expandConsumes())
 	}
@@ -86,7 +93,6 @@ func Witness(report Report, h History, why Explanation, request witness.Request)
 
 // valid implements Witness for a history without a violation.
 func (s selector) valid(h History) func(int) *witness.Figure {
-	const maxInFull = 16
 	busiest := s.busiestObject(h)
 	if len(busiest) == 0 {
 		return nil
@@ -340,6 +346,23 @@ func (s selector) explanation(e Explanation) Explanation {
 	ofCore.OfCore = true
 	ofCore.Unseen, ofCore.unwritten, ofCore.Failed = e.Unseen, e.unwritten, e.Failed
 	return ofCore
+}
+
+// unreduced returns a selector and an explanation for the object's whole history instead of the core.
+// It returns false if that history is long, or if its figure would blame another operation than e.
+func (s selector) unreduced(e Explanation) (selector, Explanation, bool) {
+	if s.recorded > maxInFull || s.whole.len() == 0 || len(s.Core) == s.recorded || s.Sequential {
+		return s, e, false
+	}
+	s.Core, s.Order, s.Renumbered = s.model.normalize(s.whole.history()), nil, false
+	s.explain(startBudget(explainingTime))
+	if s.Order == nil {
+		return s, e, false
+	}
+	if e.OfCore || e.Wrong.Outcome == 0 {
+		return s, s.explainCore(), true
+	}
+	return s, e, slices.Contains(inOrder(s.Core, s.afterOrder()), e.Wrong)
 }
 
 // violation returns the figure of the core. If the core is too large, the figure shows the end of

@@ -75,7 +75,7 @@ Exit codes: 0 stopped with Ctrl-C, 2 bad input or server failure. With --drill:
 	c.Flags().StringVar(&o.TLS, "tls", "", "encrypt all connections with cert.pem, key.pem and ca.pem from `DIR`")
 	c.Flags().BoolVar(&o.Insecure, "insecure", false, "allow remote connections without --users or --tls; for testing only")
 	c.Flags().StringVar(&o.definitions, "definitions", "", "import virtual hosts, queues, exchanges and bindings from a RabbitMQ definitions `FILE`")
-	c.Flags().Var((*memoryLimit)(&o.Memory), "memory", "limit this process's memory to `SIZE`, such as 256MiB (default 2GiB, or half of the system's limit)")
+	c.Flags().Var((*memoryLimit)(&o.Memory), "memory", "target `SIZE` for this process's memory, such as 256MiB (default 2GiB, or half of the system's limit)")
 	c.Flags().DurationVar(&o.drill, "drill", 0, "kill servers for `TIME` while clients are active, then check the queue")
 	c.Flags().BoolVar(&child, withParent, false, "stop when standard input is closed")
 	_ = c.Flags().MarkHidden(withParent)

@@ -26,6 +26,10 @@ type pdfCanvas struct {
 	document      *fpdf.Fpdf
 	width, height vg.Length
 	fonts         map[string]bool // fonts that have already been embedded
+
+	// PDF draws a line of zero width as a hairline, whereas a vg.Canvas must omit it.
+	hidesLines bool
+	saved      []bool // hidesLines at each Push
 }
 
 func newPDF(width, height vg.Length, title string) *pdfCanvas {
@@ -36,7 +40,7 @@ func newPDF(width, height vg.Length, title string) *pdfCanvas {
 	document.SetCatalogSort(true)
 	document.SetTitle(strings.Map(basicPlane, Clean(title)), true)
 	document.AddPage()
-	canvas := &pdfCanvas{document, width, height, make(map[string]bool)}
+	canvas := &pdfCanvas{document: document, width: width, height: height, fonts: make(map[string]bool)}
 	vg.Initialize(canvas)
 	return canvas
 }
@@ -63,7 +67,10 @@ func (c *pdfCanvas) operate(operator string, operands ...vg.Length) {
 
 func (c *pdfCanvas) Size() (width, height vg.Length) { return c.width, c.height }
 
-func (c *pdfCanvas) SetLineWidth(width vg.Length) { c.operate("w", width) }
+func (c *pdfCanvas) SetLineWidth(width vg.Length) {
+	c.hidesLines = width <= 0
+	c.operate("w", max(width, 0))
+}
 
 func (c *pdfCanvas) SetLineDash(dashes []vg.Length, offset vg.Length) {
 	c.document.RawWriteStr(fmt.Sprintf("%.2f %.2f d", dashes, offset))
@@ -89,11 +96,22 @@ func (c *pdfCanvas) Translate(by vg.Point) { c.operate("cm", 1, 0, 0, 1, by.X, b
 
 func (c *pdfCanvas) Scale(x, y float64) { c.operate("cm", vg.Length(x), 0, 0, vg.Length(y), 0, 0) }
 
-func (c *pdfCanvas) Push() { c.operate("q") }
+func (c *pdfCanvas) Push() {
+	c.saved = append(c.saved, c.hidesLines)
+	c.operate("q")
+}
 
-func (c *pdfCanvas) Pop() { c.operate("Q") }
+func (c *pdfCanvas) Pop() {
+	last := len(c.saved) - 1
+	c.hidesLines, c.saved = c.saved[last], c.saved[:last]
+	c.operate("Q")
+}
 
-func (c *pdfCanvas) Stroke(path vg.Path) { c.paint(path, "S") }
+func (c *pdfCanvas) Stroke(path vg.Path) {
+	if !c.hidesLines {
+		c.paint(path, "S")
+	}
+}
 
 func (c *pdfCanvas) Fill(path vg.Path) { c.paint(path, "f") }
 

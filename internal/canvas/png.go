@@ -26,6 +26,7 @@ type pngCanvas struct {
 	img     *image.RGBA
 	context *gg.Context // the embedded Canvas's drawing context
 	ink     color.Color
+	saved   []color.Color // the ink at each Push
 }
 
 // pixelPool recycles pixel buffers between canvases. Allocating several megabytes for each image
@@ -44,13 +45,25 @@ func newPNG(width, height vg.Length) *pngCanvas {
 	context := gg.NewContextForRGBA(img)
 	context.SetLineCapButt()
 	context.InvertY()
-	return &pngCanvas{vgimg.NewWith(vgimg.UseImageWithContext(img, context), vgimg.UseDPI(DotsPerInch)), img, context, color.Black}
+	canvas := vgimg.NewWith(vgimg.UseImageWithContext(img, context), vgimg.UseDPI(DotsPerInch))
+	return &pngCanvas{Canvas: canvas, img: img, context: context, ink: color.Black}
 }
 
 // SetColor implements vg.Canvas.
 func (c *pngCanvas) SetColor(ink color.Color) {
 	c.ink = ink
 	c.Canvas.SetColor(ink)
+}
+
+func (c *pngCanvas) Push() {
+	c.saved = append(c.saved, c.ink)
+	c.Canvas.Push()
+}
+
+func (c *pngCanvas) Pop() {
+	last := len(c.saved) - 1
+	c.ink, c.saved = c.saved[last], c.saved[:last]
+	c.Canvas.Pop()
 }
 
 // Fill implements vg.Canvas. It has fast paths for rectangles and discs, which make up most of a

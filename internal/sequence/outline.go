@@ -424,7 +424,6 @@ func foldedColumn(omitted []*Column, count int) *Column {
 func (e *Episode) outlinePanel(page Page) *Panel {
 	o := e.outline
 	p := &Panel{Name: e.Name, Notation: o.notation, Continues: page.end != 0}
-	p.Complete = e.Until != 0 && !p.Continues
 	initial := make(map[node.ID]Condition)
 	added := make(map[*Point]bool)
 	for _, c := range o.columns {

@@ -145,41 +145,11 @@ func (t *Table) configurationWarnings() (all []warning) {
 	if !t.comparesRaftAndPaxos() {
 		return all
 	}
-	all = append(all, t.differenceWarnings()...)
-	unexplained := slices.DeleteFunc(slices.Clone(t.Rows), t.hasKnownCause)
-	if slices.ContainsFunc(unexplained, t.mayShowLockstep) {
-		all = append(all, warning{
-			brief: "Constant delays can cause clients to run in lockstep.",
-			text:  "With constant delays, clients with no think time can lock into a fast or slow cycle. Verify the difference by adding jitter, such as latency=lognormal(2ms,0.05).",
-		})
-	}
-	return all
-}
-
-// hasKnownCause reports whether the difference in a row was explained by a control experiment that
-// changes a protocol rule.
-func (t *Table) hasKnownCause(row Row) bool {
-	return slices.ContainsFunc(t.findings(), func(f *finding) bool {
-		return f.explained != nil && f.explained.subject.rules != 0 && f.subject.row.index == row.index
-	})
+	return append(all, t.differenceWarnings()...)
 }
 
 func (r Row) differs() bool {
 	return slices.ContainsFunc(r.Differences, func(d Difference) bool { return d.Verdict == Different })
-}
-
-// mayShowLockstep reports whether the protocols differ in a row in which some clients have no think
-// time, and the network, disk and CPU delays are essentially constant. Such clients can fall into
-// lockstep, which may cause a spurious difference.
-func (t *Table) mayShowLockstep(row Row) bool {
-	s := scenarioForSeed(row.at.scenario, t.plan.study.FirstSeed).WithDefaults()
-	varies := func(d sim.Distribution) bool {
-		median, p99 := d.Typical()
-		return median != p99
-	}
-	neverPauses := func(l lab.Load) bool { return l.Sessions > 0 && l.Think == 0 }
-	jitters := varies(s.World.Network.Latency) || varies(s.World.Disk.Sync) || varies(s.World.CPU.PerMessage)
-	return row.differs() && !jitters && slices.ContainsFunc(s.Clients, neverPauses)
 }
 
 // savedOptions holds the options that the results report, but that the JSON encoding of

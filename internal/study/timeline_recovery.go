@@ -19,9 +19,13 @@ type runRecovery struct {
 	// the time at which the run's timeline ends.
 	at           float64
 	hasRecovered bool
+	// since is the start of the fault that precedes the dip, if that is a later fault than the first.
+	since float64
 }
 
-// recoveryTimes summarises the recovery times of the runs, in milliseconds on the timeline. The
+func (r runRecovery) duration() float64 { return r.at - r.since }
+
+// recoveryTimes summarises the recovery times of the runs, in milliseconds from the fault. The
 // percentiles cover only the affected runs, and are NaN if too few of these recover.
 type recoveryTimes struct {
 	BackAfter    Number `json:"backAfter"` // median
@@ -54,7 +58,7 @@ func (r recoveryTimes) median() Estimate {
 	var readings []reading
 	for _, run := range r.byRun {
 		if run.isAffected {
-			readings = append(readings, reading{value: run.at, atLeast: !run.hasRecovered})
+			readings = append(readings, reading{value: run.duration(), atLeast: !run.hasRecovered})
 		}
 	}
 	return distributionOfRuns(readings, make([]uint64, len(readings))).quantile(0.5)
@@ -66,7 +70,7 @@ func (r recoveryTimes) quantile(fraction float64) Number {
 	var times []float64
 	for _, run := range r.byRun {
 		if run.isAffected && run.hasRecovered {
-			times = append(times, run.at)
+			times = append(times, run.duration())
 		}
 	}
 	slices.Sort(times)
@@ -157,6 +161,11 @@ func (a aligned) leaderRecoveries() (byRun []runRecovery) {
 		if a.hasOnset && first < len(l.Leaderless.Ends) && l.Leaderless.Starts[first] < a.until[i] {
 			end := l.Leaderless.Ends[first]
 			r = runRecovery{isAffected: true, at: min(end, a.until[i]), hasRecovered: end < a.until[i]}
+			for _, f := range l.Faults {
+				if a.onset < f.Start && f.Start <= l.Leaderless.Starts[first] {
+					r.since = f.Start
+				}
+			}
 		}
 		byRun = append(byRun, r)
 	}
@@ -179,7 +188,11 @@ func (a aligned) followRun(i int, recoveryBy func(until float64) runRecovery) ru
 		if f.Start <= a.onset || f.Start >= a.until[i] {
 			continue
 		}
-		if r := recoveryBy(f.Start); r.isAffected && r.hasRecovered {
+		switch r := recoveryBy(f.Start); {
+		case !r.isAffected:
+			last.since = f.Start
+		case r.hasRecovered:
+			r.since = last.since
 			return r
 		}
 	}

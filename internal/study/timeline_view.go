@@ -83,7 +83,11 @@ func (t *Table) newTimelines() *timelines {
 // +Inf if they never do.
 func (ts *timelines) lateRecovery() (latest float64) {
 	for _, a := range ts.curves {
-		switch times := summariseRecovery(a.recoveries); {
+		fromZero := slices.Clone(a.recoveries)
+		for i := range fromZero {
+			fromZero[i].since = 0
+		}
+		switch times := summariseRecovery(fromZero); {
 		case times.Affected == 0:
 		case math.IsNaN(float64(times.BackAfterP90)):
 			return math.Inf(1)
@@ -230,8 +234,7 @@ func (t *Table) timelineNotes() (notes []string) {
 		return slices.ContainsFunc(all.recoveryTimes(m), func(r recoveryTimes) bool { return r.Unrecovered > 0 })
 	}
 	if slices.ContainsFunc(all.measures, endsEarly) {
-		longer := fmt.Sprint("duration=", 2*t.plan.positions[0].scenario.Duration)
-		notes = append(notes, "Some runs do not recover before their timeline ends. If the fault is temporary, try longer runs, as in "+s.howToSet(longer)+".")
+		notes = append(notes, "Some runs do not recover before their timeline ends.")
 	}
 	return append(notes, t.missingTimelines()...)
 }
@@ -372,7 +375,7 @@ func (t *Table) recoveryCells(curve int, o *outcome) []string {
 	run := slices.Index(all.curves[curve].runs, o.Timeline)
 	fill := func(cells []string, times recoveryTimes) {
 		if run >= 0 && times.byRun != nil && times.byRun[run].isAffected {
-			cells[0], cells[1] = Number(times.byRun[run].at).text(), strconv.FormatBool(times.byRun[run].hasRecovered)
+			cells[0], cells[1] = Number(times.byRun[run].duration()).text(), strconv.FormatBool(times.byRun[run].hasRecovered)
 		}
 	}
 	fill(cells, all.recoveries[curve].recoveryTimes)

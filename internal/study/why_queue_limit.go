@@ -199,13 +199,13 @@ func covered(spans []served.Span, period served.Span) (total time.Duration) {
 func (l load) queueLimit() (limit, sentence string) {
 	const (
 		publishers  = "the publishers"
-		allArrive   = "the publishers are the bottleneck: the consumers keep up with everything that is published."
+		allArrive   = "the publishers are the bottleneck: the consumers keep up."
 		manyExpired = 0.25
 		manyOverdue = 0.05
 	)
 	fallsBehind := max(l.Busy[critical.ConsumerWork], l.Busy[critical.Prefetch]) >= saturated || l.Queue.Dropped >= notable
 	switch machines, _ := l.bottlenecks(); {
-	case l.KeepsUp:
+	case l.KeepsUp && l.Busy[critical.ConsumerWork] < saturated:
 		return publishers, allArrive
 	case slices.Contains(machines, string(critical.ClientProcessor)):
 		return names.Join(machines, "and"), names.Join(machines, "and") + " " + isOrAre(machines) + " saturated."
@@ -218,7 +218,7 @@ func (l load) queueLimit() (limit, sentence string) {
 	case l.Busy[critical.ConsumerWork] >= saturated:
 		return string(critical.ConsumerWork), "the consumers are the bottleneck: at least one consumer is saturated."
 	case l.Busy[critical.Prefetch] >= saturated:
-		return string(critical.Prefetch), "the prefetch limit is the bottleneck: messages wait in the queue, because every consumer is at its limit."
+		return "the consumers or their prefetch", "messages wait in the queue while every consumer is at its prefetch limit."
 	case l.Busy[critical.PublisherWindow] >= saturated:
 		return string(critical.PublisherWindow), "the publishers are the bottleneck: they wait for publisher confirms before sending more."
 	case l.Queue.Away >= notable:

@@ -224,8 +224,8 @@ func (r *receiver) recordArrival(d mq.Delivery) {
 	stored.latest = max(stored.latest, d.Attempt)
 }
 
-// completeJournal returns the journal, after adding entries for confirmed messages that never
-// reached a consumer and for messages that are stuck in a loop.
+// completeJournal returns the journal, after marking the confirmed messages that never
+// reached a consumer and the messages that are stuck in a loop.
 func (d *driver) completeJournal() effects.Journal {
 	if !d.drained && !d.handlers.halted && d.HandlersAreBusy() {
 		d.markLoops()
@@ -233,13 +233,9 @@ func (d *driver) completeJournal() effects.Journal {
 	d.handlers.markSavedMessages()
 	for _, t := range d.messages.Messages {
 		if d.drained && t.Confirmed > 0 && t.Deliveries == 0 && t.Removed == 0 {
-			m := d.messageOf(t.Value)
-			sentence := fmt.Sprintf("Queue %s was empty, but no consumer had received %q", t.Queue, m.text)
-			if d.topology.Queues[t.Queue].Contract == mq.AtMostOnce {
-				sentence += ". The queue is at-most-once"
-			}
-			d.addStep(m.origin, effects.Step{At: d.drainedAt, Text: sentence})
-			m.life.Disturbed = true
+			life := d.messageOf(t.Value).life
+			life.Disturbed = true
+			life.Undelivered = true
 		}
 	}
 	return d.handlers.journal

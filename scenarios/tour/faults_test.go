@@ -17,6 +17,7 @@ func TestCrashAndPartition(t *testing.T) {
 	cut := sim.Between(3*time.Second, 4*time.Second)
 	lab.Test(t, lab.Scenario{
 		Name:     "faults",
+		Title:    "Both protocols recover from a leader crash and a partition",
 		Seeds:    1,
 		Duration: 5 * time.Second,
 		Clients:  []lab.Load{{Rate: 100}},

@@ -17,8 +17,12 @@ func TestConsumer(t *testing.T) {
 			job.Acknowledge()
 		}),
 	)
+	scenario.Title = "Each order is charged once, despite a consumer crash and a failover"
 	scenario.Seeds = 1
-	scenario.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(3*time.Second, 5*time.Second), Target: "C2"}}
+	scenario.Schedule = sim.Schedule{
+		sim.Crash{Span: sim.Between(2*time.Second, 4*time.Second), Target: "C2"},
+		sim.Crash{Span: sim.Between(6*time.Second, 8*time.Second), Target: sim.Leader},
+	}
 	scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
 	lab.Test(t, scenario)
 }

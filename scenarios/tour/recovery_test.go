@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"quorumlab/lab"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -24,5 +26,6 @@ func TestRecovery(t *testing.T) {
 		cluster.Wait(120 * time.Millisecond)
 		cluster.Begin(sim.Expiry{Target: "S3"}) // the server without the write times out first
 		cluster.Wait(time.Second)
+		require.Contains(t, cluster.State(3), "y=2") // the write survived
 	})
 }

@@ -14,6 +14,7 @@ import (
 func TestSlowElection(t *testing.T) {
 	crash := sim.Crash{Span: sim.Between(time.Second, 3*time.Second), Target: sim.Leader}
 	results := comparison.Test(t, comparison.Study{
+		Title: "On a slow network, split votes lengthen Raft's outage",
 		Scenario: lab.Scenario{
 			Duration: 4 * time.Second,
 			Clients:  []lab.Load{{Rate: 20}},

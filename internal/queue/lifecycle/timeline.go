@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,8 +16,8 @@ import (
 	"quorumlab/internal/simulation/hosts"
 	"quorumlab/internal/simulation/narrator"
 	"quorumlab/internal/text/digits"
+	"quorumlab/internal/text/names"
 	"quorumlab/mq"
-	"quorumlab/mq/reference"
 	"quorumlab/rsm"
 	"quorumlab/sim"
 )
@@ -155,10 +156,32 @@ func queueOf(s *Stage) string {
 // addDeclaration adds the options of a queue, which determine what should happen to its messages.
 func (t *timeline) addDeclaration(x *Exchange) {
 	c := x.Command.(mq.DeclareQueue)
-	options := strings.Trim(strings.TrimPrefix(reference.Text(c.Options), "QueueOptions"), "{}")
-	if options != "" {
-		t.add(x.Requests[0], "", "%s declares the queue %s with %s.", t.hosts.Of(x.Client), quoted(c.Queue), options)
+	if options := DescribeOptions(c.Options); options != "" {
+		t.add(x.Requests[0], "", "%s declares the queue %s%s.", t.hosts.Of(x.Client), quoted(c.Queue), options)
 	}
+}
+
+// DescribeOptions returns a suffix such as " with lease 1s", or "" if a queue has the default options.
+func DescribeOptions(o mq.QueueOptions) string {
+	var parts []string
+	for field, value := range reflect.ValueOf(o).Fields() {
+		switch {
+		case value.IsZero():
+		case field.Name == "DeadLetters":
+			parts = append(parts, fmt.Sprintf("dead-letter queue %q", o.DeadLetters))
+		case field.Name == "DeliveryLimit" && o.DeliveryLimit == mq.NoDeliveryLimit:
+			parts = append(parts, "no delivery limit")
+		// Overflow has no String method, because adding one would change the errors in saved runs.
+		case field.Name == "Overflow" && o.Overflow == mq.RejectPublish:
+			parts = append(parts, "overflow RejectPublish")
+		default:
+			parts = append(parts, fmt.Sprint(names.LowerFirst(field.Name), " ", value))
+		}
+	}
+	if parts == nil {
+		return ""
+	}
+	return " with " + strings.Join(parts, ", ")
 }
 
 func (t *timeline) addPublish(s *Stage, isRepeated bool) {

@@ -341,7 +341,7 @@ func (w *waits) describeClient(client node.ID, one *wait) (states []string) {
 		return states
 	}
 	var own, others periods
-	bodies := make(map[string]bool)
+	var bodies []string
 	for _, work := range w.worked {
 		p := periods{{Start: work.Began, End: work.Ended}}.without(paused).without(down)
 		switch {
@@ -350,11 +350,15 @@ func (w *waits) describeClient(client node.ID, one *wait) (states []string) {
 			own = append(own, p...)
 		default:
 			others = append(others, p...)
-			bodies[work.Value] = true
+			bodies = names.AppendNew(bodies, work.Value)
 		}
 	}
 	add(own, "was processing it")
-	add(others, "was busy with %s", names.Count(len(bodies), "other message"))
+	if len(bodies) == 1 {
+		add(others, "was busy with the message %s", quoted(bodies[0]))
+	} else {
+		add(others, "was busy with %s", names.Count(len(bodies), "other message"))
+	}
 	// An idle consumer may be at its prefetch limit, or in a handler that never returns.
 	held, inTransit, first, count := w.heldBy(client, one)
 	switch {

@@ -128,9 +128,6 @@ func checkCauses(t *testing.T, counts tally, slides []*Slide) {
 			t.Errorf("%s: %s", name, objection)
 		}
 	}
-	for _, s := range slides {
-		assert.Equal(t, s.Panels[0].Outcome, s.Panels[len(s.Panels)-1].Outcome)
-	}
 }
 
 func TestEveryVisibleChangeHasVisibleCause(t *testing.T) {

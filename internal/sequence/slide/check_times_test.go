@@ -186,37 +186,3 @@ func (k *checker) countRoundTrips(b timeBreak) (longest int) {
 	}
 	return longest
 }
-
-// checkElapsed checks that the time in the corner of a panel runs from a drawn event to the
-// election, commit or response that it names.
-func (k *checker) checkElapsed() {
-	i := slices.IndexFunc(k.panels, func(p *panel) bool { return p.Outcome != "" })
-	if i < 0 {
-		return
-	}
-	last := k.panels[i]
-	k.count("elapsed times")
-	var starts, ends []time.Duration
-	for _, p := range k.panels {
-		for _, c := range p.Columns {
-			// A failover is timed from a fault or the old leader's last message, and a write from its request.
-			if len(starts) == 0 || last.Outcome == "to elect" && c.Kind != sequence.ElectionColumn {
-				starts = append(starts, timesOf(p, c)...)
-			}
-		}
-		for _, at := range p.Points {
-			switch {
-			case last.Outcome == "to elect" && at.Mark == sequence.Elected,
-				last.Outcome == "to commit" && at.Mark == sequence.Commit,
-				last.Outcome == "to respond" && !k.isServer(at.Machine):
-				ends = append(ends, at.At)
-			}
-		}
-	}
-	for _, start := range starts {
-		if slices.ContainsFunc(ends, func(end time.Duration) bool { return states(last.Elapsed, end-start) }) {
-			return
-		}
-	}
-	k.fail("time", "%q %s, but the episode starts at one of %v and ends at one of %v", last.Elapsed, last.Outcome, starts, ends)
-}

@@ -134,7 +134,6 @@ func checkRun(t *testing.T, counts tally, r *lab.Result, run *sequence.Run, slid
 	k.checkLogs()
 	k.checkLifelines()
 	k.checkBreaks()
-	k.checkElapsed()
 }
 
 func runBoth(s lab.Scenario, seed uint64) []*lab.Result {

@@ -145,12 +145,9 @@ func TestViolationOfExpectationHasNoExactTime(t *testing.T) {
 	assert.Contains(t, textsOf(slides[len(slides)-1]), "by now")
 }
 
-// With a latency of 5 ms, one round trip and two syncs elect the leader. The old leader's last
-// heartbeat is not drawn, so it must not count.
-func TestElectionIsTimedFromTheDrawnFault(t *testing.T) {
+// A headline duration would present one run as a measurement.
+func TestDiagramHasNoHeadlineDuration(t *testing.T) {
 	s := onlySlide(t, staged(sim.Expiry{Instant: sim.At(740 * ms), Target: "S3", Timer: "0"}))
-	for _, p := range s.Panels {
-		require.Equal(t, "to elect", p.Outcome, p.Name)
-		assert.Regexp(t, `^1\d ms$`, p.Elapsed, p.Name)
-	}
+	assert.NotContains(t, textsOf(s), "to elect")
+	assert.NotContains(t, textsOf(s), "later events")
 }

@@ -177,11 +177,6 @@ func (n *narrator) effectsOf(s *step) (effects []string) {
 }
 
 func (n *narrator) describeSend(m *causal.Journey) string {
-	voter, ok := m.Body.(node.Voter)
-	isVote := ok && voter.Votes() && !n.hasSlots()
-	if status := n.StatusAfter(m.Cause); isVote && n.termOfVote(m) == status.Term {
-		return "votes for " + n.name(m.To) + inTerm(status)
-	}
 	return fmt.Sprintf("sends %s to %s", n.message(m.Body), n.name(m.To))
 }
 

@@ -234,7 +234,7 @@ func (n *narrator) reasonInState(request *causal.Journey) outcome {
 	case other != 0:
 		return because("it has already voted for "+n.name(other), "they have already voted for "+n.name(other))
 	case voter.Role == node.CandidateRole && voter.Term == candidate.Term:
-		return because("it is a candidate too", "they are candidates too")
+		return outcome{singular: " while it is a candidate too", plural: " while they are candidates too"}
 	}
 	return outcome{}
 }

@@ -3,7 +3,6 @@ package resultpage
 import (
 	"fmt"
 	"path/filepath"
-	"reflect"
 	"runtime"
 	"slices"
 	"sync"
@@ -110,34 +109,4 @@ func callStack() (stack []runtime.Frame) {
 			return stack
 		}
 	}
-}
-
-// cleanUpLast is like t.Cleanup, but f also runs after the cleanup functions that are already
-// registered. Those can still fail the test, as mocks and leak detectors do.
-//
-// Package testing has no hook for a test's final result, so we reorder its private list. If a Go
-// release changes these fields, f keeps its usual position, and TestVerdicts fails.
-func cleanUpLast(t testing.TB, f func()) {
-	t.Cleanup(f)
-	test, ok := t.(*testing.T)
-	if !ok {
-		return
-	}
-	lock, cleanups := privateField[sync.RWMutex](test, "mu"), privateField[[]func()](test, "cleanups")
-	if lock == nil || cleanups == nil {
-		return
-	}
-	lock.Lock()
-	defer lock.Unlock()
-	last := len(*cleanups) - 1
-	*cleanups = slices.Concat((*cleanups)[last:], (*cleanups)[:last])
-}
-
-// privateField returns a pointer to a field of t, or nil if t has no such field of type F.
-func privateField[F any](t *testing.T, name string) *F {
-	field := reflect.ValueOf(t).Elem().FieldByName(name)
-	if !field.IsValid() || field.Type() != reflect.TypeFor[F]() {
-		return nil
-	}
-	return (*F)(field.Addr().UnsafePointer())
 }

@@ -11,6 +11,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -49,8 +50,9 @@ func Begin(t T, title string) *Part {
 	if s == nil {
 		s = &section{Version: version, Package: shell.TestPackage(), Test: test.Name()}
 		s.Time, s.Command = time.Now(), rerunCommand(test.Name())
+		s.File, s.Line = testPosition()
 		running.sections[s.Test] = s
-		cleanUpLast(test, func() { finish(test, s) })
+		test.Cleanup(func() { finish(test, s) })
 	}
 	call := &Part{Name: title, Verdict: Passed}
 	s.Calls = append(s.Calls, call)
@@ -266,4 +268,14 @@ func Fatalf(t T, format string, arguments ...any) {
 	t.Helper()
 	For(t).Report(Failed, fmt.Sprintf(format, arguments...))
 	t.Fatalf(format, arguments...)
+}
+
+// testPosition returns the line of the test function that is running, rather than that of a helper.
+func testPosition() (file string, line int) {
+	for _, frame := range slices.Backward(callStack()) {
+		if strings.HasSuffix(frame.File, "_test.go") {
+			return path.Base(frame.File), frame.Line
+		}
+	}
+	return "", 0
 }

@@ -60,9 +60,7 @@ func (m *markup) verdict(v Verdict, label string) {
 
 // renderPage returns the whole page, with failures first.
 func renderPage(entries []*entry, unreadable int) []byte {
-	slices.SortFunc(entries, func(a, b *entry) int {
-		return cmp.Or(strings.Compare(a.Package, b.Package), strings.Compare(a.Test, b.Test))
-	})
+	slices.SortFunc(entries, compareSourceOrder)
 	groups := make(map[Verdict][]*entry)
 	size := 16 << 10 // for the head and the styles
 	for _, e := range entries {
@@ -72,16 +70,13 @@ func renderPage(entries []*entry, unreadable int) []byte {
 	}
 	failures := slices.Concat(groups[Failed], groups[NoVerdict])
 	others := slices.Concat(groups[Passed], groups[skipped])
-	totals := fmt.Sprintf("%d failed, %d passed", len(failures), len(groups[Passed]))
-	if n := len(groups[skipped]); n > 0 {
-		totals += fmt.Sprintf(", %d skipped", n)
-	}
 
 	var m markup
 	m.Grow(size)
 	m.WriteString(pageHead + "<style>" + BaseStyle + resultsStyle + "</style>\n")
-	m.add("<title>Test results: %[1]s</title>\n<header><h1>Test results <small>%[1]s</small></h1>\n", totals)
-	m.add(`<p class="help">The latest run with <code>-artifacts</code> of each Quorumlab test that produced figures or failed. Select a figure to enlarge it.</p>`)
+	m.add("<title>Test results</title>\n<header><h1>Test results</h1>\n")
+	m.add(`<p class="help">This page lists the latest scenarios, scripts and studies that finished with <code>-artifacts</code> ` +
+		`and produced figures or failed; only <code>go test</code> reports on every test.</p>`)
 	if unreadable > 0 {
 		m.add(`<p class="violation">This page omits %s, because of corruption or a newer Quorumlab release. Rerun the tests, or delete this directory.</p>`,
 			names.Count(unreadable, "unreadable result"))
@@ -89,7 +84,7 @@ func renderPage(entries []*entry, unreadable int) []byte {
 	m.add("</header>\n<nav>")
 	m.contents(failures)
 	if len(others) > maxOpenRows {
-		m.add("<details><summary>%s without failures</summary>", names.Count(len(others), "test"))
+		m.add("<details><summary>%s</summary>", names.Count(len(others), "more result"))
 		m.contents(others)
 		m.add("</details>")
 	} else {
@@ -101,6 +96,24 @@ func renderPage(entries []*entry, unreadable int) []byte {
 	}
 	m.add("</main>\n</html>\n")
 	return m.Bytes()
+}
+
+// compareSourceOrder orders tests as go test runs them. The cases of a table share a line.
+func compareSourceOrder(a, b *entry) int {
+	order := cmp.Or(strings.Compare(a.Package, b.Package), strings.Compare(a.File, b.File), a.Line-b.Line)
+	if a.Line != 0 {
+		order = cmp.Or(order, a.Time.Compare(b.Time))
+	}
+	return cmp.Or(order, strings.Compare(a.Test, b.Test))
+}
+
+// label returns the text for a section's verdict. A test can still fail after its section has been
+// written, for example in its parent or in a cleanup function.
+func (s *section) label() string {
+	if s.overall() == Passed {
+		return "Quorumlab checks passed"
+	}
+	return string(s.overall())
 }
 
 func (m *markup) contents(entries []*entry) {
@@ -115,7 +128,7 @@ func (m *markup) contents(entries []*entry) {
 func renderRow(s *section) []byte {
 	var m markup
 	m.add("<li>")
-	m.verdict(s.overall(), string(s.overall()))
+	m.verdict(s.overall(), s.label())
 	m.add(" <span><a href=\"#%s\">%s</a> <small>%s</small> <span class=\"synopsis\">%s</span></span>\n", s.id(), s.Test, s.Package, s.synopsis())
 	return m.Bytes()
 }
@@ -125,22 +138,28 @@ type sectionWriter struct {
 	markup
 	listings map[string][]string // sorted file names, by directory
 	linked   map[string]bool     // addresses that the list of other files omits
+	shown    []shownFigure
 
+	fails          bool
 	failsElsewhere bool // whether the test failed although none of its parts did
 }
+
+type shownFigure struct{ dir, stem, caption string }
 
 const unrecordedFailure = "The failure message is only in the output of go test. " +
 	"It usually comes from an assertion or a panic in the test itself."
 
 func renderSection(s *section, listings map[string][]string) []byte {
-	w := &sectionWriter{listings: listings, linked: make(map[string]bool)}
+	w := &sectionWriter{listings: listings, linked: make(map[string]bool), fails: s.overall().fails()}
 	failedNow := func(p *Part) bool { return p.Verdict.fails() && p.Earlier == nil }
 	w.failsElsewhere = s.Verdict.fails() && !slices.ContainsFunc(s.parts(), failedNow)
 
 	w.add(`<section id="%s"><h2>%s `, s.id(), s.Test)
-	w.verdict(s.overall(), string(s.overall()))
-	w.add("</h2>\n<p class=\"help\">%s · %s · <a href=\"#\">All tests</a></p>\n", s.Package, s.Time.Format(timeLayout))
-	w.add("<p>To reproduce: <code>%s</code></p>\n", s.reproduction())
+	w.verdict(s.overall(), s.label())
+	w.add("</h2>\n")
+	if w.fails {
+		w.origin(s)
+	}
 	if w.failsElsewhere {
 		w.unrecorded(s.StoppedAt)
 	}
@@ -155,11 +174,23 @@ func renderSection(s *section, listings map[string][]string) []byte {
 		if title != "" {
 			w.add("<h3>%s</h3>\n", title)
 		}
+		if !w.fails {
+			w.mainFigure(call)
+		}
 		w.call(call)
+	}
+	if !w.fails {
+		w.origin(s)
 	}
 	w.otherFiles(s)
 	w.add("</section>\n")
 	return w.Bytes()
+}
+
+// origin renders the command that reproduces a test, and the time of its run.
+func (w *sectionWriter) origin(s *section) {
+	w.add("<p>To reproduce: <code>%s</code></p>\n", s.reproduction())
+	w.add("<p class=\"help\">%s · %s · <a href=\"#\">All tests</a></p>\n", s.Package, s.Time.Format(timeLayout))
 }
 
 // unrecorded renders a failure that Quorumlab did not report itself.
@@ -201,6 +232,16 @@ func severeFirst(parts []*Part) []*Part {
 	return slices.SortedStableFunc(slices.Values(parts), func(a, b *Part) int { return b.worst().severity() - a.worst().severity() })
 }
 
+// mainFigure renders the first figure that call would render, which call then omits.
+func (w *sectionWriter) mainFigure(call *Part) {
+	trial := sectionWriter{listings: w.listings, linked: make(map[string]bool)}
+	trial.call(call)
+	if len(trial.shown) > 0 {
+		first := trial.shown[0]
+		w.figure(first.dir, first.stem, first.caption)
+	}
+}
+
 // call renders the verdicts, reports and figures of one call of an entry point.
 func (w *sectionWriter) call(call *Part) {
 	w.add(`<p class="protocols">`)
@@ -235,14 +276,12 @@ func (w *sectionWriter) call(call *Part) {
 		shown := w.figures(f, "", passingFigures)
 		hasJointFigures = hasJointFigures || shown > 0
 	}
-	for i, p := range passing {
+	for _, p := range passing {
 		switch {
 		case len(passing) < len(call.Protocols): // these figures would distract from the violation
 			w.protocol(p, nil)
 		case !hasJointFigures || p.Earlier != nil:
 			w.protocol(p, passingFigures)
-		case i == 0:
-			w.protocol(p, []figureKind{historySlide})
 		default:
 			w.protocol(p, nil)
 		}
@@ -273,6 +312,7 @@ func (w *sectionWriter) protocol(p *Part, kinds []figureKind) {
 	w.add(`<p class="links">`)
 	w.link(run.Dir, run.Prefix+"report.html", strings.TrimSuffix("Replay the run ("+run.Label+")", " ()"))
 	w.link(run.Dir, run.Prefix+"violation-porcupine.html", "Conflicting operations in Porcupine")
+	w.link(run.Dir, run.Prefix+"history.svg", "Client history")
 	w.link(run.Dir, run.Prefix+"history-porcupine.html", "Client history in Porcupine")
 	w.add("</p>\n")
 	if run.Steps != "" {
@@ -308,10 +348,9 @@ type figureKind struct{ name, caption string }
 var (
 	latencyPlot     = figureKind{"latency", "Latency over time"}
 	sequenceDiagram = figureKind{"sequence", "Sequence diagram"}
-	historySlide    = figureKind{"history", "Client history"}
 	violationSlide  = figureKind{"violation", "Conflicting operations"}
 
-	passingFigures   = []figureKind{latencyPlot, sequenceDiagram, historySlide}
+	passingFigures   = []figureKind{latencyPlot, sequenceDiagram}
 	violationFigures = []figureKind{violationSlide, sequenceDiagram, latencyPlot}
 )
 
@@ -347,9 +386,11 @@ func (w *sectionWriter) figures(f Files, protocol string, kinds []figureKind) (s
 }
 
 func (w *sectionWriter) figure(dir, stem, caption string) {
-	if !w.exists(dir, stem+".svg") {
+	f := shownFigure{dir, stem, caption}
+	if !w.exists(dir, stem+".svg") || slices.Contains(w.shown, f) {
 		return
 	}
+	w.shown = append(w.shown, f)
 	// The dimensions reserve the space of a slide until the image has loaded.
 	w.add(`<figure><a href="%[1]s"><img loading="lazy" width="960" height="540" src="%[1]s" alt="%[2]s"></a><figcaption class="links">%[2]s: `,
 		address(dir, stem+".svg"), caption)

@@ -20,6 +20,9 @@ type section struct {
 	Version int    `json:"version"`
 	Package string `json:"package"`
 	Test    string `json:"test"`
+	// File and Line order the sections. They are empty in fragments from release 0.9.
+	File string `json:"file,omitempty"`
+	Line int    `json:"line,omitempty"`
 	execution
 	Verdict   Verdict `json:"verdict"`             // excludes the protocols that were kept from earlier runs
 	StoppedAt string  `json:"stoppedAt,omitempty"` // see stoppingLine

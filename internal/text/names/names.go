@@ -6,6 +6,7 @@ package names
 import (
 	"fmt"
 	"strings"
+	"unicode"
 )
 
 // maxEditDistance is the maximum number of typos for which a name is still suggested.
@@ -80,4 +81,15 @@ type UnknownOperation struct {
 
 func (e UnknownOperation) Error() string {
 	return fmt.Sprintf("op: unknown operation %q; want one of %s", e.Name, strings.Join(e.Known, ", "))
+}
+
+// LowerFirst converts the first letter of name to lower case, unless name is an acronym such as
+// TTL.
+func LowerFirst(name string) string {
+	if len(name) > 1 && name == strings.ToUpper(name) {
+		return name
+	}
+	runes := []rune(name)
+	runes[0] = unicode.ToLower(runes[0])
+	return string(runes)
 }

@@ -161,6 +161,8 @@ func (d *drill) computeVerdict(failure error) error {
 		summary = r.Broker + " delivered a message that was never sent"
 	case len(d.broken) > 0:
 		summary = r.Broker + " violated a queue or log guarantee"
+	case r.Reason != "" && r.Confirmed > 0 && missing == 0:
+		r.Outcome, summary = linearizability.VerdictUnknown, r.Reason+"; "+summary
 	case r.Reason != "":
 		r.Outcome, summary = linearizability.VerdictUnknown, r.Reason
 	default:

@@ -61,7 +61,8 @@ func (r *Run) LatencyAtMost(span sim.Span, percentile float64, limit time.Durati
 	}
 	slow := broken(end, "the p%s latency of %s was %s", Number(percentile), names.Count(sample.All(), "operation"), value)
 	slow.Rejected = subjectOf(service, jobAtLatency(service.Jobs, began, lower))
-	return r.withFirstElection(slow, start)
+	slow.BeforeElection = start < r.FirstElection()
+	return slow
 }
 
 // ThroughputAtLeast checks that at least perSecond jobs per second completed during span. The
@@ -89,7 +90,8 @@ func (r *Run) ThroughputAtLeast(span sim.Span, perSecond float64, closedLoop map
 	}
 	low := broken(end, "the throughput was %s per second (%s in %s)", roundedDown(throughput), names.Count(completed, "operation"), Time(end-start))
 	low.Rejected = r.explainShortfall(service, window, perSecond*seconds-float64(completed))
-	return r.withFirstElection(low, start)
+	low.BeforeElection = start < r.FirstElection()
+	return low
 }
 
 // offered returns the number of jobs that an arbitrarily fast service could have completed during
