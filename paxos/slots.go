@@ -109,17 +109,23 @@ func (s *slots) bytes(first, last Slot) (bytes int) {
 // These constants limit the size of a single message. A larger message could delay heartbeats on
 // the same link for so long that the leader would appear to have crashed.
 const (
-	batchRequests = 512
-	batchBytes    = 1 << 20
+	batchRequests   = 512
+	catchUpRequests = 1024
+	batchBytes      = 1 << 20
 )
 
 // batch returns how many leading requests fit in one message. The result is at least one unless
 // requests is empty.
 func batch(requests []rsm.Request) int {
+	return withinBatchBytes(requests[:min(len(requests), batchRequests)])
+}
+
+// withinBatchBytes is like batch, but limits only the size of the requests.
+func withinBatchBytes(requests []rsm.Request) int {
 	size := 0
 	for i := range requests {
 		size += rsm.RequestOverhead + len(requests[i].Command)
-		if i > 0 && (i == batchRequests || size > batchBytes) {
+		if i > 0 && size > batchBytes {
 			return i
 		}
 	}
@@ -129,9 +135,14 @@ func batch(requests []rsm.Request) int {
 // requests returns a copy of the requests in slots first through last, limited to what fits in one
 // message. The range must not contain holes.
 func (s *slots) requests(first, last Slot) []rsm.Request {
-	requests := make([]rsm.Request, 0, min(last+1-first, batchRequests))
-	for slot := first; slot <= last && len(requests) < batchRequests; slot++ {
+	return s.requestsUpTo(batchRequests, first, last)
+}
+
+// requestsUpTo is like requests, but specifies the maximum number of requests.
+func (s *slots) requestsUpTo(limit int, first, last Slot) []rsm.Request {
+	requests := make([]rsm.Request, 0, min(last+1-first, Slot(limit)))
+	for slot := first; slot <= last && len(requests) < limit; slot++ {
 		requests = append(requests, s.at(slot).Request)
 	}
-	return requests[:batch(requests)]
+	return requests[:withinBatchBytes(requests)]
 }

@@ -54,6 +54,7 @@ var steady = []benchmark{
 	{"CPU, jitter", "cpu=500us rate=550 latency=lognormal(10ms,0.3)"},
 	{"CPU, jitter, no batching", "cpu=500us rate=550 batching=off latency=lognormal(10ms,0.3)"},
 	{"CPU, high jitter, no batching", "cpu=500us rate=400 batching=off latency=lognormal(20ms,0.5)"},
+	{"CPU, jitter, fast heartbeats", "cpu=500us rate=550 batching=off latency=lognormal(10ms,0.3) heartbeat=10ms"},
 	{"CPU, jitter, 5 servers", "cpu=500us rate=300 batching=off latency=lognormal(10ms,0.3) servers=5"},
 
 	// Limited bandwidth.
