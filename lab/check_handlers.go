@@ -174,7 +174,9 @@ func (r *Result) badEnd(message string) expect.Outcome {
 // up to the given time. The subject labels the failure in plots.
 func (r *Result) brokenBy(symptom expect.Symptom, message string, at time.Duration, text, subject string) expect.Outcome {
 	start := r.Messages.Journal.Of(message).Start()
-	if !r.Messages.Journal.Of(message).Undelivered { // otherwise, only the network can show the loss
+	if r.Messages.Journal.Of(message).Undelivered {
+		at = r.Length // the journal ends at the publish, and only the network can show the loss
+	} else {
 		text += ":\n" + r.Messages.Journal.StoryUntil(message, at) + r.faultsBetween(start, at)
 	}
 	return expect.Outcome{

@@ -86,9 +86,12 @@ func (r *Result) losesMessagesAsAllowed() bool {
 // countOperations counts the client operations of the run, including the final reads.
 func (r *Result) countOperations() evidence.Operations {
 	counts := r.commands.count(r.Operations, r.finalReads)
-	if r.decoder != nil { // encoded commands reveal neither their keys nor whether a swap succeeded
+	switch {
+	case r.plan.omitsReads: // a read that was not checked confirms no write
+		counts.WritesRead = 0
+	case r.decoder != nil: // encoded commands reveal neither their keys nor whether a swap succeeded
 		counts.WritesRead = r.commands.count(r.decodeAll(r.Operations), r.decodeAll(r.finalReads)).WritesRead
-	} else if r.updates != nil {
+	case r.updates != nil:
 		counts.WritesRead = r.updates.reclassify(r.commands).count(r.Operations, r.finalReads).WritesRead
 	}
 	if r.plan.Workload.Driver == nil {

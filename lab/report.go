@@ -249,7 +249,10 @@ func (r *Result) moreOfViolation() []string {
 // facts returns the diagnostics and advice that follow the timeline. Some elements may be empty.
 func (r *Result) facts(story narrator.Story) []string {
 	const shownCalls = 3
-	all := describeShortcuts(r.plan.Settings)
+	var all []string
+	if r.Report.Verdict == linearizability.VerdictViolation {
+		all = describeShortcuts(r.plan.Settings)
+	}
 	calls := r.PanicCalls()
 	stackMayHelp := r.raisedAt() != "" || !r.Protocol.isBuiltIn()
 	// A malformed response panics in our client, whose stack would not help the user.

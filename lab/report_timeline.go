@@ -122,7 +122,7 @@ func (r *Result) concernedOperations(c *narrator.Case) (concerned []*Operation) 
 		}
 	default:
 		c.IsStep = r.noticedAt > 0 && r.Protocol.Programs == nil
-		concerned = r.operationsInViolation()
+		concerned = r.withRetriedWrite(r.operationsInViolation())
 		if concerned == nil && !c.IsStep {
 			concerned = r.namedOperations(c.UserText)
 		}

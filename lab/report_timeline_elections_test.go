@@ -223,7 +223,7 @@ func init() {
 		return false
 	}
 	sentenceClaims[`A fault makes its timer expire early`] = func(c claim) bool { return c.saw(c.now(), sim.FaultBegan, "", "") }
-	sentenceClaims[`<machines> rejects? (S\d+)'s request for a [\w-]+(?: (?:because|shortly) (.*))?`] = func(c claim) bool {
+	sentenceClaims[`<machines> rejects? (S\d+)'s request for a [\w-]+(?: (?:because|shortly|while) (.*))?`] = func(c claim) bool {
 		when := period{c.at, c.at + 50} // a slow CPU delays the response
 		if len(machineNames.FindAllString(c.m[1], -1)) > 1 {
 			when.first = 0

@@ -353,7 +353,7 @@ func TestProposingAgainIsNotOverwriting(t *testing.T) {
 
 func TestReportFollowsQueueMessage(t *testing.T) {
 	report := Run(failingQueue(Check("one delivery", blameRedelivery)), Raft, 1).Account()
-	assert.Regexp(t, `(?s)declares the queue "q" with .*MaxLength 5.*publishes "C1-\d+".*confirms.*delivers .*attempt 1.*lease on "C1-\d+" \(attempt 1\) expires.*delivers .*attempt 2`, report)
+	assert.Regexp(t, `(?s)declares the queue "q" with .*maxLength 5.*publishes "C1-\d+".*confirms.*delivers .*attempt 1.*lease on "C1-\d+" \(attempt 1\) expires.*delivers .*attempt 2`, report)
 	assert.Contains(t, report, "Fault: pause of C2")
 	assert.NotContains(t, report, "elect")
 	assert.NotContains(t, report, "Logs at")

@@ -399,6 +399,9 @@ func (s Scenario) withLargerClusters(t testing.TB, p Protocol) Scenario {
 	if s.swarm == nil || p.fixed || p.Scenario != "" || p.Programs != nil {
 		return s
 	}
+	if s.draft(1).validateShortcuts(p) != nil {
+		return s // the test reports this error, which no cluster size causes
+	}
 	var sizes []int
 	for _, size := range largerSizes {
 		if err := s.trySize(p, size); err != nil {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/simulation/narrator"
 	"quorumlab/internal/system/parallel"
 	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"
@@ -239,9 +240,9 @@ func (v *violationSearch) misspeltTypes(r *Result) (advice []string) {
 			switch {
 			case !isListed || slices.Contains(v.messageTypes(), name):
 			case h.Obstacle != "":
-				advice = names.AppendNew(advice, fmt.Sprintf(evidence.CannotTakeEffect, f, h.Obstacle))
+				advice = names.AppendNew(advice, fmt.Sprintf(evidence.CannotTakeEffect, r.nameOfFault(f), h.Obstacle))
 			case recordOf(h).UnknownTypes[name] > 0:
-				advice = names.AppendNew(advice, fmt.Sprintf(evidence.UnknownType, name, f))
+				advice = names.AppendNew(advice, fmt.Sprintf(evidence.UnknownType, name, r.nameOfFault(f)))
 			}
 		}
 	}
@@ -498,7 +499,11 @@ func printExpected(t T, r *Result, a account) {
 	if others != nil {
 		a.facts = append(a.facts, "These checks also failed in the original run: "+strings.Join(others, "; ")+".")
 	}
-	text := "This violation is expected. " + a.String()
-	resultpage.For(t).Report(resultpage.Expected, text)
-	printVerbose(t, text)
+	const prefix = "This violation is expected. "
+	page := resultpage.For(t)
+	page.Report(resultpage.Expected, prefix+a.String())
+	if isOnPage := page != nil && draw != nil; isOnPage && !a.isSeeded {
+		a.where, a.story = "", narrator.Story{} // as for any script that passes, the page lists the steps
+	}
+	printVerbose(t, prefix+a.String())
 }

@@ -153,7 +153,7 @@ func (s *Script) chooseModel(r *Result) bool {
 	}
 	for i := range r.Operations {
 		o, request := &r.Operations[i], s.requests[i]
-		raw := rawInvocation(request.request.Command, request.request.ReadOnly)
+		raw := rawInvocation(request.request.Command, request.invocation.ReadOnly)
 		r.commands.add(&raw)
 		o.Key, o.Input = "", raw.Input
 		if o.Outcome == linearizability.OutcomeOK {
@@ -200,6 +200,7 @@ func (s *Script) readAtEnd() bool {
 		return true
 	}
 	c := s.Client()
+	c.readsLog = s.sim.plan.Settings.Reads == ReadLocal // only the script's own reads may be stale
 	for _, read := range reads {
 		if c.retryUntilRecovered(read) == nil {
 			return false

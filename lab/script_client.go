@@ -28,6 +28,7 @@ type ScriptClient struct {
 	number   int      // client number, such as 1 for C1
 	servers  []node.ID
 	directed bool // whether the script chose the servers
+	readsLog bool // whether reads go through the log, regardless of the reads setting
 	created  time.Duration
 	client   rsm.Client
 
@@ -256,6 +257,9 @@ func (c *ScriptClient) call(i Invocation) {
 	r := &Request{
 		client: c, invocation: i, index: s.sim.recorder.call(s.sim.recorder.process(), i, s.Now()),
 		request: requestOf(&i, sessionID(workload.ClientID(c.number), c.session), c.sequence),
+	}
+	if c.readsLog {
+		r.request.ReadOnly = false
 	}
 	s.sim.recorder.operations[r.index].Machine = c.number
 	s.requests[r.index] = r

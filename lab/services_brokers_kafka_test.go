@@ -44,7 +44,7 @@ func TestKafkaReplay(t *testing.T) {
 // In this run, a server exits in the middle of a command, because it can't read a file of records.
 func TestKafkaExitWhileApplying(t *testing.T) {
 	testflags.OnlySlow(t)
-	const seed = 51
+	const seed = 262
 	s, err := lab.ByName("kafka-swarm")
 	require.NoError(t, err)
 	r := lab.Run(s, lab.Raft, seed)

@@ -43,6 +43,7 @@ const (
 	needsNothing   need = iota
 	needsConsensus      // servers that replicate a state machine, unlike the protocols in Services
 	needsCommands       // the default clients, which send commands
+	needsSessions       // both of the above
 	needsQueue          // a queue with publishers and consumers
 	needsLog            // a log with publishers and a consumer group
 	needsInSync         // a log with in-sync replicas
@@ -99,6 +100,8 @@ func (s Setting) suits(d *draft) error {
 		return fmt.Errorf("%s: this scenario provides its own servers; choose a Raft and Paxos scenario, such as steady", s.Name)
 	case s.needs == needsCommands && d.Workload.Driver != nil:
 		return fmt.Errorf("%s: this scenario provides its own clients; for a queue, set publish-rate or consumers", s.Name)
+	case s.needs == needsSessions && (d.hasCustomServers() || d.Workload.Driver != nil):
+		return fmt.Errorf("%s: this scenario provides its own servers or clients; choose a key-value scenario, such as steady", s.Name)
 	case s.needs == needsQueue && !d.hasWorkQueue():
 		return fmt.Errorf("%s: this scenario has no queue with publishers and consumers; choose a scenario such as queue-simple", s.Name)
 	}

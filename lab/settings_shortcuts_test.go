@@ -67,7 +67,8 @@ func TestShortcutsAreNeverSilentlyIgnored(t *testing.T) {
 	for _, setting := range shortcutSettings {
 		s := withShortcut(t, Scenario{Seeds: 1}, setting)
 		cases.fail(setting+" explored", Explore, s, "is not supported")
-		assert.ErrorContains(t, Run(withShortcut(t, queue, setting), Raft, 1).Err, setting)
+		queue.Settings = s.Settings
+		assert.ErrorContains(t, Run(queue, Raft, 1).Err, setting)
 		for _, p := range []Protocol{Backup, replaced} {
 			s.Protocols = []Protocol{p}
 			assert.ErrorContains(t, Run(s, p, 1).Err, setting)
@@ -78,5 +79,24 @@ func TestShortcutsAreNeverSilentlyIgnored(t *testing.T) {
 	}
 	writes := withShortcut(t, Scenario{Seeds: 1, Schedule: sim.Schedule{}}, "reads=local", "read-share=0", "duration=1s")
 	cases.fail("no reads", Test, writes, "reads=local had no effect")
+	reads := withShortcut(t, Scenario{Seeds: 1, Schedule: sim.Schedule{}}, "deduplication=off", "read-share=1", "duration=1s")
+	cases.fail("no writes", Test, reads, "deduplication=off had no effect")
 	cases.verify(t)
+}
+
+func TestFinalReadsOfAScriptAreNotLocal(t *testing.T) {
+	for _, id := range []sim.Target{"S1", "S2", "S3"} {
+		withShortcut(t, Scenario{}, "reads=local").RunScript(t, func(t *testing.T, c *Script) {
+			assert.Empty(t, c.Get("y"))
+			c.Cut(id)
+			c.Put("x", "1") // the final read of x must not reach the isolated server's state
+		})
+	}
+}
+
+func TestReportShowsTheRetriedWrite(t *testing.T) {
+	steady, err := ByName("steady")
+	require.NoError(t, err)
+	r := Run(withShortcut(t, steady, "deduplication=off", "loss=5%"), Raft, 1)
+	assert.Regexp(t, `C\d sends (cas|write)\(`, r.account().String())
 }

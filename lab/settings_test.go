@@ -88,6 +88,9 @@ func TestSettingsRaiseNoFalseAlarm(t *testing.T) {
 						p = Paxos
 					}
 					r := Run(s, p, 1)
+					if value == "deduplication=off" && r.Failure == (Class{Outside, linearizable}) {
+						continue // the violation that this setting exists to show
+					}
 					assert.Equal(t, linearizability.VerdictOK, r.Verdict, "%s on %s: %v %v", value, p.Name, r.Violation, r.Err)
 				}
 			}

@@ -292,10 +292,7 @@ func (r *Result) explainAmnesia() {
 		return
 	}
 	f := r.hits[i].Fault
-	name := f.String()
-	if r.repeat != nil { // faults in a script have no scheduled times
-		name = schedules.WithoutTimes(f)
-	}
+	name := r.nameOfFault(f)
 	headline, _, _ := strings.Cut(r.Violation, "\n")
 	why := fmt.Sprintf(". The fault %q is outside the protocol's fault model, because %s", name, r.whyAmnesia(f))
 	r.Violation = headline + why + r.Violation[len(headline):]
@@ -330,6 +327,14 @@ func (r *Result) explainAssumptions() {
 	}
 	headline, _, _ := strings.Cut(r.Violation, "\n")
 	r.Violation = headline + r.shortcutSuffix() + r.whyBeyondRepair() + r.whyLeasesUnsafe() + r.Violation[len(headline):]
+}
+
+// nameOfFault returns the fault as the user wrote it. Faults in a script have no scheduled times.
+func (r *Result) nameOfFault(f sim.Fault) string {
+	if r.repeat != nil {
+		return schedules.WithoutTimes(f)
+	}
+	return f.String()
 }
 
 // shortcutSuffix returns a sentence to append to the violation if the run uses a setting such as

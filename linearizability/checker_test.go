@@ -83,7 +83,7 @@ func TestTableBlamesTheExplainedAnswer(t *testing.T) {
 				if e := report.explainCore(); e.Wrong.Outcome != 0 {
 					explanations++
 					ending := " instead"
-					if len(report.Order) == 0 && len(report.Core) < report.recorded {
+					if len(report.Core) < report.recorded {
 						ending = "\n" // the correct response depends on omitted operations
 					}
 					require.Contains(t, report.Details(), report.subject(&e.Wrong)+" returned "+e.Wrong.Answer()+ending)

@@ -43,8 +43,8 @@ func ExampleCheck() {
 	// 3     6       0       write("new")  ok        2
 	// 7     8       1       read()        "old"     -
 	// Considering only the operations in the table:
-	// Applying the operations in the order shown leaves the value "new", so none of the remaining operations can come next:
-	//   client 1: read() returned "old" instead of "new"
+	// Once the operations are applied in the order shown, none of the remaining operations can come next:
+	//   client 1: read() returned "old"
 	// Stale reads of this key: 1
 	//   client 1 key "x": read() → "old", called at 7, is 1 write behind: write("new") was acknowledged at 6
 }

@@ -39,8 +39,8 @@ call  return  client  operation   response  order
 3     4       7       write("b")  ok        2
 7     8       90      read()      "a"       -
 Considering only the operations in the table:
-Applying the operations in the order shown leaves the value "b", so none of the remaining operations can come next:
-  client 90: read() returned "a" instead of "b"
+Once the operations are applied in the order shown, none of the remaining operations can come next:
+  client 90: read() returned "a"
 Stale reads of this key: 1
   client 90 key "x": read() → "a", called at 7, is 1 write behind: write("b") was acknowledged at 4
 `, report.String())

@@ -193,7 +193,7 @@ func TestPicturesOfScenarios(t *testing.T) {
 			count := make(map[picture.Kind]int)
 			for _, step := range run.Steps() {
 				count[step.Kind]++
-				require.Regexp(t, `^\S[^%]*\.$`, step.Text)
+				require.Regexp(t, `^\S([^%]|\d%[ )])*\.$`, step.Text)
 			}
 			t.Log(len(run.Steps()), len(run.closeUp.Picture.Parts), run.Events, count)
 			assert.Positive(t, count[picture.Published])

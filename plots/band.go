@@ -93,7 +93,7 @@ type bar struct {
 	label       string    // empty if the bar shares the previous bar's label
 	text        vg.Length // left edge of the label
 	scale       vg.Length // scale factor for the label's font
-	isCovered   bool      // whether an earlier bar's label overlaps this bar
+	isCovered   bool      // whether a label crosses this bar's edge
 	isBroken    bool      // see Band.Broken
 }
 
@@ -155,6 +155,8 @@ func arrangeWithMinScale(
 		if fits(open[i]) {
 			placed.label, placed.text = label, text
 			open[i].textEnd = text + width
+			overlaps, isInside := text < right && left < text+width, left <= text && text+width <= right
+			placed.isCovered = overlaps && !isInside
 		} else {
 			placed.isCovered = left < open[i].textEnd
 		}
@@ -179,7 +181,7 @@ func labelStart(left, right, width vg.Length, c *draw.Canvas) vg.Length {
 }
 
 // drawLanes draws the fault bars and their labels, starting at the top of the canvas. A bar that
-// overlaps the label of an earlier bar is drawn as a thin strip to keep the label readable.
+// is partly covered by a label is drawn as a thin strip to keep the label readable.
 func drawLanes(c draw.Canvas, bars []bar) {
 	bottom := func(b bar) vg.Length { return c.Max.Y - vg.Length(b.lane+1)*laneHeight }
 	for _, b := range bars {

@@ -93,7 +93,7 @@ func TestSlideOfStaleRead(t *testing.T) {
 	require.Len(t, figures, 1, output)
 	reader := regexp.MustCompile(`(C\d) received "1"`).FindStringSubmatch(output)
 	require.NotNil(t, reader, output)
-	for _, want := range []string{"not linearizable", "The read() by " + reader[1], "write x←2", "read x → 1", "becomes the leader", "drift on S"} {
+	for _, want := range []string{"not linearizable", "The read() by " + reader[1], "write x←2", "read x → 1", "becomes the leader", "drift of -90% on S"} {
 		assert.Contains(t, figures[0], want)
 	}
 }

@@ -268,9 +268,9 @@ func TestCheckOtherFormats(t *testing.T) {
 		arguments, want string
 		code            int
 	}{
-		{"history.edn --model kv", `client 3: read() returned 1 instead of 2`, exitViolation},
-		{"history.csv --model kv", `client 3: read() returned 1 instead of 2`, exitViolation},
-		{"porcupine-events.jsonl --model kv --operations 0=read,1=write,2=cas", `client 3: read() returned 1 instead of 2`, exitViolation},
+		{"history.edn --model kv", `It should have returned 2`, exitViolation},
+		{"history.csv --model kv", `It should have returned 2`, exitViolation},
+		{"porcupine-events.jsonl --model kv --operations 0=read,1=write,2=cas", `It should have returned 2`, exitViolation},
 		{"porcupine-events.jsonl --model kv", "line 1: op: unknown operation code 1; map each code to a name, for example with --operations 0=read,1=write", exitUsage},
 		{"porcupine-operations.jsonl", "line 1: op: unknown operation code 1", exitUsage},
 		{"history.edn --model queue", "line 1: op: the queue model does not support write", exitUsage},

@@ -198,7 +198,7 @@ func TestCompare(t *testing.T) {
 	assert.Equal(t, 4, strings.Count(out, "  ok  "))
 	pictures, err := filepath.Glob(filepath.Join(dir, "*.png"))
 	require.NoError(t, err)
-	require.Len(t, pictures, 2*4)
+	require.Len(t, pictures, 2*5)
 	for _, picture := range pictures {
 		_, err := os.Stat(strings.TrimSuffix(picture, ".png") + ".svg")
 		assert.NoError(t, err)

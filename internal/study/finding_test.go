@@ -179,10 +179,10 @@ func TestAdviceAboutCPUAndSpan(t *testing.T) {
 		s.Vary = vary
 		return strings.Join(measured(t, s).Notes(), " ")
 	}
-	assert.Contains(t, notes(Vary("rate", 10, 20)), "set cpu")
-	assert.Contains(t, notes(Vary("clients", 1, 2)), "set cpu")
-	assert.NotContains(t, notes(Vary("rate", 10, 20), "cpu=10us"), "set cpu")
-	assert.NotRegexp(t, "set cpu|measure-during", notes(Vary("servers", 1, 3)))
+	assert.Contains(t, notes(Vary("rate", 10, 20)), "cpu setting is zero")
+	assert.Contains(t, notes(Vary("clients", 1, 2)), "cpu setting is zero")
+	assert.NotContains(t, notes(Vary("rate", 10, 20), "cpu=10us"), "cpu setting is zero")
+	assert.NotRegexp(t, "cpu setting is zero|measure-during", notes(Vary("servers", 1, 3)))
 	assert.Contains(t, notes(Variable{}, crash), "measure-during=faults")
 	assert.NotContains(t, notes(Variable{}, crash, "measure-during=faults"), "measure-during")
 }

@@ -293,7 +293,32 @@ func (r *raw) measuredRequests() (answered []float64, all float64) {
 	return answered, all
 }
 
+// confirmedShare returns the percentage of the published messages for which some attempt succeeded.
+func (r *raw) confirmedShare() float64 {
+	firstCall, confirmed := make(map[linearizability.Input]time.Duration), make(map[linearizability.Input]float64)
+	for _, o := range slices.Backward(r.Result.Operations) {
+		switch o.Input.(type) {
+		case linearizability.Enqueue, linearizability.Send:
+			firstCall[o.Input] = o.Called
+			if o.Outcome == linearizability.OutcomeOK {
+				confirmed[o.Input] = 1
+			}
+		}
+	}
+	var answered, all float64
+	for message, at := range firstCall {
+		if at >= r.from && at <= r.to {
+			all++
+			answered += confirmed[message]
+		}
+	}
+	return 100 * answered / all
+}
+
 func (r *raw) answered() naiveValue {
+	if r.Result.Messages != nil {
+		return exactly(r.confirmedShare())
+	}
 	answered, all := r.measuredRequests()
 	return exactly(100 * float64(len(answered)) / all)
 }

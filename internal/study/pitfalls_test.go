@@ -30,16 +30,16 @@ func TestPitfallsAreExplained(t *testing.T) {
 		measure          Measure
 		slide, advice    string
 	}{
-		"servers":       {"steady", capacity, "", Vary("servers", 3, 5), Throughput, "; the clients limit", `"clients=128", "think=0s"`},
-		"batching":      {"steady", capacity, "", Vary("batching", "off", "on"), Throughput, "; the clients limit", "offered load"},
-		"open loop":     {"steady rate=300", "cpu=4ms", "", Variable{}, Throughput, "; the clients limit", "offered load"},
-		"no think time": {"steady clients=2 think=0s", "cpu=4ms", "", Variable{}, Throughput, "; the clients limit", "offered load"},
-		"consumers":     {"queue-simple publish-rate=50 work-time=40ms duration=5s", "work-time=200ms", "", Vary("consumers", 1, 4), Throughput, "publish rate limits the throughput with 4 consumers", "raise publish-rate"},
+		"servers":       {"steady", capacity, "", Vary("servers", 3, 5), Throughput, "follows the offered load", `"clients=128", "think=0s"`},
+		"batching":      {"steady", capacity, "", Vary("batching", "off", "on"), Throughput, "follows the offered load", "offered load"},
+		"open loop":     {"steady rate=300", "cpu=4ms", "", Variable{}, Throughput, "follows the offered load", "offered load"},
+		"no think time": {"steady clients=2 think=0s", "cpu=4ms", "", Variable{}, Throughput, "follows the offered load", "offered load"},
+		"consumers":     {"queue-simple publish-rate=50 work-time=40ms duration=5s", "work-time=200ms", "", Vary("consumers", 1, 4), Throughput, "follows the offered load", "raise publish-rate"},
 		"reads":         {"steady", "", OperationKind, Vary("reads", "log", "lease"), p50, "of reads and writes combined", "OperationKind"},
 		"mix":           {"steady reads=lease", "read-share=1", "", Variable{}, p50, "about 50 % reads", "OperationKind"},
 		"regions":       {"steady regions=A+B+C:10ms", "", ClientRegion, Variable{}, p50, "across all client regions", "ClientRegion"},
 		"read share":    {"steady", "reads=lease", "", Vary("read-share", "0", "1"), p50, "through the log", "reads=lease"},
-		"elections":     {"steady", "rate=10 loss=20% pre-vote=off", "", Vary("election-timeout", "25ms", "50ms"), Elections, "0 at every point", "needless elections"},
+		"elections":     {"steady", "rate=10 loss=20% pre-vote=off", "", Vary("election-timeout", "25ms", "50ms"), Elections, "0 at every point", "No run contains a failover"},
 		"duplicates":    {"queue-simple consumers=2", "lease=100ms work-time=150ms", "", Variable{}, Duplicates, "in one step", "a handler"},
 		"no crash":      {"steady", crash, "", Variable{}, LongestGap, "never replaced", "faults=crash"},
 		"closed loop":   {"steady " + crash, "rate=100", "", Variable{}, Mean, "understate", "open-loop"},
@@ -97,7 +97,7 @@ func TestTimelineExplainsItsCurve(t *testing.T) {
 	assert.Empty(t, table.timelineNotes())
 
 	table, _ = timelineOf(t, raftThroughput(t, "duration=2s", "faults=crash,start=1s,target=majority"))
-	assert.Contains(t, table.Summary(), "duration=4s")
+	assert.Contains(t, table.Summary(), "an end time")
 }
 
 func TestRepeatedRolesAreCounted(t *testing.T) {

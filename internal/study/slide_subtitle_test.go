@@ -358,7 +358,7 @@ func TestUtilisationSlideShowsTheSaturatedPoint(t *testing.T) {
 	s.Vary, s.Why = Vary("faults", slow+"follower", slow+"leader"), true
 	slides := measured(t, s).Breakdowns()
 	require.Len(t, slides, 1)
-	assert.Equal(t, "Slow CPU at the leader: the throughput is limited by the leader's processor", slides[0].Subtitle)
+	assert.Equal(t, "Slow CPU on leader (+5 ms per message): the throughput is limited by the leader's processor", slides[0].Subtitle)
 	require.Len(t, slides[0].Panels, 2)
 	assert.Equal(t, 100.0, slides[0].Panels[1].Y.Max)
 }
@@ -407,8 +407,8 @@ func TestSubtitleMentionsAGrowingTail(t *testing.T) {
 	table := measured(t, s)
 	assert.Equal(t, "The p90 latency is 7 ms with 0 % message loss, and rises to 300 ms at 1 %",
 		withValues(table, 5, 6, 7, 300).Slide().Subtitle)
-	assert.NotContains(t, withValues(table, 5, 100, 7, 300).Slide().Subtitle, "p90")
-	assert.NotContains(t, withValues(table, 5, 6, 7, 9).Slide().Subtitle, "p90")
+	assert.NotContains(t, withValues(table, 5, 250, 7, 300).Slide().Subtitle, "p90")
+	assert.NotContains(t, withValues(table, 5, 6, 7, 8).Slide().Subtitle, "p90")
 }
 
 func TestSubtitleMentionsAPlateau(t *testing.T) {

@@ -30,7 +30,7 @@ func TestSlideOfACurve(t *testing.T) {
 	slide := table.Slide()
 	assert.Equal(t, "Median latency, by network latency", slide.Title)
 	assert.Equal(t, "The median latency is 5 ms with a network latency of 1 ms, and rises to 41 ms at 10 ms; Raft and Paxos are equivalent", slide.Subtitle)
-	assert.Equal(t, "3 servers, 50 requests per second, disk syncs of 1 ms, no faults, runs of 2 s. 8 seeds, 95 % confidence intervals. Network latency is one-way, without jitter.", slide.Setup)
+	assert.Equal(t, "3 servers, 50 requests per second, about 50 % reads, disk syncs of 1 ms, no faults, runs of 2 s. 8 seeds, 95 % confidence intervals. Network latency is one-way, without jitter.", slide.Setup)
 	require.Len(t, slide.Panels, 1, "the breakdown has its own slide")
 	assert.Equal(t, []float64{1, 5, 10}, slide.Panels[0].X.Ticks)
 	labels := slide.Panels[0].Curves[0].Labelled

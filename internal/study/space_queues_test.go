@@ -69,7 +69,7 @@ func TestSlowNetworkOverloadsAQueue(t *testing.T) {
 		assert.Less(t, table.At(p, Throughput, 0.05).Value, table.At(p, Throughput, 0).Value, p.Name)
 		assert.True(t, table.At(p, p50, 0).isUnstable(), p.Name)
 	}
-	assert.Contains(t, table.String(), "the prefetch limit is the bottleneck")
+	assert.Contains(t, table.String(), "messages wait in the queue while every consumer is at\nits prefetch limit")
 }
 
 // queueOutage stops the servers, the producer C1 or the consumer C2.

@@ -188,8 +188,12 @@ func (a aligned) followRun(i int, recoveryBy func(until float64) runRecovery) ru
 		if f.Start <= a.onset || f.Start >= a.until[i] {
 			continue
 		}
+		// A stall starts with the call of a request that was in flight, so it can precede its fault.
+		const minLead = 100 // milliseconds
+		beforeFault := f.Start - max(minLead, a.normalWait())
+		wasUnaffected := beforeFault > a.onset && !recoveryBy(beforeFault).isAffected
 		switch r := recoveryBy(f.Start); {
-		case !r.isAffected:
+		case !r.isAffected, wasUnaffected && !r.hasRecovered:
 			last.since = f.Start
 		case r.hasRecovered:
 			r.since = last.since

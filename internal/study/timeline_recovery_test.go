@@ -125,6 +125,15 @@ func TestRecoveryFromMessageLossFollowsItsEnd(t *testing.T) {
 	}
 }
 
+func TestRecoveryCountsFromTheFaultBeforeTheDip(t *testing.T) {
+	const faults = "faults=crash,start=1s,end=2s,target=follower;crash,start=3s,end=4s,target=leader"
+	table, _ := timelineOf(t, Study{Scenario: scenario(t, "steady", "duration=5s", faults), Measure: []Measure{Throughput}, Seeds: 5})
+	for _, r := range table.timelines().recoveries[0].byRun {
+		assert.True(t, r.isAffected)
+		assert.Less(t, r.duration(), 500.0, "a failover takes about one election timeout")
+	}
+}
+
 func TestIdenticalFaultsAreCounted(t *testing.T) {
 	crash := timedFault{End: 500, Label: "down"}
 	run := &timeline{From: -1000, Until: 1000, Faults: []timedFault{crash, crash}}

@@ -209,7 +209,7 @@ func TestLimitsOfQueues(t *testing.T) {
 	testflags.OnlySlow(t)
 	const queue = "queue-simple latency=5ms work-time=5ms publish-rate=300 duration=2s "
 	for line, want := range map[string]string{
-		queue:                             string(critical.Prefetch),
+		queue:                             "the consumers or their prefetch",
 		queue + "prefetch=20":             string(critical.ConsumerWork),
 		queue + "prefetch=20 consumers=3": "the publishers",
 		queue + "prefetch=20 consumers=3 terms=own":                             string(critical.PublisherWindow),
@@ -220,7 +220,7 @@ func TestLimitsOfQueues(t *testing.T) {
 		"queue-simple latency=100ms prefetch=100 duration=5s":                   "the publishers",
 		"queue-simple publish-rate=40 work-time=20ms queue-limit=5 duration=5s": "the queue's length limit",
 		"queue-simple lease=100ms prefetch=10 publish-rate=15 duration=4s":      "the lease",
-		"insync-simple latency=10ms prefetch=1 duration=2s":                     string(critical.Prefetch),
+		"insync-simple latency=10ms prefetch=1 duration=2s":                     "the consumers or their prefetch",
 	} {
 		table := whyStudy(t, line, 3, Throughput)
 		for _, curve := range table.Panels()[0].Curves {

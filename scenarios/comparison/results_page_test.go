@@ -41,7 +41,7 @@ var entryPoints = []struct {
 	run                 func(t *testing.T)
 }{
 	{
-		"pass", `passed.*raft: passed.*paxos: passed.*Expectations: .*1 ?s.*linearizable.*CSV.*Replay.*Porcupine`, `s-latency (s-sequence\S* )+s-raft-1-history `,
+		"pass", `Quorumlab checks passed.*CSV.*raft: passed.*paxos: passed.*Expectations: .*1 ?s.*linearizable.*Replay.*Client history.*Porcupine`, `s-latency (s-sequence\S* )+`,
 		func(t *testing.T) {
 			s := shortScenario()
 			s.Expect = []lab.Expectation{lab.AnswersWithin(sim.Between(2*time.Second, 3*time.Second), time.Second)}
@@ -61,7 +61,7 @@ var entryPoints = []struct {
 		},
 	},
 	{
-		"expected", `passed.*naive: expected violation.*Linearizability`, `\S+-violation (\S+-sequence\S* )+`,
+		"expected", `Quorumlab checks passed.*naive: expected violation.*Linearizability`, `\S+-violation (\S+-sequence\S* )+`,
 		func(t *testing.T) {
 			lab.Explore(t, lab.Scenario{Protocols: []lab.Protocol{naiveProtocol}, WantViolation: "Linearizability"})
 		},
@@ -86,7 +86,7 @@ var entryPoints = []struct {
 		},
 	},
 	{
-		"scripts", `passed.*1 of 2.*raft: passed.*apple.*2 of 2.*paxos: passed.*cherry`, `(\S+-(sequence|history) )+`,
+		"scripts", `Quorumlab checks passed.*1 of 2.*raft: passed.*apple.*2 of 2.*paxos: passed.*cherry`, `(\S+-sequence )+`,
 		func(t *testing.T) {
 			lab.NewScript(t, lab.Raft, 3).Put("x", "apple")
 			lab.NewQueueScript(t, lab.Paxos, 3).Queue("fruit").Publish("cherry")
@@ -126,7 +126,7 @@ func TestResultsOfEachEntryPoint(t *testing.T) {
 			dir := t.TempDir()
 			cmd := subprocess.Test{Artifacts: dir, Flags: []string{"-test.v"}, Env: []string{"QUORUMLAB_SLOW=", "XDG_CACHE_HOME=" + t.TempDir()}}
 			output, err := cmd.Run(t)
-			assert.Equal(t, strings.HasPrefix(c.text, "passed"), err == nil, output)
+			assert.Equal(t, strings.HasPrefix(c.text, "Quorumlab checks passed"), err == nil, output)
 			assert.Equal(t, 1, strings.Count(output, dir)-strings.Count(output, "=== ARTIFACTS"), output)
 
 			page, err := os.ReadFile(filepath.Join(dir, "_artifacts", "index.html"))

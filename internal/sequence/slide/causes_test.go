@@ -38,7 +38,7 @@ var everyFault = []struct{ name, settings, shows string }{
 	{"slow-disks", "faults=slow-disk,SPAN,target=all,perSync=20ms", "slow"},
 	{"slow-leader-disk", "faults=slow-disk,SPAN,target=leader,perSync=50ms", "slow"},
 	{"slow-follower-disk", "faults=slow-disk,SPAN,target=follower,perSync=50ms", "slow"},
-	{"slow-network", "faults=slow-network,SPAN,latency=30ms", "slow network"},
+	{"slow-network", "faults=slow-network,SPAN,latency=30ms", "30 ms extra latency"},
 	{"transfer", "faults=transfer,at=600ms,target=follower", "transfer"},
 	{"add-members", "faults=membership,at=600ms,members=S1+S2+S3+S4+S5", "members"},
 	{"replace-member", "faults=membership,at=600ms,members=S2+S3+S4", "members"},

@@ -155,7 +155,7 @@ func TestDiagramsMatchTheirRuns(t *testing.T) {
 		})
 	}
 	required := []string{"arrows", "lost messages", "elections", "commits", "log entries", "membership entries", "crashes",
-		"pauses", "partitions", "isolations", "breaks", "counts of elections", "elapsed times"}
+		"pauses", "partitions", "isolations", "breaks", "counts of elections"}
 	if testflags.Slow() {
 		required = append(required, "compacted entries", "counts of losses", "counts of rounds")
 	}

@@ -270,6 +270,9 @@ func (h *historySlide) spacings(wideBars bool) map[tick][]spacing {
 				require(h.callOf(i), h.pointOf(i), inset)
 				require(h.pointOf(i), h.returnOf(i), inset)
 			}
+			if h.crossFollowsOrder(i) {
+				require(h.pointOf(h.Ordered-1), h.returnOf(i), h.barHeight())
+			}
 			next = h.callOf(i)
 		}
 	}
@@ -282,6 +285,12 @@ func (h *historySlide) spacings(wideBars bool) map[tick][]spacing {
 		}
 	}
 	return all
+}
+
+// crossFollowsOrder reports whether operation i needs room for a cross after the last ordered point.
+func (h *historySlide) crossFollowsOrder(i int) bool {
+	hasPoints := h.Ordered > 0 && !h.Sequential
+	return h.Operations[i].Wrong && hasPoints && h.pointOf(h.Ordered-1).compare(h.returnOf(i)) < 0
 }
 
 // place computes the positions for one font size, and reports whether everything fits.

@@ -307,13 +307,28 @@ func TestHistorySlideShowsWideText(t *testing.T) {
 	}
 }
 
+// writesThenRead returns n sequential writes of "v0", "v1" and so on, followed by a read.
+func writesThenRead(n int, response string) lin.History {
+	var steps []any
+	for i := range n {
+		steps = append(steps, lin.Write{Value: fmt.Sprint("v", i)}, nil)
+	}
+	return inTurn(append(steps, lin.Read{}, response)...)
+}
+
 // The whole history's explanation demands the last value, whose write need not be in the core.
 func TestHistorySlideSubtitleAgreesWithStrip(t *testing.T) {
-	h := inTurn(lin.Write{Value: "a"}, nil, lin.Write{Value: "b"}, nil, lin.Write{Value: "c"}, nil, lin.Write{Value: "d"}, nil, lin.Read{}, "a")
 	for _, c := range historyCheckers {
-		s, _ := slideOf(t, c, lin.Register(), h)
+		s, _ := slideOf(t, c, lin.Register(), writesThenRead(4, "v0"))
 		read := readHistory(t, s)
-		assert.Contains(t, read.allText(), fmt.Sprintf("should have returned %q", read.cells["x"][2].text))
+		require.Len(t, read.bars, 5, "a short history is drawn in full")
+		assert.Equal(t, "v3", read.cells["x"][4].text)
+		assert.Contains(t, read.allText(), `should have returned "v3"`)
+
+		s, _ = slideOf(t, c, lin.Register(), writesThenRead(20, "v0"))
+		read = readHistory(t, s)
+		require.Len(t, read.bars, 3)
+		assert.Equal(t, read.cells["x"][2].text == "v19", strings.Contains(read.allText(), "should have returned"))
 	}
 }
 
@@ -467,8 +482,9 @@ func TestHistorySlideDecodesRawCommands(t *testing.T) {
 
 	scenario := lab.Scenario{Protocols: []lab.Protocol{lab.Backup}, WantViolation: "Linearizability"}
 	read = readHistory(t, slideOfScript(t, scenario, func(c *lab.Script) {
-		c.Cut("S1")
 		c.Client(1).Do(rsm.Put("x", "a"))
+		c.Wait(time.Second)
+		c.Cut("S1")
 		c.Client(1).Do(rsm.Put("y", "b"))
 		c.Crash("S1")
 		c.Wait(time.Second)
@@ -534,9 +550,9 @@ func TestHistorySlideUsesClientNames(t *testing.T) {
 }
 
 func TestHistorySlideMarksOmittedUpdates(t *testing.T) {
-	h := inTurn(lin.Write{Value: "a"}, nil, lin.Write{Value: "b"}, nil, lin.Write{Value: "c"}, nil, lin.Read{}, "b")
+	h := writesThenRead(20, "v18")
 	for _, c := range historyCheckers {
-		for start, want := range []string{"(omitted)", "unset"} {
+		for start, want := range map[int]string{0: "(omitted)", 18: "unset"} {
 			s, _ := slideOf(t, c, lin.Register(), h[start:])
 			read := readHistory(t, s)
 			assert.Equal(t, want, read.cells["x"][0].text)

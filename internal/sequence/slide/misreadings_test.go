@@ -78,7 +78,7 @@ func TestLifelinesStopWithTheirEpisode(t *testing.T) {
 		stretches := short.stretches(lane)
 		assert.Less(t, short.x(stretches[len(stretches)-1].end), slide.right-50)
 	}
-	assert.Contains(t, textsOf(slide), "not shown")
+	assert.NotContains(t, textsOf(slide), "not shown")
 }
 
 func TestNoteCountsLaterFailovers(t *testing.T) {

@@ -171,7 +171,7 @@ func TestLinkFaultsNameTheirServers(t *testing.T) {
 	testflags.OnlySlow(t)
 	for fault, want := range map[sim.Fault]string{
 		sim.SlowNetwork{Span: outage, Target: sim.Follower, Latency: sim.Constant(40 * ms)}: `on links of S[23] `,
-		sim.Disturbance{Span: outage, Target: "followers", Loss: 0.1}:                       `on links of S2\+S3 `,
+		sim.Disturbance{Span: outage, Target: "followers", Loss: 0.1}:                       `on links of S2 and S3 `,
 		sim.Bandwidth{Span: outage, Target: sim.Leader, BytesPerSecond: 50000}:              `on links of S1 `,
 		sim.OneMessage{Span: outage, From: sim.Leader, To: sim.Follower, Is: sim.Lost}:      `next message from S1 to S[23] lost`,
 	} {

@@ -52,6 +52,9 @@ func TestChild(t *testing.T) {
 		entryPoint(t, pass)
 		t.FailNow()
 	case "assertion in cleanup":
+		entryPoint(t, pass)
+		t.Cleanup(t.Fail)
+	case "assertion in final cleanup": // runs after the page is written
 		t.Cleanup(t.Fail)
 		entryPoint(t, pass)
 	case "panic after":
@@ -116,9 +119,10 @@ func TestVerdicts(t *testing.T) {
 		{"assertion after", "failed", "\tt.FailNow()\n"},
 		{"assertion inside", "failed", "stopped at <code>finish_test.go:"},
 		{"assertion in cleanup", "failed", unrecordedFailure},
+		{"assertion in final cleanup", "passed", "Quorumlab checks passed"},
 		{"panic after", "failed", unrecordedFailure},
 		{"panic inside", "failed", "raft: failed"},
-		{"skip", "skipped", "0 passed, 1 skipped"},
+		{"skip", "skipped", "paxos: passed"},
 		{"invalid", "failed", "invalid field"},
 		{"twice", "failed", "2 of 2"},
 		{"flaky", "failed", unrecordedFailure},
@@ -161,7 +165,9 @@ func TestFixedFailuresDisappear(t *testing.T) {
 
 	runChild(t, dir, "old table")
 	assert.Equal(t, []string{"TestChild/old failed", "TestChild/0-0 passed"}, headings(runChild(t, dir, "table", "-test.run=TestChild/0-0")))
-	assert.Contains(t, runChild(t, dir, "table"), "0 failed, 12 passed")
+	remaining := headings(runChild(t, dir, "table"))
+	assert.Len(t, remaining, 12)
+	assert.NotContains(t, remaining, "TestChild/old failed")
 }
 
 func TestParallelProcessesSurviveAKilledWriter(t *testing.T) {

@@ -51,7 +51,10 @@ func find(page, pattern string) (all []string) {
 	return all
 }
 
-func headings(page string) []string { return find(page, `<h2>(.*) <span[^>]*>(.*)</span></h2>`) }
+// headings returns the name and the abbreviated verdict of each section.
+func headings(page string) []string {
+	return find(page, `<h2>(.*) <span[^>]*>(?:Quorumlab checks )?(.*)</span></h2>`)
+}
 
 // TestReleasedFragments checks that the fragments of release 0.9 are read in full, and stay on the page.
 func TestReleasedFragments(t *testing.T) {
@@ -84,7 +87,7 @@ func TestLatestRunsWithFailuresFirst(t *testing.T) {
 	add(t, root, namesake)
 	page := add(t, root, sample(t, root+"/4", "A", Passed))
 	assert.Equal(t, []string{"A failed", "B no verdict", "A passed"}, headings(page))
-	assert.Contains(t, page, "2 failed, 1 passed")
+	assert.NotRegexp(t, `\d (failed|passed)`, page, "the page cannot see every test, so it has no totals")
 	assert.NotContains(t, page, "./1/")
 
 	require.NoError(t, os.RemoveAll(root+"/3"))

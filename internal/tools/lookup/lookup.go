@@ -29,6 +29,7 @@ func Protocol(s lab.Scenario, name string) (p lab.Protocol, err error) {
 				return p, nil
 			}
 		}
+		return lab.Raft, s.Suits(lab.Raft)
 	}
 	if p, err = lab.ProtocolByName(name); err != nil {
 		return p, err

@@ -79,7 +79,7 @@ var fieldOf = map[string]string{
 	"clients": "Clients", "think": "Clients", "rate": "Clients", "publish-rate": "Clients", "work-time": "Clients", "prefetch": "Clients",
 	"election-timeout": "Settings", "election-spread": "Settings", "heartbeat": "Settings", "reads": "Settings", "write-quorum": "Settings",
 	"batching": "Settings", "pipelining": "Settings", "pre-vote": "Settings", "check-quorum": "Settings", "backoff": "Settings",
-	"reorder-buffer": "Settings", "early-requests": "Settings", "additions": "Settings", "push": "Settings",
+	"reorder-buffer": "Settings", "early-requests": "Settings", "additions": "Settings", "push": "Settings", "deduplication": "Settings",
 	"work-distribution": "Workload", "lease": "Workload", "queue-limit": "Workload", "overflow": "Workload", "commit-interval": "Workload",
 	"terms": "", "leader": "", "read-share": "", "value-size": "", "client-timeout": "", "retries": "", "client-backoff": "",
 	"consumers": "", "burst": "", "partitions": "", "acks": "", "min-insync": "", "flush": "", "measure-during": "",
@@ -169,14 +169,15 @@ func methodEdits(t *testing.T) (all []edit) {
 		things    []string
 		arguments []any
 	}{
-		"With":             {},
-		"WithDefaults":     {},
-		"WithSeeds":        {nil, []any{3}},
-		"WithChecker":      {nil, []any{linearizability.CheckerFast}},
-		"WithControl":      {nil, []any{func(lab.Replay) (bool, error) { return true, nil }}},
-		"WithFaults":       {ofFaults, []any{sim.Schedule{otherFault}}},
-		"WithScheduleFile": {ofFaults, []any{file}},
-		"WithMoreFaults":   {ofFaults, []any{uint64(1), sim.Schedule{otherFault}}},
+		"With":              {},
+		"WithDefaults":      {},
+		"WithFaultAblation": {},
+		"WithSeeds":         {nil, []any{3}},
+		"WithChecker":       {nil, []any{linearizability.CheckerFast}},
+		"WithControl":       {nil, []any{func(lab.Replay) (bool, error) { return true, nil }}},
+		"WithFaults":        {ofFaults, []any{sim.Schedule{otherFault}}},
+		"WithScheduleFile":  {ofFaults, []any{file}},
+		"WithMoreFaults":    {ofFaults, []any{uint64(1), sim.Schedule{otherFault}}},
 	}
 	for method := range reflect.TypeFor[lab.Scenario]().Methods() {
 		call, known := calls[method.Name]
