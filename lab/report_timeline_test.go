@@ -402,3 +402,13 @@ func TestShrunkRunStillNeedsItsFaults(t *testing.T) {
 	assert.Equal(t, expect.MissingEffect, small.Run(s, Raft).symptom())
 	assert.Empty(t, small.withoutFaults().Run(s, Raft).Violation)
 }
+
+func TestReportShowsADeliveryThatReachedNoHandler(t *testing.T) {
+	s := Queues{"orders": {Contract: mq.AtMostOnce}}.Scenario(
+		Producer{Queue: "orders", Rate: 5},
+		Consumer{Queue: "orders", Prefetch: 10}.Handle(func(job *Job) { job.Effect("ship") }),
+	)
+	s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(6*time.Second, 7*time.Second), Target: "C2"}}
+	s.Expect = []Expectation{AtLeastOnce("orders", "ship")}
+	assert.Regexp(t, `(?s)publishes .* delivers .* to C2.* is down`, Run(s, Raft, 1).account().String())
+}

@@ -97,15 +97,6 @@ func Compare(chosen []lab.Scenario, seed uint64, workers int, dir string, progre
 // space-time diagram and latency over time for each protocol, and the latency distribution and
 // throughput of both. It also sets p.Playback.
 func (p *Pair) draw(dir string, overviews []*lab.Overview) error {
-	if f := latencyComparison(p.Results); f != nil {
-		slide, err := f.SVG()
-		if err != nil {
-			return err
-		}
-		if err := p.addFigure(dir, "latency", f, Inset{f.Title, Inline(slide), singleRunCaveat}); err != nil {
-			return err
-		}
-	}
 	var runs []plots.Run
 	save := func(name, command, caption string, f *plots.Figure) error {
 		title := f.Title
@@ -136,6 +127,16 @@ func (p *Pair) draw(dir string, overviews []*lab.Overview) error {
 	}
 	if err := save("throughput", command, "A drop to zero means that no client received a response. "+singleRunCaveat, plots.ThroughputOverTime(runs...)); err != nil {
 		return err
+	}
+	// This figure is last in p.Pictures, so that the others keep their released indexes.
+	if f := latencyComparison(p.Results); f != nil {
+		slide, err := f.SVG()
+		if err != nil {
+			return err
+		}
+		if err := p.addFigure(dir, "latency", f, Inset{f.Title, Inline(slide), singleRunCaveat}); err != nil {
+			return err
+		}
 	}
 	var err error
 	p.Playback, err = p.record(overviews)

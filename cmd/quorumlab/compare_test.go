@@ -206,7 +206,8 @@ func TestCompare(t *testing.T) {
 	report, err := os.ReadFile(filepath.Join(dir, "report.html"))
 	require.NoError(t, err)
 	sources := regexp.MustCompile(`src="([^"]{0,20})`).FindAllStringSubmatch(string(report), -1)
-	assert.Len(t, sources, 2*4, "pictures")
+	assert.Len(t, sources, 2*3, "pictures")
+	assert.Contains(t, regexp.MustCompile(`<figcaption>.*`).FindString(string(report)), "<figcaption>A single run")
 	assert.Equal(t, 2*2, strings.Count(unpacked(t, report), `"recording":{`), "and each run event by event")
 	assert.Less(t, len(report), 2*250_000, "few enough that a report of all scenarios can be sent by mail")
 	for _, source := range sources {

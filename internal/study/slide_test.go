@@ -336,3 +336,14 @@ func TestCDFOmitsRequestsWithoutAResponse(t *testing.T) {
 	assert.InDelta(t, table.At(lab.Raft, Answered).Value, float64(points[len(points)-1].Y), 2)
 	assert.Contains(t, slide.Warnings, "A curve stops below 100 % if some operations did not complete.")
 }
+
+func TestFooterStatesTheLease(t *testing.T) {
+	s := Study{Scenario: scenario(t, "queue-simple", "duration=1s", "lease=700ms"), Protocols: []lab.Protocol{lab.Raft}, Seeds: 3}
+	assert.Contains(t, measured(t, s).Slide().Setup, "message lease of 700 ms")
+}
+
+func TestCPUTimeIncludesFaults(t *testing.T) {
+	const fault = "faults=slow-cpu,start=0s,target=all,perMessage=1ms"
+	assert.Equal(t, "only from faults", describeCPU(scenario(t, "steady", fault)))
+	assert.Contains(t, describeCPU(scenario(t, "steady", fault, "cpu=1ms")), "plus faults")
+}

@@ -155,6 +155,7 @@ func withoutKnownCause(t *testing.T, s lab.Scenario, measures []Measure) (left [
 			case f.explained != nil, row.Differences[0].Verdict == Alike:
 			case seeds < mostSeeds && (f.needsSeeds || !row.differs()):
 				measures = append(measures, row.Measure)
+			case row.Measure.name == Bytes.name && bytesAgreeUnderAControl(t, s, seeds):
 			default:
 				t.Log(table.titledTable(row.Measure), table.tablesOfExperiments(row.Measure))
 				left = append(left, row.Measure.name)
@@ -162,6 +163,16 @@ func withoutKnownCause(t *testing.T, s lab.Scenario, measures []Measure) (left [
 		}
 	}
 	return left
+}
+
+// bytesAgreeUnderAControl reports whether removing a known cause, in addition to the message formats,
+// makes the traffic equivalent. The difference under test was measured without the formats too.
+func bytesAgreeUnderAControl(t *testing.T, s lab.Scenario, seeds int) bool {
+	return slices.ContainsFunc(commonCauses, func(c knownCause) bool {
+		rules := formats.rules | c.rules
+		both := []lab.Protocol{rules.Apply(lab.Raft), rules.Apply(lab.Paxos)}
+		return measuredWith(t, Study{Scenario: s, Protocols: both, Seeds: seeds}, []Measure{Bytes}).Verdict(Bytes) == Alike
+	})
 }
 
 // withoutFormats returns Raft and Paxos without the one cause that is in every run: the formats of their messages.

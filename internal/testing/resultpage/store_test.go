@@ -211,3 +211,15 @@ func BenchmarkPublish(b *testing.B) {
 		})
 	}
 }
+
+func TestPassingTestsAreInSourceOrderWithTheFigureFirst(t *testing.T) {
+	root := t.TempDir()
+	var page string
+	for name, line := range map[string]int{"A": 100, "B": 9, "C": 20} {
+		s := sample(t, filepath.Join(root, name), name, Passed)
+		s.File, s.Line = "tour_test.go", line
+		page = add(t, root, s)
+	}
+	assert.Equal(t, []string{"B passed", "C passed", "A passed"}, headings(page))
+	assert.Equal(t, []string{"<img", "raft: passed"}, find(page, `(<img|raft: passed)`)[:2])
+}

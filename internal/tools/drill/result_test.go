@@ -165,3 +165,10 @@ func TestIncompleteDrillSaysWhatIsMissing(t *testing.T) {
 	require.NoError(t, s.computeVerdict(errors.New("it broke")))
 	assert.Regexp(t, "^unknown: it broke 1 confirmed message had not been delivered .* could not be checked.$", strings.Join(s.result.Sentences, " "))
 }
+
+func TestIncompleteDrillStillCountsLosses(t *testing.T) {
+	s := newScript("mqtt")
+	s.work.deliver(liveQueue, s.publish(client.NoOffset), client.NoOffset)
+	require.NoError(t, s.computeVerdict(errors.New("it broke")))
+	assert.Contains(t, s.result.Sentences[0], "unknown: it broke; none of 1 confirmed message was lost")
+}
