@@ -195,3 +195,18 @@ func TestCommittedEntriesAreNotRequestedAgain(t *testing.T) {
 		require.Equal(t, []AppendEntriesReply{{Term: 2, PrevLogIndex: 5, ConflictIndex: want}}, f.replies())
 	}
 }
+
+// Filling the gap cannot help if it starts among the entries that the follower has acknowledged.
+func TestGapAmongAcknowledgedEntriesIsALoss(t *testing.T) {
+	leader := newLeader(t)
+	for i := range uint64(5) { // entries 2 to 6
+		leader.request(1, i+1)
+	}
+	leader.receive(2, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 3})
+	rejection := AppendEntriesReply{Term: 1, PrevLogIndex: 5, ConflictIndex: 3, MatchIndex: 5, Round: leader.peer(2).matchRound}
+	leader.receive(2, rejection)
+	require.Equal(t, Index(3), leader.peer(2).matchIndex, "the rejection may predate the acknowledgement")
+	rejection.Round++
+	leader.receive(2, rejection)
+	require.Less(t, leader.peer(2).matchIndex, Index(3))
+}
