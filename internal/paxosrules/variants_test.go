@@ -75,7 +75,8 @@ var styles = []textbook.Variant{
 		"s.highest = s.promised\nif s.promised == 0 && s.ID() == 1 {\ns.ballot = newBallot(0, 1)\ns.highest = s.ballot\ns.promised = s.ballot\ns.save()\ns.lead()\n}\n"),
 	variant("candidates merge promises into their logs", "			s.reported[p.Slot] = p\n",
 		"s.reported[p.Slot] = p\nif p.Ballot > s.at(p.Slot).accepted.Ballot {\ns.at(p.Slot).accepted = p\n}\n"),
+	// The other servers' promises can elect a leader before its own acceptor has promised the ballot.
 	variant("the leader counts itself before its disk has synced", "		s.broadcast(Accept{Ballot: s.ballot, Proposals: []Proposal{s.assign(request)}})\n",
-		"p := s.assign(request)\ns.at(p.Slot).accepted = p\ns.save(p)\ns.open[p.Slot].acceptors[s.ID()] = true\n"+
+		"p := s.assign(request)\nif s.promised == s.ballot {\ns.at(p.Slot).accepted = p\ns.save(p)\ns.open[p.Slot].acceptors[s.ID()] = true\n}\n"+
 			"s.broadcast(Accept{Ballot: s.ballot, Proposals: []Proposal{p}})\n"),
 }
