@@ -221,6 +221,28 @@ func (r *Result) operationsOf(request blame.Request) (found []*Operation) {
 	return found
 }
 
+// withRetriedWrite adds the latest retried write on the same key to the operations that prove a
+// violation, if deduplication is off. The proof need not include the write that was applied twice.
+func (r *Result) withRetriedWrite(proof []*Operation) []*Operation {
+	if !r.plan.Settings.NoDeduplication || len(proof) == 0 {
+		return proof
+	}
+	last := proof[len(proof)-1]
+	for i := range slices.Backward(r.Operations) {
+		o := &r.Operations[i]
+		isEarlierWrite := o.Key == last.Key && o.Called < last.Ended && r.commands.accessOf(o.Input) != readAccess
+		if !isEarlierWrite || o.Ended-o.Called <= r.plan.times.try {
+			continue
+		}
+		if !slices.Contains(proof, o) {
+			proof = append(proof, o)
+			slices.SortStableFunc(proof, func(a, b *Operation) int { return cmp.Compare(a.Call, b.Call) })
+		}
+		break
+	}
+	return proof
+}
+
 // operationsInViolation returns up to four of the operations that prove a linearizability
 // violation, ordered by call time.
 func (r *Result) operationsInViolation() (all []*Operation) {

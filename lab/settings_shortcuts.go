@@ -1,9 +1,7 @@
 package lab
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"quorumlab/internal/shortcut"
@@ -56,38 +54,4 @@ func (d *draft) validateShortcuts(p Protocol) error {
 		return names.Errorf("protocol", "the servers of %s do not support %s; choose the built-in raft or paxos, or remove the setting", p.Name, settings)
 	}
 	return nil
-}
-
-// noteIdleShortcuts reports a setting as ignored if the clients issued no operation that it affects.
-func (r *Result) noteIdleShortcuts() {
-	isRead := func(o Operation) bool { return r.commands.accessOf(o.Input) == readAccess }
-	isWrite := func(o Operation) bool { return !isRead(o) }
-	if r.plan.Settings.Reads == ReadLocal && !slices.ContainsFunc(r.Operations, isRead) {
-		r.checks.AddIgnored("reads=local had no effect, because the clients issued no reads. Remove the setting, or add reads.")
-	}
-	if r.plan.Settings.NoDeduplication && !slices.ContainsFunc(r.Operations, isWrite) {
-		r.checks.AddIgnored("deduplication=off had no effect, because the clients issued no writes. Remove the setting, or add writes.")
-	}
-}
-
-// withRetriedWrite adds the latest retried write on the same key to the operations that prove a
-// violation, if deduplication is off. The proof need not include the write that was applied twice.
-func (r *Result) withRetriedWrite(proof []*Operation) []*Operation {
-	if !r.plan.Settings.NoDeduplication || len(proof) == 0 {
-		return proof
-	}
-	last := proof[len(proof)-1]
-	for i := range slices.Backward(r.Operations) {
-		o := &r.Operations[i]
-		isEarlierWrite := o.Key == last.Key && o.Called < last.Ended && r.commands.accessOf(o.Input) != readAccess
-		if !isEarlierWrite || o.Ended-o.Called <= r.plan.times.try {
-			continue
-		}
-		if !slices.Contains(proof, o) {
-			proof = append(proof, o)
-			slices.SortStableFunc(proof, func(a, b *Operation) int { return cmp.Compare(a.Call, b.Call) })
-		}
-		break
-	}
-	return proof
 }

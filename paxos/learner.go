@@ -107,20 +107,20 @@ func (s *Server) sendChosen(to node.ID, first Slot) {
 		s.sendChunk(to, s.snapshotOf(s.snapshotAt), 0)
 		return
 	}
-	m := CatchUp{First: first, Requests: s.chosenRequests(first), Chosen: s.chosen}
+	m := CatchUp{First: first, Requests: s.slots.requestsUpTo(s.catchUpLimit(), first, s.chosen), Chosen: s.chosen}
 	if !s.repeatsLong(to, longCatchUp, uint64(first), m.Size()) {
 		s.sendWhenDurable(to, m)
 	}
 }
 
-// chosenRequests returns the values for a CatchUp that starts at slot first. Each CatchUp costs a
-// round trip, so it may hold as many values as an AppendEntries in our Raft. Without
-// Config.FastRetransmit, it holds fewer, because saved traces contain those messages.
-func (s *Server) chosenRequests(first Slot) []rsm.Request {
+// catchUpLimit returns the maximum number of values in a CatchUp. Each CatchUp costs a round trip, so
+// it may hold as many values as an AppendEntries in our Raft. Without Config.FastRetransmit, it holds
+// fewer, because saved traces contain those messages.
+func (s *Server) catchUpLimit() int {
 	if s.config.FastRetransmit {
-		return s.slots.requestsUpTo(catchUpRequests, first, s.chosen)
+		return catchUpRequests
 	}
-	return s.slots.requests(first, s.chosen)
+	return batchRequests
 }
 
 // receiveCatchUp adds chosen values from another server.

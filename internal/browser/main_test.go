@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"quorumlab/internal/testing/subprocess"
 )
 
 // browser is shared by all tests. Each page gets its own tab.
@@ -15,7 +17,7 @@ var browser context.Context
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if os.Getenv(resultsChild) != "" { // needs no browser
+	if subprocess.IsChild() { // needs no browser
 		os.Exit(m.Run())
 	}
 	quit, err := start()
