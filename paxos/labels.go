@@ -164,7 +164,7 @@ func (m FillRequest) DiagramLabel(func(...[]byte) string) node.DiagramLabel {
 
 var _ explain.Denier = (*Server)(nil)
 
-// ExplainDenial returns the reason that sequence diagrams show if the server goes on to reject the
+// ExplainDenial returns the reason that sequence diagrams show if the server then rejects the
 // given Prepare. It returns "" if the Nack would name a higher ballot.
 func (s *Server) ExplainDenial(_ node.ID, request node.Message) string {
 	m, ok := request.(Prepare)

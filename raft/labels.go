@@ -131,7 +131,7 @@ func (m Bound) DiagramLabel(func(...[]byte) string) node.DiagramLabel {
 
 var _ explain.Denier = (*Server)(nil)
 
-// ExplainDenial returns the reason that sequence diagrams show if the server goes on to deny the
+// ExplainDenial returns the reason that sequence diagrams show if the server then denies the
 // given vote or pre-vote. A stale log takes precedence, because no retry can overcome it.
 func (s *Server) ExplainDenial(candidate node.ID, request node.Message) string {
 	var isUpToDate, isOldTerm bool
