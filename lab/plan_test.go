@@ -2,11 +2,13 @@ package lab
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -218,6 +220,51 @@ func TestSnapshotEveryKeepsTheChunkSize(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, Expected, old.Run(s, p).Failure.Judge, "a replay of release 0.8 keeps its small chunks")
 	}
+}
+
+func TestSnapshotEverySetting(t *testing.T) {
+	for _, p := range Protocols() {
+		s := snapshotCatchUp()
+		want := Run(s, p, 1).Fingerprint
+		s.Set = maps.Clone(s.Set)
+		s.Set["snapshot-every"] = strconv.Itoa(s.Settings.SnapshotEvery)
+		s.Settings.SnapshotEvery = 7
+		assert.Equal(t, want, Run(s, p, 1).Fingerprint, "Set overrides the field")
+	}
+
+	for _, name := range []string{"steady", "queue-simple", "log-simple", "swarm", "queue-swarm", "kafka-swarm"} {
+		s, err := ByName(name)
+		require.NoError(t, err)
+		for _, every := range []int{0, 37} {
+			set, err := s.With("snapshot-every=" + strconv.Itoa(every))
+			require.NoError(t, err, name)
+			for seed := range uint64(50) {
+				require.Equal(t, every, set.draft(seed).Settings.SnapshotEvery, "%s, seed %d", name, seed)
+			}
+		}
+		for _, invalid := range []string{"-1", "1s", "1.5", ""} {
+			_, err = s.With("snapshot-every=" + invalid)
+			assert.ErrorContains(t, err, "snapshot-every", name)
+		}
+	}
+
+	s := Scenario{Set: map[string]string{"snapshot-every": "5"}}
+	defaultTest, err := s.completed()
+	require.NoError(t, err)
+	for seed := range uint64(300) {
+		require.Equal(t, 5, defaultTest.draft(seed).Settings.SnapshotEvery, "seed %d", seed)
+	}
+	s.RunScript(t, func(t *testing.T, c *Script) {
+		c.Put("x", "0")
+		follower := c.Followers()[0]
+		c.Crash(sim.Machines(follower))
+		for i := range 30 {
+			c.Put("x", strconv.Itoa(i))
+		}
+		c.Heal()
+		c.WaitForSameState()
+		assert.Less(t, len(c.Applied(follower)), 10, "the other commands arrive in a snapshot")
+	})
 }
 
 func TestSnapshotEveryInCustomProtocol(t *testing.T) {

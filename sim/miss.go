@@ -70,7 +70,8 @@ func (t *typeSet) adviceOnSnapshots(w *World) string {
 	sent := slices.DeleteFunc(slices.Clone(w.types), func(name string) bool { return !strings.Contains(strings.ToLower(name), "snapshot") })
 	switch {
 	case len(sent) == 0:
-		return "A server needs a snapshot only if it has fallen far behind. Keep a server down for longer, or lower Settings.SnapshotEvery."
+		return "A server needs a snapshot only if it has fallen far behind. " +
+			"Keep a server down for longer, or lower Settings.SnapshotEvery (the snapshot-every setting)."
 	case slices.ContainsFunc(sent, func(name string) bool { return slices.Contains(t.names, name) }):
 		return "A snapshot was sent, but the fault missed the transfer. Choose a different target or time, or raise its probability."
 	}
