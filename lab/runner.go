@@ -408,7 +408,8 @@ func (s Scenario) withSwarm() (Scenario, error) {
 	}
 	own := s
 	s = s.withKind(swarmKind{
-		leaves: own.isBeyondSwarm,
+		isDefault: true,
+		leaves:    own.isBeyondSwarm,
 		draw: func(seed uint64, specified swarm.FieldValues, legacy legacyDefaults) (Scenario, error) {
 			// Translate the user's setting names to configuration field names first, so that they
 			// override the defaults above.

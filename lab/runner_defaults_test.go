@@ -2,6 +2,7 @@ package lab
 
 import (
 	"cmp"
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/options"
 	"quorumlab/node"
@@ -172,4 +174,35 @@ func TestDrawsAreKept(t *testing.T) {
 		Disk:        sim.DiskTiming{Sync: sim.Exponential(2 * ms)},
 		ShuffleTies: true,
 	}, duel.World)
+}
+
+func TestFailedCheckExplainsTheDefaultSwarm(t *testing.T) {
+	fails := []Expectation{Check("stable", func(t *CheckT, _ *Result) { t.Errorf("unstable") })}
+	chosenSwarm, err := SwarmScenario(nil)
+	require.NoError(t, err)
+	chosenSwarm.Expect = fails
+	scenarios := map[string]Scenario{
+		"default":   {Expect: fails, Duration: time.Second},
+		"no faults": {Expect: fails, Duration: time.Second, Schedule: sim.Schedule{}},
+		"swarm":     chosenSwarm,
+	}
+	if subprocess.IsChild() {
+		for name, s := range scenarios {
+			s.Seeds = 1
+			s.Protocols = []Protocol{Raft}
+			fmt.Printf("<%s>\n", name)
+			t.Run("case", func(t *testing.T) { Test(t, s) })
+			fmt.Printf("</%s>\n", name)
+		}
+		return
+	}
+	for _, flag := range []string{"-shrink=false", "-shrink=true"} {
+		all := runChild(t, flag)
+		for name := range scenarios {
+			_, out, _ := strings.Cut(all, "<"+name+">")
+			out, _, _ = strings.Cut(out, "</"+name+">")
+			require.Contains(t, out, "unstable", name)
+			assert.Equal(t, name == "default", strings.Contains(out, "sim.Schedule{}"), "%s: %s", name, out)
+		}
+	}
 }

@@ -93,7 +93,21 @@ func (pt *protocolTest) fullReport(t *testing.T) string {
 		return fmt.Sprintf(text, original.headline(), original.Seed, err)
 	}
 	pt.writeFiles(t, original, shown)
+	a.facts = append(a.facts, pt.explainDefaultSwarm(shown)...)
 	return a.String()
+}
+
+// explainDefaultSwarm states where the faults came from if a Check fails in a scenario that
+// specifies none, because its author may have assumed a healthy cluster.
+func (pt *protocolTest) explainDefaultSwarm(r *Result) []string {
+	broken := r.brokenExpectations()
+	failsCheck := r.Failure.Judge == Expected && len(broken) > 0 && broken[0].isCheck
+	isDefaultSwarm := pt.scenario.swarm != nil && pt.scenario.swarm.isDefault
+	if !failsCheck || !isDefaultSwarm || pt.search != nil {
+		return nil
+	}
+	return []string{"The scenario has no Schedule, so the test chose random faults and settings. " +
+		"To run without them, set Schedule: sim.Schedule{}."}
 }
 
 // explain builds the failure report, shrinking the run first if appropriate. It also returns the

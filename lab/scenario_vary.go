@@ -24,6 +24,8 @@ type swarmKind struct {
 	// leaves, if non-nil, reports whether a setting should be applied after the random
 	// configuration has been generated, rather than pinning one of that configuration's fields.
 	leaves func(setting string) bool
+	// isDefault is set if Test chose the swarm because the scenario specifies no faults.
+	isDefault bool
 }
 
 // withKind returns a copy of the scenario that is a swarm of the given kind.
