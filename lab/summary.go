@@ -206,8 +206,8 @@ func (s Summary) gapMs() float64 {
 }
 
 // LongestGap returns the longest interval between consecutive responses after the first election.
-// Unlike the response gap that runs and studies print (see [Summary.GapMs]), it includes periods in
-// which no client was waiting.
+//
+// Deprecated: use [Summary.GapMs], which excludes the periods in which no client was waiting.
 func (r *Result) LongestGap() time.Duration {
 	from := r.measuredFrom()
 	if from == 0 {

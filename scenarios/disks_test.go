@@ -23,7 +23,7 @@ func TestPowerCut(t *testing.T) {
 		Expect: []lab.Expectation{
 			lab.AnswersWithin(sim.Between(4*time.Second, 6*time.Second), 200*time.Millisecond),
 			lab.Check("an outage as long as the cut", func(t *lab.CheckT, r *lab.Result) {
-				assert.Greater(t, r.LongestGap(), time.Second)
+				assert.Greater(t, *r.Summary().GapMs, 1000.0)
 			}),
 		},
 	})

@@ -49,7 +49,7 @@ func TestMajorityPartition(t *testing.T) {
 			lab.NoAnswersFrom(cut, sim.All),
 			lab.LeaderCount(sim.Between(3*time.Second, 6*time.Second), sim.Majority, 1),
 			lab.Check("an outage with unknown outcomes", func(t *lab.CheckT, r *lab.Result) {
-				assert.GreaterOrEqual(t, r.LongestGap(), 3900*time.Millisecond)
+				assert.GreaterOrEqual(t, *r.Summary().GapMs, 3900.0)
 				assert.Positive(t, r.Summary().Operations.Unknown, "some requests should have unknown outcomes, because they reached a log and may still be applied")
 			}),
 		},

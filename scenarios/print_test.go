@@ -40,7 +40,7 @@ func printRuns(t *testing.T, runs ...*lab.Result) {
 		row("median latency", "%s", func(r *lab.Result) any { return r.Summary().Percentile(50) })
 		row("99th percentile", "%s", func(r *lab.Result) any { return r.Summary().Percentile(99) })
 	}
-	row("longest response gap", "%d ms", func(r *lab.Result) any { return r.LongestGap().Milliseconds() })
+	row("longest response gap", "%.0f ms", func(r *lab.Result) any { return *r.Summary().GapMs })
 	row("first leader after", "%s", func(r *lab.Result) any { return r.Summary().FirstLeader() })
 	row("leader changes", "%d", func(r *lab.Result) any { return r.LeaderChanges() })
 	row("network messages", "%d", func(r *lab.Result) any { return r.Stats.MessagesSent })
