@@ -26,8 +26,8 @@ var frontDoors = map[string]string{
 	"mq/mqtest":       "mq/mqtest/example_test.go",
 }
 
-// TestFrontDoors checks that a package comment begins with an example, and that this is a copy of a
-// test. So it compiles and works.
+// TestFrontDoors checks that a package comment begins with an example, and that each example is a
+// copy of a test, so that it is known to work.
 func TestFrontDoors(t *testing.T) {
 	runs := regexp.MustCompile(`(?s)^func Test|^func Example.*// Output:`)
 	for dir, file := range frontDoors {
@@ -41,7 +41,11 @@ func TestFrontDoors(t *testing.T) {
 			source, err := os.ReadFile(filepath.Join(root, file))
 			require.NoError(t, err)
 			tests := strings.ReplaceAll(string(source), "\r\n", "\n")
-			assert.True(t, strings.Contains(tests, "\n"+example.Text), "%s must contain the example:\n%s", file, example.Text)
+			for _, block := range blocks {
+				if code, ok := block.(*comment.Code); ok && runs.MatchString(code.Text) {
+					assert.True(t, strings.Contains(tests, "\n"+code.Text), "%s must contain the example:\n%s", file, code.Text)
+				}
+			}
 		})
 	}
 }
@@ -52,7 +56,7 @@ func TestFirstNamesOfLab(t *testing.T) {
 	require.NoError(t, err)
 	file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root, "lab", "example_test.go"), nil, parser.ParseComments)
 	require.NoError(t, err)
-	shown := []string{"Test"} // it needs a testing.T, so its example is that of the package comment
+	shown := []string{"Test", "Scenario.RunScript"} // these need a testing.T, so their examples are in the package comment
 	for _, example := range doc.Examples(file) {
 		if example.Output != "" {
 			shown = append(shown, strings.ReplaceAll(example.Name, "_", "."))

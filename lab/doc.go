@@ -9,21 +9,34 @@
 //		})
 //	}
 //
-// The package is large, but most tests need only these twelve names:
+// The package is large, but most tests need only these names:
 //
 //   - [Test] runs a scenario with many seeds, as shown above, and shrinks any failure to a minimal
 //     run.
-//   - [Scenario] describes a cluster, its clients, and the faults to inject.
+//   - [Scenario] describes a cluster, its clients, and the faults to inject. Its Set field changes
+//     settings, such as the network latency.
 //   - [Expectation] is a property that every run must satisfy, such as a latency limit.
-//   - [Check] turns a function that you write into an expectation.
+//   - [Check] turns your own assertions about a run's [Result] into an expectation.
 //   - [Load] specifies how often a client sends requests.
-//   - [Scenario.With] changes settings, such as the network latency.
+//   - [Scenario.RunScript] lets you issue operations and inject faults one step at a time.
 //   - [Queues] builds a message queue scenario with producers and consumers.
 //   - [Job] is passed to a consumer's handler for each message.
 //   - [ExactlyOnce] expects each message to produce an effect exactly once.
 //   - [Protocol] lets you test your own servers instead of [Raft] and [Paxos].
-//   - [Run] performs a single run and returns its [Result].
-//   - [NewScript] lets you issue operations and inject faults one step at a time.
+//
+// Faults select their targets by role, such as [sim.Leader] or [sim.Follower], in both scenarios
+// and scripts:
+//
+//	func TestRestartedFollower(t *testing.T) {
+//		scenario := lab.Scenario{Set: map[string]string{"latency": "5ms"}}
+//		scenario.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+//			cluster.Put("x", "1")
+//			cluster.Crash(sim.Follower)
+//			cluster.Put("x", "2")
+//			cluster.Restart(sim.Follower)
+//			cluster.WaitForSameState()
+//		})
+//	}
 //
 // See example_test.go for examples, and docs/guide for tutorials. Faults are defined in
 // [quorumlab/sim], and studies in [quorumlab/scenarios/comparison]. To make go test -artifacts
@@ -67,7 +80,7 @@
 //     [quorumlab/lab/workload].
 //   - To declare which faults your protocol tolerates, see [Guarantees].
 //   - To run a built-in scenario, see [Catalogue] and [ByName].
-//   - To run many seeds outside a test, see [RunBatch].
+//   - To perform runs outside a test, see [Run] and [RunBatch].
 //   - To minimise a failure and locate its cause, see [Shrink] and [FindCause].
 //
 // Most of the other exported names in this package exist for Quorumlab's own commands, and tests

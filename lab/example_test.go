@@ -197,7 +197,7 @@ func ExampleNewScript() {
 	t := &told{} // in a real test, use the *testing.T
 	s := lab.NewScript(t, lab.Raft, 5)
 	s.Put("x", "1")
-	s.CrashLeader()
+	s.Crash(sim.Leader)
 	s.Cut("S5")
 	fmt.Println("x is", s.Get("x"))
 	s.Heal()

@@ -38,7 +38,7 @@ func TestIsolatedLeader(t *testing.T) {
 	lab.Scenario{}.RunScript(t, func(t *testing.T, cluster *lab.Script) {
 		cluster.Put("x", "1")
 		old := cluster.Leader()
-		cluster.Cut(sim.Machines(old))
+		cluster.Cut(sim.Leader)
 		require.False(t, cluster.Client(old).TryPut("x", "2"))
 		cluster.Put("x", "3")
 		require.Greater(t, cluster.Status(cluster.Leader()).Term, cluster.Status(old).Term)

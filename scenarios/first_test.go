@@ -58,3 +58,15 @@ func TestOnBothProtocols(t *testing.T) {
 		cluster.Heal()
 	})
 }
+
+// A follower catches up with the write that it missed.
+func TestRestartedFollower(t *testing.T) {
+	scenario := lab.Scenario{Set: map[string]string{"latency": "5ms"}}
+	scenario.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+		cluster.Put("x", "1")
+		cluster.Crash(sim.Follower)
+		cluster.Put("x", "2")
+		cluster.Restart(sim.Follower)
+		cluster.WaitForSameState()
+	})
+}
