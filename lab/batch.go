@@ -140,8 +140,8 @@ func RunBatch(ctx context.Context, s Scenario, p Protocol, b Batch, progress fun
 	return sweep, errors.Join(err, journal.Close())
 }
 
-// ReadResults returns a summary of the results file at path. It doesn't run any seeds, so it
-// accepts files that were written by a different program.
+// ReadResults exists for Quorumlab's commands. It returns a summary of the results file at path. It
+// doesn't run any seeds, so it accepts files that were written by a different program.
 func ReadResults(path string, s Scenario, p Protocol) (*Sweep, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -180,10 +180,10 @@ func batchOf(seeds []uint64, plan batchPlan) Batch {
 	return Batch{First: seeds[0], Count: len(seeds)}
 }
 
-// ForStudy returns a copy of the scenario prepared for use in a study. It applies the settings in
-// Set, and adds Server, if set, as the first of the Protocols. In a study, an outage while a server
-// is down is measured rather than reported as a violation, and runs are not extended to check
-// recovery.
+// ForStudy exists for Quorumlab's studies. It returns a copy of the scenario prepared for use in a
+// study. It applies the settings in Set, and adds Server, if set, as the first of the Protocols. In
+// a study, an outage while a server is down is measured rather than reported as a violation, and
+// runs are not extended to check recovery.
 func (s Scenario) ForStudy() (Scenario, error) {
 	if s.purpose == forStudy {
 		return s, nil

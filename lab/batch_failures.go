@@ -19,9 +19,9 @@ import (
 	"quorumlab/linearizability"
 )
 
-// OpenFailure tracks a kind of failure that has not yet been shown to be fixed. Open failures are
-// stored in files as one JSON object per line. Future releases may add fields, but will not rename
-// them.
+// OpenFailure exists for Quorumlab's commands. It tracks a kind of failure that has not yet been
+// shown to be fixed. Open failures are stored in files as one JSON object per line. Future releases
+// may add fields, but will not rename them.
 type OpenFailure struct {
 	Test     string `json:"test,omitempty"` // name of the Go test; empty for the quorumlab command
 	Scenario string `json:"scenario"`
@@ -145,9 +145,9 @@ func (s sweepOutcome) update(open []OpenFailure) []OpenFailure {
 	return append(open, seen...)
 }
 
-// UpdateOpenFailures updates the file of open failures at path with the results of the given
-// sweeps. It adds new failures and removes those that are now considered fixed, and returns both
-// the open and the fixed failures.
+// UpdateOpenFailures exists for Quorumlab's commands. It updates the file of open failures at path
+// with the results of the given sweeps. It adds new failures and removes those that are now
+// considered fixed, and returns both the open and the fixed failures.
 func UpdateOpenFailures(path string, sweeps []*Merged) (open, fixed []OpenFailure, err error) {
 	if open, err = readOpen(path); err != nil {
 		return nil, nil, err
@@ -320,9 +320,9 @@ func formatConfidence(confidence float64) string {
 	return "99"
 }
 
-// SinceFailures is like [Sweep.SinceFailures], but for runs outside the simulator. The runs
-// argument identifies the sweep and its Program. The count argument is the number of seeds between
-// first and last that were run.
+// SinceFailures exists for Quorumlab's commands. It is like [Sweep.SinceFailures], but for runs
+// outside the simulator. The runs argument identifies the sweep and its Program. The count argument
+// is the number of seeds between first and last that were run.
 func SinceFailures(runs OpenFailure, kinds []FailureKind, first, last uint64, count int) ([]OpenFailure, error) {
 	return sweepOutcome{runs: runs, kinds: kinds, first: first, last: last, count: count}.since()
 }

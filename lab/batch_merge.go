@@ -50,8 +50,9 @@ type Merged struct {
 	testedSeeds  []uint64 // seeds that exercised the system
 }
 
-// MergeResults reads the given results files, which may come from different machines, and returns
-// one summary for each combination of scenario, protocol and program.
+// MergeResults exists for Quorumlab's commands. It reads the given results files, which may come
+// from different machines, and returns one summary for each combination of scenario, protocol and
+// program.
 func MergeResults(paths ...string) ([]*Merged, error) {
 	var m Merger
 	var empty []string
@@ -94,7 +95,8 @@ func isEmptyFile(path string) bool {
 	return err == nil && shard.IsEmpty(text, resultsFormat)
 }
 
-// Merger merges results files incrementally. The zero value is ready to use.
+// Merger exists for Quorumlab's commands. It merges results files incrementally. The zero value is
+// ready to use.
 type Merger struct{ all []*Merged }
 
 // addFile merges the results file at path, and reports whether a sweep can be resumed in that file.

@@ -464,8 +464,8 @@ func (s *Sweep) Spreads() []Spread {
 // drawSweep renders the figures for a sweep. It is nil unless package report is imported.
 var drawSweep func(w *Sweep, s Scenario, p Protocol, command string) []Artifact
 
-// DrawSweepsWith is like [DrawWith], but registers the function that renders the figures for a
-// sweep.
+// DrawSweepsWith exists for Quorumlab's reports. It is like [DrawWith], but registers the function
+// that renders the figures for a sweep.
 func DrawSweepsWith(f func(w *Sweep, s Scenario, p Protocol, command string) []Artifact) {
 	drawSweep = f
 }

@@ -217,8 +217,9 @@ func atMost(what string, got, want int) error {
 	return nil
 }
 
-// Playground returns a fault-free scenario for interactive use in the player. Its messages are slow
-// enough to follow, and its client sends a request only when the user triggers one.
+// Playground exists for Quorumlab's player. It returns a fault-free scenario for interactive use.
+// Its messages are slow enough to follow, and its client sends a request only when the user
+// triggers one.
 func Playground() Scenario {
 	s := base("playground", "An idle cluster to experiment with",
 		`Five servers elect a leader, and then wait for you to act. Try sending a request, crashing the leader, or cutting a network link.`)
@@ -246,9 +247,9 @@ func Playground() Scenario {
 	return named(s)
 }
 
-// Sandbox returns the scenario on the player's first screen. It is like [Playground], but runs the
-// basic protocols as described in their papers, and uses commands like those in Figure 6 of the
-// Raft paper.
+// Sandbox exists for Quorumlab's player. It returns the scenario on the first screen, which is like
+// [Playground], but runs the basic protocols as described in their papers, and uses commands like
+// those in Figure 6 of the Raft paper.
 func Sandbox() Scenario {
 	s := Playground()
 	s.Name, s.Title = "sandbox", "Five servers, and you decide what happens"

@@ -301,8 +301,9 @@ const (
 	reportRuns      = 250
 )
 
-// ShortCause is like [FindCause], but uses a small, fixed budget that is suitable for reports. It
-// returns nil if the run is too long for that budget, or if the search does not apply to the run.
+// ShortCause exists for Quorumlab's reports. It is like [FindCause], but uses a small, fixed budget
+// that is suitable for reports. It returns nil if the run is too long for that budget, or if the
+// search does not apply to the run.
 func (r *Result) ShortCause() *Cause {
 	if r.followsMessages() { // the message timeline already identifies the cause
 		return nil

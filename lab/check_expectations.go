@@ -172,8 +172,9 @@ func (r *Result) failedExpectation() (x checkedExpectation, found bool) {
 	return broken[0], true
 }
 
-// BrokenSpans returns the time intervals that plots highlight for violated expectations. These are
-// the span of each expectation, and the lifetime of any message that caused a violation.
+// BrokenSpans exists for Quorumlab's player. It returns the time intervals that plots highlight for
+// violated expectations. These are the span of each expectation, and the lifetime of any message
+// that caused a violation.
 func (r *Result) BrokenSpans() (bands []data.Band) {
 	for _, x := range r.brokenExpectations() {
 		if x.isTimed() {

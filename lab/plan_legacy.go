@@ -107,17 +107,17 @@ func (e *edits) afterReplacingVary() edits {
 	return edits{}
 }
 
-// ForOldLink returns a copy of the scenario that uses the defaults and client behaviour of release
-// 0.5, which apply to links without a version parameter.
+// ForOldLink exists for Quorumlab's player. It returns a copy of the scenario that uses the
+// defaults and client behaviour of release 0.5, which apply to links without a version parameter.
 func (s Scenario) ForOldLink() Scenario {
 	s = s.asWritten()
 	s.edits.version = version1
 	return s.showingEdits(false)
 }
 
-// ForLinkOfVersion2 returns a copy of the scenario that behaves like a link with v=2: each fault
-// chooses the servers for its roles without considering the other faults, and clients try the
-// servers in numerical order. It is exported for Quorumlab's own packages.
+// ForLinkOfVersion2 exists for Quorumlab's player. It returns a copy of the scenario that behaves
+// like a link with v=2: each fault chooses the servers for its roles without considering the other
+// faults, and clients try the servers in numerical order.
 func (s Scenario) ForLinkOfVersion2() Scenario {
 	s.edits.version = older(s.edits.version, version2)
 	return s

@@ -30,15 +30,15 @@ var scaleSetting = Setting{
 	apply: func(d *draft, v settingValue) { d.stretch = time.Duration(v.number) },
 }
 
-// PlannedDuration returns the duration of the run with the given seed, after applying defaults and
-// settings, and reports whether the user specified that duration.
+// PlannedDuration exists for Quorumlab's studies. It returns the duration of the run with the given
+// seed, after applying defaults and settings, and reports whether the user specified that duration.
 func (s Scenario) PlannedDuration(seed uint64) (duration time.Duration, isFixed bool) {
 	d := s.draft(seed)
 	return d.Duration, d.userDuration
 }
 
-// PlannedRetryTimeout returns how long a client waits before its first retry in the run with the
-// given seed, after applying defaults and settings.
+// PlannedRetryTimeout exists for Quorumlab's studies. It returns how long a client waits before its
+// first retry in the run with the given seed, after applying defaults and settings.
 func (s Scenario) PlannedRetryTimeout(seed uint64) time.Duration { return s.draft(seed).times.try }
 
 // stretchTimes scales up any times that the user has not set, if elections are expected to be slow.

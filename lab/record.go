@@ -26,9 +26,9 @@ type onlyEvents struct{ sim.Observer }
 func (onlyEvents) begin(observed, func(node.ID) string) {}
 func (onlyEvents) afterCall(node.ID, node.Handler)      {}
 
-// Seeded reports whether the run is fully determined by its scenario, protocol and seed. Only such
-// runs can be modified, shrunk and saved as replays. Seeded returns false for runs of [Explore],
-// for scripts and for recorded runs.
+// Seeded exists for Quorumlab's reports. It reports whether the run is fully determined by its
+// scenario, protocol and seed. Only such runs can be modified, shrunk and saved as replays. Seeded
+// returns false for runs of [Explore], for scripts and for recorded runs.
 func (r *Result) Seeded() bool { return r.repeat == nil && !r.Protocol.Recorded }
 
 // watched repeats the run and passes its events and handler calls to w.
@@ -271,8 +271,8 @@ type Sample struct {
 
 const overviewSamples = 240
 
-// RunWithOverview is equivalent to [Run] followed by [Result.Overview], but normally needs only one
-// simulation.
+// RunWithOverview exists for Quorumlab's reports. It is equivalent to [Run] followed by
+// [Result.Overview], but normally needs only one simulation.
 func RunWithOverview(s Scenario, p Protocol, seed uint64) (*Result, *Overview) {
 	planned, err := resolve(s, p, seed)
 	o := newOverview(planned.scenario, planned.length())
@@ -289,7 +289,7 @@ func RunWithOverview(s Scenario, p Protocol, seed uint64) (*Result, *Overview) {
 	return seen, o
 }
 
-// Overview repeats the run and records its overview.
+// Overview exists for Quorumlab's reports. It repeats the run and records its overview.
 func (r *Result) Overview() *Overview {
 	o := newOverview(r.Scenario, r.Length)
 	r.watched(o)
@@ -391,7 +391,8 @@ func (o *Overview) MessageTypes() []string {
 	return types
 }
 
-// LeadersLane is the name of the lane in which [Result.Annotations] places leader changes.
+// LeadersLane exists for Quorumlab's reports. It is the name of the lane in which
+// [Result.Annotations] places leader changes.
 const LeadersLane = "leaders"
 
 // Plot returns the run's operations, faults and leader changes in the form that package plots uses.
@@ -431,8 +432,8 @@ func (r *Result) messageLatencies() (all []data.Operation) {
 	return all
 }
 
-// FaultSpan returns the start and end times of a fault. If the fault has no end time, FaultSpan
-// returns the end of the run.
+// FaultSpan exists for Quorumlab's reports. It returns the start and end times of a fault. If the
+// fault has no end time, FaultSpan returns the end of the run.
 func (r *Result) FaultSpan(f sim.Fault) (start, end time.Duration) {
 	start, end = f.Window()
 	if end == 0 {
@@ -441,7 +442,8 @@ func (r *Result) FaultSpan(f sim.Fault) (start, end time.Duration) {
 	return start, end
 }
 
-// PlotOutcome converts an operation's outcome to the corresponding type for plots.
+// PlotOutcome exists for Quorumlab's reports. It converts an operation's outcome to the
+// corresponding type for plots.
 func PlotOutcome(o linearizability.Outcome) data.Outcome {
 	switch o {
 	case linearizability.OutcomeOK:
@@ -452,8 +454,8 @@ func PlotOutcome(o linearizability.Outcome) data.Outcome {
 	return data.Unknown
 }
 
-// Annotations returns the run's faults and leader changes as annotations for its history, using the
-// history's logical timestamps.
+// Annotations exists for Quorumlab's reports. It returns the run's faults and leader changes as
+// annotations for its history, using the history's logical timestamps.
 func (r *Result) Annotations() []linearizability.Annotation {
 	var all []linearizability.Annotation
 	names := r.Protocol.hosts()

@@ -90,7 +90,8 @@ func Record(s Scenario, p Protocol, seed uint64) (*Result, *CloseUp) {
 	return t.Result(), t.CloseUp
 }
 
-// CloseUp repeats the run and records the events numbered from first to last, inclusive.
+// CloseUp exists for Quorumlab's reports. It repeats the run and records the events numbered from
+// first to last, inclusive.
 func (r *Result) CloseUp(first, last uint64) *CloseUp {
 	c := newCloseUp(first, last, r.Scenario.Servers+r.Scenario.Spares)
 	c.describeCommandsOf(r.Scenario)
@@ -446,8 +447,8 @@ type Stretch struct {
 	Note        string // explains which events are omitted, if any
 }
 
-// Stretch selects at most limit events to show for window w. The times argument contains the time
-// of every event in the run, as in [Overview].Times.
+// Stretch exists for Quorumlab's reports. It selects at most limit events to show for window w. The
+// times argument contains the time of every event in the run, as in [Overview].Times.
 func (r *Result) Stretch(w Window, times []time.Duration, limit int) Stretch {
 	s := Stretch{First: 1, Last: uint64(len(times)), End: r.Length}
 	s.Focus, s.Label = r.focus(w)
@@ -487,8 +488,8 @@ func indicesBetween(times []time.Duration, start, end time.Duration) (low, high 
 	return low, high
 }
 
-// WindowNote returns a note that explains which of the run's events s covers, given the total
-// number of events. It returns "" if s covers the whole run.
+// WindowNote exists for Quorumlab's reports. It returns a note that explains which of the run's
+// events s covers, given the total number of events. It returns "" if s covers the whole run.
 func (r *Result) WindowNote(s Stretch, all int) string {
 	shown := int(s.Last + 1 - s.First)
 	if shown == all {

@@ -29,17 +29,17 @@ var draw func(r *Result, w Window) []Artifact
 // package so that tests don't have to depend on fonts and plotting code.
 var errNoDrawing = errors.New(`HTML reports and figures require package report; add import _ "quorumlab/report" to your test or program`)
 
-// DrawWith registers the function that renders the HTML report and the figures for a run. Package
-// report calls it during initialisation. If no function is registered, results are written only as
-// text and data files.
+// DrawWith exists for Quorumlab's reports. It registers the function that renders the HTML report
+// and the figures for a run. Package report calls it during initialisation. If no function is
+// registered, results are written only as text and data files.
 func DrawWith(f func(r *Result, w Window) []Artifact) { draw = f }
 
 // drawViolation renders an HTML page of the operations that prove a violation. It is nil unless
 // package report is imported.
 var drawViolation func(r *Result) ([]byte, error)
 
-// DrawViolationsWith is like [DrawWith], but registers the function that renders an HTML page of
-// the operations that prove a violation.
+// DrawViolationsWith exists for Quorumlab's reports. It is like [DrawWith], but registers the
+// function that renders an HTML page of the operations that prove a violation.
 func DrawViolationsWith(f func(r *Result) ([]byte, error)) { drawViolation = f }
 
 // WriteArtifacts writes the run's files to the existing directory dir and returns their paths. The
@@ -58,8 +58,9 @@ func (r *Result) WriteArtifacts(dir string) ([]string, error) {
 	return r.WriteArtifactsOf(dir, Window{})
 }
 
-// WriteArtifactsOf is like [Result.WriteArtifacts], but limits the space-time diagram to the time
-// window w. If w.At is not zero, it also overrides [Scenario.DiagramFrom].
+// WriteArtifactsOf exists for Quorumlab's commands. It is like [Result.WriteArtifacts], but limits
+// the space-time diagram to the time window w. If w.At is not zero, it also overrides
+// [Scenario.DiagramFrom].
 func (r *Result) WriteArtifactsOf(dir string, w Window) ([]string, error) {
 	files := []Artifact{{"history.jsonl", r.writeHistory}, {"schedule.json", r.writeSchedule}}
 	if draw != nil {
@@ -145,8 +146,9 @@ func (r *Result) WriteTraces(dir string) ([]string, error) {
 	})
 }
 
-// CommandMark returns a checksum of the command that reproduces the run. HTML reports embed the
-// checksum, which prevents a different command from overwriting them.
+// CommandMark exists for Quorumlab's commands. It returns a checksum of the command that reproduces
+// the run. HTML reports embed the checksum, which prevents a different command from overwriting
+// them.
 func (r *Result) CommandMark() string { return commandMark(r.Command()) }
 
 func commandMark(command string) string {

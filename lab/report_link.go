@@ -127,8 +127,8 @@ func linkedParts(p *plan) []any {
 	}
 }
 
-// PlayCommand returns the command line that opens the run in the player, or "" if the run has no
-// link (see [Result.Link]).
+// PlayCommand exists for Quorumlab's commands. It returns the command line that opens the run in
+// the player, or "" if the run has no link (see [Result.Link]).
 func (r *Result) PlayCommand() string {
 	if link := r.Link(); link != "" {
 		return shell.Quorumlab("play", link)

@@ -138,12 +138,13 @@ func (r *Result) historyEvents() (events []witness.Event) {
 	return events
 }
 
-// Slides returns the sequence diagrams and history slides to embed in the run's HTML report. It
-// exists for the function that is registered with [DrawWith], and returns nil at other times.
+// Slides exists for Quorumlab's reports. It returns the sequence diagrams and history slides to
+// embed in the run's HTML report. It returns nil outside the function that is registered with
+// [DrawWith].
 func (r *Result) Slides() []Artifact { return r.slides }
 
-// ReportedSeed returns the seed that the test's report names. For a shrunk run, that is the original
-// seed, although shrinking may have switched to another.
+// ReportedSeed exists for Quorumlab's reports. It returns the seed that the test's report names.
+// For a shrunk run, that is the original seed, although shrinking may have switched to another.
 func (r *Result) ReportedSeed() (seed uint64, shrunk bool) {
 	if r.shrunkFrom != nil {
 		return r.shrunkFrom.Seed, true

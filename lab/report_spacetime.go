@@ -13,8 +13,8 @@ import (
 	"quorumlab/sim"
 )
 
-// SpaceTimeName returns the file name of the space-time diagram that report.Compare writes for the
-// run.
+// SpaceTimeName exists for Quorumlab's reports. It returns the file name of the space-time diagram
+// that report.Compare writes for the run.
 func (r *Result) SpaceTimeName() string {
 	return fmt.Sprintf("%s-spacetime-%s.svg", r.artifactPrefix(), names.File(r.Protocol.Name, "-"))
 }

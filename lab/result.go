@@ -331,9 +331,9 @@ func (l *victimLog) Observe(e *sim.Event) {
 	}
 }
 
-// FaultLabel returns the label for a fault in plots. If the fault targeted a role, the label names
-// the affected server, as in "S1 down (was leader)", because the role may soon pass to another
-// server.
+// FaultLabel exists for Quorumlab's player. It returns the label for a fault in plots. If the fault
+// targeted a role, the label names the affected server, as in "S1 down (was leader)", because the
+// role may soon pass to another server.
 func (r *Result) FaultLabel(f sim.Fault) string {
 	label := sim.Describe(f).Short
 	if i := slices.IndexFunc(r.victims, func(v victim) bool { return v.fault == f }); i >= 0 {

@@ -91,9 +91,9 @@ func (run testRun) save(dir string) error {
 // unless package report is imported.
 var drawTogether func(runs []*Result) []Artifact
 
-// DrawTogetherWith registers the function that renders the figure in which [Test] compares all its
-// protocols on the same seed. It is exported for Quorumlab's own packages. Users should import
-// package report instead of calling it.
+// DrawTogetherWith exists for Quorumlab's reports. It registers the function that renders the
+// figure in which [Test] compares all its protocols on the same seed. Users should import package
+// report instead of calling it.
 func DrawTogetherWith(f func(runs []*Result) []Artifact) { drawTogether = f }
 
 // jointFiles collects the files that a test writes to its own artifact directory.

@@ -143,8 +143,9 @@ type Scenario struct {
 	// Seeds is the number of seeds that [Test] runs for each protocol. If zero, Test chooses the
 	// number.
 	Seeds int
-	// Set maps setting names to values. It is equivalent to passing each entry to [Scenario.With]
-	// as name=value.
+	// Set maps setting names to values, and overrides the other fields: with Servers: 5 and the
+	// entry "servers": "3", the cluster has three servers. It is equivalent to passing each entry to
+	// [Scenario.With] as name=value. docs/reference/settings.md lists the settings.
 	Set map[string]string
 
 	edits  edits     // changes recorded by the With methods
@@ -258,16 +259,17 @@ func (s Scenario) Missed(protocol string, marks map[string]int) []string {
 // election.
 const DefaultSettle = 3 * time.Second
 
-// Replayed returns a copy of the scenario for running the replay file at path. Resource limits
-// apply to its runs, and its reports show the command that replays the file, followed by Flags.
+// Replayed exists for Quorumlab's commands. It returns a copy of the scenario for running the
+// replay file at path. Resource limits apply to its runs, and its reports show the command that
+// replays the file, followed by Flags.
 func (s Scenario) Replayed(path string) Scenario {
 	s.limited = true
 	s.command = shell.Quorumlab("replay", shell.File(path)) + s.Flags
 	return s
 }
 
-// RepeatedBy returns a copy of the scenario whose reports show command as the way to reproduce a
-// run.
+// RepeatedBy exists for Quorumlab's commands. It returns a copy of the scenario whose reports show
+// command as the way to reproduce a run.
 func (s Scenario) RepeatedBy(command string) Scenario {
 	s.command = command
 	return s
@@ -315,10 +317,10 @@ func (s Scenario) withListedFaults(faults *listedFaults) Scenario {
 	return s.showingEdits(showsDefaults)
 }
 
-// WithMoreFaults returns the scenario for the given seed, with additional faults. The new run is
-// identical to the original until the first added fault starts, provided that it starts before the
-// clients stop. WithMoreFaults returns an error if the faults are invalid for the cluster or exceed
-// the resource limits.
+// WithMoreFaults exists for Quorumlab's player. It returns the scenario for the given seed, with
+// additional faults. The new run is identical to the original until the first added fault starts,
+// provided that it starts before the clients stop. WithMoreFaults returns an error if the faults
+// are invalid for the cluster or exceed the resource limits.
 func (s Scenario) WithMoreFaults(seed uint64, added sim.Schedule) (Scenario, error) {
 	s = s.drawnFor(seed)
 	if err := newDraft(s, Protocol{}, seed).validateTargets(added); err != nil {
@@ -355,8 +357,8 @@ func (s Scenario) WithScheduleFile(path string) (Scenario, error) {
 	return changed, nil
 }
 
-// Check returns an error if the file passed to [Scenario.WithScheduleFile] names a machine that
-// does not exist in the run with the given seed.
+// Check exists for Quorumlab's commands. It returns an error if the file passed to
+// [Scenario.WithScheduleFile] names a machine that does not exist in the run with the given seed.
 func (s Scenario) Check(seed uint64) error {
 	listed := s.edits.faults
 	if listed == nil || listed.file == "" {

@@ -393,8 +393,8 @@ func (r mqttRun) faults(seed uint64) (schedule sim.Schedule) {
 	return append(schedule, sim.Heal{Instant: sim.At(mqttDuration), Target: sim.All + "+" + sim.Clients})
 }
 
-// ServicePlaygrounds returns the interactive scenarios for queues, logs and MQTT. Their clients
-// stay idle until a [sim.Action] triggers them.
+// ServicePlaygrounds exists for Quorumlab's player. It returns the interactive scenarios for
+// queues, logs and MQTT. Their clients stay idle until a [sim.Action] triggers them.
 func ServicePlaygrounds() []Scenario {
 	work, clients, verbs := queue.Sandbox()
 	single := playground("queue-sandbox", "A producer, a queue and a consumer",

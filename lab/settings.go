@@ -299,9 +299,9 @@ type change struct {
 
 func (c change) String() string { return c.Name + "=" + c.value.text }
 
-// Changed returns the settings that [Scenario.With] has applied, in the form name=value, and the
-// factor by which the times of a built-in scenario have been scaled. If the scenario has Vary, it
-// returns nil and 1.
+// Changed exists for Quorumlab's commands. It returns the settings that [Scenario.With] has
+// applied, in the form name=value, and the factor by which the times of a built-in scenario have
+// been scaled. If the scenario has Vary, it returns nil and 1.
 func (s Scenario) Changed() (settings []string, stretch int) {
 	if s.Vary != nil {
 		return nil, 1

@@ -210,8 +210,8 @@ func stackOf(failure error) []byte {
 	return nil
 }
 
-// PanicCalls returns the stack frames of the panic that ended the run, innermost first, each with
-// its file and line. It returns nil if there was no panic.
+// PanicCalls exists for Quorumlab's commands. It returns the stack frames of the panic that ended
+// the run, innermost first, each with its file and line. It returns nil if there was no panic.
 func (r *Result) PanicCalls() []string { return guard.PanicFrames(r.stack) }
 
 // raisedAt returns the innermost stack frame of the panic that ended the run, or "" if the run did

@@ -61,9 +61,8 @@ func (f Pause) begin(w *World, s *stream) effect {
 	return onMachines(w.resolve(f.Target, s), func(c *machineCondition) { c.paused = true })
 }
 
-// Pauses returns the intervals during which a client was paused, in chronological order. If the
-// client is still paused, the last interval has a zero End. It is exported for Quorumlab's own
-// packages.
+// Pauses exists for Quorumlab's own packages. It returns the intervals during which a client was
+// paused, in chronological order. If the client is still paused, the last interval has a zero End.
 func (w *World) Pauses(client node.ID) []Span { return slices.Clone(w.known(client).pauses) }
 
 // recordPause records the beginning or end of a client's pause. It does nothing for servers.

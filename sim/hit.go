@@ -20,16 +20,16 @@ type Hit struct {
 	// Obstacle explains why the fault can never take effect, and suggests a fix. It is empty if the
 	// fault took effect, or failed to do so only by chance.
 	Obstacle string
-	// Miss explains why a fault had no effect in this run although it could take effect in another,
-	// and suggests a fix. It is exported for Quorumlab's own packages.
+	// Miss exists for Quorumlab's own packages. It explains why a fault had no effect in this run
+	// although it could take effect in another, and suggests a fix.
 	Miss string
 	// Unnoticed explains why none of the Machines can have noticed the fault, and suggests a fix. For
 	// example, a machine reads corrupt data only after a restart. It is empty if there is no such
 	// reason.
 	Unnoticed string
 	// Leader is the server that was leader when the fault began, or zero if there was none.
-	// MissedLeader reports that the fault targeted the leader while there was none, and therefore
-	// selected a random server instead. MissedLeader is exported for Quorumlab's own packages.
+	// MissedLeader exists for Quorumlab's own packages. It reports that the fault targeted the
+	// leader while there was none, and therefore selected a random server instead.
 	Leader       node.ID
 	MissedLeader bool
 	// Unsuited reports that the reason in Obstacle is specific to the protocol under test, so the
@@ -38,9 +38,9 @@ type Hit struct {
 	// UnknownTypes lists the message types named by the fault that the servers have neither
 	// declared nor sent.
 	UnknownTypes []string
-	// DataLostAt is the first time at which a machine ran without data that it had synced, as a
-	// result of this fault. It is zero if that has not happened. It is exported for Quorumlab's own
-	// packages.
+	// DataLostAt exists for Quorumlab's own packages. It is the first time at which a machine ran
+	// without data that it had synced, as a result of this fault. It is zero if that has not
+	// happened.
 	DataLostAt time.Duration
 }
 

@@ -7,9 +7,10 @@ import (
 	"quorumlab/node"
 )
 
-// Suppress makes the given faults do nothing when they begin. It must be called after they have
-// been injected. A suppressed fault keeps its place in the event queue and still selects its
-// targets, so that a [HitBy] reference to it selects the same servers as before.
+// Suppress exists for Quorumlab's test harness. It makes the given faults do nothing when they
+// begin. It must be called after they have been injected. A suppressed fault keeps its place in the
+// event queue and still selects its targets, so that a [HitBy] reference to it selects the same
+// servers as before.
 func (w *World) Suppress(faults Schedule) {
 	for _, a := range w.planned {
 		a.suppressed = slices.Contains(faults, a.fault)
@@ -28,10 +29,11 @@ func (w *World) beginSuppressed(a *activeFault, s *stream) {
 	w.beginning = nil
 }
 
-// HashBehaviour starts hashing everything that machines observe or cause from the given time on,
-// and returns a function that reports the current hash. Unlike [World.Fingerprint], the hash covers
-// the contents of messages and of the files that machines read. It omits dropped messages and the
-// beginning and end of faults, which no machine can observe.
+// HashBehaviour exists for Quorumlab's test harness. It starts hashing everything that machines
+// observe or cause from the given time on, and returns a function that reports the current hash.
+// Unlike [World.Fingerprint], the hash covers the contents of messages and of the files that
+// machines read. It omits dropped messages and the beginning and end of faults, which no machine
+// can observe.
 func (w *World) HashBehaviour(from time.Duration) (sum func() uint64) {
 	var hash fingerprint
 	w.fileRead = func(id node.ID, data []byte) {

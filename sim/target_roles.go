@@ -14,8 +14,8 @@ import (
 // and expects a running server to be chosen. We therefore adjust the random choices for the faults
 // that a user listed explicitly. Choices that need no adjustment are left unchanged.
 
-// Choice records the servers to which a fault's roles resolved in a run. It is exported for
-// Quorumlab's own packages.
+// Choice exists for Quorumlab's own packages. It records the servers to which a fault's roles
+// resolved in a run.
 type Choice struct {
 	Fault Fault
 	// Servers has one element for each role in the fault's targets. It is nil if the roles have not
@@ -23,8 +23,9 @@ type Choice struct {
 	Servers []Target
 }
 
-// CoordinateRoles makes the given faults take other faults into account when they resolve their
-// roles. It must be called before the faults begin, and applies these rules:
+// CoordinateRoles exists for Quorumlab's own packages. It makes the given faults take other faults
+// into account when they resolve their roles. It must be called before the faults begin, and
+// applies these rules:
 //
 //   - A random role selects servers that are down only if too few are up.
 //   - Simultaneous faults of different kinds resolve the same role to the same servers.
@@ -33,8 +34,6 @@ type Choice struct {
 //
 // If a Choice contains Servers from an earlier run, the fault reuses them as long as they still
 // match its roles. [Recovery] and [Heal] faults are not coordinated.
-//
-// CoordinateRoles is exported for Quorumlab's own packages.
 func (w *World) CoordinateRoles(faults ...Choice) {
 	for _, c := range faults {
 		if t := c.Fault.traits(); t.Heals != "" || t.Repairs != "" || len(rolesOf(c.Fault)) == 0 {
@@ -48,9 +47,9 @@ func (w *World) CoordinateRoles(faults ...Choice) {
 	}
 }
 
-// Choices returns the faults that [World.CoordinateRoles] is coordinating, along with the servers
-// chosen for them. It also reports whether coordination changed any choice, and therefore the run.
-// It is exported for Quorumlab's own packages.
+// Choices exists for Quorumlab's own packages. It returns the faults that [World.CoordinateRoles]
+// is coordinating, along with the servers chosen for them. It also reports whether coordination
+// changed any choice, and therefore the run.
 func (w *World) Choices() (all []Choice, corrected bool) {
 	return slices.Clone(w.roles.choices), w.roles.corrected
 }

@@ -14,8 +14,7 @@ import (
 // retains.
 const maxClientProperties = 4 << 10
 
-// Connections describes the open connections, oldest first. It is intended for use by Quorumlab's
-// own packages.
+// Connections exists for Quorumlab's own packages. It describes the open connections, oldest first.
 func (s *Server) Connections() (all []roster.Connection) {
 	g := s.frontend.Current()
 	if g == nil {

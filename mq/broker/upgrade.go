@@ -47,8 +47,8 @@ func (s *Server) Upgraded() bool { return s.Reached(upgrade.Release03) }
 // WhenUpgraded returns a channel that is closed when Upgraded first becomes true.
 func (s *Server) WhenUpgraded() <-chan struct{} { return s.member.reached }
 
-// Reached reports whether every member of the cluster has reached the given upgrade level. It is
-// intended for use by Quorumlab's own packages.
+// Reached exists for Quorumlab's own packages. It reports whether every member of the cluster has
+// reached the given upgrade level.
 func (s *Server) Reached(level upgrade.Level) bool {
 	return upgrade.Level(s.member.level.Load()) >= level
 }

@@ -63,8 +63,8 @@ type Case struct {
 	// either because the consumer still held them at the end of the run or because it crashed. Only
 	// Queue and Value are set.
 	Held, LostInCrash []Work
-	// Consumers lists the clients that receive from queues. It is needed only to compute
-	// [Record.Stalls]. Consumers is exported for Quorumlab's own packages.
+	// Consumers exists for Quorumlab's own packages. It lists the clients that receive from queues.
+	// It is needed only to compute [Record.Stalls].
 	Consumers []Consumer
 	// ClocksFail reports that the run had clock faults. Leases and group sessions depend on the
 	// servers' clocks, so clients cannot then predict when they expire.

@@ -63,9 +63,9 @@ type Record struct {
 	Journal effects.Journal
 	// Database is the final contents of the database that the handlers share.
 	Database map[string]string
-	// Stalls lists the periods during which a queue had pending messages but no running consumer
-	// was processing any. Stalls of different queues may overlap. Stalls is exported for
-	// Quorumlab's own packages.
+	// Stalls exists for Quorumlab's own packages. It lists the periods during which a queue had
+	// pending messages but no running consumer was processing any. Stalls of different queues may
+	// overlap.
 	Stalls []Stall
 }
 

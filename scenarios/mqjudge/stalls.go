@@ -9,16 +9,16 @@ import (
 	"quorumlab/mq"
 )
 
-// Consumer describes a client that receives from a queue, and the periods during which it was down
-// or paused. Consumer is exported for Quorumlab's own packages.
+// Consumer exists for Quorumlab's own packages. It describes a client that receives from a queue,
+// and the periods during which it was down or paused.
 type Consumer struct {
 	Machine      int
 	Queue        string
 	Down, Paused []Period // in chronological order
 }
 
-// Stall is a period during which a queue has pending messages but no running consumer is processing
-// any. Stall is exported for Quorumlab's own packages.
+// Stall exists for Quorumlab's own packages. It is a period during which a queue has pending
+// messages but no running consumer is processing any.
 type Stall struct {
 	Period
 	// NoConsumer lists the intervals within the stall during which all of the queue's consumers
