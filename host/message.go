@@ -150,7 +150,27 @@ func (e *encoder) encode(m node.Message) (number uint32, payload []byte, err err
 	}
 	e.payload = e.payload[:0]
 	e.encoder.ResetBytes(&e.payload)
-	return number, e.payload, e.encoder.Encode(m)
+	return number, e.payload, e.encoder.Encode(withoutUnusedFields(m))
+}
+
+// withoutUnusedFields omits an appended field if it is zero, so that a message that an earlier
+// release could have sent keeps its encoding.
+func withoutUnusedFields(m node.Message) any {
+	if r, ok := m.(raft.AppendEntriesReply); ok && r.LastMissing == 0 {
+		return shortReply{r.Term, r.PrevLogIndex, r.Round, r.MatchIndex, r.ConflictIndex, r.Success, r.Lost}
+	}
+	return m
+}
+
+// shortReply is the layout of raft.AppendEntriesReply in release 0.9.
+type shortReply struct {
+	Term          raft.Term
+	PrevLogIndex  raft.Index
+	Round         uint64
+	MatchIndex    raft.Index
+	ConflictIndex raft.Index
+	Success       bool
+	Lost          bool
 }
 
 // decoder decodes successive messages, reusing its internal state.

@@ -19,6 +19,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/node"
+	"quorumlab/raft"
 	"quorumlab/sim"
 )
 
@@ -149,6 +150,17 @@ func TestReleasedFrames(t *testing.T) {
 		require.NoError(t, w.writer.Flush())
 		assert.Equal(t, released, w.buffer.Bytes(), fields[0])
 	}
+}
+
+func TestOlderServerIgnoresAnAppendedField(t *testing.T) {
+	types, err := newMessageTypes(Config{})
+	require.NoError(t, err)
+	number, payload, err := types.newEncoder().encode(raft.AppendEntriesReply{Term: 1, PrevLogIndex: 900, ConflictIndex: 2, LastMissing: 800})
+	require.NoError(t, err)
+	types.types[number] = reflect.TypeFor[shortReply]()
+	m, err := types.newDecoder().decode(number, payload)
+	require.NoError(t, err)
+	assert.Equal(t, shortReply{Term: 1, PrevLogIndex: 900, ConflictIndex: 2}, m)
 }
 
 // The types in Config.Messages keep the numbers that they had in release 0.2.

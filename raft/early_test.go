@@ -75,14 +75,14 @@ func TestGapIsReportedPromptly(t *testing.T) {
 	require.Empty(t, f.replies(), "the first gap may be due to reordering")
 	f.env.now += 26 * time.Millisecond
 	f.receive(1, messages[2])
-	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 3, ConflictIndex: 2, MatchIndex: 2}}, f.replies())
+	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 3, ConflictIndex: 2, LastMissing: 2}}, f.replies())
 	f.receive(1, messages[0])
 	require.Equal(t, Index(4), f.LastIndex(), "the rejected message was buffered too")
 	f.replies()
 
 	f.env.now += 6 * time.Millisecond
 	f.receive(1, messages[4])
-	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 5, ConflictIndex: 5, MatchIndex: 5}}, f.replies(), "the network loses messages")
+	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 5, ConflictIndex: 5, LastMissing: 5}}, f.replies(), "the network loses messages")
 }
 
 func TestLastingGapIsALoss(t *testing.T) {
@@ -143,7 +143,7 @@ func TestMissingCommittedEntryIsALoss(t *testing.T) {
 	f.Server.config.SkipProbes = true
 	messages[1].LeaderCommit = 2
 	f.receive(1, messages[1])
-	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 2, ConflictIndex: 2, MatchIndex: 2}}, f.replies())
+	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 2, ConflictIndex: 2, LastMissing: 2}}, f.replies())
 }
 
 func TestReorderingIsNotALoss(t *testing.T) {
@@ -168,7 +168,7 @@ func TestOnlyMissingEntriesAreResent(t *testing.T) {
 	}
 	leader.take()
 	resent := func(prev, lastMissing Index) (indexes []Index) {
-		leader.receive(2, AppendEntriesReply{Term: 1, PrevLogIndex: prev, ConflictIndex: 2, MatchIndex: lastMissing})
+		leader.receive(2, AppendEntriesReply{Term: 1, PrevLogIndex: prev, ConflictIndex: 2, LastMissing: lastMissing})
 		for _, e := range leader.take() {
 			m := e.message.(AppendEntries)
 			for i := range Index(len(m.Entries)) {
@@ -203,7 +203,7 @@ func TestGapAmongAcknowledgedEntriesIsALoss(t *testing.T) {
 		leader.request(1, i+1)
 	}
 	leader.receive(2, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 3})
-	rejection := AppendEntriesReply{Term: 1, PrevLogIndex: 5, ConflictIndex: 3, MatchIndex: 5, Round: leader.peer(2).matchRound}
+	rejection := AppendEntriesReply{Term: 1, PrevLogIndex: 5, ConflictIndex: 3, LastMissing: 5, Round: leader.peer(2).matchRound}
 	leader.receive(2, rejection)
 	require.Equal(t, Index(3), leader.peer(2).matchIndex, "the rejection may predate the acknowledgement")
 	rejection.Round++

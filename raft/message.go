@@ -55,9 +55,8 @@ type AppendEntriesReply struct {
 	PrevLogIndex Index  // copied from the request
 	Round        uint64 // copied from the request
 
-	// MatchIndex is the index up to which the follower's log matches the leader's, if Success is
-	// true. In a rejection, it is either zero or the index of the last missing entry, after which the
-	// follower buffers the entries that it receives (see early.go).
+	// MatchIndex is the index up to which the follower's log matches the leader's. It is set only
+	// if Success is true.
 	MatchIndex Index
 	// ConflictIndex is the index from which the leader should retry if Success is false. If the
 	// follower's log is too short, it is the index after the last entry. Otherwise, it is the first
@@ -69,12 +68,10 @@ type AppendEntriesReply struct {
 	// Lost indicates that the follower may have lost entries that it had acknowledged (see
 	// repair.go). It is set only if Success is false.
 	Lost bool
+	// LastMissing is the end of the gap that a rejection reports, after which the follower buffers
+	// the entries that it receives (see early.go). If zero, the follower needs all later entries too.
+	LastMissing Index
 }
-
-// lastMissing returns the end of the gap that a rejection reports, or zero if the follower needs all
-// later entries too. The value shares a field, which older leaders ignore in a rejection, so that the
-// wire format stays the same during a rolling upgrade.
-func (m AppendEntriesReply) lastMissing() Index { return m.MatchIndex }
 
 // Committed notifies a follower of a new commit index immediately (see Config.EagerCommit), and has
 // no reply. If the message is lost or arrives before the entries, the follower learns the commit

@@ -40,7 +40,7 @@ func (s *Server) resend(p *peer, m AppendEntriesReply) {
 	first := max(m.ConflictIndex, p.matchIndex+1)
 	// If the rejected message predates the last retransmission, the entries may be in flight.
 	isPending := m.PrevLogIndex < p.resentTo
-	switch isBuffering := m.lastMissing() != 0 && first > s.log.base; {
+	switch isBuffering := m.LastMissing != 0 && first > s.log.base; {
 	case isBuffering && isPending:
 		s.fillGap(p, max(first, p.filledTo+1), m) // any gap that has opened since
 	case isBuffering:
@@ -58,7 +58,7 @@ func (s *Server) resend(p *peer, m AppendEntriesReply) {
 func (s *Server) fillGap(p *peer, first Index, m AppendEntriesReply) {
 	unsent := p.nextIndex
 	p.nextIndex = first
-	s.replicateUpTo(p, min(m.lastMissing(), unsent-1))
+	s.replicateUpTo(p, min(m.LastMissing, unsent-1))
 	p.nextIndex = unsent
 	p.filledTo = max(p.filledTo, m.PrevLogIndex)
 }

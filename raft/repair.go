@@ -103,7 +103,7 @@ func (s *Server) receiveBound(m Bound) {
 // everything that it had acknowledged.
 func (s *Server) detectLoss(p *peer, m AppendEntriesReply) {
 	missing := m.PrevLogIndex
-	if m.lastMissing() != 0 { // the follower's log is too short, and the gap starts at its end
+	if m.LastMissing != 0 { // the follower's log is too short, and the gap starts at its end
 		missing = m.ConflictIndex
 	}
 	switch {
