@@ -83,6 +83,17 @@ func (r *Result) losesMessagesAsAllowed() bool {
 	return r.Messages.Lost+r.Messages.Discarded > 0
 }
 
+// countDecodedWritesRead counts the writes among a script's raw commands that a read followed.
+func (r *Result) countDecodedWritesRead() int {
+	operations := r.decodeAll(r.Operations)
+	for i, o := range operations {
+		if add, ok := o.Input.(linearizability.Add); ok && add.Delta == 0 {
+			operations[i].Input = linearizability.Read{} // it only returns the value
+		}
+	}
+	return r.commands.count(operations, r.decodeAll(r.finalReads)).WritesRead
+}
+
 // countOperations counts the client operations of the run, including the final reads.
 func (r *Result) countOperations() evidence.Operations {
 	counts := r.commands.count(r.Operations, r.finalReads)
@@ -90,7 +101,7 @@ func (r *Result) countOperations() evidence.Operations {
 	case r.plan.omitsReads: // a read that was not checked confirms no write
 		counts.WritesRead = 0
 	case r.decoder != nil: // encoded commands reveal neither their keys nor whether a swap succeeded
-		counts.WritesRead = r.commands.count(r.decodeAll(r.Operations), r.decodeAll(r.finalReads)).WritesRead
+		counts.WritesRead = r.countDecodedWritesRead()
 	case r.updates != nil:
 		counts.WritesRead = r.updates.reclassify(r.commands).count(r.Operations, r.finalReads).WritesRead
 	}

@@ -161,8 +161,9 @@ func (s *Script) chooseModel(r *Result) bool {
 		}
 	}
 	// The built-in models check each key separately, which is far faster than the model below.
-	r.decoder = workloads.DecoderFor(s.newMachine())
-	r.checksDecoded = r.decoder != nil && r.decoder.Covers(s.newMachine(), r.History())
+	initial := s.newMachine()
+	r.decoder = workloads.DecoderFor(initial)
+	r.checksDecoded = r.decoder != nil && r.decoder.Covers(initial, r.History())
 	updates := &observedUpdates{commands: make(map[string]bool)}
 	r.updates = updates
 	w.Model = linearizability.Own("state machine", string(s.newMachine().Snapshot()), func(state, command string) (next, answer string) {

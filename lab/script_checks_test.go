@@ -157,6 +157,16 @@ func TestScriptReadsAtTheEnd(t *testing.T) {
 	}
 }
 
+func TestAddingZeroIsNotAWrite(t *testing.T) {
+	r, complaint := playScript(Scenario{Workload: CounterWorkload()}, func(s *Script) {
+		s.Do(rsm.Add(1))
+		s.Do(rsm.Add(0))
+		s.Read(rsm.ReadCounter())
+	})
+	require.Empty(t, complaint)
+	assert.Equal(t, 1, r.Evidence().WritesRead)
+}
+
 // neverHolds is an invariant that is always broken.
 type neverHolds struct{}
 

@@ -3,6 +3,7 @@ package workloads
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"math"
 	"strconv"
 
@@ -92,17 +93,38 @@ func keyValueInput(command []byte) (key string, input linearizability.Input) {
 	return names.EscapeBinary(key), input
 }
 
+// These results all decode to the zero KeyValueResult, but each is valid for only one kind of command.
+var (
+	written = rsm.NewKeyValue().Apply(rsm.Put("key", "value"))
+	absent  = rsm.NewKeyValue().Apply(rsm.Get("key"))
+	kept    = rsm.NewKeyValue().Apply(rsm.CompareAndSet("key", "old", "new"))
+)
+
+// keyValueOutput returns the output that a result represents. It returns an error if the result
+// belongs to another kind of command, because the model would not notice the difference.
 func keyValueOutput(input linearizability.Input, encoded []byte) (any, error) {
 	result, err := rsm.DecodeKeyValueResult(encoded)
+	if err != nil {
+		return nil, err
+	}
 	switch input.(type) {
+	case linearizability.Write:
+		if bytes.Equal(encoded, written) {
+			return nil, nil
+		}
 	case linearizability.CompareAndSwap:
-		return result.Swapped, err
+		if result.Swapped || bytes.Equal(encoded, kept) {
+			return result.Swapped, nil
+		}
 	case linearizability.Read:
 		if result.Found {
-			return names.EscapeBinary(result.Value), err
+			return names.EscapeBinary(result.Value), nil
+		}
+		if bytes.Equal(encoded, absent) {
+			return nil, nil
 		}
 	}
-	return nil, err
+	return nil, errors.New("the result belongs to another kind of command")
 }
 
 // counterInput is like keyValueInput, for a counter.
