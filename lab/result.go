@@ -3,6 +3,7 @@ package lab
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 
@@ -338,7 +339,7 @@ func (r *Result) FaultLabel(f sim.Fault) string {
 	label := sim.Describe(f).Short
 	if i := slices.IndexFunc(r.victims, func(v victim) bool { return v.fault == f }); i >= 0 {
 		v, role := r.victims[i], roleOf(f)
-		named := sim.Describe(faultfield.WithVictims(f, sim.Machine(v.server))).Short
+		named := v.label()
 		isElectedRole := role == sim.Leader || role == sim.Follower
 		if isElectedRole && v.leader != 0 && named != label { // a custom label may not mention the target
 			named += fmt.Sprintf(" (was %s)", role)
@@ -346,6 +347,19 @@ func (r *Result) FaultLabel(f sim.Fault) string {
 		label = named
 	}
 	return r.Protocol.hosts().Replace(label)
+}
+
+// label returns the short description of the fault, with the server's name in place of its role.
+func (v victim) label() string {
+	if faultfield.IsBuiltIn(v.fault) {
+		return sim.Describe(faultfield.WithVictims(v.fault, sim.Machine(v.server))).Short
+	}
+	label := v.fault.Label() // a user-defined label need not be derived from the Target field
+	role := regexp.MustCompile(`\b` + regexp.QuoteMeta(string(roleOf(v.fault))) + `\b`)
+	if at := role.FindStringIndex(label); at != nil {
+		return label[:at[0]] + sim.Name(v.server) + label[at[1]:]
+	}
+	return label
 }
 
 // callerName names a request's client on the history slide. The last client of a queue script drains

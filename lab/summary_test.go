@@ -127,6 +127,17 @@ func TestPlotOfAQueueHasItsMessages(t *testing.T) {
 	}, r.Plot().Messages)
 }
 
+type labelledCrash struct{ *sim.Crash }
+
+func (labelledCrash) Label() string { return "power cut at leader" }
+
+func TestCustomFaultLabelNamesTheServer(t *testing.T) {
+	f := labelledCrash{&sim.Crash{Span: sim.Between(time.Second, 1100*time.Millisecond), Target: sim.Leader}}
+	r := Run(Scenario{Clients: []Load{{Rate: 10}}, Duration: 2 * time.Second, Schedule: sim.Schedule{f}}, Raft, 1)
+	assert.Equal(t, "power cut at "+sim.Name(r.Leaders[0].Leader)+" (was leader)", r.FaultLabel(f))
+	assert.Equal(t, sim.Leader, f.Target)
+}
+
 func TestFaultLabelNamesTheServer(t *testing.T) {
 	faults := sim.Schedule{
 		sim.Crash{Span: sim.Between(0, time.Millisecond), Target: sim.Leader},

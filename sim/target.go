@@ -73,11 +73,26 @@ func WithTarget(f Fault, target Target) Fault {
 		if _, ok := field.of(f).(Target); ok && field.name == "target" {
 			changed := reflect.New(reflect.TypeOf(f)).Elem()
 			changed.Set(reflect.ValueOf(f))
-			changed.FieldByIndex(field.index).SetString(string(target))
+			unsharedField(changed, field.index).SetString(string(target))
 			return changed.Interface().(Fault)
 		}
 	}
 	return f
+}
+
+// unsharedField is like v.FieldByIndex, but copies any built-in fault that is embedded by pointer,
+// so that setting the field does not modify the user's scenario.
+func unsharedField(v reflect.Value, index []int) reflect.Value {
+	for _, i := range index {
+		isBuiltInPointer := v.Kind() == reflect.Pointer && v.Type().Elem().PkgPath() == thisPackage
+		if isBuiltInPointer && v.CanSet() {
+			copied := reflect.New(v.Type().Elem())
+			copied.Elem().Set(v.Elem())
+			v.Set(copied)
+		}
+		v = reflect.Indirect(v).Field(i)
+	}
+	return v
 }
 
 // Parts returns an iterator over the elements of the target, which are separated by "+".

@@ -21,11 +21,36 @@ func As[T any](f sim.Fault) (value T, ok bool) {
 func Edit[T any](f sim.Fault, change func(*T)) sim.Fault {
 	edited := reflect.New(reflect.TypeOf(f)).Elem()
 	edited.Set(reflect.ValueOf(f))
-	if found := find(edited, reflect.TypeFor[T]()); found.IsValid() {
-		change(found.Addr().Interface().(*T))
+	if _, ok := As[T](f); ok {
+		if !IsBuiltIn(f) {
+			unshare(reflect.Indirect(edited))
+		}
+		change(find(edited, reflect.TypeFor[T]()).Addr().Interface().(*T))
 	}
 	return edited.Interface().(sim.Fault)
 }
+
+// unshare copies the values from package sim that the struct v embeds by pointer, so that an edit
+// does not reach the user's scenario. The user's own types may have state, so they remain shared.
+func unshare(v reflect.Value) {
+	for field, value := range v.Fields() {
+		isSettablePointer := value.Kind() == reflect.Pointer && !value.IsNil() && value.CanSet()
+		switch {
+		case !field.Anonymous:
+		case value.Kind() == reflect.Struct:
+			unshare(value)
+		case isSettablePointer && field.Type.Elem().PkgPath() == simPackage:
+			copied := reflect.New(field.Type.Elem())
+			copied.Elem().Set(value.Elem())
+			value.Set(copied)
+		}
+	}
+}
+
+var simPackage = reflect.TypeFor[sim.Span]().PkgPath()
+
+// IsBuiltIn reports whether the type of f is defined in package sim.
+func IsBuiltIn(f sim.Fault) bool { return reflect.TypeOf(f).PkgPath() == simPackage }
 
 // find returns v or its embedded field of the wanted type, or else the zero Value.
 func find(v reflect.Value, want reflect.Type) reflect.Value {

@@ -41,3 +41,16 @@ func TestTypes(t *testing.T) {
 	}
 	assert.Empty(t, faultfield.Types(sim.Crash{}))
 }
+
+func TestEditsDoNotReachEmbeddedPointers(t *testing.T) {
+	type outage struct{ *sim.Crash }
+	type nested struct{ outage }
+	crash := &sim.Crash{Target: sim.Leader}
+	span := sim.Between(time.Second, 2*time.Second)
+	for _, f := range []sim.Fault{outage{crash}, nested{outage{crash}}} {
+		assert.Equal(t, sim.Target("S2"), sim.TargetOf(faultfield.WithVictims(f, "S2")))
+		edited, _ := faultfield.As[sim.Span](faultfield.WithSpan(f, span))
+		assert.Equal(t, span, edited)
+		assert.Equal(t, sim.Crash{Target: sim.Leader}, *crash)
+	}
+}
