@@ -59,11 +59,12 @@ func (c effectClaim) expectation(kind, bound string) Expectation {
 		kind:         kind,
 		text:         fmt.Sprintf("the effect %q %s once for each message of %s", c.effect, bound, c.queue),
 		scope:        anyRun,
+		effect:       c.effect,
 		aboutEffects: true,
 		needsGoodEnd: c.needed,
 		check: func(r *Result, _ *expect.Run) expect.Outcome {
 			outcome := c.check(r)
-			if outcome.Status == expect.Broken && c.spellingHint(r.Messages.Journal) != "" {
+			if outcome.Status == expect.Broken && c.isMisspelt(r) {
 				outcome.Misspelling = c.whyUnseen(r.Messages)
 			}
 			return outcome
@@ -228,6 +229,19 @@ func (c effectClaim) attributionHint(r *Result) string {
 		break // searching for every lost message would take quadratic time
 	}
 	return ""
+}
+
+// isMisspelt reports whether c.effect appears to be a misspelling of an effect that the handlers
+// produced. It is stricter than spellingHint, because it affects the verdict: a handler may really
+// perform "step1" but forget "step2", or perform "charge-attempt" but forget "charge".
+func (c effectClaim) isMisspelt(r *Result) bool {
+	const maxMissingLetters = 2
+	produced := r.Messages.Journal.Names()
+	candidates := slices.DeleteFunc(slices.Clone(produced), func(name string) bool {
+		isExpected := slices.ContainsFunc(r.plan.expectations, func(x Expectation) bool { return x.effect == name })
+		return isExpected || len(name) > len(c.effect)+maxMissingLetters
+	})
+	return !slices.Contains(produced, c.effect) && names.Similar(c.effect, candidates) != ""
 }
 
 // spellingHint suggests a similarly named effect if no message produced c.effect. Otherwise, it

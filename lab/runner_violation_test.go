@@ -516,6 +516,10 @@ func TestMistakesDoNotSatisfyWantViolation(t *testing.T) {
 	queue.Protocols, queue.Seeds, queue.WantViolation = []Protocol{Raft}, 1, "ExactlyOnce"
 	queue.Expect = []Expectation{ExactlyOnce("orders", "charged")}
 	mistake("effect", Test, queue, "did you mean charge?")
+	queue.Expect = []Expectation{ExactlyOnce("orders", "charge"), ExactlyOnce("orders", "recharge")}
+	cases.pass("forgotten effect with a similar name", Test, queue, "This violation is expected")
+	queue.Expect = []Expectation{ExactlyOnce("orders", "cha")}
+	cases.pass("forgotten effect that is a prefix", Test, queue, "This violation is expected")
 	queue.Expect = []Expectation{ExactlyOnce("order", "charge")}
 	cases.fail("queue", Test, queue, "No producer published to this queue")
 	cases.verify(t)
