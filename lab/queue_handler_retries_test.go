@@ -3,6 +3,7 @@ package lab
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -146,6 +147,11 @@ var finalWrites = map[string]struct {
 	"nothing":       {false, func(*Job) {}},
 	"total":         {false, func(j *Job) { j.Set("dropped/C1", "1") }},
 	"other message": {false, func(j *Job) { j.Set("failed/"+j.Text+"0", j.Text+"0") }},
+	"numbered counter": {false, func(j *Job) {
+		key := "dropped/shard/" + strings.TrimPrefix(j.Text, "C1-")
+		n, _ := strconv.Atoi(j.Get(key))
+		j.Set(key, strconv.Itoa(n+1))
+	}},
 	"deleted row": {false, func(j *Job) {
 		j.Set("failed/"+j.Text, j.Text)
 		j.Delete("failed/" + j.Text)

@@ -24,6 +24,7 @@ type keyUse struct {
 	key     string
 	index   int // position in handlers.keyUses[key]
 	wrote   bool
+	wasRead bool   // whether the job called Get
 	value   string // the last value that the job wrote
 	version int    // version of the row when the job last read or wrote it
 }
@@ -57,6 +58,7 @@ func (t *task) read(key string) row {
 
 func (t *task) get(key string) string {
 	r := t.read(key)
+	t.useKey(key, false).wasRead = true
 	if r.value == "" {
 		t.logAccess(key, effects.Read, "did not find %s in the database%s", effects.Quote(key), t.provenance(r))
 	} else {

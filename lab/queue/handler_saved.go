@@ -3,6 +3,7 @@ package queue
 import (
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 )
@@ -45,7 +46,9 @@ func (w *keyUse) identifiesMessage() bool {
 		}
 	}
 	_, number, _ := strings.Cut(m.body, "-")
-	return slices.Contains(strings.FieldsFunc(w.key, isSeparator), number)
+	_, err := strconv.Atoi(w.value)
+	isCounter := w.wasRead && err == nil // a shared counter's key may contain the number by chance
+	return !isCounter && slices.Contains(strings.FieldsFunc(w.key, isSeparator), number)
 }
 
 // containsName is like strings.Contains, but does not find "C1-1" in "C1-10".
