@@ -31,7 +31,7 @@ var queueSettings = []Setting{
 		apply: onQueue(setConsumers),
 	},
 	{
-		Name: "work-time", About: "mean time that a consumer takes to process a message",
+		Name: "work-time", About: "mean time that a consumer takes to process a message, before any handler runs",
 		Label: "mean processing time", Unit: "ms", Examples: []string{"10ms", "30ms", "50ms", "70ms"},
 		kind: timeSpan(0, time.Minute, time.Millisecond), needs: needsQueue,
 		apply: onConsumers(func(_ *queue.Receiver, load *Load, v settingValue) { load.Think = v.duration }),

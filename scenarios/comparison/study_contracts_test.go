@@ -3,6 +3,7 @@ package comparison_test
 import (
 	"fmt"
 	"math"
+	"strings"
 	"testing"
 	"time"
 
@@ -89,6 +90,28 @@ func TestPercentileOfGrowingBacklogExceedsEveryLimit(t *testing.T) {
 			assert.Equal(t, math.Inf(1), results.Percentile(lab.Raft, comparison.P50, 90).Value)
 		} else { // an overloaded point has no components
 			assert.Equal(t, math.Inf(1), results.Part(lab.Raft, comparison.P50, "disk").Value)
+		}
+	}
+}
+
+func TestFigureSeparatesWorkTimeFromHandler(t *testing.T) {
+	consumer := lab.Consumer{Queue: "orders"}
+	handled := consumer.Handle(func(job *lab.Job) {
+		job.Work(100 * time.Millisecond)
+		job.Acknowledge()
+	})
+	for hasHandler, client := range map[bool]lab.QueueClient{false: consumer, true: handled} {
+		for _, work := range []string{"0s", "50ms"} {
+			s := lab.Queues{"orders": {}}.Scenario(lab.Producer{Queue: "orders", Rate: 3}, client)
+			s.Set = map[string]string{"work-time": work}
+			results := comparison.Test(t, comparison.Study{
+				Scenario:  s,
+				Protocols: []lab.Protocol{lab.Raft},
+				Measure:   []comparison.Measure{comparison.Throughput},
+				Seeds:     3,
+			})
+			isExplained := strings.Contains(fmt.Sprint(results.Figure()), "excludes the time in the handler")
+			assert.Equal(t, hasHandler && work != "0s", isExplained, "handler %v, work-time=%s", hasHandler, work)
 		}
 	}
 }
