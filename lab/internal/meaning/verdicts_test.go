@@ -121,7 +121,10 @@ func TestNoEditHidesAFlaw(t *testing.T) {
 			t.Run(name+"/"+flaw, func(t *testing.T) {
 				s := bases(t)[name]
 				edits := append(singlesAndPairs(t, s), sampled(hardEdits())...)
-				edits = slices.DeleteFunc(edits, func(e edit) bool { return hides(e, flaw) || e.changes("write-quorum") })
+				edits = slices.DeleteFunc(edits, func(e edit) bool {
+					needsBuiltInProtocol := e.changes("write-quorum") || strings.Contains(e.name, "deduplication=off")
+					return hides(e, flaw) || needsBuiltInProtocol
+				})
 				forEdits(t, s, edits, func(t *testing.T, _ edit, s lab.Scenario) {
 					r := lab.Run(s, withFlaw(flaw), 1)
 					require.Equal(t, linearizability.VerdictViolation, r.Verdict, "%v %v %v", r.TooSlow, r.Err, r.Evidence().Notes)
@@ -154,6 +157,10 @@ func TestNoEditAccusesRaftOrPaxos(t *testing.T) {
 			}
 			for _, p := range lab.Protocols() {
 				r := lab.Run(s.WithChecker(linearizability.CheckerFast), p, uint64(len(e.name)))
+				if r.Scenario.Settings.NoDeduplication && r.Violation != "" { // the setting is meant to break linearizability
+					assert.Regexp(t, `^Linearizability: .*deduplication=off`, r.Violation, p.Name)
+					continue
+				}
 				assert.Empty(t, r.Violation, p.Name)
 			}
 		})
