@@ -9,6 +9,7 @@ import (
 	"time"
 
 	client "github.com/rabbitmq/amqp091-go"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/mq/amqp"
@@ -169,8 +170,16 @@ func TestBrokenConnection(t *testing.T) {
 		require.Equal(t, body, string(d.Body))
 		require.True(t, d.Redelivered)
 	}
-	_, err = other.QueueDeclarePassive("mine", false, false, true, false, nil)
-	require.ErrorContains(t, err, "NOT_FOUND")
+
+	// The server deletes the exclusive queue after it has requeued the messages. Each error closes
+	// the channel, so each attempt needs a new channel.
+	observer := dial(t, url)
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		ch, err := observer.Channel()
+		require.NoError(t, err)
+		_, err = ch.QueueDeclarePassive("mine", false, false, true, false, nil)
+		require.ErrorContains(t, err, "NOT_FOUND")
+	}, time.Minute, 10*time.Millisecond)
 }
 
 // Consumers take turns, and get no more than they want at a time.
