@@ -14,7 +14,7 @@ import (
 	"quorumlab/play"
 )
 
-// This file repeats runs of releases 0.5 to 0.9 from their links and their replays, with both values of the terms setting.
+// This file repeats runs of releases 0.5 to 0.10 from their links and their replays, with both values of the terms setting.
 
 // releasedRun is what a release recorded about a run.
 type releasedRun struct {
@@ -48,7 +48,7 @@ func TestReleasedRunsFromReplays(t *testing.T) {
 }
 
 func builtInRunFiles(t *testing.T) []string {
-	return releasedFiles(t, "runs.jsonl", release05, release06, release07, release08, release09)
+	return releasedFiles(t, "runs.jsonl", release05, release06, release07, release08, release09, release010)
 }
 
 // forReleasedRuns starts a subtest for each line of the files.

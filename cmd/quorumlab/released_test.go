@@ -40,6 +40,8 @@ const (
 	release08 = released + "/0.8"
 	// release09 contains files written by release 0.9.
 	release09 = released + "/0.9"
+	// release010 contains files written by release 0.10.
+	release010 = released + "/0.10"
 )
 
 // releasedFiles returns the files in some folders that match a pattern.

@@ -36,6 +36,7 @@ import (
 	gradingcluster "quorumlab/internal/grading/cluster"
 	"quorumlab/internal/history/effects"
 	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/history/witness"
 	"quorumlab/internal/queue/mqview"
 	"quorumlab/internal/server/local"
 	"quorumlab/internal/server/roster"
@@ -558,6 +559,7 @@ func _(v *lab.Protocol) (lab.Protocol, *string, *string, *string, *func(servers 
 }
 
 var _ func(lab.Protocol) lab.Guarantees = lab.Protocol.Promises
+var _ func(lab.Protocol) lab.Protocol = lab.Protocol.WithAdvisoryRules
 var _ func(lab.Protocol, lab.Scenario) lab.Protocol = lab.Protocol.WithMessages
 var _ func(string) (lab.Protocol, error) = lab.ProtocolByName
 var _ func() []lab.Protocol = lab.Protocols
@@ -605,6 +607,7 @@ var _ func(lab.Rate, int) (float64, int) = lab.Rate.Fixed
 var _ func(lab.Rate) string = lab.Rate.String
 var _ func(int, int) lab.Rate = lab.RateOf
 var _ = map[bool]lab.Reads{false: "", lab.ReadLease == "lease": lab.ReadLease}    // a duplicate key means another value
+var _ = map[bool]lab.Reads{false: "", lab.ReadLocal == "local": lab.ReadLocal}    // a duplicate key means another value
 var _ = map[bool]lab.Reads{false: "", lab.ReadLog == "log": lab.ReadLog}          // a duplicate key means another value
 var _ = map[bool]lab.Reads{false: "", lab.ReadQuorum == "quorum": lab.ReadQuorum} // a duplicate key means another value
 var _ func(io.Reader) (lab.Replay, error) = lab.ReadReplay
@@ -671,8 +674,10 @@ var _ func(*lab.Result) *lab.Overview = (*lab.Result).Overview
 var _ func(*lab.Result) []string = (*lab.Result).PanicCalls
 var _ func(*lab.Result) string = (*lab.Result).PlayCommand
 var _ func(*lab.Result) data.Run = (*lab.Result).Plot
+var _ func(*lab.Result) (uint64, bool) = (*lab.Result).ReportedSeed
 var _ func(*lab.Result) bool = (*lab.Result).Seeded
 var _ func(*lab.Result) *lab.Cause = (*lab.Result).ShortCause
+var _ func(*lab.Result) []lab.Artifact = (*lab.Result).Slides
 var _ func(*lab.Result) string = (*lab.Result).SpaceTimeName
 var _ func(*lab.Result, lab.Window, []time.Duration, int) lab.Stretch = (*lab.Result).Stretch
 var _ func(*lab.Result) lab.Summary = (*lab.Result).Summary
@@ -704,12 +709,15 @@ func _(v *lab.Scenario) (lab.Scenario, *string, *string, *string, *time.Duration
 var _ func(lab.Scenario) ([]string, int) = lab.Scenario.Changed
 var _ func(lab.Scenario, uint64) error = lab.Scenario.Check
 var _ func(lab.Scenario) lab.Scenario = lab.Scenario.ForLinkOfVersion2
+var _ func(lab.Scenario) lab.Scenario = lab.Scenario.ForLinkOfVersion3
 var _ func(lab.Scenario) lab.Scenario = lab.Scenario.ForOldLink
 var _ func(lab.Scenario) (lab.Scenario, error) = lab.Scenario.ForStudy
 var _ func(lab.Scenario, time.Duration, func(s lab.Scenario)) error = lab.Scenario.Guarded
 var _ func(lab.Scenario, string, map[string]int) []string = lab.Scenario.Missed
 var _ func(lab.Scenario, string) lab.Scenario = lab.Scenario.Only
 var _ func(lab.Scenario) lab.Scenario = lab.Scenario.OutsideOnly
+var _ func(lab.Scenario, uint64) (time.Duration, bool) = lab.Scenario.PlannedDuration
+var _ func(lab.Scenario, uint64) time.Duration = lab.Scenario.PlannedRetryTimeout
 var _ func(lab.Scenario, string) lab.Scenario = lab.Scenario.RepeatedBy
 var _ func(lab.Scenario, string) lab.Scenario = lab.Scenario.Replayed
 var _ func(lab.Scenario, *testing.T, func(t *testing.T, cluster *lab.Script)) = lab.Scenario.RunScript
@@ -720,6 +728,7 @@ var _ func(lab.Scenario, ...string) (lab.Scenario, error) = lab.Scenario.With
 var _ func(lab.Scenario, linearizability.Checker) lab.Scenario = lab.Scenario.WithChecker
 var _ func(lab.Scenario, func(lab.Replay) (bool, error)) lab.Scenario = lab.Scenario.WithControl
 var _ func(lab.Scenario) lab.Scenario = lab.Scenario.WithDefaults
+var _ func(lab.Scenario) lab.Scenario = lab.Scenario.WithFaultAblation
 var _ func(lab.Scenario, sim.Schedule) lab.Scenario = lab.Scenario.WithFaults
 var _ func(lab.Scenario, uint64, sim.Schedule) (lab.Scenario, error) = lab.Scenario.WithMoreFaults
 var _ func(lab.Scenario, string) (lab.Scenario, error) = lab.Scenario.WithScheduleFile
@@ -839,8 +848,8 @@ func _(v *lab.Setting) (lab.Setting, *string, *string, *string, *string, *[]stri
 
 var _ func(lab.Setting, string) (string, float64, error) = lab.Setting.Parse
 
-func _(v *lab.Settings) (lab.Settings, *int, *int, *lab.Reads, *bool, *bool, *bool, *bool, *int, *bool, *bool, *bool, *float64, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *bool) {
-	return lab.Settings{SnapshotEvery: v.SnapshotEvery, SnapshotFileBytes: v.SnapshotFileBytes, Reads: v.Reads, NoPreVote: v.NoPreVote, NoCheckQuorum: v.NoCheckQuorum, EagerCommit: v.EagerCommit, Plain: v.Plain, InFlight: v.InFlight, CandidateBackoff: v.CandidateBackoff, OneByOne: v.OneByOne, NoLearning: v.NoLearning, DriftBound: v.DriftBound, StopToChange: v.StopToChange, FlexibleQuorums: v.FlexibleQuorums, Named: v.Named, NoBatching: v.NoBatching, NoPipelining: v.NoPipelining, NoParallelWrite: v.NoParallelWrite, NoReorderBuffer: v.NoReorderBuffer, EarlyRequests: v.EarlyRequests, EqualTerms: v.EqualTerms, ElectionTimeout: v.ElectionTimeout, ElectionSpread: v.ElectionSpread, Heartbeat: v.Heartbeat, WriteQuorum: v.WriteQuorum, NoBackoff: v.NoBackoff, Polling: v.Polling}, &v.SnapshotEvery, &v.SnapshotFileBytes, &v.Reads, &v.NoPreVote, &v.NoCheckQuorum, &v.EagerCommit, &v.Plain, &v.InFlight, &v.CandidateBackoff, &v.OneByOne, &v.NoLearning, &v.DriftBound, &v.StopToChange, &v.FlexibleQuorums, &v.Named, &v.NoBatching, &v.NoPipelining, &v.NoParallelWrite, &v.NoReorderBuffer, &v.EarlyRequests, &v.EqualTerms, &v.ElectionTimeout, &v.ElectionSpread, &v.Heartbeat, &v.WriteQuorum, &v.NoBackoff, &v.Polling
+func _(v *lab.Settings) (lab.Settings, *int, *int, *lab.Reads, *bool, *bool, *bool, *bool, *int, *bool, *bool, *bool, *float64, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *bool) {
+	return lab.Settings{SnapshotEvery: v.SnapshotEvery, SnapshotFileBytes: v.SnapshotFileBytes, Reads: v.Reads, NoPreVote: v.NoPreVote, NoCheckQuorum: v.NoCheckQuorum, EagerCommit: v.EagerCommit, Plain: v.Plain, InFlight: v.InFlight, CandidateBackoff: v.CandidateBackoff, OneByOne: v.OneByOne, NoLearning: v.NoLearning, DriftBound: v.DriftBound, StopToChange: v.StopToChange, FlexibleQuorums: v.FlexibleQuorums, Named: v.Named, NoBatching: v.NoBatching, NoPipelining: v.NoPipelining, NoParallelWrite: v.NoParallelWrite, NoReorderBuffer: v.NoReorderBuffer, EarlyRequests: v.EarlyRequests, EqualTerms: v.EqualTerms, NoDeduplication: v.NoDeduplication, ElectionTimeout: v.ElectionTimeout, ElectionSpread: v.ElectionSpread, Heartbeat: v.Heartbeat, WriteQuorum: v.WriteQuorum, NoBackoff: v.NoBackoff, Polling: v.Polling}, &v.SnapshotEvery, &v.SnapshotFileBytes, &v.Reads, &v.NoPreVote, &v.NoCheckQuorum, &v.EagerCommit, &v.Plain, &v.InFlight, &v.CandidateBackoff, &v.OneByOne, &v.NoLearning, &v.DriftBound, &v.StopToChange, &v.FlexibleQuorums, &v.Named, &v.NoBatching, &v.NoPipelining, &v.NoParallelWrite, &v.NoReorderBuffer, &v.EarlyRequests, &v.EqualTerms, &v.NoDeduplication, &v.ElectionTimeout, &v.ElectionSpread, &v.Heartbeat, &v.WriteQuorum, &v.NoBackoff, &v.Polling
 }
 
 var _ map[lab.Settings]bool
@@ -1300,6 +1309,7 @@ func _(v *linearizability.Explanation) (linearizability.Explanation, *linearizab
 	return linearizability.Explanation{Wrong: v.Wrong, Instead: v.Instead, Because: v.Because, Unseen: v.Unseen, Failed: v.Failed, OfCore: v.OfCore}, &v.Wrong, &v.Instead, &v.Because, &v.Unseen, &v.Failed, &v.OfCore
 }
 
+var _ func(linearizability.Explanation, map[int]string) string = linearizability.Explanation.Describe
 var _ func(linearizability.Explanation, linearizability.History) linearizability.Explanation = linearizability.Explanation.InLog
 var _ func(linearizability.Explanation) string = linearizability.Explanation.String
 var _ = (*linearizability.History)((*[]linearizability.Operation)(nil))
@@ -1481,6 +1491,8 @@ var _ func(linearizability.Verdict) string = linearizability.Verdict.String
 const _ linearizability.Verdict = linearizability.VerdictOK
 const _ linearizability.Verdict = linearizability.VerdictUnknown
 const _ linearizability.Verdict = linearizability.VerdictViolation
+
+var _ func(linearizability.Report, linearizability.History, linearizability.Explanation, witness.Request) func(limit int) *witness.Figure = linearizability.Witness
 
 func _(v *linearizability.Write) (linearizability.Write, *any) {
 	return linearizability.Write{Value: v.Value}, &v.Value
@@ -3196,6 +3208,7 @@ var _ func(*paxos.Server, paxos.Slot) paxos.Proposal = (*paxos.Server).At
 var _ func(*paxos.Server) paxos.Slot = (*paxos.Server).Chosen
 var _ func(*paxos.Server) bool = (*paxos.Server).Damaged
 var _ func(*paxos.Server, node.ID) = (*paxos.Server).Disconnected
+var _ func(*paxos.Server, node.ID, node.Message) string = (*paxos.Server).ExplainDenial
 var _ func(*paxos.Server) paxos.Slot = (*paxos.Server).First
 var _ func(*paxos.Server) node.Insight = (*paxos.Server).Insight
 var _ func(*paxos.Server) paxos.Slot = (*paxos.Server).Last
@@ -4079,8 +4092,8 @@ var _ func(raft.AppendEntries) string = raft.AppendEntries.Explain
 var _ func(raft.AppendEntries) int = raft.AppendEntries.Size
 var _ func(raft.AppendEntries) string = raft.AppendEntries.String
 
-func _(v *raft.AppendEntriesReply) (raft.AppendEntriesReply, *raft.Term, *raft.Index, *uint64, *raft.Index, *raft.Index, *bool, *bool) {
-	return raft.AppendEntriesReply{Term: v.Term, PrevLogIndex: v.PrevLogIndex, Round: v.Round, MatchIndex: v.MatchIndex, ConflictIndex: v.ConflictIndex, Success: v.Success, Lost: v.Lost}, &v.Term, &v.PrevLogIndex, &v.Round, &v.MatchIndex, &v.ConflictIndex, &v.Success, &v.Lost
+func _(v *raft.AppendEntriesReply) (raft.AppendEntriesReply, *raft.Term, *raft.Index, *uint64, *raft.Index, *raft.Index, *bool, *bool, *raft.Index) {
+	return raft.AppendEntriesReply{Term: v.Term, PrevLogIndex: v.PrevLogIndex, Round: v.Round, MatchIndex: v.MatchIndex, ConflictIndex: v.ConflictIndex, Success: v.Success, Lost: v.Lost, LastMissing: v.LastMissing}, &v.Term, &v.PrevLogIndex, &v.Round, &v.MatchIndex, &v.ConflictIndex, &v.Success, &v.Lost, &v.LastMissing
 }
 
 var _ map[raft.AppendEntriesReply]bool
@@ -4301,6 +4314,7 @@ var _ func(*raft.Server) raft.Configuration = (*raft.Server).Configuration
 var _ func(*raft.Server) bool = (*raft.Server).Damaged
 var _ func(*raft.Server, node.ID) = (*raft.Server).Disconnected
 var _ func(*raft.Server, raft.Index) raft.Entry = (*raft.Server).Entry
+var _ func(*raft.Server, node.ID, node.Message) string = (*raft.Server).ExplainDenial
 var _ func(*raft.Server) raft.Index = (*raft.Server).FirstIndex
 var _ func(*raft.Server, node.ID, rsm.ChangeMembership) = (*raft.Server).ForceMembership
 var _ func(*raft.Server) node.Insight = (*raft.Server).Insight
@@ -4863,6 +4877,7 @@ func _(v *scenarios.Protocol) (scenarios.Protocol, *string, *string, *string, *f
 }
 
 var _ func(scenarios.Protocol) lab.Guarantees = scenarios.Protocol.Promises
+var _ func(scenarios.Protocol) lab.Protocol = scenarios.Protocol.WithAdvisoryRules
 var _ func(scenarios.Protocol, lab.Scenario) lab.Protocol = scenarios.Protocol.WithMessages
 var _ func(string) (scenarios.Protocol, error) = scenarios.ProtocolByName
 var _ func() []scenarios.Protocol = scenarios.Protocols
@@ -4942,8 +4957,10 @@ var _ func(*scenarios.Result) *lab.Overview = (*scenarios.Result).Overview
 var _ func(*scenarios.Result) []string = (*scenarios.Result).PanicCalls
 var _ func(*scenarios.Result) string = (*scenarios.Result).PlayCommand
 var _ func(*scenarios.Result) data.Run = (*scenarios.Result).Plot
+var _ func(*scenarios.Result) (uint64, bool) = (*scenarios.Result).ReportedSeed
 var _ func(*scenarios.Result) bool = (*scenarios.Result).Seeded
 var _ func(*scenarios.Result) *lab.Cause = (*scenarios.Result).ShortCause
+var _ func(*scenarios.Result) []lab.Artifact = (*scenarios.Result).Slides
 var _ func(*scenarios.Result) string = (*scenarios.Result).SpaceTimeName
 var _ func(*scenarios.Result, lab.Window, []time.Duration, int) lab.Stretch = (*scenarios.Result).Stretch
 var _ func(*scenarios.Result) lab.Summary = (*scenarios.Result).Summary
@@ -4968,12 +4985,15 @@ func _(v *scenarios.Scenario) (scenarios.Scenario, *string, *string, *string, *t
 var _ func(scenarios.Scenario) ([]string, int) = scenarios.Scenario.Changed
 var _ func(scenarios.Scenario, uint64) error = scenarios.Scenario.Check
 var _ func(scenarios.Scenario) lab.Scenario = scenarios.Scenario.ForLinkOfVersion2
+var _ func(scenarios.Scenario) lab.Scenario = scenarios.Scenario.ForLinkOfVersion3
 var _ func(scenarios.Scenario) lab.Scenario = scenarios.Scenario.ForOldLink
 var _ func(scenarios.Scenario) (lab.Scenario, error) = scenarios.Scenario.ForStudy
 var _ func(scenarios.Scenario, time.Duration, func(s lab.Scenario)) error = scenarios.Scenario.Guarded
 var _ func(scenarios.Scenario, string, map[string]int) []string = scenarios.Scenario.Missed
 var _ func(scenarios.Scenario, string) lab.Scenario = scenarios.Scenario.Only
 var _ func(scenarios.Scenario) lab.Scenario = scenarios.Scenario.OutsideOnly
+var _ func(scenarios.Scenario, uint64) (time.Duration, bool) = scenarios.Scenario.PlannedDuration
+var _ func(scenarios.Scenario, uint64) time.Duration = scenarios.Scenario.PlannedRetryTimeout
 var _ func(scenarios.Scenario, string) lab.Scenario = scenarios.Scenario.RepeatedBy
 var _ func(scenarios.Scenario, string) lab.Scenario = scenarios.Scenario.Replayed
 var _ func(scenarios.Scenario, *testing.T, func(t *testing.T, cluster *lab.Script)) = scenarios.Scenario.RunScript
@@ -4984,6 +5004,7 @@ var _ func(scenarios.Scenario, ...string) (lab.Scenario, error) = scenarios.Scen
 var _ func(scenarios.Scenario, linearizability.Checker) lab.Scenario = scenarios.Scenario.WithChecker
 var _ func(scenarios.Scenario, func(lab.Replay) (bool, error)) lab.Scenario = scenarios.Scenario.WithControl
 var _ func(scenarios.Scenario) lab.Scenario = scenarios.Scenario.WithDefaults
+var _ func(scenarios.Scenario) lab.Scenario = scenarios.Scenario.WithFaultAblation
 var _ func(scenarios.Scenario, sim.Schedule) lab.Scenario = scenarios.Scenario.WithFaults
 var _ func(scenarios.Scenario, uint64, sim.Schedule) (lab.Scenario, error) = scenarios.Scenario.WithMoreFaults
 var _ func(scenarios.Scenario, string) (lab.Scenario, error) = scenarios.Scenario.WithScheduleFile
@@ -5031,8 +5052,8 @@ var _ func(*scenarios.Script, ...node.ID) = (*scenarios.Script).WaitForSameState
 var _ func() []scenarios.Scenario = scenarios.ServiceScenarios
 var _ func() []scenarios.Protocol = scenarios.Services
 
-func _(v *scenarios.Settings) (scenarios.Settings, *int, *int, *lab.Reads, *bool, *bool, *bool, *bool, *int, *bool, *bool, *bool, *float64, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *bool) {
-	return scenarios.Settings{SnapshotEvery: v.SnapshotEvery, SnapshotFileBytes: v.SnapshotFileBytes, Reads: v.Reads, NoPreVote: v.NoPreVote, NoCheckQuorum: v.NoCheckQuorum, EagerCommit: v.EagerCommit, Plain: v.Plain, InFlight: v.InFlight, CandidateBackoff: v.CandidateBackoff, OneByOne: v.OneByOne, NoLearning: v.NoLearning, DriftBound: v.DriftBound, StopToChange: v.StopToChange, FlexibleQuorums: v.FlexibleQuorums, Named: v.Named, NoBatching: v.NoBatching, NoPipelining: v.NoPipelining, NoParallelWrite: v.NoParallelWrite, NoReorderBuffer: v.NoReorderBuffer, EarlyRequests: v.EarlyRequests, EqualTerms: v.EqualTerms, ElectionTimeout: v.ElectionTimeout, ElectionSpread: v.ElectionSpread, Heartbeat: v.Heartbeat, WriteQuorum: v.WriteQuorum, NoBackoff: v.NoBackoff, Polling: v.Polling}, &v.SnapshotEvery, &v.SnapshotFileBytes, &v.Reads, &v.NoPreVote, &v.NoCheckQuorum, &v.EagerCommit, &v.Plain, &v.InFlight, &v.CandidateBackoff, &v.OneByOne, &v.NoLearning, &v.DriftBound, &v.StopToChange, &v.FlexibleQuorums, &v.Named, &v.NoBatching, &v.NoPipelining, &v.NoParallelWrite, &v.NoReorderBuffer, &v.EarlyRequests, &v.EqualTerms, &v.ElectionTimeout, &v.ElectionSpread, &v.Heartbeat, &v.WriteQuorum, &v.NoBackoff, &v.Polling
+func _(v *scenarios.Settings) (scenarios.Settings, *int, *int, *lab.Reads, *bool, *bool, *bool, *bool, *int, *bool, *bool, *bool, *float64, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *bool, *time.Duration, *time.Duration, *time.Duration, *int, *bool, *bool) {
+	return scenarios.Settings{SnapshotEvery: v.SnapshotEvery, SnapshotFileBytes: v.SnapshotFileBytes, Reads: v.Reads, NoPreVote: v.NoPreVote, NoCheckQuorum: v.NoCheckQuorum, EagerCommit: v.EagerCommit, Plain: v.Plain, InFlight: v.InFlight, CandidateBackoff: v.CandidateBackoff, OneByOne: v.OneByOne, NoLearning: v.NoLearning, DriftBound: v.DriftBound, StopToChange: v.StopToChange, FlexibleQuorums: v.FlexibleQuorums, Named: v.Named, NoBatching: v.NoBatching, NoPipelining: v.NoPipelining, NoParallelWrite: v.NoParallelWrite, NoReorderBuffer: v.NoReorderBuffer, EarlyRequests: v.EarlyRequests, EqualTerms: v.EqualTerms, NoDeduplication: v.NoDeduplication, ElectionTimeout: v.ElectionTimeout, ElectionSpread: v.ElectionSpread, Heartbeat: v.Heartbeat, WriteQuorum: v.WriteQuorum, NoBackoff: v.NoBackoff, Polling: v.Polling}, &v.SnapshotEvery, &v.SnapshotFileBytes, &v.Reads, &v.NoPreVote, &v.NoCheckQuorum, &v.EagerCommit, &v.Plain, &v.InFlight, &v.CandidateBackoff, &v.OneByOne, &v.NoLearning, &v.DriftBound, &v.StopToChange, &v.FlexibleQuorums, &v.Named, &v.NoBatching, &v.NoPipelining, &v.NoParallelWrite, &v.NoReorderBuffer, &v.EarlyRequests, &v.EqualTerms, &v.NoDeduplication, &v.ElectionTimeout, &v.ElectionSpread, &v.Heartbeat, &v.WriteQuorum, &v.NoBackoff, &v.Polling
 }
 
 var _ map[scenarios.Settings]bool
@@ -5681,6 +5702,7 @@ var _ func(*mqjudge.Evidence) linearizability.History = (*mqjudge.Evidence).Hist
 var _ func(*mqjudge.Evidence) mqjudge.Findings = (*mqjudge.Evidence).Judge
 var _ func(*mqjudge.Evidence) []mqjudge.Operation = (*mqjudge.Evidence).Operations
 var _ func(*mqjudge.Evidence) *mqjudge.Record = (*mqjudge.Evidence).Record
+var _ func(*mqjudge.Evidence) = (*mqjudge.Evidence).RequireQueueOrder
 
 func _(v *mqjudge.Finding) (mqjudge.Finding, *string, *string) {
 	return mqjudge.Finding{Invariant: v.Invariant, Detail: v.Detail}, &v.Invariant, &v.Detail
@@ -6079,6 +6101,13 @@ const _ sim.Kind = sim.Crashed
 const _ sim.Reason = sim.Cut
 const _ sim.Kind = sim.Delivered
 
+var _ func(sim.Fault) sim.Description = sim.Describe
+
+func _(v *sim.Description) (sim.Description, *string, *string, *string, *string, *string, *string) {
+	return sim.Description{Action: v.Action, Target: v.Target, Amount: v.Amount, Time: v.Time, Short: v.Short, Long: v.Long}, &v.Action, &v.Target, &v.Amount, &v.Time, &v.Short, &v.Long
+}
+
+var _ map[sim.Description]bool
 var _ = (*sim.Direction)((*string)(nil))
 var _ map[sim.Direction]bool
 
@@ -6109,6 +6138,7 @@ func _(v *sim.Distribution) sim.Distribution {
 }
 
 var _ map[sim.Distribution]bool
+var _ func(sim.Distribution) (string, string) = sim.Distribution.Describe
 var _ func(sim.Distribution) ([]byte, error) = sim.Distribution.MarshalText
 var _ func(sim.Distribution) string = sim.Distribution.String
 var _ func(sim.Distribution) (time.Duration, time.Duration) = sim.Distribution.Typical
@@ -6454,6 +6484,7 @@ func _(v *sim.Regions) (sim.Regions, *[]string, *[]string, *[]sim.RoundTrip) {
 	return sim.Regions{Servers: v.Servers, Clients: v.Clients, RoundTrips: v.RoundTrips}, &v.Servers, &v.Clients, &v.RoundTrips
 }
 
+var _ func(sim.Regions, node.ID, node.ID) time.Duration = sim.Regions.Latency
 var _ func(sim.Regions, sim.Fault, int, int) sim.Fault = sim.Regions.Locate
 var _ = map[bool]sim.Fate{false: "", sim.Repeated == "repeated": sim.Repeated} // a duplicate key means another value
 func _(v *sim.Request) (sim.Request, *sim.Instant, *sim.Target, *sim.Target) {
@@ -6608,6 +6639,7 @@ var _ func(sim.Target, sim.Target) bool = sim.Target.Includes
 var _ func(sim.Target) ([]node.ID, bool) = sim.Target.Machines
 var _ func(sim.Target) iter.Seq[sim.Target] = sim.Target.Parts
 var _ func(sim.Fault) sim.Target = sim.TargetOf
+var _ func(sim.Fault) []sim.Target = sim.TargetsOf
 
 func _(v *sim.TraceWriter) sim.TraceWriter {
 	return sim.TraceWriter{}
@@ -6656,6 +6688,7 @@ func _(v *sim.Wiring) (sim.Wiring, **sim.Distribution, *bool) {
 }
 
 var _ map[sim.Wiring]bool
+var _ func(sim.Fault, sim.Target) sim.Fault = sim.WithTarget
 
 func _(v *sim.World) sim.World {
 	return sim.World{}
@@ -6684,6 +6717,7 @@ var _ func(*sim.World) = (*sim.World).EndDelays
 var _ func(*sim.World) uint64 = (*sim.World).Events
 var _ func(*sim.World) uint64 = (*sim.World).Fingerprint
 var _ func(*sim.World, node.ID) node.Handler = (*sim.World).Handler
+var _ func(*sim.World, time.Duration) func() uint64 = (*sim.World).HashBehaviour
 var _ func(*sim.World, node.ID) bool = (*sim.World).Healed
 var _ func(*sim.World, ...string) []sim.Hit = (*sim.World).Hits
 var _ func(*sim.World, sim.Schedule) = (*sim.World).Inject
@@ -6699,6 +6733,7 @@ var _ func(*sim.World, node.ID) bool = (*sim.World).Paused
 var _ func(*sim.World, node.ID) []sim.Span = (*sim.World).Pauses
 var _ func(*sim.World) int = (*sim.World).Pending
 var _ func(*sim.World) []sim.Period = (*sim.World).Periods
+var _ func(*sim.World, sim.Fault) sim.Fault = (*sim.World).ResolveLinks
 var _ func(*sim.World, node.ID) = (*sim.World).Restart
 var _ func(*sim.World, ...node.ID) *sim.Rounds = (*sim.World).Rounds
 var _ func(*sim.World, time.Duration) error = (*sim.World).Run
@@ -6707,6 +6742,7 @@ var _ func(*sim.World) sim.Stats = (*sim.World).Stats
 var _ func(*sim.World) bool = (*sim.World).Step
 var _ func(*sim.World) = (*sim.World).StopObserving
 var _ func(*sim.World, *sim.Trap, string, int) = (*sim.World).Strike
+var _ func(*sim.World, sim.Schedule) = (*sim.World).Suppress
 var _ func(*sim.World, sim.Fault, sim.Target) []node.ID = (*sim.World).Targets
 var _ func(*sim.World, func() []node.ID) = (*sim.World).TrackMembers
 var _ func(*sim.World, node.ID) []*sim.Trap = (*sim.World).Traps

@@ -56,10 +56,13 @@ func headings(page string) []string {
 	return find(page, `<h2>(.*) <span[^>]*>(?:Quorumlab checks )?(.*)</span></h2>`)
 }
 
-// TestReleasedFragments checks that the fragments of release 0.9 are read in full, and stay on the page.
+// TestReleasedFragments checks that the fragments of each release are read in full, and stay on the page.
 func TestReleasedFragments(t *testing.T) {
 	root := t.TempDir()
-	require.NoError(t, os.CopyFS(filepath.Join(root, ".quorumlab-results"), os.DirFS("../../released/testdata/0.9/results-page")))
+	for _, release := range []string{"0.9", "0.10"} {
+		saved := os.DirFS("../../released/testdata/" + release + "/results-page")
+		require.NoError(t, os.CopyFS(filepath.Join(root, ".quorumlab-results"), saved))
+	}
 	for _, path := range fragments(root, "") {
 		s, err := readFragment(path)
 		require.NoError(t, err)
@@ -75,6 +78,7 @@ func TestReleasedFragments(t *testing.T) {
 	assert.ElementsMatch(t, []string{
 		"TestAssertion failed", "TestDrop failed", "TestExpected passed",
 		"TestNew passed", "TestScript passed", "TestStudy passed",
+		"TestRecovery passed", "TestStaleRead passed",
 	}, headings(page))
 }
 
