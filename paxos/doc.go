@@ -3,6 +3,12 @@
 // package raft, with the same fault model and clients. Start with package synod, which implements
 // the three roles for a single value.
 //
+// # Usage
+//
+// To test Paxos under faults, list lab.Paxos in the Protocols of a lab.Scenario. To run a server
+// yourself, call [New] with a [node.Env], the result of [DefaultConfig] and a state machine. Package
+// sim provides a simulated environment, and scenarios/example_test.go is a complete example.
+//
 // # From the paper to the code
 //
 // The following tables list the file and function that implement each rule of Paxos Made Simple.

@@ -6,6 +6,12 @@
 // its own state machine. Because the logs agree, so do the state machines. One server, the leader,
 // decides what goes into the log.
 //
+// # Usage
+//
+// To test Raft under faults, list lab.Raft in the Protocols of a lab.Scenario. To run a server
+// yourself, call [New] with a [node.Env], the result of [DefaultConfig] and a state machine. Package
+// sim provides a simulated environment, and scenarios/example_test.go is a complete example.
+//
 // # From Figure 2 to the code
 //
 // The following tables list the file and function that implement each rule of Figure 2.

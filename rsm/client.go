@@ -1,6 +1,7 @@
 package rsm
 
 import (
+	"cmp"
 	"time"
 
 	"quorumlab/node"
@@ -9,7 +10,8 @@ import (
 // ClientConfig specifies the servers that a [Client] contacts, and its retry policy.
 type ClientConfig struct {
 	Servers []node.ID
-	// Timeout is how long the client waits for a response before it tries another server.
+	// Timeout is how long the client waits for a response before it tries another server. If zero,
+	// it defaults to 100 ms.
 	Timeout time.Duration
 	// Pause is the backoff after a server reports that it knows of no leader. Without a backoff,
 	// the client would retry as fast as the network allows. The backoff doubles with each such
@@ -53,8 +55,11 @@ type Step struct {
 	Wait time.Duration
 }
 
+const defaultClientTimeout = 100 * time.Millisecond
+
 // NewClient returns a client that sends its first request to config.Servers[first].
 func NewClient(config ClientConfig, first int) Client {
+	config.Timeout = cmp.Or(config.Timeout, defaultClientTimeout)
 	return Client{Server: config.Servers[first], config: config, turn: first}
 }
 

@@ -100,3 +100,10 @@ func TestClientTurnsOncePerTimeout(t *testing.T) {
 		require.Equal(t, next, c.Timeout().To)
 	}
 }
+
+// A wait of zero would make the client retry forever without advancing virtual time.
+func TestClientTimeoutHasADefault(t *testing.T) {
+	c := rsm.NewClient(rsm.ClientConfig{Servers: []node.ID{1, 2}}, 0)
+	require.Equal(t, rsm.Step{To: 1, Wait: 100 * time.Millisecond}, c.Begin(rsm.Request{Client: 1, Sequence: 1}))
+	require.Equal(t, rsm.Step{To: 2, Wait: 100 * time.Millisecond}, c.Timeout())
+}

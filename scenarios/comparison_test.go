@@ -17,12 +17,12 @@ import (
 )
 
 // Column indexes of the two protocols in a comparison table.
-const raft, paxos = 0, 1
+const raftColumn, paxosColumn = 0, 1
 
 // With a stable leader, a write has the same critical path and message count in both protocols.
 func TestCompareWrites(t *testing.T) {
 	cost := compare(t, "cost", 1, "one at a time", "idle")
-	for _, p := range []int{raft, paxos} {
+	for _, p := range []int{raftColumn, paxosColumn} {
 		assert.InDelta(t, 4, cost.Mean("one at a time", "delays on the path", p), 1e-9)
 		assert.InDelta(t, 1, cost.Mean("one at a time", "disk writes on the path", p), 1e-9)
 		assert.InDelta(t, 160, cost.Mean("idle", "messages per second", p), 8, "want a heartbeat and a response for each of four followers every 50 ms")
@@ -35,7 +35,7 @@ func TestCompareWrites(t *testing.T) {
 func TestCompareReads(t *testing.T) {
 	reads := compare(t, "reads", 1, "log", "quorum", "lease")
 	for method, want := range map[string]struct{ delays, writes float64 }{"log": {4, 1}, "quorum": {4, 0}, "lease": {2, 0}} {
-		for _, p := range []int{raft, paxos} {
+		for _, p := range []int{raftColumn, paxosColumn} {
 			assert.InDelta(t, want.delays, reads.Mean(method, "delays on the path", p), 1e-9, method)
 			assert.InDelta(t, want.writes, reads.Mean(method, "disk writes on the path", p), 1e-9, method)
 		}
@@ -45,7 +45,7 @@ func TestCompareReads(t *testing.T) {
 // In both protocols, detecting a leader crash takes longer than the election that follows.
 func TestCompareFailover(t *testing.T) {
 	failover := compare(t, "fail-over", 10, "leader crash")
-	for _, p := range []int{raft, paxos} {
+	for _, p := range []int{raftColumn, paxosColumn} {
 		detection := failover.Mean("leader crash", "until somebody stands", p)
 		assert.Greater(t, detection, failover.Mean("leader crash", "median election", p))
 	}
@@ -55,8 +55,8 @@ func TestCompareFailover(t *testing.T) {
 // but Raft cannot.
 func TestCompareElectionWithAnOldLog(t *testing.T) {
 	partitions := compare(t, "partitions", 2, "constrained-election")
-	assert.Greater(t, partitions.Mean("constrained-election", "available", paxos), partitions.Mean("constrained-election", "available", raft))
-	assert.Zero(t, partitions.Mean("constrained-election", "leaders that lacked entries", raft))
+	assert.Greater(t, partitions.Mean("constrained-election", "available", paxosColumn), partitions.Mean("constrained-election", "available", raftColumn))
+	assert.Zero(t, partitions.Mean("constrained-election", "leaders that lacked entries", raftColumn))
 }
 
 // compare runs the given cases of a built-in comparison on both protocols and returns the results.

@@ -12,7 +12,8 @@
 //	a list of all tests:                   go test ./scenarios -list .
 //
 // Output files are written to the _artifacts directory. Start by reading first_test.go, and then
-// try changing a fault in crashes_test.go. To test your own protocol, see [lab.Test].
+// try changing a fault in crashes_test.go. To test your own protocol, see [lab.Test]. To use the
+// simulator without package lab, see example_test.go.
 //
 // Each file of fault scenarios is self-contained and uses only the public API, so you can copy it
 // into your own module.
