@@ -43,3 +43,26 @@ func TestFastCheckerDecidesBeyondTheBudget(t *testing.T) {
 	require.Equal(t, linearizability.VerdictOK, r.Verdict)
 	require.Contains(t, r.Evidence().Notes, overBudget)
 }
+
+func TestPorcupineChecksEverySwarmSeed(t *testing.T) {
+	s, err := namedSwarm().With("theme=short")
+	require.NoError(t, err)
+	r := Run(s, Raft, 2)
+	require.True(t, r.Report.Agreed)
+	require.Equal(t, map[string]int{"Porcupine and fast checker": r.Evidence().Answered}, r.Evidence().Linearizable)
+
+	fast := Run(s.WithChecker(linearizability.CheckerFast), Raft, 2)
+	require.False(t, fast.Report.Agreed, "the user's choice")
+	require.Equal(t, r.Fingerprint, fast.Fingerprint)
+	require.False(t, r.Freeze().Run(s, Raft).Report.Agreed, "a run of the shrinker")
+	require.False(t, r.plan.ordersLeases || r.plan.requiresPorcupine, "queues keep their sampling")
+}
+
+func TestExceedingTheSmallBudgetNeedsNoNote(t *testing.T) {
+	crowded := Scenario{Workload: KeyValueWorkload(1, false), Clients: []Load{{Sessions: 30}}, Duration: 400 * time.Millisecond, SafetyOnly: true}
+	r := Run(crowded.WithBriefPorcupine(), Raft, 1)
+	require.Equal(t, linearizability.VerdictOK, r.Verdict)
+	require.True(t, r.Report.OverBudget)
+	require.NotContains(t, r.Evidence().Notes, overBudget)
+	require.Equal(t, map[string]int{"fast checker": r.Evidence().Answered}, r.Evidence().Linearizable)
+}

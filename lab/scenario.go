@@ -207,6 +207,7 @@ type harness struct {
 	command          string                      // command line that reproduces the run; if empty, it is derived from the run
 	control          *control                    // known-correct implementation to compare with, or nil
 	chosenChecker    linearizability.Checker     // set by WithChecker
+	limitsPorcupine  bool                        // set by WithBriefPorcupine
 	needsLeases      bool                        // a replayed failure requires lease order checking; see mqjudge.Case
 	effects          *effectLog                  // shared by all seeds of a test, sweep or study; may be nil
 	tolerateExplored func(...toleratedViolation) // receives the tolerated violations of an exploration

@@ -59,6 +59,18 @@ func (c Checker) Check(m Model, h History, timeout time.Duration) (Report, error
 	return m.crossCheck(expanded, report, porcupineSteps)
 }
 
+// CheckBriefly exists for Quorumlab's swarms and studies. It is like CheckerBoth.Check, but limits
+// Porcupine to a few steps per operation. That is enough to confirm most histories, and avoids the
+// few that account for nearly all of Porcupine's cost.
+func CheckBriefly(m Model, h History, timeout time.Duration) (Report, error) {
+	const baseSteps, stepsPerOperation = 2000, 40
+	report, err := Check(m, h, timeout)
+	if err != nil {
+		return report, err
+	}
+	return m.crossCheck(h.expandConsumes(), report, min(baseSteps+stepsPerOperation*len(h), porcupineSteps))
+}
+
 // porcupineSteps is the maximum number of steps that Porcupine may take to cross-check one history
 // under CheckerBoth.
 const porcupineSteps = 1_000_000

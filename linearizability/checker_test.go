@@ -45,6 +45,9 @@ func TestDisagreementIsAnError(t *testing.T) {
 	require.ErrorIs(t, err, ErrCertificate)
 	require.ErrorContains(t, err, "the fast checker reports violation, but Porcupine reports ok")
 
+	_, err = CheckBriefly(accusing, disagreeingReads[:3], 0)
+	require.ErrorIs(t, err, ErrCertificate)
+
 	_, err = Register().crossCheck(disagreeingReads, Report{Verdict: VerdictOK, Judge: JudgeMonitor}, porcupineSteps)
 	require.ErrorContains(t, err, "the fast checker reports ok, but Porcupine reports violation")
 }

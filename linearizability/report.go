@@ -72,7 +72,7 @@ type Report struct {
 	Judge Judge
 	// Agreed reports whether the model-specific checker and Porcupine both reached the verdict.
 	// OverBudget reports whether Porcupine exceeded its step limit before it could confirm the
-	// verdict. Only [CheckerBoth] sets these fields.
+	// verdict. Only [CheckerBoth] and [CheckBriefly] set these fields.
 	Agreed, OverBudget bool
 	// Unconfirmed reports whether a model-specific checker found a violation that Porcupine could
 	// not confirm, because the counterexample was too large, contained too many operations with

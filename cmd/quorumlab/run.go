@@ -69,9 +69,9 @@ field of that configuration. Pass an unknown name to list all the fields.
 Instead of a scenario, you can specify a player link, such as
 leader-crash/raft/7?v=2, or the player's full URL.
 
-Histories are checked for linearizability by both Porcupine and a fast checker,
-although in swarms Porcupine checks only every 25th seed. --checker selects the
-checker for all runs.
+Histories are checked for linearizability by both Porcupine and a fast checker.
+For most seeds of a swarm, Porcupine has a small step budget and skips queue
+histories. --checker selects the checker for all runs.
 
 --schedule FILE replaces the scenario's faults. --out writes a file in the same
 format, which is described in docs/reference/faults.md.

@@ -14,14 +14,13 @@ import (
 	"quorumlab/sim"
 )
 
-// checkerOf selects the linearizability checker for a seed. Every run uses the fast checker.
-// Porcupine also checks the first seed of each data point, and one in every DefaultSeeds after
-// that.
-func checkerOf(seedIndex int) linearizability.Checker {
+// withCheckers selects the linearizability checkers for a seed. Porcupine has its full budget for
+// the first seed of each data point, and for one in every DefaultSeeds after that.
+func withCheckers(s lab.Scenario, seedIndex int) lab.Scenario {
 	if seedIndex%DefaultSeeds == 0 {
-		return linearizability.CheckerBoth
+		return s.WithChecker(linearizability.CheckerBoth)
 	}
-	return linearizability.CheckerFast
+	return s.WithBriefPorcupine()
 }
 
 // takesChecker reports whether the scenario's workload supports choosing a linearizability checker.

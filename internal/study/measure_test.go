@@ -234,15 +234,18 @@ func TestRunThatCannotBeCheckedCostsOnlyItsPoint(t *testing.T) {
 	assert.Equal(t, notChecked, table.At(lab.Raft, Throughput, true).String())
 }
 
-func TestPorcupineChecksASample(t *testing.T) {
+func TestPorcupineChecksEveryRun(t *testing.T) {
 	checked := MeasureFunc("checked", "%", func(r *lab.Result) float64 {
 		if r.Report.Judge == linearizability.JudgePorcupine {
 			return 100
 		}
 		return 0
 	})
-	table := measured(t, Study{Scenario: lab.Scenario{Duration: 500 * ms}, Measure: []Measure{checked}, Seeds: 4})
-	assert.Equal(t, 25.0, table.At(lab.Paxos, checked).Value)
+	for chosen, want := range map[linearizability.Checker]float64{"": 100, "both": 100, "fast": 25} {
+		s := lab.Scenario{Duration: 500 * ms}.WithChecker(chosen)
+		table := measured(t, Study{Scenario: s, Measure: []Measure{checked}, Seeds: 4})
+		assert.Equal(t, want, table.At(lab.Paxos, checked).Value, "checker %q", chosen)
+	}
 }
 
 func TestFaultThatCannotHitAProtocolGivesNoVerdict(t *testing.T) {

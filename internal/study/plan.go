@@ -194,7 +194,7 @@ func (p *Plan) Run(number int) error {
 	var seen events
 	scenario := at.scenario
 	if takesChecker(scenarioForSeed(scenario, seed)) {
-		scenario = scenario.WithChecker(checkerOf(number / p.RunsPerSeed()))
+		scenario = withCheckers(scenario, number/p.RunsPerSeed())
 	}
 	result := lab.Observe(scenario, p.study.Protocols[protocol], seed, func(w *sim.World) {
 		seen = p.observe(w, at, p.study.Protocols[protocol], seed)
