@@ -63,7 +63,7 @@ func (c Checker) Check(m Model, h History, timeout time.Duration) (Report, error
 // Porcupine to a few steps per operation. That is enough to confirm most histories, and avoids the
 // few that account for nearly all of Porcupine's cost.
 func CheckBriefly(m Model, h History, timeout time.Duration) (Report, error) {
-	const baseSteps, stepsPerOperation = 2000, 40
+	const baseSteps, stepsPerOperation = 2000, 10
 	report, err := Check(m, h, timeout)
 	if err != nil {
 		return report, err
@@ -125,6 +125,15 @@ func (m Model) crossCheck(h operations, report Report, steps int) (Report, error
 // decideInSteps is like decide, but limits the number of search steps instead of the time. It also
 // returns the number of unused steps.
 func (m Model) decideInSteps(h History, steps int) (verdict Verdict, left int) {
+	verdict = m.decidePruned(h, budget{}, func(m Model, h History) (verdict Verdict) {
+		verdict, steps = m.searchInSteps(h, steps)
+		return verdict
+	})
+	return verdict, steps
+}
+
+// searchInSteps performs one Porcupine search for decideInSteps.
+func (m Model) searchInSteps(h History, steps int) (verdict Verdict, left int) {
 	cost := 1 + len(h)/operationsPerStep
 	if len(h) > steps/cost {
 		return VerdictUnknown, steps

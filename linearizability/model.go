@@ -41,6 +41,10 @@ type Model struct {
 	canonicalInputs func(h History) []Input
 	// userDefined reports whether apply calls user code, which may panic.
 	userDefined bool
+	// isRead, if non-nil, reports whether a user has declared an input to be read-only.
+	isRead func(in Input) bool
+	// readsEagerly restricts a search as described at decidePruned.
+	readsEagerly bool
 	// initialClient, if non-nil, is the client whose operations set the initial state.
 	initialClient *int
 }

@@ -15,7 +15,8 @@ func (c Command) String() string { return c.Text }
 // The checker calls apply repeatedly and in any order, so it must be a pure function. It must also
 // accept every command in every state: for an impossible command, return an error response and
 // leave the state unchanged. The optional reads function reports whether a command is read-only,
-// which allows irrelevant operations to be removed from the core of a violation.
+// which speeds up the search, and allows irrelevant operations to be removed from the core of a
+// violation.
 //
 // Custom models are checked by a Porcupine search, which can be very slow if many operations are
 // concurrent or have unknown outcomes. A few clients that wait for their responses are enough to
@@ -26,9 +27,14 @@ func Own[S comparable](
 	apply func(state S, command string) (next S, answer string),
 	reads func(command string) bool,
 ) Model {
+	var isRead func(Input) bool
+	if reads != nil {
+		isRead = func(in Input) bool { return reads(in.(Command).Text) }
+	}
 	return Model{
 		name:        name,
 		userDefined: true,
+		isRead:      isRead,
 		initial:     initial,
 		apply: func(state any, in Input) (next, answer any) {
 			return apply(state.(S), in.(Command).Text)
@@ -42,7 +48,7 @@ func Own[S comparable](
 		units: separateUnits(func(h History) []bool {
 			removable := make([]bool, len(h))
 			for i, op := range h {
-				removable[i] = reads != nil && reads(op.Input.(Command).Text)
+				removable[i] = isRead != nil && isRead(op.Input)
 			}
 			return removable
 		}),

@@ -22,17 +22,25 @@ type step struct {
 	// from 1, and 0 means that the operation has no class. Within a class, rank orders the
 	// operations by call time, and the search places them in that order.
 	class, rank int
+	// successor and hasPredecessor link a successful operation into a chain; see chainEqualOperations.
+	successor      *Operation
+	hasPredecessor bool
+	isEagerRead    bool // see withEagerReads
 }
 
 // state is the object's value during a search, plus counts of the operations placed so far. State
 // equality compares only the value, because Porcupine also compares the sets of placed operations,
-// and these determine the counts.
+// and these determine the other fields.
 type state struct {
 	value    any
 	answered int // number of successful operations in the linearization so far
 	// ofClass counts the operations linearized from each group of interchangeable ones, indexed by
 	// step.class-1; missing entries are zero.
 	ofClass []int
+	// unblocked lists the unplaced operations whose predecessors in a chain have been placed.
+	unblocked []*Operation
+	// hasTriedRead is set once an eager search has placed a read directly after this state.
+	hasTriedRead *bool
 }
 
 // decide checks the normalised history of one object with Porcupine. A limit of zero means no time
@@ -45,6 +53,16 @@ func (m Model) decide(h History, limit time.Duration) Verdict {
 // decideWithin is like decide, but takes a memory limit in bytes, and also reports whether the
 // search exceeded that limit.
 func (m Model) decideWithin(h History, limit time.Duration, memory uint64) (verdict Verdict, outOfMemory bool) {
+	clock := startBudget(limit)
+	verdict = m.decidePruned(h, clock, func(m Model, h History) (verdict Verdict) {
+		verdict, outOfMemory = m.searchWithin(h, clock.share(1), memory)
+		return verdict
+	})
+	return verdict, outOfMemory
+}
+
+// searchWithin performs one Porcupine search for decideWithin.
+func (m Model) searchWithin(h History, limit time.Duration, memory uint64) (verdict Verdict, outOfMemory bool) {
 	model, operations := m.search(h, m.canonicalInputs(h))
 	model, guard := guarded(model, memory)
 	defer collectAfterSearch(guard.before, memory)
@@ -74,7 +92,12 @@ func (m Model) search(h History, inputs []Input) (porcupine.Model, []porcupine.O
 	end := h.end()
 	answers := 0
 	operations := make([]porcupine.Operation, len(h))
-	for i, s := range steps(h, inputs) {
+	all := steps(h, inputs)
+	if m.userDefined {
+		h.chainEqualOperations(all)
+	}
+	for i, s := range all {
+		s.isEagerRead = m.readsEagerly && m.isRead(s.input)
 		operations[i] = porcupine.Operation{ClientId: s.op.Client, Input: s, Call: s.op.Call, Return: s.op.Return}
 		if s.op.Outcome == OutcomeUnknown {
 			operations[i].Return = end
@@ -82,7 +105,7 @@ func (m Model) search(h History, inputs []Input) (porcupine.Model, []porcupine.O
 			answers++
 		}
 	}
-	return porcupine.Model{
+	model := porcupine.Model{
 		Init: func() any { return state{value: m.initial} },
 		Step: func(s, input, _ any) (bool, any) {
 			next := input.(step)
@@ -107,7 +130,11 @@ func (m Model) search(h History, inputs []Input) (porcupine.Model, []porcupine.O
 		// Porcupine inserts state descriptions into the page as raw HTML, unlike operation
 		// descriptions, so we must escape them.
 		DescribeState: func(s any) string { return asHTML.Replace(formatValue(s.(state).value)) },
-	}, operations
+	}
+	if m.readsEagerly {
+		model = withEagerReads(model)
+	}
+	return model, operations
 }
 
 var asHTML = strings.NewReplacer("&", "&amp;", "<", "&lt;")
@@ -115,6 +142,10 @@ var asHTML = strings.NewReplacer("&", "&amp;", "<", "&lt;")
 // placeCompleted applies a successful operation to s. It reports whether the model's response
 // matches the recorded response, and returns the new state.
 func (m Model) placeCompleted(s state, next step) (bool, state) {
+	s, allowed := s.advanceChain(next)
+	if !allowed {
+		return false, s
+	}
 	value, answer := m.apply(s.value, next.input)
 	s.value = value
 	s.answered++

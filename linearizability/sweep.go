@@ -150,7 +150,9 @@ func (s *sweep) begin(i int32) bool {
 		return false
 	}
 	s.slots[k] = i
-	s.readOnly[k] = s.h[i].Outcome == OutcomeOK && s.h[i].changedNothing()
+	// A wrong declaration is harmless, because the resulting linearization is verified.
+	isDeclaredRead := s.isRead != nil && s.isRead(s.h[i].Input)
+	s.readOnly[k] = s.h[i].Outcome == OutcomeOK && (isDeclaredRead || s.h[i].changedNothing())
 	if s.readOnly[k] {
 		for n := range s.now {
 			s.now[n] = s.applyReadOnly(s.now[n])
