@@ -130,7 +130,7 @@ func (p *plan) needsReplicasCompared(protocol Protocol) bool {
 	if p.Servers+p.Spares == 1 {
 		return false
 	}
-	return p.outsideOnly || protocol.Invariants == nil || !comparesLogs(protocol.Invariants())
+	return p.outsideOnly || p.comparesResponses || protocol.Invariants == nil || !comparesLogs(protocol.Invariants())
 }
 
 // comparesLogs reports whether checker is, or contains, the built-in invariant checker for Raft or
@@ -151,6 +151,7 @@ func (p *plan) whyNotCompared(protocol Protocol) string {
 	switch {
 	case protocol.fixed || p.Workload.Machine == nil:
 		return "Replicas were not compared, because Server creates its own state machine. Use a Protocol, whose Server is passed one."
+	case p.comparesResponses:
 	case protocol.Invariants != nil && !p.outsideOnly && !p.mayWrapMachine && !isOnlyPaperRules(protocol.Invariants()):
 		return "Replicas were not compared, because your Invariants may need the unwrapped Workload.Machine. " +
 			"Add a test with OutsideOnly."

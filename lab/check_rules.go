@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"sync"
 
 	"quorumlab/internal/paxosrules"
@@ -206,16 +207,24 @@ func withPaperRules(checker Invariants, server node.Factory, members, servers in
 }
 
 // entryDescriber returns a function that formats a log entry. It uses the state machine's
-// description of the command, if one is available.
+// description of the command if there is one, and otherwise the command itself.
 func entryDescriber(w Workload) func(node.LogEntry) string {
 	return func(e node.LogEntry) string {
 		if e.Command != "" && w.Machine != nil {
 			if describer := logDescriber(w.Machine()); describer != nil {
 				return describer.DescribeCommand([]byte(e.Command))
 			}
+			return rawCommands{}.DescribeCommand([]byte(e.Command))
 		}
 		return cmp.Or(e.Name, e.Text)
 	}
+}
+
+// rawCommands describes the commands of a state machine that is not an rsm.CommandDescriber.
+type rawCommands struct{}
+
+func (rawCommands) DescribeCommand(command []byte) string {
+	return cmp.Or(plainText(string(command)), names.Truncate(strconv.Quote(string(command)), maxValueLength))
 }
 
 // logDescriber returns a describer for the commands in m's log, or nil if m cannot describe its

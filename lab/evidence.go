@@ -282,6 +282,13 @@ func oneIf(condition bool) int {
 	return 0
 }
 
+// These notes concern the reads that a test adds to the user's operations.
+const (
+	uncheckedFinalReads = "The final reads at the end of the run could not be checked."
+	uncheckedProbes     = "The linearizability search gave up on the extra reads that the test sent to every server, " +
+		"so a stale read could have gone unnoticed."
+)
+
 // evidenceWithRecovery reports what was exercised and checked when r was followed by a longer run
 // to verify recovery. It uses the longer run's record, but keeps r's operation counts unless r had
 // no acknowledged write or no completed read.
@@ -296,6 +303,11 @@ func (r *Result) evidenceWithRecovery() evidence.Evidence {
 		e.AddNote("Operations completed only during the recovery check, after the run had ended. Set a longer duration.")
 	}
 	r.addLateFaults(&e)
+	for _, note := range []string{uncheckedProbes, uncheckedFinalReads} {
+		if r.checks.Notes[note] > 0 && e.Notes[note] == 0 {
+			e.AddNote(note)
+		}
+	}
 	return e
 }
 

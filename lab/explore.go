@@ -81,6 +81,7 @@ func Explore(t *testing.T, s Scenario) {
 		resultpage.Fatalf(t, "lab.Explore: %v", err)
 	}
 	requireTime(t, len(s.Protocols))
+	s.requireUsableModel(t, s.Workload)
 	seeds := s.Seeds
 	if testflags.Seeds > 0 {
 		seeds = testflags.Seeds
@@ -96,7 +97,7 @@ func Explore(t *testing.T, s Scenario) {
 			part.Start(t)
 			requireTime(t, 1)
 			search := s.newViolationSearch()
-			s.explore(t, p, seeds, testflags.For, search)
+			s.explore(t, p, seeds, testflags.For, search, new(machineReporter))
 			if !t.Failed() && !testflags.Given("seed") && !search.isOver(t) {
 				s.checkWholeRun(t, p, search)
 			}
@@ -125,7 +126,9 @@ func (s Scenario) unexplored(p Protocol) string {
 // explore explores protocol p with an effort proportional to seeds, and fails the test if it finds
 // a violation. If length is positive, it then explores again for that long. It returns true if it
 // printed a full failure report. The search argument is nil without WantViolation.
-func (s Scenario) explore(t *testing.T, p Protocol, seeds int, length time.Duration, search *violationSearch) (hasReported bool) {
+func (s Scenario) explore(
+	t *testing.T, p Protocol, seeds int, length time.Duration, search *violationSearch, machine *machineReporter,
+) (hasReported bool) {
 	t.Helper()
 	defer failOnPanic(t)
 	limit := effort{calls: uint64(seeds) * callsPerSeed}
@@ -155,11 +158,11 @@ func (s Scenario) explore(t *testing.T, p Protocol, seeds int, length time.Durat
 	case err != nil:
 		resultpage.Errorf(t, "%v\nTo reproduce: %s", err, shell.GoTest(t.Name()))
 	case search != nil:
-		search.endExploration(t, found, tried)
+		search.endExploration(t, found, tried, machine)
 	case found == nil:
 		s.judgeExplored(t, p, tried, operations)
 	default:
-		found.report(t)
+		found.report(t, machine)
 		return true
 	}
 	return false
@@ -323,7 +326,7 @@ func (s Scenario) exploredRun(p Protocol, members []node.ID, seed uint64) *explo
 	if isEmptyWorkload(w) {
 		w = KeyValueWorkload(1, false)
 	}
-	c := &exploredRun{commands: drawCommands(w, seed), check: checkExplored(w.Model)}
+	c := &exploredRun{commands: drawCommands(w, seed), check: checkExplored(modelOf(w, nil))}
 	c.count = s.countExplored
 	if c.count == nil {
 		c.count = func(evidence.Operations) {}
@@ -397,7 +400,7 @@ func (noFaults) DiskDamaged(node.ID) bool { return false }
 func drawCommands(w Workload, seed uint64) []Invocation {
 	var all []Invocation
 	for i := range exploredCommands {
-		client, r := w.Client(), rand.New(rand.NewPCG(seed, uint64(i)))
+		client, r := operationsOf(w, usesDefaultModel(w)), rand.New(rand.NewPCG(seed, uint64(i)))
 		reads := i == exploredCommands-1
 		if i > 0 && !reads {
 			reads = r.IntN(2) == 0
@@ -550,7 +553,9 @@ func (s Scenario) checkWholeRun(t *testing.T, p Protocol, search *violationSearc
 	} else if search != nil && search.add(r) {
 		reportExpected(t, r, r.account)
 	} else if r.Violation != "" {
-		resultpage.Errorf(t, "%v", r.Account())
+		account := r.Account()
+		new(machineReporter).report(t, s.Workload)
+		resultpage.Errorf(t, "%v", account)
 	} else if r.Err != nil {
 		resultpage.Errorf(t, "%v", r.Err)
 	}

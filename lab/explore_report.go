@@ -29,13 +29,14 @@ type counterexample struct {
 }
 
 // report fails the test with the counterexample.
-func (c *counterexample) report(t *testing.T) {
+func (c *counterexample) report(t *testing.T, machine *machineReporter) {
 	t.Helper()
 	r := c.result(seedCommand(t.Name(), c.seed))
 	a := c.account(r)
 	if testflags.Artifacts() {
 		writeArtifacts(t, r)
 	}
+	machine.report(t, c.scenario.Workload)
 	resultpage.Errorf(t, "%v", a)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"quorumlab/internal/queue/channel"
 	"quorumlab/internal/simulation/draws"
+	"quorumlab/lab/internal/machines"
 	"quorumlab/lab/internal/options"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/internal/trials"
@@ -63,6 +64,29 @@ type clientOptions struct {
 	backoff time.Duration // mean backoff before the first retry
 	tries   int           // number of retries plus one; zero means unlimited
 }
+
+// closeDefaultLoop replaces the open-loop client among a test's default clients if the model needs a
+// search. During an outage, that client would start more requests than a search can order.
+func (d *draft) closeDefaultLoop() {
+	isNewTest := d.purpose == forTest && d.written.edits.replay == nil && d.legacy == legacyDefaults{}
+	hasDefaultLoad := d.defaultClients && !d.isSet("rate") && !d.isSet("clients")
+	needsSearch := d.Workload.Driver == nil && d.Workload.Model.Searched()
+	if isNewTest && hasDefaultLoad && needsSearch {
+		d.Clients = slices.Repeat(d.Clients[:1], len(d.Clients))
+	}
+}
+
+// operationsOf creates a generator with the workload's Client, and supplies the default inputs and
+// outputs. If asText is set, the operations are recorded in the form that the default model needs.
+func operationsOf(w Workload, asText bool) Operations {
+	if asText {
+		return machines.AsText(w.Client())
+	}
+	return machines.WithTextDefaults(w.Client())
+}
+
+// newOperations creates the operation generator for one of the run's clients.
+func (p *plan) newOperations() Operations { return operationsOf(p.Workload, p.derivesModel) }
 
 // resolveClients sets the clients' timeouts and behaviour.
 func (d *draft) resolveClients() {

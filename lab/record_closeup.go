@@ -120,7 +120,11 @@ func newCloseUp(first, last uint64, servers int) *CloseUp {
 // provided by the scenario's state machine.
 func (c *CloseUp) describeCommandsOf(s Scenario) {
 	if machine := s.Workload.Machine; machine != nil {
-		c.describer = logDescriber(machine())
+		m := machine()
+		c.describer = logDescriber(m)
+		if c.describer == nil && m != nil && s.Workload.Driver == nil {
+			c.describer = rawCommands{}
+		}
 		c.commands = make(map[string]string)
 	}
 }

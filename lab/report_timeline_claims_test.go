@@ -45,8 +45,8 @@ var sentenceClaims = map[string]func(c claim) bool{
 			return c.saw(c.now(), sim.Crashed, name, "") || c.saw(c.now(), sim.Exited, name, "")
 		})
 	},
-	`<machines> restarts?(?: from a snapshot up to <position>)?(?:: (.*))?`: func(c claim) bool {
-		hasSnapshot := c.m[2] == "" || c.was(c.now(), c.m[1], func(s *witnessedCall) bool { return s.status.First == number(c.m[2])+1 })
+	`<machines> restarts?( from a snapshot)?(?:: (.*))?`: func(c claim) bool {
+		hasSnapshot := c.m[2] == "" || c.was(c.now(), c.m[1], func(s *witnessedCall) bool { return s.status.First > 1 })
 		return hasSnapshot && c.hasLost(c.m[1], c.m[3]) && eachMachine(c.m[1], func(name string) bool { return c.saw(c.now(), sim.Started, name, "") })
 	},
 	`It acknowledges the proposal, having already learned the value in <position>`: func(c claim) bool {

@@ -66,7 +66,7 @@ func (s *simulation) readAtEnd(r *Result) (failed *Result) {
 		if longer.Violation != "" && longer.Failure.Judge != Live {
 			return longer
 		}
-		r.checks.AddNote("The final reads at the end of the run could not be checked.")
+		r.checks.AddNote(uncheckedFinalReads)
 		return nil
 	}
 	r.finalReads = slices.Clone(reads)
@@ -101,7 +101,7 @@ func (s *simulation) explains(reads []Operation) bool {
 			ofKeys = append(ofKeys, o.Operation)
 		}
 	}
-	report, err := linearizability.Check(s.plan.Workload.Model, ofKeys, historyTimeout)
+	report, err := linearizability.Check(modelOf(s.plan.Workload, s.recorder.commands), ofKeys, historyTimeout)
 	return err == nil && report.Verdict == linearizability.VerdictOK
 }
 
@@ -153,7 +153,7 @@ func (s *simulation) newFinalReader() *finalReader {
 		return f
 	}
 	d.until = 0 // stop the other clients, which are still active if the run ended early
-	f.reads = readsOf(s.plan.Workload, s.unreadKeys())
+	f.reads = s.plan.readsOf(s.unreadKeys())
 	if s.onlyWrites() {
 		f.from = min(schedules.LastChange(s.faults)+doneInterval, f.from+maxFinalWait)
 	}
@@ -196,11 +196,11 @@ func (s *simulation) unreadKeys() []string {
 // for a specific operation, so readsOf samples random operations until it finds suitable reads. If
 // a sample shows that the workload uses the built-in key-value store or counter, readsOf constructs
 // the reads directly.
-func readsOf(w Workload, keys []string) (reads []Invocation) {
+func (p *plan) readsOf(keys []string) (reads []Invocation) {
 	if len(keys) == 0 {
 		return nil
 	}
-	draw, r := w.Client(), draws.Stream(0, "final reads")
+	draw, r := p.newOperations(), draws.Stream(0, "final reads")
 	wanted := slices.Clone(keys)
 	for number := 1; number <= 100+20*len(keys) && len(wanted) > 0; number++ {
 		drawn := draw(r, number)

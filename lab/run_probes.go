@@ -58,7 +58,11 @@ func (r *Result) simulateProbes() *Result {
 	s.recorder.close()
 	probed := s.result()
 	if len(quick.probedFaults) > 0 && !suspect {
-		suspect = probed.checkLinearizability() == linearizability.VerdictViolation || len(probed.tolerated) > 0
+		verdict := probed.checkLinearizability()
+		suspect = verdict == linearizability.VerdictViolation || len(probed.tolerated) > 0
+		if verdict == linearizability.VerdictUnknown {
+			r.checks.AddNote(uncheckedProbes)
+		}
 	}
 	seen := s.seenIn(probed, probing.Duration)
 	for i, x := range r.expectations {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,9 +41,10 @@ import (
 //     like a healthy data centre.
 //   - Workload and Clients: a few clients that read and write a key-value store, which Server must
 //     replicate (see [rsm.NewKeyValue]). With a custom Workload, Server must understand the
-//     workload's commands, and the workload needs a Machine only if you test Protocols. If checking
-//     the workload's model requires a search, as with [linearizability.Own], the swarm uses only
-//     three slow clients.
+//     workload's commands, and the workload needs a Machine only if you test Protocols. Its Model
+//     defaults to a single copy of the Machine. If checking the model requires a search, as with
+//     that default or [linearizability.Own], the swarm uses only three slow clients, and all default
+//     clients are closed-loop.
 //   - Duration: 12 s, or longer if the faults need more time. If you set a duration that is too
 //     short to show that the service recovers, Test checks recovery in an additional, longer run.
 //     In the swarm, Duration is the length of the fault phase, and Settle is the time allowed for
@@ -68,6 +68,9 @@ import (
 // messages after sending them. A handler that never returns aborts the test. After three runs that
 // exceed the memory limit, or that fail and send more than half a million messages each, Test skips
 // the remaining seeds, unless -seeds or -results is set.
+//
+// Test checks a custom Machine against the contract of [rsm.StateMachine] before the first run if
+// the workload has no Model, and before it reports an unexpected failure.
 //
 // # Results
 //
@@ -135,6 +138,7 @@ func Test(t *testing.T, s Scenario) {
 	}
 	requireTime(t, len(s.Protocols))
 	page.Describe(describeExpectations(s.Expect))
+	s.requireUsableModel(t, s.Workload)
 	handlers := s.watchHandlers(t, seeds[0])
 	var tested []*findings
 	var firstRuns []testRun
@@ -191,6 +195,7 @@ type protocolTest struct {
 	handlers *handlerWatch
 	search   *violationSearch // nil without WantViolation
 	drawn    testRun          // first passing run; set only with -artifacts
+	machine  machineReporter
 	findings
 
 	seedsSelected bool // whether the user selected the seeds, instead of running the default range
@@ -243,7 +248,7 @@ func (pt *protocolTest) run(t *testing.T, seeds []uint64, wantsMore bool) {
 			t.Helper()
 			small := s
 			small.AllowNoEvidence = true // evidence is required only from the seeded runs
-			pt.hasReported = small.explore(t, p, len(seeds), timeToExplore, pt.search)
+			pt.hasReported = small.explore(t, p, len(seeds), timeToExplore, pt.search, &pt.machine)
 		})
 	}
 	if wantsMore && !t.Failed() && !pt.search.isOver(t) {
@@ -251,6 +256,9 @@ func (pt *protocolTest) run(t *testing.T, seeds []uint64, wantsMore bool) {
 			t.Helper()
 			pt.testMore(t)
 		})
+	}
+	if isEmptyWorkload(s.Workload) && !t.Failed() { // only the runs reveal the workload that Vary returns
+		s.requireUsableModel(t, pt.workload)
 	}
 	pt.reportBrokenRules(t)
 	pt.reportMemory(t)
@@ -366,8 +374,8 @@ func (s *Scenario) completeWorkload() error {
 		return nil // use the default workload
 	case w.Client == nil && w.Driver == nil:
 		return errors.New("the Workload has no Client to generate requests")
-	case w.Driver == nil && reflect.ValueOf(w.Model).IsZero():
-		return errors.New("the Workload has no Model to check responses against")
+	case w.Driver == nil && w.Machine == nil && !hasModel(*w):
+		return errNoModel
 	case w.Machine == nil && slices.ContainsFunc(s.Protocols, func(p Protocol) bool { return !p.fixed && p.Scenario == "" }):
 		return errors.New("the Workload has no Machine for the Protocols to replicate")
 	case w.Machine == nil:

@@ -32,6 +32,7 @@ type findings struct {
 	last     uint64
 	evidence evidence.Evidence
 	effects  effectLog
+	workload Workload // that of the first run
 	marks    map[string]int
 	failed   bool          // whether the protocol's subtest failed, for any reason
 	failures []*Result     // the first few failures, sorted by compareFailures
@@ -80,6 +81,7 @@ func (f *findings) add(r *Result) {
 	defer f.mu.Unlock()
 	if f.runs == 0 {
 		f.first = r.Seed
+		f.workload = r.plan.Workload
 		f.marks = make(map[string]int)
 		f.counts = make(map[Class]int)
 	}
@@ -95,6 +97,10 @@ func (f *findings) add(r *Result) {
 	f.evidence.Add(shown)
 	for mark, n := range r.Marks {
 		f.marks[mark] += n
+	}
+	searchGaveUp := r.Report.Judge == linearizability.JudgePorcupine && r.Report.Verdict == linearizability.VerdictUnknown
+	if searchGaveUp {
+		f.flooded.Add(1)
 	}
 	if r.Verdict == linearizability.VerdictViolation {
 		// A failing mqsim run is expensive too, because it waits a long time for the system to

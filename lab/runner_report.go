@@ -42,6 +42,7 @@ func (pt *protocolTest) report(t *testing.T) {
 			parts = append(parts, pt.mention(other))
 		}
 	}
+	pt.machine.report(t, first.plan.Workload)
 	resultpage.Errorf(t, "%v", strings.Join(parts[:min(len(parts), maxKinds)], "\n"))
 }
 

@@ -235,8 +235,11 @@ func (r *Result) explainNoVerdict() error {
 	case r.Scenario.Workload.Driver != nil:
 		return errors.New("no verdict: the workload's driver could not finish its checks (Findings.Complete is false)")
 	}
-	return fmt.Errorf("no verdict: the linearizability check reached its memory limit or its time limit of %v; "+
-		"use fewer or slower clients, or more keys, which are checked separately", historyTimeout)
+	advice := "use fewer or slower clients, or more keys, which are checked separately"
+	if r.plan.derivesModel {
+		advice = "set Workload.Model to a specification with a smaller state or with separate keys, or use fewer or slower clients"
+	}
+	return fmt.Errorf("no verdict: the linearizability check reached its memory limit or its time limit of %v; %s", historyTimeout, advice)
 }
 
 // reportSeed reports a seed's outcome to t. It is normally the body of the seed's subtest.
@@ -273,6 +276,9 @@ func (pt *protocolTest) reportProblems(t *testing.T, seed uint64, o seedOutcome)
 	verdict := resultpage.Failed
 	if o.result != nil && o.result.Verdict == linearizability.VerdictUnknown {
 		verdict = resultpage.NoVerdict
+	}
+	if len(o.problems) > 0 && o.result != nil && !pt.givenUp.Load() {
+		pt.machine.report(t, o.result.plan.Workload)
 	}
 	for _, problem := range o.problems {
 		resultpage.For(t).Failf(t, verdict, "seed %d: %v\n%s", seed, problem, seedCommand(pt.group, seed))
@@ -406,7 +412,10 @@ func (s Scenario) withLargerClusters(t testing.TB, p Protocol) Scenario {
 	for _, size := range largerSizes {
 		if err := s.trySize(p, size); err != nil {
 			reason, _, _ := strings.Cut(err.Error(), "\n")
-			t.Logf("note: Skipping runs with %d servers, because that cluster size fails even without faults: %s", size, reason)
+			t.Cleanup(func() { // a finding about the state machine must precede the violations that it causes
+				t.Helper()
+				t.Logf("note: Skipping runs with %d servers, because that cluster size fails even without faults: %s", size, reason)
+			})
 			continue
 		}
 		sizes = append(sizes, size)

@@ -431,7 +431,7 @@ func (pt *protocolTest) reportSearch(t *testing.T) {
 }
 
 // endExploration records the outcome of an exploration, whose counterexample c may be nil.
-func (v *violationSearch) endExploration(t *testing.T, c *counterexample, tried string) {
+func (v *violationSearch) endExploration(t *testing.T, c *counterexample, tried string, machine *machineReporter) {
 	t.Helper()
 	if c == nil {
 		v.explored = tried
@@ -441,7 +441,7 @@ func (v *violationSearch) endExploration(t *testing.T, c *counterexample, tried 
 	case v.add(r):
 		reportExpected(t, r, func() account { return c.account(r) })
 	case !r.endedByTolerated():
-		c.report(t)
+		c.report(t, machine)
 	}
 }
 

@@ -519,8 +519,8 @@ func (d *draft) unusedBy(p Protocol) (notes []string) {
 }
 
 // Workload defines the operations that clients issue and how their history is checked. Its main
-// fields are Name; Machine, which creates the replicated state machine; Model, the specification
-// that the linearizability checker uses; and Client, which generates operations. See
+// fields are Name; Machine, which creates the replicated state machine; Client, which generates
+// operations; and Model, an optional specification for the linearizability checker. See
 // [workload.Workload] for the Driver, Drain, Promises, Reference and HashEvery fields.
 type Workload = workload.Workload
 
@@ -530,7 +530,7 @@ type Operations = workload.Operations
 
 // Invocation describes one client operation. Its Command and ReadOnly fields are sent to the
 // service. The linearizability checker uses its Key and Input fields, and the response as decoded
-// by its Output function. See [workload.Invocation].
+// by its Output function. Only Command is required; see [workload.Invocation].
 type Invocation = workload.Invocation
 
 // Load specifies how many operations a client machine issues, and when. Its fields are:

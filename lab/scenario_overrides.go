@@ -276,6 +276,11 @@ func (p Protocol) isBuiltIn() bool {
 	return p.original != nil && assigned.Same(p.Server, p.original.Server)
 }
 
+// isUnmodified reports whether p has both the servers and the invariants of a built-in protocol.
+func (p Protocol) isUnmodified() bool {
+	return p.isBuiltIn() && assigned.Same(p.Invariants, p.original.Invariants)
+}
+
 func hasBuiltInMachine(w Workload) bool {
 	ours, marked := builtin.Of(&w).Parts.(*workloadParts)
 	return marked && assigned.Same(w.Machine, ours.machine)

@@ -80,6 +80,7 @@ type Script struct {
 	sum     *scriptEvidence     // evidence accumulated by RunScript, or nil
 	search  *violationSearch    // nil without WantViolation
 	watcher *resultpage.Watcher // nil without -artifacts
+	machine machineReporter
 	limits  guard.Limits
 	hangs   bool // whether a handler has hung, which makes the simulation unusable
 }
@@ -294,10 +295,10 @@ func (s *Script) commandClient() *ScriptClient {
 //     Use [Scenario.RunScript] to run them all.
 //   - Servers is the cluster size, which defaults to 3. Spares adds machines that ChangeMembership
 //     can turn into members.
-//   - Workload.Machine is the replicated state machine, which defaults to a key-value store. If the
-//     workload has no Model, responses are checked against the state machine itself. With a
-//     [Messaging] workload, the servers replicate a message queue, and the script starts by sending
-//     its Declarations.
+//   - Workload.Machine is the replicated state machine, which defaults to a key-value store. The
+//     workload's Model applies only if all requests come from Put and Get. Otherwise, responses are
+//     checked against the state machine itself. With a [Messaging] workload, the servers replicate
+//     a message queue, and the script starts by sending its Declarations.
 //   - Settings, Set and World configure the cluster. By default, every message and disk sync takes
 //     1 ms.
 //   - Schedule and Faults are injected in addition to the script's own faults. The run lasts at

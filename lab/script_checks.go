@@ -2,14 +2,13 @@ package lab
 
 import (
 	"encoding/binary"
-	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strconv"
 
 	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/lab/internal/guard"
+	"quorumlab/lab/internal/machines"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/internal/workloads"
 	"quorumlab/linearizability"
@@ -123,6 +122,9 @@ func (s *Script) checkResponses(r *Result, own int) {
 			verdict = r.checkLinearizability()
 		} else {
 			r.checks.AddNote("Responses were not checked, because the workload has no Machine to compare them with, or its Machine depends on time.")
+			if hasModel(s.plan.Workload) {
+				r.checks.AddNote(unusedModel)
+			}
 		}
 		return nil
 	})
@@ -145,7 +147,7 @@ func (s *Script) newMachine() rsm.StateMachine { return s.plan.Workload.Machine(
 func (s *Script) chooseModel(r *Result) bool {
 	w := &r.plan.Workload
 	defer func() { r.Scenario.Workload = *w }()
-	if !s.raw && !reflect.ValueOf(w.Model).IsZero() {
+	if !s.raw && hasModel(*w) {
 		return true
 	}
 	if _, timed := s.newMachine().(rsm.Stamper); timed || s.newMachine() == nil {
@@ -166,27 +168,37 @@ func (s *Script) chooseModel(r *Result) bool {
 	r.checksDecoded = r.decoder != nil && r.decoder.Covers(initial, r.History())
 	updates := &observedUpdates{commands: make(map[string]bool)}
 	r.updates = updates
-	w.Model = linearizability.Own("state machine", string(s.newMachine().Snapshot()), func(state, command string) (next, answer string) {
-		m := s.newMachine()
-		if err := m.Restore([]byte(state)); err != nil {
-			panic(fmt.Errorf("%T.Restore rejected the output of its own Snapshot method: %w", m, err))
-		}
-		text, err := strconv.Unquote(command)
-		if err != nil {
-			panic(err) // unreachable, because quotedCommand produced the string
-		}
-		result := m.Apply([]byte(text))
-		next = string(m.Snapshot())
-		if next != state {
-			updates.add(command)
-		}
-		return next, quotedCommand(result)
-	}, nil)
+	s.noteDerivedModel(r)
+	w.Model = machines.Specification{New: s.newMachine, Format: quotedCommand, Parse: unquotedCommand, Updated: updates.add}.Model()
 	return true
+}
+
+const unusedModel = "The workload's Model was not used, because the commands of Do, Read and Start have no Key or Input."
+
+// noteDerivedModel records that the responses are checked against the machine instead of a specification.
+func (s *Script) noteDerivedModel(r *Result) {
+	w := s.plan.Workload
+	isCustom := r.decoder == nil
+	ignoresModel := hasModel(w) && (isCustom || w.Model.Searched())
+	switch {
+	case s.plan.protocol.isSynod(): // the user wrote neither its machine nor its model
+	case ignoresModel:
+		r.checks.AddNote(unusedModel + " " + ownSpecification)
+	case isCustom:
+		r.checks.AddNote(ownSpecification)
+	}
 }
 
 // quotedCommand formats a command or response as a quoted string for histories and reports.
 func quotedCommand(b []byte) string { return strconv.Quote(string(b)) }
+
+func unquotedCommand(quoted string) []byte {
+	text, err := strconv.Unquote(quoted)
+	if err != nil {
+		panic(err) // unreachable, because quotedCommand produced the string
+	}
+	return []byte(text)
+}
 
 // finalTries is the minimum number of attempts for each final read. Fewer failed attempts would not
 // be convincing evidence of an outage.
@@ -258,7 +270,7 @@ func (s *Script) finalReads() (reads []Invocation) {
 			reads = append(reads, workloads.ReadKey(key))
 		}
 	case w.Client != nil:
-		reads = readsOf(w, unread)
+		reads = s.sim.plan.readsOf(unread)
 	}
 	return reads
 }

@@ -48,6 +48,7 @@ type ScriptClient struct {
 type Request struct {
 	client     *ScriptClient
 	request    rsm.Request
+	command    string // a copy of the command, which a faulty state machine cannot modify
 	invocation Invocation
 	index      int // index in the history, or -1 for a duplicate sent by Repeat
 
@@ -257,6 +258,7 @@ func (c *ScriptClient) call(i Invocation) {
 	r := &Request{
 		client: c, invocation: i, index: s.sim.recorder.call(s.sim.recorder.process(), i, s.Now()),
 		request: requestOf(&i, sessionID(workload.ClientID(c.number), c.session), c.sequence),
+		command: string(i.Command),
 	}
 	if c.readsLog {
 		r.request.ReadOnly = false

@@ -31,6 +31,7 @@ func (s *Script) fail() {
 	if err := s.sim.world.Run(s.Now()); err != nil {
 		why, _, _ = strings.Cut(err.Error(), "\n")
 	}
+	s.reportMachine()
 	resultpage.Fatalf(s.t, "the script cannot continue: %s", why)
 }
 
@@ -61,12 +62,15 @@ func (s *Script) report(r *Result) {
 			printExpected(s.t, r, a)
 		} else {
 			a.facts = append(a.facts, r.suggestWantViolation()...)
+			s.reportMachine()
 			resultpage.Errorf(s.t, "%s", a)
 		}
 		text = fmt.Sprintf("%s\n\nScript steps:\n%s\n%s", a, indent(text), r.Details())
 	case r.Err != nil:
+		s.reportMachine()
 		resultpage.NoVerdictf(s.t, "no verdict: %v", r.Err)
 	case r.Verdict != linearizability.VerdictOK:
+		s.reportMachine()
 		resultpage.NoVerdictf(s.t, "no verdict: the linearizability check ran out of time or memory; send fewer concurrent requests")
 	case s.search != nil:
 		printVerbose(s.t, text)
@@ -97,6 +101,7 @@ func (s *Script) report(r *Result) {
 func (s *Script) reportEvidence(r *Result, steps string) {
 	s.t.Helper()
 	if t, ok := s.t.(*testing.T); ok && t.Failed() {
+		s.reportMachine()
 		fmt.Fprintln(t.Output(), steps) // the steps give context for the test's own failure
 		return
 	}

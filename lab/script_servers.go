@@ -88,6 +88,7 @@ func (s *Script) failWait(wait failedWait) {
 	a.facts = slices.Concat(s.describeStopped(), wait.facts, []string{r.adviseOnMethods(a.story)})
 	a.facts = slices.DeleteFunc(a.facts, func(fact string) bool { return fact == "" })
 	s.timeoutReport = cmp.Or(s.timeoutReport, a.String())
+	s.reportMachine()
 	resultpage.Fatalf(s.t, "%s", a)
 }
 

@@ -390,6 +390,7 @@ func (d *draft) applyEdits() {
 			pending = d.applyBefore(e.path, pending)
 			applyAssignment(&d.plan, e)
 			d.Clients = slices.Clone(d.Clients)
+			d.defaultClients = d.defaultClients && e.path != "Clients"
 			continue
 		}
 		c, err := parseChange(e.name, e.value)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -316,6 +317,9 @@ func (f *Failure) Error() string {
 	}
 	if shown.Notes[evidence.UnfinishedClients] > 0 && slices.ContainsFunc(f.Result.Faults, isEndless) {
 		return f.where + ": no verdict, because the clients could not finish their work; give the faults an end time"
+	}
+	if w := f.Result.Scenario.Workload; w.Driver == nil && reflect.ValueOf(w.Model).IsZero() {
+		return f.where + ": no verdict, because the linearizability search gave up; set Workload.Model, or use a few closed-loop clients"
 	}
 	return f.where + ": no verdict, because the run could not be checked completely; use a lower load or a shorter run"
 }

@@ -163,8 +163,8 @@ func (n *narrator) explainRestart(boot causal.Index, distance int) {
 
 func (n *narrator) describeRestart(boot causal.Index, namesSnapshot bool) string {
 	text := n.name(n.MachineOf(boot)) + " restarts"
-	if first := n.StatusAfter(boot).First; first > 1 && namesSnapshot {
-		text += " from a snapshot up to " + n.position(first-1)
+	if n.StatusAfter(boot).First > 1 && namesSnapshot {
+		text += " from a snapshot" // First does not reveal its index, because the log may retain older entries
 	}
 	if lost := n.lostState(boot); lost != nil {
 		return fmt.Sprintf("%s: %s.", text, names.Join(lost, "and"))

@@ -54,6 +54,7 @@ type leadership struct {
 type step struct {
 	position
 	command string
+	result  string
 	by      []*replicas.Replica // replicas that applied the command, until it is durable on one of them
 }
 
@@ -139,7 +140,7 @@ func (c *Checker) explain(first, second step) string {
 	}
 	applied := fmt.Sprintf("%s applied %s as write number %d", one, c.describe([]byte(first.command)), first.writes)
 	if first.command == second.command {
-		return fmt.Sprintf("%s, but %s got a different result for the same command", applied, other)
+		return fmt.Sprintf("%s, but %s got a different result for the same command: %.80q instead of %.80q", applied, other, second.result, first.result)
 	}
 	return fmt.Sprintf("%s, but %s applied %s", applied, other, c.describe([]byte(second.command)))
 }
@@ -215,7 +216,7 @@ const unknown = 1
 // Apply implements rsm.StateMachine.
 func (m *trackedMachine) Apply(command []byte) []byte {
 	result := m.StateMachine.Apply(command)
-	if m.history == unknown || m.checker.reads[string(command)] {
+	if m.history == unknown || m.isRead(command) {
 		return result
 	}
 	reached := position{rsm.HashBytes(rsm.HashBytes(m.history, command), result), m.writes + 1}
@@ -225,14 +226,24 @@ func (m *trackedMachine) Apply(command []byte) []byte {
 		other.by = append(other.by, m.replica)
 		m.checker.next[m.history] = other
 	case other.isLost():
-		m.checker.next[m.history] = step{reached, string(command), []*replicas.Replica{m.replica}}
+		m.checker.next[m.history] = step{reached, string(command), string(result), []*replicas.Replica{m.replica}}
 	case m.checker.differs == nil:
-		m.checker.differs = &[2]step{other, {reached, string(command), []*replicas.Replica{m.replica}}}
+		m.checker.differs = &[2]step{other, {reached, string(command), string(result), []*replicas.Replica{m.replica}}}
 		m.checker.describe = describerOf(m.StateMachine)
 	}
 	m.position = reached
 	m.replica.Applied = max(m.replica.Applied, reached.writes)
 	return result
+}
+
+// isRead reports whether the comparison skips a command. A client may send the same command first as
+// a write and later as a read, so a replica that catches up follows the earlier classification.
+func (m *trackedMachine) isRead(command []byte) bool {
+	if !m.checker.reads[string(command)] {
+		return false
+	}
+	recorded := m.checker.next[m.history]
+	return recorded.command != string(command) || recorded.isLost()
 }
 
 // Snapshot implements rsm.StateMachine.

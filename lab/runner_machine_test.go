@@ -1,0 +1,396 @@
+package lab
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/subprocess"
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/linearizability"
+	"quorumlab/node"
+	"quorumlab/rsm"
+	"quorumlab/sim"
+)
+
+// seating books three seats. It is correct unless bug names one of seatingBugs.
+type seating struct {
+	Taken  map[string]bool
+	Booked int64
+	bug    string
+	buffer []byte
+}
+
+// seatingBugs maps each bug to the start of its finding.
+var seatingBugs = map[string]string{
+	"clock":            "Apply is not deterministic",
+	"map order":        "Apply is not deterministic",
+	"modifies command": "Apply changes a command",
+	"reuses response":  "Apply changes an earlier response",
+	"panics":           `Apply("free b") panics: planted`,
+	"counts reads":     `Apply("count") modifies the state`,
+	"read writes":      `Read("count") modifies the state`,
+	"read differs":     `Read("count") returns ""`,
+	"read reuses":      "Read returns a response that later changes",
+	"snapshot clears":  "Snapshot modifies the state",
+	"snapshot varies":  "Snapshot encodes one state in different ways",
+	"snapshot panics":  "Snapshot panics: planted",
+	"omits field":      "Snapshot and Restore do not reproduce the state",
+	"nil map":          "Snapshot and Restore do not reproduce the state. After a restore",
+	"restores nothing": "Snapshot and Restore do not reproduce the state",
+	"restore fails":    "Restore rejects",
+	"merges":           "Restore keeps part of the old state",
+}
+
+// seatingClock stands in for a wall clock that advances between any two calls.
+var seatingClock atomic.Int64
+
+func (s *seating) Apply(command []byte) []byte {
+	verb, seat, _ := strings.Cut(string(command), " ")
+	response := fmt.Sprint(s.Taken[seat])
+	switch verb {
+	case "book":
+		s.Taken[seat] = true
+		s.Booked++
+	case "free":
+		delete(s.Taken, seat)
+	default:
+		response = s.count()
+	}
+	switch {
+	case s.bug == "clock" && verb == "book":
+		s.Booked = seatingClock.Add(1)
+	case s.bug == "map order" && verb == "book":
+		for response = range s.Taken {
+		}
+	case s.bug == "counts reads" && verb == "count":
+		s.Booked++
+	case s.bug == "panics" && string(command) == "free b":
+		panic("planted")
+	case s.bug == "modifies command":
+		copy(command, bytes.ToUpper(command))
+	case s.bug == "reuses response":
+		s.buffer = append(s.buffer[:0], response...)
+		return s.buffer
+	}
+	return []byte(response)
+}
+
+func (s *seating) count() string { return fmt.Sprint(len(s.Taken), " of ", s.Booked) }
+
+func (s *seating) Read([]byte) []byte {
+	switch s.bug {
+	case "read writes":
+		s.Booked++
+	case "read differs":
+		return nil
+	case "read reuses":
+		s.buffer = append(s.buffer[:0], s.count()...)
+		return s.buffer
+	}
+	return []byte(s.count())
+}
+
+func (s *seating) Snapshot() []byte {
+	saved := seating{Taken: s.Taken, Booked: s.Booked}
+	switch {
+	case s.bug == "omits field":
+		saved.Booked = 0
+	case s.bug == "nil map" && len(s.Taken) == 0:
+		saved.Taken = nil
+	case s.bug == "snapshot clears":
+		s.Booked = 0
+	case s.bug == "snapshot panics":
+		panic("planted")
+	}
+	b, _ := json.Marshal(saved)
+	if s.bug == "snapshot varies" {
+		b = append(b, strings.Repeat(" ", int(seatingClock.Add(1)%7))...)
+	}
+	return b
+}
+
+func (s *seating) Restore(b []byte) error {
+	switch s.bug {
+	case "restores nothing":
+		return nil
+	case "restore fails":
+		return errors.New("planted")
+	case "merges":
+	default:
+		clear(s.Taken)
+	}
+	return json.Unmarshal(b, s)
+}
+
+func newSeating(bug string) *seating { return &seating{Taken: make(map[string]bool), bug: bug} }
+
+// seatingWorkload has keys that the default model must ignore, because count covers all seats.
+func seatingWorkload(bug string, withModel bool) Workload {
+	next := func(r *rand.Rand, _ int) Invocation {
+		seat := string(rune('a' + r.IntN(3)))
+		command := []string{"book " + seat, "free " + seat, "count"}[r.IntN(3)]
+		if withModel {
+			seat = ""
+		}
+		return Invocation{Key: seat, Command: []byte(command), ReadOnly: command == "count"}
+	}
+	w := Workload{Machine: func() rsm.StateMachine { return newSeating(bug) }, Client: func() Operations { return next }}
+	if withModel {
+		w.Model = modelOf(seatingWorkload("", false), commandKinds{{Text: "count"}: true})
+	}
+	return w
+}
+
+func seatingScenario(bug string, withModel bool) Scenario {
+	return Scenario{
+		Workload: seatingWorkload(bug, withModel), Protocols: []Protocol{Raft}, Seeds: 1,
+		Schedule: sim.Schedule{}, Duration: 500 * time.Millisecond, SafetyOnly: true,
+	}
+}
+
+func TestMachineCheckNamesTheMethod(t *testing.T) {
+	testflags.OnlySlow(t)
+	require.Nil(t, checkMachine(seatingWorkload("", false), nil))
+	unusable := []string{"snapshot varies", "snapshot panics", "restores nothing", "restore fails"}
+	for bug, want := range seatingBugs {
+		found := checkMachine(seatingWorkload(bug, false), nil)
+		require.NotNil(t, found, bug)
+		assert.True(t, strings.HasPrefix(found.Problem, want), "%s: %s", bug, found)
+		assert.Equal(t, slices.Contains(unusable, bug), found.UnusableSnapshots, bug)
+	}
+}
+
+// The built-in machines have binary commands, and clients that remember their responses.
+func TestBuiltInMachinesWorkAsCustomMachines(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, w := range []Workload{KeyValueWorkload(3, true), CounterWorkload(), TransactionWorkload(3)} {
+		s := seatingScenario("", false)
+		s.Workload = Workload{Machine: w.Machine, Client: w.Client}
+		t.Run(w.Name, func(t *testing.T) { Test(t, s) })
+	}
+}
+
+func TestDefaultModel(t *testing.T) {
+	s := seatingScenario("", false)
+	r := Run(s, Paxos, 1)
+	require.Equal(t, linearizability.VerdictOK, r.Verdict, "%v %v", r.Err, r.Violation)
+	assert.Contains(t, fmt.Sprint(r.Evidence().Notes), ownSpecification)
+	assert.ErrorContains(t, r.explainNoVerdict(), "set Workload.Model")
+	assert.NotContains(t, fmt.Sprint(Run(seatingScenario("", true), Paxos, 1).Evidence().Notes), ownSpecification)
+
+	measured, err := Measure(s, Paxos, 1, func(*sim.World) {})
+	require.NoError(t, err)
+	assert.NotEmpty(t, measured.Operations[0].Key)
+
+	s.Roam = true
+	s.Settings.Reads = ReadLocal
+	r = Run(s, Raft, 1)
+	require.Equal(t, linearizable, r.Failure.Invariant)
+	assert.Regexp(t, `(book|free) . \(term 1\)`, r.Account())
+
+	assert.ErrorContains(t, Run(seatingScenario("restore fails", false), Raft, 1).Err, "Restore rejected")
+}
+
+type stampedSeating struct{ *seating }
+
+func (stampedSeating) Stamp(command []byte, _ uint64, _ time.Duration) []byte { return command }
+
+func TestStamperNeedsAModel(t *testing.T) {
+	s := seatingScenario("", false)
+	s.Workload.Machine = func() rsm.StateMachine { return stampedSeating{newSeating("")} }
+	r := Run(s, Raft, 1)
+	assert.ErrorContains(t, r.Err, "set the Model field")
+	assert.Equal(t, linearizability.VerdictUnknown, r.Verdict)
+}
+
+func TestOnlyATestsDefaultClientsBecomeClosedLoop(t *testing.T) {
+	with := func(s Scenario, setting string) Scenario {
+		s, err := s.With(setting)
+		require.NoError(t, err)
+		return s
+	}
+	for _, withModel := range []bool{false, true} {
+		plain := seatingScenario("", withModel)
+		chosen, assigned := plain, with(plain, "think=5ms")
+		chosen.Clients, assigned.Clients = mixedClients(), mixedClients()
+		for name, c := range map[string]struct {
+			scenario   Scenario
+			rateInTest float64
+		}{
+			"default": {plain, 0}, "shown": {plain.WithDefaults(), 0}, "think": {with(plain, "think=5ms"), 0},
+			"chosen": {chosen, 50}, "assigned": {assigned, 50}, "rate": {with(plain, "rate=50"), 50},
+			"replay": {Run(plain, Raft, 1).Freeze().scenarioFrom(plain), 50}, "built in": {Scenario{}, 50},
+		} {
+			for purpose, want := range map[purpose]float64{forTest: c.rateInTest, forRun: 50, forStudy: 50} {
+				c.scenario.purpose = purpose
+				_, rate := totalLoad(c.scenario.draft(1).Clients)
+				assert.Equal(t, want, rate, "%s, purpose %d", name, purpose)
+			}
+		}
+	}
+}
+
+func TestUndecidedProbesLeaveANote(t *testing.T) {
+	s := seatingScenario("", true)
+	s.SafetyOnly = false // the note must survive the longer run that checks recovery
+	s.Clients = []Load{{Sessions: 1, Think: 50 * time.Millisecond}}
+	s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(300*time.Millisecond, 400*time.Millisecond), Target: sim.Follower}}
+	s.purpose = forTest
+	r := Run(s, Raft, 1)
+	require.NotNil(t, r.recovery)
+	require.NotContains(t, r.Evidence().Notes, uncheckedProbes)
+	r.plan.searchTimeout = time.Nanosecond
+	r.plan.Workload.Model = linearizability.Own("endless", 0, func(int, string) (int, string) {
+		<-t.Context().Done()
+		return 0, ""
+	}, nil)
+	require.Contains(t, r.simulateProbes().Evidence().Notes, uncheckedProbes)
+}
+
+// divergeAfterSnapshot makes S3 restore a snapshot in which a seat that it has booked is free.
+func divergeAfterSnapshot(_ *testing.T, cluster *Script) {
+	cluster.Do([]byte("book a"))
+	cluster.Wait(time.Second)
+	cluster.Cut("S3")
+	cluster.Do([]byte("free a"))
+	for range 25 {
+		cluster.Do([]byte("book b"))
+	}
+	cluster.Heal()
+	cluster.Wait(time.Second)
+	cluster.Do([]byte("book a"))
+	cluster.Wait(time.Second)
+}
+
+func TestReplicasOfACustomMachineMustAgree(t *testing.T) {
+	for bug, want := range map[string]string{"": "", "merges": ReplicasAgree} {
+		s := Scenario{Workload: seatingWorkload(bug, false), Set: map[string]string{"leader": "S1", "snapshot-every": "20"}, WantViolation: want}
+		t.Run(bug, func(t *testing.T) { s.RunScript(t, divergeAfterSnapshot) })
+	}
+}
+
+func TestCommandMayBeBothWrittenAndRead(t *testing.T) {
+	Scenario{Workload: seatingWorkload("", false)}.RunScript(t, func(t *testing.T, cluster *Script) {
+		cluster.Do([]byte("count"))
+		cluster.Read([]byte("count"))
+		cluster.Do([]byte("book a"))
+		cluster.Crash("S3")
+		cluster.Restart("S3")
+		cluster.WaitForSameState()
+	})
+}
+
+func TestModifiedProtocolKeepsTheUnwrappedMachine(t *testing.T) {
+	p := Raft
+	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, settings Settings) node.Factory {
+		assert.IsType(t, new(seating), machine())
+		return Raft.Server(servers, machine, settings)
+	}
+	s := seatingScenario("", true)
+	require.Equal(t, linearizability.VerdictOK, Run(s, p, 1).Verdict)
+	s.Invariants = Raft.Invariants
+	r := Run(s, Raft, 1)
+	require.False(t, r.plan.followsReplicas(r.Protocol))
+}
+
+func TestPassingTestWithAModelDoesNotCheckTheMachine(t *testing.T) {
+	s := seatingScenario("snapshot varies", true) // each snapshot advances the clock
+	before := seatingClock.Load()
+	t.Run("passes", func(t *testing.T) { Test(t, s) })
+	s.Roam, s.Settings.Reads, s.WantViolation = true, ReadLocal, linearizable
+	t.Run("expected", func(t *testing.T) { Test(t, s) })
+	require.Equal(t, before, seatingClock.Load())
+}
+
+func TestMachineFindingComesFirst(t *testing.T) {
+	testflags.OnlySlow(t)
+	entryPoints := map[string]func(t *testing.T, s Scenario){
+		"schedule": Test,
+		"swarm": func(t *testing.T, s Scenario) {
+			Test(t, Scenario{Workload: s.Workload, Protocols: s.Protocols, Seeds: 1})
+		},
+		"explore": func(t *testing.T, s Scenario) {
+			Explore(t, Scenario{Workload: s.Workload, Protocols: s.Protocols, Seeds: 1})
+		},
+		"vary": func(t *testing.T, s Scenario) {
+			Test(t, Scenario{Protocols: s.Protocols, Seeds: 1, Vary: func(uint64) Scenario { return s }})
+		},
+		"script": func(t *testing.T, s Scenario) {
+			s.Workload.Client = nil
+			cluster := s.Script(t)
+			cluster.Do([]byte("book a"))
+			cluster.Read([]byte("count"))
+		},
+	}
+	for name, run := range entryPoints {
+		for _, bug := range []string{"modifies command", "clock"} {
+			for _, withModel := range []bool{false, true} {
+				t.Run(fmt.Sprintf("%s-%s-%v", name, bug, withModel), func(t *testing.T) {
+					if subprocess.IsChild() {
+						run(t, seatingScenario(bug, withModel))
+						return
+					}
+					out := runChild(t, "-shrink=false")
+					require.Contains(t, out, "--- FAIL")
+					require.Equal(t, 1, strings.Count(out, seatingBugs[bug]), out)
+					_, first, _ := strings.Cut(out, ".go:")
+					require.Regexp(t, `^\d+: lab.seating breaks the contract`, first)
+				})
+			}
+		}
+	}
+}
+
+func TestMachineReports(t *testing.T) {
+	testflags.OnlySlow(t)
+	wanting := func(s Scenario, check string) Scenario {
+		s.WantViolation = check
+		return s
+	}
+	stale := seatingScenario("restore fails", true)
+	stale.Roam, stale.Settings.Reads = true, ReadLocal
+	varied := Scenario{Seeds: 1, Vary: func(uint64) Scenario { return seatingScenario("merges", false) }}
+	for name, c := range map[string]struct {
+		scenario Scenario
+		want     string
+	}{
+		"unreached":    {seatingScenario("merges", false), `Restore keeps.*--- FAIL`},
+		"varied":       {varied, `Restore keeps.*--- FAIL`},
+		"stub":         {stale, `note: A run that takes snapshots.*Linearizability: .*--- FAIL`},
+		"wrong-model":  {wanting(seatingScenario("omits field", false), linearizable), `do not reproduce.*--- FAIL`},
+		"demonstrated": {wanting(seatingScenario("modifies command", false), ReplicasAgree), `note: lab.seating breaks.*\nPASS`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if subprocess.IsChild() {
+				Test(t, c.scenario)
+				return
+			}
+			require.Regexp(t, "(?s)"+c.want, runChild(t, "-shrink=false"))
+		})
+	}
+}
+
+func TestScriptNotesAnUnusedModel(t *testing.T) {
+	for _, withModel := range []bool{false, true} {
+		var notes string
+		s := seatingScenario("", withModel)
+		s.Bites = func(r *Result) error {
+			notes = fmt.Sprint(r.Evidence().Notes)
+			return nil
+		}
+		t.Run(fmt.Sprint(withModel), func(t *testing.T) { s.Script(t).Do([]byte("book a")) })
+		assert.Contains(t, notes, ownSpecification)
+		assert.Equal(t, withModel, strings.Contains(notes, unusedModel))
+	}
+}
