@@ -143,7 +143,7 @@ func (ev *Evidence) Judge() Findings {
 		if onlyDeadLettersDiffer(unsupported) {
 			rules = checksWithoutDeadLetters
 			j.note("Only leases, counts and ordering were checked, because the checker cannot follow messages through a DeadLetterExchange. " +
-				"A lost dead letter would go unnoticed. To enable all checks, use the DeadLetters option instead.")
+				"A lost dead letter would go unnoticed.")
 		} else {
 			rules = nil
 			j.note("Only the servers were checked, because the queue checker does not support the %s option.", strings.Join(unsupported, " or "))
