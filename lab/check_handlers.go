@@ -31,7 +31,7 @@ func ExactlyOnce(queue, effect string) Expectation {
 // queue. Poison messages are exempt, as is a message that [Test] deliberately turns into a dead
 // letter. All other messages need the effect, even if they are rejected or dropped. When Test makes a
 // message fail repeatedly, the handler may reject it, publish it to another queue or save it in the
-// database, but must not simply acknowledge it without the effect.
+// database. The handler must do so before it acknowledges the message.
 //
 // The expectation also fails if a queue discards a non-poison message at its delivery limit, or if
 // the handlers retry a message forever.
@@ -59,6 +59,7 @@ func (c effectClaim) expectation(kind, bound string) Expectation {
 		kind:         kind,
 		text:         fmt.Sprintf("the effect %q %s once for each message of %s", c.effect, bound, c.queue),
 		scope:        anyRun,
+		queue:        c.queue,
 		effect:       c.effect,
 		aboutEffects: true,
 		needsGoodEnd: c.needed,
@@ -152,15 +153,46 @@ func (c effectClaim) checkMessage(r *Result, m mqjudge.Trace) expect.Outcome {
 	return expect.Outcome{Status: expect.Met}
 }
 
+// giveUp returns an example of a failing message that a handler discarded without a required effect, and
+// that the expectations nevertheless excuse. It returns the zero value if there is no such message.
+func (r *Result) giveUp() (example evidence.GiveUp) {
+	for _, m := range r.Messages.Messages {
+		life := r.Messages.Journal[m.Value]
+		if life == nil || !life.Discarded || m.Poison {
+			continue
+		}
+		for _, x := range r.plan.expectations {
+			isMissing := len(life.Effects[x.effect]) == 0 || len(life.MissingKeys(x.effect)) > 0
+			if x.needsGoodEnd && x.queue == m.Queue && isMissing && life.MayLack(x.effect) {
+				note := fmt.Sprintf("A handler gave up on the failing message %q without the effect %q. %s", m.Value, x.effect, whyExcused(life))
+				example.Add(evidence.GiveUp{Note: visible(note), Saved: life.PassedOn})
+			}
+		}
+	}
+	return example
+}
+
+// whyExcused explains why a message that a handler discarded does not need its effects.
+func whyExcused(life *effects.Life) string {
+	const maxOutputs = 3
+	switch saved := life.SavedIn(); {
+	case life.PassedOn:
+		return "Make sure that you can recover it from " + strings.Join(saved[:min(len(saved), maxOutputs)], " or ") + "."
+	case life.AcknowledgedAttempt == 0:
+		return "The handler rejected the message, and the queue discarded it. To keep such messages, add a dead-letter queue."
+	}
+	return "The message was excused only because " + life.ExcusedBy + " after an injected fault."
+}
+
 // whyDropped returns a clause that explains a missing effect if the handler gave up on the message after
 // temporary failures. Otherwise, it returns "".
 func whyDropped(lifecycle *effects.Life) string {
 	if !lifecycle.ClaimedComplete() {
 		return ""
 	}
-	advice := "save its text in a failed-jobs table or publish it to another queue"
+	advice := `publish it to another queue or call job.Set("failed/"+job.Text, job.Text) before acknowledging it`
 	if lifecycle.KeptIfRejected {
-		advice = "reject it, " + advice
+		advice = "reject it, or " + advice
 	}
 	const format = ", because the handler acknowledged attempt %d without finishing its work (to give up on a message, %s)"
 	return fmt.Sprintf(format, lifecycle.AcknowledgedAttempt, advice)

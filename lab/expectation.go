@@ -51,7 +51,7 @@ type Expectation struct {
 	needsLag    bool // whether to record the servers' progress shortly before the span ends
 	check       func(r *Result, seen *expect.Run) expect.Outcome
 
-	effect string // the effect that it concerns, if any
+	queue, effect string // the queue and the effect that it concerns, if any
 
 	aboutEffects bool // whether it concerns the effects of consumer handlers
 	isCheck      bool // whether it calls a user-defined function

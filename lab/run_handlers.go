@@ -71,17 +71,25 @@ const (
 	adviceOnBusyHandlers = "Reduce Rate or Duration, add consumers, or make the handler acknowledge each message before its lease expires."
 )
 
-// explainBusyHandlers is like busyHandlers, but includes the timeline of the oldest unfinished job,
-// which distinguishes a deadlock from a backlog.
+// explainBusyHandlers is like busyHandlers, but includes the run's time limit and the timeline of an
+// unfinished message, which distinguishes slow retries and deadlocks from a backlog.
 func (r *Result) explainBusyHandlers() string {
+	limit := fmt.Sprintf("The run reached its time limit of %v", r.Length.Round(time.Second))
 	for _, m := range r.Messages.Messages {
-		if m.Settled == 0 && !m.Dead && m.Deliveries > 0 && r.Messages.Journal[m.Value] != nil {
-			const format = "%s The oldest unfinished message is %q:\n%s\n" +
-				"If its handler waits for another message, make sure that a consumer is free to process that message. %s"
-			return visible(fmt.Sprintf(format, unfinishedHandlers, m.Value, r.timelineOf(m.Value), adviceOnBusyHandlers))
+		if retries := r.Messages.Journal.Of(m.Value).PoisonRetries; retries != "" {
+			const format = "%s while the poison message %q was still being retried: %s.\n%s\n" +
+				"Use a shorter lease or back-off, or a lower DeliveryLimit."
+			return visible(fmt.Sprintf(format, limit, m.Value, retries, r.timelineOf(m.Value)))
 		}
 	}
-	return busyHandlers
+	for _, m := range r.Messages.Messages {
+		if m.Settled == 0 && !m.Dead && m.Deliveries > 0 && r.Messages.Journal[m.Value] != nil {
+			const format = "%s. %s The oldest unfinished message is %q:\n%s\n" +
+				"If its handler waits for another message, make sure that a consumer is free to process that message. %s"
+			return visible(fmt.Sprintf(format, limit, unfinishedHandlers, m.Value, r.timelineOf(m.Value), adviceOnBusyHandlers))
+		}
+	}
+	return limit + ". " + busyHandlers
 }
 
 // handledRun contains the data needed to compare two runs that have consumer handlers.
@@ -116,8 +124,9 @@ func (r *Result) checkHandlers() {
 	if len(r.plan.schedule) > 0 && journal.HasSeveralKeys() {
 		journal.CompareKeys(r.plan.simulateHandlers(nil).journal, r.simulateRescheduled)
 	}
+	others := slices.DeleteFunc(slices.Clone(r.plan.schedule), isCrashPoint)
+	journal.CompareOutputs(func() effects.Journal { return r.plan.simulateHandlers(others).journal })
 	journal.CompareRecovery(func() effects.Journal {
-		others := slices.DeleteFunc(slices.Clone(r.plan.schedule), isCrashPoint)
 		return r.plan.simulateHandlers(slices.Concat(others, r.handlers.JobFailures())).journal
 	})
 	message, endless := journal.Endless()

@@ -229,6 +229,7 @@ var hitNames = [trials.Kinds]string{
 	trials.Stall:       sim.Pause{}.Kind(),
 	trials.Race:        "job-delay",
 	trials.CallFailure: "job-failure",
+	trials.GiveUp:      sim.CrashPoint{}.Kind(),
 }
 
 // withCrashPoints repeats the passing run r with faults at each crash point. It returns the first
@@ -241,6 +242,7 @@ func (w *handlerWatch) withCrashPoints(s Scenario, r *Result) *Result {
 		scenario: s, passed: r, watch: w, random: draws.Stream(r.Seed, "crash points"),
 		known: make(map[string]bool), idle: r.handlers.IdleHandlers(), needsEveryMessage: make(map[checkOfQueue]bool),
 	}
+	search.evidence().GiveUp.Add(r.giveUp())
 	if s.triesCrashPoints(r.Seed) {
 		search.addTrialsOf(r, trials.Crash)
 	}
@@ -313,6 +315,7 @@ func (p *crashPointSearch) try(trial crashPointTrial, kind trials.Kind) (run *Re
 			return run, passes
 		}
 		p.addTrialsOf(run, kind)
+		p.evidence().GiveUp.Add(run.giveUp())
 		last.End += last.Length
 		last.Length *= 2
 		mayGrow := trial.Grows && doublings < maxDoublings && time.Duration(last.Length) <= maxHandlerPause

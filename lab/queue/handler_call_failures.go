@@ -6,8 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/history/effects"
 	"quorumlab/internal/simulation/draws"
 	"quorumlab/lab/internal/trials"
+	"quorumlab/mq"
 	"quorumlab/sim"
 )
 
@@ -55,25 +57,23 @@ func (t *task) enter(s *site) {
 
 // notePublish records that the job has passed a failing message on. It ignores the publishes that also
 // preceded the first failure, such as an audit event.
-func (t *task) notePublish() {
+func (t *task) notePublish(o effects.Output) {
 	f := t.stored.failingCall
-	if f == nil {
-		return
+	if f != nil && !f.path.includes(t.callSite) {
+		t.message.life.PassOn(o, false)
 	}
-	for p := f.path; p != nil; p = p.before {
-		if p.site == t.callSite {
-			return
-		}
-	}
-	t.message.life.PassedOn = true
 }
 
-// noteAcknowledgement records that the queue has accepted the job's acknowledgement.
-func (t *task) noteAcknowledgement() {
-	if t.stored.failingCall != nil {
-		t.message.life.AcknowledgedAttempt = int(t.delivery.Attempt)
-		options := t.driver.topology.Queues[t.Queue]
-		t.message.life.KeptIfRejected = options.DeadLetters != "" || options.DeadLetterExchange != ""
+// noteSettlement records that the queue has accepted the job's acknowledgement or rejection.
+func (t *task) noteSettlement(how mq.Settlement) {
+	if t.stored.failingCall == nil {
+		return
+	}
+	life, options := t.message.life, t.driver.topology.Queues[t.Queue]
+	life.KeptIfRejected = options.DeadLetters != "" || options.DeadLetterExchange != ""
+	life.Discarded = life.Discarded || how == mq.Acknowledging || !life.KeptIfRejected
+	if how == mq.Acknowledging {
+		life.AcknowledgedAttempt = int(t.delivery.Attempt)
 	}
 }
 
@@ -105,4 +105,24 @@ func (p *planner) addCallFailures(beforeCall map[string][]target) {
 		f.Length = 0
 		p.add(trials.CallFailure, f)
 	}
+}
+
+// giveUpTrials returns a crash for each crash point of a job that settled a failing message without
+// making the call that failed. Earlier trials may have covered the same crash points, but only with
+// messages that need no effect, such as poison messages.
+func (d *driver) giveUpTrials(downtime time.Duration) (all []trials.Trial) {
+	if slices.ContainsFunc(d.handlers.strikes, strike.crashes) { // this run is already such a trial
+		return nil
+	}
+	for _, w := range d.handlers.workers {
+		for i, v := range w.visits {
+			f := v.task.stored.failingCall
+			givesUp := f != nil && v.task.released && !v.task.place.includes(f.site)
+			losesLastDelivery := v.lastChance && !v.released
+			if givesUp && !v.site.isStart && !losesLastDelivery {
+				all = append(all, trials.Trial{Kind: trials.GiveUp, Faults: []sim.CrashPoint{target{w, i}.fault("", downtime)}})
+			}
+		}
+	}
+	return all
 }

@@ -50,7 +50,7 @@ func (t *task) read(key string) row {
 	r := t.driver.handlers.database[key]
 	t.useKey(key, false).version = r.version
 	t.usedDatabase = true
-	if r.value != t.message.written[key] {
+	if r.value != t.message.life.Written(key) {
 		t.message.life.SawOthers = true
 	}
 	return r
@@ -104,7 +104,7 @@ func (t *task) write(key, value string) {
 	t.recordAction(t.message.origin, effects.Wrote, key)
 	t.acted = true
 	t.usedDatabase = true
-	t.message.written[key] = value
+	t.message.life.RecordWrite(key, value)
 	database := t.driver.handlers.database
 	r := database[key]
 	if value != r.value {

@@ -65,6 +65,7 @@ func (d *driver) recordRemoval(m mq.Movement) {
 	case wasFailed: // the message is already marked as exhausted
 	case d.isCausedByTest(m):
 		life.Excused = true
+		life.ExcusedBy = fmt.Sprintf("the queue %q removed %s (reason: %v)", m.Queue, effects.Quote(message.text), m.Reason)
 		d.handlers.recordForcedRemoval(m.Queue, message.origin)
 	case m.Reason != mq.ReasonDeliveryLimit, m.DeadLettered, isDeadLetter, message.poison, life.BadEnd != nil:
 	default:
@@ -120,7 +121,11 @@ func (d *driver) markLoops() {
 	for _, body := range slices.Sorted(maps.Keys(d.handlers.messages)) {
 		m := d.handlers.messages[body]
 		for _, stored := range m.copies {
-			if stored.endedAt == 0 && stored.latest >= loopingAttempts {
+			switch limit := d.deliveryLimit(stored.queue); {
+			case stored.endedAt != 0 || stored.latest < loopingAttempts:
+			case m.poison && limit != mq.NoDeliveryLimit: // the queue will end these retries
+				m.life.PoisonRetries = fmt.Sprintf("queue %s had delivered it %d times, with a delivery limit of %d", stored.queue, stored.latest, limit)
+			default:
 				mark(m, "queue %s had delivered it %d times", stored.queue, stored.latest)
 			}
 		}

@@ -90,9 +90,11 @@ func (t *task) publish(subject *origin, queue, text string) {
 	for errors.Is(t.send(command), mq.ErrQueueFull) {
 		t.sleep(fullPause)
 	}
+	output := effects.Output{Queue: queue, Name: text}
+	subject.life.RecordPublish(output)
 	if subject == t.message.origin {
 		t.isOutput = true
-		t.notePublish()
+		t.notePublish(output)
 	}
 	p.next.Sequence++
 	p.waiting = p.waiting[1:]

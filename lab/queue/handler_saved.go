@@ -6,11 +6,14 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"quorumlab/internal/history/effects"
 )
 
 // A handler that gives up on a message may save it in a failed-jobs table. Attempt counters and "done"
 // markers also name the message, but nobody could find the failed messages among those rows. We tell
 // them apart by comparing each row with the rows that the handler writes when it does not give up.
+// Journal.CompareOutputs then compares the result with a run in which the same message succeeds.
 
 // markSavedMessages sets PassedOn for each message that a handler has given up on and saved in the
 // database. It must be called at the end of the run.
@@ -18,7 +21,7 @@ func (h *handlers) markSavedMessages() {
 	if !h.hasCallFailure() {
 		return
 	}
-	var writes []*keyUse // their order does not affect the result
+	var writes []*keyUse // only the order of each key's writes affects the result
 	for _, uses := range h.keyUses {
 		for _, use := range uses {
 			if use.value != "" {
@@ -26,14 +29,43 @@ func (h *handlers) markSavedMessages() {
 			}
 		}
 	}
-	for _, w := range writes {
-		m := w.task.message
-		isDropped := w.task.stored.failingCall != nil && m.life.ClaimedComplete()
-		isFinal := m.written[w.key] == w.value
-		if isDropped && isFinal && w.identifiesMessage() && !h.isRoutine(w, writes) {
-			m.life.PassedOn = true
+	for _, s := range h.strikes {
+		if s.failsJobs() && s.task.message.life.Discarded {
+			h.markSavingRows(s.task, writes)
 		}
 	}
+}
+
+// markSavingRows finds the rows that appear to save the message of a failed job.
+func (h *handlers) markSavingRows(failed *task, writes []*keyUse) {
+	life := failed.message.life
+	for _, w := range writes {
+		if w.task.message.life != life || life.Written(w.key) != w.value {
+			continue
+		}
+		earlier := h.failedWrites(failed.stored, w.key)
+		if len(earlier) > 1 {
+			life.RecordCounter(w.key, earlier[0])
+		}
+		row := effects.Output{Name: w.key}
+		switch {
+		case !w.identifiesMessage():
+		case w.task.message.ancestors < failed.message.ancestors: // written by an earlier stage
+			life.PassOn(row, true)
+		case w.task.stored == failed.stored && !h.isRoutine(w, writes):
+			life.PassOn(row, slices.Contains(earlier, w.value) && !h.isCopy(w))
+		}
+	}
+}
+
+// failedWrites returns the successive values that the failed attempts at a message left in a row.
+func (h *handlers) failedWrites(stored *storedCopy, key string) (values []string) {
+	for _, use := range h.keyUses[key] {
+		if use.task.stored == stored && use.task.killed && use.value != "" {
+			values = append(values, use.value)
+		}
+	}
+	return slices.Compact(values)
 }
 
 // identifiesMessage reports whether the written row names the job's message, or the producer's message
@@ -63,21 +95,24 @@ func containsName(s, name string) bool {
 func isSeparator(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
 
 // isRoutine reports whether a row like w's was also left behind by a job that completed its message at
-// the first attempt, or by an attempt that failed.
+// the first attempt, or, with other numbers, by an attempt that failed.
 func (h *handlers) isRoutine(w *keyUse, writes []*keyUse) bool {
-	// A copy of the message cannot be a counter, so the handler may save it before an attempt.
-	isCopy := h.database[w.key].value == w.task.message.text
 	key, value := wordsOf(w.key), wordsOf(w.value)
 	return slices.ContainsFunc(writes, func(other *keyUse) bool {
 		t := other.task
-		succeeded := t.Queue == w.task.Queue && t.delivery.Attempt == 1 && t.released && !t.message.poison
-		mayCountAttempts := t.stored == w.task.stored && t.killed && !isCopy
+		mayGiveUp := t.message.poison || t.message.life.Exhausted
+		succeeded := t.Queue == w.task.Queue && t.delivery.Attempt == 1 && t.released && !mayGiveUp
+		differs := other.key != w.key || other.value != w.value
+		mayCountAttempts := t.stored == w.task.stored && t.killed && differs && !h.isCopy(w)
 		if !succeeded && !mayCountAttempts {
 			return false
 		}
 		return slices.Equal(wordsOf(other.key), key) && slices.Equal(wordsOf(other.value), value)
 	})
 }
+
+// isCopy reports whether the written row holds exactly the message's text, and so cannot be a counter.
+func (h *handlers) isCopy(w *keyUse) bool { return h.database[w.key].value == w.task.message.text }
 
 var numberWithUnit = regexp.MustCompile(`\d+\pL*`)
 

@@ -201,9 +201,10 @@ func (t *task) settle(how mq.Settlement, timeout time.Duration) error {
 		t.logStep("extended the lease to expire in %v", timeout)
 	case how == mq.Rejecting:
 		t.logStep("rejected the message")
+		t.noteSettlement(how)
 	default:
 		t.logStep("acknowledged the message")
-		t.noteAcknowledgement()
+		t.noteSettlement(how)
 	}
 	return t.answer
 }

@@ -107,7 +107,6 @@ type origin struct {
 	life        *effects.Life
 	poison      bool
 	descendants int
-	written     map[string]string // latest database values written by this message's jobs
 
 	firstRan, lastRan time.Duration // when a handler first and last started or resumed; zero if never
 }
@@ -203,7 +202,7 @@ func (d *driver) messageOf(body string) *handledMessage {
 		making := d.record.Made[body]
 		life := h.journal.Of(body)
 		h.journal[body] = life
-		first := &origin{body: body, life: life, poison: making.Poison, written: make(map[string]string)}
+		first := &origin{body: body, life: life, poison: making.Poison}
 		d.addStep(first, effects.Step{At: making.At, Text: fmt.Sprintf("C%d published %q", making.Machine, body)})
 		h.messages[body] = &handledMessage{text: body, origin: first}
 	}

@@ -28,7 +28,9 @@ type Life struct {
 	Struck bool
 	// Excused reports whether a queue removed the message because the test stalled a job or added
 	// load. The handler is not to blame, because the test may exceed any limit of the queue.
-	Excused bool
+	// ExcusedBy is a clause that describes the removal.
+	Excused   bool
+	ExcusedBy string
 	// Exhausted reports whether a fault made the deliveries of the message fail repeatedly, so that it
 	// may become a dead letter.
 	Exhausted bool
@@ -38,6 +40,12 @@ type Life struct {
 	AcknowledgedAttempt int
 	PassedOn            bool
 	KeptIfRejected      bool
+	// Discarded reports whether a handler acknowledged an exhausted message, or rejected it without a
+	// dead-letter queue.
+	Discarded bool
+	// PoisonRetries is a clause that describes the deliveries of a poison message that was still on its
+	// way to the delivery limit when the run ended. It is empty for other messages.
+	PoisonRetries string
 	// RecoveryCrashed reports whether a crash point fault interrupted the handling of an exhausted
 	// message after it had become a dead letter. In that case, Recoverable lists the side effects that
 	// the message produces without that crash.
@@ -57,8 +65,9 @@ type Life struct {
 	// chronological order.
 	Actions []Action
 
-	keys  map[string]*keys // idempotency keys, indexed by effect name
-	steps []Step
+	keys    map[string]*keys // idempotency keys, indexed by effect name
+	steps   []Step
+	outputs outputs
 }
 
 // BadEnd describes why a message was neither acknowledged nor rejected.

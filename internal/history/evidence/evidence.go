@@ -52,6 +52,30 @@ type Evidence struct {
 	// Ignored maps each message about user configuration that had no effect to the number of runs
 	// to which it applies.
 	Ignored map[string]int `json:"ignored,omitempty"`
+	// GiveUp is one example of a failing message that the consumer handlers gave up on.
+	GiveUp GiveUp `json:"giveUp,omitzero"`
+}
+
+// GiveUp describes why a failing message was allowed to leave its queue without its side effect. The
+// details vary between runs, so a test reports only one example.
+type GiveUp struct {
+	Note string `json:"note"`
+	// Saved reports whether the message appears to be recoverable.
+	Saved bool `json:"saved,omitempty"`
+}
+
+// Add replaces g if other is the better example. A lost message takes precedence over a saved message,
+// and then a shorter note over a longer note. The result does not depend on the order of the calls.
+func (g *GiveUp) Add(other GiveUp) {
+	isBetter := cmp.Or(cmp.Compare(len(other.Note), len(g.Note)), cmp.Compare(other.Note, g.Note)) < 0
+	if other.Saved != g.Saved {
+		isBetter = g.Saved
+	}
+	switch {
+	case other.Note == "":
+	case g.Note == "", isBetter:
+		*g = other
+	}
 }
 
 // Operations counts client operations. A rejected operation does not count as answered.
@@ -147,6 +171,7 @@ func (e *Evidence) Add(other Evidence) {
 	e.Resumed += other.Resumed
 	e.Notes = addCounts(e.Notes, other.Notes)
 	e.Ignored = addCounts(e.Ignored, other.Ignored)
+	e.GiveUp.Add(other.GiveUp)
 }
 
 // Add adds the counts in other to o.

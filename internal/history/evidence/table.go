@@ -189,14 +189,21 @@ func Report(passed []Passed, unit string) string {
 	} else if len(passed) > 1 {
 		lines = []string{compare(all, unit)}
 	}
+	var giveUp GiveUp // concerns the handlers, which all protocols share
 	for _, p := range passed {
 		for _, note := range p.Judgement.Notes {
-			if len(passed) > 1 {
+			switch {
+			case note == p.GiveUp.Note:
+				giveUp.Add(p.GiveUp)
+			case len(passed) > 1:
 				lines = append(lines, hanging(p.Protocol+": note: "+note)...)
-			} else {
+			default:
 				lines = append(lines, hanging("note: "+note)...)
 			}
 		}
+	}
+	if giveUp.Note != "" {
+		lines = append(lines, hanging("note: "+giveUp.Note)...)
 	}
 	return strings.Join(lines, "\n")
 }

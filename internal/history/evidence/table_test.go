@@ -224,3 +224,21 @@ func TestEmptyHistoryIsNotReportedAsAStall(t *testing.T) {
 	e.Called = 1
 	assert.Equal(t, "0 operations completed", e.summary(""))
 }
+
+func TestReportShowsOneGiveUp(t *testing.T) {
+	short, long, lost := GiveUp{"one row", true}, GiveUp{"many more rows", true}, GiveUp{Note: "the queue discarded it"}
+	for _, c := range []struct{ better, worse GiveUp }{{short, long}, {lost, short}, {long, GiveUp{}}} {
+		for _, order := range [][]GiveUp{{c.better, c.worse}, {c.worse, c.better}} {
+			var seeds Evidence
+			var protocols []Passed
+			for _, g := range order {
+				e := Evidence{Runs: 1, Invariants: []string{"any"}, GiveUp: g}
+				seeds.Add(e)
+				protocols = append(protocols, Passed{e, Judge(e, Options{})})
+			}
+			assert.Equal(t, []string{c.better.Note}, Judge(seeds, Options{}).Notes)
+			_, notes, _ := strings.Cut(Report(protocols, "seed"), "note: ")
+			assert.Equal(t, c.better.Note, notes)
+		}
+	}
+}

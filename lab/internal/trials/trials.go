@@ -17,6 +17,7 @@ const (
 	Stall                   // a consumer or one job is suspended until its lease has expired
 	Race                    // a delay is combined with a duplicate of the job's message, or with a second delay
 	CallFailure             // one call fails in the first deliveries of a message
+	GiveUp                  // a consumer crashes while it gives up on a message after a CallFailure
 	Kinds                   // the number of kinds
 )
 

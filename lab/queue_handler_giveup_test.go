@@ -1,0 +1,250 @@
+package lab
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/linearizability"
+	"quorumlab/mq"
+	"quorumlab/sim"
+)
+
+func inOrder(steps ...func(*Job)) func(*Job) {
+	return func(j *Job) {
+		for _, step := range steps {
+			step(j)
+		}
+	}
+}
+
+// chargesOr returns a step that charges the order and calls paid, or calls failed after three attempts.
+func chargesOr(paid, failed func(*Job)) func(*Job) {
+	return func(j *Job) {
+		if j.Attempt > 3 {
+			failed(j)
+			return
+		}
+		j.EffectOnce("charge", j.Text)
+		paid(j)
+	}
+}
+
+func setsRow(table, value string) func(*Job) {
+	return func(j *Job) { j.Set(table+"/"+j.Text, value) }
+}
+
+func noStep(*Job)           {}
+func rejectMessage(j *Job)  { j.Reject() }
+func saveMessage(j *Job)    { j.Set("failed/"+j.Text, j.Text) }
+func publishMessage(j *Job) { j.Publish("parked", j.Text) }
+
+func writeUUID(j *Job) {
+	x := sha256.Sum256([]byte(j.Text))
+	j.Set("done/"+j.Text, fmt.Sprintf("%x-%x-%x-%x-%x", x[:4], x[4:6], x[6:8], x[8:10], x[10:16]))
+}
+
+// notesOfPass requires the scenario to pass, and returns its notes about giving up.
+func notesOfPass(t *testing.T, s Scenario) (notes string) {
+	t.Helper()
+	r := crashedEverywhere(s)
+	require.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
+	for _, note := range evidence.Judge(r.Evidence(), evidence.Options{}).Notes {
+		if strings.Contains(note, "gave up") {
+			notes += note
+		}
+	}
+	return notes
+}
+
+// RabbitMQ's reliability guide requires a consumer to record or forward a message before acknowledging
+// it. Poison messages reach the same crash points first, and a limit of 4 leaves no further delivery.
+func TestGiveUpOrder(t *testing.T) {
+	testflags.OnlySlow(t)
+	for quoted, keep := range map[string]func(*Job){`the row "failed/C1-`: saveMessage, `in the queue "parked"`: publishMessage} {
+		for _, limit := range []uint32{0, 4, 5, mq.NoDeliveryLimit} {
+			for _, poison := range []float64{0, 0.3} {
+				scenario := func(steps ...func(*Job)) Scenario {
+					return withParking(func(j *Job) {
+						if j.Attempt > 3 {
+							inOrder(steps...)(j)
+						} else if !j.Poison {
+							chargeOnce(j)
+						}
+					}, mq.QueueOptions{DeliveryLimit: limit}, poison)
+				}
+				t.Run(fmt.Sprint(quoted, limit, poison), func(t *testing.T) {
+					assert.Contains(t, notesOfPass(t, scenario(keep, dropMessage)), quoted)
+					wrong := scenario(dropMessage, keep)
+					r := crashedEverywhere(wrong)
+					assert.Regexp(t, `(?s)never produced it.*acknowledged the message.*crashed`, r.Violation)
+					assert.Equal(t, r.Violation, r.Freeze().Run(wrong, Raft).Violation)
+				})
+			}
+		}
+	}
+}
+
+func TestGiveUpWithRoutineOutputs(t *testing.T) {
+	testflags.OnlySlow(t)
+	for name, c := range map[string]struct{ before, paid, after func(*Job) }{
+		"UUID":                {noStep, noStep, writeUUID},
+		"UUID and counter":    {countAttempt, noStep, writeUUID},
+		"UUID in advance":     {writeUUID, setsRow("paid", "yes"), noStep},
+		"publish":             {noStep, noStep, publishMessage},
+		"publish and counter": {countAttempt, noStep, publishMessage},
+		"publish and lock":    {setsRow("lock", "held"), noStep, inOrder(publishMessage, setsRow("lock", ""))},
+	} {
+		t.Run(name, func(t *testing.T) {
+			scenario := func(failed func(*Job)) Scenario {
+				return withParking(inOrder(c.before, chargesOr(c.paid, failed), c.after, dropMessage), mq.QueueOptions{}, 0)
+			}
+			assert.Contains(t, crashedEverywhere(scenario(noStep)).Violation, `job.Set("failed/"+job.Text, job.Text) before`)
+			assert.Regexp(t, `from the row "failed/C1-\d+" = "C1-\d+"\.$`, notesOfPass(t, scenario(saveMessage)))
+		})
+	}
+}
+
+func TestGiveUpMarksDoneBeforeSaving(t *testing.T) {
+	testflags.OnlySlow(t)
+	markDone := setsRow("done", "yes")
+	r := crashedEverywhere(withParking(func(j *Job) {
+		if j.Get("done/"+j.Text) == "" {
+			chargesOr(markDone, inOrder(markDone, saveMessage))(j)
+		}
+		j.Acknowledge()
+	}, mq.QueueOptions{}, 0))
+	assert.Contains(t, r.Violation, "acknowledged attempt 5 ")
+}
+
+func TestGiveUpNotes(t *testing.T) {
+	testflags.OnlySlow(t)
+	const none, discarded, event = "^$", "rejected the message, and the queue discarded it", `the message "C1-\d+" in the queue "parked"`
+	for name, c := range map[string]struct {
+		handler           func(*Job)
+		deadLetters, want string
+	}{
+		"never gives up":   {chargeOnce, "", none},
+		"fallback":         {givesUpAfter(3, chargeOnce), "", none},
+		"retries later":    {givesUpAfter(3, inOrder(func(j *Job) { j.Publish("orders", j.Text) }, dropMessage)), "", none},
+		"dead letter":      {givesUpAfter(3, rejectMessage), "parked", none},
+		"rejects":          {givesUpAfter(3, rejectMessage), "", discarded},
+		"rejects first":    {givesUpAfter(3, inOrder(rejectMessage, saveMessage)), "", discarded},
+		"saves first":      {givesUpAfter(3, inOrder(saveMessage, rejectMessage)), "", `"failed/C1-`},
+		"alerts last":      {givesUpAfter(3, inOrder(saveMessage, dropMessage, publishMessage)), "", `"failed/C1-`},
+		"stays pending":    {inOrder(setsRow("order", "pending"), chargesOr(setsRow("order", "paid"), noStep), dropMessage), "", `"pending"`},
+		"event and no row": {inOrder(chargesOr(setsRow("paid", "yes"), noStep), publishMessage, dropMessage), "", event},
+		"event and code":   {inOrder(setsRow("code", "0"), chargesOr(noStep, setsRow("code", "500")), publishMessage, dropMessage), "", event},
+		"event and count":  {inOrder(countAttempt, chargesOr(setsRow("attempts", "0"), noStep), publishMessage, dropMessage), "", event},
+	} {
+		t.Run(name, func(t *testing.T) {
+			assert.Regexp(t, c.want, notesOfPass(t, withParking(c.handler, mq.QueueOptions{DeadLetters: c.deadLetters}, 0)))
+		})
+	}
+}
+
+func TestGiveUpWithOtherQueues(t *testing.T) {
+	testflags.OnlySlow(t)
+	scenario := func(parked mq.QueueOptions, handler func(*Job), others ...QueueClient) Scenario {
+		clients := append([]QueueClient{Producer{Queue: "orders", Rate: 8}, Consumer{Queue: "orders"}.Handle(handler)}, others...)
+		s := Queues{"orders": {Lease: time.Second}, "parked": parked}.Scenario(clients...)
+		s.Servers, s.Duration = 1, time.Second
+		s.Expect = []Expectation{ExactlyOnce("orders", "charge")}
+		return s
+	}
+	leased := mq.QueueOptions{Lease: time.Second}
+	t.Run("saved by an earlier stage", func(t *testing.T) {
+		stages := func(paid func(*Job)) Scenario {
+			second := chargesOr(inOrder(paid, dropMessage), inOrder(dropMessage, setsRow("order", "failed")))
+			return scenario(leased, inOrder(setsRow("order", "open"), parkMessage), Consumer{Queue: "parked"}.Handle(second))
+		}
+		assert.Contains(t, notesOfPass(t, stages(setsRow("order", "paid"))), `"order/C1-`)
+		assert.Contains(t, crashedEverywhere(stages(noStep)).Violation, "never produced it")
+	})
+	t.Run("effect of another queue", func(t *testing.T) {
+		emails := inOrder(func(j *Job) { j.EffectOnce("email", j.Text) }, dropMessage)
+		s := scenario(leased, inOrder(func(j *Job) { j.EffectOnce("charge", j.Text) }, givesUpAfter(3, rejectMessage)),
+			Producer{Queue: "parked", Rate: 8}, Consumer{Queue: "parked"}.Handle(emails))
+		s.Expect = append(s.Expect, ExactlyOnce("parked", "email"))
+		assert.Empty(t, notesOfPass(t, s))
+	})
+	t.Run("expired event", func(t *testing.T) {
+		s := scenario(mq.QueueOptions{TTL: 100 * time.Millisecond}, inOrder(chargesOr(noStep, noStep), parkMessage))
+		assert.Contains(t, notesOfPass(t, s), `only because the queue "parked" removed "C1-`)
+	})
+}
+
+func TestGiveUpWithOwnFault(t *testing.T) {
+	scenario := func(poison float64) Scenario {
+		works := func(j *Job) { j.Work(time.Millisecond) }
+		s := withParking(inOrder(works, chargesOr(noStep, saveMessage), dropMessage), mq.QueueOptions{}, poison)
+		s.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2", By: sim.ByCallFailure}}
+		return s
+	}
+	assert.Contains(t, notesOfPass(t, scenario(0)), `"failed/C1-1"`)
+	assert.Empty(t, notesOfPass(t, scenario(1)))
+}
+
+// With a counter in the database, a duplicate of a failing message gives up at its first delivery. Its
+// row must not be mistaken for the row of a success.
+func TestGiveUpOnDuplicate(t *testing.T) {
+	s := withParking(func(j *Job) {
+		tries := j.Get(j.Text) + "x"
+		j.Set(j.Text, tries)
+		if len(tries) > 3 {
+			saveMessage(j)
+		} else {
+			j.EffectOnce("charge", j.Text)
+		}
+		j.Acknowledge()
+	}, mq.QueueOptions{}, 0)
+	span := sim.Between(0, time.Second)
+	s.Schedule = sim.Schedule{
+		sim.CrashPoint{Span: span, Target: "C2", Call: 2, By: sim.ByCallFailure},
+		sim.CrashPoint{Span: span, Target: "C1", By: sim.ByDisconnect, Length: sim.Duration(300 * time.Millisecond)},
+	}
+	assert.Contains(t, notesOfPass(t, s), `"failed/C1-1"`)
+}
+
+func TestBackOffBeyondTimeLimit(t *testing.T) {
+	testflags.OnlySlow(t)
+	run := func(limit uint32, poison float64) *Result {
+		return Run(withParking(func(j *Job) {
+			if j.Text == "C1-1" {
+				j.Extend(min(5*time.Second<<j.Attempt, 5*time.Minute))
+				return
+			}
+			chargeOnce(j)
+		}, mq.QueueOptions{DeliveryLimit: limit, DeadLetters: "parked"}, poison), Raft, 1)
+	}
+	r := run(10, 1)
+	assert.Equal(t, linearizability.VerdictUnknown, r.Verdict, r.Violation)
+	assert.Regexp(t, `time limit of 10m\d+s while the poison message "C1-1" .* delivery limit of 10`, r.explainNoVerdict().Error())
+	assert.Contains(t, run(10, 0).Violation, "never completed")
+	assert.Contains(t, run(mq.NoDeliveryLimit, 1).Violation, "never completed")
+}
+
+func TestAdviceOnRetryQueue(t *testing.T) {
+	queues := Queues{"orders": {DeadLetters: "retry"}, "retry": {TTL: time.Second, DeadLetters: "orders"}}
+	require.ErrorContains(t, queues.validate(), `DeadLetterExchange: mq.DefaultExchange and DeadLetterKey: "retry"`)
+	for name, options := range queues { // either queue may use the exchange
+		advised := Queues{"orders": queues["orders"], "retry": queues["retry"]}
+		advised[name] = mq.QueueOptions{TTL: options.TTL, DeadLetterExchange: mq.DefaultExchange, DeadLetterKey: options.DeadLetters}
+		advised.RunScript(t, func(t *testing.T, cluster *Script) {
+			orders := cluster.Queue("orders")
+			orders.Publish("book")
+			for range 2 {
+				orders.Receive().Reject()
+				cluster.Wait(1500 * time.Millisecond)
+			}
+			orders.Receive()
+		})
+	}
+}
