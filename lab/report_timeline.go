@@ -82,6 +82,7 @@ func (r *Result) describeCase() narrator.Case {
 	c := narrator.Case{
 		AllFaults: len(r.Faults) <= maxExplainedFaults,
 		OmitsLogs: r.Failure.Judge == Expected && r.userText() != "",
+		IsRaft:    r.Protocol.isRaft(),
 		Spares:    r.Scenario.Spares,
 		Hosts:     r.Protocol.hosts(),
 		Describe:  entryDescriber(r.plan.Workload),
@@ -95,6 +96,17 @@ func (r *Result) describeCase() narrator.Case {
 		c.Operations[0].Breakdown = r.describeWait(concerned[0])
 	}
 	return c
+}
+
+// isRaft reports whether the protocol is named after Raft, or is checked against Raft's rules.
+func (p Protocol) isRaft() bool {
+	if strings.HasSuffix(strings.ToLower(cmp.Or(p.Family, p.Name)), "raft") {
+		return true
+	}
+	return p.Invariants != nil && slices.ContainsFunc(paperRulesIn(p.Invariants()), func(r *paperRules) bool {
+		_, ok := r.rules.(raftRuleSet)
+		return ok
+	})
 }
 
 // reportSubject returns the subject from which both the timeline and the sequence diagram start.

@@ -11,9 +11,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/examples/vr"
 	"quorumlab/internal/simulation/narrator"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/node"
+	"quorumlab/rsm"
 	"quorumlab/sim"
 )
 
@@ -314,4 +316,72 @@ func TestReportOfLateVotes(t *testing.T) {
 	assert.Contains(t, report, "support it, but the responses arrive too late")
 	assert.NotRegexp(t, `election fails: .* support it\.`, report)
 	assert.Contains(t, report, "has had no leader for at least")
+}
+
+// stuckVR is a Viewstamped Replication server that ignores the other servers' view changes. It reports
+// the given role from the time that the test crashes the primary.
+type stuckVR struct {
+	*vr.Server
+	env  node.Env
+	role node.Role
+}
+
+func (s stuckVR) Receive(from node.ID, m node.Message) {
+	if _, ok := m.(vr.StartViewChange); !ok {
+		s.Server.Receive(from, m)
+	}
+}
+
+func (s stuckVR) Status() node.Status {
+	status := s.Server.Status()
+	if s.env.Now() > time.Second {
+		status.Role = s.role
+	}
+	return status
+}
+
+func TestElectionsOfOtherProtocols(t *testing.T) {
+	testflags.OnlySlow(t)
+	report := func(name string, role node.Role) string {
+		p := Protocol{Name: name, Server: func(servers []node.ID, machine func() rsm.StateMachine, _ Settings) node.Factory {
+			return func(env node.Env) node.Handler { return stuckVR{vr.New(env, servers, machine()), env, role} }
+		}}
+		r := Run(Scenario{Servers: 3, Clients: []Load{{Sessions: 1, Think: 20 * time.Millisecond}}, Schedule: sim.Schedule{
+			sim.Partition{Span: millisecondSpan(900, 1010), Side: "S3"}, // shortens S3's log
+			sim.Crash{Span: sim.Between(time.Second, 0), Target: "S1"},
+		}}, p, 1)
+		require.Equal(t, livenessFailure, r.Failure)
+		return r.Account()
+	}
+	followers := report("vr", node.FollowerRole)
+	assert.NotContains(t, followers, "an election")
+	assert.Contains(t, followers, "StartViewChange")
+
+	candidates := report("vr", node.CandidateRole)
+	assert.Contains(t, candidates, "starts an election")
+	assert.NotRegexp(t, "has not started|out of date|candidate too", candidates)
+	assert.Contains(t, report("raft", node.CandidateRole), "out of date")
+}
+
+// followsInPreVote is a Raft server that never reports the candidate role.
+type followsInPreVote struct{ node.Handler }
+
+func (s followsInPreVote) Status() node.Status {
+	status := narrator.StatusOf(s.Handler)
+	if status.Role == node.CandidateRole {
+		status.Role = node.FollowerRole
+	}
+	return status
+}
+
+func (s followsInPreVote) Leads() (uint64, bool) { return s.Handler.(node.Leader).Leads() }
+
+func TestPreVoteOfFollowerIsAnElection(t *testing.T) {
+	p := Protocol{Name: "mine", Server: func(servers []node.ID, machine func() rsm.StateMachine, s Settings) node.Factory {
+		return func(env node.Env) node.Handler { return followsInPreVote{Raft.Server(servers, machine, s)(env)} }
+	}}
+	report := reportWith(t, p, "duration=4s", LeaderCount(millisecondSpan(3500, 3900), sim.All, 1),
+		sim.Crash{Span: millisecondSpan(500, 4000), Target: "S1+S2"})
+	assert.Contains(t, report, "starts an election")
+	assert.NotContains(t, report, "has not started")
 }

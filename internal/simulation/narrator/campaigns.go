@@ -14,6 +14,21 @@ import (
 	"quorumlab/sim"
 )
 
+// findCampaigns returns the campaigns that a timeline calls elections. Messages alone cannot tell an
+// election from a retransmission, so a server that has a Status must also report that it is a
+// candidate. Only a pre-vote may leave the server a follower.
+func (n *narrator) findCampaigns() []*causal.Campaign {
+	startsPreVote := make(map[causal.Index]bool)
+	for _, m := range n.Journeys {
+		if m.PreVote && m.BetweenServers() && n.Campaigns(m) {
+			startsPreVote[n.Origin(m.Cause)] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(n.AllCampaigns), func(c *causal.Campaign) bool {
+		return n.HasStatuses && n.StatusAfter(c.Timeout).Role <= node.FollowerRole && !startsPreVote[c.Timeout]
+	})
+}
+
 // explainLeadership explains every change of leader, and every attempt at one, since the election
 // of the leader that was in office at the given time.
 func (n *narrator) explainLeadership(since time.Duration) {
@@ -27,7 +42,7 @@ func (n *narrator) explainLeadership(since time.Duration) {
 	}
 	explained := make(map[node.ID]causal.Index) // each candidate's last message from a leader
 	told := make(map[*causal.Journey]bool)      // requests whose outcome a failed campaign describes
-	for i, c := range n.AllCampaigns {
+	for i, c := range n.campaigns {
 		// Without roles, we cannot tell whether a campaign succeeds.
 		reportsOnlyLeader := n.HasLeads && !n.HasStatuses
 		hasRole := reportsOnlyLeader || n.StatusAfter(c.Timeout).Role != node.NoRole
@@ -110,7 +125,7 @@ func (n *narrator) startOfFailover() time.Duration {
 // timeouts, if the timeline ends without a leader.
 func (n *narrator) explainInaction() {
 	var longest time.Duration
-	for _, c := range n.AllCampaigns {
+	for _, c := range n.campaigns {
 		longest = max(longest, n.Timeouts[c.Timeout])
 	}
 	servers := slices.Collect(n.ServerIDs())
@@ -125,6 +140,11 @@ func (n *narrator) explainInaction() {
 		for _, call := range n.callsOf(id, active, n.last) {
 			if n.StatusAfter(call).Role > node.FollowerRole || n.StatusBefore(call).Role > node.FollowerRole {
 				active = call
+			}
+		}
+		for _, c := range n.campaigns {
+			if c.Timeout <= n.last && n.MachineOf(c.Timeout) == id {
+				active = max(active, c.Timeout)
 			}
 		}
 		if heard := n.lastHeard(n.LastCallBefore(id, n.last+1)); heard != nil {
@@ -165,9 +185,9 @@ type campaignEnd struct {
 }
 
 func (n *narrator) endOfCampaign(i int) campaignEnd {
-	start := n.AllCampaigns[i].Timeout
+	start := n.campaigns[i].Timeout
 	id, end := n.MachineOf(start), campaignEnd{call: n.FinalCall()}
-	for _, later := range n.AllCampaigns[i+1:] {
+	for _, later := range n.campaigns[i+1:] {
 		if n.MachineOf(later.Timeout) == id {
 			end = campaignEnd{call: later.Timeout - 1, givesUp: true}
 			break

@@ -25,6 +25,8 @@ type Case struct {
 	Message    *Message    // queue message that the violation is about, or nil
 	Notes      []Event     // events that only the caller can describe, such as a program's output
 
+	// IsRaft specifies that the protocol is known to be Raft, so that Raft's rules may explain its votes.
+	IsRaft bool
 	// OmitsLogs specifies that the servers' logs are irrelevant, unless Subject contains an index.
 	OmitsLogs bool
 

@@ -27,6 +27,7 @@ type narrator struct {
 	events    []Event                  // events that are neither steps nor incidents
 	explained map[subject]int          // shortest distance at which each subject has been explained
 
+	campaigns    []*causal.Campaign // see findCampaigns
 	voteTypes    map[causal.NameID]bool
 	typicalDelay time.Duration
 	memberships  []membership
@@ -97,6 +98,8 @@ func newNarrator(g *causal.Graph, c Case) *narrator {
 	}
 	n.memberships = n.findMemberships()
 	n.words = n.findWords()
+	n.IsRaft = n.IsRaft || n.sendsRequestVote()
+	n.campaigns = n.findCampaigns()
 	n.voteTypes = n.findVoteTypes()
 	n.typicalDelay = n.findTypicalDelay()
 	return n

@@ -209,7 +209,7 @@ func (n *narrator) timerName(call causal.Index) string {
 	switch {
 	case name != "" && strings.TrimRight(name, "0123456789") != "timer ":
 		return name
-	case slices.ContainsFunc(n.AllCampaigns, func(c *causal.Campaign) bool { return c.Timeout == call }):
+	case slices.ContainsFunc(n.campaigns, func(c *causal.Campaign) bool { return c.Timeout == call }):
 		return "election timer"
 	}
 	return "timer"

@@ -254,7 +254,9 @@ func (n *narrator) explainStall(since time.Duration) {
 	named := n.namedServers()
 	isRelevant := func(m *causal.Journey) bool {
 		isElection := n.Campaigns(m) || n.isDeclaredVote(m) || n.respondsToCandidate(m)
-		return m.BetweenServers() && !isElection && (len(n.Operations) > 0 || len(named) == 0 || m.From == named[0] || m.To == named[0])
+		isNarrated := isElection && len(n.campaigns) > 0
+		concernsFailure := len(n.Operations) > 0 || len(named) == 0 || m.From == named[0] || m.To == named[0]
+		return m.BetweenServers() && !isNarrated && concernsFailure
 	}
 	// The servers' last chance to make progress began with the latest fault or election.
 	first := n.FirstCallAt(since)

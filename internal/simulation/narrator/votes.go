@@ -3,6 +3,7 @@ package narrator
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"quorumlab/internal/simulation/causal"
@@ -223,6 +224,9 @@ func (n *narrator) staleLog(request *causal.Journey) outcome {
 
 // reasonInState returns the fact about the voter's term, role or vote that rules out a vote, if any.
 func (n *narrator) reasonInState(request *causal.Journey) outcome {
+	if !n.IsRaft && !n.hasSlots() { // we do not know the protocol's voting rules
+		return outcome{}
+	}
 	voter, candidate := n.StatusBefore(request.Received), n.StatusAfter(request.Cause)
 	switch other := n.votedFor(request); {
 	case voter.Term > candidate.Term && n.HasStatuses && !n.hasSlots():
@@ -253,10 +257,17 @@ func (n *narrator) isRecent(earlier, call causal.Index) bool {
 	return n.Calls[call].At-n.Calls[earlier].At < n.minElectionTimeout()
 }
 
+// sendsRequestVote reports whether the servers exchange the Raft paper's RequestVote messages.
+func (n *narrator) sendsRequestVote() bool {
+	return slices.ContainsFunc(n.Journeys, func(m *causal.Journey) bool {
+		return m.BetweenServers() && strings.Contains(strings.ToLower(n.Names[m.Name]), "requestvote")
+	})
+}
+
 // hasNewerLog reports whether the log after one call is more up to date than the log after another,
-// as defined in §5.4.1 of the Raft paper.
+// as defined in §5.4.1 of the Raft paper. It returns false for other protocols.
 func (n *narrator) hasNewerLog(call, other causal.Index) bool {
-	if n.hasSlots() || !n.HasLogs() || call == causal.None {
+	if !n.IsRaft || n.hasSlots() || !n.HasLogs() || call == causal.None {
 		return false
 	}
 	last, otherLast := n.StatusAfter(call).Last, n.StatusAfter(other).Last
