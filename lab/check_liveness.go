@@ -88,12 +88,13 @@ func (r *Result) recordOutage(o *liveness.Outage) {
 	}
 	text += "\n" + strings.Join(r.States, "\n")
 	if o.MayBeSlow {
-		r.excuse(slowness{class: livenessFailure, text: text, unanswered: unanswered, until: o.Until})
+		r.excuse(slowness{class: livenessFailure, text: text, unanswered: unanswered, deadline: o.Deadline, until: o.Until})
 		return
 	}
 	r.fail(livenessFailure, text)
 	if r.Failure == livenessFailure {
 		r.Unanswered = unanswered
+		r.missedDeadline = o.Deadline
 	}
 }
 
@@ -119,6 +120,7 @@ type slowness struct {
 	class      Class
 	text       string
 	unanswered *Operation    // may be nil
+	deadline   time.Duration // see liveness.Outage
 	until      time.Duration // end of the period in which the deadline was missed
 }
 
@@ -132,6 +134,13 @@ func (r *Result) excuse(s slowness) {
 	r.TooSlow = cmp.Or(r.TooSlow, firstLine)
 }
 
+// reportsLeftBehind reports whether a server that has stopped catching up fails the run. A leaderless
+// server may apply commands only when a client contacts it. The run still waits for such a server, so
+// that its length does not depend on the checks.
+func (p *plan) reportsLeftBehind() bool {
+	return !p.protocol.Promises().NoLeader || p.wants(Class{Live, leftBehind})
+}
+
 // checkServers records a violation if a membership change has not completed, or a server has not
 // caught up, well after the last fault ended. If a fault never ends, a lagging server is recorded
 // only as slow.
@@ -139,12 +148,13 @@ func (r *Result) checkServers() {
 	if r.Violation != "" || !r.plan.mustRespond {
 		return
 	}
+	isBehind := r.behind != nil && r.plan.reportsLeftBehind()
 	if subject, ok := blame.From(r.behind); ok {
 		r.recordSubject(Class{Live, leftBehind}, subject)
 	}
 	_, due := r.livenessDeadline()
 	if _, ends := r.plan.limits().AfterFaults(r.Faults); !ends {
-		if r.behind != nil && !r.isExcusedAtEnd() {
+		if isBehind && !r.isExcusedAtEnd() {
 			r.excuse(slowness{class: Class{Live, leftBehind}, text: r.behind.Error(), until: r.Length})
 		}
 		return
@@ -155,7 +165,7 @@ func (r *Result) checkServers() {
 	if r.membershipStuck != "" {
 		r.violate(Class{Judge: Live, Invariant: administratorCheck}, r.membershipStuck)
 	}
-	if r.behind != nil {
+	if isBehind {
 		r.violate(Class{Judge: Live, Invariant: leftBehind}, r.behind.Error())
 	}
 }

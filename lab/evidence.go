@@ -409,7 +409,7 @@ func (r *Result) skippedChecks(hasWrites bool) (notes []string) {
 	}
 	isCluster := p.Servers+p.Spares > 1
 	mustRecover := isCluster && p.mustRespond && p.checksServers && !p.SafetyOnly
-	mustCatchUp := mustRecover && !g.MayForget
+	mustCatchUp := mustRecover && !g.MayForget && p.reportsLeftBehind()
 	const members = "Implement Leads, and set Status.Members."
 	for _, c := range []struct {
 		skipped   bool

@@ -262,7 +262,7 @@ func (r *Result) facts(story narrator.Story) []string {
 	if r.Failure.Judge == Live && story.Logs == "" && !r.followsMessages() {
 		all = append(all, fmt.Sprintf("Server states at %.3f s:\n%s", r.Length.Seconds(), indent(strings.Join(r.States, "\n"))))
 	}
-	return append(all, r.plan.describeProbes(), r.adviseOnLinks(), r.adviseOnMethods(story), r.adviseOnCheck(story))
+	return append(all, r.plan.describeProbes(), r.describeAssumption(), r.adviseOnLinks(), r.adviseOnMethods(story), r.adviseOnCheck(story))
 }
 
 // adviseOnCheck returns a hint for a queue's Check that names no message, and "" for any other failure.
@@ -338,6 +338,31 @@ func lastLines(lines []string) []string {
 
 func indent(text string) string { return "  " + strings.ReplaceAll(text, "\n", "\n  ") }
 
+// describeAssumption states the assumption under which a user's protocol failed a liveness check. It
+// returns "" for other protocols and failures.
+func (r *Result) describeAssumption() string {
+	service := r.plan.service()
+	if r.Failure.Judge != Live || r.Protocol.isBuiltIn() || service.NeedsUnknown || r.driverServers {
+		return ""
+	}
+	servers := "any majority of its servers"
+	switch {
+	case service.Needed == service.Servers/2+1:
+	case service.Needed == service.Servers:
+		servers = "all of its servers"
+	default:
+		servers = fmt.Sprintf("any %d of its %d servers", service.Needed, service.Servers)
+	}
+	assumption := "your protocol makes progress with " + servers
+	if r.Failure.Invariant == leftBehind {
+		assumption = "every healthy server keeps applying commands"
+	}
+	if service.NeedsAllLinks {
+		assumption += ", once every link works"
+	}
+	return "The test assumes that " + assumption + ". To change this, see go doc quorumlab/lab Guarantees."
+}
+
 // adviseOnLinks returns a hint that names Guarantees.NeedsAllLinks if a user's protocol has a
 // liveness failure that depends on a broken link. Otherwise, it returns "".
 func (r *Result) adviseOnLinks() string {
@@ -355,7 +380,8 @@ func (r *Result) adviseOnLinks() string {
 func (r *Result) passesWithAllLinks() bool {
 	outage := r.Length
 	if r.Unanswered != nil {
-		outage = r.Unanswered.Called
+		// A link that was repaired before the deadline can only have triggered the failure.
+		outage = max(r.Unanswered.Called, r.missedDeadline)
 	}
 	i := slices.IndexFunc(r.periods, func(p sim.Period) bool { return p.Until >= outage })
 	if i < 0 || !r.periods[i].BrokenLink {

@@ -98,6 +98,7 @@ type Result struct {
 	// whether the consumer handlers caused a Check to fail; see isAboutHandlers
 	checkBlamesHandler bool
 	downtimes          []data.Band                    // periods in which consumers were down; see downtimeRecorder
+	missedDeadline     time.Duration                  // time from which Unanswered needed a response
 	uncheckedQueue     string                         // why the queue's history has no verdict, if known
 	queueRequests      []mqjudge.Asked                // the requests from which queueHistory is built
 	updates            *observedUpdates               // nil unless the model was derived from the state machine

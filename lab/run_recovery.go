@@ -166,6 +166,7 @@ func (s *simulation) simulateStandstill(r *Result) {
 	headline, states, _ := strings.Cut(r.slow.text, "\n")
 	r.TooSlow = ""
 	r.Unanswered = r.slow.unanswered
+	r.missedDeadline = r.slow.deadline
 	text := fmt.Sprintf("%s. The service is not merely slow: it was still stalled after %v without load\n%s", headline, w.waited(), states)
 	r.fail(r.slow.class, strings.TrimSpace(text))
 }

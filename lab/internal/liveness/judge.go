@@ -26,6 +26,7 @@ type Finding struct {
 type Outage struct {
 	Text      string
 	Operation *workload.Operation // operation that demonstrates the outage, or nil
+	Deadline  time.Duration       // time from which Operation needed a response; zero if it always did
 	Until     time.Duration       // end of the period in which the outage was observed
 	MayBeSlow bool                // a correct service could be this slow, so a longer run must confirm the outage
 }
@@ -38,6 +39,9 @@ func (r *Run) Judge() Finding {
 	case r.OwnClients: // the workload's driver decides whether its clients have finished
 	case due:
 		f.Overdue = r.pendingFrom(from)
+		if f.Overdue != nil {
+			f.Overdue.Deadline = from
+		}
 	case r.IsPrograms:
 		f.Overdue = r.pendingWithoutLostServers()
 	}

@@ -58,6 +58,7 @@ func (r *Run) pendingIn(p sim.Period) *Outage {
 	}
 	const text = "an operation issued at %v did not succeed, nor did any later %s up to %v, although %s had been healthy since %v"
 	outage := r.outage(o, text, o.Called, kind, p.Until, sim.Machines(Core(p)...), p.From)
+	outage.Deadline = from
 	outage.Until = p.Until
 	outage.MayBeSlow = r.mayBeSlowIn(p)
 	return outage
