@@ -346,7 +346,12 @@ func (r *Result) describeAssumption() string {
 		return ""
 	}
 	servers := "any majority of its servers"
+	// With MaxDown, servers restart before the final deadline, so that deadline does not test a quorum.
+	restartsServers := r.Protocol.Promises().MostDown(service.Servers) < service.Servers
+	lacksServer := func(p sim.Period) bool { return p.Until > r.missedDeadline && len(p.Healthy) < service.Servers }
 	switch {
+	case restartsServers && !slices.ContainsFunc(r.periods, lacksServer):
+		servers = "all of its servers"
 	case service.Needed == service.Servers/2+1:
 	case service.Needed == service.Servers:
 		servers = "all of its servers"
