@@ -168,6 +168,22 @@ func (r Replay) Run(base Scenario, p Protocol) *Result {
 	return result
 }
 
+// DescribeRerun exists for Quorumlab's commands. It returns a phrase that states how result, a run of
+// the replay, compares with the recorded outcome, and reports whether they differ. The phrase is
+// empty if the replay records no outcome.
+func (r Replay) DescribeRerun(result *Result) (how string, differs bool) {
+	const changed = "the code under test or the file has changed"
+	switch now := r.ended(result); {
+	case r.Failure == (Class{}) && r.Fingerprint == "":
+		return "", false
+	case now.Failure != r.Failure:
+		return fmt.Sprintf("differently: %s. Recorded failure: %v. Current failure: %v", changed, r.Failure, now.Failure), true
+	case now.Fingerprint != r.Fingerprint:
+		return "with the same result, but different events: " + changed, true
+	}
+	return "as in the file", false
+}
+
 // Mirror repeats a run inside the process of the programs under test, using an identical simulated
 // world but no checks. The base argument is the test's scenario, and the receiver must be the
 // replay that was passed to [Protocol.Programs].

@@ -147,9 +147,16 @@ func (r *Result) Slides() []Artifact { return r.slides }
 // For a shrunk run, that is the original seed, although shrinking may have switched to another.
 func (r *Result) ReportedSeed() (seed uint64, shrunk bool) {
 	if r.shrunkFrom != nil {
-		return r.shrunkFrom.Seed, true
+		return r.shrunkFrom.Seed, r.isReducedFrom(r.shrunkFrom)
 	}
 	return r.Seed, false
+}
+
+// isReducedFrom reports whether shrinking removed anything from the original run. Removing a fault
+// or a server that did nothing may leave the events unchanged.
+func (r *Result) isReducedFrom(original *Result) bool {
+	hasFewerServers := r.plan.Servers+r.plan.Spares < original.plan.Servers+original.plan.Spares
+	return hasFewerServers || len(r.Faults) < len(original.Faults) || r.Fingerprint != original.Fingerprint
 }
 
 // sequenceDiagram returns the files of a sequence diagram with one panel for each run. It repeats

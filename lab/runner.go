@@ -103,7 +103,8 @@ import (
 //     failed. A tenth of the time is spent exploring small clusters. The test fails immediately if
 //     the go test timeout would expire first, so add -timeout 0.
 //   - -schedule FILE injects the faults listed in FILE or, if FILE is a replay file, replays its
-//     run. You can pass the replay's JSON instead of a file name.
+//     run and notes any difference from the recording. You can pass the replay's JSON instead of a
+//     file name.
 //   - -results FILE appends a summary of each seed to FILE, for use with quorumlab merge.
 //   - -shrink=false reports a failure without shrinking it.
 //
@@ -164,11 +165,15 @@ func Test(t *testing.T, s Scenario) {
 		t.Run(p.Name, func(t *testing.T) {
 			t.Helper()
 			part.Start(t)
+			var skippedSizes []string
 			if variesSize && replay == nil {
-				test.scenario = s.withLargerClusters(t, test.protocol)
+				test.scenario, skippedSizes = s.withLargerClusters(test.protocol)
 			}
 			tested = append(tested, &test.findings)
 			test.run(t, seeds, wantsMore)
+			for _, note := range skippedSizes { // these may quote a violation, so they follow any finding about the machine
+				t.Log(note)
+			}
 		})
 		if test.drawn.Result != nil && test.drawn.Result.Seed == seeds[0] {
 			firstRuns = append(firstRuns, test.drawn)
@@ -190,6 +195,7 @@ type protocolTest struct {
 	scenario Scenario
 	protocol Protocol
 	replay   *Replay // run specified by -schedule, or nil
+	replayed *Result // the replay's result, once it has run
 	root     string  // name of the user's test
 	group    string  // name of the subtest that contains the seeds
 	handlers *handlerWatch
@@ -265,10 +271,11 @@ func (pt *protocolTest) run(t *testing.T, seeds []uint64, wantsMore bool) {
 	pt.save(t, s, p)
 	if pt.search != nil {
 		pt.reportSearch(t)
-		return
+	} else {
+		pt.logEarlierFailures(t, pt.root, s, p)
+		pt.report(t)
 	}
-	pt.logEarlierFailures(t, pt.root, s, p)
-	pt.report(t)
+	pt.logReplay(t)
 }
 
 // failOnPanic converts a panic in user code into a test failure, so that the panic doesn't abort

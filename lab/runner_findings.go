@@ -98,8 +98,7 @@ func (f *findings) add(r *Result) {
 	for mark, n := range r.Marks {
 		f.marks[mark] += n
 	}
-	searchGaveUp := r.Report.Judge == linearizability.JudgePorcupine && r.Report.Verdict == linearizability.VerdictUnknown
-	if searchGaveUp {
+	if r.searchGaveUp {
 		f.flooded.Add(1)
 	}
 	if r.Verdict == linearizability.VerdictViolation {
@@ -224,11 +223,7 @@ func (f *findings) logEarlierFailures(t *testing.T, test string, s Scenario, p P
 		if o.Clean == 0 && len(f.failures) > 0 { // a different failure may be masking this one
 			continue
 		}
-		if testing.Verbose() || t.Failed() {
-			t.Log(o.Progress())
-		} else { // without -v, go test hides the logs of passing tests
-			fmt.Printf("%s: %s\n", t.Name(), o.Progress())
-		}
+		logEvenIfPassing(t, o.Progress())
 	}
 }
 

@@ -321,3 +321,33 @@ func TestSubtestsOfASingleSeed(t *testing.T) {
 		assert.NotContains(t, runChild(t, "-test.skip="+failing+seed), "never holds")
 	}
 }
+
+func TestReplayThatRunsDifferentlyIsNoted(t *testing.T) {
+	s := quickScenario()
+	if subprocess.IsChild() {
+		Test(t, s)
+		return
+	}
+	same := Run(s, Raft, 1).Freeze()
+	otherEvents, fixed := same, same
+	otherEvents.Fingerprint = "0123456789abcdef"
+	fixed.Failure = Class{Outside, linearizable}
+	assert.Regexp(t, `(?s)The replay ran with the same result, but different events.*\nPASS`, runChild(t, "-schedule", oneLine(otherEvents)))
+	assert.Regexp(t, `(?s)The replay ran differently.*Linearizability.*\nPASS`, runChild(t, "-schedule", oneLine(fixed), "-test.v=false"))
+	out := runChild(t, "-schedule", oneLine(same))
+	assert.Contains(t, out, "\nPASS")
+	assert.NotContains(t, out, "The replay ran")
+}
+
+func TestUnchangedRunIsNotCalledShrunk(t *testing.T) {
+	testflags.OnlySlow(t)
+	if subprocess.IsChild() {
+		s := quickScenario().WithFaults(sim.Schedule{sim.Pause{Span: sim.Between(400*time.Millisecond, 600*time.Millisecond), Target: "S1"}})
+		s.Expect = []Expectation{Check("never holds", func(t *CheckT, _ *Result) { t.Errorf("planted") })}
+		Test(t, s.WithSeeds(1))
+		return
+	}
+	out := runChild(t)
+	assert.Contains(t, out, "In seed 1:")
+	assert.NotContains(t, out, "shrunk")
+}

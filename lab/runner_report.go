@@ -144,10 +144,14 @@ func (pt *protocolTest) explain(t *testing.T, s Scenario) (a account, original, 
 	}
 	shown.shrunkFrom = original
 	a = shown.accountIn(pt.style())
-	a.where = pt.introduce(original, describeSize(shown))
+	size, run := "", "this run"
+	if shown.isReducedFrom(original) {
+		size, run = describeSize(shown), "the shrunk run"
+	}
+	a.where = pt.introduce(original, size)
 	controlIsInformative := small.Control != "" && pt.hasInformativeControl(shown)
 	if small.Control == withoutBug || controlIsInformative {
-		a.facts = append(a.facts, describeControl(small.Control, small.Passes, "the shrunk run"))
+		a.facts = append(a.facts, describeControl(small.Control, small.Passes, run))
 	}
 	return a, original, shown, nil
 }
@@ -254,6 +258,30 @@ func (pt *protocolTest) compareWithControl(s Scenario, r *Result) []string {
 		return nil
 	}
 	return []string{describeControl(control.name, passes, fmt.Sprintf("seed %d with the same faults", r.Seed))}
+}
+
+// logReplay states whether the replay ran differently from its recording, in which case it may pass
+// although its bug remains.
+func (pt *protocolTest) logReplay(t *testing.T) {
+	t.Helper()
+	if pt.replayed == nil {
+		return
+	}
+	if how, differs := pt.replay.DescribeRerun(pt.replayed); differs {
+		note := visible("note: The replay ran " + how + ".")
+		resultpage.For(t).Report(resultpage.Passed, note)
+		logEvenIfPassing(t, note)
+	}
+}
+
+// logEvenIfPassing is like t.Log, but also prints the text if go test would hide the log.
+func logEvenIfPassing(t *testing.T, text string) {
+	t.Helper()
+	if testing.Verbose() || t.Failed() {
+		t.Log(text)
+	} else {
+		fmt.Printf("%s: %s\n", t.Name(), text)
+	}
 }
 
 // compareSettings returns a warning if the replay's settings differ from the test's current

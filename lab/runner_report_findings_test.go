@@ -129,7 +129,7 @@ func TestCompletedRefuses(t *testing.T) {
 	for want, s := range map[string]Scenario{
 		"no Server":  {Protocols: []Protocol{{Name: "empty"}}},
 		"no Client":  {Server: server, Workload: without(func(w *Workload) { w.Client = nil })},
-		"no Model":   {Server: server, Workload: without(func(w *Workload) { w.Model = linearizability.Model{} })},
+		"no Model":   {Server: server, Workload: without(func(w *Workload) { w.Model, w.Machine = linearizability.Model{}, nil })},
 		"no Machine": {Protocols: []Protocol{Raft}, Workload: without(func(w *Workload) { w.Machine = nil })},
 		"Spares":     {Server: server, Spares: 1},
 		"World":      {Server: server, World: localNetwork()},
@@ -195,6 +195,15 @@ func TestEnoughFailures(t *testing.T) {
 	for range reportedSeeds {
 		assert.False(t, f.floodedOften())
 		add(linearizability.VerdictViolation, floodMessages+1)
+	}
+	assert.True(t, f.floodedOften())
+}
+
+func TestUndecidedSearchesEndTheTest(t *testing.T) {
+	var f findings
+	for range reportedSeeds {
+		assert.False(t, f.floodedOften())
+		f.add(&Result{searchGaveUp: true})
 	}
 	assert.True(t, f.floodedOften())
 }

@@ -180,6 +180,9 @@ func (pt *protocolTest) runSeed(among series, seed uint64) (o seedOutcome) {
 		return seedOutcome{problems: []error{err}}
 	}
 	o.result = r
+	if pt.replay != nil { // a replay is the only seed
+		pt.replayed = r
+	}
 	switch {
 	case r.failsOnlyTolerated():
 	case r.Verdict == linearizability.VerdictUnknown:
@@ -399,28 +402,25 @@ func (s Scenario) leavesSizeOpen() bool {
 }
 
 // withLargerClusters returns a copy of the swarm scenario that also uses each size in largerSizes
-// that protocol p supports. It logs a note for each size that it skips.
-func (s Scenario) withLargerClusters(t testing.TB, p Protocol) Scenario {
-	t.Helper()
+// that protocol p supports. It also returns a note for each size that it skips.
+func (s Scenario) withLargerClusters(p Protocol) (_ Scenario, notes []string) {
 	if s.swarm == nil || p.fixed || p.Scenario != "" || p.Programs != nil {
-		return s
+		return s, nil
 	}
 	if s.draft(1).validateShortcuts(p) != nil {
-		return s // the test reports this error, which no cluster size causes
+		return s, nil // the test reports this error, which no cluster size causes
 	}
 	var sizes []int
 	for _, size := range largerSizes {
 		if err := s.trySize(p, size); err != nil {
 			reason, _, _ := strings.Cut(err.Error(), "\n")
-			t.Cleanup(func() { // a finding about the state machine must precede the violations that it causes
-				t.Helper()
-				t.Logf("note: Skipping runs with %d servers, because that cluster size fails even without faults: %s", size, reason)
-			})
+			const format = "note: Skipping runs with %d servers, because that cluster size fails even without faults: %s"
+			notes = append(notes, fmt.Sprintf(format, size, reason))
 			continue
 		}
 		sizes = append(sizes, size)
 	}
-	return s.withSizes(sizes)
+	return s.withSizes(sizes), notes
 }
 
 // withSizes returns a copy of the swarm scenario in which some seeds use the given cluster sizes.

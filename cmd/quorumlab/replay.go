@@ -104,13 +104,14 @@ func (f *replayFlags) run(c *cobra.Command, path string) error {
 	if summary.Artifacts, err = f.write(c, r); err != nil {
 		return err
 	}
+	replayed, _ := replay.DescribeRerun(r)
 	if f.json {
 		err = json.NewEncoder(c.OutOrStdout()).Encode(struct {
 			lab.Summary
 			Replayed string `json:"replayed,omitempty"`
-		}{summary, describeReplay(replay, r)})
-	} else if err = printRun(c.OutOrStdout(), r, summary, f.dir, f.details); err == nil && describeReplay(replay, r) != "" {
-		_, err = fmt.Fprintf(c.OutOrStdout(), "  replayed        %s\n", describeReplay(replay, r))
+		}{summary, replayed})
+	} else if err = printRun(c.OutOrStdout(), r, summary, f.dir, f.details); err == nil && replayed != "" {
+		_, err = fmt.Fprintf(c.OutOrStdout(), "  replayed        %s\n", replayed)
 	}
 	return errors.Join(err, exitWith(r.Verdict))
 }
@@ -124,20 +125,4 @@ func readReplay(path string) (f lab.Replay, s lab.Scenario, p lab.Protocol, err 
 		return f, s, p, fmt.Errorf("%s: %w", path, err)
 	}
 	return f, hunt.WithControl(s.Replayed(path), plantedBug), p, nil
-}
-
-// describeReplay describes whether the replayed run matches the outcome recorded in the file, or
-// returns "" if the file records no outcome. Runs are deterministic, so a mismatch means that the
-// program or the file has changed.
-func describeReplay(f lab.Replay, r *lab.Result) string {
-	const changed = "the code under test or the file has changed"
-	switch {
-	case f.Failure == (lab.Class{}) && f.Fingerprint == "":
-		return ""
-	case r.Failure != f.Failure:
-		return fmt.Sprintf("differently: %s. Recorded failure: %v. Current failure: %v", changed, f.Failure, r.Failure)
-	case r.Summary().Fingerprint != f.Fingerprint:
-		return fmt.Sprintf("with the same result, but different events: %s", changed)
-	}
-	return "as in the file"
 }
