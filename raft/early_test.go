@@ -167,8 +167,9 @@ func TestOnlyMissingEntriesAreResent(t *testing.T) {
 		leader.request(1, i+1)
 	}
 	leader.take()
-	resent := func(prev, lastMissing Index) (indexes []Index) {
-		leader.receive(2, AppendEntriesReply{Term: 1, PrevLogIndex: prev, ConflictIndex: 2, LastMissing: lastMissing})
+	original := leader.reads.round
+	resent := func(round uint64, prev, lastMissing Index) (indexes []Index) {
+		leader.receive(2, AppendEntriesReply{Term: 1, Round: round, PrevLogIndex: prev, ConflictIndex: 2, LastMissing: lastMissing})
 		for _, e := range leader.take() {
 			m := e.message.(AppendEntries)
 			for i := range Index(len(m.Entries)) {
@@ -178,11 +179,11 @@ func TestOnlyMissingEntriesAreResent(t *testing.T) {
 		require.Equal(t, Index(1), leader.peer(2).matchIndex, "a rejection acknowledges nothing")
 		return indexes
 	}
-	require.Equal(t, []Index{2, 3}, resent(4, 3))
-	require.Empty(t, resent(5, 3), "the retransmission is in flight")
-	require.Equal(t, []Index{6, 7}, resent(7, 7), "another gap")
-	require.Equal(t, []Index{2, 3}, resent(10, 3), "the retransmission was lost")
-	require.Len(t, resent(10, 0), 9, "a follower that does not buffer, or runs an older release")
+	require.Equal(t, []Index{2, 3}, resent(original, 4, 3))
+	require.Empty(t, resent(original, 5, 3), "the retransmission is in flight")
+	require.Equal(t, []Index{6, 7}, resent(original, 7, 7), "another gap")
+	require.Equal(t, []Index{2, 3}, resent(leader.reads.round, 10, 3), "the retransmission was lost")
+	require.Len(t, resent(leader.reads.round, 10, 0), 9, "a follower that does not buffer, or runs an older release")
 }
 
 func TestCommittedEntriesAreNotRequestedAgain(t *testing.T) {

@@ -108,6 +108,9 @@ func (s *Server) beginReads() bool {
 // beginRound increments the round number that every subsequent AppendEntries carries. Once a
 // majority has echoed the number, the server knows that it was still the leader when the round
 // began.
+//
+// It is safe to begin a round at any time, even without sending it to every peer. No earlier message
+// carries the new number, and an acknowledgement of the new round covers all earlier rounds.
 func (s *Server) beginRound() {
 	s.reads.round++
 	if s.config.Reads == ReadLease {
