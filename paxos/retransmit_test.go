@@ -21,9 +21,9 @@ func TestWhenAGapIsReported(t *testing.T) {
 	l.clock += l.config.HeartbeatInterval
 	accept(6)
 	l.expect("3 Missing(1.3 2)", "3 Missing(1.3 4)", "3 Accepted(1.3 6)")
-	l.clock += l.config.HeartbeatInterval / 4
+	l.clock += l.config.HeartbeatInterval / 10
 	accept(6)
-	l.expect("3 Accepted(1.3 6)") // the retransmission may be in flight
+	l.expect("3 Accepted(1.3 6)") // a burst of messages causes only one report
 	l.clock += l.config.HeartbeatInterval / 2
 	accept(6)
 	l.expect("3 Missing(1.3 2)", "3 Missing(1.3 4)", "3 Accepted(1.3 6)")
@@ -31,6 +31,29 @@ func TestWhenAGapIsReported(t *testing.T) {
 	l.restart()
 	accept(7)
 	l.expect("3 Missing(1.3 2)", "3 Missing(1.3 4)", "3 Accepted(1.3 7)")
+}
+
+// The report or the retransmission may be lost, so the acceptor repeats the report as soon as a Raft
+// follower would, without waiting for another reordering window.
+func TestGapIsReportedUntilItIsFilled(t *testing.T) {
+	l := boot(t, 1, 3)
+	accept := func(slot Slot) {
+		l.sent = nil
+		l.clock += l.config.HeartbeatInterval/10 + 1
+		l.receive(3, Accept{Ballot: b(1, 3), First: slot, Requests: requests(7)})
+	}
+	accept(1)
+	accept(4)
+	l.clock += l.config.HeartbeatInterval
+	accept(5)
+	l.expect("3 Missing(1.3 2-3)", "3 Accepted(1.3 5)")
+	accept(6)
+	l.expect("3 Missing(1.3 2-3)", "3 Accepted(1.3 6)")
+	accept(3)
+	l.expect("3 Missing(1.3 2)", "3 Accepted(1.3 3)")
+	accept(2)
+	accept(7)
+	l.expect("3 Accepted(1.3 1-7)")
 }
 
 func TestGapIsReportedImmediatelyAfterALoss(t *testing.T) {
