@@ -1,11 +1,16 @@
 // Package reorder decides when a follower reports a gap in its log. Raft and Paxos share the rule, so
-// that it cannot cause a difference between them.
+// that their results remain comparable.
 //
 // A follower cannot tell a late message from a lost one. Reporting every gap would waste the leader's
 // time on a network that merely reorders messages, whereas waiting would delay every retransmission
 // on a lossy network. The follower therefore reports gaps immediately if it has recently lost a
 // message, and otherwise allows a short time for reordering. TCP adapts its reordering window for the
 // same reason (RFC 8985).
+//
+// The window is a fixed fraction of the heartbeat interval. With fast heartbeats, jitter is therefore
+// mistaken for loss, and the needless retransmissions can overload a busy CPU or link. We accept that
+// cost, because a window that adapts to the measured delay recovers more slowly from real losses,
+// and can double the tail latency on a lossy WAN.
 package reorder
 
 import "time"

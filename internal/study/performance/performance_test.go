@@ -26,12 +26,30 @@ const (
 	limited     = largeWrites + "faults=bandwidth,start=0s,bytesPerSecond=500000;"
 	lagAndCrash = "crash,start=3s,target=S1;partition,start=500ms,end=3s,side=S3"
 
+	heavyLoss = "filter,start=0s,from=all,to=all,drop=0.2"
+
 	// warmUp excludes the requests that wait for the first election.
 	warmUp = time.Second
 )
 
 // benchmark is a row of the table. Its settings override the defaults.
 type benchmark struct{ name, settings string }
+
+// In these cases, the tail latency depends on retransmission rather than on client timeouts. After
+// S2 crashes, every commit needs S3, so clients wait until S3 has caught up.
+var (
+	lossyServers = benchmark{"20% loss between servers", "rate=300 faults=" + heavyLoss}
+
+	returningFollower = benchmark{
+		"follower returns, limited link, quorum reads",
+		"leader=S1 duration=6s rate=500 latency=20ms reads=quorum read-share=0.95 value-size=1024 " +
+			"faults=bandwidth,start=0s,bytesPerSecond=1000000;crash,start=1s,end=3s,target=S3;crash,start=3300ms,target=S2",
+	}
+	wipedFollower = benchmark{
+		"follower wiped, busy leader",
+		"leader=S1 rate=500 latency=5ms faults=wipe,start=1s,end=1100ms,target=S3;crash,start=3s,target=S2",
+	}
+)
 
 var steady = []benchmark{
 	// Latency and jitter.
@@ -76,12 +94,18 @@ var steady = []benchmark{
 	{"WAN, 20% loss", "loss=0.2 latency=20ms"},
 	{"CPU, jitter, 1% loss", "loss=0.01 cpu=500us rate=450 batching=off latency=lognormal(10ms,0.3)"},
 	{"5% loss between servers", "latency=5ms faults=filter,start=0s,from=all,to=all,drop=0.05"},
+	lossyServers,
 	{"2% loss, follower down", "latency=5ms leader=S1 faults=filter,start=0s,from=all,to=all,drop=0.02;crash,start=500ms,target=S3"},
 
 	// Message loss and limited bandwidth.
 	{"half-full link, jitter, 1% loss", halfFull + "loss=0.01 latency=normal(40ms,4ms)"},
 	{"half-full link, 5% loss", halfFull + "loss=0.05 latency=10ms"},
+	{"half-full link, 20% loss between servers", strings.TrimSpace(halfFull) + ";" + heavyLoss},
 	{"busy link, 1% loss", busy + "loss=0.01 latency=5ms"},
+
+	// Catch-up.
+	returningFollower,
+	wipedFollower,
 }
 
 var failovers = []benchmark{
@@ -122,6 +146,19 @@ func TestPerformance(t *testing.T) {
 	golden.Check(t, "performance", table)
 }
 
+// Unlike the table, this limit cannot be changed by accident with -update.
+func TestRetransmissionFavoursNeitherProtocol(t *testing.T) {
+	testflags.OnlySlow(t)
+	const seeds, maxRatio = 10, 1.5
+	for _, b := range []benchmark{lossyServers, returningFollower, wipedFollower} {
+		t.Run(b.name, func(t *testing.T) {
+			raft := b.measure(t, lab.Raft, seeds).percentileMs(99)
+			paxos := b.measure(t, lab.Paxos, seeds).percentileMs(99)
+			require.Less(t, max(raft, paxos), maxRatio*min(raft, paxos), "p99: Raft %.1f ms, Paxos %.1f ms", raft, paxos)
+		})
+	}
+}
+
 // totals contains the measurements of all seeds.
 type totals struct {
 	latenciesMs []float64 // sorted; infinite for a request without a response
@@ -154,5 +191,9 @@ func (b benchmark) measure(t *testing.T, p lab.Protocol, seeds int) (sum totals)
 }
 
 func (m totals) percentile(percent int) string {
-	return fmt.Sprintf("%.1f", m.latenciesMs[len(m.latenciesMs)*percent/100])
+	return fmt.Sprintf("%.1f", m.percentileMs(percent))
+}
+
+func (m totals) percentileMs(percent int) float64 {
+	return m.latenciesMs[len(m.latenciesMs)*percent/100]
 }
