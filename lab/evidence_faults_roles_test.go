@@ -160,8 +160,9 @@ func TestClientsOutlastTheExpectedLimit(t *testing.T) {
 	assert.Contains(t, lab.Run(s, lab.Raft, 1).Violation, "expected responses within 2.5 s")
 }
 
+// The leader can repair a wiped follower that has not voted, so the test wipes all followers.
 func TestWipeIsBeyondThePromises(t *testing.T) {
-	s := lab.Scenario{Schedule: sim.Schedule{sim.Wipe{Span: sim.Between(second, 2*second), Target: sim.Follower}}}
+	s := lab.Scenario{Schedule: sim.Schedule{sim.Wipe{Span: sim.Between(second, 2*second), Target: sim.Followers}}}
 	assert.Regexp(t, "^.* is outside the protocol's fault model", lab.Run(s, lab.Raft, 1).Violation)
 }
 
