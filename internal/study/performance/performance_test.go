@@ -100,7 +100,7 @@ var steady = []benchmark{
 	// Message loss and limited bandwidth.
 	{"half-full link, jitter, 1% loss", halfFull + "loss=0.01 latency=normal(40ms,4ms)"},
 	{"half-full link, 5% loss", halfFull + "loss=0.05 latency=10ms"},
-	{"half-full link, 20% loss between servers", strings.TrimSpace(halfFull) + ";" + heavyLoss},
+	{"half-full link, 20% loss between servers", "duration=10s " + strings.TrimSpace(halfFull) + ";" + heavyLoss},
 	{"busy link, 1% loss", busy + "loss=0.01 latency=5ms"},
 
 	// Catch-up.
@@ -120,6 +120,7 @@ var failovers = []benchmark{
 
 const heading = `Virtual times in ms, for the requests after the first second of all seeds together.
 The outage is the mean of each run's longest response gap, and kB is the mean traffic of a run.
+A percentile is +Inf if it falls among the requests that received no response.
 To regenerate: QUORUMLAB_SLOW=1 go test ./internal/study/performance -update
 
 `
