@@ -259,13 +259,13 @@ func TestUndecidedProbesLeaveANote(t *testing.T) {
 }
 
 // divergeAfterSnapshot makes S3 restore a snapshot in which a seat that it has booked is free.
-func divergeAfterSnapshot(_ *testing.T, cluster *Script) {
+func divergeAfterSnapshot(cluster *Script, filler string) {
 	cluster.Do([]byte("book a"))
 	cluster.Wait(time.Second)
 	cluster.Cut("S3")
 	cluster.Do([]byte("free a"))
-	for range 25 {
-		cluster.Do([]byte("book b"))
+	for range 45 {
+		cluster.Do([]byte(filler))
 	}
 	cluster.Heal()
 	cluster.Wait(time.Second)
@@ -276,7 +276,11 @@ func divergeAfterSnapshot(_ *testing.T, cluster *Script) {
 func TestReplicasOfACustomMachineMustAgree(t *testing.T) {
 	for bug, want := range map[string]string{"": "", "merges": ReplicasAgree} {
 		s := Scenario{Workload: seatingWorkload(bug, false), Set: map[string]string{"leader": "S1", "snapshot-every": "20"}, WantViolation: want}
-		t.Run(bug, func(t *testing.T) { s.RunScript(t, divergeAfterSnapshot) })
+		for _, filler := range []string{"book b", "free b"} { // with the second, successive snapshots are equal
+			t.Run(bug+" "+filler, func(t *testing.T) {
+				s.RunScript(t, func(_ *testing.T, cluster *Script) { divergeAfterSnapshot(cluster, filler) })
+			})
+		}
 	}
 }
 

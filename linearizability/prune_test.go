@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -107,12 +108,23 @@ func TestPruningMatchesPlainPorcupine(t *testing.T) {
 			if want == VerdictViolation {
 				violations++
 			}
-			if _, omitted := m.withoutEnclosingReads(h); omitted != nil {
+			if rest, omitted := m.withoutEnclosingReads(h); omitted != nil {
+				requireEachEnclosesOne(t, h, rest)
 				shortened++
 			}
 		}
 		require.Greater(t, violations, count()/10)
 		require.Greater(t, shortened, count()/10)
+	}
+}
+
+// requireEachEnclosesOne checks the premise of the rule for reads, because a small error in it rarely changes a verdict.
+func requireEachEnclosesOne(t *testing.T, h, rest History) {
+	for _, outer := range h {
+		isEnclosed := func(op Operation) bool {
+			return op.Input == outer.Input && op.Output == outer.Output && outer.Call <= op.Call && op.Return <= outer.Return
+		}
+		require.True(t, slices.ContainsFunc(rest, isEnclosed), "%v", h)
 	}
 }
 

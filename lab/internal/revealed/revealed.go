@@ -31,10 +31,10 @@ type Checker struct {
 	Ignores func(*node.Violation) bool
 
 	world     faulty
-	mayForget bool                // servers may lose data even without a disk fault
-	reads     map[string]bool     // read-only commands
-	next      map[uint64]step     // next command, keyed by the hash of the preceding history
-	saved     map[uint64]position // position of each snapshot, keyed by its content hash
+	mayForget bool                  // servers may lose data even without a disk fault
+	reads     map[string]bool       // read-only commands
+	next      map[uint64]step       // next command, keyed by the hash of the preceding history
+	saved     map[uint64][]position // possible positions of each snapshot, keyed by its content hash
 	leaders   map[uint64]node.ID
 	differs   *[2]step // conflicting steps, reported when the current handler call ends
 	describe  func(command []byte) string
@@ -75,6 +75,10 @@ type position struct {
 	writes  int    // number of writes applied
 }
 
+func (p position) after(command, result []byte) position {
+	return position{rsm.HashBytes(rsm.HashBytes(p.history, command), result), p.writes + 1}
+}
+
 // faulty is the subset of sim.World that a Checker needs.
 type faulty interface {
 	Now() time.Duration
@@ -87,7 +91,7 @@ type faulty interface {
 func New(w faulty, reads map[string]bool, mayForget bool) *Checker {
 	return &Checker{
 		world: w, reads: reads, mayForget: mayForget,
-		next: make(map[uint64]step), saved: make(map[uint64]position), leaders: make(map[uint64]node.ID),
+		next: make(map[uint64]step), saved: make(map[uint64][]position), leaders: make(map[uint64]node.ID),
 	}
 }
 
@@ -207,19 +211,25 @@ type trackedMachine struct {
 	checker *Checker
 	replica *replicas.Replica
 	position
+	// candidates replaces position after the machine restores a state that occurred more than once.
+	candidates []position
 }
 
-// unknown is the history hash of a state machine that was restored from a snapshot whose history is
-// ambiguous or was never observed. Such a state machine's later commands are not compared.
+// unknown is the history hash of a state machine that was restored from a snapshot whose history
+// was never observed. Such a state machine's later commands are not compared.
 const unknown = 1
 
 // Apply implements rsm.StateMachine.
 func (m *trackedMachine) Apply(command []byte) []byte {
 	result := m.StateMachine.Apply(command)
-	if m.history == unknown || m.isRead(command) {
+	if m.candidates != nil {
+		m.narrowCandidates(command, result)
 		return result
 	}
-	reached := position{rsm.HashBytes(rsm.HashBytes(m.history, command), result), m.writes + 1}
+	if m.checker.skips(m.position, command) {
+		return result
+	}
+	reached := m.after(command, result)
 	switch other := m.checker.next[m.history]; {
 	case other.isDurable() && other.history == reached.history:
 	case other.history == reached.history:
@@ -227,22 +237,54 @@ func (m *trackedMachine) Apply(command []byte) []byte {
 		m.checker.next[m.history] = other
 	case other.isLost():
 		m.checker.next[m.history] = step{reached, string(command), string(result), []*replicas.Replica{m.replica}}
-	case m.checker.differs == nil:
-		m.checker.differs = &[2]step{other, {reached, string(command), string(result), []*replicas.Replica{m.replica}}}
-		m.checker.describe = describerOf(m.StateMachine)
+	default:
+		m.recordConflict(other, command, result)
 	}
 	m.position = reached
 	m.replica.Applied = max(m.replica.Applied, reached.writes)
 	return result
 }
 
-// isRead reports whether the comparison skips a command. A client may send the same command first as
-// a write and later as a read, so a replica that catches up follows the earlier classification.
-func (m *trackedMachine) isRead(command []byte) bool {
-	if !m.checker.reads[string(command)] {
+// recordConflict records that the machine's latest command or result differs from another replica's step.
+func (m *trackedMachine) recordConflict(other step, command, result []byte) {
+	if m.checker.differs == nil {
+		m.checker.differs = &[2]step{other, {command: string(command), result: string(result), by: []*replicas.Replica{m.replica}}}
+		m.checker.describe = describerOf(m.StateMachine)
+	}
+}
+
+// narrowCandidates advances the candidate positions that agree with the machine's latest command and
+// result. The true position is among the candidates, so the replicas have diverged if none agrees.
+func (m *trackedMachine) narrowCandidates(command, result []byte) {
+	var remaining []position
+	var conflict *step
+	for _, p := range m.candidates {
+		switch other, reached := m.checker.next[p.history], p.after(command, result); {
+		case m.checker.skips(p, command):
+			remaining = append(remaining, p)
+		case other.history == reached.history, other.isLost():
+			remaining = append(remaining, reached)
+		case other.command == string(command):
+			conflict = &other
+		}
+	}
+	if remaining == nil && conflict != nil {
+		m.recordConflict(*conflict, command, result)
+	}
+	m.candidates = remaining
+}
+
+// skips reports whether the comparison ignores a command that is applied at position p. A client may
+// send the same command first as a write and later as a read, so a replica that catches up follows
+// the earlier classification.
+func (c *Checker) skips(p position, command []byte) bool {
+	if p.history == unknown {
+		return true
+	}
+	if !c.reads[string(command)] {
 		return false
 	}
-	recorded := m.checker.next[m.history]
+	recorded := c.next[p.history]
 	return recorded.command != string(command) || recorded.isLost()
 }
 
@@ -255,20 +297,33 @@ func (m *trackedMachine) Snapshot() []byte {
 
 func (m *trackedMachine) save(content []byte) {
 	hash := rsm.HashBytes(0, content)
-	if before, known := m.checker.saved[hash]; known && before != m.position {
-		m.checker.saved[hash] = position{history: unknown}
-		return
+	positions := m.candidates
+	if positions == nil {
+		positions = []position{m.position}
 	}
-	m.checker.saved[hash] = m.position
+	for _, p := range positions {
+		if saved := m.checker.saved[hash]; len(saved) <= maxCandidates && !slices.Contains(saved, p) {
+			m.checker.saved[hash] = append(saved, p)
+		}
+	}
 }
+
+// maxCandidates limits the cost of comparing a replica whose state has occurred many times.
+const maxCandidates = 100
 
 // Restore implements rsm.StateMachine.
 func (m *trackedMachine) Restore(snapshot []byte) error {
-	err := m.StateMachine.Restore(snapshot)
-	if err == nil {
-		m.position = cmp.Or(m.checker.saved[rsm.HashBytes(0, snapshot)], position{history: unknown})
+	if err := m.StateMachine.Restore(snapshot); err != nil {
+		return err
 	}
-	return err
+	m.position, m.candidates = position{history: unknown}, nil
+	switch saved := m.checker.saved[rsm.HashBytes(0, snapshot)]; {
+	case len(saved) == 1:
+		m.position = saved[0]
+	case len(saved) <= maxCandidates:
+		m.candidates = saved
+	}
+	return nil
 }
 
 // piecewiseMachine is a trackedMachine that implements rsm.Piecewise.
