@@ -34,6 +34,7 @@ type clientRules struct {
 	// servers from their response time estimates. Leaders are also not required to report a term.
 	allowsSilence  bool
 	reusesSessions bool // whether a client reuses its session IDs after a crash
+	limitsProbes   bool // see client.admit
 	readsAtEnd     bool // whether the final reads are part of the run
 	// shufflesServers randomises the order in which clients try the servers. With a fixed order,
 	// results would depend on the location of the server numbered after the leader, and on whether
@@ -65,13 +66,16 @@ type clientOptions struct {
 	tries   int           // number of retries plus one; zero means unlimited
 }
 
-// closeDefaultLoop replaces the open-loop client among a test's default clients if the model needs a
-// search. During an outage, that client would start more requests than a search can order.
-func (d *draft) closeDefaultLoop() {
+// limitConcurrency adapts the clients that a test chooses to a model that needs a search. During an
+// outage, an open-loop client would start more requests than the search can order.
+func (d *draft) limitConcurrency() {
 	isNewTest := d.purpose == forTest && d.written.edits.replay == nil && d.legacy == legacyDefaults{}
-	hasDefaultLoad := d.defaultClients && !d.isSet("rate") && !d.isSet("clients")
 	needsSearch := d.Workload.Driver == nil && d.Workload.Model.Searched()
-	if isNewTest && hasDefaultLoad && needsSearch {
+	if !isNewTest || !needsSearch {
+		return
+	}
+	d.limitsProbes = true
+	if d.defaultClients && !d.isSet("rate") && !d.isSet("clients") {
 		d.Clients = slices.Repeat(d.Clients[:1], len(d.Clients))
 	}
 }

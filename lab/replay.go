@@ -58,6 +58,7 @@ type Replay struct {
 	tracksMembers   bool // see sim.World.TrackMembers; absent from files before release 0.8
 	strictOnly      bool // see endings.looseOnly; absent from files before release 0.9
 	fullChunks      bool // see options.WithFullChunks; absent from files before release 0.9
+	limitsProbes    bool // see client.admit; absent from files before release 0.11
 	abandons        bool // see channel.Offer; absent from files before release 0.9
 }
 
@@ -80,6 +81,7 @@ func (d *draft) follow(f *Replay) {
 	d.expectations = f.expectationsAmong(d.expectations)
 	d.readsAtEnd = f.finalReads
 	d.slowWorkLasts = !f.slowWorkEnds
+	d.limitsProbes = f.limitsProbes
 	d.reusesSessions = !f.newSessions
 	d.shufflesServers = f.shufflesServers
 }

@@ -46,6 +46,7 @@ func (r *Result) Freeze() Replay {
 		slowWorkEnds: p.endsSlowWork() && maySlowWork(r.Faults),
 	}
 	f.shufflesServers = p.shufflesServers
+	f.limitsProbes = p.limitsProbes
 	f.fullChunks = p.fullChunks
 	f.abandons = p.channels.Abandons && r.Messages != nil && p.hasAtMostOnceQueue()
 	f.wanted = p.wanted
@@ -236,6 +237,7 @@ type replayFile struct {
 	MayBeSlow    bool `json:"mayBeSlow,omitempty"`
 	SlowWorkEnds bool `json:"slowWorkEnds,omitempty"`
 	FinalReads   bool `json:"finalReads,omitempty"`
+	LimitsProbes bool `json:"limitsProbes,omitempty"`
 	NewSessions  bool `json:"newSessions,omitempty"`
 
 	ShufflesServers bool `json:"shufflesServers,omitempty"`
@@ -273,7 +275,8 @@ func (r Replay) MarshalJSON() ([]byte, error) {
 		Servers: r.Servers, Clients: []loadFile{}, Duration: sim.Duration(r.Duration), OutsideOnly: r.OutsideOnly, Only: r.Only,
 		Schedule: schedule, Fingerprint: r.Fingerprint, Branch: r.branch, Set: r.set, Switches: r.Switches,
 		SlowWorkEnds: r.slowWorkEnds, FinalReads: r.finalReads, NewSessions: r.newSessions, MayBeSlow: r.mayBeSlow,
-		Roles: choiceFilesOf(schedules.Choices(r.Schedule, r.choices)), Timeout: sim.Duration(r.timeout),
+		LimitsProbes: r.limitsProbes,
+		Roles:        choiceFilesOf(schedules.Choices(r.Schedule, r.choices)), Timeout: sim.Duration(r.timeout),
 		ShufflesServers: r.shufflesServers, TracksMembers: r.tracksMembers, FullChunks: r.fullChunks, StrictOnly: r.strictOnly,
 		Abandons: r.abandons,
 		Wanted:   r.wanted,
@@ -387,7 +390,8 @@ func parseReplay(source []byte) (f Replay, err error) {
 		Servers: file.Servers, Duration: time.Duration(file.Duration), Schedule: schedule, OutsideOnly: file.OutsideOnly, Only: file.Only,
 		Fingerprint: visible(file.Fingerprint), branch: file.Branch, set: file.Set, Switches: file.Switches,
 		slowWorkEnds: file.SlowWorkEnds, finalReads: file.FinalReads, newSessions: file.NewSessions, mayBeSlow: file.MayBeSlow,
-		timeout: time.Duration(file.Timeout), shufflesServers: file.ShufflesServers, tracksMembers: file.TracksMembers,
+		limitsProbes: file.LimitsProbes,
+		timeout:      time.Duration(file.Timeout), shufflesServers: file.ShufflesServers, tracksMembers: file.TracksMembers,
 		fullChunks: file.FullChunks, strictOnly: file.StrictOnly, wanted: file.Wanted, abandons: file.Abandons,
 	}
 	if file.Version == oldestReplayVersion {

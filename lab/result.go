@@ -99,6 +99,7 @@ type Result struct {
 	checkBlamesHandler bool
 	downtimes          []data.Band                    // periods in which consumers were down; see downtimeRecorder
 	missedDeadline     time.Duration                  // time from which Unanswered needed a response
+	reads              map[string]bool                // the commands that a client has marked as read-only
 	searchGaveUp       bool                           // whether the linearizability search reached its time or memory limit
 	uncheckedQueue     string                         // why the queue's history has no verdict, if known
 	queueRequests      []mqjudge.Asked                // the requests from which queueHistory is built

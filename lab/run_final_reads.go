@@ -101,7 +101,7 @@ func (s *simulation) explains(reads []Operation) bool {
 			ofKeys = append(ofKeys, o.Operation)
 		}
 	}
-	report, err := linearizability.Check(modelOf(s.plan.Workload, s.recorder.commands), ofKeys, historyTimeout)
+	report, err := linearizability.Check(modelOf(s.plan.Workload, s.recorder.reads), ofKeys, historyTimeout)
 	return err == nil && report.Verdict == linearizability.VerdictOK
 }
 

@@ -147,7 +147,7 @@ func seatingWorkload(bug string, withModel bool) Workload {
 	}
 	w := Workload{Machine: func() rsm.StateMachine { return newSeating(bug) }, Client: func() Operations { return next }}
 	if withModel {
-		w.Model = modelOf(seatingWorkload("", false), commandKinds{{Text: "count"}: true})
+		w.Model = modelOf(seatingWorkload("", false), map[string]bool{"count": true})
 	}
 	return w
 }
@@ -239,6 +239,26 @@ func TestOnlyATestsDefaultClientsBecomeClosedLoop(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestWorkloadWithoutReadsHasFewProbes(t *testing.T) {
+	s := seatingScenario("", false)
+	s.Workload.Client = func() Operations {
+		return func(_ *rand.Rand, n int) Invocation { return Invocation{Command: fmt.Append(nil, "free ", n)} }
+	}
+	s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(300*time.Millisecond, time.Second), Target: sim.All}}
+	s.purpose = forTest
+	planned, err := resolve(s, Raft, 1)
+	require.NoError(t, err)
+	probing := planned.withProbes().setUp()
+	require.NoError(t, probing.run())
+	r := probing.result()
+	probes := slices.DeleteFunc(slices.Clone(r.Operations), func(o Operation) bool { return o.Number < firstReadProbe })
+	require.Len(t, probes, planned.Servers)
+
+	saved, err := ReadReplay(strings.NewReader(oneLine(r.Freeze())))
+	require.NoError(t, err)
+	require.Equal(t, r.Fingerprint, saved.Run(s, Raft).Fingerprint)
 }
 
 func TestUndecidedProbesLeaveANote(t *testing.T) {
