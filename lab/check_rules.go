@@ -224,7 +224,8 @@ func entryDescriber(w Workload) func(node.LogEntry) string {
 type rawCommands struct{}
 
 func (rawCommands) DescribeCommand(command []byte) string {
-	return cmp.Or(plainText(string(command)), names.Truncate(strconv.Quote(string(command)), maxValueLength))
+	text := names.EncodeBinary(string(command))
+	return cmp.Or(plainText(text), plainText(strconv.Quote(text))) // a label must fit on one line
 }
 
 // logDescriber returns a describer for the commands in m's log, or nil if m cannot describe its

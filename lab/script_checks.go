@@ -169,7 +169,7 @@ func (s *Script) chooseModel(r *Result) bool {
 	updates := &observedUpdates{commands: make(map[string]bool)}
 	r.updates = updates
 	s.noteDerivedModel(r)
-	w.Model = machines.Specification{New: s.newMachine, Format: quotedCommand, Parse: unquotedCommand, Updated: updates.add}.Model()
+	w.Model = machines.Specification{New: s.newMachine, Quoted: true, Updated: updates.add}.Model()
 	return true
 }
 
@@ -191,14 +191,6 @@ func (s *Script) noteDerivedModel(r *Result) {
 
 // quotedCommand formats a command or response as a quoted string for histories and reports.
 func quotedCommand(b []byte) string { return strconv.Quote(string(b)) }
-
-func unquotedCommand(quoted string) []byte {
-	text, err := strconv.Unquote(quoted)
-	if err != nil {
-		panic(err) // unreachable, because quotedCommand produced the string
-	}
-	return []byte(text)
-}
 
 // finalTries is the minimum number of attempts for each final read. Fewer failed attempts would not
 // be convincing evidence of an outage.

@@ -1,9 +1,15 @@
 package linearizability
 
-import "fmt"
+import (
+	"fmt"
+	"unicode/utf8"
+
+	"quorumlab/internal/text/names"
+)
 
 // Command is the input type for custom models; see [Own]. Text holds the request, and the response
-// is a string.
+// is a string. A history contains binary data in the hexadecimal form binary(00ff), but the model
+// receives and returns the original bytes.
 type Command struct{ Text string }
 
 func (Command) op() string       { return "command" }
@@ -29,7 +35,7 @@ func Own[S comparable](
 ) Model {
 	var isRead func(Input) bool
 	if reads != nil {
-		isRead = func(in Input) bool { return reads(in.(Command).Text) }
+		isRead = func(in Input) bool { return reads(names.DecodeBinary(in.(Command).Text)) }
 	}
 	return Model{
 		name:        name,
@@ -37,7 +43,11 @@ func Own[S comparable](
 		isRead:      isRead,
 		initial:     initial,
 		apply: func(state any, in Input) (next, answer any) {
-			return apply(state.(S), in.(Command).Text)
+			after, response := apply(state.(S), names.DecodeBinary(in.(Command).Text))
+			if !utf8.ValidString(response) { // a report may suggest this response, so it must be valid in a history
+				response = names.EncodeBinary(response)
+			}
+			return after, response
 		},
 		accepts: func(op Operation) error {
 			if _, isCommand := op.Input.(Command); !isCommand {

@@ -97,3 +97,16 @@ func ExampleOwn() {
 	// Applying the operations in the order shown leaves the value 0, so none of the remaining operations can come next:
 	//   client 1: withdraw 5 returned "done" instead of "refused"
 }
+
+func TestOwnReceivesBinaryData(t *testing.T) {
+	previous := Own("previous", "", func(state, command string) (string, string) { return command[1:], state }, nil)
+	for response, want := range map[string]Verdict{"binary(01)": VerdictOK, "\x01": VerdictOK, "binary(02)": VerdictViolation} {
+		report, err := Check(previous, History{
+			done(0, 1, 2, Command{"binary(00ff)"}, ""),
+			done(0, 3, 4, Command{"binary(0001)"}, "binary(ff)"),
+			done(0, 5, 6, Command{"x"}, response),
+		}, 0)
+		require.NoError(t, err)
+		require.Equal(t, want, report.Verdict, "%q", response)
+	}
+}

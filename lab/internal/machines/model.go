@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
-	"strings"
-	"unicode/utf8"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/rsm"
@@ -17,9 +16,8 @@ import (
 // Specification describes a model that responds like a single copy of a state machine.
 type Specification struct {
 	New func() rsm.StateMachine
-	// Format converts a response to its text in the history, and Parse recovers a command from its text.
-	Format func(response []byte) string
-	Parse  func(command string) []byte
+	// Quoted specifies that the history contains commands and responses as Go string literals, as in a script.
+	Quoted bool
 	// IsRead, if non-nil, reports whether a command is read-only.
 	IsRead func(command string) bool
 	// Updated, if non-nil, is called for each command that changes the state.
@@ -36,7 +34,7 @@ func (s Specification) apply(state, command string) (next, response string) {
 	if err := m.Restore([]byte(state)); err != nil {
 		panic(fmt.Errorf("%T.Restore rejected the output of its own Snapshot method: %w", m, err))
 	}
-	response = s.Format(m.Apply(s.Parse(command)))
+	response = s.respond(m, command)
 	next = string(m.Snapshot())
 	if next != state && s.Updated != nil {
 		s.Updated(command)
@@ -44,47 +42,31 @@ func (s Specification) apply(state, command string) (next, response string) {
 	return next, response
 }
 
-// Text returns a command or response as a string. A history must be valid UTF-8, so other data is
-// quoted as in Go.
-func Text(b []byte) string {
-	text := string(b)
-	if needsQuotes(text) {
-		return strconv.Quote(text)
+func (s Specification) respond(m rsm.StateMachine, command string) string {
+	if !s.Quoted {
+		return string(m.Apply([]byte(command)))
 	}
-	return text
+	unquoted, err := strconv.Unquote(command)
+	if err != nil {
+		panic(err) // unreachable, because a script quotes every command
+	}
+	return strconv.Quote(string(m.Apply([]byte(unquoted))))
 }
 
-// Bytes is the inverse of [Text].
-func Bytes(text string) []byte {
-	if needsQuotes(text) {
-		text, _ = strconv.Unquote(text)
-	}
-	return []byte(text)
-}
+// textOf returns a command or response as it appears in a history, which must be valid UTF-8.
+// Package linearizability decodes the text for a custom model.
+func textOf(b []byte) string { return names.EncodeBinary(string(b)) }
 
-// needsQuotes reports whether text is invalid UTF-8, or could be mistaken for a string that Text
-// has quoted. Ordinary quoted strings, such as JSON values, reach a user's model unchanged.
-func needsQuotes(text string) bool {
-	if !utf8.ValidString(text) {
-		return true
-	}
-	if !strings.HasPrefix(text, `"`) {
-		return false
-	}
-	unquoted, err := strconv.Unquote(text)
-	return err == nil && needsQuotes(unquoted)
-}
-
-// WithTextDefaults returns a generator whose operations have the [Text] of their command and
+// WithTextDefaults returns a generator whose operations have the text of their command and
 // response as their default input and output.
 func WithTextDefaults(next workload.Operations) workload.Operations {
 	return func(r *rand.Rand, number int) workload.Invocation {
 		i := next(r, number)
 		if i.Input == nil {
-			i.Input = linearizability.Command{Text: Text(i.Command)}
+			i.Input = linearizability.Command{Text: textOf(i.Command)}
 		}
 		if i.Output == nil {
-			i.Output = func(response []byte) (any, error) { return Text(response), nil }
+			i.Output = func(response []byte) (any, error) { return textOf(response), nil }
 		}
 		return i
 	}
@@ -98,12 +80,12 @@ func AsText(next workload.Operations) workload.Operations {
 		i := next(r, number)
 		decode := i.Output
 		i.Key = ""
-		i.Input = linearizability.Command{Text: Text(i.Command)}
+		i.Input = linearizability.Command{Text: textOf(i.Command)}
 		i.Output = func(response []byte) (_ any, err error) {
 			if decode != nil {
 				_, err = decode(response)
 			}
-			return Text(response), err
+			return textOf(response), err
 		}
 		return i
 	}
