@@ -50,7 +50,7 @@ func (k *checker) checkLog(logs sequence.Logs, id node.ID) {
 				Term:      cmp.Or(entry.TermName, fmt.Sprint(entry.Term)),
 				Command:   cmp.Or(entry.Name, entry.Text),
 				Committed: index <= log.status.Committed,
-				New:       got.New,
+				TermRank:  got.TermRank, // see checkTermRanks
 			}
 			if entry.Command != "" {
 				want.Command = k.describe([]byte(entry.Command))

@@ -92,6 +92,7 @@ func checkDiagram(t *testing.T, counts tally, results ...*lab.Result) []*Slide {
 // checkSlides checks that slides are legible.
 func checkSlides(t *testing.T, counts tally, slides []*Slide) {
 	t.Helper()
+	checkTermRanks(t, slides)
 	for i, s := range slides {
 		(&checker{T: t, name: fmt.Sprint("slide ", i+1), counts: counts}).checkCanvas(s)
 		checkCrashOrder(t, s)

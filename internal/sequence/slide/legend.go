@@ -40,6 +40,7 @@ type usage struct {
 	conditions         []sequence.Condition
 	marks              []sequence.Mark
 	cells              []sequence.Cell
+	headings           []string // bold text that labels a fault, a break or another event
 	termNames          []string
 	notation           []string
 	spares             []string
@@ -56,6 +57,11 @@ func (s *Slide) usage() (u usage) {
 	for _, p := range s.Panels {
 		for _, c := range p.Columns {
 			u.arrows = slices.Concat(u.arrows, c.Requests, c.Responses)
+			for _, line := range slices.Concat(c.Top, c.Bottom) {
+				if c.Kind < sequence.RequestColumn || line.Rejection {
+					addOnce(&u.headings, line.Bold)
+				}
+			}
 		}
 		for _, lane := range p.Lanes {
 			u.conditions = append(u.conditions, lane.Initial)
@@ -90,16 +96,35 @@ func (s *Slide) usage() (u usage) {
 	return u
 }
 
-// symbols returns an item for each symbol that the slide uses.
+// symbolHeadings lists, for the text of a legend item, the headings that name the same symbol.
+var symbolHeadings = map[string][]string{
+	"lost":             {"lost", "reply lost"},
+	"down":             {"Crash", "Crashed"},
+	"paused":           {"Pause", "Paused"},
+	"partitioned":      {"Partition"},
+	"crash":            {"Crash"},
+	"restart":          {"Restart"},
+	"timeout":          {"Timeout", "timeout"},
+	"elected":          {"elected", "leader"},
+	"side effect":      {"Effect"},
+	"duplicate effect": {"Duplicate"},
+	"database write":   {"Write"},
+}
+
+// labels reports whether a heading on the slide makes a legend item redundant.
+func (u usage) labels(item legendItem) bool {
+	return slices.ContainsFunc(symbolHeadings[item.text], func(heading string) bool { return slices.Contains(u.headings, heading) })
+}
+
+// symbols returns an item for each symbol that the slide uses without a label. Responses and
+// rejections are named in their columns.
 func (u usage) symbols() (items []legendItem) {
 	arrow := func(text string, colour color.Color, response bool, end arrowEnd, uses func(*sequence.Arrow) bool) {
 		if slices.ContainsFunc(u.arrows, uses) {
 			items = append(items, legendItem{text, 26, func(p pen, at point) { p.arrow(at, point{at.x + 22, at.y}, colour, response, end) }})
 		}
 	}
-	arrow("response", ink, true, solidHead, func(a *sequence.Arrow) bool { return a.Response })
 	arrow("after quorum", faint, true, solidHead, func(a *sequence.Arrow) bool { return a.Late })
-	arrow("rejection", red, true, hollowHead, func(a *sequence.Arrow) bool { return a.Rejection && a.Received != nil })
 	arrow("lost", ink, false, crossEnd, func(a *sequence.Arrow) bool { return a.Lost })
 	arrow("in flight", ink, false, ringEnd, func(a *sequence.Arrow) bool { return !a.Lost && (a.Received == nil || a.Sent == nil) })
 
@@ -136,28 +161,24 @@ func (u usage) symbols() (items []legendItem) {
 	mark("timeout", sequence.Timeout)
 	mark("elected", sequence.Elected)
 	mark("commit", sequence.Commit)
-	mark("chosen: completes a majority", sequence.Chosen)
-	for _, symbol := range queueMarks {
-		mark(symbol.text, symbol.mark)
-	}
+	mark("completes a majority", sequence.Chosen)
+	mark("side effect", sequence.Effect)
+	mark("duplicate effect", sequence.DuplicateEffect)
+	mark("skipped: idempotency key already used", sequence.SkippedEffect)
+	mark("database write", sequence.DatabaseWrite)
 	mark("changed by omitted messages", sequence.Skipped)
 	mark("detected here", sequence.Violated)
-	return items
+	return slices.DeleteFunc(items, u.labels)
 }
 
 // logItems returns the items that explain the logs and the labels.
 func (u usage) logItems() (items []legendItem) {
-	cell := func(text string, example sequence.Cell, uses func(sequence.Cell) bool) {
-		if slices.ContainsFunc(u.cells, uses) {
-			items = append(items, legendItem{text, 15, func(p pen, at point) {
-				p.cell(rectangle(at.x, at.y-6, at.x+15, at.y+6), example, false)
-			}})
-		}
+	if slices.ContainsFunc(u.cells, func(c sequence.Cell) bool { return c.Term != "" && !c.Committed }) {
+		items = append(items, legendItem{"not known to be committed", 15, func(p pen, at point) {
+			p.cellBorder(rectangle(at.x, at.y-6, at.x+15, at.y+6), ink, false)
+		}})
 	}
 	terms := strings.Join(u.termNames, " or ")
-	cell("committed", sequence.Cell{Committed: true}, func(c sequence.Cell) bool { return c.Committed })
-	cell("not known to be committed", sequence.Cell{}, func(c sequence.Cell) bool { return c.Term != "" && !c.Committed })
-	cell("from the new leader", sequence.Cell{Committed: true, New: true}, func(c sequence.Cell) bool { return c.New })
 	var notes []string
 	if terms != "" {
 		notes = append(notes, "bold: "+terms)
@@ -198,6 +219,9 @@ func (s *Slide) legendRows() [][]legendItem {
 }
 
 func (s *Slide) drawLegend(p pen) {
+	if len(s.legend[0]) == 0 {
+		return
+	}
 	top := s.legendTop()
 	p.stroke(faint, 0.75, nil, point{margin, top}, point{width - margin, top})
 	for i, row := range s.legend {

@@ -11,9 +11,10 @@ import (
 )
 
 const (
-	cellGap      = 2
-	maxCellWidth = 116 // longer commands are truncated
-	skippedWidth = 20  // of the mark for omitted events
+	cellGap       = 2
+	maxCellWidth  = 116 // longer commands are truncated
+	skippedWidth  = 20  // of the mark for omitted events
+	ellipsisWidth = 16  // between two columns whose indexes are not consecutive
 )
 
 func hasLogs(p *sequence.Panel) bool { return len(p.After.Indexes) > 0 }
@@ -85,8 +86,16 @@ const (
 func (s *Slide) cellsWidth(logs sequence.Logs) (w float64) {
 	for column := range logs.Indexes {
 		w += s.cellWidth(logs, column) + cellGap
+		if followsEllipsis(logs, column) {
+			w += ellipsisWidth
+		}
 	}
 	return w
+}
+
+// followsEllipsis reports whether the logs omit indexes between a column and the previous column.
+func followsEllipsis(logs sequence.Logs, column int) bool {
+	return column > 0 && logs.Indexes[column] > logs.Indexes[column-1]+1
 }
 
 func (s *Slide) logWidth(logs sequence.Logs) float64 {
@@ -150,6 +159,10 @@ func (p *panel) drawLog(logs sequence.Logs, x, heading, below float64) {
 		}
 	}
 	for column, index := range logs.Indexes {
+		if followsEllipsis(logs, column) {
+			p.drawEllipses(logs, logs.Indexes[column-1], x)
+			x += ellipsisWidth
+		}
 		w := p.cellWidth(logs, column)
 		centre := x + w/2
 		p.text(fmt.Sprint(index), point{centre, heading}, alignCentre, p.small(muted))
@@ -168,6 +181,15 @@ func (p *panel) drawLog(logs sequence.Logs, x, heading, below float64) {
 	}
 }
 
+// drawEllipses marks the logs that continue after an index.
+func (p *panel) drawEllipses(logs sequence.Logs, index uint64, x float64) {
+	for _, lane := range p.Lanes {
+		if logs.Last[lane.Machine] > index {
+			p.text("…", point{x + (ellipsisWidth-cellGap)/2, p.y(lane.Machine)}, alignCentre, p.small(muted))
+		}
+	}
+}
+
 func (p *panel) drawCell(c sequence.Cell, e extent, y float64, down bool) {
 	if c == (sequence.Cell{}) {
 		return
@@ -175,7 +197,7 @@ func (p *panel) drawCell(c sequence.Cell, e extent, y float64, down bool) {
 	p.cell(rectangle(e.start, y-p.frame.halfCell, e.end, y+p.frame.halfCell), c, down)
 	command := p.small(ink)
 	if down {
-		command.colour = grey
+		command.colour = muted
 	}
 	term := style{command.size, true, command.colour}
 	space := e.end - e.start - 4

@@ -27,6 +27,10 @@ var (
 	green, greenTint         = rgb(0x00704a), rgb(0xa9dfc6)
 	violet, greyTint         = rgb(0x6a3d9a), rgb(0xf0f0f0)
 
+	// termColours fill the log entries. They are much stronger than the tints of the columns, which
+	// have another meaning.
+	termColours = []color.Color{rgb(0xa5e09a), rgb(0xd9c2ff), rgb(0xffe95c), rgb(0x6fe3e1), rgb(0xffbf80), rgb(0xffb3e6)}
+
 	dashed = []vg.Length{4.5, 2.5}
 	dotted = []vg.Length{1.2, 3.6}
 )

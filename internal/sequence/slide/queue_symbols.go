@@ -2,18 +2,6 @@ package slide
 
 import "quorumlab/internal/sequence"
 
-// queueMarks lists the symbols of a queue message's life, with their text in the legend. The label
-// of the column names the other symbols well enough.
-var queueMarks = []struct {
-	mark sequence.Mark
-	text string
-}{
-	{sequence.Effect, "side effect"},
-	{sequence.DuplicateEffect, "duplicate effect"},
-	{sequence.SkippedEffect, "skipped: idempotency key already used"},
-	{sequence.DatabaseWrite, "database write"},
-}
-
 // queueMark draws the symbol of an event in the life of a queue message, centred on at.
 func (p pen) queueMark(mark sequence.Mark, at point) {
 	square := rectangle(at.x-6, at.y-6, at.x+6, at.y+6)

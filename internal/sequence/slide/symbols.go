@@ -120,14 +120,18 @@ func (p pen) timeBreak(at point) {
 // cell draws the box of a log entry.
 func (p pen) cell(box []point, c sequence.Cell, down bool) {
 	inside, border := greyTint, ink
-	switch {
-	case down:
-		inside, border = paper, faint
-	case c.New:
-		inside = greenTint
+	if c.TermRank > 0 {
+		inside = termColours[(c.TermRank-1)%len(termColours)]
+	}
+	if down {
+		border = grey
 	}
 	p.fill(inside, box...)
-	if c.Committed {
+	p.cellBorder(box, border, c.Committed)
+}
+
+func (p pen) cellBorder(box []point, border color.Color, committed bool) {
+	if committed {
 		p.stroke(border, 1.5, nil, box...)
 	} else {
 		p.stroke(border, 0.9, []vg.Length{2.5, 2}, box...)
