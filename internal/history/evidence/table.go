@@ -14,24 +14,32 @@ import (
 // test adds, a line fits into 100 columns.
 const Width = 96
 
-// compare returns the summaries of multiple protocols as a table with one row per protocol. If the
-// table would be wider than [Width], its remaining columns continue in a second table. The unit is
-// as in [Options].
+// compare returns the summaries of multiple protocols as a table with one row per protocol. The unit
+// is as in [Options].
 func compare(all []Evidence, unit string) string {
 	var b strings.Builder
 	columns := slices.DeleteFunc(summaryColumns(all, unit), func(c column) bool {
 		return !c.always && !slices.ContainsFunc(all, func(e Evidence) bool { return c.cell(e) != "0" })
 	})
-	for len(columns) > 0 {
-		n := len(columns)
-		for n > 1 && widestLine(format(all, columns[:n])) > Width {
-			n--
-		}
-		b.WriteString(format(all, columns[:n]))
-		columns = columns[n:]
-	}
+	b.WriteString(fitTable(all, columns))
 	b.WriteString(strings.Join(wrap.Lines(footnote(all), Width), "\n"))
 	return strings.TrimRight(b.String(), "\n")
+}
+
+// fitTable formats a table within [Width]. If narrower headings do not suffice, the remaining columns
+// continue in a second table.
+func fitTable(all []Evidence, columns []column) string {
+	if text := format(all, columns); widestLine(text) <= Width || len(columns) <= 1 {
+		return text
+	}
+	if text := formatNarrow(all, columns); widestLine(text) <= Width {
+		return text
+	}
+	n := max(1, len(columns)-2) // a single remaining column would look like a wrapped line
+	for n > 1 && widestLine(format(all, columns[:n])) > Width {
+		n--
+	}
+	return format(all, columns[:n]) + fitTable(all, columns[n:])
 }
 
 // column describes one statistic in the table that summarises a passing test.
@@ -118,19 +126,32 @@ func serviceColumn(all []Evidence) column {
 	return c
 }
 
+// format returns a table whose headings have two lines.
 func format(all []Evidence, columns []column) string {
-	t := &table.Table{Rows: [][]string{{""}, {""}}}
-	for _, e := range all {
-		t.Rows = append(t.Rows, []string{e.Protocol})
-	}
+	upper, lower := []string{""}, []string{""}
 	for _, c := range columns {
-		cells := c.heading[:]
-		for _, e := range all {
-			cells = append(cells, c.cell(e))
+		upper, lower = append(upper, c.heading[0]), append(lower, c.heading[1])
+	}
+	return formatRows(&table.Table{Rows: [][]string{upper, lower}}, all, columns)
+}
+
+// formatNarrow is like format, but puts each word of a heading on a separate line.
+func formatNarrow(all []Evidence, columns []column) string {
+	headings := []string{""}
+	for _, c := range columns {
+		headings = append(headings, strings.TrimSpace(c.heading[0]+" "+c.heading[1]))
+	}
+	return formatRows(&table.Table{Rows: [][]string{headings}, Wrap: 1}, all, columns)
+}
+
+// formatRows adds a row for each protocol to t, and returns the table's text.
+func formatRows(t *table.Table, all []Evidence, columns []column) string {
+	for _, e := range all {
+		row := []string{e.Protocol}
+		for _, c := range columns {
+			row = append(row, c.cell(e))
 		}
-		for i, cell := range cells {
-			t.Rows[i] = append(t.Rows[i], cell)
-		}
+		t.Rows = append(t.Rows, row)
 	}
 	var b strings.Builder
 	_ = t.WriteText(&b) // writing to a strings.Builder cannot fail

@@ -86,6 +86,26 @@ func TestWideTableContinuesBelow(t *testing.T) {
 	}, report("seed", raft, paxos))
 }
 
+func TestLastColumnDoesNotWrap(t *testing.T) {
+	e := checkedRuns("paxos", 260)
+	e.Hits = map[string]int{LeaderCrashed: 1, "crash": 4, "pause": 3, "loss": 2, "delay": 1}
+	e.WritesRead, e.Resumed = 71, 3
+	e.Invariants = []string{"a"}
+	e.Expectations = []Expectation{{Claim: "a", Met: 3}}
+	assert.Equal(t, []string{
+		"                                                    writes",
+		"                                                    with",
+		"              leaders  other   fault  operations    later   invariants  expectations  service",
+		"       seeds  crashed  faults  kinds  linearizable  reads   held        met           resumed",
+		"paxos  3      1        10      4      260           71      1           1             yes",
+	}, report("seed", e, e)[:5])
+
+	for range 20 {
+		e.Protocol += "s"
+		assert.Contains(t, compare([]Evidence{e, e}, "seed"), "expectations  service")
+	}
+}
+
 // Lengthening a protocol name moves each column across the limit in turn.
 func TestTableFitsWidthAndKeepsEveryColumn(t *testing.T) {
 	widest := 0
