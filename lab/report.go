@@ -13,6 +13,7 @@ import (
 	"unicode"
 
 	"quorumlab/internal/simulation/narrator"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/digits"
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
@@ -58,12 +59,27 @@ func (a account) String() string {
 	if heading, table, found := strings.Cut(a.story.Logs, "\n"); found {
 		paragraphs = append(paragraphs, heading+"\n"+indent(table))
 	}
-	purpose := "To watch it: "
-	if a.isSeeded && a.command == shell.Self() { // this command neither selects the seed nor draws the run
-		purpose = "The run was started by: "
+	last := slices.Clip(a.facts)
+	switch {
+	case a.command == "":
+	case a.isSeeded && a.command == shell.Self(): // this command neither selects the seed nor draws the run
+		last = append(last, "The run was started by: "+a.command)
+	default:
+		last = append(last, offerCommand(a.command))
 	}
-	last := append(slices.Clip(a.facts), purpose+a.command)
-	return visible(strings.Join(append(paragraphs, strings.Join(last, "\n")), "\n\n"))
+	if len(last) > 0 {
+		paragraphs = append(paragraphs, strings.Join(last, "\n"))
+	}
+	return visible(strings.Join(paragraphs, "\n\n"))
+}
+
+// offerCommand returns the last line of a failure report. A user who has already passed -artifacts
+// needs the go test command only to repeat the failure.
+func offerCommand(command string) string {
+	if testflags.Artifacts() && strings.HasPrefix(command, "go test ") {
+		return "To reproduce it: " + command
+	}
+	return "To watch it: " + command
 }
 
 // account builds the failure report, repeating the run if necessary to produce the timeline.

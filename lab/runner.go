@@ -141,6 +141,10 @@ func Test(t *testing.T, s Scenario) {
 	page.Describe(describeExpectations(s.Expect))
 	s.requireUsableModel(t, s.Workload)
 	handlers := s.watchHandlers(t, seeds[0])
+	if s.wanted == "" { // a search draws only the run that ends it
+		drawsOneSeed := func(group string) bool { return !keepsEverySeed(group, seedsSelected) }
+		announceDrawing(t, slices.DeleteFunc(s.protocolSubtests(t, "/"+s.Name), drawsOneSeed), seeds)
+	}
 	var tested []*findings
 	var firstRuns []testRun
 	for _, p := range s.Protocols {

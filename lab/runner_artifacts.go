@@ -2,6 +2,7 @@ package lab
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -40,14 +41,48 @@ func (s Scenario) beginSection(t T) *resultpage.Part {
 	for i, text := range settings {
 		name, value, _ := strings.Cut(text, ": ")
 		settings[i] = name + "=" + value
-		if known := settingIndex(name); known >= 0 {
-			settings[i] += " (" + settingsTable[known].About + ")"
-		}
 	}
 	if len(settings) > 0 {
 		page.Describe("Settings: " + strings.Join(settings, "; "))
 	}
 	return page
+}
+
+// manyRuns is the number of runs that take long enough to draw that a test announces them.
+const manyRuns = 10
+
+// announceDrawing prints a notice if -artifacts is about to draw many runs. Each group is the full
+// name of a subtest whose seeds will all be drawn, unless -run or -skip excludes them.
+func announceDrawing(t *testing.T, groups []string, seeds []uint64) {
+	if !testflags.Artifacts() || draw == nil || len(seeds) == 1 {
+		return
+	}
+	filter := testflags.CurrentFilter()
+	var drawn []uint64
+	for _, group := range groups {
+		for _, seed := range seeds {
+			if filter.Selects(fmt.Sprint(group, "/", seed)) {
+				drawn = append(drawn, seed)
+			}
+		}
+	}
+	if len(drawn) < manyRuns {
+		return
+	}
+	advice := fmt.Sprint(testflags.Name("seed"), " ", drawn[0])
+	if testflags.Given("seeds") {
+		advice += " without " + testflags.Name("seeds")
+	}
+	// Without -v, t.Log would print nothing during the wait.
+	fmt.Printf("%s: drawing up to %d runs; to draw only one seed, pass %s\n", t.Name(), len(drawn), advice)
+}
+
+// protocolSubtests returns the full name of each protocol's subtest, followed by suffix.
+func (s Scenario) protocolSubtests(t *testing.T, suffix string) (subtests []string) {
+	for _, p := range s.Protocols {
+		subtests = append(subtests, strings.ReplaceAll(t.Name()+"/"+p.Name+suffix, " ", "_"))
+	}
+	return subtests
 }
 
 // testRun is a run whose files a test writes because of the -artifacts flag.

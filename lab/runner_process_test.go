@@ -294,7 +294,7 @@ func TestPageLocatesAssertions(t *testing.T) {
 				data, err := os.ReadFile(filepath.Join(dir, "_artifacts", "index.html"))
 				require.NoError(t, err, out)
 				page := string(data)
-				for _, want := range []string{`raft: failed`, `→ +\d+\s+assert.Empty`, `last step: .*read.*apple`, `reads=lease .*latency=2ms`, `"synopsis">Failed after the call at runner_process_test.go:`} {
+				for _, want := range []string{`raft: failed`, `→ +\d+\s+assert.Empty`, `last step: .*read.*apple`, `>Settings: reads=lease; latency=2ms<`, `"synopsis">Failed after the call at runner_process_test.go:`} {
 					assert.Regexp(t, want, page)
 				}
 				assert.Equal(t, ending == "stops", strings.Contains(page, "The test stopped at"))

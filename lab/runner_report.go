@@ -60,7 +60,7 @@ func (pt *protocolTest) mention(r *Result) string {
 	if pt.runs > 1 {
 		intro = fmt.Sprintf("%s %s. In seed %d", pt.countSeeds(r.Failure), how, r.Seed)
 	}
-	return fmt.Sprintf("%s:\n%s\nTo watch it: %s", intro, r.headline(), r.Command())
+	return fmt.Sprintf("%s:\n%s\n%s", intro, r.headline(), offerCommand(r.Command()))
 }
 
 // countSeeds returns a phrase that states how many seeds failed with class c, such as "2 of 100

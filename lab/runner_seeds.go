@@ -258,7 +258,7 @@ func (pt *protocolTest) reportSeed(t *testing.T, seed uint64, o seedOutcome) {
 		isOnlySeed := strings.HasPrefix(pt.group, t.Name()) // any other seed has a subtest
 		if isOnlySeed && pt.drawn.Result == nil {
 			run.subtest = pt.group
-		} else if pt.drawn.Result == nil || pt.keepsEverySeed() {
+		} else if pt.drawn.Result == nil || keepsEverySeed(pt.group, pt.seedsSelected) {
 			writeArtifacts(t, r)
 		}
 		if pt.drawn.Result == nil {
@@ -290,8 +290,8 @@ func (pt *protocolTest) reportProblems(t *testing.T, seed uint64, o seedOutcome)
 
 // keepsEverySeed reports whether -artifacts applies to every passing seed, rather than only the
 // first. Drawing a run costs far more than simulating it, so the user has to select the seeds.
-func (pt *protocolTest) keepsEverySeed() bool {
-	return pt.seedsSelected || testflags.CurrentFilter().Restricts(pt.group)
+func keepsEverySeed(group string, seedsSelected bool) bool {
+	return seedsSelected || testflags.CurrentFilter().Restricts(group)
 }
 
 // reportedSeeds is the number of failing seeds after which Test stops creating subtests.

@@ -499,6 +499,9 @@ func printExpected(t T, r *Result, a account) {
 	if others != nil {
 		a.facts = append(a.facts, "These checks also failed in the original run: "+strings.Join(others, "; ")+".")
 	}
+	if testflags.Artifacts() {
+		a.command = "" // it would only write the same files again
+	}
 	const prefix = "This violation is expected. "
 	page := resultpage.For(t)
 	page.Report(resultpage.Expected, prefix+a.String())

@@ -365,6 +365,7 @@ func (s Scenario) RunScript(t *testing.T, play func(t *testing.T, cluster *Scrip
 	if err := cmp.Or(err, wrongFlags); err != nil {
 		resultpage.Fatalf(t, "%v", err)
 	}
+	announceDrawing(t, s.protocolSubtests(t, ""), seeds)
 	all := make([]scriptEvidence, len(s.Protocols))
 	for i, p := range s.Protocols {
 		part := page.AddProtocol(p.Name)

@@ -87,8 +87,10 @@ func TestResultsPage(t *testing.T) {
 			want(image + `.closest("figure").offsetHeight <= innerHeight`)
 			picture(t, ctx, fmt.Sprint("results-", size[0], "-figure-", i))
 		}
-		do(t, ctx, click("nav ul:last-child a"), poll(`document.querySelector("section:last-child:target")`))
+		do(t, ctx, click("nav li:last-child a"), poll(`document.querySelector("section:last-child:target")`))
 		picture(t, ctx, fmt.Sprint("results-", size[0], "-passed"))
+		want(`(document.querySelector("nav").getBoundingClientRect().top >= 0) == (innerWidth > 1200)`)
+		want(`document.querySelector("nav li:last-child").offsetHeight < 60`)
 		do(t, ctx, chromedp.Evaluate(`document.querySelectorAll("details").forEach(d => d.open = true)`, nil))
 		want(`document.documentElement.scrollWidth <= innerWidth`)
 	}

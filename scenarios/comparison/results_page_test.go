@@ -49,7 +49,7 @@ var entryPoints = []struct {
 		},
 	},
 	{
-		"violation", `failed.*backup: failed.*shrunk to.*To watch it`, `smallest/\S+-violation (smallest/\S+-sequence\S* )+`,
+		"violation", `failed.*backup: failed.*shrunk to.*To reproduce it: go test`, `smallest/\S+-violation (smallest/\S+-sequence\S* )+`,
 		func(t *testing.T) { lab.Test(t, shortScenario(lab.Backup)) },
 	},
 	{
@@ -61,7 +61,7 @@ var entryPoints = []struct {
 		},
 	},
 	{
-		"expected", `Quorumlab checks passed.*naive: expected violation.*Linearizability`, `\S+-violation (\S+-sequence\S* )+`,
+		"expected", `expected violation occurred.*naive: expected violation.*Linearizability`, `\S+-violation (\S+-sequence\S* )+`,
 		func(t *testing.T) {
 			lab.Explore(t, lab.Scenario{Protocols: []lab.Protocol{naiveProtocol}, WantViolation: "Linearizability"})
 		},
@@ -77,7 +77,7 @@ var entryPoints = []struct {
 		},
 	},
 	{
-		"timeout", `failed.*raft: failed.*no response.*To watch it`, `(\S+-sequence\S* )+`,
+		"timeout", `failed.*raft: failed.*no response.*To reproduce it: go test`, `(\S+-sequence\S* )+`,
 		func(t *testing.T) {
 			cluster := lab.NewScript(t, lab.Raft, 3)
 			cluster.Put("x", "1")
@@ -126,7 +126,8 @@ func TestResultsOfEachEntryPoint(t *testing.T) {
 			dir := t.TempDir()
 			cmd := subprocess.Test{Artifacts: dir, Flags: []string{"-test.v"}, Env: []string{"QUORUMLAB_SLOW=", "XDG_CACHE_HOME=" + t.TempDir()}}
 			output, err := cmd.Run(t)
-			assert.Equal(t, strings.HasPrefix(c.text, "Quorumlab checks passed"), err == nil, output)
+			passes := strings.HasPrefix(c.text, "Quorumlab checks passed") || strings.HasPrefix(c.text, "expected violation")
+			assert.Equal(t, passes, err == nil, output)
 			assert.Equal(t, 1, strings.Count(output, dir)-strings.Count(output, "=== ARTIFACTS"), output)
 
 			page, err := os.ReadFile(filepath.Join(dir, "_artifacts", "index.html"))

@@ -2,6 +2,7 @@ package resultpage
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -107,6 +108,9 @@ func testSite() site {
 	return site{}
 }
 
+// lineMarker precedes the line that an excerpt is about.
+const lineMarker = "→"
+
 // excerpt returns the position, followed by numbered source lines if the file is readable.
 func (s site) excerpt() string {
 	const context = 4
@@ -122,7 +126,7 @@ func (s site) excerpt() string {
 	for n := max(1, s.line-context); n <= min(len(lines), s.line+context); n++ {
 		marker := " "
 		if n == s.line {
-			marker = "→"
+			marker = lineMarker
 		}
 		text += fmt.Sprintf("\n%s %4d  %s", marker, n, strings.TrimRight(lines[n-1], "\r"))
 		endsFunction := n >= s.line && strings.HasPrefix(lines[n-1], "}")
@@ -131,4 +135,32 @@ func (s site) excerpt() string {
 		}
 	}
 	return shorten(text)
+}
+
+// mergeExcerpts moves the source lines of a into b if the two excerpts overlap, which leaves only the
+// position in a. It returns other excerpts unchanged.
+func mergeExcerpts(a, b string) (string, string) {
+	fileA, _, _ := strings.Cut(a, ":")
+	fileB, _, _ := strings.Cut(b, ":")
+	linesA, linesB := strings.Split(a, "\n"), strings.Split(b, "\n")
+	lines := slices.Concat(linesA[1:], linesB[1:])
+	byNumber := make(map[int]string)
+	for _, line := range lines {
+		numbered, isMarked := strings.CutPrefix(line, lineMarker)
+		var n int
+		if _, err := fmt.Sscan(numbered, &n); err != nil { // the excerpt was shortened
+			return a, b
+		}
+		if isMarked || byNumber[n] == "" {
+			byNumber[n] = line
+		}
+	}
+	if fileA != fileB || len(byNumber) == len(lines) {
+		return a, b
+	}
+	merged := []string{linesB[0]}
+	for _, n := range slices.Sorted(maps.Keys(byNumber)) {
+		merged = append(merged, byNumber[n])
+	}
+	return linesA[0], strings.Join(merged, "\n")
 }

@@ -113,7 +113,7 @@ func TestVerdicts(t *testing.T) {
 		{"pass", "passed", "paxos: passed"},
 		{"violation", "failed", "two leaders"},
 		{"unknown", "no verdict", "paxos: no verdict"},
-		{"expected", "passed", "raft: expected violation"},
+		{"expected", "expected violation occurred", "raft: expected violation"},
 		{"assertion inside", "failed", "raft: failed"},
 		{"assertion after", "failed", "raft: no violation found"},
 		{"assertion after", "failed", "\tt.FailNow()\n"},

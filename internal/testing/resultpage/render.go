@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"html"
 	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -29,9 +32,6 @@ const pageHead = `<!doctype html>
 `
 
 const timeLayout = "2 Jan 2006, 15:04:05 MST"
-
-// maxOpenRows is the number of passing tests above which the table of contents collapses them.
-const maxOpenRows = 12
 
 // markup builds HTML. We avoid html/template, because every program that imports lab would have to
 // link it, and because it is slow for thousands of links.
@@ -68,8 +68,7 @@ func renderPage(entries []*entry, unreadable int) []byte {
 		groups[v] = append(groups[v], e)
 		size += len(e.row) + len(e.body)
 	}
-	failures := slices.Concat(groups[Failed], groups[NoVerdict])
-	others := slices.Concat(groups[Passed], groups[skipped])
+	ordered := slices.Concat(groups[Failed], groups[NoVerdict], groups[Passed], groups[skipped])
 
 	var m markup
 	m.Grow(size)
@@ -82,16 +81,9 @@ func renderPage(entries []*entry, unreadable int) []byte {
 			names.Count(unreadable, "unreadable result"))
 	}
 	m.add("</header>\n<nav>")
-	m.contents(failures)
-	if len(others) > maxOpenRows {
-		m.add("<details><summary>%s</summary>", names.Count(len(others), "more result"))
-		m.contents(others)
-		m.add("</details>")
-	} else {
-		m.contents(others)
-	}
+	m.contents(ordered)
 	m.add("</nav>\n<main>\n")
-	for _, e := range slices.Concat(failures, others) {
+	for _, e := range ordered {
 		m.Write(e.body)
 	}
 	m.add("</main>\n</html>\n")
@@ -110,15 +102,24 @@ func compareSourceOrder(a, b *entry) int {
 // label returns the text for a section's verdict. A test can still fail after its section has been
 // written, for example in its parent or in a cleanup function.
 func (s *section) label() string {
-	if s.overall() == Passed {
-		return "Quorumlab checks passed"
+	switch {
+	case s.overall() != Passed:
+		return string(s.overall())
+	case slices.ContainsFunc(s.parts(), (*Part).violatedAsExpected):
+		return "expected violation occurred"
 	}
-	return string(s.overall())
+	return "Quorumlab checks passed"
 }
 
+// contents renders the table of contents. It names the packages only if there is more than one.
 func (m *markup) contents(entries []*entry) {
+	namesPackages := slices.ContainsFunc(entries, func(e *entry) bool { return e.Package != entries[0].Package })
 	m.add("<ul>\n")
-	for _, e := range entries {
+	for i, e := range entries {
+		startsPackage := i == 0 || e.Package != entries[i-1].Package
+		if namesPackages && startsPackage {
+			m.add("<li><small>%s</small>\n", e.Package)
+		}
 		m.Write(e.row)
 	}
 	m.add("</ul>")
@@ -127,18 +128,25 @@ func (m *markup) contents(entries []*entry) {
 // renderRow returns a section's row in the table of contents.
 func renderRow(s *section) []byte {
 	var m markup
-	m.add("<li>")
-	m.verdict(s.overall(), s.label())
-	m.add(" <span><a href=\"#%s\">%s</a> <small>%s</small> <span class=\"synopsis\">%s</span></span>\n", s.id(), s.Test, s.Package, s.synopsis())
+	m.add(`<li><a href="#%s">%s</a> `, s.id(), s.Test)
+	if s.overall() != Passed {
+		m.verdict(s.overall(), s.label())
+	}
+	if synopsis := s.synopsis(); synopsis != "" {
+		m.add(`<span class="synopsis">%s</span>`, synopsis)
+	}
+	m.add("\n")
 	return m.Bytes()
 }
 
 // sectionWriter renders one section. It links only to files that exist.
 type sectionWriter struct {
 	markup
+	root     string              // directory of the page
 	listings map[string][]string // sorted file names, by directory
 	linked   map[string]bool     // addresses that the list of other files omits
 	shown    []shownFigure
+	quoted   []string // source excerpts
 
 	fails          bool
 	failsElsewhere bool // whether the test failed although none of its parts did
@@ -149,8 +157,8 @@ type shownFigure struct{ dir, stem, caption string }
 const unrecordedFailure = "The failure message is only in the output of go test. " +
 	"It usually comes from an assertion or a panic in the test itself."
 
-func renderSection(s *section, listings map[string][]string) []byte {
-	w := &sectionWriter{listings: listings, linked: make(map[string]bool), fails: s.overall().fails()}
+func renderSection(root string, s *section, listings map[string][]string) []byte {
+	w := &sectionWriter{root: root, listings: listings, linked: make(map[string]bool), fails: s.overall().fails()}
 	failedNow := func(p *Part) bool { return p.Verdict.fails() && p.Earlier == nil }
 	w.failsElsewhere = s.Verdict.fails() && !slices.ContainsFunc(s.parts(), failedNow)
 
@@ -167,16 +175,11 @@ func renderSection(s *section, listings map[string][]string) []byte {
 		w.add("<p>%s</p>\n", advice)
 	}
 	for _, call := range severeFirst(s.Calls) {
-		title := call.Name
+		number := ""
 		if len(s.Calls) > 1 {
-			title = strings.TrimSuffix(fmt.Sprintf("%d of %d: %s", slices.Index(s.Calls, call)+1, len(s.Calls), title), ": ")
+			number = fmt.Sprintf("%d of %d", slices.Index(s.Calls, call)+1, len(s.Calls))
 		}
-		if title != "" {
-			w.add("<h3>%s</h3>\n", title)
-		}
-		if !w.fails {
-			w.mainFigure(call)
-		}
+		w.opening(call, number)
 		w.call(call)
 	}
 	if !w.fails {
@@ -201,20 +204,23 @@ func (w *sectionWriter) unrecorded(stoppedAt string) {
 
 // assertion renders the last call before one of the test's own assertions failed.
 func (w *sectionWriter) assertion(a *assertion) {
-	w.unrecorded(a.StoppedAt)
-	w.excerpt(a.Test+" failed after the call at", a.Source)
+	stop, call := mergeExcerpts(a.StoppedAt, a.Source)
+	w.unrecorded(stop)
+	w.excerpt(a.Test+" failed after the call at", call)
 	if a.Step != "" {
 		w.add("<p>That call's last step: <code>%s</code></p>\n", a.Step)
 	}
 }
 
-// excerpt renders the result of site.excerpt, unless it is empty.
+// excerpt renders the result of site.excerpt, unless it is empty. If the section has already quoted
+// the source lines, it renders only their position.
 func (w *sectionWriter) excerpt(introduction, text string) {
 	position, source, _ := strings.Cut(text, "\n")
 	if position != "" {
 		w.add("<p>%s <code>%s</code></p>\n", introduction, position)
 	}
-	if source != "" {
+	if source != "" && !slices.Contains(w.quoted, source) {
+		w.quoted = append(w.quoted, source)
 		w.add("<pre tabindex=\"0\">%s</pre>\n", source)
 	}
 }
@@ -232,14 +238,52 @@ func severeFirst(parts []*Part) []*Part {
 	return slices.SortedStableFunc(slices.Values(parts), func(a, b *Part) int { return b.worst().severity() - a.worst().severity() })
 }
 
-// mainFigure renders the first figure that call would render, which call then omits.
-func (w *sectionWriter) mainFigure(call *Part) {
+// opening renders a call's heading and, unless the test fails, its main figure. The heading omits a
+// title that the figure displays.
+func (w *sectionWriter) opening(call *Part, number string) {
+	main := w.mainFigure(call)
+	heading, alt := number, main.caption
+	switch {
+	case call.Name == "":
+	case w.hasTitle(main, call.Name):
+		alt = call.Name
+	case number == "":
+		heading = call.Name
+	default:
+		heading += ": " + call.Name
+	}
+	if heading != "" {
+		w.add("<h3>%s</h3>\n", heading)
+	}
+	w.figure(main, alt)
+}
+
+// mainFigure returns the first figure that a call would render. It returns the zero figure if there
+// is none, or if the section must open with a failure report.
+func (w *sectionWriter) mainFigure(call *Part) shownFigure {
 	trial := sectionWriter{listings: w.listings, linked: make(map[string]bool)}
 	trial.call(call)
-	if len(trial.shown) > 0 {
-		first := trial.shown[0]
-		w.figure(first.dir, first.stem, first.caption)
+	if w.fails || len(trial.shown) == 0 {
+		return shownFigure{}
 	}
+	return trial.shown[0]
+}
+
+var svgText = regexp.MustCompile(`<text[^>]*>([^<]*)`)
+
+// hasTitle reports whether a figure's text starts with the whole title. Only the file can tell,
+// because some figures have automatic titles, and others truncate a long title.
+func (w *sectionWriter) hasTitle(f shownFigure, title string) bool {
+	const maxTitleLines = 3
+	svg, _ := os.ReadFile(filepath.Join(w.root, f.dir, f.stem+".svg")) // a missing figure has no title
+	var words []string
+	for _, line := range svgText.FindAllSubmatch(svg, maxTitleLines) {
+		words = append(words, strings.Fields(html.UnescapeString(string(line[1])))...)
+		if slices.Equal(words, strings.Fields(title)) {
+			return true
+		}
+	}
+	return false
 }
 
 // call renders the verdicts, reports and figures of one call of an entry point.
@@ -263,11 +307,18 @@ func (w *sectionWriter) call(call *Part) {
 	}
 
 	var passing []*Part
+	showsExpected := false
 	for _, p := range severeFirst(call.Protocols) {
-		if p.Verdict.severity() > Passed.severity() {
-			w.protocol(p, violationFigures)
-		} else {
+		switch {
+		case p.Verdict.severity() <= Passed.severity():
 			passing = append(passing, p)
+		case showsExpected && p.violatedAsExpected(): // the protocols of a call share its WantViolation
+			w.add("<details><summary>%s violates the same check</summary>\n", p.Name)
+			w.protocolBody(p, violationFigures)
+			w.add("</details>\n")
+		default:
+			w.protocol(p, violationFigures)
+			showsExpected = showsExpected || p.violatedAsExpected()
 		}
 	}
 	w.reports(call)
@@ -288,16 +339,21 @@ func (w *sectionWriter) call(call *Part) {
 	}
 }
 
-// protocol renders a protocol's reports, and the given figures of its most relevant run.
+// protocol renders a protocol under its name, unless there is nothing to show.
 func (w *sectionWriter) protocol(p *Part, kinds []figureKind) {
 	if len(p.Files) == 0 && len(p.Reports) == 0 && !p.Verdict.fails() {
 		return
 	}
+	w.add("<h4>%s</h4>\n", p.Name)
+	w.protocolBody(p, kinds)
+}
+
+// protocolBody renders a protocol's reports, and the given figures of its most relevant run.
+func (w *sectionWriter) protocolBody(p *Part, kinds []figureKind) {
 	var run Files
 	if len(p.Files) > 0 {
 		run = slices.MaxFunc(p.Files, func(a, b Files) int { return cmp.Compare(a.Rank, b.Rank) })
 	}
-	w.add("<h4>%s</h4>\n", p.Name)
 	if p.Earlier != nil {
 		w.add("<p>The latest run did not include this protocol. This result is from %s: <code>%s</code></p>\n",
 			p.Earlier.Time.Format(timeLayout), p.Earlier.Command)
@@ -358,7 +414,7 @@ var (
 // number of slides of those kinds.
 func (w *sectionWriter) figures(f Files, protocol string, kinds []figureKind) (shown int) {
 	for _, stem := range f.Figures {
-		w.figure(f.Dir, stem, stem)
+		w.figure(shownFigure{f.Dir, stem, stem}, stem)
 	}
 	if len(f.Figures) > 0 {
 		return 0
@@ -378,22 +434,24 @@ func (w *sectionWriter) figures(f Files, protocol string, kinds []figureKind) (s
 			if len(slides) > 1 {
 				caption += fmt.Sprintf(", slide %d of %d", i+1, len(slides))
 			}
-			w.figure(f.Dir, stem, caption+" ("+source+")")
+			caption += " (" + source + ")"
+			w.figure(shownFigure{f.Dir, stem, caption}, caption)
 		}
 		shown += len(slides)
 	}
 	return shown
 }
 
-func (w *sectionWriter) figure(dir, stem, caption string) {
-	f := shownFigure{dir, stem, caption}
+// figure renders f with the alternative text alt, unless f is missing or already shown.
+func (w *sectionWriter) figure(f shownFigure, alt string) {
+	dir, stem := f.dir, f.stem
 	if !w.exists(dir, stem+".svg") || slices.Contains(w.shown, f) {
 		return
 	}
 	w.shown = append(w.shown, f)
 	// The dimensions reserve the space of a slide until the image has loaded.
-	w.add(`<figure><a href="%[1]s"><img loading="lazy" width="960" height="540" src="%[1]s" alt="%[2]s"></a><figcaption class="links">%[2]s: `,
-		address(dir, stem+".svg"), caption)
+	w.add(`<figure><a href="%[1]s"><img loading="lazy" width="960" height="540" src="%[1]s" alt="%[2]s"></a><figcaption class="links">%[3]s: `,
+		address(dir, stem+".svg"), alt, f.caption)
 	for _, format := range []string{"svg", "png", "pdf", "csv"} {
 		w.link(dir, stem+"."+format, strings.ToUpper(format))
 	}

@@ -193,8 +193,8 @@ func (s *section) reproduction() string {
 	return s.Command
 }
 
-// synopsis returns one line about the test's failure, or else the test's title.
-func (s *section) synopsis() (title string) {
+// synopsis returns one line about the test's failure, or "".
+func (s *section) synopsis() string {
 	for _, p := range severeFirst(s.parts()) {
 		if p.explainsFailure() {
 			headline, _, _ := strings.Cut(p.Reports[0].Text, "\n")
@@ -207,11 +207,11 @@ func (s *section) synopsis() (title string) {
 			return "Failed after the call at " + position
 		}
 	}
-	for _, call := range severeFirst(s.Calls) {
-		title = cmp.Or(title, call.Name)
-	}
-	return title
+	return ""
 }
+
+// violatedAsExpected reports whether the latest run found the part's expected violation.
+func (p *Part) violatedAsExpected() bool { return p.Verdict == Expected && p.Earlier == nil }
 
 // explainsFailure reports whether the part contains a failure report.
 func (p *Part) explainsFailure() bool { return len(p.Reports) > 0 && p.Reports[0].Verdict.fails() }

@@ -174,7 +174,7 @@ func load(root, path string) (*entry, error) {
 	s.dropDeleted(func(dir string) bool { return sources[filepath.Join(root, dir)] != nil })
 	e := &entry{section: s, sources: sources}
 	if s.dirs() != nil {
-		e.row, e.body = renderRow(s), renderSection(s, listings)
+		e.row, e.body = renderRow(s), renderSection(root, s, listings)
 	}
 	cache.entries[path] = e
 	return e, nil

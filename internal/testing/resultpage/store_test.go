@@ -63,6 +63,7 @@ func TestReleasedFragments(t *testing.T) {
 		saved := os.DirFS("../../released/testdata/" + release + "/results-page")
 		require.NoError(t, os.CopyFS(filepath.Join(root, ".quorumlab-results"), saved))
 	}
+	var texts []string
 	for _, path := range fragments(root, "") {
 		s, err := readFragment(path)
 		require.NoError(t, err)
@@ -70,16 +71,25 @@ func TestReleasedFragments(t *testing.T) {
 		require.NoError(t, err)
 		assert.JSONEq(t, read(t, path), string(encoded))
 		assert.Equal(t, filepath.Base(path), s.id()+".json", "a rerun must replace the fragment")
+		for _, p := range s.parts() {
+			texts = append(texts, p.Name, p.Description)
+			for _, r := range p.Reports {
+				texts = append(texts, r.Text)
+			}
+		}
 		for _, dir := range s.dirs() {
 			touch(t, filepath.Join(root, dir))
 		}
 	}
 	page := add(t, root, sample(t, root+"/new", "TestNew", Passed))
 	assert.ElementsMatch(t, []string{
-		"TestAssertion failed", "TestDrop failed", "TestExpected passed",
+		"TestAssertion failed", "TestDrop failed", "TestExpected expected violation occurred",
 		"TestNew passed", "TestScript passed", "TestStudy passed",
-		"TestRecovery passed", "TestStaleRead passed",
+		"TestRecovery passed", "TestStaleRead expected violation occurred",
 	}, headings(page))
+	for line := range strings.Lines(strings.Join(texts, "\n")) {
+		assert.Contains(t, page, html.EscapeString(strings.TrimSpace(line)))
+	}
 }
 
 func TestLatestRunsWithFailuresFirst(t *testing.T) {
@@ -185,7 +195,7 @@ func FuzzFragment(f *testing.F) {
 		if err != nil {
 			return
 		}
-		e := &entry{section: s, row: renderRow(s), body: renderSection(s, map[string][]string{"1": {"a-sequence.svg", "b.svg"}})}
+		e := &entry{section: s, row: renderRow(s), body: renderSection("", s, map[string][]string{"1": {"a-sequence.svg", "b.svg"}})}
 		assert.NotContains(t, string(renderPage([]*entry{e}, 0)), "<script")
 		rerun := section{Calls: []*Part{{Name: "title", Protocols: []*Part{{Name: "raft", Verdict: notRun}}}}}
 		rerun.keepExcluded(s)

@@ -1,0 +1,97 @@
+package resultpage
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestIndexHasOneShortEntryPerTest(t *testing.T) {
+	var entries []*entry
+	var want []string
+	for i := range 25 {
+		s := &section{Package: "p", Test: fmt.Sprint("Test", i), Line: i, Verdict: Passed, Calls: []*Part{{Name: "title"}}}
+		entries = append(entries, &entry{section: s, row: renderRow(s)})
+		want = append(want, s.Test)
+	}
+	index := func() []string {
+		return find(find(string(renderPage(entries, 0)), `(?s)<nav>(.*)</nav>`)[0], `>([^<\s][^<]*)<`)
+	}
+	assert.Equal(t, want, index())
+
+	entries = entries[:3]
+	entries[2].Package, entries[2].Verdict = "q", Failed
+	entries[2].row = renderRow(entries[2].section)
+	assert.Equal(t, []string{"q", "Test2", "failed", "p", "Test0", "Test1"}, index())
+}
+
+func TestTitleAppearsOnce(t *testing.T) {
+	const title = "Raft &amp; Paxos"
+	for svg, isInFigure := range map[string]bool{
+		`<text x="1">Raft &amp; Paxos</text><text>seed 1</text>`: true,
+		`<text>Raft &amp;</text><text>Paxos</text>`:              true,
+		`<text>Raft &amp; Pa…</text>`:                            false,
+		`<desc>Raft &amp; Paxos</desc><text>Latency</text>`:      false,
+	} {
+		for _, v := range []Verdict{Passed, Failed} {
+			root := t.TempDir()
+			s := sample(t, root+"/1", "A", v)
+			s.Calls[0].Name = "Raft & Paxos"
+			require.NoError(t, os.WriteFile(root+"/1/sequence.svg", []byte(svg), 0o644))
+			page := add(t, root, s)
+			assert.Equal(t, 1, strings.Count(page, title), svg)
+			assert.Equal(t, v == Failed || !isInFigure, strings.Contains(page, "<h3>"+title), svg)
+		}
+	}
+}
+
+func TestSourceLinesAppearOnce(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "a_test.go")
+	require.NoError(t, os.WriteFile(file, []byte(strings.Repeat("code\n", 40)), 0o644))
+	const call = 15
+	for stop := 5; stop <= 25; stop++ {
+		a := &assertion{Source: site{file, call}.excerpt(), StoppedAt: site{file, stop}.excerpt()}
+		var w sectionWriter
+		w.assertion(a)
+		w.assertion(a) // the second protocol
+		var want []string
+		for n := range 40 {
+			if n == call || n == stop {
+				want = append(want, fmt.Sprint("→ ", n))
+			} else if strings.Contains(a.Source+a.StoppedAt, fmt.Sprintf(" %d  code", n)) {
+				want = append(want, fmt.Sprint(" ", n))
+			}
+		}
+		assert.ElementsMatch(t, want, find(w.String(), `(→?) +(\d+)  code`))
+		assert.Len(t, find(w.String(), `a_test.go:\d+`), 4)
+	}
+	first, _ := mergeExcerpts("a.go:1\n→    1  x", "b.go:1\n→    1  y")
+	assert.Contains(t, first, "x", "different files do not overlap")
+}
+
+func TestOnlyARepeatedExpectedViolationIsCollapsed(t *testing.T) {
+	verdicts := []Verdict{Passed, Expected, NoVerdict, Failed}
+	for _, first := range verdicts {
+		for _, second := range verdicts {
+			for _, earlier := range []*execution{nil, {}} {
+				raft, paxos := &Part{Name: "raft"}, &Part{Name: "paxos", Earlier: earlier}
+				raft.Report(first, "report of raft")
+				paxos.Report(second, "report of paxos")
+				s := &section{Verdict: Failed, Calls: []*Part{{Protocols: []*Part{raft, paxos}}}}
+				page := string(renderSection("", s, nil))
+				var want []string
+				if first == Expected && second == Expected && earlier == nil {
+					want = []string{"paxos"}
+				}
+				assert.Equal(t, want, find(page, `(?s)<details>.*?report of (\w+)`))
+				assert.Equal(t, 2, strings.Count(page, "report of"))
+				assert.Equal(t, []string{" failed"}, headings(page))
+			}
+		}
+	}
+}
