@@ -77,7 +77,7 @@ func (a account) String() string {
 // needs the go test command only to repeat the failure.
 func offerCommand(command string) string {
 	if testflags.Artifacts() && strings.HasPrefix(command, "go test ") {
-		return "To reproduce it: " + command
+		return "To reproduce it: " + strings.Replace(command, " -artifacts", "", 1)
 	}
 	return "To watch it: " + command
 }

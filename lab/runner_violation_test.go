@@ -420,7 +420,7 @@ func TestWantViolationFlags(t *testing.T) {
 	assert.Contains(t, pass("-for=1m", "-shrink=false"), "-seed 3 -artifacts")
 	assert.Contains(t, pass("-seed=3", "-shrink=false"), "In seed 3:")
 	out := pass("-seeds=9")
-	assert.Contains(t, out, "shrunk to 3 servers and 1 fault")
+	assert.Contains(t, out, "In seed 3:", "a Check keeps its only fault, so shrinking removes nothing")
 	replays := filesIn(cache)
 	require.Len(t, replays, 1)
 	assert.Contains(t, out, filepath.Base(replays[0]))

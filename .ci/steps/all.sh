@@ -194,6 +194,6 @@ step_known-bugs() {
 	store_fails dque 'panic: .* is corrupted' TestDque -seed 6
 	store_fails tidwallwal 'Linearizability: ' TestWAL -seed 8
 	test_fails examples/stores/diskv 'Linearizability: ' -tags known -seed 7 -shrink=false
-	test_fails examples/abd 'To watch it: ' -tags broken -artifacts -outputdir "$work"
+	test_fails examples/abd 'To reproduce it: ' -tags broken -artifacts -outputdir "$work"
 	has_artifact 'explore-*-report.html'
 }

@@ -218,7 +218,7 @@ func (r *recovery) checkTraffic() *finding {
 			"the broker is at localhost:5672 (user guest, password guest), localhost:1883 and localhost:9092")
 	case r.wire.lastStep(mqstory.Delivered, arrived) == nil:
 		return violation(somethingIsTested,
-			"no message was delivered; add a consumer, or inspect its log with -artifacts").
+			"no message was delivered; add a consumer, or inspect its log, which -artifacts saves").
 			about("Last message published:", published.Body)
 	case published.at >= r.began:
 		return nil
