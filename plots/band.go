@@ -3,7 +3,6 @@ package plots
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -83,121 +82,140 @@ func (leaderChanges) Thumbnail(c *draw.Canvas) {
 // maxLanes is the maximum number of rows of fault labels above a panel.
 const maxLanes = 6
 
-// minLabelScale is the smallest scale to which a fault label may be shrunk to fit inside its bar.
-const minLabelScale = 0.8
+// extent is a horizontal interval on a canvas.
+type extent struct{ left, right vg.Length }
 
 // bar is the layout of one fault and its label in the rows (lanes) above a panel.
 type bar struct {
-	lane        int
-	left, right vg.Length // extent of the fault, excluding the label
-	label       string    // empty if the bar shares the previous bar's label
-	text        vg.Length // left edge of the label
-	scale       vg.Length // scale factor for the label's font
-	isCovered   bool      // whether a label crosses this bar's edge
-	isBroken    bool      // see Band.Broken
+	extent
+	lane     int
+	label    string // empty if the bar shares an earlier bar's label
+	text     extent // position of the label
+	isBroken bool   // see Band.Broken
 }
 
-// arrange assigns faults to at most laneLimit lanes so that their labels do not overlap.
-// Consecutive faults with the same name share a lane, and also share a label if there is not enough
-// space to repeat it. arrange returns the bars, the number of lanes used, and the number of faults
-// that did not fit.
-func arrange(faults []Band, c *draw.Canvas, p *plot.Plot, laneLimit int) (bars []bar, lanes, unlabelled int) {
-	return arrangeWithMinScale(minLabelScale, faults, c, p, laneLimit)
+// newBar centres a fault's label on its bar, as far as the edges of the panel allow. A label next to
+// its bar would appear to name whatever happens at that later or earlier time.
+func newBar(fault Band, c *draw.Canvas, p *plot.Plot) bar {
+	b := bar{label: shorten(clean(fault.Label), laneText, c.Size().X-2*padding), isBroken: fault.Broken}
+	b.left, b.right = edges(fault, c, p)
+	width := laneText.Width(b.label)
+	b.text.left = max(c.Min.X, min((b.left+b.right-width)/2, c.Max.X-width))
+	b.text.right = min(b.text.left+width, c.Max.X)
+	return b
 }
 
-// arrangeOnSlide is like arrange, but never scales a label. If some faults do not fit, the last lane
-// counts them, because readers would otherwise attribute their effect to the labelled faults.
-func arrangeOnSlide(faults []Band, c *draw.Canvas, p *plot.Plot) (bars []bar, lanes int) {
-	bars, lanes, unlabelled := arrangeWithMinScale(1, faults, c, p, slideLanes)
-	if unlabelled == 0 {
-		return bars, lanes
+func (b bar) isUnlabelled() bool { return b.label == "" }
+
+// withLabel returns the extent of the bar and its label together.
+func (b bar) withLabel() extent {
+	return extent{min(b.left, b.text.left), max(b.right, b.text.right)}
+}
+
+func (e extent) isNear(other extent) bool {
+	return e.left < other.right+laneGap && other.left < e.right+laneGap
+}
+
+// groupByName returns the faults' bars in groups that have one name and do not overlap. A group
+// repeats its label wherever there is space.
+func groupByName(faults []Band, c *draw.Canvas, p *plot.Plot) (bars [][]bar) {
+	type group struct {
+		name     string
+		end      vg.Length
+		lastText extent
 	}
-	bars, lanes, unlabelled = arrangeWithMinScale(1, faults, c, p, slideLanes-1)
-	label := fmt.Sprintf("and %d more faults", unlabelled)
-	return append(bars, bar{lane: lanes, left: c.Min.X, right: c.Min.X, text: c.Min.X, label: label, scale: 1}), lanes + 1
-}
-
-// arrangeWithMinScale is like arrange, but lets the caller specify how far a fault's label may be
-// scaled down to fit inside its bar.
-func arrangeWithMinScale(
-	minScale vg.Length, faults []Band, c *draw.Canvas, p *plot.Plot, laneLimit int,
-) (bars []bar, lanes, unlabelled int) {
-	type lane struct {
-		label           string
-		barEnd, textEnd vg.Length
-	}
-	var open []lane
+	var groups []group
 	faults = slices.Clone(faults)
 	slices.SortStableFunc(faults, func(a, b Band) int { return cmp.Compare(a.Start, b.Start) })
 	for _, fault := range faults {
-		left, right := edges(fault, c, p)
-		label := shorten(clean(fault.Label), laneText, c.Max.X-c.Min.X-2*padding)
-		width := laneText.Width(label)
-		scale := vg.Length(1)
-		if available := right - left - 2*padding; available < width && available >= minScale*width {
-			scale, width = available/width, available
-		}
-		text := labelStart(left, right, width, c)
-		start := min(left, text-padding)
-
-		fits := func(l lane) bool { return start >= max(l.barEnd, l.textEnd)+laneGap }
-		shares := func(l lane) bool { return l.label == label && left >= l.barEnd }
-		i := slices.IndexFunc(open, func(l lane) bool { return fits(l) || shares(l) })
+		b := newBar(fault, c, p)
+		i := slices.IndexFunc(groups, func(g group) bool { return g.name == fault.Label && g.end <= b.left })
 		if i < 0 {
-			if len(open) == laneLimit {
-				unlabelled++
-				continue
+			groups = append(groups, group{fault.Label, b.right, b.text})
+			bars = append(bars, []bar{b})
+			continue
+		}
+		groups[i].end = b.right
+		if b.withLabel().isNear(groups[i].lastText) {
+			b.label = ""
+		} else {
+			groups[i].lastText = b.text
+		}
+		bars[i] = append(bars[i], b)
+	}
+	return bars
+}
+
+// canShareLane reports whether two sets of bars can be told apart in one lane. An unlabelled bar
+// takes its name from its lane, which therefore cannot contain another name.
+func canShareLane(some, others []bar) bool {
+	for _, a := range some {
+		for _, b := range others {
+			if a.isUnlabelled() || b.isUnlabelled() || a.withLabel().isNear(b.withLabel()) {
+				return false
 			}
-			i = len(open)
-			open = append(open, lane{barEnd: vg.Length(math.Inf(-1)), textEnd: vg.Length(math.Inf(-1))})
 		}
-		placed := bar{lane: i, left: left, right: right, scale: scale, isBroken: fault.Broken}
-		if fits(open[i]) {
-			placed.label, placed.text = label, text
-			open[i].textEnd = text + width
-			overlaps, isInside := text < right && left < text+width, left <= text && text+width <= right
-			placed.isCovered = overlaps && !isInside
-		} else {
-			placed.isCovered = left < open[i].textEnd
-		}
-		open[i].label, open[i].barEnd = label, right
-		bars = append(bars, placed)
 	}
-	return bars, len(open), unlabelled
+	return true
 }
 
-// labelStart returns the left edge of a label. The label goes inside its bar if it fits, or else
-// next to the bar. As a last resort it overlaps the bar, so that the amount is not cut off.
-func labelStart(left, right, width vg.Length, c *draw.Canvas) vg.Length {
-	switch {
-	case width <= right-left-2*padding:
-		return left + padding
-	case width <= c.Max.X-right-2*padding:
-		return right + padding
-	case width <= left-c.Min.X-2*padding:
-		return left - padding - width
+// arrange assigns faults to at most laneLimit lanes, keeping the repetitions of a fault in one lane.
+// It returns the bars, the number of lanes used, and the number of faults that did not fit.
+func arrange(faults []Band, c *draw.Canvas, p *plot.Plot, laneLimit int) (bars []bar, lanes, unlabelled int) {
+	byLane := make([][]bar, laneLimit)
+	for _, group := range groupByName(faults, c, p) {
+		lane := slices.IndexFunc(byLane, func(placed []bar) bool { return canShareLane(placed, group) })
+		if lane < 0 {
+			unlabelled += len(group)
+			continue
+		}
+		for _, b := range group {
+			b.lane = lane
+			byLane[lane] = append(byLane[lane], b)
+		}
+		lanes = max(lanes, lane+1)
 	}
-	return min(left+padding, c.Max.X-padding-width)
+	bars = slices.Concat(byLane...)
+	slices.SortStableFunc(bars, func(a, b bar) int { return cmp.Compare(a.left, b.left) })
+	return bars, lanes, unlabelled
 }
 
-// drawLanes draws the fault bars and their labels, starting at the top of the canvas. A bar that
-// is partly covered by a label is drawn as a thin strip to keep the label readable.
-func drawLanes(c draw.Canvas, bars []bar) {
-	bottom := func(b bar) vg.Length { return c.Max.Y - vg.Length(b.lane+1)*laneHeight }
-	for _, b := range bars {
-		colour := laneGrey
-		if b.isBroken {
-			colour = laneRed
-		}
-		if b.isCovered {
-			fillRectangle(&c, colour, b.left, bottom(b)-0.5, b.right, bottom(b)+1.5)
-		} else {
-			fillRectangle(&c, colour, b.left, bottom(b)+1, b.right, bottom(b)+laneHeight-1)
-		}
+// arrangeOnSlide is like arrange, but if some faults do not fit, the last lane counts them, because
+// readers would otherwise attribute their effect to the labelled faults.
+func arrangeOnSlide(faults []Band, c *draw.Canvas, p *plot.Plot) (bars []bar, lanes int) {
+	bars, lanes, unlabelled := arrange(faults, c, p, slideLanes)
+	if unlabelled == 0 {
+		return bars, lanes
 	}
-	for _, b := range bars {
-		style := laneText
-		style.Font.Size *= b.scale
-		write(c, style, vg.Point{X: b.text, Y: bottom(b) + padding}, b.label)
+	bars, lanes, unlabelled = arrange(faults, c, p, slideLanes-1)
+	edge := extent{c.Min.X, c.Min.X}
+	return append(bars, bar{extent: edge, lane: lanes, text: edge, label: fmt.Sprintf("and %d more faults", unlabelled)}), lanes + 1
+}
+
+// lanesBlock lays out the fault bars and their labels. The labels go inside the bars if all of them
+// fit, and above thin bars otherwise.
+func lanesBlock(bars []bar, lanes int) block {
+	isTooShort := func(b bar) bool { return laneText.Width(b.label)+2*padding > b.right-b.left }
+	areThin := slices.ContainsFunc(bars, isTooShort)
+	pitch, thickness := laneHeight, laneHeight-2
+	if areThin {
+		pitch, thickness = laneHeight+thinBarHeight, thinBarHeight
 	}
+	return block{vg.Length(lanes) * pitch, func(c draw.Canvas) {
+		bottom := func(b bar) vg.Length { return c.Max.Y - vg.Length(b.lane+1)*pitch }
+		for _, b := range bars {
+			colour := laneGrey
+			if b.isBroken {
+				colour = laneRed
+			}
+			fillRectangle(&c, colour, b.left, bottom(b)+1, b.right, bottom(b)+1+thickness)
+		}
+		for _, b := range bars {
+			at := vg.Point{X: b.left + padding, Y: bottom(b) + padding}
+			if areThin {
+				at = vg.Point{X: b.text.left, Y: at.Y + thinBarHeight}
+			}
+			write(c, laneText, at, b.label)
+		}
+	}}
 }

@@ -9,6 +9,7 @@ import (
 	"gonum.org/v1/plot"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
+	"gonum.org/v1/plot/vg/recorder"
 	"pgregory.net/rapid"
 )
 
@@ -83,11 +84,13 @@ func TestNoLabelCollides(t *testing.T) {
 			names[i] = inLane[bar.lane]
 			require.NotEmpty(t, names[i])
 		}
-		text := func(b bar) stretch { return stretch{b.text, b.text + b.scale*laneText.Width(b.label)} }
+		text := func(b bar) stretch { return stretch{b.text.left, b.text.right} }
 		for i, a := range bars {
 			if a.label != "" {
 				require.GreaterOrEqual(t, text(a).left, canvas.Min.X)
 				require.LessOrEqual(t, text(a).right, canvas.Max.X)
+				require.InDelta(t, float64(laneText.Width(a.label)), float64(a.text.right-a.text.left), 1e-6)
+				require.True(t, a.text.left <= a.right && a.left <= a.text.right+1e-6, "a label away from its bar")
 			}
 			for j, b := range bars {
 				if i == j || a.lane != b.lane {
@@ -95,6 +98,7 @@ func TestNoLabelCollides(t *testing.T) {
 				}
 				require.False(t, overlap(stretch{a.left, a.right}, stretch{b.left, b.right}), "two bars")
 				if a.label == "" {
+					require.Equal(t, names[i], names[j], "an unlabelled bar in the lane of another fault")
 					continue
 				}
 				require.False(t, b.label != "" && overlap(text(a), text(b)), "two labels")
@@ -113,4 +117,34 @@ func TestFaultsWithoutALaneAreCounted(t *testing.T) {
 	require.Contains(t, written, "fault 5\n")
 	require.NotContains(t, written, "fault 6\n")
 	require.Contains(t, written, "3 more faults are shaded but not labelled.\n")
+}
+
+func TestLabelIsInsideOrAboveItsBar(t *testing.T) {
+	for length, wantInside := range map[time.Duration]bool{0: false, time.Second: false, 3 * time.Second: true} {
+		canvas, p := tenSeconds()
+		var recorded recorder.Canvas
+		canvas.Canvas = &recorded
+		fault := Band{Start: time.Second, End: time.Second + length, Label: "2 random followers down"}
+		lanesBlock(arrangeOnSlide([]Band{fault}, canvas, p)).draw(*canvas)
+		var barTop, baseline vg.Length
+		for _, action := range recorded.Actions {
+			switch action := action.(type) {
+			case *recorder.Fill:
+				barTop = action.Path[2].Pos.Y
+			case *recorder.FillString:
+				baseline = action.Point.Y
+			}
+		}
+		require.Equal(t, wantInside, baseline < barTop, length)
+	}
+}
+
+func TestShortLegendTakesNoHeight(t *testing.T) {
+	run := Run{Name: "Raft", Length: time.Second, LeaderChanges: []time.Duration{0}}
+	run.Operations = []Operation{{Latency: time.Millisecond, Outcome: OK}}
+	run.Faults = []Band{{End: time.Second, Label: "S1 down"}}
+	f := LatencyOfRuns(run, run)
+	require.Zero(t, f.slide.layOut(f.slide.charts, minBodyHeight).legend.height)
+	require.Contains(t, texts(t, f), "new leader\n")
+	require.NotContains(t, texts(t, f), "fault\n")
 }

@@ -129,10 +129,7 @@ func (p panel) blocks(left, width vg.Length) (parts []block, unlabelled int) {
 	}})
 	bars, lanes, unlabelled := arrange(p.faults, &data, p.plot, cmp.Or(p.lanes, maxLanes))
 	if lanes > 0 {
-		parts = append(parts, block{
-			height: vg.Length(lanes) * laneHeight,
-			draw:   func(c draw.Canvas) { drawLanes(c, bars) },
-		})
+		parts = append(parts, lanesBlock(bars, lanes))
 	}
 	return append(parts, block{
 		height: height,

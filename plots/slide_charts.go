@@ -274,10 +274,7 @@ func (s *slideContent) layOut(charts []slideChart, height vg.Length) slideBody {
 	unit := (slideWidth - gaps) / max(weight, 0.1)
 	grid.setWidth(unit * grid.weight())
 
-	body := slideBody{legend: slideLegend(slices.Concat(grid.legend(), s.fillLegend(charts)))}
-	if body.legend.height > 0 {
-		body.legend.height += padding
-	}
+	body := slideBody{legend: grid.placeLegend(slices.Concat(grid.legend(), s.fillLegend(charts)))}
 	height -= body.legend.height
 	body.fits = grid.fits()
 	if len(grid.charts) > 0 {
@@ -294,6 +291,27 @@ func (s *slideContent) layOut(charts []slideChart, height vg.Length) slideBody {
 		body.fits = body.fits && t.fits()
 	}
 	return body
+}
+
+// placeLegend lays out the legend next to the grid's first heading, where it takes no height from the
+// charts. If it does not fit there, it goes above the charts.
+func (g *lineGrid) placeLegend(entries []legendEntry) block {
+	legend := slideLegend(entries)
+	if len(entries) == 0 {
+		return legend
+	}
+	var width vg.Length
+	for _, entry := range entries {
+		width += entry.width(slideText) + legendGap
+	}
+	if width > g.spaceBesideHeading() {
+		legend.height += padding
+		return legend
+	}
+	return block{draw: func(c draw.Canvas) {
+		rise := (legendHeight - lineHeightOf(g.text)) / 2
+		legend.draw(draw.Crop(c, g.width-width+legendGap, 0, 0, rise))
+	}}
 }
 
 // slideLegend lays out a slide's legend, using the smaller font if that saves a row.

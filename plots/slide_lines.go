@@ -161,12 +161,24 @@ func (g *lineGrid) legend() []legendEntry {
 	if hasLeaders {
 		f.addLegend(leaderChanges(nil), "new leader")
 	}
-	// A legend row is not worth its space if it only repeats the labels above the faults.
-	needsEntry := func(c slideChart) bool { return len(c.Faults) > 0 && (len(f.legend) > 0 || !c.labelsFaults()) }
+	needsEntry := func(c slideChart) bool { return len(c.Faults) > 0 && !c.labelsFaults() }
 	if slices.ContainsFunc(g.charts, needsEntry) {
 		f.addLegend(slideShade(nil), "fault")
 	}
 	return f.legend
+}
+
+// spaceBesideHeading returns the unused width to the right of the grid's first heading.
+func (g *lineGrid) spaceBesideHeading() vg.Length {
+	if len(g.charts) == 0 || g.besideBars {
+		return 0
+	}
+	heading := g.charts[0].measure()
+	hasOtherHeading := func(c slideChart) bool { return c.measure() != heading }
+	if heading == "" || slices.ContainsFunc(g.charts[:g.columns], hasOtherHeading) {
+		return 0
+	}
+	return g.width - g.text.Width(clean(heading)) - slideGap
 }
 
 func (c slideChart) labelsFaults() bool {
@@ -292,15 +304,13 @@ func (g *lineGrid) lanes(first int, row []slideChart, indent vg.Length) block {
 		}
 		return bars, lanes
 	}
-	maxUsed := 0
+	var height vg.Length
 	for i := range row {
-		_, lanes := arranged(draw.Canvas{}, i)
-		maxUsed = max(maxUsed, lanes)
+		height = max(height, lanesBlock(arranged(draw.Canvas{}, i)).height)
 	}
-	return block{vg.Length(maxUsed) * laneHeight, func(c draw.Canvas) {
+	return block{height, func(c draw.Canvas) {
 		for i := range row {
-			bars, _ := arranged(c, i)
-			drawLanes(c, bars)
+			lanesBlock(arranged(c, i)).draw(c)
 		}
 	}}
 }
@@ -365,7 +375,6 @@ func drawXAxis(c draw.Canvas, axis plot.Axis, ticks []plot.Tick, important []flo
 	}
 	rank := func(t plot.Tick) int { return min(slices.Index(important, t.Value), 0) }
 	slices.SortStableFunc(ticks, func(a, b plot.Tick) int { return rank(b) - rank(a) })
-	type extent struct{ left, right vg.Length }
 	var taken []extent
 	for _, tick := range ticks {
 		x, width := c.X(axis.Norm(tick.Value)), style.Width(tick.Label)

@@ -37,9 +37,10 @@ const (
 	lineSampleWidth = 28 * point // width of a line thumbnail, enough to show its dashes
 	padding         = 4 * point  // gap between a label and the object that it labels
 
-	laneHeight   = 16 * point
-	laneGap      = 6 * point   // minimum gap between fault bars or labels in a lane
-	instantWidth = 1.5 * point // width of an instantaneous fault
+	laneHeight    = 16 * point
+	laneGap       = 6 * point   // minimum gap between fault bars or labels in a lane
+	thinBarHeight = 4 * point   // height of a fault bar whose label is above it
+	instantWidth  = 1.5 * point // width of an instantaneous fault
 
 	lineWidth = 1.8 * point
 	hairline  = 0.6 * point
