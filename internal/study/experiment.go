@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"quorumlab/internal/study/control"
 	"quorumlab/internal/study/stats"
@@ -25,6 +26,17 @@ type experiment struct {
 	removes    func(index int, f sim.Fault) bool
 	noLoss     bool // whether to disable the network's background loss and corruption
 	isOneFault bool
+	// storedFault is the fault's name within cause and control, which JSON output contains. Reports
+	// and figures replace it with shownFault.
+	storedFault, shownFault string
+}
+
+func (e experiment) causeText() string { return e.display(e.cause) }
+
+func (e experiment) controlText() string { return e.display(e.control) }
+
+func (e experiment) display(stored string) string {
+	return displayName(strings.Replace(stored, e.storedFault, e.shownFault, 1))
 }
 
 func (e experiment) changes(p lab.Protocol) bool {
@@ -176,7 +188,7 @@ func (in *investigation) runControl(e experiment, at position, protocol int, see
 	})
 	defer seen.causes.Release()
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s %s, seed %d: %v", errControlFailed, in.Table.Protocols[protocol], displayName(e.control), seed, err)
+		return nil, fmt.Errorf("%w: %s %s, seed %d: %v", errControlFailed, in.Table.Protocols[protocol], e.controlText(), seed, err)
 	}
 	result.Faults = original.Causes.faults // the original faults determine the start of the measurement window
 	o := newRun(result, seen).within(at.during).inGroup(in.Table.plan.study.GroupBy, at).outcome(in.measures)
@@ -300,7 +312,7 @@ func (t *Table) addControls(panel *Panel, rows []Row, by string) {
 			continue
 		}
 		for _, points := range f.proofs() {
-			control := Control{Label: displayName(points[0].control)}
+			control := Control{Label: points[0].controlText()}
 			for _, c := range points {
 				curve := t.newCurve(c.original.protocol, by)
 				curve.Points = []Point{t.controlPoint(c, place)}
@@ -337,6 +349,7 @@ type experimentRecord struct {
 	Cause string `json:"cause"`
 
 	before, after Estimate
+	controlText   string
 }
 
 func (t *Table) experimentRecords() (all []experimentRecord) {
@@ -349,7 +362,7 @@ func (t *Table) experimentRecords() (all []experimentRecord) {
 				pointName: names[t.positionOf(row)*len(t.Protocols)+protocol],
 				Measure:   row.Measure.name, Control: c.control, Cause: f.causeShownBy(c),
 				Value: Number(e.Value), Low: Number(e.Low), High: Number(e.High), AtLeast: e.AtLeast,
-				before: row.Estimates[protocol], after: e,
+				before: row.Estimates[protocol], after: e, controlText: c.controlText(),
 			})
 		}
 	}
@@ -376,7 +389,7 @@ func (t *Table) tablesOfExperiments(m Measure) []string {
 	}
 	rows := t.tableOfPoints("original", "rerun", "experiment")
 	for _, r := range records {
-		rows.Add(append(t.cellsOf(r.pointName), valueText(r.before), r.after, displayName(r.Control))...)
+		rows.Add(append(t.cellsOf(r.pointName), valueText(r.before), r.after, r.controlText)...)
 	}
 	return []string{fmt.Sprintf("control experiments for the %s\n%s", withUnit(t.labelOf(m), t.unitOf(m)), rows)}
 }

@@ -166,19 +166,42 @@ func suspectsByIndex(schedules []sim.Schedule) (singles, groups []experiment) {
 		switch {
 		case !isHarmful(first[index]):
 		case counts[name] == 1:
-			singles = append(singles, omittingOne("the fault "+name, index))
+			singles = append(singles, omittingOne("the fault "+name, index).renamed(name, schedules))
 		default:
-			singles = append(singles, omittingOne(fmt.Sprintf("fault %d %s", index+1, name), index))
+			singles = append(singles, omittingOne(fmt.Sprintf("fault %d %s", index+1, name), index).renamed(name, schedules))
 			if slices.Index(names, name) == index {
 				hasName := func(other int, _ sim.Fault) bool { return names[other] == name }
-				groups = append(groups, omitting(fmt.Sprintf("the %d faults %s", counts[name], name), hasName))
+				groups = append(groups, omitting(fmt.Sprintf("the %d faults %s", counts[name], name), hasName).renamed(name, schedules))
 			}
 		}
 	}
 	return singles, groups
 }
 
-// faultName returns a quoted name for the fault at the given index. The name includes the fault's
+// renamed returns a copy of e that displays the most specific name that all its removed faults share
+// in figures, instead of their stored name.
+func (e experiment) renamed(stored string, schedules []sim.Schedule) experiment {
+	var short, withoutAmount, kinds []string
+	for _, schedule := range schedules {
+		for index, f := range schedule {
+			if e.removes(index, f) {
+				d := sim.Describe(f)
+				short = append(short, d.Short)
+				withoutAmount = append(withoutAmount, nameWithoutAmount(d))
+				kinds = append(kinds, f.Kind())
+			}
+		}
+	}
+	for _, candidates := range [][]string{short, withoutAmount, kinds} {
+		if len(distinct(candidates)) == 1 {
+			e.storedFault, e.shownFault = stored, "“"+candidates[0]+"”"
+			break
+		}
+	}
+	return e
+}
+
+// faultName returns the stored name of the fault at the given index. The name quotes the fault's
 // label if it is the same for all seeds, and otherwise only its kind.
 func faultName(schedules []sim.Schedule, index int) string {
 	f := schedules[0][index]

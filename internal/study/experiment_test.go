@@ -207,7 +207,7 @@ func TestExplanationsAgreeWithOtherMeasures(t *testing.T) {
 				}
 			}
 			if name == "majority-partition" {
-				assert.Regexp(t, `^The [\w ]+ is mainly due to the fault “partition: .* the client is partitioned from the server`, table.Explanations()[0])
+				assert.Regexp(t, `^The [\w ]+ is mainly due to the fault “leader's minority and clients isolated”.* the client is partitioned from the server`, table.Explanations()[0])
 			}
 		})
 	}
@@ -233,7 +233,7 @@ func TestCauseIsBlamedAndDecoyIsNot(t *testing.T) {
 		names := func(text string) bool {
 			f, err := sim.ParseFault(text)
 			require.NoError(t, err)
-			return strings.Contains(strings.Join(table.Answer(), " "), f.Label())
+			return strings.Contains(strings.Join(table.Answer(), " "), sim.Describe(f).Short)
 		}
 		if names(decoy) {
 			decoyed++

@@ -18,7 +18,7 @@ func TestSummaryHasTheAnswerAndTheWarnings(t *testing.T) {
 	s := mustShorten(t, "steady servers=3 clients=1 terms=own duration=1s faults=crash,start=600ms,target=all")
 	table := measured(t, Study{Scenario: s, Measure: []Measure{LongestGap}, Seeds: 3, Why: true})
 	text := strings.Join(strings.Fields(table.Summary()), " ")
-	assert.Regexp(t, `^The outage is at least .* verdict .* is mainly due to the fault “crash: all down”.* lower bound.* Raft and Paxos are not matched`, text)
+	assert.Regexp(t, `^The outage is at least .* verdict .* is mainly due to the fault “all servers down”.* lower bound.* Raft and Paxos are not matched`, text)
 	for _, detail := range []string{"components of the", "control experiments for", "PreVote", "invariants"} {
 		assert.NotContains(t, text, detail)
 		assert.Contains(t, table.String(), detail)

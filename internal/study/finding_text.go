@@ -48,13 +48,13 @@ func (t *Table) explain(f *finding) string {
 	var sentences []string
 	switch {
 	case f.explained != nil:
-		sentences = []string{capitalised(displayName(f.explained.subject.cause)) + "."}
+		sentences = []string{capitalised(f.explained.subject.causeText()) + "."}
 	case f.hasOneCause():
 		m, relation := f.subject.row.Measure, "mainly due to"
 		if m.moreIsBetter {
 			relation = "reduced by"
 		}
-		sentences = []string{fmt.Sprintf("The %s %s %s.", t.labelAndVerb(m), relation, displayName(f.blamed[0].cause))}
+		sentences = []string{fmt.Sprintf("The %s %s %s.", t.labelAndVerb(m), relation, f.blamed[0].causeText())}
 	}
 	sentences = slices.Concat(sentences, []string{t.opening(f)}, t.partSentences(f))
 	if f.explained != nil {
@@ -74,7 +74,7 @@ func (t *Table) explain(f *finding) string {
 func (t *Table) opening(f *finding) string {
 	m := f.subject.row.Measure
 	name, value := t.Protocols[f.subject.protocol], t.quantity(m, f.subject.estimate())
-	where := t.plan.describe(f.subject.row.at)
+	where := t.plan.describeInReport(f.subject.row.at)
 	switch f.kind {
 	case ofProtocols:
 		values := t.bothValues(f)
@@ -123,14 +123,15 @@ func (t *Table) labelAndVerb(m Measure) string {
 // settingsOfCurve returns the name=value setting that distinguishes each of the two data points
 // that f compares, and the setting that they share, if any.
 func (t *Table) settingsOfCurve(f *finding) (subject, other, shared string) {
-	s, a, b := t.plan.study, f.subject.row.at, f.other.row.at
+	vary, by := t.plan.study.Vary.inReport(), t.plan.study.By.inReport()
+	a, b := f.subject.row.at, f.other.row.at
 	if a.vary.text == b.vary.text {
-		return s.By.assignment(a.by), s.By.assignment(b.by), s.Vary.assignment(a.vary)
+		return by.assignment(a.by), by.assignment(b.by), vary.assignment(a.vary)
 	}
-	if s.By.isSet() {
-		shared = s.By.assignment(a.by)
+	if by.isSet() {
+		shared = by.assignment(a.by)
 	}
-	return s.Vary.assignment(a.vary), s.Vary.assignment(b.vary), shared
+	return vary.assignment(a.vary), vary.assignment(b.vary), shared
 }
 
 // variableOfCurve returns the variable in which the finding's two data points differ.
@@ -173,7 +174,7 @@ func (t *Table) proof(p pair) string {
 	}
 	points := p.inOrder()
 	values := t.quantities(p.subject.original.row.Measure, points[0].estimate, points[1].estimate)
-	return fmt.Sprintf("%s, %s: %s.", capitalised(displayName(p.subject.control)), outcome, values)
+	return fmt.Sprintf("%s, %s: %s.", capitalised(p.subject.controlText()), outcome, values)
 }
 
 // lackOfCause returns a sentence stating that no control experiment explained the difference in f.
@@ -209,7 +210,7 @@ func (t *Table) faultSentences(f *finding) (sentences []string) {
 		}
 	}
 	for i, points := range f.proofs() {
-		control := displayName(points[0].control)
+		control := points[0].controlText()
 		switch isNamed := i == 0 && f.hasOneCause(); { // whether the paragraph has already named the cause
 		case isNamed && points[0].isOneFault:
 			control = "without that fault"

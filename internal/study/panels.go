@@ -19,7 +19,7 @@ type Panel struct {
 	Formulas []Curve   `json:"formulas"`
 	Shades   []Shade   `json:"shades,omitempty"` // shaded fault periods, in a timeline
 	Controls []Control `json:"controls,omitempty"`
-	// HasFinding indicates that this panel shows the data that the slide's subtitle quotes.
+	// HasFinding indicates that this panel shows the data that the slide's summary sentence quotes.
 	HasFinding bool `json:"-"`
 	// Key is the title of the legend, if the curves are named after the values of a variable.
 	Key string `json:"-"`
@@ -48,7 +48,7 @@ type Curve struct {
 	Name     string  `json:"name"`
 	Protocol string  `json:"protocol"` // the protocol's name as used in URLs; empty for a formula
 	Points   []Point `json:"points"`
-	// Labelled lists the points whose values the slide's subtitle quotes. Each is annotated with
+	// Labelled lists the points whose values the slide's summary sentence quotes. Each is annotated with
 	// its Text.
 	Labelled []Point `json:"-"`
 }

@@ -22,6 +22,10 @@ func textOfSlide(s Slide) string {
 func TestPitfallsAreExplained(t *testing.T) {
 	testflags.OnlySlow(t)
 	const crash = "faults=crash,start=1s,target=leader"
+	inSentence := map[string]string{
+		"reads": "of reads and writes combined", "regions": "across all client regions",
+		"elections": "0 at every point", "no crash": "never replaced",
+	}
 	capacity := strings.Join(capacitySettings, " ")
 	for name, c := range map[string]struct {
 		scenario, remedy string
@@ -35,17 +39,17 @@ func TestPitfallsAreExplained(t *testing.T) {
 		"open loop":     {"steady rate=300", "cpu=4ms", "", Variable{}, Throughput, "follows the offered load", "offered load"},
 		"no think time": {"steady clients=2 think=0s", "cpu=4ms", "", Variable{}, Throughput, "follows the offered load", "offered load"},
 		"consumers":     {"queue-simple publish-rate=50 work-time=40ms duration=5s", "work-time=200ms", "", Vary("consumers", 1, 4), Throughput, "follows the offered load", "raise publish-rate"},
-		"reads":         {"steady", "", OperationKind, Vary("reads", "log", "lease"), p50, "of reads and writes combined", "OperationKind"},
+		"reads":         {"steady", "", OperationKind, Vary("reads", "log", "lease"), p50, "pool reads and writes", "OperationKind"},
 		"mix":           {"steady reads=lease", "read-share=1", "", Variable{}, p50, "about 50 % reads", "OperationKind"},
-		"regions":       {"steady regions=A+B+C:10ms", "", ClientRegion, Variable{}, p50, "across all client regions", "ClientRegion"},
+		"regions":       {"steady regions=A+B+C:10ms", "", ClientRegion, Variable{}, p50, "pool clients in different regions", "ClientRegion"},
 		"read share":    {"steady", "reads=lease", "", Vary("read-share", "0", "1"), p50, "through the log", "reads=lease"},
-		"elections":     {"steady", "rate=10 loss=20% pre-vote=off", "", Vary("election-timeout", "25ms", "50ms"), Elections, "0 at every point", "No run contains a failover"},
+		"elections":     {"steady", "rate=10 loss=20% pre-vote=off", "", Vary("election-timeout", "25ms", "50ms"), Elections, "No run contains a failover", "No run contains a failover"},
 		"duplicates":    {"queue-simple consumers=2", "lease=100ms work-time=150ms", "", Variable{}, Duplicates, "in one step", "a handler"},
-		"no crash":      {"steady", crash, "", Variable{}, LongestGap, "never replaced", "faults=crash"},
+		"no crash":      {"steady", crash, "", Variable{}, LongestGap, "No run contains a failover", "faults=crash"},
 		"closed loop":   {"steady " + crash, "rate=100", "", Variable{}, Mean, "understate", "open-loop"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run := func(remedy string, g Grouping) (slide, notes string) {
+			run := func(remedy string, g Grouping) (slide, sentence, notes string) {
 				words := strings.Fields(c.scenario + " " + remedy)
 				s := scenario(t, words[0], "duration=2s")
 				for _, setting := range words[1:] {
@@ -54,12 +58,16 @@ func TestPitfallsAreExplained(t *testing.T) {
 					assert.NoError(t, err)
 				}
 				table := measured(t, Study{Scenario: s, Vary: c.vary, Measure: []Measure{c.measure}, GroupBy: g, Protocols: []lab.Protocol{lab.Raft}, Seeds: 3})
-				return textOfSlide(table.Slide()), strings.Join(table.cautions(), " ")
+				return textOfSlide(table.Slide()), table.Sentence(), strings.Join(table.cautions(), " ")
 			}
-			slide, notes := run("", "")
+			slide, sentence, notes := run("", "")
 			assert.Contains(t, slide, c.slide)
 			assert.Contains(t, notes, c.advice)
-			slide, notes = run(c.remedy, c.grouping)
+			slide, remedied, notes := run(c.remedy, c.grouping)
+			if want, ok := inSentence[name]; ok {
+				assert.Contains(t, sentence, want)
+				assert.NotContains(t, remedied, want)
+			}
 			assert.NotContains(t, slide, c.slide)
 			assert.NotContains(t, notes, c.advice)
 		})
@@ -81,9 +89,12 @@ func TestProducersThatNeverReconnect(t *testing.T) {
 func TestSlideDefinesWhatItCounts(t *testing.T) {
 	s := raftThroughput(t, "duration=1s", "rate=10")
 	s.Vary, s.By, s.Measure = Vary("latency", "1ms", "2ms"), Vary("election-timeout", "50ms", "100ms"), []Measure{Elections, Messages}
-	text := textOfSlide(measured(t, s).Slide())
-	for _, want := range []string{"The number of new leaders is 0 at every point", "after the first election", "one-way network latency", "without jitter", "Heartbeat interval: a third", "clients are not counted"} {
-		assert.Contains(t, text, want)
+	table := measured(t, s)
+	for _, want := range []string{"after the first election", "one-way network latency", "clients are not counted"} {
+		assert.Contains(t, textOfSlide(table.Slide()), want)
+	}
+	for _, want := range []string{"The number of new leaders is 0 at every point", "without jitter", "Heartbeat interval: a third"} {
+		assert.Contains(t, unwrappedReport(table), want)
 	}
 }
 
@@ -148,14 +159,18 @@ func TestCapacityRecipeExceedsASustainableLoad(t *testing.T) {
 func TestSlideStatesRandomWork(t *testing.T) {
 	for distribution, isRandom := range map[string]bool{"exponential": true, "constant": false} {
 		s := Study{Scenario: scenario(t, "queue-simple", "duration=1s", "work-distribution="+distribution), Protocols: onlyRaft, Seeds: 3}
-		assert.Equal(t, isRandom, strings.Contains(textOfSlide(measured(t, s).Slide()), "Work times are random"))
+		table := measured(t, s)
+		assert.Equal(t, isRandom, strings.Contains(textOfSlide(table.Slide()), "of work per message on average"))
+		assert.Equal(t, isRandom, strings.Contains(unwrappedReport(table), "Work times are random"))
 	}
 }
 
 func TestSentenceStatesThatHeartbeatsAreExcluded(t *testing.T) {
 	s := raftThroughput(t, "duration=1s", "rate=10")
 	s.Vary, s.Measure = Vary("heartbeat", "10ms", "50ms"), []Measure{Messages}
-	assert.Contains(t, measured(t, s).Sentence(), "heartbeats themselves are not counted")
+	table := measured(t, s)
+	assert.Contains(t, table.Sentence(), "heartbeats themselves are not counted")
+	assert.Contains(t, textOfSlide(table.Slide()), "heartbeats themselves are not counted")
 }
 
 func TestFullWindowIsNotBlamedOnClients(t *testing.T) {

@@ -287,13 +287,20 @@ func (p *Plan) count(protocol int, matches func(*outcome) bool) (n int) {
 
 // describe formats a position, as in "servers=5, loss=1%". It returns "" if the study has no
 // variables.
-func (p *Plan) describe(at position) string {
+func (p *Plan) describe(at position) string { return assignments(at, p.study.Vary, p.study.By) }
+
+// describeInReport is like describe, but names faults as the figures do.
+func (p *Plan) describeInReport(at position) string {
+	return assignments(at, p.study.Vary.inReport(), p.study.By.inReport())
+}
+
+func assignments(at position, vary, by Variable) string {
 	var parts []string
-	if p.study.Vary.isSet() {
-		parts = append(parts, p.study.Vary.assignment(at.vary))
+	if vary.isSet() {
+		parts = append(parts, vary.assignment(at.vary))
 	}
-	if p.study.By.isSet() {
-		parts = append(parts, p.study.By.assignment(at.by))
+	if by.isSet() {
+		parts = append(parts, by.assignment(at.by))
 	}
 	return strings.Join(parts, ", ")
 }

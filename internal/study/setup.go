@@ -9,9 +9,29 @@ import (
 	"quorumlab/lab"
 )
 
-// setup returns the lines of a slide's footer that describe the faults, the cluster and its clients.
+// Setup returns the paragraphs that describe the study's setup in full, including the defaults and
+// the details of the method that the figures' footers omit.
+func (t *Table) Setup() []string {
+	s, paragraphs := t.plan.study, t.setup()
+	var method []string
+	if s.Timeline {
+		method = t.timelineMethod()
+	}
+	hasViews := s.Timeline || s.Distribution
+	if hasViews && len(t.plan.positions)*len(t.Protocols) > 1 {
+		method = append(method, oneBandNote)
+	}
+	if len(method) > 0 {
+		paragraphs = append(paragraphs, strings.Join(method, " "))
+	}
+	return paragraphs
+}
+
+const oneBandNote = "Overlaid curves show only one confidence band."
+
+// setup returns the paragraphs that describe the faults, the cluster and its clients.
 func (t *Table) setup() []string {
-	return []string{strings.TrimSpace(t.withClientRoles(t.faultsLine()) + " " + t.setupLine(nil)), t.Assumptions()}
+	return []string{strings.TrimSpace(t.withClientRoles(t.faultsLine()) + " " + t.fullSetup()), t.Assumptions()}
 }
 
 // shared returns the result of describe if it is the same for every position's scenario, and ""
@@ -29,7 +49,7 @@ func describeServers(s lab.Scenario) string { return names.Count(s.Servers, "ser
 // fixedSettings returns the settings that the study does not vary, except those named in except. If
 // a setting was assigned more than once, only its last value is returned.
 func (t *Table) fixedSettings(s lab.Scenario, except []string) []string {
-	set, _ := s.Changed()
+	set := t.settingsOfAllSeeds(s)
 	skipped := slices.Clone(except)
 	for _, v := range t.variables() {
 		skipped = append(skipped, v.name)
@@ -44,6 +64,21 @@ func (t *Table) fixedSettings(s lab.Scenario, except []string) []string {
 	}
 	slices.Reverse(named)
 	return named
+}
+
+// settingsOfAllSeeds returns a scenario's settings, other than any that its Vary function chooses for
+// each seed.
+func (t *Table) settingsOfAllSeeds(s lab.Scenario) []string {
+	set, _ := scenarioForSeed(s, t.plan.study.FirstSeed).Changed()
+	if s.Vary == nil {
+		return set
+	}
+	set = slices.Clone(set)
+	for i := range min(t.plan.study.Seeds, sampledSeeds) {
+		other, _ := scenarioForSeed(s, t.plan.seedOf(i, 0)).Changed()
+		set = slices.DeleteFunc(set, func(setting string) bool { return !slices.Contains(other, setting) })
+	}
+	return set
 }
 
 // fieldsOfSettings maps settings to the fields through which a VaryFunc can override them.

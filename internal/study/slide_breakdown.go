@@ -64,7 +64,7 @@ func (t *Table) breakdownSlide(f *finding) (Slide, bool) {
 	if len(rows) > 1 {
 		variables = []Variable{t.plan.study.Vary}
 	}
-	return t.resultSlide(t.titleBy(variables, subjects), t.breakdownSubtitle(f, rows), []Panel{p}), true
+	return t.resultSlide(t.titleBy(variables, subjects), t.breakdownStatement(f, rows), []Panel{p}), true
 }
 
 // breakdownRows returns the rows to draw as stacked bars. If the curve has too many rows, it keeps
@@ -85,18 +85,18 @@ func (t *Table) breakdownRows(f *finding) []Row {
 	return slices.DeleteFunc(rows, func(r Row) bool { return r.index != f.subject.row.index && r.index != contrast.index })
 }
 
-// breakdownSubtitle states the confirmed cause of f, or else describes the component that contributes
+// breakdownStatement states the confirmed cause of f, or else describes the component that contributes
 // most to f in the given rows.
-func (t *Table) breakdownSubtitle(f *finding, rows []Row) string {
+func (t *Table) breakdownStatement(f *finding, rows []Row) statement {
 	if f.isExplainedByRule() {
-		return t.describeCause(f).text
+		return t.describeCause(f)
 	}
 	m, claims := f.subject.row.Measure, f.claims
 	if len(claims) == 0 || claims[0].Value <= 0 {
 		claims = largestPart(f.subject.breakdown().mean, nil)
 	}
 	if len(claims) == 0 || !m.hasBars() {
-		return t.describe(series{noun: t.noun(m), rows: rows}).text
+		return t.describe(series{noun: t.noun(m), rows: rows})
 	}
 	part := claims[0].part
 	noun := strings.Replace("time spent on "+part.Phrase(), "on waiting ", "waiting ", 1)
@@ -108,7 +108,7 @@ func (t *Table) breakdownSubtitle(f *finding, rows []Row) string {
 		e := s.breakdown().estimate(part)
 		e.excluded = s.estimate().excluded
 		return e
-	})).text
+	}))
 }
 
 // isExplainedByRule reports whether changing a protocol rule removed the difference between two
@@ -135,7 +135,7 @@ func (f *finding) shownProofs() [][]controlled {
 func (t *Table) addReruns(p *Panel, rows []Row, f *finding) {
 	place := slices.IndexFunc(rows, func(r Row) bool { return r.index == f.subject.row.index })
 	for _, points := range f.shownProofs() {
-		control := Control{Label: displayName(points[0].control)}
+		control := Control{Label: points[0].controlText()}
 		for _, c := range points {
 			point := t.controlPoint(c, place)
 			point.X = float64(place)
@@ -164,7 +164,7 @@ func (t *Table) utilisationSlide(f *finding) (Slide, bool) {
 	at := shown[0]
 	sentence := fmt.Sprintf("%s%s is limited by %s", t.at(at.row.at), t.measureOf(at), t.loadAt(at).limit())
 	title := t.fitTitle([]string{"utilisation of resources on the critical path"}, []string{""})
-	slide := t.resultSlide(title, capitalised(sentence), panels)
+	slide := t.resultSlide(title, statement{subtitle: capitalised(sentence)}, panels)
 	sharesSyncs := func(s side) bool {
 		_, disks := t.loadAt(s).bottlenecks()
 		return len(disks) > 0

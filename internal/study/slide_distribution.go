@@ -21,7 +21,7 @@ func (t *Table) distributionSlide(v View) Slide {
 	if measures[0].isLatency {
 		f.x = ninesOf(percent)
 	}
-	slide := t.newSlide(t.title(t.subjectsOfKind("distribution", measures)...), f.text, t.distributionCurves(f), v.Caption)
+	slide := t.viewSlide(t.title(t.subjectsOfKind("distribution", measures)...), f, t.distributionCurves(f), v)
 	if t.hasUnfinishedRuns() {
 		slide.Warnings = append(slide.Warnings, "A curve stops below 100 % if the remaining runs provide only lower bounds.")
 	}
@@ -60,7 +60,7 @@ func (t *Table) percentileSeries(m Measure, percent float64) series {
 }
 
 // splitsByProtocol reports whether a distribution slide has one panel per protocol. It has one panel
-// per position instead if the subtitle contrasts the protocols, and the panels fit in a row.
+// per position instead if the finding contrasts the protocols, and the panels fit in a row.
 func (t *Table) splitsByProtocol(f viewFinding) bool {
 	contrastsProtocols := slices.ContainsFunc(f.quoted, func(q quote) bool { return len(q.points) < len(t.Protocols) })
 	if contrastsProtocols {

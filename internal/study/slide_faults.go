@@ -15,7 +15,7 @@ import (
 
 const withoutFaults = "no faults"
 
-// faultsLine returns the part of a slide's footer that describes every fault, including its target,
+// faultsLine returns a sentence that describes every fault, including its target,
 // direction, size and time. It returns "" if there are no faults, or if they come from a swarm.
 func (t *Table) faultsLine() string {
 	if t.plan.study.Scenario.Vary != nil {
@@ -43,6 +43,28 @@ func (t *Table) faultsLine() string {
 		return "Faults: " + joinFaults(schedules[0], "; ") + "."
 	}
 	return "Fault: " + schedules[0][0].String() + "."
+}
+
+// footerFaults is like faultsLine, but if the figure names faults that all happen at the same time, it
+// states only that time. An outage may last exactly as long as its fault.
+func (t *Table) footerFaults() string {
+	var times []string
+	if t.labelsVariedFaults() {
+		for _, at := range t.plan.positions {
+			for _, f := range t.scheduleInWords(scenarioForSeed(at.scenario, t.plan.study.FirstSeed)) {
+				times = names.AppendNew(times, f.when)
+			}
+		}
+	}
+	if len(times) == 1 {
+		return "Faults " + times[0] + "."
+	}
+	return t.withClientRoles(t.faultsLine())
+}
+
+// labelsVariedFaults reports whether the names of the bars, curves or panels identify the faults.
+func (t *Table) labelsVariedFaults() bool {
+	return slices.ContainsFunc(t.variables(), Variable.namesFaults)
 }
 
 // faultWords describes what a fault does, and when.

@@ -273,6 +273,63 @@ func (s sentenceReader) readChange(from, to Row, verb string, hasCaveat bool, ca
 	}
 }
 
+var differencePattern = regexp.MustCompile(`^the (?:protocols differ in the throughput|throughput is higher for (\w+) than for (\w+))` +
+	placePattern + `(?: and (above|below|in (\d) other cases?))?, in these implementations$`)
+
+// readSubtitle checks that text is empty, or states an overload or a verdict for the whole table.
+func (s sentenceReader) readSubtitle(text string) {
+	s.rows = slices.Clone(s.table.Rows)
+	slices.SortFunc(s.rows, func(a, b Row) int { return strings.Compare(a.Vary, b.Vary) })
+	text = s.readOverload(strings.Replace(text, "The ", "the ", 1))
+	if slices.ContainsFunc(s.rows, hasOverload) {
+		assert.Empty(s, text)
+		return
+	}
+	different := slices.DeleteFunc(slices.Clone(s.rows), func(r Row) bool { return !r.differs() })
+	if len(different) == 0 {
+		s.readVerdict(strings.TrimPrefix(text, "Raft and Paxos "))
+		return
+	}
+	m := differencePattern.FindStringSubmatch(text)
+	require.NotNil(s, m, text)
+	named := s.rows
+	if i := s.find(m[3]); m[3] != "" {
+		named = map[string][]Row{"above": s.rows[i:], "below": s.rows[:i+1]}[m[4]]
+		if named == nil {
+			named = s.rows[i : i+1]
+		}
+	}
+	others, _ := strconv.Atoi(m[5])
+	assert.Equal(s, len(different), len(named)+others, text)
+	for _, row := range named {
+		assert.True(s, row.differs(), text)
+	}
+	if m[1] == "" {
+		return
+	}
+	s.seen["higher"] = true
+	higher, lower := slices.Index(s.table.Protocols, m[1]), slices.Index(s.table.Protocols, m[2])
+	for _, row := range different {
+		assert.Greater(s, row.Estimates[higher].Value, row.Estimates[lower].Value, text)
+	}
+}
+
+func TestSubtitlesQuoteNoValues(t *testing.T) {
+	testflags.OnlySlow(t)
+	for _, vary := range []Variable{{}, Vary("latency", "1ms", "2ms", "5ms")} {
+		for _, m := range []Measure{p50, LongestGap} {
+			s := raftThroughput(t, "rate=100", "faults=crash,start=1s,target=leader")
+			s.Vary, s.Measure = vary, []Measure{m}
+			s.Why, s.Distribution, s.Timeline = true, true, true
+			table := measured(t, s)
+			for _, slide := range slices.Concat(table.Breakdowns(), []Slide{table.Slide()}, collect(table.Views(), table.SlideOf)) {
+				assert.Empty(t, slide.Subtitle, slide.Name)
+				assert.NotEmpty(t, slide.Sentence, slide.Name)
+			}
+		}
+	}
+}
+
 func TestGeneratedSentencesAreTrue(t *testing.T) {
 	seen := make(map[string]bool)
 	servers := Vary("servers", generatedServers...)
@@ -286,13 +343,14 @@ func TestGeneratedSentencesAreTrue(t *testing.T) {
 			for seed := range uint64(testflags.Amount(20, 300)) {
 				fillAtRandom(table, rand.New(rand.NewPCG(seed, 0)))
 				sentenceReader{T: t, table: table, seen: seen}.read(table.Sentence(), s.Vary.name == "servers")
+				sentenceReader{T: t, table: table, seen: seen}.readSubtitle(table.statement().subtitle)
 				if t.Failed() {
 					t.Fatalf("seed %d: %s\n%s", seed, table.Sentence(), table.Numbers())
 				}
 			}
 		}
 	}
-	for _, claim := range []string{"rises", "falls", "turn", "grid", "about", "constant", "vs.", "above", "below", "are equivalent", "show no clear difference", "differ"} {
+	for _, claim := range []string{"rises", "falls", "turn", "grid", "about", "constant", "vs.", "above", "below", "are equivalent", "show no clear difference", "differ", "higher"} {
 		assert.True(t, seen[claim], claim)
 	}
 }
@@ -316,8 +374,8 @@ func TestUserSubtitleReplacesEverySentence(t *testing.T) {
 	require.GreaterOrEqual(t, len(slides), 5)
 	for _, slide := range slides {
 		assert.Equal(t, text, slide.Subtitle, slide.Name)
-		assert.Equal(t, "CPU time per message: zero. Client retry timeout: 100 ms. Protocol extensions: on (PreVote and others).", slide.Assumptions)
 	}
+	assert.Equal(t, "CPU time per message: zero. Client retry timeout: 100 ms. Protocol extensions: on (PreVote and others).", table.Assumptions())
 }
 
 func TestGeneratedTitlesAreShort(t *testing.T) {
@@ -345,10 +403,10 @@ func raftThroughput(t *testing.T, settings ...string) Study {
 	return s
 }
 
-func TestSubtitleNamesTheSetting(t *testing.T) {
+func TestSentenceNamesTheSetting(t *testing.T) {
 	s := raftThroughput(t, "latency=1ms", "clients=1", "duration=1s")
 	s.Vary, s.Measure = Vary("sync", "500us", "5ms", "10ms"), []Measure{Mean}
-	assert.Equal(t, "The mean latency is 4.5 ms with disk syncs of 500 µs, and rises to 14 ms at 10 ms", measured(t, s).Slide().Subtitle)
+	assert.Equal(t, "The mean latency is 4.5 ms with disk syncs of 500 µs, and rises to 14 ms at 10 ms", measured(t, s).Slide().Sentence)
 }
 
 func TestUtilisationSlideShowsTheSaturatedPoint(t *testing.T) {
@@ -363,12 +421,12 @@ func TestUtilisationSlideShowsTheSaturatedPoint(t *testing.T) {
 	assert.Equal(t, 100.0, slides[0].Panels[1].Y.Max)
 }
 
-func TestTimelineSubtitleNamesBothCases(t *testing.T) {
+func TestTimelineSentenceNamesBothCases(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := raftThroughput(t, "duration=4s", "faults=partition,start=1s,end=3s,side=leader,direction=inward")
 	s.Vary, s.Seeds = Vary("check-quorum", "off", "on"), 10
 	table, view := timelineOf(t, s)
-	assert.Regexp(t, `recovers is 2(\.\d+)? s with CheckQuorum off, and 0\.\d+ s with CheckQuorum on$`, table.SlideOf(view).Subtitle)
+	assert.Regexp(t, `recovers is 2(\.\d+)? s with CheckQuorum off, and 0\.\d+ s with CheckQuorum on$`, table.SlideOf(view).Sentence)
 }
 
 func TestFooterOfAnEndlessOutage(t *testing.T) {
@@ -386,32 +444,32 @@ func TestOnlyASlowCPUIsLabelledAsOne(t *testing.T) {
 	}
 }
 
-func TestSubtitleStatesTheMainEffect(t *testing.T) {
+func TestSentenceStatesTheMainEffect(t *testing.T) {
 	s := raftThroughput(t, "duration=1s", "rate=10", "faults=crash,start=0s,target=S1")
 	s.Protocols, s.Vary = []lab.Protocol{lab.Raft, lab.Paxos}, Vary("pre-vote", "off", "on")
 	table := measured(t, s)
 	assert.Equal(t, "The throughput is 50 operations/s for Paxos vs. 40 operations/s for Raft with PreVote off, and 100 operations/s with PreVote on, in these implementations",
-		withValues(table, 40, 50, 100, 100).Slide().Subtitle)
+		withValues(table, 40, 50, 100, 100).Slide().Sentence)
 	assert.Equal(t, "The throughput is about 92.5 operations/s with PreVote off, and 100 operations/s with PreVote on; Raft and Paxos are equivalent",
-		withValues(table, 92, 93, 100, 100).Slide().Subtitle)
+		withValues(table, 92, 93, 100, 100).Slide().Sentence)
 	assert.Contains(t, withValues(table, 698, 705, 100, 100).Sentence(), "is about 700 operations/s")
 	assert.Contains(t, withValues(table, 702, 706, 100, 100).Sentence(), "is about 704 operations/s", "700 is outside both values")
 	assert.Contains(t, withValues(table, 130, 136, 100, 100).Sentence(), "is 130–136 operations/s across protocols with")
 	assert.Contains(t, withValues(table, 702, 704, 701, 701).Sentence(), "is about 703 operations/s", "rounding must not reverse the order")
-	assert.Contains(t, table.Slide().Setup, "PreVote: a server first checks")
+	assert.Contains(t, table.fullSetup(), "PreVote: a server first checks")
 }
 
-func TestSubtitleMentionsAGrowingTail(t *testing.T) {
+func TestSentenceMentionsAGrowingTail(t *testing.T) {
 	s := raftThroughput(t, "duration=1s", "rate=200")
 	s.Vary, s.Measure = Vary("loss", "0", "0.01"), []Measure{Percentile(50), Percentile(90)}
 	table := measured(t, s)
 	assert.Equal(t, "The p90 latency is 7 ms with 0 % message loss, and rises to 300 ms at 1 %",
-		withValues(table, 5, 6, 7, 300).Slide().Subtitle)
-	assert.NotContains(t, withValues(table, 5, 250, 7, 300).Slide().Subtitle, "p90")
-	assert.NotContains(t, withValues(table, 5, 6, 7, 8).Slide().Subtitle, "p90")
+		withValues(table, 5, 6, 7, 300).Slide().Sentence)
+	assert.NotContains(t, withValues(table, 5, 250, 7, 300).Slide().Sentence, "p90")
+	assert.NotContains(t, withValues(table, 5, 6, 7, 8).Slide().Sentence, "p90")
 }
 
-func TestSubtitleMentionsAPlateau(t *testing.T) {
+func TestSentenceMentionsAPlateau(t *testing.T) {
 	s := raftThroughput(t, "duration=1s", "rate=10")
 	s.Vary = Vary("servers", 1, 3, 5, 7)
 	table := measured(t, s)
@@ -421,7 +479,7 @@ func TestSubtitleMentionsAPlateau(t *testing.T) {
 	assert.NotContains(t, withValues(table, 1000, 4, 2, 1).Sentence(), "the same", "the value still halves")
 }
 
-func TestSubtitleIdentifiesAMean(t *testing.T) {
+func TestSentenceIdentifiesAMean(t *testing.T) {
 	s := raftThroughput(t, "duration=1s", "rate=10")
 	seed := func(r *lab.Result) float64 { return float64(r.Seed) }
 	for want, m := range map[string]Measure{

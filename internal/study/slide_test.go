@@ -29,8 +29,10 @@ func TestSlideOfACurve(t *testing.T) {
 	table := measured(t, s)
 	slide := table.Slide()
 	assert.Equal(t, "Median latency, by network latency", slide.Title)
-	assert.Equal(t, "The median latency is 5 ms with a network latency of 1 ms, and rises to 41 ms at 10 ms; Raft and Paxos are equivalent", slide.Subtitle)
-	assert.Equal(t, "3 servers, 50 requests per second, about 50 % reads, disk syncs of 1 ms, no faults, runs of 2 s. 8 seeds, 95 % confidence intervals. Network latency is one-way, without jitter.", slide.Setup)
+	assert.Equal(t, "The median latency is 5 ms with a network latency of 1 ms, and rises to 41 ms at 10 ms; Raft and Paxos are equivalent", slide.Sentence)
+	assert.Equal(t, "3 servers, 50 requests per second, about 50 % reads, disk syncs of 1 ms, no faults, runs of 2 s. 8 seeds. Network latency is one-way, without jitter.", table.fullSetup())
+	assert.Equal(t, "3 servers, 50 requests per second, disk syncs of 1 ms, no faults, runs of 2 s. 8 seeds, 95 % confidence intervals.", slide.Setup)
+	assert.Equal(t, "Raft and Paxos are equivalent", slide.Subtitle)
 	require.Len(t, slide.Panels, 1, "the breakdown has its own slide")
 	assert.Equal(t, []float64{1, 5, 10}, slide.Panels[0].X.Ticks)
 	labels := slide.Panels[0].Curves[0].Labelled
@@ -40,7 +42,7 @@ func TestSlideOfACurve(t *testing.T) {
 	breakdowns := table.Breakdowns()
 	require.Len(t, breakdowns, 1)
 	assert.Equal(t, "breakdown", breakdowns[0].Name)
-	assert.Equal(t, "The time spent on network delays is 4 ms with a network latency of 1 ms, and rises to 40 ms at 10 ms", breakdowns[0].Subtitle)
+	assert.Equal(t, "The time spent on network delays is 4 ms with a network latency of 1 ms, and rises to 40 ms at 10 ms", breakdowns[0].Sentence)
 	assert.Equal(t, []string{"1 ms", "5 ms", "10 ms"}, breakdowns[0].Panels[0].X.Names)
 
 	table.plan.study.Title = "Why so slow?"
@@ -56,20 +58,22 @@ func TestSubtitleNamesTheSlowerProtocol(t *testing.T) {
 		s.Protocols, s.Distribution = protocols, true
 		table := measured(t, s)
 		slide := table.Slide()
-		assert.Equal(t, "The median latency is 41 ms for Raft vs. 20 ms for One server", slide.Subtitle)
+		assert.Equal(t, "The median latency is 41 ms for Raft vs. 20 ms for One server", slide.Sentence)
+		assert.Equal(t, "The median latency is higher for Raft than for One server", slide.Subtitle)
+		assert.Equal(t, "The p99 latency is higher for Raft than for One server", table.SlideOf(table.Views()[1]).Subtitle)
 		assert.Contains(t, slide.Warnings, "“One server” has no replicas, and writes nothing to disk.")
-		assert.Regexp(t, `p99 latency is 42 ms for Raft vs. 20 ms for One server$`, table.SlideOf(table.Views()[0]).Subtitle)
+		assert.Regexp(t, `p99 latency is 42 ms for Raft vs. 20 ms for One server$`, table.SlideOf(table.Views()[0]).Sentence)
 	}
 }
 
-func TestSubtitleDescribesTheFirstMetric(t *testing.T) {
+func TestSentenceDescribesTheFirstMetric(t *testing.T) {
 	s := slideStudy(t)
 	s.Protocols, s.Seeds = []lab.Protocol{lab.Raft}, 4
 	s.Vary = Vary("faults", "none", "crash,start=1s,target=leader")
 	s.Measure = []Measure{Percentile(50), Elections}
 	s.Why = true
 	table := measured(t, s)
-	assert.Contains(t, table.Slide().Subtitle, "median latency")
+	assert.Contains(t, table.Slide().Sentence, "median latency")
 	assert.Empty(t, table.Slide().Panels[0].Curves[0].Points[0].Parts, "with two metrics, the breakdown has its own slide")
 	assert.Len(t, table.Breakdowns(), 1)
 }
@@ -83,6 +87,7 @@ func TestFaultIsNotTheCauseOfADifference(t *testing.T) {
 	assert.NotContains(t, table.statement().text, "because")
 	f.explained.subject.experiment = splitVotes.experiment
 	assert.Equal(t, "The median latency is 41 ms for Raft vs. 20 ms for One server because of split votes", table.statement().text)
+	assert.Equal(t, "The median latency is higher for Raft than for One server because of split votes", table.statement().subtitle)
 	f.explained.subject.experiment = whoCanLead.experiment
 	assert.Equal(t, "The median latency is 41 ms for Raft vs. 20 ms for One server because Raft elects only an up-to-date server", table.statement().text)
 }
@@ -91,7 +96,7 @@ func TestSlideOfZeros(t *testing.T) {
 	s := slideStudy(t)
 	s.Measure, s.Seeds = []Measure{Elections}, 3
 	slide := measured(t, s).Slide()
-	assert.Equal(t, "The number of new leaders is 0; the first leader is never replaced in these runs", slide.Subtitle)
+	assert.Equal(t, "The number of new leaders is 0; the first leader is never replaced in these runs", slide.Sentence)
 	assert.NotContains(t, slide.Setup, "confidence")
 }
 
@@ -100,7 +105,7 @@ func TestMessageSizesAreNotAttributedToTheProtocols(t *testing.T) {
 	s.Measure, s.Seeds, s.Margin = []Measure{Bytes}, 3, 0.01
 	table := measured(t, s)
 	require.Equal(t, Different, table.Verdict(Bytes))
-	assert.Regexp(t, "for Raft vs. .* for Paxos, in these implementations$", table.Slide().Subtitle)
+	assert.Regexp(t, "for Raft vs. .* for Paxos, in these implementations$", table.Slide().Sentence)
 }
 
 func TestSetupKeepsWhatTheUserHasSet(t *testing.T) {
@@ -134,11 +139,11 @@ func TestRoundingOfASlideSaysNothingFalse(t *testing.T) {
 	}
 	set(0, 24.51, false)
 	set(1, 24.49, false)
-	assert.Contains(t, table.Slide().Subtitle, " 24.5 ms;")
+	assert.Contains(t, table.Slide().Sentence, " 24.5 ms;")
 
 	withValues(table, 24.51, 61.68)
 	set(1, 61.68, true)
-	assert.Contains(t, table.Slide().Subtitle, "at least 61 ms")
+	assert.Contains(t, table.Slide().Sentence, "at least 61 ms")
 	assert.Equal(t, "≥ 61.6", table.Rows[0].Estimates[1].String())
 	assert.Contains(t, table.Slide().Warnings, "Some values are lower bounds, because some operations received no response.")
 }
@@ -163,7 +168,7 @@ func TestDistributionOverRunsIsCumulative(t *testing.T) {
 		assert.Equal(t, tails[i], panel.Curves[i].Labelled[0].X)
 	}
 	const format = "is %.0f ms with a minimum election timeout of 50 ms, and rises to %.0f ms at 200 ms"
-	assert.Contains(t, slide.Subtitle, fmt.Sprintf(format, tails...))
+	assert.Contains(t, slide.Sentence, fmt.Sprintf(format, tails...))
 }
 
 func TestCumulativeCurveEndsAtALowerBound(t *testing.T) {
@@ -245,21 +250,21 @@ func withValues(table *Table, values ...float64) *Table {
 func TestSlideNamesUnits(t *testing.T) {
 	s := raftThroughput(t, "duration=1s", "rate=200")
 	s.Vary = Vary("value-size", 64, 512)
-	assert.Contains(t, withValues(measured(t, s), 90, 10).Slide().Subtitle, "with values of 512 bytes")
+	assert.Contains(t, withValues(measured(t, s), 90, 10).Slide().Sentence, "with values of 512 bytes")
 
 	const limit = "bandwidth,start=0s,bytesPerSecond="
 	s.Vary = Vary("faults", limit+"100000", limit+"500000", limit+"2500000")
 	slide := withValues(measured(t, s), 10, 88, 90).Slide()
-	assert.Equal(t, "The throughput is 10 operations/s with a bandwidth of 100 kB/s, and rises to 90 operations/s with a bandwidth of 2.5 MB/s", slide.Subtitle)
+	assert.Equal(t, "The throughput is 10 operations/s with a bandwidth of 100 kB/s, and rises to 90 operations/s with a bandwidth of 2.5 MB/s", slide.Sentence)
 	x := slide.Panels[0].X
 	assert.Equal(t, "bandwidth (MB/s)", x.Label)
 	assert.Equal(t, []string{"0.1", "0.5", "2.5"}, x.Labels)
 	assert.False(t, x.Log)
 }
 
-func TestFooterStatesTheElectionTimeout(t *testing.T) {
+func TestSetupStatesTheElectionTimeout(t *testing.T) {
 	setup := func(settings ...string) string {
-		return measured(t, raftThroughput(t, append(settings, "duration=1s", "rate=10")...)).Slide().Setup
+		return measured(t, raftThroughput(t, append(settings, "duration=1s", "rate=10")...)).fullSetup()
 	}
 	const crash = "faults=crash,start=500ms,target=leader"
 	assert.Contains(t, setup(crash), "election timeout of 150–300 ms")
@@ -290,10 +295,11 @@ func TestFooterStatesOnlySharedSettings(t *testing.T) {
 		*s, _ = s.With(fmt.Sprint("rate=", 10*n), "heartbeat=20ms")
 		s.World.Network.Latency = sim.Constant(time.Duration(n) * ms)
 	}, 1, 2)
-	slide := measured(t, s).Slide()
+	table := measured(t, s)
+	slide := table.Slide()
 	assert.NotRegexp(t, "per second|latency of|terms", slide.Setup)
 	assert.Contains(t, slide.Setup, "heartbeat every 20 ms")
-	assert.Equal(t, "CPU time per message: 10 µs. Client retry timeout: 40 ms. Protocol extensions: on, PreVote off.", slide.Assumptions)
+	assert.Equal(t, "CPU time per message: 10 µs. Client retry timeout: 40 ms. Protocol extensions: on, PreVote off.", table.Assumptions())
 	assert.Equal(t, "messages per command, excluding heartbeats", slide.Panels[0].Y.Label)
 }
 

@@ -103,6 +103,6 @@ func TestSpanIsRejectedWhereItCannotApply(t *testing.T) {
 	table := measured(t, Study{Scenario: mustShorten(t, "steady duration=500ms measure-during=0s..100ms"), Measure: []Measure{Throughput}, Seeds: 3})
 	assert.Contains(t, strings.Join(table.NoVerdict(), " "), "choose another span")
 	assert.Contains(t, table.Method(), "measured from 0 s to 0.1 s")
-	assert.Contains(t, table.setupLine(nil), "measurements from 0 s to 0.1 s")
+	assert.Contains(t, table.footerSetup(nil), "measurements from 0 s to 0.1 s")
 	assert.True(t, math.IsNaN(table.At(lab.Raft, Throughput).Value))
 }

@@ -39,10 +39,10 @@ func (t *Table) Summary() string {
 	return layOut(opening, numbers, slices.Concat(explanations, t.cautions(), t.evidenceNotes(), []string{t.basis()}))
 }
 
-// String returns the full text report, which contains the findings, all tables, and a description
-// of how the runs were measured and checked.
+// String returns the full text report, which contains the findings, all tables, the setup, and a
+// description of how the runs were measured and checked.
 func (t *Table) String() string {
-	return layOut(t.Sentence(), t.Numbers(), slices.Concat(t.Explanations(), t.Notes(), []string{t.Method()}, t.Checks()))
+	return layOut(t.Sentence(), t.Numbers(), slices.Concat(t.Explanations(), t.Notes(), t.Setup(), []string{t.Method()}, t.Checks()))
 }
 
 // Report returns text preceded by the study's title.
@@ -97,7 +97,8 @@ func (t *Table) titledTable(m Measure) string {
 
 // emptyTable returns a table whose headings are the variables, followed by the given columns.
 func (t *Table) emptyTable(columns ...string) *table.Table {
-	rows := table.New(append(collect(t.variables(), Variable.column), columns...)...)
+	variables := collect(t.variables(), func(v Variable) string { return v.inReport().column() })
+	rows := table.New(append(variables, columns...)...)
 	rows.Indent = 2
 	return rows
 }
@@ -128,7 +129,7 @@ func (t *Table) tableOf(m Measure) *table.Table {
 // valueCells returns the table cells that show the value of each variable in row.
 func (t *Table) valueCells(row Row) (cells []any) {
 	for i, v := range t.variables() {
-		cells = append(cells, v.show([]value{row.at.vary, row.at.by}[i]))
+		cells = append(cells, v.inReport().show([]value{row.at.vary, row.at.by}[i]))
 	}
 	return cells
 }

@@ -173,7 +173,8 @@ const (
 // binWidth returns a rounded bin width for metric m. The bins must be wide enough to contain
 // several jobs even for the slowest curve, so that random gaps do not look like outages. They must
 // also be narrow enough for a whole bin to fit inside an outage that all runs share, so that the
-// curve drops to zero.
+// curve drops to zero. A brief stall, as in a leadership transfer, does not justify bins so narrow
+// that every curve becomes noise.
 func binWidth(m Measure, curves []aligned, from, until float64) float64 {
 	const smoothJobs, minJobs = 100, 10 // jobs per bin, summed over all runs
 	length := until - from
@@ -187,7 +188,8 @@ func binWidth(m Measure, curves []aligned, from, until float64) float64 {
 		jobs = max(jobs, 3*latency.LeastBeyond/min(m.quantile, 1-m.quantile))
 		widest = length / (2 * minBins)
 	}
-	finest := math.Inf(1)
+	const minOutage = 50 // milliseconds; a shorter pause is a brief stall
+	finest, hasBriefStall := math.Inf(1), false
 	for _, a := range curves {
 		apart := a.completionInterval(from, until)
 		if !stats.IsFinite(apart) {
@@ -198,9 +200,14 @@ func binWidth(m Measure, curves []aligned, from, until float64) float64 {
 		case pause/2 < minJobs*apart:
 		case recurs: // jobs complete in batches, so narrow bins would show only spikes
 			width = max(width, min(2*pause, widest))
+		case pause < minOutage && pause/2 < length/defaultBins:
+			hasBriefStall = true
 		default:
 			finest = min(finest, max(pause/2, length/maxBins))
 		}
+	}
+	if hasBriefStall && math.IsInf(finest, 1) { // the stall is the only event to show
+		finest = length / defaultBins
 	}
 	return roundWidth(min(width, finest))
 }

@@ -162,7 +162,8 @@ func TestOutageInSomeRuns(t *testing.T) {
 		failovers += min(1, lab.Run(table.plan.positions[0].scenario, lab.Raft, 1+seed).LeaderChanges())
 	}
 	assert.Equal(t, failovers, table.timelineRecords()[0].Affected)
-	assert.Contains(t, strings.Join(table.SlideOf(view).Warnings, " "), strconv.Itoa(failovers)+" of 12 runs")
+	assert.Contains(t, strings.Join(table.Setup(), " "), strconv.Itoa(failovers)+" of 12 runs")
+	assert.Empty(t, table.SlideOf(view).Warnings, "the slide states no recovery time")
 }
 
 // csvColumn returns a column of the per-run CSV.
@@ -224,7 +225,7 @@ func TestBacklogDrainsAsTheFluidModelPredicts(t *testing.T) {
 	assert.True(t, records[2].Backlog.KeepsGrowing)
 	assert.Equal(t, 7, records[2].Backlog.Unrecovered)
 	assert.Contains(t, table.String(), "0 of 7 runs")
-	assert.Regexp(t, `the service is overloaded with rate = 25$`, table.SlideOf(table.Views()[0]).Subtitle)
+	assert.Regexp(t, `^The service is overloaded with rate = 25$`, table.SlideOf(table.Views()[0]).Subtitle)
 }
 
 func TestTimelineOfAnOutageInTheHandler(t *testing.T) {
@@ -244,5 +245,5 @@ func TestTimelineOfAnOutageInTheHandler(t *testing.T) {
 	assert.InDelta(t, 8050, float64(r.BackAfter), 50)
 	assert.InDelta(t, 8150, float64(r.Backlog.BackAfter), 150)
 	assert.Regexp(t, `run's start until throughput recovers is 8(\.[12])? s$`, table.timelineFinding(0).text)
-	assert.Regexp(t, `run's start until the backlog drains is 8(\.\d)? s$`, table.SlideOf(view).Subtitle)
+	assert.Regexp(t, `run's start until the backlog drains is 8(\.\d)? s$`, table.SlideOf(view).Sentence)
 }

@@ -1,7 +1,6 @@
 package study
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -18,7 +17,7 @@ func TestTimelineSlides(t *testing.T) {
 	for name, c := range map[string]struct {
 		faults   []string
 		measure  Measure
-		subtitle string
+		sentence string
 		axis     string
 	}{
 		"outage":       {[]string{crash}, LongestGap, `until throughput recovers is 0\.\d\d? s$`, "throughput"},
@@ -41,13 +40,13 @@ func TestTimelineSlides(t *testing.T) {
 			}
 			table, view := timelineOf(t, s)
 			slide := table.SlideOf(view)
-			assert.Regexp(t, c.subtitle, slide.Subtitle)
+			assert.Regexp(t, c.sentence, slide.Sentence)
 			assert.LessOrEqual(t, wordCount(slide.Title), maxTitleWords)
-			assert.NotContains(t, slide.Faults, "from 1 s", "the axis starts at the fault")
+			assert.NotContains(t, table.timelineFaultsLine(), "from 1 s", "the axis starts at the fault")
 			require.Len(t, slide.Panels, 1)
 			assert.Contains(t, slide.Panels[0].Y.Label, c.axis)
 			assert.Len(t, slide.Panels[0].Formulas, len(c.faults)-1, "the baseline is a reference line")
-			assert.Equal(t, len(c.faults) > 1, slices.Contains(slide.Warnings, oneBandWarning))
+			assert.Equal(t, len(c.faults) > 1, strings.Contains(strings.Join(table.Setup(), " "), oneBandNote))
 			assert.Equal(t, !hasIntervals(slide.Panels...), strings.Contains(strings.Join(slide.Warnings, " "), "no confidence band"))
 		})
 	}
@@ -60,7 +59,7 @@ func TestBaselineDoesNotTakeTheOnlyBand(t *testing.T) {
 	slide := table.SlideOf(view)
 	require.Len(t, slide.Panels, 1)
 	assert.True(t, hasIntervals(slide.Panels...))
-	assert.Contains(t, slide.Warnings, oneBandWarning)
+	assert.Contains(t, strings.Join(table.Setup(), " "), oneBandNote)
 }
 
 func TestSubtitleComparesProtocolsOnlyIfTheyClearlyDiffer(t *testing.T) {
@@ -104,4 +103,31 @@ func TestConsumersAreCountedPerQueue(t *testing.T) {
 	assert.Equal(t, "1 consumer each for “orders” and “failed”", describeConsumers(ordersFor(queues, orders, failed)))
 	assert.Equal(t, "2 consumers of “orders”, 1 consumer of “failed”", describeConsumers(ordersFor(queues, orders, orders, failed)))
 	assert.Equal(t, "2 consumers", describeConsumers(ordersFor(lab.Queues{"orders": {}}, orders, orders)))
+}
+
+// regularRuns returns runs that complete a job every millisecond, except during a pause at time zero.
+func regularRuns(pause, until float64) aligned {
+	run := &timeline{From: -until / 4, Until: until}
+	for at := run.From; at < until; at++ {
+		if at < 0 || at >= pause {
+			run.Completed = append(run.Completed, at)
+		}
+	}
+	return align([]*timeline{run, run, run})
+}
+
+// A bin of width w that starts with a pause of length p has a throughput of rate × max(0, 1 − p/w).
+func TestBinsResolveOutagesButNotBriefStalls(t *testing.T) {
+	for _, until := range []float64{1000, 4000, 30000} {
+		for _, pauses := range [][]float64{{8}, {0, 8, 150}, {60}, {150, until / 2}} {
+			curves := collect(pauses, func(pause float64) aligned { return regularRuns(pause, until) })
+			width := binWidth(Throughput, curves, -until/4, until)
+			assert.GreaterOrEqual(t, width, 10.0, "%v in %v ms", pauses, until)
+			for i, pause := range pauses {
+				first := curves[i].estimate(Throughput, 0, width).Value
+				assert.InDelta(t, 1000*max(0, 1-pause/width), first, 1e-6)
+				assert.Equal(t, pause > 50, first == 0, "%v of %v in %v ms", pause, pauses, until)
+			}
+		}
+	}
 }

@@ -180,8 +180,8 @@ func (ts *timelines) omitVariedAmounts() {
 	}
 }
 
-// timelineCaption returns the sentences that explain how to read the timeline figure.
-func (t *Table) timelineCaption() []string {
+// timelineMethod returns the sentences that explain how to read the timeline figure.
+func (t *Table) timelineMethod() []string {
 	all := t.timelines()
 	if len(all.measures) == 0 {
 		return nil
@@ -212,7 +212,8 @@ func (t *Table) timelineCaption() []string {
 	if all.isZoomed {
 		sentences = append(sentences, "The curves change little after the period shown.")
 	}
-	return append(sentences, t.timelineNotes()...)
+	metrics, _ := t.timelineMetrics()
+	return append(sentences, all.recoveryNotes(all.measures[metrics[0]])...)
 }
 
 // timelineNotes returns notes about the runs and metrics that the timeline omits or truncates.

@@ -24,6 +24,7 @@ type Variable struct {
 	unit       string // unit of the numeric values
 	setting    bool   // whether name refers to a lab.Setting or a swarm field
 	counts     bool   // whether the variable takes only integer values, such as a server count
+	showsWords bool   // see inReport
 	values     []value
 	grouping   Grouping // set if the values are groups of jobs, which share the same runs
 	// read converts a value that the user passed for this variable to its text and axis position.
@@ -163,10 +164,23 @@ func (v Variable) isNumeric() bool {
 
 // show formats a value for tables and legends.
 func (v Variable) show(one value) string {
+	if v.showsWords && one.words != "" {
+		return withoutArticle(one.words)
+	}
 	if v.unit == "%" && !math.IsNaN(one.number) {
 		return strconv.FormatFloat(one.number, 'f', -1, 64) + "%"
 	}
 	return cmp.Or(one.label, one.text)
+}
+
+// inReport returns a copy of v whose show, column and assignment methods name faults as the figures do.
+// Shards and CSV files keep the original labels.
+func (v Variable) inReport() Variable {
+	if v.namesFaults() {
+		v.heading = ""
+		v.showsWords = true
+	}
+	return v
 }
 
 // column returns the variable's name as shown in tables and legends.

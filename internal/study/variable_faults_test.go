@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/sim"
 )
@@ -132,4 +133,27 @@ func TestPointWithMilderFaultsIsLeftOut(t *testing.T) {
 	assert.False(t, math.IsNaN(table.At(limited, Mean, values[0]).Value))
 	assert.True(t, math.IsNaN(table.At(limited, Mean, values[1]).Value))
 	assert.Contains(t, strings.Join(table.NoVerdict(), " "), "exceeds the protocol's guarantees")
+}
+
+func TestReportNamesFaultsAsTheFigureDoes(t *testing.T) {
+	testflags.OnlySlow(t)
+	const slow = "slow-network,start=500ms,latency=20ms,target=leader"
+	s := raftThroughput(t, "duration=2s", "servers=5")
+	s.Vary = Vary("faults", "none", slow, "crash,start=500ms,target=one+one")
+	s.Measure, s.Why = []Measure{p50}, true
+	table, view := timelineOf(t, s)
+	for _, name := range table.Slide().Panels[0].X.Names {
+		assert.Contains(t, table.tableOf(p50).String(), name)
+	}
+	for _, stored := range []string{"slow network (target=leader)", "one+one down"} {
+		assert.NotContains(t, unwrappedReport(table), stored)
+		assert.Contains(t, string(view.CSV()), "faults="+stored)
+	}
+	assert.Contains(t, string(table.CSV()), "slow-network,")
+	assert.Greater(t, table.At(lab.Raft, p50, slow).Value, 80.0, "four messages cross the leader's links")
+
+	schedule := sim.Schedule{readFaults(slow)[0].Fault}
+	singles, _ := suspectsByIndex([]sim.Schedule{schedule})
+	assert.Equal(t, "without the fault “slow network”", singles[0].control)
+	assert.Equal(t, "without the fault “20 ms extra latency on links of leader”", singles[0].controlText())
 }

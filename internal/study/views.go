@@ -41,7 +41,7 @@ func (t *Table) Views() (views []View) {
 		views = append(views, t.view(distributionView, t.distributionPanels(), t.distributionCaption()))
 	}
 	if t.plan.study.Timeline {
-		views = append(views, t.view(timelineView, t.timelinePanels(), t.timelineCaption()))
+		views = append(views, t.view(timelineView, t.timelinePanels(), append(t.timelineMethod(), t.timelineNotes()...)))
 	}
 	if m, ok := t.plan.study.latencyMeasure(); ok && t.plan.study.Distribution {
 		views = append(views, t.cdfView(m))

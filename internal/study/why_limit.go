@@ -237,7 +237,7 @@ func (t *Table) limitSentences() (sentences []string) {
 				settings = append(settings, s.Vary.alternatives(g.values))
 			}
 			if s.By.isSet() {
-				settings = append(settings, s.By.assignment(t.plan.positions[first].by))
+				settings = append(settings, s.By.inReport().assignment(t.plan.positions[first].by))
 			}
 			where := strings.TrimSuffix(names.Join(g.protocols, "and")+" with "+strings.Join(settings, " and "), " with ")
 			sentences = append(sentences, "For "+where+", "+g.sentence)
@@ -277,6 +277,7 @@ func joinGroup(groups []limitGroup, g limitGroup) []limitGroup {
 
 // alternatives formats multiple values of a variable, as in "clients=1 or 4 or 16".
 func (v Variable) alternatives(values []value) string {
+	v = v.inReport()
 	text := v.assignment(values[0])
 	for _, one := range values[1:] {
 		text += " or " + v.show(one)

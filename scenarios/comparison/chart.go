@@ -73,7 +73,7 @@ func (t *Table) slide(name, title, subtitle string, charts ...plots.Chart) Pictu
 	return Picture{name, f}
 }
 
-// assumptions returns the footer line that the slides of a study also have, after a newline.
+// assumptions returns a newline and the footer line that states the CPU time, retry timeout and extensions.
 func (t *Table) assumptions() string {
 	switch {
 	case len(t.clusters) == 0:

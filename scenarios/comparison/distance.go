@@ -148,7 +148,7 @@ func toMajority(r sim.Regions, leader int) float64 {
 func drawDistance(t *Table) []Picture {
 	x := plots.Axis{Label: "round-trip time (ms)", Log: true}
 	_, cases := distanceCases.among(t.Aspect.Cases)
-	subtitle := cmp.Or(t.confirmedDifference("first answer", cases), t.similarValues(t.Aspect.typical, "latency of all"))
+	subtitle := cmp.Or(t.confirmedDifference("first answer", cases), t.equivalence(t.Aspect.typical, "latency of all"))
 	return []Picture{t.slide("compare-distance", "Latency and time to first response, by round-trip time", subtitle,
 		t.chartByNumber(x, plots.Axis{Label: "median latency (ms)", Log: true}, distanceCases, "latency of all"),
 		t.chartByNumber(x, plots.Axis{Label: "time to first response (ms)", Log: true}, distanceCases, "first answer"))}

@@ -236,7 +236,7 @@ func drawFailOver(t *Table) []Picture {
 	}
 	return []Picture{
 		t.slide("compare-fail-over", "Outage after a leader crash", t.differenceOrTypical("outage"), figure.Charts([]study.Panel{means})...),
-		t.slide("compare-fail-over-distribution", "Outage distribution after a leader crash", t.longestOutages(), figure.Lines(distributions)...),
+		t.slide("compare-fail-over-distribution", "Outage distribution after a leader crash", t.confirmedDifference("outage", t.Aspect.Cases), figure.Lines(distributions)...),
 		t.slide("compare-fail-over-traffic", "Election traffic after a leader crash", t.differenceOrTypical("election traffic"),
 			t.chartByName("", "election traffic (kB)", "election traffic")),
 	}

@@ -99,7 +99,7 @@ func TestAdviceNeedsAnExperiment(t *testing.T) {
 		assert.Equal(t, c.advice == 1, strings.HasPrefix(b.String(), "Raft and Paxos differ in leader election: Raft's candidates can split the vote."), c.name)
 		subtitle := r.Tables[0].confirmedDifference("latency", a.Cases)
 		assert.Equal(t, map[int]string{1: "if far, Raft's latency is longer because Raft's candidates can split the vote"}[c.advice], subtitle, c.name)
-		assert.Equal(t, c.name == "a small gap", r.Tables[0].similarValues("far", "latency") != "", c.name)
+		assert.Equal(t, c.name == "a small gap", r.Tables[0].equivalence("far", "latency") != "", c.name)
 		assert.Contains(t, b.String(), "Limitations: ", c.name)
 		for _, word := range []string{"Prefer", "split the vote"} {
 			assert.Equal(t, c.advice == 1, strings.Contains(b.String(), word), c.name)

@@ -102,7 +102,7 @@ func (t *Table) saturation(protocol int) string {
 
 func drawLoad(t *Table) []Picture {
 	x := plots.Axis{Label: "clients", Log: true}
-	subtitle := cmp.Or(inBoth(t.plateau), t.similarValues(t.Aspect.typical, "throughput"))
+	subtitle := cmp.Or(inBoth(t.plateau), t.equivalence(t.Aspect.typical, "throughput"))
 	return []Picture{t.slide("compare-load", "Throughput and latency, by number of clients", subtitle,
 		t.chartByNumber(x, plots.Axis{Label: "throughput (operations/s)"}, loadCases, "throughput"),
 		t.chartByNumber(x, plots.Axis{Label: "median latency (ms)"}, loadCases, "p50"))}

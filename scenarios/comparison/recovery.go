@@ -227,7 +227,7 @@ func drawRecovery(t *Table) []Picture {
 	}
 	curves := t.slide("compare-recovery", "Follower lag after a restart, by downtime", "", charts...)
 	curves.Figure.Caption = t.Aspect.brief + " Each curve is one run." + t.assumptions() + catchUpNote(t)
-	times := t.slide("compare-recovery-time", "Follower catch-up time, by downtime", t.similarValues(t.Aspect.typical, "catching up"),
+	times := t.slide("compare-recovery-time", "Follower catch-up time, by downtime", t.equivalence(t.Aspect.typical, "catching up"),
 		t.chartByName("", "catch-up time (ms)", "catching up"))
 	times.Figure.Caption += catchUpNote(t)
 	return []Picture{curves, times}

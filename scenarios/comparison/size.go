@@ -72,7 +72,7 @@ func (t *Table) growth(protocol int) string {
 
 func drawSize(t *Table) []Picture {
 	x := plots.Axis{Label: "servers"}
-	subtitle := cmp.Or(inBoth(t.growth), t.similarValues(t.Aspect.Cases[len(t.Aspect.Cases)-1], "throughput"))
+	subtitle := cmp.Or(inBoth(t.growth), t.equivalence(t.Aspect.Cases[len(t.Aspect.Cases)-1], "throughput"))
 	return []Picture{t.slide("compare-size", "Throughput, latency and messages, by number of servers", subtitle,
 		t.chartByNumber(x, plots.Axis{Label: "throughput (operations/s)"}, sizeCases, "throughput"),
 		t.chartByNumber(x, plots.Axis{Label: "median latency (ms)"}, sizeCases, "p50"),

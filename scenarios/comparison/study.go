@@ -22,8 +22,9 @@ type Study struct {
 	// Title replaces the title of every figure. If it is empty, each title names what the figure
 	// plots, such as "Outage after a leader crash, by network latency".
 	Title string
-	// Subtitle replaces the sentence that summarises the results, in the report and in every figure.
-	// If it is empty, the study generates the sentence.
+	// Subtitle replaces the sentence that summarises the results in the report, and the subtitle of
+	// every figure. If it is empty, a figure's subtitle states a verdict, a cause or an overload, or is
+	// absent.
 	Subtitle string
 	// Scenario specifies the cluster, its clients and the faults to inject. Unset fields are filled
 	// in by [lab.Scenario.WithDefaults].
@@ -269,8 +270,8 @@ func (r *Results) Verdict(m Measure, values ...any) Verdict {
 	return verdict
 }
 
-// String returns the full text report: the findings, all tables, the method, and a summary of the
-// correctness checks.
+// String returns the full text report: the findings, all tables, the setup, the method, and a
+// summary of the correctness checks.
 func (r *Results) String() string { return r.table.String() }
 
 // Figure returns a slide that shows all the results. If they do not fit on one slide, use

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"testing"
 
 	"quorumlab/internal/study"
@@ -74,7 +75,8 @@ func Test(t testing.TB, s Study) *Results {
 	if err != nil {
 		resultpage.Fatalf(t, "comparison.Test: %v", err)
 	}
-	page.AddFigures(dir, saved.Paths...)
+	page.Describe(strings.Join(results.table.Setup(), "\n"))
+	page.AddFigures(dir, saved.RequestedFirst()...)
 	results.watcher = resultpage.Watch(t)
 	t.Cleanup(results.watcher.Stop)
 	return results

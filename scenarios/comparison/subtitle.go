@@ -40,25 +40,19 @@ func (t *Table) resultOf(metric string) result {
 	return t.Aspect.results[slices.IndexFunc(t.Aspect.results, func(r result) bool { return r.metric == metric })]
 }
 
-// similarValues states both protocols' results in one case, unless they differ.
-func (t *Table) similarValues(which, metric string) string {
-	f, verdict := t.contrast(which, t.resultOf(metric))
-	if verdict == study.Different || !t.has(0, which, metric) || !t.has(1, which, metric) {
+// equivalence states that the protocols are equivalent in one case, if they are.
+func (t *Table) equivalence(which, metric string) string {
+	_, verdict := t.contrast(which, t.resultOf(metric))
+	if verdict != study.Alike || !t.has(0, which, metric) || !t.has(1, which, metric) {
 		return ""
 	}
-	lead := fmt.Sprintf("%s, the %s is about ", t.Aspect.where(which), t.Aspect.metric(metric).label())
-	switch {
-	case f.Values[0] == f.Values[1]:
-		return lead + f.Values[0] + " in both protocols"
-	case verdict == study.Alike:
-		return fmt.Sprintf("%s%s with %s and %s with %s", lead, f.Values[0], t.Protocols[0], f.Values[1], t.Protocols[1])
-	}
-	return ""
+	return fmt.Sprintf("%s, the %s is equivalent in both protocols", t.Aspect.where(which), t.Aspect.metric(metric).label())
 }
 
-// differenceOrTypical states a confirmed difference in a metric, or else its typical value.
+// differenceOrTypical states a confirmed difference in a metric, or else equivalence in the
+// typical case.
 func (t *Table) differenceOrTypical(metric string) string {
-	return cmp.Or(t.confirmedDifference(metric, t.Aspect.Cases), t.similarValues(t.Aspect.typical, metric))
+	return cmp.Or(t.confirmedDifference(metric, t.Aspect.Cases), t.equivalence(t.Aspect.typical, metric))
 }
 
 // inBoth returns the result of text, if it is the same for both protocols.
@@ -77,17 +71,4 @@ func (t *Table) commandCost(protocol int) string {
 	}
 	messages, delays := t.Mean(which, "messages per command", protocol), t.Mean(which, "delays on the path", protocol)
 	return fmt.Sprintf("a single client's command needs %s and %s", counted(messages, "message"), counted(delays/2, "round trip"))
-}
-
-// longestOutages states each protocol's longest outage, in a case whose difference has a confirmed
-// cause.
-func (t *Table) longestOutages() string {
-	for _, which := range t.Aspect.Cases {
-		if t.confirmedDifference("outage", []string{which}) == "" {
-			continue
-		}
-		first, second := amounts(slices.Max(t.Sorted(which, "outage", 0)), slices.Max(t.Sorted(which, "outage", 1)), "ms")
-		return fmt.Sprintf("%s, the longest outage is %s with %s and %s with %s", t.Aspect.where(which), first, t.Protocols[0], second, t.Protocols[1])
-	}
-	return ""
 }

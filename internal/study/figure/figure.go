@@ -17,7 +17,7 @@ func Draw(t *study.Table, command string) *plots.Figure { return draw(t.Slide(),
 // DrawBreakdown is like Draw, but for one of the slides that [study.Table.Breakdowns] returns.
 func DrawBreakdown(s study.Slide, command string) *plots.Figure { return draw(s, command, Charts) }
 
-// draw converts a slide to a figure. If the figure spans multiple pages, the panel that the subtitle
+// draw converts a slide to a figure. If the figure spans multiple pages, the panel that its sentence
 // quotes is moved to the first page.
 func draw(s study.Slide, command string, chartsOf func([]study.Panel) []plots.Chart) *plots.Figure {
 	f := withTexts(s, command, chartsOf(s.Panels))
@@ -31,12 +31,15 @@ func draw(s study.Slide, command string, chartsOf func([]study.Panel) []plots.Ch
 func withTexts(s study.Slide, command string, charts []plots.Chart) *plots.Figure {
 	f := plots.Slide(s.Title, charts...)
 	f.Finding = s.Subtitle
-	f.Caption = s.Faults + "\n" + s.Setup + "\n" + s.Assumptions
+	f.Caption = s.Faults + " " + s.Setup
 	if len(s.Warnings) > 0 {
 		f.Caption += "\nNote: " + strings.Join(s.Warnings, " ")
 	}
 	f.Caption = strings.TrimSpace(f.Caption)
 	f.Description = strings.TrimSpace(s.Details + "\n" + command)
+	if !strings.Contains(s.Details, s.Sentence) {
+		f.Description = s.Sentence + ".\n" + f.Description
+	}
 	return f
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/google/renameio/v2/maybe"
@@ -17,8 +18,16 @@ import (
 type Saved struct {
 	Paths []string
 
+	views   []string // paths of the distributions and timelines
 	images  []string // path of each PNG file
 	details string
+}
+
+// RequestedFirst is like Paths, but starts with the distributions and timelines, which a study draws
+// only on request.
+func (s Saved) RequestedFirst() []string {
+	isView := func(path string) bool { return slices.Contains(s.views, path) }
+	return slices.Concat(s.views, slices.DeleteFunc(slices.Clone(s.Paths), isView))
 }
 
 // String lists the text report and the figures, for printing at the end of a study's output. The
@@ -45,10 +54,12 @@ func Save(t *study.Table, command, dir string) (Saved, error) {
 	for _, s := range t.Breakdowns() {
 		out.draw("-"+s.Name, DrawBreakdown(s, command).Pages())
 	}
+	firstView := len(out.Paths)
 	for _, v := range t.Views() {
 		out.draw("-"+v.Name, DrawView(t, v, command).Pages())
 		out.write("-"+v.Name+".csv", v.CSV())
 	}
+	out.views = out.Paths[firstView:]
 	out.details = out.base + ".txt"
 	out.write(".txt", []byte(t.Report(t.String())+"\n"+command+"\n"))
 	return out.Saved, out.err
