@@ -20,7 +20,8 @@ type Fault interface {
 	// Kind returns the name that identifies the fault's type in schedule files, such as "crash" or
 	// "partition".
 	Kind() string
-	// Label returns a short description of the fault for use in figures.
+	// Label returns a short description of the fault, which saved results contain. Figures use
+	// [Describe].
 	Label() string
 	// Window returns the times at which the fault begins and ends. The end is zero if the fault
 	// never ends, and equals the start if the fault is instantaneous.

@@ -93,7 +93,7 @@ var entryPoints = []struct {
 		},
 	},
 	{
-		"study", `failed.*an assertion.*Raft: no violation found.*confidence.*CSV`, `\S*gap\S* `,
+		"study", `failed.*an assertion.*Raft: no violation found.*Client retry timeout.*confidence.*CSV`, `\S*gap\S* `,
 		func(t *testing.T) {
 			comparison.Test(t, comparison.Study{Scenario: shortScenario().WithSeeds(6), Measure: []comparison.Measure{comparison.LongestGap}})
 			t.Fail()
