@@ -40,6 +40,10 @@ func TestFooterStatesEachChangeOnce(t *testing.T) {
 		"CheckQuorum off":               {Settings: lab.Settings{NoCheckQuorum: true}},
 		"election timeout of 80–160 ms": {Settings: lab.Settings{ElectionTimeout: 80 * ms}},
 		"CPU time per message of 20 µs": slowCPU,
+		"lease":                         {Settings: lab.Settings{Reads: lab.ReadLease}},
+		"snapshot":                      {Settings: lab.Settings{SnapshotEvery: 50}},
+		"heartbeat":                     {Settings: lab.Settings{Heartbeat: 20 * ms}},
+		"quorum reads":                  set("reads", "quorum"),
 	} {
 		s.Duration = time.Second
 		s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(600*ms, 700*ms), Target: "S1"}}
@@ -90,4 +94,13 @@ func TestFooterOmitsOnlyLabelledFaults(t *testing.T) {
 		assert.Equal(t, c.inTimeline, table.SlideOf(view).Faults != "", name)
 		assert.Contains(t, unwrappedReport(table), table.faultsLine(), name)
 	}
+}
+
+func TestViewsOfTwoLeaderFaults(t *testing.T) {
+	testflags.OnlySlow(t)
+	s := scenario(t, "steady", "duration=3s", "rate=50", "faults=crash,start=1s,end=1500ms,target=leader;pause,start=2s,end=2500ms,target=leader")
+	table := measured(t, Study{Scenario: s, Measure: []Measure{Throughput, P99}, Timeline: true, Distribution: true, Seeds: 5})
+	distribution, timeline := table.SlideOf(table.Views()[0]), table.SlideOf(table.Views()[1])
+	assert.Contains(t, distribution.Warnings, oneBandNote)
+	assert.Equal(t, []string{"leader down", "leader paused"}, collect(timeline.Panels[0].Shades, func(s Shade) string { return s.Label }))
 }
