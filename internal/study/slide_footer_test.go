@@ -99,7 +99,7 @@ func TestFooterOmitsOnlyLabelledFaults(t *testing.T) {
 func TestViewsOfTwoLeaderFaults(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := scenario(t, "steady", "duration=3s", "rate=50", "faults=crash,start=1s,end=1500ms,target=leader;pause,start=2s,end=2500ms,target=leader")
-	table := measured(t, Study{Scenario: s, Measure: []Measure{Throughput, P99}, Timeline: true, Distribution: true, Seeds: 5})
+	table := measured(t, Study{Scenario: s, Measure: []Measure{Throughput, Percentile(50)}, Timeline: true, Distribution: true, Seeds: 5})
 	distribution, timeline := table.SlideOf(table.Views()[0]), table.SlideOf(table.Views()[1])
 	assert.Contains(t, distribution.Warnings, oneBandNote)
 	assert.Equal(t, []string{"leader down", "leader paused"}, collect(timeline.Panels[0].Shades, func(s Shade) string { return s.Label }))

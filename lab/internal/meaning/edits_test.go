@@ -169,15 +169,16 @@ func methodEdits(t *testing.T) (all []edit) {
 		things    []string
 		arguments []any
 	}{
-		"With":              {},
-		"WithDefaults":      {},
-		"WithFaultAblation": {},
-		"WithSeeds":         {nil, []any{3}},
-		"WithChecker":       {nil, []any{linearizability.CheckerFast}},
-		"WithControl":       {nil, []any{func(lab.Replay) (bool, error) { return true, nil }}},
-		"WithFaults":        {ofFaults, []any{sim.Schedule{otherFault}}},
-		"WithScheduleFile":  {ofFaults, []any{file}},
-		"WithMoreFaults":    {ofFaults, []any{uint64(1), sim.Schedule{otherFault}}},
+		"With":               {},
+		"WithDefaults":       {},
+		"WithFaultAblation":  {},
+		"WithBriefPorcupine": {},
+		"WithSeeds":          {nil, []any{3}},
+		"WithChecker":        {nil, []any{linearizability.CheckerFast}},
+		"WithControl":        {nil, []any{func(lab.Replay) (bool, error) { return true, nil }}},
+		"WithFaults":         {ofFaults, []any{sim.Schedule{otherFault}}},
+		"WithScheduleFile":   {ofFaults, []any{file}},
+		"WithMoreFaults":     {ofFaults, []any{uint64(1), sim.Schedule{otherFault}}},
 	}
 	for method := range reflect.TypeFor[lab.Scenario]().Methods() {
 		call, known := calls[method.Name]
