@@ -1,5 +1,5 @@
-# Runs .ci/run on Linux. The "test" and "nightly" workflows call this workflow. To run a long search,
-# start it manually with arguments such as "--all stress".
+# Runs .ci/run on Linux. The "test", "nightly" and "release" workflows call this workflow. To run a
+# long search, start it manually with arguments such as "--all stress".
 name: linux
 on:
   workflow_call:
