@@ -73,7 +73,15 @@ type Scenario struct {
 	// expectation's constructor such as "ExactlyOnce", or the claim of a [Check]. Case and spaces
 	// are ignored. [Test], [Explore] and scripts then pass only if every protocol violates that
 	// check in at least one run, and stop at the first such run. Violations of other checks neither
-	// satisfy the field nor fail the test, but a panic does fail it.
+	// satisfy the field nor fail the test, but a panic does fail it. Bites and Promises are not
+	// checked. An unknown name fails the test immediately, unless the scenario has a custom Driver,
+	// or invariants that do not implement [node.InvariantLister].
+	//
+	// The built-in Raft and Paxos checkers may report a violation early: a lost vote violates
+	// "Election Safety" before a second leader is elected. After their first violation, only the
+	// five properties in Figure 3 of the Raft paper and Paxos's "Agreement" can still be checked.
+	// Custom Invariants are still called after they return a violation, so they must keep their
+	// records up to date, or return nil from then on.
 	//
 	// With -v, the test prints the violation, and with -artifacts, it writes the same files as for
 	// a failure. [Run] and sweeps report the field as ignored, and studies reject it.
