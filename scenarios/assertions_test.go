@@ -71,3 +71,15 @@ func TestTwoAttempts(t *testing.T) {
 		cluster.Queue("dead").Receive().Acknowledge()
 	})
 }
+
+// Without deduplication, a client's retry after a failover can increment the counter twice.
+func TestCounterShowsDuplicates(t *testing.T) {
+	lab.Test(t, lab.Scenario{
+		Workload:      lab.CounterWorkload(),
+		Set:           map[string]string{"deduplication": "off"},
+		Seeds:         20,
+		Duration:      2 * time.Second,
+		Schedule:      sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 0), Target: sim.Leader}},
+		WantViolation: "Linearizability",
+	})
+}

@@ -205,7 +205,7 @@ type Span struct {
 	End   Duration `json:"end,omitempty"` // if zero, the fault lasts until the end of the run
 }
 
-// Between returns the span from start to end.
+// Between returns the span from start to end. If end is zero, the span lasts until the run ends.
 func Between(start, end time.Duration) Span { return Span{Duration(start), Duration(end)} }
 
 // Window implements Fault.
