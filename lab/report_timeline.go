@@ -294,6 +294,13 @@ func (r *Result) newFaultDescriber() func(sim.Fault) (string, []node.ID) {
 			hit = hits[i].Machines
 			hits = slices.Delete(hits, i, i+1)
 		}
+		if heal, ok := f.(sim.Heal); ok {
+			heal.Target = r.plan.withoutAbsentServers(heal.Target)
+			if heal.Target == "" {
+				return "", nil
+			}
+			f = heal
+		}
 		traits := sim.TraitsOf(f)
 		onlyCrashes := traits.Stops != "" && !traits.Wipes && !traits.Triggered // the timeline already shows the crash event
 		degradesLinks := traits.Affects == sim.PartLinks && traits.Cuts == ""
@@ -320,4 +327,18 @@ func (r *Result) newFaultDescriber() func(sim.Fault) (string, []node.ID) {
 		}
 		return text + ".", hit
 	}
+}
+
+// withoutAbsentServers removes the servers that do not exist from a target. A fault can name such
+// servers because shrinking reduces the cluster without editing the faults.
+func (p *plan) withoutAbsentServers(target sim.Target) sim.Target {
+	var present []string
+	for part := range target.Parts() {
+		ids, isMachine := part.Machines()
+		isAbsent := isMachine && int(ids[0]) > p.Servers+p.Spares && ids[0] < workload.ClientID(1)
+		if !isAbsent {
+			present = append(present, string(part))
+		}
+	}
+	return sim.Target(strings.Join(present, "+"))
 }

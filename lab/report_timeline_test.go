@@ -412,3 +412,16 @@ func TestReportShowsADeliveryThatReachedNoHandler(t *testing.T) {
 	s.Expect = []Expectation{AtLeastOnce("orders", "ship")}
 	assert.Regexp(t, `(?s)publishes .* delivers .* to C2.* is down`, Run(s, Raft, 1).account().String())
 }
+
+func TestTimelineOmitsServersThatShrinkingRemoved(t *testing.T) {
+	r := Run(Scenario{Servers: 3, Spares: 1, Duration: time.Second, Clients: []Load{{Rate: 5}}}, Raft, 1)
+	require.NoError(t, r.Err)
+	for target, want := range map[sim.Target]string{
+		"S2+S4+S5+C1": "Repair: S2+S4+C1 healed.",
+		"S5+clients":  "Repair: clients healed.",
+		"S5+S6":       "",
+	} {
+		sentence, _ := r.newFaultDescriber()(sim.Heal{Instant: sim.At(time.Second), Target: target})
+		assert.Equal(t, want, sentence)
+	}
+}
