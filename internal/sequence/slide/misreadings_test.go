@@ -151,3 +151,18 @@ func TestDiagramHasNoHeadlineDuration(t *testing.T) {
 	assert.NotContains(t, textsOf(s), "to elect")
 	assert.NotContains(t, textsOf(s), "later events")
 }
+
+func TestChosenStartShowsOldLeaderReturning(t *testing.T) {
+	testflags.OnlySlow(t)
+	s := lab.Scenario{
+		Duration:    4 * time.Second,
+		DiagramFrom: 2 * time.Second,
+		Schedule:    sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 3*time.Second), Target: sim.Leader}},
+	}
+	for seed := uint64(1); seed <= 4; seed++ {
+		slides := checkDiagram(t, tally{}, runBoth(s, seed)...)
+		for _, name := range []string{"Raft", "Paxos"} {
+			assert.Contains(t, labelsOf(panelsOf(slides, name)...), "Restart", "%s, seed %d", name, seed)
+		}
+	}
+}
