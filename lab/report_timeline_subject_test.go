@@ -449,6 +449,14 @@ func TestShrunkSizeIncludesSpares(t *testing.T) {
 	assert.Equal(t, ", shrunk to 3 servers, 2 spares and no faults", describeSize(r))
 }
 
+func TestShrunkSizeIncludesUnreliableNetwork(t *testing.T) {
+	for _, network := range []sim.Network{{Loss: 0.1}, {Duplication: 0.1}, {Reordering: 0.1}, {Corruption: 0.1}} {
+		s := Scenario{Duration: 100 * time.Millisecond, Schedule: sim.Schedule{}}
+		s.World.Network = network
+		assert.Equal(t, ", shrunk to 3 servers and an unreliable network", describeSize(Run(s, Raft, 1)))
+	}
+}
+
 func TestTimelineShowsAcceptanceInLearnedSlot(t *testing.T) {
 	s, err := SwarmScenario(map[string]string{"duration": "2s", "think": "50ms", "openRate": "5"})
 	require.NoError(t, err)

@@ -190,9 +190,14 @@ func (pt *protocolTest) introduce(r *Result, size string) string {
 }
 
 func describeSize(r *Result) string {
+	network := r.plan.World.Network
+	isUnreliable := max(network.Loss, network.Duplication, network.Reordering, network.Corruption) > 0
 	faults := "no faults"
-	if len(r.Faults) > 0 {
+	switch {
+	case len(r.Faults) > 0:
 		faults = names.Count(len(r.Faults), "fault")
+	case isUnreliable:
+		faults = "an unreliable network"
 	}
 	if r.hasCustomTimeline() { // the number of servers is irrelevant to a message's timeline
 		return ", shrunk to " + faults
