@@ -574,7 +574,7 @@ func KeyValueWorkload(keys int, compareAndSet bool) Workload {
 }
 
 // CounterWorkload returns a workload that increments or reads a shared counter with equal
-// probability.
+// probability. An increment returns the previous value.
 func CounterWorkload() Workload {
 	return markedAs(builtin.Counter, workloads.Counter())
 }
