@@ -17,6 +17,7 @@ import (
 	"quorumlab/internal/text/blame"
 	"quorumlab/internal/text/shell"
 	"quorumlab/lab/internal/guard"
+	"quorumlab/lab/internal/machines"
 	"quorumlab/lab/internal/revealed"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/workload"
@@ -326,7 +327,9 @@ func (s Scenario) exploredRun(p Protocol, members []node.ID, seed uint64) *explo
 	if isEmptyWorkload(w) {
 		w = KeyValueWorkload(1, false)
 	}
-	c := &exploredRun{commands: drawCommands(w, seed), check: checkExplored(modelOf(w, nil))}
+	var text machines.Text
+	c := &exploredRun{commands: drawCommands(w, &text, seed)}
+	c.check = checkExplored(text.Adapt(modelOf(w, nil)))
 	c.count = s.countExplored
 	if c.count == nil {
 		c.count = func(evidence.Operations) {}
@@ -397,10 +400,10 @@ func (noFaults) DiskDamaged(node.ID) bool { return false }
 
 // drawCommands generates the clients' commands. The first is a write and the last is a read. A
 // workload's generators may be stateful, so each schedule creates new generators.
-func drawCommands(w Workload, seed uint64) []Invocation {
+func drawCommands(w Workload, text *machines.Text, seed uint64) []Invocation {
 	var all []Invocation
 	for i := range exploredCommands {
-		client, r := operationsOf(w, usesDefaultModel(w)), rand.New(rand.NewPCG(seed, uint64(i)))
+		client, r := operationsOf(w, text, usesDefaultModel(w)), rand.New(rand.NewPCG(seed, uint64(i)))
 		reads := i == exploredCommands-1
 		if i > 0 && !reads {
 			reads = r.IntN(2) == 0

@@ -80,17 +80,14 @@ func (d *draft) limitConcurrency() {
 	}
 }
 
-// operationsOf creates a generator with the workload's Client, and supplies the default inputs and
-// outputs. If asText is set, the operations are recorded in the form that the default model needs.
-func operationsOf(w Workload, asText bool) Operations {
-	if asText {
-		return machines.AsText(w.Client())
+// operationsOf creates a generator with the workload's Client, and takes the default inputs and
+// outputs from text. If derivesModel is set, the operations have the form that the default model needs.
+func operationsOf(w Workload, text *machines.Text, derivesModel bool) Operations {
+	if derivesModel {
+		return text.ForSpecification(w.Client())
 	}
-	return machines.WithTextDefaults(w.Client())
+	return text.WithDefaults(w.Client())
 }
-
-// newOperations creates the operation generator for one of the run's clients.
-func (p *plan) newOperations() Operations { return operationsOf(p.Workload, p.derivesModel) }
 
 // resolveClients sets the clients' timeouts and behaviour.
 func (d *draft) resolveClients() {

@@ -12,6 +12,7 @@ import (
 	"quorumlab/internal/simulation/narrator"
 	"quorumlab/internal/text/blame"
 	"quorumlab/lab/internal/admin"
+	"quorumlab/lab/internal/machines"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/internal/workloads"
 	"quorumlab/linearizability"
@@ -100,6 +101,7 @@ type Result struct {
 	downtimes          []data.Band                    // periods in which consumers were down; see downtimeRecorder
 	missedDeadline     time.Duration                  // time from which Unanswered needed a response
 	reads              map[string]bool                // the commands that a client has marked as read-only
+	text               machines.Text                  // the default inputs and outputs that the history contains
 	searchGaveUp       bool                           // whether the linearizability search reached its time or memory limit
 	uncheckedQueue     string                         // why the queue's history has no verdict, if known
 	queueRequests      []mqjudge.Asked                // the requests from which queueHistory is built

@@ -101,7 +101,8 @@ func (s *simulation) explains(reads []Operation) bool {
 			ofKeys = append(ofKeys, o.Operation)
 		}
 	}
-	report, err := linearizability.Check(modelOf(s.plan.Workload, s.recorder.reads), ofKeys, historyTimeout)
+	model := s.recorder.text.Adapt(modelOf(s.plan.Workload, s.recorder.reads))
+	report, err := linearizability.Check(model, ofKeys, historyTimeout)
 	return err == nil && report.Verdict == linearizability.VerdictOK
 }
 
@@ -153,7 +154,7 @@ func (s *simulation) newFinalReader() *finalReader {
 		return f
 	}
 	d.until = 0 // stop the other clients, which are still active if the run ended early
-	f.reads = s.plan.readsOf(s.unreadKeys())
+	f.reads = s.readsOf(s.unreadKeys())
 	if s.onlyWrites() {
 		f.from = min(schedules.LastChange(s.faults)+doneInterval, f.from+maxFinalWait)
 	}
@@ -196,11 +197,11 @@ func (s *simulation) unreadKeys() []string {
 // for a specific operation, so readsOf samples random operations until it finds suitable reads. If
 // a sample shows that the workload uses the built-in key-value store or counter, readsOf constructs
 // the reads directly.
-func (p *plan) readsOf(keys []string) (reads []Invocation) {
+func (s *simulation) readsOf(keys []string) (reads []Invocation) {
 	if len(keys) == 0 {
 		return nil
 	}
-	draw, r := p.newOperations(), draws.Stream(0, "final reads")
+	draw, r := s.newOperations(), draws.Stream(0, "final reads")
 	wanted := slices.Clone(keys)
 	for number := 1; number <= 100+20*len(keys) && len(wanted) > 0; number++ {
 		drawn := draw(r, number)

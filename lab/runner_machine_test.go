@@ -2,6 +2,7 @@ package lab
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -200,6 +201,58 @@ func TestDefaultModel(t *testing.T) {
 	assert.Regexp(t, `(book|free) . \(term 1\)`, r.Account())
 
 	assert.ErrorContains(t, Run(seatingScenario("restore fails", false), Raft, 1).Err, "Restore rejected")
+}
+
+// lastCommand responds to each command with the previous write. The empty command is a read.
+type lastCommand struct{ text string }
+
+func (l *lastCommand) Apply(command []byte) []byte {
+	previous := l.text
+	l.text = cmp.Or(string(command), previous)
+	return []byte(previous)
+}
+
+func (l *lastCommand) Read([]byte) []byte { return []byte(l.text) }
+func (l *lastCommand) Snapshot() []byte   { return []byte(l.text) }
+
+func (l *lastCommand) Restore(snapshot []byte) error {
+	l.text = string(snapshot)
+	return nil
+}
+
+// A model sees the original bytes if the input or output is the default, and otherwise the user's text.
+func TestModelSeesCommandsUnchanged(t *testing.T) {
+	for combination := range 8 {
+		hasInput, hasOutput, withModel := combination&1 != 0, combination&2 != 0, combination&4 != 0
+		commands := []string{"", "plain", "binary(10)", "\x10"}
+		if !hasInput && !hasOutput {
+			commands = append(commands, "\xff") // a user's text must be valid UTF-8
+		}
+		next := func(r *rand.Rand, _ int) Invocation {
+			command := commands[r.IntN(len(commands))]
+			i := Invocation{Command: []byte(command), ReadOnly: command == ""}
+			if hasInput {
+				i.Input = linearizability.Command{Text: command}
+			}
+			if hasOutput {
+				i.Output = func(response []byte) (any, error) { return string(response), nil }
+			}
+			return i
+		}
+		s := seatingScenario("", false)
+		s.Workload = Workload{Machine: func() rsm.StateMachine { return new(lastCommand) }, Client: func() Operations { return next }}
+		if withModel {
+			s.Workload.Model = linearizability.Own("last command", "", func(state, command string) (string, string) {
+				return cmp.Or(command, state), state
+			}, nil)
+		}
+		t.Run(fmt.Sprintf("input=%t,output=%t,model=%t", hasInput, hasOutput, withModel), func(t *testing.T) {
+			r := Run(s, Raft, 1)
+			require.Equal(t, linearizability.VerdictOK, r.Verdict, "%v %v", r.Err, r.Violation)
+			Test(t, s)
+			Explore(t, Scenario{Workload: s.Workload, Protocols: s.Protocols, Seeds: 1})
+		})
+	}
 }
 
 type stampedSeating struct{ *seating }

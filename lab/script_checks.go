@@ -262,7 +262,7 @@ func (s *Script) finalReads() (reads []Invocation) {
 			reads = append(reads, workloads.ReadKey(key))
 		}
 	case w.Client != nil:
-		reads = s.sim.plan.readsOf(unread)
+		reads = s.sim.readsOf(unread)
 	}
 	return reads
 }

@@ -3,8 +3,6 @@ package linearizability
 import (
 	"fmt"
 	"strconv"
-
-	"quorumlab/internal/text/names"
 )
 
 // History is a list of operations, in any order.
@@ -266,10 +264,6 @@ func (o *Operation) isAckOnly() bool {
 func (o *Operation) matchesOutput(answer any) bool {
 	if answer == o.Output {
 		return true
-	}
-	if _, isCommand := o.Input.(Command); isCommand {
-		text, isText := o.Output.(string)
-		return isText && answer == names.DecodeBinary(text)
 	}
 	return o.Output == nil && o.isAckOnly()
 }

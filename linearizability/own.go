@@ -1,15 +1,9 @@
 package linearizability
 
-import (
-	"fmt"
-	"unicode/utf8"
-
-	"quorumlab/internal/text/names"
-)
+import "fmt"
 
 // Command is the input type for custom models; see [Own]. Text holds the request, and the response
-// is a string. A history contains binary data in the hexadecimal form binary(00ff), but the model
-// receives and returns the original bytes.
+// is a string.
 type Command struct{ Text string }
 
 func (Command) op() string       { return "command" }
@@ -35,7 +29,7 @@ func Own[S comparable](
 ) Model {
 	var isRead func(Input) bool
 	if reads != nil {
-		isRead = func(in Input) bool { return reads(names.DecodeBinary(in.(Command).Text)) }
+		isRead = func(in Input) bool { return reads(in.(Command).Text) }
 	}
 	return Model{
 		name:        name,
@@ -43,11 +37,7 @@ func Own[S comparable](
 		isRead:      isRead,
 		initial:     initial,
 		apply: func(state any, in Input) (next, answer any) {
-			after, response := apply(state.(S), names.DecodeBinary(in.(Command).Text))
-			if !utf8.ValidString(response) { // a report may suggest this response, so it must be valid in a history
-				response = names.EncodeBinary(response)
-			}
-			return after, response
+			return apply(state.(S), in.(Command).Text)
 		},
 		accepts: func(op Operation) error {
 			if _, isCommand := op.Input.(Command); !isCommand {
@@ -55,13 +45,39 @@ func Own[S comparable](
 			}
 			return nil
 		},
-		units: separateUnits(func(h History) []bool {
-			removable := make([]bool, len(h))
-			for i, op := range h {
-				removable[i] = isRead != nil && isRead(op.Input)
-			}
-			return removable
-		}),
+		units:           readUnits(isRead),
 		canonicalInputs: History.inputs,
 	}
+}
+
+// readUnits returns a Model.units function that lets the shrinker remove any declared read. The
+// isRead function may be nil.
+func readUnits(isRead func(Input) bool) func(History) []int32 {
+	return separateUnits(func(h History) []bool {
+		removable := make([]bool, len(h))
+		for i, op := range h {
+			removable[i] = isRead != nil && isRead(op.Input)
+		}
+		return removable
+	})
+}
+
+// WithEncoding exists for package lab, which encodes binary data because a history must be valid
+// UTF-8. It returns a copy of a custom model that passes each command through decode, and each of
+// the model's responses through encode. Other models are returned unchanged.
+func (m Model) WithEncoding(decode, encode func(string) string) Model {
+	if !m.userDefined {
+		return m
+	}
+	decoded := func(in Input) Input { return Command{decode(in.(Command).Text)} }
+	adapted := m
+	adapted.apply = func(state any, in Input) (next, answer any) {
+		next, answer = m.apply(state, decoded(in))
+		return next, encode(answer.(string))
+	}
+	if m.isRead != nil {
+		adapted.isRead = func(in Input) bool { return m.isRead(decoded(in)) }
+		adapted.units = readUnits(adapted.isRead)
+	}
+	return adapted
 }

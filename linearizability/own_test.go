@@ -3,6 +3,7 @@ package linearizability
 import (
 	"bytes"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -98,15 +99,35 @@ func ExampleOwn() {
 	//   client 1: withdraw 5 returned "done" instead of "refused"
 }
 
-func TestOwnReceivesBinaryData(t *testing.T) {
-	previous := Own("previous", "", func(state, command string) (string, string) { return command[1:], state }, nil)
-	for response, want := range map[string]Verdict{"binary(01)": VerdictOK, "\x01": VerdictOK, "binary(02)": VerdictViolation} {
-		report, err := Check(previous, History{
-			done(0, 1, 2, Command{"binary(00ff)"}, ""),
-			done(0, 3, 4, Command{"binary(0001)"}, "binary(ff)"),
-			done(0, 5, 6, Command{"x"}, response),
+func TestOwnReceivesTextUnchanged(t *testing.T) {
+	length := Own("length", 0, func(_ int, command string) (int, string) { return 0, strconv.Itoa(len(command)) }, nil)
+	report, err := Check(length, History{done(0, 1, 2, Command{"binary(10)"}, "10")}, 0)
+	require.NoError(t, err)
+	require.Equal(t, VerdictOK, report.Verdict)
+
+	constant := Own("constant", 0, func(int, string) (int, string) { return 0, "\x10" }, nil)
+	report, err = Check(constant, History{done(0, 1, 2, Command{"get"}, "binary(10)")}, 0)
+	require.NoError(t, err)
+	require.Equal(t, VerdictViolation, report.Verdict)
+}
+
+func TestWithEncoding(t *testing.T) {
+	register := Own("register", "", func(state, command string) (string, string) {
+		if command == "get" {
+			return state, state
+		}
+		return command, "ok"
+	}, func(command string) bool { return command == "get" }).WithEncoding(strings.ToLower, strings.ToUpper)
+	for response, want := range map[string]Verdict{"A": VerdictOK, "a": VerdictViolation} {
+		report, err := Check(register, History{
+			done(0, 1, 2, Command{"A"}, "OK"),
+			done(0, 3, 4, Command{"GET"}, "A"),
+			done(0, 5, 6, Command{"GET"}, response),
 		}, 0)
 		require.NoError(t, err)
-		require.Equal(t, want, report.Verdict, "%q", response)
+		require.Equal(t, want, report.Verdict, response)
+		if want == VerdictViolation {
+			require.Len(t, report.Core, 2, "the correct read is irrelevant")
+		}
 	}
 }

@@ -4,11 +4,8 @@ package machines
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"strconv"
 
-	"quorumlab/internal/text/names"
-	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/rsm"
 )
@@ -51,42 +48,4 @@ func (s Specification) respond(m rsm.StateMachine, command string) string {
 		panic(err) // unreachable, because a script quotes every command
 	}
 	return strconv.Quote(string(m.Apply([]byte(unquoted))))
-}
-
-// textOf returns a command or response as it appears in a history, which must be valid UTF-8.
-// Package linearizability decodes the text for a custom model.
-func textOf(b []byte) string { return names.EncodeBinary(string(b)) }
-
-// WithTextDefaults returns a generator whose operations have the text of their command and
-// response as their default input and output.
-func WithTextDefaults(next workload.Operations) workload.Operations {
-	return func(r *rand.Rand, number int) workload.Invocation {
-		i := next(r, number)
-		if i.Input == nil {
-			i.Input = linearizability.Command{Text: textOf(i.Command)}
-		}
-		if i.Output == nil {
-			i.Output = func(response []byte) (any, error) { return textOf(response), nil }
-		}
-		return i
-	}
-}
-
-// AsText returns a generator whose operations suit a [Specification]: they have no key, and their
-// input and output are always text. Any Output function is still called, because it may reject a
-// response or remember it for later commands.
-func AsText(next workload.Operations) workload.Operations {
-	return func(r *rand.Rand, number int) workload.Invocation {
-		i := next(r, number)
-		decode := i.Output
-		i.Key = ""
-		i.Input = linearizability.Command{Text: textOf(i.Command)}
-		i.Output = func(response []byte) (_ any, err error) {
-			if decode != nil {
-				_, err = decode(response)
-			}
-			return textOf(response), err
-		}
-		return i
-	}
 }

@@ -11,9 +11,9 @@ import (
 	"quorumlab/linearizability"
 )
 
-func TestAsTextStillRejectsMalformedResponses(t *testing.T) {
+func TestForSpecificationStillRejectsMalformedResponses(t *testing.T) {
 	malformed := errors.New("malformed")
-	i := AsText(func(*rand.Rand, int) workload.Invocation {
+	i := new(Text).ForSpecification(func(*rand.Rand, int) workload.Invocation {
 		reject := func([]byte) (any, error) { return nil, malformed }
 		return workload.Invocation{Key: "x", Input: linearizability.Read{}, Command: []byte("get x"), Output: reject}
 	})(nil, 1)
