@@ -17,7 +17,8 @@
 //	measure.go     the metrics; reading.go computes them for one run, using package served
 //	point.go       combines a data point's runs into an estimate; growth.go detects overload
 //	estimate.go    confidence intervals and equivalence tests
-//	table.go       the results; notes.go, setup.go, text.go and panels.go present them
+//	table.go       the results; notes.go, text.go and panels.go present them
+//	setup.go       describes the setup in full; setup_*.go describe the clients, conditions and assumptions
 //	slide.go       figures for presentations; slide_*.go write their titles, subtitles and footers
 //	views.go       additional figures: distribution.go and timeline*.go
 //	why.go         latency components, using package critical; why_*.go compare and present them

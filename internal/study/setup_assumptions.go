@@ -1,0 +1,147 @@
+package study
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"quorumlab/internal/simulation/faultfield"
+	"quorumlab/internal/text/digits"
+	"quorumlab/internal/text/names"
+	"quorumlab/lab"
+	"quorumlab/sim"
+)
+
+// Assumptions returns the sentences that state the settings on which many results depend.
+func (t *Table) Assumptions() string { return AssumptionsOf(t.sampleScenarios(), t.extensionStates()) }
+
+// sampleScenarios returns each position's scenario, for multiple seeds if it depends on the seed.
+func (t *Table) sampleScenarios() (scenarios []lab.Scenario) {
+	for _, at := range t.plan.positions {
+		for i := range min(t.plan.study.Seeds, DefaultSeeds) {
+			if i == 0 || at.scenario.Vary != nil {
+				scenarios = append(scenarios, scenarioForSeed(at.scenario, t.plan.seedOf(i, 0)))
+			}
+		}
+	}
+	return scenarios
+}
+
+// AssumptionsOf is like [Table.Assumptions], but for the runs of one or more scenarios.
+func AssumptionsOf(scenarios []lab.Scenario, extensions string) string {
+	var timeouts []float64
+	cost := describeCPU(scenarios[0])
+	for _, s := range scenarios {
+		timeouts = append(timeouts, digits.Milliseconds(s.PlannedRetryTimeout(0)))
+		if describeCPU(s) != cost {
+			cost = "varied"
+		}
+	}
+	timeout := rangeText(twoDigits(slices.Min(timeouts)), twoDigits(slices.Max(timeouts)))
+	return fmt.Sprintf("CPU time per message: %s. Client retry timeout: %s ms. Protocol extensions: %s.", cost, timeout, extensions)
+}
+
+const noCPUTime = "zero"
+
+// describeBaseCPU describes the CPU time per message without any faults.
+func describeBaseCPU(s lab.Scenario) string {
+	cpu, text := s.World.CPU, noCPUTime
+	if _, slow := cpu.PerMessage.Typical(); slow > 0 {
+		_, text = cpu.PerMessage.Describe()
+	}
+	if cpu.PerByte > 0 {
+		text += " plus " + digits.ExactDuration(cpu.PerByte) + " per byte"
+	}
+	return text
+}
+
+func describeCPU(s lab.Scenario) string {
+	text := describeBaseCPU(s)
+	switch {
+	case !hasSlowCPU(s):
+		return text
+	case text == noCPUTime:
+		return "only from faults"
+	}
+	return text + " plus faults"
+}
+
+// hasSlowCPU reports whether a fault adds CPU time in a sample of the scenario's runs.
+func hasSlowCPU(s lab.Scenario) bool {
+	for seed := range uint64(DefaultSeeds) {
+		for _, f := range faultsOf(s, seed+1) {
+			if _, ok := faultfield.As[sim.SlowCPU](f); ok {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// extensionStates describes which extensions of Raft and Paxos the runs used.
+func (t *Table) extensionStates() string {
+	var on, off, varied []string
+	for _, option := range options {
+		switch {
+		case option.name == "batching": // additions=off keeps it
+		case !t.anyRun(func(o *outcome) bool { return !option.isOn(o.settings) }):
+			on = append(on, option.name)
+		case !t.anyRun(func(o *outcome) bool { return option.isOn(o.settings) }):
+			off = append(off, option.name)
+		default:
+			varied = append(varied, option.name)
+		}
+	}
+	switch {
+	case len(t.builtIn()) == 0:
+		return "not applicable"
+	case on == nil && varied == nil:
+		return "off"
+	case on == nil:
+		return "varied"
+	case off == nil && varied == nil:
+		return "on (PreVote and others)"
+	}
+	text := "on"
+	if off != nil {
+		text += ", " + names.Join(off, "and") + " off"
+	}
+	if varied != nil {
+		text += ", " + names.Join(varied, "and") + " varied"
+	}
+	return text
+}
+
+// assumedSettings lists the settings that Assumptions describes.
+var assumedSettings = []string{"cpu", "client-timeout", "additions"}
+
+// changedAssumptions describes the values in Assumptions that are not defaults, other than any
+// extensions that the stated conditions already name.
+func (t *Table) changedAssumptions(stated string) (all []string) {
+	isSet := make(map[string]bool)
+	for _, setting := range t.fixedSettings(t.plan.positions[0].scenario, nil) {
+		if name, _, _ := strings.Cut(setting, "="); slices.Contains(assumedSettings, name) {
+			isSet[name] = true
+			words := settingInWords(setting)
+			if setting == "additions=off" && t.extensionStates() != "off" { // another setting enables one
+				words = "other " + words
+			}
+			all = append(all, words)
+		}
+	}
+	costs := distinct(collect(t.sampleScenarios(), describeBaseCPU))
+	if !isSet["cpu"] && len(costs) == 1 && costs[0] != noCPUTime {
+		all = append(all, "CPU time per message of "+costs[0])
+	}
+	var off []string
+	for _, option := range options {
+		isStated := strings.Contains(stated, strings.TrimPrefix(option.name, "Raft's "))
+		if !isStated && !t.anyRun(func(o *outcome) bool { return option.isOn(o.settings) }) {
+			off = append(off, option.name)
+		}
+	}
+	if off != nil && !isSet["additions"] && len(t.builtIn()) > 0 {
+		all = append(all, names.Join(off, "and")+" off")
+	}
+	return all
+}

@@ -1,0 +1,82 @@
+package study
+
+import (
+	"regexp"
+	"strconv"
+	"time"
+
+	"quorumlab/lab"
+	"quorumlab/lab/queue"
+	"quorumlab/lab/workload"
+)
+
+var (
+	clientName         = regexp.MustCompile(`\bC\d+\b`)
+	clientAlternatives = regexp.MustCompile(`\bC\d+(?:(?:, C\d+)* or C\d+)?\b`)
+)
+
+// withClientRoles replaces machine names such as C3 in a fault's description with the clients' roles.
+// If the text distinguishes between clients, it keeps their names after the role.
+func (t *Table) withClientRoles(text string) string {
+	isOnlyMention := len(distinct(clientAlternatives.FindAllString(text, -1))) == 1
+	return clientAlternatives.ReplaceAllStringFunc(text, func(clients string) string {
+		if isOnlyMention && !t.plan.study.Vary.namesClients() && !t.plan.study.By.namesClients() {
+			return "a " + t.roleOfClients(clients)
+		}
+		return t.roleOfClients(clients) + " " + clients
+	})
+}
+
+// namesClients reports whether the labels of the variable's values contain client names.
+func (v Variable) namesClients() bool {
+	for _, one := range v.values {
+		if clientName.MatchString(v.words(one)) {
+			return true
+		}
+	}
+	return false
+}
+
+// roleOfClients returns "consumer" or "publisher" if all the clients that text names have that role at
+// every position, and "client" otherwise. It returns "" if text names no client.
+func (t *Table) roleOfClients(text string) string {
+	var nouns []string
+	for _, name := range clientName.FindAllString(text, -1) {
+		number, _ := strconv.Atoi(name[1:]) // zero or too large if invalid
+		for _, at := range t.plan.positions {
+			noun := "client"
+			if roles := clientRoles(at.scenario); 1 <= number && number <= len(roles) {
+				switch roles[number-1].(type) {
+				case queue.Receiver, queue.Follower:
+					noun = "consumer"
+				case queue.Publisher:
+					noun = "publisher"
+				}
+			}
+			nouns = append(nouns, noun)
+		}
+	}
+	switch nouns = distinct(nouns); len(nouns) {
+	case 0:
+		return ""
+	case 1:
+		return nouns[0]
+	}
+	return "client"
+}
+
+// clientRoles returns the role of each client in a queue scenario, or nil for any other scenario.
+func clientRoles(s lab.Scenario) []queue.Role { return messagingOf(s).Roles }
+
+// messagingOf returns the queues and clients of a queue scenario, or the zero value.
+func messagingOf(s lab.Scenario) queue.Messaging {
+	if s.Workload.Name != (queue.Messaging{}).Workload().Name || s.Workload.Driver == nil {
+		return queue.Messaging{}
+	}
+	ctx := workload.Context{Loads: s.Clients, Now: func() time.Duration { return 0 }}
+	driver, ok := s.Workload.Driver(ctx).(interface{ Configuration() queue.Messaging })
+	if !ok {
+		return queue.Messaging{}
+	}
+	return driver.Configuration()
+}
