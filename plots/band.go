@@ -146,12 +146,12 @@ func groupByName(faults []Band, c *draw.Canvas, p *plot.Plot) (bars [][]bar) {
 	return bars
 }
 
-// canShareLane reports whether two sets of bars can be told apart in one lane. An unlabelled bar
-// takes its name from its lane, which therefore cannot contain another name.
-func canShareLane(some, others []bar) bool {
+// areApart reports whether two sets of bars would fit in one lane even if all of them had labels. An
+// unlabelled bar is then closer to the label of its own set than to any other label.
+func areApart(some, others []bar) bool {
 	for _, a := range some {
 		for _, b := range others {
-			if a.isUnlabelled() || b.isUnlabelled() || a.withLabel().isNear(b.withLabel()) {
+			if a.withLabel().isNear(b.withLabel()) {
 				return false
 			}
 		}
@@ -159,12 +159,29 @@ func canShareLane(some, others []bar) bool {
 	return true
 }
 
+// areDistinct is like areApart, but reserves a lane for any set that contains an unlabelled bar, so
+// that the lane identifies the bar.
+func areDistinct(some, others []bar) bool {
+	hasUnlabelled := slices.ContainsFunc(some, bar.isUnlabelled) || slices.ContainsFunc(others, bar.isUnlabelled)
+	return !hasUnlabelled && areApart(some, others)
+}
+
 // arrange assigns faults to at most laneLimit lanes, keeping the repetitions of a fault in one lane.
 // It returns the bars, the number of lanes used, and the number of faults that did not fit.
 func arrange(faults []Band, c *draw.Canvas, p *plot.Plot, laneLimit int) (bars []bar, lanes, unlabelled int) {
+	groups := groupByName(faults, c, p)
+	bars, lanes, unlabelled = fillLanes(groups, laneLimit, areDistinct)
+	if unlabelled > 0 { // a shared lane is better than an omitted fault
+		return fillLanes(groups, laneLimit, areApart)
+	}
+	return bars, lanes, 0
+}
+
+// fillLanes places each group in the first lane that is empty or that it can share.
+func fillLanes(groups [][]bar, laneLimit int, canShare func(some, others []bar) bool) (bars []bar, lanes, unlabelled int) {
 	byLane := make([][]bar, laneLimit)
-	for _, group := range groupByName(faults, c, p) {
-		lane := slices.IndexFunc(byLane, func(placed []bar) bool { return canShareLane(placed, group) })
+	for _, group := range groups {
+		lane := slices.IndexFunc(byLane, func(placed []bar) bool { return placed == nil || canShare(placed, group) })
 		if lane < 0 {
 			unlabelled += len(group)
 			continue

@@ -73,6 +73,7 @@ func TestNoLabelCollides(t *testing.T) {
 		require.Equal(t, len(faults), len(bars)+unlabelled)
 		require.LessOrEqual(t, lanes, maxLanes)
 		require.True(t, unlabelled == 0 || lanes == maxLanes)
+		_, _, omittedIfReserved := fillLanes(groupByName(faults, canvas, p), maxLanes, areDistinct)
 
 		names := make([]string, len(bars)) // an unlabelled bar is named by the one before it
 		inLane := make(map[int]string)
@@ -97,8 +98,11 @@ func TestNoLabelCollides(t *testing.T) {
 					continue
 				}
 				require.False(t, overlap(stretch{a.left, a.right}, stretch{b.left, b.right}), "two bars")
+				if a.label == "" && names[i] != names[j] {
+					require.Positive(t, omittedIfReserved, "an unlabelled bar needlessly in the lane of another fault")
+					require.False(t, a.withLabel().isNear(b.withLabel()), "an unlabelled bar near another fault")
+				}
 				if a.label == "" {
-					require.Equal(t, names[i], names[j], "an unlabelled bar in the lane of another fault")
 					continue
 				}
 				require.False(t, b.label != "" && overlap(text(a), text(b)), "two labels")
@@ -106,6 +110,21 @@ func TestNoLabelCollides(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestBurstsShareALaneRatherThanDisappear(t *testing.T) {
+	canvas, p := tenSeconds()
+	var faults []Band
+	for i := range 2 * (slideLanes + 1) {
+		start := time.Duration(500+i/2*2000+i%2*200) * time.Millisecond
+		faults = append(faults, Band{Start: start, End: start + 100*time.Millisecond, Label: fmt.Sprint("crash S", i/2+1)})
+	}
+	bars, _ := arrangeOnSlide(faults, canvas, p)
+	var labels []string
+	for _, b := range bars {
+		labels = append(labels, b.label)
+	}
+	require.Equal(t, []string{"crash S1", "", "crash S2", "", "crash S3", "", "crash S4", ""}, labels)
 }
 
 func TestFaultsWithoutALaneAreCounted(t *testing.T) {
