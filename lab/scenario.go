@@ -64,7 +64,8 @@ type Scenario struct {
 	// message.
 	Schedule sim.Schedule
 	// Faults, if non-nil, generates additional faults for each run, given a source of randomness
-	// and the number of servers.
+	// and the number of servers. It may be called multiple times for one run, so its result must
+	// depend only on its arguments.
 	Faults func(r *rand.Rand, servers int) sim.Schedule
 	// Expect lists properties that every run must satisfy, in addition to the standard safety and
 	// liveness checks.
@@ -120,7 +121,7 @@ type Scenario struct {
 	// Vary, if non-nil, generates a scenario for each seed. The cluster, clients, faults and times
 	// then come from the generated scenario, while the fields that specify what to test, such as
 	// Invariants, come from the outer scenario. The Schedule and Expect lists of both scenarios are
-	// combined.
+	// combined. Vary may be called multiple times for one seed, and must return the same scenario.
 	Vary func(seed uint64) Scenario
 	// Config is the configuration from which the scenario was generated, or nil. It must be
 	// encodable as JSON.
