@@ -112,6 +112,56 @@ func TestGiveUpWithRoutineOutputs(t *testing.T) {
 	}
 }
 
+// If a step after the charge always fails, the handler also gives up in the run without automatic faults.
+func TestGiveUpWithoutFaults(t *testing.T) {
+	testflags.OnlySlow(t)
+	scenario := func(failed func(*Job)) Scenario {
+		return withParking(chargesOr(noStep, inOrder(failed, dropMessage)), mq.QueueOptions{}, 0)
+	}
+	assert.Contains(t, notesOfPass(t, scenario(saveMessage)), `the row "failed/C1-`)
+	assert.Contains(t, notesOfPass(t, scenario(publishMessage)), `in the queue "parked"`)
+	assert.Contains(t, crashedEverywhere(scenario(noStep)).Violation, "acknowledged attempt 4 ")
+}
+
+func TestBookkeepingIsNotSavedInAdvance(t *testing.T) {
+	testflags.OnlySlow(t)
+	after := func(attempts int, step func(*Job)) func(*Job) {
+		return func(j *Job) {
+			if j.Attempt > attempts {
+				step(j)
+			}
+		}
+	}
+	for name, c := range map[string]struct{ before, paid func(*Job) }{
+		"current message": {func(j *Job) { j.Set("current", "busy with "+j.Text) }, func(j *Job) { j.Set("current", "idle") }},
+		"retry flag":      {after(1, setsRow("retried", "yes")), noStep},
+		"capped counter":  {after(2, setsRow("tries", "3")), noStep},
+	} {
+		t.Run(name, func(t *testing.T) {
+			scenario := func(failed func(*Job)) Scenario {
+				return withParking(inOrder(c.before, chargesOr(c.paid, failed), dropMessage), mq.QueueOptions{}, 0)
+			}
+			assert.Contains(t, crashedEverywhere(scenario(noStep)).Violation, "acknowledged attempt 4 ")
+			assert.Regexp(t, `from the row "failed/C1-\d+" = "C1-\d+"\.$`, notesOfPass(t, scenario(saveMessage)))
+		})
+	}
+}
+
+func TestGiveUpNeedsNoReferenceRunWithoutExpectations(t *testing.T) {
+	countCalls := func(failed func(*Job)) (calls int) {
+		count := func(j *Job) {
+			calls++
+			j.Work(time.Millisecond)
+		}
+		s := withParking(inOrder(count, chargesOr(noStep, failed), dropMessage), mq.QueueOptions{}, 0)
+		s.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2", By: sim.ByCallFailure}}
+		s.Expect = nil
+		require.Equal(t, 4, Run(s, Raft, 1).Messages.Messages[0].Deliveries)
+		return calls
+	}
+	assert.Equal(t, countCalls(noStep), countCalls(saveMessage))
+}
+
 func TestGiveUpMarksDoneBeforeSaving(t *testing.T) {
 	testflags.OnlySlow(t)
 	markDone := setsRow("done", "yes")

@@ -125,7 +125,9 @@ func (r *Result) checkHandlers() {
 		journal.CompareKeys(r.plan.simulateHandlers(nil).journal, r.simulateRescheduled)
 	}
 	others := slices.DeleteFunc(slices.Clone(r.plan.schedule), isCrashPoint)
-	journal.CompareOutputs(func() effects.Journal { return r.plan.simulateHandlers(others).journal })
+	if requiresEffects(r.plan.expectations) {
+		journal.CompareOutputs(func() effects.Journal { return r.plan.simulateHandlers(others).journal })
+	}
 	journal.CompareRecovery(func() effects.Journal {
 		return r.plan.simulateHandlers(slices.Concat(others, r.handlers.JobFailures())).journal
 	})

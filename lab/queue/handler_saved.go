@@ -51,11 +51,27 @@ func (h *handlers) markSavingRows(failed *task, writes []*keyUse) {
 		switch {
 		case !w.identifiesMessage():
 		case w.task.message.ancestors < failed.message.ancestors: // written by an earlier stage
+			if h.isExclusive(w) {
+				life.PassOn(row, true)
+			}
+		case w.task.stored != failed.stored || h.isRoutine(w, writes):
+		case h.isCopy(w) || !slices.Contains(earlier, w.value):
+			life.PassOn(row, false)
+		case h.isExclusive(w) && h.hasWritten(failed, w.key): // a row that only retries write is bookkeeping
 			life.PassOn(row, true)
-		case w.task.stored == failed.stored && !h.isRoutine(w, writes):
-			life.PassOn(row, slices.Contains(earlier, w.value) && !h.isCopy(w))
 		}
 	}
+}
+
+// isExclusive reports whether the written row still exists, and no other message's job has written
+// it. A row that every job overwrites, such as a worker's current message, cannot keep a message.
+func (h *handlers) isExclusive(w *keyUse) bool {
+	isOthers := func(use *keyUse) bool { return use.value != "" && use.task.message.life != w.task.message.life }
+	return h.database[w.key].value == w.value && !slices.ContainsFunc(h.keyUses[w.key], isOthers)
+}
+
+func (h *handlers) hasWritten(t *task, key string) bool {
+	return slices.ContainsFunc(h.keyUses[key], func(use *keyUse) bool { return use.task == t && use.value != "" })
 }
 
 // failedWrites returns the successive values that the failed attempts at a message left in a row.

@@ -128,6 +128,7 @@ func rounded(d time.Duration) time.Duration {
 func (r *receiver) logDelivery(d mq.Delivery) {
 	m := r.driver.messageOf(string(d.Body))
 	m.life.Disturbed = m.life.Disturbed || len(m.copies) > 0 || d.Attempt > 1
+	m.life.Redelivered = m.life.Redelivered || d.Attempt > 1
 	stored := m.copyOf(r.Queue, d)
 	what := fmt.Sprintf("%q", m.text)
 	if stored.isDuplicate {

@@ -22,6 +22,8 @@ type Life struct {
 	// Disturbed reports whether normal processing was disrupted: a fault interrupted the consumer
 	// that held the message, or a queue redelivered, duplicated or discarded the message.
 	Disturbed bool
+	// Redelivered reports whether a handler received the message more than once from the same queue.
+	Redelivered bool
 	// Undelivered indicates that the message disappeared before it reached a consumer.
 	Undelivered bool
 	// Struck reports whether a fault interrupted or delayed a job that was handling the message.

@@ -67,24 +67,28 @@ func (l *Life) SavedIn() (all []string) {
 }
 
 // CompareOutputs clears [Life.PassedOn] for each discarded message whose outputs do not reveal that it
-// failed. It calls withoutFailures, which must return the journal of a run in which the messages
-// succeed, only if there is something to compare.
+// failed. It calls withoutFailures, which must return the journal of a run without injected call
+// failures, only if there is something to compare.
 func (j Journal) CompareOutputs(withoutFailures func() Journal) {
 	for message, life := range j {
 		if life.PassedOn && life.Discarded {
-			life.outputs.removeRoutineSaves(withoutFailures().Of(message).outputs.values)
+			life.outputs.removeRoutineSaves(withoutFailures().Of(message))
 			life.PassedOn = len(life.outputs.saves) > 0
 		}
 	}
 }
 
 // removeRoutineSaves removes the saves that a success of the same message also leaves behind.
-func (out *outputs) removeRoutineSaves(success map[Output]string) {
+func (out *outputs) removeRoutineSaves(reference *Life) {
+	success := reference.outputs.values
 	isUnusual := func(o Output) bool { return out.values[o] != success[o] }
 	// A routine output may still lead to the failure, as when an event's consumer finds that the order
 	// has no "paid" row. We keep such an output if nothing else saves the message.
 	hasUnusualSave := slices.ContainsFunc(slices.Collect(maps.Keys(out.saves)), isUnusual)
 	keepsRoutine := !hasUnusualSave && !out.matches(success)
+	if reference.Redelivered { // the handler may have given up there too, because a later step always fails
+		keepsRoutine = true
+	}
 	maps.DeleteFunc(out.saves, func(o Output, inAdvance bool) bool {
 		mayLeadToFailure := keepsRoutine && !inAdvance
 		return !isUnusual(o) && !mayLeadToFailure
