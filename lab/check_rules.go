@@ -167,6 +167,14 @@ func (p Protocol) hasFixedMajorities() bool {
 	return !g.ChangesMembers && !g.RepairsDisks && !g.NoDisk && !g.MayForget && !p.TakesWriteQuorum
 }
 
+// containsRaftRules reports whether checker, which may be nil, is or contains RaftRules.
+func containsRaftRules(checker Invariants) bool {
+	return slices.ContainsFunc(paperRulesIn(checker), func(r *paperRules) bool {
+		_, ok := r.rules.(raftRuleSet)
+		return ok
+	})
+}
+
 // paperRulesIn returns all the RaftRules and PaxosRules checkers nested in checker.
 func paperRulesIn(checker Invariants) (found []*paperRules) {
 	switch checker := checker.(type) {

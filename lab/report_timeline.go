@@ -82,7 +82,7 @@ func (r *Result) describeCase() narrator.Case {
 	c := narrator.Case{
 		AllFaults: len(r.Faults) <= maxExplainedFaults,
 		OmitsLogs: r.Failure.Judge == Expected && r.userText() != "",
-		IsRaft:    r.Protocol.isRaft(),
+		IsRaft:    r.isRaft(),
 		Spares:    r.Scenario.Spares,
 		Hosts:     r.Protocol.hosts(),
 		Describe:  entryDescriber(r.plan.Workload),
@@ -98,15 +98,9 @@ func (r *Result) describeCase() narrator.Case {
 	return c
 }
 
-// isRaft reports whether the protocol is named after Raft, or is checked against Raft's rules.
-func (p Protocol) isRaft() bool {
-	if strings.HasSuffix(strings.ToLower(cmp.Or(p.Family, p.Name)), "raft") {
-		return true
-	}
-	return p.Invariants != nil && slices.ContainsFunc(paperRulesIn(p.Invariants()), func(r *paperRules) bool {
-		_, ok := r.rules.(raftRuleSet)
-		return ok
-	})
+// isRaft reports whether the protocol is named after Raft, or the run was checked against Raft's rules.
+func (r *Result) isRaft() bool {
+	return r.hasRaftRules || strings.HasSuffix(strings.ToLower(cmp.Or(r.Protocol.Family, r.Protocol.Name)), "raft")
 }
 
 // reportSubject returns the subject from which both the timeline and the sequence diagram start.
