@@ -75,7 +75,8 @@ func (d *draft) limitConcurrency() {
 		return
 	}
 	d.limitsProbes = true
-	if d.defaultClients && !d.isSet("rate") && !d.isSet("clients") {
+	isUsersChoice := d.written.edits.keepsOpenLoop || d.isSet("rate") || d.isSet("clients")
+	if d.defaultClients && !isUsersChoice {
 		d.Clients = slices.Repeat(d.Clients[:1], len(d.Clients))
 	}
 }

@@ -20,6 +20,9 @@ type edits struct {
 	version  version           // selects the legacy defaults; see plan_legacy.go
 
 	written, shown *Scenario // nil unless the exported fields contain resolved values
+
+	shownClients  []Load // the slice that was returned in the Clients field
+	keepsOpenLoop bool   // whether the user has chosen an open-loop client; see assignsOpenLoop
 }
 
 // edit is either a named setting, or an assignment to a field that an earlier setting may have

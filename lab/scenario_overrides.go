@@ -35,6 +35,7 @@ func (s Scenario) showing(show func(*Scenario)) Scenario {
 	s.Clients = slices.Clone(s.Clients) // so that we detect assignments to an element
 	s.edits.written = &written
 	s.edits.shown = &shown
+	s.edits.shownClients = s.Clients
 	return s
 }
 
@@ -52,6 +53,8 @@ func (s Scenario) asWritten() Scenario {
 func (s Scenario) restored(written, shown *Scenario) Scenario {
 	s.edits.written = nil
 	s.edits.shown = nil
+	s.edits.keepsOpenLoop = s.edits.keepsOpenLoop || s.assignsOpenLoop()
+	s.edits.shownClients = nil
 	if !assigned.Same(s.Vary, shown.Vary) { // the scenarios that Vary returns already include their edits
 		s.edits = s.edits.afterReplacingVary()
 		return s
@@ -67,6 +70,14 @@ func (s Scenario) restored(written, shown *Scenario) Scenario {
 		}
 	}
 	return s
+}
+
+// assignsOpenLoop reports whether the user has replaced the shown Clients slice with one that contains
+// an open-loop client. Comparing values would miss clients that equal the defaults.
+func (s *Scenario) assignsOpenLoop() bool {
+	_, rate := totalLoad(s.Clients)
+	shown := s.edits.shownClients
+	return rate > 0 && len(shown) > 0 && &s.Clients[0] != &shown[0]
 }
 
 // assign records that the user assigned a field, so that its current value overrides all earlier
