@@ -287,6 +287,8 @@ const (
 	uncheckedFinalReads = "The final reads at the end of the run could not be checked."
 	uncheckedProbes     = "The linearizability search gave up on the extra reads that the test sent to every server, " +
 		"so a stale read could have gone unnoticed."
+	skippedProbes = "After repeated outages, the test skipped some of its extra requests to every server, " +
+		"so a stale response could have gone unnoticed. Add a ReadOnly operation to the workload."
 )
 
 // evidenceWithRecovery reports what was exercised and checked when r was followed by a longer run
@@ -303,7 +305,7 @@ func (r *Result) evidenceWithRecovery() evidence.Evidence {
 		e.AddNote("Operations completed only during the recovery check, after the run had ended. Set a longer duration.")
 	}
 	r.addLateFaults(&e)
-	for _, note := range []string{uncheckedProbes, uncheckedFinalReads} {
+	for _, note := range []string{uncheckedProbes, skippedProbes, uncheckedFinalReads} {
 		if r.checks.Notes[note] > 0 && e.Notes[note] == 0 {
 			e.AddNote(note)
 		}

@@ -64,6 +64,9 @@ func (r *Result) simulateProbes() *Result {
 			r.checks.AddNote(uncheckedProbes)
 		}
 	}
+	if s.recorder.skippedProbes {
+		r.checks.AddNote(skippedProbes)
+	}
 	seen := s.seenIn(probed, probing.Duration)
 	for i, x := range r.expectations {
 		if !x.asksServers {

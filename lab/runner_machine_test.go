@@ -275,15 +275,23 @@ func TestOnlyATestsDefaultClientsBecomeClosedLoop(t *testing.T) {
 	}
 	for _, withModel := range []bool{false, true} {
 		plain := seatingScenario("", withModel)
-		chosen, assigned := plain, with(plain, "think=5ms")
-		chosen.Clients, assigned.Clients = mixedClients(), mixedClients()
+		chosen, assigned, equal := plain, with(plain, "think=5ms"), plain.WithDefaults()
+		chosen.Clients, assigned.Clients, equal.Clients = mixedClients(), mixedClients(), mixedClients()
+		inTest := plain
+		inTest.purpose = forTest
+		copied := Run(inTest, Raft, 1).Scenario
+		copied.Clients, copied.purpose = slices.Clone(copied.Clients), forTest
+		_, rate := totalLoad(copied.draft(1).Clients)
+		assert.Zero(t, rate, "a copy of a test's clients")
 		for name, c := range map[string]struct {
 			scenario   Scenario
 			rateInTest float64
 		}{
 			"default": {plain, 0}, "shown": {plain.WithDefaults(), 0}, "think": {with(plain, "think=5ms"), 0},
 			"chosen": {chosen, 50}, "assigned": {assigned, 50}, "rate": {with(plain, "rate=50"), 50},
-			"replay": {Run(plain, Raft, 1).Freeze().scenarioFrom(plain), 50}, "built in": {Scenario{}, 50},
+			"equal": {equal, 50}, "equal, then edited": {with(equal, "servers=5"), 50},
+			"edited twice": {with(with(plain, "servers=5"), "latency=2ms").WithDefaults(), 0},
+			"replay":       {Run(plain, Raft, 1).Freeze().scenarioFrom(plain), 50}, "built in": {Scenario{}, 50},
 		} {
 			for purpose, want := range map[purpose]float64{forTest: c.rateInTest, forRun: 50, forStudy: 50} {
 				c.scenario.purpose = purpose
@@ -312,6 +320,29 @@ func TestWorkloadWithoutReadsHasFewProbes(t *testing.T) {
 	saved, err := ReadReplay(strings.NewReader(oneLine(r.Freeze())))
 	require.NoError(t, err)
 	require.Equal(t, r.Fingerprint, saved.Run(s, Raft).Fingerprint)
+}
+
+func TestProbesResumeAfterAnOutage(t *testing.T) {
+	for outages, wantsNote := range map[int]bool{1: false, 2: true} {
+		s := seatingScenario("", false)
+		s.Workload.Client = func() Operations {
+			return func(*rand.Rand, int) Invocation { return Invocation{Command: []byte("free a")} }
+		}
+		s.Clients = []Load{{Sessions: 1, Think: 100 * time.Millisecond}}
+		s.Timeout, s.Duration, s.purpose = 500*time.Millisecond, 9*time.Second, forTest
+		for i := range time.Duration(outages) {
+			s.Schedule = append(s.Schedule, sim.Crash{Span: sim.Between((3*i+1)*time.Second, (3*i+3)*time.Second), Target: sim.All})
+		}
+		s.Schedule = append(s.Schedule, sim.Partition{Span: sim.Between(8*time.Second, 9*time.Second), Side: sim.Follower})
+		r := Run(s, Raft, 1)
+		require.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
+		assert.Equal(t, wantsNote, r.Evidence().Notes[skippedProbes] > 0, outages)
+
+		probing := r.plan.withProbes().setUp()
+		require.NoError(t, probing.run())
+		isLateProbe := func(o Operation) bool { return o.Number >= firstReadProbe && o.Called >= 8*time.Second }
+		assert.Equal(t, !wantsNote, slices.ContainsFunc(probing.result().Operations, isLateProbe), outages)
+	}
 }
 
 func TestUndecidedProbesLeaveANote(t *testing.T) {
