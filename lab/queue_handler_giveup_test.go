@@ -147,6 +147,27 @@ func TestBookkeepingIsNotSavedInAdvance(t *testing.T) {
 	}
 }
 
+// The failing message is the last that the handlers see, so no other job overwrites its row in the end.
+func TestSharedRowIsNotSavedInAdvance(t *testing.T) {
+	begins := func(j *Job) { j.Set("current", "busy with "+j.Text) }
+	charges := inOrder(chargesOr(func(j *Job) { j.Set("current", "idle") }, noStep), dropMessage)
+	works := func(j *Job) { j.Work(time.Millisecond) }
+	for target, stages := range map[sim.Target][2]func(*Job){
+		"C2": {inOrder(begins, charges), dropMessage},
+		"C3": {inOrder(begins, parkMessage), inOrder(works, charges)},
+	} {
+		s := Queues{"orders": {Lease: time.Second}, "parked": {Lease: time.Second}}.Scenario(Producer{Queue: "orders", Rate: 8},
+			Consumer{Queue: "orders"}.Handle(stages[0]), Consumer{Queue: "parked"}.Handle(stages[1]))
+		s.Servers, s.Duration = 1, time.Second
+		s.Expect = []Expectation{ExactlyOnce("orders", "charge")}
+		last := Run(s, Raft, 1).Messages.Journal["C1-8"].Start()
+		s.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(last, 2*time.Second), Target: target, By: sim.ByCallFailure}}
+		r := Run(s, Raft, 1)
+		require.Equal(t, "busy with C1-8", r.Messages.Database["current"], target)
+		assert.Contains(t, r.Violation, "acknowledged attempt 4 ", target)
+	}
+}
+
 func TestGiveUpNeedsNoReferenceRunWithoutExpectations(t *testing.T) {
 	countCalls := func(failed func(*Job)) (calls int) {
 		count := func(j *Job) {
