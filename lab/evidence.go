@@ -287,8 +287,8 @@ const (
 	uncheckedFinalReads = "The final reads at the end of the run could not be checked."
 	uncheckedProbes     = "The linearizability search gave up on the extra reads that the test sent to every server, " +
 		"so a stale read could have gone unnoticed."
-	skippedProbes = "After repeated outages, the test skipped some of its extra requests to every server, " +
-		"so a stale response could have gone unnoticed. Add a ReadOnly operation to the workload."
+	skippedProbes = "The test skipped some of the writes that probe each server during faults, because earlier probes had timed out. " +
+		"A stale response could have gone unnoticed, so add a ReadOnly operation to the workload."
 )
 
 // evidenceWithRecovery reports what was exercised and checked when r was followed by a longer run
