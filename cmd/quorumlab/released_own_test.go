@@ -2,7 +2,9 @@ package main
 
 import (
 	"encoding/json"
+	"math/rand/v2"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -47,4 +49,27 @@ func TestReleasedOwnFailure(t *testing.T) {
 			requireReleasedReplay(t, json.RawMessage(textOf(t, path)), got)
 		})
 	}
+}
+
+// writeOnlyWorkload has no reads and no model, so lab.Test limits the writes that probe its servers.
+var writeOnlyWorkload = lab.Workload{
+	Machine: func() rsm.StateMachine { return rsm.NewCounter() },
+	Client: func() lab.Operations {
+		return func(*rand.Rand, int) lab.Invocation { return lab.Invocation{Command: rsm.Add(1)} }
+	},
+}
+
+func TestReleasedReplayLimitsProbes(t *testing.T) {
+	rerun := func(text string) *lab.Result {
+		replay, err := lab.ReadReplay(strings.NewReader(text))
+		require.NoError(t, err)
+		return replay.Run(lab.Scenario{Name: replay.Scenario, Workload: writeOnlyWorkload}, naiveProtocol)
+	}
+	text := textOf(t, release011+"/limits-probes.json")
+	limited := rerun(text)
+	require.NoError(t, limited.Err)
+	requireReleasedReplay(t, json.RawMessage(text), limited)
+
+	unlimited := rerun(strings.Replace(text, `"limitsProbes": true`, `"limitsProbes": false`, 1))
+	require.Greater(t, len(unlimited.History()), len(limited.History()), "the sample must depend on the field")
 }

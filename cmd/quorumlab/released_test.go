@@ -42,6 +42,8 @@ const (
 	release09 = released + "/0.9"
 	// release010 contains files written by release 0.10.
 	release010 = released + "/0.10"
+	// release011 contains files written by release 0.11.
+	release011 = released + "/0.11"
 )
 
 // releasedFiles returns the files in some folders that match a pattern.

@@ -28,7 +28,7 @@ import (
 // commits has the releases with the command serve. docs/development/releasing.md lists them all.
 var commits = map[string]string{
 	"0.2": "9b1cee9", "0.3": "663d6ef6", "0.4": "2f7c5cee", "0.5": "a1cfdabe", "0.6": "cf902bc4", "0.7": "d15cd6f2",
-	"0.8": "ce4dc858", "0.9": "8fe8ecc3", "0.10": "68df2415",
+	"0.8": "ce4dc858", "0.9": "8fe8ecc3", "0.10": "68df2415", "0.11": "d919b7a6",
 }
 
 // TestRollingUpgrade upgrades three servers one by one. Each of them misses so much that it needs a
@@ -71,13 +71,13 @@ func TestRollingUpgrade(t *testing.T) {
 			})
 		}
 	})
-	for _, number := range []string{"0.5", "0.6", "0.7", "0.8", "0.9"} {
+	for _, number := range []string{"0.5", "0.6", "0.7", "0.8", "0.9", "0.10"} {
 		t.Run(number, func(t *testing.T) {
 			testflags.OnlyExhaustive(t)
 			testUpgradeInFormat3(t, buildRelease(t, number), current)
 		})
 	}
-	t.Run("0.10", func(t *testing.T) { testUpgradeInFormat3(t, buildRelease(t, "0.10"), current) })
+	t.Run("0.11", func(t *testing.T) { testUpgradeInFormat3(t, buildRelease(t, "0.11"), current) })
 }
 
 // testUpgradeInFormat3 upgrades from a release with today's format, so nothing refuses that release afterwards.

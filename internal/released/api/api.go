@@ -630,6 +630,7 @@ func _(v *lab.Replay) (lab.Replay, *string, *string, *string, *uint64, *int, *[]
 	return lab.Replay{Scenario: v.Scenario, Protocol: v.Protocol, Bug: v.Bug, Seed: v.Seed, Config: v.Config, Servers: v.Servers, Clients: v.Clients, Duration: v.Duration, Schedule: v.Schedule, OutsideOnly: v.OutsideOnly, Only: v.Only, Switches: v.Switches, Failure: v.Failure, Violation: v.Violation, Fingerprint: v.Fingerprint}, &v.Scenario, &v.Protocol, &v.Bug, &v.Seed, &v.Servers, &v.Clients, &v.Duration, &v.Schedule, &v.OutsideOnly, &v.Only, &v.Switches, &v.Failure, &v.Violation, &v.Fingerprint
 }
 
+var _ func(lab.Replay, *lab.Result) (string, bool) = lab.Replay.DescribeRerun
 var _ func(lab.Replay) ([]byte, error) = lab.Replay.MarshalJSON
 var _ func(lab.Replay, lab.Scenario, lab.Protocol) error = lab.Replay.Mirror
 var _ func(lab.Replay, lab.Scenario, lab.Protocol) bool = lab.Replay.Passes
@@ -725,6 +726,7 @@ var _ func(lab.Scenario, lab.T) *lab.Script = lab.Scenario.Script
 var _ func(lab.Scenario) []lab.Setting = lab.Scenario.Settable
 var _ func(lab.Scenario, lab.Protocol) error = lab.Scenario.Suits
 var _ func(lab.Scenario, ...string) (lab.Scenario, error) = lab.Scenario.With
+var _ func(lab.Scenario) lab.Scenario = lab.Scenario.WithBriefPorcupine
 var _ func(lab.Scenario, linearizability.Checker) lab.Scenario = lab.Scenario.WithChecker
 var _ func(lab.Scenario, func(lab.Replay) (bool, error)) lab.Scenario = lab.Scenario.WithControl
 var _ func(lab.Scenario) lab.Scenario = lab.Scenario.WithDefaults
@@ -1212,6 +1214,7 @@ func _(v *linearizability.Append) (linearizability.Append, *string) {
 var _ map[linearizability.Append]bool
 var _ func(linearizability.Append) string = linearizability.Append.String
 var _ func(linearizability.Model, linearizability.History, time.Duration) (linearizability.Report, error) = linearizability.Check
+var _ func(linearizability.Model, linearizability.History, time.Duration) (linearizability.Report, error) = linearizability.CheckBriefly
 var _ func(linearizability.History, linearizability.DeliveryRules) (linearizability.Deliveries, error) = linearizability.CheckDeliveries
 var _ func(linearizability.History) (linearizability.LogCheck, error) = linearizability.CheckLog
 var _ func(linearizability.History) ([][2]linearizability.Operation, error) = linearizability.CheckProducerOrder
@@ -1364,6 +1367,7 @@ func _(v *linearizability.Model) linearizability.Model {
 
 var _ func(linearizability.Model) bool = linearizability.Model.Searched
 var _ func(linearizability.Model) string = linearizability.Model.String
+var _ func(linearizability.Model, func(string) string, func(string) string) linearizability.Model = linearizability.Model.WithEncoding
 var _ func(linearizability.Model, int) linearizability.Model = linearizability.Model.WithInitialClient
 var _ func(...linearizability.Record) linearizability.Records = linearizability.NewRecords
 
@@ -4922,6 +4926,7 @@ func _(v *scenarios.Replay) (scenarios.Replay, *string, *string, *string, *uint6
 	return scenarios.Replay{Scenario: v.Scenario, Protocol: v.Protocol, Bug: v.Bug, Seed: v.Seed, Config: v.Config, Servers: v.Servers, Clients: v.Clients, Duration: v.Duration, Schedule: v.Schedule, OutsideOnly: v.OutsideOnly, Only: v.Only, Switches: v.Switches, Failure: v.Failure, Violation: v.Violation, Fingerprint: v.Fingerprint}, &v.Scenario, &v.Protocol, &v.Bug, &v.Seed, &v.Servers, &v.Clients, &v.Duration, &v.Schedule, &v.OutsideOnly, &v.Only, &v.Switches, &v.Failure, &v.Violation, &v.Fingerprint
 }
 
+var _ func(scenarios.Replay, *lab.Result) (string, bool) = scenarios.Replay.DescribeRerun
 var _ func(scenarios.Replay) ([]byte, error) = scenarios.Replay.MarshalJSON
 var _ func(scenarios.Replay, lab.Scenario, lab.Protocol) error = scenarios.Replay.Mirror
 var _ func(scenarios.Replay, lab.Scenario, lab.Protocol) bool = scenarios.Replay.Passes
@@ -5001,6 +5006,7 @@ var _ func(scenarios.Scenario, lab.T) *lab.Script = scenarios.Scenario.Script
 var _ func(scenarios.Scenario) []lab.Setting = scenarios.Scenario.Settable
 var _ func(scenarios.Scenario, lab.Protocol) error = scenarios.Scenario.Suits
 var _ func(scenarios.Scenario, ...string) (lab.Scenario, error) = scenarios.Scenario.With
+var _ func(scenarios.Scenario) lab.Scenario = scenarios.Scenario.WithBriefPorcupine
 var _ func(scenarios.Scenario, linearizability.Checker) lab.Scenario = scenarios.Scenario.WithChecker
 var _ func(scenarios.Scenario, func(lab.Replay) (bool, error)) lab.Scenario = scenarios.Scenario.WithControl
 var _ func(scenarios.Scenario) lab.Scenario = scenarios.Scenario.WithDefaults

@@ -35,7 +35,7 @@ func TestOldAddressesOfTheManualAreKept(t *testing.T) {
 // Each line of a list contains a page of that release, followed by the anchors of its sections.
 func TestReleasedAnchorsAreKept(t *testing.T) {
 	var list []byte
-	for _, release := range []string{"0.7", "0.8", "0.9", "0.10"} {
+	for _, release := range []string{"0.7", "0.8", "0.9", "0.10", "0.11"} {
 		pages, err := os.ReadFile("testdata/addresses-" + release + ".txt")
 		require.NoError(t, err)
 		list = append(list, pages...)
