@@ -2,6 +2,7 @@ package management
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -22,12 +23,14 @@ import (
 // decodeJSON decodes text into v. It ignores unknown fields, because RabbitMQ and its tools send
 // many that we do not use.
 func decodeJSON(text []byte, v any) error {
-	if _, err := strictjson.Parse(text); err != nil {
+	value, err := strictjson.Parse(text)
+	if err != nil {
 		line, column := strictjson.Position(text, err)
 		return badRequest("line %d, column %d: %v", line, column, err)
 	}
-	err := json.Unmarshal(text, v)
+	err = json.Unmarshal(text, v)
 	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		e = cmp.Or(value.FindMistyped(reflect.TypeOf(v)), e)
 		want := map[reflect.Type]string{
 			reflect.TypeFor[flag](): "true or false", reflect.TypeFor[name](): "a string of at most 255 bytes", reflect.TypeFor[arguments](): "an object",
 		}[e.Type]
@@ -41,7 +44,7 @@ func decodeJSON(text []byte, v any) error {
 	return nil
 }
 
-// wrongType returns a json.UnmarshalTypeError, to which the JSON decoder adds the field name.
+// wrongType returns a json.UnmarshalTypeError, to which decodeJSON adds the field name.
 func wrongType[T any](text []byte) error {
 	return &json.UnmarshalTypeError{Value: fmt.Sprintf("%.40q", bytes.Trim(text, `"`)), Type: reflect.TypeFor[T]()}
 }
