@@ -61,6 +61,32 @@ step_released-tests() {
 	bash .ci/released-tests
 }
 
+# The README's two commands pass for an ordinary user with the newest Go, in a copy without .git whose path contains a space.
+step_new-user() {
+	home=$(mktemp -d) # another user cannot enter $work
+	trap 'chmod -R u+w "$home"; rm -rf "$home"' EXIT
+	copy="$home/my projects/quorumlab"
+	mkdir -p "$copy"
+	git ls-files -z --cached --others --exclude-standard | tar -c --null --ignore-failed-read -T - | tar -xC "$copy"
+	copy_go $newest_go "$home/toolchain"
+
+	# The user has empty caches and Go's default settings, and inherits only the network configuration.
+	as_user=(env -i "HOME=$home" "PATH=$home/toolchain/bin:/usr/bin:/bin" "GOPROXY=$(go env GOPROXY)" "GOSUMDB=$(go env GOSUMDB)")
+	for name in {http,https,no}_proxy {HTTP,HTTPS,NO}_PROXY SSL_CERT_{FILE,DIR}; do
+		[ -z "${!name-}" ] || as_user+=("$name=${!name}")
+	done
+	if [ "$EUID" = 0 ]; then
+		chown -R nobody: "$home"
+		as_user=(setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups "${as_user[@]}")
+	fi
+
+	cd "$copy"
+	"${as_user[@]}" go version
+	"${as_user[@]}" go test ./scenarios/tour -v -artifacts
+	[ -s _artifacts/index.html ] || fail 'the tour did not write _artifacts/index.html'
+	"${as_user[@]}" go test ./...
+}
+
 # The archive of a release works outside the checkout and without Go, and a command that needs Go reports that requirement.
 step_archive() {
 	need curl curl
