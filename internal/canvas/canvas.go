@@ -1,6 +1,6 @@
 // Package canvas provides the PNG, PDF and SVG canvases on which figures and sequence diagrams are
-// drawn. Equal drawings produce identical files on every machine, except that PNG and PDF files take
-// glyphs from the installed fonts if the built-in font does not have them.
+// drawn. With the same Go release, architecture and installed fonts, equal drawings produce identical
+// files.
 //
 // PDF text is measured with kerning but drawn without it, so a line can be slightly wider than in the
 // other formats.
