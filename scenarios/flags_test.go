@@ -1,7 +1,5 @@
 package scenarios_test
 
-// firstSeed returns the value of the -seed flag, or 1 if the flag is not set.
-
 import (
 	"testing"
 
@@ -9,6 +7,7 @@ import (
 	_ "quorumlab/internal/testing/testgc"
 )
 
+// firstSeed returns the value of the -seed flag, or 1 if the flag is not set.
 func firstSeed() uint64 {
 	if testflags.Given("seed") {
 		return testflags.Seed

@@ -1,17 +1,43 @@
 package scenarios_test
 
+// This file contains the output code for plots_test.go.
+
 import (
 	"cmp"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"text/tabwriter"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/resultpage"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
+	"quorumlab/plots"
 	"quorumlab/sim"
 )
+
+// save renders a figure as SVG. With -artifacts, it keeps the file, also writes PNG and PDF
+// versions, and adds the figure to the results page.
+func save(t *testing.T, name string, f *plots.Figure) {
+	command := fmt.Sprintf("go test ./scenarios -run %s -seed %d -artifacts", t.Name(), firstSeed())
+	if testflags.Seeds > 0 {
+		command += fmt.Sprint(" -seeds ", testflags.Seeds)
+	}
+	f.Caption = strings.TrimSpace(f.Caption + "\n" + command)
+	path := filepath.Join(testflags.ArtifactDir(t), name)
+	require.NoError(t, f.Save(path+".svg"))
+	if testflags.Artifacts() {
+		require.NoError(t, f.Save(path+".png"))
+		require.NoError(t, f.Save(path+".pdf"))
+		resultpage.Begin(t, f.Title).AddFigures(filepath.Dir(path), path+".svg")
+	}
+}
 
 // printRuns prints a timeline for each run, followed by a table that compares them. It prints
 // nothing unless -v is set.

@@ -58,6 +58,24 @@ func TestViolationFailsTheTest(t *testing.T) {
 	assert.Empty(t, r.output.String(), "a wrong protocol gets no numbers")
 }
 
+func TestStudyRejectsANondeterministicHandler(t *testing.T) {
+	seen := make(map[string]bool) // outlives a run
+	consumer := lab.Consumer{Queue: "orders"}.Handle(func(job *lab.Job) {
+		if !seen[job.Text] {
+			seen[job.Text] = true
+			job.Effect("charge")
+		}
+		job.Acknowledge()
+	})
+	s := lab.Queues{"orders": {Lease: time.Second}}.Scenario(lab.Producer{Queue: "orders", Rate: 3}, consumer, consumer)
+	s.Protocols = []lab.Protocol{lab.Raft}
+	s.Seeds = 1
+	s.Duration = 3 * time.Second
+	_, err := comparison.Study{Scenario: s, Measure: []comparison.Measure{comparison.Losses}}.Run(t.Context())
+	require.Error(t, err)
+	assert.Equal(t, 1, strings.Count(err.Error(), "the run differs when it is repeated"))
+}
+
 func TestMissingNumberFailsTheTest(t *testing.T) {
 	r := &recordingTest{TB: t}
 	results := comparison.Test(r, comparison.Study{Scenario: lab.Scenario{Duration: 500 * time.Millisecond, Seeds: 3}})
