@@ -34,8 +34,8 @@ func TestScenariosCanBeCopied(t *testing.T) {
 	}
 	files, err := filepath.Glob(filepath.Join(clone, "scenarios", "*_test.go"))
 	require.NoError(t, err)
-	// These draw the manual's figures, or test the lab itself.
-	isOurs := regexp.MustCompile(`^(gallery.*|plots|comparison|print|flags|queue_mistakes|queue_search)$`)
+	// These files draw the manual's figures, or share support code.
+	isOurs := regexp.MustCompile(`^(gallery.*|plots|print|flags)$`)
 	for _, file := range files {
 		if name := strings.TrimSuffix(filepath.Base(file), "_test.go"); !isOurs.MatchString(name) {
 			copyFile(file, name)
