@@ -20,7 +20,7 @@ type section struct {
 	Version int    `json:"version"`
 	Package string `json:"package"`
 	Test    string `json:"test"`
-	// File and Line order the sections. They are empty in fragments from release 0.9.
+	// File and Line order and group the sections. They are empty in fragments from release 0.9.
 	File string `json:"file,omitempty"`
 	Line int    `json:"line,omitempty"`
 	execution

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -236,4 +237,39 @@ func TestPassingTestsAreInSourceOrderWithTheFigureFirst(t *testing.T) {
 	}
 	assert.Equal(t, []string{"B passed", "C passed", "A passed"}, headings(page))
 	assert.Equal(t, []string{"<img", "raft: passed"}, find(page, `(<img|raft: passed)`)[:2])
+}
+
+func TestLongIndexIsGroupedByFile(t *testing.T) {
+	root := t.TempDir()
+	var index []string
+	addTest := func(name, file string, v Verdict) {
+		s := sample(t, filepath.Join(root, name), name, v)
+		s.File, s.Line = file, 1
+		index = find(add(t, root, s), `<li(?: class="file">|><a [^>]*>)([^<\n]*)`)
+	}
+	for i := range 9 {
+		addTest(fmt.Sprint("A", i), "a_test.go", Passed)
+	}
+	addTest("B", "<b>_test.go", Passed)
+	addTest("Failed", "<b>_test.go", Failed)
+	require.Len(t, index, 11, "a short index needs no headings")
+
+	addTest("Skipped", "<b>_test.go", skipped)
+	fileA := []string{"a_test.go", "A0", "A1", "A2", "A3", "A4", "A5", "A6", "A7", "A8"}
+	fileB := []string{"<b>_test.go", "B", "Skipped"}
+	assert.Equal(t, slices.Concat([]string{"Failed"}, fileB, fileA), index)
+
+	addTest("Old", "", Passed) // a fragment from release 0.9
+	assert.Equal(t, slices.Concat([]string{"Failed", "Unknown file", "Old"}, fileB, fileA), index)
+}
+
+func TestLongIndexOfOneFileHasNoHeading(t *testing.T) {
+	for _, file := range []string{"a_test.go", ""} {
+		root := t.TempDir()
+		for i := range 12 {
+			s := sample(t, filepath.Join(root, fmt.Sprint(i)), fmt.Sprint("Test", i), Passed)
+			s.File = file
+			assert.NotContains(t, add(t, root, s), `class="file"`)
+		}
+	}
 }
