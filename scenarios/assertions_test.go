@@ -14,6 +14,7 @@ import (
 // A Check runs for every seed and protocol, and its failure is reported with a timeline.
 func TestLeaderIsReplaced(t *testing.T) {
 	lab.Test(t, lab.Scenario{
+		Title:    "The leader crashes for one second",
 		Seeds:    2,
 		Duration: 3 * time.Second,
 		Schedule: sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader}},
@@ -35,7 +36,8 @@ func TestOneRun(t *testing.T) {
 
 // A script can use ordinary assertions between its steps.
 func TestIsolatedLeader(t *testing.T) {
-	lab.Scenario{}.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+	scenario := lab.Scenario{Title: "The leader is isolated during a write"}
+	scenario.RunScript(t, func(t *testing.T, cluster *lab.Script) {
 		cluster.Put("x", "1")
 		old := cluster.Leader()
 		cluster.Cut(sim.Leader)
@@ -51,6 +53,7 @@ func TestIsolatedLeader(t *testing.T) {
 // The backup protocol acknowledges a write before replicating it, so a partition can lose the write.
 func TestSplitBrain(t *testing.T) {
 	lab.Test(t, lab.Scenario{
+		Title:         "A partition separates the primary from its backups",
 		Protocols:     []lab.Protocol{lab.Backup},
 		Schedule:      sim.Schedule{sim.Partition{Span: sim.Between(time.Second, 2*time.Second), Side: "S1"}},
 		WantViolation: "Linearizability",
@@ -75,6 +78,7 @@ func TestTwoAttempts(t *testing.T) {
 // Without deduplication, a client's retry after a failover can increment the counter twice.
 func TestCounterShowsDuplicates(t *testing.T) {
 	lab.Test(t, lab.Scenario{
+		Title:         "Clients retry after a failover, without deduplication",
 		Workload:      lab.CounterWorkload(),
 		Set:           map[string]string{"deduplication": "off"},
 		Seeds:         20,

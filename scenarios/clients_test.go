@@ -14,7 +14,8 @@ import (
 
 // A read returns the latest acknowledged write, whichever client issued it.
 func TestReadsSeeEarlierWrites(t *testing.T) {
-	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{Title: "Two clients read each other's writes", Servers: 3}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		a, b := s.Client(), s.Client()
 		a.Put("x", "1")
 		assert.Equal(t, "1", b.Get("x"))
@@ -25,7 +26,8 @@ func TestReadsSeeEarlierWrites(t *testing.T) {
 
 // Two clients race to create the same key, and only one succeeds.
 func TestTwoClientsRace(t *testing.T) {
-	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{Title: "Two clients race to create a key", Servers: 3}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		a, b := s.Start(rsm.PutIfAbsent("x", "a")), s.Start(rsm.PutIfAbsent("x", "b"))
 		require.True(t, a.Wait() && b.Wait())
 		assert.NotEqual(t, a.Answer(), b.Answer())
@@ -34,7 +36,12 @@ func TestTwoClientsRace(t *testing.T) {
 
 // Twenty clients increment a counter concurrently, and no increment is lost.
 func TestManyClientsCount(t *testing.T) {
-	lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{
+		Title:    "Twenty clients increment a counter concurrently",
+		Servers:  3,
+		Workload: lab.CounterWorkload(),
+	}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		var last *lab.Request
 		for range 20 {
 			last = s.Start(rsm.Add(1))
@@ -47,7 +54,8 @@ func TestManyClientsCount(t *testing.T) {
 
 // A duplicate request is applied only once.
 func TestRepeatedRequest(t *testing.T) {
-	lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{Title: "A client sends the same request twice", Servers: 3, Workload: lab.CounterWorkload()}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		c := s.Client()
 		c.Do(rsm.Add(1))
 		c.Repeat()
@@ -57,7 +65,12 @@ func TestRepeatedRequest(t *testing.T) {
 
 // A new leader detects a duplicate of a request that the previous leader applied.
 func TestRepeatedRequestAfterCrash(t *testing.T) {
-	lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{
+		Title:    "A client repeats a request after the leader has crashed",
+		Servers:  3,
+		Workload: lab.CounterWorkload(),
+	}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		c := s.Client()
 		c.Do(rsm.Add(1))
 		s.Crash(sim.Leader)
@@ -69,7 +82,12 @@ func TestRepeatedRequestAfterCrash(t *testing.T) {
 // Each of twenty increments is applied exactly once, even if messages are lost, duplicated or
 // reordered.
 func TestCountingOnABadNetwork(t *testing.T) {
-	lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{
+		Title:    "Clients increment a counter over an unreliable network",
+		Servers:  3,
+		Workload: lab.CounterWorkload(),
+	}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Begin(sim.Disturbance{Loss: 0.1, Duplication: 0.5, Reordering: 0.2})
 		for range 20 {
 			s.Do(rsm.Add(1))
@@ -80,7 +98,8 @@ func TestCountingOnABadNetwork(t *testing.T) {
 
 // If a response is lost, the client's retry succeeds without applying the command a second time.
 func TestLostReply(t *testing.T) {
-	lab.Scenario{Servers: 3, Workload: lab.CounterWorkload()}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{Title: "A response is lost, and the client retries", Servers: 3, Workload: lab.CounterWorkload()}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.WaitForLeader()
 		r := s.Start(rsm.Add(1))
 		s.CutOneWay(sim.All, sim.Clients)

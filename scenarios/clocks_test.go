@@ -15,6 +15,7 @@ import (
 // elect a new leader. Without read leases, safety does not depend on clocks.
 func TestSlowClock(t *testing.T) {
 	lab.Test(t, lab.Scenario{
+		Title:   "The leader's clock runs ten times too slowly",
 		Clients: []lab.Load{{Rate: 2}}, // keep the rate low, because requests also act as heartbeats
 		Seeds:   2,
 		Schedule: sim.Schedule{
@@ -31,7 +32,8 @@ func TestSlowClock(t *testing.T) {
 
 // The service stays available when the leader's clock jumps forward by an hour.
 func TestClockJump(t *testing.T) {
-	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{Title: "The leader's clock jumps forward by an hour", Servers: 3}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		s.Begin(sim.ClockJump{Target: sim.Leader, By: sim.Duration(time.Hour)})
 		assert.Equal(t, "1", s.Get("x"))
@@ -41,7 +43,12 @@ func TestClockJump(t *testing.T) {
 // A leader that holds a lease serves reads without contacting other servers. The lease expires
 // before another server can become leader.
 func TestLease(t *testing.T) {
-	lab.Scenario{Servers: 3, Settings: lab.Settings{Reads: lab.ReadLease}}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{
+		Title:    "A leader is isolated while it holds a read lease",
+		Servers:  3,
+		Settings: lab.Settings{Reads: lab.ReadLease},
+	}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		s.Wait(time.Second)
 		old := s.Leader()
@@ -58,6 +65,7 @@ func TestLease(t *testing.T) {
 func TestSlowClockOutlastsLease(t *testing.T) {
 	cluster := lab.Scenario{
 		Name:          "slow-clock",
+		Title:         "An isolated leader with a slow clock trusts its read lease",
 		Protocols:     []lab.Protocol{lab.Raft},
 		Settings:      lab.Settings{Reads: lab.ReadLease},
 		WantViolation: "Linearizability",

@@ -92,6 +92,7 @@ func TestDiagramOfRedelivery(t *testing.T) {
 		}),
 	)
 	scenario.Name = "redelivery"
+	scenario.Title = "A consumer crashes, and its message is redelivered"
 	scenario.Seeds = 1
 	scenario.Protocols = []lab.Protocol{lab.Raft}
 	scenario.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(3*time.Second, 5*time.Second), Target: "C2"}}
@@ -109,6 +110,7 @@ func TestDiagramOfCustomProtocol(t *testing.T) {
 	}
 	lab.Scenario{
 		Name:      "custom-protocol",
+		Title:     "The primary crashes in Viewstamped Replication",
 		Protocols: []lab.Protocol{viewstamped},
 		Set:       map[string]string{"latency": "5ms"},
 	}.RunScript(t, func(t *testing.T, cluster *lab.Script) {

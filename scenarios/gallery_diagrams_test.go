@@ -84,6 +84,7 @@ func TestDiagramOfViolation(t *testing.T) {
 	}
 	scenario := with(t, lab.Scenario{
 		Name:     "violation",
+		Title:    "A primary that keeps its state in memory restarts",
 		Duration: 3 * time.Second,
 		Clients:  []lab.Load{{Rate: 20}},
 		Schedule: sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 1200*ms), Target: "S1"}},

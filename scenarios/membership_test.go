@@ -13,7 +13,8 @@ import (
 
 // A newly added server catches up with the rest of the cluster.
 func TestAddServer(t *testing.T) {
-	lab.Scenario{Servers: 3, Spares: 2}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{Title: "A fourth server joins the cluster", Servers: 3, Spares: 2}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		s.ChangeMembership(1, 2, 3, 4)
 		s.WaitForSameState(1, 4)
@@ -23,7 +24,8 @@ func TestAddServer(t *testing.T) {
 // A removed server no longer counts towards the quorum, so both remaining servers are needed to
 // commit.
 func TestRemoveServer(t *testing.T) {
-	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{Title: "One of three servers is removed", Servers: 3}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		s.ChangeMembership(1, 2)
 		s.Crash("S3")
@@ -35,7 +37,8 @@ func TestRemoveServer(t *testing.T) {
 
 // When the leader is removed from the cluster, the remaining servers elect a new leader.
 func TestRemoveLeader(t *testing.T) {
-	lab.Scenario{Servers: 5}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{Title: "The leader is removed from the cluster", Servers: 5}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		old := s.WaitForLeader()
 		s.ChangeMembership(s.Followers()...)
 		s.WaitForLeader(old)
@@ -46,7 +49,8 @@ func TestRemoveLeader(t *testing.T) {
 
 // A spare server replaces a crashed server.
 func TestReplaceCrashedServer(t *testing.T) {
-	lab.Scenario{Servers: 3, Spares: 2}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{Title: "A spare replaces a crashed server", Servers: 3, Spares: 2}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		gone := s.Followers()[0]
 		s.Crash(sim.Machine(gone))
@@ -57,7 +61,8 @@ func TestReplaceCrashedServer(t *testing.T) {
 
 // A spare server replaces a server whose disk has been wiped.
 func TestReplaceServerThatLostItsDisk(t *testing.T) {
-	lab.Scenario{Servers: 3, Spares: 2}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{Title: "A spare replaces a server that has lost its disk", Servers: 3, Spares: 2}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		lost := s.Followers()[0]
 		s.Crash(sim.Machine(lost))
@@ -69,7 +74,8 @@ func TestReplaceServerThatLostItsDisk(t *testing.T) {
 
 // The data survives when all servers are replaced.
 func TestReplaceAllServers(t *testing.T) {
-	lab.Scenario{Servers: 3, Spares: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{Title: "Three spares replace all servers", Servers: 3, Spares: 3}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		s.ChangeMembership(4, 5, 6)
 		s.WaitForLeader(1, 2, 3)

@@ -4,7 +4,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"quorumlab/lab"
+	"quorumlab/node"
 	"quorumlab/sim"
 )
 
@@ -14,6 +17,7 @@ import (
 func TestLossy(t *testing.T) {
 	bad := sim.Between(time.Second, 8*time.Second)
 	lab.Test(t, lab.Scenario{
+		Title:   "The network drops, duplicates and reorders messages",
 		Servers: 5,
 		Seeds:   2,
 		Schedule: sim.Schedule{
@@ -28,7 +32,8 @@ func TestLossy(t *testing.T) {
 
 // A leader that can send but not receive is replaced.
 func TestLeaderThatReceivesNothing(t *testing.T) {
-	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{Title: "The leader can send but not receive", Servers: 3}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		old := s.WaitForLeader()
 		s.CutOneWay(sim.All, sim.Leader)
 		s.WaitForLeader(old)
@@ -38,7 +43,8 @@ func TestLeaderThatReceivesNothing(t *testing.T) {
 
 // A leader that can receive but not send is replaced.
 func TestLeaderThatSendsNothing(t *testing.T) {
-	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{Title: "The leader can receive but not send", Servers: 3}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		old := s.WaitForLeader()
 		s.CutOneWay(sim.Leader, sim.All)
 		s.WaitForLeader(old)
@@ -46,11 +52,21 @@ func TestLeaderThatSendsNothing(t *testing.T) {
 	})
 }
 
-// The service stays available when two servers can reach the third, but not each other.
+// The link between the leader and one follower fails, but both still reach the third server. The
+// follower times out repeatedly, yet it cannot depose the leader, because the third server rejects
+// its pre-votes.
 func TestOneBrokenLink(t *testing.T) {
-	lab.Scenario{Servers: 3}.RunScript(t, func(t *testing.T, s *lab.Script) {
+	scenario := lab.Scenario{Title: "The link between the leader and one follower fails", Servers: 3}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
-		s.Partition("S1", "S2")
-		s.Put("x", "2")
+		s.WaitForSameState()
+		leader := s.Leader()
+		term := s.Status(leader).Term
+		follower := s.Followers()[0]
+		s.Partition(sim.Machine(leader), sim.Machine(follower))
+		s.Wait(2 * time.Second)
+		assert.NotEqual(t, node.FollowerRole, s.Status(follower).Role, "the follower should have timed out")
+		assert.Equal(t, term, s.Status(leader).Term, "the leader should keep its term")
+		s.Client(leader).Put("x", "2")
 	})
 }

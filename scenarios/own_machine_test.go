@@ -55,6 +55,7 @@ func lockScenario(careless bool) lab.Scenario {
 		return lab.Invocation{Command: []byte(command), ReadOnly: command == "holder"}
 	}
 	return lab.Scenario{
+		Title:    "All servers of a lock service crash for two seconds",
 		Seeds:    1,
 		Duration: 4 * time.Second,
 		Schedule: sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 3*time.Second), Target: sim.All}},

@@ -33,6 +33,7 @@ func TestCutOff(t *testing.T) {
 func TestBadDay(t *testing.T) {
 	lab.Test(t, lab.Scenario{
 		Name:    "bad-day",
+		Title:   "A leader crash, a partition and slow disks follow each other",
 		Servers: 5,
 		Seeds:   2,
 		Schedule: sim.Schedule{

@@ -4,12 +4,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"quorumlab/lab"
 	"quorumlab/mq"
 	"quorumlab/scenarios/comparison"
 	"quorumlab/sim"
 )
 
+// A consumer crashes while it holds prefetched messages. An at-most-once queue has already deleted
+// those messages, whereas an at-least-once queue redelivers them.
 func TestLostOrRepeated(t *testing.T) {
 	crash := sim.Crash{Span: sim.Between(5*time.Second, 6*time.Second), Target: "C2"}
 	declare := func(s *lab.Scenario, contract mq.Contract) {
@@ -22,11 +26,16 @@ func TestLostOrRepeated(t *testing.T) {
 	}
 	var scenario lab.Scenario
 	declare(&scenario, mq.AtLeastOnce)
-	comparison.Test(t, comparison.Study{
+	results := comparison.Test(t, comparison.Study{
+		Title:     "After a consumer crash, messages are either lost or redelivered",
 		Scenario:  scenario,
 		Protocols: []lab.Protocol{lab.Raft},
 		Vary:      comparison.VaryFunc("contract", declare, mq.AtMostOnce, mq.AtLeastOnce),
 		Measure:   []comparison.Measure{comparison.Losses, comparison.Redeliveries},
 		Seeds:     5,
 	})
+	assert.Positive(t, results.At(lab.Raft, comparison.Losses, mq.AtMostOnce).Value)
+	assert.Zero(t, results.At(lab.Raft, comparison.Redeliveries, mq.AtMostOnce).Value)
+	assert.Zero(t, results.At(lab.Raft, comparison.Losses, mq.AtLeastOnce).Value)
+	assert.Positive(t, results.At(lab.Raft, comparison.Redeliveries, mq.AtLeastOnce).Value)
 }

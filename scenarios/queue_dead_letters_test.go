@@ -23,6 +23,7 @@ func TestQueuePoison(t *testing.T) {
 		lab.Consumer{Queue: "work", Prefetch: 1, Work: 5 * time.Millisecond, CrashOnPoison: true},
 		lab.Consumer{Queue: "work", Prefetch: 1, Work: 5 * time.Millisecond, CrashOnPoison: true},
 	)
+	s.Title = "Poison messages crash their consumers"
 	s.Seeds = 2
 	s.Duration = 6 * time.Second
 	s.Expect = []lab.Expectation{
@@ -48,6 +49,7 @@ func TestQueuePoisonPrefetch(t *testing.T) {
 		lab.Consumer{Queue: "work", Prefetch: 10, Work: 5 * time.Millisecond, CrashOnPoison: true},
 		lab.Consumer{Queue: "work", Prefetch: 10, Work: 5 * time.Millisecond, CrashOnPoison: true},
 	)
+	s.Title = "Poison messages crash consumers that prefetch ten messages"
 	s.Seeds = 2
 	s.Duration = 6 * time.Second
 	s.Expect = []lab.Expectation{
@@ -61,59 +63,63 @@ func TestQueuePoisonPrefetch(t *testing.T) {
 
 // A message that reaches the delivery limit is dead-lettered.
 func TestQueueDeliveryLimit(t *testing.T) {
-	queues := lab.Queues{"work": {Lease: 100 * time.Millisecond, DeliveryLimit: 2, DeadLetters: "dead"}, "dead": {}}
-	queues.RunScript(t, func(t *testing.T, s *lab.Script) {
-		work := s.Queue("work")
+	scenario := lab.Scenario{Title: "A message reaches its delivery limit", Workload: lab.Messaging{HashEvery: 1}.Workload()}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
+		dead := s.Queue("dead")
+		work := s.Queue("work", mq.QueueOptions{Lease: 100 * time.Millisecond, DeliveryLimit: 2, DeadLetters: "dead"})
 		work.Publish("a")
 		for range 2 {
 			work.Receive()
 			s.Wait(200 * time.Millisecond)
 		}
-		assert.Equal(t, []string{"a"}, receiveAll(t, s, "dead"))
+		assert.Equal(t, []string{"a"}, receiveAll(t, dead))
 	})
 }
 
 // A rejected message is dead-lettered.
 func TestQueueReject(t *testing.T) {
-	queues := lab.Queues{"work": {DeadLetters: "dead"}, "dead": {}}
-	queues.RunScript(t, func(t *testing.T, s *lab.Script) {
-		work := s.Queue("work")
+	scenario := lab.Scenario{Title: "A consumer rejects a message", Workload: lab.Messaging{HashEvery: 1}.Workload()}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
+		dead := s.Queue("dead")
+		work := s.Queue("work", mq.QueueOptions{DeadLetters: "dead"})
 		work.Publish("a")
 		work.Receive().Reject()
-		assert.Equal(t, []string{"a"}, receiveAll(t, s, "dead"))
+		assert.Equal(t, []string{"a"}, receiveAll(t, dead))
 	})
 }
 
 // A message is discarded when its TTL expires.
 func TestQueueTimeToLive(t *testing.T) {
-	queues := lab.Queues{"work": {TTL: 100 * time.Millisecond}}
-	queues.RunScript(t, func(t *testing.T, s *lab.Script) {
-		work := s.Queue("work")
+	scenario := lab.Scenario{Title: "A message outlives its TTL", Workload: lab.Messaging{HashEvery: 1}.Workload()}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
+		work := s.Queue("work", mq.QueueOptions{TTL: 100 * time.Millisecond})
 		work.Publish("a")
 		s.Wait(200 * time.Millisecond)
-		assert.Empty(t, receiveAll(t, s, "work"))
+		assert.Empty(t, receiveAll(t, work))
 	})
 }
 
 // A full queue drops its oldest message.
 func TestQueueMaxLength(t *testing.T) {
-	queues := lab.Queues{"work": {MaxLength: 2}}
-	queues.RunScript(t, func(t *testing.T, s *lab.Script) {
-		work := s.Queue("work")
+	scenario := lab.Scenario{Title: "A producer publishes to a full queue", Workload: lab.Messaging{HashEvery: 1}.Workload()}
+	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
+		work := s.Queue("work", mq.QueueOptions{MaxLength: 2})
 		work.Publish("a")
 		work.Publish("b")
 		work.Publish("c")
-		assert.Equal(t, []string{"b", "c"}, receiveAll(t, s, "work"))
+		assert.Equal(t, []string{"b", "c"}, receiveAll(t, work))
 	})
 }
 
-// receiveAll receives up to ten ready messages from a queue and returns their bodies.
-func receiveAll(t *testing.T, s *lab.Script, queue string) (messages []string) {
+// receiveAll receives the messages that are ready in a queue, and returns their bodies.
+func receiveAll(t *testing.T, q *lab.ScriptQueue) (bodies []string) {
 	t.Helper()
-	received, err := lab.Ask(s, mq.Receive{Queue: queue, Consumer: 1, Max: 10})
-	require.NoError(t, err)
-	for _, d := range received.Deliveries {
-		messages = append(messages, string(d.Body))
+	for {
+		message, err := q.TryReceive()
+		require.NoError(t, err)
+		if message == nil {
+			return bodies
+		}
+		bodies = append(bodies, message.Text)
 	}
-	return messages
 }

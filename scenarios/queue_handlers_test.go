@@ -40,6 +40,7 @@ func shopWith(handler string) lab.Scenario {
 // lab.Test crashes and pauses the consumer at each crash point in its handler.
 func TestChargedOnce(t *testing.T) {
 	scenario := shopWith("idempotent")
+	scenario.Title = "An idempotent handler fails at each crash point"
 	scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
 	lab.Test(t, scenario.WithSeeds(1))
 }
@@ -51,6 +52,7 @@ func TestPauseOutlastsTheLease(t *testing.T) {
 			lab.Producer{Queue: "orders", Rate: 2},
 			lab.Consumer{Queue: "orders"}.Handle(chargeHandlers[handler]),
 		)
+		scenario.Title = "A consumer is paused for three seconds, and then the leader crashes"
 		scenario.Seeds = 1
 		scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
 		scenario.Schedule = sim.Schedule{

@@ -5,12 +5,17 @@ import (
 	"time"
 
 	"quorumlab/lab"
+	"quorumlab/mq"
 )
 
 // Extending one message's lease does not affect the consumer's other leases.
 func TestQueueExtendsOneLease(t *testing.T) {
-	lab.Queues{"orders": {Lease: time.Second}}.RunScript(t, func(t *testing.T, cluster *lab.Script) {
-		orders := cluster.Queue("orders")
+	scenario := lab.Scenario{
+		Title:    "A consumer extends one of its two leases",
+		Workload: lab.Messaging{HashEvery: 1}.Workload(),
+	}
+	scenario.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+		orders := cluster.Queue("orders", mq.QueueOptions{Lease: time.Second})
 		orders.Publish("piano")
 		orders.Publish("book")
 		piano := orders.Receive()
@@ -28,8 +33,9 @@ func TestQueueExtendsOneLease(t *testing.T) {
 
 // Extend can also shorten a lease, which lets a consumer schedule a retry after a delay.
 func TestQueueShortensALease(t *testing.T) {
-	lab.Queues{"orders": {Lease: time.Minute}}.RunScript(t, func(t *testing.T, cluster *lab.Script) {
-		orders := cluster.Queue("orders")
+	scenario := lab.Scenario{Title: "A consumer shortens its lease", Workload: lab.Messaging{HashEvery: 1}.Workload()}
+	scenario.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+		orders := cluster.Queue("orders", mq.QueueOptions{Lease: time.Minute})
 		orders.Publish("book")
 		orders.Receive().Extend(time.Second)
 		cluster.Wait(2 * time.Second)

@@ -20,6 +20,7 @@ func TestConsumerCrash(t *testing.T) {
 		sim.Crash{Span: sim.Between(2*time.Second, 3*time.Second), Target: "C2"},
 		sim.Crash{Span: sim.Between(4*time.Second, 5*time.Second), Target: sim.Leader},
 	}
+	scenario.Title = "A consumer crashes, and then the leader"
 	scenario.Seeds = 3
 	lab.Test(t, scenario)
 }

@@ -26,7 +26,11 @@ func TestRedelivery(t *testing.T) {
 }
 
 func TestRejectedOrder(t *testing.T) {
-	cluster := lab.NewQueueScript(t, lab.Raft, 3)
+	cluster := lab.Scenario{
+		Title:     "An exchange routes two orders, and the consumer rejects one",
+		Protocols: []lab.Protocol{lab.Raft},
+		Workload:  lab.Messaging{HashEvery: 1}.Workload(),
+	}.Script(t)
 	failed := cluster.Queue("failed")
 	orders := cluster.Queue("orders", mq.QueueOptions{DeadLetters: "failed"})
 	shop := cluster.Exchange("shop", mq.Topic)
@@ -39,9 +43,12 @@ func TestRejectedOrder(t *testing.T) {
 }
 
 func TestLateAcknowledgement(t *testing.T) {
-	queues := lab.Queues{"orders": {Lease: time.Second}}
-	queues.RunScript(t, func(t *testing.T, cluster *lab.Script) {
-		orders := cluster.Queue("orders") // an undeclared name would fail the test
+	scenario := lab.Scenario{
+		Title:    "A consumer acknowledges after its lease has expired",
+		Workload: lab.Messaging{HashEvery: 1}.Workload(),
+	}
+	scenario.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+		orders := cluster.Queue("orders", mq.QueueOptions{Lease: time.Second})
 		orders.Publish("book")
 		book := orders.Receive()
 		cluster.Wait(2 * time.Second)
@@ -51,8 +58,11 @@ func TestLateAcknowledgement(t *testing.T) {
 }
 
 func TestGroupContinuesAtItsCommit(t *testing.T) {
-	queue := lab.Scenario{Workload: lab.Messaging{}.Workload()}
-	queue.RunScript(t, func(t *testing.T, cluster *lab.Script) {
+	scenario := lab.Scenario{
+		Title:    "A group member leaves without committing its offset",
+		Workload: lab.Messaging{HashEvery: 1}.Workload(),
+	}
+	scenario.RunScript(t, func(t *testing.T, cluster *lab.Script) {
 		events := cluster.Log("events", mq.LogOptions{Partitions: 2})
 		first := events.Join("billing")
 		events.Append("alice", "ordered")

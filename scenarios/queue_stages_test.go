@@ -32,6 +32,7 @@ func TestLostBetweenStages(t *testing.T) {
 		job.Acknowledge()
 		job.Publish("parcels", job.Text)
 	})
+	scenario.Title = "A consumer crashes between acknowledging and forwarding an order"
 	scenario.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, 2*time.Second), Target: "C2", Call: 1}}
 	result := lab.Run(scenario, lab.Raft, 1)
 	t.Log(result.Violation)
@@ -47,5 +48,6 @@ func TestPublishBeforeAcknowledging(t *testing.T) {
 		job.Publish("parcels", job.Text)
 		job.Acknowledge()
 	})
+	scenario.Title = "A consumer forwards each order before acknowledging it"
 	lab.Test(t, scenario.WithSeeds(1))
 }

@@ -22,6 +22,7 @@ func TestQueueLostAcknowledgement(t *testing.T) {
 		lab.Consumer{Queue: "work", Prefetch: 8, Work: 200 * time.Millisecond, ConstantWork: true, Parallel: true}, // C2
 		lab.Consumer{Queue: "work", Prefetch: 8, Work: 200 * time.Millisecond, ConstantWork: true, Parallel: true}, // C3
 	)
+	s.Title = "A consumer is partitioned before it can acknowledge"
 	s.Seeds = 2
 	s.Schedule = sim.Schedule{
 		sim.Partition{Span: sim.Between(time.Second, 2*time.Second), Side: "C2", Other: sim.All},
@@ -45,6 +46,7 @@ func TestQueueSlowConsumer(t *testing.T) {
 		lab.Consumer{Queue: "work", Prefetch: 8, Work: 20 * time.Millisecond, Parallel: true}, // C2
 		lab.Consumer{Queue: "work", Prefetch: 8, Work: 20 * time.Millisecond, Parallel: true}, // C3
 	)
+	s.Title = "A consumer is paused for longer than its lease"
 	s.Seeds = 2
 	s.Schedule = sim.Schedule{
 		sim.Pause{Span: sim.Between(time.Second, 2*time.Second), Target: "C2"},
@@ -66,6 +68,7 @@ func TestQueueUnknownReceive(t *testing.T) {
 		lab.Producer{Queue: "work", Rate: 30},
 		lab.Consumer{Queue: "work", Prefetch: 8, Work: 5 * time.Millisecond, Parallel: true}, // C2
 	)
+	s.Title = "A consumer of an at-most-once queue crashes"
 	s.Seeds = 2
 	s.Schedule = sim.Schedule{
 		sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: "C2"},
@@ -86,6 +89,7 @@ func TestQueueAsMutex(t *testing.T) {
 	holder := lab.Receiver{Queue: "lock", Return: 1, ConstantWork: true}
 	holding := lab.Load{Sessions: 1, Think: 60 * time.Millisecond}
 	lab.Test(t, lab.Scenario{
+		Title: "The holder of a lock is paused for longer than its lease",
 		Workload: lab.Messaging{
 			Declarations: []mq.Command{mq.DeclareQueue{Queue: "lock", Options: options}},
 			Roles:        []lab.Role{lab.Publisher{ProducerConfig: mq.ProducerConfig{Producer: 1, Key: "lock"}}, holder, holder},

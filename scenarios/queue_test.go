@@ -20,6 +20,7 @@ func TestQueueSteady(t *testing.T) {
 		lab.Consumer{Queue: "work", Prefetch: 4, Work: 10 * time.Millisecond, Parallel: true},
 		lab.Consumer{Queue: "work", Prefetch: 4, Work: 10 * time.Millisecond, Parallel: true},
 	)
+	s.Title = "Two producers and two consumers run without faults"
 	s.Seeds = 2
 	s.Duration = 3 * time.Second
 	s.Expect = []lab.Expectation{
@@ -42,6 +43,7 @@ func TestQueueConsumerCrash(t *testing.T) {
 		lab.Consumer{Queue: "work", Prefetch: 8, Work: 100 * time.Millisecond, Parallel: true}, // C2
 		lab.Consumer{Queue: "work", Prefetch: 8, Work: 100 * time.Millisecond, Parallel: true}, // C3
 	)
+	s.Title = "Consumers crash before acknowledging their messages"
 	s.Seeds = 2
 	s.Schedule = sim.Schedule{
 		sim.Crash{Span: sim.Between(time.Second, 1300*time.Millisecond), Target: "C2"},
@@ -65,6 +67,7 @@ func TestQueueFailover(t *testing.T) {
 		lab.Consumer{Queue: "work", Prefetch: 4, Work: 10 * time.Millisecond, Parallel: true},
 		lab.Consumer{Queue: "work", Prefetch: 4, Work: 10 * time.Millisecond, Parallel: true},
 	)
+	s.Title = "The queue's leader crashes, and its successor is isolated"
 	s.Seeds = 2
 	s.Servers = 5
 	s.Settings.SnapshotEvery = 100
