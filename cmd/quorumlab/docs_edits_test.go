@@ -1,6 +1,6 @@
 package main
 
-// This file follows the pages that tell the reader to copy a package, edit it and run its test.
+// This file follows the pages that tell the reader to edit a package, or a copy of it, and run a test.
 
 import (
 	"encoding/json"
@@ -19,8 +19,15 @@ import (
 
 // withEditedCopy returns the arguments with which to run c. If c tests a package that the page has
 // copied with cp -r, the arguments name the original package instead, with an overlay that contains
-// the page's edit. The repository therefore stays unchanged.
+// the page's edit. An earlier block that is marked as an edit also becomes an overlay. The repository
+// therefore stays unchanged.
 func withEditedCopy(t *testing.T, clone string, page docs.Page, c docs.Command) []string {
+	for _, edit := range page.Marked("edit") {
+		if edit.Line < c.Line {
+			overlay := writeOverlay(t, filepath.Join(clone, edit.Argument), edit.Text)
+			return slices.Insert(slices.Clone(c.Words), slices.Index(c.Words, "test")+1, "-overlay="+overlay)
+		}
+	}
 	for _, cp := range page.Commands("cp -r ") {
 		original, copied := cp.Words[0], cp.Words[len(cp.Words)-1]
 		i := slices.Index(c.Words, "./"+copied)
@@ -79,5 +86,5 @@ func TestDocumentedEdits(t *testing.T) {
 			}
 		}
 	}
-	assert.GreaterOrEqual(t, edited, 2, "what-if.md edits Raft and Paxos")
+	assert.GreaterOrEqual(t, edited, 3, "what-if.md edits Raft and Paxos, and scenarios/README.md edits Raft")
 }
