@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/applyorder"
 	"quorumlab/lab/internal/options"
 	"quorumlab/node"
 	"quorumlab/sim"
@@ -86,6 +87,7 @@ func (h *headStart) endIfDecided() {
 // uses this environment only so that its election is detected immediately.
 type heldTimers struct {
 	node.Env
+	applyorder.Slot
 	start  *headStart
 	timers []heldTimer
 }
