@@ -186,6 +186,9 @@ func (r *Result) namedOperations(violation string) (named []*Operation) {
 
 func (r *Result) narratedOperation(o *Operation) narrator.Operation {
 	narrated := narrator.Operation{Operation: r.causalOperation(o), What: r.describeOperation(o)}
+	if narrated.Completed {
+		narrated.Result = r.explainResult(o)
+	}
 	for _, other := range r.Operations {
 		if other.Machine == o.Machine && other.Called == o.Called {
 			narrated.Together++

@@ -184,7 +184,7 @@ var sentenceClaims = map[string]func(c claim) bool{
 	`(C\d+) sends .*?(?: to (S\d+))?`: func(c claim) bool {
 		return c.saw(period{c.at, c.end}, sim.Sent, c.m[1], c.m[2]) && c.hasOperation(c.m[1], func(o Operation) bool { return stamp(o.Called) == c.at })
 	},
-	`(C\d+) receives the response (.*?)(?: from (S\d+)(?: \(.*\))?)? after <time>`: func(c claim) bool {
+	`(C\d+) receives the response (.*?)(?: \(the previous value\))?(?: from (S\d+)(?: \(.*\))?)? after <time>`: func(c claim) bool {
 		return c.saw(c.now(), sim.Delivered, c.m[1], c.m[3]) && c.hasOperation(c.m[1], func(o Operation) bool {
 			return stamp(o.Ended) == c.at && strings.HasPrefix(o.Answer(), c.m[2]) && isNear(stamp(o.Latency()), parseMilliseconds(c.m[4]))
 		})

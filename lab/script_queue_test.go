@@ -38,7 +38,7 @@ func TestQueueScriptSpeaksInWords(t *testing.T) {
 		`C1: declare queue "orders" → ok`, `publish "tea" to orders → stored in 1 queue`, `receive from orders → "tea"`,
 		`acknowledge "tea" → ok`, `acknowledge "tea" → rejected: `,
 	} {
-		assert.Contains(t, s.steps[i], want)
+		assert.Contains(t, withoutElections(s.steps)[i], want)
 	}
 }
 
@@ -334,8 +334,8 @@ func TestQueueScriptDescribesOptionsAndRoutes(t *testing.T) {
 	s := NewQueueScript(t, Raft, 1)
 	s.Queue("q", mq.QueueOptions{TTL: time.Second, MaxLength: 1, Overflow: mq.RejectPublish})
 	s.Exchange("shop", mq.Topic).Publish("key", "a")
-	assert.Contains(t, s.steps[0], "with TTL 1s, maxLength 1, overflow RejectPublish")
-	assert.Contains(t, s.steps[2], "→ not routed to any queue")
+	assert.Contains(t, withoutElections(s.steps)[0], "with TTL 1s, maxLength 1, overflow RejectPublish")
+	assert.Contains(t, withoutElections(s.steps)[2], "→ not routed to any queue")
 }
 
 func shortQueueScenario(o mq.QueueOptions) Scenario {
