@@ -228,11 +228,6 @@ func (s *Script) beginFault(side, other sim.Target, fault func(side, other sim.T
 	o := &outage{fault: fault, kind: f.Kind(), side: s.sim.world.Targets(f, side), roles: make(map[sim.Target][]node.ID)}
 	both := side + "+" + other
 	missesLeader := s.sim.world.Leader() == 0 && (both.Includes(sim.Leader) || both.Includes(sim.LeaderMinority))
-	step := schedules.WithoutTimes(f) + meaningOf(side, o.side)
-	if missesLeader {
-		step += ", but there is no leader"
-	}
-	s.note(s.Now(), "%s", step)
 	if other != "" {
 		o.other = s.sim.world.Targets(f, other)
 		if len(o.side) <= len(o.other) {
@@ -241,6 +236,11 @@ func (s *Script) beginFault(side, other sim.Target, fault func(side, other sim.T
 			o.side = without(o.side, o.other)
 		}
 	}
+	step := schedules.WithoutTimes(fault(labelled(side, o.side), labelled(other, o.other)))
+	if missesLeader {
+		step += ", but there is no leader"
+	}
+	s.note(s.Now(), "%s", step)
 	s.rememberRoles(o, f, side, o.side)
 	s.rememberRoles(o, f, other, o.other)
 	if o.isEmpty() {
@@ -273,6 +273,15 @@ func meaningOf(target sim.Target, machines []node.ID) string {
 		return ""
 	}
 	return fmt.Sprintf(" (%s)", sim.Machines(machines...))
+}
+
+// labelled returns a target such as "leader (S2)", which is valid only in a fault's description.
+func labelled(target sim.Target, machines []node.ID) sim.Target {
+	meaning := sim.Target(meaningOf(target, machines))
+	if target == sim.AnyOne && meaning != "" {
+		return "one server" + meaning // package sim adds the noun only to the bare role
+	}
+	return target + meaning
 }
 
 // rememberRoles records which machines each role in a fault's target, such as "leader", selected

@@ -53,3 +53,21 @@ func TestExpiryAsFirstStep(t *testing.T) {
 		cluster.Put("x", "1")
 	})
 }
+
+func TestStepNamesTheServersOfEachRole(t *testing.T) {
+	for want, inject := range map[string]func(*Script){
+		`leader \(S1\) partitioned from follower \(S[23]\)`:                     func(s *Script) { s.Partition(sim.Leader, sim.Follower) },
+		`S2 partitioned from leader \(S1\)`:                                     func(s *Script) { s.Partition("S2", sim.Leader) },
+		`followers \(S3\) partitioned from S2`:                                  func(s *Script) { s.Partition(sim.Followers, "S2") },
+		`leader \(S1\) partitioned from the other servers`:                      func(s *Script) { s.Cut(sim.Leader) },
+		`one-way partition blocking messages from leader \(S1\) to all servers`: func(s *Script) { s.CutOneWay(sim.Leader, sim.All) },
+		`one-way partition blocking messages from all servers to leader \(S1\)`: func(s *Script) { s.CutOneWay(sim.All, sim.Leader) },
+		`crash of one server \(S\d\)`:                                           func(s *Script) { s.Crash(sim.AnyOne) },
+		`pause of followers \(S2\+S3\)`:                                         func(s *Script) { s.Pause(sim.Followers) },
+	} {
+		s := Scenario{Protocols: []Protocol{Raft}, Set: map[string]string{"leader": "S1"}}.Script(new(complaints))
+		s.WaitForLeader()
+		inject(s)
+		assert.Regexp(t, `^\S+ +`+want+`$`, s.steps[len(s.steps)-1])
+	}
+}
