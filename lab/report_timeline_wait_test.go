@@ -21,7 +21,8 @@ func TestReportBlamesOnlyAnEntryThatDelaysTheRequest(t *testing.T) {
 				"write": func(c *ScriptClient) { c.Put("x", "2") },
 				"read":  func(c *ScriptClient) { c.Get("x") },
 			} {
-				scenario := Scenario{Protocols: []Protocol{p}, Timeout: timeout, Set: map[string]string{"leader": "S1"}}
+				settings := map[string]string{"leader": "S1", "reads": "quorum"} // such a read has no entry
+				scenario := Scenario{Protocols: []Protocol{p}, Timeout: timeout, Set: settings}
 				_, report := playScript(scenario, func(s *Script) {
 					s.WaitForLeader()
 					client, other := s.Client(1), s.Client(1)
