@@ -99,8 +99,9 @@ func TestLateVote(t *testing.T) {
 	})
 }
 
-// S1 has reached term 3 without voting when a vote request from term 2 arrives. It must reject the
-// request, because it would otherwise cast a vote in term 3 for a server that is not a candidate.
+// S1 has reached term 3 without voting when a vote request from term 2 arrives. S1 must reject the
+// request, or it would cast its vote for term 3 in an election that is already over. The Election
+// Safety invariant checks that vote.
 func TestVoteRequestFromAnOlderTerm(t *testing.T) {
 	s := lab.Scenario{
 		Title:     "A vote request arrives after a later election has begun",
@@ -115,13 +116,13 @@ func TestVoteRequestFromAnOlderTerm(t *testing.T) {
 	s.Wait(10 * time.Millisecond)
 	s.Reconnect("S3")
 	s.Partition("S2", "S3")
-	for s.Status(1).Term <= s.Status(2).Term {
+	for s.Status(1).Term <= s.Status(2).Term { // S3 loses the elections of terms 2 and 3
 		s.Begin(sim.Expiry{Target: "S3", Timer: "election timer"})
 		s.WaitForMessage("RequestVote", "S1")
 	}
-	s.WaitForMessage("RequestVote", "S1")
+	s.WaitForMessage("RequestVote", "S1") // the delayed request from S2
 	s.WaitForMessage("RequestVoteReply", "S2")
-	assert.Equal(t, node.FollowerRole, s.Status(2).Role, "the rejection should make S2 step down")
+	assert.Equal(t, node.FollowerRole, s.Status(2).Role, "the higher term in the response should make S2 step down")
 }
 
 // S5 misses an election, and learns of the new term from the leader's first entry. In Paxos, accepting

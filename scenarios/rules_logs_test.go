@@ -34,8 +34,9 @@ func TestLateEntriesKeepTheLog(t *testing.T) {
 	})
 }
 
-// The old leader's log ends with an entry that its successor shares, and an entry that conflicts. When
-// it hears of later commits, it may apply only the entries that it knows to match the new leader's.
+// S1's log ends with one entry that the new leader also has, and one that conflicts. In Raft, S1 must
+// reject entries until the previous entry matches, and then replace the conflicting entry. In both
+// protocols, S1 must not apply that entry when it hears that the index is committed.
 func TestConflictingEntryIsNotApplied(t *testing.T) {
 	scenario := lab.Scenario{Title: "A server holds a different entry at a committed index", Set: plainLogs}
 	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
