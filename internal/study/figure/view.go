@@ -21,6 +21,9 @@ func Lines(panels []study.Panel) (charts []plots.Chart) {
 			Y:       yAxis(p.Y),
 			Key:     p.Key,
 		}
+		if p.CutsPeaks {
+			chart.CutPeaks, chart.Y.Max = true, p.Y.Max
+		}
 		if len(p.Y.Ticks) > 0 { // a cumulative distribution shows the metric on the x axis
 			chart.X = yAxis(p.X)
 		}
