@@ -230,3 +230,39 @@ func TestValueWithoutAFaultIsTheBaseline(t *testing.T) {
 	assert.False(t, table.timelineRecords()[0].Dips)
 	assert.Empty(t, table.timelineNotes())
 }
+
+func TestLatencyDoesNotRiseBeforeALaterFault(t *testing.T) {
+	const crash = "crash,start=3s,end=3500ms,target=leader"
+	for name, first := range map[string]string{
+		"after an outage":      "crash,start=1s,end=1500ms,target=leader",
+		"after a lasting rise": "slow-disk,start=1s,target=all,perSync=15ms",
+	} {
+		s := raftThroughput(t, "duration=4s", "rate=200", "latency=2ms", "faults="+first+";"+crash)
+		s.Measure = []Measure{Percentile(99)}
+		_, view := timelineOf(t, s)
+		p99 := view.Panels[1].Curves[0]
+		assert.Less(t, valueAt(p99, 1.999), 1.5*valueAt(p99, 1.5), name)
+		assert.Greater(t, valueAt(p99, 2.001), 150.0, name)
+	}
+}
+
+func TestOnlyDelayedRequestsMoveToALaterFault(t *testing.T) {
+	run := &timeline{
+		From: -100, Until: 2000, Faults: []timedFault{{Start: 0}, {Start: 1000}},
+		Done: spans{
+			// The first request waits for the first election, which is not a normal latency.
+			Starts: packed{-900, -50, 500, 995, 900, 996},
+			Ends:   packed{-90, -40, 510, 1005, 1300, 1300},
+		},
+	}
+	later := run.laterFaults()
+	assert.Equal(t, []float64{10, 400}, run.Done.lengths(900, 1000, math.Inf(1), later), "an unaffected request, and a request that was already late")
+	assert.Equal(t, []float64{304}, run.Done.lengths(1000, 1100, math.Inf(1), later))
+}
+
+func TestQueueLatencyIsBinnedByStartAtALaterFault(t *testing.T) {
+	const faults = "faults=pause,start=1s,end=1100ms,target=all;pause,start=2s,end=2500ms,target=all"
+	s := scenario(t, "queue-simple", "duration=3s", "publish-rate=200", "consumers=8", "latency=3ms", "work-time=1ms", faults)
+	_, view := timelineOf(t, Study{Scenario: s, Measure: []Measure{Percentile(99)}, Seeds: 3})
+	assert.Greater(t, valueAt(view.Panels[1].Curves[0], 0.999), 500.0)
+}
