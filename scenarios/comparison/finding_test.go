@@ -69,7 +69,7 @@ func TestAdviceNeedsAnExperiment(t *testing.T) {
 		experiments: []experiment{{splitVotes, "latency", []string{"far"}}},
 	}
 	thrice := func(v float64) []float64 { return slices.Repeat([]float64{v}, 3) }
-	const undecided = "in 1 of 2 measurements. They differ in 0, and the result is inconclusive in 1."
+	const undecided = "in 1 of 2 measurements. The result is inconclusive in 1."
 	for _, c := range []struct {
 		name                 string
 		raft, paxos, control []float64

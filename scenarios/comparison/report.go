@@ -8,11 +8,15 @@ import (
 	"io"
 	"math"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
+	"unicode/utf8"
 
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/text/shell"
 	"quorumlab/internal/text/table"
+	"quorumlab/internal/text/wrap"
 )
 
 // Sentences describes the results in prose. The first sentence counts the measurements in which the
@@ -117,20 +121,48 @@ func (t *Table) Cells() (rows [][]string) {
 	return rows
 }
 
-// WriteText writes the findings and measurements of every table to w, as plain text.
+// WriteText writes the findings and measurements of every table to w, as plain text. It splits a table
+// that is wider than 120 columns into blocks, each of which repeats the case and protocol.
 func (r *Report) WriteText(w io.Writer) error {
 	for _, t := range r.Tables {
 		fmt.Fprintf(w, "\n%s\n\n", t.Aspect.Title)
 		for _, s := range t.Sentences() {
-			fmt.Fprintf(w, "  - %s\n", s)
+			const bullet, indent = "  - ", "\n    "
+			fmt.Fprintln(w, bullet+strings.Join(wrap.Lines(s, detailColumns-len(bullet)), indent))
 		}
-		fmt.Fprintln(w)
-		text := table.Table{Rows: append([][]string{t.Columns()}, t.Cells()...), Indent: 2, Wrap: 12}
-		if err := text.WriteText(w); err != nil {
-			return err
+		for _, block := range t.blocks() {
+			if _, err := fmt.Fprint(w, "\n", block); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// detailColumns is the maximum width, in characters, of the output of WriteText.
+const detailColumns = 120
+
+// blocks formats the measurements as one or more tables, each with as many metrics as fit in
+// detailColumns, but at least one.
+func (t *Table) blocks() (blocks []string) {
+	const keyColumns = 2 // the case and protocol
+	rows := append([][]string{t.Columns()}, t.Cells()...)
+	format := func(from, to int) string {
+		block := table.Table{Indent: 2, Wrap: 12}
+		for _, row := range rows {
+			block.Rows = append(block.Rows, slices.Concat(row[:keyColumns], row[from:to]))
+		}
+		return block.String()
+	}
+	isTooWide := func(line string) bool { return utf8.RuneCountInString(line) > detailColumns }
+	from, end := keyColumns, len(rows[0])
+	for next := from + 1; next < end; next++ {
+		if slices.ContainsFunc(strings.Split(format(from, next+1), "\n"), isTooWide) {
+			blocks = append(blocks, format(from, next))
+			from = next
+		}
+	}
+	return append(blocks, format(from, end))
 }
 
 // Draw saves the table's figures in dir, which must already exist. It writes each figure as a 16:9

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/study"
+	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/wrap"
 )
 
@@ -81,18 +82,33 @@ func opening(s Summary) string {
 	return pair + " differ in leader election: " + strings.Join(causes, "; ") + "."
 }
 
-// result returns a sentence that states in how many measurements the protocols are equivalent.
+// result returns a sentence that states in how many measurements the protocols are equivalent. It
+// omits any count that is zero.
 func (o outcomes) result(protocols []string) string {
-	all := o.counts[study.Alike] + o.counts[study.Undecided] + o.counts[study.Different]
-	if all == 0 {
+	alike, different, undecided := o.counts[study.Alike], o.counts[study.Different], o.counts[study.Undecided]
+	if alike+different+undecided == 0 {
 		return "Nothing could be measured."
 	}
-	text := fmt.Sprintf("%s and %s are within %.0f %% of each other in %d of %d measurements.",
-		protocols[0], protocols[1], 100*study.DefaultMargin, o.counts[study.Alike], all)
-	if o.counts[study.Undecided] > 0 {
-		text += fmt.Sprintf(" They differ in %d, and the result is inconclusive in %d.", o.counts[study.Different], o.counts[study.Undecided])
+	pair := protocols[0] + " and " + protocols[1]
+	ofAll := func(n int) string {
+		return fmt.Sprintf("%d of %s", n, names.Count(alike+different+undecided, "measurement"))
 	}
-	return text
+	var text string
+	switch {
+	case alike > 0:
+		text = fmt.Sprintf("%s are within %.0f %% of each other in %s.", pair, 100*study.DefaultMargin, ofAll(alike))
+	case different > 0:
+		text = fmt.Sprintf("%s differ in %s.", pair, ofAll(different))
+	default:
+		return fmt.Sprintf("The comparison of %s is inconclusive in %s.", pair, ofAll(undecided))
+	}
+	switch {
+	case undecided == 0:
+		return text
+	case alike > 0 && different > 0:
+		return text + fmt.Sprintf(" They differ in %d, and the result is inconclusive in %d.", different, undecided)
+	}
+	return text + fmt.Sprintf(" The result is inconclusive in %d.", undecided)
 }
 
 // Widths, in characters, of the printed summary and of each of its value columns.
