@@ -33,6 +33,7 @@ func runChild(t *testing.T, flags ...string) string {
 	always := []string{"-test.v", "-test.parallel=1"}
 	child := subprocess.Test{Flags: append(always, flags...)}
 	out, _ := child.Run(t)
+	assert.NotContains(t, out, "WARNING: DATA RACE") // an expected failure must not hide a race
 	return out
 }
 

@@ -1,0 +1,157 @@
+package lab
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/sequence"
+	"quorumlab/internal/sequence/slide"
+	"quorumlab/internal/testing/subprocess"
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/plots"
+)
+
+// seedDirectory returns the latest link of a seed of quickScenario.
+func seedDirectory(t *testing.T, output string, seed int) string {
+	link := strings.ReplaceAll(fmt.Sprint(t.Name(), "/raft/scenario/", seed), "/", "_")
+	return filepath.Join(output, "_artifacts", link, "latest")
+}
+
+// drawInPairs makes a child process draw real slides and plots, which share fonts and caches. Unless
+// -parallel is 1, the first run waits until a second run is being drawn too.
+func drawInPairs(t *testing.T) {
+	sequence.Render, sequence.RenderHistory = slide.Render, slide.RenderHistory
+	var started atomic.Int32
+	paired := make(chan struct{})
+	draw = func(r *Result, _ Window) (files []Artifact) {
+		if int(started.Add(1)) == min(2, testWorkers()) {
+			close(paired)
+		}
+		select {
+		case <-paired:
+		case <-time.After(time.Minute): // only prevents a deadlock
+			t.Error("the seeds are drawn one at a time")
+		}
+		assert.NotEmpty(t, sharedDrawingLimit().slots, "drawing must count towards the limit")
+		assert.NotEmpty(t, r.Overview().Times)
+		figure := plots.LatencyOverTime(r.Plot())
+		for _, name := range []string{"latency.png", "latency.svg", "latency.pdf"} {
+			files = append(files, Artifact{name, figure.Save})
+		}
+		return files
+	}
+}
+
+func TestSeedsAreDrawnInParallel(t *testing.T) {
+	testflags.OnlySlow(t) // it draws
+	// With one worker, these seeds need two batches.
+	const seeds = 5
+	if subprocess.IsChild() {
+		drawInPairs(t)
+		s := quickScenario().WithSeeds(seeds)
+		s.Servers = 3
+		Test(t, s)
+		return
+	}
+	checksums := func(workers string) map[string][sha256.Size]byte {
+		dir := t.TempDir()
+		out, err := subprocess.Test{Artifacts: dir, Flags: []string{"-test.parallel=" + workers}}.Run(t)
+		require.NoError(t, err, out) // a data race also fails the child
+		page, err := os.ReadFile(filepath.Join(dir, "_artifacts", "index.html"))
+		require.NoError(t, err)
+		sums := make(map[string][sha256.Size]byte)
+		previous := -1
+		for seed := 1; seed <= seeds; seed++ {
+			files, err := os.ReadDir(seedDirectory(t, dir, seed))
+			require.NoError(t, err)
+			for _, file := range files {
+				content, err := os.ReadFile(filepath.Join(seedDirectory(t, dir, seed), file.Name()))
+				require.NoError(t, err)
+				sums[fmt.Sprint(seed, "/", file.Name())] = sha256.Sum256(content)
+			}
+			for _, name := range []string{"history.jsonl", "latency.pdf", "sequence.png"} {
+				assert.Contains(t, sums, fmt.Sprintf("%d/scenario-raft-%[1]d-%s", seed, name))
+			}
+			listed := strings.Index(string(page), fmt.Sprintf("scenario-raft-%d-", seed))
+			assert.Greater(t, listed, previous, "position of seed %d on the results page", seed)
+			previous = listed
+		}
+		return sums
+	}
+	assert.Equal(t, checksums("1"), checksums("3"))
+}
+
+func TestDrawingErrorKeepsOtherSeeds(t *testing.T) {
+	const broken, seeds = 2, 10
+	for name, c := range map[string]struct {
+		write func(string) error
+		want  string
+	}{
+		"error": {func(string) error { return errors.New("planted") }, "planted"},
+		"panic": {func(string) error { panic("planted") }, "panic in the test: planted"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if subprocess.IsChild() {
+				printInsteadOfDrawing()
+				draw = func(r *Result, _ Window) []Artifact {
+					if r.Seed == broken {
+						return []Artifact{{"figure.svg", c.write}}
+					}
+					return nil
+				}
+				Test(t, quickScenario().WithSeeds(seeds))
+				return
+			}
+			// With -failfast, the test stops after the first batch.
+			for flag, drawn := range map[string]int{"-test.failfast=false": seeds, "-test.failfast": 8} {
+				dir := t.TempDir()
+				out := runChild(t, "-test.artifacts", "-test.outputdir="+dir, "-test.parallel=2", flag)
+				assert.Regexp(t, "writing the files of seed 2: .*"+regexp.QuoteMeta(c.want), out)
+				assert.Contains(t, out, "--- FAIL: "+t.Name()+"/raft ")
+				assert.Len(t, strings.Fields(listedSeeds(out)), drawn, out)
+				for seed := 1; seed <= drawn; seed++ {
+					assert.FileExists(t, filepath.Join(seedDirectory(t, dir, seed), fmt.Sprintf("scenario-raft-%d-history.jsonl", seed)))
+				}
+			}
+		})
+	}
+}
+
+func TestFailFastDrawsEarlierSeeds(t *testing.T) {
+	if subprocess.IsChild() {
+		printInsteadOfDrawing()
+		Test(t, failingInSeed(2))
+		return
+	}
+	dir := t.TempDir()
+	out := runChild(t, "-test.artifacts", "-test.outputdir="+dir, "-test.parallel=2", "-test.failfast")
+	assert.Equal(t, "1 2", listedSeeds(out), out)
+	assert.Equal(t, 2, strings.Count(out, "drawn\n"), out)
+}
+
+func TestDrawingLimit(t *testing.T) {
+	for _, workers := range []int{1, 2, 7, 64} {
+		for _, messages := range []int{0, 1000, 116_000, maxDrawnMessages / 2, maxDrawnMessages, 10 * maxDrawnMessages} {
+			limit := &drawingLimit{slots: make(chan struct{}, workers)}
+			release := limit.acquire(messages)
+			concurrent := workers / len(limit.slots)
+			assert.LessOrEqual(t, concurrent*messages, max(messages, maxDrawnMessages), "%d workers", workers)
+			if messages <= 1000 {
+				assert.Equal(t, workers, concurrent, "small runs should use every worker")
+			}
+			release()
+			assert.Empty(t, limit.slots)
+		}
+	}
+}
