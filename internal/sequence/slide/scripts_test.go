@@ -241,6 +241,20 @@ func TestDiagramShowsScript(t *testing.T) {
 	}
 }
 
+func TestDiagramFromIncludesFirstElection(t *testing.T) {
+	for from, showsElection := range map[time.Duration]bool{0: false, time.Nanosecond: true} {
+		slides := checkScript(t, tally{}, lab.Scenario{DiagramFrom: from}, func(c *lab.Script) {
+			c.WaitForLeader()
+			c.Put("x", "1")
+		})
+		for name, request := range map[string]string{"Raft": "RequestVote", "Paxos": "Prepare"} {
+			labels := labelsOf(panelsOf(slides, name)...)
+			assert.Equal(t, showsElection, strings.Contains(labels, request), "from %v: %s", from, labels)
+			assert.Regexp(t, `Request x←1.*Reply ok$`, labels)
+		}
+	}
+}
+
 func playRandomScript(c *lab.Script, servers int, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	c.Put("x", "0")
