@@ -75,6 +75,16 @@ func TestTermColours(t *testing.T) {
 	}
 }
 
+func TestOnlyTheLastTermColourIsGreen(t *testing.T) {
+	isGreen := func(c color.Color) bool {
+		const margin = 0x2000
+		r, g, b, _ := c.RGBA()
+		return g > max(r, b)+margin
+	}
+	require.True(t, isGreen(green), "the colour of a commit")
+	assert.Equal(t, len(termColours)-1, slices.IndexFunc(termColours, isGreen))
+}
+
 func lectureScenario(p lab.Protocol) lab.Scenario {
 	return lab.Scenario{Protocols: []lab.Protocol{p}, Set: map[string]string{"leader": "S1", "additions": "off", "latency": "5ms"}}
 }
