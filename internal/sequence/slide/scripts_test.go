@@ -292,6 +292,46 @@ func TestEveryChangeInGeneratedScriptsHasCause(t *testing.T) {
 	counts.require(t, "derived logs")
 }
 
+func TestOnlyAClientThatTimesOutGivesUp(t *testing.T) {
+	withoutQuorum := func(then func(*lab.Script, *lab.Request)) func(*lab.Script) {
+		return func(c *lab.Script) {
+			leader := c.WaitForLeader()
+			c.Crash("followers")
+			then(c, c.Client(leader).Start(rsm.Put("x", "1")))
+		}
+	}
+	for name, c := range map[string]struct {
+		givesUp bool
+		play    func(*lab.Script)
+	}{
+		"crash before sync": {false, func(c *lab.Script) {
+			c.WaitForLeader()
+			c.Start(rsm.Put("x", "1"))
+			c.Wait(1500 * time.Microsecond)
+			c.Crash(sim.All)
+			c.Restart(sim.All)
+			c.WaitForSameState()
+		}},
+		"script ends": {false, withoutQuorum(func(c *lab.Script, _ *lab.Request) { c.Wait(20 * ms) })},
+		"client is paused": {false, withoutQuorum(func(c *lab.Script, _ *lab.Request) {
+			c.Wait(20 * ms)
+			c.Pause(sim.Clients)
+			c.Wait(3 * time.Second)
+		})},
+		"timeout ends the script": {true, withoutQuorum(func(_ *lab.Script, r *lab.Request) { r.Wait() })},
+		"timeout during a wait":   {true, withoutQuorum(func(c *lab.Script, _ *lab.Request) { c.Wait(3 * time.Second) })},
+	} {
+		t.Run(name, func(t *testing.T) {
+			slides := Layout(scriptDiagram(t, lab.Scenario{}, c.play))
+			for _, protocol := range []string{"Raft", "Paxos"} {
+				labels := labelsOf(panelsOf(slides, protocol)...)
+				assert.Contains(t, labels, "Request x←1")
+				assert.Equal(t, c.givesUp, strings.Contains(labels, "gives up"), labels)
+			}
+		})
+	}
+}
+
 func TestLongScriptLosesItsEnd(t *testing.T) {
 	testflags.OnlySlow(t)
 	slides := checkScript(t, tally{}, lab.Scenario{}, func(c *lab.Script) {

@@ -14,6 +14,7 @@ type Operation struct {
 	Write         bool
 	Directed      bool   // whether a script chose the servers that the client contacts
 	Completed     bool   // whether the client received a response
+	GaveUp        bool   // whether a script's client stopped waiting before the run ended
 	Result        string // short description of the response
 }
 
