@@ -146,7 +146,13 @@ func (e *Episode) chooseFirstOffer(since, until causal.Index, index uint64) {
 // log repair. They were sent in the call since or later.
 func (e *Episode) chooseExchange(since, call causal.Index) {
 	last := e.Trigger(call)
-	if last == nil || e.chosen[last] != 0 {
+	if last == nil {
+		return
+	}
+	if call > last.Received { // Raft installs a snapshot only after a disk sync
+		e.include(positionOf(call))
+	}
+	if e.chosen[last] != 0 {
 		return
 	}
 	chain := e.chain(call, since)

@@ -17,6 +17,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/rsm"
+	"quorumlab/sim"
 )
 
 // checkTermRanks checks that each term of a run has a separate rank, which is the same on all slides.
@@ -204,5 +205,32 @@ func TestConflictStaysVisibleUntilItsRepair(t *testing.T) {
 	for i := range heals {
 		assert.NotZero(t, staleIndex(panels[i].After), "slide %d", i+1)
 		assert.NotZero(t, staleIndex(panels[i+1].Before), "slide %d", i+2)
+	}
+}
+
+func TestLogAfterIncludesInstalledSnapshot(t *testing.T) {
+	for _, sync := range []time.Duration{0, 3 * ms, 30 * ms}[:testflags.Amount(1, 3)] {
+		t.Run(sync.String(), func(t *testing.T) {
+			s := lab.Scenario{Settings: lab.Settings{SnapshotEvery: 4}, Set: map[string]string{"leader": "S1"}}
+			slides := checkScript(t, tally{}, s, func(c *lab.Script) {
+				c.Put("x", "1")
+				c.Crash("S2")
+				for range 14 {
+					c.Put("x", "2") // the snapshot alone brings S2 to the same state
+				}
+				c.Restart("S2")
+				if sync > 0 {
+					c.Begin(sim.SlowDisk{Target: "S2", PerSync: sim.Constant(sync)})
+				}
+				c.WaitForSameState()
+			})
+			for _, name := range []string{"Raft", "Paxos"} {
+				panels := panelsOf(slides, name)
+				require.Contains(t, labelsOf(panels...), "Snapshot", name)
+				after := panels[len(panels)-1].After
+				assert.GreaterOrEqual(t, after.Last[2], uint64(12), name)
+				assert.False(t, after.Skipped[2], name)
+			}
+		})
 	}
 }
