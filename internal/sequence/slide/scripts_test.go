@@ -497,3 +497,34 @@ func TestLateVotesAreDrawn(t *testing.T) {
 	})
 	assert.Regexp(t, `Fault ends.*(?i:grant|vote)`, labelsOf(panelsOf(slides, "Raft")...))
 }
+
+// forcedElections lets a script start an election whenever it likes.
+var forcedElections = lab.Scenario{Set: map[string]string{"leader": "S1", "pre-vote": "off", "check-quorum": "off"}}
+
+func TestDelayedVoteArrives(t *testing.T) {
+	slides := checkScript(t, tally{}, forcedElections, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.WaitForSameState()
+		c.Crash("S1")
+		c.Begin(sim.Filter{Types: "vote", Delay: sim.Constant(time.Second)})
+		c.Begin(sim.Expiry{Target: "S2"})
+		c.Wait(20 * ms)
+		c.Crash("S3")
+		c.WaitForMessage("vote", "S2")
+	})
+	for _, name := range []string{"Raft", "Paxos"} {
+		assert.Regexp(t, `failed election.*(vote granted|Promise)[^|]*\(sent earlier\)`, labelsOf(panelsOf(slides, name)...), name)
+	}
+}
+
+func TestDelayedVoteRequestIsDenied(t *testing.T) {
+	slides := checkScript(t, tally{}, forcedElections, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.WaitForSameState()
+		c.Partition("S2", "S3")
+		c.Begin(sim.Filter{Types: "ask-vote", From: "S3", Delay: sim.Constant(40 * ms)})
+		c.Begin(sim.Expiry{Target: "S2+S3"})
+		c.Wait(60 * ms)
+	})
+	assert.Regexp(t, `RequestVote[^|]*\(sent earlier\) vote denied`, labelsOf(panelsOf(slides, "Raft")...))
+}
