@@ -528,3 +528,26 @@ func TestDelayedVoteRequestIsDenied(t *testing.T) {
 	})
 	assert.Regexp(t, `RequestVote[^|]*\(sent earlier\) vote denied`, labelsOf(panelsOf(slides, "Raft")...))
 }
+
+func TestReturningCandidateEndsAsFollower(t *testing.T) {
+	slides := checkScript(t, tally{}, lab.Scenario{Set: map[string]string{"leader": "S1"}}, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.WaitForSameState()
+		c.Cut("S2")
+		c.Wait(time.Second)
+		c.Reconnect("S2")
+		c.Wait(time.Second)
+	})
+	for _, name := range []string{"Raft", "Paxos"} {
+		var roles []node.Role
+		for _, p := range panelsOf(slides, name) {
+			for _, point := range p.Points {
+				if point.Machine == 2 {
+					roles = append(roles, point.After.Role)
+				}
+			}
+		}
+		require.Contains(t, roles, node.CandidateRole, name)
+		assert.Equal(t, node.FollowerRole, roles[len(roles)-1], name)
+	}
+}
