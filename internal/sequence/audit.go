@@ -30,7 +30,7 @@ type omissions struct {
 	lastCommit   causal.Index            // latest call that advanced the real commit index
 	vote         causal.Index            // latest change of term, if it was omitted, or else None
 	reconfigures bool                    // whether a drawn request for a membership change awaits its entry
-	requested    map[string]bool         // commands in the drawn requests
+	requested    map[string]int          // for each command, the number of drawn requests that await an entry
 }
 
 // surprise is a drawn event that depends on omitted calls.
@@ -97,7 +97,7 @@ func (a *audit) reset(shown cut) {
 			committed:  a.builder.StatusAfter(a.builder.LastCallBefore(id, next)).Committed,
 			lastCommit: causal.None,
 			vote:       causal.None,
-			requested:  make(map[string]bool),
+			requested:  make(map[string]int),
 		}
 	}
 }
@@ -176,7 +176,7 @@ func (a *audit) markOf(call causal.Index) Mark {
 func (a *audit) handle(o *omissions, call causal.Index) {
 	if m := a.arrivals[call]; m != nil {
 		if request, ok := m.Body.(rsm.Request); ok {
-			o.requested[string(request.Command)] = true
+			o.requested[string(request.Command)]++
 		}
 		if _, ok := m.Body.(rsm.ChangeMembership); ok {
 			o.reconfigures = true
@@ -238,8 +238,8 @@ func (a *audit) showsChange(o *omissions, call causal.Index, index uint64) bool 
 		return true
 	}
 	command := a.builder.Entry(call, index).Command
-	if o.requested[command] {
-		delete(o.requested, command)
+	if o.requested[command] > 0 {
+		o.requested[command]--
 		return true
 	}
 	if a.markOf(call) != Elected {

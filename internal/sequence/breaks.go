@@ -232,7 +232,7 @@ func (b *builder) labelRetransmissions() {
 func (b *builder) labelForcedTimeouts() {
 	for i, c := range b.panel.Columns {
 		isForced := func(point *Point) bool {
-			return point.Column == c && point.Mark == Timeout && b.hidesForcedTimer(point.At)
+			return point.Mark == Timeout && b.hidesForcedTimer(point.At) && b.columnOfTimeout(point) == c
 		}
 		if !slices.ContainsFunc(b.panel.Points, isForced) {
 			continue
@@ -243,6 +243,18 @@ func (b *builder) labelForcedTimeouts() {
 			c.Top = append(c.Top, Line{Plain: "(forced timeout)"})
 		}
 	}
+}
+
+// columnOfTimeout returns the column whose label describes a timeout. If a client's request is in
+// flight at the same time, the point itself lies in that request's column.
+func (b *builder) columnOfTimeout(point *Point) *Column {
+	isCaused := func(a *Arrow) bool { return a.Sent != nil && b.Origin(a.message.Cause) == point.Call }
+	for _, c := range b.panel.Columns {
+		if slices.ContainsFunc(c.Requests, isCaused) {
+			return c
+		}
+	}
+	return point.Column
 }
 
 // hidesForcedTimer reports whether a fault that has no column makes a timer expire at a given time.

@@ -551,3 +551,25 @@ func TestReturningCandidateEndsAsFollower(t *testing.T) {
 		assert.Equal(t, node.FollowerRole, roles[len(roles)-1], name)
 	}
 }
+
+func TestIdenticalRequestsDuringForcedTimeout(t *testing.T) {
+	s := lab.Scenario{Set: map[string]string{"pipelining": "on"}}
+	maps.Copy(s.Set, forcedElections.Set)
+	slides := checkScript(t, tally{}, s, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.WaitForSameState()
+		c.Cut("S1")
+		for range 3 {
+			c.Client(1).Start(rsm.Put("y", "2"))
+		}
+		c.Begin(sim.Expiry{Target: "S2"})
+		c.WaitForLeader(1)
+	})
+	for _, name := range []string{"Raft", "Paxos"} {
+		panels := panelsOf(slides, name)
+		assert.Regexp(t, `Request y←2 \|.*(RequestVote|Prepare)[^|]*\(forced timeout\)`, labelsOf(panels...), name)
+		for _, p := range panels {
+			assert.False(t, p.After.Skipped[1], "%s: every entry of S1 has a drawn request", name)
+		}
+	}
+}
