@@ -213,7 +213,12 @@ func wrapLabel(heading, text string) []Line {
 	if text == "" {
 		return lines
 	}
-	wrapped := wrap.Lines(text, max(width, len(text)/2+4))
+	limit := max(width, len(text)/2+4)
+	wrapped := wrap.Lines(text, limit)
+	// Breaking before a parenthesis keeps a number together with its unit.
+	if i := strings.Index(text, " ("); i > 0 && len(wrapped) > 1 && max(i, len(text)-i-1) <= limit {
+		wrapped = []string{text[:i], text[i+1:]}
+	}
 	lines = append(lines, Line{Plain: wrapped[0]})
 	if len(wrapped) > 1 {
 		lines = append(lines, Line{Plain: strings.Join(wrapped[1:], " ")})

@@ -573,3 +573,13 @@ func TestIdenticalRequestsDuringForcedTimeout(t *testing.T) {
 		}
 	}
 }
+
+func TestFaultLabelKeepsNumberWithUnit(t *testing.T) {
+	slides := checkScript(t, tally{}, forcedElections, func(c *lab.Script) {
+		c.Put("x", "1")
+		c.Begin(sim.SlowDisk{Target: "S2", PerSync: sim.Constant(30 * ms)})
+		c.Put("x", "2")
+		c.Wait(100 * ms)
+	})
+	assert.Contains(t, textsOf(slides[0]), "(+30 ms per sync)")
+}
