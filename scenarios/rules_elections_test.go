@@ -58,7 +58,7 @@ func TestCandidateWithAShorterLog(t *testing.T) {
 // The first candidate has a longer log, but its entries are from an older term. Raft's voter rejects
 // that candidate, whereas a Paxos proposer adopts the value with the highest ballot.
 func TestCandidateWithAnOlderLog(t *testing.T) {
-	scenario := lab.Scenario{Title: "The first candidate has a longer but older log", Set: plainElections}
+	scenario := lab.Scenario{Title: "A candidate has a longer but older log", Set: plainElections}
 	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		s.WaitForSameState()

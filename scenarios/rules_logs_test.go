@@ -84,6 +84,7 @@ func TestAcceptanceFromAnOlderBallot(t *testing.T) {
 // leader is re-elected, it must not assume that the follower still has those entries.
 func TestReelectedLeaderForgetsProgress(t *testing.T) {
 	scenario := lab.Scenario{Title: "A leader is re-elected after its entries were overwritten", Servers: 5, Set: plainLogs}
+	scenario.DiagramFrom = 3 * time.Second // just before the partition heals
 	scenario.RunScript(t, func(t *testing.T, s *lab.Script) {
 		s.Put("x", "1")
 		s.Partition("S1+S2", sim.All)
