@@ -164,6 +164,24 @@ func TestSummaryCountsWhatToWatch(t *testing.T) {
 	}
 }
 
+// A consumer that returned a dead letter would receive it again, and block the later dead letters.
+func TestPoisonScenariosDeliverEachDeadLetterOnce(t *testing.T) {
+	for _, name := range []string{"queue-poison", "queue-poison-prefetch"} {
+		s, err := lab.ByName(name)
+		require.NoError(t, err)
+		r := lab.Run(s, lab.Raft, 1)
+		require.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
+		require.NoError(t, s.Bites(r), name)
+		deliveries := 0
+		for _, o := range r.Operations {
+			if o.Key == "dead" && o.Input == (linearizability.Receive{}) {
+				deliveries++
+			}
+		}
+		assert.Equal(t, r.Messages.Dead, deliveries, name)
+	}
+}
+
 // TestQueueCountsAddUp in a sweep, whatever the order.
 func TestQueueCountsAddUp(t *testing.T) {
 	testflags.OnlySlow(t)
