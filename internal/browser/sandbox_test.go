@@ -69,6 +69,31 @@ func TestFirstScreen(t *testing.T) {
 	await(t, ctx, scene+`.cut.size === 0 && `+scene+`.servers.every(s => s.up)`)
 }
 
+// TestPartitionLeavesARunningMajority checks that the other side elects a leader, even after a crash.
+func TestPartitionLeavesARunningMajority(t *testing.T) {
+	address := player(t)
+	for _, c := range []struct {
+		name, faults string
+		isolated     int
+	}{
+		{"all running", "", 2},
+		{"after a crash", "&faults=crash,start=600ms,target=S1", 1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			ctx := visit(t, address+"/#sandbox/raft/1?v=2"+c.faults)
+			seek(t, ctx, 1500)
+			old := ask[int](t, ctx, `play.leaders(`+scene+`)[0]`)
+			invite(t, ctx, "split", "partition,start=")
+			side := ask[string](t, ctx, `/side=([S\d+]+)/.exec(decodeURIComponent(location.hash))[1]`)
+			if strings.Count(side, "S") != c.isolated || !strings.Contains(side, fmt.Sprint("S", old+1)) {
+				t.Fatalf("the partition isolates %s; want %d servers, including the leader S%d", side, c.isolated, old+1)
+			}
+			seek(t, ctx, 3000)
+			await(t, ctx, fmt.Sprintf(`play.leaders(%s).some(m => m !== %d)`, scene, old))
+		})
+	}
+}
+
 // TestBothSubjects goes from the first screen to a queue, and back to the same run.
 func TestBothSubjects(t *testing.T) {
 	const pressed = `document.querySelector('header [aria-pressed="true"]').textContent`
