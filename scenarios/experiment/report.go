@@ -17,6 +17,7 @@ import (
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/text/shell"
 	"quorumlab/internal/text/table"
+	"quorumlab/internal/text/wrap"
 	"quorumlab/plots"
 	"quorumlab/report"
 )
@@ -266,6 +267,31 @@ func WritePage(path string, results []*Result) error {
 		Title: "Quorumlab: reproducing published results", Template: pageBody,
 		Data: map[string]any{"Results": all, "Columns": columns},
 	}.Save(path)
+}
+
+// Explanation returns the Story field as plain text for a terminal, indented like the table that
+// [Result.WriteText] prints. Each paragraph ends with an empty line.
+func (e Experiment) Explanation() string {
+	const width = 80
+	var lines []string
+	for _, p := range paragraphs(e.Story) {
+		switch {
+		case p.Verbatim != "":
+			for line := range strings.SplitSeq(p.Verbatim, "\n") {
+				lines = append(lines, "      "+line)
+			}
+		case p.Items != nil:
+			for _, item := range p.Items {
+				wrapped := wrap.Indented(item, "    ", width)
+				wrapped[0] = "  - " + strings.TrimSpace(wrapped[0])
+				lines = append(lines, wrapped...)
+			}
+		default:
+			lines = append(lines, wrap.Indented(p.Text, "  ", width)...)
+		}
+		lines = append(lines, "")
+	}
+	return strings.Join(lines, "\n") + "\n"
 }
 
 // paragraph is a block of an experiment's description: plain text, a list, or preformatted text.
