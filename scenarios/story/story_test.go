@@ -158,3 +158,20 @@ func TestStoryTelling(t *testing.T) {
 	require.NoError(t, told.WriteText(&b, false))
 	assert.Contains(t, b.String(), "NOT OBSERVED: ")
 }
+
+func TestFigure8FactsAreInWords(t *testing.T) {
+	s, err := story.ByName("figure-8")
+	require.NoError(t, err)
+	told, err := story.Tell(s, 1)
+	require.NoError(t, err)
+	var b strings.Builder
+	require.NoError(t, told.WriteText(&b, false))
+	assert.Regexp(t, `(?s)S1's commit index after step \(c\): 0\n  S5 wins the next election\n.*S5 does not win`, b.String())
+	assert.NotRegexp(t, `S5 leads: |\(c\): [a-z]|later: `, b.String())
+
+	object, err := json.Marshal(told)
+	require.NoError(t, err)
+	for _, fact := range []string{`{"name":"S5 leads","value":"1"}`, `{"name":"(c): commit index of S1","value":"0"}`} {
+		assert.Contains(t, string(object), fact, "scripts depend on the JSON output")
+	}
+}
