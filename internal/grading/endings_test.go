@@ -51,7 +51,7 @@ func TestEndings(t *testing.T) {
 		points, endings  int
 	}{
 		{"lease", "q.Dead = append", 85, len(endings)},
-		{"acceptor", "a.say(from, synod.Nack{Number: m.Number", 20, commonEndings},
+		{"acceptor", "a.send(from, synod.Nack{Number: m.Number", 20, commonEndings},
 		{"commit", "holders := 0", 0, commonEndings},
 		{"orders", "outbox.Remove(", 0, commonEndings},
 		{"raft", "s.Snapshot = s.Machine.Snapshot()", 70, commonEndings},

@@ -54,7 +54,7 @@ const (
 var subjects = []subject{
 	{"raft", nil, firstLostStage},
 	{"paxos", nil, firstLostStage},
-	{"acceptor", []string{"receivePrepare", "receiveAccept", "recall"}, fmt.Sprintf(firstLostPart, "parts(New, states*percent/100)")},
+	{"acceptor", []string{"receivePrepare", "receiveAccept", "restore"}, fmt.Sprintf(firstLostPart, "parts(New, states*percent/100)")},
 	{"commit", []string{"Index"}, fmt.Sprintf(firstLostPart, "parts(Index)")},
 	{"lease", []string{"Receive", "Acknowledge", "expire"}, fmt.Sprintf(firstLostPart, "parts(exercise, stories*percent/100)")},
 }

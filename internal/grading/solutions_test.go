@@ -39,20 +39,20 @@ func edited(t *testing.T, text string, edits ...string) string {
 var fillings = map[string][]string{
 	"acceptor": {
 		"// GAP 1", `if m.Number < a.promised {
-			a.say(from, synod.Nack{Number: m.Number, Promised: a.promised})
+			a.send(from, synod.Nack{Number: m.Number, Promised: a.promised})
 			return
 		}
 		a.promised = m.Number
-		a.writeDown(a.promised, a.accepted)
-		a.promise(from, synod.Promise{Number: m.Number, Accepted: a.accepted})`,
+		a.persist(a.promised, a.accepted)
+		a.sendWhenDurable(from, synod.Promise{Number: m.Number, Accepted: a.accepted})`,
 		"// GAP 2", `if m.Proposal.Number < a.promised {
-			a.say(from, synod.Nack{Number: m.Proposal.Number, Promised: a.promised})
+			a.send(from, synod.Nack{Number: m.Proposal.Number, Promised: a.promised})
 			return
 		}
 		a.promised = m.Proposal.Number
 		a.accepted = m.Proposal
-		a.writeDown(a.promised, a.accepted)
-		a.promise(from, synod.Accepted{Proposal: m.Proposal})`,
+		a.persist(a.promised, a.accepted)
+		a.sendWhenDurable(from, synod.Accepted{Proposal: m.Proposal})`,
 		"a.promised, a.accepted = promised, accepted", "a.promised = promised\na.accepted = accepted",
 	},
 	"commit": {

@@ -27,7 +27,7 @@ type Acceptor struct {
 func New(env node.Env, _ synod.Config) node.Handler { return &Acceptor{env: env} }
 
 // receivePrepare implements phase 1b. Reply with one of the following messages, using either
-// a.promise or a.say:
+// a.sendWhenDurable or a.send:
 //
 //	synod.Promise{Number: ..., Accepted: ...}
 //	synod.Nack{Number: ..., Promised: ...}
@@ -36,7 +36,7 @@ func (a *Acceptor) receivePrepare(from node.ID, m synod.Prepare) {
 }
 
 // receiveAccept implements phase 2b. Reply with one of the following messages, using either
-// a.promise or a.say:
+// a.sendWhenDurable or a.send:
 //
 //	synod.Accepted{Proposal: ...}
 //	synod.Nack{Number: ..., Promised: ...}
@@ -44,24 +44,24 @@ func (a *Acceptor) receiveAccept(from node.ID, m synod.Accept) {
 	// GAP 2
 }
 
-// say sends a message immediately, without waiting for the disk.
-func (a *Acceptor) say(to node.ID, m node.Message) { a.env.Send(to, m) }
+// send sends a message immediately, without waiting for the disk.
+func (a *Acceptor) send(to node.ID, m node.Message) { a.env.Send(to, m) }
 
-// promise sends a message after all earlier calls to writeDown have become durable.
-func (a *Acceptor) promise(to node.ID, m node.Message) { a.log.Send(to, m) }
+// sendWhenDurable sends a message after all earlier calls to persist have become durable.
+func (a *Acceptor) sendWhenDurable(to node.ID, m node.Message) { a.log.Send(to, m) }
 
-// writeDown writes the promised number and the accepted proposal to disk. After a crash, the saved
-// values are passed to recall.
-func (a *Acceptor) writeDown(promised synod.Number, accepted synod.Proposal) {
+// persist writes the promised number and the accepted proposal to disk. After a crash, the saved
+// values are passed to restore.
+func (a *Acceptor) persist(promised synod.Number, accepted synod.Proposal) {
 	record := fmt.Sprintf("%d %d %s", promised, accepted.Number, accepted.Value)
 	if err := a.log.Append([]byte(record)); err != nil {
 		a.env.Exit(err)
 	}
 }
 
-// recall restores the acceptor's state at boot. It is called once for each writeDown record that
+// restore recovers the acceptor's state at boot. It is called once for each persisted record that
 // survived on disk, oldest first.
-func (a *Acceptor) recall(promised synod.Number, accepted synod.Proposal) {
+func (a *Acceptor) restore(promised synod.Number, accepted synod.Proposal) {
 	a.promised, a.accepted = promised, accepted
 }
 
@@ -79,7 +79,7 @@ func (a *Acceptor) Start() {
 		fields := strings.SplitN(string(record), " ", 3)
 		promised, _ := strconv.ParseUint(fields[0], 10, 64)
 		number, _ := strconv.ParseUint(fields[1], 10, 64)
-		a.recall(synod.Number(promised), synod.Proposal{Number: synod.Number(number), Value: synod.Value(fields[2])})
+		a.restore(synod.Number(promised), synod.Proposal{Number: synod.Number(number), Value: synod.Value(fields[2])})
 	}
 	a.log.Flush()
 }

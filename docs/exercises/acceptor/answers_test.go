@@ -25,10 +25,10 @@ type answer struct {
 	accept   func(a *answer, from node.ID, m synod.Accept)
 }
 
-func (a *answer) say(to node.ID, m node.Message)     { a.env.Send(to, m) }
-func (a *answer) promise(to node.ID, m node.Message) { a.log.Send(to, m) }
+func (a *answer) send(to node.ID, m node.Message)            { a.env.Send(to, m) }
+func (a *answer) sendWhenDurable(to node.ID, m node.Message) { a.log.Send(to, m) }
 
-func (a *answer) writeDown(promised synod.Number, accepted synod.Proposal) {
+func (a *answer) persist(promised synod.Number, accepted synod.Proposal) {
 	if err := a.log.Append(fmt.Appendf(nil, "%d %d %s", promised, accepted.Number, accepted.Value)); err != nil {
 		a.env.Exit(err)
 	}
@@ -76,22 +76,22 @@ func (a *answer) Synced(s node.Sync, err error) {
 
 func prepareByTheBook(a *answer, from node.ID, m synod.Prepare) {
 	if m.Number <= a.promised {
-		a.say(from, synod.Nack{Number: m.Number, Promised: a.promised})
+		a.send(from, synod.Nack{Number: m.Number, Promised: a.promised})
 		return
 	}
 	a.promised = m.Number
-	a.writeDown(a.promised, a.accepted)
-	a.promise(from, synod.Promise{Number: m.Number, Accepted: a.accepted})
+	a.persist(a.promised, a.accepted)
+	a.sendWhenDurable(from, synod.Promise{Number: m.Number, Accepted: a.accepted})
 }
 
 func acceptByTheBook(a *answer, from node.ID, m synod.Accept) {
 	if m.Proposal.Number < a.promised {
-		a.say(from, synod.Nack{Number: m.Proposal.Number, Promised: a.promised})
+		a.send(from, synod.Nack{Number: m.Proposal.Number, Promised: a.promised})
 		return
 	}
 	a.accepted = higher(a.accepted, m.Proposal)
-	a.writeDown(a.promised, a.accepted)
-	a.promise(from, synod.Accepted(m))
+	a.persist(a.promised, a.accepted)
+	a.sendWhenDurable(from, synod.Accepted(m))
 }
 
 func higher(a, b synod.Proposal) synod.Proposal {
@@ -105,7 +105,7 @@ func higher(a, b synod.Proposal) synod.Proposal {
 
 func prepareAgain(a *answer, from node.ID, m synod.Prepare) {
 	if m.Number == a.promised {
-		a.promise(from, synod.Promise{Number: m.Number, Accepted: a.accepted})
+		a.sendWhenDurable(from, synod.Promise{Number: m.Number, Accepted: a.accepted})
 		return
 	}
 	prepareByTheBook(a, from, m)
@@ -126,7 +126,7 @@ func acceptAsPromise(a *answer, from node.ID, m synod.Accept) {
 
 func acceptNothingLower(a *answer, from node.ID, m synod.Accept) {
 	if m.Proposal.Number < a.accepted.Number {
-		a.say(from, synod.Nack{Number: m.Proposal.Number, Promised: a.accepted.Number})
+		a.send(from, synod.Nack{Number: m.Proposal.Number, Promised: a.accepted.Number})
 		return
 	}
 	acceptByTheBook(a, from, m)
@@ -184,59 +184,59 @@ func TestWrongAnswers(t *testing.T) {
 	}{
 		"promises everything": {part: "two-proposers", prepare: func(a *answer, from node.ID, m synod.Prepare) {
 			a.promised = m.Number
-			a.writeDown(a.promised, a.accepted)
-			a.promise(from, synod.Promise{Number: m.Number, Accepted: a.accepted})
+			a.persist(a.promised, a.accepted)
+			a.sendWhenDurable(from, synod.Promise{Number: m.Number, Accepted: a.accepted})
 		}},
 		"keeps no promise": {part: "two-proposers", accept: func(a *answer, from node.ID, m synod.Accept) {
 			a.accepted = m.Proposal
-			a.writeDown(a.promised, a.accepted)
-			a.promise(from, synod.Accepted(m))
+			a.persist(a.promised, a.accepted)
+			a.sendWhenDurable(from, synod.Accepted(m))
 		}},
 		"does not report": {part: "two-proposers", prepare: func(a *answer, from node.ID, m synod.Prepare) {
 			if m.Number > a.promised {
 				a.promised = m.Number
-				a.writeDown(a.promised, a.accepted)
-				a.promise(from, synod.Promise{Number: m.Number})
+				a.persist(a.promised, a.accepted)
+				a.sendWhenDurable(from, synod.Promise{Number: m.Number})
 			}
 		}},
 		"reports the last instead of the highest": {part: "another-attempt", accept: func(a *answer, from node.ID, m synod.Accept) {
 			if m.Proposal.Number >= a.promised {
 				a.accepted = m.Proposal
-				a.writeDown(a.promised, a.accepted)
-				a.promise(from, synod.Accepted(m))
+				a.persist(a.promised, a.accepted)
+				a.sendWhenDurable(from, synod.Accepted(m))
 			}
 		}},
 		"writes no promise down": {part: "crash", prepare: func(a *answer, from node.ID, m synod.Prepare) {
 			if m.Number > a.promised {
 				a.promised = m.Number
-				a.promise(from, synod.Promise{Number: m.Number, Accepted: a.accepted})
+				a.sendWhenDurable(from, synod.Promise{Number: m.Number, Accepted: a.accepted})
 			}
 		}},
 		"writes no acceptance down": {part: "crash", accept: func(a *answer, from node.ID, m synod.Accept) {
 			if m.Proposal.Number >= a.promised {
 				a.accepted = higher(a.accepted, m.Proposal)
-				a.promise(from, synod.Accepted(m))
+				a.sendWhenDurable(from, synod.Accepted(m))
 			}
 		}},
 		"writes down what was before": {part: "crash", accept: func(a *answer, from node.ID, m synod.Accept) {
 			if m.Proposal.Number >= a.promised {
-				a.writeDown(a.promised, a.accepted)
+				a.persist(a.promised, a.accepted)
 				a.accepted = higher(a.accepted, m.Proposal)
-				a.promise(from, synod.Accepted(m))
+				a.sendWhenDurable(from, synod.Accepted(m))
 			}
 		}},
 		"promises too soon": {part: "slow-disk", prepare: func(a *answer, from node.ID, m synod.Prepare) {
 			if m.Number > a.promised {
 				a.promised = m.Number
-				a.writeDown(a.promised, a.accepted)
-				a.say(from, synod.Promise{Number: m.Number, Accepted: a.accepted})
+				a.persist(a.promised, a.accepted)
+				a.send(from, synod.Promise{Number: m.Number, Accepted: a.accepted})
 			}
 		}},
 		"accepts too soon": {part: "slow-disk", accept: func(a *answer, from node.ID, m synod.Accept) {
 			if m.Proposal.Number >= a.promised {
 				a.accepted = higher(a.accepted, m.Proposal)
-				a.writeDown(a.promised, a.accepted)
-				a.say(from, synod.Accepted(m))
+				a.persist(a.promised, a.accepted)
+				a.send(from, synod.Accepted(m))
 			}
 		}},
 	} {

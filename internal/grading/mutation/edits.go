@@ -56,8 +56,8 @@ func (e *editor) visit(n ast.Node) bool {
 		e.operator(n)
 	case *ast.CallExpr:
 		e.extremum(n)
-		if e.text(n.Fun) == "a.promise" {
-			e.replace(n.Fun, "a.say", "doesn't wait for the disk in "+e.brief(n))
+		if e.text(n.Fun) == "a.sendWhenDurable" {
+			e.replace(n.Fun, "a.send", "doesn't wait for the disk in "+e.brief(n))
 		}
 	case *ast.KeyValueExpr:
 		e.field(n)
@@ -121,7 +121,7 @@ func isMap(x ast.Expr) bool {
 // saves reports whether s is a call that persists state to disk.
 func (e *editor) saves(s ast.Stmt) bool {
 	_, call := s.(*ast.ExprStmt)
-	return call && (strings.HasPrefix(e.text(s), "s.Persist(") || strings.HasPrefix(e.text(s), "a.writeDown("))
+	return call && (strings.HasPrefix(e.text(s), "s.Persist(") || strings.HasPrefix(e.text(s), "a.persist("))
 }
 
 func (e *editor) cases(s *ast.SwitchStmt) {
