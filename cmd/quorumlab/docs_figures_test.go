@@ -1,0 +1,26 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// Without this attribute, regenerated figures dominate the diff of a review.
+func TestFiguresAreMarkedAsGenerated(t *testing.T) {
+	assert.Contains(t, linesOf(t, filepath.Join(root(t), ".gitattributes")), "docs/**/*.svg linguist-generated\n")
+}
+
+// The README refers readers to package plots, but its first figure is a sequence diagram.
+func TestPlotsCommentPointsToSequenceDiagrams(t *testing.T) {
+	comment, err := os.ReadFile(filepath.Join(root(t), "plots", "doc.go"))
+	require.NoError(t, err)
+	for _, path := range []string{"docs/teaching/diagrams.md", "internal/sequence"} {
+		assert.Contains(t, string(comment), path)
+		_, err := os.Stat(filepath.Join(root(t), path))
+		assert.NoError(t, err)
+	}
+}
