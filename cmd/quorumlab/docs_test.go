@@ -3,6 +3,9 @@ package main
 import (
 	"bytes"
 	"flag"
+	"image"
+	"image/draw"
+	"image/png"
 	"os"
 	"path"
 	"path/filepath"
@@ -190,7 +193,19 @@ func (s shownPicture) compare(t *testing.T, line string) {
 	}
 	kept, err := os.ReadFile(s.kept)
 	require.NoError(t, err)
+	if filepath.Ext(s.kept) == ".png" { // the compressed bytes depend on the Go release
+		content, kept = pixelsOf(t, content), pixelsOf(t, kept)
+	}
 	assert.True(t, bytes.Equal(content, kept), "%s is not what %q makes; %s", s.kept, line, howToUpdate)
+}
+
+// pixelsOf returns the dimensions and the uncompressed pixels of a PNG file.
+func pixelsOf(t *testing.T, file []byte) []byte {
+	decoded, err := png.Decode(bytes.NewReader(file))
+	require.NoError(t, err)
+	pixels := image.NewNRGBA(decoded.Bounds())
+	draw.Draw(pixels, pixels.Rect, decoded, decoded.Bounds().Min, draw.Src)
+	return append([]byte(pixels.Rect.String()), pixels.Pix...)
 }
 
 // picture matches a comment that names the file of the next picture, and the command that writes it.
