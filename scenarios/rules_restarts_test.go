@@ -52,12 +52,14 @@ func TestVoteSurvivesARestart(t *testing.T) {
 	s.WaitForSameState()
 	s.Partition("S2", "S3")
 	s.Begin(sim.Filter{Types: "ask-vote", From: "S3", Delay: sim.Constant(40 * time.Millisecond)})
+	s.Begin(sim.Filter{Types: "replicate", From: "S2", Drop: 1}) // so that S1's log is no reason to reject S3
 	s.Begin(sim.Expiry{Target: "S2+S3"})
 	s.WaitForLeader(1)
 	s.Crash("S1+S2")
 	s.Restart("S1")
 	s.WaitForMessage("ask-vote", "S1")
 	require.Equal(t, s.Status(3).Term, s.Status(1).Term)
+	require.Equal(t, s.Status(3).Last, s.Status(1).Last)
 	s.Wait(20 * time.Millisecond)
 	assert.NotEqual(t, node.LeaderRole, s.Status(3).Role, "a server must vote at most once in a term, even if it restarts")
 }
