@@ -62,6 +62,14 @@ func (s selector) figure(shown selection, checker string) (*witness.Figure, *lab
 	if slices.ContainsFunc(all, s.isInferred) {
 		f.Remarks = append(f.Remarks, "Lease expiries are inferred, and are not counted as operations.")
 	}
+	returnsPrevious := func(op Operation) bool {
+		op = s.displayed(op)
+		_, isAdd := op.Input.(Add)
+		return isAdd && op.Outcome == OutcomeOK && op.Output != nil
+	}
+	if slices.ContainsFunc(all, returnsPrevious) {
+		f.Remarks = append(f.Remarks, "Each add returns the previous value.")
+	}
 	// Strips and Porcupine's page both place the order on the time axis.
 	hasOrder := !f.Violation || s.Order != nil
 	isOnAxis := hasOrder && !s.Sequential

@@ -514,6 +514,16 @@ func TestHistorySlideOfLostMessage(t *testing.T) {
 	assert.NotContains(t, text, "expire")
 }
 
+func TestHistorySlideExplainsTheResultOfAnAdd(t *testing.T) {
+	textOf := func(output any) string {
+		s, valid := slideOf(t, lin.CheckerFast, lin.Counter(), lin.History{completed(0, 1, 2, lin.Add{Delta: 5}, output)})
+		require.True(t, valid)
+		return readHistory(t, s).allText()
+	}
+	assert.Contains(t, textOf(int64(0)), "previous value")
+	assert.NotContains(t, textOf(nil), "previous value")
+}
+
 func TestHistorySlidePostponesExpiry(t *testing.T) {
 	for _, checker := range historyCheckers {
 		scenario := lab.Scenario{Workload: lab.Messaging{}.Workload(), Protocols: []lab.Protocol{lab.Alone}, Servers: 1}
