@@ -268,11 +268,12 @@ func (o *operator) startOnFullDisk(m *machine) {
 	o.checkServer(m)
 }
 
-// The clock of S1 is wrong in every other one of these periods.
+// The clock of S1 is wrong in every other one of these periods. S1 wins only some of the elections that
+// begin them, and the Go release affects which, so there must be enough periods for it to win one.
 const (
 	firstPeriod = 15 * time.Second
 	period      = 10 * time.Second
-	periods     = 8
+	periods     = 16
 )
 
 // wrongClock adds up several faults, because one shifts a clock by a year at most.
