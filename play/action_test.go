@@ -25,20 +25,20 @@ type actArguments struct {
 	Action request       `json:"action"`
 }
 
-// TestActionsKeepThePast does everything that a user can do, in runs with and without a drawn order of
-// simultaneous events. The events before it have to stay the same.
-func TestActionsKeepThePast(t *testing.T) {
+// An action must not change any event that precedes it. The test performs every user action, in runs that
+// order simultaneous events randomly and in runs that do not.
+func TestActionsPreserveEarlierEvents(t *testing.T) {
 	testflags.OnlySlow(t)
-	checkActionsKeepThePast(t, false)
+	checkEarlierEventsUnchanged(t, false)
 }
 
-func TestActionsKeepThePastOfEveryRun(t *testing.T) {
+func TestActionsPreserveEarlierEventsInEveryRun(t *testing.T) {
 	testflags.OnlyExhaustive(t)
-	checkActionsKeepThePast(t, true)
+	checkEarlierEventsUnchanged(t, true)
 }
 
-// checkActionsKeepThePast does each action in one of some runs, or in all of them.
-func checkActionsKeepThePast(t *testing.T, inAll bool) {
+// checkEarlierEventsUnchanged performs each action in one of five runs, or in all of them if inAll is set.
+func checkEarlierEventsUnchanged(t *testing.T, inAll bool) {
 	var e Engine
 	links := []string{"steady/raft/7?v=2", "swarm/raft/3?v=2", "swarm/paxos/4?v=2", "queue-steady/raft/1?v=2", "duels/synod/2?v=2"}
 	for number, link := range links {
@@ -73,7 +73,7 @@ func (e *Engine) kept(t *testing.T, link string) *Run {
 	return cached.recordAll()
 }
 
-func TestSavedRunsAreTheSame(t *testing.T) {
+func TestSavedFilesReproduceRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
 	for _, link := range []string{"leader-crash/raft/7?v=2", "swarm/raft/3?v=2", "swarm/paxos/4?v=2"} {
@@ -151,7 +151,7 @@ func TestOnlyCutLinksBecomeWalls(t *testing.T) {
 	}
 }
 
-func TestRecoveriesNameWhatTheyRepair(t *testing.T) {
+func TestRecoveryIdentifiesRepairedFault(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
 	r := call[Recording](t, &e, "act", actArguments{"steady/raft/1?v=2", time.Second, request{Kind: "cut", Server: 1, Peer: 2}})
@@ -162,7 +162,7 @@ func TestRecoveriesNameWhatTheyRepair(t *testing.T) {
 	assert.Len(t, r.Faults[2].Links, 8)
 }
 
-// TestPlayground plays as a student would: requests, a crash of the leader, and further requests.
+// TestPlayground sends requests, crashes the leader, and sends another request, as a student would.
 func TestPlayground(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range []string{"raft", "paxos"} {
@@ -197,8 +197,9 @@ func TestPlayground(t *testing.T) {
 	}
 }
 
-// TestLinksOfTheLeader has a fault whose target is known only during the run.
-func TestLinksOfTheLeader(t *testing.T) {
+// A partition that targets the leader lists the leader's links, although its target is resolved only during
+// the run.
+func TestPartitionListsLeaderLinks(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
 	r := call[Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=2&faults=partition,start=1s,end=2s,side=leader"})

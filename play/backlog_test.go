@@ -13,7 +13,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// lessonFigure is a figure of the lesson on why queues exist: its settings, as backlog.js reads them.
+// lessonFigure contains the settings of one figure in the lesson on why queues exist, in the format that
+// backlog.js reads.
 type lessonFigure []string
 
 func figuresOf(text string) (figures []lessonFigure) {
@@ -23,7 +24,7 @@ func figuresOf(text string) (figures []lessonFigure) {
 	return figures
 }
 
-// with returns the run after some sliders were moved.
+// with returns the figure's run with the given slider values.
 func (f lessonFigure) with(t *testing.T, moved ...string) *backlog {
 	b, err := backlogOf(f.link(t, moved...))
 	require.NoError(t, err)
@@ -58,7 +59,7 @@ func (b *backlog) longestQueue() (messages int) {
 	return messages
 }
 
-// emptyAfter returns when the queue is next empty, or zero.
+// emptyAfter returns the first time after seconds at which the queue is empty, or zero if it never is.
 func (b *backlog) emptyAfter(seconds float64) float64 {
 	for i, s := range b.Samples {
 		if at := float64(i) * backlogInterval.Seconds(); at > seconds && s.Queued == 0 {
@@ -82,16 +83,16 @@ func (s backlogSample) created() int {
 	return s.Blocked + s.Queued + len(s.Busy) + s.Done + s.Dropped + s.Refused
 }
 
-// TestWhyQueuesExist checks what the lesson says about its figures. Package comparison checks its study.
-func TestWhyQueuesExist(t *testing.T) {
+// TestBacklogLessonClaims checks the lesson's claims about its figures. Package comparison checks its study.
+func TestBacklogLessonClaims(t *testing.T) {
 	text := lessons(t)["q1-why-queues"]
 	figures := figuresOf(text)
-	require.Len(t, figures, 5) // the last one is the challenge
+	require.Len(t, figures, 5) // the last figure belongs to the challenge
 	rates, burst, away, full := figures[0], figures[1], figures[2], figures[3]
 	claim := func(says string, holds bool) {
 		t.Helper()
-		assert.True(t, strings.Contains(text, says), "the lesson doesn't say: %s", says)
-		assert.True(t, holds, "the run doesn't show: %s", says)
+		assert.True(t, strings.Contains(text, says), "the lesson does not contain: %s", says)
+		assert.True(t, holds, "the run contradicts the claim: %s", says)
 	}
 	near := func(got, want, margin float64) bool { return got > want-margin && got < want+margin }
 
@@ -133,7 +134,7 @@ func TestWhyQueuesExist(t *testing.T) {
 	claim("the others wait less than 4 s", refuse.maxWait() < 4)
 }
 
-func TestChallengeOfWhyQueuesExist(t *testing.T) {
+func TestBacklogLessonChallenge(t *testing.T) {
 	testflags.OnlySlow(t)
 	_, section, _ := strings.Cut(lessons(t)["q1-why-queues"], "\n## Challenge\n")
 	require.Contains(t, section, "with a limit of 10 or 5")
@@ -147,7 +148,7 @@ func TestChallengeOfWhyQueuesExist(t *testing.T) {
 	}
 }
 
-func TestBacklogRefusesBadLinks(t *testing.T) {
+func TestBacklogRejectsInvalidLinks(t *testing.T) {
 	for link, want := range map[string]string{
 		"steady/raft/1?v=2":                          "want a queue-simple run",
 		"queue-simple/alone/1?v=2&set=duration=1h":   "at most 2m0s",

@@ -7,8 +7,8 @@ import (
 	"quorumlab/lab"
 )
 
-// BenchmarkRecord measures what follows each action of the user. Recording a run costs some times as
-// much as the run alone:
+// BenchmarkRecord measures the recording that follows each user action. Recording a run takes a few times
+// as long as executing it:
 //
 //	go test ./play -run '^$' -bench Record -benchmem
 func BenchmarkRecord(b *testing.B) {

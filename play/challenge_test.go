@@ -13,7 +13,7 @@ import (
 	"quorumlab/sim"
 )
 
-// rightAnswer is a way to solve a challenge. In its link, {40} is 40 ms after a time that varies.
+// rightAnswer is a solution to a challenge. In its link, {40} stands for 40 ms after a variable start time.
 type rightAnswer struct {
 	challenge, name string
 	link            string
@@ -38,7 +38,7 @@ const (
 	oldOnesCrash  = "stop+server=1;stop+server=2;stop+server=3;"
 )
 
-// The ranges cover at least one interval between heartbeats, or between polls of a consumer.
+// Each range of start times covers at least one heartbeat interval or consumer poll interval.
 var rightAnswers = []rightAnswer{
 	{"one-message", "hint", inRaft + "crash,start={0},target=S2;crash,start={1},target=S3;request,at={2},from=C1", 400, 460, 12},
 	{"one-message", "the request first", inRaft + "request,at=401ms,from=C1;crash,start={0},target=S4+S5", 405, 470, 7},
@@ -111,13 +111,13 @@ var relativeTime = regexp.MustCompile(`\{(\d+)\}`)
 
 func (a rightAnswer) linkAt(ms int) string {
 	return relativeTime.ReplaceAllStringFunc(a.link, func(text string) string {
-		later, _ := strconv.Atoi(text[1 : len(text)-1]) // the pattern has only digits
+		later, _ := strconv.Atoi(text[1 : len(text)-1]) // the pattern matches only digits
 		return fmt.Sprintf("%dms", ms+later)
 	})
 }
 
-// TestEveryRightAnswerCounts follows each hint at many times, and tries other ways.
-func TestEveryRightAnswerCounts(t *testing.T) {
+// TestChallengesAcceptEverySolution follows each hint at many start times, and tries alternative solutions.
+func TestChallengesAcceptEverySolution(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, a := range rightAnswers {
 		t.Run(a.challenge+"/"+a.name, func(t *testing.T) {
@@ -132,24 +132,24 @@ func TestEveryRightAnswerCounts(t *testing.T) {
 	}
 }
 
-// TestCommitBeforeTheLastCrash: the end looks like a solution, but an old member was up at the commit.
-func TestCommitBeforeTheLastCrash(t *testing.T) {
+// The final state resembles a solution, but is rejected because an old member was still up during the commit.
+func TestMembersChallengeRejectsEarlyCommit(t *testing.T) {
 	const early = duringChange + "deliver;stop+server=1;stop+server=2;timeout+server=4;deliver;stop+server=3"
 	assert.False(t, judge(t, "members", early).Solved)
-	assert.False(t, judge(t, "members", early+";heartbeat+server=4;deliver").Solved, "a follower only hears of it")
+	assert.False(t, judge(t, "members", early+";heartbeat+server=4;deliver").Solved, "a follower learning of the earlier commit must not solve the challenge")
 	assert.False(t, judge(t, "members", early+";request+server=4;deliver+from=4+to=5").Solved)
 	assert.True(t, judge(t, "members", early+";request+server=4;deliver").Solved)
 }
 
-// TestEntryOfALowerTermReplacesAnother: the new entry need not have the higher term.
-func TestEntryOfALowerTermReplacesAnother(t *testing.T) {
+// An entry is overwritten even if its replacement has a lower term.
+func TestOverwriteByLowerTermIsDetected(t *testing.T) {
 	_, ok := overwritten(runWithTerms(3, 2))
 	assert.True(t, ok)
-	_, ok = overwritten(runWithTerms(2, 0, 2)) // lost in a crash, and sent again
+	_, ok = overwritten(runWithTerms(2, 0, 2)) // lost in a crash, and retransmitted
 	assert.False(t, ok)
 }
 
-// runWithTerms returns a run in which one place of a log has entries of these terms, in turn.
+// runWithTerms returns a run in which one log index successively contains entries with the given terms.
 func runWithTerms(terms ...uint64) *Run {
 	closeUp := &lab.CloseUp{Events: make([]sim.Event, 1)}
 	for _, term := range terms {
@@ -158,8 +158,8 @@ func runWithTerms(terms ...uint64) *Run {
 	return &Run{closeUp: closeUp}
 }
 
-// TestHintOfPaxosAtTheWrongMoment follows the hint of the lesson where it doesn't work.
-func TestHintOfPaxosAtTheWrongMoment(t *testing.T) {
+// If the student follows the Paxos lesson's hint at the wrong time, the verdict explains what happened.
+func TestPaxosChallengeExplainsMistimedAttempt(t *testing.T) {
 	testflags.OnlySlow(t)
 	const hint = inPaxos + "crash,start=390ms,target=%[1]s;request,at=400ms,from=C1;crash,start=485ms,target=S1;" +
 		"recovery,at=486ms,target=%[1]s,of=power;expiry,at=%dms,target=%[1]s"

@@ -1,6 +1,6 @@
 package play
 
-// claims has what a lesson or the lectures say about each of their runs.
+// claims lists the statements that the lessons and lectures make about each of their runs.
 var claims = map[string][][]claim{
 	"01-one-message": {{
 		says("S1 sets x to 1 and sends its response.", "S1 ← C1 Request", `C1 x: write\("1"\): ok`),
@@ -185,7 +185,8 @@ var claims = map[string][][]claim{
 	}},
 }
 
-// otherEndings has what lessons say about runs that they don't show. Each continues an example with other commands.
+// otherEndings lists the lessons' claims about runs that they do not show. Each such run continues an example
+// with different commands.
 var otherEndings = []struct {
 	lesson, link, commands string
 	claim                  claim
@@ -218,7 +219,7 @@ var otherEndings = []struct {
 		says("a membership change needs a majority of the old members", "S3 is down", "!AdminReply.* ok")},
 }
 
-// longRuns has what lessons say about the runs of their pictures.
+// longRuns lists the lessons' claims about the runs that they show only as figures.
 var longRuns = []struct {
 	lesson, link string
 	claims       []claim

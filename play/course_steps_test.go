@@ -17,8 +17,8 @@ import (
 	"quorumlab/node"
 )
 
-// stepEvents has a pattern for each numbered step of a lesson, in the order of the page. A line of the
-// timeline has to match it after the step before, and no later than the step itself.
+// stepEvents contains a pattern for each numbered step of a lesson, in page order. A timeline line must
+// match the pattern after the previous step's position, and no later than this step's position.
 var stepEvents = map[string][]string{
 	"01-one-message": {
 		"C1 → S1 Request", "S1 → C1 Reply", "C1 ← S1 Reply",
@@ -153,7 +153,7 @@ var stepEvents = map[string][]string{
 
 var runOrStep = regexp.MustCompile(`(?m)^go run \./cmd/quorumlab play '([^']+)'$|^\d\. .* <!-- at: (\S+) -->$`)
 
-// stepPosition reads the position of a step: a time, or a moment of step mode.
+// stepPosition parses a lesson step's position, which is a time or, in step mode, a step number.
 func stepPosition(t *testing.T, text string) time.Duration {
 	moment, err := strconv.Atoi(text)
 	if err == nil {
@@ -164,14 +164,14 @@ func stepPosition(t *testing.T, text string) time.Duration {
 	return at
 }
 
-func TestStepsOfLessonsLeadToTheirMoments(t *testing.T) {
+func TestLessonStepsMatchTimeline(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name, text := range lessons(t) {
 		t.Run(name, func(t *testing.T) {
 			patterns := stepEvents[name]
 			require.Len(t, patterns, strings.Count(text, "<!-- at:"), "each step needs a pattern")
 			var link string
-			var rest []timedLine // of the run, after the last step
+			var rest []timedLine // the timeline after the previous step
 			for _, m := range runOrStep.FindAllStringSubmatch(text, -1) {
 				if m[1] != "" {
 					link, rest = m[1], nil

@@ -25,7 +25,7 @@ import (
 
 var shownLink = regexp.MustCompile(`(?m)^go run \./cmd/quorumlab play '([^']+)'$`)
 
-// linksOf returns the links that a text shows.
+// linksOf returns the player links in text.
 func linksOf(text string) (links []string) {
 	for _, m := range shownLink.FindAllStringSubmatch(text, -1) {
 		links = append(links, m[1])
@@ -33,7 +33,7 @@ func linksOf(text string) (links []string) {
 	return links
 }
 
-// lessons returns the text of each lesson, by the name of its file.
+// lessons returns the text of each lesson, by file name.
 func lessons(t *testing.T) map[string]string {
 	names, err := fs.Glob(quorumlab.Docs, "docs/course/[0-9q]*.md")
 	require.NoError(t, err)
@@ -51,11 +51,10 @@ var stepKinds = map[picture.Kind]string{
 	picture.Acknowledged: "acknowledged", picture.Lost: "lost", picture.Expired: "expired", picture.Dropped: "dropped",
 }
 
-// timeline returns what happens from the position of a link on, a line for each thing. It begins with the
-// state at that position.
+// timeline returns the state at a link's position, followed by one line for each later event.
 func timeline(t *testing.T, link string) []string { return textsOf(timedLines(t, link)) }
 
-// timedLine is a line of a timeline. In step mode, its time is the number of its moment.
+// timedLine is a line of a timeline. In step mode, its time is the step number.
 type timedLine struct {
 	at   time.Duration
 	text string
@@ -128,8 +127,8 @@ func timedLines(t *testing.T, link string) (lines []timedLine) {
 	return lines
 }
 
-// pictureText describes the picture of step mode: the chosen values, or else the logs. In a log, a bar
-// follows what is known to be committed, - is a gap, and # is an entry in the snapshot.
+// pictureText describes the step-mode view as text: the chosen values if there are any, and otherwise the logs.
+// In a log, a bar follows the entries known to be committed, - is a hole, and # is an entry in the snapshot.
 func pictureText(v trace.View) string {
 	var parts []string
 	for _, c := range v.Chosen {
@@ -157,12 +156,13 @@ func logText(s trace.Server) string {
 	return strings.Join(slices.Insert(entries, int(s.Committed), "|"), " ")
 }
 
-// showing returns the pattern for a picture. In the pattern of a step, it is the picture at the step's end.
+// showing returns a pattern that matches the given view. Appended to a step's pattern, it matches the view at
+// the end of that step.
 func showing(text string) string { return `\s*picture: ` + regexp.QuoteMeta(text) + "$" }
 
-// claim is something that a page says about a run, and the lines of its timeline that make it true.
-// They are regular expressions, in their order. One that begins with ! must not match between its
-// neighbours, or until the end.
+// claim pairs a page's statement about a run with the timeline lines that support it. The lines are regular
+// expressions that must match in order. A pattern that begins with ! must not match between its neighbours,
+// or before the end of the run if it is last.
 type claim struct {
 	says  string
 	lines []string
@@ -197,7 +197,7 @@ func checkClaims(t *testing.T, text, link string, claims []claim) {
 	require.NotEmpty(t, claims, link)
 	lines := timeline(t, link)
 	for _, c := range claims {
-		assert.True(t, strings.Contains(text, c.says), "the page no longer says: %s", c.says)
+		assert.True(t, strings.Contains(text, c.says), "the page no longer contains: %s", c.says)
 		assert.NoError(t, c.holds(lines), "%s\n%s", c.says, link)
 	}
 }
@@ -210,8 +210,8 @@ func TestClaimsCanFail(t *testing.T) {
 	}
 }
 
-// TestLessonsAndLectures checks what the pages say about each run that they show.
-func TestLessonsAndLectures(t *testing.T) {
+// TestLessonAndLectureClaims checks the pages' claims about each run that they show.
+func TestLessonAndLectureClaims(t *testing.T) {
 	testflags.OnlySlow(t)
 	pages := lessons(t)
 	lectures, err := quorumlab.Docs.ReadFile("docs/teaching/teaching.md")
@@ -229,8 +229,8 @@ func TestLessonsAndLectures(t *testing.T) {
 	}
 }
 
-// TestLongRunsOfLessons checks the runs of which lessons have only a picture.
-func TestLongRunsOfLessons(t *testing.T) {
+// TestLongRunClaims checks the claims about runs that the lessons show only as figures.
+func TestLongRunClaims(t *testing.T) {
 	testflags.OnlySlow(t)
 	pages := lessons(t)
 	for _, long := range longRuns {
@@ -240,8 +240,8 @@ func TestLongRunsOfLessons(t *testing.T) {
 	}
 }
 
-// TestPlotOfTheLessonOnPaxos compares the lesson with the figure. The tests of the gallery keep that current.
-func TestPlotOfTheLessonOnPaxos(t *testing.T) {
+// The Paxos lesson's numbers must match its figure, which the gallery's tests keep up to date.
+func TestPaxosLessonMatchesFigure(t *testing.T) {
 	figure, err := quorumlab.Docs.ReadFile("docs/gallery/election-breakdown.svg")
 	require.NoError(t, err)
 	labels := strings.Join(strings.Fields(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(string(figure), " ")), " ")
@@ -255,20 +255,20 @@ func TestPlotOfTheLessonOnPaxos(t *testing.T) {
 		"one candidate at a time. The difference between the protocols disappears": "With one candidate at a time, the protocols are equivalent",
 		"a split vote occurs in only 131 of 500 runs":                              `split votes \(seen in 131 of 500 runs`,
 	} {
-		assert.True(t, strings.Contains(lesson, said), "the lesson no longer says: %s", said)
+		assert.True(t, strings.Contains(lesson, said), "the lesson no longer contains: %s", said)
 		assert.Regexp(t, drawn, labels)
 	}
 	gallery, err := quorumlab.Docs.ReadFile("docs/gallery/README.md")
 	require.NoError(t, err)
 	share := regexp.MustCompile(`in \d+ of \d+ runs`).FindString(labels)
-	assert.True(t, strings.Contains(string(gallery), "split vote occurs "+share), "the gallery should say: %s", share)
+	assert.True(t, strings.Contains(string(gallery), "split vote occurs "+share), "the gallery must state: %s", share)
 	inGuide, err := quorumlab.Docs.ReadFile("docs/outage.svg")
 	require.NoError(t, err)
-	assert.True(t, strings.Contains(string(inGuide), share), "the guide should have the same study")
+	assert.True(t, strings.Contains(string(inGuide), share), "the guide must quote the same study")
 }
 
-// TestOtherEndings checks what lessons say would happen if an example went on in another way.
-func TestOtherEndings(t *testing.T) {
+// TestAlternativeEndingClaims checks the lessons' claims about how an example could continue differently.
+func TestAlternativeEndingClaims(t *testing.T) {
 	pages := lessons(t)
 	for _, e := range otherEndings {
 		var engine Engine
@@ -300,7 +300,7 @@ func judge(t *testing.T, name, link string) verdict {
 	return v
 }
 
-func saysWhatIsMissing(t *testing.T, name, link string) {
+func assertUnsolvedWithReason(t *testing.T, name, link string) {
 	v := judge(t, name, link)
 	t.Log(v.Text)
 	assert.False(t, v.Solved, link)
@@ -309,41 +309,41 @@ func saysWhatIsMissing(t *testing.T, name, link string) {
 
 var position = regexp.MustCompile(`at=[^&,]+&`)
 
-// TestChallenges: the solution solves a challenge, once the student has seen it happen. Its start, the
-// near misses, and the runs of the lesson don't.
+// Each challenge accepts its solution once playback has reached the decisive event. It rejects its initial
+// state, the near misses, and the lesson's other runs.
 func TestChallenges(t *testing.T) {
 	testflags.OnlySlow(t)
 	all := lessons(t)
-	delete(all, "q5-real-code") // the student checks it in a terminal
+	delete(all, "q5-real-code") // the student checks this challenge in a terminal
 	assert.Len(t, challenges, len(all))
-	delete(all, "q1-why-queues") // see TestChallengeOfWhyQueuesExist
+	delete(all, "q1-why-queues") // see TestBacklogLessonChallenge
 	for file, text := range all {
 		t.Run(file, func(t *testing.T) {
 			_, name, _ := strings.Cut(file, "-")
 			before, section, _ := strings.Cut(text, "\n## Challenge\n")
 			links := linksOf(section)
-			require.Len(t, links, 2, "a start and a solution")
+			require.Len(t, links, 2, "a challenge needs a start link and a solution link")
 			start, solution := links[0], links[1]
-			saysWhatIsMissing(t, name, start)
+			assertUnsolvedWithReason(t, name, start)
 			assert.Equal(t, verdict{true, "Solved. " + challenges[name].solved}, judge(t, name, solution))
 			if early := position.ReplaceAllString(solution, "at=1ms&"); early != solution {
 				assert.Contains(t, judge(t, name, early).Text, "keep playing")
 			}
 			for _, link := range linksOf(before) {
 				if name == "a-queue" && strings.Contains(link, "pause,") {
-					continue // it counts, but the challenge has no button for it
+					continue // a pause solves the challenge, but the challenge has no button for it
 				}
 				assert.False(t, judge(t, name, position.ReplaceAllString(link, "at=19s&")).Solved, link)
 			}
 			for _, link := range nearMisses[name] {
-				saysWhatIsMissing(t, name, link)
+				assertUnsolvedWithReason(t, name, link)
 			}
 		})
 	}
 }
 
-// TestStaleReadIsTold checks the words from which the page makes the sentences of two lessons.
-func TestStaleReadIsTold(t *testing.T) {
+// Two lessons build their step descriptions from the plain-language text of a stale read's events.
+func TestStaleReadHasPlainDescriptions(t *testing.T) {
 	for lesson, want := range map[string]string{"03-what-is-correct": `the value "1"`, "q3-a-replicated-queue": `the response "no value"`} {
 		links := linksOf(lessons(t)[lesson])
 		l, err := ParseLink(links[slices.IndexFunc(links, func(link string) bool { return strings.Contains(link, "/backup/") })])
@@ -352,7 +352,7 @@ func TestStaleReadIsTold(t *testing.T) {
 		require.NoError(t, err)
 		last := ""
 		for _, e := range r.Detail(1, chunk).Events {
-			assert.False(t, strings.HasPrefix(e.Name, "timer") || e.Kind == "sent" && e.Plain == "", "no plain words for %v", e)
+			assert.False(t, strings.HasPrefix(e.Name, "timer") || e.Kind == "sent" && e.Plain == "", "event %v has no plain-language description", e)
 			if e.Kind == "delivered" && e.Name == "Reply" {
 				last = e.Plain
 			}
@@ -361,7 +361,7 @@ func TestStaleReadIsTold(t *testing.T) {
 	}
 }
 
-// nearMisses are attempts that must not count.
+// nearMisses lists the attempts that each challenge must reject.
 var nearMisses = map[string][]string{
 	"one-message": {
 		"sandbox/raft/1?v=2&at=9s&faults=crash,start=390ms,target=S5;request,at=400ms,from=C1",
@@ -372,7 +372,7 @@ var nearMisses = map[string][]string{
 	"a-leader":        {"sandbox/raft/1?v=2&at=9s&faults=partition,start=400ms,side=S5"},
 	"raft":            {"sandbox/raft/1?v=2&at=9s&faults=request,at=400ms,from=C1;crash,start=600ms,end=1s,target=all"},
 	"paxos": {
-		// With the options of an old link, the last heartbeat makes S5 give up, and S4 is elected.
+		// With an old link's options, the last heartbeat makes S5 abandon its candidacy, and S4 is elected.
 		"sandbox/paxos/1?at=9s&faults=crash,start=391ms,end=465ms,target=S5;request,at=392ms,from=C1;crash,start=460ms,target=S1;expiry,at=466ms,target=S5",
 		"sandbox/paxos/1?v=2&at=9s&faults=request,at=400ms,from=C1;crash,start=700ms,target=S1",
 		"sandbox/paxos/1?v=2&at=9s&faults=crash,start=391ms,end=500ms,target=S5;request,at=392ms,from=C1;crash,start=900ms,target=S1;expiry,at=920ms,target=S5",
@@ -380,7 +380,7 @@ var nearMisses = map[string][]string{
 		"sandbox/paxos/1?v=2&at=9s&faults=partition,start=391ms,side=S1+S2;request,at=392ms,from=C1,to=S1",
 	},
 	"snapshots": {
-		withSnapshots + "request+server=1;request+server=1;request+server=1;deliver", // S1 takes its own
+		withSnapshots + "request+server=1;request+server=1;request+server=1;deliver", // S1 takes a snapshot itself
 		withSnapshots + "stop+server=3;request+server=1;request+server=1;request+server=1;deliver;start+server=3;heartbeat+server=1;deliver",
 		withSnapshots + "stop+server=1;timeout+server=2;deliver;start+server=1;heartbeat+server=2;deliver",
 	},

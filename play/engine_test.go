@@ -23,7 +23,7 @@ func call[R any](t *testing.T, e *Engine, name string, arguments any) (result R)
 	return result
 }
 
-func TestRunOfALinkIsTheRunOfItsScenario(t *testing.T) {
+func TestLinkReproducesScenarioRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
 	r := call[Recording](t, &e, "run", map[string]string{"link": "leader-crash/raft/7?v=2&at=election:2"})
@@ -38,7 +38,7 @@ func TestRunOfALinkIsTheRunOfItsScenario(t *testing.T) {
 	assert.Equal(t, "leader", d.States[0].View.Role)
 }
 
-// TestNoListIsNull keeps scripts free of checks for null.
+// The engine returns empty lists rather than null, so that the page's scripts need no null checks.
 func TestNoListIsNull(t *testing.T) {
 	var e Engine
 	for _, name := range []string{"run", "detail", "catalogue"} {
@@ -49,8 +49,8 @@ func TestNoListIsNull(t *testing.T) {
 	}
 }
 
-// TestNotes: the page names the protocol, so the texts of its marks don't.
-func TestNotes(t *testing.T) {
+// A note's text omits the protocol's name, because the page already shows it.
+func TestNotesOmitProtocolName(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("minority-partition")
 	require.NoError(t, err)

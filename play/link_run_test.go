@@ -14,7 +14,7 @@ import (
 
 var linkToRun = flag.String("link", "leader-crash/raft/7", "`link` of the player to run in TestLink")
 
-// TestLink runs a link of the
+// TestLink runs the player link that the -link flag specifies, and fails if the run has a violation.
 func TestLink(t *testing.T) {
 	l, err := ParseLink(*linkToRun)
 	require.NoError(t, err)
@@ -27,8 +27,8 @@ func TestLink(t *testing.T) {
 	}
 }
 
-// TestResultsKnowTheirLink runs the links of runs again, and checks that no other run has one.
-func TestResultsKnowTheirLink(t *testing.T) {
+// A run that was started from a link reports the same link, and a run that no link can express reports none.
+func TestResultLinkRoundTrip(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, link := range []string{"steady/raft/1", "swarm/paxos/4", "steady/raft/1?faults=crash,start=1s,end=2s,target=S1", "swarm/raft/3?faults=pause,start=1s,target=S2", "duels/synod/1"} {
 		l, err := ParseLink(link)
@@ -38,9 +38,9 @@ func TestResultsKnowTheirLink(t *testing.T) {
 		r := lab.Run(s, p, l.Seed)
 		assert.Equal(t, link, r.Link())
 
-		assert.Empty(t, lab.Run(s.OutsideOnly(), p, l.Seed).Link(), "other checks")
+		assert.Empty(t, lab.Run(s.OutsideOnly(), p, l.Seed).Link(), "a run with different checks must have no link")
 	}
 	s, err := lab.ByName("leader-crash")
 	require.NoError(t, err)
-	assert.Empty(t, lab.Run(s.WithFaults(sim.Schedule{sim.Heal{Instant: sim.At(1), Target: sim.All}}), lab.Raft, 1).Link(), "other faults")
+	assert.Empty(t, lab.Run(s.WithFaults(sim.Schedule{sim.Heal{Instant: sim.At(1), Target: sim.All}}), lab.Raft, 1).Link(), "a run with replaced faults must have no link")
 }

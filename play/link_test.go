@@ -10,7 +10,7 @@ import (
 	"quorumlab/lab"
 )
 
-func TestLinkReadsWhatItWrites(t *testing.T) {
+func TestLinkRoundTrip(t *testing.T) {
 	for _, text := range []string{
 		"leader-crash/raft/7",
 		"leader-crash/raft/7?v=2&at=vote&set=servers=3",
@@ -27,8 +27,8 @@ func TestLinkReadsWhatItWrites(t *testing.T) {
 	}
 }
 
-// TestLinkReadsCommas reads a distribution as a user types it, and as browsers and chats change it.
-func TestLinkReadsCommas(t *testing.T) {
+// A distribution in a link is accepted both as the user typed it and as browsers and chat programs rewrite it.
+func TestParseLinkWithCommas(t *testing.T) {
 	const want = "leader-crash/raft/7?faults=slow-disk,start=1s,target=S1,perSync=lognormal(2ms,0.5),factor=2"
 	for _, text := range []string{want, strings.Replace(want, "2ms,0.5", "2ms%2C0.5", 1), strings.Replace(want, "(2ms,0.5)", "%282ms%2C0.5%29", 1)} {
 		l, err := ParseLink(text)
@@ -86,7 +86,7 @@ func TestLinkReplacesAndAddsFaults(t *testing.T) {
 	assert.Equal(t, text, r.Link())
 }
 
-func TestLinksKeepTheirRoles(t *testing.T) {
+func TestLinkVersionPreservesFaultTargets(t *testing.T) {
 	const faults = "faults=crash,start=1s,end=3s,target=S2+S3;crash,start=2s,end=3s,target=one"
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)
@@ -114,7 +114,7 @@ func TestLinksKeepTheirRoles(t *testing.T) {
 	assert.Positive(t, corrected)
 }
 
-func TestLinksKeepTheOrderOfTheirClients(t *testing.T) {
+func TestLinksPreserveClientOrder(t *testing.T) {
 	open := func(text string) *lab.Result {
 		l, err := ParseLink(text)
 		require.NoError(t, err)
@@ -138,7 +138,7 @@ func TestLinksKeepTheOrderOfTheirClients(t *testing.T) {
 	}
 }
 
-func TestLinksKeepTheirEnding(t *testing.T) {
+func TestLinkVersionPreservesFinalFault(t *testing.T) {
 	s, err := lab.SwarmScenario(map[string]string{"theme": "short"})
 	require.NoError(t, err)
 	open := func(text string) *lab.Result {

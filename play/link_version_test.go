@@ -13,14 +13,14 @@ import (
 	"quorumlab/lab"
 )
 
-func TestNewLinkOpensTheRunOfLab(t *testing.T) {
+func TestNewLinkMatchesLabRun(t *testing.T) {
 	link := NewLink("sandbox", "paxos", 3).String()
 	r := lab.Run(lab.Sandbox(), lab.Paxos, 3)
 	assert.Equal(t, r.Link(), link)
 	assert.Equal(t, r.Fingerprint, runOfLink(t, link).Fingerprint)
 }
 
-func TestActionsKeepTheVersion(t *testing.T) {
+func TestActionsPreserveLinkVersion(t *testing.T) {
 	for link, version := range map[string]int{"sandbox/raft/1": 0, "sandbox/raft/1?v=2": 2} {
 		var e Engine
 		added := call[Recording](t, &e, "act", actArguments{link, time.Second, request{Kind: "crash", Server: 1}})
@@ -33,7 +33,7 @@ func TestActionsKeepTheVersion(t *testing.T) {
 	}
 }
 
-func TestPreparedRunServesOnlyItsVersion(t *testing.T) {
+func TestPreparedRunRequiresSameLinkVersion(t *testing.T) {
 	const faults = "faults=crash,start=1s,target=S1"
 	var e Engine
 	for call[Progress](t, &e, "work", map[string]any{"link": "sandbox/paxos/1", "at": time.Second / 2}).More {
@@ -44,7 +44,7 @@ func TestPreparedRunServesOnlyItsVersion(t *testing.T) {
 	}
 }
 
-func TestCommandOfASavedSchedule(t *testing.T) {
+func TestSavedScheduleCommand(t *testing.T) {
 	for link, want := range map[string]string{
 		"sandbox/raft/1?v=2":               "run sandbox --protocol raft --seed 1 --schedule sandbox-raft-1-schedule.json",
 		"sandbox/raft/1?v=2&set=servers=3": "run 'sandbox/raft/1?v=2&set=servers=3'",
@@ -55,9 +55,9 @@ func TestCommandOfASavedSchedule(t *testing.T) {
 	}
 }
 
-func TestShownLinksHaveTheVersion(t *testing.T) {
+func TestDocumentedLinksIncludeVersion(t *testing.T) {
 	texts := lessons(t)
-	stories, err := filepath.Glob("../scenarios/story/*.go") // that package imports this one
+	stories, err := filepath.Glob("../scenarios/story/*.go") // read as text to avoid an import cycle
 	require.NoError(t, err)
 	pages := []string{"../docs/teaching/play.md", "../docs/teaching/teaching.md", "../docs/course/backlog.js", "page/study.html", "internal/course/page.html"}
 	for _, name := range append(pages, stories...) {

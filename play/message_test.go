@@ -9,7 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// sentLast returns the last event of a run's first details in which a message of a type is sent, other than a heartbeat.
+// sentLast returns the last event in a run's first chunk that sends a message of the named type, excluding
+// heartbeats.
 func sentLast(t *testing.T, link, name string) (last Event) {
 	for _, e := range recordLink(t, link).Detail(1, chunk).Events {
 		if e.Kind == "sent" && e.Name == name && !e.Beat {
@@ -39,7 +40,7 @@ func TestMessagesShowLabelsAndFields(t *testing.T) {
 	}
 }
 
-func TestMessagesOfStepModeShowLabelsAndFields(t *testing.T) {
+func TestStepModeMessagesShowLabelsAndFields(t *testing.T) {
 	steps, err := (&Engine{}).stepsOf("step/chosen-value-stands/11")
 	require.NoError(t, err)
 	fields := make(map[string]string)
@@ -50,8 +51,8 @@ func TestMessagesOfStepModeShowLabelsAndFields(t *testing.T) {
 	assert.Equal(t, "Proposal: 1.1=A\n", fields["Accept 1.1=A"])
 }
 
-// TestMQTTRepeatsOnlyOnANewConnection: MQTT 5.0 §4.4.
-func TestMQTTRepeatsOnlyOnANewConnection(t *testing.T) {
+// MQTT 5.0 §4.4 allows a message to be retransmitted only after a reconnection.
+func TestMQTTRetransmitsOnlyAfterReconnect(t *testing.T) {
 	for _, c := range []struct{ client, lost, qos, repeated string }{
 		{"C1", "PUBLISH", "1", "PUBLISH (DUP)"}, {"C1", "PUBACK", "1", "PUBLISH (DUP)"}, {"C2", "PUBREC", "2", "PUBLISH (DUP)"},
 		{"C1", "PUBREL", "2", "PUBREL"}, {"C2", "PUBCOMP", "2", "PUBREL"},
@@ -67,11 +68,11 @@ func TestMQTTRepeatsOnlyOnANewConnection(t *testing.T) {
 	}
 }
 
-func TestMenuHasBothSubjects(t *testing.T) {
+func TestMenuGroupsScenariosBySubject(t *testing.T) {
 	subjects, titles := make(map[string]string), make(map[string]bool)
 	for _, s := range catalogue().Scenarios {
 		subjects[s.Name] = s.Subject
-		assert.False(t, titles[s.Title], "the menu has this title twice: %s", s.Title)
+		assert.False(t, titles[s.Title], "duplicate title in the menu: %s", s.Title)
 		titles[s.Title] = true
 	}
 	for _, name := range []string{"sandbox", "sandbox-single", "swarm", "duels", "stale-lease"} {

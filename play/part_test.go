@@ -10,8 +10,7 @@ import (
 	"quorumlab/lab"
 )
 
-// TestPart compares a part of a run with the recording of the whole run.
-func TestPart(t *testing.T) {
+func TestPartMatchesFullRecording(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("leader-crash")
 	require.NoError(t, err)
@@ -23,14 +22,14 @@ func TestPart(t *testing.T) {
 		const first, last = 11_200, 13_200
 		part := Part(r, times, first, last, times[12_000])
 		details := part.Details()
-		require.Len(t, details, 3, "in chunks")
+		require.Len(t, details, 3, "the excerpt must be split into chunks")
 		assert.Equal(t, uint64(first), details[0].First)
 		assert.Equal(t, uint64(last), details[2].Last)
 		for _, d := range details {
 			want := closeUp.Detail(d.First, d.Last)
 			assert.Equal(t, want.Events, d.Events)
 			assert.Equal(t, want.Base, d.Base)
-			// The last handler call may end after the part.
+			// The last handler call may finish after the excerpt ends.
 			assert.InDelta(t, len(want.States), len(d.States), 1)
 			assert.Equal(t, want.States[:len(d.States)], d.States)
 			assert.Equal(t, want.SentAt, d.SentAt)
@@ -39,14 +38,14 @@ func TestPart(t *testing.T) {
 		var marks []Mark
 		for _, m := range closeUp.Marks {
 			if m.Event >= first && m.Event <= last {
-				m.Name = "" // a part doesn't know how many there were before
+				m.Name = "" // an excerpt cannot number its marks, because it omits the earlier ones
 				marks = append(marks, m)
 			}
 		}
-		require.NotEmpty(t, marks, "the part should have an election")
+		require.NotEmpty(t, marks, "the excerpt must contain an election")
 		assert.Equal(t, marks, part.Marks)
 
 		outside := Part(r, times, uint64(len(times)+1), uint64(len(times)), r.Length)
-		assert.Len(t, outside.Details()[0].Events, 1, "there is always an event to show")
+		assert.Len(t, outside.Details()[0].Events, 1, "an excerpt must contain at least one event")
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"quorumlab/sim"
 )
 
-// pathOfLink asks an engine for the path of a link.
+// pathOfLink requests a link's critical path from the engine.
 func pathOfLink(t *testing.T, engine *Engine, link string) *Path {
 	t.Helper()
 	input, err := json.Marshal(map[string]string{"link": link})
@@ -25,7 +25,7 @@ func pathOfLink(t *testing.T, engine *Engine, link string) *Path {
 	return answer.(*Path)
 }
 
-func TestPointLinksToItsMoment(t *testing.T) {
+func TestStudyPointLinksToCriticalPath(t *testing.T) {
 	var engine Engine
 	s, err := engine.study(study.Request{
 		Scenario: "steady", Vary: []string{"faults=crash,start=600ms,target=leader"}, Set: []string{"duration=1500ms", "clients=2"},
@@ -60,7 +60,7 @@ func TestPointLinksToItsMoment(t *testing.T) {
 	assert.NotContains(t, text, "path=")
 }
 
-func TestPathFollowsTheMessagesOfItsRun(t *testing.T) {
+func TestCriticalPathFollowsRecordedMessages(t *testing.T) {
 	link, err := ParseLink("steady/raft/3?v=2&set=duration=1s")
 	require.NoError(t, err)
 	run, err := link.Record()
@@ -75,7 +75,7 @@ func TestPathFollowsTheMessagesOfItsRun(t *testing.T) {
 	assert.Equal(t, path.End-path.Start, total)
 
 	flights := slices.DeleteFunc(slices.Clone(path.Steps), func(s PathStep) bool { return s.From == s.To })
-	require.GreaterOrEqual(t, len(flights), 4, "request, replication, confirmation and answer")
+	require.GreaterOrEqual(t, len(flights), 4, "expected a request, replication, an acknowledgement and a response")
 	for _, step := range flights {
 		i := slices.IndexFunc(run.closeUp.Events, func(e sim.Event) bool { return e.Kind == sim.Delivered && e.MessageID == step.Message })
 		arrival := run.closeUp.Events[i]
@@ -85,7 +85,7 @@ func TestPathFollowsTheMessagesOfItsRun(t *testing.T) {
 	}
 }
 
-func TestPathInAChangedRun(t *testing.T) {
+func TestCriticalPathInModifiedRun(t *testing.T) {
 	const link = "steady/raft/1?v=2&set=duration=1s;clients=1&path="
 	var engine Engine
 	slowest := pathOfLink(t, &engine, link+SlowestPath)
@@ -98,7 +98,7 @@ func TestPathInAChangedRun(t *testing.T) {
 	assert.Nil(t, pathOfLink(t, &engine, crashAt(slowest.Start)))
 }
 
-func TestLinkWithAPath(t *testing.T) {
+func TestLinkWithCriticalPath(t *testing.T) {
 	const text = "steady/raft/1?v=2&at=1s&set=servers=3&path=outage:12"
 	link, err := ParseLink(text)
 	require.NoError(t, err)

@@ -26,7 +26,7 @@ func recordLink(t *testing.T, text string) *Run {
 	return run
 }
 
-// reached lists where the steps of a kind about a message end.
+// reached returns the destination of each step of the given kind that involves the message.
 func reached(run *Run, kind picture.Kind, message string) (boxes []string) {
 	for _, s := range run.Steps() {
 		if s.Kind == kind && s.Message == message {
@@ -55,7 +55,7 @@ func TestPlaygroundChallenges(t *testing.T) {
 			want{picture.Processed: {"C2", "C2"}, picture.Expired: {"queue orders"}}},
 		{"a paused consumer is too late", "queue-playground/paxos/1?v=2&faults=" + order + ";pause,start=2.5s,end=9s,target=C2;action,at=3s,target=C3,do=consume+orders",
 			want{picture.Processed: {"C3", "C2"}, picture.Acknowledged: {"queue orders"}, picture.Dropped: {"queue orders"}}},
-		{"a lease ends without any consumer", queue + order + ";crash,start=2.5s,target=C2",
+		{"a lease expires without any consumer", queue + order + ";crash,start=2.5s,target=C2",
 			want{picture.Processed: nil, picture.Expired: {"queue orders"}}},
 		{"a message goes into two queues", queue + "action,at=1s,target=C1,do=bind+topic+alerts+order.%23;" + order,
 			want{picture.Stored: {"queue alerts", "queue orders"}}},
@@ -77,9 +77,9 @@ func TestPlaygroundChallenges(t *testing.T) {
 
 		{"a QoS 0 message is lost", mqtt + "action,at=1s,target=C1,do=lose+PUBLISH;action,at=2s,target=C1,do=publish+0",
 			want{picture.Lost: {"S1"}, picture.Processed: nil}},
-		{"a QoS 1 message comes twice", mqtt + "action,at=1s,target=C2,do=lose+PUBACK;action,at=2s,target=C1,do=publish+1",
+		{"a QoS 1 message is delivered twice", mqtt + "action,at=1s,target=C2,do=lose+PUBACK;action,at=2s,target=C1,do=publish+1",
 			want{picture.Processed: {"C2", "C2"}}},
-		{"a QoS 2 message comes once", mqtt + "action,at=1s,target=C2,do=lose+PUBREC;action,at=2s,target=C1,do=publish+2;crash,start=2.1s,end=5s,target=S1",
+		{"a QoS 2 message is delivered once", mqtt + "action,at=1s,target=C2,do=lose+PUBREC;action,at=2s,target=C1,do=publish+2;crash,start=2.1s,end=5s,target=S1",
 			want{picture.Processed: {"C2"}, picture.Acknowledged: {"C1", "S1"}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -100,7 +100,7 @@ func TestPlaygroundChallenges(t *testing.T) {
 	}
 }
 
-func TestActionsThatNoClientCanDo(t *testing.T) {
+func TestUnsupportedActionsAreRejected(t *testing.T) {
 	for fault, problem := range map[string]string{
 		"target=C1,do=jump":                 "want an action such as publish+topic+order.new or bind+",
 		"target=C1,do=publish+topic":        `C1 does not support "publish+topic"`,
@@ -119,7 +119,7 @@ func TestActionsThatNoClientCanDo(t *testing.T) {
 	assert.ErrorContains(t, err, "runs only on insync")
 }
 
-// partsAt returns what the picture shows in a step.
+// partsAt returns the elements that the queue view shows at a step.
 func partsAt(b *picture.Board, step int) (parts []picture.Part) {
 	for _, p := range b.Parts {
 		if p.From <= step && (p.To == 0 || p.To > step) {
@@ -129,8 +129,8 @@ func partsAt(b *picture.Board, step int) (parts []picture.Part) {
 	return parts
 }
 
-// TestPlaygroundsKeepTheirPromises does random actions of those that the picture offers.
-func TestPlaygroundsKeepTheirPromises(t *testing.T) {
+// The playgrounds pass their checks under random sequences of the actions that the view offers.
+func TestPlaygroundsPassUnderRandomActions(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, path := range []string{"queue-playground/raft", "queue-playground/paxos", "log-playground/insync", "mqtt-playground/mqtt"} {
 		for seed := range uint64(3) {
@@ -178,8 +178,8 @@ func TestPlaygroundsKeepTheirPromises(t *testing.T) {
 	}
 }
 
-// TestPicturesOfScenarios compares pictures with what the checkers found, which don't use them.
-func TestPicturesOfScenarios(t *testing.T) {
+// The queue view must agree with the checkers' results, which are computed independently of it.
+func TestQueueViewAgreesWithCheckers(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, text := range []string{
 		"queue-poison/raft/1?v=2", "queue-failover/paxos/1?v=2", "queue-slow-consumer/raft/1?v=2", "queue-unknown-receive/raft/1?v=2", "log-groups/raft/1?v=2",
@@ -189,7 +189,7 @@ func TestPicturesOfScenarios(t *testing.T) {
 			link, _ := ParseLink(text)
 			s, p, _ := link.Setting()
 			run := recordLink(t, text)
-			require.Equal(t, lab.Run(s, p, link.Seed).Fingerprint, run.result.Fingerprint, "a picture doesn't change its run")
+			require.Equal(t, lab.Run(s, p, link.Seed).Fingerprint, run.result.Fingerprint, "recording the view must not change the run")
 			count := make(map[picture.Kind]int)
 			for _, step := range run.Steps() {
 				count[step.Kind]++
@@ -202,14 +202,14 @@ func TestPicturesOfScenarios(t *testing.T) {
 				assert.Equal(t, m.Dead, count[picture.DeadLettered])
 				for _, part := range partsAt(run.closeUp.Picture, len(run.Steps())-1) {
 					item, ok := part.(picture.Item)
-					assert.False(t, ok && strings.HasPrefix(item.Box, "queue"), "the queues are drained, but show %v", item)
+					assert.False(t, ok && strings.HasPrefix(item.Box, "queue"), "the queues are drained, but the view shows %v", item)
 				}
 			}
 		})
 	}
 }
 
-func TestLatencyOfMQTT(t *testing.T) {
+func TestMQTTLatency(t *testing.T) {
 	run := recordLink(t, "mqtt-playground/mqtt/1?v=2&faults=action,at=2s,target=C1,do=publish+1")
 	assert.Equal(t, 40*time.Millisecond, run.result.Operations[1].Latency(), "two hops of 20 ms")
 }

@@ -14,14 +14,14 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestContinuedRunsAreTheSame acts on runs for which the engine has prepared recordings, and compares the
-// results with new recordings of the same links.
-func TestContinuedRunsAreTheSame(t *testing.T) {
+// After an action, the engine may continue a recording that it prepared earlier. The result must equal a
+// fresh recording of the same link.
+func TestContinuedRunsMatchFreshRecordings(t *testing.T) {
 	testflags.OnlySlow(t)
 	compareContinuedRuns(t, 6)
 }
 
-func TestManyContinuedRunsAreTheSame(t *testing.T) {
+func TestManyContinuedRunsMatchFreshRecordings(t *testing.T) {
 	testflags.OnlyExhaustive(t)
 	compareContinuedRuns(t, 60)
 }
@@ -36,7 +36,7 @@ func compareContinuedRuns(t *testing.T, runs int) {
 		var e Engine
 		link := links[number%len(links)]
 		if number >= len(links) {
-			link = strings.Replace(link, "?", fmt.Sprintf("%d?", number), 1) // another seed
+			link = strings.Replace(link, "?", fmt.Sprintf("%d?", number), 1) // vary the seed
 		}
 		for range 1 + number%3 {
 			before := call[Recording](t, &e, "run", map[string]any{"link": link, "soon": true})
@@ -50,7 +50,7 @@ func compareContinuedRuns(t *testing.T, runs int) {
 			prepared := len(e.prepared)
 			answer, err := e.Call("act", asJSON(t, map[string]any{"link": link, "at": at, "action": q, "soon": true}))
 			if err != nil {
-				require.ErrorContains(t, err, "wipe") // of a disk that is being wiped
+				require.ErrorContains(t, err, "wipe") // the disk is already being wiped
 				continue
 			}
 			if len(e.prepared) < prepared {
@@ -73,7 +73,7 @@ func compareContinuedRuns(t *testing.T, runs int) {
 	assert.Positive(t, continued, "no prepared recording was used")
 }
 
-// requireSame compares large values as JSON. It shows only the first difference.
+// requireSame compares large values as JSON, and reports only the first difference.
 func requireSame(t *testing.T, want, got any, link string) {
 	a, b := string(asJSON(t, want)), string(asJSON(t, got))
 	if a == b {
@@ -93,8 +93,8 @@ func asJSON(t *testing.T, value any) []byte {
 	return text
 }
 
-// TestRestOfARun asks for the beginning of a run, and then for the rest in pieces.
-func TestRestOfARun(t *testing.T) {
+// TestIncrementalRecording requests the beginning of a run, and then the remainder in chunks.
+func TestIncrementalRecording(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
 	ask := map[string]any{"link": "leader-crash/raft/7?v=2&at=election", "soon": true}
@@ -110,7 +110,7 @@ func TestRestOfARun(t *testing.T) {
 	assert.Equal(t, "ok", end.Recording.Verdict)
 	assert.Equal(t, begin.Length, end.Recording.Length)
 
-	// A run from which a fault is removed may not have begun.
+	// Removing a fault must work even if the engine has not started the run.
 	ask = map[string]any{"link": "leader-crash/raft/7?v=2&faults=crash,start=1s,target=S1", "index": 1, "soon": true}
 	without := call[Recording](t, new(Engine), "remove", ask)
 	assert.Equal(t, "leader-crash/raft/7?v=2", without.Link)

@@ -14,7 +14,7 @@ import (
 	"quorumlab/node"
 )
 
-// beginning records the first seconds of a link, and returns all their events.
+// beginning records a link's run up to the given time, and returns all its events.
 func beginning(t *testing.T, link string, until time.Duration) (*Run, Detail) {
 	t.Helper()
 	l, err := ParseLink(link)
@@ -32,7 +32,7 @@ func leaderOf(t *testing.T, r *Run) Mark {
 	return r.Marks[i]
 }
 
-// lastInsight returns the last insight of a server in a detail.
+// lastInsight returns the last internal state that d reports for a server.
 func lastInsight(d Detail, server int) (last lab.InsightChange) {
 	for _, in := range d.Insights {
 		if in.Server == server {
@@ -42,7 +42,7 @@ func lastInsight(d Detail, server int) (last lab.InsightChange) {
 	return last
 }
 
-func TestSandboxIsTheRaftOfThePaper(t *testing.T) {
+func TestSandboxUsesBasicRaft(t *testing.T) {
 	r, d := beginning(t, "sandbox/raft/1?v=2", time.Second)
 	for _, e := range d.Events {
 		assert.Contains(t, []string{"", "RequestVote", "RequestVoteReply", "AppendEntries", "AppendEntriesReply", "election timer", "heartbeat timer", "flush timer"}, e.Name)
@@ -51,8 +51,8 @@ func TestSandboxIsTheRaftOfThePaper(t *testing.T) {
 	assert.Len(t, candidacies, 1, "the first screen begins with a simple election")
 }
 
-// TestInsightsForetellEvents compares timers, votes and matchIndex with what happens next.
-func TestInsightsForetellEvents(t *testing.T) {
+// The timer deadlines, votes and matchIndex values that the player shows must agree with the run's events.
+func TestDisplayedStateMatchesEvents(t *testing.T) {
 	for protocol, timer := range map[string]string{"raft": "election timer", "paxos": "leader timer"} {
 		for seed := range 3 {
 			_, d := beginning(t, fmt.Sprintf("sandbox/%s/%d?v=2&faults=request,at=600ms,from=C1;crash,start=1s,target=leader", protocol, seed), 2*time.Second)
@@ -80,8 +80,9 @@ func TestInsightsForetellEvents(t *testing.T) {
 	}
 }
 
-// TestDiskOfACrashedServer crashes a follower at many moments. What the page calls synced must be there after a restart.
-func TestDiskOfACrashedServer(t *testing.T) {
+// TestSyncedEntriesSurviveRestart crashes a follower at many different times. Every entry that the page shows as synced
+// must survive the restart.
+func TestSyncedEntriesSurviveRestart(t *testing.T) {
 	for _, protocol := range []string{"raft", "paxos"} {
 		link := "sandbox/" + protocol + "/1?v=2&faults=request,at=500ms,from=C1,to=leader"
 		r, _ := beginning(t, link, 500*time.Millisecond)
@@ -108,7 +109,8 @@ func TestDiskOfACrashedServer(t *testing.T) {
 	}
 }
 
-// TestWriteToBothLeaders splits the network and sends a request to each leader. Only the one with a majority answers.
+// TestWriteToBothLeaders partitions the network and sends a request to each leader. Only the leader with a
+// majority responds.
 func TestWriteToBothLeaders(t *testing.T) {
 	for _, protocol := range []string{"raft", "paxos"} {
 		var e Engine
@@ -132,7 +134,7 @@ func TestWriteToBothLeaders(t *testing.T) {
 	}
 }
 
-// TestRequestAddsOneOperation: a client in a closed loop doesn't get another session from it.
+// A manual request adds a single operation to a closed-loop client, rather than starting another session.
 func TestRequestAddsOneOperation(t *testing.T) {
 	const link = "stale-lease-fixed/raft/1?v=2&faults=request,at=500ms,from=C1"
 	_, d := beginning(t, link, 900*time.Millisecond)

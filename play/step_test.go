@@ -12,7 +12,7 @@ import (
 	"quorumlab/trace"
 )
 
-// TestStepsThroughFigure8 walks through a trace, moment by moment, and back.
+// TestStepsThroughFigure8 visits every step of the trace, and then returns to earlier steps.
 func TestStepsThroughFigure8(t *testing.T) {
 	file, err := os.ReadFile("../raft/testdata/traces/figure-8-overwritten")
 	require.NoError(t, err)
@@ -23,7 +23,7 @@ func TestStepsThroughFigure8(t *testing.T) {
 	s := step(string(file), 0, "")
 	assert.Equal(t, string(file), s.Trace)
 	assert.Zero(t, s.Differs)
-	assert.Equal(t, 6, s.At, "it begins when the logs are written")
+	assert.Equal(t, 6, s.At, "step mode must open after the logs are set up")
 	assert.Contains(t, s.Commands[6].Comment, "(c) S1 is elected again, by S2 and S3,")
 	assert.Empty(t, s.View.Messages)
 	results := ""
@@ -39,7 +39,7 @@ func TestStepsThroughFigure8(t *testing.T) {
 	assert.Equal(t, "leader", end.View.Servers[4].Role)
 	assert.Equal(t, "3", end.View.Servers[1].Entries[1].Term, "the entry of term 2 is overwritten")
 
-	// After 3 of 14 messages, something else happens.
+	// A different command in the middle of a delivery replaces the rest of the trace.
 	other := step(string(file), 10, "crash server=1")
 	assert.Equal(t, "deliver only=(1,2,3) max=5", other.Commands[7].Do)
 	assert.Equal(t, "crash server=1", other.Commands[8].Do)
@@ -47,7 +47,7 @@ func TestStepsThroughFigure8(t *testing.T) {
 	assert.Equal(t, len(other.Moments), other.At)
 	assert.Contains(t, other.Trace, "# Figure 8 of the Raft paper")
 
-	// What comes next anyway replaces nothing.
+	// Entering the command that would run next leaves the trace unchanged.
 	same := step(string(file), 6, "timeout server=1")
 	assert.Equal(t, 7, same.At)
 	assert.Equal(t, string(file), same.Trace)
@@ -57,8 +57,8 @@ func TestStepsThroughFigure8(t *testing.T) {
 	assert.Equal(t, string(file), again.Trace)
 }
 
-// TestWrongSteps checks that errors say what to type.
-func TestWrongSteps(t *testing.T) {
+// The error for an invalid trace or command explains how to correct it.
+func TestStepModeRejectsInvalidInput(t *testing.T) {
 	for _, c := range []struct{ trace, do, want string }{
 		{"", "", "the trace contains no commands; start with a command such as: cluster n=3"},
 		{"cluster\n\ntimeout", "", "line 3: missing argument server; usage: timeout server=1"},
@@ -72,8 +72,7 @@ func TestWrongSteps(t *testing.T) {
 	require.EqualError(t, err, `protocol "zab" does not support step mode; choose raft or paxos or synod`)
 }
 
-// TestExamples opens every example.
-func TestExamples(t *testing.T) {
+func TestEveryStepExampleOpens(t *testing.T) {
 	var e Engine
 	unsafe := []string{"membership-2015", "draft-ask-at-once", "draft-first-report", "draft-keep-last", "draft-no-disk", "draft-ballots-only", "draft-leader-learns"}
 	names := make(map[string]string)
@@ -87,8 +86,8 @@ func TestExamples(t *testing.T) {
 	assert.Equal(t, "Figure 8 of the Raft paper, (a) to (d)", names["figure-8-overwritten"])
 }
 
-// TestStepsOfAnotherProtocol adds a protocol to the page.
-func TestStepsOfAnotherProtocol(t *testing.T) {
+// TestStepModeWithCustomProtocol registers a custom protocol for step mode.
+func TestStepModeWithCustomProtocol(t *testing.T) {
 	own := trace.Raft
 	own.Name = "own"
 	e := Engine{Protocols: []trace.Protocol{own}}
@@ -118,7 +117,7 @@ func TestStepLinks(t *testing.T) {
 	}
 }
 
-// TestStepsTo links only to traces that show a violation.
+// StepsTo returns a link only if the trace shows a violation.
 func TestStepsTo(t *testing.T) {
 	file, err := os.ReadFile("../raft/testdata/traces/membership-2015")
 	require.NoError(t, err)
@@ -132,11 +131,11 @@ func TestStepsTo(t *testing.T) {
 	assert.Regexp(t, `^step/raft/\d+/cluster\+n=`, link)
 	_, err = StepLink(link)
 	assert.NoError(t, err)
-	assert.Empty(t, StepsTo("raft", []string{"cluster n=3", "timeout server=1", "deliver"}), "nothing is broken")
+	assert.Empty(t, StepsTo("raft", []string{"cluster n=3", "timeout server=1", "deliver"}), "a trace without a violation must have no link")
 	assert.Empty(t, StepsTo("raft", []string{"cluster n=3", "fly"}))
 }
 
-func TestMomentsSayWhatHappened(t *testing.T) {
+func TestStepsReportDeliveriesAndResponses(t *testing.T) {
 	var text string
 	for _, command := range []string{"cluster n=3", "timeout server=1", "deliver", "read server=1", "deliver", "state"} {
 		text += command + "\n----\n\n"
@@ -147,7 +146,7 @@ func TestMomentsSayWhatHappened(t *testing.T) {
 	for _, m := range s.Moments {
 		if s.Commands[m.Command].Do == "deliver" {
 			deliveries++
-			assert.Equal(t, deliveries, m.Delivered, "the oldest message comes first")
+			assert.Equal(t, deliveries, m.Delivered, "messages must be delivered oldest first")
 		} else {
 			assert.Zero(t, m.Delivered, m.Do)
 		}
@@ -159,7 +158,7 @@ func TestMomentsSayWhatHappened(t *testing.T) {
 	assert.Equal(t, 1, answers)
 }
 
-func TestRefusalsInStepMode(t *testing.T) {
+func TestStepModeMarksRejections(t *testing.T) {
 	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos} {
 		s, err := StepThrough(p, "cluster n=3\ntimeout server=3\ndrop\ntimeout server=1\ndeliver max=2", -1, "")
 		require.NoError(t, err)
@@ -169,7 +168,7 @@ func TestRefusalsInStepMode(t *testing.T) {
 	}
 }
 
-func TestTheLinkOfAnAnswerOpensBeforeItsRun(t *testing.T) {
+func TestExamAnswerLinkOpensAtStartOfRun(t *testing.T) {
 	asked, err := StepThrough(trace.Raft, "cluster n=3\ntimeout server=1\ndeliver\nfind leader=2", -1, "")
 	require.NoError(t, err)
 	run := asked.View.Runs[0]
@@ -179,7 +178,7 @@ func TestTheLinkOfAnAnswerOpensBeforeItsRun(t *testing.T) {
 	require.Equal(t, run.Commands[0], opened.Moments[opened.At].Do)
 }
 
-func TestWarningsOfSkippedMoments(t *testing.T) {
+func TestSkippedStepsKeepWarnings(t *testing.T) {
 	s, err := StepThrough(trace.Paxos, "cluster n=3\nlog server=1 term=3 entries=()\nlog server=2 entries=()", 0, "")
 	require.NoError(t, err)
 	require.Len(t, s.Warnings, 1)

@@ -24,7 +24,7 @@ func tableOf(t *testing.T, r study.Request) (*study.Table, error) {
 	return study.Run(t.Context(), s, 1, nil)
 }
 
-// assertOpens checks that the link of a point or a part has the study's own run and path.
+// assertOpens checks that the link for a point or component reproduces the study's run and critical path.
 func assertOpens(t *testing.T, table *study.Table, point int, part string) {
 	t.Helper()
 	e, err := table.Example(point, part)
@@ -57,7 +57,7 @@ func lastPoints(table *study.Table) (points []study.Point) {
 	return points
 }
 
-func TestLinksKeepTheSettingsOfTheirStudy(t *testing.T) {
+func TestLinksPreserveStudySettings(t *testing.T) {
 	testflags.OnlySlow(t)
 	const crash = "faults=crash,start=1s,end=2s,target=leader"
 	for _, r := range []study.Request{
@@ -86,7 +86,7 @@ func TestLinksKeepTheSettingsOfTheirStudy(t *testing.T) {
 	}
 }
 
-func TestLinksToAnOutageAtTheEnd(t *testing.T) {
+func TestLinkToOutageAtEndOfRun(t *testing.T) {
 	table, err := tableOf(t, study.Request{
 		Scenario: "steady", Protocol: []string{"raft"}, Measure: []string{"gap", "availability"},
 		Set: []string{"duration=1s", "clients=2", "faults=crash,start=900ms,target=leader"},
@@ -97,13 +97,13 @@ func TestLinksToAnOutageAtTheEnd(t *testing.T) {
 	}
 }
 
-func TestLinksOfEachScenarioAndMeasure(t *testing.T) {
+func TestLinksForEveryScenarioAndMetric(t *testing.T) {
 	testflags.OnlyExhaustive(t)
 	for _, s := range offeredStudies().Scenarios {
 		t.Run(s.Name, func(t *testing.T) {
 			r := study.Request{Scenario: s.Name, Measure: []string{"p50", "gap", "leaderless", "availability", "throughput"}}
 			table, err := tableOf(t, r)
-			if err != nil { // the scenario has no leaders to measure
+			if err != nil { // this metric requires a leader, and the scenario has none
 				r.Measure = []string{"p50", "gap"}
 				table, err = tableOf(t, r)
 			}

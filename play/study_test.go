@@ -14,8 +14,8 @@ import (
 	"quorumlab/lab"
 )
 
-// askStudy makes the calls of a page until the study has ended, and returns its last answer.
-func askStudy(t *testing.T, r study.Request) (progress studyProgress, updates int) {
+// pollStudy polls the engine as the page does until the study finishes, and returns the last response.
+func pollStudy(t *testing.T, r study.Request) (progress studyProgress, updates int) {
 	var engine Engine
 	for known := 0; ; {
 		input, err := json.Marshal(map[string]any{"request": r, "known": known})
@@ -33,10 +33,10 @@ func askStudy(t *testing.T, r study.Request) (progress studyProgress, updates in
 	}
 }
 
-func TestStudyHasTheNumbersOfTheCommand(t *testing.T) {
+func TestStudyPageMatchesCommand(t *testing.T) {
 	r := study.Request{Scenario: "steady", Vary: []string{"loss=0,1%"}, Set: []string{"duration=1s"}, Measure: []string{"p50"}, Seeds: 4}
-	progress, updates := askStudy(t, r)
-	assert.Equal(t, 3, updates, "after each seed but the first")
+	progress, updates := pollStudy(t, r)
+	assert.Equal(t, 3, updates, "expected an update after each seed but the first")
 
 	question, err := r.Study()
 	require.NoError(t, err)
@@ -46,7 +46,7 @@ func TestStudyHasTheNumbersOfTheCommand(t *testing.T) {
 	assert.Equal(t, string(table.RunsCSV()), progress.Results.Files[1].Text)
 }
 
-func TestExamplesOfFaultsMakeStudies(t *testing.T) {
+func TestExampleFaultsAreValidStudies(t *testing.T) {
 	html, err := os.ReadFile("page/study.html")
 	require.NoError(t, err)
 	examples := regexp.MustCompile(`<button [^>]*value="(.*?)"`).FindAllStringSubmatch(string(html), -1)
@@ -58,7 +58,7 @@ func TestExamplesOfFaultsMakeStudies(t *testing.T) {
 }
 
 func TestFailedStudyLinksToItsRun(t *testing.T) {
-	progress, _ := askStudy(t, study.Request{Scenario: "leader-crash", Vary: []string{"latency=2ms"}, Protocol: []string{"alone"}})
+	progress, _ := pollStudy(t, study.Request{Scenario: "leader-crash", Vary: []string{"latency=2ms"}, Protocol: []string{"alone"}})
 	assert.Equal(t, "leader-crash/alone/1?v=2&set=latency=2ms", progress.Failed)
 	link, err := ParseLink(progress.Failed)
 	require.NoError(t, err)
@@ -94,10 +94,10 @@ func TestPointOpensItsRun(t *testing.T) {
 	assert.Equal(t, first.Fingerprint, runOfLink(t, first.Link()).Fingerprint)
 }
 
-func TestOldLinkWithoutTermsHasOwnTerms(t *testing.T) {
+func TestUnversionedLinkUsesUnmatchedConfiguration(t *testing.T) {
 	const link = "steady/raft/1?set=latency=20ms;duration=1s"
 	r := runOfLink(t, link)
 	assert.False(t, r.Scenario.Settings.EqualTerms)
 	assert.Equal(t, link, r.Link())
-	assert.Contains(t, r.Command(), "'"+link+"'", "no flag gives the old clients")
+	assert.Contains(t, r.Command(), "'"+link+"'", "the command must use the link, because no flag selects the old clients")
 }

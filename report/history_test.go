@@ -10,7 +10,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-// TestHistoryPage draws a read of an old value that contains markup.
+// TestHistoryPage renders a stale read whose value contains markup.
 func TestHistoryPage(t *testing.T) {
 	const old = `</script><img src=x onerror="document.title='got in'">`
 	ok := func(client int, input linearizability.Input, output any, call, end int64) linearizability.Operation {

@@ -14,7 +14,7 @@ import (
 	"quorumlab/sim"
 )
 
-// namedProgram stands in for package programs, with one server that is called db.
+// namedProgram is a stub for package programs, with a single server named db.
 type namedProgram struct{ server node.Factory }
 
 func (p namedProgram) Server(env node.Env) node.Handler                   { return p.server(env) }
@@ -26,7 +26,7 @@ func (namedProgram) DescribeFailure(f *sim.Failure) string                { retu
 func (namedProgram) ExplainUnanswered(lab.Operation) string               { return "" }
 func (namedProgram) Reports(*sim.Event) bool                              { return true }
 
-// A page has the user's names, and leaves what programs print as it is.
+// A page uses the user's host names, but does not rewrite the programs' own output.
 func TestPageHasHostNames(t *testing.T) {
 	s := lab.Scenario{
 		Name: "named", Servers: 1, Duration: time.Second, Workload: lab.KeyValueWorkload(1, false),
@@ -36,7 +36,7 @@ func TestPageHasHostNames(t *testing.T) {
 		newStore := func() rsm.StateMachine { return rsm.NewKeyValue() }
 		return namedProgram{lab.Raft.Server([]node.ID{1}, newStore, lab.Settings{})}
 	}}
-	p.Server = lab.Raft.Server // Programs replaces it
+	p.Server = lab.Raft.Server // overridden by Programs
 	r := lab.Run(s, p, 1)
 	require.NoError(t, r.Err)
 

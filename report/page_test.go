@@ -27,12 +27,12 @@ import (
 	"quorumlab/sim"
 )
 
-// recorded is what a page has for the player.
+// recorded contains the data that a page embeds for its player.
 type recorded struct {
 	Runs []recordedRun
 }
 
-// unpacked returns the compressed data of a script element.
+// unpacked returns the decompressed contents of a script element.
 func unpacked(t *testing.T, page, start string) []byte {
 	t.Helper()
 	_, rest, found := strings.Cut(page, start)
@@ -46,7 +46,7 @@ func unpacked(t *testing.T, page, start string) []byte {
 	return data
 }
 
-// writtenReport writes a report and reads it.
+// writtenReport writes a report and reads it back.
 func writtenReport(t *testing.T, r *lab.Result, w lab.Window) (page string, run recordedRun) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "report.html")
@@ -59,7 +59,7 @@ func writtenReport(t *testing.T, r *lab.Result, w lab.Window) (page string, run 
 	return string(text), all.Runs[0]
 }
 
-// eventsOf returns the events of a recording. They must have no gap.
+// eventsOf returns a recording's events, and checks that they are contiguous.
 func eventsOf(t *testing.T, run recordedRun) (first uint64, events []play.Event) {
 	t.Helper()
 	first = run.Details[0].First
@@ -71,7 +71,7 @@ func eventsOf(t *testing.T, run recordedRun) (first uint64, events []play.Event)
 	return first, events
 }
 
-// atPosition is the event at which a recording opens.
+// atPosition returns the event at which a recording opens.
 func atPosition(t *testing.T, run recordedRun) play.Event {
 	first, events := eventsOf(t, run)
 	return events[run.Recording.Position.Event-first]
@@ -79,7 +79,7 @@ func atPosition(t *testing.T, run recordedRun) play.Event {
 
 func TestReport(t *testing.T) {
 	testflags.OnlySlow(t)
-	r := lab.Run(catalogued(t, "leader-crash"), lab.Paxos, 7)
+	r := lab.Run(builtInScenario(t, "leader-crash"), lab.Paxos, 7)
 	page, run := writtenReport(t, r, lab.Window{})
 	_, events := eventsOf(t, run)
 	assert.Len(t, events, maxReportEvents)
@@ -87,25 +87,25 @@ func TestReport(t *testing.T) {
 	assert.True(t, strings.Contains(page, "The player shows events "))
 	assert.True(t, strings.Contains(page, r.Command()))
 	assert.Contains(t, run.Recording.Play, "play 'leader-crash/paxos/7?v=2&at=")
-	assert.Contains(t, run.Details[0].Base[0].Extra, "k0=", "what the store holds")
+	assert.Contains(t, run.Details[0].Base[0].Extra, "k0=", "the recording must include the store's contents")
 
 	narrow := lab.Window{At: 2 * time.Second, Length: 10 * time.Millisecond}
 	small, run := writtenReport(t, r, narrow)
 	again, _ := writtenReport(t, r, narrow)
-	assert.Equal(t, small, again, "equal runs have equal reports")
+	assert.Equal(t, small, again, "identical runs must produce identical reports")
 	_, events = eventsOf(t, run)
 	assert.Less(t, len(events), 1000)
 	assert.Less(t, len(small), len(page))
 
 	_, run = writtenReport(t, r, lab.Window{At: time.Hour, Length: 1})
 	_, events = eventsOf(t, run)
-	assert.NotEmpty(t, events, "a window in which nothing happens")
+	assert.NotEmpty(t, events, "even an idle window must contain an event")
 }
 
 // TestReportNeedsNoNetwork checks that the page refers to no other file.
 func TestReportNeedsNoNetwork(t *testing.T) {
 	testflags.OnlySlow(t)
-	page, _ := writtenReport(t, lab.Run(catalogued(t, "steady"), lab.Raft, 1), lab.Window{At: time.Second, Length: 5 * time.Millisecond})
+	page, _ := writtenReport(t, lab.Run(builtInScenario(t, "steady"), lab.Raft, 1), lab.Window{At: time.Second, Length: 5 * time.Millisecond})
 	page = html.UnescapeString(page)
 	for _, reference := range regexp.MustCompile(`(?:src|href)="([^"]*)"`).FindAllStringSubmatch(page, -1) {
 		assert.Regexp(t, `^(data:image/svg\+xml[,;]|#)`, reference[1][:min(40, len(reference[1]))])
@@ -114,16 +114,16 @@ func TestReportNeedsNoNetwork(t *testing.T) {
 	assert.True(t, strings.Contains(page, `default-src 'none'`))
 }
 
-// troublemaker describes itself with markup.
+// troublemaker is a server whose description contains markup.
 type troublemaker struct{ node.Handler }
 
 const injection = `</script><img src=x onerror=alert(1)>"'&`
 
 func (troublemaker) String() string { return injection }
 
-// TestReportEscapesNames checks that a user's text stays text.
+// User-supplied text must never be interpreted as HTML.
 func TestReportEscapesNames(t *testing.T) {
-	s := catalogued(t, "leader-crash")
+	s := builtInScenario(t, "leader-crash")
 	s.Title, s.Story, s.Duration = injection, injection, time.Second
 	p := lab.Raft
 	p.Family, p.Title = injection, injection
@@ -138,12 +138,12 @@ func TestReportEscapesNames(t *testing.T) {
 	assert.False(t, strings.Contains(page, "<img src=x"))
 }
 
-// brokenRun is a run with a history that is not linearizable.
+// brokenRun returns a run whose history is not linearizable.
 func brokenRun(t *testing.T) *lab.Result {
 	p := lab.Protocol{Name: "naive", Family: "Naive", Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
 		return func(env node.Env) node.Handler { return naive.New(env, servers, machine()) }
 	}}
-	s := catalogued(t, "leader-crash").WithFaults(sim.Schedule{
+	s := builtInScenario(t, "leader-crash").WithFaults(sim.Schedule{
 		sim.Crash{Span: sim.Between(2*time.Second, 2500*time.Millisecond), Target: "S1"},
 		sim.Crash{Span: sim.Between(4*time.Second, 4500*time.Millisecond), Target: "S5"},
 	})
@@ -152,8 +152,8 @@ func brokenRun(t *testing.T) *lab.Result {
 	return r
 }
 
-// TestReportOfAViolation checks that the page shows the violation, its operations, and a smaller run.
-func TestReportOfAViolation(t *testing.T) {
+// TestViolationReport checks that the page shows the violation, the conflicting operations and the shrunk run.
+func TestViolationReport(t *testing.T) {
 	testflags.OnlySlow(t)
 	r := brokenRun(t)
 	page, run := writtenReport(t, r, lab.Window{})
@@ -162,8 +162,8 @@ func TestReportOfAViolation(t *testing.T) {
 	assert.True(t, strings.Contains(page, `class="blamed"`))
 	assert.True(t, strings.Contains(page, "A smaller run with the same failure"))
 	assert.Equal(t, "violation", run.Recording.Verdict)
-	assert.Equal(t, run.Recording.Broken.Event, run.Recording.Position.Event, "it opens at the violation")
-	assert.Empty(t, run.Recording.Play, "the browser doesn't have this protocol")
+	assert.Equal(t, run.Recording.Broken.Event, run.Recording.Position.Event, "the recording must open at the violation")
+	assert.Empty(t, run.Recording.Play, "the browser cannot rerun a custom protocol")
 	require.NotNil(t, run.Cause)
 	assert.Equal(t, "at 2s: crash of S1, 2s to 2.5s; S1 crashes", run.Cause.When)
 }

@@ -13,7 +13,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// played returns what the playback of a pair contains.
+// played returns the HTML and the recordings in the playback section for a pair of runs.
 func played(t *testing.T, runs ...*lab.Result) (part string, both recorded) {
 	t.Helper()
 	p := Pair{Scenario: runs[0].Scenario, Results: runs}
@@ -31,10 +31,9 @@ func played(t *testing.T, runs ...*lab.Result) (part string, both recorded) {
 	return part, both
 }
 
-// TestPair shows two runs over the same period.
-func TestPair(t *testing.T) {
+func TestPairCoversSamePeriod(t *testing.T) {
 	testflags.OnlySlow(t)
-	raft, paxos := lab.Run(catalogued(t, "leader-crash"), lab.Raft, 7), lab.Run(catalogued(t, "leader-crash"), lab.Paxos, 7)
+	raft, paxos := lab.Run(builtInScenario(t, "leader-crash"), lab.Raft, 7), lab.Run(builtInScenario(t, "leader-crash"), lab.Paxos, 7)
 	part, both := played(t, raft, paxos)
 	require.Len(t, both.Runs, 2)
 	_, one := eventsOf(t, both.Runs[0])
@@ -53,8 +52,7 @@ func TestPair(t *testing.T) {
 	assert.Contains(t, part, "The player shows events ")
 }
 
-// TestPairOfWhichOneFails shows the violation.
-func TestPairOfWhichOneFails(t *testing.T) {
+func TestPairShowsFailingRunsViolation(t *testing.T) {
 	testflags.OnlySlow(t)
 	broken := brokenRun(t)
 	sound := lab.Run(broken.Scenario, lab.Raft, 1)

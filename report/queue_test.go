@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestQueuePicture: when consumers crash, the picture shows waiting messages and redeliveries.
-func TestQueuePicture(t *testing.T) {
+// When consumers crash, the queue figure shows the backlog and the redeliveries.
+func TestQueueFigure(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("queue-consumer-crash")
 	require.NoError(t, err)
@@ -28,5 +28,5 @@ func TestQueuePicture(t *testing.T) {
 		}
 		return
 	}
-	t.Error("there is no picture of the queue")
+	t.Error("the run has no queue figure")
 }

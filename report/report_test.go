@@ -88,7 +88,7 @@ func childFigures(t *testing.T, child, pattern string) (output string, figures [
 	return printed, figures
 }
 
-func TestSlideOfStaleRead(t *testing.T) {
+func TestStaleReadSlide(t *testing.T) {
 	output, figures := childFigures(t, "stale", "-violation")
 	require.Len(t, figures, 1, output)
 	reader := regexp.MustCompile(`(C\d) received "1"`).FindStringSubmatch(output)
@@ -98,7 +98,7 @@ func TestSlideOfStaleRead(t *testing.T) {
 	}
 }
 
-func TestFiguresOfShrunkRunNameReportedSeed(t *testing.T) {
+func TestShrunkRunFiguresNameReportedSeed(t *testing.T) {
 	output, figures := childFigures(t, "shrunk", "smallest.*-(violation|sequence|latency|spacetime)")
 	require.Contains(t, output, "In seed 1, shrunk")
 	require.NotRegexp(t, `smallest.scenario-backup-1-`, output, "the test needs a run whose seed changes during shrinking")
@@ -117,14 +117,14 @@ func TestOnlyFirstPassingSeedHasSlide(t *testing.T) {
 	}
 }
 
-func TestSlideOfQueueNamesEveryClient(t *testing.T) {
+func TestQueueSlideNamesEveryClient(t *testing.T) {
 	output, figures := childFigures(t, "queue", "-history")
 	require.Len(t, figures, 1, output)
 	assert.Contains(t, figures[0], "on queue work, around the first fault")
 	assert.NotRegexp(t, `>(unknown|client \d+)<`, figures[0])
 }
 
-func TestSlideOfExploration(t *testing.T) {
+func TestExplorationSlide(t *testing.T) {
 	output, figures := childFigures(t, "explore", "-violation")
 	require.Len(t, figures, 1, output)
 	reader := regexp.MustCompile(`Linearizability: (C\d) received`).FindStringSubmatch(output)

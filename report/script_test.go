@@ -19,7 +19,7 @@ import (
 	"quorumlab/sim"
 )
 
-func TestPageHasEachStepOfALongScript(t *testing.T) {
+func TestPageIncludesEveryStepOfLongScript(t *testing.T) {
 	testflags.OnlySlow(t)
 	for wait, wantParts := range map[time.Duration]int{time.Minute: 0, 3 * time.Minute: 2} {
 		var r *lab.Result

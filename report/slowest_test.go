@@ -22,12 +22,12 @@ import (
 )
 
 func shortCrash(t *testing.T) lab.Scenario {
-	s, err := catalogued(t, "steady").With("servers=3", "duration=1500ms", "clients=2", "faults=crash,start=600ms,target=leader")
+	s, err := builtInScenario(t, "steady").With("servers=3", "duration=1500ms", "clients=2", "faults=crash,start=600ms,target=leader")
 	require.NoError(t, err)
 	return s
 }
 
-// withSlowest returns the recordings of a run's page, and what the page says about the slowest operation.
+// withSlowest returns the recordings in a run's page, and the page's section on the slowest operation.
 func withSlowest(t *testing.T, r *lab.Result, w lab.Window) (runs []recordedRun, shown *slowest) {
 	t.Helper()
 	o := r.Overview()
@@ -47,11 +47,11 @@ func TestSlowestOperation(t *testing.T) {
 	require.Len(t, runs, 1)
 	path := runs[0].Path
 	assert.Equal(t, "#?path=slowest", shown.Address)
-	assert.InDelta(t, 600*time.Millisecond, path.Start, float64(100*time.Millisecond), "it waits for the crashed leader")
+	assert.InDelta(t, 600*time.Millisecond, path.Start, float64(100*time.Millisecond), "the slowest operation must start when the leader crashes")
 	assert.Len(t, shown.Steps, len(path.Steps))
 
 	runs, shown = withSlowest(t, r, lab.Window{At: 1400 * time.Millisecond, Length: 10 * time.Millisecond})
-	require.Len(t, runs, 2, "the first recording doesn't contain it")
+	require.Len(t, runs, 2, "an operation outside the window needs a second recording")
 	assert.Equal(t, "#slowest?path=slowest", shown.Address)
 	assert.Equal(t, path, runs[1].Path)
 	_, events := eventsOf(t, runs[1])
@@ -59,7 +59,7 @@ func TestSlowestOperation(t *testing.T) {
 	assert.Greater(t, events[len(events)-1].At, path.End)
 }
 
-func TestSlowestOfAReplay(t *testing.T) {
+func TestSlowestOperationInReplay(t *testing.T) {
 	s := shortCrash(t)
 	r := lab.Run(s, lab.Paxos, 1)
 	_, want := withSlowest(t, r, lab.Window{})
@@ -68,7 +68,7 @@ func TestSlowestOfAReplay(t *testing.T) {
 	assert.Equal(t, want, got)
 }
 
-func TestSlowestBeforeAViolation(t *testing.T) {
+func TestSlowestOperationBeforeViolation(t *testing.T) {
 	testflags.OnlySlow(t)
 	r := brokenRun(t)
 	runs, _ := withSlowest(t, r, lab.Window{})
@@ -84,14 +84,14 @@ func TestSlowestBeforeAViolation(t *testing.T) {
 	})
 }
 
-func TestRunsWithoutAPath(t *testing.T) {
+func TestRunsWithoutCriticalPath(t *testing.T) {
 	recordedProgram := lab.Run(shortCrash(t), lab.Raft, 1)
 	recordedProgram.Protocol.Recorded = true
 
 	starts := 0
 	moody := lab.Protocol{Name: "moody", Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
 		return func(env node.Env) node.Handler {
-			for range starts { // so that no two runs are the same
+			for range starts { // makes every run different
 				env.Rand().Uint64()
 			}
 			starts++
@@ -102,7 +102,7 @@ func TestRunsWithoutAPath(t *testing.T) {
 	for name, r := range map[string]*lab.Result{
 		"recorded":         recordedProgram,
 		"nondeterministic": lab.Run(shortCrash(t), moody, 1),
-		"no operation":     lab.Run(catalogued(t, "sandbox"), lab.Raft, 1),
+		"no operation":     lab.Run(builtInScenario(t, "sandbox"), lab.Raft, 1),
 	} {
 		runs, shown := withSlowest(t, r, lab.Window{})
 		assert.Nil(t, shown, name)
@@ -110,8 +110,8 @@ func TestRunsWithoutAPath(t *testing.T) {
 	}
 }
 
-// The player can't import package plots, so it has a copy of its colours.
-func TestPartsHaveTheColoursOfFigures(t *testing.T) {
+// The player cannot import package plots, so it keeps a copy of the colours, which must stay in sync.
+func TestComponentColoursMatchFigures(t *testing.T) {
 	var choices struct {
 		Parts []struct {
 			Name string

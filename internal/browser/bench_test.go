@@ -13,10 +13,11 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// BenchmarkPlayer measures the published page with its engine as WebAssembly. It opens a link, which needs the
-// engine. First-picture and interactive are how long a user waits for the cluster and for the run. The other times
-// are CPU times of the page's process with its worker. The time of an action ends when the page can show its
-// effect; the engine has then not yet recorded the rest of the run.
+// BenchmarkPlayer measures the published player, whose engine runs as WebAssembly. It opens a link, so that
+// the page must load the engine. The first-picture and interactive metrics are the wall-clock times until
+// the cluster appears and until the run responds to clicks. The other metrics are CPU times of the page's
+// process, including its worker. An action is complete once the page can show its effect, which is before
+// the engine has recorded the rest of the run.
 //
 //	cd internal/browser && go test . -run '^$' -bench Player -benchtime 1x
 func BenchmarkPlayer(b *testing.B) {
@@ -45,7 +46,7 @@ func BenchmarkPlayer(b *testing.B) {
 		b.ReportMetric(evaluate(`return firstPicture`), "first-picture-ms")
 		b.ReportMetric(evaluate(`return interactive`), "interactive-ms")
 
-		// measure reports the mean of some actions.
+		// measure reports the mean CPU time of a script over multiple executions.
 		measure := func(name string, times int, prepare, script string) {
 			total := 0.0
 			for i := range times {
@@ -67,13 +68,13 @@ func BenchmarkPlayer(b *testing.B) {
 	}
 }
 
-// stopwatchScript notes the first frames with a cluster, and with servers that a user can click.
+// stopwatchScript records the times at which the cluster first appears and its servers become clickable.
 const stopwatchScript = `requestAnimationFrame(function frame() {
 	if (document.querySelector(".cluster canvas")) window.firstPicture ??= performance.now();
 	if (document.querySelector(".cluster .spot")) window.interactive = performance.now(); else requestAnimationFrame(frame);
 });`
 
-// pageTime returns the CPU seconds of all pages so far.
+// pageTime returns the total CPU time, in seconds, that all pages have used so far.
 func pageTime(b *testing.B, ctx context.Context) (seconds float64) {
 	processes, err := systeminfo.GetProcessInfo().Do(cdp.WithExecutor(ctx, chromedp.FromContext(ctx).Browser))
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// comparisonReport runs the command compare, and returns the path of its page.
+// comparisonReport runs the compare command and returns the path of its HTML report.
 func comparisonReport(t *testing.T, arguments ...string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -25,7 +25,7 @@ func comparisonReport(t *testing.T, arguments ...string) string {
 	return filepath.Join(dir, "report.html")
 }
 
-// frameOf returns the frame with the player. The browser treats it as a page of its own.
+// frameOf returns the frame that contains the player, which the browser treats as a separate page.
 func frameOf(t *testing.T, ctx context.Context) context.Context {
 	t.Helper()
 	for {
@@ -44,7 +44,7 @@ func frameOf(t *testing.T, ctx context.Context) context.Context {
 	}
 }
 
-// TestComparison opens the runs of a pair in the player, inside the page.
+// TestComparison opens a pair of runs in the player that a comparison report embeds.
 func TestComparison(t *testing.T) {
 	path := comparisonReport(t, "cost", "partitions", "leader-crash", "queue-failover", "--seed", "7")
 	ctx, cancel := chromedp.NewContext(browser)
@@ -54,7 +54,7 @@ func TestComparison(t *testing.T) {
 	chromedp.ListenTarget(ctx, func(event any) {
 		switch e := event.(type) {
 		case *runtime.EventExceptionThrown:
-			t.Errorf("the page complains: %v", e.ExceptionDetails.Error())
+			t.Errorf("uncaught exception: %v", e.ExceptionDetails.Error())
 		case *runtime.EventConsoleAPICalled:
 			t.Errorf("console: %v", e.Type)
 		}
@@ -63,15 +63,15 @@ func TestComparison(t *testing.T) {
 	// The first screen shows where the protocols differ, and then where they are equivalent.
 	do(t, ctx, chromedp.EmulateViewport(1280, 720), chromedp.Navigate("file://"+path))
 	if got := ask[[]string](t, ctx, `[...document.querySelectorAll("h2.prefer, .card h3")].filter(e => e.getBoundingClientRect().bottom < 720).map(e => e.textContent)`); len(got) != 3 || got[0] != "Differences inherent in the protocols" || got[2] != "Where they are equivalent" {
-		t.Errorf("the first screen has %q", got)
+		t.Errorf("unexpected text on the first screen: %q", got)
 	}
 	shootWhole(t, ctx, "compare-first", "body")
 	if ask[int](t, ctx, `document.querySelectorAll("iframe").length`) > 0 {
-		t.Error("the page opens runs that were not asked for")
+		t.Error("the page opened runs before the user selected them")
 	}
 
 	do(t, ctx, click("details.together summary"), poll(`document.querySelector("iframe.player")`),
-		chromedp.Evaluate(`document.querySelector("iframe").scrollIntoView()`, nil)) // the browser draws only what is in view
+		chromedp.Evaluate(`document.querySelector("iframe").scrollIntoView()`, nil)) // the browser renders only visible frames
 	inside := frameOf(t, ctx)
 	until := func(condition string) {
 		t.Helper()
@@ -84,7 +84,7 @@ func TestComparison(t *testing.T) {
 	until(`document.querySelectorAll("#report .verdict").length === 2`)
 	picture(t, ctx, "compare-pair")
 
-	// The events of both runs come in the order of time.
+	// The events of the two runs are interleaved in chronological order.
 	do(t, ctx, chromedp.Evaluate(`document.querySelector("iframe").focus()`, nil))
 	seen := make(map[int]int)
 	before := 0.0
@@ -99,7 +99,7 @@ func TestComparison(t *testing.T) {
 		seen[int(now[1])]++
 	}
 	if len(seen) != 2 {
-		t.Errorf("60 events are %v", seen)
+		t.Errorf("unexpected runs in the first 60 events: %v", seen)
 	}
 	if wide := ask[int64](t, ctx, `document.documentElement.scrollWidth`); wide > 1280 {
 		t.Errorf("the page is %d pixels wide", wide)

@@ -20,7 +20,7 @@ const (
 	begin   = `//a[text()="Start the challenge"]`
 )
 
-// read opens a page of the course in a new tab.
+// read opens a course page in a new tab.
 func read(t *testing.T, address string) context.Context {
 	t.Helper()
 	ctx, cancel := chromedp.NewContext(browser)
@@ -39,11 +39,11 @@ func read(t *testing.T, address string) context.Context {
 func until(t *testing.T, ctx context.Context, condition string) {
 	t.Helper()
 	if err := chromedp.Run(ctx, poll(condition)); err != nil {
-		t.Fatalf("%s: %v; the page says %q", condition, err, ask[string](t, ctx, `document.querySelector("#verdict")?.textContent ?? ""`))
+		t.Fatalf("%s: %v; the page shows %q", condition, err, ask[string](t, ctx, `document.querySelector("#verdict")?.textContent ?? ""`))
 	}
 }
 
-// TestStudentSolvesAChallenge goes from the player to lesson 5, and uses only its buttons.
+// TestStudentSolvesAChallenge navigates from the player to lesson 5 and solves its challenge with buttons alone.
 func TestStudentSolvesAChallenge(t *testing.T) {
 	ctx := visit(t, player(t))
 	do(t, ctx, leaveBy(click(`//a[text()="Course"]`)), visible(`//a[text()="5 A leader"]`))
@@ -59,10 +59,10 @@ func TestStudentSolvesAChallenge(t *testing.T) {
 	do(t, ctx, leaveBy(click(`//a[text()="Contents"]`)), visible(`//a[@class="solved" and text()="5 A leader"]`))
 }
 
-// inFrame returns an expression that is evaluated by the player beside a lesson.
+// inFrame wraps an expression so that it is evaluated in the lesson's embedded player.
 func inFrame(expression string) string { return fmt.Sprintf("%s.eval(%q)", frame, expression) }
 
-// untilStep waits until the text marks a step, and the player has arrived there and says the same.
+// untilStep waits until both the lesson and the player show the step that contains text.
 func untilStep(t *testing.T, ctx context.Context, text string) {
 	t.Helper()
 	until(t, ctx, fmt.Sprintf(`document.querySelector("li[aria-current]")?.textContent.includes(%q) && `, text)+
@@ -80,7 +80,8 @@ func clickInFrame(t *testing.T, ctx context.Context, selector string) {
 	do(t, ctx, chromedp.Evaluate(inFrame(fmt.Sprintf(`document.querySelector(%q).click()`, selector)), nil))
 }
 
-// TestTextAndPlayerMoveTogether goes through lesson 1, which shows only what it has introduced.
+// TestTextAndPlayerMoveTogether steps through lesson 1, whose player must show only the concepts that the
+// lesson has introduced.
 func TestTextAndPlayerMoveTogether(t *testing.T) {
 	ctx := read(t, player(t)+"/course/01-one-message.html")
 	clickStep(t, ctx, "S1 sets x to 1")
@@ -94,7 +95,7 @@ func TestTextAndPlayerMoveTogether(t *testing.T) {
 
 	clickStep(t, ctx, "C1 sends its request to the leader")
 	if withRaft := ask[string](t, ctx, inFrame(clientSymbols)); withRaft != withOneServer {
-		t.Errorf("the client's messages change from %s to %s", withOneServer, withRaft)
+		t.Errorf("the symbols for client messages changed from %s to %s", withOneServer, withRaft)
 	}
 	for _, next := range []string{"S1 adds the command", "Each follower writes", "Once two followers have acknowledged"} {
 		clickInFrame(t, ctx, "#forward")
@@ -108,12 +109,12 @@ func TestTextAndPlayerMoveTogether(t *testing.T) {
 	})()`
 	words := ask[string](t, ctx, inFrame(drawn))
 	if !strings.Contains(words, "response") || regexp.MustCompile(`term|vote|timer|Index|Append`).MatchString(words) {
-		t.Errorf("the pictures say %q", words)
+		t.Errorf("the figures must mention a response, but no Raft terminology: %q", words)
 	}
 	clickInFrame(t, ctx, "#back")
 	untilStep(t, ctx, "Each follower writes")
 
-	// The steps don't apply to a changed run. A click on one brings the lesson's run back.
+	// Changing the run deselects the lesson's steps, and clicking a step restores the original run.
 	clickInFrame(t, ctx, `[data-action="request"]`)
 	until(t, ctx, `!document.querySelector("li[aria-current]")`)
 	clickStep(t, ctx, "S1 adds the command")
@@ -137,12 +138,12 @@ func TestLessonExplainsItsSymbolsOnAPhone(t *testing.T) {
 	})()`))
 	for _, want := range []string{"AppendEntries", "AppendEntriesReply", "rejection", "Request", ">Reply", "committed", "matchIndex", "nextIndex"} {
 		if !strings.Contains(drawn, want+"</text>") {
-			t.Errorf("the keys omit %q", want)
+			t.Errorf("the legends omit %q", want)
 		}
 	}
 }
 
-func TestStepsInStepModeAndInAQueue(t *testing.T) {
+func TestLessonStepsInStepModeAndQueueView(t *testing.T) {
 	address := player(t)
 	ctx := read(t, address+"/course/04-one-value.html")
 	const boxes = `[...document.querySelectorAll(".step-chosen dd")].map(line => line.innerText).join("; ")`
@@ -163,12 +164,12 @@ func TestStepsInStepModeAndInAQueue(t *testing.T) {
 	until(t, ctx, inFrame(`play.service.scene().step.kind === "acknowledged"`))
 }
 
-// TestLessons opens every lesson with its first run, on a projector and on a phone.
+// TestLessons opens the first run of every lesson, at projector and phone screen sizes.
 func TestLessons(t *testing.T) {
 	ctx := read(t, player(t)+"/course/")
 	lessons := ask[[]string](t, ctx, `[...document.querySelectorAll("td a")].map(a => a.href)`)
 	if len(lessons) < 17 {
-		t.Fatalf("the contents list %q", lessons)
+		t.Fatalf("unexpected lessons in the table of contents: %q", lessons)
 	}
 	const fits = `document.documentElement.scrollWidth <= innerWidth`
 	for i, lesson := range lessons {
@@ -191,7 +192,7 @@ func TestLessons(t *testing.T) {
 	}
 }
 
-// TestSliders moves the sliders of the first lesson on queues with the keyboard, and solves its challenge.
+// TestSliders solves the challenge of the first queue lesson by moving its sliders with the keyboard.
 func TestSliders(t *testing.T) {
 	ctx := read(t, player(t)+"/course/q1-why-queues.html")
 	const (
@@ -208,7 +209,7 @@ func TestSliders(t *testing.T) {
 	move(`[name=publish-rate]`, strings.Repeat(kb.ArrowRight, 4))
 	until(t, ctx, summary+`.includes("waited 1.11 s") && `+first+`.textContent.includes("Producer: 9 msg/s")`)
 	if ask[string](t, ctx, plots) == before {
-		t.Error("the plots haven't changed")
+		t.Error("the plots did not change")
 	}
 	move(`[name=publish-rate]`, strings.Repeat(kb.ArrowRight, 6))
 	move(`[name=consumers]`, kb.ArrowRight)
@@ -225,7 +226,7 @@ func TestSliders(t *testing.T) {
 	do(t, ctx, leaveBy(click(`//a[text()="Contents"]`)), visible(`//a[@class="solved" and text()="1 Why queues exist"]`))
 }
 
-// TestCourseWithoutAServer: a page that is opened from a file can't look into its frame.
+// The course works from a file URL, although the browser then denies the page access to its frame.
 func TestCourseWithoutAServer(t *testing.T) {
 	ctx := read(t, "file://"+publish(t)+"/course/q2-a-queue.html")
 	do(t, ctx, click(begin))

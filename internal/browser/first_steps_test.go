@@ -9,22 +9,22 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// smallScreens are the visible parts of a small laptop and of a phone.
+// smallScreens lists the viewport sizes of a small laptop and a phone.
 var smallScreens = [][2]int64{{1366, 680}, {390, 664}}
 
-// wantInSight checks that elements are on the first screen, above any controls that stay at its bottom.
+// wantInSight checks that the elements are visible without scrolling, above any fixed playback controls.
 func wantInSight(t *testing.T, ctx context.Context, selectors ...string) {
 	t.Helper()
 	for _, selector := range selectors {
 		below := ask[float64](t, ctx, fmt.Sprintf(`document.querySelector(%q).getBoundingClientRect().bottom + scrollY -
 			([...document.querySelectorAll(".transport")].find(e => e.checkVisibility())?.getBoundingClientRect().top ?? innerHeight)`, selector))
 		if below > 1 || ask[bool](t, ctx, `document.documentElement.scrollWidth > innerWidth`) {
-			t.Errorf("%s is out of sight by %v pixels, or the page is too wide", selector, below)
+			t.Errorf("%s extends %v pixels below the viewport, or the page is too wide", selector, below)
 		}
 	}
 }
 
-func TestFirstScreens(t *testing.T) {
+func TestPlayerFitsSmallScreens(t *testing.T) {
 	for _, size := range smallScreens {
 		ctx := visitCalmly(t, player(t)+"/#sandbox/raft/1?v=2&at=450ms&faults=request,at=400ms,from=C1,to=S1")
 		resize(t, ctx, size[0], size[1])
@@ -42,7 +42,7 @@ func TestFirstScreens(t *testing.T) {
 	}
 }
 
-func TestFirstScreensOfCourseAndPlots(t *testing.T) {
+func TestCourseAndPlotsFitSmallScreens(t *testing.T) {
 	address := player(t)
 	for _, size := range smallScreens {
 		ctx := read(t, address+"/course/")
@@ -53,7 +53,7 @@ func TestFirstScreensOfCourseAndPlots(t *testing.T) {
 			t.Error("the course page explains how to launch itself")
 		}
 
-		// This is the page's first question, with fewer seeds.
+		// Run the page's default study, with fewer seeds.
 		do(t, ctx, chromedp.Navigate(address+"/study.html#scenario=leader-crash&vary=latency=1ms,10ms,20ms&set=servers=3&measure=gap&seeds=3"))
 		until(t, ctx, studyEnded)
 		picture(t, ctx, fmt.Sprint("first-plots-", size[0]))
@@ -66,8 +66,8 @@ func TestFirstScreensOfCourseAndPlots(t *testing.T) {
 	}
 }
 
-// TestStepsAreOffered gets a command chosen with Paxos, only by pressing the button that stands out.
-func TestStepsAreOffered(t *testing.T) {
+// In step mode, a user can get Paxos to choose a command by repeatedly pressing the highlighted button.
+func TestStepModeHighlightsNextStep(t *testing.T) {
 	for _, size := range smallScreens {
 		ctx, complaints := openSteps(t, "")
 		resize(t, ctx, size[0], size[1])
@@ -79,7 +79,7 @@ func TestStepsAreOffered(t *testing.T) {
 			do(t, ctx, poll(`!document.querySelector(".step-choices .invitation").click()`), stepped(fmt.Sprintf("%d of %[1]d", moment)))
 		}
 		if got := ask[string](t, ctx, told); !strings.Contains(got, "responds to the client") {
-			t.Errorf("after 13 steps, the page says %q", got)
+			t.Errorf("after 13 steps, the page shows %q", got)
 		}
 		do(t, ctx, clickOn("Deliver all"), poll(`document.querySelector(".step-choices").textContent.includes("Crash the leader")`))
 		picture(t, ctx, fmt.Sprint("first-leader-", size[0]))
@@ -91,7 +91,7 @@ func TestStepsAreOffered(t *testing.T) {
 	}
 }
 
-func TestTypeAnExamQuestion(t *testing.T) {
+func TestEnterExamQuestion(t *testing.T) {
 	const answer = `document.querySelector(".step-answer")`
 	for _, size := range smallScreens {
 		ctx, complaints := openSteps(t, "")
@@ -102,7 +102,7 @@ func TestTypeAnExamQuestion(t *testing.T) {
 		resize(t, ctx, size[0], size[1])
 		picture(t, ctx, fmt.Sprint("first-answer-", size[0]))
 		if ask[bool](t, ctx, answer+`.scrollHeight > `+answer+`.clientHeight + 1`) {
-			t.Error("the answer scrolls in its box")
+			t.Error("the answer overflows its box")
 		}
 		if size[0] > 1000 {
 			wantInSight(t, ctx, ".step-answer")

@@ -6,7 +6,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestSameHeaderOnAllPages compares the words of the header, and their places.
+// Every page's header has the same labels at the same positions.
 func TestSameHeaderOnAllPages(t *testing.T) {
 	const (
 		header = `[...document.querySelectorAll("header .name, header nav > *")].map(e => {
@@ -29,7 +29,7 @@ func TestSameHeaderOnAllPages(t *testing.T) {
 				first[width] = got
 			}
 			if got != first[width] {
-				t.Errorf("%s, %d pixels wide, has the header\n%s, want\n%s", page, width, got, first[width])
+				t.Errorf("%s at a width of %d pixels: got header\n%s, want\n%s", page, width, got, first[width])
 			}
 		}
 	}

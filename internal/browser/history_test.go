@@ -14,7 +14,7 @@ import (
 	violations "quorumlab/report"
 )
 
-// TestHistoryPage goes through the operations that prove a violation, with the keyboard.
+// TestHistoryPage uses the keyboard to step through the operations that prove a violation.
 func TestHistoryPage(t *testing.T) {
 	ok := func(client int, input linearizability.Input, output any, call int64) linearizability.Operation {
 		return linearizability.Operation{Client: client, Input: input, Output: output, Call: call, Return: call + 1, Outcome: linearizability.OutcomeOK}
@@ -39,14 +39,14 @@ func TestHistoryPage(t *testing.T) {
 	do(t, ctx, chromedp.EmulateViewport(1280, 720), chromedp.Navigate("file://"+path))
 	chosen := func() string { return ask[string](t, ctx, `document.querySelector("#chosen").textContent`) }
 	if got := chosen(); !strings.HasSuffix(got, "returned \""+strings.ReplaceAll(old, `"`, `\"`)+"\" at 6. This is the incorrect response.") {
-		t.Errorf("the page begins with %s", got)
+		t.Errorf("the initial selection is %s", got)
 	}
 	do(t, ctx, chromedp.KeyEvent(kb.ArrowLeft))
 	if got := chosen(); !strings.HasPrefix(got, `client 1: write("new"), invoked at 3`) {
-		t.Errorf("the left arrow leads to %s", got)
+		t.Errorf("the left arrow key selects %s", got)
 	}
 	if ask[string](t, ctx, `document.title`) == "got in" || ask[int](t, ctx, `document.images.length`) > 0 {
-		t.Error("a value has got a script to run")
+		t.Error("a value was interpreted as HTML")
 	}
 	picture(t, ctx, "history")
 }

@@ -10,15 +10,15 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// These actions replace chromedp's Click, SendKeys, Poll and their like. Those keep the ID of a node or of a page
-// from one request to the next, and fail if the page replaces the node in between.
+// These actions replace chromedp's Click, SendKeys, Poll and similar actions, which keep a node or page ID
+// between requests and therefore fail if the page replaces the node in the meantime.
 //
-// A selector is CSS, or XPath if it begins with a slash. It means the first element that is visible.
+// A selector is CSS, or XPath if it begins with a slash, and selects the first visible match.
 
-const patience = 2 * time.Minute
+const pollTimeout = 2 * time.Minute
 
-// pollFor waits until an expression is true in the page, and stores its value. The expression may throw until
-// then, since it can name things that don't exist yet.
+// pollFor waits until an expression is true in the page, and stores its value. Exceptions are ignored,
+// because the expression may refer to elements that do not exist yet.
 func pollFor(expression string, value any) chromedp.Action {
 	return chromedp.Evaluate(fmt.Sprintf(`(async () => {
 		let last;
@@ -31,12 +31,12 @@ func pollFor(expression string, value any) chromedp.Action {
 			}
 		}
 		throw new Error(%.200[2]q + " is still " + last);
-	})()`, patience.Milliseconds(), expression), value, awaited)
+	})()`, pollTimeout.Milliseconds(), expression), value, awaited)
 }
 
 func poll(condition string) chromedp.Action { return pollFor("Boolean("+condition+")", nil) }
 
-// element returns an expression for the element of a selector.
+// element returns a JavaScript expression for the element that a selector matches.
 func element(selector string) string {
 	all := fmt.Sprintf(`[...document.querySelectorAll(%q)]`, selector)
 	if selector[0] == '/' {
@@ -49,8 +49,8 @@ func element(selector string) string {
 func visible(selector string) chromedp.Action { return poll(element(selector)) }
 func hidden(selector string) chromedp.Action  { return poll("!" + element(selector)) }
 
-// middleOf returns an expression for the middle of an element. It is false unless a user could click there: the
-// element is enabled, nothing covers it, and it has stayed in place for a frame.
+// middleOf returns an expression for the centre of an element. The expression is false until the element is
+// clickable: enabled, not covered, and stationary for one frame.
 func middleOf(selector string) string {
 	return `(async (target) => {
 		if (!target || target.disabled) return false;
@@ -66,7 +66,7 @@ func middleOf(selector string) string {
 	})(` + element(selector) + `)`
 }
 
-// atMiddleOf waits until a user could click an element, and then acts at its place.
+// atMiddleOf waits until an element is clickable, and then calls act with the coordinates of its centre.
 func atMiddleOf(selector string, act func(x, y float64) chromedp.Action) chromedp.Action {
 	return chromedp.ActionFunc(func(ctx context.Context) error {
 		var at [2]float64
@@ -82,7 +82,7 @@ func click(selector string) chromedp.Action {
 	return atMiddleOf(selector, func(x, y float64) chromedp.Action { return chromedp.MouseClickXY(x, y) })
 }
 
-// leaveBy does something that opens another page, and waits until that has loaded.
+// leaveBy performs an action that navigates to another page, and waits for that page to load.
 func leaveBy(action chromedp.Action) chromedp.Action {
 	return chromedp.ActionFunc(func(ctx context.Context) error {
 		_, err := chromedp.RunResponse(ctx, action)
@@ -98,7 +98,7 @@ func typeInto(selector, keys string) chromedp.Action {
 	return chromedp.Tasks{focus(selector), chromedp.KeyEvent(keys)}
 }
 
-// setValue replaces the value of a field, and tells the page.
+// setValue replaces the value of a form field and notifies the page's event listeners.
 func setValue(selector, value string) chromedp.Action {
 	return poll(fmt.Sprintf(`(field => {
 		if (!field) return false;
@@ -108,8 +108,9 @@ func setValue(selector, value string) chromedp.Action {
 	})(%s)`, value, element(selector)))
 }
 
-// TestClickSurvivesAChange holds a button down while the leader crashes, which changes the buttons beside it.
-func TestClickSurvivesAChange(t *testing.T) {
+// A click must register even if the leader crashes while the mouse button is down, which changes the
+// neighbouring buttons.
+func TestClickSurvivesRedraw(t *testing.T) {
 	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=2&at=400ms&faults=crash,start=500ms,target=S1")
 	const button = `#actions [data-action="request"]`
 	mouse := func(kind input.MouseType) chromedp.Action {

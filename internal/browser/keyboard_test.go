@@ -13,7 +13,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// typist uses the player beside a lesson with nothing but keys.
+// typist operates a lesson's embedded player with the keyboard alone.
 type typist struct {
 	t   *testing.T
 	ctx context.Context
@@ -54,10 +54,10 @@ func (y typist) tabTo(pattern string) {
 			do(y.t, y.ctx, chromedp.KeyEvent(kb.Tab))
 		}
 	}
-	y.t.Fatalf("Tab doesn't reach %s", pattern)
+	y.t.Fatalf("Tab never moves the focus to %s", pattern)
 }
 
-// use goes to each control, and presses Enter.
+// use focuses each control in turn and presses Enter.
 func (y typist) use(patterns ...string) {
 	y.t.Helper()
 	for _, pattern := range patterns {
@@ -66,14 +66,14 @@ func (y typist) use(patterns ...string) {
 	}
 }
 
-// fill types into a field or a menu.
+// fill types text into a field or a menu.
 func (y typist) fill(pattern, text string) {
 	y.t.Helper()
 	y.tabTo(pattern)
 	y.press(text)
 }
 
-// stepUntil goes forward until a condition holds.
+// stepUntil steps forward until a condition holds.
 func (y typist) stepUntil(condition string) {
 	y.t.Helper()
 	for range 100 {
@@ -82,12 +82,12 @@ func (y typist) stepUntil(condition string) {
 		}
 		y.press("]")
 	}
-	y.t.Fatalf("the run never has %s", condition)
+	y.t.Fatalf("the run never satisfies %s", condition)
 }
 
-const answerToClient = "From S. to client C1.* ok"
+const responseToClient = "From S. to client C1.* ok"
 
-// keyboardSolutions solve the challenge of each lesson that has a player.
+// keyboardSolutions contains the keystrokes that solve the challenge of each lesson with a player.
 var keyboardSolutions = map[string]func(y typist){
 	"01-one-message": func(y typist) {
 		y.use("S4:", "Crash", "S5:", "Crash", "S5:", "Send a request")
@@ -95,10 +95,10 @@ var keyboardSolutions = map[string]func(y typist){
 	},
 	"02-a-bad-network": func(y typist) {
 		y.use("Clients", "Send a request")
-		y.stepUntil(control(answerToClient))
-		y.use(answerToClient, "Drop the message")
+		y.stepUntil(control(responseToClient))
+		y.use(responseToClient, "Drop the message")
 		y.stepUntil(control("From client C1"))
-		y.stepUntil(control(answerToClient))
+		y.stepUntil(control(responseToClient))
 		y.press("m", kb.Delete, kb.End)
 	},
 	"03-what-is-correct": func(y typist) {
@@ -125,7 +125,7 @@ var keyboardSolutions = map[string]func(y typist){
 	},
 	"07-paxos": func(y typist) {
 		y.use("S5:", "Crash", "S1:", "Send it a request")
-		y.stepUntil(control(answerToClient))
+		y.stepUntil(control(responseToClient))
 		y.stepUntil("!" + control("From S1"))
 		y.use("Crash", "S5:", "Restart", "More", "Expire")
 		y.press(kb.End)
@@ -134,8 +134,8 @@ var keyboardSolutions = map[string]func(y typist){
 		y.use("S1:", "Isolate")
 		y.press("e")
 		y.use("S[2-5]: leader", "Send it a request")
-		y.stepUntil(control(answerToClient))
-		y.stepUntil("!" + control(answerToClient))
+		y.stepUntil(control(responseToClient))
+		y.stepUntil("!" + control(responseToClient))
 		y.use("S1:", "Send it a request")
 		y.press(kb.End)
 	},
@@ -188,7 +188,7 @@ var keyboardSolutions = map[string]func(y typist){
 	},
 }
 
-// TestChallengesByKeyboard goes from the text into the player, solves the challenge, and goes back.
+// TestChallengesByKeyboard moves the focus from the lesson into the player, solves the challenge, and returns.
 func TestChallengesByKeyboard(t *testing.T) {
 	address := player(t)
 	for lesson, solve := range keyboardSolutions {

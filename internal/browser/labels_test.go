@@ -8,8 +8,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// collisions draws a picture as SVG and lets the browser measure it. It lists texts that are shortened, leave the picture,
-// or touch another text, a wall, or a message that no server hides.
+// collisions renders a figure as SVG and measures it in the browser. It lists the labels that are truncated,
+// extend outside the figure, or overlap another label, a partition's wall or a visible message.
 const collisions = `window.collisions = (width, height, draw) => {
 	const pen = new play.SvgPen(), drawn = draw(pen), holder = document.body.appendChild(document.createElement("div")), found = [];
 	holder.style = "position: fixed; left: 0; top: 0";
@@ -34,13 +34,13 @@ window.sceneCollisions = (scene) => [[610, 440], [460, 320], [353, 430], [382, 3
 	.concat(scene.hasLogs ? [[610, 440], [460, 320], [265, 430], [374, 260], [374, 158], [900, 760]].flatMap(([w, h]) => collisions(w, h, pen => { play.drawLogs(pen, w, h, scene); })) : []);
 0`
 
-// cutOff lists the elements whose text doesn't fit, and can't be scrolled to.
+// cutOff lists the elements whose text is clipped and cannot be scrolled into view.
 const cutOff = `[...document.querySelectorAll("body *")].filter(e => e.checkVisibility() && e.matches("button, summary, p, h1, h2, h3, dd, dt, li, small") && e.clientWidth &&
 	(e.scrollWidth > e.clientWidth + 1 || e.getBoundingClientRect().right > innerWidth + 1 || getComputedStyle(e).overflowY === "hidden" && e.scrollHeight > e.clientHeight + 1)).map(e => e.outerHTML.slice(0, 100))`
 
 func awaited(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }
 
-// TestNoLabelsCollide draws runs and traces at the sizes of a projector, a lesson and a phone.
+// TestNoLabelsCollide renders runs and traces at the sizes of a projector, a lesson's player and a phone.
 func TestNoLabelsCollide(t *testing.T) {
 	const faults = "&faults=request,at=400ms,from=C1;partition,start=600ms,side=S1+S2;request,at=1s,from=C1,to=S1;crash,start=1.3s,target=S4;pause,start=1.5s,target=S2;partition,start=1.7s,side=S3"
 	ctx := visit(t, player(t)+"/#sandbox/raft/2?v=2")

@@ -6,7 +6,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestFirstScreenKeepsItsLayout presses the buttons of the first screen on a laptop and a phone.
+// Pressing the buttons on the first screen must not change its layout, on a laptop or a phone.
 func TestFirstScreenKeepsItsLayout(t *testing.T) {
 	const (
 		boxes = `[...document.querySelectorAll("header, header select, #undo, #redo, #more, #actions > *, #play")].map(e => {

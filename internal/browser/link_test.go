@@ -8,20 +8,20 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// awaitRuns waits until the player shows the runs of some links, at any position.
+// awaitRuns waits until the player shows the runs that links identifies, at any playback position.
 func awaitRuns(t *testing.T, ctx context.Context, links string) {
 	t.Helper()
 	await(t, ctx, fmt.Sprintf(`play.state.runs.map((run) => play.address.split(run.recording.link).base).join("~vs~") === %q`, links))
 }
 
-func TestPlayerMakesNewLinks(t *testing.T) {
+func TestPlayerCreatesVersionedLinks(t *testing.T) {
 	ctx := visitCalmly(t, player(t)+"/")
 	awaitRuns(t, ctx, "sandbox/raft/1?v=2")
 	do(t, ctx, click(`[data-subject="queues"]`))
 	awaitRuns(t, ctx, "queue-sandbox/raft/1?v=2")
 }
 
-func TestOldLinkStaysOldUntilAnotherRunIsChosen(t *testing.T) {
+func TestLinkKeepsVersionUntilSeedChanges(t *testing.T) {
 	ctx := visitCalmly(t, player(t)+"/#steady/raft/1?set=duration=1s")
 	do(t, ctx, chromedp.KeyEvent("e"))
 	await(t, ctx, `location.hash.startsWith("#steady/raft/1?set=duration=1s&at=election")`)
@@ -31,8 +31,8 @@ func TestOldLinkStaysOldUntilAnotherRunIsChosen(t *testing.T) {
 	awaitRuns(t, ctx, "steady/raft/2?v=2&set=duration=1s")
 }
 
-// TestPlayerComparesOnEqualTerms chooses the other protocol in the menu.
-func TestPlayerComparesOnEqualTerms(t *testing.T) {
+// Selecting the other protocol in the Compare menu reruns both protocols with a matched configuration.
+func TestPlayerComparesWithMatchedConfiguration(t *testing.T) {
 	const entry = "#compare .menu button:first-child"
 	address := player(t)
 	for query, label := range map[string]string{

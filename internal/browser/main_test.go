@@ -12,12 +12,12 @@ import (
 	"quorumlab/internal/testing/subprocess"
 )
 
-// browser is shared by all tests. Each page gets its own tab.
+// browser is shared by all tests, which open each page in a separate tab.
 var browser context.Context
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if subprocess.IsChild() { // needs no browser
+	if subprocess.IsChild() { // child processes need no browser
 		os.Exit(m.Run())
 	}
 	quit, err := start()
@@ -30,8 +30,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// start starts the browser. Chromium sometimes crashes while it starts, before it opens
-// any page. That says nothing about the pages, so start logs it and tries again, a few
+// start launches the browser. Chromium sometimes crashes during startup, before it opens
+// any page. Because such a crash is unrelated to our pages, start logs it and retries a few
 // times. A later crash fails the test.
 func start() (quit func(), err error) {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.WindowSize(1400, 1250))

@@ -10,7 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-var update = flag.Bool("update", false, "take the screenshots of the manual again")
+var update = flag.Bool("update", false, "regenerate the manual's screenshots")
 
 func TestManualShowsCluster(t *testing.T) {
 	ctx := visitCalmly(t, player(t)+"/#sandbox/raft/1?v=2&faults=crash,start=1s,target=leader&at=election:2")
@@ -27,7 +27,7 @@ func TestManualShowsQueue(t *testing.T) {
 	compareWithManual(t, ctx, "play-queue")
 }
 
-// visibleText is the text of the page, without the choices of its menus.
+// visibleText evaluates to the page's text, excluding the options in its menus.
 const visibleText = `(() => {
 	const choices = new Set([...document.querySelectorAll("option")].map(option => option.text));
 	return document.body.innerText.split("\n").filter(line => !choices.has(line)).join("\n");
@@ -50,7 +50,7 @@ func compareWithManual(t *testing.T, ctx context.Context, name string) {
 		t.Fatal(err)
 	}
 	if string(shown) != text {
-		t.Errorf("docs/teaching/%s.png is out of date; run this test with -update. The page now says:\n%s", name, text)
+		t.Errorf("docs/teaching/%s.png is out of date; run this test with -update. The page now shows:\n%s", name, text)
 	}
 }
 

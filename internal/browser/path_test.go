@@ -19,21 +19,22 @@ const (
 		"&set=faults=crash,start=600ms,target=leader&measure=gap&seeds=3"
 	card     = `document.querySelector(".study-card").textContent`
 	markedAs = `play.path.of(play.state.runs[0])`
-	// pathInSight is true if the cursor is just before the path, and the diagram has room for both.
+	// pathInSight is true if the cursor is just before the critical path, and the diagram shows both.
 	pathInSight = `(path => play.state.time < path.start && path.end < play.state.time + play.state.span && play.state.span < 2 * (path.end - path.start))(` + markedAs + `)`
 )
 
-func TestPlotsOpensOnTheQuestionOfTheReadme(t *testing.T) {
+func TestPlotsPageDefaultsToElectionStudy(t *testing.T) {
 	ctx := read(t, player(t)+"/study.html")
 	until(t, ctx, `document.querySelector("#study-title").textContent === "Why does a Raft election sometimes take twice as long?"`)
 	const want = "quorumlab compare leader-crash --vary 'latency=1ms,10ms,20ms' --set servers=3 --measure gap --why"
 	if got := ask[string](t, ctx, `document.querySelector("#study-command").textContent`); got != want {
-		t.Errorf("the page asks %q", got)
+		t.Errorf("unexpected default command %q", got)
 	}
 }
 
-// TestFromThePlotToTheMoment looks at the parts of points with a finger and with the keyboard, and opens one.
-func TestFromThePlotToTheMoment(t *testing.T) {
+// TestPlotPointOpensCriticalPath selects a point's components by touch and by keyboard, and opens one
+// component's run in the player.
+func TestPlotPointOpensCriticalPath(t *testing.T) {
 	ctx := read(t, player(t)+shortCrash)
 	until(t, ctx, studyEnded)
 	until(t, ctx, `[...document.querySelectorAll("#study-panels svg a")].every(a => /[?&]at=/.test(a.getAttribute("href")))`)
@@ -55,9 +56,9 @@ func TestFromThePlotToTheMoment(t *testing.T) {
 	until(t, ctx, `/^Raft: steady, with S\d down.* \(servers=3, .*latency=5ms\)$/.test(document.querySelector(".run h2").textContent)`)
 	picture(t, ctx, "path")
 
-	// A crash before the outage makes it begin at another time.
+	// An earlier crash changes the start of the outage, so the player must hide the critical path.
 	seek(t, ctx, 450)
-	invite(t, ctx, "crash", "crash,start=45")
+	clickAction(t, ctx, "crash", "crash,start=45")
 	await(t, ctx, `document.querySelector("#path").hidden && !location.hash.includes("path=")`)
 	do(t, ctx, click("#undo"), visible("#path"), click("#path-close"), hidden("#path"))
 	await(t, ctx, `!location.hash.includes("path=")`)
@@ -66,15 +67,15 @@ func TestFromThePlotToTheMoment(t *testing.T) {
 	await(t, ctx, `location.hash.startsWith("#steady/raft/9?v=2&set=servers=3;")`)
 }
 
-// TestExampleOfFaults has values so far apart that curves would get a logarithmic axis.
-func TestExampleOfFaults(t *testing.T) {
+// The example schedule produces values that differ so much that a line chart would use a logarithmic axis.
+func TestStudyWithExampleFaults(t *testing.T) {
 	ctx := read(t, player(t)+"/study.html#scenario=steady&vary=faults=none&set=clients=1&set=duration=4s&set=write-quorum=3&measure=gap&seeds=3")
 	until(t, ctx, studyEnded+` && document.querySelector("#study-notes").textContent.includes("Raft")`)
 	do(t, ctx, typeInto(`#study-faults [value*="follower"]`, kb.Enter))
 	until(t, ctx, studyEnded+` && document.querySelector('svg a[aria-label^="Paxos, fault target=majority"][data-part="no quorum"]')`)
 }
 
-// TestReportShowsItsSlowestOperation has a page whose first recording ends long before that operation.
+// The report's first recording ends long before the slowest operation, so the link must open another recording.
 func TestReportShowsItsSlowestOperation(t *testing.T) {
 	early := scenarios.Window{At: 500 * time.Millisecond, Length: 10 * time.Millisecond}
 	ctx := offline(t, report(t, "steady", scenarios.Raft, func(s *scenarios.Scenario) {

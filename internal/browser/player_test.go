@@ -36,19 +36,19 @@ func player(t *testing.T) string {
 	return server.URL
 }
 
-// visit opens an address in a new tab of the size of a projector. At the end of the test, the page
-// must not have complained.
+// visit opens an address in a new projector-sized tab. The test fails if the page logs an error or
+// throws an exception.
 func visit(t *testing.T, address string) context.Context {
 	t.Helper()
 	ctx := emptyTab(t, address)
 	do(t, ctx, chromedp.EmulateViewport(1280, 720), chromedp.Navigate(address))
-	// A page that plays by itself never settles.
+	// A page never becomes idle during automatic playback.
 	do(t, ctx, poll(`play.state.runs.length > 0 && play.idle()`), chromedp.Evaluate(`window.playedAtFirst = play.state.playing; play.pause()`, nil))
 	await(t, ctx, `true`)
 	return ctx
 }
 
-// emptyTab returns a tab in which any exception fails the test. The address is for those messages.
+// emptyTab returns a tab in which any exception fails the test. It uses address only in failure messages.
 func emptyTab(t *testing.T, address string) context.Context {
 	ctx, cancel := chromedp.NewContext(browser)
 	t.Cleanup(cancel)
@@ -65,24 +65,24 @@ func emptyTab(t *testing.T, address string) context.Context {
 	return ctx
 }
 
-// await waits until the page has done its work and a condition holds. A page that plays always has a frame
-// to draw.
+// await waits until the page is idle and a condition holds. During playback, the page is never idle, because
+// it always has another frame to draw.
 func await(t *testing.T, ctx context.Context, condition string) {
 	t.Helper()
 	if err := chromedp.Run(ctx, poll(fmt.Sprintf(`(play.settled() || play.state.playing && play.idle()) && (%s)`, condition))); err != nil {
-		t.Fatalf("%s: %v; the page says %q", condition, err, ask[string](t, ctx, `document.querySelector("#said").textContent`))
+		t.Fatalf("%s: %v; the page shows %q", condition, err, ask[string](t, ctx, `document.querySelector("#said").textContent`))
 	}
 }
 
-// resize changes the size of the window. The page learns of that in its next frame, and until then its
-// buttons are where they were.
+// resize changes the window size and waits for the next frame, because the page does not move its
+// buttons until then.
 func resize(t *testing.T, ctx context.Context, width, height int64) {
 	t.Helper()
 	do(t, ctx, chromedp.EmulateViewport(width, height),
 		chromedp.Evaluate(`new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))`, nil, awaited))
 }
 
-// servers are the labels of the servers, as a screen reader reads them.
+// servers evaluates to the servers' labels, as a screen reader would announce them.
 const servers = `[...document.querySelectorAll(".cluster .spot:not(.message)")].map(b => b.ariaLabel)`
 
 func press(t *testing.T, ctx context.Context, keys ...string) {
@@ -100,7 +100,7 @@ func picture(t *testing.T, ctx context.Context, name string) {
 	})
 }
 
-// TestPlayerKeys presses keys without clicking anywhere first.
+// Keyboard shortcuts work without a prior click to focus the page.
 func TestPlayerKeys(t *testing.T) {
 	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=2&at=event:5000")
 	for _, step := range []struct {
@@ -126,7 +126,7 @@ func TestPlayerKeys(t *testing.T) {
 	}
 }
 
-// TestPlayerPositions compares where the page opens a link with where the command does.
+// The page resolves a link's position to the same event and time as package play.
 func TestPlayerPositions(t *testing.T) {
 	link, err := play.ParseLink("leader-crash/raft/7?v=2")
 	if err != nil {
@@ -149,15 +149,15 @@ func TestPlayerPositions(t *testing.T) {
 	await(t, ctx, `document.querySelector("#problem").textContent.includes("election:99")`)
 }
 
-// TestPlayerFits checks that a projector shows everything without scrolling, and a phone without
-// scrolling sideways, with targets that a finger can hit.
+// TestPlayerFits checks that the player needs no scrolling on a projector and no horizontal scrolling
+// on a phone, and that its touch targets are large enough.
 func TestPlayerFits(t *testing.T) {
 	address := player(t)
 	for _, link := range []string{"sandbox/raft/1?v=2&at=commit", "leader-crash/raft/7?v=2&at=election:2", "leader-crash/paxos/7?v=2&at=crash", "leader-crash/raft/7?v=2&at=election:2~vs~leader-crash/paxos/7?v=2"} {
 		ctx := visit(t, address+"/#"+link)
 		for _, size := range [][2]int64{{1400, 900}, {1280, 720}, {390, 844}} {
 			resize(t, ctx, size[0], size[1])
-			await(t, ctx, `document.querySelector('.cluster [aria-label="Clients"]')`) // without them, no request can be sent
+			await(t, ctx, `document.querySelector('.cluster [aria-label="Clients"]')`) // the user needs the clients to send a request
 			if wide := ask[int64](t, ctx, `document.documentElement.scrollWidth`); wide > size[0] {
 				t.Errorf("%s is %d pixels wide on a screen of %d", link, wide, size[0])
 			}
@@ -166,7 +166,7 @@ func TestPlayerFits(t *testing.T) {
 			}
 			small := ask[[]string](t, ctx, `[...document.querySelectorAll("button,select,summary")].filter(b => { const r = b.getBoundingClientRect(); return r.width > 0 && (r.width < 43.5 || r.height < 43.5); }).map(b => b.outerHTML.slice(0, 80))`)
 			if len(small) > 0 {
-				t.Errorf("%s: too small for a finger: %q", link, small)
+				t.Errorf("%s: touch targets are too small: %q", link, small)
 			}
 			for _, scheme := range []string{"light", "dark"} {
 				do(t, ctx, emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}))
@@ -177,16 +177,16 @@ func TestPlayerFits(t *testing.T) {
 	}
 }
 
-// TestPlayerLabels checks that everything has a name for screen readers.
+// TestPlayerLabels checks that every control has an accessible name for screen readers.
 func TestPlayerLabels(t *testing.T) {
 	ctx := visit(t, player(t)+"/#steady/raft/1?v=2")
 	nameless := ask[[]string](t, ctx, `[...document.querySelectorAll("button,input,select,textarea,canvas,summary,[role=group],dialog")].filter(e => !(e.getAttribute("aria-label") || e.ariaLabel || e.getAttribute("aria-labelledby") || e.getAttribute("aria-hidden") || e.textContent.trim() && !e.matches("select") || e.closest("label"))).map(e => e.outerHTML.slice(0, 80))`)
 	if len(nameless) > 0 {
-		t.Errorf("without a name: %q", nameless)
+		t.Errorf("controls without an accessible name: %q", nameless)
 	}
 }
 
-// TestPlayerPair moves two runs with one cursor.
+// In a pair of runs, a single cursor controls both.
 func TestPlayerPair(t *testing.T) {
 	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=2&at=crash~vs~leader-crash/paxos/7?v=2")
 	press(t, ctx, kb.ArrowRight, kb.ArrowRight, kb.ArrowRight, kb.ArrowLeft)
@@ -216,8 +216,8 @@ func TestPlayerPairSharesFaults(t *testing.T) {
 	await(t, ctx, `play.state.runs.length === 2 && play.state.runs.every((run) => !run.recording.faults.length)`)
 }
 
-// TestPlayerPicture exports a picture whose title contains markup.
-func TestPlayerPicture(t *testing.T) {
+// TestPlayerExportsImage exports an image whose title contains markup.
+func TestPlayerExportsImage(t *testing.T) {
 	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=2&at=election:2")
 	const title = `<b>"Terms" & votes</b>`
 	do(t, ctx, chromedp.Evaluate(fmt.Sprintf(`document.querySelector("#lecture-title").value = %q`, title), nil))
@@ -237,13 +237,13 @@ func TestPlayerPicture(t *testing.T) {
 	}
 	for _, want := range []string{title, "S5", "leader", "RequestVote"} {
 		if !strings.Contains(text.String(), want) {
-			t.Errorf("the picture doesn't contain %q", want)
+			t.Errorf("the image does not contain %q", want)
 		}
 	}
 }
 
-// TestPlayerWrongLink opens links that don't work: the page says why and shows another run.
-func TestPlayerWrongLink(t *testing.T) {
+// For an invalid link, the page explains the error and shows another run.
+func TestPlayerExplainsInvalidLink(t *testing.T) {
 	address := player(t)
 	for link, want := range map[string]string{
 		"leader-crash/raft":            "scenario/protocol/seed",
@@ -253,18 +253,18 @@ func TestPlayerWrongLink(t *testing.T) {
 	} {
 		ctx := visit(t, address+"/#"+link)
 		if got := ask[string](t, ctx, `document.querySelector("#problem:not([hidden])").textContent`); !strings.Contains(got, want) {
-			t.Errorf("%s: the page says %q, not %q", link, got, want)
+			t.Errorf("%s: the page shows %q, want %q", link, got, want)
 		}
 	}
 }
 
-// recording is a part of a page that needs no engine.
+// recording contains prerecorded runs, which a page can play without the engine.
 type recording struct {
 	name string
 	runs []*play.Run
 }
 
-// recorded writes a copy of the page with recordings inside.
+// recorded writes a copy of the player that embeds the recordings.
 func recorded(t *testing.T, all ...recording) string {
 	t.Helper()
 	type run struct {
@@ -301,7 +301,7 @@ func recorded(t *testing.T, all ...recording) string {
 	return "file://" + path
 }
 
-// TestPlayerRecording opens a file with a run whose names contain HTML.
+// TestPlayerRecording opens a recording whose names contain HTML.
 func TestPlayerRecording(t *testing.T) {
 	const name = `</script><img src=x onerror="document.title='got in'">`
 	s, err := lab.ByName("leader-crash")
@@ -316,7 +316,7 @@ func TestPlayerRecording(t *testing.T) {
 	press(t, ctx, "e", kb.End, kb.ArrowLeft)
 	await(t, ctx, `play.state.events[0] === 1999`)
 	if ask[string](t, ctx, `document.title`) == "got in" || ask[int](t, ctx, `document.images.length`) > 0 {
-		t.Error("a name has got a script to run")
+		t.Error("a name was interpreted as HTML")
 	}
 	if buttons := ask[int](t, ctx, `document.querySelectorAll("[data-action]").length`); buttons > 0 {
 		t.Errorf("a recording offers %d actions", buttons)
@@ -327,13 +327,13 @@ func TestPlayerRecording(t *testing.T) {
 	await(t, again, `play.state.events[0] === 1999`)
 }
 
-// prose is a server that describes itself in words of its own.
+// prose is a server whose String method returns a free-form description.
 type prose struct{ *raft.Server }
 
 func (prose) String() string { return "chair of 2, backlog [3 4], 5 guests" }
 
-// TestPlayerOwnWords shows everything that a server says about itself.
-func TestPlayerOwnWords(t *testing.T) {
+// The player shows every field of a custom server's description.
+func TestPlayerShowsCustomServerState(t *testing.T) {
 	s, err := lab.ByName("leader-crash")
 	if err != nil {
 		t.Fatal(err)
@@ -346,11 +346,11 @@ func TestPlayerOwnWords(t *testing.T) {
 	press(t, ctx, "1")
 	const want = "chair of 2|backlog [3 4]|state 5 guests"
 	if got := ask[string](t, ctx, `[...document.querySelectorAll("#facts dl:first-child > div")].slice(0, 3).map(d => [...d.children].map(e => e.textContent).join(" ")).join("|")`); got != want {
-		t.Errorf("the page says %q, want %q", got, want)
+		t.Errorf("the page shows %q, want %q", got, want)
 	}
 }
 
-// TestPlayerRecordings opens a file with several recordings, one of them of two runs.
+// TestPlayerRecordings opens a file with multiple recordings, one of which is a pair of runs.
 func TestPlayerRecordings(t *testing.T) {
 	s, err := lab.ByName("leader-crash")
 	if err != nil {
@@ -371,8 +371,8 @@ func TestPlayerRecordings(t *testing.T) {
 	await(t, ctx, `play.state.runs.length === 1`)
 }
 
-// TestStudent plays with a cluster: watches it, crashes the leader, sees the next one, goes back,
-// and sends the link to someone else.
+// TestStudent follows a student who watches a cluster, crashes the leader, sees a new leader elected,
+// rewinds, and shares the link.
 func TestStudent(t *testing.T) {
 	address := player(t)
 	ctx := visit(t, address+"/#steady/raft/7?v=2")
@@ -393,7 +393,7 @@ func TestStudent(t *testing.T) {
 	before := ask[string](t, ctx, `location.hash`)
 
 	do(t, ctx, click(fmt.Sprintf(`.spot[aria-label^="%s:"]`, leader)))
-	await(t, ctx, fmt.Sprintf(`document.querySelector("#selected-title").textContent === %q`, leader)) // its buttons are new
+	await(t, ctx, fmt.Sprintf(`document.querySelector("#selected-title").textContent === %q`, leader)) // wait for the selected server's buttons
 	do(t, ctx, click(`[data-action="crash"]`))
 	await(t, ctx, fmt.Sprintf(`%s.includes("%s: down")`, servers, leader))
 	press(t, ctx, "e")
@@ -409,17 +409,18 @@ func TestStudent(t *testing.T) {
 	do(t, ctx, click("#redo"))
 	await(t, ctx, `location.hash.includes("faults=")`)
 
-	// The link leads others to the same state.
+	// Opening the shared link restores the same state.
 	other := visit(t, link)
 	if got := ask[[]string](t, other, servers); strings.Join(got, ";") != strings.Join(want, ";") {
 		t.Errorf("%s shows %q, not %q", link, got, want)
 	}
 }
 
-// TestLatestLinkCounts follows a link while the page still waits for its first run.
-func TestLatestLinkCounts(t *testing.T) {
+// If the link changes while the first run is still loading, the page must show the newer link,
+// whichever response arrives first.
+func TestPlayerShowsMostRecentLink(t *testing.T) {
 	address := player(t)
-	for name, order := range map[string]string{"in order": "held", "overtaken": "held.reverse()"} {
+	for name, order := range map[string]string{"in order": "held", "out of order": "held.reverse()"} {
 		t.Run(name, func(t *testing.T) {
 			ctx := emptyTab(t, address) // Navigate could mistake the events of an earlier page for those of this one
 			do(t, ctx, chromedp.ActionFunc(func(ctx context.Context) error {

@@ -22,7 +22,7 @@ import (
 
 const markup = `<img src=x onerror="document.title='run'">`
 
-// queuePage starts the HTTP port of a queue with two messages.
+// queuePage starts the HTTP listener of a broker whose queue contains two messages.
 func queuePage(t *testing.T, users map[string]string) (address string, q *broker.Memory) {
 	q = broker.NewMemory()
 	for _, c := range []mq.Command{
@@ -64,7 +64,7 @@ func TestQueuePage(t *testing.T) {
 		t.Errorf("the messages are %q", got)
 	}
 	if !ask[bool](t, ctx, `document.images.length === 0 && document.title !== "run"`) {
-		t.Error("a name or a message has become an element")
+		t.Error("a name or message body was interpreted as HTML")
 	}
 	picture(t, ctx, "queues")
 	resize(t, ctx, 390, 844)
@@ -92,8 +92,9 @@ func TestQueuePage(t *testing.T) {
 	picture(t, ctx, "topics")
 }
 
-// Another page knows the default password, and tries what a browser sends without asking the server first.
-func TestOtherPagesCannotUseTheQueue(t *testing.T) {
+// A page on another origin submits a form with the default password. Browsers send such a request without
+// a CORS preflight, so the server itself must reject it.
+func TestQueueRejectsCrossOriginRequests(t *testing.T) {
 	address, q := queuePage(t, nil)
 	target := strings.Replace(address, "//", "//guest:guest@", 1) + "/api/exchanges/%2F/amq.default/publish"
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -105,6 +106,6 @@ func TestOtherPagesCannotUseTheQueue(t *testing.T) {
 	do(t, ctx, leaveBy(chromedp.Evaluate(`document.querySelector("form").submit()`, nil)))
 	until(t, ctx, `document.body.innerText.includes("other web pages may not use this port")`)
 	if s, _ := front.Ask(q, mq.Statistics{Queue: "orders"}); s.Published > 0 {
-		t.Error("the other page has published a message")
+		t.Error("a cross-origin page published a message")
 	}
 }

@@ -21,7 +21,7 @@ import (
 	"quorumlab/sim"
 )
 
-var screenshots = flag.String("screenshots", "", "folder for pictures of the pages")
+var screenshots = flag.String("screenshots", "", "directory in which to save screenshots")
 
 func do(t *testing.T, ctx context.Context, actions ...chromedp.Action) {
 	t.Helper()
@@ -30,14 +30,14 @@ func do(t *testing.T, ctx context.Context, actions ...chromedp.Action) {
 	}
 }
 
-// ask evaluates an expression in the page.
+// ask evaluates a JavaScript expression in the page and returns its value.
 func ask[T any](t *testing.T, ctx context.Context, expression string) (answer T) {
 	t.Helper()
 	do(t, ctx, chromedp.Evaluate(expression, &answer))
 	return answer
 }
 
-// shootWhole saves a picture of a whole part of the page.
+// shootWhole saves a screenshot of an entire element.
 func shootWhole(t *testing.T, ctx context.Context, name, selector string) {
 	t.Helper()
 	keep(t, ctx, name, func(picture *[]byte) []chromedp.Action {
@@ -73,34 +73,34 @@ func report(t *testing.T, scenario string, p scenarios.Protocol, edit func(*scen
 
 func asIs(*scenarios.Scenario) {}
 
-// offline opens a file as [visit] does. The page must not ask for anything else.
+// offline is like [visit], but opens a file, and fails the test if the page requests any other resource.
 func offline(t *testing.T, path string) context.Context {
 	t.Helper()
 	ctx := visit(t, "file://"+path)
 	if asked := ask[[]string](t, ctx, `performance.getEntriesByType("resource").map(e => e.name).filter(name => !/^(data|blob):/.test(name))`); len(asked) > 0 {
-		t.Errorf("the page asks for %q", asked)
+		t.Errorf("the page requested %q", asked)
 	}
 	return ctx
 }
 
-// TestReport opens runs at the crash of the leader, with the report below the player.
+// A report opens the player at the leader's crash, with the report's text below it.
 func TestReport(t *testing.T) {
 	for _, p := range scenarios.Protocols() {
 		ctx := offline(t, report(t, "leader-crash", p, asIs, scenarios.Window{}))
 		await(t, ctx, `document.querySelector("#said").textContent.includes("crashes")`)
 		if got := ask[string](t, ctx, `document.querySelector("header small").textContent`); !strings.HasPrefix(got, "events ") {
-			t.Errorf("the page doesn't say that it shows a part: %q", got)
+			t.Errorf("the header must state the recorded range of events: %q", got)
 		}
 		picture(t, ctx, "report-"+p.Name)
 		begin := ask[int](t, ctx, `play.state.events[0]`)
 		press(t, ctx, kb.ArrowRight, "n", kb.End, kb.Home)
 		await(t, ctx, fmt.Sprintf(`play.state.events[0] < %d && play.state.events[0] > 1`, begin))
 		if ask[bool](t, ctx, `document.querySelector("#report").getBoundingClientRect().top < innerHeight`) {
-			t.Error("the report takes room from the player")
+			t.Error("the report overlaps the player's screen")
 		}
 		do(t, ctx, chromedp.Evaluate(`document.querySelectorAll("#report details").forEach(d => { d.open = true; })`, nil), click("#read"))
 		if !ask[bool](t, ctx, `document.querySelector("#report").getBoundingClientRect().top < 10`) {
-			t.Error("the button doesn't lead to the report")
+			t.Error("the button does not scroll to the report")
 		}
 		for _, width := range []int64{1280, 390} {
 			resize(t, ctx, width, 800)
@@ -112,7 +112,7 @@ func TestReport(t *testing.T) {
 	}
 }
 
-// TestReportEndsWithTheRun compares what the page shows at its end with how the run ended.
+// At the end of playback, the page shows the run's final state.
 func TestReportEndsWithTheRun(t *testing.T) {
 	s, err := scenarios.ByName("leader-crash")
 	if err != nil {
@@ -132,9 +132,9 @@ func TestReportEndsWithTheRun(t *testing.T) {
 	}
 }
 
-// TestViolation opens the page of a run with a violation that clients see. The browser can't run its
-// protocol.
-func TestViolation(t *testing.T) {
+// TestReportShowsViolation opens the report of a run with a client-visible violation. The run uses a
+// custom protocol, which the browser cannot execute.
+func TestReportShowsViolation(t *testing.T) {
 	p := scenarios.Protocol{Name: "naive", Family: "Naive", Title: "a service that forgets", Server: func(servers []node.ID, machine func() rsm.StateMachine, _ scenarios.Settings) node.Factory {
 		return func(env node.Env) node.Handler { return naive.New(env, servers, machine()) }
 	}}
@@ -142,12 +142,12 @@ func TestViolation(t *testing.T) {
 		*s = s.WithFaults(sim.Schedule{sim.Crash{Span: sim.Between(2*time.Second, 2500*time.Millisecond), Target: "S1"}})
 	}, scenarios.Window{}))
 	for what, question := range map[string]string{
-		"the violation at once":       `document.querySelector('#invariants [data-holds="false"]') !== null`,
-		"that changing it won't work": `document.querySelector("#actions").textContent.includes("recording")`,
-		"the verdict":                 `document.querySelector("#report .verdict").textContent.includes("violation")`,
-		"operations to blame":         `document.querySelectorAll("tr.blamed").length > 0`,
-		"when it went wrong":          `document.querySelector("#cause p").textContent.includes("crash of S1")`,
-		"a smaller run":               `document.querySelector("#report").textContent.includes("A smaller run")`,
+		"the violated invariant":     `document.querySelector('#invariants [data-holds="false"]') !== null`,
+		"that the run is read-only":  `document.querySelector("#actions").textContent.includes("recording")`,
+		"the verdict":                `document.querySelector("#report .verdict").textContent.includes("violation")`,
+		"the conflicting operations": `document.querySelectorAll("tr.blamed").length > 0`,
+		"the preceding fault":        `document.querySelector("#cause p").textContent.includes("crash of S1")`,
+		"a smaller run":              `document.querySelector("#report").textContent.includes("A smaller run")`,
 	} {
 		if !ask[bool](t, ctx, question) {
 			t.Errorf("the page does not show %s", what)
@@ -157,14 +157,14 @@ func TestViolation(t *testing.T) {
 	shootWhole(t, ctx, "report-violation-below", "#report")
 }
 
-// TestInjection uses a scenario whose name contains HTML.
-func TestInjection(t *testing.T) {
+// HTML in a scenario's name must appear as plain text.
+func TestReportEscapesScenarioName(t *testing.T) {
 	const name = `</script><script>document.title="got in"</script><img src=x onerror="document.title='got in'">`
 	ctx := offline(t, report(t, "steady", scenarios.Raft, func(s *scenarios.Scenario) {
 		s.Title, s.Story, s.Duration = name, name, time.Second
 	}, scenarios.Window{}))
 	if ask[string](t, ctx, `document.title`) == "got in" {
-		t.Error("a name has got a script to run")
+		t.Error("a name was interpreted as HTML")
 	}
 	if shown := ask[string](t, ctx, `document.querySelector("#report h2").textContent`); !strings.Contains(shown, name) {
 		t.Errorf("the name is shown as %q", shown)

@@ -31,8 +31,8 @@ func TestResultsChild(t *testing.T) {
 	t.Run("split brain", func(t *testing.T) { lab.Test(t, s) })
 }
 
-// movedResults runs TestResultsChild, and returns a copy of its artifacts that has been through a
-// zip file without symbolic links. The originals are deleted.
+// movedResults runs TestResultsChild, copies its artifacts through a zip file without symbolic links,
+// deletes the originals, and returns the copy's path.
 func movedResults(t *testing.T) string {
 	check := func(err error) {
 		t.Helper()
@@ -69,7 +69,7 @@ func TestResultsPage(t *testing.T) {
 	want := func(condition string) {
 		t.Helper()
 		if !ask[bool](t, ctx, condition) {
-			t.Errorf("false: %s", condition)
+			t.Errorf("this condition is false: %s", condition)
 		}
 	}
 	for _, size := range [][2]int64{{1366, 680}, {390, 664}} {

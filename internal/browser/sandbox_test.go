@@ -17,20 +17,20 @@ import (
 
 const (
 	said = `document.querySelector("#said").textContent`
-	// controls are the labels of everything that the user can press, apart from the picture.
+	// controls evaluates to the labels of all visible controls outside the cluster view.
 	controls = `[...document.querySelectorAll("button:not(.spot), select, input, summary")].filter(e => e.checkVisibility({visibilityProperty: true})).map(e => e.ariaLabel || e.textContent.trim())`
 	scene    = `play.sceneOf(play.state.runs[0], play.state.events[0], play.state.time)`
 )
 
-// seek pauses at a time, in milliseconds.
+// seek pauses playback at the given time, in milliseconds.
 func seek(t *testing.T, ctx context.Context, ms float64) {
 	t.Helper()
 	do(t, ctx, chromedp.Evaluate(fmt.Sprintf(`play.pause(); play.seek(%g * 1e6); 0`, ms), nil))
 	await(t, ctx, "true")
 }
 
-// invite presses a button that changes the run, and pauses.
-func invite(t *testing.T, ctx context.Context, action, fault string) {
+// clickAction clicks an action button, waits until the link contains the fault, and pauses playback.
+func clickAction(t *testing.T, ctx context.Context, action, fault string) {
 	t.Helper()
 	do(t, ctx, click(fmt.Sprintf(`#actions [data-action=%q]`, action)))
 	do(t, ctx, poll(fmt.Sprintf(`location.hash.includes(%q) && play.idle()`, fault)), chromedp.Evaluate(`play.pause()`, nil))
@@ -40,36 +40,36 @@ func invite(t *testing.T, ctx context.Context, action, fault string) {
 func TestFirstScreen(t *testing.T) {
 	ctx := visit(t, player(t))
 	if !ask[bool](t, ctx, `playedAtFirst`) {
-		t.Error("the cluster stands still")
+		t.Error("playback does not advance")
 	}
 	seek(t, ctx, 50)
 	await(t, ctx, said+` === "There is no leader. Each server is waiting for its election timer to expire."`)
 	if all := ask[[]string](t, ctx, controls); len(all) > 14 || !strings.Contains(strings.Join(all, "|"), "Send a request|Crash the leader|Partition the network") {
-		t.Errorf("the first screen has %q", all)
+		t.Errorf("unexpected controls on the first screen: %q", all)
 	}
 	before := ask[[]float64](t, ctx, scene+`.servers.map(s => s.timer)`)
 	seek(t, ctx, 110)
 	for i, timer := range ask[[]float64](t, ctx, scene+`.servers.map(s => s.timer)`) {
-		if fell := before[i] - timer; fell < 0.199 || fell > 0.201 { // 60 of at most 300 ms
-			t.Errorf("the timer of S%d goes from %v to %v", i+1, before[i], timer)
+		if fell := before[i] - timer; fell < 0.199 || fell > 0.201 { // 60 ms of a timeout of at most 300 ms
+			t.Errorf("the timer of S%d changed from %v to %v", i+1, before[i], timer)
 		}
 	}
 	picture(t, ctx, "first-screen")
 
 	seek(t, ctx, 400)
-	invite(t, ctx, "request", "request,at=")
+	clickAction(t, ctx, "request", "request,at=")
 	seek(t, ctx, 600)
 	await(t, ctx, scene+`.servers.every(s => s.committed === 2 && s.entry(2).text === "x←1")`)
-	invite(t, ctx, "crash", "crash,start=")
+	clickAction(t, ctx, "crash", "crash,start=")
 	await(t, ctx, `document.querySelector(".logs canvas").ariaLabel.includes("S1: 1 1 (2 in total, on disk)")`)
 	seek(t, ctx, 1500)
-	invite(t, ctx, "split", "partition,start=")
-	invite(t, ctx, "heal-all", "of=links")
-	invite(t, ctx, "restart", "of=power")
+	clickAction(t, ctx, "split", "partition,start=")
+	clickAction(t, ctx, "heal-all", "of=links")
+	clickAction(t, ctx, "restart", "of=power")
 	await(t, ctx, scene+`.cut.size === 0 && `+scene+`.servers.every(s => s.up)`)
 }
 
-// TestPartitionLeavesARunningMajority checks that the other side elects a leader, even after a crash.
+// The side without the old leader must be able to elect a leader, even if a server has already crashed.
 func TestPartitionLeavesARunningMajority(t *testing.T) {
 	address := player(t)
 	for _, c := range []struct {
@@ -83,7 +83,7 @@ func TestPartitionLeavesARunningMajority(t *testing.T) {
 			ctx := visit(t, address+"/#sandbox/raft/1?v=2"+c.faults)
 			seek(t, ctx, 1500)
 			old := ask[int](t, ctx, `play.leaders(`+scene+`)[0]`)
-			invite(t, ctx, "split", "partition,start=")
+			clickAction(t, ctx, "split", "partition,start=")
 			side := ask[string](t, ctx, `/side=([S\d+]+)/.exec(decodeURIComponent(location.hash))[1]`)
 			if strings.Count(side, "S") != c.isolated || !strings.Contains(side, fmt.Sprint("S", old+1)) {
 				t.Fatalf("the partition isolates %s; want %d servers, including the leader S%d", side, c.isolated, old+1)
@@ -94,25 +94,25 @@ func TestPartitionLeavesARunningMajority(t *testing.T) {
 	}
 }
 
-// TestBothSubjects goes from the first screen to a queue, and back to the same run.
-func TestBothSubjects(t *testing.T) {
+// Switching to the Queues tab and back restores the original consensus run.
+func TestSwitchingTabsKeepsRun(t *testing.T) {
 	const pressed = `document.querySelector('header [aria-pressed="true"]').textContent`
 	ctx := visit(t, player(t))
 	await(t, ctx, pressed+` === "Consensus"`)
 	seek(t, ctx, 400)
-	invite(t, ctx, "crash", "crash,start=")
+	clickAction(t, ctx, "crash", "crash,start=")
 	do(t, ctx, click("#mode-queues"))
 	await(t, ctx, pressed+` === "Queues" && `+said+` === "The queue is empty until you publish a message."`)
 	await(t, ctx, `document.querySelector("#scenario").selectedOptions[0].text === "A producer, a queue and a consumer"`)
-	await(t, ctx, `!document.querySelector("#scenario > option")`) // each is in a group
+	await(t, ctx, `!document.querySelector("#scenario > option")`) // every option belongs to a group
 	do(t, ctx, click("#mode-run"))
 	await(t, ctx, pressed+` === "Consensus" && play.link().includes("crash,start=")`)
 	press(t, ctx, "a")
 	await(t, ctx, `document.querySelector("header").clientHeight < 60`)
 }
 
-// TestWhileTheEngineLoads: a cluster is shown early, but not in the place of a queue.
-func TestWhileTheEngineLoads(t *testing.T) {
+// While the engine loads, the page shows a placeholder cluster, except for queue scenarios.
+func TestPlaceholderWhileEngineLoads(t *testing.T) {
 	handler, done := site.Handler(), make(chan struct{})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/call/run" {
@@ -131,18 +131,18 @@ func TestWhileTheEngineLoads(t *testing.T) {
 	}
 }
 
-// TestEmbedded goes through an election beside a lesson, with one sentence for each step.
-func TestEmbedded(t *testing.T) {
+// TestEmbeddedPlayer steps through an election in a lesson's player, which describes each step in one sentence.
+func TestEmbeddedPlayer(t *testing.T) {
 	ctx := visit(t, player(t)+"/?embed#sandbox/raft/1?v=2")
 	if ask[bool](t, ctx, `playedAtFirst`) {
-		t.Error("it plays by itself")
+		t.Error("the embedded player must start paused")
 	}
 	for _, size := range [][2]int64{{640, 600}, {390, 600}} {
 		resize(t, ctx, size[0], size[1])
 		await(t, ctx, `document.documentElement.scrollWidth <= innerWidth && document.documentElement.scrollHeight <= innerHeight`)
 	}
 	if got, want := ask[[]string](t, ctx, controls), []string{"Send a request", "Crash the leader", "Partition the network", "Previous step", "Play", "Next step", "Time"}; !slices.Equal(got, want) {
-		t.Errorf("it has %q", got)
+		t.Errorf("unexpected controls: %q", got)
 	}
 	var told []string
 	for range 13 {
@@ -152,15 +152,15 @@ func TestEmbedded(t *testing.T) {
 	}
 	for _, want := range []string{"The election timer on S1 expires", "sends S1 a vote for term 1", "has 2 of the 3 votes that it needs", "becomes leader in term 1"} {
 		if !strings.Contains(strings.Join(told, "\n"), want) {
-			t.Errorf("no step says %q:\n%s", want, strings.Join(told, "\n"))
+			t.Errorf("no step contains %q:\n%s", want, strings.Join(told, "\n"))
 		}
 	}
 	do(t, ctx, click("#back"))
 	await(t, ctx, fmt.Sprintf(`%s === %q`, said, told[len(told)-2]))
 }
 
-// TestStepsOfAStaleRead steps through the run of lesson 3, which has 50 heartbeats.
-func TestStepsOfAStaleRead(t *testing.T) {
+// TestStepThroughStaleRead steps through the run of lesson 3, which includes 50 heartbeats.
+func TestStepThroughStaleRead(t *testing.T) {
 	ctx := visit(t, player(t)+"/?embed#sandbox-reads/backup/1?v=2&at=300ms&faults=request,at=300ms,from=C1,to=S1;request,at=400ms,from=C1,to=S1;"+
 		"partition,start=500ms,side=S1;request,at=900ms,from=C1,to=S2;request,at=1s,from=C1,to=S1")
 	told := ""
@@ -171,16 +171,17 @@ func TestStepsOfAStaleRead(t *testing.T) {
 	}
 	for _, want := range []string{`C1 receives the value "1"`, "A network partition separates S1", "S2 becomes primary", `It should have returned "2"`} {
 		if !strings.Contains(told, want) {
-			t.Errorf("no step says %q:\n%s", want, told)
+			t.Errorf("no step contains %q:\n%s", want, told)
 		}
 	}
 }
 
-// TestGestures looks at a message with one click and loses it with another, draws a wall, and writes to both leaders.
+// TestGestures inspects a message with one click and drops it with another, drags the mouse to partition the
+// network, and then writes to both leaders.
 func TestGestures(t *testing.T) {
 	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=2&at=election")
 	seek(t, ctx, ask[float64](t, ctx, `play.state.time / 1e6 + 8`))
-	// at returns places in the picture, given those that it draws.
+	// at evaluates an expression for points in the cluster view, and converts them to screen coordinates.
 	at := func(places string) [][2]float64 {
 		return ask[[][2]float64](t, ctx, `(() => {
 			const box = document.querySelector(".cluster").getBoundingClientRect(), {ring, messages} = play.drawScene(new play.SvgPen(), box.width, box.height, `+scene+`);
@@ -207,21 +208,21 @@ func TestGestures(t *testing.T) {
 	leaders := ask[[]int](t, ctx, `play.leaders(`+scene+`)`)
 	for _, leader := range leaders {
 		press(t, ctx, fmt.Sprint(leader+1))
-		invite(t, ctx, "ask", fmt.Sprintf("from=C1,to=S%d", leader+1))
+		clickAction(t, ctx, "ask", fmt.Sprintf("from=C1,to=S%d", leader+1))
 	}
 	seek(t, ctx, 2300)
 	uncommitted := ask[[]int](t, ctx, scene+`.servers.map(s => s.last - s.committed)`)
 	if !slices.Equal(uncommitted, []int{1, 1, 0, 0, 0}) {
-		t.Errorf("the servers have %v entries that are not committed", uncommitted)
+		t.Errorf("unexpected numbers of uncommitted entries: %v", uncommitted)
 	}
 	picture(t, ctx, "two-leaders")
 
-	// Lecture mode has the actions too.
+	// The actions are also available in lecture mode.
 	press(t, ctx, "l", "2")
-	invite(t, ctx, "crash", "target=S2")
+	clickAction(t, ctx, "crash", "target=S2")
 }
 
-// TestLogsShowWhereTheyDiffer opens a run in which the old leader has appended many entries since.
+// The log view shows where the logs diverge, even if the old leader has since appended many entries.
 func TestLogsShowWhereTheyDiffer(t *testing.T) {
 	ctx := visit(t, player(t)+"/#minority-partition/raft/1?v=2&at=election:2")
 	seek(t, ctx, ask[float64](t, ctx, `play.state.time / 1e6 + 1000`))
@@ -231,8 +232,8 @@ func TestLogsShowWhereTheyDiffer(t *testing.T) {
 	})()`)
 }
 
-// TestNoLinkCrossesAWall tries every division of five servers into two sides.
-func TestNoLinkCrossesAWall(t *testing.T) {
+// TestPartitionWallSeparatesGroups checks the wall that is drawn for every partition of five servers into two groups.
+func TestPartitionWallSeparatesGroups(t *testing.T) {
 	ctx := visit(t, player(t)+"/#sandbox/raft/2?v=2")
 	wrong := ask[[]string](t, ctx, `[...Array(15).keys()].flatMap((n) => [true, false].flatMap((clients) => {
 		const all = [0, 1, 2, 3, 4], apart = (a, b) => (n + 1 >> a & 1) !== (n + 1 >> b & 1), pairs = all.flatMap(a => all.slice(a + 1).map(b => [a, b]));
@@ -244,7 +245,7 @@ func TestNoLinkCrossesAWall(t *testing.T) {
 	}
 }
 
-// TestWipedDisk wipes the disk of a server that stays down for longer.
+// A wiped disk appears empty even while its server is still down.
 func TestWipedDisk(t *testing.T) {
 	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=2&at=450ms&faults=crash,start=400ms,target=S2;wipe,start=500ms,end=600ms,target=S2")
 	await(t, ctx, scene+`.servers[1].last === 1`)
@@ -252,13 +253,13 @@ func TestWipedDisk(t *testing.T) {
 	await(t, ctx, scene+`.servers[1].last === 0`)
 }
 
-// TestLectureTitles: lectures in the same scenario have their own titles, which survive an action.
+// A lecture's title belongs to its link, not its scenario, and is kept when the user performs an action.
 func TestLectureTitles(t *testing.T) {
 	const title = `document.querySelector("#lecture-title").value`
 	address := player(t) + "/#sandbox/raft/1?v=2&at=500ms&faults=crash,start=400ms,target="
 	ctx := visit(t, address+"S2")
 	do(t, ctx, chromedp.Evaluate(title+` = "A follower crashes"; document.querySelector("#lecture-title").dispatchEvent(new Event("input"))`, nil))
-	invite(t, ctx, "restart", "of=power")
+	clickAction(t, ctx, "restart", "of=power")
 	await(t, ctx, title+` === "A follower crashes"`)
 	await(t, visit(t, address+"S1"), title+` === ""`)
 	await(t, visit(t, address+"S2"), title+` === "A follower crashes"`)

@@ -22,7 +22,7 @@ import (
 
 const saidNow = `document.querySelector("#said").textContent`
 
-// pressAction presses the button below the picture of a service that has a label.
+// pressAction clicks the button with the given label below the queue view.
 func pressAction(t *testing.T, ctx context.Context, label string) {
 	t.Helper()
 	button := fmt.Sprintf(`[...document.querySelectorAll("#service-actions button")].find(b => b.textContent === %q)`, label)
@@ -30,7 +30,7 @@ func pressAction(t *testing.T, ctx context.Context, label string) {
 	do(t, ctx, chromedp.Evaluate(button+`.click()`, nil))
 }
 
-// stepUntil presses → until the sentence contains a text.
+// stepUntil presses → until the step's description contains text.
 func stepUntil(t *testing.T, ctx context.Context, text string) {
 	t.Helper()
 	var all []string
@@ -40,11 +40,11 @@ func stepUntil(t *testing.T, ctx context.Context, text string) {
 		}
 		press(t, ctx, kb.ArrowRight)
 	}
-	t.Fatalf("no sentence has %q:\n%s", text, strings.Join(all, "\n"))
+	t.Fatalf("no step contains %q:\n%s", text, strings.Join(all, "\n"))
 }
 
-// perform presses a button that changes the run, and waits until the link has the change. The page must
-// then want to play. It is kept from that, because how far it would get depends on the machine.
+// perform clicks a button that changes the run, and waits until the link contains the change and the page
+// tries to resume playback. Playback itself is disabled, because its progress depends on the machine's speed.
 func perform(t *testing.T, ctx context.Context, label, change string) {
 	t.Helper()
 	do(t, ctx, chromedp.Evaluate(`window.wantsToPlay = false; play.start = () => { wantsToPlay = true; }; 0`, nil))
@@ -53,7 +53,7 @@ func perform(t *testing.T, ctx context.Context, label, change string) {
 	do(t, ctx, chromedp.Evaluate(`document.activeElement.blur()`, nil))
 }
 
-// visitCalmly opens a page without animations, whose frames would keep it busy.
+// visitCalmly opens a page with animations disabled, because they would prevent it from becoming idle.
 func visitCalmly(t *testing.T, address string) context.Context {
 	t.Helper()
 	ctx := visit(t, address)
@@ -97,7 +97,7 @@ func TestQueuePlayground(t *testing.T) {
 	await(t, visit(t, link), saidNow+`.includes("twice")`)
 }
 
-// TestFollowAMessage follows one among hundreds, through several parts of the run.
+// TestFollowAMessage follows one message among hundreds, across multiple chunks of the recording.
 func TestFollowAMessage(t *testing.T) {
 	ctx := visitCalmly(t, player(t)+"/#queue-slow-consumer/raft/1?v=2&at=1s")
 	await(t, ctx, "true")
@@ -113,11 +113,12 @@ func TestFollowAMessage(t *testing.T) {
 			t.Fatalf("the step %q is about %s, not %s", text, got, message)
 		}
 	}
-	// Its operations are known only at the end of the run, but the page had the details before.
+	// The page must show the operations, although it loaded these events before the run ended and the
+	// operations became available.
 	await(t, ctx, `play.state.runs[0].operations(play.state.events[0], play.state.time).length > 0`)
 }
 
-// TestRecordedQueue opens a part from the middle of a run, without an engine.
+// TestRecordedQueue opens an excerpt from the middle of a run, without the engine.
 func TestRecordedQueue(t *testing.T) {
 	s, err := lab.ByName("queue-poison")
 	if err != nil {
@@ -146,14 +147,15 @@ func TestRecordedQueue(t *testing.T) {
 	next := sort.Search(len(steps), func(i int) bool { return steps[i].Event > part.Position.Event })
 	for _, want := range steps[next-1 : next+3] {
 		if got := ask[string](t, ctx, saidNow); got != want.Text {
-			t.Fatalf("the page says %q, not %q", got, want.Text)
+			t.Fatalf("the page shows %q, want %q", got, want.Text)
 		}
 		press(t, ctx, kb.ArrowRight)
 	}
 	await(t, ctx, `play.picture().text.includes("Consumer C2")`)
 }
 
-// textProblems draws the current step as SVG, and lists texts that collide, are shortened, or leave the picture.
+// textProblems renders the current step as SVG, and lists the labels that overlap, are truncated, or extend
+// outside the figure.
 const textProblems = `(width) => {
 	const scene = play.service.scene(), layout = play.layOutService(scene, width), pen = new play.SvgPen(), holder = document.createElement("div");
 	play.drawService(pen, scene, layout, layout.height, play.state.time);
@@ -170,7 +172,7 @@ const textProblems = `(width) => {
 	return problems.map(p => width + " px: " + scene.step.text + " " + p);
 }`
 
-func TestServicePicturesAreReadable(t *testing.T) {
+func TestQueueViewLabelsAreReadable(t *testing.T) {
 	address := player(t)
 	for name, link := range map[string]string{
 		"queue": "queue-playground/raft/1?v=2&faults=action,at=1s,target=C2,do=lose-ack;action,at=1.1s,target=C3,do=consume+alerts;action,at=1.2s,target=C4,do=consume+dead;" +

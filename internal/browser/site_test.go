@@ -19,9 +19,9 @@ import (
 	"quorumlab/play/site"
 )
 
-var fingerprints = flag.Int("fingerprints", 50, "number of seeds to run in the browser and here")
+var fingerprints = flag.Int("fingerprints", 50, "number of seeds to run both in the browser and natively")
 
-// publish writes the page with its WebAssembly into a folder.
+// publish writes the player and its WebAssembly engine to a directory.
 func publish(t testing.TB) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "site")
@@ -31,8 +31,8 @@ func publish(t testing.TB) string {
 	return dir
 }
 
-// TestSiteWithoutAServer opens the page from the folder. It runs links, saves a file, explains a failing
-// run and opens step mode.
+// TestSiteWithoutAServer opens the published site from a file URL. It then runs links, saves a file,
+// requests the explanation of a failing run, and opens step mode.
 func TestSiteWithoutAServer(t *testing.T) {
 	dir := publish(t)
 	for _, link := range []string{"", "#playground/raft/2?v=2&at=election", "#duels/synod/1?v=2"} {
@@ -52,7 +52,7 @@ func TestSiteWithoutAServer(t *testing.T) {
 	do(t, ctx, chromedp.Navigate("file://"+dir+"/index.html#step/figure-7"), visible("#step .spot"))
 }
 
-// TestSiteWhileTheEngineLoads holds the engine back. The page must show the cluster meanwhile.
+// The page must show the cluster while the engine's download is delayed.
 func TestSiteWhileTheEngineLoads(t *testing.T) {
 	files := http.FileServer(http.Dir(publish(t)))
 	for name, c := range map[string]struct{ link, meanwhile string }{
@@ -73,12 +73,12 @@ func TestSiteWhileTheEngineLoads(t *testing.T) {
 			defer cancel()
 			ctx, cancelTime := context.WithTimeout(ctx, 5*time.Minute)
 			defer cancelTime()
-			// Navigate would wait for the engine.
+			// Avoid Navigate, which would wait for the engine.
 			do(t, ctx, chromedp.EmulateViewport(1280, 720), chromedp.Evaluate(fmt.Sprintf("location.href = %q", server.URL+"/"+c.link), nil))
 			for shown := false; !shown; time.Sleep(50 * time.Millisecond) {
-				_ = chromedp.Run(ctx, chromedp.Evaluate("Boolean("+c.meanwhile+")", &shown)) // fails until the page is there
+				_ = chromedp.Run(ctx, chromedp.Evaluate("Boolean("+c.meanwhile+")", &shown)) // fails until the page has loaded
 				if ctx.Err() != nil {
-					t.Fatalf("without the engine, the page never has %s", c.meanwhile)
+					t.Fatalf("without the engine, the page never satisfies %s", c.meanwhile)
 				}
 			}
 			picture(t, ctx, "loading-"+name)
@@ -90,7 +90,7 @@ func TestSiteWhileTheEngineLoads(t *testing.T) {
 	}
 }
 
-// TestSiteWithoutItsEngine: the page says which file is missing.
+// If the engine is missing, the page names the missing file.
 func TestSiteWithoutItsEngine(t *testing.T) {
 	dir := publish(t)
 	if err := os.Remove(filepath.Join(dir, "engine-program.js")); err != nil {
@@ -100,8 +100,8 @@ func TestSiteWithoutItsEngine(t *testing.T) {
 	await(t, ctx, `document.querySelector("#problem").textContent.includes("engine-program.js")`)
 }
 
-// linkFor returns a link to a run with a seed. Most runs are short; their faults and those of the swarm
-// are different for each seed.
+// linkFor returns a link to a run with the given seed. Most of the runs are short, and each seed has
+// different faults.
 func linkFor(seed int) string {
 	protocol := [...]string{"raft", "paxos"}[seed%2]
 	switch {
@@ -120,8 +120,8 @@ func linkFor(seed int) string {
 	return fmt.Sprintf("playground/%s/%d?v=2&faults="+faults[seed/2%len(faults)], protocol, seed, 500+seed)
 }
 
-// TestSiteRunsAsHere runs seeds as WebAssembly and natively.
-func TestSiteRunsAsHere(t *testing.T) {
+// Each seed must produce the same run in WebAssembly as in native code.
+func TestWebAssemblyMatchesNativeRuns(t *testing.T) {
 	server := httptest.NewServer(http.FileServer(http.Dir(publish(t))))
 	t.Cleanup(server.Close)
 	ctx, cancel := chromedp.NewContext(browser)
@@ -138,7 +138,7 @@ func TestSiteRunsAsHere(t *testing.T) {
 		}
 		var there string
 		script := fmt.Sprintf(`play.call("run", {link: %q}).then((r) => r.fingerprint)`, l)
-		limited, stop := context.WithTimeout(ctx, 10*time.Minute) // a tab that has crashed never answers
+		limited, stop := context.WithTimeout(ctx, 10*time.Minute) // a crashed tab never responds
 		err = chromedp.Run(limited, chromedp.Evaluate(script, &there, func(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }))
 		stop()
 		if err != nil {
@@ -149,7 +149,7 @@ func TestSiteRunsAsHere(t *testing.T) {
 			t.Fatal(err)
 		}
 		if here := fmt.Sprintf("%016x", lab.Run(s, p, l.Seed).Fingerprint); here != there {
-			t.Errorf("%v: %s in the browser, %s here", l, there, here)
+			t.Errorf("%v: %s in the browser, but %s natively", l, there, here)
 		}
 	}
 }

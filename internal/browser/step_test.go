@@ -46,28 +46,28 @@ const (
 	logs = `document.querySelector("#step .logs canvas").ariaLabel`
 )
 
-// stepped waits until the page shows a moment.
+// stepped waits until the page shows a step position, such as "2 of 18".
 func stepped(where string) chromedp.Action {
 	return poll(`document.querySelector(".step-where")?.textContent === "` + where + `"`)
 }
 
-// clickOn clicks the button with a text or a label in step mode. It may still be moving.
+// clickOn clicks the step-mode button with the given text or label, even if the button is still moving.
 func clickOn(label string) chromedp.Action {
 	return poll(fmt.Sprintf(`[...document.querySelectorAll("#step button")].filter(b => b.checkVisibility() && (b.ariaLabel || b.textContent).includes(%q)).slice(0, 1).some(b => !b.click())`, label))
 }
 
-// wantLogs waits until the picture has logs with these terms.
+// wantLogs waits until the view shows logs with the given terms.
 func wantLogs(t *testing.T, ctx context.Context, terms ...string) {
 	t.Helper()
 	for i, want := range terms {
 		if err := chromedp.Run(ctx, poll(fmt.Sprintf(`%s.includes("S%d: %s (")`, logs, i+1, want))); err != nil {
-			t.Fatalf("S%d doesn't have %s: %s", i+1, want, ask[string](t, ctx, logs))
+			t.Fatalf("the log of S%d is not %s: %s", i+1, want, ask[string](t, ctx, logs))
 		}
 	}
 }
 
-// TestFigure8AsInThePaper compares the picture with the parts of the figure. A crashed server keeps its log.
-func TestFigure8AsInThePaper(t *testing.T) {
+// The logs must match panels (a) to (d) of Figure 8 in the Raft paper. A crashed server keeps its log.
+func TestFigure8MatchesPaper(t *testing.T) {
 	ctx, _ := openSteps(t, "figure-8")
 	for _, part := range []struct {
 		moment int
@@ -76,7 +76,7 @@ func TestFigure8AsInThePaper(t *testing.T) {
 		{17, []string{"1 2", "1 2", "1", "1", "1"}},
 		{27, []string{"1 2", "1 2", "1", "1", "1 3"}},
 		{42, []string{"1 2 4", "1 2", "1 2", "1", "1 3"}},
-		{68, []string{"1 3", "1 3", "1 3", "1 3", "1 3 5"}}, // the paper's leader has no entry of its own yet
+		{68, []string{"1 3", "1 3", "1 3", "1 3", "1 3 5"}}, // the paper omits the leader's entry for term 5
 	} {
 		do(t, ctx, chromedp.Evaluate(fmt.Sprintf(`location.hash = "step/figure-8/%d"`, part.moment), nil))
 		wantLogs(t, ctx, part.terms...)
@@ -94,9 +94,9 @@ func TestStepThroughFigure8(t *testing.T) {
 	length := ask[string](t, ctx, `document.querySelector(".step-where").textContent.split(" ")[2]`)
 	do(t, ctx, chromedp.KeyEvent(kb.Enter), stepped("7 of "+length))
 	if got := ask[string](t, ctx, told); got != "The election timer on S1 expires. S1 becomes candidate in term 4 and sends a request for a vote in term 4 to all other servers." {
-		t.Errorf("after one step, the page says %q", got)
+		t.Errorf("after one step, the page shows %q", got)
 	}
-	// Picking the message that the trace delivers next doesn't replace the rest.
+	// Selecting the message that the trace would deliver next keeps the rest of the trace.
 	do(t, ctx, clickOn("From S1 to S2"), click(".step-choices .invitation"), stepped("8 of "+length))
 	for range 9 {
 		do(t, ctx, chromedp.KeyEvent(kb.Enter))
@@ -115,10 +115,10 @@ func TestStepThroughFigure8(t *testing.T) {
 		[...document.querySelectorAll(".step-files button")].find(b => b.textContent === "Save").click();
 	})`, &saved, func(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }))
 	if saved != string(file) {
-		t.Errorf("the saved file differs from the test's:\n%s", saved)
+		t.Errorf("the saved trace differs from the original:\n%s", saved)
 	}
 	if all := complaints(); len(all) > 0 {
-		t.Errorf("the page complains: %v", all)
+		t.Errorf("the page reported errors: %v", all)
 	}
 }
 
@@ -146,7 +146,7 @@ func TestStepsDoNotCallReproposalsOverwrites(t *testing.T) {
 func TestStepExamples(t *testing.T) {
 	ctx, complaints := openSteps(t, "membership-2015/-1")
 	if got := ask[string](t, ctx, `document.querySelector('.step-invariants [data-holds="false"]').textContent`); !strings.Contains(got, "Leader Completeness") {
-		t.Errorf("the broken invariant is %q", got)
+		t.Errorf("the violated invariant is %q", got)
 	}
 	shootStep(t, ctx, "step-violation")
 	do(t, ctx, setValue(".step-example", "chosen-value-stands"),
@@ -155,27 +155,27 @@ func TestStepExamples(t *testing.T) {
 	do(t, ctx, click("#mode-run"), poll(`play.state.runs.length === 1`), visible("#player"), click("#mode-step"), stepped("2 of 18"))
 	do(t, ctx, chromedp.KeyEvent("l"), hidden(".step-example"), click(".step-leave"), visible(".step-example"))
 	if all := complaints(); len(all) > 0 {
-		t.Errorf("the page complains: %v", all)
+		t.Errorf("the page reported errors: %v", all)
 	}
 }
 
-// TestPickEachStep elects a leader by picking each message, undoes a step, and reloads.
+// TestPickEachStep elects a leader by delivering each message manually, undoes a step, and reloads the page.
 func TestPickEachStep(t *testing.T) {
 	ctx, complaints := openSteps(t, "")
 	do(t, ctx, chromedp.KeyEvent(kb.ArrowDown))
 	if got := ask[string](t, ctx, `document.activeElement.ariaLabel`); got != "S1: follower, term 0" {
-		t.Errorf("the arrow keys go to %q", got)
+		t.Errorf("the arrow keys move the focus to %q", got)
 	}
 	if buttons := ask[int](t, ctx, `[...document.querySelectorAll("#step :is(button:not(.spot), summary)")].filter(b => b.checkVisibility()).length`); buttons > 8 {
 		t.Errorf("step mode begins with %d buttons", buttons)
 	}
 	if nameless := ask[[]string](t, ctx, `[...document.querySelectorAll("#step :is(button,input,select,textarea,summary)")].filter(e => !(e.textContent.trim() || e.ariaLabel)).map(e => e.outerHTML.slice(0, 80))`); len(nameless) > 0 {
-		t.Errorf("without a name: %q", nameless)
+		t.Errorf("controls without an accessible name: %q", nameless)
 	}
 	do(t, ctx, clickOn("S1: follower"), clickOn("Expire its election timer"), stepped("2 of 2"), clickOn("From S1 to S3"), clickOn("From S1 to S3"), stepped("3 of 3"),
 		clickOn("From S3 to S1"), click(`[data-do="deliver from=3 to=1"]`), stepped("4 of 4"))
 	if got := ask[string](t, ctx, told); !strings.Contains(got, "It becomes leader in term 1") {
-		t.Errorf("after the vote, the page says %q", got)
+		t.Errorf("after the vote, the page shows %q", got)
 	}
 	if !ask[bool](t, ctx, `document.querySelector("#step").contains(document.activeElement)`) {
 		t.Error("the focus is lost")
@@ -183,7 +183,7 @@ func TestPickEachStep(t *testing.T) {
 	do(t, ctx, chromedp.KeyEvent(kb.Backspace), stepped("3 of 4"), chromedp.Reload(), stepped("3 of 4"))
 	do(t, ctx, clickOn("From S1 to S2"), click(`[data-do="drop from=1 to=2"]`), stepped("4 of 4"), clickOn("Restore the original steps"), stepped("3 of 4"))
 	do(t, ctx, click("#more"), typeInto(".step-command", "timeout server=7"+kb.Enter), poll(told+`.includes("want a number between 1 and 3")`))
-	// A trace that was written by hand, without results.
+	// Open a handwritten trace that has no recorded results.
 	do(t, ctx, clickOn("Open…"), setValue(".step-dialog textarea", "cluster n=2\nfly"), click(`//dialog//button[text()="Open"]`),
 		poll(`document.querySelector(".step-dialog [role=alert]").textContent.includes("line 2: unknown command")`),
 		setValue(".step-dialog textarea", "# By hand.\ncluster n=2\ntimeout server=2\ndeliver"), click(`//dialog//button[text()="Open"]`),
@@ -205,10 +205,10 @@ func TestPickEachStep(t *testing.T) {
 		t.Errorf("the page is %d pixels wide on a phone", width)
 	}
 	if small := ask[[]string](t, ctx, `[...document.querySelectorAll(".step-choices button, .step-controls button")].filter(b => b.checkVisibility() && b.getBoundingClientRect().height < 44).map(b => b.outerHTML.slice(0, 80))`); len(small) > 0 {
-		t.Errorf("too small to tap: %q", small)
+		t.Errorf("touch targets are too small: %q", small)
 	}
 	if all := complaints(); len(all) > 0 {
-		t.Errorf("the page complains: %v", all)
+		t.Errorf("the page reported errors: %v", all)
 	}
 }
 
@@ -219,7 +219,7 @@ func shootStep(t *testing.T, ctx context.Context, name string) {
 	})
 }
 
-func TestWatchAnAnswer(t *testing.T) {
+func TestExamAnswerLinksToRuns(t *testing.T) {
 	ctx, complaints := openSteps(t, "exam-raft/7")
 	do(t, ctx, poll(told+` === "Yes: S1, S2 or S5 can be elected."`))
 	shootStep(t, ctx, "answer")
@@ -233,8 +233,8 @@ func TestWatchAnAnswer(t *testing.T) {
 	}
 }
 
-// TestARefusalHasItsOwnShape draws a vote and a refusal with a pen that notes only shapes.
-func TestARefusalHasItsOwnShape(t *testing.T) {
+// A granted vote and a rejection must differ in shape, so the test draws them with a pen that ignores colours.
+func TestRejectionHasDistinctShape(t *testing.T) {
 	ctx, _ := openSteps(t, "raft/-1/cluster+n=3;timeout+server=3;drop;timeout+server=1;deliver+max=2")
 	shootStep(t, ctx, "refusal")
 	do(t, ctx, chromedp.Evaluate(`void play.call("step", { protocol: "raft", at: -1, trace: play.step.link().split("/")[3].replaceAll("+", " ").replaceAll(";", "\n") }).then(({ view }) => {

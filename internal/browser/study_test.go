@@ -8,8 +8,8 @@ import (
 
 const studyEnded = `document.querySelector("#study-sentence").textContent !== "" && !document.querySelector("#study-results").hidden`
 
-// TestStudyInWebAssembly opens the published page from its folder. It has the numbers of the command, and a
-// point opens its run with a path.
+// TestStudyInWebAssembly opens the published study page from a file URL. Its results must match a native
+// run of the study, and clicking a point must open that run's critical path.
 func TestStudyInWebAssembly(t *testing.T) {
 	request := study.Request{Scenario: "steady", Vary: []string{"servers=3,7"}, Set: []string{"duration=2s"}, Measure: []string{"p50", "messages"}, Seeds: 4, Why: true}
 	question, err := request.Study()
@@ -24,15 +24,15 @@ func TestStudyInWebAssembly(t *testing.T) {
 	ctx := read(t, "file://"+publish(t)+"/study.html#scenario=steady&vary=servers=3,7&set=duration=2s&measure=p50,messages&seeds=4")
 	until(t, ctx, studyEnded)
 	if got := ask[string](t, ctx, `document.querySelector("#study-numbers").textContent`); got != table.Numbers() {
-		t.Errorf("the page has\n%s\nand the command\n%s", got, table.Numbers())
+		t.Errorf("the page shows\n%s\nbut the native study produces\n%s", got, table.Numbers())
 	}
 	picture(t, ctx, "study-two-measures")
 	do(t, ctx, leaveBy(click(`a[aria-label^="Paxos, servers=7"] .target`)), visible("#path"))
 	until(t, ctx, `/^steady\/paxos\/\d\?v=2&set=duration=2s;servers=7.*&path=operation:/.test(play.link())`)
 }
 
-// TestStudentAsksAQuestion uses only the form. Each choice is a step of the history.
-func TestStudentAsksAQuestion(t *testing.T) {
+// TestStudyForm configures studies through the form alone. Each change adds an entry to the browser's history.
+func TestStudyForm(t *testing.T) {
 	ctx := read(t, player(t)+"/study.html#scenario=steady&vary=servers=3,5&measure=p50&seeds=3")
 	until(t, ctx, studyEnded)
 	choose := func(id, value string) {

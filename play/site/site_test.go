@@ -47,9 +47,9 @@ func TestHandler(t *testing.T) {
 		assert.Contains(t, text, want)
 	}
 	status, _ = post("detail", `{"link":"playground/raft/1?v=2","first":18446744073709551615,"last":18446744073709551615}`, "")
-	assert.Equal(t, http.StatusOK, status, "the server goes on")
+	assert.Equal(t, http.StatusOK, status, "the server must keep serving after an error")
 	status, _ = post("run", `{"link":"playground/raft/1?v=2"}`, "http://example.com")
-	assert.Equal(t, http.StatusForbidden, status, "a call from another page")
+	assert.Equal(t, http.StatusForbidden, status, "a cross-origin call must be rejected")
 
 	page, err := http.Get(server.URL)
 	require.NoError(t, err)
@@ -59,8 +59,8 @@ func TestHandler(t *testing.T) {
 	assert.Contains(t, string(text2), "engine.js")
 }
 
-// TestOtherFoldersAreSafe: Write replaces only folders that it has written.
-func TestOtherFoldersAreSafe(t *testing.T) {
+// Write replaces a directory only if it is empty or contains a previously written site.
+func TestWriteProtectsUnrelatedDirectories(t *testing.T) {
 	dir := t.TempDir()
 	write := func(names ...string) string {
 		folder, err := os.MkdirTemp(dir, "")

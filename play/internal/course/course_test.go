@@ -16,7 +16,7 @@ import (
 	"quorumlab"
 )
 
-func TestEveryLinkOfTheSiteLeadsSomewhere(t *testing.T) {
+func TestSiteHasNoBrokenLinks(t *testing.T) {
 	files, err := Files(quorumlab.Docs, quorumlab.Exercises)
 	require.NoError(t, err)
 	require.Contains(t, files, "course/index.html")
@@ -30,7 +30,7 @@ func TestEveryLinkOfTheSiteLeadsSomewhere(t *testing.T) {
 			if m[1] == "" {
 				target = name
 			}
-			if slices.Contains([]string{"index.html", "study.html", "header.css", "icon.svg", "base.js", "engine.js"}, target) { // of the player
+			if slices.Contains([]string{"index.html", "study.html", "header.css", "icon.svg", "base.js", "engine.js"}, target) { // these files belong to the player
 				continue
 			}
 			if assert.NotNil(t, files[target], "%s: %s", name, m[0]) && m[2] != "" {
@@ -40,8 +40,8 @@ func TestEveryLinkOfTheSiteLeadsSomewhere(t *testing.T) {
 	}
 }
 
-// TestLessonsAreInOrder checks that each track is numbered from 1, and that the title and the last line of
-// each lesson agree with the contents.
+// TestLessonsAreInOrder checks that each track is numbered from 1, and that each lesson's title and last line
+// agree with the table of contents.
 func TestLessonsAreInOrder(t *testing.T) {
 	docs, err := read([]fs.FS{quorumlab.Docs})
 	require.NoError(t, err)

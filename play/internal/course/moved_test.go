@@ -14,8 +14,8 @@ import (
 	"quorumlab"
 )
 
-// Each line of the list has a file that the site of release 0.5 had in docs, and the anchors of its sections.
-func TestOldAddressesOfTheManualAreKept(t *testing.T) {
+// Each line of the list names a page of release 0.5's published manual, followed by its section anchors.
+func TestOldManualAddressesAreKept(t *testing.T) {
 	list, err := os.ReadFile("testdata/addresses-0.5.txt")
 	require.NoError(t, err)
 	files, err := Files(quorumlab.Docs)
@@ -32,7 +32,7 @@ func TestOldAddressesOfTheManualAreKept(t *testing.T) {
 	}
 }
 
-// Each line of a list contains a page of that release, followed by the anchors of its sections.
+// Each line of a release's list names a page, followed by its section anchors.
 func TestReleasedAnchorsAreKept(t *testing.T) {
 	var list []byte
 	for _, release := range []string{"0.7", "0.8", "0.9", "0.10", "0.11"} {
