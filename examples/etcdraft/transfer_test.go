@@ -34,10 +34,10 @@ func TestAdministration(t *testing.T) {
 		status  rsm.Status
 		moves   bool // whether the leader should change
 	}{
-		{"to another", func(leader node.ID) node.Message { return rsm.TransferLeadership{To: leader%3 + 1} }, rsm.OK, true},
-		{"to whichever", func(node.ID) node.Message { return rsm.TransferLeadership{} }, rsm.OK, true},
+		{"to a follower", func(leader node.ID) node.Message { return rsm.TransferLeadership{To: leader%3 + 1} }, rsm.OK, true},
+		{"to any server", func(node.ID) node.Message { return rsm.TransferLeadership{} }, rsm.OK, true},
 		{"to itself", func(leader node.ID) node.Message { return rsm.TransferLeadership{To: leader} }, rsm.OK, false},
-		{"to a stranger", func(node.ID) node.Message { return rsm.TransferLeadership{To: 9} }, rsm.Refused, false},
+		{"to a non-member", func(node.ID) node.Message { return rsm.TransferLeadership{To: 9} }, rsm.Refused, false},
 		{"membership", func(node.ID) node.Message { return rsm.ChangeMembership{Servers: []node.ID{1, 2}} }, rsm.Refused, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {

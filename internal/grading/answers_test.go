@@ -24,9 +24,9 @@ import (
 	"quorumlab/rsm"
 )
 
-// graders are the graders of exercises with right and wrong answers.
+// graders lists the cluster exercises, each with its correct and incorrect answers.
 var graders = []struct {
-	name              string // of its folder
+	name              string // the exercise's directory
 	exercise          *cluster.Exercise
 	solution          cluster.Maker
 	mistakes, correct []answer
@@ -35,8 +35,8 @@ var graders = []struct {
 	{"raft", raftgrader.Exercise, raft.New, raftMistakes, raftVariants},
 }
 
-// TestSolutions checks that a solution takes no forbidden step, and that code which does
-// nothing earns no points.
+// TestSolutions checks that the reference solutions take no forbidden step, and that a
+// server that does nothing earns no points.
 func TestSolutions(t *testing.T) {
 	grading.NotNow(t)
 	for _, g := range graders {
@@ -54,8 +54,8 @@ func TestSolutions(t *testing.T) {
 	}
 }
 
-// TestASeedRunsOnce guards the time of grading. No server restarts in this stage.
-func TestASeedRunsOnce(t *testing.T) {
+// Running a seed twice would slow down grading. No server restarts in this stage, so each boot is a run.
+func TestGraderRunsEachSeedOnce(t *testing.T) {
 	grading.NotNow(t)
 	boots := 0
 	seed, rule := paxosgrader.Exercise.First("log", func(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) node.Handler {
@@ -77,15 +77,15 @@ func (idle) Timeout(node.Timer)            {}
 func (idle) Synced(node.Sync, error)       {}
 func (idle) Status() node.Status           { return node.Status{} }
 
-// answer is the solution with some lines changed: the stage that grades it, what is special
-// about it, and then the old text, the new text, the next old text, and so on.
+// answer is a modified reference solution. Its elements are the stage that grades it, a
+// description, and then pairs of old and new text.
 type answer []string
 
 func (a answer) stage() string { return a[0] }
 func (a answer) name() string  { return a[1] }
 
-// TestAnswers checks that a stage reveals the mistakes made for it, and that other correct
-// solutions pass, without a step that is blamed.
+// TestAnswers checks that each stage detects the mistakes that it targets, and that
+// alternative correct solutions pass with no step reported as incorrect.
 func TestAnswers(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlyExhaustive(t) // compiles many packages
@@ -94,7 +94,7 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
-// TestSubtleMistakes has the mistakes that runs with random delays don't reveal.
+// TestSubtleMistakes grades the mistakes that random delays alone do not expose.
 func TestSubtleMistakes(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlySlow(t)
@@ -129,10 +129,10 @@ func checkAnswers(t *testing.T, exercise string, mistakes, correct []answer) {
 	require.NoError(t, program.Start())
 	results := bufio.NewScanner(out)
 	for i, a := range all {
-		require.True(t, results.Scan(), "%s: %s: the program ended", a.stage(), a.name())
+		require.True(t, results.Scan(), "%s: %s: the program exited early", a.stage(), a.name())
 		t.Logf("%s: %s: %s", a.stage(), a.name(), results.Text())
 		assert.Equal(t, i >= len(mistakes), results.Text() == "", "%s: %s", a.stage(), a.name())
-		require.True(t, results.Scan(), "%s: %s: the program ended", a.stage(), a.name())
+		require.True(t, results.Scan(), "%s: %s: the program exited early", a.stage(), a.name())
 		_, rule, _ := strings.Cut(results.Text(), " ")
 		t.Logf("  first wrong step: %s", results.Text())
 		if want, listed := firstWrongSteps[exercise+": "+a.name()]; listed || i >= len(mistakes) {
@@ -142,8 +142,8 @@ func checkAnswers(t *testing.T, exercise string, mistakes, correct []answer) {
 	require.NoError(t, program.Wait())
 }
 
-// answersMain is a program that grades answers. For each, it prints the guarantee that the answer breaks, and
-// then the first seed with a wrong step, and its rule.
+// answersMain is a program that grades answers. For each answer, it prints the violated guarantee, followed by
+// the first seed with an incorrect step and the rule that the step violates.
 const answersMain = `package main
 
 import (
@@ -171,7 +171,7 @@ func main() {
 }
 `
 
-// build compiles answersMain. The folder solution of the grader has a single file.
+// build compiles answersMain. It assumes that the grader's solution directory contains a single file.
 func build(t *testing.T, exercise string, mistakes, correct []answer) (program string) {
 	folder := "quorumlab/docs/exercises/grading/" + exercise
 	files := make(map[string]string)

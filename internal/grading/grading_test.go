@@ -35,7 +35,7 @@ func Example() {
 	// crowned: not tried until part "counts" passes
 }
 
-// TestHalfPointsAndWarnings: simple cases earn half, also after a part that has earned only half.
+// A part earns half its points if only its simple cases pass, or if a prerequisite earned only half.
 func TestHalfPointsAndWarnings(t *testing.T) {
 	works := func() error { return nil }
 	fails := func() error { return errors.New("wrong") }

@@ -11,11 +11,11 @@ import (
 	"quorumlab/internal/grading"
 )
 
-// limitedCases are solutions with limits; see limited_solutions_test.go.
+// limitedCases lists solutions that limit their batches or windows; see limited_solutions_test.go.
 var limitedCases = map[string][]struct {
 	limits   string
 	mistakes []string
-	rules    bool // the mutants of all rules are graded too
+	rules    bool // also grade the mutants of every rule
 }{
 	"raft": {
 		{"entries=1", wholeLog, false},
@@ -49,7 +49,7 @@ var (
 	partialRecovery = []string{"cuts its promise short", "recovers only one window"}
 )
 
-// TestAllMutantsWithLimits checks that a limit costs no points, and hides no mistake.
+// TestAllMutantsWithLimits checks that a limit neither costs points nor hides a mistake.
 func TestAllMutantsWithLimits(t *testing.T) {
 	grading.NotNow(t)
 	if !*complete {

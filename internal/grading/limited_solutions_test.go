@@ -1,7 +1,7 @@
 package grading_test
 
-// These edits give the solutions limits, and mistakes that only show beyond a limit. Environment variables
-// switch them on, so one program has them all.
+// These edits add limits to the solutions, and mistakes that appear only when a limit is exceeded. Environment
+// variables enable each edit, so that one program contains them all.
 
 const limitSettings = `"os"
 	"strconv"
@@ -61,7 +61,7 @@ var commonLimits = []string{
 }
 
 var limitEdits = map[string][]string{
-	// With a window, the leader sends several messages at once. After a refusal, it goes back to matchIndex.
+	// With a window, the leader pipelines multiple messages. After a rejection, it resumes from matchIndex.
 	"raft": {
 		"	s.Env.Send(id, paper.AppendEntries{\n", `for range max(window, 1) {
 			batch := fitting(s.Log[next-s.Log[0].Index:], func(e paper.Entry) rsm.Request { return e.Request })
@@ -119,7 +119,7 @@ var limitEdits = map[string][]string{
 		}
 		`,
 	},
-	// The window holds proposals back. The other limits are for the answer to CatchUp.
+	// The window delays proposals, and the other limits apply to the response to CatchUp.
 	"paxos": {
 		"	case s.Machine.Admit(", "	case len(s.proposed) >= mostPending:\n	case s.Machine.Admit(",
 		"	s.next++\n", `s.next++

@@ -16,14 +16,15 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-func TestEndedGoroutine(t *testing.T) {
+func TestGoexitFailsOnlyItsPart(t *testing.T) {
 	r := grading.Grade([]grading.Part{{Name: "exits", Points: 1, Try: func() error { runtime.Goexit(); return nil }}, {Name: "next", Points: 1, Try: func() error { return nil }}})
 	assert.Contains(t, r[0].Wrong, "ended its goroutine")
 	assert.Empty(t, r[1].Wrong)
 }
 
-// TestEndlessCall: the student learns where the call is, though this test is no exercise.
-func TestEndlessCall(t *testing.T) {
+// The grader abandons a call that never returns. The error has no source location, because this test is
+// not an exercise.
+func TestEndlessCallIsAbandoned(t *testing.T) {
 	var stop atomic.Bool
 	defer stop.Store(true)
 	err, abandoned := limits.Try(limits.Part{Call: 40 * time.Millisecond, Try: func() error {
@@ -36,7 +37,7 @@ func TestEndlessCall(t *testing.T) {
 	assert.True(t, abandoned)
 }
 
-func TestPlaceInCode(t *testing.T) {
+func TestSourceLocationFromStack(t *testing.T) {
 	assert.Equal(t, " (in raft.go:25)", stack.InCode([]byte("panic(...)\n\tquorumlab/docs/exercises/grading/forward.go:7\nx\n\t/home/a/docs/exercises/raft/raft.go:25 +0x1\n")))
 	assert.Equal(t, " (in my raft.go:25)", stack.InCode([]byte(`C:\a\docs\exercises\raft\my raft.go:25 +0x1`)))
 	assert.Empty(t, stack.InCode([]byte("docs/exercises/raft/grade_test.go:7")))
@@ -48,7 +49,7 @@ func TestPlaceInCode(t *testing.T) {
 }
 
 func TestMemoryIsLimited(t *testing.T) {
-	testflags.OnlySlow(t) // fills three gigabytes
+	testflags.OnlySlow(t) // allocates three gigabytes
 	stop, stopped := make(chan bool), make(chan bool)
 	r := grading.Grade([]grading.Part{{Name: "fills", Points: 1, Try: func() error {
 		defer close(stopped)
@@ -62,7 +63,7 @@ func TestMemoryIsLimited(t *testing.T) {
 	}}, {Name: "next", Points: 1, Try: func() error { return nil }}})
 	close(stop)
 	<-stopped
-	runtime.GC() // or later tests could pile up twice as much garbage before the next collection
+	runtime.GC() // otherwise, later tests could accumulate twice as much garbage before the next collection
 	assert.Contains(t, r[0].Wrong, "3 GiB of memory")
 	assert.Contains(t, r[1].Wrong, "not tried")
 }

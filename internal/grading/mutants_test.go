@@ -26,9 +26,9 @@ var complete = flag.Bool("complete", false, "grade all mutants, and the correct 
 // subject is an exercise whose solution is mutated.
 type subject struct {
 	name      string
-	functions []string // to edit; none means all methods
+	functions []string // the functions to mutate; if empty, all methods
 	// firstLoss is the body of a function in the exercise's tests. Given a percentage of the runs, it
-	// describes the first lost point, or returns an empty text.
+	// describes the first lost point, or returns an empty string.
 	firstLoss string
 }
 
@@ -77,7 +77,7 @@ func TestHardestMutants(t *testing.T) {
 	}
 }
 
-// TestAllMutants checks that each mutant loses points, unless testdata has a reason why it is safe.
+// TestAllMutants checks that each mutant loses points, unless testdata explains why it is safe.
 func TestAllMutants(t *testing.T) {
 	grading.NotNow(t)
 	if !*complete {
@@ -87,10 +87,10 @@ func TestAllMutants(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) {
 			p := s.start(t)
 			safe := readNotes(t, s.name)["safe"]
-			require.Empty(t, p.grade(t, "", glance), "the solution")
+			require.Empty(t, p.grade(t, "", glance), "the unmodified solution must lose no points")
 			t.Run("safe", func(t *testing.T) {
 				for _, name := range safe {
-					assert.Empty(t, p.grade(t, name, glance), "is it safe? %s", name)
+					assert.Empty(t, p.grade(t, name, glance), "a mutant listed as safe lost points: %s", name)
 				}
 			})
 			t.Run("wrong", func(t *testing.T) {
@@ -105,8 +105,8 @@ func TestAllMutants(t *testing.T) {
 	}
 }
 
-// TestMutantNotes checks that testdata names only mutants that exist, and that no mutant of a rule of the
-// papers is excused.
+// TestMutantNotes checks that testdata names only existing mutants, and that no mutant that removes a rule
+// from the papers is listed as safe.
 func TestMutantNotes(t *testing.T) {
 	grading.NotNow(t)
 	for _, s := range subjects {
@@ -123,7 +123,7 @@ func TestMutantNotes(t *testing.T) {
 	}
 }
 
-// readNotes returns names of mutants, by the first word of their heading. The names are indented.
+// readNotes returns the indented mutant names in testdata, grouped by the first word of their heading.
 func readNotes(t *testing.T, exercise string) map[string][]string {
 	text, err := os.ReadFile(filepath.Join("testdata", exercise+"-mutants.txt"))
 	require.NoError(t, err)
@@ -147,7 +147,7 @@ func (s subject) mutate(t *testing.T, edits ...string) (program string, names []
 	return program, names
 }
 
-// server is a test that grades the mutants which it reads from its input.
+// server is the source of a test that grades each mutant named on its standard input.
 const server = `package %s
 
 import (
@@ -170,7 +170,7 @@ func TestMutants(*testing.T) {
 }
 `
 
-// mutants is a running program with all mutants of a solution.
+// mutants is a running program that contains all mutants of a solution.
 type mutants struct {
 	names   []string
 	input   io.Writer
@@ -182,7 +182,7 @@ func (s subject) start(t *testing.T) *mutants {
 	return startMutants(t, program, names)
 }
 
-// compile returns the path of a program with all mutants of the solution, after some edits.
+// compile applies the edits to the solution, and returns the path of a program that contains all its mutants.
 func (s subject) compile(t *testing.T, edits ...string) (program string, names []string) {
 	code, names := s.mutate(t, edits...)
 	imported := `"quorumlab/docs/exercises/grading"`
@@ -216,26 +216,26 @@ func startMutants(t *testing.T, program string, names []string, variables ...str
 	return &mutants{names, input, bufio.NewScanner(output)}
 }
 
-// writeOverlay returns a file that makes the go command see other files, given their texts by path.
+// writeOverlay returns an overlay file for the go command, given the files' contents by path.
 func writeOverlay(t *testing.T, files map[string]string) string {
 	overlay, err := ending.WriteOverlay(t.TempDir(), files)
 	require.NoError(t, err)
 	return overlay
 }
 
-// grade describes the first point that a mutant loses, or returns an empty text. Without a name, it grades
-// the solution.
+// grade describes the first point that a mutant loses, or returns an empty string. If name is empty, it
+// grades the unmodified solution.
 func (p *mutants) grade(t *testing.T, name string, percent int) string {
 	require.True(t, name == "" || slices.Contains(p.names, name), "there is no mutant %q", name)
 	fmt.Fprintln(p.input, slices.Index(p.names, name)+1, percent)
-	require.True(t, p.results.Scan(), "%s: the program ended", name)
+	require.True(t, p.results.Scan(), "%s: the program exited early", name)
 	return p.results.Text()
 }
 
-// glance is the percentage of the runs that finds most mutants.
+// glance is a small percentage of the runs that is enough to detect most mutants.
 const glance = 2
 
-// mustLose tries all stages with a few runs first. These are the first runs of a complete grading.
+// mustLose checks that a mutant loses points. To save time, it starts with the first few runs of every stage.
 func (p *mutants) mustLose(t *testing.T, name string) {
 	for _, percent := range []int{glance, 15} {
 		if loss := p.grade(t, name, percent); loss != "" {
@@ -251,5 +251,5 @@ func (p *mutants) mustLoseInFull(t *testing.T, name string) {
 		t.Logf("%s\n\tloses %s", name, loss)
 		return
 	}
-	t.Errorf("%s\n\tgets full points: improve the grader, or say in testdata why it is safe", name)
+	t.Errorf("%s\n\tearns full points: improve the grader, or explain in testdata why the mutant is safe", name)
 }

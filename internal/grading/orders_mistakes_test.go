@@ -35,7 +35,7 @@ func forEachDelivery(handle func(shop.Queue, shop.Bank, shop.Delivery)) consumer
 	}
 }
 
-// settleAfter returns a consumer that is correct if the function charges correctly.
+// settleAfter returns a consumer that acknowledges or rejects each delivery according to the result of charge.
 func settleAfter(charge func(shop.Queue, shop.Bank, shop.Delivery) error) consumer {
 	return forEachDelivery(func(queue shop.Queue, bank shop.Bank, d shop.Delivery) {
 		_ = queue.Extend(d, time.Minute)
@@ -48,7 +48,7 @@ func settleAfter(charge func(shop.Queue, shop.Bank, shop.Delivery) error) consum
 	})
 }
 
-// chargeWith returns a consumer that is correct if its keys are.
+// chargeWith returns a consumer that charges each order with the idempotency key that key returns.
 func chargeWith(key func(shop.Delivery) string) consumer {
 	return forEachDelivery(func(queue shop.Queue, bank shop.Bank, d shop.Delivery) {
 		if bank.Charge(d.Order, key(d)) == nil {
@@ -57,7 +57,7 @@ func chargeWith(key func(shop.Delivery) string) consumer {
 	})
 }
 
-// afterCharge returns a consumer that is correct if the function settles correctly.
+// afterCharge returns a consumer that charges each order correctly and passes the result to settle.
 func afterCharge(settle func(shop.Queue, shop.Delivery, error)) consumer {
 	return forEachDelivery(func(queue shop.Queue, bank shop.Bank, d shop.Delivery) {
 		_ = queue.Extend(d, time.Minute)
@@ -70,7 +70,7 @@ func untilNil(call func() error) {
 	}
 }
 
-// What the report says about each kind of mistake.
+// These patterns match the report for each kind of mistake.
 const (
 	twice        = `Charged at Most Once: order \d+ is charged twice`
 	notPublished = `order \d+ is lost: it was removed from the outbox, but the queue never stored it`
@@ -80,7 +80,7 @@ const (
 	redelivered  = `(?s)order \d+ is redelivered forever.*`
 )
 
-// wrongProducers are graded with the consumer of the solution.
+// wrongProducers are graded together with the reference solution's consumer.
 var wrongProducers = []struct {
 	stage, name, report string
 	produce             producer
@@ -133,7 +133,7 @@ var wrongProducers = []struct {
 	})},
 }
 
-// wrongConsumers are graded with the producer of the solution.
+// wrongConsumers are graded together with the reference solution's producer.
 var wrongConsumers = []struct {
 	stage, name, report string
 	consume             consumer
@@ -302,9 +302,9 @@ var wrongConsumers = []struct {
 
 var chargedOrders = make(map[int]bool)
 
-// TestWrongOrders checks that each mistake fails its stage with the right explanation. The first one of
-// each stage must also pass the stage before.
-func TestWrongOrders(t *testing.T) {
+// TestOrdersMistakes checks that each mistake fails its stage with the correct explanation. The first
+// mistake of each stage must also pass the previous stage.
+func TestOrdersMistakes(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlySlow(t)
 	t.Chdir(t.TempDir())
@@ -316,7 +316,7 @@ func TestWrongOrders(t *testing.T) {
 		}
 		if !passedBefore[stage] {
 			passedBefore[stage] = true
-			t.Run("the stage before", func(t *testing.T) {
+			t.Run("previous stage", func(t *testing.T) {
 				testflags.OnlyExhaustive(t)
 				require.NoError(t, parts[i-1].Try())
 			})

@@ -31,10 +31,10 @@ type (
 	consumer func(shop.Queue, shop.Bank)
 )
 
-// noSource stands for a solution without package-level variables.
+// noSource represents a solution without package-level variables.
 var noSource fstest.MapFS
 
-// correctOrders are solutions of the exercise "orders" in different styles.
+// correctOrders lists correct solutions to the orders exercise, written in different styles.
 var correctOrders = []struct {
 	name    string
 	produce producer
@@ -42,7 +42,7 @@ var correctOrders = []struct {
 }{
 	{"the solution", orders.Produce, orders.Consume},
 	{"crashes at each error", produceOrCrash, consumeOrCrash},
-	{"backs off, asks first and remembers", produceWithBackoff, consumeCarefully},
+	{"backs off, and checks for an earlier charge", produceWithBackoff, consumeCarefully},
 	{"publishes again instead of waiting for the lease", produceTwice, consumeAndRepublish},
 }
 
@@ -73,7 +73,7 @@ func consumeOrCrash(queue shop.Queue, bank shop.Bank) {
 	}
 }
 
-// backOff repeats a call until it has an answer. Its pauses are random, and grow without a limit.
+// backOff retries a call until it receives a response, with random delays that grow without limit.
 func backOff(call func() error) error {
 	for pause := 50 * time.Millisecond; ; pause *= 2 {
 		err := call()
@@ -92,7 +92,7 @@ func produceWithBackoff(outbox shop.Outbox, queue shop.Queue) {
 	}
 }
 
-// consumeCarefully extends only a repeated delivery, and doesn't call Charge for an order that is charged.
+// consumeCarefully extends the lease only on a redelivery, and skips Charge if the order is already charged.
 func consumeCarefully(queue shop.Queue, bank shop.Bank) {
 	done := make(map[int]bool)
 	for {
@@ -122,7 +122,7 @@ func produceTwice(outbox shop.Outbox, queue shop.Queue) {
 	}
 }
 
-// consumeAndRepublish has a deferred call and a recover, which a crash must not run into.
+// consumeAndRepublish uses defer and recover, which a simulated crash must bypass.
 func consumeAndRepublish(queue shop.Queue, bank shop.Bank) {
 	handle := func(d shop.Delivery) {
 		settle := func(d shop.Delivery) error { return queue.Extend(d, 0) }
@@ -145,7 +145,7 @@ func consumeAndRepublish(queue shop.Queue, bank shop.Bank) {
 
 func keyOf(d shop.Delivery) string { return fmt.Sprint("order-", d.Order.ID) }
 
-func TestCorrectOrders(t *testing.T) {
+func TestOrdersCorrectSolutionsPass(t *testing.T) {
 	grading.NotNow(t)
 	t.Chdir(t.TempDir())
 	for i, s := range correctOrders {
@@ -154,7 +154,7 @@ func TestCorrectOrders(t *testing.T) {
 				testflags.OnlyExhaustive(t)
 			}
 			parts := ordersgrader.Parts(t, noSource, s.produce, s.consume)
-			// The last stage has the faults and the kinds of orders of all others.
+			// The last stage includes the faults and order types of all the other stages.
 			assert.NoError(t, parts[testflags.Amount(1, len(parts)-1)].Try())
 		})
 	}
@@ -211,7 +211,7 @@ func TestOrdersWithPackageLevelVariables(t *testing.T) {
 	}
 }
 
-// TestOrdersEarnHalfPoints grades a producer that gives up after three tries.
+// TestOrdersEarnHalfPoints grades a producer that gives up after three attempts.
 func TestOrdersEarnHalfPoints(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlySlow(t)
@@ -228,7 +228,7 @@ func TestOrdersEarnHalfPoints(t *testing.T) {
 	assert.Equal(t, []int{10, 7, 10, 10, 0, 0}, points)
 }
 
-// TestOrdersReport checks that the README shows a real report, and that its page has the same steps.
+// TestOrdersReport checks that the README shows a real report, and that the HTML page lists the same steps.
 func TestOrdersReport(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlySlow(t)
@@ -241,12 +241,12 @@ func TestOrdersReport(t *testing.T) {
 	for line := range strings.Lines(report[2].Wrong) {
 		assert.Contains(t, string(readme), strings.TrimSpace(line))
 		if _, step, ok := strings.Cut(line, " s  "); ok {
-			assert.True(t, strings.Contains(page, strings.TrimSpace(step)), "the page lacks: %s", step)
+			assert.True(t, strings.Contains(page, strings.TrimSpace(step)), "the page is missing: %s", step)
 		}
 	}
 }
 
-// recordingIn returns the data that the player of a page shows.
+// recordingIn returns the recording that a page embeds for its player.
 func recordingIn(t *testing.T, path string) string {
 	page, err := os.ReadFile(path)
 	require.NoError(t, err)

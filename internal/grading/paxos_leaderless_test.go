@@ -15,18 +15,18 @@ import (
 	"quorumlab/rsm"
 )
 
-// leaderless is what a student may have after the second stage: every server runs both phases
-// for each command of its clients, and forgets everything in a crash.
+// leaderless is a typical solution after the second stage: every server runs both phases
+// for each of its clients' commands, and loses all its state in a crash.
 type leaderless struct {
 	paper.State
-	waiting  []rsm.Request // commands of clients that are not chosen yet
+	waiting  []rsm.Request // client commands that have not been chosen yet
 	proposed paper.Proposal
 	accepted map[node.ID]bool
 	quirk    quirk
 	promised map[uint64]uint64 // by instance
 }
 
-// quirk is another way to write a part of leaderless, right or wrong.
+// quirk selects a correct or incorrect variant of leaderless.
 type quirk int
 
 const (
@@ -38,7 +38,7 @@ const (
 	dropsCommands
 )
 
-// promise raises the promise for an instance to a ballot, and returns it.
+// promise raises an instance's promised ballot to at least ballot, and returns the result.
 func (s *leaderless) promise(instance, ballot uint64) (promised uint64) {
 	switch s.quirk {
 	case forgetsPromises:
@@ -153,8 +153,8 @@ func (s *leaderless) learn(p paper.Proposal) {
 	}
 }
 
-// TestLeaderless: the first two stages need no leader, and can be written in several ways.
-func TestLeaderless(t *testing.T) {
+// The first two stages accept multiple styles of solution without a leader.
+func TestLeaderlessPaxosPassesEarlyStages(t *testing.T) {
 	testflags.OnlySlow(t)
 	quirks := map[quirk][]string{0: {"one-value", "log"}, learnsOnlyTheValue: {"log"}, promisesPerInstance: {"log"}}
 	for q, stages := range quirks {
@@ -169,8 +169,8 @@ func TestLeaderless(t *testing.T) {
 	assert.NotZero(t, seed, rule)
 }
 
-// TestUnansweredOperation: the report names the operation, and tells what followed its call.
-func TestUnansweredOperation(t *testing.T) {
+// If an operation receives no response, the report names it and lists the events after its invocation.
+func TestReportNamesOperationWithoutResponse(t *testing.T) {
 	testflags.OnlySlow(t) // shrinks the run
 	t.Chdir(t.TempDir())
 	err := paxosgrader.Exercise.Parts(dropsCommands.server)[1].Try()
@@ -182,7 +182,7 @@ func TestUnansweredOperation(t *testing.T) {
 	assert.NotContains(t, err.Error(), "Last step")
 }
 
-func TestMistakesOfLeaderless(t *testing.T) {
+func TestLeaderlessPaxosMistakes(t *testing.T) {
 	testflags.OnlySlow(t)
 	for q, want := range map[quirk]string{
 		learnsNoValue: "What a Learner Learns", skipsInstances: "What a Learner Learns", forgetsPromises: "An Acceptor Keeps Its Promise",
@@ -192,7 +192,7 @@ func TestMistakesOfLeaderless(t *testing.T) {
 	}
 }
 
-// TestLeaderlessInSteeredRuns: probes and long runs don't need a leader either.
+// The probes and long runs must also accept a solution without a leader.
 func TestLeaderlessInSteeredRuns(t *testing.T) {
 	testflags.OnlySlow(t)
 	x := *paxosgrader.Exercise

@@ -1,9 +1,9 @@
 package grading_test
 
-// learnFromHeartbeat is a shortcut of lesson 7, which is safe only with a further rule.
+// learnFromHeartbeat is an optimisation from lesson 7, which is safe only with an additional rule.
 const learnFromHeartbeat = "for i := s.Applied + 1; i <= min(m.Applied, s.Last()); i++ {\nif e := s.Entry(i); e.Ballot == m.Ballot {\ne.Chosen = true\n}\n}\ns.apply()\n	if s.Applied < m.Applied {"
 
-// paxosMistakes are typical wrong solutions, by the stage that has to reveal them.
+// paxosMistakes lists typical incorrect solutions, each with the stage that must detect it.
 var paxosMistakes = []answer{
 	{"one-value", "ignores what was accepted", "s.propose(newest[s.next].Value)", "s.propose(s.Log[0].Value)"},
 	{"one-value", "takes the value of any promise", "if p.Ballot > newest[p.Instance].Ballot {", "{"},
@@ -52,7 +52,7 @@ var paxosMistakes = []answer{
 		"	case paper.Chosen:\n", "	case paper.Chosen:\nif s.Role == node.LeaderRole && m.Ballot != s.Ballot {\nreturn\n}\n",
 	},
 
-	// An old leader learns something of a newer ballot, and then proposes.
+	// An old leader receives state from a newer ballot, but continues to propose.
 	{"leader", "learns from another ballot where it has proposed nothing",
 		"	if s.Applied < m.Applied {", learnFromHeartbeat,
 		"s.Broadcast(paper.Chosen{Proposal: p.Proposal})", "s.receiveChosen(paper.Chosen{Proposal: p.Proposal})",
@@ -65,7 +65,7 @@ var paxosMistakes = []answer{
 		"	case paper.Snapshot:\n", "	case paper.Snapshot:\nif s.Role == node.LeaderRole && len(s.proposed) > 0 {\nreturn\n}\n",
 	},
 
-	// A server takes an answer from before its restart.
+	// A server accepts a response to a request that it sent before restarting.
 	{"persistence", "checks the ballot of a promise only after its first attempt",
 		"	paper.State\n", "	paper.State\n	attempts int\n",
 		"	s.Promises = make(", "	s.attempts++\n	s.Promises = make(",
@@ -73,7 +73,7 @@ var paxosMistakes = []answer{
 	},
 }
 
-// paxosVariants are other correct solutions.
+// paxosVariants lists alternative correct solutions.
 var paxosVariants = []answer{
 	{"one-value", "answers a lower ballot, but keeps its promise", "	case m.Ballot < s.Promised:\n", "	case false:\n"},
 	{"persistence", "persists what it learns", "Chosen: true}\n", "Chosen: true}\n		s.Persist()\n"},

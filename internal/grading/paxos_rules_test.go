@@ -21,9 +21,9 @@ func (s *quietPaxos) PromisedBallot(instance uint64) uint64 {
 	return max(s.Promised, s.Entry(instance).Ballot)
 }
 
-// TestSolutionsKeepPaxosRules runs correct solutions as a user's own protocol. It uses few seeds,
+// TestSolutionsSatisfyPaxosInvariants runs correct solutions as user-defined protocols. It uses few seeds,
 // because the solutions rewrite their whole logs on every change.
-func TestSolutionsKeepPaxosRules(t *testing.T) {
+func TestSolutionsSatisfyPaxosInvariants(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlySlow(t)
 	for _, c := range []struct {

@@ -10,7 +10,7 @@ import (
 	"quorumlab/rsm"
 )
 
-// learner is what two correct solutions have in common: applying, snapshots and catching up.
+// learner contains the code that two correct solutions share: applying commands, snapshots and catch-up.
 type learner struct{ paper.State }
 
 func (s *learner) Start() {
@@ -62,7 +62,7 @@ func (s *learner) install(m paper.Snapshot) {
 	}
 }
 
-// teach returns what another server lacks, from an instance on.
+// teach returns the messages that bring another server up to date, starting at instance first.
 func (s *learner) teach(first uint64) (all []node.Message) {
 	if base := s.Log[0].Instance; first <= base {
 		all = append(all, paper.Snapshot{Instance: base, Data: s.Snapshot})
@@ -74,7 +74,7 @@ func (s *learner) teach(first uint64) (all []node.Message) {
 	return all
 }
 
-// report answers a Prepare, whose instance must be in the log.
+// report returns the Promise for a Prepare, whose instance must be in the log.
 func (s *learner) report(m paper.Prepare) paper.Promise {
 	p := paper.Promise{Ballot: m.Ballot}
 	for i := m.Instance; i <= s.Last(); i++ {
@@ -85,7 +85,7 @@ func (s *learner) report(m paper.Prepare) paper.Promise {
 	return p
 }
 
-// reported returns the values that the promises force on the instances after the applied ones.
+// reported returns the values that the promises require the leader to propose after the applied instances.
 func (s *learner) reported() (values []rsm.Request) {
 	var ballots []uint64
 	for _, promise := range s.Promises {
@@ -112,8 +112,8 @@ func (s *learner) stepDown() {
 	s.wait()
 }
 
-// gossipingPaxos is a correct solution whose acceptors tell all learners (§2.3). It handles its own
-// messages at once, without the network.
+// gossipingPaxos is a correct solution whose acceptors notify all learners (§2.3). It handles messages
+// to itself immediately, without the network.
 type gossipingPaxos struct {
 	learner
 	local    []node.Message
@@ -171,7 +171,7 @@ func (s *gossipingPaxos) heartbeat() {
 	s.Env.SetTimer(paper.HeartbeatTimer, paper.HeartbeatInterval)
 }
 
-// respect promises a ballot, or refuses it.
+// respect promises a ballot or rejects it, and reports whether the ballot is now the promised ballot.
 func (s *gossipingPaxos) respect(from node.ID, ballot uint64) bool {
 	if ballot > s.Promised {
 		s.Promised = ballot
@@ -280,13 +280,13 @@ func (s *gossipingPaxos) countAccepted(from node.ID, m paper.Accepted) {
 	}
 }
 
-// quietPaxos is a correct solution with one instance at a time. Its followers learn from heartbeats.
-// Its acceptor is that of §2.2 word for word: accepting is no promise, and it reports the
+// quietPaxos is a correct solution that runs one instance at a time, and whose followers learn from
+// heartbeats. Its acceptor follows §2.2 literally: accepting does not imply a promise, and it reports the
 // highest-numbered proposal.
 type quietPaxos struct {
 	learner
-	highest  uint64        // ballot that it has seen
-	queue    []rsm.Request // the first one is proposed for the instance after Applied
+	highest  uint64        // the highest ballot seen
+	queue    []rsm.Request // the first request is proposed for the instance after Applied
 	accepted map[node.ID]bool
 }
 
@@ -326,7 +326,7 @@ func (s *quietPaxos) first() paper.Proposal {
 	return paper.Proposal{Instance: s.Applied + 1, Ballot: s.Ballot, Value: s.queue[0]}
 }
 
-// see notes a ballot, and refuses it if it has promised a higher one.
+// see records a ballot, and rejects it if the server has promised a higher ballot.
 func (s *quietPaxos) see(from node.ID, ballot uint64) bool {
 	s.highest = max(s.highest, ballot)
 	if ballot > s.Ballot && s.Role != node.FollowerRole {
@@ -375,7 +375,7 @@ func (s *quietPaxos) Receive(from node.ID, m node.Message) {
 			s.Env.Send(from, lacking)
 		}
 	case paper.Chosen:
-		if !leads && m.Instance == s.Applied+1 { // a leader's heartbeat must be about its own proposals
+		if !leads && m.Instance == s.Applied+1 { // a leader's heartbeat must cover only its own proposals
 			s.learn(m.Proposal)
 		}
 	case paper.Snapshot:

@@ -17,7 +17,7 @@ import (
 	"quorumlab/rsm"
 )
 
-// batchingEnv sends only the first entries of a message.
+// batchingEnv truncates each AppendEntries message to a maximum number of entries.
 type batchingEnv struct {
 	node.Env
 	most int
@@ -31,7 +31,7 @@ func (e batchingEnv) Send(to node.ID, m node.Message) {
 	e.Env.Send(to, m)
 }
 
-// Sending passes on what package disk tells the watcher of steps.
+// Sending forwards package disk's notification to the grader's step checker.
 func (e batchingEnv) Sending(to node.ID, m node.Message) {
 	if watcher, ok := e.Env.(interface{ Sending(node.ID, node.Message) }); ok {
 		watcher.Sending(to, m)
@@ -40,7 +40,8 @@ func (e batchingEnv) Sending(to node.ID, m node.Message) {
 
 func (batchingEnv) Saving() {}
 
-// overcommitting commits up to the end of its own log. As leader, it goes back to matchIndex after a refusal.
+// overcommitting advances commitIndex to the end of its own log, rather than to the last new entry. As leader,
+// it resumes from matchIndex after a rejection.
 type overcommitting struct{ *raft.Server }
 
 func (s overcommitting) Receive(from node.ID, m node.Message) {
@@ -57,8 +58,8 @@ func (s overcommitting) Receive(from node.ID, m node.Message) {
 	s.Server.Receive(from, m)
 }
 
-// TestMistakeBeyondALimit also checks that the report of a long run is short.
-func TestMistakeBeyondALimit(t *testing.T) {
+// The grader detects a mistake that appears only beyond a batch limit, and keeps the long run's report short.
+func TestMistakeBeyondBatchLimit(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
 	t.Chdir(t.TempDir())
@@ -71,8 +72,8 @@ func TestMistakeBeyondALimit(t *testing.T) {
 	assert.Less(t, strings.Count(wrong.Error(), "\n"), 70)
 }
 
-// TestOwnSnapshotSize checks that a server may choose when it takes snapshots, as long as it takes any.
-func TestOwnSnapshotSize(t *testing.T) {
+// A server may choose its own snapshot interval, provided that it takes snapshots at all.
+func TestCustomSnapshotInterval(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
 	for every, want := range map[int]string{1: "", 20: "", 500: "", 0: "The Log Is Compacted"} {
@@ -83,10 +84,10 @@ func TestOwnSnapshotSize(t *testing.T) {
 	}
 }
 
-// truncating shortens its log when the entry at PrevLogIndex conflicts.
+// truncating truncates its log when the entry at PrevLogIndex conflicts.
 type truncating struct {
 	*raft.Server
-	toCommitIndex bool // otherwise only up to the conflict, which is correct
+	toCommitIndex bool // if false, it truncates only from the conflicting entry, which is correct
 }
 
 func (s truncating) Receive(from node.ID, m node.Message) {
@@ -101,7 +102,7 @@ func (s truncating) Receive(from node.ID, m node.Message) {
 	}
 }
 
-func TestDeletionIsNamed(t *testing.T) {
+func TestReportNamesIncorrectTruncation(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
 	for toCommitIndex, want := range map[bool]string{true: "Only Conflicts Remove Entries", false: ""} {

@@ -9,15 +9,15 @@ import (
 	"quorumlab/rsm"
 )
 
-// literalRaft is a correct solution that applies the rules of Figure 2 after each event. It collects
-// its messages, and saves once before it sends them. It sends at most two entries at a time, and
-// appends an empty entry only when a read needs one.
+// literalRaft is a correct solution that applies the rules of Figure 2 after each event. It buffers
+// its messages, and persists its state once before sending them. It sends at most two entries at a time,
+// and appends a no-op entry only when a read requires one.
 type literalRaft struct {
 	paper.State
 	changed bool
 	outbox  []addressed
-	probes  uint64             // heartbeats so far
-	probed  map[node.ID]uint64 // the newest that each server has answered
+	probes  uint64             // the number of heartbeat rounds so far
+	probed  map[node.ID]uint64 // the latest round that each server has acknowledged
 	waiting []waitingRead
 }
 
@@ -52,7 +52,7 @@ func (s *literalRaft) peers() []node.ID {
 	return slices.DeleteFunc(slices.Clone(s.Servers), func(id node.ID) bool { return id == s.Env.ID() })
 }
 
-// Timeout ignores timers of another role, so they never have to be stopped.
+// Timeout ignores timers that belong to another role, so the server never has to stop them.
 func (s *literalRaft) Timeout(t node.Timer) {
 	switch leads := s.Role == node.LeaderRole; {
 	case t == paper.HeartbeatTimer && leads:
@@ -129,7 +129,7 @@ func (s *literalRaft) follow(leader node.ID) {
 	s.wait()
 }
 
-// appendEntries says in a refusal where the leader should go on.
+// appendEntries handles AppendEntries. A rejection includes the index from which the leader should retry.
 func (s *literalRaft) appendEntries(from node.ID, m paper.AppendEntries) paper.AppendEntriesReply {
 	reply := paper.AppendEntriesReply{Term: s.CurrentTerm}
 	if m.Term < s.CurrentTerm {
@@ -234,7 +234,7 @@ func (s *literalRaft) serve(from node.ID, r rsm.Request) {
 	s.heartbeat()
 }
 
-// reached returns the highest number that a majority has reached, given this server's own.
+// reached returns the highest value that a majority has reached, where own is this server's value.
 func (s *literalRaft) reached(own uint64, others map[node.ID]uint64) uint64 {
 	all := []uint64{own}
 	for _, id := range s.peers() {

@@ -2,7 +2,7 @@ package grading_test
 
 import "slices"
 
-// followerReads lets followers answer reads. They ask the leader for an index, and number their questions.
+// followerReads lets followers serve reads by sending numbered read-index requests to the leader.
 var followerReads = []string{
 	"	reads  []read\n}", "	reads  []read\nasked uint64\nmine []read\n}\n\ntype AskIndex struct{ ID uint64 }\ntype TellIndex struct{ ID, Index uint64 }",
 	"	case rsm.Request:\n", `case AskIndex:
@@ -39,7 +39,7 @@ var followerReads = []string{
 	`,
 }
 
-// raftMistakes are typical wrong solutions, by the stage that has to reveal them.
+// raftMistakes lists typical incorrect solutions, each with the stage that must detect it.
 var raftMistakes = []answer{
 	{"election", "votes twice in a term", "(s.VotedFor == 0 || s.VotedFor == from) && ", ""},
 	{"election", "keeps its vote in a new term", "	s.VotedFor = 0\n", ""},
@@ -145,12 +145,12 @@ var raftMistakes = []answer{
 		"	matches := m.Prev", "	s.heard = s.Env.Now()\n	matches := m.Prev",
 	},
 
-	// An old leader learns something of a newer term, and then proposes.
+	// An old leader adopts a newer term, but continues to propose.
 	{"replication", "takes the term of a late refusal of its candidacy, and goes on leading",
 		"	case paper.RequestVoteReply:\n", "	case paper.RequestVoteReply:\nif s.Role == node.LeaderRole {\ns.CurrentTerm = max(s.CurrentTerm, m.Term)\nreturn\n}\n",
 	},
 
-	// A server takes an answer from before its restart.
+	// A server accepts a response to a request that it sent before restarting.
 	slices.Concat(answer{"reads", "numbers its questions from 1 again after a restart"}, followerReads),
 	{"reads", "confirms reads with numbers that begin again after a restart",
 		"type read struct", "type Confirm struct{ Term, Number uint64 }\ntype Confirmed struct{ Number uint64 }\n\ntype read struct",
@@ -171,8 +171,8 @@ var raftMistakes = []answer{
 	},
 }
 
-// raftVariants are other correct solutions. Without an entry at the beginning of a term, a
-// leader can't answer reads, so that variant has only four stages.
+// raftVariants lists alternative correct solutions. A leader that appends no entry at the start of its
+// term cannot serve reads, so that variant is graded on only four stages.
 var raftVariants = []answer{
 	{"election", "has only elections so far",
 		"s.appendEntry(rsm.Request{}) // a no-op commits the entries from earlier terms (§8)", "s.Broadcast(paper.AppendEntries{Term: s.CurrentTerm})",

@@ -17,9 +17,9 @@ func newCarefulTickingRaft(env node.Env, servers []node.ID, machine rsm.StateMac
 	return &tickingRaft{State: paper.New(env, servers, machine, snapshotEvery), savesFirst: true}
 }
 
-// TestSolutionsKeepRaftRules runs correct solutions as a user's own protocol. The exhaustive tier
+// TestSolutionsSatisfyRaftInvariants runs correct solutions as user-defined protocols. The exhaustive tier
 // uses the default seeds of lab.Test.
-func TestSolutionsKeepRaftRules(t *testing.T) {
+func TestSolutionsSatisfyRaftInvariants(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlySlow(t)
 	figure2 := map[string]string{"check-quorum": "off"}

@@ -31,7 +31,7 @@ func (g generous) Receive(from node.ID, m node.Message) {
 	g.Server.Receive(from, m)
 }
 
-// TestCounterexample checks that a student sees a short story, and a page.
+// A failing solution receives a short timeline and an HTML page.
 func TestCounterexample(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
@@ -51,7 +51,7 @@ func TestCounterexample(t *testing.T) {
 	assert.FileExists(t, shown.Page)
 }
 
-// credulous counts an answer of any term as a confirmation of its entries.
+// credulous treats a reply from an earlier term as an acknowledgement of its current entries.
 type credulous struct{ *raft.Server }
 
 // Receive implements node.Handler.
@@ -63,8 +63,8 @@ func (c credulous) Receive(from node.ID, m node.Message) {
 	c.Server.Receive(from, m)
 }
 
-// TestPageOfASteeredRun has a mistake that runs with random delays don't reveal.
-func TestPageOfASteeredRun(t *testing.T) {
+// This mistake appears only when the grader controls message delivery. Its page must mark the incorrect step.
+func TestSteeredRunPageMarksIncorrectStep(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
 	t.Chdir(t.TempDir())
@@ -83,7 +83,7 @@ func TestPageOfASteeredRun(t *testing.T) {
 	assert.Equal(t, 1, strings.Count(string(page), `<li class="forbidden">`))
 }
 
-// TestPanicNamesTheStudentsLine: the panic is raised in package rsm, which the student hasn't written.
+// The report names the student's line, even though the panic occurs inside package rsm.
 func TestPanicNamesTheStudentsLine(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
@@ -97,7 +97,7 @@ func TestPanicNamesTheStudentsLine(t *testing.T) {
 	assert.Regexp(t, `panics \(in raft.go:\d+\): runtime error: invalid memory address`, wrong.Error())
 }
 
-// stubborn takes its own log for that of the leader if it is as long as a snapshot.
+// stubborn ignores a snapshot if its log already reaches the snapshot's index, without comparing terms.
 type stubborn struct{ *raft.Server }
 
 // Receive implements node.Handler.
@@ -110,7 +110,7 @@ func (s stubborn) Receive(from node.ID, m node.Message) {
 	s.Server.Receive(from, m)
 }
 
-// TestServerThatNeverCatchesUp has a mistake that breaks no guarantee of safety.
+// The grader also detects a mistake that violates only liveness.
 func TestServerThatNeverCatchesUp(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)

@@ -9,23 +9,23 @@ import (
 	"quorumlab/rsm"
 )
 
-// tickingRaft is a correct solution in the style of servers in production. It has a single timer that
-// ticks, PreVote, pipelining, hints in refusals, messages and fields of its own, and reads under a
-// lease. Its leader sends entries before it saves them.
+// tickingRaft is a correct solution in the style of production servers. It uses a single periodic timer,
+// PreVote, pipelining, hints in rejections, custom messages and fields, and lease-based reads. Its leader
+// sends entries before it persists them.
 type tickingRaft struct {
 	paper.State
-	deadline  time.Duration // of the election timeout, or of the next heartbeat
-	heard     time.Duration // when it last heard a leader, or started
+	deadline  time.Duration // the time of the election timeout or the next heartbeat
+	heard     time.Duration // the time of the last message from a leader, or of startup
 	preVotes  map[node.ID]bool
 	followers map[node.ID]*progress
-	// savesFirst makes the leader save an entry before it sends it. Otherwise it may apply an entry that a crash
-	// then loses. No client sees that, but the swarm does.
+	// savesFirst makes the leader persist an entry before sending it. Otherwise, the leader may apply an entry
+	// and then lose it in a crash, which clients cannot observe but the swarm's invariants report.
 	savesFirst bool
 }
 
 type progress struct {
 	next, match uint64
-	confirmed   time.Duration // when the newest message that it has answered was sent
+	confirmed   time.Duration // the send time of the latest message that the follower has acknowledged
 }
 
 type preVote struct{ paper.RequestVote }
@@ -47,7 +47,7 @@ func newTickingRaft(env node.Env, servers []node.ID, machine rsm.StateMachine, s
 func (s *tickingRaft) Start() {
 	s.Load()
 	s.loadSnapshot()
-	s.heard = s.Env.Now() // it may have confirmed a lease before the crash
+	s.heard = s.Env.Now() // the server may have acknowledged a lease before the crash
 	s.postpone()
 	s.Env.SetTimer(tickTimer, tick)
 }
@@ -86,7 +86,7 @@ func (s *tickingRaft) isAhead(m paper.RequestVote) bool {
 	return last.Term > m.LastLogTerm || last.Term == m.LastLogTerm && last.Index > m.LastLogIndex
 }
 
-// enter reports whether a message is of the current term, which it may raise.
+// enter advances to term if it is newer, and reports whether term is now the current term.
 func (s *tickingRaft) enter(term uint64) bool {
 	if term > s.CurrentTerm {
 		if s.Role == node.LeaderRole {
@@ -282,7 +282,7 @@ func (s *tickingRaft) commit(index uint64) {
 	}
 	if s.SnapshotEvery > 0 && s.LastApplied >= s.Log[0].Index+s.SnapshotEvery {
 		s.Snapshot = s.Machine.Snapshot()
-		s.Log = slices.Clone(s.Log[s.LastApplied-s.Log[0].Index:]) // it is saved with the next entry
+		s.Log = slices.Clone(s.Log[s.LastApplied-s.Log[0].Index:]) // the next entry persists the compacted log
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 // exercisesDir contains the exercises, the forwarding packages and the reference solutions.
 const exercisesDir = "../../docs/exercises"
 
-// solutionOf returns the text of a solution.
+// solutionOf returns the source of an exercise's reference solution.
 func solutionOf(t *testing.T, exercise string) string {
 	path := filepath.Join(exercisesDir, "grading", exercise, "solution", exercise+".go")
 	if fillings[exercise] != nil {
@@ -21,12 +21,12 @@ func solutionOf(t *testing.T, exercise string) string {
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	if fillings[exercise] != nil && !strings.Contains(string(text), "// GAP") {
-		t.Skipf("a student has solved the exercise %s here", exercise)
+		t.Skipf("the exercise %s has been solved in this checkout", exercise)
 	}
 	return strings.NewReplacer(fillings[exercise]...).Replace(string(text))
 }
 
-// edited returns a text after some edits: an old text, what replaces it, the next old text, and so on.
+// edited applies edits, which are pairs of old and new strings, to text.
 func edited(t *testing.T, text string, edits ...string) string {
 	for i := 0; i < len(edits); i += 2 {
 		require.Equal(t, 1, strings.Count(text, edits[i]), "%q", edits[i])
@@ -35,7 +35,7 @@ func edited(t *testing.T, text string, edits ...string) string {
 	return text
 }
 
-// fillings solve the small exercises: a text of the exercise, what replaces it, the next text, and so on.
+// fillings contains the edits that solve each small exercise, as pairs of old and new strings.
 var fillings = map[string][]string{
 	"acceptor": {
 		"// GAP 1", `if m.Number < a.promised {

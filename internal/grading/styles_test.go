@@ -15,8 +15,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestStyles checks that correct solutions lose nothing. The slow checks make a few of the runs, and
-// -complete grades them as a student would.
+// TestStyles checks that correct solutions in different styles lose no points. The slow tier performs a few
+// of the runs, and -complete grades the solutions in full.
 func TestStyles(t *testing.T) {
 	grading.NotNow(t)
 	if !*complete {

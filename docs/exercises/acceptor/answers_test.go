@@ -157,12 +157,12 @@ func TestRightAnswers(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
 	for name, make := range map[string]maker{
-		"Quorumlab's own":             func(env node.Env, config synod.Config) node.Handler { return synod.NewAcceptor(env, config) },
-		"by the book":                 student(prepareByTheBook, acceptByTheBook),
-		"answers a Prepare again":     student(prepareAgain, acceptByTheBook),
-		"ignores a Prepare again":     student(prepareOnce, acceptByTheBook),
-		"accepting is promising":      student(prepareAgain, acceptAsPromise),
-		"accepts nothing lower again": student(prepareByTheBook, acceptNothingLower),
+		"Quorumlab's own":                func(env node.Env, config synod.Config) node.Handler { return synod.NewAcceptor(env, config) },
+		"by the book":                    student(prepareByTheBook, acceptByTheBook),
+		"responds to a repeated Prepare": student(prepareAgain, acceptByTheBook),
+		"ignores a repeated Prepare":     student(prepareOnce, acceptByTheBook),
+		"accepting implies a promise":    student(prepareAgain, acceptAsPromise),
+		"never accepts a lower proposal": student(prepareByTheBook, acceptNothingLower),
 	} {
 		t.Run(name, func(t *testing.T) {
 			if r := grading.Grade(parts(make, 2000)); !r.Done() {
@@ -206,19 +206,19 @@ func TestWrongAnswers(t *testing.T) {
 				a.sendWhenDurable(from, synod.Accepted(m))
 			}
 		}},
-		"writes no promise down": {part: "crash", prepare: func(a *answer, from node.ID, m synod.Prepare) {
+		"does not persist its promise": {part: "crash", prepare: func(a *answer, from node.ID, m synod.Prepare) {
 			if m.Number > a.promised {
 				a.promised = m.Number
 				a.sendWhenDurable(from, synod.Promise{Number: m.Number, Accepted: a.accepted})
 			}
 		}},
-		"writes no acceptance down": {part: "crash", accept: func(a *answer, from node.ID, m synod.Accept) {
+		"does not persist its acceptance": {part: "crash", accept: func(a *answer, from node.ID, m synod.Accept) {
 			if m.Proposal.Number >= a.promised {
 				a.accepted = higher(a.accepted, m.Proposal)
 				a.sendWhenDurable(from, synod.Accepted(m))
 			}
 		}},
-		"writes down what was before": {part: "crash", accept: func(a *answer, from node.ID, m synod.Accept) {
+		"persists the previous proposal": {part: "crash", accept: func(a *answer, from node.ID, m synod.Accept) {
 			if m.Proposal.Number >= a.promised {
 				a.persist(a.promised, a.accepted)
 				a.accepted = higher(a.accepted, m.Proposal)

@@ -15,7 +15,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// staleMistakes are those of a server that is out of date, with the sentence that their report must begin with.
+// staleMistakes maps each mistake that involves stale state to a pattern for the start of its report.
 var staleMistakes = map[string]string{
 	"learns from another ballot where it has proposed nothing":               `A Leader Announces Only Its Own Choices: S\d learns from S\d that another ballot has chosen`,
 	"installs a snapshot as an idle leader":                                  `A Leader Announces Only Its Own Choices: S\d learns from S\d that another ballot has chosen`,
@@ -48,8 +48,8 @@ func main() {
 }
 `
 
-// TestReportsOfStaleServers: each mistake loses points, and the report names its wrong step, not a later symptom.
-func TestReportsOfStaleServers(t *testing.T) {
+// Each mistake loses points, and the report identifies the incorrect step rather than a later symptom.
+func TestStaleStateReportNamesIncorrectStep(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlySlow(t)
 	files := make(map[string]string)

@@ -15,8 +15,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// endings are ways to end the program, and what the report has to say. The later ones make the grader compile
-// the exercise again.
+// endings lists ways in which a solution can terminate the process, with the cause that the report must
+// state. The later cases force the grader to recompile the exercise.
 var endings = []struct{ code, cause string }{
 	{`log.Fatalf("no %s", "luck")`, "log.Fatalf: no luck"},
 	{`runtime.Goexit()`, "runtime.Goexit"},
@@ -42,8 +42,8 @@ func giveUp() { switch os.Getenv("ENDING") {
 	firstEndingLine = 5
 )
 
-// TestEndings checks that the report names the line, and that the other parts keep their points.
-func TestEndings(t *testing.T) {
+// If a solution terminates the process, the report names the line, and the other parts keep their points.
+func TestSolutionThatTerminatesProcess(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlyExhaustive(t) // links many programs
 	for _, c := range []struct {
@@ -71,7 +71,8 @@ func TestEndings(t *testing.T) {
 	}
 }
 
-// copyExercise returns a module with only an exercise. The grader reads the files, so an overlay won't do.
+// copyExercise returns a module that contains only the exercise. An overlay is not enough, because the grader
+// reads the files.
 func copyExercise(t *testing.T, exercise string) (dir string) {
 	dir = filepath.Join(t.TempDir(), exercise)
 	require.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Join(exercisesDir, exercise))))
@@ -87,7 +88,7 @@ func copyExercise(t *testing.T, exercise string) (dir string) {
 	return dir
 }
 
-// compileWithEndings returns a function that grades a solution with some environment variables.
+// compileWithEndings returns a function that grades a solution with the given environment variables.
 func compileWithEndings(t *testing.T, dir, solution string) (grade func(variables ...string) string) {
 	exercise := filepath.Base(dir)
 	var cases strings.Builder
