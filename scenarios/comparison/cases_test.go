@@ -12,7 +12,7 @@ import (
 )
 
 // An unknown case must be rejected, rather than measured with the parameters of another case.
-func TestUnknownCasesAreRefused(t *testing.T) {
+func TestUnknownCasesAreRejected(t *testing.T) {
 	for _, a := range Aspects() {
 		for _, which := range []string{"8 at a time", "3 s away", "RTT 1 s", "leader crash, RTT 20 ms", "0 sessions"} {
 			_, err := Run(t.Context(), Options{Aspects: []Aspect{small(t, a.Name, 1, which)}})
@@ -21,7 +21,7 @@ func TestUnknownCasesAreRefused(t *testing.T) {
 	}
 }
 
-func TestNumberedCasesTakeOtherNumbers(t *testing.T) {
+func TestNumberedCaseAcceptsCustomValue(t *testing.T) {
 	measured, err := measureDistance(lab.Raft, trial{which: "RTT 7.5 ms", seed: 1})
 	require.NoError(t, err)
 	assert.Equal(t, 7.5, measured["round trip to a majority"])
@@ -29,7 +29,7 @@ func TestNumberedCasesTakeOtherNumbers(t *testing.T) {
 
 // When a distant leader crashes, some of its responses are still in flight, so the outage starts
 // after the crash.
-func TestOutageOfFailOverIsTheGapOfItsRun(t *testing.T) {
+func TestFailoverOutageEqualsResponseGap(t *testing.T) {
 	for seed := range uint64(5) {
 		at := trial{which: crashFar, seed: seed}
 		measured, err := measureFailOver(lab.Raft, at)

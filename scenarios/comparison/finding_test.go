@@ -27,7 +27,7 @@ func TestCauses(t *testing.T) {
 		for _, f := range r.Findings() {
 			advice = append(advice, fmt.Sprintf("%s: %s; %s", f.Table.Protocols[f.Better], f.What, f.Control.Name))
 			good, bad := f.Shares[f.Better], f.Shares[1-f.Better]
-			assert.Less(t, 2*math.Abs(float64(f.Control.Share-good)), math.Abs(float64(bad-good)), "the third bar of %s", f.What)
+			assert.Less(t, 2*math.Abs(float64(f.Control.Share-good)), math.Abs(float64(bad-good)), "the control experiment must remove most of the difference in %s", f.What)
 		}
 		assert.ElementsMatch(t, []string{
 			"Raft: election traffic with a follower behind; Paxos with empty logs",
@@ -41,8 +41,7 @@ func TestCauses(t *testing.T) {
 	assert.Equal(t, "Raft with only one candidate", r.Findings()[0].Control.Name)
 }
 
-// TestNeitherIsWeaker checks that the implementations are equivalent while the leader is stable.
-func TestNeitherIsWeaker(t *testing.T) {
+func TestProtocolsAreEquivalentWithStableLeader(t *testing.T) {
 	testflags.OnlySlow(t)
 	all := tables(t, Options{Seed: 1, Aspects: []Aspect{
 		cost, small(t, "load", 3, "64 sessions", "256 sessions", "512 sessions"), small(t, "size", 3, "n=3", "n=9"),
@@ -56,7 +55,7 @@ func TestNeitherIsWeaker(t *testing.T) {
 			}
 		}
 	}
-	assert.Zero(t, all["load"].Mean("64 sessions", "refusals per command", 0), "Raft takes no overtaken message for a lost one")
+	assert.Zero(t, all["load"].Mean("64 sessions", "refusals per command", 0), "Raft must not treat a reordered message as lost")
 }
 
 // TestAdviceNeedsAnExperiment checks that a difference leads to a recommendation only if it is
@@ -115,9 +114,8 @@ func TestAdviceNeedsAnExperiment(t *testing.T) {
 	}
 }
 
-// TestExtremeIsCalledOne checks that if multiple cases differ, the report shows the largest
-// difference and labels it as such.
-func TestExtremeIsCalledOne(t *testing.T) {
+// If multiple cases differ, the report shows the largest difference and labels it as such.
+func TestLargestDifferenceIsLabelled(t *testing.T) {
 	table := &Table{Aspect: partitions, Protocols: []string{"Raft", "Paxos"}, values: make(map[cell][]float64)}
 	for _, which := range partitions.Cases {
 		lost := map[string]float64{"bridge": 30, "chained": 60}[which]

@@ -14,8 +14,8 @@ import (
 	"quorumlab/scenarios/comparison"
 )
 
-// TestLittlesLawOfTheLesson checks the table in the lesson on why queues exist.
-func TestLittlesLawOfTheLesson(t *testing.T) {
+// TestLittlesLawLessonTable checks the table in the lesson on why queues exist.
+func TestLittlesLawLessonTable(t *testing.T) {
 	testflags.OnlySlow(t)
 	lesson, err := os.ReadFile("../../docs/course/q1-why-queues.md")
 	require.NoError(t, err)
@@ -37,7 +37,7 @@ func TestLittlesLawOfTheLesson(t *testing.T) {
 		seconds := results.At(lab.Alone, comparison.Mean, rate).Value / 1000
 		backlog := results.At(lab.Alone, comparison.Backlog, rate).Value
 		row := fmt.Sprintf("| %d | %.1f | %.3f | %.1f | %.1f |", rate, throughput, seconds, throughput*seconds, backlog)
-		assert.True(t, strings.Contains(string(lesson), row), "the lesson lacks the row %s", row)
+		assert.True(t, strings.Contains(string(lesson), row), "the lesson is missing the row %s", row)
 		assert.InEpsilon(t, backlog, throughput*seconds, 0.05)
 	}
 }

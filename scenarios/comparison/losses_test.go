@@ -15,8 +15,8 @@ import (
 	"quorumlab/sim"
 )
 
-// unprocessedOrders counts the gaps in the numbers of the messages that the consumer processed, without
-// using the record of confirms and abandoned messages.
+// unprocessedOrders measures losses independently of the checker's records, by counting the gaps in the
+// sequence numbers of the processed messages.
 var unprocessedOrders = comparison.MeasureFunc("unprocessed", "%", func(r *lab.Result) float64 {
 	highest := 0
 	processed := make(map[string]bool)
@@ -28,7 +28,7 @@ var unprocessedOrders = comparison.MeasureFunc("unprocessed", "%", func(r *lab.R
 	return 100 * float64(highest-len(processed)) / float64(highest)
 })
 
-func TestLossesOfAPartitionedProducer(t *testing.T) {
+func TestPartitionedProducerLosses(t *testing.T) {
 	testflags.OnlySlow(t)
 	consumer := lab.Consumer{Queue: "orders", Prefetch: 10}
 	measures := []comparison.Measure{comparison.Losses, comparison.Duplicates, comparison.Answered, unprocessedOrders}

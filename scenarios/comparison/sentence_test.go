@@ -72,7 +72,7 @@ func TestSentences(t *testing.T) {
 			t.Fatalf("seed %d", seed)
 		}
 	}
-	assert.Greater(t, len(seen), 100, "kinds of sentences")
+	assert.Greater(t, len(seen), 100, "too few distinct kinds of sentence were generated")
 }
 
 // madeUp returns a table of random measurements, which may be of any magnitude, zero, missing, or

@@ -30,11 +30,11 @@ func TestAtMostOnceLosesThePrefetch(t *testing.T) {
 		fault sim.Fault
 		times int
 	}{
-		"restart":        {sim.Crash{Span: sim.Between(6*time.Second, 7*time.Second), Target: "C2"}, 1},
-		"both restart":   {sim.Crash{Span: sim.Between(6*time.Second, 7*time.Second), Target: "C2+C3"}, 2},
-		"gone for good":  {sim.Crash{Span: sim.Between(6*time.Second, 0), Target: "C2"}, 1},
-		"pause":          {sim.Pause{Span: sim.Between(6*time.Second, 6200*time.Millisecond), Target: "C2"}, 0},
-		"server is gone": {sim.Crash{Span: sim.Between(6*time.Second, 0), Target: "follower"}, 0},
+		"restart":         {sim.Crash{Span: sim.Between(6*time.Second, 7*time.Second), Target: "C2"}, 1},
+		"both restart":    {sim.Crash{Span: sim.Between(6*time.Second, 7*time.Second), Target: "C2+C3"}, 2},
+		"permanent crash": {sim.Crash{Span: sim.Between(6*time.Second, 0), Target: "C2"}, 1},
+		"pause":           {sim.Pause{Span: sim.Between(6*time.Second, 6200*time.Millisecond), Target: "C2"}, 0},
+		"server crash":    {sim.Crash{Span: sim.Between(6*time.Second, 0), Target: "follower"}, 0},
 	} {
 		for _, prefetch := range []int{1, 20} {
 			t.Run(fmt.Sprint(name, " ", prefetch), func(t *testing.T) {
@@ -49,9 +49,8 @@ func TestAtMostOnceLosesThePrefetch(t *testing.T) {
 	}
 }
 
-// TestNoContractOutrunsItsConsumers checks that a message in a prefetch buffer does not count as
-// completed, even if the queue has already deleted it.
-func TestNoContractOutrunsItsConsumers(t *testing.T) {
+// A message in a prefetch buffer must not count as completed, even if the queue has already deleted it.
+func TestThroughputExcludesPrefetchedMessages(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, contract := range []mq.Contract{mq.AtMostOnce, mq.AtLeastOnce, mq.EffectivelyOnce} {
 		for _, prefetch := range []int{20, 1000} {

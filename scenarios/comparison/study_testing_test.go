@@ -55,11 +55,11 @@ func TestViolationFailsTheTest(t *testing.T) {
 	})
 	assert.Contains(t, r.fatal, "with latency=1ms, seed 1: violation: Linearizability")
 	assert.Contains(t, r.fatal, "-seed 1 -artifacts")
-	assert.Empty(t, r.output.String(), "a wrong protocol gets no numbers")
+	assert.Empty(t, r.output.String(), "a study with a violation must print no measurements")
 }
 
 func TestStudyRejectsANondeterministicHandler(t *testing.T) {
-	seen := make(map[string]bool) // outlives a run
+	seen := make(map[string]bool) // shared between runs
 	consumer := lab.Consumer{Queue: "orders"}.Handle(func(job *lab.Job) {
 		if !seen[job.Text] {
 			seen[job.Text] = true
@@ -76,7 +76,7 @@ func TestStudyRejectsANondeterministicHandler(t *testing.T) {
 	assert.Equal(t, 1, strings.Count(err.Error(), "the run differs when it is repeated"))
 }
 
-func TestMissingNumberFailsTheTest(t *testing.T) {
+func TestMissingMeasurementFailsTheTest(t *testing.T) {
 	r := &recordingTest{TB: t}
 	results := comparison.Test(r, comparison.Study{Scenario: lab.Scenario{Duration: 500 * time.Millisecond, Seeds: 3}})
 	results.At(lab.Raft, comparison.P50)
@@ -86,7 +86,7 @@ func TestMissingNumberFailsTheTest(t *testing.T) {
 	assert.Len(t, r.errors, 2)
 }
 
-func TestLowerBoundPassesNoUpperLimit(t *testing.T) {
+func TestLowerBoundExceedsAnyUpperLimit(t *testing.T) {
 	s := lab.Scenario{Duration: time.Second, Seeds: 3, SafetyOnly: true, AllowNoEvidence: true}
 	s = s.WithFaults(sim.Schedule{sim.Crash{Span: sim.Span{Start: sim.Duration(800 * time.Millisecond)}, Target: sim.All}})
 	results := comparison.Test(t, comparison.Study{Scenario: s, Measure: []comparison.Measure{comparison.LongestGap}})
@@ -107,7 +107,7 @@ func TestFigureMarksBounds(t *testing.T) {
 	svg, err := results.Figure().SVG()
 	require.NoError(t, err)
 	for _, entry := range []string{"at least", "overloaded"} {
-		assert.True(t, strings.Contains(string(svg), ">"+entry+"<"), "the legend has no %q", entry)
+		assert.True(t, strings.Contains(string(svg), ">"+entry+"<"), "the legend is missing %q", entry)
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 	"quorumlab/scenarios/conformance"
 )
 
-func TestPartsAddUp(t *testing.T) {
+func TestPointsSumTo100(t *testing.T) {
 	points := 0
 	seen := make(map[string]bool)
 	for _, p := range conformance.Parts() {
@@ -30,7 +30,7 @@ func TestPartsAddUp(t *testing.T) {
 }
 
 func TestOurProtocolsConform(t *testing.T) {
-	testflags.OnlySlow(t) // the scenarios of package lab have these faults too
+	testflags.OnlySlow(t) // lab's built-in scenarios already cover these faults
 	for _, p := range lab.Protocols() {
 		t.Run(p.Name, func(t *testing.T) {
 			for _, part := range conformance.Parts() {
@@ -42,8 +42,8 @@ func TestOurProtocolsConform(t *testing.T) {
 	}
 }
 
-// primary is a service without replication: S1 answers from memory, and the others redirect
-// clients to it.
+// primary is a service without replication: S1 responds from memory, and the other servers
+// redirect clients to it.
 type primary struct {
 	env      node.Env
 	executor *rsm.Executor
@@ -56,13 +56,13 @@ type flaw int
 const (
 	memory   flaw = iota // keeps everything in memory
 	loose                // uses global random numbers
-	meddling             // changes messages that it has sent
-	everyone             // every server answers as if it were S1
-	silent               // no server answers
+	meddling             // modifies messages after sending them
+	everyone             // every server responds as if it were S1
+	silent               // no server responds
 	fragile              // panics at the second request
 )
 
-// noise is a message without a purpose.
+// noise is a message that its receiver ignores.
 type noise struct{ count int }
 
 func implementation(f flaw) lab.Protocol {
@@ -106,7 +106,7 @@ func (p *primary) Receive(from node.ID, m node.Message) {
 func (p *primary) Timeout(node.Timer)      {}
 func (p *primary) Synced(node.Sync, error) {}
 
-// An implementation fails only the parts whose requirement it breaks.
+// An implementation fails only the parts whose requirements it violates.
 func TestFlawsCostPoints(t *testing.T) {
 	testflags.OnlySlow(t)
 	earned := func(f flaw, names ...string) map[string]bool {
@@ -127,7 +127,7 @@ func TestFlawsCostPoints(t *testing.T) {
 	craft := []string{"three-servers", "same-run", "messages-untouched"}
 	require.Equal(t, map[string]bool{"three-servers": true, "same-run": true, "messages-untouched": false}, earned(meddling, craft...))
 	require.Equal(t, map[string]bool{"three-servers": true, "same-run": false}, earned(loose, craft[:2]...))
-	require.Equal(t, map[string]bool{ // the example has the others
+	require.Equal(t, map[string]bool{ // ExamplePart_Grade covers a part with crashes
 		"three-servers": true, "many-clients": true, "same-run": true, "messages-untouched": true, "bad-network": true, "power-cut": false,
 	}, earned(memory, "three-servers", "many-clients", "same-run", "messages-untouched", "bad-network", "power-cut"))
 	require.Equal(t, map[string]bool{"one-server": true, "many-clients": false}, earned(everyone, "one-server", "many-clients"))

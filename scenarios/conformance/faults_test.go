@@ -15,13 +15,13 @@ import (
 	"quorumlab/sim"
 )
 
-// outage is what happened to the servers when a fault of a part began.
+// outage lists the servers that crashed when a fault began.
 type outage struct {
 	crashed []node.ID
-	led     bool // the leader was among them
+	led     bool // whether the leader was among them
 }
 
-// outages runs a part and returns the crashes of servers, fault by fault.
+// outages runs a part and returns the server crashes that each fault caused.
 func outages(t *testing.T, part conformance.Part, p lab.Protocol, seed uint64) (all []outage, r *lab.Result) {
 	t.Helper()
 	var leader node.ID
@@ -41,15 +41,14 @@ func outages(t *testing.T, part conformance.Part, p lab.Protocol, seed uint64) (
 	return all, r
 }
 
-// TestPartsDoWhatTheySay compares the text of each part with the servers that crash, and
-// with how often the leader changes.
-func TestPartsDoWhatTheySay(t *testing.T) {
+// The servers that crash and the number of leader changes must agree with each part's description.
+func TestPartFaultsMatchDescriptions(t *testing.T) {
 	testflags.OnlySlow(t)
 	type want struct {
-		crashes int  // faults that crash servers
-		servers int  // that each of them takes down
-		led     bool // the leader is one of them
-		changes int  // of the leader, at least; zero is none at all, and any is -1
+		crashes int  // number of faults that crash servers
+		servers int  // number of servers that each such fault crashes
+		led     bool // whether the leader is among them
+		changes int  // minimum number of leader changes; 0 requires none, and -1 allows any
 	}
 	wants := map[string]want{
 		"one-server":         {},
@@ -69,11 +68,11 @@ func TestPartsDoWhatTheySay(t *testing.T) {
 	for i, p := range lab.Protocols() {
 		for j, part := range conformance.Parts() {
 			if (i+j)%2 == 0 && !testflags.Slow() {
-				continue // one protocol in each part is enough
+				continue // one protocol per part is enough
 			}
 			want, known := wants[part.Name]
 			if part.Name == "swarm" {
-				continue // every run has other faults
+				continue // each run has different faults
 			}
 			require.True(t, known, part.Name)
 			for seed := uint64(1); seed <= seeds; seed++ {
@@ -86,7 +85,7 @@ func TestPartsDoWhatTheySay(t *testing.T) {
 					}
 					crashes++
 					assert.Len(t, o.crashed, want.servers, what)
-					assert.Equal(t, want.led, o.led, "%s: the leader crashed", what)
+					assert.Equal(t, want.led, o.led, "%s: whether the leader crashed", what)
 				}
 				assert.Equal(t, want.crashes, crashes, what)
 				assert.GreaterOrEqual(t, r.LeaderChanges(), want.changes, what)

@@ -21,8 +21,8 @@ func (s stuck) Timeout(node.Timer)            {}
 func (s stuck) Synced(node.Sync, error)       {}
 func (s stuck) Receive(node.ID, node.Message) { <-s.never }
 
-// TestHandlerThatDoesNotReturn: its run is abandoned, and the other parts are skipped.
-func TestHandlerThatDoesNotReturn(t *testing.T) {
+// If a handler never returns, its run is abandoned and the remaining parts are skipped.
+func TestBlockedHandlerIsAbandoned(t *testing.T) {
 	never := make(chan int)
 	defer close(never)
 	p := lab.Protocol{
@@ -39,5 +39,5 @@ func TestHandlerThatDoesNotReturn(t *testing.T) {
 	r := Report{hangs: true}
 	assert.Contains(t, r.grade(Parts()[2], p).Wrong, "skipped, because a run in an earlier part")
 	assert.Len(t, r.Marks, 1)
-	assert.NotContains(t, r.String(), "seed", "none was run")
+	assert.NotContains(t, r.String(), "seed", "no seed was run, so the report must not name one")
 }

@@ -28,23 +28,23 @@ func run(t *testing.T, name string, o experiment.Options) *experiment.Result {
 	return r
 }
 
-// TestPublished compares every experiment with its source, in fewer trials than the command runs.
-// The tolerance must be several standard errors wide, which determines the number of trials:
+// TestPublished compares every experiment with its published source, using fewer trials than the
+// command does. Each tolerance must span multiple standard errors, which determines the number of trials:
 //
-//   - A probability p within 0.01 needs 9 p(1-p) 10⁴ trials for three standard errors.
-//   - A median within 5 % needs a thousand if the distribution spreads by a third. A mean
-//     within 3 % needs six thousand if the deviation is 80 %.
-//   - A mean of waits within 3 % needs a million, because they are correlated. At half load,
-//     it needs less than half of that.
+//   - Estimating a probability p to within 0.01, at three standard errors, needs 9 p(1-p) 10⁴ trials.
+//   - Estimating a median to within 5% needs a thousand trials if the distribution's spread is a third
+//     of the median. A mean to within 3% needs six thousand if the standard deviation is 80%.
+//   - Estimating a mean wait time to within 3% needs a million trials, because the waits are
+//     correlated. At half load, it needs fewer than half as many.
 //
-// The 95th percentile of 150-155 needs ten thousand. Its standard error is then 0.5 %, and the
-// true value is 19.5 % above the published one, where 20 % are allowed.
+// The 95th percentile of the 150-155 case needs ten thousand trials. Its standard error is then 0.5%,
+// and its true value is 19.5% above the published value, against a tolerance of 20%.
 func TestPublished(t *testing.T) {
 	for i, c := range []struct {
 		name   string
-		trials int    // among the slow checks
-		usual  int    // by default; zero leaves it out
-		but    string // the metric for which these are too few
+		trials int    // trials in the slow tier
+		usual  int    // trials in the default tier; zero skips the case
+		but    string // a metric to exclude, because it needs more trials
 		cases  []string
 	}{
 		{"constant-delay", 1, 1, "", nil},
@@ -101,7 +101,7 @@ func TestPublished(t *testing.T) {
 	}
 }
 
-// partial lists the cases of partial connectivity of one election timeout.
+// partial returns the partial-connectivity cases that use the given election timeout.
 func partial(timeout string) (cases []string) {
 	e, _ := experiment.ByName("partial-connectivity")
 	for _, name := range e.Cases {
@@ -114,8 +114,8 @@ func partial(timeout string) (cases []string) {
 	return cases
 }
 
-// TestResultDependsOnNeitherWorkersNorCompany compares all digits.
-func TestResultDependsOnNeitherWorkersNorCompany(t *testing.T) {
+// A case's results must be identical regardless of the number of workers and of the other cases in the run.
+func TestResultIsIndependentOfWorkersAndOtherCases(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, e := range experiment.All() {
 		t.Run(e.Name, func(t *testing.T) {
@@ -127,7 +127,7 @@ func TestResultDependsOnNeitherWorkersNorCompany(t *testing.T) {
 			assert.Equal(t, one.Rows[len(one.Rows)-len(alone.Rows):], alone.Rows)
 			other, err := experiment.Run(context.Background(), e, experiment.Options{Cases: cases[:1], Trials: trials, Seed: 2})
 			require.NoError(t, err)
-			if e.Trials > 20 { // what is exact does not depend on the seed
+			if e.Trials > 20 { // exact results do not depend on the seed
 				assert.NotEqual(t, fmt.Sprint(one), fmt.Sprint(other))
 			}
 		})
@@ -137,7 +137,7 @@ func TestResultDependsOnNeitherWorkersNorCompany(t *testing.T) {
 func TestCaseNames(t *testing.T) {
 	for _, c := range []struct{ experiment, name, complaint string }{
 		{"raft-figure-16", "20-60", ""},
-		{"raft-figure-16", "150–300", ""}, // as the paper prints it
+		{"raft-figure-16", "150–300", ""}, // with the paper's en dash
 		{"raft-figure-16", "300-600,n=9,latency=20-30.5", ""},
 		{"raft-figure-16", "20-60,latency=20-30", "less than 31 ms"},
 		{"raft-figure-16", "20-60,n=2", `n: invalid value "2"`},
@@ -221,7 +221,7 @@ func TestCaseNames(t *testing.T) {
 		{"mqtt-qos", "qos=1,qos=2", "qos is specified twice"},
 		{"mqtt-qos", "qos=1,retain", "\"retain\" is not one of"},
 		{"kafka-log", "acks=all,min=3,n=5,unclean,flush,retry,retain=100,latest/mixed", ""},
-		{"kafka-log", "acks=1/leader-crash", ""}, // Kafka's defaults for the rest
+		{"kafka-log", "acks=1/leader-crash", ""}, // the other options take Kafka's defaults
 		{"kafka-log", "acks=2/leader-crash", `acks: invalid value "2"; want 0, 1 or all`},
 		{"kafka-log", "acks=all,min=4/leader-crash", `min: invalid value "4"`},
 		{"kafka-log", "acks=all,acks=1/leader-crash", "acks is specified twice"},
@@ -289,9 +289,9 @@ func keys(object map[string]any) (names []string) {
 	return names
 }
 
-// TestEqualTimeoutsOfOnesOwn: a user's timeouts are not compared with published results for others. A
-// result outside its tolerance says if it has too few trials.
-func TestEqualTimeoutsOfOnesOwn(t *testing.T) {
+// Custom timeouts are not compared with results that were published for other timeouts. If a result is
+// outside its tolerance, the output states whether it used too few trials.
+func TestCustomTimeoutsHaveNoPublishedValues(t *testing.T) {
 	testflags.OnlySlow(t)
 	r := run(t, "raft-figure-16", experiment.Options{Cases: []string{"20-20", "150-150,n=3"}, Trials: 1})
 	for _, row := range r.Rows {
@@ -305,7 +305,7 @@ func TestEqualTimeoutsOfOnesOwn(t *testing.T) {
 	assert.Contains(t, b.String(), "the tolerances assume 30000 trials, not 1")
 }
 
-// TestSave draws every experiment twice. The files must be equal, and all texts must fit.
+// TestSave renders every experiment twice. The files must be identical, and no label may be truncated.
 func TestSave(t *testing.T) {
 	testflags.OnlySlow(t)
 	dirs := []string{t.TempDir(), t.TempDir()}
@@ -313,7 +313,7 @@ func TestSave(t *testing.T) {
 	if !testflags.Slow() {
 		all = all[:1]
 	}
-	// With so few trials, the numbers are outside their tolerance. They must still be drawn.
+	// With so few trials, the results are outside their tolerances, but must still be plotted.
 	var results []*experiment.Result
 	for _, e := range all {
 		var first []string
@@ -337,7 +337,7 @@ func TestSave(t *testing.T) {
 				b, err := os.ReadFile(paths[j])
 				require.NoError(t, err)
 				assert.True(t, string(a) == string(b), paths[j])
-				assert.False(t, strings.HasSuffix(paths[j], ".svg") && strings.Contains(string(a), "…"), "%s: a text is cut off", paths[j])
+				assert.False(t, strings.HasSuffix(paths[j], ".svg") && strings.Contains(string(a), "…"), "%s: a label is truncated", paths[j])
 			}
 		}
 	}
@@ -348,11 +348,11 @@ func TestSave(t *testing.T) {
 	for _, e := range all {
 		assert.Contains(t, string(page), `id="`+e.Name+`"`)
 	}
-	assert.NotRegexp(t, `src="[^d]`, string(page), "the page contains its pictures")
+	assert.NotRegexp(t, `src="[^d]`, string(page), "the page must embed its figures")
 }
 
-// TestPicturesOfCasesOfOnesOwn: pictures of a user's cases show the measurements within their axes.
-func TestPicturesOfCasesOfOnesOwn(t *testing.T) {
+// The axes of a custom case's figures must cover its measurements.
+func TestCustomCaseFiguresCoverMeasurements(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, c := range []struct {
 		name  string

@@ -9,7 +9,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestOrderStatistics compares with the closed forms, and with published tables.
+// TestOrderStatistics compares the results with closed-form expressions and published tables.
 func TestOrderStatistics(t *testing.T) {
 	testflags.OnlySlow(t)
 	harmonic := func(n int) (sum float64) {
@@ -30,7 +30,7 @@ func TestOrderStatistics(t *testing.T) {
 	assert.InDelta(t, 8.406, (orderStatistic{1, 1, erlangCDF(3)}).quantile(0.99), 6e-4)
 	assert.InDelta(t, 2.248, (orderStatistic{3, 5, exponentialCDF}).quantile(0.99), 6e-4)
 	assert.InDelta(t, 1.950, (orderStatistic{4, 7, exponentialCDF}).quantile(0.99), 6e-4)
-	// The mean of a Pareto distribution is α/(α-1), and of a log-normal one exp(σ²/2).
+	// A Pareto distribution has the mean α/(α-1), and a log-normal distribution exp(σ²/2).
 	assert.InDelta(t, 1.5, (orderStatistic{1, 1, paretoCDF(3)}).mean(), 1e-4)
 	assert.InDelta(t, math.Exp(0.125), (orderStatistic{1, 1, logNormalCDF(0.5)}).mean(), 1e-6)
 }
@@ -54,8 +54,7 @@ func TestQuantileIsNearestRank(t *testing.T) {
 	assert.Zero(t, quantile(nil, 0.5))
 }
 
-// TestRowsCanBeOut checks that a verdict is not always ok.
-func TestRowsCanBeOut(t *testing.T) {
+func TestRowsReportValuesOutsideTolerance(t *testing.T) {
 	for _, out := range []Row{
 		absoluteRow("", 1.2, 1, 0.1), relativeRow("", 106, 100, 0.05), exactRow("", 4.000001, 4), exactRow("", math.NaN(), 4),
 		atMost("", 0.36, 0.35), atLeast("", 8, 9), truthRow("", true, false),

@@ -18,9 +18,8 @@ import (
 	"quorumlab/scenarios/experiment"
 )
 
-// TestSentencesOfExperiments checks what the texts say about their runs, where no row is compared
-// with a published number.
-func TestSentencesOfExperiments(t *testing.T) {
+// TestExperimentClaims checks the claims in the experiments' descriptions that no published number covers.
+func TestExperimentClaims(t *testing.T) {
 	testflags.OnlySlow(t)
 	many := math.Inf(1)
 	for _, c := range []struct {
@@ -51,8 +50,8 @@ func TestSentencesOfExperiments(t *testing.T) {
 	}
 }
 
-// TestPicturesFitASlide draws the published cases of the experiments with the tallest pictures.
-func TestPicturesFitASlide(t *testing.T) {
+// TestFiguresFitASlide renders the published cases of the experiments with the tallest figures.
+func TestFiguresFitASlide(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
 	for _, name := range []string{"kafka-log", "queue-delivery", "paxos-raft-logs", "raft-wan-election", "dueling-proposers", "raft-refloated"} {

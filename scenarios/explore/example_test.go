@@ -6,7 +6,7 @@ import (
 	"quorumlab/scenarios/explore"
 )
 
-// In every order of messages, two proposers and an acceptor choose one value.
+// Two proposers and one acceptor choose a single value under every message order.
 func Example() {
 	fmt.Println(explore.Search(explore.Synod(2, 1, 0, 0), explore.Bounds{}))
 	// Output:

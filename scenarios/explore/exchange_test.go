@@ -9,7 +9,7 @@ import (
 	"quorumlab/scenarios/explore"
 )
 
-// With Exchanges, a whole attempt of a proposer is one step.
+// With Exchanges, a proposer's entire attempt counts as one step.
 func TestExchanges(t *testing.T) {
 	s := amnesia()
 	s.Exchanges = true
@@ -24,7 +24,7 @@ func TestExchanges(t *testing.T) {
 	require.Equal(t, 3, r.Depth)
 }
 
-// A heartbeat leads to no new state, so an idle cluster has few.
+// A heartbeat does not produce a new state, so an idle cluster has few states.
 func TestIdleClusterHasFewStates(t *testing.T) {
 	s := explore.Raft(3, 0, 0, 0)
 	s.Exchanges, s.Connected, s.Punctual = true, true, true

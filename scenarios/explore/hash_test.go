@@ -29,7 +29,7 @@ func TestHash(t *testing.T) {
 	}
 	one := state{map[int]bool{1: true, 2: false, 3: true}, []string{"a", "b"}, 7}
 	same := state{map[int]bool{3: true, 2: false, 1: true}, append(make([]string, 0, 9), "a", "b"), 7}
-	require.Equal(t, hashOf(one), hashOf(same), "neither the order of a map nor room to grow counts")
+	require.Equal(t, hashOf(one), hashOf(same), "the hash must ignore map order and slice capacity")
 	require.Equal(t, hashOf(circle(1, 2, 3)), hashOf(circle(1, 2, 3)))
 
 	differ := []any{

@@ -12,9 +12,8 @@ import (
 	"quorumlab/scenarios/explore"
 )
 
-// The facts hold as far as there is time here; the command searches further. The number
-// of states would change if different states became equal, or equal ones different.
-func TestFacts(t *testing.T) {
+// Each built-in system satisfies its invariants to a small depth. The explore command searches deeper.
+func TestBuiltInSystemsSatisfyInvariants(t *testing.T) {
 	depth := testflags.Amount(3, 6)
 	for _, f := range explore.Facts() {
 		t.Run(f.Name, func(t *testing.T) {
@@ -26,13 +25,13 @@ func TestFacts(t *testing.T) {
 	}
 }
 
-// One proposer and three acceptors are few enough to try every schedule.
-func TestSearchEnds(t *testing.T) {
+// With one proposer and three acceptors, the search can try every schedule.
+func TestSearchExhaustsSmallSystem(t *testing.T) {
 	testflags.OnlySlow(t)
 	r := explore.Search(explore.Synod(1, 3, 0, 0), explore.Bounds{})
 	require.NoError(t, r.Failure)
 	require.True(t, r.Exhausted)
-	require.Equal(t, 12, r.Depth, "three Prepares, Promises, Accepts and Accepteds")
+	require.Equal(t, 12, r.Depth, "want three each of Prepare, Promise, Accept and Accepted")
 
 	bounded := explore.Search(explore.Synod(1, 3, 0, 0), explore.Bounds{Depth: 11})
 	require.False(t, bounded.Exhausted)
@@ -50,7 +49,7 @@ func TestReportDoesNotDependOnCores(t *testing.T) {
 	require.Equal(t, searched, search())
 }
 
-// forgetful is a handler that finds nothing on its disk when it boots.
+// forgetful is a handler whose disk is empty after every boot.
 type forgetful struct {
 	node.Handler
 	env node.Env
@@ -90,7 +89,7 @@ func TestAmnesiaIsFoundInTheFewestSteps(t *testing.T) {
 	require.True(t, r.Exhausted)
 }
 
-func TestWalksFindAmnesiaToo(t *testing.T) {
+func TestRandomWalksFindAmnesia(t *testing.T) {
 	found := 0
 	for seed := range uint64(testflags.Amount(50, 200)) {
 		r := explore.Walk(amnesia(), seed, 40, 2)
@@ -107,8 +106,7 @@ func TestWalksFindAmnesiaToo(t *testing.T) {
 	}
 }
 
-// A handler that answers before its disk holds the answer is found only if the disk is
-// slow.
+// hasty responds before its write is durable. The search detects this bug only if disks are slow.
 type hasty struct{ env node.Env }
 
 type ask struct{}
@@ -123,7 +121,7 @@ func (h *hasty) Receive(from node.ID, _ node.Message) {
 func (h *hasty) Timeout(node.Timer)      {}
 func (h *hasty) Synced(node.Sync, error) {}
 
-// memory checks that the disk of a sender holds what it has said.
+// memory checks that a server's disk contains the record that the server has acknowledged.
 type memory struct{ said bool }
 
 func (m *memory) Sent(explore.Letter) error { m.said = true; return nil }
@@ -152,7 +150,7 @@ func TestSlowDisks(t *testing.T) {
 	}, r.Schedule)
 }
 
-func TestWhatCanNotBeExploredIsRefused(t *testing.T) {
+func TestUnsupportedSystemsAreRejected(t *testing.T) {
 	judge := func() explore.Judge { return &memory{} }
 	one := []node.Factory{func(env node.Env) node.Handler { return &hasty{env: env} }}
 	for problem, s := range map[string]explore.System{

@@ -12,7 +12,7 @@ import (
 	"quorumlab/sim"
 )
 
-// client keeps what it is answered.
+// client records the responses that it receives.
 type client struct {
 	env     node.Env
 	answers []node.Message
@@ -27,7 +27,7 @@ func (c *client) produce(acks Acks, number uint64) Produce {
 	return Produce{Acks: acks, Attempt: number, Producer: 1, Number: number, Value: fmt.Sprint("value ", number)}
 }
 
-// partition is three brokers, their controller, and a client.
+// partition is a simulated cluster with three brokers, their controller and a client.
 type partition struct {
 	t *testing.T
 	*sim.World
@@ -67,8 +67,8 @@ func newPartition(t *testing.T, change func(c *Config)) *partition {
 
 func (p *partition) until(at time.Duration) { require.NoError(p.t, p.Run(at)) }
 
-// ask sends a request to a broker at a given time, and returns the answers that have arrived a while
-// later.
+// ask sends a request to a broker at the given time, and returns the responses that arrive within the
+// given duration.
 func (p *partition) ask(at time.Duration, broker node.ID, m node.Message, while time.Duration) []node.Message {
 	p.take()
 	p.At(at, func() { p.env.Send(broker, m) })
@@ -78,7 +78,7 @@ func (p *partition) ask(at time.Duration, broker node.ID, m node.Message, while 
 
 func (p *partition) broker(id node.ID) *Broker { return p.Handler(id).(*Broker) }
 
-// TestAcks checks the answers to each setting, with and without followers.
+// TestAcks checks when each acks setting produces a response, with and without working followers.
 func TestAcks(t *testing.T) {
 	none, stored := []node.Message(nil), []node.Message{Produced{Attempt: 1}}
 	for _, c := range []struct {
@@ -90,14 +90,14 @@ func TestAcks(t *testing.T) {
 		with    []node.Message
 		without []node.Message
 	}{
-		{"no answer", AcksNone, 1, false, 50 * time.Millisecond, none, none},
-		{"the leader has it", AcksLeader, 2, false, 2 * time.Millisecond, stored, stored},
-		{"not yet on its disk", AcksLeader, 1, true, 2 * time.Millisecond, none, none},
-		{"on its disk", AcksLeader, 1, true, 4 * time.Millisecond, stored, stored},
-		{"followers have not had the time", AcksAll, 2, false, 3 * time.Millisecond, none, none},
-		{"all have it", AcksAll, 2, false, 20 * time.Millisecond, stored, none},
-		{"in sync is the leader alone, and that is too few", AcksAll, 2, false, 500 * time.Millisecond, stored, none},
-		{"and that is enough", AcksAll, 1, false, 500 * time.Millisecond, stored, stored},
+		{"acks=0", AcksNone, 1, false, 50 * time.Millisecond, none, none},
+		{"acks=1", AcksLeader, 2, false, 2 * time.Millisecond, stored, stored},
+		{"acks=1 before the flush", AcksLeader, 1, true, 2 * time.Millisecond, none, none},
+		{"acks=1 after the flush", AcksLeader, 1, true, 4 * time.Millisecond, stored, stored},
+		{"acks=all before replication", AcksAll, 2, false, 3 * time.Millisecond, none, none},
+		{"acks=all after replication", AcksAll, 2, false, 20 * time.Millisecond, stored, none},
+		{"acks=all with a minimum of two in-sync replicas", AcksAll, 2, false, 500 * time.Millisecond, stored, none},
+		{"acks=all with a minimum of one in-sync replica", AcksAll, 1, false, 500 * time.Millisecond, stored, stored},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			for i, want := range [][]node.Message{c.with, c.without} {
@@ -111,8 +111,7 @@ func TestAcks(t *testing.T) {
 	}
 }
 
-// TestTooFew: nothing is stored while too few replicas are in sync.
-func TestTooFew(t *testing.T) {
+func TestProduceFailsWithTooFewInSyncReplicas(t *testing.T) {
 	p := newPartition(t, func(c *Config) { c.MinInSync = 2 })
 	p.Inject(sim.Schedule{sim.Crash{Span: sim.Between(100*time.Millisecond, time.Second), Target: "S2+S3"}})
 	p.until(500 * time.Millisecond)
@@ -124,9 +123,9 @@ func TestTooFew(t *testing.T) {
 	assert.Equal(t, []node.Message{Produced{Attempt: 2}}, p.ask(p.Now(), 1, p.produce(AcksAll, 2), 50*time.Millisecond))
 }
 
-// TestWatermarkWaits: with fewer in sync than the minimum nothing is committed or shown to
-// consumers, whatever the producer asked for (KIP-966).
-func TestWatermarkWaits(t *testing.T) {
+// While fewer replicas than the minimum are in sync, no record is committed or visible to consumers,
+// regardless of the producer's acks setting (KIP-966).
+func TestHighWatermarkWaitsForMinInSync(t *testing.T) {
 	p := newPartition(t, func(c *Config) { c.MinInSync = 2 })
 	p.Inject(sim.Schedule{sim.Crash{Span: sim.Between(100*time.Millisecond, time.Second), Target: "S2+S3"}})
 	p.until(500 * time.Millisecond)
@@ -140,8 +139,8 @@ func TestWatermarkWaits(t *testing.T) {
 	assert.Equal(t, []string{"value 1"}, p.ask(p.Now(), 1, Poll{}, 20*time.Millisecond)[0].(Polled).Values)
 }
 
-// TestNumbered: a record that is sent again with its number is stored once, also by the next leader.
-func TestNumbered(t *testing.T) {
+// A record that is resent with the same sequence number is stored only once, even by a new leader.
+func TestIdempotentProducer(t *testing.T) {
 	p := newPartition(t, func(*Config) {})
 	again := p.produce(AcksAll, 1)
 	for range 2 {
@@ -154,17 +153,17 @@ func TestNumbered(t *testing.T) {
 	assert.Equal(t, []node.Message{Produced{Attempt: 1, Offset: 1}}, p.ask(p.Now(), 2, again, 50*time.Millisecond))
 }
 
-// TestDivergence: the new leader's records replace those that only the old leader has.
-func TestDivergence(t *testing.T) {
+// The new leader's records replace any records that only the old leader has.
+func TestDivergentRecordsAreReplaced(t *testing.T) {
 	p := newPartition(t, func(*Config) {})
 	p.Inject(sim.Schedule{sim.Partition{Span: sim.Between(100*time.Millisecond, time.Second), Side: "S1", Other: "S2+S3+C1"}})
 	p.until(500 * time.Millisecond)
 	require.EqualValues(t, 2, p.broker(2).partition.Leader)
 	old, young := p.produce(AcksLeader, 1), p.produce(AcksAll, 2)
-	assert.Equal(t, []node.Message{Produced{Attempt: 1}}, p.ask(p.Now(), 1, old, 20*time.Millisecond), "it thinks that it leads")
+	assert.Equal(t, []node.Message{Produced{Attempt: 1}}, p.ask(p.Now(), 1, old, 20*time.Millisecond), "the old leader must still believe that it leads")
 	assert.Equal(t, []node.Message{Produced{Attempt: 2}}, p.ask(p.Now(), 2, young, 20*time.Millisecond))
 	poll := p.ask(p.Now(), 1, Poll{}, 20*time.Millisecond)
-	assert.Empty(t, poll[0].(Polled).Values, "what is not committed is not shown")
+	assert.Empty(t, poll[0].(Polled).Values, "uncommitted records must not be visible")
 	epoch := p.broker(2).partition.Epoch
 	assert.Equal(t, NotLeader, p.ask(p.Now(), 1, Poll{Epoch: epoch}, 20*time.Millisecond)[0].(Polled).Status)
 	p.until(2 * time.Second)
@@ -174,9 +173,8 @@ func TestDivergence(t *testing.T) {
 	}
 }
 
-// TestElection: any broker in sync may lead; the last one that was is waited for, or
-// not.
-func TestElection(t *testing.T) {
+// If the last in-sync replica is down, the partition waits for it, unless unclean elections are enabled.
+func TestCleanAndUncleanElection(t *testing.T) {
 	for _, unclean := range []bool{false, true} {
 		p := newPartition(t, func(c *Config) { c.Unclean = unclean })
 		p.Inject(sim.Schedule{
@@ -190,7 +188,7 @@ func TestElection(t *testing.T) {
 			leader := p.World.Leader()
 			assert.Contains(t, []node.ID{2, 3}, leader)
 			assert.Equal(t, 1, p.controller.Unclean())
-			assert.Empty(t, p.broker(leader).log.records, "it has missed a record")
+			assert.Empty(t, p.broker(leader).log.records, "the uncleanly elected leader must be missing the record")
 		} else {
 			assert.Zero(t, p.World.Leader())
 		}
@@ -201,7 +199,7 @@ func TestElection(t *testing.T) {
 	}
 }
 
-// TestRestart: a leader that restarts at once counts as a new process.
+// A leader that restarts immediately is still treated as a new process, and leaves the in-sync set.
 func TestRestart(t *testing.T) {
 	p := newPartition(t, func(*Config) {})
 	p.Inject(sim.Schedule{sim.Crash{Span: sim.Between(100*time.Millisecond, 101*time.Millisecond), Target: "S1"}})
@@ -209,10 +207,10 @@ func TestRestart(t *testing.T) {
 	assert.EqualValues(t, 2, p.World.Leader())
 	assert.NotContains(t, p.broker(2).partition.InSync, node.ID(1))
 	p.until(time.Second)
-	assert.Contains(t, p.broker(2).partition.InSync, node.ID(1), "it has caught up")
+	assert.Contains(t, p.broker(2).partition.InSync, node.ID(1), "the restarted broker must rejoin the in-sync set")
 }
 
-// TestRetention: old records are removed, and late followers begin at the start of the leader's log.
+// Old records are deleted, and a lagging follower resumes at the start of the leader's log.
 func TestRetention(t *testing.T) {
 	p := newPartition(t, func(c *Config) { c.Retain = 10 })
 	p.Inject(sim.Schedule{sim.Crash{Span: sim.Between(100*time.Millisecond, 600*time.Millisecond), Target: "S3"}})

@@ -9,7 +9,7 @@ import (
 	"quorumlab/sim"
 )
 
-// asker sends a record, and reads it back when it is acknowledged.
+// asker sends a record, and reads it back once it is acknowledged.
 type asker struct{ env node.Env }
 
 func (a asker) Start() { a.env.SetTimer(0, 100*time.Millisecond) }
@@ -30,7 +30,7 @@ func (a asker) Receive(_ node.ID, m node.Message) {
 
 func (a asker) Synced(node.Sync, error) {}
 
-// Three brokers, a controller that is not among them, and a client.
+// This example runs three brokers, a separate controller and a client.
 func Example() {
 	w := sim.New(sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})
 	const controller = 1001

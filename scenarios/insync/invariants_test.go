@@ -11,8 +11,8 @@ import (
 	"quorumlab/sim"
 )
 
-// TestInvariants breaks one thing in a partition that has committed three records, and checks that the
-// invariants name it.
+// TestInvariants corrupts the state of a partition that has committed three records, and checks that the
+// expected invariant reports each corruption.
 func TestInvariants(t *testing.T) {
 	for _, c := range []struct {
 		breaks string
@@ -76,7 +76,7 @@ func TestInvariants(t *testing.T) {
 	}
 }
 
-// TestClientInvariants are those about answers.
+// TestClientInvariants covers the invariants that concern responses to clients.
 func TestClientInvariants(t *testing.T) {
 	p := newPartition(t, func(c *Config) { c.Flush, c.MinInSync = true, 2 })
 	require.Len(t, p.ask(p.Now(), 1, p.produce(AcksAll, 1), 50*time.Millisecond), 1)
@@ -104,9 +104,8 @@ func (p *partition) judge() error {
 	return nil
 }
 
-// TestLateAnswer: a late answer to a follower must not remove records that the follower has received
-// and acknowledged since.
-func TestLateAnswer(t *testing.T) {
+// A delayed fetch response must not remove records that the follower has since received and acknowledged.
+func TestStaleFetchResponseIsIgnored(t *testing.T) {
 	p := newPartition(t, func(*Config) {})
 	for number := range uint64(3) {
 		p.ask(p.Now(), 1, p.produce(AcksAll, number+1), 50*time.Millisecond)
@@ -116,12 +115,12 @@ func TestLateAnswer(t *testing.T) {
 	follower.receiveFetched(Fetched{Epoch: epoch, Asked: End{2, epoch - 1}, Offset: 1, LastEpoch: epoch - 1, Diverges: true})
 	assert.EqualValues(t, 3, follower.log.end())
 	follower.receiveFetched(Fetched{Epoch: epoch, Asked: End{3, epoch}, Offset: 1, LastEpoch: epoch, Diverges: true})
-	assert.EqualValues(t, 1, follower.log.end(), "an answer to its last question")
+	assert.EqualValues(t, 1, follower.log.end(), "the response to the latest fetch must truncate the log")
 }
 
-// TestEarlierLife: a leader that restarts unnoticed ignores messages for its earlier process, because
-// its log may now be shorter.
-func TestEarlierLife(t *testing.T) {
+// A leader that restarts without the controller noticing ignores messages for its previous incarnation,
+// because its log may now be shorter.
+func TestMessagesForEarlierIncarnationAreIgnored(t *testing.T) {
 	p := newPartition(t, func(*Config) {})
 	p.Inject(sim.Schedule{sim.Crash{Span: sim.Between(119*time.Millisecond, 120*time.Millisecond), Target: "S1"}})
 	p.until(120 * time.Millisecond)

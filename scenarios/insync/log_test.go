@@ -10,7 +10,7 @@ import (
 	"quorumlab/internal/simulation/fakedisk"
 )
 
-// logOf returns a log with records of the given epochs, from two producers in turn.
+// logOf returns a log with records of the given epochs, alternating between two producers.
 func logOf(t *testing.T, epochs ...uint64) *log {
 	l, err := openLog(new(fakedisk.Disk))
 	require.NoError(t, err)
@@ -20,23 +20,23 @@ func logOf(t *testing.T, epochs ...uint64) *log {
 	return l
 }
 
-func TestWhereLogsPart(t *testing.T) {
+func TestFollowerTruncatesAtDivergence(t *testing.T) {
 	leader := logOf(t, 1, 1, 3, 3, 5)
 	for _, c := range []struct {
 		name   string
-		epochs []uint64 // of the follower
+		epochs []uint64 // the epochs of the follower's records
 		parts  int64
 	}{
-		{"the same", []uint64{1, 1, 3, 3, 5}, -1},
+		{"identical", []uint64{1, 1, 3, 3, 5}, -1},
 		{"behind", []uint64{1, 1, 3}, -1},
 		{"empty", nil, -1},
 		{"an old leader's records", []uint64{1, 1, 2, 2}, 2},
-		{"too many of the last epoch", []uint64{1, 1, 3, 3, 5, 5}, 5},
-		{"too many of an earlier epoch", []uint64{1, 1, 1, 1}, 2},
-		{"longer, and of an epoch that the leader never saw", []uint64{1, 1, 3, 4, 4, 4, 4}, 3},
+		{"extra records in the last epoch", []uint64{1, 1, 3, 3, 5, 5}, 5},
+		{"extra records in an earlier epoch", []uint64{1, 1, 1, 1}, 2},
+		{"longer, with an epoch unknown to the leader", []uint64{1, 1, 3, 4, 4, 4, 4}, 3},
 	} {
 		follower := logOf(t, c.epochs...)
-		for range 3 { // as fetches do, one after the other
+		for range 3 { // simulate successive fetches
 			if leader.agrees(follower.end(), follower.lastEpoch()) {
 				break
 			}
@@ -52,8 +52,8 @@ func TestWhereLogsPart(t *testing.T) {
 	}
 }
 
-func TestFind(t *testing.T) {
-	l := logOf(t, 1, 1, 1, 1, 1) // 1.1 2.1 1.2 2.2 1.3
+func TestFindRecordBySequenceNumber(t *testing.T) {
+	l := logOf(t, 1, 1, 1, 1, 1) // producer.sequence: 1.1 2.1 1.2 2.2 1.3
 	for _, c := range []struct {
 		producer, number uint64
 		offset           int64
@@ -67,7 +67,7 @@ func TestFind(t *testing.T) {
 	}
 }
 
-// TestTornRecord: the log ends before a record that a crash has torn, and the next record replaces it.
+// Recovery stops before a torn record, and the next append replaces that record.
 func TestTornRecord(t *testing.T) {
 	l := logOf(t, 1, 1, 2)
 	for cut := l.ends[1] + 1; cut < l.ends[2]; cut++ {
@@ -86,8 +86,8 @@ func TestTornRecord(t *testing.T) {
 	}
 }
 
-// TestDurable: after any operations, a crash keeps everything that is durable, and adds nothing.
-func TestDurable(t *testing.T) {
+// After any sequence of operations, a crash preserves every durable record and invents none.
+func TestDurableRecordsSurviveCrash(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		disk := new(fakedisk.Disk)
 		l, err := openLog(disk)

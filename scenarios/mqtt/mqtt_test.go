@@ -16,7 +16,7 @@ import (
 
 const (
 	broker, publisher, subscriber = 1, 1001, 1002
-	patience                      = 50 * time.Millisecond
+	resendInterval                = 50 * time.Millisecond
 )
 
 // source publishes one message.
@@ -28,10 +28,10 @@ type source struct {
 
 func (s *source) Start() {
 	s.hop.Publish("hello", s.qos)
-	s.env.SetTimer(0, patience)
+	s.env.SetTimer(0, resendInterval)
 }
 func (s *source) Receive(_ node.ID, m node.Message) { s.hop.Receive(m) }
-func (s *source) Timeout(node.Timer)                { s.hop.Resend(); s.env.SetTimer(0, patience) }
+func (s *source) Timeout(node.Timer)                { s.hop.Resend(); s.env.SetTimer(0, resendInterval) }
 func (*source) Synced(node.Sync, error)             {}
 
 // sink is a subscriber.
@@ -42,16 +42,16 @@ func (s sink) Receive(_ node.ID, m node.Message) { s.hop.Receive(m) }
 func (sink) Timeout(node.Timer)                  {}
 func (sink) Synced(node.Sync, error)             {}
 
-// deliver publishes a message at a level under faults. It returns the packets between broker and
-// subscriber, and how often the subscriber got the message.
+// deliver publishes a message at the given QoS level under faults. It returns the packets exchanged between
+// the broker and the subscriber, and the number of times that the subscriber received the message.
 func deliver(t *testing.T, qos mqtt.QoS, faults sim.Schedule) (sent []string, got int) {
 	w := sim.New(sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})
 	w.AddServer(func(env node.Env) node.Handler {
-		return mqtt.NewBroker(env, publisher, []node.ID{subscriber}, 2, patience)
+		return mqtt.NewBroker(env, publisher, []node.ID{subscriber}, 2, resendInterval)
 	})
 	s := &source{qos: qos}
 	w.AddClient(func(env node.Env) node.Handler {
-		s.env, s.hop = env, mqtt.NewSender(env, broker, patience)
+		s.env, s.hop = env, mqtt.NewSender(env, broker, resendInterval)
 		return s
 	})
 	w.AddClient(func(env node.Env) node.Handler {
@@ -72,7 +72,7 @@ type observer func(e *sim.Event)
 
 func (o observer) Observe(e *sim.Event) { o(e) }
 
-// TestMQTTLoss loses each packet of the hop to the subscriber once.
+// TestMQTTLoss drops each packet between the broker and the subscriber once.
 func TestMQTTLoss(t *testing.T) {
 	for _, c := range []struct {
 		qos  mqtt.QoS
@@ -104,7 +104,7 @@ func TestMQTTLoss(t *testing.T) {
 	}
 }
 
-// outbox keeps what a sender sends.
+// outbox records the messages that a sender sends.
 type outbox struct {
 	node.Env
 	sent []mqtt.Publish
@@ -117,13 +117,13 @@ func (o *outbox) Send(_ node.ID, m node.Message) {
 	}
 }
 
-// A packet identifier is never zero and never that of another message in flight, and a
-// message for which none is left waits for one (MQTT 5.0 §2.2.1).
+// A packet identifier is nonzero and unique among the messages in flight. If no identifier is free, a
+// message waits (MQTT 5.0 §2.2.1).
 func TestMQTTPacketIdentifiers(t *testing.T) {
 	testflags.OnlySlow(t)
 	const all = 65_535
 	env := &outbox{}
-	s := mqtt.NewSender(env, broker, patience)
+	s := mqtt.NewSender(env, broker, resendInterval)
 	s.Publish("slow", 1)
 	for range all + 10 {
 		s.Publish("quick", 1)
@@ -134,7 +134,7 @@ func TestMQTTPacketIdentifiers(t *testing.T) {
 	}
 
 	env = &outbox{}
-	s = mqtt.NewSender(env, broker, patience)
+	s = mqtt.NewSender(env, broker, resendInterval)
 	for range all + 1 {
 		s.Publish("slow", 2)
 	}

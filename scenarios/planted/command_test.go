@@ -14,10 +14,10 @@ import (
 	"quorumlab/scenarios/planted"
 )
 
-// TestAskedToEnd checks that a program can clean up when its context is done.
-func TestAskedToEnd(t *testing.T) {
+// Cancelling the context interrupts the program instead of killing it, so that it can clean up.
+func TestCancelInterruptsCommand(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("there are no signals")
+		t.Skip("requires Unix signals")
 	}
 	// A shell starts background processes with interrupts ignored, and their children
 	// inherit this unless a process in between handles the signal.

@@ -23,12 +23,12 @@ import (
 	"quorumlab/scenarios/planted"
 )
 
-// compiler type-checks packages with some files changed, using the compiled packages
-// that they import.
+// compiler type-checks packages that contain patched files, using the export data of
+// their imports.
 type compiler struct {
 	fset     *token.FileSet
 	importer types.Importer
-	files    map[string][]string  // by the package's folder below root
+	files    map[string][]string  // by package directory, relative to root
 	parsed   map[string]*ast.File // files that no patch changes
 }
 
@@ -97,7 +97,7 @@ func (c *compiler) parse(name string, content []byte) (*ast.File, error) {
 	return file, err
 }
 
-// TestPatchesCompile finds patches that apply but use something that no longer exists.
+// TestPatchesCompile detects patches that still apply, but refer to names that no longer exist.
 func TestPatchesCompile(t *testing.T) {
 	testflags.OnlySlow(t)
 	c := newCompiler(t)
@@ -111,5 +111,5 @@ func TestPatchesCompile(t *testing.T) {
 		assert.NoError(t, c.check(changed), b.Name)
 	}
 	assert.ErrorContains(t, c.check(map[string][]byte{"raft/new.go": []byte("package raft\n\nvar _ = (*Server).nothing\n")}), "nothing")
-	assert.ErrorContains(t, c.check(map[string][]byte{"raft/election.go": nil}), "undefined", "it is missed")
+	assert.ErrorContains(t, c.check(map[string][]byte{"raft/election.go": nil}), "undefined", "deleting a required file must be an error")
 }

@@ -19,10 +19,10 @@ import (
 
 var measureDefault = flag.Bool("default", false, "check which bugs a default lab.Test finds, by building a program for each bug")
 
-// invisible matches the line Clients of a bug that clients can't see.
+// invisible matches the Clients header of a bug that clients cannot observe.
 var invisible = regexp.MustCompile(`^(notice nothing|nothing|are served)\b`)
 
-// failedSubtest matches the line of go test for a seed or an exploration that has failed.
+// failedSubtest matches the line that go test prints for a failed seed or exploration.
 var failedSubtest = regexp.MustCompile(`--- FAIL: TestOutside/\w+/(\w+/\d+|explore)`)
 
 // missedByDefault lists the bugs that affect clients, but that a default lab.Test finds only with the
@@ -51,7 +51,7 @@ func TestDefaultFinds(t *testing.T) {
 	if !*measureDefault {
 		t.Skip("requires -default; run bash .ci/run default-finds")
 	}
-	require.Empty(t, runDefault(t, "", ""), "without a bug")
+	require.Empty(t, runDefault(t, "", ""), "the test must pass without a planted bug")
 	for _, b := range visibleBugs(t) {
 		t.Run(b.Name, func(t *testing.T) {
 			by := runDefault(t, writeOverlay(t, b), b.Protocols[0])
@@ -83,15 +83,15 @@ func TestMissedBugsAreDocumented(t *testing.T) {
 	assert.Contains(t, string(readme), fmt.Sprintf("%d of the %d", len(bugs)-len(missedByDefault), len(bugs)))
 }
 
-// runDefault builds the default test with an overlay, and runs it on a protocol, or on all. It returns
-// a subtest that has failed, or nothing.
+// runDefault builds the default test with an overlay, and runs it on the given protocol, or on all if
+// protocol is empty. It returns the name of a failed subtest, or an empty string.
 func runDefault(t *testing.T, overlay, protocol string) string {
 	dir := t.TempDir()
 	program := filepath.Join(dir, "outside")
 	out, err := exec.Command("go", "test", "-c", "-vet=off", "-overlay="+overlay, "-o", program, "./testdata/outside").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	test := exec.Command(program, "-test.run=/"+protocol, "-shrink=false")
-	test.Env = append(os.Environ(), "XDG_CACHE_HOME="+dir) // its failures aren't kept
+	test.Env = append(os.Environ(), "XDG_CACHE_HOME="+dir) // keeps the failures out of the user's cache
 	out, err = test.CombinedOutput()
 	if failed := failedSubtest.FindSubmatch(out); failed != nil {
 		return string(failed[1])

@@ -18,9 +18,9 @@ import (
 	"quorumlab/scenarios/planted"
 )
 
-var update = flag.Bool("update", false, "write the patches again that git refuses")
+var update = flag.Bool("update", false, "regenerate the patches that git apply rejects")
 
-// TestGitApply: the built-in patches need none of our tolerance.
+// The built-in patches must apply with plain git apply, which is stricter than our parser.
 func TestGitApply(t *testing.T) {
 	testflags.OnlySlow(t)
 	if _, err := exec.LookPath("git"); err != nil {
@@ -44,19 +44,19 @@ func gitApplies(t *testing.T, folder string) {
 				require.NoError(t, os.WriteFile(patch, []byte(b.Story+"\n\n"+freshDiff(t, b)), 0o644))
 				out, err = gitApply()
 			}
-			assert.NoError(t, err, "%sType go test ./scenarios/planted -run TestGitApply -update", out)
+			assert.NoError(t, err, "%sRun go test ./scenarios/planted -run TestGitApply -update", out)
 		})
 	}
 }
 
-// freshDiff returns what a bug changes in the current source.
+// freshDiff returns a bug's diff against the current source.
 func freshDiff(t *testing.T, b planted.Bug) (diff string) {
 	changed, err := b.Apply(root)
 	require.NoError(t, err, "edit the patch by hand")
 	after := filepath.Join(t.TempDir(), "after")
 	for _, path := range slices.Sorted(maps.Keys(changed)) {
 		require.NoError(t, os.WriteFile(after, changed[path], 0o644))
-		out, _ := exec.Command("git", "diff", "--no-index", "--no-color", "--no-ext-diff", "-U3", filepath.Join(root, path), after).Output() // 1 means that they differ
+		out, _ := exec.Command("git", "diff", "--no-index", "--no-color", "--no-ext-diff", "-U3", filepath.Join(root, path), after).Output() // exit code 1 means that the files differ
 		_, hunks, found := strings.Cut(string(out), "\n@@")
 		require.True(t, found, "no difference in %s", path)
 		diff += "--- a/" + path + "\n+++ b/" + path + "\n" + hunkTitle.ReplaceAllString("@@"+hunks, "$1")
@@ -64,10 +64,10 @@ func freshDiff(t *testing.T, b planted.Bug) (diff string) {
 	return diff
 }
 
-// hunkTitle matches the first line of a hunk. The name of a function behind it would become stale.
+// hunkTitle matches a hunk header. We remove the function name that follows it, which would become stale.
 var hunkTitle = regexp.MustCompile(`(?m)^(@@ [^@]* @@).*`)
 
-// TestMovedCode: a patch follows its code into files that were merged or split.
+// A patch still applies after its code has moved to a merged or split file.
 func TestMovedCode(t *testing.T) {
 	b, err := planted.Parse("bug", `--- a/lab/old.go
 +++ b/lab/old.go
@@ -101,7 +101,7 @@ func TestMovedCode(t *testing.T) {
 	write("lab/merged.go", head+other+funcA)
 	write("raft/same.go", head+funcB)
 	_, err = b.Apply(dir)
-	assert.ErrorContains(t, err, "old.go does not exist", "code in another top folder is other code")
+	assert.ErrorContains(t, err, "old.go does not exist", "the search must not cross into another top-level directory")
 
 	write("lab/sub/split.go", head+funcB)
 	want := map[string][]byte{
@@ -114,9 +114,9 @@ func TestMovedCode(t *testing.T) {
 	write("lab/old.go", "package lab\n")
 	changed, err = b.Apply(dir)
 	require.NoError(t, err)
-	assert.Equal(t, want, changed, "the old file has other code now")
+	assert.Equal(t, want, changed, "the patch must follow its code even if the old file still exists")
 
 	write("lab/twin.go", head+funcB)
 	_, err = b.Apply(dir)
-	assert.ErrorContains(t, err, "does not apply to lab/old.go", "it might be either")
+	assert.ErrorContains(t, err, "does not apply to lab/old.go", "an ambiguous match must be rejected")
 }

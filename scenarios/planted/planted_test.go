@@ -21,7 +21,7 @@ import (
 const root = "../.."
 
 // TestPatchesApply fails if the source has changed so much that a patch no longer
-// applies. Then write the patch again.
+// applies, in which case the patch must be regenerated.
 func TestPatchesApply(t *testing.T) {
 	bugs, err := planted.All()
 	require.NoError(t, err)
@@ -45,7 +45,7 @@ func TestPatchesApply(t *testing.T) {
 	}
 }
 
-// source creates a source folder with one file in raft.
+// source creates a source tree that contains a single file in package raft.
 func source(t *testing.T, lines ...string) string {
 	dir := t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "raft"), 0o755))
@@ -53,22 +53,22 @@ func source(t *testing.T, lines ...string) string {
 	return dir
 }
 
-func TestFormsOfPatches(t *testing.T) {
+func TestPatchFormats(t *testing.T) {
 	const fragment = "@@ -2,3 +2,3 @@ func x\n b\n-c\n+C\n d\n"
 	for name, patch := range map[string]string{
 		"git diff":             "diff --git a/raft/x.go b/raft/x.go\nindex 1234567..89abcde 100644\n--- a/raft/x.go\n+++ b/raft/x.go\n" + fragment,
 		"git diff --no-prefix": "diff --git raft/x.go raft/x.go\n--- raft/x.go\n+++ raft/x.go\n" + fragment,
 		"diff -u":              "--- raft/x.go.orig\t2026-01-02 03:04:05.000000000 +0000\n+++ raft/x.go\t2026-01-02 03:04:06.000000000 +0000\n" + fragment,
 		"diff -ru":             "diff -ru a/raft/x.go b/raft/x.go\n--- a/raft/x.go\t2026-01-02 03:04:05.000000000 +0000\n+++ b/raft/x.go\t2026-01-02 03:04:06.000000000 +0000\n" + fragment,
-		"other folders":        "--- /home/me/old/raft/x.go\n+++ /home/me/new/raft/x.go\n" + fragment,
+		"absolute paths":       "--- /home/me/old/raft/x.go\n+++ /home/me/new/raft/x.go\n" + fragment,
 		"a copy elsewhere":     "--- raft/x.go\t2026-01-02 03:04:05.000000000 +0000\n+++ ../broken.go\t2026-01-02 03:04:06.000000000 +0000\n" + fragment,
-		"a story":              "It is wrong.\n\nBreaks: a rule\n\n--- a/raft/x.go\n+++ b/raft/x.go\n" + fragment,
-		"a letter":             "From 1234567890123456789012345678901234567890 Mon Sep 17 00:00:00 2001\nFrom: A <a@example.org>\nDate: Mon, 1 Jan 2026 00:00:00 +0000\nSubject: [PATCH] bug\n\nText\n---\n raft/x.go | 2 +-\n 1 file changed, 1 insertion(+), 1 deletion(-)\n\ndiff --git a/raft/x.go b/raft/x.go\nindex 1234567..89abcde 100644\n--- a/raft/x.go\n+++ b/raft/x.go\n" + fragment + "-- \n2.39.5\n\n",
+		"with a description":   "It is wrong.\n\nBreaks: a rule\n\n--- a/raft/x.go\n+++ b/raft/x.go\n" + fragment,
+		"git format-patch":     "From 1234567890123456789012345678901234567890 Mon Sep 17 00:00:00 2001\nFrom: A <a@example.org>\nDate: Mon, 1 Jan 2026 00:00:00 +0000\nSubject: [PATCH] bug\n\nText\n---\n raft/x.go | 2 +-\n 1 file changed, 1 insertion(+), 1 deletion(-)\n\ndiff --git a/raft/x.go b/raft/x.go\nindex 1234567..89abcde 100644\n--- a/raft/x.go\n+++ b/raft/x.go\n" + fragment + "-- \n2.39.5\n\n",
 		"lines have moved":     "--- a/raft/x.go\n+++ b/raft/x.go\n@@ -42,3 +42,3 @@\n b\n-c\n+C\n d\n",
 		"context has changed":  "--- a/raft/x.go\n+++ b/raft/x.go\n@@ -1,5 +1,5 @@\n other\n b\n-c\n+C\n d\n other\n",
 		"no context":           "--- a/raft/x.go\n+++ b/raft/x.go\n@@ -3 +3 @@\n-c\n+C\n",
 		"colours":              "\x1b[1m--- a/raft/x.go\x1b[m\n\x1b[1m+++ b/raft/x.go\x1b[m\n\x1b[36m@@ -2,3 +2,3 @@\x1b[m func x\n b\x1b[m\n\x1b[31m-c\x1b[m\n\x1b[32m+\x1b[m\x1b[32mC\x1b[m\n d\x1b[m\n",
-		"a mark at its head":   "\ufeff--- a/raft/x.go\n+++ b/raft/x.go\n" + fragment,
+		"byte order mark":      "\ufeff--- a/raft/x.go\n+++ b/raft/x.go\n" + fragment,
 		"carriage returns":     strings.ReplaceAll("--- a/raft/x.go\n+++ b/raft/x.go\n"+fragment, "\n", "\r\n"),
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -83,8 +83,8 @@ func TestFormsOfPatches(t *testing.T) {
 	}
 }
 
-// TestCommentsChanged: comments may have changed since the patch was made.
-func TestCommentsChanged(t *testing.T) {
+// A patch still applies if the surrounding comments have changed.
+func TestPatchIgnoresChangedComments(t *testing.T) {
 	b, err := planted.Parse("bug", "--- a/raft/x.go\n+++ b/raft/x.go\n@@ -2,7 +2,6 @@\n // old\n b\n-// old too\n-c\n+C\n d\n // old at last\n e\n")
 	require.NoError(t, err)
 	changed, err := b.Apply(source(t, "a", "\t// new", "// of two lines", "b", "c", "// also new", "d", "e"))
@@ -94,11 +94,11 @@ func TestCommentsChanged(t *testing.T) {
 	b, err = planted.Parse("bug", "--- a/raft/x.go\n+++ b/raft/x.go\n@@ -2,2 +2,1 @@\n-//go:noinline\n b\n")
 	require.NoError(t, err)
 	_, err = b.Apply(source(t, "a", "b"))
-	assert.Error(t, err, "a directive is no comment")
+	assert.Error(t, err, "a directive must not be treated as a comment")
 }
 
-// TestOwnFolder: a diff made in the file's own folder doesn't name the folder.
-func TestOwnFolder(t *testing.T) {
+// A diff that was created in the file's directory omits that directory from its paths.
+func TestPatchWithoutDirectory(t *testing.T) {
 	b, err := planted.Parse("bug", "--- x.go\t2026-01-02 03:04:05.000000000 +0000\n+++ ../../broken.go\t2026-01-02 03:04:06.000000000 +0000\n@@ -2 +2 @@\n-b\n+B\n")
 	require.NoError(t, err)
 	root := source(t, "a", "b", "c")
@@ -113,13 +113,13 @@ func TestOwnFolder(t *testing.T) {
 	other("another\n")
 	changed, err = b.Apply(root)
 	require.NoError(t, err)
-	assert.Contains(t, changed, "raft/x.go", "to which alone it applies")
+	assert.Contains(t, changed, "raft/x.go", "the patch must select the only file that it applies to")
 	other("a\nb\n")
 	_, err = b.Apply(root)
-	assert.Error(t, err, "it might be either")
+	assert.Error(t, err, "an ambiguous match must be rejected")
 }
 
-func TestSeveralParts(t *testing.T) {
+func TestPatchWithMultipleFiles(t *testing.T) {
 	b, err := planted.Parse("bug", `--- a/raft/x.go
 +++ b/raft/x.go
 @@ -1,2 +1,4 @@
@@ -144,15 +144,15 @@ func TestSeveralParts(t *testing.T) {
 	require.NoError(t, err)
 	changed, err = b.Apply(source(t, "a"))
 	require.NoError(t, err)
-	assert.Contains(t, changed, "raft/sub/y.go", "in a folder that is new too")
+	assert.Contains(t, changed, "raft/sub/y.go", "the patch must create a file in a new directory")
 	b, err = planted.Parse("bug", "--- /dev/null\n+++ elsewhere/y.go\n@@ -0,0 +1,1 @@\n+new\n")
 	require.NoError(t, err)
 	_, err = b.Apply(source(t, "a"))
 	assert.ErrorContains(t, err, "elsewhere/y.go: its directory does not exist")
 }
 
-// TestRenamed: for a renamed or copied file, git diff prints only what has changed.
-func TestRenamed(t *testing.T) {
+// For a renamed or copied file, git diff prints only the changed lines.
+func TestPatchRenamesFile(t *testing.T) {
 	const head = "diff --git a/raft/x.go b/raft/y.go\nsimilarity index 80%\nVERB from raft/x.go\nVERB to raft/y.go\n"
 	const change = "--- a/raft/x.go\n+++ b/raft/y.go\n@@ -1,2 +1,2 @@\n a\n-b\n+B\n"
 	for verb, want := range map[string]map[string][]byte{
@@ -170,7 +170,7 @@ func TestRenamed(t *testing.T) {
 	require.NoError(t, err)
 	changed, err := b.Apply(source(t, "a", "b"))
 	require.NoError(t, err)
-	assert.Equal(t, map[string][]byte{"raft/x.go": nil, "raft/y.go": []byte("a\nb\n")}, changed, "nothing but the name")
+	assert.Equal(t, map[string][]byte{"raft/x.go": nil, "raft/y.go": []byte("a\nb\n")}, changed, "a pure rename must keep the contents")
 }
 
 func TestHeader(t *testing.T) {
@@ -181,7 +181,7 @@ func TestHeader(t *testing.T) {
 	assert.Equal(t, "a system", b.SeenIn)
 	assert.Equal(t, "wonder", b.Clients)
 	assert.Equal(t, []lab.Class{{Judge: lab.Inside, Invariant: "Log Matching"}, {Judge: lab.Outside}}, b.CaughtBy)
-	assert.Subset(t, b.Protocols, []string{"raft", "paxos"}, "both stand on the log")
+	assert.Subset(t, b.Protocols, []string{"raft", "paxos"}, "both protocols use the write-ahead log")
 	assert.Contains(t, b.Story, "It is so.")
 
 	b, err = planted.Parse("bug", "Protocol: paxos\nSet: crash=1s/2s\nSet: reads=lease\n"+diff)
@@ -201,7 +201,7 @@ func TestHeader(t *testing.T) {
 	b, err = planted.Parse("bug", diff+strings.ReplaceAll(diff, "internal/wal", "paxos/synod")+strings.ReplaceAll(diff, "internal/wal", "paxos"))
 	require.NoError(t, err)
 	assert.Equal(t, "swarm", b.Scenario)
-	assert.Equal(t, []string{"paxos"}, b.Protocols, "synod serves no swarm")
+	assert.Equal(t, []string{"paxos"}, b.Protocols, "synod cannot run the swarm scenario")
 	b, err = planted.Parse("bug", "Scenario: steady\n"+diff)
 	require.NoError(t, err)
 	assert.Equal(t, "steady", b.Scenario)
@@ -222,13 +222,12 @@ func TestBadPatches(t *testing.T) {
 			_, err = b.Apply(source(t, "a", "b", "c", "d", "e"))
 		}
 		require.ErrorContains(t, err, c.want)
-		assert.ErrorContains(t, err, "bug", "by name")
+		assert.ErrorContains(t, err, "bug", "the error must name the patch")
 	}
 }
 
-// TestForeignStories: a description from elsewhere may contain our header words by
-// chance.
-func TestForeignStories(t *testing.T) {
+// A description from another project may contain our header names by coincidence.
+func TestDescriptionWithCoincidentalHeaders(t *testing.T) {
 	const good = "--- a/raft/x.go\n+++ b/raft/x.go\n@@ -2,3 +2,3 @@\n b\n-c\n+C\n d\n"
 	for story, want := range map[string]string{
 		"Caught by: somebody":    `"somebody" is not one of inside, outside, live`,
@@ -240,7 +239,7 @@ func TestForeignStories(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, b.Complaints, 1)
 		assert.ErrorContains(t, b.Complaints[0], want)
-		assert.ErrorContains(t, b.Complaints[0], "bug: ", "by name")
+		assert.ErrorContains(t, b.Complaints[0], "bug: ", "the warning must name the patch")
 		assert.Contains(t, b.Story, story)
 		assert.Empty(t, b.CaughtBy)
 		assert.Empty(t, b.Set)
@@ -273,10 +272,10 @@ func TestReadDir(t *testing.T) {
 	for _, name := range []string{"one.patch", "below/three.patch"} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, filepath.FromSlash(name)), patch, 0o644))
 	}
-	noLink := os.Symlink("nowhere", filepath.Join(dir, "gone.patch")) // on Windows, it needs a privilege
+	noLink := os.Symlink("nowhere", filepath.Join(dir, "gone.patch")) // requires a privilege on Windows
 	bugs, err = planted.ReadDir(dir)
 	if noLink == nil {
-		assert.ErrorContains(t, err, "gone: ", "the others are read")
+		assert.ErrorContains(t, err, "gone: ", "the error must name the broken link")
 	}
 	var names []string
 	for _, b := range bugs {
@@ -287,8 +286,8 @@ func TestReadDir(t *testing.T) {
 	assert.ErrorContains(t, err, "not a directory")
 }
 
-// TestUnpack checks that the program contains all its source. If this fails, a new
-// folder is missing in embed_gen.go.
+// TestUnpack checks that the binary embeds all of its source. If it fails, a new
+// directory is missing from embed_gen.go.
 func TestUnpack(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
@@ -330,18 +329,18 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// TestScenarios: bugs in shared packages are also hunted in the message queue.
-func TestScenarios(t *testing.T) {
+// Bugs in shared packages are also searched for with the message queue's swarm.
+func TestScenariosDependOnPatchedFile(t *testing.T) {
 	for file, want := range map[string][]string{
 		"rsm/executor.go":             {"swarm", "queue-swarm"},
 		"internal/wal/file.go":        {"swarm", "queue-swarm"},
 		"raft/log.go":                 {"swarm"},
 		"mq/queue.go":                 {"queue-swarm"},
-		"lab/queue_swarm.go":          {"queue-swarm"}, // its name in 0.6
+		"lab/queue_swarm.go":          {"queue-swarm"}, // the file's name in release 0.6
 		"lab/internal/swarm/queue.go": {"queue-swarm"},
 		"sim/queue.go":                {"swarm"},
 		"lab/queue_receiver.go":       {"queue-swarm"},
-		"scenarios/receiver.go":       {"queue-swarm"}, // its name in the first release
+		"scenarios/receiver.go":       {"queue-swarm"}, // the file's name in release 0.1
 		"lab/queue/receiver.go":       {"queue-swarm"},
 		"scenarios/session.go":        {"swarm"},
 	} {

@@ -15,19 +15,19 @@ import (
 	"quorumlab/scenarios/planted"
 )
 
-var plantInServer = flag.Bool("server", false, "plant the bugs of the folder server, which takes minutes")
+var plantInServer = flag.Bool("server", false, "plant the bugs in the server directory, which takes minutes")
 
-// serverTests run the complete queue server on simulated machines.
+// serverTests is the package that runs the complete queue server on simulated machines.
 var serverTests = filepath.Join(root, "mq", "internal", "servertest")
 
 // triedFirst matches the line of a patch that names the runs that usually find the bug.
 var triedFirst = regexp.MustCompile(`(?m)^Try first: (\S+)$`)
 
-// foundBy matches the line of a patch that names a package and a test in it. It is for bugs that simulated
-// machines can't show, because work takes neither time nor memory there.
+// foundBy matches the patch header that names a package and a test. Bugs use it if the simulator cannot
+// expose them, because simulated machines do not model CPU time or memory use.
 var foundBy = regexp.MustCompile(`(?m)^Found by: (\S+) (\S+)$`)
 
-// requireFailure requires that a test fails with a bug.
+// requireFailure requires the named test to fail when the bug is planted.
 func requireFailure(t *testing.T, b planted.Bug, folder, name string) {
 	test := exec.Command("go", "test", "-vet=off", "-overlay", writeOverlay(t, b), "-run", name, folder)
 	test.Dir = root
@@ -36,18 +36,18 @@ func requireFailure(t *testing.T, b planted.Bug, folder, name string) {
 	require.Contains(t, string(out), "--- FAIL: "+name)
 }
 
-// selection is the value of QUORUMLAB_SLOW, and of the flag -run.
+// selection contains values for QUORUMLAB_SLOW and the -run flag.
 type selection struct{ slow, run string }
 
-// TestServerBugs requires that the default seeds of the complete server find each bug: those of the slow
-// checks, or else the exhaustive ones. It names no seeds, because any change to the server changes what a seed does.
+// TestServerBugs requires the complete server's default seeds to find each bug, in the slow tier or else
+// in the exhaustive tier. It pins no seeds, because any change to the server changes their runs.
 func TestServerBugs(t *testing.T) {
 	if !*plantInServer {
 		t.Skip("only with -server")
 	}
 	bugs, err := planted.ReadDir("server")
 	require.NoError(t, err)
-	// This program only checks the runs. It builds another one for the machines, which gets the bug.
+	// This binary only checks the runs. It builds a second binary for the machines, which contains the bug.
 	program := filepath.Join(t.TempDir(), "servertest")
 	out, err := exec.Command("go", "test", "-c", "-vet=off", "-o", program, serverTests).CombinedOutput()
 	require.NoError(t, err, "%s", out)
@@ -85,10 +85,10 @@ func writeOverlay(t *testing.T, b planted.Bug) string {
 	return path
 }
 
-// headline matches the first line of a report, which says what is wrong.
+// headline matches the first line of a failure report, which states the violation.
 var headline = regexp.MustCompile(`_test\.go:\d+: (.*)\n(?:.*\n){0,13}?.*In seed \d+:`)
 
-// firstViolation runs tests until one reports a promise that clients have seen broken.
+// firstViolation runs tests until one reports a client-visible violation.
 func firstViolation(t *testing.T, program, overlay, files string, tests selection) string {
 	goEnv := func(name string) string {
 		out, err := exec.Command("go", "env", name).Output()
@@ -98,13 +98,13 @@ func firstViolation(t *testing.T, program, overlay, files string, tests selectio
 	test := exec.Command(program, "-test.failfast", "-shrink=false", "-test.parallel=1", "-test.run="+tests.run)
 	test.Dir = serverTests
 	test.Env = append(os.Environ(), "QUORUMLAB_SLOW="+tests.slow, goEnv("GOFLAGS")+" -overlay="+overlay, "TMPDIR="+files,
-		"XDG_CACHE_HOME="+files, goEnv("GOCACHE")) // programs with bugs, and their failures, aren't kept
+		"XDG_CACHE_HOME="+files, goEnv("GOCACHE")) // keeps the buggy binaries and their failures out of the user's cache
 	out, err := test.CombinedOutput()
 	if err == nil {
 		return ""
 	}
 	found := headline.FindSubmatch(out)
 	require.NotNil(t, found, "%s", out)
-	require.NotRegexp(t, `Something Is Checked|^Liveness`, string(found[1]), "the bug breaks everything")
+	require.NotRegexp(t, `Something Is Checked|^Liveness`, string(found[1]), "the bug must cause a specific violation, not a total outage")
 	return string(found[1])
 }

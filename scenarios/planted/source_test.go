@@ -12,8 +12,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestID: the source is the same in a copy, and with other tests, but not with other code.
-func TestID(t *testing.T) {
+// The source ID is the same for a copy and after a change to the tests, but changes with the code.
+func TestSourceID(t *testing.T) {
 	testflags.OnlySlow(t)
 	here, err := quorumlab.Hash(os.DirFS("../.."))
 	require.NoError(t, err)

@@ -19,8 +19,8 @@ import (
 	"quorumlab/scenarios/story"
 )
 
-// TestStories: every act shows what it promises. The slow checks also play it from other seeds,
-// and a second time.
+// Every act of every story demonstrates the behaviour that it describes, with multiple seeds, and is
+// reproducible.
 func TestStories(t *testing.T) {
 	testflags.OnlySlow(t)
 	seeds := []uint64{1, 2, 3}
@@ -34,18 +34,18 @@ func TestStories(t *testing.T) {
 				require.NoError(t, err, "%s, %s", s.Name, a.Name)
 				assert.True(t, o.Shown, "%s, %s, seed %d: %v", s.Name, a.Name, seed, o.Facts)
 				assert.NotEmpty(t, o.Facts)
-				if s.Name == "stale-lease" && a.Wrong { // the client that is left with the old leader
-					assert.Regexp(t, `client \d+ \(C4\): read`, o.Account, "clients have the names that pictures give them")
+				if s.Name == "stale-lease" && a.Wrong { // C4 is the client that stays with the old leader
+					assert.Regexp(t, `client \d+ \(C4\): read`, o.Account, "the report must use the same client names as the figures")
 				}
-				if !(s.Name == "stale-lease" && !a.Wrong) { // there nothing goes wrong that clients could tell of
+				if !(s.Name == "stale-lease" && !a.Wrong) { // in that act, clients observe no failure
 					assert.Greater(t, strings.Count(o.Account, "\n"), 3, "%s, %s: --account shows nothing", s.Name, a.Name)
 				}
 				if s.Name == "fsync-failure" {
-					assert.Regexp(t, `(?s)exit.*crash`, o.Account, "the server exits, and then all crash")
+					assert.Regexp(t, `(?s)exit.*crash`, o.Account, "the server must exit before all servers crash")
 				}
 				for _, f := range o.Facts {
 					if strings.HasPrefix(f.Name, "increase of the highest") {
-						assert.Regexp(t, `^\d\d?$`, f.Value, "%s, %s: a ballot is not its round", s.Name, a.Name)
+						assert.Regexp(t, `^\d\d?$`, f.Value, "%s, %s: want a round number, not an encoded ballot", s.Name, a.Name)
 					}
 				}
 				var scenes strings.Builder
@@ -55,7 +55,7 @@ func TestStories(t *testing.T) {
 				assert.NotRegexp(t, `raft: |of term 1 for term 1\n|ballot 2\.\d by 1\.`, scenes.String(), "%s, %s", s.Name, a.Name)
 				if a.Name == "Paxos without KeepLeader" {
 					told := strconv.Itoa(strings.Count(scenes.String(), "became leader"))
-					assert.True(t, told == o.Facts[0].Value || strings.Contains(scenes.String(), "events omitted"), "%s of %v are told", told, o.Facts[0])
+					assert.True(t, told == o.Facts[0].Value || strings.Contains(scenes.String(), "events omitted"), "the timeline shows %s of %v", told, o.Facts[0])
 				}
 				for j := 1; j < len(o.Scenes); j++ {
 					assert.LessOrEqual(t, o.Scenes[j-1].At, o.Scenes[j].At, "%s, %s", s.Name, a.Name)
@@ -71,8 +71,8 @@ func TestStories(t *testing.T) {
 	}
 }
 
-// TestStoryTexts: a story says all that a student needs, and what it sends one to is there:
-// files, experiments, planted bugs.
+// Each story has all its explanatory sections, and every file, experiment and planted bug that it
+// mentions exists.
 func TestStoryTexts(t *testing.T) {
 	names := make(map[string]bool)
 	planted, err := planted.All()
@@ -108,8 +108,8 @@ func TestStoryTexts(t *testing.T) {
 				right++
 			}
 		}
-		assert.Positive(t, right, "%s shows the right rule", s.Name)
-		assert.Positive(t, wrong, "%s shows the wrong one, or says where", s.Name)
+		assert.Positive(t, right, "%s must demonstrate the correct rule", s.Name)
+		assert.Positive(t, wrong, "%s must demonstrate the incorrect rule, or name a planted bug that does", s.Name)
 		for _, text := range s.Read {
 			for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return strings.ContainsRune(" ;:,", r) }) {
 				if first, _, found := strings.Cut(word, "/"); found && (first == "raft" || first == "paxos" || first == "sim") {
@@ -129,7 +129,7 @@ func TestStoryByName(t *testing.T) {
 	assert.ErrorContains(t, err, `story: "hamlet" is unknown; want one of figure-8, `)
 }
 
-func TestStoryTelling(t *testing.T) {
+func TestStoryOutput(t *testing.T) {
 	s, err := story.ByName("membership-2015")
 	require.NoError(t, err)
 	told, err := story.Tell(s, 1)
