@@ -12,8 +12,8 @@ import (
 	"quorumlab/internal/testing/subprocess"
 )
 
-// TestMain catches go test -grade PACKAGE. The go command reads no package after a flag that it doesn't know. It
-// tests the current folder instead, which would pass.
+// TestMain detects the mistaken command go test -grade PACKAGE. The go command ignores any package after
+// an unknown flag and tests the current directory instead, which would otherwise pass.
 func TestMain(m *testing.M) {
 	i := slices.IndexFunc(os.Args, func(word string) bool {
 		return strings.HasPrefix(word, "-") && !strings.HasPrefix(word, "-test.")

@@ -15,10 +15,10 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// commandLine tells commands from other code and from output.
+// commandLine distinguishes commands from other code and from output.
 var commandLine = regexp.MustCompile(`^([A-Z_]+=\S+ )*(go (-C|build|doc|generate|get|install|mod|run|test|tool|vet)|git|quorumlab|\./\S+|bash|cd|cp|mv|rm|mkdir|echo|curl|docker|openssl|kcat|mosquitto_\w+) `)
 
-// commandsForAllShells returns the commands of the manual, except those for which their page names the shell.
+// commandsForAllShells returns the manual's commands, except those that are marked as being for bash or zsh.
 func commandsForAllShells(t *testing.T) (all []docs.Command) {
 	for _, p := range pages(t) {
 		for _, c := range p.Commands("") {
@@ -31,7 +31,7 @@ func commandsForAllShells(t *testing.T) (all []docs.Command) {
 	return all
 }
 
-// namesShell reports whether a line, its section or its page has said that it is not for PowerShell.
+// namesShell reports whether the text above a line marks its section or page as being for bash or zsh.
 func namesShell(p docs.Page, line int) bool {
 	above := strings.Join(p.Lines[:line], "\n")
 	section := above[strings.LastIndex(above, "\n## ")+1:]
@@ -52,7 +52,7 @@ func TestCommandsArePortable(t *testing.T) {
 func TestManualInShells(t *testing.T) {
 	testflags.OnlySlow(t)
 	commands := slices.DeleteFunc(commandsForAllShells(t), func(c docs.Command) bool {
-		return !docs.IsPortable(c.Text) || slices.Contains(c.Words, "|") || slices.Contains(c.Words, ">") // these might run a real program
+		return !docs.IsPortable(c.Text) || slices.Contains(c.Words, "|") || slices.Contains(c.Words, ">") // a pipe or redirection might run a real program
 	})
 	for _, shell := range []string{"bash", "zsh", "pwsh"} {
 		t.Run(shell, func(t *testing.T) {
@@ -61,7 +61,7 @@ func TestManualInShells(t *testing.T) {
 			for _, c := range commands {
 				lines = append(lines, c.Text)
 				for _, word := range c.Words {
-					if strings.HasSuffix(word, "*.jsonl") { // the pattern then matches itself
+					if strings.HasSuffix(word, "*.jsonl") { // create a file with this name, so that the glob expands to itself
 						_ = os.WriteFile(filepath.Join(dir, word), nil, 0o644)
 					}
 				}

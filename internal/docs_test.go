@@ -37,7 +37,7 @@ func TestLinks(t *testing.T) {
 				continue
 			}
 			i := slices.IndexFunc(all, func(p docs.Page) bool { return p.Path == target })
-			if assert.GreaterOrEqual(t, i, 0, "%s:%d: %s is no page", p.Path, l.Line, target) {
+			if assert.GreaterOrEqual(t, i, 0, "%s:%d: %s is not a page", p.Path, l.Line, target) {
 				assert.Contains(t, all[i].Anchors(), l.Anchor, "%s:%d", p.Path, l.Line)
 			}
 		}
@@ -49,16 +49,16 @@ func TestIndexListsEveryPage(t *testing.T) {
 	require.NoError(t, err)
 	for _, page := range linkedPages(t) {
 		if page == "docs/README.md" || isIn(page, "docs/course") || isIn(page, "docs/exercises") {
-			continue // the last two have their own contents
+			continue // the course and the exercises have separate indexes
 		}
 		link := "(" + strings.TrimPrefix(page, "docs/") + ")"
 		assert.True(t, strings.Contains(string(index), link), "docs/README.md has no link to %s", page)
 	}
 }
 
-// TestGoTest checks the go test commands in the pages: the packages, tests and flags
-// must exist. It doesn't run the tests.
-func TestGoTest(t *testing.T) {
+// TestGoTestCommands checks that the packages, tests and flags in the manual's go test
+// commands exist. It does not run the tests.
+func TestGoTestCommands(t *testing.T) {
 	known := regexp.MustCompile(`^-(c|json|run|bench|benchtime|short|v|race|count|timeout|tags|modfile|args|update|rewrite|artifacts|outputdir|coverpkg|seed|seeds|for|schedule|results|link|grade|fuzz|fuzztime|histories|server|default|amqp)$`)
 	value := regexp.MustCompile(`^-(run|bench|benchtime|count|timeout|tags|modfile|outputdir|coverpkg|seed|seeds|for|schedule|results|link|fuzz|fuzztime|histories|amqp)$`)
 	for _, p := range pages(t) {
@@ -113,7 +113,7 @@ func hasTest(t *testing.T, sources []string, run string) bool {
 	})
 }
 
-// TestCopies checks that a block below <!-- copy: FILE --> is a part of that file.
+// TestCopies checks that each block below <!-- copy: FILE --> is an excerpt of that file.
 func TestCopies(t *testing.T) {
 	for _, p := range pages(t) {
 		for _, block := range p.Marked("copy") {
@@ -125,8 +125,8 @@ func TestCopies(t *testing.T) {
 	}
 }
 
-// TestCourse checks that each lesson has all its sections. Lessons 1 and 5 on queues have no
-// player, and sections of their own.
+// TestCourse checks that each lesson has all the standard sections. Queue lessons 1 and 5 have no
+// player, and use different sections.
 func TestCourse(t *testing.T) {
 	lesson := regexp.MustCompile(`^docs/course/(\d\d|q[^15])-.*\.md$`)
 	picture := regexp.MustCompile(`(?m)^!\[.+\]\((.+\.(svg|png))\)$`)
@@ -151,7 +151,7 @@ func TestCourse(t *testing.T) {
 	assert.Equal(t, 15, count)
 }
 
-func TestReading(t *testing.T) {
+func TestPageParsing(t *testing.T) {
 	p := docs.Page{Path: "x.md", Lines: strings.Split("# A page, isn't it? `x`\n[a](b.md#c) [w](https://w) ![](p.png)\n<!-- exit: 1 -->\n```\n"+
 		"go run ./x a 'b c' --d \"\"\n$ no\n[no](link)\n```\n```go\ngo run ./x no\n```\n| run | `go run ./x d`, `no` |", "\n")}
 	assert.Equal(t, []docs.Command{
@@ -175,7 +175,7 @@ func TestExcerpt(t *testing.T) {
 		"anything\n":            "title\n  took 1.5 s\n  seeds 12\nend\n",
 		"…\nseeds 7\n…\n":       "…\n  seeds 12\n…\n",
 		"title\n  …\nend\n":     "title\n  …\nend\n",
-		"title\nseeds 12\n…\n":  "", // leaves out a line without saying so
+		"title\nseeds 12\n…\n":  "", // omits a line without marking the omission
 		"…\nseeds 12\n":         "",
 		"…\nend\n…\ntitle\n…\n": "",
 	} {
@@ -185,8 +185,8 @@ func TestExcerpt(t *testing.T) {
 	}
 }
 
-// TestRulesOfThePapers checks that each function which a protocol's comment names for a rule is in its file.
-func TestRulesOfThePapers(t *testing.T) {
+// Each function that a protocol's package comment cites for a rule must exist in the cited file.
+func TestRuleTablesCiteExistingFunctions(t *testing.T) {
 	row := regexp.MustCompile(`(?m)^//\t.* (\w+\.go): (\w+)$`)
 	for _, protocol := range []string{"raft", "paxos"} {
 		comment, err := os.ReadFile(filepath.Join(root, protocol, "doc.go"))

@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// frontDoors lists the packages that users meet first, each with the file that runs the example of
+// entryPackages maps each package that users encounter first to the file that runs the example in
 // its package comment.
-var frontDoors = map[string]string{
+var entryPackages = map[string]string{
 	".":               "scenarios/first_test.go",
 	"lab":             "scenarios/first_test.go",
 	"programs":        "programs/testdata/example/example_test.go",
@@ -26,11 +26,11 @@ var frontDoors = map[string]string{
 	"mq/mqtest":       "mq/mqtest/example_test.go",
 }
 
-// TestFrontDoors checks that a package comment begins with an example, and that each example is a
-// copy of a test, so that it is known to work.
-func TestFrontDoors(t *testing.T) {
+// Each of these package comments begins with an example, which must be a copy of a test so that it is
+// known to work.
+func TestPackageCommentsStartWithTestedExample(t *testing.T) {
 	runs := regexp.MustCompile(`(?s)^func Test|^func Example.*// Output:`)
-	for dir, file := range frontDoors {
+	for dir, file := range entryPackages {
 		t.Run(dir, func(t *testing.T) {
 			blocks := packageComment(t, dir).Content
 			require.Greater(t, len(blocks), 2)
@@ -50,8 +50,8 @@ func TestFrontDoors(t *testing.T) {
 	}
 }
 
-// TestFirstNamesOfLab checks that each name in the first list of lab's comment has an example that runs.
-func TestFirstNamesOfLab(t *testing.T) {
+// Each name in the first list of lab's package comment must have a runnable example.
+func TestCoreLabNamesHaveExamples(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(root, "lab", "doc.go"))
 	require.NoError(t, err)
 	file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root, "lab", "example_test.go"), nil, parser.ParseComments)

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// faultMethods returns the types in package sim that declare a method themselves.
+// faultMethods returns the types in package sim that declare the method directly, rather than by embedding.
 func faultMethods(t *testing.T, method string) map[string]bool {
 	found := make(map[string]bool)
 	for _, name := range sourceNames(t, "sim") {
@@ -26,7 +26,7 @@ func faultMethods(t *testing.T, method string) map[string]bool {
 	return found
 }
 
-// The compiler misses a fault that embeds another one, and so inherits its methods.
+// The compiler cannot enforce this rule, because a fault that embeds another fault inherits its methods.
 func TestEachFaultDeclaresTraitsAndWording(t *testing.T) {
 	assert.Equal(t, faultMethods(t, "Kind"), faultMethods(t, "traits"))
 	assert.Equal(t, faultMethods(t, "Kind"), faultMethods(t, "wording"))

@@ -15,7 +15,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// own is code that the reader has already written, which the pages call New, Server and Protocol.
+// own declares the user's code that the manual's snippets refer to as New, Server and Protocol.
 const own = `package mine
 
 import (
@@ -34,14 +34,14 @@ type Server struct {
 func New(env node.Env, members []node.ID, machine rsm.StateMachine) *Server { return &Server{} }
 `
 
-// imports are added to code that the pages show without its imports.
+// imports lists the imports to add to snippets that omit them.
 var imports = map[string]string{
 	"testing.": "testing", "lab.": "quorumlab/lab", "report.": "quorumlab/report", "node.": "quorumlab/node", "rsm.": "quorumlab/rsm",
 	"naive.": "quorumlab/examples/naive", "explore.": "quorumlab/scenarios/explore", "fmt.": "fmt", "sim.": "quorumlab/sim",
 	"programs.": "quorumlab/programs", "comparison.": "quorumlab/scenarios/comparison", "time.": "time",
 }
 
-// TestGoCode checks that the Go code in the pages compiles.
+// TestGoCode checks that the manual's Go snippets compile.
 func TestGoCode(t *testing.T) {
 	testflags.OnlySlow(t)
 	folder := t.TempDir()
@@ -55,7 +55,7 @@ func TestGoCode(t *testing.T) {
 	}
 	for _, p := range pages(t) {
 		if p.Path == "docs/gallery/README.md" || p.Path == "docs/course/q5-real-code.md" {
-			continue // they quote parts of files that compile, and other tests compare them with these files
+			continue // these pages quote files that compile, and other tests verify the quotations
 		}
 		for _, block := range p.Code("go") {
 			if strings.HasPrefix(p.Lines[block.Line-3], "<!-- copy: ") {
@@ -73,7 +73,7 @@ func TestGoCode(t *testing.T) {
 				}
 				block.Text = head + block.Text
 			}
-			if strings.HasPrefix(block.Text, "package mine\n") { // others are whole programs
+			if strings.HasPrefix(block.Text, "package mine\n") { // snippets in any other package are complete programs
 				put(number+"/own.go", own)
 			}
 			put(number+"/shown.go", block.Text)

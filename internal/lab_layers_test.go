@@ -85,7 +85,7 @@ func requireLayersOfFiles(t *testing.T, paths []string) {
 	require.ElementsMatch(t, listed, found, "labLayers (list A) must match the source files of package lab (list B)")
 }
 
-// typedLab is package lab with its types.
+// typedLab is package lab after type checking.
 type typedLab struct {
 	*types.Package
 	types.Info
@@ -141,7 +141,7 @@ func checkTypesOfLab(t *testing.T) *typedLab {
 	for _, name := range names {
 		here, err := build.Default.MatchFile(filepath.Split(name))
 		require.NoError(t, err)
-		if !here { // it is for another system
+		if !here { // the file is for another operating system
 			continue
 		}
 		file, err := parser.ParseFile(files, name, nil, 0)
@@ -158,9 +158,9 @@ func checkTypesOfLab(t *testing.T) *typedLab {
 	return lab
 }
 
-// TestPartsOfLab checks in which layer each name that a file uses is declared. Released signatures tie the types of
-// the first three layers into a cycle, so among those only functions have an order.
-func TestPartsOfLab(t *testing.T) {
+// A file in package lab may use only names from its own or an earlier layer. Released signatures tie the types of
+// the first three layers into a cycle, so within those layers the rule applies only to functions.
+func TestLabFilesRespectLayers(t *testing.T) {
 	testflags.OnlySlow(t)
 	lab := checkTypesOfLab(t)
 	lastInCycle := labLayerNamed(t, "run")
@@ -189,7 +189,7 @@ func TestRunsReadOnlyThePlan(t *testing.T) {
 	}
 	origin = slices.DeleteFunc(origin, (*types.Var).Embedded)
 	for _, f := range lab.fieldsOf("plan") {
-		assert.NotContains(t, []string{"provenance", "harness", "edits"}, f.Name(), "the plan must not carry it")
+		assert.NotContains(t, []string{"provenance", "harness", "edits"}, f.Name(), "the plan must not contain the scenario's origin")
 	}
 	first, last := labLayerNamed(t, "check"), labLayerNamed(t, "record")
 	runs := func(place token.Pos) bool {
@@ -209,14 +209,14 @@ func TestRunsReadOnlyThePlan(t *testing.T) {
 				assert.False(t, unnamed, "%v: give the interface a name", lab.files.Position(n.Pos()))
 			case *ast.BinaryExpr:
 				compares := n.Op == token.EQL || n.Op == token.NEQ
-				assert.False(t, compares && runs(n.Pos()) && (lab.isName(n.X) || lab.isName(n.Y)), "%v decides by a name", lab.files.Position(n.Pos()))
+				assert.False(t, compares && runs(n.Pos()) && (lab.isName(n.X) || lab.isName(n.Y)), "%v branches on a name", lab.files.Position(n.Pos()))
 			}
 		}
 	}
 }
 
-// TestHiddenStateOfLab checks that a single file accesses the hidden copies in a Scenario and compares fields with them.
-func TestHiddenStateOfLab(t *testing.T) {
+// Only one file may access a Scenario's hidden copies of its fields and compare the fields with them.
+func TestHiddenScenarioStateIsConfined(t *testing.T) {
 	testflags.OnlySlow(t)
 	const owner = "scenario_overrides.go"
 	lab := checkTypesOfLab(t)
@@ -230,11 +230,11 @@ func TestHiddenStateOfLab(t *testing.T) {
 			}
 		}
 	}
-	assert.Equal(t, []string{owner}, importers, "the files that import package assigned")
+	assert.Equal(t, []string{owner}, importers, "only one file may import package assigned")
 }
 
-// TestLegacyDefaultsOfLab checks that only the code for links and replays depends on a version number.
-func TestLegacyDefaultsOfLab(t *testing.T) {
+// Only the code for links and replays may depend on a version number.
+func TestLegacyDefaultsAreConfined(t *testing.T) {
 	testflags.OnlySlow(t)
 	const owner = "plan_legacy.go"
 	lab := checkTypesOfLab(t)

@@ -17,15 +17,15 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// The command builds itself, the player's engine and the exercises from the files that it embeds.
+// The quorumlab command rebuilds itself, the player's engine and the exercises from its embedded files.
 func TestSourceIsEmbedded(t *testing.T) {
 	var dirs []string
 	for _, dir := range packages(t) {
-		if dir != "internal" && !isIn(dir, "examples", "programs") { // the command needs none of these
+		if dir != "internal" && !isIn(dir, "examples", "programs") { // the command does not need these packages
 			dirs = append(dirs, "./"+dir)
 		}
 	}
-	// Other systems build the ignored files.
+	// Include the ignored files, because other operating systems build them.
 	needed := listFiles(t, root, "{{.GoFiles}} {{.IgnoredGoFiles}} {{.SFiles}} {{.EmbedFiles}}", dirs...)
 	require.Contains(t, needed, "play/page/index.html")
 	graders, err := fs.Glob(os.DirFS(root), "docs/exercises/*/*_test.go")
@@ -35,7 +35,7 @@ func TestSourceIsEmbedded(t *testing.T) {
 	}
 }
 
-// linkedPages returns the pages in docs that a reader can reach. A user's notes are not among them.
+// linkedPages returns the pages in docs that are reachable by links, which excludes a user's private notes.
 func linkedPages(t *testing.T) []string {
 	var linked []string
 	for _, p := range pages(t) {
@@ -53,7 +53,7 @@ func linkedPages(t *testing.T) []string {
 	return linked
 }
 
-func TestNotesDoNotBreakTheBuild(t *testing.T) {
+func TestStrayFilesDoNotBreakTheBuild(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
 	require.NoError(t, quorumlab.Copy(dir))
@@ -72,13 +72,13 @@ func TestNotesDoNotBreakTheBuild(t *testing.T) {
 	assert.Equal(t, before, listFiles(t, dir, "{{.EmbedFiles}}", "."))
 	id, err := quorumlab.Hash(os.DirFS(dir))
 	require.NoError(t, err)
-	assert.Equal(t, quorumlab.ID(), id, "notes are no source")
+	assert.Equal(t, quorumlab.ID(), id, "a user's files must not change the source ID")
 
 	runGo(t, dir, "generate", ".")
 	assert.Equal(t, before, listFiles(t, dir, "{{.EmbedFiles}}", "."))
 }
 
-// The root package doesn't compile after a page is renamed, and go generate has to work all the same.
+// After a page is renamed, the root package no longer compiles, but go generate must still work.
 func TestGenerateFollowsARenamedPage(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
@@ -88,7 +88,7 @@ func TestGenerateFollowsARenamedPage(t *testing.T) {
 	assert.Contains(t, listFiles(t, dir, "{{.EmbedFiles}}", "."), "docs/renamed.md")
 }
 
-// runGo runs the go command in a folder, and returns its output.
+// runGo runs the go command in a directory, and returns its output.
 func runGo(t *testing.T, dir string, arguments ...string) string {
 	command := exec.Command("go", arguments...)
 	command.Dir = dir
@@ -105,7 +105,7 @@ func isEmbedded(name string) bool {
 	})
 }
 
-// listFiles asks go list for lists of files in some packages, and returns their paths in the module.
+// listFiles returns the module-relative paths of the files that a go list template selects from the packages.
 func listFiles(t *testing.T, dir, lists string, packages ...string) []string {
 	arguments := []string{"list", "-e", "-find", "-f", "{{.ImportPath}} " + lists}
 	out := runGo(t, dir, append(arguments, packages...)...)

@@ -7,7 +7,8 @@ import (
 )
 
 // A version identifies the defaults that a link or replay file was written for. Only this file and the code that reads
-// and writes links and replays use the number. All other code reads legacyDefaults, which TestLegacyDefaultsOfLab enforces.
+// and writes links and replays use the number. All other code reads legacyDefaults, which
+// TestLegacyDefaultsAreConfined enforces.
 type version uint8
 
 const (

@@ -17,7 +17,7 @@ import (
 //   - edits.shown contains the resolved values that the With method returned in the exported fields.
 //   - origin is the built-in scenario that the user started from.
 //
-// No other file may access these copies or import package assigned, which TestHiddenStateOfLab enforces.
+// No other file may access these copies or import package assigned, which TestHiddenScenarioStateIsConfined enforces.
 
 // shownFields lists the Scenario fields that may be overwritten with resolved values.
 var shownFields = []string{

@@ -25,7 +25,7 @@ import (
 	"quorumlab/rsm"
 )
 
-// The test program is also the command, for workers and their children.
+// The test binary also acts as the command, for workers and their child processes.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
 		Main(faultyProtocols...)
@@ -40,7 +40,7 @@ var faultyProtocols = []lab.Protocol{
 	faulty("verbose", 1, func() { panic(strings.Repeat("state ", 10_000)) }),
 }
 
-// faulty returns a protocol like Raft, in which one server in so many fails when it starts.
+// faulty returns a variant of Raft in which one in oneIn servers calls fail when it starts.
 func faulty(name string, oneIn int, fail func()) lab.Protocol {
 	p := lab.Raft
 	p.Name = name
@@ -65,7 +65,7 @@ func newCoordinator(t *testing.T, j job) *coordinator {
 
 func duels(first uint64, seeds int) job { return job{Scenario: "duels", First: first, Seeds: seeds} }
 
-// runToEnd runs a coordinator with a worker of its own.
+// runToEnd runs a coordinator with one local worker until the sweep finishes.
 func runToEnd(t *testing.T, c *coordinator) (output string, err error) {
 	var out strings.Builder
 	c.out, c.workers = &out, 1
@@ -99,7 +99,7 @@ func startWorker(t *testing.T, url string) *exec.Cmd {
 	return worker
 }
 
-// leftovers returns a folder to which the children of a killed worker may still write after the test.
+// leftovers returns a directory that a killed worker's children may still write to after the test.
 func leftovers(t *testing.T) string {
 	dir, err := os.MkdirTemp("", "quorumlab-")
 	require.NoError(t, err)
@@ -113,7 +113,7 @@ func (c *coordinator) seedsDone() int {
 	return c.merged().Seeds
 }
 
-// requireEachOnce checks the file of results.
+// requireEachOnce checks that the results file contains each seed exactly once.
 func requireEachOnce(t *testing.T, path string, seeds int) *lab.Merged {
 	merged, err := lab.MergeResults(path)
 	require.NoError(t, err)
@@ -123,7 +123,7 @@ func requireEachOnce(t *testing.T, path string, seeds int) *lab.Merged {
 	return merged[0]
 }
 
-// TestKilledWorkers: no result is missing or counted twice although workers are killed.
+// Killing workers must neither lose nor duplicate any result.
 func TestKilledWorkers(t *testing.T) {
 	kills := testflags.Amount(1, 8)
 	seeds := 3 * rangeSize * kills
@@ -134,20 +134,20 @@ func TestKilledWorkers(t *testing.T) {
 		worker := startWorker(t, url)
 		require.Eventually(t, func() bool { return c.seedsDone() > before }, time.Minute, time.Millisecond, "worker %d", kill)
 		require.NoError(t, worker.Process.Kill())
-		_ = worker.Wait() // it was killed
+		_ = worker.Wait() // returns an error, because the worker was killed
 	}
 	last := startWorker(t, url)
 	require.NoError(t, <-ended)
-	require.NoError(t, last.Wait(), "it ends with the sweep")
+	require.NoError(t, last.Wait(), "the worker must exit when the sweep finishes")
 
 	s, p, err := c.job.setting(nil)
 	require.NoError(t, err)
 	want := lab.RunSeeds(t.Context(), s, p, 1, seeds, nil).Operations
-	assert.Equal(t, want, requireEachOnce(t, c.results, seeds).Operations, "as in one process")
+	assert.Equal(t, want, requireEachOnce(t, c.results, seeds).Operations, "the results must match a single-process sweep")
 }
 
-// TestOtherSeedsInTheFile: results of other seeds neither count nor decide the verdict.
-func TestOtherSeedsInTheFile(t *testing.T) {
+// Results for other seeds in the file affect neither the totals nor the verdict.
+func TestUnrelatedSeedsInResultsAreIgnored(t *testing.T) {
 	c := newCoordinator(t, duels(1, 10))
 	_, err := runToEnd(t, c)
 	require.NoError(t, err)
@@ -170,8 +170,8 @@ func TestResultsLargerThanAMessage(t *testing.T) {
 	assert.Contains(t, out, "20 seeds, 20 failed")
 }
 
-// TestSeedsThatEndTheProcess: exactly those seeds are named that fail if the handler panics instead.
-func TestSeedsThatEndTheProcess(t *testing.T) {
+// If a handler exits the process, the sweep reports exactly the seeds that would fail if it panicked instead.
+func TestSeedsThatExitTheProcessAreReported(t *testing.T) {
 	c := newCoordinator(t, job{Scenario: "steady", Protocol: "exits", First: 1, Seeds: 30})
 	out, err := runToEnd(t, c)
 	require.ErrorIs(t, err, errFailed)
@@ -189,7 +189,7 @@ func TestSeedsThatEndTheProcess(t *testing.T) {
 	}
 }
 
-// TestLeases: a range is handed out until it has results, however many workers have left.
+// A range of seeds is leased repeatedly until it has results, however many workers leave.
 func TestLeases(t *testing.T) {
 	done, now := false, time.Now()
 	l := leases{duration: time.Second, ranges: 1, done: func(int) bool { return done }, open: make(map[int]*lease)}
@@ -198,11 +198,11 @@ func TestLeases(t *testing.T) {
 		require.True(t, ok)
 		l.renew(0, now.Add(time.Second))
 		_, ok = l.take(now.Add(2 * time.Second))
-		require.False(t, ok, "it was renewed")
+		require.False(t, ok, "a renewed lease must not be reassigned")
 		now = now.Add(3 * time.Second)
 	}
 	assert.Nil(t, l.assemble(piece{Upload: "a", Data: []byte("a")}, now))
-	assert.Nil(t, l.assemble(piece{Upload: "a", Data: []byte("a")}, now), "repeated")
+	assert.Nil(t, l.assemble(piece{Upload: "a", Data: []byte("a")}, now), "a duplicate piece must be ignored")
 	assert.Nil(t, l.assemble(piece{Upload: "b", Offset: 1, Data: []byte("b"), Last: true}, now), "the first piece is missing")
 	assert.Equal(t, "aA", string(l.assemble(piece{Upload: "a", Offset: 1, Data: []byte("A"), Last: true}, now)))
 	done = true
@@ -210,7 +210,7 @@ func TestLeases(t *testing.T) {
 	assert.False(t, ok)
 }
 
-// startNATS starts a server like that of a user: without JetStream, and with small messages.
+// startNATS starts a typical user's NATS server, without JetStream and with a small message size limit.
 func startNATS(t *testing.T, port int) *server.Server {
 	s, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: port, MaxPayload: 1024, NoSigs: true, NoLog: true})
 	require.NoError(t, err)
@@ -220,8 +220,8 @@ func startNATS(t *testing.T, port int) *server.Server {
 	return s
 }
 
-// TestOwnServer: a sweep leaves nothing behind in NATS, and survives its restart.
-func TestOwnServer(t *testing.T) {
+// A sweep on a user's NATS server leaves no state behind, and survives a restart of that server.
+func TestExternalNATSServer(t *testing.T) {
 	const seeds = 5 * rangeSize
 	nats := startNATS(t, server.RANDOM_PORT)
 	start := func(ctx context.Context) (*coordinator, chan error) {
@@ -245,7 +245,7 @@ func TestOwnServer(t *testing.T) {
 	requireEachOnce(t, c.results, seeds)
 }
 
-func TestOwnServerIsBusyOrGone(t *testing.T) {
+func TestExternalNATSServerBusyOrDown(t *testing.T) {
 	defer func(old time.Duration) { outageLimit = old }(outageLimit)
 	outageLimit = 60 * time.Millisecond
 	nats := startNATS(t, server.RANDOM_PORT)
@@ -259,15 +259,15 @@ func TestOwnServerIsBusyOrGone(t *testing.T) {
 	assert.ErrorContains(t, <-ended, "run the same command to resume")
 }
 
-// TestOtherProgram: a worker that was built from another source gets no work.
-func TestOtherProgram(t *testing.T) {
+// A worker that was built from different source code receives no work.
+func TestMismatchedWorkerIsRejected(t *testing.T) {
 	c := newCoordinator(t, duels(1, 1))
 	url, _ := begin(t.Context(), t, c)
 	require.ErrorContains(t, work(t.Context(), url, nil), "a different build")
 	assert.Zero(t, c.seedsDone())
 }
 
-func TestPageHasOneRule(t *testing.T) {
+func TestEveryPageChecksHostAndOrigin(t *testing.T) {
 	c := newCoordinator(t, duels(1, 1))
 	require.NoError(t, c.open())
 	defer c.file.close()
@@ -293,7 +293,7 @@ func TestPageHasOneRule(t *testing.T) {
 	}
 }
 
-func TestRefusals(t *testing.T) {
+func TestCoordinatorRejectsInvalidOptions(t *testing.T) {
 	for want, change := range map[string]func(*coordinator){
 		"scenario":                         func(c *coordinator) { c.job.Scenario = "nothing" },
 		"--results":                        func(c *coordinator) { c.results += "/x.jsonl" },

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestFlagsAreKept has the commands and flags of release 0.2, with their types and defaults.
+// The commands and flags of release 0.2 keep their types and defaults.
 func TestFlagsAreKept(t *testing.T) {
 	root := newRoot(nil)
 	_, _, err := root.Find([]string{"work"})

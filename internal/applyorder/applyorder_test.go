@@ -14,7 +14,7 @@ type simulatedEnv struct {
 	Slot
 }
 
-// cluster has an order with nine writes, each of which has its number as its client and call time.
+// cluster is an Order with nine registered writes. Write i has client i and call time i.
 type cluster struct{ *Order }
 
 func newCluster() cluster {

@@ -12,9 +12,9 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// TestPalette: a PNG file has fewer colours than the picture, but each pixel keeps about its own.
+// Reducing an image to a palette must keep each pixel close to its original colour.
 func TestPalette(t *testing.T) {
-	// The smooth edges of overlapping discs mix their colours in many proportions.
+	// The anti-aliased edges of overlapping discs produce many different colours.
 	canvas := newPNG(200, 100)
 	page := draw.New(canvas)
 	colours := []color.Color{blue, color.Black, color.NRGBA{R: 0xD5, G: 0x5E, A: 0xFF}}
@@ -36,12 +36,12 @@ func TestPalette(t *testing.T) {
 	for i := 0; i < len(drawn.Pix); i += 4 {
 		off := distance(binary.LittleEndian.Uint32(drawn.Pix[i:]), binary.LittleEndian.Uint32(saved.Pix[i:]))
 		if off > 30*30 {
-			require.Fail(t, "another colour", "%v became %v", drawn.Pix[i:i+4], saved.Pix[i:i+4])
+			require.Fail(t, "a pixel's colour changed too much", "%v became %v", drawn.Pix[i:i+4], saved.Pix[i:i+4])
 		}
 	}
 }
 
-// TestDiscs compares discs with those that gonum draws, also where they overlap or leave the picture.
+// TestDiscs compares our discs with gonum's, including discs that overlap or extend outside the image.
 func TestDiscs(t *testing.T) {
 	ours, gonums := newPNG(30, 20), newPNG(30, 20)
 	for _, canvas := range []vg.CanvasSizer{ours, gonums.Canvas} {
@@ -51,7 +51,7 @@ func TestDiscs(t *testing.T) {
 		}
 	}
 	inks, _ := scanColours(ours.img.Pix)
-	require.Greater(t, len(inks), 10, "the edges are smooth")
+	require.Greater(t, len(inks), 10, "the edges must be anti-aliased")
 	for i := 0; i < len(ours.img.Pix); i += 4 {
 		a, b := ours.img.Pix[i:i+4], gonums.img.Pix[i:i+4]
 		require.Less(t, distance(binary.LittleEndian.Uint32(a), binary.LittleEndian.Uint32(b)), 50*50, "pixel %d: %v and %v", i/4, a, b)

@@ -26,13 +26,13 @@ func TestCompacted(t *testing.T) {
 		round  = `fill:none;stroke:#0072B2;stroke-width:2;stroke-linecap:round`
 	)
 	for name, c := range map[string]struct{ svg, want string }{
-		"dots":               {dotAt3 + dotAt9, `<path d="M3,7h0M9,7h0" style="` + round + `" />` + "\n"},
-		"dots, a text above": {dotAt3 + text + dotAt9, `<path d="M3,7h0" style="` + round + `" />` + "\n" + text + `<path d="M9,7h0" style="` + round + `" />` + "\n"},
-		"lines":              {line + line, `<path d="M1,1L5,9M1,1L5,9" style="fill:none;stroke:#000000;stroke-width:1" />` + "\n"},
-		"shades that add up": {shade + shade, shade + shade},
-		"steps":              {`<path d="M1,2L3,2L3,2L3,5L4,6" style="fill:none" />` + "\n", `<path d="M1,2H3V5L4,6" style="fill:none" />` + "\n"},
-		"a steep start":      {`<path d="M1,2L3,4M3,4L3,9" style="fill:none;s" />` + "\n", `<path d="M1,2L3,4M3,4V9" style="fill:none;s" />` + "\n"},
-		"nothing":            {"", ""},
+		"dots":                            {dotAt3 + dotAt9, `<path d="M3,7h0M9,7h0" style="` + round + `" />` + "\n"},
+		"dots separated by text":          {dotAt3 + text + dotAt9, `<path d="M3,7h0" style="` + round + `" />` + "\n" + text + `<path d="M9,7h0" style="` + round + `" />` + "\n"},
+		"lines":                           {line + line, `<path d="M1,1L5,9M1,1L5,9" style="fill:none;stroke:#000000;stroke-width:1" />` + "\n"},
+		"overlapping translucent shapes":  {shade + shade, shade + shade},
+		"steps":                           {`<path d="M1,2L3,2L3,2L3,5L4,6" style="fill:none" />` + "\n", `<path d="M1,2H3V5L4,6" style="fill:none" />` + "\n"},
+		"diagonal before a vertical line": {`<path d="M1,2L3,4M3,4L3,9" style="fill:none;s" />` + "\n", `<path d="M1,2L3,4M3,4V9" style="fill:none;s" />` + "\n"},
+		"nothing":                         {"", ""},
 	} {
 		t.Run(name, func(t *testing.T) { assert.Equal(t, c.want, string(compacted([]byte(c.svg)))) })
 	}
@@ -54,7 +54,7 @@ func TestDiscsInSVG(t *testing.T) {
 		})
 	}
 	assert.Contains(t, disc(blue), `<path d="M3,7h0" style="fill:none;stroke:#0072B2;stroke-width:2;stroke-linecap:round" />`)
-	assert.Contains(t, disc(color.NRGBA{A: 128}), `<path d="M4,7A1,1 `, "translucent discs must add up")
+	assert.Contains(t, disc(color.NRGBA{A: 128}), `<path d="M4,7A1,1 `, "overlapping translucent discs must stay separate paths")
 	point := file(func(c *draw.Canvas) { c.StrokeLines(draw.LineStyle{Color: blue, Width: 1}, []vg.Point{{X: 3, Y: 7}}) })
 	assert.NotContains(t, point, "<path")
 }

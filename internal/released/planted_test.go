@@ -58,7 +58,7 @@ func checkChanges(t *testing.T, changes checkout) (missing, undocumented []strin
 	return shorten(missing), shorten(undocumented)
 }
 
-func TestPlantedNames(t *testing.T) {
+func TestUndocumentedNamesAreDetected(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name, c := range map[string]struct {
 		changes  checkout

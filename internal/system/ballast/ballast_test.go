@@ -15,8 +15,8 @@ import (
 	"quorumlab/internal/testing/subprocess"
 )
 
-// inOwnProcess reports whether the test runs alone, with only these settings of the collector. If not, it
-// runs the test again in that way.
+// inOwnProcess reports whether the test is running in a separate process with only the given garbage
+// collector settings. If it is not, inOwnProcess reruns the test in such a process.
 func inOwnProcess(t *testing.T, settings ...string) bool {
 	if subprocess.IsChild() {
 		return true
@@ -56,7 +56,7 @@ func collectionsOfGarbage() uint64 {
 	return metric("/gc/cycles/total:gc-cycles") - before
 }
 
-func TestBallastSavesCollections(t *testing.T) {
+func TestBallastReducesCollections(t *testing.T) {
 	if !inOwnProcess(t) {
 		return
 	}
@@ -118,7 +118,7 @@ func TestBallastRespectsPackageDebug(t *testing.T) {
 			if !inOwnProcess(t) {
 				return
 			}
-			release := ballast.Hold() // by a parallel test
+			release := ballast.Hold() // simulates a parallel test that holds the ballast
 			tune()
 			tuned := collectorSettings()
 			release()

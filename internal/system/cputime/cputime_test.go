@@ -9,10 +9,10 @@ import (
 	"quorumlab/internal/system/cputime"
 )
 
-func TestUsed(t *testing.T) {
+func TestCPUTimeAdvances(t *testing.T) {
 	before := cputime.Total()
 	for began := time.Now(); cputime.Total()-before < 50*time.Millisecond; {
-		assert.Less(t, time.Since(began), time.Minute, "the process works, but its CPU time stands still")
+		assert.Less(t, time.Since(began), time.Minute, "the CPU time does not advance while the process is busy")
 	}
 	user, _ := cputime.Used()
 	assert.Positive(t, user)

@@ -12,7 +12,7 @@ func TestMakeSyncsEachParent(t *testing.T) {
 	root := t.TempDir()
 	var synced []string
 	err := makeWith(func(dir string) error {
-		if entries, _ := os.ReadDir(dir); len(entries) == 1 { // it has the new folder
+		if entries, _ := os.ReadDir(dir); len(entries) == 1 { // the new directory already exists
 			synced = append(synced, dir)
 		}
 		return Sync(dir)
@@ -22,6 +22,6 @@ func TestMakeSyncsEachParent(t *testing.T) {
 	}
 	failure := errors.New("the disk fails")
 	if err := makeWith(func(string) error { return failure }, filepath.Join(root, "other", "data")); !errors.Is(err, failure) {
-		t.Errorf("got %v, want the error of the sync", err)
+		t.Errorf("got %v, want the sync error", err)
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"quorumlab/internal/testing/subprocess"
 )
 
-// describeFolder lists the files of a folder as NAME=CONTENT, without the record.
+// describeFolder lists a directory's files as NAME=CONTENT, excluding the record of written files.
 func describeFolder(t *testing.T, dir string) string {
 	entries, err := os.ReadDir(dir)
 	require.NoError(t, err)
@@ -32,8 +32,8 @@ func describeFolder(t *testing.T, dir string) string {
 	return strings.Join(files, " ")
 }
 
-func TestOutfileReplacesOnlyItsOwn(t *testing.T) {
-	// Each step says whether we or the user write the file, and what.
+func TestOutfilePreservesUserFiles(t *testing.T) {
+	// Each step specifies who writes the file, Quorumlab or the user, and the contents.
 	for steps, want := range map[string]string{
 		"we:1 we:2":               "a.txt=2",
 		"user:1 we:2 we:3":        "a.old-1.txt=1 a.txt=3",
@@ -83,7 +83,7 @@ func TestOutfileInParallel(t *testing.T) {
 
 func TestOutfileLocksOutOtherProcesses(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("Windows can't lock a folder")
+		t.Skip("Windows cannot lock a directory")
 	}
 	const processes, files = 4, 50
 	if dir := subprocess.Input(); dir != "" {
@@ -129,7 +129,7 @@ func TestOutfileNames(t *testing.T) {
 	assert.Equal(t, "ada.old.go", outfile.OriginalName("ada.old.go"))
 }
 
-// A damaged record must never make a user's file count as ours.
+// A corrupt record must never cause a user's file to be treated as ours.
 func FuzzOutfileRecord(f *testing.F) {
 	for _, record := range []string{"", `"a" `, `"a`, `"a" ` + strings.Repeat("0", 64) + "\r\n", "\x00\x00"} {
 		f.Add([]byte(record))

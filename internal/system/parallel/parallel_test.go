@@ -19,7 +19,7 @@ func TestParallelMap(t *testing.T) {
 	assert.Empty(t, parallel.Map(0, func(i int) int { return i }))
 }
 
-// TestParallelFirst: the lowest number wins, even if a higher one is found earlier.
+// First returns the lowest matching number, even if a higher number is found earlier.
 func TestParallelFirst(t *testing.T) {
 	higherFound := make(chan struct{})
 	var calls atomic.Int64
@@ -50,7 +50,7 @@ func TestParallelFor(t *testing.T) {
 	assert.Equal(t, 1, calls)
 }
 
-func TestParallelEndsLikeItsCalls(t *testing.T) {
+func TestEachPropagatesPanicAndGoexit(t *testing.T) {
 	for want, end := range map[any]func(){"wrong": func() { panic("wrong") }, nil: runtime.Goexit} {
 		calls := 0
 		ending := watchdog.Catch(func() {

@@ -9,7 +9,7 @@ func TestShortage(t *testing.T) {
 		usage
 		want Shortage
 	}{
-		{usage{10 * mib, 0, 0}, Shortage{}}, // the disk is unknown
+		{usage{10 * mib, 0, 0}, Shortage{}}, // the disk's capacity is unknown
 		{usage{100 * mib, disk, disk}, Shortage{High: true}},
 		{usage{129 * mib, disk, disk}, Shortage{true, LowMemory}},
 		{usage{120 * mib, disk, disk}, Shortage{true, LowMemory}},

@@ -37,7 +37,7 @@ func TestShardFromScheduler(t *testing.T) {
 	}
 }
 
-func TestFileOfMissingShard(t *testing.T) {
+func TestMissingShardFileName(t *testing.T) {
 	for _, c := range []struct {
 		known map[int]string
 		taken string
@@ -66,7 +66,7 @@ func TestTwoJobsGetDifferentFiles(t *testing.T) {
 	assert.NotEqual(t, files.ForAnotherJob().Choose(1), files.ForAnotherJob().Choose(1))
 }
 
-// FuzzSplitResults: a file that is cut off anywhere doesn't damage the one that is joined to it.
+// A file that is truncated at any position must not corrupt the file that is appended to it.
 func FuzzSplitResults(f *testing.F) {
 	const file = `{"format":"x","shard":1}` + "\n" + `{"output":"{\"format\":\"x\""}` + "\n"
 	for length := range len(file) + 1 {

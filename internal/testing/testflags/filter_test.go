@@ -11,7 +11,7 @@ import (
 	"quorumlab/internal/testing/subprocess"
 )
 
-// TestTree is run by TestFilterAgreesWithTesting in a child process. It compares each prediction with t.Run.
+// TestTree runs as a child process of TestFilterAgreesWithTesting, and compares each prediction with t.Run.
 func TestTree(t *testing.T) {
 	if !subprocess.IsChild() {
 		t.Skip("only in a child process")

@@ -13,11 +13,11 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// seed is a flag of the package under test, with a name that package scenarios uses too.
+// seed belongs to the package under test, and has the same name as one of Quorumlab's flags.
 var seed = flag.String("seed", "own", "")
 
-func TestNamesOfThePackageUnderTest(t *testing.T) {
-	assert.NotContains(t, os.Args, "-quorumlab.short", "flag.Parse has read it")
+func TestFlagsYieldToPackageUnderTest(t *testing.T) {
+	assert.NotContains(t, os.Args, "-quorumlab.short", "flag.Parse must have consumed the flag")
 	assert.Equal(t, "-quorumlab.seed", testflags.Name("seed"))
 	assert.Equal(t, "-seeds", testflags.Name("seeds"))
 
@@ -34,10 +34,10 @@ func TestNamesOfThePackageUnderTest(t *testing.T) {
 	assert.Equal(t, 5, testflags.Seeds)
 }
 
-func TestChosen(t *testing.T) {
+func TestChosenSeeds(t *testing.T) {
 	for _, c := range []struct {
-		flags []string // names and values
-		want  []uint64 // nil is an error
+		flags []string // alternating names and values
+		want  []uint64 // nil means that an error is expected
 	}{
 		{nil, []uint64{1, 2, 3}},
 		{[]string{"seed", "7"}, []uint64{7}},
@@ -50,7 +50,7 @@ func TestChosen(t *testing.T) {
 		{[]string{"seed", "18446744073709551615", "seeds", "2"}, nil},
 	} {
 		t.Run(strings.Join(c.flags, " "), func(t *testing.T) {
-			// The flags that were given cannot be taken back, so each case has its own process.
+			// Flags cannot be unset, so each case runs in a separate process.
 			if !subprocess.IsChild() {
 				var arguments []string
 				for i := 0; i < len(c.flags); i += 2 {

@@ -23,7 +23,7 @@ func TestLowerBoundIsNeverRoundedUp(t *testing.T) {
 	assert.Equal(t, "62", Two.Text(61.6, false))
 }
 
-func TestNeeded(t *testing.T) {
+func TestDigitsNeededToDistinguishValues(t *testing.T) {
 	assert.Equal(t, Three, Needed(Number{Value: 24.49}, Number{Value: 165}, Number{Value: 24.51}))
 	assert.Equal(t, Three, Needed(Number{62.03, true}, Number{61.64, true}))
 	assert.Equal(t, Two, Needed(Number{Value: 24.1}, Number{Value: 24.4}, Number{Value: 25.2}, Number{Value: math.NaN()}))

@@ -25,7 +25,7 @@ func TestSuggest(t *testing.T) {
 	}
 }
 
-func TestMarksAlone(t *testing.T) {
+func TestMarksAloneOmitsFaultCombinations(t *testing.T) {
 	const own = "crash during a snapshot"
 	counts := map[string]int{"elected": 2, names.MarkDuring("elected", "pause"): 1, own: 1, names.MarkDuring(own, "pause"): 1}
 	assert.Equal(t, []string{own, "elected"}, names.MarksAlone(counts))

@@ -14,7 +14,7 @@ func TestGoTest(t *testing.T) {
 	assert.Equal(t, own+" quorumlab/internal/text/shell -run '^TestX$/^a\\(b\\)#01$' -seed 7", GoTest("TestX/a(b)#01", "-seed", "7"))
 }
 
-func TestOwnFlags(t *testing.T) {
+func TestPackageFlags(t *testing.T) {
 	for given, want := range map[string]string{
 		"":                              "",
 		"-flawed":                       "-flawed",
@@ -38,7 +38,7 @@ func TestOwnFlags(t *testing.T) {
 	}
 }
 
-func TestPatternSuitsEachShell(t *testing.T) {
+func TestPatternIsQuotedForEachShell(t *testing.T) {
 	for _, name := range []string{"leader's_crash", "‘a’", `a\'b`} {
 		assert.Regexp(t, pattern(name), name)
 		assert.NotRegexp(t, apostrophe, pattern(name))

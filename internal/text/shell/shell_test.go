@@ -18,10 +18,10 @@ var words = []string{
 	"-quorumlab.seed", "-a=b.c", "--a=b.c", "-a:", "-a=1,2", "a,b", "1kb", "007", "-1.50", "--", `{"a":"\"b\""}`, "Ada’s", "“a”",
 }
 
-// hardWords have no form that all shells understand.
+// hardWords lists arguments for which no single quoted form works in every shell.
 var hardWords = []string{`it's "$5"`, `it's!`, `C:\O'Neil`, `Ada’s $5`}
 
-// quoteFor makes a test quote for PowerShell or for the other shells.
+// quoteFor selects PowerShell or POSIX quoting for the rest of the test.
 func quoteFor(t *testing.T, powerShell bool) {
 	before := forPowerShell
 	t.Cleanup(func() { forPowerShell = before })
@@ -33,9 +33,9 @@ func TestLineInShells(t *testing.T) {
 		t.Run(shell, func(t *testing.T) {
 			all := slices.Concat(words, hardWords)
 			if shell == "pwsh" || shell == "zsh" {
-				testflags.OnlySlow(t) // one starts slowly, and the other uses the terminal
+				testflags.OnlySlow(t) // pwsh starts slowly, and zsh uses the terminal
 			}
-			if shell != "pwsh" { // which gets its input line by line
+			if shell != "pwsh" { // pwsh receives its input line by line
 				all = append(all, "line\nline")
 			}
 			quoteFor(t, false)
@@ -71,8 +71,8 @@ func TestFile(t *testing.T) {
 	assert.Equal(t, "x.json", File("x.json"))
 }
 
-// TestProgram: a program that go run has built is deleted afterwards, or has a name that is too
-// long to type.
+// A binary built by go run is unsuitable for a printed command, because it is either deleted afterwards
+// or has a very long path.
 func TestProgram(t *testing.T) {
 	path := built().Path
 	for name, want := range map[string][]string{

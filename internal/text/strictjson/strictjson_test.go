@@ -32,7 +32,7 @@ func TestStrictJSONErrors(t *testing.T) {
 	}
 }
 
-// FuzzStrictJSON compares with encoding/json.
+// FuzzStrictJSON compares the parser with encoding/json.
 func FuzzStrictJSON(f *testing.F) {
 	for _, seed := range []string{` {"a" : [1, {"b":null}, [ ], {}], "\\":"\"]", "":-1e9} `, `[true,false]`, `"\ud800"`, "\"\xff\"", `{"a":1,"a":2}`, `1 2`} {
 		f.Add([]byte(seed))

@@ -13,7 +13,7 @@ import (
 	"quorumlab/internal/text/userfile"
 )
 
-// inUTF16 encodes a text, the low byte first or last.
+// inUTF16 encodes text as little-endian or big-endian UTF-16.
 func inUTF16(text string, lowFirst bool) string {
 	var b strings.Builder
 	for _, unit := range utf16.Encode([]rune(text)) {
@@ -64,8 +64,8 @@ func TestSplitLines(t *testing.T) {
 	}
 }
 
-// TestCutOff: half a character at the end is left to the parser, which says what is missing.
-func TestCutOff(t *testing.T) {
+// A truncated final character is left for the parser, which reports the missing input.
+func TestTruncatedCharacter(t *testing.T) {
 	text, err := userfile.ReadAll(strings.NewReader("\"Z\xc3"), 100)
 	require.NoError(t, err)
 	assert.Equal(t, "\"Z\xc3", string(text))

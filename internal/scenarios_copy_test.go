@@ -13,8 +13,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestScenariosCanBeCopied gives each file of fault scenarios a package of its own, in another module. Running them all
-// takes as many links, so only the exhaustive tests do that.
+// TestScenariosCanBeCopied copies each file of fault scenarios into a separate package in another module. Running
+// them requires linking a binary for each file, so only the exhaustive tier does that.
 func TestScenariosCanBeCopied(t *testing.T) {
 	testflags.OnlySlow(t)
 	clone, err := filepath.Abs("..")
@@ -41,7 +41,7 @@ func TestScenariosCanBeCopied(t *testing.T) {
 			copyFile(file, name)
 		}
 	}
-	copyFile(filepath.Join(clone, "go.mod"), "") // with our versions, it needs no network
+	copyFile(filepath.Join(clone, "go.mod"), "") // reusing our module versions avoids network access
 	copyFile(filepath.Join(clone, "go.sum"), "")
 	runGo("mod", "edit", "-module", "mine", "-require", "quorumlab@v0.0.0", "-replace", "quorumlab="+clone)
 	runGo("list", "-export", "-test", "./...")

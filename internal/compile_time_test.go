@@ -17,12 +17,12 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// mostLinesAgain is how many lines of other packages the tests of one package may make Go compile again.
-// Fewer lines take about as long as linking a further test package would.
-const mostLinesAgain = 2500
+// maxRecompiledLines limits the lines of other packages that one package's tests may force Go to recompile.
+// Recompiling this many lines takes about as long as linking an additional test package.
+const maxRecompiledLines = 2500
 
-// Go compiles a package again for its white-box tests. It then also compiles each package again that
-// its tests import, directly or not, and that imports it.
+// Go recompiles a package for its white-box tests. It then also recompiles every package that the tests
+// import, directly or indirectly, if that package imports the package under test.
 func TestPackagesAreCompiledOnce(t *testing.T) {
 	graph := importGraph(t)
 	withWhiteBoxTests := 0
@@ -34,14 +34,14 @@ func TestPackagesAreCompiledOnce(t *testing.T) {
 		}
 		withWhiteBoxTests++
 		again := graph.compiledAgain(dir, importPaths(t, tests...))
-		assert.LessOrEqual(t, countLines(t, again), mostLinesAgain,
-			"the tests of %s make Go compile %v again; move the tests that import these", dir, again)
+		assert.LessOrEqual(t, countLines(t, again), maxRecompiledLines,
+			"the tests of %s force Go to recompile %v; move the tests that import these packages", dir, again)
 	}
 	require.NotZero(t, withWhiteBoxTests)
 }
 
-// Go compiles the methods of a generic type again in each package that can reach it, through the fields and
-// methods of the types that it uses. With the containers of the queue, a small test takes twice as long to compile.
+// Go recompiles a generic type's methods in every package that can reach the type through fields or methods.
+// If a small test can reach the queue's containers, it takes twice as long to compile.
 func TestUsersOfLabCompileNoContainers(t *testing.T) {
 	testflags.OnlySlow(t)
 	compiled := func(dir string) []byte {
@@ -54,7 +54,7 @@ func TestUsersOfLabCompileNoContainers(t *testing.T) {
 	method := []byte(module + "/mq.(*ordered[go.shape.")
 	require.True(t, bytes.Contains(compiled("mq"), method))
 	for _, dir := range []string{"scenarios/comparison", "scenarios/conformance", "report"} {
-		assert.False(t, bytes.Contains(compiled(dir), method), "a type that %s uses leads to mq.Machine", dir)
+		assert.False(t, bytes.Contains(compiled(dir), method), "a type that %s uses refers to mq.Machine", dir)
 	}
 }
 
@@ -64,7 +64,7 @@ func isWhiteBox(t *testing.T, name string) bool {
 	return !strings.HasSuffix(file.Name.Name, "_test")
 }
 
-// compiledAgain lists the packages that lie between the imports of some tests and the package that they test.
+// compiledAgain lists the packages that the tests import and that depend on the package under test.
 func (g graph) compiledAgain(tested string, imports []string) (again []string) {
 	for _, imported := range imports {
 		if start, ours := strings.CutPrefix(imported, module+"/"); ours {
