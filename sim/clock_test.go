@@ -12,10 +12,9 @@ import (
 	"quorumlab/node"
 )
 
-// rings runs two machines under a schedule, each with a timer that is set at time zero.
-// It returns for each when the timer expired, in virtual time and on the machine's
-// clock.
-func rings(t require.TestingT, after time.Duration, schedule Schedule) (first, second string) {
+// timerExpiries runs two machines under a fault schedule, each of which sets a timer at time
+// zero. It returns when each timer expired, both in virtual time and on the machine's clock.
+func timerExpiries(t require.TestingT, after time.Duration, schedule Schedule) (first, second string) {
 	w := New(Config{Seed: 1})
 	found := map[node.ID]string{}
 	for range 2 {
@@ -30,7 +29,7 @@ func rings(t require.TestingT, after time.Duration, schedule Schedule) (first, s
 	return found[1], found[2]
 }
 
-func TestTimersRunOnTheMachinesClock(t *testing.T) {
+func TestTimersFollowMachineClock(t *testing.T) {
 	const by = Duration(30 * ms)
 	skew := func(start, end time.Duration, by Duration) Fault {
 		return ClockSkew{Between(start*ms, end*ms), "S1", by}
@@ -42,14 +41,14 @@ func TestTimersRunOnTheMachinesClock(t *testing.T) {
 	tests := []struct {
 		name     string
 		schedule Schedule
-		want     string // of a timer of 100 ms
+		want     string // expiry of a 100 ms timer
 	}{
 		{"none", nil, "100ms shown 100ms"},
 		{"skewed ahead", Schedule{skew(50, 0, by)}, "70ms shown 100ms"},
 		{"skewed behind", Schedule{skew(50, 0, -by)}, "130ms shown 100ms"},
 		{"skewed ahead and back", Schedule{skew(50, 60, by)}, "100ms shown 100ms"},
 		{"skewed behind and back", Schedule{skew(50, 60, -by)}, "100ms shown 100ms"},
-		{"skewed behind, and back when it is overdue", Schedule{skew(50, 120, -by)}, "120ms shown 120ms"},
+		{"skewed behind, then restored after the deadline", Schedule{skew(50, 120, -by)}, "120ms shown 120ms"},
 		{"skewed ahead beyond the deadline", Schedule{skew(80, 0, by)}, "80ms shown 110ms"},
 		{"skewed behind zero", Schedule{skew(10, 0, -10*by)}, "400ms shown 100ms"},
 		{"skewed twice", Schedule{skew(10, 50, -by), skew(20, 60, -by)}, "100ms shown 100ms"},
@@ -58,7 +57,7 @@ func TestTimersRunOnTheMachinesClock(t *testing.T) {
 		{"fast for a while", Schedule{drift(20, 40, 1)}, "80ms shown 100ms"},
 		{"slow", Schedule{drift(20, 0, -0.5)}, "180ms shown 100ms"},
 		{"slow for a while", Schedule{drift(20, 40, -0.5)}, "110ms shown 100ms"},
-		{"fast and slow at once", Schedule{drift(20, 0, 1), drift(20, 0, -0.5)}, "100ms shown 100ms"},
+		{"fast and slow simultaneously", Schedule{drift(20, 0, 1), drift(20, 0, -0.5)}, "100ms shown 100ms"},
 		{"eight times as slow", Schedule{drift(90, 0, -0.875)}, "170ms shown 100ms"},
 		{"eleven times as fast", Schedule{drift(89, 0, 10)}, "90ms shown 100ms"},
 		{"an uneven rate rounds up", Schedule{drift(0, 0, 2)}, "33.333334ms shown 100.000002ms"},
@@ -73,42 +72,42 @@ func TestTimersRunOnTheMachinesClock(t *testing.T) {
 		{"strobes ahead beyond the deadline", Schedule{ClockStrobe{Between(61*ms, 80*ms), "S1", by, Duration(6 * ms)}}, "73ms shown 103ms"},
 		{"strobes behind", Schedule{ClockStrobe{Between(50*ms, 95*ms), "S1", -by, Duration(10 * ms)}}, "100ms shown 100ms"},
 		{"strobes behind when it is due", Schedule{ClockStrobe{Between(95*ms, 200*ms), "S1", -by, Duration(10 * ms)}}, "105ms shown 105ms"},
-		{"strobes hardly ever", Schedule{ClockStrobe{Between(50*ms, 0), "S1", -by, math.MaxInt64}}, "130ms shown 100ms"},
+		{"strobes with the maximum period", Schedule{ClockStrobe{Between(50*ms, 0), "S1", -by, math.MaxInt64}}, "130ms shown 100ms"},
 		{"paused", Schedule{Pause{Between(90*ms, 110*ms), "S1"}}, "110ms shown 110ms"},
 		{"fast while it is paused", Schedule{drift(80, 100, 1), Pause{Between(85*ms, 110*ms), "S1"}}, "110ms shown 130ms"},
 		{"slow while it is paused", Schedule{drift(80, 120, -0.5), Pause{Between(85*ms, 110*ms), "S1"}}, "120ms shown 100ms"},
 		{"due while it is paused, then set back", Schedule{Pause{Between(90*ms, 110*ms), "S1"}, jump(105, -by)}, "130ms shown 100ms"},
 		{"healed", Schedule{skew(50, 0, -by), Heal{At(60 * ms), "S1"}}, "100ms shown 100ms"},
-		{"healed before", Schedule{Heal{At(10 * ms), "S1"}, jump(50, by), skew(50, 0, by), drift(50, 0, 1),
+		{"healed before the faults", Schedule{Heal{At(10 * ms), "S1"}, jump(50, by), skew(50, 0, by), drift(50, 0, 1),
 			ClockStrobe{Between(50*ms, time.Second), "S1", by, Duration(time.Second)}}, "100ms shown 100ms"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			first, second := rings(t, 100*ms, test.schedule)
+			first, second := timerExpiries(t, 100*ms, test.schedule)
 			require.Equal(t, test.want, first)
-			require.Equal(t, "100ms shown 100ms", second, "nothing befell S2")
+			require.Equal(t, "100ms shown 100ms", second, "S2 must be unaffected")
 		})
 	}
 }
 
-// TestTimerSetToNeverStaysSo checks that such a timer never expires, whatever happens
-// to the clock.
-func TestTimerSetToNeverStaysSo(t *testing.T) {
+// TestDistantTimerNeverExpires checks that no clock fault fires a timer whose deadline is a
+// century or more away.
+func TestDistantTimerNeverExpires(t *testing.T) {
 	for _, after := range []time.Duration{math.MaxInt64, math.MaxInt64 - 1, math.MaxInt64 / 2, 100 * 365 * 24 * time.Hour} {
 		for _, f := range []Fault{
 			ClockJump{At(ms), "S1", -1}, ClockJump{At(ms), "S1", Duration(-365 * 24 * time.Hour)}, ClockJump{At(ms), "S1", Duration(time.Hour)},
 			ClockSkew{Between(ms, 5*ms), "S1", Duration(-time.Hour)},
 			ClockDrift{Between(ms, 0), "S1", -0.9}, ClockDrift{Between(ms, 0), "S1", 10}, ClockDrift{Between(ms, 0), "S1", -0.1},
 		} {
-			first, _ := rings(t, after, Schedule{f})
+			first, _ := timerExpiries(t, after, Schedule{f})
 			require.Empty(t, first, "%v %v", after, f)
 		}
 	}
 }
 
-// TestTimersAgainstTheClock draws clock faults and timers. Each timer must expire at
-// the first moment at which its machine's clock shows the deadline.
-func TestTimersAgainstTheClock(t *testing.T) {
+// TestTimersUnderRandomClockFaults generates clock faults and timers. Each timer must expire
+// as soon as its machine's clock reaches the deadline, and no earlier.
+func TestTimersUnderRandomClockFaults(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var schedule Schedule
 		by := rapid.Int64Range(-int64(50*ms), int64(50*ms)).Filter(func(by int64) bool { return by != 0 })
@@ -128,9 +127,9 @@ func TestTimersAgainstTheClock(t *testing.T) {
 		id := w.AddServer(probing(func(p *probe) {
 			p.timeout = func(node.Timer) {
 				require.True(t, armed)
-				require.GreaterOrEqual(t, p.env.Now(), deadline, "before its time")
+				require.GreaterOrEqual(t, p.env.Now(), deadline, "the timer must not expire early")
 				if c := w.machine(1).clock; setAt < w.Now() && c.since < w.now {
-					require.Less(t, c.read(w.now-1), int64(deadline), "after its time")
+					require.Less(t, c.read(w.now-1), int64(deadline), "the timer must not expire late")
 				}
 				armed = false
 			}
@@ -144,13 +143,13 @@ func TestTimersAgainstTheClock(t *testing.T) {
 			})
 		}
 		require.NoError(t, w.Run(10*time.Second))
-		require.False(t, armed, "missed")
+		require.False(t, armed, "the last timer must expire")
 	})
 }
 
-// TestStrobeLeavesNoTrail checks that a clock that jumps a thousand times doesn't leave
-// a thousand events.
-func TestStrobeLeavesNoTrail(t *testing.T) {
+// TestStrobeDoesNotAccumulateEvents checks that a clock that jumps a thousand times doesn't
+// leave a stale event in the queue for each jump.
+func TestStrobeDoesNotAccumulateEvents(t *testing.T) {
 	w := New(Config{Seed: 1})
 	w.AddServer(probing(func(p *probe) { p.start = func() { p.env.SetTimer(0, time.Hour) } }))
 	w.Inject(Schedule{ClockStrobe{Between(ms, 0), "S1", Duration(-200 * ms), Duration(ms)}})
@@ -162,8 +161,9 @@ func TestStrobeLeavesNoTrail(t *testing.T) {
 	require.LessOrEqual(t, most, 3)
 }
 
-// TestSlowClocksAddUp checks that several faults add up, within limits.
-func TestSlowClocksAddUp(t *testing.T) {
+// TestCombinedClockDriftIsBounded checks that overlapping drift faults accumulate only up to
+// the minimum and maximum clock rates.
+func TestCombinedClockDriftIsBounded(t *testing.T) {
 	for _, rate := range []float64{-0.9, 10} {
 		var schedule Schedule
 		for i := range 30 {
@@ -179,7 +179,7 @@ func TestSlowClocksAddUp(t *testing.T) {
 	}
 }
 
-// timerCall is a call of SetTimer or StopTimer at some time.
+// timerCall is a scheduled call to SetTimer or StopTimer.
 type timerCall struct {
 	at    time.Duration
 	timer node.Timer
@@ -187,7 +187,8 @@ type timerCall struct {
 	after time.Duration
 }
 
-// expiries makes the calls on an idle machine and returns when its timers expired.
+// expiries performs the calls on an idle machine and returns the times at which each timer
+// expired.
 func expiries(t require.TestingT, calls []timerCall) map[node.Timer][]time.Duration {
 	found := map[node.Timer][]time.Duration{}
 	w := New(Config{Seed: 1})
@@ -227,12 +228,12 @@ func TestTimer(t *testing.T) {
 		{"moved later, then earlier", []timerCall{set(0, 10), set(2, 20), set(4, 3)}, []time.Duration{7}},
 		{"moved earlier, then later", []timerCall{set(0, 10), set(1, 2), set(2, 20)}, []time.Duration{22}},
 		{"moved earlier twice, then set again", []timerCall{set(0, 10), set(0, 8), set(0, 6), set(7, 2)}, []time.Duration{6, 9}},
-		{"moved to the same moment", []timerCall{set(0, 10), set(5, 5)}, []time.Duration{10}},
+		{"reset to the same deadline", []timerCall{set(0, 10), set(5, 5)}, []time.Duration{10}},
 		{"stopped", []timerCall{set(0, 10), stop(5)}, nil},
 		{"stopped without having been set", []timerCall{stop(5)}, nil},
 		{"stopped, then set to later", []timerCall{set(0, 10), stop(5), set(6, 10)}, []time.Duration{16}},
 		{"stopped, then set to earlier", []timerCall{set(0, 10), stop(5), set(6, 1)}, []time.Duration{7}},
-		{"stopped, then set when its event has passed", []timerCall{set(0, 10), stop(5), set(12, 10)}, []time.Duration{22}},
+		{"stopped, then set after the old deadline", []timerCall{set(0, 10), stop(5), set(12, 10)}, []time.Duration{22}},
 		{"moved, then stopped", []timerCall{set(0, 10), set(2, 20), stop(12)}, nil},
 		{"set to never", []timerCall{{at: 5 * ms, after: math.MaxInt64}}, nil},
 		{"set to never, then moved earlier", []timerCall{{at: 5 * ms, after: math.MaxInt64}, set(6, 4)}, []time.Duration{10}},
@@ -248,10 +249,10 @@ func TestTimer(t *testing.T) {
 	}
 }
 
-// TestTimerAgainstDeadlines compares timers with a reference that stores only
-// deadlines. Calls are at even milliseconds and deadlines at odd ones or immediately,
-// so that there are no ties.
-func TestTimerAgainstDeadlines(t *testing.T) {
+// TestTimersMatchReferenceModel compares timers with a model that stores only deadlines. To
+// avoid ties, calls happen at even milliseconds, and deadlines are either immediate or at odd
+// milliseconds.
+func TestTimersMatchReferenceModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var calls []timerCall
 		want := map[node.Timer][]time.Duration{}
@@ -279,9 +280,9 @@ func TestTimerAgainstDeadlines(t *testing.T) {
 	})
 }
 
-// TestTimersDoNotPileUp checks that a timer that is reset with every message has only
-// one pending event.
-func TestTimersDoNotPileUp(t *testing.T) {
+// TestTimerResetsDoNotAccumulateEvents checks that a timer that is reset on every message has
+// only one pending event.
+func TestTimerResetsDoNotAccumulateEvents(t *testing.T) {
 	const messages = 10_000
 	expired := 0
 	w := New(Config{Seed: 1})
@@ -308,13 +309,14 @@ func TestTimersDoNotPileUp(t *testing.T) {
 	require.NoError(t, w.Run(time.Minute))
 	require.EqualValues(t, messages, w.Stats().MessagesDelivered)
 	require.Equal(t, 2, expired)
-	require.LessOrEqual(t, most, 4, "two timers there, one here, one message")
+	require.LessOrEqual(t, most, 4, "at most two server timers, one client timer and one message may be pending")
 	require.Zero(t, w.Pending())
 }
 
-// TestTimerOfZeroRunsAfterTheInbox checks the rule with which protocols collect a
-// batch. The worker takes a millisecond per message and may start immediately.
-func TestTimerOfZeroRunsAfterTheInbox(t *testing.T) {
+// TestZeroTimerRunsAfterQueuedMessages checks that a timer with no delay fires after the
+// messages that are already in the inbox, which protocols rely on for batching. This must hold
+// whether handling a message takes a millisecond or no time at all.
+func TestZeroTimerRunsAfterQueuedMessages(t *testing.T) {
 	for _, cost := range []time.Duration{0, ms} {
 		t.Run(fmt.Sprint("cost ", cost), func(t *testing.T) {
 			var order []string
@@ -341,16 +343,16 @@ func TestTimerOfZeroRunsAfterTheInbox(t *testing.T) {
 	}
 }
 
-// TestTimerThatWaitsInTheInbox has a timer that expires at 5 ms, while the worker is
-// busy with a first message until 10 ms. A second message is handled before the expiry
-// and may change the timer. A third one waits behind the expiry.
-func TestTimerThatWaitsInTheInbox(t *testing.T) {
+// TestChangingExpiredTimerInInbox sets a timer that expires at 5 ms, while the worker is busy
+// with the first message until 10 ms. The second message is ahead of the expiry in the inbox, and
+// its handler may change the timer. The third message is queued behind the expiry.
+func TestChangingExpiredTimerInInbox(t *testing.T) {
 	tests := []struct {
 		name string
 		do   func(env node.Env)
 		want []string
 	}{
-		{"left alone", func(env node.Env) {}, []string{"0s first", "10ms second", "20ms timer", "20ms third"}},
+		{"unchanged", func(env node.Env) {}, []string{"0s first", "10ms second", "20ms timer", "20ms third"}},
 		{"stopped", func(env node.Env) { env.StopTimer(0) }, []string{"0s first", "10ms second", "20ms third"}},
 		{"moved later", func(env node.Env) { env.SetTimer(0, 50*ms) }, []string{"0s first", "10ms second", "20ms third", "60ms timer"}},
 		{"moved to now", func(env node.Env) { env.SetTimer(0, 0) }, []string{"0s first", "10ms second", "20ms third", "30ms timer"}},
@@ -385,7 +387,7 @@ func TestTimerThatWaitsInTheInbox(t *testing.T) {
 	}
 }
 
-func TestTimerEndsWithItsLife(t *testing.T) {
+func TestCrashOrExitCancelsTimers(t *testing.T) {
 	tests := []struct {
 		name string
 		end  func(w *World, id node.ID)
@@ -411,12 +413,11 @@ func TestTimerEndsWithItsLife(t *testing.T) {
 	}
 }
 
-// TestTimerOfAnEarlierLifeInTheInbox checks that a crash empties the inbox.
-func TestTimerOfAnEarlierLifeInTheInbox(t *testing.T) {
+func TestCrashDiscardsExpiredTimerInInbox(t *testing.T) {
 	w := New(Config{Seed: 1, CPU: CPU{PerMessage: Constant(10 * ms)}})
 	id := w.AddServer(probing(func(p *probe) {
 		p.receive = func(node.ID, node.Message) { p.env.SetTimer(0, 5*ms) }
-		p.timeout = func(node.Timer) { t.Error("the timer survived") }
+		p.timeout = func(node.Timer) { t.Error("a crash must discard the expired timer") }
 	}))
 	callAt(w, 0, id, func(env node.Env) { env.Send(id, "set it") })
 	w.At(6*ms, func() {

@@ -93,7 +93,7 @@ func TestDescriptions(t *testing.T) {
 	requireGolden(t, "descriptions.golden", table.String())
 }
 
-func TestDescriptionKeepsUserText(t *testing.T) {
+func TestDescriptionPreservesUserText(t *testing.T) {
 	d := Describe(StaleFile{Target: Leader, File: "{target} one+one 5ms"})
 	assert.Equal(t, "updates to file {target} one+one 5ms on the leader are silently lost", d.Long)
 }

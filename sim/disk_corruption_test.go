@@ -11,11 +11,11 @@ import (
 	"quorumlab/node"
 )
 
-// TestDamageHitsAtItsRate checks the probability of damage per sector, and that damage
-// is visible only after a crash.
-func TestDamageHitsAtItsRate(t *testing.T) {
+// TestSectorCorruptionRate checks the probability that a sector is corrupted, and that
+// corruption becomes visible only after a crash.
+func TestSectorCorruptionRate(t *testing.T) {
 	testflags.OnlySlow(t)
-	n := 4000 // the time grows with the square
+	n := 4000 // the running time is quadratic in n
 	written := bytes.Repeat([]byte("x"), 4*n)
 	for _, kind := range []writeKind{appended, replaced} {
 		damaged := func(faults ...Fault) (sectors int) {
@@ -35,10 +35,10 @@ func TestDamageHitsAtItsRate(t *testing.T) {
 			require.Equal(t, string(written), read(t, d, "log"))
 			exit(w, 1)
 			w.Restart(1)
-			require.Equal(t, string(written), read(t, d, "log"), "the next process reads what the system has")
+			require.Equal(t, string(written), read(t, d, "log"), "a restarted process must read from the intact cache")
 			crashDisk(w)
 			left := read(t, d, "log")
-			require.Len(t, left, 4*n, "the length is right")
+			require.Len(t, left, 4*n, "corruption must not change the file's length")
 			for i := 0; i < len(left); i += 4 {
 				if sector := left[i : i+4]; sector != "xxxx" && sector != "\x00\x00\x00\x00" {
 					t.Fatalf("sector %q", sector)
@@ -56,8 +56,8 @@ func TestDamageHitsAtItsRate(t *testing.T) {
 	}
 }
 
-// TestMisdirectedWrite checks that a sector can replace any other, in the same file or
-// another, while its own place keeps the old data.
+// TestMisdirectedWrite checks that a write can land on any other sector, in the same file or
+// a different one, while the intended sector keeps its old data.
 func TestMisdirectedWrite(t *testing.T) {
 	found := map[string]bool{}
 	for seed := range uint64(200) {
@@ -74,7 +74,7 @@ func TestMisdirectedWrite(t *testing.T) {
 	}
 	require.Equal(t, map[string]bool{"f:ghcd g:efg_ ": true, "f:abgh g:efg_ ": true, "f:abcd g:ghg_ ": true}, found)
 
-	w := New(Config{Disk: DiskTiming{SectorSize: 2}}) // with no other sector, the data is lost
+	w := New(Config{Disk: DiskTiming{SectorSize: 2}}) // there is no other sector to overwrite, so the data is lost
 	w.AddServer(idle)
 	w.Inject(Schedule{MisdirectedWrite{Between(0, 0), "S1", 1, false}})
 	callAt(w, ms, 1, func(env node.Env) {
@@ -85,8 +85,8 @@ func TestMisdirectedWrite(t *testing.T) {
 	require.Equal(t, []string{"f:__ "}, crashStates(t, w))
 }
 
-// TestBitRot checks that one random bit is flipped, and that this is visible only after
-// a crash, even if the machine was already down.
+// TestBitRot checks that one random bit is flipped, even if the machine is down at the time,
+// and that the flip becomes visible only after a crash.
 func TestBitRot(t *testing.T) {
 	flipped := map[int]int{}
 	for seed := range uint64(400) {
@@ -117,19 +117,19 @@ func TestBitRot(t *testing.T) {
 		require.Equal(t, 1, count)
 		require.Equal(t, 1, w.Stats().DiskDamage)
 	}
-	require.Len(t, flipped, 24, "each of the bits")
+	require.Len(t, flipped, 24, "every bit must be flipped for some seed")
 }
 
-// TestBitRotSparesTheHealed checks that healed machines and those outside the target
-// are not affected.
-func TestBitRotSparesTheHealed(t *testing.T) {
+// TestBitRotSkipsHealedMachines checks that bit rot affects neither healed machines nor
+// machines outside its target.
+func TestBitRotSkipsHealedMachines(t *testing.T) {
 	_, _, after := recorded(t, 1, Schedule{Heal{At(60 * ms), "S1"}, BitRot{Instant: At(75 * ms), Target: All}})
 	require.Equal(t, "abcdefgh <nil>", after[0].found)
 	require.NotEqual(t, "abcdefgh <nil>", after[1].found)
 }
 
-// TestStaleFile checks that only the named file keeps its previous version, and that
-// this is visible after a crash.
+// TestStaleFile checks that only the named file keeps its previous version, and that the
+// stale version becomes visible after a crash.
 func TestStaleFile(t *testing.T) {
 	w, d := diskWorld(t, 1)
 	replaceBoth := func(content string) {
@@ -145,7 +145,7 @@ func TestStaleFile(t *testing.T) {
 	require.False(t, w.DiskDamaged(1))
 	replaceBoth("new")
 	require.True(t, w.DiskDamaged(1))
-	require.Equal(t, "new", read(t, d, "vote-1"), "the system has it")
+	require.Equal(t, "new", read(t, d, "vote-1"), "the cache must hold the new version")
 	crashDisk(w)
 	require.Equal(t, "old", read(t, d, "vote-1"))
 	require.Equal(t, "new", read(t, d, "vote-2"))
@@ -155,28 +155,28 @@ func TestStaleFile(t *testing.T) {
 	require.Equal(t, "newer", read(t, d, "vote-1"))
 }
 
-// TestSettled checks that only settled data is damaged: not the latest append, not data
-// after which nothing was appended once it was known to be durable, and not data
-// written by a replacement.
-func TestSettled(t *testing.T) {
+// TestCorruptionOfSettledDataOnly checks that faults with Settled set corrupt only data that
+// was known to be durable before a later append. The latest append and data written by Replace
+// must stay intact.
+func TestCorruptionOfSettledDataOnly(t *testing.T) {
 	lost := LostWrite{Target: "S1", Probability: 1, Settled: true}
 	rot := BitRot{Instant: At(900 * ms), Target: "S1", Settled: true}
 	for _, test := range []struct {
 		name   string
 		fault  Fault
-		writes []string // one every 10 ms: "+" appends, "=" replaces; a sync follows unless there is a ","
-		sound  string   // what must remain: "_" may be damaged, and at least one must be
+		writes []string // one every 10 ms: "+" appends and "=" replaces, followed by a sync unless it ends in ","
+		sound  string   // expected content; bytes marked "_" may be corrupt, and at least one of them must be
 	}{
-		{"the last", lost, []string{"+ab", "+cd", "+ef"}, "____ef"},
-		{"alone", lost, []string{"+ab"}, "ab"},
+		{"last append is intact", lost, []string{"+ab", "+cd", "+ef"}, "____ef"},
+		{"single append", lost, []string{"+ab"}, "ab"},
 		{"not known to be durable", lost, []string{"+ab,", "+cd,", "+ef"}, "abcdef"},
 		{"replaced", lost, []string{"=ab", "=cd"}, "cd"},
-		{"behind a beginning written as a whole", lost, []string{"=ab", "+cd", "+ef"}, "ab__ef"},
-		{"rot", rot, []string{"+ab", "+cd", "+ef"}, "____ef"},
-		{"rot of little", rot, []string{"+ab", "+cd"}, "__cd"},
-		{"rot of nothing", rot, []string{"+ab"}, "ab"},
-		{"rot of what is replaced", rot, []string{"=ab"}, "ab"},
-		{"elsewhere", MisdirectedWrite{Target: "S1", Probability: 1, Settled: true},
+		{"appends after a replacement", lost, []string{"=ab", "+cd", "+ef"}, "ab__ef"},
+		{"bit rot, three appends", rot, []string{"+ab", "+cd", "+ef"}, "____ef"},
+		{"bit rot, two appends", rot, []string{"+ab", "+cd"}, "__cd"},
+		{"bit rot, single append", rot, []string{"+ab"}, "ab"},
+		{"bit rot, replaced file", rot, []string{"=ab"}, "ab"},
+		{"misdirected write", MisdirectedWrite{Target: "S1", Probability: 1, Settled: true},
 			[]string{"+ab", "+cd", "+ef"}, "____ef"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -223,9 +223,9 @@ func TestSettled(t *testing.T) {
 	}
 }
 
-// TestSettledEndsWithTheFile checks that a truncated or removed file has no settled
-// data.
-func TestSettledEndsWithTheFile(t *testing.T) {
+// TestShrunkFileHasNoSettledData checks that a truncated or removed file has no settled data
+// for bit rot to corrupt.
+func TestShrunkFileHasNoSettledData(t *testing.T) {
 	w := New(Config{})
 	w.AddServer(idle)
 	for i := range 3 {

@@ -16,8 +16,8 @@ import (
 	"quorumlab/node"
 )
 
-// shown describes the content of a disk, such as "a X100 Y12; b": file a has 100 times
-// the letter X and 12 times Y, and b is empty. Zeros appear as "_".
+// shown summarises the contents of a disk. For example, "a x100 y12; b" means that file a
+// contains 100 x bytes followed by 12 y bytes, and that file b is empty. Zeros appear as "_".
 func shown(t require.TestingT, d *disk) string {
 	names, err := d.List()
 	require.NoError(t, err)
@@ -34,9 +34,9 @@ func shown(t require.TestingT, d *disk) string {
 	return strings.Join(names, "; ")
 }
 
-// TestWhatACrashLeaves lists all possible results of a crash. Over many seeds, each
-// must occur, and no others.
-func TestWhatACrashLeaves(t *testing.T) {
+// TestCrashOutcomes lists every state that a crash may leave after each sequence of writes.
+// Over many seeds, all of the listed states must occur, and no others.
+func TestCrashOutcomes(t *testing.T) {
 	testflags.OnlySlow(t)
 	tests := []struct {
 		name   string
@@ -44,7 +44,7 @@ func TestWhatACrashLeaves(t *testing.T) {
 		after  []diskOp
 		want   []string
 	}{
-		{"nothing new", ops(add("a", 'x', 100)), nil,
+		{"no unsynced writes", ops(add("a", 'x', 100)), nil,
 			[]string{"a x100"}},
 		{"an append within a sector", ops(add("a", 'x', 100)), ops(add("a", 'y', 100)),
 			[]string{"a x100", "a x100 y100"}},
@@ -74,7 +74,7 @@ func TestWhatACrashLeaves(t *testing.T) {
 			[]string{"a x600", "a x500", "a x500 y12", "a x500 y12 x88"}},
 		{"an append and a truncation", ops(add("a", 'x', 100)), ops(add("a", 'y', 100), truncate("a", 150)),
 			[]string{"a x100", "a x100 y100", "a x100 y50"}},
-		{"several files, in the journal's order", ops(add("a", 'x', 100)), ops(replace("b", 'x', 100), remove("a")),
+		{"multiple files in journal order", ops(add("a", 'x', 100)), ops(replace("b", 'x', 100), remove("a")),
 			[]string{"a x100", "a x100; b x100", "b x100"}},
 	}
 	for _, test := range tests {
@@ -98,7 +98,7 @@ func TestWhatACrashLeaves(t *testing.T) {
 	}
 }
 
-// diskOp is an operation of a process on its disk.
+// diskOp is a disk operation that a process performs.
 type diskOp struct {
 	kind   writeKind
 	name   string
@@ -142,7 +142,8 @@ func (op diskOp) do(t require.TestingT, d *disk) {
 	}
 }
 
-// TestUnsyncedBytesLost checks the count of lost bytes.
+// TestUnsyncedBytesLost checks that the statistics count the bytes that a crash discards,
+// whether it loses all, some or none of an append.
 func TestUnsyncedBytesLost(t *testing.T) {
 	all, part, none := 0, 0, 0
 	for seed := range uint64(200) {
@@ -163,13 +164,13 @@ func TestUnsyncedBytesLost(t *testing.T) {
 		}
 	}
 	for _, count := range []int{all, part, none} {
-		require.Greater(t, count, 20, "all lost %d, part of it %d, nothing %d", all, part, none)
+		require.Greater(t, count, 20, "each outcome must be common: all lost in %d runs, some in %d, none in %d", all, part, none)
 	}
 }
 
-// TestCrashesDiffer checks that the result of a crash depends only on the seed, the
-// machine and the number of its earlier crashes and exits.
-func TestCrashesDiffer(t *testing.T) {
+// TestCrashOutcomeVariesDeterministically checks that the outcome of a crash depends only on
+// the seed, the machine, and how often that machine has crashed or exited before.
+func TestCrashOutcomeVariesDeterministically(t *testing.T) {
 	testflags.OnlySlow(t)
 	left := func(seed uint64, machine, life int) string {
 		w := New(Config{Seed: seed})
@@ -199,15 +200,15 @@ func TestCrashesDiffer(t *testing.T) {
 			}
 		}
 	}
-	// Of 72 crashes, a third keeps everything, a third nothing, and the rest a
-	// different part each time.
+	// Of the 72 crashes, about a third keep everything and a third keep nothing. Each of the
+	// remaining crashes keeps a different subset.
 	require.Greater(t, len(seen), 12)
 }
 
-// TestCrashAgainstTheRules writes at random, crashes the machines, and checks the
-// result against the rules. There must be a number of journal operations and, for each
-// sector, a number of appends that together give exactly the remaining files.
-func TestCrashAgainstTheRules(t *testing.T) {
+// TestRandomCrashesMatchModel performs random writes and crashes, and checks each outcome
+// against diskModel. Some number of surviving journal operations, together with some number of
+// surviving appends per sector, must produce exactly the files that remain.
+func TestRandomCrashesMatchModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w, d := diskWorld(t, rapid.Uint64().Draw(t, "seed"))
 		model := diskModel{sectorSize: 512, durable: map[string][]byte{}}
@@ -228,7 +229,7 @@ func TestCrashAgainstTheRules(t *testing.T) {
 				model.endSync()
 			case "exit":
 				exit(w, 1)
-				model.syncs = nil // the device still completes them, but no process is told
+				model.syncs = nil // the device still completes the syncs, but no process is notified
 				require.NoError(t, w.Run(w.Now()+time.Second))
 				w.Restart(1)
 			case "crash":
@@ -241,7 +242,8 @@ func TestCrashAgainstTheRules(t *testing.T) {
 	})
 }
 
-// drawWrite draws an operation that is possible now and keeps files short.
+// drawWrite generates a random write, and reports whether it is valid for the disk's current
+// files and keeps them short.
 func drawWrite(t *rapid.T, d *disk, letter byte) (op diskOp, ok bool) {
 	const longest = 3 * 512
 	name := rapid.SampledFrom([]string{"f", "g"}).Draw(t, "name")
@@ -259,9 +261,9 @@ func drawWrite(t *rapid.T, d *disk, letter byte) (op diskOp, ok bool) {
 	}
 }
 
-// TestDiskTakesOverWhatWasLeft checks that unsynced data is there for the next process,
-// and can still be lost in a crash.
-func TestDiskTakesOverWhatWasLeft(t *testing.T) {
+// TestUnsyncedDataSurvivesExitButNotCrash checks that a restarted process can read the
+// unsynced data of its predecessor, but that a crash can still lose that data.
+func TestUnsyncedDataSurvivesExitButNotCrash(t *testing.T) {
 	lost := 0
 	for seed := range uint64(50) {
 		w, d := diskWorld(t, seed)
@@ -281,9 +283,8 @@ func TestDiskTakesOverWhatWasLeft(t *testing.T) {
 	require.NotZero(t, lost)
 }
 
-// TestCrashStatesAreThoseOfTheRules compares the crash states with the rules, for all
-// short scripts.
-func TestCrashStatesAreThoseOfTheRules(t *testing.T) {
+// TestCrashStatesMatchModel compares CrashStates with diskModel for every short script.
+func TestCrashStatesMatchModel(t *testing.T) {
 	testflags.OnlySlow(t)
 	scripts, states, most := 0, 0, 0
 	length, count := 3, 1111
@@ -301,11 +302,12 @@ func TestCrashStatesAreThoseOfTheRules(t *testing.T) {
 		most = max(most, len(want))
 	})
 	require.Equal(t, count, scripts)
-	require.Greater(t, states, (length-1)*scripts, "the scripts leave a crash little choice")
+	require.Greater(t, states, (length-1)*scripts, "the scripts must produce multiple crash states on average")
 	require.Greater(t, most, 5*length)
 }
 
-// TestCrashStatesOfLongScripts covers what short scripts don't reach.
+// TestCrashStatesOfLongScripts compares CrashStates with diskModel for random scripts that
+// are too long to enumerate.
 func TestCrashStatesOfLongScripts(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := newDiskScript(t, rapid.Uint64().Draw(t, "seed"), rapid.IntRange(1, 5).Draw(t, "sector size"))
@@ -319,9 +321,9 @@ func TestCrashStatesOfLongScripts(t *testing.T) {
 	})
 }
 
-// TestCrashesLeaveEachState checks that random crashes leave only states from the list
-// (see diskScript), and over many seeds all of them.
-func TestCrashesLeaveEachState(t *testing.T) {
+// TestRandomCrashesReachEveryState checks that random crashes produce only states that the
+// model allows, and produce all of them over many seeds. See diskScript for the script syntax.
+func TestRandomCrashesReachEveryState(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, script := range []string{"", "1", "3", "33", "1s1S1", "GsGs", "3srx", "s3t1", "3st1r", "rsx1", "31G", "G1rx3", "3sS1w3"} {
 		want := newDiskScript(t, 1, 2).run(script).model.states()
@@ -335,8 +337,8 @@ func TestCrashesLeaveEachState(t *testing.T) {
 	}
 }
 
-// TestCrashStatesInOrder checks that the first state is what is durable, the last one
-// is everything that was written, and the world doesn't change.
+// TestCrashStatesInOrder checks that the first state contains only durable data, that the last
+// state contains every write, and that iterating over the states doesn't change the world.
 func TestCrashStatesInOrder(t *testing.T) {
 	s := newDiskScript(t, 1, 2).run("3s3")
 	print := s.world.Fingerprint()
@@ -346,7 +348,7 @@ func TestCrashStatesInOrder(t *testing.T) {
 		for files := range s.world.CrashStates(1) {
 			found = append(found, shownState(files))
 			for _, content := range files {
-				clear(content) // the caller may change it
+				clear(content) // the caller may modify the returned content
 			}
 		}
 	}
@@ -362,8 +364,8 @@ func TestCrashStatesAreBounded(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := newDiskScript(t, 1, 1)
 	w := s.world
-	require.NoError(t, s.disk.Append("f", make([]byte, 9))) // or the file is not created
-	require.Len(t, crashStates(t, w), 11, "zeros look alike, however they came about")
+	require.NoError(t, s.disk.Append("f", make([]byte, 9))) // one more state, in which the file is never created
+	require.Len(t, crashStates(t, w), 11, "written zeros and lost bytes must produce the same state")
 	require.NoError(t, s.disk.Append("f", make([]byte, 7)))
 	require.PanicsWithValue(t, "sim: more than 65536 possible crash states for S1", func() {
 		for range w.CrashStates(1) {

@@ -8,9 +8,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestContentAgainstBytes checks that a content never changes, whatever is appended to
-// its copies and wherever they are cut.
-func TestContentAgainstBytes(t *testing.T) {
+// TestContentIsImmutable checks that a content value never changes when its copies are appended
+// to or truncated.
+func TestContentIsImmutable(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type version struct {
 			content content

@@ -10,11 +10,11 @@ import (
 	"pgregory.net/rapid"
 )
 
-// maxSectors is more than any file in these tests has.
+// maxSectors is an upper bound on the number of sectors in any file in these tests.
 const maxSectors = 32
 
-// diskModel is a simple implementation of the four rules in the comment on type disk.
-// The creation of a file is a separate operation.
+// diskModel is a reference implementation of the four crash rules in the doc comment of type
+// disk. It treats the creation of a file as a separate operation.
 type diskModel struct {
 	sectorSize int
 	durable    map[string][]byte // nil if the file doesn't exist
@@ -38,7 +38,7 @@ func (m *diskModel) write(op diskOp) {
 	m.pending = append(m.pending, modelWrite{op, len(content)})
 }
 
-// visible returns what the process sees: everything that was written.
+// visible returns a file's content as the process reads it, including all pending writes.
 func (m *diskModel) visible(name string) []byte {
 	return m.survivor(name, len(m.pending), nil)
 }
@@ -57,9 +57,9 @@ func (m *diskModel) endSync() {
 	}
 }
 
-// survivor returns the content of a file if the given number of journal operations
-// survives and, for each sector, the given number of appends. If sectors is nil, all
-// appends survive.
+// survivor returns a file's content after a crash that preserves the given number of journal
+// operations and, in each sector, the given number of appends. If sectors is nil, all appends
+// survive.
 func (m *diskModel) survivor(name string, journal int, sectors []int) []byte {
 	content := slices.Clone(m.durable[name])
 	named := true
@@ -100,8 +100,8 @@ func (m *diskModel) survivor(name string, journal int, sectors []int) []byte {
 	return content
 }
 
-// crash checks that the model can explain the content of the disk, and continues with
-// that content.
+// crash checks that the disk is in a state that the model allows after a crash, and adopts
+// that state as the model's durable state.
 func (m *diskModel) crash(t *rapid.T, d *disk) {
 	left := map[string][]byte{}
 	for _, name := range []string{"f", "g"} {
@@ -110,13 +110,13 @@ func (m *diskModel) crash(t *rapid.T, d *disk) {
 		}
 	}
 	if !m.explains(left) {
-		require.Fail(t, "not explained", "durable %q\npending %v\nleft %s", m.durable, m.pending, shown(t, d))
+		require.Fail(t, "the model does not allow this crash state", "durable %q\npending %v\nleft %s", m.durable, m.pending, shown(t, d))
 	}
 	m.durable, m.pending, m.syncs = left, nil, nil
 }
 
-// explains tries all numbers of surviving journal operations. Given that number, the
-// files are independent of each other.
+// explains reports whether a crash could leave the given files. It tries every number of
+// surviving journal operations. Once that number is fixed, the files are independent.
 func (m *diskModel) explains(left map[string][]byte) bool {
 	for journal := range len(m.pending) + 1 {
 		if m.explainsFile("f", left["f"], journal) && m.explainsFile("g", left["g"], journal) {
@@ -126,7 +126,8 @@ func (m *diskModel) explains(left map[string][]byte) bool {
 	return false
 }
 
-// explainsFile tries all numbers of surviving appends in each sector.
+// explainsFile reports whether a crash could leave the given content in one file. It tries
+// every number of surviving appends in each sector.
 func (m *diskModel) explainsFile(name string, left []byte, journal int) bool {
 	var most [3]int // number of appends in each sector
 	for _, p := range m.pending {
@@ -188,8 +189,8 @@ func (m *diskModel) statesOf(name string, journal int) map[string]bool {
 	return found
 }
 
-// choices returns the number of sectors of which a crash may keep an append or not. For
-// each journal operation, there are at most two to the power of this number of results.
+// choices returns the number of sector writes that a crash may either keep or lose. With n
+// choices, there are at most 2^n outcomes for each number of surviving journal operations.
 func (m *diskModel) choices() (count int) {
 	for _, name := range []string{"f", "g"} {
 		for sector := range maxSectors {
@@ -233,7 +234,7 @@ func crashStates(t require.TestingT, w *World) []string {
 		found = append(found, shownState(files))
 	}
 	slices.Sort(found)
-	require.Equal(t, len(found), len(slices.Compact(slices.Clone(found))), "each state once")
+	require.Equal(t, len(found), len(slices.Compact(slices.Clone(found))), "crash states must be unique")
 	return found
 }
 
@@ -254,7 +255,7 @@ func newDiskScript(t require.TestingT, seed uint64, sectorSize int) *diskScript 
 		model: diskModel{sectorSize: sectorSize, durable: map[string][]byte{}}}
 }
 
-// diskSteps are the letters of a script.
+// diskSteps lists the letters that a script may contain. See diskScript.do for their meanings.
 const diskSteps = "1G3rtxsSwc"
 
 func (s *diskScript) do(step byte) {
@@ -271,13 +272,13 @@ func (s *diskScript) do(step byte) {
 		s.write(truncate("f", 1))
 	case 'x':
 		s.write(remove("f"))
-	case 'S': // a sync begins
+	case 'S': // start a sync
 		s.disk.Sync()
 		s.model.syncs = append(s.model.syncs, len(s.model.pending))
-	case 'w': // a sync ends
+	case 'w': // complete the oldest sync
 		require.NoError(s.t, s.world.Run(s.world.Now()+ms))
 		s.model.endSync()
-	case 's': // all syncs end, and one more that covers everything
+	case 's': // start a sync that covers every write, and complete all syncs
 		s.do('S')
 		for len(s.model.syncs) > 0 {
 			s.do('w')

@@ -24,7 +24,7 @@ func diskWorld(t require.TestingT, seed uint64) (*World, *disk) {
 	return w, &w.machines[0].disk
 }
 
-// crashDisk crashes the machine of a disk and boots it again.
+// crashDisk crashes and reboots S1, the machine that owns the disk.
 func crashDisk(w *World) {
 	w.Crash(1)
 	w.Restart(1)
@@ -68,7 +68,7 @@ func TestDisk(t *testing.T) {
 	require.NoError(t, d.Truncate("log", 4))
 	require.Equal(t, "onet", read(t, d, "log"))
 	require.NoError(t, d.Truncate("log", 99))
-	require.Equal(t, "onet", read(t, d, "log"), "there is nothing to cut off")
+	require.Equal(t, "onet", read(t, d, "log"), "truncating beyond the end must have no effect")
 	require.NoError(t, d.Append("log", []byte("hree")))
 	require.Equal(t, "onethree", read(t, d, "log"))
 
@@ -80,10 +80,10 @@ func TestDisk(t *testing.T) {
 	require.Equal(t, "anew", read(t, d, "a snapshot"))
 }
 
-// TestDiskAgainstMap compares what the process sees with a map of files, across syncs
-// and restarts of the process. Slices returned by the disk never change, and slices
-// passed to it may.
-func TestDiskAgainstMap(t *testing.T) {
+// TestDiskMatchesMapModel compares the files that a process reads with a map, across syncs and
+// process restarts. Slices that the disk returns must never change, and the caller may reuse
+// slices that it has passed to the disk.
+func TestDiskMatchesMapModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w, d := diskWorld(t, 1)
 		want := map[string]string{}
@@ -151,14 +151,14 @@ func TestDiskAgainstMap(t *testing.T) {
 			},
 		})
 		for _, o := range out {
-			require.True(t, bytes.Equal(o.copy, o.content), "a content that was handed out changed")
+			require.True(t, bytes.Equal(o.copy, o.content), "a slice returned by Read must never change")
 		}
 	})
 }
 
-// TestSyncsEndInOrder checks that syncs complete one after the other, at the speed of
-// the device.
-func TestSyncsEndInOrder(t *testing.T) {
+// TestSyncsCompleteInOrder checks that the device performs syncs sequentially, and that each
+// sync takes the configured time.
+func TestSyncsCompleteInOrder(t *testing.T) {
 	var ended []string
 	w := New(Config{Seed: 1, Disk: DiskTiming{Sync: Constant(10 * ms)}})
 	id := w.AddServer(probing(func(p *probe) {
@@ -172,9 +172,9 @@ func TestSyncsEndInOrder(t *testing.T) {
 	require.Equal(t, 4, w.Stats().Syncs)
 }
 
-// TestSyncsEndInOrderAtOneInstant shuffles the events of syncs that complete at the
-// same instant. When each completes, the data that it covers must be durable.
-func TestSyncsEndInOrderAtOneInstant(t *testing.T) {
+// TestSimultaneousSyncsCompleteInOrder shuffles the events of syncs that complete at the same
+// instant. Whenever a sync completes, the data that it covers must be durable.
+func TestSimultaneousSyncsCompleteInOrder(t *testing.T) {
 	for seed := range uint64(20) {
 		var ended []node.Sync
 		w := New(Config{Seed: seed, ShuffleTies: true})
@@ -195,12 +195,12 @@ func TestSyncsEndInOrderAtOneInstant(t *testing.T) {
 	}
 }
 
-// TestSyncTakesTime checks that nothing is durable before a sync completes, and that it
-// doesn't cover later writes.
-func TestSyncTakesTime(t *testing.T) {
+// TestDataIsDurableOnlyAfterSyncCompletes also checks that a sync doesn't cover writes that
+// were issued after it started.
+func TestDataIsDurableOnlyAfterSyncCompletes(t *testing.T) {
 	tests := []struct {
 		crash time.Duration
-		least string // what survives in any case
+		least string // content that survives every crash
 	}{
 		{500 * us, "0"}, {999 * us, "0"}, {1001 * us, "0a"}, {1999 * us, "0a"}, {2001 * us, "0ab"},
 	}
@@ -228,10 +228,10 @@ func TestSyncTakesTime(t *testing.T) {
 	}
 }
 
-// TestSyncEndsWithItsLife checks that a sync in progress is not reported to the next
-// process, whose syncs have higher numbers. The device forgets the sync in a crash, but
-// completes it if only the process has exited.
-func TestSyncEndsWithItsLife(t *testing.T) {
+// TestPendingSyncIsNotReportedAfterRestart checks that a restarted process isn't notified of
+// its predecessor's sync, and that sync numbers keep increasing. The device abandons the pending
+// sync in a crash, but completes it if only the process exits.
+func TestPendingSyncIsNotReportedAfterRestart(t *testing.T) {
 	tests := []struct {
 		end  func(w *World)
 		want string
@@ -253,9 +253,9 @@ func TestSyncEndsWithItsLife(t *testing.T) {
 	}
 }
 
-// TestSyncDoneWhileTheWorkerIsBusy checks that data is durable even if the machine
-// crashes before its handler learns of the sync.
-func TestSyncDoneWhileTheWorkerIsBusy(t *testing.T) {
+// TestSyncCompletesWhileWorkerIsBusy checks that synced data is durable even if the machine
+// crashes before its handler is notified.
+func TestSyncCompletesWhileWorkerIsBusy(t *testing.T) {
 	for seed := range uint64(20) {
 		w := New(Config{Seed: seed, CPU: CPU{PerMessage: Constant(10 * ms)}})
 		id := w.AddServer(probing(func(p *probe) {
@@ -263,7 +263,7 @@ func TestSyncDoneWhileTheWorkerIsBusy(t *testing.T) {
 				require.NoError(t, p.env.Disk().Append("log", []byte("safe")))
 				p.env.Disk().Sync()
 			}
-			p.synced = func(node.Sync, error) { t.Error("told after the crash") }
+			p.synced = func(node.Sync, error) { t.Error("the sync must not be reported after the crash") }
 		}))
 		trace := observed(w)
 		callAt(w, 0, id, func(env node.Env) { env.Send(id, "go") })
@@ -271,11 +271,11 @@ func TestSyncDoneWhileTheWorkerIsBusy(t *testing.T) {
 		require.NoError(t, w.Run(time.Second))
 		require.Equal(t, "safe", read(t, &w.machines[0].disk, "log"))
 		require.Empty(t, trace.of(Synced))
-		require.Zero(t, w.Stats().Syncs, "no handler was told")
+		require.Zero(t, w.Stats().Syncs, "a sync that was never reported must not be counted")
 	}
 }
 
-func TestSectorsOf(t *testing.T) {
+func TestWriteSplitsAtSectorBoundaries(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		size := rapid.IntRange(1, 9).Draw(t, "size")
 		offset := rapid.IntRange(0, 3*size).Draw(t, "offset")
@@ -284,14 +284,14 @@ func TestSectorsOf(t *testing.T) {
 		for piece := range (write{kind: appended, file: &file{}, offset: offset, data: data}).sectors(size) {
 			require.NotEmpty(t, piece.data)
 			require.Equal(t, offset+len(together), piece.offset)
-			require.Equal(t, piece.offset/size, (piece.offset+len(piece.data)-1)/size, "within one sector")
+			require.Equal(t, piece.offset/size, (piece.offset+len(piece.data)-1)/size, "a piece must lie within one sector")
 			together = append(together, piece.data...)
 		}
 		require.True(t, bytes.Equal(data, together))
 	})
 }
 
-// TestLoadDisk boots a machine from each crash state of another.
+// TestLoadDisk loads each crash state of one machine onto a new machine and boots it.
 func TestLoadDisk(t *testing.T) {
 	s := newDiskScript(t, 1, 2).run("3sG1")
 	booted := []string{}
@@ -312,27 +312,27 @@ func TestLoadDisk(t *testing.T) {
 		}))
 		w.LoadDisk(id, files)
 		for _, content := range files {
-			clear(content) // it was copied
+			clear(content) // LoadDisk must have copied the content
 		}
 		require.NoError(t, w.Run(ms))
 		require.PanicsWithValue(t, "sim: LoadDisk: S1 is running", func() { w.LoadDisk(id, nil) })
 		w.Crash(id)
-		require.Equal(t, booted[len(booted)-1:], crashStates(t, w), "it is durable")
+		require.Equal(t, booted[len(booted)-1:], crashStates(t, w), "loaded files must be durable")
 		w.LoadDisk(id, nil)
-		require.Equal(t, []string{""}, crashStates(t, w), "and in place of what was there")
+		require.Equal(t, []string{""}, crashStates(t, w), "LoadDisk must replace the existing files")
 	}
 	slices.Sort(booted)
 	require.Equal(t, s.model.states(), booted)
 }
 
-// TestBootReadsTheDisk checks that booting takes time after a crash, but not after an
-// exit, because the operating system still has the files in its cache. It also covers a
-// second crash or boot during this time.
-func TestBootReadsTheDisk(t *testing.T) {
+// TestBootTimeIncludesDiskRead checks that booting takes time after a crash, but not after an
+// exit, because the operating system still has the files in its cache. It also covers a second
+// crash or restart during the boot.
+func TestBootTimeIncludesDiskRead(t *testing.T) {
 	tests := []struct {
 		name   string
 		script func(w *World)
-		want   []time.Duration // starts after the first one
+		want   []time.Duration // start times, excluding the initial start
 	}{
 		{"crash", func(w *World) { w.Crash(1); w.Restart(1) }, []time.Duration{2 * time.Second}},
 		{"exit", func(w *World) { exit(w, 1); w.Restart(1) }, []time.Duration{time.Second}},
@@ -364,8 +364,7 @@ func TestBootReadsTheDisk(t *testing.T) {
 	}
 }
 
-// TestMessagesToABootingMachine checks that such messages are lost.
-func TestMessagesToABootingMachine(t *testing.T) {
+func TestMessagesToBootingMachineAreDropped(t *testing.T) {
 	w := New(Config{Seed: 1, Disk: DiskTiming{ReadRate: 1}})
 	w.AddServer(idle)
 	w.LoadDisk(1, map[string][]byte{"f": []byte("ab")})
@@ -392,8 +391,7 @@ func TestDiskTimingValidate(t *testing.T) {
 	require.NoError(t, Config{Disk: DiskTiming{Constant(ms), 100, 4096}}.Validate())
 }
 
-// TestDiskDoesNotAllocate checks that appending and syncing need memory only for the
-// content.
+// TestDiskDoesNotAllocate checks that appends and syncs allocate memory only for file content.
 func TestDiskDoesNotAllocate(t *testing.T) {
 	w, d := diskWorld(t, 1)
 	record := make([]byte, 100)

@@ -13,8 +13,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestDistributionQuantiles compares quantiles of many samples with the formula. Each
-// must be within five standard deviations of its expected rank.
+// TestDistributionQuantiles compares a large sample with the distribution's quantile function.
+// Each quantile must be within five standard deviations of its expected rank.
 func TestDistributionQuantiles(t *testing.T) {
 	testflags.OnlySlow(t)
 	normalQuantile := func(p float64) float64 { return math.Sqrt2 * math.Erfinv(2*p-1) }
@@ -117,14 +117,14 @@ func TestDistributionBounds(t *testing.T) {
 			require.LessOrEqual(t, samples[len(samples)-1], test.high)
 		})
 	}
-	require.Zero(t, sampled(Normal(ms, 10*ms), 5000)[0], "cut off at zero")
-	require.Equal(t, year, sampled(Pareto(5*ms, 0.001), 5000)[4999], "cut off at a year")
+	require.Zero(t, sampled(Normal(ms, 10*ms), 5000)[0], "samples must be clamped to zero")
+	require.Equal(t, year, sampled(Pareto(5*ms, 0.001), 5000)[4999], "samples must be capped at a year")
 }
 
 func TestDistributionValidate(t *testing.T) {
 	tests := []struct {
 		of   Distribution
-		want string // part of the error
+		want string // substring of the error message
 	}{
 		{Constant(-1), "constant(-1ns): parameters must be finite and non-negative"},
 		{Uniform(-ms, ms), "non-negative"},
@@ -168,11 +168,12 @@ func TestDistributionString(t *testing.T) {
 		require.NoError(t, read.UnmarshalText([]byte(want)))
 		require.True(t, d == read, want)
 	}
-	require.Equal(t, Constant(ms), Mixture(Constant(ms), 0, Constant(2*ms)), "what has no share leaves no trace")
+	require.Equal(t, Constant(ms), Mixture(Constant(ms), 0, Constant(2*ms)), "a mixture with a tail probability of zero must equal its body")
 }
 
-// TestDistributionDraws checks how many random numbers each distribution uses.
-func TestDistributionDraws(t *testing.T) {
+// TestRandomNumbersPerSample checks how many random numbers each distribution consumes for
+// one sample.
+func TestRandomNumbersPerSample(t *testing.T) {
 	tests := []struct {
 		of    Distribution
 		draws int
@@ -191,15 +192,15 @@ func TestDistributionDraws(t *testing.T) {
 	}
 }
 
-func TestMixtureOfMixtures(t *testing.T) {
+func TestNestedMixturePanics(t *testing.T) {
 	mixture := Mixture(Constant(ms), 0.1, Constant(2*ms))
 	require.Panics(t, func() { Mixture(mixture, 0.1, Constant(ms)) })
 	require.Panics(t, func() { Mixture(Constant(ms), 0.1, mixture) })
 }
 
-// TestMixtureKeepsItsBody checks that samples that the tail doesn't replace don't
-// change.
-func TestMixtureKeepsItsBody(t *testing.T) {
+// TestMixturePreservesBodySamples checks that adding a tail to a distribution changes only the
+// samples that the tail replaces.
+func TestMixturePreservesBodySamples(t *testing.T) {
 	body, mixed, replaced := Exponential(ms), Mixture(Exponential(ms), 0.1, Constant(time.Hour)), 0
 	const n = 10_000
 	for seed := range uint64(n) {
@@ -213,7 +214,7 @@ func TestMixtureKeepsItsBody(t *testing.T) {
 	requireRate(t, 0.1, replaced, n)
 }
 
-func TestDistributionRefusesText(t *testing.T) {
+func TestDistributionRejectsInvalidText(t *testing.T) {
 	tests := map[string]string{
 		"":                                      "is not a distribution such as",
 		"soon":                                  "is not a distribution such as",
@@ -236,8 +237,8 @@ func TestDistributionRefusesText(t *testing.T) {
 	}
 }
 
-// FuzzDistribution checks that every accepted text gives a valid distribution, which is
-// the same after writing and reading it again.
+// FuzzDistribution checks that every accepted input parses to a valid distribution that
+// survives a round trip through String.
 func FuzzDistribution(f *testing.F) {
 	for _, seed := range []string{"1ms", "constant(0)", "uniform(1ms, 2ms)", "normal(5ms,1ms)", "lognormal(1ms,0)", "exponential(1h)",
 		"pareto(1ms,1.5)", "mixture(uniform(0s,1ms),1e-3,pareto(1s,2))", "constant(2562047h47m16.854775807s)", "mixture(,,)", "uniform((,))"} {
@@ -268,8 +269,9 @@ func TestTypicalMatchesSamples(t *testing.T) {
 	}
 }
 
-// TestFunctionsHaveTheSameBits compares hashes of many results with those on amd64.
-func TestFunctionsHaveTheSameBits(t *testing.T) {
+// TestMathFunctionsArePortable checks that the package's math functions return the same bits on
+// every architecture, by comparing hashes of many results with hashes recorded on amd64.
+func TestMathFunctionsArePortable(t *testing.T) {
 	s := stream(1)
 	var hashes [4]fingerprint
 	for range 100_000 {
@@ -281,9 +283,10 @@ func TestFunctionsHaveTheSameBits(t *testing.T) {
 	assert.Equal(t, [4]fingerprint{0x21b25788423bdffa, 0xf8f12bc4aeb9f70b, 0x3e04e57d2a2a2787, 0x377b4db1b6f003ed}, hashes)
 }
 
-// TestFunctionsAreThoseOfPackageMath checks that runs of earlier releases are repeated exactly. They were
-// made on amd64.
-func TestFunctionsAreThoseOfPackageMath(t *testing.T) {
+// TestMathFunctionsMatchStandardLibrary compares the package's math functions with package math.
+// On amd64 they must match exactly, so that runs from earlier releases, which were recorded on
+// that architecture, can be reproduced.
+func TestMathFunctionsMatchStandardLibrary(t *testing.T) {
 	s := stream(2)
 	same := func(want, got float64) {
 		t.Helper()
@@ -292,7 +295,7 @@ func TestFunctionsAreThoseOfPackageMath(t *testing.T) {
 	if runtime.GOARCH == "amd64" {
 		same = func(want, got float64) {
 			t.Helper()
-			if want != got { // require.Equal would take most of the time
+			if want != got { // require.Equal would dominate the running time
 				t.Fatalf("got %v, want %v", got, want)
 			}
 		}

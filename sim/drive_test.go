@@ -11,7 +11,7 @@ import (
 	"quorumlab/sim"
 )
 
-// ticker is a program that does something every 30 ms.
+// ticker is a driver that schedules a tick every 30 ms.
 type ticker struct {
 	world  *sim.World
 	next   time.Duration
@@ -30,13 +30,13 @@ func (d *ticker) Advance(_ uint64, until time.Duration) (node.ID, error) {
 	return 0, nil
 }
 
-// TestDriver checks that a driver's programs and the world's events happen in the order of time.
+// TestDriver checks that a driver's events and the world's events are interleaved in time order.
 func TestDriver(t *testing.T) {
 	const ms = time.Millisecond
 	w := sim.New(sim.Config{})
 	d := &ticker{world: w, next: 10 * ms}
 	w.Drive(d)
-	var seen []int // ticks before each event
+	var seen []int // number of ticks before each of the world's events
 	for _, at := range []time.Duration{5 * ms, 50 * ms} {
 		w.At(at, func() { seen = append(seen, len(d.ticks)) })
 	}
@@ -47,7 +47,7 @@ func TestDriver(t *testing.T) {
 	assert.Equal(t, 100*ms, d.untils[len(d.untils)-1])
 }
 
-func TestDriverFails(t *testing.T) {
+func TestDriverErrorEndsRun(t *testing.T) {
 	w := sim.New(sim.Config{})
 	w.AddServer(func(node.Env) node.Handler { return nil })
 	w.Drive(failing{})

@@ -9,7 +9,8 @@ import (
 	"quorumlab/sim"
 )
 
-// server answers pings. Other handlers embed it for the methods that they don't need.
+// server replies to pings. Other handlers embed it to inherit the methods that they don't
+// implement.
 type server struct{ env node.Env }
 
 func newServer(env node.Env) node.Handler { return &server{env} }
@@ -46,7 +47,7 @@ func (p *pinger) Timeout(node.Timer) {
 	p.env.SetTimer(0, time.Second)
 }
 
-// Two machines ping each other, and an observer prints the events.
+// A client pings a server, and an observer prints the events.
 func Example() {
 	w := sim.New(sim.Config{
 		Seed:    1,
@@ -139,32 +140,32 @@ func Example_crash() {
 	// 14 bytes lost
 }
 
-// hasty sends everything that it knows, in the random order of a map.
-type hasty struct {
+// mapSender sends one message for each key of a map, in Go's random iteration order.
+type mapSender struct {
 	server
 	known map[int]bool
 }
 
-func newHasty(env node.Env) node.Handler {
-	h := &hasty{server{env}, map[int]bool{}}
+func newMapSender(env node.Env) node.Handler {
+	h := &mapSender{server{env}, map[int]bool{}}
 	for number := range 1000 {
 		h.known[number] = true
 	}
 	return h
 }
 
-func (h *hasty) Start() {
+func (h *mapSender) Start() {
 	for number := range h.known {
 		h.env.Send(1, pong{number})
 	}
 }
 
-// Lockstep finds a protocol that depends on the order of a map.
+// Lockstep detects a protocol that depends on map iteration order.
 func ExampleLockstep() {
 	build := func() *sim.World {
 		w := sim.New(sim.Config{Seed: 1})
 		w.AddServer(newServer)
-		w.AddServer(newHasty)
+		w.AddServer(newMapSender)
 		return w
 	}
 	err := sim.Lockstep(build(), build(), time.Second)

@@ -10,12 +10,12 @@ import (
 	"quorumlab/node"
 )
 
-// breakInvariant panics like a protocol that finds itself in an impossible state.
+// breakInvariant panics with a Violation, as a protocol does when it detects an impossible state.
 func breakInvariant() {
 	panic(&node.Violation{Invariant: "Election Safety", Detail: "two leaders in term 7"})
 }
 
-func TestPanicOfAHandler(t *testing.T) {
+func TestHandlerPanicEndsRun(t *testing.T) {
 	tests := []struct {
 		name      string
 		blame     func()
@@ -37,7 +37,7 @@ func TestPanicOfAHandler(t *testing.T) {
 			}))
 			other := w.AddServer(probing(func(p *probe) {
 				p.start = func() { p.env.SetTimer(0, 6*ms) }
-				p.timeout = func(node.Timer) { t.Error("the world goes on") }
+				p.timeout = func(node.Timer) { t.Error("the run must stop at the panic") }
 			}))
 			err := w.Run(time.Second)
 			require.EqualError(t, err, test.error)
@@ -46,19 +46,19 @@ func TestPanicOfAHandler(t *testing.T) {
 			require.Equal(t, 5*ms, failure.At)
 			require.EqualValues(t, 1, failure.Machine)
 			require.Equal(t, test.invariant, failure.Invariant())
-			require.Contains(t, string(failure.Stack), "TestPanicOfAHandler", "where it happened")
+			require.Contains(t, string(failure.Stack), "TestHandlerPanicEndsRun", "the stack must show where the panic occurred")
 
 			events := w.Events()
-			require.Same(t, err, w.Run(2*time.Second), "the world stands still for good")
+			require.Same(t, err, w.Run(2*time.Second), "a failed world must keep returning the same error")
 			require.Equal(t, 5*ms, w.Now())
 			require.Equal(t, events, w.Events())
 			require.False(t, w.Step())
-			require.NotNil(t, w.Handler(other), "and can be looked at")
+			require.NotNil(t, w.Handler(other), "handlers must remain available for inspection")
 		})
 	}
 }
 
-func TestPanicShowsItsStack(t *testing.T) {
+func TestPanicRecordsStackTrace(t *testing.T) {
 	w := New(Config{Seed: 1})
 	w.AddServer(probing(func(p *probe) { p.start = breakInvariant }))
 	var failure *Failure
@@ -66,8 +66,8 @@ func TestPanicShowsItsStack(t *testing.T) {
 	require.Contains(t, string(failure.Stack), "sim.breakInvariant")
 }
 
-// TestPanicInEachMethod checks that the failure names the machine, whichever method
-// panics.
+// TestPanicInEachMethod checks that the failure identifies the machine, whichever handler
+// method panics.
 func TestPanicInEachMethod(t *testing.T) {
 	tests := map[string]func(p *probe){
 		"Factory": func(p *probe) { breakInvariant() },
@@ -98,15 +98,15 @@ func TestPanicInEachMethod(t *testing.T) {
 	}
 }
 
-func TestPanicCountsAsAStep(t *testing.T) {
+func TestPanicCountsAsStep(t *testing.T) {
 	w := New(Config{Seed: 1})
 	w.AddServer(probing(func(p *probe) { p.start = breakInvariant }))
 	require.True(t, w.Step())
 	require.False(t, w.Step())
 }
 
-// TestPanicOutsideOfRun covers Restart, which also calls a handler.
-func TestPanicOutsideOfRun(t *testing.T) {
+// TestPanicDuringRestart covers a handler that panics outside Run, when Restart calls it.
+func TestPanicDuringRestart(t *testing.T) {
 	w := New(Config{Seed: 1})
 	lives := 0
 	id := w.AddServer(probing(func(p *probe) {
@@ -118,11 +118,11 @@ func TestPanicOutsideOfRun(t *testing.T) {
 	w.Crash(id)
 	require.NotPanics(t, func() { w.Restart(id) })
 	require.EqualError(t, w.Run(time.Second), "Election Safety: two leaders in term 7 (at 1ms on S1)")
-	require.Panics(t, func() { w.Restart(9) }, "a mistake of the script is no failure")
+	require.Panics(t, func() { w.Restart(9) }, "a bug in the test script must panic rather than fail the run")
 }
 
-// TestFirstFailureCounts boots two machines at once, which both fail.
-func TestFirstFailureCounts(t *testing.T) {
+// TestFirstFailureIsReported reboots two machines at the same instant, and both of them fail.
+func TestFirstFailureIsReported(t *testing.T) {
 	w := New(Config{Seed: 1})
 	w.AddServer(idle)
 	w.AddServer(idle)
@@ -136,9 +136,9 @@ func TestFirstFailureCounts(t *testing.T) {
 	require.EqualError(t, w.Run(time.Second), "not again (at 2ms on S1)")
 }
 
-// TestPanicOfAWatch checks that a panic of the function that checks a machine ends the
-// run, not the machine's process.
-func TestPanicOfAWatch(t *testing.T) {
+// TestWatchPanicEndsRun checks that a panic in a Watch function ends the whole run rather than
+// the machine's process, even if PanicsExit is set.
+func TestWatchPanicEndsRun(t *testing.T) {
 	for _, exits := range []bool{false, true} {
 		w := New(Config{Seed: 1, PanicsExit: exits})
 		w.AddServer(idle)
@@ -154,18 +154,18 @@ func TestPanicOfAWatch(t *testing.T) {
 	}
 }
 
-// TestPanicOfAScript checks that such a panic continues, because it is a bug in the
-// test, not a failure of a machine.
-func TestPanicOfAScript(t *testing.T) {
+// TestScriptPanicPropagates checks that Run doesn't recover from a panic in a function passed to
+// At, because that indicates a bug in the test rather than a machine failure.
+func TestScriptPanicPropagates(t *testing.T) {
 	w := New(Config{Seed: 1})
 	w.AddServer(idle)
 	w.At(ms, func() { panic("mine") })
 	require.PanicsWithValue(t, "mine", func() { _ = w.Run(time.Second) })
 }
 
-// TestSendToAMachineThatIsNotThere checks that the panic names the sender, even if the
-// message would leave later.
-func TestSendToAMachineThatIsNotThere(t *testing.T) {
+// TestSendToUnknownMachineFails checks that the failure names the sender, even if CPU cost
+// delays the message's departure.
+func TestSendToUnknownMachineFails(t *testing.T) {
 	for _, cpu := range []CPU{{}, {PerMessage: Constant(ms)}} {
 		w := New(Config{Seed: 1, CPU: cpu})
 		w.AddServer(idle)
@@ -192,10 +192,10 @@ func TestWatch(t *testing.T) {
 		return nil
 	})
 	require.NoError(t, w.Run(time.Second))
-	require.Equal(t, []time.Duration{0, ms, 3 * ms, 3 * ms}, calls, "after Start, Synced, Timeout, and the call that ended in Exit")
+	require.Equal(t, []time.Duration{0, ms, 3 * ms, 3 * ms}, calls, "the watch must run after Start, Synced, Timeout and the call that exits")
 }
 
-func TestWatchEndsTheRun(t *testing.T) {
+func TestWatchErrorEndsRun(t *testing.T) {
 	w := New(Config{Seed: 1})
 	handled := 0
 	id := w.AddServer(probing(func(p *probe) {
@@ -221,9 +221,9 @@ func TestWatchEndsTheRun(t *testing.T) {
 	require.Empty(t, failure.Stack)
 }
 
-// TestWatchEndsTheRunAmidAnInbox has two expired timers in the inbox. After the first
-// one breaks an invariant, the second is not handled.
-func TestWatchEndsTheRunAmidAnInbox(t *testing.T) {
+// TestWatchErrorStopsInboxProcessing queues two expired timers in the inbox. Once the first
+// timer has caused a violation, the second must not be handled.
+func TestWatchErrorStopsInboxProcessing(t *testing.T) {
 	w := New(Config{Seed: 1, CPU: CPU{PerMessage: Constant(10 * ms)}})
 	handled := 0
 	id := w.AddServer(probing(func(p *probe) {
@@ -241,8 +241,8 @@ func TestWatchEndsTheRunAmidAnInbox(t *testing.T) {
 	require.Equal(t, 1, handled)
 }
 
-// TestPanicsExit checks that with PanicsExit, the machine boots again and the others
-// continue.
+// TestPanicsExit checks that if PanicsExit is set, a server that panics restarts while the
+// other machines keep running.
 func TestPanicsExit(t *testing.T) {
 	w := New(Config{PanicsExit: true, RestartAfter: 10 * ms, Network: Network{Latency: Constant(ms)}})
 	w.AddServer(probing(func(p *probe) {
@@ -261,7 +261,7 @@ func TestPanicsExit(t *testing.T) {
 	require.NoError(t, w.Run(time.Second))
 	require.Equal(t, []time.Duration{9 * ms}, trace.times(Exited))
 	require.EqualError(t, w.Panicked(), "panic: it cannot be (at 9ms on S1)")
-	require.Equal(t, 3, w.Stats().Boots, "of the client too")
+	require.Equal(t, 3, w.Stats().Boots, "the server boots twice and the client once")
 	var answers []node.Message
 	for _, e := range trace.of(Delivered) {
 		if e.Machine == client {
@@ -273,5 +273,5 @@ func TestPanicsExit(t *testing.T) {
 	w = New(Config{PanicsExit: true})
 	w.AddServer(idle)
 	w.AddClient(probing(func(p *probe) { p.start = func() { panic("a client") } }))
-	require.ErrorContains(t, w.Run(time.Second), "a client", "who is not under test")
+	require.ErrorContains(t, w.Run(time.Second), "a client", "a client's panic must end the run, because clients are not under test")
 }

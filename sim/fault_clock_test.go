@@ -10,7 +10,7 @@ import (
 	"quorumlab/node"
 )
 
-func TestExpiryIsEarly(t *testing.T) {
+func TestExpiryFiresTimerEarly(t *testing.T) {
 	var expired []time.Duration
 	w := New(Config{Seed: 1})
 	w.AddServer(probing(func(p *probe) {
@@ -25,7 +25,8 @@ func TestExpiryIsEarly(t *testing.T) {
 	assert.Equal(t, []time.Duration{2*ms + 1, 3 * ms}, expired)
 }
 
-// TestExpiryByNameOrNumber: a schedule keeps working after the timers of its protocol have got names.
+// TestExpiryByNameOrNumber checks that a timer can be selected by either its name or its number,
+// so that a schedule keeps working after the protocol names its timers.
 func TestExpiryByNameOrNumber(t *testing.T) {
 	for _, text := range []string{"second", "1"} {
 		var expired []node.Timer

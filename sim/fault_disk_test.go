@@ -14,12 +14,11 @@ import (
 	"quorumlab/node"
 )
 
-// recorder is a handler that appends to its log every 10 ms, syncs, and records the
-// results.
+// recorder is a handler that appends to its log and syncs every 10 ms, and records any errors.
 type recorder struct {
 	env    node.Env
 	found  string   // content of the log at startup
-	told   []string // results that the disk has reported since then
+	told   []string // disk errors since startup
 	number int
 }
 
@@ -48,8 +47,8 @@ func (r *recorder) Synced(s node.Sync, err error) {
 	}
 }
 
-// recorded runs two recorders for 85 ms under a schedule that affects S1, crashes both,
-// and returns them as they were before and after the crash.
+// recorded runs two recorders for 85 ms under a fault schedule, and then crashes and reboots
+// both machines. It returns the handlers from before and after the crash.
 func recorded(t *testing.T, seed uint64, schedule Schedule) (w *World, before, after [2]*recorder) {
 	t.Helper()
 	w = New(Config{Seed: seed, Disk: DiskTiming{Sync: Constant(ms), SectorSize: 1}})
@@ -67,15 +66,15 @@ func recorded(t *testing.T, seed uint64, schedule Schedule) (w *World, before, a
 	return w, before, now()
 }
 
-// TestDiskFaults checks what a process is told and what it finds after a crash. Other
-// machines notice nothing, and neither does a process before or after the fault, except
-// for the damage.
+// TestDiskFaults checks which errors a process receives under each fault, and what it reads after
+// a crash. A fault must not affect other machines, and apart from lasting corruption, it must have
+// no effect before it begins or after it ends.
 func TestDiskFaults(t *testing.T) {
 	during := Between(25*ms, 55*ms) // the third, fourth and fifth records
 	tests := []struct {
 		fault  Fault
 		told   []string
-		found  []string // one of these
+		found  []string // acceptable contents after the crash
 		errors int
 		damage int
 	}{
@@ -83,10 +82,10 @@ func TestDiskFaults(t *testing.T) {
 		{fault: FullDisk{during, "S1"},
 			told:  []string{"30ms append no space left on device", "40ms append no space left on device", "50ms append no space left on device"},
 			found: []string{"abfgh <nil>"}, errors: 3},
-		{fault: DiskErrors{Span: during, Target: "S1", Read: 1}, found: []string{"abcdefgh <nil>"}}, // it reads only at startup
+		{fault: DiskErrors{Span: during, Target: "S1", Read: 1}, found: []string{"abcdefgh <nil>"}}, // the recorder reads only at startup
 		{fault: DiskErrors{Span: during, Target: "S1", Sync: 1},
 			told:  []string{"31ms sync input/output error", "41ms sync input/output error", "51ms sync input/output error"},
-			found: []string{"abcdefgh <nil>"}, errors: 3}, // the sync at 60 ms covered it again
+			found: []string{"abcdefgh <nil>"}, errors: 3}, // the sync at 60 ms makes the data durable
 		{fault: FailedSync{during, "S1"},
 			told:  []string{"31ms sync input/output error", "41ms sync input/output error", "51ms sync input/output error"},
 			found: []string{"ab___fgh <nil>"}, errors: 3},
@@ -115,9 +114,9 @@ func TestDiskFaults(t *testing.T) {
 	}
 }
 
-// TestDiskDrawsAreIndependent checks that the effect of a fault doesn't depend on other
-// faults, earlier or concurrent.
-func TestDiskDrawsAreIndependent(t *testing.T) {
+// TestDiskFaultsAreIndependent checks that a fault's random effects don't depend on earlier or
+// concurrent faults.
+func TestDiskFaultsAreIndependent(t *testing.T) {
 	late := Between(40*ms, 0)
 	others := Schedule{
 		DiskErrors{Span: Between(0, 35*ms), Target: "S1", Read: 0.5, Write: 0.5, Sync: 0.5},
@@ -148,14 +147,14 @@ func TestDiskDrawsAreIndependent(t *testing.T) {
 		_, _, alone := recorded(t, seed, Schedule{LostWrite{late, "S1", 0.5, false}})
 		_, _, among := recorded(t, seed, Schedule{LostWrite{late, "S1", 0.5, false}, LostWrite{Between(0, 35*ms), "S1", 0.5, false},
 			SlowDisk{Span: Between(0, 35*ms), Target: "S1", Factor: 1.5}})
-		const third = len("abc") // the fourth record is the first one under the fault
+		const third = len("abc") // the fault begins at the fourth record
 		require.Equal(t, alone[0].found[third:], among[0].found[third:])
 	}
 }
 
-// TestWipeEndsWithHealing checks that a machine that is healed while it is being wiped
-// boots with an empty disk and keeps later writes.
-func TestWipeEndsWithHealing(t *testing.T) {
+// TestHealEndsWipe checks that a machine that is healed during a wipe boots with an empty disk
+// and keeps the data that it writes afterwards.
+func TestHealEndsWipe(t *testing.T) {
 	w := New(Config{Seed: 1, Disk: DiskTiming{Sync: Constant(ms)}})
 	w.AddServer(func(env node.Env) node.Handler { return &recorder{env: env} })
 	w.Inject(Schedule{Wipe{Between(45*ms, 100*ms), "S1"}, Heal{At(60 * ms), "S1"}})
@@ -166,7 +165,7 @@ func TestWipeEndsWithHealing(t *testing.T) {
 	require.Equal(t, "abcde <nil>", w.Handler(1).(*recorder).found)
 }
 
-func TestDiskFaultsInFiles(t *testing.T) {
+func TestDiskFaultsJSONRoundTrip(t *testing.T) {
 	span := Between(ms, 2*ms)
 	schedule := Schedule{
 		SlowDisk{span, "S1", Exponential(ms), 2.5}, SlowDisk{Span: span, Target: Leader},
@@ -210,9 +209,9 @@ func TestDiskFaultsValidate(t *testing.T) {
 	}
 }
 
-// TestDiskErrorsHitAtTheirRate checks the probability for each kind of operation, and
-// that a failed write may have no effect, partial effect or full effect.
-func TestDiskErrorsHitAtTheirRate(t *testing.T) {
+// TestDiskErrorRates checks the failure probability of reads, writes and syncs, and that a
+// failed append may write none, some or all of its data.
+func TestDiskErrorRates(t *testing.T) {
 	testflags.OnlySlow(t)
 	const n = 4000
 	rates := DiskErrors{Target: "S1", Read: 0.1, Write: 0.2, Sync: 0.3}
@@ -320,14 +319,14 @@ func TestReadErrors(t *testing.T) {
 	require.NotContains(t, w.Handler(1).(*recorder).found, "error")
 }
 
-// TestSyncErrorsLeaveThingsPending checks that a crash may lose the data of a failed
-// sync, and that a later sync makes it durable.
-func TestSyncErrorsLeaveThingsPending(t *testing.T) {
+// TestSyncErrorLeavesWritesPending checks that a crash may lose the data covered by a failed
+// sync, and that a later sync makes that data durable.
+func TestSyncErrorLeavesWritesPending(t *testing.T) {
 	s := newDiskScript(t, 1, 2).run("1s")
 	s.world.Inject(Schedule{DiskErrors{Span: Between(10*ms, 20*ms), Target: "S1", Sync: 1}})
 	require.NoError(t, s.world.Run(10*ms))
 	s.write(add("f", 'x', 1))
-	s.disk.Sync() // fails
+	s.disk.Sync() // this sync fails
 	require.NoError(t, s.world.Run(15*ms))
 	require.Equal(t, 1, s.world.Stats().DiskErrors)
 	require.Equal(t, []string{"f:a ", "f:ax "}, crashStates(t, s.world))
@@ -337,10 +336,10 @@ func TestSyncErrorsLeaveThingsPending(t *testing.T) {
 	require.Equal(t, []string{"f:ax "}, crashStates(t, s.world))
 }
 
-// TestFailedSyncIsForgotten checks that reads show the data of a failed sync, and that
-// no later sync makes it durable. If the creation of a file was lost, so is everything
-// that is appended to it.
-func TestFailedSyncIsForgotten(t *testing.T) {
+// TestFailedSyncDataNeverBecomesDurable checks that data covered by a FailedSync fault remains
+// readable from the cache, but that no later sync makes it durable. If a file's creation is lost,
+// everything appended to the file is lost too.
+func TestFailedSyncDataNeverBecomesDurable(t *testing.T) {
 	tests := []struct {
 		before, covered, later []diskOp
 		sees, finds            string
@@ -369,19 +368,19 @@ func TestFailedSyncIsForgotten(t *testing.T) {
 		require.NoError(t, w.Run(15*ms))
 		do(test.covered)
 		exit(w, 1)
-		w.Restart(1) // the next process sees the same
+		w.Restart(1) // the restarted process reads from the same cache
 		do(test.later)
 		require.Equal(t, test.sees, shown(t, d))
-		require.Len(t, crashStates(t, w), 1, "nothing is pending")
+		require.Len(t, crashStates(t, w), 1, "no writes may be pending")
 		crashDisk(w)
 		require.Equal(t, test.finds, shown(t, d))
 		require.Equal(t, 1, w.Stats().DiskErrors)
 	}
 }
 
-// TestLyingDiskLosesWhatItAcknowledged crashes the machine before the fault ends, or
-// before the next sync after it.
-func TestLyingDiskLosesWhatItAcknowledged(t *testing.T) {
+// TestLyingDiskLosesAcknowledgedWrites checks that a crash can lose acknowledged writes both
+// during the fault and afterwards, until the next sync completes.
+func TestLyingDiskLosesAcknowledgedWrites(t *testing.T) {
 	crashAt := func(at time.Duration) (worst string) {
 		worst = "abcdefgh"
 		for seed := range uint64(40) {

@@ -9,18 +9,19 @@ import (
 	"quorumlab/node"
 )
 
-// TestHealIsForGood checks that healing is permanent and limited to its targets.
-func TestHealIsForGood(t *testing.T) {
+// TestHealIsPermanent checks that healed machines are immune to later faults, and that other
+// machines are not.
+func TestHealIsPermanent(t *testing.T) {
 	heal := Heal{At(20 * ms), "S1+S2"}
-	require.Equal(t, []string{"S3", "S1S2S3", "S1S2S3", "S1S2"}, ups(t, 3, Schedule{
+	require.Equal(t, []string{"S3", "S1S2S3", "S1S2S3", "S1S2"}, serversUpAt(t, 3, Schedule{
 		Crash{Between(10*ms, 0), "S1+S2"}, heal, Crash{Between(30*ms, 0), "S1"}, Wipe{Between(31*ms, 0), "S2"},
 		Crash{Between(40*ms, 0), "S3"}, Crash{Between(45*ms, 0), All},
 	}, nil, 15, 25, 35, 50))
 	cut := Partition{Span: Between(10*ms, 0), Side: "S1"}
 	later := Partition{Span: Between(30*ms, 0), Side: "S2"}
 	require.Len(t, reach(t, 3, 0, 15*ms, cut, heal, later), 2)
-	require.Len(t, reach(t, 3, 0, 25*ms, cut, heal, later), 4, "S1 and S2 each other, S2 and S3 each other")
-	require.Len(t, reach(t, 3, 0, 35*ms, cut, heal, later), 2, "S1 and S2 each other")
+	require.Len(t, reach(t, 3, 0, 25*ms, cut, heal, later), 4, "S2 must be connected to S1 and S3 in both directions")
+	require.Len(t, reach(t, 3, 0, 35*ms, cut, heal, later), 2, "only the links between the healed S1 and S2 must work")
 }
 
 // TestRecoveryEndsEarlierFaults checks the condition of machines and links before and after a recovery.
@@ -48,7 +49,7 @@ func TestRecoveryEndsEarlierFaults(t *testing.T) {
 	require.NoError(t, w.Run(3500*us))
 	assert.True(t, !full() && !cut(s1, s2) && cut(s2, s1))
 	require.NoError(t, w.Run(4500*us))
-	assert.False(t, up(s1), "later faults still affect it")
+	assert.False(t, up(s1), "later faults must still affect a recovered machine")
 }
 
 type namedTimers struct{ node.Handler }

@@ -9,8 +9,8 @@ import (
 	"quorumlab/node"
 )
 
-// withLeaders returns a world with three servers that become leaders at the given times, in
-// increasing terms. The fault lasts from 10 to 100 ms.
+// withLeaders returns a world of three servers that become leader at the given times, in
+// increasing terms. The fault f lasts from 10 to 100 ms.
 func withLeaders(t *testing.T, f Downfall, leaders map[time.Duration]node.ID) *World {
 	t.Helper()
 	w := New(Config{Network: Network{Latency: Constant(ms)}})
@@ -34,7 +34,7 @@ func up(w *World) (all [3]bool) {
 	return all
 }
 
-func TestDownfallByCrash(t *testing.T) {
+func TestDownfallFaultCrashesNewLeader(t *testing.T) {
 	w := withLeaders(t, Downfall{By: ByCrash, After: Constant(5 * ms), Length: Constant(20 * ms)},
 		map[time.Duration]node.ID{5 * ms: 1, 20 * ms: 2, 95 * ms: 3})
 	for _, c := range []struct {
@@ -46,7 +46,7 @@ func TestDownfallByCrash(t *testing.T) {
 		{44 * ms, [3]bool{true, false, true}},
 		{46 * ms, [3]bool{true, true, true}},
 		{99 * ms, [3]bool{true, true, true}},
-		{101 * ms, [3]bool{true, true, true}}, // the fault ended before it could hit
+		{101 * ms, [3]bool{true, true, true}}, // the fault ended before it could crash S3
 	} {
 		require.NoError(t, w.Run(c.at))
 		require.Equal(t, c.up, up(w), "%v", c.at)
@@ -54,7 +54,7 @@ func TestDownfallByCrash(t *testing.T) {
 	require.Equal(t, 1, w.Stats().Crashes)
 }
 
-func TestDownfallEnds(t *testing.T) {
+func TestCrashedLeaderRestartsWhenFaultEnds(t *testing.T) {
 	w := withLeaders(t, Downfall{By: ByCrash, Length: Constant(time.Hour)}, map[time.Duration]node.ID{20 * ms: 2})
 	require.NoError(t, w.Run(99*ms))
 	require.Equal(t, [3]bool{true, false, true}, up(w))
@@ -63,7 +63,7 @@ func TestDownfallEnds(t *testing.T) {
 	require.Empty(t, w.downfalls)
 }
 
-func TestDownfallByPause(t *testing.T) {
+func TestDownfallFaultPausesNewLeader(t *testing.T) {
 	w := withLeaders(t, Downfall{By: ByPause, After: Constant(5 * ms), Length: Constant(20 * ms)}, map[time.Duration]node.ID{20 * ms: 2})
 	require.NoError(t, w.Run(30*ms))
 	require.True(t, w.machine(2).condition.paused)
@@ -72,7 +72,7 @@ func TestDownfallByPause(t *testing.T) {
 	require.False(t, w.machine(2).condition.paused)
 }
 
-func TestDownfallByIsolation(t *testing.T) {
+func TestDownfallFaultIsolatesNewLeader(t *testing.T) {
 	const leader = 1 // the index of S2
 	for _, c := range []struct {
 		direction Direction
@@ -84,10 +84,10 @@ func TestDownfallByIsolation(t *testing.T) {
 	} {
 		w := withLeaders(t, Downfall{By: ByIsolation, Length: Constant(20 * ms), Direction: c.direction}, map[time.Duration]node.ID{20 * ms: 2})
 		require.NoError(t, w.Run(30*ms))
-		require.Equal(t, visible(3, c.cut), servers(w), c.direction)
-		require.True(t, links(w)[leader][3], "clients reach it")
+		require.Equal(t, reachability(3, c.cut), servers(w), c.direction)
+		require.True(t, links(w)[leader][3], "the isolated leader must stay connected to clients")
 		require.NoError(t, w.Run(41*ms))
-		require.Equal(t, visible(3, func(int, int) bool { return false }), servers(w))
+		require.Equal(t, reachability(3, func(int, int) bool { return false }), servers(w))
 	}
 	w := withLeaders(t, Downfall{By: ByIsolation, Length: Constant(20 * ms), Spared: 1}, map[time.Duration]node.ID{20 * ms: 2})
 	require.NoError(t, w.Run(30*ms))
@@ -100,15 +100,14 @@ func TestDownfallByIsolation(t *testing.T) {
 	require.Equal(t, 1, seen)
 }
 
-// TestDownfallSparesTheHealed checks that the fault doesn't affect healed machines.
-func TestDownfallSparesTheHealed(t *testing.T) {
+func TestDownfallFaultSkipsHealedLeader(t *testing.T) {
 	w := withLeaders(t, Downfall{By: ByCrash, Length: Constant(20 * ms)}, map[time.Duration]node.ID{20 * ms: 2})
 	w.Inject(Schedule{Heal{At(15 * ms), "S2"}})
 	require.NoError(t, w.Run(time.Second))
 	require.Zero(t, w.Stats().Crashes)
 }
 
-func TestDownfallHitsTermZeroOnce(t *testing.T) {
+func TestDownfallFaultCrashesTermZeroLeaderOnce(t *testing.T) {
 	crashes := func(prepare func(*World)) int {
 		w := withLeaders(t, Downfall{By: ByCrash, Length: Constant(ms)}, nil)
 		prepare(w)

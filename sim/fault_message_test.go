@@ -19,8 +19,8 @@ type (
 	batchOfVotes batch[vote]
 )
 
-// exchange sends one message of each type at the given time, between S1 and S2 and from
-// C1 to both, and returns what is delivered.
+// exchange sends one message of each type at the given time, between S1 and S2 and from C1 to
+// both servers. It returns the trace and the statistics.
 func exchange(t *testing.T, at time.Duration, faults ...Fault) (*recording, Stats) {
 	t.Helper()
 	w := New(Config{Seed: 1, Network: Network{Latency: Constant(ms)}})
@@ -64,7 +64,7 @@ func TestFilterDrops(t *testing.T) {
 		want   map[string]int
 	}{
 		{"one type", Filter{Span: span, Types: "vote", Drop: 1}, map[string]int{"vote": 4}},
-		{"behind a pointer", Filter{Span: span, Types: "promise", Drop: 1}, map[string]int{"promise": 4}},
+		{"pointer type", Filter{Span: span, Types: "promise", Drop: 1}, map[string]int{"promise": 4}},
 		{"generic", Filter{Span: span, Types: "batch", Drop: 1}, map[string]int{"batch": 4}},
 		{"two types", Filter{Span: span, Types: "vote+promise", Drop: 1}, map[string]int{"vote": 4, "promise": 4}},
 		{"every type", Filter{Span: span, Drop: 1}, map[string]int{"vote": 4, "promise": 4, "batch": 4, "": 4}},
@@ -73,8 +73,8 @@ func TestFilterDrops(t *testing.T) {
 		{"from", Filter{Span: span, Types: "vote", From: "S1", Drop: 1}, map[string]int{"vote": 1}},
 		{"to", Filter{Span: span, Types: "vote", To: "S1", Drop: 1}, map[string]int{"vote": 2}},
 		{"from and to", Filter{Span: span, From: Clients, To: "S2", Drop: 1}, map[string]int{"vote": 1, "promise": 1, "batch": 1, "": 1}},
-		{"from itself", Filter{Span: span, From: "S1", To: "S1", Drop: 1}, map[string]int{}},
-		{"nothing", Filter{Span: span, Types: "vote"}, map[string]int{}},
+		{"sender equals receiver", Filter{Span: span, From: "S1", To: "S1", Drop: 1}, map[string]int{}},
+		{"zero drop probability", Filter{Span: span, Types: "vote"}, map[string]int{}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -129,9 +129,9 @@ func TestFilterRate(t *testing.T) {
 	requireRate(t, 0.2, early, len(originals))
 }
 
-// TestFilterOfMachinesAddedLater checks that an empty target includes machines that are
-// added later.
-func TestFilterOfMachinesAddedLater(t *testing.T) {
+// TestFilterAppliesToMachinesAddedLater checks that an empty target includes machines that are
+// added after the fault begins.
+func TestFilterAppliesToMachinesAddedLater(t *testing.T) {
 	w := New(Config{Seed: 1})
 	w.AddServer(idle)
 	w.Inject(Schedule{Filter{Drop: 1}, Filter{From: All, Drop: 1}})
@@ -154,7 +154,8 @@ func TestTypeName(t *testing.T) {
 	require.Empty(t, typeName(reflect.TypeOf([]int{})))
 }
 
-// threeMessages is a server. S1 sends 1, 2 and 3 to S2 when it starts.
+// threeMessages is a handler that records the messages it receives. On S1, it also sends 1, 2
+// and 3 to S2 at startup.
 type threeMessages struct {
 	env      node.Env
 	received *[]int
@@ -175,14 +176,14 @@ func TestDrop(t *testing.T) {
 		faults Schedule
 		want   []int
 	}{
-		"the oldest":        {Schedule{drop(5*ms, 0)}, []int{2, 3}},
-		"the second":        {Schedule{drop(5*ms, 2)}, []int{1, 3}},
-		"twice":             {Schedule{drop(5*ms, 2), drop(6*ms, 2)}, []int{1}},
-		"no fourth":         {Schedule{drop(5*ms, 4)}, []int{1, 2, 3}},
-		"too late":          {Schedule{drop(11*ms, 1)}, []int{1, 2, 3}},
-		"the other way":     {Schedule{Drop{At(5 * ms), "S2", "S1", 0}}, []int{1, 2, 3}},
-		"on a clogged link": {Schedule{Clog{Span: Between(ms, 30*ms), From: "S1", To: "S2"}, drop(20*ms, 2)}, []int{1, 3}},
-		"in the inbox":      {Schedule{Pause{Span: Between(ms, 30*ms), Target: "S2"}, drop(20*ms, 2)}, []int{1, 2, 3}},
+		"the oldest":         {Schedule{drop(5*ms, 0)}, []int{2, 3}},
+		"the second":         {Schedule{drop(5*ms, 2)}, []int{1, 3}},
+		"twice":              {Schedule{drop(5*ms, 2), drop(6*ms, 2)}, []int{1}},
+		"no such message":    {Schedule{drop(5*ms, 4)}, []int{1, 2, 3}},
+		"too late":           {Schedule{drop(11*ms, 1)}, []int{1, 2, 3}},
+		"opposite direction": {Schedule{Drop{At(5 * ms), "S2", "S1", 0}}, []int{1, 2, 3}},
+		"on a clogged link":  {Schedule{Clog{Span: Between(ms, 30*ms), From: "S1", To: "S2"}, drop(20*ms, 2)}, []int{1, 3}},
+		"in the inbox":       {Schedule{Pause{Span: Between(ms, 30*ms), Target: "S2"}, drop(20*ms, 2)}, []int{1, 2, 3}},
 	} {
 		var received []int
 		w := New(Config{Network: Network{Latency: Constant(10 * ms)}})
@@ -196,7 +197,7 @@ func TestDrop(t *testing.T) {
 	}
 }
 
-func TestOneMessage(t *testing.T) {
+func TestOneMessageFault(t *testing.T) {
 	one := func(nth int, is Fate, after time.Duration) Fault {
 		return OneMessage{Span: Between(15*ms, 35*ms), Types: "text", From: "S1", To: "S2", Nth: nth, Is: is, After: Duration(after)}
 	}
@@ -229,8 +230,8 @@ func TestOneMessage(t *testing.T) {
 	}
 }
 
-// TestEcho checks that a message is delivered at its usual time and once more later,
-// even after the fault has ended.
+// TestEcho checks that a message is delivered at its normal time and then again later, even if
+// the fault has ended by then.
 func TestEcho(t *testing.T) {
 	for _, c := range []struct {
 		target Target
@@ -255,9 +256,9 @@ func TestEcho(t *testing.T) {
 	}
 }
 
-// TestEchoTouchesNothingElse checks that the first delivery doesn't change, and that
-// the expected fraction of messages is repeated.
-func TestEchoTouchesNothingElse(t *testing.T) {
+// TestEchoPreservesOriginalDeliveries checks that the original messages arrive at the same times
+// as without the fault, and that the expected fraction of them is duplicated.
+func TestEchoPreservesOriginalDeliveries(t *testing.T) {
 	first := func(schedule Schedule) (came []time.Duration, again int) {
 		w := New(Config{Seed: 1, Network: Network{Latency: Exponential(5 * ms), Loss: 0.1, Duplication: 0.1}})
 		w.AddServer(idle)

@@ -13,8 +13,8 @@ import (
 	"quorumlab/node"
 )
 
-// networkFaults contains examples of each kind of network fault except Partition and
-// Disturbance, with different values in all fields.
+// networkFaults contains example network faults by kind, with different values in each field.
+// It doesn't include Partition or Disturbance.
 var networkFaults = func() map[string][]Fault {
 	span := Between(ms, 2*ms)
 	shapes := func() (all []Fault) {
@@ -84,9 +84,7 @@ var networkFaults = func() map[string][]Fault {
 	}
 }()
 
-// TestNetworkFaultsInFiles checks that faults are the same after writing and reading
-// them.
-func TestNetworkFaultsInFiles(t *testing.T) {
+func TestNetworkFaultsJSONRoundTrip(t *testing.T) {
 	for kind, faults := range networkFaults {
 		schedule := append(Schedule{Disturbance{Span: Between(ms, 0), Corruption: 0.1}}, faults...)
 		text, err := json.Marshal(schedule)
@@ -101,7 +99,7 @@ func TestNetworkFaultsInFiles(t *testing.T) {
 	}
 }
 
-func TestNetworkFaultsAsText(t *testing.T) {
+func TestNetworkFaultsParseAndPrint(t *testing.T) {
 	const file = `{"version":1,"faults":[
 		{"kind":"shape","start":"1s","end":"2s","name":"majorities-ring","clients":true},
 		{"kind":"flapping","start":"1s","side":"leader","direction":"outward","period":"100ms"},
@@ -194,9 +192,9 @@ func TestNetworkFaultsValidate(t *testing.T) {
 	require.NoError(t, ConstrainedElection{Span: Between(ms, 0), Lag: Duration(time.Hour)}.validate())
 }
 
-// TestNetworkFaultsAreDrawnSeparately checks that removing one of several faults
-// doesn't change what the others do to each message.
-func TestNetworkFaultsAreDrawnSeparately(t *testing.T) {
+// TestNetworkFaultsAreIndependent checks that removing one fault from a schedule doesn't change
+// how the remaining faults affect each message.
+func TestNetworkFaultsAreIndependent(t *testing.T) {
 	testflags.OnlySlow(t)
 	const n = 2000
 	network := Network{Latency: Exponential(5 * ms), Loss: 0.1, Duplication: 0.2, Corruption: 0.1}
@@ -226,25 +224,26 @@ func TestNetworkFaultsAreDrawnSeparately(t *testing.T) {
 					requireFaster(t, originals, o)
 					return
 				}
-				requireMore(t, originals, o)
-				requireMore(t, duplicates, d)
+				requireMoreDelivered(t, originals, o)
+				requireMoreDelivered(t, duplicates, d)
 			default:
-				requireMore(t, originals, o)
-				requireMore(t, duplicates, d)
+				requireMoreDelivered(t, originals, o)
+				requireMoreDelivered(t, duplicates, d)
 			}
 		})
 	}
 }
 
-// requireMore checks that more messages arrived, and that the others arrived at the
-// same time as before.
-func requireMore(t *testing.T, before, after map[uint64]time.Duration) {
+// requireMoreDelivered checks that after contains more messages than before, and that every
+// message in before has the same latency in after.
+func requireMoreDelivered(t *testing.T, before, after map[uint64]time.Duration) {
 	t.Helper()
 	require.Greater(t, len(after), len(before))
-	requirePart(t, before, after)
+	requireSubset(t, before, after)
 }
 
-// requireFaster checks that the same messages arrived, none later, some earlier.
+// requireFaster checks that the same messages arrived in both runs, that some arrived earlier in
+// the second run, and that none arrived later.
 func requireFaster(t *testing.T, before, after map[uint64]time.Duration) {
 	t.Helper()
 	require.Len(t, after, len(before))
@@ -252,7 +251,7 @@ func requireFaster(t *testing.T, before, after map[uint64]time.Duration) {
 	for id, delay := range before {
 		switch now, arrived := after[id]; {
 		case !arrived || now > delay:
-			require.Fail(t, "later, or not at all", "message %d", id)
+			require.Fail(t, "a message arrived later or was lost", "message %d", id)
 		case now < delay:
 			faster++
 		}
@@ -260,8 +259,8 @@ func requireFaster(t *testing.T, before, after map[uint64]time.Duration) {
 	require.NotZero(t, faster)
 }
 
-// TestNetworkFaultsAreDeterministic checks that two runs with all faults at once are
-// equal.
+// TestNetworkFaultsAreDeterministic checks that two runs that combine all the network faults are
+// identical.
 func TestNetworkFaultsAreDeterministic(t *testing.T) {
 	world := func() *World {
 		w := New(Config{Seed: 7, Network: Network{
@@ -299,8 +298,8 @@ func (c *chatter) Start()                        { c.env.SetTimer(0, 100*us) }
 func (c *chatter) Receive(node.ID, node.Message) {}
 func (c *chatter) Timeout(node.Timer)            { c.env.Send(c.next, c.message); c.env.SetTimer(0, 100*us) }
 
-// TestMessagesCostNoMemory checks this for all conditions of a link.
-func TestMessagesCostNoMemory(t *testing.T) {
+// TestMessageDeliveryDoesNotAllocate covers plain, unreliable, filtered and slow links.
+func TestMessageDeliveryDoesNotAllocate(t *testing.T) {
 	tests := map[string]struct {
 		network Network
 		faults  Schedule
@@ -325,8 +324,8 @@ func TestMessagesCostNoMemory(t *testing.T) {
 	}
 }
 
-// TestDisturbance checks that the fault adds to the network's own losses, and that
-// several faults add up.
+// TestDisturbance checks that the fault's message loss combines with the network's base loss
+// rate and with the loss from overlapping faults.
 func TestDisturbance(t *testing.T) {
 	testflags.OnlySlow(t)
 	const n = 6000 // 60 s of messages
@@ -336,15 +335,15 @@ func TestDisturbance(t *testing.T) {
 		network Network
 		faults  Schedule
 		want    float64 // fraction of messages lost during the fault
-		outside float64 // fraction lost before and after it
+		outside float64 // fraction lost before and after the fault
 	}{
 		{"on all links", Network{}, Schedule{Disturbance{Span: during, Loss: 0.3}}, 0.3, 0},
-		{"on top of the network's own", Network{Loss: 0.2}, Schedule{Disturbance{Span: during, Loss: 0.5}}, 0.6, 0.2},
-		{"twice", Network{}, Schedule{Disturbance{Span: during, Loss: 0.5}, Disturbance{Span: during, Target: "S1", Loss: 0.5}}, 0.75, 0},
-		{"of the sender", Network{}, Schedule{Disturbance{Span: during, Target: "S1", Loss: 0.3}}, 0.3, 0},
-		{"of the receiver", Network{}, Schedule{Disturbance{Span: during, Target: "S2", Loss: 0.3}}, 0.3, 0},
-		{"of others", Network{Loss: 0.1}, Schedule{Disturbance{Span: during, Target: Clients, Loss: 0.3}}, 0.1, 0.1},
-		{"total", Network{Loss: 0.1}, Schedule{Disturbance{Span: during, Loss: 1}}, 1, 0.1},
+		{"in addition to base loss", Network{Loss: 0.2}, Schedule{Disturbance{Span: during, Loss: 0.5}}, 0.6, 0.2},
+		{"two faults", Network{}, Schedule{Disturbance{Span: during, Loss: 0.5}, Disturbance{Span: during, Target: "S1", Loss: 0.5}}, 0.75, 0},
+		{"on the sender's links", Network{}, Schedule{Disturbance{Span: during, Target: "S1", Loss: 0.3}}, 0.3, 0},
+		{"on the receiver's links", Network{}, Schedule{Disturbance{Span: during, Target: "S2", Loss: 0.3}}, 0.3, 0},
+		{"on other links", Network{Loss: 0.1}, Schedule{Disturbance{Span: during, Target: Clients, Loss: 0.3}}, 0.1, 0.1},
+		{"total loss", Network{Loss: 0.1}, Schedule{Disturbance{Span: during, Loss: 1}}, 1, 0.1},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -369,8 +368,8 @@ func TestDisturbanceDuplicatesAndReorders(t *testing.T) {
 	originals, duplicates := trace.delays()
 	require.Len(t, originals, n)
 	requireRate(t, 0.2, len(duplicates), n)
-	require.NotZero(t, trace.overtaken())
-	require.Zero(t, quiet.overtaken())
+	require.NotZero(t, trace.outOfOrder())
+	require.Zero(t, quiet.outOfOrder())
 }
 
 func TestSlowNetwork(t *testing.T) {
@@ -382,11 +381,11 @@ func TestSlowNetwork(t *testing.T) {
 	}{
 		{"none", nil, 0},
 		{"all links", Schedule{SlowNetwork{Span: span, Latency: Constant(3 * ms)}}, 3 * ms},
-		{"the sender's", Schedule{SlowNetwork{Span: span, Target: "S1", Latency: Constant(3 * ms)}}, 3 * ms},
-		{"the receiver's", Schedule{SlowNetwork{Span: span, Target: "S2", Latency: Constant(3 * ms)}}, 3 * ms},
-		{"others'", Schedule{SlowNetwork{Span: span, Target: Clients, Latency: Constant(3 * ms)}}, 0},
-		{"by nothing", Schedule{SlowNetwork{Span: span}}, 0},
-		{"two", Schedule{SlowNetwork{Span: span, Latency: Constant(3 * ms)}, SlowNetwork{Span: span, Target: "S2", Latency: Constant(4 * ms)}}, 7 * ms},
+		{"sender's links", Schedule{SlowNetwork{Span: span, Target: "S1", Latency: Constant(3 * ms)}}, 3 * ms},
+		{"receiver's links", Schedule{SlowNetwork{Span: span, Target: "S2", Latency: Constant(3 * ms)}}, 3 * ms},
+		{"other links", Schedule{SlowNetwork{Span: span, Target: Clients, Latency: Constant(3 * ms)}}, 0},
+		{"zero latency", Schedule{SlowNetwork{Span: span}}, 0},
+		{"two faults", Schedule{SlowNetwork{Span: span, Latency: Constant(3 * ms)}, SlowNetwork{Span: span, Target: "S2", Latency: Constant(4 * ms)}}, 7 * ms},
 		{"healed", Schedule{SlowNetwork{Latency: Constant(3 * ms)}, Heal{At(2 * time.Second), All}, SlowNetwork{Span: span, Latency: Constant(4 * ms)}}, 0},
 	}
 	for _, test := range tests {
@@ -405,9 +404,9 @@ func TestSlowNetwork(t *testing.T) {
 	}
 }
 
-// TestSlowNetworkDraws checks that the added latency is a sample of its distribution,
-// different for each message and fault.
-func TestSlowNetworkDraws(t *testing.T) {
+// TestSlowNetworkSamplesLatency checks that the extra latency is sampled from its distribution
+// separately for each message and each fault.
+func TestSlowNetworkSamplesLatency(t *testing.T) {
 	testflags.OnlySlow(t)
 	const n = 10_000
 	fast := func(faults ...Fault) (count int) {
@@ -423,8 +422,8 @@ func TestSlowNetworkDraws(t *testing.T) {
 	requireRate(t, 0.5, fast(SlowNetwork{Latency: Uniform(0, 10*ms)}, SlowNetwork{Target: "S1", Latency: Uniform(0, 10*ms)}), n)
 }
 
-// burst sends messages of the given sizes from S1 to S2, all at 10 ms, and another one
-// of 1000 bytes at 20 ms. It returns their arrival times. Latency is 1 ms.
+// burst sends messages of the given sizes from S1 to S2 at 10 ms, followed by a 1000-byte
+// message at 20 ms, and returns their arrival times. The latency is 1 ms.
 func burst(t *testing.T, bandwidth int64, faults Schedule, sizes ...int) []time.Duration {
 	t.Helper()
 	w := New(Config{Seed: 1, Network: Network{Latency: Constant(ms), Bandwidth: bandwidth}})
@@ -454,19 +453,19 @@ func TestBandwidth(t *testing.T) {
 		want      []time.Duration
 	}{
 		{"infinite", 0, nil, []int{1000, 1e6}, []time.Duration{11 * ms, 11 * ms, 21 * ms}},
-		{"one after the other", 1e6, nil, []int{1000, 3000, 500}, []time.Duration{12 * ms, 15 * ms, 15500 * us, 22 * ms}},
+		{"sequential transmission", 1e6, nil, []int{1000, 3000, 500}, []time.Duration{12 * ms, 15 * ms, 15500 * us, 22 * ms}},
 		{"a long queue", 1e6, nil, []int{8000, 8000}, []time.Duration{19 * ms, 27 * ms, 28 * ms}},
 		{"empty messages", 1, nil, []int{0, 0}, []time.Duration{11 * ms, 11 * ms, 1000*time.Second + 21*ms}},
-		{"room for a second", 1000, nil, []int{1000, 500, 1}, []time.Duration{1011 * ms, 1511 * ms}},
-		{"and no more", 1000, nil, []int{1100, 500}, []time.Duration{1111 * ms}},
+		{"queue holds one second of data", 1000, nil, []int{1000, 500, 1}, []time.Duration{1011 * ms, 1511 * ms}},
+		{"full queue drops messages", 1000, nil, []int{1100, 500}, []time.Duration{1111 * ms}},
 		{"as a fault", 0, Schedule{limit(5, 0, 1e6)}, []int{1000, 3000, 500}, []time.Duration{12 * ms, 15 * ms, 15500 * us, 22 * ms}},
-		{"the lowest counts", 1e9, Schedule{limit(5, 0, 2e6), limit(5, 0, 1e6), limit(6, 0, 3e6)}, []int{1000}, []time.Duration{12 * ms, 22 * ms}},
+		{"lowest limit applies", 1e9, Schedule{limit(5, 0, 2e6), limit(5, 0, 1e6), limit(6, 0, 3e6)}, []int{1000}, []time.Duration{12 * ms, 22 * ms}},
 		{"a fault above the limit", 1e6, Schedule{limit(5, 0, 1e9)}, []int{1000}, []time.Duration{12 * ms, 22 * ms}},
-		{"over", 1e6, Schedule{limit(1, 5, 10)}, []int{1000}, []time.Duration{12 * ms, 22 * ms}},
-		{"that ends under a queue", 0, Schedule{limit(5, 15, 1e5)}, []int{1000, 1000}, []time.Duration{21 * ms, 21 * ms, 31 * ms}},
-		{"that ends under a queue on a wider link", 1e6, Schedule{limit(5, 15, 1e5)}, []int{1000, 1000}, []time.Duration{21 * ms, 22 * ms, 31 * ms}},
-		{"of others", 0, Schedule{Bandwidth{Span: Between(0, 0), Target: Clients, BytesPerSecond: 1}}, []int{1000}, []time.Duration{11 * ms, 21 * ms}},
-		{"of the receiver", 0, Schedule{Bandwidth{Span: Between(0, 0), Target: "S2", BytesPerSecond: 1e6}}, []int{1000}, []time.Duration{12 * ms, 22 * ms}},
+		{"fault has ended", 1e6, Schedule{limit(1, 5, 10)}, []int{1000}, []time.Duration{12 * ms, 22 * ms}},
+		{"fault ends with messages queued", 0, Schedule{limit(5, 15, 1e5)}, []int{1000, 1000}, []time.Duration{21 * ms, 21 * ms, 31 * ms}},
+		{"fault ends with messages queued on a limited link", 1e6, Schedule{limit(5, 15, 1e5)}, []int{1000, 1000}, []time.Duration{21 * ms, 22 * ms, 31 * ms}},
+		{"on other links", 0, Schedule{Bandwidth{Span: Between(0, 0), Target: Clients, BytesPerSecond: 1}}, []int{1000}, []time.Duration{11 * ms, 21 * ms}},
+		{"on the receiver's links", 0, Schedule{Bandwidth{Span: Between(0, 0), Target: "S2", BytesPerSecond: 1e6}}, []int{1000}, []time.Duration{12 * ms, 22 * ms}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -493,9 +492,9 @@ func TestBandwidthPerLink(t *testing.T) {
 	require.Equal(t, []time.Duration{ms, ms, ms, 2 * ms, 2 * ms, 2 * ms, 2 * ms, 2 * ms, 2 * ms}, trace.times(Delivered))
 }
 
-// TestBandwidthOfLostMessages checks that lost messages use bandwidth, and that copies
-// made by the network don't.
-func TestBandwidthOfLostMessages(t *testing.T) {
+// TestLostMessagesUseBandwidth also checks that duplicates created by the network use no
+// bandwidth.
+func TestLostMessagesUseBandwidth(t *testing.T) {
 	const n = 1000
 	last := func(network Network) time.Duration {
 		network.Bandwidth = 64_000
@@ -517,7 +516,7 @@ func TestBandwidthOfLostMessages(t *testing.T) {
 	require.Equal(t, n*ms, last(Network{Duplication: 1}))
 }
 
-// TestBandwidthBounds checks that time doesn't overflow, however long the queue is.
+// TestBandwidthBounds checks that transmission times don't overflow, however long the queue is.
 func TestBandwidthBounds(t *testing.T) {
 	const year = 365 * 24 * time.Hour
 	require.Equal(t, year, transmission(math.MaxInt, 1))
@@ -531,7 +530,7 @@ func TestBandwidthBounds(t *testing.T) {
 	require.Equal(t, 5+int64(year), l.free)
 }
 
-// TestClog delays messages from S1 to S2 between 10 ms and 20 ms. Latency is 4 ms.
+// TestClog holds back messages from S1 to S2 between 10 ms and 20 ms. The latency is 4 ms.
 func TestClog(t *testing.T) {
 	tests := []struct {
 		name string
@@ -539,9 +538,9 @@ func TestClog(t *testing.T) {
 		want time.Duration // arrival time
 	}{
 		{"before", 5 * ms, 9 * ms},
-		{"under way when it begins", 8 * ms, 20 * ms},
-		{"meanwhile", 11 * ms, 24 * ms},
-		{"just before it ends", 19 * ms, 24 * ms},
+		{"in flight when the fault begins", 8 * ms, 20 * ms},
+		{"during the fault", 11 * ms, 24 * ms},
+		{"just before the fault ends", 19 * ms, 24 * ms},
 		{"after", 21 * ms, 25 * ms},
 	}
 	for _, test := range tests {
@@ -552,12 +551,13 @@ func TestClog(t *testing.T) {
 			plain := clogged(t, test.sent)
 			require.Equal(t, []time.Duration{test.sent + 4*ms}, plain.times(Delivered))
 			other := clogged(t, test.sent, Clog{Between(10*ms, 20*ms), "S2", "S1+C1"})
-			require.Equal(t, []time.Duration{test.sent + 4*ms}, other.times(Delivered), "the other way nothing is held")
+			require.Equal(t, []time.Duration{test.sent + 4*ms}, other.times(Delivered), "a clog in the opposite direction must not delay the message")
 		})
 	}
 }
 
-// clogged sends a message from S1 to S2 at the given time.
+// clogged sends a message from S1 to S2 at the given time under the given faults, and returns
+// the trace.
 func clogged(t *testing.T, at time.Duration, faults ...Fault) *recording {
 	w := New(Config{Seed: 1, Network: Network{Latency: Constant(4 * ms)}})
 	w.AddServer(idle)
@@ -583,7 +583,7 @@ func TestClogWithOtherFaults(t *testing.T) {
 		{"cut when it is sent", Schedule{clog(10, 20), cut(10, 12)}, nil},
 		{"cut meanwhile", Schedule{clog(10, 20), cut(13, 19)}, []time.Duration{24 * ms}},
 		{"cut when it would arrive", Schedule{clog(10, 20), cut(23, 25)}, nil},
-		{"for ever", Schedule{clog(10, 0)}, nil},
+		{"forever", Schedule{clog(10, 0)}, nil},
 		{"healed", Schedule{clog(10, 0), Heal{At(20 * ms), "S1+S2"}}, []time.Duration{24 * ms}},
 		{"not healed at both ends", Schedule{clog(10, 30), Heal{At(20 * ms), "S1"}}, []time.Duration{34 * ms}},
 		{"the receiver boots meanwhile", Schedule{clog(10, 20), Crash{Between(12*ms, 14*ms), "S2"}}, []time.Duration{24 * ms}},
@@ -596,14 +596,14 @@ func TestClogWithOtherFaults(t *testing.T) {
 	}
 }
 
-// TestClogKeepsEverything checks that no message is lost, and that messages with the
-// same latency stay in order.
-func TestClogKeepsEverything(t *testing.T) {
+// TestClogDeliversAllMessagesInOrder checks that a clog loses no messages, and that messages with
+// the same latency stay in order.
+func TestClogDeliversAllMessagesInOrder(t *testing.T) {
 	const n = 500
 	clog := Clog{Between(time.Second, 3*time.Second), "S1", All}
 	trace := flow(t, Network{Latency: Constant(25 * ms)}, n, clog)
 	require.Len(t, trace.of(Delivered), n)
-	require.Zero(t, trace.overtaken())
+	require.Zero(t, trace.outOfOrder())
 	originals, _ := trace.delays()
 	for id, delay := range originals {
 		sent := time.Duration(id) * 10 * ms
@@ -618,7 +618,7 @@ func TestClogKeepsEverything(t *testing.T) {
 	}
 }
 
-func TestClogIsCounted(t *testing.T) {
+func TestClogCountsHeldMessages(t *testing.T) {
 	w := New(Config{Seed: 1})
 	w.AddServer(idle)
 	w.AddServer(idle)
@@ -630,7 +630,7 @@ func TestClogIsCounted(t *testing.T) {
 	require.NoError(t, w.Run(2*ms))
 	require.Equal(t, 1, w.Stats().MessagesHeld)
 	require.Equal(t, 1, w.Stats().MessagesDelivered)
-	require.Equal(t, 2, w.Pending(), "it will happen, as will the end of the fault")
+	require.Equal(t, 2, w.Pending(), "the held message and the end of the fault must be pending")
 	require.NoError(t, w.Run(time.Second))
 	require.Zero(t, w.Pending())
 	require.Equal(t, 2, w.Stats().MessagesDelivered)

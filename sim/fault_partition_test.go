@@ -13,8 +13,8 @@ import (
 	"quorumlab/node"
 )
 
-// TestPartition checks that only the named links are cut, among three servers and a
-// client.
+// TestPartition checks that a partition cuts only the specified links, in a world of three
+// servers and one client.
 func TestPartition(t *testing.T) {
 	span := Between(10*ms, 20*ms)
 	everything := reach(t, 3, 1, 15*ms)
@@ -32,12 +32,12 @@ func TestPartition(t *testing.T) {
 		{"a link, one way", Partition{Side: "S1", Other: "S2", Direction: Outward}, []string{"S1→S2"}},
 		{"clients", Partition{Side: Clients}, []string{"C1→S1", "C1→S2", "C1→S3", "S1→C1", "S2→C1", "S3→C1"}},
 		{"a client's link", Partition{Side: "S2", Other: "C1"}, []string{"C1→S2", "S2→C1"}},
-		{"a client that is not heard", Partition{Side: "S2", Other: "C1", Direction: Inward}, []string{"C1→S2"}},
-		{"a server from all there is", Partition{Side: "S2", Other: "all+clients"},
+		{"a client's link, one way", Partition{Side: "S2", Other: "C1", Direction: Inward}, []string{"C1→S2"}},
+		{"a server from all other machines", Partition{Side: "S2", Other: "all+clients"},
 			[]string{"C1→S2", "S1→S2", "S2→C1", "S2→S1", "S2→S3", "S3→S2"}},
-		{"all from nobody", Partition{Side: All}, nil},
+		{"all servers on one side", Partition{Side: All}, nil},
 		{"sides that overlap", Partition{Side: "S1+S2", Other: "S2+S3"}, []string{"S1→S3", "S2→S3", "S3→S1", "S3→S2"}},
-		{"a machine that is not there", Partition{Side: "S9"}, nil},
+		{"unknown machine", Partition{Side: "S9"}, nil},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -49,19 +49,19 @@ func TestPartition(t *testing.T) {
 				}
 			}
 			require.Equal(t, left, reach(t, 3, 1, 15*ms, test.of))
-			require.Equal(t, everything, reach(t, 3, 1, 5*ms, test.of), "not before")
-			require.Equal(t, everything, reach(t, 3, 1, 25*ms, test.of), "nor after")
+			require.Equal(t, everything, reach(t, 3, 1, 5*ms, test.of), "all links must work before the fault")
+			require.Equal(t, everything, reach(t, 3, 1, 25*ms, test.of), "all links must work after the fault")
 		})
 	}
 }
 
-// TestPartitionCatchesWhatIsUnderWay checks that a message is lost if its link is cut
-// when it is sent or would arrive. The link is cut from 10 ms to 20 ms, and latency is
-// 4 ms.
-func TestPartitionCatchesWhatIsUnderWay(t *testing.T) {
+// TestPartitionDropsInFlightMessages checks that a message is lost if its link is cut either
+// when it is sent or when it would arrive. The link is cut from 10 ms to 20 ms, and the latency
+// is 4 ms.
+func TestPartitionDropsInFlightMessages(t *testing.T) {
 	tests := []struct {
 		sent    time.Duration
-		dropped time.Duration // zero if it arrives
+		dropped time.Duration // zero if the message is delivered
 	}{
 		{5 * ms, 0}, {7 * ms, 11 * ms}, {9 * ms, 13 * ms}, {11 * ms, 11 * ms}, {19 * ms, 19 * ms}, {21 * ms, 0},
 	}
@@ -83,16 +83,16 @@ func TestPartitionCatchesWhatIsUnderWay(t *testing.T) {
 	}
 }
 
-// TestPartitionDoesNotShiftDraws checks that a message on a cut link still uses its
-// number, so that later messages are not affected.
-func TestPartitionDoesNotShiftDraws(t *testing.T) {
+// TestPartitionDoesNotAffectLaterMessages checks that a message on a cut link still consumes a
+// sequence number, so that the random choices for later messages stay the same.
+func TestPartitionDoesNotAffectLaterMessages(t *testing.T) {
 	network := Network{Latency: Exponential(2 * ms), Loss: 0.2, Duplication: 0.2}
 	originals, duplicates := flow(t, network, 500).delays()
 	cut, cutDuplicates := flow(t, network, 500, Partition{Span: Between(time.Second, 2*time.Second), Side: "S1"}).delays()
 	require.Less(t, len(cut), len(originals))
 	require.Greater(t, len(cut), len(originals)-110)
-	requirePart(t, cut, originals)
-	requirePart(t, cutDuplicates, duplicates)
+	requireSubset(t, cut, originals)
+	requireSubset(t, cutDuplicates, duplicates)
 }
 
 func TestPartitionString(t *testing.T) {
@@ -114,34 +114,34 @@ func TestPartitionString(t *testing.T) {
 	require.Equal(t, "S1 cannot send to S2", Partition{Side: "S1", Other: "S2", Direction: Outward}.Label())
 }
 
-// TestFlapping checks that S1 is cut off during the first half of each 4 ms.
+// TestFlapping checks that S1 is partitioned during the first half of each 4 ms period.
 func TestFlapping(t *testing.T) {
 	flapping := Flapping{Partition{Span: Between(10*ms, 21*ms), Side: "S1", Direction: Outward}, Duration(4 * ms)}
 	for at := range 30 {
-		m := links(flapped(t, flapping, time.Duration(at)*ms+500*us))
+		m := links(worldAt(t, flapping, time.Duration(at)*ms+500*us))
 		cut := at >= 10 && at < 21 && (at-10)%4 < 2
 		require.Equal(t, cut, !m[0][1], "at %d ms", at)
-		require.True(t, m[1][0] && m[1][2], "the rest is well")
+		require.True(t, m[1][0] && m[1][2], "the other links must work")
 	}
 }
 
-// flapped returns a world of three servers at the given time.
-func flapped(t *testing.T, f Fault, at time.Duration) *World {
+// worldAt returns a world of three servers that has run with fault f until the given time.
+func worldAt(t *testing.T, f Fault, at time.Duration) *World {
 	w := targetWorld(t, 3, 0)
 	w.Inject(Schedule{f})
 	require.NoError(t, w.Run(at))
 	return w
 }
 
-// TestFlappingEnds checks that no events remain after the fault.
+// TestFlappingEnds checks that no events are pending once the fault has ended.
 func TestFlappingEnds(t *testing.T) {
-	w := flapped(t, Flapping{Partition{Span: Between(10*ms, 20*ms), Side: "S1"}, Duration(2 * ms)}, 25*ms)
+	w := worldAt(t, Flapping{Partition{Span: Between(10*ms, 20*ms), Side: "S1"}, Duration(2 * ms)}, 25*ms)
 	require.Zero(t, w.Pending())
 }
 
-// TestFlappingKeepsItsSide checks that the side is chosen only once, when the fault
-// begins.
-func TestFlappingKeepsItsSide(t *testing.T) {
+// TestFlappingChoosesSideOnce checks that a random side is chosen only when the fault begins,
+// not in every period.
+func TestFlappingChoosesSideOnce(t *testing.T) {
 	w := targetWorld(t, 5, 0)
 	w.Inject(Schedule{Flapping{Partition{Span: Between(10*ms, 0), Side: AnyOne}, Duration(2 * ms)}})
 	sides := map[string]bool{}
@@ -152,40 +152,41 @@ func TestFlappingKeepsItsSide(t *testing.T) {
 	require.Len(t, sides, 1)
 }
 
-// TestConstrainedElection checks both steps with S3 as the leader: first only one other
-// server is cut off from it, then only that server reaches all the others.
+// TestConstrainedElection checks both phases of the fault, with S3 as the leader. First, one
+// follower is partitioned from the leader. Then the leader is isolated, and the other servers can
+// reach only that follower.
 func TestConstrainedElection(t *testing.T) {
 	for n := 1; n <= 9; n++ {
 		leader := min(3, n)
 		for seed := range uint64(5) {
-			w := under(t, n, node.ID(leader), seed, ConstrainedElection{Span: Between(10*ms, 30*ms), Lag: Duration(10 * ms)})
+			w := worldUnderFault(t, n, node.ID(leader), seed, ConstrainedElection{Span: Between(10*ms, 30*ms), Lag: Duration(10 * ms)})
 			behind := slices.Index(links(w)[leader-1][:n], false) // -1 if there is no other server
 			lagging := func(i, j int) bool { return i+j == leader-1+behind && (i == behind || j == behind) }
-			require.Equal(t, visible(n, lagging), servers(w))
+			require.Equal(t, reachability(n, lagging), servers(w))
 			require.Equal(t, n > 1, behind >= 0)
 			require.NoError(t, w.Run(25*ms))
-			require.Equal(t, visible(n, func(i, j int) bool {
+			require.Equal(t, reachability(n, func(i, j int) bool {
 				return i == leader-1 || j == leader-1 || i != behind && j != behind
 			}), servers(w))
 			require.NoError(t, w.Run(35*ms))
-			require.Equal(t, visible(n, func(int, int) bool { return false }), servers(w))
+			require.Equal(t, reachability(n, func(int, int) bool { return false }), servers(w))
 		}
 	}
 }
 
-// TestConstrainedElectionForClients checks that the leader's clients are cut off
-// together with it.
-func TestConstrainedElectionForClients(t *testing.T) {
+// TestConstrainedElectionPartitionsClients checks that if Clients is set, the leader's clients
+// are partitioned along with the leader.
+func TestConstrainedElectionPartitionsClients(t *testing.T) {
 	for _, clients := range []bool{false, true} {
-		w := under(t, 3, 1, 1, ConstrainedElection{Span: Between(10*ms, 0), Lag: Duration(ms), Clients: clients})
-		require.Equal(t, !clients, links(w)[1][3], "C1 stands beside S1")
+		w := worldUnderFault(t, 3, 1, 1, ConstrainedElection{Span: Between(10*ms, 0), Lag: Duration(ms), Clients: clients})
+		require.Equal(t, !clients, links(w)[1][3], "C1 must be on the same side as S1")
 		require.True(t, links(w)[0][3])
 	}
 }
 
-// seen contains the groups of servers that reach each other, for each shape and 1 to 9
-// servers, by position in the shape's order.
-var seen = map[ShapeName][9]string{
+// shapeGroups lists the groups of mutually connected servers for each partition shape, in
+// clusters of 1 to 9 servers. Each digit is a server's position in the shape.
+var shapeGroups = map[ShapeName][9]string{
 	Halves:        {"1", "1 2", "1 23", "12 34", "12 345", "123 456", "123 4567", "1234 5678", "1234 56789"},
 	RandomHalves:  {"1", "1 2", "1 23", "12 34", "12 345", "123 456", "123 4567", "1234 5678", "1234 56789"},
 	IsolateOne:    {"1", "1 2", "1 23", "1 234", "1 2345", "1 23456", "1 234567", "1 2345678", "1 23456789"},
@@ -199,10 +200,10 @@ var seen = map[ShapeName][9]string{
 	Chained: {"1", "1 2", "13 23", "134 234", "1345 2345", "13456 23456", "134567 234567", "1345678 2345678", "13456789 23456789"},
 }
 
-// matrix element i, j tells whether i reaches j.
+// matrix is a connectivity matrix, in which element i, j reports whether i can send to j.
 type matrix [][]bool
 
-// groups converts groups as in seen to a matrix.
+// groups converts an entry of shapeGroups to a matrix.
 func groups(n int, text string) matrix {
 	m := newMatrix(n)
 	for group := range strings.FieldsSeq(text) {
@@ -224,8 +225,8 @@ func newMatrix(n int) matrix {
 	return m
 }
 
-// visible returns the matrix for a rule about cut links.
-func visible(n int, cut cuts) matrix {
+// reachability returns the matrix for n machines whose links are cut as specified by cut.
+func reachability(n int, cut cuts) matrix {
 	m := newMatrix(n)
 	for i := range n {
 		for j := range n {
@@ -235,7 +236,7 @@ func visible(n int, cut cuts) matrix {
 	return m
 }
 
-// links returns the matrix of the links in a world that are not cut.
+// links returns the connectivity matrix of all machines in a world.
 func links(w *World) matrix {
 	m := newMatrix(len(w.machines))
 	for i, from := range w.machines {
@@ -246,7 +247,7 @@ func links(w *World) matrix {
 	return m
 }
 
-// servers returns the matrix of the servers only.
+// servers is like links, but excludes the clients.
 func servers(w *World) matrix {
 	m := links(w)[:len(w.servers)]
 	for i := range m {
@@ -255,8 +256,8 @@ func servers(w *World) matrix {
 	return m
 }
 
-// degrees returns how many servers each one reaches and is reached by, sorted, so that
-// the result doesn't depend on the roles.
+// degrees returns each server's out-degree and in-degree. The result is sorted, so that it
+// doesn't depend on which server has which position in the shape.
 func (m matrix) degrees() []string {
 	var found []string
 	for i := range m {
@@ -275,9 +276,9 @@ func (m matrix) degrees() []string {
 	return found
 }
 
-// under returns a world with n servers and two clients in which a fault has begun. The
-// given server is the leader; zero means none.
-func under(t *testing.T, n int, leader node.ID, seed uint64, f Fault) *World {
+// worldUnderFault returns a world of n servers and two clients in which fault f has begun. The
+// given server is the leader, or there is no leader if it is zero.
+func worldUnderFault(t *testing.T, n int, leader node.ID, seed uint64, f Fault) *World {
 	t.Helper()
 	w := targetWorld(t, n, leader)
 	w.config.Seed = seed
@@ -286,50 +287,51 @@ func under(t *testing.T, n int, leader node.ID, seed uint64, f Fault) *World {
 	return w
 }
 
-// TestShapesByPlace checks exactly which servers reach each other, for 1 to 9 servers.
-func TestShapesByPlace(t *testing.T) {
-	for name, want := range seen {
+// TestShapeConnectivity checks exactly which positions in each shape are connected, for 1 to 9
+// servers.
+func TestShapeConnectivity(t *testing.T) {
+	for name, want := range shapeGroups {
 		for i, groupsOfN := range want {
 			n, s := i+1, stream(1)
 			shape, known := name.shape()
 			require.True(t, known)
-			require.Equal(t, groups(n, groupsOfN), visible(n, shape.cuts(n, &s)), "%s of %d", name, n)
+			require.Equal(t, groups(n, groupsOfN), reachability(n, shape.cuts(n, &s)), "%s of %d", name, n)
 		}
 	}
-	require.Len(t, shapes, len(seen)+2, "and one-way and partial-pairs, which draw")
+	require.Len(t, shapes, len(shapeGroups)+2, "every shape must be listed, except the random one-way and partial-pairs")
 }
 
-// TestShapes checks the same in a world, whichever server leads and whatever the seed
-// is.
-func TestShapes(t *testing.T) {
+// TestShapesInRunningWorld injects each shape as a fault and checks the resulting connectivity,
+// with different leaders and seeds.
+func TestShapesInRunningWorld(t *testing.T) {
 	for _, shape := range shapes {
 		t.Run(string(shape.name), func(t *testing.T) {
 			for n := 1; n <= 9; n++ {
 				for seed := range uint64(4) {
 					leader := node.ID(seed) % node.ID(n+1)
-					w := under(t, n, leader, seed, Shape{Span: Between(10*ms, 20*ms), Name: shape.name})
+					w := worldUnderFault(t, n, leader, seed, Shape{Span: Between(10*ms, 20*ms), Name: shape.name})
 					all := links(w)
 					servers := newMatrix(n)
 					for i := range n {
 						copy(servers[i], all[i][:n])
-						require.True(t, all[i][n] && all[n+1][i], "clients reach everyone")
+						require.True(t, all[i][n] && all[n+1][i], "clients must stay connected to every server")
 					}
-					if want, fixed := seen[shape.name]; fixed {
+					if want, fixed := shapeGroups[shape.name]; fixed {
 						require.Equal(t, groups(n, want[n-1]).degrees(), servers.degrees(), "n=%d", n)
 					}
 					require.NoError(t, w.Run(25*ms))
-					require.NotContains(t, fmt.Sprint(links(w)), "false", "all is well afterwards")
+					require.NotContains(t, fmt.Sprint(links(w)), "false", "all links must work after the fault")
 				}
 			}
 		})
 	}
 }
 
-// TestMajoritiesRing checks that with four or more servers, each reaches a majority,
-// and no two reach the same one.
+// TestMajoritiesRing checks that with four or more servers, each server reaches a majority, and
+// no two servers reach the same majority.
 func TestMajoritiesRing(t *testing.T) {
 	for n := 4; n <= 9; n++ {
-		m := visible(n, ringed(n, nil))
+		m := reachability(n, ringed(n, nil))
 		views := map[string]bool{}
 		for _, view := range m {
 			count := 0
@@ -352,9 +354,9 @@ func TestOneWay(t *testing.T) {
 		outcomes := map[string]int{}
 		for seed := range uint64(100) {
 			s := stream(seed)
-			m := visible(n, oneWay(n, &s))
+			m := reachability(n, oneWay(n, &s))
 			outcomes[fmt.Sprint(m)]++
-			outward := m[n-1][0] // the last server reaches the first, so the first half can't send
+			outward := m[n-1][0] // if the last server reaches the first, the first half is the side that can't send
 			for i := range n {
 				for j := range n {
 					fromFirst, toFirst := i < n/2, j < n/2
@@ -369,14 +371,14 @@ func TestOneWay(t *testing.T) {
 	}
 }
 
-// TestPartialPairs checks that half of all pairs are disconnected, and that each pair
-// may be among them.
+// TestPartialPairs checks that half of all server pairs are disconnected, and that every pair is
+// chosen for some seed.
 func TestPartialPairs(t *testing.T) {
 	for n := 1; n <= 9; n++ {
 		all, everCut := n*(n-1)/2, map[[2]int]bool{}
 		for seed := range uint64(100) {
 			s := stream(seed)
-			m, count := visible(n, pairs(n, &s)), 0
+			m, count := reachability(n, pairs(n, &s)), 0
 			for i := range n {
 				for j := range i {
 					require.Equal(t, m[i][j], m[j][i])
@@ -392,9 +394,9 @@ func TestPartialPairs(t *testing.T) {
 	}
 }
 
-// TestShapesAndRoles checks that the leader has its role in the shape and the others
-// are chosen at random.
-func TestShapesAndRoles(t *testing.T) {
+// TestShapesAroundLeader checks that the leader takes its designated position in the shape, and
+// that the other positions are assigned at random.
+func TestShapesAroundLeader(t *testing.T) {
 	const n, leader = 5, 3
 	tests := map[ShapeName]func(m matrix) (other int){
 		IsolateLeader: func(m matrix) int {
@@ -403,19 +405,19 @@ func TestShapesAndRoles(t *testing.T) {
 		},
 		QuorumLoss: func(m matrix) int {
 			hub := slices.IndexFunc(m, func(view []bool) bool { return !slices.Contains(view, false) })
-			require.Equal(t, visible(n, func(i, j int) bool { return i != hub && j != hub }), m)
+			require.Equal(t, reachability(n, func(i, j int) bool { return i != hub && j != hub }), m)
 			return hub + 1
 		},
 		Chained: func(m matrix) int {
 			end := slices.Index(m[leader-1], false)
-			require.Equal(t, visible(n, func(i, j int) bool { return min(i, j) == min(end, leader-1) && max(i, j) == max(end, leader-1) }), m)
+			require.Equal(t, reachability(n, func(i, j int) bool { return min(i, j) == min(end, leader-1) && max(i, j) == max(end, leader-1) }), m)
 			return end + 1
 		},
 	}
 	for name, check := range tests {
 		others := map[int]bool{}
 		for seed := range uint64(40) {
-			m := servers(under(t, n, leader, seed, Shape{Span: Between(10*ms, 20*ms), Name: name}))
+			m := servers(worldUnderFault(t, n, leader, seed, Shape{Span: Between(10*ms, 20*ms), Name: name}))
 			others[check(m)] = true
 		}
 		require.NotContains(t, others, leader)
@@ -425,12 +427,12 @@ func TestShapesAndRoles(t *testing.T) {
 	}
 }
 
-// TestShapeIsDrawn checks that the same seed gives the same sides, and different seeds
-// different ones.
-func TestShapeIsDrawn(t *testing.T) {
+// TestShapeSidesDependOnSeed checks that the same seed produces the same sides, and that the
+// sides of a random shape vary between seeds.
+func TestShapeSidesDependOnSeed(t *testing.T) {
 	testflags.OnlySlow(t)
 	drawn := func(name ShapeName, seed uint64) string {
-		return fmt.Sprint(links(under(t, 5, 2, seed, Shape{Span: Between(10*ms, 20*ms), Name: name})))
+		return fmt.Sprint(links(worldUnderFault(t, 5, 2, seed, Shape{Span: Between(10*ms, 20*ms), Name: name})))
 	}
 	for _, shape := range shapes {
 		outcomes := map[string]bool{}
@@ -443,9 +445,9 @@ func TestShapeIsDrawn(t *testing.T) {
 	}
 }
 
-// TestShapeInTheTrace checks that messages agree with the conditions, and that clients
-// are on the sides of their servers if requested.
-func TestShapeInTheTrace(t *testing.T) {
+// TestShapeBlocksMessages checks that messages are dropped on exactly the links that a shape
+// cuts. If Clients is set, each client must be on the same side as its server.
+func TestShapeBlocksMessages(t *testing.T) {
 	span := Between(10*ms, 20*ms)
 	everything := reach(t, 3, 4, 15*ms)
 	halves := func(clients bool) []string {
@@ -461,7 +463,7 @@ func TestShapeInTheTrace(t *testing.T) {
 		return cut
 	}
 	require.Equal(t, []string{"S1→S2", "S1→S3", "S2→S1", "S3→S1"}, missing(halves(false)))
-	// C1 and C4 belong to S1, C2 and C3 to S2 and S3.
+	// C1 and C4 are assigned to S1, C2 to S2, and C3 to S3.
 	var want []string
 	for _, a := range []string{"S1", "C1", "C4"} {
 		for _, b := range []string{"S2", "S3", "C2", "C3"} {
@@ -474,9 +476,10 @@ func TestShapeInTheTrace(t *testing.T) {
 	}
 }
 
-// TestShapeOfMachinesAddedLater checks that new machines are on no side.
-func TestShapeOfMachinesAddedLater(t *testing.T) {
-	w := under(t, 3, 0, 1, Shape{Span: Between(10*ms, 0), Name: Halves, Clients: true})
+// TestShapeIgnoresMachinesAddedLater checks that a machine added during the fault belongs to
+// neither side, and can reach every machine.
+func TestShapeIgnoresMachinesAddedLater(t *testing.T) {
+	w := worldUnderFault(t, 3, 0, 1, Shape{Span: Between(10*ms, 0), Name: Halves, Clients: true})
 	w.AddServer(idle)
 	late := w.machine(4)
 	for _, m := range w.machines {

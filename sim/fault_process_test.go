@@ -19,8 +19,8 @@ func crashes(trace *recording) []string {
 	return found
 }
 
-// ups returns which servers are up at the given times, in milliseconds.
-func ups(t *testing.T, servers int, schedule Schedule, script func(w *World), at ...time.Duration) []string {
+// serversUpAt returns the servers that are up at each of the given times, in milliseconds.
+func serversUpAt(t *testing.T, servers int, schedule Schedule, script func(w *World), at ...time.Duration) []string {
 	t.Helper()
 	w := New(Config{Seed: 1})
 	for range servers {
@@ -60,28 +60,28 @@ func TestCrashFault(t *testing.T) {
 		{"one within another", Schedule{s1(10, 40), s1(20, 30)}, nil, []string{"S1S2", "S2", "S2", "S2", "S1S2"}},
 		{"the same twice", Schedule{s1(10, 20), s1(10, 20)}, nil, []string{"S1S2", "S2", "S1S2", "S1S2", "S1S2"}},
 		{"back to back", Schedule{s1(10, 20), s1(20, 30)}, nil, []string{"S1S2", "S2", "S2", "S1S2", "S1S2"}},
-		{"of all", Schedule{Crash{Between(10*ms, 20*ms), All}}, nil, []string{"S1S2", "", "S1S2", "S1S2", "S1S2"}},
-		{"restarted in vain", Schedule{s1(10, 30)}, func(w *World) { w.At(12*ms, func() { w.Restart(1) }) },
+		{"all servers", Schedule{Crash{Between(10*ms, 20*ms), All}}, nil, []string{"S1S2", "", "S1S2", "S1S2", "S1S2"}},
+		{"restart during the fault has no effect", Schedule{s1(10, 30)}, func(w *World) { w.At(12*ms, func() { w.Restart(1) }) },
 			[]string{"S1S2", "S2", "S2", "S1S2", "S1S2"}},
-		{"the script holds it down", Schedule{s1(10, 20)}, func(w *World) { w.At(12*ms, func() { w.Crash(1) }) },
+		{"manual crash outlasts the fault", Schedule{s1(10, 20)}, func(w *World) { w.At(12*ms, func() { w.Crash(1) }) },
 			[]string{"S1S2", "S2", "S2", "S2", "S2"}},
-		{"the script lets it go", Schedule{s1(10, 30)}, func(w *World) {
+		{"manual crash and restart during the fault", Schedule{s1(10, 30)}, func(w *World) {
 			w.At(12*ms, func() { w.Crash(1) })
 			w.At(22*ms, func() { w.Restart(1) })
 		}, []string{"S1S2", "S2", "S2", "S1S2", "S1S2"}},
-		{"the process had ended", Schedule{s1(20, 30)}, func(w *World) { w.At(12*ms, func() { exit(w, 1) }) },
+		{"process had already exited", Schedule{s1(20, 30)}, func(w *World) { w.At(12*ms, func() { exit(w, 1) }) },
 			[]string{"S1S2", "S2", "S2", "S1S2", "S1S2"}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			require.Equal(t, test.want, ups(t, 2, test.schedule, test.script, 5, 15, 25, 35, 45))
+			require.Equal(t, test.want, serversUpAt(t, 2, test.schedule, test.script, 5, 15, 25, 35, 45))
 		})
 	}
 }
 
-// TestCrashOfAnExitedMachine crashes a machine whose process has already exited, while
-// its operating system still has pending writes.
-func TestCrashOfAnExitedMachine(t *testing.T) {
+// TestCrashAfterExitLosesUnsyncedWrites crashes a machine whose process has already exited,
+// while its operating system still has pending writes.
+func TestCrashAfterExitLosesUnsyncedWrites(t *testing.T) {
 	lostBytes := 0
 	for seed := range uint64(20) {
 		w := New(Config{Seed: seed})
@@ -98,7 +98,8 @@ func TestCrashOfAnExitedMachine(t *testing.T) {
 	require.NotZero(t, lostBytes)
 }
 
-// TestCrashIsRecordedOnce checks that overlapping crashes of a machine count once.
+// TestCrashIsRecordedOnce checks that overlapping crash faults on a machine produce a single
+// crash event.
 func TestCrashIsRecordedOnce(t *testing.T) {
 	w := New(Config{Seed: 1})
 	w.AddServer(idle)
@@ -113,8 +114,8 @@ func TestCrashIsRecordedOnce(t *testing.T) {
 	require.Equal(t, Crash{Between(10*ms, 30*ms), "S1"}, trace.of(FaultEnded)[0].Note)
 }
 
-// calls runs a machine under a schedule, and a client that sends it a message every 10
-// ms. It returns the virtual times at which the machine's handler was called.
+// calls runs a server under a fault schedule, with a client that sends it a message every 10 ms.
+// It returns a log of the server's handler calls and the client's replies, with virtual times.
 func calls(t *testing.T, config Config, until time.Duration, schedule Schedule) (found []string) {
 	t.Helper()
 	w := New(config)
@@ -147,18 +148,18 @@ func TestPause(t *testing.T) {
 		{"none", nil, []string{"0s start", "10ms 1", "10ms answer 1", "20ms 2", "20ms answer 2", "25ms timer", "30ms 3", "30ms answer 3"}},
 		{"another machine", Schedule{Pause{Between(5*ms, 35*ms), Clients}},
 			[]string{"0s start", "10ms 1", "20ms 2", "25ms timer", "30ms 3", "35ms answer 1", "35ms answer 2", "35ms answer 3"}},
-		{"in the order in which things came", Schedule{pause(15, 35)},
+		{"events are handled in arrival order", Schedule{pause(15, 35)},
 			[]string{"0s start", "10ms 1", "10ms answer 1", "35ms 2", "35ms timer", "35ms 3", "35ms answer 2", "35ms answer 3"}},
 		{"overlapping", Schedule{pause(5, 22), pause(12, 24)},
 			[]string{"0s start", "24ms 1", "24ms 2", "24ms answer 1", "24ms answer 2", "25ms timer", "30ms 3", "30ms answer 3"}},
 		{"healed", Schedule{pause(5, 0), Heal{At(15 * ms), "S1"}, pause(16, 0)},
 			[]string{"0s start", "15ms 1", "15ms answer 1", "20ms 2", "20ms answer 2", "25ms timer", "30ms 3", "30ms answer 3"}},
-		{"and a crash that takes what has gathered", Schedule{pause(5, 35), Crash{Between(12*ms, 14*ms), "S1"}}, []string{"0s start", "35ms start"}},
-		{"a boot waits for its end", Schedule{Crash{Between(5*ms, 12*ms), "S1"}, pause(11, 15)},
+		{"crash discards queued events", Schedule{pause(5, 35), Crash{Between(12*ms, 14*ms), "S1"}}, []string{"0s start", "35ms start"}},
+		{"boot waits for the pause to end", Schedule{Crash{Between(5*ms, 12*ms), "S1"}, pause(11, 15)},
 			[]string{"0s start", "15ms start", "20ms 2", "20ms answer 2", "30ms 3", "30ms answer 3"}},
-		{"both end at once", Schedule{Crash{Between(5*ms, 15*ms), "S1"}, pause(5, 15)},
+		{"crash and pause end together", Schedule{Crash{Between(5*ms, 15*ms), "S1"}, pause(5, 15)},
 			[]string{"0s start", "15ms start", "20ms 2", "20ms answer 2", "30ms 3", "30ms answer 3"}},
-		{"a crash within that heals", Schedule{pause(5, 0), Crash{Between(6*ms, 0), "S1"}, Heal{At(15 * ms), "S1"}},
+		{"heal ends both crash and pause", Schedule{pause(5, 0), Crash{Between(6*ms, 0), "S1"}, Heal{At(15 * ms), "S1"}},
 			[]string{"0s start", "15ms start", "20ms 2", "20ms answer 2", "30ms 3", "30ms answer 3"}},
 	}
 	for _, test := range tests {
@@ -168,9 +169,9 @@ func TestPause(t *testing.T) {
 	}
 }
 
-// TestPauseHoldsBackSends checks that the messages of the current call leave only after
-// the pause.
-func TestPauseHoldsBackSends(t *testing.T) {
+// TestPauseDelaysSends checks that if a machine is paused during a handler call, the messages
+// from that call are sent only after the pause.
+func TestPauseDelaysSends(t *testing.T) {
 	busy := Config{Seed: 1, CPU: CPU{PerMessage: Constant(4 * ms)}}
 	require.Equal(t, []string{"0s start", "10ms 1", "18ms answer 1"},
 		calls(t, busy, 20*ms, Schedule{Pause{Between(12*ms, 18*ms), "S1"}}))
@@ -180,9 +181,9 @@ func TestPauseHoldsBackSends(t *testing.T) {
 		calls(t, busy, 20*ms, Schedule{Pause{Between(12*ms, 18*ms), "S1"}, Crash{Between(15*ms, 19*ms), "S1"}}))
 }
 
-// spoken returns a world with three servers and a client, in which each server sends a
-// message to the next one every millisecond. The fault lasts from 10 to 100 ms.
-func spoken(t *testing.T, f Restart) *World {
+// restartWorld returns a world of three servers and a client, in which each server sends a
+// message to the next server every millisecond. The fault f lasts from 10 to 100 ms.
+func restartWorld(t *testing.T, f Restart) *World {
 	t.Helper()
 	w := New(Config{Network: Network{Latency: Constant(ms)}})
 	for range 3 {
@@ -203,14 +204,14 @@ func spoken(t *testing.T, f Restart) *World {
 	return w
 }
 
-func TestRestartAfterWords(t *testing.T) {
-	w := spoken(t, Restart{Target: "S2", Types: "string", Probability: 1, After: Constant(100 * us), Length: Constant(5 * ms), Rest: Duration(20 * ms)})
+func TestRestartFaultCrashesAfterSend(t *testing.T) {
+	w := restartWorld(t, Restart{Target: "S2", Types: "string", Probability: 1, After: Constant(100 * us), Length: Constant(5 * ms), Rest: Duration(20 * ms)})
 	for _, c := range []struct {
 		at time.Duration
 		up bool
 	}{
 		{10*ms + 590*us, true},
-		{10*ms + 610*us, false}, // just after it sent a message
+		{10*ms + 610*us, false}, // S2 has just sent a message
 		{15*ms + 590*us, false},
 		{15*ms + 610*us, true},
 		{35*ms + 550*us, true}, // no crash during Rest; the next message is at 36.5 ms
@@ -225,22 +226,22 @@ func TestRestartAfterWords(t *testing.T) {
 	require.Empty(t, w.restarts)
 }
 
-func TestRestartSparesWhoSaysSomethingElse(t *testing.T) {
-	w := spoken(t, Restart{Target: All, Types: "RequestVote", Probability: 1, Length: Constant(5 * ms)})
+func TestRestartFaultIgnoresOtherMessageTypes(t *testing.T) {
+	w := restartWorld(t, Restart{Target: All, Types: "RequestVote", Probability: 1, Length: Constant(5 * ms)})
 	require.NoError(t, w.Run(200*ms))
 	require.Zero(t, w.Stats().Crashes)
 }
 
-func TestRestartSparesTheHealed(t *testing.T) {
-	w := spoken(t, Restart{Target: All, Probability: 1, Length: Constant(time.Hour)})
+func TestRestartFaultSkipsHealedServers(t *testing.T) {
+	w := restartWorld(t, Restart{Target: All, Probability: 1, Length: Constant(time.Hour)})
 	w.Inject(Schedule{Heal{Instant: At(5 * ms), Target: All}})
 	require.NoError(t, w.Run(200*ms))
 	require.Zero(t, w.Stats().Crashes)
 }
 
-// TestRestartForNoTime checks that a server that is down for no time boots again at
-// once, in whatever order the events of that instant happen.
-func TestRestartForNoTime(t *testing.T) {
+// TestRestartFaultWithZeroDowntime checks that the server reboots immediately, regardless of the
+// order of simultaneous events.
+func TestRestartFaultWithZeroDowntime(t *testing.T) {
 	for seed := range uint64(20) {
 		w := New(Config{Seed: seed, ShuffleTies: true, Network: Network{Latency: Constant(ms)}})
 		w.AddServer(idle)

@@ -12,7 +12,8 @@ import (
 	"quorumlab/node"
 )
 
-// idleServers returns a world with some faults, in which each message takes a millisecond.
+// idleServers returns a world of idle servers with the given faults and a latency of 1 ms,
+// along with its trace.
 func idleServers(count int, faults ...Fault) (*World, *recording) {
 	w := New(Config{Seed: 1, Network: Network{Latency: Constant(ms)}})
 	for range count {
@@ -31,23 +32,23 @@ func TestBareQuorums(t *testing.T) {
 	always := BareQuorums{Probability: 1}
 	for name, c := range map[string]struct {
 		faults    Schedule
-		receivers int           // of the six other machines
-		gap       time.Duration // between the messages of a broadcast
+		receivers int           // number of recipients, out of the six other servers
+		gap       time.Duration // delay between the messages of one broadcast
 		reached   int
-		subsets   int // that can be reached; all are equally likely
+		subsets   int // number of possible sets of receivers, all equally likely
 	}{
-		"three members": {Schedule{always}, 2, 0, 1, 2},
-		"four members":  {Schedule{always}, 3, 0, 2, 3},
-		"five members":  {Schedule{always}, 4, 0, 2, 6},
-		"answer":        {Schedule{BareQuorums{Probability: 1, Quorum: 1}}, 1, 0, 1, 1},
-		"only sender":   {Schedule{BareQuorums{Probability: 1, Quorum: 1}}, 2, 0, 0, 1},
-		"large quorum":  {Schedule{BareQuorums{Probability: 1, Quorum: 4}}, 4, 0, 3, 4},
-		"other type":    {Schedule{BareQuorums{Probability: 1, Types: "text"}}, 2, 0, 2, 1},
-		"never":         {Schedule{BareQuorums{}}, 2, 0, 2, 1},
-		"staggered":     {Schedule{BareQuorums{Probability: 1, Within: Duration(6 * ms)}}, 4, 2 * ms, 2, 6},
-		"too far apart": {Schedule{always}, 4, 2 * ms, 4, 1},
-		"one is down":   {Schedule{always, Crash{Target: "S2"}}, 4, 0, 2, 3},
-		"one is cut":    {Schedule{always, Partition{Side: "S2"}}, 4, 0, 2, 3},
+		"three members":      {Schedule{always}, 2, 0, 1, 2},
+		"four members":       {Schedule{always}, 3, 0, 2, 3},
+		"five members":       {Schedule{always}, 4, 0, 2, 6},
+		"single receiver":    {Schedule{BareQuorums{Probability: 1, Quorum: 1}}, 1, 0, 1, 1},
+		"quorum of one":      {Schedule{BareQuorums{Probability: 1, Quorum: 1}}, 2, 0, 0, 1},
+		"large quorum":       {Schedule{BareQuorums{Probability: 1, Quorum: 4}}, 4, 0, 3, 4},
+		"other type":         {Schedule{BareQuorums{Probability: 1, Types: "text"}}, 2, 0, 2, 1},
+		"never":              {Schedule{BareQuorums{}}, 2, 0, 2, 1},
+		"staggered":          {Schedule{BareQuorums{Probability: 1, Within: Duration(6 * ms)}}, 4, 2 * ms, 2, 6},
+		"too far apart":      {Schedule{always}, 4, 2 * ms, 4, 1},
+		"one is down":        {Schedule{always, Crash{Target: "S2"}}, 4, 0, 2, 3},
+		"one is partitioned": {Schedule{always, Partition{Side: "S2"}}, 4, 0, 2, 3},
 	} {
 		w, trace := idleServers(7, c.faults...)
 		for round := range rounds + 1 {
@@ -62,7 +63,7 @@ func TestBareQuorums(t *testing.T) {
 			reached[round] = append(reached[round], byte(e.Machine))
 		}
 		counts := make(map[string]int)
-		for _, subset := range reached[1:] { // the first staggered broadcast can't be foreseen
+		for _, subset := range reached[1:] { // skip the first round, in which the fault can't know all recipients of a staggered broadcast
 			require.Len(t, subset, c.reached, name)
 			counts[string(subset)]++
 		}
@@ -74,14 +75,15 @@ func TestBareQuorums(t *testing.T) {
 	}
 }
 
-func TestBareQuorumsNeedAServerToLeaveOut(t *testing.T) {
+func TestBareQuorumsNeedServerOutsideQuorum(t *testing.T) {
 	w, _ := idleServers(2, BareQuorums{Probability: 1})
 	require.NoError(t, w.Run(ms))
 	assert.Contains(t, w.Hits()[0].Obstacle, "includes every server")
 }
 
-// copiesUnder returns the copies that S3 gets. S2 sends it a text, which is lost. Then S1 sends
-// it the numbers up to 100, so that number n arrives at n+1 ms.
+// copiesUnder returns the duplicate messages that S3 receives under the given faults. First, S2
+// sends S3 a message that is lost. Then S1 sends S3 the numbers 1 to 100, of which number n
+// arrives at n+1 ms.
 func copiesUnder(t *testing.T, faults ...Fault) []Event {
 	w, trace := idleServers(3, append(faults, Filter{Types: "text", Drop: 1})...)
 	sendOneAt(w, us, 2, 3, text("lost"))
@@ -112,7 +114,7 @@ func TestNumberOfStragglers(t *testing.T) {
 	assert.InDelta(t, 30, len(copiesUnder(t, Stragglers{Probability: 0.3})), 15)
 }
 
-func TestStragglersBringBackLostMessages(t *testing.T) {
+func TestStragglersRedeliverLostMessages(t *testing.T) {
 	isLost := func(e Event) bool { return e.Peer == 2 && e.Message == text("lost") }
 	f := Stragglers{Probability: 1, AnyType: true}
 	assert.True(t, slices.ContainsFunc(copiesUnder(t, f), isLost))

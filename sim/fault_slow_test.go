@@ -9,8 +9,8 @@ import (
 	"quorumlab/node"
 )
 
-// TestSlowCPU checks that costs add up, and that the random numbers of one fault don't
-// depend on another.
+// TestSlowCPU checks that the costs of overlapping faults add up, and that each fault samples its
+// costs independently of the others.
 func TestSlowCPU(t *testing.T) {
 	slow := func(start, end time.Duration, cost Distribution) Fault {
 		return SlowCPU{Between(start*ms, end*ms), "S1", cost}
@@ -56,8 +56,8 @@ func syncTimes(t *testing.T, timing Distribution, faults ...Fault) (took []time.
 	return took
 }
 
-// TestSlowDisk checks that durations are multiplied and increased, and that faults
-// don't change the random numbers of the disk or of each other.
+// TestSlowDisk checks that Factor multiplies sync durations and PerSync adds to them, and that a
+// fault doesn't disturb the random streams of the disk or of other faults.
 func TestSlowDisk(t *testing.T) {
 	timing, extra, more := Uniform(ms, 5*ms), Exponential(7*ms), Uniform(0, 9*ms)
 	during, early := Between(3500*ms, 8500*ms), Between(0, 5500*ms) // syncs 4 to 8, and 1 to 5
@@ -84,11 +84,12 @@ func TestSlowDisk(t *testing.T) {
 	}
 	require.Len(t, distinct, 5)
 	another := syncTimes(t, timing, SlowDisk{Span: early, Target: "S1", PerSync: extra})
-	require.NotEqual(t, longer[3:5], another[3:5], "each fault draws for itself")
+	require.NotEqual(t, longer[3:5], another[3:5], "each fault must use a separate random stream")
 }
 
-// TestSlowSyncsEndWithTheirFault starts two syncs of 2 ms, at 10 and 11 ms.
-func TestSlowSyncsEndWithTheirFault(t *testing.T) {
+// TestSlowSyncsRecoverWhenFaultEnds checks that syncs in progress are no longer delayed once a
+// SlowDisk fault ends. It starts two syncs, at 10 and 11 ms, that normally take 2 ms each.
+func TestSlowSyncsRecoverWhenFaultEnds(t *testing.T) {
 	slow := func(start, end, by time.Duration) Fault {
 		return SlowDisk{Span: Between(start*ms, end*ms), Target: "S1", PerSync: Constant(by * ms)}
 	}
@@ -97,13 +98,13 @@ func TestSlowSyncsEndWithTheirFault(t *testing.T) {
 		outlasts      bool
 		first, second time.Duration
 	}{
-		"end":                {faults: Schedule{slow(5, 20, 1000)}, first: 20, second: 22},
-		"heal":               {faults: Schedule{slow(5, 0, 1000), Heal{At(20 * ms), "S1"}}, first: 20, second: 22},
-		"recovery":           {faults: Schedule{slow(5, 0, 1000), Recovery{Instant: At(20 * ms), Target: "S1", Of: PartDisk}}, first: 20, second: 22},
-		"not faster":         {faults: Schedule{slow(5, 11, 1000)}, first: 12, second: 14},
-		"one fault remains":  {faults: Schedule{slow(5, 20, 1000), slow(5, 0, 30)}, first: 42, second: 74},
-		"a later fault":      {faults: Schedule{slow(5, 20, 1000), slow(15, 0, 30)}, first: 20, second: 22},
-		"as in an older run": {faults: Schedule{slow(5, 20, 1000)}, outlasts: true, first: 1012, second: 2014},
+		"end":                          {faults: Schedule{slow(5, 20, 1000)}, first: 20, second: 22},
+		"heal":                         {faults: Schedule{slow(5, 0, 1000), Heal{At(20 * ms), "S1"}}, first: 20, second: 22},
+		"recovery":                     {faults: Schedule{slow(5, 0, 1000), Recovery{Instant: At(20 * ms), Target: "S1", Of: PartDisk}}, first: 20, second: 22},
+		"no faster than normal":        {faults: Schedule{slow(5, 11, 1000)}, first: 12, second: 14},
+		"one fault remains":            {faults: Schedule{slow(5, 20, 1000), slow(5, 0, 30)}, first: 42, second: 74},
+		"a later fault":                {faults: Schedule{slow(5, 20, 1000), slow(15, 0, 30)}, first: 20, second: 22},
+		"behaviour before release 0.5": {faults: Schedule{slow(5, 20, 1000)}, outlasts: true, first: 1012, second: 2014},
 	} {
 		w := New(Config{Disk: DiskTiming{Sync: Constant(2 * ms)}})
 		if c.outlasts {
@@ -121,7 +122,7 @@ func TestSlowSyncsEndWithTheirFault(t *testing.T) {
 	}
 }
 
-func TestSlowCallEndsWithItsFault(t *testing.T) {
+func TestSlowCallRecoversWhenFaultEnds(t *testing.T) {
 	stall := SlowCPU{Span: Between(5*ms, 13*ms), Target: "S1", PerMessage: Constant(time.Second)}
 	require.Equal(t, []string{"0s start", "10ms 1", "13ms answer 1"}, calls(t, Config{Seed: 1}, 19*ms, Schedule{stall}))
 	lasting := SlowCPU{Target: "S1", PerMessage: Constant(5 * ms)}

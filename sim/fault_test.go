@@ -17,15 +17,15 @@ import (
 	"quorumlab/node"
 )
 
-// TestPartitionsOverlap checks that a link is cut as long as any partition cuts it.
-func TestPartitionsOverlap(t *testing.T) {
+// TestOverlappingPartitions checks that a link stays cut as long as any partition cuts it.
+func TestOverlappingPartitions(t *testing.T) {
 	isolate := func(who Target, start, end time.Duration) Fault {
 		return Partition{Span: Between(start*ms, end*ms), Side: who}
 	}
 	tests := []struct {
 		name     string
 		schedule Schedule
-		want     []int // links that work, of six, at 5, 15, 25, 35, 45 ms
+		want     []int // number of working links, out of six, at 5, 15, 25, 35 and 45 ms
 	}{
 		{"the same machine", Schedule{isolate("S1", 10, 30), isolate("S1", 20, 40)}, []int{6, 2, 2, 2, 6}},
 		{"two machines", Schedule{isolate("S1", 10, 30), isolate("S2", 20, 40)}, []int{6, 2, 0, 2, 6}},
@@ -47,7 +47,7 @@ func TestPartitionsOverlap(t *testing.T) {
 	}
 }
 
-// changes describes an effect and the machines that it changes.
+// changes describes how an effect changes the condition of each machine and link.
 func changes(w *World, e effect) string {
 	var b strings.Builder
 	for _, m := range w.machines {
@@ -65,8 +65,8 @@ func changes(w *World, e effect) string {
 	return b.String()
 }
 
-// TestFaultsAreIndependent checks that removing or moving a fault in a schedule doesn't
-// change the others.
+// TestFaultsAreIndependent checks that removing or reordering faults in a schedule doesn't change
+// which machines the other faults select.
 func TestFaultsAreIndependent(t *testing.T) {
 	all := Schedule{
 		Crash{Between(10*ms, 20*ms), AnyOne},
@@ -107,9 +107,9 @@ func TestFaultsAreIndependent(t *testing.T) {
 	}
 }
 
-// TestFaultsLeaveOthersDraws checks that a fault that affects only S1 doesn't change
-// anything among the other machines.
-func TestFaultsLeaveOthersDraws(t *testing.T) {
+// TestFaultDoesNotAffectOtherMachines checks that a fault that targets only S1 doesn't change any
+// event among the other machines.
+func TestFaultDoesNotAffectOtherMachines(t *testing.T) {
 	span := Between(30*ms, 80*ms)
 	on := []Fault{
 		Crash{span, "S1"}, Pause{span, "S1"}, SlowCPU{span, "S1", Exponential(ms)}, Wipe{Between(85*ms, 90*ms), "S1"},
@@ -144,9 +144,9 @@ func TestFaultsLeaveOthersDraws(t *testing.T) {
 	}
 }
 
-// TestFaultsChooseByThemselves checks that two faults with the same target choose the
-// same machine only as often as chance allows.
-func TestFaultsChooseByThemselves(t *testing.T) {
+// TestFaultsChooseTargetsIndependently checks that two faults with the same random target select
+// the same machine only as often as expected by chance.
+func TestFaultsChooseTargetsIndependently(t *testing.T) {
 	const n = 1000
 	same := 0
 	for seed := range uint64(n) {
@@ -194,7 +194,7 @@ func TestScheduleValidate(t *testing.T) {
 	require.NoError(t, Schedule{good, Disturbance{}, Partition{Side: All, Other: Clients}}.Validate())
 }
 
-func TestFaultsPrint(t *testing.T) {
+func TestFaultString(t *testing.T) {
 	tests := map[string]Fault{
 		"crash of leader, 1s to 2s": Crash{Between(time.Second, 2*time.Second), Leader},
 		"crash of S1, from 1ms on":  Crash{Between(ms, 0), "S1"},
@@ -215,8 +215,9 @@ func TestFaultsPrint(t *testing.T) {
 	}
 }
 
-// TestIdentity checks that faults with any difference have different random numbers.
-func TestIdentity(t *testing.T) {
+// TestDistinctFaultsHaveDistinctIdentities checks that faults that differ in any field use
+// different random streams.
+func TestDistinctFaultsHaveDistinctIdentities(t *testing.T) {
 	span := Between(ms, 2*ms)
 	faults := []Fault{
 		Crash{span, "S1"}, Crash{span, "S2"}, Crash{Between(ms, 3*ms), "S1"}, Crash{Between(ms+1, 2*ms), "S1"}, Crash{Between(ms, 0), "S1"},
@@ -236,9 +237,9 @@ func TestIdentity(t *testing.T) {
 	require.Len(t, seen, len(faults))
 }
 
-// TestMachineAddedUnderAFault checks that existing faults don't select a new machine,
-// but that faults on all links include its links.
-func TestMachineAddedUnderAFault(t *testing.T) {
+// TestMachineAddedDuringFault checks that active faults don't select a new machine, but that a
+// fault on all links also affects the new machine's links.
+func TestMachineAddedDuringFault(t *testing.T) {
 	w := New(Config{Seed: 1})
 	w.AddServer(idle)
 	w.Inject(Schedule{Crash{Between(ms, 0), All}, Partition{Span: Between(ms, 0), Side: "S1"}, Disturbance{Span: Between(ms, 0), Loss: 0.5}})
@@ -251,19 +252,20 @@ func TestMachineAddedUnderAFault(t *testing.T) {
 	require.Equal(t, 0.5, link.loss)
 }
 
-func TestInjectRefusesThePast(t *testing.T) {
+func TestInjectRejectsPastStartTime(t *testing.T) {
 	w := New(Config{})
 	require.NoError(t, w.Run(time.Second))
 	require.PanicsWithValue(t, "sim: At(1ms) is in the past; the current time is 1s", func() { w.Inject(Schedule{Crash{Between(ms, 0), "S1"}}) })
 }
 
-func TestLinksOfAnEarlierFaultsServers(t *testing.T) {
+func TestLinkDescriptionRefersToEarlierFault(t *testing.T) {
 	require.Equal(t, "links to and from the servers affected by crash@1s", Target("crash@1s").links())
 }
 
-// TestInvalidFaultsNameTheirField spoils each field of each fault in docs/reference/faults.md.
-// The reader of schedules needs the field as a value, to find its line and column.
-func TestInvalidFaultsNameTheirField(t *testing.T) {
+// TestValidationErrorsIdentifyField sets each field of each fault in docs/reference/faults.md to
+// an invalid value. The error must carry the field's name, which ReadSchedule needs in order to
+// report the line and column.
+func TestValidationErrorsIdentifyField(t *testing.T) {
 	page, err := os.ReadFile("../docs/reference/faults.md")
 	require.NoError(t, err)
 	refused := 0
@@ -272,7 +274,7 @@ func TestInvalidFaultsNameTheirField(t *testing.T) {
 		require.NoError(t, err)
 		for _, f := range schedule {
 			for _, field := range reflect.VisibleFields(reflect.TypeOf(f)) {
-				if err := withSpoiledField(f, field.Index).validate(); err != nil {
+				if err := withInvalidField(f, field.Index).validate(); err != nil {
 					refused++
 					assert.NotEmpty(t, names.FieldOf(err), "%s: use names.Errorf for %q", f.Kind(), err)
 				}
@@ -282,7 +284,7 @@ func TestInvalidFaultsNameTheirField(t *testing.T) {
 	assert.Greater(t, refused, 100)
 }
 
-func withSpoiledField(f Fault, index []int) Fault {
+func withInvalidField(f Fault, index []int) Fault {
 	spoiled := reflect.New(reflect.TypeOf(f)).Elem()
 	spoiled.Set(reflect.ValueOf(f))
 	switch field := spoiled.FieldByIndex(index); {
@@ -299,8 +301,8 @@ func withSpoiledField(f Fault, index []int) Fault {
 	return spoiled.Interface().(Fault)
 }
 
-// TestTraitsMatchEffects begins each fault of docs/reference/faults.md, which has every kind, and compares
-// what it does to the machines with what it declares.
+// TestTraitsMatchEffects begins each fault in docs/reference/faults.md, which lists every kind,
+// and compares the fault's effect on the machines with its declared traits.
 func TestTraitsMatchEffects(t *testing.T) {
 	page, err := os.ReadFile("../docs/reference/faults.md")
 	require.NoError(t, err)
@@ -309,9 +311,9 @@ func TestTraitsMatchEffects(t *testing.T) {
 		require.NoError(t, err)
 		for _, f := range schedule {
 			traits := TraitsOf(f)
-			assert.NotZero(t, traits, "%v declares nothing", f)
+			assert.NotZero(t, traits, "%v must declare its traits", f)
 			if traits.Triggered {
-				continue // it does nothing at first
+				continue // a triggered fault has no immediate effect
 			}
 			w := idleWorld(t)
 			w.Begin(f)
@@ -341,7 +343,7 @@ func TestTraitsMatchEffects(t *testing.T) {
 	}
 }
 
-// idleWorld returns five servers and two clients that have started and do nothing.
+// idleWorld returns a world of five servers and two clients that have started and are idle.
 func idleWorld(t *testing.T) *World {
 	w := New(Config{})
 	for range 5 {
@@ -353,8 +355,9 @@ func idleWorld(t *testing.T) *World {
 	return w
 }
 
-// TestFaultsPage checks that the schedules in docs/reference/faults.md are valid and that
-// together they contain every kind of fault. Links have the same faults.
+// TestFaultsPage checks that the schedules in docs/reference/faults.md are valid, and that
+// together they contain every kind of fault. Each fault must also survive a round trip through
+// the text format that is used in URLs.
 func TestFaultsPage(t *testing.T) {
 	page, err := os.ReadFile("../docs/reference/faults.md")
 	require.NoError(t, err)

@@ -11,7 +11,8 @@ import (
 	"quorumlab/node"
 )
 
-// probe is a handler whose methods a test can set. The others do nothing.
+// probe is a handler whose methods call functions that a test supplies. A method does nothing if
+// its function is nil.
 type probe struct {
 	env     node.Env
 	start   func()
@@ -44,7 +45,7 @@ func (p *probe) Synced(s node.Sync, err error) {
 	}
 }
 
-// probing returns a factory of probes that setup configures.
+// probing returns a factory that creates probes and passes each one to setup.
 func probing(setup func(p *probe)) node.Factory {
 	return func(env node.Env) node.Handler {
 		p := &probe{env: env}
@@ -53,11 +54,11 @@ func probing(setup func(p *probe)) node.Factory {
 	}
 }
 
-// idle is the factory of a handler that does nothing.
+// idle is a factory for handlers that do nothing.
 var idle = probing(func(*probe) {})
 
-// callAt makes a machine's worker, which must be idle at that time, call a function
-// like a method of its handler. It costs no CPU time.
+// callAt runs do on a machine at the given time, as if it were a handler method. The machine's
+// worker must be idle at that time. The call takes no CPU time.
 func callAt(w *World, at time.Duration, id node.ID, do func(env node.Env)) {
 	w.At(at, func() { call(w, id, do) })
 }
@@ -79,7 +80,7 @@ func observed(w *World) *recording {
 	return r
 }
 
-// of returns the events of some kinds.
+// of returns the events of the given kinds.
 func (r *recording) of(kinds ...Kind) []Event {
 	var found []Event
 	for _, e := range r.events {
@@ -90,7 +91,7 @@ func (r *recording) of(kinds ...Kind) []Event {
 	return found
 }
 
-// times returns when the events of a kind happened.
+// times returns the times of all events of the given kind.
 func (r *recording) times(kind Kind) []time.Duration {
 	var found []time.Duration
 	for _, e := range r.of(kind) {
@@ -116,8 +117,8 @@ func (w *World) link(from, to *machine) *link {
 	return l
 }
 
-// gossip is a handler that does a bit of everything, at random, until a given time.
-// Tests of whole runs use it.
+// gossip is a handler that sends messages, sets timers, writes to disk and exits at random, until
+// a given time. It serves as the workload for tests of whole runs.
 type gossip struct {
 	env   node.Env
 	peers int
@@ -171,8 +172,8 @@ func (g *gossip) Synced(s node.Sync, err error) {
 
 func (g *gossip) anybody() node.ID { return node.ID(1 + g.env.Rand().IntN(g.peers)) }
 
-// newGossip returns a world of five servers and two clients that gossip for 300 ms on
-// unreliable machines and an unreliable network. Then it comes to rest.
+// newGossip returns a world of five servers and two clients that gossip for 300 ms, with
+// unreliable machines and an unreliable network. After that, the world becomes idle.
 func newGossip(seed uint64, shuffle bool) *World {
 	w := New(Config{
 		Seed:        seed,
@@ -229,7 +230,7 @@ func flow(t *testing.T, network Network, messages int, faults ...Fault) *recordi
 	return trace
 }
 
-// delays returns the latencies of originals and duplicates, by message.
+// delays returns the latencies of original and duplicate messages, keyed by message ID.
 func (r *recording) delays() (originals, duplicates map[uint64]time.Duration) {
 	sent := map[uint64]time.Duration{}
 	originals, duplicates = map[uint64]time.Duration{}, map[uint64]time.Duration{}
@@ -246,8 +247,8 @@ func (r *recording) delays() (originals, duplicates map[uint64]time.Duration) {
 	return originals, duplicates
 }
 
-// overtaken counts the messages that arrived after one that was sent later.
-func (r *recording) overtaken() int {
+// outOfOrder counts the messages that arrived after a message that was sent later.
+func (r *recording) outOfOrder() int {
 	count, latest := 0, 0
 	for _, e := range r.of(Delivered) {
 		if number := e.Message.(int); number < latest {
@@ -259,16 +260,16 @@ func (r *recording) overtaken() int {
 	return count
 }
 
-// requirePart checks that one map is part of another.
-func requirePart(t *testing.T, part, whole map[uint64]time.Duration) {
+// requireSubset checks that every entry in part is also in whole.
+func requireSubset(t *testing.T, part, whole map[uint64]time.Duration) {
 	t.Helper()
 	for id, delay := range part {
 		require.Equal(t, whole[id], delay, "message %d", id)
 	}
 }
 
-// reach sends a message between all pairs of machines at the given time. It returns the
-// links on which one was delivered, such as "S1→C1". Latency is 1 ms.
+// reach sends a message between every pair of machines at the given time, and returns the links
+// that delivered their message, such as "S1→C1". The latency is 1 ms.
 func reach(t *testing.T, servers, clients int, at time.Duration, faults ...Fault) []string {
 	t.Helper()
 	w := New(Config{Seed: 1, Network: Network{Latency: Constant(ms)}})

@@ -11,7 +11,8 @@ import (
 	"quorumlab/node"
 )
 
-// TestPeriods compares the healthy servers with what each fault leaves of five servers and two clients.
+// TestPeriods checks which servers are reported as healthy during each fault, in a world of five
+// servers and two clients.
 func TestPeriods(t *testing.T) {
 	for text, want := range map[string]Target{
 		"crash,target=S1":                       "S2+S3+S4+S5",
@@ -36,7 +37,7 @@ func TestPeriods(t *testing.T) {
 		healthy, _ := want.Machines()
 		all := []node.ID{1, 2, 3, 4, 5}
 		var slowed []node.ID
-		if f.Kind() == "slow-disk" { // the only mild one
+		if f.Kind() == "slow-disk" { // the only mild fault in the table
 			slowed = all
 		}
 		breaksLink := TraitsOf(f).Affects == PartLinks
@@ -48,7 +49,7 @@ func TestPeriods(t *testing.T) {
 	}
 }
 
-func TestHitMissOrObstacle(t *testing.T) {
+func TestHitsReportAffectedMachinesOrObstacle(t *testing.T) {
 	for text, want := range map[string]struct {
 		hit      Target
 		obstacle string
@@ -78,7 +79,8 @@ func TestHitMissOrObstacle(t *testing.T) {
 	}
 }
 
-// hitAmong returns what a fault does next to a crash, whichever of the two the schedule has first.
+// hitAmong runs a fault together with a crash of S3, once in each schedule order, and returns the
+// fault's effect in both runs.
 func hitAmong(t *testing.T, fault, crash string) (hits []Hit) {
 	f, err := ParseFault(fault)
 	require.NoError(t, err)
@@ -98,9 +100,9 @@ func hitAmong(t *testing.T, fault, crash string) (hits []Hit) {
 	return hits
 }
 
-func TestFaultNeedsARunningMachine(t *testing.T) {
+func TestFaultTakesEffectOnlyOnRunningMachine(t *testing.T) {
 	const span = ",start=200ms,end=400ms"
-	for fault, meetsMessages := range map[string]bool{ // those that are under way when it begins or ends
+	for fault, meetsMessages := range map[string]bool{ // true if the fault affects messages that are in flight when it begins or ends
 		"disturbance,target=S3,loss=0.5":          false,
 		"disturbance,target=S3,reordering=0.5":    false,
 		"filter,to=S3,drop=1":                     false,
@@ -138,7 +140,7 @@ func TestFaultNeedsARunningMachine(t *testing.T) {
 	}
 }
 
-func TestEffectThatOutlastsAnOutage(t *testing.T) {
+func TestLastingFaultTakesEffectAfterRestart(t *testing.T) {
 	for _, fault := range []string{
 		"clock-drift,target=S3,rate=0.1,start=200ms,end=400ms",
 		"clock-jump,target=S3,by=1s,at=200ms",
@@ -178,7 +180,7 @@ func TestLinkQueryIsNotAnEffect(t *testing.T) {
 	assert.Empty(t, hits[0].Machines)
 }
 
-func TestDiskFaultNeedsItsOwnEffect(t *testing.T) {
+func TestDiskFaultIsNotCreditedWithOthersEffects(t *testing.T) {
 	for _, lying := range []string{"S1", "S3"} {
 		hits := hitsOf(t, func(*World) {},
 			"disk-errors,target=S1,sync=1e-9,start=100ms,end=400ms", "lying-disk,start=200ms,end=300ms,target="+lying)

@@ -9,13 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestIdentityNeverChanges compares identities with those of the first release. If they
-// change, so does every run with such a fault, and saved seeds and replay files show
-// something else.
+// TestIdentityNeverChanges compares fault identities with those from the first release. A
+// different identity would change every run that contains the fault, so that saved seeds and
+// replay files would no longer reproduce their runs.
 func TestIdentityNeverChanges(t *testing.T) {
 	file, err := os.ReadFile("../internal/released/testdata/schedule.json")
 	require.NoError(t, err)
-	faults, err := ReadSchedule(bytes.NewReader(file)) // one of each kind
+	faults, err := ReadSchedule(bytes.NewReader(file)) // contains one fault of each kind
 	require.NoError(t, err)
 	span := Between(ms, 0)
 	faults = append(faults,

@@ -10,8 +10,8 @@ import (
 	"quorumlab/node"
 )
 
-// TestBeginAndEnd checks that a fault lasts as long as the script wants, whatever its
-// own times are, and that ending it twice does nothing.
+// TestBeginAndEnd checks that a fault started with Begin ignores its span and lasts until the
+// caller ends it, and that ending it again has no effect.
 func TestBeginAndEnd(t *testing.T) {
 	w := New(Config{Seed: 1})
 	for range 3 {
@@ -30,8 +30,9 @@ func TestBeginAndEnd(t *testing.T) {
 	assert.Panics(t, func() { w.Begin(Crash{Target: "nobody"}) })
 }
 
-// TestAddedFaultsKeepTheOrder runs machines that act at the same time, in an order that is drawn.
-func TestAddedFaultsKeepTheOrder(t *testing.T) {
+// TestAddedFaultsPreserveTieOrder checks that faults after an Added marker don't change the
+// shuffled order of simultaneous events that occur before those faults begin.
+func TestAddedFaultsPreserveTieOrder(t *testing.T) {
 	order := func(faults ...Fault) (names string) {
 		w := New(Config{Seed: 1, ShuffleTies: true})
 		for range 20 {
@@ -49,7 +50,8 @@ func TestAddedFaultsKeepTheOrder(t *testing.T) {
 	assert.NotEqual(t, order(), order(late))
 }
 
-// TestInjectMore adds faults that begin and end when timers expire, before the run and during it.
+// TestInjectMore checks that injecting faults during a run is equivalent to injecting them
+// beforehand, even if they begin and end at the same instants as timers expire.
 func TestInjectMore(t *testing.T) {
 	early := Pause{Span: Between(ms, 6*ms), Target: "S3"}
 	more := []Fault{Added{At(4 * ms)}, Pause{Span: Between(4*ms, 6*ms), Target: "S1"}, Crash{Span: Between(5*ms, 7*ms), Target: "one"}}

@@ -18,27 +18,27 @@ func TestLockstep(t *testing.T) {
 		require.NoError(t, Lockstep(a, b, time.Second))
 		require.Equal(t, a.Stats(), b.Stats())
 		require.Greater(t, a.Events(), uint64(1000))
-		require.Zero(t, a.Pending(), "both have ended")
+		require.Zero(t, a.Pending(), "the run must have finished")
 	}
 }
 
-func TestLockstepKeepsToItsLimit(t *testing.T) {
+func TestLockstepStopsAtTimeLimit(t *testing.T) {
 	a, b := newGossip(1, false), newGossip(1, false)
 	require.NoError(t, Lockstep(a, b, 100*ms))
 	require.LessOrEqual(t, a.Now(), 100*ms)
 	require.NotZero(t, a.Pending())
-	require.NoError(t, Lockstep(a, b, 200*ms), "and can go on")
+	require.NoError(t, Lockstep(a, b, 200*ms), "Lockstep must be able to resume")
 }
 
-func TestLockstepOfDifferentSeeds(t *testing.T) {
+func TestLockstepDetectsDifferentSeeds(t *testing.T) {
 	var d *Divergence
 	require.ErrorAs(t, Lockstep(newGossip(1, false), newGossip(2, false), time.Second), &d)
 	require.NotEqual(t, d.First, d.Second)
 }
 
-// careless returns a world in which S1 iterates over a map of a hundred keys every
-// millisecond. Two runs practically never use the same order twenty times.
-func careless(do func(env node.Env, keys map[int]bool)) *World {
+// mapOrderWorld returns a world in which S1 iterates over a map of 100 keys every millisecond.
+// Two runs are extremely unlikely to use the same order in twenty consecutive iterations.
+func mapOrderWorld(do func(env node.Env, keys map[int]bool)) *World {
 	keys := map[int]bool{}
 	for key := range 100 {
 		keys[key] = true
@@ -56,11 +56,11 @@ func careless(do func(env node.Env, keys map[int]bool)) *World {
 	return w
 }
 
-// plantedIn runs a careless world twice in lockstep. It checks that the reported
-// divergence is the first difference between the traces.
-func plantedIn(t *testing.T, do func(env node.Env, keys map[int]bool)) (d *Divergence, a, b *World) {
+// requireDivergence runs two instances of mapOrderWorld in lockstep, and checks that the reported
+// divergence is the first difference between their traces.
+func requireDivergence(t *testing.T, do func(env node.Env, keys map[int]bool)) (d *Divergence, a, b *World) {
 	t.Helper()
-	a, b = careless(do), careless(do)
+	a, b = mapOrderWorld(do), mapOrderWorld(do)
 	left, right := observed(a), observed(b)
 	require.ErrorAs(t, Lockstep(a, b, 20*ms), &d)
 	for i := range min(len(left.events), len(right.events)) {
@@ -75,8 +75,8 @@ func plantedIn(t *testing.T, do func(env node.Env, keys map[int]bool)) (d *Diver
 	return nil, nil, nil
 }
 
-func TestLockstepFindsSendsInTheOrderOfAMap(t *testing.T) {
-	d, a, b := plantedIn(t, func(env node.Env, keys map[int]bool) {
+func TestLockstepDetectsSendsInMapOrder(t *testing.T) {
+	d, a, b := requireDivergence(t, func(env node.Env, keys map[int]bool) {
 		for key := range keys {
 			env.Send(node.ID(1+key%3), "x")
 		}
@@ -85,10 +85,9 @@ func TestLockstepFindsSendsInTheOrderOfAMap(t *testing.T) {
 	require.NotEqual(t, a.Fingerprint(), b.Fingerprint())
 }
 
-// TestLockstepFindsContent checks that Lockstep compares the content of messages, which
-// the fingerprint doesn't cover.
-func TestLockstepFindsContent(t *testing.T) {
-	d, a, b := plantedIn(t, func(env node.Env, keys map[int]bool) {
+// TestLockstepComparesMessageContent covers a difference that the fingerprint doesn't capture.
+func TestLockstepComparesMessageContent(t *testing.T) {
+	d, a, b := requireDivergence(t, func(env node.Env, keys map[int]bool) {
 		var list []int
 		for key := range keys {
 			list = append(list, key)
@@ -99,8 +98,8 @@ func TestLockstepFindsContent(t *testing.T) {
 	require.Equal(t, a.Fingerprint(), b.Fingerprint())
 }
 
-func TestLockstepFindsNotes(t *testing.T) {
-	plantedIn(t, func(env node.Env, keys map[int]bool) {
+func TestLockstepComparesNotes(t *testing.T) {
+	requireDivergence(t, func(env node.Env, keys map[int]bool) {
 		for key := range keys {
 			env.Note(key)
 			return
@@ -108,9 +107,9 @@ func TestLockstepFindsNotes(t *testing.T) {
 	})
 }
 
-// TestLockstepFindsWhatNoEventShows uses the number of bytes lost in a crash, which
-// only the fingerprint contains.
-func TestLockstepFindsWhatNoEventShows(t *testing.T) {
+// TestLockstepComparesFingerprints uses runs that differ only in the number of bytes lost in a
+// crash, which affects the fingerprint but doesn't appear in any event.
+func TestLockstepComparesFingerprints(t *testing.T) {
 	divergences := 0
 	for seed := range uint64(20) {
 		crashing := func(size int) *World {
@@ -129,8 +128,8 @@ func TestLockstepFindsWhatNoEventShows(t *testing.T) {
 	require.NotZero(t, divergences)
 }
 
-// failing returns a world in which S1 fails at 3 ms with an error, and S2 does
-// something every millisecond.
+// failing returns a world in which S1 fails with err at 3 ms, unless err is nil, and a timer on
+// S2 expires every millisecond.
 func failing(err error, panics bool) *World {
 	w := New(Config{Seed: 1})
 	w.AddServer(probing(func(p *probe) {
@@ -154,10 +153,10 @@ func failing(err error, panics bool) *World {
 	return w
 }
 
-func TestLockstepOfFailures(t *testing.T) {
+func TestLockstepComparesFailures(t *testing.T) {
 	one, other := errors.New("one"), errors.New("other")
 	for _, panics := range []bool{false, true} {
-		require.NoError(t, Lockstep(failing(one, panics), failing(one, panics), 10*ms), "they fail in the same way")
+		require.NoError(t, Lockstep(failing(one, panics), failing(one, panics), 10*ms), "identical failures must not count as a divergence")
 
 		var d *Divergence
 		require.ErrorAs(t, Lockstep(failing(one, panics), failing(other, panics), 10*ms), &d)
@@ -169,7 +168,7 @@ func TestLockstepOfFailures(t *testing.T) {
 	}
 }
 
-func TestLockstepOfARunThatEndsEarlier(t *testing.T) {
+func TestLockstepDetectsShorterRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	longer := newGossip(1, false)
 	longer.At(900*ms, func() { call(longer, firstClient, func(env node.Env) { env.Note("still here") }) })
@@ -180,7 +179,7 @@ func TestLockstepOfARunThatEndsEarlier(t *testing.T) {
 	require.ErrorContains(t, d, "\n  (no event)\n")
 
 	longer = newGossip(1, false)
-	longer.At(900*ms, func() {}) // an additional event that leaves no trace
+	longer.At(900*ms, func() {}) // an additional event that doesn't appear in the trace
 	require.ErrorAs(t, Lockstep(newGossip(1, false), longer, time.Second), &d)
 	require.Equal(t, &Divergence{Number: d.Number}, d)
 }

@@ -15,19 +15,19 @@ func TestName(t *testing.T) {
 	w := New(Config{})
 	require.EqualValues(t, 1, w.AddServer(idle))
 	client := w.AddClient(idle)
-	require.EqualValues(t, 2, w.AddServer(idle), "servers are numbered by themselves")
+	require.EqualValues(t, 2, w.AddServer(idle), "servers must be numbered separately from clients")
 	require.Equal(t, "S2", Name(2))
 	require.Equal(t, "C1", Name(client))
 	require.Equal(t, "-", Name(0))
 }
 
-func TestAddServerRefusesTooMany(t *testing.T) {
+func TestAddServerEnforcesLimit(t *testing.T) {
 	w := New(Config{})
 	w.servers = make([]*machine, firstClient-1) // a thousand real machines would have a million links
 	require.PanicsWithValue(t, "sim: more than 1000 servers", func() { w.AddServer(idle) })
 }
 
-func TestMachinesBootOnceTheWorldRuns(t *testing.T) {
+func TestMachinesBootWhenWorldRuns(t *testing.T) {
 	w := New(Config{})
 	id := w.AddServer(idle)
 	require.Nil(t, w.Handler(id))
@@ -35,19 +35,19 @@ func TestMachinesBootOnceTheWorldRuns(t *testing.T) {
 	require.IsType(t, &probe{}, w.Handler(id))
 	require.Nil(t, w.Handler(99))
 
-	late := w.AddServer(idle) // a new member
+	late := w.AddServer(idle) // added after the run has started
 	require.NoError(t, w.Run(time.Second))
 	require.NotNil(t, w.Handler(late))
 }
 
-func TestCrashCancelsWhatHadNotLeft(t *testing.T) {
+func TestCrashDiscardsUnsentAndQueuedMessages(t *testing.T) {
 	w, server, client := costWorld(func(env node.Env, from node.ID, m node.Message) {
 		require.NoError(t, env.Disk().Append("log", []byte(m.(text))))
 		env.Send(from, m)
 	})
 	trace := observed(w)
 	callAt(w, 0, client, func(env node.Env) { env.Send(server, text("aaa")); env.Send(server, text("b")) })
-	w.At(5*ms, func() { w.Crash(server); w.Restart(server) }) // the first answer would leave at 6 ms; the second message waits
+	w.At(5*ms, func() { w.Crash(server); w.Restart(server) }) // the first reply is due at 6 ms, and the second request is still in the inbox
 	callAt(w, 20*ms, client, func(env node.Env) { env.Send(server, text("cc")) })
 	require.NoError(t, w.Run(time.Second))
 
@@ -66,17 +66,17 @@ func TestCrashCancelsWhatHadNotLeft(t *testing.T) {
 	require.Equal(t, server, dropped[0].Peer)
 }
 
-func TestCrashLeavesWhatIsUnderWay(t *testing.T) {
+func TestInFlightMessagesSurviveSenderCrash(t *testing.T) {
 	w, server, client := costWorld(echo)
 	trace := observed(w)
 	callAt(w, 0, client, func(env node.Env) { env.Send(server, text("aaa")) })
-	w.At(6500*us, func() { w.Crash(server) }) // the answer left at 6 ms and arrives at 7 ms
+	w.At(6500*us, func() { w.Crash(server) }) // the reply was sent at 6 ms and arrives at 7 ms
 	require.NoError(t, w.Run(time.Second))
 	require.Equal(t, []time.Duration{ms, 7 * ms}, trace.times(Delivered))
 	require.Nil(t, w.Handler(server))
 }
 
-func TestMessageToAMachineThatIsDown(t *testing.T) {
+func TestMessageToCrashedMachineIsDropped(t *testing.T) {
 	w, server, client := costWorld(echo)
 	trace := observed(w)
 	callAt(w, 0, client, func(env node.Env) { env.Send(server, text("lost")) })
@@ -101,10 +101,10 @@ func TestRestart(t *testing.T) {
 		{"crashed and restarted", func(w *World, id node.ID) { w.Crash(id); w.Restart(id) }, true, 2},
 		{"crashed twice, restarted once", func(w *World, id node.ID) { w.Crash(id); w.Crash(id); w.Restart(id) }, true, 2},
 		{"restarted twice", func(w *World, id node.ID) { w.Crash(id); w.Restart(id); w.Restart(id) }, true, 2},
-		{"ended by itself", func(w *World, id node.ID) { exit(w, id) }, false, 1},
-		{"ended by itself and restarted", func(w *World, id node.ID) { exit(w, id); w.Restart(id) }, true, 2},
-		{"ended by itself and crashed", func(w *World, id node.ID) { exit(w, id); w.Crash(id) }, false, 1},
-		{"ended by itself, crashed and restarted", func(w *World, id node.ID) { exit(w, id); w.Crash(id); w.Restart(id) }, true, 2},
+		{"exited", func(w *World, id node.ID) { exit(w, id) }, false, 1},
+		{"exited and restarted", func(w *World, id node.ID) { exit(w, id); w.Restart(id) }, true, 2},
+		{"exited and crashed", func(w *World, id node.ID) { exit(w, id); w.Crash(id) }, false, 1},
+		{"exited, crashed and restarted", func(w *World, id node.ID) { exit(w, id); w.Crash(id); w.Restart(id) }, true, 2},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -119,13 +119,13 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-func TestRestartOfAMachineThatIsNotThere(t *testing.T) {
+func TestCrashOrRestartOfUnknownMachinePanics(t *testing.T) {
 	w := New(Config{})
 	require.PanicsWithValue(t, "sim: there is no machine 7", func() { w.Restart(7) })
 	require.PanicsWithValue(t, "sim: there is no machine 7", func() { w.Crash(7) })
 }
 
-// leading is a probe that may be a leader.
+// leading is a probe that can report itself as the leader.
 type leading struct {
 	probe
 	term  uint64
@@ -134,8 +134,8 @@ type leading struct {
 
 func (l *leading) Leads() (uint64, bool) { return l.term, l.leads }
 
-// addLeading adds servers that lead in the given terms. Zero means that a server
-// doesn't lead.
+// addLeading adds one server for each term, which reports itself as the leader of that term. If
+// the term is zero, the server is not a leader.
 func addLeading(w *World, terms ...uint64) {
 	for _, term := range terms {
 		w.AddServer(func(env node.Env) node.Handler { return &leading{term: term, leads: term > 0} })
@@ -149,13 +149,13 @@ func TestLeader(t *testing.T) {
 	}{
 		{[]uint64{0, 0, 0}, 0},
 		{[]uint64{0, 4, 0}, 2},
-		{[]uint64{3, 5, 4}, 2}, // an old leader that was cut off still considers itself the leader
+		{[]uint64{3, 5, 4}, 2}, // a partitioned former leader still considers itself the leader
 		{[]uint64{5, 0, 6}, 3},
 	}
 	for _, test := range tests {
 		w := New(Config{})
 		addLeading(w, test.terms...)
-		require.Zero(t, w.Leader(), "no machine runs yet")
+		require.Zero(t, w.Leader(), "there must be no leader before the machines boot")
 		require.NoError(t, w.Run(0))
 		require.Equal(t, test.want, w.Leader(), "terms %v", test.terms)
 		if test.want != 0 {
@@ -166,10 +166,10 @@ func TestLeader(t *testing.T) {
 	w := New(Config{})
 	w.AddServer(idle)
 	require.NoError(t, w.Run(0))
-	require.Zero(t, w.Leader(), "its handler knows of no leaders")
+	require.Zero(t, w.Leader(), "a handler without a Leads method must not be the leader")
 }
 
-// quitting returns the factory of a handler that exits after the given time.
+// quitting returns a factory for handlers that exit after the given time.
 func quitting(after time.Duration) node.Factory {
 	return probing(func(p *probe) {
 		p.start = func() { p.env.SetTimer(0, after) }
@@ -183,17 +183,17 @@ func TestRestartAfter(t *testing.T) {
 		after    time.Duration
 		schedule Schedule
 		script   func(w *World)
-		want     []time.Duration // starts of a process that lives for 10 ms
+		want     []time.Duration // start times of a process that exits after 10 ms
 	}{
 		{"never", 0, nil, nil, []time.Duration{0}},
-		{"again and again", 5 * ms, nil, nil, []time.Duration{0, 15 * ms, 30 * ms, 45 * ms}},
-		{"by the script before", 20 * ms, nil, func(w *World) { w.At(12*ms, func() { w.Restart(1) }) }, []time.Duration{0, 12 * ms, 42 * ms}},
-		{"held down", 5 * ms, Schedule{Crash{Between(12*ms, 22*ms), "S1"}}, nil, []time.Duration{0, 22 * ms, 37 * ms}},
-		{"by the end of a crash before", 20 * ms, Schedule{Crash{Between(11*ms, 13*ms), "S1"}}, nil, []time.Duration{0, 13 * ms, 43 * ms}},
+		{"repeatedly", 5 * ms, nil, nil, []time.Duration{0, 15 * ms, 30 * ms, 45 * ms}},
+		{"manual restart comes first", 20 * ms, nil, func(w *World) { w.At(12*ms, func() { w.Restart(1) }) }, []time.Duration{0, 12 * ms, 42 * ms}},
+		{"delayed by a crash fault", 5 * ms, Schedule{Crash{Between(12*ms, 22*ms), "S1"}}, nil, []time.Duration{0, 22 * ms, 37 * ms}},
+		{"end of a crash fault comes first", 20 * ms, Schedule{Crash{Between(11*ms, 13*ms), "S1"}}, nil, []time.Duration{0, 13 * ms, 43 * ms}},
 		{"paused", 5 * ms, Schedule{Pause{Between(12*ms, 22*ms), "S1"}}, nil, []time.Duration{0, 22 * ms, 37 * ms}},
 		{"healed", 0, Schedule{Heal{At(20 * ms), "S1"}}, nil, []time.Duration{0, 20 * ms}},
-		{"healed, but stopped by the script", 0, Schedule{Heal{At(20 * ms), "S1"}}, func(w *World) { w.At(12*ms, func() { w.Crash(1) }) }, []time.Duration{0}},
-		{"another one healed", 0, Schedule{Heal{At(20 * ms), "S2"}}, nil, []time.Duration{0}},
+		{"healed, but crashed manually", 0, Schedule{Heal{At(20 * ms), "S1"}}, func(w *World) { w.At(12*ms, func() { w.Crash(1) }) }, []time.Duration{0}},
+		{"other machine healed", 0, Schedule{Heal{At(20 * ms), "S2"}}, nil, []time.Duration{0}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -210,8 +210,8 @@ func TestRestartAfter(t *testing.T) {
 	}
 }
 
-// TestExit checks that messages sent before an exit still leave, that written data
-// remains, and that nothing else happens.
+// TestExit checks that messages sent before Exit are still delivered, that written data is
+// preserved, and that everything the handler does after Exit is ignored.
 func TestExit(t *testing.T) {
 	reason := errors.New("disk not to be trusted")
 	for _, cost := range []time.Duration{0, 10 * ms} {
@@ -225,7 +225,7 @@ func TestExit(t *testing.T) {
 				}
 				p.start = func() { p.env.SetTimer(0, 5*ms) }
 				p.receive = func(from node.ID, m node.Message) {
-					require.Equal(t, "exit", m, "no further call")
+					require.Equal(t, "exit", m, "the handler must not be called after Exit")
 					disk := p.env.Disk()
 					require.NoError(t, disk.Append("log", []byte("kept")))
 					disk.Sync()
@@ -282,13 +282,14 @@ func TestExitAtStart(t *testing.T) {
 	w.Crash(id)
 	w.Restart(id)
 	require.Nil(t, w.Handler(id))
-	require.Equal(t, Stats{Boots: 3, Exits: 3, Crashes: 1}, w.Stats(), "it is not tried again")
+	require.Equal(t, Stats{Boots: 3, Exits: 3, Crashes: 1}, w.Stats(), "a process that exits at startup must not restart automatically")
 }
 
 func exit(w *World, id node.ID) { call(w, id, func(env node.Env) { env.Exit(nil) }) }
 
-// TestEnvStreams checks that a machine's random numbers don't depend on other machines.
-func TestEnvStreams(t *testing.T) {
+// TestMachinesHaveIndependentRandomStreams checks that a machine's random numbers depend on the
+// seed, but not on the other machines.
+func TestMachinesHaveIndependentRandomStreams(t *testing.T) {
 	draw := func(seed uint64, servers int) []uint64 {
 		w := New(Config{Seed: seed})
 		numbers := make([]uint64, servers)
@@ -309,11 +310,11 @@ func TestEnvStreams(t *testing.T) {
 	require.NotEqual(t, three, draw(2, 3))
 }
 
-func TestSendToItself(t *testing.T) {
+func TestSendToSelfBypassesNetwork(t *testing.T) {
 	w := New(Config{Seed: 1, Network: Network{Latency: Constant(ms), Loss: 1}})
 	id := w.AddServer(idle)
 	trace := observed(w)
 	callAt(w, 0, id, func(env node.Env) { env.Send(id, "me") })
 	require.NoError(t, w.Run(time.Second))
-	require.Equal(t, []time.Duration{0}, trace.times(Delivered), "at once, and past the network")
+	require.Equal(t, []time.Duration{0}, trace.times(Delivered), "the message must arrive immediately, without latency or loss")
 }

@@ -11,10 +11,10 @@ import (
 	"quorumlab/node"
 )
 
-func TestNetworkThatIsPerfect(t *testing.T) {
+func TestReliableNetwork(t *testing.T) {
 	trace := flow(t, Network{Latency: Constant(3 * ms)}, 100)
 	require.Empty(t, trace.of(Dropped))
-	require.Zero(t, trace.overtaken())
+	require.Zero(t, trace.outOfOrder())
 	originals, duplicates := trace.delays()
 	require.Len(t, originals, 100)
 	require.Empty(t, duplicates)
@@ -55,7 +55,7 @@ func TestDuplication(t *testing.T) {
 				earlier++
 			}
 		}
-		requireRate(t, 0.5, later, len(duplicates)) // a copy has its own latency
+		requireRate(t, 0.5, later, len(duplicates)) // a duplicate's latency is sampled separately
 		requireRate(t, 0.5, earlier, len(duplicates))
 	}
 }
@@ -77,13 +77,12 @@ func TestReordering(t *testing.T) {
 		}
 		require.Equal(t, n, inTime+late)
 		requireRate(t, p, late, n)
-		require.NotZero(t, trace.overtaken())
+		require.NotZero(t, trace.outOfOrder())
 	}
-	require.Zero(t, flow(t, Network{Latency: Constant(5 * ms)}, n).overtaken())
+	require.Zero(t, flow(t, Network{Latency: Constant(5 * ms)}, n).outOfOrder())
 }
 
-// TestCorruption checks that a damaged message has its usual latency and is dropped on
-// arrival.
+// TestCorruption checks that a corrupt message has the normal latency and is dropped on arrival.
 func TestCorruption(t *testing.T) {
 	testflags.OnlySlow(t)
 	const n = 10_000
@@ -102,8 +101,8 @@ func TestCorruption(t *testing.T) {
 	require.Empty(t, flow(t, Network{}, n, Disturbance{}).of(Dropped))
 }
 
-// TestCorruptionIsCounted checks the count, and that copies and originals are damaged
-// independently.
+// TestCorruptionIsCounted checks the MessagesCorrupted statistic, and that a message and its
+// duplicate are corrupted independently.
 func TestCorruptionIsCounted(t *testing.T) {
 	w := New(Config{Seed: 1, Network: Network{Corruption: 0.5, Duplication: 1}})
 	w.AddServer(idle)
@@ -125,9 +124,9 @@ func TestCorruptionIsCounted(t *testing.T) {
 	requireRate(t, 0.75, len(arrived), n)
 }
 
-// TestCorruptionAndBandwidthAreDrawnSeparately checks that removing one of them doesn't
-// change the other random events of messages.
-func TestCorruptionAndBandwidthAreDrawnSeparately(t *testing.T) {
+// TestCorruptionAndBandwidthAreIndependent checks that disabling corruption or the bandwidth
+// limit doesn't change the other random choices for each message.
+func TestCorruptionAndBandwidthAreIndependent(t *testing.T) {
 	testflags.OnlySlow(t)
 	const n = 2000
 	all := Network{Latency: Exponential(5 * ms), Loss: 0.2, Duplication: 0.3, Reordering: 0.1, Corruption: 0.1, Bandwidth: 64_000}
@@ -137,11 +136,11 @@ func TestCorruptionAndBandwidthAreDrawnSeparately(t *testing.T) {
 	without.Corruption = 0
 	o, d := flow(t, without, n).delays()
 	requireRate(t, 0.9, len(originals), len(o))
-	requirePart(t, originals, o)
-	requirePart(t, duplicates, d)
+	requireSubset(t, originals, o)
+	requireSubset(t, duplicates, d)
 
 	without = all
-	without.Bandwidth = 0 // otherwise a message has left after a millisecond
+	without.Bandwidth = 0 // with the limit, transmitting a message takes 1 ms
 	o, d = flow(t, without, n).delays()
 	require.Len(t, o, len(originals))
 	require.Len(t, d, len(duplicates))
@@ -150,11 +149,11 @@ func TestCorruptionAndBandwidthAreDrawnSeparately(t *testing.T) {
 	}
 }
 
-// TestOvertaking checks that messages overtake each other if their latencies differ by
-// more than the time between them, and otherwise not.
-func TestOvertaking(t *testing.T) {
-	require.NotZero(t, flow(t, Network{Latency: Uniform(0, 100*ms)}, 100).overtaken())
-	require.Zero(t, flow(t, Network{Latency: Uniform(100*ms, 109*ms)}, 100).overtaken())
+// TestLatencyJitterReordersMessages checks that messages arrive out of order only if their
+// latencies differ by more than the interval between them.
+func TestLatencyJitterReordersMessages(t *testing.T) {
+	require.NotZero(t, flow(t, Network{Latency: Uniform(0, 100*ms)}, 100).outOfOrder())
+	require.Zero(t, flow(t, Network{Latency: Uniform(100*ms, 109*ms)}, 100).outOfOrder())
 }
 
 // TestLatency checks that latencies follow the configured distribution: half of the
@@ -186,9 +185,9 @@ func TestLatency(t *testing.T) {
 	}
 }
 
-// TestMisfortunesAreDrawnSeparately checks that removing one kind of failure doesn't
-// change the others, message by message.
-func TestMisfortunesAreDrawnSeparately(t *testing.T) {
+// TestMessageFailuresAreIndependent checks that disabling loss, duplication or reordering doesn't
+// change which messages the other kinds of failure affect.
+func TestMessageFailuresAreIndependent(t *testing.T) {
 	testflags.OnlySlow(t)
 	const n = 2000
 	all := Network{Latency: Exponential(5 * ms), Loss: 0.2, Duplication: 0.3, Reordering: 0.1}
@@ -200,8 +199,8 @@ func TestMisfortunesAreDrawnSeparately(t *testing.T) {
 	without.Loss = 0
 	o, d := flow(t, without, n).delays()
 	require.Greater(t, len(o), len(originals))
-	requirePart(t, originals, o)
-	requirePart(t, duplicates, d)
+	requireSubset(t, originals, o)
+	requireSubset(t, duplicates, d)
 
 	without = all
 	without.Duplication = 0
@@ -230,9 +229,9 @@ func TestMisfortunesAreDrawnSeparately(t *testing.T) {
 	require.Len(t, d, len(duplicates))
 }
 
-// TestLinksAreDrawnSeparately checks that the events on one link don't depend on
-// messages on other links.
-func TestLinksAreDrawnSeparately(t *testing.T) {
+// TestLinksAreIndependent checks that the events on one link don't depend on the traffic on
+// other links.
+func TestLinksAreIndependent(t *testing.T) {
 	arrivals := func(others ...node.ID) (found []string) {
 		w := New(Config{Seed: 5, Network: Network{Latency: Exponential(ms), Loss: 0.3, Duplication: 0.3}})
 		for range 3 {
@@ -265,8 +264,8 @@ func TestLinksAreDrawnSeparately(t *testing.T) {
 	require.Equal(t, alone, arrivals(1, 3))
 }
 
-// TestLinksDiffer checks that each link and each seed has different random numbers.
-func TestLinksDiffer(t *testing.T) {
+// TestLinksHaveDistinctRandomStreams checks that the stream differs for each link and each seed.
+func TestLinksHaveDistinctRandomStreams(t *testing.T) {
 	seen := map[stream]bool{}
 	for seed := range uint64(3) {
 		w := New(Config{Seed: seed})

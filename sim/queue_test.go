@@ -10,13 +10,13 @@ import (
 	"pgregory.net/rapid"
 )
 
-// planned is an event in the reference, which is a sorted list.
+// planned is an event in the reference model, which is a sorted list.
 type planned struct{ at, number int64 }
 
-// TestQueueAgainstSortedList compares the queue with a sorted list. Events are added
-// at, soon after and long after the current time, alternating with removals in all
-// ways, so that the slot of a taken event is sometimes used again, and sometimes not.
-func TestQueueAgainstSortedList(t *testing.T) {
+// TestQueueMatchesSortedList compares the queue with a sorted list. It schedules events at or
+// after the current time and randomly interleaves them with removals, so that the slot of a
+// removed event is sometimes reused and sometimes not.
+func TestQueueMatchesSortedList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var q queue
 		var want []planned
@@ -61,14 +61,14 @@ func TestQueueAgainstSortedList(t *testing.T) {
 	})
 }
 
-func TestQueueIsFirstInFirstOutWithinAnInstant(t *testing.T) {
+func TestQueueIsFIFOForSimultaneousEvents(t *testing.T) {
 	var q queue
-	for number := range uint64(5) { // for later
+	for number := range uint64(5) { // scheduled in advance
 		q.schedule(0, 10, event{number: number})
 	}
 	_, first := q.take(10)
 	order := []uint64{first.number}
-	for number := uint64(5); number < 10; number++ { // at the instant itself
+	for number := uint64(5); number < 10; number++ { // scheduled for the current time
 		q.schedule(10, 10, event{number: number})
 	}
 	for {
@@ -81,7 +81,7 @@ func TestQueueIsFirstInFirstOutWithinAnInstant(t *testing.T) {
 	require.Equal(t, []uint64{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}, order)
 }
 
-func TestQueueKeepsToTheLimit(t *testing.T) {
+func TestQueueRespectsTimeLimit(t *testing.T) {
 	var q queue
 	q.schedule(0, 10, event{})
 	_, e := q.take(9)
@@ -91,7 +91,7 @@ func TestQueueKeepsToTheLimit(t *testing.T) {
 
 	q.schedule(10, 10, event{})
 	_, e = q.take(9)
-	require.Nil(t, e, "what is due now is not due before now")
+	require.Nil(t, e, "the limit must also apply to events at the current time")
 }
 
 func TestQueueReusesSlots(t *testing.T) {
@@ -106,7 +106,7 @@ func TestQueueReusesSlots(t *testing.T) {
 		q.release(slot)
 		q.schedule(now, now+10, event{})
 	}
-	require.Len(t, q.slab, 10, "slots are used again")
+	require.Len(t, q.slab, 10, "slots must be reused")
 }
 
 func TestQueueGrows(t *testing.T) {
@@ -128,9 +128,9 @@ func TestQueueGrows(t *testing.T) {
 	require.Zero(t, q.pending())
 }
 
-// TestQueueKeepsTheOrderOfDistantTimes has times that the tournament can't tell apart, because a
-// slot takes some of their bits.
-func TestQueueKeepsTheOrderOfDistantTimes(t *testing.T) {
+// TestQueueOrdersDistantTimes uses times so large that the tournament tree can't distinguish them
+// by key, because some bits of each key hold the slot number.
+func TestQueueOrdersDistantTimes(t *testing.T) {
 	var q queue
 	times := []int64{math.MaxInt64, 1<<62 + 2, 7, 1 << 62, 1<<62 + 1}
 	for _, at := range times {
@@ -147,7 +147,7 @@ func TestQueueKeepsTheOrderOfDistantTimes(t *testing.T) {
 	require.Nil(t, e)
 }
 
-func TestQueueLetsGoOfMessages(t *testing.T) {
+func TestQueueReleaseClearsMessage(t *testing.T) {
 	var q queue
 	q.schedule(0, 1, event{message: "large"})
 	slot, _ := q.take(1)
@@ -155,8 +155,8 @@ func TestQueueLetsGoOfMessages(t *testing.T) {
 	require.Nil(t, q.slab[slot].message)
 }
 
-// shuffled returns the order of events at one instant. Half of them are scheduled in
-// advance, the other half at the instant itself.
+// shuffled returns the order in which the queue yields simultaneous events. Half of the events
+// are scheduled in advance, and the other half when they are already due.
 func shuffled(seed uint64) []uint64 {
 	q := queue{shuffle: true, ties: stream(seed)}
 	for number := range uint64(10) {
@@ -177,16 +177,16 @@ func shuffled(seed uint64) []uint64 {
 
 func TestQueueShufflesTies(t *testing.T) {
 	first := shuffled(1)
-	require.Equal(t, first, shuffled(1), "the same seed gives the same order")
+	require.Equal(t, first, shuffled(1), "the same seed must produce the same order")
 	require.NotEqual(t, first, shuffled(2))
 	require.False(t, slices.IsSorted(first))
 	slices.Sort(first)
 	for i, number := range first {
-		require.EqualValues(t, i, number, "each happens once")
+		require.EqualValues(t, i, number, "each event must occur exactly once")
 	}
 }
 
-func TestQueueShufflesNothingButTies(t *testing.T) {
+func TestQueueShufflesOnlyTies(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		q := queue{shuffle: true, ties: stream(rapid.Uint64().Draw(t, "seed"))}
 		times := rapid.SliceOf(rapid.Int64Range(0, 20)).Draw(t, "times")
@@ -202,7 +202,7 @@ func TestQueueShufflesNothingButTies(t *testing.T) {
 	})
 }
 
-func TestRingAgainstSlice(t *testing.T) {
+func TestRingBufferMatchesSlice(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var r ring[uint32]
 		var want []uint32
@@ -226,7 +226,7 @@ func TestRingAgainstSlice(t *testing.T) {
 	})
 }
 
-func TestRingReusesItsMemory(t *testing.T) {
+func TestRingBufferReusesMemory(t *testing.T) {
 	var r ring[uint32]
 	for i := range uint32(1000) {
 		r.push(i)
@@ -237,23 +237,22 @@ func TestRingReusesItsMemory(t *testing.T) {
 	require.Len(t, r.items, 16)
 }
 
-// heap is a priority queue with which BenchmarkEngine compares the simulator. Each node has four
-// children, which are one element of groups and so share a cache line. The children of node n are
-// groups[n], and they are the nodes 4n+1 to 4n+4.
+// heap is a 4-ary heap that serves as the baseline in BenchmarkEngine. The children of node n are
+// nodes 4n+1 to 4n+4, which are stored together in groups[n] so that they share a cache line.
 type heap struct {
 	root   entry // node 0
 	groups [][4]entry
 	length int
 }
 
-// entry is the position of an event in the order. Its key consists of a sequence number
-// (high bits) and the event's slot in the slab (low bits).
+// entry determines an event's position in the heap. Its key consists of a sequence number (high
+// bits) and the event's slot in the slab (low bits).
 type entry struct {
 	at  int64
 	key uint64
 }
 
-// last is after every other entry.
+// last sorts after every other entry.
 var last = entry{math.MaxInt64, math.MaxUint64}
 
 func (h *heap) node(n int) *entry {
@@ -275,8 +274,8 @@ func (h *heap) push(e entry) {
 	*h.node(n) = e
 }
 
-// replace removes the root, which is the first entry, and adds another one. It finds the first of
-// four children without branches, because the processor could not predict which one it is.
+// replace removes the root, which is the earliest entry, and inserts e. It finds the earliest of
+// four children without branching, because the processor could not predict the branches.
 func (h *heap) replace(e entry) {
 	place := &h.root
 	for n := 0; n < len(h.groups); {
@@ -296,7 +295,7 @@ func (h *heap) replace(e entry) {
 
 func (e *entry) before(b *entry) bool { return e.at < b.at || e.at == b.at && e.key < b.key }
 
-// less returns 1 if a is before b, and otherwise 0.
+// less returns 1 if e is before b, and 0 otherwise.
 func (e *entry) less(b *entry) int {
 	_, borrow := bits.Sub64(e.key, b.key, 0)
 	_, borrow = bits.Sub64(uint64(e.at), uint64(b.at), borrow)

@@ -9,8 +9,8 @@ import (
 	"quorumlab/node"
 )
 
-// TestRegions checks that every message takes half the round trip between the regions
-// of sender and receiver.
+// TestRegions checks that every message takes half of the round-trip time between the sender's
+// and the receiver's regions.
 func TestRegions(t *testing.T) {
 	regions := Regions{
 		Servers:    []string{"east", "west", "south"},
@@ -23,8 +23,8 @@ func TestRegions(t *testing.T) {
 		want     time.Duration
 	}{
 		{1, 2, 30 * ms}, {2, 1, 30 * ms}, {1, 3, 40 * ms}, {3, 1, 40 * ms}, {2, 3, 50500},
-		{1, 4, 0},     // the fourth server is in the region of the first
-		{2, 5, ms},    // west to west
+		{1, 4, 0},     // S4 is in the same region as S1
+		{2, 5, ms},    // both servers are in the west
 		{2, 1001, ms}, // C1 is in the west
 		{1, 1001, 30 * ms},
 		{1002, 1, 0}, // C2 is in the east
@@ -52,7 +52,7 @@ func TestRegions(t *testing.T) {
 	}
 }
 
-func TestRegionsOfClientsByDefault(t *testing.T) {
+func TestClientsDefaultToServerRegions(t *testing.T) {
 	regions := Regions{Servers: []string{"a", "b"}, RoundTrips: []RoundTrip{{"a", "b", 2 * ms}}}
 	require.Zero(t, regions.Latency(1, 1001))
 	require.Zero(t, regions.Latency(1002, 2))
@@ -60,9 +60,9 @@ func TestRegionsOfClientsByDefault(t *testing.T) {
 	require.Zero(t, Regions{}.Latency(1, 2))
 }
 
-// TestReorderingOverRegions checks that reordered messages are delayed in proportion to
-// the distance, not only the jitter.
-func TestReorderingOverRegions(t *testing.T) {
+// TestReorderingAcrossRegions checks that the extra delay of a reordered message scales with the
+// latency between the regions, and not only with the jitter.
+func TestReorderingAcrossRegions(t *testing.T) {
 	regions := Regions{Servers: []string{"a", "b"}, RoundTrips: []RoundTrip{{"a", "b", 20 * ms}}}
 	originals, _ := flow(t, Network{Regions: regions, Reordering: 1}, 1000).delays()
 	late := 0

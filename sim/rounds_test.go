@@ -20,7 +20,7 @@ func TestRounds(t *testing.T) {
 
 	resume := w.Begin(Pause{Target: "S2"})
 	until(200 * ms)
-	assert.Zero(t, pair.Count(), "the message waits in the inbox")
+	assert.Zero(t, pair.Count(), "a message that is still in the inbox must not complete a round")
 	resume()
 	assert.Equal(t, 1, pair.Count())
 	assert.Zero(t, pair.Disturbed())
@@ -31,5 +31,5 @@ func TestRounds(t *testing.T) {
 	assert.Equal(t, []time.Duration{200 * ms, 0}, []time.Duration{pair.Disturbed(), others.Disturbed()})
 
 	w.Begin(ClockJump{Instant: At(ms), Target: "S3", By: Duration(-time.Second)})
-	assert.Equal(t, 1300*ms, others.Disturbed(), "its timers are late until then")
+	assert.Equal(t, 1300*ms, others.Disturbed(), "the timers of S3 are late until its clock catches up")
 }

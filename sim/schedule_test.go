@@ -30,7 +30,7 @@ var coreFaults = Schedule{
 	Heal{At(ms), Majority + "+" + Clients},
 }
 
-func TestCoreFaultsInFiles(t *testing.T) {
+func TestCoreFaultsJSONRoundTrip(t *testing.T) {
 	text, err := json.Marshal(coreFaults)
 	require.NoError(t, err)
 	read, err := ReadSchedule(bytes.NewReader(text))
@@ -76,7 +76,7 @@ func TestCoreFaultsValidate(t *testing.T) {
 	}
 }
 
-func TestWipesThatOverlap(t *testing.T) {
+func TestOverlappingWipesAreRejected(t *testing.T) {
 	wipe := func(who Target, start, end int64) Wipe { return Wipe{Span{Duration(start), Duration(end)}, who} }
 	tests := []struct {
 		schedule Schedule
@@ -103,49 +103,49 @@ func TestWipesThatOverlap(t *testing.T) {
 	}
 }
 
-func TestReadScheduleRefuses(t *testing.T) {
+func TestReadScheduleRejectsInvalidInput(t *testing.T) {
 	// second returns a schedule whose second fault is on its own line.
 	second := func(fault string) string {
 		return "{\"version\":1,\"faults\":[\n{\"kind\":\"crash\",\"start\":\"1s\",\"target\":\"S1\"},\n  " + fault + "\n]}"
 	}
 	const crash = `"kind":"crash","start":"1s","target":"S1"`
 	tests := map[string]struct{ file, want string }{
-		"empty":                {"", "line 1, column 1: the file ends in the middle"},
-		"no JSON":              {"crash S1", "line 1, column 1: invalid character 'c'"},
-		"no object":            {"[]", "line 1, column 1: [] is not an object"},
-		"no version":           {`{"faults":[]}`, "version: missing"},
-		"another version":      {`{"version":2,"faults":[]}`, "line 1, column 2: version: 2 is not supported; want 1"},
-		"version as text":      {`{"version":"1","faults":[]}`, `version: "1" is not an integer`},
-		"two versions":         {`{"version":1,"version":1,"faults":[]}`, "line 1, column 14: version: duplicate key"},
-		"no faults":            {`{"version":1}`, "faults: missing"},
-		"faults null":          {`{"version":1,"faults":null}`, "column 23: faults: null is not an array"},
-		"unknown part":         {`{"version":1,"faults":[],"seed":3}`, `unknown field "seed"; want version, faults`},
-		"Version":              {`{"Version":1,"faults":[]}`, `unknown field "Version"`},
-		"more":                 {`{"version":1,"faults":[]} {}`, "line 1, column 27: there is more text after the end of the schedule"},
-		"more that is no JSON": {"{\"version\":1,\"faults\":[]}\n%", "line 2, column 1: there is more text after the end of the schedule"},
-		"a number":             {second("1"), "line 3, column 3: fault 2: 1 is not an object"},
-		"no kind":              {second(`{"start":"1s","target":"S1"}`), "line 3, column 3: fault 2: kind: missing"},
-		"unknown kind":         {second(`{"kind":"crush"}`), `line 3, column 4: fault 2: kind: "crush" is unknown; did you mean crash?`},
-		"kind of a wrong type": {second(`{"kind":7}`), "fault 2: kind: 7 is not the name of a fault kind"},
-		"negative time":        {second(`{"kind":"crash","start":"-1s","target":"S1"}`), "line 3, column 19: fault 2 (crash): start: -1s is negative"},
-		"end before start":     {second("{" + crash + `,"end":"1s"}`), "line 3, column 46: fault 2 (crash): end: 1s is not after the start, 1s"},
-		"no duration":          {second(`{"kind":"crash","start":"soon","target":"S1"}`), `column 19: fault 2 (crash): start: "soon" is not a duration such as 1.5s`},
-		"number for duration":  {second(`{"kind":"crash","start":1,"target":"S1"}`), "fault 2 (crash): start: a JSON number is not allowed here"},
-		"null":                 {second(`{"kind":"crash","start":null,"target":"S1"}`), "fault 2 (crash): start: null is not allowed here"},
-		"no start":             {second(`{"kind":"crash","target":"S1"}`), "line 3, column 3: fault 2 (crash): start: missing"},
-		"no target":            {second(`{"kind":"crash","start":"1s"}`), "fault 2 (crash): target: missing"},
-		"unknown target":       {second(`{"kind":"crash","start":"1s","target":"boss"}`), `column 32: fault 2 (crash): target: "boss" is not a machine`},
-		"target of wrong type": {second(`{"kind":"crash","start":"1s","target":["S1"]}`), "fault 2 (crash): target: a JSON array is not allowed here"},
-		"unknown field":        {second("{" + crash + `,"by":"1s"}`), `fault 2 (crash): unknown field "by"; want start, end, target`},
-		"Target":               {second(`{"kind":"crash","start":"1s","Target":"S1"}`), `unknown field "Target"`},
-		"field duplicate key":  {second("{" + crash + `,"target":"S2"}`), "line 3, column 46: fault 2: target: duplicate key"},
-		"the same, escaped":    {second("{" + crash + `,"\u0074arget":"S2"}`), "target: duplicate key"},
-		"kind duplicate key":   {second("{" + crash + `,"kind":"pause"}`), "kind: duplicate key"},
-		"no distribution":      {second(`{"kind":"slow-cpu","start":"1s","target":"S1","perMessage":"slow"}`), `fault 2 (slow-cpu): perMessage: "slow"`},
-		"no rate":              {second(`{"kind":"clock-drift","start":"1s","target":"S1"}`), "fault 2 (clock-drift): rate: missing"},
-		"rate beyond numbers":  {second(`{"kind":"clock-drift","start":"1s","target":"S1","rate":1e999}`), "rate: a JSON number 1e999 is not allowed here"},
-		"no instant":           {second(`{"kind":"heal","target":"S1"}`), "fault 2 (heal): at: missing"},
-		"a missing comma":      {"{\"version\":1\n \"faults\":[]}", "line 2, column 2: invalid character '\"' after object key:value pair"},
+		"empty":                   {"", "line 1, column 1: the file ends in the middle"},
+		"not JSON":                {"crash S1", "line 1, column 1: invalid character 'c'"},
+		"not an object":           {"[]", "line 1, column 1: [] is not an object"},
+		"no version":              {`{"faults":[]}`, "version: missing"},
+		"another version":         {`{"version":2,"faults":[]}`, "line 1, column 2: version: 2 is not supported; want 1"},
+		"version as text":         {`{"version":"1","faults":[]}`, `version: "1" is not an integer`},
+		"two versions":            {`{"version":1,"version":1,"faults":[]}`, "line 1, column 14: version: duplicate key"},
+		"no faults":               {`{"version":1}`, "faults: missing"},
+		"faults null":             {`{"version":1,"faults":null}`, "column 23: faults: null is not an array"},
+		"unknown top-level field": {`{"version":1,"faults":[],"seed":3}`, `unknown field "seed"; want version, faults`},
+		"Version":                 {`{"Version":1,"faults":[]}`, `unknown field "Version"`},
+		"trailing JSON":           {`{"version":1,"faults":[]} {}`, "line 1, column 27: there is more text after the end of the schedule"},
+		"trailing garbage":        {"{\"version\":1,\"faults\":[]}\n%", "line 2, column 1: there is more text after the end of the schedule"},
+		"a number":                {second("1"), "line 3, column 3: fault 2: 1 is not an object"},
+		"no kind":                 {second(`{"start":"1s","target":"S1"}`), "line 3, column 3: fault 2: kind: missing"},
+		"unknown kind":            {second(`{"kind":"crush"}`), `line 3, column 4: fault 2: kind: "crush" is unknown; did you mean crash?`},
+		"kind of a wrong type":    {second(`{"kind":7}`), "fault 2: kind: 7 is not the name of a fault kind"},
+		"negative time":           {second(`{"kind":"crash","start":"-1s","target":"S1"}`), "line 3, column 19: fault 2 (crash): start: -1s is negative"},
+		"end before start":        {second("{" + crash + `,"end":"1s"}`), "line 3, column 46: fault 2 (crash): end: 1s is not after the start, 1s"},
+		"invalid duration":        {second(`{"kind":"crash","start":"soon","target":"S1"}`), `column 19: fault 2 (crash): start: "soon" is not a duration such as 1.5s`},
+		"number for duration":     {second(`{"kind":"crash","start":1,"target":"S1"}`), "fault 2 (crash): start: a JSON number is not allowed here"},
+		"null":                    {second(`{"kind":"crash","start":null,"target":"S1"}`), "fault 2 (crash): start: null is not allowed here"},
+		"no start":                {second(`{"kind":"crash","target":"S1"}`), "line 3, column 3: fault 2 (crash): start: missing"},
+		"no target":               {second(`{"kind":"crash","start":"1s"}`), "fault 2 (crash): target: missing"},
+		"unknown target":          {second(`{"kind":"crash","start":"1s","target":"boss"}`), `column 32: fault 2 (crash): target: "boss" is not a machine`},
+		"target of wrong type":    {second(`{"kind":"crash","start":"1s","target":["S1"]}`), "fault 2 (crash): target: a JSON array is not allowed here"},
+		"unknown field":           {second("{" + crash + `,"by":"1s"}`), `fault 2 (crash): unknown field "by"; want start, end, target`},
+		"Target":                  {second(`{"kind":"crash","start":"1s","Target":"S1"}`), `unknown field "Target"`},
+		"field duplicate key":     {second("{" + crash + `,"target":"S2"}`), "line 3, column 46: fault 2: target: duplicate key"},
+		"escaped duplicate key":   {second("{" + crash + `,"\u0074arget":"S2"}`), "target: duplicate key"},
+		"kind duplicate key":      {second("{" + crash + `,"kind":"pause"}`), "kind: duplicate key"},
+		"invalid distribution":    {second(`{"kind":"slow-cpu","start":"1s","target":"S1","perMessage":"slow"}`), `fault 2 (slow-cpu): perMessage: "slow"`},
+		"no rate":                 {second(`{"kind":"clock-drift","start":"1s","target":"S1"}`), "fault 2 (clock-drift): rate: missing"},
+		"rate overflows":          {second(`{"kind":"clock-drift","start":"1s","target":"S1","rate":1e999}`), "rate: a JSON number 1e999 is not allowed here"},
+		"no instant":              {second(`{"kind":"heal","target":"S1"}`), "fault 2 (heal): at: missing"},
+		"a missing comma":         {"{\"version\":1\n \"faults\":[]}", "line 2, column 2: invalid character '\"' after object key:value pair"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -156,17 +156,16 @@ func TestReadScheduleRefuses(t *testing.T) {
 	}
 }
 
-// TestReadScheduleRefusesTruncatedFiles, wherever they end.
-func TestReadScheduleWithMark(t *testing.T) {
+func TestReadScheduleAcceptsBOMAndCapitalisedKind(t *testing.T) {
 	schedule, err := ReadSchedule(strings.NewReader("\ufeff" + `{"version":1,"faults":[]}`))
-	require.NoError(t, err, "a byte order mark at the head does no harm")
+	require.NoError(t, err, "a leading byte order mark must be ignored")
 	require.Empty(t, schedule)
 	schedule, err = ReadSchedule(strings.NewReader(`{"version":1,"faults":[{"kind":"Crash","start":"1s","target":"S1"}]}`))
-	require.NoError(t, err, "nor does a capital letter")
+	require.NoError(t, err, "a capitalised kind must be accepted")
 	require.Equal(t, Schedule{Crash{Between(time.Second, 0), "S1"}}, schedule)
 }
 
-func TestReadScheduleRefusesTruncatedFiles(t *testing.T) {
+func TestReadScheduleRejectsTruncatedFiles(t *testing.T) {
 	text, err := json.Marshal(coreFaults)
 	require.NoError(t, err)
 	for size := range text {
@@ -175,7 +174,7 @@ func TestReadScheduleRefusesTruncatedFiles(t *testing.T) {
 	}
 }
 
-// endless is a file without an end that counts how much is read.
+// endless is an infinite reader that counts the bytes read from it.
 type endless struct{ read int }
 
 func (e *endless) Read(p []byte) (int, error) {
@@ -186,7 +185,7 @@ func (e *endless) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func TestReadScheduleRefusesLargeFiles(t *testing.T) {
+func TestReadScheduleRejectsLargeFiles(t *testing.T) {
 	testflags.OnlySlow(t)
 	var file endless
 	_, err := ReadSchedule(&file)
@@ -227,8 +226,8 @@ func TestScheduleValidateFor(t *testing.T) {
 	}
 }
 
-// FuzzReadSchedule checks that no file causes a panic, and that an accepted schedule is
-// valid and the same after writing and reading it again.
+// FuzzReadSchedule checks that no input causes a panic, and that every accepted schedule is
+// valid and survives a JSON round trip.
 func FuzzReadSchedule(f *testing.F) {
 	for _, schedule := range []Schedule{coreFaults, {}, {networkFaults["filter"][3]}} {
 		text, err := json.Marshal(schedule)
@@ -252,7 +251,7 @@ func FuzzReadSchedule(f *testing.F) {
 	})
 }
 
-// TestEscape: published links contain these texts.
+// TestEscape pins the escaping of values, which must not change because published URLs use it.
 func TestEscape(t *testing.T) {
 	for value, want := range map[string]string{
 		"S1+S2":              "S1+S2",

@@ -9,8 +9,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestStreamIsSplitmix64 compares with the first outputs of the algorithm's
-// reference implementation for seed 1234567.
+// TestStreamIsSplitmix64 compares a stream with the first outputs of the SplitMix64 reference
+// implementation for seed 1234567.
 func TestStreamIsSplitmix64(t *testing.T) {
 	s := stream(1234567)
 	for _, want := range []uint64{6457827717110365317, 3203168211198807973, 9817491932198370423,
@@ -49,12 +49,13 @@ func TestStreamRanges(t *testing.T) {
 	}
 	require.InDelta(t, 0.5, sum/n, 0.01)
 	for value, count := range counts {
-		require.InDelta(t, n/7, count, 5*math.Sqrt(n/7), "how often %d was drawn", value)
+		require.InDelta(t, n/7, count, 5*math.Sqrt(n/7), "frequency of value %d", value)
 	}
 }
 
-// TestFatesAreIndependent checks that the random events of a message are independent.
-func TestFatesAreIndependent(t *testing.T) {
+// TestSubstreamsAreIndependent checks that the random choices for a message's latency, loss,
+// duplication and reordering are pairwise independent.
+func TestSubstreamsAreIndependent(t *testing.T) {
 	purposes := []uint64{purposeLatency, purposeLoss, purposeDuplicate, purposeReorder}
 	const n = 20_000
 	for _, one := range purposes {
@@ -75,8 +76,8 @@ func TestFatesAreIndependent(t *testing.T) {
 	}
 }
 
-// requireRate checks that the count of n independent events with probability p is
-// within five standard deviations.
+// requireRate checks that count is within five standard deviations of the expected number of
+// successes in n independent trials with probability p.
 func requireRate(t *testing.T, p float64, count, n int) {
 	t.Helper()
 	deviation := math.Sqrt(float64(n) * p * (1 - p))

@@ -13,7 +13,8 @@ import (
 	"quorumlab/node"
 )
 
-// parcel is a message that refers to its content in every possible way.
+// parcel is a message whose content is reached through slices, maps, pointers, interfaces and
+// unexported fields.
 type parcel struct {
 	Bytes  []byte
 	Nested [][]int
@@ -30,8 +31,8 @@ func newParcel() *parcel {
 	}
 }
 
-// tampers contains ways to change a parcel.
-var tampers = map[string]func(p *parcel){
+// mutations lists the ways in which the tests modify a parcel.
+var mutations = map[string]func(p *parcel){
 	"an element of a slice":     func(p *parcel) { p.Bytes[1]++ },
 	"a slice within a slice":    func(p *parcel) { p.Nested[1][0]++ },
 	"a slice that gets shorter": func(p *parcel) { p.Nested[1] = p.Nested[1][:1] },
@@ -46,8 +47,8 @@ var tampers = map[string]func(p *parcel){
 	"nil that is now empty":     func(p *parcel) { p.Next.Nested = [][]int{} },
 }
 
-// tampered sends a parcel from S1 to S2, which takes 10 ms, and changes it after 5 ms.
-func tampered(config Config, touch func(p *parcel)) error {
+// sendAndMutate sends a parcel from S1 to S2 with a latency of 10 ms, and modifies it after 5 ms.
+func sendAndMutate(config Config, touch func(p *parcel)) error {
 	w := New(config)
 	w.AddServer(idle)
 	w.AddServer(idle)
@@ -57,21 +58,21 @@ func tampered(config Config, touch func(p *parcel)) error {
 	return w.Run(time.Second)
 }
 
-func TestStrict(t *testing.T) {
+func TestStrictDetectsModifiedMessages(t *testing.T) {
 	network := Network{Latency: Constant(10 * ms)}
-	for name, touch := range tampers {
+	for name, touch := range mutations {
 		t.Run(name, func(t *testing.T) {
 			var failure *Failure
-			require.ErrorAs(t, tampered(Config{Seed: 1, Network: network, Strict: true}, touch), &failure)
+			require.ErrorAs(t, sendAndMutate(Config{Seed: 1, Network: network, Strict: true}, touch), &failure)
 			require.Equal(t, "Message Unchanged After Send", failure.Invariant())
 			require.ErrorContains(t, failure, "*sim.parcel from S1 to S2 was modified")
 			require.Equal(t, 10*ms, failure.At)
 			require.EqualValues(t, 2, failure.Machine)
-			require.NoError(t, tampered(Config{Seed: 1, Network: network}, touch), "unless the mode is off")
+			require.NoError(t, sendAndMutate(Config{Seed: 1, Network: network}, touch), "the modification must be ignored without strict mode")
 		})
 	}
-	require.NoError(t, tampered(Config{Seed: 1, Network: network, Strict: true}, func(*parcel) {}))
-	require.NoError(t, tampered(Config{Seed: 1, Network: network, Strict: true}, func(p *parcel) {
+	require.NoError(t, sendAndMutate(Config{Seed: 1, Network: network, Strict: true}, func(*parcel) {}))
+	require.NoError(t, sendAndMutate(Config{Seed: 1, Network: network, Strict: true}, func(p *parcel) {
 		p.Bytes = append([]byte(nil), p.Bytes...) // a new slice with the same content
 		p.Next = &parcel{Bytes: []byte("next")}
 	}))
@@ -85,7 +86,7 @@ type letter struct {
 
 func (l *letter) Contents() []byte { return []byte(l.text) }
 
-func TestStrictGoesByContents(t *testing.T) {
+func TestStrictUsesContentsMethod(t *testing.T) {
 	send := func(touch func(l *letter)) error {
 		w := New(Config{Seed: 1, Network: Network{Latency: Constant(10 * ms)}, Strict: true})
 		w.AddServer(idle)
@@ -114,7 +115,7 @@ func (r *reuser) Timeout(node.Timer) {
 func (r *reuser) Receive(node.ID, node.Message) {}
 func (r *reuser) Synced(node.Sync, error)       {}
 
-func TestStrictFindsASliceThatIsUsedAgain(t *testing.T) {
+func TestStrictDetectsReusedBuffer(t *testing.T) {
 	run := func(latency time.Duration, strict bool) (*World, error) {
 		w := New(Config{Seed: 1, Network: Network{Latency: Constant(latency)}, Strict: strict})
 		w.AddServer(func(env node.Env) node.Handler { return &reuser{env: env} })
@@ -127,12 +128,13 @@ func TestStrictFindsASliceThatIsUsedAgain(t *testing.T) {
 	_, err = run(1500*us, false)
 	require.NoError(t, err)
 	_, err = run(500*us, true)
-	require.NoError(t, err, "a buffer may be used again once it was read")
+	require.NoError(t, err, "a buffer may be reused after its message has been delivered")
 }
 
-// TestStrictFindsReceivers checks that a change by the receiver is found when the
-// network's copy arrives, and a change by the sender even before the message has left.
-func TestStrictFindsReceivers(t *testing.T) {
+// TestStrictDetectsModificationAtEitherEnd checks that a modification by the receiver is detected
+// when a duplicate arrives, and that a modification by the sender is detected even if it happens
+// before the message has left.
+func TestStrictDetectsModificationAtEitherEnd(t *testing.T) {
 	w := New(Config{Seed: 1, Network: Network{Latency: Uniform(ms, 2*ms), Duplication: 1}, Strict: true})
 	w.AddServer(idle)
 	w.AddServer(probing(func(p *probe) { p.receive = func(_ node.ID, m node.Message) { m.([]int)[0]++ } }))
@@ -153,8 +155,7 @@ func TestStrictFindsReceivers(t *testing.T) {
 	require.ErrorContains(t, w.Run(time.Second), "from S1 to S2")
 }
 
-// TestStrictInCircles checks that cyclic content can be hashed.
-func TestStrictInCircles(t *testing.T) {
+func TestStrictHashesCyclicContent(t *testing.T) {
 	p := newParcel()
 	p.Next = p
 	self := map[string]any{}
@@ -170,10 +171,9 @@ func TestStrictInCircles(t *testing.T) {
 	require.NotEqual(t, before, w.seal(p))
 }
 
-// TestStrictSealsContent checks that equal content has equal hashes, wherever it is in
-// memory and whatever the order of a map is, and that different content has different
-// hashes.
-func TestStrictSealsContent(t *testing.T) {
+// TestStrictHashDependsOnlyOnContent checks that equal content has the same hash regardless of
+// its address or of map iteration order, and that different content has a different hash.
+func TestStrictHashDependsOnlyOnContent(t *testing.T) {
 	w := New(Config{Strict: true})
 	rapid.Check(t, func(t *rapid.T) {
 		pairs := rapid.MapOfN(rapid.String(), rapid.SliceOf(rapid.Int()), 0, 20)
@@ -187,8 +187,7 @@ func TestStrictSealsContent(t *testing.T) {
 	})
 }
 
-// TestStrictChangesNothing checks that a run is the same with and without strict mode.
-func TestStrictChangesNothing(t *testing.T) {
+func TestStrictModeDoesNotChangeRun(t *testing.T) {
 	loose, strict := newGossip(3, true), newGossip(3, true)
 	strict.config.Strict = true
 	require.NoError(t, Lockstep(loose, strict, time.Second))

@@ -13,20 +13,21 @@ import (
 	"quorumlab/node"
 )
 
-// ruler is a server that does nothing. S1 leads whenever it is up.
-type ruler struct{ leads bool }
+// fixedLeader is an idle server handler. These tests use it to make S1 the leader whenever S1 is
+// up.
+type fixedLeader struct{ leads bool }
 
-func (ruler) Start()                        {}
-func (ruler) Timeout(node.Timer)            {}
-func (ruler) Synced(node.Sync, error)       {}
-func (ruler) Receive(node.ID, node.Message) {}
-func (r ruler) Leads() (uint64, bool)       { return 1, r.leads }
+func (fixedLeader) Start()                        {}
+func (fixedLeader) Timeout(node.Timer)            {}
+func (fixedLeader) Synced(node.Sync, error)       {}
+func (fixedLeader) Receive(node.ID, node.Message) {}
+func (r fixedLeader) Leads() (uint64, bool)       { return 1, r.leads }
 
-// rolesIn runs some faults, and returns the world with the servers of each fault's roles.
+// rolesIn runs the given faults, and returns the world and the servers that each fault selected.
 func rolesIn(t *testing.T, servers int, seed uint64, faults Schedule, listed []Choice) (*World, [][]node.ID) {
 	w := New(Config{Seed: seed})
 	for range servers {
-		w.AddServer(func(env node.Env) node.Handler { return ruler{env.ID() == 1} })
+		w.AddServer(func(env node.Env) node.Handler { return fixedLeader{env.ID() == 1} })
 	}
 	w.CoordinateRoles(listed...)
 	w.Inject(faults)
@@ -52,7 +53,7 @@ func shared(a, b []node.ID) []node.ID {
 var (
 	firstSpan = Between(time.Second, 5*time.Second)
 	laterSpan = Between(2*time.Second, 4*time.Second)
-	roleSizes = map[Target]int{AnyOne: 1, Follower: 1, Minority: 2, Majority: 3, LeaderMinority: 2} // among five
+	roleSizes = map[Target]int{AnyOne: 1, Follower: 1, Minority: 2, Majority: 3, LeaderMinority: 2} // in a cluster of five servers
 )
 
 func TestRolesPreferServersThatAreUp(t *testing.T) {
@@ -70,28 +71,28 @@ func TestRolesPreferServersThatAreUp(t *testing.T) {
 					}
 					want := max(0, roleSizes[role]-up)
 					if role == LeaderMinority && ids[0] == 1 && span == firstSpan {
-						want++ // it leads until that moment
+						want++ // S1 is still the leader when both faults begin
 					}
 					require.Len(t, hit[0], roleSizes[role], faults)
 					require.Len(t, shared(hit[0], ids), want, faults)
 					seen[hit[0][len(hit[0])-1]] = true
 				}
 				if down == "S2" {
-					assert.Greater(t, len(seen), 1, "%s is still random", role)
+					assert.Greater(t, len(seen), 1, "%s must still be chosen at random", role)
 				}
 			}
 		}
 	}
 }
 
-func TestRolesOfFaultsThatBeginTogether(t *testing.T) {
+func TestRolesOfSimultaneousFaults(t *testing.T) {
 	for seed := range uint64(40) {
 		hitBy := func(faults ...Fault) [][]node.ID {
 			_, hit := rolesIn(t, 5, seed, faults, listedAll(faults))
 			reversed := slices.Clone(faults)
 			slices.Reverse(reversed)
 			_, again := rolesIn(t, 5, seed, reversed, listedAll(reversed))
-			assert.ElementsMatch(t, hit, again, "the order doesn't matter: %v", faults)
+			assert.ElementsMatch(t, hit, again, "the schedule order must not matter: %v", faults)
 			return hit
 		}
 		for _, role := range append([]Target{Leader, Followers}, randomRoles...) {
@@ -118,8 +119,9 @@ func TestRolesOfFaultsThatBeginTogether(t *testing.T) {
 	}
 }
 
-// TestRolesKeepTheirDraws: the correction changes neither a fault that is alone, nor a repair.
-func TestRolesKeepTheirDraws(t *testing.T) {
+// TestCoordinationSkipsLoneFaultsAndRepairs checks that CoordinateRoles changes neither the
+// servers that a single fault selects, nor those that a Recovery or Heal selects.
+func TestCoordinationSkipsLoneFaultsAndRepairs(t *testing.T) {
 	for seed := range uint64(20) {
 		for _, role := range roles {
 			for _, faults := range []Schedule{
@@ -140,7 +142,7 @@ func TestRolesKeepTheirDraws(t *testing.T) {
 	}
 }
 
-func TestHitBy(t *testing.T) {
+func TestHitByReusesEarlierFaultTargets(t *testing.T) {
 	for seed := range uint64(20) {
 		for _, role := range append([]Target{Leader}, randomRoles...) {
 			crash := Crash{firstSpan, role}
@@ -161,8 +163,9 @@ func TestHitBy(t *testing.T) {
 	assert.ErrorContains(t, Schedule{Pause{firstSpan, "crash@1"}}.Validate(), "such as crash@1s")
 }
 
-// TestRemovingAFaultMovesNoOther generates schedules. Their crashes spare the leader, or another one would lead.
-func TestRemovingAFaultMovesNoOther(t *testing.T) {
+// TestRemovingFaultPreservesOtherTargets generates schedules and replays each one with a fault
+// removed. Only followers are crashed, because crashing the leader would change which server leads.
+func TestRemovingFaultPreservesOtherTargets(t *testing.T) {
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		var faults Schedule
@@ -194,7 +197,7 @@ func (s Span) startsBefore(other Span) bool { return s.Start < other.Start }
 func lastTargets(t *testing.T, seed uint64, members []node.ID, faults ...Fault) []node.ID {
 	w := New(Config{Seed: seed})
 	for range 7 {
-		w.AddServer(func(env node.Env) node.Handler { return ruler{env.ID() == 1} })
+		w.AddServer(func(env node.Env) node.Handler { return fixedLeader{env.ID() == 1} })
 	}
 	w.CoordinateRoles(listedAll(faults)...)
 	w.TrackMembers(func() []node.ID { return members })

@@ -11,7 +11,8 @@ import (
 	"quorumlab/node"
 )
 
-// targetWorld has two clients and running servers. The given server leads, or none if it is zero.
+// targetWorld returns a running world with the given number of servers and two clients. The given
+// server is the leader, or there is no leader if it is zero.
 func targetWorld(t require.TestingT, servers int, leader node.ID) *World {
 	w := New(Config{Seed: 1})
 	terms := make([]uint64, servers)
@@ -25,8 +26,8 @@ func targetWorld(t require.TestingT, servers int, leader node.ID) *World {
 	return w
 }
 
-// who resolves a target and returns the names of the machines.
-func who(w *World, target Target, seed uint64) string {
+// resolveNames resolves a target and returns the names of the selected machines.
+func resolveNames(w *World, target Target, seed uint64) string {
 	s := stream(seed)
 	set := w.resolve(target, &s)
 	var names []string
@@ -38,7 +39,7 @@ func who(w *World, target Target, seed uint64) string {
 	return strings.Join(names, "+")
 }
 
-func TestTargetThatNeedsNoDraw(t *testing.T) {
+func TestDeterministicTargets(t *testing.T) {
 	tests := []struct {
 		target Target
 		want   string
@@ -61,13 +62,13 @@ func TestTargetThatNeedsNoDraw(t *testing.T) {
 	for _, test := range tests {
 		require.NoError(t, test.target.validate("target"))
 		for seed := range uint64(10) {
-			require.Equal(t, test.want, who(w, test.target, seed), "%s", test.target)
+			require.Equal(t, test.want, resolveNames(w, test.target, seed), "%s", test.target)
 		}
 	}
 }
 
-// TestTargetSizes: a minority is the most servers that may be missing, and a majority is the fewest
-// that are needed.
+// TestTargetSizes checks how many servers each role selects. A majority is the smallest quorum,
+// and a minority is the maximum number of servers that can fail without losing quorum.
 func TestTargetSizes(t *testing.T) {
 	tests := []struct{ servers, minority, majority int }{
 		{1, 0, 1}, {2, 0, 2}, {3, 1, 2}, {4, 1, 3}, {5, 2, 3}, {6, 2, 4}, {7, 3, 4},
@@ -92,8 +93,8 @@ func TestTargetSizes(t *testing.T) {
 	}
 }
 
-// TestTargetDraws: all choices happen, about equally often.
-func TestTargetDraws(t *testing.T) {
+// TestRandomTargetsAreUniform checks that every possible selection occurs, about equally often.
+func TestRandomTargetsAreUniform(t *testing.T) {
 	testflags.OnlySlow(t)
 	tests := []struct {
 		target  Target
@@ -104,10 +105,10 @@ func TestTargetDraws(t *testing.T) {
 		{Follower, 3, 4},
 		{Minority, 3, 10},
 		{Majority, 3, 10},
-		{LeaderMinority, 3, 4},  // S3 and one of four others
+		{LeaderMinority, 3, 4},  // the leader S3 and one of the four followers
 		{Leader, 0, 5},          // no leader
-		{Followers, 0, 5},       // all but one
-		{LeaderMinority, 0, 10}, // any two
+		{Followers, 0, 5},       // no leader: all servers but one
+		{LeaderMinority, 0, 10}, // no leader: any two servers
 	}
 	const n = 5000
 	for _, test := range tests {
@@ -115,7 +116,7 @@ func TestTargetDraws(t *testing.T) {
 			w := targetWorld(t, 5, test.leader)
 			counts := map[string]int{}
 			for seed := range uint64(n) {
-				counts[who(w, test.target, seed)]++
+				counts[resolveNames(w, test.target, seed)]++
 			}
 			require.Len(t, counts, test.choices)
 			for choice, count := range counts {
@@ -131,12 +132,12 @@ func TestTargetDraws(t *testing.T) {
 	}
 }
 
-// TestTargetIsSettledWhenTheFaultBegins: a later change of the leader doesn't change the target.
-func TestTargetIsSettledWhenTheFaultBegins(t *testing.T) {
+// TestTargetIsResolvedWhenFaultBegins checks that a later leader change doesn't affect the target.
+func TestTargetIsResolvedWhenFaultBegins(t *testing.T) {
 	w := targetWorld(t, 3, 2)
 	w.Inject(Schedule{Crash{Between(10*ms, 30*ms), Leader}, Crash{Between(20*ms, 40*ms), Leader}})
 	trace := observed(w)
-	w.At(5*ms, func() { // another one takes over
+	w.At(5*ms, func() { // S3 takes over from S2
 		w.Handler(2).(*leading).leads = false
 		*w.Handler(3).(*leading) = leading{term: 2, leads: true}
 	})
@@ -153,14 +154,14 @@ func TestTargetValidate(t *testing.T) {
 		err := bad.validate("target")
 		require.Error(t, err, "%q", bad)
 		require.ErrorContains(t, err, "machine such as S1 or C1")
-		require.ErrorContains(t, err, "leader-minority", "all that is allowed is named")
+		require.ErrorContains(t, err, "leader-minority", "the error must list the valid roles")
 	}
 	for _, good := range append([]Target{"S1", "S1000", "C1", "S1+C12", "leader+S1"}, roles...) {
 		require.NoError(t, good.validate("target"))
 	}
 }
 
-func TestParseNameUndoesName(t *testing.T) {
+func TestMachineNameRoundTrip(t *testing.T) {
 	for _, id := range []node.ID{1, 2, 10, 1000, 1001, 1002, 2000} {
 		parsed, ok := Machine(id).machine()
 		require.True(t, ok)

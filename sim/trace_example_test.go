@@ -9,7 +9,7 @@ import (
 	"quorumlab/sim"
 )
 
-// greeter says hello to another machine when it boots.
+// greeter sends a greeting to another machine when it boots.
 type greeter struct {
 	env node.Env
 	to  node.ID
@@ -24,8 +24,8 @@ func (g *greeter) Receive(from node.ID, m node.Message) { g.env.Note("greeted") 
 func (g *greeter) Timeout(node.Timer)                   {}
 func (g *greeter) Synced(node.Sync, error)              {}
 
-// newGreeting returns a world of two machines that greet each other. S2 is cut off
-// before it gets the greeting.
+// newGreeting returns a world of two machines that greet each other. S2 is partitioned before
+// its greeting arrives.
 func newGreeting() *sim.World {
 	w := sim.New(sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Constant(2 * time.Millisecond)}})
 	w.AddServer(func(env node.Env) node.Handler { return &greeter{env, 2} })
@@ -142,8 +142,8 @@ func ExampleRing() {
 	//     0.002000s S1 greeted
 }
 
-// The last events of a run can be passed to another observer, here to draw a space-time
-// diagram of its end.
+// A ring's events can be passed to another observer. Here they are used to draw a space-time
+// diagram of the end of the run.
 func ExampleRing_Events() {
 	w := newGreeting()
 	ring := sim.NewRing(5)

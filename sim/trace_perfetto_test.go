@@ -19,7 +19,7 @@ import (
 func TestPerfettoWriterGolden(t *testing.T) {
 	var file strings.Builder
 	writer := NewPerfettoWriter(&file)
-	story(t, writer)
+	runSampleWorld(t, writer)
 	require.NoError(t, writer.Close())
 	requireGolden(t, "story.perfetto.json", file.String())
 }
@@ -36,8 +36,9 @@ func TestPerfettoWriterIsDeterministic(t *testing.T) {
 	})
 }
 
-// TestPerfettoWriterPicture compares Perfetto's view of a file with the events.
-func TestPerfettoWriterPicture(t *testing.T) {
+// TestPerfettoWriterMatchesEvents parses the output as Perfetto would, and compares the result
+// with the original events.
+func TestPerfettoWriterMatchesEvents(t *testing.T) {
 	testflags.OnlySlow(t)
 	rapid.Check(t, func(t *rapid.T) {
 		events := recordSome(t)
@@ -110,8 +111,7 @@ func intervalsOf(events []Event) (intervals []perfettoInterval) {
 	return intervals
 }
 
-// isDown reports whether the machine's latest crash, exit or start shows that it is
-// down.
+// isDown reports whether a machine is down after the given events.
 func isDown(events []Event, id node.ID) (down bool) {
 	for _, e := range events {
 		if e.Machine == id && (e.Kind == Crashed || e.Kind == Exited || e.Kind == Started) {
@@ -121,8 +121,8 @@ func isDown(events []Event, id node.ID) (down bool) {
 	return down
 }
 
-// TestPerfettoWriterSlices checks that slices of one instant are stacked and end before
-// the next one.
+// TestPerfettoWriterSlices checks that simultaneous slices are nested, and that they end before
+// the next slice begins.
 func TestPerfettoWriterSlices(t *testing.T) {
 	var file strings.Builder
 	writer := NewPerfettoWriter(&file)
@@ -144,7 +144,7 @@ func TestPerfettoWriterSlices(t *testing.T) {
 func TestPerfettoWriterDownTimes(t *testing.T) {
 	tests := []struct {
 		name  string
-		lives []Kind // one every millisecond
+		lives []Kind // one event per millisecond
 		want  []perfettoInterval
 	}{
 		{"up", []Kind{Started, Noted}, nil},
@@ -172,12 +172,12 @@ func TestPerfettoWriterDownTimes(t *testing.T) {
 	}
 }
 
-// TestPerfettoWriterIsValidWheneverItIsClosed checks that a file is valid even without
-// events, and that events after Close have no effect.
-func TestPerfettoWriterIsValidWheneverItIsClosed(t *testing.T) {
+// TestPerfettoWriterCanCloseAtAnyPoint checks that the output is valid after any number of
+// events, including none, and that events after Close are ignored.
+func TestPerfettoWriterCanCloseAtAnyPoint(t *testing.T) {
 	testflags.OnlySlow(t)
 	var events recording
-	story(t, &events)
+	runSampleWorld(t, &events)
 	for count := range len(events.events) + 1 {
 		var file strings.Builder
 		writer := NewPerfettoWriter(&file)
@@ -199,7 +199,7 @@ func TestPerfettoWriterError(t *testing.T) {
 	requireStickyError(t, disk, writer, writer.Close)
 }
 
-// traceObject is an object of the Trace Event Format.
+// traceObject is an event object in the Trace Event Format.
 type traceObject struct {
 	Name string
 	Cat  string
@@ -220,13 +220,13 @@ type traceObject struct {
 	at time.Duration
 }
 
-// perfettoPicture is Perfetto's view of a file.
-type perfettoPicture struct {
+// perfettoView is the content of a trace file as Perfetto would display it.
+type perfettoView struct {
 	processes map[node.ID]string
-	slices    []traceObject // sorted by beginning
+	slices    []traceObject // sorted by start time
 	instants  []traceObject
 	spans     []perfettoInterval
-	arrows    map[uint64]int // number of ends of each arrow, by message
+	arrows    map[uint64]int // number of arrowheads for each message ID
 }
 
 type perfettoInterval struct {
@@ -235,26 +235,25 @@ type perfettoInterval struct {
 	begin, end time.Duration
 }
 
-// readPerfetto reads a file by the rules of the format. Like Perfetto, it sorts the
-// objects by time; at the same instant, the ends of slices come first, and the others
-// stay in the order of the file.
-func readPerfetto(t require.TestingT, file string) perfettoPicture {
+// readPerfetto parses a file in the Trace Event Format. Like Perfetto, it sorts the objects by
+// time. Among simultaneous objects, slice ends come first, and the others stay in file order.
+func readPerfetto(t require.TestingT, file string) perfettoView {
 	var content struct{ TraceEvents []traceObject }
 	decoder := json.NewDecoder(strings.NewReader(file))
 	decoder.DisallowUnknownFields()
 	require.NoError(t, decoder.Decode(&content))
 	objects := content.TraceEvents
-	picture := perfettoPicture{processes: map[node.ID]string{}, arrows: map[uint64]int{}}
+	picture := perfettoView{processes: map[node.ID]string{}, arrows: map[uint64]int{}}
 	for i := range objects {
 		o := &objects[i]
 		require.NotNil(t, o.Pid)
 		require.Equal(t, o.Pid, o.Tid)
-		o.at = exactly(t, o.Ts)
+		o.at = parseMicroseconds(t, o.Ts)
 		if o.Ph == "M" && o.Name == "process_name" {
 			require.NotContains(t, picture.processes, *o.Pid)
 			picture.processes[*o.Pid] = o.Args.Name
 		}
-		require.Contains(t, picture.processes, *o.Pid, "a process is introduced first")
+		require.Contains(t, picture.processes, *o.Pid, "a process must be named before it is used")
 	}
 	slices.SortStableFunc(objects, func(a, b traceObject) int {
 		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(endsFirst(a), endsFirst(b)))
@@ -264,9 +263,9 @@ func readPerfetto(t require.TestingT, file string) perfettoPicture {
 		reader.read(t, o)
 	}
 	for process, stack := range reader.stacks {
-		require.Empty(t, stack, "slices of process %d that do not end", process)
+		require.Empty(t, stack, "every slice of process %d must end", process)
 	}
-	require.Empty(t, reader.spans, "spans that do not end")
+	require.Empty(t, reader.spans, "every span must end")
 	return picture
 }
 
@@ -277,8 +276,9 @@ func endsFirst(o traceObject) int {
 	return 1
 }
 
-// exactly converts microseconds with three decimals to nanoseconds.
-func exactly(t require.TestingT, number json.Number) time.Duration {
+// parseMicroseconds converts a number of microseconds with three decimal places to a duration,
+// without rounding.
+func parseMicroseconds(t require.TestingT, number json.Number) time.Duration {
 	whole, fraction, found := strings.Cut(number.String(), ".")
 	require.True(t, found && len(fraction) == 3, "%s", number)
 	nanoseconds, err := strconv.ParseInt(whole+fraction, 10, 64)
@@ -287,7 +287,7 @@ func exactly(t require.TestingT, number json.Number) time.Duration {
 }
 
 type perfettoReader struct {
-	picture *perfettoPicture
+	picture *perfettoView
 	stacks  map[node.ID][]traceObject
 	spans   map[traceSpan]time.Duration
 }
@@ -310,15 +310,15 @@ func (r *perfettoReader) read(t require.TestingT, o traceObject) {
 		r.stacks[*o.Pid] = append(stack, o)
 		r.picture.slices = append(r.picture.slices, o)
 	case "E":
-		require.NotEmpty(t, stack, "an end without a slice")
+		require.NotEmpty(t, stack, "an end event must match an open slice")
 		length := o.at - stack[len(stack)-1].at
 		require.True(t, length > 0 && length <= time.Microsecond, "a slice of %v", length)
 		r.stacks[*o.Pid] = stack[:len(stack)-1]
 	case "s", "f":
-		require.NotEmpty(t, stack, "an arrow without a slice")
+		require.NotEmpty(t, stack, "an arrow must be attached to a slice")
 		slice := stack[len(stack)-1]
 		require.Equal(t, slice.at, o.at)
-		require.Equal(t, slice.Args.MessageID, o.ID, "the slice is not that of the arrow's message")
+		require.Equal(t, slice.Args.MessageID, o.ID, "an arrow must be attached to its message's slice")
 		require.Equal(t, []string{"message", "message"}, []string{o.Name, o.Cat})
 		_, begun := r.picture.arrows[o.ID]
 		require.Equal(t, o.Ph == "f", begun)

@@ -20,7 +20,7 @@ type ballot int
 
 func (b ballot) String() string { return "a ballot" }
 
-// TestTrace checks the trace of a story in which each kind of event happens.
+// TestTrace checks the printed trace of a run that contains every kind of event.
 func TestTrace(t *testing.T) {
 	w := New(Config{Seed: 1, Network: Network{Latency: Constant(2 * ms)}, Disk: DiskTiming{Sync: Constant(ms)}})
 	for range 2 {
@@ -72,9 +72,9 @@ func TestTrace(t *testing.T) {
 	require.EqualValues(t, len(lines), w.Events())
 }
 
-// TestTraceOfACrash checks that the crash comes first, and then the loss of the
-// messages in the inbox.
-func TestTraceOfACrash(t *testing.T) {
+// TestTraceOrdersCrashBeforeDrops checks that the crash event precedes the events for the
+// messages that are dropped from the inbox.
+func TestTraceOrdersCrashBeforeDrops(t *testing.T) {
 	w := New(Config{Seed: 1, CPU: CPU{PerMessage: Constant(10 * ms)}})
 	w.AddServer(idle)
 	trace := observed(w)
@@ -88,7 +88,7 @@ func TestTraceOfACrash(t *testing.T) {
 	require.Equal(t, []string{"started", "sent", "sent", "delivered", "crashed", "dropped"}, kinds)
 }
 
-func TestTracePairsMessages(t *testing.T) {
+func TestMessageIDsLinkSendsToDeliveries(t *testing.T) {
 	trace := flow(t, Network{Latency: Uniform(ms, 50*ms), Loss: 0.2, Duplication: 0.3}, 200)
 	sent := map[uint64]node.Message{}
 	for _, e := range trace.of(Sent) {
@@ -100,7 +100,7 @@ func TestTracePairsMessages(t *testing.T) {
 	}
 }
 
-func TestObserversSeeTheSame(t *testing.T) {
+func TestObserversReceiveSameEvents(t *testing.T) {
 	w := newGossip(1, false)
 	first, second := observed(w), observed(w)
 	require.NoError(t, w.Run(50*ms))
@@ -116,14 +116,14 @@ func TestKindAndReasonNames(t *testing.T) {
 	for r := Loss; r <= MachineDown; r++ {
 		names[r.String()] = true
 	}
-	require.Len(t, names, int(FaultEnded)+int(MachineDown), "each has its own")
+	require.Len(t, names, int(FaultEnded)+int(MachineDown), "names must be unique")
 	require.Equal(t, "Kind(99)", Kind(99).String())
 	require.Equal(t, "Reason(99)", Reason(99).String())
 }
 
 var update = flag.Bool("update", false, "rewrite the files in testdata instead of comparing with them")
 
-// requireGolden compares what a test wrote to a file in testdata.
+// requireGolden compares got with the named golden file in testdata.
 func requireGolden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
@@ -136,7 +136,7 @@ func requireGolden(t *testing.T, name, got string) {
 	require.Equal(t, string(want), got, "%s differs; if it should, run: go test ./sim -run %s -update", path, t.Name())
 }
 
-// question and answer are the messages of the story.
+// question and answer are the messages that runSampleWorld exchanges.
 type (
 	question struct{ Number int }
 	answer   struct{ Number int }
@@ -145,7 +145,7 @@ type (
 func (q question) String() string { return fmt.Sprintf("question(%d)", q.Number) }
 func (a answer) String() string   { return fmt.Sprintf("answer(%d)", a.Number) }
 
-// asker asks a question every ten milliseconds and exits after the last answer.
+// asker sends a question every 10 ms, and exits when it receives the answer to the last question.
 type asker struct {
 	env   node.Env
 	of    node.ID
@@ -172,7 +172,7 @@ func (a *asker) Receive(from node.ID, m node.Message) {
 
 func (a *asker) Synced(node.Sync, error) {}
 
-// answerer answers after a disk sync.
+// answerer replies to questions once its initial disk sync has completed.
 type answerer struct {
 	env   node.Env
 	ready bool
@@ -190,12 +190,12 @@ func (a *answerer) Timeout(node.Timer) {}
 
 func (a *answerer) Synced(node.Sync, error) { a.ready = true }
 
-// story runs a world of two machines in which each kind of event happens, with the
-// given observers. Question 1 is answered. Question 2 arrives twice, question 3 is
-// lost, and question 4 is cut off by a partition. S2 is down for questions 5 and 6. The
-// answer to question 7 is cut off by a partition. After it has sent the answer to
-// question 8, S2 crashes for good; when the answer arrives, S1 exits.
-func story(t *testing.T, observers ...Observer) {
+// runSampleWorld runs two machines with the given observers, producing every kind of event.
+// Question 1 is answered normally, question 2 is duplicated, question 3 is lost, and question 4 is
+// blocked by a partition. S2 is down for questions 5 and 6, and a partition blocks its answer to
+// question 7. S2 crashes permanently after answering question 8, and S1 exits when that answer
+// arrives.
+func runSampleWorld(t *testing.T, observers ...Observer) {
 	w := New(Config{Seed: 1, Network: Network{Latency: Constant(ms)}, Disk: DiskTiming{Sync: Constant(2 * ms)}})
 	for _, o := range observers {
 		w.Observe(o)
@@ -213,10 +213,10 @@ func story(t *testing.T, observers ...Observer) {
 	require.NoError(t, w.Run(90*ms))
 }
 
-// TestStoryHasItAll checks that the golden files cover every kind of event.
-func TestStoryHasItAll(t *testing.T) {
+// TestSampleWorldCoversEveryEventKind ensures that the golden files contain every kind of event.
+func TestSampleWorldCoversEveryEventKind(t *testing.T) {
 	var events recording
-	story(t, &events)
+	runSampleWorld(t, &events)
 	for kind := Sent; kind <= FaultEnded; kind++ {
 		require.NotEmpty(t, events.of(kind), "%v", kind)
 	}

@@ -10,9 +10,9 @@ import (
 	"quorumlab/node"
 )
 
-// costWorld has a server that answers each message, and a client that collects the
-// answers. A message takes 1 ms on the network, and 2 ms of CPU time plus 1 ms per
-// byte. The client pays this cost too.
+// costWorld returns a world with a server that passes each message to receive, and an idle
+// client. The network latency is 1 ms, and handling a message takes 2 ms of CPU time plus 1 ms per
+// byte, on both machines.
 func costWorld(receive func(env node.Env, from node.ID, m node.Message)) (w *World, server, client node.ID) {
 	w = New(Config{Seed: 1, Network: Network{Latency: Constant(ms)}, CPU: CPU{PerMessage: Constant(2 * ms), PerByte: ms}})
 	server = w.AddServer(probing(func(p *probe) {
@@ -23,7 +23,7 @@ func costWorld(receive func(env node.Env, from node.ID, m node.Message)) (w *Wor
 
 func echo(env node.Env, from node.ID, m node.Message) { env.Send(from, m) }
 
-func TestCPUCostDelaysSendsAndTheNextCall(t *testing.T) {
+func TestCPUCostDelaysSendsAndNextCall(t *testing.T) {
 	w, server, client := costWorld(echo)
 	trace := observed(w)
 	callAt(w, 0, client, func(env node.Env) {
@@ -44,11 +44,11 @@ func TestCPUCostDelaysSendsAndTheNextCall(t *testing.T) {
 			answered = append(answered, fmt.Sprint(e.At, " ", e.Message))
 		}
 	}
-	require.Equal(t, []string{"1ms aaa", "6ms ", "8ms bb"}, handled, "first in, first out; 2 ms and 1 ms per byte each")
+	require.Equal(t, []string{"1ms aaa", "6ms ", "8ms bb"}, handled, "messages must be handled in order, each taking 2 ms plus 1 ms per byte")
 	require.Equal(t, []string{"6ms aaa", "8ms ", "12ms bb"}, answered)
 }
 
-func TestCPUThatCostsNothing(t *testing.T) {
+func TestZeroCPUCostAddsNoDelay(t *testing.T) {
 	w := New(Config{Seed: 1, Network: Network{Latency: Constant(ms)}})
 	server := w.AddServer(probing(func(p *probe) {
 		p.receive = func(from node.ID, m node.Message) { p.env.Send(from, m) }
@@ -60,9 +60,9 @@ func TestCPUThatCostsNothing(t *testing.T) {
 	require.Equal(t, []time.Duration{ms, ms, 2 * ms, 2 * ms}, trace.times(Delivered))
 }
 
-// TestCPUCostOfOtherCalls checks that timers and syncs cost nothing but wait for the
-// worker.
-func TestCPUCostOfOtherCalls(t *testing.T) {
+// TestTimersAndSyncsWaitForWorker checks that timer and sync callbacks take no CPU time, but
+// still wait until the worker is idle.
+func TestTimersAndSyncsWaitForWorker(t *testing.T) {
 	var order []string
 	w := New(Config{Seed: 1, CPU: CPU{PerMessage: Constant(10 * ms)}, Disk: DiskTiming{Sync: Constant(3 * ms)}})
 	id := w.AddServer(probing(func(p *probe) {
@@ -83,8 +83,8 @@ func TestCPUCostOfOtherCalls(t *testing.T) {
 	require.Equal(t, []time.Duration{0, 10 * ms}, trace.times(Sent))
 }
 
-func TestCPUCostIsDrawnPerMachine(t *testing.T) {
-	// The messages of one machine don't change the costs of another.
+func TestCPUCostIsSampledPerMachine(t *testing.T) {
+	// Messages to one machine must not change the CPU costs on another machine.
 	costs := func(alsoFirst bool) []time.Duration {
 		w := New(Config{Seed: 1, CPU: CPU{PerMessage: Uniform(ms, 10*ms)}})
 		first, second := w.AddServer(idle), w.AddServer(probing(func(p *probe) {

@@ -9,8 +9,8 @@ import (
 	"quorumlab/node"
 )
 
-// relay answers every message with another one to the next machine. It shows the cost
-// of the simulator without a protocol.
+// relay forwards every message to the next machine. It is used to measure the simulator's
+// overhead without a protocol.
 type relay struct {
 	env     node.Env
 	next    node.ID
@@ -31,13 +31,13 @@ type token struct{}
 
 func (token) Size() int { return 64 }
 
-// BenchmarkEngine measures the simulator, and how fast it is relative to a heap with nothing
-// else. Both have the same number of pending events and the same distribution of times.
+// BenchmarkEngine measures the simulator's speed, both in absolute terms and relative to a bare
+// heap with the same number of pending events and the same distribution of event times.
 //
-// It also measures what no simulator with these results could leave out: first only the
-// queue, and then also random numbers, the fingerprint and the call of the handler. All
-// of them take turns, so that other programs slow them down equally. An iteration is
-// 100,000 events of each.
+// It also measures two lower bounds for any simulator that produces the same results: the queue
+// alone, and the queue together with random numbers, the fingerprint and the handler call. The
+// four measurements are interleaved, so that other programs slow them down equally. One iteration
+// runs 100,000 events for each measurement.
 func BenchmarkEngine(b *testing.B) {
 	const events = 100_000
 	for _, pending := range []int{10, 100, 1000} {
@@ -75,7 +75,8 @@ func BenchmarkEngine(b *testing.B) {
 	}
 }
 
-// replaceInHeap returns a function that replaces events in a heap by others.
+// replaceInHeap returns a function that repeatedly replaces the earliest event in a heap with a
+// later event.
 func replaceInHeap(pending, events int) func() {
 	var h heap
 	random, delay := stream(1), Uniform(time.Millisecond, 10*time.Millisecond)
@@ -96,8 +97,8 @@ func replaceInHeap(pending, events int) func() {
 	}
 }
 
-// replaceInQueue returns a function that does the same in the simulator's queue. If there is a
-// handler, the events are messages to it.
+// replaceInQueue is like replaceInHeap, but uses the simulator's queue. If handler is not nil,
+// each event delivers a message to it.
 func replaceInQueue(pending, events int, handler node.Handler) func() {
 	var q queue
 	var f fingerprint
@@ -112,11 +113,11 @@ func replaceInQueue(pending, events int, handler node.Handler) func() {
 			at := e.at
 			q.release(slot)
 			if handler != nil {
-				f.mix(at, 2, e.number) // of the delivery
+				f.mix(at, 2, e.number) // the delivery event
 				handler.Receive(1, e.message)
-				f.mix(at, 1, e.number) // of the next message
+				f.mix(at, 1, e.number) // the send event for the next message
 				if random.chance(1e-12) {
-					continue // lost
+					continue // the message is lost
 				}
 			}
 			q.schedule(at, at+int64(delay.sample(&random)), e)
@@ -124,8 +125,8 @@ func replaceInQueue(pending, events int, handler node.Handler) func() {
 	}
 }
 
-// BenchmarkTimerReset resets a timer with every message, like an election timer. This
-// must not cost an event.
+// BenchmarkTimerReset resets a timer on every message, as Raft does with its election timer. A
+// reset must not schedule a new event.
 func BenchmarkTimerReset(b *testing.B) {
 	w := New(Config{Seed: 1})
 	id := w.AddServer(idle)
@@ -141,8 +142,8 @@ func BenchmarkTimerReset(b *testing.B) {
 	}
 }
 
-// BenchmarkFingerprint measures the cost of the fingerprint per event. A message has
-// two events, its sending and its delivery.
+// BenchmarkFingerprint measures the cost of updating the fingerprint for one event. Each message
+// produces two events: a send and a delivery.
 func BenchmarkFingerprint(b *testing.B) {
 	var f fingerprint
 	for i := range b.N {

@@ -19,8 +19,8 @@ import (
 
 const unit = time.Millisecond
 
-// loads returns the tested loads with the number of jobs that their means need. Only the
-// slow checks include the higher loads.
+// loads maps each utilisation under test to the number of jobs needed for an accurate mean. The
+// higher utilisation is included only in the slow tier.
 func loads(low, high int) map[float64]int {
 	all := map[float64]int{0.5: low}
 	if testflags.Slow() {
@@ -29,7 +29,7 @@ func loads(low, high int) map[float64]int {
 	return all
 }
 
-// job is the n-th job of a customer. done tells that a server has completed it.
+// job is a numbered request from a customer, and done is the server's reply on completing it.
 type (
 	job  struct{ number int }
 	done struct{ number int }
@@ -37,7 +37,7 @@ type (
 
 func (job) Size() int { return 1000 }
 
-// customer sends jobs to a server, with exponential times between them.
+// customer sends jobs to a server, with exponentially distributed intervals between them.
 type customer struct {
 	env     node.Env
 	between time.Duration
@@ -61,7 +61,7 @@ func (c *customer) next() {
 	}
 }
 
-// worker reports each completed job: its answer leaves at that time.
+// worker replies to each job. The reply is sent when the job's CPU time has elapsed.
 type worker struct{ env node.Env }
 
 func (w *worker) Start()                               {}
@@ -69,18 +69,17 @@ func (w *worker) Receive(from node.ID, m node.Message) { w.env.Send(from, done{m
 func (w *worker) Timeout(node.Timer)                   {}
 func (w *worker) Synced(node.Sync, error)              {}
 
-// stay contains the times when a job arrived, was passed to the server, and was
-// completed.
+// stay records when a job arrived, entered service and was completed.
 type stay struct{ came, began, left time.Duration }
 
 // queueing is the result of a run.
 type queueing struct {
 	stays   []stay
-	waiting float64 // mean number of jobs that were sent but not yet passed to the server
+	waiting float64 // mean number of jobs that have been sent but have not entered service
 }
 
-// serve runs a customer that sends jobs to a server at the given rate per millisecond.
-// The server's answers are lost, so that they cost the customer nothing.
+// serve runs a customer that sends jobs to a server at the given rate per millisecond. The
+// server's replies are dropped, so that the customer spends no CPU time on them.
 func serve(t *testing.T, config sim.Config, rate float64, jobs int) queueing {
 	t.Helper()
 	config.Seed = 1
@@ -126,7 +125,7 @@ func serve(t *testing.T, config sim.Config, rate float64, jobs int) queueing {
 	return q
 }
 
-// mean returns the mean of a time over all jobs, in milliseconds.
+// mean returns the mean of the given duration over all jobs, in milliseconds.
 func (q queueing) mean(of func(s stay) time.Duration) float64 {
 	var sum time.Duration
 	for _, s := range q.stays {
@@ -138,8 +137,8 @@ func (q queueing) mean(of func(s stay) time.Duration) float64 {
 func (s stay) wait() time.Duration    { return s.began - s.came }
 func (s stay) sojourn() time.Duration { return s.left - s.came }
 
-// requireInTurn checks that each job begins exactly when it has arrived and the
-// previous one is complete (Lindley's recursion).
+// requireInTurn checks that each job enters service as soon as it has arrived and the previous
+// job is complete (Lindley's recursion).
 func (q queueing) requireInTurn(t *testing.T) {
 	t.Helper()
 	free := time.Duration(0)
@@ -151,10 +150,10 @@ func (q queueing) requireInTurn(t *testing.T) {
 	}
 }
 
-// TestQueueWithExponentialWork is M/M/1: with work of one unit, a job stays 1/(µ−λ) and
-// waits ρ/(µ−λ). Successive waiting times are correlated, more so at higher loads, so a
-// mean within one per cent needs two million jobs at 0.8.
-func TestQueueWithExponentialWork(t *testing.T) {
+// TestMM1Queue checks that with a mean service time of one unit, the mean sojourn time is
+// 1/(µ−λ) and the mean waiting time is ρ/(µ−λ). Successive waiting times are correlated, more so
+// at higher utilisation, so an error below one per cent requires two million jobs at ρ = 0.8.
+func TestMM1Queue(t *testing.T) {
 	testflags.OnlySlow(t)
 	for rate, jobs := range loads(300_000, 2_000_000) {
 		t.Run(fmt.Sprint("load ", rate), func(t *testing.T) {
@@ -167,8 +166,8 @@ func TestQueueWithExponentialWork(t *testing.T) {
 	}
 }
 
-// TestQueueWithConstantWork is M/D/1: a job waits ρ/(2µ(1−ρ)).
-func TestQueueWithConstantWork(t *testing.T) {
+// TestMD1Queue checks that with a constant service time, the mean waiting time is ρ/(2µ(1−ρ)).
+func TestMD1Queue(t *testing.T) {
 	testflags.OnlySlow(t)
 	for rate, jobs := range loads(300_000, 1_000_000) {
 		t.Run(fmt.Sprint("load ", rate), func(t *testing.T) {
@@ -185,8 +184,9 @@ func TestQueueWithConstantWork(t *testing.T) {
 	}
 }
 
-// TestQueueOnALink is also M/D/1: each message takes one unit of time to leave.
-func TestQueueOnALink(t *testing.T) {
+// TestLimitedLinkIsMD1Queue uses a bandwidth limit at which each message takes one unit of time
+// to transmit.
+func TestLimitedLinkIsMD1Queue(t *testing.T) {
 	testflags.OnlySlow(t)
 	const latency = 3
 	for rate, jobs := range loads(300_000, 1_000_000) {
@@ -205,15 +205,15 @@ func TestQueueOnALink(t *testing.T) {
 	}
 }
 
-// round is a request to all peers, with its answers.
+// round is the message type for both a request to all peers and their replies.
 type round struct{ number int }
 
-// caller calls all of its peers repeatedly and records how long it waits for a quorum
-// of answers.
+// caller repeatedly sends a request to all of its peers, and records how long it waits for a
+// quorum of replies.
 type caller struct {
 	env    node.Env
-	peers  int // S2, S3, ...
-	quorum int // how many answers it waits for
+	peers  int // number of peers, starting at S2
+	quorum int // number of replies to wait for
 	rounds int
 
 	number  int
@@ -233,8 +233,7 @@ func (c *caller) call() {
 	}
 }
 
-// Receive begins the next round only when all peers have answered, so that rounds are
-// independent.
+// Receive starts the next round only when all peers have replied, so that rounds are independent.
 func (c *caller) Receive(node.ID, node.Message) {
 	c.answers++
 	if c.answers == c.quorum {
@@ -246,20 +245,20 @@ func (c *caller) Receive(node.ID, node.Message) {
 	}
 }
 
-// passer forwards messages to the next machine.
-type passer struct {
+// forwarder forwards each message to the machine that next returns.
+type forwarder struct {
 	env  node.Env
 	next func(from node.ID) node.ID
 }
 
-func (p *passer) Start()                               {}
-func (p *passer) Receive(from node.ID, m node.Message) { p.env.Send(p.next(from), m) }
-func (p *passer) Timeout(node.Timer)                   {}
-func (p *passer) Synced(node.Sync, error)              {}
+func (p *forwarder) Start()                               {}
+func (p *forwarder) Receive(from node.ID, m node.Message) { p.env.Send(p.next(from), m) }
+func (p *forwarder) Timeout(node.Timer)                   {}
+func (p *forwarder) Synced(node.Sync, error)              {}
 
 func back(from node.ID) node.ID { return from }
 
-// calls returns how long S1 waits for a quorum of its peers' answers in each round.
+// calls returns how long S1 waits for a quorum of replies in each round.
 func calls(t *testing.T, config sim.Config, faults sim.Schedule, peers, quorum, rounds int) []time.Duration {
 	t.Helper()
 	config.Seed = 1
@@ -270,7 +269,7 @@ func calls(t *testing.T, config sim.Config, faults sim.Schedule, peers, quorum, 
 		return c
 	})
 	for range peers {
-		w.AddServer(func(env node.Env) node.Handler { return &passer{env, back} })
+		w.AddServer(func(env node.Env) node.Handler { return &forwarder{env, back} })
 	}
 	w.Inject(faults)
 	require.NoError(t, w.Run(1000*time.Hour))
@@ -291,10 +290,11 @@ func quantile(times []time.Duration, p float64) float64 {
 	return float64(times[int(p*float64(len(times)))]) / float64(unit)
 }
 
-// TestOrderStatistics: a commit of n servers waits for the k-th of n−1 followers,
-// k = ⌊n/2⌋. With exponential round trips that takes H(n−1) − H(n−1−k) on average,
-// with uniform ones k/n; the sums of two legs were integrated numerically.
-func TestOrderStatistics(t *testing.T) {
+// TestQuorumLatencyMatchesOrderStatistics checks the mean commit latency of n servers, where the
+// leader waits for the k-th fastest of n−1 followers, with k = ⌊n/2⌋. The mean is
+// H(n−1) − H(n−1−k) for exponential round trips and k/n for uniform round trips. The values for
+// round trips with two random legs were integrated numerically.
+func TestQuorumLatencyMatchesOrderStatistics(t *testing.T) {
 	testflags.OnlySlow(t)
 	exponential, uniform := sim.Exponential(unit), sim.Uniform(0, unit)
 	requests := func(of sim.Distribution) sim.Schedule { return sim.Schedule{sim.Filter{From: "S1", Delay: of}} }
@@ -323,9 +323,9 @@ func TestOrderStatistics(t *testing.T) {
 	}
 }
 
-// TestQuorumTails checks the slowest of a hundred waits for a majority with exponential
-// latencies.
-func TestQuorumTails(t *testing.T) {
+// TestQuorumTailLatency checks the 99th percentile of the time to collect a majority of replies
+// with exponential latencies.
+func TestQuorumTailLatency(t *testing.T) {
 	testflags.OnlySlow(t) // needs 100,000 rounds
 	for _, test := range []struct {
 		of, quorum int
@@ -336,9 +336,9 @@ func TestQuorumTails(t *testing.T) {
 	}
 }
 
-// TestChainTail checks the same for a message that is forwarded over three links with
-// exponential latencies.
-func TestChainTail(t *testing.T) {
+// TestChainTailLatency checks the 99th percentile of the time to forward a message over three
+// links with exponential latencies.
+func TestChainTailLatency(t *testing.T) {
 	testflags.OnlySlow(t)
 	const rounds = 100_000
 	w := sim.New(sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Exponential(unit)}})
@@ -349,7 +349,7 @@ func TestChainTail(t *testing.T) {
 	})
 	for id := range node.ID(2) {
 		w.AddServer(func(env node.Env) node.Handler {
-			return &passer{env, func(node.ID) node.ID { return (id+2)%3 + 1 }} // S2 to S3 to S1
+			return &forwarder{env, func(node.ID) node.ID { return (id+2)%3 + 1 }} // S2 to S3 to S1
 		})
 	}
 	require.NoError(t, w.Run(time.Hour))
@@ -357,9 +357,9 @@ func TestChainTail(t *testing.T) {
 	require.InEpsilon(t, 8.406, quantile(c.took, 0.99), 0.01)
 }
 
-// TestWideArea checks that with five regions and no jitter, the leader waits exactly
-// for the round trip to the server that completes its quorum.
-func TestWideArea(t *testing.T) {
+// TestWideAreaQuorumLatency checks that with five regions and no jitter, the leader waits for
+// exactly the round-trip time to the server that completes its quorum.
+func TestWideAreaQuorumLatency(t *testing.T) {
 	names := []string{"VA", "CA", "OR", "IR", "JP"}
 	trips := []sim.RoundTrip{
 		{A: "VA", B: "CA", Time: 86 * unit}, {A: "VA", B: "OR", Time: 65 * unit}, {A: "VA", B: "IR", Time: 80 * unit},
@@ -367,7 +367,7 @@ func TestWideArea(t *testing.T) {
 		{A: "CA", B: "JP", Time: 131 * unit}, {A: "OR", B: "IR", Time: 137 * unit}, {A: "OR", B: "JP", Time: 115 * unit},
 		{A: "IR", B: "JP", Time: 218 * unit},
 	}
-	for quorum, want := range map[int][]float64{ // number of servers including the leader
+	for quorum, want := range map[int][]float64{ // quorum size, including the leader
 		3: {80, 86, 65, 137, 131},
 		2: {65, 28, 28, 80, 115},
 	} {
@@ -380,7 +380,7 @@ func TestWideArea(t *testing.T) {
 	}
 }
 
-// TestClosedForms recomputes the constants above where there is a formula.
+// TestClosedForms recomputes those expected values in this file that have a closed form.
 func TestClosedForms(t *testing.T) {
 	harmonic := func(n int) (sum float64) {
 		for i := 1; i <= n; i++ {

@@ -14,16 +14,16 @@ import (
 	"quorumlab/node"
 )
 
-func TestRunLetsTimePass(t *testing.T) {
+func TestRunAdvancesTime(t *testing.T) {
 	w := New(Config{})
 	require.Zero(t, w.Now())
 	require.NoError(t, w.Run(time.Second))
 	require.Equal(t, time.Second, w.Now())
 	require.NoError(t, w.Run(ms))
-	require.Equal(t, time.Second, w.Now(), "it does not run backwards")
+	require.Equal(t, time.Second, w.Now(), "time must not go backwards")
 }
 
-func TestRunIncludesItsEnd(t *testing.T) {
+func TestRunIncludesEventsAtEndTime(t *testing.T) {
 	w := New(Config{})
 	var done []time.Duration
 	for _, at := range []time.Duration{2 * ms, 3*ms + 1, 3 * ms} {
@@ -32,7 +32,7 @@ func TestRunIncludesItsEnd(t *testing.T) {
 	require.NoError(t, w.Run(3*ms))
 	require.Equal(t, []time.Duration{2 * ms, 3 * ms}, done)
 	require.Equal(t, 1, w.Pending())
-	w.At(3*ms, func() { done = append(done, w.Now()) }) // the current time is not in the past
+	w.At(3*ms, func() { done = append(done, w.Now()) }) // scheduling at the current time is allowed
 	require.NoError(t, w.Run(3*ms))
 	require.Len(t, done, 3)
 	require.PanicsWithValue(t, "sim: At(2ms) is in the past; the current time is 3ms", func() { w.At(2*ms, func() {}) })
@@ -50,7 +50,7 @@ func TestStep(t *testing.T) {
 	require.Equal(t, 2, count)
 }
 
-func TestScriptsOfOneInstantRunInOrder(t *testing.T) {
+func TestSimultaneousCallbacksRunInOrder(t *testing.T) {
 	var order []int
 	w := New(Config{})
 	for i := range 5 {
@@ -80,7 +80,7 @@ func TestConfigValidate(t *testing.T) {
 	require.NoError(t, Config{}.Validate())
 }
 
-// fingerprints returns the fingerprint of a run at each of ten moments.
+// fingerprints returns a run's fingerprint at ten points in time.
 func fingerprints(t *testing.T, seed uint64, shuffle, watched bool) (prints [10]uint64) {
 	t.Helper()
 	w := newGossip(seed, shuffle)
@@ -96,13 +96,13 @@ func fingerprints(t *testing.T, seed uint64, shuffle, watched bool) (prints [10]
 	return prints
 }
 
-// TestSameSeedSameRun checks this for any number of processors, with and without
-// observers.
-func TestSameSeedSameRun(t *testing.T) {
+// TestSameSeedProducesSameRun checks that a run depends neither on GOMAXPROCS nor on whether it
+// has observers.
+func TestSameSeedProducesSameRun(t *testing.T) {
 	for _, shuffle := range []bool{false, true} {
 		first := fingerprints(t, 1, shuffle, false)
 		require.Equal(t, first, fingerprints(t, 1, shuffle, false))
-		require.Equal(t, first, fingerprints(t, 1, shuffle, true), "an observer has no effect on the run")
+		require.Equal(t, first, fingerprints(t, 1, shuffle, true), "an observer must not affect the run")
 		for _, processors := range []int{1, 2} {
 			before := runtime.GOMAXPROCS(processors)
 			again := fingerprints(t, 1, shuffle, false)
@@ -112,7 +112,7 @@ func TestSameSeedSameRun(t *testing.T) {
 	}
 }
 
-func TestOtherSeedOtherRun(t *testing.T) {
+func TestDifferentSeedsProduceDifferentRuns(t *testing.T) {
 	seen := map[uint64]bool{}
 	for seed := range uint64(5) {
 		for _, shuffle := range []bool{false, true} {
@@ -122,9 +122,9 @@ func TestOtherSeedOtherRun(t *testing.T) {
 	require.Len(t, seen, 10)
 }
 
-// TestFingerprintSeesEverything checks that runs with a single difference have
-// different fingerprints.
-func TestFingerprintSeesEverything(t *testing.T) {
+// TestFingerprintDistinguishesRuns checks that runs that differ in a single action have different
+// fingerprints.
+func TestFingerprintDistinguishesRuns(t *testing.T) {
 	run := func(do func(env node.Env)) uint64 {
 		w := New(Config{})
 		w.AddServer(idle)
@@ -156,9 +156,9 @@ func TestFingerprintSeesEverything(t *testing.T) {
 	require.Len(t, seen, len(runs))
 }
 
-// TestStatsAreWhatAnObserverCounts compares the counts with those of an observer, and
-// checks that none is always zero.
-func TestStatsAreWhatAnObserverCounts(t *testing.T) {
+// TestStatsMatchObservedEvents compares the world's statistics with an observer's counts, and
+// checks that the run exercises each counter.
+func TestStatsMatchObservedEvents(t *testing.T) {
 	for seed := range uint64(5) {
 		w := newGossip(seed, seed%2 == 1)
 		var counted Stats
@@ -189,13 +189,13 @@ func TestStatsAreWhatAnObserverCounts(t *testing.T) {
 			}
 		}))
 		require.NoError(t, w.Run(time.Second))
-		require.Zero(t, w.Pending(), "it has come to rest")
+		require.Zero(t, w.Pending(), "the run must have finished")
 
 		stats := w.Stats()
 		counted.MessagesDuplicated, counted.UnsyncedBytesLost = stats.MessagesDuplicated, stats.UnsyncedBytesLost
 		require.Equal(t, counted, stats)
 		require.Equal(t, stats.MessagesSent+stats.MessagesDuplicated, stats.MessagesDelivered+stats.MessagesDropped,
-			"no message is unaccounted for")
+			"every message must be either delivered or dropped")
 		require.GreaterOrEqual(t, stats.MessagesDuplicated, duplicates)
 		for _, count := range []int{stats.MessagesDelivered, stats.MessagesDropped, duplicates, stats.BytesSent, stats.TimersExpired,
 			stats.Syncs, stats.Crashes, stats.Exits, stats.UnsyncedBytesLost} {
@@ -204,7 +204,8 @@ func TestStatsAreWhatAnObserverCounts(t *testing.T) {
 	}
 }
 
-// TestDispatchDoesNotAllocate checks that events without observers need no memory.
+// TestDispatchDoesNotAllocate checks that dispatching events allocates no memory if there are no
+// observers.
 func TestDispatchDoesNotAllocate(t *testing.T) {
 	w := New(Config{Seed: 1, Network: Network{Latency: Uniform(ms, 2*ms), Duplication: 1e-9}, CPU: CPU{PerMessage: Constant(us)}})
 	var message node.Message = text("a")
@@ -222,7 +223,7 @@ func TestDispatchDoesNotAllocate(t *testing.T) {
 	require.Zero(t, testing.AllocsPerRun(10, func() { w.steps(1<<62, 1000) }))
 }
 
-func TestMarks(t *testing.T) {
+func TestMarksCountsCoveragePoints(t *testing.T) {
 	w := New(Config{Seed: 1})
 	w.AddServer(idle)
 	w.AddServer(idle)
@@ -238,8 +239,9 @@ func TestMarks(t *testing.T) {
 	require.Equal(t, map[string]int{"here": 5, "here during clock-skew": 2, "here during partition": 2}, w.Marks())
 }
 
-// TestManyTies checks that fifty concurrent runs with one seed are all the same.
-func TestManyTies(t *testing.T) {
+// TestManyTiesAreDeterministic checks that fifty runs with the same seed and many simultaneous
+// events are identical.
+func TestManyTiesAreDeterministic(t *testing.T) {
 	testflags.OnlySlow(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
 	prints := map[uint64]bool{}
@@ -254,8 +256,8 @@ func TestManyTies(t *testing.T) {
 	require.Len(t, prints, 1)
 }
 
-// TestBranch checks that a run stays the same up to a branch, and then depends on the seed of the branch.
-// Faults that have begun end, and the others are replaced.
+// TestBranch checks that a run is unchanged up to a call to Branch, and afterwards depends on the
+// new seed. Active faults end as scheduled, and faults that have not begun are replaced.
 func TestBranch(t *testing.T) {
 	testflags.OnlySlow(t)
 	const at = 110 * ms
