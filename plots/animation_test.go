@@ -25,7 +25,7 @@ func crashAndElection() Animation {
 			server("S3", Stretch{End: 300 * ms, Part: Following, Label: "follower, term 1"}),
 		},
 		Arrows: []Arrow{
-			{From: 0, To: 1, Sent: 5 * ms, Arrived: 11 * ms, Type: "AppendEntries"}, // before the beginning
+			{From: 0, To: 1, Sent: 5 * ms, Arrived: 11 * ms, Type: "AppendEntries"}, // sent before the animation starts
 			{From: 0, To: 1, Sent: 12 * ms, Arrived: 14 * ms, Type: "AppendEntries"},
 			{From: 1, To: 2, Sent: 202 * ms, Arrived: 203 * ms, Type: "RequestVote"},
 			{From: 2, To: 1, Sent: 203 * ms, Arrived: 204 * ms, Type: "RequestVoteReply"},
@@ -38,13 +38,13 @@ func TestAnimation(t *testing.T) {
 	svg := string(a.SVG())
 	assert.Equal(t, svg, string(a.SVG()))
 	wellFormed(t, []byte(svg))
-	assert.Equal(t, 3, strings.Count(svg, "<animateMotion"), "messages")
+	assert.Equal(t, 3, strings.Count(svg, "<animateMotion"), "one moving element per message")
 	for _, want := range []string{"An &lt;election&gt;", ">S1 is the leader<", ">S1 crashes<", ">180 ms later, S2 requests votes<", ">184 ms later, S2 is the new leader<", ">RequestVote<"} {
 		assert.Equal(t, 1, strings.Count(svg, want), want)
 	}
-	assert.NotContains(t, svg, ">RequestVoteReply<", "it has the colour of its request")
+	assert.NotContains(t, svg, ">RequestVoteReply<", "a reply shares its request's colour, so it needs no legend entry")
 
-	// A browser ignores an animation whose times don't ascend from 0 to 1.
+	// Browsers ignore an animation unless its key times start at 0 and increase to at most 1.
 	for _, timeRanks := range regexp.MustCompile(`keyTimes="([^"]*)"`).FindAllStringSubmatch(svg, -1) {
 		last := 0.0
 		for i, text := range strings.Split(timeRanks[1], ";") {
@@ -57,13 +57,13 @@ func TestAnimation(t *testing.T) {
 	assert.Error(t, a.Save(filepath.Join(t.TempDir(), "election.png")))
 }
 
-func TestRefusalsHaveAMark(t *testing.T) {
+func TestRejectionsAreMarked(t *testing.T) {
 	a := crashAndElection()
 	assert.NotContains(t, string(a.SVG())+string(Diagram(a).SVG(800)), "rejection")
 	a.Arrows[3].Refusal = true
 	for _, svg := range [][]byte{a.SVG(), Diagram(a).SVG(800)} {
 		wellFormed(t, svg)
-		assert.Equal(t, 2, strings.Count(string(svg), refusalSign), "the message and the legend")
+		assert.Equal(t, 2, strings.Count(string(svg), refusalSign), "the symbol must appear on the message and in the legend")
 		assert.Contains(t, string(svg), ">rejection<")
 	}
 }

@@ -40,7 +40,7 @@ func TestLogTicks(t *testing.T) {
 			if !tick.IsMinor() {
 				written, err := strconv.ParseFloat(tick.Label, 64)
 				require.NoError(t, err)
-				require.InDelta(t, math.Log10(written), tick.Value, 1e-9, "the label stands where it says")
+				require.InDelta(t, math.Log10(written), tick.Value, 1e-9, "a tick's position must match its label")
 			}
 		}
 	}
@@ -62,7 +62,7 @@ func TestLinearTicks(t *testing.T) {
 	}
 }
 
-func TestLatencyAxisHasRoomForAll(t *testing.T) {
+func TestLatencyAxisCoversAllOperations(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		operations := generatedOperations(t, 0, 20)
 		var axis plot.Axis
@@ -89,7 +89,7 @@ func TestRounding(t *testing.T) {
 	}
 }
 
-func TestNumbersAreWrittenPlainly(t *testing.T) {
+func TestNumberFormatting(t *testing.T) {
 	for x, want := range map[float64]string{0: "0", 0.0123: "0.0123", 0.5: "0.500", 3.014: "3.01", 10.24: "10.2", 220.7: "221", 1234: "1234", 123456: "123456"} {
 		require.Equal(t, want, threeDigits(x))
 	}
@@ -98,7 +98,7 @@ func TestNumbersAreWrittenPlainly(t *testing.T) {
 	}
 }
 
-func TestNumberStaysWithItsUnit(t *testing.T) {
+func TestWordsKeepsNumberWithUnit(t *testing.T) {
 	require.Equal(t, []string{"24 ms,", "or", "64 %", "of", "3", "runs", "in", "ms"}, words("24 ms, or 64 % of 3 runs in ms"))
 }
 
@@ -118,13 +118,13 @@ func TestWrap(t *testing.T) {
 	for _, test := range tests {
 		require.Equal(t, test.want, wrapToFit(test.text, captionText, width), "%q", test.text)
 	}
-	require.Equal(t, []string{"a", "b", "c"}, wrapToFit("abc", captionText, 0), "each line has a character at least")
+	require.Equal(t, []string{"a", "b", "c"}, wrapToFit("abc", captionText, 0), "each line must contain at least one character")
 	cut := shorten("a name that is far too long", captionText, width)
 	require.LessOrEqual(t, captionText.Width(cut), width)
 	require.Contains(t, cut, "…")
 }
 
-func TestSeriesDiffer(t *testing.T) {
+func TestSeriesLinesAreDistinct(t *testing.T) {
 	seen := make(map[string]bool)
 	for i := range 28 {
 		line := seriesLine(i)
@@ -133,13 +133,13 @@ func TestSeriesDiffer(t *testing.T) {
 		for _, dash := range line.Dashes {
 			key += "," + strconv.FormatFloat(float64(dash), 'f', 1, 64)
 		}
-		require.False(t, seen[key], "line %d looks like an earlier one", i)
+		require.False(t, seen[key], "line %d must differ from all earlier lines", i)
 		seen[key] = true
 	}
 	require.Len(t, seen, 28)
 }
 
-func TestPowersOfTenAreTheirOwnDecade(t *testing.T) {
+func TestExponentAtPowersOfTen(t *testing.T) {
 	for exponent := -9; exponent <= 15; exponent++ {
 		require.Equal(t, exponent, exponentOf(math.Pow10(exponent)))
 		require.Equal(t, exponent-1, exponentOf(0.999*math.Pow10(exponent)))

@@ -13,30 +13,31 @@ import (
 	"pgregory.net/rapid"
 )
 
-// tenSeconds returns a plot and its canvas, which has one point for each 10 ms.
+// tenSeconds returns a plot with a ten-second time axis, and a canvas with a scale of one point
+// per 10 ms.
 func tenSeconds() (*draw.Canvas, *plot.Plot) {
 	p := newPlot("", "")
 	timeAxis(&p.X, 10*time.Second)
 	return &draw.Canvas{Rectangle: vg.Rectangle{Max: vg.Point{X: 1000, Y: 100}}}, p
 }
 
-func TestArrange(t *testing.T) {
+func TestArrangeAssignsFaultsToLanes(t *testing.T) {
 	band := func(start, end int, label string) Band {
 		return Band{Start: time.Duration(start) * time.Second, End: time.Duration(end) * time.Second, Label: label}
 	}
 	tests := []struct {
 		name   string
 		faults []Band
-		lanes  []int    // of each bar, by start
-		labels []string // of each bar, by start
+		lanes  []int    // lane of each bar, in order of start time
+		labels []string // label of each bar, in order of start time
 	}{
 		{"none", nil, nil, nil},
 		{"one after another", []Band{band(4, 6, "b"), band(1, 3, "a")}, []int{0, 0}, []string{"a", "b"}},
 		{"overlapping", []Band{band(1, 4, "a"), band(2, 6, "b"), band(5, 7, "c")}, []int{0, 1, 0}, []string{"a", "b", "c"}},
 		{"a label runs into the next bar", []Band{band(1, 2, "the leader is cut off from all"), band(2, 3, "b")}, []int{0, 1}, []string{"the leader is cut off from all", "b"}},
-		{"a label kept off the right edge", []Band{band(7, 8, "a"), band(9, 10, "partition n1 n2 n3 n4 n5 n6 | n7 n8 n9 n10 n11")}, []int{0, 1}, []string{"a", "partition n1 n2 n3 n4 n5 n6 | n7 n8 n9 n10 n11"}},
-		{"same name, no room", []Band{band(1, 2, "flapping link n1-n2"), band(2, 3, "flapping link n1-n2")}, []int{0, 0}, []string{"flapping link n1-n2", ""}},
-		{"same name, room", []Band{band(1, 2, "flap"), band(3, 4, "flap")}, []int{0, 0}, []string{"flap", "flap"}},
+		{"a label is shifted away from the right edge", []Band{band(7, 8, "a"), band(9, 10, "partition n1 n2 n3 n4 n5 n6 | n7 n8 n9 n10 n11")}, []int{0, 1}, []string{"a", "partition n1 n2 n3 n4 n5 n6 | n7 n8 n9 n10 n11"}},
+		{"same name, no space for both labels", []Band{band(1, 2, "flapping link n1-n2"), band(2, 3, "flapping link n1-n2")}, []int{0, 0}, []string{"flapping link n1-n2", ""}},
+		{"same name, space for both labels", []Band{band(1, 2, "flap"), band(3, 4, "flap")}, []int{0, 0}, []string{"flap", "flap"}},
 		{"same name, overlapping", []Band{band(1, 4, "loss"), band(2, 5, "loss")}, []int{0, 1}, []string{"loss", "loss"}},
 	}
 	canvas, p := tenSeconds()
@@ -55,7 +56,7 @@ func TestArrange(t *testing.T) {
 	}
 }
 
-func TestNoLabelCollides(t *testing.T) {
+func TestFaultLabelsDoNotOverlap(t *testing.T) {
 	canvas, p := tenSeconds()
 	type stretch struct{ left, right vg.Length }
 	overlap := func(a, b stretch) bool { return a.left < b.right && b.left < a.right }
@@ -75,7 +76,7 @@ func TestNoLabelCollides(t *testing.T) {
 		require.True(t, unlabelled == 0 || lanes == maxLanes)
 		_, _, omittedIfReserved := fillLanes(groupByName(faults, canvas, p), maxLanes, areDistinct)
 
-		names := make([]string, len(bars)) // an unlabelled bar is named by the one before it
+		names := make([]string, len(bars)) // an unlabelled bar takes the name of the previous bar in its lane
 		inLane := make(map[int]string)
 		for i, bar := range bars {
 			require.Less(t, bar.lane, lanes)
@@ -91,28 +92,28 @@ func TestNoLabelCollides(t *testing.T) {
 				require.GreaterOrEqual(t, text(a).left, canvas.Min.X)
 				require.LessOrEqual(t, text(a).right, canvas.Max.X)
 				require.InDelta(t, float64(laneText.Width(a.label)), float64(a.text.right-a.text.left), 1e-6)
-				require.True(t, a.text.left <= a.right && a.left <= a.text.right+1e-6, "a label away from its bar")
+				require.True(t, a.text.left <= a.right && a.left <= a.text.right+1e-6, "a label must touch its bar")
 			}
 			for j, b := range bars {
 				if i == j || a.lane != b.lane {
 					continue
 				}
-				require.False(t, overlap(stretch{a.left, a.right}, stretch{b.left, b.right}), "two bars")
+				require.False(t, overlap(stretch{a.left, a.right}, stretch{b.left, b.right}), "bars must not overlap")
 				if a.label == "" && names[i] != names[j] {
-					require.Positive(t, omittedIfReserved, "an unlabelled bar needlessly in the lane of another fault")
-					require.False(t, a.withLabel().isNear(b.withLabel()), "an unlabelled bar near another fault")
+					require.Positive(t, omittedIfReserved, "an unlabelled bar may share another fault's lane only if lanes are scarce")
+					require.False(t, a.withLabel().isNear(b.withLabel()), "an unlabelled bar must not be close to another fault")
 				}
 				if a.label == "" {
 					continue
 				}
-				require.False(t, b.label != "" && overlap(text(a), text(b)), "two labels")
-				require.False(t, names[i] != names[j] && overlap(text(a), stretch{b.left, b.right}), "a label on the bar of another")
+				require.False(t, b.label != "" && overlap(text(a), text(b)), "labels must not overlap")
+				require.False(t, names[i] != names[j] && overlap(text(a), stretch{b.left, b.right}), "a label must not overlap another fault's bar")
 			}
 		}
 	})
 }
 
-func TestBurstsShareALaneRatherThanDisappear(t *testing.T) {
+func TestFaultBurstsShareLanesToStayVisible(t *testing.T) {
 	canvas, p := tenSeconds()
 	var faults []Band
 	for i := range 2 * (slideLanes + 1) {
@@ -127,7 +128,7 @@ func TestBurstsShareALaneRatherThanDisappear(t *testing.T) {
 	require.Equal(t, []string{"crash S1", "", "crash S2", "", "crash S3", "", "crash S4", ""}, labels)
 }
 
-func TestFaultsWithoutALaneAreCounted(t *testing.T) {
+func TestFaultsBeyondLaneLimitAreCounted(t *testing.T) {
 	run := Run{Length: time.Second}
 	for i := range maxLanes + 3 {
 		run.Faults = append(run.Faults, Band{End: time.Second, Label: fmt.Sprintf("fault %d", i)})

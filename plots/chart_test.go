@@ -43,8 +43,9 @@ func TestAxisEnds(t *testing.T) {
 	}
 }
 
-// TestNothingIsLeftOutSilently: a chart counts the points that don't fit on its axes.
-func TestNothingIsLeftOutSilently(t *testing.T) {
+// TestPointsOutsideAxesAreReported checks that a figure notes how many points it omits because
+// they are outside the axis range.
+func TestPointsOutsideAxesAreReported(t *testing.T) {
 	curve := Curve{Name: "a", Points: []Point{{1, 1}, {5, 1}, {math.NaN(), 1}, {2, math.Inf(1)}}}
 	f := Charts("title", Chart{X: Axis{Min: 0, Max: 3}, Curves: []Curve{curve}})
 	assert.Contains(t, f.notes, "3 points outside the axis range are not shown.")
@@ -52,13 +53,14 @@ func TestNothingIsLeftOutSilently(t *testing.T) {
 	assert.Empty(t, f.notes)
 }
 
-func TestChartsExplainEachNameOnce(t *testing.T) {
+func TestLegendListsEachNameOnce(t *testing.T) {
 	chart := Chart{Curves: []Curve{{Name: "a", Points: []Point{{1, 1}}}, {Points: []Point{{1, 1}}}, {Name: "b", Style: Dots}}}
 	assert.Len(t, Charts("", chart, chart).legend, 2)
 }
 
-// TestChartsCanBeDrawn draws unusual charts: no points, one point, and all styles.
-func TestChartsCanBeDrawn(t *testing.T) {
+// TestUnusualChartsRenderDeterministically draws charts with no points, a single point, and many
+// curve styles, in each image format.
+func TestUnusualChartsRenderDeterministically(t *testing.T) {
 	testflags.OnlySlow(t)
 	points := []Point{{1, 10}, {2, 20}, {4, 5}}
 	for _, charts := range [][]Chart{

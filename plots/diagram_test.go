@@ -19,7 +19,7 @@ import (
 	"quorumlab/internal/testing/golden"
 )
 
-// election is a diagram with a little of everything.
+// election returns a sample diagram that uses most kinds of element.
 func election() Diagram {
 	ms := time.Millisecond
 	return Diagram{
@@ -52,7 +52,8 @@ func election() Diagram {
 	}
 }
 
-// wellFormed reads an SVG to its end and returns its elements by class.
+// wellFormed checks that an SVG document parses, and returns the number of elements for each
+// tag and class, such as "line.lost".
 func wellFormed(t require.TestingT, data []byte) map[string]int {
 	classes := make(map[string]int)
 	d := xml.NewDecoder(bytes.NewReader(data))
@@ -80,14 +81,14 @@ func TestDiagram(t *testing.T) {
 	data := election().SVG(600)
 	golden.Check(t, "election.svg", string(data))
 	classes := wellFormed(t, data)
-	assert.Equal(t, 1, classes["rect.leading"]-1) // and one in the legend
+	assert.Equal(t, 1, classes["rect.leading"]-1) // excluding the legend's entry
 	assert.Equal(t, 2, classes["line.lost"]-1)
-	assert.Equal(t, 7, classes["line.m"]-4-2) // four types, a lost and a duplicate in the legend
+	assert.Equal(t, 7, classes["line.m"]-4-2) // the legend has lines for four message types, a lost message and a duplicate
 	assert.Equal(t, 1, classes["path.crashed"]-1)
 }
 
-// TestDiagramKeepsToItsWindow draws things that begin before the window or end after it.
-// Outside a browser, a colour that a viewer cannot resolve turns black.
+// TestDiagramUsesPlainColours checks that colours are literal values, because viewers other than
+// browsers render any colour that they cannot resolve as black.
 func TestDiagramUsesPlainColours(t *testing.T) {
 	colour := regexp.MustCompile(`[{;](?:fill|stroke):([^;}]*)`)
 	for name, svg := range map[string][]byte{"diagram": election().SVG(800), "animation": Animation(election()).SVG()} {
@@ -101,7 +102,8 @@ func TestDiagramUsesPlainColours(t *testing.T) {
 	}
 }
 
-func TestDiagramKeepsToItsWindow(t *testing.T) {
+// TestDiagramStaysWithinTimeWindow draws elements that begin before the time window or end after it.
+func TestDiagramStaysWithinTimeWindow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		at := func(name string) time.Duration {
 			return time.Duration(rapid.Int64Range(-1e9, 3e9).Draw(t, name))
@@ -130,8 +132,9 @@ func TestClip(t *testing.T) {
 	assert.False(t, seen)
 }
 
-// TestLabelsAreOverArrows: what is painted later is on top.
-func TestLabelsAreOverArrows(t *testing.T) {
+// TestLabelsAreDrawnOverArrows checks that the labels follow the arrows in the SVG, because later
+// elements are painted on top.
+func TestLabelsAreDrawnOverArrows(t *testing.T) {
 	svg := string(election().SVG(900))
 	arrows, labels := strings.Index(svg, `class="arrows"`), strings.Index(svg, `class="labels"`)
 	assert.Greater(t, arrows, 0)
@@ -139,7 +142,7 @@ func TestLabelsAreOverArrows(t *testing.T) {
 	assert.Greater(t, strings.Index(svg, ">leader, term 1</text>"), labels)
 }
 
-func TestCallsThatFindNoRowAreCounted(t *testing.T) {
+func TestCallsBeyondRowLimitAreCounted(t *testing.T) {
 	d := Diagram{End: time.Second, Lifelines: []Lifeline{{Name: "C1"}}}
 	for range maxCallRows + 3 {
 		d.Lifelines[0].Calls = append(d.Lifelines[0].Calls, Call{End: time.Second})

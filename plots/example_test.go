@@ -9,7 +9,8 @@ import (
 	"quorumlab/plots"
 )
 
-// A leader crashes after two seconds; it takes a second until there is another.
+// crash returns a run in which the leader crashes after two seconds, and a new leader is elected
+// one second later.
 func crash(name string, latency time.Duration) plots.Run {
 	run := plots.Run{
 		Name:          name,

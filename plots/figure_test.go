@@ -15,7 +15,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// figures makes every kind of picture of the same runs.
+// figures returns the latency and throughput figures for the given runs, keyed by name.
 func figures(runs ...Run) map[string]*Figure {
 	made := map[string]*Figure{
 		"latency distribution": LatencyDistribution(runs...),
@@ -27,7 +27,7 @@ func figures(runs ...Run) map[string]*Figure {
 	return made
 }
 
-func TestSameDataSameBytes(t *testing.T) {
+func TestRenderingIsDeterministic(t *testing.T) {
 	testflags.OnlySlow(t)
 	draw := func() map[string][2][]byte {
 		drawn := make(map[string][2][]byte)
@@ -37,7 +37,7 @@ func TestSameDataSameBytes(t *testing.T) {
 			require.NoError(t, err)
 			raster, err := figure.png()
 			require.NoError(t, err)
-			again, err := figure.svg() // drawing leaves no trace in the figure
+			again, err := figure.svg() // rendering must not modify the figure
 			require.NoError(t, err)
 			require.True(t, bytes.Equal(vector, again), "%s: second SVG differs", name)
 			drawn[name] = [2][]byte{vector, raster}
@@ -52,7 +52,7 @@ func TestSameDataSameBytes(t *testing.T) {
 	require.NotEqual(t, first["throughput over time"], first["latency over time"])
 }
 
-func TestFigureSharesNoMemoryWithItsData(t *testing.T) {
+func TestFigureCopiesItsInput(t *testing.T) {
 	for name := range figures(Run{}) {
 		run := leaderCrash("Raft", 50)
 		figure := figures(run)[name]
@@ -67,7 +67,7 @@ func TestFigureSharesNoMemoryWithItsData(t *testing.T) {
 	}
 }
 
-func TestPNGHoldsNothingButThePicture(t *testing.T) {
+func TestPNGContainsNoMetadata(t *testing.T) {
 	testflags.OnlySlow(t)
 	data, err := LatencyOverTime(leaderCrash("Raft", 100)).png()
 	require.NoError(t, err)
@@ -76,11 +76,11 @@ func TestPNGHoldsNothingButThePicture(t *testing.T) {
 		kinds[string(chunk[4:8])] = true
 		chunk = chunk[12+binary.BigEndian.Uint32(chunk):]
 	}
-	// In particular no tIME and no tEXt chunk.
+	// In particular, there must be no tIME or tEXt chunk.
 	require.Equal(t, map[string]bool{"IHDR": true, "PLTE": true, "IDAT": true, "IEND": true}, kinds)
 }
 
-func TestTexts(t *testing.T) {
+func TestFiguresContainExpectedText(t *testing.T) {
 	raft, paxos := leaderCrash("Raft", 300), leaderCrash("Paxos", 200)
 	overTime := []string{"crash leader\n", "partition n1 n2 | n3\n", "leader change\n", "fault\n", "(s)\n"}
 	tests := map[string][]string{
@@ -112,14 +112,14 @@ func TestTitleAndCaptionAreWrapped(t *testing.T) {
 	require.Equal(t, 500, strings.Count(texts(t, figure), "x"))
 }
 
-func TestEmpty(t *testing.T) {
+func TestFiguresWithoutOperations(t *testing.T) {
 	for _, figure := range figures() {
 		require.Contains(t, texts(t, figure), "no operations\n")
 	}
 	for _, run := range []Run{{}, {Name: "Raft", Length: time.Second, Faults: []Band{{Label: "crash"}}}} {
 		for name, figure := range figures(run, run) {
 			require.Contains(t, texts(t, figure), "no operations\n", name)
-			require.NotContains(t, texts(t, figure), "-1", name+": no axis reaches below zero")
+			require.NotContains(t, texts(t, figure), "-1", name+": no axis may extend below zero")
 		}
 	}
 	require.Empty(t, texts(t, &Figure{}))
@@ -131,7 +131,7 @@ func TestOutcomeString(t *testing.T) {
 	}
 }
 
-func TestAllUnknown(t *testing.T) {
+func TestFiguresWithOnlyUnknownOutcomes(t *testing.T) {
 	run := Run{Name: "Paxos", Operations: []Operation{{Latency: time.Second}, {Latency: time.Second}}}
 	require.Contains(t, texts(t, LatencyOverTime(run)), "unknown: 2\n")
 	written := texts(t, LatencyDistribution(run))
@@ -140,19 +140,19 @@ func TestAllUnknown(t *testing.T) {
 	require.Contains(t, texts(t, ThroughputOverTime(run)), "Paxos: 0 ok, 0 failed, 2 unknown\n")
 }
 
-func TestOddData(t *testing.T) {
+func TestFiguresHandleExtremeInput(t *testing.T) {
 	testflags.OnlySlow(t)
 	const forever = time.Duration(math.MaxInt64)
 	tests := map[string]Run{
-		"no latency":        {Operations: []Operation{{Outcome: OK}, {Call: 1, Outcome: OK}}},
-		"negative times":    {Operations: []Operation{{Call: -time.Hour, Latency: -5}}, LeaderChanges: []time.Duration{-1}, Faults: []Band{{Start: -9, End: -5}}},
-		"unheard-of":        {Operations: []Operation{{Latency: 1, Outcome: 77}}},
-		"eternity":          {Length: forever, Operations: []Operation{{Call: forever, Latency: forever, Outcome: OK}}},
-		"a nanosecond":      {Length: 1, Operations: []Operation{{Latency: 1, Outcome: OK}}},
-		"never healed":      {Length: time.Second, Faults: []Band{{Start: 1, End: forever, Label: "partition"}}},
-		"healed before":     {Length: time.Second, Faults: []Band{{Start: 500, End: 1, Label: "partition"}}},
-		"unprintable names": {Name: "\x00\xff\ufffe\n", Faults: []Band{{Label: "\x1b[1m\u2028"}, {Label: strings.Repeat("long ", 500)}}},
-		"one instant":       {Operations: make([]Operation, 2*maxMarks)},
+		"no latency":                  {Operations: []Operation{{Outcome: OK}, {Call: 1, Outcome: OK}}},
+		"negative times":              {Operations: []Operation{{Call: -time.Hour, Latency: -5}}, LeaderChanges: []time.Duration{-1}, Faults: []Band{{Start: -9, End: -5}}},
+		"invalid outcome":             {Operations: []Operation{{Latency: 1, Outcome: 77}}},
+		"maximum duration":            {Length: forever, Operations: []Operation{{Call: forever, Latency: forever, Outcome: OK}}},
+		"a nanosecond":                {Length: 1, Operations: []Operation{{Latency: 1, Outcome: OK}}},
+		"never healed":                {Length: time.Second, Faults: []Band{{Start: 1, End: forever, Label: "partition"}}},
+		"fault ends before it starts": {Length: time.Second, Faults: []Band{{Start: 500, End: 1, Label: "partition"}}},
+		"unprintable names":           {Name: "\x00\xff\ufffe\n", Faults: []Band{{Label: "\x1b[1m\u2028"}, {Label: strings.Repeat("long ", 500)}}},
+		"one instant":                 {Operations: make([]Operation, 2*maxMarks)},
 	}
 	for name, run := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -168,28 +168,28 @@ func TestOddData(t *testing.T) {
 	}
 	require.Contains(t, texts(t, LatencyOverTime(tests["no latency"])), "2 operations with no measurable latency are drawn at the bottom edge.\n")
 	require.Contains(t, texts(t, LatencyDistribution(tests["no latency"])), "too few operations\n")
-	require.Contains(t, texts(t, LatencyOverTime(tests["unheard-of"])), "unknown: 1\n")
+	require.Contains(t, texts(t, LatencyOverTime(tests["invalid outcome"])), "unknown: 1\n")
 }
 
-func TestTimeAxisReachesTheEndOfTheRun(t *testing.T) {
+func TestTimeAxisExtendsToEndOfRun(t *testing.T) {
 	operations := []Operation{{Call: time.Second, Latency: time.Second}}
 	tests := []struct {
 		name string
 		run  Run
 		want time.Duration
 	}{
-		{"nothing", Run{}, 0},
+		{"empty run", Run{}, 0},
 		{"length", Run{Length: 9 * time.Second, Operations: operations}, 9 * time.Second},
-		{"operation after it", Run{Length: 1, Operations: operations}, 2 * time.Second},
-		{"leader change after it", Run{Length: 1, LeaderChanges: []time.Duration{5}}, 5},
-		{"fault after it", Run{Length: 1, Faults: []Band{{Start: 7, End: 8}}}, 7},
+		{"operation after the end", Run{Length: 1, Operations: operations}, 2 * time.Second},
+		{"leader change after the end", Run{Length: 1, LeaderChanges: []time.Duration{5}}, 5},
+		{"fault after the end", Run{Length: 1, Faults: []Band{{Start: 7, End: 8}}}, 7},
 	}
 	for _, test := range tests {
 		require.Equal(t, test.want, endOfRun(test.run), test.name)
 	}
 }
 
-func TestFaultsOfOneScheduleAreNamedOnce(t *testing.T) {
+func TestSharedFaultsAreLabelledOnce(t *testing.T) {
 	raft, paxos := leaderCrash("Raft", 50), leaderCrash("Paxos", 50)
 	require.Equal(t, 1, strings.Count(texts(t, ThroughputOverTime(raft, paxos)), "crash leader\n"))
 	paxos.Faults = paxos.Faults[:1]
@@ -205,7 +205,8 @@ func BenchmarkLatencyOverTimePNG(b *testing.B) {
 	}
 }
 
-// TestInset: a picture for a page is narrower and has neither title nor caption.
+// TestInset checks that a figure for embedding in a web page is narrower, and has neither a title
+// nor a caption.
 func TestInset(t *testing.T) {
 	for name, figure := range figures(leaderCrash("Raft", 500), leaderCrash("Paxos", 500)) {
 		figure.Title, figure.Caption = "its title", "its caption"
@@ -219,7 +220,7 @@ func TestInset(t *testing.T) {
 	}
 }
 
-func TestLatenciesHaveTheSameAxes(t *testing.T) {
+func TestLatencyFiguresShareAxes(t *testing.T) {
 	short, long := leaderCrash("short", 50), leaderCrash("long", 500)
 	short.Length, short.Operations = time.Second, short.Operations[:1]
 	both := LatenciesOverTime(short, long)

@@ -15,8 +15,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// leaderCrash is a run of count operations in 20 s. Its leader is down from 6 s to 8 s, and operations
-// in this time wait, fail or time out.
+// leaderCrash returns a 20 s run with the given number of operations. The leader is down from 6 s
+// to 8 s, and operations during that period are delayed, fail or time out.
 func leaderCrash(name string, count int) Run {
 	const seed = 42
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -50,7 +50,7 @@ func leaderCrash(name string, count int) Run {
 	return run
 }
 
-// generatedOperations draws operations of a run of ten seconds.
+// generatedOperations generates random operations for a ten-second run.
 func generatedOperations(t *rapid.T, minCount, maxCount int) []Operation {
 	return rapid.SliceOfN(rapid.Custom(func(t *rapid.T) Operation {
 		return Operation{
@@ -61,7 +61,8 @@ func generatedOperations(t *rapid.T, minCount, maxCount int) []Operation {
 	}), minCount, maxCount).Draw(t, "operations")
 }
 
-// texts draws a figure as SVG, which must be well-formed, and returns its texts, one per line.
+// texts renders a figure as SVG, checks that it is well-formed, and returns the content of its
+// text elements, one per line.
 func texts(t *testing.T, figure *Figure) string {
 	t.Helper()
 	data, err := figure.svg()

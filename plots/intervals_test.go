@@ -41,7 +41,7 @@ func TestIntervals(t *testing.T) {
 	require.NoError(t, figure.Save(filepath.Join(t.TempDir(), "intervals.png")))
 }
 
-func TestIntervalsAreInOrder(t *testing.T) {
+func TestTimelineOrdersRowsAndRanksTimes(t *testing.T) {
 	timeline := stale()
 	require.Equal(t, []string{"1", "2", "3"}, timeline.rows())
 	ranks := timeline.ranks(timeline.rows())
@@ -52,7 +52,7 @@ func TestIntervalsAreInOrder(t *testing.T) {
 	require.EqualValues(t, 7.5, ranks.rank(9000))
 }
 
-func TestIntervalsOfNothingAndOfTooMuch(t *testing.T) {
+func TestIntervalsWithNoOrTooManyClients(t *testing.T) {
 	img, err := Intervals(Timeline{}).svg()
 	require.NoError(t, err)
 	require.Contains(t, string(img), "no operations")
@@ -65,7 +65,7 @@ func TestIntervalsOfNothingAndOfTooMuch(t *testing.T) {
 	require.Contains(t, string(img), "60 more clients are not shown.")
 }
 
-func TestIntervalsWithoutAViolation(t *testing.T) {
+func TestIntervalsWithoutViolation(t *testing.T) {
 	valid := stale()
 	for i := range valid.Intervals {
 		valid.Intervals[i].Blamed = false

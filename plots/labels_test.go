@@ -18,7 +18,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-var pictures = flag.String("pictures", "", "write the figures whose labels are checked into this folder")
+var pictures = flag.String("pictures", "", "write the figures whose labels are checked to this directory")
 
 func checkLabels(t *testing.T, name string, f *Figure) {
 	t.Helper()
@@ -30,7 +30,7 @@ func checkLabels(t *testing.T, name string, f *Figure) {
 	}
 }
 
-func TestCheckOfLabelsFindsEachProblem(t *testing.T) {
+func TestLegibilityCheckFindsEachProblem(t *testing.T) {
 	const svg = `<svg viewBox="0 0 200 100"><g transform="scale(1, -1) translate(0, -100)">
 		<path d="M0,0L30,0L30,20L0,20Z" style="fill:#C8C8C8" />
 		<text x="2" y="-5" transform="scale(1, -1)" style="font-size:11px">S3 down (was leader)</text>
@@ -44,15 +44,15 @@ func TestCheckOfLabelsFindsEachProblem(t *testing.T) {
 	assert.Equal(t, []string{`"S3 down (was leader)" does not fit inside its box`, `"too far" extends beyond the page`, `"upright" overlaps "level"`}, problems)
 }
 
-func TestLabelsOfRuns(t *testing.T) {
-	all := insideFigures()
+func TestRunFigureLabelsAreLegible(t *testing.T) {
+	all := clusterFigures()
 	maps.Copy(all, figures(leaderCrash("Raft", 400), leaderCrash("Paxos", 300)))
 	for name, f := range all {
 		checkLabels(t, name, f)
 	}
 }
 
-// generator draws figures with awkward texts and numbers.
+// generator creates random figures with labels and values that are hard to lay out.
 type generator struct{ *rand.Rand }
 
 func (g generator) oneOf(texts ...string) string { return texts[g.IntN(len(texts))] }
@@ -150,7 +150,7 @@ func (g generator) figure() *Figure {
 	return f
 }
 
-func TestLabelsOfGeneratedCharts(t *testing.T) {
+func TestGeneratedChartLabelsAreLegible(t *testing.T) {
 	for seed := range uint64(testflags.Amount(5, 80)) {
 		checkLabels(t, fmt.Sprint("seed-", seed), generator{rand.New(rand.NewPCG(seed, 0))}.figure())
 	}

@@ -33,7 +33,7 @@ func TestPercentile(t *testing.T) {
 	}
 }
 
-func TestTailEndsBeforeTheLastFiveOperations(t *testing.T) {
+func TestTailOmitsSlowestFiveOperations(t *testing.T) {
 	assert.Empty(t, tailSteps(latency.NewSample(upTo(9), nil)))
 	for _, count := range []int{10, 777, 100_000} {
 		steps := tailSteps(latency.NewSample(upTo(count), nil))
@@ -45,7 +45,7 @@ func TestTailEndsBeforeTheLastFiveOperations(t *testing.T) {
 	}
 }
 
-func TestTailLeavesThePictureAtUnansweredOperations(t *testing.T) {
+func TestTailRisesToAxisLimitForMissingResponses(t *testing.T) {
 	p := newPlot("", "")
 	latencyAxis(&p.Y, nil)
 	line := tailLine(latency.NewSample(upTo(90), upTo(10)), p.Y)
@@ -53,7 +53,7 @@ func TestTailLeavesThePictureAtUnansweredOperations(t *testing.T) {
 	assert.Equal(t, p.Y.Max, line[len(line)-1].Y)
 }
 
-func TestLatenciesLeaveOutEarlyOperations(t *testing.T) {
+func TestLatenciesExcludeOperationsBeforeFirstLeader(t *testing.T) {
 	run := Run{Name: "Raft", FirstLeader: time.Second, Operations: []Operation{{Latency: time.Second, Outcome: OK}}}
 	run.Operations = append(run.Operations, slices.Repeat([]Operation{{Call: time.Second, Latency: time.Millisecond, Outcome: OK}}, 20)...)
 	for _, f := range []*Figure{LatencyOverTime(run), LatencyQuantiles(run), LatencyDistribution(run)} {
@@ -63,16 +63,16 @@ func TestLatenciesLeaveOutEarlyOperations(t *testing.T) {
 	assert.Contains(t, texts(t, ThroughputOverTime(run)), "21 ok")
 }
 
-func TestMessagesBehindTheFirstBacklogAreLeftOut(t *testing.T) {
+func TestMessageLatencyExcludesStartupBacklog(t *testing.T) {
 	run := Run{FirstLeader: 100, Messages: []Operation{{Call: 50, Latency: 100}, {Call: 120}, {Call: 160}, {Call: 210}}}
 	_, early := messageLatency.measured(run)
 	assert.Equal(t, 2, early)
 	run.Messages[0].Latency = time.Hour
 	_, early = messageLatency.measured(run)
-	assert.Equal(t, 3, early, "one lost message hides no more than the start")
+	assert.Equal(t, 3, early, "a single lost message must exclude only the start of the run")
 }
 
-func TestNumbersBehindAFigure(t *testing.T) {
+func TestCSVExport(t *testing.T) {
 	queue := Run{
 		Operations: []Operation{{Latency: time.Millisecond, Outcome: OK}},
 		Messages:   []Operation{{Call: time.Second, Latency: time.Second / 2, Outcome: OK}},

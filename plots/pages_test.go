@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestPagesFitASlideAndLoseNothing(t *testing.T) {
+func TestPagesFitSlideAndIncludeAllCharts(t *testing.T) {
 	for _, c := range []struct{ stacks, values, lines int }{{1, 3, 0}, {1, 4, 3}, {1, 30, 0}, {5, 4, 1}, {0, 3, 12}} {
 		line := Curve{Name: "Raft", Style: Marked}
 		for x := range c.values {
@@ -41,7 +41,7 @@ func TestMissingLetters(t *testing.T) {
 	assert.Equal(t, "选举时间", Charts("选举", chart).MissingLetters())
 }
 
-func TestPagesExplainOnlyTheirOwnCurves(t *testing.T) {
+func TestPageLegendListsOnlyCurvesOnPage(t *testing.T) {
 	var charts []Chart
 	for i := range 12 {
 		charts = append(charts, Chart{Curves: []Curve{{Name: fmt.Sprint(i), Points: []Point{{X: 1, Y: 1}}}}})

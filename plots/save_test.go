@@ -12,7 +12,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// listing returns the names in a folder.
+// listing returns the names of the entries in a directory.
 func listing(t *testing.T, folder string) []string {
 	t.Helper()
 	entries, err := os.ReadDir(folder)
@@ -33,17 +33,17 @@ func TestSave(t *testing.T) {
 		path := filepath.Join(folder, name)
 		require.NoError(t, os.WriteFile(path, []byte("older"), 0o640))
 		require.NoError(t, figure.Save(path))
-		require.Equal(t, []string{name}, listing(t, folder), "only the picture is left")
+		require.Equal(t, []string{name}, listing(t, folder), "no temporary file may remain")
 		data, err := os.ReadFile(path)
 		require.NoError(t, err)
 		require.Equal(t, start, string(data[:len(start)]))
 		info, err := os.Stat(path)
 		require.NoError(t, err)
-		require.Equal(t, os.FileMode(0o640), info.Mode(), "that of the older file")
+		require.Equal(t, os.FileMode(0o640), info.Mode(), "the existing file's mode must be preserved")
 	}
 }
 
-func TestSaveRefusesOtherFormats(t *testing.T) {
+func TestSaveRejectsUnsupportedFormats(t *testing.T) {
 	folder := t.TempDir()
 	for _, name := range []string{"a.gif", "png", "a.png.txt", "a."} {
 		path := filepath.Join(folder, name)
@@ -52,7 +52,7 @@ func TestSaveRefusesOtherFormats(t *testing.T) {
 	}
 }
 
-func TestSaveFailsWithoutTrace(t *testing.T) {
+func TestFailedSaveLeavesNoFiles(t *testing.T) {
 	testflags.OnlySlow(t)
 	folder := t.TempDir()
 	occupied := filepath.Join(folder, "folder.svg")
@@ -61,9 +61,9 @@ func TestSaveFailsWithoutTrace(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte("older"), 0o600))
 
 	tests := map[string]string{
-		"the folder does not exist":     filepath.Join(folder, "missing", "a.png"),
-		"the folder is a file":          filepath.Join(file, "a.png"),
-		"the rename fails: a folder is": occupied,
+		"the directory does not exist": filepath.Join(folder, "missing", "a.png"),
+		"the parent is a file":         filepath.Join(file, "a.png"),
+		"the path is a directory":      occupied,
 	}
 	for name, path := range tests {
 		require.ErrorContains(t, LatencyOverTime(Run{}).Save(path), "plots: saving", name)
@@ -72,8 +72,8 @@ func TestSaveFailsWithoutTrace(t *testing.T) {
 	require.Equal(t, []string{"inner"}, listing(t, occupied))
 }
 
-// TestDotsAreFew bounds what a dot of a picture takes in its file.
-func TestDotsAreFew(t *testing.T) {
+// TestDotsAreEncodedCompactly checks that each dot adds fewer than 30 bytes to the SVG.
+func TestDotsAreEncodedCompactly(t *testing.T) {
 	run := leaderCrash("Raft", 4000)
 	svg, err := LatencyOverTime(run).SVG()
 	require.NoError(t, err)

@@ -26,7 +26,8 @@ func svgText(t *testing.T, f *Figure) string {
 	return string(svg)
 }
 
-// checkSlide checks the promises of the layout.
+// checkSlide checks the layout guarantees for a slide: legible labels, a fixed height, at least
+// half of that height for the charts, and a minimum font size.
 func checkSlide(t *testing.T, name string, page *Figure) {
 	t.Helper()
 	checkLabels(t, name, page)
@@ -39,7 +40,7 @@ func checkSlide(t *testing.T, name string, page *Figure) {
 	}
 }
 
-// slide returns a figure with bars for names, and with curves for numbers.
+// slide returns a random slide, with bars if its x axis is categorical and curves if it is numeric.
 func (g generator) slide() *Figure {
 	x, positions := g.xAxis()
 	protocols := []string{"Raft", "Paxos", g.name()}[:1+g.IntN(3)]
@@ -86,7 +87,7 @@ func TestGeneratedSlides(t *testing.T) {
 		for _, c := range f.slide.charts {
 			groups -= max(len(c.groups), 1)
 		}
-		assert.Zero(t, groups, "seed %d loses or repeats something", seed)
+		assert.Zero(t, groups, "seed %d: every chart and bar group must appear exactly once", seed)
 	}
 }
 
@@ -110,16 +111,16 @@ func TestEightValuesFitOneSlide(t *testing.T) {
 			f := Slide("A question?", charts...)
 			f.Finding, f.Caption = "A finding.", "The setup."
 			name := fmt.Sprintf("eight-%d-%d", protocols, measures)
-			require.Len(t, f.Pages(), map[bool]int{true: 1, false: measures}[protocols < 3], "%s: 48 bars are too many for one", name)
+			require.Len(t, f.Pages(), map[bool]int{true: 1, false: measures}[protocols < 3], "%s: the figure must be split only if it has 48 bars", name)
 			for _, page := range f.Pages() {
 				checkSlide(t, name, page)
 			}
-			assert.Equal(t, protocols*measures, strings.Count(svgText(t, f), ">708<"), "each bar has its number")
+			assert.Equal(t, protocols*measures, strings.Count(svgText(t, f), ">708<"), "each bar must be labelled with its value")
 		}
 	}
 }
 
-func TestColourOfASlideMeansOneThing(t *testing.T) {
+func TestSlideColoursAreUnambiguous(t *testing.T) {
 	one := []Point{{0, 1}}
 	parts := []Curve{{Name: "disk", Series: 7, Points: one}, {Name: "no quorum", Series: 16, Points: one}, {Name: "work", Series: 5, Points: one}}
 	fills := slideFills([]Chart{{Curves: []Curve{{Points: []Point{{0, 3}}, Parts: parts}}}})
@@ -130,23 +131,23 @@ func TestColourOfASlideMeansOneThing(t *testing.T) {
 	looks := slideLooks([]Chart{{Curves: []Curve{{Name: "3 servers"}, {Name: "5 servers"}}}})
 	assert.NotEqual(t, looks["3 servers"].colour, looks["5 servers"].colour)
 	for _, l := range looks {
-		assert.False(t, slices.Contains(seriesColours[:2], l.colour), "only a protocol has its colour")
+		assert.False(t, slices.Contains(seriesColours[:2], l.colour), "protocol colours must be reserved for protocols")
 	}
 }
 
-func TestPartKeepsItsColourBesideAnyOther(t *testing.T) {
+func TestLargerComponentKeepsItsColour(t *testing.T) {
 	for small := range 27 {
 		for large := range 27 {
 			parts := []Curve{{Name: "small", Series: small, Points: []Point{{0, 1}}}, {Name: "large", Series: large, Points: []Point{{0, 9}}}}
 			fills := slideFills([]Chart{{Curves: []Curve{{Points: []Point{{0, 10}}, Parts: parts}}}})
 			assert.Equal(t, fillOf(large).colour, fills["large"].colour)
-			assert.Equal(t, fillOf(small).colour != fillOf(large).colour, fillOf(small).colour == fills["small"].colour, "%d beside %d", small, large)
-			assert.NotEqual(t, fills["small"], fills["large"], "%d beside %d", small, large)
+			assert.Equal(t, fillOf(small).colour != fillOf(large).colour, fillOf(small).colour == fills["small"].colour, "series %d with larger series %d", small, large)
+			assert.NotEqual(t, fills["small"], fills["large"], "series %d with larger series %d", small, large)
 		}
 	}
 }
 
-func TestRoundingOfBarsSaysNothingFalse(t *testing.T) {
+func TestBarLabelRoundingIsNotMisleading(t *testing.T) {
 	bars := func(curves ...Curve) string {
 		return svgText(t, Slide("title", Chart{X: Axis{Names: []string{"a"}}, Curves: curves}))
 	}
@@ -173,7 +174,7 @@ func TestLabelIsNearestToItsOwnPoint(t *testing.T) {
 	}
 }
 
-func TestLabelAvoidsAThirdCurve(t *testing.T) {
+func TestLabelAvoidsThirdCurve(t *testing.T) {
 	var chart Chart
 	for i, name := range []string{"Raft", "Paxos", "Viewstamped Replication"} {
 		chart.Curves = append(chart.Curves, Curve{Name: name, Style: Marked, Points: []Point{{0, 0}, {50, 45 + 5*float64(i)}, {100, 100}}})
@@ -198,12 +199,12 @@ func TestLongProtocolNameIsNotTruncated(t *testing.T) {
 	}
 }
 
-func TestLabelHasTheColourOfItsCurve(t *testing.T) {
+func TestLabelUsesCurveColour(t *testing.T) {
 	curve := Curve{Name: "Raft", Points: []Point{{0, 1}, {1, 77}}, Labels: []Label{{Point{1, 77}, "77"}}}
 	assert.Regexp(t, `(?i)fill:#0072B2[^>]*>77<`, svgText(t, Slide("title", Chart{Curves: []Curve{curve}})))
 }
 
-func TestSlideJoinsSmallParts(t *testing.T) {
+func TestSlideMergesSmallComponents(t *testing.T) {
 	bar := Curve{Name: "Raft", Points: []Point{{0, 100}}}
 	for i, value := range []float64{1, 30, 25, 15, 11, 9, 6, 2, 1} {
 		bar.Parts = append(bar.Parts, Curve{Name: fmt.Sprint("part ", i), Series: i, Points: []Point{{0, value}}})
@@ -214,10 +215,10 @@ func TestSlideJoinsSmallParts(t *testing.T) {
 		drawn = append(drawn, fmt.Sprint(s.name, ": ", s.value))
 	}
 	assert.Equal(t, []string{"part 1: 30", "part 2: 25", "part 3: 15", "part 4: 11", "part 5: 9", "other: 10"}, drawn)
-	assert.Equal(t, "part 0", bar.Parts[0].Name, "the caller's chart doesn't change")
+	assert.Equal(t, "part 0", bar.Parts[0].Name, "the caller's chart must not be modified")
 }
 
-func TestNumbersOfASlideCanBeRead(t *testing.T) {
+func TestSlideLabelsTicksAndPoints(t *testing.T) {
 	x := Axis{Label: "load", Ticks: []float64{10, 990, 1000}}
 	curve := Curve{Name: "Raft", Style: Marked, Points: []Point{{10, 4}, {990, 306}, {1000, 400}}}
 	curve.Labels = []Label{{curve.Points[1], "306"}}
@@ -229,8 +230,8 @@ func TestNumbersOfASlideCanBeRead(t *testing.T) {
 	}
 }
 
-// placeOfText returns where a text begins in an SVG. Y grows downwards.
-func placeOfText(t *testing.T, svg, text string) (place Point) {
+// textPosition returns the position at which a string starts in an SVG. Y increases downwards.
+func textPosition(t *testing.T, svg, text string) (place Point) {
 	t.Helper()
 	match := regexp.MustCompile(`x="([^"]+)" y="([^"]+)"[^>]*>` + text + `<`).FindStringSubmatch(svg)
 	require.NotNil(t, match, text)
@@ -239,28 +240,28 @@ func placeOfText(t *testing.T, svg, text string) (place Point) {
 	return place
 }
 
-func TestBarsOfASlideAreToScale(t *testing.T) {
+func TestSlideBarsAreToScale(t *testing.T) {
 	curve := Curve{Name: "Paxos", Style: Bars, Points: []Point{{0, 11}, {1, 31}, {2, 91}}}
 	svg := svgText(t, Slide("title", Chart{X: Axis{Names: []string{"a", "b", "c"}}, Curves: []Curve{curve}}))
-	short, middle, long := placeOfText(t, svg, "11"), placeOfText(t, svg, "31"), placeOfText(t, svg, "91")
+	short, middle, long := textPosition(t, svg, "11"), textPosition(t, svg, "31"), textPosition(t, svg, "91")
 	assert.InDelta(t, 3, (long.X-middle.X)/(middle.X-short.X), 0.01)
 }
 
-func TestSlideNamesEachCurveAtItsEnd(t *testing.T) {
+func TestSlideLabelsEachCurveAtItsEnd(t *testing.T) {
 	low := Curve{Name: "Raft", Points: []Point{{0, 9}, {1, 1}}}
 	high := Curve{Name: "Paxos", Points: []Point{{0, 1}, {1, 9}}}
 	svg := svgText(t, Slide("title", Chart{Curves: []Curve{low, high}}))
-	assert.Less(t, placeOfText(t, svg, "Paxos").Y+100, placeOfText(t, svg, "Raft").Y)
+	assert.Less(t, textPosition(t, svg, "Paxos").Y+100, textPosition(t, svg, "Raft").Y)
 }
 
-func TestDescriptionStaysText(t *testing.T) {
+func TestDescriptionIsEscaped(t *testing.T) {
 	f := Slide("title", Chart{})
 	f.Description = "</desc><b>\x00&"
 	assert.Contains(t, svgText(t, f), "<desc>&lt;/desc&gt;&lt;b&gt; &amp;\n</desc>")
 	checkSlide(t, "description", f)
 }
 
-func TestEmptyLastPanelKeepsTheLegend(t *testing.T) {
+func TestEmptyLastPanelKeepsLegend(t *testing.T) {
 	points := []Point{{X: 1, Y: 1}, {X: 2, Y: 2}}
 	full := Chart{Curves: []Curve{{Name: "Raft", Points: points}, {Name: "Paxos", Points: points}}}
 	for _, ofRaft := range [][]Point{nil, points} {
@@ -287,7 +288,7 @@ func TestPanelHeadingStandsOutFromAxisLabel(t *testing.T) {
 	assert.NotRegexp(t, `bold[^>]*>elections<`, svg)
 }
 
-func TestNameOfDotsAvoidsAnOutlier(t *testing.T) {
+func TestScatterSeriesLabelIgnoresOutlier(t *testing.T) {
 	name := regexp.MustCompile(`<text[^>]*>Raft</text>`)
 	placeName := func(outlier int) string {
 		run := Run{Name: "Raft"}
@@ -301,7 +302,7 @@ func TestNameOfDotsAvoidsAnOutlier(t *testing.T) {
 	assert.Equal(t, placeName(5), placeName(19))
 }
 
-func TestSlideAccountsForEveryFault(t *testing.T) {
+func TestSlideLabelsOrCountsEveryFault(t *testing.T) {
 	for count, labelled := range map[int]int{2: 2, 3: 3, 5: 2} {
 		chart := Chart{Curves: []Curve{{Name: "Raft", Points: []Point{{0, 1}, {10, 1}}}}}
 		for i := range count {

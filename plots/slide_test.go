@@ -20,11 +20,11 @@ func TestPanelsFillOneSlide(t *testing.T) {
 		slides := f.Slides()
 		require.Len(t, slides, 1)
 		assert.InDelta(t, float64(slideHeight), float64(slides[0].height()), 1e-6, i)
-		assert.Equal(t, before, f.height(), "the figure itself doesn't change")
+		assert.Equal(t, before, f.height(), "the original figure must not be modified")
 	}
 }
 
-func TestLongMatricesContinue(t *testing.T) {
+func TestLongMatricesSpanMultipleSlides(t *testing.T) {
 	for rows := range 40 {
 		m := Matrix{Heading: "heading", Columns: []string{"a"}}
 		for i := range rows {
@@ -43,7 +43,7 @@ func TestLongMatricesContinue(t *testing.T) {
 	}
 }
 
-func TestTicksOfANarrowPanel(t *testing.T) {
+func TestNarrowPanelHasFewerTicks(t *testing.T) {
 	axis := plot.New().X
 	axis.Tick.Marker = plot.ConstantTicks(linearTicks(0, 50_000, 10))
 	thinTicks(&axis, 200)

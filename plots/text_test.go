@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestUnitsStayOnTheirLine(t *testing.T) {
+func TestNoLineBreakBeforeUnit(t *testing.T) {
 	assert.Equal(t, []string{"outage (ms)", "from", "30 seeds,", "1 s."}, words("outage (ms) from 30 seeds, 1 s."))
 }
 

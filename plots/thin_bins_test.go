@@ -22,7 +22,7 @@ func TestThinKeepsCountOrderAndExtremes(t *testing.T) {
 		rest := operations
 		for _, kept := range thinned {
 			at := slices.Index(rest, kept)
-			require.GreaterOrEqual(t, at, 0, "what is kept comes in order, and only once")
+			require.GreaterOrEqual(t, at, 0, "kept operations must be in order and must not repeat")
 			rest = rest[at+1:]
 		}
 		all, some := split(operations), split(thinned)
@@ -31,7 +31,7 @@ func TestThinKeepsCountOrderAndExtremes(t *testing.T) {
 			if len(all[outcome]) == 0 {
 				continue
 			}
-			require.NotEmpty(t, some[outcome], "no outcome vanishes")
+			require.NotEmpty(t, some[outcome], "every outcome must still be represented")
 			require.Equal(t, slices.MaxFunc(all[outcome], byLatency).Latency, slices.MaxFunc(some[outcome], byLatency).Latency)
 			require.Equal(t, slices.MinFunc(all[outcome], byLatency).Latency, slices.MinFunc(some[outcome], byLatency).Latency)
 		}
@@ -63,7 +63,7 @@ func TestEveryLostMessageIsDrawn(t *testing.T) {
 	require.NotContains(t, written, "Showing ")
 }
 
-func TestThinningIsTold(t *testing.T) {
+func TestThinningIsReportedInNote(t *testing.T) {
 	testflags.OnlySlow(t)
 	figure := LatencyOverTime(leaderCrash("Raft", maxMarks))
 	require.Empty(t, figure.notes)
@@ -73,7 +73,7 @@ func TestThinningIsTold(t *testing.T) {
 	require.Contains(t, written, "Showing 5,000 of 20,000 operations")
 	total := 0
 	for _, operations := range split(leaderCrash("Raft", 20_000).Operations) {
-		require.Contains(t, written, ": "+thousands(len(operations))+"\n", "the legend counts all")
+		require.Contains(t, written, ": "+thousands(len(operations))+"\n", "the legend must count all operations, including those omitted")
 		total += len(operations)
 	}
 	require.Equal(t, 20_000, total)
@@ -116,25 +116,26 @@ func TestBinWidth(t *testing.T) {
 	}
 }
 
-func TestRateOfAShortLastBin(t *testing.T) {
+func TestRateOfShortLastBin(t *testing.T) {
 	at := func(milliseconds ...int) (operations []Operation) {
 		for _, end := range milliseconds {
 			operations = append(operations, Operation{Call: time.Duration(end) * time.Millisecond})
 		}
 		return operations
 	}
-	// 2.6 s in bins of 1 s: the last bin is 0.6 s long, and must not look like a drop.
+	// With 2.6 s in 1 s bins, the last bin is only 0.6 s wide, which must not look like a drop in
+	// throughput.
 	counted := countInBins(at(0, 500, 1000, 1999, 2000, 2300, 2600), time.Second, 2600*time.Millisecond)
 	require.Equal(t, []int{2, 2, 3}, counted.counts)
 	require.Equal(t, 2.0, counted.rate(0))
 	require.InDelta(t, 3/0.6, counted.rate(2), 1e-9)
-	// 2.4 s: a bin of 0.4 s would be too short, so it joins the previous one.
+	// With 2.4 s, a last bin of 0.4 s would be too short, so it is merged into the previous bin.
 	counted = countInBins(at(0, 1500, 2300), time.Second, 2400*time.Millisecond)
 	require.Equal(t, []int{1, 2}, counted.counts)
 	require.InDelta(t, 2/1.4, counted.rate(1), 1e-9)
 }
 
-func TestOutlines(t *testing.T) {
+func TestBinOutlines(t *testing.T) {
 	counted := bins{width: time.Second, end: 5 * time.Second, counts: []int{1, 0, 2, 3, 0}}
 	broken := counted.outlines(false)
 	require.Len(t, broken, 2)

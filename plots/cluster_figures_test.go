@@ -18,8 +18,8 @@ import (
 	"quorumlab/internal/text/latency"
 )
 
-// insideFigures are the pictures of a cluster's internal state, with invented data.
-func insideFigures() map[string]*Figure {
+// clusterFigures returns the figures that show a cluster's internal state, using synthetic data.
+func clusterFigures() map[string]*Figure {
 	run := leaderCrash("Raft", 400)
 	second := time.Second
 	track := []Stretch{
@@ -60,10 +60,11 @@ func insideFigures() map[string]*Figure {
 	}
 }
 
-// TestInsideFigures compares pictures byte by byte. Look at a picture after changing it.
-func TestInsideFigures(t *testing.T) {
+// TestClusterFiguresGolden compares a hash of each figure with a golden file. If you change a
+// figure, inspect it before you update the hash.
+func TestClusterFiguresGolden(t *testing.T) {
 	var sums strings.Builder
-	figures, again := insideFigures(), insideFigures()
+	figures, again := clusterFigures(), clusterFigures()
 	for _, name := range slices.Sorted(maps.Keys(figures)) {
 		texts(t, figures[name])
 		svg, err := figures[name].SVG()
@@ -76,7 +77,7 @@ func TestInsideFigures(t *testing.T) {
 	golden.Check(t, "figures", sums.String())
 }
 
-func TestInsideTexts(t *testing.T) {
+func TestClusterFiguresContainExpectedText(t *testing.T) {
 	for name, want := range map[string][]string{
 		"quantiles":   {"latency (ms)\n", "p50\n", "max\n", "Quantiles are computed over", "crash leader\n"},
 		"roles":       {"S1\n", "S2\n", "leader\n", "candidate\n", "down\n", "time (s)\n"},
@@ -86,19 +87,19 @@ func TestInsideTexts(t *testing.T) {
 		"bands":       {"servers\n", "Lines show the median"},
 		"boxes":       {"Paxos\n", "Whiskers"},
 	} {
-		written := texts(t, insideFigures()[name])
+		written := texts(t, clusterFigures()[name])
 		for _, w := range want {
 			assert.Contains(t, written, w, name)
 		}
 	}
 }
 
-func TestNoTickIsANegativeZero(t *testing.T) {
-	assert.NotContains(t, texts(t, insideFigures()["boxes"]), "-0\n")
+func TestTicksNeverShowNegativeZero(t *testing.T) {
+	assert.NotContains(t, texts(t, clusterFigures()["boxes"]), "-0\n")
 }
 
-// TestEmptyInsideFigures: a picture without data says so.
-func TestEmptyInsideFigures(t *testing.T) {
+// TestEmptyClusterFigures checks that a figure without data displays a placeholder message.
+func TestEmptyClusterFigures(t *testing.T) {
 	for want, figure := range map[string]*Figure{
 		"no operations": LatencyQuantiles(Run{}),
 		"no servers":    Roles(Run{}),
