@@ -13,13 +13,13 @@ func TestOpenCluster(t *testing.T) {
 		records     int
 		refused     bool
 	}{
-		"the same":               {"north", "north", 1, false},
-		"no name":                {"", "", 1, false},
-		"another":                {"north", "south", 1, true},
-		"another, nothing in it": {"north", "south", 0, true},
-		"now without a name":     {"north", "", 1, true},
-		"named too late":         {"", "north", 1, true},
-		"named in time":          {"", "north", 0, false},
+		"same name":                     {"north", "north", 1, false},
+		"no name":                       {"", "", 1, false},
+		"different name":                {"north", "south", 1, true},
+		"different name, empty log":     {"north", "south", 0, true},
+		"name removed":                  {"north", "", 1, true},
+		"name added to a non-empty log": {"", "north", 1, true},
+		"name added to an empty log":    {"", "north", 0, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := newFakeEnv()
@@ -48,10 +48,10 @@ func TestOpenCluster(t *testing.T) {
 	}
 }
 
-// The first sync covers the name and everything appended since. If the machine crashes
-// before it ends, the disk may have the records but not the name. The server must still
-// start.
-func TestCrashBeforeTheNameIsDurable(t *testing.T) {
+// The first sync covers both the cluster name and the records appended after it. If the machine
+// crashes before that sync completes, the disk may contain the records but not the name. The server
+// must still start.
+func TestCrashBeforeClusterNameIsDurable(t *testing.T) {
 	everyChoice(func(pick func(n int) int) {
 		env := newFakeEnv()
 		l, _ := open(t, env)
@@ -66,7 +66,7 @@ func TestCrashBeforeTheNameIsDurable(t *testing.T) {
 }
 
 func TestSameCluster(t *testing.T) {
-	const first = "1=10.0.0.1:7001,2=b:7001,3=c:7001" // as server 1 of release 0.2 named it
+	const first = "1=10.0.0.1:7001,2=b:7001,3=c:7001" // the cluster name that server 1 stored in release 0.2
 	for other, same := range map[string]bool{
 		first:                               true,
 		"1=a:7001,2=b:7001,3=c:7001":        true,

@@ -15,19 +15,20 @@ import (
 	"quorumlab/node"
 )
 
-// promise is a message that says how many records of the log, and which version of its
-// file, are durable.
+// promise is a message that acknowledges a number of log records, and a version of the auxiliary
+// file, as durable.
 type promise struct{ records, file int }
 
-// machine runs a log with a file in two copies, and records what it must not lose.
+// machine runs a log and an auxiliary file with two copies, and tracks which data must survive a
+// crash.
 type machine struct {
 	t        require.TestingT
 	env      *fakeEnv
 	log      *Log
 	records  []string // all appended records that may still exist
-	dropped  []int    // how many of them were dropped, each time
-	file     int      // version of the file
-	promised promise  // what was reported to be durable
+	dropped  []int    // total number of records dropped, for each call to Drop
+	file     int      // latest version of the auxiliary file
+	promised promise  // data that has been acknowledged as durable
 }
 
 func newMachine(t require.TestingT) *machine {
@@ -39,11 +40,11 @@ func newMachine(t require.TestingT) *machine {
 // step executes one letter of a script.
 func (m *machine) step(letter byte, record string) {
 	switch letter {
-	case 'a': // append a record, and promise it
+	case 'a': // append a record and acknowledge it
 		appendAll(m.t, m.log, record)
 		m.records = append(m.records, record)
 		m.log.Send(1, promise{len(m.records), m.file})
-	case 'w': // write the file, and promise it
+	case 'w': // write the file and acknowledge it
 		m.file++
 		require.NoError(m.t, m.log.ReplaceCopies("file", []byte(strconv.Itoa(m.file))))
 		m.log.Send(1, promise{len(m.records), m.file})
@@ -71,7 +72,7 @@ func (m *machine) step(letter byte, record string) {
 	m.observe()
 }
 
-// observe records the promises that were sent.
+// observe updates m.promised from the acknowledgements that the log has sent.
 func (m *machine) observe() {
 	for _, s := range m.env.sent {
 		var p promise
@@ -83,26 +84,26 @@ func (m *machine) observe() {
 	m.env.sent = nil
 	m.promised.records = max(m.promised.records, int(m.log.Durable()))
 	if int(m.log.Appended()) != len(m.records) || m.promised.records > len(m.records) {
-		require.Fail(m.t, "miscounted", "%d records, of which %d promised; the log says %d appended, %d durable",
+		require.Fail(m.t, "wrong record count", "%d records, of which %d acknowledged; the log reports %d appended, %d durable",
 			len(m.records), m.promised.records, m.log.Appended(), m.log.Durable())
 	}
 }
 
-// reboot restarts the process with the content of the disk, and checks that nothing
-// promised is missing.
+// reboot restarts the process from the current disk contents, and checks that no acknowledged
+// data is missing.
 func (m *machine) reboot() {
 	m.env.disk.syncs = nil
 	var found []string
 	m.log, found = open(m.t, m.env)
 	last := int(m.log.Appended())
 	if last < m.promised.records {
-		require.Fail(m.t, "a promised record is lost", "%d were promised, found %d: %q", m.promised.records, last, found)
+		require.Fail(m.t, "an acknowledged record was lost", "%d were acknowledged, found %d: %q", m.promised.records, last, found)
 	}
 	if last > len(m.records) || !slices.Equal(found, m.records[last-len(found):last]) {
-		require.Fail(m.t, "a record was invented", "appended %q, found %q", m.records, found)
+		require.Fail(m.t, "found a record that was never appended", "appended %q, found %q", m.records, found)
 	}
 	if first := last - len(found); first > 0 && !slices.Contains(m.dropped, first) {
-		require.Fail(m.t, "a record is gone that was not dropped, or one is there without those before it", "%d dropped, %d gone", m.dropped, first)
+		require.Fail(m.t, "the log must start exactly where a call to Drop ended", "%d dropped, %d missing", m.dropped, first)
 	}
 	m.records = m.records[:last]
 
@@ -114,19 +115,19 @@ func (m *machine) reboot() {
 	version, err := strconv.Atoi(string(content))
 	require.NoError(m.t, err)
 	if version < m.promised.file || version > m.file {
-		require.Fail(m.t, "the wrong version", "of the file: %d; written %d, promised %d", version, m.file, m.promised.file)
+		require.Fail(m.t, "the file has the wrong version", "found version %d; written %d, acknowledged %d", version, m.file, m.promised.file)
 	}
 	m.file = version
 }
 
-// crash loses unsynced data as selected by pick, and reboots.
+// crash discards the unsynced data that pick selects, and reboots the machine.
 func (m *machine) crash(pick func(n int) int) {
 	m.env.disk.crash(pick)
 	m.reboot()
 }
 
-// run returns a machine that has run a script. Its records are all different and have
-// the given length.
+// run returns a machine that has executed a script, appending distinct records of the given
+// length.
 func run(t require.TestingT, script string, length int) *machine {
 	m := newMachine(t)
 	m.continueWith(script, length, 'A')
@@ -158,8 +159,8 @@ func scripts(letters string, length int) []string {
 	return all
 }
 
-// TestEveryCrash runs every short script, including failed syncs and restarts of the
-// process alone, and then crashes the machine in every possible way.
+// TestEveryCrash runs every short script, including failed syncs and process restarts, and then
+// crashes the machine in every possible way.
 func TestEveryCrash(t *testing.T) {
 	crashes, losses := 0, 0
 	for _, script := range scripts("afser", testflags.Amount(3, 5)) {
@@ -174,11 +175,11 @@ func TestEveryCrash(t *testing.T) {
 		})
 	}
 	require.Greater(t, crashes, testflags.Amount(300, 1_000))
-	require.Greater(t, losses, 100, "the crashes did not bite")
+	require.Greater(t, losses, 100, "many crashes must lose records")
 }
 
-// TestEveryCrashAmongSegments does the same with segments.
-func TestEveryCrashAmongSegments(t *testing.T) {
+// TestEveryCrashWithSegments is like TestEveryCrash, but its scripts also cut and drop segments.
+func TestEveryCrashWithSegments(t *testing.T) {
 	removals := 0
 	for _, script := range scripts("acdws", 3) {
 		everyChoice(func(pick func(n int) int) {
@@ -191,12 +192,12 @@ func TestEveryCrashAmongSegments(t *testing.T) {
 			m.crash(func(int) int { return 0 })
 		})
 	}
-	require.Positive(t, removals, "no segment was ever removed")
+	require.Positive(t, removals, "some scripts must remove a segment")
 }
 
-// TestEveryCrashAfterACrash continues after a first crash, with other records than
-// those that it tore, and crashes again.
-func TestEveryCrashAfterACrash(t *testing.T) {
+// TestEveryCrashAfterRecovery recovers from a crash, appends records that differ from the torn records,
+// and then crashes again in every possible way.
+func TestEveryCrashAfterRecovery(t *testing.T) {
 	for _, first := range []string{"afsaa", "aa"} {
 		everyChoice(func(pick func(n int) int) {
 			crashed := run(t, first, 3)
@@ -215,8 +216,8 @@ func TestEveryCrashAfterACrash(t *testing.T) {
 	}
 }
 
-// TestLongRunsWithCrashes covers what short scripts can't: many records of different
-// lengths, and many crashes.
+// TestLongRunsWithCrashes complements the exhaustive tests with random runs that have many
+// crashes and many records of different lengths.
 func TestLongRunsWithCrashes(t *testing.T) {
 	t.Run("grouped", func(t *testing.T) { checkLongRuns(t, false) })
 	t.Run("ungrouped", func(t *testing.T) { checkLongRuns(t, true) })

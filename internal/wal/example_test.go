@@ -2,7 +2,7 @@ package wal
 
 import "fmt"
 
-// A voter promises its vote. The reply is sent once the vote is durable.
+// A server records its vote in the log. The reply is sent only once the vote is durable.
 func ExampleLog() {
 	env := newFakeEnv()
 	log, _, err := Open(env, "votes")

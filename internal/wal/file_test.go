@@ -23,7 +23,7 @@ func TestFileRoundTrip(t *testing.T) {
 	}
 }
 
-func TestDamagedFileIsCorrupt(t *testing.T) {
+func TestFileCorruptionIsDetected(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
 	require.NoError(t, l.ReplaceFile("file", []byte("snapshot")))
@@ -31,7 +31,7 @@ func TestDamagedFileIsCorrupt(t *testing.T) {
 	for offset := range whole {
 		require.NoError(t, env.disk.Replace("file", whole[:offset]))
 		_, err := l.OpenFile("file")
-		require.ErrorIs(t, err, ErrCorrupt, "cut at %d", offset)
+		require.ErrorIs(t, err, ErrCorrupt, "truncated at %d", offset)
 		damaged := append([]byte{}, whole...)
 		damaged[offset] ^= 4
 		require.NoError(t, env.disk.Replace("file", damaged))
@@ -40,8 +40,8 @@ func TestDamagedFileIsCorrupt(t *testing.T) {
 	}
 }
 
-// A file in two copies is lost only if both are damaged.
-func TestCopies(t *testing.T) {
+// A file that is stored in two copies is lost only if both copies are corrupt or missing.
+func TestOpenCopiesToleratesOneBadCopy(t *testing.T) {
 	damage := func(env *fakeEnv, file string) { env.disk.file(file).current().content[1] ^= 1 }
 	remove := func(env *fakeEnv, file string) { _ = env.disk.Remove(file) }
 	keep := func(*fakeEnv, string) {}
@@ -50,15 +50,15 @@ func TestCopies(t *testing.T) {
 		first, second func(*fakeEnv, string)
 		want          error
 	}{
-		{"both whole", keep, keep, nil},
-		{"first damaged", damage, keep, nil},
-		{"second damaged", keep, damage, nil},
+		{"both intact", keep, keep, nil},
+		{"first corrupt", damage, keep, nil},
+		{"second corrupt", keep, damage, nil},
 		{"first missing", remove, keep, nil},
 		{"second missing", keep, remove, nil},
 		{"both missing", remove, remove, fs.ErrNotExist},
-		{"both damaged", damage, damage, ErrCorrupt},
-		{"one missing, one damaged", remove, damage, ErrCorrupt},
-		{"one damaged, one missing", damage, remove, ErrCorrupt},
+		{"both corrupt", damage, damage, ErrCorrupt},
+		{"first missing, second corrupt", remove, damage, ErrCorrupt},
+		{"first corrupt, second missing", damage, remove, ErrCorrupt},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -72,21 +72,21 @@ func TestCopies(t *testing.T) {
 			require.ErrorIs(t, err, test.want)
 			if test.want == nil {
 				require.Equal(t, "term 7", string(content))
-				require.Equal(t, env.disk.contents()["vote-1"], env.disk.contents()["vote-2"], "the bad copy is repaired")
+				require.Equal(t, env.disk.contents()["vote-1"], env.disk.contents()["vote-2"], "the bad copy must be repaired")
 			}
 		})
 	}
 }
 
-// Of two readable copies, the newer one counts. The other one may be old because the
-// disk has lost a write, or because of a crash.
-func TestTheNewerCopyIsBelieved(t *testing.T) {
+// If both copies are readable, the newer copy takes precedence. The other copy may be stale
+// because of a lost write or a crash.
+func TestOpenCopiesPrefersNewerCopy(t *testing.T) {
 	for _, stale := range []string{"vote-1", "vote-2"} {
 		env := newFakeEnv()
 		l, _ := open(t, env)
 		require.NoError(t, l.ReplaceCopies("vote", []byte("term 7")))
 		before := env.disk.contents()[stale]
-		l, _ = open(t, env) // the numbers continue after a restart
+		l, _ = open(t, env) // version numbers continue after a restart
 		require.NoError(t, l.ReplaceCopies("vote", []byte("term 8")))
 		require.NoError(t, l.ReplaceCopies("vote", []byte("term 9")))
 		require.NoError(t, env.disk.Replace(stale, before))
@@ -113,7 +113,8 @@ func (d unreadable) Read(name string) ([]byte, error) {
 	return d.Disk.Read(name)
 }
 
-// A copy that the disk fails to read may be the newer one, whatever has become of the other.
+// A copy that can't be read may be the newer copy, so the read error must be reported regardless
+// of the state of the other copy.
 func TestUnreadableCopyIsNotSkipped(t *testing.T) {
 	files := copyFiles("log-cluster")
 	for i, file := range files {
@@ -134,7 +135,7 @@ func TestUnreadableCopyIsNotSkipped(t *testing.T) {
 	}
 }
 
-// A message that depends on a file waits for it.
+// A message that depends on a file is sent only once the file is durable.
 func TestSendWaitsForFiles(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
@@ -151,17 +152,17 @@ func TestSendWaitsForFiles(t *testing.T) {
 	_, err := l.OpenCopies("vote")
 	require.NoError(t, err)
 	l.Send(2, "granted again")
-	require.Len(t, env.sent, 1, "what was read may be in the memory of the machine only")
+	require.Len(t, env.sent, 1, "the message must wait, because the file may have been read from the cache")
 	settle(t, l, env)
 	require.Len(t, env.sent, 2)
 }
 
-func TestFailedReplacementKillsTheLog(t *testing.T) {
+func TestFailedReplacementMakesLogUnusable(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
 	env.disk.replaceErr = node.ErrNoSpace
 	require.ErrorIs(t, l.ReplaceFile("file", nil), node.ErrNoSpace)
 	env.disk.replaceErr = nil
 	require.ErrorIs(t, l.ReplaceFile("file", nil), node.ErrNoSpace)
-	requireDead(t, l, env, node.ErrNoSpace)
+	requireUnusable(t, l, env, node.ErrNoSpace)
 }

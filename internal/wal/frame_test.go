@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// image returns the file of a log that appends batches of records and syncs after each
-// one except the last. It also returns where the frames end.
+// image returns the segment file that results from appending batches of records, with a sync after
+// every batch but the last. It also returns the end offset of each frame.
 func image(batches ...[]string) (content []byte, ends []int) {
 	previous, mark := uint32(0), uint64(0)
 	for _, batch := range batches {
@@ -23,7 +23,7 @@ func image(batches ...[]string) (content []byte, ends []int) {
 	return content, ends
 }
 
-// readFrames reads a log of one segment.
+// readFrames reads a log that consists of a single segment.
 func readFrames(content []byte) (records [][]byte, err error) {
 	r := read([]string{"log.000001"}, [][]byte{content})
 	return payloads(r.frames), r.check("log")
@@ -54,8 +54,8 @@ func TestFrameRoundTrip(t *testing.T) {
 	}
 }
 
-// A file system returns zeros for sectors that were never written.
-func TestZerosAreNoFrame(t *testing.T) {
+// Zeros must not decode as a frame, because file systems return zeros for unwritten sectors.
+func TestZerosAreNotValidFrame(t *testing.T) {
 	_, ok := decodeFrame(make([]byte, 4096))
 	require.False(t, ok)
 }
@@ -76,7 +76,7 @@ func TestTornTailIsDropped(t *testing.T) {
 		for size := durable; size < len(content); size++ {
 			torn := slices.Clone(content)
 			clear(torn[size:])
-			intact := size // it can be larger, if there were zeros before
+			intact := size // bytes that were already zero are still intact
 			for intact < len(content) && content[intact] == 0 {
 				intact++
 			}
@@ -85,7 +85,7 @@ func TestTornTailIsDropped(t *testing.T) {
 			require.Equal(t, records[:whole(ends, intact)], texts(found), "zeros from %d", size)
 		}
 	})
-	t.Run("one bad byte, whole frames behind it", func(t *testing.T) {
+	t.Run("one bad byte followed by intact frames", func(t *testing.T) {
 		for offset := durable; offset < len(content); offset++ {
 			torn := slices.Clone(content)
 			torn[offset] ^= 0x40
@@ -96,7 +96,7 @@ func TestTornTailIsDropped(t *testing.T) {
 	})
 }
 
-func TestDamageOfDurableRecordIsCorrupt(t *testing.T) {
+func TestCorruptionOfDurableRecordIsDetected(t *testing.T) {
 	// The last frame marks everything before it as durable.
 	content, ends := image([]string{"one"}, []string{"two", "three"}, []string{"", "five"}, []string{"witness"})
 	durable := ends[len(ends)-2]
@@ -121,9 +121,9 @@ func TestDamageOfDurableRecordIsCorrupt(t *testing.T) {
 	}
 }
 
-// This is the limit that the package documents: damage to records that no frame marks
-// as durable looks like a torn tail.
-func TestDamageThatNothingWitnessedIsDropped(t *testing.T) {
+// This is the package's documented limitation: corruption in records that no frame marks as
+// durable is indistinguishable from a torn tail.
+func TestUnmarkedCorruptRecordIsTreatedAsTornTail(t *testing.T) {
 	content, ends := image([]string{"one"}, []string{"two"})
 	content[ends[0]] ^= 1
 	found, err := readFrames(content)
@@ -131,7 +131,7 @@ func TestDamageThatNothingWitnessedIsDropped(t *testing.T) {
 	require.Equal(t, []string{"one"}, texts(found))
 }
 
-func TestGrowingAPayloadLeavesTheNextAlone(t *testing.T) {
+func TestAppendingToPayloadDoesNotOverwriteNext(t *testing.T) {
 	content, _ := image([]string{"one", "two"})
 	found, err := readFrames(content)
 	require.NoError(t, err)
@@ -139,8 +139,8 @@ func TestGrowingAPayloadLeavesTheNextAlone(t *testing.T) {
 	require.Equal(t, []string{"one", "two"}, texts(found))
 }
 
-// A crash may bring back bytes that had been removed.
-func TestStaleFrameIsNoContinuation(t *testing.T) {
+// A crash may restore bytes that had been removed. Old frames in them must not extend the log.
+func TestStaleFrameDoesNotExtendLog(t *testing.T) {
 	old, ends := image([]string{"start"}, []string{"aaa", "stale"})
 	recent, _ := image([]string{"start"}, []string{"bbb"})
 	mixed := append(slices.Clone(recent), old[ends[1]:]...)
@@ -149,14 +149,15 @@ func TestStaleFrameIsNoContinuation(t *testing.T) {
 	require.Equal(t, []string{"start", "bbb"}, texts(found))
 }
 
-func TestMisdirectedWriteIsCorrupt(t *testing.T) {
+func TestMisdirectedWriteIsDetected(t *testing.T) {
 	content, ends := image([]string{"one", "two", "six"}, []string{"witness"})
 	copy(content[ends[0]:ends[1]], content[ends[1]:ends[2]])
 	_, err := readFrames(content)
 	require.ErrorIs(t, err, ErrCorrupt)
 }
 
-// A record may contain anything, even another log.
+// A record may contain arbitrary bytes, including an encoded frame, which must not be mistaken for
+// part of the log.
 func TestFrameInsidePayload(t *testing.T) {
 	inner, _ := appendFrame(nil, 0, frameNumbers{number: 1 << 20}, []byte("inner"))
 	content, ends := image([]string{"one"}, []string{string(inner), "two"})
@@ -170,7 +171,7 @@ func TestFrameInsidePayload(t *testing.T) {
 	require.Equal(t, []string{"one"}, texts(found))
 }
 
-func TestLengthBeyondFile(t *testing.T) {
+func TestFrameLongerThanFileIsDropped(t *testing.T) {
 	content, _ := image([]string{"one"})
 	binary.LittleEndian.PutUint32(content[4:], 1<<32-1)
 	found, err := readFrames(content)
@@ -178,8 +179,8 @@ func TestLengthBeyondFile(t *testing.T) {
 	require.Empty(t, found)
 }
 
-// Whatever the segments contain, Open invents no records, destroys no evidence of
-// damage, and finds the same when it is called again.
+// Whatever the segments contain, Open must return only records that occur in them, must leave
+// existing files unchanged, and must return the same records when it is called again.
 func FuzzOpen(f *testing.F) {
 	content, ends := image([]string{"one", ""}, []string{"three"}, []string{"four", "five"})
 	f.Add([]byte{}, []byte{})
@@ -196,14 +197,14 @@ func FuzzOpen(f *testing.F) {
 		_, found, err := Open(env, "log")
 		if err != nil {
 			require.ErrorIs(t, err, ErrCorrupt)
-			require.Equal(t, before, env.disk.contents(), "evidence destroyed")
+			require.Equal(t, before, env.disk.contents(), "a failed Open must not modify the disk")
 			return
 		}
 		for _, payload := range found {
-			require.True(t, bytes.Contains(first, payload) || bytes.Contains(second, payload), "invented record")
+			require.True(t, bytes.Contains(first, payload) || bytes.Contains(second, payload), "every record must occur in a segment")
 		}
 		for name, content := range before {
-			require.Equal(t, content, env.disk.contents()[name], "evidence destroyed")
+			require.Equal(t, content, env.disk.contents()[name], "Open must not modify existing segments")
 		}
 		_, again, err := Open(env, "log")
 		require.NoError(t, err)

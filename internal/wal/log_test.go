@@ -10,21 +10,21 @@ import (
 	"quorumlab/node"
 )
 
-// open opens a log without errors.
+// open opens a log, and fails the test if there is an error.
 func open(t require.TestingT, env *fakeEnv) (*Log, []string) {
 	l, payloads, err := Open(env, "log")
 	require.NoError(t, err)
 	return l, texts(payloads)
 }
 
-// appendAll appends records without errors.
+// appendAll appends records, and fails the test if there is an error.
 func appendAll(t require.TestingT, l *Log, records ...string) {
 	for _, r := range records {
 		require.NoError(t, l.Append([]byte(r)))
 	}
 }
 
-func TestOpenFindsWhatWasAppended(t *testing.T) {
+func TestOpenReturnsAppendedRecords(t *testing.T) {
 	env := newFakeEnv()
 	l, records := open(t, env)
 	require.Empty(t, records)
@@ -40,7 +40,7 @@ func TestOpenFindsWhatWasAppended(t *testing.T) {
 	require.Equal(t, []string{"one", "", "three", "four"}, records)
 }
 
-func TestAppendCopies(t *testing.T) {
+func TestAppendCopiesRecord(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
 	record := []byte("before")
@@ -63,7 +63,7 @@ func TestLongRecordIsWrittenInTwoParts(t *testing.T) {
 	require.Equal(t, want[:1], records)
 }
 
-func TestSendWaitsForTheSync(t *testing.T) {
+func TestSendWaitsForSync(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
 	l.Send(1, "nothing to wait for")
@@ -87,7 +87,7 @@ func TestSyncsAreGrouped(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
 	l.Flush()
-	require.Zero(t, env.disk.started, "nothing to sync")
+	require.Zero(t, env.disk.started, "flushing an empty log must not start a sync")
 
 	appendAll(t, l, "one")
 	l.Send(1, "one")
@@ -98,26 +98,26 @@ func TestSyncsAreGrouped(t *testing.T) {
 	appendAll(t, l, "three")
 	l.Send(1, "three")
 	l.Flush()
-	require.EqualValues(t, 1, env.disk.started, "one sync at a time")
+	require.EqualValues(t, 1, env.disk.started, "only one sync may be in progress")
 
 	require.NoError(t, l.Synced(env.disk.endSync(nil), nil))
 	require.Equal(t, []string{"1 one"}, env.sent)
 	require.EqualValues(t, 1, l.Durable())
 	require.EqualValues(t, 3, l.Appended())
-	require.EqualValues(t, 2, env.disk.started, "the next sync is for those that waited")
+	require.EqualValues(t, 2, env.disk.started, "a second sync must cover the waiting records")
 
 	require.NoError(t, l.Synced(env.disk.endSync(nil), nil))
 	require.Equal(t, []string{"1 one", "1 two", "1 three"}, env.sent)
 	require.EqualValues(t, 3, l.Durable())
-	require.EqualValues(t, 2, env.disk.started, "nothing is left to sync")
+	require.EqualValues(t, 2, env.disk.started, "no sync may start once all records are durable")
 }
 
-func TestWhatWasReadIsNotDurableBeforeASync(t *testing.T) {
+func TestUnmarkedRecordsNeedSyncAfterOpen(t *testing.T) {
 	content, _ := image([]string{"one"}, []string{"two"})
 	env := newFakeEnv(content)
 	l, _ := open(t, env)
 	require.EqualValues(t, 2, l.Appended())
-	require.EqualValues(t, 1, l.Durable(), "only so far does the log itself say so")
+	require.EqualValues(t, 1, l.Durable(), "only records that a frame marks as durable may count as durable")
 
 	l.Send(1, "promise")
 	require.Empty(t, env.sent)
@@ -127,19 +127,20 @@ func TestWhatWasReadIsNotDurableBeforeASync(t *testing.T) {
 	require.EqualValues(t, 2, l.Durable())
 }
 
-// Every frame marks what was durable when it was written, also from before a restart.
-func TestFramesMarkWhatIsDurable(t *testing.T) {
+// Every frame stores the last record that was known to be durable when the frame was written,
+// including records from before a restart.
+func TestFramesStoreDurabilityMark(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
 	appendAll(t, l, "one")
 	l.Flush()
-	appendAll(t, l, "two") // the sync that covers "one" has not ended
+	appendAll(t, l, "two") // the sync that covers "one" is still in progress
 	require.NoError(t, l.Synced(env.disk.endSync(nil), nil))
 	appendAll(t, l, "three")
 	require.NoError(t, l.Synced(env.disk.endSync(nil), nil))
 	env.disk.syncs = nil // the process stops during a sync
 	l, _ = open(t, env)
-	appendAll(t, l, "four") // after the restart, only what the log says is known to be durable
+	appendAll(t, l, "four") // after the restart, only marked records are known to be durable
 	l.Flush()
 	require.NoError(t, l.Synced(env.disk.endSync(nil), nil))
 	appendAll(t, l, "five")
@@ -153,7 +154,7 @@ func TestFramesMarkWhatIsDurable(t *testing.T) {
 	require.Equal(t, []uint64{0, 0, 1, 1, 4}, marks)
 }
 
-func TestTornTailIsDroppedAndLeftWhereItIs(t *testing.T) {
+func TestTornTailIsIgnoredButNotTruncated(t *testing.T) {
 	content, _ := image([]string{"one"}, []string{"two", "three"})
 	torn := content[:len(content)-1]
 	env := newFakeEnv(torn)
@@ -179,20 +180,20 @@ func TestOpenReportsDiskErrors(t *testing.T) {
 	require.ErrorIs(t, err, node.ErrNoSpace)
 }
 
-// requireDead checks that the log can't be used any more.
-func requireDead(t *testing.T, l *Log, env *fakeEnv, cause error) {
+// requireUnusable checks that the log rejects all further operations with the given error.
+func requireUnusable(t *testing.T, l *Log, env *fakeEnv, cause error) {
 	t.Helper()
 	sent, started := len(env.sent), env.disk.started
 	require.ErrorIs(t, l.Append([]byte("more")), cause)
 	l.Send(1, "after the error")
 	l.Flush()
-	require.Equal(t, started, env.disk.started, "a dead log starts no sync")
+	require.Equal(t, started, env.disk.started, "a failed log must not start a sync")
 	require.ErrorIs(t, l.Synced(1, nil), cause)
 	require.ErrorIs(t, l.Synced(started+1, nil), cause)
-	require.Len(t, env.sent, sent, "a dead log promises nothing")
+	require.Len(t, env.sent, sent, "a failed log must not send messages")
 }
 
-func TestFailedSyncKillsTheLog(t *testing.T) {
+func TestFailedSyncMakesLogUnusable(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
 	appendAll(t, l, "one")
@@ -200,10 +201,10 @@ func TestFailedSyncKillsTheLog(t *testing.T) {
 	l.Flush()
 	require.ErrorIs(t, l.Synced(env.disk.endSync(node.ErrIO), node.ErrIO), node.ErrIO)
 	require.Empty(t, env.sent)
-	requireDead(t, l, env, node.ErrIO)
+	requireUnusable(t, l, env, node.ErrIO)
 }
 
-func TestFailedAppendKillsTheLog(t *testing.T) {
+func TestFailedAppendMakesLogUnusable(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
 	appendAll(t, l, "one")
@@ -212,20 +213,21 @@ func TestFailedAppendKillsTheLog(t *testing.T) {
 	env.disk.appendErr = node.ErrIO
 	require.ErrorIs(t, l.Append([]byte("two")), node.ErrIO)
 	env.disk.appendErr = nil
-	requireDead(t, l, env, node.ErrIO)
+	requireUnusable(t, l, env, node.ErrIO)
 }
 
-// The earlier records are durable, but the caller doesn't know what has failed.
-func TestFailedAppendToADurableLogKillsItToo(t *testing.T) {
+// A failed append makes the log unusable even if all earlier records are durable, because the
+// caller can't tell what has failed.
+func TestFailedAppendMakesSyncedLogUnusable(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
 	env.disk.appendErr = node.ErrNoSpace
 	require.ErrorIs(t, l.Append([]byte("one")), node.ErrNoSpace)
 	env.disk.appendErr = nil
-	requireDead(t, l, env, node.ErrNoSpace)
+	requireUnusable(t, l, env, node.ErrNoSpace)
 }
 
-func TestSyncsOfOthers(t *testing.T) {
+func TestSyncsStartedOutsideLog(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
 	before := env.disk.Sync()
@@ -235,16 +237,16 @@ func TestSyncsOfOthers(t *testing.T) {
 	other := env.disk.Sync()
 
 	require.NoError(t, l.Synced(before, nil))
-	require.Empty(t, env.sent, "that sync was started before the record was written")
+	require.Empty(t, env.sent, "a sync that started before the append must not release the message")
 	require.NoError(t, l.Synced(other-1, nil))
 	require.Len(t, env.sent, 1)
 
 	appendAll(t, l, "two")
-	require.ErrorIs(t, l.Synced(other, node.ErrIO), node.ErrIO, "it may have covered records of this log")
-	requireDead(t, l, env, node.ErrIO)
+	require.ErrorIs(t, l.Synced(other, node.ErrIO), node.ErrIO, "the failed sync may have covered this log's records")
+	requireUnusable(t, l, env, node.ErrIO)
 }
 
-func TestTooLongARecordIsRefused(t *testing.T) {
+func TestOversizedRecordIsRejected(t *testing.T) {
 	testflags.OnlySlow(t)
 	env := newFakeEnv()
 	l, _ := open(t, env)
@@ -254,7 +256,7 @@ func TestTooLongARecordIsRefused(t *testing.T) {
 	require.Equal(t, []string{"the log is as it was"}, records)
 }
 
-// discard is a disk that ignores what is appended.
+// discard is a disk that ignores appends.
 type discard struct{ *fakeDisk }
 
 func (discard) Append(string, []byte) error { return nil }

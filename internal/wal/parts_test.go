@@ -13,17 +13,17 @@ import (
 	"quorumlab/node"
 )
 
-// partsRun writes versions of a file in parts.
+// partsRun writes successive versions of a file using Parts.
 type partsRun struct {
-	t     *testing.T
-	env   *fakeEnv
-	log   *Log
-	parts *Parts
-	may   []string // versions that a crash may leave; the first is durable
+	t        *testing.T
+	env      *fakeEnv
+	log      *Log
+	parts    *Parts
+	possible []string // versions that may survive a crash, of which the first is durable
 }
 
 func newPartsRun(t *testing.T) *partsRun {
-	r := &partsRun{t: t, env: newFakeEnv(), may: []string{""}}
+	r := &partsRun{t: t, env: newFakeEnv(), possible: []string{""}}
 	r.restart()
 	return r
 }
@@ -46,10 +46,10 @@ func (r *partsRun) commit(content string) {
 	done, err := r.parts.Commit()
 	require.NoError(r.t, err)
 	require.True(r.t, done)
-	r.may = append(r.may, content)
+	r.possible = append(r.possible, content)
 }
 
-// more has Commit write another file of parts.
+// more calls Commit, and expects it to write another part file without finishing.
 func (r *partsRun) more() {
 	done, err := r.parts.Commit()
 	require.NoError(r.t, err)
@@ -59,10 +59,11 @@ func (r *partsRun) more() {
 func (r *partsRun) sync() {
 	r.log.Flush()
 	require.NoError(r.t, r.log.Synced(r.env.disk.endSync(nil), nil))
-	r.may = r.may[len(r.may)-1:]
+	r.possible = r.possible[len(r.possible)-1:]
 }
 
-// check crashes a copy of the disk in every possible way, and reads the file.
+// check crashes a copy of the disk in every possible way, and checks that the file contains one of
+// the possible versions.
 func (r *partsRun) check() {
 	everyChoice(func(pick func(n int) int) {
 		disk := r.env.disk.clone()
@@ -72,7 +73,7 @@ func (r *partsRun) check() {
 			require.ErrorIs(r.t, err, fs.ErrNotExist)
 			content = nil
 		}
-		require.Contains(r.t, r.may, string(content))
+		require.Contains(r.t, r.possible, string(content))
 	})
 }
 
@@ -82,7 +83,7 @@ func (r *partsRun) files() string {
 	return strings.Join(slices.DeleteFunc(files, func(f string) bool { return !strings.HasPrefix(f, "file") }), " ")
 }
 
-// full returns as many different parts as one file can have.
+// full returns the maximum number of parts that fit in one file, as separate copies of content.
 func full(content string) [][]byte {
 	parts := make([][]byte, maxParts)
 	for i := range parts {
@@ -91,48 +92,48 @@ func full(content string) [][]byte {
 	return parts
 }
 
-func TestPartsThroughCrashes(t *testing.T) {
+func TestPartsSurviveCrashAtEveryStep(t *testing.T) {
 	r := newPartsRun(t)
 	a, b, c := []byte("aaa"), []byte("bb"), []byte("ccc")
 	long := slices.Concat(full("x"), full("y"), [][]byte{c})
 	xy := strings.Repeat("x", maxParts) + strings.Repeat("y", maxParts)
 	steps := []func(){
 		func() { r.write(a, nil, b) },
-		r.sync0,
+		r.syncUncommitted,
 		func() { r.commit("aaabb") },
 		r.sync,
 		func() { r.write(a, c) },
-		r.sync0,
+		r.syncUncommitted,
 		func() { r.commit("aaaccc") },
 		func() { r.write(c, b) }, // the previous version is not durable yet
 		r.sync,
-		func() { r.write(a, b, c) }, // replaces it
-		r.sync0,
+		func() { r.write(a, b, c) }, // supersedes the uncommitted write
+		r.syncUncommitted,
 		func() { r.commit("aaabbccc") },
 		r.sync,
 		func() { r.write([]byte("whole")) },
 		func() { r.commit("whole") },
 		r.sync,
 		func() { r.write(a, b) },
-		r.sync0,
+		r.syncUncommitted,
 		func() { r.commit("aaabb") },
 		r.sync,
 		func() { r.write(long...) },
-		r.sync0,
+		r.syncUncommitted,
 		r.more,
-		r.sync0,
+		r.syncUncommitted,
 		r.more,
-		r.sync0,
+		r.syncUncommitted,
 		func() { r.commit(xy + "ccc") },
 		r.sync,
 		func() { r.write(append(long, a)...) },
-		r.sync0,
-		func() { r.commit(xy + "cccaaa") }, // the last file is new
+		r.syncUncommitted,
+		func() { r.commit(xy + "cccaaa") }, // only the last part file is new
 		r.sync,
-		func() { r.write(slices.Concat(full("z"), long)...) }, // never complete
-		r.sync0,
+		func() { r.write(slices.Concat(full("z"), long)...) }, // this version is never committed
+		r.syncUncommitted,
 		func() { r.write(a, b) },
-		r.sync0,
+		r.syncUncommitted,
 		func() { r.commit("aaabb") },
 		r.sync,
 	}
@@ -142,15 +143,15 @@ func TestPartsThroughCrashes(t *testing.T) {
 		content, err := readParts(r.env.disk, "file")
 		if i > 1 {
 			require.NoError(t, err)
-			require.Equal(t, r.may[len(r.may)-1], string(content))
+			require.Equal(t, r.possible[len(r.possible)-1], string(content))
 		}
 	}
 	r.write(a, b)
 	require.Equal(t, "file file~000009 file~000011", r.files())
 }
 
-// sync0 is a sync with nothing committed before it.
-func (r *partsRun) sync0() {
+// syncUncommitted completes a sync that doesn't cover a newly committed version.
+func (r *partsRun) syncUncommitted() {
 	r.log.Flush()
 	if len(r.env.disk.syncs) == 0 {
 		return // nothing was written
@@ -169,11 +170,11 @@ func TestPartsAreWrittenOnce(t *testing.T) {
 		{[][][]byte{b, c}, "file file~000001 file~000002 file~000003"},
 		{[][][]byte{d, c, d}, "file file~000002 file~000003 file~000004"},
 		{[][][]byte{c, b}, "file file~000003 file~000004 file~000005"},
-		{[][][]byte{c, b[:3], c[1:]}, "file file~000003 file~000005 file~000006 file~000007"}, // a file is used again only as a whole
+		{[][][]byte{c, b[:3], c[1:]}, "file file~000003 file~000005 file~000006 file~000007"}, // a part file is reused only if all of its parts are
 	} {
 		r.write(slices.Concat(step.parts...)...)
 		for done := false; !done; {
-			r.sync0()
+			r.syncUncommitted()
 			var err error
 			done, err = r.parts.Commit()
 			require.NoError(t, err)
@@ -192,20 +193,20 @@ func TestPartsAreWrittenOnce(t *testing.T) {
 	require.Equal(t, "file", r.files())
 }
 
-// If the disk is full, a version leaves no parts behind.
+// If the disk fills up while a version is being written, that version's part files are removed.
 func TestPartsThatCannotBeWrittenAreRemoved(t *testing.T) {
 	for room := range 3 {
 		r := newPartsRun(t)
 		a, b := []byte("aaa"), []byte("bb")
 		r.write(a, b)
-		r.sync0()
+		r.syncUncommitted()
 		r.commit("aaabb")
 		r.sync()
 		before := r.files()
 		r.env.disk.replaceErr, r.env.disk.replaceable = node.ErrNoSpace, room
 		err := r.parts.Write(blob.Of(slices.Concat([][]byte{a, b}, full("c"), full("d"), full("e"))...))
 		for err == nil {
-			r.sync0()
+			r.syncUncommitted()
 			_, err = r.parts.Commit()
 		}
 		require.ErrorIs(t, err, node.ErrNoSpace)
@@ -216,10 +217,10 @@ func TestPartsThatCannotBeWrittenAreRemoved(t *testing.T) {
 	}
 }
 
-func TestDamagedPartsAreCorrupt(t *testing.T) {
+func TestPartCorruptionIsDetected(t *testing.T) {
 	r := newPartsRun(t)
 	r.write([]byte("aaa"), []byte("bbb"))
-	r.sync0()
+	r.syncUncommitted()
 	r.commit("aaabbb")
 	r.sync()
 	whole := r.env.disk.contents()
@@ -238,9 +239,9 @@ func TestDamagedPartsAreCorrupt(t *testing.T) {
 	require.ErrorIs(t, err, ErrCorrupt)
 }
 
-// TestPartsOnDisk: a file stays while it is read and until the list without it is durable, and is
-// listed again only with its own parts.
-func TestPartsOnDisk(t *testing.T) {
+// TestPartFileRetentionAndReuse checks that a part file is kept while it is being read, and until a
+// list that omits it is durable. A new list may reuse the file only for the same parts.
+func TestPartFileRetentionAndReuse(t *testing.T) {
 	r := newPartsRun(t)
 	r.parts = NewParts(r.env, "file", 100)
 	require.NoError(t, r.parts.Start(r.log))
@@ -250,7 +251,7 @@ func TestPartsOnDisk(t *testing.T) {
 	}
 	version := func(content string, parts ...*blob.Blob) {
 		require.NoError(t, r.parts.Write(parts))
-		r.sync0()
+		r.syncUncommitted()
 		r.commit(content)
 		tidy()
 		r.sync()
@@ -258,12 +259,12 @@ func TestPartsOnDisk(t *testing.T) {
 	}
 	a, b, c := blob.New([]byte("aa")), blob.New([]byte("bb")), blob.New([]byte("cc"))
 	version("aabb", a, b)
-	version("aaaa", a, a) // as long as the file of a
+	version("aaaa", a, a) // same length as the existing file that contains a
 	tidy(blob.List{b})
 	require.Equal(t, "file file~000001 file~000002", r.files())
 	version("aacc", a, c)
 	tidy()
-	require.Equal(t, "file file~000002 file~000003", r.files(), "a has kept the file that it got as a repeated part")
+	require.Equal(t, "file file~000002 file~000003", r.files(), "part a must keep the file that was created when it was repeated")
 }
 
 func TestRepeatedPartIsWrittenOnceAmongOthers(t *testing.T) {

@@ -9,11 +9,11 @@ import (
 	"quorumlab/internal/blob"
 )
 
-// Protections often cover for each other, so random damage rarely shows that one is missing.
-// These tests prepare disks on which a single protection matters.
+// The log's integrity checks overlap, so random corruption rarely reveals that one of them is
+// missing. Each test in this file constructs a disk for which a single check matters.
 
-// frames encodes records with these numbers and previous checksums. If a record's previous
-// checksum is chained, it is that of the record before.
+// frames encodes records with the given numbers and predecessor checksums. If a record's previous
+// field is the constant chained, the actual checksum of the preceding record is used.
 func frames(records ...frame) (content []byte) {
 	last := uint32(0)
 	for _, f := range records {
@@ -31,7 +31,7 @@ func record(number uint64, previous uint32, payload string) frame {
 	return frame{previous: previous, frameNumbers: frameNumbers{number: number}, payload: []byte(payload)}
 }
 
-func TestEachProtectionOfTheLog(t *testing.T) {
+func TestEachLogIntegrityCheck(t *testing.T) {
 	dropping := record(7, chained, "seven")
 	dropping.mark, dropping.dropped = 6, 6
 	broken := frames(record(6, 99, "six"), dropping)
@@ -40,7 +40,7 @@ func TestEachProtectionOfTheLog(t *testing.T) {
 		name     string
 		segments [][]byte
 		want     []string
-		before   []string // if the log is damaged: the records before the damage
+		before   []string // records before the corruption, if the log is corrupt
 		damaged  bool
 	}{
 		{name: "records in order", segments: [][]byte{frames(record(1, 0, "one"), record(2, chained, "two"))}, want: []string{"one", "two"}},
@@ -49,7 +49,7 @@ func TestEachProtectionOfTheLog(t *testing.T) {
 		{name: "a first record of another log", segments: [][]byte{frames(record(1, 0, "one")), frames(record(1, 99, "other"))}, want: []string{"one"}},
 		{name: "a segment of another log", segments: [][]byte{frames(record(1, 0, "one")), frames(record(2, 99, "other"))}, want: []string{"one"}},
 		{name: "a segment after missing records", segments: [][]byte{frames(record(1, 0, "one")), frames(record(3, 99, "three"))}, want: []string{"one"}},
-		{name: "dropped records are back, and the rest is damaged", segments: [][]byte{frames(record(1, 0, "one")), broken}, damaged: true},
+		{name: "dropped records reappear, and the rest is corrupt", segments: [][]byte{frames(record(1, 0, "one")), broken}, damaged: true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			_, records, err := Open(newFakeEnv(test.segments...), "log")
@@ -65,8 +65,9 @@ func TestEachProtectionOfTheLog(t *testing.T) {
 	}
 }
 
-// TestSuccessorIsMarkedFirst: a segment stays until a later record marks its successor as durable.
-func TestSuccessorIsMarkedFirst(t *testing.T) {
+// TestSegmentIsKeptUntilSuccessorIsMarked checks that a dropped segment is removed only after a
+// later record marks the next segment as durable.
+func TestSegmentIsKeptUntilSuccessorIsMarked(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
 	exists := func() bool { return env.disk.contents()["log.000001"] != nil }
@@ -76,7 +77,7 @@ func TestSuccessorIsMarkedFirst(t *testing.T) {
 	l.Drop(2)
 	appendAll(t, l, "two")
 	settle(t, l, env)
-	require.True(t, exists(), "damage to the second segment would look like a torn tail")
+	require.True(t, exists(), "the segment must be kept while corruption in its successor would look like a torn tail")
 	for range 3 {
 		appendAll(t, l, "more")
 		settle(t, l, env)
@@ -84,7 +85,7 @@ func TestSuccessorIsMarkedFirst(t *testing.T) {
 	require.False(t, exists())
 }
 
-func TestEachProtectionOfFiles(t *testing.T) {
+func TestEachFileIntegrityCheck(t *testing.T) {
 	t.Run("a copy without a version number", func(t *testing.T) {
 		env := newFakeEnv()
 		l, _ := open(t, env)
@@ -108,16 +109,16 @@ func TestEachProtectionOfFiles(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "term 4", string(content))
 	})
-	t.Run("what was read is written again", func(t *testing.T) {
+	t.Run("opening a file rewrites it", func(t *testing.T) {
 		env := newFakeEnv()
 		l, _ := open(t, env)
 		require.NoError(t, l.ReplaceFile("file", []byte("content")))
 		l, _ = open(t, env)
 		_, err := l.OpenFile("file")
 		require.NoError(t, err)
-		require.False(t, l.Covers(l.Written()), "a message that depends on it has to wait")
+		require.False(t, l.Covers(l.Written()), "a message that depends on the file must wait for a sync")
 	})
-	t.Run("a list of parts that is no list", func(t *testing.T) {
+	t.Run("malformed list of parts", func(t *testing.T) {
 		env := newFakeEnv()
 		l, _ := open(t, env)
 		for _, rest := range [][]byte{{0x80}, slices.Repeat([]byte{0xff}, 11)} {
@@ -146,6 +147,6 @@ func TestEachProtectionOfFiles(t *testing.T) {
 		settle(t, l, env)
 		content, err := readParts(env.disk, "file")
 		require.NoError(t, err)
-		require.Equal(t, "ab", string(content), "a crash now leaves the old list")
+		require.Equal(t, "ab", string(content), "the old list must still be readable")
 	})
 }

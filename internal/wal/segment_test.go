@@ -42,7 +42,7 @@ func TestDropRemovesWholeSegments(t *testing.T) {
 		{2, []string{"log.000001", "log.000002", "log.000003", "log.000004"}},
 		{3, []string{"log.000002", "log.000003", "log.000004"}},
 		{4, []string{"log.000002", "log.000003", "log.000004"}},
-		{99, []string{"log.000004"}}, // the newest is never removed
+		{99, []string{"log.000004"}}, // the newest segment is never removed
 	}
 	for _, test := range tests {
 		l.Drop(test.below)
@@ -51,13 +51,13 @@ func TestDropRemovesWholeSegments(t *testing.T) {
 		require.Equal(t, test.want, env.list(), "drop below %d", test.below)
 	}
 	l, records := open(t, env)
-	require.Equal(t, []string{"more"}, records, "what was given up is not read, though it is there")
-	require.EqualValues(t, 10, l.Appended(), "numbers are for ever")
+	require.Equal(t, []string{"more"}, records, "dropped records must not be returned, even if their segment still exists")
+	require.EqualValues(t, 10, l.Appended(), "dropping records must not change the numbering")
 }
 
-// Segments are removed only after everything written before Drop is durable, and the
-// log also marks them as dropped.
-func TestDropWaits(t *testing.T) {
+// Segments are removed only after everything written before Drop is durable, and after the log
+// has recorded that they are dropped.
+func TestDropWaitsForDurability(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
 	for _, record := range []string{"one", "two", "three", "four"} {
@@ -67,7 +67,7 @@ func TestDropWaits(t *testing.T) {
 	}
 	require.NoError(t, l.ReplaceFile("state", []byte("in place of one, two and three")))
 	l.Drop(4)
-	appendAll(t, l, "five") // the file is not durable yet: it says nothing of it
+	appendAll(t, l, "five") // the state file is not durable yet, so this frame doesn't record the drop
 	settle(t, l, env)
 	require.Len(t, env.list(), 6)
 	appendAll(t, l, "six")
@@ -76,7 +76,7 @@ func TestDropWaits(t *testing.T) {
 	require.Equal(t, []string{"log.000004", "log.000005", "state"}, env.list())
 }
 
-func TestFailedRemovalKillsTheLog(t *testing.T) {
+func TestFailedRemovalMakesLogUnusable(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
 	for _, record := range []string{"one", "two", "three"} {
@@ -89,11 +89,11 @@ func TestFailedRemovalKillsTheLog(t *testing.T) {
 	l.Flush()
 	env.disk.removeErr = node.ErrIO
 	require.ErrorIs(t, l.Synced(env.disk.endSync(nil), nil), node.ErrIO)
-	requireDead(t, l, env, node.ErrIO)
+	requireUnusable(t, l, env, node.ErrIO)
 }
 
-// segments returns the files of a log with four segments of two records each, which was
-// never restarted.
+// segments returns the files of a log that has four segments of two records each, and has never
+// been restarted.
 func segments(t *testing.T) [][]byte {
 	env := newFakeEnv()
 	l, _ := open(t, env)
@@ -111,9 +111,9 @@ func segments(t *testing.T) [][]byte {
 	return contents
 }
 
-// If any byte of a durable record is damaged, Open finds all records before it, and
-// most of those after it.
-func TestDamageIsReported(t *testing.T) {
+// If any byte of a durable record is corrupt, Open returns an error that contains the records
+// before it and the readable records after it.
+func TestCorruptErrorContainsIntactRecords(t *testing.T) {
 	all := []string{"one", "two", "three", "four", "five", "six", "seven", "eight"}
 	intact := segments(t)
 	for segment := range intact {
@@ -131,7 +131,7 @@ func TestDamageIsReported(t *testing.T) {
 			}
 			if bad == len(all)-1 {
 				_, records := open(t, env)
-				require.Equal(t, all[:bad], records, "nothing marked the last record: it looks like a torn tail")
+				require.Equal(t, all[:bad], records, "no frame marks the last record as durable, so it must be treated as a torn tail")
 				continue
 			}
 			_, _, err := Open(env, "log")
@@ -140,28 +140,28 @@ func TestDamageIsReported(t *testing.T) {
 			require.ErrorAs(t, err, &corrupt)
 			require.Equal(t, all[:bad], append([]string{}, texts(corrupt.Before)...), "segment %d, offset %d", segment, offset)
 			require.Equal(t, all[bad+1:], append([]string{}, texts(corrupt.After)...), "segment %d, offset %d", segment, offset)
-			require.Equal(t, before, env.disk.contents(), "evidence destroyed")
+			require.Equal(t, before, env.disk.contents(), "a failed Open must not modify the disk")
 		}
 	}
 }
 
-func TestLostSegmentIsDamage(t *testing.T) {
-	for lost := 1; lost < 4; lost++ { // the oldest one might have been dropped
+func TestMissingSegmentIsCorruption(t *testing.T) {
+	for lost := 1; lost < 4; lost++ { // skip the oldest segment, which could legitimately have been dropped
 		intact := segments(t)
 		env := newFakeEnv(intact...)
 		delete(env.disk.files, segmentFile("log", uint64(lost+1)))
 		_, _, err := Open(env, "log")
 		if lost == 3 {
-			require.NoError(t, err, "nothing behind it tells")
+			require.NoError(t, err, "a missing last segment is undetectable, because no later frame refers to it")
 			continue
 		}
 		require.ErrorIs(t, err, ErrCorrupt)
 	}
 }
 
-// After damage, Restart begins a new log with the intact records, even if there is a
-// crash.
-func TestRestart(t *testing.T) {
+// After corruption, Restart creates a new log from the intact records, even if a crash interrupts
+// it.
+func TestRestartAfterCorruption(t *testing.T) {
 	intact := segments(t)
 	intact[1][3] ^= 1
 	everyChoice(func(pick func(n int) int) {
@@ -178,7 +178,7 @@ func TestRestart(t *testing.T) {
 		env.disk.crash(pick)
 		l, records, err := Open(env, "log")
 		if err != nil {
-			require.ErrorIs(t, err, ErrCorrupt, "the crash took it back, and the damage is found again")
+			require.ErrorIs(t, err, ErrCorrupt, "if the crash undid the restart, the corruption must be reported again")
 			l = begin()
 		} else {
 			require.Equal(t, []string{"one", "two", "three to eight are missing"}, texts(records))
@@ -186,14 +186,14 @@ func TestRestart(t *testing.T) {
 		settle(t, l, env)
 		appendAll(t, l, "more")
 		settle(t, l, env)
-		require.NotContains(t, env.list(), "log.000001", "what was before goes")
+		require.NotContains(t, env.list(), "log.000001", "the old segments must be removed")
 		env.disk.crash(func(int) int { return 0 })
 		_, again := open(t, env)
 		require.Equal(t, []string{"one", "two", "three to eight are missing", "more"}, again)
 	})
 }
 
-func TestRestartWithNothing(t *testing.T) {
+func TestRestartWithNoRecords(t *testing.T) {
 	intact := segments(t)
 	intact[0][3] ^= 1
 	env := newFakeEnv(intact...)
@@ -210,7 +210,7 @@ func TestRestartWithNothing(t *testing.T) {
 	require.Equal(t, []string{"new"}, records)
 }
 
-func TestOtherFilesAreNoSegments(t *testing.T) {
+func TestOpenIgnoresUnrelatedFiles(t *testing.T) {
 	env := newFakeEnv()
 	for _, file := range []string{"log", "log.1", "log.00000a", "logs.000001", "log.0000001"} {
 		require.NoError(t, env.disk.Append(file, []byte("something else")))
@@ -219,10 +219,10 @@ func TestOtherFilesAreNoSegments(t *testing.T) {
 	require.Empty(t, records)
 }
 
-// After a restart, the process copies the records that may not be durable. While the
-// originals still exist, damage to the copy doesn't end the log. But the records after
-// the copy must not be dropped because of it.
-func TestDamageToACopyIsReported(t *testing.T) {
+// After a restart, the process copies the records that may not be durable. If a copy is corrupt
+// while the original still exists, the log remains readable up to that point, but the records
+// after the copy must not be silently discarded.
+func TestCorruptionOfCopiedRecordIsReported(t *testing.T) {
 	for _, script := range []string{
 		"afsaa" + "rfs" + "afs",
 		"afsaa" + "rfs" + "afsafs",
@@ -235,7 +235,7 @@ func TestDamageToACopyIsReported(t *testing.T) {
 		files := slices.Sorted(maps.Keys(contents))
 		for _, file := range files {
 			whole := contents[file]
-			durable := len(whole) // and later frames mark it so
+			durable := len(whole) // length of the prefix that later frames mark as durable
 			if file == files[len(files)-1] {
 				durable -= headerLength + 3
 			}
@@ -248,7 +248,7 @@ func TestDamageToACopyIsReported(t *testing.T) {
 					require.ErrorIs(t, err, ErrCorrupt)
 					continue
 				}
-				require.EqualValues(t, len(intact.records), log.Appended(), "%s: damage to %s at %d of %d", script, file, offset, len(whole))
+				require.EqualValues(t, len(intact.records), log.Appended(), "%s: corruption in %s at offset %d of %d", script, file, offset, len(whole))
 				require.Equal(t, intact.records, texts(records), script)
 			}
 		}

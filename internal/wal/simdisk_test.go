@@ -15,19 +15,19 @@ import (
 	"quorumlab/sim"
 )
 
-// journalist keeps a log on a simulated disk. It executes one step of its script each
-// millisecond, and promises a record once the log says that it is durable.
-type journalist struct {
+// logWriter writes a log on a simulated disk. It executes one step of its script every
+// millisecond, and treats a record as acknowledged once the log reports that it is durable.
+type logWriter struct {
 	env      node.Env
 	script   string
 	log      *wal.Log
-	found    []string // by Open
-	records  []string // in the log now
+	found    []string // records that Open returned
+	records  []string // records currently in the log
 	promised int      // the number of records that the log has reported durable
 	err      error
 }
 
-func (j *journalist) Start() {
+func (j *logWriter) Start() {
 	var payloads [][]byte
 	if j.log, payloads, j.err = wal.Open(j.env, "log"); j.err != nil {
 		return
@@ -40,9 +40,9 @@ func (j *journalist) Start() {
 	j.env.SetTimer(0, time.Millisecond)
 }
 
-func (j *journalist) Receive(node.ID, node.Message) {}
+func (j *logWriter) Receive(node.ID, node.Message) {}
 
-func (j *journalist) Timeout(node.Timer) {
+func (j *logWriter) Timeout(node.Timer) {
 	if j.script == "" || j.err != nil {
 		return
 	}
@@ -60,34 +60,34 @@ func (j *journalist) Timeout(node.Timer) {
 	j.env.SetTimer(0, time.Millisecond)
 }
 
-func (j *journalist) Synced(s node.Sync, err error) {
+func (j *logWriter) Synced(s node.Sync, err error) {
 	j.err = j.log.Synced(s, err)
 	j.promised = max(j.promised, int(j.log.Durable()))
 }
 
-// newJournalist returns a world with a journalist whose machine starts with the given
+// newLogWorld returns a world with a single logWriter, whose disk initially contains the given
 // files.
-func newJournalist(script string, files map[string][]byte) *sim.World {
+func newLogWorld(script string, files map[string][]byte) *sim.World {
 	const sectorSize = 16 // a frame spans two or three sectors
 	w := sim.New(sim.Config{Disk: sim.DiskTiming{Sync: sim.Constant(1500 * time.Microsecond), SectorSize: sectorSize}})
-	w.AddServer(func(env node.Env) node.Handler { return &journalist{env: env, script: script} })
+	w.AddServer(func(env node.Env) node.Handler { return &logWriter{env: env, script: script} })
 	w.LoadDisk(1, files)
 	return w
 }
 
-// crashCount counts the states after a crash: all, those that lost a record, and those
-// that kept one that was not promised yet.
-type crashCount struct{ states, lossy, lucky int }
+// crashCount counts all crash states, those that lost a record, and those that kept a record that
+// had not been acknowledged yet.
+type crashCount struct{ states, lossy, keptUnacknowledged int }
 
-// crashEverywhere runs a script. After each event, it starts a machine from every state
-// in which a crash could leave the disk. No promised record may be lost, also from
-// earlier scripts, and none invented. From each state, it continues with each script of
-// the rest.
+// crashEverywhere runs a script and, after each event, boots a machine from every possible crash
+// state. The recovered log must contain all acknowledged records, including those from earlier
+// scripts, and only records that were appended. It then recursively runs the scripts in rest from
+// each crash state.
 func crashEverywhere(t *testing.T, script string, files map[string][]byte, durable []string, rest []string, count *crashCount) {
-	w := newJournalist(script, files)
+	w := newLogWorld(script, files)
 	for step := true; step; step = w.Step() {
-		j, ok := w.Handler(1).(*journalist)
-		if !ok { // it has not started yet
+		j, ok := w.Handler(1).(*logWriter)
+		if !ok { // the machine has not booted yet
 			continue
 		}
 		require.NoError(t, j.err)
@@ -96,18 +96,18 @@ func crashEverywhere(t *testing.T, script string, files map[string][]byte, durab
 			promised = j.records[:j.promised]
 		}
 		for state := range w.CrashStates(1) {
-			next := newJournalist("", state)
+			next := newLogWorld("", state)
 			require.NoError(t, next.Run(0))
-			found := next.Handler(1).(*journalist)
+			found := next.Handler(1).(*logWriter)
 			require.NoError(t, found.err, script)
-			requirePrefix(t, promised, found.found, "a promised record is lost")
-			requirePrefix(t, found.found, j.records, "a record was invented")
+			requirePrefix(t, promised, found.found, "an acknowledged record was lost")
+			requirePrefix(t, found.found, j.records, "found a record that was never appended")
 			count.states++
 			if len(found.found) < len(j.records) {
 				count.lossy++
 			}
 			if len(found.found) > len(promised) {
-				count.lucky++
+				count.keptUnacknowledged++
 			}
 			if len(rest) > 0 {
 				crashEverywhere(t, rest[0], state, promised, rest[1:], count)
@@ -123,9 +123,9 @@ func requirePrefix(t *testing.T, short, long []string, message string) {
 	}
 }
 
-// TestEveryCrashStateOfTheSimulatedDisk: after each event of small logs, every possible
-// crash leaves all records that were reported durable, and torn tails are removed.
-func TestEveryCrashStateOfTheSimulatedDisk(t *testing.T) {
+// TestEverySimulatedCrashState checks that after each event in a short script, every possible
+// crash preserves all records that were reported as durable, and that torn tails are discarded.
+func TestEverySimulatedCrashState(t *testing.T) {
 	testflags.OnlySlow(t)
 	var count crashCount
 	scripts := []string{""}
@@ -145,13 +145,13 @@ func TestEveryCrashStateOfTheSimulatedDisk(t *testing.T) {
 		crashEverywhere(t, script, nil, nil, nil, &count)
 	}
 	require.Greater(t, count.states, 500)
-	require.Greater(t, count.lossy, 50, "the crashes did not bite")
-	require.Greater(t, count.lucky, 50, "what was not promised never survived")
+	require.Greater(t, count.lossy, 50, "many crashes must lose records")
+	require.Greater(t, count.keptUnacknowledged, 50, "many crashes must preserve unacknowledged records")
 }
 
-// TestEveryCrashStateAfterACrash does it twice: the second log starts with what the
-// first crash has left.
-func TestEveryCrashStateAfterACrash(t *testing.T) {
+// TestEverySimulatedCrashStateAfterRecovery crashes the machine twice. The second script starts
+// from each state that the first crash can leave.
+func TestEverySimulatedCrashStateAfterRecovery(t *testing.T) {
 	testflags.OnlySlow(t)
 	var count crashCount
 	for _, first := range []string{"af..a", "aaf..", "af.af"} {
@@ -163,36 +163,36 @@ func TestEveryCrashStateAfterACrash(t *testing.T) {
 	require.Greater(t, count.lossy, 2000)
 }
 
-// TestRecoveryAfterAFailedSync: a log can't be used after a failed sync. What the next
-// process reads from the operating system's cache is durable only after it has been
-// written again.
-func TestRecoveryAfterAFailedSync(t *testing.T) {
-	w := newJournalist("af..af..", nil)
+// TestRecoveryAfterFailedSync checks that a failed sync makes the log unusable. Records that the
+// next process reads from the operating system's cache are durable only once they have been
+// rewritten.
+func TestRecoveryAfterFailedSync(t *testing.T) {
+	w := newLogWorld("af..af..", nil)
 	w.Inject(sim.Schedule{sim.FailedSync{Span: sim.Between(4*time.Millisecond, 10*time.Millisecond), Target: "S1"}})
 	require.NoError(t, w.Run(9*time.Millisecond))
-	j := w.Handler(1).(*journalist)
+	j := w.Handler(1).(*logWriter)
 	require.ErrorIs(t, j.err, node.ErrIO)
 	require.Equal(t, 1, j.promised)
 	require.Equal(t, 1, w.Stats().DiskErrors)
 	recovered := func(w *sim.World) (shortest int) {
 		shortest = 99
 		for state := range w.CrashStates(1) {
-			next := newJournalist("", state)
+			next := newLogWorld("", state)
 			require.NoError(t, next.Run(0))
-			shortest = min(shortest, len(next.Handler(1).(*journalist).found))
+			shortest = min(shortest, len(next.Handler(1).(*logWriter).found))
 		}
 		return shortest
 	}
-	require.Equal(t, 1, recovered(w), "the second record never reached the disk")
+	require.Equal(t, 1, recovered(w), "the second record must not be durable")
 
-	// The process stops, but the machine continues, and so does the next process.
-	w.At(11*time.Millisecond, func() { w.Handler(1).(*journalist).env.Exit(node.ErrIO) })
+	// Restart the process without crashing the machine, so that the cache is preserved.
+	w.At(11*time.Millisecond, func() { w.Handler(1).(*logWriter).env.Exit(node.ErrIO) })
 	w.At(12*time.Millisecond, func() { w.Restart(1) })
 	require.NoError(t, w.Run(13*time.Millisecond))
-	next := w.Handler(1).(*journalist)
-	require.Len(t, next.found, 2, "the cache has both")
-	require.Equal(t, 1, recovered(w), "the disk has not")
-	require.Equal(t, 1, next.promised, "what the log itself says is durable, and no more")
+	next := w.Handler(1).(*logWriter)
+	require.Len(t, next.found, 2, "both records must be read from the cache")
+	require.Equal(t, 1, recovered(w), "the second record must still not be durable")
+	require.Equal(t, 1, next.promised, "only the record that is marked as durable may be acknowledged")
 	require.NoError(t, w.Run(time.Second))
-	require.Equal(t, 4, recovered(w), "and two more were appended")
+	require.Equal(t, 4, recovered(w), "both recovered records and two new records must be durable")
 }

@@ -17,13 +17,14 @@ func TestCorruptionIsDetectedWithoutGroupCommit(t *testing.T) {
 	for record := range 3 {
 		contents := m.env.disk.contents()
 		frames, _ := readChain(contents["log.000001"])
-		contents["log.000001"] = damageFrames(contents["log.000001"], frames, record, record)
+		contents["log.000001"] = corruptFrames(contents["log.000001"], frames, record, record)
 		_, _, err := Open(&fakeEnv{disk: newFakeDisk(contents)}, "log")
 		require.ErrorIs(t, err, ErrCorrupt, "record %d", record+1)
 	}
 }
 
-// A mark that was too high would make a torn tail look like corruption.
+// Without group commit, a durability mark must still never be too high, because a torn tail would
+// then look like corruption.
 func TestEveryCrashWithoutGroupCommit(t *testing.T) {
 	for _, script := range scripts("afse", 3) {
 		everyChoice(func(pick func(n int) int) {

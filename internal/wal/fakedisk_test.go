@@ -10,33 +10,32 @@ import (
 	"quorumlab/node"
 )
 
-// fakeDisk is a disk on which a crash may leave everything that the contract of
-// node.Disk allows.
+// fakeDisk is a disk on which a crash can produce any state that the node.Disk contract allows.
 type fakeDisk struct {
 	files   map[string]*fakeFile
-	syncs   []startedSync // under way, oldest first
+	syncs   []startedSync // pending syncs, oldest first
 	started node.Sync     // the number of syncs started so far
 
-	readErr, appendErr, replaceErr, removeErr error // errors of the next calls
-	replaceable                               int   // the number of replacements that succeed first
+	readErr, appendErr, replaceErr, removeErr error // errors that subsequent calls return
+	replaceable                               int   // number of calls to Replace that succeed before replaceErr applies
 }
 
-// fakeFile holds the versions of a file that a crash may leave. Reads see the last one.
-// An earlier one was replaced or removed, which is not durable yet.
+// fakeFile holds the versions of a file that may survive a crash. Reads return the last version.
+// Earlier versions have been replaced or removed, but that change is not durable yet.
 type fakeFile struct {
 	versions []version
 }
 
-// version is one version of a file, including what was appended to it.
+// version is one version of a file, including the data appended to it.
 type version struct {
-	exists  bool
-	content []byte
-	durable int  // the number of bytes that survive every crash, if this version does
-	doubted bool // a failed sync has marked the rest clean, so no later sync writes it
-	number  int  // number of the version
+	exists     bool
+	content    []byte
+	durable    int  // number of bytes that are guaranteed to survive a crash, provided that this version survives
+	syncFailed bool // a failed sync marked the remaining bytes as clean, so no later sync writes them
+	number     int  // sequence number within the file
 }
 
-// startedSync records which version of each file a sync covers, and how much of it.
+// startedSync records which version of each file a sync covers, and up to what length.
 type startedSync struct {
 	name   node.Sync
 	covers map[string]covered
@@ -55,7 +54,7 @@ func newFakeDisk(contents map[string][]byte) *fakeDisk {
 
 func (f *fakeFile) current() *version { return &f.versions[len(f.versions)-1] }
 
-// file returns a file, which may not exist.
+// file returns the state of the named file, even if the file doesn't exist.
 func (d *fakeDisk) file(name string) *fakeFile {
 	if d.files[name] == nil {
 		d.files[name] = &fakeFile{versions: []version{{}}}
@@ -68,7 +67,7 @@ func (f *fakeFile) add(v version) {
 	f.versions = append(f.versions, v)
 }
 
-// contents returns what reads see.
+// contents returns the current content of every file, including unsynced data.
 func (d *fakeDisk) contents() map[string][]byte {
 	all := make(map[string][]byte)
 	for name, f := range d.files {
@@ -134,8 +133,8 @@ func (d *fakeDisk) Sync() node.Sync {
 	return d.started
 }
 
-// endSync ends the oldest sync with the given error. As on many file systems, a failed
-// sync marks the pages as clean, so no later sync writes them.
+// endSync completes the oldest sync with the given error. As on many file systems, a failed sync
+// marks the pages as clean, so that no later sync writes them.
 func (d *fakeDisk) endSync(err error) node.Sync {
 	s := d.syncs[0]
 	d.syncs = d.syncs[1:]
@@ -148,8 +147,8 @@ func (d *fakeDisk) endSync(err error) node.Sync {
 		v := &f.versions[i]
 		switch {
 		case err != nil:
-			v.doubted = v.doubted || i > 0 || v.durable < len(v.content)
-		case !v.doubted:
+			v.syncFailed = v.syncFailed || i > 0 || v.durable < len(v.content)
+		case !v.syncFailed:
 			v.durable = max(v.durable, c.length)
 			f.versions = f.versions[i:]
 		}
@@ -159,8 +158,8 @@ func (d *fakeDisk) endSync(err error) node.Sync {
 
 const sectorLength = 16
 
-// crash loses unsynced data as selected by pick, which returns a number from 0 to n-1.
-// The rest is durable.
+// crash discards the unsynced data that pick selects, and makes the remaining data durable. The
+// pick function returns a number from 0 to n-1.
 func (d *fakeDisk) crash(pick func(n int) int) {
 	left := make(map[string][]byte)
 	for _, name := range slices.Sorted(maps.Keys(d.files)) {
@@ -180,10 +179,10 @@ func (f *fakeFile) choose(pick func(n int) int) version {
 	return f.versions[pick(len(f.versions))]
 }
 
-// crash returns the remaining content of a version.
+// crash returns the content of v that survives a crash.
 func (v version) crash(pick func(n int) int) []byte {
 	content := slices.Clone(v.content)
-	size := v.durable // the end of the last remaining sector
+	size := v.durable // end of the last surviving sector
 	for start := v.durable / sectorLength * sectorLength; start < len(content); start += sectorLength {
 		lost := content[max(start, v.durable):min(start+sectorLength, len(content))]
 		if len(lost) == 0 {
@@ -211,7 +210,7 @@ func (d *fakeDisk) clone() *fakeDisk {
 			c.files[name].versions[i].content = slices.Clone(f.versions[i].content)
 		}
 	}
-	c.syncs = slices.Clone(d.syncs) // what they cover never changes
+	c.syncs = slices.Clone(d.syncs) // the covers maps are never modified, so they can be shared
 	return &c
 }
 
@@ -219,7 +218,7 @@ func (d *fakeDisk) clone() *fakeDisk {
 type fakeEnv struct {
 	node.Env
 	disk *fakeDisk
-	sent []string // "to message", oldest first
+	sent []string // sent messages as "<recipient> <message>", oldest first
 }
 
 // newFakeEnv returns a machine whose disk has the given segments.
@@ -237,7 +236,7 @@ func (e *fakeEnv) Send(to node.ID, m node.Message) {
 	e.sent = append(e.sent, fmt.Sprintf("%d %v", to, m))
 }
 
-// everyChoice calls body once for every sequence of answers that pick can give.
+// everyChoice calls body once for every possible sequence of results from pick.
 func everyChoice(body func(pick func(n int) int)) {
 	var answers, limits []int
 	for {
@@ -249,7 +248,7 @@ func everyChoice(body func(pick func(n int) int)) {
 			asked++
 			return answers[asked-1]
 		})
-		// Advance to the next sequence, beginning with the last answer.
+		// Advance to the next sequence like an odometer, starting with the last choice.
 		for len(answers) > 0 && answers[len(answers)-1] == limits[len(limits)-1]-1 {
 			answers, limits = answers[:len(answers)-1], limits[:len(limits)-1]
 		}

@@ -10,18 +10,18 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// shortScripts returns the scripts for tests of damage. They append and sync records,
-// cut segments, and restart the process.
+// shortScripts returns the scripts for the corruption tests. They append and sync records, cut
+// segments, and restart the process.
 func shortScripts() (all []string) {
 	for _, script := range scripts("afscr", testflags.Amount(4, 5)) {
-		all = append(all, "a"+script+"fsa") // this makes sure that there are durable records, and possibly a frame that marks them
+		all = append(all, "a"+script+"fsa") // ensure that there are durable records, and possibly a frame that marks them as durable
 	}
 	return all
 }
 
-// TestDamageThatAFrameWitnesses: after damage to any consecutive frames, every record
-// that an intact frame marks as durable is still there, or Open reports the damage.
-func TestDamageThatAFrameWitnesses(t *testing.T) {
+// TestRecordsMarkedDurableAreNeverSilentlyLost corrupts every range of consecutive frames. Open
+// must either report the corruption or return every record that an intact frame marks as durable.
+func TestRecordsMarkedDurableAreNeverSilentlyLost(t *testing.T) {
 	reported := 0
 	for _, script := range shortScripts() {
 		intact := run(t, script, 3)
@@ -31,16 +31,16 @@ func TestDamageThatAFrameWitnesses(t *testing.T) {
 			for first := range frames {
 				for last := first; last < len(frames); last++ {
 					damaged := maps.Clone(contents)
-					damaged[file] = damageFrames(contents[file], frames, first, last)
+					damaged[file] = corruptFrames(contents[file], frames, first, last)
 					log, records, err := Open(&fakeEnv{disk: newFakeDisk(damaged)}, "log")
 					if err != nil {
 						require.ErrorIs(t, err, ErrCorrupt)
 						reported++
 						continue
 					}
-					if found := log.Appended(); found < witnessed(damaged) {
-						require.Fail(t, "records are lost that were durable", "%s: frames %d to %d of %s damaged, found %d, of which %d are witnessed",
-							script, first, last, file, found, witnessed(damaged))
+					if found := log.Appended(); found < highestMark(damaged) {
+						require.Fail(t, "durable records were lost", "%s: frames %d to %d of %s corrupted, found %d records, but %d are marked as durable",
+							script, first, last, file, found, highestMark(damaged))
 					}
 					require.True(t, slices.Equal(intact.records[:log.Appended()], texts(records)), script)
 				}
@@ -50,9 +50,8 @@ func TestDamageThatAFrameWitnesses(t *testing.T) {
 	require.Greater(t, reported, 100)
 }
 
-// damageFrames returns the content with a changed byte in each of some consecutive
-// frames.
-func damageFrames(content []byte, frames []frame, first, last int) []byte {
+// corruptFrames returns a copy of content with one byte changed in each frame from first to last.
+func corruptFrames(content []byte, frames []frame, first, last int) []byte {
 	content = slices.Clone(content)
 	offset := 0
 	for i, f := range frames {
@@ -64,8 +63,8 @@ func damageFrames(content []byte, frames []frame, first, last int) []byte {
 	return content
 }
 
-// witnessed returns the last record that an intact frame marks as durable.
-func witnessed(contents map[string][]byte) (mark uint64) {
+// highestMark returns the number of the last record that any intact frame marks as durable.
+func highestMark(contents map[string][]byte) (mark uint64) {
 	for _, content := range contents {
 		for _, f := range findFrames(content) {
 			mark = max(mark, f.mark)
@@ -74,10 +73,10 @@ func witnessed(contents map[string][]byte) (mark uint64) {
 	return mark
 }
 
-// TestRestartTakesThePlaceOfAll: after Restart, the log holds exactly the given
-// records, whatever was there before. After a crash during Restart, it is the old log
-// or the new one.
-func TestRestartTakesThePlaceOfAll(t *testing.T) {
+// TestRestartReplacesEntireLog checks that after Restart, the log contains exactly the given
+// records, whatever it contained before. A crash during Restart must leave either the old log or
+// the new log.
+func TestRestartReplacesEntireLog(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, script := range shortScripts() {
 		for _, given := range [][]string{{"x", "y"}, {}} {
