@@ -11,13 +11,12 @@ import (
 // token is passed around a ring of machines.
 type token struct{ Rounds int }
 
-// member is one of three machines in a ring. Machine 1 creates the token. It writes
-// each round to its disk before it passes the token on, so that it doesn't forget a
-// round in a crash.
+// member is one of three machines in a ring. Machine 1 creates the token, and writes each round
+// to its disk before passing the token on, so that a crash cannot lose a completed round.
 type member struct {
 	env  node.Env
 	next node.ID
-	held []token // tokens that wait for a sync
+	held []token // tokens that are waiting for a sync
 }
 
 func newMember(env node.Env) node.Handler {
@@ -48,7 +47,7 @@ func (m *member) Receive(_ node.ID, message node.Message) {
 	m.env.Disk().Sync()
 }
 
-// Synced is called when the disk holds what was written before Sync.
+// Synced is called once all writes that preceded the call to Sync are durable.
 func (m *member) Synced(_ node.Sync, err error) {
 	fmt.Println("round", m.held[0].Rounds, "is on the disk after", m.env.Now(), err)
 	if m.held[0].Rounds < 3 {
@@ -57,7 +56,7 @@ func (m *member) Synced(_ node.Sync, err error) {
 	m.held = m.held[1:]
 }
 
-// A handler only reacts to events. Here it runs in the simulator.
+// A handler is purely event-driven. This example runs three handlers in the simulator.
 func Example() {
 	w := sim.New(sim.Config{
 		Network: sim.Network{Latency: sim.Constant(time.Millisecond)},

@@ -12,8 +12,8 @@ import (
 
 const ms = time.Millisecond
 
-// appender appends an uncommitted entry every millisecond, and reports its length to the other
-// server. At rewriteAt entries, it replaces the second half of its log.
+// appender appends an uncommitted entry every millisecond, and sends its log length to the other
+// server. When the log reaches rewriteAt entries, it overwrites the second half.
 type appender struct {
 	env       node.Env
 	terms     []uint64
@@ -45,7 +45,8 @@ func (a *appender) LogEntry(index uint64) node.LogEntry {
 	return node.LogEntry{Term: a.terms[index-1]}
 }
 
-// record runs two appenders, and returns the history and the number of log entries that it read.
+// record runs two appenders, and returns the history and the number of log entries that were read
+// to record it.
 func record(t *testing.T, length time.Duration, rewriteAt int, faults ...sim.Fault) (*causal.History, int) {
 	t.Helper()
 	reads := 0
@@ -96,7 +97,7 @@ func TestHistoryKeepsEveryVersionOfLog(t *testing.T) {
 		}
 	}
 	if got := h.Writes(1, 101); len(got) != 2 || h.Calls[got[0]].At != 101*ms || h.Calls[got[1]].At != 200*ms {
-		t.Errorf("entry 101 was written by the calls %v, want those at 101 ms and 200 ms", got)
+		t.Errorf("entry 101 was written by calls %v, want the calls at 101 ms and 200 ms", got)
 	}
 }
 
@@ -137,6 +138,6 @@ func TestHistoryRecordsIncidents(t *testing.T) {
 		ordered := h.Calls[a.Next-1].At <= a.At && a.At <= h.Calls[a.Next].At
 		return ordered && a.Kind == b.Kind && a.At == b.At && a.Machine == b.Machine && slices.Equal(a.Cut, b.Cut)
 	}) {
-		t.Errorf("got the incidents %+v, want %+v", got, want)
+		t.Errorf("got incidents %+v, want %+v", got, want)
 	}
 }

@@ -41,7 +41,7 @@ func TestLabelOfCustomMessage(t *testing.T) {
 	} {
 		want := node.DiagramLabel{Name: "prepare", Fields: test.fields, Payload: test.payload}
 		if got := g.Label(&Journey{Message: &Message{}, Body: test.body}); got != want {
-			t.Errorf("got the label %+v, want %+v", got, want)
+			t.Errorf("got label %+v, want %+v", got, want)
 		}
 	}
 }

@@ -24,7 +24,7 @@ type fixedStatus node.Status
 
 func (s fixedStatus) Status() node.Status { return node.Status(s) }
 
-func TestStatusHidesAnUnderflow(t *testing.T) {
+func TestStatusReportsUnderflowedIndexAsZero(t *testing.T) {
 	for last, want := range map[uint64]uint64{4: 4, 1e8: 1e8, 1<<32 - 1: 0, 1<<64 - 1: 0} {
 		assert.Equal(t, want, describe.Status(fixedStatus{First: 5, Last: last}).Last)
 	}

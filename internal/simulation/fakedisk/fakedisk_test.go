@@ -17,7 +17,7 @@ func content(t *testing.T, d *fakedisk.Disk, name string) string {
 	return string(b)
 }
 
-func TestCrashKeepsWhatWasSynced(t *testing.T) {
+func TestCrashKeepsOnlySyncedData(t *testing.T) {
 	var d fakedisk.Disk
 	require.NoError(t, d.Append("a", []byte("one")))
 	require.NoError(t, d.Replace("b", []byte("gone")))
@@ -44,7 +44,7 @@ func TestCrashKeepsWhatWasSynced(t *testing.T) {
 	require.ErrorIs(t, d.Remove("a"), node.ErrNoSpace)
 }
 
-func TestDamageIsDurable(t *testing.T) {
+func TestCorruptionSurvivesCrash(t *testing.T) {
 	var d fakedisk.Disk
 	require.NoError(t, d.Append("a", []byte("abc")))
 	d.Damage("a", 1)
@@ -52,7 +52,7 @@ func TestDamageIsDurable(t *testing.T) {
 	require.Equal(t, "acc", content(t, &d, "a"))
 }
 
-func TestEachCrash(t *testing.T) {
+func TestEachCrashEnumeratesAllStates(t *testing.T) {
 	var d fakedisk.Disk
 	require.NoError(t, d.Append("a", []byte("ab")))
 	require.NoError(t, d.Append("gone", nil))

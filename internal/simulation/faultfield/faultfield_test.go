@@ -35,14 +35,14 @@ func TestCustomFaultsKeepTheirType(t *testing.T) {
 	assert.False(t, ok)
 }
 
-func TestTypes(t *testing.T) {
+func TestTypesReturnsMessageTypes(t *testing.T) {
 	for _, f := range []sim.Fault{sim.Filter{Types: "A"}, sim.OneMessage{Types: "A"}, sim.Restart{Types: "A"}, sim.BareQuorums{Types: "A"}} {
 		assert.Equal(t, "A", faultfield.Types(f), f.Kind())
 	}
 	assert.Empty(t, faultfield.Types(sim.Crash{}))
 }
 
-func TestEditsDoNotReachEmbeddedPointers(t *testing.T) {
+func TestEditsDoNotModifyOriginalThroughPointers(t *testing.T) {
 	type outage struct{ *sim.Crash }
 	type nested struct{ outage }
 	crash := &sim.Crash{Target: sim.Leader}

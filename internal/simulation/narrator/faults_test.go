@@ -10,7 +10,7 @@ import (
 	"quorumlab/sim"
 )
 
-func TestFaultWithoutAnEndLastsUntilTheFailure(t *testing.T) {
+func TestOpenEndedFaultLastsUntilFailure(t *testing.T) {
 	for span, want := range map[sim.Span]time.Duration{
 		sim.Between(0, 0):           time.Minute,
 		sim.Between(time.Second, 0): time.Minute,
