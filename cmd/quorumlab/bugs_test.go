@@ -15,12 +15,13 @@ import (
 	"quorumlab/internal/tools/hunt"
 )
 
-// TestBugs plants a bug in the real source, catches it, and replays the shrunk run with this bug.
+// TestBugs plants a bug in the real source, checks that the bugs command catches it, and
+// replays the shrunk run with and without the bug.
 func TestBugs(t *testing.T) {
 	testflags.OnlySlow(t) // builds the program twice
 	const name = "commit-previous-term"
 	dir := t.TempDir()
-	// With this profile, the outside checker needs few seeds.
+	// With this fault profile, the history check needs only a few seeds to find the bug.
 	code, out, complaint := call("bugs", name, "--json", "--out", dir, "--set", "theme=reigns")
 	require.Equal(t, exitOK, code, complaint)
 	var report struct {
@@ -60,12 +61,13 @@ func TestBugs(t *testing.T) {
 		file := filepath.Join(dir, "clean.json")
 		require.NoError(t, clean.WriteFile(file))
 		code, out, complaint = call("replay", file)
-		assert.Equal(t, exitOK, code, "the program without the bug passes the shrunk run\n%s%s", out, complaint)
+		assert.Equal(t, exitOK, code, "the shrunk run must pass without the bug\n%s%s", out, complaint)
 	}
 }
 
-// TestForeignPatches: the command names patches that it can't use, and runs the others.
-func TestForeignPatches(t *testing.T) {
+// The bugs command reports each patch in --dir that it cannot use, and continues with the
+// remaining patches.
+func TestBugsReportsUnusablePatches(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
 	write := func(name, content string) {
@@ -78,7 +80,7 @@ func TestForeignPatches(t *testing.T) {
 	code, out, complaint := call("bugs", "--dir", dir, "--json")
 	assert.Equal(t, exitUsage, code)
 	assert.Contains(t, complaint, `told: protocol: "that" is unknown`)
-	assert.Contains(t, complaint, "told: changes no Go files other than tests", "it is tried all the same")
+	assert.Contains(t, complaint, "told: changes no Go files other than tests", "the patch must be tried despite its invalid header")
 	assert.Contains(t, complaint, "words: no diff found")
 	assert.Contains(t, complaint, "moved-on: does not apply to raft/election.go")
 	assert.Contains(t, out, `"name":"moved-on"`)
@@ -89,6 +91,6 @@ func TestForeignPatches(t *testing.T) {
 }
 
 func TestWhereCaught(t *testing.T) {
-	assert.Empty(t, whereCaught(hunt.Catch{}), "the run that ended the program is unknown")
+	assert.Empty(t, whereCaught(hunt.Catch{}), "the protocol and seed are unknown if the run crashed the process")
 	assert.Equal(t, ", on raft with seed 3", whereCaught(hunt.Catch{Protocol: "raft", Seed: 3}))
 }

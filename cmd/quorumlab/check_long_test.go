@@ -13,7 +13,8 @@ import (
 	"quorumlab/internal/tools/check"
 )
 
-// TestCheckLongFiles: long files get the same answer as short ones.
+// The low-memory readers that check uses for long files must produce the same result as
+// the regular reader.
 func TestCheckLongFiles(t *testing.T) {
 	testflags.OnlySlow(t)
 	defer func(before int64) { longFile = before }(longFile)

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestCheckFindsModel checks histories without --model.
-func TestCheckFindsModel(t *testing.T) {
+// Without --model, check infers the model from the operations in the history.
+func TestCheckInfersModel(t *testing.T) {
 	line := func(op, in, out string) string {
 		return `{"client":1,"op":"` + op + `","in":` + in + `,"out":` + out + `,"call":1,"return":2,"outcome":"ok"}` + "\n"
 	}

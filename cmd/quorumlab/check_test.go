@@ -22,9 +22,9 @@ const (
 	dequeueA = `{"client":1,"op":"dequeue","out":"a","call":7,"return":8,"outcome":"ok"}` + "\n"
 	sendAB   = `{"client":0,"op":"send","in":"a","out":0,"call":1,"return":2,"outcome":"ok"}` + "\n" +
 		`{"client":0,"op":"send","in":"b","out":null,"call":3,"return":4,"outcome":"ok"}` + "\n"
-	openTake  = `{"client":2,"op":"dequeue","call":5,"outcome":"unknown"}` + "\n"
-	writeA    = `{"client":0,"op":"write","in":"a","out":null,"call":1,"return":2,"outcome":"ok"}` + "\n"
-	backwards = `{"client":0,"op":"read","out":null,"call":3,"return":2,"outcome":"ok"}` + "\n"
+	pendingDequeue = `{"client":2,"op":"dequeue","call":5,"outcome":"unknown"}` + "\n"
+	writeA         = `{"client":0,"op":"write","in":"a","out":null,"call":1,"return":2,"outcome":"ok"}` + "\n"
+	backwards      = `{"client":0,"op":"read","out":null,"call":3,"return":2,"outcome":"ok"}` + "\n"
 )
 
 func historyFile(t *testing.T, content string) string {
@@ -42,14 +42,14 @@ func TestCheckVerdicts(t *testing.T) {
 	}{
 		{"in order", "queue", enqueueA + enqueueB + dequeueA, exitOK, "monitor", 0},
 		{"out of order", "queue", enqueueA + enqueueB + dequeueB + dequeueA, exitViolation, "monitor", 3},
-		{"out of order, all there", "total-queue", enqueueA + enqueueB + dequeueB + dequeueA, exitOK, "monitor", 0},
-		{"lost", "total-queue", enqueueA + openTake, exitViolation, "monitor", 1},
-		{"lost, perhaps taken", "queue", enqueueA + openTake, exitOK, "monitor", 0},
+		{"out of order, none lost", "total-queue", enqueueA + enqueueB + dequeueB + dequeueA, exitOK, "monitor", 0},
+		{"lost", "total-queue", enqueueA + pendingDequeue, exitViolation, "monitor", 1},
+		{"possibly taken by a pending dequeue", "queue", enqueueA + pendingDequeue, exitOK, "monitor", 0},
 		{"unexpected", "total-queue", dequeueB, exitViolation, "monitor", 1},
-		{"two records of one poll", "log", sendAB + `{"client":1,"op":"poll","out":[[0,"b"],[1,"a"]],"call":9,"return":10,"outcome":"ok"}` + "\n",
+		{"poll returns swapped records", "log", sendAB + `{"client":1,"op":"poll","out":[[0,"b"],[1,"a"]],"call":9,"return":10,"outcome":"ok"}` + "\n",
 			exitViolation, "monitor", 2},
 		{"register", "register", writeA, exitOK, "monitor", 0},
-		{"twice the same value", "queue", enqueueA + strings.Replace(enqueueB, `"b"`, `"a"`, 1), exitOK, "porcupine", 0},
+		{"duplicate value", "queue", enqueueA + strings.Replace(enqueueB, `"b"`, `"a"`, 1), exitOK, "porcupine", 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			path := historyFile(t, c.content)
@@ -65,7 +65,7 @@ func TestCheckVerdicts(t *testing.T) {
 			assert.Equal(t, strings.Count(c.content, `"unknown"`), j.Unknown)
 			assert.NotNil(t, j.Core)
 			assert.Len(t, j.Core, c.core)
-			if c.code == exitViolation { // the core is a history, and a violation by itself
+			if c.code == exitViolation { // the core must be a valid history that violates the model by itself
 				core := ""
 				for _, line := range j.Core {
 					core += string(line) + "\n"
@@ -78,7 +78,7 @@ func TestCheckVerdicts(t *testing.T) {
 }
 
 func TestCheckExplainsLostMessages(t *testing.T) {
-	_, out, _ := call("check", historyFile(t, enqueueA+openTake), "--model", "total-queue")
+	_, out, _ := call("check", historyFile(t, enqueueA+pendingDequeue), "--model", "total-queue")
 	assert.Contains(t, out, `The enqueue("a") by client 0 was acknowledged at 2, but no dequeue returned the message.`)
 	_, out, _ = call("check", historyFile(t, dequeueB), "--model", "total-queue")
 	assert.Contains(t, out, `The dequeue by client 1 returned "b" at 6, but no operation enqueued that message.`)
@@ -90,11 +90,11 @@ func TestCheckBadInput(t *testing.T) {
 	}{
 		{"empty", "queue", "", "line 1: the file is empty"},
 		{"return before call", "register", writeA + backwards, "line 2: return time 2 is earlier than call time 3"},
-		{"other operations", "queue", enqueueA + strings.Replace(writeA, `"client":0`, `"client":9`, 1), "line 2: op: the queue model does not support write"},
+		{"unsupported operation", "queue", enqueueA + strings.Replace(writeA, `"client":0`, `"client":9`, 1), "line 2: op: the queue model does not support write"},
 		{"no model", "", enqueueA, `--model: required; use --model queue if messages must stay in order, or --model total-queue`},
 		{"no such model", "stack", enqueueA, `--model: unknown model "stack"`},
-		{"another name", "queue", `{"client":1,"op":"pull","out":"a","call":1,"return":2,"outcome":"ok"}` + "\n", "use --operations pull=NAME"},
-		{"a long line", "queue", enqueueA + strings.Repeat("x", 1_000_000), "line 2: longer than"},
+		{"unknown operation name", "queue", `{"client":1,"op":"pull","out":"a","call":1,"return":2,"outcome":"ok"}` + "\n", "use --operations pull=NAME"},
+		{"line too long", "queue", enqueueA + strings.Repeat("x", 1_000_000), "line 2: longer than"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			code, out, complaint := call("check", historyFile(t, c.content), "--model", c.model)
@@ -120,7 +120,7 @@ func TestCheckBadInput(t *testing.T) {
 	}
 }
 
-func TestCheckWritesTheCore(t *testing.T) {
+func TestCheckWritesViolationCore(t *testing.T) {
 	path := historyFile(t, enqueueA+enqueueB+dequeueB+dequeueA)
 	dir := filepath.Join(t.TempDir(), "out")
 	code, out, complaint := call("check", path, "--model", "queue", "--out", dir)
@@ -193,16 +193,16 @@ func TestCheckShowsAnnotations(t *testing.T) {
 }
 
 const (
-	writeB   = `{"client":0,"op":"write","in":"b","call":3,"return":4,"outcome":"ok"}` + "\n"
-	staleA   = `{"client":1,"op":"read","out":"a","call":5,"return":6,"outcome":"ok"}` + "\n"
-	noOrder  = `{"client":1,"op":"read","out":"a","call":7,"return":8,"outcome":"ok"}` + "\n"
-	freshB   = `{"client":1,"op":"read","out":"b","call":5,"return":6,"outcome":"ok"}` + "\n"
-	thinAir  = `{"client":99,"op":"read","out":"thin air","call":5,"return":6,"outcome":"ok"}` + "\n"
-	writeOne = `{"client":%d,"op":"write","in":"%d","call":%d,"return":%d,"outcome":"ok"}` + "\n"
+	writeB        = `{"client":0,"op":"write","in":"b","call":3,"return":4,"outcome":"ok"}` + "\n"
+	staleA        = `{"client":1,"op":"read","out":"a","call":5,"return":6,"outcome":"ok"}` + "\n"
+	laterStaleA   = `{"client":1,"op":"read","out":"a","call":7,"return":8,"outcome":"ok"}` + "\n"
+	freshB        = `{"client":1,"op":"read","out":"b","call":5,"return":6,"outcome":"ok"}` + "\n"
+	unwrittenRead = `{"client":99,"op":"read","out":"thin air","call":5,"return":6,"outcome":"ok"}` + "\n"
+	writeOne      = `{"client":%d,"op":"write","in":"%d","call":%d,"return":%d,"outcome":"ok"}` + "\n"
 )
 
 func TestCheckSequential(t *testing.T) {
-	for content, want := range map[string]int{writeA + writeB + staleA: exitOK, writeA + writeB + freshB + noOrder: exitViolation} {
+	for content, want := range map[string]int{writeA + writeB + staleA: exitOK, writeA + writeB + freshB + laterStaleA: exitViolation} {
 		path := historyFile(t, content)
 		code, _, _ := call("check", path, "--model", "register")
 		assert.Equal(t, exitViolation, code)
@@ -235,7 +235,7 @@ func TestCheckerFlag(t *testing.T) {
 	}
 }
 
-func TestCheckAsksForTheEndsOfLeases(t *testing.T) {
+func TestCheckRequiresLeaseExpiryBeforeRedelivery(t *testing.T) {
 	const twice = `{"client":0,"op":"enqueue","in":"a","call":1,"return":2,"outcome":"ok"}
 {"client":1,"op":"receive","out":"a","call":3,"return":4,"outcome":"ok"}
 {"client":2,"op":"receive","out":"a","call":7,"return":8,"outcome":"ok"}
@@ -247,9 +247,8 @@ func TestCheckAsksForTheEndsOfLeases(t *testing.T) {
 	assert.Equal(t, exitOK, code)
 }
 
-// If the time runs out, the verdict is unknown.
-func TestCheckUnknown(t *testing.T) {
-	content := strings.Replace(strings.Replace(thinAir, `"call":5`, `"call":100`, 1), `"return":6`, `"return":101`, 1)
+func TestCheckVerdictIsUnknownOnTimeout(t *testing.T) {
+	content := strings.Replace(strings.Replace(unwrittenRead, `"call":5`, `"call":100`, 1), `"return":6`, `"return":101`, 1)
 	for i := range 60 {
 		content += fmt.Sprintf(writeOne, i, i/2, i, 90+i)
 	}
@@ -260,7 +259,8 @@ func TestCheckUnknown(t *testing.T) {
 	assert.Contains(t, out, `"judge":"porcupine"`)
 }
 
-// The files of other programs are read, and their errors name the line and the flag.
+// The check command reads histories written by other tools. Its errors name the offending
+// line and, where one helps, the flag to use.
 func TestCheckOtherFormats(t *testing.T) {
 	testflags.OnlySlow(t)
 	const folder = "../../linearizability/histories/testdata/"
@@ -288,8 +288,8 @@ func TestCheckOtherFormats(t *testing.T) {
 	assert.Contains(t, string(picture), "start-partition")
 }
 
-// A history may begin with data, and its additions may return the new value. Without the
-// flag that says so, there is a hint with the flag.
+// A history may start from a non-empty state, and its add operations may return the new
+// value. If the flag that specifies this is missing, the report suggests it.
 func TestCheckInitialState(t *testing.T) {
 	const (
 		read4  = `{"client":1,"op":"read","key":"a","out":"4","call":1,"return":2,"outcome":"ok"}` + "\n"

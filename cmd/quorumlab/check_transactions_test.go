@@ -22,7 +22,7 @@ func TestCheckTransactions(t *testing.T) {
 	)
 	dir := t.TempDir()
 	for _, c := range []struct {
-		arguments string // with FILE for the content
+		arguments string // FILE is replaced with the path of a file that holds content
 		content   string
 		code      int
 		want      string

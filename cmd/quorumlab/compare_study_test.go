@@ -23,7 +23,7 @@ func TestStudyWritesItsFiles(t *testing.T) {
 	}
 	require.NoError(t, json.Unmarshal([]byte(out), &printed))
 	require.Len(t, printed.Study.Points, 4)
-	assert.InDelta(t, 5, printed.Study.Points[0].Value, 0.5, "four messages and a sync")
+	assert.InDelta(t, 5, printed.Study.Points[0].Value, 0.5, "a request must take four message delays and one sync")
 
 	require.Len(t, printed.Artifacts, 6)
 	for extension, beginning := range map[string]string{".png": "\x89PNG", ".pdf": "%PDF", ".csv": "servers,protocol,measure", ".svg": "<", ".txt": "Raft and Paxos, by servers"} {
@@ -37,7 +37,7 @@ func TestStudyWritesItsFiles(t *testing.T) {
 	}
 }
 
-func TestStudyWithATitleAndABreakdown(t *testing.T) {
+func TestStudyWithTitleAndBreakdown(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
 	code, out, complaint := call("compare", "steady", "--vary", "servers=3,4,5", "--set", "duration=1s", "--measure", "p50", "--seeds", "3",
@@ -70,14 +70,14 @@ func TestStudyWithGroupsWritesItsFiles(t *testing.T) {
 	}
 }
 
-func TestStudyWithAViolation(t *testing.T) {
+func TestStudyWithViolationWritesNoFiles(t *testing.T) {
 	dir := t.TempDir()
 	code, out, _ := call("compare", "leader-crash", "--vary", "latency=1ms", "--protocol", "alone", "--out", dir)
 	assert.Equal(t, exitViolation, code)
 	assert.Contains(t, out, "run leader-crash --protocol alone --seed 1 --set latency=1ms")
 	written, err := os.ReadDir(dir)
 	require.NoError(t, err)
-	assert.Empty(t, written, "a wrong protocol gets no figure")
+	assert.Empty(t, written, "a study with a violation must not write a figure")
 }
 
 func TestInvalidStudies(t *testing.T) {
@@ -103,8 +103,9 @@ func TestInvalidStudies(t *testing.T) {
 	}
 }
 
-// The reference begins with this study. TestDocumentedRuns checks its figure.
-func TestStudyOfTheManual(t *testing.T) {
+// The reference page on studies opens with this study, and must show its current output.
+// TestDocumentedRuns checks the figure.
+func TestStudyOutputMatchesReferencePage(t *testing.T) {
 	testflags.OnlySlow(t)
 	page, err := os.ReadFile(filepath.Join(root(t), "docs", "reference", "studies.md"))
 	require.NoError(t, err)
@@ -115,7 +116,8 @@ func TestStudyOfTheManual(t *testing.T) {
 	assert.True(t, strings.Contains(string(page), printed), "the page must show:\n%s", printed)
 }
 
-// With harsh settings, a run that answers nothing is no violation. It is no pass either.
+// Under extreme settings, a run in which no operation completes is neither a violation nor
+// a pass, so the verdict is unknown.
 func TestSweepCountsSlowRuns(t *testing.T) {
 	code, out, complaint := call("run", "steady", "--set", "loss=1", "--seeds", "2")
 	require.Equal(t, exitUnknown, code, complaint)
@@ -123,7 +125,7 @@ func TestSweepCountsSlowRuns(t *testing.T) {
 	assert.Contains(t, out, "2 runs missed the liveness deadline")
 }
 
-func TestMergedViewsEqualThoseOfOneMachine(t *testing.T) {
+func TestMergedStudyViewsMatchUnshardedStudy(t *testing.T) {
 	testflags.OnlySlow(t)
 	const line = "compare leader-crash --set duration=6500ms --set rate=40 --measure gap,p50,leaderless --seeds 20 --distribution --timeline --align-at 2"
 	whole, merged := t.TempDir(), t.TempDir()

@@ -1,6 +1,7 @@
 package main
 
-// This file follows the pages that tell the reader to edit a package, or a copy of it, and run a test.
+// This file tests the manual pages that tell the reader to edit a package, or a copy of it,
+// and then run a test.
 
 import (
 	"encoding/json"

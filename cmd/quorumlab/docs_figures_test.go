@@ -9,12 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Without this attribute, regenerated figures dominate the diff of a review.
+// Without the linguist-generated attribute, regenerated figures would dominate the diff in
+// a code review.
 func TestFiguresAreMarkedAsGenerated(t *testing.T) {
 	assert.Contains(t, linesOf(t, filepath.Join(root(t), ".gitattributes")), "docs/**/*.svg linguist-generated\n")
 }
 
-// The README refers readers to package plots, but its first figure is a sequence diagram.
+// The README refers readers to package plots, but its first figure is a sequence diagram,
+// so the package comment must point to the code that draws those diagrams.
 func TestPlotsCommentPointsToSequenceDiagrams(t *testing.T) {
 	comment, err := os.ReadFile(filepath.Join(root(t), "plots", "doc.go"))
 	require.NoError(t, err)

@@ -1,6 +1,7 @@
 package main
 
-// This file keeps the outputs in the docs current. docs/development/manual.md explains the comments that mark them.
+// This file keeps the sample outputs in the docs up to date. docs/development/manual.md
+// explains the comments that mark them.
 
 import (
 	"io/fs"
@@ -21,8 +22,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestDocumentedOutputs types the commands above each output of a page, and compares what the last one
-// prints. With -update, it rewrites the page.
+// TestDocumentedOutputs runs the commands above each sample output in the docs, and compares
+// the sample with the output of the last command. With -update, it rewrites the page.
 func TestDocumentedOutputs(t *testing.T) {
 	if !*update {
 		testflags.OnlySlow(t) // it builds tests
@@ -39,7 +40,8 @@ func TestDocumentedOutputs(t *testing.T) {
 	}
 }
 
-// checkOutputs compares the outputs of a page with the real ones, or rewrites them.
+// checkOutputs compares a page's sample outputs with the actual outputs. With -update, it
+// rewrites the samples instead.
 func checkOutputs(t *testing.T, clone, binaries string, p docs.Page) {
 	reader := newPageReader(t, clone, p)
 	reader.binaries = binaries
@@ -62,24 +64,26 @@ func checkOutputs(t *testing.T, clone, binaries string, p docs.Page) {
 			require.NoError(t, os.WriteFile(filepath.Join(clone, p.Path), []byte(strings.Join(lines, "\n")), 0o644))
 		})
 	}
-	if !skipped { // a skipped command may be the one that draws a picture
+	if !skipped { // a skipped command may be needed to generate a figure
 		reader.compareArtifacts(t)
 	}
 }
 
-const howToUpdate = "type go test ./cmd/quorumlab -run TestDocumented -update, and read the difference"
+const howToUpdate = "run go test ./cmd/quorumlab -run TestDocumented -update, and review the diff"
 
-// pageReader follows a page in a new folder. Only go test runs in the clone.
+// pageReader runs a page's commands in a temporary directory, as a reader would. Only
+// go test runs in the repository.
 type pageReader struct {
 	page      docs.Page
 	clone     string
-	artifacts string // the folder for those of go test
+	artifacts string // output directory for go test -artifacts
 	cache     string // replaces the user's cache directory
-	binaries  string // go test keeps test binaries in this folder, so it links a package once for all pages
+	binaries  string // directory for test binaries, shared by all pages so that each package is linked only once
 }
 
 func newPageReader(t *testing.T, clone string, page docs.Page) *pageReader {
-	// Notes about earlier failures change a report, so they go to a folder of this test.
+	// Records of earlier failures affect a report, so use a separate user cache directory, but
+	// keep the Go build cache.
 	cache, err := exec.Command("go", "env", "GOCACHE").Output()
 	require.NoError(t, err)
 	t.Setenv("GOCACHE", strings.TrimSpace(string(cache)))
@@ -98,7 +102,7 @@ func saveFiles(t *testing.T, page docs.Page) {
 	}
 }
 
-// currentOutput returns what the page should show in a block.
+// currentOutput returns the text that a sample output block should contain.
 func (r *pageReader) currentOutput(t *testing.T, shown docs.MarkedBlock) string {
 	commands := r.page.CommandsAbove(shown.Line)
 	require.NotEmpty(t, commands, "%s:%d has no command above it", r.page.Path, shown.Line)
@@ -119,10 +123,10 @@ func (r *pageReader) withoutTemporaryPaths(text string) string {
 	return strings.NewReplacer(r.artifacts, "…", r.cache, "~/.cache").Replace(artifactDir.ReplaceAllString(text, "…/"))
 }
 
-// run runs a command of the page.
+// run executes one of the page's commands.
 func (r *pageReader) run(t *testing.T, words []string) (code int, out, complaint string) {
 	line := strings.Join(words, " ")
-	for _, program := range []string{typed, "quorumlab "} {
+	for _, program := range []string{commandPrefix, "quorumlab "} {
 		if strings.HasPrefix(line, program) {
 			code, out, complaint = call(words[len(strings.Fields(program)):]...)
 			return code, strings.ReplaceAll(out, programName+" ", program), complaint
@@ -142,25 +146,26 @@ func (r *pageReader) run(t *testing.T, words []string) (code int, out, complaint
 	return c.ProcessState.ExitCode(), string(printed), errOut.String()
 }
 
-// artifactComment matches a comment that names the next picture among the files of go test -artifacts.
+// artifactComment matches a comment that names the go test -artifacts file from which the
+// next figure is copied.
 var artifactComment = regexp.MustCompile(`(?m)^<!-- artifact: (\S+) -->\n!\[.+\]\((\S+)\)$`)
 
-// compareArtifacts compares the pictures that tests have drawn with those of the page.
+// compareArtifacts compares the figures that the tests generated with the figures on the page.
 func (r *pageReader) compareArtifacts(t *testing.T) {
-	made := make(map[string]string)
+	generated := make(map[string]string)
 	err := filepath.WalkDir(r.artifacts, func(file string, _ fs.DirEntry, err error) error {
-		made[filepath.Base(file)] = file
-		made[path.Join(filepath.Base(filepath.Dir(file)), filepath.Base(file))] = file
+		generated[filepath.Base(file)] = file
+		generated[path.Join(filepath.Base(filepath.Dir(file)), filepath.Base(file))] = file
 		return err
 	})
 	require.NoError(t, err)
 	for _, m := range artifactComment.FindAllStringSubmatch(strings.Join(r.page.Lines, "\n"), -1) {
-		require.Contains(t, made, m[1])
+		require.Contains(t, generated, m[1])
 		// A diagram contains the command that replays its run.
-		content, err := os.ReadFile(made[m[1]])
+		content, err := os.ReadFile(generated[m[1]])
 		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(made[m[1]], []byte(r.withoutTemporaryPaths(string(content))), 0o644))
-		shown := shownPicture{made: made[m[1]], kept: filepath.Join(r.clone, path.Dir(r.page.Path), m[2])}
+		require.NoError(t, os.WriteFile(generated[m[1]], []byte(r.withoutTemporaryPaths(string(content))), 0o644))
+		shown := docFigure{generated: generated[m[1]], committed: filepath.Join(r.clone, path.Dir(r.page.Path), m[2])}
 		shown.compare(t, "go test -artifacts")
 	}
 }

@@ -19,7 +19,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// printedBlock is an output that needs a running server. The comment <!-- printed: NAME --> marks it.
+// printedBlock is a sample output that can be reproduced only with a running server. It is
+// marked with the comment <!-- printed: NAME -->.
 type printedBlock struct {
 	docs.Block
 	page docs.Page
@@ -38,7 +39,7 @@ func findPrinted(t *testing.T, page, name string) printedBlock {
 	return b
 }
 
-// script returns the commands above the block, as they are typed.
+// script returns the commands above the block, verbatim.
 func (b printedBlock) script() (text string) {
 	for _, c := range b.page.CommandsAbove(b.Line) {
 		text += b.page.Lines[c.Line-1] + "\n"
@@ -46,8 +47,9 @@ func (b printedBlock) script() (text string) {
 	return text
 }
 
-// compareShape checks that the page shows an output, apart from its numbers if the page leaves out lines.
-// It returns what the page should show, and writes that with -update.
+// compareShape checks that output contains the lines shown in the block, whose numbers may
+// differ. It returns the text that the block should contain, and with -update writes that
+// text to the page.
 func (b printedBlock) compareShape(t *testing.T, output string) string {
 	current, err := docs.Excerpt(b.Text, output)
 	require.NoError(t, err, "edit %s:%d. The output is:\n%s", b.page.Path, b.Line, output)
@@ -60,7 +62,7 @@ func (b printedBlock) compareShape(t *testing.T, output string) string {
 	return current
 }
 
-// compare also checks the numbers.
+// compare is like compareShape, but also requires the numbers to match.
 func (b printedBlock) compare(t *testing.T, output string) {
 	current := b.compareShape(t, output)
 	if !*update {
@@ -68,14 +70,16 @@ func (b printedBlock) compare(t *testing.T, output string) {
 	}
 }
 
-// The greeting of a new cluster, and then the log of a repair.
+// TestDocumentedServe checks two samples in the manual: the startup message of a new cluster,
+// and the log of a repair after a server has lost its data.
 func TestDocumentedServe(t *testing.T) {
 	if !*update {
 		testflags.OnlySlow(t)
 	}
 	dir := filepath.Join(t.TempDir(), "data")
 	const logTime = `\d{4}/\d\d/\d\d [\d:]+ `
-	// asDocumented removes a pattern from the output, and puts in the default ports and the page's folder.
+	// asDocumented removes the unwanted pattern from the output, and substitutes the default
+	// ports and the directory name that the page uses.
 	asDocumented := func(p *serveProcess, unwanted string) string {
 		replacements := []string{dir, "data"}
 		for _, d := range listenerFlags {
@@ -86,7 +90,7 @@ func TestDocumentedServe(t *testing.T) {
 	}
 
 	first := startServe(t, currentProgram(t), "--dir", dir)
-	greeting := asDocumented(first, `(`+logTime+`|Waiting for).*\n`) // a busy machine adds such lines
+	greeting := asDocumented(first, `(`+logTime+`|Waiting for).*\n`) // these lines appear on a busy machine
 	findPrinted(t, "server/serve.md", "greeting").compare(t, greeting)
 	first.stop()
 
@@ -100,7 +104,7 @@ func TestDocumentedClients(t *testing.T) {
 	if !*update {
 		testflags.OnlySlow(t)
 	}
-	// A single server has no replica that could be behind.
+	// Use a single server, so that no client can read from a lagging replica.
 	server := startServe(t, currentProgram(t), "--dir", t.TempDir(), "--id", "1", "--peers", peersFlag(freeAddresses(t, 1)))
 	for _, c := range []struct{ page, program, protocol, port string }{
 		{"server/http.md", "curl", "HTTP", "15672"},
@@ -113,11 +117,11 @@ func TestDocumentedClients(t *testing.T) {
 			}
 			b := findPrinted(t, c.page, "clients")
 			require.Contains(t, b.script(), c.port)
-			ctx, cancel := context.WithTimeout(t.Context(), servePatience)
+			ctx, cancel := context.WithTimeout(t.Context(), serveTimeout)
 			defer cancel()
 			shell := exec.CommandContext(ctx, "sh", "-ec", strings.ReplaceAll(b.script(), c.port, port))
 			shell.Env = append(os.Environ(), "no_proxy=*")
-			shell.WaitDelay = servePatience // for a client that outlives the shell
+			shell.WaitDelay = serveTimeout // in case a client outlives the shell
 			out, err := shell.Output()
 			require.NoError(t, err, "%s", out)
 			b.compare(t, string(out))
@@ -125,13 +129,14 @@ func TestDocumentedClients(t *testing.T) {
 	}
 }
 
-// A real run can't be repeated, so only -update looks at the picture.
+// A drill uses real processes and is not reproducible, so its figure is never compared.
+// With -update, the figure is regenerated.
 func TestDocumentedDrill(t *testing.T) {
 	testflags.OnlyExhaustive(t)
 	b := findPrinted(t, "tools/drill.md", "mosquitto")
 	t.Chdir(t.TempDir())
 	c := b.page.CommandsAbove(b.Line)[0]
-	code, out, complaint := call(c.Words[len(strings.Fields(typed)):]...)
+	code, out, complaint := call(c.Words[len(strings.Fields(commandPrefix)):]...)
 	if strings.Contains(complaint, "install") {
 		t.Skip(complaint)
 	}

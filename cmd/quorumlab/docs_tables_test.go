@@ -21,10 +21,11 @@ import (
 	"quorumlab/sim"
 )
 
-// generatedTable matches the table of a page that is made from the code.
+// generatedTable matches a Markdown table that is generated from the code.
 var generatedTable = regexp.MustCompile(`<!-- generated -->\n\n((?:\|.*\n)+)`)
 
-// TestDocumentedTables compares the tables of the reference with the code. With -update, it rewrites them.
+// TestDocumentedTables compares the tables in the reference pages with the code. With
+// -update, it rewrites them.
 func TestDocumentedTables(t *testing.T) {
 	tables := map[string][][]string{"settings": settingRows(), "measures": measureRows(t), "faults": faultRows(t)}
 	for name, rows := range tables {
@@ -36,7 +37,7 @@ func TestDocumentedTables(t *testing.T) {
 			require.NoError(t, os.WriteFile(path, []byte(strings.Replace(page, shown[1], current, 1)), 0o644))
 			continue
 		}
-		assert.Equal(t, current, shown[1], "%s is out of date; type go test ./cmd/quorumlab -run TestDocumentedTables -update", path)
+		assert.Equal(t, current, shown[1], "%s is out of date; run go test ./cmd/quorumlab -run TestDocumentedTables -update", path)
 	}
 }
 
@@ -69,7 +70,7 @@ func measureRows(t *testing.T) [][]string {
 	rows := [][]string{{"`--measure`", "in package `comparison`", "meaning"}}
 	for _, m := range study.Measures() {
 		name := inGo[strings.ReplaceAll(m.String(), "-", "")]
-		require.NotEmpty(t, name, "package comparison lacks the measure %s", m)
+		require.NotEmpty(t, name, "package comparison has no variable for the metric %s", m)
 		about := m.About()
 		if m.ForQueues() {
 			about = "for a queue: " + about
@@ -79,7 +80,8 @@ func measureRows(t *testing.T) [][]string {
 	return rows
 }
 
-// faultRows follows the page's list of examples. TestFaultsPage in package sim checks that this has every kind.
+// faultRows returns a row for each example fault on the reference page. TestFaultsPage in
+// package sim checks that the examples cover every kind of fault.
 func faultRows(t *testing.T) [][]string {
 	_, page := referencePage(t, "faults")
 	list := regexp.MustCompile("(?s)One of each kind\\s+```json\n(.*?)```").FindStringSubmatch(page)
@@ -122,7 +124,7 @@ func packageDoc(t *testing.T, dir string) *doc.Package {
 
 func codeSpans(words ...string) string { return "`" + strings.Join(words, "`, `") + "`" }
 
-// markdownOf returns a table whose head is the first row.
+// markdownOf formats rows as a Markdown table, with the first row as its header.
 func markdownOf(rows [][]string) string {
 	var b strings.Builder
 	for i, row := range rows {

@@ -22,12 +22,12 @@ import (
 	"quorumlab/play"
 )
 
-var update = flag.Bool("update", false, "make the outputs and pictures of the documentation again")
+var update = flag.Bool("update", false, "regenerate the sample outputs and figures in the documentation")
 
-// typed is how the documentation calls this program.
-const typed = "go run ./cmd/quorumlab "
+// commandPrefix is the prefix with which the documentation invokes this program.
+const commandPrefix = "go run ./cmd/quorumlab "
 
-// root is the folder of the project.
+// root returns the repository's root directory.
 func root(t *testing.T) string {
 	dir, err := filepath.Abs("../..")
 	require.NoError(t, err)
@@ -38,7 +38,7 @@ func documented(t *testing.T) (all []docs.Command) {
 	pages, err := docs.Pages(root(t))
 	require.NoError(t, err)
 	for _, p := range pages {
-		all = append(all, p.Commands(typed)...)
+		all = append(all, p.Commands(commandPrefix)...)
 	}
 	return all
 }
@@ -54,15 +54,15 @@ func TestDocumentedCommands(t *testing.T) {
 			if words, ok := strings.CutPrefix(strings.TrimSpace(line), programName+" "); ok {
 				words, _, _ = strings.Cut(words, " > ")
 				words, _, _ = strings.Cut(words, " | ")
-				assert.True(t, docs.IsPortable(words), "not every shell understands %s", line)
+				assert.True(t, docs.IsPortable(words), "the example is not portable across shells: %s", line)
 				checkCommand(t, strings.Fields(words), line)
 			}
 		}
 	}
 }
 
-// TestFirstSteps: without arguments, the command says in a few lines what to try.
-func TestFirstSteps(t *testing.T) {
+// Without arguments, the program prints a few lines that suggest valid commands to try.
+func TestNoArgumentsSuggestsFirstSteps(t *testing.T) {
 	code, out, complaint := call()
 	assert.Equal(t, exitOK, code)
 	assert.Empty(t, complaint)
@@ -101,7 +101,7 @@ func checkCommand(t *testing.T, line []string, where any) {
 		return
 	}
 	words, _ := c.ValidArgsFunction(c, nil, "")
-	words = append(words, "NAME") // which the reader replaces
+	words = append(words, "NAME") // a placeholder that the reader replaces
 	for _, name := range names {
 		if strings.Contains(name, "/") {
 			_, err := play.ParseLink(strings.Trim(name, "'"))
@@ -133,14 +133,15 @@ func canRun(c docs.Command) bool {
 	return quick.MatchString(strings.Join(c.Words, " "))
 }
 
-// TestDocumentedRuns runs the quick commands of the docs, one after the other in an empty folder. It
-// compares their pictures with those in the docs, or replaces these with -update.
+// TestDocumentedRuns runs the quick commands in the docs, in sequence, in an empty directory.
+// It compares the figures that they generate with the figures in the docs, which -update
+// replaces.
 func TestDocumentedRuns(t *testing.T) {
 	if !testflags.Slow() && !*update {
 		t.Skip("runs some 60 commands")
 	}
 	from, all := root(t), documented(t)
-	shown := picturesShown(t, from)
+	shown := documentedFigures(t, from)
 	for _, s := range shown {
 		all = append(all, s.by)
 	}
@@ -171,32 +172,32 @@ func TestDocumentedRuns(t *testing.T) {
 		}
 	}
 	for _, s := range shown {
-		assert.Contains(t, ran, strings.Join(s.by.Words, " "), "%s was not made", s.kept)
+		assert.Contains(t, ran, strings.Join(s.by.Words, " "), "%s was not generated", s.committed)
 	}
-	t.Logf("%d were run; only parsed were:\n%s", len(ran), strings.Join(parsed, "\n"))
+	t.Logf("ran %d commands; these were only parsed:\n%s", len(ran), strings.Join(parsed, "\n"))
 }
 
-// shownPicture is a picture that a page shows.
-type shownPicture struct {
-	made string // by the command, in its folder
-	kept string // the file that the page shows
-	by   docs.Command
+// docFigure is a figure shown in the docs.
+type docFigure struct {
+	generated string // the file that the command writes, relative to its working directory
+	committed string // the file that the page shows
+	by        docs.Command
 }
 
-func (s shownPicture) compare(t *testing.T, line string) {
-	content, err := os.ReadFile(s.made)
+func (s docFigure) compare(t *testing.T, line string) {
+	content, err := os.ReadFile(s.generated)
 	if !assert.NoError(t, err, line) {
 		return
 	}
 	if *update {
-		require.NoError(t, os.WriteFile(s.kept, content, 0o644))
+		require.NoError(t, os.WriteFile(s.committed, content, 0o644))
 	}
-	kept, err := os.ReadFile(s.kept)
+	committed, err := os.ReadFile(s.committed)
 	require.NoError(t, err)
-	if filepath.Ext(s.kept) == ".png" { // the compressed bytes depend on the Go release
-		content, kept = pixelsOf(t, content), pixelsOf(t, kept)
+	if filepath.Ext(s.committed) == ".png" { // the compressed bytes depend on the Go release
+		content, committed = pixelsOf(t, content), pixelsOf(t, committed)
 	}
-	assert.True(t, bytes.Equal(content, kept), "%s is not what %q makes; %s", s.kept, line, howToUpdate)
+	assert.True(t, bytes.Equal(content, committed), "%s differs from the figure that %q generates; %s", s.committed, line, howToUpdate)
 }
 
 // pixelsOf returns the dimensions and the uncompressed pixels of a PNG file.
@@ -208,20 +209,20 @@ func pixelsOf(t *testing.T, file []byte) []byte {
 	return append([]byte(pixels.Rect.String()), pixels.Pix...)
 }
 
-// picture matches a comment that names the file of the next picture, and the command that writes it.
-// The default is the page's first command that writes files.
-var picture = regexp.MustCompile(`(?m)^<!-- picture: (out/\S+?)(?:, (.+))? -->\n!\[.+\]\((\S+)\)$`)
+// figureComment matches a comment that names the next figure's source file and, optionally,
+// the command that writes it. The default is the page's first command with --out.
+var figureComment = regexp.MustCompile(`(?m)^<!-- picture: (out/\S+?)(?:, (.+))? -->\n!\[.+\]\((\S+)\)$`)
 
-// picturesShown are the pictures that pages show.
-func picturesShown(t *testing.T, from string) (all []shownPicture) {
+// documentedFigures returns all figures in the docs that are marked with a figureComment.
+func documentedFigures(t *testing.T, from string) (all []docFigure) {
 	pages, err := docs.Pages(from)
 	require.NoError(t, err)
 	for _, p := range pages {
-		for _, m := range picture.FindAllStringSubmatch(strings.Join(p.Lines, "\n"), -1) {
-			s := shownPicture{made: m[1], kept: filepath.Join(from, path.Dir(p.Path), m[3])}
+		for _, m := range figureComment.FindAllStringSubmatch(strings.Join(p.Lines, "\n"), -1) {
+			s := docFigure{generated: m[1], committed: filepath.Join(from, path.Dir(p.Path), m[3])}
 			if m[2] != "" {
 				s.by = docs.Command{Page: p.Path, Words: strings.Fields(m[2])}
-			} else if commands := p.Commands(typed); assert.NotEmpty(t, commands, p.Path) {
+			} else if commands := p.Commands(commandPrefix); assert.NotEmpty(t, commands, p.Path) {
 				s.by = commands[max(slices.IndexFunc(commands, func(c docs.Command) bool { return slices.Contains(c.Words, "--out") }), 0)]
 			}
 			all = append(all, s)

@@ -13,8 +13,9 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// The README's first command fits a screen, and each of its tests ends with the path of the results page.
-func TestTourFitsAScreen(t *testing.T) {
+// The output of the README's first command fits on a screen, and each test in it ends by
+// printing the path of the results page.
+func TestTourFitsOnScreen(t *testing.T) {
 	testflags.OnlySlow(t)
 	tour := exec.Command("go", "test", "./scenarios/tour", "-v", "-artifacts", "-count=1", "-vet=off", "-outputdir="+t.TempDir())
 	tour.Dir = root(t)

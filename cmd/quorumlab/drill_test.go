@@ -14,7 +14,7 @@ import (
 	"quorumlab/internal/tools/drill"
 )
 
-func TestDrillRefusesBadInput(t *testing.T) {
+func TestDrillRejectsBadInput(t *testing.T) {
 	for arguments, want := range map[string]string{
 		"":                                "drill takes one broker",
 		"rabitmq":                         "neither a file nor a built-in broker",
@@ -32,9 +32,10 @@ func TestDrillRefusesBadInput(t *testing.T) {
 	}
 }
 
-// A printed description works as a file, and the faults of a drill as a schedule.
-func TestDrillOfACopy(t *testing.T) {
-	testflags.OnlySlow(t) // real processes
+// The broker description from --print can be loaded from a file, and the faults that one
+// drill recorded can be passed to another drill with --schedule.
+func TestDrillAcceptsSavedDescriptionAndSchedule(t *testing.T) {
+	testflags.OnlySlow(t) // starts real processes
 	dir := t.TempDir()
 	_, description, _ := call("drill", "quorumlab", "--print")
 	file := filepath.Join(dir, "mine.toml")

@@ -21,16 +21,17 @@ import (
 	"quorumlab/sim"
 )
 
-// describingFields affect only how a scenario is presented.
-var describingFields = []string{"Name", "Title", "Story", "DiagramFrom", "Config", "Flags"}
+// presentationFields lists the Scenario fields that affect only how a scenario is presented.
+var presentationFields = []string{"Name", "Title", "Story", "DiagramFrom", "Config", "Flags"}
 
-// fieldProbe is a value of a field that shows if it is used.
+// fieldProbe is a value for a Scenario field that has an observable effect if the field is used.
 type fieldProbe struct {
 	value any
-	// needs changes the scenario so that the field matters. It may be nil.
+	// needs, if not nil, modifies the scenario so that the field can have an effect.
 	needs func(s *lab.Scenario)
-	// moot lists the entry points that never do what the field switches off, or that have an argument for it.
-	moot []string
+	// skipFor lists the entry points to which the field does not apply, because they never do
+	// the work that it disables or because they take its value as an argument.
+	skipFor []string
 }
 
 type alwaysBroken struct{}
@@ -79,19 +80,19 @@ func fieldProbes() map[string]fieldProbe {
 		"Settle":          {value: 20 * time.Second, needs: tiring},
 		"Timeout":         {value: 50 * ms, needs: withOutage},
 		"Due":             {value: ms, needs: withOutage},
-		"SafetyOnly":      {value: true, needs: tiring, moot: []string{"Explore"}},
-		"AllowNoEvidence": {value: true, needs: func(s *lab.Scenario) { s.Protocols[0] = readOnly }, moot: []string{"Script"}},
+		"SafetyOnly":      {value: true, needs: tiring, skipFor: []string{"Explore"}},
+		"AllowNoEvidence": {value: true, needs: func(s *lab.Scenario) { s.Protocols[0] = readOnly }, skipFor: []string{"Script"}},
 		"Vary":            {value: func(uint64) lab.Scenario { return lab.Scenario{Servers: 5} }},
-		"Server":          {value: readOnly.Server([]node.ID{1, 2, 3}, store, lab.Settings{}), moot: sweep},
+		"Server":          {value: readOnly.Server([]node.ID{1, 2, 3}, store, lab.Settings{}), skipFor: sweep},
 		"Guarantees":      {value: lab.Guarantees{SafetyOnly: true, MaxDown: lab.NoServer}, needs: tiring},
 		"Invariants":      {value: func() lab.Invariants { return alwaysBroken{} }},
 		"Protocols":       {value: []lab.Protocol{lab.Paxos}},
-		"Seeds":           {value: 8, moot: sweep},
+		"Seeds":           {value: 8, skipFor: sweep},
 		"Set":             {value: map[string]string{"servers": "5"}},
 	}
 }
 
-// spyEnv adds what a server sends to a digest.
+// spyEnv adds each message that a server sends to a digest.
 type spyEnv struct {
 	node.Env
 	digest *atomic.Uint64
@@ -103,7 +104,7 @@ func (e spyEnv) Send(to node.ID, m node.Message) {
 	e.Env.Send(to, m)
 }
 
-// spied returns a protocol whose runs add up to a digest, in any order.
+// spied wraps p so that its runs contribute to a digest that does not depend on their order.
 func spied(p lab.Protocol, digest *atomic.Uint64) lab.Protocol {
 	server := p.Server
 	p.Name = "spied"
@@ -116,26 +117,26 @@ func spied(p lab.Protocol, digest *atomic.Uint64) lab.Protocol {
 	return p
 }
 
-// TestEachFieldIsUsedOrRefused sets each field of a scenario for each entry point in Go. That has to change
-// the runs or the verdict, or the output has to name the field.
-func TestEachFieldIsUsedOrRefused(t *testing.T) {
+// Each Scenario field is set in turn for each library entry point. Setting a field must
+// change the runs or the verdict, or else the output must mention the field.
+func TestEachScenarioFieldIsUsedOrRejected(t *testing.T) {
 	testflags.OnlySlow(t)
 	probes := fieldProbes()
 	subtests := make(map[string]func(*testing.T))
 	for field := range reflect.TypeFor[lab.Scenario]().Fields() {
-		if !field.IsExported() || slices.Contains(describingFields, field.Name) {
+		if !field.IsExported() || slices.Contains(presentationFields, field.Name) {
 			continue
 		}
 		require.Contains(t, probes, field.Name, "add a probe for the new field")
 		probe := probes[field.Name]
 		for _, entry := range entryPoints {
-			if !entry.typed && entry.name != "merge" && !slices.Contains(probe.moot, entry.name) {
+			if !entry.isCommand && entry.name != "merge" && !slices.Contains(probe.skipFor, entry.name) {
 				subtests[probe.baseline(entry.name, field.Name)] = probe.subtest(entry, "")
 				subtests[entry.name+"/with/"+field.Name] = probe.subtest(entry, field.Name)
 			}
 		}
 	}
-	results := runApart(t, subtests)
+	results := runInSubprocess(t, subtests)
 	digest := regexp.MustCompile(`digest \d+`)
 	for name, with := range results {
 		entry, field, isSet := strings.Cut(name, "/with/")
@@ -151,7 +152,7 @@ func TestEachFieldIsUsedOrRefused(t *testing.T) {
 	}
 }
 
-// baseline names the subtest without a field.
+// baseline returns the name of the subtest that runs without the field set.
 func (p fieldProbe) baseline(entry, field string) string {
 	if p.needs == nil {
 		return entry + "/plain"
@@ -159,7 +160,8 @@ func (p fieldProbe) baseline(entry, field string) string {
 	return entry + "/without/" + field
 }
 
-// subtest runs an entry point with the probe's value in a field, unless that is empty.
+// subtest returns a subtest that runs the entry point with the field set to the probe's
+// value. If field is empty, no field is set.
 func (p fieldProbe) subtest(entry entryPoint, field string) func(*testing.T) {
 	if entry.name == "Script" {
 		entry.test = tryWrites
@@ -179,7 +181,8 @@ func (p fieldProbe) subtest(entry entryPoint, field string) func(*testing.T) {
 	}
 }
 
-// tryWrites is a script that expects nothing itself, so that the fields decide whether it passes.
+// tryWrites runs a script with no assertions, so that only the scenario's fields determine
+// whether it passes.
 func tryWrites(t *testing.T, s lab.Scenario) {
 	cluster := s.Script(t)
 	for _, key := range []string{"a", "b", "c"} {
@@ -193,12 +196,12 @@ type brokenAtEnd struct{ alwaysBroken }
 
 func (brokenAtEnd) Check(node.ID, node.Handler) error { return nil }
 
-func TestExploreEndsWithAWholeRun(t *testing.T) {
+func TestExploreEndsWithFaultFreeRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	shared := lab.Scenario{Protocols: []lab.Protocol{lab.Raft}, Clients: []lab.Load{{Rate: 10}}, Duration: time.Second, Seeds: 2}
 	broken := shared
 	broken.Invariants = func() lab.Invariants { return brokenAtEnd{} }
-	results := runApart(t, map[string]func(*testing.T){
+	results := runInSubprocess(t, map[string]func(*testing.T){
 		"shared": func(t *testing.T) { lab.Explore(t, shared) },
 		"broken": func(t *testing.T) { lab.Explore(t, broken) },
 	})

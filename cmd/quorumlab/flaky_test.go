@@ -14,7 +14,7 @@ import (
 	"quorumlab/internal/tools/seeded"
 )
 
-func TestTestTakesFlagsOfGoTest(t *testing.T) {
+func TestTestCommandAcceptsGoTestFlags(t *testing.T) {
 	for typed, want := range map[string]string{
 		"test ./raft -run A -race -v -count=3": "test ./raft --run A --race -v --count=3",
 		"test -test.run A -test.v --seeds -12": "test --run A -v --seeds -12",
@@ -25,7 +25,7 @@ func TestTestTakesFlagsOfGoTest(t *testing.T) {
 	}
 }
 
-func TestTestRejectsBadFlags(t *testing.T) {
+func TestTestCommandRejectsBadFlags(t *testing.T) {
 	for typed, want := range map[string]string{
 		"-count 0":              "--seeds: 0 is not between 1 and",
 		"-run (":                "--run: error parsing regexp",
@@ -43,8 +43,8 @@ func TestTestRejectsBadFlags(t *testing.T) {
 	}
 }
 
-// TestTestRepeatsFailure runs the command that a failure prints.
-func TestTestRepeatsFailure(t *testing.T) {
+// The command printed in a failure report must reproduce the failure.
+func TestTestCommandReproducesFailure(t *testing.T) {
 	testflags.OnlySlow(t) // it builds the standard library
 	const flaky = "../../internal/tools/seeded/testdata/flaky"
 	code, out, complaint := call("test", flaky, "-run", "LockOrder", "-short", "-real-timeout", "1h", "-json")
@@ -68,8 +68,8 @@ func TestTestRepeatsFailure(t *testing.T) {
 	assert.Contains(t, complaint, "--run, --skip: no test in")
 }
 
-// TestTestMergesShards runs the command that merge prints for a missing part.
-func TestTestMergesShards(t *testing.T) {
+// The command that merge prints for a missing shard must complete the results.
+func TestTestCommandShardsCanBeMerged(t *testing.T) {
 	testflags.OnlySlow(t)
 	const whole = "test ../../internal/tools/seeded/testdata/flaky -run TwoLocks -real-timeout 1h"
 	folder := t.TempDir()

@@ -13,8 +13,9 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// handIn writes files, by path, and returns their folder.
-func handIn(t *testing.T, files map[string]string) string {
+// writeTempTree writes files, keyed by relative path, to a temporary directory and returns
+// that directory.
+func writeTempTree(t *testing.T, files map[string]string) string {
 	dir := t.TempDir()
 	for path, text := range files {
 		path = filepath.Join(dir, path)
@@ -24,7 +25,7 @@ func handIn(t *testing.T, files map[string]string) string {
 	return dir
 }
 
-func TestGradeRefusesBadInput(t *testing.T) {
+func TestGradeRejectsBadInput(t *testing.T) {
 	for want, arguments := range map[string][]string{
 		"takes one directory":       {"grade"},
 		"submissions: open nothing": {"grade", "nothing"},
@@ -41,9 +42,9 @@ func TestGradeRefusesBadInput(t *testing.T) {
 	}
 }
 
-// TestGrade grades a solution that is correct only as long as its memory survives a crash.
+// TestGrade grades a solution that works only if its in-memory state survives a crash.
 func TestGrade(t *testing.T) {
-	testflags.OnlyExhaustive(t) // compiles an exercise, and the standard library with other flags
+	testflags.OnlyExhaustive(t) // compiles an exercise, and recompiles the standard library with different flags
 	source, err := os.ReadFile("../../docs/exercises/grading/orders/solution/orders.go")
 	require.NoError(t, err)
 	text := strings.Replace(string(source), "strconv.Itoa(delivery.Order.ID)", "keyOf(delivery.Order)", 1) + `
@@ -59,8 +60,9 @@ func keyOf(o shop.Order) string {
 	assert.Equal(t, map[string]string{"ida": "passed passed passed failed not tried not tried 45 of 100"}, gradeClass(t, map[string]string{"ida/orders.go": text}))
 }
 
-// TestGradeAClass grades good and bad submissions, each of which gives a row.
-func TestGradeAClass(t *testing.T) {
+// Every submission must receive a grade, even if it does not compile, exits, loops forever
+// or panics.
+func TestGradeHandlesGoodAndBadSubmissions(t *testing.T) {
 	testflags.OnlyExhaustive(t) // links a program for each student
 	commit := func(body string) string {
 		source, err := os.ReadFile("../../docs/exercises/commit/commit.go")
@@ -90,11 +92,13 @@ func TestGradeAClass(t *testing.T) {
 	}, results)
 }
 
-// gradeClass grades files, given by path, and returns the results and points of each student.
+// gradeClass grades the files, which are keyed by path, and returns each student's results
+// and points.
 func gradeClass(t *testing.T, files map[string]string) map[string]string {
-	dir := handIn(t, files)
-	t.Chdir(t.TempDir()) // as with an installed program
-	// A busy machine needs much longer for the five CPU seconds after which an endless call fails.
+	dir := writeTempTree(t, files)
+	t.Chdir(t.TempDir()) // run outside the repository, as an installed program would
+	// A call that never returns fails after five CPU seconds, which takes much longer on a busy
+	// machine.
 	code, out, complaint := call("grade", dir, "--seeds", "20", "--timeout", "60s")
 	require.Equal(t, exitOK, code, complaint)
 	assert.Contains(t, out, "wrote grades.csv")

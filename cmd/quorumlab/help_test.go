@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// TestHelp: every command has a description and examples that fit into a terminal.
+// Every command has a description and examples, and its help text fits the terminal width.
 func TestHelp(t *testing.T) {
 	root := newRoot(&bytes.Buffer{}, &bytes.Buffer{})
 	for _, c := range append(root.Commands(), root) {
@@ -19,7 +19,7 @@ func TestHelp(t *testing.T) {
 			assert.NotEmpty(t, c.Long, c.Name())
 		}
 		if c.Name() == "completion" {
-			continue // its text is the library's
+			continue // cobra supplies this command's help text
 		}
 		for line := range strings.Lines(c.UsageString() + c.Long + "\n") {
 			if !strings.Contains(line, programName) { // command lines are not wrapped
@@ -33,8 +33,7 @@ func TestHelp(t *testing.T) {
 	assert.Contains(t, out, "quorumlab run leader-crash")
 }
 
-// TestComplete presses the tab key.
-func TestComplete(t *testing.T) {
+func TestShellCompletion(t *testing.T) {
 	for _, c := range []struct{ typed, want, not string }{
 		{"run lea", "leader-crash\tThe leader crashes", "lossy"},
 		{"run steady ", "", "lossy"},
@@ -65,7 +64,7 @@ func TestComplete(t *testing.T) {
 	}
 }
 
-func TestEveryCommandHasAnAudience(t *testing.T) {
+func TestEveryCommandBelongsToHelpGroup(t *testing.T) {
 	for _, c := range newRoot(io.Discard, io.Discard).Commands() {
 		if !c.Hidden && c.Name() != "help" && c.Name() != "completion" {
 			assert.NotEmpty(t, c.GroupID, "add %s to audiences", c.Name())

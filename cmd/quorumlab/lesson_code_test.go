@@ -21,7 +21,7 @@ func lessonWithCode(t *testing.T) string {
 	return string(text)
 }
 
-// TestLessonQuotesItsPrograms checks that the lesson's code is a copy of examples/course.
+// Every Go code block in the lesson must appear verbatim in examples/course.
 func TestLessonQuotesItsPrograms(t *testing.T) {
 	names, err := filepath.Glob(filepath.Join(root(t), "examples/course/*.go"))
 	require.NoError(t, err)
@@ -35,11 +35,12 @@ func TestLessonQuotesItsPrograms(t *testing.T) {
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(withoutIndent(lessonWithCode(t)), -1)
 	require.NotEmpty(t, blocks)
 	for _, block := range blocks {
-		assert.True(t, strings.Contains(withoutIndent(source.String()), block[1]), "examples/course doesn't have:\n%s", block[1])
+		assert.True(t, strings.Contains(withoutIndent(source.String()), block[1]), "examples/course does not contain:\n%s", block[1])
 	}
 }
 
-// TestLessonProgramsRun does what the lesson says, with a real server, and compares the output.
+// TestLessonProgramsRun follows the lesson's instructions against a real server, and compares
+// the output with the lesson.
 func TestLessonProgramsRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	shown := make(map[string]string)
@@ -72,10 +73,10 @@ func TestLessonProgramsRun(t *testing.T) {
 	require.NoError(t, consumer.Start())
 	lines := bufio.NewScanner(output)
 	for want := range strings.Lines(shown["consume"]) {
-		require.True(t, lines.Scan(), "the consumer has ended")
+		require.True(t, lines.Scan(), "the consumer exited early")
 		assert.Equal(t, strings.TrimSpace(want), lines.Text())
 	}
 	server.stop()
-	assert.False(t, lines.Scan(), "the consumer also prints %q", lines.Text())
-	assert.Error(t, consumer.Wait(), "it ends only with its connection")
+	assert.False(t, lines.Scan(), "the consumer printed an extra line: %q", lines.Text())
+	assert.Error(t, consumer.Wait(), "the consumer must exit with an error when its connection closes")
 }

@@ -24,16 +24,16 @@ import (
 	"quorumlab/trace"
 )
 
-// setting is a number or a time that a user can set. They are all found in the code, so a new one is
-// tested too.
+// setting is a number or duration that a user can set. The settings are discovered from the
+// code, so new ones are tested automatically.
 type setting struct {
 	name     string // unique
-	word     string // that its refusal has to contain
+	word     string // text that the error for an out-of-range value must contain
 	extremes extremes
 	command  func(value string) []string
 }
 
-// extremes are values of a type: the highest, and others that have caused trouble.
+// extremes holds a type's maximum value, and other values that have caused problems.
 type extremes struct {
 	highest string
 	others  []string
@@ -47,13 +47,14 @@ var (
 	distributions = extremes{"2562047h", []string{"1ns", "pareto(1ns,1e-300)", "lognormal(1s,1e308)"}}
 )
 
-// wholeRange lists the settings whose only limit is that of their type, because a high value costs
-// nothing: it means never, or no limit.
+// wholeRange matches the settings that are limited only by their type. A high value costs
+// nothing for these settings, because it means "never" or "unlimited".
 var wholeRange = regexp.MustCompile(`^(--set \S+ (deliveryLimit|maxLength|retainCount|hashEvery)|` +
 	`fault \S+ (end|bytesPerSecond|factor|spared|nth|call|site|among|limit)|replay (seed|clients\.calls\.at))$`)
 
-// TestLimits tries every setting with the highest value of its type, which has to be refused. It
-// tries other extremes too, and those without a limit: they must be refused, or get a verdict.
+// TestLimits checks that every setting, except those in wholeRange, rejects the maximum value
+// of its type. The remaining extreme values must either be rejected or produce a verdict,
+// without a panic or unbounded growth.
 func TestLimits(t *testing.T) {
 	testflags.OnlySlow(t)
 	all := slices.Concat(flagSettings(t), swarmSettings(t), faultSettings(t), replaySettings(t), traceSettings(), caseSettings())
@@ -76,8 +77,8 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// TestLimitsOfProducts: each value is fine by itself.
-func TestLimitsOfProducts(t *testing.T) {
+// Values that are valid individually must be rejected if together they make a run too large.
+func TestLimitsOnCombinedSettings(t *testing.T) {
 	testflags.OnlySlow(t)
 	many := filepath.Join(t.TempDir(), "many.json")
 	const fault = `{"kind":"pause","start":"1s","end":"2s","target":"S1"}`
@@ -102,8 +103,9 @@ func TestLimitsOfProducts(t *testing.T) {
 	}
 }
 
-// TestRunsThatGrowTooLarge: what nothing shows in advance ends the run, and is no violation.
-func TestRunsThatGrowTooLarge(t *testing.T) {
+// If a run's size cannot be predicted from its settings, a run that grows too large ends with
+// a usage error rather than a violation.
+func TestOversizedRunIsUsageError(t *testing.T) {
 	testflags.OnlySlow(t)
 	code, _, complaint := call(strings.Fields("run swarm --set theme=late --set latency=0s --set sync=0s --set cpu=0s --set think=0s --set bandwidth=0 --set loss=0 --set corruption=0")...)
 	assert.Equal(t, exitUsage, code)
@@ -123,7 +125,7 @@ func flagSettings(t *testing.T) (all []setting) {
 				"size": "9999999TiB", "number": "18446744073709551616",
 				"bool": "", "string": "", "stringArray": "", "stringSlice": "", "stringToString": "",
 			}[f.Value.Type()]
-			assert.True(t, known, "%s --%s: what is the limit of a %s?", c.Name(), f.Name, f.Value.Type())
+			assert.True(t, known, "%s --%s: add a maximum value for flags of type %s", c.Name(), f.Name, f.Value.Type())
 			if highest != "" {
 				all = append(all, setting{c.Name() + " --" + f.Name, "--" + f.Name + ": ", extremes{highest: highest}, func(value string) []string {
 					return append(slices.Clone(arguments), "--"+f.Name, value)
@@ -138,7 +140,8 @@ func flagSettings(t *testing.T) (all []setting) {
 	return all
 }
 
-// eachNumber calls do with each field of a struct that has a size.
+// eachNumber calls do for each JSON field of a struct that holds a number, duration,
+// distribution or frequency.
 func eachNumber(t *testing.T, of any, do func(name string, e extremes)) {
 	for _, f := range reflect.VisibleFields(reflect.TypeOf(of)) {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
@@ -155,7 +158,7 @@ func eachNumber(t *testing.T, of any, do func(name string, e extremes)) {
 		case zero.CanInt() || zero.CanUint():
 			do(name, wholeNumbers)
 		default:
-			t.Errorf("%T.%s: what is the limit of a %v?", of, f.Name, f.Type)
+			t.Errorf("%T.%s: add extreme values for type %v", of, f.Name, f.Type)
 		}
 	}
 }
@@ -174,8 +177,9 @@ func swarmSettings(t *testing.T) (all []setting) {
 	return all
 }
 
-// faultSettings changes the faults of docs/reference/faults.md, which has every kind. Files and links have the
-// same fields and checks.
+// faultSettings returns a setting for each numeric field of the example faults in
+// docs/reference/faults.md, which cover every kind. It passes the faults in links, because
+// schedule files have the same fields and validation.
 func faultSettings(t *testing.T) (all []setting) {
 	page, err := os.ReadFile("../../docs/reference/faults.md")
 	require.NoError(t, err)
@@ -184,7 +188,7 @@ func faultSettings(t *testing.T) (all []setting) {
 	for _, f := range faults {
 		eachNumber(t, f, func(name string, e extremes) {
 			if name == "start" || name == "end" && f.Kind() != "crash" && f.Kind() != "flapping" {
-				e.others = nil // all kinds share them
+				e.others = nil // all kinds of fault share the start and end fields
 			}
 			rest := regexp.MustCompile(`,`+name+`=[^,(]*(\([^)]*\))?`).ReplaceAllString(sim.FaultText(f), "")
 			if name == "start" {
@@ -199,8 +203,8 @@ func faultSettings(t *testing.T) (all []setting) {
 	return all
 }
 
-// replaySettings changes each number of a replay file. Its configuration and its faults are checked as
-// the others.
+// replaySettings returns a setting for each number in a replay file. A replay's configuration
+// and faults are validated in the same way as the other settings.
 func replaySettings(t *testing.T) (all []setting) {
 	s, err := lab.ByName("playground")
 	require.NoError(t, err)
@@ -223,14 +227,15 @@ func replaySettings(t *testing.T) (all []setting) {
 	return all
 }
 
-// eachDigits calls do with each number in a text, and a function that replaces it.
+// eachDigits calls do for each number in text, passing its position and a function that
+// returns text with that number replaced.
 func eachDigits(text string, do func(position int, replaced func(value string) string)) {
 	for _, at := range regexp.MustCompile(`[\d.]+`).FindAllStringIndex(text, -1) {
 		do(at[0], func(value string) string { return text[:at[0]] + value + text[at[1]:] })
 	}
 }
 
-// traceSettings changes each number in the usage of step mode.
+// traceSettings returns a setting for each number in the usage text of step mode.
 func traceSettings() (all []setting) {
 	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos, trace.Synod} {
 		for line := range strings.Lines(strings.ReplaceAll(p.Usage(), "NUMBER", "1")) {
@@ -238,7 +243,7 @@ func traceSettings() (all []setting) {
 			command = strings.NewReplacer("[", "", "]", "", " ", "+").Replace(command)
 			eachDigits(command, func(position int, replaced func(string) string) {
 				all = append(all, setting{fmt.Sprintf("trace %s %s:%d", p.Name, command, position), "line 2: ", extremes{highest: "99999999999999999999"}, func(value string) []string {
-					return []string{"play", "--port", "-1", "step/" + p.Name + "/1/cluster;" + replaced(value)} // it must not serve
+					return []string{"play", "--port", "-1", "step/" + p.Name + "/1/cluster;" + replaced(value)} // the invalid port prevents the server from starting
 				}})
 			})
 		}
@@ -246,14 +251,14 @@ func traceSettings() (all []setting) {
 	return all
 }
 
-// caseSettings changes each number in the cases of experiments.
+// caseSettings returns a setting for each number in the experiments' case names.
 func caseSettings() (all []setting) {
 	for _, e := range experiment.All() {
 		for _, name := range e.Cases {
 			eachDigits(name, func(position int, replaced func(string) string) {
 				all = append(all, setting{fmt.Sprintf("experiment %s %s:%d", e.Name, name, position), "has no case", extremes{highest: "2000000000"}, func(value string) []string {
 					if _, err := e.Case(replaced(value)); err == nil {
-						return []string{"experiment", "--list"} // it must not run
+						return []string{"experiment", "--list"} // the case was accepted, but must not actually run
 					}
 					return []string{"experiment", e.Name, "--case", replaced(value)}
 				}})

@@ -51,7 +51,7 @@ func TestListKeepsScenariosOnScreen(t *testing.T) {
 	}
 
 	_, piped, _ := call("list")
-	assert.Contains(t, piped, "\nvote-twice ", "a pipe receives every list")
+	assert.Contains(t, piped, "\nvote-twice ", "piped output must include every list")
 	assert.Contains(t, callOnTerminal(t, "list", "bugs"), "\nvote-twice ")
 	_, object, _ := call("list", "--json")
 	assert.Equal(t, object, callOnTerminal(t, "list", "--json"))

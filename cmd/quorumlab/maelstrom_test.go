@@ -17,8 +17,9 @@ import (
 	"quorumlab/internal/tools/maelstrom/process"
 )
 
-// TestMaelstromCommands: the commands of the guide and the challenges get as far as the program.
-func TestMaelstromCommands(t *testing.T) {
+// The command lines from Maelstrom's guide and from the challenges must be accepted, and
+// fail only because the node binary does not exist.
+func TestMaelstromAcceptsUpstreamCommandLines(t *testing.T) {
 	for _, flags := range []string{
 		"-w echo --nodes n1 --time-limit 10 --log-stderr",
 		"-w unique-ids --time-limit 30 --rate 1000 --node-count 3 --availability total --nemesis partition",
@@ -49,8 +50,8 @@ func TestMaelstromNodesFile(t *testing.T) {
 	}
 }
 
-// TestMaelstromPage runs the commands of docs/tools/maelstrom.md, and compares what they print with the page. The
-// page leaves out the figures that depend on the version of Python.
+// TestMaelstromPage runs the commands in docs/tools/maelstrom.md, and compares their output
+// with the page. The page omits the numbers that depend on the Python version.
 func TestMaelstromPage(t *testing.T) {
 	testflags.OnlySlow(t)
 	_, noPython := exec.LookPath("python3")
@@ -61,7 +62,7 @@ func TestMaelstromPage(t *testing.T) {
 	pages, err := docs.Pages(clone)
 	require.NoError(t, err)
 	page := pages[slices.IndexFunc(pages, func(p docs.Page) bool { return p.Path == "docs/tools/maelstrom.md" })]
-	commands, outputs := page.Commands(typed), page.Code("text")
+	commands, outputs := page.Commands(commandPrefix), page.Code("text")
 	require.NotEmpty(t, commands)
 	require.Len(t, outputs, len(commands))
 

@@ -16,15 +16,15 @@ import (
 	"quorumlab/internal/system/outfile"
 )
 
-// call runs the command.
+// call runs the command in this process, and returns its exit code and output.
 func call(arguments ...string) (code int, out, errOut string) {
 	var o, e bytes.Buffer
 	code = run(arguments, &o, &e)
 	return code, o.String(), e.String()
 }
 
-// wordsOf splits a command line at its spaces, except those in the path of the temporary folder. On Windows, that
-// has the user's name.
+// wordsOf splits a command line at spaces, except for spaces in the path of the temporary
+// directory. On Windows, that path includes the user's name.
 func wordsOf(line string) []string {
 	const placeholder = "\x00"
 	words := strings.Fields(strings.ReplaceAll(line, os.TempDir(), placeholder))
@@ -36,7 +36,7 @@ func wordsOf(line string) []string {
 
 func TestBadInput(t *testing.T) {
 	_, err := os.Stat("nowhere")
-	none := errors.Unwrap(err).Error() // how this system says that there is no such file
+	none := errors.Unwrap(err).Error() // this operating system's message for a missing file
 	file := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o644))
 	results := file + ".jsonl"
@@ -45,7 +45,7 @@ func TestBadInput(t *testing.T) {
 	require.NoError(t, os.WriteFile(absent, []byte(`{"version":1,"faults":[{"kind":"crash","start":"1s","target":"S9"}]}`), 0o644))
 	for _, c := range []struct {
 		arguments string
-		wants     []string // what the complaint has to say
+		wants     []string // substrings that the error must contain
 	}{
 		{"run nowhere", []string{"scenario", `"nowhere"`, "leader-crash"}},
 		{"run steady --protocol zab", []string{"protocol", `"zab"`, "one of raft, paxos"}},
@@ -140,7 +140,7 @@ func TestBadInput(t *testing.T) {
 			code, out, complaint := call(wordsOf(c.arguments)...)
 			assert.Equal(t, exitUsage, code)
 			assert.Empty(t, out)
-			assert.Equal(t, 1, strings.Count(complaint, "\n"), "one line: %q", complaint)
+			assert.Equal(t, 1, strings.Count(complaint, "\n"), "the error must be a single line: %q", complaint)
 			for _, want := range c.wants {
 				assert.Contains(t, complaint, want)
 			}
@@ -148,8 +148,8 @@ func TestBadInput(t *testing.T) {
 	}
 }
 
-// TestMain lets other processes call the test binary like the command: programs with a
-// planted bug as their control, and drills as their servers.
+// TestMain lets other processes invoke the test binary as the quorumlab command. Programs
+// with a planted bug run it as their bug-free control, and drills run it as their servers.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && (os.Args[1] == "control" || os.Args[1] == "serve" || os.Args[1] == "keeper") {
 		main()
@@ -158,7 +158,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// resultsIn lists a folder without the record of what was written there.
+// resultsIn lists a directory, excluding the file in which outfile records its writes.
 func resultsIn(t *testing.T, dir string) []os.DirEntry {
 	entries, err := os.ReadDir(dir)
 	require.NoError(t, err)

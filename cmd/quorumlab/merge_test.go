@@ -10,7 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// sweepFile writes the results of a sweep in which some of the seeds from 1 on fail.
+// sweepFile writes a results file for a sweep with the given number of seeds, of which the
+// first failed seeds report a violation. It returns the file's path.
 func sweepFile(t *testing.T, seeds, failed int) string {
 	var b strings.Builder
 	b.WriteString(`{"format":"quorumlab sweep","version":2,"scenario":"steady","protocol":"raft","flags":"","program":"a"}` + "\n")
@@ -26,7 +27,7 @@ func sweepFile(t *testing.T, seeds, failed int) string {
 	return path
 }
 
-// TestOpenFailures follows a failure until it is fixed.
+// TestOpenFailures tracks a failure across sweeps until enough clean runs show that it is fixed.
 func TestOpenFailures(t *testing.T) {
 	open := filepath.Join(t.TempDir(), "open.jsonl")
 	code, out, errOut := call("merge", sweepFile(t, 4, 3), "--open", open)
@@ -36,7 +37,7 @@ func TestOpenFailures(t *testing.T) {
 
 	code, out, _ = call("merge", sweepFile(t, 1, 0), "--open", open)
 	assert.Equal(t, exitOK, code)
-	assert.Regexp(t, `67 % confidence; run \d more seeds`, out, "the chance of one clean run is 2/6")
+	assert.Regexp(t, `67 % confidence; run \d more seeds`, out, "without a fix, one clean run has a probability of 2/6")
 
 	_, out, _ = call("merge", sweepFile(t, 9, 0), "--open", open)
 	assert.Contains(t, out, "fixed\n")
@@ -50,8 +51,8 @@ func TestOpenFailures(t *testing.T) {
 	assert.Contains(t, errOut, "line 1: invalid open failure")
 }
 
-// TestMergeOfDifferingResults: a seed that has passed once and failed once is no pass.
-func TestMergeOfDifferingResults(t *testing.T) {
+// If the same seed both passed and failed, the merged verdict is unknown.
+func TestMergeDetectsConflictingResults(t *testing.T) {
 	path := sweepFile(t, 1, 0)
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
@@ -61,8 +62,8 @@ func TestMergeOfDifferingResults(t *testing.T) {
 	assert.Contains(t, out, "seed 1 produced different results")
 }
 
-// TestMergePassesOnlyWhatHasPassed: no result is overlooked, and no result is no pass.
-func TestMergePassesOnlyWhatHasPassed(t *testing.T) {
+// The merge command must not overlook any result, and must not pass a file without results.
+func TestMergePassesOnlyIfAllSeedsPassed(t *testing.T) {
 	const passed, failed = `{"seed":1,"verdict":"ok"}`, `{"seed":2,"verdict":"violation"}`
 	for lines, want := range map[string]int{
 		"":                     exitUnknown,
@@ -80,6 +81,6 @@ func TestMergePassesOnlyWhatHasPassed(t *testing.T) {
 }
 
 func TestMergeExpandsPatterns(t *testing.T) {
-	t.Chdir(handIn(t, map[string]string{"a1": "", "a2": "", "b1": "", "b[1]": ""}))
+	t.Chdir(writeTempTree(t, map[string]string{"a1": "", "a2": "", "b1": "", "b[1]": ""}))
 	assert.Equal(t, []string{"a1", "a2", "b[1]", "c*"}, expandPatterns([]string{"a*", "b[1]", "c*"}))
 }

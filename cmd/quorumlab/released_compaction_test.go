@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// This file has the compacted topics in the data folders of release 0.4.
+// This file writes and checks the compacted topics in the data directories of release 0.4.
 
 // The first topic is compacted before the last snapshot, and the second after it.
 const (
@@ -30,14 +30,15 @@ func (k kafkaClient) writeCompacted(name string) {
 	for setting, value := range compactionSettings {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: setting, Value: &value})
 	}
-	created := k.ask(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}}).(*kmsg.CreateTopicsResponse)
+	created := k.roundTrip(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}}).(*kmsg.CreateTopicsResponse)
 	require.Zero(k.t, created.Topics[0].ErrorCode)
 	k.produce(kgo.GzipCompression(), keyedRecord(name, "apple", "1"), keyedRecord(name, "pear", "1"), keyedRecord(name, "plum", "1"))
 	k.produce(kgo.NoCompression(), keyedRecord(name, "apple", "2"), &kgo.Record{Topic: name, Key: []byte("pear")})
 	k.awaitRecords(name, compactedRecords...)
 }
 
-// checkCompacted finds what compaction has left, and requires that it goes on.
+// checkCompacted checks the records that survived compaction, and that new records are still
+// compacted.
 func (k kafkaClient) checkCompacted() {
 	for _, topic := range []string{compactedInSnapshot, compactedInLog} {
 		assert.Equal(k.t, compactedRecords, k.describeRecords(topic))
@@ -51,11 +52,12 @@ func keyedRecord(topic, key, value string) *kgo.Record {
 	return &kgo.Record{Topic: topic, Key: []byte(key), Value: []byte(value)}
 }
 
-// fillerKey marks records that only begin a new segment, because the newest one is never compacted.
+// fillerKey identifies records that are written only to start a new segment, because the
+// newest segment is never compacted.
 const fillerKey = "filler"
 
 func (k kafkaClient) awaitRecords(topic string, want ...string) {
-	deadline := time.Now().Add(servePatience)
+	deadline := time.Now().Add(serveTimeout)
 	for !slices.Equal(want, k.describeRecords(topic)) && time.Now().Before(deadline) {
 		time.Sleep(200 * time.Millisecond)
 		k.produce(kgo.NoCompression(), keyedRecord(topic, fillerKey, "1"))
@@ -76,10 +78,10 @@ func (k kafkaClient) describeRecords(topic string) (all []string) {
 	return all
 }
 
-// topicIDs returns the ID of each topic. Clients take a topic with another ID for a new one.
+// topicIDs returns the ID of each topic. Clients treat a topic whose ID changes as a new topic.
 func (k kafkaClient) topicIDs() map[string]string {
 	ids := make(map[string]string)
-	for _, topic := range k.ask(&kmsg.MetadataRequest{}).(*kmsg.MetadataResponse).Topics {
+	for _, topic := range k.roundTrip(&kmsg.MetadataRequest{}).(*kmsg.MetadataResponse).Topics {
 		ids[*topic.Topic] = fmt.Sprintf("%x", topic.TopicID)
 	}
 	return ids

@@ -25,8 +25,8 @@ import (
 	"quorumlab/scenarios/comparison"
 )
 
-// TestJSONFieldsAreKept checks what commands print. The runs use the protocol backup, which never
-// changes.
+// TestJSONFieldsAreKept checks that the commands still print every released JSON field. The
+// runs use the backup protocol because its behaviour never changes.
 func TestJSONFieldsAreKept(t *testing.T) {
 	testflags.OnlySlow(t)
 	const nearlyFixed = `{"scenario":"duels","protocol":"synod","verdict":"violation","judge":"inside","invariant":"Agreement","times":9,"runs":9,"seed":1,"commit":"c","clean":1}`
@@ -53,7 +53,7 @@ func TestJSONFieldsAreKept(t *testing.T) {
 		{"replay --json " + released + "/insync-swarm-insync-4-replay.json", exitOK},
 		{"replay --json " + released + "/mqtt-swarm-mqtt-1-replay.json", exitOK},
 		{"run duels --json", exitOK},
-		{"run steady --set duration=1s --set faults=crash,start=500ms,target=all --json", exitOK}, // has a note
+		{"run steady --set duration=1s --set faults=crash,start=500ms,target=all --json", exitOK}, // this run's summary includes a note
 		{"run transactions --json", exitOK},
 		{"run swarm --protocol backup --seed 16 --seeds 2 --json --results " + copyOfReleased(t, "swarm-backup-results.jsonl"), exitViolation},
 		{"replay --json " + released + "/queue-swarm-backup-13-shrunk.json", exitViolation},
@@ -73,18 +73,18 @@ func TestJSONFieldsAreKept(t *testing.T) {
 		{"compare steady --measure p50 --set duration=1s --seeds 3 --shard 1/2 --json --results " + t.TempDir() + "/part.jsonl", exitOK},
 		{"merge --json " + release04 + "/sweep-1.jsonl", exitViolation},
 		{"merge --json " + release04 + "/study-1.jsonl", exitUnknown},
-		{"merge --json --out " + t.TempDir() + " " + releasedParts(release04, "study"), exitOK},
-		{"merge --json " + releasedParts(release04, "test"), exitViolation},
-		{"merge --json " + releasedParts(release05, "sweep"), exitViolation},
-		{"merge --json " + releasedParts(release05, "test"), exitViolation},
-		{"merge --json --out " + t.TempDir() + " " + releasedParts(release05, "views"), exitOK},
-		{"merge --json " + releasedParts(release07, "sweep"), exitViolation},
-		{"merge --json --out " + t.TempDir() + " " + releasedParts(release07, "operations"), exitOK},
-		{"merge --json --out " + t.TempDir() + " " + releasedParts(release07, "regions"), exitOK},
-		{"merge --json " + releasedParts(release08, "sweep"), exitUnknown},
-		{"merge --json --out " + t.TempDir() + " " + releasedParts(release08, "backlog"), exitOK},
-		{"merge --json --out " + t.TempDir() + " " + releasedParts(release08, "timeline"), exitOK},
-		{"merge --json --out " + t.TempDir() + " " + releasedParts(release09, "timing"), exitOK},
+		{"merge --json --out " + t.TempDir() + " " + releasedShards(release04, "study"), exitOK},
+		{"merge --json " + releasedShards(release04, "test"), exitViolation},
+		{"merge --json " + releasedShards(release05, "sweep"), exitViolation},
+		{"merge --json " + releasedShards(release05, "test"), exitViolation},
+		{"merge --json --out " + t.TempDir() + " " + releasedShards(release05, "views"), exitOK},
+		{"merge --json " + releasedShards(release07, "sweep"), exitViolation},
+		{"merge --json --out " + t.TempDir() + " " + releasedShards(release07, "operations"), exitOK},
+		{"merge --json --out " + t.TempDir() + " " + releasedShards(release07, "regions"), exitOK},
+		{"merge --json " + releasedShards(release08, "sweep"), exitUnknown},
+		{"merge --json --out " + t.TempDir() + " " + releasedShards(release08, "backlog"), exitOK},
+		{"merge --json --out " + t.TempDir() + " " + releasedShards(release08, "timeline"), exitOK},
+		{"merge --json --out " + t.TempDir() + " " + releasedShards(release09, "timing"), exitOK},
 		{"compare queue-simple --set duration=4s --set faults=crash,start=1s,end=2s,target=all --measure backlog --timeline --protocol raft --seeds 3 --json --out " + t.TempDir(), exitOK},
 		{"compare leader-crash --set servers=3 --measure p50,throughput --why --distribution --timeline --seeds 3 --json --out " + t.TempDir(), exitOK},
 	} {
@@ -104,14 +104,15 @@ func TestJSONFieldsAreKept(t *testing.T) {
 	var value any
 	require.NoError(t, json.Unmarshal(bugs, &value))
 	addFields(fields, "bugs ", value)
-	keeps(t, "json.txt", slices.Sorted(maps.Keys(fields)))
+	assertListKept(t, "json.txt", slices.Sorted(maps.Keys(fields)))
 }
 
-// dataObjects matches the paths of objects whose names depend on the run, such as the machines that a fault hit.
+// dataObjects matches the paths of objects whose keys depend on the run, such as the machines
+// that a fault affected.
 var dataObjects = regexp.MustCompile(`(marks|/evidence/(hits|hitRuns|ignored|notes|linearizable|faults\[\]/(machines|experiment/hits)))$`)
 
-// addFields adds the paths and types of a value and its parts. It skips the names in dataObjects,
-// and null, which has no type.
+// addFields adds the path and type of a JSON value, and of everything nested in it, to fields.
+// It skips the keys of objects that match dataObjects, and null, which has no type.
 func addFields(fields map[string]bool, path string, value any) {
 	switch v := value.(type) {
 	case nil:
@@ -133,7 +134,8 @@ func addFields(fields map[string]bool, path string, value any) {
 	}
 }
 
-// TestJSONTypesAreKept covers the fields that are left out when they are empty, and commands that take long.
+// TestJSONTypesAreKept inspects the Go types, in order to cover fields that are omitted when
+// empty and commands that are too slow to run.
 func TestJSONTypesAreKept(t *testing.T) {
 	fields := make(map[string]bool)
 	for name, value := range map[string]any{
@@ -151,10 +153,11 @@ func TestJSONTypesAreKept(t *testing.T) {
 	} {
 		addTypeFields(fields, name+" ", reflect.TypeOf(value))
 	}
-	keeps(t, "json-types.txt", slices.Sorted(maps.Keys(fields)))
+	assertListKept(t, "json-types.txt", slices.Sorted(maps.Keys(fields)))
 }
 
-// addTypeFields is addFields for all values of a type. Parents are the types that contain it.
+// addTypeFields is like addFields, but takes a Go type instead of a value. The parents argument
+// lists the enclosing types, so that recursive types terminate.
 func addTypeFields(fields map[string]bool, path string, t reflect.Type, parents ...reflect.Type) {
 	implements := reflect.PointerTo(t).Implements
 	kind := "float64"
@@ -190,11 +193,11 @@ func addTypeFields(fields map[string]bool, path string, t reflect.Type, parents 
 	fields[path+" "+kind] = true
 }
 
-// TestHTTPFieldsAreKept checks the fields of the HTTP port's answers, and the names of its metrics.
+// TestHTTPFieldsAreKept checks the fields of the HTTP API's responses, and its metric names.
 func TestHTTPFieldsAreKept(t *testing.T) {
 	testflags.OnlySlow(t)
-	p := openFolder(t, unpackFolder(t, release03, "raft", 0), "raft")
-	p.dial().declare("current", nil) // the server has then applied its log
+	p := serveDataDir(t, unpackDataDir(t, release03, "raft", 0), "raft")
+	p.dial().declare("current", nil) // once this returns, the server has applied its log
 	fields := make(map[string]bool)
 	for _, request := range []string{
 		"GET /api/overview", "GET /api/cluster-name", "GET /api/whoami", "GET /api/nodes", "GET /api/vhosts",
@@ -216,5 +219,5 @@ func TestHTTPFieldsAreKept(t *testing.T) {
 			fields["/metrics "+strings.TrimSpace(metric)] = true
 		}
 	}
-	keeps(t, "http.txt", slices.Sorted(maps.Keys(fields)))
+	assertListKept(t, "http.txt", slices.Sorted(maps.Keys(fields)))
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// This file has the Kafka topics in the data folders of release 0.3.
+// This file writes and checks the Kafka topics in the data directories of release 0.3.
 
-// Isolation levels, as Kafka's protocol numbers them.
+// Isolation levels, as numbered in the Kafka protocol.
 const (
 	readUncommitted = 0
 	readCommitted   = 1
@@ -27,7 +27,7 @@ var (
 	codecs        = []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
 )
 
-// event is a record of the topic events.
+// event returns the nth record for a partition of the "events" topic.
 func event(partition int32, n int) *kgo.Record {
 	return &kgo.Record{
 		Topic:     "events",
@@ -39,7 +39,8 @@ func event(partition int32, n int) *kgo.Record {
 	}
 }
 
-// writeTopics writes what will be in the snapshot, and returns the producer of the open transaction.
+// writeTopics writes the data that will end up in the snapshot. It leaves one transaction open,
+// and returns that transaction's producer.
 func (k kafkaClient) writeTopics() *kmsg.InitProducerIDResponse {
 	events := kmsg.CreateTopicsRequestTopic{Topic: "events", NumPartitions: 2, ReplicationFactor: 3}
 	for name, value := range eventSettings {
@@ -49,7 +50,7 @@ func (k kafkaClient) writeTopics() *kmsg.InitProducerIDResponse {
 	for _, name := range []string{"payments", "archive", "mirror"} {
 		create.Topics = append(create.Topics, kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: 1, ReplicationFactor: 3})
 	}
-	for _, topic := range k.ask(create).(*kmsg.CreateTopicsResponse).Topics {
+	for _, topic := range k.roundTrip(create).(*kmsg.CreateTopicsResponse).Topics {
 		require.Zero(k.t, topic.ErrorCode, topic.Topic)
 	}
 	k.produceEvents(0)
@@ -62,7 +63,7 @@ func (k kafkaClient) writeTopics() *kmsg.InitProducerIDResponse {
 	}
 	open := k.initProducer("open")
 	k.producePayment("open", open.ProducerID, open.ProducerEpoch, 0, "open 1")
-	pending := k.ask(&kmsg.TxnOffsetCommitRequest{
+	pending := k.roundTrip(&kmsg.TxnOffsetCommitRequest{
 		TransactionalID: "open", ProducerID: open.ProducerID, ProducerEpoch: open.ProducerEpoch, Group: "ledger", Generation: -1,
 		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "events", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 2, LeaderEpoch: -1}}}},
 	}).(*kmsg.TxnOffsetCommitResponse)
@@ -76,18 +77,19 @@ func (k kafkaClient) writeTopics() *kmsg.InitProducerIDResponse {
 	return open
 }
 
-// extendTopics writes what will be in the log.
+// extendTopics writes the data that will end up in the log after the snapshot.
 func (k kafkaClient) extendTopics(open *kmsg.InitProducerIDResponse) {
 	k.produceEvents(len(codecs))
 	k.commitOffset(1, 8)
 	k.producePayment("open", open.ProducerID, open.ProducerEpoch, 1, "open 2")
-	deleted := k.ask(&kmsg.DeleteRecordsRequest{
+	deleted := k.roundTrip(&kmsg.DeleteRecordsRequest{
 		Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: "events", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: 1, Offset: 3}}}},
 	}).(*kmsg.DeleteRecordsResponse)
 	require.Zero(k.t, deleted.Topics[0].Partitions[0].ErrorCode)
 }
 
-// checkTopics finds all of that but the open transaction.
+// checkTopics checks the data written by writeTopics and extendTopics, except for the
+// transactions.
 func (k kafkaClient) checkTopics() {
 	for partition, first := range map[int32]int{0: 0, 1: 3} {
 		records := k.consume("events", partition, readUncommitted)
@@ -102,7 +104,7 @@ func (k kafkaClient) checkTopics() {
 	checkBacklog(k.t, k.values("archive", readUncommitted))
 	assert.Equal(k.t, map[int32]string{0: "4 by billing", 1: "8 by billing"}, k.offsets("billing"))
 
-	described := k.ask(&kmsg.DescribeConfigsRequest{
+	described := k.roundTrip(&kmsg.DescribeConfigsRequest{
 		Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "events"}},
 	}).(*kmsg.DescribeConfigsResponse)
 	settings := make(map[string]string)
@@ -121,7 +123,7 @@ func (k kafkaClient) finishTransaction() {
 	assert.Empty(k.t, k.offsets("ledger"))
 
 	open := k.consume("payments", 0, readUncommitted)[2]
-	k.producePayment("open", open.ProducerID, open.ProducerEpoch, 1, "open 2") // a repetition, which isn't stored
+	k.producePayment("open", open.ProducerID, open.ProducerEpoch, 1, "open 2") // a duplicate, which must not be stored
 	k.producePayment("open", open.ProducerID, open.ProducerEpoch, 2, "open 3")
 	require.Zero(k.t, k.endTransaction("open", open.ProducerID, open.ProducerEpoch, true))
 	assert.Equal(k.t, []string{"committed", "open 1", "open 2", "open 3"}, k.values("payments", readCommitted))
@@ -131,13 +133,13 @@ func (k kafkaClient) finishTransaction() {
 // checkTransactionTimedOut requires that the open transaction has been aborted.
 func (k kafkaClient) checkTransactionTimedOut() {
 	ended := func() bool { return k.end("payments", 0, readCommitted) == k.end("payments", 0, readUncommitted) }
-	require.Eventually(k.t, ended, servePatience, 10*time.Millisecond)
+	require.Eventually(k.t, ended, serveTimeout, 10*time.Millisecond)
 	assert.Equal(k.t, []string{"committed", "aborted", "open 1", "open 2"}, k.values("payments", readUncommitted))
 	assert.Equal(k.t, []string{"committed"}, k.values("payments", readCommitted))
 	assert.Empty(k.t, k.offsets("ledger"))
 }
 
-// kafkaClient sends single requests, and makes further clients to produce and consume.
+// kafkaClient sends individual requests, and creates separate clients to produce and consume.
 type kafkaClient struct {
 	t       *testing.T
 	ctx     context.Context
@@ -146,7 +148,7 @@ type kafkaClient struct {
 }
 
 func (p *serveProcess) dialKafka() kafkaClient {
-	ctx, cancel := context.WithTimeout(p.t.Context(), 5*servePatience)
+	ctx, cancel := context.WithTimeout(p.t.Context(), 5*serveTimeout)
 	p.t.Cleanup(cancel)
 	k := kafkaClient{t: p.t, ctx: ctx, address: p.address("Kafka")}
 	k.client = k.open()
@@ -160,7 +162,7 @@ func (k kafkaClient) open(options ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-func (k kafkaClient) ask(request kmsg.Request) kmsg.Response {
+func (k kafkaClient) roundTrip(request kmsg.Request) kmsg.Response {
 	k.t.Helper()
 	response, err := k.client.Request(k.ctx, request)
 	require.NoError(k.t, err)
@@ -203,7 +205,7 @@ func (k kafkaClient) consume(topic string, partition int32, isolation int8) (rec
 	return records
 }
 
-// values is consume for the values in the first partition.
+// values returns the values of all records in a topic's first partition.
 func (k kafkaClient) values(topic string, isolation int8) (all []string) {
 	for _, r := range k.consume(topic, 0, isolation) {
 		all = append(all, string(r.Value))
@@ -215,7 +217,7 @@ func (k kafkaClient) values(topic string, isolation int8) (all []string) {
 func (k kafkaClient) end(topic string, partition int32, isolation int8) int64 {
 	const latest = -1
 	wanted := kmsg.ListOffsetsRequestTopicPartition{Partition: partition, CurrentLeaderEpoch: -1, Timestamp: latest}
-	listed := k.ask(&kmsg.ListOffsetsRequest{
+	listed := k.roundTrip(&kmsg.ListOffsetsRequest{
 		ReplicaID: -1, IsolationLevel: isolation,
 		Topics: []kmsg.ListOffsetsRequestTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{wanted}}},
 	}).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]
@@ -223,10 +225,10 @@ func (k kafkaClient) end(topic string, partition int32, isolation int8) int64 {
 	return listed.Offset
 }
 
-// commitOffset commits an offset of the group billing in the topic events.
+// commitOffset commits the "billing" group's offset for a partition of the "events" topic.
 func (k kafkaClient) commitOffset(partition int32, offset int64) {
 	commit := kmsg.OffsetCommitRequestTopicPartition{Partition: partition, Offset: offset, LeaderEpoch: -1, Metadata: new(" by billing")}
-	response := k.ask(&kmsg.OffsetCommitRequest{
+	response := k.roundTrip(&kmsg.OffsetCommitRequest{
 		Group: "billing", Generation: -1,
 		Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "events", Partitions: []kmsg.OffsetCommitRequestTopicPartition{commit}}},
 	}).(*kmsg.OffsetCommitResponse)
@@ -236,7 +238,7 @@ func (k kafkaClient) commitOffset(partition int32, offset int64) {
 // offsets returns the committed offsets of a group with their metadata, by partition.
 func (k kafkaClient) offsets(group string) map[int32]string {
 	found := make(map[int32]string)
-	for _, topic := range k.ask(&kmsg.OffsetFetchRequest{Group: group}).(*kmsg.OffsetFetchResponse).Topics {
+	for _, topic := range k.roundTrip(&kmsg.OffsetFetchRequest{Group: group}).(*kmsg.OffsetFetchResponse).Topics {
 		for _, p := range topic.Partitions {
 			found[p.Partition] = fmt.Sprint(p.Offset)
 			if p.Metadata != nil {
@@ -248,14 +250,15 @@ func (k kafkaClient) offsets(group string) map[int32]string {
 }
 
 func (k kafkaClient) initProducer(transaction string) *kmsg.InitProducerIDResponse {
-	response := k.ask(&kmsg.InitProducerIDRequest{
+	response := k.roundTrip(&kmsg.InitProducerIDRequest{
 		TransactionalID: &transaction, TransactionTimeoutMillis: 15 * 60_000, ProducerID: -1, ProducerEpoch: -1,
 	}).(*kmsg.InitProducerIDResponse)
 	require.Zero(k.t, response.ErrorCode)
 	return response
 }
 
-// producePayment builds its batch itself, because a client can't continue the transaction of another one.
+// producePayment produces a transactional record. It builds the batch manually, because a kgo
+// client cannot continue another client's transaction.
 func (k kafkaClient) producePayment(transaction string, id int64, epoch int16, sequence int32, value string) {
 	const transactional = 0x10
 	record := kmsg.Record{Value: []byte(value)}
@@ -264,10 +267,10 @@ func (k kafkaClient) producePayment(transaction string, id int64, epoch int16, s
 		Magic: 2, Attributes: transactional, ProducerID: id, ProducerEpoch: epoch, FirstSequence: sequence,
 		NumRecords: 1, Records: record.AppendTo(nil),
 	}).AppendTo(nil)
-	// The length and the checksum each cover what follows them.
+	// The length and checksum fields each cover the bytes that follow them.
 	binary.BigEndian.PutUint32(batch[8:], uint32(len(batch[12:])))
 	binary.BigEndian.PutUint32(batch[17:], crc32.Checksum(batch[21:], crc32.MakeTable(crc32.Castagnoli)))
-	response := k.ask(&kmsg.ProduceRequest{
+	response := k.roundTrip(&kmsg.ProduceRequest{
 		TransactionID: &transaction, Acks: -1, TimeoutMillis: 60_000,
 		Topics: []kmsg.ProduceRequestTopic{{Topic: "payments", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}},
 	}).(*kmsg.ProduceResponse)
@@ -276,5 +279,5 @@ func (k kafkaClient) producePayment(transaction string, id int64, epoch int16, s
 
 func (k kafkaClient) endTransaction(transaction string, id int64, epoch int16, commit bool) (errorCode int16) {
 	request := &kmsg.EndTxnRequest{TransactionalID: transaction, ProducerID: id, ProducerEpoch: epoch, Commit: commit}
-	return k.ask(request).(*kmsg.EndTxnResponse).ErrorCode
+	return k.roundTrip(request).(*kmsg.EndTxnResponse).ErrorCode
 }

@@ -25,7 +25,8 @@ func TestReleasedPoisonRunsAcceptDeadLetters(t *testing.T) {
 		}
 		found++
 
-		// The sample omits these two fields. Any other fingerprint stands for the old consumer's run.
+		// The sample omits these two fields. An arbitrary fingerprint stands in for the run with the
+		// old consumer.
 		replay := jsonObject(t, saved.Replay)
 		replay["version"] = 1
 		replay["fingerprint"] = "0123456789abcdef"

@@ -14,15 +14,16 @@ import (
 	"quorumlab/play"
 )
 
-// This file repeats runs of releases 0.5 to 0.10 from their links and their replays, with both values of the terms setting.
+// This file reproduces runs from releases 0.5 to 0.10 using their links and replay files, with
+// both values of the terms setting.
 
-// releasedRun is what a release recorded about a run.
+// releasedRun is a release's record of a run.
 type releasedRun struct {
 	Link    string          `json:"link,omitempty"`
 	Verdict string          `json:"verdict"`
 	Options map[string]any  `json:"options"` // the fields of lab.Settings
 	World   any             `json:"world"`
-	Replay  json.RawMessage `json:"replay"` // the text of its replay file
+	Replay  json.RawMessage `json:"replay"` // the contents of the run's replay file
 }
 
 func TestReleasedRunsFromLinks(t *testing.T) {
@@ -68,8 +69,9 @@ func forReleasedRuns(t *testing.T, paths []string, check func(*testing.T, releas
 	}
 }
 
-// mayChangeTiming reports whether a protocol's runs may get other fingerprints in a later release.
-// If those of another protocol change, the clients or the simulator no longer behave as before.
+// mayChangeTiming reports whether a protocol's fingerprints may change in a later release. For
+// any other protocol, a changed fingerprint means that the clients or the simulator no longer
+// behave as before.
 func mayChangeTiming(protocol string) bool {
 	return protocol == "raft" || protocol == "paxos"
 }
@@ -82,7 +84,7 @@ func requireReleasedRun(t *testing.T, want releasedRun, got *lab.Result) {
 	requireReleasedReplay(t, want.Replay, got)
 }
 
-// requireReleasedReplay compares a run with a replay file, except for our wording.
+// requireReleasedReplay compares a run with a replay file, ignoring the prose fields.
 func requireReleasedReplay(t *testing.T, file json.RawMessage, got *lab.Result) {
 	want := jsonObject(t, file)
 	delete(want, "sentences")
@@ -95,7 +97,8 @@ func requireReleasedReplay(t *testing.T, file json.RawMessage, got *lab.Result) 
 	requireFields(t, want, jsonObject(t, got.Freeze()), "replay")
 }
 
-// optionsOfRun uses reflection, because the JSON of lab.Settings leaves out several fields.
+// optionsOfRun returns the run's settings by field name. It uses reflection, because the JSON
+// encoding of lab.Settings omits several fields.
 func optionsOfRun(r *lab.Result) map[string]any {
 	options := make(map[string]any)
 	for field, value := range reflect.ValueOf(r.Scenario.Settings).Fields() {

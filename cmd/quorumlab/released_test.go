@@ -24,15 +24,16 @@ import (
 )
 
 const (
-	// released has the lists of flags, names and JSON fields, and files that releases 0.1 and 0.2 wrote.
+	// released contains the lists of flags, names and JSON fields, and files written by releases
+	// 0.1 and 0.2.
 	released = "../../internal/released/testdata"
-	// release03 has files that release 0.3 wrote.
+	// release03 contains files written by release 0.3.
 	release03 = released + "/0.3"
-	// release04 has files that release 0.4 wrote.
+	// release04 contains files written by release 0.4.
 	release04 = released + "/0.4"
-	// release05 has files that release 0.5 wrote.
+	// release05 contains files written by release 0.5.
 	release05 = released + "/0.5"
-	// release06 has files that release 0.6 wrote.
+	// release06 contains files written by release 0.6.
 	release06 = released + "/0.6"
 	// release07 contains files written by release 0.7.
 	release07 = released + "/0.7"
@@ -46,7 +47,7 @@ const (
 	release011 = released + "/0.11"
 )
 
-// releasedFiles returns the files in some folders that match a pattern.
+// releasedFiles returns the files in dirs that match pattern. Each directory must have a match.
 func releasedFiles(t *testing.T, pattern string, dirs ...string) (all []string) {
 	for _, dir := range dirs {
 		files, err := filepath.Glob(filepath.Join(dir, pattern))
@@ -57,9 +58,9 @@ func releasedFiles(t *testing.T, pattern string, dirs ...string) (all []string) 
 	return all
 }
 
-// keeps fails the test if a line of a released list is missing from the current lines.
-// With -update it adds new lines to the list. It never removes one.
-func keeps(t *testing.T, list string, current []string) {
+// assertListKept fails the test if any line of a released list is missing from current. With
+// -update, it adds new lines to the list, but never removes any.
+func assertListKept(t *testing.T, list string, current []string) {
 	path := filepath.Join(released, list)
 	text, err := os.ReadFile(path)
 	if !*update {
@@ -92,7 +93,7 @@ func TestFlagsAreKept(t *testing.T) {
 		}
 	}
 	visit(newRoot(os.Stdout, os.Stderr))
-	keeps(t, "flags.txt", lines)
+	assertListKept(t, "flags.txt", lines)
 }
 
 // TestNamesAreKept covers the names of scenarios, protocols, bugs and so on.
@@ -105,14 +106,14 @@ func TestNamesAreKept(t *testing.T) {
 			lines = append(lines, k.name+" "+thing.Name)
 		}
 	}
-	keeps(t, "names.txt", lines)
+	assertListKept(t, "names.txt", lines)
 }
 
-// TestReleasedReplays: a replay keeps its configuration, faults and random numbers, whatever later
-// swarms draw. The protocol backup never changes, so its runs must be exactly the same.
+// A replay keeps its configuration, faults and random choices, even if later swarms generate
+// different ones. The backup protocol never changes, so its runs must be identical.
 func TestReleasedReplays(t *testing.T) {
 	testflags.OnlySlow(t)
-	for _, path := range releasedFiles(t, "*-[rs]*.json", released, release03, release04, release05, release07, release08, release09) { // replay and shrunk
+	for _, path := range releasedFiles(t, "*-[rs]*.json", released, release03, release04, release05, release07, release08, release09) { // *-replay.json and *-shrunk.json
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			text, err := os.ReadFile(path)
 			require.NoError(t, err)
@@ -132,7 +133,7 @@ func TestReleasedReplays(t *testing.T) {
 				}
 			}
 			if file["protocol"] == "backup" {
-				assert.Equal(t, file["fingerprint"], summary["fingerprint"], "the run is another one: has a change of the simulator, of a client or of a swarm altered what old files draw?")
+				assert.Equal(t, file["fingerprint"], summary["fingerprint"], "the run has changed; check whether a change to the simulator, a client or a swarm altered the random choices for old files")
 			}
 			if failure, failed := file["failure"].(map[string]any); failed {
 				assert.Equal(t, failure["invariant"], summary["invariant"])
@@ -143,7 +144,7 @@ func TestReleasedReplays(t *testing.T) {
 	}
 }
 
-// TestReleasedSchedule runs schedules with every kind of fault of their release.
+// TestReleasedSchedule runs schedules that contain every kind of fault in their release.
 func TestReleasedSchedule(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, path := range releasedFiles(t, "schedule.json", released, release03) {
@@ -156,7 +157,8 @@ func TestReleasedSchedule(t *testing.T) {
 	}
 }
 
-// TestReleasedResults: a complete sweep is summarised without running anything.
+// The results file of a complete sweep is summarised without running any seeds or modifying
+// the file.
 func TestReleasedResults(t *testing.T) {
 	for _, c := range []struct {
 		file, arguments string
@@ -184,7 +186,7 @@ func TestReleasedResults(t *testing.T) {
 	}
 }
 
-// TestReleasedHistories reads histories, writes the same text again, and checks them.
+// Released histories must survive a read and write unchanged, and keep their verdicts.
 func TestReleasedHistories(t *testing.T) {
 	for _, c := range []struct {
 		name, model string
@@ -192,7 +194,7 @@ func TestReleasedHistories(t *testing.T) {
 	}{
 		{"swarm-backup-5", "kv", linearizability.VerdictOK},
 		{"queue-swarm-backup-11", "log", linearizability.VerdictViolation},
-		{"queue-swarm-backup-13", "", 0}, // the operations of several models
+		{"queue-swarm-backup-13", "", 0}, // mixes operations from multiple models
 	} {
 		path := filepath.Join(released, c.name+"-history.jsonl")
 		text, err := os.ReadFile(path)
@@ -210,7 +212,7 @@ func TestReleasedHistories(t *testing.T) {
 	}
 }
 
-// copyOfReleased returns the path of a copy that a test may change.
+// copyOfReleased copies a released file so that a test can modify it, and returns the new path.
 func copyOfReleased(t *testing.T, name string) string {
 	text, err := os.ReadFile(filepath.Join(released, name))
 	require.NoError(t, err)
@@ -219,7 +221,8 @@ func copyOfReleased(t *testing.T, name string) string {
 	return path
 }
 
-// requireFields fails unless a JSON value has all fields of a released one, with their values.
+// requireFields fails the test unless got contains every field of the JSON value want, with the
+// same value. Additional fields are allowed.
 func requireFields(t *testing.T, want, got any, path string) {
 	switch want := want.(type) {
 	case map[string]any:
@@ -237,7 +240,7 @@ func requireFields(t *testing.T, want, got any, path string) {
 	}
 }
 
-// jsonLines returns the values in a file.
+// jsonLines returns the values in a JSON Lines file.
 func jsonLines(t *testing.T, path string) (values []any) {
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
@@ -250,7 +253,7 @@ func jsonLines(t *testing.T, path string) (values []any) {
 	return values
 }
 
-// TestReleasedOpenFailures: a sweep of another scenario leaves each failure of the list as it was.
+// Merging a sweep of a different scenario leaves every open failure in the list unchanged.
 func TestReleasedOpenFailures(t *testing.T) {
 	path := copyOfReleased(t, "open-failures.jsonl")
 	want := jsonLines(t, path)
@@ -260,15 +263,15 @@ func TestReleasedOpenFailures(t *testing.T) {
 	requireFields(t, want, jsonLines(t, path), "")
 }
 
-// TestReleasedResultsOfVersion2 merges a file that names its program.
-func TestReleasedResultsOfVersion2(t *testing.T) {
+// This test merges a version 2 results file, which identifies the program that wrote it.
+func TestReleasedVersion2Results(t *testing.T) {
 	code, out, complaint := call("merge", released+"/swarm-backup-results-v2.jsonl")
 	require.Equal(t, exitViolation, code, complaint)
 	assert.Contains(t, out, "swarm on backup: 2 seeds, 1 failed")
 	assert.Contains(t, out, "--seed 17")
 }
 
-// TestReleasedTraces: a saved trace is a test, so it must keep its results.
+// Users keep traces as tests, so a saved trace must produce the same results in later releases.
 func TestReleasedTraces(t *testing.T) {
 	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos, trace.Synod} {
 		for _, path := range releasedFiles(t, p.Name+"*.trace", released, release05+"/traces") {
@@ -283,8 +286,8 @@ func TestReleasedTraces(t *testing.T) {
 	}
 }
 
-// TestReleasedQuestions: the answers of find stay.
-func TestReleasedQuestions(t *testing.T) {
+// The find commands in saved traces must produce the same results in later releases.
+func TestReleasedFindResults(t *testing.T) {
 	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos} {
 		tracetest.Run(t, p, filepath.Join(release06, "traces", p.Name))
 	}
@@ -301,14 +304,15 @@ func TestReleasedTracesOfAllCommands(t *testing.T) {
 		}
 		for _, path := range releasedFiles(t, filepath.Join("traces", p.Name, "*.trace"), dirs...) {
 			t.Run(p.Name+"/"+filepath.Base(path), func(t *testing.T) {
-				tracetest.Run(t, p, copyOfReleased(t, strings.TrimPrefix(filepath.ToSlash(path), released))) // out of reach of -rewrite
+				tracetest.Run(t, p, copyOfReleased(t, strings.TrimPrefix(filepath.ToSlash(path), released))) // use a copy, so that -rewrite cannot modify the original
 			})
 		}
 	}
 }
 
-// TestReleasedLinks opens each kind of link. A link to a named scenario keeps its configuration and
-// faults, which the file has in the form of a replay. The swarms may draw other ones.
+// TestReleasedLinks opens each kind of link. A link to a built-in scenario must keep its
+// configuration and faults, which the sample file stores as a replay. A link to a swarm may
+// generate different ones.
 func TestReleasedLinks(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, line := range slices.Concat(jsonLines(t, released+"/links.jsonl"), jsonLines(t, release03+"/links.jsonl"), jsonLines(t, release04+"/links.jsonl")) {

@@ -17,7 +17,7 @@ import (
 
 // This file reads the files that users' tests wrote with releases 0.6 to 0.9.
 
-// TestReleasedReplayOfExpectation: the limit is shorter than an election, so the replay must still fail.
+// The expectation's time limit is shorter than an election, so the replay must still fail.
 func TestReleasedReplayOfExpectation(t *testing.T) {
 	down := sim.Between(time.Second, 3*time.Second)
 	requireReleasedFailure(t, "expectation.json", lab.Scenario{
@@ -26,7 +26,7 @@ func TestReleasedReplayOfExpectation(t *testing.T) {
 	})
 }
 
-// TestReleasedReplayOfHandler: the file names the line after which the handler crashes.
+// The replay file identifies the source line after which the handler crashes.
 func TestReleasedReplayOfHandler(t *testing.T) {
 	s := lab.Queues{"orders": {Lease: time.Second}}.Scenario(
 		lab.Producer{Queue: "orders", Rate: 2},
@@ -104,7 +104,8 @@ func requireFailedExpectation(t *testing.T, path string, s lab.Scenario, protoco
 	requireReleasedReplay(t, facts, got)
 }
 
-// TestReleasedRecordOfWrittenFiles: a file that the release wrote is replaced, and one that the user has changed is kept.
+// An output file that release 0.6 wrote is overwritten, but one that the user has since edited
+// is preserved under a new name.
 func TestReleasedRecordOfWrittenFiles(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(release06+"/written")))

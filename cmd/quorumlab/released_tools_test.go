@@ -19,7 +19,7 @@ import (
 	"quorumlab/internal/tools/maelstrom"
 )
 
-// This file reads what the commands drill and maelstrom of release 0.3 wrote.
+// This file reads the files that the drill and maelstrom commands wrote in release 0.3.
 
 func readJSON(t *testing.T, path string, value any) {
 	text, err := os.ReadFile(path)
@@ -27,7 +27,7 @@ func readJSON(t *testing.T, path string, value any) {
 	require.NoError(t, json.Unmarshal(text, value), path)
 }
 
-// requireKept fails unless a value has everything that is in a JSON file.
+// requireKept fails the test unless value, encoded as JSON, contains every field in the file.
 func requireKept(t *testing.T, path string, value any) {
 	text, err := json.Marshal(value)
 	require.NoError(t, err)
@@ -37,15 +37,15 @@ func requireKept(t *testing.T, path string, value any) {
 	requireFields(t, want, got, path+" ")
 }
 
-// callJSON runs a command with --json, and reads what it prints into a value.
+// callJSON runs a command with --json, and decodes its output into value.
 func callJSON(t *testing.T, wantCode int, value any, arguments ...string) {
 	code, out, complaint := call(append(arguments, "--json")...)
 	require.Equal(t, wantCode, code, "%s%s", out, complaint)
 	require.NoError(t, json.Unmarshal([]byte(out), value))
 }
 
-// TestReleasedDescriptions loads what drill --print wrote, and finds each of its values.
-func TestReleasedDescriptions(t *testing.T) {
+// Broker descriptions written by drill --print must still load with all their values.
+func TestReleasedBrokerDescriptions(t *testing.T) {
 	for _, broker := range []string{"quorumlab", "rabbitmq", "mosquitto"} {
 		path := filepath.Join(release03, "drill", broker+".toml")
 		var want, got map[string]any
@@ -60,7 +60,8 @@ func TestReleasedDescriptions(t *testing.T) {
 	}
 }
 
-// normalise gives keys and durations one spelling, because the library reads several.
+// normalise converts keys and durations to a canonical form, because the TOML library accepts
+// multiple spellings.
 func normalise(table map[string]any) map[string]any {
 	normal := make(map[string]any)
 	for key, value := range table {
@@ -77,7 +78,8 @@ func normalise(table map[string]any) map[string]any {
 	return normal
 }
 
-// TestReleasedDrill reads the result and the history of a drill, and repeats it with its files.
+// TestReleasedDrill reads a drill's result and history, and repeats the drill from its saved
+// description and schedule.
 func TestReleasedDrill(t *testing.T) {
 	dir := filepath.Join(release03, "drill")
 	var result drill.Result
@@ -88,7 +90,7 @@ func TestReleasedDrill(t *testing.T) {
 	callJSON(t, exitOK, &checked, "check", "--model", "total-queue", dir+"/history.jsonl.gz")
 	requireKept(t, dir+"/check.json", checked)
 
-	testflags.OnlySlow(t) // real processes
+	testflags.OnlySlow(t) // starts real processes
 	var again drill.Result
 	callJSON(t, exitOK, &again, "drill", dir+"/quorumlab.toml", "--schedule", dir+"/faults.json", "--out", t.TempDir())
 	assert.Positive(t, again.Confirmed)
@@ -107,10 +109,10 @@ func TestReleasedMaelstrom(t *testing.T) {
 	for _, run := range []string{dir, dir + "/shrunk"} {
 		var checked check.Result
 		callJSON(t, exitViolation, &checked, "check", run+"/history.jsonl")
-		requireKept(t, run+"/check.json", checked) // which has no sentences, because they may improve
+		requireKept(t, run+"/check.json", checked) // the file omits the explanations, whose wording may change
 	}
 
-	testflags.OnlySlow(t) // real processes
+	testflags.OnlySlow(t) // starts real processes
 	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" {
 		t.Skip("the node can't run in virtual time here")
 	}

@@ -25,14 +25,15 @@ import (
 	"quorumlab/rsm"
 )
 
-// commits has the releases with the command serve. docs/development/releasing.md lists them all.
+// commits maps each release that has the serve command to its commit.
+// docs/development/releasing.md lists all releases.
 var commits = map[string]string{
 	"0.2": "9b1cee9", "0.3": "663d6ef6", "0.4": "2f7c5cee", "0.5": "a1cfdabe", "0.6": "cf902bc4", "0.7": "d15cd6f2",
 	"0.8": "ce4dc858", "0.9": "8fe8ecc3", "0.10": "68df2415", "0.11": "d919b7a6",
 }
 
-// TestRollingUpgrade upgrades three servers one by one. Each of them misses so much that it needs a
-// snapshot, and then has to serve the messages as the leader.
+// TestRollingUpgrade upgrades three servers one at a time. Each server falls so far behind that
+// it needs a snapshot, and must then serve the messages as the leader.
 func TestRollingUpgrade(t *testing.T) {
 	testflags.OnlySlow(t)
 	current := currentProgram(t)
@@ -80,7 +81,8 @@ func TestRollingUpgrade(t *testing.T) {
 	t.Run("0.11", func(t *testing.T) { testUpgradeInFormat3(t, buildRelease(t, "0.11"), current) })
 }
 
-// testUpgradeInFormat3 upgrades from a release with today's format, so nothing refuses that release afterwards.
+// testUpgradeInFormat3 upgrades from a release that already uses the current data format, so it
+// skips the check that the old release is rejected afterwards.
 func testUpgradeInFormat3(t *testing.T, old, current string) {
 	for _, protocol := range []string{"raft", "paxos"} {
 		t.Run(protocol, func(t *testing.T) {
@@ -95,36 +97,39 @@ func testUpgradeInFormat3(t *testing.T, old, current string) {
 	}
 }
 
-// upgrade replaces all servers. The old release can't open the folders afterwards.
+// upgrade replaces all servers, and checks that the old release can no longer open their data
+// directories.
 func (c *upgradedCluster) upgrade(old, current string) {
 	c.replaceAll(old, current)
 	c.startByMistake(2, old, current)
 	require.Equal(c.t, c.kept, c.running[2].dial().bodies("kept"))
 }
 
-// replaceAll replaces the servers one by one, so that each release gets a snapshot from the other.
+// replaceAll replaces the servers one at a time, in an order that makes each release install a
+// snapshot from the other.
 func (c *upgradedCluster) replaceAll(old, current string) {
 	c.replace(1, current) // the snapshot comes from an old server
 	c.replace(2, current)
-	c.replace(3, old) // it comes from a new one
+	c.replace(3, old) // the snapshot comes from an upgraded server
 	c.replace(3, current)
-	c.replace(1, current) // all are new, and may use new formats
+	c.replace(1, current) // all servers are upgraded, and may use the new formats
 	c.checkIdentity(3)
 }
 
-// checkIdentity waits until all folders have a format and the same ID.
+// checkIdentity waits until all data directories have the given format and the same cluster ID.
 func (c *upgradedCluster) checkIdentity(format int) {
 	require.Eventually(c.t, func() bool {
-		found := make([]folderManifest, 3)
+		found := make([]dataManifest, 3)
 		for i := range found {
 			text, _ := os.ReadFile(filepath.Join(c.dir, fmt.Sprint(i+1), dataFile))
-			_ = json.Unmarshal(text, &found[i]) // it stays empty
+			_ = json.Unmarshal(text, &found[i]) // on error, found[i] stays empty and the check is retried
 		}
 		return found[0].Format == format && found[0].ID != "" && len(slices.Compact(found)) == 1
-	}, servePatience, 10*time.Millisecond)
+	}, serveTimeout, 10*time.Millisecond)
 }
 
-// startByMistake starts the old release after the upgrade: with the server's folder, and with a new one.
+// startByMistake checks that the old release is rejected after the upgrade, both with the
+// server's data directory and with an empty one.
 func (c *upgradedCluster) startByMistake(id int, old, current string) {
 	c.running[id].stop()
 	c.start(id, old, c.relays)
@@ -134,9 +139,9 @@ func (c *upgradedCluster) startByMistake(id int, old, current string) {
 	dir := filepath.Join(c.dir, fmt.Sprint(id))
 	require.NoError(c.t, os.Rename(dir, dir+"-right"))
 	c.start(id, old, c.relays)
-	require.Eventually(c.t, func() bool { // it may only talk to the leader
+	require.Eventually(c.t, func() bool { // the old server may contact only the leader, so check every log
 		return strings.Contains(c.running[1].output()+c.running[2].output()+c.running[3].output(), "it runs an older release")
-	}, servePatience, 10*time.Millisecond)
+	}, serveTimeout, 10*time.Millisecond)
 	c.running[id].stop()
 	delete(c.running, id)
 	c.publish()
@@ -147,8 +152,8 @@ func (c *upgradedCluster) startByMistake(id int, old, current string) {
 	c.lead(id)
 }
 
-// testHostNames upgrades folders in which each server has another name for the cluster. A server that
-// returns must accept the others' snapshot, and open it at its next start.
+// testHostNames upgrades a cluster whose servers each stored a different cluster name. A server
+// that rejoins must accept a snapshot from the others, and open it again after a restart.
 func testHostNames(t *testing.T, old, current, protocol string) {
 	c := &upgradedCluster{t: t, dir: t.TempDir(), protocol: protocol, running: make(map[int]*serveProcess), addresses: freeAddresses(t, 3)}
 	for id, address := range c.addresses {
@@ -177,7 +182,7 @@ func testHostNames(t *testing.T, old, current, protocol string) {
 	require.Equal(t, c.kept, c.running[3].dial().bodies("kept"))
 }
 
-// fill publishes so much through a server that one that is down will need a snapshot.
+// fill publishes enough data through a server that any server that is down will need a snapshot.
 func (c *upgradedCluster) fill(id int) {
 	client, filler := c.running[id].dial(), strings.Repeat(".", 100_000)
 	for range 150 {
@@ -187,15 +192,16 @@ func (c *upgradedCluster) fill(id int) {
 
 func programOfRelease(release string) string { return "quorumlab-" + release + ".exe" }
 
-// buildRelease builds the command of a release, which needs the history of the repository.
+// buildRelease builds the command from an earlier release. It requires the full Git history.
 func buildRelease(t *testing.T, release string) (program string) {
 	program = filepath.Join(t.TempDir(), programOfRelease(release))
 	runIn(t, sourceOfRelease(t, release), "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", program, "./cmd/quorumlab")
 	return program
 }
 
-// sourceOfRelease returns a folder in the user's cache. Go would compile the source again in each new folder.
-// With -trimpath it wouldn't, but it would compile the standard library and all other modules a second time.
+// sourceOfRelease returns a directory in the user's cache that contains a release's source. The
+// path must be stable, or Go would recompile the source each time. Using -trimpath would avoid
+// that, but would recompile the standard library and all other modules.
 func sourceOfRelease(t *testing.T, release string) (dir string) {
 	cache, err := os.UserCacheDir()
 	require.NoError(t, err)
@@ -212,7 +218,7 @@ func sourceOfRelease(t *testing.T, release string) (dir string) {
 	defer os.RemoveAll(partial)
 	require.NoError(t, os.CopyFS(partial, os.DirFS(unpack(t, archive))))
 	if err := os.Rename(partial, dir); err != nil {
-		require.DirExists(t, dir, "%v", err) // another test may have been faster
+		require.DirExists(t, dir, "%v", err) // another test may have created it first
 	}
 	return dir
 }
@@ -224,8 +230,8 @@ func runIn(t *testing.T, dir string, command ...string) {
 	require.NoError(t, err, "%s: %s\nThis test needs git and a full clone.", c, out)
 }
 
-// upgradedCluster is three processes. They reach each other through relays that count the parts of
-// snapshots.
+// upgradedCluster is a cluster of three processes, which communicate through relays that count
+// snapshot chunks.
 type upgradedCluster struct {
 	t                 *testing.T
 	dir, protocol     string
@@ -233,7 +239,7 @@ type upgradedCluster struct {
 	snapshotParts     [4]atomic.Int64 // by receiver
 	running           map[int]*serveProcess
 	published         int
-	recent, kept      []string // the messages in the queues of these names
+	recent, kept      []string // the expected contents of the "recent" and "kept" queues
 }
 
 func startUpgradedCluster(t *testing.T, program, protocol string) *upgradedCluster {
@@ -246,7 +252,7 @@ func startUpgradedCluster(t *testing.T, program, protocol string) *upgradedClust
 		listeners = append(listeners, l)
 	}
 	c.addresses = freeAddresses(t, 3)
-	for id := range c.addresses { // a new cluster takes its name from --peers, so these must be equal at first
+	for id := range c.addresses { // a new cluster derives its name from --peers, so all servers must first use the same list
 		c.start(id, program, c.addresses)
 	}
 	client := c.running[1].dial()
@@ -285,9 +291,9 @@ func (c *upgradedCluster) publish() {
 	}
 }
 
-// replace stops a server and starts it again with a program.
+// replace stops a server, lets it fall behind, and restarts it with the given program.
 func (c *upgradedCluster) replace(id int, program string) {
-	c.t.Logf("server %d returns as %s", id, filepath.Base(program))
+	c.t.Logf("restarting server %d as %s", id, filepath.Base(program))
 	c.publish()
 	c.running[id].stop()
 	delete(c.running, id)
@@ -296,14 +302,14 @@ func (c *upgradedCluster) replace(id int, program string) {
 	before := c.snapshotParts[id].Load()
 	c.start(id, program, c.relays)
 	c.publish()
-	require.Eventually(c.t, func() bool { return c.snapshotParts[id].Load() > before }, servePatience, 10*time.Millisecond, "no snapshot was sent")
+	require.Eventually(c.t, func() bool { return c.snapshotParts[id].Load() > before }, serveTimeout, 10*time.Millisecond, "no snapshot was sent")
 
-	c.lead(id) // the leader answers from its own copy of the queue
+	c.lead(id) // the leader serves reads from its own replica of the queue
 	require.Equal(c.t, c.recent, c.running[id].dial().bodies("recent"))
 	c.recent = nil
 }
 
-// relay passes connections on to an address, until the listener is closed.
+// relay forwards connections to address until the listener is closed.
 func (c *upgradedCluster) relay(l net.Listener, address string) {
 	snapshotTypes := []uint32{0x3597c873, 0xb643c602} // see host/message.go
 	for {
@@ -345,12 +351,12 @@ func (c *upgradedCluster) lead(id int) {
 	defer client.Stop()
 	select {
 	case <-client.Done():
-	case <-time.After(servePatience):
-		require.FailNow(c.t, "no transfer", "server %d doesn't become the leader", id)
+	case <-time.After(serveTimeout):
+		require.FailNow(c.t, "no transfer", "server %d did not become the leader", id)
 	}
 }
 
-// leaderChooser asks for a transfer of leadership, and exits when the new leader confirms it.
+// leaderChooser requests a leadership transfer, and exits when the new leader acknowledges it.
 type leaderChooser struct {
 	env     node.Env
 	servers []node.ID

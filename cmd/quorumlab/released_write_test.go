@@ -18,12 +18,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This file fills a queue with what released_folder_test.go expects.
+// This file fills a queue with the data that released_data_test.go expects.
 
-var releasedProgram = flag.String("released", "", "let this released `PROGRAM` write data folders into internal/released/testdata/new")
+var releasedProgram = flag.String("released", "", "use this released `PROGRAM` to write data directories to internal/released/testdata/new")
 
-// TestWriteDataFolders is run at a release. Beside each folder it saves the export of its
-// definitions, the IDs of its topics, and the time at which the servers stopped.
+// TestWriteDataFolders is run when making a release. With each data directory, it saves the
+// exported definitions, the topic IDs, and the time at which the servers stopped.
 func TestWriteDataFolders(t *testing.T) {
 	if *releasedProgram == "" {
 		t.Skip("needs -released")
@@ -44,10 +44,11 @@ func TestWriteDataFolders(t *testing.T) {
 	}
 }
 
-// backlogLength is the number of messages of 10 KB in a backlog. They are enough for a snapshot.
+// backlogLength is the number of 10 KB messages in a backlog, which is enough to trigger a
+// snapshot.
 const backlogLength = 250
 
-// padded returns a number with dots after it, which take little space in an archive.
+// padded returns n padded to length with dots, which compress well in an archive.
 func padded(n, length int) string {
 	return fmt.Sprintf("%04d", n) + strings.Repeat(".", length-4)
 }
@@ -60,7 +61,7 @@ func writeContentsOf04(t *testing.T, p *serveProcess) {
 	k.writeCompacted(compactedInLog)
 }
 
-// writeContentsOf03 puts something of each kind into the snapshot, and into the log after it.
+// writeContentsOf03 writes every kind of data, both to the snapshot and to the log that follows it.
 func writeContentsOf03(t *testing.T, p *serveProcess) {
 	c, k := p.dial(), p.dialKafka()
 	writeDeclarations(t, c)
@@ -81,7 +82,7 @@ func writeContentsOf03(t *testing.T, p *serveProcess) {
 		c.declare(name, nil)
 		require.NoError(t, c.QueueBind(name, "", "amq.fanout", false, nil))
 	}
-	c.publish("amq.fanout", "", padded(1, 100_000), nil) // so long that the queues share it
+	c.publish("amq.fanout", "", padded(1, 100_000), nil) // large enough that the queues share one copy
 	c.declare("backlog", nil)
 	for n := range backlogLength {
 		c.publish("", "backlog", padded(n, 10_000), nil)
@@ -147,7 +148,7 @@ func writeMQTT(t *testing.T, address string) {
 	visitor.Disconnect(1000)
 }
 
-// pack writes the files of a folder into a .tar.gz.
+// pack writes the files in dir to a .tar.gz archive.
 func pack(t *testing.T, dir, path string) {
 	var packed bytes.Buffer
 	zipped, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)

@@ -14,7 +14,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// These tests hold run, compare and test to the same rules for their files of results.
+// These tests check that the run, compare and test commands follow the same rules for their
+// results files.
 
 var commandsWithResults = map[string]string{
 	"run":     shortSweep + "--seeds 2 ",
@@ -24,8 +25,8 @@ var commandsWithResults = map[string]string{
 
 func textOf(t *testing.T, path string) string { return strings.Join(linesOf(t, path), "") }
 
-// requireRefused requires that a command refuses a file of results, and leaves it as it is.
-func requireRefused(t *testing.T, command, path string) (complaint string) {
+// requireRejected requires that a command rejects a results file and leaves it unchanged.
+func requireRejected(t *testing.T, command, path string) (complaint string) {
 	t.Helper()
 	before := textOf(t, path)
 	code, _, complaint := call(append(strings.Fields(command), "--results", path)...)
@@ -35,7 +36,7 @@ func requireRefused(t *testing.T, command, path string) (complaint string) {
 	return complaint
 }
 
-func TestResultsOfOtherCommandsAreRefused(t *testing.T) {
+func TestResultsFileFromOtherCommandIsRejected(t *testing.T) {
 	testflags.OnlySlow(t)
 	t.Chdir(t.TempDir())
 	mustCall(t, exitOK, commandsWithResults["run"]+"--protocol paxos --results run.jsonl")
@@ -46,31 +47,31 @@ func TestResultsOfOtherCommandsAreRefused(t *testing.T) {
 	writeLines(t, "notes.txt", "These are my notes on the last sweep.\n")
 	for _, command := range commandsWithResults {
 		for _, path := range []string{"run.jsonl", "compare.jsonl", "test.jsonl", "notes.txt"} {
-			requireRefused(t, command, path)
+			requireRejected(t, command, path)
 			writeLines(t, "cut-"+path, linesOf(t, path)...)
 			cutLastLine(t, "cut-"+path)
-			requireRefused(t, command, "cut-"+path)
+			requireRejected(t, command, "cut-"+path)
 		}
 	}
 }
 
-func TestResultsHaveOneWriter(t *testing.T) {
+func TestResultsFileAllowsOnlyOneWriter(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("files of results have no lock on Windows")
+		t.Skip("results files are not locked on Windows")
 	}
 	t.Chdir(t.TempDir())
 	first, err := shard.OpenJournal("part.jsonl", nil, nil)
 	require.NoError(t, err)
 	for _, command := range commandsWithResults {
-		assert.Contains(t, requireRefused(t, command, "part.jsonl"), "another process is writing")
+		assert.Contains(t, requireRejected(t, command, "part.jsonl"), "another process is writing")
 	}
 	require.NoError(t, first.Close())
 	mustCall(t, exitOK, commandsWithResults["run"]+"--results part.jsonl")
 }
 
-// TestResultsContinueAfterAnyByte: a file that is cut off never passes, and its command completes it. Package
-// seeded has this test for the third command.
-func TestResultsContinueAfterAnyByte(t *testing.T) {
+// A truncated results file must never pass, and rerunning its command must complete it. Package
+// seeded has the equivalent test for the test command.
+func TestResultsFileResumesAfterTruncationAtAnyByte(t *testing.T) {
 	testflags.OnlyExhaustive(t)
 	t.Chdir(t.TempDir())
 	for _, name := range []string{"run", "compare"} {
@@ -89,12 +90,12 @@ func TestResultsContinueAfterAnyByte(t *testing.T) {
 	}
 }
 
-func TestMergedStudyOfAnotherBuild(t *testing.T) {
+func TestStudyResultsFromDifferentBuild(t *testing.T) {
 	t.Chdir(t.TempDir())
 	mustCall(t, exitOK, shortStudy+"--results new.jsonl")
 	writeLines(t, "old.jsonl", strings.Replace(textOf(t, "new.jsonl"), quorumlab.ID(), "old", 1))
 	mustCall(t, exitUsage, "merge old.jsonl new.jsonl")
-	requireRefused(t, shortStudy, "old.jsonl")
+	requireRejected(t, shortStudy, "old.jsonl")
 
 	writeLines(t, "old.jsonl", textOf(t, "old.jsonl"), `{"run":0,"failed":true}`+"\n")
 	code, _, complaint := call("merge", "old.jsonl")

@@ -24,8 +24,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// TestSettings: a summary shows a configuration the way --set takes it.
-func TestSettings(t *testing.T) {
+// A summary prints the configuration in the syntax that --set accepts.
+func TestDescribedSettingsAreValidForSetFlag(t *testing.T) {
 	for seed := range uint64(20) {
 		drawn := lab.DrawSwarm(seed)
 		text, err := describeSettings(drawn)
@@ -37,7 +37,7 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-func TestRunSaysWhatOKOmits(t *testing.T) {
+func TestRunReportsMissingEvidence(t *testing.T) {
 	testflags.OnlySlow(t)
 	schedule := filepath.Join(t.TempDir(), "point.json")
 	const point = `{"version":1,"faults":[{"kind":"crash-point","start":"1s","end":"2s","target":"S1","call":1,"length":"1s"}]}`
@@ -68,7 +68,8 @@ func TestRunSaysWhatOKOmits(t *testing.T) {
 	assert.Contains(t, summary.Judgement.String(), "no leader has changed")
 }
 
-// TestRunJSON checks the object that users' scripts read. Fields are added and never renamed.
+// TestRunJSON checks the JSON object that users' scripts read. Fields may be added, but never
+// renamed.
 func TestRunJSON(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
@@ -103,7 +104,7 @@ func TestRunJSON(t *testing.T) {
 		names = append(names, a.(string))
 	}
 	entries := resultsIn(t, dir)
-	require.Len(t, entries, len(names), "nothing but the artifacts is left")
+	require.Len(t, entries, len(names), "the directory must contain only the listed artifacts")
 	for _, e := range entries {
 		assert.Contains(t, names, filepath.Join(dir, e.Name()))
 	}
@@ -121,9 +122,9 @@ func TestRunJSON(t *testing.T) {
 	assert.Equal(t, fields, again)
 }
 
-// TestRunKeepsOtherPages: the same command replaces its page, and other settings don't.
-func TestRunKeepsOtherPages(t *testing.T) {
-	testflags.OnlySlow(t) // draws four reports
+// Repeating a command overwrites its report page, whereas different settings get a separate page.
+func TestRunKeepsReportsForOtherSettings(t *testing.T) {
+	testflags.OnlySlow(t) // renders four reports
 	dir := t.TempDir()
 	pages := func(settings ...string) int {
 		code, _, complaint := call(append([]string{"run", "swarm", "--set", "duration=200ms", "--out", dir}, settings...)...)
@@ -138,8 +139,9 @@ func TestRunKeepsOtherPages(t *testing.T) {
 	assert.Equal(t, 2, pages())
 }
 
-// The time of --for ends a sweep, which then isn't incomplete. So does the number of --seeds.
-func TestRunFor(t *testing.T) {
+// A sweep ends when the --for duration elapses or the --seeds count is reached, and is complete
+// in either case.
+func TestRunForFlagLimitsSweep(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, arguments := range [][]string{{"--for", "100ms"}, {"--for", "1h", "--seeds", "2"}} {
 		code, out, errOut := call(append([]string{"run", "leader-crash", "--json"}, arguments...)...)
@@ -175,7 +177,7 @@ func TestRunSeeds(t *testing.T) {
 		assert.Contains(t, string(drawn), want)
 	}
 
-	// Other settings get files of their own, and the same ones replace theirs.
+	// Different settings write separate files, and repeating the same settings overwrites them.
 	for range 2 {
 		code, _, complaint = call("run", "swarm", "--protocol", "raft", "--seeds", "6", "--seed", "10", "--set", "duration=500ms", "--out", dir)
 		require.Equal(t, exitOK, code, complaint)
@@ -188,9 +190,9 @@ func TestRunSeeds(t *testing.T) {
 	assert.Len(t, pictures, 2)
 }
 
-// TestViolation runs a schedule after which the service never recovers. It then shrinks and replays the
-// failure.
-func TestViolation(t *testing.T) {
+// This test runs a schedule after which the service never recovers, and then shrinks and
+// replays the failure.
+func TestViolationCanBeShrunkAndReplayed(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
 	schedule := filepath.Join(dir, "faults.json")
@@ -246,8 +248,7 @@ func TestViolation(t *testing.T) {
 	}
 }
 
-// TestOthersConfiguration: a replay file with the configuration of another scenario is refused.
-func TestOthersConfiguration(t *testing.T) {
+func TestReplayRejectsConfigOfDifferentScenario(t *testing.T) {
 	s, err := lookup.Scenario("swarm", []string{"duration=1s"})
 	require.NoError(t, err)
 	p, err := lab.ProtocolByName("raft")
@@ -266,9 +267,9 @@ func TestOthersConfiguration(t *testing.T) {
 	}
 }
 
-// TestResults: any program can summarise a file of results, but only one with the same source can
-// continue it.
-func TestResults(t *testing.T) {
+// Any build can summarise a results file, but only a build from the same source can resume the
+// sweep.
+func TestOnlySameBuildCanResumeResults(t *testing.T) {
 	testflags.OnlySlow(t)
 	path := filepath.Join(t.TempDir(), "my results (1).jsonl")
 	run := []string{"run", "steady", "--protocol", "paxos", "--results", path}
@@ -291,14 +292,13 @@ func TestResults(t *testing.T) {
 	assert.Equal(t, first, out)
 }
 
-// quitter is a server whose handler never returns.
+// quitter is a server whose Receive method exits its goroutine instead of returning.
 type quitter struct{ node.Handler }
 
 func (quitter) Start()                        {}
 func (quitter) Receive(node.ID, node.Message) { runtime.Goexit() }
 
-// TestRunOfHangs: a handler that does not return is a violation.
-func TestRunOfHangs(t *testing.T) {
+func TestHandlerThatNeverReturnsIsViolation(t *testing.T) {
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)
 	stuck := lab.Protocol{Name: "stuck", Server: func([]node.ID, func() rsm.StateMachine, lab.Settings) node.Factory {
@@ -316,7 +316,7 @@ func TestRunWithoutOperationsHasNoGap(t *testing.T) {
 	assert.Contains(t, out, "longest gap     - (no operations)")
 }
 
-func TestSummaryDoesNotCallTimeoutsRetries(t *testing.T) {
+func TestSummaryDistinguishesTimeoutsFromRetries(t *testing.T) {
 	_, out, _ := call("run", "leader-crash", "--set", "retries=0")
 	assert.Regexp(t, `; \d+ reached the request timeout`, out)
 	assert.NotContains(t, out, "retried")

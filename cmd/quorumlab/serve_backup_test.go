@@ -14,8 +14,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestDocumentedBackup types the commands of the manual on each server's machine. The restored cluster has
-// new addresses.
+// TestDocumentedBackup runs the manual's backup and restore commands in each server's directory.
+// The restored cluster uses new addresses.
 func TestDocumentedBackup(t *testing.T) {
 	testflags.OnlySlow(t)
 	page, err := os.ReadFile("../../docs/server/serve.md")
@@ -58,7 +58,7 @@ func TestDocumentedBackup(t *testing.T) {
 			client = start(peers)
 			require.Equal(t, []string{"saved"}, client.bodies("orders"))
 			client.publish("", "orders", "later", nil)
-			stopAndType(strings.Repeat(restore, 3)) // each time, more old folders are there
+			stopAndType(strings.Repeat(restore, 3)) // each restore leaves another old data directory behind
 			again := exec.Command("sh", "-c", backUp)
 			again.Dir = machines[0]
 			require.Error(t, again.Run(), "a second backup must not end up inside the first")
@@ -69,11 +69,12 @@ func TestDocumentedBackup(t *testing.T) {
 	}
 }
 
-// A backup from before the upgrade has no labels, and that of release 0.3 has no identity files either.
-func TestReleasedBackupCopiedOverFolder(t *testing.T) {
+// A backup copied over an upgraded data directory must be rejected, even though a backup from
+// before the upgrade has no file labels, and one from release 0.3 has no identity files either.
+func TestReleasedBackupCopiedOverNewerDataIsRejected(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, release := range []string{release03, release04} {
-		dir := filepath.Join(unpackFolder(t, release, "raft", 0), "raft")
+		dir := filepath.Join(unpackDataDir(t, release, "raft", 0), "raft")
 		p := startServe(t, currentProgram(t), "--dir", dir)
 		for id := 1; id <= 3; id++ {
 			p.await(fmt.Sprint("the upgrade is complete machine=", id))
@@ -81,7 +82,7 @@ func TestReleasedBackupCopiedOverFolder(t *testing.T) {
 		p.dial().declare("later", nil)
 		p.stop()
 
-		out, err := exec.Command("cp", "-r", unpackFolder(t, release, "raft", 0)+"/raft/.", dir).CombinedOutput()
+		out, err := exec.Command("cp", "-r", unpackDataDir(t, release, "raft", 0)+"/raft/.", dir).CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		startServe(t, currentProgram(t), "--dir", dir).await("move the entire --dir aside")
 	}

@@ -11,8 +11,8 @@ import (
 	"quorumlab/mq"
 )
 
-// rareHeartbeats is for publishers. While TCP stops amqp091-go in a write, it doesn't notice the server's
-// heartbeats, and would close its connection.
+// rareHeartbeats sets a long heartbeat interval for publishers. While amqp091-go is blocked in a
+// write by TCP backpressure, it misses the server's heartbeats and would close its connection.
 const rareHeartbeats = "?heartbeat=600"
 
 func (c crowd) publishAMQP()        { c.publishBodies(longBody) }
@@ -21,11 +21,11 @@ func (c crowd) publishLongestAMQP() { c.publishBodies(mq.MaxMessageBytes) }
 func (c crowd) publishBodies(length int) {
 	c.dial().declare("q", nil)
 	message := amqp091.Publishing{Body: randomBytes(length)}
-	c.atOnce(func(string) func() error {
+	c.concurrently(func(string) func() error {
 		client := c.dialHost(rareHeartbeats)
 		return func() error {
 			confirm, err := client.PublishWithDeferredConfirm("", "q", true, false, message)
-			return checkAnswer(err, "confirmed", err == nil && confirm.Wait(), true)
+			return checkResponse(err, "confirmed", err == nil && confirm.Wait(), true)
 		}
 	})
 }
@@ -33,7 +33,7 @@ func (c crowd) publishBodies(length int) {
 func (c crowd) commitAMQP() {
 	c.dial().declare("q", nil)
 	body := randomBytes(longBody)
-	c.atOnce(func(string) func() error {
+	c.concurrently(func(string) func() error {
 		connection, err := amqp091.Dial("amqp://" + c.address("AMQP") + "/" + rareHeartbeats)
 		require.NoError(c.t, err)
 		channel, err := connection.Channel()
@@ -51,7 +51,7 @@ func (c crowd) commitAMQP() {
 	})
 }
 
-// bindQueues gives each client a queue with its name, which is bound to amq.fanout.
+// bindQueues declares a queue named after each client, and binds it to amq.fanout.
 func (c crowd) bindQueues(client amqpClient) {
 	for i := range c.clients {
 		queue := fmt.Sprint("client", i)
@@ -60,7 +60,7 @@ func (c crowd) bindQueues(client amqpClient) {
 	}
 }
 
-// fillQueues gives each client such a queue with one long message.
+// fillQueues is like bindQueues, but also puts one large message in each queue.
 func (c crowd) fillQueues() {
 	client := c.dial()
 	c.bindQueues(client)
@@ -69,34 +69,34 @@ func (c crowd) fillQueues() {
 
 func (c crowd) consumeAMQP() {
 	c.fillQueues()
-	c.atOnce(func(queue string) func() error {
+	c.concurrently(func(queue string) func() error {
 		client := c.dial()
 		return func() error {
 			deliveries, err := client.Consume(queue, "", true, false, false, false, nil)
 			if err != nil {
 				return err
 			}
-			return checkAnswer(nil, "bytes", len((<-deliveries).Body), longBody)
+			return checkResponse(nil, "bytes", len((<-deliveries).Body), longBody)
 		}
 	})
 }
 
 func (c crowd) getAMQP() {
 	c.fillQueues()
-	c.atOnce(func(queue string) func() error {
+	c.concurrently(func(queue string) func() error {
 		client := c.dial()
 		return func() error {
 			d, _, err := client.Get(queue, true)
-			return checkAnswer(err, "bytes", len(d.Body), longBody)
+			return checkResponse(err, "bytes", len(d.Body), longBody)
 		}
 	})
 }
 
-// burstLength is the number of messages that go to each client in a burst.
+// burstLength is the number of messages sent to each client in a burst.
 const burstLength = 500
 
-// burstToQueues publishes short messages to all clients' queues without waiting. Then all consume without
-// a prefetch, and acknowledge only when they have all.
+// burstToQueues publishes small messages to every client's queue without waiting for confirms.
+// Each client then consumes with no prefetch limit, and acknowledges only after the last message.
 func (c crowd) burstToQueues() {
 	body := func(i int) string { return fmt.Sprintf("%100d", i) }
 	publisher := c.dialHost(rareHeartbeats)
@@ -108,12 +108,12 @@ func (c crowd) burstToQueues() {
 		require.NoError(c.t, err)
 	}
 	require.True(c.t, last.Wait())
-	c.atOnce(func(queue string) func() error {
+	c.concurrently(func(queue string) func() error {
 		client := c.dialHost(rareHeartbeats)
 		return func() error {
 			deliveries, err := client.Consume(queue, "", false, false, false, false, nil)
 			for i := 0; i < burstLength && err == nil; i++ {
-				err = checkAnswer(nil, "body", string((<-deliveries).Body), body(i))
+				err = checkResponse(nil, "body", string((<-deliveries).Body), body(i))
 			}
 			return errors.Join(err, client.Ack(0, true))
 		}

@@ -13,13 +13,14 @@ import (
 	"quorumlab/internal/queue/topics/records"
 )
 
-// kafkaSocket is a Kafka client that never repeats a request. All its requests are about the topic t.
+// kafkaSocket is a Kafka client that never retries. All its requests use the topic "t".
 type kafkaSocket struct{ net.Conn }
 
 func (c crowd) dialKafka() kafkaSocket { return kafkaSocket{c.socket("Kafka")} }
 
-// ask sends a request of a version without tagged fields.
-func (k kafkaSocket) ask(q kmsg.Request, a kmsg.Response) error {
+// roundTrip sends q and decodes the response into a. The request version must not use tagged
+// fields.
+func (k kafkaSocket) roundTrip(q kmsg.Request, a kmsg.Response) error {
 	if _, err := k.Write(new(kmsg.RequestFormatter).AppendRequest(nil, q, 1)); err != nil {
 		return err
 	}
@@ -37,15 +38,16 @@ func (k kafkaSocket) ask(q kmsg.Request, a kmsg.Response) error {
 
 func (k kafkaSocket) produce(partition int32, batch []byte) error {
 	t := kmsg.ProduceRequestTopic{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: batch}}}
-	q := kmsg.ProduceRequest{Version: 7, Acks: -1, TimeoutMillis: int32(crowdPatience.Milliseconds()), Topics: []kmsg.ProduceRequestTopic{t}}
+	q := kmsg.ProduceRequest{Version: 7, Acks: -1, TimeoutMillis: int32(crowdTimeout.Milliseconds()), Topics: []kmsg.ProduceRequestTopic{t}}
 	var a kmsg.ProduceResponse
-	if err := k.ask(&q, &a); err != nil {
+	if err := k.roundTrip(&q, &a); err != nil {
 		return err
 	}
-	return checkAnswer(nil, "error code", a.Topics[0].Partitions[0].ErrorCode, 0)
+	return checkResponse(nil, "error code", a.Topics[0].Partitions[0].ErrorCode, 0)
 }
 
-// fetch reads partitions from their start, with the sizes of the Java client, and expects so many bytes.
+// fetch reads the partitions from the beginning, using the Java client's size limits, and
+// expects want bytes in total.
 func (k kafkaSocket) fetch(partitions int32, want int) error {
 	t := kmsg.FetchRequestTopic{Topic: "t"}
 	for i := range partitions {
@@ -53,36 +55,37 @@ func (k kafkaSocket) fetch(partitions int32, want int) error {
 	}
 	q := kmsg.FetchRequest{Version: 4, MaxWaitMillis: 500, MinBytes: 1, MaxBytes: 50 << 20, Topics: []kmsg.FetchRequestTopic{t}}
 	var a kmsg.FetchResponse
-	if err := k.ask(&q, &a); err != nil {
+	if err := k.roundTrip(&q, &a); err != nil {
 		return err
 	}
 	got := 0
 	for _, p := range a.Topics[0].Partitions {
 		got += len(p.RecordBatches)
 	}
-	return checkAnswer(nil, "bytes", got, want)
+	return checkResponse(nil, "bytes", got, want)
 }
 
-// listOffsets expects that each partition has offset zero at a time.
+// listOffsets looks up the timestamp in each partition, and expects offset zero for the last
+// partition.
 func (k kafkaSocket) listOffsets(partitions int32, timestamp int64) error {
 	t := kmsg.ListOffsetsRequestTopic{Topic: "t"}
 	for i := range partitions {
 		t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: i, Timestamp: timestamp})
 	}
 	var a kmsg.ListOffsetsResponse
-	if err := k.ask(&kmsg.ListOffsetsRequest{Version: 1, Topics: []kmsg.ListOffsetsRequestTopic{t}}, &a); err != nil {
+	if err := k.roundTrip(&kmsg.ListOffsetsRequest{Version: 1, Topics: []kmsg.ListOffsetsRequestTopic{t}}, &a); err != nil {
 		return err
 	}
-	return checkAnswer(nil, "offset", a.Topics[0].Partitions[partitions-1].Offset, 0)
+	return checkResponse(nil, "offset", a.Topics[0].Partitions[partitions-1].Offset, 0)
 }
 
-// createTopic creates the topic t, with the same batches in each partition.
+// createTopic creates the topic "t", and writes the same batches to each partition.
 func (c crowd) createTopic(partitions int32, batches ...[]byte) {
 	k := c.dialKafka()
 	t := kmsg.CreateTopicsRequestTopic{Topic: "t", NumPartitions: partitions, ReplicationFactor: 1}
 	t.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "max.message.bytes", Value: new("16000000")}}
 	var a kmsg.CreateTopicsResponse
-	require.NoError(c.t, k.ask(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{t}, TimeoutMillis: 60_000}, &a))
+	require.NoError(c.t, k.roundTrip(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{t}, TimeoutMillis: 60_000}, &a))
 	require.Zero(c.t, a.Topics[0].ErrorCode)
 	for i := range partitions {
 		for _, batch := range batches {
@@ -95,7 +98,7 @@ func plainBatch(value []byte) topics.Batch {
 	return topics.NewBatch(topics.NoProducer, -1, false, 1, topics.Record{Value: value})
 }
 
-// compressedBatch returns a short batch with a record of 15 MB.
+// compressedBatch returns a small batch that decompresses to a 15 MB record.
 func (c crowd) compressedBatch(codec int) topics.Batch {
 	var b kmsg.RecordBatch
 	require.NoError(c.t, b.ReadFrom(plainBatch(bytes.Repeat([]byte(`{"status":"ok"}`), 1e6))))
@@ -105,12 +108,12 @@ func (c crowd) compressedBatch(codec int) topics.Batch {
 	b.Records = payload
 	b.Attributes = int16(codec)
 	batch := topics.Batch(b.AppendTo(nil))
-	batch.SetMaxTimestamp(1) // and the checksum
+	batch.SetMaxTimestamp(1) // also recomputes the checksum
 	return batch
 }
 
-func (c crowd) askKafka(request func(kafkaSocket) error) {
-	c.atOnce(func(string) func() error {
+func (c crowd) requestKafka(request func(kafkaSocket) error) {
+	c.concurrently(func(string) func() error {
 		k := c.dialKafka()
 		return func() error { return request(k) }
 	})
@@ -122,27 +125,27 @@ func (c crowd) produceLongestKafka() { c.produceValues(15_900_000) }
 func (c crowd) produceValues(length int) {
 	c.createTopic(1)
 	batch := plainBatch(randomBytes(length))
-	c.askKafka(func(k kafkaSocket) error { return k.produce(0, batch) })
+	c.requestKafka(func(k kafkaSocket) error { return k.produce(0, batch) })
 }
 
 func (c crowd) produceCompressed() {
 	c.createTopic(1)
 	for codec := 1; codec <= 4; codec++ {
 		batch := c.compressedBatch(codec)
-		c.askKafka(func(k kafkaSocket) error { return k.produce(0, batch) })
+		c.requestKafka(func(k kafkaSocket) error { return k.produce(0, batch) })
 	}
 }
 
 func (c crowd) fetchKafka() {
 	batch := plainBatch(randomBytes(250_000))
 	c.createTopic(4, batch, batch, batch, batch, batch)
-	c.askKafka(func(k kafkaSocket) error { return k.fetch(4, 4*4*len(batch)) })
+	c.requestKafka(func(k kafkaSocket) error { return k.fetch(4, 4*4*len(batch)) })
 }
 
 func (c crowd) fetchLongBatch() {
 	batch := plainBatch(randomBytes(2 * longBody))
 	c.createTopic(1, batch)
-	c.askKafka(func(k kafkaSocket) error { return k.fetch(1, len(batch)) })
+	c.requestKafka(func(k kafkaSocket) error { return k.fetch(1, len(batch)) })
 }
 
 func (c crowd) findOffsetByTime() {
@@ -150,23 +153,23 @@ func (c crowd) findOffsetByTime() {
 	k := c.dialKafka()
 	require.NoError(c.t, k.produce(0, plainBatch(randomBytes(longBody))))
 	require.NoError(c.t, k.produce(1, c.compressedBatch(1)))
-	c.askKafka(func(k kafkaSocket) error { return k.listOffsets(2, 1) })
+	c.requestKafka(func(k kafkaSocket) error { return k.listOffsets(2, 1) })
 }
 
 func (c crowd) listPartitions() {
 	c.createTopic(topics.MaxPartitions)
-	c.askKafka(func(k kafkaSocket) error {
+	c.requestKafka(func(k kafkaSocket) error {
 		var a kmsg.MetadataResponse
-		if err := k.ask(&kmsg.MetadataRequest{}, &a); err != nil {
+		if err := k.roundTrip(&kmsg.MetadataRequest{}, &a); err != nil {
 			return err
 		}
-		return checkAnswer(nil, "partitions", len(a.Topics[0].Partitions), topics.MaxPartitions)
+		return checkResponse(nil, "partitions", len(a.Topics[0].Partitions), topics.MaxPartitions)
 	})
 }
 
-func (c crowd) askForManyPartitions() {
+func (c crowd) requestManyPartitions() {
 	const partitions, earliest = 3000, -2
 	c.createTopic(partitions)
-	c.askKafka(func(k kafkaSocket) error { return k.listOffsets(partitions, earliest) })
-	c.askKafka(func(k kafkaSocket) error { return k.fetch(partitions, 0) })
+	c.requestKafka(func(k kafkaSocket) error { return k.listOffsets(partitions, earliest) })
+	c.requestKafka(func(k kafkaSocket) error { return k.fetch(partitions, 0) })
 }

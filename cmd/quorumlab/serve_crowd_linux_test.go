@@ -22,14 +22,14 @@ import (
 
 const (
 	crowdMemory = 256 << 20
-	// crowdPatience is how long the last client of a crowd may wait.
-	crowdPatience = 5 * time.Minute
+	// crowdTimeout is the maximum time that any client in a crowd may wait for a response.
+	crowdTimeout = 5 * time.Minute
 )
 
-// crowds has each kind of request that can be large, or can have a large answer.
+// crowds lists each kind of request that can be large or can have a large response.
 var crowds = []struct {
 	name             string
-	slow, exhaustive int // clients; zero if only the exhaustive tests have time for it
+	slow, exhaustive int // number of clients in each tier; if slow is zero, only the exhaustive tier runs the case
 	run              func(crowd)
 }{
 	{"amqp-publish", 0, 100, crowd.publishAMQP},
@@ -55,7 +55,7 @@ var crowds = []struct {
 	{"kafka-fetch-long-batch", 0, 150, crowd.fetchLongBatch},
 	{"kafka-offset-by-time", 0, 100, crowd.findOffsetByTime},
 	{"kafka-metadata", 0, 1000, crowd.listPartitions},
-	{"kafka-many-partitions", 0, 300, crowd.askForManyPartitions},
+	{"kafka-many-partitions", 0, 300, crowd.requestManyPartitions},
 	{"kafka-groups", 0, 100, crowd.fillAndDescribeGroups},
 	{"http-import", 0, 30, crowd.importHTTP},
 	{"http-publish", 0, 60, crowd.publishHTTP},
@@ -64,8 +64,8 @@ var crowds = []struct {
 	{"http-topic", 0, 60, crowd.peekTopicHTTP},
 }
 
-// TestCrowds: if many clients send a large request at once, each gets its answer, no other client is
-// disconnected, and the process stays within --memory.
+// TestCrowds checks that when many clients send large requests concurrently, each receives a
+// response, no other client is disconnected, and the process stays within --memory.
 func TestCrowds(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, kind := range crowds {
@@ -78,7 +78,8 @@ func TestCrowds(t *testing.T) {
 	}
 }
 
-// TestCrowdsInThreeProcesses has the crowds whose messages or copies go to the other servers.
+// TestCrowdsInThreeProcesses repeats the cases whose data is replicated, with each server in a
+// separate process.
 func TestCrowdsInThreeProcesses(t *testing.T) {
 	testflags.OnlyExhaustive(t)
 	replicated := []string{"amqp-longest", "amqp-burst", "amqp-consume", "kafka-groups"}
@@ -98,11 +99,12 @@ func TestCrowdsInThreeProcesses(t *testing.T) {
 	}
 }
 
-// checkCrowd sends a crowd to the first server. All servers have other clients.
+// checkCrowd runs a crowd against the first server, while idle clients are connected to every
+// server.
 func checkCrowd(t *testing.T, run func(crowd), clients int, servers ...*serveProcess) {
 	var checks []func()
 	for _, p := range servers {
-		checks = append(checks, watchBystanders(p))
+		checks = append(checks, watchIdleClients(p))
 	}
 	run(crowd{servers[0], clients})
 	for _, check := range checks {
@@ -110,23 +112,25 @@ func checkCrowd(t *testing.T, run func(crowd), clients int, servers ...*servePro
 	}
 }
 
-// watchBystanders connects an idle client of each protocol. The result checks them, and the memory so far.
-func watchBystanders(p *serveProcess) (check func()) {
+// watchIdleClients connects an idle client for each protocol. The returned function checks that
+// these clients are still connected, and that peak memory use stayed within crowdMemory.
+func watchIdleClients(p *serveProcess) (check func()) {
 	t, c := p.t, crowd{serveProcess: p}
 	amqp, mqtt, kafka := p.dial(), c.connectMQTT(fmt.Sprint("bystander", p.pid)), c.dialKafka()
 	peak := p.watchMemory()
 	return func() {
 		amqp.declare("bystander", nil)
-		assert.NoError(t, mqtt.ask(&packets.Pingreq{}, packets.PINGRESP))
-		assert.NoError(t, kafka.ask(&kmsg.ApiVersionsRequest{}, &kmsg.ApiVersionsResponse{}))
+		assert.NoError(t, mqtt.roundTrip(&packets.Pingreq{}, packets.PINGRESP))
+		assert.NoError(t, kafka.roundTrip(&kmsg.ApiVersionsRequest{}, &kmsg.ApiVersionsResponse{}))
 		assert.NotContains(t, p.output(), "closing")
-		t.Logf("at most %d MiB", peak()>>20)
+		t.Logf("peak memory: %d MiB", peak()>>20)
 		assert.Positive(t, peak())
 		assert.LessOrEqual(t, peak(), crowdMemory)
 	}
 }
 
-// startLimited starts a server with crowdMemory, and the ulimit -d for which that would be the default.
+// startLimited starts a server with --memory set to crowdMemory, under the ulimit -d value for
+// which that limit would be the default.
 func startLimited(t *testing.T, arguments ...string) *serveProcess {
 	script := filepath.Join(t.TempDir(), "limited")
 	text := fmt.Appendf(nil, "#!/bin/sh\nulimit -d %d && exec '%s' \"$@\"\n", 2*crowdMemory>>10, currentProgram(t))
@@ -135,7 +139,7 @@ func startLimited(t *testing.T, arguments ...string) *serveProcess {
 	return startServe(t, script, arguments...)
 }
 
-func TestThreadsHaveSmallStacksUnderALimit(t *testing.T) {
+func TestThreadStacksAreSmallUnderMemoryLimit(t *testing.T) {
 	testflags.OnlySlow(t)
 	p := startLimited(t)
 	p.dial().declare("q", nil)
@@ -145,14 +149,14 @@ func TestThreadsHaveSmallStacksUnderALimit(t *testing.T) {
 	p.stop()
 }
 
-// crowd is a number of clients of one server.
+// crowd is a group of clients that use one server concurrently.
 type crowd struct {
 	*serveProcess
 	clients int
 }
 
-// atOnce prepares one client after the other, and then lets all do their requests at the same time.
-func (c crowd) atOnce(prepare func(name string) (request func() error)) {
+// concurrently prepares the clients one at a time, and then runs all their requests in parallel.
+func (c crowd) concurrently(prepare func(name string) (request func() error)) {
 	c.t.Helper()
 	requests := make([]func() error, c.clients)
 	for i := range requests {
@@ -166,13 +170,14 @@ func (c crowd) atOnce(prepare func(name string) (request func() error)) {
 		select {
 		case err := <-results:
 			require.NoError(c.t, err)
-		case <-time.After(crowdPatience):
-			c.t.Fatal("a client gets no answer")
+		case <-time.After(crowdTimeout):
+			c.t.Fatal("timed out waiting for a response")
 		}
 	}
 }
 
-// watchMemory measures the process until the first call of peak, which returns the most bytes.
+// watchMemory samples the process's memory use until the first call to peak, which returns the
+// maximum in bytes.
 func (p *serveProcess) watchMemory() (peak func() int) {
 	result := make(chan int)
 	go func() {
@@ -194,7 +199,7 @@ func (p *serveProcess) watchMemory() (peak func() int) {
 	return peak
 }
 
-// longBody is the length of the messages of most crowds.
+// longBody is the message size that most crowds use.
 const longBody = 4 << 20
 
 func randomBytes(length int) []byte {
@@ -203,8 +208,8 @@ func randomBytes(length int) []byte {
 	return b
 }
 
-// checkAnswer returns the error of a request, or else one if its answer is not the expected one.
-func checkAnswer[T comparable](err error, what string, got, want T) error {
+// checkResponse returns err if it is not nil, and otherwise an error if got differs from want.
+func checkResponse[T comparable](err error, what string, got, want T) error {
 	if err == nil && got != want {
 		return fmt.Errorf("%s: got %v, want %v", what, got, want)
 	}

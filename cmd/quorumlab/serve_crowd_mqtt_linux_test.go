@@ -14,16 +14,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// socket returns a connection to the port of a protocol.
+// socket opens a TCP connection to the listener for a protocol.
 func (c crowd) socket(protocol string) net.Conn {
 	conn, err := net.Dial("tcp", c.address(protocol))
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { _ = conn.Close() })
-	require.NoError(c.t, conn.SetDeadline(time.Now().Add(crowdPatience)))
+	require.NoError(c.t, conn.SetDeadline(time.Now().Add(crowdTimeout)))
 	return conn
 }
 
-// device is an MQTT client that never connects again.
+// device is an MQTT client that never reconnects.
 type device struct {
 	conn net.Conn
 	in   *bufio.Reader
@@ -41,12 +41,12 @@ func connectPacket(name string) *packets.Connect {
 
 func (c crowd) connectMQTT(name string) device {
 	d := c.dialMQTT()
-	require.NoError(c.t, d.ask(connectPacket(name), packets.CONNACK))
+	require.NoError(c.t, d.roundTrip(connectPacket(name), packets.CONNACK))
 	return d
 }
 
-// ask sends a packet, and expects an answer of a type.
-func (d device) ask(p packets.Packet, want byte) error {
+// roundTrip sends a packet, and expects a successful response of the given type.
+func (d device) roundTrip(p packets.Packet, want byte) error {
 	if _, err := p.WriteTo(d.conn); err != nil {
 		return err
 	}
@@ -65,14 +65,14 @@ func (d device) ask(p packets.Packet, want byte) error {
 	}
 	for _, reason := range reasons {
 		if reason >= 0x80 {
-			return fmt.Errorf("refused with reason %#x", reason)
+			return fmt.Errorf("rejected with reason %#x", reason)
 		}
 	}
-	return checkAnswer(nil, "type of packet", answer.Type, want)
+	return checkResponse(nil, "packet type", answer.Type, want)
 }
 
 func (d device) publish(topic string, payload []byte, retain bool) error {
-	return d.ask(&packets.Publish{Topic: topic, Payload: payload, Retain: retain, QoS: 1, PacketID: 1}, packets.PUBACK)
+	return d.roundTrip(&packets.Publish{Topic: topic, Payload: payload, Retain: retain, QoS: 1, PacketID: 1}, packets.PUBACK)
 }
 
 func (d device) subscribe(qos byte, filters ...string) error {
@@ -80,10 +80,10 @@ func (d device) subscribe(qos byte, filters ...string) error {
 	for _, filter := range filters {
 		p.Subscriptions = append(p.Subscriptions, packets.SubOptions{Topic: filter, QoS: qos})
 	}
-	return d.ask(p, packets.SUBACK)
+	return d.roundTrip(p, packets.SUBACK)
 }
 
-// receive expects so many messages with a payload.
+// receive reads count messages, each of which must carry the payload.
 func (d device) receive(count int, payload []byte) error {
 	for range count {
 		p, err := packets.ReadPacket(d.in)
@@ -99,7 +99,7 @@ func (d device) receive(count int, payload []byte) error {
 
 func (c crowd) publishMQTT() {
 	payload := randomBytes(longBody)
-	c.atOnce(func(name string) func() error {
+	c.concurrently(func(name string) func() error {
 		d := c.connectMQTT(name)
 		return func() error { return d.publish("t", payload, true) }
 	})
@@ -109,13 +109,14 @@ func (c crowd) publishLongestMQTT() {
 	absent := c.connectMQTT("absent")
 	require.NoError(c.t, errors.Join(absent.subscribe(1, "t"), absent.conn.Close()))
 	payload := randomBytes(16<<20 - 1000)
-	c.atOnce(func(name string) func() error {
+	c.concurrently(func(name string) func() error {
 		d := c.connectMQTT(name)
 		return func() error { return d.publish("t", payload, false) }
 	})
 }
 
-// burstToDevices publishes short messages without waiting, to devices that never acknowledge.
+// burstToDevices publishes small messages, without waiting for acknowledgements, to devices that
+// never acknowledge them.
 func (c crowd) burstToDevices() {
 	payload, publisher := randomBytes(100), c.connectMQTT("publisher")
 	publish := sync.OnceValue(func() error {
@@ -132,7 +133,7 @@ func (c crowd) burstToDevices() {
 		}
 		return nil
 	})
-	c.atOnce(func(name string) func() error {
+	c.concurrently(func(name string) func() error {
 		d := c.connectMQTT(name)
 		require.NoError(c.t, d.subscribe(1, "t"))
 		return func() error { return errors.Join(publish(), d.receive(4, payload)) }
@@ -143,7 +144,7 @@ func (c crowd) burstToDevices() {
 func (c crowd) broadcastMQTT() {
 	payload, publisher := randomBytes(1e6), c.connectMQTT("publisher")
 	publish := sync.OnceValue(func() error { return publisher.publish("t", payload, false) })
-	c.atOnce(func(name string) func() error {
+	c.concurrently(func(name string) func() error {
 		d := c.connectMQTT(name)
 		require.NoError(c.t, d.subscribe(0, "t"))
 		return func() error { return errors.Join(publish(), d.receive(1, payload)) }
@@ -152,20 +153,20 @@ func (c crowd) broadcastMQTT() {
 
 func (c crowd) storeForSessions() {
 	const messages = 10
-	c.atOnce(func(name string) func() error {
+	c.concurrently(func(name string) func() error {
 		d := c.dialMQTT()
 		return func() error {
-			return errors.Join(d.ask(connectPacket(name), packets.CONNACK), d.subscribe(1, "t"), d.conn.Close())
+			return errors.Join(d.roundTrip(connectPacket(name), packets.CONNACK), d.subscribe(1, "t"), d.conn.Close())
 		}
 	})
 	payload, publisher := randomBytes(30_000), c.connectMQTT("publisher")
 	for range messages {
 		require.NoError(c.t, publisher.publish("t", payload, false))
 	}
-	c.atOnce(func(name string) func() error {
+	c.concurrently(func(name string) func() error {
 		d := c.dialMQTT()
 		return func() error {
-			return errors.Join(d.ask(connectPacket(name), packets.CONNACK), d.receive(messages, payload))
+			return errors.Join(d.roundTrip(connectPacket(name), packets.CONNACK), d.receive(messages, payload))
 		}
 	})
 }
@@ -179,10 +180,10 @@ func (c crowd) subscribeToRetained(topics, length int, qos byte) {
 	for i := range topics {
 		require.NoError(c.t, publisher.publish(fmt.Sprint(i), payload, true))
 	}
-	c.atOnce(func(name string) func() error {
+	c.concurrently(func(name string) func() error {
 		d := c.dialMQTT()
 		return func() error {
-			return errors.Join(d.ask(connectPacket(name), packets.CONNACK), d.subscribe(qos, "#"), d.receive(topics, payload))
+			return errors.Join(d.roundTrip(connectPacket(name), packets.CONNACK), d.subscribe(qos, "#"), d.receive(topics, payload))
 		}
 	})
 }
@@ -192,18 +193,18 @@ func (c crowd) subscribeToManyFilters() {
 	for i := range 1000 {
 		filters = append(filters, fmt.Sprintf("%0100d", i))
 	}
-	c.atOnce(func(name string) func() error {
+	c.concurrently(func(name string) func() error {
 		d := c.connectMQTT(name)
 		return func() error { return d.subscribe(1, filters...) }
 	})
 }
 
 func (c crowd) connectWithWill() {
-	c.atOnce(func(name string) func() error {
+	c.concurrently(func(name string) func() error {
 		d, p := c.dialMQTT(), connectPacket(name)
 		p.WillFlag = true
 		p.WillTopic = "t"
 		p.WillMessage = randomBytes(math.MaxUint16)
-		return func() error { return d.ask(p, packets.CONNACK) }
+		return func() error { return d.roundTrip(p, packets.CONNACK) }
 	})
 }

@@ -51,7 +51,7 @@ func TestVirtualHostsAreReplicated(t *testing.T) {
 		require.Eventually(t, func() bool { // a replica may be behind
 			_, answer := p.request("POST", "/api/exchanges/shop/amq.default/publish", publish)
 			return strings.Contains(answer, `"routed":true`)
-		}, servePatience, 10*time.Millisecond)
+		}, serveTimeout, 10*time.Millisecond)
 	}
 	for _, p := range servers {
 		p.stop()
@@ -67,21 +67,21 @@ func TestVirtualHostsAreReplicated(t *testing.T) {
 	status, _ := servers[1].request("GET", "/api/health/checks/node-is-quorum-critical", "")
 	assert.Equal(t, http.StatusServiceUnavailable, status)
 
-	servers[0].stop() // without a majority, it still lists
+	servers[0].stop() // without a majority, writes fail but metrics remain available
 	status, _ = servers[1].request("PUT", "/api/vhosts/other", "")
 	assert.Equal(t, http.StatusServiceUnavailable, status)
 	_, metrics := servers[1].request("GET", "/metrics", "")
 	assert.Contains(t, metrics, `rabbitmq_queue_messages_published_total{vhost="shop",queue="orders"} 3`)
 }
 
-func TestBadDefinitionsCreateNoFolder(t *testing.T) {
+func TestBadDefinitionsCreateNoDataDirectory(t *testing.T) {
 	o := newServeOptions(t, "none")
 	o.definitions = writeDefinitions(t, `{"queues":[{"name":"q","vhost":"none"}]}`)
 	require.ErrorContains(t, o.run(t.Context(), io.Discard), "no such virtual host")
 	assert.NoDirExists(t, o.Dir)
 }
 
-func TestTakenDefaultPort(t *testing.T) {
+func TestBusyDefaultPortDisablesListener(t *testing.T) {
 	taken, err := host.Listen("")
 	require.NoError(t, err)
 	defer taken.Close()

@@ -26,7 +26,7 @@ func TestWrongPasswordsAreLogged(t *testing.T) {
 
 	require.Error(t, getOverHTTP(p.address("HTTP"), "/api/queues", "", ""))
 	require.Error(t, getOverHTTP(p.address("HTTP"), "/page/state", "guest", "guest"))
-	assert.NotContains(t, p.output(), "wrong user", "a browser and the page only find out that they need a password")
+	assert.NotContains(t, p.output(), "wrong user", "the initial probes from a browser and the page must not be logged as failed logins")
 
 	for protocol, logIn := range map[string]func(address, user, password string) error{
 		"AMQP":  logInWithAMQP,
@@ -52,7 +52,7 @@ func TestWrongPasswordsAreLogged(t *testing.T) {
 		for range 30 {
 			require.Error(t, logIn(address, "ann", "wrong-secret"), protocol)
 		}
-		assert.Less(t, len(lines()), 30, protocol) // the exact number depends on the time
+		assert.Less(t, len(lines()), 30, protocol) // logging is rate limited, so the exact count depends on timing
 		require.NoError(t, logIn(address, "ann", "right-secret"), protocol)
 	}
 	assert.NotRegexp(t, "secret|second line|\x1b", p.output())
@@ -84,7 +84,7 @@ func logInWithKafka(t *testing.T, address, user, password string) error {
 	return c.Ping(t.Context())
 }
 
-// getOverHTTP sends no password if the user is empty.
+// getOverHTTP sends a GET request, with credentials unless user is empty.
 func getOverHTTP(address, path, user, password string) error {
 	request, err := http.NewRequest(http.MethodGet, "http://"+address+path, nil)
 	if err != nil {

@@ -9,9 +9,9 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// Long messages leave long buffers in each of the three servers. Together, these must not use so much of
-// the smallest --memory that publishers stay blocked although the queue is empty.
-func TestLongMessagesLeaveNoMemoryBehind(t *testing.T) {
+// Large messages leave large buffers behind in each of the three servers. Even with the minimum
+// --memory, these buffers must not keep publishers blocked after the queue has been emptied.
+func TestLargeMessageBuffersDoNotBlockPublishers(t *testing.T) {
 	testflags.OnlyExhaustive(t)
 	server := startServe(t, currentProgram(t), "--dir", t.TempDir(), "--memory", "64MiB")
 	consumer := server.dial()

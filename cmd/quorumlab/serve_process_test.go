@@ -18,27 +18,28 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// servePatience is how long a test waits for what must happen, however slow the machine is.
-const servePatience = 2 * time.Minute
+// serveTimeout limits the wait for an expected event. It is generous enough for a very slow
+// machine.
+const serveTimeout = 2 * time.Minute
 
-// serveProcess is a running quorumlab serve.
+// serveProcess is a running "quorumlab serve" process.
 type serveProcess struct {
 	t     *testing.T
-	log   string // the file with its output
+	log   string // path of the file that receives the process's output
 	pid   int
 	input io.Closer
 	ended chan struct{}
 	err   error // valid once ended is closed
 }
 
-// startServe starts a program with serve and more arguments. Clients get free ports. The test
-// binary is the current program; see TestMain.
+// startServe runs the program's serve command with the given arguments, using free ports for the
+// client listeners. For the current version, the program is the test binary; see TestMain.
 func startServe(t *testing.T, program string, arguments ...string) *serveProcess {
 	p := &serveProcess{t: t, log: filepath.Join(t.TempDir(), "log"), ended: make(chan struct{})}
 	log, err := os.Create(p.log)
 	require.NoError(t, err)
 	defer log.Close()
-	if filepath.Base(program) != programOfRelease("0.2") { // which has no such ports
+	if filepath.Base(program) != programOfRelease("0.2") { // release 0.2 has no HTTP or Kafka listener
 		arguments = append([]string{"--http", ":0", "--kafka", ":0"}, arguments...)
 	}
 	c := exec.Command(program, append([]string{"serve", "--with-parent", "--amqp", ":0", "--mqtt", ":0"}, arguments...)...)
@@ -72,27 +73,27 @@ func (p *serveProcess) output() string {
 	return string(text)
 }
 
-// await waits until the process has printed a text.
+// await waits until the process's output contains text.
 func (p *serveProcess) await(text string) {
 	p.t.Helper()
-	for deadline := time.Now().Add(servePatience); !strings.Contains(p.output(), text); {
+	for deadline := time.Now().Add(serveTimeout); !strings.Contains(p.output(), text); {
 		select {
 		case <-p.ended:
-			require.Contains(p.t, p.output(), text, "the process has ended")
+			require.Contains(p.t, p.output(), text, "the process exited before printing the expected text")
 		case <-time.After(10 * time.Millisecond):
-			require.True(p.t, time.Now().Before(deadline), "the process doesn't print %q", text)
+			require.True(p.t, time.Now().Before(deadline), "timed out waiting for the process to print %q", text)
 		}
 	}
 }
 
-// address waits until the queue is ready, and returns the address for the clients of a protocol.
+// address waits until the queue is ready, and returns the listener address for a protocol.
 func (p *serveProcess) address(protocol string) string {
 	p.t.Helper()
-	p.await("Ctrl-C") // the last line of the greeting, in every release
+	p.await("Ctrl-C") // appears in the last line of every release's startup message
 	return regexp.MustCompile(protocol + ` clients connect to \S*?(127\.0\.0\.1:\d+)`).FindStringSubmatch(p.output())[1]
 }
 
-// stop ends the process like Ctrl-C.
+// stop shuts the process down gracefully, as Ctrl-C would.
 func (p *serveProcess) stop() {
 	p.t.Helper()
 	require.NoError(p.t, p.input.Close())
@@ -100,7 +101,7 @@ func (p *serveProcess) stop() {
 	require.NoError(p.t, p.err)
 }
 
-// amqpClient is a channel with confirms.
+// amqpClient is an AMQP channel with publisher confirms enabled.
 type amqpClient struct {
 	*amqp091.Channel
 	t *testing.T
@@ -129,25 +130,25 @@ func (c amqpClient) declare(queue string, arguments amqp091.Table) {
 	require.NoError(c.t, err, queue)
 }
 
-// publish returns when the message is confirmed.
+// publish sends a persistent message, and waits for the publisher confirm.
 func (c amqpClient) publish(exchange, key, body string, headers amqp091.Table) {
 	c.t.Helper()
 	c.send(exchange, key, amqp091.Publishing{Body: []byte(body), Headers: headers, DeliveryMode: amqp091.Persistent})
 }
 
-// send is publish for a message with any properties.
+// send is like publish, but accepts a message with arbitrary properties.
 func (c amqpClient) send(exchange, key string, message amqp091.Publishing) {
 	c.t.Helper()
 	confirm, err := c.PublishWithDeferredConfirm(exchange, key, false, false, message)
 	require.NoError(c.t, err)
-	ctx, cancel := context.WithTimeout(c.t.Context(), servePatience)
+	ctx, cancel := context.WithTimeout(c.t.Context(), serveTimeout)
 	defer cancel()
 	confirmed, err := confirm.WaitContext(ctx)
 	require.NoError(c.t, err)
 	require.True(c.t, confirmed)
 }
 
-// drain takes all messages of a queue.
+// drain removes and returns all messages in a queue.
 func (c amqpClient) drain(queue string) (all []amqp091.Delivery) {
 	c.t.Helper()
 	for {
@@ -160,7 +161,7 @@ func (c amqpClient) drain(queue string) (all []amqp091.Delivery) {
 	}
 }
 
-// bodies is drain for the bodies alone.
+// bodies is like drain, but returns only the message bodies.
 func (c amqpClient) bodies(queue string) (all []string) {
 	c.t.Helper()
 	for _, d := range c.drain(queue) {
@@ -169,7 +170,7 @@ func (c amqpClient) bodies(queue string) (all []string) {
 	return all
 }
 
-// freeAddresses returns addresses for the servers 1 to n.
+// freeAddresses returns unused addresses for servers 1 to n.
 func freeAddresses(t *testing.T, n int) map[int]string {
 	addresses := make(map[int]string)
 	for id := 1; id <= n; id++ {

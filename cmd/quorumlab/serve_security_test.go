@@ -18,7 +18,8 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// Only protected servers may use addresses that other machines can reach.
+// A server may listen on an address that other machines can reach only if both authentication
+// and TLS are configured.
 func TestServeSecurity(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "users")
 	require.NoError(t, os.WriteFile(path, []byte("# my comment\nann  secret word\r\n\r\nbob b"), 0o600))
@@ -29,7 +30,8 @@ func TestServeSecurity(t *testing.T) {
 	half.TLS = ""
 	assert.Equal(t, "mqtt://NAME:PASSWORD@localhost:1883", half.url("mqtt", "localhost:1883"))
 
-	// No port can be opened, so the error shows whether the address was permitted.
+	// Port 70000 is invalid, so no listener is ever opened, and the error shows whether the address
+	// passed the security check.
 	for address, anyone := range map[string]bool{
 		":70000": false, "localhost:70000": false, "127.0.0.1:70000": false, "[::1]:70000": false,
 		"0.0.0.0:70000": true, "[::]:70000": true, "192.0.2.1:70000": true, "queue.example:70000": true,
@@ -57,8 +59,8 @@ func TestServeSecurity(t *testing.T) {
 	assert.Equal(t, map[string]string{"ann": "secret word", "bob": "b"}, <-users)
 }
 
-// No port has the number 70000, so this test never listens.
-func TestInsecureSaysWhoCanGetIn(t *testing.T) {
+// Port 70000 is invalid, so this test never opens a listener.
+func TestInsecureModeWarnsAboutExposure(t *testing.T) {
 	users := filepath.Join(t.TempDir(), "users")
 	require.NoError(t, os.WriteFile(users, []byte("ann secret"), 0o600))
 	logOf := func(c server.Config) string {
@@ -83,8 +85,9 @@ func TestInsecureSaysWhoCanGetIn(t *testing.T) {
 	assert.Empty(t, logOf(server.Config{Ports: at(server.AMQP, "127.0.0.1")}))
 }
 
-// A port on all interfaces has no address that clients could type.
-func TestGreetingHasAddressesThatWork(t *testing.T) {
+// Clients cannot connect to a wildcard address, so the startup message must print a usable
+// address instead.
+func TestStartupMessagePrintsUsableAddresses(t *testing.T) {
 	greeting := func(ip net.IP, advertise string) string {
 		o := newServeOptions(t, "none")
 		o.Advertise = advertise
@@ -104,7 +107,7 @@ func TestGreetingHasAddressesThatWork(t *testing.T) {
 	assert.NotContains(t, local, "from another machine")
 }
 
-func TestInsecureAdmitsNamesOfContainers(t *testing.T) {
+func TestInsecureModeAcceptsContainerHostNames(t *testing.T) {
 	status := func(insecure bool, host string) int {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)
@@ -119,12 +122,12 @@ func TestInsecureAdmitsNamesOfContainers(t *testing.T) {
 		defer answer.Body.Close()
 		return answer.StatusCode
 	}
-	assert.Equal(t, http.StatusUnauthorized, status(true, "broker:15672"), "it asks for the password")
+	assert.Equal(t, http.StatusUnauthorized, status(true, "broker:15672"), "the host name must be accepted, and a password required")
 	assert.Equal(t, http.StatusForbidden, status(true, "page.example:15672"))
 	assert.Equal(t, http.StatusForbidden, status(false, "broker:15672"))
 }
 
-func TestServeRefusesBadUsers(t *testing.T) {
+func TestServeRejectsBadUsersFile(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                 "contains no users",
 		"ann a\nbob":       "line 2: want a unique user name",
@@ -135,7 +138,7 @@ func TestServeRefusesBadUsers(t *testing.T) {
 		_, err := server.Start(t.Context(), server.Config{Protocol: "raft", Users: path})
 		assert.ErrorContains(t, err, want)
 		if runtime.GOOS == "windows" {
-			continue // its files have no such modes
+			continue // Windows has no Unix permission bits
 		}
 		require.NoError(t, os.Chmod(path, 0o644))
 		_, err = server.Start(t.Context(), server.Config{Protocol: "raft", Users: path})

@@ -18,7 +18,7 @@ import (
 	"quorumlab/mq"
 )
 
-// untilReady is an output that stops the queue once it is ready.
+// untilReady is an io.Writer that stops the queue as soon as it reports that it is ready.
 type untilReady struct {
 	strings.Builder
 	stop context.CancelFunc
@@ -33,7 +33,8 @@ func (u *untilReady) Write(text []byte) (int, error) {
 
 const dataFile = "quorumlab.json"
 
-// newServeOptions returns the options for a new folder, with the same address for all ports.
+// newServeOptions returns options for a new data directory, with the same address for every
+// listener.
 func newServeOptions(t *testing.T, address string) *serveOptions {
 	o := &serveOptions{addresses: make(map[string]*string)}
 	o.Dir, o.Protocol = filepath.Join(t.TempDir(), "data"), "raft"
@@ -46,9 +47,9 @@ func newServeOptions(t *testing.T, address string) *serveOptions {
 func TestServe(t *testing.T) {
 	testflags.OnlySlow(t)
 	o := newServeOptions(t, ":0")
-	for start := range 3 { // later starts continue with the same folder
+	for start := range 3 { // later starts reuse the same data directory
 		if start == 2 {
-			require.NoError(t, os.RemoveAll(filepath.Join(o.Dir, "1"))) // the others bring it back
+			require.NoError(t, os.RemoveAll(filepath.Join(o.Dir, "1"))) // the other servers restore the lost data
 		}
 		ctx, stop := context.WithCancel(t.Context())
 		out := &untilReady{stop: stop}
@@ -61,8 +62,9 @@ func TestServe(t *testing.T) {
 	assert.FileExists(t, filepath.Join(o.Dir, "1", "raft-vote-1"))
 }
 
-// A process with all three servers has no other one to copy files from. Its advice must work anyway.
-func TestServeRepairsItsOwnFolder(t *testing.T) {
+// When one process runs all three servers, there is no other process to copy files from. The
+// repair instructions in its error messages must still work.
+func TestSingleProcessRepairInstructionsWork(t *testing.T) {
 	testflags.OnlySlow(t)
 	start := func(o *serveOptions) error {
 		ctx, stop := context.WithCancel(t.Context())
@@ -96,8 +98,8 @@ func TestServeRepairsItsOwnFolder(t *testing.T) {
 	require.NoError(t, start(o))
 }
 
-// Servers without clients measure their downtime too. Otherwise messages don't expire while the queue is
-// down, if such a server leads after the next start.
+// Servers without clients must also record their downtime. Otherwise, if such a server became
+// the leader after a restart, the downtime would not count towards message expiry.
 func TestServeMeasuresDowntimeOnEveryServer(t *testing.T) {
 	testflags.OnlySlow(t)
 	o := newServeOptions(t, "none")
@@ -111,7 +113,7 @@ func TestServeMeasuresDowntimeOnEveryServer(t *testing.T) {
 	}, time.Minute, 20*time.Millisecond)
 }
 
-func TestServeRefuses(t *testing.T) {
+func TestServeRejectsBadFlagsAndDataDirectories(t *testing.T) {
 	taken, err := host.Listen("")
 	require.NoError(t, err)
 	defer taken.Close()
@@ -120,7 +122,8 @@ func TestServeRefuses(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, dataFile), []byte(description), 0o600))
 		return dir
 	}
-	// withVote adds the vote of server 1, in a folder whose name looks like a pattern.
+	// withVote adds server 1's vote file, and renames the directory so that its name looks like a
+	// glob pattern.
 	withVote := func(dir string) string {
 		require.NoError(t, os.Mkdir(filepath.Join(dir, "1"), 0o700))
 		for _, name := range []string{"raft-vote-1", "raft-cluster-1"} {
@@ -130,7 +133,7 @@ func TestServeRefuses(t *testing.T) {
 		require.NoError(t, os.Rename(dir, renamed))
 		return renamed
 	}
-	var closed []string // no ports for clients
+	var closed []string // flags that disable every client listener
 	for _, d := range listenerFlags {
 		closed = append(closed, "--"+d.Flag, "none")
 	}
@@ -178,11 +181,12 @@ func TestServeRefuses(t *testing.T) {
 		assert.Contains(t, complaint, want)
 	}
 	_, err = os.Stat(unused)
-	assert.ErrorIs(t, err, os.ErrNotExist, "a refused start creates no folder")
+	assert.ErrorIs(t, err, os.ErrNotExist, "a failed start must not create the data directory")
 }
 
-// A server that stops before it has joined or answered is not ready, and says why.
-func TestServeReportsAnEarlyStop(t *testing.T) {
+// If a server stops before it has joined the cluster or responded to a request, serve must report
+// the cause and must not announce that it is ready.
+func TestServeReportsEarlyStop(t *testing.T) {
 	o := newServeOptions(t, "none")
 	o.ID, o.Peers = 1, strings.Split(peersFlag(freeAddresses(t, 2)), ",")
 	s, err := server.Start(t.Context(), o.Config)
@@ -196,9 +200,9 @@ func TestServeReportsAnEarlyStop(t *testing.T) {
 	assert.NotContains(t, out.String(), "ready")
 }
 
-// TestDrill kills real processes.
+// TestDrill runs serve --drill, which kills real server processes.
 func TestDrill(t *testing.T) {
-	testflags.OnlySlow(t) // takes some seconds for each protocol
+	testflags.OnlySlow(t) // takes several seconds for each protocol
 	serveDrillSeed = 1
 	for _, protocol := range []string{"raft", "paxos"} {
 		code, out, complaint := call("serve", "--drill", "6s", "--protocol", protocol)
@@ -207,8 +211,9 @@ func TestDrill(t *testing.T) {
 	}
 }
 
-// All servers derive the same name from host names, and a lost server can't join under its old number.
-func TestHostNamesAndOldNumbers(t *testing.T) {
+// All servers derive the same cluster name from host names in --peers, and a server that has lost
+// its data cannot rejoin under its old ID.
+func TestClusterNameIsSharedAndOldIDCannotRejoin(t *testing.T) {
 	testflags.OnlySlow(t)
 	peers := strings.ReplaceAll(peersFlag(freeAddresses(t, 3)), "127.0.0.1", "localhost")
 	var descriptions []string
@@ -222,7 +227,7 @@ func TestHostNamesAndOldNumbers(t *testing.T) {
 				return true
 			}
 			return false
-		}, servePatience, 10*time.Millisecond)
+		}, serveTimeout, 10*time.Millisecond)
 	}
 	var first, second struct{ Cluster string }
 	require.NoError(t, json.Unmarshal([]byte(descriptions[0]), &first))

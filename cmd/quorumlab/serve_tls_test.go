@@ -16,8 +16,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestDocumentedCertificates runs the openssl commands of the docs, for this computer's address. Two
-// servers and a client then connect with the certificates.
+// TestDocumentedCertificates runs the openssl commands from the docs with the loopback address.
+// Two servers and a client then connect using the resulting certificates.
 func TestDocumentedCertificates(t *testing.T) {
 	testflags.OnlySlow(t) // needs OpenSSL 3
 	doc, err := os.ReadFile("../../docs/server/serve.md")
@@ -25,7 +25,7 @@ func TestDocumentedCertificates(t *testing.T) {
 	commands := regexp.MustCompile("(?s)```\n(mkdir certificates\n.*?)```").FindSubmatch(doc)
 	require.NotNil(t, commands)
 	dir := t.TempDir()
-	// Python checks certificates as strictly since version 3.13.
+	// Python has verified certificates this strictly since version 3.13.
 	const verify = "openssl verify -x509_strict -CAfile certificates/ca.pem certificates/cert.pem"
 	shell := exec.Command("sh", "-ec", strings.ReplaceAll(string(commands[1]), "10.0.0.1", "127.0.0.1")+verify)
 	shell.Dir = dir

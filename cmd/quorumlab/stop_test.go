@@ -20,8 +20,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestStopped: kill and timeout interrupt a command like Ctrl+C.
-func TestStopped(t *testing.T) {
+// SIGTERM, which the kill and timeout commands send, interrupts a command just like Ctrl+C.
+func TestSignalsCancelContext(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("a process cannot send itself a signal")
 	}
@@ -35,8 +35,8 @@ func TestStopped(t *testing.T) {
 	}
 }
 
-// TestInterrupted: an interrupt is no verdict rather than bad input.
-func TestInterrupted(t *testing.T) {
+// An interrupted command exits with the code for an unknown verdict, not the code for bad input.
+func TestInterruptExitsWithUnknownVerdict(t *testing.T) {
 	for _, err := range []error{context.Canceled, fmt.Errorf("%w: one of two", cli.ErrInterrupted)} {
 		var complaint strings.Builder
 		assert.Equal(t, exitUnknown, exitCode(err, &complaint))
@@ -45,8 +45,8 @@ func TestInterrupted(t *testing.T) {
 	assert.Equal(t, exitUsage, exitCode(errors.New("--seed: wrong"), io.Discard))
 }
 
-// TestInterruptible: a command without partial results ends at once.
-func TestInterruptible(t *testing.T) {
+// A command that has no partial results to report returns immediately when interrupted.
+func TestInterruptibleCommandReturnsOnSignal(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("a process cannot send itself a signal")
 	}
@@ -61,8 +61,8 @@ func TestInterruptible(t *testing.T) {
 	assert.ErrorIs(t, c.RunE(c, nil), cli.ErrInterrupted)
 }
 
-// TestStoppedSweep: an interrupted sweep has no verdict, and says how to continue.
-func TestStoppedSweep(t *testing.T) {
+// An interrupted sweep has no verdict unless it found a violation, and explains how to resume.
+func TestInterruptedSweep(t *testing.T) {
 	part := partialSweep{Sweep: &lab.Sweep{Seeds: 3, OK: 3}, Left: 7}
 	assert.Equal(t, verdictError(exitUnknown), part.outcome())
 	assert.Equal(t, "7 of 10 seeds remaining; to make a sweep resumable, run it with --results FILE", part.text(""))

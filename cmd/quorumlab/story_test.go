@@ -39,8 +39,8 @@ func TestStory(t *testing.T) {
 	assert.Contains(t, out, "play step/figure-8-overwritten")
 }
 
-// TestStoriesInThePlayer opens every story as it says.
-func TestStoriesInThePlayer(t *testing.T) {
+// Every player link that a story lists must open, and each run must have the expected verdict.
+func TestStoryLinksOpenInPlayer(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, s := range story.All() {
 		assert.NotEmpty(t, s.Players(), s.Name)
@@ -66,7 +66,7 @@ func TestStoryBadInput(t *testing.T) {
 		code, out, complaint := call(strings.Fields(arguments)...)
 		assert.Equal(t, exitUsage, code, arguments)
 		assert.Empty(t, out)
-		assert.Equal(t, 1, strings.Count(complaint, "\n"), "one line: %q", complaint)
+		assert.Equal(t, 1, strings.Count(complaint, "\n"), "the error must be a single line: %q", complaint)
 		assert.Contains(t, complaint, want)
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"quorumlab/play"
 )
 
-// opened is a run, at the position of a link.
+// opened is a recorded run, together with the position that its link specifies.
 type opened struct {
 	*play.Run
 	at play.Position
@@ -49,8 +49,8 @@ func (o opened) leaders() (all []string) {
 	return all
 }
 
-// answered counts the operations that clients called and had answered in a span of time.
-func (o opened) answered(from, to time.Duration) (count int) {
+// completed counts the operations that started and successfully completed between from and to.
+func (o opened) completed(from, to time.Duration) (count int) {
 	for _, op := range o.Operations(0, o.Length) {
 		if op.Call > from && op.End < to && op.Outcome == linearizability.OutcomeOK.String() {
 			count++
@@ -59,7 +59,7 @@ func (o opened) answered(from, to time.Duration) (count int) {
 	return count
 }
 
-// mark returns the last mark of a kind before the position.
+// mark returns the last mark of the given kind at or before the position.
 func (o opened) mark(kind string) (last play.Mark) {
 	for _, m := range o.Marks {
 		if m.Kind == kind && m.Event <= o.at.Event {
@@ -69,7 +69,7 @@ func (o opened) mark(kind string) (last play.Mark) {
 	return last
 }
 
-// summaryOf runs a scenario with --json and returns the numbers about its queue.
+// summaryOf runs a scenario with --json and returns its queue statistics.
 func summaryOf(t *testing.T, scenario string, seed int) map[string]any {
 	code, out, _ := call("run", scenario, "--protocol", "raft", "--seed", strconv.Itoa(seed), "--json")
 	require.Equal(t, exitOK, code)
@@ -78,7 +78,7 @@ func summaryOf(t *testing.T, scenario string, seed int) map[string]any {
 	return summary.Queue
 }
 
-// electedAfterCrash checks that a server has just been elected, because the leader crashed.
+// electedAfterCrash checks that a new leader has just been elected to replace one that crashed.
 func electedAfterCrash(t *testing.T, o opened) {
 	crash, elected := o.mark("crash"), o.mark("election")
 	assert.Equal(t, o.at.At, elected.At)
@@ -87,8 +87,8 @@ func electedAfterCrash(t *testing.T, o opened) {
 	assert.Len(t, o.leaders(), 1)
 }
 
-// TestLessonsShowTheSameForAnySeed checks what the lessons of the course describe.
-func TestLessonsShowTheSameForAnySeed(t *testing.T) {
+// The behaviour that the course's lessons describe must occur whichever seed the reader uses.
+func TestLessonClaimsHoldForAnySeed(t *testing.T) {
 	testflags.OnlySlow(t)
 	for seed := 1; seed <= testflags.SlowAmount(3, 10); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -101,12 +101,12 @@ func TestLessonsShowTheSameForAnySeed(t *testing.T) {
 					lost++
 				}
 			}
-			assert.NotZero(t, lost, "lesson 2: no message is lost in the window")
+			assert.NotZero(t, lost, "lesson 2: a message must be lost within the displayed window")
 
 			o = link("leader-crash/raft/%d?at=election:2")
 			electedAfterCrash(t, o)
 			asked := o.mark("vote")
-			assert.Less(t, o.at.At-asked.At, 12*time.Millisecond, "lesson 5: the votes are before the window")
+			assert.Less(t, o.at.At-asked.At, 12*time.Millisecond, "lesson 5: the votes must fall within the displayed window")
 
 			o = link("rolling-restart/raft/%d")
 			elections := 0
@@ -116,16 +116,16 @@ func TestLessonsShowTheSameForAnySeed(t *testing.T) {
 				}
 			}
 			assert.Len(t, o.Faults, 5)
-			assert.Greater(t, elections, 1, "lesson 6: no leader crashes")
-			assert.Less(t, elections, 6, "lesson 6: no follower crashes")
+			assert.Greater(t, elections, 1, "lesson 6: a leader must crash")
+			assert.Less(t, elections, 6, "lesson 6: a follower must crash")
 
 			o = link("minority-partition/raft/%d?at=end:2")
 			elected := o.mark("election")
-			assert.Greater(t, elected.At, o.Faults[1].Start, "lesson 8: the second partition elects no leader")
+			assert.Greater(t, elected.At, o.Faults[1].Start, "lesson 8: the second partition must cause an election")
 			o = link("majority-partition/raft/%d")
-			assert.Zero(t, o.answered(o.Faults[0].Start, o.Faults[0].End), "lesson 8: clients are answered")
+			assert.Zero(t, o.completed(o.Faults[0].Start, o.Faults[0].End), "lesson 8: no operation may complete during the partition")
 
-			assert.NotZero(t, summaryOf(t, "queue-slow-consumer", seed)["refused"], "queue lesson 2: no acknowledgement is refused")
+			assert.NotZero(t, summaryOf(t, "queue-slow-consumer", seed)["refused"], "queue lesson 2: an acknowledgement must be rejected")
 
 			o = link("queue-failover/raft/%d")
 			assert.Len(t, o.Faults, 2, "queue lesson 3")
@@ -133,7 +133,7 @@ func TestLessonsShowTheSameForAnySeed(t *testing.T) {
 	}
 }
 
-func TestPositionOfTheDiagram(t *testing.T) {
+func TestAtFlagPositionsDiagrams(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
 	code, _, complaint := call("run", "leader-crash", "--seed", "5", "--out", dir, "--at", "election:2")

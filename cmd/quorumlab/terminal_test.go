@@ -13,7 +13,7 @@ import (
 	"quorumlab/scenarios/explore"
 )
 
-// TestNoTerminal: without a terminal there are no colours, and short jobs say nothing.
+// If the output is not a terminal, it contains no colours, and short jobs print no progress.
 func TestNoTerminal(t *testing.T) {
 	file, err := os.Create(t.TempDir() + "/log")
 	require.NoError(t, err)
@@ -32,7 +32,8 @@ func TestNoTerminal(t *testing.T) {
 	assert.Equal(t, "\x1b[1;33munknown\x1b[0m", colourVerdict("unknown"))
 }
 
-// TestStatus: a text never fills the last column of a terminal, and logs get plain lines.
+// On a terminal, the status line never fills the last column. A log file receives plain lines
+// instead.
 func TestStatus(t *testing.T) {
 	var b bytes.Buffer
 	terminal := &status{w: &b, columns: 10}
@@ -43,7 +44,7 @@ func TestStatus(t *testing.T) {
 
 	b.Reset()
 	log := newStatus(&b)
-	assert.False(t, log.due(), "it has only begun")
+	assert.False(t, log.due(), "no update may be due immediately after the start")
 	log.shown = log.shown.Add(-logEvery)
 	assert.True(t, log.due())
 	log.show("%d of %d", 3, 5)
@@ -57,7 +58,7 @@ func TestFitTerminal(t *testing.T) {
 	assert.Equal(t, []string{"The leader crashes, twice"}, fitTerminal("The leader crashes, twice", 0), "not a terminal")
 }
 
-// TestSweepProgress: the progress line omits situations if the protocol reports none.
+// The progress line omits coverage points if the protocol reports none.
 func TestSweepProgress(t *testing.T) {
 	p := newSweepProgress(10)
 	p.before = 3
@@ -66,7 +67,7 @@ func TestSweepProgress(t *testing.T) {
 	assert.Equal(t, "3 of 10 seeds: 0 violations, 0 unknown; 1 coverage point reached, 2 during faults", p.line(&lab.Sweep{Seeds: 3, Marks: marks}))
 }
 
-func TestSpeed(t *testing.T) {
+func TestDescribeSpeed(t *testing.T) {
 	for _, c := range []struct {
 		done, left int
 		took       time.Duration

@@ -18,12 +18,13 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// writer is a command line that writes files into the current folder, under names that the user didn't choose.
+// writer is a command line that writes files to the current directory, under names that the user
+// did not choose.
 type writer struct {
-	line    string // CLONE stands for the folder of the project
+	line    string // CLONE stands for the repository's root directory
 	exit    int
-	only    func(testing.TB) // skips the row if it takes long
-	prepare func(*testing.T) // writes the input
+	only    func(testing.TB) // restricts a slow case to the appropriate test tier
+	prepare func(*testing.T) // creates the command's input files
 }
 
 const smallStudy = "compare steady --set duration=1s --set clients=1 --vary servers=1,3 --measure p50 --seeds 3"
@@ -46,7 +47,7 @@ var writers = []writer{
 	{line: "drill quorumlab --for 5s --faults kill", only: testflags.OnlyExhaustive},
 }
 
-func TestUserFilesHaveARowForEachCommand(t *testing.T) {
+func TestWritersTableCoversEveryCommand(t *testing.T) {
 	var visit func(parent *cobra.Command, prefix string)
 	visit = func(parent *cobra.Command, prefix string) {
 		for _, c := range parent.Commands() {
@@ -59,8 +60,9 @@ func TestUserFilesHaveARowForEachCommand(t *testing.T) {
 	visit(newRoot(nil, nil), "")
 }
 
-// TestUserFilesSurvive runs each command once to learn what it writes. Before each further run, the user takes all
-// those names. The command test has its own table, in internal/tools/seeded.
+// TestUserFilesSurvive runs each command to learn which files it writes, replaces those files with
+// the user's own, and checks that running the command again loses none of them. The test command
+// is covered by a separate table in internal/tools/seeded.
 func TestUserFilesSurvive(t *testing.T) {
 	clone := root(t)
 	for _, w := range writers {
@@ -81,7 +83,7 @@ func TestUserFilesSurvive(t *testing.T) {
 				}
 			}
 			require.NotEmpty(t, results)
-			require.Empty(t, w.run(t, clone), "unchanged results need no copy")
+			require.Empty(t, w.run(t, clone), "unchanged results must be overwritten without a backup")
 
 			for _, change := range []func(*testing.T, string){editResult, replaceByLink} {
 				for _, path := range results {
@@ -93,7 +95,7 @@ func TestUserFilesSurvive(t *testing.T) {
 	}
 }
 
-// run runs the command, and returns what it says about the user's files.
+// run runs the command, and returns the notices that it prints about the user's files.
 func (w writer) run(t *testing.T, clone string) string {
 	words := strings.Fields(w.line)
 	for i := range words {
@@ -111,7 +113,8 @@ func (w writer) run(t *testing.T, clone string) string {
 	return string(said)
 }
 
-// assertNothingLost runs the command in a folder in which each file is the user's.
+// assertNothingLost runs the command in a directory where every file belongs to the user, and
+// checks that each file is either untouched or moved to a path that the command reports.
 func (w writer) assertNothingLost(t *testing.T, clone string, results []string) {
 	before := readTree(t)
 	said := w.run(t, clone)
@@ -124,7 +127,7 @@ func (w writer) assertNothingLost(t *testing.T, clone string, results []string) 
 		if after[path] == content {
 			continue
 		}
-		assert.Contains(t, results, path, "it was not in the way")
+		assert.Contains(t, results, path, "only files that conflict with a result may be moved")
 		assert.FileExists(t, path)
 		if assert.NotEmpty(t, pathOf[content], "%s is lost", path) {
 			assert.Contains(t, said, filepath.ToSlash(pathOf[content]))
@@ -132,7 +135,8 @@ func (w writer) assertNothingLost(t *testing.T, clone string, results []string) 
 	}
 }
 
-// editResult changes a result, and adds files beside it. One has the name that a copy would get first.
+// editResult overwrites a result and adds two files next to it, one of which takes the first name
+// that a backup would use.
 func editResult(t *testing.T, path string) {
 	extension := filepath.Ext(path)
 	stem := strings.TrimSuffix(path, extension)
@@ -142,18 +146,19 @@ func editResult(t *testing.T, path string) {
 	}
 }
 
-// replaceByLink puts a link to a file of the user in the place of a result.
+// replaceByLink replaces a result with a symbolic link to one of the user's files.
 func replaceByLink(t *testing.T, path string) {
 	target, err := filepath.Abs(path + "-target" + filepath.Ext(path))
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(target, []byte("the user's "+target), 0o644))
 	require.NoError(t, os.Remove(path))
 	if err := os.Symlink(target, path); err != nil {
-		t.Skip("only links were not tested: ", err)
+		t.Skip("cannot test symbolic links, but the other checks ran: ", err)
 	}
 }
 
-// readTree returns the contents of the files and links below the current folder, without our records.
+// readTree returns the contents of the files and links under the current directory, excluding
+// outfile's records.
 func readTree(t *testing.T) map[string]string {
 	files := make(map[string]string)
 	require.NoError(t, filepath.WalkDir(".", func(path string, entry fs.DirEntry, err error) error {
@@ -184,15 +189,16 @@ func saveStudy(t *testing.T) {
 	require.Equal(t, exitOK, code, complaint)
 }
 
-// saveSubmissions writes a solution that gets a page, and one that gets a text.
+// saveSubmissions writes two submissions: one whose feedback is an HTML page, and one whose
+// feedback is plain text.
 func saveSubmissions(t *testing.T) {
 	unsolved, err := quorumlab.Exercises.ReadFile("docs/exercises/orders/orders.go")
 	require.NoError(t, err)
-	class := handIn(t, map[string]string{"ada.go": string(unsolved), "bob.go": "package orders\nvar a = b\nvar c = d\n"})
+	class := writeTempTree(t, map[string]string{"ada.go": string(unsolved), "bob.go": "package orders\nvar a = b\nvar c = d\n"})
 	require.NoError(t, os.Rename(class, "class"))
 }
 
-// cacheEngine spares play the minute that it takes to compile the engine.
+// cacheEngine caches a stub engine, so that play does not spend a minute compiling the real one.
 func cacheEngine(t *testing.T) {
 	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} {
 		t.Setenv(name, t.TempDir())

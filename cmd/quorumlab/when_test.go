@@ -14,7 +14,7 @@ import (
 	"quorumlab/lab"
 )
 
-func TestWhen(t *testing.T) {
+func TestWhenCommand(t *testing.T) {
 	testflags.OnlySlow(t)
 	const file = "../../internal/released/testdata/swarm-backup-15-shrunk.json"
 	code, out, errOut := call("when", file)
@@ -31,7 +31,7 @@ func TestWhen(t *testing.T) {
 
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
-	own := filepath.Join(t.TempDir(), "own.json") // as the test of a program writes it
+	own := filepath.Join(t.TempDir(), "own.json") // mimics a replay file written by a user's program test
 	require.NoError(t, os.WriteFile(own, bytes.Replace(text, []byte(`"protocol": "backup"`), []byte(`"protocol": "program"`), 1), 0o600))
 	for want, arguments := range map[string][]string{
 		"run go test -run TEST -schedule FILE":    {own},

@@ -10,8 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestIsItFixed: after a sweep with failures, a sweep of another program says how sure one can be of the fix.
-func TestIsItFixed(t *testing.T) {
+// After a sweep with failures, a sweep with a modified program reports how confident the user can
+// be that the failure is fixed.
+func TestSweepReportsProgressOnEarlierFailure(t *testing.T) {
 	cache := t.TempDir()
 	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} {
 		t.Setenv(name, cache)

@@ -21,22 +21,23 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestReleasedDataFolders opens folders that releases wrote, and finds everything that is in them.
-// Each has three servers, each server a snapshot and a log after it.
-func TestReleasedDataFolders(t *testing.T) {
+// TestReleasedDataDirectories opens data directories written by earlier releases, and checks
+// that all their contents are intact. Each directory holds three servers, and each server has
+// a snapshot followed by a log.
+func TestReleasedDataDirectories(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range []string{"raft", "paxos"} {
 		t.Run("0.2/"+protocol, func(t *testing.T) {
 			t.Parallel()
-			p := openFolder(t, unpack(t, filepath.Join(released, protocol+"-data.tar.gz")), protocol)
+			p := serveDataDir(t, unpack(t, filepath.Join(released, protocol+"-data.tar.gz")), protocol)
 			checkContentsOf02(t, p)
 			p.stop()
 		})
 		t.Run("0.3/"+protocol, func(t *testing.T) {
 			t.Parallel()
-			dir := unpackFolder(t, release03, protocol, 0)
-			p := openFolder(t, dir, protocol)
-			p.dial().declare("orders", releasedQueues["orders"]) // the server has then applied its log
+			dir := unpackDataDir(t, release03, protocol, 0)
+			p := serveDataDir(t, dir, protocol)
+			p.dial().declare("orders", releasedQueues["orders"]) // once this returns, the server has applied its log
 			_, definitions := p.request("GET", "/api/definitions", "")
 			requireKept(t, filepath.Join(dir, "definitions.json"), asExportedBy03(t, definitions))
 			checkContentsOf03(t, p)
@@ -44,15 +45,15 @@ func TestReleasedDataFolders(t *testing.T) {
 		})
 		t.Run("0.4/"+protocol, func(t *testing.T) {
 			t.Parallel()
-			checkFolderWithIDs(t, release04, protocol, 2)
+			checkDataDirWithIDs(t, release04, protocol, 2)
 		})
 		t.Run("0.5/"+protocol, func(t *testing.T) {
 			t.Parallel()
-			checkFolderWithIDs(t, release05, protocol, 3)
+			checkDataDirWithIDs(t, release05, protocol, 3)
 		})
 		t.Run("0.3/"+protocol+" an hour later", func(t *testing.T) {
 			t.Parallel()
-			p := openFolder(t, unpackFolder(t, release03, protocol, time.Hour), protocol)
+			p := serveDataDir(t, unpackDataDir(t, release03, protocol, time.Hour), protocol)
 			k := p.dialKafka()
 			k.checkTransactionTimedOut()
 			k.checkTopics()
@@ -62,16 +63,17 @@ func TestReleasedDataFolders(t *testing.T) {
 	}
 }
 
-// checkFolderWithIDs also requires that the cluster and its topics keep their IDs.
-func checkFolderWithIDs(t *testing.T, files, protocol string, format int) {
-	dir := unpackFolder(t, files, protocol, 0)
-	var before, after folderManifest
+// checkDataDirWithIDs checks a data directory's contents, and also that the cluster and its
+// topics keep their IDs.
+func checkDataDirWithIDs(t *testing.T, files, protocol string, format int) {
+	dir := unpackDataDir(t, files, protocol, 0)
+	var before, after dataManifest
 	readJSON(t, filepath.Join(dir, protocol, dataFile), &before)
 	require.Equal(t, format, before.Format)
 	require.NotEmpty(t, before.ID)
 
-	p := openFolder(t, dir, protocol)
-	p.dial().declare("orders", releasedQueues["orders"]) // the server has then applied its log
+	p := serveDataDir(t, dir, protocol)
+	p.dial().declare("orders", releasedQueues["orders"]) // once this returns, the server has applied its log
 	_, definitions := p.request("GET", "/api/definitions", "")
 	requireKept(t, filepath.Join(dir, "definitions.json"), json.RawMessage(definitions))
 	requireKept(t, filepath.Join(dir, "topics.json"), p.dialKafka().topicIDs())
@@ -81,14 +83,15 @@ func checkFolderWithIDs(t *testing.T, files, protocol string, format int) {
 	assert.Equal(t, before.ID, after.ID)
 }
 
-// folderManifest is a part of the file that describes a data folder.
-type folderManifest struct {
+// dataManifest holds the fields of a data directory's manifest that these tests check.
+type dataManifest struct {
 	Format int
 	ID     string
 }
 
-// openFolder starts the servers twice, so that checks also cover what the first start has migrated.
-func openFolder(t *testing.T, dir, protocol string) *serveProcess {
+// serveDataDir starts the servers and then restarts them, so that the checks also cover the
+// data that the first start migrated.
+func serveDataDir(t *testing.T, dir, protocol string) *serveProcess {
 	arguments := []string{"--protocol", protocol, "--dir", filepath.Join(dir, protocol)}
 	p := startServe(t, currentProgram(t), arguments...)
 	p.await("The queue is ready")
@@ -96,9 +99,10 @@ func openFolder(t *testing.T, dir, protocol string) *serveProcess {
 	return startServe(t, currentProgram(t), arguments...)
 }
 
-// unpackFolder returns a folder whose servers seem to have been down for some time. They would
-// otherwise count the time since the release, in which transactions and offsets have expired.
-func unpackFolder(t *testing.T, files, protocol string, downtime time.Duration) string {
+// unpackDataDir unpacks a data directory, and adjusts its clock files so that the servers
+// appear to have been down for the given time. Otherwise, the downtime would include all the
+// time since the release, and transactions and offsets would have expired.
+func unpackDataDir(t *testing.T, files, protocol string, downtime time.Duration) string {
 	dir := unpack(t, filepath.Join(files, protocol+"-data.tar.gz"))
 	var stopped int64
 	readJSON(t, filepath.Join(dir, "stopped"), &stopped)
@@ -109,7 +113,8 @@ func unpackFolder(t *testing.T, files, protocol string, downtime time.Duration) 
 	return dir
 }
 
-// shiftClock keeps the format of the file, which may lack the checksum; see mq/broker/clock_file.go.
+// shiftClock shifts the time in a clock file. It preserves the file's format, which may not
+// include a checksum; see mq/broker/clock_file.go.
 func shiftClock(t *testing.T, path string, shift int64) {
 	lines := linesOf(t, path)
 	var zero int64
@@ -137,13 +142,13 @@ var (
 	}
 )
 
-// checkContentsOf04 finds what writeContentsOf04 has written.
+// checkContentsOf04 checks the data written by writeContentsOf04.
 func checkContentsOf04(t *testing.T, p *serveProcess) {
 	checkContentsOf03(t, p)
 	p.dialKafka().checkCompacted()
 }
 
-// checkContentsOf03 finds what writeContentsOf03 has written.
+// checkContentsOf03 checks the data written by writeContentsOf03.
 func checkContentsOf03(t *testing.T, p *serveProcess) {
 	checkContentsOf02(t, p)
 	c := p.dial()
@@ -172,7 +177,7 @@ func checkBacklog(t *testing.T, bodies []string) {
 	}
 }
 
-// checkContentsOf02 finds the part of the contents that the folders of release 0.2 have too.
+// checkContentsOf02 checks the subset of the data that release 0.2's directories also contain.
 func checkContentsOf02(t *testing.T, p *serveProcess) {
 	c := p.dial()
 	checkReleasedDeclarations(t, c)
@@ -181,8 +186,8 @@ func checkContentsOf02(t *testing.T, p *serveProcess) {
 	checkReleasedMQTT(t, c, p.address("MQTT"))
 }
 
-// checkReleasedDeclarations: a passive declaration fails if something is missing, and the other one if
-// its type or arguments differ.
+// checkReleasedDeclarations declares each exchange and queue twice. The passive declaration
+// fails if the object is missing, and the regular one fails if its type or arguments differ.
 func checkReleasedDeclarations(t *testing.T, c amqpClient) {
 	for name, kind := range releasedExchanges {
 		require.NoError(t, c.ExchangeDeclarePassive(name, kind, true, false, false, false, nil), name)
@@ -248,11 +253,11 @@ func checkReleasedMQTT(t *testing.T, c amqpClient, address string) {
 	assert.Equal(t, "commands/c three qos=2 retained=false", device.next())
 }
 
-// mqttClient is a connection of MQTT 3.1.1.
+// mqttClient is an MQTT 3.1.1 connection.
 type mqttClient struct {
 	paho.Client
 	t        *testing.T
-	resumed  bool // the server had its session
+	resumed  bool // whether the server resumed an existing session
 	messages chan string
 }
 
@@ -270,21 +275,21 @@ func connectMQTT(t *testing.T, address, id string, persistent bool) *mqttClient 
 }
 
 func (c *mqttClient) finish(token paho.Token) {
-	require.True(c.t, token.WaitTimeout(servePatience))
+	require.True(c.t, token.WaitTimeout(serveTimeout))
 	require.NoError(c.t, token.Error())
 }
 
-// next describes the next message.
+// next waits for the next message and returns a description of it.
 func (c *mqttClient) next() string {
 	select {
 	case m := <-c.messages:
 		return m
-	case <-time.After(servePatience):
+	case <-time.After(serveTimeout):
 		return "nothing"
 	}
 }
 
-// unpack returns a new folder with the files of a .tar.gz.
+// unpack extracts a .tar.gz file into a temporary directory, and returns that directory.
 func unpack(t *testing.T, path string) string {
 	file, err := os.Open(path)
 	require.NoError(t, err)
@@ -308,7 +313,7 @@ func unpack(t *testing.T, path string) string {
 	}
 }
 
-// asExportedBy03 removes the two bindings that release 0.3 stored, but left out of its export.
+// asExportedBy03 removes the two bindings that release 0.3 stored but omitted from its export.
 func asExportedBy03(t *testing.T, definitions string) map[string]any {
 	var all map[string]any
 	require.NoError(t, json.Unmarshal([]byte(definitions), &all))

@@ -14,13 +14,14 @@ import (
 	"quorumlab/lab"
 )
 
-// releasedParts returns the files of a job that a release ran in two parts.
-func releasedParts(dir, job string) string {
+// releasedShards returns the two result files of a job that a release ran in two shards.
+func releasedShards(dir, job string) string {
 	return dir + "/" + job + "-1.jsonl " + dir + "/" + job + "-2.jsonl"
 }
 
-// TestReleasedPlans: merge finds that a part is missing, and no command adds its runs to those of a release.
-func TestReleasedPlans(t *testing.T) {
+// Given one shard written by an earlier release, merge reports the missing shard, and no
+// command may append new runs to the old file.
+func TestReleasedPartialResultsCannotBeResumed(t *testing.T) {
 	for job, command := range map[string]string{
 		"sweep": "run swarm --protocol backup --seed 15 --seeds 4",
 		"study": "compare steady --vary servers=3,5 --set duration=1s --measure p50,p99,throughput --seeds 3",
@@ -31,16 +32,16 @@ func TestReleasedPlans(t *testing.T) {
 			code, out, complaint := call("merge", path)
 			assert.Contains(t, []int{exitViolation, exitUnknown}, code, complaint)
 			assert.Contains(t, strings.ReplaceAll(out, "'", ""), command+" --shard 2/2")
-			requireRefused(t, command+" --shard 1/2", path)
+			requireRejected(t, command+" --shard 1/2", path)
 		}
 	}
 }
 
-func TestReleasedPartsOfSweepAndTest(t *testing.T) {
+func TestReleasedSweepAndTestShardsMerge(t *testing.T) {
 	for job, dirs := range map[string][]string{"sweep": {release04, release05, release06}, "test": {release04, release05}} {
 		for _, dir := range dirs {
 			var got any
-			require.NoError(t, json.Unmarshal([]byte(mustCall(t, exitViolation, "merge --json "+releasedParts(dir, job))), &got))
+			require.NoError(t, json.Unmarshal([]byte(mustCall(t, exitViolation, "merge --json "+releasedShards(dir, job))), &got))
 			want := jsonLines(t, dir+"/"+job+"-merged.json")[0]
 			correctRates(want)
 			requireFields(t, want, got, dir+"/"+job)
@@ -48,12 +49,12 @@ func TestReleasedPartsOfSweepAndTest(t *testing.T) {
 	}
 }
 
-// TestReleasedSweepKeepsFacts compares merged sweeps with the results of releases 0.7 and 0.8, except for
+// TestReleasedSweepKeepsResults compares merged sweeps with the results of releases 0.7 and 0.8, except for
 // their wording. The sweep of release 0.8 has no verdict, because one fault masks another.
-func TestReleasedSweepKeepsFacts(t *testing.T) {
+func TestReleasedSweepKeepsResults(t *testing.T) {
 	for dir, code := range map[string]int{release07: exitViolation, release08: exitUnknown} {
 		var got any
-		require.NoError(t, json.Unmarshal([]byte(mustCall(t, code, "merge --json "+releasedParts(dir, "sweep"))), &got))
+		require.NoError(t, json.Unmarshal([]byte(mustCall(t, code, "merge --json "+releasedShards(dir, "sweep"))), &got))
 		want := jsonLines(t, dir+"/sweep-merged.json")[0]
 		deleteFields(want, "violation")
 		correctRates(want)
@@ -80,7 +81,7 @@ func correctRates(value any) {
 	}
 }
 
-// TestReleasedStudiesKeepNumbers merges studies of releases 0.7 to 0.9, including both kinds of --group-by.
+// This test merges studies from releases 0.7 to 0.9, including both kinds of --group-by.
 func TestReleasedStudiesKeepNumbers(t *testing.T) {
 	testflags.OnlySlow(t)
 	for job, tables := range map[string][]string{
@@ -94,7 +95,7 @@ func TestReleasedStudiesKeepNumbers(t *testing.T) {
 		"0.9/timing":       {"points"},
 	} {
 		t.Run(job, func(t *testing.T) {
-			out := mustCall(t, exitOK, "merge --json --out "+t.TempDir()+" "+releasedParts(released, job))
+			out := mustCall(t, exitOK, "merge --json --out "+t.TempDir()+" "+releasedShards(released, job))
 			var got struct{ Study map[string]any }
 			require.NoError(t, json.Unmarshal([]byte(out), &got))
 			for _, table := range tables {
@@ -127,8 +128,8 @@ func deleteFields(value any, name string) {
 	}
 }
 
-// TestReleasedPartsOfStudy: a saved study keeps the values that its release measured.
-func TestReleasedPartsOfStudy(t *testing.T) {
+// A saved study keeps the values that its release measured.
+func TestReleasedStudyShardsMerge(t *testing.T) {
 	testflags.OnlySlow(t)
 	checkReleasedStudy(t, release04, "study")
 	checkReleasedStudy(t, release05, "study")
@@ -137,7 +138,7 @@ func TestReleasedPartsOfStudy(t *testing.T) {
 }
 
 func checkReleasedStudy(t *testing.T, dir, job string) {
-	code, out, note := call(strings.Fields("merge --json --out " + t.TempDir() + " " + releasedParts(dir, job))...)
+	code, out, note := call(strings.Fields("merge --json --out " + t.TempDir() + " " + releasedShards(dir, job))...)
 	require.Equal(t, exitOK, code, note)
 	assert.Contains(t, note, "different build")
 	var got struct{ Study struct{ Points any } }
@@ -145,7 +146,8 @@ func checkReleasedStudy(t *testing.T, dir, job string) {
 	requireFields(t, jsonLines(t, dir+"/"+job+"-points.jsonl"), got.Study.Points, dir+"/"+job)
 }
 
-// TestReleasedLinksToStudies: a link keeps its question. Its numbers may be corrected.
+// A link to a study must keep its configuration, although the resulting numbers may be
+// corrected in later releases.
 func TestReleasedLinksToStudies(t *testing.T) {
 	for _, line := range linesOf(t, release04+"/study-links.jsonl") {
 		var want struct {
@@ -164,7 +166,8 @@ func TestReleasedLinksToStudies(t *testing.T) {
 	}
 }
 
-// requestOfLink returns what the page sends to the engine; see readAddress in play/page/study.js.
+// requestOfLink returns the request that the study page sends to the engine for a link; see
+// readAddress in play/page/study.js.
 func requestOfLink(t *testing.T, link string) (request study.Request) {
 	query, err := url.ParseQuery(strings.TrimPrefix(link, "study.html#"))
 	require.NoError(t, err)

@@ -16,19 +16,19 @@ import (
 	"quorumlab/rsm"
 )
 
-// This file repeats runs of a user's own protocol. Its code is the same as in release 0.5, so the
-// runs must keep their fingerprints.
+// This file replays runs of a user-defined protocol. The protocol's code has not changed since
+// release 0.5, so the runs must keep their fingerprints.
 
 var naiveProtocol = lab.Protocol{
-	Name: "server", // as lab.Test calls the Server of a scenario
+	Name: "server", // the name that lab.Test uses for a scenario's Server
 	Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
 		return func(env node.Env) node.Handler { return naive.New(env, servers, machine()) }
 	},
 }
 
-// TestReleasedOwnRunsFromReplays has both terms. Invariants are off in these runs, because they would
-// end most of them before the clients react to a fault.
-func TestReleasedOwnRunsFromReplays(t *testing.T) {
+// The saved runs cover both values of the terms setting. Invariants are disabled in these runs,
+// because they would end most runs before the clients react to a fault.
+func TestReleasedCustomProtocolReplays(t *testing.T) {
 	testflags.OnlySlow(t)
 	paths := releasedFiles(t, "own/runs.jsonl", release05, release06, release07)
 	forReleasedRuns(t, paths, func(t *testing.T, want releasedRun, replay lab.Replay) {
@@ -38,8 +38,8 @@ func TestReleasedOwnRunsFromReplays(t *testing.T) {
 	})
 }
 
-// TestReleasedOwnFailure replays the files that the test of examples/naive wrote with -artifacts.
-func TestReleasedOwnFailure(t *testing.T) {
+// This test replays the files that the test in examples/naive wrote with -artifacts.
+func TestReleasedCustomProtocolFailure(t *testing.T) {
 	for _, path := range releasedFiles(t, "*.json", release05+"/own", release06+"/own") {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			replay, err := lab.ReadReplayFile(path)

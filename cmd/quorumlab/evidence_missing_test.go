@@ -18,7 +18,8 @@ import (
 	"quorumlab/sim"
 )
 
-// picky is a server that refuses some requests, or ignores them.
+// picky wraps a server so that it rejects selected client requests or, if silent is set,
+// ignores them.
 type picky struct {
 	node.Handler
 	env     node.Env
@@ -35,7 +36,8 @@ func (p *picky) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// pickyRaft promises only safety, so that nothing but the lack of evidence can fail it.
+// pickyRaft returns Raft with picky servers. It guarantees only safety, so a test of it can
+// fail only for lack of evidence.
 func pickyRaft(rejects func(rsm.Request, time.Duration) bool, silent bool) lab.Protocol {
 	return lab.Protocol{
 		Name: "picky", Guarantees: lab.Guarantees{SafetyOnly: true},
@@ -46,7 +48,7 @@ func pickyRaft(rejects func(rsm.Request, time.Duration) bool, silent bool) lab.P
 	}
 }
 
-// uselessCase tests nothing, for a reason that the output must give.
+// uselessCase is a scenario that tests nothing, with the reason that the output must report.
 type uselessCase struct {
 	scenario lab.Scenario
 	reason   string
@@ -84,11 +86,12 @@ func uselessCases(t *testing.T) map[string]uselessCase {
 	}
 }
 
-// TestNoPassWithoutEvidence gives every entry point the same useless servers and useless faults.
+// No entry point may pass a scenario whose servers do no useful work or whose faults have
+// no effect.
 func TestNoPassWithoutEvidence(t *testing.T) {
 	testflags.OnlySlow(t)
 	subtests := make(map[string]func(*testing.T))
-	reasons := make(map[string][]string) // of the subtests that must fail
+	reasons := make(map[string][]string) // expected reasons, for the subtests that must fail
 	for _, entry := range entryPoints {
 		add := func(name string, s lab.Scenario, want ...string) {
 			name = entry.name + "/" + name
@@ -99,10 +102,10 @@ func TestNoPassWithoutEvidence(t *testing.T) {
 		for name, c := range uselessCases(t) {
 			uselessServers := c.scenario.Protocols[0].Name == "picky"
 			switch {
-			case entry.typed && uselessServers:
+			case entry.isCommand && uselessServers:
 				continue
 			case entry.name == "Study" && name == "always-down":
-				add(name, c.scenario) // an outage is a measurement
+				add(name, c.scenario) // in a study, an outage is a valid measurement
 			case entry.name == "Explore" && !uselessServers:
 				add(name, c.scenario, "cannot explore")
 				continue
@@ -110,10 +113,10 @@ func TestNoPassWithoutEvidence(t *testing.T) {
 				add(name, c.scenario, "") // Put or Get fails
 				continue
 			case entry.name == "Script" && name == "not-promised":
-				add(name, c.scenario, "cannot take effect") // a script does as it is told
+				add(name, c.scenario, "cannot take effect") // a script injects a fault even if the protocol does not claim to tolerate it
 			case entry.name == "Script" && name == "too-late":
 				add(name, c.scenario, "after the end of the script")
-			case entry.typed || entry.name == "merge":
+			case entry.isCommand || entry.name == "merge":
 				add(name, c.scenario, c.reason, "exit code 3", "--allow-no-evidence")
 			default:
 				add(name, c.scenario, c.reason)
@@ -124,7 +127,7 @@ func TestNoPassWithoutEvidence(t *testing.T) {
 			}
 		}
 	}
-	for name, result := range runApart(t, subtests) {
+	for name, result := range runInSubprocess(t, subtests) {
 		assert.Equal(t, reasons[name] == nil, result.passed, "%s: %s", name, result.output)
 		assert.NotContains(t, result.output, `"verdict":"ok"`, name)
 		for _, reason := range reasons[name] {
@@ -133,7 +136,7 @@ func TestNoPassWithoutEvidence(t *testing.T) {
 	}
 }
 
-// TestNoQueuePassesWithoutEvidence does the same for queues and logs.
+// This test is like TestNoPassWithoutEvidence, but for queues and logs.
 func TestNoQueuePassesWithoutEvidence(t *testing.T) {
 	testflags.OnlySlow(t)
 	named := func(name string) lab.Scenario {
@@ -150,19 +153,20 @@ func TestNoQueuePassesWithoutEvidence(t *testing.T) {
 	}
 	cases := uselessCases(t)
 	cases["control"] = uselessCase{scenario: lightScenario(lab.Raft)}
-	// A queue may take ten minutes to empty, and Test would wait for a fault in that time.
+	// A queue may take ten minutes to drain, and lab.Test would wait for a fault scheduled in
+	// that period, so schedule the fault much later.
 	cases["too-late"] = uselessCase{lightScenario(lab.Raft, sim.Crash{Span: sim.Between(time.Hour, 0), Target: sim.Leader}), "after the run ends"}
 	entries := slices.DeleteFunc(slices.Clone(entryPoints), func(e entryPoint) bool {
-		return e.typed || e.name == "Script" || e.name == "Explore" // they bring their own clients
+		return e.isCommand || e.name == "Script" || e.name == "Explore" // these entry points supply their own clients
 	})
 	subtests := make(map[string]func(*testing.T))
-	reasons := make(map[string]string) // of the subtests that must fail
+	reasons := make(map[string]string) // expected reasons, for the subtests that must fail
 	for i, service := range slices.Sorted(maps.Keys(services)) {
 		for k, name := range slices.Sorted(maps.Keys(cases)) {
 			s, reason, applies := uselessForQueue(services[service], name, cases[name])
 			for turn := range testflags.SlowAmount(1, len(entries)) {
 				entry := entries[(i+k+turn)%len(entries)]
-				if !applies || entry.name == "Study" && name == "always-down" { // an outage is a measurement
+				if !applies || entry.name == "Study" && name == "always-down" { // in a study, an outage is a valid measurement
 					continue
 				}
 				subtest := service + "/" + entry.name + "/" + name
@@ -173,33 +177,34 @@ func TestNoQueuePassesWithoutEvidence(t *testing.T) {
 			}
 		}
 	}
-	for name, result := range runApart(t, subtests) {
+	for name, result := range runInSubprocess(t, subtests) {
 		reason, fails := reasons[name]
 		assert.Equal(t, !fails, result.passed, "%s: %s", name, result.output)
 		assert.Regexp(t, reason, result.output, name)
 	}
 }
 
-// uselessForQueue gives a queue or a log the servers and the faults of a case. The reason is a pattern.
+// uselessForQueue applies the servers and faults of c to a queue or log scenario. The reason
+// that it returns is a regular expression.
 func uselessForQueue(s lab.Scenario, name string, c uselessCase) (_ lab.Scenario, reason string, applies bool) {
 	p := c.scenario.Protocols[0]
 	s.Duration = c.scenario.Duration
 	s.Faults = c.scenario.Faults
 	s.Bites = func(*lab.Result) error { return nil }
 	s.Seeds = 3
-	s.Workload.Drain = 10 * time.Second // useless servers would make each run wait for minutes
+	s.Workload.Drain = 10 * time.Second // otherwise, each run with useless servers would wait for minutes
 	switch {
 	case name == "refuses-reads" || p.Name == lab.Alone.Name:
-		return s, "", false // all commands of a channel are writes, and that protocol has no queue
+		return s, "", false // every channel command is a write, and lab.Alone has no queue
 	case s.Suits(p) != nil && (p.Name != lab.Raft.Name || name == "wrong-sender" || name == "drops-nothing"):
-		return s, "", false // these are about Raft or Paxos
+		return s, "", false // these cases are specific to Raft or Paxos
 	case s.Suits(p) != nil:
 		p = lab.InSync
 	}
 	s.Protocols = []lab.Protocol{p}
 	switch {
 	case p.Name == "picky" || name == "always-down":
-		return s, "(?i)no operation completed|clients did not finish|unknown", true // sweeps give only the verdict
+		return s, "(?i)no operation completed|clients did not finish|unknown", true // sweeps report only the verdict
 	case name == "misspelled" && p.Name == lab.InSync.Name:
 		return s, "Choose from: ", true
 	}

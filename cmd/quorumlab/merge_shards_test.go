@@ -18,7 +18,7 @@ import (
 	"quorumlab/lab"
 )
 
-// mustCall runs a command line, and requires its exit code.
+// mustCall runs a command line, requires the given exit code, and returns the output.
 func mustCall(t *testing.T, want int, line string) string {
 	t.Helper()
 	code, out, errOut := call(wordsOf(line)...)
@@ -26,8 +26,8 @@ func mustCall(t *testing.T, want int, line string) string {
 	return out
 }
 
-// runAdvice runs the commands that merge has printed for missing parts.
-func runAdvice(t *testing.T, out string, parts int) {
+// runSuggestedCommands runs the commands that merge printed for the missing shards.
+func runSuggestedCommands(t *testing.T, out string, parts int) {
 	t.Helper()
 	commands := regexp.MustCompile(`quorumlab ((run|compare) .* --results .*)`).FindAllStringSubmatch(out, -1)
 	require.Len(t, commands, parts, out)
@@ -36,7 +36,7 @@ func runAdvice(t *testing.T, out string, parts int) {
 	}
 }
 
-// linesOf returns the lines of a file, with their ends.
+// linesOf returns the lines of a file, including their line endings.
 func linesOf(t *testing.T, path string) []string {
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
@@ -47,7 +47,7 @@ func writeLines(t *testing.T, path string, lines ...string) {
 	require.NoError(t, os.WriteFile(path, []byte(strings.Join(lines, "")), 0o600))
 }
 
-// cutLastLine leaves a file as a process does that is killed while it writes.
+// cutLastLine truncates a file's last line, as if the writer had been killed in mid-write.
 func cutLastLine(t *testing.T, path string) {
 	text := strings.Join(linesOf(t, path), "")
 	writeLines(t, path, text[:len(text)-20])
@@ -67,13 +67,13 @@ func TestMergeFindsMissingSeeds(t *testing.T) {
 	out := mustCall(t, exitUnknown, merge)
 	assert.Contains(t, out, "Shard 2/3 is missing 2 of its seeds")
 	assert.Contains(t, out, "Shard 3/3 is missing 1 of its seeds")
-	runAdvice(t, out, 2)
+	runSuggestedCommands(t, out, 2)
 
 	mustCall(t, exitOK, sweep+"--results whole.jsonl")
 	assert.Equal(t, mustCall(t, exitOK, "merge --json whole.jsonl"), mustCall(t, exitOK, merge+" --json"))
 }
 
-func TestContinuedSweepHasItsNewPlan(t *testing.T) {
+func TestResumedSweepUsesLatestSeedRange(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const sweep = "run steady --protocol raft --set duration=500ms --results sweep.jsonl --seeds "
 	mustCall(t, exitOK, sweep+"1")
@@ -88,14 +88,14 @@ func TestMergeWithoutPlan(t *testing.T) {
 	assert.Contains(t, mustCall(t, exitOK, "merge "+sweepFile(t, 2, 0)), "no plan")
 }
 
-func TestMergedStudyEqualsWholeOne(t *testing.T) {
+func TestMergedStudyMatchesUnshardedStudy(t *testing.T) {
 	testflags.OnlySlow(t)
 	t.Chdir(t.TempDir())
 	const compare = "compare steady --vary servers=3,5 --measure p50,throughput --set duration=1s --seeds 3 "
 	mustCall(t, exitOK, compare+"--shard 1/3 --results part-1.jsonl")
 	mustCall(t, exitOK, compare+"--shard 3/3 --results part-3.jsonl")
 	cutLastLine(t, "part-3.jsonl")
-	runAdvice(t, mustCall(t, exitUnknown, "merge part-1.jsonl part-3.jsonl"), 2)
+	runSuggestedCommands(t, mustCall(t, exitUnknown, "merge part-1.jsonl part-3.jsonl"), 2)
 	assert.Equal(t, mustCall(t, exitOK, compare+"--json"), mustCall(t, exitOK, "merge part-3.jsonl part-2.jsonl part-1.jsonl --json"))
 
 	mustCall(t, exitUsage, compare+"--shard 2/3 --results part-1.jsonl")
@@ -104,21 +104,22 @@ func TestMergedStudyEqualsWholeOne(t *testing.T) {
 	mustCall(t, exitUsage, "merge part-1.jsonl other.jsonl part-3.jsonl")
 }
 
-func TestMergedStudyFailsWithItsPart(t *testing.T) {
+func TestMergedStudyReportsShardViolation(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const compare = "compare leader-crash --protocol backup --measure p50 --seeds 10 "
 	mustCall(t, exitViolation, compare+"--results part.jsonl")
 	assert.Equal(t, mustCall(t, exitViolation, compare), mustCall(t, exitViolation, "merge part.jsonl"))
 }
 
-// The commands of these tests are as cheap as can be.
+// These commands are as short as possible, to keep the tests fast.
 const (
 	shortSweep = "run steady --protocol raft --set duration=200ms "
 	shortStudy = "compare steady --protocol raft --measure throughput --set duration=200ms --seeds 3 "
 )
 
-// TestTimedPartMustEnd: with --for, some results don't show that a part has run to its end.
-func TestTimedPartMustEnd(t *testing.T) {
+// With --for, the presence of some results does not prove that a shard ran to completion, so
+// merge must detect a shard that was killed or interrupted.
+func TestMergeRequiresTimedShardToFinish(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const merge = "merge part-1.jsonl part-2.jsonl"
 	mustCall(t, exitOK, shortSweep+"--seeds 4 --for 1h --shard 1/2 --results part-1.jsonl")
@@ -129,7 +130,7 @@ func TestTimedPartMustEnd(t *testing.T) {
 	writeLines(t, "part-2.jsonl", killed...)
 	out := mustCall(t, exitUnknown, merge)
 	assert.Contains(t, out, "Shard 2/2 did not run for its full duration")
-	runAdvice(t, out, 1)
+	runSuggestedCommands(t, out, 1)
 	mustCall(t, exitOK, merge)
 
 	writeLines(t, "part-2.jsonl", killed...)
@@ -148,8 +149,9 @@ func TestTimedPartMustEnd(t *testing.T) {
 	mustCall(t, exitOK, merge)
 }
 
-// TestAdviceFinishesPart: whatever has happened to the second part, the printed command finishes it.
-func TestAdviceFinishesPart(t *testing.T) {
+// Whatever is wrong with the second shard's file, the command that merge prints must complete
+// that shard.
+func TestSuggestedCommandCompletesShard(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name, command := range map[string]string{"sweep": shortSweep + "--seeds 2 ", "study": shortStudy} {
 		t.Run(name, func(t *testing.T) {
@@ -157,16 +159,16 @@ func TestAdviceFinishesPart(t *testing.T) {
 			mustCall(t, exitOK, command+"--shard 1/2 --results part-1.jsonl")
 			first := linesOf(t, "part-1.jsonl")
 			for accident, lines := range map[string][]string{
-				"cut off in its format": {first[0][:5]},
-				"cut off in its head":   {first[0][:40]},
-				"ran part 1 again":      first,
+				"truncated in the format field": {first[0][:5]},
+				"truncated later in the header": {first[0][:40]},
+				"duplicate of shard 1":          first,
 			} {
 				folder := t.TempDir()
 				writeLines(t, filepath.Join(folder, "part-1.jsonl"), first...)
 				writeLines(t, filepath.Join(folder, "part-2.jsonl"), lines...)
 				t.Chdir(folder)
 				t.Log(accident)
-				runAdvice(t, mustCall(t, exitUnknown, "merge part-2.jsonl part-1.jsonl"), 1)
+				runSuggestedCommands(t, mustCall(t, exitUnknown, "merge part-2.jsonl part-1.jsonl"), 1)
 				all, err := filepath.Glob("part-*.jsonl")
 				require.NoError(t, err)
 				mustCall(t, exitOK, "merge --json "+strings.Join(all, " "))
@@ -175,18 +177,19 @@ func TestAdviceFinishesPart(t *testing.T) {
 	}
 }
 
-func TestAdviceAvoidsFilesOfOtherSweeps(t *testing.T) {
+func TestSuggestedCommandAvoidsOtherSweepsFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	mustCall(t, exitOK, shortSweep+"--seeds 2 --shard 1/2 --results part-1.jsonl")
 	mustCall(t, exitOK, shortSweep+"--protocol paxos --seeds 1 --results part-2.jsonl")
-	runAdvice(t, mustCall(t, exitUnknown, "merge part-1.jsonl part-2.jsonl"), 1)
+	runSuggestedCommands(t, mustCall(t, exitUnknown, "merge part-1.jsonl part-2.jsonl"), 1)
 
 	writeLines(t, "joined.jsonl", append(linesOf(t, "part-1.jsonl")[:1], linesOf(t, "part-2.jsonl")...)...)
 	assert.NotContains(t, mustCall(t, exitUnknown, "merge joined.jsonl"), "--results joined.jsonl")
 }
 
-// TestMergeNamesAnotherBuild: after a change of the code, the files of the last sweep may still be there.
-func TestMergeNamesAnotherBuild(t *testing.T) {
+// Result files from an earlier sweep may remain after the code changes, so merge points out
+// that a different build wrote them.
+func TestMergeReportsResultsFromDifferentBuild(t *testing.T) {
 	t.Chdir(t.TempDir())
 	mustCall(t, exitOK, shortSweep+"--seeds 1 --results sweep.jsonl")
 	assert.NotContains(t, mustCall(t, exitOK, "merge sweep.jsonl"), "different build")
@@ -195,8 +198,8 @@ func TestMergeNamesAnotherBuild(t *testing.T) {
 	assert.Contains(t, mustCall(t, exitOK, "merge sweep.jsonl"), "different build")
 }
 
-// TestMergedStudyHidesNoResult: neither the order of the files nor joining them turns a problem into a pass.
-func TestMergedStudyHidesNoResult(t *testing.T) {
+// Neither reordering nor concatenating the result files may turn a failure into a pass.
+func TestMergedStudyNeverHidesFailure(t *testing.T) {
 	t.Chdir(t.TempDir())
 	mustCall(t, exitOK, shortStudy+"--shard 1/2 --results 1.jsonl")
 	mustCall(t, exitOK, shortStudy+"--shard 2/2 --results 2.jsonl")
@@ -221,7 +224,7 @@ func TestMergedStudyHidesNoResult(t *testing.T) {
 	assert.Contains(t, complaint, "merge them separately")
 }
 
-func TestBadFlagKeepsResultsOfTest(t *testing.T) {
+func TestTestCommandWritesNoResultsOnBadFlag(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, bad := range []string{"--run (", "--seeds 2 --shard 1/3"} {
 		mustCall(t, exitUsage, "test --results part.jsonl "+bad)
@@ -229,15 +232,16 @@ func TestBadFlagKeepsResultsOfTest(t *testing.T) {
 	}
 }
 
-// TestDocumentedProgressOfFix: the docs can't make this output by a command, because it needs a changed program.
-func TestDocumentedProgressOfFix(t *testing.T) {
+// The docs cannot generate this sample with a command, because that would require a program
+// that changes between two sweeps.
+func TestDocumentedFixProgress(t *testing.T) {
 	failure := lab.OpenFailure{Class: lab.Class{Judge: "live", Invariant: "Liveness"}, Rate: lab.RateOf(4, 100), Clean: 50, Highest: 50}
 	var printed strings.Builder
 	printField(&printed, "fixed?", failure.Progress())
 	assert.Contains(t, strings.Join(linesOf(t, filepath.Join(root(t), "docs/reference/sweeps.md")), ""), printed.String())
 }
 
-func TestPartCountsOnlyItsOwnSeeds(t *testing.T) {
+func TestShardCountsOnlyItsOwnSeeds(t *testing.T) {
 	t.Chdir(t.TempDir())
 	mustCall(t, exitOK, shortSweep+"--seeds 6 --results sweep.jsonl")
 	out := mustCall(t, exitOK, shortSweep+"--seed 3 --seeds 3 --shard 2/2 --results sweep.jsonl")
@@ -248,7 +252,7 @@ func TestPartCountsOnlyItsOwnSeeds(t *testing.T) {
 func TestShardDescribesItsSeeds(t *testing.T) {
 	testflags.OnlySlow(t)
 	t.Chdir(t.TempDir())
-	for _, flags := range []string{"--seeds 9 --shard 2/3", ""} { // without --seeds, the file is only read
+	for _, flags := range []string{"--seeds 9 --shard 2/3", ""} { // without --seeds, the command only reads the file
 		dir := t.TempDir()
 		out := mustCall(t, exitOK, shortSweep+flags+" --results sweep.jsonl --out "+dir)
 		assert.Contains(t, out, "3 of the seeds from 2 to 8: 3 ok")

@@ -20,11 +20,12 @@ import (
 	"quorumlab/sim"
 )
 
-var honestSchedules = flag.Int("schedules", 45, "number of schedules in TestNoFalseAccusation")
+var scheduleCount = flag.Int("schedules", 45, "number of schedules in TestNoFalseAccusation")
 
-// honestFaults are patterns of faults that a user might write. A group in braces stands for one of its parts.
-// Only S1 loses data, because no protocol survives that on a majority.
-var honestFaults = []string{
+// faultPatterns lists templates for faults that a user might write. A group in braces is
+// replaced with one of its alternatives. Only S1 loses data, because no protocol survives
+// data loss on a majority.
+var faultPatterns = []string{
 	"crash,SPAN,target=ANY",
 	"crash,SPAN,target=FEW",
 	"crash,SPAN,target=FEW",
@@ -66,13 +67,14 @@ var honestFaults = []string{
 	"heal,at=5s,target={S1|all|all+clients|S1+clients}",
 }
 
-// needsScriptMethod matches the faults that a script refuses, because it makes all clients and requests itself.
+// needsScriptMethod matches the faults that a script rejects, because a script creates its
+// own clients and issues all requests itself.
 var needsScriptMethod = regexp.MustCompile(`C1|transfer|membership`)
 
 var choice = regexp.MustCompile(`\{[^{}]*\}`)
 
-// drawHonestFault fills in a pattern. A third of the faults never end.
-func drawHonestFault(r *rand.Rand, pattern string) string {
+// randomFault expands a pattern with random choices. A third of the generated spans never end.
+func randomFault(r *rand.Rand, pattern string) string {
 	start := time.Second + time.Duration(r.IntN(3000))*time.Millisecond
 	span := fmt.Sprintf("start=%v{||,end=%v|,end=%v|,end=%v|,end=%v}",
 		start, start+20*time.Millisecond, start+time.Second, start+2*time.Second, start+7*time.Second)
@@ -87,14 +89,15 @@ func drawHonestFault(r *rand.Rand, pattern string) string {
 	return text
 }
 
-// drawHonestSchedule begins with a fault that takes servers away, because that is when liveness is hard to judge.
-func drawHonestSchedule(t *testing.T, r *rand.Rand) (faults sim.Schedule) {
-	patterns := honestFaults[1:6]
+// randomSchedule generates a schedule whose first fault makes servers unavailable, because
+// that is when liveness is hardest to check.
+func randomSchedule(t *testing.T, r *rand.Rand) (faults sim.Schedule) {
+	patterns := faultPatterns[1:6]
 	for range 1 + r.IntN(4) {
-		f, err := sim.ParseFault(drawHonestFault(r, patterns[r.IntN(len(patterns))]))
+		f, err := sim.ParseFault(randomFault(r, patterns[r.IntN(len(patterns))]))
 		require.NoError(t, err)
 		faults = append(faults, f)
-		patterns = honestFaults
+		patterns = faultPatterns
 	}
 	return faults
 }
@@ -107,25 +110,26 @@ var viewstamped = lab.Protocol{
 	},
 }
 
-// onceAccused are schedules that have shown false violations: with a heal of a minority, a clock that is
-// behind, or delays beyond a fixed timeout.
-var onceAccused = []int{503, 555, 633, 895, 1300, 1384, 1431, 1535, 1743, 1768, 1852, 1977}
+// regressionSchedules lists the schedules that once produced false violations. They involve
+// healing only a minority, a clock that is behind, or delays longer than a fixed timeout.
+var regressionSchedules = []int{503, 555, 633, 895, 1300, 1384, 1431, 1535, 1743, 1768, 1852, 1977}
 
-// TestNoFalseAccusation gives generated schedules to correct protocols. Test runs each of them on three
-// protocols, and the other entry points take turns.
+// TestNoFalseAccusation checks that correct protocols pass under generated fault schedules.
+// Each schedule runs through lab.Test on three protocols, and through one of the other entry
+// points in rotation.
 func TestNoFalseAccusation(t *testing.T) {
 	testflags.OnlySlow(t)
 	others := slices.DeleteFunc(slices.Clone(entryPoints), func(e entryPoint) bool { return e.name == "Test" || e.name == "Explore" })
 	loads := [][]lab.Load{{{Rate: 10}}, {{Sessions: 1, Think: 100 * time.Millisecond}, {Rate: 5}}, {{Sessions: 2, Think: 150 * time.Millisecond}}}
-	for number := range max(*honestSchedules, slices.Max(onceAccused)+1) {
-		if number >= *honestSchedules && !slices.Contains(onceAccused, number) {
+	for number := range max(*scheduleCount, slices.Max(regressionSchedules)+1) {
+		if number >= *scheduleCount && !slices.Contains(regressionSchedules, number) {
 			continue
 		}
 		t.Run(fmt.Sprint(number), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(uint64(number), 0))
-			faults := drawHonestSchedule(t, r)
+			faults := randomSchedule(t, r)
 			s := lightScenario(lab.Protocols()[r.IntN(2)]).WithFaults(faults)
-			s.AllowNoEvidence = true // a fault that is drawn blindly may miss; a violation still fails
+			s.AllowNoEvidence = true // a random fault may have no effect; a violation still fails the test
 			s.Servers = 3 + r.IntN(3)
 			s.Clients = slices.Concat(loads[r.IntN(len(loads))], []lab.Load{{Calls: earlyCalls}})
 			t.Logf("%d servers: %s", s.Servers, lab.LinkFaults(faults))
@@ -142,7 +146,8 @@ func TestNoFalseAccusation(t *testing.T) {
 	}
 }
 
-// earlyCalls gives each run some answers before its first fault, which may stop the service for good.
+// earlyCalls ensures that each run completes some operations before its first fault, which
+// may stop the service permanently.
 var earlyCalls = func() (calls []lab.Call) {
 	for i := range 20 {
 		calls = append(calls, lab.Call{At: time.Duration(600+10*i) * time.Millisecond, Number: i + 1})

@@ -22,15 +22,16 @@ import (
 	"quorumlab/sim"
 )
 
-// The tests of evidence give the same scenarios to every entry point. They are in this package because only
-// here are all of them within reach.
+// The evidence tests pass the same scenarios to every entry point. They are in this package
+// because no other package can call both the library and the commands.
 
-// entryPoint tests the first protocol of a scenario, and fails the test unless that passes.
+// entryPoint is one way to run a scenario. Its test function runs the scenario's first
+// protocol, and fails the test unless the protocol passes.
 type entryPoint struct {
 	name string
 	test func(t *testing.T, s lab.Scenario)
-	// typed means that it is a command, which knows only the built-in protocols.
-	typed bool
+	// isCommand marks a command-line entry point, which supports only the built-in protocols.
+	isCommand bool
 }
 
 var entryPoints = []entryPoint{
@@ -40,13 +41,14 @@ var entryPoints = []entryPoint{
 	{name: "Study", test: runStudy},
 	{name: "RunSeeds", test: runSweep},
 	{name: "merge", test: mergeShards},
-	{name: "run", test: typedRun(), typed: true},
-	{name: "run-json", test: typedRun("--json"), typed: true},
-	{name: "run-seeds", test: typedRun("--seeds", "2"), typed: true},
-	{name: "run-seeds-json", test: typedRun("--seeds", "2", "--json"), typed: true},
+	{name: "run", test: viaRunCommand(), isCommand: true},
+	{name: "run-json", test: viaRunCommand("--json"), isCommand: true},
+	{name: "run-seeds", test: viaRunCommand("--seeds", "2"), isCommand: true},
+	{name: "run-seeds-json", test: viaRunCommand("--seeds", "2", "--json"), isCommand: true},
 }
 
-// lightScenario has few operations, and is long enough to show a recovery from faults in its first two seconds.
+// lightScenario returns a scenario with a low request rate that runs long enough to recover
+// from faults injected in its first two seconds.
 func lightScenario(p lab.Protocol, faults ...sim.Fault) lab.Scenario {
 	return lab.Scenario{
 		Protocols: []lab.Protocol{p}, Clients: []lab.Load{{Rate: 10}}, Duration: 7 * time.Second, Seeds: 3,
@@ -54,7 +56,8 @@ func lightScenario(p lab.Protocol, faults ...sim.Fault) lab.Scenario {
 	}
 }
 
-// playScript writes and reads before the faults, and waits for them.
+// playScript writes and reads before the faults start, waits for them to pass, and then
+// attempts another write.
 func playScript(t *testing.T, s lab.Scenario) {
 	cluster := s.Script(t)
 	cluster.Put("x", "1")
@@ -89,8 +92,8 @@ func mergeShards(t *testing.T, s lab.Scenario) {
 	requirePass(t, command...)
 }
 
-// typedRun gives the faults of a scenario to the command run.
-func typedRun(flags ...string) func(*testing.T, lab.Scenario) {
+// viaRunCommand returns an entry point that passes a scenario's faults to the run command.
+func viaRunCommand(flags ...string) func(*testing.T, lab.Scenario) {
 	return func(t *testing.T, s lab.Scenario) {
 		s = s.WithDefaults()
 		text, err := json.Marshal(s.Faults(nil, s.Servers))
@@ -112,7 +115,7 @@ func requirePass(t *testing.T, command ...string) {
 	}
 }
 
-// usableBy returns a scenario without the fields that an entry point refuses.
+// usableBy returns s without the fields that the entry point rejects.
 func usableBy(entry entryPoint, s lab.Scenario) lab.Scenario {
 	if entry.name == "Script" || entry.name == "Explore" {
 		s.Clients = nil
@@ -127,15 +130,15 @@ func usableBy(entry entryPoint, s lab.Scenario) lab.Scenario {
 	return s
 }
 
-// subtestResult is how a subtest has ended in another process.
+// subtestResult is the outcome of a subtest that ran in a child process.
 type subtestResult struct {
 	passed bool
-	output string // in one line
+	output string // joined into a single line
 }
 
-// runApart runs subtests in another process, in which they may fail, and returns their results. In that
-// process it doesn't return.
-func runApart(t *testing.T, subtests map[string]func(*testing.T)) map[string]subtestResult {
+// runInSubprocess runs the subtests in a child process, so that they can fail without failing
+// the caller, and returns their results. In the child process, it does not return.
+func runInSubprocess(t *testing.T, subtests map[string]func(*testing.T)) map[string]subtestResult {
 	if subprocess.IsChild() {
 		for _, name := range slices.Sorted(maps.Keys(subtests)) {
 			passed := t.Run(name, subtests[name])
@@ -143,9 +146,9 @@ func runApart(t *testing.T, subtests map[string]func(*testing.T)) map[string]sub
 		}
 		t.SkipNow()
 	}
-	// With -v, go test mixes the lines of parallel subtests, even within one message.
+	// With -v, go test interleaves the output of parallel subtests, even within one message.
 	child := subprocess.Test{Flags: []string{"-test.v", "-test.parallel=1", "-quorumlab.shrink=false"}, Env: []string{"XDG_CACHE_HOME=" + t.TempDir()}}
-	out, _ := child.Run(t) // it fails if a subtest does
+	out, _ := child.Run(t) // ignore the error, because the child fails whenever a subtest does
 	headings := regexp.MustCompile(`(?m)^=== .*$`)
 	results := make(map[string]subtestResult)
 	begin := 0
