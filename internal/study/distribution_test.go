@@ -23,7 +23,7 @@ func ofRuns(readings ...reading) distribution {
 	return distributionOfRuns(readings, make([]uint64, len(readings)))
 }
 
-// crashAround returns three servers, whose leader crashes at a random moment in the half second after a time.
+// crashAround returns a three-server scenario whose leader crashes at a random time within 500 ms after at.
 func crashAround(at, duration time.Duration) lab.Scenario {
 	return lab.Scenario{Servers: 3, Duration: duration, Clients: []lab.Load{{Rate: 100}},
 		Faults: func(r *rand.Rand, _ int) sim.Schedule {
@@ -33,7 +33,7 @@ func crashAround(at, duration time.Duration) lab.Scenario {
 	}
 }
 
-func TestQuantilesFromALowerBoundOnAreLowerBounds(t *testing.T) {
+func TestQuantilesAboveLowerBoundAreLowerBounds(t *testing.T) {
 	d := ofRuns(reading{value: 40}, reading{value: 20, atLeast: true}, noReading(), reading{value: 10}, reading{value: 30})
 	var texts []string
 	for _, p := range d.points() {
@@ -42,8 +42,8 @@ func TestQuantilesFromALowerBoundOnAreLowerBounds(t *testing.T) {
 	assert.Equal(t, []string{"0: 10.0", "25: 10.0", "25: ≥ 20.0", "50: ≥ 20.0", "50: ≥ 30.0", "75: ≥ 30.0", "75: ≥ 40.0", "100: ≥ 40.0"}, texts)
 }
 
-// Tables of the sign test give these ranks for the median.
-func TestIntervalOfAMedian(t *testing.T) {
+// The expected ranks are from tables for the sign test.
+func TestMedianConfidenceInterval(t *testing.T) {
 	for n, want := range map[int][2]float64{5: {math.Inf(-1), math.Inf(1)}, 6: {1, 6}, 10: {2, 9}, 20: {6, 15}, 100: {40, 61}} {
 		var readings []reading
 		for rank := range n {
@@ -54,7 +54,7 @@ func TestIntervalOfAMedian(t *testing.T) {
 	}
 }
 
-func TestIntervalOfAPercentileCoversIt(t *testing.T) {
+func TestPercentileIntervalCoversTrueValue(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	truth, missed := -math.Log(0.1), 0
 	for range 1000 {
@@ -67,10 +67,10 @@ func TestIntervalOfAPercentileCoversIt(t *testing.T) {
 		}
 	}
 	assert.LessOrEqual(t, missed, 50)
-	assert.Greater(t, missed, 5, "it is too wide")
+	assert.Greater(t, missed, 5, "the interval must not be too wide")
 }
 
-func TestCurveOfManyRunsReachesBothEnds(t *testing.T) {
+func TestDownsampledCurveKeepsMinimumAndMaximum(t *testing.T) {
 	readings := make([]reading, 1234)
 	for i := range readings {
 		readings[i].value = float64(i)
@@ -81,7 +81,7 @@ func TestCurveOfManyRunsReachesBothEnds(t *testing.T) {
 	assert.Equal(t, [2]float64{100, 1233}, [2]float64{points[len(points)-1].X, float64(points[len(points)-1].Y)})
 }
 
-func TestDistributionsAndRowsEqualASecondCalculation(t *testing.T) {
+func TestDistributionsAndRunsCSVMatchNaiveCalculation(t *testing.T) {
 	testflags.OnlySlow(t)
 	const seeds = 5
 	table := measured(t, Study{
@@ -89,7 +89,7 @@ func TestDistributionsAndRowsEqualASecondCalculation(t *testing.T) {
 		Measure: []Measure{p50, LongestGap, Mean}, Seeds: seeds, FirstSeed: 7, Distribution: true,
 	})
 	panels := table.Views()[0].Panels
-	require.Len(t, panels, 4, "both measures of latency share their panels")
+	require.Len(t, panels, 4, "the two latency metrics must share their panels")
 	rows, err := csv.NewReader(strings.NewReader(string(table.RunsCSV()))).ReadAll()
 	require.NoError(t, err)
 	require.Equal(t, []string{"latency", "protocol", "seed", "p50 (ms)", "gap (ms)", "mean (ms)", "at least", "left out"}, rows[0])
@@ -124,12 +124,12 @@ func TestDistributionsAndRowsEqualASecondCalculation(t *testing.T) {
 				at := slices.IndexFunc(tail, func(p Point) bool { return p.X == nines })
 				assert.InDelta(t, naivePercentile(all, percent), float64(tail[at].Y), 1e-6)
 			}
-			assert.InDelta(t, math.Log10(float64(len(all))/5), tail[len(tail)-1].X, 0.05, "five operations lie beyond the end")
+			assert.InDelta(t, math.Log10(float64(len(all))/5), tail[len(tail)-1].X, 0.05, "the curve must end five operations short of the maximum")
 		}
 	}
 }
 
-func TestOutagesWithoutAnEndAreMarked(t *testing.T) {
+func TestPermanentOutagesAreMarkedAsLowerBounds(t *testing.T) {
 	s := withFaults(lab.Scenario{Duration: time.Second}, sim.Crash{Span: sim.Between(600*ms, 0), Target: sim.All})
 	s.AllowNoEvidence = true
 	table := measured(t, Study{Scenario: s, Measure: []Measure{LongestGap, p50}, Seeds: 3, Distribution: true})
@@ -143,10 +143,11 @@ func TestOutagesWithoutAnEndAreMarked(t *testing.T) {
 	assert.Contains(t, string(table.RunsCSV()), ",gap,\n")
 }
 
-// Two survivors split the vote with p = 1 − (1 − (L + W)/T)², for a latency L, a sync W, and timeouts from T to 2T.
-// Ongaro's dissertation derives the mean time of an election from that. Howard and Mortier ("Paxos
-// vs Raft", 2020, section 4) expect Raft's election to be slower than that of Paxos, and to vary more.
-func TestElectionsAreDistributedAsPublished(t *testing.T) {
+// With latency L, sync time W and timeouts from T to 2T, two surviving servers split the vote with
+// probability p = 1 − (1 − (L + W)/T)². Ongaro's dissertation derives the mean election time from p. Howard
+// and Mortier ("Paxos vs Raft", 2020, section 4) expect elections to be slower and more variable in Raft
+// than in Paxos.
+func TestElectionTimesMatchPublishedDistribution(t *testing.T) {
 	testflags.OnlySlow(t)
 	const latency, sync, timeout, heartbeat, survivors = 20.0, 1.0, 150.0, 50.0, 2
 	split := 1 - math.Pow(1-(latency+sync)/timeout, 2)
@@ -159,7 +160,7 @@ func TestElectionsAreDistributedAsPublished(t *testing.T) {
 	table := measured(t, Study{Scenario: s, Measure: []Measure{Leaderless}, Seeds: 1000, Distribution: true})
 	t.Logf("predicted: %.0f ms, and %.1f %% split votes\n%s", ongaro, 100*split, table.Numbers())
 
-	var area, slow float64 // below Raft's curve, and of its part above what one election can take
+	var area, slow float64 // the area under Raft's curve, and the fraction of runs too slow for a single election
 	points := table.Views()[0].Panels[0].Curves[0].Points
 	for step := range slices.Chunk(points, 2) {
 		share := (step[1].X - step[0].X) / 100
@@ -172,11 +173,11 @@ func TestElectionsAreDistributedAsPublished(t *testing.T) {
 	assert.InDelta(t, split, slow, 0.04)
 	raft := func(percent float64) Estimate { return table.Percentile(lab.Raft, Leaderless, percent) }
 	paxos := func(percent float64) Estimate { return table.Percentile(lab.Paxos, Leaderless, percent) }
-	assert.InEpsilon(t, paxos(50).Value, raft(50).Value, 0.1, "the usual election is as fast")
+	assert.InEpsilon(t, paxos(50).Value, raft(50).Value, 0.1, "the median election must be equally fast in both protocols")
 	assert.Greater(t, raft(90).Low, 1.4*paxos(90).High)
 }
 
-func TestDistributionOfLatencyIsNotThatOfItsMedian(t *testing.T) {
+func TestLatencyDistributionIsNotLabelledAsMedian(t *testing.T) {
 	m := Study{Measure: []Measure{p50}}.distributed()[0]
 	assert.Equal(t, "latency", inWords(m, m.label))
 	assert.Equal(t, "median latency", inWords(p50, p50.label))

@@ -13,7 +13,7 @@ import (
 	"quorumlab/rsm"
 )
 
-func TestIgnoredSettingIsTheFirstWarning(t *testing.T) {
+func TestIgnoredSettingWarningComesFirst(t *testing.T) {
 	testflags.OnlySlow(t)
 	deaf := lab.Protocol{Name: "mine", Server: withSettingsOf(lab.Raft, lab.Settings{}).Server}
 	obedient := lab.Protocol{Name: "yours", Server: func(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
@@ -37,7 +37,7 @@ func TestIgnoredSettingIsTheFirstWarning(t *testing.T) {
 	}
 }
 
-func TestDefaultValueGetsNoNote(t *testing.T) {
+func TestDefaultValueIsNotReportedAsIneffective(t *testing.T) {
 	for settings, hasNote := range map[string]bool{
 		"servers=5":              false,
 		"loss=0 batching=on":     false,
@@ -51,9 +51,9 @@ func TestDefaultValueGetsNoNote(t *testing.T) {
 	}
 }
 
-// Each setting changes the run, or the output says that it doesn't: as the first variable, as the
-// second one, and as a fixed setting. A fixed one that only restates the default needs no note.
-func TestEachSettingHasAnEffectOrANote(t *testing.T) {
+// Each setting must either change the run or produce a note that it has no effect, whether it is the first
+// variable, the second variable or a fixed setting. A fixed setting that restates the default needs no note.
+func TestEachSettingHasEffectOrIsReportedAsIgnored(t *testing.T) {
 	testflags.OnlySlow(t)
 	var generated []string
 	for _, name := range []string{"steady", "lossy", "queue-steady", "log-simple", "insync-simple"} {
@@ -70,7 +70,7 @@ func TestEachSettingHasAnEffectOrANote(t *testing.T) {
 			first, second := setting.Name+"="+setting.Examples[0], setting.Name+"="+setting.Examples[1]
 			duration := "1.2s"
 			if setting.Name == "burst" {
-				duration = "6s" // which is when it ends
+				duration = "6s" // the burst ends at this time
 			}
 			with := func(more ...string) lab.Scenario {
 				if setting.Name == "overflow" {

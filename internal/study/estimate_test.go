@@ -11,8 +11,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// Student's own data on two sleeping drugs (1908) have the paired interval from 0.70 to 2.46.
-func TestCompareIsThePairedTest(t *testing.T) {
+// Student's original data on two soporific drugs (1908) have a paired confidence interval of 0.70 to 2.46.
+func TestCompareMatchesPairedTTest(t *testing.T) {
 	a := MeanOf([]float64{0.7, -1.6, -0.2, -1.2, -0.1, 3.4, 3.7, 0.8, 0.0, 2.0})
 	b := MeanOf([]float64{1.9, 0.8, 1.1, 0.1, -0.1, 4.4, 5.5, 1.6, 4.6, 3.4})
 	d := Compare(a, b, 1, 1)
@@ -20,14 +20,14 @@ func TestCompareIsThePairedTest(t *testing.T) {
 	assert.InDelta(t, 2.4599, d.High, 0.0001)
 	assert.Equal(t, Different, d.Verdict)
 	assert.Equal(t, Alike, Compare(a, b, 2.5, 1).Verdict)
-	assert.Equal(t, Undecided, Compare(a, b, 2.5, 100).Verdict, "among many comparisons, it may be chance")
+	assert.Equal(t, Undecided, Compare(a, b, 2.5, 100).Verdict, "with 100 comparisons, the difference must not be significant")
 }
 
-// Each run has its own speed, so its operations are not independent. An interval that assumed so would
-// contain the true percentile in far fewer than 95 % of the studies.
-func TestIntervalOfAPercentile(t *testing.T) {
+// Each run has a different speed, so its operations are not independent. An interval that assumed
+// independence would contain the true percentile in far fewer than 95% of the studies.
+func TestPercentileIntervalAllowsForCorrelatedLatencies(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	truth := math.Exp(1.2816 * math.Hypot(0.3, 0.5)) // the 90th percentile of the sum of both logarithms
+	truth := math.Exp(1.2816 * math.Hypot(0.3, 0.5)) // the true p90, since the log of a latency is the sum of two normal variables
 	studies, covered := testflags.Amount(200, 2000), 0
 	for range studies {
 		bySeed := make([]latencies, DefaultSeeds)
@@ -45,9 +45,9 @@ func TestIntervalOfAPercentile(t *testing.T) {
 	assert.InDelta(t, 0.95, float64(covered)/float64(studies), 0.04)
 }
 
-// About 1 % of the operations are slow in both protocols, and the seed decides how many. The two percentiles often
-// lie on different sides of that cliff.
-func TestPercentilesAtACliffAreRarelyDifferent(t *testing.T) {
+// In both protocols, about 1% of the operations are slow, and the exact number depends on the seed. The two
+// p99 values therefore often fall on opposite sides of the jump in latency.
+func TestPercentilesAtDiscontinuityRarelyDiffer(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	studies, different, apart := testflags.Amount(40, 400), 0, 0
 	for range studies {
@@ -78,7 +78,7 @@ func TestPercentilesAtACliffAreRarelyDifferent(t *testing.T) {
 	assert.LessOrEqual(t, different, studies/100)
 }
 
-// estimateOf returns what a study makes of one number for each seed.
+// estimateOf returns the estimate that a study would compute from one value per seed.
 func estimateOf(m Measure, step float64, values []float64) Estimate {
 	var bySeed []*outcome
 	for _, v := range values {
@@ -95,8 +95,8 @@ func hitsIn20(hits int, value float64) []float64 {
 	return values
 }
 
-// The numbers are those of the usual tables of exact limits, for binomial and Poisson counts.
-func TestIntervalsOfCounts(t *testing.T) {
+// The expected values are from standard tables of exact confidence limits for binomial and Poisson counts.
+func TestCountIntervalsMatchExactLimits(t *testing.T) {
 	for hits, want := range map[int][2]float64{0: {0, 16.84}, 1: {0.13, 24.87}, 10: {27.20, 72.80}, 20: {83.16, 100}} {
 		e := estimateOf(MeasureFunc("share", "%", nil), 0, hitsIn20(hits, 100))
 		assert.InDeltaSlice(t, want[:], []float64{e.Low, e.High}, 0.01, "%d hits", hits)
@@ -105,14 +105,14 @@ func TestIntervalsOfCounts(t *testing.T) {
 		e := estimateOf(Elections, 1, hitsIn20(events, 1))
 		assert.InDeltaSlice(t, want[:], []float64{20 * e.Low, 20 * e.High}, 0.001, "%d events", events)
 	}
-	assert.Greater(t, estimateOf(Elections, 1, []float64{44, 46, 46}).High, 48.0, "two runs agree by chance")
+	assert.Greater(t, estimateOf(Elections, 1, []float64{44, 46, 46}).High, 48.0, "the interval must allow for runs that agree by chance")
 	none := estimateOf(Elections, 1, hitsIn20(0, 1))
 	assert.Equal(t, Undecided, Compare(none, none, 0, 1).Verdict)
 }
 
-func TestCoverageOfRareEvents(t *testing.T) {
+func TestIntervalCoverageForRareEvents(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	// sum adds the sizes of a Poisson number of events.
+	// sum returns the total size of a Poisson-distributed number of events.
 	sum := func(rate float64, size func() float64) (total float64) {
 		for at := r.ExpFloat64(); at < rate; at += r.ExpFloat64() {
 			total += size()

@@ -24,9 +24,9 @@ func withoutParallelWrites(p lab.Protocol) lab.Protocol {
 	return withSettingsOf(p, lab.Settings{NoParallelWrite: true, EqualTerms: true, CandidateBackoff: true})
 }
 
-// One protocol is worse for a reason that no control removes. A control might still slow the other one just as much,
-// so the original runs must show none of the known causes.
-func TestRunsShowNoCauseThatTheyLack(t *testing.T) {
+// One protocol is handicapped in a way that no control experiment removes. A control could still close the
+// gap by slowing the other protocol down, so the unmodified runs must not support any known cause.
+func TestRunsDoNotSupportAbsentCauses(t *testing.T) {
 	const crash = "steady servers=3 latency=5ms clients=2 duration=3500ms faults=crash,start=2s,target=leader"
 	cases := []struct {
 		handicap func(lab.Protocol) lab.Protocol
@@ -51,8 +51,8 @@ func TestRunsShowNoCauseThatTheyLack(t *testing.T) {
 	}
 }
 
-// Raft is slower here because it doesn't hand over. None of its elections fails.
-func TestRemovedLeaderHasNoFalseCause(t *testing.T) {
+// Raft is slower here because its removed leader does not transfer leadership. None of its elections fails.
+func TestSlowLeaderRemovalIsNotAttributedToKnownCause(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := mustShorten(t, "steady servers=3 leader=S1 clients=2 duration=1500ms faults=membership,at=700ms,members=S2+S3+S4")
 	stepsDown := lab.Raft
@@ -70,16 +70,17 @@ func TestRemovedLeaderHasNoFalseCause(t *testing.T) {
 	}
 }
 
-// The successor has met a longer log, because the leader had given up the transfer. It has still won.
-func TestTransferIsNoRefusal(t *testing.T) {
+// The successor encountered a longer log, because the leader had abandoned the transfer. It still won, so
+// the delay must not be attributed to the election restriction.
+func TestTransferDelayIsNotBlamedOnElectionRestriction(t *testing.T) {
 	s := mustShorten(t, "steady regions=cloud leader=VA rate=50 duration=3s faults=transfer,at=1.5s,target=S5")
 	table := measuredWith(t, Study{Scenario: s, Seeds: 10, Why: true}, []Measure{LongestGap})
 	assert.Equal(t, unsupported, table.supportInRuns(table.findings()[0], whoCanLead))
 	assert.NotContains(t, table.Caption(), "different regions")
 }
 
-// Taking something away from both protocols explains nothing if that only harms the better one.
-func TestControlMustHelpTheWorseProtocol(t *testing.T) {
+// A control that removes something from both protocols explains nothing if it only harms the better protocol.
+func TestControlMustImproveWorseProtocol(t *testing.T) {
 	table := &Table{plan: &Plan{study: Study{Margin: DefaultMargin, Protocols: []lab.Protocol{lab.Raft, lab.Paxos}}}}
 	around := func(value float64) Estimate {
 		return MeanOf([]float64{value - 1, value, value + 1, value - 1, value + 1})
@@ -100,7 +101,7 @@ func TestControlMustHelpTheWorseProtocol(t *testing.T) {
 }
 
 // TestReplication in examples/etcdraft verifies the same table against its measurements.
-func TestOnlyReplicatedCausesAreUnqualified(t *testing.T) {
+func TestUnconfirmedCausesAreMarkedImplementationSpecific(t *testing.T) {
 	page, err := os.ReadFile("../../docs/teaching/differences.md")
 	require.NoError(t, err)
 	rows := map[string]string{

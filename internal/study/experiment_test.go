@@ -30,7 +30,8 @@ func blamedIn(f *finding) (causes []string) {
 	return causes
 }
 
-// Each known cause makes a difference somewhere, and the study finds it with its first experiment.
+// Each known cause has a scenario in which it makes the protocols differ, and the study must identify it
+// with its first control experiment.
 func TestEachKnownCauseIsFound(t *testing.T) {
 	cases := []struct {
 		want    knownCause
@@ -59,7 +60,7 @@ func TestEachKnownCauseIsFound(t *testing.T) {
 	}
 }
 
-func TestWhenAControlExplains(t *testing.T) {
+func TestSupportFromControlExperiment(t *testing.T) {
 	table := &Table{plan: &Plan{study: Study{Margin: DefaultMargin}}}
 	r := rand.New(rand.NewPCG(1, 1))
 	around := func(value, noise float64) Estimate {
@@ -74,15 +75,15 @@ func TestWhenAControlExplains(t *testing.T) {
 		a, b, noise float64
 		want        support
 	}{
-		"the slower one catches up":    {101, 100, 1, shown},
-		"the faster one is slowed":     {200, 195, 1, shown},
-		"most is gone":                 {130, 100, 1, shown},
-		"less than half is gone":       {160, 100, 1, unsupported},
-		"nothing changes":              {200, 100, 1, unsupported},
-		"it overshoots":                {200, 400, 1, unsupported},
-		"both become trivial":          {5, 5, 1, unsupported},
-		"both meet in the middle":      {150, 150, 1, unsupported},
-		"the interval shows no change": {101, 100, 200, suggested},
+		"the slower protocol catches up":              {101, 100, 1, shown},
+		"the faster protocol is slowed down":          {200, 195, 1, shown},
+		"most of the difference is removed":           {130, 100, 1, shown},
+		"less than half of the difference is removed": {160, 100, 1, unsupported},
+		"nothing changes":                             {200, 100, 1, unsupported},
+		"the difference is reversed":                  {200, 400, 1, unsupported},
+		"both become trivial":                         {5, 5, 1, unsupported},
+		"both meet in the middle":                     {150, 150, 1, unsupported},
+		"the confidence interval is too wide":         {101, 100, 200, suggested},
 	} {
 		row := Row{Measure: Mean, measured: []Estimate{around(200, 1), around(100, 1)}}
 		p := pair{
@@ -93,8 +94,8 @@ func TestWhenAControlExplains(t *testing.T) {
 	}
 }
 
-// Raft has split votes here, but its timeouts are what makes it slower.
-func TestOtherCauseIsNotTakenForAKnownOne(t *testing.T) {
+// Raft has split votes in this scenario, but it is slower because of its longer election timeout.
+func TestUnknownCauseIsNotMistakenForKnownCause(t *testing.T) {
 	testflags.OnlySlow(t)
 	slow := lab.Raft
 	slow.Server = func(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
@@ -107,7 +108,7 @@ func TestOtherCauseIsNotTakenForAKnownOne(t *testing.T) {
 }
 
 // The fault triggers the difference, but both protocols are subject to it, so it is not the cause.
-func TestFaultIsNoCauseOfADifference(t *testing.T) {
+func TestProtocolDifferenceIsNotAttributedToFault(t *testing.T) {
 	slow := lab.Raft
 	slow.Server = func(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
 		s.Heartbeat = 140 * ms
@@ -124,8 +125,9 @@ func TestFaultIsNoCauseOfADifference(t *testing.T) {
 	}
 }
 
-// The same fault is left out, however it was written. Bites, Expect and MeasureFunc never see those runs.
-func TestEachSpellingOfAFaultIsLeftOut(t *testing.T) {
+// A control experiment must omit a fault however the scenario specifies it. Control runs must not call
+// Bites, Expect or a MeasureFunc.
+func TestControlOmitsFaultHoweverItIsSpecified(t *testing.T) {
 	pause := sim.Schedule{sim.Pause{Span: sim.Between(600*ms, 700*ms), Target: sim.All}}
 	for name, write := range map[string]func(*lab.Scenario){
 		"Schedule": func(s *lab.Scenario) { s.Schedule = pause },
@@ -157,8 +159,9 @@ func TestEachSpellingOfAFaultIsLeftOut(t *testing.T) {
 	}
 }
 
-// An experiment that changes nothing has to give the study's own numbers. Otherwise any fault could be blamed.
-func TestEmptyExperimentRepeatsTheRuns(t *testing.T) {
+// A control experiment that changes nothing must reproduce the study's results. Otherwise, any fault could
+// be blamed for the discrepancy.
+func TestEmptyExperimentReproducesRuns(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, name := range append(sampleOf(2, studiedScenarios()), "queue-simple") {
 		t.Run(name, func(t *testing.T) {
@@ -176,7 +179,7 @@ func TestEmptyExperimentRepeatsTheRuns(t *testing.T) {
 	}
 }
 
-// studiedScenarios returns the names of all that a study takes.
+// studiedScenarios returns the names of all the scenarios that a study accepts.
 func studiedScenarios() (names []string) {
 	for _, s := range append(lab.Catalogue(), SimpleScenarios()...) {
 		if _, err := New(Study{Scenario: s}); err == nil {
@@ -186,8 +189,8 @@ func studiedScenarios() (names []string) {
 	return names
 }
 
-// What a study says about a named scenario has to agree with its other measures.
-func TestExplanationsAgreeWithOtherMeasures(t *testing.T) {
+// A study's explanation for a built-in scenario must be consistent with its other metrics.
+func TestExplanationsAgreeWithOtherMetrics(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, name := range distinct(append(sampleOf(0, studiedScenarios()), "minority-partition", "majority-partition")) {
 		t.Run(name, func(t *testing.T) {
@@ -213,7 +216,8 @@ func TestExplanationsAgreeWithOtherMeasures(t *testing.T) {
 	}
 }
 
-// Each decoy hits something, and so changes the runs. But the leader has three other followers, all equally fast.
+// decoys lists faults that take effect, and therefore change the runs, but do not affect the metrics,
+// because the leader has three other equally fast followers.
 var decoys = []string{
 	"disturbance,start=400ms,end=800ms,target=S5,loss=0.5",
 	"pause,start=500ms,end=700ms,target=S5",
@@ -222,7 +226,7 @@ var decoys = []string{
 	"slow-disk,start=500ms,end=800ms,target=S5,perSync=30ms",
 }
 
-func TestCauseIsBlamedAndDecoyIsNot(t *testing.T) {
+func TestHarmfulFaultIsBlamedButHarmlessFaultIsNot(t *testing.T) {
 	testflags.OnlySlow(t)
 	causes := []string{"crash,start=1s,target=S1", "slow-network,start=1s,end=1.5s,target=S1,latency=15ms", "filter,start=1s,end=1.5s,from=clients,drop=0.3"}
 	studies, found, decoyed := testflags.SlowAmount(6, 300), 0, 0
@@ -247,8 +251,9 @@ func TestCauseIsBlamedAndDecoyIsNot(t *testing.T) {
 	assert.GreaterOrEqual(t, found, studies*9/10)
 }
 
-// A server's own timer delays each request here. The lost messages are of a type that no request waits for.
-func TestHarmlessLossGetsNoTime(t *testing.T) {
+// A server timer delays each request in this test. The lost messages are of a type that no request waits
+// for, so no latency may be attributed to them.
+func TestNoLatencyIsAttributedToHarmlessLoss(t *testing.T) {
 	chatty := longerTimer(raft.FlushTimer, 20*ms)
 	chatty.receive = func(s *planted, _ node.ID, _ node.Message) bool {
 		s.Env.Send(s.neighbour(), detour{func(*planted) {}})
@@ -261,7 +266,7 @@ func TestHarmlessLossGetsNoTime(t *testing.T) {
 	assert.Regexp(t, `a server's timer.* Without any faults, the mean latency is about the same\.$`, printedExplanations(t, table)[0])
 }
 
-func TestLossIsNamedOnlyAfterAnExperiment(t *testing.T) {
+func TestLossIsBlamedOnlyAfterControlExperiment(t *testing.T) {
 	s := Study{Scenario: mustShorten(t, "steady servers=3 rate=100"), Vary: Vary("loss", 0, 0.1), Protocols: onlyRaft, Measure: []Measure{Mean}, Seeds: 5, Why: true}
 	table := measuredWith(t, s, s.Measure)
 	assert.NotContains(t, strings.Join(printedExplanations(t, table), "\n"), "lost")
@@ -286,7 +291,7 @@ func TestManyFaultsAreGrouped(t *testing.T) {
 	assert.Equal(t, []string{"the faults “pause”"}, blamedIn(table.findings()[0]))
 }
 
-// Neither fault alone is the cause: only both together leave no quorum.
+// Neither fault is the cause by itself, because the quorum is lost only when both are active.
 func TestTwoFaultsThatActTogether(t *testing.T) {
 	s := mustShorten(t, "steady servers=3 leader=S1 clients=1 think=2ms duration=1s faults=crash,start=500ms,end=800ms,target=S2;pause,start=500ms,end=800ms,target=S3")
 	table := measured(t, Study{Scenario: s, Protocols: onlyRaft, Measure: []Measure{LongestGap}, Seeds: 6, Why: true})
@@ -296,7 +301,7 @@ func TestTwoFaultsThatActTogether(t *testing.T) {
 
 // The fault adds less than the equivalence margin here, but such an effect can be most of a
 // difference between protocols.
-func TestSmallEffectOfFaultsIsStated(t *testing.T) {
+func TestSmallFaultEffectIsReported(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := mustShorten(t, "steady leader=S1 rate=50 duration=2s faults=disturbance,start=500ms,target=followers,loss=0.05")
 	table := measured(t, Study{Scenario: s, Protocols: []lab.Protocol{lab.Paxos}, Measure: []Measure{Messages}, Seeds: 20, Why: true})

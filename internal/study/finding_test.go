@@ -14,7 +14,7 @@ import (
 	"quorumlab/lab"
 )
 
-func TestSummaryHasTheAnswerAndTheWarnings(t *testing.T) {
+func TestSummaryContainsOnlyFindingsAndWarnings(t *testing.T) {
 	s := mustShorten(t, "steady servers=3 clients=1 terms=own duration=1s faults=crash,start=600ms,target=all")
 	table := measured(t, Study{Scenario: s, Measure: []Measure{LongestGap}, Seeds: 3, Why: true})
 	text := strings.Join(strings.Fields(table.Summary()), " ")
@@ -30,7 +30,7 @@ func studyOfFunction(t *testing.T, of func(*lab.Result) float64) Study {
 	return Study{Scenario: s, Protocols: onlyRaft, Measure: []Measure{MeasureFunc("mine", "", of)}, Seeds: 5}
 }
 
-func TestInfiniteRunExceedsEveryLimit(t *testing.T) {
+func TestInfiniteValueMakesEstimateInfinite(t *testing.T) {
 	for _, sign := range []int{1, -1} {
 		s := studyOfFunction(t, func(r *lab.Result) float64 { return float64(sign) / float64(r.Seed-1) })
 		s.Distribution = true
@@ -45,7 +45,7 @@ func TestInfiniteRunExceedsEveryLimit(t *testing.T) {
 	}
 }
 
-func TestAxisHasTheBandOfANegativeMeasure(t *testing.T) {
+func TestAxisCoversIntervalOfNegativeMetric(t *testing.T) {
 	s := studyOfFunction(t, func(r *lab.Result) float64 { return -3 - float64(r.Seed) })
 	s.Vary = Vary("sync", "1ms", "2ms")
 	table := measured(t, s)
@@ -53,7 +53,7 @@ func TestAxisHasTheBandOfANegativeMeasure(t *testing.T) {
 	assert.LessOrEqual(t, table.Panels()[0].Y.Min, table.Rows[0].Estimates[0].Low)
 }
 
-func TestFunctionThatDoesNotReturnNamesItsSeed(t *testing.T) {
+func TestAbortedMeasureFuncReportsSeed(t *testing.T) {
 	for want, stop := range map[string]func(){"panicked: boom": func() { panic("boom") }, "stopped the test": runtime.Goexit} {
 		_, err := Run(t.Context(), studyOfFunction(t, func(r *lab.Result) float64 {
 			if r.Seed >= 3 {
@@ -68,7 +68,7 @@ func TestFunctionThatDoesNotReturnNamesItsSeed(t *testing.T) {
 	}
 }
 
-func TestNoisyPointHidesNoRise(t *testing.T) {
+func TestNoisyPointDoesNotHideIncrease(t *testing.T) {
 	s := studyOfFunction(t, func(r *lab.Result) float64 {
 		if r.Scenario.Servers == 3 && r.Seed == 1 {
 			return 1000
@@ -80,10 +80,10 @@ func TestNoisyPointHidesNoRise(t *testing.T) {
 	assert.Regexp(t, `10.5\d* with servers=1, and 21.0\d* with servers=2`, measured(t, s).Explanations()[0])
 }
 
-func TestAnswerNamesAnOverloadedPoint(t *testing.T) {
+func TestAnswerNamesOverloadedPoint(t *testing.T) {
 	s := onOneProtocol(t, "steady servers=1 rate=100 duration=2s", Mean)
 	s.Why = true
-	for _, steady := range []string{"1ns", "2ms"} { // without and with a rise before the overload
+	for _, steady := range []string{"1ns", "2ms"} { // only the second value raises the latency before the overload
 		s.Vary = Vary("cpu", "0s", steady, "20ms")
 		answer := measured(t, s).Answer()[0]
 		assert.Contains(t, answer, "the service is overloaded with 20 ms of CPU time per message.")
@@ -91,7 +91,7 @@ func TestAnswerNamesAnOverloadedPoint(t *testing.T) {
 	}
 }
 
-func TestSizeOfValuesNeedsALimitedLink(t *testing.T) {
+func TestValueSizeWarnsWithoutBandwidthLimit(t *testing.T) {
 	for _, c := range []struct {
 		settings string
 		measure  Measure
@@ -107,7 +107,7 @@ func TestSizeOfValuesNeedsALimitedLink(t *testing.T) {
 	}
 }
 
-func TestPartitionOfTwoRegionsIsTheSameFromEachSide(t *testing.T) {
+func TestTwoRegionPartitionIsSymmetric(t *testing.T) {
 	latency := func(side string) float64 {
 		const cut = "steady servers=3 regions=A+A+B:4ms leader=A rate=50 duration=1500ms faults=partition,start=600ms,end=1s,side="
 		return measured(t, onOneProtocol(t, cut+side, Mean)).At(lab.Raft, Mean).Value
@@ -115,7 +115,7 @@ func TestPartitionOfTwoRegionsIsTheSameFromEachSide(t *testing.T) {
 	assert.Equal(t, latency("A"), latency("B"))
 }
 
-func TestGapOfSomeClientsHasAWarning(t *testing.T) {
+func TestCaptionWarnsIfOutageAffectsOnlySomeClients(t *testing.T) {
 	const cut = "steady servers=3 rate=20 duration=1s faults=partition,start=600ms,side=C regions="
 	for _, c := range []struct {
 		regions string
@@ -161,7 +161,7 @@ func TestMissedSeedIsExcludedFromEveryProtocol(t *testing.T) {
 	assert.Equal(t, 2, strings.Count(string(table.RunsCSV()), faultsMissed))
 }
 
-func TestGrowingBacklogDoesNotBoundAPercentile(t *testing.T) {
+func TestGrowingBacklogDoesNotMakePercentileLowerBound(t *testing.T) {
 	growing := &outcome{values: []float64{7}, latencies: latencies{sorted: slices.Repeat([]float64{7}, 20), exactBelow: math.Inf(1)}}
 	growing.Backlog.Means = [batches]float64{1, 2, 3, 4, 5, 6, 7, 8}
 	runs := []*outcome{growing, growing, growing}

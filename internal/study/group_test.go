@@ -25,11 +25,12 @@ import (
 	"quorumlab/linearizability"
 )
 
-// farClients has a leader in A, whose nearest follower is 20 ms away. A round trip also has twice the latency.
+// farClients places the leader in region A, with a 20 ms round trip to its nearest follower. Every round
+// trip also includes twice the latency setting.
 const farClients = "steady servers=3 regions=A+B+C/C+A+B:50ms:A-B=20ms:A-C=60ms leader=A latency=1ms sync=2ms clients=3 duration=2s"
 
-func TestGroupsEqualTheirFormulas(t *testing.T) {
-	const toQuorum = 20 + 2 + 2 // with a sync
+func TestGroupedLatenciesMatchFormulas(t *testing.T) {
+	const toQuorum = 20 + 2 + 2 // includes one sync
 	toLeader := map[string]float64{"A": 2, "B": 22, "C": 62}
 	reads := Vary("reads", "log", "lease")
 	byRegion := measured(t, Study{Scenario: mustShorten(t, farClients+" read-share=1"), Vary: reads, GroupBy: ClientRegion, Measure: []Measure{p50}, Seeds: 3, Why: true})
@@ -45,7 +46,7 @@ func TestGroupsEqualTheirFormulas(t *testing.T) {
 		assert.InDelta(t, toLeader["B"]+toQuorum, byKind.At(p, p50, "log", "read").Value, 0.01)
 		assert.InDelta(t, toLeader["B"]+toQuorum, byKind.At(p, p50, "lease", "write").Value, 0.01)
 	}
-	assert.Contains(t, byRegion.describeRows(), "region = C, A and B", "in the order of the clients")
+	assert.Contains(t, byRegion.describeRows(), "region = C, A and B", "the regions must be in the same order as the clients")
 	assert.Contains(t, byKind.describeRows(), "operation = read and write")
 	assert.Contains(t, byKind.Summary(), "All 12 runs passed")
 
@@ -54,7 +55,7 @@ func TestGroupsEqualTheirFormulas(t *testing.T) {
 	assert.InDelta(t, toLeader["C"], digits.Milliseconds(example.Path.Length()), 0.01)
 }
 
-// savedGroups returns the latencies of a run by group. It takes the groups from the file of the run's history.
+// savedGroups splits a run's operations into groups, using the names and clients in its history file.
 func savedGroups(t *testing.T, r *raw, g Grouping, regions []string) map[string]*raw {
 	t.Helper()
 	var file bytes.Buffer
@@ -81,7 +82,7 @@ func savedGroups(t *testing.T, r *raw, g Grouping, regions []string) map[string]
 	return groups
 }
 
-func TestGroupsEqualThoseOfTheHistory(t *testing.T) {
+func TestGroupedLatenciesMatchHistory(t *testing.T) {
 	testflags.OnlySlow(t)
 	const seeds = 3
 	p90 := Percentile(90)
@@ -109,8 +110,9 @@ func TestGroupsEqualThoseOfTheHistory(t *testing.T) {
 	}
 }
 
-// Each combination gives a table whose groups add up to the study without them, or an error that names the flag.
-func TestCombinationsWithGroups(t *testing.T) {
+// Each combination of options must either produce groups that add up to the ungrouped study, or fail with
+// an error that names --group-by.
+func TestGroupByCombinesWithOtherOptions(t *testing.T) {
 	testflags.OnlySlow(t)
 	const crash = "faults=crash,start=1s,target=leader"
 	scenarios := []Request{
@@ -166,7 +168,7 @@ func checkGroups(t *testing.T, r Request) {
 			slices.Sort(times)
 			want := whole.distributionAt(Mean, position, protocol)
 			require.Len(t, times, len(want.sorted))
-			if math.IsInf(want.exactBelow, 1) { // else an unanswered operation counts as the slowest of its group
+			if math.IsInf(want.exactBelow, 1) { // otherwise, an incomplete operation takes the maximum latency of its own group
 				assert.Equal(t, want.sorted, times)
 			}
 		}
@@ -174,7 +176,7 @@ func checkGroups(t *testing.T, r Request) {
 	for _, row := range table.Rows {
 		for protocol, b := range row.breakdowns {
 			if e := row.Estimates[protocol]; b.mean != nil && !e.AtLeast {
-				assert.InEpsilon(t, e.Value, b.mean.total(), 1e-3, "the parts add up")
+				assert.InEpsilon(t, e.Value, b.mean.total(), 1e-3, "the components must sum to the estimate")
 			}
 		}
 	}
@@ -199,7 +201,7 @@ func checkGroups(t *testing.T, r Request) {
 	assert.NoError(t, err)
 }
 
-func TestGroupsThatSomeRunsLack(t *testing.T) {
+func TestGroupMissingFromSomeRuns(t *testing.T) {
 	raft := []lab.Protocol{lab.Raft}
 	table := measured(t, Study{
 		Scenario: mustShorten(t, "steady clients=1 duration=1s"), Vary: Vary("read-share", 0.5, 1),
@@ -213,7 +215,7 @@ func TestGroupsThatSomeRunsLack(t *testing.T) {
 
 	rare := measured(t, Study{Scenario: mustShorten(t, "steady clients=1 duration=1s read-share=0.95"), GroupBy: OperationKind, Measure: []Measure{Mean}, Protocols: raft, Seeds: 12})
 	assert.True(t, rare.At(lab.Raft, Mean, "write").partial)
-	assert.InDelta(t, 5, rare.At(lab.Raft, Mean, "write").Value, 1, "a run without writes doesn't count as zero")
+	assert.InDelta(t, 5, rare.At(lab.Raft, Mean, "write").Value, 1, "a run without writes must not count as zero latency")
 	assert.Contains(t, strings.Join(rare.Notes(), " "), "no operations in a group")
 
 	regions := measured(t, Study{Scenario: mustShorten(t, "steady clients=2 duration=1s"), Vary: Vary("regions", "none", "A+B:10ms"), GroupBy: ClientRegion, Measure: []Measure{Mean}, Protocols: raft, Seeds: 3})
@@ -221,8 +223,9 @@ func TestGroupsThatSomeRunsLack(t *testing.T) {
 	assert.Equal(t, noOperations, regions.At(lab.Raft, Mean, "none", "B").String())
 }
 
-// A fault that hits one region is the cause only there, so its control must measure the same group.
-func TestControlsMeasureTheirGroup(t *testing.T) {
+// A fault that affects one region is the cause of the latency only in that region, so its control
+// experiment must measure the same group.
+func TestControlExperimentMeasuresSameGroup(t *testing.T) {
 	s := mustShorten(t, farClients+" faults=slow-network,start=500ms,target=C,latency=50ms;crash,start=1s,target=S3")
 	table := measured(t, Study{Scenario: s, GroupBy: ClientRegion, Measure: []Measure{p50}, Protocols: []lab.Protocol{lab.Raft}, Seeds: 3, Why: true})
 	f := table.findings()[0]
@@ -231,7 +234,7 @@ func TestControlsMeasureTheirGroup(t *testing.T) {
 	assert.InDelta(t, 62+24, f.tried[0].estimate.Value, 0.01)
 }
 
-func TestGroupsOfAUsersCommands(t *testing.T) {
+func TestGroupByUserDefinedCommands(t *testing.T) {
 	study := func(text func(number int) string) Study {
 		s := mustShorten(t, "steady servers=3 clients=2 think=5ms duration=1s")
 		own := lab.CounterWorkload()
@@ -264,7 +267,7 @@ func TestGroupsOfAUsersCommands(t *testing.T) {
 	}
 }
 
-func TestGroupsWithoutOperationsAreNotUndecided(t *testing.T) {
+func TestEmptyGroupsDoNotPreventVerdict(t *testing.T) {
 	s := mustShorten(t, "steady servers=3 rate=200 latency=1ms sync=1ms duration=1s")
 	table := measured(t, Study{Scenario: s, Vary: Vary("read-share", 0, 1), Measure: []Measure{Mean}, GroupBy: OperationKind, Seeds: 4})
 	assert.Contains(t, table.Summary(), noOperations)

@@ -14,7 +14,7 @@ import (
 	"quorumlab/sim"
 )
 
-// mm1 returns a run of 30 s of an M/M/1 queue that serves 20 messages a second, from Lindley's recursion.
+// mm1 simulates 30 s of an M/M/1 queue that serves 20 messages per second, using Lindley's recursion.
 func mm1(r *rand.Rand, arrivals float64) *outcome {
 	const length = 30 * time.Second
 	draw := func(rate float64) time.Duration { return time.Duration(r.ExpFloat64() / rate * float64(time.Second)) }
@@ -28,9 +28,9 @@ func mm1(r *rand.Rand, arrivals float64) *outcome {
 	return &outcome{values: []float64{run.meanLatency().value}, details: details{Backlog: run.backlogTrend()}}
 }
 
-// A study warns from 95 % of full load on, and not up to 70 %. The log shows how often an interval without a
-// warning misses the mean of the steady state, 1/(μ-λ).
-func TestGrowthOfAnMM1Queue(t *testing.T) {
+// A study must warn at 95% utilisation or more, and must not warn at 70% or less. The test log shows how
+// often a confidence interval without a warning misses the steady-state mean, 1/(μ-λ).
+func TestOverloadDetectionInMM1Queue(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	studies := testflags.Amount(2, 40)
 	for _, arrivals := range []float64{2, 10, 14, 16, 17, 18, 19, 20, 22, 30} {
@@ -61,7 +61,8 @@ func TestGrowthOfAnMM1Queue(t *testing.T) {
 	}
 }
 
-// Without batching, a disk of 10 ms takes 100 commands a second. The clients' timeout must not hide the growth.
+// Without batching, a disk with 10 ms syncs can store 100 commands per second. The client timeout must not
+// hide the growing backlog.
 func TestOverloadedCluster(t *testing.T) {
 	testflags.OnlySlow(t)
 	table := measured(t, Study{
@@ -77,10 +78,10 @@ func TestOverloadedCluster(t *testing.T) {
 	assert.True(t, point.Overloaded && math.IsNaN(float64(point.Y)))
 }
 
-func TestFaultsAreNoOverload(t *testing.T) {
+func TestFaultsAreNotMistakenForOverload(t *testing.T) {
 	testflags.OnlySlow(t)
 	slower := sim.Schedule{sim.SlowDisk{Span: sim.Between(1301*ms, 0), Target: sim.All, PerSync: sim.Constant(30 * ms)}}
-	for _, faults := range append([]sim.Schedule{slower}, troubles...) {
+	for _, faults := range append([]sim.Schedule{slower}, faultSchedules...) {
 		table := measured(t, Study{Scenario: shortScenario(t, "rate=100", faults), Protocols: []lab.Protocol{lab.Raft}, Measure: []Measure{Mean}})
 		e := table.At(lab.Raft, Mean)
 		assert.False(t, e.Overloaded || e.unsettled, "%v", faults)

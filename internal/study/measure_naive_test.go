@@ -14,37 +14,38 @@ import (
 	"quorumlab/sim"
 )
 
-// This file calculates each measure a second time, from the definitions in the manual. It uses nothing of the
-// package, looks at the cluster on a fixed grid, and doesn't mind quadratic time.
+// This file recalculates each metric from its definition in the manual. It shares no code with the
+// package, samples the cluster at fixed intervals, and favours simplicity even if that takes quadratic
+// time.
 
-// grid is the time between two looks at the cluster.
+// grid is the interval between samples of the cluster.
 const grid = 500 * time.Microsecond
 
-// raw is a run with its events.
+// raw is a run together with its events and samples.
 type raw struct {
-	Result   *lab.Result
-	trace    []sim.Event
-	led      []bool    // at each point of the grid
-	lags     []float64 // likewise
-	applied  map[node.ID]uint64
-	highest  uint64        // that any server has committed
-	terms    []uint64      // that some server had at a point of the grid, while clients were calling
-	firstLed time.Duration // the first event at which a server led
-	ledAtEnd time.Duration // the first event with a working leader after the clients have stopped; the grid may miss it
-	requests []wait
-	jobs     []wait
-	dropped  []wait
-	from, to time.Duration
-	hurried  time.Duration // the consumers of a queue
+	Result     *lab.Result
+	trace      []sim.Event
+	led        []bool    // whether there is a working leader, at each sample
+	lags       []float64 // the follower lag at each sample
+	applied    map[node.ID]uint64
+	highest    uint64        // the highest index that any server has committed
+	terms      []uint64      // the terms seen in any sample while the clients were running
+	firstLed   time.Duration // the time of the first event at which there was a leader
+	ledAtEnd   time.Duration // the first event with a working leader after the clients stop, which sampling may miss
+	requests   []wait
+	jobs       []wait
+	dropped    []wait
+	from, to   time.Duration
+	drainStart time.Duration // the time at which a queue's consumers speed up to drain it
 }
 
-// wait is a request or a message.
+// wait is the interval for which a request or message was pending.
 type wait struct {
 	start, end time.Duration
 	done       bool
 }
 
-// naiveValue is what a run should give.
+// naiveValue is the expected value of a metric for one run.
 type naiveValue struct {
 	value     float64
 	atLeast   bool
@@ -69,7 +70,7 @@ func rawRun(s lab.Scenario, p lab.Protocol, seed uint64) *raw {
 			}
 			if e.Kind == sim.FaultBegan {
 				faults = append(faults, e.Note.(sim.Fault))
-				r.currentLag(w, s.Servers) // a crash keeps the grid from seeing what was applied last
+				r.currentLag(w, s.Servers) // sample now, because a crash would hide the last applied index
 			}
 		}))
 		var look func()
@@ -117,7 +118,7 @@ func (r *raw) followerLag() naiveValue {
 	var v naiveValue
 	for i, lag := range lags[1:] {
 		v.value += lag / float64(len(lags)-1)
-		v.tolerance += math.Abs(lag-lags[i]) / float64(len(lags)-1) // the grid sees each change late
+		v.tolerance += math.Abs(lag-lags[i]) / float64(len(lags)-1) // sampling observes each change late
 	}
 	v.tolerance += 0.01 + v.value/500
 	return v
@@ -163,14 +164,14 @@ func (r *raw) readHistory() {
 	if r.Result.Messages == nil {
 		return
 	}
-	r.hurried = max(r.to, r.Result.Messages.UsualUntil)
+	r.drainStart = max(r.to, r.Result.Messages.UsualUntil)
 	for _, m := range r.Result.Messages.Messages {
 		if r.isLog() {
 			m.Settled = r.firstEnd(m.Value)
 		}
 		switch {
-		case m.Settled > r.hurried:
-			r.jobs = append(r.jobs, wait{m.Made, r.hurried, false})
+		case m.Settled > r.drainStart:
+			r.jobs = append(r.jobs, wait{m.Made, r.drainStart, false})
 		case m.Settled > 0:
 			r.jobs = append(r.jobs, wait{m.Made, m.Settled, true})
 		default:
@@ -186,7 +187,8 @@ func (r *raw) elected() time.Duration {
 	return r.Result.Leaders[0].At
 }
 
-// beforeFault returns a moment, or the start of a fault between another moment and that one.
+// beforeFault returns the start of the first fault between since and moment, or moment if there is no
+// such fault.
 func (r *raw) beforeFault(since, moment time.Duration) time.Duration {
 	for _, f := range r.Result.Faults {
 		if start, _ := f.Window(); start >= since {
@@ -252,10 +254,11 @@ func (r *raw) mean() naiveValue {
 	return naiveValue{value: sum / float64(len(all)), atLeast: atLeast}
 }
 
-// flow returns from when on rates count, and how many jobs were done after that.
+// flow returns the start of the period over which rates are measured, and the number of jobs completed
+// in that period.
 func (r *raw) flow() (start time.Duration, done float64) {
 	start = r.beforeFault(r.from, r.from+(r.to-r.from)/2)
-	heldUp := false // by a fault from before the window
+	heldUp := false // whether a fault that began before the window delayed the jobs
 	for _, f := range r.Result.Faults {
 		begins, ends := f.Window()
 		heldUp = heldUp || begins < r.from && ends > 0 && ends < r.to
@@ -293,8 +296,8 @@ func (r *raw) measuredRequests() (answered []float64, all float64) {
 	return answered, all
 }
 
-// confirmedShare returns the percentage of the published messages for which some attempt succeeded.
-func (r *raw) confirmedShare() float64 {
+// confirmedPercent returns the percentage of published messages for which some attempt succeeded.
+func (r *raw) confirmedPercent() float64 {
 	firstCall, confirmed := make(map[linearizability.Input]time.Duration), make(map[linearizability.Input]float64)
 	for _, o := range slices.Backward(r.Result.Operations) {
 		switch o.Input.(type) {
@@ -317,13 +320,14 @@ func (r *raw) confirmedShare() float64 {
 
 func (r *raw) answered() naiveValue {
 	if r.Result.Messages != nil {
-		return exactly(r.confirmedShare())
+		return exactly(r.confirmedPercent())
 	}
 	answered, all := r.measuredRequests()
 	return exactly(100 * float64(len(answered)) / all)
 }
 
-// gaps looks between each two answers for the first moment at which a client waited.
+// gaps returns the response gaps. Between two consecutive responses, a gap starts as soon as any client
+// is waiting.
 func (r *raw) gaps() (all []wait) {
 	const never = time.Duration(math.MaxInt64)
 	answers := []time.Duration{r.from, never}
@@ -425,7 +429,7 @@ func (r *raw) firstLeader() naiveValue {
 	return naiveValue{value: inMs(r.Result.Length), atLeast: true}
 }
 
-// wonTerms reads from the messages of Raft and Paxos in which terms a server has led.
+// wonTerms returns the terms or ballots that had a leader, as inferred from Raft and Paxos messages.
 func (r *raw) wonTerms(until time.Duration) map[uint64]bool {
 	won := make(map[uint64]bool)
 	for _, e := range r.trace {
@@ -446,7 +450,8 @@ func (r *raw) wonTerms(until time.Duration) map[uint64]bool {
 
 func (r *raw) elections() naiveValue { return exactly(float64(max(0, len(r.wonTerms(r.to))-1))) }
 
-// failedElections counts Raft's terms and the elections of Paxos's ballots, in which each server has a round.
+// failedElections counts the elections that produced no leader. In Raft, each term is one election. In
+// Paxos, an election consists of one ballot round for each server.
 func (r *raw) failedElections() naiveValue {
 	round := func(term uint64) uint64 { return term }
 	if r.Result.Protocol.Name == lab.Paxos.Name {
@@ -465,7 +470,7 @@ func (r *raw) failedElections() naiveValue {
 	return exactly(float64(len(open)))
 }
 
-// isIdle follows a message back to its cause.
+// isIdle reports whether a message is heartbeat traffic, by tracing it back to its cause.
 func (r *raw) isIdle(sent int, sentAt map[uint64]int) bool {
 	content := func(e sim.Event) (c node.Content) {
 		if reporter, ok := e.Message.(node.ContentReporter); ok {
@@ -526,10 +531,10 @@ func (r *raw) backlog() naiveValue {
 			}
 		}
 	}
-	return naiveValue{value: waiting / looks, tolerance: float64(len(all)) / looks} // the grid misses up to one look at each
+	return naiveValue{value: waiting / looks, tolerance: float64(len(all)) / looks} // sampling can miss up to one interval per message
 }
 
-// deliveries counts how often consumers got each message, up to a moment.
+// deliveries counts how many times each message was delivered up to the given time.
 func (r *raw) deliveries(until time.Duration) map[any]int {
 	times := make(map[any]int)
 	for _, w := range r.Result.Messages.Worked {
@@ -546,14 +551,14 @@ func (r *raw) deliveries(until time.Duration) map[any]int {
 }
 
 func (r *raw) redeliveries() naiveValue {
-	delivered, again := r.deliveries(r.hurried), 0
+	delivered, again := r.deliveries(r.drainStart), 0
 	for _, times := range delivered {
 		again += times - 1
 	}
 	return exactly(100 * float64(again) / float64(len(delivered)))
 }
 
-// isNeverAcknowledged reports whether a message was leased, and all its acknowledgements were refused.
+// isNeverAcknowledged reports whether a message was leased, but all its acknowledgements were rejected.
 func (r *raw) isNeverAcknowledged(value string) (leased bool) {
 	for _, o := range r.Result.Operations {
 		switch input := o.Input.(type) {
@@ -581,7 +586,7 @@ func (r *raw) losses() naiveValue {
 	return exactly(100 * lost / confirmed)
 }
 
-// confirmedValue returns the message of a successful publish, to a queue or a log.
+// confirmedValue returns the message that o published, if o is a successful publish to a queue or log.
 func confirmedValue(o lab.Operation) (value string, ok bool) {
 	switch in := o.Input.(type) {
 	case linearizability.Enqueue:
@@ -599,7 +604,7 @@ func (r *raw) isLog() bool {
 	})
 }
 
-// firstEnd returns when a consumer had first processed a message, or zero.
+// firstEnd returns the time at which a consumer first finished processing a message, or zero.
 func (r *raw) firstEnd(value string) (first time.Duration) {
 	for _, w := range r.Result.Messages.Worked {
 		if w.Value == value && (first == 0 || w.Ended < first) {
@@ -609,10 +614,10 @@ func (r *raw) firstEnd(value string) (first time.Duration) {
 	return first
 }
 
-// processed returns the messages that consumers had processed when they began to hurry.
+// processed returns the messages that consumers processed before the final drain, and their publishers.
 func (r *raw) processed() (all []wait, publishers []int) {
 	for _, m := range r.Result.Messages.Messages {
-		if end := r.firstEnd(m.Value); end > 0 && end <= r.hurried {
+		if end := r.firstEnd(m.Value); end > 0 && end <= r.drainStart {
 			all = append(all, wait{m.Made, end, true})
 			publishers = append(publishers, m.Machine)
 		}
@@ -624,7 +629,7 @@ func (r *raw) duplicates() naiveValue {
 	once, _ := r.processed()
 	times := 0
 	for _, w := range r.Result.Messages.Worked {
-		if w.Ended <= r.hurried {
+		if w.Ended <= r.drainStart {
 			times++
 		}
 	}
@@ -660,7 +665,7 @@ func (r *raw) confirmTime() naiveValue {
 	return exactly(sum / n)
 }
 
-// lag takes that of a log from its offsets, as Kafka's tools do.
+// lag returns the mean consumer lag. For a log, it is derived from the offsets, as in Kafka's tools.
 func (r *raw) lag() naiveValue {
 	behind, looks := 0.0, 0.0
 	for at := r.from; at < r.to; at += grid {
@@ -679,7 +684,7 @@ func (r *raw) lag() naiveValue {
 	return naiveValue{value: behind / looks, tolerance: float64(len(r.jobs)) / looks}
 }
 
-// naive has the second calculation of each measure, except for percentiles.
+// naive maps the name of each metric, other than the percentiles, to its naive calculation.
 var naive = map[string]func(*raw) naiveValue{
 	"follower-lag":     (*raw).followerLag,
 	"mean":             (*raw).mean,

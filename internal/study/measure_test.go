@@ -26,8 +26,8 @@ import (
 	"quorumlab/sim"
 )
 
-// troubles are schedules for runs of two seconds. Some of their outages outlast the run.
-var troubles = []sim.Schedule{
+// faultSchedules lists schedules for two-second runs. Some of their outages outlast the run.
+var faultSchedules = []sim.Schedule{
 	nil,
 	{sim.Crash{Span: sim.Between(1301*ms, 1700*ms), Target: sim.Leader}},
 	{sim.Partition{Span: sim.Between(1301*ms, 1800*ms), Side: sim.Leader}},
@@ -38,7 +38,7 @@ var troubles = []sim.Schedule{
 }
 
 // The exhaustive tier combines every example of every setting with every fault. Other tiers use a sample.
-func TestMeasuresAgreeWithANaiveCalculation(t *testing.T) {
+func TestMetricsMatchNaiveCalculation(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, m := range Measures() {
 		require.True(t, m.quantile > 0 || naive[m.name] != nil, "add %v to measure_naive_test.go", m)
@@ -49,7 +49,7 @@ func TestMeasuresAgreeWithANaiveCalculation(t *testing.T) {
 	}
 	settings := []string{"rate=0.5", "rate=2", "latency=60ms", "latency=300ms", "sync=200ms", "loss=30%", "lease=20ms"}
 	for _, setting := range lab.AllSettings() {
-		if setting.Name == served.DuringSetting { // span_test.go checks it
+		if setting.Name == served.DuringSetting { // span_test.go covers this setting
 			continue
 		}
 		for _, example := range setting.Examples {
@@ -59,7 +59,7 @@ func TestMeasuresAgreeWithANaiveCalculation(t *testing.T) {
 	chosen := []combination{{"rate=2", 1}, {"rate=2", 2}, {"clients=1", 5}, {"clients=1", 6}, {"lease=20ms", 0}, {"latency=60ms", 1}, {"write-quorum=1", 6}, {"acks=0", 1}}
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, setting := range settings {
-		for trouble := range troubles {
+		for trouble := range faultSchedules {
 			if os.Getenv("QUORUMLAB_SLOW") == "all" || random.IntN(25) == 0 {
 				chosen = append(chosen, combination{setting, trouble})
 			}
@@ -67,12 +67,13 @@ func TestMeasuresAgreeWithANaiveCalculation(t *testing.T) {
 	}
 	for i, c := range chosen {
 		t.Run(fmt.Sprint(c.setting, ",", c.trouble), func(t *testing.T) {
-			assertNaive(t, Study{Scenario: shortScenario(t, c.setting, troubles[c.trouble]), FirstSeed: uint64(1 + FewestSeeds*i)})
+			assertNaive(t, Study{Scenario: shortScenario(t, c.setting, faultSchedules[c.trouble]), FirstSeed: uint64(1 + FewestSeeds*i)})
 		})
 	}
 }
 
-// shortScenario returns a store, a queue or a log that has a setting.
+// shortScenario returns a short key-value, queue or log scenario, whichever is the first to support the
+// setting.
 func shortScenario(t *testing.T, setting string, faults sim.Schedule) lab.Scenario {
 	var err error
 	for _, s := range []lab.Scenario{
@@ -88,11 +89,12 @@ func shortScenario(t *testing.T, setting string, faults sim.Schedule) lab.Scenar
 	return lab.Scenario{}
 }
 
-// assertNaive checks all measures of each run of a study, its summaries, and its table.
+// assertNaive runs a study, and compares every metric with its naive calculation: for each run, in each
+// run's summary, and in the table.
 func assertNaive(t *testing.T, s Study) *Table {
 	s.Seeds = FewestSeeds
 	s.Measure = slices.DeleteFunc(Measures(), func(m Measure) bool { return m.needsQueue && !IsQueue(s.Scenario) })
-	if s.Scenario.Suits(lab.Raft) != nil { // the second calculation of these reads the messages of Raft and Paxos
+	if s.Scenario.Suits(lab.Raft) != nil { // the naive versions of these metrics inspect Raft and Paxos messages
 		s.Measure = slices.DeleteFunc(s.Measure, func(m Measure) bool { return m.needs != 0 || m.name == Elections.name })
 	}
 	table := measuredWith(t, Study{Scenario: s.Scenario, Protocols: s.Protocols, Seeds: s.Seeds, FirstSeed: s.FirstSeed}, s.Measure)
@@ -121,7 +123,7 @@ func assertNaive(t *testing.T, s Study) *Table {
 		}
 		for index, m := range s.Measure {
 			switch e := table.At(p, m); {
-			case e.missing != "" || e.partial || e.Overloaded || e.unsettled: // these have their own tests
+			case e.missing != "" || e.partial || e.Overloaded || e.unsettled: // other tests cover these cases
 			case m.quantile > 0:
 				assert.InDelta(t, naivePercentile(pooled, int(math.Round(100*m.quantile))), e.Value, 1e-6, "%v of %s", m, p.Name)
 			default:
@@ -140,10 +142,11 @@ func assertAgrees(t *testing.T, want naiveValue, value float64, atLeast bool, wh
 	}
 }
 
-// refusingEnv turns the answers to reads into refusals from one second on, and also sends each to its own server.
-type refusingEnv struct{ node.Env }
+// rejectingEnv replaces every reply after the first second with a rejection. It also sends a copy of each
+// rejection to the server itself.
+type rejectingEnv struct{ node.Env }
 
-func (e refusingEnv) Send(to node.ID, m node.Message) {
+func (e rejectingEnv) Send(to node.ID, m node.Message) {
 	if reply, ok := m.(rsm.Reply); ok && e.Now() > time.Second {
 		m = rsm.Reply{Client: reply.Client, Sequence: reply.Sequence, Status: rsm.Refused}
 		e.Env.Send(e.ID(), m)
@@ -151,16 +154,16 @@ func (e refusingEnv) Send(to node.ID, m node.Message) {
 	e.Env.Send(to, m)
 }
 
-func TestRefusalIsNoService(t *testing.T) {
-	p := wrapped(lab.Raft, "refusing", func(env node.Env, _ func() bool) node.Env { return refusingEnv{env} })
+func TestRejectionsCountAsUnavailability(t *testing.T) {
+	p := wrapped(lab.Raft, "refusing", func(env node.Env, _ func() bool) node.Env { return rejectingEnv{env} })
 	table := assertNaive(t, Study{Scenario: shortScenario(t, "read-share=1", nil), Protocols: []lab.Protocol{p}})
 	assert.InDelta(t, 45, table.At(p, Availability).Value, 5)
 	assert.InDelta(t, 45, table.At(p, Answered).Value, 10)
 	assert.True(t, table.At(p, LongestGap).AtLeast)
-	assert.True(t, math.IsInf(table.At(p, LongestGap).High, 1), "no upper limit holds")
+	assert.True(t, math.IsInf(table.At(p, LongestGap).High, 1), "the gap must have no upper bound")
 }
 
-func TestCrashedClientDoesNotWait(t *testing.T) {
+func TestCrashedClientDoesNotCauseResponseGap(t *testing.T) {
 	s := lab.Scenario{Duration: 3 * time.Second, Clients: []lab.Load{{Sessions: 1}, {Rate: 3}}}
 	table := measured(t, Study{
 		Scenario: withFaults(s, sim.Crash{Span: sim.Between(500*ms, 0), Target: "C1"}), Measure: []Measure{LongestGap}, Seeds: 3,
@@ -168,8 +171,9 @@ func TestCrashedClientDoesNotWait(t *testing.T) {
 	assert.Less(t, table.At(lab.Raft, LongestGap).High, 100.0)
 }
 
-// A queue's client that reconnects leaves its old request open for ever.
-func TestClientThatReconnectsHasWaited(t *testing.T) {
+// When a queue client reconnects, its old request stays pending forever. The response gap must end at the
+// next response anyway.
+func TestResponseGapEndsAfterClientReconnects(t *testing.T) {
 	r := newRun(&lab.Result{
 		Scenario: lab.Scenario{Duration: time.Second}, Length: time.Second,
 		Operations: []lab.Operation{
@@ -181,8 +185,9 @@ func TestClientThatReconnectsHasWaited(t *testing.T) {
 	assert.Equal(t, reading{value: 300}, r.longestGap())
 }
 
-// The window begins with an empty cluster, which answers nothing for a tenth of this run.
-func TestThroughputEqualsTheRateAtAnyDistance(t *testing.T) {
+// The measurement window starts with no requests in flight, so no response arrives for the first tenth of
+// this run. That delay must not reduce the measured throughput.
+func TestThroughputEqualsRequestRateAtHighLatency(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.Scenario{}.With("rate=200", "latency=100ms", "election-timeout=1s", "duration=7s")
 	require.NoError(t, err)
@@ -190,9 +195,9 @@ func TestThroughputEqualsTheRateAtAnyDistance(t *testing.T) {
 	assert.InEpsilon(t, 200, table.At(lab.Raft, Throughput).Value, 0.04)
 }
 
-// Two servers split the vote with p = 1 - (1 - L/T)², for a latency L and timeouts from T to 2T. The first
-// election of a run is split that often.
-func TestFailedElectionsFollowTheFormula(t *testing.T) {
+// With latency L and timeouts from T to 2T, two servers split the vote with probability
+// p = 1 - (1 - L/T)², so a mean of p/(1-p) elections fail before the first leader is elected.
+func TestFailedElectionsMatchFormula(t *testing.T) {
 	s, err := lab.Scenario{Servers: 2, Clients: []lab.Load{}}.With("additions=off", "sync=0s", "latency=20ms", "duration=1s")
 	require.NoError(t, err)
 	table := measured(t, Study{Scenario: s, Protocols: []lab.Protocol{lab.Raft}, Measure: []Measure{FailedElections}, Seeds: testflags.Amount(100, 2000)})
@@ -201,15 +206,15 @@ func TestFailedElectionsFollowTheFormula(t *testing.T) {
 	assert.True(t, e.Low < p/(1-p) && p/(1-p) < e.High, "got %v, want %.3f", e, p/(1-p))
 }
 
-func TestThresholdOfAnOutage(t *testing.T) {
+func TestAvailabilityThresholdIsConfigurable(t *testing.T) {
 	long, err := MeasureNamed("availability-1s")
 	require.NoError(t, err)
-	table := measured(t, Study{Scenario: shortScenario(t, "clients=1", troubles[1]), Measure: []Measure{Availability, long}, Seeds: 3})
+	table := measured(t, Study{Scenario: shortScenario(t, "clients=1", faultSchedules[1]), Measure: []Measure{Availability, long}, Seeds: 3})
 	assert.Less(t, table.At(lab.Raft, Availability).Value, 95.0)
 	assert.Equal(t, 100.0, table.At(lab.Raft, long).Value)
 }
 
-func TestPointWithoutAVerdictLeavesTheOthers(t *testing.T) {
+func TestPointWithoutVerdictDoesNotAffectOthers(t *testing.T) {
 	flood := VaryFunc("flood", func(s *lab.Scenario, on bool) {
 		if on {
 			s.Bites = func(*lab.Result) error { return assert.AnError }
@@ -221,11 +226,11 @@ func TestPointWithoutAVerdictLeavesTheOthers(t *testing.T) {
 	assert.Len(t, table.NoVerdict(), 2)
 }
 
-func TestRunThatCannotBeCheckedCostsOnlyItsPoint(t *testing.T) {
+func TestUncheckableRunInvalidatesOnlyItsPoint(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := withFaults(scenario(t, "queue-simple", "duration=1s"))
 	down := VaryFunc("down for good", func(s *lab.Scenario, on bool) {
-		if on { // the queue is never emptied, so no checker can tell whether it has lost a message
+		if on { // the queue is never drained, so no checker can determine whether it lost a message
 			*s = withFaults(*s, sim.Crash{Span: sim.Between(800*ms, 0), Target: sim.All})
 		}
 	}, false, true)
@@ -248,7 +253,7 @@ func TestPorcupineChecksEveryRun(t *testing.T) {
 	}
 }
 
-func TestFaultThatCannotHitAProtocolGivesNoVerdict(t *testing.T) {
+func TestFaultThatCannotAffectProtocolHasNoVerdict(t *testing.T) {
 	s := withFaults(lab.Scenario{Duration: time.Second}, sim.Filter{Span: sim.Between(500*ms, 800*ms), Types: "AppendEntries", Drop: 1})
 	table := measured(t, Study{Scenario: s, Measure: []Measure{LongestGap}, Seeds: 3})
 	require.Len(t, table.NoVerdict(), 1)
@@ -259,7 +264,7 @@ func TestFaultThatCannotHitAProtocolGivesNoVerdict(t *testing.T) {
 	assert.Empty(t, measured(t, Study{Scenario: s, Seeds: 3}).NoVerdict())
 }
 
-func TestOutageIsAMeasurementUnlessTheProtocolNeverAnswers(t *testing.T) {
+func TestOutageIsMeasuredUnlessProtocolNeverResponds(t *testing.T) {
 	silent := wrapped(lab.Raft, "silent", func(env node.Env, _ func() bool) node.Env { return muteEnv{env} })
 	table := measured(t, Study{
 		Scenario:  withFaults(lab.Scenario{Duration: time.Second, Clients: []lab.Load{{Rate: 20}}}, sim.Crash{Target: "S1+S2"}),
@@ -271,7 +276,7 @@ func TestOutageIsAMeasurementUnlessTheProtocolNeverAnswers(t *testing.T) {
 	assert.Contains(t, table.NoVerdict()[0], "silent")
 }
 
-// opaqueEnv hides what the messages between servers say about themselves.
+// opaqueEnv wraps messages between servers, which hides their optional interfaces.
 type opaqueEnv struct{ node.Env }
 
 type opaque struct{ Message node.Message }
@@ -283,7 +288,7 @@ func (e opaqueEnv) Send(to node.ID, m node.Message) {
 	e.Env.Send(to, m)
 }
 
-// opaqueServer also hides that its server can lead.
+// opaqueServer unwraps those messages, and hides the server's optional interfaces, such as node.Leader.
 type opaqueServer struct{ node.Handler }
 
 func (s opaqueServer) Receive(from node.ID, m node.Message) {
@@ -293,7 +298,7 @@ func (s opaqueServer) Receive(from node.ID, m node.Message) {
 	s.Handler.Receive(from, m)
 }
 
-func TestProtocolThatDescribesNothing(t *testing.T) {
+func TestProtocolWithoutOptionalInterfaces(t *testing.T) {
 	p := lab.Protocol{Name: "mine", Guarantees: lab.Guarantees{NoLeader: true}}
 	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory {
 		factory := lab.Raft.Server(servers, machine, settings)
@@ -310,7 +315,8 @@ func TestProtocolThatDescribesNothing(t *testing.T) {
 	assert.Equal(t, "mine", r.Plot().Name)
 }
 
-// Over a study's measurement window, each expectation must change its verdict at the metric's value.
+// Over a study's measurement window, each expectation must switch from passing to failing exactly at the
+// metric's value.
 func TestExpectationsAgreeWithMetrics(t *testing.T) {
 	testflags.OnlySlow(t)
 	queue := lab.Queues{"q": {Lease: time.Second}}.Scenario(lab.Producer{Queue: "q", Rate: 40}, lab.Consumer{Queue: "q", Work: time.Millisecond})
@@ -360,7 +366,7 @@ func threeAttempts(retry func(*lab.Job)) func(*lab.Job) {
 	}
 }
 
-// passOn returns a handler that works for the given time and publishes a follow-up message to each
+// passOn returns a handler that works for the given time and then publishes a follow-up message to each
 // queue.
 func passOn(work time.Duration, queues ...string) func(*lab.Job) {
 	return func(job *lab.Job) {
@@ -390,7 +396,7 @@ func ordersFor(queues lab.Queues, consumers ...lab.QueueClient) lab.Scenario {
 	return s
 }
 
-func TestLatencyFollowsTheProducersMessage(t *testing.T) {
+func TestLatencySpansAllStagesOfMessage(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name, c := range map[string]struct {
 		scenario lab.Scenario
@@ -449,8 +455,8 @@ func TestLatencyFollowsTheProducersMessage(t *testing.T) {
 	}
 }
 
-// Each job parks its own message, and completes the previous one.
-func TestLatencyIncludesWorkOfAnotherMessagesHandler(t *testing.T) {
+// Each job sets its own message aside, and completes the message that the previous job set aside.
+func TestLatencyIncludesWorkDeferredToLaterHandler(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name, complete := range map[string]func(*lab.Job, string){
 		"reordering buffer": func(job *lab.Job, parked string) {
@@ -478,7 +484,7 @@ func TestLatencyIncludesWorkOfAnotherMessagesHandler(t *testing.T) {
 	}
 }
 
-func TestLabelsOfStages(t *testing.T) {
+func TestMultiStageMetricLabels(t *testing.T) {
 	testflags.OnlySlow(t)
 	table := measured(t, Study{
 		Scenario:  ordersFor(lab.Queues{"orders": {}}, handlerOf("orders", threeAttempts(passOn(0, "orders")))),
@@ -494,7 +500,7 @@ func TestLabelsOfStages(t *testing.T) {
 	assert.NotContains(t, table.String(), "excluded from the latencies")
 }
 
-func TestDeadLetterInALaterStageFailsTheMessage(t *testing.T) {
+func TestDeadLetterInLaterStageCountsAsFailure(t *testing.T) {
 	reject := func(job *lab.Job) { job.Reject() }
 	s := ordersFor(lab.Queues{"orders": {}, "parcels": {DeadLetters: "failed"}, "failed": {}},
 		handlerOf("orders", passOn(0, "parcels")), handlerOf("parcels", reject), handlerOf("failed", lastStage(0)))
@@ -507,7 +513,7 @@ func TestDeadLetterInALaterStageFailsTheMessage(t *testing.T) {
 	assert.True(t, deadLettered)
 }
 
-func TestCountOfOneIsNotAProportion(t *testing.T) {
+func TestCountOfOneIsNotTreatedAsProportion(t *testing.T) {
 	servers := MeasureFunc("servers", "", func(r *lab.Result) float64 { return float64(r.Scenario.Servers) })
 	always := MeasureFunc("always", "", func(*lab.Result) float64 { return 1 })
 	table := measured(t, Study{

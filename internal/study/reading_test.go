@@ -13,7 +13,8 @@ import (
 	"quorumlab/sim"
 )
 
-// onOneProtocol returns a study with few runs, on Raft unless the scenario has servers of its own.
+// onOneProtocol returns a study with the minimum number of seeds. It runs on Raft, unless the scenario
+// requires a different protocol.
 func onOneProtocol(t *testing.T, line string, measures ...Measure) Study {
 	s := Study{Scenario: mustShorten(t, line), Measure: measures, Seeds: FewestSeeds}
 	if s.Scenario.Suits(lab.Raft) == nil {
@@ -29,7 +30,8 @@ func firstRun(t *testing.T, line string) *lab.Result {
 	return r
 }
 
-// These clients are busy for most of the time. A late timer must not delay the next arrival.
+// These clients are busy most of the time, so their timers fire late. A late timer must not delay the
+// next arrival.
 func TestBusyClientsKeepTheirRate(t *testing.T) {
 	testflags.OnlySlow(t)
 	const slow = " duration=1500ms faults=slow-cpu,start=0s,target="
@@ -44,7 +46,7 @@ func TestBusyClientsKeepTheirRate(t *testing.T) {
 	}
 }
 
-func TestTimeOfAMessageCountsFromItsArrival(t *testing.T) {
+func TestMessageLatencyStartsAtScheduledArrival(t *testing.T) {
 	for _, line := range []string{
 		"queue-simple publish-rate=100 work-time=0s duration=1500ms faults=pause,start=1s,end=1.3s,target=C1",
 		"insync-simple duration=1500ms faults=pause,start=1s,end=1.3s,target=C2",
@@ -59,7 +61,7 @@ func TestTimeOfAMessageCountsFromItsArrival(t *testing.T) {
 	}
 }
 
-func TestRunThatEndsBeforeItsMessagesHasNoVerdict(t *testing.T) {
+func TestRunTooShortToMeasureHasNoVerdict(t *testing.T) {
 	for line, want := range map[string]string{
 		"queue-simple duration=5s election-timeout=5s":         "no message was published; the first election took",
 		"queue-simple duration=10s latency=300ms prefetch=100": "too late to measure throughput",
@@ -87,14 +89,14 @@ func TestDiscardedMessagesAreLosses(t *testing.T) {
 	}
 }
 
-func TestThroughputCountsAnOutageAtTheStart(t *testing.T) {
+func TestThroughputIncludesInitialOutage(t *testing.T) {
 	const calm = "insync-simple work-time=1ms duration=2s"
 	want := newRun(firstRun(t, calm), events{}).throughput().value
 	got := newRun(firstRun(t, calm+" faults=crash,start=0s,end=700ms,target=C3"), events{}).throughput().value
 	assert.InEpsilon(t, want, got, 0.05)
 }
 
-func TestMessagesOfACrashedConsumerAreNotLost(t *testing.T) {
+func TestCrashedConsumersMessagesAreNotCountedAsLost(t *testing.T) {
 	const line = "queue-simple duration=2s faults=crash,start=1s,target=C2"
 	r := firstRun(t, line)
 	assert.Zero(t, r.Messages.Lost)
@@ -102,7 +104,7 @@ func TestMessagesOfACrashedConsumerAreNotLost(t *testing.T) {
 	assert.ErrorContains(t, &Failure{Result: r}, "give the faults an end time")
 }
 
-func TestTimelineIsAlignedAtABurst(t *testing.T) {
+func TestTimelineIsAlignedAtBurst(t *testing.T) {
 	s := onOneProtocol(t, "queue-simple publish-rate=2 burst=30 duration=7s", Backlog)
 	s.Timeline = true
 	panel := measured(t, s).timelinePanels()[0]
@@ -113,7 +115,7 @@ func TestTimelineIsAlignedAtABurst(t *testing.T) {
 	assert.ErrorContains(t, err, "want at least 6s")
 }
 
-func TestBusyTableHasTheResourcesOfAQueue(t *testing.T) {
+func TestUtilisationTableIncludesQueueResources(t *testing.T) {
 	s := onOneProtocol(t, "insync-simple consumers=2 publish-rate=100 work-time=30ms duration=1s", Throughput)
 	s.Why = true
 	table := measured(t, s)
@@ -121,7 +123,7 @@ func TestBusyTableHasTheResourcesOfAQueue(t *testing.T) {
 	assert.Equal(t, "the partition count", table.Panels()[0].Curves[0].Points[0].Limit)
 }
 
-func TestLossesAreALowerBoundOnlyIfRepeatingDoesNotHelp(t *testing.T) {
+func TestLossesAreLowerBoundOnlyIfRetriesCannotSucceed(t *testing.T) {
 	testflags.OnlySlow(t)
 	const queue = "queue-simple work-distribution=constant duration=2s prefetch=100 "
 	for settings, isBound := range map[string]bool{
@@ -135,13 +137,13 @@ func TestLossesAreALowerBoundOnlyIfRepeatingDoesNotHelp(t *testing.T) {
 	}
 }
 
-func TestLossesAndDuplicatesCountEffects(t *testing.T) {
+func TestLossesAndDuplicatesCountHandlerEffects(t *testing.T) {
 	handle := func(job *lab.Job) {
 		job.Effect("charge")
 		job.Acknowledge()
 		job.Effect("ship")
 		if job.Text == "C1-3" {
-			job.Effect("gift") // the other messages have not lost it
+			job.Effect("gift") // only this message has the effect, so it is not missing from the others
 		}
 	}
 	for call, want := range map[int]struct{ lost, doubled float64 }{1: {0, 1}, 2: {1, 0}, 3: {0, 0}} {
@@ -155,7 +157,7 @@ func TestLossesAndDuplicatesCountEffects(t *testing.T) {
 	}
 }
 
-func TestNotesWhenTheWorkOutlastsEachLease(t *testing.T) {
+func TestNotesWhenWorkOutlastsLease(t *testing.T) {
 	handle := func(job *lab.Job) {
 		job.Work(40 * ms)
 		job.EffectOnce("charge", job.Text)

@@ -14,8 +14,8 @@ import (
 	"quorumlab/lab"
 )
 
-// A field that isn't saved would make a merged table differ from that of one machine.
-func TestWholeOutcomeIsSaved(t *testing.T) {
+// If a field were not saved, a table merged from shards would differ from an unsharded one.
+func TestEveryOutcomeFieldIsSaved(t *testing.T) {
 	o := &outcome{
 		values: []float64{math.Inf(1)}, latencies: latencies{[]float64{0.1}, 2, 3}, fingerprint: 4, settings: lab.Settings{InFlight: 5},
 		hasLeader: true, tooSlow: true, missesLeader: true, hasLateFault: true, dropsMessages: true, unmarkedHeartbeats: true,

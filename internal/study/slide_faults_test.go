@@ -20,7 +20,7 @@ func unmeasured(t *testing.T, s Study) *Table {
 	return &Table{Protocols: plan.names, plan: plan}
 }
 
-func TestFaultsInTheFooter(t *testing.T) {
+func TestFooterDescribesFaults(t *testing.T) {
 	for faults, want := range map[string]string{
 		"none":                         "",
 		"crash,start=1s,target=leader": "Fault: crash of the leader, from 1 s on.",
@@ -44,7 +44,7 @@ func TestFaultsInTheFooter(t *testing.T) {
 }
 
 // Changing any field of any kind of fault must change the footer.
-func TestFooterContainsEveryField(t *testing.T) {
+func TestFooterReflectsEveryFaultField(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/faults.md")
 	require.NoError(t, err)
 	examples := regexp.MustCompile(`(?m)^  \{"kind":.*\}`).FindAllString(string(page), -1)
@@ -73,7 +73,7 @@ func TestFooterContainsEveryField(t *testing.T) {
 	assert.Greater(t, changed, 120)
 }
 
-func TestTitleMentionsOnlyAFaultThatTookEffect(t *testing.T) {
+func TestTitleMentionsFaultOnlyIfItTookEffect(t *testing.T) {
 	for faults, want := range map[string]string{
 		"crash,start=1s,target=leader":                    "Outage after a leader crash, Raft vs. Paxos",
 		"partition,start=1s,side=leader,direction=inward": "Outage under a one-way partition, Raft vs. Paxos",
@@ -88,7 +88,7 @@ func TestTitleMentionsOnlyAFaultThatTookEffect(t *testing.T) {
 	}
 }
 
-func TestTimelineOfVariedAmountsSharesAPanel(t *testing.T) {
+func TestVariedLossRatesShareTimelinePanel(t *testing.T) {
 	const loss = "disturbance,start=1s,end=1.5s,loss="
 	s := raftThroughput(t, "duration=2s", "faults="+loss+"0.2")
 	table, view := timelineOf(t, s)

@@ -403,13 +403,13 @@ func raftThroughput(t *testing.T, settings ...string) Study {
 	return s
 }
 
-func TestSentenceNamesTheSetting(t *testing.T) {
+func TestSentenceNamesVariedSetting(t *testing.T) {
 	s := raftThroughput(t, "latency=1ms", "clients=1", "duration=1s")
 	s.Vary, s.Measure = Vary("sync", "500us", "5ms", "10ms"), []Measure{Mean}
 	assert.Equal(t, "The mean latency is 4.5 ms with disk syncs of 500 µs, and rises to 14 ms at 10 ms", measured(t, s).Slide().Sentence)
 }
 
-func TestUtilisationSlideShowsTheSaturatedPoint(t *testing.T) {
+func TestUtilisationSlideShowsSaturatedPoint(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := raftThroughput(t, "clients=4", "think=0s", "latency=1ms", "measure-during=faults")
 	const slow = "slow-cpu,start=1s,end=2s,perMessage=5ms,target="
@@ -429,13 +429,13 @@ func TestTimelineSentenceNamesBothCases(t *testing.T) {
 	assert.Regexp(t, `recovers is 2(\.\d+)? s with CheckQuorum off, and 0\.\d+ s with CheckQuorum on$`, table.SlideOf(view).Sentence)
 }
 
-func TestFooterOfAnEndlessOutage(t *testing.T) {
+func TestFooterMentionsWaitAfterPermanentOutage(t *testing.T) {
 	s := raftThroughput(t, "duration=1500ms", "faults=crash,start=1s,target=majority")
 	s.Measure = []Measure{LongestGap}
 	assert.Contains(t, measured(t, s).Slide().Setup, "runs of 1.5 s plus a wait for pending requests")
 }
 
-func TestOnlyASlowCPUIsLabelledAsOne(t *testing.T) {
+func TestOtherFaultsAreNotLabelledAsSlowCPU(t *testing.T) {
 	v := Vary("faults", "slow-cpu,start=1s,target=leader,perMessage=5ms", "pause,start=1s,target=leader",
 		"downfall,start=1s,end=2s,by=pause,after=1ms,length=300ms")
 	assert.Equal(t, "slow CPU on leader (+5 ms per message)", v.words(v.values[0]))
@@ -444,7 +444,7 @@ func TestOnlyASlowCPUIsLabelledAsOne(t *testing.T) {
 	}
 }
 
-func TestSentenceStatesTheMainEffect(t *testing.T) {
+func TestSentenceStatesMainEffect(t *testing.T) {
 	s := raftThroughput(t, "duration=1s", "rate=10", "faults=crash,start=0s,target=S1")
 	s.Protocols, s.Vary = []lab.Protocol{lab.Raft, lab.Paxos}, Vary("pre-vote", "off", "on")
 	table := measured(t, s)
@@ -459,7 +459,7 @@ func TestSentenceStatesTheMainEffect(t *testing.T) {
 	assert.Contains(t, table.fullSetup(), "PreVote: a server first checks")
 }
 
-func TestSentenceMentionsAGrowingTail(t *testing.T) {
+func TestSentenceMentionsGrowingTailLatency(t *testing.T) {
 	s := raftThroughput(t, "duration=1s", "rate=200")
 	s.Vary, s.Measure = Vary("loss", "0", "0.01"), []Measure{Percentile(50), Percentile(90)}
 	table := measured(t, s)
@@ -469,7 +469,7 @@ func TestSentenceMentionsAGrowingTail(t *testing.T) {
 	assert.NotContains(t, withValues(table, 5, 6, 7, 8).Slide().Sentence, "p90")
 }
 
-func TestSentenceMentionsAPlateau(t *testing.T) {
+func TestSentenceMentionsPlateau(t *testing.T) {
 	s := raftThroughput(t, "duration=1s", "rate=10")
 	s.Vary = Vary("servers", 1, 3, 5, 7)
 	table := measured(t, s)
@@ -479,7 +479,7 @@ func TestSentenceMentionsAPlateau(t *testing.T) {
 	assert.NotContains(t, withValues(table, 1000, 4, 2, 1).Sentence(), "the same", "the value still halves")
 }
 
-func TestSentenceIdentifiesAMean(t *testing.T) {
+func TestSentenceStatesThatValueIsMean(t *testing.T) {
 	s := raftThroughput(t, "duration=1s", "rate=10")
 	seed := func(r *lab.Result) float64 { return float64(r.Seed) }
 	for want, m := range map[string]Measure{

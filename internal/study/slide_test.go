@@ -22,7 +22,7 @@ func slideStudy(t *testing.T, settings ...string) Study {
 }
 
 // A write takes four messages and a sync.
-func TestSlideOfACurve(t *testing.T) {
+func TestSlideWithVariedSetting(t *testing.T) {
 	s := slideStudy(t)
 	s.Vary = Vary("latency", "10ms", "1ms", "5ms")
 	s.Why = true
@@ -52,7 +52,7 @@ func TestSlideOfACurve(t *testing.T) {
 
 // One server responds after two messages, and Raft after four and a sync. The slowest writes also
 // wait for the sync of an earlier write.
-func TestSubtitleNamesTheSlowerProtocol(t *testing.T) {
+func TestSubtitleNamesSlowerProtocol(t *testing.T) {
 	for _, protocols := range [][]lab.Protocol{{lab.Raft, lab.Alone}, {lab.Alone, lab.Raft}} {
 		s := slideStudy(t, "latency=10ms")
 		s.Protocols, s.Distribution = protocols, true
@@ -66,7 +66,7 @@ func TestSubtitleNamesTheSlowerProtocol(t *testing.T) {
 	}
 }
 
-func TestSentenceDescribesTheFirstMetric(t *testing.T) {
+func TestSentenceDescribesFirstMetric(t *testing.T) {
 	s := slideStudy(t)
 	s.Protocols, s.Seeds = []lab.Protocol{lab.Raft}, 4
 	s.Vary = Vary("faults", "none", "crash,start=1s,target=leader")
@@ -78,7 +78,7 @@ func TestSentenceDescribesTheFirstMetric(t *testing.T) {
 	assert.Len(t, table.Breakdowns(), 1)
 }
 
-func TestFaultIsNotTheCauseOfADifference(t *testing.T) {
+func TestSentenceDoesNotAttributeDifferenceToFault(t *testing.T) {
 	s := slideStudy(t, "latency=10ms")
 	s.Protocols, s.Seeds = []lab.Protocol{lab.Raft, lab.Alone}, 3
 	table := measured(t, s)
@@ -92,7 +92,7 @@ func TestFaultIsNotTheCauseOfADifference(t *testing.T) {
 	assert.Equal(t, "The median latency is 41 ms for Raft vs. 20 ms for One server because Raft elects only an up-to-date server", table.statement().text)
 }
 
-func TestSlideOfZeros(t *testing.T) {
+func TestSlideWithAllZeroValues(t *testing.T) {
 	s := slideStudy(t)
 	s.Measure, s.Seeds = []Measure{Elections}, 3
 	slide := measured(t, s).Slide()
@@ -100,7 +100,7 @@ func TestSlideOfZeros(t *testing.T) {
 	assert.NotContains(t, slide.Setup, "confidence")
 }
 
-func TestMessageSizesAreNotAttributedToTheProtocols(t *testing.T) {
+func TestMessageSizesAreAttributedToImplementations(t *testing.T) {
 	s := slideStudy(t)
 	s.Measure, s.Seeds, s.Margin = []Measure{Bytes}, 3, 0.01
 	table := measured(t, s)
@@ -108,7 +108,7 @@ func TestMessageSizesAreNotAttributedToTheProtocols(t *testing.T) {
 	assert.Regexp(t, "for Raft vs. .* for Paxos, in these implementations$", table.Slide().Sentence)
 }
 
-func TestSetupKeepsWhatTheUserHasSet(t *testing.T) {
+func TestSetupListsUserSettings(t *testing.T) {
 	settings := []string{"batching=off", "latency=2ms", "heartbeat=20ms", "leader=S1", "election-timeout=200ms"}
 	words := []string{"batching off", "latency of 2 ms", "every 20 ms", "S1 as the first leader", "timeout of 200 ms"}
 	for n := 1; n <= len(settings); n++ {
@@ -122,12 +122,12 @@ func TestSetupKeepsWhatTheUserHasSet(t *testing.T) {
 	}
 }
 
-func TestSetupOfAQueue(t *testing.T) {
+func TestSetupDescribesQueue(t *testing.T) {
 	s := Study{Scenario: scenario(t, "queue-simple", "duration=2s"), Measure: []Measure{Percentile(50)}, Seeds: 3}
 	assert.Regexp(t, `^Queue on each protocol, .*1 consumer, \d+ ms of work per message`, measured(t, s).Slide().Setup)
 }
 
-func TestRoundingOfASlideSaysNothingFalse(t *testing.T) {
+func TestSlideRoundingIsNotMisleading(t *testing.T) {
 	s := slideStudy(t, "latency=1ms")
 	s.Seeds = 3
 	table := measured(t, s)
@@ -171,14 +171,14 @@ func TestDistributionOverRunsIsCumulative(t *testing.T) {
 	assert.Contains(t, slide.Sentence, fmt.Sprintf(format, tails...))
 }
 
-func TestCumulativeCurveEndsAtALowerBound(t *testing.T) {
+func TestCumulativeCurveEndsAtFirstLowerBound(t *testing.T) {
 	runs := distributionOfRuns([]reading{{value: 10}, {value: 20, atLeast: true}, {value: 30}, {value: 5}}, make([]uint64, 4))
 	points := Cumulative(Panel{Curves: []Curve{{Points: runs.points()}}}).Curves[0].Points
 	last := points[len(points)-1]
 	assert.Equal(t, []float64{20, 50}, []float64{last.X, float64(last.Y)})
 }
 
-func TestSlidesOfViews(t *testing.T) {
+func TestDistributionAndTimelineSlides(t *testing.T) {
 	s := slideStudy(t, "faults=crash,start=1s,target=leader")
 	s.Vary = Vary("servers", 3, 5)
 	s.Distribution = true
@@ -197,13 +197,13 @@ func TestSlidesOfViews(t *testing.T) {
 		require.NotEmpty(t, points)
 		for i := 1; i < len(points); i++ {
 			isLevel := points[i].Y.text() == points[i-1].Y.text()
-			assert.True(t, isLevel || points[i].X == points[i-1].X, "a line slopes at %v s", points[i].X)
-			assert.False(t, points[i-1].X < 0 && points[i].X > 0, "a bin reaches across the start of the fault")
+			assert.True(t, isLevel || points[i].X == points[i-1].X, "the line must be a step function, but it slopes at %v s", points[i].X)
+			assert.False(t, points[i-1].X < 0 && points[i].X > 0, "no bin may span the start of the fault")
 		}
 	}
 }
 
-func TestPhrases(t *testing.T) {
+func TestSettingPhrases(t *testing.T) {
 	for name := range phrases {
 		_, known := settingNamed(name)
 		assert.True(t, known, name)
@@ -262,7 +262,7 @@ func TestSlideNamesUnits(t *testing.T) {
 	assert.False(t, x.Log)
 }
 
-func TestSetupStatesTheElectionTimeout(t *testing.T) {
+func TestSetupStatesElectionTimeout(t *testing.T) {
 	setup := func(settings ...string) string {
 		return measured(t, raftThroughput(t, append(settings, "duration=1s", "rate=10")...)).fullSetup()
 	}
@@ -304,7 +304,7 @@ func TestFooterStatesOnlySharedSettings(t *testing.T) {
 }
 
 // The expected fractions are counted directly from the clients' histories.
-func TestCDFMatchesTheHistories(t *testing.T) {
+func TestCDFMatchesHistories(t *testing.T) {
 	s := raftThroughput(t, "loss=5%")
 	s.Measure, s.Distribution = []Measure{Mean}, true
 	table := measured(t, s)
@@ -333,7 +333,7 @@ func TestCDFMatchesTheHistories(t *testing.T) {
 	}
 }
 
-func TestCDFOmitsRequestsWithoutAResponse(t *testing.T) {
+func TestCDFOmitsRequestsWithoutResponse(t *testing.T) {
 	s := raftThroughput(t, "duration=2s", "faults=crash,start=1s,target=all")
 	s.Measure, s.Distribution = []Measure{Mean, Answered}, true
 	table := measured(t, s)
@@ -343,7 +343,7 @@ func TestCDFOmitsRequestsWithoutAResponse(t *testing.T) {
 	assert.Contains(t, slide.Warnings, "A curve stops below 100 % if some operations did not complete.")
 }
 
-func TestFooterStatesTheLease(t *testing.T) {
+func TestFooterStatesMessageLease(t *testing.T) {
 	s := Study{Scenario: scenario(t, "queue-simple", "duration=1s", "lease=700ms"), Protocols: []lab.Protocol{lab.Raft}, Seeds: 3}
 	assert.Contains(t, measured(t, s).Slide().Setup, "message lease of 700 ms")
 }

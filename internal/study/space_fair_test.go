@@ -16,7 +16,7 @@ import (
 	"quorumlab/lab"
 )
 
-// sensitiveCases are in each sample, because unequal options show most clearly in them.
+// sensitiveCases are included in every sample, because they reveal mismatched options most clearly.
 var sensitiveCases = []string{
 	"steady additions=off clients=32 think=0s duration=600ms",
 	"steady batching=off pipelining=off latency=12ms clients=8",
@@ -27,15 +27,16 @@ var sensitiveCases = []string{
 	"leader-crash additions=off latency=12ms",
 	"steady leader=VA regions=cloud rate=50 duration=3s faults=transfer,at=1500ms,target=S5",
 	threeServers + "crash,start=1s,end=1800ms,target=followers", // the followers return after the leader has stepped down
-	threeServers + "crash,start=1s,end=1200ms,target=followers", // or before, with a gap in their logs
+	threeServers + "crash,start=1s,end=1200ms,target=followers", // the followers return before it steps down, with gaps in their logs
 }
 
-// generatedCases returns each setting over its range, and random pairs, with and without faults.
+// generatedCases returns cases for each setting over its range and for random pairs of settings, with
+// and without faults.
 func generatedCases(t *testing.T) (lines []string) {
 	const pairs = 25
 	r := rand.New(rand.NewPCG(2, 2))
-	tested := map[string]bool{"terms": true, "early-requests": true, "write-quorum": true} // these are unequal on purpose
-	tested[served.DuringSetting] = true                                                    // it does not affect the runs
+	tested := map[string]bool{"terms": true, "early-requests": true, "write-quorum": true} // these settings differ between the protocols by design
+	tested[served.DuringSetting] = true                                                    // this setting does not affect the runs
 	for _, names := range [][]string{{"steady", "leader-crash"}, {"queue-steady", "queue-failover"}, {"log-simple", "log-groups"}} {
 		var singles []string
 		for _, setting := range scenario(t, names[0]).Settable() {
@@ -53,10 +54,10 @@ func generatedCases(t *testing.T) (lines []string) {
 			}
 		}
 	}
-	for _, setting := range scenario(t, "insync-simple").Settable() { // it has no second protocol
+	for _, setting := range scenario(t, "insync-simple").Settable() { // this scenario has no second protocol to compare with
 		tested[setting.Name] = true
 	}
-	require.Len(t, tested, len(lab.AllSettings()), "a setting suits none of the scenarios")
+	require.Len(t, tested, len(lab.AllSettings()), "every setting must apply to at least one of the scenarios")
 	lines = append(lines, faultCases(t)...)
 	return slices.DeleteFunc(lines, func(line string) bool {
 		_, err := shortened(line)
@@ -66,10 +67,11 @@ func generatedCases(t *testing.T) (lines []string) {
 
 // Raft and Paxos are never different, unless the control experiments of the known causes remove the
 // difference.
-func TestEachDifferenceHasACause(t *testing.T) {
+func TestEachProtocolDifferenceHasKnownCause(t *testing.T) {
 	testflags.OnlySlow(t)
 	lines := slices.Concat(sensitiveCases, sampleOf(6, generatedCases(t)))
-	// A study is wrong in one case of twenty. With this many independent ones, so is the whole test.
+	// A single study reports a false difference 5% of the time. Requiring the difference in this many
+	// independent studies keeps the false positive rate of the whole test at about that level.
 	repeats := 1 + int(math.Ceil(math.Log(float64(len(lines)))/math.Log(20)))
 	for _, line := range lines {
 		t.Run(line, func(t *testing.T) {
@@ -77,18 +79,19 @@ func TestEachDifferenceHasACause(t *testing.T) {
 			if strings.HasPrefix(line, threeServers) { // these runs are cheap, and one outage per run is a noisy sample
 				s.Seeds = 40
 			}
-			// Each study of the lag says that it depends on our code.
+			// Skip follower lag, because every study of it already notes that it is implementation-specific.
 			measures := slices.DeleteFunc(measuresFor(s.Scenario), func(m Measure) bool { return m.name == FollowerLag.name })
 			left, numbers := differences(t, s, measures, repeats)
 			if len(left) > 0 {
 				t.Log(numbers)
-				assert.Subset(t, unexplainedIn(line), withoutKnownCause(t, s.Scenario, left), "no known cause explains this")
+				assert.Subset(t, unexplainedIn(line), withoutKnownCause(t, s.Scenario, left), "no known cause explains this difference")
 			}
 		})
 	}
 }
 
-// differences returns the measures that are different in each of several studies with other seeds.
+// differences returns the metrics on which the protocols differ in every one of repeats studies, each
+// of which uses different seeds.
 func differences(t *testing.T, s Study, measures []Measure, repeats int) (_ []Measure, numbers []string) {
 	for i := 0; i < repeats && len(measures) > 0; i++ {
 		s.FirstSeed = uint64(1 + i*s.Seeds)
@@ -104,24 +107,24 @@ func differences(t *testing.T, s Study, measures []Measure, repeats int) (_ []Me
 	return measures, numbers
 }
 
-// unexplained lists the differences that no control is shown to remove, by the end of their cases.
-// docs/reference/terms.md refers readers to this list.
+// unexplained lists the differences that no control experiment has been shown to remove, keyed by the
+// suffix of the case. docs/reference/terms.md refers readers to this list.
 var unexplained = map[string][]string{
-	"leader-crash latency=200ms":      {"availability"}, // one candidate at a time removes it, but moves Paxos too
-	"leader-crash sync=200ms":         {"bytes"},        // promises carry commands, and formats work the other way
-	"queue-failover publish-rate=500": {"messages"},     // only an acceptor gets new commands during a snapshot
-	"members=S1+S2+S3":                {"messages"},     // of removed servers
-	"members=S2+S3+S4+S5":             {"messages"},     // likewise
+	"leader-crash latency=200ms":      {"availability"}, // the single-candidate control removes this, but also changes Paxos
+	"leader-crash sync=200ms":         {"bytes"},        // promises carry commands, and the message formats have the opposite effect
+	"queue-failover publish-rate=500": {"messages"},     // only a Paxos acceptor receives new commands during a snapshot transfer
+	"members=S1+S2+S3":                {"messages"},     // traffic involving the removed servers
+	"members=S2+S3+S4+S5":             {"messages"},     // traffic involving the removed servers
 
-	// Raft resends every entry after a rejected one. This and the message formats act together.
+	// Raft resends every entry after a rejected entry, and this combines with the message formats.
 	"leader-crash rate=2000 reorder-buffer=off": {"bytes"},
 
 	// An acceptor reports each gap separately.
 	"loss=0.5": {"messages"},
 
-	"end=1200ms,target=followers,by=-1s": {"p99", "failed-elections"}, // split votes and up-to-date logs act together
+	"end=1200ms,target=followers,by=-1s": {"p99", "failed-elections"}, // split votes and the election restriction act together
 
-	// This differs by about one percentage point, and no control removes that.
+	// Availability differs by about one percentage point, and no control experiment removes the difference.
 	"side=S1;pause,start=1200ms,end=1900ms,target=S2": {"availability"},
 
 	// The leader steps down with uncommitted commands, which promises then carry.
@@ -141,10 +144,10 @@ func unexplainedIn(line string) (measures []string) {
 	return measures
 }
 
-// withoutKnownCause returns the measures that no experiment on the protocols' rules explains. An undecided
-// experiment explains nothing, so it gets more seeds.
+// withoutKnownCause returns the metrics whose difference no control experiment on the protocol rules
+// explains. An inconclusive experiment explains nothing, so it is repeated with more seeds.
 func withoutKnownCause(t *testing.T, s lab.Scenario, measures []Measure) (left []string) {
-	const mostSeeds = 128
+	const maxSeeds = 128
 	for seeds := 8; len(measures) > 0; seeds *= 4 {
 		table := measuredWith(t, Study{Scenario: s, Seeds: seeds, Why: true}, measures)
 		in := table.newInvestigation(parallelRunner(t.Context(), 0, nil))
@@ -153,7 +156,7 @@ func withoutKnownCause(t *testing.T, s lab.Scenario, measures []Measure) (left [
 			in.findKnownCause(f)
 			switch row := f.subject.row; {
 			case f.explained != nil, row.Differences[0].Verdict == Alike:
-			case seeds < mostSeeds && (f.needsSeeds || !row.differs()):
+			case seeds < maxSeeds && (f.needsSeeds || !row.differs()):
 				measures = append(measures, row.Measure)
 			case row.Measure.name == Bytes.name && bytesAgreeUnderAControl(t, s, seeds):
 			default:
@@ -175,12 +178,13 @@ func bytesAgreeUnderAControl(t *testing.T, s lab.Scenario, seeds int) bool {
 	})
 }
 
-// withoutFormats returns Raft and Paxos without the one cause that is in every run: the formats of their messages.
+// withoutFormats returns Raft and Paxos with identical message formats, which removes the only cause of
+// a difference that is present in every run.
 func withoutFormats() []lab.Protocol {
 	return []lab.Protocol{formats.rules.Apply(lab.Raft), formats.rules.Apply(lab.Paxos)}
 }
 
-func TestBytesDifferByOurFormats(t *testing.T) {
+func TestByteCountsDifferBecauseOfMessageFormats(t *testing.T) {
 	s := Study{Scenario: mustShorten(t, "steady clients=1"), Measure: []Measure{Bytes}, Seeds: 3}
 	table := measured(t, s)
 	assert.Equal(t, Different, table.Verdict(Bytes))
@@ -189,7 +193,8 @@ func TestBytesDifferByOurFormats(t *testing.T) {
 	assert.Equal(t, Alike, measured(t, s).Verdict(Bytes))
 }
 
-// Holes can only help Paxos. If it is slower with loss, it notices lost messages later than Raft.
+// Allowing holes in the log can only help Paxos. If Paxos is slower under message loss, it must be
+// detecting lost messages later than Raft does.
 func TestLossSlowsPaxosNoMoreThanRaft(t *testing.T) {
 	table := measured(t, Study{Scenario: mustShorten(t, "steady loss=0.2 rate=200"), Measure: []Measure{p50}, Seeds: 4})
 	assert.Less(t, table.At(lab.Paxos, p50).Value, table.At(lab.Raft, p50).Value)

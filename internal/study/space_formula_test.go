@@ -17,7 +17,7 @@ import (
 	"quorumlab/sim"
 )
 
-// latencyFormula returns the latency of a write that meets no other one, in milliseconds.
+// latencyFormula returns the latency of an uncontended write, in milliseconds.
 func latencyFormula(s lab.Scenario) float64 {
 	latency, _ := s.World.Network.Latency.Typical()
 	sync, _ := s.World.Disk.Sync.Typical()
@@ -30,15 +30,16 @@ func latencyFormula(s lab.Scenario) float64 {
 	return digits.Milliseconds(4*latency + sync)
 }
 
-// With constant delays, latency equals its formula at any distance, whatever the other settings are.
-func TestLatencyEqualsItsFormula(t *testing.T) {
+// With constant delays, the measured latency matches the formula for any network latency, regardless
+// of the other settings.
+func TestLatencyMatchesFormula(t *testing.T) {
 	testflags.OnlySlow(t)
 	var generated []string
 	for _, latency := range []time.Duration{ms, 20 * ms, 75 * ms, 300 * ms} {
 		common := fmt.Sprintf("steady latency=%v sync=1ms clients=1 think=0s read-share=0 election-timeout=%v ", latency, 150*ms+5*latency)
 		for _, setting := range scenario(t, "steady").Settable() {
 			switch setting.Name {
-			case "latency", "election-timeout", "duration", "terms": // the test chooses these
+			case "latency", "election-timeout", "duration", "terms": // the test sets these itself
 			case "loss", "cpu", "clients", "rate", "faults", "regions": // the formula has no term for these
 			case "election-spread":
 				// Raft splits its votes repeatedly if the spread is shorter than the latency (§5.6), and
@@ -73,8 +74,8 @@ func TestLatencyEqualsItsFormula(t *testing.T) {
 	}
 }
 
-// The descriptions of settings promise these numbers.
-func TestSettingsDoWhatTheySay(t *testing.T) {
+// The expected values follow from the descriptions of the settings.
+func TestSettingsBehaveAsDocumented(t *testing.T) {
 	testflags.OnlySlow(t)
 	const busy = "steady clients=16 think=0s read-share=0 duration=3s "
 	const reading = "steady latency=75ms sync=1ms election-timeout=1s clients=1 read-share=1 "
@@ -103,7 +104,8 @@ func TestSettingsDoWhatTheySay(t *testing.T) {
 
 // scaledCrash returns a scenario in which the leader crashes, with all times multiplied by a factor.
 func scaledCrash(t *testing.T, factor time.Duration, setting string) lab.Scenario {
-	// The crash is late enough for slow elections. Without a leader, it would hit a random server.
+	// The crash is late enough for slow elections to finish. Without a leader, it would affect a random
+	// server.
 	crash := sim.Crash{Span: sim.Between(5*time.Second*factor, 6*time.Second*factor), Target: sim.Leader}
 	s := withFaults(lab.Scenario{Servers: 3, Settle: factor * time.Second}, crash)
 	s.Clients = []lab.Load{{Sessions: 2, Think: 50 * ms * factor}, {Rate: 20 / float64(factor)}}
@@ -123,8 +125,9 @@ func scaledCrash(t *testing.T, factor time.Duration, setting string) lab.Scenari
 	return s
 }
 
-// If all times are ten times as long, so is each measured time. A hidden constant would break that.
-func TestTimesScale(t *testing.T) {
+// If every configured duration is multiplied by ten, every measured duration must be too. A hard-coded
+// duration would break this property.
+func TestMetricsScaleWithConfiguredDurations(t *testing.T) {
 	testflags.OnlySlow(t)
 	const factor = 10
 	var generated []string
@@ -153,7 +156,8 @@ func TestTimesScale(t *testing.T) {
 				}
 				for p, want := range row.Estimates {
 					got := slow[i].Estimates[p].Value / scale
-					// Both have the same seeds, so they differ only by rounding, which is far less than the interval.
+					// Both studies use the same seeds, so they differ only by rounding errors, which are far smaller
+					// than the confidence interval.
 					if got != want.Value && !(math.IsNaN(got) && math.IsNaN(want.Value)) {
 						assert.InEpsilon(t, want.Value, got, 0.02, "%s of protocol %d", row.Measure, p+1)
 					}

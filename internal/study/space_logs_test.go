@@ -14,7 +14,7 @@ import (
 	"quorumlab/sim"
 )
 
-// formulaCase is a study with what theory predicts.
+// formulaCase is a study together with its theoretically predicted result.
 type formulaCase struct {
 	line    string
 	measure Measure
@@ -22,8 +22,9 @@ type formulaCase struct {
 	seeds   int
 }
 
-// assertPredicted checks that the prediction lies within twice the interval, and that the interval is narrow
-// enough to tell. Without chance, the two must agree within a hundredth.
+// assertPredicted checks that the prediction lies within twice the confidence interval, and that the
+// interval is narrow enough for the check to be meaningful. For a deterministic result, the
+// measurement must be within 1% of the prediction.
 func (c formulaCase) assertPredicted(t *testing.T, widest float64) {
 	t.Run(fmt.Sprint(c.measure, " of ", c.line), func(t *testing.T) {
 		table := measured(t, Study{Scenario: mustShorten(t, c.line), Measure: []Measure{c.measure}, Seeds: max(c.seeds, 4)})
@@ -35,14 +36,16 @@ func (c formulaCase) assertPredicted(t *testing.T, widest float64) {
 	})
 }
 
-// fetchIsAway returns the share of the time in which a leader holds no fetch of a follower. Each answer takes
-// the fetch away for a round trip. If no record has arrived by then, it waits for the next one.
-func fetchIsAway(perSecond, latencyMs float64) float64 {
+// fractionWithoutFetch returns the fraction of the time for which the leader has no pending fetch from
+// a follower. After each response, the next fetch takes a round trip to arrive. If no record has been
+// appended by then, that fetch waits at the leader for the next record.
+func fractionWithoutFetch(perSecond, latencyMs float64) float64 {
 	arrivals := perSecond * 2 * latencyMs / 1000
 	return arrivals / (arrivals + math.Exp(-arrivals))
 }
 
-// slowestRoundTrip returns the mean of the longest of n round trips, if each way is exponential with the mean 1.
+// slowestRoundTrip returns the expected maximum of n round trips, if each one-way delay is
+// exponentially distributed with mean 1.
 func slowestRoundTrip(n int) (mean float64) {
 	const step = 0.001
 	for x := step / 2; x < 40; x += step {
@@ -51,14 +54,14 @@ func slowestRoundTrip(n int) (mean float64) {
 	return mean
 }
 
-func TestAcksCostWhatTheirFormulasSay(t *testing.T) {
+func TestLatencyByAcksMatchesFormulas(t *testing.T) {
 	testflags.OnlySlow(t)
 	const idle = "insync-simple publish-rate=2 duration=20s latency=1ms sync=3ms work-time=0s "
 	cases := []formulaCase{
 		{idle + "acks=1 flush=on", ConfirmTime, 2 + 3, 0},
 		{idle + "acks=all flush=on", ConfirmTime, 4 + 3, 0},
 		{idle + "acks=all servers=1", ConfirmTime, 2, 0},
-		// Consumers read only committed records, so acks makes no difference to them.
+		// Consumers read only committed records, so the acks setting does not affect their latency.
 		{idle + "acks=0", Mean, 4, 0},
 		{idle + "acks=1", Mean, 4, 0},
 		{idle + "acks=all", Mean, 4, 0},
@@ -68,11 +71,11 @@ func TestAcksCostWhatTheirFormulasSay(t *testing.T) {
 		cases = append(cases,
 			formulaCase{line + "acks=0", ConfirmTime, 0, 0},
 			formulaCase{line + "acks=1", ConfirmTime, 2 * latency, 0},
-			formulaCase{line + "acks=all", ConfirmTime, (4 + fetchIsAway(40, latency)) * latency, 0},
-			formulaCase{line + "acks=all min-insync=1", ConfirmTime, (4 + fetchIsAway(40, latency)) * latency, 0},
+			formulaCase{line + "acks=all", ConfirmTime, (4 + fractionWithoutFetch(40, latency)) * latency, 0},
+			formulaCase{line + "acks=all min-insync=1", ConfirmTime, (4 + fractionWithoutFetch(40, latency)) * latency, 0},
 		)
 	}
-	for _, servers := range []int{2, 3, 5} { // all followers count, not only a majority
+	for _, servers := range []int{2, 3, 5} { // the leader waits for all followers, not just a majority
 		line := fmt.Sprintf("insync-simple publish-rate=10 duration=20s latency=exponential(200us) servers=%d", servers)
 		cases = append(cases, formulaCase{line, ConfirmTime, 0.2 * (2 + slowestRoundTrip(servers-1)), 0})
 	}
@@ -81,32 +84,34 @@ func TestAcksCostWhatTheirFormulasSay(t *testing.T) {
 	}
 }
 
-// When the leader crashes, acks=1 loses the records that have arrived since it last answered a fetch.
-func TestAcksLoseWhatTheirFormulasSay(t *testing.T) {
+// With acks=1, a leader crash loses the records appended since the leader last responded to a fetch.
+func TestLossesByAcksMatchFormulas(t *testing.T) {
 	testflags.OnlySlow(t)
 	const rate, latency, seconds = 400.0, 10.0, 0.8 // the producer begins after 200 ms
 	lost := func(acks string, seeds int) Estimate {
 		s := mustShorten(t, "insync-simple publish-rate=400 work-time=0s latency=10ms duration=1s "+acks)
-		s.Faults = func(r *rand.Rand, _ int) sim.Schedule { // at a random point of the round trip
+		s.Faults = func(r *rand.Rand, _ int) sim.Schedule { // crash at a random phase of the fetch round trip
 			return sim.Schedule{sim.Crash{Span: sim.Between(500*ms+time.Duration(r.Int64N(int64(100*ms))), 0), Target: sim.Leader}}
 		}
 		return measured(t, Study{Scenario: s, Measure: []Measure{Losses}, Seeds: seeds}).Rows[0].Estimates[0]
 	}
-	unfetched, some := rate*latency/1000*fetchIsAway(rate, latency), lost("acks=1", 80)
+	unfetched, some := rate*latency/1000*fractionWithoutFetch(rate, latency), lost("acks=1", 80)
 	t.Logf("predicted %.4g, measured %v", 100*unfetched/(rate*seconds), some)
 	assert.InDelta(t, 100*unfetched/(rate*seconds), some.Value, some.High-some.Low)
 	assert.Less(t, some.High-some.Low, some.Value/2)
-	// With acks=0, all is lost until the controller has missed the leader for 90 ms, and the producer hears of that.
+	// With acks=0, every record is lost until the controller detects the crash, which takes 90 ms, and
+	// the producer learns of the new leader.
 	assert.InDelta(t, 100*(0.090+0.050)/seconds, lost("acks=0", 10).Value, 100*0.025/seconds)
 	none := lost("acks=all", 10)
 	assert.Zero(t, none.Value)
-	assert.Positive(t, none.High, "a loss that no run has shown may still be rare")
+	assert.Positive(t, none.High, "the interval must allow for losses too rare to have been observed")
 }
 
-// simpleLogs are the scenarios that must follow the same formulas.
+// simpleLogs lists the log scenarios, which must all match the same formulas.
 var simpleLogs = []string{"insync-simple", "log-simple"}
 
-// groupThroughput returns what a group can process. Members get whole partitions, so their shares may differ.
+// groupThroughput returns the rate at which a consumer group can process records. Members are assigned
+// whole partitions, so their loads may differ.
 func groupThroughput(rate, perConsumer float64, consumers, partitions int) (sum float64) {
 	for member := range consumers {
 		share := (partitions + consumers - 1 - member) / consumers
@@ -115,7 +120,7 @@ func groupThroughput(rate, perConsumer float64, consumers, partitions int) (sum 
 	return sum
 }
 
-func TestGroupsFollowTheirFormulas(t *testing.T) {
+func TestConsumerGroupsMatchFormulas(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, name := range simpleLogs {
 		var shapes []formulaCase
@@ -128,27 +133,27 @@ func TestGroupsFollowTheirFormulas(t *testing.T) {
 		cases := append(sampleOf(2, shapes),
 			formulaCase{name + " publish-rate=90 work-time=20ms partitions=3 consumers=2 duration=10s", Throughput, 50 + 30, 0},
 			formulaCase{name + " publish-rate=200 work-time=1ms latency=100ms duration=12s", Throughput, 200, 0},
-			// Each partition is an M/M/1 queue. By Little's law, it has ρ/(1 − ρ) messages.
+			// Each partition is an M/M/1 queue, which holds ρ/(1 − ρ) messages on average.
 			formulaCase{name + " latency=10us sync=0s publish-rate=160 partitions=2 consumers=2", Lag, 2 * 0.4 / 0.6, 8},
-			// A message also waits for the next commit, on average for half of the interval.
+			// A message also waits for the next offset commit, which takes half the interval on average.
 			formulaCase{name + " latency=10us sync=0s work-time=0s commit-interval=200ms", Lag, 100 * 0.2 / 2, 0},
 		)
 		for _, c := range cases {
 			c.assertPredicted(t, 0.3)
 		}
 	}
-	for _, latency := range []float64{1, 75, 300} { // a record reaches a waiting member together with its confirmation
+	for _, latency := range []float64{1, 75, 300} { // a waiting member receives a record when the producer receives its acknowledgement
 		line := fmt.Sprintf("log-simple publish-rate=20 work-time=0s sync=0s latency=%vms ", latency)
 		formulaCase{line, ConfirmTime, 4 * latency, 0}.assertPredicted(t, 0.01)
 		formulaCase{line, Mean, 4 * latency, 0}.assertPredicted(t, 0.01)
 	}
 }
 
-// firstConsumer names that machine in each of the simple logs.
+// firstConsumer maps each scenario in simpleLogs to the name of its first consumer.
 var firstConsumer = map[string]string{"insync-simple": "C3", "log-simple": "C2"}
 
-// A consumer that crashes repeats what it has processed since its last commit.
-func TestDuplicatesFollowTheCommitInterval(t *testing.T) {
+// After a crash, a consumer reprocesses the records that it handled since its last offset commit.
+func TestDuplicatesDependOnCommitInterval(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, name := range simpleLogs {
 		s := mustShorten(t, name+" work-time=0s commit-interval=400ms duration=2s faults=crash,start=1200ms,end=1300ms,target="+firstConsumer[name])
@@ -161,9 +166,9 @@ func TestDuplicatesFollowTheCommitInterval(t *testing.T) {
 	}
 }
 
-// Kafka promises order only within a partition. A retry can break even that, unless the producer is idempotent,
-// which takes acks=all.
-func TestLogsKeepTheOrderOfAPartition(t *testing.T) {
+// Kafka guarantees order only within a partition. A retry can break even that guarantee unless the
+// producer is idempotent, which requires acks=all.
+func TestLogsPreserveOrderWithinPartition(t *testing.T) {
 	testflags.OnlySlow(t)
 	happens := map[string][2]bool{ // out of order, duplicates
 		"insync-simple acks=1 latency=exponential(5ms)": {false, false},
@@ -185,7 +190,7 @@ func TestLogsKeepTheOrderOfAPartition(t *testing.T) {
 	}
 }
 
-func TestMeasuresOfLogsAgreeWithANaiveCalculation(t *testing.T) {
+func TestLogMetricsMatchNaiveCalculation(t *testing.T) {
 	testflags.OnlySlow(t)
 	lines := []string{"insync-simple acks=1 loss=3% duration=2s"}
 	for _, name := range simpleLogs {

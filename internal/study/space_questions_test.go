@@ -1,6 +1,6 @@
 package study
 
-// These tests ask published questions with the settings, and compare the answers with formulas.
+// These tests use settings to reproduce published experiments, and compare the results with formulas.
 
 import (
 	"fmt"
@@ -17,8 +17,8 @@ import (
 	"quorumlab/linearizability"
 )
 
-// A write takes four messages, and each of them passes one of the leader's links.
-func TestSlowLinksCostOnlyAtTheLeader(t *testing.T) {
+// A write takes four messages, each of which crosses one of the leader's links.
+func TestOnlySlowLeaderLinksIncreaseLatency(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, delay := range []time.Duration{ms, 10 * ms} {
 		fault := fmt.Sprintf("slow-network,start=0s,target=S2,latency=%v", delay)
@@ -31,7 +31,8 @@ func TestSlowLinksCostOnlyAtTheLeader(t *testing.T) {
 	}
 }
 
-// Raft elects no leader as long as a constrained election lasts, and Paxos does (Omni-Paxos, EuroSys 2023).
+// In the constrained election scenario, Paxos elects a leader but Raft cannot (Omni-Paxos,
+// EuroSys 2023).
 func TestConstrainedElectionStopsOnlyRaft(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := mustShorten(t, "steady clients=2 faults=constrained-election,start=1s,lag=500ms")
@@ -41,10 +42,11 @@ func TestConstrainedElectionStopsOnlyRaft(t *testing.T) {
 	assert.Less(t, table.At(lab.Paxos, LongestGap).High, 1000.0)
 }
 
-// A write takes a round trip to the leader, and one from there to the furthest server of the nearest quorum.
+// A write takes one round trip to the leader, plus one from the leader to the furthest server in the
+// nearest quorum.
 func TestLatencyAcrossRegions(t *testing.T) {
 	testflags.OnlySlow(t)
-	trips := map[string][]float64{"VA": {0, 86, 65, 80, 156}, "JP": {156, 131, 115, 218, 0}} // to the regions of cloud
+	trips := map[string][]float64{"VA": {0, 86, 65, 80, 156}, "JP": {156, 131, 115, 218, 0}} // round-trip times to each region of regions=cloud
 	for leader, trip := range trips {
 		nearest := slices.Sorted(slices.Values(trip))
 		for client, region := range []string{"VA", "CA", "OR", "IR", "JP"} {
@@ -66,8 +68,8 @@ func TestLatencyAcrossRegions(t *testing.T) {
 	}
 }
 
-// The means are order statistics of eight syncs, of which the leader's needs no round trip.
-func TestSmallerQuorumsWaitForFasterDisks(t *testing.T) {
+// The expected means are order statistics of eight syncs. The leader's own sync needs no round trip.
+func TestSmallerWriteQuorumsReduceLatency(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := mustShorten(t, "steady servers=8 latency=1ms sync=exponential(2ms) clients=1 think=100ms duration=30s")
 	table := measured(t, Study{Scenario: s, Vary: Vary("write-quorum", 5, 4, 2), Measure: []Measure{Mean}, Seeds: 6})
@@ -76,9 +78,10 @@ func TestSmallerQuorumsWaitForFasterDisks(t *testing.T) {
 	}
 }
 
-// recoveryTime returns the seconds from the end of a stall until a server answers in time again. Each request
-// is sent once for each try, a second apart, and the backlog has to shrink to what takes as many seconds. A request
-// waits twice: for the backlog, and then, with its sync, for what has arrived meanwhile.
+// recoveryTime returns the number of seconds from the end of a stall until the server again responds
+// before the client gives up. Each request is sent tries times, one second apart, so the backlog must
+// shrink until a request completes within tries seconds. A request waits twice: first behind the
+// backlog, and then, for its sync, behind the requests that arrived in the meantime.
 func recoveryTime(capacity, rate, stall float64, tries int) float64 {
 	n := float64(tries)
 	if n*rate >= capacity {
@@ -89,9 +92,10 @@ func recoveryTime(capacity, rate, stall float64, tries int) float64 {
 	return (backlog-inTime)/(capacity-n*rate) + n
 }
 
-// Bronson et al., "Metastable Failures in Distributed Systems" (HotOS 2021): a server can answer 300 requests a
-// second, and stalls for 10 s. If clients ask again after 1 s, it recovers only below half of that load.
-func TestRetriesMakeAFailureMetastable(t *testing.T) {
+// This example is from Bronson et al., "Metastable Failures in Distributed Systems" (HotOS 2021). A
+// server that can handle 300 requests per second stalls for 10 s. If clients retry after 1 s, the
+// server recovers only if the load is below half its capacity.
+func TestRetriesCauseMetastableFailure(t *testing.T) {
 	testflags.OnlySlow(t)
 	recovery := MeasureFunc("recovery", "s", func(r *lab.Result) float64 {
 		for _, o := range r.Operations {
@@ -115,8 +119,9 @@ func TestRetriesMakeAFailureMetastable(t *testing.T) {
 	}
 }
 
-// Clients with a rate wait for the first leader. They must not wait so long that they miss its crash.
-func TestOpenLoopSeesAnEarlyFault(t *testing.T) {
+// Open-loop clients wait for the first leader before they start, but they must start early enough to
+// observe its crash.
+func TestOpenLoopClientsObserveEarlyFault(t *testing.T) {
 	for _, line := range []string{
 		"faults=crash,start=400ms,target=leader duration=2s",
 		"faults=crash,start=2s,target=leader duration=6s election-timeout=1s",
@@ -129,9 +134,9 @@ func TestOpenLoopSeesAnEarlyFault(t *testing.T) {
 	}
 }
 
-// Without parallel writes, a leader stores a command before it sends it. So its stalled disk stops both protocols,
-// as in issue 503 of HashiCorp's Raft.
-func TestStalledLeaderStopsBothPlainProtocols(t *testing.T) {
+// Without parallel writes, a leader stores a command before replicating it, so a stalled disk on the
+// leader stops both protocols, as in issue 503 of HashiCorp's Raft.
+func TestStalledLeaderDiskStopsBothPlainProtocols(t *testing.T) {
 	const stall = "steady servers=3 clients=2 duration=3s additions=off faults=slow-disk,start=1s,end=2s,perSync=10s,target=leader"
 	table := whyStudy(t, stall, 3, LongestGap)
 	for _, p := range lab.Protocols() {
@@ -139,7 +144,7 @@ func TestStalledLeaderStopsBothPlainProtocols(t *testing.T) {
 	}
 }
 
-// Five servers with FlexibleQuorums commit with two. Raft has no such option.
+// With FlexibleQuorums, Paxos needs only two of five servers to commit. Raft has no such option.
 func TestFlexibleQuorumKeepsItsLeader(t *testing.T) {
 	s := mustShorten(t, "steady leader=S1 clients=1 duration=1s faults=crash,start=500ms,end=900ms,target=S3+S4+S5")
 	s.Settings.FlexibleQuorums = true
@@ -148,8 +153,8 @@ func TestFlexibleQuorumKeepsItsLeader(t *testing.T) {
 	assert.GreaterOrEqual(t, table.At(lab.Raft, Leaderless).Value, 400.0)
 }
 
-// A value passes two links: to the leader, and from there to a follower.
-func TestLargeValuesWaitForTheirLinks(t *testing.T) {
+// A value crosses two links: from the client to the leader, and from the leader to a follower.
+func TestLargeValuesAddTransmissionDelay(t *testing.T) {
 	s := mustShorten(t, "steady servers=3 latency=1ms sync=1ms clients=1 read-share=0 duration=600ms faults=bandwidth,start=0s,bytesPerSecond=1000000")
 	table := measured(t, Study{Scenario: s, Vary: Vary("value-size", 100, 3100), Measure: []Measure{p50}, Seeds: 3})
 	for _, p := range lab.Protocols() {
@@ -157,7 +162,8 @@ func TestLargeValuesWaitForTheirLinks(t *testing.T) {
 	}
 }
 
-// By Little's law, a follower that hears of each commit later lags by the rate times that delay more.
+// By Little's law, if a follower learns of each commit later by some delay, its lag increases by the
+// request rate times that delay.
 func TestFollowerLagIsRateTimesDelay(t *testing.T) {
 	testflags.OnlySlow(t)
 	const near, far = "A+A+B/A:2ms", "A+A+B/A:82ms"

@@ -21,7 +21,8 @@ import (
 	"quorumlab/sim"
 )
 
-// erlangLoss is Erlang's B formula: the share of the time in which all of some servers are busy under a load.
+// erlangLoss implements the Erlang B formula, which gives the fraction of the time for which all
+// servers are busy under the offered load.
 func erlangLoss(servers int, load float64) float64 {
 	busy := 1.0
 	for n := 1; n <= servers; n++ {
@@ -31,7 +32,7 @@ func erlangLoss(servers int, load float64) float64 {
 }
 
 // The case is from RabbitMQ's blog, "Some queuing theory": a round trip of 100 ms, and 4 ms of work.
-func TestThroughputByPrefetchFollowsItsFormulas(t *testing.T) {
+func TestThroughputByPrefetchMatchesFormulas(t *testing.T) {
 	testflags.OnlySlow(t)
 	const far = "queue-simple servers=1 latency=50ms sync=0s work-time=4ms duration=6s "
 	var cases []formulaCase
@@ -54,13 +55,15 @@ func TestPublishersKeepTheirRateAtAnyLatency(t *testing.T) {
 		line := fmt.Sprintf("queue-simple latency=%vms sync=0s work-time=0s prefetch=1000 publish-rate=50 duration=%vs", latency, 6+latency/15)
 		formulaCase{line, Throughput, 50, 0}.assertPredicted(t, 0.3)
 		formulaCase{line, ConfirmTime, 4 * latency, 0}.assertPredicted(t, 0.01)
-		// A waiting consumer gets the message with its confirmation. Its acknowledgement takes as long again.
+		// A waiting consumer receives the message when the publisher receives its confirm. The
+		// acknowledgement then takes the same time again.
 		formulaCase{line, Mean, 8 * latency, 0}.assertPredicted(t, 0.01)
 	}
 }
 
-// With a prefetch of one, each message needs its work and four latencies. That is more than the 100 ms between two.
-func TestSlowNetworkOverloadsAQueue(t *testing.T) {
+// With a prefetch of one, each message takes its work time plus four network delays, which exceeds
+// the mean interval of 100 ms between messages.
+func TestSlowNetworkOverloadsQueue(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := Study{Scenario: mustShorten(t, "queue-simple latency=20ms"), Vary: Vary("loss", 0, 0.05), Measure: []Measure{p50, Throughput}, Seeds: 3, Why: true}
 	table := measured(t, s)
@@ -72,7 +75,7 @@ func TestSlowNetworkOverloadsAQueue(t *testing.T) {
 	assert.Contains(t, table.String(), "messages wait in the queue while every consumer is at\nits prefetch limit")
 }
 
-// queueOutage stops the servers, the producer C1 or the consumer C2.
+// queueOutage is a fault that affects all servers, the leader, the producer C1 or the consumer C2.
 type queueOutage struct {
 	kind   string
 	target sim.Target
@@ -92,10 +95,13 @@ func queueOutages() (all []queueOutage) {
 	return all
 }
 
-// pilesUp reports whether messages arrive during the whole outage, and none is done.
-func (o queueOutage) pilesUp() bool { return o.target != sim.Leader && o != queueOutage{"crash", "C1"} }
+// buildsBacklog reports whether messages keep arriving throughout the outage while none is processed.
+func (o queueOutage) buildsBacklog() bool {
+	return o.target != sim.Leader && o != queueOutage{"crash", "C1"}
+}
 
-// scenario has a consumer that could do 50 messages a second. Its prefetch hides the round trips.
+// scenario returns a queue whose consumer can process 50 messages per second. The consumer's prefetch
+// hides the round trips.
 func (o queueOutage) scenario(start time.Duration, options mq.QueueOptions) lab.Scenario {
 	options.Lease = cmp.Or(options.Lease, 200*ms)
 	if options.Contract == mq.AtMostOnce {
@@ -117,7 +123,7 @@ func onRaft(s lab.Scenario, seeds int, measures ...Measure) Study {
 	return Study{Scenario: s, Protocols: []lab.Protocol{lab.Raft}, Seeds: seeds, Measure: measures}
 }
 
-func TestMovingAnOutageChangesNoMeasure(t *testing.T) {
+func TestMetricsAreIndependentOfOutageStartTime(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, o := range sampleOf(2, queueOutages()) {
 		at := func(start time.Duration) *Table {
@@ -127,12 +133,12 @@ func TestMovingAnOutageChangesNoMeasure(t *testing.T) {
 		for _, m := range Measures() {
 			a, b := early.At(lab.Raft, m), late.At(lab.Raft, m)
 			if m.name == FollowerLag.name && o == (queueOutage{"crash", sim.All}) {
-				assert.Greater(t, b.Low, a.High, "the servers have a longer log to apply again")
+				assert.Greater(t, b.Low, a.High, "a later crash must leave the servers a longer log to replay")
 				continue
 			}
 			assert.True(t, a.Low <= b.High && b.Low <= a.High && !a.AtLeast && !b.AtLeast, "%v, %v: %v and %v", o, m, a, b)
 		}
-		if o.pilesUp() {
+		if o.buildsBacklog() {
 			assert.Greater(t, last.At(lab.Raft, Percentile(99)).Value, 0.8*digits.Milliseconds(outageLength), o)
 			assert.False(t, last.At(lab.Raft, Mean).Overloaded, o)
 		}
@@ -155,7 +161,7 @@ func TestEachMessageIsAccountedFor(t *testing.T) {
 			assert.Len(t, r.served.GivenUp, all.Lost+all.Discarded+all.Dead, name)
 			assert.False(t, slices.ContainsFunc(r.served.Jobs, func(j served.Job) bool { return j.Outcome != data.OK }), name)
 
-			// Little's law, in which a message that is given up stays until then.
+			// Check Little's law, counting a discarded message as present until it is discarded.
 			stay := float64(len(r.served.Jobs)) * r.meanLatency().value / 1000
 			for _, j := range r.served.GivenUp {
 				stay += j.Length().Seconds()
@@ -166,11 +172,11 @@ func TestEachMessageIsAccountedFor(t *testing.T) {
 	}
 }
 
-// The outage ends for the clients with the first acknowledgement after it.
-func TestBacklogDrainsWithTheSpareCapacity(t *testing.T) {
+// From the clients' point of view, the outage ends with the first acknowledgement after it.
+func TestBacklogDrainRateEqualsSpareCapacity(t *testing.T) {
 	testflags.OnlySlow(t)
 	const start, spare = 2 * time.Second, 50 - arrivalRate
-	for _, o := range sampleOf(2, slices.DeleteFunc(queueOutages(), func(o queueOutage) bool { return !o.pilesUp() })) {
+	for _, o := range sampleOf(2, slices.DeleteFunc(queueOutages(), func(o queueOutage) bool { return !o.buildsBacklog() })) {
 		var ratios []float64
 		for seed := range uint64(16) {
 			jobs := Served(lab.Run(o.scenario(start, mq.QueueOptions{}), lab.Raft, seed)).Jobs
@@ -194,7 +200,7 @@ func TestBacklogDrainsWithTheSpareCapacity(t *testing.T) {
 	}
 }
 
-func TestLongOutageOfAConsumer(t *testing.T) {
+func TestLongConsumerOutage(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, fault := range []string{"crash,target=C2", "pause,target=C2", "partition,side=C2,other=all"} {
 		s := onRaft(scenario(t, "queue-simple", "lease=1s", "faults="+fault+",start=5s,end=25s"), 3, Backlog, Throughput)
@@ -208,7 +214,7 @@ func TestLongOutageOfAConsumer(t *testing.T) {
 	}
 }
 
-func TestOutageHidesNoOverload(t *testing.T) {
+func TestOutageDoesNotHideOverload(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, span := range []string{"start=2s,end=4s", "start=27s,end=29s"} {
 		s := scenario(t, "queue-simple", "lease=1s", "work-time=200ms", "faults=crash,target=C2,"+span)
@@ -216,14 +222,14 @@ func TestOutageHidesNoOverload(t *testing.T) {
 	}
 }
 
-func TestRedeliveriesAfterTheDurationCount(t *testing.T) {
+func TestRedeliveriesDuringFinalDrainAreCounted(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := queueOutage{"crash", "C2"}.scenario(3*time.Second, mq.QueueOptions{Lease: mq.DefaultLease})
 	e := measured(t, onRaft(s, 3, Redeliveries)).At(lab.Raft, Redeliveries)
-	assert.InEpsilon(t, 100*2/(arrivalRate*s.Duration.Seconds()), e.Value, 0.15, "the prefetch, once")
+	assert.InEpsilon(t, 100*2/(arrivalRate*s.Duration.Seconds()), e.Value, 0.15, "the two prefetched messages must each be redelivered once")
 }
 
-func TestOutageOfAClientIsNotReplication(t *testing.T) {
+func TestClientOutageIsNotAttributedToReplication(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, o := range slices.DeleteFunc(queueOutages(), func(o queueOutage) bool { return o.target[0] != 'C' }) {
 		s := onRaft(o.scenario(3*time.Second, mq.QueueOptions{Lease: 5 * time.Second}), 3, Mean)
@@ -238,7 +244,7 @@ func TestOutageOfAClientIsNotReplication(t *testing.T) {
 	}
 }
 
-func TestLongOutageOfTheServersIsNoLimitOfThePublishers(t *testing.T) {
+func TestLongServerOutageIsNotAttributedToPublishers(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := onRaft(scenario(t, "queue-simple", "duration=30s", "faults=crash,target=all,start=500ms,end=27s"), 3, Throughput)
 	s.Why = true

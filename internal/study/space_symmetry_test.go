@@ -13,7 +13,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// asymmetricCases tell five servers apart. Each is also tried with other numbers, and in another order.
+// asymmetricCases lists scenarios in which the five servers are not interchangeable. Each is also run
+// with the servers renumbered, and with its faults in reverse order.
 var asymmetricCases = []string{
 	"steady regions=VA+CA+OR+IR+JP/VA clients=2 duration=3s",
 	"steady regions=VA+CA+OR+IR+JP/VA leader=S1 clients=1 duration=5s faults=crash,start=2s,target=S1",
@@ -34,7 +35,7 @@ var asymmetricCases = []string{
 	"queue-steady servers=5 regions=VA+CA+OR+IR+JP/VA leader=S1 publish-rate=10 duration=5s faults=crash,start=2s,target=S1",
 }
 
-// renumbered gives server i the number to[i-1]+1, in the faults, the first leader and the list of regions.
+// renumbered changes server i to server to[i-1]+1 in the faults, the first leader and the region list.
 func renumbered(line string, to []int) string {
 	line = regexp.MustCompile(`\bS[1-5]\b`).ReplaceAllStringFunc(line, func(name string) string {
 		return fmt.Sprintf("S%d", to[name[1]-'1']+1)
@@ -56,7 +57,8 @@ func withFaultsReversed(line string) string {
 	return settings + "faults=" + strings.Join(faults, ";")
 }
 
-// equivalentCases returns pairs that say the same. The first ones have shown a difference before.
+// equivalentCases returns pairs of lines that describe the same scenario. The first pairs have
+// revealed differences in the past.
 func equivalentCases() (pairs [][2]string) {
 	r := rand.New(rand.NewPCG(3, 3))
 	for _, to := range [][]int{{0, 4, 3, 2, 1}, {4, 2, 3, 1, 0}, r.Perm(5)} {
@@ -72,9 +74,9 @@ func equivalentCases() (pairs [][2]string) {
 	return pairs
 }
 
-func TestNumbersAndOrdersChangeNoMeasure(t *testing.T) {
+func TestMetricsIgnoreServerNumberingAndFaultOrder(t *testing.T) {
 	testflags.OnlySlow(t)
-	const seeds, repeats = 40, 4 // chance moves a number the same way each time in one of a million cases
+	const seeds, repeats = 40, 4 // the chance of a false difference in the same direction in every repeat is one in a million
 	all := equivalentCases()
 	for _, pair := range slices.Concat(all[:3], sampleOf(1, all[3:])) {
 		t.Run(pair[1], func(t *testing.T) {
@@ -98,7 +100,7 @@ func TestNumbersAndOrdersChangeNoMeasure(t *testing.T) {
 	}
 }
 
-// differencesBetween names the points that differ beyond chance, however little.
+// differencesBetween lists the estimates with a statistically significant difference, however small.
 func differencesBetween(a, b *Table, numbers *[]string) (names []string) {
 	for i, row := range a.Rows {
 		for protocol, name := range a.Protocols {
@@ -112,8 +114,9 @@ func differencesBetween(a, b *Table, numbers *[]string) (names []string) {
 	return names
 }
 
-// Without a list of their own, clients have the order of the servers.
-func TestUnevenLoadOfRegionsIsNamed(t *testing.T) {
+// Unless client regions are listed separately, clients are assigned to the servers' regions in order,
+// which can load the regions unevenly.
+func TestCaptionMentionsUnevenRegionLoad(t *testing.T) {
 	for settings, isNamed := range map[string]bool{
 		"regions=A+B+C:2ms":           true,
 		"regions=A+B+C:2ms clients=2": true,

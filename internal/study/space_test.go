@@ -14,10 +14,11 @@ import (
 	"quorumlab/lab"
 )
 
-// The tests in the files space_*_test.go are generated from the tables of settings and measures, so a
-// new entry is tested too. The slow checks run a sample of the cases, and the exhaustive tests all.
+// The space_*_test.go files generate their cases from the tables of settings and metrics, so new
+// entries are tested automatically. The slow tier runs a sample of the cases, and the exhaustive
+// tier runs all of them.
 
-// extremes widen the examples of settings, from an idle cluster to overload.
+// extremes extends each setting's example values to cover the range from an idle cluster to overload.
 var extremes = map[string][]string{
 	"servers":        {"1", "4"},
 	"latency":        {"50us", "75ms", "200ms", "300ms", "lognormal(20ms,0.5)"},
@@ -41,7 +42,8 @@ var extremes = map[string][]string{
 	"publish-rate":     {"500"},
 }
 
-// wideRange returns a setting with its first and last example and its extremes, as name=value.
+// wideRange returns name=value strings for a setting's extremes and examples. If there are more than
+// three examples, it uses only the first and the last.
 func wideRange(s lab.Setting) (all []string) {
 	values := s.Examples
 	if len(values) > 3 {
@@ -65,8 +67,8 @@ func sampleOf[T any](n int, cases []T) []T {
 	return sample
 }
 
-// shortened returns a named scenario with less load and without its quiet end, and with settings.
-// The line has the name and the settings.
+// shortened parses a line that contains a built-in scenario's name followed by settings. To save
+// time, it reduces the load of some scenarios and omits their fault-free ending.
 func shortened(line string) (lab.Scenario, error) {
 	words := strings.Fields(line)
 	s, err := lab.ByName(words[0])
@@ -92,12 +94,13 @@ func mustShorten(t *testing.T, line string) lab.Scenario {
 	return s
 }
 
-// measuresFor returns all measures that suit a scenario.
+// measuresFor returns all the metrics that apply to a scenario.
 func measuresFor(s lab.Scenario) []Measure {
 	return slices.DeleteFunc(Measures(), func(m Measure) bool { return m.ForQueues() && !IsQueue(s) })
 }
 
-// measuredWith runs a study, also with more measures than fit into a figure.
+// measuredWith runs a study with the given metrics, bypassing the limit on the number of metrics that
+// fit in a figure.
 func measuredWith(t *testing.T, s Study, measures []Measure) *Table {
 	t.Helper()
 	plan, err := New(s)
@@ -107,7 +110,8 @@ func measuredWith(t *testing.T, s Study, measures []Measure) *Table {
 	return plan.Table()
 }
 
-// faultExamples has, for each kind of fault, the fields of its cases. A case may go on with further faults.
+// faultExamples lists example fields for each kind of fault. An example may continue with additional
+// faults after a semicolon.
 var faultExamples = map[string][]string{
 	"crash":                {"$span,target=leader", "$span,target=follower", "$span,target=majority", "$span,target=all"},
 	"pause":                {"$span,target=leader", "$span,target=minority"},
@@ -148,19 +152,20 @@ var faultExamples = map[string][]string{
 	"recovery":             {"at=1500ms,target=all,of=power;crash,start=1s,target=leader"},
 	"heal":                 {"at=1500ms,target=all;partition,start=1s,side=leader"},
 
-	// These need a file of one protocol, handlers or a playground, or do nothing.
+	// These kinds require a protocol-specific file, handlers or a playground, or have no effect.
 	"stale-file":  nil,
 	"crash-point": nil,
 	"action":      nil,
 	"added":       nil,
 }
 
-// faultCases returns each kind of fault in a data centre, and across regions. S1 leads first.
+// faultCases returns a case for each example fault, both within one data centre and across regions.
+// S1 is the first leader.
 func faultCases(t *testing.T) (lines []string) {
 	page, err := os.ReadFile("../../docs/reference/faults.md")
 	require.NoError(t, err)
 	kinds := regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| `sim\\.").FindAllStringSubmatch(string(page), -1)
-	require.Len(t, kinds, len(faultExamples), "that table is generated from all kinds")
+	require.Len(t, kinds, len(faultExamples), "faultExamples must cover every kind of fault in the reference table")
 	for _, match := range kinds {
 		kind := match[1]
 		require.Contains(t, faultExamples, kind)

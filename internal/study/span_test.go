@@ -12,8 +12,8 @@ import (
 	"quorumlab/lab"
 )
 
-// By Little's law, a closed loop completes one operation per client and response time.
-func TestSpanMatchesTheClosedLoopFormula(t *testing.T) {
+// By Little's law, a closed loop's throughput is the number of clients divided by the response time.
+func TestSpanMatchesClosedLoopFormula(t *testing.T) {
 	const slowLeader = "steady servers=3 leader=S1 clients=4 think=0s latency=5ms sync=0s duration=4s faults=slow-network,start=1s,end=3s,target=S1,latency=20ms"
 	s := Study{Scenario: mustShorten(t, slowLeader), Vary: Vary("measure-during", "500ms..900ms", "faults"), Measure: []Measure{Throughput, p50, Messages}, Seeds: 3}
 	table := measured(t, s)
@@ -58,7 +58,7 @@ func TestAdjacentSpansAddUp(t *testing.T) {
 		assert.Zero(t, table.At(p, Throughput, spans[1]).Value)
 	}
 
-	// The player repeats the run without the setting, and must still find the example.
+	// The player repeats the run without measure-during, and must still find the example.
 	example, err := table.Example(table.pointID(LongestGap, 1, 0), "")
 	require.NoError(t, err)
 	traced := trace(mustShorten(t, "steady servers=3 leader=S1 latency=20ms pre-vote=off rate=100 duration=3s faults=crash,start=1s,end=1.7s,target=S1+S2"), lab.Raft, example.Result.Seed)
@@ -70,7 +70,7 @@ func TestAdjacentSpansAddUp(t *testing.T) {
 }
 
 // Messages that are published after the span wait for the paused servers, but must not be counted.
-func TestSpanOfAQueue(t *testing.T) {
+func TestQueueMetricsCoverOnlySpan(t *testing.T) {
 	s := mustShorten(t, "queue-steady duration=2500ms publish-rate=40 faults=pause,start=1500ms,end=2s,target=all")
 	table := measured(t, Study{Scenario: s, Protocols: onlyRaft, Vary: Vary("measure-during", "600ms..1.2s", "faults"), Measure: []Measure{Mean, ConfirmTime}, Seeds: 3})
 	for _, m := range []Measure{Mean, ConfirmTime} {

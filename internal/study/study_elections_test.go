@@ -27,7 +27,7 @@ func splitVoteRate(servers, available int, latency float64) (rate float64) {
 
 // All servers of a new cluster start their timers together, as the formula assumes. The first
 // election has failed if the first leader's term is not 1.
-func TestSplitVotesMatchTheirFormula(t *testing.T) {
+func TestSplitVoteRateMatchesFormula(t *testing.T) {
 	testflags.OnlySlow(t)
 	assert.InDelta(t, 0.181, splitVoteRate(5, 4, 0.2), 0.001, "the dissertation's example")
 	const seeds = 400
@@ -50,7 +50,7 @@ func TestSplitVotesMatchTheirFormula(t *testing.T) {
 
 // The first of s timeouts expires, on average, after 1/(s+1) of the range (dissertation §9.1).
 // Paxos has no split votes, so its first election then takes one round trip.
-func TestFirstElectionMatchesItsFormula(t *testing.T) {
+func TestFirstElectionTimeMatchesFormula(t *testing.T) {
 	testflags.OnlySlow(t)
 	const seeds = 100
 	for _, spread := range []time.Duration{0, 600 * ms} {
@@ -62,27 +62,28 @@ func TestFirstElectionMatchesItsFormula(t *testing.T) {
 }
 
 // Without randomisation, Raft's votes split forever. That is a result, not a violation.
-func TestFixedTimeoutsStopOnlyRaft(t *testing.T) {
+func TestFixedElectionTimeoutsStallOnlyRaft(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := mustShorten(t, "steady servers=3 additions=off latency=1ms sync=1ms clients=1 duration=2s election-spread=0s")
 	table := measured(t, Study{Scenario: s, Measure: []Measure{Availability, FailedElections}, Seeds: 3})
 	assert.Empty(t, table.NoVerdict())
 	assert.Zero(t, table.At(lab.Raft, Availability).Value)
-	assert.Equal(t, 12.0, table.At(lab.Raft, FailedElections).Value, "one every 150 ms, except the last")
+	assert.Equal(t, 12.0, table.At(lab.Raft, FailedElections).Value, "an election must fail every 150 ms, not counting the last one")
 	assert.Equal(t, 100.0, table.At(lab.Paxos, Availability).Value)
 }
 
 // With a slow disk, an election outlasts the timeouts of the other servers.
 const slowElections = "steady clients=1 think=1s duration=8s sync=400ms"
 
-// Split votes can only harm Raft. The control with one candidate would also hide a pre-vote that lets more
-// rivals through in Paxos.
-func TestRivalsDelayPaxosNoMoreThanRaft(t *testing.T) {
+// Split votes can harm only Raft, so Paxos must not be slower. This needs a direct test, because the
+// single-candidate control experiment would also hide a Paxos pre-vote that admits too many
+// competing candidates.
+func TestCompetingCandidatesDelayPaxosLessThanRaft(t *testing.T) {
 	table := measured(t, Study{Scenario: mustShorten(t, slowElections), Measure: []Measure{FirstLeader}})
 	assert.Less(t, table.At(lab.Paxos, FirstLeader).Value, table.At(lab.Raft, FirstLeader).Value)
 }
 
-func TestRivalsShareAnElection(t *testing.T) {
+func TestCompetingPaxosCandidatesCountAsOneElection(t *testing.T) {
 	lost := MeasureFunc("elections without a leader", "", func(r *lab.Result) float64 {
 		won := make(map[uint64]bool)
 		var last uint64
@@ -100,7 +101,7 @@ func TestRivalsShareAnElection(t *testing.T) {
 	assert.Equal(t, table.At(lab.Paxos, lost).Value, table.At(lab.Paxos, FailedElections).Value)
 }
 
-func TestLateLeaderIsNotExcludedFromItsOwnMetric(t *testing.T) {
+func TestFirstLeaderMetricHasNoLateLeaderWarning(t *testing.T) {
 	late := lab.Scenario{Duration: time.Second, Clients: []lab.Load{{Rate: 50}}, Set: map[string]string{"election-timeout": "500ms", "election-spread": "100ms"}}
 	report := func(m Measure) string {
 		return measured(t, Study{Scenario: late, Measure: []Measure{m}, Seeds: 3}).String()

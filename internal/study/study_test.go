@@ -47,9 +47,9 @@ func withFaults(s lab.Scenario, faults ...sim.Fault) lab.Scenario {
 	return s
 }
 
-// The first leader is elected after about 190 ms. In a short run, the operations that wait for it are more
-// than one in a hundred.
-func TestFirstElectionIsLeftOut(t *testing.T) {
+// The first leader is elected after about 190 ms. In a short run, more than 1% of the operations
+// wait for that election, so they would determine p99 unless they were excluded.
+func TestFirstElectionIsExcluded(t *testing.T) {
 	table := measured(t, Study{
 		Scenario: lab.Scenario{Clients: []lab.Load{{Rate: 500}}, Duration: time.Second},
 		Measure:  []Measure{p99, FirstLeader},
@@ -62,7 +62,7 @@ func TestFirstElectionIsLeftOut(t *testing.T) {
 	assert.Contains(t, table.Method(), "before the first election")
 }
 
-func TestNothingIsLeftOutWithoutALeader(t *testing.T) {
+func TestRunWithoutLeaderHasNoWarmUp(t *testing.T) {
 	r := newRun(&lab.Result{
 		Scenario: lab.Scenario{Duration: time.Second}, Length: time.Second,
 		Operations: []lab.Operation{operation(0, 7*ms, linearizability.OutcomeOK)},
@@ -76,14 +76,14 @@ func operation(called, ended time.Duration, outcome linearizability.Outcome) lab
 	return o
 }
 
-func TestUnansweredOperationsAreInTheTail(t *testing.T) {
+func TestIncompleteOperationsCountInLatencyTail(t *testing.T) {
 	waiting := operation(0, time.Second, linearizability.OutcomeUnknown)
 	waiting.Input = linearizability.Receive{}
 	r := newRun(&lab.Result{
 		Scenario: lab.Scenario{Duration: time.Second}, Length: time.Second,
 		Operations: []lab.Operation{
 			operation(0, 9*ms, linearizability.OutcomeOK),
-			operation(0, 1*ms, linearizability.OutcomeUnknown), // its client crashed
+			operation(0, 1*ms, linearizability.OutcomeUnknown), // the client crashed
 			operation(0, 5*ms, linearizability.OutcomeOK),
 			waiting,
 		},
@@ -98,7 +98,7 @@ func TestUnansweredOperationsAreInTheTail(t *testing.T) {
 	assert.Contains(t, table.String(), "≥ 2000")
 }
 
-func TestPercentileNeedsOperations(t *testing.T) {
+func TestPercentileRequiresEnoughOperations(t *testing.T) {
 	table := measured(t, Study{Scenario: lab.Scenario{Duration: time.Second}, Measure: []Measure{p50, p99}, Seeds: 3})
 	assert.Positive(t, table.At(lab.Raft, p50).Value)
 	assert.True(t, math.IsNaN(table.At(lab.Raft, p99).Value))
@@ -107,7 +107,7 @@ func TestPercentileNeedsOperations(t *testing.T) {
 	assert.NoError(t, err)
 }
 
-// All servers are down for one of four seconds. The outage is that second, and an election.
+// All servers are down for one second out of four, so the outage lasts one second plus an election.
 func TestOutage(t *testing.T) {
 	table := measured(t, Study{
 		Scenario: withFaults(lab.Scenario{Duration: 4 * time.Second}, sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.All}),
@@ -124,8 +124,9 @@ func TestOutage(t *testing.T) {
 	}
 }
 
-// Without CheckQuorum, the old leader believes for as long as it is cut off that it leads.
-func TestLeaderThatIsCutOffDoesNotCount(t *testing.T) {
+// Without CheckQuorum, a partitioned leader considers itself the leader until the partition heals.
+// The time until a new leader is elected must still count as leaderless.
+func TestPartitionedLeaderCountsAsLeaderless(t *testing.T) {
 	s := lab.Scenario{Duration: 2 * time.Second, Settings: lab.Settings{NoCheckQuorum: true}}
 	table := measured(t, Study{
 		Scenario: withFaults(s, sim.Partition{Span: sim.Between(time.Second, 2*time.Second), Side: sim.Leader}),
@@ -137,7 +138,8 @@ func TestLeaderThatIsCutOffDoesNotCount(t *testing.T) {
 	}
 }
 
-// A consumer that crashes holds its messages until the lease of 500 ms ends. No request shows that time.
+// A crashed consumer's messages are not redelivered until their 500 ms lease expires. No individual
+// request takes that long, but the message latency must include the delay.
 func TestQueueLatencyIncludesRedelivery(t *testing.T) {
 	testflags.OnlySlow(t)
 	table := measured(t, Study{
@@ -150,7 +152,8 @@ func TestQueueLatencyIncludesRedelivery(t *testing.T) {
 	assert.Contains(t, table.String(), "from publish to acknowledgement")
 }
 
-// Of two consumers' capacities, only one is there. The run empties the queue at its end, which must not count.
+// Messages arrive at twice the consumer's capacity. The queue is drained at the end of the run,
+// which must not count towards the throughput.
 func TestOverloadedQueue(t *testing.T) {
 	table := measured(t, Study{
 		Scenario: scenario(t, "queue-simple", "publish-rate=40", "duration=6s"), Protocols: []lab.Protocol{lab.Raft},
@@ -160,8 +163,8 @@ func TestOverloadedQueue(t *testing.T) {
 	assert.True(t, table.At(lab.Raft, Mean).AtLeast)
 }
 
-// A queue for two messages holds at most those, and one that is being processed.
-func TestDroppedMessagesLeaveTheBacklog(t *testing.T) {
+// A queue with a limit of two holds at most two waiting messages, plus one that is being processed.
+func TestBacklogExcludesDroppedMessages(t *testing.T) {
 	table := measured(t, Study{
 		Scenario:  scenario(t, "queue-simple", "publish-rate=40", "queue-limit=2", "duration=4s"),
 		Protocols: []lab.Protocol{lab.Raft}, Measure: []Measure{Backlog, Mean, Losses}, Seeds: 3,
@@ -173,7 +176,8 @@ func TestDroppedMessagesLeaveTheBacklog(t *testing.T) {
 	assert.Contains(t, table.Caption(), "never delivered")
 }
 
-// Work of 50 ms outlasts a lease of 10 ms in 82 % of the attempts, which makes 450 repetitions.
+// With a mean work time of 50 ms, 82% of the attempts outlast the 10 ms lease, which results in
+// about 450 redeliveries per 100 messages.
 func TestRedeliveriesUnderOverload(t *testing.T) {
 	table := measured(t, Study{
 		Scenario:  scenario(t, "queue-simple", "lease=10ms", "duration=8s"),
@@ -182,20 +186,20 @@ func TestRedeliveriesUnderOverload(t *testing.T) {
 	assert.InEpsilon(t, 450, table.At(lab.Raft, Redeliveries).Value, 0.3)
 }
 
-// With this timeout, only Paxos has a leader when the crashes come.
-func TestFaultsThatMissGiveNoVerdict(t *testing.T) {
+// With this election timeout, only Paxos has elected a leader by the time the crashes are injected.
+func TestIneffectiveFaultsProduceNoVerdict(t *testing.T) {
 	testflags.OnlySlow(t)
 	table := measured(t, Study{Scenario: scenario(t, "leader-crash", "election-timeout=5s", "terms=own", "duration=12s"), Measure: []Measure{LongestGap}, Seeds: 5})
 	assert.Equal(t, Undecided, table.Verdict(LongestGap))
 	assert.Contains(t, table.Caption(), "before any leader was elected")
-	assert.True(t, math.IsNaN(float64(table.Panels()[0].Curves[0].Points[0].Y)), "the figure leaves the point out")
+	assert.True(t, math.IsNaN(float64(table.Panels()[0].Curves[0].Points[0].Y)), "the figure must omit the point")
 
 	table = measured(t, Study{Scenario: scenario(t, "leader-crash", "duration=1s"), Measure: []Measure{Elections}, Seeds: 3})
 	assert.Equal(t, faultsMissed, table.At(lab.Raft, Elections).String())
 	assert.Contains(t, table.Caption(), "after the clients have stopped")
 }
 
-func TestSingleOptionWinsOverAdditions(t *testing.T) {
+func TestIndividualOptionOverridesAdditionsSetting(t *testing.T) {
 	s := Study{Scenario: scenario(t, "steady", "duration=500ms", "batching=off"), Vary: Vary("additions", "on"), Seeds: 3}
 	assert.Contains(t, measured(t, s).Method(), "batching off")
 }
@@ -207,7 +211,7 @@ func TestLosses(t *testing.T) {
 	assert.Positive(t, table.At(lab.Raft, Losses).Value)
 }
 
-func TestViolationEndsTheStudy(t *testing.T) {
+func TestViolationAbortsStudy(t *testing.T) {
 	_, err := Run(t.Context(), Study{
 		Scenario: scenario(t, "leader-crash"), Protocols: []lab.Protocol{lab.Alone}, Vary: Vary("latency", ms, 2*ms), Seeds: 3,
 	}, 0, nil)
@@ -217,8 +221,9 @@ func TestViolationEndsTheStudy(t *testing.T) {
 	assert.ErrorContains(t, err, "latency=1ms, seed 1")
 }
 
-// A slow network excuses late answers, but not a protocol that never answers.
-func TestSettingsDoNotExcuseASilentProtocol(t *testing.T) {
+// Harsh settings can excuse late responses, but a protocol that never responds under normal
+// settings must fail the liveness check.
+func TestUnresponsiveProtocolFailsLivenessCheck(t *testing.T) {
 	silent := wrapped(lab.Raft, "silent", func(env node.Env, _ func() bool) node.Env { return muteEnv{env} })
 	_, err := Run(t.Context(), Study{
 		Scenario: lab.Scenario{Duration: 4 * time.Second}, Protocols: []lab.Protocol{silent}, Vary: Vary("latency", ms), Seeds: 3,
@@ -234,7 +239,7 @@ type muteEnv struct{ node.Env }
 
 func (muteEnv) Send(node.ID, node.Message) {}
 
-// wrapped returns a protocol whose servers see another environment.
+// wrapped returns a copy of p whose servers use the environment that wrap returns.
 func wrapped(p lab.Protocol, name string, wrap func(env node.Env, leads func() bool) node.Env) lab.Protocol {
 	server := p.Server
 	p.Name = name
@@ -251,7 +256,8 @@ func wrapped(p lab.Protocol, name string, wrap func(env node.Env, leads func() b
 	return p
 }
 
-// slowFollower sends each message of a follower twice. With a cost for each message, it is a little slower.
+// slowFollower sends every message twice while its server is a follower. If messages cost CPU time,
+// this makes the protocol slightly slower.
 type slowFollower struct {
 	node.Env
 	leads func() bool
@@ -264,7 +270,7 @@ func (f slowFollower) Send(to node.ID, m node.Message) {
 	}
 }
 
-func TestSlowerFollowersAreFound(t *testing.T) {
+func TestSlowerFollowersAreDetected(t *testing.T) {
 	slow := wrapped(lab.Raft, "slow", func(env node.Env, leads func() bool) node.Env { return slowFollower{env, leads} })
 	study := Study{
 		Scenario: scenario(t, "steady", "cpu=200us", "duration=2s"), Protocols: []lab.Protocol{lab.Raft, slow},
@@ -272,15 +278,15 @@ func TestSlowerFollowersAreFound(t *testing.T) {
 	}
 	table := measured(t, study)
 	assert.Equal(t, Different, table.Verdict(Mean), "%v", table)
-	assert.InDelta(t, 1.1, table.At(slow, Mean).Value/table.At(lab.Raft, Mean).Value, 0.08, "only a little slower")
+	assert.InDelta(t, 1.1, table.At(slow, Mean).Value/table.At(lab.Raft, Mean).Value, 0.08, "the slowdown must be about 10 percent")
 	assert.Contains(t, table.Sentence(), "for Raft (slow) vs. ")
 
 	study.Margin = 0.5
 	assert.Contains(t, measured(t, study).Sentence(), "are equivalent")
 }
 
-// Each study may err with a probability of 5 %, however many comparisons it makes. More than 16 of 200
-// would happen with a probability of 2.4 %.
+// A study may report a false difference with a probability of 5%, regardless of how many comparisons
+// it makes. At that rate, more than 16 of 200 studies would do so with a probability of 2.4%.
 func TestRaftIsNotDifferentFromItself(t *testing.T) {
 	testflags.OnlySlow(t)
 	const studies = 200
@@ -317,7 +323,7 @@ func TestInterrupt(t *testing.T) {
 	assert.ErrorIs(t, err, context.Canceled)
 }
 
-func TestFunctionsGetACopy(t *testing.T) {
+func TestVaryFuncReceivesCopyOfScenario(t *testing.T) {
 	s := lab.Scenario{Clients: []lab.Load{{Rate: 100}}, Duration: time.Second}
 	multiply := VaryFunc("factor", func(s *lab.Scenario, factor float64) { s.Clients[0].Rate *= factor }, 2, 3)
 	rate := MeasureFunc("rate", "", func(r *lab.Result) float64 { return r.Scenario.Clients[0].Rate })
@@ -327,7 +333,7 @@ func TestFunctionsGetACopy(t *testing.T) {
 	assert.PanicsWithValue(t, "the study did not measure rate at [4]; it has rate, for factor = 2 and 3", func() { table.At(lab.Raft, rate, 4) })
 }
 
-func TestOptionsAreNamed(t *testing.T) {
+func TestMethodTextListsProtocolOptions(t *testing.T) {
 	s := Study{Scenario: scenario(t, "steady", "duration=1s", "pre-vote=off"), Vary: Vary("batching", true, false), Seeds: 3}
 	assert.Contains(t, measured(t, s).Method(),
 		"Raft and Paxos ran in a matched configuration, with CheckQuorum, back-off, pipelining, parallel writes and Raft's reorder buffer on, and with PreVote off, and with batching on in some runs.")
@@ -340,7 +346,7 @@ func TestSettingWithoutEffect(t *testing.T) {
 	assert.NotContains(t, notes, "on Raft")
 }
 
-func TestUserTextStaysText(t *testing.T) {
+func TestUserTextIsEscaped(t *testing.T) {
 	named := VaryFunc("=x\x1b[2J", func(*lab.Scenario, string) {}, "@a,\"b\"", "../c")
 	table := measured(t, Study{Scenario: lab.Scenario{Duration: 500 * ms}, Vary: named, Measure: []Measure{Throughput}, Seeds: 3})
 	lines, err := csv.NewReader(strings.NewReader(string(table.CSV()))).ReadAll()
@@ -366,7 +372,7 @@ func TestPanels(t *testing.T) {
 	s.Protocols = []lab.Protocol{lab.Raft}
 	panels = measured(t, s).Panels()
 	require.Len(t, panels, 1)
-	assert.Equal(t, "Raft, loss=1%", panels[0].Curves[1].Name, "so it has Raft's colour")
+	assert.Equal(t, "Raft, loss=1%", panels[0].Curves[1].Name, "the name must start with Raft, so that the curve has Raft's colour")
 }
 
 func TestInvalidRequests(t *testing.T) {
@@ -426,7 +432,7 @@ func TestSharedNotesCountRunsPerProtocol(t *testing.T) {
 	}
 }
 
-func TestPercentile100SuggestsAnAlternative(t *testing.T) {
+func TestPercentile100ErrorSuggestsAlternative(t *testing.T) {
 	_, err := New(Study{Measure: []Measure{Percentile(100)}})
 	require.ErrorContains(t, err, "MeasureFunc")
 }

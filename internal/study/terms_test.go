@@ -9,8 +9,9 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// Each case shows one known difference or none, and its study names exactly that, with and without a proved cause.
-func TestKnownDifferencesAreNamedIfTheyTookPart(t *testing.T) {
+// Each case exercises at most one known difference between Raft and Paxos. The caption must mention
+// exactly that difference, whether or not Why is enabled.
+func TestCaptionMentionsOnlyRelevantKnownDifferences(t *testing.T) {
 	const margin = 0.02 // reordering costs Raft less than the default margin
 	cases := []struct {
 		named   string
@@ -46,7 +47,7 @@ func TestKnownDifferencesAreNamedIfTheyTookPart(t *testing.T) {
 	}
 }
 
-func TestKnownDifferenceIsNamedBesideItsCause(t *testing.T) {
+func TestKnownDifferenceAppearsInCaptionAndExplanation(t *testing.T) {
 	table := measured(t, Study{Scenario: mustShorten(t, "steady clients=1 duration=1s"), Measure: []Measure{Bytes}, Seeds: 3, Why: true})
 	assert.Contains(t, printedExplanations(t, table)[0], "With identical message formats")
 	assert.Contains(t, table.Caption(), "depend on Quorumlab's message formats")

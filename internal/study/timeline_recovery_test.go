@@ -44,7 +44,7 @@ func reducedUntil(share float64, end func(run int) float64) func(int, float64) f
 	}
 }
 
-func TestRecoveryFindsTheEndOfEachRunsDip(t *testing.T) {
+func TestRecoveryTimeIsEndOfThroughputDip(t *testing.T) {
 	end := func(run int) float64 { return float64(1000 + 200*run) }
 	for _, share := range []float64{0, 0.2, 0.5} {
 		byRun := align(poissonRuns(10, 400, 1, reducedUntil(share, end))).throughputRecoveries()
@@ -74,7 +74,7 @@ func TestRunsThatNeverRecover(t *testing.T) {
 	}
 }
 
-func TestChanceIsNoDip(t *testing.T) {
+func TestRandomVariationIsNotReportedAsDip(t *testing.T) {
 	steady := func(int, float64) float64 { return 1 }
 	for _, runs := range []int{3, 30} {
 		for _, perSecond := range []float64{2, 20, 200} {
@@ -98,7 +98,7 @@ func TestLaterFaultDoesNotDelayRecovery(t *testing.T) {
 	assert.InDelta(t, 300, float64(summariseRecovery(align(runs).throughputRecoveries()).BackAfter), 20)
 }
 
-func TestPermanentOutageOverridesAnEarlierRecovery(t *testing.T) {
+func TestPermanentOutageOverridesEarlierRecovery(t *testing.T) {
 	for stop, unrecovered := range map[float64]int{3000: 5, 5800: 0} {
 		runs := poissonRuns(5, 400, 1, func(_ int, at float64) float64 {
 			inFirstOutage := 0 <= at && at < 300
@@ -114,7 +114,7 @@ func TestPermanentOutageOverridesAnEarlierRecovery(t *testing.T) {
 	}
 }
 
-func TestRecoveryFromMessageLossFollowsItsEnd(t *testing.T) {
+func TestThroughputRecoversWhenMessageLossEnds(t *testing.T) {
 	loss := sim.Filter{Span: sim.Between(2*time.Second, 4*time.Second), From: sim.All, To: sim.All, Drop: 0.3}
 	table, _ := timelineOf(t, Study{
 		Scenario: lab.Scenario{Duration: 6 * time.Second, Schedule: sim.Schedule{loss}},
@@ -125,7 +125,7 @@ func TestRecoveryFromMessageLossFollowsItsEnd(t *testing.T) {
 	}
 }
 
-func TestRecoveryCountsFromTheFaultBeforeTheDip(t *testing.T) {
+func TestRecoveryIsMeasuredFromFaultThatCausedDip(t *testing.T) {
 	const faults = "faults=crash,start=1s,end=2s,target=follower;crash,start=3s,end=4s,target=leader"
 	table, _ := timelineOf(t, Study{Scenario: scenario(t, "steady", "duration=5s", faults), Measure: []Measure{Throughput}, Seeds: 5})
 	for _, r := range table.timelines().recoveries[0].byRun {
@@ -180,7 +180,7 @@ func csvColumn(t *testing.T, table *Table, heading string) (values []float64) {
 
 // The first runs to recover complete their whole backlog immediately, which lifts the mean
 // throughput above its earlier level while most runs are still down.
-func TestRecoveryIsTheFirstResponseOfTheNewLeader(t *testing.T) {
+func TestRecoveryTimeIsNewLeadersFirstResponse(t *testing.T) {
 	testflags.OnlySlow(t)
 	const seeds = 10
 	for _, settings := range []string{"rate=30 election-timeout=1s", "rate=15"} {
@@ -205,7 +205,7 @@ func TestRecoveryIsTheFirstResponseOfTheNewLeader(t *testing.T) {
 
 // In a fluid model, an outage of length T leaves a backlog that drains in Tρ/(1-ρ), where ρ is the
 // utilisation. The largest load exceeds the capacity, so its backlog never drains.
-func TestBacklogDrainsAsTheFluidModelPredicts(t *testing.T) {
+func TestBacklogDrainTimeMatchesFluidModel(t *testing.T) {
 	testflags.OnlySlow(t)
 	outage := func(s *lab.Scenario, rate float64) {
 		*s = lab.Queues{"orders": {Lease: time.Minute}}.Scenario(lab.Producer{Queue: "orders", Rate: rate},
@@ -228,7 +228,7 @@ func TestBacklogDrainsAsTheFluidModelPredicts(t *testing.T) {
 	assert.Regexp(t, `^The service is overloaded with rate = 25$`, table.SlideOf(table.Views()[0]).Subtitle)
 }
 
-func TestTimelineOfAnOutageInTheHandler(t *testing.T) {
+func TestTimelineShowsOutageCausedByHandler(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := ordersFor(lab.Queues{"orders": {}}, handlerOf("orders", func(job *lab.Job) {
 		if now := job.Now(); 5*time.Second <= now && now < 8*time.Second {

@@ -27,13 +27,13 @@ func timelineOf(t *testing.T, s Study) (*Table, View) {
 	return table, table.Views()[0]
 }
 
-// valueAt returns the value of the bin that has a moment, in seconds since the fault.
+// valueAt returns the value of the bin that contains the given time, in seconds since the fault.
 func valueAt(c Curve, moment float64) float64 {
 	half := (c.Points[1].X - c.Points[0].X) / 2
 	return float64(c.Points[slices.IndexFunc(c.Points, func(p Point) bool { return p.X+half > moment })].Y)
 }
 
-func TestTimelineEqualsASecondCalculation(t *testing.T) {
+func TestTimelineMatchesIndependentCalculation(t *testing.T) {
 	const seeds = 6
 	table, view := timelineOf(t, Study{
 		Scenario: crashAround(1200*ms, 3*time.Second), Measure: []Measure{p50, Mean, Leaderless, LongestGap}, Seeds: seeds,
@@ -85,12 +85,13 @@ func TestTimelineEqualsASecondCalculation(t *testing.T) {
 
 	r := table.timelineRecords()[0]
 	assert.InDelta(t, 100, float64(r.Before), 25)
-	assert.Zero(t, r.Lowest, "the bins are narrow enough for the outage")
+	assert.Zero(t, r.Lowest, "the bins must be narrow enough to resolve the outage")
 	assert.InDelta(t, 250, float64(r.BackAfter), 150)
 }
 
-// The pause is a hundredth of the run. Each seed draws another time for it, and the variable moves it.
-func TestShortOutageReachesZero(t *testing.T) {
+// The pause lasts only 1% of the run, and its start time depends on both the seed and the varied
+// setting, so it is visible only if the runs are aligned at the fault.
+func TestShortOutageDropsThroughputToZero(t *testing.T) {
 	pauseAfter := func(s *lab.Scenario, at time.Duration) {
 		s.Faults = func(r *rand.Rand, _ int) sim.Schedule {
 			start := at + time.Duration(r.Int64N(int64(500*ms)))
@@ -103,7 +104,7 @@ func TestShortOutageReachesZero(t *testing.T) {
 	})
 	require.Len(t, view.Panels, 1)
 	assert.Equal(t, []Shade{{0, 0.04, "leader paused"}}, view.Panels[0].Shades)
-	assert.Equal(t, 1.0, view.Panels[0].X.Max, "nothing happens later")
+	assert.Equal(t, 1.0, view.Panels[0].X.Max, "the axis must omit the uneventful rest of the run")
 	for i, c := range view.Panels[0].Curves {
 		assert.Zero(t, valueAt(c, 0.025), c.Name)
 		assert.InDelta(t, 400, valueAt(c, -0.05), 150, c.Name)
@@ -111,7 +112,7 @@ func TestShortOutageReachesZero(t *testing.T) {
 	}
 }
 
-func TestTimelineWithSeveralFaults(t *testing.T) {
+func TestTimelineWithMultipleFaults(t *testing.T) {
 	s := lab.Scenario{Duration: 4 * time.Second, Clients: []lab.Load{{Sessions: 1}}}
 	s.Faults = func(r *rand.Rand, _ int) sim.Schedule {
 		first := 700*ms + time.Duration(r.Int64N(int64(200*ms)))
@@ -124,7 +125,7 @@ func TestTimelineWithSeveralFaults(t *testing.T) {
 	}
 	question := Study{Scenario: s, Measure: []Measure{Throughput}, Seeds: 6}
 	table, view := timelineOf(t, question)
-	assert.Len(t, view.Panels[0].Shades, 2, "these keep their distance")
+	assert.Len(t, view.Panels[0].Shades, 2, "only faults at a fixed offset from the first may be shaded")
 	for _, p := range view.Panels[0].Curves[0].Points {
 		if isQuiet := p.X > 0.3 && p.X < 0.85 || p.X > 1.3; isQuiet && !math.IsNaN(float64(p.Y)) {
 			assert.Greater(t, float64(p.Y), 175.0, "at %v s, the last fault must not show as a shallow dip", p.X)
@@ -138,8 +139,8 @@ func TestTimelineWithSeveralFaults(t *testing.T) {
 	assert.Zero(t, valueAt(view.Panels[0].Curves[0], 0.07))
 }
 
-// The short outage makes the bins so narrow that an empty one proves nothing.
-func TestLongOutageDipsInNarrowBins(t *testing.T) {
+// The short outage makes the bins so narrow that a single empty bin is not evidence of a dip.
+func TestLongOutageIsDetectedWithNarrowBins(t *testing.T) {
 	table := measured(t, Study{
 		Scenario:  mustShorten(t, "steady servers=3 latency=1ms sync=1ms rate=500 duration=2s"),
 		Vary:      Vary("faults", "transfer,at=1s,target=follower", "crash,start=1s,target=leader"),
@@ -159,7 +160,7 @@ func TestHarmlessFaultHasNoDip(t *testing.T) {
 	assert.Contains(t, table.Numbers(), "no clear dip")
 }
 
-func TestTimelineOfAQueue(t *testing.T) {
+func TestQueueTimeline(t *testing.T) {
 	s := scenario(t, "queue-simple", "duration=5s", "work-time=10ms", "publish-rate=40")
 	s = withFaults(s, sim.Pause{Span: sim.Between(2*time.Second, 2500*ms), Target: sim.All})
 	table, view := timelineOf(t, Study{Scenario: s, Measure: []Measure{Backlog}, Seeds: 4})
@@ -178,11 +179,11 @@ func TestTimelineOfAQueue(t *testing.T) {
 		}
 	}
 	assert.InDelta(t, waited/4/(2*half), float64(bin.Y), 1e-6)
-	assert.Greater(t, float64(bin.Y), 10.0, "40 messages a second pile up")
+	assert.Greater(t, float64(bin.Y), 10.0, "the backlog must grow by 40 messages per second")
 }
 
 // The backlog of an overloaded queue grows at the arrival rate minus the service rate.
-func TestTimelineOfAnOverloadedQueue(t *testing.T) {
+func TestOverloadedQueueTimeline(t *testing.T) {
 	testflags.OnlySlow(t)
 	scenario := lab.Queues{"q": {}}.Scenario(
 		lab.Producer{Queue: "q", Rate: 100},
@@ -193,7 +194,7 @@ func TestTimelineOfAnOverloadedQueue(t *testing.T) {
 	assert.InEpsilon(t, (100-50)*6, valueAt(backlog, 8)-valueAt(backlog, 2), 0.1)
 }
 
-func TestTimelineNeedsItsFault(t *testing.T) {
+func TestInvalidViewOptionsAreRejected(t *testing.T) {
 	crash := func(start time.Duration) lab.Scenario {
 		return withFaults(lab.Scenario{Duration: time.Second}, sim.Crash{Span: sim.Between(start, 0), Target: sim.Follower})
 	}
@@ -215,7 +216,7 @@ func TestTimelineNeedsItsFault(t *testing.T) {
 	}
 }
 
-func TestValueWithoutAFaultIsTheBaseline(t *testing.T) {
+func TestFaultFreeValueIsTimelineBaseline(t *testing.T) {
 	crashes := func(s *lab.Scenario, on bool) {
 		if !on {
 			s.Faults = nil
@@ -223,7 +224,7 @@ func TestValueWithoutAFaultIsTheBaseline(t *testing.T) {
 	}
 	table, view := timelineOf(t, Study{Scenario: crashAround(600*ms, 1500*ms), Vary: VaryFunc("crash", crashes, false, true), Seeds: 3})
 	curves := view.Panels[0].Curves
-	require.Len(t, curves, 2, "the baseline shares the panel")
+	require.Len(t, curves, 2, "the baseline must share the panel")
 	assert.Len(t, view.Panels[0].Shades, 1)
 	assert.Greater(t, valueAt(curves[0], 0.1), 0.0)
 	assert.Zero(t, valueAt(curves[1], 0.1))
@@ -231,7 +232,7 @@ func TestValueWithoutAFaultIsTheBaseline(t *testing.T) {
 	assert.Empty(t, table.timelineNotes())
 }
 
-func TestLatencyDoesNotRiseBeforeALaterFault(t *testing.T) {
+func TestLatencyDoesNotRiseBeforeLaterFault(t *testing.T) {
 	const crash = "crash,start=3s,end=3500ms,target=leader"
 	for name, first := range map[string]string{
 		"after an outage":      "crash,start=1s,end=1500ms,target=leader",
@@ -246,7 +247,7 @@ func TestLatencyDoesNotRiseBeforeALaterFault(t *testing.T) {
 	}
 }
 
-func TestOnlyDelayedRequestsMoveToALaterFault(t *testing.T) {
+func TestOnlyDelayedRequestsAreBinnedAtLaterFault(t *testing.T) {
 	run := &timeline{
 		From: -100, Until: 2000, Faults: []timedFault{{Start: 0}, {Start: 1000}},
 		Done: spans{
@@ -260,7 +261,7 @@ func TestOnlyDelayedRequestsMoveToALaterFault(t *testing.T) {
 	assert.Equal(t, []float64{304}, run.Done.lengths(1000, 1100, math.Inf(1), later))
 }
 
-func TestQueueLatencyIsBinnedByStartAtALaterFault(t *testing.T) {
+func TestQueueLatencyIsBinnedByStartDespiteLaterFault(t *testing.T) {
 	const faults = "faults=pause,start=1s,end=1100ms,target=all;pause,start=2s,end=2500ms,target=all"
 	s := scenario(t, "queue-simple", "duration=3s", "publish-rate=200", "consumers=8", "latency=3ms", "work-time=1ms", faults)
 	_, view := timelineOf(t, Study{Scenario: s, Measure: []Measure{Percentile(99)}, Seeds: 3})

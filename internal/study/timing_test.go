@@ -37,7 +37,7 @@ func TestPointsShareTheirTiming(t *testing.T) {
 				plan, err := New(Study{Scenario: s, Vary: vary, By: by, Seeds: 3})
 				require.NoError(t, err)
 				first := plan.positions[0].scenario
-				assert.Greater(t, first.Duration, 12*time.Second, "the slowest point determines the length")
+				assert.Greater(t, first.Duration, 12*time.Second, "the slowest point must determine the duration")
 				for _, at := range plan.positions {
 					assert.Equal(t, first.Duration, at.scenario.Duration, plan.describe(at))
 					assert.Equal(t, faultsOf(first, 2), faultsOf(at.scenario, 2), plan.describe(at))

@@ -22,7 +22,7 @@ func planned(r Request) (*Plan, error) {
 	return New(s)
 }
 
-func TestAxisShowsWhatDiffersBetweenFaults(t *testing.T) {
+func TestAxisShowsVariedFaultField(t *testing.T) {
 	for values, want := range map[string]Axis{
 		"slow-network,start=1s,latency=500us|2ms,target=S1":                     {Label: "fault latency (ms)", Ticks: []float64{0.5, 2}},
 		"crash,start=1s,end=2s,target=S1|crash,start=1s,end=4s,target=S1":       {Label: "fault duration (ms)", Ticks: []float64{1000, 3000}},
@@ -44,7 +44,7 @@ func TestAxisShowsWhatDiffersBetweenFaults(t *testing.T) {
 	}
 }
 
-func TestSetupSaysWhichFaultHasAField(t *testing.T) {
+func TestSetupDescribesEachVariedFault(t *testing.T) {
 	const values = "faults=crash,start=1s,target=leader|partition,start=1s,side=leader,other=clients,direction=inward"
 	plan, err := planned(Request{Scenario: "steady", Vary: []string{values}})
 	require.NoError(t, err)
@@ -52,7 +52,7 @@ func TestSetupSaysWhichFaultHasAField(t *testing.T) {
 	assert.Contains(t, plan.Table().Caption(), "one-way partition blocking messages from the clients to the leader; each from 1 s on")
 }
 
-func TestWrongSeparatorsOfFaults(t *testing.T) {
+func TestMalformedFaultListsAreRejected(t *testing.T) {
 	for values, want := range map[string]string{
 		"none,crash,start=1s,target=S1":                     `separate the values with "|"`,
 		"crash,start=1s,target=S1,pause,start=1s,target=S1": `separate the values with "|"`,
@@ -68,7 +68,7 @@ func TestWrongSeparatorsOfFaults(t *testing.T) {
 	}
 }
 
-// All points last equally long, and the settings of a point give its run.
+// All points have the same duration, and each point's settings reproduce its run.
 func TestVariedFaultsShareTheirDuration(t *testing.T) {
 	set := []string{"clients=1", "think=100ms"}
 	long := sim.Crash{Span: sim.Between(time.Second, 3*time.Second), Target: sim.Leader}
@@ -82,7 +82,7 @@ func TestVariedFaultsShareTheirDuration(t *testing.T) {
 	}
 }
 
-func TestOnlyThePointsOfMissedFaultsAreLeftOut(t *testing.T) {
+func TestOnlyPointsWithIneffectiveFaultsAreExcluded(t *testing.T) {
 	values := []string{
 		"filter,start=500ms,drop=0.1,types=AppendEntries", "filter,start=500ms,drop=0.1,types=Accept",
 		"crash,start=0s,target=follower", "shape,start=0s,name=chained",
@@ -96,7 +96,7 @@ func TestOnlyThePointsOfMissedFaultsAreLeftOut(t *testing.T) {
 	assert.Len(t, table.NoVerdict(), 2)
 }
 
-func TestFixedSettingMayNeedAVariedOne(t *testing.T) {
+func TestFixedSettingMayDependOnVariedSetting(t *testing.T) {
 	request := Request{Scenario: "steady", Set: []string{"leader=JP", "terms=own"}, Vary: []string{"regions=cloud,JP+VA"}}
 	plan, err := planned(request)
 	require.NoError(t, err)
@@ -108,7 +108,7 @@ func TestFixedSettingMayNeedAVariedOne(t *testing.T) {
 	assert.ErrorContains(t, err, "no server in region JP")
 }
 
-func TestProtocolWithoutAWriteQuorumIsNotCompared(t *testing.T) {
+func TestProtocolWithoutWriteQuorumIsExcluded(t *testing.T) {
 	for _, request := range []Request{{Set: []string{"write-quorum=2"}}, {Vary: []string{"write-quorum=majority,2"}}} {
 		request.Scenario = "steady"
 		plan, err := planned(request)
@@ -122,7 +122,7 @@ func TestProtocolWithoutAWriteQuorumIsNotCompared(t *testing.T) {
 	}
 }
 
-func TestPointWithMilderFaultsIsLeftOut(t *testing.T) {
+func TestPointWithFaultsBeyondGuaranteesIsExcluded(t *testing.T) {
 	limited := lab.Raft
 	limited.Guarantees.MaxDown = 1
 	values := []string{"crash,start=500ms,end=700ms,target=S1", "crash,start=500ms,end=700ms,target=all"}
@@ -135,7 +135,7 @@ func TestPointWithMilderFaultsIsLeftOut(t *testing.T) {
 	assert.Contains(t, strings.Join(table.NoVerdict(), " "), "exceeds the protocol's guarantees")
 }
 
-func TestReportNamesFaultsAsTheFigureDoes(t *testing.T) {
+func TestReportAndFigureUseSameFaultNames(t *testing.T) {
 	testflags.OnlySlow(t)
 	const slow = "slow-network,start=500ms,latency=20ms,target=leader"
 	s := raftThroughput(t, "duration=2s", "servers=5")

@@ -17,7 +17,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-// crashTable has few runs in which the leader crashes once.
+// crashTable returns the results of a small study in which the leader crashes once per run.
 func crashTable(t *testing.T, measures ...string) *Table {
 	s, err := Request{
 		Scenario: "steady", Vary: []string{"latency=2ms,20ms"}, Measure: measures, Seeds: 5, Why: true, Distribution: true,
@@ -40,11 +40,11 @@ func requireConsecutive(t *testing.T, p critical.Path) {
 	require.Equal(t, p.End, at)
 }
 
-func TestExamples(t *testing.T) {
+func TestCriticalPathExamples(t *testing.T) {
 	table := crashTable(t, "gap", "p50", "throughput")
 	panels := table.Panels()
 
-	t.Run("a point has its median run, and a step of a distribution its own", func(t *testing.T) {
+	t.Run("the example is the median run unless a seed is given", func(t *testing.T) {
 		for i, distribution := range table.Views()[0].Panels[:2] {
 			for protocol, curve := range distribution.Curves {
 				point := panels[0].Curves[protocol].Points[i]
@@ -61,7 +61,7 @@ func TestExamples(t *testing.T) {
 		}
 	})
 
-	t.Run("each part has a path that can be found again", func(t *testing.T) {
+	t.Run("each component has an example that can be found by name", func(t *testing.T) {
 		for _, panel := range panels[:2] {
 			point := panel.Curves[0].Points[1]
 			require.NotEmpty(t, point.Parts)
@@ -79,14 +79,14 @@ func TestExamples(t *testing.T) {
 		}
 	})
 
-	t.Run("a percentile has the operation that took as long", func(t *testing.T) {
+	t.Run("the example for a percentile is an operation with that latency", func(t *testing.T) {
 		point := panels[1].Curves[1].Points[0]
 		e, err := table.Example(point.ID, "")
 		require.NoError(t, err)
 		assert.InEpsilon(t, float64(point.Y), digits.Milliseconds(e.Path.Length()), 0.01)
 	})
 
-	t.Run("a measure that is no time begins at the fault", func(t *testing.T) {
+	t.Run("the example for throughput starts at the fault", func(t *testing.T) {
 		e, err := table.Example(panels[2].Curves[0].Points[0].ID, "")
 		require.NoError(t, err)
 		assert.Empty(t, e.Name)
@@ -101,7 +101,7 @@ func TestExamples(t *testing.T) {
 	})
 }
 
-func TestThroughputShowsWhatAnOperationWaitsFor(t *testing.T) {
+func TestThroughputExampleShowsQueueingDelay(t *testing.T) {
 	s, err := Request{
 		Scenario: "steady", Vary: []string{"cpu=1ms"}, Measure: []string{"throughput"}, Protocol: []string{"raft"}, Seeds: 3,
 		Set: []string{"servers=3", "duration=1s", "clients=16"},
@@ -115,8 +115,9 @@ func TestThroughputShowsWhatAnOperationWaitsFor(t *testing.T) {
 	assert.Equal(t, critical.OtherWork, longest)
 }
 
-// A run has a few hundred messages, so the nearest one matches the bar only roughly.
-func TestTypicalMessageHasThePartsOfItsBar(t *testing.T) {
+// A run contains only a few hundred messages, so the most typical message matches the breakdown
+// only roughly.
+func TestExampleMessageResemblesBreakdown(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := Request{
 		Scenario: "queue-simple", Vary: []string{"publish-rate=15"}, Measure: []string{"mean", "p50", "p90"}, Protocol: []string{"raft"},
@@ -137,7 +138,7 @@ func TestTypicalMessageHasThePartsOfItsBar(t *testing.T) {
 	}
 }
 
-func TestMessageOfALogEndsWithItsProcessing(t *testing.T) {
+func TestLogMessagePathEndsAtProcessing(t *testing.T) {
 	s, err := lab.ByName("log-simple")
 	require.NoError(t, err)
 	s, err = s.With("duration=1s")
@@ -159,16 +160,16 @@ func TestFailedElectionsIncludeHiddenSplitVotes(t *testing.T) {
 	want, err := table.Example(0, string(critical.SplitVotes))
 	require.NoError(t, err)
 	_, err = table.Example(0, string(critical.FailedElections))
-	require.Error(t, err, "all elections that fail here have split votes")
+	require.Error(t, err, "every failed election in this study must be a split vote")
 
-	table.hidesSplitVotes = true // as beside a protocol that doesn't name its terms
+	table.hidesSplitVotes = true // as when the study includes a protocol that does not report its terms
 	got, err := table.Example(0, string(critical.FailedElections))
 	require.NoError(t, err)
 	assert.Equal(t, want.Result.Seed, got.Result.Seed)
 	assert.Equal(t, want.Path, got.Path)
 }
 
-func TestSlowestIsTheSlowestInTheHistory(t *testing.T) {
+func TestSlowestOperationMatchesHistory(t *testing.T) {
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)
 	s, err = s.With("duration=1s")
@@ -184,18 +185,18 @@ func TestSlowestIsTheSlowestInTheHistory(t *testing.T) {
 	require.NoError(t, err)
 	e, _ := traced.Slowest()
 	assert.Equal(t, want, e.Path.Length())
-	assert.Zero(t, e.Path.Time(critical.NoLeader), "the start is left out")
+	assert.Zero(t, e.Path.Time(critical.NoLeader), "the wait for the first leader must be excluded")
 
 	_, found := traced.Find("outage:1")
 	assert.False(t, found)
 
 	r.Fingerprint++
 	_, err = Trace(r)
-	assert.Error(t, err, "another run has other causes")
+	assert.Error(t, err, "Trace must reject a run that it cannot reproduce")
 }
 
-// Reports trace any run, also those that no study would measure.
-func TestSlowestOfEachScenario(t *testing.T) {
+// Reports can trace any run, including runs that a study would not accept.
+func TestEveryScenarioCanBeTraced(t *testing.T) {
 	testflags.OnlyExhaustive(t)
 	for _, s := range lab.Catalogue() {
 		protocols := slices.DeleteFunc(lab.AllProtocols(), func(p lab.Protocol) bool { return s.Suits(p) != nil })

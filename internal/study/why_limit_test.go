@@ -10,8 +10,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// A full window lets so many commands through in each round of replication. That holds also behind a backlog that
-// is longer than the warm-up, or than the patience of the clients.
+// When the window is full, throughput is one window of commands per replication round. This holds
+// even if the backlog takes longer to clear than the warm-up or the client timeout.
 func TestWindowLimitsThroughput(t *testing.T) {
 	type world struct {
 		settings    string
@@ -48,7 +48,8 @@ func TestWindowLimitsThroughput(t *testing.T) {
 					assert.Contains(t, curve.Points[0].Limit, string(critical.Window), name)
 					formula, got := window.size/w.round, table.Rows[0].Estimates[protocol].Value
 					assert.Less(t, got, 1.05*formula, name)
-					// An answer doesn't count if its client has given up, and a command may wait for another one's sync.
+					// The formula is only an upper bound if clients give up before their responses arrive, or if a
+					// command may wait for another command's slow sync.
 					if !table.hidesFailedRequests() && (window.size == 1 || !w.hasSlowDisk) {
 						assert.InEpsilon(t, formula, got, 0.05, name)
 					}
@@ -58,8 +59,8 @@ func TestWindowLimitsThroughput(t *testing.T) {
 	}
 }
 
-// A long backlog alone is no sign of a full window.
-func TestBacklogElsewhereIsNoFullWindow(t *testing.T) {
+// A long backlog does not by itself mean that the window is the bottleneck.
+func TestOtherBottlenecksAreNotAttributedToWindow(t *testing.T) {
 	testflags.OnlySlow(t)
 	const busy = "steady servers=3 latency=1ms clients=128 think=0s read-share=0 duration=1500ms "
 	for line, limit := range map[string]string{

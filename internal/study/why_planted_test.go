@@ -20,23 +20,25 @@ import (
 	"quorumlab/sim"
 )
 
-// plant stands between a server and its environment, and wastes time. Each field is optional.
+// plant describes an inefficiency to insert between a server and its environment. All fields are
+// optional.
 type plant struct {
-	// send and receive report whether they have taken the message.
+	// send and receive report whether they intercepted the message.
 	send    func(s *planted, to node.ID, m node.Message) bool
 	receive func(s *planted, from node.ID, m node.Message) bool
 	timer   func(t node.Timer, after time.Duration) time.Duration
-	syncs   int // for each that the server asks for
+	syncs   int // number of syncs to perform for each sync that the server requests
 	change  func(*lab.Settings)
 }
 
-// planted is a server with a plant. It describes nothing but its leadership.
+// planted wraps a server with a plant. It reports whether it is the leader, but hides the rest of
+// the server's status.
 type planted struct {
 	plant
 	node.Env
 	server node.Handler
 
-	waiting  []func() // for the timer "planted"
+	waiting  []func() // callbacks to run when plantedTimer fires
 	syncing  node.Sync
 	repeated int
 	seen     map[[2]uint64]bool
@@ -44,7 +46,7 @@ type planted struct {
 
 const plantedTimer node.Timer = 50
 
-// detour makes its receiver do something.
+// detour is a message that runs a function on the server that receives it.
 type detour struct{ do func(*planted) }
 
 func (p plant) in(protocol lab.Protocol) lab.Protocol {
@@ -98,7 +100,7 @@ func (p *planted) SetTimer(t node.Timer, after time.Duration) {
 	p.Env.SetTimer(t, after)
 }
 
-// later does something after a delay, together with all that is already waiting.
+// later schedules do to run after delay. If callbacks are already waiting, it runs with them instead.
 func (p *planted) later(delay time.Duration, do func()) {
 	if len(p.waiting) == 0 {
 		p.Env.SetTimer(plantedTimer, delay)
@@ -138,12 +140,12 @@ func (p *planted) Synced(_ node.Sync, err error) {
 	p.server.Synced(p.syncing, err)
 }
 
-func isAnswer(m node.Message) bool {
+func isOKReply(m node.Message) bool {
 	reply, ok := m.(rsm.Reply)
 	return ok && reply.Status == rsm.OK
 }
 
-// delaying holds back the messages that match.
+// delaying returns a plant that delays the matching outgoing messages.
 func delaying(delay time.Duration, matches func(node.Message) bool) plant {
 	return plant{send: func(s *planted, to node.ID, m node.Message) bool {
 		if matches(m) {
@@ -155,11 +157,11 @@ func delaying(delay time.Duration, matches func(node.Message) bool) plant {
 
 var (
 	extraRoundTrip = plant{send: func(s *planted, to node.ID, m node.Message) bool {
-		if isAnswer(m) {
+		if isOKReply(m) {
 			answer := detour{func(leader *planted) { leader.Env.Send(to, m) }}
 			s.Env.Send(s.neighbour(), detour{func(other *planted) { other.Env.Send(s.ID(), answer) }})
 		}
-		return isAnswer(m)
+		return isOKReply(m)
 	}}
 	forwardedRequest = plant{receive: func(s *planted, from node.ID, m node.Message) bool {
 		_, isRequest := m.(rsm.Request)
@@ -176,10 +178,10 @@ var (
 		}
 		return isRequest
 	}}
-	lostFirstAnswer = plant{send: func(s *planted, _ node.ID, m node.Message) bool {
+	lostFirstReply = plant{send: func(s *planted, _ node.ID, m node.Message) bool {
 		reply, _ := m.(rsm.Reply)
 		request := [2]uint64{uint64(reply.Client), reply.Sequence}
-		isFirst := isAnswer(m) && !s.seen[request]
+		isFirst := isOKReply(m) && !s.seen[request]
 		s.seen[request] = s.seen[request] || isFirst
 		return isFirst
 	}}
@@ -199,8 +201,9 @@ func isVote(m node.Message) bool {
 	return ok
 }
 
-// Each cause is planted in one of two equal protocols. The explanation must name it first, with its size.
-func TestPlantedCausesAreNamed(t *testing.T) {
+// Each cause is planted in one of two otherwise identical protocols. The explanation must list that
+// cause first, and with the correct size.
+func TestPlantedCausesAreIdentified(t *testing.T) {
 	const (
 		idle  = "steady servers=3 latency=2ms sync=3ms clients=1 read-share=0 "
 		busy  = "steady servers=3 latency=lognormal(2ms,0.2) sync=lognormal(1ms,0.2) rate=60 "
@@ -220,15 +223,15 @@ func TestPlantedCausesAreNamed(t *testing.T) {
 		{"extra round trip under load", busy, Mean, extraRoundTrip, critical.Network, 4 * math.Exp(0.02), "“detour”"},
 		{"forwarded request", busy, p50, forwardedRequest, critical.Network, 4, "“detour”"},
 		{"longer batch", idle, Mean, longerTimer(raft.FlushTimer, 5*ms), critical.Timers, 5, "mostly “flush timer”"},
-		{"late answer", idle, Percentile(90), delaying(7*ms, isAnswer), critical.Timers, 7, "mostly “planted”"},
+		{"delayed response", idle, Percentile(90), delaying(7*ms, isOKReply), critical.Timers, 7, "mostly “planted”"},
 		{"extra work", idle + "cpu=1ms", Mean, extraWork, critical.Processor, 1, "on the leader"},
-		{"lost answer", idle + "client-timeout=50ms servers=1", Mean, lostFirstAnswer, critical.ClientTimeouts, 50, "timeouts"},
+		{"lost response", idle + "client-timeout=50ms servers=1", Mean, lostFirstReply, critical.ClientTimeouts, 50, "timeouts"},
 		{"one round at a time", "steady servers=3 latency=10ms sync=0s rate=500", Mean,
 			plant{change: func(s *lab.Settings) { s.NoPipelining = true }}, critical.OtherWork, 10, "for space in the window"},
 		{"no parallel write", idle, Mean, plant{change: func(s *lab.Settings) { s.NoParallelWrite = true }}, critical.Disk, 3, "on the leader"},
 		{"longer election timeout", crash, LongestGap, longerTimer(raft.ElectionTimer, 200*ms), critical.Noticing, 200, "failure detection"},
 		{"late votes", crash, Leaderless, delaying(80*ms, isVote), critical.Election, 80, "the successful election"},
-		{"late first answer", crash + "clients=1 client-timeout=50ms", LongestGap, delaying(40*ms, isAnswer), critical.FirstWork, 40, "first request"},
+		{"delayed response after failover", crash + "clients=1 client-timeout=50ms", LongestGap, delaying(40*ms, isOKReply), critical.FirstWork, 40, "first request"},
 	}
 	for _, c := range cases[:testflags.Amount(2, len(cases))] {
 		t.Run(c.name, func(t *testing.T) {
@@ -251,8 +254,9 @@ func TestPlantedCausesAreNamed(t *testing.T) {
 	}
 }
 
-// A protocol that doesn't report its terms has the same split votes, but they can't be told from other failures.
-func TestDescriptionIsNoDifference(t *testing.T) {
+// A protocol that does not report its terms has the same split votes, but they cannot be
+// distinguished from other failed elections. This must not appear as a difference in the breakdown.
+func TestUnreportedTermsDoNotChangeBreakdown(t *testing.T) {
 	table := measured(t, Study{
 		Scenario:  mustShorten(t, "steady servers=3 latency=30ms clients=1 duration=4s faults=crash,start=2s,target=leader"),
 		Measure:   []Measure{Leaderless},
@@ -263,8 +267,9 @@ func TestDescriptionIsNoDifference(t *testing.T) {
 	assert.Equal(t, table.Rows[0].parts(0), table.Rows[0].parts(1))
 }
 
-// With other seeds, a protocol differs from itself only by chance.
-func TestRaftIsNotExplainedAgainstItself(t *testing.T) {
+// Raft runs against itself with different seeds, so any difference is due to chance and should
+// rarely be given an explanation.
+func TestChanceDifferencesAreRarelyExplained(t *testing.T) {
 	testflags.OnlySlow(t)
 	studies, explained := testflags.SlowAmount(20, 400), 0
 	for i := range studies {
@@ -286,8 +291,8 @@ func TestRaftIsNotExplainedAgainstItself(t *testing.T) {
 	assert.Less(t, stats.BinomialAtMost(explained-1, studies, 1-confidence), 0.99)
 }
 
-// Each measure is judged as if it were the only one of its study. The outage delays about 1 % of the operations, so
-// p99 lies at a cliff.
+// Each metric is compared as if it were the only metric in its study. The outage delays about 1% of
+// the operations, so p99 lies at a discontinuity in the latency distribution.
 func TestRaftIsRarelyDifferentFromItself(t *testing.T) {
 	testflags.OnlyExhaustive(t)
 	const runs = 1000
@@ -298,7 +303,7 @@ func TestRaftIsRarelyDifferentFromItself(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for index, m := range measures {
 		studies, different := 10_000, 0
-		if m.quantile > 0 { // each has to sort all operations
+		if m.quantile > 0 { // a percentile is slow to estimate, because it sorts all the operations
 			studies = 500
 		}
 		for range studies {

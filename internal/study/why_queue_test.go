@@ -17,25 +17,29 @@ import (
 	"quorumlab/lab"
 )
 
-// The parts of a message equal those of queueing theory, within twice their intervals. All others are zero.
-func TestPartsOfAMessageEqualTheirFormulas(t *testing.T) {
+// The components of a message's latency must match queueing theory, within twice their confidence
+// intervals. Components that a case does not list must be zero.
+func TestMessageLatencyComponentsMatchFormulas(t *testing.T) {
 	const idle = "queue-simple latency=7ms sync=0s work-time=10ms work-distribution=constant consumers=3 publish-rate=2 duration=8s "
 	const busy = "queue-simple latency=1us sync=0s work-time=10ms publish-rate=50 duration=12s "
 	const log = " sync=0s latency=1us work-time=10ms publish-rate=50 duration=12s "
-	tooSlow := math.Exp(-2) // the share of the work that outlasts a lease of twice its mean
+	tooSlow := math.Exp(-2) // the fraction of jobs that outlast a lease of twice the mean work time
 	cases := []struct {
 		line string
 		want wantedParts
 	}{
 		{idle, wantedParts{critical.Replication: 8 * 7, critical.Work: 10}},
 		{idle + "servers=1", wantedParts{critical.Replication: 4 * 7, critical.Work: 10}},
-		// At half load, a message waits for as long as its work takes in M/M/1, and for half of that in M/D/1.
+		// At 50% utilisation, the mean wait equals the work time in an M/M/1 queue, and half the work
+		// time in an M/D/1 queue.
 		{busy, wantedParts{critical.InQueue: 10, critical.Work: 10}},
 		{busy + "work-distribution=constant", wantedParts{critical.InQueue: 5, critical.Work: 10}},
 		{busy + "prefetch=100", wantedParts{critical.InPrefetch: 10, critical.Work: 10}},
-		// With probability ρ², two are ahead of a message. It then waits in the queue, on average for 10 ms/(1 − ρ).
+		// With probability ρ², a message finds at least two messages ahead of it. It then waits in the
+		// queue for a mean of 10 ms/(1 − ρ).
 		{busy + "prefetch=2", wantedParts{critical.InQueue: 5, critical.InPrefetch: 5, critical.Work: 10}},
-		// The third one ahead of a message blocks it: one is at work, and two fill the queue.
+		// A publish blocks if three messages are ahead of it: one being processed, and two filling the
+		// queue.
 		{busy + "queue-limit=2 overflow=block", wantedParts{critical.Blocked: 2.5, critical.InQueue: 7.5, critical.Work: 10}},
 		{
 			busy + "consumers=8 lease=20ms",
@@ -64,8 +68,9 @@ func TestPartsOfAMessageEqualTheirFormulas(t *testing.T) {
 	}
 }
 
-// Each change slows messages in one way. The part that grows most must name that.
-func TestPlantedCausesOfSlowMessagesAreNamed(t *testing.T) {
+// Each change slows messages down in one specific way, so the corresponding component must grow
+// the most.
+func TestPlantedCausesOfSlowMessagesAreIdentified(t *testing.T) {
 	testflags.OnlySlow(t)
 	const queue = "queue-simple latency=1ms sync=1ms work-time=10ms publish-rate=30 consumers=2 prefetch=2 lease=1s duration=4s "
 	const log = " partitions=2 consumers=2 duration=4s "
@@ -95,7 +100,7 @@ func TestPlantedCausesOfSlowMessagesAreNamed(t *testing.T) {
 				}
 				most := slices.MaxFunc(critical.Parts(), func(a, b critical.Part) int { return cmp.Compare(growth(a), growth(b)) })
 				assert.Equal(t, c.want, most, changed.Numbers())
-				if c.want != critical.Replication && c.want != critical.InPublisher { // that client repeats its publish
+				if c.want != critical.Replication && c.want != critical.InPublisher { // a partitioned publisher retries, which adds replication time
 					assert.Less(t, growth(critical.Replication), growth(most)/2, changed.Numbers())
 				}
 			}
@@ -103,8 +108,9 @@ func TestPlantedCausesOfSlowMessagesAreNamed(t *testing.T) {
 	}
 }
 
-// A member that crashes has fetched records that it has not processed. Another member has to fetch them again.
-func TestRecordsOfACrashedMemberAreRedelivered(t *testing.T) {
+// When a group member crashes, another member must fetch the records that it had fetched but not
+// yet processed.
+func TestCrashedGroupMemberAddsRedeliveryTime(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, name := range simpleLogs {
 		calm := name + " consumers=2 work-time=8ms duration=4s"
@@ -117,8 +123,9 @@ func TestRecordsOfACrashedMemberAreRedelivered(t *testing.T) {
 	}
 }
 
-// In each named queue and log, and with each of their settings, the parts add up and nearly all time has a cause.
-func TestPartsOfMessagesAddUp(t *testing.T) {
+// For every built-in queue and log scenario, and for each of their settings, the components sum to
+// the latency, and nearly all the time is attributed to a cause.
+func TestMessageComponentsSumToLatency(t *testing.T) {
 	testflags.OnlySlow(t)
 	var generated []string
 	for _, s := range lab.Catalogue() {
@@ -135,7 +142,7 @@ func TestPartsOfMessagesAddUp(t *testing.T) {
 		t.Run(line, func(t *testing.T) {
 			s, err := shortened(line)
 			if err != nil {
-				t.Skip("the setting needs another one: ", err)
+				t.Skip("the setting depends on another setting: ", err)
 			}
 			s.AllowNoEvidence = true
 			study := Study{Scenario: s, Measure: []Measure{Mean}, Seeds: 3, Why: true}
@@ -151,12 +158,12 @@ func TestPartsOfMessagesAddUp(t *testing.T) {
 				assert.InDelta(t, e.Value, table.Rows[0].breakdowns[0].mean.total(), 1e-6)
 				assert.LessOrEqual(t, table.PartAt(p, Mean, string(critical.Unassigned)).Value, e.Value/10, table.Numbers())
 			}
-			assertPathsAreWhole(t, trace(table.plan.positions[0].scenario, p, 1).run)
+			assertPathsAreComplete(t, trace(table.plan.positions[0].scenario, p, 1).run)
 		})
 	}
 }
 
-func TestPathsOfQueueSwarmsAreWhole(t *testing.T) {
+func TestQueueSwarmCriticalPathsAreComplete(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, push := range []string{"push=true", "push=false"} {
 		s := scenario(t, "queue-swarm", push)
@@ -164,13 +171,13 @@ func TestPathsOfQueueSwarmsAreWhole(t *testing.T) {
 			t.Run(fmt.Sprint(push, "/", seed+1), func(t *testing.T) {
 				traced, err := Trace(lab.Run(s, lab.Raft, seed+1))
 				require.NoError(t, err)
-				assertPathsAreWhole(t, traced.run)
+				assertPathsAreComplete(t, traced.run)
 			})
 		}
 	}
 }
 
-func TestGapsOfQueuesHaveCauses(t *testing.T) {
+func TestQueueResponseGapIsAttributedToCause(t *testing.T) {
 	testflags.OnlySlow(t)
 	for line, want := range map[string]critical.Part{
 		"queue-failover":         critical.Noticing,
@@ -205,7 +212,7 @@ func TestStallsDoNotOverlap(t *testing.T) {
 	assert.Equal(t, []stall{between(2, 4, known)}, withStall([]stall{between(2, 4, known)}, between(2, 3, added)))
 }
 
-func TestLimitsOfQueues(t *testing.T) {
+func TestQueueBottleneckIsIdentified(t *testing.T) {
 	testflags.OnlySlow(t)
 	const queue = "queue-simple latency=5ms work-time=5ms publish-rate=300 duration=2s "
 	for line, want := range map[string]string{

@@ -26,14 +26,15 @@ import (
 
 type wantedParts = map[critical.Part]float64
 
-// whyStudy returns the parts of some measures. It makes no experiments.
+// whyStudy runs a study that breaks the metrics down into components, without running control
+// experiments.
 func whyStudy(t *testing.T, line string, seeds int, measures ...Measure) *Table {
 	t.Helper()
 	return measuredWith(t, Study{Scenario: mustShorten(t, line), Measure: measures, Seeds: seeds, Why: true}, measures)
 }
 
-// With constant delays, each part of an operation equals its formula.
-func TestPartsOfAnOperationEqualTheirFormulas(t *testing.T) {
+// With constant delays, each component of an operation's latency can be calculated exactly.
+func TestLatencyComponentsMatchFormulas(t *testing.T) {
 	const one = "steady latency=7ms sync=3ms clients=1 read-share=0 "
 	const reading = "steady latency=7ms sync=3ms clients=1 read-share=1 "
 	const many = "steady latency=1ms sync=5ms clients=8 think=0s read-share=0 "
@@ -42,14 +43,15 @@ func TestPartsOfAnOperationEqualTheirFormulas(t *testing.T) {
 		want wantedParts
 	}{
 		{one, wantedParts{critical.Network: 28, critical.Disk: 3}},
-		// The leader handles the request and two of four answers. A follower's sync runs while it works.
+		// The leader processes the request and two of the four responses. A follower's processing
+		// overlaps with its sync.
 		{one + "cpu=100us", wantedParts{critical.Network: 28, critical.Disk: 3, critical.Processor: 0.3}},
 		{one + "servers=1", wantedParts{critical.Network: 14, critical.Disk: 3}},
 		{one + "additions=off", wantedParts{critical.Network: 28, critical.Disk: 6}},
 		{reading + "reads=lease", wantedParts{critical.Network: 14}},
 		{reading + "reads=quorum", wantedParts{critical.Network: 28}},
 		{one + "latency=150ms election-timeout=1s duration=20s", wantedParts{critical.Network: 600, critical.Disk: 3}},
-		// Each of eight clients takes its turn at the disk, or in the window.
+		// Each of the eight clients queues for the disk, or for space in the window.
 		{many + "batching=off", wantedParts{critical.Network: 4, critical.Disk: 5, critical.OtherWork: 8*5 - 9}},
 		{many + "batching=off pipelining=off", wantedParts{critical.Network: 4, critical.Disk: 5, critical.OtherWork: 8*7 - 9}},
 	}
@@ -63,12 +65,13 @@ func TestPartsOfAnOperationEqualTheirFormulas(t *testing.T) {
 	}
 }
 
-// The formulas are those of Ongaro's dissertation, §9.2, for timeouts from T to 2T and two remaining servers.
-func TestPartsOfAnOutageEqualTheirFormulas(t *testing.T) {
+// The formulas are from Ongaro's dissertation, §9.2, for timeouts from T to 2T and two surviving
+// servers.
+func TestOutageComponentsMatchFormulas(t *testing.T) {
 	testflags.OnlySlow(t)
 	const L, W, T, H = 20.0, 1.0, 150.0, 50.0
 	s := mustShorten(t, "steady servers=3 latency=20ms sync=1ms pre-vote=off backoff=off duration=4s faults=crash,start=2s,target=leader")
-	s.Clients = []lab.Load{{Rate: 0.5}} // so few that the heartbeats stay regular
+	s.Clients = []lab.Load{{Rate: 0.5}} // a low rate, so that the heartbeats stay regular
 	s.AllowNoEvidence = true
 	table := measured(t, Study{Scenario: s, Measure: []Measure{Leaderless}, Seeds: 1000, Why: true})
 	part := func(p lab.Protocol, part critical.Part) Estimate { return table.PartAt(p, Leaderless, string(part)) }
@@ -84,8 +87,9 @@ func TestPartsOfAnOutageEqualTheirFormulas(t *testing.T) {
 	assert.Regexp(t, `^Split votes\. .* split votes \(seen in 2\d\d of 1000 runs\), whereas Paxos spends none\. With one candidate at a time, the protocols are equivalent`, printedExplanations(t, table)[0])
 }
 
-// In any run, a path has no gap or overlap, and the parts of each measure add up to it.
-func TestPartsAddUp(t *testing.T) {
+// In any run, a critical path has no gaps or overlaps, and the components of each metric sum to
+// its value.
+func TestComponentsSumToMetric(t *testing.T) {
 	lines := []string{
 		"leader-crash",
 		"lossy",
@@ -122,13 +126,13 @@ func TestPartsAddUp(t *testing.T) {
 				}
 			}
 			for _, p := range table.plan.study.Protocols {
-				assertPathsAreWhole(t, trace(table.plan.positions[0].scenario, p, 1).run)
+				assertPathsAreComplete(t, trace(table.plan.positions[0].scenario, p, 1).run)
 			}
 		})
 	}
 }
 
-func assertPathsAreWhole(t *testing.T, r *run) {
+func assertPathsAreComplete(t *testing.T, r *run) {
 	for _, p := range slices.Concat(r.jobPeriods(), r.outagePeriods(0), r.leaderlessPeriods(), r.firstLeaderPeriod()) {
 		path := r.pathOf(p)
 		at := path.Start
@@ -145,23 +149,23 @@ func assertPathsAreWhole(t *testing.T, r *run) {
 	}
 }
 
-// The swarm has faults of all kinds, in combinations that no scenario has.
-func TestPathsOfSwarmsAreWhole(t *testing.T) {
+// The swarm combines all kinds of fault in ways that no fixed scenario does.
+func TestSwarmCriticalPathsAreComplete(t *testing.T) {
 	s, err := lab.ByName("swarm")
 	require.NoError(t, err)
 	for seed := range uint64(testflags.Amount(1, testflags.SlowAmount(30, 500))) {
 		for _, p := range lab.Protocols() {
 			t.Run(fmt.Sprint(p.Name, seed+1), func(t *testing.T) {
-				traced, err := Trace(lab.Run(s, p, seed+1)) // which fails if recording has changed the run
+				traced, err := Trace(lab.Run(s, p, seed+1)) // Trace fails if recording changes the run
 				require.NoError(t, err)
-				assertPathsAreWhole(t, traced.run)
+				assertPathsAreComplete(t, traced.run)
 			})
 		}
 	}
 }
 
-// Each fault has a length, so the part that it causes has a known size.
-func TestFaultsAreNamed(t *testing.T) {
+// Each fault has a known duration or delay, so the component that it causes has a known size.
+func TestFaultDelayIsAttributedToRightComponent(t *testing.T) {
 	testflags.OnlySlow(t)
 	const calm = "steady servers=3 latency=1ms sync=1ms clients=1 think=0s read-share=0 duration=3s "
 	for _, c := range []struct {
@@ -176,10 +180,10 @@ func TestFaultsAreNamed(t *testing.T) {
 		{"slow-disk,start=1s,end=2s,target=all,perSync=60ms", critical.Disk, 61},
 		{"slow-network,start=1s,end=2s,target=leader,latency=10ms", critical.Network, 44},
 		{"partition,start=1s,end=2s,side=C1", critical.CutOff, 1000},
-		// The client gives up in these, so no answer leads back to the cause.
+		// In the following cases the client gives up, so the cause cannot be traced back from a response.
 		{"partition,start=1s,end=2s,side=C1 retries=0", critical.CutOff, 1000},
 		{"slow-disk,start=1s,end=2s,target=all,perSync=10s check-quorum=off retries=0 client-timeout=2s duration=3s", critical.Disk, 1000},
-		{"slow-cpu,start=1s,end=2s,target=S1,perMessage=1s servers=1 retries=0 client-timeout=200ms", critical.OtherWork, 800}, // behind its first request
+		{"slow-cpu,start=1s,end=2s,target=S1,perMessage=1s servers=1 retries=0 client-timeout=200ms", critical.OtherWork, 800}, // the client queues behind its first request
 	} {
 		table := whyStudy(t, calm+"faults="+c.fault, 5, LongestGap)
 		for _, p := range lab.Protocols() {
@@ -188,8 +192,9 @@ func TestFaultsAreNamed(t *testing.T) {
 	}
 }
 
-// A candidate can depose a working leader. That election has begun before the outage, and nobody has to notice anything.
-func TestElectionThatDeposesALeaderHasFailed(t *testing.T) {
+// A candidate can depose a healthy leader. Its election then starts before the outage does, so
+// the outage must be attributed to that failed election rather than to failure detection.
+func TestDisruptiveElectionCountsAsFailedElection(t *testing.T) {
 	const calm = "steady servers=3 latency=1ms sync=1ms clients=2 duration=3s "
 	for line, part := range map[string]critical.Part{
 		"faults=clock-jump,at=1s,target=followers,by=1s":                            critical.SplitVotes,
@@ -200,15 +205,16 @@ func TestElectionThatDeposesALeaderHasFailed(t *testing.T) {
 	}
 }
 
-// Rivals of Paxos may have the same round. If they fail, that is because their timeouts are too short.
+// Competing Paxos candidates may be in the same round, but their ballots differ. If they fail,
+// the cause is a timeout that is too short, not a split vote.
 func TestPaxosHasNoSplitVotes(t *testing.T) {
 	table := whyStudy(t, "steady servers=3 clients=2 duration=4s faults=slow-network,start=1s,end=3s,target=all,latency=400ms", 5, LongestGap)
 	assert.Zero(t, table.PartAt(lab.Paxos, LongestGap, string(critical.SplitVotes)).Value)
-	assert.Positive(t, table.PartAt(lab.Paxos, LongestGap, "failure detection").Value, "the name in the report")
+	assert.Positive(t, table.PartAt(lab.Paxos, LongestGap, "failure detection").Value, "PartAt must accept the name that the report uses")
 	assert.Positive(t, table.PartAt(lab.Paxos, LongestGap, string(critical.FailedElections)).Value)
 }
 
-func TestLimitsOfThroughput(t *testing.T) {
+func TestThroughputBottleneckIsIdentified(t *testing.T) {
 	const busy = "steady servers=3 latency=1ms sync=1ms clients=32 think=0s read-share=0 duration=1500ms "
 	cases := []struct{ line, limit string }{
 		{busy + "cpu=500us", string(critical.LeaderProcessor)},
@@ -216,7 +222,7 @@ func TestLimitsOfThroughput(t *testing.T) {
 		{busy + "sync=10ms batching=off", "the leader's disk and a server's disk"},
 		{busy + "latency=5ms batching=off pipelining=off", string(critical.Window)},
 		{busy + "faults=bandwidth,start=0s,bytesPerSecond=100000", string(critical.Link)},
-		{busy + "sync=lognormal(10ms,0.3)", "the clients"}, // the disks are always busy, but more clients would share their syncs
+		{busy + "sync=lognormal(10ms,0.3)", "the clients"}, // the disks are always busy, but additional clients could share the same syncs
 		{"steady sync=10ms rate=2000 duration=1500ms", "the clients"},
 		{"steady cpu=1ms rate=1000 duration=1500ms", string(critical.LeaderProcessor)},
 		{busy + "clients=2 faults=slow-cpu,start=500ms,target=follower,perMessage=20ms", "the clients"},
@@ -231,7 +237,7 @@ func TestLimitsOfThroughput(t *testing.T) {
 	}
 }
 
-func TestWhyChangesNoNumber(t *testing.T) {
+func TestWhyOptionDoesNotChangeResults(t *testing.T) {
 	s := Study{Scenario: mustShorten(t, "leader-crash"), Measure: []Measure{p50, LongestGap, Throughput}, Seeds: 3}
 	without := measured(t, s)
 	s.Why = true
@@ -242,7 +248,7 @@ func TestWhyChangesNoNumber(t *testing.T) {
 	}
 }
 
-func TestDifferenceSuggestsWhy(t *testing.T) {
+func TestDifferenceSuggestsWhyOption(t *testing.T) {
 	s := Study{
 		Scenario:  mustShorten(t, "steady servers=3 latency=1ms sync=1ms clients=1 duration=1s"),
 		Measure:   []Measure{Mean},
@@ -258,7 +264,7 @@ func TestDifferenceSuggestsWhy(t *testing.T) {
 	assert.Equal(t, []string{want}, table.Explanations())
 }
 
-func TestShardsKeepTheCauses(t *testing.T) {
+func TestMergedShardsPreserveBreakdowns(t *testing.T) {
 	request := Request{Scenario: "steady", Set: []string{"duration=1s"}, Vary: []string{"sync=1ms,5ms"}, Measure: []string{"p50", "gap", "throughput"}, Seeds: 3, Why: true}
 	var paths []string
 	for number := 1; number <= 2; number++ {
@@ -278,7 +284,7 @@ func TestShardsKeepTheCauses(t *testing.T) {
 	assert.Contains(t, merged.Summary(), "do not include control experiments")
 }
 
-// The causes of a run come from a file, which may be damaged.
+// A run's causes are read from a results file, which may be corrupt.
 func FuzzCauses(f *testing.F) {
 	f.Add(`{"splits":{"0":{"disk":{"ms":1,"steps":1,"share":1}}},"jobs":{"kinds":[{"part":"disk"}],"steps":"AQBk"},"load":{}}`)
 	f.Add(`{"splits":{"0":{"disk":null}},"jobs":{"steps":"/////w=="}}`)
@@ -295,8 +301,8 @@ func FuzzCauses(f *testing.F) {
 	})
 }
 
-// BenchmarkWhy compares the CPU time of a study with and without its causes. Both take turns, because the
-// speed of a machine changes.
+// BenchmarkWhy compares the CPU time of a study with and without Why. The two variants alternate,
+// because the machine's speed varies over time.
 func BenchmarkWhy(b *testing.B) {
 	for _, load := range []string{"leader-crash", "steady clients=16 think=0s cpu=50us duration=1s", "queue-failover"} {
 		s, err := shortened(load)
@@ -336,7 +342,7 @@ func TestOutageWithSlowFollowerDisks(t *testing.T) {
 				last = len(r.Result.Leaders)
 			}
 			winner := r.Result.Leaders[last-1]
-			began := beginningsOfTerms(t, s, seed)
+			began := termStartTimes(t, s, seed)
 			election := path.Time(critical.Election)
 			const preVoteTime = 5 * ms
 			assert.GreaterOrEqual(t, election, winner.At-began[serverTerm{winner.Leader, winner.Term}], "seed %d, pre-vote %s", seed, preVote)
@@ -354,8 +360,8 @@ type serverTerm struct {
 	term   uint64
 }
 
-// beginningsOfTerms returns the time at which each server entered each term.
-func beginningsOfTerms(t *testing.T, s lab.Scenario, seed uint64) map[serverTerm]time.Duration {
+// termStartTimes returns the time at which each server entered each term.
+func termStartTimes(t *testing.T, s lab.Scenario, seed uint64) map[serverTerm]time.Duration {
 	began := make(map[serverTerm]time.Duration)
 	_, err := lab.Measure(s, lab.Raft, seed, func(w *sim.World) {
 		w.Watch(func(id node.ID, h node.Handler) error {

@@ -118,7 +118,7 @@ func labelsOf(panels ...*sequence.Panel) string {
 	return strings.Join(labels, " | ")
 }
 
-// checkCauses lets the reader follow Raft and Paxos, and checks that they report the same quantity.
+// checkCauses checks that, for both Raft and Paxos, the drawn events explain every change on the slides.
 func checkCauses(t *testing.T, counts tally, slides []*Slide) {
 	t.Helper()
 	for _, name := range []string{"Raft", "Paxos"} {
@@ -144,13 +144,13 @@ func TestEveryVisibleChangeHasVisibleCause(t *testing.T) {
 			})
 		}
 	}
-	if counts["diagrams"] == len(faults)*seeds { // unless the -run flag selects a few
+	if counts["diagrams"] == len(faults)*seeds { // skip this check if -run selected only some subtests
 		counts.require(t, "derived logs", "derived elections", "derived commits", "role changes")
 		assert.Greater(t, counts["derived logs"], 2*counts["logs after a marked gap"], "gaps must not replace causes")
 	}
 }
 
-func TestPanelsShowTheSameOperation(t *testing.T) {
+func TestPanelsShowSameOperation(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, settings := range []string{"loss=10%", "faults=slow-network,SPAN,latency=30ms", "faults=partition,SPAN,side=follower"} {
 		panels := checkDiagram(t, tally{}, runBoth(defaultScenario(t, settings, 2), 2)...)[0].Panels

@@ -93,7 +93,7 @@ func (c *recordingCanvas) FillString(face font.Face, at vg.Point, text string) {
 	c.texts = append(c.texts, drawnText{boxAround(vg.Point{X: at.X, Y: at.Y - descent*size}, corner), text, float64(size)})
 }
 
-// checkCanvas draws a slide, and checks that all its text is legible and all its arrows are there.
+// checkCanvas draws a slide, and checks that all its text is legible and all its arrows are drawn.
 func (k *checker) checkCanvas(s *Slide) {
 	k.count("slides")
 	c := &recordingCanvas{}
@@ -138,7 +138,7 @@ func (k *checker) checkCanvas(s *Slide) {
 	}
 }
 
-// touches reports whether a shape touches a text. A background that contains the text does not.
+// touches reports whether a shape overlaps a text box, other than as a background that contains it.
 func (s drawnShape) touches(text box) bool {
 	if s.thickness == 0 {
 		bounds := boxAround(s.points...)

@@ -23,7 +23,8 @@ func textOf(lines []sequence.Line) string {
 	return strings.Join(words, " ")
 }
 
-// checkArrows checks that every arrow is a real message with its real fate.
+// checkArrows checks that every arrow is a real message, and shows correctly whether it was delivered,
+// lost or duplicated.
 func (k *checker) checkArrows() {
 	for _, p := range k.panels {
 		for _, c := range p.Columns {
@@ -197,7 +198,7 @@ func (k *checker) checkPoint(p *panel, previous, at *sequence.Point) {
 	}
 }
 
-// checkQuorums checks that the responses behind every election and commit are drawn before it.
+// checkQuorums checks that the responses that lead to each election and commit are drawn before it.
 func (k *checker) checkQuorums() {
 	drawn := make(map[int]bool) // calls at which an arrow ends
 	for _, p := range k.panels {

@@ -147,7 +147,7 @@ func (k *checker) countCampaigns(b timeBreak, drawn map[int]bool) (failed, leade
 			requestsVotes[m.sentBy] = true
 		}
 	}
-	timedOut := make(map[node.ID]bool) // but has not requested votes yet
+	timedOut := make(map[node.ID]bool) // servers that have timed out but not yet requested votes
 	counted := make(map[node.ID]bool)
 	for i, c := range k.calls {
 		within := b.start <= c.at && c.at <= b.end && !drawn[i]

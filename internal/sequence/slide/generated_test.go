@@ -46,7 +46,7 @@ type checker struct {
 	counts      tally
 }
 
-// tally counts the things that were checked, so that a test can prove that it was not vacuous.
+// tally counts the items that were checked, so that a test can prove that it was not vacuous.
 type tally map[string]int
 
 func (k *checker) count(what string) { k.counts[what]++ }
@@ -160,7 +160,7 @@ func TestDiagramsMatchTheirRuns(t *testing.T) {
 	if testflags.Slow() {
 		required = append(required, "compacted entries", "counts of losses", "counts of rounds")
 	}
-	if counts["diagrams"] == swarmSeeds+listedSeeds { // unless the -run flag selects a few
+	if counts["diagrams"] == swarmSeeds+listedSeeds { // skip this check if -run selected only some subtests
 		counts.require(t, required...)
 	}
 }
@@ -243,7 +243,7 @@ func TestHostileTextStaysLegible(t *testing.T) {
 	}
 }
 
-func TestPartitionOfTourFitsOnOneSlide(t *testing.T) {
+func TestTourPartitionFitsOnOneSlide(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, servers := range []int{3, 5} {
 		t.Run(fmt.Sprint(servers), func(t *testing.T) {

@@ -41,7 +41,7 @@ func (s seen) overlaps(other seen) bool {
 	return s.left < other.right && other.left < s.right && s.top < other.bottom && other.top < s.bottom
 }
 
-// seenBar is an operation. Its text is its label.
+// seenBar is the bar that represents an operation. Its text field holds the bar's label.
 type seenBar struct {
 	seen
 	client      string

@@ -51,8 +51,9 @@ func completed(client int, call, end int64, in lin.Input, out any) lin.Operation
 	return lin.Operation{Client: client, Key: "x", Input: in, Output: out, Call: call, Return: end, Outcome: lin.OutcomeOK}
 }
 
-// randomHistory executes n operations in turn, and stretches each around its turn. Timestamps are
-// coarse, so that many are equal. If distinct is true, each operation has a separate client.
+// randomHistory executes n operations sequentially, and then widens each operation's interval around
+// the time at which it took effect. Timestamps are coarse, so that many are equal. If distinct is
+// true, each operation has a separate client.
 func randomHistory(r *rand.Rand, n, keys int, isQueue, distinct bool) (h lin.History) {
 	values, queues := make(map[string]any), make(map[string][]string)
 	var busyUntil []int64
@@ -255,7 +256,8 @@ func TestHistorySlidesOfPublishedExamples(t *testing.T) {
 	}
 }
 
-// inTurn returns a history in which two clients alternate. The arguments are inputs and outputs.
+// inTurn returns a sequential history in which two clients alternate. The arguments are pairs of an
+// input and its output.
 func inTurn(steps ...any) (h lin.History) {
 	for step := range slices.Chunk(steps, 2) {
 		at := int64(2 * len(h))
@@ -316,8 +318,9 @@ func writesThenRead(n int, response string) lin.History {
 	return inTurn(append(steps, lin.Read{}, response)...)
 }
 
-// The whole history's explanation demands the last value, whose write need not be in the core.
-func TestHistorySlideSubtitleAgreesWithStrip(t *testing.T) {
+// The explanation for the whole history names the latest value, but the core may omit the write of that
+// value. The subtitle must agree with the state strip in either case.
+func TestHistorySlideSubtitleAgreesWithStateStrip(t *testing.T) {
 	for _, c := range historyCheckers {
 		s, _ := slideOf(t, c, lin.Register(), writesThenRead(4, "v0"))
 		read := readHistory(t, s)
@@ -332,7 +335,7 @@ func TestHistorySlideSubtitleAgreesWithStrip(t *testing.T) {
 	}
 }
 
-// The core is the read alone, which must not suggest that the register was still unset.
+// The core contains only the read, but the slide must not suggest that the register was still unset.
 func TestHistorySlideOfUnwrittenValue(t *testing.T) {
 	for reason, h := range map[string]lin.History{
 		"No operation wrote that value": inTurn(lin.Write{Value: "a"}, nil, lin.Read{}, "z"),
@@ -432,7 +435,7 @@ func TestSequentialExcerptStatesInitialValue(t *testing.T) {
 	assert.Contains(t, readHistory(t, s).allText(), `Initial state: "a".`)
 }
 
-func TestHistoryPointFollowsTheElection(t *testing.T) {
+func TestLinearizationPointFollowsElectionIfPossible(t *testing.T) {
 	at := witness.Time{Before: 5}
 	election := witness.Event{Label: "S2 becomes the leader", Start: at, End: at, IsLeader: true}
 	h := lin.History{completed(1, 1, 9, lin.Write{Value: "a"}, nil)}
@@ -514,7 +517,7 @@ func TestHistorySlideOfLostMessage(t *testing.T) {
 	assert.NotContains(t, text, "expire")
 }
 
-func TestHistorySlideExplainsTheResultOfAnAdd(t *testing.T) {
+func TestHistorySlideExplainsAddResult(t *testing.T) {
 	textOf := func(output any) string {
 		s, valid := slideOf(t, lin.CheckerFast, lin.Counter(), lin.History{completed(0, 1, 2, lin.Add{Delta: 5}, output)})
 		require.True(t, valid)
@@ -571,7 +574,7 @@ func TestHistorySlideMarksOmittedUpdates(t *testing.T) {
 	}
 }
 
-// The backup reuses the number and the lease of a message that it never saw.
+// After the failover, the backup reuses the number and lease of a message that it never received.
 func TestHistorySlideOfReusedLease(t *testing.T) {
 	scenario := lab.Scenario{Workload: lab.Messaging{}.Workload(), Protocols: []lab.Protocol{lab.Backup}, WantViolation: "Lost Message"}
 	text := readHistory(t, slideOfScript(t, scenario, func(c *lab.Script) {

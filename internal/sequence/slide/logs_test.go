@@ -76,13 +76,13 @@ func TestTermColours(t *testing.T) {
 	}
 }
 
-func TestOnlyTheLastTermColourIsGreen(t *testing.T) {
+func TestOnlyLastTermColourIsGreen(t *testing.T) {
 	isGreen := func(c color.Color) bool {
 		const margin = 0x2000
 		r, g, b, _ := c.RGBA()
 		return g > max(r, b)+margin
 	}
-	require.True(t, isGreen(green), "the colour of a commit")
+	require.True(t, isGreen(green), "the commit colour must count as green")
 	assert.Equal(t, len(termColours)-1, slices.IndexFunc(termColours, isGreen))
 }
 
@@ -144,7 +144,7 @@ func TestRepairShowsOverwrittenEntry(t *testing.T) {
 	}
 }
 
-func TestEntryThatNoLogShowsIsNamed(t *testing.T) {
+func TestLabelNamesOverwrittenEntryMissingFromLogs(t *testing.T) {
 	slides := Layout(scriptDiagram(t, lectureScenario(lab.Raft), func(c *lab.Script) {
 		c.Put("x", "1")
 		c.WaitForSameState()

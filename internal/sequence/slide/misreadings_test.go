@@ -18,7 +18,7 @@ import (
 
 // The tests in this file cover diagrams that could be accurate and still mislead a reader.
 
-// staged returns a scenario in which S1 leads until the given faults.
+// staged returns a scenario with the given faults, in which S1 is the first leader.
 func staged(faults ...sim.Fault) lab.Scenario {
 	return lab.Scenario{
 		Servers:    3,
@@ -68,7 +68,7 @@ func TestEndOfFaultIsInBothPanelsOrNeither(t *testing.T) {
 	assert.Len(t, seen, 2, "the restart must fall both within and after the failover")
 }
 
-func TestLifelinesStopWithTheirEpisode(t *testing.T) {
+func TestLifelinesEndEarlyInShorterPanel(t *testing.T) {
 	s := staged(sim.Crash{Span: outage, Target: "S1"})
 	d := diagramOf(t, lab.Run(s, lab.Raft, 1))
 	d.Runs = append(d.Runs, diagramOf(t, lab.Run(staged(), lab.Paxos, 1)).Runs...)
@@ -139,20 +139,20 @@ func TestRetransmissionIsNotTimeout(t *testing.T) {
 	assert.Positive(t, resent)
 }
 
-func TestViolationOfExpectationHasNoExactTime(t *testing.T) {
+func TestFailedExpectationHasNoExactTime(t *testing.T) {
 	c := failingCases()[0]
 	slides := Layout(diagramOf(t, lab.Run(c.scenario, c.protocol, 1)))
 	assert.Contains(t, textsOf(slides[len(slides)-1]), "by now")
 }
 
-// A headline duration would present one run as a measurement.
+// A prominent duration would make a single run look like a measurement.
 func TestDiagramHasNoHeadlineDuration(t *testing.T) {
 	s := onlySlide(t, staged(sim.Expiry{Instant: sim.At(740 * ms), Target: "S3", Timer: "0"}))
 	assert.NotContains(t, textsOf(s), "to elect")
 	assert.NotContains(t, textsOf(s), "later events")
 }
 
-func TestChosenStartShowsOldLeaderReturning(t *testing.T) {
+func TestDiagramFromShowsOldLeaderRestarting(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := lab.Scenario{
 		Duration:    4 * time.Second,

@@ -22,7 +22,7 @@ type observation struct {
 	crashes  map[machineAt]bool
 	boots    map[machineAt]bool
 	cuts     []observedCut
-	losses   []time.Duration // of messages between running servers whose link was up
+	losses   []time.Duration // times at which messages were lost between running, connected servers
 
 	// logs contains the entries that the slides show, as they were just before the calls in Logs.Sampled.
 	logs   map[int]map[node.ID]observedLog
@@ -58,8 +58,8 @@ type observedMessage struct {
 	dropped    bool
 }
 
-// change is a new condition of a machine. The change was made by the call next-1 if inCall is true,
-// and otherwise between the calls next-1 and next.
+// change records a machine's new condition. If inCall is true, the change occurred during call next-1.
+// Otherwise, it occurred between calls next-1 and next.
 type change struct {
 	sequence.Condition
 	at     time.Duration
@@ -111,7 +111,7 @@ func observe(r *lab.Result, panels []*panel) (o *observation, sameRun bool) {
 	}
 	if r.Err == nil {
 		sameRun = r.Observe(prepare)
-	} else { // Result.Observe does not repeat a run that an error ended
+	} else { // Result.Observe does not repeat a run that ended with an error
 		sameRun = lab.Observe(r.Scenario, r.Protocol, r.Seed, prepare).Fingerprint == r.Fingerprint
 	}
 	o.readServer()
@@ -173,7 +173,7 @@ func (o *observation) observeCall(e *sim.Event) {
 	}
 }
 
-// readServer reads the status in which the latest call has left its server.
+// readServer records the status of the server that handled the latest call.
 func (o *observation) readServer() {
 	id := o.unread
 	if id == 0 {
@@ -246,7 +246,7 @@ func (o *observation) observeLinks(connected func(from, to node.ID) bool) {
 	}
 }
 
-// lacksMajority reports whether a server is connected to no majority of the members that it knows.
+// lacksMajority reports whether a server is unable to reach a majority of the members that it knows of.
 func (o *observation) lacksMajority(id node.ID) bool {
 	if len(o.cuts) == 0 {
 		return false

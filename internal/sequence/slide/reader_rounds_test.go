@@ -15,7 +15,7 @@ import (
 	"quorumlab/sim"
 )
 
-// This file contains the reader's rules about whole rounds.
+// This file contains the reader's rules that apply to a whole round of messages.
 
 func requestsVote(a *sequence.Arrow) bool {
 	return slices.Contains([]string{"PreVote", "RequestVote", "Trial Prepare", "Prepare"}, a.Label.Name)
@@ -56,8 +56,8 @@ func (r *reader) readRounds(p *sequence.Panel) {
 	}
 }
 
-// readBroadcast checks that a server addresses all running members when it times out or is elected.
-// Other requests may be retransmissions to some members, so only checkCopies can judge them.
+// readBroadcast checks that a server sends to all running members when it times out or is elected.
+// Other requests may be retransmissions to only some members, so they are left to checkCopies.
 func (r *reader) readBroadcast(p *sequence.Panel, a *sequence.Arrow, arrows []*sequence.Arrow) {
 	if a.Sent == nil || len(r.sizes) > 1 || !slices.Contains([]sequence.Mark{sequence.Timeout, sequence.Elected}, a.Sent.Mark) {
 		return
@@ -74,7 +74,7 @@ func (r *reader) readBroadcast(p *sequence.Panel, a *sequence.Arrow, arrows []*s
 }
 
 // readRetransmissions checks that a Raft leader returns to an earlier index only after a rejection
-// or a break.
+// or a break in the time axis.
 func (r *reader) readRetransmissions(p *sequence.Panel) {
 	latest := make(map[node.ID][]int) // term and previous index, by follower
 	rejected := make(map[node.ID]bool)
@@ -96,7 +96,8 @@ func (r *reader) readRetransmissions(p *sequence.Panel) {
 	}
 }
 
-// readSilence checks that a delivered request has a response, a label, or a crash at either end.
+// readSilence checks that a delivered request has a response, unless a label or a crash at either end
+// explains why it has none.
 func (r *reader) readSilence(p *sequence.Panel, c *sequence.Column, a *sequence.Arrow, arrows []*sequence.Arrow) {
 	if a.Received == nil || a.Duplicate {
 		return

@@ -12,15 +12,16 @@ import (
 	"quorumlab/node"
 )
 
-// This file gives the reader the rules in Figure 2 of the Raft paper and in section 2 of Paxos Made
-// Simple. It identifies messages by their labels.
+// This file implements the reader's protocol rules, from Figure 2 of the Raft paper and section 2 of
+// Paxos Made Simple. It identifies messages by their labels.
 
 var (
 	countedPayload = regexp.MustCompile(`^(\d+) (entries|values)`)
 	reportedValue  = regexp.MustCompile(`^slot (\d+): (.*) @(.*)$`)
 )
 
-// commandsIn returns the commands in a payload, which are empty if the label only counts them.
+// commandsIn returns the commands in a payload. If the label gives only their number, each command is
+// an empty string.
 func commandsIn(payload string) []string {
 	switch {
 	case strings.HasPrefix(payload, "no "):
@@ -228,8 +229,8 @@ func (r *reader) receiveCandidacy(s *readServer, a, response *sequence.Arrow) {
 	}
 }
 
-// maySupportLeader reports whether a reason fits the rule in section 9.6 of Ongaro's thesis: a server
-// rejects candidates while it believes that there is a leader.
+// maySupportLeader reports whether a reason is consistent with the rule in section 9.6 of Ongaro's
+// thesis: a server rejects candidates while it believes that there is a leader.
 func (s *readServer) maySupportLeader(reason string) bool {
 	if s.Role == node.LeaderRole {
 		return reason == "is the leader"
@@ -277,7 +278,8 @@ func (r *reader) receiveEntries(s *readServer, a, response *sequence.Arrow) {
 	r.applyEarly(s)
 }
 
-// applyEarly applies the buffered requests that now fit the log, which the server may also have dropped.
+// applyEarly applies the buffered requests that now match the log, while allowing for the possibility
+// that the server dropped them.
 func (r *reader) applyEarly(s *readServer) {
 	early, last := s.early, s.last
 	s.early = nil

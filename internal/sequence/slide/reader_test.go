@@ -13,17 +13,17 @@ import (
 )
 
 // reader follows one run across its slides as a student would. It applies the drawn events to the
-// logs that a slide shows, and objects to anything that does not follow. It never sees the recorded
-// run, or the calls and times of the points.
+// logs that a slide shows, and reports any change that those events do not explain. It has no access
+// to the recorded run, or to the calls and times of the points.
 type reader struct {
 	servers    map[node.ID]*readServer
 	announced  map[uint64]int // for each drawn message, the commit index that its sender could know
-	sizes      []int          // of the memberships that the slides show
+	sizes      []int          // the size of each membership that the slides show
 	objections []string
 	counts     tally
 }
 
-// readServer is the reader's knowledge of a server.
+// readServer is the state that the reader has inferred for a server.
 type readServer struct {
 	sequence.Condition
 	id  node.ID
@@ -36,7 +36,7 @@ type readServer struct {
 	maxCommitted  int
 	proposals     []string // commands that the server may append as a leader
 	early         []*sequence.Arrow
-	rebooted      bool // since the logs were last shown
+	rebooted      bool // whether the server has restarted since the logs were last shown
 
 	term      int             // highest term or ballot that the server is known to have seen
 	leads     string          // term or ballot of the server's latest candidacy or proposal
@@ -129,7 +129,7 @@ func (r *reader) readMemberships(panels []*sequence.Panel) {
 	}
 }
 
-// isQuorum reports whether a server and its supporters are a majority.
+// isQuorum reports whether a server and its supporters form a majority.
 func (r *reader) isQuorum(supporters map[node.ID]bool) bool {
 	return 2*(len(supporters)+1) > slices.Min(r.sizes)
 }
@@ -296,7 +296,8 @@ func (r *reader) readMark(s *readServer, at *sequence.Point, hasArrow bool) {
 	}
 }
 
-// takeOver allows a new leader to append a no-op, and to propose the values that it knows of.
+// takeOver allows a new leader to append a no-op, and to propose the values in its log or in the
+// promises that it received.
 func (s *readServer) takeOver() {
 	if strings.Contains(s.leads, ".") {
 		for index := min(s.maxCommitted, s.last); index <= s.last; index++ {

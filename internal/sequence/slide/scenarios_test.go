@@ -32,7 +32,7 @@ func swarmScenario(t *testing.T, seed uint64) lab.Scenario {
 	return s
 }
 
-// listedFaults contains one scenario for each situation that a diagram must be able to show.
+// listedFaults contains one fault schedule for each kind of event that a diagram must be able to show.
 var listedFaults = []struct {
 	name   string
 	faults sim.Schedule
@@ -231,12 +231,12 @@ var hostileTexts = []string{
 	"日本語 🙂 \u202eright to left",
 }
 
-// hostileScenario returns a scenario and two protocols that use text wherever a user can supply it.
+// hostileScenario returns a scenario and two protocols that contain text in every user-supplied string.
 func hostileScenario(text string) (lab.Scenario, []lab.Protocol) {
 	s := crashScenario(3)
 	s.Title = text
 	s.Workload = lab.KeyValueWorkload(1, false)
-	text = strings.ToValidUTF8(text, "") // a history rejects other keys
+	text = strings.ToValidUTF8(text, "") // a history rejects keys that are not valid UTF-8
 	s.Workload.Client = func() lab.Operations {
 		return func(_ *rand.Rand, number int) lab.Invocation {
 			value := fmt.Sprint(text, number)
@@ -255,7 +255,7 @@ func hostileScenario(text string) (lab.Scenario, []lab.Protocol) {
 	return s, protocols
 }
 
-// registerWorkload only writes, in the encoding of package abd.
+// registerWorkload is a write-only workload that uses package abd's command encoding.
 var registerWorkload = lab.Workload{
 	Name:  "register",
 	Model: linearizability.KeyValue(),

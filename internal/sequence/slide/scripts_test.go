@@ -79,7 +79,7 @@ func putMany(c *lab.Script, n int) {
 	}
 }
 
-// repeating returns a script in which one message of a write arrives again after a delay.
+// repeating returns a script in which one of a write's messages is delivered a second time after a delay.
 func repeating(types string, delay time.Duration) func(*lab.Script) {
 	return func(c *lab.Script) {
 		c.Put("x", "1")
@@ -93,7 +93,7 @@ func repeating(types string, delay time.Duration) func(*lab.Script) {
 var ordinaryScripts = []struct {
 	name     string
 	scenario lab.Scenario
-	shows    string // pattern for the labels of each protocol
+	shows    string // pattern that each protocol's labels must match
 	play     func(*lab.Script)
 }{
 	{"put", lab.Scenario{}, `^Request x←1 \| [^|]* \| Reply ok$`, func(c *lab.Script) { c.Put("x", "1") }},
@@ -292,7 +292,7 @@ func TestEveryChangeInGeneratedScriptsHasCause(t *testing.T) {
 	counts.require(t, "derived logs")
 }
 
-func TestOnlyAClientThatTimesOutGivesUp(t *testing.T) {
+func TestClientIsShownGivingUpOnlyAfterTimeout(t *testing.T) {
 	withoutQuorum := func(then func(*lab.Script, *lab.Request)) func(*lab.Script) {
 		return func(c *lab.Script) {
 			leader := c.WaitForLeader()
@@ -332,7 +332,7 @@ func TestOnlyAClientThatTimesOutGivesUp(t *testing.T) {
 	}
 }
 
-func TestLongScriptLosesItsEnd(t *testing.T) {
+func TestLongScriptDiagramOmitsEnd(t *testing.T) {
 	testflags.OnlySlow(t)
 	slides := checkScript(t, tally{}, lab.Scenario{}, func(c *lab.Script) {
 		for i := range 20 {
@@ -404,7 +404,7 @@ func TestPageBreakKeepsRoundTogether(t *testing.T) {
 	}
 }
 
-func TestWipeExplainsViolation(t *testing.T) {
+func TestDiagramShowsWipeThatCausedViolation(t *testing.T) {
 	s := lab.Scenario{Protocols: []lab.Protocol{lab.Raft}, WantViolation: "Election Safety", Set: map[string]string{"leader": "S1"}}
 	diagram := scriptDiagram(t, s, func(c *lab.Script) {
 		c.Put("x", "1")
@@ -418,7 +418,7 @@ func TestWipeExplainsViolation(t *testing.T) {
 	assert.False(t, hasSkipped(last))
 }
 
-func TestScriptShowsWhyAClientRetries(t *testing.T) {
+func TestScriptDiagramShowsCauseOfRetry(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, lost := range []struct {
 		from, to sim.Target
@@ -498,10 +498,10 @@ func TestLateVotesAreDrawn(t *testing.T) {
 	assert.Regexp(t, `Fault ends.*(?i:grant|vote)`, labelsOf(panelsOf(slides, "Raft")...))
 }
 
-// forcedElections lets a script start an election whenever it likes.
+// forcedElections disables PreVote and CheckQuorum, so that a script can start an election at any time.
 var forcedElections = lab.Scenario{Set: map[string]string{"leader": "S1", "pre-vote": "off", "check-quorum": "off"}}
 
-func TestDelayedVoteArrives(t *testing.T) {
+func TestDiagramShowsDelayedVoteArriving(t *testing.T) {
 	slides := checkScript(t, tally{}, forcedElections, func(c *lab.Script) {
 		c.Put("x", "1")
 		c.WaitForSameState()
@@ -569,7 +569,7 @@ func TestIdenticalRequestsDuringForcedTimeout(t *testing.T) {
 		panels := panelsOf(slides, name)
 		assert.Regexp(t, `Request y←2 \|.*(RequestVote|Prepare)[^|]*\(forced timeout\)`, labelsOf(panels...), name)
 		for _, p := range panels {
-			assert.False(t, p.After.Skipped[1], "%s: every entry of S1 has a drawn request", name)
+			assert.False(t, p.After.Skipped[1], "%s: a request must be drawn for every entry on S1", name)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func TestSparesDoNotCountTowardsMajority(t *testing.T) {
 	}
 }
 
-func TestLeaderWithoutVotesIsMarked(t *testing.T) {
+func TestElectionWithoutVotesIsMarked(t *testing.T) {
 	backup, single := crashScenario(2), crashScenario(1)
 	for name, r := range map[string]*lab.Result{
 		"backup": lab.Run(backup, lab.Backup, 1),
@@ -44,7 +44,7 @@ func TestLeaderWithoutVotesIsMarked(t *testing.T) {
 			slides := checkDiagram(t, tally{}, r)
 			points := slides[len(slides)-1].Panels[0].Points
 			i := slices.IndexFunc(points, func(at *sequence.Point) bool { return at.Mark == sequence.Elected && at.At > 700*ms })
-			require.GreaterOrEqual(t, i, 0, "no election is marked")
+			require.GreaterOrEqual(t, i, 0, "an election must be marked")
 			assert.Equal(t, node.LeaderRole, points[i].After.Role)
 			require.NotNil(t, points[i].Column)
 			assert.Equal(t, "New leader", textOf(points[i].Column.Top))
@@ -68,7 +68,7 @@ func TestLongProtocolNamesWrap(t *testing.T) {
 }
 
 // A short failing run shows all its faults, and their wide labels need more than two slides.
-func TestLongEpisodeLosesItsStart(t *testing.T) {
+func TestLongFailureDiagramOmitsStart(t *testing.T) {
 	s := crashScenario(3)
 	s.Expect = []lab.Expectation{lab.AnswersWithin(outage, 50*ms)}
 	for i := range time.Duration(9) {
@@ -80,13 +80,13 @@ func TestLongEpisodeLosesItsStart(t *testing.T) {
 	require.Len(t, slides, maxFailureSlides)
 	assert.Equal(t, "start omitted, seed 1, slide 1 of 2", slides[0].Note)
 	assert.Equal(t, "seed 1, slide 2 of 2", slides[1].Note)
-	assert.Greater(t, slides[0].Panels[0].Columns[0].At, 700*ms, "the diagram still starts at the crash")
+	assert.Greater(t, slides[0].Panels[0].Columns[0].At, 700*ms, "the diagram must omit the initial crash")
 	columns := slides[1].Panels[0].Columns
 	assert.Equal(t, sequence.ViolationColumn, columns[len(columns)-1].Kind)
 }
 
 // The naive protocol responds to its client and replicates the write in the same call.
-func TestArrowsLeaveInTheirColumns(t *testing.T) {
+func TestArrowsStartInTheirOwnColumns(t *testing.T) {
 	s := crashScenario(3)
 	s.Schedule, s.Duration = sim.Schedule{}, 300*ms
 	diagram := diagramOf(t, lab.Run(s, naiveProtocol, 1))
@@ -103,7 +103,7 @@ func TestArrowsLeaveInTheirColumns(t *testing.T) {
 			columnOf[a.Sent] = c
 		}
 	}
-	assert.True(t, shared, "no call sends messages in two columns")
+	assert.True(t, shared, "some call must send messages in two columns")
 }
 
 func TestRejectionIsRedWhetherOrNotItArrives(t *testing.T) {

@@ -34,7 +34,7 @@ func TestDefaultTitles(t *testing.T) {
 	}
 }
 
-func TestTitleIsTrueOfBothPanels(t *testing.T) {
+func TestTitleDescribesBothPanels(t *testing.T) {
 	crash := diagramOf(t, lab.Run(crashScenario(3), lab.Raft, 1))
 	for want, other := range map[string]lab.Scenario{
 		"Leader crash":                     crashScenario(5),

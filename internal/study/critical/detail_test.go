@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// Results files store details, so the identifiers must remain those of release 0.7.
+// Results files store these identifiers, so they must stay as they were in release 0.7.
 func TestDetailsKeepTheirIdentifiers(t *testing.T) {
 	for _, c := range []struct{ detail, saved, label string }{
 		{Network.detail(), "messages in the network", "network delays"},

@@ -8,7 +8,7 @@ import (
 	"quorumlab/internal/study"
 )
 
-func TestCutPeaksEndAtTheTopEdge(t *testing.T) {
+func TestAxisWithClippedPeaksHasNoHeadroom(t *testing.T) {
 	y := study.Axis{Max: 400}
 	charts := Lines([]study.Panel{{Y: y, CutsPeaks: true}, {Y: y}})
 	assert.True(t, charts[0].CutPeaks)

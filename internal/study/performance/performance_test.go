@@ -147,7 +147,7 @@ func TestPerformance(t *testing.T) {
 	golden.Check(t, "performance", table)
 }
 
-// Unlike the table, this limit cannot be changed by accident with -update.
+// This test enforces a limit that, unlike the golden table, cannot be changed accidentally with -update.
 func TestRetransmissionFavoursNeitherProtocol(t *testing.T) {
 	testflags.OnlySlow(t)
 	const seeds, maxRatio = 10, 1.5
