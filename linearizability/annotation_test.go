@@ -13,7 +13,7 @@ func TestReadAnnotations(t *testing.T) {
 	for name, file := range map[string]string{
 		"plain":                          first + "\n" + second + "\n",
 		"byte order mark and empty line": "\ufeff" + first + "\r\n\r\n" + second,
-		"old Mac":                        first + "\r" + second + "\r",
+		"CR line endings":                first + "\r" + second + "\r",
 	} {
 		found, err := ReadAnnotations(strings.NewReader(file))
 		require.NoError(t, err, name)

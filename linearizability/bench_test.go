@@ -1,16 +1,16 @@
 package linearizability
 
-// With certificates, monitors take 0.2 to 0.9 seconds of CPU for a million operations
-// and allocate 65 to 120 bytes per operation. This holds for 8 and for 64 clients, and
-// for 0, 1 and 5 % unknown outcomes. The time grows with n log n, from a thousand
-// operations to ten million:
+// Including certificates, the monitors take 0.2 to 0.9 seconds of CPU time per million
+// operations and allocate 65 to 120 bytes per operation. This holds for 8 and 64 clients,
+// and for 0%, 1% and 5% unknown outcomes. The time grows as n log n between a thousand
+// and ten million operations:
 //
 //	go test ./linearizability -run '^$' -bench 'Check/.*/clients=8/unknown=1$' -operations 10000000
 //
-// On 1,000 operations of two clients on a queue, a monitor is more than ten thousand
-// times faster than Porcupine if the queue gets long, because Porcupine then runs out
-// of time or memory. If consumers keep up, it is only five times faster, because
-// Porcupine notices wrong guesses at once. See BenchmarkQueueOfThousand.
+// On a queue history of 1,000 operations by two clients, the monitor is more than ten
+// thousand times faster than Porcupine if the queue grows long, because Porcupine then
+// runs out of time or memory. If the consumers keep up, the monitor is only five times
+// faster, because Porcupine detects a wrong guess immediately. See BenchmarkQueueOfThousand.
 
 import (
 	"bytes"
@@ -26,14 +26,14 @@ import (
 	"quorumlab/internal/system/cputime"
 )
 
-// longHistory returns a linearizable history of many clients. Operations overlap, and
-// each takes effect at its call.
+// longHistory returns a linearizable history of overlapping operations by many clients.
+// Each operation takes effect between its call and its return.
 func longHistory(m Model, operations, clients int, unknown float64, input func(r *rand.Rand, i int) (key string, in Input)) History {
 	r := rand.New(rand.NewPCG(1, 2))
 	type client struct {
 		number int
-		open   int32 // its operation in progress, or none
-		done   bool  // whether that operation has taken effect
+		open   int32 // index of the client's pending operation, or none
+		done   bool  // whether the pending operation has taken effect
 	}
 	at := make([]client, clients)
 	for i := range at {
@@ -118,21 +118,21 @@ func loads() []load {
 	}
 }
 
-var benchmarkOperations = flag.Int("operations", 1_000_000, "operations of the longest history in benchmarks, such as 10000000")
+var benchmarkOperations = flag.Int("operations", 1_000_000, "number of operations in the longest benchmark history, such as 10000000")
 
-// userTime is the CPU time that the process has used so far outside the kernel.
+// userTime returns the user-mode CPU time that the process has consumed so far.
 func userTime() time.Duration {
 	user, _ := cputime.Used()
 	return user
 }
 
-// BenchmarkQueueOfThousand compares the monitor with Porcupine on 1,000 operations of
-// two clients. Porcupine's time depends on how long the queue gets: it notices a wrong
-// order of two enqueues only when the second is dequeued, and until then each wrong
-// guess doubles the work. The cases differ in how many of ten operations are dequeues;
-// in the last one, all values are enqueued first. The metric "times faster" is a ratio
-// of CPU times in one run. Porcupine is stopped after twenty seconds; the ratio is then
-// a lower bound.
+// BenchmarkQueueOfThousand compares the monitor with Porcupine on 1,000 operations by two
+// clients. Porcupine's running time depends on the queue length: it detects that it has
+// misordered two enqueues only when the second value is dequeued, and until then each
+// wrong guess doubles the work. The cases vary the number of dequeues per ten operations,
+// except for the last, which enqueues all values first. The "times-faster" metric is a
+// ratio of CPU times from the same run. It is a lower bound if Porcupine reaches its
+// twenty-second timeout.
 func BenchmarkQueueOfThousand(b *testing.B) {
 	m := Queue()
 	mixed := func(dequeues int) func(r *rand.Rand, i int) (string, Input) {
@@ -157,14 +157,14 @@ func BenchmarkQueueOfThousand(b *testing.B) {
 	} {
 		b.Run(shape.name, func(b *testing.B) {
 			h := longHistory(m, 1000, 2, 0, shape.input)
-			besidePorcupine(b, m, h, 100, 20*time.Second)
+			benchmarkAgainstPorcupine(b, m, h, 100, 20*time.Second)
 		})
 	}
 }
 
-// besidePorcupine measures the monitor and Porcupine on one history. The monitor checks
-// it repeatedly, because it is so fast.
-func besidePorcupine(b *testing.B, m Model, h History, repeats int, limit time.Duration) {
+// benchmarkAgainstPorcupine times the monitor and Porcupine on the same history. The
+// monitor is so fast that its check has to be repeated.
+func benchmarkAgainstPorcupine(b *testing.B, m Model, h History, repeats int, limit time.Duration) {
 	normal := m.normalize(h)
 	var monitor, search time.Duration
 	for b.Loop() {
@@ -176,7 +176,7 @@ func besidePorcupine(b *testing.B, m Model, h History, repeats int, limit time.D
 		}
 		between := userTime()
 		if m.decide(normal, limit) != VerdictOK {
-			b.Log("Porcupine has no verdict")
+			b.Log("Porcupine reached no verdict")
 		}
 		monitor += between - start
 		search += userTime() - between
@@ -186,21 +186,21 @@ func besidePorcupine(b *testing.B, m Model, h History, repeats int, limit time.D
 	b.ReportMetric(float64(repeats)*float64(search)/float64(monitor), "times-faster")
 }
 
-// BenchmarkBesidePorcupine compares them on 1,000 operations of 8 clients, of which one in
-// a hundred has no answer. Porcupine is stopped after ten seconds.
+// BenchmarkBesidePorcupine compares each monitor with Porcupine on 1,000 operations by 8
+// clients, 1% of which receive no response. Porcupine times out after ten seconds.
 func BenchmarkBesidePorcupine(b *testing.B) {
 	for _, l := range loads() {
 		if l.name == "key-value" {
-			continue // as a register for each key
+			continue // equivalent to one register per key
 		}
 		b.Run(l.name, func(b *testing.B) {
-			besidePorcupine(b, l.model, longHistory(l.model, 1000, 8, 0.01, l.input), 20, 10*time.Second)
+			benchmarkAgainstPorcupine(b, l.model, longHistory(l.model, 1000, 8, 0.01, l.input), 20, 10*time.Second)
 		})
 	}
 }
 
-// BenchmarkCheck measures monitors with their certificates. The bytes are everything
-// that is allocated in addition to the history.
+// BenchmarkCheck measures the monitors, including their certificates. The reported
+// allocations exclude the history itself.
 func BenchmarkCheck(b *testing.B) {
 	for _, l := range loads() {
 		for n := 1000; n <= *benchmarkOperations; n *= 10 {
@@ -224,9 +224,9 @@ func BenchmarkCheck(b *testing.B) {
 	}
 }
 
-// BenchmarkFile measures how many operations one second of CPU time reads from a file
-// and checks: without keeping them, as for long files, in the compact form, and with
-// ReadHistory and Check.
+// BenchmarkFile measures how many operations per CPU second can be read from a file and
+// checked. It compares QuickCheck, which streams long files without storing the
+// operations, the compact representation, and ReadHistory followed by Check.
 //
 //	go test ./linearizability -run '^$' -bench File
 func BenchmarkFile(b *testing.B) {

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-type tiny struct {
+type verdictCase struct {
 	name    string
 	model   Model
 	history History
@@ -21,8 +21,8 @@ func TestCheckOnTinyHistories(t *testing.T) {
 	a, b := Write{"a"}, Write{"b"}
 	swap := func(before, after any) Input { return CompareAndSwap{before, after} }
 	one := Add{1}
-	tests := []tiny{
-		{"nothing happened", Register(), nil, VerdictOK},
+	tests := []verdictCase{
+		{"empty history", Register(), nil, VerdictOK},
 		{"initial value", Register(), History{done(0, 1, 2, Read{}, nil)}, VerdictOK},
 		{"read own write", Register(), History{done(0, 1, 2, a, nil), done(0, 3, 4, Read{}, "a")}, VerdictOK},
 		{"value out of thin air", Register(), History{done(0, 1, 2, a, nil), done(0, 3, 4, Read{}, "b")}, VerdictViolation},
@@ -33,7 +33,7 @@ func TestCheckOnTinyHistories(t *testing.T) {
 		{"read of a concurrent write", Register(), History{
 			done(0, 1, 10, a, nil), done(1, 2, 3, Read{}, nil), done(1, 4, 5, Read{}, "a"),
 		}, VerdictOK},
-		{"new then old", Register(), History{
+		{"new value read before old value", Register(), History{
 			done(0, 1, 10, a, nil), done(1, 2, 3, Read{}, "a"), done(2, 4, 5, Read{}, nil),
 		}, VerdictViolation},
 		{"two readers disagree on the order of writes", Register(), History{
@@ -47,13 +47,13 @@ func TestCheckOnTinyHistories(t *testing.T) {
 		{"touching intervals are concurrent", Register(), History{
 			done(0, 1, 5, a, nil), done(1, 5, 6, Read{}, nil),
 		}, VerdictOK},
-		{"an instant apart they are not", Register(), History{
+		{"intervals one tick apart are ordered", Register(), History{
 			done(0, 1, 4, a, nil), done(1, 5, 6, Read{}, nil),
 		}, VerdictViolation},
-		{"the last moment of all", Register(), History{
+		{"maximum timestamp", Register(), History{
 			open(0, math.MaxInt64, a), done(1, math.MaxInt64, math.MaxInt64, Read{}, "a"),
 		}, VerdictOK},
-		{"all in one instant", Register(), History{
+		{"all timestamps equal", Register(), History{
 			done(0, 5, 5, Read{}, "a"), done(1, 5, 5, Read{}, nil), done(2, 5, 5, a, nil),
 		}, VerdictOK},
 
@@ -66,10 +66,10 @@ func TestCheckOnTinyHistories(t *testing.T) {
 		{"lost update", Register(), History{
 			done(0, 1, 2, a, nil), done(1, 3, 4, swap("a", "b"), true), done(1, 5, 6, Read{}, "a"),
 		}, VerdictViolation},
-		{"swap refused for no reason", Register(), History{
+		{"swap fails although the value matches", Register(), History{
 			done(0, 1, 2, a, nil), done(1, 3, 4, swap("a", "b"), false),
 		}, VerdictViolation},
-		{"unknown write explains a refused swap", Register(), History{
+		{"unknown write explains a failed swap", Register(), History{
 			done(0, 1, 2, a, nil), open(2, 2, b), done(1, 3, 4, swap("a", "c"), false),
 		}, VerdictOK},
 		{"unknown swap read later", Register(), History{
@@ -91,13 +91,13 @@ func TestCheckOnTinyHistories(t *testing.T) {
 		{"unknown write seen before its call", Register(), History{
 			done(1, 3, 4, Read{}, "a"), open(0, 5, a),
 		}, VerdictViolation},
-		{"unknown read tells nothing", Register(), History{open(0, 1, Read{}), done(1, 3, 4, Read{}, nil)}, VerdictOK},
-		{"one unknown write of a value written twice is not bound by the first read", Register(), History{
+		{"unknown read adds no constraint", Register(), History{open(0, 1, Read{}), done(1, 3, 4, Read{}, nil)}, VerdictOK},
+		{"unknown write of a repeated value may follow its first read", Register(), History{
 			open(0, 1, a), done(1, 1, 2, a, nil), done(1, 3, 4, Read{}, "a"),
 			done(1, 5, 6, b, nil), done(1, 7, 8, Read{}, "a"),
 		}, VerdictOK},
 
-		{"keys are apart", KeyValue(), History{
+		{"keys are independent", KeyValue(), History{
 			on("x", done(0, 1, 2, a, nil)), on("y", done(0, 3, 4, Read{}, nil)), on("x", done(0, 5, 6, Read{}, "a")),
 		}, VerdictOK},
 		{"one key is stale", KeyValue(), History{
@@ -118,7 +118,7 @@ func TestCheckOnTinyHistories(t *testing.T) {
 		{"addition applied twice", Counter(), History{
 			done(0, 1, 2, one, int64(0)), done(0, 3, 4, Read{}, int64(2)),
 		}, VerdictViolation},
-		{"two additions with one answer", Counter(), History{
+		{"two additions return the same value", Counter(), History{
 			done(0, 1, 4, one, int64(0)), done(1, 2, 3, one, int64(0)),
 		}, VerdictViolation},
 		{"counter goes down", Counter(), History{
@@ -133,13 +133,13 @@ func TestCheckOnTinyHistories(t *testing.T) {
 			report, err := Check(test.model, test.history, 0)
 			require.NoError(t, err)
 			require.Equal(t, test.want, report.Verdict, "%v", report)
-			require.Equal(t, test.want == VerdictOK, linearizable(test.history), "the test itself is wrong")
+			require.Equal(t, test.want == VerdictOK, linearizable(test.history), "the expected verdict must match the brute-force checker")
 		})
 	}
 }
 
-func TestCheckOnWhatIsOnlyAcknowledged(t *testing.T) {
-	for _, test := range testsOfAcknowledged() {
+func TestCheckAcknowledgementsWithoutResults(t *testing.T) {
+	for _, test := range ackOnlyCases() {
 		t.Run(test.name, func(t *testing.T) {
 			report, err := Check(test.model, test.history, 0)
 			require.NoError(t, err)
@@ -150,7 +150,8 @@ func TestCheckOnWhatIsOnlyAcknowledged(t *testing.T) {
 	}
 }
 
-// Check agrees with the definition, and its cores are violations by themselves.
+// Check must agree with the brute-force checker, and every core that it reports must
+// itself be a violation.
 func TestCheckAgreesWithDefinition(t *testing.T) {
 	for _, w := range workloads() {
 		t.Run(w.model.String(), func(t *testing.T) {
@@ -165,22 +166,23 @@ func TestCheckAgreesWithDefinition(t *testing.T) {
 					return
 				}
 				require.Equal(t, VerdictViolation, report.Verdict)
-				requireGenuine(t, w.model, h, report)
+				requireValidCore(t, w.model, h, report)
 			})
 			if !manyHistories() {
 				return
 			}
-			require.Greater(t, count[VerdictOK], count[VerdictViolation], "too few valid histories to mean anything")
-			require.Greater(t, count[VerdictViolation], count[VerdictOK]/50, "too few violations to mean anything")
+			require.Greater(t, count[VerdictOK], count[VerdictViolation], "too few linearizable histories for a meaningful test")
+			require.Greater(t, count[VerdictViolation], count[VerdictOK]/50, "too few violations for a meaningful test")
 		})
 	}
 }
 
-// requireGenuine checks the reasons of a violation.
-func requireGenuine(t require.TestingT, m Model, h History, report Report) {
-	require.False(t, linearizable(report.Core), "the core explains nothing: %v", report)
+// requireValidCore checks the evidence for a violation. The core must be a minimal
+// violation drawn from h, and the reported order must be a valid partial linearization.
+func requireValidCore(t require.TestingT, m Model, h History, report Report) {
+	require.False(t, linearizable(report.Core), "the core must not be linearizable: %v", report)
 	again, err := Check(m, report.Core, 0)
-	require.NoError(t, err, "the core is no valid history")
+	require.NoError(t, err, "the core must be a well-formed history")
 	require.Equal(t, VerdictViolation, again.Verdict)
 	for _, op := range report.Core {
 		require.Equal(t, report.Key, op.Key)
@@ -190,7 +192,7 @@ func requireGenuine(t require.TestingT, m Model, h History, report Report) {
 	for i, unit := range units {
 		if unit != 0 {
 			rest := report.Core.without(func(j int) bool { return units[j] == unit })
-			require.True(t, linearizable(rest), "%v could be left out of %v", report.Core[i], report)
+			require.True(t, linearizable(rest), "the core must be minimal, but %v could be omitted from %v", report.Core[i], report)
 		}
 	}
 	var placed History
@@ -203,11 +205,11 @@ func requireGenuine(t require.TestingT, m Model, h History, report Report) {
 	}
 	require.NotNil(t, report.Order)
 	require.Less(t, len(placed), len(report.Core))
-	require.True(t, explains(placed, all), "the order explains nothing: %v", report)
+	require.True(t, explains(placed, all), "the reported order must be a valid partial linearization: %v", report)
 }
 
-// recorded reports whether the history contains an operation, perhaps with an answer
-// that the core omits. In a renumbered core, the answer may be lower.
+// recorded reports whether h contains op, allowing for a response that the core omits.
+// If the core was renumbered, op may have a lower counter value than the original.
 func recorded(h History, op Operation, renumbered bool) bool {
 	for _, original := range h {
 		if count, isCount := op.Output.(int64); renumbered && isCount && original.Outcome == OutcomeOK {
@@ -226,7 +228,7 @@ func recorded(h History, op Operation, renumbered bool) bool {
 	return false
 }
 
-func TestReportNamesTheKey(t *testing.T) {
+func TestReportIdentifiesViolatingKey(t *testing.T) {
 	var h History
 	for i := range 20 {
 		key := fmt.Sprintf("key%d", i)
@@ -243,7 +245,7 @@ func TestReportNamesTheKey(t *testing.T) {
 	require.Equal(t, History{h[26], h[27]}, report.Core)
 }
 
-func TestCheckRefuses(t *testing.T) {
+func TestCheckRejectsInvalidInput(t *testing.T) {
 	read := func(out any) History { return History{done(0, 1, 2, Read{}, out)} }
 	tests := []struct {
 		name    string
@@ -257,8 +259,8 @@ func TestCheckRefuses(t *testing.T) {
 		{"invalid history", Register(), History{{Client: -1}}, 0, "operation 1: client: -1 is negative"},
 		{"register adds", Register(), History{open(0, 1, Add{1})}, 0, "operation 1: op: the register model does not support add"},
 		{"counter writes", Counter(), History{open(0, 1, Write{"a"})}, 0, "operation 1: op: the counter model does not support write"},
-		{"counter has text", Counter(), read("1"), 0, `operation 1: out: a counter must return an integer, not "1"`},
-		{"counter has nothing", Counter(), read(nil), 0, "operation 1: out: a counter must return an integer, not null"},
+		{"counter returns a string", Counter(), read("1"), 0, `operation 1: out: a counter must return an integer, not "1"`},
+		{"counter returns null", Counter(), read(nil), 0, "operation 1: out: a counter must return an integer, not null"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -269,28 +271,28 @@ func TestCheckRefuses(t *testing.T) {
 	}
 }
 
-// testsOfAcknowledged contains histories of services that only acknowledge, and of
-// polls of several records.
-func testsOfAcknowledged() []tiny {
+// ackOnlyCases returns histories in which additions and sends are acknowledged without a
+// result, or in which a poll returns multiple records.
+func ackOnlyCases() []verdictCase {
 	one, read := Add{1}, Read{}
 	consumed := func(client int, call, ret int64, records ...Record) Operation {
 		return done(client, call, ret, Consume{}, NewRecords(records...))
 	}
-	return []tiny{
+	return []verdictCase{
 		{"acknowledged additions", Counter(), History{
 			done(0, 1, 2, one, nil), done(1, 1, 9, one, nil), done(0, 3, 4, read, int64(1)), done(0, 10, 11, read, int64(2)),
 		}, VerdictOK},
 		{"an acknowledged addition is lost", Counter(), History{
 			done(0, 1, 2, one, nil), done(0, 3, 4, read, int64(0)),
 		}, VerdictViolation},
-		{"one is lost among those that are answered", Counter(), History{
+		{"an acknowledged addition is lost among additions with results", Counter(), History{
 			done(0, 1, 2, one, nil), done(0, 3, 4, one, int64(1)), done(0, 5, 6, read, int64(2)),
 			done(0, 7, 8, one, nil), done(0, 9, 10, read, int64(2)),
 		}, VerdictViolation},
-		{"acknowledged, but counted only later", Counter(), History{
+		{"a later addition misses an acknowledged one", Counter(), History{
 			done(0, 1, 2, one, nil), done(1, 1, 4, one, nil), done(2, 5, 6, one, int64(1)),
 		}, VerdictViolation},
-		{"too late to be the first", Counter(), History{
+		{"a read counts an addition before its call", Counter(), History{
 			done(0, 3, 9, one, nil), open(1, 4, one), done(2, 1, 2, read, int64(1)),
 		}, VerdictViolation},
 		{"acknowledged sends", Log(), History{
@@ -299,7 +301,7 @@ func testsOfAcknowledged() []tiny {
 		{"an acknowledged send is lost", Log(), History{
 			done(0, 1, 2, Send{"a"}, nil), done(0, 3, 4, Poll{0}, nil),
 		}, VerdictViolation},
-		{"far behind the end of an acknowledged log", Log(), History{
+		{"poll past the end of an acknowledged log", Log(), History{
 			done(0, 1, 2, Send{"a"}, nil), done(0, 3, 4, Send{"b"}, nil), done(0, 5, 6, Poll{2}, nil),
 		}, VerdictOK},
 		{"acknowledged sends in the wrong order", Log(), History{
@@ -312,7 +314,7 @@ func testsOfAcknowledged() []tiny {
 		{"records in the wrong order", Log(), History{
 			done(0, 1, 2, Send{"a"}, nil), done(0, 3, 4, Send{"b"}, nil), consumed(1, 5, 6, Record{0, "b"}, Record{1, "a"}),
 		}, VerdictViolation},
-		{"a record too early", Log(), History{
+		{"a record is polled before it is sent", Log(), History{
 			done(0, 1, 9, Send{"a"}, nil), done(0, 10, 11, Send{"b"}, nil), consumed(1, 2, 3, Record{0, "a"}, Record{1, "b"}),
 		}, VerdictViolation},
 	}

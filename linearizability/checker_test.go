@@ -29,7 +29,7 @@ func TestCheckersAgree(t *testing.T) {
 	require.ErrorContains(t, err, "porcupine")
 }
 
-// disagreeingReads is correct without its last read.
+// disagreeingReads is not linearizable, but would be without its last read.
 var disagreeingReads = History{
 	{Client: 1, Input: Write{Value: "a"}, Call: 0, Return: 10, Outcome: OutcomeOK},
 	{Client: 2, Input: Write{Value: "b"}, Call: 2, Return: 12, Outcome: OutcomeOK},
@@ -37,8 +37,8 @@ var disagreeingReads = History{
 	{Client: 4, Input: Read{}, Output: "b", Call: 16, Return: 24, Outcome: OutcomeOK},
 }
 
-// TestDisagreementIsAnError plants bugs that a monitor's certificate doesn't reveal.
-func TestDisagreementIsAnError(t *testing.T) {
+// The cross-check with Porcupine must catch monitor bugs that a certificate does not reveal.
+func TestCheckerDisagreementReturnsError(t *testing.T) {
 	accusing := Register()
 	accusing.monitor = func(part) finding { return finding{verdict: VerdictViolation, core: disagreeingReads} }
 	_, err := CheckerBoth.Check(accusing, disagreeingReads[:3], 0)
@@ -52,8 +52,9 @@ func TestDisagreementIsAnError(t *testing.T) {
 	require.ErrorContains(t, err, "the fast checker reports ok, but Porcupine reports violation")
 }
 
-// TestBudgetOfSteps: wherever Porcupine is stopped, its "no order found" is not taken for a verdict.
-func TestBudgetOfSteps(t *testing.T) {
+// If Porcupine runs out of steps at any point in its search, its failure to find an order
+// must not be mistaken for a violation.
+func TestCrossCheckStepLimit(t *testing.T) {
 	const needed = 6 // a, b and the read; then b, a and the read
 	for steps := range 2 * needed {
 		report, err := Register().crossCheck(disagreeingReads[:3], Report{Verdict: VerdictOK, Judge: JudgeMonitor}, steps)
@@ -64,7 +65,7 @@ func TestBudgetOfSteps(t *testing.T) {
 	}
 }
 
-func TestReadsMustAgree(t *testing.T) {
+func TestReportExplainsDisagreeingReads(t *testing.T) {
 	report, err := Check(Register(), disagreeingReads, 0)
 	require.NoError(t, err)
 	require.Equal(t, `The read() by client 4, called at 16, returned "b". It should have returned "a", as the read() by client 3 did. `+
@@ -73,8 +74,8 @@ func TestReadsMustAgree(t *testing.T) {
 	require.NotContains(t, report.Details(), "client 3: read() returned")
 }
 
-// TestTableBlamesTheExplainedAnswer: the two parts of a report never contradict each other.
-func TestTableBlamesTheExplainedAnswer(t *testing.T) {
+// A report's table and its explanation must identify the same incorrect response.
+func TestReportTableMatchesExplanation(t *testing.T) {
 	r := rand.New(rand.NewPCG(2, 0))
 	explanations := 0
 	for _, g := range generators() {

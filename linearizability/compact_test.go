@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// readBoth writes a history and reads it in both forms.
+// readBoth encodes h and reads it back as both a History and a Compact.
 func readBoth(t *testing.T, h History) (History, *Compact) {
 	var file bytes.Buffer
 	require.NoError(t, WriteHistory(&file, h))
@@ -21,8 +21,8 @@ func readBoth(t *testing.T, h History) (History, *Compact) {
 	return want, ReadCompact(&file)
 }
 
-// TestCompactCheck: a compact history has the same operations as a History, and gets the same
-// report.
+// A Compact must contain the same operations as the equivalent History, and produce the
+// same report.
 func TestCompactCheck(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for _, g := range generators() {
@@ -48,7 +48,7 @@ func TestCompactCheck(t *testing.T) {
 	}
 }
 
-// TestCompactValues has every kind of input and of value.
+// TestCompactValues round-trips every kind of input and value through a Compact.
 func TestCompactValues(t *testing.T) {
 	var h History
 	for _, op := range []Operation{
@@ -74,7 +74,7 @@ func TestCompactValues(t *testing.T) {
 	require.EqualError(t, err, want.Error())
 }
 
-func TestCompactLeaves(t *testing.T) {
+func TestReadCompactReturnsNilIfUnsupported(t *testing.T) {
 	read := Operation{Input: Read{}, Call: 2, Return: 3, Outcome: OutcomeOK}
 	early, consume := read, read
 	early.Client, early.Call = 1, 1
@@ -86,9 +86,9 @@ func TestCompactLeaves(t *testing.T) {
 	require.Nil(t, ReadCompact(bytes.NewReader(nil)))
 }
 
-// TestCompactReadsVariants: the fast path for frequent operations accepts and rejects the same lines, with the
-// same result, as ReadHistory.
-func TestCompactReadsVariants(t *testing.T) {
+// The fast path for common operations must accept and reject the same lines as
+// ReadHistory, and decode them identically.
+func TestReadCompactMatchesReadHistory(t *testing.T) {
 	const times = `,"call":5,"return":6,"outcome":"ok"}`
 	for _, line := range []string{
 		`{"client":1,"op":"enqueue","in":"b","out":null` + times,

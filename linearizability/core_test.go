@@ -10,9 +10,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Removing any of the marked operations keeps a history linearizable. Cores rely on
-// this.
-func TestLeavingOutIsSound(t *testing.T) {
+// Removing any subset of the units that Model.units identifies must keep a linearizable
+// history linearizable. Shrinking a violation to its core relies on this property.
+func TestRemovingUnitsPreservesLinearizability(t *testing.T) {
 	for _, w := range workloads() {
 		t.Run(w.model.String(), func(t *testing.T) {
 			operations, steps := 0, 0
@@ -33,14 +33,13 @@ func TestLeavingOutIsSound(t *testing.T) {
 				require.True(t, linearizable(rest), "%v\nbecame\n%v", h, rest)
 			})
 			if manyHistories() {
-				require.Greater(t, steps, operations/50, "too little was left out to mean anything")
+				require.Greater(t, steps, operations/50, "too few operations were removed for a meaningful test")
 			}
 		})
 	}
 }
 
-// Normalisation never changes the verdict.
-func TestNormalisationKeepsTheVerdict(t *testing.T) {
+func TestNormalisationPreservesVerdict(t *testing.T) {
 	for _, w := range workloads() {
 		t.Run(w.model.String(), func(t *testing.T) {
 			operations, steps := 0, 0
@@ -53,14 +52,14 @@ func TestNormalisationKeepsTheVerdict(t *testing.T) {
 				require.Equal(t, linearizable(h), linearizable(rest), "%v\nbecame\n%v", h, rest)
 			})
 			if manyHistories() {
-				require.Greater(t, steps, operations/50, "too little was left out to mean anything")
+				require.Greater(t, steps, operations/50, "too few operations were removed for a meaningful test")
 			}
 		})
 	}
 }
 
 // Every prefix of a linearizable history is linearizable.
-func TestPastIsSound(t *testing.T) {
+func TestPrefixPreservesLinearizability(t *testing.T) {
 	for _, w := range workloads() {
 		t.Run(w.model.String(), func(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
@@ -76,8 +75,8 @@ func TestPastIsSound(t *testing.T) {
 	}
 }
 
-// service answers operations at once, in the order of their calls, and spreads their
-// intervals around that moment.
+// service simulates a correct service. It executes operations one at a time, and records
+// each with a random interval around the time at which it took effect.
 type service struct {
 	random  *rand.Rand
 	clients int
@@ -86,8 +85,8 @@ type service struct {
 	count   int64
 }
 
-// run makes operations of the clients one after the other. Each takes effect before the
-// next one, but overlaps several others.
+// run issues operations from each client in turn. Each operation takes effect before the
+// next, but its interval overlaps those of its neighbours.
 func (s *service) run(operations int, input func(i int) Input) {
 	const spread = 100
 	for i := range operations {
@@ -124,7 +123,7 @@ func newService(t *testing.T, clients int) *service {
 	return &service{random: rand.New(rand.NewPCG(seed, 0)), clients: clients}
 }
 
-// One stale read among thousands of operations.
+// A single stale read among thousands of operations must shrink to a small core.
 func TestCoreOfStaleRead(t *testing.T) {
 	s := newService(t, 6)
 	s.run(6000, func(i int) Input {
@@ -142,7 +141,7 @@ func TestCoreOfStaleRead(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, VerdictOK, ok.Verdict)
 
-	// A late read returns the value of an earlier one.
+	// Make a late read return the same value as a much earlier read.
 	var reads []int
 	for i, op := range s.history {
 		if op.Input == (Read{}) {
@@ -162,7 +161,8 @@ func TestCoreOfStaleRead(t *testing.T) {
 	require.Equal(t, VerdictViolation, again.Verdict)
 }
 
-// If a counter has steps other than 1, only later operations and reads can be removed.
+// If a counter is incremented by amounts other than 1, shrinking can remove only reads
+// and the operations that follow the violation.
 func TestCoreOfLostAddition(t *testing.T) {
 	s := newService(t, 4)
 	s.run(400, func(i int) Input {
@@ -181,7 +181,8 @@ func TestCoreOfLostAddition(t *testing.T) {
 	require.Contains(t, text, fmt.Sprintf("%d more", len(report.Core)-maxRows))
 }
 
-// If all additions are 1, two operations are sufficient, and they are renumbered.
+// If every addition adds 1, the core needs only two operations, and their results are
+// renumbered.
 func TestCoreOfCounterIsRenumbered(t *testing.T) {
 	s := newService(t, 4)
 	s.run(400, func(i int) Input {
@@ -203,9 +204,9 @@ func TestCoreOfCounterIsRenumbered(t *testing.T) {
 	require.Contains(t, report.String(), "as if the omitted operations had not happened")
 }
 
-// If the core doesn't need the answer of an operation, the operation appears without
-// it.
-func TestCoreOpensWhatCameLater(t *testing.T) {
+// If the violation does not depend on an operation's response, the core shows that
+// operation with an unknown outcome.
+func TestCoreOmitsIrrelevantResponse(t *testing.T) {
 	report, err := Check(Counter(), History{
 		done(0, 1, 100, Add{2}, int64(7)), done(1, 2, 3, Read{}, int64(5)),
 	}, 0)
@@ -213,8 +214,8 @@ func TestCoreOpensWhatCameLater(t *testing.T) {
 	require.Equal(t, History{open(0, 1, Add{2}), done(1, 2, 3, Read{}, int64(5))}, report.Core)
 }
 
-// The binary search finds the shortest past that is a violation.
-func TestShortestPast(t *testing.T) {
+// The binary search must find the shortest prefix that is a violation.
+func TestShortestPrefix(t *testing.T) {
 	var h History
 	for i := range 20 {
 		h = append(h, done(0, int64(2*i), int64(2*i+1), Read{}, nil))
@@ -225,15 +226,15 @@ func TestShortestPast(t *testing.T) {
 	}
 }
 
-// A search that gives up proves nothing, so the core doesn't change.
-func TestCoreWithoutTime(t *testing.T) {
+// A search that times out proves nothing, so shrink must return the history unchanged.
+func TestShrinkKeepsHistoryAfterTimeout(t *testing.T) {
 	spent := budget{limited: true, end: time.Now()}
 	require.Equal(t, stale(), KeyValue().shrink(stale(), spent))
 }
 
-// Without normalisation, writes with unknown outcome would make it impossible to find a
-// violation, because any of them could come just before it. Half of these values are
-// never read, the other half are.
+// Without normalisation, many writes with unknown outcomes would make the search for a
+// violation intractable, because any of them could take effect just before it. In this
+// history, half of the written values are read and half are not.
 func TestUnknownWritesAreCheap(t *testing.T) {
 	var h History
 	now := int64(0)

@@ -9,17 +9,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// plainly is a simple implementation of all services. It shares no code with the models
-// of the package.
-type plainly struct {
-	counts    bool // whether reads are of a counter
+// referenceState is a naive implementation of registers, counters, queues and logs. It
+// shares no code with the package's models.
+type referenceState struct {
+	counts    bool // whether a Read returns a counter instead of a register
 	registers map[string]any
 	counters  map[string]int64
 	lists     map[string][]string // queues and logs
 }
 
-func (p plainly) clone() plainly {
-	c := plainly{counts: p.counts, registers: map[string]any{}, counters: map[string]int64{}, lists: map[string][]string{}}
+func (p referenceState) clone() referenceState {
+	c := referenceState{counts: p.counts, registers: map[string]any{}, counters: map[string]int64{}, lists: map[string][]string{}}
 	for k, v := range p.registers {
 		c.registers[k] = v
 	}
@@ -32,7 +32,7 @@ func (p plainly) clone() plainly {
 	return c
 }
 
-func (p plainly) do(key string, in Input) any {
+func (p referenceState) do(key string, in Input) any {
 	switch in := in.(type) {
 	case Read:
 		if p.counts {
@@ -73,14 +73,15 @@ func (p plainly) do(key string, in Input) any {
 // precedes reports whether an operation must come before another.
 type precedes func(a, b Operation) bool
 
-func inTime(a, b Operation) bool { return a.Outcome == OutcomeOK && a.Return < b.Call }
+func realTimeOrder(a, b Operation) bool { return a.Outcome == OutcomeOK && a.Return < b.Call }
 
-// explained tries all orders of all answered operations and any of those with unknown
-// outcome that respect precedes.
-func explained(h History, counts bool, before precedes) bool {
+// hasValidOrder reports whether any order that respects before explains all of the
+// responses in h. An order contains every successful operation, and any subset of the
+// operations with unknown outcomes.
+func hasValidOrder(h History, counts bool, before precedes) bool {
 	placed := make([]bool, len(h))
-	var extend func(s plainly) bool
-	extend = func(s plainly) bool {
+	var extend func(s referenceState) bool
+	extend = func(s referenceState) bool {
 		finished := true
 		for i, op := range h {
 			finished = finished && (placed[i] || op.Outcome != OutcomeOK)
@@ -114,12 +115,12 @@ func explained(h History, counts bool, before precedes) bool {
 		}
 		return false
 	}
-	return extend(plainly{counts: counts}.clone())
+	return extend(referenceState{counts: counts}.clone())
 }
 
-// repeats contains generators of histories that monitors can't decide: values are
-// written twice, registers are emptied, counters have any step, and there are several
-// keys.
+// repeats returns generators of histories that the monitors cannot decide, because they
+// write a value twice, reset a register to null, add arbitrary amounts to a counter, or
+// use multiple keys.
 func repeats() []generator {
 	few := func(r *rand.Rand) string { return fmt.Sprint("v", r.IntN(3)) }
 	value := func(r *rand.Rand) any {
@@ -174,12 +175,12 @@ func repeats() []generator {
 	}
 }
 
-// One in definitionShare histories is compared with the definition, because that is
-// slow.
-const definitionShare = 10
+// The brute-force search is slow, so tests that use it divide their number of histories
+// by bruteForceDivisor.
+const bruteForceDivisor = 10
 
-// Check and its cores agree with the definition of linearizability on all kinds of
-// histories, whichever checker decides.
+// Check's verdicts and cores must agree with the definition of linearizability for every
+// kind of history, whether a monitor or Porcupine decides.
 func TestCheckAgreesWithAllOrders(t *testing.T) {
 	for _, g := range append(generators(), repeats()...) {
 		t.Run(g.name, func(t *testing.T) {
@@ -187,7 +188,7 @@ func TestCheckAgreesWithAllOrders(t *testing.T) {
 			r := rand.New(rand.NewPCG(*historySeed, 7))
 			_, counts := g.model.initial.(int64)
 			seen := map[Verdict]int{}
-			for range count() / definitionShare {
+			for range count() / bruteForceDivisor {
 				h := g.history(r)
 				if g.name == "keys with repeats" {
 					for i := range h {
@@ -198,12 +199,12 @@ func TestCheckAgreesWithAllOrders(t *testing.T) {
 				require.NoError(t, err)
 				seen[report.Verdict]++
 				want := VerdictViolation
-				if explained(h, counts, inTime) {
+				if hasValidOrder(h, counts, realTimeOrder) {
 					want = VerdictOK
 				}
 				require.Equal(t, want, report.Verdict, "%s", listing(h))
 				if want == VerdictViolation {
-					require.False(t, explained(report.Core, counts, inTime), "%s", listing(report.Core))
+					require.False(t, hasValidOrder(report.Core, counts, realTimeOrder), "%s", listing(report.Core))
 				}
 			}
 			require.Greater(t, seen[VerdictOK], 0)

@@ -1,7 +1,7 @@
 package linearizability
 
-// The tests compare each monitor with Porcupine on tens of thousands of tiny
-// histories, and Check with a program that tries all orders. To run more of them:
+// These tests compare each monitor with Porcupine on tens of thousands of tiny histories,
+// and compare Check with a brute-force search of all orders. To try more histories:
 //
 //	QUORUMLAB_SLOW=1 go test ./linearizability -run 'AgreeWithPorcupine|AgreesWithAllOrders' -histories 1000000
 
@@ -19,29 +19,30 @@ import (
 	_ "quorumlab/internal/testing/testgc"
 )
 
-// The number of histories for each monitor. A million takes minutes.
+// These settings control the comparison of each monitor. A million histories take minutes.
 var (
-	histories       = flag.Int("histories", 0, "tiny histories on which each monitor is compared with Porcupine (default: 500, and 10000 with the slow checks)")
-	historySeed     = flag.Uint64("history-seed", 1, "where the tiny histories come from")
-	mostUnsupported = 0.35 // maximum fraction of histories that a monitor may leave to Porcupine
+	histories      = flag.Int("histories", 0, "number of tiny histories on which to compare each monitor with Porcupine (default: 500, or 10000 with the slow checks)")
+	historySeed    = flag.Uint64("history-seed", 1, "seed for generating the tiny histories")
+	maxUnsupported = 0.35 // maximum fraction of histories that a monitor may leave to Porcupine
 )
 
-// count returns the number of histories for a comparison.
+// count returns the number of random histories to use in a comparison.
 func count() int { return cmp.Or(*histories, testflags.Amount(500, 10_000)) }
 
 // generator generates tiny histories, some linearizable and some not.
 type generator struct {
 	name  string
 	model Model
-	// input draws the input of the i-th operation.
+	// input generates the input of the i-th operation.
 	input func(r *rand.Rand, i int) Input
-	// wrong draws an answer that a broken service might give.
+	// wrong generates a response that a faulty service might return.
 	wrong func(r *rand.Rand, h History, op Operation) any
 }
 
-// history runs clients against the model. Operations take effect at a point in their
-// interval, or near it if the service is broken. One operation may be lost, done twice
-// or answered wrongly. There are few different times, so many are equal.
+// history simulates clients that use the model. Each operation takes effect within its
+// interval, or near it if the service is faulty. A faulty service may also lose an
+// operation or return the wrong response. Timestamps come from a small range, so many
+// are equal.
 func (g generator) history(r *rand.Rand) History {
 	clients := 1 + r.IntN(4)
 	free, names := make([]int, clients), make([]int, clients)
@@ -88,7 +89,7 @@ func (g generator) history(r *rand.Rand) History {
 			h[i].Output = g.wrong(r, h, h[i])
 		}
 		switch h[i].Input.(type) {
-		case Add, Send: // some services only acknowledge
+		case Add, Send: // some services acknowledge these without a result
 			if silent == 0 || silent == 1 && r.IntN(2) == 0 {
 				h[i].Output = nil
 			}
@@ -100,7 +101,7 @@ func (g generator) history(r *rand.Rand) History {
 	return h
 }
 
-// never is the point of an operation without an effect.
+// never is the linearization point of an operation that does not take effect.
 const never = 1 << 30
 
 func (g generator) answer(h History, points []int) {
@@ -113,7 +114,7 @@ func (g generator) answer(h History, points []int) {
 	for _, i := range order {
 		var answer any
 		if points[i] == never {
-			answer = g.model.start()(h[i].Input) // the answer of a new service
+			answer = g.model.start()(h[i].Input) // respond as if from the initial state
 		} else {
 			answer = machine(h[i].Input)
 		}
@@ -123,8 +124,9 @@ func (g generator) answer(h History, points []int) {
 	}
 }
 
-// anothers draws the answer that another operation of the same kind got.
-func anothers(r *rand.Rand, h History, op Operation) any {
+// randomOtherOutput returns the response to a randomly chosen operation if that operation
+// is of the same kind as op. Otherwise, it returns op's own response.
+func randomOtherOutput(r *rand.Rand, h History, op Operation) any {
 	other := h[r.IntN(len(h))]
 	if other.Outcome == OutcomeOK && other.Input.op() == op.Input.op() && other.Output != nil {
 		return other.Output
@@ -132,7 +134,7 @@ func anothers(r *rand.Rand, h History, op Operation) any {
 	return op.Output
 }
 
-// comparison counts the results of a comparison.
+// comparison counts histories by the monitor's verdict.
 type comparison struct{ ok, violations, unsupported int }
 
 // compare checks histories with the model's monitor and with Porcupine. It returns an
@@ -166,7 +168,7 @@ func (g generator) compareOne(h History, seen *comparison) error {
 		return nil
 	}
 	if searched := g.model.decide(g.model.normalize(h), 0); searched != found.verdict {
-		return fmt.Errorf("the monitor says %v, and Porcupine %v", found.verdict, searched)
+		return fmt.Errorf("the monitor reports %v, but Porcupine reports %v", found.verdict, searched)
 	}
 	if found.verdict == VerdictOK {
 		seen.ok++
@@ -206,7 +208,7 @@ func generators() []generator {
 			if r.IntN(2) == 0 {
 				return value(r, 0)
 			}
-			return anothers(r, h, op)
+			return randomOtherOutput(r, h, op)
 		case CompareAndSwap:
 			return op.Output != true
 		}
@@ -225,7 +227,7 @@ func generators() []generator {
 			if r.IntN(3) == 0 {
 				return nil
 			}
-			return anothers(r, h, op)
+			return randomOtherOutput(r, h, op)
 		}},
 		{"log", Log(), func(r *rand.Rand, i int) Input {
 			if r.IntN(2) == 0 {
@@ -235,7 +237,7 @@ func generators() []generator {
 		}, func(r *rand.Rand, h History, op Operation) any {
 			switch {
 			case r.IntN(2) == 0:
-				return anothers(r, h, op)
+				return randomOtherOutput(r, h, op)
 			case op.Input.op() == "send":
 				return op.Output.(int64) + int64(r.IntN(5)-2)
 			case r.IntN(2) == 0:
@@ -252,7 +254,7 @@ func generators() []generator {
 			if r.IntN(2) == 0 {
 				return op.Output.(int64) + int64(r.IntN(5)-2)
 			}
-			return anothers(r, h, op)
+			return randomOtherOutput(r, h, op)
 		}},
 		{"register without swaps", Register(), func(r *rand.Rand, i int) Input {
 			if r.IntN(2) == 0 {
@@ -276,7 +278,7 @@ func generators() []generator {
 	}
 }
 
-// Each monitor agrees with Porcupine on every history, and its proofs are valid.
+// Each monitor must agree with Porcupine on every history, and produce valid certificates.
 func TestMonitorsAgreeWithPorcupine(t *testing.T) {
 	for _, g := range generators() {
 		t.Run(g.name, func(t *testing.T) {
@@ -287,30 +289,30 @@ func TestMonitorsAgreeWithPorcupine(t *testing.T) {
 			n := float64(count())
 			require.Greater(t, float64(seen.ok), n/20)
 			require.Greater(t, float64(seen.violations), n/20)
-			require.Less(t, float64(seen.unsupported), n*mostUnsupported)
+			require.Less(t, float64(seen.unsupported), n*maxUnsupported)
 		})
 	}
 }
 
-// The comparison finds monitors with a single bug.
-func TestComparisonNoticesBrokenMonitors(t *testing.T) {
+// The comparison with Porcupine must detect a single planted bug in any monitor.
+func TestComparisonDetectsBrokenMonitors(t *testing.T) {
 	testflags.OnlySlow(t)
 	breakers := []struct {
 		name  string
 		spoil func(op *Operation)
 	}{
-		{"takes an end that touches for one that precedes", func(op *Operation) {
+		{"treats touching intervals as ordered", func(op *Operation) {
 			if op.Return > op.Call {
 				op.Return--
 			}
 		}},
-		{"takes one instant too long", func(op *Operation) { op.Return++ }},
-		{"takes unknown for failed", func(op *Operation) {
+		{"extends each interval by one tick", func(op *Operation) { op.Return++ }},
+		{"treats unknown outcomes as failures", func(op *Operation) {
 			if op.Outcome == OutcomeUnknown {
 				op.Outcome = OutcomeFailed
 			}
 		}},
-		{"takes failed for unknown", func(op *Operation) {
+		{"treats failures as unknown outcomes", func(op *Operation) {
 			if op.Outcome == OutcomeFailed {
 				op.Outcome = OutcomeUnknown
 			}
@@ -329,7 +331,7 @@ func TestComparisonNoticesBrokenMonitors(t *testing.T) {
 					}
 					return right(part{p.key, h, p.indexes})
 				}
-				_, err := g.compare(max(*histories, 40_000), *historySeed) // it stops early
+				_, err := g.compare(max(*histories, 40_000), *historySeed) // stops at the first mismatch
 				require.Error(t, err)
 			})
 		}

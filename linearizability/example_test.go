@@ -9,7 +9,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-// The example of the package comment.
+// This example also appears in the package documentation.
 func Example() {
 	const ok = linearizability.OutcomeOK
 	history := linearizability.History{
@@ -49,8 +49,8 @@ func ExampleCheck() {
 	//   client 1 key "x": read() → "old", called at 7, is 1 write behind: write("new") was acknowledged at 6
 }
 
-// The answer to the first addition was lost. It may have happened, and the second
-// client shows that it did.
+// The response to the first addition was lost, so its outcome is unknown. The history is
+// linearizable if that addition took effect between the second client's two operations.
 func ExampleCheck_unknownOutcome() {
 	history := linearizability.History{
 		{Client: 0, Input: linearizability.Add{Delta: 1}, Call: 1, Outcome: linearizability.OutcomeUnknown},

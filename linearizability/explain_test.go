@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestExplain: each sentence names the wrong answer, the right one and the proof.
+// An explanation must state the incorrect response, the correct response and the evidence.
 func TestExplain(t *testing.T) {
 	const (
 		writes = `{"client":0,"op":"write","in":"a","call":1,"return":2,"outcome":"ok"}
@@ -70,7 +70,7 @@ func TestExplain(t *testing.T) {
 	assert.Empty(t, (&Report{Verdict: VerdictOK}).Explain().String())
 }
 
-// TestExplainLargeCore: the last answer is the wrong one.
+// For a large core, the explanation must blame the last response.
 func TestExplainLargeCore(t *testing.T) {
 	var h History
 	for at := range int64(2 * largeCore) {
@@ -84,8 +84,8 @@ func TestExplainLargeCore(t *testing.T) {
 		report.Explain().String())
 }
 
-// TestExplainLog: a core has other offsets than the history, but the sentence doesn't. The
-// answers of the sends are right.
+// A core renumbers log offsets, but the explanation must use the offsets from the original
+// history. In these cases, the sends return the correct offsets and only the poll is wrong.
 func TestExplainLog(t *testing.T) {
 	for _, c := range []struct {
 		found Record

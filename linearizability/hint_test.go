@@ -18,7 +18,8 @@ import (
 	"quorumlab/internal/system/watchdog"
 )
 
-// hintCase is a random history of two automata, with the order in which its writes took effect.
+// hintCase is a random history of up to two keys, each holding an instance of the automaton,
+// together with the order in which its writes took effect.
 type hintCase struct {
 	automaton
 	h      History
@@ -179,7 +180,7 @@ func concurrentAppends(writes int) (h History, hint []int64) {
 	return append(h, done(0, int64(writes+2), int64(writes+3), Command{}, log)), hint
 }
 
-func TestTrueHintAvoidsTheSearch(t *testing.T) {
+func TestCorrectHintAvoidsSearch(t *testing.T) {
 	for _, writes := range []int{40, minSweepLength} {
 		h, hint := concurrentAppends(writes)
 		for _, checker := range []Checker{CheckerFast, CheckerBoth} {
@@ -192,7 +193,8 @@ func TestTrueHintAvoidsTheSearch(t *testing.T) {
 	}
 }
 
-// Without the check for a complete order, Porcupine would try every subset of the lost writes.
+// Without the check for a complete order, Porcupine would try every subset of the writes with
+// unknown outcomes.
 func TestWrongHintIsRejectedInFewSteps(t *testing.T) {
 	h := History{done(0, 100, 101, Command{}, "thin air")}
 	for i := 1; i <= 40; i++ {
@@ -215,10 +217,11 @@ func TestHintedStepsCanBeRepeated(t *testing.T) {
 	require.NotNil(t, Witness(report, h, Explanation{}, witness.Request{})(len(h)))
 }
 
-// readAndWrite has one operation that the guide tries, and one that the hint {1} names.
+// readAndWrite contains a write that the hint {1} identifies, and a read that the guided search has
+// to place by itself.
 var readAndWrite = History{done(0, 1, 4, Command{"write"}, "ok"), done(1, 2, 3, Command{"read"}, "ok")}
 
-func TestHintedSearchHasATimeLimit(t *testing.T) {
+func TestHintedSearchRespectsTimeLimit(t *testing.T) {
 	for _, blocked := range []string{"read", "write"} {
 		m := Own("blocking", 0, func(_ int, command string) (int, string) {
 			if command == blocked {
@@ -235,7 +238,7 @@ func TestHintedSearchHasATimeLimit(t *testing.T) {
 	require.False(t, found)
 }
 
-func TestHintedSearchHasAMemoryLimit(t *testing.T) {
+func TestHintedSearchRespectsMemoryLimit(t *testing.T) {
 	const limit, stateBytes = 4 << 20, 8 << 10
 	calls := 0
 	m := Own("large", "", func(_, command string) (string, string) {
@@ -254,7 +257,7 @@ func TestHintedSearchHasAMemoryLimit(t *testing.T) {
 	require.Less(t, calls, len(h))
 }
 
-func TestBrokenModelEndsTheCallerOfAHintedSearch(t *testing.T) {
+func TestHintedSearchPropagatesModelPanicAndGoexit(t *testing.T) {
 	for want, next := range map[string]func() any{
 		"wrong":      func() any { panic("wrong") },
 		"<nil>":      func() any { runtime.Goexit(); return nil },

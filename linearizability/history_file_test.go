@@ -84,7 +84,7 @@ func TestHistoryFileRoundTrip(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
 				h := w.history(t)
 				for i := range h {
-					// Text that JSON has to escape. Only the round trip matters.
+					// Use strings that need JSON escaping. The history need not stay linearizable.
 					h[i].Key = rapid.String().Draw(t, "key")
 					if _, isWrite := h[i].Input.(Write); isWrite {
 						h[i].Input = Write{rapid.String().Draw(t, "value")}
@@ -100,78 +100,78 @@ func TestHistoryFileRoundTrip(t *testing.T) {
 	}
 }
 
-// TestWholeCharacters checks surrogate pairs, and text that only looks like an escape
-// sequence.
-func TestWholeCharacters(t *testing.T) {
+// ReadHistory must decode surrogate pairs, and must not decode text that only looks like
+// an escape sequence.
+func TestReadHistoryDecodesUnicodeEscapes(t *testing.T) {
 	h, err := ReadHistory(strings.NewReader(`{"client":0,"op":"write","key":"\ud834\udd1e\u0041\\","in":"\\ud800\\\u00e9","out":null,"call":1,"return":2,"outcome":"ok"}`))
 	require.NoError(t, err)
 	require.Equal(t, "\U0001D11EA\\", h[0].Key)
 	require.Equal(t, Write{Value: `\ud800\é`}, h[0].Input)
 }
 
-func TestReadHistoryRefuses(t *testing.T) {
+func TestReadHistoryRejectsMalformedLines(t *testing.T) {
 	const good = `{"client":0,"op":"read","out":null,"call":1,"return":2,"outcome":"ok"}`
 	with := func(old, new string) string { return strings.Replace(good, old, new, 1) }
 	tests := []struct{ name, line, want string }{
 		{"empty line", "\n" + with(`"client":0`, `"client":1`), "empty"},
 		{"not JSON", "read x", "invalid character 'r' looking for beginning of value"},
-		{"cut off", good[:30], "each object must be on a single line"},
+		{"truncated line", good[:30], "each object must be on a single line"},
 		{"not an object", "[]", "got a JSON array; want an object"},
 		{"two objects", good + good, "multiple JSON objects on one line"},
-		{"rubbish behind", good + "}", "multiple JSON objects on one line"},
+		{"trailing garbage", good + "}", "multiple JSON objects on one line"},
 		{"not UTF-8", with("null", "\"\xff\""), "not valid UTF-8"},
-		{"half a character", with("null", `"a\uD800b"`), `out: \uD800 is an unpaired UTF-16 surrogate`},
-		{"the other half", with(`"read"`, `"write","in":"\udc00"`), `in: \udc00 is an unpaired UTF-16 surrogate`},
-		{"halves the wrong way round", with(`"read"`, `"read","key":"\udc00\ud800"`), `key: \udc00 is an unpaired`},
-		{"a half and another escape", with(`"read"`, `"read","key":"\ud800\u0041"`), `key: \ud800 is an unpaired`},
-		{"half a character within", with(`"read"`, `"cas","in":{"old":"\ud834","new":"b"}`), `in: \ud834 is an unpaired UTF-16 surrogate`},
+		{"lone high surrogate", with("null", `"a\uD800b"`), `out: \uD800 is an unpaired UTF-16 surrogate`},
+		{"lone low surrogate", with(`"read"`, `"write","in":"\udc00"`), `in: \udc00 is an unpaired UTF-16 surrogate`},
+		{"reversed surrogates", with(`"read"`, `"read","key":"\udc00\ud800"`), `key: \udc00 is an unpaired`},
+		{"high surrogate before another escape", with(`"read"`, `"read","key":"\ud800\u0041"`), `key: \ud800 is an unpaired`},
+		{"lone surrogate in a nested value", with(`"read"`, `"cas","in":{"old":"\ud834","new":"b"}`), `in: \ud834 is an unpaired UTF-16 surrogate`},
 		{"unknown field", with(`"call"`, `"cal"`), `unknown field "cal"`},
 		{"no client", with(`"client":0,`, ``), "client: missing"},
-		{"client", with(`"client":0`, `"client":-1`), "client: -1 is negative"},
+		{"negative client", with(`"client":0`, `"client":-1`), "client: -1 is negative"},
 		{"type of client", with(`"client":0`, `"client":"a"`), "client: a JSON string is not allowed here; want a whole number"},
 		{"no call", with(`"call":1,`, ``), "call: missing"},
 		{"type of call", with(`"call":1`, `"call":1.5`), "call: a JSON number 1.5 is not allowed here; want a whole number"},
 		{"no return", with(`"return":2,`, ``), "return: missing with outcome ok"},
-		{"return", with(`"return":2`, `"return":0`), "return time 0 is earlier than call time 1"},
-		{"return of unknown", with(`"ok"`, `"unknown"`), "return: not allowed with outcome unknown"},
+		{"return before call", with(`"return":2`, `"return":0`), "return time 0 is earlier than call time 1"},
+		{"return with unknown outcome", with(`"ok"`, `"unknown"`), "return: not allowed with outcome unknown"},
 		{"no outcome", with(`,"outcome":"ok"`, ``), `outcome: "" is not one of ok, failed, unknown`},
-		{"outcome", with(`"ok"`, `"fine"`), `outcome: "fine" is not one of ok, failed, unknown`},
+		{"invalid outcome", with(`"ok"`, `"fine"`), `outcome: "fine" is not one of ok, failed, unknown`},
 		{"no op", with(`"op":"read",`, ``), "op: missing"},
-		{"op", with(`"read"`, `"peek"`), `op: unknown operation "peek"; want one of acknowledge, acquire, add, append, cas, command, contains, delete, dequeue, enqueue, expire, incr, insert, poll, read, receive, release, remove, send, write`},
-		{"in of a read", with(`"out"`, `"in":"x","out"`), "in: read takes no input"},
+		{"unknown op", with(`"read"`, `"peek"`), `op: unknown operation "peek"; want one of acknowledge, acquire, add, append, cas, command, contains, delete, dequeue, enqueue, expire, incr, insert, poll, read, receive, release, remove, send, write`},
+		{"read with an input", with(`"out"`, `"in":"x","out"`), "in: read takes no input"},
 		{"no out", with(`"out":null,`, ``), "out: missing with outcome ok; want the value, or null if there was none"},
-		{"no out of an insert", strings.Replace(with(`"out":null,`, ``), `"read"`, `"insert","in":"a"`, 1), "out: missing with outcome ok; want true or false"},
-		{"out of failed", strings.Replace(with(`"ok"`, `"failed"`), `null`, `"a"`, 1), "out: not allowed with outcome failed"},
+		{"insert without an output", strings.Replace(with(`"out":null,`, ``), `"read"`, `"insert","in":"a"`, 1), "out: missing with outcome ok; want true or false"},
+		{"failed operation with an output", strings.Replace(with(`"ok"`, `"failed"`), `null`, `"a"`, 1), "out: not allowed with outcome failed"},
 		{"type of out", with(`null`, `true`), "out: true is not a string, an integer or null"},
-		{"out is no integer", with(`null`, `1e3`), "out: 1e3 is not a 64-bit integer"},
+		{"output is not an integer", with(`null`, `1e3`), "out: 1e3 is not a 64-bit integer"},
 		{"out is not a scalar value", with(`null`, `{}`), "out: {} is not a scalar value"},
 		{"no in", with(`"read"`, `"write"`), "in: missing for op write"},
 		{"no owner", with(`"read"`, `"acquire"`), "in: missing for op acquire; want the lock owner"},
-		{"in of a write", with(`"read"`, `"write","in":true`), "in: true is not a string, an integer or null"},
-		{"answer to a write", strings.Replace(with(`"read"`, `"write","in":"a"`), `null`, `"b"`, 1), `out: write must return null, not "b"`},
-		{"in of an add", with(`"read"`, `"add","in":"5"`), `in: "5" is not an integer`},
+		{"invalid write input", with(`"read"`, `"write","in":true`), "in: true is not a string, an integer or null"},
+		{"invalid write output", strings.Replace(with(`"read"`, `"write","in":"a"`), `null`, `"b"`, 1), `out: write must return null, not "b"`},
+		{"invalid add input", with(`"read"`, `"add","in":"5"`), `in: "5" is not an integer`},
 		{"add out of range", with(`"read"`, `"add","in":9223372036854775808`), "in: 9223372036854775808 is not a 64-bit integer"},
-		{"in of a cas", with(`"read"`, `"cas","in":"a"`), `in: cas takes [old, new], not "a"`},
-		{"three values of a cas", with(`"read"`, `"cas","in":["a","b","c"]`), `in: cas takes [old, new], not ["a","b","c"]`},
-		{"old of a cas", with(`"read"`, `"cas","in":[[],"b"]`), `in (old): [] is not a scalar value`},
-		{"new of a cas", with(`"read"`, `"cas","in":["a",{}]`), `in (new): {} is not a scalar value`},
-		{"an object of a cas", with(`"read"`, `"cas","in":{"old":"a","to":"b"}`), `in: cas takes [old, new], not {"old":"a","to":"b"}`},
-		{"half an object of a cas", with(`"read"`, `"cas","in":{"old":"a"}`), `in: cas takes [old, new], not {"old":"a"}`},
-		{"an object of a cas with a name twice", with(`"read"`, `"cas","in":{"old":"a","old":"c","new":"b"}`), `in: cas takes [old, new]`},
-		{"out of a cas", strings.Replace(with(`"read"`, `"cas","in":["a","b"]`), `null`, `"a"`, 1), `out: cas must return a boolean, not "a"`},
-		{"a name twice", with(`"call":1`, `"call":1,"call":1`), "call: duplicate key"},
-		{"a name twice, once with a capital", with(`"call":1`, `"call":1,"Call":1`), "Call: duplicate field"},
+		{"invalid cas input", with(`"read"`, `"cas","in":"a"`), `in: cas takes [old, new], not "a"`},
+		{"cas with three values", with(`"read"`, `"cas","in":["a","b","c"]`), `in: cas takes [old, new], not ["a","b","c"]`},
+		{"invalid old value in cas", with(`"read"`, `"cas","in":[[],"b"]`), `in (old): [] is not a scalar value`},
+		{"invalid new value in cas", with(`"read"`, `"cas","in":["a",{}]`), `in (new): {} is not a scalar value`},
+		{"cas object with mixed field names", with(`"read"`, `"cas","in":{"old":"a","to":"b"}`), `in: cas takes [old, new], not {"old":"a","to":"b"}`},
+		{"cas object without a new value", with(`"read"`, `"cas","in":{"old":"a"}`), `in: cas takes [old, new], not {"old":"a"}`},
+		{"cas object with a duplicate field", with(`"read"`, `"cas","in":{"old":"a","old":"c","new":"b"}`), `in: cas takes [old, new]`},
+		{"invalid cas output", strings.Replace(with(`"read"`, `"cas","in":["a","b"]`), `null`, `"a"`, 1), `out: cas must return a boolean, not "a"`},
+		{"duplicate field", with(`"call":1`, `"call":1,"call":1`), "call: duplicate key"},
+		{"duplicate field in different case", with(`"call":1`, `"call":1,"Call":1`), "Call: duplicate field"},
 		{"not a number", with(`null`, `NaN`), "invalid character 'N'"},
-		{"in of an enqueue", with(`"read"`, `"enqueue","in":5.5`), "in: 5.5 is not a 64-bit integer"},
-		{"in of a send", with(`"read"`, `"send","in":null`), "in: null is neither a string nor an integer"},
-		{"in of a poll", with(`"read"`, `"poll","in":"5"`), `in: "5" is not an integer`},
-		{"out of a poll without an offset", strings.Replace(with(`"read"`, `"poll"`), `null`, `"a"`, 1), `out: a poll without "in" must return [offset, value]`},
-		{"half a record", strings.Replace(with(`"read"`, `"poll"`), `null`, `[1]`, 1), "out: [1] is not an [offset, value] pair"},
-		{"a wrong record", strings.Replace(with(`"read"`, `"poll"`), `null`, `[[1,"a"],[2,null]]`, 1), "out: null is neither a string nor an integer"},
-		{"a negative offset", strings.Replace(with(`"read"`, `"poll"`), `null`, `[-1,"a"]`, 1), "out: offset -1 is negative"},
-		{"offset of a poll", with(`"read"`, `"poll","in":-5`), "in: offset -5 is negative"},
-		{"in of a lock", with(`"read"`, `"acquire","in":true`), "in: true is neither a string nor an integer"},
-		{"in of a dequeue", with(`"read"`, `"dequeue","in":"5"`), "in: dequeue takes no input"},
+		{"invalid enqueue input", with(`"read"`, `"enqueue","in":5.5`), "in: 5.5 is not a 64-bit integer"},
+		{"invalid send input", with(`"read"`, `"send","in":null`), "in: null is neither a string nor an integer"},
+		{"invalid poll input", with(`"read"`, `"poll","in":"5"`), `in: "5" is not an integer`},
+		{"poll without any offset", strings.Replace(with(`"read"`, `"poll"`), `null`, `"a"`, 1), `out: a poll without "in" must return [offset, value]`},
+		{"record without a value", strings.Replace(with(`"read"`, `"poll"`), `null`, `[1]`, 1), "out: [1] is not an [offset, value] pair"},
+		{"record with a null value", strings.Replace(with(`"read"`, `"poll"`), `null`, `[[1,"a"],[2,null]]`, 1), "out: null is neither a string nor an integer"},
+		{"record with a negative offset", strings.Replace(with(`"read"`, `"poll"`), `null`, `[-1,"a"]`, 1), "out: offset -1 is negative"},
+		{"poll with a negative offset", with(`"read"`, `"poll","in":-5`), "in: offset -5 is negative"},
+		{"invalid lock owner", with(`"read"`, `"acquire","in":true`), "in: true is neither a string nor an integer"},
+		{"dequeue with an input", with(`"read"`, `"dequeue","in":"5"`), "in: dequeue takes no input"},
 		{"overlap", good, "call: 1 is before return 2 of line 1; operations by client 0 must not overlap"},
 		{"too long", with(`null`, `"`+strings.Repeat("a", maxLineBytes)+`"`), "longer than 262144 bytes"},
 	}
@@ -188,29 +188,29 @@ func TestReadHistoryRefuses(t *testing.T) {
 	require.ErrorIs(t, err, broken)
 }
 
-// Variants that other programs write.
-func TestReadHistoryAccepts(t *testing.T) {
+// ReadHistory must accept the variations of the format that other programs produce.
+func TestReadHistoryAcceptsFormatVariants(t *testing.T) {
 	tests := []struct {
 		name, line string
 		want       Operation
 	}{
 		{"capital letters", `"Op":"Read","Out":null,"Return":2,"Outcome":"OK"`, done(0, 1, 2, Read{}, nil)},
-		{"null for nothing", `"op":"read","in":null,"out":null,"return":2,"outcome":"ok"`, done(0, 1, 2, Read{}, nil)},
-		{"null for no answer", `"op":"read","out":null,"return":null,"outcome":"unknown"`, open(0, 1, Read{})},
+		{"null input", `"op":"read","in":null,"out":null,"return":2,"outcome":"ok"`, done(0, 1, 2, Read{}, nil)},
+		{"null output and return with unknown outcome", `"op":"read","out":null,"return":null,"outcome":"unknown"`, open(0, 1, Read{})},
 		{"an integer in a register", `"op":"write","in":5,"return":2,"outcome":"ok"`, done(0, 1, 2, Write{int64(5)}, nil)},
 		{"an integer read", `"op":"read","out":5,"return":2,"outcome":"ok"`, done(0, 1, 2, Read{}, int64(5))},
-		{"a write answered by its value", `"op":"write","in":5,"out":5,"return":2,"outcome":"ok"`, done(0, 1, 2, Write{int64(5)}, nil)},
-		{"an enqueue answered by true", `"op":"enqueue","in":"a","out":true,"return":2,"outcome":"ok"`, done(0, 1, 2, Enqueue{"a"}, nil)},
-		{"an enqueue answered by ok", `"op":"enqueue","in":"a","out":"ok","return":2,"outcome":"ok"`, done(0, 1, 2, Enqueue{"a"}, nil)},
+		{"a write that returns its value", `"op":"write","in":5,"out":5,"return":2,"outcome":"ok"`, done(0, 1, 2, Write{int64(5)}, nil)},
+		{"an enqueue that returns true", `"op":"enqueue","in":"a","out":true,"return":2,"outcome":"ok"`, done(0, 1, 2, Enqueue{"a"}, nil)},
+		{"an enqueue that returns ok", `"op":"enqueue","in":"a","out":"ok","return":2,"outcome":"ok"`, done(0, 1, 2, Enqueue{"a"}, nil)},
 		{"an integer in a queue", `"op":"enqueue","in":5,"return":2,"outcome":"ok"`, done(0, 1, 2, Enqueue{"5"}, nil)},
 		{"an integer from a queue", `"op":"dequeue","out":5,"return":2,"outcome":"ok"`, done(0, 1, 2, Dequeue{}, "5")},
-		{"an object of a cas", `"op":"cas","in":{"new":2,"old":null},"out":true,"return":2,"outcome":"ok"`, done(0, 1, 2, CompareAndSwap{nil, int64(2)}, true)},
-		{"another object of a cas", `"op":"cas","in":{"from":1,"to":2},"out":false,"return":2,"outcome":"ok"`, done(0, 1, 2, CompareAndSwap{int64(1), int64(2)}, false)},
+		{"a cas with old and new fields", `"op":"cas","in":{"new":2,"old":null},"out":true,"return":2,"outcome":"ok"`, done(0, 1, 2, CompareAndSwap{nil, int64(2)}, true)},
+		{"a cas with from and to fields", `"op":"cas","in":{"from":1,"to":2},"out":false,"return":2,"outcome":"ok"`, done(0, 1, 2, CompareAndSwap{int64(1), int64(2)}, false)},
 		{"a cas that is only acknowledged", `"op":"cas","in":[1,2],"return":2,"outcome":"ok"`, done(0, 1, 2, CompareAndSwap{int64(1), int64(2)}, true)},
 		{"an acquire that is only acknowledged", `"op":"acquire","in":"a","return":2,"outcome":"ok"`, done(0, 1, 2, Acquire{"a"}, true)},
 		{"a cas that failed", `"op":"cas","in":[1,2],"out":false,"return":2,"outcome":"failed"`, failed(0, 1, 2, CompareAndSwap{int64(1), int64(2)})},
 		{"a failure without a return", `"op":"add","in":1,"outcome":"failed"`, failed(0, 1, 1, Add{1})},
-		{"an add of one", `"op":"add","out":7,"return":2,"outcome":"ok"`, done(0, 1, 2, Add{1}, int64(7))},
+		{"an add that defaults to 1", `"op":"add","out":7,"return":2,"outcome":"ok"`, done(0, 1, 2, Add{1}, int64(7))},
 		{"an add that is only acknowledged", `"op":"add","in":3,"out":null,"return":2,"outcome":"ok"`, done(0, 1, 2, Add{3}, nil)},
 		{"a send that is only acknowledged", `"op":"send","in":3,"return":2,"outcome":"ok"`, done(0, 1, 2, Send{"3"}, nil)},
 		{"a poll at an offset", `"op":"poll","in":4,"out":3,"return":2,"outcome":"ok"`, done(0, 1, 2, Poll{4}, "3")},
@@ -219,8 +219,8 @@ func TestReadHistoryAccepts(t *testing.T) {
 		{"a poll of records", `"op":"poll","in":4,"out":[[4,"a"],[5,"b"]],"return":2,"outcome":"ok"`,
 			done(0, 1, 2, Consume{}, NewRecords(Record{4, "a"}, Record{5, "b"}))},
 		{"a poll of no records", `"op":"poll","out":[],"return":2,"outcome":"ok"`, done(0, 1, 2, Consume{}, NewRecords())},
-		{"a poll of nothing", `"op":"poll","out":null,"return":2,"outcome":"ok"`, done(0, 1, 2, Consume{}, NewRecords())},
-		{"a poll without an answer", `"op":"poll","outcome":"unknown"`, open(0, 1, Consume{})},
+		{"a poll that returns null", `"op":"poll","out":null,"return":2,"outcome":"ok"`, done(0, 1, 2, Consume{}, NewRecords())},
+		{"a poll without a response", `"op":"poll","outcome":"unknown"`, open(0, 1, Consume{})},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -236,8 +236,9 @@ func TestReadHistoryAccepts(t *testing.T) {
 	}
 }
 
-// Integers and texts that look like integers may be the same value or two.
-func TestReadHistoryRefusesToGuess(t *testing.T) {
+// A file that contains both 7 and "7" is ambiguous, because they may or may not denote the
+// same value.
+func TestReadHistoryRejectsAmbiguousValues(t *testing.T) {
 	const number = `{"client":0,"op":"enqueue","in":7,"call":1,"return":2,"outcome":"ok"}` + "\n"
 	const text = `{"client":1,"op":"dequeue","out":"a","call":1,"return":2,"outcome":"ok"}` + "\n"
 	const digits = `{"client":2,"op":"dequeue","out":"7","call":1,"return":2,"outcome":"ok"}` + "\n"
@@ -247,21 +248,21 @@ func TestReadHistoryRefusesToGuess(t *testing.T) {
 	require.EqualError(t, err, `line 3: out: "7": the file has an integer value on line 1 but a string of digits on line 3; use a single type`)
 }
 
-func TestReadHistoryRefusesNothing(t *testing.T) {
+func TestReadHistoryRejectsEmptyFile(t *testing.T) {
 	_, err := ReadHistory(strings.NewReader(""))
 	require.EqualError(t, err, "line 1: the file is empty")
 	_, err = ReadHistory(strings.NewReader("\n\n"))
 	require.EqualError(t, err, "line 1: the file is empty")
 }
 
-func TestWriteHistoryRefuses(t *testing.T) {
+func TestWriteHistoryRejectsInvalidHistory(t *testing.T) {
 	var written bytes.Buffer
 	err := WriteHistory(&written, History{done(0, 1, 2, Read{}, nil), done(1, 5, 4, Read{}, nil)})
 	require.EqualError(t, err, "operation 2: return time 4 is earlier than call time 5")
-	require.Empty(t, written.String(), "half a file")
+	require.Empty(t, written.String(), "an invalid history must not be partially written")
 }
 
-// Everything that is read is valid, and is the same after writing and reading it again.
+// Any history that ReadHistory accepts must be valid, and must survive a round trip unchanged.
 func FuzzReadHistory(f *testing.F) {
 	f.Add([]byte(file))
 	for line := range strings.Lines(file) {
@@ -282,7 +283,7 @@ func FuzzReadHistory(f *testing.F) {
 	})
 }
 
-// The fast path for simple lines gives the same result as the JSON decoder.
+// The fast path for simple lines must produce the same result as the JSON decoder.
 func FuzzPlainFields(f *testing.F) {
 	for line := range strings.Lines(file) {
 		f.Add([]byte(line))
@@ -304,8 +305,9 @@ func FuzzPlainFields(f *testing.F) {
 	})
 }
 
-// Reading a write allocates memory for its value: the text, and the two interfaces around it.
-func TestReadingAllocatesLittle(t *testing.T) {
+// Parsing a write may allocate only for its value: the string, and the two interface values
+// that wrap it.
+func TestLineParserAllocations(t *testing.T) {
 	var p lineParser
 	line, _, _ := strings.Cut(file, "\n")
 	text := []byte(line)
@@ -313,7 +315,7 @@ func TestReadingAllocatesLittle(t *testing.T) {
 }
 
 // Simple lines must use the fast path, or reading a million of them takes too long.
-func TestPlainLinesAreShort(t *testing.T) {
+func TestSimpleLinesUseFastPath(t *testing.T) {
 	for line := range strings.Lines(file) {
 		_, plain := new(lineParser).parsePlainFields([]byte(line))
 		require.True(t, plain, line)

@@ -29,24 +29,24 @@ func TestCheckOnTinyHistoriesOfOtherModels(t *testing.T) {
 		{"a value twice in a queue", Queue(), History{
 			enqueue(0, 1, "a"), enqueue(0, 2, "a"), done(0, 3, 4, Dequeue{}, "a"), done(0, 5, 6, Dequeue{}, "a"),
 		}, VerdictOK},
-		{"queue never was empty", Queue(), History{
+		{"queue was never empty", Queue(), History{
 			enqueue(0, 1, "a"), done(0, 5, 5, Enqueue{"b"}, nil), done(0, 7, 8, Dequeue{}, "a"), done(1, 2, 9, Dequeue{}, nil), done(0, 10, 11, Dequeue{}, "b"),
 		}, VerdictViolation},
 		{"queue was empty for an instant", Queue(), History{
 			enqueue(0, 1, "a"), done(0, 3, 7, Enqueue{"b"}, nil), done(1, 7, 8, Dequeue{}, "a"), done(2, 2, 9, Dequeue{}, nil), done(0, 10, 11, Dequeue{}, "b"),
 		}, VerdictOK},
-		{"an open dequeue is no empty answer", Queue(), History{
+		{"unknown dequeue cannot explain an empty response", Queue(), History{
 			enqueue(0, 1, "a"), open(1, 2, Dequeue{}), done(2, 3, 4, Dequeue{}, nil), done(0, 5, 6, Dequeue{}, "a"),
 		}, VerdictViolation},
-		{"two lost, one open dequeue", Queue(), History{
+		{"two values lost with one unknown dequeue", Queue(), History{
 			enqueue(0, 1, "a"), enqueue(0, 2, "b"), enqueue(0, 3, "c"), open(1, 4, Dequeue{}), done(2, 5, 6, Dequeue{}, "c"),
 		}, VerdictViolation},
-		{"queues are apart", Queue(), History{on("x", enqueue(0, 1, "a")), on("y", done(0, 2, 3, Dequeue{}, nil))}, VerdictOK},
+		{"queues are independent", Queue(), History{on("x", enqueue(0, 1, "a")), on("y", done(0, 2, 3, Dequeue{}, nil))}, VerdictOK},
 
 		{"log", Log(), History{
 			done(0, 1, 2, Send{"a"}, int64(0)), done(0, 3, 4, Poll{0}, "a"), done(0, 5, 6, Poll{1}, nil),
 		}, VerdictOK},
-		{"log loses its end", Log(), History{
+		{"log loses its last record", Log(), History{
 			done(0, 1, 2, Send{"a"}, int64(0)), done(0, 3, 4, Poll{0}, nil),
 		}, VerdictViolation},
 		{"log with a gap", Log(), History{done(0, 1, 2, Send{"a"}, int64(1))}, VerdictViolation},
@@ -58,17 +58,17 @@ func TestCheckOnTinyHistoriesOfOtherModels(t *testing.T) {
 			enqueue(0, 1, "a"), enqueue(0, 2, "b"), done(0, 3, 4, Receive{}, "a"), done(1, 5, 6, Receive{}, "b"),
 			done(1, 7, 8, Receive{}, nil), done(0, 9, 10, Acknowledge{"a"}, true), done(1, 11, 12, Acknowledge{"a"}, false),
 		}, VerdictOK},
-		{"held by two", LeasedQueue(), History{
+		{"message held by two consumers", LeasedQueue(), History{
 			enqueue(0, 1, "a"), done(0, 3, 4, Receive{}, "a"), done(1, 5, 6, Receive{}, "a"),
 		}, VerdictViolation},
-		{"expired, and back at its place", LeasedQueue(), History{
+		{"expired message keeps its position", LeasedQueue(), History{
 			enqueue(0, 1, "a"), enqueue(0, 2, "b"), done(0, 3, 4, Receive{}, "a"), open(9, 5, Expire{"a"}),
 			done(1, 6, 7, Receive{}, "a"), done(1, 8, 9, Receive{}, "b"),
 		}, VerdictOK},
 		{"received before the lease can have expired", LeasedQueue(), History{
 			enqueue(0, 1, "a"), done(0, 3, 4, Receive{}, "a"), done(1, 6, 7, Receive{}, "a"), open(9, 8, Expire{"a"}),
 		}, VerdictViolation},
-		{"acknowledged, and back", LeasedQueue(), History{
+		{"redelivered after acknowledgement", LeasedQueue(), History{
 			enqueue(0, 1, "a"), done(0, 3, 4, Receive{}, "a"), open(9, 5, Expire{"a"}), done(0, 6, 7, Acknowledge{"a"}, true),
 			done(1, 8, 9, Receive{}, "a"),
 		}, VerdictViolation},
@@ -85,13 +85,13 @@ func TestCheckOnTinyHistoriesOfOtherModels(t *testing.T) {
 			done(0, 1, 2, Insert{"a"}, true), done(0, 3, 4, Insert{"a"}, false), done(0, 5, 6, Contains{"b"}, false),
 			done(0, 7, 8, Remove{"a"}, true), done(0, 9, 10, Contains{"a"}, false),
 		}, VerdictOK},
-		{"set forgets", Set(), History{done(0, 1, 2, Insert{"a"}, true), done(0, 3, 4, Contains{"a"}, false)}, VerdictViolation},
+		{"set loses an element", Set(), History{done(0, 1, 2, Insert{"a"}, true), done(0, 3, 4, Contains{"a"}, false)}, VerdictViolation},
 		{"lock", Lock(), History{
 			done(0, 1, 2, Acquire{"me"}, true), done(1, 3, 4, Acquire{"you"}, false), done(1, 5, 6, Release{"you"}, false),
 			done(0, 7, 10, Release{"me"}, true), done(1, 8, 9, Acquire{"you"}, true),
 		}, VerdictOK},
-		{"lock held by two", Lock(), History{done(0, 1, 2, Acquire{"me"}, true), done(1, 3, 4, Acquire{"you"}, true)}, VerdictViolation},
-		{"lock perhaps released", Lock(), History{
+		{"lock held by two owners", Lock(), History{done(0, 1, 2, Acquire{"me"}, true), done(1, 3, 4, Acquire{"you"}, true)}, VerdictViolation},
+		{"lock may have been released", Lock(), History{
 			done(0, 1, 2, Acquire{"me"}, true), open(0, 3, Release{"me"}), done(1, 4, 5, Acquire{"you"}, true),
 		}, VerdictOK},
 	}
@@ -108,9 +108,9 @@ func TestCheckOnTinyHistoriesOfOtherModels(t *testing.T) {
 	}
 }
 
-// Removing a unit keeps a linearizable history linearizable, also in models without a
-// monitor.
-func TestUnitsAreSound(t *testing.T) {
+// Removing any units (see Model.units) must keep a linearizable history linearizable, even
+// for models that have no monitor.
+func TestUnitRemovalIsSoundForOtherModels(t *testing.T) {
 	value := func(r *rand.Rand) string { return string(rune('a' + r.IntN(2))) }
 	tests := []struct {
 		model Model
@@ -137,7 +137,7 @@ func TestUnitsAreSound(t *testing.T) {
 			const seed = 11
 			r := rand.New(rand.NewPCG(seed, 0))
 			g := generator{
-				model: test.model, input: func(r *rand.Rand, _ int) Input { return test.input(r) }, wrong: anothers,
+				model: test.model, input: func(r *rand.Rand, _ int) Input { return test.input(r) }, wrong: randomOtherOutput,
 			}
 			m := test.model
 			n, linearizableHistories := testflags.Amount(200, 5000), 0
@@ -162,7 +162,7 @@ func TestUnitsAreSound(t *testing.T) {
 	}
 }
 
-func TestModelsRefuseOthersOperations(t *testing.T) {
+func TestModelsRejectUnsupportedOperations(t *testing.T) {
 	for _, m := range []Model{Queue(), Log(), LeasedQueue(), Set(), Lock()} {
 		_, err := Check(m, History{done(0, 1, 2, Read{}, nil)}, 0)
 		require.EqualError(t, err, fmt.Sprintf("operation 1: op: the %v model does not support read", m))

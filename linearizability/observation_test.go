@@ -9,7 +9,8 @@ import (
 func TestRemovableFromRegister(t *testing.T) {
 	a, b := Write{"a"}, Write{"b"}
 	miss := func(call, ret int64) Operation { return done(9, call, ret, CompareAndSwap{"z", "y"}, false) }
-	// The first operation is the one that is tested.
+	// Each case tests whether the first operation is removable. A miss is a CompareAndSwap
+	// that returned false.
 	tests := []struct {
 		name    string
 		history History
@@ -20,7 +21,7 @@ func TestRemovableFromRegister(t *testing.T) {
 		{"write alone", History{done(0, 1, 2, a, nil)}, true},
 		{"write that was read", History{done(0, 1, 2, a, nil), done(1, 3, 4, Read{}, "a")}, false},
 		{"read of another value", History{done(0, 1, 2, a, nil), done(1, 3, 4, Read{}, "b")}, true},
-		{"read that was not answered", History{
+		{"read without a response", History{
 			done(0, 1, 2, a, nil), {Client: 1, Input: Read{}, Output: "a", Call: 3, Outcome: OutcomeUnknown},
 		}, true},
 		{"write that was swapped", History{done(0, 1, 2, a, nil), done(1, 3, 4, CompareAndSwap{"a", "b"}, true)}, false},
@@ -38,7 +39,7 @@ func TestRemovableFromRegister(t *testing.T) {
 		{"a write between, but not for the earlier miss", History{
 			done(0, 1, 2, a, nil), miss(1, 3), done(1, 4, 5, b, nil), miss(6, 7),
 		}, false},
-		{"an unknown write is never over", History{open(0, 1, a), done(1, 3, 4, b, nil), miss(5, 6)}, false},
+		{"an unknown write may follow any later write", History{open(0, 1, a), done(1, 3, 4, b, nil), miss(5, 6)}, false},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -47,7 +48,7 @@ func TestRemovableFromRegister(t *testing.T) {
 	}
 }
 
-func TestAlikeInRegister(t *testing.T) {
+func TestCanonicalRegisterInputs(t *testing.T) {
 	other := Write{unobserved{}}
 	tests := []struct {
 		name    string
@@ -62,7 +63,7 @@ func TestAlikeInRegister(t *testing.T) {
 			[]Input{Write{"a"}, CompareAndSwap{"a", unobserved{}}}},
 		{"perhaps swapped", History{open(0, 1, Write{"a"}), open(1, 2, CompareAndSwap{"a", "a"})},
 			[]Input{Write{"a"}, CompareAndSwap{"a", "a"}}},
-		{"an answer that never came", History{
+		{"read with unknown outcome", History{
 			open(0, 1, Write{"a"}), {Client: 1, Input: Read{}, Output: "a", Outcome: OutcomeUnknown},
 		}, []Input{other, Read{}}},
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// stack is a service without a model in this package. Its state is a text whose last
-// letter is on top.
+// stack returns a custom model of a stack. Its state is a string whose last letter is the
+// top element.
 func stack() Model {
 	apply := func(state, command string) (next, answer string) {
 		top := max(0, len(state)-1)
@@ -27,7 +27,7 @@ func stack() Model {
 	return Own("stack", "", apply, func(command string) bool { return command == "top" })
 }
 
-func TestOwn(t *testing.T) {
+func TestCustomModel(t *testing.T) {
 	do := func(call int64, command, answer string) Operation {
 		return done(0, call, call+1, Command{command}, answer)
 	}
@@ -37,10 +37,10 @@ func TestOwn(t *testing.T) {
 		want    Verdict
 	}{
 		{"last in, first out", History{do(1, "push a", ""), do(3, "push b", ""), do(5, "pop", "b"), do(7, "pop", "a"), do(9, "pop", "")}, VerdictOK},
-		{"first out", History{do(1, "push a", ""), do(3, "push b", ""), do(5, "pop", "a")}, VerdictViolation},
-		{"perhaps pushed", History{do(1, "push a", ""), open(1, 3, Command{"push b"}), do(5, "top", "a"), do(7, "pop", "b")}, VerdictOK},
-		{"certainly not", History{failed(0, 1, 2, Command{"push a"}), do(5, "top", "a")}, VerdictViolation},
-		{"keys are objects of their own", History{on("x", do(1, "push a", "")), on("y", do(3, "pop", "a"))}, VerdictViolation},
+		{"pop returns the oldest element", History{do(1, "push a", ""), do(3, "push b", ""), do(5, "pop", "a")}, VerdictViolation},
+		{"push with unknown outcome", History{do(1, "push a", ""), open(1, 3, Command{"push b"}), do(5, "top", "a"), do(7, "pop", "b")}, VerdictOK},
+		{"failed push is visible", History{failed(0, 1, 2, Command{"push a"}), do(5, "top", "a")}, VerdictViolation},
+		{"keys are independent", History{on("x", do(1, "push a", "")), on("y", do(3, "pop", "a"))}, VerdictViolation},
 	} {
 		report, err := Check(stack(), test.history, 0)
 		require.NoError(t, err, test.name)
@@ -59,8 +59,8 @@ func TestOwn(t *testing.T) {
 	require.EqualError(t, err, "operation 1: out: command must return a string, not <nil>")
 }
 
-// TestOwnCore checks that cores omit commands that change nothing.
-func TestOwnCore(t *testing.T) {
+// The core for a custom model must omit irrelevant read-only commands.
+func TestCustomModelCoreOmitsReads(t *testing.T) {
 	h := History{done(0, 1, 2, Command{"push a"}, "")}
 	for i := range int64(20) {
 		h = append(h, done(0, 10+2*i, 11+2*i, Command{"top"}, "a"))
@@ -99,7 +99,7 @@ func ExampleOwn() {
 	//   client 1: withdraw 5 returned "done" instead of "refused"
 }
 
-func TestOwnReceivesTextUnchanged(t *testing.T) {
+func TestCustomModelReceivesTextUnchanged(t *testing.T) {
 	length := Own("length", 0, func(_ int, command string) (int, string) { return 0, strconv.Itoa(len(command)) }, nil)
 	report, err := Check(length, History{done(0, 1, 2, Command{"binary(10)"}, "10")}, 0)
 	require.NoError(t, err)

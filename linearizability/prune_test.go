@@ -118,7 +118,8 @@ func TestPruningMatchesPlainPorcupine(t *testing.T) {
 	}
 }
 
-// requireEachEnclosesOne checks the premise of the rule for reads, because a small error in it rarely changes a verdict.
+// requireEachEnclosesOne checks that every operation in h encloses an equal operation in rest. We
+// test this premise of read pruning directly, because a small error in it rarely changes a verdict.
 func requireEachEnclosesOne(t *testing.T, h, rest History) {
 	for _, outer := range h {
 		isEnclosed := func(op Operation) bool {

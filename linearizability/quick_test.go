@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestQuickCheck compares the quick check with Check on tiny histories. It has to decide
-// all linearizable ones without repeated values, and accept no other.
+// TestQuickCheck compares QuickCheck with Check on tiny histories without repeated values.
+// QuickCheck must accept exactly the linearizable histories that contain a write.
 func TestQuickCheck(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	g := generator{
@@ -60,8 +60,8 @@ func TestQuickCheck(t *testing.T) {
 	require.Greater(t, min(quick, slow), count()/5)
 }
 
-// TestQuickCheckLeaves lists histories that only Check can tell about. Most are invalid.
-func TestQuickCheckLeaves(t *testing.T) {
+// QuickCheck must leave these histories, most of which are invalid, for Check to decide.
+func TestQuickCheckDefersUnsupportedHistories(t *testing.T) {
 	const write = `{"client":1,"op":"write","in":"a","call":1,"return":2,"outcome":"ok"}` + "\n"
 	require.True(t, QuickCheck(bytes.NewReader([]byte(write))).Linearizable)
 	for _, rest := range []string{
@@ -85,7 +85,7 @@ func TestQuickCheckLeaves(t *testing.T) {
 	}
 }
 
-// TestTextTable compares the table with a map, for texts that belong to several owners.
+// TestTextTable compares textTable with a map, using strings that multiple owners share.
 func TestTextTable(t *testing.T) {
 	type owned struct {
 		owner int32

@@ -10,7 +10,7 @@ import (
 	"quorumlab/internal/system/watchdog"
 )
 
-func TestBrokenModelEndsTheCaller(t *testing.T) {
+func TestSearchPropagatesModelPanicAndGoexit(t *testing.T) {
 	h := History{{Input: Command{Text: "add"}, Output: "ok", Call: 1, Return: 2, Outcome: OutcomeOK}}
 	for want, next := range map[string]func() any{
 		"wrong":      func() any { panic("wrong") },

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// stale is a violation with one unnecessary operation.
+// stale returns a history with a stale read, and one operation that is irrelevant to it.
 func stale() History {
 	return History{
 		on("x", done(7, 1, 2, Write{"a"}, nil)),
@@ -23,7 +23,7 @@ func stale() History {
 
 func TestVerdicts(t *testing.T) {
 	var forgotten Report
-	require.NotEqual(t, VerdictOK, forgotten.Verdict, "an empty report passes")
+	require.NotEqual(t, VerdictOK, forgotten.Verdict, "the zero Report must not have an ok verdict")
 	require.Equal(t, "unknown", VerdictUnknown.String())
 	require.Equal(t, "ok", VerdictOK.String())
 	require.Equal(t, "violation", VerdictViolation.String())
@@ -54,8 +54,9 @@ Stale reads of this key: 1
 	require.Equal(t, "ok\n", report.String())
 }
 
-// Porcupine returns the orders that it found in random order.
-func TestOrderIsTheSameEachTime(t *testing.T) {
+// Porcupine returns its partial linearizations in random order, but the report must always
+// choose the same one.
+func TestReportOrderIsDeterministic(t *testing.T) {
 	tests := []struct {
 		name    string
 		model   Model
@@ -82,8 +83,8 @@ func TestOrderIsTheSameEachTime(t *testing.T) {
 	}
 }
 
-// The report lists only answers of operations that could come next in time.
-func TestReasonNamesOnlyWhatCanComeNext(t *testing.T) {
+// The report must blame only operations that real-time order allows to come next.
+func TestReportBlamesOnlyEligibleOperations(t *testing.T) {
 	report := Report{
 		Verdict: VerdictViolation,
 		Core: History{
@@ -114,7 +115,7 @@ func TestOperationString(t *testing.T) {
 	}
 }
 
-// page is the data for the script of the page.
+// page is the JSON data that WriteHTML embeds for the visualisation's script.
 type page struct {
 	Partitions []struct {
 		History []struct {
@@ -133,7 +134,7 @@ type page struct {
 	}
 }
 
-func drawn(t *testing.T, r Report, annotations ...Annotation) page {
+func renderPage(t *testing.T, r Report, annotations ...Annotation) page {
 	var html bytes.Buffer
 	require.NoError(t, r.WriteHTML(&html, annotations...))
 	data := regexp.MustCompile(`const data = (.*)`).FindSubmatch(html.Bytes())
@@ -146,7 +147,7 @@ func drawn(t *testing.T, r Report, annotations ...Annotation) page {
 func TestHTML(t *testing.T) {
 	report, err := Check(KeyValue(), stale(), 0)
 	require.NoError(t, err)
-	p := drawn(t, report,
+	p := renderPage(t, report,
 		Annotation{Lane: "leader", Description: "machine 2 leads </script>", Start: 3},
 		Annotation{Lane: "faults", Description: "isolate machine 1", Start: 1, End: 8})
 
@@ -165,33 +166,33 @@ func TestHTML(t *testing.T) {
 	leader, faults := p.Annotations[0], p.Annotations[1]
 	require.Equal(t, "leader", leader.Tag)
 	require.Equal(t, "machine 2 leads </script>", leader.Description)
-	require.Equal(t, leader.Start, leader.End, "a moment")
+	require.Equal(t, leader.Start, leader.End, "an annotation without an end must be a point in time")
 	require.Equal(t, "faults", faults.Tag)
 	require.Equal(t, p.Partitions[0].History[0].Start, faults.Start)
 	require.Equal(t, p.Partitions[0].History[2].End, faults.End)
 
-	require.Empty(t, drawn(t, report).Annotations, "the second page has the annotations of the first")
+	require.Empty(t, renderPage(t, report).Annotations, "annotations must not carry over to the next page")
 }
 
-func TestHTMLOfOpenOperation(t *testing.T) {
+func TestHTMLShowsUnknownOutcome(t *testing.T) {
 	report, err := Check(Counter(), History{open(0, 1, Add{1}), done(1, 2, 3, Read{}, int64(5))}, 0)
 	require.NoError(t, err)
-	operations := drawn(t, report).Partitions[0].History
+	operations := renderPage(t, report).Partitions[0].History
 	require.Equal(t, "client 0: add(1) → ?", operations[0].Description)
-	require.Greater(t, operations[0].End, operations[1].End, "an open operation ends behind all others")
+	require.Greater(t, operations[0].End, operations[1].End, "an operation with unknown outcome must end after all others")
 }
 
-// TestHTMLShowsText checks that user text remains text in the tooltips of the page.
-func TestHTMLShowsText(t *testing.T) {
+// User-supplied text must be escaped in the page's tooltips.
+func TestHTMLEscapesUserText(t *testing.T) {
 	report, err := Check(Register(), History{
 		done(1, 1, 2, Write{"x<y and <b>bold</b> & &lt;"}, nil), done(1, 3, 4, Write{"b"}, nil), done(2, 5, 6, Read{}, "x<y and <b>bold</b> & &lt;"),
 	}, 0)
 	require.NoError(t, err)
-	order := drawn(t, report).Partitions[0].PartialLinearizations[0]
+	order := renderPage(t, report).Partitions[0].PartialLinearizations[0]
 	require.Equal(t, `"x&lt;y and &lt;b>bold&lt;/b> &amp; &amp;lt;"`, order[0].StateDescription)
 }
 
-func TestHTMLRefuses(t *testing.T) {
+func TestWriteHTMLErrors(t *testing.T) {
 	var html bytes.Buffer
 	ok, err := Check(Register(), nil, 0)
 	require.NoError(t, err)

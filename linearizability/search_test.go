@@ -18,14 +18,14 @@ func TestPlaceUnknown(t *testing.T) {
 		next  step
 		want  any // the value afterwards, or nil if the operation is not placed
 	}{
-		{"changes something", at("a"), unknown(Write{"b"}, 0, 0), "b"},
+		{"changes the value", at("a"), unknown(Write{"b"}, 0, 0), "b"},
 		{"changes nothing", at("a"), unknown(Write{"a"}, 0, 0), nil},
-		{"misses", at("a"), unknown(CompareAndSwap{"b", "c"}, 0, 0), nil},
+		{"swap fails", at("a"), unknown(CompareAndSwap{"b", "c"}, 0, 0), nil},
 		{"first of its class", at("a"), unknown(Write{"b"}, 2, 0), "b"},
 		{"next of its class", at("a", 0, 1), unknown(Write{"b"}, 2, 1), "b"},
-		{"not yet its turn", at("a", 5, 0), unknown(Write{"b"}, 2, 1), nil},
-		{"not yet its turn, whatever it does once all is answered", state{value: "a", answered: answers}, unknown(Write{"b"}, 2, 1), "a"},
-		{"misses when all is answered", state{value: "a", answered: answers}, unknown(CompareAndSwap{"b", "c"}, 0, 0), "a"},
+		{"out of order in its class", at("a", 5, 0), unknown(Write{"b"}, 2, 1), nil},
+		{"out of order, but after all responses", state{value: "a", answered: answers}, unknown(Write{"b"}, 2, 1), "a"},
+		{"swap fails after all responses", state{value: "a", answered: answers}, unknown(CompareAndSwap{"b", "c"}, 0, 0), "a"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -35,19 +35,19 @@ func TestPlaceUnknown(t *testing.T) {
 			if placed {
 				require.Equal(t, test.want, after.value)
 			}
-			require.Equal(t, before, append([]int(nil), test.state.ofClass...), "Porcupine comes back to old states")
+			require.Equal(t, before, append([]int(nil), test.state.ofClass...), "the input state must not change, because Porcupine backtracks to it")
 		})
 	}
 }
 
-// With many additions of unknown outcome and no answer that distinguishes them, only
-// their number matters.
+// If no response distinguishes between additions with unknown outcomes, the search needs to
+// consider only how many of them took effect.
 func TestUnknownAdditionsAreCheap(t *testing.T) {
 	s := newService(t, 4)
 	s.run(1000, func(int) Input { return Add{1} })
 	unknown := 0
 	for i, op := range s.history {
-		// New clients replace those that wait for ever.
+		// Replace any client that never receives a response with a new client.
 		s.history[i].Client += 4 * unknown
 		if s.random.IntN(10) == 0 {
 			s.history[i] = open(s.history[i].Client, op.Call, op.Input)

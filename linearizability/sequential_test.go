@@ -19,11 +19,11 @@ func TestCheckSequential(t *testing.T) {
 		history History
 		want    Verdict
 	}{
-		{"nothing", Register(), nil, VerdictOK},
-		{"stale, but each client sees time go forward", Register(), History{
+		{"empty history", Register(), nil, VerdictOK},
+		{"stale but monotonic reads", Register(), History{
 			done(0, 1, 2, a, nil), done(0, 3, 4, b, nil), done(1, 5, 6, Read{}, "a"), done(1, 7, 8, Read{}, "b"),
 		}, VerdictOK},
-		{"time goes back for a client", Register(), History{
+		{"non-monotonic reads", Register(), History{
 			done(0, 1, 2, a, nil), done(0, 3, 4, b, nil), done(1, 5, 6, Read{}, "b"), done(1, 7, 8, Read{}, "a"),
 		}, VerdictViolation},
 		{"own write is not seen", Register(), History{done(0, 1, 2, a, nil), done(0, 3, 4, Read{}, nil)}, VerdictViolation},
@@ -34,7 +34,7 @@ func TestCheckSequential(t *testing.T) {
 			done(3, 3, 4, Read{}, "b"), done(3, 5, 6, Read{}, "a"),
 		}, VerdictViolation},
 		// Each key by itself is sequentially consistent (Herlihy and Wing 1990, §3.3).
-		{"not local", KeyValue(), History{
+		{"not compositional across keys", KeyValue(), History{
 			on("x", done(0, 1, 2, a, nil)), on("y", done(0, 3, 4, Read{}, nil)),
 			on("y", done(1, 1, 2, b, nil)), on("x", done(1, 3, 4, Read{}, nil)),
 		}, VerdictViolation},
@@ -42,19 +42,19 @@ func TestCheckSequential(t *testing.T) {
 		{"own write takes effect late", Register(), History{
 			open(0, 1, a), done(0, 3, 4, Read{}, nil), done(0, 5, 6, Read{}, "a"),
 		}, VerdictOK},
-		{"the rest of its client keeps its order", Register(), History{
+		{"client order still holds around an unknown write", Register(), History{
 			done(0, 1, 2, b, nil), open(0, 3, a), done(0, 5, 6, Read{}, nil),
 		}, VerdictViolation},
-		{"goes on in the same instant", Register(), History{
+		{"unknown write called at the same time as a read", Register(), History{
 			done(1, 1, 2, a, nil), done(2, 3, 4, Read{}, nil), done(0, 5, 6, Read{}, "b"), open(0, 5, b),
 		}, VerdictOK},
-		{"queue out of time", Queue(), History{
+		{"queue ignores real-time order", Queue(), History{
 			done(0, 1, 2, Enqueue{"a"}, nil), done(1, 3, 4, Enqueue{"b"}, nil), done(2, 5, 6, Dequeue{}, "b"),
 		}, VerdictOK},
 		{"queue out of order", Queue(), History{
 			done(0, 1, 2, Enqueue{"a"}, nil), done(0, 3, 4, Enqueue{"b"}, nil), done(2, 5, 6, Dequeue{}, "b"),
 		}, VerdictViolation},
-		// The intervals are concurrent, but the client knows the order.
+		// The intervals touch and so are concurrent, but program order still applies.
 		{"touching", Register(), History{done(0, 1, 2, a, nil), done(0, 2, 3, Read{}, nil)}, VerdictViolation},
 	}
 	for _, test := range tests {
@@ -74,7 +74,8 @@ func TestCheckSequential(t *testing.T) {
 	require.EqualError(t, err, "operation 1: op: the register model does not support add")
 }
 
-// Only the order of each client counts.
+// CheckSequential must agree with a brute-force search that enforces only each client's
+// program order.
 func TestCheckSequentialAgreesWithAllOrders(t *testing.T) {
 	testflags.OnlySlow(t)
 	ofClient := func(a, b Operation) bool { return a.Client == b.Client && a.Call < b.Call }
@@ -84,7 +85,7 @@ func TestCheckSequentialAgreesWithAllOrders(t *testing.T) {
 			r := rand.New(rand.NewPCG(*historySeed, 8))
 			_, counts := g.model.initial.(int64)
 			violations, stale := 0, 0
-			for range count() / definitionShare / 2 {
+			for range count() / bruteForceDivisor / 2 {
 				h := g.history(r)
 				for i := range h {
 					if g.name == "keys with repeats" {
@@ -93,15 +94,15 @@ func TestCheckSequentialAgreesWithAllOrders(t *testing.T) {
 				}
 				report, err := CheckSequential(g.model, h, 0)
 				require.NoError(t, err)
-				ok := explained(h, counts, ofClient)
+				ok := hasValidOrder(h, counts, ofClient)
 				require.Equal(t, ok, report.Verdict == VerdictOK, "%v\n%s", report, listing(h))
-				if ok && !explained(h, counts, inTime) {
+				if ok && !hasValidOrder(h, counts, realTimeOrder) {
 					stale++
 				}
 				if !ok {
 					violations++
-					require.False(t, explained(report.Core, counts, ofClient), "%s", listing(report.Core))
-					require.False(t, explained(h, counts, inTime), "sequential consistency is the weaker")
+					require.False(t, hasValidOrder(report.Core, counts, ofClient), "%s", listing(report.Core))
+					require.False(t, hasValidOrder(h, counts, realTimeOrder), "linearizability must imply sequential consistency")
 				}
 			}
 			require.Greater(t, violations, 0)
@@ -110,13 +111,13 @@ func TestCheckSequentialAgreesWithAllOrders(t *testing.T) {
 	}
 }
 
-// Thousands of operations can be checked if they are almost in the order of time.
-// Searches that take too long end.
-func TestCheckSequentialOfLongHistories(t *testing.T) {
+// CheckSequential must handle thousands of operations that are nearly in real-time order,
+// and must time out on a history that is too hard to search.
+func TestCheckSequentialOnLongHistories(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, l := range loads() {
 		if l.name == "queue" {
-			continue // a search notices a wrong order of enqueues too late
+			continue // the search detects misordered enqueues too late
 		}
 		t.Run(l.name, func(t *testing.T) {
 			h := longHistory(l.model, 2000, 4, 0, l.input)

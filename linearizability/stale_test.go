@@ -35,7 +35,7 @@ func TestStaleReads(t *testing.T) {
 		{"not swapped", History{a, done(0, 3, 4, CompareAndSwap{"x", "b"}, false), read(1, 10, 11, "a")}, nil},
 		{"deleted", History{a, write(0, 3, 4, nil), read(1, 10, 11, nil)}, nil},
 		{"out of thin air", History{a, read(1, 10, 11, "x")}, nil},
-		{"keys apart", History{on("x", a), on("y", b), on("x", read(1, 10, 11, "a"))}, nil},
+		{"keys are independent", History{on("x", a), on("y", b), on("x", read(1, 10, 11, "a"))}, nil},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -48,14 +48,14 @@ func TestStaleReads(t *testing.T) {
 	require.EqualError(t, err, "operation 1: op: the register model does not support add")
 }
 
-// The counts agree with the definition on all histories, and only violations have stale
-// reads.
-func TestStaleReadsOfManyHistories(t *testing.T) {
+// The number of writes that each stale read is behind must match the definition, and a
+// linearizable history must have no stale reads.
+func TestStaleReadsInRandomHistories(t *testing.T) {
 	testflags.OnlySlow(t)
 	g := generators()[3]
 	r := rand.New(rand.NewPCG(*historySeed, 9))
 	found := 0
-	for range count() / definitionShare {
+	for range count() / bruteForceDivisor {
 		h := g.history(r)
 		stale, err := StaleReads(h)
 		require.NoError(t, err)
@@ -68,7 +68,7 @@ func TestStaleReadsOfManyHistories(t *testing.T) {
 		require.Equal(t, stale, report.Stale)
 		for _, s := range stale {
 			found++
-			writer := Operation{Outcome: OutcomeOK, Call: -100, Return: -99} // of the initial value
+			writer := Operation{Outcome: OutcomeOK, Call: -100, Return: -99} // stands for the write of the initial value
 			for _, op := range h {
 				if op.Input == (Write{s.Read.Output}) && op.Outcome != OutcomeFailed {
 					writer = op
@@ -87,7 +87,7 @@ func TestStaleReadsOfManyHistories(t *testing.T) {
 	require.Greater(t, found, 10)
 }
 
-func TestReportTellsHowStale(t *testing.T) {
+func TestReportQuantifiesStaleness(t *testing.T) {
 	report, err := Check(Register(), History{
 		done(0, 1, 2, Write{"a"}, nil), done(0, 3, 4, Write{"b"}, nil), done(0, 5, 6, Write{"c"}, nil), done(1, 50, 51, Read{}, "a"),
 	}, 0)

@@ -10,17 +10,17 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// A sweep finds an order if and only if there is one, and the order is valid.
+// Model.sweep must find a linearization if and only if one exists, and the result must be valid.
 func TestSweepAgreesWithAllOrders(t *testing.T) {
 	for _, g := range append(generators(), repeats()...) {
 		t.Run(g.name, func(t *testing.T) {
 			t.Parallel()
 			r := rand.New(rand.NewPCG(*historySeed, 10))
 			_, counts := g.model.initial.(int64)
-			for range count() / definitionShare / 2 {
+			for range count() / bruteForceDivisor / 2 {
 				h := g.model.normalize(g.history(r))
 				order, found := g.model.sweep(h, budget{})
-				require.Equal(t, explained(h, counts, inTime), found, "%s", listing(h))
+				require.Equal(t, hasValidOrder(h, counts, realTimeOrder), found, "%s", listing(h))
 				if found {
 					require.NoError(t, g.model.replay(g.model.whole(h), order), "%s", listing(h))
 				}
@@ -29,8 +29,8 @@ func TestSweepAgreesWithAllOrders(t *testing.T) {
 	}
 }
 
-// Long histories in which values are written twice are checked without Porcupine.
-func TestLongHistoriesOfRepeats(t *testing.T) {
+// Long histories that write the same value repeatedly must be decided without Porcupine.
+func TestLongHistoriesWithRepeatedValues(t *testing.T) {
 	testflags.OnlySlow(t)
 	h := longHistory(Register(), 20_000, 6, 0, func(r *rand.Rand, i int) (string, Input) {
 		switch r.IntN(5) {

@@ -12,9 +12,9 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// hard returns the history of a register that no search can decide in a lifetime, and
-// no monitor because values are written twice. The writes can be in any order, and none
-// of them explains the read.
+// hard returns a register history that is intractable for the search, because its writes
+// can be in any order and none of them explains the read. The monitor cannot decide it
+// either, because each value is written twice.
 func hard() History {
 	h := History{done(1000, 100, 101, Read{}, "thin air")}
 	for i := range 60 {
@@ -31,7 +31,7 @@ func TestTimeout(t *testing.T) {
 	require.Contains(t, report.String(), "ran out of time or memory while checking 61 operations")
 }
 
-// A search that would fill the memory ends without a verdict.
+// A search that exceeds the memory limit must stop with an unknown verdict.
 func TestMemoryIsBounded(t *testing.T) {
 	testflags.OnlySlow(t)
 	m, h := Register(), hard()
@@ -45,7 +45,7 @@ func TestMemoryIsBounded(t *testing.T) {
 		require.Less(t, watchdog.HeapBytes(), before+limit/2, "garbage would raise the next search's limit")
 	}
 
-	// The same with a linearizable history for which an order is hard to find.
+	// Reaching the limit on a hard but linearizable history must not produce a violation.
 	h[0] = done(1000, 200, 201, Read{}, "7")
 	for i := range 12 {
 		h = append(h, done(2000, int64(300+2*i), int64(301+2*i), Read{}, "7"))
@@ -54,9 +54,9 @@ func TestMemoryIsBounded(t *testing.T) {
 	require.NotEqual(t, VerdictViolation, verdict)
 }
 
-// A key that uses all of its time doesn't hide the violation of another one, however
-// short the other's share is. The other has values that are written twice, so no
-// monitor decides it, and it comes later because it has more operations.
+// A key that exhausts its share of the time must not hide a violation in another key,
+// however little time that key is given. The violating key repeats values, so no monitor
+// can decide it, and it is searched second because it has more operations.
 func TestHardKeyDoesNotHideViolation(t *testing.T) {
 	var h History
 	for _, op := range hard() {
@@ -86,7 +86,7 @@ func TestHardKeyDoesNotHideViolation(t *testing.T) {
 	require.Equal(t, "hard", report.Key)
 }
 
-// The time that easy objects leave is used for another round of the hard ones.
+// Time left over from easy objects must be spent on another round for the hard objects.
 func TestUndecidedObjectsGetAnotherRound(t *testing.T) {
 	const hour = time.Hour
 	objects := []searched{{part: part{key: "hard"}}, {part: part{key: "easy"}}, {part: part{key: "harder"}}}
@@ -99,10 +99,10 @@ func TestUndecidedObjectsGetAnotherRound(t *testing.T) {
 		key := h[0].Key
 		rounds[key]++
 		if rounds["easy"] == 0 {
-			require.LessOrEqual(t, limit, 20*hour, "%s takes more than its part", key)
+			require.LessOrEqual(t, limit, 20*hour, "%s must not get more than its share of the time", key)
 		}
 		if rounds[key] == 3 {
-			require.Greater(t, limit, 50*hour, "%s is alone", key)
+			require.Greater(t, limit, 50*hour, "%s is the last object, so it must get the remaining time", key)
 		}
 		if rounds[key] < needed[key] {
 			return VerdictUnknown, false
@@ -126,7 +126,7 @@ func TestObjectThatExceedsMemoryIsNotRetried(t *testing.T) {
 				if h == nil {
 					return c.other, false
 				}
-				require.False(t, tried, "the search was restarted")
+				require.False(t, tried, "a search that ran out of memory must not be restarted")
 				tried = true
 				return VerdictUnknown, true
 			})

@@ -21,21 +21,21 @@ func TestTotalQueue(t *testing.T) {
 		want    TotalQueue
 		verdict Verdict
 	}{
-		{"nothing", nil, TotalQueue{}, VerdictOK},
+		{"empty history", nil, TotalQueue{}, VerdictOK},
 		{"once, in any order", History{
 			done(0, 1, 2, a, nil), done(0, 3, 4, b, nil), done(0, 5, 6, Dequeue{}, "b"), done(0, 7, 8, Dequeue{}, "a"),
 			done(0, 9, 10, Dequeue{}, nil),
 		}, TotalQueue{Attempted: 2, Acknowledged: 2, Dequeued: 2}, VerdictOK},
 		{"lost", History{done(0, 1, 2, a, nil)},
 			TotalQueue{Attempted: 1, Acknowledged: 1, Lost: message("a")}, VerdictViolation},
-		{"an unknown dequeue does not excuse it", History{done(0, 1, 2, a, nil), open(0, 3, Dequeue{})},
+		{"lost despite an unknown dequeue", History{done(0, 1, 2, a, nil), open(0, 3, Dequeue{})},
 			TotalQueue{Attempted: 1, Acknowledged: 1, Lost: message("a")}, VerdictViolation},
 		{"never acknowledged", History{open(0, 1, a)}, TotalQueue{Attempted: 1}, VerdictOK},
 		{"recovered", History{open(0, 1, a), done(1, 2, 3, Dequeue{}, "a")},
 			TotalQueue{Attempted: 1, Dequeued: 1, Recovered: message("a")}, VerdictOK},
 		{"unexpected", History{done(1, 2, 3, Dequeue{}, "a")},
 			TotalQueue{Dequeued: 1, Unexpected: message("a")}, VerdictViolation},
-		{"failed, and there", History{failed(0, 1, 2, a), done(1, 2, 3, Dequeue{}, "a")},
+		{"failed enqueue is dequeued", History{failed(0, 1, 2, a), done(1, 2, 3, Dequeue{}, "a")},
 			TotalQueue{Dequeued: 1, Unexpected: message("a")}, VerdictViolation},
 		{"duplicated", History{done(0, 1, 2, a, nil), done(1, 2, 3, Dequeue{}, "a"), done(1, 4, 5, Dequeue{}, "a")},
 			TotalQueue{Attempted: 1, Acknowledged: 1, Dequeued: 2, Duplicated: message("a")}, VerdictOK},
@@ -45,14 +45,14 @@ func TestTotalQueue(t *testing.T) {
 		{"enqueued twice, dequeued once", History{
 			done(0, 1, 2, a, nil), done(0, 3, 4, a, nil), done(1, 2, 3, Dequeue{}, "a"),
 		}, TotalQueue{Attempted: 2, Acknowledged: 2, Dequeued: 1, Lost: message("a")}, VerdictViolation},
-		{"as often as it happened", History{
+		{"each anomaly is counted with multiplicity", History{
 			done(0, 1, 2, a, nil), done(1, 3, 4, Dequeue{}, "a"), done(1, 5, 6, Dequeue{}, "a"), done(1, 7, 8, Dequeue{}, "a"),
 			done(0, 9, 10, b, nil), done(0, 11, 12, b, nil), done(1, 13, 14, Dequeue{}, "c"), done(1, 15, 16, Dequeue{}, "c"),
 		}, TotalQueue{
 			Attempted: 3, Acknowledged: 3, Dequeued: 5,
 			Lost: message("b", "b"), Unexpected: message("c", "c"), Duplicated: message("a", "a"),
 		}, VerdictViolation},
-		{"keys are apart", History{on("x", done(0, 1, 2, a, nil)), on("y", done(1, 2, 3, Dequeue{}, "a"))},
+		{"keys are independent", History{on("x", done(0, 1, 2, a, nil)), on("y", done(1, 2, 3, Dequeue{}, "a"))},
 			TotalQueue{
 				Attempted: 1, Acknowledged: 1, Dequeued: 1,
 				Lost: []Message{{"x", "a"}}, Unexpected: []Message{{"y", "a"}},
@@ -98,17 +98,17 @@ func TestProducerOrder(t *testing.T) {
 		history History
 		want    [][2]Operation
 	}{
-		{"wrong", History{done(0, 1, 2, a, nil), done(0, 3, 4, b, nil), takeA, takeB}, [][2]Operation{{takeB, takeA}}},
-		{"the first may have come late", History{open(0, 1, a), done(0, 3, 4, b, nil), takeA, takeB}, nil},
-		{"whatever comes first of one instant", History{done(0, 3, 4, a, nil), open(0, 3, b), takeB, takeA}, nil},
-		{"the second did not come early", History{done(0, 1, 2, a, nil), open(0, 3, b), done(0, 5, 6, c, nil), takeA, takeB}, [][2]Operation{{takeB, takeA}}},
-		{"right", History{done(0, 1, 2, b, nil), done(0, 3, 4, a, nil), takeB, takeA}, nil},
+		{"out of order", History{done(0, 1, 2, a, nil), done(0, 3, 4, b, nil), takeA, takeB}, [][2]Operation{{takeB, takeA}}},
+		{"unknown first enqueue may take effect late", History{open(0, 1, a), done(0, 3, 4, b, nil), takeA, takeB}, nil},
+		{"enqueues called at the same time are unordered", History{done(0, 3, 4, a, nil), open(0, 3, b), takeB, takeA}, nil},
+		{"unknown second enqueue cannot take effect early", History{done(0, 1, 2, a, nil), open(0, 3, b), done(0, 5, 6, c, nil), takeA, takeB}, [][2]Operation{{takeB, takeA}}},
+		{"in order", History{done(0, 1, 2, b, nil), done(0, 3, 4, a, nil), takeB, takeA}, nil},
 		{"two producers", History{done(0, 1, 2, a, nil), done(1, 3, 4, b, nil), takeB, takeA}, nil},
 		{"two queues", History{done(0, 1, 2, a, nil), on("x", done(0, 3, 4, b, nil)), on("x", takeB), done(3, 12, 13, Dequeue{}, "a")}, nil},
 		{"dequeues overlap", History{
 			done(0, 1, 2, a, nil), done(0, 3, 4, b, nil), takeB, done(3, 11, 12, Dequeue{}, "a"),
 		}, nil},
-		{"not next to each other", History{
+		{"non-adjacent enqueues out of order", History{
 			done(0, 1, 2, a, nil), done(0, 3, 4, c, nil), done(0, 5, 6, b, nil), done(3, 8, 9, Dequeue{}, "c"), takeB, takeA,
 		}, [][2]Operation{{done(3, 8, 9, Dequeue{}, "c"), takeA}, {takeB, takeA}}},
 	}
@@ -127,7 +127,7 @@ func TestProducerOrder(t *testing.T) {
 		{"the first delivery may be lost", History{
 			done(0, 1, 2, a, nil), done(0, 3, 4, b, nil), open(9, 5, Receive{}), receive(10, "b"), receive(20, "a"),
 		}, nil},
-		{"lost too late", History{
+		{"unknown receive is too late to explain the order", History{
 			done(0, 1, 2, a, nil), done(0, 3, 4, b, nil), open(9, 15, Receive{}), receive(10, "b"), receive(20, "a"),
 		}, [][2]Operation{{receive(10, "b"), receive(20, "a")}}},
 	}...)

@@ -13,10 +13,11 @@ import (
 	"quorumlab/linearizability"
 )
 
-var benchmarkOperations = flag.Int("operations", 1_000_000, "operations of the report in the benchmark")
+var benchmarkOperations = flag.Int("operations", 1_000_000, "number of operations in the benchmark's report")
 
-// longReport returns the report of clients that read and write a thousand keys. One in a
-// hundred operations has no answer, and half of these had no effect.
+// longReport returns an etcd robustness report in which clients read and write a thousand
+// keys. About 1% of the operations time out, and half of the writes that time out have no
+// effect.
 func longReport(n, clients int) []byte {
 	type pending struct {
 		call, key int
@@ -57,7 +58,7 @@ func longReport(n, clients int) []byte {
 	return text.Bytes()
 }
 
-// BenchmarkReport reads and checks a report.
+// BenchmarkReport measures the time to parse and check a long report.
 func BenchmarkReport(b *testing.B) {
 	text := longReport(*benchmarkOperations, 20)
 	b.ReportAllocs()

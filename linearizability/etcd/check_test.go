@@ -11,8 +11,8 @@ import (
 	"quorumlab/linearizability"
 )
 
-// line returns an operation in the format of etcd: "put a=1", "get a" or "get a=1@2",
-// where 2 is the revision of the key.
+// line returns one operation in etcd's report format. The request has the form "put a=1",
+// "get a" (key not found) or "get a=1@2", where 2 is the key's ModRevision.
 func line(times, request, revision string) string {
 	verb, rest, _ := strings.Cut(request, " ")
 	key, value, _ := strings.Cut(rest, "=")
@@ -28,10 +28,10 @@ func line(times, request, revision string) string {
 	return `{"ClientId":1,"Input":` + input + `,"Call":` + call + `,"Return":` + ret + `,"Output":{` + answer + `,"Revision":` + revision + "}}\n"
 }
 
-func TestReasons(t *testing.T) {
+func TestViolationReasons(t *testing.T) {
 	for _, c := range []struct{ history, want string }{
 		{line("1-2", "put a=1", "2") + line("3-4", "get a=1@2", "2"), ""},
-		{line("1-2", "put a=1", "7") + line("3-4", "get b=1@3", "7") + line("5-6", "put b=2", "8"), ""}, // it begins with data
+		{line("1-2", "put a=1", "7") + line("3-4", "get b=1@3", "7") + line("5-6", "put b=2", "8"), ""}, // the store already contains data
 		{
 			line("1-2", "put a=1", "2") + line("3-4", "put a=2", "3") + line("5-6", "get a=1@2", "3"),
 			"The read of a by client 1 on line 3 received an incorrect response: it returned a = 1 from revision 2, but at revision 3 the value was 2 from revision 3.",
@@ -53,9 +53,9 @@ func TestReasons(t *testing.T) {
 	}
 }
 
-// TestRevocationAfterALostWrite begins with a write whose response is lost, so that the
-// first known revision is that of a revocation.
-func TestRevocationAfterALostWrite(t *testing.T) {
+// The history begins with a write whose response is lost, so the first known revision
+// after that write belongs to a lease revocation.
+func TestRevocationAfterTimedOutWrite(t *testing.T) {
 	lost := strings.NewReplacer(`"Put":{`, `"Put":{"LeaseID":7,`, `"Txn":{"Results":[{}]}`, `"Error":"timeout"`).Replace(line("1-2", "put a=1", "0"))
 	revoked := `{"ClientId":1,"Input":{"Type":"leaseRevoke","LeaseRevoke":{"LeaseID":7}},"Call":3,"Return":4,"Output":{"Revision":3}}` + "\n"
 	granted := `{"ClientId":2,"Input":{"Type":"leaseGrant","LeaseGrant":{"LeaseID":7}},"Call":0,"Return":1,"Output":{"Revision":1}}` + "\n"
@@ -68,8 +68,8 @@ func TestRevocationAfterALostWrite(t *testing.T) {
 	}
 }
 
-// TestHugeNumbers: a wrong number doesn't make the check endless.
-func TestHugeNumbers(t *testing.T) {
+// The check must terminate even if a response contains an absurdly large revision or version.
+func TestCheckTerminatesOnHugeRevisions(t *testing.T) {
 	lost := strings.Replace(line("1-2", "put a=1", "0"), `"Txn":{"Results":[{}]}`, `"Error":"timeout"`, 1)
 	seen := strings.Replace(line("3-4", "get a=1@2", "8000000000000000000"), `"ModRevision":2`, `"ModRevision":2,"Version":7000000000000000000`, 1)
 	var h History
@@ -77,7 +77,7 @@ func TestHugeNumbers(t *testing.T) {
 	assert.NotEqual(t, linearizability.VerdictUnknown, h.Check().Verdict)
 }
 
-func TestMistakes(t *testing.T) {
+func TestAddRejectsMalformedReports(t *testing.T) {
 	good := line("1-2", "put a=1", "2")
 	for text, want := range map[string]string{
 		"":                 "",
@@ -105,9 +105,9 @@ func FuzzAdd(f *testing.F) {
 	})
 }
 
-// watched returns a watch of all keys that begin with the prefix. Events are like
-// "a=1@2" or "a@3" for a deletion, those of a response have spaces between them, and
-// "@5" is a progress notification.
+// watched returns a watch on the given key prefix, in etcd's report format. Each response
+// is a space-separated list of events, such as "a=1@2" for a put or "a@3" for a deletion.
+// A response of the form "@5" is a progress notification.
 func watched(prefix string, responses ...string) string {
 	var all []string
 	for i, r := range responses {
@@ -162,9 +162,9 @@ func TestWatches(t *testing.T) {
 	}
 }
 
-// TestWrongAmongLost: lost writes don't hide a wrong response. Without refuted, this takes
-// minutes and finds nothing.
-func TestWrongAmongLost(t *testing.T) {
+// Writes with unknown outcomes must not hide an incorrect response. Without
+// checker.refuted, the search runs for minutes and finds nothing.
+func TestTimedOutWritesDoNotHideViolation(t *testing.T) {
 	const found = `"KVs":[{`
 	text := string(longReport(3000, 20))
 	at := len(text)/2 + strings.Index(text[len(text)/2:], found)
@@ -181,15 +181,17 @@ func TestWrongAmongLost(t *testing.T) {
 	}
 }
 
-// plain returns an operation that is no range or transaction.
-func plain(times, kind string, argument int, output string) string {
+// leaseOrCompactLine returns a lease grant, a lease revocation or a compaction in etcd's
+// report format.
+func leaseOrCompactLine(times, kind string, argument int, output string) string {
 	call, ret, _ := strings.Cut(times, "-")
 	field := map[string]string{"leaseGrant": `"LeaseGrant":{"LeaseID"`, "leaseRevoke": `"LeaseRevoke":{"LeaseID"`, "compact": `"Compact":{"Revision"`}[kind]
 	return fmt.Sprintf(`{"ClientId":1,"Input":{"Type":%q,%s:%d}},"Call":%s,"Return":%s,"Output":{%s}}`+"\n", kind, field, argument, call, ret, output)
 }
 
-// TestEveryResponseIsExamined: a wrong response is a violation, and one that can't be checked gives no verdict.
-func TestEveryResponseIsExamined(t *testing.T) {
+// An incorrect response must be a violation, and a response that cannot be checked must
+// produce an unknown verdict.
+func TestEveryResponseIsChecked(t *testing.T) {
 	const (
 		ok, violation, unknown = linearizability.VerdictOK, linearizability.VerdictViolation, linearizability.VerdictUnknown
 		compacted, future      = `"ClientError":"mvcc: required revision has been compacted"`, `"ClientError":"mvcc: required revision is a future revision"`
@@ -204,16 +206,16 @@ func TestEveryResponseIsExamined(t *testing.T) {
 	refused := func(read, why string) string {
 		return read[:strings.Index(read, `"Output"`)] + `"Output":{` + why + "}}\n"
 	}
-	grant, writes := plain("1-2", "leaseGrant", 7, `"Revision":1`), line("1-2", "put a=1", "2")+line("3-4", "put a=2", "3")
-	compaction := plain("5-6", "compact", 3, `"Revision":-1`)
+	grant, writes := leaseOrCompactLine("1-2", "leaseGrant", 7, `"Revision":1`), line("1-2", "put a=1", "2")+line("3-4", "put a=2", "3")
+	compaction := leaseOrCompactLine("5-6", "compact", 3, `"Revision":-1`)
 	for i, c := range []struct {
 		history string
 		verdict linearizability.Verdict
 		reason  string
 	}{
 		{grant + leased("3-4", "2"), ok, ""},
-		{grant + plain("3-4", "leaseRevoke", 7, `"Revision":1`) + leased("5-6", "2"), violation, "lease 7, which had been revoked"},
-		{grant + plain("3-4", "leaseRevoke", 7, `"Revision":1`) + plain("5-6", "leaseGrant", 7, `"Revision":1`) + leased("7-8", "2"), ok, ""},
+		{grant + leaseOrCompactLine("3-4", "leaseRevoke", 7, `"Revision":1`) + leased("5-6", "2"), violation, "lease 7, which had been revoked"},
+		{grant + leaseOrCompactLine("3-4", "leaseRevoke", 7, `"Revision":1`) + leaseOrCompactLine("5-6", "leaseGrant", 7, `"Revision":1`) + leased("7-8", "2"), ok, ""},
 		{leased("3-4", "2"), violation, "lease 7, which had not been granted"},
 		{writes + at(2, line("5-6", "get a=1@2", "3")), ok, ""},
 		{writes + at(9, line("5-6", "get a", "3")), violation, "it read revision 9, but the store was only at revision 3"},
@@ -223,9 +225,9 @@ func TestEveryResponseIsExamined(t *testing.T) {
 		{writes + compaction + at(2, line("6-8", "get a=1@2", "3")), ok, ""},
 		{writes + compaction + refused(at(2, line("7-8", "get a", "")), compacted), ok, ""},
 		{writes + compaction + refused(at(3, line("7-8", "get a", "")), compacted), violation, "no such compaction had been requested"},
-		{writes + compaction + plain("7-8", "compact", 3, `"Revision":-1`), violation, "had already shown that the store was compacted up to revision 3"},
-		{writes + compaction + plain("7-8", "compact", 3, compacted), ok, ""},
-		{writes + plain("7-8", "compact", 4, `"Revision":-1`), violation, "which the store had not reached"},
+		{writes + compaction + leaseOrCompactLine("7-8", "compact", 3, `"Revision":-1`), violation, "had already shown that the store was compacted up to revision 3"},
+		{writes + compaction + leaseOrCompactLine("7-8", "compact", 3, compacted), ok, ""},
+		{writes + leaseOrCompactLine("7-8", "compact", 4, `"Revision":-1`), violation, "which the store had not reached"},
 		{writes + edit(line("5-6", "put b=1", "4"), `[{}]`, `[{},{}]`), violation, "2 results for 1 step"},
 		{writes + edit(line("5-6", "put b=1", "4"), `[{}]`, `[{"Deleted":1}]`), violation, "does not match the requested operation"},
 		{line("1-2", "put a=1", "7") + line("3-4", "get a", "7"), violation, "it omitted a"},

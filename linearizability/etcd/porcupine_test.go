@@ -19,11 +19,11 @@ import (
 )
 
 var (
-	histories   = flag.Int("histories", 0, "small random histories that are compared with Porcupine (default: 150, and 5,000 among the slow checks)")
-	historySeed = flag.Uint64("history-seed", 1, "where the random histories come from")
+	histories   = flag.Int("histories", 0, "number of small random histories to compare with Porcupine (default: 50, or 5,000 with the slow checks)")
+	historySeed = flag.Uint64("history-seed", 1, "seed for generating the random histories")
 )
 
-// These types are as in the robustness reports of etcd, as far as the test needs them.
+// These types mirror the parts of etcd's robustness report format that the test needs.
 type (
 	request struct {
 		Type                    string
@@ -87,7 +87,7 @@ type (
 	}
 )
 
-// store is a simple implementation of etcd. Its maps are never changed.
+// store is a simple model of etcd. Each step copies the maps, so a store is immutable.
 type store struct {
 	revision int64
 	pairs    map[string]keyValue
@@ -180,7 +180,7 @@ func empty() store {
 	return store{revision: 1, pairs: map[string]keyValue{}, leases: map[string]int64{}, granted: map[int64]bool{}}
 }
 
-func drawRequest(r *rand.Rand, i int) request {
+func randomRequest(r *rand.Rand, i int) request {
 	key := func() string { return []string{"a", "b", "c"}[r.IntN(3)] }
 	write := func(i int) part {
 		if r.IntN(4) == 0 {
@@ -206,9 +206,11 @@ func drawRequest(r *rand.Rand, i int) request {
 	return request{Type: "txn", Txn: &txnRequest{nil, []part{write(i)}, nil}}
 }
 
-// draw returns a history of a few operations. If the store is broken, some take place too
-// early or too late, or get a slightly wrong answer. It also returns the events that a watch of all keys gets if the store is correct.
-func draw(r *rand.Rand) (h []recorded, events []string) {
+// randomHistory returns a short history. Half of the time, it simulates a faulty store, in
+// which some operations take effect too early or too late, or return a slightly wrong
+// response. For a correct store, it also returns the events that a watch on all keys
+// would receive.
+func randomHistory(r *rand.Rand) (h []recorded, events []string) {
 	free := make([]int, 3)
 	broken := r.IntN(2) == 0
 	var points []int
@@ -221,11 +223,11 @@ func draw(r *rand.Rand) (h []recorded, events []string) {
 		if broken && r.IntN(4) == 0 {
 			point += r.IntN(9) - 4
 		}
-		h = append(h, recorded{ClientId: c, Input: drawRequest(r, i), Call: int64(call), Return: int64(call + length)})
+		h = append(h, recorded{ClientId: c, Input: randomRequest(r, i), Call: int64(call), Return: int64(call + length)})
 		if r.IntN(6) == 0 {
 			h[i].Output.Error = "timeout"
 			if point = call + r.IntN(20); r.IntN(2) == 0 {
-				point = 1000 // never
+				point = 1000 // never takes effect
 			}
 		}
 		points = append(points, point)
@@ -263,7 +265,8 @@ func draw(r *rand.Rand) (h []recorded, events []string) {
 	return h, events
 }
 
-// changes returns the events between two states, as for watched.
+// changes returns the watch events that lead from one state to another, in the notation
+// that watched accepts.
 func changes(before, after store) string {
 	var all []string
 	for _, key := range []string{"a", "b", "c"} {
@@ -279,8 +282,8 @@ func changes(before, after store) string {
 	return strings.Join(all, " ")
 }
 
-// porcupineSays searches for an order with Porcupine.
-func porcupineSays(h []recorded) bool {
+// porcupineAccepts reports whether Porcupine finds a linearization of h.
+func porcupineAccepts(h []recorded) bool {
 	model := porcupine.NondeterministicModel{
 		Init: func() []any { return []any{empty()} },
 		Step: func(state, in, out any) []any {
@@ -313,7 +316,7 @@ func TestAgreesWithPorcupine(t *testing.T) {
 	r := rand.New(rand.NewPCG(*historySeed, 0))
 	seen := map[bool]int{}
 	for i := range n {
-		h, events := draw(r)
+		h, events := randomHistory(r)
 		var text strings.Builder
 		for _, o := range h {
 			line, err := json.Marshal(o)
@@ -327,12 +330,13 @@ func TestAgreesWithPorcupine(t *testing.T) {
 			require.Equal(t, linearizability.VerdictUnknown, report.Verdict)
 			continue
 		}
-		want := porcupineSays(h)
+		want := porcupineAccepts(h)
 		require.Equal(t, want, report.Verdict == linearizability.VerdictOK, "history %d: %s\n%s", i, report.Reason, text.String())
 		require.NotEqual(t, linearizability.VerdictUnknown, report.Verdict)
 		seen[want]++
 		if strings.Join(events, "") != "" {
-			// The events explain the history too, unless one of them is wrong.
+			// Adding the correct watch events must keep the history valid, whereas swapping
+			// their event types must cause a violation.
 			right := strings.ReplaceAll(watched("", events...), `"Time":1`, `"Time":1000`)
 			require.NoError(t, read.Add(strings.NewReader(right), "watch.json"))
 			require.Empty(t, read.Check().Reason, "history %d: %s\n%s", i, text.String(), right)

@@ -10,8 +10,9 @@ import (
 	"quorumlab/linearizability"
 )
 
-// TestManyValues: some operations of Jepsen concern many values.
-func TestManyValues(t *testing.T) {
+// Some Jepsen operations, such as a drain or a read of a whole set, involve multiple values.
+// Read must expand them into operations that the models support.
+func TestReadExpandsMultiValueOperations(t *testing.T) {
 	for _, c := range []struct {
 		model         linearizability.Model
 		history, want string
@@ -50,8 +51,8 @@ func TestManyValues(t *testing.T) {
 	assert.ErrorContains(t, err, "line 1: a drain without a response may have removed any message")
 }
 
-// TestManyValuesOfNames: the new clients have names if the others do.
-func TestManyValuesOfNames(t *testing.T) {
+// If the file identifies clients by name, the clients that expansion adds must be named too.
+func TestExpansionNamesNewClients(t *testing.T) {
 	const history = `{"client":"ann","op":"add","value":1,"call":1,"return":2}
 {"client":"bob","op":"read","value":[],"call":3,"return":4}`
 	file, err := Read(strings.NewReader(history), Options{})

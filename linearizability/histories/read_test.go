@@ -17,7 +17,7 @@ import (
 
 var codes = Options{Operations: map[string]string{"0": "read", "1": "write", "2": "cas"}}
 
-// TestFormats: the files in testdata contain the same history.
+// The files in testdata contain the same history in different formats.
 func TestFormats(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.*")
 	require.NoError(t, err)
@@ -64,7 +64,8 @@ func TestFormats(t *testing.T) {
 	}
 }
 
-// canonical removes the answer of the failed cas, which Porcupine records as an answer.
+// canonical rewrites the cas that returned false as a failed operation, because Porcupine's
+// formats record that failure as an ordinary response.
 func canonical(ops []string) []string {
 	for i, op := range ops {
 		ops[i] = strings.Replace(op, "cas(1, 3) → false", "cas(1, 3) → failed", 1)
@@ -72,7 +73,7 @@ func canonical(ops []string) []string {
 	return ops
 }
 
-func TestTimes(t *testing.T) {
+func TestReadTimeFormats(t *testing.T) {
 	const form = `{"client":"a","op":"write","in":1,"call":CALL,"return":RETURN}`
 	for times, want := range map[string][2]int64{
 		`"3" "5"`:         {3, 5},
@@ -93,7 +94,7 @@ func TestTimes(t *testing.T) {
 	}
 }
 
-func TestMistakes(t *testing.T) {
+func TestReadRejectsMalformedFiles(t *testing.T) {
 	for content, want := range map[string]string{
 		"":            "line 1: the file is empty",
 		"client;op\n": "line 2: the file has a header but no operations",
@@ -139,7 +140,7 @@ func fuzz(f *testing.F, pattern string) {
 	f.Fuzz(func(t *testing.T, content string) {
 		file, err := Read(strings.NewReader(content), codes)
 		if err == nil {
-			// What was read is a valid history, with a line for each operation.
+			// Any accepted input must yield a valid history, with a line number for each operation.
 			require.NotEmpty(t, file.History)
 			require.NoError(t, linearizability.WriteHistory(&bytes.Buffer{}, file.History))
 			require.Len(t, file.Lines, len(file.History))
@@ -153,8 +154,8 @@ func FuzzCSV(f *testing.F)  { fuzz(f, "testdata/*.csv") }
 func FuzzJSON(f *testing.F) { fuzz(f, "testdata/*.json*") }
 func FuzzPage(f *testing.F) { fuzz(f, "testdata/*.html") }
 
-// TestDescriptions: models of Porcupine describe their operations in many ways.
-func TestDescriptions(t *testing.T) {
+// Read must parse the various styles in which Porcupine models describe their operations.
+func TestReadPorcupineDescriptions(t *testing.T) {
 	for description, want := range map[string]string{
 		`get('k') -> 'it's (1)'`:      `client 0 key "k": read() → "it's (1)"`,
 		`Put("k", "a, b") -> ok`:      `client 0 key "k": write("a, b") → ok`,
@@ -175,8 +176,9 @@ func TestDescriptions(t *testing.T) {
 	}
 }
 
-// TestWithoutClients: operations of Porcupine may all have the number 0.
-func TestWithoutClients(t *testing.T) {
+// Porcupine histories may use client ID 0 for every operation, so Read must assign
+// overlapping operations to separate clients.
+func TestReadAssignsMissingClientIDs(t *testing.T) {
 	const history = `{"ClientId":0,"Input":{"Op":"put","Value":"a"},"Call":1,"Output":{"Value":""},"Return":9}
 {"ClientId":0,"Input":{"Op":"get","Value":""},"Call":2,"Output":{"Value":"a"},"Return":3}`
 	file, err := Read(strings.NewReader(history), Options{})
@@ -184,8 +186,8 @@ func TestWithoutClients(t *testing.T) {
 	assert.Equal(t, 1, file.History[1].Client)
 }
 
-// TestCoarseClock: the order of a Jepsen history decides if its times don't.
-func TestCoarseClock(t *testing.T) {
+// If the timestamps in a Jepsen history are equal, the order of its events takes precedence.
+func TestEventOrderBreaksTimestampTies(t *testing.T) {
 	const history = `{:type :invoke, :f :write, :value 1, :process 0, :time -1}
 {:type :ok, :f :write, :value 1, :process 0, :time -1}
 {:type :invoke, :f :read, :value nil, :process 1, :time -1}
@@ -197,8 +199,8 @@ func TestCoarseClock(t *testing.T) {
 	assert.Equal(t, linearizability.VerdictViolation, report.Verdict)
 }
 
-// TestSpacedTable: a space after each comma belongs to the format, and not to the values.
-func TestSpacedTable(t *testing.T) {
+// In a CSV file with a space after each comma, the spaces are not part of the values.
+func TestReadCSVWithSpacesAfterCommas(t *testing.T) {
 	file, err := Read(strings.NewReader("client, op, key, in, call, return\n1, write, x, 1, 2, 3"), Options{})
 	require.NoError(t, err)
 	assert.Equal(t, `client 1 key "x": write(1) → ok`, file.History[0].String())

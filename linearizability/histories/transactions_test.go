@@ -13,7 +13,7 @@ import (
 	"quorumlab/transactions"
 )
 
-// TestTransactionFormats: the files contain the same history.
+// The files in testdata/transactions contain the same history in different formats.
 func TestTransactionFormats(t *testing.T) {
 	files, err := filepath.Glob("testdata/transactions/*")
 	require.NoError(t, err)
@@ -43,9 +43,9 @@ func TestTransactionFormats(t *testing.T) {
 	}
 }
 
-// TestElleWithoutCalls: the examples of Elle contain only returns, sometimes without
-// processes. They say nothing about the order of time.
-func TestElleWithoutCalls(t *testing.T) {
+// Elle's example histories contain only completions, sometimes without process IDs, so
+// they imply no real-time order.
+func TestElleHistoryWithoutInvocations(t *testing.T) {
 	const history = `{:type :ok, :value [[:append :x 1]]} {:type :ok, :value [[:r :x nil]]}`
 	file, err := ReadTransactions(strings.NewReader(history), "list-append")
 	require.NoError(t, err)
@@ -56,15 +56,15 @@ func TestElleWithoutCalls(t *testing.T) {
 	assert.Empty(t, report.Anomalies)
 }
 
-// TestCommands: a history of the scenario "transactions" has the steps as text.
-func TestCommands(t *testing.T) {
+// Histories from the "transactions" scenario encode each transaction's steps as a string.
+func TestReadTransactionsEncodedAsCommands(t *testing.T) {
 	const history = `{"client":1,"op":"command","in":"[[\"append\",\"a\",1],[\"r\",\"b\",null]]","out":"[[\"append\",\"a\",1],[\"r\",\"b\",[7]]]","call":1,"return":2,"outcome":"ok"}`
 	file, err := ReadTransactions(strings.NewReader(history), "list-append")
 	require.NoError(t, err)
 	assert.Equal(t, "append 1 to a, read b = [7]", file.Transactions[0].String())
 }
 
-func TestTransactionMistakes(t *testing.T) {
+func TestReadTransactionsRejectsMalformedSteps(t *testing.T) {
 	const call = `{"process":0,"type":"invoke","f":"txn","value":[["r","x",null]]}` + "\n"
 	for _, c := range []struct{ model, content, want string }{
 		{"list-append", `[["w","x",1]]`, "line 2: value: w requires --model rw-register"},
@@ -76,7 +76,8 @@ func TestTransactionMistakes(t *testing.T) {
 		{"list-append", `[["r","x",1]]`, `line 2: value: a read returned 1 instead of a list`},
 		{"bank", `[1]`, `line 2: op: "txn" is neither read nor transfer`},
 	} {
-		// The returned value is wrong, and its line is that of the call.
+		// The call and the return both contain the invalid value, and the error must cite the
+		// line of the call.
 		content := "\n" + strings.Replace(call, `[["r","x",null]]`, c.content, 1) + strings.NewReplacer(`[["r","x",null]]`, c.content, "invoke", "ok").Replace(call)
 		_, err := ReadTransactions(strings.NewReader(content), c.model)
 		assert.ErrorContains(t, err, c.want)

@@ -9,8 +9,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// Monitors check long histories with unknown outcomes without a search, and show a
-// violation in a few operations.
+// The monitors must check long histories with unknown outcomes without a search, and
+// reduce a violation to a few operations.
 func TestLongHistories(t *testing.T) {
 	for _, l := range loads() {
 		for _, clients := range []int{8, 64} {
@@ -21,7 +21,7 @@ func TestLongHistories(t *testing.T) {
 				require.Equal(t, VerdictOK, report.Verdict)
 				require.Equal(t, JudgeMonitor, report.Judge)
 
-				exchangeAnswers(t, h)
+				swapResponses(t, h)
 				report, err = Check(l.model, h, 0)
 				require.NoError(t, err)
 				require.Equal(t, VerdictViolation, report.Verdict)
@@ -34,9 +34,9 @@ func TestLongHistories(t *testing.T) {
 	}
 }
 
-// exchangeAnswers exchanges the answers of two operations with the same input and key
-// that are far apart.
-func exchangeAnswers(t *testing.T, h History) {
+// swapResponses swaps the responses of two distant operations that have the same kind
+// and key.
+func swapResponses(t *testing.T, h History) {
 	for i := range h {
 		if h[i].Outcome != OutcomeOK || h[i].Output == nil {
 			continue
@@ -49,11 +49,11 @@ func exchangeAnswers(t *testing.T, h History) {
 			}
 		}
 	}
-	t.Fatal("no two operations to exchange answers")
+	t.Fatal("found no pair of operations whose responses can be swapped")
 }
 
-// If dequeues with unknown outcome may have taken a lost message, proving the loss
-// takes one more message than there are such dequeues.
+// Each dequeue with an unknown outcome may have removed one message, so proving a loss
+// requires one more missing message than there are such dequeues.
 func TestLostMessageAmongUnknownDequeues(t *testing.T) {
 	for _, test := range []struct {
 		open        int
@@ -88,9 +88,9 @@ func TestLostMessageAmongUnknownDequeues(t *testing.T) {
 	}
 }
 
-// An empty answer is wrong because the queue was never empty, although no value was in
-// it all the time.
-func TestEmptyAnswerUnderChain(t *testing.T) {
+// A dequeue that returns empty is incorrect if the queue was never empty during the call,
+// even though no single value stayed in the queue throughout.
+func TestEmptyDequeueWhileQueueIsNeverEmpty(t *testing.T) {
 	testflags.OnlySlow(t)
 	var h History
 	h = append(h, done(0, 0, 1, Enqueue{"v0"}, nil))
@@ -107,9 +107,9 @@ func TestEmptyAnswerUnderChain(t *testing.T) {
 	require.Equal(t, VerdictViolation, report.Verdict)
 	require.False(t, report.Unconfirmed)
 	require.Contains(t, report.Core, empty)
-	require.Greater(t, len(report.Core), 2*links-100, "all of the chain is needed")
+	require.Greater(t, len(report.Core), 2*links-100, "the core must contain the chain of overlapping values")
 
-	// One enqueue ends at the instant at which the previous value is taken.
+	// Break the chain by making one enqueue return just as the previous value is dequeued.
 	h[links+1].Return, h[links+2].Return = h[links+2].Call, h[links+2].Call
 	h[links+2].Client = 2
 	report, err = Check(Queue(), append(h, empty), 0)

@@ -11,8 +11,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestMain raises rapid's default of a hundred histories per property, because they are
-// tiny. The command-line flag takes precedence.
+// TestMain raises rapid's default of 100 checks per property, because the histories are
+// tiny. The -rapid.checks flag takes precedence.
 func TestMain(m *testing.M) {
 	if err := flag.Set("rapid.checks", testflags.Amount("200", "3000")); err != nil {
 		panic(err)
@@ -20,14 +20,14 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// manyHistories reports whether there are enough random histories to check how many of
-// them had some property.
+// manyHistories reports whether rapid generates enough histories for statistical
+// assertions about them to be reliable.
 func manyHistories() bool {
 	checks := flag.Lookup("rapid.checks").Value.(flag.Getter).Get().(int)
 	return checks >= 3000
 }
 
-// done, failed and open are operations of the three outcomes.
+// done, failed and open construct operations with ok, failed and unknown outcomes, respectively.
 
 func done(client int, call, ret int64, in Input, out any) Operation {
 	return Operation{Client: client, Call: call, Return: ret, Input: in, Output: out, Outcome: OutcomeOK}
@@ -46,10 +46,10 @@ func on(key string, op Operation) Operation {
 	return op
 }
 
-// linearizable is the definition of linearizability as a simple program: is there a
-// sequence of all answered operations and any of the unknown ones that respects time
-// and explains every answer? All keys share one state. It shares no code with the
-// package.
+// linearizable applies the definition of linearizability by brute force. It reports whether
+// some sequence of all successful operations, and any subset of those with unknown outcomes,
+// respects real time and explains every response. It checks all keys together, and shares no
+// code with the package.
 func linearizable(h History) bool {
 	var sequence []int
 	var extend func() bool
@@ -96,8 +96,8 @@ func explains(h History, sequence []int) bool {
 	return true
 }
 
-// perform applies an operation to registers by key, or to a counter if there are no
-// registers. (A read of a counter is recognised by its answer.)
+// perform applies op to the register for its key, or to the counter. It recognises a
+// counter read by its int64 output.
 func perform(op Operation, values map[string]any, count *int64) (answer any) {
 	switch in := op.Input.(type) {
 	case Read:
@@ -126,12 +126,12 @@ type workload struct {
 	model Model
 	keys  []string
 	input func(t *rapid.T) Input
-	wrong func(t *rapid.T) any // an answer to a read or an addition, right or wrong
+	wrong func(t *rapid.T) any // generates an arbitrary response to a read or an addition
 }
 
-// pick draws one of n choices, all about equally likely. Rapid's own generators
-// strongly prefer the first and the last, so that most operations would belong to one
-// client at one time.
+// pick returns a roughly uniform random number in [0, n). Rapid's built-in generators
+// strongly favour the ends of a range, which would give most operations the same client
+// and the same timestamps.
 func pick(t *rapid.T, label string, n int) int {
 	bits := 0
 	for range 7 {
@@ -180,15 +180,15 @@ func workloads() []workload {
 	}
 }
 
-// history generates a valid history. Each operation takes effect at a point in its
-// interval, so that the answers are correct, or perhaps outside of it, as in a broken
-// service. A few answers may also be changed. There are few different times, so many
-// are equal.
+// history generates a well-formed history. If the simulated service is correct, each
+// operation takes effect within its interval. If it is faulty, operations may take effect
+// outside their intervals, and a few responses may be corrupted. Timestamps come from a
+// small range, so many are equal.
 func (w workload) history(t *rapid.T) History {
 	var h History
-	var points []int        // by operation: when it takes effect
-	free := make([]int, 3)  // by place at the service: when its client may call
-	names := []int{0, 1, 2} // by place at the service: the number of its client
+	var points []int        // linearization point of each operation
+	free := make([]int, 3)  // earliest time of the next call in each client slot
+	names := []int{0, 1, 2} // current client ID in each client slot
 	broken := rapid.Bool().Draw(t, "broken")
 	for range 2 + pick(t, "operations", 5) {
 		place := pick(t, "client", len(free))
@@ -217,15 +217,16 @@ func (w workload) history(t *rapid.T) History {
 		}
 		h, points = append(h, op), append(points, point)
 	}
-	w.answer(h, points)
+	w.fillOutputs(h, points)
 	if broken {
-		w.spoil(t, h)
+		w.corrupt(t, h)
 	}
 	return h
 }
 
-// answer applies the operations in the order of their points.
-func (w workload) answer(h History, points []int) {
+// fillOutputs computes the responses by applying the operations in the order of their
+// linearization points.
+func (w workload) fillOutputs(h History, points []int) {
 	order := make([]int, len(h))
 	for i := range order {
 		order[i] = i
@@ -237,7 +238,7 @@ func (w workload) answer(h History, points []int) {
 			continue
 		}
 		if _, isCount := w.model.initial.(int64); isCount {
-			h[i].Output = int64(0) // tells perform that this is a read of a counter
+			h[i].Output = int64(0) // tells perform to treat a read as a counter read
 		}
 		answer := perform(h[i], values, &count)
 		h[i].Output = nil
@@ -247,8 +248,8 @@ func (w workload) answer(h History, points []int) {
 	}
 }
 
-// spoil changes one answer in ten.
-func (w workload) spoil(t *rapid.T, h History) {
+// corrupt replaces about one response in ten.
+func (w workload) corrupt(t *rapid.T, h History) {
 	for i := range h {
 		if h[i].Outcome != OutcomeOK || pick(t, "spoil", 10) != 9 {
 			continue

@@ -9,8 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// leasedHistory runs random operations on the model, each with an interval around its moment. It doesn't
-// use the mutable machine, so the tests compare the two.
+// leasedHistory applies random operations to the leased queue model, and records each with an interval
+// around its linearization point. It uses the immutable model instead of the mutable machine, so the
+// tests also compare those two implementations.
 func leasedHistory(r *rand.Rand, length, overlap, unknownOneIn int) (h History) {
 	var queue any = leased("")
 	received := []string{"v0"}
@@ -36,8 +37,8 @@ func leasedHistory(r *rand.Rand, length, overlap, unknownOneIn int) (h History) 
 	return h
 }
 
-// spoilLeased changes an answer, an outcome or a time.
-func spoilLeased(r *rand.Rand, h History) {
+// corruptLeased changes the response, outcome or interval of a random operation.
+func corruptLeased(r *rand.Rand, h History) {
 	op := &h[r.IntN(len(h))]
 	switch succeeded, settles := op.Output.(bool); {
 	case op.Outcome != OutcomeOK || r.IntN(3) == 0:
@@ -62,7 +63,7 @@ func TestLeasedMonitorAgreesWithPorcupine(t *testing.T) {
 	for range n {
 		h := leasedHistory(r, 3+r.IntN(10), 1+r.IntN(6), 2+r.IntN(10))
 		for range r.IntN(3) {
-			spoilLeased(r, h)
+			corruptLeased(r, h)
 		}
 		r.Shuffle(len(h), func(i, j int) { h[i], h[j] = h[j], h[i] })
 		if err := (generator{model: LeasedQueue()}).compareOne(h, &seen); err != nil {
@@ -75,7 +76,7 @@ func TestLeasedMonitorAgreesWithPorcupine(t *testing.T) {
 	require.Less(t, seen.unsupported, n/50)
 }
 
-// TestLongLeasedHistories: the monitor needs no search, whether such a history is right or wrong.
+// The monitor must decide a long history without a search, whether or not it is linearizable.
 func TestLongLeasedHistories(t *testing.T) {
 	h := leasedHistory(rand.New(rand.NewPCG(1, 0)), 2000, 10, 1<<30)
 	decide := func(h History) finding { return leasedMonitor(LeasedQueue().parts(h)[0]) }
