@@ -16,11 +16,11 @@ import (
 	"quorumlab/sim"
 )
 
-// BenchmarkCommands measures what a committed command of 16 bytes costs a protocol and the
-// simulator together: constant latency, a disk that takes no time, no invariants, no
-// history. What counts is the CPU time of the process. The protocols take turns, because
-// the speed of a machine changes. Messages per command show how a protocol uses several
-// outstanding commands.
+// BenchmarkCommands measures the combined cost of a protocol and the simulator for each
+// committed 16-byte command. Latency is constant, disk operations are instantaneous, and
+// neither invariants nor the history are checked. It reports the process's CPU time, and
+// alternates between the protocols because the host's speed varies. The number of messages per
+// command shows how well a protocol batches outstanding commands.
 //
 //	go test ./lab -run '^$' -bench Commands -benchtime 1000000x
 func BenchmarkCommands(b *testing.B) {
@@ -35,9 +35,9 @@ func BenchmarkCommands(b *testing.B) {
 
 func benchmarkCommands(b *testing.B, replicas, outstanding int) {
 	const turn = 20_000 // commands
-	var clusters []*loaded
+	var clusters []*loadedCluster
 	for _, p := range lab.Protocols() {
-		clusters = append(clusters, newLoaded(p, replicas, outstanding))
+		clusters = append(clusters, newLoadedCluster(p, replicas, outstanding))
 	}
 	b.ResetTimer()
 	for left := b.N; left > 0; left -= turn {
@@ -53,15 +53,15 @@ func benchmarkCommands(b *testing.B, replicas, outstanding int) {
 	b.ReportMetric(clusters[1].took.Seconds()/clusters[0].took.Seconds(), "raft:paxos")
 }
 
-// loaded is a cluster with a client.
-type loaded struct {
+// loadedCluster is a cluster with one client that keeps it busy.
+type loadedCluster struct {
 	world *sim.World
 	load  *loader
-	sent  int           // messages before the measurement
-	took  time.Duration // of CPU time
+	sent  int           // messages sent before the measurement began
+	took  time.Duration // CPU time used so far
 }
 
-func newLoaded(p lab.Protocol, replicas, outstanding int) *loaded {
+func newLoadedCluster(p lab.Protocol, replicas, outstanding int) *loadedCluster {
 	w := sim.New(sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})
 	servers := make([]node.ID, replicas)
 	for i := range servers {
@@ -79,21 +79,21 @@ func newLoaded(p lab.Protocol, replicas, outstanding int) *loaded {
 	for load.answered < 1000 {
 		w.Step()
 	}
-	return &loaded{world: w, load: load, sent: w.Stats().MessagesSent}
+	return &loadedCluster{world: w, load: load, sent: w.Stats().MessagesSent}
 }
 
-// advance runs the cluster until it has answered a number of commands.
-func (c *loaded) advance(b *testing.B, commands int) {
+// advance runs the cluster until it has completed the given number of additional commands.
+func (c *loadedCluster) advance(b *testing.B, commands int) {
 	began := cputime.Total()
 	for goal := c.load.answered + commands; c.load.answered < goal; {
 		if !c.world.Step() {
-			b.Fatal("the world has ended")
+			b.Fatal("the simulation ran out of events")
 		}
 	}
 	c.took += cputime.Total() - began
 }
 
-// loader is a client that keeps a number of commands outstanding at the leader.
+// loader is a client that keeps a fixed number of commands outstanding at the leader.
 type loader struct {
 	env         node.Env
 	leader      node.ID
@@ -119,8 +119,8 @@ func (l *loader) Receive(from node.ID, m node.Message) {
 func (l *loader) Timeout(node.Timer)      {}
 func (l *loader) Synced(node.Sync, error) {}
 
-// BenchmarkSwarm measures how many seeds of the default swarm one second of CPU time runs
-// and checks. An iteration is one seed.
+// BenchmarkSwarm measures how many seeds of the default swarm can be run and checked per
+// second of CPU time. Each iteration runs one seed.
 //
 //	go test ./lab -run '^$' -bench Swarm -benchtime 300x
 func BenchmarkSwarm(b *testing.B) {
@@ -139,8 +139,8 @@ func BenchmarkSwarm(b *testing.B) {
 	}
 }
 
-// BenchmarkIdle measures a cluster of five without requests: one
-// virtual second an iteration.
+// BenchmarkIdle measures a five-server cluster that receives no requests. Each iteration
+// simulates one second.
 func BenchmarkIdle(b *testing.B) {
 	for _, p := range lab.Protocols() {
 		b.Run(p.Name, func(b *testing.B) {
@@ -163,8 +163,9 @@ func BenchmarkIdle(b *testing.B) {
 	}
 }
 
-// BenchmarkLongQueueRuns compares the CPU time of a checked run with that of a run ten times as long. Ten short
-// runs and a long one take turns, because the speed of a machine changes.
+// BenchmarkLongQueueRuns compares the CPU time of a checked run with that of a run ten times
+// as long. It alternates between ten short runs and one long run, because the host's speed
+// varies.
 //
 //	go test ./lab -run '^$' -bench LongQueueRuns -benchtime 3x
 func BenchmarkLongQueueRuns(b *testing.B) {
@@ -189,7 +190,8 @@ func BenchmarkLongQueueRuns(b *testing.B) {
 	}
 }
 
-// costOfRuns returns the CPU time of some seeds of a named scenario with settings.
+// costOfRuns returns the CPU time needed to run the given number of seeds. The line contains
+// the name of a built-in scenario, followed by settings.
 func costOfRuns(b *testing.B, line string, seeds uint64) time.Duration {
 	words := strings.Fields(line)
 	s, err := lab.ByName(words[0])

@@ -12,8 +12,9 @@ import (
 	"quorumlab/sim"
 )
 
-// A run that ends early is the beginning of the whole run, and has all its faults.
-func TestCalmRunsEndEarly(t *testing.T) {
+// A run that ends early, because the service has recovered, is a prefix of the full-length
+// run and includes the whole fault phase.
+func TestRunEndsEarlyAfterRecovery(t *testing.T) {
 	testflags.OnlySlow(t)
 	whole, err := lab.SwarmScenario(map[string]string{"calm": "0s"})
 	require.NoError(t, err)
@@ -32,7 +33,7 @@ func TestCalmRunsEndEarly(t *testing.T) {
 		require.LessOrEqual(t, len(a.Operations), len(b.Operations))
 		for i, o := range a.Operations {
 			same := b.Operations[i]
-			if o.Ended == a.Length { // it was under way
+			if o.Ended == a.Length { // still pending when the shorter run ended
 				o.Outcome, o.Output, o.Return, o.Ended = same.Outcome, same.Output, same.Return, same.Ended
 			}
 			require.Equal(t, same, o, "seed %d", seed)
@@ -41,14 +42,14 @@ func TestCalmRunsEndEarly(t *testing.T) {
 	assert.Greater(t, saved, int(seeds/2))
 }
 
-// On a slow network, a correct protocol passes only if clients wait long enough.
+// On a slow network, a correct protocol passes only if the client timeout is long enough.
 func TestClientTimeout(t *testing.T) {
 	s := lab.Scenario{
 		Name: "slow", Servers: 1, Duration: 15 * time.Second, Workload: lab.KeyValueWorkload(1, false),
 		Clients: []lab.Load{{Sessions: 1, Think: time.Second}},
 		World:   sim.Config{Network: sim.Network{Latency: sim.Constant(1200 * time.Millisecond)}},
 	}.WithFaults(nil)
-	assert.Empty(t, lab.Run(s, lab.Raft, 1).TooSlow, "the default follows the network")
+	assert.Empty(t, lab.Run(s, lab.Raft, 1).TooSlow, "the default timeout must scale with the network latency")
 
 	s.Timeout = 2 * time.Second
 	assert.Contains(t, lab.Run(s, lab.Raft, 1).TooSlow, "received no response within 2s")

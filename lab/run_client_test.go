@@ -14,11 +14,12 @@ import (
 	"quorumlab/sim"
 )
 
-// stale is a server that sends clients to another server or to none, or doesn't answer;
-// one serves.
+// stale is a server with a fixed, possibly wrong, view of who the leader is. It serves requests
+// if it considers itself the leader, and otherwise redirects them. If silent is set, it ignores
+// all requests.
 type stale struct {
 	env    node.Env
-	leader node.ID // zero for none; the server itself, if it serves
+	leader node.ID // zero if unknown
 	silent bool
 	store  *rsm.Executor
 }
@@ -38,8 +39,9 @@ func (s *stale) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// Clients find the leader, even if the other servers name a wrong one.
-func TestClientsGoRoundAllServers(t *testing.T) {
+// Clients must find the leader even if every other server redirects them to the wrong server,
+// knows of no leader, or does not respond.
+func TestClientsTryEveryServer(t *testing.T) {
 	testflags.OnlySlow(t)
 	const servers = 6
 	for seed := range uint64(100) {
@@ -49,7 +51,7 @@ func TestClientsGoRoundAllServers(t *testing.T) {
 		for id := range views {
 			views[id] = stale{leader: node.ID(r.IntN(servers + 1)), silent: r.IntN(6) == 0}
 			if views[id].leader == leader || views[id].leader == node.ID(id) {
-				views[id].leader = 0 // no server knows the right one
+				views[id].leader = 0 // no other server knows the real leader
 			}
 		}
 		views[leader] = stale{leader: leader}
@@ -70,8 +72,9 @@ func TestClientsGoRoundAllServers(t *testing.T) {
 	}
 }
 
-// A client that finds no leader asks less and less often, if the scenario says so.
-func TestPausesGrow(t *testing.T) {
+// If the maxPause setting is positive, a client that cannot find a leader retries less and less
+// often.
+func TestClientBackoffGrowsWithoutLeader(t *testing.T) {
 	testflags.OnlySlow(t)
 	requests := func(longest string) int {
 		s, err := lab.SwarmScenario(map[string]string{

@@ -18,14 +18,15 @@ import (
 	"quorumlab/sim"
 )
 
-// cost is the work of some runs. Unlike their time, it is the same on a busy machine.
+// cost measures the work done by a set of runs. Unlike elapsed time, it does not depend on how
+// busy the host is.
 type cost struct {
 	events      uint64
 	allocations uint64
-	kilobytes   uint64 // allocated
+	kilobytes   uint64 // total memory allocated
 }
 
-// budget is what the first seeds of a scenario have cost with budgetGo.
+// budget records the cost of a scenario's first few seeds, as measured with budgetGo.
 type budget struct {
 	scenario string
 	protocol lab.Protocol
@@ -42,17 +43,18 @@ var budgets = []budget{
 }
 
 const (
-	// budgetGo is the release of Go for which the allocations count. Others allocate differently.
+	// budgetGo is the Go release to which the allocation budgets apply. Other releases allocate
+	// differently.
 	budgetGo = "go1.26"
-	// marginPercent leaves room for the random layout of maps, and for patch releases of Go.
+	// marginPercent allows for the random layout of maps and for Go patch releases.
 	marginPercent = 3
 )
 
-// TestCost notices when runs get more expensive.
+// TestCost fails if a change makes runs exceed their budgets.
 func TestCost(t *testing.T) {
-	countsMemory := allocatesAsUsual()
+	countsMemory := isDefaultBuild()
 	if countsMemory && !subprocess.IsChild() {
-		// Go counts the allocations of the whole process, and other tests leave goroutines behind.
+		// Go counts allocations for the whole process, and other tests leave goroutines running.
 		child := subprocess.Test{Flags: []string{"-test.v"}, Env: []string{"GOMAXPROCS=1", "GOGC=off"}}
 		output, err := child.Run(t)
 		t.Logf("\n%s", output)
@@ -60,7 +62,7 @@ func TestCost(t *testing.T) {
 		return
 	}
 	if !countsMemory {
-		t.Log("Only events are counted: the budgets of memory are for an ordinary build with " + budgetGo + " and 64 bits.")
+		t.Log("Only events are counted, because the memory budgets require a default build with " + budgetGo + " on a 64-bit platform.")
 	}
 	for _, b := range budgets {
 		got := b.measure(t)
@@ -70,45 +72,46 @@ func TestCost(t *testing.T) {
 		t.Logf("%v: %v", b, got)
 		if grown := got.beyond(b.cost); grown != nil {
 			t.Errorf("%v has become more expensive: %s.\n"+
-				"To see where, run this before and after your change, and compare the profiles with go tool pprof -diff_base:\n"+
+				"To find the cause, run this command before and after your change, and compare the profiles with go tool pprof -diff_base:\n"+
 				"  QUORUMLAB_TEST_CHILD=1 go test ./lab -run '^TestCost$' -memprofile memory.prof -memprofilerate 1\n"+
-				"If the change is worth it, or these seeds now draw other runs, write %v into budgets in lab/run_cost_test.go.",
+				"If the change is worth the cost, or these seeds now produce different runs, record %v in budgets in lab/run_cost_test.go.",
 				b, strings.Join(grown, "; "), got)
 		}
 	}
 }
 
-func TestCostBeyondTheMargin(t *testing.T) {
+func TestCostComparisonAllowsMargin(t *testing.T) {
 	limit := cost{events: 100, allocations: 200, kilobytes: 1000}
 	assert.Empty(t, cost{103, 206, 1030}.beyond(limit))
 	assert.Equal(t, []string{"104 events instead of 100"}, cost{104, 1, 1}.beyond(limit))
 	assert.Equal(t, []string{"207 allocations instead of 200", "1031 kB instead of 1000"}, cost{1, 207, 1031}.beyond(limit))
 }
 
-// allocatesAsUsual reports whether this program was compiled like the one that gave the budgets. The race
-// detector, coverage and the flags of debuggers all move variables to the heap.
-func allocatesAsUsual() bool {
+// isDefaultBuild reports whether this binary was built in the same way as the binary that
+// measured the budgets. The race detector, coverage and debugging flags all move variables to
+// the heap.
+func isDefaultBuild() bool {
 	build, known := debug.ReadBuildInfo()
 	if !known || testing.CoverMode() != "" || strconv.IntSize != 64 || !strings.HasPrefix(runtime.Version(), budgetGo) {
 		return false
 	}
 	unusual := []string{"-race", "-asan", "-msan", "-gcflags", "GOEXPERIMENT"}
 	return !slices.ContainsFunc(build.Settings, func(s debug.BuildSetting) bool {
-		return slices.Contains(unusual, s.Key) && s.Value != "all=-dwarf=false" // CI's flag, which changes no code
+		return slices.Contains(unusual, s.Key) && s.Value != "all=-dwarf=false" // CI sets this flag, which does not affect the generated code
 	})
 }
 
-// measure makes the runs of a budget.
+// measure performs the budget's runs and returns their total cost.
 func (b budget) measure(t *testing.T) (c cost) {
 	s, err := lab.ByName(b.scenario)
 	require.NoError(t, err)
-	s = s.WithChecker(linearizability.CheckerFast) // what Porcupine allocates is not ours to keep down
+	s = s.WithChecker(linearizability.CheckerFast) // exclude Porcupine's allocations, which we do not control
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for seed := uint64(1); seed <= b.seeds; seed++ {
 		var world *sim.World
 		r := lab.Observe(s, b.protocol, seed, func(w *sim.World) { world = w })
-		require.Equal(t, linearizability.VerdictOK, r.Verdict, "%s, seed %d: a run that ends early costs less", b.scenario, seed)
+		require.Equal(t, linearizability.VerdictOK, r.Verdict, "%s, seed %d: the run must pass, because a run that ends early costs less", b.scenario, seed)
 		c.events += world.Events()
 	}
 	runtime.ReadMemStats(&after)
@@ -117,7 +120,7 @@ func (b budget) measure(t *testing.T) (c cost) {
 	return c
 }
 
-// beyond describes the numbers that exceed a limit by more than the margin.
+// beyond returns a description of each metric that exceeds limit by more than marginPercent.
 func (c cost) beyond(limit cost) (grown []string) {
 	check := func(unit string, got, limit uint64) {
 		if 100*got > (100+marginPercent)*limit {

@@ -10,8 +10,9 @@ import (
 	"quorumlab/rsm"
 )
 
-// TestProveCraft: it finds handlers that are nondeterministic or modify messages after sending them.
-func TestProveCraft(t *testing.T) {
+// proveHandlers must detect handlers that are nondeterministic or that modify a message after
+// sending it.
+func TestProveHandlersDetectsMisbehaviour(t *testing.T) {
 	for want, misdeed := range map[string]func(u *unruly, from node.ID, r rsm.Request){
 		"": func(u *unruly, _ node.ID, _ rsm.Request) { u.env.Send(2, noise{}) },
 		"same seed produced different events": func(u *unruly, _ node.ID, _ rsm.Request) {
@@ -32,7 +33,7 @@ func TestProveCraft(t *testing.T) {
 	}
 }
 
-// cachingMessage remembers its encoding, as a protocol buffer remembers its size.
+// cachingMessage caches its encoding, much as a protocol buffer caches its size.
 type cachingMessage struct{ encoded []byte }
 
 func (m *cachingMessage) Contents() []byte {
@@ -40,7 +41,7 @@ func (m *cachingMessage) Contents() []byte {
 	return m.encoded
 }
 
-func TestCacheInAMessageIsNoDivergence(t *testing.T) {
+func TestProveHandlersAllowsCachingInMessages(t *testing.T) {
 	s, p := underTest(t, func(u *unruly, _ node.ID, _ rsm.Request) { u.env.Send(2, new(cachingMessage)) })
 	assert.NoError(t, s.proveHandlers(p, 1, never, true))
 }

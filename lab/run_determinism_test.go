@@ -18,8 +18,9 @@ import (
 	"quorumlab/sim"
 )
 
-// protocolsOf returns the protocols for the i-th scenario: all of them for the slow checks, and
-// otherwise one, in turn. Where two tests prove determinism, each takes another one.
+// protocolsOf returns the protocols on which to run the i-th scenario: all of them in the slow
+// tier, and otherwise a single protocol chosen round-robin. Two determinism tests can cover
+// different protocols by offsetting i.
 func protocolsOf(i int) []lab.Protocol {
 	all := lab.Protocols()
 	if testflags.Slow() {
@@ -28,12 +29,12 @@ func protocolsOf(i int) []lab.Protocol {
 	return all[i%len(all):][:1]
 }
 
-// brief is a scenario with shortened runs. It is for tests of determinism, which ignore how a run
-// ends.
-func brief(s lab.Scenario, longest time.Duration) lab.Scenario {
+// shortened returns a copy of s whose runs last no longer than the given duration. It is meant
+// for determinism tests, which ignore the verdict.
+func shortened(s lab.Scenario, longest time.Duration) lab.Scenario {
 	s.Duration = min(s.Duration, longest)
 	if vary := s.Vary; vary != nil {
-		s.Vary = func(seed uint64) lab.Scenario { return brief(vary(seed), longest) }
+		s.Vary = func(seed uint64) lab.Scenario { return shortened(vary(seed), longest) }
 	}
 	return s
 }
@@ -45,7 +46,7 @@ func TestLockstep(t *testing.T) {
 		if i%testflags.Amount(5, 1) != 0 {
 			continue
 		}
-		s = brief(s, testflags.Amount(500*time.Millisecond, time.Hour))
+		s = shortened(s, testflags.Amount(500*time.Millisecond, time.Hour))
 		for _, p := range protocolsOf(i) {
 			t.Run(s.Name+"/"+p.Name, func(t *testing.T) {
 				t.Parallel()
@@ -55,9 +56,9 @@ func TestLockstep(t *testing.T) {
 	}
 }
 
-// TestLockstepNoticesMapOrder plants the usual cause of nondeterminism: a server that acts in the
-// order of a map.
-func TestLockstepNoticesMapOrder(t *testing.T) {
+// TestLockstepDetectsMapOrder plants the most common cause of nondeterminism: a server whose
+// behaviour depends on map iteration order.
+func TestLockstepDetectsMapOrder(t *testing.T) {
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)
 	planted := lab.Raft
@@ -75,7 +76,7 @@ func TestLockstepNoticesMapOrder(t *testing.T) {
 	assert.NotEqual(t, divergence.First, divergence.Second)
 }
 
-// unordered is a server that also gossips, in map order.
+// unordered wraps a server and, on starting, sends gossip messages in map iteration order.
 type unordered struct {
 	node.Handler
 	env node.Env
@@ -85,7 +86,7 @@ type gossip struct{ rumour int }
 
 func (u *unordered) Start() {
 	rumours := make(map[int]bool)
-	for i := range 100 { // the chance that two maps agree on an order is nil
+	for i := range 100 { // enough keys that two iterations practically never have the same order
 		rumours[i] = true
 	}
 	for rumour := range rumours {
@@ -100,8 +101,8 @@ func (u *unordered) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// TestFingerprintAcrossProcesses compares fingerprints with those of a process that has another number
-// of threads.
+// TestFingerprintAcrossProcesses checks that a child process with a different GOMAXPROCS
+// produces the same fingerprints.
 func TestFingerprintAcrossProcesses(t *testing.T) {
 	testflags.OnlySlow(t)
 	here := fingerprints(t)
@@ -122,11 +123,11 @@ func TestFingerprintAcrossProcesses(t *testing.T) {
 	require.Equal(t, here, there, "GOMAXPROCS=%s", threads)
 }
 
-// fingerprints runs every scenario from one seed.
+// fingerprints runs every built-in scenario with one seed and returns the runs' fingerprints.
 func fingerprints(t *testing.T) string {
 	var all []string
 	for i, s := range lab.Catalogue() {
-		s = brief(s, testflags.Amount(500*time.Millisecond, time.Hour))
+		s = shortened(s, testflags.Amount(500*time.Millisecond, time.Hour))
 		for _, p := range protocolsOf(i + 1) {
 			r := lab.Run(s, p, 3)
 			require.NotZero(t, r.Fingerprint)
@@ -137,7 +138,7 @@ func fingerprints(t *testing.T) string {
 }
 
 // TestSentMessagesDoNotChange runs every scenario in strict mode, in which the simulator checks
-// that a message arrives as it was sent.
+// that no message is modified between being sent and being delivered.
 func TestSentMessagesDoNotChange(t *testing.T) {
 	testflags.OnlySlow(t)
 	for i, s := range lab.Catalogue() {

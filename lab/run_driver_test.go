@@ -14,7 +14,7 @@ import (
 	"quorumlab/sim"
 )
 
-// cannedService is a plug-in with idle machines and fixed findings.
+// cannedService is a plug-in driver whose machines are idle and whose findings are fixed.
 type cannedService struct {
 	found      workload.Findings
 	busy       bool
@@ -31,10 +31,10 @@ func (c cannedService) scenario() Scenario {
 	return Scenario{Workload: Workload{Driver: func(workload.Context) workload.Driver { return c }}}
 }
 
-func TestVerdictsOfPlugIns(t *testing.T) {
+func TestPlugInVerdicts(t *testing.T) {
 	complete := workload.Findings{Complete: true}
 	both := workload.Findings{Complete: true, Violations: []workload.Violation{{Invariant: "Deep", Inside: true}, {Invariant: "Seen"}}}
-	broken := complainer{&node.Violation{Invariant: "Own"}}
+	broken := constantChecker{&node.Violation{Invariant: "Own"}}
 	const ok, unknown, violation = linearizability.VerdictOK, linearizability.VerdictUnknown, linearizability.VerdictViolation
 	for name, c := range map[string]struct {
 		service cannedService
@@ -42,14 +42,14 @@ func TestVerdictsOfPlugIns(t *testing.T) {
 		verdict linearizability.Verdict
 		failure Class
 	}{
-		"complete":            {cannedService{found: complete}, nil, ok, Class{}},
-		"nothing checked":     {cannedService{}, nil, unknown, Class{}},
-		"the first violation": {cannedService{found: both}, nil, violation, Class{Inside, "Deep"}},
-		"from outside only":   {cannedService{found: both}, func(s *Scenario) { s.outsideOnly = true }, violation, Class{Outside, "Seen"}},
-		"without a name":      {cannedService{found: workload.Findings{Violations: make([]workload.Violation, 1)}}, nil, violation, Class{Outside, "Unnamed Invariant"}},
-		"broken invariant":    {cannedService{found: complete, invariants: broken}, nil, violation, Class{Inside, "Own"}},
-		"never done":          {cannedService{found: complete, busy: true}, nil, violation, Class{Live, undrained}},
-		"need not be done":    {cannedService{found: complete, busy: true}, func(s *Scenario) { s.SafetyOnly = true }, ok, Class{}},
+		"complete":                {cannedService{found: complete}, nil, ok, Class{}},
+		"nothing checked":         {cannedService{}, nil, unknown, Class{}},
+		"first of two violations": {cannedService{found: both}, nil, violation, Class{Inside, "Deep"}},
+		"history checks only":     {cannedService{found: both}, func(s *Scenario) { s.outsideOnly = true }, violation, Class{Outside, "Seen"}},
+		"unnamed violation":       {cannedService{found: workload.Findings{Violations: make([]workload.Violation, 1)}}, nil, violation, Class{Outside, "Unnamed Invariant"}},
+		"broken invariant":        {cannedService{found: complete, invariants: broken}, nil, violation, Class{Inside, "Own"}},
+		"never done":              {cannedService{found: complete, busy: true}, nil, violation, Class{Live, undrained}},
+		"never done, safety only": {cannedService{found: complete, busy: true}, func(s *Scenario) { s.SafetyOnly = true }, ok, Class{}},
 		"faults never end": {cannedService{busy: true}, func(s *Scenario) { *s = s.WithFaults(sim.Schedule{sim.Crash{Target: sim.All}}) },
 			unknown, Class{}},
 	} {
@@ -64,7 +64,7 @@ func TestVerdictsOfPlugIns(t *testing.T) {
 	}
 }
 
-func TestServiceBringsItsServers(t *testing.T) {
+func TestDriverProvidesServers(t *testing.T) {
 	answered := Operation{Operation: linearizability.Operation{Outcome: linearizability.OutcomeOK}}
 	service := cannedService{found: workload.Findings{Complete: true, Operations: []Operation{answered}}}
 	s := service.scenario()
@@ -75,19 +75,19 @@ func TestServiceBringsItsServers(t *testing.T) {
 	assert.ErrorContains(t, err, "remove the Server field")
 }
 
-// TestIdlePlugIn: clients that never call have tested nothing.
-func TestIdlePlugIn(t *testing.T) {
+// If a plug-in's clients issue no operations, the evidence must show that the run was idle.
+func TestPlugInWithoutOperationsIsIdle(t *testing.T) {
 	var found findings
 	found.add(Run(cannedService{found: workload.Findings{Complete: true}}.scenario(), Protocol{}, 1))
 	assert.True(t, found.evidence.Idle())
 }
 
-// panickingCheck is a driver with a mistake.
+// panickingCheck is a driver whose Check method panics.
 type panickingCheck struct{ cannedService }
 
 func (panickingCheck) Check(workload.End) workload.Findings { panic("index out of range") }
 
-func TestMistakesOfDrivers(t *testing.T) {
+func TestDriverErrorsAreReported(t *testing.T) {
 	for want, d := range map[string]workload.Driver{"index out of range": panickingCheck{}, "Workload.Driver returned nil": nil} {
 		s := Scenario{Workload: Workload{Driver: func(workload.Context) workload.Driver { return d }}}
 		err := s.Guarded(time.Minute, func(s Scenario) { Run(s, Protocol{}, 1) })
@@ -95,8 +95,9 @@ func TestMistakesOfDrivers(t *testing.T) {
 	}
 }
 
-// TestPromisesOfPlugIns: the player must not claim checks that a driver doesn't make.
-func TestPromisesOfPlugIns(t *testing.T) {
+// A plug-in's run lists only the invariants that its driver declares, plus the drain check, so
+// that the player does not claim checks that were never performed.
+func TestPlugInListsOnlyDeclaredInvariants(t *testing.T) {
 	s := cannedService{}.scenario()
 	s.Workload.Promises = []node.Invariant{{Name: "Mine"}}
 	var names []string
@@ -106,14 +107,15 @@ func TestPromisesOfPlugIns(t *testing.T) {
 	assert.Equal(t, []string{"Mine", undrained}, names)
 }
 
-// TestRecordedHistories: checkers accept the history of machines whose operations overlap or never end.
-func TestRecordedHistories(t *testing.T) {
+// The recorder must produce a valid history even if a machine's operations overlap or never
+// complete. It does so by assigning overlapping operations to different client numbers.
+func TestRecorderHandlesOverlappingOperations(t *testing.T) {
 	var now time.Duration
 	r := workload.NewRecorder(workload.Context{Now: func() time.Duration { now++; return now }})
 	write := func(machine int) *Operation { return r.Call(machine, 0, linearizability.Write{Value: "a"}) }
 	first, second := write(1), write(1)
 	r.Return(first, linearizability.OutcomeOK, nil)
-	write(1) // never ends
+	write(1) // never completes
 	r.Return(second, linearizability.OutcomeOK, nil)
 	r.Return(write(1), linearizability.OutcomeOK, nil)
 	r.Return(write(2), linearizability.OutcomeFailed, nil)
@@ -129,7 +131,7 @@ func TestRecordedHistories(t *testing.T) {
 	assert.Equal(t, linearizability.VerdictOK, report.Verdict)
 }
 
-func TestNextCall(t *testing.T) {
+func TestLoadNext(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	listed := Load{Sessions: 1, Calls: []Call{{At: 5, Number: 7}}}
 	call, ok := listed.Next(r, 0, 0)

@@ -13,8 +13,9 @@ import (
 	"quorumlab/node"
 )
 
-// The chosen server leads first and stays the leader, in both protocols and with any options.
-func TestChosenServerLeads(t *testing.T) {
+// The server named by the leader setting must win the first election and remain the leader,
+// in both protocols and with any options.
+func TestLeaderSettingSelectsFirstLeader(t *testing.T) {
 	testflags.OnlySlow(t)
 	for i, options := range [][]string{
 		{}, {"terms=own"}, {"additions=off"}, {"terms=own", "additions=off"}, {"reads=lease"}, {"check-quorum=off"},
@@ -33,8 +34,9 @@ func TestChosenServerLeads(t *testing.T) {
 	}
 }
 
-// The other servers get their timers back, even if the chosen one crashes right after its election.
-func TestOthersTakeOverFromTheChosenLeader(t *testing.T) {
+// The other servers' election timers must be restored even if the configured first leader
+// crashes immediately after its election.
+func TestFailoverFromConfiguredLeader(t *testing.T) {
 	s := namedWith(t, "steady", "leader=S2", "clients=1", "duration=1.5s", "faults=downfall,start=0s,end=310ms,by=crash,after=0s,length=1h")
 	for _, p := range Protocols() {
 		r := Run(s, p, 1)
@@ -43,7 +45,7 @@ func TestOthersTakeOverFromTheChosenLeader(t *testing.T) {
 	}
 }
 
-func TestChosenLeaderThatIsDownIsReported(t *testing.T) {
+func TestUnelectableConfiguredLeaderIsReported(t *testing.T) {
 	s := namedWith(t, "steady", "leader=S2", "clients=1", "faults=crash,start=0s,target=S2")
 	r := Run(s, Raft, 1)
 	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
@@ -54,7 +56,7 @@ func TestChosenLeaderThatIsDownIsReported(t *testing.T) {
 	assert.ErrorContains(t, Run(s, leaderless, 1).Err, "is leaderless")
 }
 
-func TestRegionsShareTheLoadEqually(t *testing.T) {
+func TestRegionsShareLoadEqually(t *testing.T) {
 	for _, settings := range [][]string{{"regions=CA+OR+VA", "rate=60"}, {"rate=60", "regions=CA+OR+VA"}, {"rate=60", "regions=cloud/CA+OR+VA"}} {
 		assert.Equal(t, []Load{{Rate: 10}, {Rate: 10}, {Rate: 10}, {Rate: 10}, {Rate: 10}, {Rate: 10}}, namedWith(t, "steady", settings...).Clients)
 	}

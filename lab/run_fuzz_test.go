@@ -12,12 +12,13 @@ import (
 	"quorumlab/sim"
 )
 
-// faultBytes is the number of input bytes for one fault: its kind, start, length and other random
-// choices.
+// faultBytes is the number of input bytes that encode one fault: its kind, its start, its length
+// and a seed for its other random choices.
 const faultBytes = 1 + 2 + 2 + 8
 
-// scheduleOf decodes a schedule. Changing a few bytes changes one fault, and removing bytes removes
-// faults. All faults end before a majority is healed.
+// scheduleOf decodes a fault schedule from fuzzer input. Changing a few bytes changes only one
+// fault, and removing bytes removes faults. The schedule ends by healing a majority, after all
+// other faults have ended.
 func scheduleOf(input []byte) sim.Schedule {
 	const lastStart, healed = 4000, 7 * time.Second
 	var schedule sim.Schedule
@@ -36,9 +37,9 @@ func scheduleOf(input []byte) sim.Schedule {
 	return append(schedule, sim.Heal{Instant: sim.At(healed), Target: sim.Majority + "+" + sim.Clients})
 }
 
-// FuzzSchedule lets Go's fuzzer look for a schedule that breaks a protocol. The fuzzer keeps and
-// varies each schedule that reaches new code. It spends up to a minute on shrinking each such input,
-// which is not worth it here.
+// FuzzSchedule uses Go's fuzzer to search for a fault schedule that breaks a protocol. The
+// fuzzer keeps and mutates each schedule that reaches new code. By default, it spends up to a
+// minute minimizing each such input, which is not worthwhile here, so run it as follows:
 //
 //	go test ./lab -run '^$' -fuzz FuzzSchedule -fuzztime 10m -fuzzminimizetime 1x
 func FuzzSchedule(f *testing.F) {

@@ -22,7 +22,7 @@ type unruly struct {
 	kept     *noise
 }
 
-// noise is what servers send each other for no reason.
+// noise is a meaningless message between servers.
 type noise struct{ count int }
 
 func (u *unruly) Start()                  { u.executor = rsm.NewExecutor(u.env, rsm.NewKeyValue()) }
@@ -42,9 +42,9 @@ func (u *unruly) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// hangs is after how long tests take a call for one that never returns. A busy machine
-// must not hold up any other call for so long.
-const hangs = time.Second
+// hangTimeout is the time after which tests assume that a handler call will never return. It
+// must exceed the duration of any normal call, even on a busy host.
+const hangTimeout = time.Second
 
 // underTest returns the scenario that [Test] runs for a misbehaving server.
 func underTest(t *testing.T, misdeed func(u *unruly, from node.ID, r rsm.Request)) (Scenario, Protocol) {
@@ -57,8 +57,8 @@ func underTest(t *testing.T, misdeed func(u *unruly, from node.ID, r rsm.Request
 	return s, s.Protocols[0]
 }
 
-// TestGuard: a handler that does not return is abandoned, and the error shows where it is. One that fills
-// the memory is not called again.
+// The guard must abandon a handler that never returns, and report where it is blocked. A handler
+// that exceeds the memory limit must not be called again.
 func TestGuard(t *testing.T) {
 	testflags.OnlySlow(t)
 	var g *guard.Guard
@@ -77,12 +77,12 @@ func TestGuard(t *testing.T) {
 	assert.NotEmpty(t, r.Operations)
 
 	never := make(chan int)
-	_, err = guarded(guard.Limits{Call: hangs, Memory: 1 << 60}, func(*unruly, node.ID, rsm.Request) { <-never })
+	_, err = guarded(guard.Limits{Call: hangTimeout, Memory: 1 << 60}, func(*unruly, node.ID, rsm.Request) { <-never })
 	require.ErrorContains(t, err, "Handlers Return")
 	assert.Regexp(t, `chan receive\nquorumlab/lab.TestGuard\.func\S+  \S*run_limits_test.go:\d+\nquorumlab/lab.\(\*unruly\).Receive  \S*run_limits_test.go`, err.Error())
 
 	_, err = guarded(guard.Limits{Call: time.Hour, Memory: 1}, func(u *unruly, _ node.ID, _ rsm.Request) {
-		for !g.IsFull() { // until the guard has looked, however busy the machine is
+		for !g.IsFull() { // wait for the guard's next memory check, however busy the host is
 			time.Sleep(time.Millisecond)
 		}
 	})
@@ -92,16 +92,16 @@ func TestGuard(t *testing.T) {
 	require.ErrorContains(t, err, "a handler or another user function called runtime.Goexit")
 }
 
-// TestGuardOfReplays: replays use the guard of their scenario, with or without a configuration. A panic
-// outside of handlers is repeated in the goroutine of the test.
-func TestGuardOfReplays(t *testing.T) {
+// A replay runs under its scenario's guard, whether or not it has a saved configuration. A panic
+// outside a handler is passed back to the test's goroutine as an error.
+func TestGuardAppliesToReplays(t *testing.T) {
 	testflags.OnlySlow(t)
 	sound, p := underTest(t, func(*unruly, node.ID, rsm.Request) {})
 	frozen := Run(sound, p, 1).Freeze()
 	require.NotNil(t, frozen.Config)
 	never := make(chan int)
 	s, p := underTest(t, func(*unruly, node.ID, rsm.Request) { <-never })
-	err := s.guarded(guard.Limits{Call: hangs, Memory: 1 << 60}, func(s Scenario) { frozen.Run(s, p) })
+	err := s.guarded(guard.Limits{Call: hangTimeout, Memory: 1 << 60}, func(s Scenario) { frozen.Run(s, p) })
 	require.ErrorContains(t, err, "Handlers Return")
 
 	err = s.guarded(testLimits(), func(Scenario) { panic("a model of the user's") })

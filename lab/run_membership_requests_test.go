@@ -20,7 +20,7 @@ import (
 	"quorumlab/sim"
 )
 
-// lightlyLoaded is a scenario of three servers with few operations.
+// lightlyLoaded returns a three-server scenario with few client operations and the given faults.
 func lightlyLoaded(faults ...sim.Fault) Scenario {
 	return Scenario{Name: "light", Clients: []Load{{Sessions: 1, Think: 100 * time.Millisecond}}, Duration: time.Second}.WithDefaults().WithFaults(faults)
 }
@@ -35,8 +35,8 @@ func parsed(t *testing.T, texts ...string) (faults sim.Schedule) {
 	return faults
 }
 
-func TestScheduledRequests(t *testing.T) {
-	// The service survives the last crash only with its new members.
+func TestScheduledTransfersAndMembershipChanges(t *testing.T) {
+	// The service survives the final crash only if the membership change has taken effect.
 	faults := parsed(t, "transfer,at=500ms,target=S2", "transfer,at=1s,target=S3", "membership,at=1.5s,members=S3+S4+S5",
 		"transfer,at=2.5s,target=S5", "crash,start=3s,end=4s,target=S1+S2")
 	for _, p := range []Protocol{Raft, Paxos} {
@@ -56,12 +56,13 @@ func TestScheduledRequests(t *testing.T) {
 		assert.Equal(t, r.Fingerprint, replay.Run(lightlyLoaded(), p).Fingerprint)
 
 		p.Reconfigures, p.Guarantees.NoLeader = false, true
-		assert.Equal(t, faults[4:], Run(lightlyLoaded(faults...), p, 1).Faults, "it promises neither")
+		assert.Equal(t, faults[4:], Run(lightlyLoaded(faults...), p, 1).Faults, "transfers and membership changes must be skipped if the protocol supports neither")
 	}
 }
 
-// TestAddedTransfer: the run is the same until then, as links promise.
-func TestAddedTransfer(t *testing.T) {
+// Adding a leadership transfer must not change the run before the transfer, because player
+// links rely on that.
+func TestAddedTransferPreservesEarlierOperations(t *testing.T) {
 	added, err := lightlyLoaded().WithMoreFaults(1, parsed(t, "transfer,at=1s,target=follower"))
 	require.NoError(t, err)
 	before, after := Run(lightlyLoaded(), Raft, 1), Run(added, Raft, 1)
@@ -70,7 +71,8 @@ func TestAddedTransfer(t *testing.T) {
 	assert.Equal(t, before.LeaderChanges()+1, after.LeaderChanges())
 }
 
-// filtering is a server whose messages a test may drop or change. Nil drops one.
+// filtering wraps a server so that a test can modify its incoming messages. A message is dropped
+// if the filter returns nil.
 type filtering struct {
 	paced
 	filter func(m node.Message) node.Message
@@ -89,7 +91,7 @@ func (f filtering) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// withFilter returns a protocol in which each server has a filter for the messages that it receives.
+// withFilter returns a copy of p in which each server passes its incoming messages through filter.
 func withFilter(p Protocol, filter func(env node.Env, server paced, m node.Message) node.Message) Protocol {
 	server := p.Server
 	p.Name, p.Invariants = "filtered", nil
@@ -102,7 +104,7 @@ func withFilter(p Protocol, filter func(env node.Env, server paced, m node.Messa
 	return p
 }
 
-func TestRequestsShrink(t *testing.T) {
+func TestShrinkRemovesAdminRequests(t *testing.T) {
 	p := withFilter(Raft, func(_ node.Env, _ paced, m node.Message) node.Message {
 		if change, ok := m.(rsm.ChangeMembership); ok && len(change.Servers) == 4 {
 			panic("four members")
@@ -129,14 +131,15 @@ func TestInvalidFault(t *testing.T) {
 	}
 }
 
-func TestWipesOfRolesKeepToMaxDown(t *testing.T) {
+func TestWipesByRoleRespectMaxDown(t *testing.T) {
 	faults := parsed(t, "crash,start=1s,end=3s,target=S2", "wipe,start=1s,end=2s,target=leader", "wipe,start=1.5s,end=2s,target=one", "wipe,start=4s,end=5s,target=all")
 	assert.Equal(t, parsed(t, "crash,start=1s,end=3s,target=S2", "wipe,start=1s,end=2s,target=S2", "wipe,start=4s,end=5s,target=S2"),
 		schedules.LimitDown(faults, 1, 3, draws.Stream(1, "")))
 }
 
-// TestHealOfNewMembers: service is due only if the heal repairs a majority of the new members.
-func TestHealOfNewMembers(t *testing.T) {
+// After a membership change, liveness is required only if the heal covers a majority of the new
+// members.
+func TestLivenessRequiresHealingNewMembers(t *testing.T) {
 	for heal, due := range map[string]bool{"S1+S2": false, "majority": false, "S1+S4+S5": true, "all": true} {
 		faults := parsed(t, "membership,at=500ms,members=S1+S4+S5", "crash,start=1.5s,target=all", "heal,at=2s,target=clients+"+heal)
 		r := Run(lightlyLoaded(faults...), Paxos, 1)
@@ -147,8 +150,8 @@ func TestHealOfNewMembers(t *testing.T) {
 	assert.False(t, schedules.HealsNewMembers(parsed(t, "membership,at=1s,members=S1+S4", "wipe,start=2s,target=S4", "heal,at=3s,target=all")))
 }
 
-// TestLinkWithIgnoredRequest: the protocol leaves out the only added fault.
-func TestLinkWithIgnoredRequest(t *testing.T) {
+// If the protocol skips the only added fault, the run's link must not have any parameters.
+func TestLinkOmitsSkippedMembershipChange(t *testing.T) {
 	s, err := duels().WithMoreFaults(1, parsed(t, "membership,at=1s,members=S2+S6"))
 	require.NoError(t, err)
 	require.True(t, s.World.ShuffleTies)

@@ -37,7 +37,8 @@ func runAndWatchRoles(s lab.Scenario, p lab.Protocol, seed uint64) (*lab.Result,
 	return r, selections
 }
 
-// unreporting hides a server's status, so that its members are known only from its responses.
+// unreporting hides a server's status, so that the membership can be inferred only from the
+// server's responses.
 type unreporting struct {
 	node.Handler
 	node.Leader
@@ -130,7 +131,7 @@ func TestQuorumRolesExcludeSpares(t *testing.T) {
 	}
 }
 
-func TestFollowersInExpectationsExcludeSpares(t *testing.T) {
+func TestFollowersRoleInExpectationExcludesSpares(t *testing.T) {
 	s := expecting(lab.CaughtUpBy(2*second, sim.Followers), growToFive)
 	s.Duration = 6 * second
 	s.Expect = append(s.Expect, lab.LeaderCount(seconds(5, 6), sim.Followers, 0))
@@ -139,7 +140,7 @@ func TestFollowersInExpectationsExcludeSpares(t *testing.T) {
 	requirePass(t, saveAndRead(t, r.Freeze()).Run(s, lab.Raft))
 }
 
-func TestSecondFaultSelectsTheOtherFollower(t *testing.T) {
+func TestSecondFaultSelectsDifferentFollower(t *testing.T) {
 	early, late := seconds(1, 4), seconds(2, 4)
 	for _, first := range []sim.Fault{sim.Pause{Span: early, Target: sim.Follower}, sim.Partition{Span: early, Side: sim.Follower}} {
 		for seed := range uint64(5) {
@@ -150,7 +151,7 @@ func TestSecondFaultSelectsTheOtherFollower(t *testing.T) {
 	}
 }
 
-func TestMembershipChangeRemovesTheLeader(t *testing.T) {
+func TestMembershipChangeRemovesLeader(t *testing.T) {
 	remove := sim.Membership{Instant: sim.At(second), Members: sim.Followers}
 	s := expecting(lab.LeaderCount(seconds(2, 3), sim.Followers, 1), remove)
 	s.Expect = append(s.Expect, lab.LeaderCount(seconds(2, 3), sim.Leader, 0))
@@ -160,10 +161,10 @@ func TestMembershipChangeRemovesTheLeader(t *testing.T) {
 
 	unlisted := lab.Scenario{Spares: 2, Clients: s.Clients, Duration: 3 * second, Faults: listed(remove)}
 	_, selections := runAndWatchRoles(unlisted, lab.Raft, 1)
-	requireAmongMembers(t, selections[second][0], []node.ID{1, 2, 3}, "a change from a Faults function")
+	requireAmongMembers(t, selections[second][0], []node.ID{1, 2, 3}, "roles must also exclude spares if a Faults function generates the change")
 }
 
-func TestRolesFollowAChangeWhoseResponseIsLost(t *testing.T) {
+func TestRolesTrackMembershipDespiteLostResponse(t *testing.T) {
 	s := lightly(
 		sim.Filter{Types: "AdminReply", Drop: 1},
 		sim.Membership{Instant: sim.At(second), Members: "S3+S4+S5"},
@@ -175,7 +176,7 @@ func TestRolesFollowAChangeWhoseResponseIsLost(t *testing.T) {
 	}
 }
 
-func TestScriptRolesFollowTheMembers(t *testing.T) {
+func TestScriptRolesTrackMembership(t *testing.T) {
 	s := lab.Scenario{Protocols: []lab.Protocol{lab.Raft}, Servers: 5}.Script(t)
 	for _, member := range []node.ID{2, 4} {
 		s.ChangeMembership(member)
@@ -187,7 +188,7 @@ func TestScriptRolesFollowTheMembers(t *testing.T) {
 	assert.Equal(t, "1", s.Get("x"))
 }
 
-func TestMembershipRoleWithoutEffect(t *testing.T) {
+func TestNoOpMembershipChangeIsNotCounted(t *testing.T) {
 	hits := func(servers int, at time.Duration, members sim.Target) int {
 		s := lightly(sim.Membership{Instant: sim.At(at), Members: members})
 		s.Servers = servers
@@ -201,7 +202,8 @@ func TestMembershipRoleWithoutEffect(t *testing.T) {
 	assert.Zero(t, hits(3, milli, sim.Followers), "there is no leader to remove")
 }
 
-// Release 0.7 saved the servers of each role, including spares, but had no tracksMembers field.
+// Release 0.7 saved the servers that each role selected, which could include spares. Its replay
+// files had no tracksMembers field.
 func TestOldReplayKeepsSpareServers(t *testing.T) {
 	crash := sim.Crash{Span: seconds(1, 2), Target: sim.Majority}
 	s := lightly(crash, growToFive)
@@ -235,9 +237,9 @@ func TestLivenessCountsFinalMembers(t *testing.T) {
 	assert.Contains(t, notes("S1"), "too few servers are healthy")
 }
 
-// healed is a scenario in which one server crashes and everything is healed after a second. Then the
-// membership-change probe runs.
-func healed() lab.Scenario {
+// healedScenario returns a scenario in which one server crashes and everything is healed after
+// one second. A membership change must then succeed.
+func healedScenario() lab.Scenario {
 	return lab.Scenario{
 		Name: "healed", Servers: 3, Spares: 1, Workload: lab.KeyValueWorkload(1, false),
 		World:   sim.Config{Network: sim.Network{Latency: sim.Constant(time.Millisecond)}},
@@ -253,8 +255,9 @@ func healed() lab.Scenario {
 	}
 }
 
-// altered is Raft whose servers send and receive only the messages that the functions allow.
-func altered(sends func(to node.ID, m node.Message) bool, told func(m node.Message) bool) lab.Protocol {
+// filteredRaft returns a version of Raft whose outgoing and incoming messages are filtered by the
+// two predicates. If the receives predicate is nil, every incoming message is delivered.
+func filteredRaft(sends func(to node.ID, m node.Message) bool, receives func(m node.Message) bool) lab.Protocol {
 	p := lab.Raft
 	p.Invariants = nil
 	server := p.Server
@@ -262,10 +265,10 @@ func altered(sends func(to node.ID, m node.Message) bool, told func(m node.Messa
 		inner := server(servers, machine, settings)
 		return func(env node.Env) node.Handler {
 			h := inner(muteEnv{env, sends}).(*raft.Server)
-			if told == nil {
+			if receives == nil {
 				return h
 			}
-			return deafServer{h, told}
+			return deafServer{h, receives}
 		}
 	}
 	return p
@@ -284,38 +287,38 @@ func (e muteEnv) Send(to node.ID, m node.Message) {
 
 type deafServer struct {
 	*raft.Server
-	told func(m node.Message) bool
+	receives func(m node.Message) bool
 }
 
 func (d deafServer) Receive(from node.ID, m node.Message) {
-	if d.told(m) {
+	if d.receives(m) {
 		d.Server.Receive(from, m)
 	}
 }
 
-// Pace promises nothing, so that only the checks at the end of a run apply.
+// Pace returns no timing guarantees, so that only the checks at the end of a run apply.
 func (deafServer) Pace() node.Pace { return node.Pace{} }
 
-func everything(node.ID, node.Message) bool { return true }
+func allowAll(node.ID, node.Message) bool { return true }
 
-func TestAdministratorMustBeServed(t *testing.T) {
+func TestIgnoredMembershipChangeViolatesLiveness(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, p := range lab.Protocols() {
-		r := lab.Run(healed(), p, 1)
+		r := lab.Run(healedScenario(), p, 1)
 		require.Empty(t, r.Violation, p.Name)
 	}
-	deaf := altered(everything, func(m node.Message) bool { _, change := m.(rsm.ChangeMembership); return !change })
-	require.Equal(t, lab.Class{Judge: lab.Live, Invariant: "Administrator"}, lab.Run(healed(), deaf, 1).Failure)
+	deaf := filteredRaft(allowAll, func(m node.Message) bool { _, change := m.(rsm.ChangeMembership); return !change })
+	require.Equal(t, lab.Class{Judge: lab.Live, Invariant: "Administrator"}, lab.Run(healedScenario(), deaf, 1).Failure)
 
-	s := healed()
+	s := healedScenario()
 	s.Changes.Insist = false
-	require.Empty(t, lab.Run(s, deaf, 1).Violation, "the change is not required")
+	require.Empty(t, lab.Run(s, deaf, 1).Violation, "without Insist, the membership change need not succeed")
 }
 
-func TestServersMustComeAlong(t *testing.T) {
-	s := healed()
+func TestHealedServersMustCatchUp(t *testing.T) {
+	s := healedScenario()
 	s.Changes, s.Spares = lab.Changes{}, 0
-	stuck := altered(func(to node.ID, m node.Message) bool {
+	stuck := filteredRaft(func(to node.ID, m node.Message) bool {
 		a, entries := m.(raft.AppendEntries)
 		return to != 3 || !entries || len(a.Entries) == 0
 	}, nil)
@@ -324,5 +327,5 @@ func TestServersMustComeAlong(t *testing.T) {
 	s.Faults = func(*rand.Rand, int) sim.Schedule {
 		return sim.Schedule{sim.Partition{Side: "S3"}, sim.Heal{Instant: sim.At(time.Second), Target: "S1+S2+clients"}}
 	}
-	require.Empty(t, lab.Run(s, stuck, 1).Violation, "it may be broken")
+	require.Empty(t, lab.Run(s, stuck, 1).Violation, "a server that was not healed need not catch up")
 }

@@ -20,7 +20,8 @@ import (
 	"quorumlab/sim"
 )
 
-// hiddenOutage is a test in which an outage delays under 1% of the closed-loop requests in a span.
+// hiddenOutage is a scenario with an outage that delays less than 1% of the closed-loop requests
+// in span, so that their 99th percentile latency does not reveal it.
 type hiddenOutage struct {
 	Scenario
 	span sim.Span
@@ -50,7 +51,7 @@ func (o hiddenOutage) withLimit(limit time.Duration) Scenario {
 
 const exceededLimit, generousLimit = 50 * time.Millisecond, time.Second
 
-// runAsTest performs the first seed of s as Test would.
+// runAsTest runs seed 1 of s in the same way as Test.
 func runAsTest(s Scenario) *Result {
 	s.purpose = forTest
 	return Run(s, Raft, 1)
@@ -61,7 +62,7 @@ func hasOpenLoop(r *Result) bool {
 	return rate > 0
 }
 
-func TestLatencyLimitNoticesAnOutage(t *testing.T) {
+func TestLatencyLimitDetectsOutage(t *testing.T) {
 	for name, o := range hiddenOutages() {
 		t.Run(name, func(t *testing.T) {
 			s := o.withLimit(exceededLimit)
@@ -79,7 +80,7 @@ func TestLatencyLimitNoticesAnOutage(t *testing.T) {
 	}
 }
 
-func TestLatencyLimitThatIsMetKeepsTheRun(t *testing.T) {
+func TestSatisfiedLatencyLimitKeepsOriginalRun(t *testing.T) {
 	for name, o := range hiddenOutages() {
 		t.Run(name, func(t *testing.T) {
 			r := runAsTest(o.withLimit(generousLimit))
@@ -102,14 +103,15 @@ func TestOpenLoopRunChecksOnlyLatencyLimits(t *testing.T) {
 	require.Equal(t, 1, calls)
 }
 
-func TestChosenClientsGetNoOpenLoopRun(t *testing.T) {
+func TestCustomClientsSkipOpenLoopRun(t *testing.T) {
 	s := hiddenOutages()["listed crash"].withLimit(exceededLimit)
 	s.Clients = []Load{{Sessions: 5, Think: defaultThinkTime}}
 	require.Equal(t, linearizability.VerdictOK, runAsTest(s).Verdict)
 }
 
-// The closed-loop clients meet this limit, but too many open-loop requests time out to measure it.
-func TestOpenLoopRunCanLeaveALimitUndecided(t *testing.T) {
+// The closed-loop clients meet this latency limit, but so many open-loop requests time out that
+// the percentile cannot be measured.
+func TestOpenLoopTimeoutsLeaveLimitUndecided(t *testing.T) {
 	s := hiddenOutages()["after a restart"].Scenario
 	s.Timeout = 600 * time.Millisecond
 	s.Expect = []Expectation{LatencyAtMost(sim.Between(time.Second, s.Duration), 98, 2*time.Second)}
@@ -118,7 +120,7 @@ func TestOpenLoopRunCanLeaveALimitUndecided(t *testing.T) {
 	require.ErrorContains(t, r.Err, "The percentile is unknown")
 }
 
-func TestWantViolationOfALatencyLimit(t *testing.T) {
+func TestWantViolationAcceptsExceededLatencyLimit(t *testing.T) {
 	for _, name := range []string{"listed crash", "Faults function", "after a restart"} {
 		s := hiddenOutages()[name].withLimit(exceededLimit)
 		s.WantViolation = "LatencyAtMost"
@@ -126,7 +128,7 @@ func TestWantViolationOfALatencyLimit(t *testing.T) {
 	}
 }
 
-func TestWantViolationDiscountsAnOpenLoopStartup(t *testing.T) {
+func TestWantViolationIgnoresStartupLatency(t *testing.T) {
 	s := hiddenOutages()["early requests"].withLimit(exceededLimit)
 	s.wanted = "LatencyAtMost"
 	r := runAsTest(s)
@@ -134,7 +136,7 @@ func TestWantViolationDiscountsAnOpenLoopStartup(t *testing.T) {
 	require.Contains(t, r.expectations[0].Text, "only while the cluster was starting")
 }
 
-func TestWantViolationOfAnotherCheckNeedsNoOpenLoopRun(t *testing.T) {
+func TestWantViolationOfOtherCheckSkipsOpenLoopRun(t *testing.T) {
 	s := hiddenOutages()["listed crash"].withLimit(exceededLimit)
 	s.wanted = linearizable
 	r := runAsTest(s)
@@ -142,7 +144,7 @@ func TestWantViolationOfAnotherCheckNeedsNoOpenLoopRun(t *testing.T) {
 	require.Nil(t, r.plan.withOpenLoop())
 }
 
-func TestWantViolationRejectsALatencyLimitThatIsMet(t *testing.T) {
+func TestWantViolationRejectsSatisfiedLatencyLimit(t *testing.T) {
 	if subprocess.IsChild() {
 		s := hiddenOutages()["listed crash"].withLimit(generousLimit)
 		s.WantViolation = "LatencyAtMost"
@@ -152,7 +154,7 @@ func TestWantViolationRejectsALatencyLimitThatIsMet(t *testing.T) {
 	require.Regexp(t, `(?s)found no violation of "LatencyAtMost".*--- FAIL`, runChild(t))
 }
 
-func TestShrinkingKeepsTheOpenLoopClient(t *testing.T) {
+func TestShrinkKeepsOpenLoopClient(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := hiddenOutages()["listed crash"].withLimit(exceededLimit)
 	r := runAsTest(s)
@@ -163,7 +165,7 @@ func TestShrinkingKeepsTheOpenLoopClient(t *testing.T) {
 	require.True(t, hasOpenLoop(shrunk))
 }
 
-func TestFilesShowTheOpenLoopRun(t *testing.T) {
+func TestArtifactsRecordOpenLoopRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := hiddenOutages()["Faults function"].withLimit(exceededLimit)
 	if subprocess.IsChild() {

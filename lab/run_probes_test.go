@@ -55,7 +55,7 @@ func staleAfterRestart(length time.Duration) Protocol {
 	return Protocol{Name: "stale", Server: server}
 }
 
-func TestProbesFindStaleReadsAfterARestart(t *testing.T) {
+func TestProbesFindStaleReadsAfterRestart(t *testing.T) {
 	testflags.OnlySlow(t)
 	schedules := map[string]sim.Schedule{
 		"the crash ends": {sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Follower}},

@@ -13,7 +13,7 @@ import (
 	"quorumlab/sim"
 )
 
-// sendTimes records when clients send each request.
+// sendTimes records the times at which each request was sent, keyed by client and sequence number.
 type sendTimes map[[2]uint64][]time.Duration
 
 func (s sendTimes) Observe(e *sim.Event) {
@@ -23,8 +23,9 @@ func (s sendTimes) Observe(e *sim.Event) {
 	}
 }
 
-// triesWithoutServers returns the tries of each request while all servers are down, and the run.
-func triesWithoutServers(t *testing.T, settings ...string) (sendTimes, *Result) {
+// attemptsWithoutServers performs a run in which all servers are down. It returns the time of
+// each attempt to send a request, and the run's result.
+func attemptsWithoutServers(t *testing.T, settings ...string) (sendTimes, *Result) {
 	tries := sendTimes{}
 	s := namedWith(t, "steady", append(settings, "faults=crash,start=0s,target=all", "rate=50", "duration=2s")...)
 	r := Observe(s, Raft, 1, func(w *sim.World) { w.Observe(tries, sim.Sent) })
@@ -32,11 +33,11 @@ func triesWithoutServers(t *testing.T, settings ...string) (sendTimes, *Result) 
 	return tries, r
 }
 
-func TestClientsGiveUpAfterTheirRetries(t *testing.T) {
+func TestClientsGiveUpAfterMaxRetries(t *testing.T) {
 	const timeout = 700 * time.Millisecond
 	for _, terms := range []string{equalTerms, ownTerms} {
 		for _, retries := range []int{0, 1, 5} {
-			tries, r := triesWithoutServers(t, terms, fmt.Sprint("client-timeout=", timeout), fmt.Sprint("retries=", retries))
+			tries, r := attemptsWithoutServers(t, terms, fmt.Sprint("client-timeout=", timeout), fmt.Sprint("retries=", retries))
 			for _, times := range tries {
 				require.Len(t, times, retries+1)
 				assert.Equal(t, time.Duration(retries)*timeout, times[retries]-times[0])
@@ -50,7 +51,7 @@ func TestClientsGiveUpAfterTheirRetries(t *testing.T) {
 
 func TestClientsBackOffWithJitter(t *testing.T) {
 	const timeout, backoff = 100 * time.Millisecond, 400 * time.Millisecond
-	tries, _ := triesWithoutServers(t, fmt.Sprint("client-timeout=", timeout), "retries=3", fmt.Sprint("client-backoff=", backoff))
+	tries, _ := attemptsWithoutServers(t, fmt.Sprint("client-timeout=", timeout), "retries=3", fmt.Sprint("client-backoff=", backoff))
 	for retry := range 3 {
 		pauses, sum := make(map[time.Duration]bool), 0.0
 		for _, times := range tries {
@@ -65,7 +66,7 @@ func TestClientsBackOffWithJitter(t *testing.T) {
 	}
 }
 
-func TestClientsWithoutRetriesFindTheNewLeader(t *testing.T) {
+func TestClientsWithoutRetriesFindNewLeader(t *testing.T) {
 	for _, terms := range []string{equalTerms, ownTerms} {
 		r := Run(namedWith(t, "steady", terms, "retries=0", "clients=2", "faults=crash,start=1s,target=leader", "duration=3s"), Raft, 1)
 		assert.True(t, r.forLiveness().AnsweredBetween(2*time.Second, r.Length), terms)
@@ -73,8 +74,8 @@ func TestClientsWithoutRetriesFindTheNewLeader(t *testing.T) {
 	}
 }
 
-// TestWrongAnswers: an invalid answer to a client ends the run.
-func TestWrongAnswers(t *testing.T) {
+// A malformed response to a client fails the run, with a description of the problem.
+func TestMalformedResponseFailsRun(t *testing.T) {
 	for want, answer := range map[string]node.Message{
 		"a string instead of an rsm.Reply":                    "yes",
 		"invalid status, Status(99)":                          rsm.Reply{Status: 99},
@@ -92,6 +93,6 @@ func TestWrongAnswers(t *testing.T) {
 		r := Run(s, p, 1)
 		assert.Equal(t, Class{Judge: Outside, Invariant: wellFormedResponse}, r.Failure)
 		assert.Contains(t, r.Violation, want)
-		assert.NotRegexp(t, `\.go:\d+`, r.Account(), "the position in our own client doesn't help the user")
+		assert.NotRegexp(t, `\.go:\d+`, r.Account(), "the report must omit source positions in the built-in client")
 	}
 }

@@ -16,8 +16,9 @@ import (
 	"quorumlab/sim"
 )
 
-// Users count events in their callbacks and inspect saved servers after a run, so an additional
-// run breaks their code. The expected values come from release 0.7, with which the callback tests pass too.
+// Users count events in their callbacks and inspect saved servers after a run, so performing an
+// extra run would break their code. The expected counts in this file come from release 0.7,
+// which also passes the callback tests.
 
 // singleRuns lists the entry points that perform one checked run.
 var singleRuns = map[string]func(lab.Scenario, lab.Protocol) *lab.Result{
@@ -31,8 +32,8 @@ var singleRuns = map[string]func(lab.Scenario, lab.Protocol) *lab.Result{
 	},
 }
 
-// callLog counts the calls to each kind of callback, and saves the latest server and state machine
-// of each ID.
+// callLog counts the calls to each kind of callback. It also keeps the most recent server and
+// state machine for each server ID.
 type callLog struct {
 	calls      map[string]int
 	operations int
@@ -110,10 +111,11 @@ func (l *callLog) scenario() lab.Scenario {
 
 var leaderOutage = sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader}}
 
-// faultSources lists the ways to give a scenario the faults of leaderOutage.
+// faultSources lists the ways to add the faults in leaderOutage to a scenario.
 var faultSources = map[string]struct {
 	add func(*callLog, lab.Scenario) (lab.Scenario, error)
-	// The number of calls to the Faults or Vary function, during the run and for each report.
+	// inRun and inReport are the expected numbers of calls to the Faults or Vary function during
+	// the run and for each report.
 	inRun, inReport int
 }{
 	"Schedule": {add: func(_ *callLog, s lab.Scenario) (lab.Scenario, error) {
@@ -214,8 +216,8 @@ func TestRunCallsHandlerOncePerMessage(t *testing.T) {
 	}
 }
 
-// TestMeasure: a run is the same with and without checks.
-func TestMeasure(t *testing.T) {
+// Measure skips the checks, but must otherwise produce the same run as Run.
+func TestMeasureMatchesCheckedRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)

@@ -22,14 +22,16 @@ import (
 	"quorumlab/plots"
 )
 
-// seedDirectory returns the latest link of a seed of quickScenario.
+// seedDirectory returns the path of the "latest" link to the artifacts for one seed of
+// quickScenario.
 func seedDirectory(t *testing.T, output string, seed int) string {
 	link := strings.ReplaceAll(fmt.Sprint(t.Name(), "/raft/scenario/", seed), "/", "_")
 	return filepath.Join(output, "_artifacts", link, "latest")
 }
 
-// drawInPairs makes a child process draw real slides and plots, which share fonts and caches. Unless
-// -parallel is 1, the first run waits until a second run is being drawn too.
+// drawInPairs makes a child process render real slides and plots, which share fonts and caches.
+// Unless -parallel is 1, rendering of the first run blocks until a second run is being rendered
+// concurrently.
 func drawInPairs(t *testing.T) {
 	sequence.Render, sequence.RenderHistory = slide.Render, slide.RenderHistory
 	var started atomic.Int32
@@ -41,9 +43,9 @@ func drawInPairs(t *testing.T) {
 		select {
 		case <-paired:
 		case <-time.After(time.Minute): // only prevents a deadlock
-			t.Error("the seeds are drawn one at a time")
+			t.Error("the seeds must be rendered concurrently")
 		}
-		assert.NotEmpty(t, sharedDrawingLimit().slots, "drawing must count towards the limit")
+		assert.NotEmpty(t, sharedDrawingLimit().slots, "rendering must count towards the concurrency limit")
 		assert.NotEmpty(t, r.Overview().Times)
 		figure := plots.LatencyOverTime(r.Plot())
 		for _, name := range []string{"latency.png", "latency.svg", "latency.pdf"} {
@@ -53,8 +55,8 @@ func drawInPairs(t *testing.T) {
 	}
 }
 
-func TestSeedsAreDrawnInParallel(t *testing.T) {
-	testflags.OnlySlow(t) // it draws
+func TestSeedsAreRenderedInParallel(t *testing.T) {
+	testflags.OnlySlow(t) // renders figures
 	// With one worker, these seeds need two batches.
 	const seeds = 5
 	if subprocess.IsChild() {
@@ -92,7 +94,7 @@ func TestSeedsAreDrawnInParallel(t *testing.T) {
 	assert.Equal(t, checksums("1"), checksums("3"))
 }
 
-func TestDrawingErrorKeepsOtherSeeds(t *testing.T) {
+func TestRenderingErrorKeepsOtherSeeds(t *testing.T) {
 	const broken, seeds = 2, 10
 	for name, c := range map[string]struct {
 		write func(string) error
@@ -128,7 +130,7 @@ func TestDrawingErrorKeepsOtherSeeds(t *testing.T) {
 	}
 }
 
-func TestFailFastDrawsEarlierSeeds(t *testing.T) {
+func TestFailFastRendersEarlierSeeds(t *testing.T) {
 	if subprocess.IsChild() {
 		printInsteadOfDrawing()
 		Test(t, failingInSeed(2))
@@ -140,7 +142,7 @@ func TestFailFastDrawsEarlierSeeds(t *testing.T) {
 	assert.Equal(t, 2, strings.Count(out, "drawn\n"), out)
 }
 
-func TestDrawingLimit(t *testing.T) {
+func TestRenderingConcurrencyLimit(t *testing.T) {
 	for _, workers := range []int{1, 2, 7, 64} {
 		for _, messages := range []int{0, 1000, 116_000, maxDrawnMessages / 2, maxDrawnMessages, 10 * maxDrawnMessages} {
 			limit := &drawingLimit{slots: make(chan struct{}, workers)}

@@ -12,7 +12,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// printInsteadOfDrawing makes a child process print a line for each run that it would draw.
+// printInsteadOfDrawing makes a child process print one line for each run instead of rendering
+// the run's figures.
 func printInsteadOfDrawing() {
 	drawTogether, drawViolation, sequence.Render, sequence.RenderHistory = nil, nil, nil, nil
 	draw = func(*Result, Window) []Artifact {
@@ -21,7 +22,7 @@ func printInsteadOfDrawing() {
 	}
 }
 
-func TestManyDrawingsAreAnnounced(t *testing.T) {
+func TestRenderingManyRunsPrintsNotice(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name, run := range map[string]func(*testing.T, Scenario){
 		"scenario": Test,
@@ -64,7 +65,7 @@ func TestManyDrawingsAreAnnounced(t *testing.T) {
 	}
 }
 
-func TestArtifactsAreAdvisedOnlyWithoutTheFlag(t *testing.T) {
+func TestArtifactsFlagIsSuggestedOnlyIfUnset(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name, wanted := range map[string]string{"expected": linearizable, "failure": ""} {
 		t.Run(name, func(t *testing.T) {

@@ -24,7 +24,8 @@ import (
 	"quorumlab/sim"
 )
 
-// seating books three seats. It is correct unless bug names one of seatingBugs.
+// seating is a state machine for booking three seats. It is correct unless bug is one of the keys
+// of seatingBugs.
 type seating struct {
 	Taken  map[string]bool
 	Booked int64
@@ -32,7 +33,7 @@ type seating struct {
 	buffer []byte
 }
 
-// seatingBugs maps each bug to the start of its finding.
+// seatingBugs maps each bug to a prefix of the problem that checkMachine must report for it.
 var seatingBugs = map[string]string{
 	"clock":            "Apply is not deterministic",
 	"map order":        "Apply is not deterministic",
@@ -136,7 +137,8 @@ func (s *seating) Restore(b []byte) error {
 
 func newSeating(bug string) *seating { return &seating{Taken: make(map[string]bool), bug: bug} }
 
-// seatingWorkload has keys that the default model must ignore, because count covers all seats.
+// seatingWorkload returns a workload for seating. Without a model, its operations have keys, which
+// the default model must ignore because the count command reads all seats.
 func seatingWorkload(bug string, withModel bool) Workload {
 	next := func(r *rand.Rand, _ int) Invocation {
 		seat := string(rune('a' + r.IntN(3)))
@@ -160,7 +162,7 @@ func seatingScenario(bug string, withModel bool) Scenario {
 	}
 }
 
-func TestMachineCheckNamesTheMethod(t *testing.T) {
+func TestMachineCheckNamesFaultyMethod(t *testing.T) {
 	testflags.OnlySlow(t)
 	require.Nil(t, checkMachine(seatingWorkload("", false), nil))
 	unusable := []string{"snapshot varies", "snapshot panics", "restores nothing", "restore fails"}
@@ -172,7 +174,8 @@ func TestMachineCheckNamesTheMethod(t *testing.T) {
 	}
 }
 
-// The built-in machines have binary commands, and clients that remember their responses.
+// The built-in state machines exercise two special cases: their commands are binary, and their
+// clients remember earlier responses.
 func TestBuiltInMachinesWorkAsCustomMachines(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, w := range []Workload{KeyValueWorkload(3, true), CounterWorkload(), TransactionWorkload(3)} {
@@ -203,7 +206,8 @@ func TestDefaultModel(t *testing.T) {
 	assert.ErrorContains(t, Run(seatingScenario("restore fails", false), Raft, 1).Err, "Restore rejected")
 }
 
-// lastCommand responds to each command with the previous write. The empty command is a read.
+// lastCommand is a state machine that responds to each command with the previous write. An empty
+// command is a read.
 type lastCommand struct{ text string }
 
 func (l *lastCommand) Apply(command []byte) []byte {
@@ -220,13 +224,14 @@ func (l *lastCommand) Restore(snapshot []byte) error {
 	return nil
 }
 
-// A model sees the original bytes if the input or output is the default, and otherwise the user's text.
+// A model receives the raw bytes of a command or response, unless the workload supplies its own
+// Input or Output, in which case the model receives that string.
 func TestModelSeesCommandsUnchanged(t *testing.T) {
 	for combination := range 8 {
 		hasInput, hasOutput, withModel := combination&1 != 0, combination&2 != 0, combination&4 != 0
 		commands := []string{"", "plain", "binary(10)", "\x10"}
 		if !hasInput && !hasOutput {
-			commands = append(commands, "\xff") // a user's text must be valid UTF-8
+			commands = append(commands, "\xff") // user-supplied strings must be valid UTF-8
 		}
 		next := func(r *rand.Rand, _ int) Invocation {
 			command := commands[r.IntN(len(commands))]
@@ -259,7 +264,7 @@ type stampedSeating struct{ *seating }
 
 func (stampedSeating) Stamp(command []byte, _ uint64, _ time.Duration) []byte { return command }
 
-func TestStamperNeedsAModel(t *testing.T) {
+func TestStamperRequiresModel(t *testing.T) {
 	s := seatingScenario("", false)
 	s.Workload.Machine = func() rsm.StateMachine { return stampedSeating{newSeating("")} }
 	r := Run(s, Raft, 1)
@@ -267,7 +272,7 @@ func TestStamperNeedsAModel(t *testing.T) {
 	assert.Equal(t, linearizability.VerdictUnknown, r.Verdict)
 }
 
-func TestOnlyATestsDefaultClientsBecomeClosedLoop(t *testing.T) {
+func TestOnlyDefaultClientsInTestsAreClosedLoop(t *testing.T) {
 	with := func(s Scenario, setting string) Scenario {
 		s, err := s.With(setting)
 		require.NoError(t, err)
@@ -282,7 +287,7 @@ func TestOnlyATestsDefaultClientsBecomeClosedLoop(t *testing.T) {
 		copied := Run(inTest, Raft, 1).Scenario
 		copied.Clients, copied.purpose = slices.Clone(copied.Clients), forTest
 		_, rate := totalLoad(copied.draft(1).Clients)
-		assert.Zero(t, rate, "a copy of a test's clients")
+		assert.Zero(t, rate, "a copy of a test's default clients must remain closed-loop")
 		for name, c := range map[string]struct {
 			scenario   Scenario
 			rateInTest float64
@@ -302,7 +307,7 @@ func TestOnlyATestsDefaultClientsBecomeClosedLoop(t *testing.T) {
 	}
 }
 
-func TestWorkloadWithoutReadsHasFewProbes(t *testing.T) {
+func TestWriteOnlyWorkloadProbesEachServerOnce(t *testing.T) {
 	s := seatingScenario("", false)
 	s.Workload.Client = func() Operations {
 		return func(_ *rand.Rand, n int) Invocation { return Invocation{Command: fmt.Append(nil, "free ", n)} }
@@ -322,7 +327,7 @@ func TestWorkloadWithoutReadsHasFewProbes(t *testing.T) {
 	require.Equal(t, r.Fingerprint, saved.Run(s, Raft).Fingerprint)
 }
 
-func TestProbesResumeAfterAnOutage(t *testing.T) {
+func TestProbesResumeAfterOutage(t *testing.T) {
 	for outages, wantsNote := range map[int]bool{1: false, 2: true} {
 		s := seatingScenario("", false)
 		s.Workload.Client = func() Operations {
@@ -345,7 +350,7 @@ func TestProbesResumeAfterAnOutage(t *testing.T) {
 	}
 }
 
-func TestUndecidedProbesLeaveANote(t *testing.T) {
+func TestUndecidedProbeCheckAddsNote(t *testing.T) {
 	s := seatingScenario("", true)
 	s.SafetyOnly = false // the note must survive the longer run that checks recovery
 	s.Clients = []Load{{Sessions: 1, Think: 50 * time.Millisecond}}
@@ -362,7 +367,8 @@ func TestUndecidedProbesLeaveANote(t *testing.T) {
 	require.Contains(t, r.simulateProbes().Evidence().Notes, uncheckedProbes)
 }
 
-// divergeAfterSnapshot makes S3 restore a snapshot in which a seat that it has booked is free.
+// divergeAfterSnapshot makes S3 restore a snapshot in which a seat is free, although that seat is
+// booked in its current state.
 func divergeAfterSnapshot(cluster *Script, filler string) {
 	cluster.Do([]byte("book a"))
 	cluster.Wait(time.Second)
@@ -377,10 +383,10 @@ func divergeAfterSnapshot(cluster *Script, filler string) {
 	cluster.Wait(time.Second)
 }
 
-func TestReplicasOfACustomMachineMustAgree(t *testing.T) {
+func TestCustomMachineReplicasMustAgree(t *testing.T) {
 	for bug, want := range map[string]string{"": "", "merges": ReplicasAgree} {
 		s := Scenario{Workload: seatingWorkload(bug, false), Set: map[string]string{"leader": "S1", "snapshot-every": "20"}, WantViolation: want}
-		for _, filler := range []string{"book b", "free b"} { // with the second, successive snapshots are equal
+		for _, filler := range []string{"book b", "free b"} { // with "free b", successive snapshots are identical
 			t.Run(bug+" "+filler, func(t *testing.T) {
 				s.RunScript(t, func(_ *testing.T, cluster *Script) { divergeAfterSnapshot(cluster, filler) })
 			})
@@ -388,7 +394,7 @@ func TestReplicasOfACustomMachineMustAgree(t *testing.T) {
 	}
 }
 
-func TestCommandMayBeBothWrittenAndRead(t *testing.T) {
+func TestSameCommandWorksAsWriteAndRead(t *testing.T) {
 	Scenario{Workload: seatingWorkload("", false)}.RunScript(t, func(t *testing.T, cluster *Script) {
 		cluster.Do([]byte("count"))
 		cluster.Read([]byte("count"))
@@ -399,7 +405,7 @@ func TestCommandMayBeBothWrittenAndRead(t *testing.T) {
 	})
 }
 
-func TestModifiedProtocolKeepsTheUnwrappedMachine(t *testing.T) {
+func TestModifiedProtocolReceivesUnwrappedMachine(t *testing.T) {
 	p := Raft
 	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, settings Settings) node.Factory {
 		assert.IsType(t, new(seating), machine())
@@ -412,7 +418,7 @@ func TestModifiedProtocolKeepsTheUnwrappedMachine(t *testing.T) {
 	require.False(t, r.plan.followsReplicas(r.Protocol))
 }
 
-func TestPassingTestWithAModelDoesNotCheckTheMachine(t *testing.T) {
+func TestPassingTestWithModelSkipsMachineCheck(t *testing.T) {
 	s := seatingScenario("snapshot varies", true) // each snapshot advances the clock
 	before := seatingClock.Load()
 	t.Run("passes", func(t *testing.T) { Test(t, s) })
@@ -421,7 +427,7 @@ func TestPassingTestWithAModelDoesNotCheckTheMachine(t *testing.T) {
 	require.Equal(t, before, seatingClock.Load())
 }
 
-func TestMachineFindingComesFirst(t *testing.T) {
+func TestStateMachineBugIsReportedFirst(t *testing.T) {
 	testflags.OnlySlow(t)
 	entryPoints := map[string]func(t *testing.T, s Scenario){
 		"schedule": Test,
@@ -460,7 +466,7 @@ func TestMachineFindingComesFirst(t *testing.T) {
 	}
 }
 
-func TestMachineReports(t *testing.T) {
+func TestStateMachineBugReports(t *testing.T) {
 	testflags.OnlySlow(t)
 	wanting := func(s Scenario, check string) Scenario {
 		s.WantViolation = check
@@ -489,7 +495,7 @@ func TestMachineReports(t *testing.T) {
 	}
 }
 
-func TestScriptNotesAnUnusedModel(t *testing.T) {
+func TestScriptReportsUnusedModel(t *testing.T) {
 	for _, withModel := range []bool{false, true} {
 		var notes string
 		s := seatingScenario("", withModel)

@@ -25,11 +25,13 @@ import (
 	"quorumlab/sim"
 )
 
-// These tests need their own process, to see how go test ends or what its flags do.
+// The tests in this file run in a child process, so that they can observe how go test exits and
+// how it responds to flags.
 
-// runChild runs the calling test in a new process, where it may fail and have flags, and returns its output.
+// runChild runs the calling test in a child process with the given flags, and returns its output.
+// The child is allowed to fail.
 func runChild(t *testing.T, flags ...string) string {
-	// With -v, go test mixes the lines of parallel subtests, even within one message.
+	// With -v, go test interleaves the lines of parallel subtests, even within one message.
 	always := []string{"-test.v", "-test.parallel=1"}
 	child := subprocess.Test{Flags: append(always, flags...)}
 	out, _ := child.Run(t)
@@ -42,7 +44,7 @@ func quickScenario() Scenario {
 	return s.WithFaults(nil).WithSeeds(3)
 }
 
-// unrestorable is a state machine with another Restore.
+// unrestorable is a trivial state machine whose Restore method calls the given function.
 type unrestorable struct{ restore func() error }
 
 func (unrestorable) Apply([]byte) []byte    { return []byte("done") }
@@ -55,7 +57,8 @@ func scriptWithRestore(t *testing.T, restore func() error) {
 	Scenario{Protocols: []Protocol{Raft}, Workload: work}.Script(t).Do([]byte("add"))
 }
 
-// callbacks are tests in which a function of the user makes a mistake.
+// callbacks contains a test for each kind of user callback. In each test, the callback calls
+// mistake, which panics or fails the test.
 var callbacks = map[string]func(t *testing.T, mistake func()){
 	"Bites": func(t *testing.T, mistake func()) {
 		s := quickScenario()
@@ -113,7 +116,7 @@ func TestBrokenCallbackFailsOnlyItsTest(t *testing.T) {
 	assert.NotRegexp(t, "timed out|took too long", out)
 }
 
-func TestForKeepsARedTestRed(t *testing.T) {
+func TestForFlagDoesNotHideFailures(t *testing.T) {
 	if subprocess.IsChild() {
 		s := quickScenario()
 		s.Protocols = []Protocol{Raft, Paxos}
@@ -129,7 +132,7 @@ func TestForKeepsARedTestRed(t *testing.T) {
 	for flags, want := range map[string]string{
 		"-for 1ns":                   "the last seed is wrong",
 		"-for 10m -test.timeout 10m": "add -timeout 0",
-		"-for 5m -test.timeout 10m":  "add -timeout 0", // the second protocol doesn't fit
+		"-for 5m -test.timeout 10m":  "add -timeout 0", // the timeout leaves no time for the second protocol
 	} {
 		out := runChild(t, strings.Fields(flags)...)
 		assert.Contains(t, out, want, flags)
@@ -137,8 +140,8 @@ func TestForKeepsARedTestRed(t *testing.T) {
 	}
 }
 
-func TestTwoScriptsKeepTheirFiles(t *testing.T) {
-	testflags.OnlySlow(t) // it draws
+func TestTwoScriptsWriteSeparateArtifacts(t *testing.T) {
+	testflags.OnlySlow(t) // renders figures
 	values := []string{"apple", "cherry"}
 	if subprocess.IsChild() {
 		for _, value := range values {
@@ -178,7 +181,7 @@ func TestArtifactsOfPassingSeeds(t *testing.T) {
 		Test(t, quickScenario().WithSeeds(0))
 		return
 	}
-	testflags.OnlySlow(t) // it draws
+	testflags.OnlySlow(t) // renders figures
 	for flag, want := range map[string]int{
 		"-test.short":                           1,
 		"-seeds=2":                              2,
@@ -204,7 +207,7 @@ func TestArtifactsOfDefaultQueueTest(t *testing.T) {
 	assert.True(t, s.selectsSeeds())
 
 	if !testflags.Slow() {
-		return // the rest of the test draws
+		return // the rest of the test renders figures
 	}
 	for flag, want := range map[string]int{"-test.short=false": 1, "-seeds=2": 2} {
 		out := runChild(t, "-test.artifacts", "-test.outputdir", t.TempDir(), flag)
@@ -212,7 +215,7 @@ func TestArtifactsOfDefaultQueueTest(t *testing.T) {
 	}
 }
 
-// collector is what a user's other tests can see of the garbage collector.
+// collector holds the garbage collector state that a user's other tests can observe.
 type collector struct{ percent, limit, ballasts uint64 }
 
 func readCollector() collector {
@@ -222,7 +225,8 @@ func readCollector() collector {
 	return collector{read[0].Value.Uint64(), read[1].Value.Uint64(), read[2].Value.Uint64() / ballast.Size}
 }
 
-// collectorInTests runs parallel tests, each with a nested one, and returns what their seeds have seen.
+// collectorInTests calls Test from parallel subtests, both directly and inside Guarded. It returns
+// the garbage collector state during their runs, which must be the same in all of them.
 func collectorInTests(t *testing.T) (seen collector) {
 	var last atomic.Pointer[collector]
 	inner := quickScenario().WithSeeds(1)
@@ -245,7 +249,7 @@ func collectorInTests(t *testing.T) (seen collector) {
 	return *last.Load()
 }
 
-func TestTestsLeaveTheCollectorAsItWas(t *testing.T) {
+func TestGCSettingsAreRestored(t *testing.T) {
 	if !subprocess.IsChild() {
 		t.Setenv("GOGC", "")
 		t.Setenv("GOMEMLIMIT", "")
@@ -264,9 +268,9 @@ func TestTestsLeaveTheCollectorAsItWas(t *testing.T) {
 	assert.Equal(t, tuned, readCollector())
 }
 
-func TestPageLocatesAssertions(t *testing.T) {
+func TestResultsPageLocatesFailedAssertion(t *testing.T) {
 	testflags.OnlySlow(t)
-	for _, seeds := range []int{0, 1, 2} { // zero stands for Script
+	for _, seeds := range []int{0, 1, 2} { // zero selects Script instead of RunScript
 		for _, ending := range []string{"continues", "ends", "stops"} {
 			t.Run(ending+strconv.Itoa(seeds), func(t *testing.T) {
 				play := func(t *testing.T, cluster *Script) {
@@ -304,7 +308,7 @@ func TestPageLocatesAssertions(t *testing.T) {
 	}
 }
 
-func TestSubtestsOfASingleSeed(t *testing.T) {
+func TestSubtestsWithSingleSeed(t *testing.T) {
 	if subprocess.IsChild() {
 		s := quickScenario().WithSeeds(1)
 		s.Name = "single"
@@ -323,7 +327,7 @@ func TestSubtestsOfASingleSeed(t *testing.T) {
 	}
 }
 
-func TestReplayThatRunsDifferentlyIsNoted(t *testing.T) {
+func TestDivergingReplayIsReported(t *testing.T) {
 	s := quickScenario()
 	if subprocess.IsChild() {
 		Test(t, s)
@@ -340,7 +344,7 @@ func TestReplayThatRunsDifferentlyIsNoted(t *testing.T) {
 	assert.NotContains(t, out, "The replay ran")
 }
 
-func TestUnchangedRunIsNotCalledShrunk(t *testing.T) {
+func TestUnchangedRunIsNotReportedAsShrunk(t *testing.T) {
 	testflags.OnlySlow(t)
 	if subprocess.IsChild() {
 		s := quickScenario().WithFaults(sim.Schedule{sim.Pause{Span: sim.Between(400*time.Millisecond, 600*time.Millisecond), Target: "S1"}})

@@ -17,11 +17,11 @@ import (
 	"quorumlab/sim"
 )
 
-// These tests fail on purpose, in a process of their own.
+// failingTests contains tests that fail deliberately. Each runs in a child process.
 var failingTests = map[string]func(t *testing.T){
-	"expectation": func(t *testing.T) { lab.Test(t, impatient(nil)) },
-	"settings":    func(t *testing.T) { lab.Test(t, impatient(map[string]string{"check-quorum": "off"})) },
-	"replicas":    func(t *testing.T) { lab.Test(t, crashingAll(otherFirstWrite)) },
+	"expectation": func(t *testing.T) { lab.Test(t, withTightDeadline(nil)) },
+	"settings":    func(t *testing.T) { lab.Test(t, withTightDeadline(map[string]string{"check-quorum": "off"})) },
+	"replicas":    func(t *testing.T) { lab.Test(t, crashingAll(divergingRaft)) },
 	"peer":        func(t *testing.T) { lab.Test(t, crashingAll(needsPeer)) },
 	"transfer": func(t *testing.T) {
 		lab.Test(t, lab.Scenario{
@@ -39,7 +39,8 @@ var failingTests = map[string]func(t *testing.T){
 	},
 }
 
-// withoutCheckQuorum is a Raft that has the method Status, but not Leads.
+// withoutCheckQuorum creates Raft servers that have CheckQuorum disabled, and that implement
+// Status but not Leads.
 func withoutCheckQuorum(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
 	s.NoCheckQuorum = true
 	return func(env node.Env) node.Handler {
@@ -51,7 +52,7 @@ func withoutCheckQuorum(servers []node.ID, machine func() rsm.StateMachine, s la
 	}
 }
 
-func impatient(set map[string]string) lab.Scenario {
+func withTightDeadline(set map[string]string) lab.Scenario {
 	down := sim.Between(time.Second, 2*time.Second)
 	return lab.Scenario{
 		Seeds: 6, Duration: 2 * time.Second, Set: set,
@@ -67,8 +68,8 @@ func crashingAll(server func([]node.ID, func() rsm.StateMachine, lab.Settings) n
 	}
 }
 
-// otherFirstWrite is Raft, but S3 applies a command of its own first.
-func otherFirstWrite(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
+// divergingRaft creates Raft servers, but applies an extra command to S3's initial state.
+func divergingRaft(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
 	return func(env node.Env) node.Handler {
 		return lab.Raft.Server(servers, func() rsm.StateMachine {
 			m := machine()
@@ -80,7 +81,8 @@ func otherFirstWrite(servers []node.ID, machine func() rsm.StateMachine, s lab.S
 	}
 }
 
-// needsPeer is Raft, but ignores its clients after a restart. It also ignores them if it is the only server.
+// needsPeer creates Raft servers that ignore clients after a restart, or if the cluster has only
+// one server.
 func needsPeer(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
 	return func(env node.Env) node.Handler {
 		h := lab.Raft.Server(servers, machine, s)(env)
@@ -107,7 +109,7 @@ func panicsAtRequests(servers []node.ID, machine func() rsm.StateMachine, s lab.
 
 type countsRequests struct {
 	node.Handler
-	counts map[node.ID]int // is nil
+	counts map[node.ID]int // left nil, so that Receive panics
 }
 
 func (h countsRequests) Receive(from node.ID, m node.Message) {
@@ -123,7 +125,7 @@ func TestFailingReport(t *testing.T) {
 	}
 }
 
-// reportOf returns what one of the failingTests prints.
+// reportOf runs the named entry of failingTests in a child process and returns its output.
 func reportOf(t *testing.T, name string, arguments ...string) string {
 	command := subprocess.Test{Name: "TestFailingReport", Input: name, Flags: arguments, Env: []string{"XDG_CACHE_HOME=" + t.TempDir()}}
 	out, err := command.Run(t)
@@ -131,12 +133,12 @@ func reportOf(t *testing.T, name string, arguments ...string) string {
 	return out
 }
 
-func TestFailureFitsAScreen(t *testing.T) {
+func TestFailureReportFitsOnOneScreen(t *testing.T) {
 	out := reportOf(t, "expectation", "-test.v")
 	assert.LessOrEqual(t, strings.Count(out, "\n"), 60, out)
 	assert.Regexp(t, `(?s)Expected responses within 100 ms.*All 6 seeds fail like this\. In seed 1:.*the leader, crashes\..* sends \S+ on k\d+ to S\d.*starts an election.*`+
 		`is elected in term 2.*receives the response.*To watch it: .*/\^raft\$/.* -seed 1 .*All 6 seeds fail like this.*is elected in ballot`, out)
-	assert.Equal(t, 2, strings.Count(out, "on failure detection"), "each protocol has a timeline")
+	assert.Equal(t, 2, strings.Count(out, "on failure detection"), "each protocol must have a timeline")
 	assert.NotContains(t, out, " passes ")
 	assert.Equal(t, 3, strings.Count(out, "--- FAIL: TestFailingReport/raft/scenario/"))
 	assert.NotContains(t, out, "--- PASS")
@@ -146,21 +148,21 @@ func TestFailureFitsAScreen(t *testing.T) {
 	assert.Regexp(t, `(?s)In seed 5:.*is elected`, out)
 }
 
-func TestReplayWithOtherSettings(t *testing.T) {
+func TestReplayReportsDifferentSettings(t *testing.T) {
 	saved := filepath.Join(t.TempDir(), "replay.json")
-	require.NoError(t, lab.Run(impatient(map[string]string{"check-quorum": "off"}), lab.Raft, 1).Freeze().WriteFile(saved))
+	require.NoError(t, lab.Run(withTightDeadline(map[string]string{"check-quorum": "off"}), lab.Raft, 1).Freeze().WriteFile(saved))
 	assert.Contains(t, reportOf(t, "expectation", "-schedule", saved), "The replay uses its saved settings")
 	assert.NotContains(t, reportOf(t, "settings", "-schedule", saved), "settings")
 }
 
-func TestReportOfReplicas(t *testing.T) {
+func TestReportShowsDivergingReplicas(t *testing.T) {
 	out := reportOf(t, "replicas", "-shrink=false")
 	assert.Regexp(t, `Replicas Agree: S3 applied "other←value" as write number 1, but S[12] applied "k\d+←v\d+"`, out)
 	assert.Regexp(t, `Logs at 0\.\d+ s \(\* = committed\):\n +entry \d`, out)
 	assert.NotContains(t, out, "NoLeader")
 }
 
-func TestShrinkingKeepsAWorkingSize(t *testing.T) {
+func TestShrinkKeepsWorkingClusterSize(t *testing.T) {
 	testflags.OnlySlow(t)
 	out := reportOf(t, "peer")
 	assert.Contains(t, out, "shrunk to 2 servers and 1 fault")
@@ -168,17 +170,17 @@ func TestShrinkingKeepsAWorkingSize(t *testing.T) {
 	assert.NotContains(t, out, "NeedsAllLinks")
 }
 
-func TestStepsNameTheLastEvent(t *testing.T) {
+func TestPanicReportShowsLastEvent(t *testing.T) {
 	assert.Regexp(t, `(?s)panic: .*nil map.*S\d receives the request.*countsRequests.Receive +runner_report_test.go:\d+`, reportOf(t, "panic"))
 }
 
-func TestTransferIsNoTimeout(t *testing.T) {
+func TestTransferIsNotReportedAsElectionTimeout(t *testing.T) {
 	out := reportOf(t, "transfer")
 	assert.Regexp(t, `(?s)leadership transfer to S\d.* S\d starts an election on receiving TimeoutNow`, out)
 	assert.NotContains(t, out, "has not heard from a leader")
 }
 
-func TestAdviceForDeafLeader(t *testing.T) {
+func TestAdviceForLeaderThatCannotReceive(t *testing.T) {
 	testflags.OnlySlow(t)
 	out := reportOf(t, "deaf leader")
 	assert.Contains(t, out, "can send, but receives nothing")

@@ -12,7 +12,7 @@ import (
 	"quorumlab/sim"
 )
 
-func TestInvalidListIsReportedOncePerProtocol(t *testing.T) {
+func TestInvalidScenarioIsReportedOncePerProtocol(t *testing.T) {
 	crash := func(target sim.Target) sim.Schedule {
 		return sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 0), Target: target}}
 	}

@@ -59,7 +59,7 @@ func TestSubtestsOfPassingSeeds(t *testing.T) {
 	}
 }
 
-func TestSubtestsOfDrawnSeeds(t *testing.T) {
+func TestRenderedSeedsHaveSubtests(t *testing.T) {
 	for name, c := range map[string]struct {
 		seeds int
 		want  string
@@ -81,7 +81,7 @@ func TestSubtestsOfDrawnSeeds(t *testing.T) {
 	}
 }
 
-func TestOnlyTheFailingSeedHasASubtest(t *testing.T) {
+func TestOnlyFailingSeedHasSubtest(t *testing.T) {
 	if subprocess.IsChild() {
 		Test(t, failingInSeed(2))
 		return
@@ -94,7 +94,7 @@ func TestOnlyTheFailingSeedHasASubtest(t *testing.T) {
 	}
 }
 
-func TestFailFastKeepsAFailureWithoutASubtest(t *testing.T) {
+func TestFailFastReportsFailureWithoutSubtest(t *testing.T) {
 	if !subprocess.IsChild() {
 		out := runChild(t, "-test.failfast")
 		assert.Contains(t, out, "planted")

@@ -35,7 +35,8 @@ import (
 	"quorumlab/sim"
 )
 
-// TestSeedSelection runs a scenario that fails with every seed under each go test flag that suppresses subtests.
+// TestSeedSelection runs a scenario that fails for every seed, and checks which seeds are reported
+// under each go test flag that can suppress subtests.
 func TestSeedSelection(t *testing.T) {
 	testflags.OnlySlow(t)
 	if subprocess.IsChild() {
@@ -61,7 +62,7 @@ func TestSeedSelection(t *testing.T) {
 		"-test.skip TestOther1/raft|TestOther2/raft|TestOther3/[/]/x/": "1 2 3",
 	} {
 		arguments := strings.Fields(strings.ReplaceAll(flags, "SEEDS", t.Name()+"/raft/scenario"))
-		// The timeout only bounds a search that never ends, and has to leave room for -for and reportTime.
+		// The timeout only guards against an endless search. It must exceed -for plus reportTime.
 		out := runChild(t, append(arguments, "-shrink=false", "-test.timeout=130s")...)
 		var failed []string
 		for _, match := range seedSubtest.FindAllStringSubmatch(out, -1) {
@@ -74,14 +75,15 @@ func TestSeedSelection(t *testing.T) {
 	}
 }
 
-// roomyLimits leave room for ordinary runs beside what other tests have left on the heap.
-func roomyLimits() guard.Limits {
-	runtime.GC() // the garbage of other tests would raise the limit
+// limitsWithHeadroom returns guard limits that allow for ordinary runs in addition to the memory
+// that other tests have left on the heap.
+func limitsWithHeadroom() guard.Limits {
+	runtime.GC() // garbage from other tests would raise the limit
 	return guard.Limits{Call: time.Hour, Memory: watchdog.HeapBytes() + 256<<20}
 }
 
-// fill allocates more than the guard allows. A busy machine may need seconds for that, so it counts
-// calls meanwhile, lest it look like a handler that hangs.
+// fill allocates more memory than the guard allows. This can take seconds on a busy host, so fill
+// keeps incrementing the guard's call count to avoid being mistaken for a hung handler.
 func fill(g *guard.Guard, l guard.Limits) (kept [][]byte) {
 	for range l.Memory>>20 + 1 {
 		kept = append(kept, make([]byte, 1<<20))
@@ -90,7 +92,8 @@ func fill(g *guard.Guard, l guard.Limits) (kept [][]byte) {
 	return kept
 }
 
-// holdUntil keeps a handler from returning until a condition holds. It counts calls, as fill does.
+// holdUntil blocks a handler until the condition holds. Like fill, it keeps incrementing the
+// guard's call count.
 func holdUntil(t *testing.T, g *guard.Guard, condition func() bool) {
 	assert.Eventually(t, func() bool {
 		_ = g.Count()
@@ -98,14 +101,16 @@ func holdUntil(t *testing.T, g *guard.Guard, condition func() bool) {
 	}, 5*time.Minute, time.Millisecond)
 }
 
-// TestOneSeedFillsTheMemory: only this seed fails, although the guard ends another one too.
-func TestOneSeedFillsTheMemory(t *testing.T) {
+// If one seed exceeds the memory limit, the guard also stops a concurrent seed. After both have
+// been retried in isolation, only the seed that used the memory must fail.
+func TestMemoryLimitFailsOnlyOffendingSeed(t *testing.T) {
 	testflags.OnlySlow(t)
 	const greedy, modest = 0, 1
-	l := roomyLimits()
+	l := limitsWithHeadroom()
 	var found findings
 	var errs [2]error
-	// A run that has ended may be searching, which raises the limit. So the first runs wait for each other.
+	// A finished run may be in the linearizability search, which raises the memory limit, so the
+	// first attempts wait for each other.
 	var firstGuards [2]atomic.Pointer[guard.Guard]
 	bothFull := func() bool { return firstGuards[greedy].Load().IsFull() && firstGuards[modest].Load().IsFull() }
 	var runs sync.WaitGroup
@@ -138,10 +143,11 @@ func TestOneSeedFillsTheMemory(t *testing.T) {
 	assert.False(t, found.givenUp.Load() || found.floodedOften(), "the other seeds must run")
 }
 
-// TestBatchGoesOnAfterFullMemory: the seeds of a batch share one guard.
-func TestBatchGoesOnAfterFullMemory(t *testing.T) {
+// The seeds of a batch share one guard, so a seed that exceeds the memory limit must not cause
+// the other seeds to fail.
+func TestBatchContinuesAfterMemoryLimit(t *testing.T) {
 	testflags.OnlySlow(t)
-	l := roomyLimits()
+	l := limitsWithHeadroom()
 	var g *guard.Guard
 	s, p := lightlyLoaded(), Protocol{Name: "leaky"}
 	leaks, plain := s, s
@@ -169,7 +175,7 @@ func TestBatchGoesOnAfterFullMemory(t *testing.T) {
 	assert.Equal(t, guard.MemoryIsBounded, sweep.Failures[0].Invariant)
 }
 
-// withMembers returns a protocol whose servers get a changed list of members.
+// withMembers returns a copy of p whose servers receive a member list modified by change.
 func withMembers(p Protocol, change func([]node.ID) []node.ID) Protocol {
 	server := p.Server
 	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, settings Settings) node.Factory {
@@ -185,7 +191,7 @@ func threeOrFive(servers []node.ID) []node.ID {
 	return servers
 }
 
-// noteLog is a test that keeps its log.
+// noteLog is a testing.TB that records the output of Logf.
 type noteLog struct {
 	testing.TB
 	text string
@@ -193,13 +199,13 @@ type noteLog struct {
 
 func (l *noteLog) Logf(format string, args ...any) { l.text += fmt.Sprintf(format, args...) }
 
-func TestSizesThatDontWorkAreSkipped(t *testing.T) {
+func TestUnsupportedClusterSizesAreSkipped(t *testing.T) {
 	firstThree := func(servers []node.ID) []node.ID { return servers[:3] }
 	withoutLogs := casPaxos(halfIsQuorum)
-	withoutLogs.Invariants = PaxosRules // these cannot be checked at any size
+	withoutLogs.Invariants = PaxosRules // these rules cannot be checked at any cluster size
 	for _, c := range []struct {
 		protocol Protocol
-		sizes    []int // of the seeds 3, 4 and 5
+		sizes    []int // cluster sizes for seeds 3, 4 and 5
 		note     string
 	}{
 		{casPaxos(halfIsQuorum), []int{3, 4, 5}, "^$"},
@@ -215,7 +221,7 @@ func TestSizesThatDontWorkAreSkipped(t *testing.T) {
 	}
 }
 
-func TestOnlyOpenSizesVary(t *testing.T) {
+func TestClusterSizeVariesOnlyIfUnspecified(t *testing.T) {
 	testflags.OnlySlow(t)
 	sizesOf := func(s Scenario) []int {
 		var lock sync.Mutex
@@ -247,7 +253,7 @@ func TestOnlyOpenSizesVary(t *testing.T) {
 	}
 }
 
-func TestShrinkingSkipsRefusedSizes(t *testing.T) {
+func TestShrinkSkipsUnsupportedClusterSizes(t *testing.T) {
 	s := smallWithFaults(t)
 	s.Servers = 5
 	r := Run(s, withMembers(Raft, threeOrFive), 1)
@@ -256,7 +262,7 @@ func TestShrinkingSkipsRefusedSizes(t *testing.T) {
 	assert.Equal(t, 3, search.best.Servers)
 }
 
-// registerOperation reads or writes the register of package abd.
+// registerOperation returns a random read or write of the register in package abd.
 func registerOperation(r *rand.Rand, number int) Invocation {
 	output := func(answer []byte) (any, error) {
 		if value, found := abd.DecodeRead(answer); found {
@@ -271,8 +277,9 @@ func registerOperation(r *rand.Rand, number int) Invocation {
 	return Invocation{Input: linearizability.Write{Value: value}, Command: abd.Write(value), Output: output}
 }
 
-// TestMoreSeedsFindLateMessages: a read that doesn't write back shows only if a write is late on two servers.
-func TestMoreSeedsFindLateMessages(t *testing.T) {
+// If an ABD read skips its write-back phase, the bug is visible only when a write is delayed to
+// two servers. The additional seeds after the first 100 must find this case.
+func TestAdditionalSeedsFindMissingWriteBack(t *testing.T) {
 	if testflags.FailFast() { // the flag would end the search at its first failing seed
 		require.NoError(t, flag.Set("test.failfast", "false"))
 		defer flag.Set("test.failfast", "true")
@@ -286,7 +293,7 @@ func TestMoreSeedsFindLateMessages(t *testing.T) {
 	p := s.Protocols[0].WithMessages(s)
 	test := &protocolTest{scenario: s, protocol: p}
 	failed := test.failedAmong(t, moreSeeds(swarm.SwarmSeeds+1, swarm.LastMixedSeed))
-	assert.Equal(t, moreBatch, test.runs, "the search ends with the first batch")
+	assert.Equal(t, moreBatch, test.runs, "the search must stop after the first batch")
 	var themes []Theme
 	for _, seed := range failed {
 		r := Run(s, p, seed)
@@ -306,13 +313,13 @@ func TestShortRunsPassCorrectProtocols(t *testing.T) {
 	}
 }
 
-func TestFirstSeedsAreThoseOfTheSwarm(t *testing.T) {
+func TestFirstSeedsMatchBuiltInSwarm(t *testing.T) {
 	for seed := range uint64(swarm.SwarmSeeds + 1) {
 		assert.Equal(t, swarm.DrawProfiled(seed), swarm.DrawForTest(seed))
 	}
 }
 
-func TestChoicesRuleOutMoreSeeds(t *testing.T) {
+func TestExplicitOptionsDisableAdditionalSeeds(t *testing.T) {
 	assert.True(t, Scenario{}.mixesProfiles())
 	assert.True(t, Scenario{Bites: alwaysBites}.mixesProfiles())
 	for name, s := range map[string]Scenario{
@@ -324,8 +331,9 @@ func TestChoicesRuleOutMoreSeeds(t *testing.T) {
 	}
 }
 
-// The test that most users write leaves the seeds to Test, and passes.
-func TestMoreSeedsWithoutAFailure(t *testing.T) {
+// Most users do not specify seeds, so Test also runs the additional seeds. A correct protocol
+// must pass them.
+func TestAdditionalSeedsPassCorrectProtocol(t *testing.T) {
 	testflags.OnlySlow(t)
 	Test(t, Scenario{
 		Server:     func(env node.Env) node.Handler { return abd.New(env, schedules.Servers(3)) },
@@ -335,7 +343,7 @@ func TestMoreSeedsWithoutAFailure(t *testing.T) {
 	})
 }
 
-// failedAmong runs a series as Test does, and returns the seeds that fail.
+// failedAmong runs a series of seeds in the same way as Test, and returns the seeds that fail.
 func (pt *protocolTest) failedAmong(t *testing.T, s series) (failed []uint64) {
 	pt.runSeries(t, s, runtime.GOMAXPROCS(0), func(seed uint64, _ func() seedOutcome) bool {
 		failed = append(failed, seed)
@@ -344,8 +352,8 @@ func (pt *protocolTest) failedAmong(t *testing.T, s series) (failed []uint64) {
 	return failed
 }
 
-// With -for, Test runs seeds until the time is over or enough have failed.
-func TestFor(t *testing.T) {
+// With -for, Test runs seeds until the time limit is reached or enough seeds have failed.
+func TestForFlagStopsAtTimeOrFailureLimit(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := ByName("steady")
 	require.NoError(t, err)
@@ -373,17 +381,18 @@ func searchFor(t *testing.T, s Scenario, first uint64, length time.Duration) (fa
 	return failed, test.runs
 }
 
-func TestForKeepsTheLaterSeeds(t *testing.T) {
+func TestForFlagKeepsAdditionalSeeds(t *testing.T) {
 	without := Scenario{}.wantsMoreSeeds()
 	defer func(before time.Duration) { testflags.For = before }(testflags.For)
 	testflags.For = time.Second
 	assert.Equal(t, without, Scenario{}.wantsMoreSeeds())
 }
 
-// A seed that fails with -seed must not count as passed.
-func TestForCrashesHandlers(t *testing.T) {
+// The -for search must also inject crashes into queue handlers. Otherwise, it would pass a seed
+// that fails when selected with -seed.
+func TestForFlagInjectsHandlerCrashes(t *testing.T) {
 	s := handledBy(chargeThenAcknowledge, mq.QueueOptions{})
-	const first = math.MaxUint64 - 1 // the search ends after it
+	const first = math.MaxUint64 - 1 // the last seed that the search can run
 	failed, _ := searchFor(t, s, first, time.Hour)
 	assert.Equal(t, []uint64{first}, failed)
 }

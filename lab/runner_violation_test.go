@@ -27,7 +27,8 @@ type emptyStore struct{ rsm.StateMachine }
 
 func (emptyStore) Apply(command []byte) []byte { return rsm.NewKeyValue().Apply(command) }
 
-// defectiveEnv panics or stops responding after a second, depending on its defects.
+// defectiveEnv is an environment that, after one second, either panics or drops all replies to
+// clients, depending on its defects.
 type defectiveEnv struct {
 	node.Env
 	defects []string
@@ -90,7 +91,7 @@ func writeWaitAndRead(_ *testing.T, cluster *Script) {
 	cluster.Wait(2 * time.Second)
 }
 
-// wantingEntries contains each way to run a scenario that supports WantViolation.
+// wantingEntries lists the entry points that support WantViolation.
 var wantingEntries = map[string]func(*testing.T, Scenario){
 	"listed": func(t *testing.T, s Scenario) { Test(t, withListedPause(s)) },
 	"swarm": func(t *testing.T, s Scenario) {
@@ -113,7 +114,8 @@ var wantingEntries = map[string]func(*testing.T, Scenario){
 	"Script":    func(t *testing.T, s Scenario) { writeWaitAndRead(t, s.WithSeeds(0).Script(t)) },
 }
 
-// wantingOf returns a scenario that wants one check to fail, and in which the given checks do fail.
+// wantingOf returns a scenario that sets WantViolation to the given check name, and that actually
+// violates the checks listed in defects.
 func wantingOf(wanted string, defects ...string) Scenario {
 	s := Scenario{WantViolation: wanted, Seeds: 2, Protocols: []Protocol{violatingRaft(defects...)}}
 	if slices.Contains(defects, "my claim") {
@@ -122,7 +124,7 @@ func wantingOf(wanted string, defects ...string) Scenario {
 	return s
 }
 
-// wantingCase is a test that must pass or fail, and print each of the texts.
+// wantingCase describes a test, whether it must pass, and the strings that its output must contain.
 type wantingCase struct {
 	name     string
 	entry    func(*testing.T, Scenario)
@@ -187,7 +189,7 @@ func TestWantViolationAmongOtherFailures(t *testing.T) {
 	cases.verify(t)
 }
 
-func TestWantViolationStillFails(t *testing.T) {
+func TestWantViolationDoesNotHideOtherErrors(t *testing.T) {
 	testflags.OnlySlow(t)
 	var cases wantingCases
 	for name, entry := range wantingEntries {
@@ -206,7 +208,7 @@ func TestWantViolationStillFails(t *testing.T) {
 		cases.fail(name+" invalid", entry, s, "servers")
 		cases.fail(name+" wants panic", entry, wantingOf("panic", "panic"), "invalid value")
 		cases.fail(name+" only panics", entry, wantingOf(linearizable, "panic"), "planted")
-		if name == "Explore" { // it stops at the wrong response, before the panic, and has no expectations
+		if name == "Explore" { // Explore stops at the wrong response, before the panic, and has no expectations
 			continue
 		}
 		s = wantingOf(linearizable, linearizable, "panic")
@@ -412,7 +414,7 @@ func TestWantViolationFlags(t *testing.T) {
 
 	results := filepath.Join(dir, "results")
 	assert.NotContains(t, pass("-seeds=9", "-test.v=false", "-results="+results), expectedMark)
-	assert.Empty(t, filesIn(cache), "nothing is shrunk or added to the history of failures")
+	assert.Empty(t, filesIn(cache), "nothing must be shrunk or added to the failure history")
 	saved, err := os.ReadFile(results)
 	require.NoError(t, err)
 	assert.Equal(t, 3, strings.Count(string(saved), `"verdict":"violation"`), "%s", saved)
@@ -420,7 +422,7 @@ func TestWantViolationFlags(t *testing.T) {
 	assert.Contains(t, pass("-for=1m", "-shrink=false"), "-seed 3 -artifacts")
 	assert.Contains(t, pass("-seed=3", "-shrink=false"), "In seed 3:")
 	out := pass("-seeds=9")
-	assert.Contains(t, out, "In seed 3:", "a Check keeps its only fault, so shrinking removes nothing")
+	assert.Contains(t, out, "In seed 3:", "shrinking must not remove the only fault of a failed Check")
 	replays := filesIn(cache)
 	require.Len(t, replays, 1)
 	assert.Contains(t, out, filepath.Base(replays[0]))
@@ -443,7 +445,7 @@ func TestWantViolationOutsideTests(t *testing.T) {
 	assert.Equal(t, linearizable, replay.Run(withListedPause(Scenario{}), p).Failure.Invariant)
 }
 
-func TestWantViolationKnowsTheQueueChecks(t *testing.T) {
+func TestWantViolationAcceptsEveryQueueCheck(t *testing.T) {
 	paths, err := filepath.Glob("../scenarios/mqjudge/*.go")
 	require.NoError(t, err)
 	var source string
@@ -460,7 +462,7 @@ func TestWantViolationKnowsTheQueueChecks(t *testing.T) {
 	}
 }
 
-func TestMistakesDoNotSatisfyWantViolation(t *testing.T) {
+func TestScenarioMistakesDoNotSatisfyWantViolation(t *testing.T) {
 	const ms = time.Millisecond
 	span := sim.Between(1000*ms, 1500*ms)
 	wanting := func(x Expectation, faults ...sim.Fault) Scenario {

@@ -20,7 +20,8 @@ import (
 	"quorumlab/sim"
 )
 
-// drawnScript runs a script and its final reads, without requiring its faults to take effect.
+// drawnScript runs a script and its final reads, and returns the result and its sequence diagram.
+// It does not require the script's faults to take effect.
 func drawnScript(t *testing.T, s Scenario, seed uint64, play func(*Script)) (*Result, sequence.Diagram) {
 	s, err := s.forScript()
 	require.NoError(t, err)
@@ -118,7 +119,7 @@ func TestQueueScriptDiagrams(t *testing.T) {
 	}
 }
 
-func TestQueueScriptDiagramShowsDrainThatFindsLoss(t *testing.T) {
+func TestQueueScriptDiagramShowsLossFoundByDrain(t *testing.T) {
 	s := queueOn(Backup)
 	s.Servers = 2
 	r, d := drawnScript(t, s, 1, func(c *Script) {
@@ -153,7 +154,8 @@ func queueFaultKinds(span sim.Span) []sim.Fault {
 	}
 }
 
-// playStepsAroundFault returns the deliveries that the script received, as "body attempt".
+// playStepsAroundFault performs random queue operations before, during and after a fault. It
+// returns the deliveries that the script received, each formatted as "body attempt".
 func playStepsAroundFault(c *Script, random *rand.Rand, fault sim.Fault) (received []string) {
 	first := c.Queue("orders", mq.QueueOptions{Lease: time.Second, DeliveryLimit: 3})
 	_, _ = first.TryReceive() // creates C2
@@ -233,9 +235,10 @@ func TestQueueScenarioDiagramsShowCauses(t *testing.T) {
 	}
 }
 
-// checkQueueCauses replays the text and the arrows of a panel, which must show a fault. A delivery
-// needs a publish, a redelivery needs a return or an expiry, an expiry needs a delivery, and a lost
-// message needs a fault. It returns the deliveries that arrived, as "body attempt".
+// checkQueueCauses checks that a panel shows a fault and the cause of each event, using only its
+// labels and arrows. A delivery must follow a publish, a redelivery must follow a return or a
+// lease expiry, an expiry must follow a delivery, and a lost message requires a fault. It returns
+// the deliveries that arrived, each formatted as "body attempt".
 func checkQueueCauses(t *testing.T, p *sequence.Panel) (received []string) {
 	type state struct {
 		attempt int
@@ -301,7 +304,7 @@ func checkLifelines(t *testing.T, p *sequence.Panel) {
 	}
 }
 
-func TestBuiltInQueueDiagramsShowTheirSubject(t *testing.T) {
+func TestBuiltInQueueDiagramsShowKeyEvents(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name, want := range map[string]string{
 		"queue-consumer-crash":       "Crash.*Lease expired.*attempt 2",
@@ -329,7 +332,7 @@ func TestMQTTDiagramShowsCompleteHandshake(t *testing.T) {
 	assert.Regexp(t, "Publish.*QoS 2.*Pubrec.*Pubrel.*Pubcomp", columnTexts(slides[0].Panels[0]))
 }
 
-// Some of the clients reach the leader directly, and overtake those that are redirected.
+// Requests from clients that contact the leader directly arrive before those that are redirected.
 func TestQueueScriptDiagramShowsConcurrentPublishes(t *testing.T) {
 	bodies := []string{"a", "b", "c"}
 	publishConcurrently := func(c *Script) {

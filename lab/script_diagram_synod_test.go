@@ -40,8 +40,8 @@ func readProposal(text string) (p drawnProposal) {
 	return p
 }
 
-// drawnAcceptor is the state of an acceptor. A request without a reply may not have reached the
-// disk, so a reader has to consider multiple states.
+// drawnAcceptor is an acceptor's state, as inferred from a diagram. A request that has no reply may
+// not have been persisted, so decreeReader tracks multiple possible states for each acceptor.
 type drawnAcceptor struct {
 	promised int
 	accepted drawnProposal
@@ -62,13 +62,14 @@ func (a drawnAcceptor) receive(request drawnProposal) (next drawnAcceptor, reply
 type decreeReader struct {
 	t         *testing.T
 	acceptors map[node.ID]map[drawnAcceptor]bool
-	promises  map[int]map[node.ID]drawnProposal // that the proposer of each number has received
+	promises  map[int]map[node.ID]drawnProposal // promises received by the proposer, by proposal number
 	accepted  map[drawnProposal]map[node.ID]bool
 	wanted    map[node.ID][]string
 	chosen    string
 }
 
-// checkDecree returns the value that the panel shows to be chosen.
+// checkDecree checks a panel against the rules of Paxos, and returns the value that it shows as
+// chosen.
 func checkDecree(t *testing.T, p *sequence.Panel) string {
 	r := decreeReader{
 		t:         t,
@@ -154,7 +155,7 @@ func (r *decreeReader) checkReply(request, reply *sequence.Arrow) {
 		}
 	}
 	require.NotEmpty(r.t, possible, "the reply of S%d to %v does not follow from %v", request.To, proposal, r.acceptors[request.To])
-	if reply == nil || !reply.Rejection { // a Nack does not wait for the disk, so it rules out no state
+	if reply == nil || !reply.Rejection { // a Nack is sent without waiting for a sync, so it rules out no state
 		r.acceptors[request.To] = possible
 	}
 	if reply != nil && reply.Label.Name == "Accepted" {
@@ -162,8 +163,8 @@ func (r *decreeReader) checkReply(request, reply *sequence.Arrow) {
 	}
 }
 
-// checkChoice checks that the first column in which a majority has accepted a proposal marks the
-// choice on one of those acceptors, and that no other column does.
+// checkChoice checks that a value is marked as chosen exactly once: in the first column in which a
+// majority has accepted a proposal, and on one of the acceptors in that majority.
 func (r *decreeReader) checkChoice(c *sequence.Column, proposal drawnProposal) {
 	chooses := r.chosen == "" && len(r.accepted[proposal]) > len(r.acceptors)/2
 	isMarked := slices.ContainsFunc(c.Requests, func(a *sequence.Arrow) bool {
@@ -176,7 +177,7 @@ func (r *decreeReader) checkChoice(c *sequence.Column, proposal drawnProposal) {
 	}
 }
 
-func TestDuelDiagramsFollowTheRules(t *testing.T) {
+func TestDuelDiagramsObeyPaxosRules(t *testing.T) {
 	for seed := uint64(1); seed <= testflags.Amount[uint64](4, 150); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := Run(duels(), Synod, seed)
@@ -193,7 +194,7 @@ func TestDuelDiagramsFollowTheRules(t *testing.T) {
 	}
 }
 
-func TestSynodScriptDiagramsFollowTheRules(t *testing.T) {
+func TestSynodScriptDiagramsObeyPaxosRules(t *testing.T) {
 	for seed := range testflags.Amount[uint64](10, 200) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))

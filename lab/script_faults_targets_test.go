@@ -10,7 +10,7 @@ import (
 	"quorumlab/sim"
 )
 
-func TestFaultThatMissesALaterClient(t *testing.T) {
+func TestScriptReportsClientCreatedAfterFault(t *testing.T) {
 	var cases wantingCases
 	for name, inject := range map[string]func(*Script){
 		"partition": func(s *Script) { s.Partition(sim.All, sim.Clients) },
@@ -32,7 +32,7 @@ func TestFaultThatMissesALaterClient(t *testing.T) {
 	cases.verify(t)
 }
 
-func TestSameStateConcernsMembers(t *testing.T) {
+func TestWaitForSameStateComparesOnlyMembers(t *testing.T) {
 	Scenario{Spares: 2}.RunScript(t, func(t *testing.T, cluster *Script) {
 		cluster.Put("x", "1")
 		cluster.WaitForSameState()
@@ -45,7 +45,7 @@ func TestSameStateConcernsMembers(t *testing.T) {
 	})
 }
 
-func TestExpiryAsFirstStep(t *testing.T) {
+func TestForcedTimeoutWorksAsFirstStep(t *testing.T) {
 	Scenario{Seeds: 5}.RunScript(t, func(t *testing.T, cluster *Script) {
 		cluster.Begin(sim.Expiry{Target: "S3"})
 		assert.EqualValues(t, 3, cluster.WaitForLeader())
@@ -54,7 +54,7 @@ func TestExpiryAsFirstStep(t *testing.T) {
 	})
 }
 
-func TestStepNamesTheServersOfEachRole(t *testing.T) {
+func TestStepsResolveRolesToServers(t *testing.T) {
 	for want, inject := range map[string]func(*Script){
 		`leader \(S1\) partitioned from follower \(S[23]\)`:                     func(s *Script) { s.Partition(sim.Leader, sim.Follower) },
 		`S2 partitioned from leader \(S1\)`:                                     func(s *Script) { s.Partition("S2", sim.Leader) },
@@ -65,7 +65,7 @@ func TestStepNamesTheServersOfEachRole(t *testing.T) {
 		`crash of one server \(S\d\)`:                                           func(s *Script) { s.Crash(sim.AnyOne) },
 		`pause of followers \(S2\+S3\)`:                                         func(s *Script) { s.Pause(sim.Followers) },
 	} {
-		s := Scenario{Protocols: []Protocol{Raft}, Set: map[string]string{"leader": "S1"}}.Script(new(complaints))
+		s := Scenario{Protocols: []Protocol{Raft}, Set: map[string]string{"leader": "S1"}}.Script(new(errorRecorder))
 		s.WaitForLeader()
 		inject(s)
 		assert.Regexp(t, `^\S+ +`+want+`$`, s.steps[len(s.steps)-1])

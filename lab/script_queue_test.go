@@ -27,7 +27,7 @@ func scriptedQueue(p Protocol, declarations ...mq.Command) Scenario {
 	return Scenario{Protocols: []Protocol{p}, Workload: Messaging{Declarations: declarations, HashEvery: 1}.Workload()}
 }
 
-func TestQueueScriptSpeaksInWords(t *testing.T) {
+func TestQueueScriptStepsAreReadable(t *testing.T) {
 	s := scriptedQueue(Raft, mq.DeclareQueue{Queue: "orders"}).Script(t)
 	_, err := Ask(s, mq.Publish{Key: "orders", Messages: [][]byte{[]byte("tea")}})
 	require.NoError(t, err)
@@ -42,7 +42,7 @@ func TestQueueScriptSpeaksInWords(t *testing.T) {
 	}
 }
 
-func TestQueueScriptHasAPicture(t *testing.T) {
+func TestQueueScriptHasCloseUpDiagram(t *testing.T) {
 	r, complaint := playScript(scriptedQueue(Raft), func(s *Script) {
 		orders := s.Queue("orders", mq.QueueOptions{Lease: time.Second})
 		orders.Publish("book")
@@ -63,7 +63,7 @@ func TestQueueScriptHasAPicture(t *testing.T) {
 	assert.Equal(t, r.Faults[0], part.Affected[0].Fault)
 }
 
-func TestQueueScriptMistakes(t *testing.T) {
+func TestQueueScriptReportsMisuse(t *testing.T) {
 	declared := scriptedQueue(Raft, mq.DeclareQueue{Queue: "orders"})
 	for want, play := range map[string]func(*Script){
 		`"ordres" is not declared in the scenario`: func(s *Script) { s.Queue("ordres") },
@@ -82,8 +82,9 @@ func TestQueueScriptMistakes(t *testing.T) {
 	assert.Contains(t, complaint, "use NewQueueScript")
 }
 
-// TestQueueScriptFindsUnreadLosses: the script itself never looks for its message.
-func TestQueueScriptFindsUnreadLosses(t *testing.T) {
+// The checks at the end of a script must detect a lost message, even though the script never
+// tries to receive it.
+func TestQueueScriptDetectsLossOfUnreadMessage(t *testing.T) {
 	for want, write := range map[string]func(*Script){
 		"Lost Message": func(s *Script) { s.Queue("orders").Publish("book") },
 		"lost-write":   func(s *Script) { s.Log("events").Append("k", "book") },
@@ -103,7 +104,8 @@ func TestQueueScriptFindsUnreadLosses(t *testing.T) {
 	}
 }
 
-// playRandomQueueScript combines all steps, with repeated texts and with requests that get no answer.
+// playRandomQueueScript performs a random sequence of all kinds of queue operations, including
+// duplicate message bodies and requests that receive no response.
 func playRandomQueueScript(s *Script, r *rand.Rand) {
 	const ms = time.Millisecond
 	options := mq.QueueOptions{Lease: time.Second, DeliveryLimit: draws.Pick[uint32](r, 0, 1, 2), DeadLetters: draws.Pick(r, "", "dead")}
@@ -147,7 +149,7 @@ func playRandomQueueScript(s *Script, r *rand.Rand) {
 			}
 		case 6:
 			if len(held) > 0 {
-				_ = draws.Pick(r, held...).TryAcknowledge() // the lease may be over
+				_ = draws.Pick(r, held...).TryAcknowledge() // the lease may have expired
 			}
 		case 7:
 			exchange.Bind(draws.Pick(r, queues[0], queues[3]), draws.Pick(r, "a.*", "#"))
@@ -187,13 +189,14 @@ func TestCorrectQueuesPassRandomScripts(t *testing.T) {
 		result, complaint := playScript(scriptedQueue(draws.Pick(r, Raft, Paxos)), func(s *Script) { playRandomQueueScript(s, r) })
 		if assert.Empty(t, complaint, "seed %d", seed) {
 			assert.NotRegexp(t, "have gone (unnoticed|undetected)", strings.Join(slices.Sorted(maps.Keys(result.Evidence().Notes)), " "), "seed %d", seed)
-			assertNotAccused(t, result.History(), seed)
+			assertLinearizable(t, result.History(), seed)
 		}
 	}
 }
 
-// assertNotAccused checks each key of a saved history with the model of its operations.
-func assertNotAccused(t *testing.T, h linearizability.History, seed uint64) {
+// assertLinearizable checks each key of a saved history against the model that matches the key's
+// operations.
+func assertLinearizable(t *testing.T, h linearizability.History, seed uint64) {
 	byKey := make(map[string]linearizability.History)
 	models := make(map[string]linearizability.Model)
 	for _, op := range h {
@@ -214,8 +217,9 @@ func assertNotAccused(t *testing.T, h linearizability.History, seed uint64) {
 	}
 }
 
-// TestHistoriesOfQueuesAreDecided: the fast checker decides the file that run --out writes, and notices a lost message.
-func TestHistoriesOfQueuesAreDecided(t *testing.T) {
+// The fast checker must reach a verdict on the queue history that "run --out" writes, and must
+// detect a lost message in that history.
+func TestFastCheckerDecidesQueueHistories(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, s := range []Scenario{
 		mustFind("queue-steady"), mustFind("queue-consumer-crash"), mustFind("queue-failover"), lostAcknowledgement(), slowConsumer(), queueAsMutex(),
@@ -237,7 +241,7 @@ func TestHistoriesOfQueuesAreDecided(t *testing.T) {
 	}
 }
 
-func TestQueueScriptNamesBadOptions(t *testing.T) {
+func TestQueueScriptReportsInvalidOptions(t *testing.T) {
 	misspelled := func(s *Script) *ScriptQueue {
 		s.Exchange("late", mq.Fanout)
 		q := s.Queue("q", mq.QueueOptions{DeadLetterExchange: "lates", TTL: time.Second})
@@ -267,7 +271,7 @@ func TestQueueScriptNamesBadOptions(t *testing.T) {
 	}
 }
 
-func TestQueueScriptSaysWhatItHasChecked(t *testing.T) {
+func TestQueueScriptReportsUncheckedOptions(t *testing.T) {
 	for _, c := range []struct {
 		options mq.QueueOptions
 		note    string
@@ -295,7 +299,7 @@ func TestQueueScriptSaysWhatItHasChecked(t *testing.T) {
 	}
 }
 
-func TestQueueScriptFindsLossesWithAnExchangeForDeadLetters(t *testing.T) {
+func TestQueueScriptDetectsLossWithDeadLetterExchange(t *testing.T) {
 	for _, bound := range [][]string{{"a"}, {"a", "b"}} {
 		_, complaint := playScript(scriptedQueue(Alone), func(s *Script) {
 			late := s.Exchange("late", mq.Fanout)
@@ -310,7 +314,7 @@ func TestQueueScriptFindsLossesWithAnExchangeForDeadLetters(t *testing.T) {
 	}
 }
 
-func TestScriptProducerNumbersItsMessages(t *testing.T) {
+func TestScriptProducerDeduplicatesRetries(t *testing.T) {
 	Queues{"q": {Contract: mq.EffectivelyOnce}}.RunScript(t, func(t *testing.T, s *Script) {
 		q := s.Queue("q")
 		unanswered := func(text string) {
@@ -344,7 +348,7 @@ func shortQueueScenario(o mq.QueueOptions) Scenario {
 	return s
 }
 
-func TestQueuesRefuseWhatAScenarioCannotTest(t *testing.T) {
+func TestQueueScenarioRejectsUnsupportedOptions(t *testing.T) {
 	for option, o := range map[string]mq.QueueOptions{
 		"DeadLetterExchange": {DeadLetterExchange: "x"}, "SingleActive": {SingleActive: true}, "AutoDelete": {AutoDelete: true},
 		"Expires": {Expires: time.Hour}, "Owner": {Owner: 1}, "Lease": {Lease: time.Hour}, "DeadLetters": {DeadLetters: "q"},
@@ -354,18 +358,18 @@ func TestQueuesRefuseWhatAScenarioCannotTest(t *testing.T) {
 	assert.ErrorContains(t, Queues{"a": {DeadLetters: "b"}, "b": {DeadLetters: "a"}}.validate(), "would loop back to this queue")
 }
 
-func TestSavedHistoryOfAQueueThatDrops(t *testing.T) {
+func TestOverflowingQueueHistoryIsLinearizable(t *testing.T) {
 	r := Run(shortQueueScenario(mq.QueueOptions{Contract: mq.AtMostOnce, MaxLength: 3}), Raft, 1)
 	require.Equal(t, linearizability.VerdictOK, r.Verdict)
 	require.Less(t, r.Messages.Delivered, r.Messages.Confirmed)
-	assertNotAccused(t, r.History(), 1)
+	assertLinearizable(t, r.History(), 1)
 
 	written, err := r.write(t.TempDir(), []Artifact{{"history.jsonl", r.writeHistory}})
 	require.NoError(t, err)
 	assert.Equal(t, "scenario-raft-1-history.jsonl", filepath.Base(written[0]))
 }
 
-func TestScenarioWithoutItsProducerSaysSo(t *testing.T) {
+func TestScenarioReportsThatNothingWasPublished(t *testing.T) {
 	r := Run(shortQueueScenario(mq.QueueOptions{}).WithFaults(sim.Schedule{sim.Crash{Target: "C1"}}), Raft, 1)
 	assert.Contains(t, strings.Join(evidence.Judge(r.Evidence(), evidence.Options{}).Missing, " "), "No message was published")
 }

@@ -44,7 +44,7 @@ func queueBatch(commands ...mq.Command) (batch mq.Batch) {
 }
 
 func TestStepsDescribeEveryQueueCommand(t *testing.T) {
-	var reported complaints
+	var reported errorRecorder
 	s := NewQueueScript(&reported, Raft, 1)
 	client := s.Client()
 	described := make(map[string]bool)
@@ -119,10 +119,10 @@ func TestStepsDescribeEveryQueueCommand(t *testing.T) {
 	assert.Equal(t, "a response of 1 byte", describeResponse(kafka, mq.New().Apply(mq.Encode(kafka))))
 
 	assert.Empty(t, reported)
-	assert.ElementsMatch(t, queueCommandTypes(t), slices.Collect(maps.Keys(described)), "describe each command, and send it in this test")
+	assert.ElementsMatch(t, queueCommandTypes(t), slices.Collect(maps.Keys(described)), "every queue command needs a description and a case in this test")
 }
 
-func TestStepDescribesANestedBatch(t *testing.T) {
+func TestStepDescribesNestedBatch(t *testing.T) {
 	nested := queueBatch(mq.Batch{})
 	assert.Equal(t, "in one batch, apply a malformed command", new(Script).describeCommand(nested))
 	assert.Contains(t, describeResponse(nested, mq.New().Apply(mq.Encode(nested))), "rejected: ")

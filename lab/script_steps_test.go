@@ -25,7 +25,7 @@ func splitStep(t *testing.T, step string) (time.Duration, string) {
 	return at, strings.TrimSpace(text)
 }
 
-// stepsOf plays a passing script, and returns its steps without their times and waits.
+// stepsOf runs a script that must pass, and returns its steps without timestamps or wait times.
 func stepsOf(t *testing.T, s Scenario, play func(*Script)) (texts []string) {
 	var script *Script
 	_, complaint := playScript(s, func(s *Script) {
@@ -56,7 +56,7 @@ func TestStepsAreInChronologicalOrder(t *testing.T) {
 			s.Restart("S1")
 			write.Wait()
 			write.Wait()
-			s.Start(rsm.Get("x")) // the script never waits for it
+			s.Start(rsm.Get("x")) // the script never waits for this request
 			s.Wait(time.Second)
 			s.Crash(sim.Target(second))
 			third = sim.Name(s.WaitForLeader())
@@ -77,13 +77,13 @@ func TestStepsAreInChronologicalOrder(t *testing.T) {
 	}
 }
 
-func TestResponsePrecedesALaterElection(t *testing.T) {
+func TestStepsListResponseBeforeLaterElection(t *testing.T) {
 	crash := sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader}
 	steps := stepsOf(t, Scenario{Schedule: sim.Schedule{crash}}, func(s *Script) { s.Start(rsm.Put("x", "1")) })
 	assert.Regexp(t, `^scheduled: .*\nC1 starts .*\nS\d becomes leader\nC1's request ends: .*\nS\d becomes leader$`, strings.Join(steps, "\n"))
 }
 
-func TestStepsOmitElectionsDuringTheFinalReads(t *testing.T) {
+func TestStepsOmitElectionsDuringFinalReads(t *testing.T) {
 	steps := stepsOf(t, Scenario{}, func(s *Script) {
 		s.Put("x", "1")
 		s.Crash(sim.Leader)
@@ -91,8 +91,9 @@ func TestStepsOmitElectionsDuringTheFinalReads(t *testing.T) {
 	assert.Contains(t, steps[len(steps)-1], "crash of leader")
 }
 
-// Each request starts before any server has booted.
-func TestStepsUseOneNotation(t *testing.T) {
+// Do and Start must describe a command in the same notation, even though each request starts
+// before any server has booted.
+func TestStepsUseConsistentNotation(t *testing.T) {
 	custom := Workload{Machine: func() rsm.StateMachine { return struct{ *rsm.Counter }{rsm.NewCounter()} }}
 	for _, c := range []struct {
 		scenario        Scenario
@@ -115,7 +116,7 @@ func TestStepsUseOneNotation(t *testing.T) {
 	}
 }
 
-func TestTimeoutReportDecodesTheCommand(t *testing.T) {
+func TestTimeoutReportDecodesCommand(t *testing.T) {
 	_, complaint := playScript(Scenario{Workload: CounterWorkload()}, func(s *Script) {
 		s.Crash("S1+S2")
 		s.Do(rsm.Add(1))
@@ -124,7 +125,7 @@ func TestTimeoutReportDecodesTheCommand(t *testing.T) {
 	assert.Contains(t, complaint, "C1 sends add(1)")
 }
 
-func TestReportExplainsTheResultOfAnAdd(t *testing.T) {
+func TestReportExplainsCounterAddResult(t *testing.T) {
 	for earlier := range 2 { // the checker explains the first add differently
 		_, complaint := playScript(Scenario{Workload: CounterWorkload(), Set: map[string]string{"deduplication": "off"}}, func(s *Script) {
 			leader := s.WaitForLeader()

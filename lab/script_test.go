@@ -30,7 +30,7 @@ func TestScript(t *testing.T) {
 			s.Put("x", "2")
 			s.Heal()
 			s.Crash("S1+S2")
-			assert.False(t, s.TryPut("x", "3"), "one of three is no majority")
+			assert.False(t, s.TryPut("x", "3"), "a write must fail with only one of three servers running")
 			s.Heal()
 			s.Wait(time.Second)
 			assert.Contains(t, []string{"2", "3"}, s.Get("x"))
@@ -39,9 +39,9 @@ func TestScript(t *testing.T) {
 	}
 }
 
-// TestNewMembersGoOnAlone: when a change of the members is reported as done, the new ones
-// need none of the others, even if all of them restart at once.
-func TestNewMembersGoOnAlone(t *testing.T) {
+// Once a membership change is reported as complete, the new members must be able to serve clients
+// without the removed servers, even after they all restart at the same time.
+func TestNewMembersServeWithoutRemovedServers(t *testing.T) {
 	for _, p := range []lab.Protocol{lab.Raft, lab.Paxos} {
 		for _, members := range [][]node.ID{{4, 5, 6}, {2, 3, 4}, {3, 4, 5}, {2, 3}, {3}} {
 			t.Run(fmt.Sprint(p.Name, members), func(t *testing.T) {
@@ -57,7 +57,7 @@ func TestNewMembersGoOnAlone(t *testing.T) {
 	}
 }
 
-// told is a T that records its errors.
+// told is a fake lab.T that records errors and cleanup functions instead of acting on them.
 type told struct {
 	complaints []string
 	ends       []func()
@@ -77,8 +77,8 @@ func (t *told) end() string {
 	return strings.Join(t.complaints, "\n")
 }
 
-// TestScriptRefuses faults without a target.
-func TestScriptRefuses(t *testing.T) {
+// A fault with an invalid target or parameter is reported as an error, and the script can continue.
+func TestScriptRejectsInvalidFaults(t *testing.T) {
 	heard := &told{}
 	s := lab.NewScript(heard, lab.Raft, 3)
 	s.Crash("S4")
@@ -91,8 +91,9 @@ func TestScriptRefuses(t *testing.T) {
 	assert.Len(t, heard.complaints, 3)
 }
 
-// TestScriptIsJudged: the naive primary forgets what it acknowledged.
-func TestScriptIsJudged(t *testing.T) {
+// The naive primary-backup protocol loses acknowledged writes, which the script's final check must
+// report.
+func TestScriptChecksLinearizability(t *testing.T) {
 	heard := &told{}
 	s := lab.NewScript(heard, primaryBackup, 3)
 	s.Put("x", "1")
@@ -102,12 +103,12 @@ func TestScriptIsJudged(t *testing.T) {
 	s.Wait(time.Second)
 	s.Heal()
 	s.Wait(time.Second)
-	assert.Empty(t, s.Get("x"), "S1 is back, and knows nothing")
+	assert.Empty(t, s.Get("x"), "S1 must have lost its data when it restarted")
 	assert.Contains(t, heard.end(), "Linearizability: ")
 }
 
-// TestScriptMistakes: a mistake in a script fails the test with a reason.
-func TestScriptMistakes(t *testing.T) {
+// Each misuse of a script must fail the test with an explanation.
+func TestScriptReportsMisuse(t *testing.T) {
 	heard := &told{}
 	s := lab.NewScript(heard, lab.Raft, 3)
 	s.Client(7)
@@ -124,8 +125,8 @@ func TestScriptMistakes(t *testing.T) {
 	assert.Len(t, heard.complaints, 5)
 }
 
-// TestScriptOfAClientThatIsDown: its requests end, without an answer.
-func TestScriptOfAClientThatIsDown(t *testing.T) {
+// While a client is down, its requests end without a response instead of blocking the script.
+func TestScriptRequestFailsWhileClientIsDown(t *testing.T) {
 	s := lab.NewScript(t, lab.Raft, 3)
 	c := s.Client()
 	c.Put("x", "1")
@@ -136,9 +137,9 @@ func TestScriptOfAClientThatIsDown(t *testing.T) {
 	assert.Equal(t, "3", s.Get("x"))
 }
 
-// An implementation of your own, without anything but a factory of its servers.
+// To script your own implementation, you only need to provide a function that creates its servers.
 func ExampleScenario_Script() {
-	t := &told{} // in a test of yours, its *testing.T
+	t := &told{} // in a real test, use the *testing.T
 	s := lab.Scenario{
 		Servers: 3,
 		Server: func(env node.Env) node.Handler {
@@ -158,8 +159,9 @@ func ExampleScenario_Script() {
 	// x is 2
 }
 
-// TestScriptOfAQueueIsJudged: a queue without consensus forgets a message that it confirmed.
-func TestScriptOfAQueueIsJudged(t *testing.T) {
+// A queue without consensus loses a confirmed message when it restarts, which the script's final
+// check must report.
+func TestQueueScriptDetectsLostMessage(t *testing.T) {
 	heard := &told{}
 	s := lab.Scenario{Protocols: []lab.Protocol{lab.Alone}, Workload: lab.Messaging{HashEvery: 1}.Workload()}.Script(heard)
 	_, err := lab.Ask(s, mq.DeclareQueue{Queue: "work"})
@@ -176,8 +178,8 @@ func TestScriptOfAQueueIsJudged(t *testing.T) {
 	assert.Contains(t, heard.end(), "Lost Message: ")
 }
 
-// A request that arrives before the first election makes a Paxos server stand for election, so the
-// setting must hold back a script's requests as well as the other servers' timers.
+// A request that arrives before the first election makes a Paxos server start an election, so the
+// leader setting must delay a script's requests as well as the other servers' timers.
 func TestScriptHonoursFirstLeader(t *testing.T) {
 	for id := node.ID(1); id <= 3; id++ {
 		scenario := lab.Scenario{Seeds: 2, Set: map[string]string{"leader": sim.Name(id)}}
@@ -188,23 +190,24 @@ func TestScriptHonoursFirstLeader(t *testing.T) {
 	}
 }
 
-// named is a test with a name and a folder, like testing.T.
-type named struct {
+// namedTest is a fake lab.T that also has a name and an artifact directory, as testing.T does.
+type namedTest struct {
 	told
 	dir string
 }
 
-func (n *named) Name() string        { return "TestMine/deep" }
-func (n *named) ArtifactDir() string { return n.dir }
+func (n *namedTest) Name() string        { return "TestMine/deep" }
+func (n *namedTest) ArtifactDir() string { return n.dir }
 
-// TestScriptTells: a failure report has everything that is needed to see what went wrong.
-func TestScriptTells(t *testing.T) {
-	heard := &named{dir: t.TempDir()}
+// A failure report must include the violated property, the timeline and a command that writes the
+// artifacts.
+func TestScriptFailureReport(t *testing.T) {
+	heard := &namedTest{dir: t.TempDir()}
 	s := lab.NewScript(heard, lab.Backup, 2)
 	s.Put("x", "1")
 	s.Cut("S1")
 	s.Wait(time.Second)
-	for range 4 { // some of whom ask the one, and some the other
+	for range 4 { // these clients are spread across both servers
 		s.TryPut("x", "2")
 		s.TryGet("x")
 	}

@@ -27,7 +27,8 @@ func TestKafkaSwarm(t *testing.T) {
 	}
 }
 
-// A replay file has the configuration of swarm, and gets its workload from the scenario.
+// A kafka-swarm replay file stores only the general swarm configuration, so the replay must take
+// its workload from the scenario.
 func TestKafkaReplay(t *testing.T) {
 	s, err := lab.ByName("kafka-swarm")
 	require.NoError(t, err)
@@ -41,7 +42,7 @@ func TestKafkaReplay(t *testing.T) {
 	assert.Equal(t, r.Fingerprint, f.Run(base, p).Fingerprint)
 }
 
-// In this run, a server exits in the middle of a command, because it can't read a file of records.
+// In this run, a server exits while applying a command, because it cannot read a record file.
 func TestKafkaExitWhileApplying(t *testing.T) {
 	testflags.OnlySlow(t)
 	const seed = 262
@@ -57,5 +58,5 @@ func TestKafkaExitWhileApplying(t *testing.T) {
 		}), sim.Exited)
 	})
 	require.NoError(t, err)
-	assert.True(t, exitedInApply, "the run no longer reaches its subject; choose another seed")
+	assert.True(t, exitedInApply, "the run no longer exits during Apply; choose another seed")
 }

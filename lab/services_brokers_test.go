@@ -14,8 +14,9 @@ import (
 	"quorumlab/linearizability"
 )
 
-// drawLogSettings returns random settings of a log, and up to four faults that end.
-func drawLogSettings(r *rand.Rand, s Scenario) []string {
+// randomLogSettings returns random settings for a log scenario, including up to four temporary
+// faults.
+func randomLogSettings(r *rand.Rand, s Scenario) []string {
 	settings := []string{"duration=2s", "consumers=2"}
 	for _, setting := range s.Settable() {
 		switch {
@@ -40,13 +41,13 @@ func drawLogSettings(r *rand.Rand, s Scenario) []string {
 	return append(settings, "faults="+strings.Join(faults, ";"))
 }
 
-// No combination of settings and faults accuses a correct log, and each run finishes.
+// A correct log must pass, and finish in time, with any combination of settings and faults.
 func TestLogsSurviveRandomFaults(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, name := range []string{"insync-simple", "log-simple", "log-commit-first"} {
 		base := namedWith(t, name)
 		for seed := range uint64(testflags.SlowAmount(20, 150)) {
-			settings := drawLogSettings(rand.New(rand.NewPCG(seed, 70)), base)
+			settings := randomLogSettings(rand.New(rand.NewPCG(seed, 70)), base)
 			r := Run(namedWith(t, name, settings...), suitableProtocol(base, int(seed)), seed)
 			require.Equal(t, linearizability.VerdictOK, r.Verdict, "%s %q, seed %d: %v %v %v", name, settings, seed, r.Violation, r.TooSlow, r.Err)
 			assert.Empty(t, r.TooSlow, "%s %q, seed %d", name, settings, seed)
@@ -54,14 +55,15 @@ func TestLogsSurviveRandomFaults(t *testing.T) {
 	}
 }
 
-// Kafka's documentation promises that acks=all loses nothing while one in-sync replica stays alive.
-func TestWhatInSyncReplicasLose(t *testing.T) {
+// Kafka's documentation guarantees that acks=all loses no records as long as one in-sync replica
+// stays alive.
+func TestInSyncDataLossDependsOnAcksAndFlush(t *testing.T) {
 	testflags.OnlySlow(t)
 	const (
 		leaderCrash  = "faults=crash,start=700ms,end=1s,target=leader"
 		powerCut     = "faults=crash,start=700ms,end=1s,target=all"
-		slowConsumer = " prefetch=1" // it has not yet read what the disks lose
-		// The leader still hears the producer, and doesn't know that it was replaced.
+		slowConsumer = " prefetch=1" // so that records are still unread when the disks lose them
+		// The isolated leader still receives the producer's requests, unaware that it has been replaced.
 		lonelyLeader = "faults=partition,start=700ms,end=1s,side=leader,other=all"
 	)
 	for line, loses := range map[string]bool{
@@ -85,8 +87,9 @@ func TestWhatInSyncReplicasLose(t *testing.T) {
 	}
 }
 
-// With too few replicas in sync, acks=all gets no confirmation. With acks=1 it does, but consumers see nothing.
-func TestMinimumOfInSyncReplicas(t *testing.T) {
+// With too few in-sync replicas, writes with acks=all are not acknowledged. Writes with acks=1 are
+// acknowledged, but consumers cannot see them.
+func TestMinInSyncReplicas(t *testing.T) {
 	run := func(settings ...string) *Result {
 		return Run(namedWith(t, "insync-simple", append(settings, "duration=1s", "faults=crash,start=500ms,target=follower")...), InSync, 1)
 	}
@@ -96,10 +99,10 @@ func TestMinimumOfInSyncReplicas(t *testing.T) {
 	assert.Less(t, tooFew.Messages.Confirmed, len(tooFew.Messages.Messages)/2)
 	assert.Zero(t, tooFew.Messages.Lost)
 	assert.Equal(t, len(unseen.Messages.Messages), unseen.Messages.Confirmed)
-	assert.Equal(t, linearizability.VerdictUnknown, unseen.Verdict, "its records are neither delivered nor lost")
+	assert.Equal(t, linearizability.VerdictUnknown, unseen.Verdict, "the acks=1 records must be neither delivered nor lost")
 }
 
-func TestInSyncSwarmTakesTheSettingsOfItsLog(t *testing.T) {
+func TestInSyncSwarmAppliesLogSettings(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, setting := range []string{"acks=0", "acks=1", "min-insync=1", "min-insync=4", "flush=off", "consumers=3"} {
 		s, changed := namedWith(t, "insync-swarm", setting), false
@@ -112,7 +115,7 @@ func TestInSyncSwarmTakesTheSettingsOfItsLog(t *testing.T) {
 	}
 }
 
-func TestSettingsThatDontFitALog(t *testing.T) {
+func TestInvalidLogSettings(t *testing.T) {
 	for line, want := range map[string]string{
 		"steady partitions=2":                 "partitions: this scenario has no log with a consumer group; choose log-simple",
 		"queue-simple partitions=2":           "choose log-simple",
@@ -129,16 +132,17 @@ func TestSettingsThatDontFitALog(t *testing.T) {
 	}
 }
 
-// These settings leave the cluster about 110 commands a second. In this seed, a group with short sessions kept it
-// busy with joins for ever, and the servers were blamed.
-func TestRebalancingGroupGetsToTheEnd(t *testing.T) {
+// These settings limit the cluster to about 110 commands per second. With this seed, a consumer
+// group with a short session timeout used to saturate it with joins forever, and the run wrongly
+// blamed the servers.
+func TestRebalancingGroupMakesProgress(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := namedWith(t, "queue-swarm", "push=true", "kind=log", "plain=true", "oneByOne=true", "sync=exponential(3ms)", "memberTimeout=200ms")
 	r := Run(s, Paxos, 77100729)
 	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 }
 
-func TestSkippedInSyncChecksAreNoted(t *testing.T) {
+func TestSkippedInSyncChecksAreReported(t *testing.T) {
 	const crash = " faults=crash,start=500ms,end=700ms,target=S2"
 	for _, scenario := range []Scenario{insyncSimple(), insyncSwarm()} {
 		for settings, skips := range map[string]bool{"flush=off" + crash: true, "flush=on" + crash: false, "flush=off faults=none": false} {

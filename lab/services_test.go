@@ -14,8 +14,8 @@ import (
 	"quorumlab/sim"
 )
 
-// TestServicesReplay: a run of each service is deterministic, and can be frozen and replayed.
-func TestServicesReplay(t *testing.T) {
+// Runs of the in-sync log and the MQTT broker must be deterministic and replayable.
+func TestServiceRunsAreReplayable(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, p := range []lab.Protocol{lab.InSync, lab.MQTT} {
 		s, err := lab.ByName(p.Scenario)
@@ -27,8 +27,8 @@ func TestServicesReplay(t *testing.T) {
 	}
 }
 
-// TestSuits: a scenario runs only on services that understand its clients.
-func TestSuits(t *testing.T) {
+// A scenario can run only on a service that understands its clients' requests.
+func TestSuitsRejectsIncompatibleService(t *testing.T) {
 	steady, err := lab.ByName("steady")
 	require.NoError(t, err)
 	swarm, err := lab.ByName("insync-swarm")
@@ -39,7 +39,7 @@ func TestSuits(t *testing.T) {
 	assert.ErrorContains(t, swarm.Suits(lab.Raft), "runs only on insync")
 }
 
-func TestRunRefusesTheScenarioOfAnotherService(t *testing.T) {
+func TestRunRejectsScenarioForOtherService(t *testing.T) {
 	steady, err := lab.ByName("steady")
 	require.NoError(t, err)
 	for _, p := range lab.Services() {
@@ -67,9 +67,10 @@ func TestDuelsAreDeterministic(t *testing.T) {
 	require.NoError(t, lab.Prove(duels(t), lab.Synod, 1))
 }
 
-// If disks lie, acceptors forget what they have promised and accepted. The invariants find this.
-// Without them, clients get different values.
-func TestDuelsOfForgetfulAcceptors(t *testing.T) {
+// If disks acknowledge syncs without persisting the data, acceptors forget their promises and
+// accepted values. The invariant checks must detect this. With those checks disabled, the history
+// check must find that clients received different values.
+func TestDuelsDetectAcceptorDataLoss(t *testing.T) {
 	lying := func(s lab.Scenario) lab.Scenario {
 		vary := s.Vary
 		s.Vary = func(seed uint64) lab.Scenario {

@@ -10,7 +10,7 @@ import (
 	"quorumlab/sim"
 )
 
-// A region gives the same run as the names of its machines.
+// Targeting a region must produce the same run as listing the machines in that region.
 func TestRegionAsTarget(t *testing.T) {
 	run := func(fault string) *Result {
 		s, err := steady().With("regions=A+east+JP/A+JP:4ms", "clients=2", "duration=600ms", "faults="+fault+",start=400ms,end=500ms")
@@ -33,7 +33,7 @@ func TestRegionAsTarget(t *testing.T) {
 	}
 }
 
-func TestUnknownRegionIsRefused(t *testing.T) {
+func TestUnknownRegionIsRejected(t *testing.T) {
 	const want = `no server is in region "JP"`
 	for _, regions := range []string{"none", "VA+CA"} {
 		_, err := steady().With("regions="+regions, "faults=crash,start=1s,target=JP")

@@ -47,7 +47,7 @@ func TestShortcutsViolateOnlyLinearizability(t *testing.T) {
 				}
 				both, err := withShortcut(t, s, shortcutSettings...).ForStudy()
 				require.NoError(t, err)
-				assert.NotEmpty(t, Run(both, p, 1).Violation, "a study still checks the writes")
+				assert.NotEmpty(t, Run(both, p, 1).Violation, "a study must still check the writes")
 			}
 		}
 	}
@@ -84,7 +84,7 @@ func TestShortcutsAreNeverSilentlyIgnored(t *testing.T) {
 	cases.verify(t)
 }
 
-func TestFinalReadsOfAScriptAreNotLocal(t *testing.T) {
+func TestScriptFinalReadsAreNotLocal(t *testing.T) {
 	for _, id := range []sim.Target{"S1", "S2", "S3"} {
 		withShortcut(t, Scenario{}, "reads=local").RunScript(t, func(t *testing.T, c *Script) {
 			assert.Empty(t, c.Get("y"))
@@ -94,7 +94,7 @@ func TestFinalReadsOfAScriptAreNotLocal(t *testing.T) {
 	}
 }
 
-func TestReportShowsTheRetriedWrite(t *testing.T) {
+func TestReportShowsRetriedWrite(t *testing.T) {
 	steady, err := ByName("steady")
 	require.NoError(t, err)
 	r := Run(withShortcut(t, steady, "deduplication=off", "loss=5%"), Raft, 1)

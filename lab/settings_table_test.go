@@ -30,15 +30,16 @@ func TestValueSize(t *testing.T) {
 			swapped++
 		}
 	}
-	assert.Positive(t, swapped, "compare-and-set has to expect the padded value")
+	assert.Positive(t, swapped, "compare-and-set must compare against the padded value")
 	_, err = rollingRestart().With("value-size=100")
 	assert.ErrorContains(t, err, "no key-value store")
 }
 
 const twoFaults = "crash,start=1s,end=2s,target=S1;disturbance,start=2s,end=9s,loss=0.01"
 
-// The user's faults replace those of any scenario, and no other setting changes them.
-func TestFaultsReplaceTheScenarios(t *testing.T) {
+// The faults setting replaces the faults of any built-in scenario, and other settings do not
+// modify the faults that it lists.
+func TestFaultsSettingReplacesScenarioFaults(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, named := range Catalogue() {
 		for _, others := range [][]string{nil, {"loss=0"}, {"election-timeout=2s"}, {"servers=7"}} {
@@ -58,8 +59,9 @@ func TestFaultsReplaceTheScenarios(t *testing.T) {
 	assert.NoError(t, r.Scenario.Bites(r))
 }
 
-// A study applies settings in several steps, and a link all at once.
-func TestStepsOfSettingsDontMatter(t *testing.T) {
+// A study applies settings one at a time, whereas a link applies them all in one call. Both must
+// produce the same scenario.
+func TestSettingsAgreeWhenAppliedSeparately(t *testing.T) {
 	testflags.OnlySlow(t)
 	settings := []string{
 		"faults=" + twoFaults, "faults=pause,start=30s,target=S2", "faults=none", "election-timeout=2s", "duration=4s", "servers=9",
@@ -73,7 +75,7 @@ func TestStepsOfSettingsDontMatter(t *testing.T) {
 			var err error
 			stepwise, err = stepwise.With(settings[i])
 			require.NoError(t, err)
-			if strings.HasPrefix(settings[i], "faults=") { // a later call replaces the faults, and one call joins them
+			if strings.HasPrefix(settings[i], "faults=") { // separate calls replace the faults, whereas a single call concatenates them
 				chosen = slices.DeleteFunc(chosen, func(s string) bool { return strings.HasPrefix(s, "faults=") })
 			}
 			chosen = append(chosen, settings[i])
@@ -85,19 +87,19 @@ func TestStepsOfSettingsDontMatter(t *testing.T) {
 	}
 }
 
-func TestFaultsKeepADurationThatIsSet(t *testing.T) {
+func TestFaultsSettingKeepsExplicitDuration(t *testing.T) {
 	assert.Equal(t, 3*time.Second, namedWith(t, "steady", "duration=3s", "faults="+twoFaults).Duration)
 	assert.Equal(t, 3*time.Second, namedWith(t, "steady", "faults="+twoFaults, "duration=3s").Duration)
 	assert.Equal(t, 35*time.Second, namedWith(t, "steady", "faults=pause,start=30s,target=S2").Duration)
 }
 
-func TestLaterFaultsWinOverTheSetting(t *testing.T) {
+func TestWithFaultsOverridesFaultsSetting(t *testing.T) {
 	s, err := namedWith(t, "steady", "faults="+twoFaults).WithFaults(nil).With("servers=3")
 	require.NoError(t, err)
 	assert.Empty(t, s.faultsOf(1))
 }
 
-func TestFaultsOfTheSettingNeedEvidence(t *testing.T) {
+func TestFaultsFromSettingMustTakeEffect(t *testing.T) {
 	for _, name := range []string{"steady", "swarm", "queue-steady"} {
 		r := Run(namedWith(t, name, "faults=filter,start=1s,end=2s,drop=1,types=AppendEntries", "duration=1.5s"), Paxos, 1)
 		require.Equal(t, linearizability.VerdictOK, r.Verdict, "%v %v", r.Violation, r.Err)
@@ -105,14 +107,14 @@ func TestFaultsOfTheSettingNeedEvidence(t *testing.T) {
 	}
 }
 
-func TestSwarmKeepsFaultsWithMoreFields(t *testing.T) {
+func TestSwarmKeepsFaultsAfterLaterSettings(t *testing.T) {
 	s, err := namedWith(t, "swarm", "faults="+twoFaults).With("servers=3")
 	require.NoError(t, err)
 	assert.Equal(t, twoFaults, LinkFaults(s.shownFor(7).faultsOf(7)))
 	assert.Equal(t, " --set servers=3 --set 'faults="+twoFaults+"'", s.Flags)
 }
 
-func TestSettingsExplainTheirMistakes(t *testing.T) {
+func TestSettingErrorMessages(t *testing.T) {
 	for want, settings := range map[string][]string{
 		"faults: the value is empty":                             {"faults="},
 		`faults: fault 2: kind: "crsh" is unknown`:               {"faults=pause,start=1s,target=S1;crsh"},
@@ -138,7 +140,8 @@ func TestSettingsExplainTheirMistakes(t *testing.T) {
 	assert.ErrorContains(t, err, "set servers")
 }
 
-// What a setting accepts has one spelling, and a valid world.
+// FuzzSetting checks that every accepted value has a canonical form that parses to itself, and
+// that it produces a valid simulator configuration.
 func FuzzSetting(f *testing.F) {
 	all := AllSettings()
 	for i, setting := range all {
@@ -162,7 +165,7 @@ func FuzzSetting(f *testing.F) {
 	})
 }
 
-func TestMeasureDuringIsForStudies(t *testing.T) {
+func TestMeasureDuringAppliesOnlyToStudies(t *testing.T) {
 	s := namedWith(t, "steady", "duration=500ms", "measure-during=200ms..400ms")
 	assert.ErrorContains(t, Run(s, Raft, 1).Err, "measure-during: only a study")
 
@@ -175,7 +178,7 @@ func TestMeasureDuringIsForStudies(t *testing.T) {
 	assert.Equal(t, whole.Freeze(), restricted.Freeze())
 }
 
-func TestInvalidSpans(t *testing.T) {
+func TestMeasureDuringRejectsInvalidSpans(t *testing.T) {
 	for _, value := range []string{"", "1s", "1..2", "..2s", "2s..1s", "1s..1s", "-1s..1s", "1s..2s..3s", "fault"} {
 		_, _, err := duringSetting.Parse(value)
 		assert.ErrorContains(t, err, "measure-during: invalid value", value)

@@ -24,15 +24,15 @@ func namedWith(t *testing.T, name string, settings ...string) Scenario {
 	return s
 }
 
-// Each setting changes the run, and a replay file and a link keep it.
-func TestEachSetting(t *testing.T) {
+// Each setting must affect the run, and must be preserved in both replay files and links.
+func TestEachSettingAffectsRunAndIsSaved(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, setting := range AllSettings() {
 		t.Run(setting.Name, func(t *testing.T) {
 			name, common := "leader-crash", []string{"duration=3s"}
 			switch {
 			case setting.Name == duringSetting.Name:
-				t.Skip("it leaves the run unchanged; see TestMeasureDuringIsForStudies")
+				t.Skip("this setting does not affect the run; see TestMeasureDuringAppliesOnlyToStudies")
 			case setting.Name == "queue-limit":
 				name, common = "queue-simple", []string{"duration=1.5s", "publish-rate=60"}
 			case setting.Name == "overflow":
@@ -41,9 +41,9 @@ func TestEachSetting(t *testing.T) {
 				name, common = "insync-simple", []string{"duration=1s", "faults=crash,start=300ms,end=600ms,target=followers"}
 			case setting.needs == needsQueue:
 				name, common = "queue-slow-consumer", []string{"duration=1.5s", "publish-rate=30"}
-			case setting.Name == "backoff": // it needs lost elections
+			case setting.Name == "backoff": // takes effect only after failed elections
 				common = []string{"duration=3s", "latency=200ms", "pre-vote=off"}
-			case setting.Name == "batching": // and this, requests that arrive together
+			case setting.Name == "batching": // takes effect only if requests arrive together
 				common = []string{"duration=500ms", "cpu=1ms"}
 			}
 			p := suitableProtocol(namedWith(t, name), 0)
@@ -68,17 +68,17 @@ func TestEachSetting(t *testing.T) {
 }
 
 // No setting may make a correct protocol fail, in any scenario.
-func TestSettingsRaiseNoFalseAlarm(t *testing.T) {
+func TestSettingsCauseNoFalseViolations(t *testing.T) {
 	testflags.OnlySlow(t)
 	for i, base := range slices.Concat(Catalogue(), unlisted(), ServiceScenarios(), ServicePlaygrounds()) {
 		t.Run(base.Name, func(t *testing.T) {
 			t.Parallel()
 			p := suitableProtocol(base, i)
 			if Run(base, p, 1).Verdict != linearizability.VerdictOK {
-				return // a story that shows a bug
+				return // this scenario demonstrates a bug
 			}
 			for j, setting := range base.Settable() {
-				if (i+j)%3 != 0 && setting.Name != "servers" { // a third of them keeps the test short
+				if (i+j)%3 != 0 && setting.Name != "servers" { // test only a third of the settings, to save time
 					continue
 				}
 				value := setting.Name + "=" + setting.Examples[(i+j)%len(setting.Examples)]
@@ -89,7 +89,7 @@ func TestSettingsRaiseNoFalseAlarm(t *testing.T) {
 					}
 					r := Run(s, p, 1)
 					if value == "deduplication=off" && r.Failure == (Class{Outside, linearizable}) {
-						continue // the violation that this setting exists to show
+						continue // this setting exists to demonstrate the violation
 					}
 					assert.Equal(t, linearizability.VerdictOK, r.Verdict, "%s on %s: %v %v", value, p.Name, r.Violation, r.Err)
 				}
@@ -103,23 +103,23 @@ func suitableProtocol(s Scenario, turn int) Protocol {
 	return suitable[turn%len(suitable)]
 }
 
-func TestOverloadIsNoViolation(t *testing.T) {
+func TestOverloadIsNotReportedAsViolation(t *testing.T) {
 	testflags.OnlySlow(t)
 	r := Run(namedWith(t, "steady", "latency=2s", "duration=6s", "terms=own", "rate=10"), Raft, 1)
 	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 	assert.Contains(t, r.Summary().TooSlow, "received no response")
 
 	r = Run(namedWith(t, "leader-crash", "latency=2ms"), Alone, 1)
-	assert.Equal(t, Outside, r.Failure.Judge, "wrong answers still count")
+	assert.Equal(t, Outside, r.Failure.Judge, "incorrect responses must still be violations")
 }
 
-func TestLargerClusterRestartsForLonger(t *testing.T) {
+func TestRollingRestartIsExtendedForLargerCluster(t *testing.T) {
 	s := namedWith(t, "rolling-restart", "servers=9")
 	due, _ := s.values().limits().DueBy(s.faultsOf(1))
 	assert.Greater(t, s.Duration, due)
 }
 
-func TestSwarmsTakeTheirFields(t *testing.T) {
+func TestSwarmsAcceptFieldsAsSettings(t *testing.T) {
 	for _, name := range []string{"swarm", "queue-swarm", "kafka-swarm"} {
 		s, err := namedWith(t, name, "servers=4").With("loss=0.01")
 		require.NoError(t, err)
@@ -128,7 +128,7 @@ func TestSwarmsTakeTheirFields(t *testing.T) {
 	}
 }
 
-func TestSwarmsTakePercentages(t *testing.T) {
+func TestSwarmsAcceptPercentages(t *testing.T) {
 	var c Swarm
 	require.NoError(t, c.Set("loss", "7%"))
 	assert.Equal(t, 0.07, c.Loss)
@@ -159,13 +159,14 @@ func TestInvalidSettings(t *testing.T) {
 	}
 }
 
-// A study may vary a setting that its scenario already has.
-func TestLaterValueReplacesTheEarlier(t *testing.T) {
+// A later value must replace an earlier one, because a study may vary a setting that its scenario
+// has already set.
+func TestLaterSettingOverridesEarlier(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, setting := range AllSettings() {
 		t.Run(setting.Name, func(t *testing.T) {
 			if setting.Name == duringSetting.Name {
-				t.Skip("it leaves the run unchanged")
+				t.Skip("this setting does not affect the run")
 			}
 			suits := func(s Scenario) bool { return setting.suits(s.draft(0)) == nil && s.Vary == nil }
 			all := append([]Scenario{mustFind("leader-crash"), queueSimple()}, namedScenarios()...)
@@ -192,8 +193,9 @@ func TestLaterValueReplacesTheEarlier(t *testing.T) {
 	}
 }
 
-// The broker and its clients keep no sessions, so a restart would look like a broken protocol.
-func TestMQTTSwarmRefusesCrashes(t *testing.T) {
+// The MQTT broker and its clients do not persist their sessions, so a restart would look like a
+// protocol bug.
+func TestMQTTSwarmRejectsCrashFaults(t *testing.T) {
 	_, err := mqttSwarm().With("faults=crash,start=1s,end=2s,target=S1")
 	assert.ErrorContains(t, err, "use pause or partition")
 	_, err = mqttSwarm().With("faults=pause,start=1s,end=2s,target=S1")

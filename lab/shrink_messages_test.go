@@ -11,8 +11,9 @@ import (
 	"quorumlab/sim"
 )
 
-// With a fault for each message in the place of a random one, clients see the same at the same times.
-func TestSingleMessagesGiveTheSameRun(t *testing.T) {
+// Replacing a random network fault with an explicit fault for each affected message must not change
+// the clients' results or their timing.
+func TestPerMessageFaultsReproduceRandomFault(t *testing.T) {
 	for _, fault := range []string{
 		"bare-quorums,probability=1",
 		"stragglers,probability=0.5,anyType=true",
@@ -46,11 +47,12 @@ func (f relabelledPause) Label() string      { return f.text }
 func (f relabelledPause) String() string     { return f.text }
 func (f relabelledPause) Traits() sim.Traits { return sim.TraitsOf(f.Pause) }
 
-// Either fault is enough for the failure, so the order of the groups decides which fault remains.
-func TestGroupOrderIgnoresDisplayText(t *testing.T) {
+// Either fault is enough to cause the failure, so the order of the groups determines which fault
+// remains.
+func TestFaultGroupOrderIgnoresDisplayText(t *testing.T) {
 	span := sim.Between(300*time.Millisecond, 400*time.Millisecond)
 	for _, texts := range [][2]string{{"a", "z"}, {"z", "a"}, {"same", "same"}} {
-		s := lucky(t, func(r *Result) bool { return len(r.Faults) > 0 })
+		s := shrinkerWithOneFault(t, func(r *Result) bool { return len(r.Faults) > 0 })
 		s.best.Schedule = sim.Schedule{
 			relabelledPause{sim.Pause{Span: span, Target: "S1"}, texts[0]},
 			relabelledPause{sim.Pause{Span: span, Target: "S2"}, texts[1]},
@@ -62,7 +64,7 @@ func TestGroupOrderIgnoresDisplayText(t *testing.T) {
 }
 
 // These keys must stay as they were in release 0.7, or the same failure would shrink differently.
-func TestGroupKeysOfSingleMessages(t *testing.T) {
+func TestPerMessageFaultGroupKeysAreStable(t *testing.T) {
 	for want, f := range map[string]sim.OneMessage{
 		"message from S1 to S2 lost":    {From: "S1", To: "S2", Is: sim.Lost},
 		"Accept from S2 to S3 late":     {Types: "Accept", From: "S2", To: "S3", Is: sim.Late, After: sim.Duration(time.Second)},
@@ -72,9 +74,9 @@ func TestGroupKeysOfSingleMessages(t *testing.T) {
 	}
 }
 
-// rowOfFaults returns a search that starts from a run like those of mqsim: a pause with a request every two
-// seconds. Each pause is a millisecond longer than the last one, so its length is its number.
-func rowOfFaults(t *testing.T, fails func(r *Result) bool) *shrinker {
+// shrinkerWithPauses returns a shrinker whose initial run resembles an mqsim run: it has a pause and
+// a request every two seconds. The nth pause lasts n milliseconds, so its length identifies it.
+func shrinkerWithPauses(t *testing.T, fails func(r *Result) bool) *shrinker {
 	const faults = 16
 	base := mustFind("steady")
 	f := Replay{Scenario: base.Name, Protocol: Raft.Name, Seed: 1, Servers: 3, Clients: make([]Load, 1)}
@@ -92,7 +94,8 @@ func rowOfFaults(t *testing.T, fails func(r *Result) bool) *shrinker {
 	return s
 }
 
-// hasPause reports whether a run has a pause of rowOfFaults, and its request.
+// hasPause reports whether a run contains the given pause from shrinkerWithPauses, and the
+// corresponding request.
 func hasPause(r *Result, number int) bool {
 	isPause := func(f sim.Fault) bool {
 		start, end := f.Window()
@@ -102,9 +105,9 @@ func hasPause(r *Result, number int) bool {
 	return slices.ContainsFunc(r.Faults, isPause) && slices.ContainsFunc(r.Operations, isRequest)
 }
 
-func TestNarrowFindsTheFaultInFewRuns(t *testing.T) {
+func TestNarrowFindsFaultInFewRuns(t *testing.T) {
 	for _, number := range []int{1, 11, 16} {
-		s := rowOfFaults(t, func(r *Result) bool { return hasPause(r, number) })
+		s := shrinkerWithPauses(t, func(r *Result) bool { return hasPause(r, number) })
 		s.narrow()
 		assert.Len(t, s.best.Schedule, 1)
 		assert.Equal(t, []Call{{At: s.earliest, Number: number}}, s.best.Clients[0].Calls)
@@ -112,9 +115,10 @@ func TestNarrowFindsTheFaultInFewRuns(t *testing.T) {
 	}
 }
 
-// A program that recovers slowly looks broken in every run that doesn't wait for it.
-func TestShrinkMessagesKeepsOnlyALastingFailure(t *testing.T) {
-	s := rowOfFaults(t, nil)
+// A program that recovers slowly appears to fail in any run that does not wait for it, so the
+// shrinker must confirm its result with a run that waits.
+func TestShrinkMessagesKeepsOnlyPersistentFailure(t *testing.T) {
+	s := shrinkerWithPauses(t, nil)
 	s.class = Class{Outside, "Check"}
 	s.same = func(r *Result) bool {
 		waited := r.Scenario.expected == Class{}

@@ -19,7 +19,7 @@ import (
 	"quorumlab/sim"
 )
 
-// primaryBackup is an implementation that tolerates few faults.
+// primaryBackup is a naive primary-backup protocol that tolerates few faults.
 var primaryBackup = lab.Protocol{
 	Name: "naive",
 	Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
@@ -27,7 +27,7 @@ var primaryBackup = lab.Protocol{
 	},
 }
 
-// manyFaults is a run of 300 faults that fails.
+// manyFaults returns a scenario and a failing run of it that has about 300 faults.
 func manyFaults(t *testing.T, p lab.Protocol) (lab.Scenario, lab.Replay) {
 	s, err := lab.SwarmScenario(map[string]string{
 		"duration": "8s", "crash": "200ms/100ms", "partition": "100ms/50ms", "pause": "100ms/50ms",
@@ -61,7 +61,7 @@ func TestShrink(t *testing.T) {
 	assert.Equal(t, small.Fingerprint, r.Summary().Fingerprint)
 }
 
-// TestShrinkDoesNotDependOnCores compares what one core finds with what several do.
+// Shrinking must produce the same result on one core as on three.
 func TestShrinkDoesNotDependOnCores(t *testing.T) {
 	testflags.OnlySlow(t)
 	p := primaryBackup
@@ -77,7 +77,7 @@ func TestShrinkDoesNotDependOnCores(t *testing.T) {
 	assert.JSONEq(t, shrunk(1), shrunk(3))
 }
 
-func TestShrinkRefuses(t *testing.T) {
+func TestShrinkHandlesInvalidReplayAndCancellation(t *testing.T) {
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)
 	f := lab.Run(s, lab.Raft, 1).Freeze()
@@ -88,7 +88,7 @@ func TestShrinkRefuses(t *testing.T) {
 		sim.Crash{Span: sim.Span{Start: 1}, Target: "S1+S2+S3"},
 		sim.Heal{Instant: sim.At(time.Second), Target: "S4+S5+" + sim.Clients},
 	}
-	s.Due = 4 * time.Second // more than a minority can do
+	s.Due = 4 * time.Second // the healed minority cannot meet this deadline
 	f.Duration = 5 * time.Second
 	f.Failure = lab.Class{Judge: lab.Inside, Invariant: "Log Matching"}
 	_, _, err = lab.Shrink(t.Context(), f, s, lab.Raft, lab.Budget{}, func(lab.Shrinking) {})
@@ -103,10 +103,10 @@ func TestShrinkRefuses(t *testing.T) {
 	assert.Zero(t, done.Runs)
 }
 
-// TestRegressions keeps the stories of the first seeds that failed. When the swarm learns new faults,
-// a seed may lead to another run. So each story lists the situations that it needs, and its seed has
-// to reach them. Each fixed bug also has a test beside the code.
-func TestRegressions(t *testing.T) {
+// TestRegressionsBySeed reruns the first seeds that exposed bugs. Adding faults to the swarm can
+// change the run that a seed produces, so each case lists the coverage points that its run must
+// still reach. Each fixed bug also has a test in the package that contained it.
+func TestRegressionsBySeed(t *testing.T) {
 	const (
 		newMembers   = "paxos: new members are in force"
 		overtaken    = "paxos: a candidate is overtaken by another"
@@ -115,75 +115,76 @@ func TestRegressions(t *testing.T) {
 	for _, c := range []struct {
 		protocol lab.Protocol
 		seed     uint64
-		needs    []string // see situations
+		needs    []string // keys of the map that coveragePoints returns
 		story    string
 	}{
 		{lab.Raft, 34, []string{"negative time"},
-			`A clock stepped back by 200 ms, 180 ms after the start, and showed a negative time. The ` +
-				`check that keeps timers from overflowing overflowed itself, so a timer fired for ever at one ` +
-				`instant.`},
+			`A clock jumped back by 200 ms at 180 ms into the run, so its time ` +
+				`became negative. The check that prevents timer overflow then ` +
+				`overflowed itself, and a timer fired forever without time advancing.`},
 		{lab.Raft, 1, []string{"failing reads", "an exit", "a crash"},
-			`A server whose disk failed while it booted exited before it had read its log. The invariants ` +
-				`took its empty state for lost data. A server that exits in Start is no longer checked.`},
+			`A server whose disk failed during startup exited before reading its log, and the invariants ` +
+				`mistook its empty state for data loss. A server that exits in Start is no longer checked.`},
 		{lab.Raft, 41, []string{"clients cut off", "heal"},
-			`A quorum without the leader was healed, but the links from the clients to the leader stayed ` +
-				`cut. The run then failed liveness without a bug. Such cuts now heal.`},
+			`A quorum that excluded the leader was healed, but the clients remained partitioned from the ` +
+				`leader, so a correct protocol failed the liveness check. These partitions are now healed too.`},
 		{lab.Paxos, 34, []string{"many duplicates", "a new leader"},
-			`A client repeated its request after every refusal, and the network duplicated half of all ` +
-				`messages. Requests and refusals multiplied until the run no longer advanced. A client now reacts to ` +
-				`one refusal per request.`},
+			`A client retried after every rejection, while the network duplicated ` +
+				`half of all messages. Requests and rejections multiplied until the ` +
+				`run stalled. A client now reacts to only one rejection per request.`},
 		{lab.Raft, 5, []string{"a crash", "a new leader"},
-			`A refused client moved on by two servers. With one server down, it never reached the leader. ` +
-				`Clients now try every server.`},
+			`After a rejection, a client advanced by two servers, so with one ` +
+				`server down it never reached the leader. Clients now try every server.`},
 		{lab.Paxos, 175, []string{newMembers, "a new leader"},
-			`A server became leader while it learned that it was the only member left. The messages with ` +
-				`that news were lost, and it prepared for ever.`},
+			`A server became leader just as it learned that it was the only remaining member. ` +
+				`The messages announcing this were lost, and it stayed in the prepare phase forever.`},
 		{lab.Raft, 7, []string{"partition", "raft: failed election"},
-			`A server that had lost elections while it was cut off waited up to 19 s after its return, ` +
-				`although only its log could win. Only candidates back off now.`},
+			`A server that had lost elections while partitioned waited up to 19 s after reconnecting, ` +
+				`although only its log could win an election. Now only candidates back off.`},
 		{lab.Paxos, 4, []string{newMembers, "paxos: a leader hands over"},
-			`Two removed members redirected clients to each other. The clients then always tried the same ` +
-				`third one.`},
+			`Two removed members redirected clients to each other, after ` +
+				`which the clients always tried the same third server.`},
 		{lab.Paxos, 639, []string{overtaken, chosenValues},
-			`A leader counted promises as soon as it had learned the chosen values that they mentioned, ` +
-				`but ignored the accepted values in them. It proposed new values in their place.`},
+			`A leader counted promises as soon as it had learned the chosen values that they ` +
+				`mentioned, but ignored their accepted values and proposed new values for those slots.`},
 		{lab.Paxos, 3558, []string{overtaken, chosenValues, "a crash"},
-			`A proposal of an old leader replaced a value that was known to be chosen, in a ballot that ` +
-				`was never promised. After a restart, the server took it for chosen.`},
+			`An old leader's proposal, in a ballot that was never promised, replaced a value that ` +
+				`was known to be chosen. After a restart, the server treated the replacement as chosen.`},
 		{lab.Raft, 12, []string{"partition", "raft: entries replaced"},
-			`Servers that were thousands of entries behind had to go back one entry at a time, which took ` +
-				`longer than the run allows. The swarm no longer switches fast backtracking off.`},
+			`Servers that were thousands of entries behind had to backtrack one entry at a time, ` +
+				`which took longer than the run allows. The swarm no longer disables fast backtracking.`},
 		{lab.Paxos, 47, []string{"paxos: an acceptor is repaired after damage", "a crash"},
-			`An acceptor with a damaged disk learned the chosen values up to the point that matters. ` +
-				`Beyond it, the acceptor had lost a value accepted in a ballot that a quorum had passed. The ` +
-				`invariants demanded that value after every restart.`},
+			`An acceptor with a corrupt disk learned the chosen values up to the required slot. ` +
+				`Beyond that slot, it had lost a value accepted in a ballot that a quorum had ` +
+				`since superseded. The invariants wrongly required that value after every restart.`},
 		{lab.Paxos, 2818, []string{overtaken, "paxos: a server is handed a snapshot"},
-			`A server that prepared received snapshots of different slots from several others. Each first ` +
-				`piece discarded the earlier pieces, so the server prepared for ever while the others waited.`},
+			`A server in the prepare phase received snapshots of different slots from multiple peers. The first chunk ` +
+				`of each snapshot discarded the earlier chunks, so the server prepared forever while its peers waited.`},
 		{lab.Raft, 601196, []string{"bandwidth", "heal"},
-			`Slow links kept everything that was sent. Old heartbeats arrived long after all faults were ` +
-				`healed, and prevented elections. A full link now drops messages.`},
+			`Slow links buffered every message, so old heartbeats arrived long after all ` +
+				`faults had been healed, and prevented elections. A full link now drops messages.`},
 		{lab.Raft, 20, []string{"handovers while busy"},
-			`With the profile "busy", messages and disks are so slow that an election takes as long as ` +
-				`its timeout. The leader had to hand over just before the service was due, and five failed candidates ` +
-				`took two seconds. The run no longer asks for a handover then.`},
+			`In the "busy" profile, messages and disks are so slow that an election takes as long as ` +
+				`its timeout. A leadership transfer was requested just before the liveness deadline, and ` +
+				`five failed candidacies took two seconds. The run no longer requests a transfer that late.`},
 		{lab.Paxos, 50007451, []string{"handovers while busy"},
-			`The same with Paxos: the leader handed over every second.`},
+			`In the "busy" profile, the Paxos leader was told to transfer leadership every second.`},
 	} {
 		s, err := lab.ByName("swarm")
 		require.NoError(t, err)
 		r := lab.Run(s, c.protocol, c.seed)
 		assert.Equal(t, linearizability.VerdictOK, r.Verdict, "%s\n%s\n%s", c.story, r.Violation, r.Command())
 		assert.Less(t, r.Stats.MessagesSent, 1_000_000, "%s\n%s", c.story, r.Command())
-		reached := situations(r)
+		reached := coveragePoints(r)
 		for _, situation := range c.needs {
-			assert.True(t, reached[situation], "seed %d no longer reaches %q; choose another seed for this story:\n%s", c.seed, situation, c.story)
+			assert.True(t, reached[situation], "seed %d no longer reaches %q; choose another seed for this regression:\n%s", c.seed, situation, c.story)
 		}
 	}
 }
 
-// situations says what happened in a run of the swarm: the kinds of its faults, its marks, and a few more.
-func situations(r *lab.Result) map[string]bool {
+// coveragePoints returns the set of conditions that a swarm run reached: its fault kinds, its marks,
+// and a few conditions derived from its statistics and faults.
+func coveragePoints(r *lab.Result) map[string]bool {
 	config := r.Scenario.Config.(lab.Swarm)
 	reached := map[string]bool{
 		"a crash":              r.Stats.Crashes > 0,
@@ -211,8 +212,8 @@ func situations(r *lab.Result) map[string]bool {
 	return reached
 }
 
-// TestFrozenRegressions keeps failed runs with all their faults, so that changes of the swarm don't
-// affect them.
+// TestFrozenRegressions replays runs that used to fail. Their files list every fault, so changes to
+// the swarm do not affect them.
 func TestFrozenRegressions(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, c := range []struct {
@@ -220,60 +221,60 @@ func TestFrozenRegressions(t *testing.T) {
 		protocol lab.Protocol
 		story    string
 	}{
-		{"missed-stop", lab.Paxos, `A leader did not learn that its configuration had ended. Its acceptors ` +
-			`had moved on and accepted nothing from it, but its heartbeats kept them from electing another ` +
-			`leader.`},
-		{"given-up-records", lab.Raft, `After a crash, a deleted segment of the log was back, but not the one ` +
-			`before it. The server read entries without a beginning, and never started again.`},
-		{"promise-in-a-record", lab.Paxos, `A crash kept the record of an accepted value, but not the promise ` +
-			`written just before it. The record implied the promise until a snapshot replaced it. After the next ` +
-			`restart, the server promised less.`},
-		{"repaired-not-durable", lab.Raft, `A server had recovered all damaged data, but not yet synced it, when ` +
-			`another server started. The invariant, which reads disks, believed the server a moment too early.`},
-		{"message-of-an-ended-process", lab.Paxos, `A publisher was refused and exited. In the same call, its producer ` +
-			`gave the number of the refused message to the next one, and the publisher recorded that as sent. A ` +
-			`copy of the refused message was then stored under this number. After a restart, the publisher ` +
-			`believed that the other messages were stored.`},
-		{"ballot-of-nobody", lab.Paxos, `The only remaining member had to teach a server that had promised a ` +
-			`ballot to a removed member. It let that member go first. After many failed attempts it was patient, ` +
-			`and waited 2 s.`},
-		{"forgotten-relief", lab.Paxos, `Only the removed server and one new member knew the next ` +
-			`configuration. The new member said so once, and then lost it with its disk. No server that knew ` +
-			`repeated it.`},
-		{"lost-question", lab.Raft, `Only one server could win the election. It had backed off, its request ` +
-			`for a vote was lost, and it waited 3 s before it tried again.`},
-		{"answers-to-answers", lab.Paxos, `Servers sent news to a server that seemed behind, and got news in ` +
-			`return. When the network repeats messages late, all servers seem behind, and each answer caused more ` +
-			`answers.`},
-		{"time-that-stood-still", lab.Paxos, `The leader of new members had a lower ballot than the leader before, ` +
-			`of which its acceptors had not heard. The queue ignored its clock as old, so no lease ever ended.`},
-		{"lost-since", lab.Raft, `After all faults were healed, the administrator continued an earlier ` +
-			`change, with a member that had lost its disk since. The leader changed every second, so none waited ` +
-			`the 3 s after which such a member is given up.`},
-		{"members-of-before", lab.Paxos, `There was no leader when the administrator started its last change, so ` +
-			`it used the members that it remembered. One of them had been removed and had lost its disk. It was ` +
-			`taken for a new member, and did not learn.`},
-		{"catching-up-with-clients", lab.Raft, `The only member added another one, and sent it eight entries at a ` +
-			`time. Clients stored as many in the same time, so the new member was given up after 3 s, again and ` +
-			`again.`},
-		{"slow-to-learn", lab.Raft, `A new member received two entries per round trip, some 70 a second, of ` +
-			`several hundred. It made progress, but was given up each time, because a round took longer than 3 s.`},
-		{"commit-that-came-late", lab.Paxos, `The reader of a log closed its session and continued to commit in a ` +
-			`new one. A copy of an earlier commit then arrived and moved the offset of the group back, so records ` +
-			`were delivered again.`},
-		{"lost-snapshot", lab.Paxos, `A damaged server had been repaired. The record of that repair hid that ` +
-			`the server had lost its snapshot later.`},
-		{"watermark-behind", lab.InSync, `A restarted leader added a follower to the in-sync replicas as soon as ` +
-			`it reached the high watermark. That started at zero, and the follower lacked acknowledged records ` +
-			`(KAFKA-7128).`},
+		{"missed-stop", lab.Paxos, `A leader did not learn that its configuration had ` +
+			`ended. Its acceptors had moved to the next configuration and rejected its ` +
+			`proposals, but its heartbeats prevented them from electing another leader.`},
+		{"given-up-records", lab.Raft, `After a crash, a deleted log segment reappeared, but the preceding ` +
+			`segment did not. The server read a log whose beginning was missing, and could never start again.`},
+		{"promise-in-a-record", lab.Paxos, `A crash kept the record of an accepted value, but ` +
+			`lost the promise written just before it. The record implied the promise until a snapshot ` +
+			`replaced the record. After the next restart, the server's promise had regressed.`},
+		{"repaired-not-durable", lab.Raft, `A server had recovered all its corrupt data, but not yet synced it, when ` +
+			`another server started. The invariant, which reads the disks, treated the repair as complete too early.`},
+		{"message-of-an-ended-process", lab.Paxos, `A publisher exited when its message was rejected. In the ` +
+			`same call, its producer reused the rejected message's sequence number for the next message, which ` +
+			`the publisher recorded as sent. A duplicate of the rejected message was then stored under that ` +
+			`number, so after a restart the publisher wrongly believed that the other messages had been stored.`},
+		{"ballot-of-nobody", lab.Paxos, `The only remaining member had to bring up to date ` +
+			`a server that had promised a ballot to a removed member. It deferred to that ` +
+			`removed member, and after many failed attempts its backoff had grown to 2 s.`},
+		{"forgotten-relief", lab.Paxos, `Only the removed server and one new member ` +
+			`knew the next configuration. The new member announced it once and then lost it ` +
+			`with its disk, and no server that still knew it repeated the announcement.`},
+		{"lost-question", lab.Raft, `Only one server could win the election. It had ` +
+			`backed off and its vote request was lost, so it waited 3 s before retrying.`},
+		{"answers-to-answers", lab.Paxos, `Servers sent updates to any server that seemed to ` +
+			`be behind, and received updates in return. When the network delivered late duplicates, ` +
+			`every server seemed to be behind, so each response triggered more responses.`},
+		{"time-that-stood-still", lab.Paxos, `The new members' leader had a lower ballot than the previous leader, whose ` +
+			`ballot its acceptors had never seen. The queue ignored the new leader's clock as stale, so no lease ever expired.`},
+		{"lost-since", lab.Raft, `After all faults were healed, the administrator resumed an ` +
+			`earlier membership change that included a member that had since lost its disk. The leader ` +
+			`changed every second, so no leader waited the 3 s needed to give up on that member.`},
+		{"members-of-before", lab.Paxos, `There was no leader when the administrator started its last ` +
+			`membership change, so it used the membership that it remembered. One of those servers had ` +
+			`been removed and had lost its disk. It was treated as a new member, and never caught up.`},
+		{"catching-up-with-clients", lab.Raft, `The only member added a second ` +
+			`member, and sent it eight entries at a time. Clients appended entries just ` +
+			`as fast, so the leader repeatedly gave up on the new member after 3 s.`},
+		{"slow-to-learn", lab.Raft, `A new member that was several hundred entries behind received two entries per round trip, or ` +
+			`about 70 per second. It made progress, but the leader always gave up on it, because a catch-up round took longer than 3 s.`},
+		{"commit-that-came-late", lab.Paxos, `A log consumer closed its session and ` +
+			`continued to commit offsets in a new session. A duplicate of an earlier commit ` +
+			`then arrived and moved the group's offset back, so records were redelivered.`},
+		{"lost-snapshot", lab.Paxos, `A corrupt server had been repaired. The ` +
+			`record of that repair concealed that the server later lost its snapshot.`},
+		{"watermark-behind", lab.InSync, `A restarted leader added a follower to the in-sync ` +
+			`replicas as soon as the follower reached the high watermark. The watermark ` +
+			`restarted at zero, so the follower was missing acknowledged records (KAFKA-7128).`},
 		{"retained-uncommitted", lab.InSync, `A leader deleted committed records as soon as enough records followed ` +
-			`them. Those were not committed, the next leader did not have them, and almost nothing was left.`},
-		{"joined-and-gone", lab.InSync, `A broker crashed while the leader proposed it as in sync. The ` +
-			`controller had not heard of the crash and agreed. The invariant then compared the restarted broker ` +
-			`with a promise from before the crash.`},
-		{"refused-and-stored", lab.InSync, `The network duplicated a record. One copy was refused, because too few ` +
-			`replicas were in sync, and the other one was stored a moment later. The checker took the refusal as ` +
-			`final.`},
+			`them. The later records were uncommitted and the next leader did not have them, so almost nothing was left.`},
+		{"joined-and-gone", lab.InSync, `A broker crashed while the leader was proposing to ` +
+			`add it to the in-sync replicas. The controller was unaware of the crash and agreed. ` +
+			`The invariant then held the restarted broker to a guarantee from before the crash.`},
+		{"refused-and-stored", lab.InSync, `The network duplicated a record. One copy ` +
+			`was rejected because too few replicas were in sync, and the other copy ` +
+			`was stored shortly afterwards. The checker treated the rejection as final.`},
 	} {
 		frozen, err := lab.ReadReplayFile("testdata/regressions/" + c.file + ".json")
 		require.NoError(t, err)

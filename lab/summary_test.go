@@ -15,15 +15,15 @@ import (
 	"quorumlab/sim"
 )
 
-// timed returns an operation with times in milliseconds.
+// timed returns an operation with the given call and end times, in milliseconds.
 func timed(called, ended time.Duration, outcome linearizability.Outcome) Operation {
 	o := Operation{Called: called * time.Millisecond, Ended: ended * time.Millisecond}
 	o.Outcome = outcome
 	return o
 }
 
-// lateLeader is a run of 1.2 s whose first leader exists after 200 ms. One operation has waited for it. Then an
-// operation is called every 10 ms, and takes 5 ms.
+// lateLeader returns the result of a 1.2 s run whose first leader is elected at 200 ms. One operation
+// waits for that election. After the election, an operation starts every 10 ms and takes 5 ms.
 func lateLeader() *Result {
 	r := &Result{
 		Scenario:   Scenario{Duration: 1200 * time.Millisecond},
@@ -37,7 +37,7 @@ func lateLeader() *Result {
 	return r
 }
 
-func TestLatencyLeavesOutTheFirstElection(t *testing.T) {
+func TestLatencyExcludesFirstElection(t *testing.T) {
 	r := lateLeader()
 	s := r.Summary()
 	assert.Equal(t, LatencyMs{5, 5, 5, 5}, s.LatencyMs)
@@ -54,13 +54,13 @@ func TestLatencyLeavesOutTheFirstElection(t *testing.T) {
 	assert.Nil(t, s.FirstLeaderMs)
 }
 
-func TestGapOfClientsThatNeverGetAnAnswer(t *testing.T) {
+func TestLongestGapWithoutAnyResponse(t *testing.T) {
 	r := lateLeader()
 	r.Operations = []Operation{timed(0, 2000, linearizability.OutcomeUnknown)}
 	assert.Equal(t, time.Second-tryTimeout, r.LongestGap())
 }
 
-func TestUnansweredOperationsAreTheTail(t *testing.T) {
+func TestUnansweredOperationsCountAsTailLatency(t *testing.T) {
 	r := lateLeader()
 	for range 10 {
 		r.Operations = append(r.Operations, timed(1199, 1200, linearizability.OutcomeUnknown))
@@ -68,30 +68,30 @@ func TestUnansweredOperationsAreTheTail(t *testing.T) {
 	s := r.Summary()
 	assert.Equal(t, "5.0 ms", s.Percentile(50))
 	assert.Equal(t, "no response", s.Percentile(95))
-	assert.Equal(t, "-", s.Percentile(99), "only one operation is beyond it")
-	assert.Equal(t, 5.0, s.LatencyMs.Max, "they rank above every answer, however early the run ended")
+	assert.Equal(t, "-", s.Percentile(99), "p99 must be omitted, because only one operation ranks above it")
+	assert.Equal(t, 5.0, s.LatencyMs.Max, "operations without a response must rank above all others, however soon the run ended")
 
 	r.Messages = &mqjudge.Record{}
 	for i := len(r.Operations) - 10; i < len(r.Operations); i++ {
 		r.Operations[i].Input = linearizability.Receive{}
 	}
-	assert.Equal(t, "5.0 ms", r.Summary().Percentile(95), "a receive only waits for a message")
+	assert.Equal(t, "5.0 ms", r.Summary().Percentile(95), "a receive that is waiting for a message must not count as unanswered")
 }
 
-func TestOneWayPublishesAreNotTheTail(t *testing.T) {
+func TestLatencyExcludesOneWayPublishes(t *testing.T) {
 	r := &Result{Operations: []Operation{timed(0, 900, linearizability.OutcomeUnknown), timed(0, 40, linearizability.OutcomeOK)}}
 	r.Operations[0].Input, r.Operations[1].Input = linearizability.Enqueue{}, linearizability.Dequeue{}
 	assert.Equal(t, LatencyCounts{Answered: 1}, r.Summary().LatencyOf)
 }
 
-func TestSpreadsOfAnEarlierRelease(t *testing.T) {
+func TestSpreadsAcceptSummaryFromEarlierRelease(t *testing.T) {
 	var w Sweep
 	w.scatter.add(Summary{Operations: OperationCounts{OK: 100}, LatencyMs: LatencyMs{1, 2, 3, 4}})
 	assert.Equal(t, []float64{2}, w.Spreads()[1].Sorted)
 	assert.Empty(t, w.Spreads()[2].Sorted, "100 operations are too few for p99")
 }
 
-func TestProtocolsHaveTheSameTailWithoutFaults(t *testing.T) {
+func TestProtocolsHaveSimilarFaultFreeTailLatency(t *testing.T) {
 	s := Scenario{
 		Servers:  5,
 		World:    sim.Config{Network: sim.Network{Latency: sim.LogNormal(5*time.Millisecond, 0.3)}},
@@ -107,7 +107,7 @@ func TestProtocolsHaveTheSameTailWithoutFaults(t *testing.T) {
 	}
 }
 
-func TestPlotOfAQueueHasItsMessages(t *testing.T) {
+func TestQueuePlotIncludesMessageLatencies(t *testing.T) {
 	r := lateLeader()
 	r.Messages = &mqjudge.Record{Messages: []mqjudge.Trace{
 		{Queue: "work", Made: 1, Confirmed: 2, Delivered: 3, Settled: 501, Deliveries: 2},
@@ -116,7 +116,7 @@ func TestPlotOfAQueueHasItsMessages(t *testing.T) {
 		{Queue: "log", Made: 1, Confirmed: 2, Delivered: 4},
 	}}
 	r.Messages.Messages = append(r.Messages.Messages, mqjudge.Trace{Queue: "work", Value: "a", Made: 1, Confirmed: 2, Delivered: 3})
-	r.Operations = []Operation{{Called: 8}} // its consumer crashed before the answer
+	r.Operations = []Operation{{Called: 8}} // the consumer crashed before the response arrived
 	r.Operations[0].Key, r.Operations[0].Input = "work", linearizability.Acknowledge{Value: "a"}
 	r.Operations[0].Outcome = linearizability.OutcomeUnknown
 	assert.Equal(t, []data.Operation{
@@ -131,14 +131,14 @@ type labelledCrash struct{ *sim.Crash }
 
 func (labelledCrash) Label() string { return "power cut at leader" }
 
-func TestCustomFaultLabelNamesTheServer(t *testing.T) {
+func TestCustomFaultLabelNamesServer(t *testing.T) {
 	f := labelledCrash{&sim.Crash{Span: sim.Between(time.Second, 1100*time.Millisecond), Target: sim.Leader}}
 	r := Run(Scenario{Clients: []Load{{Rate: 10}}, Duration: 2 * time.Second, Schedule: sim.Schedule{f}}, Raft, 1)
 	assert.Equal(t, "power cut at "+sim.Name(r.Leaders[0].Leader)+" (was leader)", r.FaultLabel(f))
 	assert.Equal(t, sim.Leader, f.Target)
 }
 
-func TestFaultLabelNamesTheServer(t *testing.T) {
+func TestFaultLabelNamesServer(t *testing.T) {
 	faults := sim.Schedule{
 		sim.Crash{Span: sim.Between(0, time.Millisecond), Target: sim.Leader},
 		sim.Crash{Span: sim.Between(time.Second, 1100*time.Millisecond), Target: sim.Leader},

@@ -19,20 +19,22 @@ import (
 	"quorumlab/sim"
 )
 
-// drawn is the configuration and the schedule of a seed.
-func drawn(t *testing.T, seed uint64) (lab.Scenario, lab.Swarm, sim.Schedule) {
+// swarmForSeed returns the scenario, configuration and fault schedule that the swarm generates for
+// a seed.
+func swarmForSeed(t *testing.T, seed uint64) (lab.Scenario, lab.Swarm, sim.Schedule) {
 	s, err := lab.ByName("swarm")
 	require.NoError(t, err)
 	s = s.Vary(seed)
 	return s, s.Config.(lab.Swarm), s.Faults(rand.New(rand.NewPCG(seed, 0)), s.Servers)
 }
 
-// A swarm damages no more than the protocols promise to tolerate.
-func TestSwarmStaysWithinItsBudget(t *testing.T) {
+// The swarm must not corrupt or wipe more servers than the protocols can tolerate, and must end by
+// healing enough servers for the cluster to recover.
+func TestSwarmStaysWithinFaultModel(t *testing.T) {
 	testflags.OnlySlow(t)
 	kinds, healed := map[string]int{}, map[string]int{}
 	for seed := range uint64(2000) {
-		s, c, schedule := drawn(t, seed)
+		s, c, schedule := swarmForSeed(t, seed)
 		require.NoError(t, schedule.ValidateFor(s.Servers+s.Spares, len(s.Clients)), "seed %d", seed)
 		quorum := c.Servers/2 + 1
 		if c.FlexibleQuorums {
@@ -58,7 +60,7 @@ func TestSwarmStaysWithinItsBudget(t *testing.T) {
 				hurt[f.Target] = true
 				require.NotContains(t, lost, f.Target, "seed %d: wiped twice", seed)
 				lost[f.Target] = f.Start
-				require.Zero(t, f.End, "seed %d: it would come back and have forgotten its promises", seed)
+				require.Zero(t, f.End, "seed %d: a wiped server must not return, because it has forgotten its promises", seed)
 			case sim.LyingDisk:
 				lies = append(lies, f)
 			}
@@ -69,14 +71,14 @@ func TestSwarmStaysWithinItsBudget(t *testing.T) {
 		}
 		for _, lie := range lies {
 			at, ok := lost[lie.Target]
-			require.True(t, ok && lie.End == at, "seed %d: %v, and lives on", seed, lie)
+			require.True(t, ok && lie.End == at, "seed %d: the server must be wiped when %v ends", seed, lie)
 			for _, f := range schedule {
 				if crash, ok := f.(sim.Crash); ok {
-					require.False(t, lie.Start <= crash.Start && crash.Start < at, "seed %d: %v may show that %v", seed, crash, lie)
+					require.False(t, lie.Start <= crash.Start && crash.Start < at, "seed %d: %v could expose the data loss from %v", seed, crash, lie)
 				}
 			}
 		}
-		if c.Theme == lab.Deaf || c.Theme == lab.Deposed { // all else is over by then
+		if c.Theme == lab.Deaf || c.Theme == lab.Deposed { // these profiles end with their own faults instead of a heal
 			require.Empty(t, hurt, "seed %d", seed)
 			continue
 		}
@@ -107,10 +109,10 @@ func TestSwarmStaysWithinItsBudget(t *testing.T) {
 	}
 	t.Log(kinds, healed)
 	for _, kind := range []string{"bit-rot", "lost-write", "misdirected-write", "stale-file", "lying-disk", "wipe"} {
-		assert.Positive(t, kinds[kind], "%s never happens", kind)
+		assert.Positive(t, kinds[kind], "the swarm never generated a %s fault", kind)
 	}
 	for _, who := range []string{"all", "any majority", "a quorum", "all but the lost"} {
-		assert.Positive(t, healed[who], "%s are never healed", who)
+		assert.Positive(t, healed[who], "the swarm never generated a heal of %s", who)
 	}
 }
 
@@ -119,7 +121,7 @@ func server(target sim.Target) (id node.ID) {
 	return id
 }
 
-// listening is a server that gives a random response to every membership change.
+// listening is a server that, as S1, replies to every membership change with a random status.
 type listening struct {
 	env node.Env
 }
@@ -133,9 +135,9 @@ func (l listening) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// The administrator asks for all kinds of changes. None of them leaves too few reliable servers, or
-// adds a lost machine.
-func TestAdministratorKeepsAQuorum(t *testing.T) {
+// The administrator client requests membership changes of many sizes. No change may leave the
+// cluster without a quorum of reliable servers, or add a wiped machine.
+func TestMembershipChangesKeepReliableQuorum(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, oneByOne := range []bool{false, true} {
 		sorts := map[int]int{}
@@ -176,13 +178,13 @@ func TestAdministratorKeepsAQuorum(t *testing.T) {
 				require.LessOrEqual(t, count, (len(change.Servers)-1)/2, "seed %d: %v", seed, change)
 				require.Equal(t, len(change.Servers), len(slices.Compact(slices.Sorted(slices.Values(change.Servers)))))
 				if i > 0 && change.ID == asked[i-1].ID {
-					require.Equal(t, asked[i-1], change, "a retry repeats it")
+					require.Equal(t, asked[i-1], change, "a retry must repeat the same change")
 				}
 				sorts[difference(before, change.Servers)]++
 				before = change.Servers
 			}
 			last := asked[len(asked)-1]
-			require.NotContains(t, last.Servers, node.ID(2), "seed %d: a lost machine is still a member", seed)
+			require.NotContains(t, last.Servers, node.ID(2), "seed %d: the wiped machine must have been removed", seed)
 		}
 		t.Log(sorts)
 		assert.Positive(t, sorts[1])
@@ -202,8 +204,8 @@ func difference(a, b []node.ID) (count int) {
 	return count
 }
 
-// The swarm leaves out faults that a protocol does not promise to survive.
-func TestSwarmRespectsPromises(t *testing.T) {
+// The swarm must omit the faults that a protocol does not claim to tolerate.
+func TestSwarmOmitsUnsupportedFaults(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("swarm")
 	require.NoError(t, err)

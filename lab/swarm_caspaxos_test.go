@@ -11,18 +11,18 @@ import (
 	"quorumlab/rsm"
 )
 
-// casBug is a mistake in casServer, or empty.
+// casBug selects a bug to plant in casServer. The empty string selects the correct protocol.
 type casBug string
 
 const (
-	acceptKeepsPromise casBug = "accept keeps the promise"
-	promiseNotSaved    casBug = "promise is not saved"
-	halfIsQuorum       casBug = "half is a quorum"
-	copiesCount        casBug = "copies count as votes"
+	acceptKeepsOldPromise casBug = "accept keeps the promise"
+	promiseNotSaved       casBug = "promise is not saved"
+	halfIsQuorum          casBug = "half is a quorum"
+	duplicateVotesCount   casBug = "copies count as votes"
 )
 
-// casPaxos is CASPaxos (Rystsov, 2018) over a whole state machine. It has no leader, no log and no invariants,
-// so only clients can notice its bugs.
+// casPaxos returns an implementation of CASPaxos (Rystsov, 2018) whose register holds the whole state
+// machine. It has no leader, log or invariants, so only the history check can detect its bugs.
 func casPaxos(bug casBug) Protocol {
 	return Protocol{
 		Name:       "caspaxos",
@@ -49,7 +49,7 @@ type (
 	casConflict struct{ ballot, promised uint64 }
 )
 
-// casMessage is a message with its receiver or its sender.
+// casMessage pairs a message with its receiver or sender.
 type casMessage struct {
 	peer    node.ID
 	message node.Message
@@ -66,12 +66,12 @@ type casServer struct {
 	machine func() rsm.StateMachine
 	bug     casBug
 
-	// The acceptor.
+	// Acceptor state.
 	promised         uint64
 	accepted         casAccept
 	unsaved, syncing []casMessage
 
-	// The proposer.
+	// Proposer state.
 	requests, replies []casMessage
 	proposed          int // number of requests in this ballot
 	ballot, highest   uint64
@@ -157,7 +157,7 @@ func (s *casServer) Receive(from node.ID, m node.Message) {
 			s.env.Send(from, casConflict{m.ballot, s.promised})
 			return
 		}
-		if s.bug != acceptKeepsPromise {
+		if s.bug != acceptKeepsOldPromise {
 			s.promised = m.ballot
 		}
 		s.accepted = m
@@ -182,9 +182,9 @@ func (s *casServer) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// count counts a vote, and goes on if it completes a quorum.
+// count records a vote, and calls next if the vote completes a quorum.
 func (s *casServer) count(from node.ID, next func()) {
-	if !slices.Contains(s.votes, from) || s.bug == copiesCount {
+	if !slices.Contains(s.votes, from) || s.bug == duplicateVotesCount {
 		s.votes = append(s.votes, from)
 	}
 	if 2*len(s.votes)+oneIf(s.bug == halfIsQuorum) > len(s.servers) {

@@ -21,25 +21,25 @@ import (
 	"quorumlab/sim"
 )
 
-// situation returns a function that gets every event of a run, and reports whether the run has reached
-// what it is kept for.
-type situation func(e *simulation) func(event *sim.Event) bool
+// A triggerMatcher returns a function that receives every event in a run, and reports whether the
+// run has reached the condition that triggered a past failure.
+type triggerMatcher func(e *simulation) func(event *sim.Event) bool
 
-// TestRareFailures keeps shrunk runs of failures that happen once in thousands of seeds. Each must pass,
-// and must still reach the situation in which it failed.
-func TestRareFailures(t *testing.T) {
-	for file, subject := range map[string]situation{
+// TestRareFailureRegressions replays shrunk runs of failures that occurred once in thousands of
+// seeds. Each run must now pass, and must still reach the condition that triggered the failure.
+func TestRareFailureRegressions(t *testing.T) {
+	for file, subject := range map[string]triggerMatcher{
 		"durable-index":         startDropsLog,
-		"change-starves-1":      changeAskedBeforeAnswer,
+		"change-starves-1":      changeRequestedBeforeReply,
 		"change-starves-2":      requestSharesNoOps,
 		"change-starves-3":      requestSharesNoOps,
 		"follower-starves":      newServerWaitsForQuorum,
-		"transfer-starves":      transferBeginsBeforeLook,
+		"transfer-starves":      transferBeforeLeaderDetected,
 		"queue-answer":          batchCommitsDescribedGroup,
 		"kafka-answer":          exitOnUnreadableSnapshot,
 		"diverges-before-start": divergesBeforeLogStart,
 		"repair-not-written":    exitDuringRepair,
-		"damage-vanishes":       damageVanishes,
+		"damage-vanishes":       corruptionReverts,
 		"vote-not-written":      exitAsCandidate,
 		"long-promises":         promiseOutlastsHeartbeat,
 		"promise-goes-down":     exitOnUnreadableCopy("paxos-promise-2"),
@@ -56,7 +56,7 @@ func TestRareFailures(t *testing.T) {
 			e.world.Observe(sim.ObserverFunc(func(event *sim.Event) { reached = reached || reaches(event) }))
 			r := e.judge(e.run())
 			assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
-			assert.True(t, reached, "the run no longer reaches its subject")
+			assert.True(t, reached, "the run no longer reaches the condition that triggered the failure")
 		})
 	}
 }
@@ -70,8 +70,8 @@ func detectsCorruptionWithoutGroupCommit(e *simulation) func(*sim.Event) bool {
 	}
 }
 
-// promiseOutlastsHeartbeat: a promise needs more than 50 ms on a link of 1 MB/s. Each repeated Prepare got
-// another copy, so all promises came too late.
+// promiseOutlastsHeartbeat matches a Promise that takes more than 50 ms to send over a 1 MB/s link.
+// Each retransmitted Prepare used to trigger another copy, so every Promise arrived too late.
 func promiseOutlastsHeartbeat(*simulation) func(*sim.Event) bool {
 	return func(event *sim.Event) bool {
 		promise, ok := event.Message.(paxos.Promise)
@@ -79,8 +79,8 @@ func promiseOutlastsHeartbeat(*simulation) func(*sim.Event) bool {
 	}
 }
 
-// startDropsLog: a Raft server starts with a snapshot from the leader, and drops a log that was longer.
-// It took the dropped entries for durable.
+// startDropsLog matches a Raft server that starts with a snapshot from the leader and discards a
+// longer log. The server used to treat the discarded entries as durable.
 func startDropsLog(e *simulation) func(*sim.Event) bool {
 	before := make(map[node.ID]node.Status)
 	started := make(map[node.ID]bool)
@@ -99,9 +99,10 @@ func startDropsLog(e *simulation) func(*sim.Event) bool {
 	}
 }
 
-// changeAskedBeforeAnswer: a Paxos leader is asked for a change while the last one is in force, but not
-// answered yet. It never answered that one.
-func changeAskedBeforeAnswer(e *simulation) func(*sim.Event) bool {
+// changeRequestedBeforeReply matches a Paxos leader that receives a membership change when the
+// previous change has taken effect but has not been acknowledged. The leader used to leave the
+// previous change without a response.
+func changeRequestedBeforeReply(e *simulation) func(*sim.Event) bool {
 	return func(event *sim.Event) bool {
 		m, asked := event.Message.(rsm.ChangeMembership)
 		earlier := e.starvation.Change()
@@ -110,8 +111,9 @@ func changeAskedBeforeAnswer(e *simulation) func(*sim.Event) bool {
 	}
 }
 
-// requestSharesNoOps: a request is waiting when a Paxos leader without pipelining has to fill the window
-// for a change. It filled the window with requests, one in each round trip.
+// requestSharesNoOps matches a Paxos leader without pipelining that has a client request waiting
+// when it must fill its window for a membership change. The leader used to fill the window with
+// client requests, at a rate of one per round trip.
 func requestSharesNoOps(e *simulation) func(*sim.Event) bool {
 	return func(event *sim.Event) bool {
 		m, _ := event.Message.(paxos.Accept)
@@ -119,8 +121,9 @@ func requestSharesNoOps(e *simulation) func(*sim.Event) bool {
 	}
 }
 
-// newServerWaitsForQuorum: for two seconds, the old members can't choose a change, so the Paxos leader
-// sends nothing to the new server. The checker took that server for a starving follower.
+// newServerWaitsForQuorum matches a Paxos leader that sends nothing to a new server for two seconds,
+// because the old members cannot choose the membership change. The checker used to report the new
+// server as a starving follower.
 func newServerWaitsForQuorum(e *simulation) func(*sim.Event) bool {
 	var asked time.Duration
 	addressed := make(map[node.ID]time.Duration)
@@ -141,9 +144,10 @@ func newServerWaitsForQuorum(e *simulation) func(*sim.Event) bool {
 	}
 }
 
-// transferBeginsBeforeLook: a new leader begins a transfer before the checker has found it, and refuses
-// another one meanwhile. The checker saw no reason for the refusal.
-func transferBeginsBeforeLook(e *simulation) func(*sim.Event) bool {
+// transferBeforeLeaderDetected matches a new leader that begins a leadership transfer before the
+// checker has detected its election, and then rejects a second transfer. The checker used to
+// consider that rejection unjustified.
+func transferBeforeLeaderDetected(e *simulation) func(*sim.Event) bool {
 	var unseen node.ID
 	return func(event *sim.Event) bool {
 		switch m := event.Message.(type) {
@@ -158,8 +162,8 @@ func transferBeginsBeforeLook(e *simulation) func(*sim.Event) bool {
 	}
 }
 
-// batchCommitsDescribedGroup: a batch describes a group, and then commits an offset of it. That changed
-// the reference's first answer.
+// batchCommitsDescribedGroup matches a batch that describes a consumer group and then commits an
+// offset for it. The commit used to modify the reference model's earlier response.
 func batchCommitsDescribedGroup(*simulation) func(*sim.Event) bool {
 	return func(event *sim.Event) bool {
 		request, _ := event.Message.(rsm.Request)
@@ -178,16 +182,17 @@ func batchCommitsDescribedGroup(*simulation) func(*sim.Event) bool {
 	}
 }
 
-// exitOnUnreadableSnapshot: the leader applies a command first, and exits because it can't read a file of
-// its snapshot for the hash of its state. The reference got that command twice.
+// exitOnUnreadableSnapshot matches a leader that is the first to apply a command, and then exits
+// because it cannot read a snapshot file while hashing its state. The reference model used to
+// receive that command twice.
 func exitOnUnreadableSnapshot(e *simulation) func(*sim.Event) bool {
 	return func(event *sim.Event) bool {
 		return event.Kind == sim.Exited && event.Machine == e.starvation.Leader() && strings.Contains(event.Err.Error(), "raft-snapshot~")
 	}
 }
 
-// divergesBeforeLogStart: a follower has to truncate its log to an offset that retention has removed. It
-// kept its start, and asked for the same offset forever.
+// divergesBeforeLogStart matches a follower that must truncate its log to an offset that retention
+// has already removed. The follower used to keep its start offset, and fetch the same offset forever.
 func divergesBeforeLogStart(e *simulation) func(*sim.Event) bool {
 	return func(event *sim.Event) bool {
 		m, _ := event.Message.(insync.Fetched)
@@ -198,9 +203,10 @@ func divergesBeforeLogStart(e *simulation) func(*sim.Event) bool {
 	}
 }
 
-// exitOnUnreadableCopy: a server starts, and its disk fails to read the newer copy of its promise or
-// vote. It used the other copy, whose last write the disk had lost.
-func exitOnUnreadableCopy(file string) situation {
+// exitOnUnreadableCopy matches a server that exits on startup because it cannot read the newer copy
+// of its promise or vote. The server used to fall back to the other copy, whose last write had been
+// lost.
+func exitOnUnreadableCopy(file string) triggerMatcher {
 	return func(*simulation) func(*sim.Event) bool {
 		return func(event *sim.Event) bool {
 			return event.Kind == sim.Exited && strings.Contains(event.Err.Error(), file)
@@ -208,9 +214,9 @@ func exitOnUnreadableCopy(file string) situation {
 	}
 }
 
-// damageVanishes: a damaged Raft server can't save that it is damaged, and then the same bit flips back. The
-// invariant didn't count the entries that had returned.
-func damageVanishes(e *simulation) func(*sim.Event) bool {
+// corruptionReverts matches a Raft server that fails to record that its disk is corrupt, after which
+// the corrupt bit flips back. The invariant used to ignore the entries that had reappeared.
+func corruptionReverts(e *simulation) func(*sim.Event) bool {
 	var damaged node.ID
 	repaired := false
 	return func(event *sim.Event) bool {
@@ -223,20 +229,21 @@ func damageVanishes(e *simulation) func(*sim.Event) bool {
 	}
 }
 
-// exitDuringRepair: a damaged Raft server gets the entry that ends its repair, and its disk is full. The
-// invariant took the repair for durable, and the same damage after the restart for new damage.
+// exitDuringRepair matches a corrupt Raft server whose disk is full when it receives the entry that
+// completes its repair. The invariant used to treat the repair as durable, and so reported the same
+// corruption as new after the restart.
 func exitDuringRepair(e *simulation) func(*sim.Event) bool {
-	var exited *raft.Server // while it was damaged
+	var exited *raft.Server // the server that exited during its repair
 	return func(event *sim.Event) bool {
 		if s, ok := e.world.Handler(event.Machine).(*raft.Server); ok && s.Repairing() && event.Kind == sim.Exited {
 			exited = s
 		}
-		return exited != nil && !exited.Repairing() // its handler has gone on after the exit
+		return exited != nil && !exited.Repairing() // the handler kept running after the call to Exit
 	}
 }
 
-// exitAsCandidate: a Raft server begins an election, and its disk is full. The invariant took the new term for
-// durable, and demanded too much of a later repair.
+// exitAsCandidate matches a Raft server that starts an election while its disk is full. The
+// invariant used to treat the new term as durable, and so required too much of a later repair.
 func exitAsCandidate(e *simulation) func(*sim.Event) bool {
 	return func(event *sim.Event) bool {
 		s, ok := e.world.Handler(event.Machine).(*raft.Server)
@@ -244,8 +251,9 @@ func exitAsCandidate(e *simulation) func(*sim.Event) bool {
 	}
 }
 
-// Without group commit, each no-op that fills a window costs a sync. With 4,096 of them, Paxos was accused.
-func TestSwarmDrawsNoLargeWindowWithSingleSyncs(t *testing.T) {
+// Without group commit, each no-op that fills the Paxos window costs a sync. With a window of 4,096
+// slots, this caused Paxos to be wrongly reported as failing.
+func TestSwarmLimitsWindowWithoutGroupCommit(t *testing.T) {
 	s, err := ByName("swarm")
 	require.NoError(t, err)
 	for seed := range uint64(500) {
@@ -255,7 +263,8 @@ func TestSwarmDrawsNoLargeWindowWithSingleSyncs(t *testing.T) {
 	}
 }
 
-// withoutTieOrder gives a protocol the ballots with which the failures were found.
+// withoutTieOrder returns a copy of p that does not break ties by seed, so that it uses the same
+// ballots as when the failures were found.
 func withoutTieOrder(p Protocol) Protocol {
 	server := p.Server
 	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, s Settings) node.Factory {

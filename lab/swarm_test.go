@@ -22,7 +22,7 @@ import (
 	"quorumlab/sim"
 )
 
-func TestSwarmPrintsWhole(t *testing.T) {
+func TestSwarmConfigRoundTripsThroughJSON(t *testing.T) {
 	kinds := map[string]bool{}
 	for seed := range uint64(200) {
 		c := lab.DrawSwarm(seed)
@@ -42,14 +42,14 @@ func TestSwarmPrintsWhole(t *testing.T) {
 			}
 		}
 	}
-	assert.Greater(t, len(kinds), 15, "each fault is on in some run")
+	assert.Greater(t, len(kinds), 15, "each kind of fault must be enabled for some seed")
 }
 
-func TestSwarmSet(t *testing.T) {
+func TestSwarmParsesSettings(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, c := range []struct {
 		field, value string
-		want         string // part of the error; empty: none
+		want         string // substring of the error, or empty if the value is valid
 	}{
 		{"servers", "5", ""},
 		{"crash", "2s/500ms", ""},
@@ -69,7 +69,7 @@ func TestSwarmSet(t *testing.T) {
 		{"sevrers", "5", `unknown setting "sevrers"; did you mean servers?`},
 		{"Servers", "5", `unknown setting "Servers"`},
 		{"servers", "null", `servers: invalid value "null"`},
-		{"clients", "0", ""}, // refused only where there is no open loop either
+		{"clients", "0", ""}, // rejected only if there is no open-loop client either
 	} {
 		t.Run(c.field+"="+c.value, func(t *testing.T) {
 			set := map[string]string{c.field: c.value, "openRate": "20"}
@@ -96,9 +96,9 @@ func TestSwarmSet(t *testing.T) {
 	}
 }
 
-// TestSwarmConflicts: what was drawn yields to what is set, and two that are set and do not
-// conflict are refused, with the names of both.
-func TestSwarmConflicts(t *testing.T) {
+// A user-specified setting takes precedence over randomly generated values. If two user-specified
+// settings conflict, the error must name both.
+func TestSwarmRejectsOnlyConflictingSettings(t *testing.T) {
 	testflags.OnlySlow(t)
 	settings := map[string]string{
 		"changes": "300ms", "flexibleQuorums": "true", "noPreVote": "true", "noCheckQuorum": "true", "reads": "lease",
@@ -130,11 +130,11 @@ func TestSwarmConflicts(t *testing.T) {
 				for _, field := range []string{a, b} {
 					require.NoError(t, c.Set(field, settings[field]))
 				}
-				require.Equal(t, s.Vary(seed).Config, c, "what is set stays")
+				require.Equal(t, s.Vary(seed).Config, c, "user-specified values must be preserved")
 			}
 		}
 	}
-	for _, field := range []string{"reads", "noPreVote", "noCheckQuorum"} { // servers refuse to boot with bad mixes
+	for _, field := range []string{"reads", "noPreVote", "noCheckQuorum"} { // servers fail to boot if these options are combined incorrectly
 		s, err := lab.SwarmScenario(map[string]string{field: settings[field], "duration": "300ms", "recovery": "1s"})
 		require.NoError(t, err)
 		for _, p := range lab.Protocols() {
@@ -144,9 +144,9 @@ func TestSwarmConflicts(t *testing.T) {
 	}
 }
 
-// TestLongBusyRuns: a paused server later handles all messages that it got meanwhile. In a long run of
-// the profile busy, this could take too long.
-func TestLongBusyRuns(t *testing.T) {
+// A paused or slow server must later process its whole backlog. In a long run of the busy profile,
+// that could exceed the recovery time, so the swarm omits these faults unless the user sets them.
+func TestLongBusyRunsOmitPauses(t *testing.T) {
 	for _, c := range []struct {
 		duration string
 		waits    bool
@@ -163,10 +163,10 @@ func TestLongBusyRuns(t *testing.T) {
 	}
 	s, err := lab.SwarmScenario(map[string]string{"theme": "busy", "duration": "30s", "pause": "1s/1s"})
 	require.NoError(t, err)
-	require.NotZero(t, s.Vary(1).Config.(lab.Swarm).Pause, "what is set stays")
+	require.NotZero(t, s.Vary(1).Config.(lab.Swarm).Pause, "a user-specified pause must be preserved")
 }
 
-// TestSwarmFieldsAreIndependent: switching one fault off doesn't change the others.
+// Disabling one kind of fault must not change the other faults that a seed generates.
 func TestSwarmFieldsAreIndependent(t *testing.T) {
 	testflags.OnlySlow(t)
 	crashes := 0
@@ -183,16 +183,16 @@ func TestSwarmFieldsAreIndependent(t *testing.T) {
 		return kept
 	}
 	with := faults(map[string]string{"crash": "500ms/200ms", "crashAll": "3s/100ms"})
-	require.NotZero(t, crashes, "the seed draws no crash to switch off")
+	require.NotZero(t, crashes, "the seed must generate a crash for the test to disable")
 	without := faults(map[string]string{"crash": "off", "crashAll": "off"})
 	assert.Equal(t, without, with)
 	assert.NotEmpty(t, with)
 }
 
-// TestWhatLasts: only faults of clocks and disks, and faults that silence servers or links, last until
-// the end of a run. Faults that leave a bad leader in place don't. Profiles that heal no server have
-// their own faults.
-func TestWhatLasts(t *testing.T) {
+// Only clock faults, disk faults and faults that silence a server or link may last until the end of
+// a run. Faults that would leave a degraded leader in place must end. The test skips fault profiles,
+// because those that heal no server have their own faults.
+func TestOnlySomeFaultKindsArePermanent(t *testing.T) {
 	testflags.OnlySlow(t)
 	lasting := map[string]bool{}
 	for _, name := range []string{"swarm", "queue-swarm"} {
@@ -227,14 +227,14 @@ func TestWhatLasts(t *testing.T) {
 	}
 }
 
-func TestNemesis(t *testing.T) {
+func TestNemesisRepeatAndCompose(t *testing.T) {
 	crash := lab.Repeat("crash", lab.Often{Every: time.Second, For: 100 * time.Millisecond}, 0.5, crashOne)
 	pause := lab.Repeat("pause", lab.Often{Every: time.Second, For: 100 * time.Millisecond}, 0, crashOne)
 	both := lab.Compose(crash, pause)
 	const until = 1000 * time.Second
 	schedule := crash(1, until)
 	require.NoError(t, schedule.Validate())
-	assert.InDelta(t, 1000, len(schedule), 150, "one a second")
+	assert.InDelta(t, 1000, len(schedule), 150, "there must be about one fault per second")
 	lingering := 0
 	for _, f := range schedule {
 		start, end := f.Window()
@@ -272,19 +272,19 @@ func TestRunSeeds(t *testing.T) {
 
 	cancelled, cancel := context.WithCancel(t.Context())
 	few := lab.RunSeeds(cancelled, s, lab.Raft, 1, 1000, func(w *lab.Sweep) { cancel() })
-	assert.Less(t, few.Seeds, 10, "ends early, with what it has")
+	assert.Less(t, few.Seeds, 10, "a cancelled sweep must stop early and return partial results")
 	assert.Equal(t, few.Seeds, few.OK)
 }
 
-// TestSweepTellsFailures runs seeds without any leader.
-func TestSweepTellsFailures(t *testing.T) {
+// Only a minority of the servers is running, so no leader is elected and every seed must fail.
+func TestSweepReportsFailures(t *testing.T) {
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)
 	s = s.WithFaults(sim.Schedule{
 		sim.Crash{Span: sim.Span{Start: 1}, Target: "S1+S2+S3"},
 		sim.Heal{Instant: sim.At(time.Second), Target: "S4+S5+" + sim.Clients},
 	})
-	s.Due = 4 * time.Second // more than a minority can do
+	s.Due = 4 * time.Second // the healed minority cannot meet this deadline
 	sweep := lab.RunSeeds(t.Context(), s, lab.Paxos, 1, 3, func(*lab.Sweep) {})
 	assert.Equal(t, 3, sweep.Violations)
 	assert.Equal(t, []uint64{1, 2, 3}, sweep.FailedSeeds)
@@ -304,7 +304,7 @@ func TestWithScheduleFile(t *testing.T) {
 	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 	assert.Equal(t, 1, r.Stats.Crashes)
 	assert.GreaterOrEqual(t, r.LeaderChanges(), 1)
-	assert.GreaterOrEqual(t, r.Length, 14*time.Second, "long enough to see the service come back")
+	assert.GreaterOrEqual(t, r.Length, 14*time.Second, "the run must last long enough for the service to recover")
 	assert.Contains(t, r.Command(), shell.Line("--schedule", path))
 
 	require.NoError(t, os.WriteFile(path, []byte(`{"version":1,"faults":[{"kind":"crush","start":"2s"}]}`), 0o644))
@@ -315,8 +315,8 @@ func TestWithScheduleFile(t *testing.T) {
 	assert.ErrorIs(t, err, os.ErrNotExist)
 }
 
-// TestScheduleReplays: the schedule file of a run gives the same run.
-func TestScheduleReplays(t *testing.T) {
+// Running a seed again with its saved fault schedule must produce the same run.
+func TestSavedScheduleReproducesRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("swarm")
 	require.NoError(t, err)
@@ -333,9 +333,9 @@ func crashOne(_ *rand.Rand, span sim.Span) sim.Fault {
 	return sim.Crash{Span: span, Target: sim.AnyOne}
 }
 
-// forbidden says, for each fault that can be switched off, which faults of a schedule
-// would be one of its kind. Other fields are named after their kind: slowCpu is slow-cpu.
-var forbidden = map[string]func(f sim.Fault) bool{
+// faultMatchers maps a swarm field to a function that recognizes the faults that the field controls.
+// Fields that are not listed are named after their fault kind; for example, slowCpu controls slow-cpu.
+var faultMatchers = map[string]func(f sim.Fault) bool{
 	"crashAll": func(f sim.Fault) bool { c, ok := f.(sim.Crash); return ok && c.Target == sim.All },
 	"oneWay": func(f sim.Fault) bool {
 		cut, _ := f.(sim.Partition)
@@ -355,9 +355,9 @@ func ofKind(kind string) func(f sim.Fault) bool {
 	return func(f sim.Fault) bool { return strings.EqualFold(strings.ReplaceAll(f.Kind(), "-", ""), kind) }
 }
 
-// TestOffMeansOff: a fault that is switched off is in no schedule, whatever else the swarm
-// draws, its profile included. Without the setting, there are such faults.
-func TestOffMeansOff(t *testing.T) {
+// A disabled fault must not appear in any schedule, whichever profile and other faults the swarm
+// chooses. The test also checks that the fault does appear by default.
+func TestDisabledFaultIsNeverGenerated(t *testing.T) {
 	testflags.OnlySlow(t)
 	const seeds = 150
 	for name, swarm := range map[string]func(map[string]string) (lab.Scenario, error){
@@ -371,7 +371,7 @@ func TestOffMeansOff(t *testing.T) {
 		}
 		for _, field := range faultFields(t, drawn) {
 			t.Run(name+"/"+field, func(t *testing.T) {
-				is := forbidden[field]
+				is := faultMatchers[field]
 				if is == nil {
 					is = ofKind(field)
 				}
@@ -381,22 +381,22 @@ func TestOffMeansOff(t *testing.T) {
 					assert.False(t, slices.ContainsFunc(scheduleOf(s, seed), is), "seed %d", seed)
 				}
 				never := name == "queue-swarm" && (field == "wipe" || field == "lyingDisk")
-				assert.Equal(t, !never, slices.ContainsFunc(usual, is), "in the schedules as they are drawn")
+				assert.Equal(t, !never, slices.ContainsFunc(usual, is), "presence of the fault in the default schedules")
 			})
 		}
 	}
 }
 
-// TestNoServerGoesDown: with all that stops a server switched off, a protocol without a disk
-// keeps its memory. Seeds 5 and 18 have profiles that crash leaders.
-func TestNoServerGoesDown(t *testing.T) {
+// If every fault that stops a server is disabled, no server may crash, so a diskless protocol keeps
+// its state. Seeds 5 and 18 have profiles that normally crash leaders.
+func TestDisablingCrashFaultsKeepsServersUp(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.SwarmScenario(map[string]string{"crash": "off", "crashAll": "off", "downfall": "off", "wipe": "off", "restart": "off"})
 	require.NoError(t, err)
 	usual, err := lab.ByName("swarm")
 	require.NoError(t, err)
 	for _, seed := range []uint64{5, 18} {
-		require.True(t, slices.ContainsFunc(scheduleOf(usual, seed), crashesLeaders), "seed %d no longer has such a profile", seed)
+		require.True(t, slices.ContainsFunc(scheduleOf(usual, seed), crashesLeaders), "seed %d no longer has a profile that crashes leaders", seed)
 		r := lab.Run(s, lab.Raft, seed)
 		assert.Zero(t, r.Stats.Crashes, "seed %d", seed)
 		assert.Empty(t, r.Violation)
@@ -417,7 +417,7 @@ func scheduleOf(s lab.Scenario, seed uint64) sim.Schedule {
 	return varied.Faults(rand.New(rand.NewPCG(seed, 0)), varied.Servers)
 }
 
-// faultFields lists the fields of a configuration that say how often a fault happens.
+// faultFields returns the names of the configuration fields that specify how often a fault occurs.
 func faultFields(t *testing.T, s lab.Scenario) (names []string) {
 	seen := make(map[string]bool)
 	for seed := range uint64(50) {

@@ -29,8 +29,8 @@ func TestClassString(t *testing.T) {
 	}
 }
 
-// Replays and saved results identify an expectation by its released text, so only the displayed
-// form may change.
+// Replays and saved results identify an expectation by the string that earlier releases used, so only
+// the displayed label may change.
 func TestExpectationLabels(t *testing.T) {
 	bounded, endless := sim.Between(time.Second, 4*time.Second), sim.Between(500*time.Millisecond, 0)
 	for _, c := range []struct {
@@ -53,7 +53,7 @@ func TestExpectationLabels(t *testing.T) {
 	}
 }
 
-func TestFailedExpectationIsShownWithItsLabel(t *testing.T) {
+func TestFailedExpectationUsesDisplayLabel(t *testing.T) {
 	const stored, shown = "answers within 1 ms between 1 s and 2 s", "responses within 1 ms between 1 s and 2 s"
 	span := sim.Between(time.Second, 2*time.Second)
 	s := Scenario{Duration: 2 * time.Second, Clients: []Load{{Rate: 20}}, Expect: []Expectation{AnswersWithin(span, time.Millisecond)}}
@@ -74,9 +74,9 @@ func TestFailedExpectationIsShownWithItsLabel(t *testing.T) {
 	}
 }
 
-// TestWhereItPanics: the report of a panic shows its place in the source. A shrunk run must panic at the
-// same place.
-func TestWhereItPanics(t *testing.T) {
+// The report for a panic must show its source location, and a shrunk run must panic at the same
+// location.
+func TestPanicLocationIsReportedAndPreserved(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, p := underTest(t, func(u *unruly, _ node.ID, r rsm.Request) {
 		if u.kept.count++; u.kept.count > 3 {
@@ -86,9 +86,9 @@ func TestWhereItPanics(t *testing.T) {
 	})
 	r := Run(s, p, 1)
 	assert.Equal(t, Class{Judge: Inside, Invariant: "panic"}, r.Failure)
-	assert.Regexp(t, `Stack trace \(innermost call first\):\n  quorumlab/lab.TestWhereItPanics.func\d+  \S*verdict_labels_test.go:\d+\n`, r.Account())
+	assert.Regexp(t, `Stack trace \(innermost call first\):\n  quorumlab/lab.TestPanicLocationIsReportedAndPreserved.func\d+  \S*verdict_labels_test.go:\d+\n`, r.Account())
 	small, _, err := Shrink(t.Context(), r.Freeze(), s, p, Budget{Runs: 100}, func(Shrinking) {})
 	require.NoError(t, err)
 	assert.Equal(t, r.raisedAt(), small.Run(s, p).raisedAt())
-	assert.Equal(t, 3, small.Servers, "they know of no other number")
+	assert.Equal(t, 3, small.Servers, "the cluster must not shrink, because these servers support only one size")
 }

@@ -14,7 +14,7 @@ import (
 	"quorumlab/sim"
 )
 
-// refuser is a server that refuses every command.
+// refuser is a server that rejects every command.
 type refuser struct{ env node.Env }
 
 func (refuser) Start()                  {}
@@ -27,8 +27,7 @@ func (s refuser) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// TestWhoRefusesAllDoesNotServe: refusals don't count as service.
-func TestWhoRefusesAllDoesNotServe(t *testing.T) {
+func TestRejectingAllRequestsViolatesLiveness(t *testing.T) {
 	steady, err := lab.ByName("steady")
 	require.NoError(t, err)
 	p := lab.Protocol{Name: "refuser", Server: func([]node.ID, func() rsm.StateMachine, lab.Settings) node.Factory {
@@ -39,9 +38,9 @@ func TestWhoRefusesAllDoesNotServe(t *testing.T) {
 	assert.Contains(t, r.Violation, "were rejected")
 }
 
-// TestEndlessFaultsProveNothing: while a fault lasts, the service may be away. If the fault never
-// ends, the run can't show that the service should have come back.
-func TestEndlessFaultsProveNothing(t *testing.T) {
+// A service may be unavailable while a fault is active. If the fault never ends, the run cannot show
+// whether the service would have recovered, so the verdict is unknown.
+func TestPermanentFaultLeavesVerdictUnknown(t *testing.T) {
 	for _, p := range []lab.Protocol{lab.InSync, lab.MQTT} {
 		s, err := lab.ByName(p.Scenario)
 		require.NoError(t, err)

@@ -20,7 +20,7 @@ import (
 func TestRawCommandsAreCheckedPerKey(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "history.jsonl")
 	saves := Check("the history is saved", func(t *CheckT, r *Result) {
-		assert.IsType(t, linearizability.Command{}, r.History()[0].Input, "History keeps the raw commands")
+		assert.IsType(t, linearizability.Command{}, r.History()[0].Input, "History must keep the raw commands")
 		assert.NoError(t, r.writeHistory(path))
 	})
 	Scenario{Expect: []Expectation{saves}}.RunScript(t, func(t *testing.T, cluster *Script) {
@@ -50,8 +50,9 @@ func TestRawCommandsAreCheckedPerKey(t *testing.T) {
 	assert.Equal(t, linearizability.VerdictOK, report.Verdict)
 }
 
-// The built-in models would report a violation for each of these correct histories.
-func TestRawCommandsBeyondTheModels(t *testing.T) {
+// These histories are correct, but the built-in models would reject them: one starts from a
+// preloaded store, and the other overflows the counter.
+func TestRawCommandsOutsideBuiltInModelsPass(t *testing.T) {
 	preloaded := Workload{Machine: func() rsm.StateMachine {
 		store := rsm.NewKeyValue()
 		store.Apply(rsm.Put("x", "0"))

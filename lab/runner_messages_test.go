@@ -26,7 +26,8 @@ type (
 	welcome[T any] [1]T
 )
 
-// greeter sends its own types of messages: some at any time, and some when it boots.
+// greeter is a server with custom message types. On starting, it sends hello to its peers, which
+// reply with welcome.
 type greeter struct {
 	env     node.Env
 	servers []node.ID
@@ -45,7 +46,7 @@ func (g *greeter) Receive(from node.ID, m node.Message) {
 	case hello:
 		g.env.Send(from, &welcome[int]{})
 	case rsm.Request:
-		g.env.Send(from, hello{}) // which is no word between servers
+		g.env.Send(from, hello{}) // sent to a client, not between servers
 	}
 }
 func (g *greeter) Timeout(node.Timer)      {}
@@ -55,15 +56,15 @@ var greeters = Protocol{Name: "greeters", Server: func(servers []node.ID, _ func
 	return func(env node.Env) node.Handler { return &greeter{env, servers} }
 }}
 
-func TestWithMessages(t *testing.T) {
+func TestWithMessagesDiscoversMessageTypes(t *testing.T) {
 	p := greeters.WithMessages(Scenario{Servers: 3})
 	assert.Equal(t, []string{"hello", "welcome"}, p.Messages)
 	p.Messages = []string{"mine"}
-	assert.Equal(t, []string{"mine"}, p.WithMessages(Scenario{Servers: 3}).Messages, "a protocol that names its messages is not watched")
+	assert.Equal(t, []string{"mine"}, p.WithMessages(Scenario{Servers: 3}).Messages, "an explicit list of message types must be kept")
 }
 
-// TestOwnMessages: faults that choose messages by their types use the types of the protocol.
-func TestOwnMessages(t *testing.T) {
+// Faults that select messages by type must be translated to a custom protocol's message types.
+func TestFaultsUseCustomMessageTypes(t *testing.T) {
 	crash := sim.Crash{Span: sim.Between(0, time.Second), Target: "S1"}
 	drawn := sim.Schedule{crash, sim.Filter{Types: "Request"}, sim.Filter{Types: "theirs"}}
 	for _, types := range options.Filtered[:options.BetweenServers] {
@@ -75,7 +76,7 @@ func TestOwnMessages(t *testing.T) {
 		spoken := p.withProtocolMessages(drawn, 1)
 		assert.Equal(t, drawn[:3], spoken[:3], name)
 		assert.Equal(t, spoken, p.withProtocolMessages(drawn, 1), name)
-		assert.Equal(t, spoken, p.withProtocolMessages(spoken, 1), "a replay stays what it is")
+		assert.Equal(t, spoken, p.withProtocolMessages(spoken, 1), "translating a schedule again, as a replay does, must not change it")
 		var meant []string
 		for _, f := range spoken[3:] {
 			filter := f.(sim.Filter)
@@ -88,10 +89,10 @@ func TestOwnMessages(t *testing.T) {
 		}
 	}
 	many := Protocol{Messages: []string{"a", "b", "c", "d", "e", "f", "g"}}
-	assert.NotEqual(t, many.withProtocolMessages(drawn, 1), many.withProtocolMessages(drawn, 2), "by the seed")
+	assert.NotEqual(t, many.withProtocolMessages(drawn, 1), many.withProtocolMessages(drawn, 2), "the grouping of message types must depend on the seed")
 }
 
-// purposeful is a greeter that says what its messages are for.
+// purposeful is a greeter that declares the purpose of each of its message types.
 type purposeful struct {
 	*greeter
 	purposes [node.Purposes]string
@@ -99,16 +100,17 @@ type purposeful struct {
 
 func (p purposeful) MessagePurposes() [node.Purposes]string { return p.purposes }
 
-func declares(purposes [node.Purposes]string) Protocol {
+func protocolWithPurposes(purposes [node.Purposes]string) Protocol {
 	return Protocol{Name: "purposeful", Server: func(servers []node.ID, _ func() rsm.StateMachine, _ Settings) node.Factory {
 		return func(env node.Env) node.Handler { return purposeful{&greeter{env, servers}, purposes} }
 	}}
 }
 
-// TestDeclaredPurposes: faults on messages with a purpose affect the messages that the protocol declares for it.
-func TestDeclaredPurposes(t *testing.T) {
+// A fault that selects messages by purpose must affect the types that the protocol declares for
+// that purpose.
+func TestFaultsUseDeclaredMessagePurposes(t *testing.T) {
 	purposes := [node.Purposes]string{node.AskVote: "hello", node.Vote: "welcome", node.Alive: "rare+welcome"}
-	p, err := declares(purposes).withMessages(Scenario{Servers: 3})
+	p, err := protocolWithPurposes(purposes).withMessages(Scenario{Servers: 3})
 	require.NoError(t, err)
 	assert.Equal(t, []string{"hello", "rare", "welcome"}, p.Messages)
 
@@ -122,14 +124,14 @@ func TestDeclaredPurposes(t *testing.T) {
 	drawn, want = append(drawn, sim.Filter{}, sim.Filter{Types: "Reply"}), append(want, sim.Filter{}, sim.Filter{Types: "Reply"})
 	own := p.withProtocolMessages(drawn, 1)
 	assert.Equal(t, want, own)
-	assert.Equal(t, own, p.withProtocolMessages(own, 2), "a replay stays what it is")
+	assert.Equal(t, own, p.withProtocolMessages(own, 2), "translating a schedule again, as a replay does, must not change it")
 	assert.Equal(t, sim.Schedule{sim.Filter{Types: options.MessagesFor(node.AskVote)}, sim.Filter{}}, p.translated(sim.Schedule{sim.Filter{Types: "hello"}, sim.Filter{}}))
 
-	_, err = declares([node.Purposes]string{node.Vote: "hello, welcome"}).withMessages(Scenario{Servers: 3})
+	_, err = protocolWithPurposes([node.Purposes]string{node.Vote: "hello, welcome"}).withMessages(Scenario{Servers: 3})
 	assert.ErrorContains(t, err, `MessagePurposes returned "hello, welcome"`)
 }
 
-// spinner never lets time pass.
+// spinner is a server that keeps setting a zero-length timer, so virtual time never advances.
 type spinner struct{ env node.Env }
 
 func (s spinner) Start()                        { s.env.SetTimer(0, 0) }
@@ -137,9 +139,9 @@ func (s spinner) Receive(node.ID, node.Message) {}
 func (s spinner) Timeout(node.Timer)            { s.env.SetTimer(0, 0) }
 func (s spinner) Synced(node.Sync, error)       {}
 
-// TestTimePasses: virtual time advances, or the run ends. This holds for a user's implementation and
-// faults, and for the run that only collects message names.
-func TestTimePasses(t *testing.T) {
+// A run must end if virtual time stops advancing. This applies to runs with user-defined servers
+// and faults, and to the probing run that only collects message types.
+func TestRunEndsIfVirtualTimeStalls(t *testing.T) {
 	testflags.OnlySlow(t)
 	p := Protocol{Name: "spinner", Server: func([]node.ID, func() rsm.StateMachine, Settings) node.Factory {
 		return func(env node.Env) node.Handler { return spinner{env} }
@@ -151,10 +153,10 @@ func TestTimePasses(t *testing.T) {
 	assert.Empty(t, p.WithMessages(Scenario{Servers: 1}).Messages)
 }
 
-// TestDrawsAreKept: replay files of these swarms have no configuration, but draw it from
-// their seed. So release 0.1 drew them. To draw otherwise, write the configuration into
-// new files first.
-func TestDrawsAreKept(t *testing.T) {
+// Replay files for these swarms do not store a configuration, but regenerate it from the seed.
+// The expected values are those that release 0.1 generated. Before changing the generators, make
+// new replay files store their configuration.
+func TestGeneratedSwarmConfigsAreKept(t *testing.T) {
 	const s, ms = time.Second, time.Millisecond
 	assert.Equal(t, insyncRun{
 		replicas: 3, producers: 2, consumers: 2, config: insync.Config{MinInSync: 2, Unclean: true, Flush: true},
@@ -176,7 +178,7 @@ func TestDrawsAreKept(t *testing.T) {
 	}, duel.World)
 }
 
-func TestFailedCheckExplainsTheDefaultSwarm(t *testing.T) {
+func TestFailedCheckExplainsDefaultSwarm(t *testing.T) {
 	fails := []Expectation{Check("stable", func(t *CheckT, _ *Result) { t.Errorf("unstable") })}
 	chosenSwarm, err := SwarmScenario(nil)
 	require.NoError(t, err)

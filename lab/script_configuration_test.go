@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestScriptConfiguration(t *testing.T) {
+func TestScriptMatchesConfigurationAcrossProtocols(t *testing.T) {
 	for name, test := range map[string]struct {
 		scenario Scenario
 		matched  bool

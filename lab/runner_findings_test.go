@@ -18,8 +18,9 @@ import (
 	"quorumlab/sim"
 )
 
-// TestFindings: the reported failure depends on its kind and seed, and not on which run ended first.
-func TestFindings(t *testing.T) {
+// The failure to report is chosen by kind, with safety before liveness, and then by lowest seed.
+// The order in which the runs finish must not matter.
+func TestFindingsRankFailures(t *testing.T) {
 	failed := func(seed uint64, judge Judge) *Result {
 		return &Result{Seed: seed, Verdict: linearizability.VerdictViolation, Failure: Class{Judge: judge, Invariant: "X"}}
 	}
@@ -29,11 +30,11 @@ func TestFindings(t *testing.T) {
 		all  []*Result
 		want uint64
 	}{
-		{"a lower seed", []*Result{failed(5, Outside), failed(3, Outside), failed(7, Outside)}, 3},
-		{"wrong before away", []*Result{failed(2, Live), failed(9, Outside), failed(3, Live)}, 9},
-		{"inside is wrong too", []*Result{failed(9, Outside), failed(8, Inside), failed(2, Live)}, 8},
-		{"not the last few", []*Result{failed(9, Live), failed(8, Live), failed(7, Live), failed(6, Live), failed(5, Live), failed(4, Live), failed(1, Outside)}, 1},
-		{"only away", []*Result{failed(4, Live), ok, failed(3, Live)}, 3},
+		{"lowest seed", []*Result{failed(5, Outside), failed(3, Outside), failed(7, Outside)}, 3},
+		{"safety before liveness", []*Result{failed(2, Live), failed(9, Outside), failed(3, Live)}, 9},
+		{"invariant violations count as safety", []*Result{failed(9, Outside), failed(8, Inside), failed(2, Live)}, 8},
+		{"safety failure after many liveness failures", []*Result{failed(9, Live), failed(8, Live), failed(7, Live), failed(6, Live), failed(5, Live), failed(4, Live), failed(1, Outside)}, 1},
+		{"only liveness failures", []*Result{failed(4, Live), ok, failed(3, Live)}, 3},
 	} {
 		var found findings
 		for _, r := range test.all {
@@ -46,8 +47,8 @@ func TestFindings(t *testing.T) {
 	}
 }
 
-// TestFindingsOfNothing: runs without any answer have tested nothing.
-func TestFindingsOfNothing(t *testing.T) {
+// If clients send requests but none succeeds, the evidence must show that the runs were idle.
+func TestRunsWithoutResponsesAreIdle(t *testing.T) {
 	asked := func(outcome linearizability.Outcome) *Result {
 		return &Result{Verdict: linearizability.VerdictOK, Operations: []Operation{{Operation: linearizability.Operation{Outcome: outcome}}}}
 	}
@@ -57,8 +58,8 @@ func TestFindingsOfNothing(t *testing.T) {
 		want bool
 	}{
 		{"no requests", []*Result{{Verdict: linearizability.VerdictOK}}, false},
-		{"no answers", []*Result{asked(linearizability.OutcomeUnknown), asked(linearizability.OutcomeFailed)}, true},
-		{"one answer", []*Result{asked(linearizability.OutcomeUnknown), asked(linearizability.OutcomeOK)}, false},
+		{"no responses", []*Result{asked(linearizability.OutcomeUnknown), asked(linearizability.OutcomeFailed)}, true},
+		{"one response", []*Result{asked(linearizability.OutcomeUnknown), asked(linearizability.OutcomeOK)}, false},
 	} {
 		var found findings
 		for _, r := range test.all {
@@ -68,7 +69,7 @@ func TestFindingsOfNothing(t *testing.T) {
 	}
 }
 
-// mute is a server that never answers.
+// mute is a server that never responds.
 type mute struct {
 	name  string
 	asked int
@@ -82,9 +83,9 @@ func (m *mute) Receive(node.ID, node.Message) { m.asked++ }
 func (m *mute) Timeout(node.Timer)            {}
 func (m *mute) Synced(node.Sync, error)       {}
 
-// TestSafetyOnly: the service need not recover. This also holds for scenarios that the swarm draws,
-// and for replay files.
-func TestSafetyOnly(t *testing.T) {
+// With SafetyOnly, a service that never responds passes. This also applies to scenarios that the
+// swarm generates, and to replays.
+func TestSafetyOnlySkipsLivenessCheck(t *testing.T) {
 	for _, faults := range []func(*rand.Rand, int) sim.Schedule{nil, func(*rand.Rand, int) sim.Schedule { return nil }} {
 		for _, safety := range []bool{false, true} {
 			s, err := Scenario{
@@ -103,8 +104,9 @@ func TestSafetyOnly(t *testing.T) {
 	}
 }
 
-// TestLongEnough: a run of Test continues after late faults, to show their effects.
-func TestLongEnough(t *testing.T) {
+// If a fault ends after the scenario's duration, Test must extend the run to check that the
+// service recovers.
+func TestRunIsExtendedAfterLateFaults(t *testing.T) {
 	s, err := Scenario{
 		Server: func(env node.Env) node.Handler { return mq.NewAlone(env, rsm.NewKeyValue()) }, Servers: 1, Duration: time.Second,
 		Faults: func(r *rand.Rand, _ int) sim.Schedule {
@@ -121,8 +123,9 @@ func TestLongEnough(t *testing.T) {
 	assert.Equal(t, end+DefaultSettle+3*time.Second, r.recovery.plan.Duration)
 }
 
-// TestCompletedRefuses: Test refuses fields that it can't use.
-func TestCompletedRefuses(t *testing.T) {
+// Test must reject a scenario with missing or unusable fields, and apply the valid fields to the
+// swarm.
+func TestScenarioRejectsUnusableFields(t *testing.T) {
 	own := KeyValueWorkload(1, false)
 	server := func(node.Env) node.Handler { return &mute{} }
 	without := func(change func(w *Workload)) Workload { w := own; change(&w); return w }
@@ -146,8 +149,9 @@ func TestCompletedRefuses(t *testing.T) {
 	assert.Equal(t, 3*time.Second+drawn.Settle+patience, drawn.Duration)
 }
 
-// TestFewAsk: if the history needs a search, the swarm uses less load, unless the load is set.
-func TestFewAsk(t *testing.T) {
+// If checking the history requires a search, the swarm reduces the client workload, except for
+// fields that the user has set.
+func TestSwarmReducesLoadForCustomModel(t *testing.T) {
 	own := KeyValueWorkload(1, false)
 	own.Model = linearizability.Own("mine", 0, func(state int, _ string) (int, string) { return state, "" }, nil)
 	server := func(node.Env) node.Handler { return &mute{} }
@@ -164,23 +168,24 @@ func TestFewAsk(t *testing.T) {
 	}
 }
 
-// TestStateOf: a server without a String method is described in one line, which shows what differs
-// between runs.
-func TestStateOf(t *testing.T) {
+// A server without a String method is described by listing its fields on one line, omitting
+// pointers. A description that is too long is truncated.
+func TestServerStateDescription(t *testing.T) {
 	m := &mute{name: "a", asked: 3, since: time.Second, log: make([]rsm.Request, 900), peer: &mute{}}
 	assert.Equal(t, `name="a" asked=3 since=1s len(log)=900`, peek.State(m))
 	assert.Len(t, []rune(peek.State(talkative{m})), peek.StateRunes+3)
 }
 
-// talkative says too much.
+// talkative is a server whose String method returns 5,000 characters.
 type talkative struct{ *mute }
 
 func (talkative) String() string { return string(make([]rune, 5000)) }
 
-// TestEnoughFailures: only runs that fail and send very many messages make Test skip the other seeds.
-func TestEnoughFailures(t *testing.T) {
+// Test skips the remaining seeds only after multiple runs have both failed and sent more than
+// floodMessages messages.
+func TestRepeatedMessageStormsStopTest(t *testing.T) {
 	if testflags.Given("seeds") || testflags.Results != "" {
-		t.Skip("these flags ask for all seeds")
+		t.Skip("-seeds and -results force all seeds to run")
 	}
 	var f findings
 	add := func(verdict linearizability.Verdict, messages int) {
@@ -199,7 +204,7 @@ func TestEnoughFailures(t *testing.T) {
 	assert.True(t, f.floodedOften())
 }
 
-func TestUndecidedSearchesEndTheTest(t *testing.T) {
+func TestRepeatedUndecidedSearchesStopTest(t *testing.T) {
 	var f findings
 	for range reportedSeeds {
 		assert.False(t, f.floodedOften())
@@ -208,15 +213,14 @@ func TestUndecidedSearchesEndTheTest(t *testing.T) {
 	assert.True(t, f.floodedOften())
 }
 
-// TestRefusedIsNotAnswered: refused operations don't count as answered.
-func TestRefusedIsNotAnswered(t *testing.T) {
+func TestRejectedOperationIsNotCountedAsCompleted(t *testing.T) {
 	var f findings
 	f.add(&Result{Verdict: linearizability.VerdictOK, Operations: []Operation{{Operation: linearizability.Operation{Outcome: linearizability.OutcomeFailed}}}})
 	assert.False(t, f.evidence.Answered > 0)
 }
 
-// TestScheduleInPlace: -schedule also accepts the run itself instead of a file name.
-func TestScheduleInPlace(t *testing.T) {
+// The -schedule flag accepts a replay's JSON as well as a file name.
+func TestScheduleFlagAcceptsInlineJSON(t *testing.T) {
 	s, p := underTest(t, func(*unruly, node.ID, rsm.Request) {})
 	f := Run(s, p, 3).Freeze()
 	replay, err := s.applySchedule(oneLine(f))
@@ -226,7 +230,7 @@ func TestScheduleInPlace(t *testing.T) {
 	assert.Error(t, err)
 }
 
-func TestReplayCommandNamesAFile(t *testing.T) {
+func TestReplayCommandRefersToSavedFile(t *testing.T) {
 	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} {
 		t.Setenv(name, t.TempDir())
 	}

@@ -19,7 +19,8 @@ import (
 	"quorumlab/sim"
 )
 
-// jobList is a FIFO queue. Its state records the order of concurrent pushes, which makes a search slow.
+// jobList is a FIFO queue. Its state depends on the order of concurrent pushes, which makes a
+// linearizability search slow.
 type jobList struct{ waiting string }
 
 func specifyJobList(waiting, command string) (next, response string) {
@@ -55,7 +56,8 @@ func jobListWorkload() Workload {
 	return Workload{Machine: func() rsm.StateMachine { return new(jobList) }, Client: func() Operations { return next }}
 }
 
-// withoutSearch returns the workload with a model that panics if it is called more than maxCalls times.
+// withoutSearch returns w with a model that panics if it is called more than maxCalls times,
+// which indicates that the linearizability checker is searching.
 func withoutSearch(w Workload, maxCalls int64) Workload {
 	var calls atomic.Int64
 	apply := func(waiting, command string) (string, string) {
@@ -113,7 +115,8 @@ var journalProtocol = protocolOf("journal", func(env node.Env, m rsm.StateMachin
 	return &journalServer{Journal: journal, executor: rsm.NewExecutor(journal, m)}
 })
 
-// requireNoSearch checks a run in which an outage leaves many concurrent writes without a response.
+// requireNoSearch runs s with an outage that leaves many concurrent writes without a response,
+// and requires that the history be accepted without a search.
 func requireNoSearch(t *testing.T, s Scenario, p Protocol) {
 	s.Workload, s.Duration, s.SafetyOnly = withoutSearch(jobListWorkload(), 50_000), 6*time.Second, true
 	s.Schedule = append(s.Schedule, sim.Crash{Span: sim.Between(time.Second, 3500*time.Millisecond), Target: sim.All})
@@ -122,7 +125,7 @@ func requireNoSearch(t *testing.T, s Scenario, p Protocol) {
 	require.Greater(t, r.outcomes().Unknown, 10)
 }
 
-func TestAppliedOrderAvoidsTheSearch(t *testing.T) {
+func TestAppliedOrderAvoidsLinearizabilitySearch(t *testing.T) {
 	wipe := sim.Wipe{Span: sim.Between(4500*time.Millisecond, 5*time.Second), Target: sim.Follower}
 	for _, p := range []Protocol{Raft, Paxos} {
 		for _, setting := range []string{"snapshot-every=0", "snapshot-every=20", "reads=log", "reads=lease", "leader=S2"} {
@@ -155,7 +158,7 @@ func TestAppliedOrderOmitsLostWrites(t *testing.T) {
 	}
 }
 
-func TestAppliedOrderHidesNoViolation(t *testing.T) {
+func TestAppliedOrderDoesNotHideViolations(t *testing.T) {
 	for _, setting := range []string{"reads=local", "deduplication=off"} {
 		s := Scenario{Workload: jobListWorkload(), Clients: []Load{{Sessions: 2, Think: time.Millisecond}}, Duration: time.Second, Roam: true}
 		s.World = localNetwork()
@@ -168,7 +171,7 @@ func TestAppliedOrderHidesNoViolation(t *testing.T) {
 	}
 }
 
-func TestRecordingTheOrderIsInvisibleToServers(t *testing.T) {
+func TestRecordingAppliedOrderDoesNotAffectServers(t *testing.T) {
 	measure := func(model linearizability.Model) (r *Result, env reflect.Type) {
 		s := Scenario{Workload: jobListWorkload(), Servers: 1, Duration: time.Second}
 		s.Workload.Model = model
@@ -189,11 +192,11 @@ func TestRecordingTheOrderIsInvisibleToServers(t *testing.T) {
 	require.Equal(t, plain.Fingerprint, recorded.Fingerprint)
 }
 
-func TestJobListPassesTheSwarm(t *testing.T) {
+func TestJobListPassesSwarm(t *testing.T) {
 	Test(t, Scenario{Workload: withoutSearch(jobListWorkload(), 1_000_000), Seeds: testflags.Amount(3, 20)})
 }
 
-func TestProbesOfAnOutageNeedNoSearch(t *testing.T) {
+func TestProbesDuringOutageNeedNoSearch(t *testing.T) {
 	down := sim.Between(time.Second, 2*time.Second)
 	Test(t, Scenario{
 		Workload: withoutSearch(jobListWorkload(), 200_000), Seeds: 1, Duration: 4 * time.Second,
@@ -201,7 +204,8 @@ func TestProbesOfAnOutageNeedNoSearch(t *testing.T) {
 	})
 }
 
-// lateWriter redirects its clients to S1, except that S2 starts to accept writes after 2.5 seconds.
+// lateWriter is a server that redirects clients to S1, except that S2 wrongly starts accepting
+// writes after 2.5 seconds.
 type lateWriter struct {
 	env           node.Env
 	executor      *rsm.Executor
@@ -224,7 +228,7 @@ func (s *lateWriter) Receive(from node.ID, m node.Message) {
 	}
 }
 
-func TestNoAnswersFromNoticesLateWrites(t *testing.T) {
+func TestNoAnswersFromDetectsLateWrites(t *testing.T) {
 	p := protocolOf("late", func(env node.Env, m rsm.StateMachine) node.Handler {
 		return &lateWriter{env: env, executor: rsm.NewExecutor(env, m)}
 	})
