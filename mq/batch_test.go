@@ -18,7 +18,7 @@ func batch(commands ...mq.Command) mq.Batch {
 	return b
 }
 
-// Each command of a batch succeeds or fails by itself.
+// Each command in a batch succeeds or fails independently.
 func TestBatch(t *testing.T) {
 	s := newService()
 	receive := mq.Receive{Queue: "q", Consumer: 1, Max: 10}
@@ -26,7 +26,7 @@ func TestBatch(t *testing.T) {
 		mq.DeclareQueue{Queue: "q"},
 		mq.Publish{Key: "q", Messages: bodies(2)},
 		mq.Purge{Queue: "unknown"},
-		batch(mq.Purge{Queue: "q"}), // a batch in a batch is malformed
+		batch(mq.Purge{Queue: "q"}), // a nested batch is malformed
 		receive,
 	)
 	answers, err := b.Result(s.do(b))
@@ -41,8 +41,9 @@ func TestBatch(t *testing.T) {
 	require.Len(t, received.Deliveries, 2)
 }
 
-// A batch whose answers are too long ends early. The rest can be sent again.
-func TestLongAnswersEndABatch(t *testing.T) {
+// A batch stops early once its responses exceed the size limit, and the client can then
+// resend the remaining commands.
+func TestBatchStopsAtResponseSizeLimit(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := newService()
 	s.do(mq.DeclareQueue{Queue: "q"})

@@ -9,9 +9,9 @@ import (
 	"quorumlab/mq"
 )
 
-// BenchmarkMachine measures the state machine alone. It applies encoded commands with
-// timestamps that publish, receive and acknowledge batches of 16-byte messages while a
-// backlog waits.
+// BenchmarkMachine measures the state machine in isolation, with and without a backlog. It
+// applies pre-encoded, timestamped commands that publish, receive and acknowledge batches
+// of 16-byte messages.
 //
 //	go test ./mq -run '^$' -bench Machine -benchmem
 func BenchmarkMachine(b *testing.B) {
@@ -36,7 +36,7 @@ func benchmarkMachine(b *testing.B, batch, backlog int) {
 	b.ResetTimer()
 	for done := 0; done < b.N; done += rounds {
 		b.StopTimer()
-		for i := range acknowledge { // the places of messages are predictable
+		for i := range acknowledge { // message numbers are sequential, so the leases are predictable
 			acknowledge[i] = s.stamped(mq.Acknowledge{Queue: "queue", Consumer: 1, Leases: firstLeases(place, batch)})
 			place += uint64(batch)
 		}
@@ -46,7 +46,7 @@ func benchmarkMachine(b *testing.B, batch, backlog int) {
 			s.Apply(publish)
 			s.Apply(receive)
 			if s.Apply(acknowledge[i])[0] != 0 {
-				b.Fatal("acknowledgement refused")
+				b.Fatal("the acknowledgement was rejected")
 			}
 		}
 		used += cputime.Total() - began
@@ -55,7 +55,8 @@ func benchmarkMachine(b *testing.B, batch, backlog int) {
 	b.ReportMetric(float64(batch)*float64(b.N)/used.Seconds(), "messages/cpu-s")
 }
 
-// firstLeases returns the leases of messages that are delivered for the first time.
+// firstLeases returns the leases for the first delivery of n consecutive messages, starting
+// at the given message number.
 func firstLeases(place uint64, n int) []mq.Lease {
 	leases := make([]mq.Lease, n)
 	for i := range leases {

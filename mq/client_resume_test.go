@@ -13,18 +13,18 @@ import (
 	"quorumlab/sim"
 )
 
-// resuming is a producer that returns after a crash. Before that, a command from before
-// the crash is stored with number 1.
-type resuming struct {
+// restartedProducer is a producer that restarts after a crash. It first replays the setup
+// commands, which store a pre-crash publish under sequence number 1.
+type restartedProducer struct {
 	env      node.Env
 	setup    *mq.Session
 	left     []mq.Command
 	producer *mq.Producer
 }
 
-func (r *resuming) Start() { r.setup.Ask(r.left[0]) }
+func (r *restartedProducer) Start() { r.setup.Ask(r.left[0]) }
 
-func (r *resuming) Receive(from node.ID, m node.Message) {
+func (r *restartedProducer) Receive(from node.ID, m node.Message) {
 	if r.producer.Receive(from, m) {
 		return
 	}
@@ -38,28 +38,28 @@ func (r *resuming) Receive(from node.ID, m node.Message) {
 	}
 }
 
-func (r *resuming) Timeout(t node.Timer) {
+func (r *restartedProducer) Timeout(t node.Timer) {
 	if !r.producer.Timeout(t) {
 		r.setup.Timeout()
 	}
 }
 
-func (r *resuming) Synced(node.Sync, error) {}
+func (r *restartedProducer) Synced(node.Sync, error) {}
 
-// TestResume checks that a message with a number counts as stored only if the service
-// has this message under the number. A late copy of another command, which had been
-// refused, may have taken the number. The producer then uses the next one.
-func TestResume(t *testing.T) {
+// A restarted producer may treat a message as stored only if the service holds that same
+// message under its sequence number. A delayed copy of a rejected command may have taken
+// the number, in which case the producer must use the next one.
+func TestProducerResumesAfterRestart(t *testing.T) {
 	for _, c := range []struct {
 		name, stored string
 		last         uint64
 		sent         []uint64
 		duplicate    bool
 	}{
-		{"stored", "b", 1, []uint64{1}, true},
-		{"something else was", "a", 1, []uint64{1, 2}, false},
+		{"message already stored", "b", 1, []uint64{1}, true},
+		{"number taken by another message", "a", 1, []uint64{1, 2}, false},
 		{"nothing was sent", "a", 0, []uint64{2}, false},
-		{"nothing was stored under it", "a", 2, []uint64{2}, false},
+		{"number not yet used", "a", 2, []uint64{2}, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var sent []uint64
@@ -68,7 +68,7 @@ func TestResume(t *testing.T) {
 			w := sim.New(sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})
 			client := mq.ClientConfig{Servers: []node.ID{w.AddServer(func(env node.Env) node.Handler { return mq.NewAlone(env, machine) })}}
 			w.AddClient(func(env node.Env) node.Handler {
-				r := &resuming{env: env, setup: mq.NewSession(env, client, workTimer)}
+				r := &restartedProducer{env: env, setup: mq.NewSession(env, client, workTimer)}
 				r.left = []mq.Command{
 					mq.DeclareQueue{Queue: queueName},
 					mq.Publish{Key: queueName, Number: mq.Number{Producer: 1, Sequence: 1}, Messages: [][]byte{[]byte(c.stored)}},

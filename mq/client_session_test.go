@@ -12,7 +12,7 @@ import (
 	"quorumlab/rsm"
 )
 
-// sendingEnv keeps the last request that a session has sent.
+// sendingEnv records the last request that a session sent.
 type sendingEnv struct {
 	node.Env
 	sent rsm.Request
@@ -24,8 +24,8 @@ func (e *sendingEnv) Send(_ node.ID, m node.Message)     { e.sent = m.(rsm.Reque
 func (e *sendingEnv) SetTimer(node.Timer, time.Duration) {}
 func (e *sendingEnv) StopTimer(node.Timer)               {}
 
-// A reply with an unknown status is not a refusal: the command may have been applied.
-func TestSessionRepeatsAfterUnknownStatus(t *testing.T) {
+// A reply with an unknown status is not a rejection, because the command may have been applied.
+func TestSessionRetriesAfterUnknownStatus(t *testing.T) {
 	env := &sendingEnv{}
 	s := mq.NewSession(env, mq.ClientConfig{Servers: []node.ID{1}}, 0)
 	s.Ask(mq.DeclareQueue{Queue: "queue"})

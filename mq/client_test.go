@@ -17,7 +17,7 @@ import (
 	"quorumlab/sim"
 )
 
-// The timers of the clients.
+// These timers are used by the test clients.
 const (
 	arrivalTimer node.Timer = iota
 	producerTimer
@@ -26,15 +26,15 @@ const (
 	workTimer
 )
 
-// ledger contains everything that the clients have seen.
+// ledger records everything that the clients observe.
 type ledger struct {
 	sent, confirmed []string
 	delivered       map[string]int
 	settled         map[string]int
 }
 
-// maker publishes a message every few milliseconds.
-type maker struct {
+// testProducer publishes a message every 5 ms.
+type testProducer struct {
 	env      node.Env
 	ledger   *ledger
 	setup    *mq.Session
@@ -43,13 +43,13 @@ type maker struct {
 	started  bool
 }
 
-func (m *maker) Start() { m.declare() }
+func (m *testProducer) Start() { m.declare() }
 
-func (m *maker) declare() {
+func (m *testProducer) declare() {
 	m.setup.Ask(mq.DeclareQueue{Queue: queueName, Options: mq.QueueOptions{Lease: time.Second}})
 }
 
-func (m *maker) Receive(from node.ID, message node.Message) {
+func (m *testProducer) Receive(from node.ID, message node.Message) {
 	if m.producer.Receive(from, message) {
 		return
 	}
@@ -60,7 +60,7 @@ func (m *maker) Receive(from node.ID, message node.Message) {
 	}
 }
 
-func (m *maker) Timeout(t node.Timer) {
+func (m *testProducer) Timeout(t node.Timer) {
 	switch {
 	case m.producer.Timeout(t):
 	case t == arrivalTimer && m.left > 0:
@@ -74,10 +74,10 @@ func (m *maker) Timeout(t node.Timer) {
 	}
 }
 
-func (m *maker) Synced(node.Sync, error) {}
+func (m *testProducer) Synced(node.Sync, error) {}
 
-func newMaker(env node.Env, l *ledger, client mq.ClientConfig, name mq.ProducerID, messages int) *maker {
-	m := &maker{env: env, ledger: l, left: messages, setup: mq.NewSession(env, client, workTimer)}
+func newTestProducer(env node.Env, l *ledger, client mq.ClientConfig, name mq.ProducerID, messages int) *testProducer {
+	m := &testProducer{env: env, ledger: l, left: messages, setup: mq.NewSession(env, client, workTimer)}
 	m.producer = mq.NewProducer(env, mq.ProducerConfig{
 		ClientConfig: client, Producer: name, Key: queueName, Batch: 8, Timer: producerTimer,
 	}, mq.ProducerEvents{
@@ -101,21 +101,21 @@ func newMaker(env node.Env, l *ledger, client mq.ClientConfig, name mq.ProducerI
 	return m
 }
 
-// taker receives messages and acknowledges each after a short time.
-type taker struct {
+// testConsumer receives messages and acknowledges each after a short delay.
+type testConsumer struct {
 	env      node.Env
 	ledger   *ledger
 	consumer *mq.Consumer
 	working  []mq.Delivery
 }
 
-func (t *taker) Start() {
+func (t *testConsumer) Start() {
 	t.consumer.Start()
 }
 
-func (t *taker) Receive(from node.ID, m node.Message) { t.consumer.Receive(from, m) }
+func (t *testConsumer) Receive(from node.ID, m node.Message) { t.consumer.Receive(from, m) }
 
-func (t *taker) Timeout(timer node.Timer) {
+func (t *testConsumer) Timeout(timer node.Timer) {
 	if t.consumer.Timeout(timer) {
 		return
 	}
@@ -125,10 +125,10 @@ func (t *taker) Timeout(timer node.Timer) {
 	t.working = nil
 }
 
-func (t *taker) Synced(node.Sync, error) {}
+func (t *testConsumer) Synced(node.Sync, error) {}
 
-func newTaker(env node.Env, l *ledger, client mq.ClientConfig) *taker {
-	t := &taker{env: env, ledger: l}
+func newTestConsumer(env node.Env, l *ledger, client mq.ClientConfig) *testConsumer {
+	t := &testConsumer{env: env, ledger: l}
 	t.consumer = mq.NewConsumer(env, mq.ConsumerConfig{
 		ClientConfig: client, Queue: queueName, Consumer: mq.ConsumerID(env.ID()), Prefetch: 4, Remember: 1000,
 		Timers: [2]node.Timer{receiveTimer, settleTimer},
@@ -145,34 +145,34 @@ func newTaker(env node.Env, l *ledger, client mq.ClientConfig) *taker {
 	return t
 }
 
-// kind is a kind of service with its number of servers.
-type kind struct {
+// deployment describes one way to run the queue service, and how many servers it needs.
+type deployment struct {
 	servers int
 	factory node.Factory
 }
 
-// services contains all services that clients can use.
-func services(machine func() rsm.StateMachine) map[string]kind {
+// services returns every supported deployment of the queue service, by name.
+func services(machine func() rsm.StateMachine) map[string]deployment {
 	pair := mq.BackupConfig{Servers: [2]node.ID{1, 2}, HeartbeatInterval: 20 * time.Millisecond, Timeout: 100 * time.Millisecond}
-	all := map[string]kind{
+	all := map[string]deployment{
 		"alone":  {1, func(env node.Env) node.Handler { return mq.NewAlone(env, machine()) }},
 		"backup": {2, func(env node.Env) node.Handler { return mq.NewBackup(env, pair, machine()) }},
 	}
 	for _, p := range protocols {
-		all[p.name] = kind{3, p.servers(machine, 50)}
+		all[p.name] = deployment{3, p.servers(machine, 50)}
 	}
 	return all
 }
 
-// work runs two producers and two consumers while faults happen. It returns everything
-// that they have seen.
-func work(t *testing.T, name string, faults sim.Schedule) *ledger {
-	return workAt(t, services(newMachine)[name], faults)
+// runClients runs two producers and two consumers against the named service under the given
+// faults, and returns their observations.
+func runClients(t *testing.T, name string, faults sim.Schedule) *ledger {
+	return runClientsAgainst(t, services(newMachine)[name], faults)
 }
 
 func newMachine() rsm.StateMachine { return mq.New() }
 
-func workAt(t *testing.T, s kind, faults sim.Schedule) *ledger {
+func runClientsAgainst(t *testing.T, s deployment, faults sim.Schedule) *ledger {
 	const messages = 200
 	l := &ledger{delivered: map[string]int{}, settled: map[string]int{}}
 	w := sim.New(sim.Config{Seed: 7, Strict: true, Network: sim.Network{
@@ -185,10 +185,10 @@ func workAt(t *testing.T, s kind, faults sim.Schedule) *ledger {
 	for i := range 2 {
 		producer := mq.ProducerID(i + 1)
 		if s.servers < 3 {
-			producer = 0 // numbers would only confuse a service that forgets
+			producer = 0 // sequence numbers do not work with a service that can lose its state
 		}
-		w.AddClient(func(env node.Env) node.Handler { return newMaker(env, l, client, producer, messages) })
-		w.AddClient(func(env node.Env) node.Handler { return newTaker(env, l, client) })
+		w.AddClient(func(env node.Env) node.Handler { return newTestProducer(env, l, client, producer, messages) })
+		w.AddClient(func(env node.Env) node.Handler { return newTestConsumer(env, l, client) })
 	}
 	w.Inject(faults)
 	require.NoError(t, w.Run(20*time.Second))
@@ -219,7 +219,7 @@ func (l *ledger) duplicated() (duplicated []string) {
 func TestClientsWithoutFaults(t *testing.T) {
 	for name := range services(newMachine) {
 		t.Run(name, func(t *testing.T) {
-			l := work(t, name, nil)
+			l := runClients(t, name, nil)
 			assert.Empty(t, l.lost())
 			assert.Empty(t, l.duplicated())
 			assert.Equal(t, map[string]int{"<nil>": 400}, l.settled)
@@ -227,26 +227,25 @@ func TestClientsWithoutFaults(t *testing.T) {
 	}
 }
 
-// TestTwoLivesUnderOneName runs two producers with the same ID at the same time, as
-// when a producer returns while its old commands are still on their way. Every message
-// that one of them is told is stored must be stored, and no command may be mistaken for
-// a repetition of another.
-func TestTwoLivesUnderOneName(t *testing.T) {
+// Two producers run concurrently with the same ID, as happens when a producer restarts while
+// its old commands are still in flight. Every confirmed message must be stored, and no
+// command may be mistaken for a duplicate of another.
+func TestConcurrentProducersWithSameID(t *testing.T) {
 	const messages = 100
 	l := &ledger{delivered: map[string]int{}, settled: map[string]int{}}
 	w := sim.New(sim.Config{Seed: 3, Strict: true, Network: sim.Network{Latency: sim.Uniform(time.Millisecond, 9*time.Millisecond)}})
 	client := mq.ClientConfig{Servers: []node.ID{w.AddServer(services(newMachine)["alone"].factory)}}
 	for range 2 {
-		w.AddClient(func(env node.Env) node.Handler { return newMaker(env, l, client, 1, messages) })
+		w.AddClient(func(env node.Env) node.Handler { return newTestProducer(env, l, client, 1, messages) })
 	}
-	w.AddClient(func(env node.Env) node.Handler { return newTaker(env, l, client) })
+	w.AddClient(func(env node.Env) node.Handler { return newTestConsumer(env, l, client) })
 	require.NoError(t, w.Run(20*time.Second))
 	assert.Len(t, l.confirmed, 2*messages)
 	assert.Empty(t, l.lost())
 	assert.Empty(t, l.duplicated())
 }
 
-func TestClientsThroughCrashes(t *testing.T) {
+func TestClientsDuringCrashes(t *testing.T) {
 	second := time.Second
 	crashes := sim.Schedule{
 		sim.Crash{Span: sim.Between(600*time.Millisecond, 2*second), Target: sim.Leader},
@@ -255,21 +254,21 @@ func TestClientsThroughCrashes(t *testing.T) {
 	}
 	for _, name := range []string{"raft", "paxos"} {
 		t.Run(name, func(t *testing.T) {
-			l := work(t, name, crashes)
+			l := runClients(t, name, crashes)
 			assert.Empty(t, l.lost())
 		})
 	}
-	t.Run("alone", func(t *testing.T) { assert.NotEmpty(t, work(t, "alone", crashes).lost()) })
+	t.Run("alone", func(t *testing.T) { assert.NotEmpty(t, runClients(t, "alone", crashes).lost()) })
 }
 
-// TestBackupLosesWhatItHasNotHeardOf crashes the primary at several moments. Most of
-// them do no harm, which makes the service look reliable.
-func TestBackupLosesWhatItHasNotHeardOf(t *testing.T) {
+// The test crashes the primary at many different times. Most of the crashes lose nothing,
+// which makes primary-backup replication look more reliable than it is.
+func TestBackupLosesUnreplicatedMessages(t *testing.T) {
 	testflags.OnlySlow(t)
 	losses := 0
 	for i := range 40 {
 		at := 600*time.Millisecond + time.Duration(i)*900*time.Microsecond
-		l := work(t, "backup", sim.Schedule{sim.Crash{Span: sim.Between(at, at+time.Second), Target: sim.Leader}})
+		l := runClients(t, "backup", sim.Schedule{sim.Crash{Span: sim.Between(at, at+time.Second), Target: sim.Leader}})
 		if len(l.lost()) > 0 {
 			losses++
 		}
@@ -278,7 +277,7 @@ func TestBackupLosesWhatItHasNotHeardOf(t *testing.T) {
 	assert.Less(t, losses, 20)
 }
 
-func TestClientsThroughAPartition(t *testing.T) {
+func TestClientsDuringPartition(t *testing.T) {
 	testflags.OnlySlow(t)
 	second := time.Second
 	partition := sim.Schedule{
@@ -286,7 +285,7 @@ func TestClientsThroughAPartition(t *testing.T) {
 	}
 	for name := range services(newMachine) {
 		t.Run(name, func(t *testing.T) {
-			l := work(t, name, partition)
+			l := runClients(t, name, partition)
 			if name == "backup" {
 				assert.NotEmpty(t, l.lost())
 			} else {
@@ -296,46 +295,45 @@ func TestClientsThroughAPartition(t *testing.T) {
 	}
 }
 
-// witness observes replicas: after the same sequence of commands, all replicas must
-// have the same state.
-type witness struct {
+// replicaChecker verifies that replicas that have applied the same sequence of commands
+// are in the same state.
+type replicaChecker struct {
 	t       *testing.T
-	after   map[uint64]uint64 // hash of the state, by hash of the commands
-	reached map[uint64]uint64 // hash of the commands, by hash of the state
+	after   map[uint64]uint64 // maps a command sequence hash to a state hash
+	reached map[uint64]uint64 // maps a state hash to a command sequence hash
 	applied int
 }
 
-// witnessed is a replica with a witness.
-type witnessed struct {
+// checkedReplica is a state machine that reports each state to a replicaChecker.
+type checkedReplica struct {
 	*mq.Machine
-	witness  *witness
-	commands uint64
+	replicaChecker *replicaChecker
+	commands       uint64
 }
 
-func (m *witnessed) Apply(command []byte) []byte {
+func (m *checkedReplica) Apply(command []byte) []byte {
 	answer := m.Machine.Apply(command)
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%d %s", m.commands, command)
 	m.commands = h.Sum64()
 	state := m.Hash()
-	if known, ok := m.witness.after[m.commands]; ok && known != state {
-		m.witness.t.Error("replicas differ")
+	if known, ok := m.replicaChecker.after[m.commands]; ok && known != state {
+		m.replicaChecker.t.Error("replicas must be in the same state after the same commands")
 	}
-	m.witness.after[m.commands], m.witness.reached[state] = state, m.commands
-	m.witness.applied++
+	m.replicaChecker.after[m.commands], m.replicaChecker.reached[state] = state, m.commands
+	m.replicaChecker.applied++
 	return answer
 }
 
-func (m *witnessed) Restore(snapshot []byte) error {
+func (m *checkedReplica) Restore(snapshot []byte) error {
 	err := m.Machine.Restore(snapshot)
-	commands, ok := m.witness.reached[m.Hash()]
-	assert.True(m.witness.t, ok, "no replica had the state of a snapshot")
+	commands, ok := m.replicaChecker.reached[m.Hash()]
+	assert.True(m.replicaChecker.t, ok, "a snapshot must contain a state that some replica has reached")
 	m.commands = commands
 	return err
 }
 
-// TestReplicasAgree checks that replicas agree, whatever their clocks show, and with
-// snapshots.
+// Replicas must agree despite clock skew, clock jumps and restores from snapshots.
 func TestReplicasAgree(t *testing.T) {
 	testflags.OnlySlow(t)
 	second := time.Second
@@ -348,15 +346,15 @@ func TestReplicasAgree(t *testing.T) {
 	}
 	for _, name := range []string{"raft", "paxos"} {
 		t.Run(name, func(t *testing.T) {
-			w := &witness{t: t, after: map[uint64]uint64{}, reached: map[uint64]uint64{}}
+			w := &replicaChecker{t: t, after: map[uint64]uint64{}, reached: map[uint64]uint64{}}
 			service := services(func() rsm.StateMachine {
-				m := &witnessed{Machine: mq.New(), witness: w}
+				m := &checkedReplica{Machine: mq.New(), replicaChecker: w}
 				w.reached[m.Hash()] = 0
 				return m
 			})[name]
-			l := workAt(t, service, faults)
+			l := runClientsAgainst(t, service, faults)
 			assert.Empty(t, l.lost())
-			assert.Greater(t, w.applied, 2*len(w.after)) // most commands are applied by all three
+			assert.Greater(t, w.applied, 2*len(w.after)) // most commands are applied by all three replicas
 		})
 	}
 }

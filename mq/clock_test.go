@@ -10,8 +10,8 @@ import (
 	"quorumlab/mq"
 )
 
-// TestTime checks how the time of the state machine follows the clocks of servers.
-func TestTime(t *testing.T) {
+// The state machine's logical clock must be monotonic, and advance with the leaders' timestamps.
+func TestLogicalClock(t *testing.T) {
 	type stamp struct {
 		term uint64
 		now  time.Duration
@@ -21,19 +21,19 @@ func TestTime(t *testing.T) {
 		stamps []stamp
 		want   time.Duration
 	}{
-		"it begins with the first stamp":         {[]stamp{{1, 100 * s}}, 0},
-		"it goes on as a server's clock does":    {[]stamp{{1, 100 * s}, {1, 103 * s}, {1, 105 * s}}, 5 * s},
-		"a leader ahead costs nothing":           {[]stamp{{1, 0}, {1, 3 * s}, {2, 900 * s}, {2, 902 * s}}, 5 * s},
-		"a leader behind costs nothing":          {[]stamp{{1, 900 * s}, {1, 903 * s}, {2, 0}, {2, 2 * s}}, 5 * s},
-		"what passes between leaders is missing": {[]stamp{{1, 0}, {1, 3 * s}, {2, 9 * s}, {2, 10 * s}, {3, 20 * s}, {3, 21 * s}}, 5 * s},
-		"unless the new leader knows it":         {[]stamp{{1, 0}, {1, 3 * s}, {2, mq.KnownTime + 9*s}, {2, mq.KnownTime + 10*s}}, 10 * s},
-		"a known time never leads back":          {[]stamp{{1, 0}, {1, 3 * s}, {2, mq.KnownTime + s}, {2, mq.KnownTime + 2*s}}, 4 * s},
-		"a past that turns up has been counted":  {[]stamp{{2, 0}, {2, 3 * s}, {1, 1 * s}, {1, 2 * s}, {3, 4 * s}, {3, 5 * s}, {2, 9 * s}}, 4 * s},
-		"a jump ahead counts":                    {[]stamp{{1, 0}, {1, 3 * s}, {1, 903 * s}}, 903 * s},
-		"after a jump back it waits":             {[]stamp{{1, 100 * s}, {1, 103 * s}, {1, 3 * s}, {1, 102 * s}, {1, 105 * s}}, 5 * s},
-		"to and fro counts once":                 {[]stamp{{1, 0}, {1, 9 * s}, {1, 0}, {1, 9 * s}, {1, 0}, {1, 9 * s}}, 9 * s},
-		"no stamp, no time":                      {[]stamp{{1, 0}, {1, 3 * s}, {0, 900 * s}}, 3 * s},
-		"clocks may show anything":               {[]stamp{{1, math.MinInt64}, {1, math.MaxInt64}, {1, math.MaxInt64}}, 0},
+		"starts at zero":                        {[]stamp{{1, 100 * s}}, 0},
+		"advances with the leader's clock":      {[]stamp{{1, 100 * s}, {1, 103 * s}, {1, 105 * s}}, 5 * s},
+		"new leader's clock is ahead":           {[]stamp{{1, 0}, {1, 3 * s}, {2, 900 * s}, {2, 902 * s}}, 5 * s},
+		"new leader's clock is behind":          {[]stamp{{1, 900 * s}, {1, 903 * s}, {2, 0}, {2, 2 * s}}, 5 * s},
+		"time between leaders is not counted":   {[]stamp{{1, 0}, {1, 3 * s}, {2, 9 * s}, {2, 10 * s}, {3, 20 * s}, {3, 21 * s}}, 5 * s},
+		"KnownTime counts time between leaders": {[]stamp{{1, 0}, {1, 3 * s}, {2, mq.KnownTime + 9*s}, {2, mq.KnownTime + 10*s}}, 10 * s},
+		"KnownTime never rewinds the clock":     {[]stamp{{1, 0}, {1, 3 * s}, {2, mq.KnownTime + s}, {2, mq.KnownTime + 2*s}}, 4 * s},
+		"stamps from older terms are ignored":   {[]stamp{{2, 0}, {2, 3 * s}, {1, 1 * s}, {1, 2 * s}, {3, 4 * s}, {3, 5 * s}, {2, 9 * s}}, 4 * s},
+		"forward jump is counted":               {[]stamp{{1, 0}, {1, 3 * s}, {1, 903 * s}}, 903 * s},
+		"backward jump stalls the clock":        {[]stamp{{1, 100 * s}, {1, 103 * s}, {1, 3 * s}, {1, 102 * s}, {1, 105 * s}}, 5 * s},
+		"repeated jumps are counted once":       {[]stamp{{1, 0}, {1, 9 * s}, {1, 0}, {1, 9 * s}, {1, 0}, {1, 9 * s}}, 9 * s},
+		"unstamped command is ignored":          {[]stamp{{1, 0}, {1, 3 * s}, {0, 900 * s}}, 3 * s},
+		"extreme timestamps do not overflow":    {[]stamp{{1, math.MinInt64}, {1, math.MaxInt64}, {1, math.MaxInt64}}, 0},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -49,7 +49,7 @@ func TestTime(t *testing.T) {
 	}
 }
 
-func TestAStampTakesThePlaceOfAnother(t *testing.T) {
+func TestStampOverwritesExistingTimestamp(t *testing.T) {
 	m := mq.New()
 	command := mq.Encode(mq.Purge{Queue: "q"})
 	forged := m.Stamp(command, 9, time.Hour)
@@ -58,8 +58,8 @@ func TestAStampTakesThePlaceOfAnother(t *testing.T) {
 	assert.Equal(t, []byte("short"), m.Stamp([]byte("short"), 1, time.Second))
 }
 
-// TestOutage: messages expire while the service is down. Unused queues and silent producers stay.
-func TestOutage(t *testing.T) {
+// An outage counts towards message TTLs, but not towards the expiry of idle queues and producers.
+func TestOutageExpiresOnlyMessages(t *testing.T) {
 	m := mq.New()
 	apply := func(c mq.Command, term uint64, now time.Duration) any {
 		return result(c, m.Apply(m.Stamp(mq.Encode(c), term, now)))

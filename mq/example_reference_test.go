@@ -8,7 +8,8 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// The state machine and the reference apply the same commands.
+// This example applies the same commands to the state machine and the reference
+// implementation, and compares their results.
 func Example_reference() {
 	machine, naive := mq.New(), new(reference.Machine)
 	now := time.Duration(0)
@@ -19,7 +20,7 @@ func Example_reference() {
 		mq.Acknowledge{Queue: "work", Consumer: 1, Leases: []mq.Lease{{Message: 1, Attempt: 1}}},
 		mq.Purge{Queue: "play"},
 	} {
-		now += time.Second // the lease has expired when the message is acknowledged
+		now += time.Second // long enough for the lease to expire before the acknowledgement
 		command := machine.Stamp(mq.Encode(c), 1, now)
 		_, want := naive.Follow(command)
 		fmt.Printf("%T: %v\n", c, fmt.Sprint(want) == fmt.Sprint(reference.Result(c, machine.Apply(command))))

@@ -8,12 +8,13 @@ import (
 	"quorumlab/mq"
 )
 
-// do applies a command at a given time on the clock of server 1, as a protocol does.
+// do applies a command that the leader of term 1 has timestamped at the given time, as a
+// consensus protocol would.
 func do(m *mq.Machine, at time.Duration, c mq.Command) []byte {
 	return m.Apply(m.Stamp(mq.Encode(c), 1, at))
 }
 
-// The example of the package comment.
+// This example also appears in the package documentation.
 func Example() {
 	m := mq.New()
 	apply := func(c mq.Command) []byte { return m.Apply(mq.Encode(c)) } // in a cluster, Raft or Paxos does this
@@ -27,8 +28,8 @@ func Example() {
 	// Output: one coffee <nil>
 }
 
-// A message is leased to a consumer. If the consumer is too slow, another one gets the
-// message, and the first one's acknowledgement is refused.
+// A delivered message is leased to its consumer. If the lease expires, the message is
+// redelivered to another consumer, and the first consumer's acknowledgement is rejected.
 func ExampleAcknowledge_late() {
 	m := mq.New()
 	do(m, 0, mq.DeclareQueue{Queue: "orders", Options: mq.QueueOptions{Lease: 10 * time.Second}})
@@ -68,7 +69,7 @@ func ExampleQueueOptions_deadLetters() {
 	// Output: poison from orders: delivery limit after 2 deliveries
 }
 
-// A publish that is repeated with the same number is stored once.
+// A publish that is retried with the same sequence number is stored only once.
 func ExampleNumber() {
 	m := mq.New()
 	do(m, 0, mq.DeclareQueue{Queue: "orders"})

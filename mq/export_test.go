@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Dump writes the content of queues, logs and exchanges, for comparison with the
-// reference.
+// Dump returns the contents of all queues, logs and exchanges as text, for comparison with
+// the reference implementation.
 func (m *Machine) Dump() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "time %v gateways %v\n", m.clock.now, m.gateways)
@@ -75,7 +75,7 @@ func (m *Machine) Waiting() (count int) {
 	return count
 }
 
-// Steps returns how many elements of its lists any machine visits or moves during a call.
+// Steps returns the number of list elements that all machines visit or move while call runs.
 func Steps(call func()) (steps int) {
 	testHookSteps = func(elements int) { steps += elements }
 	defer func() { testHookSteps = nil }()

@@ -12,7 +12,8 @@ import (
 	"quorumlab/mq/table"
 )
 
-// oneOfEach contains a command of each kind, in an order in which all succeed.
+// oneOfEach and teardownCommands together cover every kind of command. Every command
+// succeeds if they are applied in order.
 var oneOfEach = []mq.Command{
 	mq.DeclareQueue{Queue: "dead"},
 	mq.DeclareQueue{Queue: "q", Options: mq.QueueOptions{DeadLetters: "dead", TTL: time.Hour, MaxLength: 9}},
@@ -64,8 +65,8 @@ var oneOfEach = []mq.Command{
 	mq.Fenced{Gateway: 1, Batch: batch(mq.SetValue{Name: "a"})},
 }
 
-// endings are the commands that remove what the others need.
-var endings = []mq.Command{
+// teardownCommands removes resources that the commands in oneOfEach depend on.
+var teardownCommands = []mq.Command{
 	mq.Unsubscribe{Queue: "r", Consumer: mq.GatewayID(1).Consumer(1)},
 	mq.Leave{Log: "l", Group: "g", Member: 1},
 	mq.Unbind{Exchange: "x", Queue: "q", Pattern: "a.*"},
@@ -76,8 +77,8 @@ var endings = []mq.Command{
 	mq.DeleteLog{Log: "l"},
 }
 
-// busy returns a service that has applied one command of each kind.
-func busy(t testing.TB) *service {
+// populatedService returns a service that has applied all of the commands in oneOfEach.
+func populatedService(t testing.TB) *service {
 	s := newService()
 	for _, c := range oneOfEach {
 		require.Zero(t, s.do(c)[0], "%T", c)
@@ -85,11 +86,11 @@ func busy(t testing.TB) *service {
 	return s
 }
 
-func allKinds() []mq.Command { return slices.Concat(oneOfEach, endings) }
+func allKinds() []mq.Command { return slices.Concat(oneOfEach, teardownCommands) }
 
-func TestEveryKindIsCarriedOut(t *testing.T) {
-	s := busy(t)
-	for _, c := range endings {
+func TestEveryCommandAppliesAndRoundTrips(t *testing.T) {
+	s := populatedService(t)
+	for _, c := range teardownCommands {
 		require.Zero(t, s.do(c)[0], "%T", c)
 	}
 	kinds := map[reflect.Type]bool{}
@@ -108,7 +109,7 @@ func FuzzApply(f *testing.F) {
 	}
 	f.Add([]byte{})
 	f.Add(slices.Repeat([]byte{255}, 40))
-	template := busy(f).Snapshot()
+	template := populatedService(f).Snapshot()
 	f.Fuzz(func(t *testing.T, command []byte) {
 		m := mq.New()
 		require.NoError(t, m.Restore(template))
@@ -135,7 +136,7 @@ func FuzzApply(f *testing.F) {
 
 func FuzzRestore(f *testing.F) {
 	f.Add(mq.New().Snapshot())
-	template := busy(f).Snapshot()
+	template := populatedService(f).Snapshot()
 	f.Add(template)
 	f.Fuzz(func(t *testing.T, snapshot []byte) {
 		s := &service{Machine: mq.New()}

@@ -7,7 +7,7 @@ import (
 	"quorumlab/mq"
 )
 
-// String summarises the state for people who watch a run.
+// String returns a human-readable summary of the queues and logs.
 func ExampleMachine_String() {
 	m := mq.New()
 	fmt.Println(m)

@@ -17,7 +17,7 @@ var (
 	_ rsm.Stamper      = (*mq.Machine)(nil)
 )
 
-// service is a state machine with the clock of the server in front of it.
+// service wraps a state machine with a simulated server clock that timestamps its commands.
 type service struct {
 	*mq.Machine
 	now time.Duration
@@ -30,17 +30,17 @@ func (s *service) do(c mq.Command) []byte {
 	return s.Apply(s.Stamp(mq.Encode(c), 1, s.now))
 }
 
-// wait lets time pass.
+// wait advances the server clock. The state machine sees the new time at the next command.
 func (s *service) wait(d time.Duration) { s.now += d }
 
-// answered is a command with a result.
-type answered[R any] interface {
+// commandWithResult is a command whose response decodes to a value of type R.
+type commandWithResult[R any] interface {
 	mq.Command
 	Result(answer []byte) (R, error)
 }
 
 // get applies a command that must succeed, and returns its result.
-func get[R any](t *testing.T, s *service, c answered[R]) R {
+func get[R any](t *testing.T, s *service, c commandWithResult[R]) R {
 	t.Helper()
 	r, err := c.Result(s.do(c))
 	require.NoError(t, err)
@@ -56,16 +56,16 @@ func (s *service) must(t *testing.T, commands ...mq.Command) {
 	}
 }
 
-// refuses checks that a command is refused and changes nothing.
-func (s *service) refuses(t *testing.T, want mq.Code, c mq.Command) {
+// rejects checks that c fails with the given code and leaves the state unchanged.
+func (s *service) rejects(t *testing.T, want mq.Code, c mq.Command) {
 	t.Helper()
-	s.do(mq.DescribeProducer{}) // advances the time
+	s.do(mq.DescribeProducer{}) // bring the machine's clock up to date
 	before := s.Hash()
 	require.Equal(t, any(want), result(c, s.do(c)), "%T%+v", c, c)
 	require.Equal(t, before, s.Hash())
 }
 
-// receive receives messages for a consumer and returns their bodies.
+// receive receives up to max messages for a consumer, and returns their bodies and leases.
 func (s *service) receive(t *testing.T, consumer mq.ConsumerID, queue string, max int) (texts []string, leases []mq.Lease) {
 	t.Helper()
 	for _, d := range get(t, s, mq.Receive{Queue: queue, Consumer: consumer, Max: max}).Deliveries {
@@ -82,8 +82,8 @@ func (s *service) publish(t *testing.T, queue string, texts ...string) {
 	}
 }
 
-func TestBadInput(t *testing.T) {
-	s := busy(t)
+func TestInvalidCommandsAreRejected(t *testing.T) {
+	s := populatedService(t)
 	many := slices.Repeat([][]byte{nil}, mq.MaxBatch+1)
 	large := [][]byte{make([]byte, mq.MaxMessageBytes+1)}
 	long := strings.Repeat("x", mq.MaxNameBytes+1)
@@ -141,10 +141,10 @@ func TestBadInput(t *testing.T) {
 			mq.Acknowledge{Queue: "q", Consumer: 2, Leases: firstLeases(4, 1)},
 			mq.Extend{Queue: "q", Consumer: 2, Leases: firstLeases(4, 1)},
 		},
-		mq.ErrLeaseExpired: {mq.Acknowledge{Queue: "q", Consumer: 1, Leases: firstLeases(3, 1)}}, // it was returned
+		mq.ErrLeaseExpired: {mq.Acknowledge{Queue: "q", Consumer: 1, Leases: firstLeases(3, 1)}}, // message 3 was returned
 		mq.ErrSettled: {
-			mq.Acknowledge{Queue: "q", Consumer: 1, Leases: firstLeases(1, 1)}, // again
-			mq.Acknowledge{Queue: "q", Consumer: 1, Leases: firstLeases(2, 1)}, // it was rejected
+			mq.Acknowledge{Queue: "q", Consumer: 1, Leases: firstLeases(1, 1)}, // message 1 was already acknowledged
+			mq.Acknowledge{Queue: "q", Consumer: 1, Leases: firstLeases(2, 1)}, // message 2 was rejected
 			mq.Acknowledge{Queue: "q", Consumer: 1, Leases: slices.Repeat(firstLeases(4, 1), 2)},
 		},
 		mq.ErrSequenceGap: {
@@ -153,8 +153,8 @@ func TestBadInput(t *testing.T) {
 			mq.Publish{Key: "q", Number: mq.Number{Producer: 2, Sequence: 2}, Messages: bodies(1)},
 		},
 		mq.ErrSequenceReused: {
-			mq.Publish{Key: "q", Number: mq.Number{Producer: 1, Sequence: 2}, Messages: bodies(1)}, // this number belongs to an Append
-			mq.Publish{Key: "q", Number: mq.Number{Producer: 1, Sequence: 1}, Messages: bodies(5)}, // this number belongs to other messages
+			mq.Publish{Key: "q", Number: mq.Number{Producer: 1, Sequence: 2}, Messages: bodies(1)}, // an Append already used this number
+			mq.Publish{Key: "q", Number: mq.Number{Producer: 1, Sequence: 1}, Messages: bodies(5)}, // a different publish already used this number
 		},
 		mq.ErrUnknownExchange: {
 			mq.Publish{Exchange: "none", Messages: bodies(1)}, mq.Bind{Exchange: "none", Queue: "q"},
@@ -185,13 +185,13 @@ func TestBadInput(t *testing.T) {
 	}
 	for want, commands := range tests {
 		for _, c := range commands {
-			s.refuses(t, want, c)
+			s.rejects(t, want, c)
 		}
 	}
 }
 
-func TestErrorsSayWhatIsAllowed(t *testing.T) {
-	s := busy(t)
+func TestErrorMessagesStateValidValues(t *testing.T) {
+	s := populatedService(t)
 	tests := map[string]mq.Command{
 		`too many or none: Max 0: must be 1 to 1000`:                                mq.Receive{Queue: "q"},
 		`unknown queue: "none"`:                                                     mq.Purge{Queue: "none"},

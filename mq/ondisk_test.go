@@ -21,9 +21,9 @@ import (
 	"quorumlab/sim"
 )
 
-// TestBacklogOnDisk runs replicas whose messages are in the files of their snapshots, while
-// machines crash and disks fail. Each must give the answers of a queue in memory. In the end, the
-// queues are empty, and the files are gone.
+// TestBacklogOnDisk injects crashes and disk errors into replicas that keep their messages in
+// snapshot files. Every replica must return the same responses as an in-memory queue. By the end,
+// the queues must be empty and their files deleted.
 func TestBacklogOnDisk(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range []string{"raft", "paxos"} {
@@ -34,7 +34,7 @@ func TestBacklogOnDisk(t *testing.T) {
 			require.Zero(t, r.model.Waiting(), "%s, seed %d", protocol, seed)
 			for id, replica := range r.replicas {
 				require.Greater(t, replica.lastApplied, r.applied-20, "%s, seed %d: server %d is behind", protocol, seed, id)
-				require.Less(t, replica.diskBytes, 50_000, "%s, seed %d: server %d keeps files", protocol, seed, id)
+				require.Less(t, replica.diskBytes, 50_000, "%s, seed %d: server %d must delete unused snapshot files", protocol, seed, id)
 			}
 			restored, failedReads = restored+r.restored, failedReads+r.failedReads
 		}
@@ -43,11 +43,11 @@ func TestBacklogOnDisk(t *testing.T) {
 	}
 }
 
-// diskRun is a run of TestBacklogOnDisk.
+// diskRun holds the state of one TestBacklogOnDisk simulation.
 type diskRun struct {
 	world    *sim.World
 	model    *mq.Machine
-	answers  map[string]modelAnswer // by command
+	answers  map[string]modelAnswer // the model's responses, by encoded command
 	applied  int
 	replicas map[node.ID]*diskReplica
 
@@ -123,8 +123,8 @@ func diskFaults(random *rand.Rand) (schedule sim.Schedule) {
 	return schedule
 }
 
-// strictEnv fails the run if a file of a snapshot is missing. The server itself would only restart,
-// and get a snapshot from another one.
+// strictEnv fails the run if a snapshot file is missing. Otherwise, the server would hide the bug
+// by restarting and fetching a snapshot from a peer.
 type strictEnv struct{ node.Env }
 
 func (e strictEnv) Disk() node.Disk { return strictDisk{e.Env.Disk()} }
@@ -139,7 +139,7 @@ func (d strictDisk) Read(name string) ([]byte, error) {
 	return content, err
 }
 
-// diskReplica compares its answers with those of the model.
+// diskReplica is a state machine that compares each of its responses with the in-memory model's.
 type diskReplica struct {
 	*mq.Machine
 	run         *diskRun
@@ -161,7 +161,7 @@ func (m *diskReplica) Apply(command []byte) (answer []byte) {
 	answer = m.Machine.Apply(command)
 	m.applying, r.failedReads = false, r.failedReads-1
 	if !bytes.Equal(answer, want.answer) {
-		panic(fmt.Sprintf("the answer to command %d differs from that of a queue in memory", want.number))
+		panic(fmt.Sprintf("the response to command %d differs from the in-memory model's", want.number))
 	}
 	if want.number > m.lastApplied+1 {
 		r.restored++
@@ -182,14 +182,14 @@ func (m *diskReplica) measureDisk() {
 	}
 }
 
-// diskClient builds up a backlog, and takes it out when the faults have ended.
+// diskClient builds up a backlog, and drains it after the faults have ended.
 type diskClient struct {
 	env     node.Env
 	run     *diskRun
 	random  *rand.Rand
 	session rsm.Client
-	receive mq.Receive // the first command of the last request, if it was one
-	leases  []mq.Lease // from it
+	receive mq.Receive // the last request's first command, if that was a Receive
+	leases  []mq.Lease // the leases that the Receive returned
 	batch   mq.Batch
 }
 
@@ -209,7 +209,7 @@ func (c *diskClient) begin(commands ...mq.Command) {
 	sequence := c.session.Request.Sequence + 1
 	c.batch = mq.Batch{}
 	c.receive, _ = commands[0].(mq.Receive)
-	for _, command := range append(commands, mq.DescribeProducer{Producer: mq.ProducerID(sequence)}) { // no two batches are equal
+	for _, command := range append(commands, mq.DescribeProducer{Producer: mq.ProducerID(sequence)}) { // make every batch unique
 		c.batch.Add(command)
 	}
 	c.take(c.session.Begin(rsm.Request{Client: 1, Sequence: sequence, Command: mq.Encode(c.batch)}))
@@ -284,9 +284,9 @@ func (c *diskClient) command() mq.Command {
 	}
 }
 
-// bytes returns up to the given number of random bytes.
-func (c *diskClient) bytes(most int) []byte {
-	b := make([]byte, 1+c.random.IntN(most))
+// bytes returns between 1 and maxLength random bytes.
+func (c *diskClient) bytes(maxLength int) []byte {
+	b := make([]byte, 1+c.random.IntN(maxLength))
 	_, _ = rand.NewChaCha8([32]byte{byte(c.random.Uint32()), byte(c.random.Uint32())}).Read(b)
 	return b
 }

@@ -10,8 +10,7 @@ import (
 	"quorumlab/mq/table"
 )
 
-// TestPatterns uses the examples from AMQP 0-9-1 §3.1.3.3 and MQTT 5.0 §4.7.1, and some
-// more.
+// The cases include the examples from AMQP 0-9-1 §3.1.3.3 and MQTT 5.0 §4.7.1.
 func TestPatterns(t *testing.T) {
 	tests := []struct {
 		kind            mq.ExchangeType
@@ -50,7 +49,7 @@ func TestPatterns(t *testing.T) {
 			}
 			for _, key := range test.other {
 				assert.Zero(t, get(t, s, mq.Publish{Exchange: "x", Key: key, Messages: bodies(1)}).Copies, key)
-				s.refuses(t, mq.ErrUnroutable, mq.Publish{Exchange: "x", Key: key, Mandatory: true, Messages: bodies(1)})
+				s.rejects(t, mq.ErrUnroutable, mq.Publish{Exchange: "x", Key: key, Mandatory: true, Messages: bodies(1)})
 			}
 		})
 	}
@@ -62,7 +61,7 @@ func TestEmptyMQTTFilterMatchesNoTopic(t *testing.T) {
 	}
 }
 
-func TestAQueueGetsAMessageOnce(t *testing.T) {
+func TestOverlappingBindingsRouteOneCopy(t *testing.T) {
 	s := newService()
 	s.must(t, mq.DeclareQueue{Queue: "q"}, mq.DeclareLog{Log: "l"}, mq.DeclareExchange{Exchange: "x", Type: mq.Topic})
 	for _, pattern := range []string{"#", "a", "*"} {
@@ -77,18 +76,19 @@ func TestAQueueGetsAMessageOnce(t *testing.T) {
 	assert.EqualValues(t, 1, get(t, s, publish).Copies)
 }
 
-// TestOneFullQueueStopsAPublish checks that a publish is atomic.
-func TestOneFullQueueStopsAPublish(t *testing.T) {
+// A publish is atomic, so if one target queue is full, no queue receives the messages.
+func TestOneFullQueueRejectsWholePublish(t *testing.T) {
 	s := newService()
 	s.must(t, mq.DeclareExchange{Exchange: "x", Type: mq.Fanout}, mq.DeclareQueue{Queue: "a"},
 		mq.DeclareQueue{Queue: "b", Options: mq.QueueOptions{MaxLength: 1, Overflow: mq.RejectPublish}},
 		mq.Bind{Exchange: "x", Queue: "a"}, mq.Bind{Exchange: "x", Queue: "b"})
-	s.refuses(t, mq.ErrQueueFull, mq.Publish{Exchange: "x", Messages: bodies(2)})
+	s.rejects(t, mq.ErrQueueFull, mq.Publish{Exchange: "x", Messages: bodies(2)})
 	s.must(t, mq.Publish{Exchange: "x", Messages: bodies(1)})
 	assert.EqualValues(t, 1, statistics(t, s, "a").Ready)
 }
 
-// Two keys lead to the same queue, and then through two more exchanges.
+// The routing key and a CC key both match queue a. The CC key also reaches queue b through
+// two more exchanges.
 func TestRouteWithRepeatedTargets(t *testing.T) {
 	s := newService()
 	s.must(t, mq.DeclareQueue{Queue: "a"}, mq.DeclareQueue{Queue: "b"}, mq.DeclareExchange{Exchange: "x"},

@@ -9,14 +9,15 @@ import (
 	"quorumlab/mq"
 )
 
-// A snapshot writes a long message only once, whatever happens to it and its neighbours.
-func TestLongMessagesArePiecesOfTheirOwn(t *testing.T) {
+// A large message must be written to a snapshot only once, even if its state or the
+// neighbouring messages change.
+func TestLargeMessagesAreSeparateSnapshotPieces(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := newService()
 	s.must(t, mq.DeclareQueue{Queue: "q"}, mq.DeclareLog{Log: "l"})
 	short := s.Snapshot()
 	short[0] |= 0x80
-	require.Error(t, mq.New().Restore(short), "it has no long messages")
+	require.Error(t, mq.New().Restore(short), "Restore must reject the large-message flag if there are no large messages")
 
 	long := make([]byte, 100<<10)
 	s.must(t,

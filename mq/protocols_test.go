@@ -7,17 +7,18 @@ import (
 	"quorumlab/rsm"
 )
 
-// protocol replicates a machine on three servers. These tests don't take it from package lab, which
-// the go command would compile once more for them, because of export_test.go.
+// protocol replicates a state machine on three servers. These tests avoid importing package lab,
+// because export_test.go would force the go command to compile a second copy of it.
 type protocol struct {
 	name string
-	// servers take a snapshot after every snapshotEvery commands. Zero is the protocol's default.
+	// servers returns a factory for servers that take a snapshot every snapshotEvery commands.
+	// If snapshotEvery is zero, they use the protocol's default.
 	servers func(machine func() rsm.StateMachine, snapshotEvery int) node.Factory
 }
 
 var protocols = []protocol{{"raft", raftServers}, {"paxos", paxosServers}}
 
-// chunkBytes is small, so that a snapshot takes several messages.
+// chunkBytes is small, so that transferring a snapshot requires multiple messages.
 const chunkBytes = 256
 
 func raftServers(machine func() rsm.StateMachine, snapshotEvery int) node.Factory {

@@ -36,7 +36,7 @@ func TestDefaults(t *testing.T) {
 	assert.Equal(t, mq.Declared{}, get(t, s, again))
 }
 
-func TestAMessageIsOneConsumersAtATime(t *testing.T) {
+func TestMessageIsLeasedToOneConsumerAtATime(t *testing.T) {
 	s := newQueue(t, mq.QueueOptions{})
 	s.publish(t, "q", "a", "b")
 	texts, leases := s.receive(t, 1, "q", 9)
@@ -52,15 +52,15 @@ func TestAMessageIsOneConsumersAtATime(t *testing.T) {
 	texts, leases = s.receive(t, 2, "q", 9)
 	assert.Equal(t, []string{"a", "b"}, texts)
 	assert.Equal(t, []mq.Lease{{Message: 1, Attempt: 2}, {Message: 2, Attempt: 2}}, leases)
-	s.refuses(t, mq.ErrLeaseExpired, mq.Acknowledge{Queue: "q", Consumer: 1, Leases: firstLeases(1, 1)})
+	s.rejects(t, mq.ErrLeaseExpired, mq.Acknowledge{Queue: "q", Consumer: 1, Leases: firstLeases(1, 1)})
 	s.must(t, mq.Acknowledge{Queue: "q", Consumer: 2, Leases: leases})
-	s.refuses(t, mq.ErrSettled, mq.Acknowledge{Queue: "q", Consumer: 2, Leases: leases})
+	s.rejects(t, mq.ErrSettled, mq.Acknowledge{Queue: "q", Consumer: 2, Leases: leases})
 }
 
-// Returned messages go back to their old places and are marked as redelivered. The same
-// happens if a consumer doesn't acknowledge a message in time. (RabbitMQ's quorum
-// queues deliver them in the order of their return.)
-func TestReturnedMessagesGoToTheirOldPlace(t *testing.T) {
+// A returned message regains its original position and is marked as redelivered, as is a
+// message whose lease expires. (RabbitMQ's quorum queues instead redeliver messages in the
+// order in which they were returned.)
+func TestReturnedMessagesKeepTheirPosition(t *testing.T) {
 	s := newQueue(t, mq.QueueOptions{})
 	s.publish(t, "q", "a", "b", "c", "d")
 	_, leases := s.receive(t, 1, "q", 3)
@@ -78,10 +78,10 @@ func TestReturnedMessagesGoToTheirOldPlace(t *testing.T) {
 	assert.Equal(t, []uint32{3, 2, 3, 2, 1}, attempts(leases))
 }
 
-// RabbitMQ, "Quorum Queues", "Poison Message Handling": the default limit is 20. After
-// that, the message is dropped or goes to the dead-letter queue, if there is one. SQS,
-// "Dead-letter queues": maxReceiveCount counts deliveries, as here.
-func TestADeliveryLimitIsTwentyByDefault(t *testing.T) {
+// The default limit of 20 follows RabbitMQ ("Quorum Queues", "Poison Message Handling").
+// A message that reaches the limit moves to the dead-letter queue, or is discarded if there
+// is none. The limit counts deliveries, like maxReceiveCount in SQS ("Dead-letter queues").
+func TestDeliveryLimitDefaultsToTwenty(t *testing.T) {
 	for _, deadLetters := range []string{"", "dead"} {
 		s := newQueue(t, mq.QueueOptions{DeadLetters: deadLetters})
 		s.publish(t, "q", "a", "b")
@@ -102,21 +102,20 @@ func TestADeliveryLimitIsTwentyByDefault(t *testing.T) {
 	}
 }
 
-// RabbitMQ, "Consumer Acknowledgements and Publisher Confirms", "Double Acking":
-// acknowledging a delivery twice is an error (PRECONDITION_FAILED, unknown delivery
-// tag).
-func TestADoubleAcknowledgementIsAnError(t *testing.T) {
+// RabbitMQ also treats a second acknowledgement as an error (PRECONDITION_FAILED, unknown
+// delivery tag). See "Double Acking" in "Consumer Acknowledgements and Publisher Confirms".
+func TestDoubleAcknowledgementIsRejected(t *testing.T) {
 	s := newQueue(t, mq.QueueOptions{})
 	s.publish(t, "q", "a", "b")
 	_, leases := s.receive(t, 1, "q", 2)
 	s.must(t, mq.Acknowledge{Queue: "q", Consumer: 1, Leases: leases[:1]})
-	s.refuses(t, mq.ErrSettled, mq.Acknowledge{Queue: "q", Consumer: 1, Leases: leases[:1]})
-	s.refuses(t, mq.ErrSettled, mq.Acknowledge{Queue: "q", Consumer: 1, Leases: leases}) // the other message is still held
+	s.rejects(t, mq.ErrSettled, mq.Acknowledge{Queue: "q", Consumer: 1, Leases: leases[:1]})
+	s.rejects(t, mq.ErrSettled, mq.Acknowledge{Queue: "q", Consumer: 1, Leases: leases}) // the second message stays leased
 	s.must(t, mq.Acknowledge{Queue: "q", Consumer: 1, Leases: leases[1:]})
 	assert.EqualValues(t, 2, statistics(t, s, "q").Acknowledged)
 }
 
-func TestADeliveryLimitIsHowOftenAMessageIsDelivered(t *testing.T) {
+func TestDeliveryLimitCountsDeliveries(t *testing.T) {
 	s := newQueue(t, mq.QueueOptions{DeliveryLimit: 3, DeadLetters: "dead"})
 	s.publish(t, "q", "a")
 	for range 3 {
@@ -132,46 +131,46 @@ func TestADeliveryLimitIsHowOftenAMessageIsDelivered(t *testing.T) {
 	assert.Equal(t, "a", string(letter.Body))
 }
 
-func TestWhatAQueueGivesUp(t *testing.T) {
+func TestDeadLetterConditions(t *testing.T) {
 	tests := map[string]struct {
 		options mq.QueueOptions
 		happens func(t *testing.T, s *service)
 		left    []string
 		dead    []string
 	}{
-		"rejected messages": {mq.QueueOptions{}, func(t *testing.T, s *service) {
+		"rejected message": {mq.QueueOptions{}, func(t *testing.T, s *service) {
 			s.receive(t, 1, "q", 1)
 			s.must(t, mq.Reject{Queue: "q", Consumer: 1, Leases: firstLeases(1, 1)})
 		}, []string{"b", "c"}, []string{"a"}},
-		"messages that waited too long": {mq.QueueOptions{TTL: time.Minute}, func(t *testing.T, s *service) {
+		"TTL expires": {mq.QueueOptions{TTL: time.Minute}, func(t *testing.T, s *service) {
 			s.wait(30 * time.Second)
 			s.publish(t, "q", "d")
 			s.wait(30 * time.Second)
 		}, []string{"d"}, []string{"a", "b", "c"}},
-		"no leased messages, however old": {mq.QueueOptions{TTL: time.Minute, Lease: time.Hour}, func(t *testing.T, s *service) {
+		"leased messages outlive their TTL": {mq.QueueOptions{TTL: time.Minute, Lease: time.Hour}, func(t *testing.T, s *service) {
 			s.receive(t, 1, "q", 2)
 			s.wait(59 * time.Minute)
 		}, nil, []string{"c"}},
-		"old messages whose lease ends": {mq.QueueOptions{TTL: time.Minute, Lease: time.Hour}, func(t *testing.T, s *service) {
+		"lease expires after the TTL": {mq.QueueOptions{TTL: time.Minute, Lease: time.Hour}, func(t *testing.T, s *service) {
 			s.receive(t, 1, "q", 2)
 			s.wait(time.Hour)
 		}, nil, []string{"a", "b", "c"}},
-		"a returned message that then waits too long": {mq.QueueOptions{TTL: time.Minute}, func(t *testing.T, s *service) {
+		"TTL expires after a return": {mq.QueueOptions{TTL: time.Minute}, func(t *testing.T, s *service) {
 			s.receive(t, 1, "q", 1)
 			s.must(t, mq.Purge{Queue: "q"}, mq.Extend{Queue: "q", Consumer: 1, Leases: firstLeases(1, 1), Timeout: time.Hour})
-			s.wait(50 * time.Second) // nothing is due before the lease ends
+			s.wait(50 * time.Second) // until the Return, the next deadline is the lease expiry
 			s.must(t, mq.Return{Queue: "q", Consumer: 1, Leases: firstLeases(1, 1)})
 			s.wait(10 * time.Second)
 		}, nil, []string{"a"}},
-		"the oldest of too many": {mq.QueueOptions{MaxLength: 3}, func(t *testing.T, s *service) {
+		"overflow drops the oldest messages": {mq.QueueOptions{MaxLength: 3}, func(t *testing.T, s *service) {
 			s.must(t, mq.Publish{Key: "q", Messages: [][]byte{[]byte("d"), []byte("e")}})
 		}, []string{"c", "d", "e"}, []string{"a", "b"}},
-		"a returned message if there are too many": {mq.QueueOptions{MaxLength: 3}, func(t *testing.T, s *service) {
+		"overflow drops a returned message": {mq.QueueOptions{MaxLength: 3}, func(t *testing.T, s *service) {
 			s.receive(t, 1, "q", 1)
 			s.publish(t, "q", "d")
 			s.must(t, mq.Return{Queue: "q", Consumer: 1, Leases: firstLeases(1, 1)})
 		}, []string{"b", "c", "d"}, []string{"a"}},
-		"nothing else": {mq.QueueOptions{}, func(t *testing.T, s *service) { s.wait(9 * time.Hour) }, []string{"a", "b", "c"}, nil},
+		"no limits": {mq.QueueOptions{}, func(t *testing.T, s *service) { s.wait(9 * time.Hour) }, []string{"a", "b", "c"}, nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -179,7 +178,7 @@ func TestWhatAQueueGivesUp(t *testing.T) {
 			s := newQueue(t, test.options)
 			s.publish(t, "q", "a", "b", "c")
 			test.happens(t, s)
-			s.do(mq.DescribeProducer{}) // advances the time
+			s.do(mq.DescribeProducer{}) // bring the machine's clock up to date
 			before := statistics(t, s, "q")
 			left, _ := s.receive(t, 2, "q", 9)
 			dead, _ := s.receive(t, 2, "dead", 9)
@@ -191,19 +190,19 @@ func TestWhatAQueueGivesUp(t *testing.T) {
 	}
 }
 
-func TestAFullQueueRefuses(t *testing.T) {
+func TestFullQueueRejectsPublish(t *testing.T) {
 	s := newQueue(t, mq.QueueOptions{MaxLength: 2, Overflow: mq.RejectPublish})
 	s.publish(t, "q", "a")
-	s.refuses(t, mq.ErrQueueFull, mq.Publish{Key: "q", Messages: bodies(2)})
+	s.rejects(t, mq.ErrQueueFull, mq.Publish{Key: "q", Messages: bodies(2)})
 	s.publish(t, "q", "b")
-	s.refuses(t, mq.ErrQueueFull, mq.Publish{Key: "q", Messages: bodies(1)})
-	s.receive(t, 1, "q", 1) // leased messages do not count
+	s.rejects(t, mq.ErrQueueFull, mq.Publish{Key: "q", Messages: bodies(1)})
+	s.receive(t, 1, "q", 1) // leased messages do not count towards MaxLength
 	s.publish(t, "q", "c")
 }
 
-// TestDeadLettersAreTakenByAFullQueue checks that dead letters are accepted: there is
-// no client that could be told about a refusal.
-func TestDeadLettersAreTakenByAFullQueue(t *testing.T) {
+// A full queue must still accept dead letters, because there is no client to which it could
+// report a rejection.
+func TestFullQueueAcceptsDeadLetters(t *testing.T) {
 	s := newService()
 	s.must(t,
 		mq.DeclareQueue{Queue: "full", Options: mq.QueueOptions{MaxLength: 1, Overflow: mq.RejectPublish}},
@@ -212,7 +211,7 @@ func TestDeadLettersAreTakenByAFullQueue(t *testing.T) {
 	assert.EqualValues(t, 3, statistics(t, s, "full").Ready)
 }
 
-func TestDeadLettersOfDeadLetters(t *testing.T) {
+func TestChainedDeadLetterQueues(t *testing.T) {
 	s := newService()
 	s.must(t,
 		mq.DeclareQueue{Queue: "z"},
@@ -224,12 +223,12 @@ func TestDeadLettersOfDeadLetters(t *testing.T) {
 	assert.Equal(t, "y", letter.Death.Queue)
 }
 
-func TestContracts(t *testing.T) {
+func TestDeliveryContracts(t *testing.T) {
 	t.Run("at most once", func(t *testing.T) {
 		s := newQueue(t, mq.QueueOptions{Contract: mq.AtMostOnce})
 		s.publish(t, "q", "a")
 		_, leases := s.receive(t, 1, "q", 1)
-		s.refuses(t, mq.ErrNoLeases, mq.Acknowledge{Queue: "q", Consumer: 1, Leases: leases})
+		s.rejects(t, mq.ErrNoLeases, mq.Acknowledge{Queue: "q", Consumer: 1, Leases: leases})
 		s.wait(24 * time.Hour)
 		texts, _ := s.receive(t, 1, "q", 1)
 		assert.Empty(t, texts)
@@ -237,16 +236,17 @@ func TestContracts(t *testing.T) {
 	t.Run("effectively once", func(t *testing.T) {
 		s := newQueue(t, mq.QueueOptions{Contract: mq.EffectivelyOnce})
 		publish := mq.Publish{Key: "q", Messages: bodies(1)}
-		s.refuses(t, mq.ErrProducerRequired, publish)
+		s.rejects(t, mq.ErrProducerRequired, publish)
 		publish.Number = mq.Number{Producer: 1, Sequence: 1}
 		s.must(t, publish, publish)
 		assert.EqualValues(t, 1, statistics(t, s, "q").Ready)
 	})
 }
 
-// SQS, "Visibility timeout": 30 seconds by default, at most 12 hours. A timeout of 0
-// ends a lease at once, and needs Extend: for Receive, zero means the queue's default.
-func TestLeases(t *testing.T) {
+// Leases follow SQS's visibility timeout: 30 seconds by default, and at most 12 hours. Only
+// Extend can expire a lease immediately with a timeout of zero, because in Receive, zero
+// selects the queue's default.
+func TestLeaseDuration(t *testing.T) {
 	for _, c := range []struct{ queue, receive, want time.Duration }{
 		{0, 0, 30 * time.Second},
 		{0, time.Second, time.Second},
@@ -268,9 +268,8 @@ func TestLeases(t *testing.T) {
 	}
 }
 
-// TestALeaseMayBeExtendedToSooner changes the lease of one of several messages, without
-// affecting the others.
-func TestALeaseMayBeExtendedToSooner(t *testing.T) {
+// Extend can shorten one message's lease without affecting the other leases.
+func TestExtendCanShortenLease(t *testing.T) {
 	s := newQueue(t, mq.QueueOptions{})
 	s.publish(t, "q", "a", "b", "c")
 	s.receive(t, 1, "q", 3)
@@ -278,15 +277,15 @@ func TestALeaseMayBeExtendedToSooner(t *testing.T) {
 	s.wait(time.Second)
 	texts, _ := s.receive(t, 2, "q", 3)
 	assert.Equal(t, []string{"b"}, texts)
-	s.refuses(t, mq.ErrLeaseExpired, mq.Extend{Queue: "q", Consumer: 1, Leases: firstLeases(2, 1), Timeout: time.Second})
-	s.refuses(t, mq.ErrLeaseExpired, mq.Extend{Queue: "q", Consumer: 1, Leases: firstLeases(1, 2), Timeout: time.Hour})
+	s.rejects(t, mq.ErrLeaseExpired, mq.Extend{Queue: "q", Consumer: 1, Leases: firstLeases(2, 1), Timeout: time.Second})
+	s.rejects(t, mq.ErrLeaseExpired, mq.Extend{Queue: "q", Consumer: 1, Leases: firstLeases(1, 2), Timeout: time.Hour})
 	s.wait(29 * time.Second)
 	texts, _ = s.receive(t, 2, "q", 3)
-	assert.Equal(t, []string{"a", "c"}, texts, "an extension that was refused for one lease has not extended the other")
+	assert.Equal(t, []string{"a", "c"}, texts, "an Extend that is rejected for one lease must not extend the other")
 }
 
-// SQS, ChangeMessageVisibility: the new timeout counts from the call, and a message can
-// be in flight for at most twelve hours in total.
+// As with ChangeMessageVisibility in SQS, the new timeout starts at the time of the call,
+// and a message can be in flight for at most twelve hours in total.
 func TestExtend(t *testing.T) {
 	s := newQueue(t, mq.QueueOptions{})
 	s.publish(t, "q", "a")
@@ -300,14 +299,14 @@ func TestExtend(t *testing.T) {
 	extend.Timeout = mq.MaxLease - 44*time.Second
 	s.must(t, extend)
 	extend.Timeout++
-	s.refuses(t, mq.ErrBadOption, extend)
+	s.rejects(t, mq.ErrBadOption, extend)
 	extend.Timeout = 0
 	s.must(t, extend)
 	texts, _ = s.receive(t, 2, "q", 1)
 	assert.Equal(t, []string{"a"}, texts)
 }
 
-func TestQueueIsCreatedAgain(t *testing.T) {
+func TestRecreatedQueueRejectsOldLeases(t *testing.T) {
 	s := newQueue(t, mq.QueueOptions{})
 	s.publish(t, "q", "a", "b")
 	_, leases := s.receive(t, 1, "q", 1)
@@ -316,10 +315,10 @@ func TestQueueIsCreatedAgain(t *testing.T) {
 	s.publish(t, "q", "c")
 	_, newer := s.receive(t, 1, "q", 1)
 	assert.NotEqual(t, leases, newer)
-	s.refuses(t, mq.ErrSettled, mq.Acknowledge{Queue: "q", Consumer: 1, Leases: leases})
+	s.rejects(t, mq.ErrSettled, mq.Acknowledge{Queue: "q", Consumer: 1, Leases: leases})
 }
 
-// TestEveryMessageIsAccountedFor checks the equation in the documentation of Counters.
+// The counters must satisfy the equation in the documentation of Counters.
 func TestEveryMessageIsAccountedFor(t *testing.T) {
 	s := newQueue(t, mq.QueueOptions{DeliveryLimit: 2, DeadLetters: "dead", TTL: time.Hour, MaxLength: 50})
 	for i := range 100 {
@@ -344,8 +343,9 @@ func TestEveryMessageIsAccountedFor(t *testing.T) {
 	assert.Equal(t, q.DeadLettered, statistics(t, s, "dead").Counters.DeadLetters)
 }
 
-// A binding matches, although the message has reached its queue in another way.
-func TestDuplicateTargetIsAMatch(t *testing.T) {
+// A binding counts as a match even if the message has already reached its queue by another
+// route, so the message must not go to the alternate exchange.
+func TestDuplicateTargetSkipsAlternateExchange(t *testing.T) {
 	m := mq.New()
 	for _, c := range []mq.Command{
 		mq.DeclareQueue{Queue: "q"}, mq.DeclareQueue{Queue: "unrouted"},

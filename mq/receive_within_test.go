@@ -11,7 +11,7 @@ import (
 	"quorumlab/mq"
 )
 
-// ReceiveWithin has the effect of a Receive for as many messages as fit.
+// ReceiveWithin must behave like a Receive of as many messages as fit within its byte limit.
 func TestReceiveWithin(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	limited, plain := newQueue(t, mq.QueueOptions{}), newQueue(t, mq.QueueOptions{})
@@ -32,18 +32,19 @@ func TestReceiveWithin(t *testing.T) {
 		if receive.Max > 0 {
 			require.Equal(t, get(t, plain, receive), got)
 		} else {
-			require.Zero(t, wanted, "these bytes should have been enough")
+			require.Zero(t, wanted, "the size that Wanted returned must fit the next message")
 		}
 		left -= receive.Max
 		wanted = c.Wanted(answer)
 		require.Equal(t, left > 0 && receive.Max < c.Max, wanted > 0)
 	}
 	require.Equal(t, plain.Hash(), limited.Hash())
-	limited.refuses(t, mq.ErrUnknownQueue, mq.ReceiveWithin{Receive: mq.Receive{Queue: "none", Max: 1}})
+	limited.rejects(t, mq.ErrUnknownQueue, mq.ReceiveWithin{Receive: mq.Receive{Queue: "none", Max: 1}})
 }
 
-// A batch builds its answer in the memory of a long part. Later commands must not change it.
-func TestLongAnswerInABatch(t *testing.T) {
+// A batch builds its response in the buffer of a large command response. Later commands
+// must not overwrite that buffer.
+func TestBatchPreservesLargeResponse(t *testing.T) {
 	batched, plain := newQueue(t, mq.QueueOptions{}), newQueue(t, mq.QueueOptions{})
 	for _, text := range []string{"before", strings.Repeat("0123456789", 900_000), "after"} {
 		batched.publish(t, "q", text)
@@ -56,6 +57,6 @@ func TestLongAnswerInABatch(t *testing.T) {
 	answers := slices.Concat(get(t, batched, batch), get(t, batched, batch))
 	require.Len(t, answers, 4)
 	for i, answer := range answers {
-		require.True(t, slices.Equal(plain.do(receive), answer), "answer %d", i)
+		require.True(t, slices.Equal(plain.do(receive), answer), "response %d", i)
 	}
 }

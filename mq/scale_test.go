@@ -14,8 +14,9 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// Devices come and leave in a random order. Each has a queue, a value and bindings, one of which all have.
-func TestWorkIsLinearInTheNumberOfQueues(t *testing.T) {
+// Devices join and leave in random order. Each device has a queue, a stored value and multiple
+// bindings, one of which uses a pattern that all devices share.
+func TestWorkScalesLinearlyWithQueueCount(t *testing.T) {
 	name := func(i int) string { return fmt.Sprint("device", i) }
 	for how, leave := range map[string]func(s *service, device int){
 		"deleted": func(s *service, device int) { s.must(t, mq.DeleteQueue{Queue: name(device)}) },
@@ -57,8 +58,9 @@ func TestWorkIsLinearInTheNumberOfQueues(t *testing.T) {
 	}
 }
 
-// The lists have many chunks, and many bindings differ only in their labels.
-func TestManyBindingsLikeTheReference(t *testing.T) {
+// The test creates enough bindings to split the sorted lists into many chunks, and many of
+// the bindings differ only in their labels.
+func TestManyBindingsMatchReference(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
 	s, naive := newService(), new(reference.Machine)
 	apply := func(c mq.Command) { require.Equal(t, naive.Apply(c), result(c, s.do(c)), "%T%+v", c, c) }
@@ -97,7 +99,8 @@ func TestManyBindingsLikeTheReference(t *testing.T) {
 	assert.Equal(t, listed, existing)
 }
 
-// Programs of release 0.3 know no labels, and must still be able to remove what an AMQP client has bound.
+// Programs written for release 0.3 do not set labels, but must still be able to remove bindings
+// that an AMQP client created.
 func TestUnbindWithoutLabel(t *testing.T) {
 	s := newService()
 	s.do(mq.DeclareExchange{Exchange: "x", Type: mq.Direct})
@@ -113,8 +116,8 @@ func TestUnbindWithoutLabel(t *testing.T) {
 	assert.Equal(t, []mq.Bind{{Exchange: "x", Queue: "q", Pattern: "other"}}, s.List().Exchanges[0].Bindings)
 }
 
-// Two full queues give their dead letters to each other, one of them through an exchange.
-func TestCycleOfDeadLettersEnds(t *testing.T) {
+// Two full queues dead-letter into each other, one directly and one through an exchange.
+func TestDeadLetterCycleTerminates(t *testing.T) {
 	s, naive := newService(), new(reference.Machine)
 	for _, c := range []mq.Command{
 		mq.DeclareQueue{Queue: "a", Options: mq.QueueOptions{

@@ -15,7 +15,7 @@ import (
 	"quorumlab/mq"
 )
 
-// withFanOut returns a service whose exchange x sends messages to the queues 0, 1 and so on.
+// withFanOut returns a service with a fanout exchange x that is bound to queues "0", "1" and so on.
 func withFanOut(t *testing.T, queues int) *service {
 	s := newService()
 	s.must(t, mq.DeclareExchange{Exchange: "x", Type: mq.Fanout})
@@ -25,7 +25,7 @@ func withFanOut(t *testing.T, queues int) *service {
 	return s
 }
 
-func TestBroadcastNeedsLittleForEachQueue(t *testing.T) {
+func TestBroadcastAllocatesLittlePerQueue(t *testing.T) {
 	const queues = 500
 	for _, waiting := range []int{0, 250} {
 		s := withFanOut(t, queues)
@@ -33,17 +33,17 @@ func TestBroadcastNeedsLittleForEachQueue(t *testing.T) {
 			s.must(t, mq.Publish{Exchange: "x", Messages: [][]byte{nil}})
 		}
 		s.SnapshotBlobs()
-		s.SnapshotBlobs() // now the segments are frozen
+		s.SnapshotBlobs() // the second snapshot freezes the segments
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		published := get(t, s, mq.Publish{Exchange: "x", Messages: [][]byte{make([]byte, 30_000)}})
 		runtime.ReadMemStats(&after)
 		require.EqualValues(t, queues, published.Copies)
-		require.Less(t, (after.TotalAlloc-before.TotalAlloc)/queues, uint64(4<<10), "%d are waiting", waiting)
+		require.Less(t, (after.TotalAlloc-before.TotalAlloc)/queues, uint64(4<<10), "backlog of %d messages", waiting)
 	}
 }
 
-func TestLimitCountsCopies(t *testing.T) {
+func TestBatchLimitCountsMessageCopies(t *testing.T) {
 	s := withFanOut(t, 10)
 	twenty := mq.Publish{Exchange: "x", Messages: make([][]byte, 2)}
 	var fenced mq.Fenced
@@ -59,14 +59,15 @@ func TestLimitCountsCopies(t *testing.T) {
 	require.Equal(t, before, s.Snapshot())
 }
 
-// pieceFile is a file with one piece. Reading it panics once it is removed.
+// pieceFile is an in-memory file that holds one snapshot piece. Reading it after removal panics.
 type pieceFile struct{ content []byte }
 
 func (f *pieceFile) AppendRange(b []byte, offset, length int) []byte {
 	return append(b, f.content[offset:offset+length]...)
 }
 
-// writePieces moves a snapshot to files, and removes those of the last one that it doesn't use.
+// writePieces moves a snapshot's pieces to files, and removes the previous snapshot's files that
+// are no longer in use.
 func writePieces(snapshot blob.List, last map[blob.File]bool) (files map[blob.File]bool) {
 	for _, piece := range snapshot {
 		if file, _ := piece.Location(); file == nil {
@@ -83,9 +84,9 @@ func writePieces(snapshot blob.List, last map[blob.File]bool) (files map[blob.Fi
 	return files
 }
 
-// TestFreezingChangesNothing compares a queue that never takes a snapshot with one that does so often.
-// Some of these are never written, as when the disk has no room.
-func TestFreezingChangesNothing(t *testing.T) {
+// A machine that takes frequent snapshots, which freeze its segments, must behave like one that
+// takes none. Some of the snapshots are never written, as happens when the disk is full.
+func TestFreezingSegmentsPreservesBehaviour(t *testing.T) {
 	for seed := range testflags.Amount[uint64](5, 100) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		plain, frozen := withFanOut(t, 1), withFanOut(t, 1)
@@ -114,7 +115,8 @@ func TestFreezingChangesNothing(t *testing.T) {
 	}
 }
 
-// useQueues publishes, purges, or receives messages and settles some.
+// useQueues performs a random action: a publish, a purge, or a receive that settles some of
+// its messages.
 func useQueues(random *rand.Rand, do func(mq.Command) []byte) {
 	queue := fmt.Sprint(random.IntN(2))
 	switch n := random.IntN(300); {
@@ -133,7 +135,7 @@ func useQueues(random *rand.Rand, do func(mq.Command) []byte) {
 				mq.Acknowledge{Queue: queue, Leases: leases},
 				mq.Reject{Queue: queue, Leases: leases},
 				mq.Return{Queue: queue, Leases: leases},
-				mq.Statistics{Queue: queue}, // the lease expires
+				mq.Statistics{Queue: queue}, // leave the lease to expire
 			}
 			do(endings[random.IntN(len(endings))])
 		}

@@ -19,7 +19,7 @@ var sample = []table.Field{
 	{Name: "nothing", Value: table.Value{Type: 'V', Raw: []byte{}}},
 }
 
-func TestValues(t *testing.T) {
+func TestFieldTableValues(t *testing.T) {
 	fields, rest, ok := table.Cut(append(table.Append(nil, sample...), 1, 2))
 	require.True(t, ok)
 	require.Equal(t, []byte{1, 2}, rest)
@@ -46,7 +46,7 @@ func TestValues(t *testing.T) {
 	require.Equal(t, "y", inner[0].String())
 	require.True(t, find("nothing").Void())
 
-	// Numbers are equal whatever their width.
+	// Equal integers must format identically, whatever their encoded width.
 	require.Equal(t, "-3", find("number").String())
 	require.Equal(t, find("number").String(), find("small").String())
 	require.NotEqual(t, find("time").String(), find("nothing").String())
@@ -54,7 +54,7 @@ func TestValues(t *testing.T) {
 
 func FuzzCut(f *testing.F) {
 	f.Add(table.Append(nil, sample...))
-	f.Add([]byte{0, 0, 0, 9, 1, 'a', 'S', 0, 0, 0, 9, 'b', 'c'}) // a string beyond the end
+	f.Add([]byte{0, 0, 0, 9, 1, 'a', 'S', 0, 0, 0, 9, 'b', 'c'}) // the string length exceeds the input
 	f.Add([]byte{0, 0, 0, 3, 1, 'a', '?'})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		fields, rest, ok := table.Cut(b)

@@ -13,15 +13,16 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// wildcardTypes are the types of exchanges with a trie, with their separator and their
-// wildcard for one word.
+// wildcardTypes lists the exchange types that route with a trie, along with each type's
+// separator and single-word wildcard.
 var wildcardTypes = []struct {
 	kind           mq.ExchangeType
 	separator, one string
 }{{mq.Topic, ".", "*"}, {mq.MQTT, "/", "+"}}
 
-// Many patterns with common words come and go. The reference compares a key with each.
-func TestTrieRoutesLikeTheReference(t *testing.T) {
+// The test binds and unbinds many patterns that share words. The trie must route like the
+// reference implementation, which compares the key with every pattern.
+func TestTrieRoutingMatchesReference(t *testing.T) {
 	for _, x := range wildcardTypes {
 		random := rand.New(rand.NewPCG(1, uint64(x.kind)))
 		text := func(words ...string) string {
@@ -46,7 +47,7 @@ func TestTrieRoutesLikeTheReference(t *testing.T) {
 			case n < 40 && len(bound) > 0:
 				apply(mq.Unbind(bound[random.IntN(len(bound))]))
 			case n < 50:
-				apply(mq.DeleteQueue{Queue: queue}) // the answer counts its messages
+				apply(mq.DeleteQueue{Queue: queue}) // the response includes the queue's message count
 			case n < 51:
 				restored := mq.New()
 				require.NoError(t, restored.Restore(s.Snapshot()))
@@ -59,14 +60,14 @@ func TestTrieRoutesLikeTheReference(t *testing.T) {
 	}
 }
 
-// With backtracking, this pattern would be tried in more than 10^30 ways.
-func TestManyWildcards(t *testing.T) {
+// A backtracking matcher would try more than 10^30 ways to match this pattern.
+func TestWildcardMatchingAvoidsBacktracking(t *testing.T) {
 	require.False(t, mq.Topic.Matches(strings.Repeat("#.a.", 60)+"b", strings.Repeat("a.", 127)+"a"))
 }
 
-// BenchmarkRouting publishes messages that match one binding of an exchange, which has one
-// or 5,000 of them. Each binding has its own queue. Messages go to the same queue in both
-// cases, so that only the routing differs.
+// BenchmarkRouting publishes messages that match exactly one of an exchange's 1 or 5,000
+// bindings. Each binding has a separate queue. The messages go to the same queue in both
+// cases, so only the routing cost differs.
 //
 //	go test ./mq -run '^$' -bench Routing
 func BenchmarkRouting(b *testing.B) {
@@ -87,7 +88,7 @@ func BenchmarkRouting(b *testing.B) {
 				began := cputime.Total()
 				for b.Loop() {
 					if s.Apply(publish)[0] != 0 {
-						b.Fatal("the message was refused")
+						b.Fatal("the publish was rejected")
 					}
 				}
 				b.ReportMetric(float64(cputime.Total()-began)/float64(b.N), "cpu-ns/op")

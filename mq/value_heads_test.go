@@ -21,7 +21,8 @@ func TestFindHeads(t *testing.T) {
 	require.Equal(t, mq.FoundValues{Values: heads[:1], More: true}, get(t, s, mq.FindHeads{FindValues: all}))
 }
 
-// PublishValue leads to the same state as a Publish of the current body, whenever snapshots are taken.
+// PublishValue must produce the same state as a Publish of the value's current body, regardless of
+// when snapshots are taken.
 func TestPublishValue(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	shared, plain := newQueue(t, mq.QueueOptions{}), newQueue(t, mq.QueueOptions{})
@@ -48,11 +49,11 @@ func TestPublishValue(t *testing.T) {
 	require.True(t, bytes.Equal(plain.Snapshot(), shared.Snapshot()))
 }
 
-func TestMessagesOfAValueShareOnePiece(t *testing.T) {
+func TestPublishedValueCopiesShareSnapshotPiece(t *testing.T) {
 	const length = 100_000
 	s := newQueue(t, mq.QueueOptions{})
 	s.must(t, mq.SetValue{Name: "v", Value: make([]byte, 1+length)})
-	for snapshots := 1; snapshots <= 2; snapshots++ { // the file of an earlier piece may be removed
+	for snapshots := 1; snapshots <= 2; snapshots++ { // each round needs a new piece, because the old piece's file may be deleted
 		for range 10 {
 			s.must(t, mq.PublishValue{Queue: "q", Name: "v", Head: []byte{0}})
 		}

@@ -9,8 +9,9 @@ import (
 	"quorumlab/mq"
 )
 
-// A change of a value changes two pieces of a snapshot: the head and the value's run.
-func TestSnapshotSharesValues(t *testing.T) {
+// Changing a stored value should re-encode only two snapshot pieces: the header, and the run
+// of adjacent values that contains it.
+func TestSnapshotReusesUnchangedValues(t *testing.T) {
 	m := mq.New()
 	set := func(i int, value string) {
 		m.Apply(mq.Encode(mq.SetValue{Name: fmt.Sprintf("%04d", i), Value: []byte(value)}))
@@ -38,14 +39,14 @@ func TestSnapshotSharesValues(t *testing.T) {
 	} {
 		change()
 		_, fresh := count()
-		require.LessOrEqual(t, fresh, 3) // a value that begins a run changes the one before, too
+		require.LessOrEqual(t, fresh, 3) // a value that starts a run also affects the previous run
 		restored := mq.New()
 		require.NoError(t, restored.Restore(m.Snapshot()))
 		require.Equal(t, m.Hash(), restored.Hash())
 	}
 }
 
-func TestNeighboursDoNotCopyALongValue(t *testing.T) {
+func TestLargeValueIsNotCopiedWhenNeighboursChange(t *testing.T) {
 	const length = 1 << 20
 	s := newService()
 	s.must(t, mq.SetValue{Name: "m", Value: make([]byte, length)})

@@ -12,11 +12,12 @@ import (
 	"quorumlab/sim"
 )
 
-// BenchmarkConsensus measures the cost of a message that is published, received and
-// acknowledged through three replicas, including protocol and simulator. Latency is
-// constant, the disk takes no time, and there are no invariant checks and no history.
-// Each of 64 sessions publishes, receives and acknowledges batches of 16-byte messages.
-// With constant answers, the servers have no queue: no faster state machine could reach more.
+// BenchmarkConsensus measures the cost of publishing, receiving and acknowledging a message
+// on three replicas, including the protocol and the simulator. Network latency is constant,
+// the disk is instantaneous, and there are no invariant checks and no history. Each of 64
+// sessions publishes, receives and acknowledges batches of 16-byte messages. The
+// constant-answers case replaces the queue with canned responses, which gives an upper
+// bound on the throughput of any state machine.
 //
 //	go test ./mq -run '^$' -bench Consensus -benchmem
 func BenchmarkConsensus(b *testing.B) {
@@ -33,8 +34,8 @@ func BenchmarkConsensus(b *testing.B) {
 	}
 }
 
-// BenchmarkConsensusSnapshots measures the same while each replica takes a snapshot
-// every 1000 commands (5333 messages), with and without a backlog of a million
+// BenchmarkConsensusSnapshots is like BenchmarkConsensus, but each replica takes a snapshot
+// every 1000 commands (5333 messages). It runs with and without a backlog of a million
 // messages.
 //
 //	go test ./mq -run '^$' -bench ConsensusSnapshots -benchtime 1000000x
@@ -48,8 +49,8 @@ func BenchmarkConsensusSnapshots(b *testing.B) {
 	}
 }
 
-// constantMachine declares queues, but applies only the first of all other commands of a kind.
-// Later ones get the same answer.
+// constantMachine applies every queue declaration, but only the first command of each other
+// kind. It returns the cached response for all later commands of that kind.
 type constantMachine struct {
 	*mq.Machine
 	answers [256][]byte
@@ -57,7 +58,7 @@ type constantMachine struct {
 
 func (m *constantMachine) Apply(command []byte) []byte {
 	const declare = 1
-	kind := command[16] // behind the timestamp
+	kind := command[16] // the first byte after the timestamp
 	answer := &m.answers[kind]
 	if *answer == nil || kind == declare {
 		*answer = m.Machine.Apply(command)
@@ -83,7 +84,7 @@ func benchmarkConsensus(b *testing.B, p protocol, machine func() rsm.StateMachin
 	b.ReportMetric(float64(b.N)/(cputime.Total()-began).Seconds(), "messages/cpu-s")
 }
 
-// cluster contains three replicas in a simulated world.
+// cluster is a simulated cluster of three replicas.
 type cluster struct {
 	tb    testing.TB
 	world *sim.World
@@ -104,17 +105,17 @@ func newCluster(tb testing.TB, p protocol, machine func() rsm.StateMachine, snap
 func (c *cluster) until(done func() bool) {
 	for !done() {
 		if !c.world.Step() {
-			c.tb.Fatal("the world has ended")
+			c.tb.Fatal("the simulation ran out of events")
 		}
 	}
 }
 
-// loader is a client that keeps a number of sessions busy at the leader.
+// loader is a client that generates load on the leader from multiple concurrent sessions.
 type loader struct {
 	env             node.Env
 	leader          node.ID
 	batch, sessions int
-	fill            int // number of messages to put into another queue first
+	fill            int // number of messages to publish to a separate backlog queue first
 	acknowledged    int
 
 	// The commands are reused, as a fast client would do.

@@ -14,20 +14,20 @@ import (
 	"quorumlab/mq/table"
 )
 
-// result decodes the answer to a command in the form that the reference uses.
+// result decodes a command's response into the form that the reference implementation returns.
 func result(c mq.Command, answer []byte) any { return reference.Result(c, answer) }
 
-// deal draws commands that refer to each other.
-type deal struct {
+// commandGenerator generates random commands that refer to the results of earlier commands.
+type commandGenerator struct {
 	t         *rapid.T
 	leases    []mq.Lease
 	sequences map[mq.ProducerID]uint64
-	member    mq.Heartbeat // the member in the latest answer to a Join
-	numbered  []mq.Command // the latest commands with a number that were applied
+	member    mq.Heartbeat // the group member from the latest successful Join
+	numbered  []mq.Command // applied commands that have a sequence number, oldest first
 }
 
 // setup returns the commands with which most sequences begin.
-func (d *deal) setup() []mq.Command {
+func (d *commandGenerator) setup() []mq.Command {
 	if d.number(4) == 0 {
 		return nil
 	}
@@ -48,23 +48,28 @@ func (d *deal) setup() []mq.Command {
 	}
 }
 
-func pick[T any](d *deal, label string, from ...T) T {
+func pick[T any](d *commandGenerator, label string, from ...T) T {
 	return rapid.SampledFrom(from).Draw(d.t, label)
 }
 
-func (d *deal) queue() string {
+func (d *commandGenerator) queue() string {
 	return pick(d, "queue", "q1", "q1", "q2", "q2", "q3", "dead", "l1", "none")
 }
-func (d *deal) logName() string         { return pick(d, "log", "l1", "l1", "l2", "l2", "q1", "none") }
-func (d *deal) number(most int) int     { return rapid.IntRange(0, most).Draw(d.t, "n") }
-func (d *deal) consumer() mq.ConsumerID { return mq.ConsumerID(1 + d.number(2)) }
+func (d *commandGenerator) logName() string {
+	return pick(d, "log", "l1", "l1", "l2", "l2", "q1", "none")
+}
+func (d *commandGenerator) number(limit int) int    { return rapid.IntRange(0, limit).Draw(d.t, "n") }
+func (d *commandGenerator) consumer() mq.ConsumerID { return mq.ConsumerID(1 + d.number(2)) }
 
-// served returns a consumer of a gateway or, for zero, one without a gateway.
-func (d *deal) served() mq.ConsumerID { return d.gateway().Consumer(uint32(1 + d.number(1))) }
-func (d *deal) gateway() mq.GatewayID { return mq.GatewayID(d.number(3)) }
+// gatewayConsumer returns a random consumer ID. The consumer belongs to a gateway, unless
+// the chosen gateway ID is zero.
+func (d *commandGenerator) gatewayConsumer() mq.ConsumerID {
+	return d.gateway().Consumer(uint32(1 + d.number(1)))
+}
+func (d *commandGenerator) gateway() mq.GatewayID { return mq.GatewayID(d.number(3)) }
 
-func (d *deal) options() mq.QueueOptions {
-	o := d.firstOptions()
+func (d *commandGenerator) options() mq.QueueOptions {
+	o := d.basicOptions()
 	if d.number(1) > 0 {
 		return o
 	}
@@ -79,19 +84,19 @@ func (d *deal) options() mq.QueueOptions {
 	o.Expires = pick(d, "expires", 0, 0, 0, time.Minute, -1)
 	o.AutoDelete, o.SingleActive = d.number(3) == 0, d.number(3) == 0
 	if d.number(3) == 0 {
-		o.Owner, o.Arguments = d.served(), "x"
+		o.Owner, o.Arguments = d.gatewayConsumer(), "x"
 	}
 	return o
 }
 
-func (d *deal) exchangeOptions() (o mq.ExchangeOptions) {
+func (d *commandGenerator) exchangeOptions() (o mq.ExchangeOptions) {
 	if d.number(1) == 0 {
 		o = mq.ExchangeOptions{Alternate: pick(d, "alternate", "", "x1", "x2", "none"), AutoDelete: d.number(2) == 0, Internal: d.number(5) == 0}
 	}
 	return o
 }
 
-func (d *deal) headers() []table.Field {
+func (d *commandGenerator) headers() []table.Field {
 	values := []table.Value{table.Text("1"), table.Int(1), table.Int(2), {Type: 'V', Raw: []byte{}}}
 	var fields []table.Field
 	for _, name := range []string{"a", "b", "x-c", mq.MatchTypes} {
@@ -106,21 +111,21 @@ func (d *deal) headers() []table.Field {
 	return fields
 }
 
-// properties returns the properties of a message, mostly with headers.
-func (d *deal) properties() []byte {
+// properties returns encoded message properties that contain headers, or sometimes nil.
+func (d *commandGenerator) properties() []byte {
 	if d.number(2) == 0 {
 		return nil
 	}
 	return table.Append([]byte{0xa0, 0, 4, 't', 'e', 'x', 't'}, d.headers()...)
 }
 
-func (d *deal) arguments() string {
+func (d *commandGenerator) arguments() string {
 	mode := table.Field{Name: "x-match", Value: table.Text(pick(d, "mode", "all", "any", "any-with-x", "all-with-x", "none"))}
 	return string(table.Append(nil, append(d.headers(), mode)...))
 }
 
-// publish adds properties to a publish, or none.
-func (d *deal) publish(c mq.Publish) mq.Publish {
+// publish adds random properties, a priority and a TTL to c half of the time.
+func (d *commandGenerator) publish(c mq.Publish) mq.Publish {
 	if d.number(1) == 0 {
 		c.Properties, c.Priority = d.properties(), uint8(d.number(3))
 		c.TTL = pick(d, "time to live", 0, 0, time.Second, 10*time.Second, -1)
@@ -128,8 +133,8 @@ func (d *deal) publish(c mq.Publish) mq.Publish {
 	return c
 }
 
-// gatewayCommand returns a command of which only gateways make use.
-func (d *deal) gatewayCommand() mq.Command {
+// gatewayCommand returns a random command of a kind that only gateways use.
+func (d *commandGenerator) gatewayCommand() mq.Command {
 	switch d.number(5) {
 	case 0:
 		return mq.SetValue{Name: pick(d, "name", "q1", "a/b", "a/b/a", "$a/b", ""), Value: d.properties()}
@@ -140,12 +145,12 @@ func (d *deal) gatewayCommand() mq.Command {
 		return mq.KeepAlive{Gateway: d.gateway(), Timeout: pick(d, "silence", 0, 10*time.Second, time.Minute, time.Hour)}
 	}
 	if d.number(2) == 0 {
-		return mq.Unsubscribe{Queue: d.queue(), Consumer: d.served()}
+		return mq.Unsubscribe{Queue: d.queue(), Consumer: d.gatewayConsumer()}
 	}
-	return mq.Subscribe{Queue: d.queue(), Consumer: d.served(), Exclusive: d.number(5) == 0}
+	return mq.Subscribe{Queue: d.queue(), Consumer: d.gatewayConsumer(), Exclusive: d.number(5) == 0}
 }
 
-func (d *deal) firstOptions() mq.QueueOptions {
+func (d *commandGenerator) basicOptions() mq.QueueOptions {
 	return mq.QueueOptions{
 		Contract:      pick(d, "contract", mq.AtLeastOnce, mq.AtLeastOnce, mq.AtLeastOnce, mq.AtMostOnce, mq.EffectivelyOnce, mq.Contract(3)),
 		Lease:         pick(d, "lease", 0, 0, 10*time.Second, 13*time.Hour),
@@ -157,24 +162,24 @@ func (d *deal) firstOptions() mq.QueueOptions {
 	}
 }
 
-func (d *deal) key() string {
+func (d *commandGenerator) key() string {
 	return pick(d, "key", "", "a", "b", "a.b", "a.b.a", "a..b", "a/b", "a/b/a", "$a/b", "a/", "+", "b.a.b")
 }
 
-func (d *deal) pattern() string {
+func (d *commandGenerator) pattern() string {
 	return pick(d, "pattern", "", "a", "a.b", "a.*", "*.b", "#", "a.#", "#.b", "*.#.b", "#.#", "a*", "a/+", "a/#", "+/b", "#/b", "+", "a/b#")
 }
 
-func (d *deal) label() string {
+func (d *commandGenerator) label() string {
 	return pick(d, "label", "", "", "", "", "", "\xfc", "\xfc", mq.NoLabel)
 }
 
-func (d *deal) producer() mq.Number {
+func (d *commandGenerator) producer() mq.Number {
 	id := mq.ProducerID(d.number(2))
 	return mq.Number{Producer: id, Sequence: uint64(max(0, int(d.sequences[id])+pick(d, "step", 1, 1, 1, 1, 0, 0, -1, 2, -17)))}
 }
 
-func (d *deal) texts() [][]byte {
+func (d *commandGenerator) texts() [][]byte {
 	n := pick(d, "batch", 1, 1, 1, 2, 3, 0)
 	if d.number(60) == 0 {
 		return slices.Repeat([][]byte{[]byte("many")}, 200)
@@ -186,7 +191,7 @@ func (d *deal) texts() [][]byte {
 	return texts
 }
 
-func (d *deal) someLeases() []mq.Lease {
+func (d *commandGenerator) someLeases() []mq.Lease {
 	leases := make([]mq.Lease, pick(d, "leases", 1, 1, 1, 2, 3, 0))
 	for i := range leases {
 		if n := len(d.leases); n > 0 && d.number(9) > 0 {
@@ -198,7 +203,7 @@ func (d *deal) someLeases() []mq.Lease {
 	return leases
 }
 
-func (d *deal) command() mq.Command {
+func (d *commandGenerator) command() mq.Command {
 	if d.number(30) > 0 {
 		return d.single()
 	}
@@ -212,7 +217,7 @@ func (d *deal) command() mq.Command {
 	return b
 }
 
-func (d *deal) single() mq.Command {
+func (d *commandGenerator) single() mq.Command {
 	timeout := func() time.Duration { return pick(d, "timeout", 0, 5*time.Second, 12*time.Hour, 13*time.Hour) }
 	switch d.number(33) {
 	case 0:
@@ -224,11 +229,11 @@ func (d *deal) single() mq.Command {
 			return mq.Statistics{Queue: d.queue()}
 		}
 		return mq.DeleteQueue{Queue: d.queue(), IfUnused: d.number(1) == 0, IfEmpty: d.number(1) == 0,
-			Owner: pick(d, "owner", 0, 0, d.served())}
+			Owner: pick(d, "owner", 0, 0, d.gatewayConsumer())}
 	case 3:
 		return mq.Purge{Queue: d.queue()}
 	case 4, 5, 6, 7, 8:
-		if n := len(d.numbered); n > 0 && d.number(4) == 0 { // as if an answer had been lost
+		if n := len(d.numbered); n > 0 && d.number(4) == 0 { // retry, as if the response had been lost
 			return d.numbered[max(0, n-1-d.number(20))]
 		}
 		return d.publish(mq.Publish{Key: d.queue(), Number: d.producer(), Messages: d.texts()})
@@ -238,7 +243,7 @@ func (d *deal) single() mq.Command {
 	case 11, 12, 13, 14:
 		c := mq.Receive{Queue: d.queue(), Consumer: d.consumer(), Max: pick(d, "max", 0, 1, 1, 2, 3, 100), Lease: timeout()}
 		if d.number(2) == 0 {
-			c.Consumer, c.Remove = d.served(), d.number(3) == 0
+			c.Consumer, c.Remove = d.gatewayConsumer(), d.number(3) == 0
 		}
 		return c
 	case 15, 16:
@@ -279,7 +284,7 @@ func (d *deal) single() mq.Command {
 	return d.logCommand()
 }
 
-func (d *deal) logOptions() mq.LogOptions {
+func (d *commandGenerator) logOptions() mq.LogOptions {
 	return mq.LogOptions{
 		Partitions:  pick[uint32](d, "partitions", 0, 3, 3, 5000),
 		RetainCount: pick[uint64](d, "retain", 0, 4, 300),
@@ -287,7 +292,7 @@ func (d *deal) logOptions() mq.LogOptions {
 	}
 }
 
-func (d *deal) logCommand() mq.Command {
+func (d *commandGenerator) logCommand() mq.Command {
 	group := func() string { return pick(d, "group", "g1", "g1", "g2", "") }
 	member := d.member
 	if d.number(3) == 0 {
@@ -323,8 +328,8 @@ func (d *deal) logCommand() mq.Command {
 	return mq.DescribeGroup{Log: d.logName(), Group: group()}
 }
 
-// learn stores what later commands can refer to.
-func (d *deal) learn(c mq.Command, result any) {
+// learn records the leases, group members and sequence numbers that later commands can use.
+func (d *commandGenerator) learn(c mq.Command, result any) {
 	switch result := result.(type) {
 	case mq.Received:
 		for _, x := range result.Deliveries {
@@ -340,26 +345,26 @@ func (d *deal) learn(c mq.Command, result any) {
 	}
 }
 
-func (d *deal) used(n mq.Number, c mq.Command, r mq.Repetition) {
+func (d *commandGenerator) used(n mq.Number, c mq.Command, r mq.Repetition) {
 	if n.Producer != 0 && !r.Duplicate {
 		d.sequences[n.Producer] = n.Sequence
 		d.numbered = append(d.numbered, c)
 	}
 }
 
-// TestMachineIsTheReference applies the same commands to the state machine, a replica
-// of it and the reference. From time to time, the replica is replaced by a new one that
-// is restored from a snapshot.
-func TestMachineIsTheReference(t *testing.T) {
+// TestMachineMatchesReference applies the same random commands to the state machine, a replica
+// and the reference implementation. It occasionally replaces the replica with one restored
+// from a snapshot.
+func TestMachineMatchesReference(t *testing.T) {
 	for range testflags.Amount(1, 4) {
-		rapid.Check(t, machineIsTheReference)
+		rapid.Check(t, compareWithReference)
 	}
 }
 
-func machineIsTheReference(t *rapid.T) {
+func compareWithReference(t *rapid.T) {
 	machine, replica, naive := mq.New(), mq.New(), new(reference.Machine)
-	d := &deal{t: t, sequences: map[mq.ProducerID]uint64{}}
-	clocks := [2]time.Duration{0, pick(d, "clock", time.Hour, mq.KnownTime+time.Hour)} // of two servers that lead alternately
+	d := &commandGenerator{t: t, sequences: map[mq.ProducerID]uint64{}}
+	clocks := [2]time.Duration{0, pick(d, "clock", time.Hour, mq.KnownTime+time.Hour)} // two servers take turns as leader
 	term, newest := uint64(1), uint64(1)
 	apply := func(c mq.Command) (answer []byte) {
 		command := machine.Stamp(mq.Encode(c), term, clocks[term%2])
@@ -383,9 +388,9 @@ func machineIsTheReference(t *rapid.T) {
 		}
 		if d.number(20) == 0 {
 			newest++
-			term = max(1, newest-uint64(d.number(3))) // perhaps an old one
+			term = max(1, newest-uint64(d.number(3))) // may be a stale term
 		}
-		apply(mq.DescribeProducer{}) // advances the time
+		apply(mq.DescribeProducer{}) // bring the machines' clocks up to date
 		before, c := machine.Hash(), d.command()
 		if c.ReadOnly() {
 			require.Equal(t, result(c, machine.Read(mq.Encode(c))), naive.Apply(c))

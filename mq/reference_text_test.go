@@ -10,7 +10,7 @@ import (
 	"quorumlab/mq/reference"
 )
 
-func TestText(t *testing.T) {
+func TestTextFormatsCommandsAndResults(t *testing.T) {
 	for want, value := range map[string]any{
 		`Publish{Key "work", Number {Producer 1, Sequence 2}, Messages ["a" "b"]}`: mq.Publish{
 			Key: "work", Number: mq.Number{Producer: 1, Sequence: 2}, Messages: [][]byte{[]byte("a"), []byte("b")},
