@@ -15,10 +15,10 @@ const (
 	pause   = 20 * time.Millisecond
 )
 
-var three = rsm.ClientConfig{Servers: []node.ID{1, 2, 3}, Timeout: timeout, Pause: pause}
+var threeServers = rsm.ClientConfig{Servers: []node.ID{1, 2, 3}, Timeout: timeout, Pause: pause}
 
-// asking returns a client that has sent its first request to server 1.
-func asking(t *testing.T, config rsm.ClientConfig) *rsm.Client {
+// pendingClient returns a client that has sent its first request to server 1.
+func pendingClient(t *testing.T, config rsm.ClientConfig) *rsm.Client {
 	c := rsm.NewClient(config, 0)
 	require.Equal(t, rsm.Step{To: 1, Wait: timeout}, c.Begin(rsm.Request{Client: 7, Sequence: 1}))
 	return &c
@@ -28,7 +28,8 @@ func notLeader(leader node.ID) rsm.Reply {
 	return rsm.Reply{Client: 7, Sequence: 1, Status: rsm.NotLeader, Leader: leader}
 }
 
-// redirect lets the server that was asked name a leader.
+// redirect makes the client's current server reply that it is not the leader, naming the given
+// leader instead. It returns the client's next step.
 func redirect(t *testing.T, c *rsm.Client, leader node.ID) rsm.Step {
 	require.True(t, c.Awaits(c.Server, notLeader(leader)))
 	next, ended := c.Receive(c.Server, notLeader(leader))
@@ -37,17 +38,17 @@ func redirect(t *testing.T, c *rsm.Client, leader node.ID) rsm.Step {
 }
 
 func TestClientFollowsRedirects(t *testing.T) {
-	c := asking(t, three)
+	c := pendingClient(t, threeServers)
 	require.Equal(t, rsm.Step{To: 3, Wait: timeout}, redirect(t, c, 3))
-	require.False(t, c.Awaits(1, notLeader(3)), "a copy of the redirect")
+	require.False(t, c.Awaits(1, notLeader(3)), "a duplicate redirect must be ignored")
 	require.Equal(t, rsm.Step{Wait: pause}, redirect(t, c, 0))
-	require.False(t, c.Awaits(3, notLeader(0)), "a copy during the pause")
-	require.Equal(t, rsm.Step{To: 2, Wait: timeout}, c.Timeout(), "redirects don't change whose turn it is")
+	require.False(t, c.Awaits(3, notLeader(0)), "a duplicate redirect during the backoff must be ignored")
+	require.Equal(t, rsm.Step{To: 2, Wait: timeout}, c.Timeout(), "redirects must not affect the round-robin order")
 }
 
-func TestClientTakesTheFirstAnswerOfAnyServer(t *testing.T) {
+func TestClientAcceptsFirstResponseFromAnyServer(t *testing.T) {
 	for status, next := range map[rsm.Status]node.ID{rsm.OK: 1, rsm.Refused: 2} {
-		c := asking(t, three)
+		c := pendingClient(t, threeServers)
 		c.Timeout()
 		require.False(t, c.Awaits(1, rsm.Reply{Client: 8, Sequence: 1, Status: status}))
 		require.False(t, c.Awaits(1, rsm.Reply{Client: 7, Sequence: 2, Status: status}))
@@ -60,9 +61,9 @@ func TestClientTakesTheFirstAnswerOfAnyServer(t *testing.T) {
 	}
 }
 
-// Two servers that redirect to each other don't keep a client from the third.
-func TestClientLeavesCircles(t *testing.T) {
-	c := asking(t, three)
+// If two servers redirect to each other, the client must still reach the third server.
+func TestClientEscapesRedirectLoop(t *testing.T) {
+	c := pendingClient(t, threeServers)
 	for asked := 0; c.Server != 3; asked++ {
 		require.Less(t, asked, 10)
 		if redirect(t, c, 3-c.Server).To == 0 {
@@ -72,15 +73,15 @@ func TestClientLeavesCircles(t *testing.T) {
 }
 
 func TestClientWithOneServer(t *testing.T) {
-	c := asking(t, rsm.ClientConfig{Servers: []node.ID{1}, Timeout: timeout, Pause: pause})
-	require.Zero(t, redirect(t, c, 2).To, "every redirect is a circle")
+	c := pendingClient(t, rsm.ClientConfig{Servers: []node.ID{1}, Timeout: timeout, Pause: pause})
+	require.Zero(t, redirect(t, c, 2).To, "with a single server, every redirect must be treated as a loop")
 	require.EqualValues(t, 1, c.Timeout().To)
 }
 
-func TestClientPausesLonger(t *testing.T) {
-	config := three
+func TestClientBacksOffExponentially(t *testing.T) {
+	config := threeServers
 	config.MaxPause = 3 * pause
-	c := asking(t, config)
+	c := pendingClient(t, config)
 	for _, want := range []time.Duration{pause, 2 * pause, 3 * pause, 3 * pause} {
 		require.Equal(t, want, redirect(t, c, 0).Wait)
 		c.Timeout()
@@ -89,11 +90,11 @@ func TestClientPausesLonger(t *testing.T) {
 	require.Equal(t, pause, redirect(t, c, 0).Wait)
 }
 
-func TestClientTurnsOncePerTimeout(t *testing.T) {
+func TestClientAdvancesOneServerPerTimeout(t *testing.T) {
 	for again, next := range map[bool]node.ID{false: 3, true: 2} {
-		config := three
+		config := threeServers
 		config.AskAgain = again
-		c := asking(t, config)
+		c := pendingClient(t, config)
 		redirect(t, c, 2)
 		c.Turn()
 		require.Equal(t, next, c.Server)
@@ -101,8 +102,8 @@ func TestClientTurnsOncePerTimeout(t *testing.T) {
 	}
 }
 
-// A wait of zero would make the client retry forever without advancing virtual time.
-func TestClientTimeoutHasADefault(t *testing.T) {
+// A zero timeout would make the client retry forever without advancing virtual time.
+func TestClientHasDefaultTimeout(t *testing.T) {
 	c := rsm.NewClient(rsm.ClientConfig{Servers: []node.ID{1, 2}}, 0)
 	require.Equal(t, rsm.Step{To: 1, Wait: 100 * time.Millisecond}, c.Begin(rsm.Request{Client: 1, Sequence: 1}))
 	require.Equal(t, rsm.Step{To: 2, Wait: 100 * time.Millisecond}, c.Timeout())

@@ -10,7 +10,7 @@ import (
 	"quorumlab/rsm"
 )
 
-func counted(t require.TestingT, answer []byte) int64 {
+func counterValue(t require.TestingT, answer []byte) int64 {
 	result, err := rsm.DecodeCounterResult(answer)
 	require.NoError(t, err)
 	return result.Value
@@ -33,7 +33,7 @@ func TestCounter(t *testing.T) {
 		{rsm.ReadCounter(), math.MinInt64},
 	}
 	for i, s := range steps {
-		require.Equal(t, s.want, counted(t, m.Apply(s.command)), "step %d", i)
+		require.Equal(t, s.want, counterValue(t, m.Apply(s.command)), "step %d", i)
 	}
 }
 
@@ -47,15 +47,15 @@ func TestCounterAgainstModel(t *testing.T) {
 				command = rsm.Add(delta)
 				model += delta
 			}
-			return command, func(answer []byte) { require.Equal(t, want, counted(t, answer)) }
+			return command, func(answer []byte) { require.Equal(t, want, counterValue(t, answer)) }
 		})
 	})
 }
 
-func TestCounterAnswerOfAnotherMachine(t *testing.T) {
+func TestDecodeCounterResultRejectsInvalidResponse(t *testing.T) {
 	for _, answer := range [][]byte{nil, {}, {5, 'x'}, {1}, {1, 128}, {1, 0, 0}} {
 		_, err := rsm.DecodeCounterResult(answer)
-		require.Error(t, err, "answer %x", answer)
-		require.NotErrorIs(t, err, rsm.ErrMalformed, "answer %x", answer)
+		require.Error(t, err, "response %x", answer)
+		require.NotErrorIs(t, err, rsm.ErrMalformed, "response %x", answer)
 	}
 }

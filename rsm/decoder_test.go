@@ -31,18 +31,18 @@ func TestDecoder(t *testing.T) {
 	require.False(t, d.Done())
 }
 
-// A decoder that runs out of input returns zero values.
-func TestDecoderFails(t *testing.T) {
+// A decoder that reaches truncated or invalid input must fail and return zero values.
+func TestDecoderRejectsMalformedInput(t *testing.T) {
 	request := rsm.Request{Client: 5, Sequence: 300, Command: []byte("command")}
 	encoded := request.AppendTo(nil)
 	for length := range encoded {
 		d := rsm.NewDecoder(encoded[:length])
 		d.Request()
-		require.True(t, d.Failed(), "cut at %d", length)
+		require.True(t, d.Failed(), "truncated to %d bytes", length)
 	}
 	for name, b := range map[string][]byte{
-		"a length beyond the end": {200, 1, 'a'},
-		"an endless number":       {255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 1},
+		"length exceeds the input": {200, 1, 'a'},
+		"varint overflows":         {255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 1},
 	} {
 		d := rsm.NewDecoder(b)
 		require.Empty(t, d.Bytes(), name)

@@ -32,7 +32,7 @@ func ExampleKeyValue() {
 	result, err := rsm.DecodeKeyValueResult(store.Apply(rsm.Get("colour")))
 	fmt.Println(result.Value, result.Found, err)
 
-	// Only the first of two machines gets the lock.
+	// Only the first of the two machines acquires the lock.
 	for _, owner := range []string{"machine 1", "machine 2"} {
 		result, _ := rsm.DecodeKeyValueResult(store.Apply(rsm.PutIfAbsent("lock", owner)))
 		fmt.Println(owner, result.Swapped)
@@ -55,7 +55,7 @@ func ExampleCounter() {
 	// 20
 }
 
-// All replicas give the same answer to a malformed command.
+// A malformed command produces the same error response on every replica.
 func ExampleDecodeCounterResult() {
 	_, err := rsm.DecodeCounterResult(rsm.NewCounter().Apply(rsm.Put("a", "b")))
 	fmt.Println(err)

@@ -11,7 +11,7 @@ import (
 	"quorumlab/rsm"
 )
 
-// network is an environment that can only send.
+// network is an environment that implements only Send, and records the replies that are sent.
 type network struct {
 	node.Env
 	sent []string
@@ -37,15 +37,15 @@ func describe(r rsm.Reply) string {
 	}
 }
 
-// delivery is a request with its sender.
+// delivery pairs a request with its sender.
 type delivery struct {
 	from node.ID
 	rsm.Request
 }
 
 func TestExecutor(t *testing.T) {
-	// Each step has its expected effects, in order: requests that go into the log ("log
-	// client/sequence"), and replies.
+	// Each case lists its steps and their expected effects in order. An effect is either a request
+	// that is added to the log ("log client/sequence") or a reply.
 	admit := func(from node.ID, client rsm.ClientID, sequence uint64) any {
 		return delivery{from, add(client, sequence)}
 	}
@@ -56,47 +56,47 @@ func TestExecutor(t *testing.T) {
 		steps []any
 		want  []string
 	}{
-		"a request is logged, applied and answered": {
+		"a request is logged and applied, and receives a response": {
 			steps: []any{admit(11, 1, 1), add(1, 1)},
 			want:  []string{"log 1/1", "to 11: 1/1 was 0"},
 		},
-		"a retry of what was applied is answered from the session": {
+		"a retry of an applied request receives the cached response": {
 			steps: []any{admit(11, 1, 1), add(1, 1), admit(11, 1, 1)},
 			want:  []string{"log 1/1", "to 11: 1/1 was 0", "to 11: 1/1 was 0"},
 		},
-		"a retry of what another server had applied is answered from the session": {
+		"a retry of a request admitted by another server receives the cached response": {
 			steps: []any{add(1, 1), admit(11, 1, 1)},
 			want:  []string{"to 11: 1/1 was 0"},
 		},
-		"a retry of what is under way is not logged twice": {
+		"a retry of a pending request is not logged twice": {
 			steps: []any{admit(11, 1, 1), admit(11, 1, 1), add(1, 1)},
 			want:  []string{"log 1/1", "to 11: 1/1 was 0"},
 		},
-		"the answer goes to where the newest copy came from": {
+		"the response goes to the sender of the latest retry": {
 			steps: []any{admit(11, 1, 1), admit(12, 1, 1), add(1, 1)},
 			want:  []string{"log 1/1", "to 12: 1/1 was 0"},
 		},
-		"an old copy is ignored once a newer request was applied": {
+		"a stale request is ignored after a newer request has been applied": {
 			steps: []any{add(1, 1), add(1, 2), admit(11, 1, 1)},
 			want:  nil,
 		},
-		"an old copy is ignored while a newer request is under way": {
+		"a stale request is ignored while a newer request is pending": {
 			steps: []any{admit(11, 1, 2), admit(12, 1, 1), add(1, 2)},
 			want:  []string{"log 1/2", "to 11: 1/2 was 0"},
 		},
-		"a client that continues gets a new timeout": {
+		"a newer request supersedes the client's pending request": {
 			steps: []any{admit(11, 1, 1), admit(11, 1, 2), add(1, 1), add(1, 2)},
 			want:  []string{"log 1/1", "log 1/2", "to 11: 1/2 was 1"},
 		},
-		"a second copy in the log changes nothing and is not answered": {
+		"a duplicate log entry has no effect and receives no response": {
 			steps: []any{admit(11, 1, 1), add(1, 1), add(1, 1), admit(11, 1, 2), add(1, 1), add(1, 2)},
 			want:  []string{"log 1/1", "to 11: 1/1 was 0", "log 1/2", "to 11: 1/2 was 1"},
 		},
-		"what others wait for is applied in silence": {
+		"a request admitted by another server is applied without a response": {
 			steps: []any{admit(11, 1, 1), add(2, 1), add(1, 1)},
 			want:  []string{"log 1/1", "to 11: 1/1 was 1"},
 		},
-		"abandoned clients are sent elsewhere, in the order of their names": {
+		"abandoned clients are redirected in order of client ID": {
 			steps: []any{
 				admit(14, 4, 1), admit(12, 2, 7), admit(11, 1, 1), admit(13, 3, 1), admit(15, 5, 1),
 				add(3, 1), abandon(9), abandon(9),
@@ -106,7 +106,7 @@ func TestExecutor(t *testing.T) {
 				"to 11: 1/1 ask 9", "to 12: 2/7 ask 9", "to 14: 4/1 ask 9", "to 15: 5/1 ask 9",
 			},
 		},
-		"what was abandoned may be applied, and is logged again on a retry before that": {
+		"an abandoned request is logged again on retry, but applied only once": {
 			steps: []any{admit(11, 1, 1), abandon(0), admit(11, 1, 1), add(1, 1), add(1, 1)},
 			want:  []string{"log 1/1", "to 11: 1/1 ask 0", "log 1/1", "to 11: 1/1 was 0"},
 		},
@@ -114,7 +114,7 @@ func TestExecutor(t *testing.T) {
 			steps: []any{apply{}, apply{Sequence: 1, Command: rsm.Add(1)}, admit(11, 1, 1), add(1, 1)},
 			want:  []string{"log 1/1", "to 11: 1/1 was 0"},
 		},
-		"a request outside of any session is refused": {
+		"a request without a client ID or sequence number is rejected": {
 			steps: []any{admit(11, 0, 1), admit(11, 1, 0), abandon(9)},
 			want:  []string{"to 11: 0/1 refused", "to 11: 1/0 refused"},
 		},
@@ -146,7 +146,7 @@ func TestExecutorRedirects(t *testing.T) {
 	require.Equal(t, []string{"to 11: 1/3 ask 5"}, env.sent)
 }
 
-func TestExecutorRefusesWhatIsTooLong(t *testing.T) {
+func TestExecutorRejectsOversizedCommand(t *testing.T) {
 	env := &network{}
 	x, r := rsm.NewExecutor(env, rsm.NewCounter()), add(1, 3)
 	require.False(t, x.TooLong(11, r, len(r.Command)))
@@ -155,7 +155,7 @@ func TestExecutorRefusesWhatIsTooLong(t *testing.T) {
 	require.Equal(t, []string{"to 11: 1/3 refused"}, env.sent)
 }
 
-// A server that restores a snapshot knows the answers that other servers have sent.
+// A server that restores a snapshot must be able to repeat the responses that other servers sent.
 func TestExecutorRestore(t *testing.T) {
 	first := rsm.NewExecutor(&network{}, rsm.NewCounter())
 	first.Apply(add(1, 1))
@@ -181,7 +181,7 @@ func TestExecutorReads(t *testing.T) {
 	require.Equal(t, []string{"to 11: 2/5 was 1", "to 11: 2/5 was 1"}, net.sent)
 }
 
-// clocked is a counter that needs timestamps.
+// clocked is a counter that adds the term and time to each command.
 type clocked struct{ *rsm.Counter }
 
 func (clocked) Stamp(command []byte, term uint64, now time.Duration) []byte {
@@ -194,7 +194,7 @@ type clock struct{ node.Env }
 func (clock) ID() node.ID        { return 3 }
 func (clock) Now() time.Duration { return 5 * time.Second }
 
-func TestExecutorStamps(t *testing.T) {
+func TestExecutorStampsCommands(t *testing.T) {
 	r := rsm.Request{Client: 1, Sequence: 2, Command: []byte("command")}
 	plain := rsm.NewExecutor(clock{}, rsm.NewCounter())
 	require.Equal(t, r, plain.Stamp(r, 3))
@@ -206,15 +206,16 @@ func TestExecutorStamps(t *testing.T) {
 	require.Equal(t, r, stamped)
 }
 
-func TestSubmitStamps(t *testing.T) {
+func TestSubmitStampsCommands(t *testing.T) {
 	x := rsm.NewExecutor(clock{}, clocked{rsm.NewCounter()})
 	entry, isNew := x.Submit(11, rsm.Request{Client: 1, Sequence: 2, Command: []byte("command")}, 3)
 	require.True(t, isNew)
 	require.Equal(t, rsm.Request{Client: 1, Sequence: 2, Command: []byte("command in 3 at 5s")}, entry)
 }
 
-// A leader's log may lose a request while another server leads.
-func TestSubmitForgetsWaitersInANewTerm(t *testing.T) {
+// Another leader may remove a pending request from the log, so a retry in a later term must be
+// treated as new.
+func TestSubmitForgetsPendingRequestsInNewTerm(t *testing.T) {
 	net := &network{}
 	x := rsm.NewExecutor(net, rsm.NewCounter())
 	isNew := func(term uint64) bool {
@@ -222,7 +223,7 @@ func TestSubmitForgetsWaitersInANewTerm(t *testing.T) {
 		return isNew
 	}
 	require.True(t, isNew(1))
-	require.False(t, isNew(1), "it is in progress")
+	require.False(t, isNew(1), "a retry of a pending request must not be new")
 	require.True(t, isNew(3))
 	require.False(t, isNew(3))
 	require.Empty(t, net.sent)
@@ -230,6 +231,6 @@ func TestSubmitForgetsWaitersInANewTerm(t *testing.T) {
 	x.Apply(add(1, 1))
 	x.Apply(add(1, 1))
 	require.Len(t, net.sent, 1)
-	require.False(t, isNew(5), "it has been applied")
+	require.False(t, isNew(5), "a retry of an applied request must not be new, even in a later term")
 	require.Equal(t, []string{net.sent[0], net.sent[0]}, net.sent)
 }

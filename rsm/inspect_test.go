@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestMachinesTellWhatTheyHold(t *testing.T) {
+func TestStateMachineString(t *testing.T) {
 	s := NewKeyValue()
 	assert.Equal(t, "empty", s.String())
 	s.Apply(Put("b", "2"))
@@ -22,7 +22,7 @@ func TestMachinesTellWhatTheyHold(t *testing.T) {
 	assert.Equal(t, "-3", c.String())
 }
 
-func TestStringCoversOmittedKeys(t *testing.T) {
+func TestStringReflectsChangesToOmittedKeys(t *testing.T) {
 	store := NewKeyValue()
 	for key := 'a'; key <= 'z'; key++ {
 		store.Apply(Put(string(key), "old"))

@@ -16,16 +16,17 @@ import (
 	"quorumlab/sim"
 )
 
-// history is what a journal has held, in all lives of its server.
+// history records the states of a journal across all restarts of its server.
 type history struct {
-	states   [][]string // the records after each write; a restart removes those that are lost
-	promised int        // the newest state after which a message has left
-	written  int        // numbers the records
+	states   [][]string // the records after each write; a restart removes the lost states
+	promised int        // index of the latest state that a sent message has acknowledged
+	written  int        // counter that makes each record unique
 	problems []string
 }
 
-// writer takes one step of its script each millisecond: a appends, r replaces, and a dot waits. It sends the
-// number of each state.
+// writer is a server that performs one step of its script every millisecond: 'a' appends a record,
+// 'r' replaces the journal, and '.' does nothing. After each step, it sends the index of the current
+// state.
 type writer struct {
 	*rsm.Journal
 	*history
@@ -33,7 +34,8 @@ type writer struct {
 	exited bool
 }
 
-// wire is the environment below a journal. It notes what the messages promise.
+// wire is the environment that a journal wraps. It records the latest state that an outgoing message
+// has acknowledged, which must therefore be durable.
 type wire struct {
 	node.Env
 	writer *writer
@@ -107,8 +109,9 @@ func fixedScript(steps string) func() byte {
 	}
 }
 
-// crashEverywhere runs the first script. After each event, it restarts from every state in which a crash could leave
-// the disk, and goes on with the next script. It returns the number of restarts.
+// crashEverywhere runs the first script. After each event, it restarts the server from every disk
+// state that a crash could leave, and continues with the next script. It returns the number of
+// restarts.
 func crashEverywhere(t *testing.T, h history, files map[string][]byte, scripts ...string) (restarts int) {
 	h.states = slices.Clone(h.states)
 	w := sim.New(sim.Config{Disk: sim.DiskTiming{Sync: sim.Constant(2500 * time.Microsecond), SectorSize: 32}})
@@ -136,8 +139,9 @@ func TestJournalSurvivesEveryCrash(t *testing.T) {
 	assert.Greater(t, restarts, 1000)
 }
 
-// TestJournalSurvivesAFailingDisk has processes that end while their machine keeps data that its disk has lost.
-func TestJournalSurvivesAFailingDisk(t *testing.T) {
+// After a disk error, the process exits and restarts on the same machine, whose cache may still hold
+// data that never reached the disk. The journal must not lose acknowledged records in a later crash.
+func TestJournalSurvivesDiskErrors(t *testing.T) {
 	const ms = time.Millisecond
 	exits := 0
 	for seed := range testflags.Amount[uint64](200, 3000) {
@@ -163,8 +167,9 @@ func TestJournalSurvivesAFailingDisk(t *testing.T) {
 	assert.Greater(t, exits, 500)
 }
 
-// A crash may lose a snapshot and keep the record after it. That record must not come back with the next snapshot.
-func TestJournalDropsTheRecordsOfALostSnapshot(t *testing.T) {
+// A crash may lose a snapshot but keep the record that follows it. That record must not reappear
+// after the next snapshot.
+func TestJournalDropsRecordsAfterLostSnapshot(t *testing.T) {
 	h := history{states: [][]string{nil}}
 	w := sim.New(sim.Config{})
 	w.AddServer(h.boot(fixedScript("ra")))
@@ -176,7 +181,7 @@ func TestJournalDropsTheRecordsOfALostSnapshot(t *testing.T) {
 	}
 }
 
-func TestReplaceFreesTheDisk(t *testing.T) {
+func TestJournalReplaceFreesDiskSpace(t *testing.T) {
 	h := history{states: [][]string{nil}}
 	w := sim.New(sim.Config{Disk: sim.DiskTiming{Sync: sim.Constant(time.Millisecond / 2)}})
 	w.AddServer(h.boot(fixedScript(strings.Repeat("aaaar", 100))))
@@ -191,7 +196,7 @@ func TestReplaceFreesTheDisk(t *testing.T) {
 	}
 }
 
-func TestJournalExitsAtDamage(t *testing.T) {
+func TestJournalExitsOnCorruption(t *testing.T) {
 	for _, script := range []string{"r", "a...a...a"} {
 		h := history{states: [][]string{nil}}
 		w := sim.New(sim.Config{})
@@ -210,7 +215,7 @@ func TestJournalExitsAtDamage(t *testing.T) {
 	}
 }
 
-// misuser calls a function with its journal when it starts.
+// misuser is a server that passes its journal to the given function when it starts.
 type misuser struct {
 	*writer
 	start func(*rsm.Journal)
@@ -218,7 +223,7 @@ type misuser struct {
 
 func (m misuser) Start() { m.start(m.Journal) }
 
-func TestJournalNamesMisuse(t *testing.T) {
+func TestJournalReportsMisuse(t *testing.T) {
 	for want, start := range map[string]func(*rsm.Journal){
 		"Append was called before Load":  func(j *rsm.Journal) { j.Append(nil) },
 		"Replace was called before Load": func(j *rsm.Journal) { j.Replace() },

@@ -21,10 +21,10 @@ func TestKeyValue(t *testing.T) {
 		want    rsm.KeyValueResult
 	}
 	tests := map[string][]step{
-		"a key without a value is absent": {
+		"an unset key is not found": {
 			{rsm.Get("a"), rsm.KeyValueResult{}},
 		},
-		"keys are apart": {
+		"keys are independent": {
 			{rsm.Put("a", "1"), rsm.KeyValueResult{}},
 			{rsm.Put("b", "2"), rsm.KeyValueResult{}},
 			{rsm.Put("", "3"), rsm.KeyValueResult{}},
@@ -33,7 +33,7 @@ func TestKeyValue(t *testing.T) {
 			{rsm.Get(""), rsm.KeyValueResult{Found: true, Value: "3"}},
 			{rsm.Get("ab"), rsm.KeyValueResult{}},
 		},
-		"the empty value is a value": {
+		"an empty value differs from an unset key": {
 			{rsm.Put("a", ""), rsm.KeyValueResult{}},
 			{rsm.Get("a"), rsm.KeyValueResult{Found: true}},
 			{rsm.PutIfAbsent("a", "1"), rsm.KeyValueResult{}},
@@ -48,7 +48,7 @@ func TestKeyValue(t *testing.T) {
 			{rsm.CompareAndSet("a", "1", "4"), rsm.KeyValueResult{}},
 			{rsm.Get("a"), rsm.KeyValueResult{Found: true, Value: "3"}},
 		},
-		"absent compares equal to nothing": {
+		"an unset key does not match the empty string": {
 			{rsm.CompareAndSet("a", "", "1"), rsm.KeyValueResult{}},
 			{rsm.Get("a"), rsm.KeyValueResult{}},
 		},
@@ -99,7 +99,7 @@ func TestKeyValueAgainstModel(t *testing.T) {
 	})
 }
 
-// Equal states give equal snapshots, whatever commands led to them.
+// Equal states must produce identical snapshots, regardless of the order in which keys were written.
 func TestKeyValueSnapshotIsSorted(t *testing.T) {
 	up, down := rsm.NewKeyValue(), rsm.NewKeyValue()
 	for i := range 100 {
@@ -109,11 +109,11 @@ func TestKeyValueSnapshotIsSorted(t *testing.T) {
 	require.Equal(t, up.Snapshot(), down.Snapshot())
 }
 
-func TestKeyValueRestoreWantsSortedKeys(t *testing.T) {
+func TestKeyValueRestoreRequiresSortedKeys(t *testing.T) {
 	m := rsm.NewKeyValue()
 	require.NoError(t, m.Restore([]byte("\x02\x01a\x01x\x01b\x01y")))
 	require.Error(t, m.Restore([]byte("\x02\x01b\x01x\x01a\x01y")), "out of order")
-	require.Error(t, m.Restore([]byte("\x02\x01a\x01x\x01a\x01y")), "twice the same key")
+	require.Error(t, m.Restore([]byte("\x02\x01a\x01x\x01a\x01y")), "duplicate key")
 	require.NoError(t, m.Restore([]byte("\x01\x00\x01x")), "the empty key")
 }
 
@@ -123,7 +123,7 @@ func TestKeyValueAllocations(t *testing.T) {
 	miss := rsm.CompareAndSet("some key", "no such value", "another")
 	m.Apply(put)
 	require.EqualValues(t, 0, testing.AllocsPerRun(100, func() { m.Apply(get) }))
-	require.Zero(t, testing.AllocsPerRun(1000, func() { m.Apply(put) }), "many share one")
+	require.Zero(t, testing.AllocsPerRun(1000, func() { m.Apply(put) }), "Puts must share an allocation")
 	require.EqualValues(t, 0, testing.AllocsPerRun(100, func() { m.Apply(miss) }))
 }
 

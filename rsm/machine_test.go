@@ -11,8 +11,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// machines contains the state machines, each with commands that change its initial
-// state, and with the decoder of its answers.
+// machines lists the built-in state machines. Each has a sequence of commands that changes its
+// initial state, and a decoder for its responses.
 var machines = []struct {
 	name     string
 	fresh    func() rsm.StateMachine
@@ -61,7 +61,7 @@ func applyAll(t *testing.T, m rsm.StateMachine, commands [][]byte, decode func([
 	}
 }
 
-func TestMalformedCommandIsAnsweredAndChangesNothing(t *testing.T) {
+func TestMalformedCommandIsRejectedWithoutEffect(t *testing.T) {
 	for _, machine := range machines {
 		t.Run(machine.name, func(t *testing.T) {
 			m := machine.fresh()
@@ -80,7 +80,7 @@ func TestMalformedCommandIsAnsweredAndChangesNothing(t *testing.T) {
 					refuse(c[:size])
 				}
 				refuse(append(slices.Clone(c), 0))
-				for _, operation := range []byte{0, 5, 255} { // none of them
+				for _, operation := range []byte{0, 5, 255} { // invalid operation codes
 					refuse(append([]byte{operation}, c[1:]...))
 				}
 			}
@@ -91,8 +91,8 @@ func TestMalformedCommandIsAnsweredAndChangesNothing(t *testing.T) {
 	}
 }
 
-// Read gives the same answers as Apply to read-only commands, and rejects all others.
-func TestRead(t *testing.T) {
+// Read must return the same response as Apply for read-only commands, and reject all other commands.
+func TestReadAcceptsOnlyReadOnlyCommands(t *testing.T) {
 	for _, machine := range machines {
 		t.Run(machine.name, func(t *testing.T) {
 			m := machine.fresh()
@@ -108,7 +108,7 @@ func TestRead(t *testing.T) {
 				}
 				reads++
 				require.Equal(t, applied, answer)
-				require.Equal(t, before, m.Snapshot(), "a command that changes something was read")
+				require.Equal(t, before, m.Snapshot(), "Read must not accept a command that modifies the state")
 			}
 			require.Positive(t, reads)
 			require.ErrorIs(t, machine.decode(m.Read(nil)), rsm.ErrMalformed)
@@ -116,7 +116,7 @@ func TestRead(t *testing.T) {
 	}
 }
 
-func TestMachinesDoNotKeepWhatTheyAreGiven(t *testing.T) {
+func TestMachinesDoNotRetainInputBuffers(t *testing.T) {
 	for _, machine := range machines {
 		t.Run(machine.name, func(t *testing.T) {
 			careful, careless := machine.fresh(), machine.fresh()
@@ -124,7 +124,7 @@ func TestMachinesDoNotKeepWhatTheyAreGiven(t *testing.T) {
 				careful.Apply(c)
 				reused := slices.Clone(c)
 				careless.Apply(reused)
-				require.Equal(t, c, reused, "Apply changed its command")
+				require.Equal(t, c, reused, "Apply must not modify its command")
 				for i := range reused {
 					reused[i] ^= 0xff
 				}
@@ -139,7 +139,7 @@ func TestMachinesDoNotKeepWhatTheyAreGiven(t *testing.T) {
 	}
 }
 
-func TestAnswersAreImmutable(t *testing.T) {
+func TestResponsesAreImmutable(t *testing.T) {
 	m := rsm.NewKeyValue()
 	m.Apply(rsm.Put("key", "one"))
 	first := m.Apply(rsm.Get("key"))
@@ -156,7 +156,7 @@ func TestAnswersAreImmutable(t *testing.T) {
 	require.Equal(t, rsm.KeyValueResult{Found: true, Value: "two"}, result)
 }
 
-func TestRestoreRefusesMalformedSnapshots(t *testing.T) {
+func TestRestoreRejectsMalformedSnapshots(t *testing.T) {
 	for _, machine := range machines {
 		t.Run(machine.name, func(t *testing.T) {
 			m := machine.fresh()
@@ -167,7 +167,7 @@ func TestRestoreRefusesMalformedSnapshots(t *testing.T) {
 			applyAll(t, other, machine.commands[:2], machine.decode)
 			before := other.Snapshot()
 			for size := range snapshot {
-				require.Error(t, other.Restore(snapshot[:size]), "cut at %d", size)
+				require.Error(t, other.Restore(snapshot[:size]), "truncated to %d bytes", size)
 				require.Equal(t, before, other.Snapshot())
 			}
 			require.Error(t, other.Restore(append(slices.Clone(snapshot), 0)))
@@ -179,9 +179,9 @@ func TestRestoreRefusesMalformedSnapshots(t *testing.T) {
 	}
 }
 
-// checkAgainstModel applies random commands to a state machine and a replica. Each step
-// draws a command and the expected answer of a simple model. From time to time, the
-// first replica is replaced by one restored from its snapshot.
+// checkAgainstModel applies random commands to a state machine and a replica. The step function
+// generates each command, along with a function that checks the response against a simple model.
+// Occasionally, the state machine is replaced by a new one restored from its snapshot.
 func checkAgainstModel(t *rapid.T, fresh func() rsm.StateMachine, step func() (command []byte, check func(answer []byte))) {
 	m, replica := fresh(), fresh()
 	for range rapid.IntRange(0, 50).Draw(t, "steps") {

@@ -8,7 +8,7 @@ import (
 	"quorumlab/rsm"
 )
 
-func TestMessagesDescribeThemselves(t *testing.T) {
+func TestMessageString(t *testing.T) {
 	request := rsm.Request{Client: 3, Sequence: 7, Command: []byte("four")}
 	require.Equal(t, "Request(client=3 sequence=7, 4 bytes)", request.String())
 	reply := rsm.Reply{Client: 3, Sequence: 7, Status: rsm.NotLeader, Leader: 2}
@@ -18,7 +18,7 @@ func TestMessagesDescribeThemselves(t *testing.T) {
 	require.Equal(t, "Status(9)", rsm.Status(9).String())
 }
 
-func TestMessagesGrowWithWhatTheyCarry(t *testing.T) {
+func TestMessageSizeIncludesPayload(t *testing.T) {
 	require.Equal(t, 100, rsm.Request{Command: make([]byte, 100)}.Size()-rsm.Request{}.Size())
 	require.Equal(t, 100, rsm.Reply{Result: make([]byte, 100)}.Size()-rsm.Reply{}.Size())
 }

@@ -9,7 +9,7 @@ import (
 	"quorumlab/rsm"
 )
 
-func TestPieces(t *testing.T) {
+func TestPiecesActAsOneByteSlice(t *testing.T) {
 	p := rsm.Pieces{[]byte("ab"), nil, []byte("cde"), []byte("f")}
 	const whole = "abcdef"
 	assert.Equal(t, len(whole), p.Len())
@@ -23,7 +23,7 @@ func TestPieces(t *testing.T) {
 	assert.Zero(t, rsm.Pieces(nil).Len())
 }
 
-// piecewise is a counter whose snapshot comes in two pieces.
+// piecewise is a counter that splits its snapshot into two pieces.
 type piecewise struct{ *rsm.Counter }
 
 func (p piecewise) SnapshotPieces() [][]byte {
@@ -31,7 +31,7 @@ func (p piecewise) SnapshotPieces() [][]byte {
 	return [][]byte{s[:1:1], s[1:]}
 }
 
-func TestSnapshotsOfAPiecewiseMachine(t *testing.T) {
+func TestSessionsPreserveSnapshotPieces(t *testing.T) {
 	plain, cut := rsm.NewSessions(rsm.NewCounter()), rsm.NewSessions(piecewise{rsm.NewCounter()})
 	for _, s := range []*rsm.Sessions{plain, cut} {
 		s.Apply(add(1, 1))

@@ -65,7 +65,7 @@ func TestRegisterAgainstModel(t *testing.T) {
 	})
 }
 
-func TestRegisterHasOneValueOnly(t *testing.T) {
+func TestRegisterRejectsNonEmptyKeys(t *testing.T) {
 	m := rsm.NewRegister()
 	_, err := rsm.DecodeRegisterResult(m.Apply(rsm.Put("key", "value")))
 	require.ErrorIs(t, err, rsm.ErrMalformed)

@@ -11,71 +11,71 @@ import (
 	"quorumlab/rsm"
 )
 
-// add is a request that adds one to a counter.
+// add returns a request that increments a counter.
 func add(client rsm.ClientID, sequence uint64) rsm.Request {
 	return rsm.Request{Client: client, Sequence: sequence, Command: rsm.Add(1)}
 }
 
-// addOf returns the value in the reply.
-func addOf(t require.TestingT, reply rsm.Reply) int64 {
+// replyValue requires a successful reply, and returns the counter value that it contains.
+func replyValue(t require.TestingT, reply rsm.Reply) int64 {
 	require.Equal(t, rsm.OK, reply.Status)
-	return counted(t, reply.Result)
+	return counterValue(t, reply.Result)
 }
 
-func TestSessionsApplyOnce(t *testing.T) {
+func TestSessionsDeduplicateRetries(t *testing.T) {
 	s := rsm.NewSessions(rsm.NewCounter())
 	first, ok := s.Apply(add(7, 1))
 	require.True(t, ok)
 	require.EqualValues(t, 7, first.Client)
 	require.EqualValues(t, 1, first.Sequence)
-	require.EqualValues(t, 0, addOf(t, first))
+	require.EqualValues(t, 0, replyValue(t, first))
 
 	again, ok := s.Apply(add(7, 1))
 	require.True(t, ok)
-	require.Equal(t, first, again, "a repetition has the same answer")
+	require.Equal(t, first, again, "a retry must receive the same response")
 
 	other, ok := s.Apply(add(8, 1))
 	require.True(t, ok)
-	require.EqualValues(t, 1, addOf(t, other), "the repetition was not applied; another client's request is")
+	require.EqualValues(t, 1, replyValue(t, other), "the retry must not be applied, but another client's request must be")
 
 	second, ok := s.Apply(add(7, 2))
 	require.True(t, ok)
-	require.EqualValues(t, 2, addOf(t, second))
+	require.EqualValues(t, 2, replyValue(t, second))
 
 	_, ok = s.Apply(add(7, 1))
-	require.False(t, ok, "its client has gone on")
+	require.False(t, ok, "a request must be ignored after the client has sent a newer one")
 	third, ok := s.Apply(add(7, 3))
 	require.True(t, ok)
-	require.EqualValues(t, 3, addOf(t, third), "the old copy was not applied")
+	require.EqualValues(t, 3, replyValue(t, third), "the stale request must not have been applied")
 }
 
-// Sequence numbers start at 1. A request with number 0 must not get the answer of a
-// client without a session.
-func TestSessionsSequenceZero(t *testing.T) {
+// Sequence numbers start at 1. A request with sequence number 0 must not be mistaken for a retry
+// when its client has no session yet.
+func TestSessionsIgnoreSequenceZero(t *testing.T) {
 	s := rsm.NewSessions(rsm.NewCounter())
 	_, ok := s.Apply(add(7, 0))
 	require.False(t, ok)
 	reply, _ := s.Apply(add(7, 1))
-	require.EqualValues(t, 0, addOf(t, reply), "it was not applied")
+	require.EqualValues(t, 0, replyValue(t, reply), "the request with sequence number 0 must not have been applied")
 }
 
-func TestSessionsSurviveASnapshot(t *testing.T) {
+func TestSessionsSurviveSnapshotRestore(t *testing.T) {
 	s := rsm.NewSessions(rsm.NewCounter())
 	s.Apply(add(1, 1))
 	want, _ := s.Apply(add(2, 9))
 	restored := rsm.NewSessions(rsm.NewCounter())
 	snapshot := s.Snapshot()
 	require.NoError(t, restored.Restore(snapshot))
-	clear(snapshot) // the caller may change it
+	clear(snapshot) // the caller may reuse the buffer
 
 	got, ok := restored.Apply(add(2, 9))
 	require.True(t, ok)
-	require.Equal(t, want, got, "the retry of a request from before the snapshot")
+	require.Equal(t, want, got, "a retry of a request from before the snapshot must receive the same response")
 	got, _ = restored.Apply(add(2, 10))
-	require.EqualValues(t, 2, addOf(t, got))
+	require.EqualValues(t, 2, replyValue(t, got))
 }
 
-func TestSessionsRestoreRefusesMalformedSnapshots(t *testing.T) {
+func TestSessionsRestoreRejectsMalformedSnapshots(t *testing.T) {
 	s := rsm.NewSessions(rsm.NewCounter())
 	s.Apply(add(1, 1))
 	s.Apply(add(300, 70_000))
@@ -85,15 +85,15 @@ func TestSessionsRestoreRefusesMalformedSnapshots(t *testing.T) {
 	other.Apply(add(5, 5))
 	before := other.Snapshot()
 	for size := range snapshot {
-		require.Error(t, other.Restore(snapshot[:size]), "cut at %d", size)
+		require.Error(t, other.Restore(snapshot[:size]), "truncated to %d bytes", size)
 		require.Equal(t, before, other.Snapshot())
 	}
 	require.Error(t, other.Restore(append(slices.Clone(snapshot), 0)))
 	require.Equal(t, before, other.Snapshot())
 }
 
-// Whatever copies the network and the retries create, each client's requests are
-// applied at most once and in order, and all replicas agree.
+// Even if the network and client retries create duplicates, each client's requests are applied at
+// most once and in order, and all replicas agree.
 func TestSessionsExactlyOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := rsm.NewSessions(rsm.NewCounter())
@@ -110,7 +110,7 @@ func TestSessionsExactlyOnce(t *testing.T) {
 			reply, ok := s.Apply(r)
 			require.Equal(t, r.Sequence >= newest[r.Client], ok)
 			if r.Sequence > newest[r.Client] {
-				require.Equal(t, applied, addOf(t, reply))
+				require.Equal(t, applied, replyValue(t, reply))
 				newest[r.Client] = r.Sequence
 				applied++
 			}
