@@ -34,7 +34,7 @@ func chainQueue(step int) string {
 // chainHistory returns the history of a message that each queue delivers and then dead-letters for
 // the given reason. The queue at step early, if there is one, does so without cause, but reports
 // plausible details. The message has a different number in each queue.
-func chainHistory(reasons []mq.Reason, early int) saw {
+func chainHistory(reasons []mq.Reason, early int) clientHistory {
 	const limit, ttl = 2, 30
 	var declarations []mq.Command
 	parts := []any{sent("a", 1, 2, ok)}
@@ -46,7 +46,7 @@ func chainHistory(reasons []mq.Reason, early int) saw {
 		switch reason {
 		case mq.ReasonRejected:
 			if !isEarly {
-				parts = append(parts, said(d, mq.Rejecting, now+2))
+				parts = append(parts, settlementOf(d, mq.Rejecting, now+2))
 			}
 		case mq.ReasonTTL:
 			o.TTL = ttl * ms
@@ -72,16 +72,16 @@ func chainHistory(reasons []mq.Reason, early int) saw {
 		d.origin, d.queue = chainQueue(step), chainQueue(step+1)
 	}
 	last := mq.DeclareQueue{Queue: d.queue, Options: mq.QueueOptions{Lease: 10 * ms, DeliveryLimit: mq.NoDeliveryLimit}}
-	return tell(append(declarations, last), append(parts, d)...)
+	return historyOf(append(declarations, last), append(parts, d)...)
 }
 
 func TestDeadLetterChains(t *testing.T) {
 	const noStep = -1
 	for length := 1; length <= 3; length++ {
 		for _, reasons := range reasonChains(length) {
-			assert.Empty(t, chainHistory(reasons, noStep).judged(), "%v", reasons)
+			assert.Empty(t, chainHistory(reasons, noStep).brokenRules(), "%v", reasons)
 			for early := range reasons {
-				assert.Equal(t, rule(deadLetters), chainHistory(reasons, early).judged(), "%v, too early at step %d", reasons, early)
+				assert.Equal(t, rule(deadLetters), chainHistory(reasons, early).brokenRules(), "%v, too early at step %d", reasons, early)
 			}
 		}
 	}

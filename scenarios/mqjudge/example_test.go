@@ -8,8 +8,8 @@ import (
 	"quorumlab/scenarios/mqjudge"
 )
 
-// A service gives a message to two consumers at once. To cause this, a recorder repeats the first
-// consumer's answer to the second.
+// This example detects a service that leases one message to two consumers simultaneously. The
+// transcript simulates the bug by repeating the first consumer's response for the second consumer.
 func Example() {
 	declare := mq.DeclareQueue{Queue: "work", Options: mq.QueueOptions{Lease: time.Minute}}
 	publish := mq.Publish{Key: "work", Messages: [][]byte{[]byte("letter")}}

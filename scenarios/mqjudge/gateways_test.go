@@ -16,20 +16,20 @@ func batch(commands ...mq.Command) (b mq.Batch) {
 	return b
 }
 
-// mistake is a command for which the service applies another one.
-type mistake struct{ sent, applied mq.Command }
+// substitution models a bug in which the service applies a different command from the one sent.
+type substitution struct{ sent, applied mq.Command }
 
-// brokenBy sends commands and mistakes one after the other, and returns the first broken rule. A
-// service without mistakes applies what was sent.
-func brokenBy(t *testing.T, steps []any, mistakes bool) string {
+// brokenBy runs the steps, each a command or a substitution, and returns the first violated rule.
+// If buggy is false, the service ignores substitutions and applies the command that was sent.
+func brokenBy(t *testing.T, steps []any, buggy bool) string {
 	declared := []mq.Command{mq.DeclareQueue{Queue: "q"}, mq.DeclareExchange{Exchange: "x"}}
 	machine, transcript := mq.New(), new(Transcript)
 	for i, step := range append([]any{declared[0], declared[1], mq.KeepAlive{Timeout: time.Second}, mq.KeepAlive{Timeout: time.Second}}, steps...) {
-		m, wrong := step.(mistake)
+		m, wrong := step.(substitution)
 		if !wrong {
 			m.sent = step.(mq.Command)
 		}
-		if !wrong || !mistakes {
+		if !wrong || !buggy {
 			m.applied = m.sent
 		}
 		a := answeredBy(machine, int64(2*i+1), m.applied)
@@ -58,21 +58,21 @@ func TestGatewayRules(t *testing.T) {
 		name, rule string
 		steps      []any
 	}{
-		{"an ID is used twice", gatewayRule, []any{mistake{mq.KeepAlive{Timeout: time.Second}, renew}}},
-		{"a gateway ends early", gatewayRule, []any{mistake{renew, end}, renew}},
-		{"a fence is open", gatewayRule, []any{end, mistake{mq.Fenced{Gateway: 1, Batch: batch(set)}, batch(set)}}},
-		{"a lease outlasts its gateway", gatewayRule, []any{publish, take(one), mistake{end, renew}, mq.Acknowledge{Queue: "q", Consumer: one, Leases: lease}}},
-		{"a lease ends before its gateway", leaseExclusion, []any{batch(publish, take(one)), mistake{nothing, mq.Return{Queue: "q", Consumer: one, Leases: lease}}, take(two), renew}},
+		{"an ID is used twice", gatewayRule, []any{substitution{mq.KeepAlive{Timeout: time.Second}, renew}}},
+		{"a gateway session ends early", gatewayRule, []any{substitution{renew, end}, renew}},
+		{"a closed gateway is not fenced", gatewayRule, []any{end, substitution{mq.Fenced{Gateway: 1, Batch: batch(set)}, batch(set)}}},
+		{"a lease outlasts its gateway", gatewayRule, []any{publish, take(one), substitution{end, renew}, mq.Acknowledge{Queue: "q", Consumer: one, Leases: lease}}},
+		{"a lease ends before its gateway", leaseExclusion, []any{batch(publish, take(one)), substitution{nothing, mq.Return{Queue: "q", Consumer: one, Leases: lease}}, take(two), renew}},
 		{"a lease ends with its gateway", "", []any{batch(publish, take(one), end, take(two))}},
-		{"a batch loses a command", batchRule, []any{mistake{batch(renew, renew), batch(renew)}}},
-		{"fenced commands go on after a refusal", batchRule, []any{mistake{mq.Fenced{Gateway: 1, Batch: batch(mq.Purge{}, set)}, batch(mq.Purge{}, set)}}},
-		{"two have the lock", subscriptionRule, []any{mistake{lock(one), nothing}, lock(two), renew}},
-		{"a lock stays", subscriptionRule, []any{lock(one), mistake{unlock, nothing}, lock(two)}},
-		{"a lock outlasts its gateway", subscriptionRule, []any{lock(one), mistake{end, renew}, lock(two)}},
-		{"a value is lost", "Linearizability", []any{mistake{set, nothing}, find}},
-		{"a value goes with its queue", "", []any{set, mq.DeleteQueue{Queue: "q"}, find}},
-		{"a value was never set", valueRule, []any{mistake{nothing, set}, find}},
-		{"an exchange is lost", routing, []any{mistake{nothing, mq.DeleteExchange{Exchange: "x"}}, mq.DescribeExchange{Exchange: "x"}}},
+		{"a batch loses a command", batchRule, []any{substitution{batch(renew, renew), batch(renew)}}},
+		{"a fenced batch continues after an error", batchRule, []any{substitution{mq.Fenced{Gateway: 1, Batch: batch(mq.Purge{}, set)}, batch(mq.Purge{}, set)}}},
+		{"two exclusive subscribers", subscriptionRule, []any{substitution{lock(one), nothing}, lock(two), renew}},
+		{"an exclusive subscription survives Unsubscribe", subscriptionRule, []any{lock(one), substitution{unlock, nothing}, lock(two)}},
+		{"an exclusive subscription outlasts its gateway", subscriptionRule, []any{lock(one), substitution{end, renew}, lock(two)}},
+		{"a value is lost", "Linearizability", []any{substitution{set, nothing}, find}},
+		{"a value is deleted with its queue", "", []any{set, mq.DeleteQueue{Queue: "q"}, find}},
+		{"a value was never set", valueRule, []any{substitution{nothing, set}, find}},
+		{"an exchange is lost", routing, []any{substitution{nothing, mq.DeleteExchange{Exchange: "x"}}, mq.DescribeExchange{Exchange: "x"}}},
 	} {
 		assert.Equal(t, c.rule, brokenBy(t, c.steps, true), c.name)
 		assert.Empty(t, brokenBy(t, c.steps, false), c.name)

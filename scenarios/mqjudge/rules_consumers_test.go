@@ -8,7 +8,7 @@ import (
 	"quorumlab/mq/reference"
 )
 
-// TestConsumerRules tests the rules for the client library between a program and the service.
+// The consumer library must settle deliveries as the application requested, and respect its prefetch limit.
 func TestConsumerRules(t *testing.T) {
 	plain := work(mq.QueueOptions{})
 	a, first := sent("a", 1, 2, ok), got(1, 1, "a", 3)
@@ -18,7 +18,7 @@ func TestConsumerRules(t *testing.T) {
 		return Said{Machine: d.machine, Queue: d.queue, Lease: d.lease, How: how}
 	}
 	again := got(1, 2, "a", 30)
-	late := said(first, mq.Acknowledging, 25).but(mq.ErrLeaseExpired)
+	late := settlementOf(first, mq.Acknowledging, 25).but(mq.ErrLeaseExpired)
 	longer := extended(first, 5*ms, 5)
 	postponed := says(first, mq.Postponing)
 	postponed.Timeout = 5 * ms
@@ -28,19 +28,19 @@ func TestConsumerRules(t *testing.T) {
 		return Work{Machine: 2, Queue: workQueue, Value: value, Began: time.Duration(began) * ms, Ended: time.Duration(ended) * ms}
 	}
 	runRuleTests(t, []ruleTest{
-		{"acknowledged in the place of being returned", rule(settlementRule), tell(plain, a, first, holds, done, said(first, mq.Acknowledging, 5), says(first, mq.Returning)),
-			tell(plain, a, first, holds, done, said(first, mq.Acknowledging, 5), says(first, mq.Acknowledging))},
-		{"acknowledged by itself", rule(settlementRule), tell(plain, a, first, holds, done, said(first, mq.Acknowledging, 5)),
-			tell(plain, a, first, done, said(first, mq.Acknowledging, 5))},
-		{"another delivery", rule(settlementRule), tell(plain, a, first, again, holds, done, late, said(again, mq.Rejecting, 32), says(first, mq.Acknowledging)),
-			tell(plain, a, first, again, holds, done, late, said(again, mq.Acknowledging, 32), says(first, mq.Acknowledging))},
-		{"postponed for another time", rule(settlementRule), tell(plain, a, first, holds, longer, other), tell(plain, a, first, holds, longer, postponed)},
-		{"more than it may hold", rule(prefetch), tell(plain, a, first, holds, during("a", 1, 9), during("b", 2, 9), during("c", 8, 10)),
-			tell(plain, a, first, holds, during("a", 1, 9), during("b", 2, 9), during("c", 9, 10))},
+		{"acknowledged instead of returned", rule(settlementRule), historyOf(plain, a, first, holds, done, settlementOf(first, mq.Acknowledging, 5), says(first, mq.Returning)),
+			historyOf(plain, a, first, holds, done, settlementOf(first, mq.Acknowledging, 5), says(first, mq.Acknowledging))},
+		{"acknowledged without a request", rule(settlementRule), historyOf(plain, a, first, holds, done, settlementOf(first, mq.Acknowledging, 5)),
+			historyOf(plain, a, first, done, settlementOf(first, mq.Acknowledging, 5))},
+		{"redelivery settled differently", rule(settlementRule), historyOf(plain, a, first, again, holds, done, late, settlementOf(again, mq.Rejecting, 32), says(first, mq.Acknowledging)),
+			historyOf(plain, a, first, again, holds, done, late, settlementOf(again, mq.Acknowledging, 32), says(first, mq.Acknowledging))},
+		{"postponed with the wrong timeout", rule(settlementRule), historyOf(plain, a, first, holds, longer, other), historyOf(plain, a, first, holds, longer, postponed)},
+		{"prefetch limit exceeded", rule(prefetch), historyOf(plain, a, first, holds, during("a", 1, 9), during("b", 2, 9), during("c", 8, 10)),
+			historyOf(plain, a, first, holds, during("a", 1, 9), during("b", 2, 9), during("c", 9, 10))},
 	})
 }
 
-// TestReaderRules: a reader of a log skips no record.
+// A log reader must not skip records.
 func TestReaderRules(t *testing.T) {
 	declare := mq.DeclareLog{Log: eventLog, Options: mq.LogOptions{RetainCount: 4}}
 	l := mq.New()
@@ -53,15 +53,16 @@ func TestReaderRules(t *testing.T) {
 	}
 	join := answeredBy(l, 1, mq.Join{Log: eventLog, Group: eventGroup, Member: 1})
 	runRuleTests(t, []ruleTest{
-		{"begins at the end", rule("poll-skip"), tell([]mq.Command{declare}, fetch(3, 6)), tell([]mq.Command{declare}, fetch(3, 2))},
-		{"leaves one out", rule("poll-skip"), tell([]mq.Command{declare}, fetch(3, 2), fetch(5, 4)), tell([]mq.Command{declare}, fetch(3, 2), fetch(5, 3))},
-		{"goes on where it was, and not where its group is", rule("poll-skip"), tell([]mq.Command{declare}, fetch(3, 2), join, fetch(5, 3)),
-			tell([]mq.Command{declare}, fetch(3, 2), join, fetch(5, 2))},
+		{"starts at the end of the log", rule("poll-skip"), historyOf([]mq.Command{declare}, fetch(3, 6)), historyOf([]mq.Command{declare}, fetch(3, 2))},
+		{"skips a record", rule("poll-skip"), historyOf([]mq.Command{declare}, fetch(3, 2), fetch(5, 4)), historyOf([]mq.Command{declare}, fetch(3, 2), fetch(5, 3))},
+		{"ignores the group's offset after joining", rule("poll-skip"), historyOf([]mq.Command{declare}, fetch(3, 2), join, fetch(5, 3)),
+			historyOf([]mq.Command{declare}, fetch(3, 2), join, fetch(5, 2))},
 	})
 }
 
-// TestNumbers: a producer keeps a message's number until the service says that another message has it.
-func TestNumbers(t *testing.T) {
+// A producer must retry a message with the same sequence number, unless the service reports that another
+// message has taken that number.
+func TestProducerSequenceNumberRules(t *testing.T) {
 	service := mq.New()
 	declare := mq.DeclareQueue{Queue: workQueue}
 	service.Apply(mq.Encode(declare))
@@ -74,13 +75,13 @@ func TestNumbers(t *testing.T) {
 	taken := publish(1, 1, "c")
 	next := publish(3, 3, "c")
 	runRuleTests(t, []ruleTest{
-		{"sent again under another number", rule(duplicateMessage), tell(nil, lost(first), again), tell(nil, lost(first), another)},
-		{"under another though it may be stored", rule(duplicateMessage), tell(nil, lost(taken), next), tell(nil, taken, next)},
+		{"retried with a new number", rule(duplicateMessage), historyOf(nil, lost(first), again), historyOf(nil, lost(first), another)},
+		{"renumbered although it may be stored", rule(duplicateMessage), historyOf(nil, lost(taken), next), historyOf(nil, taken, next)},
 	})
 }
 
-// TestOwnersAreTold: clients pass the service's answers on to their programs unchanged.
-func TestOwnersAreTold(t *testing.T) {
+// The client library must relay the service's responses to the application unchanged.
+func TestClientsRelayResponsesUnchanged(t *testing.T) {
 	plain := work(mq.QueueOptions{})
 	m := mq.New()
 	m.Apply(mq.Encode(plain[0]))
@@ -108,33 +109,33 @@ func TestOwnersAreTold(t *testing.T) {
 	given := func(d mq.Delivery) Told { return told(8, Delivered{Delivery: d}) }
 	other := a
 	other.Attempt++
-	said := func(at int, how mq.Settlement, code mq.Code) Told { return told(at, Settled{a.Lease, how, code}) }
-	says := func(parts ...any) saw { return tell(plain, append(parts, tells)...) }
+	settlementOf := func(at int, how mq.Settlement, code mq.Code) Told { return told(at, Settled{a.Lease, how, code}) }
+	says := func(parts ...any) clientHistory { return historyOf(plain, append(parts, tells)...) }
 	late := Told{Machine: 1, At: 7*ms + answer.Lease - 1, Answer: 0, What: Settled{b.Lease, mq.Postponing, mq.ErrLeaseExpired}}
 	leaseEnd := late
 	leaseEnd.At++
 	granted := Told{Machine: 1, At: leaseEnd.At, Answer: 1, What: Settled{a.Lease, mq.Acknowledging, 0}}
 	runRuleTests(t, []ruleTest{
-		{"confirmed, and not said", rule(ownerReportRule), says(published), says(published, told(2, confirmed(mq.Confirmation{Copies: 1})))},
-		{"said to be new", rule(ownerReportRule), says(again, told(4, confirmed(mq.Confirmation{Copies: 1}))), says(again, told(4, confirmed(duplicate)))},
-		{"confirmed what was refused", rule(ownerReportRule), says(nowhere, told(6, Confirmed{Messages: publish.Messages})), says(nowhere, told(6, gone))},
-		{"one of two withheld", rule(ownerReportRule), says(received, given(a)), says(received, given(a), given(b))},
-		{"in another order", rule(ownerReportRule), says(received, given(b), given(a)), says(received, given(a), given(b))},
-		{"another attempt", rule(ownerReportRule), says(received, given(other), given(b)), says(received, given(a), given(b))},
-		{"given again though it was done", rule(ownerReportRule), says(received, told(8, Delivered{Delivery: a, Done: true}), given(b)),
+		{"confirmation not reported", rule(ownerReportRule), says(published), says(published, told(2, confirmed(mq.Confirmation{Copies: 1})))},
+		{"duplicate reported as new", rule(ownerReportRule), says(again, told(4, confirmed(mq.Confirmation{Copies: 1}))), says(again, told(4, confirmed(duplicate)))},
+		{"rejection reported as a confirmation", rule(ownerReportRule), says(nowhere, told(6, Confirmed{Messages: publish.Messages})), says(nowhere, told(6, gone))},
+		{"one of two deliveries withheld", rule(ownerReportRule), says(received, given(a)), says(received, given(a), given(b))},
+		{"deliveries reordered", rule(ownerReportRule), says(received, given(b), given(a)), says(received, given(a), given(b))},
+		{"wrong attempt number", rule(ownerReportRule), says(received, given(other), given(b)), says(received, given(a), given(b))},
+		{"finished message not marked as repeated", rule(ownerReportRule), says(received, told(8, Delivered{Delivery: a, Done: true}), given(b)),
 			says(received, told(8, Delivered{Delivery: a, Done: true, Repeated: true}), given(b))},
-		{"taken for done", rule(ownerReportRule), says(received, told(8, Delivered{Delivery: a, Repeated: true}), given(b)), says(received, given(a), given(b))},
-		{"all is well", rule(ownerReportRule), says(refused, said(14, mq.Acknowledging, 0)), says(refused, said(14, mq.Acknowledging, mq.ErrSettled))},
-		{"something else was said", rule(ownerReportRule), says(acknowledged, said(12, mq.Rejecting, 0)), says(acknowledged, said(12, mq.Acknowledging, 0))},
-		{"one of two is not good", rule(ownerReportRule), says(both, said(10, mq.Acknowledging, mq.ErrLeaseExpired)), says(both)},
-		{"over too early", rule(ownerReportRule), says(received, given(a), given(b), late), says(received, given(a), given(b), leaseEnd)},
-		{"granted, and over by its clock", rule(ownerReportRule), says(received, given(a), given(b), acknowledged, granted, late), says(received, given(a), given(b), acknowledged, leaseEnd, granted)},
-		{"over too early by clocks that are right", rule(ownerReportRule), says(received, given(a), given(b), late), says(received, given(a), given(b), late, wrongClocks)},
+		{"new message marked as repeated", rule(ownerReportRule), says(received, told(8, Delivered{Delivery: a, Repeated: true}), given(b)), says(received, given(a), given(b))},
+		{"failed acknowledgement reported as successful", rule(ownerReportRule), says(refused, settlementOf(14, mq.Acknowledging, 0)), says(refused, settlementOf(14, mq.Acknowledging, mq.ErrSettled))},
+		{"wrong settlement reported", rule(ownerReportRule), says(acknowledged, settlementOf(12, mq.Rejecting, 0)), says(acknowledged, settlementOf(12, mq.Acknowledging, 0))},
+		{"valid lease blamed for a rejected batch", rule(ownerReportRule), says(both, settlementOf(10, mq.Acknowledging, mq.ErrLeaseExpired)), says(both)},
+		{"lease expiry reported early", rule(ownerReportRule), says(received, given(a), given(b), late), says(received, given(a), given(b), leaseEnd)},
+		{"lease expiry reported early after a successful settlement", rule(ownerReportRule), says(received, given(a), given(b), acknowledged, granted, late), says(received, given(a), given(b), acknowledged, leaseEnd, granted)},
+		{"early expiry is excused by clock faults", rule(ownerReportRule), says(received, given(a), given(b), late), says(received, given(a), given(b), late, wrongClocks)},
 	})
 }
 
-// TestCommandsAsMeant: clients send the commands that their configuration or their program asks for.
-func TestCommandsAsMeant(t *testing.T) {
+// A client must send the commands that its configuration or its application specifies.
+func TestClientsSendIntendedCommands(t *testing.T) {
 	plain := work(mq.QueueOptions{})
 	m := mq.New()
 	m.Apply(mq.Encode(plain[0]))
@@ -171,26 +172,26 @@ func TestCommandsAsMeant(t *testing.T) {
 		return answeredBy(m, call, mq.Receive{Queue: deadQueue, Consumer: 1, Max: 1})
 	}
 	later := func(session int) Asked { a := poll(13); a.Session = session; return a }
-	says := func(parts ...any) saw {
-		s := tell(plain, append(parts, map[string]Making{"a": {Machine: 1}})...)
-		s.undone = true // it is not always sent
+	says := func(parts ...any) clientHistory {
+		s := historyOf(plain, append(parts, map[string]Making{"a": {Machine: 1}})...)
+		s.undrained = true // some cases never send the message
 		return s
 	}
 	runRuleTests(t, []ruleTest{
-		{"mandatory", rule(otherCommand), says(publisher, ask(publish(true))), says(publisher, ask(publish(false)))},
-		{"to the log", rule(otherCommand), says(publisher, ask(appended("k"))), says(appender, ask(appended("k")))},
-		{"one with another key", rule(otherCommand), says(appender, ask(appended("k", ""))), says(appender, ask(appended("k", "k")))},
-		{"more than it may hold", rule(otherCommand), says(consumer, receive(4, ms)), says(consumer, receive(3, ms), receive(1, ms))},
-		{"for another time", rule(otherCommand), says(consumer, receive(3, 0)), says(consumer, receive(3, ms))},
-		{"settles for another", rule(otherCommand), says(consumer, ask(mq.Return{Queue: workQueue, Consumer: 2})), says(consumer, ask(mq.Return{Queue: workQueue, Consumer: 1}))},
-		{"not what it says", rule(otherCommand), says(meant(publish(true), publish(false))), says(meant(publish(true), publish(true)))},
-		{"asks again too late", rule(latePoll), says(polls, poll(1), later(0)), says(polls, poll(1), poll(12))},
-		{"asks again in its next life", rule(latePoll), says(polls, poll(1), later(0)), says(polls, poll(1), later(1))},
+		{"wrong Mandatory flag", rule(otherCommand), says(publisher, ask(publish(true))), says(publisher, ask(publish(false)))},
+		{"append instead of publish", rule(otherCommand), says(publisher, ask(appended("k"))), says(appender, ask(appended("k")))},
+		{"record with the wrong key", rule(otherCommand), says(appender, ask(appended("k", ""))), says(appender, ask(appended("k", "k")))},
+		{"Max exceeds the configuration", rule(otherCommand), says(consumer, receive(4, ms)), says(consumer, receive(3, ms), receive(1, ms))},
+		{"wrong lease duration", rule(otherCommand), says(consumer, receive(3, 0)), says(consumer, receive(3, ms))},
+		{"wrong consumer ID", rule(otherCommand), says(consumer, ask(mq.Return{Queue: workQueue, Consumer: 2})), says(consumer, ask(mq.Return{Queue: workQueue, Consumer: 1}))},
+		{"sent command differs from the intended one", rule(otherCommand), says(meant(publish(true), publish(false))), says(meant(publish(true), publish(true)))},
+		{"polls too late", rule(latePoll), says(polls, poll(1), later(0)), says(polls, poll(1), poll(12))},
+		{"late poll is excused by a restart", rule(latePoll), says(polls, poll(1), later(0)), says(polls, poll(1), later(1))},
 	})
 }
 
-// TestSentAsGiven: producers send their messages in order, until they know that these are stored.
-func TestSentAsGiven(t *testing.T) {
+// A producer must send its messages in order, and resend them only until they are confirmed.
+func TestProducersSendMessagesInOrder(t *testing.T) {
 	plain := work(mq.QueueOptions{})
 	m := mq.New()
 	m.Apply(mq.Encode(plain[0]))
@@ -204,16 +205,16 @@ func TestSentAsGiven(t *testing.T) {
 		return answeredBy(m, call, c)
 	}
 	unanswered := func(a Asked) Asked { a.End, a.Answer = 0, nil; return a }
-	says := func(parts ...any) saw {
-		s := tell(plain, append(parts, plan, given)...)
-		s.undone = true // not all are sent
+	says := func(parts ...any) clientHistory {
+		s := historyOf(plain, append(parts, plan, given)...)
+		s.undrained = true // the cases do not send every message
 		return s
 	}
 	runRuleTests(t, []ruleTest{
-		{"in another order", rule(sentContentRule), says(send(1, "b", "a")), says(send(1, "a", "b"))},
-		{"one behind the next", rule(sentContentRule), says(send(1, "a", "c"), send(3, "b")), says(send(1, "a", "b"), send(3, "c"))},
-		{"again", rule(sentContentRule), says(send(1, "a"), send(3, "a", "b")), says(unanswered(send(1, "a")), send(3, "a", "b"))},
-		{"something else", rule(sentContentRule), says(send(1, "x")), says(send(1, "a"))},
-		{"another's", rule(sentContentRule), says(send(1, "other")), says(send(1, "a"))},
+		{"reordered within a batch", rule(sentContentRule), says(send(1, "b", "a")), says(send(1, "a", "b"))},
+		{"reordered across batches", rule(sentContentRule), says(send(1, "a", "c"), send(3, "b")), says(send(1, "a", "b"), send(3, "c"))},
+		{"resent after confirmation", rule(sentContentRule), says(send(1, "a"), send(3, "a", "b")), says(unanswered(send(1, "a")), send(3, "a", "b"))},
+		{"unknown message", rule(sentContentRule), says(send(1, "x")), says(send(1, "a"))},
+		{"another producer's message", rule(sentContentRule), says(send(1, "other")), says(send(1, "a"))},
 	})
 }

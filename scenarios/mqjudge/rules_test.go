@@ -9,11 +9,11 @@ import (
 
 const ms = time.Millisecond
 
-// wrongClocks means that a fault has affected the servers' clocks.
+// wrongClocks records that a fault has affected the servers' clocks.
 func wrongClocks(c *Case) { c.ClocksFail = true }
 
-// TestMessagesAreAccountedFor tests the rules for which messages are delivered.
-func TestMessagesAreAccountedFor(t *testing.T) {
+// These cases cover the rules for lost, unexpected and duplicate messages.
+func TestMessageAccountingRules(t *testing.T) {
 	plain := work(mq.QueueOptions{})
 	a := sent("a", 1, 2, ok)
 	counted := func(o mq.QueueOptions, q mq.QueueStatistics) Audit {
@@ -29,111 +29,111 @@ func TestMessagesAreAccountedFor(t *testing.T) {
 	full := mq.QueueOptions{MaxLength: 1, Overflow: mq.RejectPublish}
 	again := got(1, 2, "a", 30)
 	runRuleTests(t, []ruleTest{
-		{"lost", rule(lostMessage), tell(plain, a), tell(plain, a, got(1, 1, "a", 3))},
-		{"not known to be stored", rule(lostMessage), tell(plain, a), tell(plain, sent("a", 1, 0, unknown))},
-		{"lost, if the queue was drained", rule(lostMessage), tell(plain, a), saw{declared: plain, Evidence: tell(plain, a).Evidence, undone: true}},
-		{"given up for its age", rule(lostMessage), tell(work(ttl), a), tell(work(ttl), a,
+		{"lost", rule(lostMessage), historyOf(plain, a), historyOf(plain, a, got(1, 1, "a", 3))},
+		{"lost only if the publish was confirmed", rule(lostMessage), historyOf(plain, a), historyOf(plain, sent("a", 1, 0, unknown))},
+		{"lost only if the queue was drained", rule(lostMessage), historyOf(plain, a), clientHistory{declared: plain, Evidence: historyOf(plain, a).Evidence, undrained: true}},
+		{"lost unless discarded by TTL", rule(lostMessage), historyOf(work(ttl), a), historyOf(work(ttl), a,
 			counted(ttl, mq.QueueStatistics{Counters: mq.Counters{Published: 1, Discarded: 1}}))},
-		{"given up for no reason", rule(lostMessage),
-			tell(plain, a, counted(mq.QueueOptions{}, mq.QueueStatistics{Counters: mq.Counters{Published: 1, Discarded: 1}})),
-			tell(work(long), a, counted(long, mq.QueueStatistics{Counters: mq.Counters{Published: 1, Discarded: 1}}))},
-		{"given up where a publish is refused", rule(lostMessage),
-			tell(work(full), a, counted(full, mq.QueueStatistics{Counters: mq.Counters{Published: 1, Discarded: 1}})),
-			tell(work(full), sent("a", 1, 2, refusal), counted(full, mq.QueueStatistics{}))},
-		{"in an answer that got lost", rule(lostMessage), tell(plain, a, unheard(3)), tell(work(once), a, unheard(3))},
-		{"one in an answer that got lost, and one not", rule(lostMessage),
-			tell(work(once), a, sent("b", 3, 4, ok), unheard(5)), tell(work(once), a, sent("b", 3, 4, ok), unheard(5), unheard(7))},
-		{"purged before", rule(lostMessage), tell(plain, a, removing(1, -5, -4)), tell(plain, a, removing(1, 2, 4))},
-		{"purged, but fewer", rule(lostMessage), tell(plain, a, removing(0, 3, 4)), tell(plain, a, removing(0, 3, 0))},
-		{"unexpected", rule(unexpectedMessage), tell(plain, got(1, 1, "a", 3)), tell(plain, sent("a", 1, 0, unknown), got(1, 1, "a", 3))},
-		{"refused, and yet", rule(unexpectedMessage), tell(plain, sent("a", 1, 2, refusal), got(1, 1, "a", 3)),
-			tell(plain, sent("a", 1, 2, refusal))},
-		{"another under its number", rule(unexpectedMessage), tell(plain, a, sent("b", 3, 4, ok), got(1, 1, "a", 5), got(1, 2, "b", 30), got(2, 1, "b", 50)),
-			tell(plain, a, sent("b", 3, 4, ok), got(1, 1, "a", 5), got(1, 2, "a", 30), got(2, 1, "b", 50))},
-		{"with another key", rule(unexpectedMessage), tell(plain, a, got(1, 1, "a", 3).with(func(d *delivery) { d.key = "other" })),
-			tell(plain, a, got(1, 1, "a", 3))},
-		{"stored at another time", rule(unexpectedMessage), tell(plain, a, got(1, 1, "a", 3), again.with(func(d *delivery) { d.publish = ms })),
-			tell(plain, a, got(1, 1, "a", 3), again)},
-		{"duplicate", rule(duplicateMessage), tell(plain, a, got(1, 1, "a", 3), got(2, 1, "a", 5)), tell(plain, a, got(1, 1, "a", 3), again)},
-		{"sent twice without a number", rule(duplicateMessage), tell(plain, a, got(1, 1, "a", 3), got(2, 1, "a", 5)),
-			tell(plain, a, sent("a", 3, 4, ok), got(1, 1, "a", 5), got(2, 1, "a", 7))},
-		{"duplicate where there is none", rule(duplicateMessage, leaseExclusion, "Linearizability"),
-			tell(work(once), a, gotOnce(1, "a", 3), gotOnce(1, "a", 5)), tell(work(once), a, gotOnce(1, "a", 3))},
+		{"discarded without a limit", rule(lostMessage),
+			historyOf(plain, a, counted(mq.QueueOptions{}, mq.QueueStatistics{Counters: mq.Counters{Published: 1, Discarded: 1}})),
+			historyOf(work(long), a, counted(long, mq.QueueStatistics{Counters: mq.Counters{Published: 1, Discarded: 1}}))},
+		{"discarded by a queue that rejects overflow", rule(lostMessage),
+			historyOf(work(full), a, counted(full, mq.QueueStatistics{Counters: mq.Counters{Published: 1, Discarded: 1}})),
+			historyOf(work(full), sent("a", 1, 2, refusal), counted(full, mq.QueueStatistics{}))},
+		{"lost response excuses a loss only if at most once", rule(lostMessage), historyOf(plain, a, lostReceive(3)), historyOf(work(once), a, lostReceive(3))},
+		{"one lost response cannot excuse two losses", rule(lostMessage),
+			historyOf(work(once), a, sent("b", 3, 4, ok), lostReceive(5)), historyOf(work(once), a, sent("b", 3, 4, ok), lostReceive(5), lostReceive(7))},
+		{"purge precedes the publish", rule(lostMessage), historyOf(plain, a, purgeOf(1, -5, -4)), historyOf(plain, a, purgeOf(1, 2, 4))},
+		{"purge removed too few messages", rule(lostMessage), historyOf(plain, a, purgeOf(0, 3, 4)), historyOf(plain, a, purgeOf(0, 3, 0))},
+		{"unexpected", rule(unexpectedMessage), historyOf(plain, got(1, 1, "a", 3)), historyOf(plain, sent("a", 1, 0, unknown), got(1, 1, "a", 3))},
+		{"rejected publish is delivered", rule(unexpectedMessage), historyOf(plain, sent("a", 1, 2, refusal), got(1, 1, "a", 3)),
+			historyOf(plain, sent("a", 1, 2, refusal))},
+		{"redelivered with a different body", rule(unexpectedMessage), historyOf(plain, a, sent("b", 3, 4, ok), got(1, 1, "a", 5), got(1, 2, "b", 30), got(2, 1, "b", 50)),
+			historyOf(plain, a, sent("b", 3, 4, ok), got(1, 1, "a", 5), got(1, 2, "a", 30), got(2, 1, "b", 50))},
+		{"delivered with a different key", rule(unexpectedMessage), historyOf(plain, a, got(1, 1, "a", 3).with(func(d *delivery) { d.key = "other" })),
+			historyOf(plain, a, got(1, 1, "a", 3))},
+		{"redelivered with a different publish time", rule(unexpectedMessage), historyOf(plain, a, got(1, 1, "a", 3), again.with(func(d *delivery) { d.publish = ms })),
+			historyOf(plain, a, got(1, 1, "a", 3), again)},
+		{"duplicate", rule(duplicateMessage), historyOf(plain, a, got(1, 1, "a", 3), got(2, 1, "a", 5)), historyOf(plain, a, got(1, 1, "a", 3), again)},
+		{"duplicate unless published twice", rule(duplicateMessage), historyOf(plain, a, got(1, 1, "a", 3), got(2, 1, "a", 5)),
+			historyOf(plain, a, sent("a", 3, 4, ok), got(1, 1, "a", 5), got(2, 1, "a", 7))},
+		{"redelivered by an at-most-once queue", rule(duplicateMessage, leaseExclusion, "Linearizability"),
+			historyOf(work(once), a, gotOnce(1, "a", 3), gotOnce(1, "a", 5)), historyOf(work(once), a, gotOnce(1, "a", 3))},
 	})
 }
 
-// TestLeases tests the rules for which consumer has a message, and for how long.
-func TestLeases(t *testing.T) {
+// A message may be leased to only one consumer at a time, and for the correct duration.
+func TestLeaseExclusionRules(t *testing.T) {
 	plain := work(mq.QueueOptions{})
 	a := sent("a", 1, 2, ok)
-	first := got(1, 1, "a", 3) // until 13
+	first := got(1, 1, "a", 3) // the lease expires at 13 ms
 	second := func(call int64) delivery { return got(1, 2, "a", call).to(3) }
 	runRuleTests(t, []ruleTest{
-		{"two at a time", rule(leaseExclusion), tell(plain, a, first, second(12), wrongClocks), tell(plain, a, first, second(13), wrongClocks)},
-		{"two at a time by the clocks of clients", rule(leaseExclusion),
-			tell(plain, a, first, second(11).with(func(d *delivery) { d.now = 13 * ms })),
-			tell(plain, a, first, second(11).with(func(d *delivery) { d.now = 13 * ms }), wrongClocks)},
-		{"the same attempt twice", rule(leaseExclusion), tell(plain, a, first, first.with(func(d *delivery) { d.interval = during(40, 41); d.now = 40 * ms })),
-			tell(plain, a, first, second(40))},
-		{"returned in between", rule(leaseExclusion), tell(plain, a, first, second(7), wrongClocks), tell(plain, a, first, said(first, mq.Returning, 5), second(7), wrongClocks)},
-		{"perhaps returned in between", rule(leaseExclusion), tell(plain, a, first, second(7), said(first, mq.Returning, 9).unanswered()),
-			tell(plain, a, first, second(7), said(first, mq.Returning, 5).unanswered())},
-		{"longer than the queue's", rule(leaseExclusion), tell(plain, a, first.with(func(d *delivery) { d.told = 9 * ms })), tell(plain, a, first)},
-		{"extended", rule(leaseExclusion), tell(plain, a, first, extended(first, 10*ms, 8), second(17)), tell(plain, a, first, extended(first, 10*ms, 8), second(18))},
-		{"extended from when it was received", rule(leaseExclusion), tell(plain, a, first, extended(first, 12*ms, 8), second(15)),
-			tell(plain, a, first, extended(first, 7*ms, 8), second(15))},
-		{"shortened", rule(leaseExclusion), tell(plain, a, first, second(8), wrongClocks), tell(plain, a, first, extended(first, 2*ms, 5), second(8), wrongClocks)},
-		{"extended twice", rule(leaseExclusion), tell(plain, a, first, extended(first, 2*ms, 5), extended(first, 10*ms, 7), second(10)),
-			tell(plain, a, first, extended(first, 10*ms, 5), extended(first, 2*ms, 7), second(10), wrongClocks)},
-		{"perhaps extended", rule(leaseExclusion), tell(plain, a, first, extended(first, 20*ms, 8), second(20)),
-			tell(plain, a, first, extended(first, 20*ms, 8).unanswered(), second(20))},
-		{"extended when it was over", rule(leaseExclusion, settledTwice), tell(plain, a, first, second(20), extended(first, 10*ms, 25)),
-			tell(plain, a, first, second(20), extended(first, 10*ms, 25).but(mq.ErrLeaseExpired))},
+		{"overlapping leases", rule(leaseExclusion), historyOf(plain, a, first, second(12), wrongClocks), historyOf(plain, a, first, second(13), wrongClocks)},
+		{"overlapping leases according to client clocks", rule(leaseExclusion),
+			historyOf(plain, a, first, second(11).with(func(d *delivery) { d.now = 13 * ms })),
+			historyOf(plain, a, first, second(11).with(func(d *delivery) { d.now = 13 * ms }), wrongClocks)},
+		{"the same attempt twice", rule(leaseExclusion), historyOf(plain, a, first, first.with(func(d *delivery) { d.interval = during(40, 41); d.now = 40 * ms })),
+			historyOf(plain, a, first, second(40))},
+		{"returned in between", rule(leaseExclusion), historyOf(plain, a, first, second(7), wrongClocks), historyOf(plain, a, first, settlementOf(first, mq.Returning, 5), second(7), wrongClocks)},
+		{"possibly returned in between", rule(leaseExclusion), historyOf(plain, a, first, second(7), settlementOf(first, mq.Returning, 9).unanswered()),
+			historyOf(plain, a, first, second(7), settlementOf(first, mq.Returning, 5).unanswered())},
+		{"reported lease is shorter than configured", rule(leaseExclusion), historyOf(plain, a, first.with(func(d *delivery) { d.told = 9 * ms })), historyOf(plain, a, first)},
+		{"extended", rule(leaseExclusion), historyOf(plain, a, first, extended(first, 10*ms, 8), second(17)), historyOf(plain, a, first, extended(first, 10*ms, 8), second(18))},
+		{"extension measured from the delivery", rule(leaseExclusion), historyOf(plain, a, first, extended(first, 12*ms, 8), second(15)),
+			historyOf(plain, a, first, extended(first, 7*ms, 8), second(15))},
+		{"shortened", rule(leaseExclusion), historyOf(plain, a, first, second(8), wrongClocks), historyOf(plain, a, first, extended(first, 2*ms, 5), second(8), wrongClocks)},
+		{"extended twice", rule(leaseExclusion), historyOf(plain, a, first, extended(first, 2*ms, 5), extended(first, 10*ms, 7), second(10)),
+			historyOf(plain, a, first, extended(first, 10*ms, 5), extended(first, 2*ms, 7), second(10), wrongClocks)},
+		{"possibly extended", rule(leaseExclusion), historyOf(plain, a, first, extended(first, 20*ms, 8), second(20)),
+			historyOf(plain, a, first, extended(first, 20*ms, 8).unanswered(), second(20))},
+		{"extended after expiry", rule(leaseExclusion, settledTwice), historyOf(plain, a, first, second(20), extended(first, 10*ms, 25)),
+			historyOf(plain, a, first, second(20), extended(first, 10*ms, 25).but(mq.ErrLeaseExpired))},
 	})
 }
 
-// TestSettling tests the rules for answers about leases.
-func TestSettling(t *testing.T) {
+// These cases cover the rules for settling deliveries, delivery limits and TTLs.
+func TestLeaseSettlementRules(t *testing.T) {
 	plain, bounded := work(mq.QueueOptions{}), work(mq.QueueOptions{TTL: time.Hour})
 	a := sent("a", 1, 2, ok)
 	first, second := got(1, 1, "a", 3), got(1, 2, "a", 20).to(3)
-	ack := said(first, mq.Acknowledging, 5)
+	ack := settlementOf(first, mq.Acknowledging, 5)
 	receivers := func(c *Case) { c.WorkedOn = []string{workQueue} }
-	late := func(how mq.Settlement) settlement { return said(first, how, 25) }
+	late := func(how mq.Settlement) settlement { return settlementOf(first, how, 25) }
 	runRuleTests(t, []ruleTest{
-		{"acknowledged twice", rule(settledTwice), tell(plain, a, first, ack, said(first, mq.Acknowledging, 7)),
-			tell(plain, a, first, ack, said(first, mq.Acknowledging, 7).but(mq.ErrSettled))},
-		{"rejected after it was acknowledged", rule(settledTwice), tell(plain, a, first, ack, said(first, mq.Rejecting, 7)),
-			tell(plain, a, first, ack, said(first, mq.Rejecting, 7).but(mq.ErrSettled))},
-		{"delivered again after it was acknowledged", rule(settledTwice), tell(plain, a, first, ack, second), tell(plain, a, first, said(first, mq.Acknowledging, 14).but(mq.ErrLeaseExpired), second)},
-		{"over too soon", rule(settledTwice), tell(plain, a, first, said(first, mq.Acknowledging, 11).but(mq.ErrLeaseExpired)),
-			tell(plain, a, first, said(first, mq.Acknowledging, 12).but(mq.ErrLeaseExpired))},
-		{"over too soon by the clocks of clients", rule(settledTwice), tell(plain, a, first, ack.but(mq.ErrLeaseExpired)),
-			tell(plain, a, first, ack.but(mq.ErrLeaseExpired), wrongClocks)},
-		{"over, and perhaps returned", rule(settledTwice), tell(plain, a, first, ack.but(mq.ErrLeaseExpired), said(first, mq.Returning, 7).unanswered()),
-			tell(plain, a, first, said(first, mq.Returning, 4).unanswered(), ack.but(mq.ErrLeaseExpired))},
-		{"over, and perhaps shortened", rule(settledTwice), tell(plain, a, first, said(first, mq.Rejecting, 4).unanswered(), ack.but(mq.ErrLeaseExpired)),
-			tell(plain, a, first, extended(first, ms, 4).unanswered(), ack.but(mq.ErrLeaseExpired))},
-		{"good though another had it", rule(settledTwice), tell(plain, a, first, second, late(mq.Acknowledging)),
-			tell(plain, a, first, second, late(mq.Acknowledging).but(mq.ErrLeaseExpired))},
-		{"returned though another had it", rule(settledTwice), tell(plain, a, first, second, late(mq.Returning)),
-			tell(plain, a, first, second, said(second, mq.Returning, 25))},
-		{"a lease that is said to be none", rule(settledTwice), tell(plain, a, first, ack.but(mq.ErrUnknownLease)), tell(plain, a, first, ack)},
-		{"a lease that is said to be another's", rule(settledTwice), tell(plain, a, first, ack.but(mq.ErrNotHolder)), tell(plain, a, first, ack)},
-		{"a queue that is said to be none", rule(settledTwice), tell(plain, a, first, ack.but(mq.ErrUnknownQueue)),
-			tell(plain, a, first, ack.but(mq.ErrUnknownQueue), removal{interval: during(4, 5), queue: workQueue, whole: true, known: true, messages: 1})},
-		{"not settled", rule(settledTwice), tell(plain, a, first, ack.but(mq.ErrSettled)), tell(bounded, a, first, ack.but(mq.ErrSettled))},
-		{"not settled before", rule(settledTwice), tell(plain, a, first, ack.but(mq.ErrSettled), said(first, mq.Rejecting, 7).unanswered()),
-			tell(plain, a, first, said(first, mq.Rejecting, 4).unanswered(), ack.but(mq.ErrSettled))},
-		{"delivered too often", rule(deliveryLimit), tell(work(mq.QueueOptions{DeliveryLimit: 1}), a, first, second), tell(work(mq.QueueOptions{DeliveryLimit: 2}), a, first, second)},
-		{"acknowledged and not worked on", rule(unworkedMessage), tell(plain, a, first, ack, receivers, Work{Queue: workQueue, Value: "b"}),
-			tell(plain, a, first, ack, receivers, Work{Queue: workQueue, Value: "a"})},
-		{"acknowledged before it was worked on", rule(unworkedMessage), tell(plain, a, first, ack, receivers, Work{Queue: workQueue, Value: "a", Ended: 6 * ms}),
-			tell(plain, a, first, ack, receivers, Work{Queue: workQueue, Value: "a", Ended: 5 * ms})},
-		{"delivered too old", rule(timeToLive), tell(work(mq.QueueOptions{TTL: 20 * ms}), a, got(1, 1, "a", 20)),
-			tell(work(mq.QueueOptions{TTL: 20 * ms}), a, got(1, 1, "a", 19))},
-		{"delivered more often than twenty times", rule(deliveryLimit),
-			tell(declared(mq.QueueOptions{Lease: 10 * ms}), a, got(1, 21, "a", 3)), tell(declared(mq.QueueOptions{Lease: 10 * ms}), a, got(1, 20, "a", 3))},
+		{"acknowledged twice", rule(settledTwice), historyOf(plain, a, first, ack, settlementOf(first, mq.Acknowledging, 7)),
+			historyOf(plain, a, first, ack, settlementOf(first, mq.Acknowledging, 7).but(mq.ErrSettled))},
+		{"rejected after it was acknowledged", rule(settledTwice), historyOf(plain, a, first, ack, settlementOf(first, mq.Rejecting, 7)),
+			historyOf(plain, a, first, ack, settlementOf(first, mq.Rejecting, 7).but(mq.ErrSettled))},
+		{"delivered again after it was acknowledged", rule(settledTwice), historyOf(plain, a, first, ack, second), historyOf(plain, a, first, settlementOf(first, mq.Acknowledging, 14).but(mq.ErrLeaseExpired), second)},
+		{"lease expires early", rule(settledTwice), historyOf(plain, a, first, settlementOf(first, mq.Acknowledging, 11).but(mq.ErrLeaseExpired)),
+			historyOf(plain, a, first, settlementOf(first, mq.Acknowledging, 12).but(mq.ErrLeaseExpired))},
+		{"lease expires early according to client clocks", rule(settledTwice), historyOf(plain, a, first, ack.but(mq.ErrLeaseExpired)),
+			historyOf(plain, a, first, ack.but(mq.ErrLeaseExpired), wrongClocks)},
+		{"expires early unless possibly returned", rule(settledTwice), historyOf(plain, a, first, ack.but(mq.ErrLeaseExpired), settlementOf(first, mq.Returning, 7).unanswered()),
+			historyOf(plain, a, first, settlementOf(first, mq.Returning, 4).unanswered(), ack.but(mq.ErrLeaseExpired))},
+		{"expires early unless possibly shortened", rule(settledTwice), historyOf(plain, a, first, settlementOf(first, mq.Rejecting, 4).unanswered(), ack.but(mq.ErrLeaseExpired)),
+			historyOf(plain, a, first, extended(first, ms, 4).unanswered(), ack.but(mq.ErrLeaseExpired))},
+		{"acknowledged after redelivery to another consumer", rule(settledTwice), historyOf(plain, a, first, second, late(mq.Acknowledging)),
+			historyOf(plain, a, first, second, late(mq.Acknowledging).but(mq.ErrLeaseExpired))},
+		{"returned after redelivery to another consumer", rule(settledTwice), historyOf(plain, a, first, second, late(mq.Returning)),
+			historyOf(plain, a, first, second, settlementOf(second, mq.Returning, 25))},
+		{"spurious ErrUnknownLease", rule(settledTwice), historyOf(plain, a, first, ack.but(mq.ErrUnknownLease)), historyOf(plain, a, first, ack)},
+		{"spurious ErrNotHolder", rule(settledTwice), historyOf(plain, a, first, ack.but(mq.ErrNotHolder)), historyOf(plain, a, first, ack)},
+		{"spurious ErrUnknownQueue", rule(settledTwice), historyOf(plain, a, first, ack.but(mq.ErrUnknownQueue)),
+			historyOf(plain, a, first, ack.but(mq.ErrUnknownQueue), removal{interval: during(4, 5), queue: workQueue, whole: true, known: true, messages: 1})},
+		{"spurious ErrSettled", rule(settledTwice), historyOf(plain, a, first, ack.but(mq.ErrSettled)), historyOf(bounded, a, first, ack.but(mq.ErrSettled))},
+		{"ErrSettled before any settlement", rule(settledTwice), historyOf(plain, a, first, ack.but(mq.ErrSettled), settlementOf(first, mq.Rejecting, 7).unanswered()),
+			historyOf(plain, a, first, settlementOf(first, mq.Rejecting, 4).unanswered(), ack.but(mq.ErrSettled))},
+		{"delivered too often", rule(deliveryLimit), historyOf(work(mq.QueueOptions{DeliveryLimit: 1}), a, first, second), historyOf(work(mq.QueueOptions{DeliveryLimit: 2}), a, first, second)},
+		{"acknowledged without processing", rule(unworkedMessage), historyOf(plain, a, first, ack, receivers, Work{Queue: workQueue, Value: "b"}),
+			historyOf(plain, a, first, ack, receivers, Work{Queue: workQueue, Value: "a"})},
+		{"acknowledged before processing finished", rule(unworkedMessage), historyOf(plain, a, first, ack, receivers, Work{Queue: workQueue, Value: "a", Ended: 6 * ms}),
+			historyOf(plain, a, first, ack, receivers, Work{Queue: workQueue, Value: "a", Ended: 5 * ms})},
+		{"delivered after its TTL", rule(timeToLive), historyOf(work(mq.QueueOptions{TTL: 20 * ms}), a, got(1, 1, "a", 20)),
+			historyOf(work(mq.QueueOptions{TTL: 20 * ms}), a, got(1, 1, "a", 19))},
+		{"default delivery limit exceeded", rule(deliveryLimit),
+			historyOf(declared(mq.QueueOptions{Lease: 10 * ms}), a, got(1, 21, "a", 3)), historyOf(declared(mq.QueueOptions{Lease: 10 * ms}), a, got(1, 20, "a", 3))},
 	})
 }
 
@@ -141,7 +141,6 @@ func declared(o mq.QueueOptions) []mq.Command {
 	return []mq.Command{mq.DeclareQueue{Queue: workQueue, Options: o}}
 }
 
-// TestDeadLetterRules tests the rules for dead letters.
 func TestDeadLetterRules(t *testing.T) {
 	limited := workAndDead(mq.QueueOptions{DeliveryLimit: 1})
 	plain := workAndDead(mq.QueueOptions{})
@@ -149,31 +148,31 @@ func TestDeadLetterRules(t *testing.T) {
 	long, full := workAndDead(mq.QueueOptions{MaxLength: 1}), workAndDead(mq.QueueOptions{MaxLength: 1, Overflow: mq.RejectPublish})
 	a := sent("a", 1, 2, ok)
 	first := got(1, 1, "a", 3)
-	rejected := said(first, mq.Rejecting, 5)
+	rejected := settlementOf(first, mq.Rejecting, 5)
 	dead := letter(1, 1, "a", mq.ReasonDeliveryLimit, 1, 20)
 	runRuleTests(t, []ruleTest{
-		{"died twice", rule(deadLetters), tell(limited, a, first, dead, letter(2, 1, "a", mq.ReasonDeliveryLimit, 1, 30)), tell(limited, a, first, dead)},
-		{"died, and was acknowledged", rule(deadLetters), tell(limited, a, first, said(first, mq.Acknowledging, 5), dead),
-			tell(limited, a, first, said(first, mq.Acknowledging, 5).but(mq.ErrSettled), dead)},
-		{"came to another queue", rule(deadLetters), tell(work(mq.QueueOptions{DeliveryLimit: 1}), a, first, dead), tell(limited, a, first, dead)},
-		{"died too early", rule(deadLetters), tell(workAndDead(mq.QueueOptions{DeliveryLimit: 2}), a, first, letter(1, 1, "a", mq.ReasonDeliveryLimit, 2, 4)),
-			tell(workAndDead(mq.QueueOptions{DeliveryLimit: 2}), a, first, got(1, 2, "a", 14), letter(1, 1, "a", mq.ReasonDeliveryLimit, 2, 30))},
-		{"died of too few deliveries", rule(deadLetters), tell(workAndDead(mq.QueueOptions{DeliveryLimit: 2}), a, first, unheard(4), letter(1, 1, "a", mq.ReasonDeliveryLimit, 1, 30)),
-			tell(workAndDead(mq.QueueOptions{DeliveryLimit: 2}), a, first, unheard(4), letter(1, 1, "a", mq.ReasonDeliveryLimit, 2, 30))},
-		{"delivered more often than it says", rule(deadLetters), tell(plain, a, got(1, 2, "a", 3), said(got(1, 2, "a", 3), mq.Rejecting, 5), said(first, mq.Rejecting, 4).but(mq.ErrLeaseExpired), letter(1, 1, "a", mq.ReasonRejected, 1, 20)),
-			tell(plain, a, got(1, 2, "a", 3), said(got(1, 2, "a", 3), mq.Rejecting, 5), letter(1, 1, "a", mq.ReasonRejected, 2, 20))},
-		{"not rejected", rule(deadLetters), tell(plain, a, first, letter(1, 1, "a", mq.ReasonRejected, 1, 20)),
-			tell(plain, a, first, rejected, letter(1, 1, "a", mq.ReasonRejected, 1, 20))},
-		{"not rejected yet", rule(deadLetters), tell(plain, a, first, letter(1, 1, "a", mq.ReasonRejected, 1, 6), said(first, mq.Rejecting, 9)),
-			tell(plain, a, first, letter(1, 1, "a", mq.ReasonRejected, 1, 6), rejected.unanswered())},
-		{"too old in a queue that keeps all", rule(deadLetters), tell(plain, a, letter(1, 1, "a", mq.ReasonTTL, 0, 30)), tell(aging, a, letter(1, 1, "a", mq.ReasonTTL, 0, 30))},
-		{"too old too early", rule(deadLetters), tell(aging, a, first, letter(1, 1, "a", mq.ReasonTTL, 1, 19)), tell(aging, a, first, letter(1, 1, "a", mq.ReasonTTL, 1, 20))},
-		{"too many in a queue that takes all", rule(deadLetters), tell(plain, a, letter(1, 1, "a", mq.ReasonLength, 0, 3)), tell(long, a, letter(1, 1, "a", mq.ReasonLength, 0, 3))},
-		{"too many in a queue that refuses", rule(deadLetters), tell(full, a, letter(1, 1, "a", mq.ReasonLength, 0, 3)), tell(long, a, letter(1, 1, "a", mq.ReasonLength, 0, 3))},
+		{"dead-lettered twice", rule(deadLetters), historyOf(limited, a, first, dead, letter(2, 1, "a", mq.ReasonDeliveryLimit, 1, 30)), historyOf(limited, a, first, dead)},
+		{"both dead-lettered and acknowledged", rule(deadLetters), historyOf(limited, a, first, settlementOf(first, mq.Acknowledging, 5), dead),
+			historyOf(limited, a, first, settlementOf(first, mq.Acknowledging, 5).but(mq.ErrSettled), dead)},
+		{"sent to an unconfigured dead-letter queue", rule(deadLetters), historyOf(work(mq.QueueOptions{DeliveryLimit: 1}), a, first, dead), historyOf(limited, a, first, dead)},
+		{"dead-lettered too early", rule(deadLetters), historyOf(workAndDead(mq.QueueOptions{DeliveryLimit: 2}), a, first, letter(1, 1, "a", mq.ReasonDeliveryLimit, 2, 4)),
+			historyOf(workAndDead(mq.QueueOptions{DeliveryLimit: 2}), a, first, got(1, 2, "a", 14), letter(1, 1, "a", mq.ReasonDeliveryLimit, 2, 30))},
+		{"dead-lettered below the delivery limit", rule(deadLetters), historyOf(workAndDead(mq.QueueOptions{DeliveryLimit: 2}), a, first, lostReceive(4), letter(1, 1, "a", mq.ReasonDeliveryLimit, 1, 30)),
+			historyOf(workAndDead(mq.QueueOptions{DeliveryLimit: 2}), a, first, lostReceive(4), letter(1, 1, "a", mq.ReasonDeliveryLimit, 2, 30))},
+		{"reported delivery count is too low", rule(deadLetters), historyOf(plain, a, got(1, 2, "a", 3), settlementOf(got(1, 2, "a", 3), mq.Rejecting, 5), settlementOf(first, mq.Rejecting, 4).but(mq.ErrLeaseExpired), letter(1, 1, "a", mq.ReasonRejected, 1, 20)),
+			historyOf(plain, a, got(1, 2, "a", 3), settlementOf(got(1, 2, "a", 3), mq.Rejecting, 5), letter(1, 1, "a", mq.ReasonRejected, 2, 20))},
+		{"not rejected", rule(deadLetters), historyOf(plain, a, first, letter(1, 1, "a", mq.ReasonRejected, 1, 20)),
+			historyOf(plain, a, first, rejected, letter(1, 1, "a", mq.ReasonRejected, 1, 20))},
+		{"not rejected yet", rule(deadLetters), historyOf(plain, a, first, letter(1, 1, "a", mq.ReasonRejected, 1, 6), settlementOf(first, mq.Rejecting, 9)),
+			historyOf(plain, a, first, letter(1, 1, "a", mq.ReasonRejected, 1, 6), rejected.unanswered())},
+		{"expired in a queue without a TTL", rule(deadLetters), historyOf(plain, a, letter(1, 1, "a", mq.ReasonTTL, 0, 30)), historyOf(aging, a, letter(1, 1, "a", mq.ReasonTTL, 0, 30))},
+		{"expired before its TTL", rule(deadLetters), historyOf(aging, a, first, letter(1, 1, "a", mq.ReasonTTL, 1, 19)), historyOf(aging, a, first, letter(1, 1, "a", mq.ReasonTTL, 1, 20))},
+		{"overflow in an unbounded queue", rule(deadLetters), historyOf(plain, a, letter(1, 1, "a", mq.ReasonLength, 0, 3)), historyOf(long, a, letter(1, 1, "a", mq.ReasonLength, 0, 3))},
+		{"overflow in a queue that rejects publishes", rule(deadLetters), historyOf(full, a, letter(1, 1, "a", mq.ReasonLength, 0, 3)), historyOf(long, a, letter(1, 1, "a", mq.ReasonLength, 0, 3))},
 	})
 }
 
-// TestOrderRules tests the rules for the order of deliveries.
+// These cases cover the rules for delivery order, and for withheld and purged messages.
 func TestOrderRules(t *testing.T) {
 	plain := work(mq.QueueOptions{})
 	a, b := sent("a", 1, 2, ok), sent("b", 3, 4, ok)
@@ -182,67 +181,66 @@ func TestOrderRules(t *testing.T) {
 	meanwhile := sent("b", 1, 4, ok)
 	meanwhile.machine = 9
 	first := got(1, 1, "a", 5)
-	returned := said(first, mq.Returning, 7)
+	returned := settlementOf(first, mq.Returning, 7)
 	one := func(of int) receive {
 		return receive{interval: first.interval, queue: workQueue, max: of, known: true, now: first.now, numbers: []uint64{1}}
 	}
 	at := func(d delivery, now time.Duration) delivery { d.now = now; return d }
 	runRuleTests(t, []ruleTest{
-		{"withheld", rule(withheldMessage), tell(plain, a, empty(3), got(1, 1, "a", 5)), tell(plain, sent("a", 1, 3, ok), empty(3), got(1, 1, "a", 5))},
-		{"fewer than were asked for", rule(withheldMessage), tell(plain, a, b, first, one(2), got(2, 1, "b", 9)), tell(plain, a, b, first, one(1), got(2, 1, "b", 9))},
-		{"withheld after it was returned", rule(withheldMessage), tell(plain, a, first, returned, empty(9), got(1, 2, "a", 11)),
-			tell(plain, a, first, returned, empty(8), got(1, 2, "a", 11))},
-		{"withheld after its lease", rule(withheldMessage), tell(plain, a, first, empty(15), got(1, 2, "a", 17)), tell(plain, a, first, empty(14), got(1, 2, "a", 17))},
-		{"withheld after its lease was extended", rule(withheldMessage), tell(plain, a, first, extended(first, 10*ms, 7), empty(17), got(1, 2, "a", 19)),
-			tell(plain, a, first, extended(first, 10*ms, 7), empty(16), got(1, 2, "a", 19))},
-		{"a younger one first", rule(queueOrder, messageOrder, producerOrder), tell(plain, a, b, got(2, 1, "b", 5), got(1, 1, "a", 7)),
-			tell(plain, a, b, got(1, 1, "a", 5), got(2, 1, "b", 7))},
-		{"a younger one of another producer first", rule(queueOrder, messageOrder), tell(plain, a, &other, got(2, 1, "b", 5), got(1, 1, "a", 7)),
-			tell(plain, a, meanwhile, got(1, 1, "b", 5), got(2, 1, "a", 7))},
-		{"numbers out of order", rule(queueOrder), tell(plain, a, meanwhile, got(2, 1, "b", 5), got(1, 1, "a", 7)),
-			tell(plain, a, meanwhile, got(2, 1, "b", 5), got(1, 1, "a", 6))},
-		{"of a batch the second first", rule(queueOrder, messageOrder, producerOrder),
-			tell(plain, a, atPosition(sent("b", 1, 2, ok), 1), got(2, 1, "b", 5), got(1, 1, "a", 7)),
-			tell(plain, a, atPosition(sent("b", 1, 2, ok), 1), got(1, 1, "a", 5), got(2, 1, "b", 7))},
-		{"a returned message at the end", rule(duplicateMessage, messageOrder), tell(plain, a, b, first, returned, got(2, 1, "b", 9), got(3, 2, "a", 11)),
-			tell(plain, a, b, first, returned, got(1, 2, "a", 9), got(2, 1, "b", 11))},
-		{"a returned message at the end, under its number", rule(queueOrder, messageOrder), tell(plain, a, b, first, returned, got(2, 1, "b", 9), got(1, 2, "a", 11)),
-			tell(plain, a, b, first, got(2, 1, "b", 6), returned, got(1, 2, "a", 9))},
-		{"a message at the end whose lease was over", rule(duplicateMessage, messageOrder),
-			tell(plain, a, b, first, at(got(2, 1, "b", 20), 15*ms), at(got(3, 2, "a", 21), 16*ms)),
-			tell(plain, a, b, first, at(got(2, 1, "b", 20), 14*ms), at(got(1, 2, "a", 21), 16*ms))},
-		{"not known to have been ready", rule(duplicateMessage, messageOrder), tell(plain, a, b, first, returned, got(2, 1, "b", 9), got(3, 2, "a", 11)),
-			tell(plain, a, b, first, returned.unanswered(), got(2, 1, "b", 9), got(1, 2, "a", 11))},
-		{"a purge that has left a message", rule(purgedMessage), tell(plain, a, removing(0, 3, 4), got(1, 1, "a", 5)), tell(plain, a, removing(0, 2, 4), got(1, 1, "a", 5))},
-		{"a purge that has left a returned message", rule(purgedMessage), tell(plain, a, first, returned, removing(0, 9, 10), got(1, 2, "a", 11)),
-			tell(plain, a, first, removing(0, 6, 7), returned, got(1, 2, "a", 11))},
+		{"withheld", rule(withheldMessage), historyOf(plain, a, empty(3), got(1, 1, "a", 5)), historyOf(plain, sent("a", 1, 3, ok), empty(3), got(1, 1, "a", 5))},
+		{"fewer messages than requested", rule(withheldMessage), historyOf(plain, a, b, first, one(2), got(2, 1, "b", 9)), historyOf(plain, a, b, first, one(1), got(2, 1, "b", 9))},
+		{"withheld after it was returned", rule(withheldMessage), historyOf(plain, a, first, returned, empty(9), got(1, 2, "a", 11)),
+			historyOf(plain, a, first, returned, empty(8), got(1, 2, "a", 11))},
+		{"withheld after its lease expired", rule(withheldMessage), historyOf(plain, a, first, empty(15), got(1, 2, "a", 17)), historyOf(plain, a, first, empty(14), got(1, 2, "a", 17))},
+		{"withheld after its lease was extended", rule(withheldMessage), historyOf(plain, a, first, extended(first, 10*ms, 7), empty(17), got(1, 2, "a", 19)),
+			historyOf(plain, a, first, extended(first, 10*ms, 7), empty(16), got(1, 2, "a", 19))},
+		{"newer message first", rule(queueOrder, messageOrder, producerOrder), historyOf(plain, a, b, got(2, 1, "b", 5), got(1, 1, "a", 7)),
+			historyOf(plain, a, b, got(1, 1, "a", 5), got(2, 1, "b", 7))},
+		{"newer message from another producer first", rule(queueOrder, messageOrder), historyOf(plain, a, &other, got(2, 1, "b", 5), got(1, 1, "a", 7)),
+			historyOf(plain, a, meanwhile, got(1, 1, "b", 5), got(2, 1, "a", 7))},
+		{"numbers out of order", rule(queueOrder), historyOf(plain, a, meanwhile, got(2, 1, "b", 5), got(1, 1, "a", 7)),
+			historyOf(plain, a, meanwhile, got(2, 1, "b", 5), got(1, 1, "a", 6))},
+		{"batch delivered out of order", rule(queueOrder, messageOrder, producerOrder),
+			historyOf(plain, a, atPosition(sent("b", 1, 2, ok), 1), got(2, 1, "b", 5), got(1, 1, "a", 7)),
+			historyOf(plain, a, atPosition(sent("b", 1, 2, ok), 1), got(1, 1, "a", 5), got(2, 1, "b", 7))},
+		{"returned message requeued at the tail", rule(duplicateMessage, messageOrder), historyOf(plain, a, b, first, returned, got(2, 1, "b", 9), got(3, 2, "a", 11)),
+			historyOf(plain, a, b, first, returned, got(1, 2, "a", 9), got(2, 1, "b", 11))},
+		{"returned message requeued at the tail with its old number", rule(queueOrder, messageOrder), historyOf(plain, a, b, first, returned, got(2, 1, "b", 9), got(1, 2, "a", 11)),
+			historyOf(plain, a, b, first, got(2, 1, "b", 6), returned, got(1, 2, "a", 9))},
+		{"message requeued at the tail after its lease expired", rule(duplicateMessage, messageOrder),
+			historyOf(plain, a, b, first, at(got(2, 1, "b", 20), 15*ms), at(got(3, 2, "a", 21), 16*ms)),
+			historyOf(plain, a, b, first, at(got(2, 1, "b", 20), 14*ms), at(got(1, 2, "a", 21), 16*ms))},
+		{"out of order only if the return was confirmed", rule(duplicateMessage, messageOrder), historyOf(plain, a, b, first, returned, got(2, 1, "b", 9), got(3, 2, "a", 11)),
+			historyOf(plain, a, b, first, returned.unanswered(), got(2, 1, "b", 9), got(1, 2, "a", 11))},
+		{"message survives a purge", rule(purgedMessage), historyOf(plain, a, purgeOf(0, 3, 4), got(1, 1, "a", 5)), historyOf(plain, a, purgeOf(0, 2, 4), got(1, 1, "a", 5))},
+		{"returned message survives a purge", rule(purgedMessage), historyOf(plain, a, first, returned, purgeOf(0, 9, 10), got(1, 2, "a", 11)),
+			historyOf(plain, a, first, purgeOf(0, 6, 7), returned, got(1, 2, "a", 11))},
 	})
 	once := work(mq.QueueOptions{Contract: mq.AtMostOnce})
 	gone := func(d delivery) delivery { d.told = 0; return d }
 	runRuleTests(t, []ruleTest{
-		{"no plain queue", rule(messageOrder, "Linearizability"), tell(once, a, &other, gone(got(2, 1, "b", 5)), gone(got(1, 1, "a", 7))),
-			tell(once, a, &other, gone(got(1, 1, "a", 5)), gone(got(2, 1, "b", 7)))},
-		{"empty, and it was not", rule("Linearizability"), tell(once, a, empty(3), gone(got(1, 1, "a", 5))), tell(once, a, empty(2), gone(got(1, 1, "a", 5)))},
+		{"at-most-once queue out of order", rule(messageOrder, "Linearizability"), historyOf(once, a, &other, gone(got(2, 1, "b", 5)), gone(got(1, 1, "a", 7))),
+			historyOf(once, a, &other, gone(got(1, 1, "a", 5)), gone(got(2, 1, "b", 7)))},
+		{"non-empty queue reported as empty", rule("Linearizability"), historyOf(once, a, empty(3), gone(got(1, 1, "a", 5))), historyOf(once, a, empty(2), gone(got(1, 1, "a", 5)))},
 	})
 }
 
 func atPosition(e *enqueue, position int) *enqueue { e.position = position; return e }
 
-// TestTimeGoesOn: the time in answers never decreases.
-func TestTimeGoesOn(t *testing.T) {
+func TestServiceTimeIsMonotonic(t *testing.T) {
 	plain := work(mq.QueueOptions{})
 	at := func(now int, r receive) receive { r.now = time.Duration(now) * ms; return r }
 	runRuleTests(t, []ruleTest{
-		{"goes back", rule(serviceTime), tell(plain, empty(3), at(2, empty(5))), tell(plain, empty(3), at(3, empty(5)))},
-		{"goes back while another is answered", rule(serviceTime), tell(plain, empty(3), at(2, empty(5))), tell(plain, empty(3), at(2, empty(4)))},
+		{"time decreases", rule(serviceTime), historyOf(plain, empty(3), at(2, empty(5))), historyOf(plain, empty(3), at(3, empty(5)))},
+		{"time may decrease between concurrent requests", rule(serviceTime), historyOf(plain, empty(3), at(2, empty(5))), historyOf(plain, empty(3), at(2, empty(4)))},
 	})
 }
 
 // A server that has lost its state may assign the number of an earlier message to a new message.
 func TestReusedMessageNumber(t *testing.T) {
 	a, b := got(1, 1, "a", 3), got(1, 1, "b", 30)
-	seen := tell(work(mq.QueueOptions{}), sent("a", 1, 2, ok), a, said(a, mq.Acknowledging, 5),
-		sent("b", 20, 21, ok), b, said(b, mq.Acknowledging, 32)).Evidence
+	seen := historyOf(work(mq.QueueOptions{}), sent("a", 1, 2, ok), a, settlementOf(a, mq.Acknowledging, 5),
+		sent("b", 20, 21, ok), b, settlementOf(b, mq.Acknowledging, 32)).Evidence
 	seen.Drained = true
 	seen.alwaysOrders = true
 	seen.Topology = Topology{Queues: map[string]mq.QueueOptions{workQueue: {}}}

@@ -8,7 +8,7 @@ import (
 	"quorumlab/mq"
 )
 
-func TestMatches(t *testing.T) {
+func TestBindingPatternMatching(t *testing.T) {
 	for _, c := range []struct {
 		kind         mq.ExchangeType
 		pattern, key string
@@ -32,8 +32,8 @@ func TestMatches(t *testing.T) {
 	}
 }
 
-// The rules report nothing about unknown things.
-func TestUnfamiliarFeatures(t *testing.T) {
+// If a run uses features that the rules do not model, the result must be undecided.
+func TestUnsupportedFeaturesAreUndecided(t *testing.T) {
 	judge := func(declared, asked mq.Command) Findings {
 		c := Case{Transcript: new(Transcript), Topology: NewTopology([]mq.Command{declared})}
 		c.Transcript.Asked = []Asked{{Command: asked}}

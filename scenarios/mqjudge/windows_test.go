@@ -12,7 +12,8 @@ import (
 	lin "quorumlab/linearizability"
 )
 
-// randomHistory runs random operations on a queue. Each gets an interval around its moment, and some no answer.
+// randomHistory applies random operations to a queue, and records each with an interval around its
+// linearization point. Some of the operations receive no response.
 func randomHistory(r *rand.Rand, leases bool) (h lin.History) {
 	var stored []string
 	held := make(map[string]bool)
@@ -57,7 +58,7 @@ func porcupineAccepts(t *testing.T, model lin.Model, histories ...lin.History) b
 	})
 }
 
-func TestCorrectHistoriesHaveOnlyCorrectWindows(t *testing.T) {
+func TestWindowsOfLinearizableHistoryAreLinearizable(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 0))
 	count := testflags.Amount(100, 3000)
 	var correct, wrong, found int
@@ -81,17 +82,17 @@ func TestCorrectHistoriesHaveOnlyCorrectWindows(t *testing.T) {
 			found++
 		}
 	}
-	t.Logf("%d correct histories; the windows show %d of %d wrong ones", correct, found, wrong)
+	t.Logf("%d correct histories; the windows detect %d of %d incorrect histories", correct, found, wrong)
 	require.Greater(t, correct, count/2)
 	require.Greater(t, wrong, count/10)
 	require.Greater(t, found, wrong*3/4)
 }
 
-func TestWindowsShowEachMistakeAtEachMessage(t *testing.T) {
+func TestWindowsDetectEachAnomalyAtEveryPosition(t *testing.T) {
 	at := func(moment int64, input lin.Input, output any) lin.Operation {
 		return lin.Operation{Input: input, Output: output, Call: moment, Return: moment + 1, Outcome: lin.OutcomeOK}
 	}
-	// Each function returns what consumers do with a message that was published at a moment.
+	// Each function returns the consumer operations for message m, which was published at time now.
 	usual := func(now int64, m string) lin.History {
 		return lin.History{at(now+4, lin.Receive{}, m), at(now+6, lin.Acknowledge{Value: m}, true)}
 	}

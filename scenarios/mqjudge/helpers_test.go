@@ -11,18 +11,18 @@ import (
 	"quorumlab/mq"
 )
 
-// saw is the history of a message queue as its clients saw it. Event number n happened at n
-// milliseconds.
-type saw struct {
+// clientHistory is the history of a message queue as its clients observed it. Event number n
+// occurs at n milliseconds.
+type clientHistory struct {
 	Evidence
-	declared []mq.Command
-	undone   bool // the queue was not drained
+	declared  []mq.Command
+	undrained bool // the queue was not drained
 }
 
-// judged returns the names of all rules that a history breaks.
-func (s saw) judged() (broken []string) {
+// brokenRules returns the sorted names of the rules that the history violates.
+func (s clientHistory) brokenRules() (broken []string) {
 	m := s.Evidence
-	m.Topology, m.Drained, m.Audit.Begun = NewTopology(s.declared), !s.undone, time.Hour
+	m.Topology, m.Drained, m.Audit.Begun = NewTopology(s.declared), !s.undrained, time.Hour
 	m.route()
 	for _, check := range checks {
 		var found Findings
@@ -35,7 +35,7 @@ func (s saw) judged() (broken []string) {
 	return broken
 }
 
-// The queues and the log of the tests.
+// These are the names of the queues, log and consumer group that the tests use.
 const (
 	workQueue  = "work"
 	deadQueue  = "dead"
@@ -49,18 +49,18 @@ const (
 	refusal = linearizability.OutcomeFailed
 )
 
-// during is the interval between two event numbers. It never ends if the second is zero.
+// during returns the interval between two event numbers. If end is zero, the interval is open-ended.
 func during(call, end int64) interval {
 	return interval{call, end, time.Duration(call) * time.Millisecond, time.Duration(end) * time.Millisecond}
 }
 
-// sent is a publish to the work queue.
+// sent returns a publish to the work queue.
 func sent(value string, call, end int64, outcome linearizability.Outcome) *enqueue {
 	return &enqueue{interval: during(call, end), machine: 1, queue: workQueue, key: workQueue, value: value, number: mq.Number{Producer: 1, Sequence: uint64(call)}, outcome: outcome, copies: -1}
 }
 
-// got is a delivery from the work queue. It lasts for one event number, and has the service's time at
-// its start. Leases last for ten.
+// got returns a delivery from the work queue. The request lasts 1 ms, the service's clock equals the
+// call time, and the lease lasts 10 ms.
 func got(message uint64, attempt uint32, value string, call int64) delivery {
 	return delivery{
 		interval: during(call, call+1), machine: 2, queue: workQueue, lease: mq.Lease{Message: message, Attempt: attempt},
@@ -69,8 +69,8 @@ func got(message uint64, attempt uint32, value string, call int64) delivery {
 	}
 }
 
-// asking is the request that deliveries answer.
-func asking(ds ...delivery) receive {
+// receiveOf returns the receive request that returned the given deliveries.
+func receiveOf(ds ...delivery) receive {
 	r := receive{interval: ds[0].interval, queue: ds[0].queue, max: len(ds), known: true, now: ds[0].now}
 	for _, d := range ds {
 		r.numbers = append(r.numbers, d.lease.Message)
@@ -78,16 +78,18 @@ func asking(ds ...delivery) receive {
 	return r
 }
 
-// empty is a request to the work queue that returned no message.
+// empty returns a receive from the work queue that found no message.
 func empty(call int64) receive {
 	return receive{interval: during(call, call+1), queue: workQueue, max: 1, known: true, now: time.Duration(call) * time.Millisecond}
 }
 
-// unheard is a request to the work queue without an answer.
-func unheard(call int64) receive { return receive{interval: during(call, 0), queue: workQueue, max: 1} }
+// lostReceive returns a receive from the work queue whose response was lost.
+func lostReceive(call int64) receive {
+	return receive{interval: during(call, 0), queue: workQueue, max: 1}
+}
 
-// said is a successful command about a delivery.
-func said(d delivery, how mq.Settlement, call int64) settlement {
+// settlementOf returns a successful settlement of d, such as an acknowledgement.
+func settlementOf(d delivery, how mq.Settlement, call int64) settlement {
 	return settlement{interval: during(call, call+1), machine: d.machine, queue: d.queue, lease: d.lease, how: how, known: true}
 }
 
@@ -98,14 +100,14 @@ func (s settlement) unanswered() settlement {
 	return s
 }
 
-// extended is a lease that got a new timeout, at the service's time of the call.
+// extended returns a lease extension whose new timeout starts at the call time.
 func extended(d delivery, timeout time.Duration, call int64) settlement {
-	s := said(d, mq.Extending, call)
+	s := settlementOf(d, mq.Extending, call)
 	s.timeout, s.now = timeout, time.Duration(call)*time.Millisecond
 	return s
 }
 
-// letter is a message from the dead-letter queue.
+// letter returns a delivery from the dead-letter queue.
 func letter(message, number uint64, value string, reason mq.Reason, died uint32, call int64) delivery {
 	d := got(message, 1, value, call)
 	d.queue, d.number, d.reason, d.died = deadQueue, number, reason, died
@@ -113,17 +115,17 @@ func letter(message, number uint64, value string, reason mq.Reason, died uint32,
 	return d
 }
 
-// to is a delivery to another machine.
+// to returns a copy of d that is delivered to the given machine.
 func (d delivery) to(machine int) delivery { d.machine = machine; return d }
 
 func (d delivery) with(change func(d *delivery)) delivery { change(&d); return d }
 
-// removing is a purge of the work queue that has removed this number of messages.
-func removing(messages uint64, call, end int64) removal {
+// purgeOf returns a purge of the work queue that removed the given number of messages.
+func purgeOf(messages uint64, call, end int64) removal {
 	return removal{interval: during(call, end), queue: workQueue, known: end != 0, messages: messages}
 }
 
-// work declares the work queue with options.
+// work returns the commands that declare the work queue with the given options.
 func work(o mq.QueueOptions) []mq.Command {
 	o.Lease = 10 * time.Millisecond
 	if o.DeliveryLimit == 0 {
@@ -132,40 +134,40 @@ func work(o mq.QueueOptions) []mq.Command {
 	return []mq.Command{mq.DeclareQueue{Queue: workQueue, Options: o}}
 }
 
-// workAndDead also declares the dead-letter queue.
+// workAndDead is like work, but also declares a dead-letter queue.
 func workAndDead(o mq.QueueOptions) []mq.Command {
 	o.DeadLetters = deadQueue
 	return append([]mq.Command{mq.DeclareQueue{Queue: deadQueue, Options: mq.QueueOptions{Lease: 10 * time.Millisecond, DeliveryLimit: mq.NoDeliveryLimit}}}, work(o)...)
 }
 
-// auditOf is the statistics that a queue reports.
+// auditOf returns an audit in which the queue reports the given statistics.
 func auditOf(queue string, s mq.QueueStatistics) Audit {
 	return Audit{Queues: map[string]mq.QueueStatistics{queue: s}}
 }
 
-// ruleTest has a history that breaks one rule, and a very similar one that breaks none. Want may name
-// several rules if one can't be broken alone.
+// ruleTest pairs a history that violates a rule with a nearly identical history that violates none.
+// The want field lists multiple rules if the rule cannot be violated in isolation.
 type ruleTest struct {
 	name   string
 	want   []string
-	broken saw
-	sound  saw
+	broken clientHistory
+	sound  clientHistory
 }
 
 func runRuleTests(t *testing.T, tests []ruleTest) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			assert.Equal(t, test.want, test.broken.judged(), "broken")
-			assert.Empty(t, test.sound.judged(), "sound")
+			assert.Equal(t, test.want, test.broken.brokenRules(), "the faulty history must violate exactly the expected rules")
+			assert.Empty(t, test.sound.brokenRules(), "the correct history must violate no rules")
 		})
 	}
 }
 
 func rule(names ...string) []string { return slices.Sorted(slices.Values(names)) }
 
-// tell builds a history from what was sent and received.
-func tell(o []mq.Command, parts ...any) saw {
-	s := saw{declared: o}
+// historyOf builds a history from the given declarations, events and options.
+func historyOf(o []mq.Command, parts ...any) clientHistory {
+	s := clientHistory{declared: o}
 	s.Transcript = new(Transcript)
 	for _, part := range parts {
 		switch part := part.(type) {
@@ -175,7 +177,7 @@ func tell(o []mq.Command, parts ...any) saw {
 			s.sends = append(s.sends, part)
 		case delivery:
 			s.deliveries = append(s.deliveries, part)
-			s.receives = append(s.receives, asking(part))
+			s.receives = append(s.receives, receiveOf(part))
 		case receive:
 			s.receives = append(s.receives, part)
 		case settlement:
@@ -201,7 +203,7 @@ func tell(o []mq.Command, parts ...any) saw {
 		case func(*Case):
 			part(&s.Case)
 		default:
-			panic("no part of a history")
+			panic("unsupported history element")
 		}
 	}
 	return s
