@@ -12,10 +12,10 @@ import (
 	"quorumlab/linearizability"
 )
 
-// parse reads a history with one transaction per word, in which each follows the one
-// before. "ax1" appends 1 to x, "wx1" writes it, "rx12" reads the list [1 2] and "rx"
-// finds nothing. A transaction ends with "!" if it failed, and with "?" if its outcome is
-// unknown. "|" begins transactions that overlap, until the next "|".
+// parse builds a history with one transaction per word. "ax1" appends 1 to x, "wx1" writes
+// 1 to x, "rx12" reads the list [1 2], and "rx" reads an empty value. A transaction ends
+// with "!" if it failed, or with "?" if its outcome is unknown. Transactions are sequential,
+// except that those between a pair of "|" are concurrent.
 func parse(text string) History {
 	var h History
 	now, overlap := int64(0), false
@@ -55,8 +55,8 @@ func parse(text string) History {
 func TestAnomalies(t *testing.T) {
 	for _, c := range []struct {
 		history, level string
-		want           string // names of anomalies
-		transactions   []int  // of the first one
+		want           string // names of the expected anomalies
+		transactions   []int  // the transactions involved in the first anomaly
 	}{
 		{"| ax1ay1 ax2ay2 rx12ry21 |", "read-uncommitted", "G0", []int{0, 1}},
 		{"ax1 ax2 rx21", "strong-read-uncommitted", "G0-realtime", []int{1, 0}},
@@ -99,7 +99,7 @@ func TestAnomalies(t *testing.T) {
 		assert.Equal(t, c.want == "", report.Verdict == linearizability.VerdictOK)
 		if c.want != "" {
 			got := report.Anomalies[0].Transactions
-			if len(report.Anomalies[0].Edges) > 0 { // a cycle may begin anywhere
+			if len(report.Anomalies[0].Edges) > 0 { // a cycle may be reported from any starting point
 				slices.Sort(got)
 				slices.Sort(c.transactions)
 			}
@@ -108,8 +108,9 @@ func TestAnomalies(t *testing.T) {
 	}
 }
 
-// TestRareLevels: Elle's other levels are between two that can be checked.
-func TestRareLevels(t *testing.T) {
+// Elle's less common levels are checked by bracketing them between two supported levels, so
+// the verdict may be unknown.
+func TestUncommonIsolationLevels(t *testing.T) {
 	const (
 		single      = "| ax1ay1 ax2ry rx12 |"
 		nonadjacent = "| ax1 rx1ry ay1 ry1rx |"
@@ -138,7 +139,7 @@ func TestRareLevels(t *testing.T) {
 	}
 }
 
-// TestLevelNames: Elle's names are accepted, or rejected with another one.
+// Each of Elle's level names must be accepted, or rejected with a suggested alternative.
 func TestLevelNames(t *testing.T) {
 	for name := range strings.FieldsSeq(`1SR PL-1 PL-2 PL-2+ PL-2.99 PL-2L PL-3 PL-3U PL-CS PL-FCV PL-MSR PL-SI PL-SS causal-cerone conflict-serializable
 		consistent-view cursor-stability forward-consistent-view linearizable monotonic-atomic-view monotonic-snapshot-read monotonic-view
@@ -155,7 +156,7 @@ func TestLevelNames(t *testing.T) {
 	}
 }
 
-func TestReasons(t *testing.T) {
+func TestReportExplainsCycle(t *testing.T) {
 	level, err := ParseLevel("strict-serializable")
 	require.NoError(t, err)
 	report, err := Check(parse("ax1 | ry rx1ax2ay1 | rx1"), level, time.Minute)
@@ -173,7 +174,7 @@ G-single-realtime
 	assert.Contains(t, report.SVG(report.Anomalies[0]), "T2 returned at 25")
 }
 
-func TestInvalid(t *testing.T) {
+func TestCheckRejectsInvalidHistories(t *testing.T) {
 	for history, want := range map[string]string{
 		"ax1 ax1": "transaction 2: steps: value 1 is written to key x twice, first in transaction 1",
 		"ax1 wx2": "transaction 2: steps: key x is used as both a list and a register",

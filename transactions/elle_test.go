@@ -12,7 +12,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-// checkAt checks a history at the level with a name.
+// checkAt checks a history at the named isolation level.
 func checkAt(t *testing.T, h History, name string) Report {
 	t.Helper()
 	level, err := ParseLevel(name)
@@ -22,7 +22,7 @@ func checkAt(t *testing.T, h History, name string) Report {
 	return report
 }
 
-// oneClient gives all transactions the same client.
+// oneClient assigns all transactions to the same client.
 func oneClient(h History) History {
 	for t := range h {
 		h[t].Client = 0
@@ -30,8 +30,8 @@ func oneClient(h History) History {
 	return h
 }
 
-// elleModels lists the consistency models of Elle with the ones that each implies
-// directly, as in its namespace consistency-model.
+// elleModels maps each of Elle's consistency models to the models that it directly implies,
+// following the elle.consistency-model namespace.
 var elleModels = map[string]string{
 	"read-uncommitted":                  "",
 	"read-committed":                    "read-uncommitted",
@@ -60,21 +60,21 @@ var elleModels = map[string]string{
 	"strict-serializable":               "strong-session-serializable strong-snapshot-isolation",
 }
 
-// impliesAny reports whether a model of Elle is one of some others, or implies one.
+// impliesAny reports whether an Elle model is in others, or transitively implies one of them.
 func impliesAny(model string, others []string) bool {
 	return slices.Contains(others, model) ||
 		slices.ContainsFunc(strings.Fields(elleModels[model]), func(weaker string) bool { return impliesAny(weaker, others) })
 }
 
-// TestForbidsWhatElleForbids checks a history with each anomaly of Elle against each of
-// its models. It must be a violation exactly if Elle forbids it there.
-func TestForbidsWhatElleForbids(t *testing.T) {
+// The test checks an example of each Elle anomaly against each Elle model. The verdict must be
+// a violation if and only if that model forbids the anomaly.
+func TestForbiddenAnomaliesMatchElle(t *testing.T) {
 	for _, c := range []struct {
 		anomaly string
 		history History
-		weakest string // the weakest models that forbid it in Elle
-		// stricter are the weakest models whose definitions forbid it too, although Elle
-		// doesn't report it there.
+		weakest string // the weakest models that forbid the anomaly in Elle
+		// stricter lists the weakest models whose definitions also forbid the anomaly, although
+		// Elle does not report it for them.
 		stricter string
 	}{
 		{"G0 of lists", parse("| ax1ay1 ax2ay2 rx12ry21 |"), "read-uncommitted", ""},
@@ -111,7 +111,7 @@ func TestForbidsWhatElleForbids(t *testing.T) {
 		{"G1c-realtime", parse("rx1 wx1"), "strong-read-committed", ""},
 		{"G-single-realtime", parse("ax1 rx"), "strong-snapshot-isolation", ""},
 		{"G-single-realtime by linearizable-keys", parse("wx1 wx2 rx1"), "strong-snapshot-isolation", ""},
-		{"reads that go back, by linearizable-keys", parse("| wx1 wx2 | rx1 rx2 rx1"), "strong-snapshot-isolation", ""},
+		{"non-monotonic reads by linearizable-keys", parse("| wx1 wx2 | rx1 rx2 rx1"), "strong-snapshot-isolation", ""},
 	} {
 		forbidding := strings.Fields(c.weakest + " " + c.stricter)
 		for model := range elleModels {
@@ -121,8 +121,9 @@ func TestForbidsWhatElleForbids(t *testing.T) {
 	}
 }
 
-// An ok doesn't claim that a cycle is absent if the reads can't show it.
-func TestUnexamined(t *testing.T) {
+// If the reads cannot reveal a cycle, an ok report must note that limitation instead of claiming
+// that no cycle exists.
+func TestReportNotesUnobservableOrder(t *testing.T) {
 	for _, c := range []struct{ history, level, want string }{
 		{"| wx1wy1 wx2wy2 rx1ry2 |", "read-uncommitted", "the write order of 2 registers"},
 		{"| wx1 rx1wx2 rx1wx3 |", "read-committed", "the write order of 1 register,"},
@@ -139,9 +140,9 @@ func TestUnexamined(t *testing.T) {
 	}
 }
 
-// Elle reports a write cycle through a transaction of unknown outcome. At read uncommitted
-// that transaction may have been aborted, so the history neither passes nor fails.
-func TestWriteCycleOfUnknownOutcome(t *testing.T) {
+// Elle reports a write cycle that involves a transaction with an unknown outcome. At read
+// uncommitted, that transaction may have aborted, so our verdict is unknown.
+func TestWriteCycleWithUnknownOutcome(t *testing.T) {
 	h := parse("| ax1ay1? ax2ay2 rx12ry21 |")
 	report := checkAt(t, h, "read-uncommitted")
 	assert.Equal(t, linearizability.VerdictUnknown, report.Verdict)
@@ -150,7 +151,7 @@ func TestWriteCycleOfUnknownOutcome(t *testing.T) {
 	assert.Equal(t, linearizability.VerdictOK, checkAt(t, parse("| ax1ay1? ax2ay2 rx12ry12 |"), "read-uncommitted").Verdict)
 }
 
-// The initial state comes first, also at levels that don't keep the order of time.
+// The initial state precedes all transactions, even at levels that ignore real-time order.
 func TestInitialState(t *testing.T) {
 	for _, c := range []struct {
 		history, level string

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestLookupBeyondTheChain(t *testing.T) {
+func TestLookupBeyondMaxChainLength(t *testing.T) {
 	x := &index{lookup: lookup{chains: make([]chain, 2), others: map[versionKey]int32{}}}
 	const writes = 4 * maxChainLength
 	for i := range writes {

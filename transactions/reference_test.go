@@ -18,13 +18,13 @@ import (
 )
 
 var (
-	histories   = flag.Int("histories", 0, "small random histories for each level (default: 150, and 5,000 among the slow checks)")
-	historySeed = flag.Uint64("history-seed", 1, "where the random histories come from")
+	histories   = flag.Int("histories", 0, "number of small random histories per level (default: 50, or 5,000 with the slow checks)")
+	historySeed = flag.Uint64("history-seed", 1, "seed for generating the random histories")
 )
 
-// explained tries all orders of the transactions, and is a definition of the levels that
-// shares nothing with the checker.
-type explained struct {
+// bruteForce defines the isolation levels by trying all orders of the transactions. It shares
+// no code with the checker.
+type bruteForce struct {
 	h       History
 	level   Level
 	state   map[string][]string
@@ -32,26 +32,26 @@ type explained struct {
 	done    map[int]bool
 }
 
-func isExplained(h History, l Level) bool {
-	e := explained{h, l, map[string][]string{}, map[int]map[string][]string{}, map[int]bool{}}
+func satisfiesLevel(h History, l Level) bool {
+	e := bruteForce{h, l, map[string][]string{}, map[int]map[string][]string{}, map[int]bool{}}
 	return e.search()
 }
 
-func (e *explained) search() bool {
+func (e *bruteForce) search() bool {
 	if !slices.ContainsFunc(e.open(), func(t int) bool { return e.h[t].Outcome == linearizability.OutcomeOK }) && len(e.started) == 0 {
-		return e.level.skew != skewAny || e.agrees()
+		return e.level.skew != skewAny || e.listReadsAgree()
 	}
 	for _, t := range e.open() {
 		snapshot, hasStarted := e.started[t]
 		before := e.state
 		switch {
 		case hasStarted:
-			if !e.replaces(t, snapshot) {
+			if !e.hasNoWriteConflict(t, snapshot) {
 				continue
 			}
 			delete(e.started, t)
 			e.commit(t)
-		case !e.mayStart(t) || !e.reads(t):
+		case !e.mayStart(t) || !e.readsAreValid(t):
 			continue
 		case e.level.skew == skewAdjacent:
 			e.started[t] = e.state
@@ -71,8 +71,8 @@ func (e *explained) search() bool {
 	return false
 }
 
-// open returns the transactions that can still happen.
-func (e *explained) open() []int {
+// open returns the transactions that have neither committed nor failed.
+func (e *bruteForce) open() []int {
 	var open []int
 	for t := range e.h {
 		if !e.done[t] && e.h[t].Outcome != linearizability.OutcomeFailed {
@@ -82,7 +82,7 @@ func (e *explained) open() []int {
 	return open
 }
 
-func (e *explained) commit(t int) {
+func (e *bruteForce) commit(t int) {
 	e.state = maps.Clone(e.state)
 	for _, s := range e.h[t].Steps {
 		switch s.Kind {
@@ -95,14 +95,14 @@ func (e *explained) commit(t int) {
 	e.done[t] = true
 }
 
-// replaces reports whether no other transaction has changed the keys that t writes.
-func (e *explained) replaces(t int, snapshot map[string][]string) bool {
+// hasNoWriteConflict reports whether the keys that t writes are unchanged since its snapshot.
+func (e *bruteForce) hasNoWriteConflict(t int, snapshot map[string][]string) bool {
 	return !slices.ContainsFunc(e.h[t].Steps, func(s Step) bool {
 		return s.Kind.writes() && !slices.Equal(snapshot[s.Key], e.state[s.Key])
 	})
 }
 
-func (e *explained) mayStart(t int) bool {
+func (e *bruteForce) mayStart(t int) bool {
 	for u, other := range e.h {
 		first := other.Outcome == linearizability.OutcomeOK && !e.done[u] && u != t
 		switch e.level.order {
@@ -120,19 +120,19 @@ func (e *explained) mayStart(t int) bool {
 	return true
 }
 
-// reads reports whether a transaction can start now, with what it reads.
-func (e *explained) reads(t int) bool {
+// readsAreValid reports whether t's reads would be correct if it started now.
+func (e *bruteForce) readsAreValid(t int) bool {
 	if e.level.dirty {
 		return e.followsReads(t)
 	}
-	own := map[string][]string{} // what the transaction sees, if it has read or written the key
+	own := map[string][]string{} // the transaction's view of each key that it has read or written
 	for _, s := range e.h[t].Steps {
 		value, known := own[s.Key]
 		switch {
 		case s.Kind == Write:
 			own[s.Key] = []string{s.Value}
 		case s.Kind == Append && !known:
-			own[s.Key] = append([]string{"?"}, s.Value) // after any state
+			own[s.Key] = append([]string{"?"}, s.Value) // "?" stands for an unknown prefix
 		case s.Kind == Append:
 			own[s.Key] = append(slices.Clone(value), s.Value)
 		case e.h[t].Outcome == linearizability.OutcomeUnknown && len(s.Seen) == 0:
@@ -154,9 +154,9 @@ func (e *explained) reads(t int) bool {
 	return true
 }
 
-// followsReads reports whether the registers that a transaction reads first and writes later
-// show versions that are older than its own.
-func (e *explained) followsReads(t int) bool {
+// followsReads reports whether, for each register that t reads and then writes, the version
+// that t read precedes the version that it writes.
+func (e *bruteForce) followsReads(t int) bool {
 	steps := e.h[t].Steps
 	for i, s := range steps {
 		sameKey := func(o Step) bool { return o.Key == s.Key }
@@ -183,15 +183,16 @@ func lastWritten(t Transaction, key string) string {
 	return last
 }
 
-// visible reports whether a key has a value, or had it if the level allows old ones.
-func (e *explained) visible(key string, value []string) bool {
+// visible reports whether key currently has the given value, or had it earlier if the level
+// allows stale reads.
+func (e *bruteForce) visible(key string, value []string) bool {
 	if e.level.skew != skewAny {
 		return slices.Equal(e.state[key], value)
 	}
 	if len(value) == 0 {
 		return true
 	}
-	for t := range e.done { // some committed transaction ended with it
+	for t := range e.done { // look for a committed transaction that last wrote this value
 		if lastWritten(e.h[t], key) == value[len(value)-1] {
 			return true
 		}
@@ -199,10 +200,10 @@ func (e *explained) visible(key string, value []string) bool {
 	return false
 }
 
-// agrees reports whether all reads of lists show the order of the appends. Reads of
-// uncommitted data may show aborted ones too, and then even contradict each other. Only
-// the first of the longest reads counts then.
-func (e *explained) agrees() bool {
+// listReadsAgree reports whether every list read is consistent with the order of the appends.
+// At read uncommitted, reads may include aborted appends and even contradict each other, so
+// only the first longest read of each key is checked.
+func (e *bruteForce) listReadsAgree() bool {
 	var reads []Step
 	for t := range e.h {
 		for _, s := range e.h[t].Steps {
@@ -228,8 +229,8 @@ func (e *explained) agrees() bool {
 	return true
 }
 
-// random returns a history of a few transactions that a database might produce, which
-// satisfies some level or none.
+// random returns a short history that a database might produce. It may or may not satisfy
+// any isolation level.
 func random(r *rand.Rand, lists bool) History {
 	type moment struct{ start, commit int }
 	n := 2 + r.IntN(4)
@@ -269,7 +270,7 @@ func random(r *rand.Rand, lists bool) History {
 		order[t] = t
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return at[a].commit - at[b].commit })
-	style := r.IntN(4) // when reads take place: at the commit, at the start, or at any time
+	style := r.IntN(4) // whether reads happen at commit, at the start, or at random times
 	for t := range h {
 		own := map[string][]string{}
 		when := []int{at[t].commit, at[t].start, r.IntN(20), 0}[style]
@@ -327,12 +328,12 @@ func TestAgreesWithAllOrders(t *testing.T) {
 					report, err := Check(h, l, time.Minute)
 					require.NoError(t, err)
 					want := linearizability.VerdictViolation
-					if isExplained(h, l) {
+					if satisfiesLevel(h, l) {
 						want = linearizability.VerdictOK
 					}
-					if report.doubt != "" { // It depends on an unknown outcome.
+					if report.doubt != "" { // the verdict depends on an unknown outcome
 						require.Equal(t, linearizability.VerdictOK, want)
-						require.False(t, isExplained(allCommitted(h), l), listing(h))
+						require.False(t, satisfiesLevel(allCommitted(h), l), listing(h))
 						continue
 					}
 					require.Equal(t, want, report.Verdict, "history %d\n%s\n%+v", i, listing(h), report.Anomalies)
@@ -348,7 +349,8 @@ func TestAgreesWithAllOrders(t *testing.T) {
 	}
 }
 
-// allCommitted returns a history in which the transactions of unknown outcome have committed at its end.
+// allCommitted returns a copy of h in which every transaction with an unknown outcome has
+// committed, and returns at the end of the history.
 func allCommitted(h History) History {
 	h = slices.Clone(h)
 	for t := range h {

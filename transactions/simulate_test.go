@@ -17,9 +17,9 @@ import (
 	"quorumlab/linearizability"
 )
 
-// simulate returns a long history of a serializable database, or one with snapshot
-// isolation: clients run transactions of up to four steps on ten keys at a time, which
-// are replaced after some writes, like Elle's generator does.
+// simulate returns a long history from a database that provides serializability or snapshot
+// isolation. As in Elle's generator, clients run transactions of up to four steps on ten active
+// keys, and each key is retired after a number of writes.
 func simulate(r *rand.Rand, n, clients int, lists, isolated bool) History {
 	h := make(History, 0, n)
 	values := map[string][]string{}
@@ -106,8 +106,8 @@ func simulate(r *rand.Rand, n, clients int, lists, isolated bool) History {
 	return h
 }
 
-// Long histories of a serializable database and of one with snapshot isolation are
-// decided quickly, although the order of some versions is unknown.
+// Long serializable and snapshot-isolated histories must be decided quickly, even though the
+// order of some versions is unknown.
 func TestLongHistories(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, lists := range []bool{true, false} {

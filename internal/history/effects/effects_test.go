@@ -43,7 +43,7 @@ func TestCompareKeys(t *testing.T) {
 	} {
 		j := withKeys(c.readsTime, true, c.got)
 		j.CompareKeys(withKeys(c.readsTime, false, c.baseline...), func() []Journal {
-			assert.NotNil(t, c.otherTime, "%s: needless runs", name)
+			assert.NotNil(t, c.otherTime, "%s: the extra runs at another time must not be needed", name)
 			return []Journal{withKeys(true, false, c.otherTime...)}
 		})
 		life, got := j["C1-1"], "ok"
@@ -59,13 +59,13 @@ func TestCompareKeys(t *testing.T) {
 	}
 }
 
-func TestOnlyTheTestsOwnFaultsExcuseALoss(t *testing.T) {
+func TestOnlyInjectedFaultsExcuseMissingEffect(t *testing.T) {
 	assert.False(t, (&Life{Struck: true}).MayLack("charge"))
 	assert.True(t, (&Life{Exhausted: true, Recoverable: []string{"alert"}}).MayLack("charge"))
 	assert.False(t, (&Life{Exhausted: true, Recoverable: []string{"charge"}}).MayLack("charge"))
 }
 
-func TestQuoteChangeShowsTheDifference(t *testing.T) {
+func TestQuoteChangeShowsDifference(t *testing.T) {
 	prefix := strings.Repeat("é", 100)
 	assert.Equal(t, `…"`+prefix[:40]+`new"`, QuoteChange(prefix+"new", prefix+"old"))
 	assert.Equal(t, `…"`+prefix[:40]+`"`, QuoteChange(prefix, prefix+"old"))
@@ -89,7 +89,7 @@ func (r *recorder) add(job int, s Step) {
 	r.Journal[message].Add(s)
 }
 
-func TestStoryOfALostUpdate(t *testing.T) {
+func TestLostUpdateTimeline(t *testing.T) {
 	r := recorder{Journal: make(Journal)}
 	r.add(1, Step{Text: "wrote an unrelated key", Key: "other", Access: Write})
 	r.add(2, Step{Text: "read", Key: "list", Access: Read})
@@ -110,7 +110,7 @@ func TestStoryOfALostUpdate(t *testing.T) {
 	}
 }
 
-func TestStoryCollapsesRepetitionsAndEndsAtTheViolation(t *testing.T) {
+func TestTimelineCollapsesRepeatsAndEndsAtViolation(t *testing.T) {
 	r := recorder{Journal: make(Journal)}
 	r.add(1, Step{Text: "charged", Kind: Effect, Effect: "charge"})
 	for attempt := range 5 {
@@ -126,7 +126,7 @@ func TestStoryCollapsesRepetitionsAndEndsAtTheViolation(t *testing.T) {
   12.000 s  C2 charged again.`, r.StoryOfDuplicate("C1-1", "charge"))
 }
 
-func TestSummaryOfSummariesEndsAtTheLastStep(t *testing.T) {
+func TestNestedRepetitionSummaryEndsAtLastStep(t *testing.T) {
 	r := recorder{Journal: make(Journal)}
 	for round := range 20 {
 		r.add(1, Step{Text: fmt.Sprint("began round ", round)})
@@ -138,8 +138,7 @@ func TestSummaryOfSummariesEndsAtTheLastStep(t *testing.T) {
 	assert.Contains(t, r.Story("C1-1"), "19 more times, until 80.000 s.)")
 }
 
-// TestEffectOnBehalfOfAnotherMessageIsShown has a step that is in two timelines, but is an effect
-// in only one of them.
+// A step that appears in two timelines, but is an effect in only one of them, must still be shown.
 func TestEffectOnBehalfOfAnotherMessageIsShown(t *testing.T) {
 	r := recorder{Journal: make(Journal)}
 	r.add(1, Step{Text: "read", Key: "list", Access: Read})

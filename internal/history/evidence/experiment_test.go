@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestOneDifferenceIsEnoughInAnyOrder(t *testing.T) {
+func TestOneDifferingRunProvesFaultTookEffect(t *testing.T) {
 	run := func(hit int, x *Experiment) Evidence {
 		e := Evidence{Runs: 1, Faults: []Fault{{Name: "clog", Listed: true, Planned: 1, Hit: hit, Experiment: x}}}
 		e.AddHit("clog", hit)
@@ -24,7 +24,7 @@ func TestOneDifferenceIsEnoughInAnyOrder(t *testing.T) {
 
 	assert.False(t, judge(same, same).Passes())
 	assert.NotContains(t, judge(same, same).Summary, "clog")
-	assert.True(t, judge(differs).Passes(), "the experiment overrides the direct check")
+	assert.True(t, judge(differs).Passes(), "the experiment must override the direct check")
 	assert.True(t, judge(same, differs).Passes())
 	assert.Equal(t, judge(same, differs), judge(differs, same))
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// report returns the lines of the summary of a test in which every protocol passed.
+// report returns the summary lines for a test in which every protocol passed.
 func report(unit string, all ...Evidence) []string {
 	var passed []Passed
 	for _, e := range all {
@@ -19,7 +19,7 @@ func report(unit string, all ...Evidence) []string {
 	return strings.Split(Report(passed, unit), "\n")
 }
 
-// checkedRuns returns the evidence of three runs whose operations Porcupine has checked.
+// checkedRuns returns the evidence from three runs whose operations Porcupine has checked.
 func checkedRuns(protocol string, operations int) Evidence {
 	return Evidence{
 		Protocol:     protocol,
@@ -142,7 +142,7 @@ func TestTableSumsManyFaultKinds(t *testing.T) {
 	}, report("", raft, paxos))
 }
 
-func TestTableCountsRunsIfAFaultMissedSome(t *testing.T) {
+func TestTableCountsRunsIfFaultAffectedOnlySome(t *testing.T) {
 	crashed := func(protocol string, runs int, listed bool) Evidence {
 		e := checkedRuns(protocol, 10)
 		e.Hits = map[string]int{LeaderCrashed: 5}
@@ -174,7 +174,7 @@ func TestTableNamesDifferingCheckersByProtocol(t *testing.T) {
 	}, report("", raft, paxos))
 }
 
-func TestTableWithAnUncheckedProtocol(t *testing.T) {
+func TestTableWithUncheckedProtocol(t *testing.T) {
 	raft, custom := checkedRuns("raft", 30), checkedRuns("custom", 40)
 	custom.Linearizable = nil
 
@@ -245,7 +245,7 @@ func TestEmptyHistoryIsNotReportedAsAStall(t *testing.T) {
 	assert.Equal(t, "0 operations completed", e.summary(""))
 }
 
-func TestReportShowsOneGiveUp(t *testing.T) {
+func TestReportShowsOnlyBestGiveUpNote(t *testing.T) {
 	short, long, lost := GiveUp{"one row", true}, GiveUp{"many more rows", true}, GiveUp{Note: "the queue discarded it"}
 	for _, c := range []struct{ better, worse GiveUp }{{short, long}, {lost, short}, {long, GiveUp{}}} {
 		for _, order := range [][]GiveUp{{c.better, c.worse}, {c.worse, c.better}} {

@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// TestLimitOfPlainFiles begins at the limit, because reading that much would take minutes. The other
-// limits are tested with package check.
-func TestLimitOfPlainFiles(t *testing.T) {
+// The test starts the byte counter at the limit, because reading that much data would take minutes.
+// Package check tests the other limits.
+func TestUncompressedFileSizeLimit(t *testing.T) {
 	text := limited{counted{strings.NewReader("ab"), maxPlainBytes}, &counted{bytes: maxPlainBytes}}
 	_, err := text.Read(make([]byte, 1))
 	assert.NoError(t, err)

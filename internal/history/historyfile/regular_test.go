@@ -29,8 +29,9 @@ var regularFiles = []string{
 	"{:type :invoke :f :txn :process 0 :value [[:w :x 1] [:r :x nil]]}\r\n{:type :ok :f :txn :process 0 :value [[:w :x 1] [:r :x 1]]}\r\n",
 }
 
-// readsAlike requires that a regular file means the same to both readers, and reports whether it is one.
-func readsAlike(t *testing.T, text string) bool {
+// readersAgree reports whether the fast reader for regular files accepts text. If it does, the general
+// reader must produce the same result.
+func readersAgree(t *testing.T, text string) bool {
 	quick, model := ReadRegularTransactions(strings.NewReader(text))
 	if quick == nil {
 		return false
@@ -47,14 +48,14 @@ func readsAlike(t *testing.T, text string) bool {
 	return true
 }
 
-func TestRegularFilesReadAlike(t *testing.T) {
+func TestFastReaderMatchesGeneralReader(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, text := range regularFiles {
-		require.True(t, readsAlike(t, text), text)
+		require.True(t, readersAgree(t, text), text)
 		regular := 0
-		for range testflags.Amount(200, 5000) { // Replace a short part by another part of the file.
+		for range testflags.Amount(200, 5000) { // mutate the file by splicing in a few bytes from elsewhere in it
 			at, from := r.IntN(len(text)-8), r.IntN(len(text)-8)
-			if readsAlike(t, text[:at]+text[from:from+r.IntN(3)]+text[at+r.IntN(3):]) {
+			if readersAgree(t, text[:at]+text[from:from+r.IntN(3)]+text[at+r.IntN(3):]) {
 				regular++
 			}
 		}
@@ -66,5 +67,5 @@ func FuzzRegularTransactions(f *testing.F) {
 	for _, text := range regularFiles {
 		f.Add(text)
 	}
-	f.Fuzz(func(t *testing.T, text string) { readsAlike(t, text) })
+	f.Fuzz(func(t *testing.T, text string) { readersAgree(t, text) })
 }
