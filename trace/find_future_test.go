@@ -19,15 +19,16 @@ import (
 
 var settingsOf = map[string][]string{"raft": {"", "skipnoop"}, "paxos": {"", ""}}
 
-// TestServersLeftOut: a part of a real state is never impossible. Nor is what find assumes, or any step after it.
-func TestServersLeftOut(t *testing.T) {
+// A reachable state must never be reported as impossible when some servers or fields are omitted. The same holds
+// for the state that find assumes in their place, and for any steps that follow.
+func TestFindAcceptsPartOfReachableState(t *testing.T) {
 	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos} {
 		for seed := range testflags.Amount(6, testflags.SlowAmount(60, 2000)) {
 			r := rand.New(rand.NewPCG(uint64(seed), 4))
 			setting := settingsOf[p.Name][seed%2]
 			servers := 3 + seed%3
 			run := randomRun(t, p, r, servers, setting)
-			whole := run.typed(func(pledge string) string {
+			whole := run.initialState(func(pledge string) string {
 				return strings.Join(strings.Fields(pledge + " ")[:r.IntN(len(strings.Fields(pledge))+1)], " ")
 			})
 			commands := strings.Split(withSetting(whole, setting), ";")
@@ -45,24 +46,24 @@ func TestServersLeftOut(t *testing.T) {
 			}
 			w, _ := worldAfter(t, p, state)
 			for _, command := range strings.Split(randomRun(t, p, r, servers, setting).commands, ";")[1:] {
-				results, _ := w.Do(command) // some don't fit this state
+				results, _ := w.Do(command) // some commands are invalid in this state
 				require.NotRegexp(t, "WARNING|VIOLATION", results, state)
 			}
 		}
 	}
 }
 
-// TestTheFutureOfRealRuns types the disks from the middle of a run, without the messages under way. Whatever the
-// run does later is possible.
-func TestTheFutureOfRealRuns(t *testing.T) {
+// The test gives find the disk contents from the middle of a run, without the in-flight messages. Nothing that
+// the run goes on to do may be reported as impossible.
+func TestFindNeverRulesOutObservedOutcomes(t *testing.T) {
 	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos} {
 		counts := make(map[string]int)
 		for seed := range testflags.Amount(8, testflags.SlowAmount(200, 2000)) {
 			r := rand.New(rand.NewPCG(uint64(seed), 5))
 			setting := settingsOf[p.Name][seed%2]
 			run := randomRun(t, p, r, 3+seed%3, setting)
-			state := withSetting(run.typed(func(pledge string) string { return pledge }), setting)
-			if seed%4 >= 2 { // the last candidate crashes, which may have the only copy of a value
+			state := withSetting(run.initialState(func(pledge string) string { return pledge }), setting)
+			if seed%4 >= 2 { // crash the last candidate, which may hold the only copy of a value
 				stop := fmt.Sprintf("stop server=%d", run.candidate)
 				run.try("%s", stop)
 				state += ";" + stop
@@ -86,7 +87,8 @@ func TestTheFutureOfRealRuns(t *testing.T) {
 	}
 }
 
-// future continues a run, at first with the messages under way. It returns questions that the run answers with yes.
+// future continues the run, starting with its in-flight messages. It returns the find queries that the
+// continuation proves to be true.
 func (run *realRun) future(r *rand.Rand) (questions []string) {
 	var before [][]string
 	for _, h := range run.handlers {
@@ -123,7 +125,8 @@ func (run *realRun) future(r *rand.Rand) (questions []string) {
 	return slices.Compact(questions)
 }
 
-// decisionQuestions asks whether what a server has decided can be decided, and whether its rivals can be lost.
+// decisionQuestions returns find queries that ask whether h's decided value at index can be committed, and whether
+// the competing values in before can be lost.
 func decisionQuestions(h node.Handler, index int, before [][]string) (questions []string) {
 	var decided string
 	switch s := h.(type) {

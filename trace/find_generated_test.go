@@ -25,8 +25,8 @@ type realRun struct {
 	world     *trace.World
 	commands  string
 	handlers  []node.Handler
-	candidate int                                           // of the last election
-	watch     func(id node.ID, h node.Handler, hasWon bool) // after each call of a server
+	candidate int                                           // the candidate in the latest election
+	watch     func(id node.ID, h node.Handler, hasWon bool) // called after each server step
 }
 
 func randomRun(t *testing.T, p trace.Protocol, r *rand.Rand, servers int, setting string) *realRun {
@@ -53,7 +53,7 @@ func randomRun(t *testing.T, p trace.Protocol, r *rand.Rand, servers int, settin
 	return run
 }
 
-// try executes a command, unless it doesn't fit.
+// try executes and records a command, or ignores it if it is invalid in the current state.
 func (run *realRun) try(format string, arguments ...any) {
 	command := fmt.Sprintf(format, arguments...)
 	if _, err := run.world.Do(command); err == nil {
@@ -61,7 +61,7 @@ func (run *realRun) try(format string, arguments ...any) {
 	}
 }
 
-// elect lets a server run for election and take requests. Some of its messages arrive.
+// elect makes a random server start an election and receive requests, and delivers some of the resulting messages.
 func (run *realRun) elect(r *rand.Rand) {
 	servers := len(run.handlers)
 	order := r.Perm(servers)
@@ -93,7 +93,8 @@ func (run *realRun) deliverSome(r *rand.Rand, count int) {
 	}
 }
 
-// diskOf returns what a user would type for a server: its term and vote or its promise, and its entries.
+// diskOf returns a server's persistent state as arguments for the log command: its term and vote (Raft) or its
+// promise (Paxos), and its entries.
 func diskOf(h node.Handler) (pledge string, entries []string) {
 	if s, ok := h.(*raft.Server); ok {
 		for i := range s.LastIndex() {
@@ -113,18 +114,18 @@ func diskOf(h node.Handler) (pledge string, entries []string) {
 	return fmt.Sprintf("promised=%v", s.Promised()), entries
 }
 
-func (run *realRun) typed(edit func(pledge string) string) string {
+func (run *realRun) initialState(edit func(pledge string) string) string {
 	var disks []string
 	for _, h := range run.handlers {
 		pledge, entries := diskOf(h)
 		disks = append(disks, edit(pledge)+" entries=("+strings.Join(entries, ",")+")")
 	}
-	return typed(disks...)
+	return clusterWithLogs(disks...)
 }
 
-// TestStatesOfRealRuns: no such state is impossible, and the servers follow every plan. The answer is the same
-// with and without terms and votes.
-func TestStatesOfRealRuns(t *testing.T) {
+// For a state taken from a real run, find must not report the state as impossible, and the real servers must
+// reproduce every plan. The result must be the same with and without the terms and votes.
+func TestFindOnReachableStates(t *testing.T) {
 	settings := map[string][]string{"raft": {"", "skipnoop", "", "prevote", "checkquorum"}, "paxos": {"", "keepleader", "", "askfirst", ""}}
 	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos} {
 		for seed := range testflags.Amount(1, testflags.SlowAmount(15, 200)) {
@@ -132,9 +133,9 @@ func TestStatesOfRealRuns(t *testing.T) {
 			setting := settings[p.Name][seed%5]
 			run := randomRun(t, p, r, 3+seed%3, setting)
 			states := []string{
-				withSetting(run.typed(func(pledge string) string { return pledge }), setting),
-				withSetting(run.typed(func(pledge string) string { return strings.Fields(pledge)[0] }), setting),
-				withSetting(run.typed(func(string) string { return "" }), setting),
+				withSetting(run.initialState(func(pledge string) string { return pledge }), setting),
+				withSetting(run.initialState(func(pledge string) string { return strings.Fields(pledge)[0] }), setting),
+				withSetting(run.initialState(func(string) string { return "" }), setting),
 			}
 			for _, question := range []string{"leader", fmt.Sprintf("index=%d", 1+r.IntN(3))} {
 				answer := ask(t, p, run.commands, question)
@@ -155,8 +156,9 @@ func TestStatesOfRealRuns(t *testing.T) {
 	}
 }
 
-// TestInventedStates: a state is either refused, or has answers. Neither kind leads to a violation.
-func TestInventedStates(t *testing.T) {
+// An arbitrary state must either be rejected as impossible, or be one that find can analyse. In neither case may
+// further steps cause a violation.
+func TestFindOnArbitraryStates(t *testing.T) {
 	states, givenUp := testflags.Amount(4, testflags.SlowAmount(80, 2000)), 0
 	for seed := range states {
 		r := rand.New(rand.NewPCG(uint64(seed), 3))
@@ -165,19 +167,19 @@ func TestInventedStates(t *testing.T) {
 		for i := range disks {
 			disks[i] = inventDisk(p, r, len(disks))
 		}
-		state := typed(disks...) + []string{"", "", ";stop server=1"}[r.IntN(3)]
+		state := clusterWithLogs(disks...) + []string{"", "", ";stop server=1"}[r.IntN(3)]
 		w, _ := worldAfter(t, p, state+";state")
 		if w.View().Impossible == "" {
 			answers := ask(t, p, state, "leader") + ask(t, p, state, "index=1")
 			switch {
-			case len(disks) == 2 && strings.Contains(state, "stop"): // without a majority, the past may be unknown
+			case len(disks) == 2 && strings.Contains(state, "stop"): // without a majority, earlier decisions may be unknowable
 			case strings.Contains(answers, "  unknown"):
 				require.Contains(t, answers, "the search cannot determine whether the proposer", state)
 				givenUp++
 			}
 		}
 		for _, command := range strings.Split(randomRun(t, p, r, len(disks), "").commands, ";")[1:] {
-			_, _ = w.Do(command) // some don't fit this state
+			_, _ = w.Do(command) // some commands are invalid in this state
 		}
 		require.NoError(t, w.Broken(), state)
 	}
@@ -204,23 +206,23 @@ func inventDisk(p trace.Protocol, r *rand.Rand, servers int) string {
 	return pledges[r.IntN(len(pledges))] + " entries=(" + strings.Join(entries, ",") + ")"
 }
 
-// witness is an explore.Judge that only looks.
-type witness func(id node.ID, h node.Handler)
+// observer is an explore.Judge that inspects each server step and never reports a violation.
+type observer func(id node.ID, h node.Handler)
 
-func (witness) Sent(explore.Letter) error { return nil }
+func (observer) Sent(explore.Letter) error { return nil }
 
-func (w witness) Called(id node.ID, h node.Handler) error {
+func (w observer) Called(id node.ID, h node.Handler) error {
 	w(id, h)
 	return nil
 }
 
-// TestAgreesWithEverySchedule compares the answers for one election with every order of the real messages.
-func TestAgreesWithEverySchedule(t *testing.T) {
+// For a single election, the results of find must match an exhaustive search over all message orders.
+func TestFindMatchesExhaustiveSearch(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos} {
 		for seed := range testflags.SlowAmount[uint64](2, 30) {
 			run := randomRun(t, p, rand.New(rand.NewPCG(seed, 2)), 3, "")
-			state := run.typed(func(string) string { return map[string]string{"raft": "term=20", "paxos": "promised=20.1"}[p.Name] })
+			state := run.initialState(func(string) string { return map[string]string{"raft": "term=20", "paxos": "promised=20.1"}[p.Name] })
 			var found []string
 			for _, question := range []string{"leader", "index=1", "index=2", "index=3"} {
 				w, _ := worldAfter(t, p, state+";find elections=1 "+question)
@@ -234,12 +236,13 @@ func TestAgreesWithEverySchedule(t *testing.T) {
 	}
 }
 
-// everyOutcome returns each leader, and what it has at the first three indexes. It can commit that.
+// everyOutcome returns every server that can become leader, and the values that it could commit at the first
+// three indexes.
 func everyOutcome(t *testing.T, p trace.Protocol, run *realRun) (outcomes []string) {
 	cluster, err := p.Cluster([]node.ID{1, 2, 3}, nil)
 	require.NoError(t, err)
 	var seen sync.Map
-	note := witness(func(id node.ID, h node.Handler) {
+	note := observer(func(id node.ID, h node.Handler) {
 		status := h.(node.StatusReporter).Status()
 		if status.Role != node.LeaderRole {
 			return
@@ -272,7 +275,7 @@ func everyOutcome(t *testing.T, p trace.Protocol, run *realRun) (outcomes []stri
 	return outcomes
 }
 
-// copyDisk writes the entries of a server, with the term 20 or the promise 20.1.
+// copyDisk writes h's entries to env's disk, with term 20 (Raft) or promise 20.1 (Paxos).
 func copyDisk(env node.Env, h node.Handler) error {
 	_, entries := diskOf(h)
 	s, ok := h.(*paxos.Server)

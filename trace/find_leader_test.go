@@ -42,7 +42,7 @@ func TestLeadersOfFigure7(t *testing.T) {
 	assert.Equal(t, "S3 can be elected with a late message", w.View().Runs[0].Shows)
 }
 
-// Figure 7 shows no terms or votes, so its "no" must not appear to depend on them.
+// Figure 7 shows no terms or votes, so a "no" result for it must not claim to depend on them.
 func TestLeaderCaveatNamesOnlyRelevantAssumptions(t *testing.T) {
 	onlyLogs := strings.ReplaceAll(figure7, "term=7 ", "")
 	for _, c := range [][3]string{
@@ -55,8 +55,8 @@ func TestLeaderCaveatNamesOnlyRelevantAssumptions(t *testing.T) {
 	}
 }
 
-func TestLeaderOfTerm(t *testing.T) {
-	voted := typed("term=2 vote=1", "term=2 vote=1", "term=1")
+func TestFindLeaderInGivenTerm(t *testing.T) {
+	voted := clusterWithLogs("term=2 vote=1", "term=2 vote=1", "term=1")
 	for _, c := range [][3]string{
 		{figure7, "leader term=8", "^yes: S1, S2, S4 or S5 can be elected in term 8\n"},
 		{figure7, "leader=2 term=10", "^yes: S2 can be elected in term 10\n"},
@@ -66,8 +66,8 @@ func TestLeaderOfTerm(t *testing.T) {
 		{voted, "leader=3 term=3", "^yes"},
 		{voted, "leader=1 term=2", "^no.*a late message might change this: S1 may already be a candidate"},
 		{voted, "leader=2 term=2", "^no.*omit term=\n$"},
-		{typed("term=5", "term=5", "term=1"), "leader=3 term=3", "^no.*S1 denies its vote: it is already in term 5"},
-		{typed("term=5", "term=3 vote=none", "term=1"), "leader=3 term=3", "^yes.*can get 2: S2 and S3"},
+		{clusterWithLogs("term=5", "term=5", "term=1"), "leader=3 term=3", "^no.*S1 denies its vote: it is already in term 5"},
+		{clusterWithLogs("term=5", "term=3 vote=none", "term=1"), "leader=3 term=3", "^yes.*can get 2: S2 and S3"},
 		{"cluster n=3;timeout server=1", "leader=1 term=1", "^unknown.*already a candidate in term 1"},
 		{"cluster n=3;timeout server=1", "leader term=1", "^unknown.*already a candidate in term 1"},
 		{"cluster n=3;timeout server=1;crash server=1", "leader=1 term=1", "^no"},
@@ -86,15 +86,15 @@ func TestLeaderOfTerm(t *testing.T) {
 	assert.ErrorContains(t, err, "only to Raft")
 }
 
-// In any state that a run reaches, the real servers reproduce every yes, the verdict agrees with
-// the number of votes, and a high enough term makes no difference.
-func TestLeaderOfTermInRealRuns(t *testing.T) {
+// In any reachable state, the real servers must reproduce every "yes" result, and the verdict must
+// agree with the vote count. Specifying a high enough term must be equivalent to omitting the term.
+func TestFindLeaderInGivenTermOnReachableStates(t *testing.T) {
 	testflags.OnlySlow(t)
 	votes := regexp.MustCompile(`(yes|no): S\d can.*\n.*it needs (\d) of \d votes, and can get (\d)`)
 	leaders := regexp.MustCompile(`yes: S\d can be`)
 	for seed := range uint64(30) {
 		run := randomRun(t, trace.Raft, rand.New(rand.NewPCG(seed, 6)), 3+int(seed%3), "")
-		state := run.typed(func(pledge string) string { return []string{pledge, strings.Fields(pledge)[0], ""}[seed/3%3] })
+		state := run.initialState(func(pledge string) string { return []string{pledge, strings.Fields(pledge)[0], ""}[seed/3%3] })
 		var answer string
 		for _, term := range []int{1, 2, 3, 4, 5, 12} {
 			answer = ask(t, trace.Raft, state, fmt.Sprint("leader term=", term))
@@ -107,7 +107,7 @@ func TestLeaderOfTermInRealRuns(t *testing.T) {
 	}
 }
 
-func TestMatchesLeaderAnswersOfRelease07(t *testing.T) {
+func TestMatchesLeaderResultsFromRelease07(t *testing.T) {
 	for _, c := range []struct {
 		question, saved string
 		matches         bool
@@ -137,7 +137,7 @@ func TestViewShowsTheAssumedState(t *testing.T) {
 }
 
 func TestWordsAndNumbersAsValues(t *testing.T) {
-	// The answers must be those for letters, whatever the values are called.
+	// The results must be the same as for single-letter values, whatever the values are called.
 	const state = "cluster n=3;log server=1 promised=3.1 entries=(3.1:%[1]s);log server=2 promised=3.1 entries=(1.2:%[1]s);log server=3 entries=(2.3:%s)"
 	for _, values := range [][2]string{{"blue", "black"}, {"10", "1"}, {"c1", "c2"}, {"X1", "x-2"}} {
 		disks := fmt.Sprintf(state, values[0], values[1])

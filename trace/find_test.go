@@ -11,7 +11,7 @@ import (
 	"quorumlab/trace"
 )
 
-// worldAfter runs commands with semicolons between them, and returns all their results.
+// worldAfter runs semicolon-separated commands in a new world, and returns the world and their combined output.
 func worldAfter(t testing.TB, p trace.Protocol, commands string) (w *trace.World, all string) {
 	w = trace.New(p)
 	for command := range strings.SplitSeq(commands, ";") {
@@ -22,8 +22,8 @@ func worldAfter(t testing.TB, p trace.Protocol, commands string) (w *trace.World
 	return w, all
 }
 
-// typed returns the commands for a cluster, given the arguments of each log.
-func typed(disks ...string) string {
+// clusterWithLogs returns commands that create a cluster and run one log command per server, with the given arguments.
+func clusterWithLogs(disks ...string) string {
 	text := fmt.Sprintf("cluster n=%d", len(disks))
 	for i, disk := range disks {
 		text += fmt.Sprintf(";log server=%d %s", i+1, disk)
@@ -31,20 +31,21 @@ func typed(disks ...string) string {
 	return text
 }
 
-// raftLogs types logs with a digit for each entry.
+// raftLogs is like clusterWithLogs, but takes each log as a string with one digit per entry, the entry's term.
 func raftLogs(arguments string, logs ...string) string {
 	var disks []string
 	for _, log := range logs {
 		disks = append(disks, arguments+" entries=("+strings.Join(strings.Split(log, ""), ",")+")")
 	}
-	return typed(disks...)
+	return clusterWithLogs(disks...)
 }
 
 func withSetting(commands, setting string) string {
 	return strings.Replace(commands, "cluster", "cluster "+setting, 1)
 }
 
-// ask returns the answer to a question, after it has followed the link of each run.
+// ask runs a find query in the given state and returns its output. It also replays the link to each example run,
+// and checks that the run causes no violation or warning.
 func ask(t testing.TB, p trace.Protocol, state, question string) string {
 	w, _ := worldAfter(t, p, state)
 	before := w.View()
@@ -63,15 +64,15 @@ func ask(t testing.TB, p trace.Protocol, state, question string) string {
 
 var (
 	figure7 = raftLogs("term=7", "1114455666", "111445566", "1114", "11144556666", "111445566677", "1114444", "11122233333")
-	// The second question of the quiz in Ongaro's dissertation.
+	// This is the second question from the quiz in Ongaro's dissertation.
 	quiz = raftLogs("term=4", "1122224", "1113", "11222", "1", "112222")
-	// Wikipedia's example of Paxos in which a majority has a value from several ballots.
-	severalBallots = typed("promised=3.3 entries=(1.1:A)", "entries=(2.2:B)", "entries=(3.3:A)", "entries=(3.3:A)", "promised=3.3")
-	// S4 or S5 may be a candidate of round 1, with an old promise of S3.
-	oldCandidate = typed("promised=2.1 entries=(2.1:A)", "promised=2.1 entries=(1.1:A)", "promised=2.1 entries=(2.1:A)", "promised=none", "promised=none")
+	// This is Wikipedia's Paxos example in which a majority accepted the same value in different ballots.
+	severalBallots = clusterWithLogs("promised=3.3 entries=(1.1:A)", "entries=(2.2:B)", "entries=(3.3:A)", "entries=(3.3:A)", "promised=3.3")
+	// S4 or S5 may be a round 1 candidate that holds an old promise from S3.
+	oldCandidate = clusterWithLogs("promised=2.1 entries=(2.1:A)", "promised=2.1 entries=(1.1:A)", "promised=2.1 entries=(2.1:A)", "promised=none", "promised=none")
 )
 
-func TestQuestionsOnRaft(t *testing.T) {
+func TestFindRaftQueries(t *testing.T) {
 	for _, c := range [][3]string{
 		{figure7 + ";stop server=1", "leader", "^yes: S2, S4 or S5 can be elected\n.*runs with S1, which is down"},
 		{figure7, "leader=2", `^yes.*S4 denies its vote: .*longer \(11 > 9\).*S5 denies its vote: .*higher term \(7 > 6\)`},
@@ -92,17 +93,17 @@ func TestQuestionsOnRaft(t *testing.T) {
 		{"cluster n=3;log server=1 term=5 entries=(1,5)", "index=2 lost=5", `^yes.*assumed: log server=2 term=5 vote=1 entries=\(\); log server=3 term=0`},
 		{"cluster n=3;log server=1 term=2 vote=3 entries=(1)", "leader", `assumed: .*log server=3 term=2 entries=\(1\)`},
 		{"cluster n=3;log server=1 term=2 vote=3 entries=(1,2)", "leader", `assumed: .*log server=3 term=2 entries=\(1,2\)`},
-		// Figure 8 (c) needs the leader of term 4, which is left out.
+		// Figure 8 (c) requires the term 4 leader, whose log is unspecified here.
 		{"cluster n=5;log server=2 entries=(1,2);log server=3 entries=(1,2);log server=4 entries=(1,2);log server=5 entries=(1,3)", "logs", "^yes"},
-		{typed("term=3 entries=(1)", "term=3 vote=3", "term=3 vote=3") + ";stop server=2", "leader=3", "^no.*a late message might change this: .*vote from an unavailable server"},
-		{typed("term=3 entries=(1)", "term=3 vote=3", "term=3 vote=3") + ";stop server=2", "index=1 lost=1", "^unknown.*no without late messages.*whether S3 won term 3"},
+		{clusterWithLogs("term=3 entries=(1)", "term=3 vote=3", "term=3 vote=3") + ";stop server=2", "leader=3", "^no.*a late message might change this: .*vote from an unavailable server"},
+		{clusterWithLogs("term=3 entries=(1)", "term=3 vote=3", "term=3 vote=3") + ";stop server=2", "index=1 lost=1", "^unknown.*no without late messages.*whether S3 won term 3"},
 		// S4 may have led term 3.
-		{typed("term=4 entries=(1,2,4)", "term=4 entries=(1,2)", "term=4 entries=(1,2)", "term=4 entries=(1,2)", "term=3 entries=(1)"), "index=2 lost=2", "^unknown.*no without late messages.*won term 3"},
+		{clusterWithLogs("term=4 entries=(1,2,4)", "term=4 entries=(1,2)", "term=4 entries=(1,2)", "term=4 entries=(1,2)", "term=3 entries=(1)"), "index=2 lost=2", "^unknown.*no without late messages.*won term 3"},
 		{raftLogs("term=1", "1", "1", ""), "logs=(1-1,1,1-1)", "^yes.*S1 is the leader of term 1 and appends"},
 		{raftLogs("term=2", "12", "12", "1") + ";timeout server=1", "leader=3 elections=1", "not searched: late messages sent before"},
 		{raftLogs("term=4", "13", "2", "114", "114", "1"), "index=1 committed=2", "^yes.*; then S2 is elected"},
 		{raftLogs("", "15", "1", "1"), "index=2 lost=5", "^yes.*assumed.*term=5"},
-		{typed("term=2 vote=1", "term=2 vote=1", "term=1"), "leader=3", "^yes.*S2 initially denies its vote in term 2: it has already voted for S1"},
+		{clusterWithLogs("term=2 vote=1", "term=2 vote=1", "term=1"), "leader=3", "^yes.*S2 initially denies its vote in term 2: it has already voted for S1"},
 		{"cluster n=3", "logs=(1,1-1-2,1-1-3)", "^yes"},
 		{"cluster n=3", "logs=(1-2,2-2,-)", "^no.*Log Matching"},
 		{"cluster n=3", "logs=(1-2,1-2,1-3)", "^no.*skipnoop"},
@@ -124,41 +125,41 @@ func TestQuestionsOnRaft(t *testing.T) {
 	}
 }
 
-func TestQuestionsOnPaxos(t *testing.T) {
+func TestFindPaxosQueries(t *testing.T) {
 	crashed := "cluster n=3;log server=1 promised=2 entries=(1:A);log server=2 promised=2;stop server=3"
-	gap := typed("entries=(1.1:A,1.1:B)", "entries=(-,1.1:B)", "entries=()")
+	gap := clusterWithLogs("entries=(1.1:A,1.1:B)", "entries=(-,1.1:B)", "entries=()")
 	for _, c := range [][3]string{
 		{severalBallots, "slot=1 lost=A", "^yes.*S1, S2 and S5, among which B"},
 		{severalBallots, "slot=1", "^yes: A or B can.*\n  with a late message, so can a new value"},
-		{typed("promised=1.1 entries=(1.1:A)", "promised=2.3", "entries=(2.3:B)") + ";stop server=3", "slot=1 chosen=B", "^yes.*no without late messages.*has sent an Accept for B"},
-		{typed("entries=(1:A)", "promised=2", "entries=(2:B)") + ";stop server=1;stop server=3", "slot=1 chosen=B", "^yes.*S2 and S3 have then accepted that ballot"},
-		{typed("promised=9 entries=(1:A)", "promised=9 entries=(1:A)", "promised=2"), "slot=1 lost=A", "^no.*searched: late messages"},
+		{clusterWithLogs("promised=1.1 entries=(1.1:A)", "promised=2.3", "entries=(2.3:B)") + ";stop server=3", "slot=1 chosen=B", "^yes.*no without late messages.*has sent an Accept for B"},
+		{clusterWithLogs("entries=(1:A)", "promised=2", "entries=(2:B)") + ";stop server=1;stop server=3", "slot=1 chosen=B", "^yes.*S2 and S3 have then accepted that ballot"},
+		{clusterWithLogs("promised=9 entries=(1:A)", "promised=9 entries=(1:A)", "promised=2"), "slot=1 lost=A", "^no.*searched: late messages"},
 		{"cluster n=3;log server=1 entries=(1.1:A)", "slot=1 lost=A", `^yes.*assumed: log server=2 promised=1.1 entries=\(\); log server=3 promised=none`},
-		{typed("entries=(10:A)", "promised=11", "entries=(11:B)"), "leader=1", "^yes"},
-		{typed("entries=(10.1:A)", "promised=11.1", "entries=(11.1:B)"), "slot=1", "^yes: A or B can"},
+		{clusterWithLogs("entries=(10:A)", "promised=11", "entries=(11:B)"), "leader=1", "^yes"},
+		{clusterWithLogs("entries=(10.1:A)", "promised=11.1", "entries=(11.1:B)"), "slot=1", "^yes: A or B can"},
 		{severalBallots, "index=1 chosen=c", "^yes.*no without late messages.*may have sent an Accept for C"},
 		{severalBallots, "slot=3 chosen=c", "^yes.*value=C"},
 		{severalBallots, "leader=2", "^yes.*S1 initially rejects ballot 3.2: it has promised 3.3"},
 		{severalBallots + ";stop server=2", "slot=1 lost=A", "^no.*runs with S2"},
 		{strings.ReplaceAll(severalBallots, "promised=3.3 ", ""), "slot=1 lost=A", "^yes"},
-		{typed("entries=(5.1:A)", "entries=()", "entries=()") + ";stop server=1", "slot=1 lost=A", "^yes.*assumed"},
-		{typed("promised=1.2", "entries=(2.1:A)", "promised=2.1"), "leader=1", "^yes"},
+		{clusterWithLogs("entries=(5.1:A)", "entries=()", "entries=()") + ";stop server=1", "slot=1 lost=A", "^yes.*assumed"},
+		{clusterWithLogs("promised=1.2", "entries=(2.1:A)", "promised=2.1"), "leader=1", "^yes"},
 		{gap, "slot=1", "^yes: A or a new value"},
 		{gap, "slot=1 chosen=Z", "^unknown"},
 		{gap + ";stop server=1;stop server=2", "slot=2", "^yes: B can.*already chosen"},
-		{typed("entries=(1.1=A)", "entries=()", "entries=()") + ";stop server=1", "slot=1 chosen=A", "^yes.*a client must submit it"},
-		{typed("entries=(1.1:A)", "entries=(2.2:B)", "entries=()"), "slot=1", `assumed: log server=3 promised=2.2 entries=\(\)\n`},
+		{clusterWithLogs("entries=(1.1=A)", "entries=()", "entries=()") + ";stop server=1", "slot=1 chosen=A", "^yes.*a client must submit it"},
+		{clusterWithLogs("entries=(1.1:A)", "entries=(2.2:B)", "entries=()"), "slot=1", `assumed: log server=3 promised=2.2 entries=\(\)\n`},
 		{gap, "slot=2 lost=B", "^no"},
 		{oldCandidate, "slot=1 lost=A", "^yes.*no without late messages.*the proposer of ballot 1.4"},
 		{withSetting(oldCandidate, "keepleader"), "slot=1 lost=A", "^yes"},
 		{withSetting(oldCandidate, "stop"), "slot=1 lost=A", "^yes"},
 		{oldCandidate + ";stop server=1", "slot=1 chosen=B", "^yes"},
 		{oldCandidate + ";stop server=4", "slot=1 lost=A", "^no.*runs with S4"},
-		{typed("promised=3 entries=(1:A)", "promised=3 entries=(3:A)", "promised=1"), "slot=1 lost=A", "^yes.*the proposer of ballot 2 "},
-		{typed("promised=2 entries=(1:A)", "promised=2 entries=(2:A)", "promised=1"), "slot=1 lost=A", "^no"}, // no number is between
-		{typed("promised=3.1 entries=(1.1:A)", "promised=3.1 entries=(1.1:A)", "promised=3.1 entries=(3.1:A)", "promised=none", "promised=2.5"), "slot=1 lost=A", "^yes"},
-		// The second candidate can propose Z only after it has heard of it from the first.
-		{typed("promised=5 entries=(1:A)", "promised=5 entries=(3:A)", "promised=5 entries=(3:A)", "promised=5", "promised=none") + ";stop server=4", "slot=1 lost=A", "^yes.*ballot 2 .*ballot 4 "},
+		{clusterWithLogs("promised=3 entries=(1:A)", "promised=3 entries=(3:A)", "promised=1"), "slot=1 lost=A", "^yes.*the proposer of ballot 2 "},
+		{clusterWithLogs("promised=2 entries=(1:A)", "promised=2 entries=(2:A)", "promised=1"), "slot=1 lost=A", "^no"}, // no ballot lies between 1 and 2
+		{clusterWithLogs("promised=3.1 entries=(1.1:A)", "promised=3.1 entries=(1.1:A)", "promised=3.1 entries=(3.1:A)", "promised=none", "promised=2.5"), "slot=1 lost=A", "^yes"},
+		// The second candidate can propose Z only after learning it from the first candidate.
+		{clusterWithLogs("promised=5 entries=(1:A)", "promised=5 entries=(3:A)", "promised=5 entries=(3:A)", "promised=5", "promised=none") + ";stop server=4", "slot=1 lost=A", "^yes.*ballot 2 .*ballot 4 "},
 		{crashed, "slot=1 chosen=B", "^no: [^\n]*, given the assumed disk contents of S3\n.*not searched: other values for the unspecified state of S3;"},
 		{crashed + ";log server=3 entries=();stop server=3", "slot=1 chosen=B", "^no.*not searched: other values for the unspecified state of S3;"},
 		{crashed + ";log server=3 promised=none;stop server=3", "slot=1 chosen=B", "^no: at slot 1, B can't be chosen\n.*candidates\n  not searched: runs with S3, which is down\n$"},
@@ -169,7 +170,7 @@ func TestQuestionsOnPaxos(t *testing.T) {
 	}
 }
 
-func TestTheAcceptOfACandidateComesAfterItsPromises(t *testing.T) {
+func TestLateAcceptImpliesEarlierPromises(t *testing.T) {
 	w, results := worldAfter(t, trace.Paxos, oldCandidate+";deliver from=5 to=4 entries=(1.5:B);state")
 	assert.Contains(t, results, "ballot 1.5 is first promised by S4 and S5")
 	assert.Regexp(t, "S5 .*promised 1.5", results)
@@ -177,13 +178,13 @@ func TestTheAcceptOfACandidateComesAfterItsPromises(t *testing.T) {
 	assert.ErrorContains(t, err, "no leader")
 }
 
-// Lesson 7 says this about step mode.
-func TestACandidateSavesItsBallotBeforeItLeads(t *testing.T) {
+// Lesson 7 describes this behaviour of step mode.
+func TestCandidatePersistsBallotBeforeLeading(t *testing.T) {
 	_, results := worldAfter(t, trace.Paxos, "cluster n=3;timeout server=1;crash server=1;timeout server=1;deliver;crash server=1;timeout server=1")
 	assert.Regexp(t, "(?s)preparing ballot 1.1.*preparing ballot 1.1.*leader of ballot 1.1.*preparing ballot 2.1", results)
 }
 
-func TestWrongQuestions(t *testing.T) {
+func TestFindRejectsInvalidQueries(t *testing.T) {
 	for _, c := range [][3]string{
 		{quiz, "", "usage: find leader"},
 		{quiz, "leader=6", "want a number between 1 and 5"},

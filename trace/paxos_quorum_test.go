@@ -8,8 +8,8 @@ import (
 	"quorumlab/trace"
 )
 
-// Traces of release 0.5 expect these numbers of unanswered heartbeats.
-func TestPaxosStepsDownAtAHeartbeat(t *testing.T) {
+// Traces saved by release 0.5 expect the leader to step down after exactly 7, and then 13, unanswered heartbeats.
+func TestPaxosStepsDownAfterUnansweredHeartbeats(t *testing.T) {
 	w := trace.New(trace.Paxos)
 	do := func(command string) string {
 		results, err := w.Do(command)

@@ -7,9 +7,9 @@ import (
 	"quorumlab/trace/tracetest"
 )
 
-// TestTraces runs the examples in testdata/traces of each protocol. To add one, save it in the player, or
-// write its commands and run this test with -rewrite. Among the tests of the protocols, it would make Go compile
-// this package three more times.
+// TestTraces runs the examples in each protocol's testdata/traces directory. To add a trace, save it from the
+// player, or write its commands and run this test with -rewrite. The test lives here because placing it in the
+// protocols' packages would make Go compile this package three more times.
 func TestTraces(t *testing.T) {
 	t.Run("raft", func(t *testing.T) { tracetest.Run(t, trace.Raft, "../raft/testdata/traces") })
 	t.Run("paxos", func(t *testing.T) { tracetest.Run(t, trace.Paxos, "../paxos/testdata/traces") })

@@ -150,7 +150,7 @@ func TestRunKeepsOldWording(t *testing.T) {
 	}
 }
 
-func TestVerdictsMustNameTheSameSubjects(t *testing.T) {
+func TestMatchingVerdictsRequireSameSubjects(t *testing.T) {
 	const paxosLogs = "cluster n=3;log server=1 promised=3.1 entries=(3.1:A);log server=3 promised=2.3 entries=(2.3:B)"
 	raftState := raftLogs("term=2", "12", "12", "1")
 	for _, c := range []struct {

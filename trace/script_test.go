@@ -12,7 +12,7 @@ import (
 	"quorumlab/trace"
 )
 
-// files returns the traces of a protocol by name.
+// files returns the contents of a protocol's saved traces, by file name.
 func files(t testing.TB, p trace.Protocol) map[string]string {
 	folder := map[string]string{"raft": "../raft", "paxos": "../paxos", "synod": "../paxos/synod"}[p.Name]
 	names, err := filepath.Glob(folder + "/testdata/traces/*")
@@ -29,18 +29,18 @@ func files(t testing.TB, p trace.Protocol) map[string]string {
 
 var protocols = []trace.Protocol{trace.Raft, trace.Paxos, trace.Synod}
 
-// results matches the results of a command.
+// results matches the output block that follows a command in a trace.
 var results = regexp.MustCompile(`(?m)^----\n(.+\n)*`)
 
-// TestScriptsStayAsTheyAre reads the traces of the protocols in the forms in which people
-// save them, runs them, and writes the original bytes.
-func TestScriptsStayAsTheyAre(t *testing.T) {
+// Parsing, running and printing a trace must reproduce the original file, even if an editor has
+// changed its whitespace or the results have been removed.
+func TestScriptRoundTrip(t *testing.T) {
 	for _, p := range protocols {
 		for name, text := range files(t, p) {
 			for what, variant := range map[string]string{
-				"as it is":                 text,
-				"from Windows":             "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"),
-				"with spaces at the ends":  strings.ReplaceAll(text, "\n", " \t\n"),
+				"unchanged":                text,
+				"with a BOM and CRLF":      "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"),
+				"with trailing whitespace": strings.ReplaceAll(text, "\n", " \t\n"),
 				"without the last newline": strings.TrimSuffix(text, "\n"),
 				"without results":          results.ReplaceAllString(text, ""),
 			} {
@@ -53,8 +53,8 @@ func TestScriptsStayAsTheyAre(t *testing.T) {
 	}
 }
 
-// TestWrongScripts checks that errors name the line and say what to type.
-func TestWrongScripts(t *testing.T) {
+// Each error must identify the line and suggest a fix.
+func TestInvalidScriptErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"timeout server=1": `line 1: there is no cluster yet; create one first with: cluster n=3`,
 		"# a\ncluster n=3\n----\nok\n\ntiemout server=1": `line 6: unknown command "tiemout"; want one of: cluster log timeout heartbeat check fire`,
@@ -89,7 +89,7 @@ func TestWrongScripts(t *testing.T) {
 	require.ErrorContains(t, err, "line 10001: the trace has more than 10000 commands")
 }
 
-// FuzzScript runs any text. What it writes has to give the same results again.
+// FuzzScript runs arbitrary text as a script. Rerunning the printed script must produce the same results.
 func FuzzScript(f *testing.F) {
 	for _, p := range protocols {
 		for _, text := range files(f, p) {
@@ -99,7 +99,7 @@ func FuzzScript(f *testing.F) {
 	f.Add("cluster n=2\ntimeout server=1\\\n\nduplicate from=1 to=2\n----\n----\n\n\n----\n----\n\n# end")
 	f.Fuzz(func(t *testing.T, text string) {
 		if len(text) > 3000 || strings.Count(text, "\n") > 300 {
-			return // it would only be slow
+			return // large inputs only slow the fuzzer down
 		}
 		for _, p := range protocols {
 			script, err := trace.Parse(text)
@@ -115,7 +115,7 @@ func FuzzScript(f *testing.F) {
 	})
 }
 
-func TestTheManualListsTheCommands(t *testing.T) {
+func TestCommandUsageMatchesManual(t *testing.T) {
 	page, err := os.ReadFile("../docs/teaching/traces.md")
 	require.NoError(t, err)
 	require.Contains(t, strings.ReplaceAll(string(page), "\r", ""), trace.Raft.Usage())

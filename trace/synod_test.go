@@ -20,7 +20,7 @@ func doAll(t *testing.T, w *trace.World, commands ...string) trace.View {
 	return w.View()
 }
 
-func TestChosenNeedsAMajorityWithOneNumber(t *testing.T) {
+func TestChosenRequiresMajorityInOneBallot(t *testing.T) {
 	w := trace.New(trace.Synod)
 	doAll(t, w, "cluster n=4 proposers=1", "deliver max=6", "duplicate from=1 to=2", "deliver from=1 to=2", "drop")
 	v := doAll(t, w, "timeout server=1", "deliver max=6", "deliver from=1 to=3")
@@ -34,7 +34,7 @@ func TestChosenNeedsAMajorityWithOneNumber(t *testing.T) {
 	assert.Equal(t, []trace.Choice{{Value: "A", AcceptedBy: []string{"S3", "S4"}, KnownTo: []string{}}}, v.Chosen)
 }
 
-// TestDraftsUnderRandomSteps: a draft breaks nothing but its invariant, and that only by choosing two values.
+// A draft protocol must report a violation if and only if it chooses two values, and the safe drafts never do.
 func TestDraftsUnderRandomSteps(t *testing.T) {
 	for draft, isSafe := range map[string]bool{
 		"": true, "draft=keep-first": true,
@@ -59,7 +59,7 @@ func TestDraftsUnderRandomSteps(t *testing.T) {
 	}
 }
 
-func TestWrongSettingsOfSynod(t *testing.T) {
+func TestSynodRejectsInvalidSettings(t *testing.T) {
 	_, err := trace.New(trace.Synod).Do("cluster n=5 learners=3")
 	assert.ErrorContains(t, err, "learners is 3; want a number between 0 and 2")
 	_, err = trace.New(trace.Synod).Do("cluster draft=first")

@@ -18,23 +18,23 @@ func TestImpossibleStates(t *testing.T) {
 		p          trace.Protocol
 		state, why string
 	}{
-		{trace.Raft, typed("term=5 entries=(1,5)", "term=0", "term=0"), "only S1 reached"},
+		{trace.Raft, clusterWithLogs("term=5 entries=(1,5)", "term=0", "term=0"), "only S1 reached"},
 		{trace.Raft, "cluster n=5;log server=1 entries=(1,3);log server=2 entries=(2,3)", "Log Matching"},
 		{trace.Raft, raftLogs("term=3", "13", "23", "1"), "Log Matching"},
 		{trace.Raft, raftLogs("term=3", "12", "112", "1"), "term 2 begins at index 2 on S1"},
 		{trace.Raft, raftLogs("term=3", "12", "12", "13"), "Leader Completeness"},
 		{trace.Raft, raftLogs("term=9", "12", "13", "14"), "Leader Completeness"},
-		{trace.Raft, typed("term=1 vote=1 entries=(1)", "term=1 vote=2", "term=1 vote=none"), "no server can have won a majority"},
-		{trace.Raft, typed("term=2 vote=2", "term=1", "term=1"), "S2 was not a candidate"},
-		{trace.Raft, typed("term=2 vote=2 entries=(1)", "term=2 vote=2", "term=1"), "its own log was more up-to-date"},
-		{trace.Paxos, typed("entries=(3.1:A)", "promised=none", "promised=2"), "only S1 promised"},
+		{trace.Raft, clusterWithLogs("term=1 vote=1 entries=(1)", "term=1 vote=2", "term=1 vote=none"), "no server can have won a majority"},
+		{trace.Raft, clusterWithLogs("term=2 vote=2", "term=1", "term=1"), "S2 was not a candidate"},
+		{trace.Raft, clusterWithLogs("term=2 vote=2 entries=(1)", "term=2 vote=2", "term=1"), "its own log was more up-to-date"},
+		{trace.Paxos, clusterWithLogs("entries=(3.1:A)", "promised=none", "promised=2"), "only S1 promised"},
 		{trace.Paxos, "cluster n=5;log server=1 entries=(1:A);log server=2 entries=(1:A);log server=3 entries=(1:A);log server=4 entries=(2:B)", "P2b"},
-		{trace.Paxos, typed("promised=1.1 entries=(2.1:A)", "entries=()", "entries=()"), "but promised only 1.1"},
-		{trace.Paxos, typed("entries=(1.1:A)", "entries=(1.1:B)", "entries=()"), "at most one value per slot"},
-		{trace.Paxos, typed("entries=(1.1:A)", "entries=(1.1:A)", "entries=(2.3:B)"), "P2b"},
-		{trace.Paxos, typed("promised=none", "promised=2.3 entries=(1.1:A)", "entries=(2.3:B)"), "P2c"},
-		{trace.Paxos, typed("entries=(1.1:A)", "entries=(2.2:B)", "entries=(3.3:C)"), "slot 1 contains A, B and C"},
-		{trace.Paxos, typed("entries=(5.1:A)", "entries=(5.1:A)", "entries=(6.3:B)", "entries=(7.4:C)", "entries=()"), "slot 1 contains A, B and C"},
+		{trace.Paxos, clusterWithLogs("promised=1.1 entries=(2.1:A)", "entries=()", "entries=()"), "but promised only 1.1"},
+		{trace.Paxos, clusterWithLogs("entries=(1.1:A)", "entries=(1.1:B)", "entries=()"), "at most one value per slot"},
+		{trace.Paxos, clusterWithLogs("entries=(1.1:A)", "entries=(1.1:A)", "entries=(2.3:B)"), "P2b"},
+		{trace.Paxos, clusterWithLogs("promised=none", "promised=2.3 entries=(1.1:A)", "entries=(2.3:B)"), "P2c"},
+		{trace.Paxos, clusterWithLogs("entries=(1.1:A)", "entries=(2.2:B)", "entries=(3.3:C)"), "slot 1 contains A, B and C"},
+		{trace.Paxos, clusterWithLogs("entries=(5.1:A)", "entries=(5.1:A)", "entries=(6.3:B)", "entries=(7.4:C)", "entries=()"), "slot 1 contains A, B and C"},
 	} {
 		w, _ := worldAfter(t, c.p, c.state)
 		_, err := w.Do("find leader")
@@ -48,7 +48,7 @@ func TestImpossibleStates(t *testing.T) {
 	}
 }
 
-func TestTheProtocolIsNotBlamed(t *testing.T) {
+func TestUserErrorsCauseWarningsNotViolations(t *testing.T) {
 	for _, c := range []struct {
 		p                 trace.Protocol
 		commands, warning string
@@ -63,7 +63,7 @@ func TestTheProtocolIsNotBlamed(t *testing.T) {
 	}
 }
 
-func TestAStateCanBeCorrected(t *testing.T) {
+func TestImpossibleStateCanBeCorrected(t *testing.T) {
 	w, _ := worldAfter(t, trace.Raft, raftLogs("term=3", "13", "23", "1")+";log server=2 term=3 entries=(1,3)")
 	answer, err := w.Do("find leader")
 	require.NoError(t, err)
@@ -71,7 +71,7 @@ func TestAStateCanBeCorrected(t *testing.T) {
 	assert.Empty(t, w.View().Impossible)
 }
 
-// savedBy05 has the results of release 0.5, which had no warnings.
+// savedBy05 is a trace saved by release 0.5, which printed no warnings.
 const savedBy05 = `cluster n=3
 ----
 ok
@@ -85,7 +85,7 @@ log server=2 entries=(1.1:B)
   VIOLATION One Value per Ballot: server 2: 1=2/1@1.1 is accepted; another value was, in the same slot and ballot
 `
 
-func TestSavedTraceWithAnImpossibleState(t *testing.T) {
+func TestSavedTraceWithImpossibleState(t *testing.T) {
 	script, err := trace.Parse(savedBy05)
 	require.NoError(t, err)
 	w := trace.New(trace.Paxos)
@@ -99,16 +99,16 @@ func TestSavedTraceWithAnImpossibleState(t *testing.T) {
 	tracetest.Run(t, trace.Paxos, folder)
 }
 
-func TestNoTypedTermIsUsedAgain(t *testing.T) {
+func TestTermsInInitialStateAreNotReused(t *testing.T) {
 	for _, c := range []struct {
 		p              trace.Protocol
 		commands, want string
 	}{
-		{trace.Raft, typed("term=2 entries=(2)", "term=2", "term=1") + ";timeout server=3;deliver", "assumed: log server=2 term=2 vote=1"},
-		{trace.Paxos, typed("entries=(3.1:A)", "entries=()", "entries=()") + ";timeout server=2;deliver only=(2,3)", "S2 became leader of ballot 4.2"},
-		{trace.Paxos, typed("entries=(10:A)", "promised=11", "entries=(11:B)") + ";timeout server=1;deliver only=(1,2)", "S1 became leader of ballot 11.1"},
-		{trace.Paxos, typed("entries=(10.1:A)", "promised=11.1", "entries=(11.1:B)") + ";timeout server=1;deliver only=(1,2)", "S1 became leader of ballot 12.1"},
-		{trace.Paxos, typed("entries=(10.1:A)", "promised=11.1", "entries=(11.1:B)") + ";read server=2;crash server=1;timeout server=1", "S1 preparing ballot 12.1"},
+		{trace.Raft, clusterWithLogs("term=2 entries=(2)", "term=2", "term=1") + ";timeout server=3;deliver", "assumed: log server=2 term=2 vote=1"},
+		{trace.Paxos, clusterWithLogs("entries=(3.1:A)", "entries=()", "entries=()") + ";timeout server=2;deliver only=(2,3)", "S2 became leader of ballot 4.2"},
+		{trace.Paxos, clusterWithLogs("entries=(10:A)", "promised=11", "entries=(11:B)") + ";timeout server=1;deliver only=(1,2)", "S1 became leader of ballot 11.1"},
+		{trace.Paxos, clusterWithLogs("entries=(10.1:A)", "promised=11.1", "entries=(11.1:B)") + ";timeout server=1;deliver only=(1,2)", "S1 became leader of ballot 12.1"},
+		{trace.Paxos, clusterWithLogs("entries=(10.1:A)", "promised=11.1", "entries=(11.1:B)") + ";read server=2;crash server=1;timeout server=1", "S1 preparing ballot 12.1"},
 	} {
 		_, results := worldAfter(t, c.p, c.commands)
 		assert.Contains(t, results, c.want)
@@ -116,7 +116,7 @@ func TestNoTypedTermIsUsedAgain(t *testing.T) {
 	}
 }
 
-func TestAWrongStepAssumesNothing(t *testing.T) {
+func TestRejectedStepLeavesStateUnchanged(t *testing.T) {
 	w, _ := worldAfter(t, trace.Raft, "cluster n=3;log server=1 entries=(1,5)")
 	before := w.View()
 	_, err := w.Do("heartbeat server=2")
@@ -124,8 +124,8 @@ func TestAWrongStepAssumesNothing(t *testing.T) {
 	assert.Equal(t, before, w.View())
 }
 
-func TestWrongLateMessages(t *testing.T) {
-	chosen := typed("entries=(1:A)", "entries=(1:A)", "entries=()")
+func TestInvalidLateMessagesAreRejected(t *testing.T) {
+	chosen := clusterWithLogs("entries=(1:A)", "entries=(1:A)", "entries=()")
 	for _, c := range []struct {
 		p                   trace.Protocol
 		state, command, why string
@@ -144,7 +144,8 @@ func TestWrongLateMessages(t *testing.T) {
 	}
 }
 
-// savedBy06 has the results of release 0.6. Its answer has other words, and its steps assume nothing.
+// savedBy06 is a trace saved by release 0.6, which worded the find result differently and did not apply its
+// assumptions to later steps.
 const savedBy06 = `cluster n=3
 ----
 ok
@@ -175,7 +176,7 @@ deliver from=2 to=1
 S2 -> S1 RequestVote(term=2 last=1/1)
 `
 
-func TestSavedTraceWithOtherWords(t *testing.T) {
+func TestSavedTraceWithOldWordingMatches(t *testing.T) {
 	folder := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(folder, "saved"), []byte(savedBy06), 0o644))
 	tracetest.Run(t, trace.Raft, folder)

@@ -15,7 +15,7 @@ import (
 	"quorumlab/trace"
 )
 
-// offers returns the commands that a world offers.
+// offers returns the commands that a view lists as available, with deliveries repeated to make them more likely.
 func offers(v trace.View) []string {
 	var all []string
 	for _, m := range v.Messages {
@@ -30,9 +30,9 @@ func offers(v trace.View) []string {
 	return all
 }
 
-// TestEverythingOfferedWorks picks at random what the world offers. No invariant breaks,
-// and the commands give the same results again.
-func TestEverythingOfferedWorks(t *testing.T) {
+// The test runs random commands from those that the view offers. Each must succeed without violating
+// an invariant, and replaying them must produce the same results.
+func TestOfferedCommandsSucceedAndReplay(t *testing.T) {
 	testflags.OnlySlow(t)
 	settings := map[string][]string{
 		"raft":  {"", " prevote checkquorum", " reads=index snapshot=4", " machines=5"},
@@ -67,8 +67,8 @@ func TestEverythingOfferedWorks(t *testing.T) {
 	}
 }
 
-// TestParts interrupts a delivery after each message.
-func TestParts(t *testing.T) {
+// Watch reports a deliver command one message at a time, and each part must be reproducible as a separate command.
+func TestWatchSplitsDeliveryIntoParts(t *testing.T) {
 	begin := func(watch func(trace.Part)) *trace.World {
 		w := trace.New(trace.Raft)
 		w.Watch(watch)
@@ -85,7 +85,7 @@ func TestParts(t *testing.T) {
 	whole, err := w.Do("deliver only=(1,2)")
 	require.NoError(t, err)
 	require.Len(t, parts, 4)
-	require.Equal(t, "deliver only=(1,2) max=5", parts[1].Do) // the three between are to or from S3
+	require.Equal(t, "deliver only=(1,2) max=5", parts[1].Do) // max also counts three messages to or from S3
 	text := ""
 	for i, part := range parts {
 		again := begin(nil)
@@ -98,8 +98,8 @@ func TestParts(t *testing.T) {
 	require.Equal(t, whole, text)
 }
 
-// echo answers a ping, and sends one when its timer fires. It exits at a client's request,
-// and panics at a read.
+// echo replies to a ping, and sends a ping when its timer fires. It exits on a client request,
+// and panics on a read.
 type echo struct{ env node.Env }
 
 type ping struct{ Answer bool }
@@ -121,8 +121,8 @@ func (e echo) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// TestAnyHandler uses a handler that implements nothing but node.Handler.
-func TestAnyHandler(t *testing.T) {
+// A world must support a handler that implements only node.Handler.
+func TestWorldSupportsMinimalHandler(t *testing.T) {
 	w := trace.New(trace.Protocol{Name: "echo", Cluster: func([]node.ID, map[string]string) (trace.Cluster, error) {
 		return trace.Cluster{Server: func(env node.Env) node.Handler { return echo{env} }}, nil
 	}})
@@ -147,7 +147,7 @@ func TestAnyHandler(t *testing.T) {
 	require.ErrorContains(t, err, `unknown command "force"`)
 }
 
-// TestHarmlessForcedChanges: a single change in a quiet cluster is safe, and a follower refuses it.
+// A single forced membership change in an idle cluster is safe, and only the leader accepts it.
 func TestHarmlessForcedChanges(t *testing.T) {
 	for server, isLeader := range map[int]bool{1: true, 2: false, 4: false} {
 		for _, members := range []string{"1,4,5", "4,5", "1,2,3,4", "1,2,3,4,5", "2,3", "1", "4"} {
@@ -164,8 +164,8 @@ func TestHarmlessForcedChanges(t *testing.T) {
 	}
 }
 
-// TestLimitOfMessages: each command is short, and they are few.
-func TestLimitOfMessages(t *testing.T) {
+// Even a few short commands can generate many messages, so the number of messages must be limited.
+func TestMessageLimit(t *testing.T) {
 	w := trace.New(trace.Raft)
 	_, err := w.Do("cluster n=50")
 	for i := 0; i < 2000 && err == nil; i++ {

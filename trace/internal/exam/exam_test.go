@@ -10,18 +10,18 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// figure2 is a second model of three Raft servers, which takes no shortcuts: leaders overlap, and their messages
-// arrive at any later time. A log has a byte for each term.
+// figure2 is an independent model of three Raft servers that takes no shortcuts: leaders may overlap, and their
+// messages may arrive arbitrarily late. A log is a string with one byte per entry, the entry's term.
 type figure2 struct {
 	term, vote [3]byte
 	leads      [3]bool
 	log        [3]string
-	sent       [8]string // the log of the leader of each term
+	sent       [8]string // the leader's log, indexed by term
 }
 
 type bounds struct {
 	terms   byte
-	entries int // that requests may make a log long
+	entries int // maximum length to which client requests may extend a log
 	noOp    bool
 }
 
@@ -114,7 +114,7 @@ func stateOf(logs ...string) (s State) {
 	return s
 }
 
-// everyTriple returns all logs of three servers within bounds, apart from the order of the servers.
+// everyTriple returns every combination of three logs within the bounds, ignoring the order of the servers.
 func everyTriple(b bounds) (all [][3]string) {
 	logs := []string{""}
 	for i := 0; len(logs[i]) < b.entries; i++ {
@@ -132,7 +132,7 @@ func everyTriple(b bounds) (all [][3]string) {
 	return all
 }
 
-func TestEveryReachableState(t *testing.T) {
+func TestRaftReachabilityMatchesModel(t *testing.T) {
 	for _, noOp := range []bool{true, false} {
 		b := bounds{testflags.Amount[byte](2, 3), 2, noOp}
 		arises := make(map[[3]string]bool)
@@ -165,8 +165,8 @@ func TestEveryReachableState(t *testing.T) {
 	}
 }
 
-// TestTwoElections compares which entries the leaders of two further terms can have.
-func TestTwoElections(t *testing.T) {
+// The search and the figure2 model must agree on which entries a leader can hold after up to two more elections.
+func TestTwoElectionSearchMatchesModel(t *testing.T) {
 	const terms, entries = 4, 3
 	triples := slices.DeleteFunc(everyTriple(bounds{terms: terms, entries: entries}), func(logs [3]string) bool {
 		return CheckRaft(stateOf(logs[:]...)) != nil
@@ -180,7 +180,8 @@ func TestTwoElections(t *testing.T) {
 	require.Positive(t, needTwo)
 }
 
-// compareElections returns the number of answers that need a second election.
+// compareElections compares the search with the model for the given logs, and returns the number of outcomes that
+// require a second election.
 func compareElections(t *testing.T, logs [3]string, b bounds) (needTwo int) {
 	old := b.terms - 2
 	oldTermAt := func(log Log, index int) uint64 { return log.before(stateOf(logs[:]...).NewestEntry() + 1).At(index) }
@@ -211,10 +212,10 @@ func compareElections(t *testing.T, logs [3]string, b bounds) (needTwo int) {
 	return needTwo
 }
 
-// acceptors is a model of Paxos for one slot. A value is a letter, and zero is none.
+// acceptors is a model of single-slot Paxos. Each value is a letter, or zero if there is no value.
 type acceptors struct {
 	promised, accepted [3]byte
-	proposed           [6]byte // by ballot
+	proposed           [6]byte // indexed by ballot
 }
 
 func (a acceptors) next(ballots byte) (all []acceptors) {
@@ -244,7 +245,7 @@ func (a acceptors) next(ballots byte) (all []acceptors) {
 	return all
 }
 
-func TestEveryReachableStateOfPaxos(t *testing.T) {
+func TestCheckPaxosAcceptsEveryReachableState(t *testing.T) {
 	all, seen := []acceptors{{}}, make(map[acceptors]bool)
 	for i := 0; i < len(all); i++ {
 		var s State
@@ -266,8 +267,8 @@ func TestEveryReachableStateOfPaxos(t *testing.T) {
 	}
 }
 
-// TestEveryLateMessage: whatever a leader has sent in some run, and a server would still accept, is searched.
-func TestEveryLateMessage(t *testing.T) {
+// The search must consider every message that a leader sent in some run and that a server could still accept.
+func TestSearchCoversEveryLateMessage(t *testing.T) {
 	for _, noOp := range []bool{true, false} {
 		search := Search{NoOp: noOp}
 		byDisks := make(map[figure2][]Former)
@@ -284,7 +285,7 @@ func TestEveryLateMessage(t *testing.T) {
 			}
 			for term := uint64(slices.Min(f.term[:])); term < uint64(len(f.sent)); term++ {
 				sent := stateOf(f.sent[term])[0].Log
-				// Further entries of the same term decide no election, and replace nothing more.
+				// Additional entries from the same term affect no election, and overwrite no more entries.
 				sent = sent[:min(len(sent), len(sent.before(term))+1)]
 				if len(sent) > 0 && !slices.ContainsFunc(formers, func(f Former) bool { return f.Term >= term && f.Log.HasPrefix(sent) }) {
 					t.Fatalf("%+v: the leader of term %d has sent %v, no-op: %v", s, term, sent, noOp)
@@ -294,7 +295,8 @@ func TestEveryLateMessage(t *testing.T) {
 	}
 }
 
-// checkLateAccepts: a real proposal may have been sent if a disk shows its ballot. None contradicts a chosen value.
+// checkLateAccepts checks that MayHaveSent allows every real proposal whose ballot appears on a disk, and that it
+// rules out a proposal that contradicts a chosen value.
 func checkLateAccepts(t *testing.T, s State, a acceptors) {
 	for _, ballot := range s.Terms()[1:] {
 		if value := a.proposed[ballot]; value != 0 && !s.MayHaveSent(Accept{1, ballot, string(value)}) {
@@ -302,7 +304,7 @@ func checkLateAccepts(t *testing.T, s State, a acceptors) {
 		}
 		lower := s.Where(func(v Server) bool { return v.Log.At(1) < ballot && v.Values[0] == s.Chosen(1) })
 		if len(lower) >= s.Majority() && s.MayHaveSent(Accept{1, ballot, "Z"}) {
-			t.Fatalf("%+v: Z can't be proposed in ballot %d", s, ballot)
+			t.Fatalf("%+v: Z must not be a possible proposal in ballot %d", s, ballot)
 		}
 	}
 }

@@ -9,11 +9,11 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// overlapping is a model of Paxos for one slot, in which proposers keep old promises for any time.
+// overlapping is a model of single-slot Paxos in which proposers may use old promises arbitrarily late.
 type overlapping struct {
 	promised, accepted [3]byte
-	proposed           [5]byte    // by ballot
-	reports            [5][3]byte // by ballot: one more than the ballot that a server has reported, or zero
+	proposed           [5]byte    // indexed by ballot
+	reports            [5][3]byte // by ballot and server: the reported accepted ballot plus one, or zero if no promise
 }
 
 func (o overlapping) next(ballots byte) (all []overlapping) {
@@ -55,8 +55,8 @@ func (o overlapping) disks() (s State) {
 	return s
 }
 
-// TestEveryCandidate: the search finds a way to get B chosen exactly if some run with these disks goes on to do it.
-func TestEveryCandidate(t *testing.T) {
+// The search must find a way to choose B if and only if some run with the same disk contents can go on to choose B.
+func TestCandidateSearchMatchesModel(t *testing.T) {
 	ballots := testflags.Amount[byte](3, 4)
 	reportsB := func(s State) bool {
 		return slices.ContainsFunc(s.Quorums(1), func(q Quorum) bool { return q.Value == "" || q.Value == "B" })

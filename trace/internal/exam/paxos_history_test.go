@@ -9,8 +9,9 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestRandomHistoriesOfPaxos has more servers and ballots than the exhaustive model, so rivals outlive each other.
-func TestRandomHistoriesOfPaxos(t *testing.T) {
+// These histories have more servers and ballots than the exhaustive model, so competing values can survive across
+// many ballots.
+func TestCheckPaxosAcceptsRandomHistories(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for range testflags.Amount(100, testflags.SlowAmount(3000, 30_000)) {
 		s := make(State, 3+r.IntN(5))

@@ -9,7 +9,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestAssumedTermsAreReachable: if some logs can arise, they can with the terms that are assumed for them.
+// If a set of logs is reachable, it must also be reachable with the terms that CompleteRaft assumes for it.
 func TestAssumedTermsAreReachable(t *testing.T) {
 	b := bounds{terms: 3, entries: testflags.Amount(1, 2)}
 	arises := make(map[[3]string]bool)
@@ -27,13 +27,13 @@ func TestAssumedTermsAreReachable(t *testing.T) {
 	}
 }
 
-func TestALaterLeaderNeedsAMajority(t *testing.T) {
+func TestLaterLeaderRequiresMajority(t *testing.T) {
 	assert.Error(t, CheckRaft(State{{Term: 4, Log: Log{1, 2}}, {Term: 2, Log: Log{1, 2}}, {Term: 3, Log: Log{1, 3}}}))
 	assert.Error(t, CheckRaft(State{{Term: 2, Vote: 2, Log: Log{1}}, {Term: 3}, {Term: 1, Log: Log{1}}}))
 }
 
-// The leader of term 2 was left out, so its log may have been good enough for both votes.
-func TestACandidateMayBeLeftOut(t *testing.T) {
+// The term 2 leader is unspecified, so its log may have been up to date enough to win both votes.
+func TestCandidateMayBeUnspecified(t *testing.T) {
 	unspecified := Server{Term: AnyTerm, LeftOut: true}
 	s := State{{Term: 2, Vote: 4, Log: Log{1, 2, 2, 2}}, {Term: 2, Vote: 4, Log: Log{1, 2}}, unspecified, unspecified}
 	assert.NoError(t, CheckRaft(s))
@@ -42,8 +42,8 @@ func TestACandidateMayBeLeftOut(t *testing.T) {
 	assert.Equal(t, Log{1, 2, 2, 2}, completed[3].Log)
 }
 
-// S5 may hold one old vote for term 4, and get that of S4 now.
-func TestACandidateMayStillGetVotes(t *testing.T) {
+// S5 may already hold one old vote for term 4, and can still receive S4's vote.
+func TestCandidateMayStillReceiveVotes(t *testing.T) {
 	s := State{{Term: 5, Log: Log{1, 3, 5}}, {Term: 5, Log: Log{1, 2}}, {Term: 5, Log: Log{1, 3}}, {Term: 1, Log: Log{1}}, {Term: 4, Log: Log{1}}}
 	assert.NoError(t, CheckRaft(s))
 	search := Search{NoOp: true}
