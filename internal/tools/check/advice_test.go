@@ -8,15 +8,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A flag is suggested only if no operation of the history accounts for the wrong answer.
-func TestAdviceHidesNoBug(t *testing.T) {
+// The report may suggest --initial only if no operation in the history accounts for the incorrect
+// response, because the flag would otherwise hide a real bug.
+func TestSuggestedFlagDoesNotHideBugs(t *testing.T) {
 	failed := func(line string) string { return strings.Replace(line, `"outcome":"ok"`, `"outcome":"failed"`, 1) }
 	const wouldBeCorrect = "would be correct if the "
 	for name, c := range map[string]struct{ history, model, text, hint string }{
 		"failed write":           {jepsen("0 write 7 -> fail", "1 read nil -> 7"), "register", "The write(7) by client 0 tried to write that value, but was reported as failed at 2000000.", ""},
 		"failed write, repeated": {jepsen("0 write 7", "0 write 8", "0 write 7 -> fail", "1 read nil -> 7"), "register", wouldBeCorrect + "write(7) by client 0 had taken effect", ""},
 		"swap of a failed write": {jepsen("0 write 7 -> fail", "1 cas [7 8]"), "register", wouldBeCorrect + "write(7)", ""},
-		"refused swap":           {jsonLines(`"op":"cas","in":[1,7],"out":false`, `"op":"read","out":7`), "register", "was reported as failed", ""},
+		"swap returned false":    {jsonLines(`"op":"cas","in":[1,7],"out":false`, `"op":"read","out":7`), "register", "was reported as failed", ""},
 		"write applied twice":    {jepsen("0 read nil -> 7 &", "1 write 7 -> info", "0 write 8", "0 read nil -> 7"), "register", "", ""},
 		"write to another key":   {jepsen("0 write [1 7]", "0 read [2 nil] -> [2 7]"), "kv", `No operation wrote that value to key "2"`, ""},
 		"one key of two":         {jepsen("0 read [1 nil] -> [1 7]", "0 write [2 7] -> fail", "0 read [2 nil] -> [2 7]"), "kv", "", ""},
@@ -51,11 +52,11 @@ func TestAdviceHidesNoBug(t *testing.T) {
 	}
 }
 
-// The models of Porcupine's pages begin with the zero value of Go.
-func TestPageBeginsWithZeroValue(t *testing.T) {
+// The models behind Porcupine's HTML visualisations start from Go's zero value.
+func TestPorcupineHTMLStartsFromZeroValue(t *testing.T) {
 	unordered := func(page string) string { return strings.Replace(page, "PartialLinearizations", "Other", 1) }
 	checkExamples(t, map[string]example{
-		"empty text":    {page("get('k') -> ''", "put('k', 'a')", "get('k') -> 'a'"), "", "ok", `every key is assumed to start as ""`},
+		"empty string":  {page("get('k') -> ''", "put('k', 'a')", "get('k') -> 'a'"), "", "ok", `every key is assumed to start as ""`},
 		"only reads":    {page("get('k') -> ''"), "kv", "ok", ""},
 		"lost put":      {unordered(page("get('j') -> ''", "put('k', 'a')", "get('k') -> ''")), "", "violation", `It should have returned "a"`},
 		"zero":          {page("get() -> '0'", "put('1')", "get() -> '1'"), "", "ok", `start as "0"`},
@@ -68,7 +69,7 @@ func TestPageBeginsWithZeroValue(t *testing.T) {
 	assert.Equal(t, "ok", r.Verdict)
 }
 
-func TestWeakLevelsSayWhatIsHidden(t *testing.T) {
+func TestWeakLevelsReportUnobservableWriteOrder(t *testing.T) {
 	uncommitted := func(o *Options) { o.Consistency, o.HasConsistency = "read-uncommitted", true }
 	cycle := jepsen("1 txn [[:w :y 1] [:r :x nil] [:w :x 1]] -> [[:w :y 1] [:r :x 2] [:w :x 1]] &", "2 txn [[:w :x 2] [:r :y nil] [:w :y 2]] -> [[:w :x 2] [:r :y 1] [:w :y 2]]")
 	r, err := run(cycle, "", uncommitted)

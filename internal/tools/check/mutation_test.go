@@ -14,29 +14,29 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-var mutations = flag.Int("histories", 0, "random histories of each model (default: 10, and 400 among the slow checks)")
+var mutations = flag.Int("histories", 0, "number of random histories per model (default: 10, or 400 with the slow checks)")
 
-// subject is a model with a way to get its histories, and a checker that is too simple to be wrong.
+// subject is a model under test, with a history generator and a brute-force checker.
 type subject struct {
 	model   string
 	formats []format
-	// draw returns a request, and serve its answer from a correct service, which changes its state.
+	// draw generates a request. serve applies it to a correct service's state and returns the response.
 	draw  func(r *rand.Rand, id int) op
 	serve func(s state, o *op) any
-	// history replaces draw and serve.
+	// history, if set, generates a whole history instead of draw and serve.
 	history func(r *rand.Rand) []op
 	// verdict is the brute-force checker. If it is nil, all orders of the operations are tried.
 	verdict func(h []op) string
-	// wrong returns other answers for an operation. If it is nil, they are small changes of any kind.
+	// wrong returns incorrect responses for an operation. If it is nil, mutate uses nearbyValues.
 	wrong      func(o op) []any
 	allAnswers bool
 }
 
-// state has values that are replaced, and never changed.
+// state is a service's state. Its values are replaced, never modified, so a shallow copy is enough.
 type state map[string]any
 
-// TestMutations changes one answer of a valid history, writes it in some format, and compares the
-// verdict with that of brute force. Package linearizability/etcd has the same test for its model.
+// TestMutations changes one response in a valid history, encodes the history in one of the formats, and
+// compares the verdict with brute force. Package linearizability/etcd has a similar test for its model.
 func TestMutations(t *testing.T) {
 	for name, s := range subjects() {
 		t.Run(name, func(t *testing.T) {
@@ -51,7 +51,7 @@ func TestMutations(t *testing.T) {
 			for seed := range n {
 				r := rand.New(rand.NewPCG(uint64(seed), 36))
 				h, write := s.valid(r), s.formats[seed%len(s.formats)]
-				require.NotEqual(t, "violation", s.verdict(h), "seed %d is not valid:\n%s", seed, write(h))
+				require.NotEqual(t, "violation", s.verdict(h), "seed %d: the generated history must be valid:\n%s", seed, write(h))
 				for range 2 {
 					result, err := run(write(h), s.model)
 					require.NoError(t, err, "seed %d:\n%s", seed, write(h))
@@ -69,7 +69,7 @@ func TestMutations(t *testing.T) {
 	}
 }
 
-// valid returns a history of overlapping operations, of which some fail or have no answer.
+// valid returns a correct history of overlapping operations, some of which fail or receive no response.
 func (s *subject) valid(r *rand.Rand) []op {
 	if s.history != nil {
 		return s.history(r)
@@ -88,9 +88,9 @@ func (s *subject) valid(r *rand.Rand) []op {
 	return h
 }
 
-// schedule gives operations outcomes, times around instants in their order, and clients that are free.
+// schedule assigns each operation an outcome, an interval around its linearization point and an idle client.
 func schedule(r *rand.Rand, h []op, faults bool) {
-	var free []int // when each client has returned
+	var free []int // the time at which each client's last operation returned
 	for i := range h {
 		o := &h[i]
 		o.call, o.ret = 1000*(i+3)-100*r.IntN(1+15*r.IntN(2))-i-1, 1000*(i+3)+100*r.IntN(1+15*r.IntN(2))+i+1
@@ -104,22 +104,22 @@ func schedule(r *rand.Rand, h []op, faults bool) {
 	}
 }
 
-// mutate changes one answer.
+// mutate replaces the response to one random operation.
 func (s *subject) mutate(r *rand.Rand, h []op) {
 	for _, i := range r.Perm(len(h)) {
-		others := changes(h[i].out)
+		others := nearbyValues(h[i].out)
 		if s.wrong != nil {
 			others = s.wrong(h[i])
 		}
-		if h[i].outcome == "ok" && h[i].answers && len(others) > 0 {
+		if h[i].outcome == "ok" && h[i].returnsValue && len(others) > 0 {
 			h[i].out = others[r.IntN(len(others))]
 			return
 		}
 	}
 }
 
-// changes returns values like one.
-func changes(value any) (all []any) {
+// nearbyValues returns small variations of value.
+func nearbyValues(value any) (all []any) {
 	switch value := value.(type) {
 	case nil:
 		return []any{1, 2}
@@ -150,13 +150,13 @@ func (s *subject) tryAllOrders(h []op) string {
 				continue
 			}
 			others := slices.Delete(slices.Clone(rest), i, i+1)
-			if o.name == "drain" && len(list(o.out)) > 0 { // It takes its messages one at a time.
+			if o.name == "drain" && len(list(o.out)) > 0 { // a drain dequeues its messages one at a time
 				others = append(others, o)
 				others[len(others)-1].out, o.name, o.out = list(o.out)[1:], "dequeue", first(o.out)
 			} else if o.name == "drain" {
 				o.name, o.out = "dequeue", nil
 			}
-			if answer := s.serve(next, &o); (o.outcome != "ok" || !o.answers || toJSON(answer) == toJSON(o.out)) && search(others, next) {
+			if answer := s.serve(next, &o); (o.outcome != "ok" || !o.returnsValue || toJSON(answer) == toJSON(o.out)) && search(others, next) {
 				return true
 			}
 		}
@@ -177,8 +177,8 @@ func verdictOf(examined, correct bool) string {
 	return "ok"
 }
 
-// checkExplanation checks that the wrong answer is one of the file, and that each answer which it
-// should have been is right in the whole history up to its return.
+// checkExplanation checks that the blamed response appears in the file, and that each suggested
+// alternative makes the history valid up to the time of that response.
 func (s *subject) checkExplanation(t *testing.T, h []op, write format, result *Result) {
 	e := result.Explanation
 	if e == nil || len(e.Instead) == 0 || write(h) != asLines(h) || strings.HasPrefix(e.Text, "Considering only") || slices.ContainsFunc(h, func(o op) bool { return o.name == "drain" }) {

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// oldQueueRun writes operations such as "work enqueue C1-1" as release 0.4 did.
+// oldQueueRun encodes operations such as "work enqueue C1-1" in the format of release 0.4.
 func oldQueueRun(operations ...string) (text string) {
 	forms := map[string]string{
 		"enqueue":     `"op":"enqueue","in":%q,"out":null`,
@@ -29,7 +29,7 @@ func oldQueueRun(operations ...string) (text string) {
 	return text
 }
 
-func TestOldQueueRuns(t *testing.T) {
+func TestQueueHistoriesFromRelease04(t *testing.T) {
 	const (
 		first, second = "work enqueue C1-1", "work enqueue C1-2"
 		receive       = "work receive C1-1"
@@ -46,12 +46,12 @@ func TestOldQueueRuns(t *testing.T) {
 		"dead letter":        {oldQueueRun(first, receive, "dead receive C1-1"), "", "unknown", writeAgain},
 		"published twice":    {oldQueueRun(first, first, receive, acknowledge, receive), "", "unknown", writeAgain},
 
-		"made up":                {oldQueueRun(first, "work receive C1-2"), "", "violation", "C1-2"},
-		"acknowledged, and back": {oldQueueRun(first, receive, acknowledge, receive), "", "violation", ""},
-		"dequeued twice":         {oldQueueRun(first, "work dequeue C1-1", "work dequeue C1-1"), "queue", "violation", ""},
-		"wrong order":            {oldQueueRun(first, second, "work dequeue C1-2", "work dequeue C1-1"), "queue", "violation", ""},
-		"another program":        {strings.ReplaceAll(redelivery, "C1-1", "a"), "", "violation", ""},
-		"a later release":        {strings.ReplaceAll(redelivery, `"client":1`, `"client":0`), "", "violation", ""},
+		"never published":       {oldQueueRun(first, "work receive C1-2"), "", "violation", "C1-2"},
+		"redelivered after ack": {oldQueueRun(first, receive, acknowledge, receive), "", "violation", ""},
+		"dequeued twice":        {oldQueueRun(first, "work dequeue C1-1", "work dequeue C1-1"), "queue", "violation", ""},
+		"wrong order":           {oldQueueRun(first, second, "work dequeue C1-2", "work dequeue C1-1"), "queue", "violation", ""},
+		"another program":       {strings.ReplaceAll(redelivery, "C1-1", "a"), "", "violation", ""},
+		"a later release":       {strings.ReplaceAll(redelivery, `"client":1`, `"client":0`), "", "violation", ""},
 	})
 
 	path := filepath.Join(t.TempDir(), "history.jsonl")
@@ -61,5 +61,5 @@ func TestOldQueueRuns(t *testing.T) {
 		Note: func(string) {}, Working: func(string) func() { return func() {} },
 	})
 	require.NoError(t, err)
-	assert.Equal(t, "ok", long.Verdict, "long files have their own reader")
+	assert.Equal(t, "ok", long.Verdict, "the separate reader for long files must agree")
 }

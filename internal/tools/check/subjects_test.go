@@ -9,8 +9,8 @@ import (
 
 func pick[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 
-func ask(name string, in any) op  { return op{name: name, in: in, answers: true} }
-func tell(name string, in any) op { return op{name: name, in: in} }
+func query(name string, in any) op  { return op{name: name, in: in, returnsValue: true} }
+func update(name string, in any) op { return op{name: name, in: in} }
 
 func (s state) number(key string) int {
 	n, _ := s[key].(int)
@@ -19,7 +19,7 @@ func (s state) number(key string) int {
 
 func (s state) push(key string, value any) { s[key] = append(slices.Clip(list(s[key])), value) }
 
-// serve is a correct service for the operations that mean the same in all models.
+// serve implements a correct service for the operations that have the same meaning in every model.
 func serve(s state, o *op) any {
 	before, member := s[o.key], fmt.Sprint(o.key, " ", o.in)
 	switch o.name {
@@ -79,7 +79,7 @@ func serveCounter(s state, o *op) any {
 	return serve(s, o)
 }
 
-// serveSet returns the elements in the order in which set returns a changed answer.
+// serveSet implements a set. It returns the elements sorted, as otherSets does for mutated responses.
 func serveSet(s state, o *op) any {
 	if o.name != "read" {
 		s[o.key] = set(append(slices.Clip(list(s[o.key])), o.in))
@@ -92,7 +92,7 @@ func set(values []any) []any {
 }
 
 func otherSets(o op) (all []any) {
-	for _, changed := range changes(o.out) {
+	for _, changed := range nearbyValues(o.out) {
 		all = append(all, set(list(changed)))
 	}
 	return all
@@ -122,13 +122,13 @@ func transactionsOf(model, write string) *subject {
 			step := func(value int) any {
 				return pick(r, []any{"r", pick(r, "x", "y"), nil}, []any{write, pick(r, "x", "y"), value})
 			}
-			return ask("txn", []any{step(2*id - 1), step(2 * id)})
+			return query("txn", []any{step(2*id - 1), step(2 * id)})
 		},
 		wrong: func(o op) (all []any) {
 			for i, step := range list(o.out) {
-				values := changes(last(step))
+				values := nearbyValues(last(step))
 				if write == "append" {
-					values = changes(append([]any{}, list(last(step))...))
+					values = nearbyValues(append([]any{}, list(last(step))...))
 				}
 				for _, value := range values {
 					if _, isList := value.([]any); isList && len(list(value)) == 0 {
@@ -150,16 +150,16 @@ func subjects() map[string]*subject {
 		return o
 	}
 	register := func(r *rand.Rand, id int) op {
-		return pick(r, ask("read", nil), ask("read", nil), tell("write", pick(r, id, 1)), ask("cas", []any{r.IntN(3), id}))
+		return pick(r, query("read", nil), query("read", nil), update("write", pick(r, id, 1)), query("cas", []any{r.IntN(3), id}))
 	}
-	growing := func(r *rand.Rand, id int) op { return pick(r, ask("read", nil), tell("add", pick(r, id, 1))) }
+	growing := func(r *rand.Rand, id int) op { return pick(r, query("read", nil), update("add", pick(r, id, 1))) }
 	return map[string]*subject{
 		"register": {model: "register", formats: allFormats, serve: serve, draw: register},
 		"kv":       {model: "kv", formats: allFormats, serve: serve, draw: func(r *rand.Rand, id int) op { return keyed(r, register(r, id)) }},
 		"text": {
 			model: "text", formats: []format{asLines, asArray, asEvents, asEDN},
 			draw: func(r *rand.Rand, id int) op {
-				return pick(r, ask("read", nil), tell("write", fmt.Sprint("w", id)), tell("append", fmt.Sprint("a", id)))
+				return pick(r, query("read", nil), update("write", fmt.Sprint("w", id)), update("append", fmt.Sprint("a", id)))
 			},
 			serve: func(s state, o *op) any {
 				text, _ := s[""].(string)
@@ -168,29 +168,29 @@ func subjects() map[string]*subject {
 			},
 		},
 		"counter": {model: "counter", formats: plainFormats, serve: serveCounter, draw: func(r *rand.Rand, _ int) op {
-			return pick(r, ask("read", nil), tell("add", pick(r, 1, 1, -2)), ask("add", 1), ask("incr", pick(r, 1, 1, 3)))
+			return pick(r, query("read", nil), update("add", pick(r, 1, 1, -2)), query("add", 1), query("incr", pick(r, 1, 1, 3)))
 		}},
 		"counter of Jepsen": {model: "counter", formats: jepsenFormats, serve: serveCounter, draw: func(r *rand.Rand, id int) op { return keyed(r, growing(r, id)) }},
 		"queue": {model: "queue", formats: allFormats, serve: serve, draw: func(r *rand.Rand, id int) op {
-			return pick(r, tell("enqueue", pick(r, id, 1)), ask("dequeue", nil))
+			return pick(r, update("enqueue", pick(r, id, 1)), query("dequeue", nil))
 		}},
 		"queue with drains": {model: "queue", formats: allFormats, serve: serve, draw: func(r *rand.Rand, id int) op {
-			return pick(r, tell("enqueue", id), tell("enqueue", id), tell("enqueue", id), ask("dequeue", nil), ask("drain", nil), ask("drain", nil))
+			return pick(r, update("enqueue", id), update("enqueue", id), update("enqueue", id), query("dequeue", nil), query("drain", nil), query("drain", nil))
 		}},
 		"total-queue": {model: "total-queue", formats: allFormats, history: drainedQueue, verdict: totalQueueVerdict},
 		"leased-queue": {model: "leased-queue", formats: plainFormats, serve: serve, draw: func(r *rand.Rand, id int) op {
-			return pick(r, tell("enqueue", id), ask("receive", nil), ask(pick(r, "acknowledge", "expire"), 1+r.IntN(2)))
+			return pick(r, update("enqueue", id), query("receive", nil), query(pick(r, "acknowledge", "expire"), 1+r.IntN(2)))
 		}},
-		"log": {model: "log", formats: plainFormats, serve: serve, draw: func(r *rand.Rand, id int) op { return pick(r, ask("send", id), ask("poll", r.IntN(2))) }},
-		"set": {model: "set", formats: allFormats, serve: serve, draw: func(r *rand.Rand, _ int) op { return ask(pick(r, "insert", "remove", "contains"), r.IntN(2)) }},
+		"log": {model: "log", formats: plainFormats, serve: serve, draw: func(r *rand.Rand, id int) op { return pick(r, query("send", id), query("poll", r.IntN(2))) }},
+		"set": {model: "set", formats: allFormats, serve: serve, draw: func(r *rand.Rand, _ int) op { return query(pick(r, "insert", "remove", "contains"), r.IntN(2)) }},
 		"set with whole reads": {model: "set", formats: allFormats, serve: serveSet, draw: func(r *rand.Rand, id int) op {
-			return map[bool]op{true: tell("add", 1), false: growing(r, id)}[id == 1]
+			return map[bool]op{true: update("add", 1), false: growing(r, id)}[id == 1]
 		}, wrong: otherSets, allAnswers: true},
-		"lock": {model: "lock", formats: allFormats, serve: serve, draw: func(r *rand.Rand, _ int) op { return ask(pick(r, "acquire", "release"), pick(r, "p", "q")) }},
+		"lock": {model: "lock", formats: allFormats, serve: serve, draw: func(r *rand.Rand, _ int) op { return query(pick(r, "acquire", "release"), pick(r, "p", "q")) }},
 		"versioned-kv": {
 			formats: []format{asPage}, allAnswers: true,
 			draw: func(r *rand.Rand, id int) op {
-				return pick(r, ask("get", nil), ask("put", []any{fmt.Sprint("v", id), r.IntN(2)}))
+				return pick(r, query("get", nil), query("put", []any{fmt.Sprint("v", id), r.IntN(2)}))
 			},
 			serve: func(s state, o *op) any {
 				value, _ := s["value"].(string)
@@ -215,7 +215,7 @@ func subjects() map[string]*subject {
 		"bank": {
 			model: "bank", formats: []format{asLines, asEvents, asEDN, asText}, verdict: bankVerdict,
 			draw: func(r *rand.Rand, _ int) op {
-				return pick(r, ask("read", nil), ask("read", nil), tell("transfer", map[string]any{"amount": 1}))
+				return pick(r, query("read", nil), query("read", nil), update("transfer", map[string]any{"amount": 1}))
 			},
 			serve: func(s state, o *op) any {
 				s["moved"] = s.number("moved") + len(o.name)/len("transfer")
@@ -226,14 +226,14 @@ func subjects() map[string]*subject {
 			},
 		},
 		"unique-ids": {
-			formats: allFormats, draw: func(*rand.Rand, int) op { return ask("generate", nil) },
+			formats: allFormats, draw: func(*rand.Rand, int) op { return query("generate", nil) },
 			serve: func(s state, _ *op) any { return serve(s, &op{name: "incr", in: 1}) },
 			verdict: func(h []op) string {
 				return verdictOf(slices.ContainsFunc(h, completed), !anyPair(h, func(a, b op) bool { return completed(a) && completed(b) && a.call != b.call && a.out == b.out }))
 			},
 		},
 		"echo": {
-			formats: allFormats, draw: func(_ *rand.Rand, id int) op { return ask("echo", fmt.Sprint("echo ", id)) }, serve: func(_ state, o *op) any { return o.in },
+			formats: allFormats, draw: func(_ *rand.Rand, id int) op { return query("echo", fmt.Sprint("echo ", id)) }, serve: func(_ state, o *op) any { return o.in },
 			verdict: func(h []op) string {
 				return verdictOf(slices.ContainsFunc(h, completed), !slices.ContainsFunc(h, func(o op) bool { return completed(o) && o.in != o.out }))
 			},
@@ -252,7 +252,7 @@ func anyPair[T any](all []T, is func(a, b T) bool) bool {
 func bankVerdict(h []op) string {
 	var reads []map[string]any
 	for _, o := range h {
-		if completed(o) && o.answers {
+		if completed(o) && o.returnsValue {
 			reads = append(reads, o.out.(map[string]any))
 		}
 	}
@@ -269,13 +269,13 @@ func bankVerdict(h []op) string {
 
 func drainedQueue(r *rand.Rand) []op {
 	s := subject{serve: serve, allAnswers: true, draw: func(r *rand.Rand, id int) op {
-		return pick(r, tell("enqueue", id), tell("enqueue", id), ask("dequeue", nil))
+		return pick(r, update("enqueue", id), update("enqueue", id), query("dequeue", nil))
 	}}
 	h, rest := s.valid(r), state{}
 	for i := range h {
 		serve(rest, &h[i])
 	}
-	return append(h, op{name: "drain", out: serve(rest, &op{name: "drain"}), answers: true, call: 50_000, ret: 50_001, outcome: "ok"})
+	return append(h, op{name: "drain", out: serve(rest, &op{name: "drain"}), returnsValue: true, call: 50_000, ret: 50_001, outcome: "ok"})
 }
 
 func totalQueueVerdict(h []op) string {

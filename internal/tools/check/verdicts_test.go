@@ -17,9 +17,9 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// jepsen returns a history in EDN. An operation is "PROCESS F VALUE", then " -> ANSWER" if that
-// differs. It is "ok", unless the answer begins with info or fail. The next one is called after
-// its return, or before it if the operation ends with "&".
+// jepsen returns a history in EDN. Each operation has the form "PROCESS F VALUE", followed by
+// " -> RESPONSE" if the response differs from VALUE. A response of info or fail sets the outcome,
+// which is otherwise ok. Operations are sequential, but one that ends with "&" overlaps the next.
 func jepsen(operations ...string) string {
 	var lines, open []string
 	for _, o := range operations {
@@ -43,7 +43,7 @@ func jepsen(operations ...string) string {
 	return text
 }
 
-// jsonLines returns answered operations of one client, one after the other.
+// jsonLines returns a history of successful, sequential operations by one client.
 func jsonLines(operations ...string) (text string) {
 	for i, fields := range operations {
 		text += fmt.Sprintf(`{"client":1,%s,"call":%d,"return":%d,"outcome":"ok"}`+"\n", fields, 2*i+1, 2*i+2)
@@ -87,27 +87,27 @@ func TestWorkloads(t *testing.T) {
 	checkExamples(t, map[string]example{
 		"late broadcast":        {jepsen("0 broadcast 1", "1 read nil -> []", "1 read nil -> [1]"), "", "ok", "stable latencies in ms: min 1, median 1,"},
 		"read of nil":           {jepsen("0 broadcast 1", "0 read nil"), "", "violation", "violation: not eventually consistent (eventual-set): 1 lost"},
-		"one server left out":   {jepsen("0 broadcast 1", "1 read nil -> []"+final, "0 read nil -> [1]"+final), "", "violation", "The final read by client 1 (called on line 3) did not return 1"},
+		"one server misses it":  {jepsen("0 broadcast 1", "1 read nil -> []"+final, "0 read nil -> [1]"+final), "", "violation", "The final read by client 1 (called on line 3) did not return 1"},
 		"no final read":         {jepsen("0 broadcast 1", "0 read nil -> [1]", "0 broadcast 2", "0 read nil"+final+" -> fail"), "", "unknown", "no final read completed after 1"},
 		"added after the read":  {jepsen("0 broadcast 1", "0 read nil -> [1]", "0 broadcast 2"), "", "ok", "1 element was acknowledged, but the set was not read afterwards"},
 		"one final read fails":  {jepsen("0 broadcast 1", "0 read nil -> [1]"+final, "1 read nil"+final+" -> fail"), "", "ok", "as far as clients could observe; 1 final read received no response"},
 		"one final count fails": {jepsen("0 add 1", "0 read nil -> 1"+final, "1 read nil"+final+" -> info"), "", "ok", "as far as clients could observe; 1 final read received no response"},
 		"unmarked final reads":  {jepsen("0 broadcast 1", "1 read nil -> []", "0 read nil -> [1]"), "", "ok", "1 element is missing from a client's last read"},
-		"made up, not stable":   {jepsen("0 broadcast 1", "0 read nil -> [1 2]"), "", "violation", "stable 1,"},
-		"either set":            {jepsen("0 add 1", "1 read nil -> #{}", "1 read nil -> #{1}"), "", "violation", "not linearizable (set): the weaker eventual-set model holds"},
-		"neither set":           {jepsen("0 add 1", "1 read nil -> #{}"), "", "violation", "violates the weaker guarantee of --model eventual-set"},
-		"reads of one step":     {jepsen("0 add 1 &", "1 add 2 &", "2 read nil -> #{1} &", "3 read nil -> #{2}"), "set", "violation", "incompatible-reads"},
+		"unexpected element":    {jepsen("0 broadcast 1", "0 read nil -> [1 2]"), "", "violation", "stable 1,"},
+		"only eventual set":     {jepsen("0 add 1", "1 read nil -> #{}", "1 read nil -> #{1}"), "", "violation", "not linearizable (set): the weaker eventual-set model holds"},
+		"neither set model":     {jepsen("0 add 1", "1 read nil -> #{}"), "", "violation", "violates the weaker guarantee of --model eventual-set"},
+		"incompatible reads":    {jepsen("0 add 1 &", "1 add 2 &", "2 read nil -> #{1} &", "3 read nil -> #{2}"), "set", "violation", "incompatible-reads"},
 		"order of additions":    {strings.Replace(jepsen("0 add 1", "0 add 2"), "{", "{:type :invoke, :process 1, :f :read, :time 0}\n{", 1) + "{:type :ok, :process 1, :f :read, :value [2], :time 9000000}", "", "violation", "incomplete-read"},
 		"added twice":           {jepsen("0 add 1", "0 add 1", "0 read nil -> #{1}"), "", "ok", "linearizable (set)"},
 		"sets with keys":        {jepsen("0 add [5 1]", "0 add [6 2]", "0 read [6 nil] -> [6 #{1 2}]"), "", "violation", `returned 1 for key "6"`},
 		"late counter":          {jepsen("0 add 2", "1 read nil -> 0", "1 read nil -> 2"+final), "", "ok", "eventually consistent (eventual-counter)"},
-		"either counter":        {jepsen("0 add 2", "1 read nil -> 0", "1 read nil -> 2"), "", "violation", "use --model eventual-counter"},
-		"model keeps meaning":   {jepsen("0 add 2", "1 read nil -> 0", "1 read nil -> 2"+final), "counter", "violation", "not linearizable (counter)"},
-		"sum between sums":      {jepsen("0 add 5 -> info", "1 read nil -> 3"+final), "", "violation", "wrong-final-read"},
+		"only eventual counter": {jepsen("0 add 2", "1 read nil -> 0", "1 read nil -> 2"), "", "violation", "use --model eventual-counter"},
+		"explicit model wins":   {jepsen("0 add 2", "1 read nil -> 0", "1 read nil -> 2"+final), "counter", "violation", "not linearizable (counter)"},
+		"unreachable sum":       {jepsen("0 add 5 -> info", "1 read nil -> 3"+final), "", "violation", "wrong-final-read"},
 		"wrapped final read":    {jepsen("0 add 9223372036854775807", "0 add 1", "0 read nil -> -9223372036854775808"+final), "", "violation", "sum to 9223372036854775808"},
 		"wrapped read":          {jepsen("0 add 9223372036854775807", "0 add 1", "0 read nil -> -9223372036854775808"), "", "violation", "should have returned 9223372036854775808"},
 		"large IDs":             {jepsen("0 generate nil -> 9223372036854775808N", `0 generate nil -> ["n1" 1]`, "0 generate nil -> 9223372036854775808N"), "", "violation", "received the ID 9223372036854775808."},
-		"echo of Maelstrom":     {jepsen(`0 echo "a" -> {:type "echo_ok", :echo "a"}`), "", "ok", "(echo)"},
+		"Maelstrom echo":        {jepsen(`0 echo "a" -> {:type "echo_ok", :echo "a"}`), "", "ok", "(echo)"},
 		"gaps":                  {jepsen(send1, send2, poll(1, "[0 1] [2 2]")), "", "ok", "ordered and lossless (kafka)"},
 		"gaps in a log":         {jsonLines(`"op":"send","in":"a","out":0`, `"op":"send","in":"b","out":2`), "log", "violation", "no poll reached 2 acknowledged records. If that is all the service guarantees, use --model kafka"},
 		"lost record":           {jepsen(send1, send2, poll(1, "[2 2]")), "", "violation", "lost-write"},
@@ -120,41 +120,41 @@ func TestWorkloads(t *testing.T) {
 		"two sends backwards":   {jepsen(`0 txn [[:send "a" 1] [:send "a" 2]] -> [[:send "a" [1 1]] [:send "a" [0 2]]]`), "", "violation", "int-nonmonotonic-send"},
 		"cycle": {jepsen(`0 txn [[:send "a" 1] [:poll]] -> [[:send "a" [0 1]] [:poll {"b" [[0 1]]}]] &`, `1 txn [[:send "b" 1] [:poll]] -> [[:send "b" [0 1]] [:poll {"a" [[0 1]]}]]`),
 			"", "violation", "G1c"},
-		"weaker level": {jepsen("0 txn [[:r 1 nil] [:w 1 1]]", "1 txn [[:r 1 nil] [:w 1 2]]"), "", "violation", "add --consistency read-committed"},
-		"either queue": {jepsen("0 enqueue 1", "0 enqueue 2", "1 drain nil -> [2 1]"), "", "refused", `(the verdict would be "violation" with queue and "ok" with total-queue)`},
+		"weaker level":    {jepsen("0 txn [[:r 1 nil] [:w 1 1]]", "1 txn [[:r 1 nil] [:w 1 2]]"), "", "violation", "add --consistency read-committed"},
+		"ambiguous queue": {jepsen("0 enqueue 1", "0 enqueue 2", "1 drain nil -> [2 1]"), "", "refused", `(the verdict would be "violation" with queue and "ok" with total-queue)`},
 	})
 }
 
-func TestTypedConsistencyWins(t *testing.T) {
+func TestExplicitConsistencyOverridesInference(t *testing.T) {
 	r, err := run(jepsen("0 broadcast 1", "1 read nil -> []", "1 read nil -> [1]"), "", func(o *Options) { o.HasConsistency = true })
 	require.NoError(t, err)
 	assert.Equal(t, "violation set ok", r.Verdict+" "+r.Model+" "+r.Weaker.Verdict)
 }
 
-func TestUnexaminedIsInJSON(t *testing.T) {
+func TestJSONReportsUnexaminedOperations(t *testing.T) {
 	r, err := run(jepsen(send1), "")
 	require.NoError(t, err)
 	assert.Contains(t, toJSON(r), `"unexamined":"no poll reached 1 acknowledged record"`)
 }
 
-func TestLevelOfSingleSteps(t *testing.T) {
+func TestIsolationLevelWithSingleStepTransactions(t *testing.T) {
 	r, err := run(jepsen("0 txn [[:w 1 1]]", "1 txn [[:r 1 nil]]"), "", func(o *Options) { o.Consistency, o.HasConsistency = "read-committed", true })
 	require.NoError(t, err)
 	assert.Equal(t, "ok rw-register", r.Verdict+" "+r.Model)
 }
 
-func TestWrappedIncrement(t *testing.T) {
+func TestIncrementOverflow(t *testing.T) {
 	const most, least = "9223372036854775807", "-9223372036854775808"
 	incr := func(in, out string) string { return `"op":"incr","in":` + in + `,"out":` + out }
 	checkExamples(t, map[string]example{
-		"upwards":   {jsonLines(incr(most, most), incr("1", least)), "", "violation", "returned " + least + ". It should have returned 9223372036854775808"},
-		"downwards": {jsonLines(incr(least, least), incr("-1", most)), "", "violation", "It should have returned -9223372036854775809"},
-		"only ones": {jsonLines(incr("1", "1"), incr("1", least)), "", "violation", "It should have returned 2"},
-		"and back":  {jsonLines(`"op":"add","in":`+most, `"op":"add","in":1`, incr("-1", most)), "", "ok", ""},
+		"upwards":             {jsonLines(incr(most, most), incr("1", least)), "", "violation", "returned " + least + ". It should have returned 9223372036854775808"},
+		"downwards":           {jsonLines(incr(least, least), incr("-1", most)), "", "violation", "It should have returned -9223372036854775809"},
+		"only ones":           {jsonLines(incr("1", "1"), incr("1", least)), "", "violation", "It should have returned 2"},
+		"overflow, then back": {jsonLines(`"op":"add","in":`+most, `"op":"add","in":1`, incr("-1", most)), "", "ok", ""},
 	})
 }
 
-func TestInitialStateOfWorkloads(t *testing.T) {
+func TestWorkloadInitialState(t *testing.T) {
 	for initial, history := range map[string]string{
 		"[7]": jepsen("0 broadcast 1", "1 read nil -> [1 7]"), `{"5":[7]}`: jepsen("0 add [5 1]", "1 read [5 nil] -> [5 [1 7]]"), "7": jepsen("0 add 1", "1 read nil -> 8"+final),
 	} {
@@ -166,8 +166,8 @@ func TestInitialStateOfWorkloads(t *testing.T) {
 	}
 }
 
-// TestStoredWorkload: history.txt has no final reads, but its folder has the name of the workload.
-func TestStoredWorkload(t *testing.T) {
+// history.txt does not mark final reads, so the workload must be inferred from the directory name.
+func TestWorkloadIsInferredFromStorePath(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "store", "g-counter", "20240101T000000.000Z", "history.txt")
 	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
 	require.NoError(t, os.WriteFile(path, []byte("0 :invoke :add 2\n0 :ok :add 2\n1 :invoke :read nil\n1 :ok :read 0\n1 :invoke :read nil\n1 :ok :read 2"), 0o644))
@@ -176,62 +176,63 @@ func TestStoredWorkload(t *testing.T) {
 	assert.Equal(t, "ok eventual-counter", r.Verdict+" "+r.Model)
 }
 
-// TestNothingUnexaminedPasses has what readers can't put into a history.
-func TestNothingUnexaminedPasses(t *testing.T) {
+// If a file contains data that the reader cannot represent in a history, the check must not
+// silently pass.
+func TestUncheckedDataDoesNotPassSilently(t *testing.T) {
 	checkExamples(t, map[string]example{
-		"no answer":               {jepsen("0 write 1 -> info", "1 read nil -> fail"), "", "unknown", "no operation received a response"},
-		"no transaction":          {jepsen("0 txn [[:append 1 1]] -> fail"), "", "unknown", "no operation received a response"},
-		"no read of a bank":       {jepsen("0 transfer {:amount 1}"), "", "unknown", "no read received a response"},
-		"drain":                   {jepsen("0 enqueue 1", "0 enqueue 2", "1 drain nil -> [2 1]"), "queue", "violation", `returned "2" before "1"`},
-		"drain of equal values":   {jepsen("0 enqueue 1", "0 enqueue 1", "0 enqueue 2", "1 drain nil -> [1 2 1]"), "queue", "unknown", "was not enqueued exactly once"},
-		"consumers in a log":      {jepsen(send1, `0 send [[:send "a" 2]] -> [[:send "a" [1 2]]]`, poll(1, "[1 2]")), "log", "unknown", "lost-write"},
-		"order within a poll":     {jsonLines(`"op":"send","in":"a","out":0`, `"op":"send","in":"b","out":1`, `"op":"poll","out":[[1,"b"],[0,"a"]]`), "", "unknown", "int-nonmonotonic-poll"},
-		"offset of a poll":        {jsonLines(`"op":"send","in":"a","out":0`, `"op":"send","in":"b","out":1`, `"op":"poll","in":0,"out":[[1,"b"]]`), "", "unknown", "poll-skip"},
-		"other value":             {jepsen("0 write 1 -> 2"), "", "unknown", "line 2: the write was called with 1 but returned 2"},
-		"other key":               {jepsen("0 write [1 1]", "0 read [1 nil] -> [2 1]"), "", "unknown", "line 4: the key is 2"},
-		"other operation":         {strings.Replace(jepsen("0 write 1"), ":ok, :process 0, :f :write", ":ok, :process 0, :f :read", 1), "", "unknown", "line 2: op is"},
-		"other steps":             {jepsen("0 txn [[:append 1 1] [:append 2 1]] -> [[:append 1 1]]"), "", "unknown", "differ from the steps in the call"},
-		"answer beside the value": {jepsen("0 write 1", "0 cas [1 2] -> [1 2], :result false"), "", "unknown", "the result field is not checked"},
-		"answer of a cas":         {jepsen("0 write 1", "0 cas [1 2] -> false"), "", "violation", ""},
-		"unknown field":           {jepsen("0 write 1, :ttl 5"), "", "ok", `were ignored: ["ttl"]`},
-		"clients with names":      {jepsen(":a write 1", ":b read nil -> 2"), "", "violation", ""},
-		"error without outcome":   {`{"client":1,"op":"write","in":1,"call":1,"return":2,"error":"timeout"}`, "", "unknown", "has an error but no outcome"},
-		"answer of a put":         {page("put('k', 'a') -> ErrWrongLeader"), "", "unknown", "ErrWrongLeader"},
-		"rest of an answer":       {page("put('k', 'a')", "get('k') -> 'a', rev: 5"), "", "unknown", "rev: 5"},
-		"timeout or no value":     {page("put('k', 'a')", "get('k') -> nil"), "", "unknown", "an empty response from a timeout"},
-		"half of a transaction":   {jepsen("0 txn [[:append 1 1] [:append 1 2]]", "0 txn [[:r 1 nil]] -> [[:r 1 [2]]]"), "", "violation", "T2 appended 1 before 2"},
-		"damaged line":            {"0\t:invoke\t:write\t1\n0\t:info\t:write\t1\ttimeout\n1\t:invok\t:read\tnil", "", "refused", "line 3:"},
-		"set or counter":          {jepsen("0 add 1", "0 read nil -> info"), "", "unknown", "no read received a response"},
-		"read without an answer":  {jsonLines(`"op":"add","in":1`, `"op":"read","out":[1]`, `"op":"read"`), "", "refused", "line 3: out: missing"},
-		"ID without an answer":    {"client,op,out,call,return\n1,generate,7,1,2\n1,generate,,3,4", "", "refused", "line 3: out: missing"},
-		"rounded times":           {"client,op,in,out,call,return\n1,write,a,,1.69E+12,1.69E+12\n2,read,,,1.69E+12,1.69E+12", "", "unknown", "line 2: call: a spreadsheet may have rounded 1.69E+12"},
-		"rounded IDs":             {"client;op;out;call;return\n1;generate;1,23457E+17;1;2\n1;generate;1,23457E+17;3;4", "", "unknown", "may have rounded 1,23457E+17"},
-		"space after a key":       {"client,op,key,in,out,call,return\n1,write,x,a,,1,2\n2,read,x ,,,3,4", "", "unknown", `line 3: the keys "x" and "x " differ only in whitespace`},
-		"total of a bank":         {jepsen("0 read nil -> {0 45, 1 50}"), "bank", "ok", "compared only with each other"},
+		"no response":            {jepsen("0 write 1 -> info", "1 read nil -> fail"), "", "unknown", "no operation received a response"},
+		"no transaction":         {jepsen("0 txn [[:append 1 1]] -> fail"), "", "unknown", "no operation received a response"},
+		"no bank read":           {jepsen("0 transfer {:amount 1}"), "", "unknown", "no read received a response"},
+		"drain":                  {jepsen("0 enqueue 1", "0 enqueue 2", "1 drain nil -> [2 1]"), "queue", "violation", `returned "2" before "1"`},
+		"drain of equal values":  {jepsen("0 enqueue 1", "0 enqueue 1", "0 enqueue 2", "1 drain nil -> [1 2 1]"), "queue", "unknown", "was not enqueued exactly once"},
+		"consumers in a log":     {jepsen(send1, `0 send [[:send "a" 2]] -> [[:send "a" [1 2]]]`, poll(1, "[1 2]")), "log", "unknown", "lost-write"},
+		"order within a poll":    {jsonLines(`"op":"send","in":"a","out":0`, `"op":"send","in":"b","out":1`, `"op":"poll","out":[[1,"b"],[0,"a"]]`), "", "unknown", "int-nonmonotonic-poll"},
+		"offset of a poll":       {jsonLines(`"op":"send","in":"a","out":0`, `"op":"send","in":"b","out":1`, `"op":"poll","in":0,"out":[[1,"b"]]`), "", "unknown", "poll-skip"},
+		"other value":            {jepsen("0 write 1 -> 2"), "", "unknown", "line 2: the write was called with 1 but returned 2"},
+		"other key":              {jepsen("0 write [1 1]", "0 read [1 nil] -> [2 1]"), "", "unknown", "line 4: the key is 2"},
+		"other operation":        {strings.Replace(jepsen("0 write 1"), ":ok, :process 0, :f :write", ":ok, :process 0, :f :read", 1), "", "unknown", "line 2: op is"},
+		"other steps":            {jepsen("0 txn [[:append 1 1] [:append 2 1]] -> [[:append 1 1]]"), "", "unknown", "differ from the steps in the call"},
+		"separate result field":  {jepsen("0 write 1", "0 cas [1 2] -> [1 2], :result false"), "", "unknown", "the result field is not checked"},
+		"cas response":           {jepsen("0 write 1", "0 cas [1 2] -> false"), "", "violation", ""},
+		"unknown field":          {jepsen("0 write 1, :ttl 5"), "", "ok", `were ignored: ["ttl"]`},
+		"clients with names":     {jepsen(":a write 1", ":b read nil -> 2"), "", "violation", ""},
+		"error without outcome":  {`{"client":1,"op":"write","in":1,"call":1,"return":2,"error":"timeout"}`, "", "unknown", "has an error but no outcome"},
+		"put response":           {page("put('k', 'a') -> ErrWrongLeader"), "", "unknown", "ErrWrongLeader"},
+		"extra response text":    {page("put('k', 'a')", "get('k') -> 'a', rev: 5"), "", "unknown", "rev: 5"},
+		"timeout or no value":    {page("put('k', 'a')", "get('k') -> nil"), "", "unknown", "an empty response from a timeout"},
+		"half of a transaction":  {jepsen("0 txn [[:append 1 1] [:append 1 2]]", "0 txn [[:r 1 nil]] -> [[:r 1 [2]]]"), "", "violation", "T2 appended 1 before 2"},
+		"corrupt line":           {"0\t:invoke\t:write\t1\n0\t:info\t:write\t1\ttimeout\n1\t:invok\t:read\tnil", "", "refused", "line 3:"},
+		"set or counter":         {jepsen("0 add 1", "0 read nil -> info"), "", "unknown", "no read received a response"},
+		"read without a result":  {jsonLines(`"op":"add","in":1`, `"op":"read","out":[1]`, `"op":"read"`), "", "refused", "line 3: out: missing"},
+		"generate without an ID": {"client,op,out,call,return\n1,generate,7,1,2\n1,generate,,3,4", "", "refused", "line 3: out: missing"},
+		"rounded times":          {"client,op,in,out,call,return\n1,write,a,,1.69E+12,1.69E+12\n2,read,,,1.69E+12,1.69E+12", "", "unknown", "line 2: call: a spreadsheet may have rounded 1.69E+12"},
+		"rounded IDs":            {"client;op;out;call;return\n1;generate;1,23457E+17;1;2\n1;generate;1,23457E+17;3;4", "", "unknown", "may have rounded 1,23457E+17"},
+		"space after a key":      {"client,op,key,in,out,call,return\n1,write,x,a,,1,2\n2,read,x ,,,3,4", "", "unknown", `line 3: the keys "x" and "x " differ only in whitespace`},
+		"bank total":             {jepsen("0 read nil -> {0 45, 1 50}"), "bank", "ok", "compared only with each other"},
 	})
 }
 
-// TestExplanations: what they say is true of the file.
+// Every statement in an explanation must be true of the original file.
 func TestExplanations(t *testing.T) {
 	checkExamples(t, map[string]example{
-		"written later":   {jepsen("0 read nil -> 0", "0 write 0"), "", "violation", "had not yet been written. It should have returned null."},
-		"initial value":   {jepsen("0 cas [0 1]", "0 write 0"), "", "violation", "add --initial 0"},
-		"initial count":   {jepsen("0 read nil -> 5", "0 add 1", "0 read nil -> 6"), "", "violation", "add --initial 5"},
-		"latest write":    {jepsen("0 write 1", "0 write 2", "0 write 3", "0 write 4", "0 read nil -> 1"), "", "violation", "It should have returned 4, because the write(4)"},
-		"incr":            {jsonLines(`"op":"incr","in":1,"out":1`, `"op":"incr","in":1,"out":1`), "", "violation", "The incr(1) by client 1, called at 3, returned 1. It should have returned 2"},
-		"omitted write":   {jepsen("0 write 1", "0 read nil -> 2"), "", "violation", "Considering only the operations in the table:\nNo operation can come first, because each candidate needs an earlier operation to explain its response:\n  client 0: read() returned 2\n"},
-		"made-up message": {jepsen("0 enqueue 1", "0 dequeue nil -> 1", "0 dequeue nil -> 2"), "total-queue", "violation", "not free of lost and unexpected messages"},
-		"own write":       {jepsen("0 txn [[:w 1 1] [:r 1 nil]]"), "", "violation", "T1 read 1 = nothing, which contradicts"},
-		"not renumbered":  {jsonLines(`"op":"add","out":0`, `"op":"add","out":1`, `"op":"add","out":2`, `"op":"add","out":2`), "", "violation", "add(1)     2"},
-		"fractions":       {"client,op,in,out,call,return\n1,write,a,,0.5,1.25\n1,read,,b,1.5,2", "", "violation", "called at 1.5,"},
-		"no times":        {"0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :read nil\n0 :ok :read nil", "", "violation", "called at line 3,"},
-		"failed enqueue":  {jepsen("0 enqueue 1 -> fail", "0 dequeue nil -> 1"), "total-queue", "violation", "every enqueue of that message failed"},
-		"one of two lost": {jepsen("0 enqueue 1", "0 enqueue 1", "0 dequeue nil -> 1"), "total-queue", "violation", "fewer dequeues than acknowledged enqueues"},
-		"line of a fault": {"\n\n" + jsonLines(`"op":"enqueue","in":"operation 1"`, `"op":"write","in":1`), "queue", "refused", "line 4: op: the queue model does not support write"},
+		"written later":    {jepsen("0 read nil -> 0", "0 write 0"), "", "violation", "had not yet been written. It should have returned null."},
+		"initial value":    {jepsen("0 cas [0 1]", "0 write 0"), "", "violation", "add --initial 0"},
+		"initial count":    {jepsen("0 read nil -> 5", "0 add 1", "0 read nil -> 6"), "", "violation", "add --initial 5"},
+		"latest write":     {jepsen("0 write 1", "0 write 2", "0 write 3", "0 write 4", "0 read nil -> 1"), "", "violation", "It should have returned 4, because the write(4)"},
+		"incr":             {jsonLines(`"op":"incr","in":1,"out":1`, `"op":"incr","in":1,"out":1`), "", "violation", "The incr(1) by client 1, called at 3, returned 1. It should have returned 2"},
+		"omitted write":    {jepsen("0 write 1", "0 read nil -> 2"), "", "violation", "Considering only the operations in the table:\nNo operation can come first, because each candidate needs an earlier operation to explain its response:\n  client 0: read() returned 2\n"},
+		"made-up message":  {jepsen("0 enqueue 1", "0 dequeue nil -> 1", "0 dequeue nil -> 2"), "total-queue", "violation", "not free of lost and unexpected messages"},
+		"own write":        {jepsen("0 txn [[:w 1 1] [:r 1 nil]]"), "", "violation", "T1 read 1 = nothing, which contradicts"},
+		"not renumbered":   {jsonLines(`"op":"add","out":0`, `"op":"add","out":1`, `"op":"add","out":2`, `"op":"add","out":2`), "", "violation", "add(1)     2"},
+		"fractions":        {"client,op,in,out,call,return\n1,write,a,,0.5,1.25\n1,read,,b,1.5,2", "", "violation", "called at 1.5,"},
+		"no times":         {"0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :read nil\n0 :ok :read nil", "", "violation", "called at line 3,"},
+		"failed enqueue":   {jepsen("0 enqueue 1 -> fail", "0 dequeue nil -> 1"), "total-queue", "violation", "every enqueue of that message failed"},
+		"one of two lost":  {jepsen("0 enqueue 1", "0 enqueue 1", "0 dequeue nil -> 1"), "total-queue", "violation", "fewer dequeues than acknowledged enqueues"},
+		"line of an error": {"\n\n" + jsonLines(`"op":"enqueue","in":"operation 1"`, `"op":"write","in":1`), "queue", "refused", "line 4: op: the queue model does not support write"},
 	})
 }
 
-func TestOrdinaryFiles(t *testing.T) {
+func TestCommonFileIrregularities(t *testing.T) {
 	const mixture = `1 and "1" are different values`
 	write := jsonLines(`"op":"write","in":1`)
 	checkExamples(t, map[string]example{
@@ -243,7 +244,7 @@ func TestOrdinaryFiles(t *testing.T) {
 		"notations":           {jepsen(`0 write 1N, :error [#object[Socket 0x5a "x"] #<Foo a> ##Inf #'a/b \} 1/2 #"[" #:a{:b 1}]`, "0 read nil -> 1"), "", "ok", ""},
 		"line of spaces":      {strings.Replace(jsonLines(`"op":"write","in":1`, `"op":"read","out":1`), "\n", "\n  \n", 1), "", "ok", ""},
 		"comments and commas": {"# run 7\n" + strings.Replace(write, "}", ",}, // \"first", 1), "", "ok", ""},
-		"no comment":          {jsonLines(`"op":"write","in":"a//b,]"`, `"op":"read","out":"a//b ]"`), "", "violation", ""},
+		"slashes in a string": {jsonLines(`"op":"write","in":"a//b,]"`, `"op":"read","out":"a//b ]"`), "", "violation", ""},
 		"NaN":                 {write + `{"client":NaN}`, "", "refused", `line 2: invalid JSON at "NaN}"`},
 		"NaN in a table":      {"client,op,in,call,return\nNaN,write,a,1,2\n1,write,b,3,4", "", "refused", `line 2: client: got "NaN"`},
 		"thousands":           {"client;op;in;call;return\n1;write;a;950;1.070", "", "refused", "line 2: return: 1.070 is ambiguous"},
@@ -251,7 +252,7 @@ func TestOrdinaryFiles(t *testing.T) {
 	})
 }
 
-func TestLimits(t *testing.T) {
+func TestInputLimits(t *testing.T) {
 	testflags.OnlySlow(t)
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
@@ -270,7 +271,7 @@ func TestLimits(t *testing.T) {
 	})
 }
 
-func TestLimitsOfLargeFiles(t *testing.T) {
+func TestLargeFileLimits(t *testing.T) {
 	testflags.OnlySlow(t)
 	checkExamples(t, map[string]example{
 		"objects": {strings.Repeat("{}\n", 10_000_001), "", "refused", "more than 10000000 records"},
@@ -278,7 +279,7 @@ func TestLimitsOfLargeFiles(t *testing.T) {
 	})
 }
 
-// FuzzFile: any file gets a verdict or an error.
+// FuzzFile checks that any file produces either a verdict or an error.
 func FuzzFile(f *testing.F) {
 	for _, seed := range []string{
 		jepsen(send1, rewind, poll(2, "[0 1]"), `1 subscribe ["a"]`), jepsen("0 broadcast 1", "1 read nil -> #{1}"+final), jepsen("0 add 1 -> info", "1 read nil -> 1"+final),
@@ -297,7 +298,7 @@ func FuzzFile(f *testing.F) {
 }
 
 // If no client writes the initial value, then renaming that value to null cannot change the verdict.
-func TestInitialStatePrecedesASequentialOrder(t *testing.T) {
+func TestInitialStateUnderSequentialConsistency(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	verdictOf := func(history string) string {
 		r, err := run(history, "kv", func(o *Options) { o.Consistency = "sequential" })

@@ -5,16 +5,17 @@ import (
 	"slices"
 )
 
-// converging returns histories in which reads see any of the additions so far, and two final reads see all.
+// converging returns a generator of eventually consistent histories. Each read sees any subset of the
+// earlier additions, and two final reads see all of them.
 func converging(add string, serve func(state, *op) any) func(r *rand.Rand) []op {
 	return func(r *rand.Rand) (h []op) {
 		for id := range 2 + r.IntN(5) {
-			h = append(h, pick(r, tell(add, pick(r, id+1, 1, -2)), tell(add, id+1), ask("read", nil)))
+			h = append(h, pick(r, update(add, pick(r, id+1, 1, -2)), update(add, id+1), query("read", nil)))
 		}
-		h[0] = tell(add, 1)
+		h[0] = update(add, 1)
 		schedule(r, h, true)
 		for client := range 2 {
-			h = append(h, op{client: client, name: "read", answers: true, call: 50_000 + client, ret: 50_010 + client, outcome: pick(r, "ok", "ok", "ok", "ok", "unknown"), mark: "final?"})
+			h = append(h, op{client: client, name: "read", returnsValue: true, call: 50_000 + client, ret: 50_010 + client, outcome: pick(r, "ok", "ok", "ok", "ok", "unknown"), mark: "final?"})
 		}
 		var applied []op
 		for i := range h {
@@ -29,7 +30,7 @@ func converging(add string, serve func(state, *op) any) func(r *rand.Rand) []op 
 			}
 			o.out = serve(seen, &op{name: "read"})
 		}
-		if !slices.ContainsFunc(h[len(h)-2:], completed) { // Otherwise a stale read would be the last one.
+		if !slices.ContainsFunc(h[len(h)-2:], completed) { // otherwise, the last successful read could be stale
 			h[len(h)-1].outcome = "ok"
 		}
 		return h
@@ -90,12 +91,12 @@ func eventualCounterVerdict(h []op) string {
 	return verdictOf(true, correct)
 }
 
-// kafkaHistory returns sends and polls of one key, one at a time. Offsets have gaps, and polls lag.
+// kafkaHistory returns sequential sends and polls on one key. Offsets have gaps, and polls lag behind.
 func kafkaHistory(r *rand.Rand) (h []op) {
 	var log []any
 	positions, offset := map[int]int{}, 0
 	for id := range 5 + r.IntN(8) {
-		o := op{client: r.IntN(2), answers: true, call: 1000 * id, ret: 1000*id + 500, outcome: "ok"}
+		o := op{client: r.IntN(2), returnsValue: true, call: 1000 * id, ret: 1000*id + 500, outcome: "ok"}
 		switch kind := r.IntN(7); {
 		case kind < 3 || id == 0:
 			offset += 1 + r.IntN(2)
@@ -103,8 +104,8 @@ func kafkaHistory(r *rand.Rand) (h []op) {
 			if o.outcome = pick(r, "ok", "ok", "ok", "ok", "unknown", "failed"); o.outcome != "failed" {
 				log = append(log, []any{offset, id})
 			}
-		case kind == 3: // It may come back anywhere.
-			o.name, o.in, o.answers = "assign", []any{"other"}, false
+		case kind == 3: // after reassignment, the consumer may resume at any earlier position
+			o.name, o.in, o.returnsValue = "assign", []any{"other"}, false
 			h = append(h, o)
 			o.in, o.call, o.ret = []any{"k"}, o.call+600, o.ret+200
 			positions[o.client] = r.IntN(positions[o.client] + 1)
@@ -119,7 +120,7 @@ func kafkaHistory(r *rand.Rand) (h []op) {
 		final := op{client: 2, name: "assign", in: []any{"k"}, call: 50_000, ret: 50_001, outcome: "ok", mark: "seek-to-beginning?"}
 		h = append(h, final)
 		for i, records := range [][]any{log, nil} {
-			h = append(h, op{client: 2, name: "poll", in: []any{[]any{"poll"}}, out: polled(records), answers: true, call: 51_000 + 1000*i, ret: 51_500 + 1000*i, outcome: "ok"})
+			h = append(h, op{client: 2, name: "poll", in: []any{[]any{"poll"}}, out: polled(records), returnsValue: true, call: 51_000 + 1000*i, ret: 51_500 + 1000*i, outcome: "ok"})
 		}
 	}
 	return h
@@ -129,10 +130,10 @@ func polled(records []any) any {
 	return []any{[]any{"poll", map[string]any{"k": append([]any{}, records...)}}}
 }
 
-// records returns the pairs of offset and value in the answer of a send or a poll.
+// records returns the (offset, value) pairs in the response to a send or a poll.
 func records(o op) []any {
 	switch answer := last(first(o.out)); {
-	case !completed(o) || !o.answers:
+	case !completed(o) || !o.returnsValue:
 		return nil
 	case o.name == "send":
 		return []any{answer}
@@ -168,7 +169,7 @@ func kafkaVerdict(h []op) string {
 	offset := func(record any) int { return first(record).(int) }
 	wrong := anyPair(log, func(a, b any) bool { return (first(a) == first(b)) != (last(a) == last(b)) })
 	reached := len(h) > 2 && h[len(h)-3].mark != ""
-	previous := make(map[[2]any]int) // by client and operation: the last offset
+	previous := make(map[[2]any]int) // the last offset, by client and operation
 	for _, o := range h {
 		if o.name == "assign" && first(o.in) == "other" {
 			delete(previous, [2]any{o.client, "poll"})

@@ -24,7 +24,7 @@ func endpointAt(listener net.Listener) client.Endpoint {
 	return client.Endpoint{Address: listener.Addr().String(), Queue: "q", Name: "consumer", Dial: dial}
 }
 
-// acceptSubscriber answers CONNECT and SUBSCRIBE.
+// acceptSubscriber replies to the client's CONNECT and SUBSCRIBE packets.
 func acceptSubscriber(c net.Conn) {
 	must(packets.ReadPacket(c))
 	must(0, packets.NewControlPacket(packets.Connack).Write(c))
@@ -38,7 +38,7 @@ func sendNumber(c net.Conn, number uint16) {
 	must(0, (&packets.PublishPacket{FixedHeader: header, TopicName: "q", MessageID: number, Payload: fmt.Append(nil, number)}).Write(c))
 }
 
-// The broker sends a message when the consumer has begun to close.
+// The broker sends another message after the consumer has started to close.
 func TestClosingMQTTConsumerStillAcknowledges(t *testing.T) {
 	testflags.OnlySlow(t)
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))
@@ -74,7 +74,7 @@ func TestClosingMQTTConsumerStillAcknowledges(t *testing.T) {
 	assert.Equal(t, []string{"1", "2"}, bodies)
 }
 
-func TestMQTTConsumerEndsWithItsConnection(t *testing.T) {
+func TestMQTTConsumerStopsWhenConnectionCloses(t *testing.T) {
 	testflags.OnlySlow(t)
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))
 	defer listener.Close()
@@ -94,7 +94,7 @@ func TestMQTTConsumerEndsWithItsConnection(t *testing.T) {
 	assert.ErrorIs(t, err, io.EOF)
 }
 
-func TestAMQPConsumerReturnsWhatItDoesNotAcknowledge(t *testing.T) {
+func TestAMQPConsumerRequeuesUnacknowledgedMessages(t *testing.T) {
 	testflags.OnlySlow(t)
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))
 	server := &amqp.Server{Queue: broker.NewMemory()}
@@ -109,7 +109,7 @@ func TestAMQPConsumerReturnsWhatItDoesNotAcknowledge(t *testing.T) {
 	for _, wait := range waits {
 		must(wait())
 	}
-	// Each consumer stops at its first message. It may still see some more.
+	// Each consumer stops after its first message, but may receive a few more while closing.
 	first := func(acknowledge bool) string {
 		ctx, stop := context.WithTimeout(t.Context(), 2*time.Minute)
 		defer stop()

@@ -24,7 +24,7 @@ func layoutOf(t *testing.T, broker string, settings map[string]string) (*layout,
 	if err != nil {
 		return nil, err
 	}
-	d.Needs = nil // No broker has to be installed.
+	d.Needs = nil // the test must not require an installed broker
 	for _, command := range [][]string{d.Command, d.Helper.Command} {
 		if len(command) > 0 {
 			command[0] = "{{quorumlab}}"
@@ -42,7 +42,7 @@ func TestBuiltInDescriptions(t *testing.T) {
 			}
 		}
 	}
-	// A copy, as an editor on Windows saves it
+	// Load a copy with a BOM and CRLF line endings, as a Windows editor would save it.
 	l, err := layoutOf(t, fileWith(t, "\ufeff"+strings.ReplaceAll(string(must(Text("rabbitmq"))), "\n", "\r\n")), map[string]string{"queue": "classic"})
 	require.NoError(t, err)
 	assert.Len(t, l.base.Ports, 7)

@@ -22,7 +22,7 @@ import (
 	"quorumlab/sim"
 )
 
-// toyFile describes a toy with a bug.
+// toyFile writes a description file for the toy broker with the given bug, and returns its path.
 func toyFile(t *testing.T, bug, more string) string {
 	return fileWith(t, fmt.Sprintf(`%s
 ports = ["mqtt"]
@@ -49,11 +49,11 @@ func runToyDrill(t *testing.T, ctx context.Context, file string, c Config) *Resu
 }
 
 func TestPlantedBugs(t *testing.T) {
-	testflags.OnlySlow(t) // real processes
+	testflags.OnlySlow(t) // starts real processes
 	for _, c := range []struct {
 		bug, more string
 		faults    []*kind
-		want      []string // patterns; the first is for the verdict
+		want      []string // regular expressions; the first matches the verdict
 	}{
 		{"none", "", []*kind{kill, pause, power}, []string{`^ok: none of \d+ confirmed messages was lost across 3 faults`, "Message order was not checked", "Not tested: torn writes"}},
 		{"never-syncs", "", []*kind{kill, pause}, []string{"^ok", "Not tested: late or missing file and directory syncs"}},
@@ -67,10 +67,10 @@ func TestPlantedBugs(t *testing.T) {
 		{"never-starts", "", []*kind{kill}, []string{"^unknown: the cluster did not start: S1 exited unexpectedly .*status 7.*out of cheese"}},
 		{"never-restarts", "", []*kind{kill}, []string{"^unknown: the cluster did not recover from the kill of S1.*out of cheese"}},
 		{"daemon", "", []*kind{kill}, []string{"^unknown: .*must stay in the foreground"}},
-		// These end with their timeout. On a slow machine, it may come earlier in the drill.
+		// These drills end by timing out, which may happen at an earlier stage on a slow machine.
 		{"never-confirms", `timeout = "2s"`, []*kind{kill}, []string{"^unknown: .*timed out after 2s"}},
 		{"stops-delivering", `timeout = "2s"`, []*kind{kill}, []string{"^unknown: .*timed out after 2s"}},
-		{"none", "servers = 2\ntimeout = '2s'", []*kind{kill}, []string{"^unknown: the cluster did not start"}}, // They are no cluster.
+		{"none", "servers = 2\ntimeout = '2s'", []*kind{kill}, []string{"^unknown: the cluster did not start"}}, // two toy brokers do not form a cluster
 	} {
 		t.Run(c.bug, func(t *testing.T) {
 			t.Parallel()
@@ -82,29 +82,29 @@ func TestPlantedBugs(t *testing.T) {
 			for _, want := range c.want {
 				assert.Regexp(t, want, text)
 			}
-			assert.LessOrEqual(t, strings.Count(text, "the broker had lost"), 1, "only one fault is to blame:\n%s", text)
+			assert.LessOrEqual(t, strings.Count(text, "the broker had lost"), 1, "a loss must be attributed to only one fault:\n%s", text)
 			page := string(must(os.ReadFile(r.Files[0])))
 			assert.Contains(t, page, "Latency over time")
 			assert.NotContains(t, page, "<script>")
-			assert.Equal(t, r.Lost, strings.Count(page, "<tr><td>"+machine.Marker), "lost messages on the page")
+			assert.Equal(t, r.Lost, strings.Count(page, "<tr><td>"+machine.Marker), "the page must list every lost message")
 			if r.Verdict != "unknown" {
 				checked, err := check.File(r.Files[1], check.Options{Model: "total-queue", Consistency: "linearizable", Timeout: time.Minute, LongFile: 1 << 30,
 					Note: func(string) {}, Working: func(string) func() { return func() {} }})
 				require.NoError(t, err)
-				assert.Equal(t, r.Verdict, checked.Verdict, "the verdict of check on the history")
+				assert.Equal(t, r.Verdict, checked.Verdict, "package check must reach the same verdict on the saved history")
 			}
 		})
 	}
 }
 
-// Each of these brokers is unsafe for only a moment after each confirmation.
-func TestPowerFailsRightAfterAConfirmation(t *testing.T) {
+// Each of these brokers can lose a message only during a short window after confirming it.
+func TestPowerFailsRightAfterConfirmation(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, bug := range []string{"syncs-after-confirming", "never-syncs-folder"} {
 		t.Run(bug, func(t *testing.T) {
 			t.Parallel()
 			var r *Result
-			for try := 0; try < 5 && (r == nil || r.Verdict == "ok"); try++ { // A busy machine may miss the moment.
+			for try := 0; try < 5 && (r == nil || r.Verdict == "ok"); try++ { // a busy machine may miss the window
 				r = runToyDrill(t, t.Context(), toyFile(t, bug, `patience = "1s"`), Config{Schedule: scheduleOf(power)})
 			}
 			if strings.Contains(r.Reason, "this system does not support") {
@@ -115,8 +115,9 @@ func TestPowerFailsRightAfterAConfirmation(t *testing.T) {
 	}
 }
 
-// A message that the drill has returned gets more patience than the description has.
-func TestReturnedMessages(t *testing.T) {
+// The drill must wait at least minRedeliveryPatience for a message that it returned to the broker,
+// even if the description specifies less patience.
+func TestRedeliveryPatience(t *testing.T) {
 	testflags.OnlySlow(t)
 	run := func(bug string) *Result {
 		return runToyDrill(t, t.Context(), toyFile(t, bug, `patience = "1s"`), Config{Schedule: scheduleOf(pause)})
@@ -145,8 +146,8 @@ func TestSystemWithoutNamespaces(t *testing.T) {
 	assert.Contains(t, r.Sentences, "Skipped power faults: it needs luck.")
 }
 
-// The broker is the helper, so the kill hits another process.
-func TestKillOfTheWrongProcess(t *testing.T) {
+// The broker runs as the helper process, so the kill affects an unrelated process.
+func TestIneffectiveKillHasNoVerdict(t *testing.T) {
 	testflags.OnlySlow(t)
 	probe = noNamespaces
 	defer func() { probe = machine.Probe }()
@@ -155,13 +156,13 @@ command = ["sleep", "600"]
 helper.command = ["{{quorumlab}}", "toy", "never-syncs", '{{port "mqtt"}}', "{{dir}}"]
 client = { protocol = "mqtt", port = "mqtt" }`)
 	var r *Result
-	for length := 300 * time.Millisecond; length < time.Minute && (r == nil || r.Verdict == "ok"); length *= 4 { // A busy machine may confirm nothing for a while.
+	for length := 300 * time.Millisecond; length < time.Minute && (r == nil || r.Verdict == "ok"); length *= 4 { // a busy machine may confirm nothing for a while
 		r = runToyDrill(t, t.Context(), file, Config{Schedule: sim.Schedule{kill.fault(sim.Between(0, length), "S1")}})
 	}
 	assert.Regexp(t, "^unknown: the kill of S1 at .* had no effect", r.Sentences[0])
 }
 
-func TestTemporaryFolders(t *testing.T) {
+func TestRelativeAndLongTMPDIR(t *testing.T) {
 	testflags.OnlySlow(t)
 	file, short := toyFile(t, "writes-elsewhere", ""), must(os.MkdirTemp("", "d"))
 	defer os.RemoveAll(short)

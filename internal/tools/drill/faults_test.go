@@ -15,7 +15,7 @@ import (
 
 func servers(ids ...node.ID) []node.ID { return ids }
 
-func TestDrawnSchedules(t *testing.T) {
+func TestGeneratedSchedules(t *testing.T) {
 	for seed := range uint64(200) {
 		random := func() *rand.Rand { return rand.New(rand.NewPCG(seed, 0)) }
 		chosen, length := kinds[seed%4:], Shortest+time.Duration(seed)*time.Second
@@ -33,7 +33,7 @@ func TestDrawnSchedules(t *testing.T) {
 	}
 }
 
-func TestSchedulesOfUsers(t *testing.T) {
+func TestUserSpecifiedSchedules(t *testing.T) {
 	const span = `"start":"1s","end":"2s",`
 	read := func(faults string) ([]step, error) {
 		schedule, err := sim.ReadSchedule(strings.NewReader(`{"version":1,"faults":[` + faults + `]}`))

@@ -16,10 +16,10 @@ import (
 	"quorumlab/internal/tools/drill/machine"
 )
 
-// unchanged lists the durable files with which each of nameChanges begins.
+// unchanged lists the durable files that exist before each script in nameChanges runs.
 const unchanged = "d/ d/b=B e/ f=old"
 
-// nameChanges are shell-like scripts, and the files that a power failure leaves after each.
+// nameChanges maps shell-like scripts to the files that must remain if the power fails after the script.
 var nameChanges = map[string]string{
 	"write g; sync g; rename g f":                             unchanged + " g=new",
 	"write g; sync g; rename g f; sync .":                     "d/ d/b=B e/ f=new",
@@ -66,7 +66,8 @@ func runFileCommand(words []string) {
 	}
 }
 
-// scriptMachine returns a machine that has the files of unchanged, and the real folder with them.
+// scriptMachine returns a machine that runs script on the files in unchanged, and the directory that backs
+// its disk.
 func scriptMachine(t *testing.T, isolation machine.Isolation, script string) (m *machine.Machine, dir string) {
 	command := []string{must(os.Executable()), "script", script}
 	m, err := machine.New(machine.Config{Root: t.TempDir(), Name: "S1", KeepFiles: true, Isolation: isolation, Forgetful: true, Command: command})
@@ -93,11 +94,11 @@ func listFiles(dir string) string {
 	return strings.Join(files, " ")
 }
 
-func TestPowerFailureDropsNamesThatWereNotSynced(t *testing.T) {
+func TestPowerFailureDropsUnsyncedNames(t *testing.T) {
 	testflags.OnlySlow(t)
 	can := machine.Probe()
 	if can.Power != nil {
-		t.Skipf("this system doesn't allow it: %v", can.Power)
+		t.Skipf("this system does not support power faults: %v", can.Power)
 	}
 	for script, want := range nameChanges {
 		for {
@@ -107,7 +108,7 @@ func TestPowerFailureDropsNamesThatWereNotSynced(t *testing.T) {
 			require.Eventually(t, func() bool { return must(m.Do(machine.Report)).Ended != "" }, patience, 10*time.Millisecond)
 			require.Empty(t, string(output(m)), script)
 			must(m.Do(machine.CutPower))
-			if time.Since(began) < 5*time.Second { // Otherwise the journal has committed by itself.
+			if time.Since(began) < 5*time.Second { // otherwise, the journal may have committed on its timer
 				assert.Equal(t, want, listFiles(dir), script)
 				break
 			}
@@ -119,13 +120,13 @@ func TestStalledDiskSyncsNothing(t *testing.T) {
 	testflags.OnlySlow(t)
 	can := machine.Probe()
 	if can.Power != nil {
-		t.Skipf("this system doesn't allow it: %v", can.Power)
+		t.Skipf("this system does not support power faults: %v", can.Power)
 	}
 	m, dir := scriptMachine(t, can.Isolation, "write g; sync g")
 	must(m.Do(machine.Stall))
 	must(m.Do(machine.Start))
 	require.Eventually(t, func() bool { return listFiles(dir) == unchanged+" g=new" }, patience, 10*time.Millisecond)
-	time.Sleep(100 * time.Millisecond) // The sync would return in this time.
+	time.Sleep(100 * time.Millisecond) // long enough for an unstalled sync to return
 	status := must(m.Do(machine.CutPower))
 	assert.Empty(t, status.Ended)
 	assert.Equal(t, machine.Forgotten{Writes: 1, Names: 1}, status.Forgotten)

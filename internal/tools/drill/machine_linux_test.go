@@ -22,7 +22,8 @@ import (
 
 const patience = 2 * time.Minute
 
-// changes are what a program does to a file that has "old" on its disk, and what a power failure leaves.
+// changes lists operations on a file whose durable content is "old", with the content that must remain after
+// a power failure.
 var changes = map[string]struct {
 	change func(f *os.File)
 	want   string
@@ -52,7 +53,7 @@ func mapped(f *os.File) []byte {
 }
 
 func init() {
-	// This changes all files in its first run, and prints them in its second.
+	// The "change" role modifies every file on its first run, and prints the files on its second.
 	roles["change"] = func([]string) {
 		for name, c := range changes {
 			if text, err := os.ReadFile(name); err == nil {
@@ -65,7 +66,7 @@ func init() {
 			c.change(f)
 		}
 	}
-	// This forwards its clients to a port, or echoes them.
+	// The "forward" role proxies connections to a second port, or echoes their data if there is none.
 	roles["forward"] = func(ports []string) {
 		for listener := must(net.Listen("tcp", "127.0.0.1:"+ports[0])); ; {
 			near := must(listener.Accept())
@@ -79,22 +80,22 @@ func init() {
 	}
 }
 
-// newMachine starts the test binary in a role. It skips the test if the system doesn't allow that.
+// newMachine starts the test binary in the given role. It skips the test if the system cannot create the machine.
 func newMachine(t *testing.T, c machine.Config, arguments ...string) *machine.Machine {
 	c.Command, c.KeepFiles = append([]string{must(os.Executable())}, arguments...), true
 	m, err := machine.New(c)
 	if err != nil {
-		t.Skipf("this system doesn't allow it: %v", err)
+		t.Skipf("cannot create a machine on this system: %v", err)
 	}
 	t.Cleanup(m.Close)
 	must(m.Do(machine.Start))
 	return m
 }
 
-func TestPowerFailureDropsWhatWasNotSynced(t *testing.T) {
+func TestPowerFailureDropsUnsyncedData(t *testing.T) {
 	testflags.OnlySlow(t)
 	if err := machine.Probe().Power; err != nil {
-		t.Skipf("this system doesn't allow it: %v", err)
+		t.Skipf("this system does not support power faults: %v", err)
 	}
 	for _, isolation := range []machine.Isolation{machine.Privileged, machine.AsUser} {
 		t.Run(fmt.Sprint(isolation), func(t *testing.T) {
@@ -112,13 +113,13 @@ func TestPowerFailureDropsWhatWasNotSynced(t *testing.T) {
 	}
 }
 
-func TestPartitionAndPauseHoldMessagesBack(t *testing.T) {
+func TestPartitionAndPauseDelayMessages(t *testing.T) {
 	testflags.OnlySlow(t)
 	can := machine.Probe()
 	if can.Partition != nil {
-		t.Skipf("this system doesn't allow it: %v", can.Partition)
+		t.Skipf("this system does not support partitions: %v", can.Partition)
 	}
-	root := must(os.MkdirTemp("", "drill")) // The path of a socket must be short.
+	root := must(os.MkdirTemp("", "drill")) // Unix socket paths must be short
 	t.Cleanup(func() { os.RemoveAll(root) })
 	config := machine.Config{Root: root, Isolation: can.Isolation, Ports: map[int]string{27001: "S1", 27002: "S2"}}
 	var c cluster
@@ -150,7 +151,7 @@ func TestPartitionAndPauseHoldMessagesBack(t *testing.T) {
 		_, doubt, err := c.begin(s)
 		require.NoError(t, err)
 		assert.Empty(t, doubt)
-		time.Sleep(200 * time.Millisecond) // A signal takes its time.
+		time.Sleep(200 * time.Millisecond) // signal delivery is asynchronous
 		assert.False(t, echoes(200*time.Millisecond), s.name)
 		require.NoError(t, c.end(s))
 		assert.True(t, echoes(patience), s.name)
@@ -159,8 +160,8 @@ func TestPartitionAndPauseHoldMessagesBack(t *testing.T) {
 	assert.ErrorContains(t, err, "does not belong to the drill")
 }
 
-// The server starts a daemon. Both hold a pipe open as long as they live.
-func TestNothingOutlivesADrill(t *testing.T) {
+// The server starts a daemon, and both hold a pipe open, so EOF on the pipe shows that both have exited.
+func TestNoProcessOutlivesDrill(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, system := range []string{"as it is", "shared"} {
 		t.Run(system, func(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"quorumlab/plots"
 )
 
-// script is a drill with one publisher and no broker. A test says what its clients see.
+// script is a drill with one publisher and no broker. The test specifies what the clients observe.
 type script struct{ *drill }
 
 func newScript(protocol string) script {
@@ -25,7 +25,7 @@ func newScript(protocol string) script {
 	return script{&drill{Config: Config{Broker: &Description{}}, work: w, drained: true}}
 }
 
-// tick lets a second pass.
+// tick advances the drill's clock by one second.
 func (s script) tick() { s.work.began = s.work.began.Add(-time.Second) }
 
 func (s script) publish(offset int64) string {
@@ -40,7 +40,7 @@ func (s script) read(body string, offset int64) {
 	s.work.deliver(liveQueue, body, offset)
 }
 
-// fault has a fault, after which a log delivers some records again while the drill catches up.
+// fault records a fault, after which the log redelivers the given records while the drill catches up.
 func (s script) fault(k *kind, records ...string) {
 	s.tick()
 	f := Fault{Kind: k.name, noun: k.noun, Servers: "S1", Start: s.work.now().Seconds(), End: s.work.now().Seconds(), overtaken: s.work.progress()}
@@ -62,7 +62,7 @@ func (s script) end(t *testing.T, records ...string) string {
 	return strings.Join(s.result.Sentences, "\n")
 }
 
-func TestRecordThatSurvivesAFaultIsNotBlamedOnIt(t *testing.T) {
+func TestLossIsNotBlamedOnFaultThatRecordSurvived(t *testing.T) {
 	s := newScript("kafka")
 	a := s.publish(0)
 	s.read(a, 0)
@@ -73,7 +73,7 @@ func TestRecordThatSurvivesAFaultIsNotBlamedOnIt(t *testing.T) {
 	assert.Regexp(t, "(?s)^violation: .*\nAfter the power failure .* lost 1 message.*ignores sync and syncfs", s.end(t))
 }
 
-func TestLossBeforeAFaultIsNotBlamedOnIt(t *testing.T) {
+func TestLossIsNotBlamedOnLaterFault(t *testing.T) {
 	s := newScript("amqp")
 	s.publish(client.NoOffset)
 	s.read(s.publish(client.NoOffset), client.NoOffset)
@@ -84,7 +84,7 @@ func TestLossBeforeAFaultIsNotBlamedOnIt(t *testing.T) {
 	assert.Equal(t, 1, s.result.Faults[0].Lost)
 }
 
-func TestOffsets(t *testing.T) {
+func TestKafkaOffsetChecks(t *testing.T) {
 	s := newScript("kafka")
 	a, b := s.publish(0), s.publish(2)
 	assert.Regexp(t, "(?s)^ok.*duplicated 1 message.*The kafka model checked", s.end(t, a, b, b))
@@ -97,19 +97,19 @@ func TestOffsets(t *testing.T) {
 	a, b = s.publish(1), s.publish(0)
 	assert.Regexp(t, "^violation.*\nBefore the first fault, the log's offsets were inconsistent. The send .* the same client's earlier send", s.end(t, b, a))
 
-	s = newScript("kafka") // A record that was read, but never confirmed, is replaced.
+	s = newScript("kafka") // a record that was read, but never confirmed, is overwritten
 	a = s.work.send(liveQueue, 0).Value
 	s.read(a, 0)
 	assert.Regexp(t, "^violation.*\n.*Offset 0 .* holds .* according to", s.end(t, s.publish(0)))
 }
 
-func TestOKSaysWhatCouldHaveHidden(t *testing.T) {
+func TestOKVerdictStatesItsLimitations(t *testing.T) {
 	s := newScript("mqtt")
 	s.Broker.Servers = 3
 	for range 3000 {
 		s.read(s.publish(client.NoOffset), client.NoOffset)
 	}
-	s.fault(power) // of one server
+	s.fault(power) // affects only one of the three servers
 	s.fault(pause)
 	s.fault(pause)
 	text := s.end(t)
@@ -154,11 +154,11 @@ func TestBurstsShrinkWhileManyMessagesWait(t *testing.T) {
 	w.focus.Store(onlyBacklog)
 	assert.InDelta(t, preCrashMaxPending, fill(), client.MaxInFlight)
 	assert.Zero(t, w.burstSize(liveQueue, 0))
-	w.deliver(backlogQueue, newest.Value, client.NoOffset) // Lost messages must not slow a publisher for ever.
+	w.deliver(backlogQueue, newest.Value, client.NoOffset) // lost messages must not throttle a publisher forever
 	assert.Equal(t, client.MaxInFlight, w.burstSize(backlogQueue, 0))
 }
 
-func TestIncompleteDrillSaysWhatIsMissing(t *testing.T) {
+func TestIncompleteDrillReportsUndeliveredMessages(t *testing.T) {
 	s := newScript("mqtt")
 	s.publish(client.NoOffset)
 	s.drained = false

@@ -19,7 +19,7 @@ import (
 	"quorumlab/internal/tools/drill/machine"
 )
 
-// roles are what the test binary can be instead of a test, by its first argument.
+// roles lists the programs that the test binary can run instead of the tests, keyed by its first argument.
 var roles = map[string]func(arguments []string){
 	machine.Command: func([]string) { must(0, machine.Keep(os.Stdin, os.Stdout)) },
 	"toy":           func(a []string) { runToy(a[0], a[1], a[2]) },
@@ -47,13 +47,14 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// toy is the smallest MQTT broker, with a bug of choice. It logs messages and acknowledgements.
+// toy is a minimal MQTT broker with a selectable bug. It writes messages and acknowledgements to a log.
 type toy struct {
 	bug     string
 	mu      sync.Mutex
 	log     *os.File
 	waiting map[string][]string // by topic
-	// A topic has one consumer at a time. Otherwise the next one could get a message before takeBack does.
+	// consumers allows one consumer per topic at a time. Otherwise, the next consumer could receive a message
+	// before handleUnacknowledged has dealt with it.
 	consumers map[string]*sync.Mutex
 }
 
@@ -64,7 +65,7 @@ func runToy(bug, port, dir string) {
 	if bug == "writes-elsewhere" {
 		path = dir + "/elsewhere"
 	}
-	if bug == "writes-elsewhere" { // Only its diary is in the data folder.
+	if bug == "writes-elsewhere" { // only an irrelevant file is written to the data directory
 		go func() {
 			for range time.Tick(20 * time.Millisecond) {
 				must(0, os.WriteFile("diary", []byte("got a message"), 0o600))
@@ -87,7 +88,7 @@ func runToy(bug, port, dir string) {
 		t.apply(liveQueue, "\x1b[2J<script>\xff")
 	case bug == "repeats" && restarted:
 		t.apply(backlogQueue, t.waiting[backlogQueue][len(t.waiting[backlogQueue])-1])
-	case bug == "holds-back" && restarted: // as if a dead consumer still had them
+	case bug == "holds-back" && restarted: // as if a dead consumer still held the messages
 		held := t.waiting[backlogQueue]
 		delete(t.waiting, backlogQueue)
 		time.AfterFunc(2*time.Second, func() {
@@ -105,7 +106,7 @@ func runToy(bug, port, dir string) {
 	}
 }
 
-// apply adds a message, or removes the first one if the body is empty.
+// apply appends a message to the topic, or removes the topic's first message if body is empty.
 func (t *toy) apply(topic, body string) {
 	if body != "" {
 		t.waiting[topic] = append(t.waiting[topic], body)
@@ -133,14 +134,14 @@ func (t *toy) store(topic, body string, confirm func()) {
 		t.replaceLog()
 		confirm()
 	default:
-		t.mu.Unlock() // Consumers need not wait for the disk.
+		t.mu.Unlock() // consumers need not wait for the disk
 		must(0, t.log.Sync())
 		confirm()
 		t.mu.Lock()
 	}
 }
 
-// replaceLog writes the waiting messages to a new file, which it renames.
+// replaceLog writes the waiting messages to a new file, and renames it over the log.
 func (t *toy) replaceLog() {
 	var text bytes.Buffer
 	for topic, bodies := range t.waiting {
@@ -164,8 +165,8 @@ func syncPath(path string) {
 	must(0, f.Sync())
 }
 
-// takeBack handles the first message of a topic, whose consumer has left without acknowledging it.
-func (t *toy) takeBack(topic, body string) {
+// handleUnacknowledged deals with a message whose consumer disconnected without acknowledging it.
+func (t *toy) handleUnacknowledged(topic, body string) {
 	switch t.bug {
 	case "drops-unacknowledged":
 		t.acknowledge(topic, body)
@@ -175,7 +176,7 @@ func (t *toy) takeBack(topic, body string) {
 	}
 }
 
-// serve has at most one unacknowledged message on its way.
+// serve handles one connection, keeping at most one unacknowledged message in flight.
 func (t *toy) serve(c net.Conn) {
 	defer c.Close()
 	in := make(chan packets.ControlPacket, 10)
@@ -188,7 +189,7 @@ func (t *toy) serve(c net.Conn) {
 	topic, sent := "", ""
 	defer func() {
 		if sent != "" {
-			t.takeBack(topic, sent)
+			t.handleUnacknowledged(topic, sent)
 		}
 		if topic != "" {
 			t.consumers[topic].Unlock()

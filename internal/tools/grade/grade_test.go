@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// handIn writes files, by path, and returns their folder.
-func handIn(t *testing.T, files map[string]string) string {
+// writeFiles writes the files, keyed by relative path, to a temporary directory and returns it.
+func writeFiles(t *testing.T, files map[string]string) string {
 	dir := t.TempDir()
 	for path, text := range files {
 		path = filepath.Join(dir, path)
@@ -24,7 +24,7 @@ func handIn(t *testing.T, files map[string]string) string {
 }
 
 func TestSubmissions(t *testing.T) {
-	dir := handIn(t, map[string]string{
+	dir := writeFiles(t, map[string]string{
 		"anna/raft.go": "package raft", "anna/storage.go": "package raft", "anna/notes.txt": "", "anna/raft_test.go": "package raft",
 		"ben.GO":                                 "\ufeff// by Ben\npackage lease\n",
 		"carl.zip":                               "PK",
@@ -54,23 +54,23 @@ func TestSubmissions(t *testing.T) {
 	assert.Equal(t, "flora: lease+ raft+", got[5])
 }
 
-func TestWithoutGo(t *testing.T) {
+func TestGradingRequiresGoCommand(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
-	_, err := Folder(t.Context(), handIn(t, map[string]string{"anna.go": "package raft"}), Options{Out: filepath.Join(t.TempDir(), "grades.csv")})
+	_, err := Folder(t.Context(), writeFiles(t, map[string]string{"anna.go": "package raft"}), Options{Out: filepath.Join(t.TempDir(), "grades.csv")})
 	assert.ErrorContains(t, err, "grading requires the go command")
 }
 
-// TestOtherPackages: files of other packages are left out, unless there is nothing else.
-func TestOtherPackages(t *testing.T) {
+// Files from other packages must be skipped, and reported as a problem if there are no other files.
+func TestFilesFromOtherPackagesAreSkipped(t *testing.T) {
 	w := newSolution("commit", map[string][]byte{"a.go": []byte("package commit"), "main.go": []byte("package main"), "broken.go": []byte("pakage")})
 	assert.Len(t, w.files, 2)
 	assert.Equal(t, []string{"main.go (package main)"}, w.others)
-	all, err := readSubmissions(handIn(t, map[string]string{"anna/commit.go": "package Commit"}))
+	all, err := readSubmissions(writeFiles(t, map[string]string{"anna/commit.go": "package Commit"}))
 	require.NoError(t, err)
 	assert.Contains(t, all[0].problem, "commit.go is in package Commit; want a Go file in package acceptor, ")
 }
 
-// TestCompileErrors: the compiler's messages name the student's files, and never the grader's.
+// Compiler errors must refer to the student's files, never to the grader's.
 func TestCompileErrors(t *testing.T) {
 	const path = "docs/exercises/commit/"
 	alone := solution{exercise: "commit", files: map[string][]byte{"commit.go": nil}, name: "anna.go"}
@@ -90,7 +90,7 @@ func TestCompileErrors(t *testing.T) {
 	}
 }
 
-// A spreadsheet must not take a name or an explanation for a formula.
+// A spreadsheet must not interpret a student's name or an explanation as a formula.
 func TestGradeTable(t *testing.T) {
 	text := formatTable([]tableRow{
 		{student: "=1+1", exercise: "raft", stage: "election", result: "failed", of: 20, why: "@x\nsecond line", page: "/a/p/=1+1/x.html"},
@@ -102,7 +102,7 @@ func TestGradeTable(t *testing.T) {
 	assert.Equal(t, "Zoë, \"the\" Łukasz", rows[2][0])
 }
 
-func TestExplanationInOneLine(t *testing.T) {
+func TestSummaryLine(t *testing.T) {
 	for why, want := range map[string]string{
 		"one\ntwo":                      "one",
 		"# a/package\nx.go:1: a typo\n": "x.go:1: a typo",

@@ -25,9 +25,9 @@ func TestGradescope(t *testing.T) {
 		{"name": "raft: stopped", "score": 0, "max_score": 0, "status": "failed", "output": "too long"}]}`, string(formatGradescope(rows)))
 }
 
-// TestSingleSubmission: on Gradescope, all files of the folder belong to one student.
+// On Gradescope, all files in the directory belong to a single student.
 func TestSingleSubmission(t *testing.T) {
-	s, err := readSubmission(handIn(t, map[string]string{"raft.go": "package raft", "log.go": "package raft"}))
+	s, err := readSubmission(writeFiles(t, map[string]string{"raft.go": "package raft", "log.go": "package raft"}))
 	require.NoError(t, err)
 	require.Len(t, s.work, 1, s.problem)
 	assert.Len(t, s.work[0].files, 2)
@@ -37,9 +37,9 @@ func TestSingleSubmission(t *testing.T) {
 	assert.Contains(t, s.problem, "contains no Go files")
 }
 
-// TestOnlyTheExerciseThatWasSet: ten lines of another exercise must not earn the points for Raft.
-func TestOnlyTheExerciseThatWasSet(t *testing.T) {
-	s, err := readSubmission(handIn(t, map[string]string{"raft.go": "package raft", "commit.go": "package commit"}))
+// Submitting a different, ten-line exercise must not earn the points for the Raft assignment.
+func TestOnlyAssignedExerciseIsGraded(t *testing.T) {
+	s, err := readSubmission(writeFiles(t, map[string]string{"raft.go": "package raft", "commit.go": "package commit"}))
 	require.NoError(t, err)
 	s.keepOnly("")
 	require.Len(t, s.work, 2)

@@ -29,7 +29,7 @@ func zipped(t testing.TB, files map[string]string) string {
 	return b.String()
 }
 
-// graded lists what would be graded of each student: exercises, the ends of their files, and notes.
+// graded summarises each student's submission: its exercises, the marker comment in each file, and any notes.
 func graded(t *testing.T, dir string) map[string]string {
 	all, err := readSubmissions(dir)
 	require.NoError(t, err)
@@ -49,7 +49,7 @@ func graded(t *testing.T, dir string) map[string]string {
 	return got
 }
 
-func TestExportsOfPlatforms(t *testing.T) {
+func TestCoursePlatformExports(t *testing.T) {
 	raft := func(function, mark string) string { return "package raft\nfunc " + function + "() {} //" + mark }
 	export := map[string]string{
 		"Élève Größe_101_assignsubmission_file/raft.go":               raft("New", "a"),
@@ -80,15 +80,15 @@ func TestExportsOfPlatforms(t *testing.T) {
 		"report": "raft i skipped: report.zip: zip: not a valid zip file", "broken": "broken.zip: zip: not a valid zip file",
 		"parts": "raft f g", "both": "raft h", "rar": "lab.rar is not a zip file; extract it first",
 	}
-	assert.Equal(t, want, graded(t, handIn(t, export)))
+	assert.Equal(t, want, graded(t, writeFiles(t, export)))
 	wrapped := make(map[string]string)
 	for name, text := range export {
 		wrapped["lab-3-submissions/"+name] = text
 	}
-	assert.Equal(t, want, graded(t, filepath.Join(handIn(t, map[string]string{"export.zip": zipped(t, wrapped)}), "export.zip")))
+	assert.Equal(t, want, graded(t, filepath.Join(writeFiles(t, map[string]string{"export.zip": zipped(t, wrapped)}), "export.zip")))
 }
 
-func TestWholeCloneHasOnlyChangedExercises(t *testing.T) {
+func TestFullCloneGradesOnlyModifiedExercises(t *testing.T) {
 	dir := t.TempDir()
 	for _, student := range []string{"lab-anna", "lab-ben"} {
 		require.NoError(t, os.CopyFS(filepath.Join(dir, student), quorumlab.Exercises))
@@ -97,17 +97,17 @@ func TestWholeCloneHasOnlyChangedExercises(t *testing.T) {
 	assert.Equal(t, map[string]string{"lab-anna": "raft mine", "lab-ben": "the submission contains multiple exercises, but all are unmodified"}, graded(t, dir))
 }
 
-func TestArchivesHaveLimits(t *testing.T) {
+func TestArchiveSizeAndNestingLimits(t *testing.T) {
 	nested := "package raft"
 	for _, name := range []string{"raft.go", "a.zip", "b.zip", "c.zip"} {
 		nested = zipped(t, map[string]string{name: nested})
 	}
-	got := graded(t, handIn(t, map[string]string{"deep.zip": nested, "large.zip": zipped(t, map[string]string{"raft.go": strings.Repeat("\n", maxFileBytes+1)})}))
+	got := graded(t, writeFiles(t, map[string]string{"deep.zip": nested, "large.zip": zipped(t, map[string]string{"raft.go": strings.Repeat("\n", maxFileBytes+1)})}))
 	assert.Contains(t, got["deep"], "nested inside 3 other zip files")
 	assert.Contains(t, got["large"], "large.zip: raft.go: ")
 }
 
-func TestImportsOfOurSolutionAreRefused(t *testing.T) {
+func TestReferenceSolutionImportsAreRejected(t *testing.T) {
 	check := func(exercise, text string) error {
 		return solution{exercise: exercise, files: map[string][]byte{"x.go": []byte("package " + exercise + "\n" + text)}}.checkImports()
 	}
@@ -117,7 +117,7 @@ func TestImportsOfOurSolutionAreRefused(t *testing.T) {
 	assert.ErrorContains(t, check("acceptor", "import s \"quorumlab/paxos/synod\"\nvar New = s.NewAcceptor"), "which is the reference solution")
 	assert.ErrorContains(t, check("lease", "import \"quorumlab/mq\"\nvar ours = mq.New()"), "only the errors from quorumlab/mq")
 	assert.Error(t, check("lease", `import . "quorumlab/mq"`))
-	assert.NoError(t, check("lease", "import \"quorumlab/mq\"\nfunc late() error { return mq.ErrLeaseExpired }"), "the task asks for this")
+	assert.NoError(t, check("lease", "import \"quorumlab/mq\"\nfunc late() error { return mq.ErrLeaseExpired }"), "the exercise requires these errors")
 	assert.NoError(t, check("lease", "import \"quorumlab/mq\"\nfunc (mq *Queue) size() int { return len(mq.messages) }"))
 	for _, exercise := range exercises {
 		text, err := quorumlab.Exercises.ReadFile("docs/exercises/" + exercise + "/" + exercise + ".go")
@@ -126,7 +126,7 @@ func TestImportsOfOurSolutionAreRefused(t *testing.T) {
 	}
 }
 
-func TestTotal(t *testing.T) {
+func TestTotalRow(t *testing.T) {
 	s := submission{student: "anna", work: []solution{{notes: []string{"a note"}}, {}}}
 	total := totalRow(s, []gradedSolution{{"raft", []tableRow{{points: 20, of: 20}, {of: 30}}}, {"lease", []tableRow{{result: "does not compile"}}}})
 	assert.Equal(t, tableRow{student: "anna", exercise: "total", points: 20, of: 200, why: "a note"}, total)

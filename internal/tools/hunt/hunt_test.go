@@ -27,8 +27,8 @@ type quitter struct{ node.Handler }
 func (quitter) Start()                        {}
 func (quitter) Receive(node.ID, node.Message) { runtime.Goexit() }
 
-// TestHuntOfHangs: a handler that does not return is a catch of the live checker.
-func TestHuntOfHangs(t *testing.T) {
+// A handler that never returns counts as a bug caught by the liveness check.
+func TestHungHandlerIsCaught(t *testing.T) {
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)
 	stuck := lab.Protocol{Name: "stuck", Server: func([]node.ID, func() rsm.StateMachine, lab.Settings) node.Factory {
@@ -51,19 +51,19 @@ func TestHuntOfHangs(t *testing.T) {
 	assert.Nil(t, Guarded(s, func(lab.Scenario) {}))
 
 	full := &node.Violation{Invariant: "Memory Is Bounded"}
-	assert.Equal(t, full, caughtPanic(full), "the guard panics if nothing can stop the handler")
+	assert.Equal(t, full, caughtPanic(full), "recoverViolation must return the violation that the guard panics with when it cannot stop a handler")
 }
 
-// caughtPanic returns what recoverViolation makes of a panic.
+// caughtPanic panics with value, and returns the violation that recoverViolation extracts.
 func caughtPanic(value any) (stopped *node.Violation) {
 	defer recoverViolation(&stopped)
 	panic(value)
 }
 
-func TestSuddenEnd(t *testing.T) {
+func TestHunterCrashMidOutput(t *testing.T) {
 	var b output
 	require.NoError(t, Catch{Seeds: 8}.print(&b, false))
-	fmt.Fprint(&b, `{"caught":tr`) // the process ended here
+	fmt.Fprint(&b, `{"caught":tr`) // the process died in the middle of this line
 	assert.Equal(t, "8 seeds", b.String())
 	found, done := b.line().Catch, b.line().Done
 	assert.False(t, done)
@@ -76,8 +76,8 @@ func TestSuddenEnd(t *testing.T) {
 	assert.ErrorContains(t, err, "deep: the build with the bug crashed: it exited")
 }
 
-// TestProgressOfShrinking: bugs sees how far shrinking is, and keeps the run that is in a file.
-func TestProgressOfShrinking(t *testing.T) {
+// The output must show the progress of shrinking, while retaining the catch that was already saved to a file.
+func TestShrinkingProgress(t *testing.T) {
 	var o output
 	found := Catch{Caught: true, Faults: 56, FaultsAll: 56}
 	(&progress{w: &o}).shrinking(found)(lab.Shrinking{Faults: 5})
@@ -85,7 +85,7 @@ func TestProgressOfShrinking(t *testing.T) {
 	assert.Equal(t, found, o.line().Catch)
 }
 
-// TestInterruptedHunt: an interrupted hunt returns the results so far.
+// An interrupted hunt must return the results so far.
 func TestInterruptedHunt(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
@@ -100,7 +100,8 @@ func TestInterruptedHunt(t *testing.T) {
 // faultyControl is an environment variable. If it is set, the control fails seeds 1 and 2.
 const faultyControl = "QUORUMLAB_TEST_FAULTY_CONTROL"
 
-// TestMain lets the test program be its own control.
+// TestMain lets the test binary act as the control process, which replays runs without the bug, or as a
+// failing hunter.
 func TestMain(m *testing.M) {
 	switch {
 	case os.Getenv(failingHunter) != "":
@@ -123,7 +124,7 @@ func serveFaultyControl() {
 	}
 }
 
-// TestSeedMustPassWithoutBug: every seed fails with this bug, but the first two also fail without it.
+// Every seed fails with this bug, but the first two also fail without it, so the hunt must report seed 3.
 func TestSeedMustPassWithoutBug(t *testing.T) {
 	testflags.OnlySlow(t) // builds the hunter
 	t.Setenv(faultyControl, "1")
@@ -154,8 +155,8 @@ func init() {
 	assert.Contains(t, row.Violation, "planted")
 }
 
-// TestHunterIsSmall: the hunter is built once for each bug, so it needs neither the source nor pictures.
-func TestHunterIsSmall(t *testing.T) {
+// The hunter is rebuilt for every bug, so it must not import the embedded source or the plotting packages.
+func TestHunterAvoidsLargeDependencies(t *testing.T) {
 	testflags.OnlySlow(t)
 	out, err := exec.Command("go", "list", "-deps", "../hunter").Output()
 	require.NoError(t, err)
@@ -166,8 +167,8 @@ func TestHunterIsSmall(t *testing.T) {
 	}
 }
 
-// TestControl: the command answers each replay, and the caller keeps it running.
-func TestControl(t *testing.T) {
+// The control process must respond to each replay, and stay running between replays.
+func TestControlProcessServesReplays(t *testing.T) {
 	testflags.OnlySlow(t)
 	self, err := os.Executable()
 	require.NoError(t, err)
@@ -189,13 +190,13 @@ func TestControl(t *testing.T) {
 	}
 	good.Scenario = "unknown"
 	_, err = clean.passes(good)
-	assert.Error(t, err, "the control has ended")
+	assert.Error(t, err, "an unknown scenario must make the control process exit")
 }
 
-// failingHunter makes the test binary act as a hunter that ends with an error.
+// failingHunter is an environment variable that makes the test binary act as a hunter that exits with an error.
 const failingHunter = "QUORUMLAB_TEST_FAILING_HUNTER"
 
-func TestErrorOfTheHunterIsNoCatch(t *testing.T) {
+func TestHunterErrorDoesNotCountAsCaught(t *testing.T) {
 	t.Setenv(failingHunter, "1")
 	found, err := Options{output: &output{}}.runHunter(t.Context(), os.Args[0], Search{Bug: "any"})
 	assert.ErrorContains(t, err, "no such scenario")

@@ -8,7 +8,7 @@ import (
 	"quorumlab/lab"
 )
 
-func TestReplayOfAUsersTest(t *testing.T) {
+func TestReplayOfCustomScenarioSuggestsGoTest(t *testing.T) {
 	for want, f := range map[string]lab.Replay{
 		`scenario: "scenario" is not built in`: {Scenario: "scenario", Protocol: "raft"},
 		`protocol: "zab" is not built in`:      {Scenario: "swarm", Protocol: "zab"},

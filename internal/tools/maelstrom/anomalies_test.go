@@ -17,7 +17,7 @@ import (
 	"quorumlab/internal/tools/check"
 )
 
-// The mistakes of the fake nodes.
+// The following behaviours plant bugs in the fake nodes.
 
 func unreplicated(n *fakeNode, request object) object { return n.apply(n.own, request) }
 
@@ -30,10 +30,10 @@ func twice(n *fakeNode, request object) object {
 	return correct(n, request)
 }
 
-func refusing(code int) behaviour { return func(*fakeNode, object) object { return failure(code) } }
+func rejecting(code int) behaviour { return func(*fakeNode, object) object { return failure(code) } }
 
-// denying performs a request, and says after a while that it has failed.
-func denying(after time.Duration) behaviour {
+// failingAfterApplying applies a request, but replies after a delay that the request failed.
+func failingAfterApplying(after time.Duration) behaviour {
 	return func(n *fakeNode, request object) object {
 		correct(n, request)
 		n.reply(after, request, failure(11))
@@ -41,7 +41,7 @@ func denying(after time.Duration) behaviour {
 	}
 }
 
-// delaying sends the reply of another behaviour after a while.
+// delaying delays the replies of behaviour b.
 func delaying(after time.Duration, b behaviour) behaviour {
 	return func(n *fakeNode, request object) object {
 		n.reply(after, request, b(n, request))
@@ -54,7 +54,7 @@ func isReadOnly(request object) bool {
 	return request["type"] == "read" || steps != nil && !slices.ContainsFunc(steps, func(step any) bool { return step.([]any)[0] != "r" })
 }
 
-// stale answers requests that only read from the state before the last change.
+// stale serves read-only requests from the state before the most recent update.
 func stale(n *fakeNode, request object) object {
 	if isReadOnly(request) {
 		return n.apply(n.earlier, request)
@@ -63,7 +63,7 @@ func stale(n *fakeNode, request object) object {
 	return correct(n, request)
 }
 
-// inBatches collects transactions, and lets a function perform them together.
+// inBatches collects size transactions, and then passes them to perform as one batch.
 func inBatches(size int, perform func(m *memory, txns [][]any)) behaviour {
 	return func(n *fakeNode, request object) object {
 		if request["type"] != "txn" {
@@ -85,7 +85,7 @@ func inBatches(size int, perform func(m *memory, txns [][]any)) behaviour {
 	}
 }
 
-// interleaved has no isolation at all.
+// interleaved executes the transactions' steps in a random interleaving, without any isolation.
 func interleaved(m *memory, txns [][]any) {
 	r := rand.New(rand.NewPCG(uint64(len(m.values)), uint64(len(txns[0]))))
 	for txns = slices.Clone(txns); len(txns) > 0; {
@@ -96,7 +96,7 @@ func interleaved(m *memory, txns [][]any) {
 	}
 }
 
-// onOneSnapshot lets all transactions read the same state, and never aborts one.
+// onOneSnapshot runs all transactions against the same snapshot, and never aborts any of them.
 func onOneSnapshot(m *memory, txns [][]any) {
 	snapshot := m.copy()
 	for _, steps := range txns {
@@ -114,7 +114,7 @@ func writesKey(steps []any, key any) bool {
 	return slices.ContainsFunc(steps, func(step any) bool { return step.([]any)[0] != "r" && step.([]any)[1] == key })
 }
 
-// withSnapshotIsolation lets two transactions read the same state, unless they write the same key.
+// withSnapshotIsolation runs two transactions against the same snapshot, unless they write the same key.
 func withSnapshotIsolation(m *memory, txns [][]any) {
 	if slices.ContainsFunc(txns[0], func(step any) bool {
 		key := step.([]any)[1]
@@ -126,7 +126,8 @@ func withSnapshotIsolation(m *memory, txns [][]any) {
 	onOneSnapshot(m, txns)
 }
 
-// readingAhead writes in order, but reads the keys that a transaction doesn't write after all of them.
+// readingAhead applies the transactions in order, but each reads the keys that it does not write only after the
+// whole batch has been applied.
 func readingAhead(m *memory, txns [][]any) {
 	for i := range txns {
 		onOneSnapshot(m, txns[i:i+1])
@@ -140,7 +141,7 @@ func readingAhead(m *memory, txns [][]any) {
 	}
 }
 
-// blindToOwnWrites reads the state from before its transaction.
+// blindToOwnWrites serves a transaction's reads from the state before the transaction.
 func blindToOwnWrites(n *fakeNode, request object) object {
 	before := n.shared.copy()
 	reply := correct(n, request)
@@ -153,7 +154,7 @@ func blindToOwnWrites(n *fakeNode, request object) object {
 	return reply
 }
 
-// readingOwnFuture reads the state from after its transaction.
+// readingOwnFuture serves a transaction's reads from the state after the transaction.
 func readingOwnFuture(n *fakeNode, request object) object {
 	reply := correct(n, request)
 	steps, _ := reply["txn"].([]any)
@@ -165,7 +166,7 @@ func readingOwnFuture(n *fakeNode, request object) object {
 	return reply
 }
 
-// editingReads changes what the reads of transactions return.
+// editingReads applies edit to the value of every read in a transaction.
 func editingReads(edit func(value any) any) behaviour {
 	return editing("txn", func(_ *fakeNode, reply object) {
 		for _, step := range reply["txn"].([]any) {
@@ -176,7 +177,7 @@ func editingReads(edit func(value any) any) behaviour {
 	})
 }
 
-// editingPolls changes the records of each key in a poll.
+// editingPolls applies edit to each key's records in a poll response.
 func editingPolls(edit func(records [][]any) [][]any) behaviour {
 	return editing("poll", func(_ *fakeNode, reply object) {
 		polled := reply["msgs"].(map[string][][]any)
@@ -186,7 +187,7 @@ func editingPolls(edit func(records [][]any) [][]any) behaviour {
 	})
 }
 
-// shiftingPolls begins polls at another offset than they ask for, unless that is 0.
+// shiftingPolls adds by to every requested poll offset except 0.
 func shiftingPolls(by float64) behaviour {
 	return func(n *fakeNode, request object) object {
 		offsets, _ := request["offsets"].(object)
@@ -220,8 +221,9 @@ func atLevel(level string) func(*Options) {
 	}
 }
 
-// anomalies has a node for each result with which a checker of Maelstrom fails a test, by its name there,
-// and for each of our own rules. Want is an anomaly of package check, or else a part of the text.
+// anomalies contains a faulty node for each failure that Maelstrom's checkers report, under Maelstrom's name
+// for it, and for each of our additional rules. The want field is either an anomaly name from package check or
+// a substring of the report.
 var anomalies = []struct {
 	workload, name string
 	behaviour      behaviour
@@ -229,15 +231,15 @@ var anomalies = []struct {
 	stricter       bool
 	options        func(*Options)
 }{
-	// The checkers stats and availability.
-	{workload: "g-set", name: "no add succeeds", behaviour: sometimes("add", 1, refusing(10)), want: "No add request succeeded"},
-	{workload: "lin-kv", name: "no cas succeeds", behaviour: sometimes("cas", 1, refusing(22)), want: "No cas request succeeded", options: func(o *Options) { o.Rate = 200 }},
-	{workload: "kafka", name: "no commit succeeds", behaviour: sometimes("commit_offsets", 1, refusing(10)), want: "No commit_offsets request succeeded"},
+	// These cases cover Maelstrom's stats and availability checkers.
+	{workload: "g-set", name: "no add succeeds", behaviour: sometimes("add", 1, rejecting(10)), want: "No add request succeeded"},
+	{workload: "lin-kv", name: "no cas succeeds", behaviour: sometimes("cas", 1, rejecting(22)), want: "No cas request succeeded", options: func(o *Options) { o.Rate = 200 }},
+	{workload: "kafka", name: "no commit succeeds", behaviour: sometimes("commit_offsets", 1, rejecting(10)), want: "No commit_offsets request succeeded"},
 	{workload: "echo", name: "all replies malformed", behaviour: setting("echo", "msg_id", "null"), want: `has a non-integer "msg_id" field`},
-	{workload: "unique-ids", name: "total availability", behaviour: sometimes("generate", 50, refusing(11)), want: "but 100 % are required", options: func(o *Options) { o.Availability = "total" }},
-	{workload: "unique-ids", name: "some availability", behaviour: sometimes("generate", 2, refusing(13)), want: "but 60 % are required", options: func(o *Options) { o.Availability = "0.6" }},
-	{workload: "unique-ids", name: "late is unavailable", behaviour: sometimes("generate", 50, delaying(5*time.Second, correct)), want: "arrived after the client's timeout of 5s", options: func(o *Options) { o.Availability = "total" }},
-	{workload: "kafka", name: "poll without commit is unavailable", behaviour: sometimes("commit_offsets", 2, refusing(13)), want: "only if its commit also succeeds", options: func(o *Options) { o.Availability = "0.99" }},
+	{workload: "unique-ids", name: "total availability", behaviour: sometimes("generate", 50, rejecting(11)), want: "but 100 % are required", options: func(o *Options) { o.Availability = "total" }},
+	{workload: "unique-ids", name: "some availability", behaviour: sometimes("generate", 2, rejecting(13)), want: "but 60 % are required", options: func(o *Options) { o.Availability = "0.6" }},
+	{workload: "unique-ids", name: "late reply counts as unavailable", behaviour: sometimes("generate", 50, delaying(5*time.Second, correct)), want: "arrived after the client's timeout of 5s", options: func(o *Options) { o.Availability = "total" }},
+	{workload: "kafka", name: "poll without commit is unavailable", behaviour: sometimes("commit_offsets", 2, rejecting(13)), want: "only if its commit also succeeds", options: func(o *Options) { o.Availability = "0.99" }},
 
 	{workload: "echo", name: "wrong echo", behaviour: sometimes("echo", 50, setting("echo", "echo", `"x"`)), want: "wrong-echo"},
 	{workload: "echo", name: "missing echo", behaviour: sometimes("echo", 50, silent), want: "but 100 % are required", options: func(o *Options) { o.Availability = "0.5" }},
@@ -250,8 +252,8 @@ var anomalies = []struct {
 	}), want: "lost"},
 	{workload: "broadcast", name: "lost as a float", behaviour: editing("read", func(n *fakeNode, r object) { r["messages"] = mapped(n.shared.set, asFloat) }), want: "lost"},
 	{workload: "g-set", name: "lost", behaviour: unreplicated, want: "lost"},
-	{workload: "g-set", name: "made up", behaviour: editing("read", func(n *fakeNode, r object) { r["value"] = append([]any{-1}, n.shared.set...) }), want: "unexpected", stricter: true},
-	{workload: "g-set", name: "added despite an error", behaviour: sometimes("add", 20, denying(0)), want: "unexpected", stricter: true},
+	{workload: "g-set", name: "element never added", behaviour: editing("read", func(n *fakeNode, r object) { r["value"] = append([]any{-1}, n.shared.set...) }), want: "unexpected", stricter: true},
+	{workload: "g-set", name: "added despite an error", behaviour: sometimes("add", 20, failingAfterApplying(0)), want: "unexpected", stricter: true},
 	{workload: "g-set", name: "one node is behind", want: "The final read", stricter: true, behaviour: editing("read", func(n *fakeNode, r object) {
 		if n.name == "n0" && len(n.shared.set) > 0 {
 			r["value"] = n.shared.set[1:]
@@ -260,7 +262,7 @@ var anomalies = []struct {
 
 	{workload: "g-counter", name: "too low", behaviour: unreplicated, want: "wrong-final-read"},
 	{workload: "pn-counter", name: "added twice", behaviour: sometimes("add", 1, twice), want: "wrong-final-read"},
-	{workload: "g-counter", name: "added despite an error", behaviour: sometimes("add", 5, denying(0)), want: "wrong-final-read", stricter: true},
+	{workload: "g-counter", name: "added despite an error", behaviour: sometimes("add", 5, failingAfterApplying(0)), want: "wrong-final-read", stricter: true},
 	{workload: "g-counter", name: "impossible read", want: "impossible-read", stricter: true, behaviour: editing("read", func(n *fakeNode, r object) {
 		if n.now < time.Second {
 			r["value"] = 1000
@@ -269,7 +271,7 @@ var anomalies = []struct {
 
 	{workload: "lin-kv", name: "stale read", behaviour: stale, want: "not linearizable"},
 	{workload: "lin-kv", name: "lost write", behaviour: sometimes("write", 3, forgetting), want: "not linearizable"},
-	{workload: "lin-kv", name: "failed write happens", behaviour: sometimes("write", 3, denying(0)), want: "not linearizable"},
+	{workload: "lin-kv", name: "failed write happens", behaviour: sometimes("write", 3, failingAfterApplying(0)), want: "not linearizable"},
 	{workload: "lin-kv", name: "cas doesn't compare", want: "not linearizable", behaviour: sometimes("cas", 1, func(n *fakeNode, r object) object {
 		n.shared.values[r["key"]] = r["to"]
 		return object{}
@@ -280,13 +282,13 @@ var anomalies = []struct {
 		value, _ := n.shared.values[r["key"]].(float64)
 		return object{"value": value}
 	})},
-	// This is Maelstrom's issue 92.
-	{workload: "lin-kv", name: "failed write happens, and the error is late", behaviour: sometimes("write", 3, denying(time.Second)), want: "after the client's timeout", stricter: true, options: func(o *Options) { o.TimeLimit = 5 }},
+	// This case reproduces Maelstrom issue 92.
+	{workload: "lin-kv", name: "failed write happens, and the error is late", behaviour: sometimes("write", 3, failingAfterApplying(time.Second)), want: "after the client's timeout", stricter: true, options: func(o *Options) { o.TimeLimit = 5 }},
 	{workload: "lin-kv", name: "late stale read", behaviour: sometimes("read", 20, delaying(time.Second, setting("read", "value", "7"))), want: "after the client's timeout", stricter: true},
-	{workload: "lin-kv", name: "wrong error 20", behaviour: sometimes("read", 10, refusing(20)), want: "returns error 20", stricter: true},
+	{workload: "lin-kv", name: "wrong error 20", behaviour: sometimes("read", 10, rejecting(20)), want: "returns error 20", stricter: true},
 
 	{workload: "txn-list-append", name: "G0", behaviour: inBatches(4, interleaved), want: "G0", options: atLevel("read-uncommitted")},
-	{workload: "txn-list-append", name: "G1a", behaviour: sometimes("txn", 5, denying(0)), want: "G1a", options: atLevel("read-committed")},
+	{workload: "txn-list-append", name: "G1a", behaviour: sometimes("txn", 5, failingAfterApplying(0)), want: "G1a", options: atLevel("read-committed")},
 	{workload: "txn-list-append", name: "G1b", behaviour: inBatches(4, interleaved), want: "G1b", options: atLevel("read-committed")},
 	{workload: "txn-list-append", name: "G1c", behaviour: inBatches(4, readingAhead), want: "G1c", options: atLevel("read-committed")},
 	{workload: "txn-list-append", name: "G-single", behaviour: inBatches(2, onOneSnapshot), want: "G-single", options: atLevel("snapshot-isolation")},
@@ -305,13 +307,13 @@ var anomalies = []struct {
 		return mapped(elements, asFloat)
 	})},
 	{workload: "txn-rw-register", name: "value in a list", want: "internal", behaviour: editingReads(func(value any) any { return []any{value} })},
-	{workload: "txn-list-append", name: "other steps", want: "has different steps from the request", stricter: true, behaviour: editing("txn", func(_ *fakeNode, r object) {
+	{workload: "txn-list-append", name: "different steps", want: "has different steps from the request", stricter: true, behaviour: editing("txn", func(_ *fakeNode, r object) {
 		if steps := r["txn"].([]any); len(steps) == 4 {
 			r["txn"] = steps[1:]
 		}
 	})},
 	{workload: "txn-rw-register", name: "G0", behaviour: inBatches(4, interleaved), want: "G0", options: atLevel("read-uncommitted")},
-	{workload: "txn-rw-register", name: "G1a", behaviour: sometimes("txn", 5, denying(0)), want: "G1a", options: atLevel("read-committed")},
+	{workload: "txn-rw-register", name: "G1a", behaviour: sometimes("txn", 5, failingAfterApplying(0)), want: "G1a", options: atLevel("read-committed")},
 	{workload: "txn-rw-register", name: "G1b", behaviour: inBatches(4, interleaved), want: "G1b", options: atLevel("read-committed")},
 	{workload: "txn-rw-register", name: "G1c", behaviour: inBatches(4, readingAhead), want: "G1c", options: atLevel("read-committed")},
 	{workload: "txn-rw-register", name: "G2-item", behaviour: inBatches(2, withSnapshotIsolation), want: "G2-item", options: atLevel("serializable")},
@@ -323,7 +325,7 @@ var anomalies = []struct {
 
 	{workload: "kafka", name: "inconsistent-offsets", behaviour: unreplicated, want: "inconsistent-offsets"},
 	{workload: "kafka", name: "duplicate", behaviour: sometimes("send", 10, twice), want: "duplicate"},
-	{workload: "kafka", name: "G1a", behaviour: sometimes("send", 10, denying(0)), want: "aborted-read"},
+	{workload: "kafka", name: "G1a", behaviour: sometimes("send", 10, failingAfterApplying(0)), want: "aborted-read"},
 	{workload: "kafka", name: "lost-write", behaviour: editingPolls(without(1)), want: "lost-write"},
 	{workload: "kafka", name: "int-poll-skip", behaviour: editingPolls(without(1)), want: "int-poll-skip"},
 	{workload: "kafka", name: "unseen", behaviour: editingPolls(without(15)), want: "unseen", options: func(o *Options) { o.Rate = 100 }},
@@ -331,9 +333,9 @@ var anomalies = []struct {
 	{workload: "kafka", name: "nonmonotonic-poll", behaviour: shiftingPolls(-1), want: "nonmonotonic-poll"},
 	{workload: "kafka", name: "int-nonmonotonic-poll", want: "int-nonmonotonic-poll", behaviour: editingPolls(func(records [][]any) [][]any { return append(records, records[len(records)-1]) })},
 	{workload: "kafka", name: "nonmonotonic-send", want: "nonmonotonic-send", behaviour: editing("send", func(_ *fakeNode, r object) { r["offset"] = 100 - r["offset"].(int) })},
-	{workload: "kafka", name: "poll-skip after a refused commit", behaviour: sometimes("commit_offsets", 3, refusing(22)), want: "rejected a commit", options: func(o *Options) { o.Rate = 100 }},
+	{workload: "kafka", name: "poll-skip after a rejected commit", behaviour: sometimes("commit_offsets", 3, rejecting(22)), want: "rejected a commit", options: func(o *Options) { o.Rate = 100 }},
 	{workload: "kafka", name: "invented commit", behaviour: setting("list_committed_offsets", "offsets", `{"9":1000}`), want: "no client had committed", stricter: true},
-	{workload: "kafka", name: "end of the log as its commit", want: "no client had committed", stricter: true, behaviour: editing("send", func(n *fakeNode, _ object) {
+	{workload: "kafka", name: "log end reported as committed", want: "no client had committed", stricter: true, behaviour: editing("send", func(n *fakeNode, _ object) {
 		for key, log := range n.shared.logs {
 			n.shared.committed[key] = len(log) - 1
 		}
@@ -358,7 +360,7 @@ func TestAnomalies(t *testing.T) {
 	for _, c := range anomalies {
 		t.Run(c.workload+"/"+c.name, func(t *testing.T) {
 			if strings.HasPrefix(c.workload, "txn-") {
-				testflags.OnlySlow(t) // package transactions has quick tests of the same anomalies
+				testflags.OnlySlow(t) // package transactions has fast tests for the same anomalies
 			}
 			o := small(c.workload)
 			if c.options != nil {

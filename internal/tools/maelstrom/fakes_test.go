@@ -1,7 +1,7 @@
 package maelstrom
 
-// Nodes that run inside the test, so that a run costs a few milliseconds. They share their memory, which
-// makes them correct without any message. A behaviour adds one mistake.
+// These fake nodes run inside the test process, so a run takes only a few milliseconds. They share
+// their state, which makes them correct without exchanging messages. A behaviour plants one bug.
 
 import (
 	"bytes"
@@ -19,14 +19,14 @@ import (
 	"quorumlab/internal/tools/maelstrom/process"
 )
 
-// behaviour returns the reply to a message, or nil.
+// behaviour handles a request and returns the reply, or nil to send none.
 type behaviour func(n *fakeNode, request object) object
 
-// memory is the state of all workloads. Its numbers are float64, as JSON has them.
+// memory holds the state for all workloads. Its numbers are float64, as decoded from JSON.
 type memory struct {
 	set       []any
 	counter   float64
-	values    map[any]any // of registers and lists; a list is never changed in place
+	values    map[any]any // registers and lists; a list is never modified in place
 	logs      map[string][]any
 	committed map[string]any
 }
@@ -45,9 +45,9 @@ type fakeCluster struct {
 	workload  string
 	behaviour behaviour
 	shared    *memory
-	earlier   *memory        // for behaviours
-	counts    map[string]int // see nth
-	waiting   []object       // for behaviours
+	earlier   *memory        // an older state, for behaviours that serve stale data
+	counts    map[string]int // requests seen by nth, by type
+	waiting   []object       // requests that a behaviour has deferred
 }
 
 func (c *fakeCluster) Start(uint64) process.Process {
@@ -60,7 +60,7 @@ type fakeNode struct {
 	name    string
 	own     *memory
 	now     time.Duration
-	from    string // of the message that it handles
+	from    string // the sender of the current message
 	printed []delayedLine
 }
 
@@ -105,14 +105,14 @@ func (n *fakeNode) send(after time.Duration, dest any, body object) {
 	n.print(after, string(encode(object{"src": n.name, "dest": dest, "body": body})))
 }
 
-// reply adds the type and in_reply_to, unless the reply has its own.
+// reply sends a reply to request, filling in type and in_reply_to unless the reply already sets them.
 func (n *fakeNode) reply(after time.Duration, request, reply object) {
 	body := object{"type": fmt.Sprint(request["type"], "_ok"), "in_reply_to": request["msg_id"]}
 	maps.Copy(body, reply)
 	n.send(after, request["client"], body)
 }
 
-// nth reports whether a request is of a type, and is the nth, or twice the nth and so on, of those.
+// nth counts requests of the given type, and returns true for every nth such request.
 func (n *fakeNode) nth(request object, kind string, nth int) bool {
 	if request["type"] != kind {
 		return false
@@ -125,7 +125,7 @@ func failure(code int) object { return object{"type": "error", "code": code} }
 
 func correct(n *fakeNode, request object) object { return n.apply(n.shared, request) }
 
-// apply performs a request on a memory.
+// apply executes a request against m and returns the reply.
 func (n *fakeNode) apply(m *memory, request object) object {
 	switch kind := request["type"]; {
 	case kind == "init" || kind == "topology":
@@ -210,7 +210,7 @@ func (m *memory) applyToLog(request object) object {
 	return object{"offsets": m.committed}
 }
 
-// editing returns a behaviour that is correct, but changes its replies to one type of request.
+// editing returns a behaviour that handles requests correctly, but edits its replies to one type of request.
 func editing(kind string, edit func(n *fakeNode, reply object)) behaviour {
 	return func(n *fakeNode, request object) object {
 		reply := correct(n, request)
@@ -226,7 +226,7 @@ func setting(kind, field, value string) behaviour {
 	return editing(kind, func(_ *fakeNode, reply object) { reply[field] = json.RawMessage(value) })
 }
 
-// sometimes returns a behaviour that is wrong for every nth request of a type.
+// sometimes returns a behaviour that uses wrong for every nth request of the given type.
 func sometimes(kind string, nth int, wrong behaviour) behaviour {
 	return func(n *fakeNode, request object) object {
 		if n.nth(request, kind, nth) {
@@ -258,14 +258,14 @@ func fakeTest(ctx context.Context, t *testing.T, o Options, b behaviour) *test {
 	return test
 }
 
-// runFakes runs a whole test, with its files and shrinking.
+// runFakes runs a complete test on fake nodes, including output files and shrinking.
 func runFakes(t *testing.T, o Options, b behaviour) (*Report, string) {
 	r, err := fakeTest(t.Context(), t, o, b).execute()
 	require.NoError(t, err)
 	return r, r.Text(strings.ToLower)
 }
 
-// runFakesOnce runs a seed only once, and returns its text.
+// runFakesOnce runs one seed on fake nodes without repeating it, and returns the run and its report text.
 func runFakesOnce(t *testing.T, o Options, b behaviour) (*run, string) {
 	test := fakeTest(t.Context(), t, o, b)
 	r := test.run(test.Options, o.Seed, nil)

@@ -1,7 +1,7 @@
 package maelstrom
 
-// These tests compare us with the source of Maelstrom (commit cb7f072) and of Jepsen 0.3.7.
-// anomalies_test.go has the results of its checkers.
+// These tests compare this package with the source of Maelstrom (commit cb7f072) and Jepsen 0.3.7.
+// The results of Maelstrom's checkers are covered in anomalies_test.go.
 
 import (
 	"encoding/json"
@@ -19,13 +19,13 @@ import (
 	"quorumlab/sim"
 )
 
-// maelstromWorkloads describes each workload of Maelstrom.
+// maelstromWorkloads describes each workload as Maelstrom defines it.
 var maelstromWorkloads = map[string]struct {
-	// mix is the share of each operation.
+	// mix is the fraction of operations of each type.
 	mix map[string]float64
-	// requests has the fields of each type of request, without type and msg_id.
+	// requests lists the fields of each request type, excluding type and msg_id.
 	requests map[string]string
-	// valid and malformed are replies for a type of request, without type and in_reply_to.
+	// valid and malformed pair a request type with a reply body, excluding type and in_reply_to.
 	valid, malformed [][2]string
 	timeout          time.Duration
 	finalReads       bool
@@ -76,8 +76,8 @@ var maelstromWorkloads = map[string]struct {
 		valid:     [][2]string{{"txn", `"txn":[["r",1,0]]`}},
 		malformed: [][2]string{{"txn", `"txn":[["append",1,1]]`}, {"txn", `"txn":[["r",1,1,1]]`}, {"txn", `"txn":[null]`}, {"txn", `"txn":{}`}},
 	},
-	// Maelstrom has as many polls as sends. One operation in 64 is an assign, and a client crashes every 30
-	// seconds. We have more of both, because our clients are the ones that use the committed offsets.
+	// Maelstrom issues as many polls as sends. One operation in 64 is an assign, and a client crashes every 30
+	// seconds. We generate more assigns and crashes, because those make our clients use the committed offsets.
 	"kafka": {
 		mix:      map[string]float64{"send": 0.455, "poll": 0.455, "assign": 0.085, "crash": 0.005},
 		requests: map[string]string{"send": "key msg", "poll": "offsets", "commit_offsets": "offsets", "list_committed_offsets": "keys"},
@@ -91,12 +91,12 @@ var maelstromWorkloads = map[string]struct {
 	},
 }
 
-// planOf returns the operations of seed 1.
+// planOf returns the operations that are generated for seed 1.
 func planOf(o Options) []operation {
 	return newDriver(&o, workload.Context{Rand: func(string) *rand.Rand { return rand.New(rand.NewPCG(1, 1)) }}).plan
 }
 
-func TestWorkloadsAreMaelstroms(t *testing.T) {
+func TestWorkloadsMatchMaelstrom(t *testing.T) {
 	require.Len(t, maelstromWorkloads, len(workloads))
 	for name, want := range maelstromWorkloads {
 		t.Run(name, func(t *testing.T) {
@@ -144,7 +144,7 @@ func TestWorkloadsAreMaelstroms(t *testing.T) {
 	}
 }
 
-func TestValuesAreMaelstroms(t *testing.T) {
+func TestValueRangesMatchMaelstrom(t *testing.T) {
 	for _, c := range []struct {
 		workload, field string
 		low, high       int
@@ -161,7 +161,7 @@ func TestValuesAreMaelstroms(t *testing.T) {
 	}
 }
 
-func TestTransactionsAreElles(t *testing.T) {
+func TestGeneratedTransactionsMatchElle(t *testing.T) {
 	o := small("txn-rw-register")
 	o.Rate = 1000
 	lengths, written, reads := make(map[int]bool), make(map[any]int), 0.0
@@ -176,7 +176,7 @@ func TestTransactionsAreElles(t *testing.T) {
 				continue
 			}
 			written[step[1]]++
-			require.Equal(t, written[step[1]], step[2], "the values of a key count from 1")
+			require.Equal(t, written[step[1]], step[2], "the values written to each key must count up from 1")
 			require.LessOrEqual(t, step[2], o.MaxWritesPerKey)
 		}
 	}
@@ -184,9 +184,8 @@ func TestTransactionsAreElles(t *testing.T) {
 	assert.InDelta(t, 0.5, reads/steps, 0.025)
 }
 
-// TestFlagsAreMaelstroms has Maelstrom's defaults, and the lowest value that each flag accepts there. It has
-// no highest ones.
-func TestFlagsAreMaelstroms(t *testing.T) {
+// Each flag must have the same default and minimum as in Maelstrom, which sets no maximums.
+func TestFlagsMatchMaelstrom(t *testing.T) {
 	o := Defaults()
 	assert.Equal(t,
 		"lin-kv [n1 n2 n3 n4 n5] 1n 60 5 0 constant [] 10 grid  [strict-serializable] 10 4 16 1\n",
@@ -221,13 +220,13 @@ func TestFlagsAreMaelstroms(t *testing.T) {
 	assert.Contains(t, text, "Warning: Maelstrom requires the number of lin-kv clients to be a multiple of twice the node count")
 }
 
-func TestKeysNeedNotBeReplaced(t *testing.T) {
+func TestLargeMaxWritesPerKeyIsAccepted(t *testing.T) {
 	o := Defaults()
 	o.MaxWritesPerKey = 10_000_000
 	assert.NoError(t, o.validate())
 }
 
-func TestOnlySmallerPartsAreCalledShrunk(t *testing.T) {
+func TestShrinkingSummaryClaimsOnlyRealReductions(t *testing.T) {
 	var r Report
 	r.Nodes = 3
 	r.Operations.OK = 520
@@ -239,7 +238,7 @@ func TestOnlySmallerPartsAreCalledShrunk(t *testing.T) {
 	assert.Equal(t, "The failure was shrunk to 2 nodes, 1 operation and 0 faults.", r.describeShrinking())
 }
 
-func TestErrorsAreMaelstroms(t *testing.T) {
+func TestDefiniteErrorCodesMatchMaelstrom(t *testing.T) {
 	var definite []int64
 	for code := range int64(2000) {
 		if isDefinite(code) {
@@ -249,8 +248,8 @@ func TestErrorsAreMaelstroms(t *testing.T) {
 	assert.Equal(t, []int64{1, 10, 11, 12, 14, 20, 21, 22, 30}, definite)
 }
 
-// TestLinesThatMaelstromRefuses has what ends a test there before any checker runs.
-func TestLinesThatMaelstromRefuses(t *testing.T) {
+// These output lines make Maelstrom abort a test before any checker runs.
+func TestMalformedLinesAreRejectedAsInMaelstrom(t *testing.T) {
 	const body = `"body":{"type":"gossip"}`
 	for line, want := range map[string]string{
 		`{"src":"n0","dest":"n1","id":7,` + body + `}`:     `seed 1: ok`,
@@ -279,7 +278,7 @@ func TestLinesThatMaelstromRefuses(t *testing.T) {
 	}
 }
 
-func TestSetupIsMaelstroms(t *testing.T) {
+func TestSetupMatchesMaelstrom(t *testing.T) {
 	slow := func(kind string, d time.Duration) behaviour {
 		return func(n *fakeNode, request object) object {
 			if request["type"] != kind {
@@ -304,7 +303,7 @@ func TestSetupIsMaelstroms(t *testing.T) {
 		assert.Contains(t, text, c.want)
 	}
 
-	// The clock starts when all nodes have answered.
+	// The test's clock starts only when all nodes have replied to the setup messages.
 	o := small("broadcast")
 	o.Nemesis, o.NemesisInterval = []string{"partition"}, 0.5
 	quick, _ := runFakes(t, o, correct)
@@ -314,8 +313,8 @@ func TestSetupIsMaelstroms(t *testing.T) {
 	assert.Regexp(t, `, (9|10)\.\d+s to `, late.Faults[0])
 }
 
-// TestPartitionsAreJepsens: one node, a minority, half of the nodes, or a ring of majorities.
-func TestPartitionsAreJepsens(t *testing.T) {
+// As in Jepsen, a partition isolates one node, a minority or half of the nodes, or forms a ring of majorities.
+func TestPartitionsMatchJepsen(t *testing.T) {
 	o := Defaults()
 	o.Nemesis, o.TimeLimit = []string{"partition"}, 1000
 	for nodes, want := range map[int][]string{2: {"1"}, 3: {"1", "one way"}, 4: {"1", "2", "ring"}, 5: {"1", "2", "ring"}, 9: {"1", "3", "4", "ring"}} {

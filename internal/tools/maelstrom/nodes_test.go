@@ -25,7 +25,7 @@ import (
 
 const samples = "../../../programs/maelstrom/testdata/"
 
-var built string // a folder
+var built string // temporary directory for the compiled nodes
 
 func TestMain(m *testing.M) {
 	built, _ = os.MkdirTemp("", "nodes")
@@ -95,7 +95,7 @@ func TestCorrectNodesPassUnderFaults(t *testing.T) {
 		t.Run(nemesis, func(t *testing.T) {
 			o := short(t, "broadcast")
 			if nemesis == "kill" {
-				o = short(t, "txn-list-append") // it keeps its data in a service
+				o = short(t, "txn-list-append") // this node keeps its data in a service, so it survives a kill
 			}
 			o.Nodes, o.Nemesis, o.TimeLimit, o.Seeds = []string{"a", "b", "c"}, []string{nemesis}, 4, 2
 			assert.NotEmpty(t, passes(t, o).Faults)
@@ -103,13 +103,13 @@ func TestCorrectNodesPassUnderFaults(t *testing.T) {
 	}
 }
 
-// TestPlantedBugs requires that each bug is found, shrunk, and found again in the files.
+// Each planted bug must be found and shrunk, and must be reproducible from the saved files.
 func TestPlantedBugs(t *testing.T) {
 	needTracing(t)
 	testflags.OnlySlow(t)
 	for _, c := range []struct {
 		workload, bug, nemesis string
-		operations             int // at most, after shrinking
+		operations             int // maximum number of operations after shrinking
 	}{
 		{"echo", "cut", "", 1},
 		{"unique-ids", "counter", "kill", 2},
@@ -159,7 +159,7 @@ func TestPlantedBugs(t *testing.T) {
 	}
 }
 
-// TestForwardedMessages: as in Maelstrom's Raft in Python, a request travels with the client as its src.
+// A node may forward a request with the client as its src, as Maelstrom's Python Raft demo does.
 func TestForwardedMessages(t *testing.T) {
 	needTracing(t)
 	assert.Positive(t, passes(t, short(t, "lin-kv", "forward")).Messages.Servers)
@@ -172,7 +172,7 @@ func TestClientsWaitForAllNodes(t *testing.T) {
 	assert.Less(t, passes(t, o).LatencyMs.Max, 100.0)
 }
 
-func TestMistakesOfBeginners(t *testing.T) {
+func TestCommonMistakesAreDiagnosed(t *testing.T) {
 	needTracing(t)
 	for bug, want := range map[string]string{
 		"print":       `(?s)violation.*is not JSON.*standard error.*got a \x{fffd}\[31mrequest`,
@@ -242,8 +242,8 @@ while :; do read -t 0; done < <(sleep 1000)`}
 	}
 }
 
-// TestWrongReplies: a reply that Maelstrom ignores is a warning, unless the workload needs it.
-func TestWrongReplies(t *testing.T) {
+// A reply that Maelstrom would ignore causes only a warning, unless the workload depends on that reply.
+func TestMalformedReplies(t *testing.T) {
 	needTracing(t)
 	testflags.OnlySlow(t)
 	for _, c := range []struct {
@@ -258,7 +258,7 @@ func TestWrongReplies(t *testing.T) {
 	} {
 		o := short(t, c.workload, c.bug)
 		if o.Rate, o.Availability = c.rate, c.availability; c.bug == "omitempty" {
-			o.Seed = 2 // it begins with a read
+			o.Seed = 2 // this seed starts with a read
 		}
 		_, text := mustRun(t, o)
 		assert.Regexp(t, c.want, text)
@@ -288,7 +288,7 @@ func TestWrapperScripts(t *testing.T) {
 	}
 }
 
-func TestNodesThatDontStart(t *testing.T) {
+func TestStartupFailuresAreDiagnosed(t *testing.T) {
 	needTracing(t)
 	for text, want := range map[string]string{
 		`read line; sleep 1000`:              "did not reply to init within 10 seconds. Send a reply, and flush",
@@ -307,7 +307,7 @@ func TestNodesThatDontStart(t *testing.T) {
 	}
 }
 
-// TestNoChildOutlivesTheTest gives a child of a node one end of a pipe. It closes when all have ended.
+// A node's child process holds a pipe open, so EOF on the pipe shows that all processes have exited.
 func TestNoChildOutlivesTheTest(t *testing.T) {
 	needTracing(t)
 	testflags.OnlySlow(t)
@@ -331,7 +331,7 @@ func TestNoChildOutlivesTheTest(t *testing.T) {
 			require.NoError(t, reader.SetReadDeadline(time.Now().Add(time.Minute)))
 			begin := "exec 3<>" + pipe + "; sleep 100 & echo >&3; "
 			if killed {
-				// The loop keeps a run in virtual time from ending by itself.
+				// The busy loop prevents a virtual-time run from finishing before it is killed.
 				test := subprocess.Test{Input: script(t, begin+"while :; do :; done"), Env: []string{"TMPDIR=" + t.TempDir(), "NODE_MODE=" + mode}}.Command(t)
 				require.NoError(t, test.Start())
 				_, err = reader.Read(make([]byte, 1))
@@ -379,9 +379,9 @@ func TestSchedule(t *testing.T) {
 	}
 	r, text := mustRun(t, with(`{"kind":"filter","start":"0s","types":"gossip","drop":1}`))
 	assert.Equal(t, "violation", r.Verdict, text)
-	passes(t, with(`{"kind":"filter","start":"0s","types":"read+other","drop":1}`)) // links of clients are reliable
+	passes(t, with(`{"kind":"filter","start":"0s","types":"read+other","drop":1}`)) // client links are reliable
 	o.Args, o.Out = o.Args[:1], t.TempDir()
-	passes(t, with(`{"kind":"partition","start":"0s","side":"n0"}`)) // it is healed before the final reads
+	passes(t, with(`{"kind":"partition","start":"0s","side":"n0"}`)) // the partition heals before the final reads
 	_, err := Test(t.Context(), with(`{"kind":"full-disk","start":"0s","target":"S1"}`))
 	assert.Regexp(t, `\bn0\b.*is not supported for Maelstrom nodes`, err)
 }
@@ -414,7 +414,7 @@ func TestWasm(t *testing.T) {
 	checkGarbageCollection(t, o.Bin)
 }
 
-// TestTimers starts a node only after each kind of timer has expired at its virtual time.
+// The wrapper starts the node only after verifying that each kind of timer fires at the right virtual time.
 func TestTimers(t *testing.T) {
 	needTracing(t)
 	testflags.OnlySlow(t)
@@ -447,15 +447,15 @@ os.execv(sys.argv[1], sys.argv[1:])`, o.Bin, "echo"}
 	passes(t, o)
 }
 
-// TestYields: Erlang's schedulers yield some hundred times before they sleep.
-func TestYields(t *testing.T) {
+// Erlang's schedulers yield a few hundred times before they sleep, which must not delay replies.
+func TestBriefYieldingAddsNoLatency(t *testing.T) {
 	needTracing(t)
 	o := short(t, "echo", "yield")
 	o.Nodes, o.Rate = o.Nodes[:1], 10
 	assert.Less(t, passes(t, o).LatencyMs.Max, 2.0)
 }
 
-// TestDeterminism runs each seed twice. -seeds 200 is the full check.
+// TestDeterminism runs each seed twice. Pass -seeds 200 for a thorough check.
 func TestDeterminism(t *testing.T) {
 	needTracing(t)
 	testflags.OnlySlow(t)
@@ -473,7 +473,7 @@ func TestDeterminism(t *testing.T) {
 			o.Nemesis, o.Rate, o.Seed, o.Seeds = []string{"partition", "pause"}, 15, seeds[0], len(seeds)
 			first, text := mustRun(t, o)
 			second, _ := mustRun(t, o)
-			assert.NotEqual(t, "violation", first.Verdict, text) // a run that is mostly a pause may have no verdict
+			assert.NotEqual(t, "violation", first.Verdict, text) // a run that is paused for most of its duration may have no verdict
 			assert.Empty(t, first.Differs)
 			if assert.Equal(t, first.Seeds, second.Seeds); len(seeds) > 1 {
 				assert.NotEqual(t, first.Seeds[0].Fingerprint, first.Seeds[1].Fingerprint)

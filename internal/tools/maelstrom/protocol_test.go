@@ -42,8 +42,9 @@ func TestLinearizableServices(t *testing.T) {
 	assert.Contains(t, ask(s, "lin-tso", "n2", `{"type":"ts"}`), `"ts":1`)
 }
 
-// TestWeakServices: one node writes rising numbers, and another reads them.
-func TestWeakServices(t *testing.T) {
+// One node writes increasing numbers while another reads them. Both services may return stale values, but only
+// lww-kv may go backwards or miss a node's own writes.
+func TestWeaklyConsistentServices(t *testing.T) {
 	for service, goesBack := range map[string]bool{"seq-kv": false, "lww-kv": true} {
 		s := newServices(rand.New(rand.NewPCG(1, 1)))
 		read := func(client string) int {
@@ -64,7 +65,7 @@ func TestWeakServices(t *testing.T) {
 			last = read("n2")
 		}
 		for range 20 {
-			assert.Equal(t, last, read("n2"), "%s converges", service)
+			assert.Equal(t, last, read("n2"), "%s must converge", service)
 		}
 	}
 }
@@ -88,7 +89,7 @@ func TestTopologies(t *testing.T) {
 	}
 }
 
-func TestBadOptions(t *testing.T) {
+func TestInvalidOptions(t *testing.T) {
 	file := func(text string, mode os.FileMode) string {
 		path := filepath.Join(t.TempDir(), "node")
 		require.NoError(t, os.WriteFile(path, []byte(text), mode))
@@ -124,7 +125,7 @@ func TestBadOptions(t *testing.T) {
 	}
 }
 
-// FuzzFields compares our splitting of objects with that of package json.
+// FuzzFields checks that fieldsOf splits an object in the same way as encoding/json.
 func FuzzFields(f *testing.F) {
 	for _, seed := range []string{`{}`, `null`, `[{"a":1}]`, `"{"`, `{"a": {"b": [1, {"c": "}"}]}, "d": ",:", "a": null}`, `{"\u0061\"": "\\", "": "\\\"é"}`} {
 		f.Add(seed)
@@ -135,17 +136,17 @@ func FuzzFields(f *testing.F) {
 			return
 		}
 		var want fields
-		_ = json.Unmarshal(compact.Bytes(), &want) // it stays nil unless this is an object
+		_ = json.Unmarshal(compact.Bytes(), &want) // want stays nil unless the value is an object
 		require.Equal(t, want, fieldsOf(compact.Bytes()))
 		for _, field := range want {
 			var wantText string
-			_ = json.Unmarshal(field, &wantText) // likewise
+			_ = json.Unmarshal(field, &wantText) // wantText stays empty unless the field is a string
 			assert.Equal(t, wantText, text(field))
 		}
 	})
 }
 
-// FuzzParseMessage: whatever a node prints is refused, or can be delivered and answered.
+// FuzzParseMessage checks that any line from a node is either rejected, or can be delivered and replied to.
 func FuzzParseMessage(f *testing.F) {
 	f.Add(`{"src": "n1", "dest": "lin-kv", "body": {"type": "cas", "msg_id": 1, "key": [1], "to": 1e999, "create_if_not_exists": true}}`)
 	f.Add(`{"src":"n1","dest":"c1","body":{"type":"poll_ok","in_reply_to":1,"msgs":{"a":[[1,2],[]]}}}`)

@@ -11,7 +11,7 @@ import (
 
 var wrongEcho = setting("echo", "echo", `"wrong"`)
 
-func TestWorseOfTwoRunsSaysThatTheyDiffer(t *testing.T) {
+func TestDifferingRunsReportWorseVerdictAndWarn(t *testing.T) {
 	runOf := func(b behaviour) *run {
 		o := small("echo")
 		o.Rate = 5
@@ -25,8 +25,8 @@ func TestWorseOfTwoRunsSaysThatTheyDiffer(t *testing.T) {
 	}
 }
 
-// Seed 1 runs twice and is ok. Seed 2 runs once and fails.
-func TestDifferenceCountsForAllSeeds(t *testing.T) {
+// Seed 1 passes, but its two runs differ. Seed 2 runs once and fails, and must not be reported as reproducible.
+func TestNondeterminismWarningAppliesToAllSeeds(t *testing.T) {
 	o := small("echo")
 	o.Rate = 5
 	inFirstSeed := make(map[time.Duration]bool)

@@ -23,8 +23,8 @@ import (
 	"quorumlab/play"
 )
 
-// TestOddButCorrectNodesPass has the nodes that our own rules could accuse by mistake.
-func TestOddButCorrectNodesPass(t *testing.T) {
+// These nodes are unusual but correct, so our additional rules must not report them.
+func TestUnusualButCorrectNodesPass(t *testing.T) {
 	late := func(kind string, nth int, b behaviour) behaviour {
 		return sometimes(kind, nth, delaying(5*time.Second, b))
 	}
@@ -34,7 +34,7 @@ func TestOddButCorrectNodesPass(t *testing.T) {
 	}{
 		{"lin-kv", "late write", late("write", 3, correct)},
 		{"lin-kv", "late read", late("read", 30, correct)},
-		{"lin-kv", "late refusal", late("write", 3, refusing(11))},
+		{"lin-kv", "late rejection", late("write", 3, rejecting(11))},
 		{"broadcast", "late broadcast", late("broadcast", 20, correct)},
 		{"broadcast", "late read", late("read", 20, correct)},
 		{"broadcast", "acknowledged after the final reads", sometimes("broadcast", 20, func(n *fakeNode, r object) object {
@@ -45,9 +45,9 @@ func TestOddButCorrectNodesPass(t *testing.T) {
 		{"txn-list-append", "late transaction", late("txn", 20, correct)},
 		{"kafka", "late send", late("send", 20, correct)},
 		{"kafka", "late poll", late("poll", 50, correct)},
-		{"kafka", "commit of unknown outcome", sometimes("commit_offsets", 3, refusing(13))},
+		{"kafka", "commit of unknown outcome", sometimes("commit_offsets", 3, rejecting(13))},
 		{"kafka", "no commit is kept", setting("list_committed_offsets", "offsets", `{}`)},
-		{"kafka", "the next offset as its commit", editing("list_committed_offsets", func(n *fakeNode, r object) {
+		{"kafka", "next offset reported as committed", editing("list_committed_offsets", func(n *fakeNode, r object) {
 			next := object{}
 			for key, offset := range n.shared.committed {
 				next[key] = offset.(float64) + 1
@@ -63,7 +63,7 @@ func TestOddButCorrectNodesPass(t *testing.T) {
 	}
 }
 
-// beginningAt1000 says that offset 1000 is committed, but has no record before it.
+// beginningAt1000 numbers records from offset 1000, and reports that offset as committed.
 func beginningAt1000(n *fakeNode, request object) object {
 	const first = 1000
 	switch request["type"] {
@@ -85,8 +85,8 @@ func beginningAt1000(n *fakeNode, request object) object {
 	})(n, request)
 }
 
-// TestLostWritesOfOldKeys: as after an election, the nodes lose the last second, and answer nothing for a while.
-func TestLostWritesOfOldKeys(t *testing.T) {
+// The nodes lose the last second of writes and then reject requests for a while, as they might after an election.
+func TestLostWritesToOldKeysAreDetected(t *testing.T) {
 	o := small("lin-kv")
 	o.TimeLimit = 12
 	_, text := runFakesOnce(t, o, func(n *fakeNode, request object) object {
@@ -103,7 +103,7 @@ func TestLostWritesOfOldKeys(t *testing.T) {
 	assert.Contains(t, text, "not linearizable")
 }
 
-func TestUnknownWritesMoveToAnotherKey(t *testing.T) {
+func TestUnknownWritesPerKeyAreLimited(t *testing.T) {
 	o := small("lin-kv")
 	o.TimeLimit, o.Rate = 3, 200
 	r, text := runFakesOnce(t, o, sometimes("write", 2, func(n *fakeNode, request object) object {
@@ -118,12 +118,12 @@ func TestUnknownWritesMoveToAnotherKey(t *testing.T) {
 	assert.Equal(t, 10, most)
 }
 
-func TestWhatMaelstromFailsIsNeverOK(t *testing.T) {
-	r, text := runFakesOnce(t, small("lin-kv"), sometimes("cas", 1, refusing(22)))
+func TestRunsThatMaelstromFailsNeverPass(t *testing.T) {
+	r, text := runFakesOnce(t, small("lin-kv"), sometimes("cas", 1, rejecting(22)))
 	assert.Equal(t, "unknown", r.verdict().String(), text)
 	assert.Contains(t, text, "may be due to chance")
 
-	// Only the reads of missing keys fail.
+	// Only reads of missing keys fail in this run, and they must count against availability.
 	o := small("lin-kv")
 	r, _ = runFakesOnce(t, o, correct)
 	counts := r.driver.counts()
@@ -131,7 +131,7 @@ func TestWhatMaelstromFailsIsNeverOK(t *testing.T) {
 	_, text = runFakesOnce(t, o, correct)
 	assert.Contains(t, text, "Availability: Only")
 
-	// The node drops committed records of one key. That must not keep the final polls from the other keys.
+	// The node drops one key's committed records, which must not stop the final polls from reading the other keys.
 	o = small("kafka")
 	o.Rate, o.MaxWritesPerKey = 100, 4
 	r, text = runFakesOnce(t, o, editing("poll", func(n *fakeNode, reply object) {
@@ -143,7 +143,7 @@ func TestWhatMaelstromFailsIsNeverOK(t *testing.T) {
 	assert.Greater(t, len(r.driver.logs.highest), 8)
 }
 
-func TestStricterRulesHideNothing(t *testing.T) {
+func TestStricterRulesDoNotHideOtherViolations(t *testing.T) {
 	o := small("txn-rw-register")
 	atLevel("read-committed")(&o)
 	zeros := editingReads(zeroForNull)
@@ -155,7 +155,7 @@ func TestStricterRulesHideNothing(t *testing.T) {
 	o.Availability = "total"
 	r, text = runFakes(t, o, func(n *fakeNode, request object) object {
 		if n.nth(request, "txn", 5) {
-			return denying(0)(n, request)
+			return failingAfterApplying(0)(n, request)
 		}
 		return zeros(n, request)
 	})
@@ -167,8 +167,8 @@ func TestStricterRulesHideNothing(t *testing.T) {
 	assert.Contains(t, text, "Another violation in the run of seed 1:\nNew Keys Are Null: ")
 }
 
-// TestAdviceIsTrueOfTheRun requires each hint where it applies, and nowhere else.
-func TestAdviceIsTrueOfTheRun(t *testing.T) {
+// Each hint must appear when it applies to the run, and only then.
+func TestHintsAppearOnlyWhenApplicable(t *testing.T) {
 	repeating := func(n *fakeNode, request object) object {
 		n.reply(0, request, correct(n, request))
 		return correct(n, request)
@@ -179,7 +179,7 @@ func TestAdviceIsTrueOfTheRun(t *testing.T) {
 		says, not string
 	}{
 		"wrong in_reply_to": {"echo", setting("echo", "in_reply_to", "1"), `(?s)Availability.*in this case the integer 2.*"in_reply_to":1`, "Warning"},
-		"second replies": {"echo", func(n *fakeNode, request object) object {
+		"duplicate replies": {"echo", func(n *fakeNode, request object) object {
 			if n.nth(request, "echo", 50) {
 				return nil
 			}
@@ -198,10 +198,10 @@ func TestAdviceIsTrueOfTheRun(t *testing.T) {
 			if request["type"] == "cas" {
 				return failure(preconditionFailed)
 			}
-			return sometimes("read", 10, refusing(keyDoesNotExist))(n, request)
+			return sometimes("read", 10, rejecting(keyDoesNotExist))(n, request)
 		}, `(?s)Warning: No cas request.*Maelstrom would fail this run.*This check is stricter`, "Another violation"},
-		"late error":                {"lin-kv", sometimes("write", 2, denying(time.Second)), `(?s)violation.*→ n\d: write.*"code":11.*stricter.*after the client's timeout`, "error 20"},
-		"garbage is no placeholder": {"txn-rw-register", editingReads(func(any) any { return 999 }), "999", "must return null"},
+		"late error":               {"lin-kv", sometimes("write", 2, failingAfterApplying(time.Second)), `(?s)violation.*→ n\d: write.*"code":11.*stricter.*after the client's timeout`, "error 20"},
+		"garbage is not a default": {"txn-rw-register", editingReads(func(any) any { return 999 }), "999", "must return null"},
 	} {
 		_, text := runFakesOnce(t, small(c.workload), c.behaviour)
 		assert.Regexp(t, c.says, text, name)
@@ -209,7 +209,7 @@ func TestAdviceIsTrueOfTheRun(t *testing.T) {
 	}
 }
 
-func TestCrashOfClientHasNoLatency(t *testing.T) {
+func TestClientCrashIsNotCountedAsRequest(t *testing.T) {
 	o := small("kafka")
 	o.Rate = 250
 	r, text := runFakesOnce(t, o, correct)
@@ -218,7 +218,7 @@ func TestCrashOfClientHasNoLatency(t *testing.T) {
 	assert.NotContains(t, text, "no response")
 }
 
-// proxy passes the requests of lin-kv to a service.
+// proxy forwards lin-kv requests to the given service, and applies edit to the replies.
 func proxy(service string, edit func(reply object)) behaviour {
 	return func(n *fakeNode, m object) object {
 		switch {
@@ -238,14 +238,14 @@ func proxy(service string, edit func(reply object)) behaviour {
 	}
 }
 
-func TestStaleServicesAreNamed(t *testing.T) {
+func TestReportIdentifiesStaleService(t *testing.T) {
 	o := small("lin-kv")
 	o.Rate = 100
 	for _, service := range []string{"seq-kv", "lww-kv"} {
 		_, text := runFakesOnce(t, o, proxy(service, func(object) {}))
 		assert.Regexp(t, service+` sent n\d a stale reply`, text)
 	}
-	o.Nodes = o.Nodes[:1] // so seq-kv is never stale
+	o.Nodes = o.Nodes[:1] // with a single node, seq-kv is never stale
 	_, text := runFakesOnce(t, o, proxy("seq-kv", func(reply object) {
 		if reply["value"] != nil {
 			reply["value"] = 7
@@ -255,12 +255,12 @@ func TestStaleServicesAreNamed(t *testing.T) {
 	assert.NotContains(t, text, "stale")
 }
 
-func TestShrunkRunHasSeconds(t *testing.T) {
+func TestShrunkRunReportsTimesInSeconds(t *testing.T) {
 	o := small("lin-kv")
 	o.TimeLimit, o.Shrink = 1, time.Hour
 	r, text := runFakes(t, o, func(n *fakeNode, request object) object {
 		if request["type"] == "write" && request["value"] != 0.0 {
-			return denying(0)(n, request)
+			return failingAfterApplying(0)(n, request)
 		}
 		return correct(n, request)
 	})
@@ -272,8 +272,8 @@ func TestShrunkRunHasSeconds(t *testing.T) {
 	assert.Equal(t, "client c2, called at 0.0100s, at 7", early.inRunTerms("client 1002, called at 10000001, at 7"))
 }
 
-// TestReleasedOperations: a replay file of release 0.3 has only the numbers of its operations. These
-// are what that release performs for them.
+// A replay file from release 0.3 identifies operations only by number, so each number must still generate
+// the operation that it did in that release.
 func TestReleasedOperations(t *testing.T) {
 	for name, want := range map[string]string{
 		"lin-kv":    "0cas [4,0]; 0read; 0read; 1read; 1write 1; 1read; 1cas [4,0]; 2write 2; 2read; 2read",
@@ -330,7 +330,7 @@ func TestInterruptKeepsTheLogs(t *testing.T) {
 
 func TestSlowRunsSuggestRealTime(t *testing.T) {
 	p := &progress{length: time.Minute, traced: true}
-	assert.NotContains(t, p.String(), "--real-time", "a slow start")
+	assert.NotContains(t, p.String(), "--real-time", "a slow start must not trigger the suggestion")
 	p.began.Store(new(time.Now().Add(-time.Hour)))
 	p.now.Store(int64(time.Second))
 	p.messages.Store(9000)
@@ -339,7 +339,7 @@ func TestSlowRunsSuggestRealTime(t *testing.T) {
 	assert.NotContains(t, p.String(), "--real-time")
 }
 
-func TestPage(t *testing.T) {
+func TestHTMLReportUsesNodeNames(t *testing.T) {
 	o := small("broadcast")
 	o.Nodes, o.Rate, o.Out = []string{"left", "right"}, 10, t.TempDir()
 	o.Schedule = filepath.Join(t.TempDir(), "faults.json")
@@ -383,7 +383,7 @@ func TestPage(t *testing.T) {
 	assert.NotRegexp(t, `\bS\d`, string(encode(recording)))
 	write := events[slices.IndexFunc(events, func(e play.Event) bool { return e.Kind == "delivered" && e.Name == "write" })]
 	assert.Equal(t, 2, write.Machine)
-	assert.Contains(t, write.Text, `"S1"`, "what a node has written stays as it is")
+	assert.Contains(t, write.Text, `"S1"`, "text written by a node must not be rewritten")
 	lost := events[slices.IndexFunc(events, func(e play.Event) bool { return e.Kind == "dropped" })]
 	assert.Equal(t, lost.At, recording.Position.At)
 }

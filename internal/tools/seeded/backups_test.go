@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// testWithLog returns a test with its own cache folder, and the temporary folder of a run that has left a log.
+// testWithLog returns a test that uses the given cache directory, and a run's temporary directory that contains a log.
 func testWithLog(t *testing.T, cache string) (*test, string) {
 	temporary := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(temporary, "log"), []byte("entries"), 0o644))
@@ -20,7 +20,7 @@ func testWithLog(t *testing.T, cache string) (*test, string) {
 	return &test{binary: &binary{}, name: "TestLog"}, temporary
 }
 
-func TestKeptFilesSurviveOnceChanged(t *testing.T) {
+func TestKeptFilesAreNotDeletedAfterUserEdits(t *testing.T) {
 	for _, changed := range []string{"log", "notes"} {
 		tested, temporary := testWithLog(t, t.TempDir())
 		keep := func() string {
@@ -43,7 +43,7 @@ func TestKeptFilesSurviveOnceChanged(t *testing.T) {
 	}
 }
 
-func TestBackupsWithoutCacheFolder(t *testing.T) {
+func TestBackupsWithoutCacheDirectory(t *testing.T) {
 	tested, temporary := testWithLog(t, "")
 	system := t.TempDir()
 	t.Setenv("TMPDIR", system)
@@ -58,7 +58,7 @@ func TestBackupsWithoutCacheFolder(t *testing.T) {
 	assert.ErrorContains(t, failure, filepath.Dir(filepath.Dir(rescued[0])))
 }
 
-func TestBackupsAreNamedInErrors(t *testing.T) {
+func TestErrorsMentionBackupDirectory(t *testing.T) {
 	tallies := []*tally{{test: &test{name: "TestLog", backups: backups{dir: "there"}}}}
 	full := errors.New("the disk is full")
 	assert.ErrorIs(t, withBackups(full, tallies), full)

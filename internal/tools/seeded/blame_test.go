@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestBlamesOnlyCauses(t *testing.T) {
+func TestReportBlamesOnlyConfirmedSwitches(t *testing.T) {
 	o := options(t, "reports")
 	o.Run = "TestOrder"
 	all := results(t, o, VerdictViolation)
@@ -26,8 +26,8 @@ func TestBlamesOnlyCauses(t *testing.T) {
 	assert.NotContains(t, explanation("TestOrderIsInnocent"), "order_test.go")
 }
 
-// Shrinking relies on this: the list of a run's switches gives the same run.
-func TestSwitchesRepeatTheirRun(t *testing.T) {
+// Replaying a run's list of goroutine switches must reproduce that run, because shrinking relies on it.
+func TestRecordedSwitchesReproduceRun(t *testing.T) {
 	o := options(t, "ordinary")
 	o.Run = "ThousandGoroutines|YieldsInTurns|SharedFile|FillsPipe|BusyWithGob"
 	tests, err := buildTests(t.Context(), o, t.TempDir())

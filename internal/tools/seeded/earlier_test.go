@@ -10,8 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestOnlyPassesShowAFix changes what the failing seeds do. The others pass all along.
-func TestOnlyPassesShowAFix(t *testing.T) {
+// A failure counts as fixed only if the failing seeds now pass, not if they fail differently or are skipped.
+// The test changes only what those seeds do; the other seeds always pass.
+func TestFixIsReportedOnlyWhenFailingSeedsPass(t *testing.T) {
 	const source = `package raft
 import ("math/rand"; "testing")
 func TestSometimes(t *testing.T) {
@@ -20,7 +21,7 @@ func TestSometimes(t *testing.T) {
 	}
 }`
 	o := options(t)
-	dir := folderWith(t, map[string]string{"go.mod": "module raft\ngo 1.26\n"})
+	dir := dirWith(t, map[string]string{"go.mod": "module raft\ngo 1.26\n"})
 	o.Packages = []string{dir}
 	o.Shrink = 0
 	claims := func(statement string) string {

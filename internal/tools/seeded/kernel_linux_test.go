@@ -16,7 +16,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-func TestWrongUseOfSockets(t *testing.T) {
+func TestSocketMisuse(t *testing.T) {
 	o := options(t, "sockets")
 	o.Tags = "wrong"
 	o.Run = "Bug|Refused"
@@ -38,13 +38,13 @@ func TestPausesAreLimited(t *testing.T) {
 	o.Run = "ManyRequests"
 	o.Seeds = 1
 	o.Shrink = 0
-	for planOf(o.Seed).every != 4 || planOf(o.Seed).pause != 5*time.Millisecond { // the most pauses
+	for planOf(o.Seed).every != 4 || planOf(o.Seed).pause != 5*time.Millisecond { // find a seed with the maximum amount of pausing
 		o.Seed++
 	}
 	results(t, o, VerdictOK)
 }
 
-func TestCorrectChildren(t *testing.T) {
+func TestCorrectChildProcessesPass(t *testing.T) {
 	o := options(t, "daemons")
 	o.Run = "OK"
 	o.Seeds = testflags.SlowAmount(3, 60)
@@ -55,7 +55,7 @@ func TestCorrectChildren(t *testing.T) {
 	assert.Empty(t, left)
 }
 
-func TestBugsInChildren(t *testing.T) {
+func TestFindsBugsInChildProcesses(t *testing.T) {
 	o := options(t, "daemons")
 	o.Run = "Bug|Grandchild"
 	all := results(t, o, VerdictViolation)
@@ -73,7 +73,7 @@ func TestBugsInChildren(t *testing.T) {
 	assert.Equal(t, VerdictUnknown, all["TestGrandchild"].Verdict)
 }
 
-func TestChildThatSpins(t *testing.T) {
+func TestSpinningChildProcessTimesOut(t *testing.T) {
 	testflags.OnlyExhaustive(t)
 	o := options(t, "daemons")
 	o.Run = "Spins"
@@ -84,7 +84,7 @@ func TestChildThatSpins(t *testing.T) {
 	assert.Contains(t, fmt.Sprint(found.Goroutines), "main/voterd.go")
 }
 
-func TestRaceInChild(t *testing.T) {
+func TestRaceInChildProcess(t *testing.T) {
 	testflags.OnlyExhaustive(t)
 	o := options(t, "daemons", "sockets")
 	o.Race = true
@@ -100,9 +100,9 @@ func TestRaceInChild(t *testing.T) {
 	}
 }
 
-// TestStaleChild follows a student who builds the server, and then fixes it without building it again. It also shows
-// that the correct tests pass on the real Linux.
-func TestStaleChild(t *testing.T) {
+// The test simulates a student who builds the server, and then fixes it without rebuilding. It also verifies that
+// the correct tests pass on the real Linux kernel.
+func TestStaleChildBinaryIsRebuilt(t *testing.T) {
 	testflags.OnlyExhaustive(t)
 	o := options(t)
 	module := t.TempDir()

@@ -10,15 +10,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestOrdinary holds our verdicts against those of go test.
-func TestOrdinary(t *testing.T) {
+// The verdicts for ordinary Go tests must be consistent with those of go test.
+func TestVerdictsMatchGoTest(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("some of these tests need Linux")
 	}
 	o := options(t, "ordinary")
 	c := exec.Command("go", "test", "-vet=off", "-v", "-count=10")
 	c.Dir = o.Packages[0]
-	printed, _ := c.CombinedOutput() // some tests are wrong
+	printed, _ := c.CombinedOutput() // some of the tests fail on purpose
 	count := func(verdict, test string) int { return strings.Count(string(printed), "--- "+verdict+": "+test+" (") }
 
 	o.Shrink = 0
@@ -41,7 +41,7 @@ func TestOrdinary(t *testing.T) {
 	o.Run = "TestWrong"
 	o.Leaks = false
 	for name, r := range results(t, o, VerdictViolation) {
-		// How often go test notices a bug depends on the machine.
+		// How often go test detects a bug depends on the machine, so the count is only logged.
 		t.Logf("%s fails %d of %d seeds, and %d of 10 runs of go test", name, r.Failed, r.Seeds, count("FAIL", name))
 		assert.Positive(t, r.Failed, name)
 		assert.Zero(t, r.Unknown, name)

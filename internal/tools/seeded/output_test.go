@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// example is a test in the folder /src/raft.
+// example is a test in the directory /src/raft.
 var example = &test{binary: &binary{dir: "/src/raft", root: "/go/src/"}, options: Defaults()}
 
 func parseOutput(pieces ...string) output {
@@ -21,7 +21,7 @@ func parseOutput(pieces ...string) output {
 	return w.close()
 }
 
-func TestMarksLeaveTheOutput(t *testing.T) {
+func TestMarkersAreStrippedFromOutput(t *testing.T) {
 	o := parseOutput("half a line in /tmp/123"+mark[:4], mark[4:]+"switch\t7\t1000\t3\t0\ta.go:1\tafter\ta.go:2\t\n at 0xc000012345\n", mark+"end\t0xab\t2000\t1\t\t0\n")
 	assert.Equal(t, "half a line in $TMPDIR at 0x…\n", o.text)
 	assert.Equal(t, []Switch{{At: time.Microsecond, Goroutine: "a.go:1", Side: "after", Place: "a.go:2", id: 7, step: 3}}, o.switches)
@@ -44,7 +44,7 @@ var causes = map[string]string{
 	raceWarning + "Read at 0x1 by goroutine 7:\n  raft.f()\n      /src/raft/b.go:2 +0x1\n\nPrevious write:\n  raft.g()\n      /src/raft/a.go:1 +0x1\n\n": "a.go:1 and b.go:2: data race",
 }
 
-func TestCauses(t *testing.T) {
+func TestFailureCauseIsParsedFromOutput(t *testing.T) {
 	for printed, want := range causes {
 		got := example.causeOf(parseOutput(printed), 1)
 		assert.Equal(t, want, got.String())
@@ -69,12 +69,12 @@ func TestRejectedFlag(t *testing.T) {
 	}
 }
 
-func TestWaitsInSystemCall(t *testing.T) {
+func TestTimeoutReportsBlockingSystemCall(t *testing.T) {
 	o := output{text: "SIGQUIT: quit\nPC=0x1 m=0\n\ngoroutine 9 gp=0x1 m=nil [syscall, synctest bubble 1]:\nraft.f()\n\t/src/raft/a.go:1\n"}
 	assert.Contains(t, example.tooSlow(&o).message, "is in a system call")
 }
 
-// FuzzOutput: a test may print anything, and no control character reaches the terminal.
+// FuzzOutput checks that no control character reaches the terminal, whatever a test prints.
 func FuzzOutput(f *testing.F) {
 	for printed := range causes {
 		f.Add(printed)

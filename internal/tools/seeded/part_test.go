@@ -18,7 +18,7 @@ func partOf(number, shards int) Part {
 	return Part{Plan: []string{"test", "raft"}, Arguments: []string{"-big"}, Shard: number, Shards: shards}
 }
 
-// save writes the file of a part, with its report if it has one.
+// save writes the shard's results file, including its report if there is one.
 func (p Part) save(path string) error {
 	file, err := p.Open(path)
 	if err != nil {
@@ -34,7 +34,7 @@ func (p Part) save(path string) error {
 	return file.append(p.Report)
 }
 
-// saveParts writes a file for each report, and returns their paths.
+// saveParts writes a shard results file for each report, and returns their paths.
 func saveParts(t *testing.T, shards int, reports ...*Report) (paths []string) {
 	dir := t.TempDir()
 	for i, r := range reports {
@@ -51,7 +51,7 @@ func passed(source string) *Report {
 	return &Report{Tests: []*Result{{Test: "TestAgree", Source: source, Seeds: 5}}}
 }
 
-func TestMergeIsLikeOneMachine(t *testing.T) {
+func TestMergedShardsMatchUnshardedRun(t *testing.T) {
 	o := options(t, "flaky")
 	o.Run, o.Seeds = "TwoLocks|LockOrder|RandomTimeouts", 30
 	whole, err := Test(t.Context(), o)
@@ -60,7 +60,7 @@ func TestMergeIsLikeOneMachine(t *testing.T) {
 	var reports []*Report
 	for number := 1; number <= 3; number++ {
 		o.Shard = shard.Shard{Number: number, Count: 3}
-		t.Setenv("XDG_CACHE_HOME", t.TempDir()) // as on another machine
+		t.Setenv("XDG_CACHE_HOME", t.TempDir()) // simulate a separate machine
 		part, err := Test(t.Context(), o)
 		require.NoError(t, err)
 		reports = append(reports, part)
@@ -71,7 +71,7 @@ func TestMergeIsLikeOneMachine(t *testing.T) {
 	assert.JSONEq(t, asJSON(t, whole), asJSON(t, merged))
 }
 
-func TestMergeNamesMissingParts(t *testing.T) {
+func TestMergeReportsMissingShards(t *testing.T) {
 	interrupted := passed("a")
 	interrupted.Interrupted = true
 	paths := saveParts(t, 4, passed("a"), nil, interrupted)
@@ -89,7 +89,7 @@ func TestMergeNamesMissingParts(t *testing.T) {
 	assert.Equal(t, VerdictOK, merged.Verdict)
 }
 
-func TestMergeRejectsOtherPlans(t *testing.T) {
+func TestMergeRejectsMismatchedShards(t *testing.T) {
 	paths := saveParts(t, 2, passed("a"), passed("b"))
 	_, err := Merge(paths)
 	assert.ErrorContains(t, err, "raft-2.jsonl: this shard tested different code")
@@ -97,8 +97,8 @@ func TestMergeRejectsOtherPlans(t *testing.T) {
 	assert.ErrorContains(t, err, "raft-2.jsonl: the file belongs to a different command")
 }
 
-// TestMergeHidesNoResult: the order of two files of one shard doesn't matter.
-func TestMergeHidesNoResult(t *testing.T) {
+// If two files contain the same shard, the worse result must win regardless of their order.
+func TestMergeKeepsWorseResultOfDuplicateShard(t *testing.T) {
 	unknown := passed("a")
 	unknown.Tests[0].Unknown = 1
 	unknown.Tests[0].Verdict = VerdictUnknown
@@ -114,7 +114,7 @@ func TestMergeHidesNoResult(t *testing.T) {
 	assert.ErrorContains(t, err, "this shard tested different code")
 }
 
-func TestPartThatIsCutOffIsMissing(t *testing.T) {
+func TestTruncatedShardIsReportedMissing(t *testing.T) {
 	paths := saveParts(t, 2, passed("a"), passed("a"))
 	text, err := os.ReadFile(paths[1])
 	require.NoError(t, err)
@@ -123,11 +123,11 @@ func TestPartThatIsCutOffIsMissing(t *testing.T) {
 		merged, err := Merge(paths)
 		require.NoError(t, err)
 		require.Len(t, merged.Missing, 1)
-		assert.NoError(t, partOf(2, 2).save(paths[1]), "the part can run again")
+		assert.NoError(t, partOf(2, 2).save(paths[1]), "a truncated shard must be able to run again")
 	}
 }
 
-func TestMergeOfJoinedParts(t *testing.T) {
+func TestMergeConcatenatedShardFiles(t *testing.T) {
 	var joined []byte
 	paths := saveParts(t, 2, passed("a"), passed("a"))
 	for _, path := range paths {
@@ -142,7 +142,7 @@ func TestMergeOfJoinedParts(t *testing.T) {
 	assert.ErrorContains(t, Part{Shard: 1, Shards: 2}.save(paths[0]), "multiple shards")
 }
 
-func TestSaveKeepsOtherFiles(t *testing.T) {
+func TestSaveDoesNotOverwriteUnrelatedFiles(t *testing.T) {
 	path := saveParts(t, 2, passed("a"))[0]
 	assert.ErrorContains(t, Part{Shard: 2, Shards: 2}.save(path), "belongs to shard 1")
 	require.NoError(t, os.WriteFile(path, []byte("package raft\n"), 0o644))

@@ -10,9 +10,9 @@ import (
 	"quorumlab/internal/testing/subprocess"
 )
 
-// TestPartSurvivesFullDisk: a write ends within its line, and then there is space again.
+// A shard must be resumable after a full disk cuts a write short in the middle of a line.
 func TestPartSurvivesFullDisk(t *testing.T) {
-	if !subprocess.IsChild() { // the limit applies to all files of a process
+	if !subprocess.IsChild() { // the file size limit applies to the whole process
 		child := subprocess.Test{}
 		out, err := child.Run(t)
 		require.NoError(t, err, "%s", out)

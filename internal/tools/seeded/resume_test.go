@@ -20,7 +20,7 @@ func textOf(t *testing.T, path string) string {
 	return string(text)
 }
 
-// saveRuns adds those of some runs to a file that it doesn't have yet, and returns their number.
+// saveRuns appends the runs that the results file does not contain yet, and returns how many it added.
 func saveRuns(t *testing.T, path string, runs ...*outcome) (added int) {
 	file, err := partOf(1, 1).Open(path)
 	require.NoError(t, err)
@@ -37,7 +37,7 @@ func saveRuns(t *testing.T, path string, runs ...*outcome) (added int) {
 	return added
 }
 
-func TestPartContinuesAfterAnyByte(t *testing.T) {
+func TestShardResumesAfterTruncationAtAnyByte(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "part.jsonl")
 	runs := []*outcome{{seed: 1}, {seed: 2, cause: violation("a.go:1", "no leader")}, {seed: 3, skipped: true}}
 	saveRuns(t, path, runs...)
@@ -56,13 +56,13 @@ func TestPartContinuesAfterAnyByte(t *testing.T) {
 	}
 }
 
-func TestPartRepeatsRunsWithoutVerdict(t *testing.T) {
+func TestShardRepeatsRunsWithoutVerdict(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "part.jsonl")
 	saveRuns(t, path, &outcome{seed: 1, cause: unknown("the test process was killed externally")})
 	assert.Equal(t, 1, saveRuns(t, path, &outcome{seed: 1}))
 }
 
-func TestPartIsFinishedOnlyWithVerdict(t *testing.T) {
+func TestShardIsFinishedOnlyWithVerdict(t *testing.T) {
 	for verdict, finished := range map[string]bool{VerdictOK: true, VerdictViolation: true, VerdictUnknown: false} {
 		report := passed("a")
 		report.Tests[0].Verdict = verdict
@@ -73,7 +73,7 @@ func TestPartIsFinishedOnlyWithVerdict(t *testing.T) {
 	}
 }
 
-func TestPartKeepsFailureOfRepeatedRun(t *testing.T) {
+func TestShardKeepsFailureOfRepeatedRun(t *testing.T) {
 	good, bad := &outcome{seed: 1}, &outcome{seed: 1, cause: violation("", "no leader")}
 	for _, runs := range [][]*outcome{{good, bad}, {bad, good}} {
 		path := filepath.Join(t.TempDir(), "part.jsonl")
@@ -85,7 +85,7 @@ func TestPartKeepsFailureOfRepeatedRun(t *testing.T) {
 	}
 }
 
-func TestPartRefusesOtherWork(t *testing.T) {
+func TestShardRejectsFileFromDifferentCommand(t *testing.T) {
 	path := saveParts(t, 2, passed("a"))[0]
 	before := textOf(t, path)
 	for name, change := range map[string]func(*Part){
@@ -102,7 +102,7 @@ func TestPartRefusesOtherWork(t *testing.T) {
 	}
 }
 
-func TestPartThatNeverBeganLeavesItsFileFree(t *testing.T) {
+func TestUnstartedShardDoesNotClaimFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "part.jsonl")
 	mistyped, err := Part{Plan: []string{"test", "rfat"}, Shard: 1, Shards: 1}.Open(path)
 	require.NoError(t, err)
@@ -113,8 +113,8 @@ func TestPartThatNeverBeganLeavesItsFileFree(t *testing.T) {
 	assert.NoError(t, partOf(1, 1).save(path))
 }
 
-// TestContinuedPartIsLikeWholeOne stops a part again and again, as a scheduler with a limit of time does.
-func TestContinuedPartIsLikeWholeOne(t *testing.T) {
+// The test interrupts a shard repeatedly, as a batch scheduler with a time limit would.
+func TestResumedShardMatchesUninterruptedRun(t *testing.T) {
 	o := options(t, "flaky")
 	o.Run = "TwoLocks|LockOrder|RandomTimeouts"
 	o.Seeds = 30
@@ -125,12 +125,12 @@ func TestContinuedPartIsLikeWholeOne(t *testing.T) {
 	require.Equal(t, VerdictViolation, whole.Verdict)
 
 	path := filepath.Join(t.TempDir(), "part.jsonl")
-	attempt := func(mostRuns int) *Report {
+	attempt := func(maxRuns int) *Report {
 		t.Setenv("XDG_CACHE_HOME", t.TempDir())
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		o.Progress = func(_ string, done, _ int) {
-			if done == mostRuns {
+			if done == maxRuns {
 				stop()
 			}
 		}
@@ -145,7 +145,7 @@ func TestContinuedPartIsLikeWholeOne(t *testing.T) {
 	require.True(t, attempt(40).Interrupted)
 	assert.JSONEq(t, asJSON(t, whole), asJSON(t, attempt(1000)))
 	finished := textOf(t, path)
-	assert.Equal(t, 90, strings.Count(finished, `{"run":`), "no run is made twice")
+	assert.Equal(t, 90, strings.Count(finished, `{"run":`), "no run may be executed twice")
 	assert.JSONEq(t, asJSON(t, whole), asJSON(t, attempt(1)))
 	assert.Equal(t, finished, textOf(t, path))
 

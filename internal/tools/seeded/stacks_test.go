@@ -16,7 +16,7 @@ func TestStuckGoroutines(t *testing.T) {
 	assert.Equal(t, VerdictOK, all["TestLeakInDeadlock"].Verdict)
 	for _, end := range []string{"Fails", "Panics", "Exits", "Unlocks"} {
 		stuck := all["TestStuckThen"+end].Causes[0].Goroutines
-		require.Len(t, stuck, 3, end) // the last is that of init
+		require.Len(t, stuck, 3, end) // the last goroutine was started by init
 		for _, g := range stuck[:2] {
 			assert.Contains(t, g.Calls[0], "stuck_test.go:17 in ", end)
 			assert.InDelta(t, 2.95, g.Waited.Seconds(), 0.05, end)

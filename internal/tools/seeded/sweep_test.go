@@ -17,10 +17,10 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// options returns the options for packages of testdata. Notes about earlier runs go to a folder of the test.
+// options returns the options for running packages in testdata. Records of earlier runs go to a temporary directory.
 func options(t *testing.T, packages ...string) Options {
 	t.Helper()
-	testflags.OnlySlow(t) // it builds the standard library
+	testflags.OnlySlow(t) // builds the standard library
 	cache, err := exec.Command("go", "env", "GOCACHE").Output()
 	require.NoError(t, err)
 	t.Setenv("GOCACHE", strings.TrimSpace(string(cache)))
@@ -34,7 +34,7 @@ func options(t *testing.T, packages ...string) Options {
 	return o
 }
 
-// results runs tests, and returns their results by name.
+// results runs the tests, requires the given overall verdict, and returns the results by test name.
 func results(t *testing.T, o Options, verdict string) map[string]*Result {
 	t.Helper()
 	report, err := Test(t.Context(), o)
@@ -49,7 +49,7 @@ func results(t *testing.T, o Options, verdict string) map[string]*Result {
 	return all
 }
 
-// checkFlaky finds each kind of bug, with the switch that it needs.
+// checkFlaky checks that each kind of bug is found, and shrunk to the goroutine switch that triggers it.
 func checkFlaky(t *testing.T, o Options) {
 	o.Seeds = 30
 	all := results(t, o, VerdictViolation)
@@ -78,7 +78,7 @@ func checkFlaky(t *testing.T, o Options) {
 		if want.location == "" {
 			assert.Empty(t, shrunk.Switches, name)
 		} else {
-			assert.LessOrEqual(t, shrunk.Left, 2, name) // one may decide which goroutine begins
+			assert.LessOrEqual(t, shrunk.Left, 2, name) // an extra switch may decide which goroutine starts first
 			assert.Regexp(t, want.location, fmt.Sprint(shrunk.Switches), name)
 		}
 	}
@@ -87,7 +87,7 @@ func checkFlaky(t *testing.T, o Options) {
 	})
 }
 
-// checkCorrect passes tests that use all features of package testing.
+// checkCorrect checks that correct tests pass, even if they use every feature of package testing.
 func checkCorrect(t *testing.T, o Options) {
 	o.Seeds, o.Tags, o.AllOutput = 8, "extra", true
 	o.Arguments = []string{"-greeting", "hello"}
@@ -109,7 +109,7 @@ func TestWithoutSwitches(t *testing.T) {
 	assert.Equal(t, 8, results(t, o, VerdictOK)["TestTwoLocks"].Seeds)
 }
 
-func TestSwitchThatDoesNotHappen(t *testing.T) {
+func TestUnmatchedSwitchProducesNote(t *testing.T) {
 	o := options(t, "flaky")
 	o.Run = "TwoLocks"
 	o.Seeds = 1
@@ -157,7 +157,7 @@ func TestNoVerdict(t *testing.T) {
 	assert.Contains(t, results(t, o, VerdictUnknown)["TestSpins"].Causes[0].Cause, "increase --real-timeout")
 }
 
-func TestCarelessMain(t *testing.T) {
+func TestFailureIsDetectedIfTestMainDropsExitCode(t *testing.T) {
 	o := options(t, "careless")
 	o.Seed, o.Seeds, o.Shrink = 2, 2, 0
 	all := results(t, o, VerdictViolation)
@@ -171,8 +171,9 @@ func TestCarelessMain(t *testing.T) {
 	assert.ErrorContains(t, err, "for flag -servers")
 }
 
-// TestSyntaxErrorHidesTest has its tag in GOFLAGS. Without the tag, the package would have no tests.
-func TestSyntaxErrorHidesTest(t *testing.T) {
+// A syntax error must be reported even if it hides the package's only test. The build tag is set through
+// GOFLAGS; without it, the package would have no tests.
+func TestSyntaxErrorThatHidesTestIsReported(t *testing.T) {
 	o := options(t)
 	dir := t.TempDir()
 	const source = "//go:build extra\n\npackage raft\nimport \"testing\"\nfunc open() {\nfunc TestHidden(*testing.T) {}\n"
@@ -184,8 +185,8 @@ func TestSyntaxErrorHidesTest(t *testing.T) {
 	assert.ErrorContains(t, err, "raft_test.go:6")
 }
 
-// TestEdits follows a student who repeats a failure, adds prints, and fixes the bug.
-func TestEdits(t *testing.T) {
+// The test simulates a student who reproduces a failure, adds print statements, and then fixes the bug.
+func TestReportTracksSourceEdits(t *testing.T) {
 	o := options(t)
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata")))
@@ -214,7 +215,7 @@ func TestEdits(t *testing.T) {
 	assert.Contains(t, fixed[0], fmt.Sprintf("%d of 20 seeds failed previously, and 20 have passed since. The failure is fixed with", len(found.Seeds)))
 }
 
-// The following tests each build the standard library once more.
+// Each of the following tests rebuilds the standard library.
 
 func TestRace(t *testing.T) {
 	testflags.OnlyExhaustive(t)
@@ -228,7 +229,7 @@ func TestRace(t *testing.T) {
 	checkCorrect(t, o)
 }
 
-// TestPortable runs on this system what macOS and Windows get.
+// TestPortable runs the portable mode, which macOS and Windows use, on the current system.
 func TestPortable(t *testing.T) {
 	testflags.OnlyExhaustive(t)
 	o := options(t, "flaky")

@@ -33,7 +33,7 @@ func TestReportShowsFirstRace(t *testing.T) {
 }
 
 // TestInterruptDuringShrinking checks that a failure is shown before shrinking starts, and that the
-// report says which phase was interrupted.
+// report identifies which phase was interrupted.
 func TestInterruptDuringShrinking(t *testing.T) {
 	o := options(t, "flaky")
 	o.Run, o.Seeds = "TwoLocks", 10

@@ -11,18 +11,18 @@ import (
 	"time"
 )
 
-// op is an operation of a test history. Values are nil, bool, int, string, []any or map[string]any.
+// op is an operation in a test history. Values are nil, bool, int, string, []any or map[string]any.
 type op struct {
-	client    int
-	name, key string
-	in, out   any
-	answers   bool // whether out is more than an acknowledgement
-	call, ret int  // all different
-	outcome   string
-	mark      string // of Jepsen, such as final?
+	client       int
+	name, key    string
+	in, out      any
+	returnsValue bool // whether the operation returns a value, not just an acknowledgement
+	call, ret    int  // unique within a history
+	outcome      string
+	mark         string // a Jepsen flag, such as final?
 }
 
-// run checks a text as a file.
+// run checks text as if it were a history file on standard input.
 func run(text, model string, edits ...func(*Options)) (*Result, error) {
 	o := Options{
 		Model: model, Consistency: linearizable, Timeout: time.Minute, Stdin: strings.NewReader(text),
@@ -34,7 +34,7 @@ func run(text, model string, edits ...func(*Options)) (*Result, error) {
 	return File("-", o)
 }
 
-// format writes a history as some program does.
+// format encodes a history in one of the supported file formats.
 type format func(h []op) string
 
 var (
@@ -57,7 +57,7 @@ func (o *op) fields() map[string]any {
 	if o.in != nil {
 		fields["in"] = o.in
 	}
-	if o.outcome == "ok" && o.answers {
+	if o.outcome == "ok" && o.returnsValue {
 		fields["out"] = o.out
 	}
 	if o.outcome != "unknown" {
@@ -76,7 +76,7 @@ func asLines(h []op) (text string) {
 	return text
 }
 
-// asArray has what people add to JSON: comments, and a comma at the end.
+// asArray encodes h as a JSON array with comments and a trailing comma, as in a handwritten file.
 func asArray(h []op) string {
 	return "// a history\n[\n" + strings.ReplaceAll(asLines(h), "\n", ", /* next */\n") + "]"
 }
@@ -100,7 +100,7 @@ func asTable(h []op) string {
 	return text.String()
 }
 
-// events returns a line for each call and return, in the order of time.
+// events returns one line for each call and each return, in chronological order.
 func events(h []op, line func(o op, returns bool, time int) string) (text string) {
 	lines := make(map[int]string)
 	for _, o := range h {
@@ -125,13 +125,13 @@ func asEvents(h []op) string {
 	})
 }
 
-// jepsen returns the type and the value of a call or a return.
+// jepsen returns the Jepsen :type and :value of the operation's call or return.
 func (o *op) jepsen(returns bool) (kind string, value any) {
 	kind, value = "invoke", o.in
 	if returns {
 		kind = map[string]string{"ok": "ok", "failed": "fail", "unknown": "info"}[o.outcome]
 	}
-	if kind == "ok" && o.answers {
+	if kind == "ok" && o.returnsValue {
 		value = o.out
 	}
 	if o.key != "" {
@@ -170,7 +170,7 @@ func asEDN(h []op) string {
 		if o.mark != "" {
 			more += ", :" + o.mark + " true"
 		}
-		// The clock is coarse, so only the order of the lines tells all.
+		// The timestamps are coarse, so only the line order gives the exact order of events.
 		return fmt.Sprintf("#jepsen.history.Op{:time %d, :type :%s, :process %d, :f :%s, :value %s%s}", time/300, kind, o.client, o.name, toEDN(value), more)
 	})
 }
@@ -193,7 +193,7 @@ func asText(h []op) string {
 	})
 }
 
-// asPage writes the operations of MIT's labs as Porcupine draws them.
+// asPage encodes operations from the MIT labs as a Porcupine HTML visualisation.
 func asPage(h []op) string {
 	var all []any
 	for _, o := range h {

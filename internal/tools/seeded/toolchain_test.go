@@ -15,8 +15,8 @@ import (
 	"quorumlab/programs/toolchain"
 )
 
-// folderWith returns a new folder with some files.
-func folderWith(t *testing.T, files map[string]string) string {
+// dirWith returns a new temporary directory that contains the given files.
+func dirWith(t *testing.T, files map[string]string) string {
 	tree := fstest.MapFS{}
 	for name, text := range files {
 		tree[name] = &fstest.MapFile{Data: []byte(text), Mode: 0o755}
@@ -26,7 +26,7 @@ func folderWith(t *testing.T, files map[string]string) string {
 	return dir
 }
 
-func TestChoiceOfGo(t *testing.T) {
+func TestGoToolchainSelection(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("the stand-in for the go command is a shell script")
 	}
@@ -56,7 +56,7 @@ func TestChoiceOfGo(t *testing.T) {
 			choice{"go1.26.4", offline, "", "", "requires Go 1.26.5 or later.*\nInstall go1.27"})
 	}
 	for _, c := range choices {
-		t.Setenv("PATH", folderWith(t, map[string]string{"go": fmt.Sprintf(script, c.behaviour, c.installed)}))
+		t.Setenv("PATH", dirWith(t, map[string]string{"go": fmt.Sprintf(script, c.behaviour, c.installed)}))
 		t.Setenv("GOTOOLCHAIN", "local")
 		g, text, err := toolchain.Supported(t.Context(), c.goLine)
 		if err != nil {
@@ -68,7 +68,7 @@ func TestChoiceOfGo(t *testing.T) {
 }
 
 func TestNewestGoLine(t *testing.T) {
-	t.Chdir(folderWith(t, map[string]string{
+	t.Chdir(dirWith(t, map[string]string{
 		"go.mod":       "module course\r\n\r\ngo 1.9// old\r\n",
 		"newer/go.mod": "module newer\ngo 1.27.1\n",
 		"none/go.mod":  "module none\n",
@@ -79,9 +79,9 @@ func TestNewestGoLine(t *testing.T) {
 	assert.Empty(t, newestGoLine([]string{"none"}))
 }
 
-// TestModuleForNewerGo lets the real go command switch, unless it is that release already.
-func TestModuleForNewerGo(t *testing.T) {
-	testflags.OnlyExhaustive(t) // it downloads Go
+// The real go command must switch to the toolchain that the module requires, unless it is already that version.
+func TestModuleRequiringNewerGo(t *testing.T) {
+	testflags.OnlyExhaustive(t) // downloads a Go toolchain
 	const source = `package raft
 import ("runtime"; "strings"; "testing")
 func TestRelease(t *testing.T) {
@@ -91,12 +91,12 @@ func TestRelease(t *testing.T) {
 }`
 	o := options(t)
 	o.Seeds = 1
-	o.Packages = []string{folderWith(t, map[string]string{"go.mod": "module raft\ngo 1.27\n", "raft_test.go": source})}
+	o.Packages = []string{dirWith(t, map[string]string{"go.mod": "module raft\ngo 1.27\n", "raft_test.go": source})}
 	results(t, o, VerdictOK)
 }
 
-// TestCompileErrorIsTheUsers has its mistakes in a file that the build changes, and behind the change.
-func TestCompileErrorIsTheUsers(t *testing.T) {
+// Compile errors must refer to the user's original source, even on lines that the build instruments.
+func TestCompileErrorsReferToOriginalSource(t *testing.T) {
 	const source = `package raft
 import ("sync/atomic"; "testing")
 func TestTypo(*testing.T) {
@@ -104,7 +104,7 @@ func TestTypo(*testing.T) {
 	atomic.LoadInt32()
 }`
 	o := options(t)
-	dir := folderWith(t, map[string]string{"go.mod": "module course\n", "raft/raft_test.go": source})
+	dir := dirWith(t, map[string]string{"go.mod": "module course\n", "raft/raft_test.go": source})
 	o.Packages = []string{filepath.Join(dir, "raft")}
 	_, err := Test(t.Context(), o)
 	assert.ErrorContains(t, err, "raft_test.go:4:20: undefined: curentTerm")
