@@ -10,15 +10,15 @@ import (
 	"quorumlab/rsm"
 )
 
-// named returns a server of a cluster with a name.
-func named(t *testing.T, id node.ID, cluster string) *fixture {
+// bootInCluster starts a server that belongs to the cluster with the given name.
+func bootInCluster(t *testing.T, id node.ID, cluster string) *fixture {
 	config := paperConfig(3)
 	config.Cluster = cluster
 	config.SnapshotEntries, config.SnapshotKeep = 4, 0
 	return bootConfig(t, id, config)
 }
 
-// contents returns all files of a disk.
+// contents returns the contents of every file on a disk, keyed by file name.
 func contents(t *testing.T, d *fakedisk.Disk) map[string]string {
 	t.Helper()
 	all := make(map[string]string)
@@ -32,11 +32,11 @@ func contents(t *testing.T, d *fakedisk.Disk) map[string]string {
 	return all
 }
 
-// A server stops on the disk of another cluster, and leaves it unchanged, whether or
-// not it is damaged.
-func TestDiskOfAnotherCluster(t *testing.T) {
+// A server that starts on another cluster's disk exits without modifying the disk, whether
+// or not the disk is corrupt.
+func TestServerExitsOnForeignDisk(t *testing.T) {
 	for _, harm := range []bool{false, true} {
-		f := named(t, 2, "north")
+		f := bootInCluster(t, 2, "north")
 		for i, term := range []Term{1, 1, 2} {
 			index := Index(i + 1)
 			f.ask(1, AppendEntries{Term: 3, PrevLogIndex: index - 1, PrevLogTerm: f.log.term(index - 1), Entries: testEntries(index, term)})
@@ -59,9 +59,9 @@ func TestDiskOfAnotherCluster(t *testing.T) {
 	}
 }
 
-// snapshotOf returns the snapshot of a server of the named cluster.
+// snapshotOf returns an encoded snapshot that was taken in the named cluster.
 func snapshotOf(t *testing.T, cluster string) (encoded []byte) {
-	f := named(t, 2, cluster)
+	f := bootInCluster(t, 2, cluster)
 	f.ask(1, AppendEntries{Term: 1, Entries: testEntries(1, 1, 1, 1, 1), LeaderCommit: 4})
 	f.expire(SnapshotTimer)
 	f.sync()
@@ -69,11 +69,11 @@ func snapshotOf(t *testing.T, cluster string) (encoded []byte) {
 	return f.snapshot.encoded.Whole()
 }
 
-// A server neither starts from the snapshot of another cluster nor installs one. It
-// keeps its own state.
-func TestSnapshotOfAnotherCluster(t *testing.T) {
+// A server rejects another cluster's snapshot and keeps its own state. If it finds such a
+// snapshot on its disk at startup, it exits.
+func TestForeignSnapshotIsRejected(t *testing.T) {
 	foreign := snapshotOf(t, "south")
-	f := named(t, 2, "north")
+	f := bootInCluster(t, 2, "north")
 	f.ask(1, AppendEntries{Term: 1, Entries: testEntries(1, 1, 1), LeaderCommit: 2})
 	f.env.notes = nil
 	f.receive(1, InstallSnapshot{Term: 1, LastIndex: 4, LastTerm: 1, Data: foreign, Done: true})
@@ -94,9 +94,9 @@ func TestSnapshotOfAnotherCluster(t *testing.T) {
 	require.Equal(t, "the snapshot", other.What)
 }
 
-// A malformed snapshot is not installed, and a server doesn't start from one.
-func TestMalformedSnapshot(t *testing.T) {
-	f := named(t, 2, "north")
+// A server does not install a malformed snapshot, and exits if it finds one on its disk.
+func TestMalformedSnapshotIsRejected(t *testing.T) {
+	f := bootInCluster(t, 2, "north")
 	f.ask(1, AppendEntries{Term: 1, Entries: testEntries(1, 1, 1), LeaderCommit: 2})
 	f.env.notes = nil
 	f.receive(1, InstallSnapshot{Term: 1, LastIndex: 4, LastTerm: 1, Data: []byte{1, 2, 3}, Done: true})
@@ -111,9 +111,9 @@ func TestMalformedSnapshot(t *testing.T) {
 	require.ErrorIs(t, f.env.exit, ErrDamaged)
 }
 
-// A configuration without voters, or with a duplicate server, is refused by New and by
-// the leader, and changes nothing.
-func TestConfigurationsThatMakeNoSense(t *testing.T) {
+// Validate and the leader both reject a server list that is empty, or that contains a zero
+// or duplicate ID. The leader's configuration stays the same.
+func TestInvalidServerListsAreRejected(t *testing.T) {
 	for _, test := range []struct {
 		servers []node.ID
 		want    string
@@ -127,7 +127,7 @@ func TestConfigurationsThatMakeNoSense(t *testing.T) {
 		require.Equal(t, "Servers", wrong.Field)
 		require.ErrorContains(t, wrong, test.want)
 
-		f := changing(t)
+		f := syncedLeader(t)
 		f.take()
 		f.receive(clientAddress, rsm.ChangeMembership{ID: 4, Servers: test.servers})
 		require.Equal(t, []envelope{{clientAddress, rsm.AdminReply{

@@ -16,66 +16,67 @@ import (
 	"quorumlab/sim"
 )
 
-// nearby is a cluster in one place.
-var nearby = sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Uniform(time.Millisecond, 2*time.Millisecond)}}
+// localNetwork simulates a cluster within a single data centre.
+var localNetwork = sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Uniform(time.Millisecond, 2*time.Millisecond)}}
 
-// five returns a world of five servers that has a leader, with or without Invariants.
-func five(b *testing.B, judged bool) (*sim.World, *raft.Invariants) {
-	w := sim.New(nearby)
+// fiveServers returns a five-server cluster that has elected a leader. If judged is set,
+// Invariants checks the servers after every event.
+func fiveServers(b *testing.B, judged bool) (*sim.World, *raft.Invariants) {
+	w := sim.New(localNetwork)
 	config := raft.DefaultConfig(ids(5))
 	for range config.Servers {
 		w.AddServer(func(env node.Env) node.Handler { return raft.New(env, config, rsm.NewKeyValue()) })
 	}
-	judge := raft.NewInvariants()
+	checker := raft.NewInvariants()
 	if judged {
 		w.Watch(func(id node.ID, h node.Handler) error {
 			if s, ok := h.(*raft.Server); ok {
-				return judge.Check(id, s)
+				return checker.Check(id, s)
 			}
 			return nil
 		})
 	}
 	require.NoError(b, w.Run(2*time.Second))
 	require.NotZero(b, w.Leader())
-	return w, judge
+	return w, checker
 }
 
-// BenchmarkServing measures how many simulated seconds one second of CPU time runs.
-// There are five servers and ten clients, each with a hundred operations per second.
-// The first of the benchmarks also checks the invariants. The last two have servers without
-// a protocol. They show what any protocol needs to store and apply the commands, and what the
-// simulator alone takes. An iteration is a simulated second.
+// BenchmarkServing measures simulated seconds per second of CPU time, with five servers and
+// ten clients that each issue 100 operations per second. One iteration is a simulated second.
+// The "judged" benchmark checks the invariants, and "unjudged" does not. The other two replace
+// Raft with stubs: "least" measures the minimum that any protocol needs to store and apply the
+// commands, and "simulator" measures the cost of the simulator alone.
 //
 //	go test ./raft -run '^$' -bench Serving -benchtime 1000x
 func BenchmarkServing(b *testing.B) {
 	b.Run("judged", func(b *testing.B) {
-		w, judge := five(b, true)
+		w, checker := fiveServers(b, true)
 		serve(b, w, w.Leader())
-		require.NoError(b, judge.CheckAll())
+		require.NoError(b, checker.CheckAll())
 	})
 	b.Run("unjudged", func(b *testing.B) {
-		w, _ := five(b, false)
+		w, _ := fiveServers(b, false)
 		serve(b, w, w.Leader())
 	})
 	without := func(server node.Factory) func(*testing.B) {
 		return func(b *testing.B) {
-			w := sim.New(nearby)
+			w := sim.New(localNetwork)
 			for range 5 {
 				w.AddServer(server)
 			}
 			serve(b, w, 1)
 		}
 	}
-	b.Run("least", without(func(env node.Env) node.Handler { return &storing{hollow: hollow{env: env}} }))
-	b.Run("simulator", without(func(env node.Env) node.Handler { return &hollow{env: env} }))
+	b.Run("least", without(func(env node.Env) node.Handler { return &storingStub{stubServer: stubServer{env: env}} }))
+	b.Run("simulator", without(func(env node.Env) node.Handler { return &stubServer{env: env} }))
 }
 
-// serve lets the clients work.
+// serve runs ten clients for b.N simulated seconds, and reports the simulation speed.
 func serve(b *testing.B, w *sim.World, leader node.ID) {
-	var clients []*pacer
+	var clients []*pacedClient
 	for i := range 10 {
 		w.AddClient(func(env node.Env) node.Handler {
-			k := &pacer{env: env, leader: leader, first: i, command: rsm.Put("key-01", "value-01")}
+			k := &pacedClient{env: env, leader: leader, first: i, command: rsm.Put("key-01", "value-01")}
 			clients = append(clients, k)
 			return k
 		})
@@ -93,17 +94,17 @@ func serve(b *testing.B, w *sim.World, leader node.ID) {
 	}
 }
 
-// hollow sends, writes and waits as often as a Raft server, and does nothing else. Server
-// 1 is the leader.
-type hollow struct {
+// stubServer sends messages, writes and syncs as often as a Raft server, but does no other
+// work. Server 1 acts as the leader.
+type stubServer struct {
 	env    node.Env
-	from   node.ID // of the last message
+	from   node.ID // sender of the last message
 	answer node.Message
 }
 
-func (h *hollow) Start() {}
+func (h *stubServer) Start() {}
 
-func (h *hollow) Receive(from node.ID, m node.Message) {
+func (h *stubServer) Receive(from node.ID, m node.Message) {
 	switch m.(type) {
 	case rsm.Request:
 		h.from, h.answer = from, rsm.Reply{Status: rsm.OK}
@@ -114,35 +115,35 @@ func (h *hollow) Receive(from node.ID, m node.Message) {
 	}
 }
 
-func (h *hollow) Timeout(node.Timer) {
+func (h *stubServer) Timeout(node.Timer) {
 	h.write()
 	for id := range node.ID(4) {
 		h.env.Send(id+2, raft.AppendEntries{})
 	}
 }
 
-func (h *hollow) Synced(node.Sync, error) { h.env.Send(h.from, h.answer) }
+func (h *stubServer) Synced(node.Sync, error) { h.env.Send(h.from, h.answer) }
 
-func (h *hollow) write() {
+func (h *stubServer) write() {
 	h.env.Disk().Append("log", make([]byte, 48))
 	h.env.Disk().Sync()
 }
 
-// storing is a hollow server that also applies each command, and writes it with a checksum.
-type storing struct {
-	hollow
+// storingStub is a stubServer that also applies each command and logs it with a checksum.
+type storingStub struct {
+	stubServer
 	log      *wal.Log
 	sessions *rsm.Sessions
-	request  rsm.Request // the newest
+	request  rsm.Request // the most recent request
 	record   []byte
 }
 
-func (s *storing) Start() {
+func (s *storingStub) Start() {
 	s.log, _, _ = wal.Open(s.env, "log")
 	s.sessions = rsm.NewSessions(rsm.NewKeyValue())
 }
 
-func (s *storing) Receive(from node.ID, m node.Message) {
+func (s *storingStub) Receive(from node.ID, m node.Message) {
 	switch m := m.(type) {
 	case rsm.Request:
 		s.from, s.request = from, m
@@ -152,7 +153,7 @@ func (s *storing) Receive(from node.ID, m node.Message) {
 	}
 }
 
-func (s *storing) Timeout(node.Timer) {
+func (s *storingStub) Timeout(node.Timer) {
 	var m node.Message = raft.AppendEntries{Entries: []raft.Entry{{Request: s.request}}}
 	for id := range node.ID(4) {
 		s.env.Send(id+2, m)
@@ -160,9 +161,9 @@ func (s *storing) Timeout(node.Timer) {
 	s.store(&s.request, s.from, rsm.Reply{Status: rsm.OK})
 }
 
-func (s *storing) Synced(sync node.Sync, err error) { s.log.Synced(sync, err) }
+func (s *storingStub) Synced(sync node.Sync, err error) { s.log.Synced(sync, err) }
 
-func (s *storing) store(r *rsm.Request, from node.ID, answer node.Message) {
+func (s *storingStub) store(r *rsm.Request, from node.ID, answer node.Message) {
 	s.record = r.AppendTo(s.record[:0])
 	s.log.Append(s.record)
 	s.log.Send(from, answer)
@@ -170,43 +171,42 @@ func (s *storing) store(r *rsm.Request, from node.ID, answer node.Message) {
 	s.sessions.Apply(*r)
 }
 
-// pacer is a client with ten sessions, which take turns and send a hundred requests per
-// second in total.
-type pacer struct {
+// pacedClient sends 100 requests per second, rotating through ten sessions.
+type pacedClient struct {
 	env      node.Env
 	leader   node.ID
-	first    int // spreads out the clients' requests
+	first    int // index of this client, used to stagger the clients' requests
 	asked    int
 	answered int
 	command  []byte
 }
 
-func (k *pacer) Start() { k.env.SetTimer(0, time.Duration(k.first)*time.Millisecond) }
+func (k *pacedClient) Start() { k.env.SetTimer(0, time.Duration(k.first)*time.Millisecond) }
 
-func (k *pacer) Timeout(node.Timer) {
+func (k *pacedClient) Timeout(node.Timer) {
 	session := rsm.ClientID(10*k.first + k.asked%10 + 1)
 	k.env.Send(k.leader, rsm.Request{Client: session, Sequence: uint64(k.asked/10 + 1), Command: k.command})
 	k.asked++
 	k.env.SetTimer(0, 10*time.Millisecond)
 }
 
-func (k *pacer) Receive(_ node.ID, m node.Message) {
+func (k *pacedClient) Receive(_ node.ID, m node.Message) {
 	if m.(rsm.Reply).Status == rsm.OK {
 		k.answered++
 	}
 }
 
-func (k *pacer) Synced(node.Sync, error) {}
+func (k *pacedClient) Synced(node.Sync, error) {}
 
-// BenchmarkElection measures the time from a crash of the leader of five servers until
-// there is a new one. It doesn't include the restart of the crashed server.
+// BenchmarkElection measures the CPU time that a five-server cluster needs to replace a crashed
+// leader. The time to restart the crashed server is excluded.
 func BenchmarkElection(b *testing.B) {
 	var w *sim.World
 	var leader node.ID
 	var took time.Duration
 	for i := range b.N {
-		if i%100 == 0 { // keeps the log short
-			w, _ = five(b, false)
+		if i%100 == 0 { // start a new cluster to keep the log short
+			w, _ = fiveServers(b, false)
 			w.Observe(sim.ObserverFunc(func(e *sim.Event) {
 				if _, ok := e.Note.(raft.BecameLeader); ok {
 					leader = e.Machine
@@ -227,9 +227,9 @@ func BenchmarkElection(b *testing.B) {
 	b.ReportMetric(float64(took.Nanoseconds())/float64(b.N), "cpu-ns/election")
 }
 
-// With three servers, a command of 16 bytes costs at most five allocations from the
-// client's request to the reply: the request, one message to the followers, their two
-// answers, and the reply. What a hundred commands share hardly matters.
+// With three servers, a 16-byte command costs at most five allocations: the client's request,
+// one message shared by the followers, their two responses, and the reply to the client. The
+// limit has a small margin for allocations that are amortised over many commands.
 func TestAllocationsPerCommand(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, outstanding := range []int{1, 16, 256} {
@@ -241,7 +241,7 @@ func TestAllocationsPerCommand(t *testing.T) {
 		for w.Leader() == 0 {
 			w.Step()
 		}
-		k := &caller{leader: w.Leader(), outstanding: outstanding, command: rsm.Put("key-01", "value01")}
+		k := &closedLoopClient{leader: w.Leader(), outstanding: outstanding, command: rsm.Put("key-01", "value01")}
 		require.Len(t, k.command, 16)
 		w.AddClient(func(env node.Env) node.Handler { k.env = env; return k })
 		advance := func() {
@@ -256,26 +256,26 @@ func TestAllocationsPerCommand(t *testing.T) {
 	}
 }
 
-// caller keeps a number of commands outstanding at the leader.
-type caller struct {
+// closedLoopClient keeps a fixed number of commands outstanding at the leader.
+type closedLoopClient struct {
 	env                   node.Env
 	leader                node.ID
 	outstanding, answered int
 	command               []byte
 }
 
-func (k *caller) Start() {
+func (k *closedLoopClient) Start() {
 	for i := range k.outstanding {
 		k.env.Send(k.leader, rsm.Request{Client: rsm.ClientID(i + 1), Sequence: 1, Command: k.command})
 	}
 }
 
-func (k *caller) Receive(_ node.ID, m node.Message) {
+func (k *closedLoopClient) Receive(_ node.ID, m node.Message) {
 	if r := m.(rsm.Reply); r.Status == rsm.OK {
 		k.answered++
 		k.env.Send(k.leader, rsm.Request{Client: r.Client, Sequence: r.Sequence + 1, Command: k.command})
 	}
 }
 
-func (k *caller) Timeout(node.Timer)      {}
-func (k *caller) Synced(node.Sync, error) {}
+func (k *closedLoopClient) Timeout(node.Timer)      {}
+func (k *closedLoopClient) Synced(node.Sync, error) {}

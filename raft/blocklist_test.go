@@ -8,9 +8,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// After any sequence of operations, a blockList holds the same elements as a slice, and
-// shared slices never change.
-func TestBlockListIsASlice(t *testing.T) {
+// After any sequence of operations, a blockList contains the same elements as a plain slice
+// would, and the slices that it has returned are unchanged.
+func TestBlockListBehavesLikeSlice(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var r blockList[int]
 		var model []int
@@ -52,7 +52,7 @@ func TestBlockListIsASlice(t *testing.T) {
 				require.True(t, slices.Equal(model[i:j], r.peek(i, j)))
 				shared := r.slice(i, j)
 				require.True(t, slices.Equal(model[i:j], shared))
-				require.Equal(t, len(shared), cap(shared), "appending to it would change the list")
+				require.Equal(t, len(shared), cap(shared), "appending to a shared slice must not modify the list")
 				loans = append(loans, loan{shared, slices.Clone(shared)})
 			},
 			"": func(*rapid.T) {
@@ -63,14 +63,14 @@ func TestBlockListIsASlice(t *testing.T) {
 					require.Equal(t, model[i], *r.at(i))
 				}
 				for _, l := range loans {
-					require.True(t, slices.Equal(l.was, l.shared), "what was shared has changed")
+					require.True(t, slices.Equal(l.was, l.shared), "a shared slice must never change")
 				}
 			},
 		})
 	})
 }
 
-// A growing list copies nothing, except the elements of a short one.
+// Once a list has filled its first block, growing it never copies existing elements.
 func TestBlocksDoNotMove(t *testing.T) {
 	var r blockList[int]
 	r.add(make([]int, blockLength))
@@ -81,11 +81,11 @@ func TestBlocksDoNotMove(t *testing.T) {
 	require.Same(t, first, r.at(0))
 	require.Len(t, r.blocks, 11)
 	r.drop(2*blockLength + 1)
-	require.Len(t, r.blocks, 9, "what is gone takes no room")
+	require.Len(t, r.blocks, 9, "dropped blocks must be released")
 }
 
-// A list uses the memory of removed elements again, unless it has shared them.
-func TestBlocksAreUsedAgain(t *testing.T) {
+// A list reuses the blocks of removed elements, unless a caller may still reference them.
+func TestBlocksAreReused(t *testing.T) {
 	var r blockList[int]
 	turn := func() {
 		for range 2 * blockLength {

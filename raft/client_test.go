@@ -9,9 +9,9 @@ import (
 	"quorumlab/rsm"
 )
 
-// §5.3 and Figure 2: the leader appends a command, replicates it, and answers once it
-// is committed and applied.
-func TestRequestIsAnsweredOnceCommitted(t *testing.T) {
+// The leader appends and replicates a command, and responds to the client only once the
+// command is committed and applied (§5.3 and Figure 2).
+func TestLeaderRespondsAfterCommit(t *testing.T) {
 	f := newLeader(t)
 	f.request(7, 1)
 	f.take()
@@ -24,7 +24,7 @@ func TestRequestIsAnsweredOnceCommitted(t *testing.T) {
 	require.Equal(t, []string{"command"}, f.machine.commands)
 }
 
-// All requests of one instant share one write, and one message per follower.
+// Requests that arrive together share one write, and one message per follower.
 func TestRequestsAreBatched(t *testing.T) {
 	f := newLeader(t)
 	f.sync()
@@ -33,7 +33,7 @@ func TestRequestsAreBatched(t *testing.T) {
 		f.receive(clientAddress, rsm.Request{Client: client + 1, Sequence: 1})
 	}
 	require.Empty(t, f.take())
-	require.Zero(t, f.env.timers[FlushTimer], "a batch gathers without delay")
+	require.Zero(t, f.env.timers[FlushTimer], "the flush must be scheduled with no delay")
 	f.expire(FlushTimer)
 	sent := f.take()
 	require.Len(t, sent, 2)
@@ -42,27 +42,27 @@ func TestRequestsAreBatched(t *testing.T) {
 	require.Equal(t, 1, f.env.disk.Syncs())
 }
 
-// A message with entries to every follower replaces a heartbeat.
-func TestEntriesPostponeTheHeartbeat(t *testing.T) {
+// Sending entries to every follower replaces the next heartbeat.
+func TestEntriesPostponeHeartbeat(t *testing.T) {
 	f := newLeader(t)
 	delete(f.env.timers, HeartbeatTimer)
 	f.request(1, 1)
 	require.Contains(t, f.env.timers, HeartbeatTimer)
 
-	f.peer(2).probing = true // it receives nothing until it answers
+	f.peer(2).probing = true // server 2 is sent no entries until it responds
 	delete(f.env.timers, HeartbeatTimer)
 	f.request(1, 2)
 	require.NotContains(t, f.env.timers, HeartbeatTimer)
 }
 
-func TestRepeatedRequests(t *testing.T) {
+func TestDuplicateRequestsAreExecutedOnce(t *testing.T) {
 	f := newLeader(t)
 	request := rsm.Request{Client: 7, Sequence: 1, Command: []byte("once")}
 	f.receive(clientAddress, request)
 	f.receive(clientAddress, request)
 	f.expire(FlushTimer)
 	f.receive(clientAddress, request)
-	require.Equal(t, Index(2), f.LastIndex(), "a request under way was put into the log again")
+	require.Equal(t, Index(2), f.LastIndex(), "a pending request must not be appended twice")
 	f.sync()
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, PrevLogIndex: 1, MatchIndex: 2})
 	f.take()
@@ -70,7 +70,7 @@ func TestRepeatedRequests(t *testing.T) {
 	require.Equal(t, []envelope{{clientAddress + 1, rsm.Reply{Client: 7, Sequence: 1, Result: []byte("once")}}}, f.take())
 }
 
-func TestOthersRedirectToTheLeader(t *testing.T) { // §8
+func TestNonLeadersRedirectClients(t *testing.T) { // §8
 	request := rsm.Request{Client: 7, Sequence: 1}
 	notLeader := rsm.Reply{Client: 7, Sequence: 1, Status: rsm.NotLeader}
 	f := boot(t, 1, 3)
@@ -81,7 +81,7 @@ func TestOthersRedirectToTheLeader(t *testing.T) { // §8
 	require.Equal(t, hint, f.ask(clientAddress, request))
 	f.expire(ElectionTimer)
 	f.sync()
-	require.Equal(t, notLeader, f.ask(clientAddress, request), "a candidate knows of no leader")
+	require.Equal(t, notLeader, f.ask(clientAddress, request), "a candidate must not name a leader")
 }
 
 // A leader that steps down redirects waiting clients and drops requests that it has not
@@ -102,7 +102,7 @@ func TestSteppingDownAbandonsRequests(t *testing.T) {
 	require.Equal(t, Index(2), f.journal.durable)
 }
 
-func TestCommandThatIsTooLongIsRefused(t *testing.T) {
+func TestOversizedCommandIsRejected(t *testing.T) {
 	f := newLeader(t)
 	f.Server.config.MaxCommandBytes = 3
 	require.Equal(t, rsm.Reply{
@@ -111,10 +111,10 @@ func TestCommandThatIsTooLongIsRefused(t *testing.T) {
 	require.Equal(t, Index(1), f.LastIndex())
 	f.receive(clientAddress, rsm.Request{Client: 7, Sequence: 1, Command: make([]byte, 3)})
 	f.expire(FlushTimer)
-	require.Equal(t, Index(2), f.LastIndex(), "the limit itself is allowed")
+	require.Equal(t, Index(2), f.LastIndex(), "a command of exactly the maximum size must be accepted")
 }
 
-func TestStrings(t *testing.T) {
+func TestStringMethods(t *testing.T) {
 	f := bootWith(t, 2, 3, 3, 1, 2)
 	tests := []struct {
 		value fmt.Stringer
@@ -141,7 +141,7 @@ func TestStrings(t *testing.T) {
 	}
 }
 
-func TestSizes(t *testing.T) {
+func TestMessageSizes(t *testing.T) {
 	empty := AppendEntries{}.Size()
 	command := rsm.Request{Command: make([]byte, 100)}
 	require.Equal(t, empty+2*(8+command.Size()), AppendEntries{Entries: []Entry{{Term: 1, Request: command}, {Term: 1, Request: command}}}.Size())

@@ -14,17 +14,17 @@ import (
 	"quorumlab/sim"
 )
 
-// cluster is a simulated cluster with Invariants, and clients that increment a counter.
+// cluster is a simulated cluster that Invariants checks, with clients that increment a counter.
 type cluster struct {
 	world   *sim.World
-	judge   *raft.Invariants
+	checker *raft.Invariants
 	servers []node.ID
 	clients []*client
-	retry   time.Duration // the time after which a client asks another server
+	retry   time.Duration // timeout after which a client retries with a random server
 }
 
-// newCluster creates n servers, and clients that each make the given number of requests
-// one after the other.
+// newCluster creates n servers and the given number of clients, each of which issues its
+// requests sequentially.
 func newCluster(config sim.Config, n, clients, requests int) *cluster {
 	return newClusterOf(config, n, raft.DefaultConfig(ids(n)), clients, requests)
 }
@@ -38,12 +38,12 @@ func ids(n int) []node.ID {
 	return all
 }
 
-// newClusterOf does the same with the given settings.
+// newClusterOf is like newCluster, but uses the given Raft settings.
 func newClusterOf(config sim.Config, n int, settings raft.Config, clients, requests int) *cluster {
-	c := &cluster{world: sim.New(config), judge: raft.NewInvariants(), servers: ids(n), retry: 500 * time.Millisecond}
+	c := &cluster{world: sim.New(config), checker: raft.NewInvariants(), servers: ids(n), retry: 500 * time.Millisecond}
 	c.world.Watch(func(id node.ID, h node.Handler) error {
 		if s, ok := h.(*raft.Server); ok {
-			return c.judge.Check(id, s)
+			return c.checker.Check(id, s)
 		}
 		return nil
 	})
@@ -62,17 +62,16 @@ func newClusterOf(config sim.Config, n int, settings raft.Config, clients, reque
 	return c
 }
 
-// client increments the counter again and again, and repeats each request until it gets
-// an answer.
+// client increments the counter repeatedly, and retries each request until it succeeds.
 type client struct {
 	env      node.Env
 	servers  []node.ID
 	id       rsm.ClientID
-	requests int // the number of requests to make
+	requests int // total number of requests to issue
 	retry    time.Duration
 
 	leader    node.ID
-	sequence  uint64 // of the current request
+	sequence  uint64 // sequence number of the current request
 	asked     time.Duration
 	latencies []time.Duration
 	answers   []int64 // the counter's value before each increment
@@ -84,7 +83,7 @@ const (
 )
 
 func (c *client) Start() {
-	c.env.SetTimer(firstTimer, time.Second) // after the first election
+	c.env.SetTimer(firstTimer, time.Second) // wait for the first election
 }
 
 func (c *client) Timeout(t node.Timer) {
@@ -141,8 +140,8 @@ func (c *cluster) done() bool {
 	return !slices.ContainsFunc(c.clients, func(k *client) bool { return len(k.answers) < k.requests })
 }
 
-// requireEachAddedOnce checks the counter's values before the increments: each number
-// must occur exactly once.
+// requireEachAddedOnce checks that every increment was applied exactly once, by requiring the
+// counter values that the clients observed to be 0, 1, 2 and so on, with no gaps or duplicates.
 func (c *cluster) requireEachAddedOnce(t *testing.T, seed uint64) {
 	t.Helper()
 	var answers []int64
@@ -152,13 +151,12 @@ func (c *cluster) requireEachAddedOnce(t *testing.T, seed uint64) {
 	}
 	slices.Sort(answers)
 	for i, before := range answers {
-		require.Equal(t, int64(i), before, "seed %d: additions lost or made twice", seed)
+		require.Equal(t, int64(i), before, "seed %d: an increment was lost or applied twice", seed)
 	}
 }
 
-// TestRoundTripIsFourDelays: with a stable leader, a constant one-way delay and a disk
-// without delay, a client waits for exactly four message delays: to the leader, to the
-// followers, and back.
+// With a stable leader, a constant one-way delay and an instantaneous disk, a request takes
+// exactly four message delays: to the leader, to the followers, and back along both hops.
 func TestRoundTripIsFourDelays(t *testing.T) {
 	const delay = 10 * time.Millisecond
 	for _, n := range []int{3, 5, 7} {
@@ -173,9 +171,9 @@ func TestRoundTripIsFourDelays(t *testing.T) {
 	}
 }
 
-// TestMessagesPerCommand: a command takes one AppendEntries to each other server and
-// one reply, and with EagerCommit one more message to each. An idle cluster only sends
-// heartbeats and their replies. While there are commands, there are no heartbeats.
+// A command costs one AppendEntries and one reply per follower, plus one more message per
+// follower with EagerCommit. A busy leader sends no heartbeats, and an idle cluster sends only
+// heartbeats and their replies.
 func TestMessagesPerCommand(t *testing.T) {
 	const requests = 100
 	for _, n := range []int{3, 5} {
@@ -201,7 +199,7 @@ func TestMessagesPerCommand(t *testing.T) {
 				want := map[string]int{
 					"raft.AppendEntries":      (n - 1) * (requests - 1),
 					"raft.AppendEntriesReply": (n - 1) * (requests - 1),
-					"rsm.Request":             requests - 2, // the first two are already under way
+					"rsm.Request":             requests - 2, // the first two requests were sent before counting started
 					"rsm.Reply":               requests - 1,
 				}
 				if eager {
@@ -221,8 +219,8 @@ func TestMessagesPerCommand(t *testing.T) {
 	}
 }
 
-// A read takes one round of messages if it goes through the log or the leader asks a
-// majority, and none with a lease. The messages to and from the client are extra.
+// In addition to the client's request and reply, a read costs one round of messages with
+// ReadLog or ReadIndex, and no messages with ReadLease.
 func TestMessagesPerRead(t *testing.T) {
 	const n, reads = 3, 50
 	for _, test := range []struct {
@@ -231,17 +229,17 @@ func TestMessagesPerRead(t *testing.T) {
 	}{{raft.ReadLog, reads}, {raft.ReadIndex, reads}, {raft.ReadLease, 0}} {
 		settings := raft.DefaultConfig(ids(n))
 		settings.Reads = test.mode
-		settings.ElectionTimeoutMin, settings.ElectionTimeoutMax = time.Minute, 2*time.Minute // so that there are no heartbeats
+		settings.ElectionTimeoutMin, settings.ElectionTimeoutMax = time.Minute, 2*time.Minute // keep heartbeats out of the count
 		settings.HeartbeatInterval = 10 * time.Second
 		c := newClusterOf(sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}}, n, settings, 0, 0)
 		for c.world.Leader() == 0 {
 			require.True(t, c.world.Step())
 		}
-		require.NoError(t, c.world.Run(c.world.Now()+11*time.Second)) // until after a heartbeat, which begins a lease
+		require.NoError(t, c.world.Run(c.world.Now()+11*time.Second)) // wait for a heartbeat to start the lease
 		leader := c.world.Leader()
-		var k *asker
+		var k *readClient
 		c.world.AddClient(func(env node.Env) node.Handler {
-			k = &asker{env: env, leader: leader, reads: reads}
+			k = &readClient{env: env, leader: leader, reads: reads}
 			return k
 		})
 		before := c.world.Stats().MessagesSent
@@ -251,18 +249,18 @@ func TestMessagesPerRead(t *testing.T) {
 	}
 }
 
-// asker reads again and again.
-type asker struct {
+// readClient issues a fixed number of reads, one at a time.
+type readClient struct {
 	env             node.Env
 	leader          node.ID
 	reads, answered int
 }
 
-func (k *asker) Start() {
+func (k *readClient) Start() {
 	k.env.Send(k.leader, rsm.Request{Client: 1, Sequence: uint64(k.answered + 1), Command: rsm.ReadCounter(), ReadOnly: true})
 }
 
-func (k *asker) Receive(_ node.ID, m node.Message) {
+func (k *readClient) Receive(_ node.ID, m node.Message) {
 	if m.(rsm.Reply).Status != rsm.OK {
 		panic("refused")
 	}
@@ -271,11 +269,11 @@ func (k *asker) Receive(_ node.ID, m node.Message) {
 	}
 }
 
-func (k *asker) Timeout(node.Timer)      {}
-func (k *asker) Synced(node.Sync, error) {}
+func (k *readClient) Timeout(node.Timer)      {}
+func (k *readClient) Synced(node.Sync, error) {}
 
-// TestLeaderWritesInParallel (dissertation §10.2.1): if the leader and its followers
-// write in parallel, a command waits for a slow disk once, otherwise twice.
+// If the leader and its followers write in parallel, a command waits for one disk write
+// instead of two (dissertation §10.2.1).
 func TestLeaderWritesInParallel(t *testing.T) {
 	const delay, write = 10 * time.Millisecond, 7 * time.Millisecond
 	for _, parallel := range []bool{true, false} {

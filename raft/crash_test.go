@@ -10,9 +10,9 @@ import (
 	"quorumlab/node"
 )
 
-// After a crash at any time, and with any part of the unsynced data, a server still
-// keeps everything that it had promised.
-func TestEveryCrash(t *testing.T) {
+// Whenever a server crashes, and whichever unsynced writes survive, it restarts with every
+// term, vote, entry and snapshot that it has reported to other servers.
+func TestAcknowledgedStateSurvivesAnyCrash(t *testing.T) {
 	other := withSnapshot(t)
 	steps := []struct {
 		name string
@@ -22,14 +22,14 @@ func TestEveryCrash(t *testing.T) {
 		{"entries", func(f *fixture) {
 			f.receive(3, AppendEntries{Term: 2, Entries: testEntries(1, 1, 1), LeaderCommit: 1})
 		}},
-		{"more", func(f *fixture) {
+		{"more entries", func(f *fixture) {
 			f.receive(3, AppendEntries{Term: 2, PrevLogIndex: 2, PrevLogTerm: 1, Entries: testEntries(3, 2, 2, 2), LeaderCommit: 1})
 		}},
 		{"truncation", func(f *fixture) {
 			f.receive(1, AppendEntries{Term: 3, PrevLogIndex: 3, PrevLogTerm: 2, Entries: testEntries(4, 3), LeaderCommit: 3})
 		}},
 		{"snapshot", func(f *fixture) { f.expire(SnapshotTimer) }},
-		{"after it", func(f *fixture) {
+		{"entries after the snapshot", func(f *fixture) {
 			f.receive(1, AppendEntries{Term: 3, PrevLogIndex: 4, PrevLogTerm: 3, Entries: testEntries(5, 3), LeaderCommit: 4})
 		}},
 		{"candidacy", func(f *fixture) { f.expire(ElectionTimer) }},
@@ -38,48 +38,48 @@ func TestEveryCrash(t *testing.T) {
 			s.index, s.term = 9, 4
 			f.receive(3, InstallSnapshot{Term: 5, LastIndex: 9, LastTerm: 4, Data: encodeSnapshot(s).Whole(), Done: true})
 		}},
-		{"behind it", func(f *fixture) {
+		{"entries after the leader's snapshot", func(f *fixture) {
 			f.receive(3, AppendEntries{Term: 5, PrevLogIndex: 9, PrevLogTerm: 4, Entries: testEntries(10, 5), LeaderCommit: 9})
 		}},
 	}
 	states := 0
-	for _, eager := range []bool{true, false} { // whether the syncs of each step end before the next step
+	for _, eager := range []bool{true, false} { // whether each step's syncs complete before the next step
 		config := paperConfig(3)
 		config.SnapshotEntries, config.SnapshotKeep = 3, 1
 		f := bootConfig(t, 2, config)
-		var promised promises
+		var promised reportedState
 		for _, step := range steps {
 			step.do(f)
-			promised.note(f)
+			promised.record(f)
 			states += promised.requireKept(t, f, step.name)
 			if !eager && step.name != "snapshot" && step.name != "the leader's snapshot" {
 				continue
 			}
 			for f.env.disk.Syncs() > 0 {
 				f.Synced(f.env.disk.EndSync(nil), nil)
-				promised.note(f)
+				promised.record(f)
 				states += promised.requireKept(t, f, step.name)
 			}
 		}
 		f.sync()
-		promised.note(f)
-		require.Equal(t, promises{term: 5, index: 10, terms: promised.terms, applied: 9}, promised)
+		promised.record(f)
+		require.Equal(t, reportedState{term: 5, index: 10, terms: promised.terms, applied: 9}, promised)
 	}
 	require.Greater(t, states, 150)
 }
 
-// promises holds what a server has promised to others.
-type promises struct {
+// reportedState is the state that a server has reported to others, and must therefore retain.
+type reportedState struct {
 	term    Term
-	vote    node.ID // in term
-	index   Index   // it stores the entries up to here
+	vote    node.ID // the vote that was cast in that term
+	index   Index   // last acknowledged log index
 	terms   map[Index]Term
-	applied Index // it has a snapshot up to here
+	applied Index // last index of the acknowledged snapshot
 }
 
-// note records the promises in the messages that a server has sent.
-func (p *promises) note(f *fixture) {
-	// No server depends on entries that a later leader has replaced.
+// record updates p from the messages that the server has sent.
+func (p *reportedState) record(f *fixture) {
+	// Entries that a later leader has overwritten no longer have to be retained.
 	for i, term := range p.terms {
 		if i > f.LastIndex() || i > f.log.base && f.log.term(i) != term {
 			delete(p.terms, i)
@@ -113,9 +113,9 @@ func (p *promises) note(f *fixture) {
 	}
 }
 
-// requireKept crashes the server in every possible way, and checks what it has after
-// the restart.
-func (p *promises) requireKept(t *testing.T, f *fixture, step string) (states int) {
+// requireKept restarts the server from every disk state that a crash could leave, and checks
+// that it has retained p. It returns the number of disk states.
+func (p *reportedState) requireKept(t *testing.T, f *fixture, step string) (states int) {
 	t.Helper()
 	f.env.disk.EachCrash(func(left *fakedisk.Disk) {
 		states++
@@ -123,8 +123,8 @@ func (p *promises) requireKept(t *testing.T, f *fixture, step string) (states in
 		again.env.disk = *left
 		again.env.now = time.Hour
 		again.restart()
-		require.NoError(t, again.env.exit, "%s: does not start", step)
-		require.False(t, again.Repairing(), "%s: took a crash for damage", step)
+		require.NoError(t, again.env.exit, "%s: the server must restart", step)
+		require.False(t, again.Repairing(), "%s: a crash must not be mistaken for corruption", step)
 		require.GreaterOrEqual(t, again.Term(), p.term, "%s: term", step)
 		if again.Term() == p.term && p.vote != 0 {
 			require.Equal(t, p.vote, again.votedFor, "%s: vote", step)

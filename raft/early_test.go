@@ -9,10 +9,10 @@ import (
 	"quorumlab/node"
 )
 
-// early starts server 2 with a log that ends at index 1 in term 1. It also returns the
-// messages with the entries from index 2 on from the leader, server 1. As in saved traces,
-// SkipProbes is disabled.
-func early(t *testing.T) (*fixture, []AppendEntries) {
+// bufferingFollower starts server 2 with one entry from term 1. It also returns one message
+// from the leader, server 1, for each of entries 2 to 6. SkipProbes is disabled, as it is in
+// saved traces.
+func bufferingFollower(t *testing.T) (*fixture, []AppendEntries) {
 	f := bootWith(t, 2, 3, 1)
 	f.Server.config.SkipProbes = false
 	f.receive(1, AppendEntries{Term: 1, Entries: []Entry{testEntry(1, 1)}})
@@ -25,7 +25,7 @@ func early(t *testing.T) (*fixture, []AppendEntries) {
 	return f, messages
 }
 
-// replies returns the answers sent to the leader.
+// replies completes the pending syncs, and returns the follower's AppendEntries replies.
 func (f *fixture) replies() (replies []AppendEntriesReply) {
 	f.sync()
 	for _, e := range f.take() {
@@ -36,9 +36,9 @@ func (f *fixture) replies() (replies []AppendEntriesReply) {
 	return replies
 }
 
-func TestEarlyMessagesWaitForThoseBeforeThem(t *testing.T) {
+func TestFollowerBuffersOutOfOrderMessages(t *testing.T) {
 	for _, order := range [][]int{{0, 1, 2}, {1, 0, 2}, {1, 2, 0}, {2, 1, 0}, {2, 0, 1}, {0, 2, 1}} {
-		f, messages := early(t)
+		f, messages := bufferingFollower(t)
 		matched := Index(0)
 		for _, i := range order {
 			f.receive(1, messages[i])
@@ -55,9 +55,10 @@ func TestEarlyMessagesWaitForThoseBeforeThem(t *testing.T) {
 	}
 }
 
-// Under load, many messages overtake a slow one. That is no loss, up to a limit.
-func TestBurstOfEarlyMessages(t *testing.T) {
-	f, _ := early(t)
+// Under load, many messages can arrive ahead of a slow one. The follower does not report a
+// loss until its buffer is full.
+func TestFullReorderBufferReportsGap(t *testing.T) {
+	f, _ := bufferingFollower(t)
 	for i := Index(3); i <= maxEarly+3; i++ {
 		require.Empty(t, f.replies())
 		f.receive(1, AppendEntries{Term: 1, PrevLogIndex: i - 1, PrevLogTerm: 1, Entries: []Entry{testEntry(i, 1)}})
@@ -66,7 +67,7 @@ func TestBurstOfEarlyMessages(t *testing.T) {
 }
 
 func TestGapIsReportedPromptly(t *testing.T) {
-	f, messages := early(t)
+	f, messages := bufferingFollower(t)
 	f.Server.config.SkipProbes = true
 	for i := range messages {
 		messages[i].LeaderCommit = 0
@@ -77,39 +78,39 @@ func TestGapIsReportedPromptly(t *testing.T) {
 	f.receive(1, messages[2])
 	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 3, ConflictIndex: 2, LastMissing: 2}}, f.replies())
 	f.receive(1, messages[0])
-	require.Equal(t, Index(4), f.LastIndex(), "the rejected message was buffered too")
+	require.Equal(t, Index(4), f.LastIndex(), "the rejected message must have been buffered too")
 	f.replies()
 
 	f.env.now += 6 * time.Millisecond
 	f.receive(1, messages[4])
-	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 5, ConflictIndex: 5, LastMissing: 5}}, f.replies(), "the network loses messages")
+	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 5, ConflictIndex: 5, LastMissing: 5}}, f.replies(), "after a recent loss, a new gap must be reported promptly")
 }
 
-func TestLastingGapIsALoss(t *testing.T) {
-	f, messages := early(t)
+func TestPersistentGapIsReportedAsLoss(t *testing.T) {
+	f, messages := bufferingFollower(t)
 	f.receive(1, messages[1])
 	f.receive(1, messages[2])
 	require.Empty(t, f.replies())
 	f.env.now += 6 * time.Millisecond
 	f.receive(1, messages[3])
 	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 4, ConflictIndex: 2}}, f.replies())
-	f.receive(1, messages[0]) // sent again
+	f.receive(1, messages[0]) // the retransmission
 	require.Len(t, f.replies(), 3)
 	require.Equal(t, Index(4), f.LastIndex())
 }
 
-// A message is rejected at once unless the only problem is a gap in the log of the
-// current leader's term.
-func TestEarlyMessagesThatAreRefused(t *testing.T) {
+// A follower rejects an out-of-order message immediately, unless its only problem is a gap
+// after an entry from the current leader's term.
+func TestUnbufferableMessagesAreRejected(t *testing.T) {
 	tests := []struct {
 		name   string
 		change func(f *fixture, m *AppendEntries)
 	}{
-		{"a heartbeat", func(_ *fixture, m *AppendEntries) { m.Entries = nil }},
-		{"a follower that was out of touch", func(f *fixture, _ *AppendEntries) { f.leader = 0 }},
-		{"the leader of a later term", func(_ *fixture, m *AppendEntries) { m.Term = 2 }},
-		{"a follower that has lost entries", func(f *fixture, _ *AppendEntries) { f.loss = loss{index: 9, term: 1} }},
-		{"a log that is not empty, but of an earlier term", func(f *fixture, m *AppendEntries) {
+		{"heartbeat", func(_ *fixture, m *AppendEntries) { m.Entries = nil }},
+		{"follower has lost contact with the leader", func(f *fixture, _ *AppendEntries) { f.leader = 0 }},
+		{"leader of a later term", func(_ *fixture, m *AppendEntries) { m.Term = 2 }},
+		{"follower is repairing its log", func(f *fixture, _ *AppendEntries) { f.loss = loss{index: 9, term: 1} }},
+		{"log ends in an earlier term", func(f *fixture, m *AppendEntries) {
 			m.Term, m.PrevLogTerm = 2, 2
 			f.receive(1, AppendEntries{Term: 2, PrevLogIndex: 1, PrevLogTerm: 1})
 			f.replies()
@@ -117,7 +118,7 @@ func TestEarlyMessagesThatAreRefused(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			f, messages := early(t)
+			f, messages := bufferingFollower(t)
 			test.change(f, &messages[1])
 			f.receive(1, messages[1])
 			replies := f.replies()
@@ -127,27 +128,27 @@ func TestEarlyMessagesThatAreRefused(t *testing.T) {
 	}
 }
 
-// An early message is dropped when its term is over.
-func TestEarlyMessagesOfAnEarlierTerm(t *testing.T) {
-	f, messages := early(t)
+// Buffered messages are discarded when the term changes.
+func TestNewTermClearsReorderBuffer(t *testing.T) {
+	f, messages := bufferingFollower(t)
 	f.receive(1, messages[1])
 	f.receive(1, messages[2])
 	f.receive(node.ID(3), AppendEntries{Term: 2, PrevLogIndex: 1, PrevLogTerm: 1, Entries: []Entry{testEntry(7, 2)}})
 	require.Equal(t, []AppendEntriesReply{{Term: 2, PrevLogIndex: 1, Success: true, MatchIndex: 2}}, f.replies())
 	f.receive(node.ID(3), AppendEntries{Term: 2, PrevLogIndex: 3, PrevLogTerm: 2, Entries: []Entry{testEntry(9, 2)}})
-	require.Empty(t, f.replies(), "there is room for it")
+	require.Empty(t, f.replies(), "the buffer must have space for a message from the new term")
 }
 
-func TestMissingCommittedEntryIsALoss(t *testing.T) {
-	f, messages := early(t)
+func TestMissingCommittedEntryIsReportedAsLoss(t *testing.T) {
+	f, messages := bufferingFollower(t)
 	f.Server.config.SkipProbes = true
 	messages[1].LeaderCommit = 2
 	f.receive(1, messages[1])
 	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: 2, ConflictIndex: 2, LastMissing: 2}}, f.replies())
 }
 
-func TestReorderingIsNotALoss(t *testing.T) {
-	f, _ := early(t)
+func TestReorderingIsNotReportedAsLoss(t *testing.T) {
+	f, _ := bufferingFollower(t)
 	f.Server.config.SkipProbes = true
 	const last = 200
 	for i := Index(last); i >= 2; i-- {
@@ -176,14 +177,14 @@ func TestOnlyMissingEntriesAreResent(t *testing.T) {
 				indexes = append(indexes, m.PrevLogIndex+1+i)
 			}
 		}
-		require.Equal(t, Index(1), leader.peer(2).matchIndex, "a rejection acknowledges nothing")
+		require.Equal(t, Index(1), leader.peer(2).matchIndex, "a rejection must not advance matchIndex")
 		return indexes
 	}
 	require.Equal(t, []Index{2, 3}, resent(original, 4, 3))
-	require.Empty(t, resent(original, 5, 3), "the retransmission is in flight")
-	require.Equal(t, []Index{6, 7}, resent(original, 7, 7), "another gap")
-	require.Equal(t, []Index{2, 3}, resent(leader.reads.round, 10, 3), "the retransmission was lost")
-	require.Len(t, resent(leader.reads.round, 10, 0), 9, "a follower that does not buffer, or runs an older release")
+	require.Empty(t, resent(original, 5, 3), "a retransmission in flight must not be repeated")
+	require.Equal(t, []Index{6, 7}, resent(original, 7, 7), "a new gap must be filled")
+	require.Equal(t, []Index{2, 3}, resent(leader.reads.round, 10, 3), "a lost retransmission must be repeated")
+	require.Len(t, resent(leader.reads.round, 10, 0), 9, "all entries must be resent if the follower does not buffer, or runs an older release")
 }
 
 func TestCommittedEntriesAreNotRequestedAgain(t *testing.T) {
@@ -197,8 +198,9 @@ func TestCommittedEntriesAreNotRequestedAgain(t *testing.T) {
 	}
 }
 
-// Filling the gap cannot help if it starts among the entries that the follower has acknowledged.
-func TestGapAmongAcknowledgedEntriesIsALoss(t *testing.T) {
+// If a gap starts among entries that the follower has acknowledged, the follower has lost
+// them, so the leader must lower matchIndex instead of just filling the gap.
+func TestGapInAcknowledgedEntriesLowersMatchIndex(t *testing.T) {
 	leader := newLeader(t)
 	for i := range uint64(5) { // entries 2 to 6
 		leader.request(1, i+1)

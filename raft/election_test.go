@@ -20,7 +20,7 @@ func TestStartsAsFollower(t *testing.T) { // §5.2
 }
 
 // §5.2: "election timeouts are chosen randomly from a fixed interval".
-func TestElectionTimeoutsAreSpreadOverTheInterval(t *testing.T) {
+func TestElectionTimeoutsAreRandomised(t *testing.T) {
 	f := boot(t, 1, 3)
 	var shortest, longest time.Duration = time.Hour, 0
 	for range 1000 {
@@ -34,8 +34,8 @@ func TestElectionTimeoutsAreSpreadOverTheInterval(t *testing.T) {
 	require.Greater(t, longest, f.config.ElectionTimeoutMax-5*time.Millisecond)
 }
 
-// §5.2: the follower increments its term, votes for itself, and requests votes from all
-// others once its disk holds its own vote.
+// On a timeout, a follower increments its term and votes for itself. It requests votes from
+// the other servers once its own vote is durable (§5.2).
 func TestElectionTimeoutStartsElection(t *testing.T) {
 	f := bootWith(t, 2, 3, 5, 1, 4)
 	f.expire(ElectionTimer)
@@ -44,7 +44,7 @@ func TestElectionTimeoutStartsElection(t *testing.T) {
 	require.Equal(t, node.ID(2), f.votedFor)
 	require.Contains(t, f.env.timers, ElectionTimer)
 	require.Equal(t, []any{BecameCandidate{6}}, f.env.notes)
-	require.Empty(t, f.take(), "asked for votes before its own was durable")
+	require.Empty(t, f.take(), "a candidate must not request votes before its own vote is durable")
 	f.sync()
 	ask := RequestVote{Term: 6, LastLogIndex: 2, LastLogTerm: 4}
 	require.Equal(t, []envelope{{1, ask}, {3, ask}}, f.take())
@@ -53,25 +53,25 @@ func TestElectionTimeoutStartsElection(t *testing.T) {
 	require.Equal(t, Term(7), f.Term())
 }
 
-func TestMajorityOfVotesElects(t *testing.T) { // §5.2
+func TestMajorityElectsLeader(t *testing.T) { // §5.2
 	for _, test := range []struct{ servers, votes int }{{1, 0}, {2, 1}, {3, 1}, {4, 2}, {5, 2}, {7, 3}} {
 		f := boot(t, 1, test.servers)
 		f.expire(ElectionTimer)
 		f.sync()
 		for voter := 2; voter < 2+test.votes; voter++ {
-			require.Equal(t, Candidate, f.Role(), "elected by too few of %d", test.servers)
+			require.Equal(t, Candidate, f.Role(), "a minority of %d servers must not elect a leader", test.servers)
 			f.receive(node.ID(voter), RequestVoteReply{Term: 1, Granted: true})
-			f.receive(node.ID(voter), RequestVoteReply{Term: 1, Granted: true}) // a duplicate is no second vote
+			f.receive(node.ID(voter), RequestVoteReply{Term: 1, Granted: true}) // a duplicate must not count twice
 		}
-		require.Equal(t, Leader, f.Role(), "not elected by %d of %d", test.votes, test.servers)
+		require.Equal(t, Leader, f.Role(), "%d votes from peers must elect a leader of %d servers", test.votes, test.servers)
 		require.Equal(t, BecameLeader{1}, f.env.notes[len(f.env.notes)-1])
 		require.NotContains(t, f.env.timers, ElectionTimer)
 		require.Contains(t, f.env.timers, HeartbeatTimer)
-		require.Equal(t, []Entry{{Term: 1}}, f.log.all(), "a term begins with a no-op (§8)")
+		require.Equal(t, []Entry{{Term: 1}}, f.log.all(), "a term must begin with a no-op (§8)")
 	}
 }
 
-func TestVotesThatDoNotCount(t *testing.T) {
+func TestCandidateIgnoresInvalidVotes(t *testing.T) {
 	f := boot(t, 1, 3)
 	f.expire(ElectionTimer)
 	f.sync()
@@ -83,7 +83,7 @@ func TestVotesThatDoNotCount(t *testing.T) {
 	require.Equal(t, Candidate, f.Role())
 }
 
-func TestSingleServerElectsItselfWhenItsVoteIsDurable(t *testing.T) {
+func TestSingleServerLeadsOnceVoteIsDurable(t *testing.T) {
 	f := boot(t, 1, 1)
 	f.expire(ElectionTimer)
 	require.Equal(t, Candidate, f.Role())
@@ -92,25 +92,25 @@ func TestSingleServerElectsItselfWhenItsVoteIsDurable(t *testing.T) {
 	require.Equal(t, Index(1), f.CommitIndex())
 }
 
-// RequestVote, receiver implementation (Figure 2), for a voter in term 3 with the log
-// 1, 1, 3.
-func TestVote(t *testing.T) {
+// TestRequestVote checks the RequestVote receiver rules in Figure 2. The voter is in term 3,
+// and its log entries have the terms 1, 1 and 3.
+func TestRequestVote(t *testing.T) {
 	candidateIsUpToDate := RequestVote{Term: 4, LastLogIndex: 3, LastLogTerm: 3}
 	tests := []struct {
 		name    string
-		before  []RequestVote // from server 3
-		request RequestVote   // from server 2
+		before  []RequestVote // earlier requests, sent by server 3
+		request RequestVote   // sent by server 2
 		want    RequestVoteReply
 	}{
 		{"granted", nil, candidateIsUpToDate, RequestVoteReply{4, true}},
-		{"term of the past (rule 1)", nil, RequestVote{2, 3, 3, false}, RequestVoteReply{3, false}},
+		{"stale term (rule 1)", nil, RequestVote{2, 3, 3, false}, RequestVoteReply{3, false}},
 		{"current term, no vote yet", nil, RequestVote{3, 3, 3, false}, RequestVoteReply{3, true}},
-		{"voted for another (rule 2)", []RequestVote{candidateIsUpToDate}, candidateIsUpToDate, RequestVoteReply{4, false}},
-		{"voted for another in an earlier term", []RequestVote{candidateIsUpToDate}, RequestVote{5, 3, 3, false}, RequestVoteReply{5, true}},
-		{"another was refused", []RequestVote{{4, 1, 1, false}}, candidateIsUpToDate, RequestVoteReply{4, true}},
+		{"already voted for another candidate (rule 2)", []RequestVote{candidateIsUpToDate}, candidateIsUpToDate, RequestVoteReply{4, false}},
+		{"voted for another candidate in an earlier term", []RequestVote{candidateIsUpToDate}, RequestVote{5, 3, 3, false}, RequestVoteReply{5, true}},
+		{"denied another candidate", []RequestVote{{4, 1, 1, false}}, candidateIsUpToDate, RequestVoteReply{4, true}},
 		{"shorter log (§5.4.1)", nil, RequestVote{4, 2, 3, false}, RequestVoteReply{4, false}},
-		{"log of an earlier term (§5.4.1)", nil, RequestVote{4, 9, 2, false}, RequestVoteReply{4, false}},
-		{"shorter log of a later term (§5.4.1)", nil, RequestVote{5, 1, 4, false}, RequestVoteReply{5, true}},
+		{"log ends in an earlier term (§5.4.1)", nil, RequestVote{4, 9, 2, false}, RequestVoteReply{4, false}},
+		{"shorter log that ends in a later term (§5.4.1)", nil, RequestVote{5, 1, 4, false}, RequestVoteReply{5, true}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -120,15 +120,15 @@ func TestVote(t *testing.T) {
 			}
 			delete(f.env.timers, ElectionTimer)
 			require.Equal(t, test.want, f.ask(2, test.request))
-			require.Equal(t, test.want, f.ask(2, test.request), "a copy gets the same answer")
+			require.Equal(t, test.want, f.ask(2, test.request), "a duplicate request must receive the same reply")
 			_, reset := f.env.timers[ElectionTimer]
-			require.Equal(t, test.want.Granted, reset, "only a vote that is given resets the timer")
+			require.Equal(t, test.want.Granted, reset, "the timer must be reset only if the vote is granted")
 		})
 	}
 }
 
-// Rules for all servers (Figure 2): on a higher term, every server becomes a follower.
-func TestHigherTermMakesFollower(t *testing.T) {
+// A server that sees a higher term becomes a follower (Figure 2, rules for all servers).
+func TestHigherTermCausesStepDown(t *testing.T) {
 	messages := []node.Message{
 		RequestVote{Term: 9},
 		RequestVoteReply{Term: 9},
@@ -153,7 +153,7 @@ func TestHigherTermMakesFollower(t *testing.T) {
 			f.receive(2, m)
 			require.Equal(t, Follower, f.Role())
 			if _, heard := m.(AppendEntries); !heard {
-				require.Equal(t, time.Nanosecond, f.env.timers[ElectionTimer], "the timer of a candidate runs on")
+				require.Equal(t, time.Nanosecond, f.env.timers[ElectionTimer], "the candidate's election timer must keep running")
 			}
 			require.Equal(t, SteppedDown{Candidate, 2, 9}, f.env.notes[len(f.env.notes)-1])
 		})
@@ -161,17 +161,17 @@ func TestHigherTermMakesFollower(t *testing.T) {
 }
 
 // §5.2: a candidate that hears from a leader of its own term becomes a follower.
-func TestCandidateFollowsLeaderOfItsTerm(t *testing.T) {
+func TestCandidateYieldsToLeaderOfSameTerm(t *testing.T) {
 	f := boot(t, 1, 3)
 	f.expire(ElectionTimer)
 	f.sync()
 	require.Equal(t, AppendEntriesReply{Term: 1, Success: true}, f.ask(2, AppendEntries{Term: 1}))
 	require.Equal(t, Follower, f.Role())
 	f.receive(3, RequestVoteReply{Term: 1, Granted: true})
-	require.Equal(t, Follower, f.Role(), "votes are counted although the election is over")
+	require.Equal(t, Follower, f.Role(), "a late vote must be ignored")
 }
 
-func TestTwoLeadersOfOneTermPanic(t *testing.T) {
+func TestSecondLeaderInSameTermCausesPanic(t *testing.T) {
 	f := boot(t, 1, 3)
 	f.elect()
 	require.PanicsWithError(t, "Election Safety: servers 1 and 2 are both leaders in term 1", func() {
@@ -182,7 +182,7 @@ func TestTwoLeadersOfOneTermPanic(t *testing.T) {
 func TestSplitVoteRequiresTwoCandidates(t *testing.T) {
 	for name, c := range map[string]struct {
 		received []node.Message
-		want     []node.Mark // after two more timeouts
+		want     []node.Mark // coverage points after two more timeouts
 	}{
 		"isolated":           {nil, []node.Mark{markFailedElection, markFailedElection}},
 		"denied":             {[]node.Message{RequestVoteReply{Term: 6}}, []node.Mark{markFailedElection, markFailedElection}},

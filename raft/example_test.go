@@ -10,8 +10,8 @@ import (
 	"quorumlab/sim"
 )
 
-// Three servers elect a leader, which executes a client's request. After it crashes,
-// the other two elect a new one.
+// Three servers elect a leader, which executes a client's request. When the leader crashes,
+// the other two servers elect a new one.
 func Example() {
 	world := sim.New(sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Constant(5 * time.Millisecond)}})
 	config := raft.DefaultConfig([]node.ID{1, 2, 3})
@@ -24,7 +24,7 @@ func Example() {
 	first := world.Leader()
 	fmt.Println("there is a leader:", first != 0)
 
-	world.AddClient(func(env node.Env) node.Handler { return asking{env, first} })
+	world.AddClient(func(env node.Env) node.Handler { return oneShotClient{env, first} })
 	world.Run(3 * time.Second)
 	world.Crash(first)
 	world.Run(5 * time.Second)
@@ -35,22 +35,24 @@ func Example() {
 	// there is another: true
 }
 
-// asking is a client with a single request.
-type asking struct {
+// oneShotClient sends a single request and prints the status of the reply.
+type oneShotClient struct {
 	env    node.Env
 	leader node.ID
 }
 
-func (c asking) Start() {
+func (c oneShotClient) Start() {
 	c.env.Send(c.leader, rsm.Request{Client: 1, Sequence: 1, Command: rsm.Put("colour", "blue")})
 }
 
-func (c asking) Receive(_ node.ID, m node.Message) { fmt.Println("answer:", m.(rsm.Reply).Status) }
-func (c asking) Timeout(node.Timer)                {}
-func (c asking) Synced(node.Sync, error)           {}
+func (c oneShotClient) Receive(_ node.ID, m node.Message) {
+	fmt.Println("answer:", m.(rsm.Reply).Status)
+}
+func (c oneShotClient) Timeout(node.Timer)      {}
+func (c oneShotClient) Synced(node.Sync, error) {}
 
-// Invariants checks the servers after every event, and ends the run if a property of
-// the paper's Figure 3 is broken.
+// Invariants checks the servers after every event, and stops the run if a property from
+// Figure 3 of the paper is violated.
 func ExampleInvariants() {
 	world := sim.New(sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Constant(5 * time.Millisecond), Loss: 0.2}})
 	config := raft.DefaultConfig([]node.ID{1, 2, 3})
@@ -59,10 +61,10 @@ func ExampleInvariants() {
 			return raft.New(env, config, rsm.NewKeyValue())
 		})
 	}
-	judge := raft.NewInvariants()
+	checker := raft.NewInvariants()
 	world.Watch(func(id node.ID, h node.Handler) error {
-		return judge.Check(id, h.(*raft.Server))
+		return checker.Check(id, h.(*raft.Server))
 	})
-	fmt.Println(world.Run(10*time.Second), judge.CheckAll())
+	fmt.Println(world.Run(10*time.Second), checker.CheckAll())
 	// Output: <nil> <nil>
 }

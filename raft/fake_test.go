@@ -26,7 +26,7 @@ type fakeEnv struct {
 	disk   fakedisk.Disk
 }
 
-// envelope is a message that was sent.
+// envelope is a sent message and its recipient.
 type envelope struct {
 	to      node.ID
 	message node.Message
@@ -71,12 +71,12 @@ func (r *recorder) Restore(snapshot []byte) error {
 // fixture is a server with its environment.
 type fixture struct {
 	*Server
-	t       *testing.T
-	env     *fakeEnv
-	machine *recorder
-	config  Config
-	judge   *Invariants // checks the server after each event, in tests of whole clusters
-	broken  func(error) // receives violations; without it, they fail the test
+	t           *testing.T
+	env         *fakeEnv
+	machine     *recorder
+	config      Config
+	checker     *Invariants // if set, checks the server after each event; used in multi-server tests
+	onViolation func(error) // receives violations; if nil, a violation fails the test
 }
 
 // servers returns the IDs 1 to n.
@@ -88,7 +88,7 @@ func servers(n int) []node.ID {
 	return ids
 }
 
-// paperConfig is the Raft of the paper's Figure 2, without later additions.
+// paperConfig configures Raft as in Figure 2 of the paper, without the later extensions.
 func paperConfig(n int) Config {
 	config := DefaultConfig(servers(n))
 	config.PreVote, config.CheckQuorum, config.SnapshotEntries = false, false, 0
@@ -105,8 +105,8 @@ func bootConfig(t *testing.T, id node.ID, config Config) *fixture {
 	return f
 }
 
-// bootWith starts server id of n on a disk with a term and a log whose entries have the
-// given terms.
+// bootWith starts server id of n on a disk that already contains the given current term, and
+// one log entry for each of logTerms.
 func bootWith(t *testing.T, id node.ID, n int, term Term, logTerms ...Term) *fixture {
 	return bootConfigWith(t, id, paperConfig(n), term, logTerms...)
 }
@@ -124,12 +124,12 @@ func bootConfigWith(t *testing.T, id node.ID, config Config, term Term, logTerms
 	return f
 }
 
-// testEntry returns the only entry with this index and term.
+// testEntry returns an entry whose contents are determined by its index and term.
 func testEntry(i Index, t Term) Entry {
 	return Entry{Term: t, Request: rsm.Request{Client: rsm.ClientID(t), Sequence: uint64(i), Command: []byte{byte(t), byte(i)}}}
 }
 
-// testEntries returns entries with the given terms from index first on.
+// testEntries returns consecutive entries with the given terms, starting at index first.
 func testEntries(first Index, terms ...Term) []Entry {
 	var entries []Entry
 	for i, t := range terms {
@@ -141,7 +141,7 @@ func testEntries(first Index, terms ...Term) []Entry {
 // all returns the entries of a log.
 func (l *log) all() []Entry { return l.entries.slice(0, l.entries.length) }
 
-// logWith returns a log whose entries begin after an index.
+// logWith returns a log that is compacted up to index base and contains the given entries.
 func logWith(base Index, baseTerm Term, entries ...Entry) log {
 	l := log{base: base, baseTerm: baseTerm}
 	l.append(entries...)
@@ -164,17 +164,17 @@ func (f *fixture) restart() {
 	f.Server = New(f.env, f.config, f.machine)
 	f.Start()
 	f.env.now += time.Minute
-	f.look()
+	f.checkInvariants()
 }
 
-func (f *fixture) look() {
+func (f *fixture) checkInvariants() {
 	f.t.Helper()
-	if f.judge == nil || f.env.exit != nil {
+	if f.checker == nil || f.env.exit != nil {
 		return
 	}
-	err := f.judge.Check(f.env.id, f.Server)
-	if err != nil && f.broken != nil {
-		f.broken(err)
+	err := f.checker.Check(f.env.id, f.Server)
+	if err != nil && f.onViolation != nil {
+		f.onViolation(err)
 		return
 	}
 	require.NoError(f.t, err)
@@ -184,7 +184,7 @@ func (f *fixture) look() {
 func (f *fixture) receive(from node.ID, m node.Message) {
 	f.t.Helper()
 	f.Receive(from, m)
-	f.look()
+	f.checkInvariants()
 }
 
 // expire fires a pending timer without completing a sync.
@@ -193,15 +193,15 @@ func (f *fixture) expire(timer node.Timer) {
 	require.Contains(f.t, f.env.timers, timer, "the timer is not running")
 	delete(f.env.timers, timer)
 	f.Timeout(timer)
-	f.look()
+	f.checkInvariants()
 }
 
-// sync completes all syncs, including those that start meanwhile.
+// sync completes all pending syncs, and any new syncs that they trigger.
 func (f *fixture) sync() {
 	f.t.Helper()
 	for f.env.disk.Syncs() > 0 {
 		f.Synced(f.env.disk.EndSync(nil), nil)
-		f.look()
+		f.checkInvariants()
 	}
 }
 
@@ -230,8 +230,8 @@ func is[M any](m node.Message) bool {
 	return ok
 }
 
-// elect makes the server leader of the next term with a majority of votes. It drops the
-// server's messages.
+// elect makes the server the leader of the next term by granting it a majority of the votes,
+// and discards the messages that it sends.
 func (f *fixture) elect() {
 	f.t.Helper()
 	f.expire(ElectionTimer)
@@ -256,7 +256,7 @@ func (f *fixture) request(client rsm.ClientID, sequence uint64) {
 // clientAddress is the ID of the clients' machine.
 const clientAddress node.ID = 1001
 
-// logTerms returns the terms of the server's log.
+// logTerms returns the term of each entry in the server's log.
 func (f *fixture) logTerms() []Term {
 	var terms []Term
 	for _, e := range f.log.all() {
@@ -265,8 +265,8 @@ func (f *fixture) logTerms() []Term {
 	return terms
 }
 
-// exchange carries messages between two servers until none is left. It returns how
-// often the second one rejected entries, and drops messages to others.
+// exchange delivers messages between a and b until neither has any left, and drops messages to
+// other servers. It returns the number of AppendEntries that b rejected.
 func exchange(a, b *fixture) (refusals int) {
 	for {
 		a.sync()

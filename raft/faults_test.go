@@ -10,7 +10,7 @@ import (
 	"quorumlab/sim"
 )
 
-// faults returns a random schedule that ends after ten seconds.
+// faults returns a random fault schedule that ends within ten seconds.
 func faults(seed uint64) sim.Schedule {
 	random := rand.New(rand.NewPCG(seed, 0))
 	targets := []sim.Target{sim.AnyOne, sim.Leader, sim.Minority, sim.LeaderMinority, sim.Followers, sim.All}
@@ -45,21 +45,21 @@ func faultyConfig(seed uint64) sim.Config {
 	}
 }
 
-// faultySeeds is the number of runs of TestFaults for each cluster size.
+// faultySeeds is the number of runs of TestRandomFaults for each cluster size.
 const faultySeeds = 60
 
-// With crashes, partitions and a bad network, no invariant is broken, and no increment
-// is lost or made twice. After the faults, all clients are served.
-func TestFaults(t *testing.T) {
+// Under crashes, partitions and an unreliable network, all invariants hold and every increment
+// is applied exactly once. All clients complete their requests after the faults end.
+func TestRandomFaults(t *testing.T) {
 	var total sim.Stats
 	for _, n := range []int{1, 2, 3, 4, 5} {
-		for seed := range fewer(faultySeeds) {
+		for seed := range scaledRuns(faultySeeds) {
 			const clients, requests = 4, 40
 			c := newCluster(faultyConfig(seed), n, clients, requests)
 			c.world.Inject(faults(seed))
 			require.NoError(t, c.world.Run(20*time.Second), "n %d, seed %d", n, seed)
-			require.True(t, c.done(), "n %d, seed %d: the cluster does not recover", n, seed)
-			require.NoError(t, c.judge.CheckAll(), "n %d, seed %d", n, seed)
+			require.True(t, c.done(), "n %d, seed %d: the cluster must recover", n, seed)
+			require.NoError(t, c.checker.CheckAll(), "n %d, seed %d", n, seed)
 			c.requireEachAddedOnce(t, seed)
 			stats := c.world.Stats()
 			total.Crashes += stats.Crashes
@@ -74,7 +74,7 @@ func TestFaults(t *testing.T) {
 	require.Positive(t, total.UnsyncedBytesLost)
 }
 
-func TestDeterministic(t *testing.T) {
+func TestRunsAreDeterministic(t *testing.T) {
 	make := func() *sim.World {
 		c := newCluster(faultyConfig(7), 5, 3, 100)
 		c.world.Inject(faults(7))

@@ -12,14 +12,14 @@ import (
 	"quorumlab/rsm"
 )
 
-// A server was down while an entry in its log was committed. After its restart, the
-// leader of an earlier term may replace the entry.
-func TestAnEarlierLeaderMayReplaceWhatIsCommittedLater(t *testing.T) {
-	for _, term := range []Term{2, 3} { // of the server that was down
-		s := newScene(t)
+// If an entry is committed while a server is down, a stale leader may still overwrite that
+// server's copy. This is a violation only if the server has reached the term of the commit.
+func TestStaleLeaderMayOverwriteEntryCommittedLater(t *testing.T) {
+	for _, term := range []Term{2, 3} { // the term of the server that was down
+		s := newManualCluster(t)
 		s.set(2, Leader, 2, 1, 2)
 		sleeper := s.set(3, Follower, 2, 1, 1)
-		for _, id := range []node.ID{1, 2} { // vote for 1
+		for _, id := range []node.ID{1, 2} { // both vote for server 1
 			r := s.reboot(id)
 			r.log, r.currentTerm, r.votedFor = logOf(1, 1, 3), 3, 1
 			require.NoError(t, s.check(id))
@@ -38,57 +38,57 @@ func TestAnEarlierLeaderMayReplaceWhatIsCommittedLater(t *testing.T) {
 	}
 }
 
-func TestInvariantsNameWhatIsBroken(t *testing.T) {
+func TestInvariantsReportViolatedProperty(t *testing.T) {
 	tests := []struct {
 		name      string
 		invariant string
-		damage    func(s *scene) (seenAt node.ID)
+		damage    func(s *manualCluster) (seenAt node.ID)
 	}{
-		{"two leaders of a term", electionSafety, func(s *scene) node.ID {
+		{"two leaders in one term", electionSafety, func(s *manualCluster) node.ID {
 			s.servers[3].role = Leader
 			return 3
 		}},
-		{"the same server, elected again after it forgot", electionSafety, func(s *scene) node.ID {
+		{"a server is elected again in the same term after losing its state", electionSafety, func(s *manualCluster) node.ID {
 			r := s.reboot(1)
 			r.role, r.currentTerm, r.votedFor, r.log = Leader, 2, 1, logOf(1, 2)
 			return 1
 		}},
-		{"a leader hands over without a reason", configurationChange, func(s *scene) node.ID {
+		{"a leader names a successor although it was not removed", configurationChange, func(s *manualCluster) node.ID {
 			s.servers[1].votes = member{voters: true}
 			s.servers[1].succession = offer{s.servers[1].currentTerm, 2}
 			return 1
 		}},
-		{"two votes in a term", electionSafety, func(s *scene) node.ID {
+		{"two votes in a term", electionSafety, func(s *manualCluster) node.ID {
 			s.servers[3].votedFor = 1
 			require.NoError(s.t, s.check(3))
 			s.servers[3].votedFor = 2
 			return 3
 		}},
-		{"leader removes entries", leaderAppendOnly, func(s *scene) node.ID {
+		{"leader removes entries", leaderAppendOnly, func(s *manualCluster) node.ID {
 			s.set(1, Leader, 2, 1, 2, 2)
 			s.servers[1].log.truncate(3)
 			return 1
 		}},
-		{"leader replaces an entry", leaderAppendOnly, func(s *scene) node.ID {
+		{"leader replaces an entry", leaderAppendOnly, func(s *manualCluster) node.ID {
 			s.servers[1].log = logWith(0, 0, testEntry(1, 1), Entry{Term: 2})
 			return 1
 		}},
-		{"same index and term, other content", logMatching, func(s *scene) node.ID {
+		{"same index and term, different content", logMatching, func(s *manualCluster) node.ID {
 			s.servers[3].log.append(Entry{Term: 2})
 			return 3
 		}},
-		{"same entry, other history", logMatching, func(s *scene) node.ID {
+		{"same entry, different predecessors", logMatching, func(s *manualCluster) node.ID {
 			r := s.reboot(3)
 			r.currentTerm, r.log = 2, logOf(2, 2)
 			return 3
 		}},
-		{"leader without a committed entry", leaderCompleteness, func(s *scene) node.ID {
+		{"leader without a committed entry", leaderCompleteness, func(s *manualCluster) node.ID {
 			s.vote(3, 3)
 			s.servers[3].role = Leader
 			s.servers[3].log = logOf(1, 3)
 			return 3
 		}},
-		{"entry committed that an elected leader lacks", leaderCompleteness, func(s *scene) node.ID {
+		{"an entry is committed although a later leader is missing it", leaderCompleteness, func(s *manualCluster) node.ID {
 			s.set(1, Leader, 2, 1, 2, 2)
 			s.set(2, Follower, 2, 1, 2, 2)
 			s.set(3, Follower, 3, 1, 2)
@@ -101,42 +101,42 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			s.servers[1].commit(3)
 			return 1
 		}},
-		{"other entry committed at an index", stateMachineSafety, func(s *scene) node.ID {
+		{"different entries committed at one index", stateMachineSafety, func(s *manualCluster) node.ID {
 			s.set(3, Follower, 2, 1, 1)
 			s.servers[3].commit(2)
 			return 3
 		}},
-		{"committed entry removed", stateMachineSafety, func(s *scene) node.ID {
+		{"committed entry removed", stateMachineSafety, func(s *manualCluster) node.ID {
 			s.servers[2].log.truncate(2)
 			return 2
 		}},
-		{"commit index beyond the log", stateMachineSafety, func(s *scene) node.ID {
+		{"commit index beyond the log", stateMachineSafety, func(s *manualCluster) node.ID {
 			s.servers[3].commitIndex = 2
 			return 3
 		}},
-		{"applied beyond the commit index", stateMachineSafety, func(s *scene) node.ID {
+		{"applied beyond the commit index", stateMachineSafety, func(s *manualCluster) node.ID {
 			s.servers[2].lastApplied = 1
 			return 2
 		}},
-		{"something else applied", stateMachineSafety, func(s *scene) node.ID {
+		{"different commands applied", stateMachineSafety, func(s *manualCluster) node.ID {
 			s.servers[2].appliedHash = 1
 			s.servers[2].commit(2)
 			return 2
 		}},
-		{"applied index goes down", stateMachineSafety, func(s *scene) node.ID {
+		{"applied index goes down", stateMachineSafety, func(s *manualCluster) node.ID {
 			s.commit(2, 2)
 			s.servers[2].lastApplied, s.servers[2].appliedHash = 0, 0
 			return 2
 		}},
-		{"term goes down", termsNeverGoDown, func(s *scene) node.ID {
+		{"term goes down", termsNeverGoDown, func(s *manualCluster) node.ID {
 			s.servers[3].currentTerm = 1
 			return 3
 		}},
-		{"vote for itself forgotten", electionSafety, func(s *scene) node.ID {
+		{"vote for itself forgotten", electionSafety, func(s *manualCluster) node.ID {
 			s.reboot(1).currentTerm = 1
 			return 1
 		}},
-		{"vote that made a leader forgotten", electionSafety, func(s *scene) node.ID {
+		{"vote that elected a leader forgotten", electionSafety, func(s *manualCluster) node.ID {
 			s.vote(1, 3)
 			s.servers[1].role = Leader
 			s.servers[1].peers[0].granted = true
@@ -145,31 +145,31 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			r.currentTerm, r.log = 3, logOf(1, 2)
 			return 2
 		}},
-		{"terms go down along the log", termsNeverGoDown, func(s *scene) node.ID {
+		{"entry terms decrease along the log", termsNeverGoDown, func(s *manualCluster) node.ID {
 			s.servers[2].log.append(testEntry(3, 1))
 			return 2
 		}},
-		{"entry of a term to come", termsNeverGoDown, func(s *scene) node.ID {
+		{"entry from a future term", termsNeverGoDown, func(s *manualCluster) node.ID {
 			s.servers[2].log.append(testEntry(3, 3))
 			return 2
 		}},
-		{"commit index goes down", commitNeverDown, func(s *scene) node.ID {
+		{"commit index goes down", commitNeverDown, func(s *manualCluster) node.ID {
 			s.servers[1].commitIndex = 1
 			return 1
 		}},
-		{"match index goes down", matchNeverDown, func(s *scene) node.ID {
+		{"match index goes down", matchNeverDown, func(s *manualCluster) node.ID {
 			s.servers[1].peers[0].matchIndex = 2
 			require.NoError(s.t, s.check(1))
 			s.servers[1].peers[0].matchIndex = 1
 			return 1
 		}},
-		{"leader that may have forgotten what it stored", leaderCompleteness, func(s *scene) node.ID {
+		{"leader that may have lost acknowledged entries", leaderCompleteness, func(s *manualCluster) node.ID {
 			s.servers[3].role, s.servers[3].currentTerm, s.servers[3].log = Leader, 3, logOf(1, 2)
 			s.servers[3].loss = loss{index: 2, term: 2}
 			return 3
 		}},
-		{"two leaders, each with a majority", oneLeaderCommits, func(s *scene) node.ID {
-			// Server 3 has a different configuration, whose only member it is.
+		{"two leaders, each with a majority", oneLeaderCommits, func(s *manualCluster) node.ID {
+			// Server 3 has a different configuration, in which it is the only member.
 			r := s.reboot(3)
 			r.configurations = []configured{{0, 0, &Configuration{Voters: []node.ID{3}}}}
 			r.currentTerm, r.votedFor, r.log = 3, 3, logOf(1, 2)
@@ -177,14 +177,14 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			r.role = Leader
 			return 3
 		}},
-		{"elected by a minority", electionSafety, func(s *scene) node.ID {
+		{"elected by a minority", electionSafety, func(s *manualCluster) node.ID {
 			r := s.set(3, Follower, 3, 1, 2)
 			r.votedFor = 3
 			require.NoError(s.t, s.check(3))
 			r.role = Leader
 			return 3
 		}},
-		{"elected by votes for another", electionSafety, func(s *scene) node.ID {
+		{"elected by votes for another candidate", electionSafety, func(s *manualCluster) node.ID {
 			s.vote(2, 3)
 			r := s.reboot(3)
 			r.currentTerm, r.votedFor, r.log = 3, 3, logOf(1, 2)
@@ -192,73 +192,73 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			r.role = Leader
 			return 3
 		}},
-		{"entry of an earlier term committed by itself", stateMachineSafety, func(s *scene) node.ID {
+		{"entry from an earlier term committed by counting replicas", stateMachineSafety, func(s *manualCluster) node.ID {
 			s.set(2, Follower, 2, 1, 2, 2)
 			s.set(1, Leader, 2, 1, 2, 2)
 			s.set(1, Leader, 3, 1, 2, 2)
 			s.servers[1].commit(3)
 			return 1
 		}},
-		{"committed by a follower first", stateMachineSafety, func(s *scene) node.ID {
+		{"committed by a follower first", stateMachineSafety, func(s *manualCluster) node.ID {
 			s.set(1, Leader, 2, 1, 2, 2)
 			s.set(2, Follower, 2, 1, 2, 2)
 			s.servers[2].commit(3)
 			return 2
 		}},
-		{"committed before it is durable", committedMajority, func(s *scene) node.ID {
+		{"committed before it is durable", committedMajority, func(s *manualCluster) node.ID {
 			s.set(2, Follower, 2, 1, 2, 2)
 			s.slow = true
 			s.servers[1].appendToLog(3, []Entry{testEntry(3, 2)})
 			s.servers[1].commit(3)
 			return 1
 		}},
-		{"durable before the sync has ended", durableIsTrue, func(s *scene) node.ID {
+		{"durable before the sync completes", durableIsTrue, func(s *manualCluster) node.ID {
 			s.slow = true
 			s.servers[1].appendToLog(3, []Entry{testEntry(3, 2)})
 			s.servers[1].journal.durable = 3
 			return 1
 		}},
-		{"entry that the leader does not hold", followersFollow, func(s *scene) node.ID {
+		{"entry that the leader does not hold", followersFollow, func(s *manualCluster) node.ID {
 			s.servers[3].log.append(testEntry(2, 2), testEntry(3, 2))
 			return 3
 		}},
-		{"entry in a term without a leader", followersFollow, func(s *scene) node.ID {
+		{"entry in a term without a leader", followersFollow, func(s *manualCluster) node.ID {
 			s.vote(2, 3)
 			s.servers[3].log.append(testEntry(2, 2))
 			return 3
 		}},
-		{"leader adds an entry of the past", followersFollow, func(s *scene) node.ID {
+		{"leader appends an entry from an earlier term", followersFollow, func(s *manualCluster) node.ID {
 			s.set(2, Leader, 3, 1, 2)
 			s.servers[2].log.append(testEntry(3, 2))
 			return 2
 		}},
-		{"entry removed that the leader holds", followersFollow, func(s *scene) node.ID {
+		{"follower removes an entry that the leader stores", followersFollow, func(s *manualCluster) node.ID {
 			s.set(1, Leader, 2, 1, 2, 2)
 			s.set(3, Follower, 2, 1, 2, 2)
 			s.servers[3].log.truncate(3)
 			return 3
 		}},
-		{"match index beyond what the peer stores", matchIsTrue, func(s *scene) node.ID {
+		{"match index beyond the peer's log", matchIsTrue, func(s *manualCluster) node.ID {
 			s.servers[1].peers[1].matchIndex = 2
 			return 1
 		}},
-		{"match index beyond what the peer's disk holds", matchIsTrue, func(s *scene) node.ID {
+		{"match index beyond the peer's durable entries", matchIsTrue, func(s *manualCluster) node.ID {
 			s.slow = true
 			s.servers[3].appendToLog(2, []Entry{testEntry(2, 2)})
 			require.NoError(s.t, s.check(3))
 			s.servers[1].peers[1].matchIndex = 2
 			return 1
 		}},
-		{"match index where the logs differ", matchIsTrue, func(s *scene) node.ID {
+		{"match index where the logs differ", matchIsTrue, func(s *manualCluster) node.ID {
 			s.set(3, Follower, 2, 1, 1)
 			s.servers[1].peers[1].matchIndex = 2
 			return 1
 		}},
-		{"configuration that is not in the log", configurationInLog, func(s *scene) node.ID {
+		{"configuration that is not in the log", configurationInLog, func(s *manualCluster) node.ID {
 			s.servers[3].configurations = append(s.servers[3].configurations, configured{7, 0, &Configuration{Voters: servers(3)}})
 			return 3
 		}},
-		{"configuration kept after truncation", configurationInLog, func(s *scene) node.ID {
+		{"configuration kept after truncation", configurationInLog, func(s *manualCluster) node.ID {
 			four := &Configuration{Voters: servers(4)}
 			s.reconfigure(four)
 			require.NoError(s.t, s.check(1))
@@ -270,36 +270,36 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			r.log.append(testEntry(3, 3))
 			return 3
 		}},
-		{"configuration in the log ignored", configurationInLog, func(s *scene) node.ID {
+		{"configuration in the log ignored", configurationInLog, func(s *manualCluster) node.ID {
 			four := &Configuration{Voters: servers(4)}
 			s.reconfigure(four)
 			require.NoError(s.t, s.check(1))
 			s.servers[3].log.append(testEntry(2, 2), Entry{Term: 2, Configuration: four})
 			return 3
 		}},
-		{"two servers changed at once", configurationChange, func(s *scene) node.ID {
+		{"two servers changed at once", configurationChange, func(s *manualCluster) node.ID {
 			s.reconfigure(&Configuration{Voters: servers(3)}, &Configuration{Voters: servers(5)})
 			return 1
 		}},
-		{"joint configuration that is not left", configurationChange, func(s *scene) node.ID {
+		{"joint configuration followed by the wrong configuration", configurationChange, func(s *manualCluster) node.ID {
 			s.reconfigure(&Configuration{Voters: servers(5), Old: servers(3)}, &Configuration{Voters: servers(4)})
 			return 1
 		}},
-		{"configuration before the last is committed", configurationChange, func(s *scene) node.ID {
+		{"configuration appended before the previous one is committed", configurationChange, func(s *manualCluster) node.ID {
 			s.reconfigure(&Configuration{Voters: servers(4)}, &Configuration{Voters: servers(3)})
 			return 1
 		}},
-		{"configuration before an entry of the term is committed", stateMachineSafety, func(s *scene) node.ID {
+		{"configuration appended before an entry from the current term is committed", stateMachineSafety, func(s *manualCluster) node.ID {
 			s.set(1, Leader, 3, 1, 2)
 			s.reconfigure(&Configuration{Voters: servers(4)})
 			return 1
 		}},
-		{"log behind an entry of another term", logMatching, func(s *scene) node.ID {
+		{"compacted log has the wrong base term", logMatching, func(s *manualCluster) node.ID {
 			s.servers[1].log.compact(2)
 			s.servers[1].log.baseTerm = 1
 			return 1
 		}},
-		{"snapshot without the configuration", snapshotSafety, func(s *scene) node.ID {
+		{"snapshot without the configuration", snapshotSafety, func(s *manualCluster) node.ID {
 			s.reconfigure(&Configuration{Voters: servers(2)})
 			require.NoError(s.t, s.check(1))
 			r := s.servers[2]
@@ -312,36 +312,36 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			s.snapshot(1, snapshot{index: 3, term: 2, hash: s.servers[1].appliedHash})
 			return 1
 		}},
-		{"log compacted beyond what is committed", snapshotSafety, func(s *scene) node.ID {
+		{"log compacted beyond the commit index", snapshotSafety, func(s *manualCluster) node.ID {
 			s.servers[3].log.reset(3, 2)
 			return 3
 		}},
-		{"snapshot of something else", snapshotSafety, func(s *scene) node.ID {
+		{"snapshot of different commands", snapshotSafety, func(s *manualCluster) node.ID {
 			s.snapshot(1, snapshot{index: 2, term: 2, hash: 1})
 			return 1
 		}},
-		{"snapshot with the wrong term", logMatching, func(s *scene) node.ID {
+		{"snapshot with the wrong term", logMatching, func(s *manualCluster) node.ID {
 			s.snapshot(1, snapshot{index: 2, term: 1, hash: s.servers[1].appliedHash})
 			return 1
 		}},
-		{"snapshots of two states", snapshotSafety, func(s *scene) node.ID {
+		{"snapshots at one index with different states", snapshotSafety, func(s *manualCluster) node.ID {
 			s.snapshot(1, snapshot{index: 2, term: 2, hash: s.servers[1].appliedHash, state: blob.Of([]byte("one"))})
 			require.NoError(s.t, s.check(1))
 			s.commit(2, 2)
 			s.snapshot(2, snapshot{index: 2, term: 2, hash: s.servers[1].appliedHash, state: blob.Of([]byte("two"))})
 			return 2
 		}},
-		{"a snapshot that no server had saved", snapshotDurable, func(s *scene) node.ID {
+		{"a snapshot that no server had saved", snapshotDurable, func(s *manualCluster) node.ID {
 			s.servers[1].snapshot = snapshot{index: 2, term: 2, hash: s.servers[1].appliedHash}
 			return 1
 		}},
-		{"a snapshot before it is on the disk", snapshotDurable, func(s *scene) node.ID {
+		{"a snapshot is used before it is durable", snapshotDurable, func(s *manualCluster) node.ID {
 			s.slow = true
-			s.servers[1].journal.saveVote(2, 1) // in the same event
+			s.servers[1].journal.saveVote(2, 1) // leaves an unsynced write in the same event as the snapshot
 			s.snapshot(1, snapshot{index: 2, term: 2, hash: s.servers[1].appliedHash})
 			return 1
 		}},
-		{"a snapshot of which only the parts are written", snapshotDurable, func(s *scene) node.ID {
+		{"a snapshot is used when only its parts are written", snapshotDurable, func(s *manualCluster) node.ID {
 			s.snapshot(1, snapshot{index: 2, term: 2, hash: s.servers[1].appliedHash})
 			s.servers[1].saving = &saving{snapshot: s.servers[1].snapshot, parts: true}
 			s.servers[1].snapshot = snapshot{}
@@ -349,7 +349,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			s.servers[1].snapshot, s.servers[1].saving = s.servers[1].saving.snapshot, nil
 			return 1
 		}},
-		{"a snapshot is complete before its parts are on the disk", snapshotDurable, func(s *scene) node.ID {
+		{"a snapshot is completed before its parts are durable", snapshotDurable, func(s *manualCluster) node.ID {
 			s.slow = true
 			s.servers[1].journal.saveVote(2, 1)
 			s.servers[1].saving = &saving{snapshot: snapshot{index: 2}, parts: true}
@@ -357,20 +357,20 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			s.servers[1].saving.parts = false
 			return 1
 		}},
-		{"a snapshot is complete as soon as its parts are written", snapshotDurable, func(s *scene) node.ID {
+		{"a snapshot is completed as soon as its parts are written", snapshotDurable, func(s *manualCluster) node.ID {
 			s.servers[1].saving = &saving{snapshot: snapshot{index: 2, encoded: blob.Of([]byte("a"), []byte("b"))}}
 			return 1
 		}},
-		{"something else behind a snapshot", logMatching, func(s *scene) node.ID {
+		{"different entry after a snapshot", logMatching, func(s *manualCluster) node.ID {
 			s.servers[3].log = logWith(1, 1, Entry{Term: 2})
 			return 3
 		}},
-		{"committed by a minority", committedMajority, func(s *scene) node.ID {
+		{"committed by a minority", committedMajority, func(s *manualCluster) node.ID {
 			s.set(1, Leader, 2, 1, 2, 2)
 			s.servers[1].commit(3)
 			return 1
 		}},
-		{"a vote although the leader was heard", sticks, func(s *scene) node.ID {
+		{"a vote despite recent contact with the leader", sticks, func(s *manualCluster) node.ID {
 			s.servers[2].currentTerm, s.servers[2].votedFor = 3, 2
 			require.NoError(s.t, s.check(2))
 			s.servers[3].config.CheckQuorum = true
@@ -379,11 +379,11 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			s.servers[3].currentTerm, s.servers[3].votedFor = 3, 2
 			return 3
 		}},
-		{"a vote for one whose disk does not know of it", electionSafety, func(s *scene) node.ID {
+		{"a vote for a candidate whose own vote is not durable", electionSafety, func(s *manualCluster) node.ID {
 			s.servers[3].currentTerm, s.servers[3].votedFor = 3, 2
 			return 3
 		}},
-		{"a vote of a server that does not know what it has lost", leaderCompleteness, func(s *scene) node.ID {
+		{"a vote by a server under repair", leaderCompleteness, func(s *manualCluster) node.ID {
 			s.servers[2].currentTerm, s.servers[2].votedFor = 3, 2
 			require.NoError(s.t, s.check(2))
 			r := s.reboot(3)
@@ -392,14 +392,14 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			r.currentTerm, r.votedFor = 3, 2
 			return 3
 		}},
-		{"repaired before all is back", repairedTruly, func(s *scene) node.ID {
+		{"repair ends before the lost entries are restored", repairedTruly, func(s *manualCluster) node.ID {
 			r := s.reboot(2)
 			r.currentTerm, r.log, r.loss = 2, logOf(1), loss{index: 2, term: 2}
 			require.NoError(s.t, s.check(2))
 			r.loss = loss{}
 			return 2
 		}},
-		{"repaired before what it does not know of is back", repairedTruly, func(s *scene) node.ID {
+		{"repair ends while entries that the server is unaware of are missing", repairedTruly, func(s *manualCluster) node.ID {
 			r := s.reboot(2)
 			r.currentTerm, r.log, r.loss = 2, logOf(1), loss{index: 1, term: 2}
 			require.NoError(s.t, s.check(2))
@@ -407,7 +407,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			r.loss = loss{}
 			return 2
 		}},
-		{"elected before its own vote is on its disk", electionSafety, func(s *scene) node.ID {
+		{"elected before its own vote is durable", electionSafety, func(s *manualCluster) node.ID {
 			s.servers[3].currentTerm, s.servers[3].votedFor = 3, 3
 			require.NoError(s.t, s.check(3))
 			s.servers[2].currentTerm, s.servers[2].votedFor = 3, 3
@@ -422,7 +422,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			r.role = Leader
 			return 2
 		}},
-		{"an answer from a term in which the peer never was", matchIsTrue, func(s *scene) node.ID {
+		{"a reply from a term that the peer never reached", matchIsTrue, func(s *manualCluster) node.ID {
 			s.servers[2].currentTerm, s.servers[2].votedFor = 3, 2
 			require.NoError(s.t, s.check(2))
 			s.servers[1].role, s.servers[1].currentTerm, s.servers[1].votedFor = Follower, 3, 2
@@ -432,37 +432,37 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			s.servers[2].peers[1].matchIndex = 1
 			return 2
 		}},
-		{"a term without a candidate", termsBegin, func(s *scene) node.ID {
+		{"a term without a candidate", termsBegin, func(s *manualCluster) node.ID {
 			s.servers[3].currentTerm = 3
 			return 3
 		}},
-		{"runs for election without pre-votes", preVotes, func(s *scene) node.ID {
-			s.letDown(2)
+		{"runs for election without pre-votes", preVotes, func(s *manualCluster) node.ID {
+			s.loseLeaderContact(2)
 			s.servers[3].config.PreVote = true
-			s.stand(3, 3)
+			s.makeCandidate(3, 3)
 			return 3
 		}},
-		{"stands, and all others hear their leader", preVotes, func(s *scene) node.ID {
-			s.letDown(2) // before it was asked
+		{"runs for election while all other servers hear from the leader", preVotes, func(s *manualCluster) node.ID {
+			s.loseLeaderContact(2) // before the pre-vote is requested
 			s.preVote(3)
 			require.NoError(s.t, s.check(1))
 			s.servers[2].heardAt = s.servers[2].env.Now()
 			require.NoError(s.t, s.check(2))
-			s.stand(3, 3)
+			s.makeCandidate(3, 3)
 			return 3
 		}},
-		{"stands with one group of a joint configuration", preVotes, func(s *scene) node.ID {
+		{"runs for election with pre-votes from half of a joint configuration", preVotes, func(s *manualCluster) node.ID {
 			s.reconfigure(&Configuration{Voters: servers(5), Old: servers(3)})
 			r := s.servers[3]
 			r.log = logOf(1, 2)
 			r.appendToLog(3, []Entry{*s.servers[1].log.at(3)})
 			require.NoError(s.t, s.check(1))
 			s.preVote(3)
-			s.letDown(2)
-			s.stand(3, 3)
+			s.loseLeaderContact(2)
+			s.makeCandidate(3, 3)
 			return 3
 		}},
-		{"a read answered too early", readsOwnRound, func(s *scene) node.ID {
+		{"a read served before its round is acknowledged", readsOwnRound, func(s *manualCluster) node.ID {
 			r := s.servers[1]
 			r.config.Reads = ReadIndex
 			r.reads.round, r.reads.waiting = 1, []waitingRead{{round: 1, from: 9}}
@@ -470,33 +470,33 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			r.reads.waiting = nil
 			return 1
 		}},
-		{"a read that joins a round", readsOwnRound, func(s *scene) node.ID {
+		{"a read joins a round that has already started", readsOwnRound, func(s *manualCluster) node.ID {
 			r := s.servers[1]
 			r.config.Reads, r.reads.round = ReadIndex, 1
 			require.NoError(s.t, s.check(1))
 			r.reads.waiting = []waitingRead{{round: 1}}
 			return 1
 		}},
-		{"a round answered by a server that has not heard of it", readsOwnRound, func(s *scene) node.ID {
+		{"a round acknowledged by a server that never received it", readsOwnRound, func(s *manualCluster) node.ID {
 			r := s.servers[1]
 			r.config.Reads, r.reads.round = ReadIndex, 1
 			require.NoError(s.t, s.check(1))
 			require.NoError(s.t, s.check(2))
 			r.reads.acked, r.peers[0].round = 1, 1
-			require.NoError(s.t, s.check(1), "it has run since")
+			require.NoError(s.t, s.check(1), "server 2 has handled an event since the round started")
 			r.reads.round = 2
 			require.NoError(s.t, s.check(1))
 			r.reads.acked, r.peers[0].round = 2, 2
 			return 1
 		}},
-		{"a round answered by less than a majority", readsOwnRound, func(s *scene) node.ID {
+		{"a round acknowledged by a minority", readsOwnRound, func(s *manualCluster) node.ID {
 			r := s.servers[1]
 			r.config.Reads, r.reads.round = ReadIndex, 1
 			require.NoError(s.t, s.check(1))
 			r.reads.acked = 1
 			return 1
 		}},
-		{"a round answered by one group of a joint configuration", readsOwnRound, func(s *scene) node.ID {
+		{"a round acknowledged by half of a joint configuration", readsOwnRound, func(s *manualCluster) node.ID {
 			s.reconfigure(&Configuration{Voters: servers(5), Old: servers(3)})
 			r := s.servers[1]
 			r.config.Reads, r.reads.round = ReadIndex, 1
@@ -505,7 +505,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			r.reads.acked, r.peers[0].round = 1, 1
 			return 1
 		}},
-		{"a leader that has heard no majority goes on", quorumHeard, func(s *scene) node.ID {
+		{"a leader continues without hearing from a majority", quorumHeard, func(s *manualCluster) node.ID {
 			s.reconfigure(&Configuration{Voters: servers(4)})
 			r := s.servers[1]
 			r.config.CheckQuorum, r.peers[1].active, r.peers[2].active = true, false, false
@@ -513,27 +513,27 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			r.peers[0].active = false
 			return 1
 		}},
-		{"a change under way that is nowhere", configurationChange, func(s *scene) node.ID {
+		{"a pending membership change with no learners or log entry", configurationChange, func(s *manualCluster) node.ID {
 			s.servers[1].change = &membership{request: rsm.ChangeMembership{ID: 1}}
 			return 1
 		}},
-		{"a lease that lasts too long", leaseInTime, func(s *scene) node.ID {
+		{"a lease that lasts too long", leaseInTime, func(s *manualCluster) node.ID {
 			s.lease()
 			s.servers[1].env.(*fakeEnv).now = 140 * time.Millisecond
 			return 1
 		}},
-		{"a lease without a round", leaseInTime, func(s *scene) node.ID {
+		{"a lease without a round", leaseInTime, func(s *manualCluster) node.ID {
 			r := s.servers[1]
 			r.config.Reads, r.reads.leaseUntil = ReadLease, time.Second
 			return 1
 		}},
-		{"a lease of a leader that told another server to run for election", leaseInTime, func(s *scene) node.ID {
+		{"a lease of a leader that told another server to run for election", leaseInTime, func(s *manualCluster) node.ID {
 			s.servers[1].transfer = transfer{to: 2, told: true}
 			require.NoError(s.t, s.check(1))
 			s.lease()
 			return 1
 		}},
-		{"elected during a lease", leaseAlone, func(s *scene) node.ID {
+		{"elected during a lease", leaseAlone, func(s *manualCluster) node.ID {
 			s.lease()
 			require.NoError(s.t, s.check(1))
 			for _, id := range []node.ID{2, 3} {
@@ -543,7 +543,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			s.servers[2].role = Leader
 			return 2
 		}},
-		{"committed and then lost in a restart", committedMajority, func(s *scene) node.ID {
+		{"committed and then lost in a restart", committedMajority, func(s *manualCluster) node.ID {
 			r := s.reboot(2)
 			r.currentTerm, r.log = 2, logOf(1)
 			return 2
@@ -560,15 +560,15 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 	}
 }
 
-// A vote that could not be written must not count as durable, or the invariants would demand too
-// much of a later repair.
+// A vote whose write failed must not be treated as durable. Otherwise, the invariants would
+// require a later repair to restore state that was never on disk.
 func TestFailedVoteIsNotDurable(t *testing.T) {
 	f := bootWith(t, 1, 3, 1)
-	judge := NewInvariants()
-	require.NoError(t, judge.Check(1, f.Server))
+	checker := NewInvariants()
+	require.NoError(t, checker.Check(1, f.Server))
 	f.env.disk.Broken = errors.New("the disk is full")
 	f.expire(ElectionTimer)
 	require.Equal(t, Term(2), f.currentTerm)
-	require.NoError(t, judge.Check(1, f.Server))
-	require.Equal(t, Term(1), judge.servers[0].voteOnDisk().term)
+	require.NoError(t, checker.Check(1, f.Server))
+	require.Equal(t, Term(1), checker.servers[0].voteOnDisk().term)
 }

@@ -10,8 +10,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// No answer is sent before the disk holds what it promises.
-func TestNothingIsPromisedBeforeItIsDurable(t *testing.T) {
+// A message is not sent until the state that it reports is durable.
+func TestMessagesWaitUntilStateIsDurable(t *testing.T) {
 	tests := []struct {
 		name   string
 		make   func(f *fixture)
@@ -21,7 +21,7 @@ func TestNothingIsPromisedBeforeItIsDurable(t *testing.T) {
 		{"entries", func(f *fixture) {
 			f.receive(2, AppendEntries{Term: 1, Entries: testEntries(1, 1)})
 		}, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 1}},
-		{"refusal in a new term", func(f *fixture) {
+		{"rejection in a new term", func(f *fixture) {
 			f.receive(2, AppendEntries{Term: 7, PrevLogIndex: 1, PrevLogTerm: 1})
 		}, AppendEntriesReply{Term: 7, PrevLogIndex: 1, ConflictIndex: 1}},
 		{"candidacy", func(f *fixture) { f.expire(ElectionTimer) }, RequestVote{Term: 2}},
@@ -37,8 +37,8 @@ func TestNothingIsPromisedBeforeItIsDurable(t *testing.T) {
 	}
 }
 
-// Messages that wait during a sync are sent after the next one, which covers all of
-// them.
+// Writes that are issued while a sync is in flight share the next sync, which releases all of
+// their replies.
 func TestSyncsAreGrouped(t *testing.T) {
 	f := bootWith(t, 2, 3, 1)
 	for i := range 3 {
@@ -62,11 +62,11 @@ func TestRestartReplaysTermVoteAndLog(t *testing.T) {
 	require.Equal(t, node.ID(2), f.votedFor)
 	require.Equal(t, testEntries(1, 4, 4, 5), f.log.all())
 	require.Equal(t, Follower, f.Role())
-	require.Zero(t, f.CommitIndex(), "volatile: the next leader tells")
+	require.Zero(t, f.CommitIndex(), "commitIndex must not survive a restart")
 	require.Equal(t, RequestVoteReply{6, false}, f.ask(3, RequestVote{Term: 6, LastLogIndex: 9, LastLogTerm: 6}))
 }
 
-func TestCrashLosesWhatWasNotSynced(t *testing.T) {
+func TestCrashDiscardsUnsyncedState(t *testing.T) {
 	f := boot(t, 1, 3)
 	f.ask(2, AppendEntries{Term: 1, Entries: testEntries(1, 1)})
 	f.receive(2, AppendEntries{Term: 1, PrevLogIndex: 1, PrevLogTerm: 1, Entries: testEntries(2, 1)})
@@ -78,9 +78,9 @@ func TestCrashLosesWhatWasNotSynced(t *testing.T) {
 	require.Zero(t, f.votedFor)
 }
 
-// Files written before a restart may not be durable, so a message that depends on them
-// waits for a sync.
-func TestWhatWasReadIsSyncedBeforeItIsPromised(t *testing.T) {
+// Data that is read after a process restart may not be durable yet, so a reply that depends on
+// it waits for a sync.
+func TestRecoveredEntriesAreSyncedBeforeReply(t *testing.T) {
 	f := boot(t, 1, 3)
 	f.receive(2, AppendEntries{Term: 1, Entries: testEntries(1, 1)})
 	f.restart()
@@ -93,17 +93,17 @@ func TestWhatWasReadIsSyncedBeforeItIsPromised(t *testing.T) {
 	require.Len(t, f.take(), 1)
 }
 
-// After a failed sync, the server stops, and its waiting messages are never sent.
-func TestFailedSyncEndsTheServer(t *testing.T) {
+// After a failed sync, the server exits without sending the messages that were waiting for it.
+func TestServerExitsAfterFailedSync(t *testing.T) {
 	f := boot(t, 1, 3)
 	f.receive(2, RequestVote{Term: 2})
 	f.Synced(f.env.disk.EndSync(node.ErrIO), node.ErrIO)
 	require.ErrorIs(t, f.env.exit, node.ErrIO)
 	require.Empty(t, f.take())
-	require.Zero(t, f.env.disk.Syncs(), "a failed sync was retried")
+	require.Zero(t, f.env.disk.Syncs(), "a failed sync must not be retried")
 }
 
-func TestFailedWriteEndsTheServer(t *testing.T) {
+func TestServerExitsAfterFailedWrite(t *testing.T) {
 	f := boot(t, 1, 3)
 	f.env.disk.Broken = node.ErrNoSpace
 	f.receive(2, AppendEntries{Term: 1, Entries: testEntries(1, 1)})
@@ -111,15 +111,15 @@ func TestFailedWriteEndsTheServer(t *testing.T) {
 	require.Empty(t, f.take())
 }
 
-func TestNonsenseInTheJournalEndsTheServer(t *testing.T) {
+func TestServerExitsOnGapInJournal(t *testing.T) {
 	f := boot(t, 1, 3)
 	f.journal.saveEntries(7, testEntries(7, 1))
 	f.restart()
 	require.ErrorIs(t, f.env.exit, wal.ErrCorrupt)
 }
 
-// A batch that is too large for one record is split.
-func TestLargeBatchesAreWrittenInPieces(t *testing.T) {
+// A batch that is too large for one journal record is written as multiple records.
+func TestLargeBatchIsSplitIntoRecords(t *testing.T) {
 	f := boot(t, 1, 1)
 	f.elect()
 	command := make([]byte, maxChunkBytes)

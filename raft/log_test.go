@@ -14,7 +14,7 @@ func logOf(terms ...Term) log { return logWith(0, 0, testEntries(1, terms...)...
 // §5.4.1: "If the logs have last entries with different terms, then the log with
 // the later term is more up-to-date. If the logs end with the same term, then
 // whichever log is longer is more up-to-date."
-func TestUpToDate(t *testing.T) {
+func TestCandidateIsUpToDate(t *testing.T) {
 	tests := []struct {
 		voter     []Term
 		lastIndex Index
@@ -28,7 +28,7 @@ func TestUpToDate(t *testing.T) {
 		{[]Term{1, 1}, 3, 1, true},
 		{[]Term{1, 1}, 1, 2, true},     // shorter, but with a later term
 		{[]Term{1, 2}, 9, 1, false},    // longer, but with an earlier term
-		{[]Term{1, 1, 3}, 3, 2, false}, // the same length
+		{[]Term{1, 1, 3}, 3, 2, false}, // equally long, but with an earlier term
 	}
 	for _, test := range tests {
 		l := logOf(test.voter...)
@@ -72,18 +72,19 @@ func TestSharedEntriesNeverChange(t *testing.T) {
 	require.Equal(t, "[1:1.1 1:1.2 2:2.3 2:2.4 2:2.5]", fmt.Sprint(l.all()))
 }
 
-func TestReceiversCannotAppendIntoTheLog(t *testing.T) {
+func TestAppendToSharedEntriesCannotModifyLog(t *testing.T) {
 	l := logOf(1, 1)
 	sent := l.from(1, l.lastIndex())
 	require.Equal(t, len(sent), cap(sent))
 }
 
-// The same entries are sent to one follower after the other.
-func TestEntriesAreLentOnce(t *testing.T) {
+// The leader sends the same range of entries to each follower in turn, so the log reuses the
+// slice until it is truncated or compacted.
+func TestLogReusesSliceForSameRange(t *testing.T) {
 	l := logOf()
 	l.append(make([]Entry, blockLength-1)...)
 	l.append(testEntries(blockLength, 1, 1)...)
-	first := l.from(blockLength, blockLength+1) // in two blocks
+	first := l.from(blockLength, blockLength+1) // spans two blocks
 	again := l.from(blockLength, blockLength+1)
 	require.Same(t, &first[0], &again[0])
 	l.truncate(blockLength + 1)
@@ -94,7 +95,7 @@ func TestEntriesAreLentOnce(t *testing.T) {
 	require.Equal(t, "[2:2.1025 2:2.1026]", fmt.Sprint(l.from(blockLength+1, blockLength+2)))
 }
 
-func TestChunk(t *testing.T) {
+func TestChunkLimits(t *testing.T) {
 	small := make([]Entry, maxChunkEntries+1)
 	large := make([]Entry, 3)
 	for i := range large {
@@ -105,8 +106,8 @@ func TestChunk(t *testing.T) {
 	require.Equal(t, 5, chunk(small[:5]))
 	require.Equal(t, maxChunkEntries, chunk(small[:maxChunkEntries]))
 	require.Equal(t, maxChunkEntries, chunk(small))
-	require.Equal(t, 1, chunk(large), "two are just above the limit")
-	require.Equal(t, 1, chunk(huge), "one always goes")
+	require.Equal(t, 1, chunk(large), "two entries must just exceed the size limit")
+	require.Equal(t, 1, chunk(huge), "a chunk must contain at least one entry")
 }
 
 func TestChainHash(t *testing.T) {

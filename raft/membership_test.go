@@ -10,9 +10,9 @@ import (
 	"quorumlab/rsm"
 )
 
-// changing returns the leader of three servers in term 1, after its first entry is
-// committed.
-func changing(t *testing.T) *fixture {
+// syncedLeader returns the leader of three servers in term 1, with its first entry committed
+// and all its writes durable.
+func syncedLeader(t *testing.T) *fixture {
 	f := newLeader(t)
 	f.sync()
 	return f
@@ -29,19 +29,19 @@ func TestMembershipValidation(t *testing.T) {
 		servers []node.ID
 		want    rsm.AdminReply
 	}{
-		{"no voter", nil, nil, rsm.AdminReply{Status: rsm.Refused, Leader: 1, Reason: "Servers: there has to be at least one"}},
-		{"no server", nil, []node.ID{1, 0}, rsm.AdminReply{Status: rsm.Refused, Leader: 1, Reason: "Servers: [1] is 0, which stands for no server"}},
+		{"no voters", nil, nil, rsm.AdminReply{Status: rsm.Refused, Leader: 1, Reason: "Servers: there has to be at least one"}},
+		{"zero server ID", nil, []node.ID{1, 0}, rsm.AdminReply{Status: rsm.Refused, Leader: 1, Reason: "Servers: [1] is 0, which stands for no server"}},
 		{"duplicate", nil, []node.ID{1, 2, 2}, rsm.AdminReply{Status: rsm.Refused, Leader: 1, Reason: "Servers: [2] names server 2 again"}},
 		{"no change", nil, []node.ID{3, 2, 1}, rsm.AdminReply{Status: rsm.OK, Leader: 1}},
-		{"another one under way", func(f *fixture) { f.receive(clientAddress, change(1, 1, 2)) }, []node.ID{1, 3},
+		{"another change in progress", func(f *fixture) { f.receive(clientAddress, change(1, 1, 2)) }, []node.ID{1, 3},
 			rsm.AdminReply{Status: rsm.Refused, Leader: 1, Reason: "another change is under way"}},
-		{"too much at a time", func(f *fixture) { f.Server.config.JointConsensus = false }, []node.ID{1, 4, 5},
+		{"multiple servers without joint consensus", func(f *fixture) { f.Server.config.JointConsensus = false }, []node.ID{1, 4, 5},
 			rsm.AdminReply{Status: rsm.Refused, Leader: 1, Reason: "it changes more than one server, and JointConsensus is off"}},
 		{"follower", func(f *fixture) { f.ask(2, AppendEntries{Term: 2}) }, []node.ID{1, 2}, rsm.AdminReply{Status: rsm.NotLeader, Leader: 2}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			f := changing(t)
+			f := syncedLeader(t)
 			if test.before != nil {
 				test.before(f)
 			}
@@ -56,8 +56,9 @@ func TestMembershipValidation(t *testing.T) {
 	}
 }
 
-// Ongaro, raft-dev, 2015.
-func TestNoChangeBeforeAnOwnEntryIsCommitted(t *testing.T) {
+// A leader must commit an entry from its own term before it changes the membership (Ongaro,
+// raft-dev, 2015).
+func TestMembershipChangeRequiresCommitInCurrentTerm(t *testing.T) {
 	f := boot(t, 1, 3)
 	f.elect()
 	f.receive(clientAddress, change(9, 1, 2))
@@ -66,15 +67,15 @@ func TestNoChangeBeforeAnOwnEntryIsCommitted(t *testing.T) {
 	}}}, f.take())
 }
 
-// A configuration takes effect when it is in the log (dissertation §4.1). After one of
-// four servers is removed, two of three are a majority.
-func TestRemovalCountsAtOnce(t *testing.T) {
-	f := changing(t)
+// A configuration takes effect as soon as it is appended to the log (dissertation §4.1). After
+// one of three servers is removed, a commit needs both remaining servers.
+func TestRemovalTakesEffectWhenAppended(t *testing.T) {
+	f := syncedLeader(t)
 	f.receive(clientAddress, change(9, 1, 2))
 	require.Equal(t, Configuration{Voters: []node.ID{1, 2}}, f.Configuration())
 	require.Nil(t, f.peer(3))
 	f.sync()
-	require.Equal(t, Index(1), f.CommitIndex(), "both of the two")
+	require.Equal(t, Index(1), f.CommitIndex(), "a commit must wait for both remaining servers")
 	f.take()
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, PrevLogIndex: 1, MatchIndex: 2})
 	require.Equal(t, Index(2), f.CommitIndex())
@@ -83,9 +84,10 @@ func TestRemovalCountsAtOnce(t *testing.T) {
 	require.Equal(t, Configuration{Voters: []node.ID{1, 2}}, f.Configuration())
 }
 
-// Dissertation §4.2.1: a new server catches up before it counts.
-func TestLearners(t *testing.T) {
-	f := changing(t)
+// A new server catches up as a learner before it becomes a voter. The leader abandons the change
+// if the learner is too slow or does not respond (dissertation §4.2.1).
+func TestNewServerCatchesUpAsLearner(t *testing.T) {
+	f := syncedLeader(t)
 	f.receive(clientAddress, change(9, 1, 2, 3, 4))
 	f.receive(clientAddress, change(9, 1, 2, 3, 4)) // a duplicate
 	require.Equal(t, Configuration{Voters: servers(3)}, f.Configuration())
@@ -94,10 +96,10 @@ func TestLearners(t *testing.T) {
 	f.request(7, 1)
 	f.sync()
 	f.receive(4, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 1})
-	require.Equal(t, Index(1), f.CommitIndex(), "its copies do not count")
-	require.Equal(t, Configuration{Voters: servers(4)}, f.Configuration(), "it had what there was when it began")
+	require.Equal(t, Index(1), f.CommitIndex(), "a learner's replicas must not count towards a commit")
+	require.Equal(t, Configuration{Voters: servers(4)}, f.Configuration(), "a learner must be promoted once it has the entries that existed when it was added")
 
-	f = changing(t)
+	f = syncedLeader(t)
 	f.receive(clientAddress, change(9, 1, 2, 3, 4))
 	for round := range f.config.LearningRounds {
 		require.Equal(t, Configuration{Voters: servers(3)}, f.Configuration())
@@ -111,7 +113,7 @@ func TestLearners(t *testing.T) {
 	}})
 	require.Nil(t, f.peer(4))
 
-	f = changing(t)
+	f = syncedLeader(t)
 	f.receive(clientAddress, change(9, 1, 2, 3, 4))
 	f.env.now += time.Minute
 	f.take()
@@ -121,10 +123,10 @@ func TestLearners(t *testing.T) {
 	}})
 }
 
-// Dissertation §4.3: joint consensus needs both majorities. After that, the new
-// configuration follows.
+// In a joint configuration, a commit needs a majority of both the old and the new voters. Once
+// the joint configuration is committed, the leader appends the new one (dissertation §4.3).
 func TestJointConsensus(t *testing.T) {
-	f := changing(t)
+	f := syncedLeader(t)
 	f.receive(clientAddress, change(9, 1, 4, 5))
 	for _, learner := range []node.ID{4, 5} {
 		f.receive(learner, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 1})
@@ -136,7 +138,7 @@ func TestJointConsensus(t *testing.T) {
 	}
 	stored(4, 2)
 	stored(5, 2)
-	require.Equal(t, Index(1), f.CommitIndex(), "a majority of the new, but not of the old")
+	require.Equal(t, Index(1), f.CommitIndex(), "a majority of the new voters alone must not commit")
 	stored(2, 2)
 	require.Equal(t, Index(2), f.CommitIndex())
 	require.Equal(t, Configuration{Voters: []node.ID{1, 4, 5}}, f.Configuration())
@@ -148,8 +150,8 @@ func TestJointConsensus(t *testing.T) {
 	require.Contains(t, f.take(), envelope{clientAddress, rsm.AdminReply{ID: 9, Leader: 1}})
 }
 
-// An election during joint consensus needs both majorities too.
-func TestJointElection(t *testing.T) {
+// In a joint configuration, a candidate needs a majority of both the old and the new voters.
+func TestJointElectionRequiresBothMajorities(t *testing.T) {
 	f := boot(t, 1, 3)
 	joint := []Entry{{Term: 1, Configuration: &Configuration{Voters: []node.ID{1, 4, 5}, Old: servers(3)}}}
 	f.ask(2, AppendEntries{Term: 1, Entries: joint})
@@ -162,34 +164,34 @@ func TestJointElection(t *testing.T) {
 	require.Equal(t, Leader, f.Role())
 }
 
-// Dissertation §4.2.2: a leader that removes itself remains leader until the change is
-// committed. It doesn't count itself, and then steps down.
+// A leader that removes itself continues to lead, without counting its own replica, until the
+// change is committed. It then steps down (dissertation §4.2.2).
 func TestLeaderRemovesItself(t *testing.T) {
-	f := changing(t)
+	f := syncedLeader(t)
 	f.receive(clientAddress, change(9, 2, 3))
 	f.sync()
 	f.take()
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, PrevLogIndex: 1, MatchIndex: 2})
-	require.Equal(t, Index(1), f.CommitIndex(), "it counted itself")
+	require.Equal(t, Index(1), f.CommitIndex(), "a removed leader must not count its own replica")
 	require.Equal(t, Leader, f.Role())
 	f.receive(3, AppendEntriesReply{Term: 1, Success: true, PrevLogIndex: 1, MatchIndex: 2})
 	require.Equal(t, Index(2), f.CommitIndex())
 	require.Equal(t, Follower, f.Role())
 	require.Contains(t, f.take(), envelope{clientAddress, rsm.AdminReply{ID: 9, Leader: 1}})
 	f.expire(ElectionTimer)
-	require.Equal(t, Follower, f.Role(), "it is no member any more")
+	require.Equal(t, Follower, f.Role(), "a removed server must not start an election")
 }
 
-// Dissertation §4.2.2: until its removal is committed, a server may be the only one
-// with a log that can win.
-func TestRemovedServerStandsUntilThatIsCommitted(t *testing.T) {
+// A server may run for election until its removal is committed, because it may be the only
+// server whose log is up to date enough to win (dissertation §4.2.2).
+func TestServerCanBeElectedUntilRemovalCommits(t *testing.T) {
 	f := boot(t, 1, 3)
 	f.ask(2, AppendEntries{Term: 1, Entries: []Entry{{Term: 1, Configuration: &Configuration{Voters: []node.ID{2, 3}}}}})
 	f.expire(ElectionTimer)
 	f.sync()
 	require.Equal(t, Candidate, f.Role())
 	f.receive(2, RequestVoteReply{Term: 2, Granted: true})
-	require.Equal(t, Candidate, f.Role(), "its own vote does not count")
+	require.Equal(t, Candidate, f.Role(), "a removed candidate must not count its own vote")
 	f.receive(3, RequestVoteReply{Term: 2, Granted: true})
 	require.Equal(t, Leader, f.Role())
 }
@@ -208,7 +210,7 @@ func TestConfigurationIsRolledBack(t *testing.T) {
 }
 
 // A snapshot contains the configuration at its last index, not a later one.
-func TestSnapshotCarriesTheConfiguration(t *testing.T) {
+func TestSnapshotContainsConfiguration(t *testing.T) {
 	f := bootConfig(t, 2, snapshotting(3, 0))
 	four, five := &Configuration{Voters: servers(4)}, &Configuration{Voters: servers(5)}
 	f.ask(1, AppendEntries{Term: 1, Entries: []Entry{
@@ -228,8 +230,8 @@ func TestSnapshotCarriesTheConfiguration(t *testing.T) {
 	require.Equal(t, *four, g.Configuration())
 }
 
-func TestChangeIsAbandonedWithTheLeadership(t *testing.T) {
-	f := changing(t)
+func TestSteppingDownAbandonsMembershipChange(t *testing.T) {
+	f := syncedLeader(t)
 	f.receive(clientAddress, change(9, 1, 2, 3, 4))
 	f.take()
 	f.receive(2, AppendEntries{Term: 2, PrevLogIndex: 1, PrevLogTerm: 1})
@@ -237,11 +239,12 @@ func TestChangeIsAbandonedWithTheLeadership(t *testing.T) {
 	require.Nil(t, f.peer(4))
 }
 
-// An old copy of a request is refused by every leader, however it learned of the later
-// change. Otherwise it would undo that change.
-func TestOldChangesAreRefused(t *testing.T) {
-	f := changing(t)
-	f.receive(clientAddress, change(7, 1, 4, 5)) // through a joint configuration
+// A leader rejects a delayed duplicate of an old membership change, which would undo a later
+// change. This holds whether it made the later change itself or recovered it from a log or
+// snapshot.
+func TestStaleMembershipChangeIsRejected(t *testing.T) {
+	f := syncedLeader(t)
+	f.receive(clientAddress, change(7, 1, 4, 5)) // requires a joint configuration
 	for _, learner := range []node.ID{4, 5} {
 		f.receive(learner, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 1})
 	}
@@ -262,7 +265,7 @@ func TestOldChangesAreRefused(t *testing.T) {
 	}
 	refused(f, 6)
 	f.receive(clientAddress, change(7, 1, 4, 5))
-	require.Equal(t, []envelope{{clientAddress, rsm.AdminReply{ID: 7, Leader: 1}}}, f.take(), "a copy of the last one")
+	require.Equal(t, []envelope{{clientAddress, rsm.AdminReply{ID: 7, Leader: 1}}}, f.take(), "a duplicate of the latest change must succeed")
 
 	lead := func(f *fixture) {
 		f.expire(ElectionTimer)
@@ -273,14 +276,14 @@ func TestOldChangesAreRefused(t *testing.T) {
 		f.take()
 		require.Equal(t, Leader, f.Role())
 	}
-	f.crash() // it then reads the change from its log
+	f.crash() // the server recovers the change from its log
 	lead(f)
 	refused(f, 6)
 
 	f.takeSnapshot()
 	f.journal.flush()
 	f.sync()
-	g := boot(t, 4, 3) // it reads the change from a snapshot
+	g := boot(t, 4, 3) // this server learns of the change from a snapshot
 	g.receive(1, InstallSnapshot{Term: 2, LastIndex: f.snapshot.index, LastTerm: f.snapshot.term, Data: f.snapshot.encoded.Whole(), Done: true})
 	g.sync()
 	lead(g)

@@ -14,12 +14,12 @@ import (
 	"quorumlab/sim"
 )
 
-// How partial partitions affect the cluster with different election rules (Omni-Paxos,
-// EuroSys 2023; Howard and Abraham, 2020; Cloudflare, November 2020). The partitions
-// are those of the papers. The result is the longest time without a commit, in election
-// timeouts.
+// These tests show how partial network partitions affect a cluster with and without PreVote and
+// CheckQuorum. The partitions come from Omni-Paxos (EuroSys 2023), Howard and Abraham (2020), and
+// Cloudflare's outage of November 2020. Downtime is the longest period without a commit, measured
+// in election timeouts.
 
-// rules are the election rules of a cluster.
+// rules specifies which election extensions a cluster uses.
 type rules struct{ preVote, checkQuorum bool }
 
 var (
@@ -28,31 +28,31 @@ var (
 	both        = rules{true, true}
 )
 
-// observed is the effect of a partition.
-type observed struct {
-	committed int // requests answered in the second half of the partition
+// partitionEffect describes how a cluster behaved during a partition.
+type partitionEffect struct {
+	committed int // requests completed in the second half of the partition
 	elections int // number of new leaders during the partition, minus one
 	terms     raft.Term
-	down      float64 // longest time without an answer, in election timeouts
+	down      float64 // longest response gap, in election timeouts
 }
 
 // link is a pair of servers.
 type link [2]node.ID
 
 const (
-	calm     = 3 * time.Second  // before the partition
-	cutOff   = 30 * time.Second // how long it lasts
-	patience = 300 * time.Millisecond
+	partitionStart  = 3 * time.Second
+	partitionLength = 30 * time.Second
+	electionTimeout = 300 * time.Millisecond
 )
 
-// underPartition runs a cluster of n servers, makes the given one its leader, and cuts all links
-// between servers except the given ones. Earlier faults happen once that server leads.
-func underPartition(t *testing.T, r rules, n int, leader node.ID, kept []link, before ...sim.Fault) observed {
+// underPartition runs a cluster of n servers, transfers leadership to leader, and cuts every link
+// between servers except those in kept. The faults in before are injected after the transfer.
+func underPartition(t *testing.T, r rules, n int, leader node.ID, kept []link, before ...sim.Fault) partitionEffect {
 	t.Helper()
 	return underPartitionOf(t, 7, r, n, leader, kept, before...)
 }
 
-func underPartitionOf(t *testing.T, seed uint64, r rules, n int, leader node.ID, kept []link, before ...sim.Fault) observed {
+func underPartitionOf(t *testing.T, seed uint64, r rules, n int, leader node.ID, kept []link, before ...sim.Fault) partitionEffect {
 	t.Helper()
 	settings := raft.DefaultConfig(ids(n))
 	settings.PreVote, settings.CheckQuorum = r.preVote, r.checkQuorum
@@ -69,37 +69,37 @@ func underPartitionOf(t *testing.T, seed uint64, r rules, n int, leader node.ID,
 	for a := node.ID(1); int(a) <= n; a++ {
 		for b := a + 1; int(b) <= n; b++ {
 			if !slices.Contains(kept, link{a, b}) {
-				schedule = append(schedule, sim.Partition{Span: sim.Between(calm, calm+cutOff), Side: sim.Machine(a), Other: sim.Machine(b)})
+				schedule = append(schedule, sim.Partition{Span: sim.Between(partitionStart, partitionStart+partitionLength), Side: sim.Machine(a), Other: sim.Machine(b)})
 			}
 		}
 	}
 	c.world.Inject(schedule)
-	require.NoError(t, c.world.Run(calm))
+	require.NoError(t, c.world.Run(partitionStart))
 
-	o := observed{elections: -1}
+	o := partitionEffect{elections: -1}
 	terms := c.highestTerm()
-	last := calm
+	last := partitionStart
 	answers := 0
 	c.world.Observe(sim.ObserverFunc(func(e *sim.Event) {
 		if _, ok := e.Note.(raft.BecameLeader); ok && e.Kind == sim.Noted {
 			o.elections++
 		}
 		if reply, ok := e.Message.(rsm.Reply); ok && e.Kind == sim.Delivered && reply.Status == rsm.OK {
-			o.down = max(o.down, float64(e.At-last)/float64(patience))
+			o.down = max(o.down, float64(e.At-last)/float64(electionTimeout))
 			last = e.At
 			answers++
 		}
 	}))
-	require.NoError(t, c.world.Run(calm+cutOff/2))
+	require.NoError(t, c.world.Run(partitionStart+partitionLength/2))
 	half := answers
-	require.NoError(t, c.world.Run(calm+cutOff-time.Millisecond))
+	require.NoError(t, c.world.Run(partitionStart+partitionLength-time.Millisecond))
 	o.committed = answers - half
 	o.terms = c.highestTerm() - terms
-	o.down = max(o.down, float64(c.world.Now()-last)/float64(patience))
+	o.down = max(o.down, float64(c.world.Now()-last)/float64(electionTimeout))
 
-	require.NoError(t, c.world.Run(calm+cutOff+5*time.Second))
-	require.Greater(t, answers, half+o.committed+100, "it does not recover when the partition ends")
-	require.NoError(t, c.judge.CheckAll())
+	require.NoError(t, c.world.Run(partitionStart+partitionLength+5*time.Second))
+	require.Greater(t, answers, half+o.committed+100, "the cluster must recover when the partition heals")
+	require.NoError(t, c.checker.CheckAll())
 	return o
 }
 
@@ -113,7 +113,7 @@ func (c *cluster) highestTerm() (highest raft.Term) {
 }
 
 // All links are cut except those to S1, which is not the leader.
-func TestQuorumLoss(t *testing.T) {
+func TestQuorumLossPartition(t *testing.T) {
 	testflags.OnlySlow(t)
 	kept := []link{{1, 2}, {1, 3}, {1, 4}, {1, 5}}
 	for _, test := range []struct {
@@ -126,13 +126,13 @@ func TestQuorumLoss(t *testing.T) {
 	}
 }
 
-// S1 is cut off from the leader, S3, and falls behind. Then S3 is cut off from all
-// servers, and the others are only connected to S1. S1 can't win, and no other server
-// can reach a majority.
-func TestConstrainedElection(t *testing.T) {
+// S1 is partitioned from the leader, S3, and falls behind. S3 is then isolated, and the other
+// servers can reach only S1. No leader can be elected, because S1's log is out of date and no
+// other server can reach a majority.
+func TestConstrainedElectionPartition(t *testing.T) {
 	testflags.OnlySlow(t)
 	kept := []link{{1, 2}, {1, 4}, {1, 5}}
-	lag := sim.Partition{Span: sim.Between(calm-80*time.Millisecond, calm+cutOff), Side: "S1", Other: "S3"}
+	lag := sim.Partition{Span: sim.Between(partitionStart-80*time.Millisecond, partitionStart+partitionLength), Side: "S1", Other: "S3"}
 	for _, r := range []rules{plain, preVoteOnly, both} {
 		o := underPartition(t, r, 5, 3, kept, lag)
 		t.Logf("%+v: %+v", r, o)
@@ -140,8 +140,8 @@ func TestConstrainedElection(t *testing.T) {
 	}
 }
 
-// Of three servers, only the leader and one other can't reach each other.
-func TestChained(t *testing.T) {
+// In a three-server cluster, only the link between the leader and one follower is cut.
+func TestChainedPartition(t *testing.T) {
 	testflags.OnlySlow(t)
 	kept := []link{{1, 2}, {1, 3}}
 	changes := 0
@@ -149,22 +149,21 @@ func TestChained(t *testing.T) {
 		changes += underPartitionOf(t, seed, plain, 3, 2, kept).elections
 	}
 	t.Logf("%+v: %d changes in 30 runs", plain, changes)
-	require.Greater(t, changes, 10, "each stands against the other, until by chance S1 leads")
+	require.Greater(t, changes, 10, "S2 and S3 must keep deposing each other until S1 happens to win")
 	o := underPartition(t, both, 3, 2, kept)
 	t.Logf("%+v: %+v", both, o)
-	require.Equal(t, -1, o.elections, "no change at all")
+	require.Equal(t, -1, o.elections, "the leader must not change")
 	require.Zero(t, o.terms)
 	require.Less(t, o.down, 1.0)
 }
 
-// S1, S2 and S3 are connected. S4 is only connected to S2, and S5 only to S3, the
-// leader.
-func TestTwoServersOnTheEdge(t *testing.T) {
+// S1, S2 and the leader, S3, are fully connected. S4 can reach only S2, and S5 can reach only S3.
+func TestTwoPartiallyConnectedFollowers(t *testing.T) {
 	testflags.OnlySlow(t)
 	kept := []link{{1, 2}, {1, 3}, {2, 3}, {2, 4}, {3, 5}}
 	o := underPartition(t, plain, 5, 3, kept)
 	t.Logf("%+v: %+v", plain, o)
-	require.Greater(t, o.elections, 5, "it never settles")
+	require.Greater(t, o.elections, 5, "without PreVote, the leader must keep changing")
 	for _, r := range []rules{preVoteOnly, both} {
 		o = underPartition(t, r, 5, 3, kept)
 		t.Logf("%+v: %+v", r, o)
@@ -173,11 +172,11 @@ func TestTwoServersOnTheEdge(t *testing.T) {
 	}
 }
 
-// S1, S2 and S3 are connected. S4, the leader, is only connected to S2. S5 is down.
-func TestLeaderOnTheEdge(t *testing.T) {
+// S1, S2 and S3 are fully connected. The leader, S4, can reach only S2, and S5 is down.
+func TestLeaderConnectedToOneFollower(t *testing.T) {
 	testflags.OnlySlow(t)
 	kept := []link{{1, 2}, {1, 3}, {2, 3}, {2, 4}}
-	dead := sim.Crash{Span: sim.Between(calm, calm+cutOff), Target: "S5"}
+	dead := sim.Crash{Span: sim.Between(partitionStart, partitionStart+partitionLength), Target: "S5"}
 	for _, test := range []struct {
 		rules  rules
 		served bool
@@ -188,9 +187,9 @@ func TestLeaderOnTheEdge(t *testing.T) {
 	}
 }
 
-// Dissertation §9.6: a server that returns from a partition deposes the leader, unless
-// it first asks whether it could win.
-func TestRejoin(t *testing.T) {
+// A server that rejoins after a partition deposes the leader, unless PreVote is enabled
+// (dissertation §9.6).
+func TestPreVoteProtectsLeaderFromRejoiningServer(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, test := range []struct {
 		rules     rules

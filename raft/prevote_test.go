@@ -10,12 +10,14 @@ import (
 	"quorumlab/node"
 )
 
-// guarded returns a server with the default configuration.
-func guarded(t *testing.T, id node.ID, n int, term Term, logTerms ...Term) *fixture {
+// bootDefault is like bootWith, but uses the default configuration, which enables PreVote and
+// CheckQuorum.
+func bootDefault(t *testing.T, id node.ID, n int, term Term, logTerms ...Term) *fixture {
 	return bootConfigWith(t, id, DefaultConfig(servers(n)), term, logTerms...)
 }
 
-// Dissertation §9.6, for a voter in term 3 with the log 1, 1, 3.
+// TestPreVote checks when a pre-vote is granted (dissertation §9.6). The voter is in term 3, and
+// its log entries have the terms 1, 1 and 3.
 func TestPreVote(t *testing.T) {
 	tests := []struct {
 		name    string
@@ -24,11 +26,11 @@ func TestPreVote(t *testing.T) {
 		granted bool
 	}{
 		{"granted", nil, PreVote{4, 3, 3}, true},
-		{"a term that it is in already", nil, PreVote{3, 3, 3}, false},
+		{"term has already started", nil, PreVote{3, 3, 3}, false},
 		{"shorter log", nil, PreVote{4, 2, 3}, false},
-		{"log of an earlier term", nil, PreVote{4, 9, 2}, false},
-		{"voted in its own term", func(f *fixture) { f.ask(3, RequestVote{3, 3, 3, false}) }, PreVote{4, 3, 3}, true},
-		{"hears from a leader", func(f *fixture) { f.ask(3, AppendEntries{Term: 3}) }, PreVote{4, 3, 3}, false},
+		{"log ends in an earlier term", nil, PreVote{4, 9, 2}, false},
+		{"voted in the current term", func(f *fixture) { f.ask(3, RequestVote{3, 3, 3, false}) }, PreVote{4, 3, 3}, true},
+		{"heard from a leader recently", func(f *fixture) { f.ask(3, AppendEntries{Term: 3}) }, PreVote{4, 3, 3}, false},
 		{"heard from a leader long ago", func(f *fixture) {
 			f.ask(3, AppendEntries{Term: 3})
 			f.env.now += f.config.ElectionTimeoutMin
@@ -51,50 +53,50 @@ func TestPreVote(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			f := guarded(t, 1, 5, 3, 1, 1, 3)
+			f := bootDefault(t, 1, 5, 3, 1, 1, 3)
 			if test.before != nil {
 				test.before(f)
 			}
 			started := f.env.disk.Started()
 			require.Equal(t, PreVoteReply{test.request.Term, test.granted, 3}, f.ask(2, test.request))
-			require.Equal(t, Term(3), f.Term(), "it is only a question")
-			require.Equal(t, started, f.env.disk.Started(), "nothing is written for it")
+			require.Equal(t, Term(3), f.Term(), "a pre-vote must not change the term")
+			require.Equal(t, started, f.env.disk.Started(), "a pre-vote must not write to disk")
 		})
 	}
 }
 
-func TestLeaderRefusesPreVotes(t *testing.T) {
+func TestLeaderDeniesPreVotes(t *testing.T) {
 	f := newLeader(t)
 	require.Equal(t, PreVoteReply{2, false, 1}, f.ask(2, PreVote{2, 9, 9}))
 }
 
-// A server becomes a candidate only with the pre-votes of a majority.
-func TestPreCandidate(t *testing.T) {
-	f := guarded(t, 1, 5, 3, 1)
+// A server becomes a candidate only after a majority has granted it a pre-vote.
+func TestPreCandidateRequiresMajority(t *testing.T) {
+	f := bootDefault(t, 1, 5, 3, 1)
 	f.expire(ElectionTimer)
 	require.Equal(t, PreCandidate, f.Role())
 	require.Equal(t, Term(3), f.Term())
 	require.Len(t, f.take(), 4)
 	f.receive(2, PreVoteReply{4, true, 3})
 	f.receive(2, PreVoteReply{4, true, 3})
-	f.receive(3, PreVoteReply{3, true, 3}) // to an earlier question
+	f.receive(3, PreVoteReply{3, true, 3}) // reply to an earlier pre-vote request
 	f.receive(9, PreVoteReply{4, true, 3})
 	require.Equal(t, PreCandidate, f.Role())
 	f.receive(4, PreVoteReply{4, true, 3})
 	require.Equal(t, Candidate, f.Role())
 	require.Equal(t, Term(4), f.Term())
 
-	f = guarded(t, 1, 3, 3, 1)
+	f = bootDefault(t, 1, 3, 3, 1)
 	f.expire(ElectionTimer)
 	f.receive(2, PreVoteReply{4, false, 9})
-	require.Equal(t, Follower, f.Role(), "it has missed a term")
+	require.Equal(t, Follower, f.Role(), "a higher term in a reply must end the pre-vote")
 	require.Equal(t, Term(9), f.Term())
 }
 
-// Dissertation §4.2.3: a server that hears from a leader ignores candidates, unless the
-// leader has asked for the election.
-func TestStickiness(t *testing.T) {
-	f := guarded(t, 1, 3, 3, 1)
+// A server that has recently heard from a leader ignores vote requests, unless they are part of
+// a leadership transfer (dissertation §4.2.3).
+func TestLeaderStickiness(t *testing.T) {
+	f := bootDefault(t, 1, 3, 3, 1)
 	f.ask(3, AppendEntries{Term: 3, PrevLogIndex: 1, PrevLogTerm: 1})
 	ask := RequestVote{Term: 9, LastLogIndex: 1, LastLogTerm: 1}
 	f.receive(2, ask)
@@ -104,16 +106,17 @@ func TestStickiness(t *testing.T) {
 	ask.Transfer = true
 	require.Equal(t, RequestVoteReply{9, true}, f.ask(2, ask))
 
-	f = guarded(t, 1, 3, 3, 1)
+	f = bootDefault(t, 1, 3, 3, 1)
 	f.env.now += time.Second
 	ask.Transfer = false
 	require.Equal(t, RequestVoteReply{9, true}, f.ask(2, ask))
 }
 
-// Dissertation §6.2.
+// A leader steps down if it does not hear from a majority between two quorum checks
+// (dissertation §6.2).
 func TestCheckQuorum(t *testing.T) {
 	leader := func() *fixture {
-		f := guarded(t, 1, 5, 0)
+		f := bootDefault(t, 1, 5, 0)
 		f.expire(ElectionTimer)
 		for _, voter := range []node.ID{2, 3} {
 			f.receive(voter, PreVoteReply{Term: 1, Granted: true})
@@ -123,14 +126,14 @@ func TestCheckQuorum(t *testing.T) {
 			f.receive(voter, RequestVoteReply{Term: 1, Granted: true})
 		}
 		require.Equal(t, Leader, f.Role())
-		f.expire(QuorumTimer) // the first interval began with the election
+		f.expire(QuorumTimer) // the first check passes because of the election itself
 		return f
 	}
 	f := leader()
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 1})
 	f.receive(3, AppendEntriesReply{Term: 1, PrevLogIndex: 7})
 	f.expire(QuorumTimer)
-	require.Equal(t, Leader, f.Role(), "a refusal is an answer too")
+	require.Equal(t, Leader, f.Role(), "a rejection must count as contact with the follower")
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 1})
 	f.expire(QuorumTimer)
 	require.Equal(t, Follower, f.Role())
@@ -140,12 +143,13 @@ func TestCheckQuorum(t *testing.T) {
 
 	f = leader()
 	f.receive(2, RequestVote{Term: 9, LastLogIndex: 9, LastLogTerm: 9})
-	require.Equal(t, Leader, f.Role(), "a leader sticks to itself")
+	require.Equal(t, Leader, f.Role(), "a leader must ignore vote requests")
 	f.receive(2, AppendEntriesReply{Term: 9})
-	require.Equal(t, Follower, f.Role(), "but a member that cannot follow it any more needs another")
+	require.Equal(t, Follower, f.Role(), "a leader must step down if a follower has reached a higher term")
 }
 
-// Raft Refloated: how long a candidate waits that did not win.
+// TestCandidateTimeouts checks how long an unsuccessful candidate waits before its next election,
+// with the options from Howard et al., "Raft Refloated".
 func TestCandidateTimeouts(t *testing.T) {
 	testflags.OnlySlow(t)
 	const ms = time.Millisecond
@@ -153,7 +157,7 @@ func TestCandidateTimeouts(t *testing.T) {
 		name              string
 		shortest, longest time.Duration
 		backoff           bool
-		want              [4][2]time.Duration // for the first consecutive elections
+		want              [4][2]time.Duration // timeout range for each of the first four elections
 	}{
 		{"as in the paper", 0, 0, false, [4][2]time.Duration{{150 * ms, 300 * ms}, {150 * ms, 300 * ms}, {150 * ms, 300 * ms}, {150 * ms, 300 * ms}}},
 		{"fixed", 23 * ms, 46 * ms, false, [4][2]time.Duration{{23 * ms, 46 * ms}, {23 * ms, 46 * ms}, {23 * ms, 46 * ms}, {23 * ms, 46 * ms}}},
@@ -178,13 +182,13 @@ func TestCandidateTimeouts(t *testing.T) {
 			f.take()
 			f.ask(2, AppendEntries{Term: f.Term()})
 			f.expire(ElectionTimer)
-			require.LessOrEqual(t, f.env.timers[ElectionTimer], test.want[0][1], "a leader ends the row")
+			require.LessOrEqual(t, f.env.timers[ElectionTimer], test.want[0][1], "hearing from a leader must reset the backoff")
 		}
 	}
 }
 
-// Voters back off like candidates, until they hear from a leader. So no server that can win waits
-// longer than those that can't.
+// Voters back off in step with candidates until they hear from a leader, so that a server that
+// can win never waits longer than the servers that cannot.
 func TestVotersBackOff(t *testing.T) {
 	config := paperConfig(3)
 	config.CandidateBackoff = true
@@ -198,8 +202,9 @@ func TestVotersBackOff(t *testing.T) {
 	require.LessOrEqual(t, f.env.timers[ElectionTimer], config.ElectionTimeoutMax)
 }
 
-// A candidate that receives nothing must not keep the voters from running themselves.
-func TestRepeatedRequestKeepsTheTimer(t *testing.T) {
+// A retransmitted vote request must not reset the voter's election timer. Otherwise, a candidate
+// that can send but not receive would prevent the voters from starting their own elections.
+func TestDuplicateVoteRequestDoesNotResetTimer(t *testing.T) {
 	f := boot(t, 1, 3)
 	f.ask(2, RequestVote{Term: 1})
 	delete(f.env.timers, ElectionTimer)
@@ -207,11 +212,10 @@ func TestRepeatedRequestKeepsTheTimer(t *testing.T) {
 	require.NotContains(t, f.env.timers, ElectionTimer)
 }
 
-// A candidate repeats its requests. A request may have been lost,
-// and no other server may be able to win. (The swarm found this: the only server with
-// the longest log lost one request in each of two elections, and waited for 3 and 4.5
-// seconds.)
-func TestCandidateAsksAgain(t *testing.T) {
+// A candidate retransmits its vote requests, because they may have been lost and it may be the
+// only server that can win. Swarm testing found a run in which the server with the longest log
+// lost one request in each of two elections, and waited for 3 and 4.5 seconds.
+func TestCandidateRetransmitsVoteRequests(t *testing.T) {
 	for _, preVote := range []bool{false, true} {
 		config := paperConfig(3)
 		f := bootConfig(t, 1, config)
@@ -236,20 +240,20 @@ func TestCandidateAsksAgain(t *testing.T) {
 	}
 }
 
-// A follower whose connection from the leader has closed neither waits for the election
-// timeout nor protects that leader.
-func TestDisconnected(t *testing.T) {
+// When its connection to the leader closes, a follower shortens its election timeout and starts
+// granting pre-votes, unless lease reads are enabled.
+func TestLeaderDisconnectShortensElectionTimeout(t *testing.T) {
 	for name, test := range map[string]struct {
 		peer  node.ID
 		reads ReadMode
 		early bool
 	}{
-		"from the leader":  {3, ReadIndex, true},
-		"from another one": {2, ReadIndex, false},
-		"leases":           {3, ReadLease, false},
+		"from the leader":       {3, ReadIndex, true},
+		"from another follower": {2, ReadIndex, false},
+		"leases":                {3, ReadLease, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := guarded(t, 1, 5, 3, 1, 1, 3)
+			f := bootDefault(t, 1, 5, 3, 1, 1, 3)
 			f.Server.config.Reads = test.reads
 			f.ask(3, AppendEntries{Term: 3})
 			f.Disconnected(test.peer)

@@ -65,7 +65,8 @@ func roundTrip(leader, follower *fixture) (resent int) {
 	return resent
 }
 
-// Quorum reads cause many heartbeats between two writes, and all of them reveal the same gap.
+// ReadIndex can trigger many heartbeats between two writes. They all reveal the same gap, but the
+// leader must retransmit the missing entries only once per round trip.
 func TestBacklogIsResentOncePerRoundTrip(t *testing.T) {
 	forReadModesAndBuffers(t, func(t *testing.T, leader, follower *fixture) {
 		const backlog = 5
@@ -82,8 +83,8 @@ func TestBacklogIsResentOncePerRoundTrip(t *testing.T) {
 	})
 }
 
-// A busy leader's heartbeat timer never fires.
-func TestBusyLeaderRepairsAWipedFollower(t *testing.T) {
+// A busy leader's heartbeat timer never fires, so the repair must not depend on heartbeats.
+func TestBusyLeaderRepairsWipedFollower(t *testing.T) {
 	forReadModesAndBuffers(t, func(t *testing.T, leader, follower *fixture) {
 		leader.request(1, 1)
 		exchange(leader, follower)
@@ -110,7 +111,7 @@ func rejectionOf(m AppendEntries, first Index) AppendEntriesReply {
 // A read needs responses from a majority to messages that were sent after it arrived (dissertation
 // §6.4), and a lease starts when such messages were sent (§6.4.1). The test interleaves reads with
 // retransmissions at random, and checks both rules against send times instead of round numbers.
-func TestRetransmissionsNeitherHastenNorDelayReads(t *testing.T) {
+func TestRetransmissionsDoNotAffectReadTiming(t *testing.T) {
 	for _, name := range []string{"index", "lease"} {
 		for _, n := range []int{3, 5} {
 			for seed := range uint64(10) {
@@ -129,7 +130,8 @@ func TestRetransmissionsNeitherHastenNorDelayReads(t *testing.T) {
 	}
 }
 
-// readModel drives a leader whose followers never receive entry 2, and times its reads and messages.
+// readModel drives a leader whose followers never receive entry 2, and times its reads and
+// messages.
 type readModel struct {
 	leader    *fixture
 	sequence  uint64
@@ -225,7 +227,8 @@ func (r *readModel) check(t *testing.T) {
 	}
 }
 
-// A restarted server numbers its rounds from zero again, so a round is meaningful only in its term.
+// A restarted server numbers its heartbeat rounds from zero again, so a round number is meaningful
+// only within its term.
 func TestRetransmissionRoundsEndWithTheirTerm(t *testing.T) {
 	endings := map[string]func(*fixture){
 		"restart":   (*fixture).crash,

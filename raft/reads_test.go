@@ -30,9 +30,9 @@ func (f *fixture) read(sequence uint64) {
 	f.receive(clientAddress, rsm.Request{Client: 7, Sequence: sequence, Command: []byte("read"), ReadOnly: true})
 }
 
-// answers returns the read-only requests that were answered since the last call of
-// take, and the rounds that were sent to server 2.
-func (f *fixture) answers() (answered []uint64, rounds []uint64) {
+// servedReads consumes the leader's pending messages. It returns the sequence numbers of the
+// reads that were served, and the heartbeat rounds that were sent to server 2.
+func (f *fixture) servedReads() (answered []uint64, rounds []uint64) {
 	for _, e := range f.take() {
 		switch m := e.message.(type) {
 		case rsm.Reply:
@@ -53,61 +53,61 @@ func (f *fixture) ack(from node.ID, round uint64) {
 	f.receive(from, AppendEntriesReply{Term: 1, Success: true, Round: round, PrevLogIndex: f.LastIndex(), MatchIndex: f.LastIndex()})
 }
 
-// Dissertation §6.4: a read is answered after a round that began after the read
-// arrived.
+// A read is served once a majority acknowledges a heartbeat round that started after the read
+// arrived (dissertation §6.4).
 func TestReadIndex(t *testing.T) {
 	f := readingLeader(t, ReadIndex, true)
 	last := f.LastIndex()
 	f.read(1)
 	f.read(2)
 	f.expire(FlushTimer)
-	answered, rounds := f.answers()
+	answered, rounds := f.servedReads()
 	require.Empty(t, answered)
-	require.Len(t, rounds, 1, "one round for all that came at once")
+	require.Len(t, rounds, 1, "reads that arrive together must share one round")
 	f.ack(2, rounds[0]-1)
-	answered, _ = f.answers()
-	require.Empty(t, answered, "that round began before the reads came")
+	answered, _ = f.servedReads()
+	require.Empty(t, answered, "a round that started before the reads arrived must not confirm them")
 
 	f.read(3)
 	f.expire(FlushTimer)
 	f.take()
 	f.ack(3, rounds[0])
-	answered, _ = f.answers()
-	require.Equal(t, []uint64{1, 2}, answered, "the third came after that round began")
+	answered, _ = f.servedReads()
+	require.Equal(t, []uint64{1, 2}, answered, "read 3 arrived after the round started, and must wait")
 	f.ack(3, rounds[0]+1)
-	answered, _ = f.answers()
+	answered, _ = f.servedReads()
 	require.Equal(t, []uint64{3}, answered)
-	require.Equal(t, last, f.LastIndex(), "nothing was written")
+	require.Equal(t, last, f.LastIndex(), "reads must not append to the log")
 }
 
-// Before an entry of its own term is committed, a leader doesn't know the commit index.
-func TestReadWaitsForAnEntryOfTheOwnTerm(t *testing.T) {
+// A leader does not know the commit index until it has committed an entry from its own term.
+func TestReadWaitsForCommitInCurrentTerm(t *testing.T) {
 	for _, mode := range []ReadMode{ReadIndex, ReadLease} {
 		f := readingLeader(t, mode, false)
 		f.read(1)
 		require.NotContains(t, f.env.timers, FlushTimer)
 		f.ack(2, f.reads.round)
-		answered, _ := f.answers()
+		answered, _ := f.servedReads()
 		require.Empty(t, answered)
 		f.expire(FlushTimer)
 		f.ack(2, f.reads.round)
-		answered, _ = f.answers()
+		answered, _ = f.servedReads()
 		require.Equal(t, []uint64{1}, answered)
 	}
 }
 
-func TestReadsShareTheMessagesOfWrites(t *testing.T) {
+func TestReadsPiggybackOnWrites(t *testing.T) {
 	f := readingLeader(t, ReadIndex, true)
 	f.read(1)
 	f.receive(clientAddress, rsm.Request{Client: 8, Sequence: 1, Command: []byte("write")})
 	f.receive(3, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 1})
 	f.take()
 	f.expire(FlushTimer)
-	_, rounds := f.answers()
+	_, rounds := f.servedReads()
 	require.Len(t, rounds, 1)
 }
 
-func TestReadsOfALeaderThatStepsDown(t *testing.T) {
+func TestSteppingDownRedirectsPendingReads(t *testing.T) {
 	f := readingLeader(t, ReadIndex, true)
 	f.read(1)
 	f.receive(2, AppendEntries{Term: 2, PrevLogIndex: 1, PrevLogTerm: 1})
@@ -124,20 +124,20 @@ func TestSingleServerReads(t *testing.T) {
 		if _, pending := f.env.timers[FlushTimer]; pending {
 			f.expire(FlushTimer)
 		}
-		answered, _ := f.answers()
+		answered, _ := f.servedReads()
 		require.Equal(t, []uint64{1}, answered)
 	}
 }
 
-// Dissertation §6.4.1: the lease begins with a round that a majority has answered, and
-// lasts for the shortest election timeout on the slowest clock.
-func TestLease(t *testing.T) {
+// A lease runs from the start of a round that a majority has acknowledged. It lasts for the
+// minimum election timeout, divided by the clock drift bound (dissertation §6.4.1).
+func TestLeaseExpiryAndRenewal(t *testing.T) {
 	f := readingLeader(t, ReadLease, true)
 	f.config.ClockDriftBound = 1.5
 	f.Server.config.ClockDriftBound = 1.5
 	f.expire(HeartbeatTimer)
 	began := f.env.now
-	_, rounds := f.answers()
+	_, rounds := f.servedReads()
 	f.env.now += 60 * time.Millisecond
 	f.ack(2, rounds[0])
 
@@ -145,51 +145,52 @@ func TestLease(t *testing.T) {
 		f.env.now = began + after
 		f.take()
 		f.read(sequence)
-		answered, _ := f.answers()
+		answered, _ := f.servedReads()
 		return len(answered) > 0
 	}
 	require.True(t, answeredAt(60*time.Millisecond, 1))
 	require.True(t, answeredAt(99*time.Millisecond, 2))
-	require.False(t, answeredAt(100*time.Millisecond, 3), "150 ms by a clock that is 1.5 times as slow")
+	require.False(t, answeredAt(100*time.Millisecond, 3), "the lease must expire after 150 ms divided by the drift bound of 1.5")
 	require.Contains(t, f.env.notes, any(MarkLeaseExpired))
-	require.False(t, answeredAt(-time.Millisecond, 4), "the clock went back")
+	require.False(t, answeredAt(-time.Millisecond, 4), "the lease must not be used after the clock jumps backwards")
 
 	f.env.now = began + time.Second
-	f.expire(FlushTimer) // those that were not answered start a round
-	_, rounds = f.answers()
+	f.expire(FlushTimer) // the pending reads start a new round
+	_, rounds = f.servedReads()
 	f.ack(2, rounds[0])
-	answered, _ := f.answers()
+	answered, _ := f.servedReads()
 	require.Equal(t, []uint64{3, 4}, answered)
 	began += time.Second
-	require.True(t, answeredAt(99*time.Millisecond, 5), "which extends the lease")
+	require.True(t, answeredAt(99*time.Millisecond, 5), "the new round must extend the lease")
 }
 
-// Writes carry rounds too, so a busy leader keeps its lease.
-func TestWritesExtendTheLease(t *testing.T) {
+// AppendEntries for writes also carry a round number, so a busy leader keeps its lease.
+func TestWritesExtendLease(t *testing.T) {
 	f := readingLeader(t, ReadLease, true)
 	f.receive(3, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 1})
 	f.env.now += time.Second
 	f.request(8, 1)
-	_, rounds := f.answers()
+	_, rounds := f.servedReads()
 	f.ack(2, rounds[len(rounds)-1])
 	f.take()
 	f.read(1)
-	answered, _ := f.answers()
+	answered, _ := f.servedReads()
 	require.Equal(t, []uint64{1}, answered)
 }
 
-// Once another server was told to run for election, it may win at any time.
-func TestHandOverEndsTheLease(t *testing.T) {
+// A leader gives up its lease when it sends TimeoutNow, because the target may then win an
+// election at any time.
+func TestLeadershipTransferInvalidatesLease(t *testing.T) {
 	f := readingLeader(t, ReadLease, true)
 	f.expire(HeartbeatTimer)
 	f.ack(2, f.reads.round)
 	f.receive(clientAddress, rsm.TransferLeadership{To: 2})
 	f.take()
 	f.read(1)
-	answered, _ := f.answers()
+	answered, _ := f.servedReads()
 	require.Empty(t, answered)
 	f.expire(TransferTimer)
 	f.read(2)
-	answered, _ = f.answers()
-	require.Empty(t, answered, "the message may still be on its way")
+	answered, _ = f.servedReads()
+	require.Empty(t, answered, "the lease must stay invalid, because TimeoutNow may still be in flight")
 }

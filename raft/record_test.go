@@ -47,8 +47,8 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	}
 }
 
-// TestMalformedSnapshots: the encoding is right, but no snapshot can have these values.
-func TestMalformedSnapshots(t *testing.T) {
+// decodeSnapshot rejects a snapshot that is correctly encoded but contains impossible values.
+func TestDecodeSnapshotRejectsInvalidValues(t *testing.T) {
 	right := snapshot{index: 5, term: 2, configuration: configured{5, 0, &Configuration{Voters: servers(3)}}, state: blob.Of([]byte("state"))}
 	before, late, empty := right, right, right
 	before.index, before.configuration.index = 0, 0
@@ -65,23 +65,23 @@ func TestMalformedSnapshots(t *testing.T) {
 func TestMalformedRecords(t *testing.T) {
 	entries := entriesRecord{1, testEntries(1, 1, 2)}.encode(nil)
 	tests := map[string][]byte{
-		"empty":                       {},
-		"unknown kind":                {4, 1, 1},
-		"compaction cut short":        {compactionKind, 1},
-		"compaction with more":        {compactionKind, 1, 1, 1},
-		"loss cut short":              {lossKind, 1},
-		"entries cut short":           entries[:len(entries)-1],
-		"entries with more":           append(entries[:len(entries):len(entries)], 0),
-		"entries at index 0":          {entriesKind, 0, 1, 1, 0, 0, 0},
-		"no entries":                  {entriesKind, 1, 0},
-		"more entries than fit":       {entriesKind, 1, 0xff, 0xff, 0xff, 0xff, 1},
-		"varint that never ends":      {lossKind, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff},
-		"command beyond the record":   {entriesKind, 1, 1, 1, 1, 1, 5, 0},
-		"configuration without voter": {entriesKind, 1, 1, 1, 0, configurationMark, 1, 0},
-		"a voter twice":               {entriesKind, 1, 1, 1, 0, configurationMark, 3, 2, 7, 7},
-		"an old voter twice":          {entriesKind, 1, 1, 1, 0, configurationMark, 4, 1, 7, 8, 8},
-		"a voter without a name":      {entriesKind, 1, 1, 1, 0, configurationMark, 2, 1, 0},
-		"configuration cut short":     {entriesKind, 1, 1, 1, 0, configurationMark, 2, 2, 1},
+		"empty":                             {},
+		"unknown kind":                      {4, 1, 1},
+		"compaction cut short":              {compactionKind, 1},
+		"compaction with trailing bytes":    {compactionKind, 1, 1, 1},
+		"loss cut short":                    {lossKind, 1},
+		"entries cut short":                 entries[:len(entries)-1],
+		"entries with trailing bytes":       append(entries[:len(entries):len(entries)], 0),
+		"entries at index 0":                {entriesKind, 0, 1, 1, 0, 0, 0},
+		"no entries":                        {entriesKind, 1, 0},
+		"entry count exceeds the record":    {entriesKind, 1, 0xff, 0xff, 0xff, 0xff, 1},
+		"unterminated varint":               {lossKind, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff},
+		"command length exceeds the record": {entriesKind, 1, 1, 1, 1, 1, 5, 0},
+		"configuration without voters":      {entriesKind, 1, 1, 1, 0, configurationMark, 1, 0},
+		"duplicate voter":                   {entriesKind, 1, 1, 1, 0, configurationMark, 3, 2, 7, 7},
+		"duplicate old voter":               {entriesKind, 1, 1, 1, 0, configurationMark, 4, 1, 7, 8, 8},
+		"zero voter ID":                     {entriesKind, 1, 1, 1, 0, configurationMark, 2, 1, 0},
+		"configuration cut short":           {entriesKind, 1, 1, 1, 0, configurationMark, 2, 2, 1},
 	}
 	for name, record := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -91,16 +91,16 @@ func TestMalformedRecords(t *testing.T) {
 		})
 	}
 	for name, content := range map[string][]byte{
-		"cut short": {1}, "with more": {1, 1, 1}, "no node ID": {1, 0xff, 0xff, 0xff, 0xff, 0xff, 1},
+		"cut short": {1}, "trailing bytes": {1, 1, 1}, "node ID out of range": {1, 0xff, 0xff, 0xff, 0xff, 0xff, 1},
 	} {
 		_, ok := decodeVote(content)
 		require.False(t, ok, "vote: %s", name)
 	}
 }
 
-// An entries record replaces the end of the log. A compaction record says where it
-// begins.
-func TestReplay(t *testing.T) {
+// During replay, an entries record replaces the end of the log, and a compaction record sets the
+// start of the log.
+func TestJournalReplay(t *testing.T) {
 	var state persistent
 	replay := func(records ...interface{ encode([]byte) []byte }) {
 		for _, record := range records {
@@ -109,14 +109,14 @@ func TestReplay(t *testing.T) {
 	}
 	replay(entriesRecord{1, testEntries(1, 1, 1, 1)}, entriesRecord{2, testEntries(2, 3)})
 	require.Equal(t, persistent{log: logOf(1, 3)}, state)
-	require.ErrorIs(t, state.replay(entriesRecord{4, testEntries(4, 3)}.encode(nil)), wal.ErrCorrupt, "a gap")
+	require.ErrorIs(t, state.replay(entriesRecord{4, testEntries(4, 3)}.encode(nil)), wal.ErrCorrupt, "a record that leaves a gap must be rejected")
 
 	replay(entriesRecord{3, testEntries(3, 3, 4)}, compactionRecord{2, 3})
 	requireLog(t, logWith(2, 3, testEntries(3, 3, 4)...), state.log)
-	require.ErrorIs(t, state.replay(entriesRecord{2, testEntries(2, 3)}.encode(nil)), wal.ErrCorrupt, "compacted")
+	require.ErrorIs(t, state.replay(entriesRecord{2, testEntries(2, 3)}.encode(nil)), wal.ErrCorrupt, "a record for a compacted index must be rejected")
 
 	replay(compactionRecord{3, 4}, entriesRecord{4, testEntries(4, 5)})
-	requireLog(t, logWith(3, 4, testEntries(4, 5)...), state.log) // the log did not match
+	requireLog(t, logWith(3, 4, testEntries(4, 5)...), state.log) // the old entries are discarded, because the term at index 3 differed
 	replay(lossRecord{9, 4}, lossRecord{8, 3})
 	require.Equal(t, loss{8, 3}, state.loss)
 }

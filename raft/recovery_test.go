@@ -13,10 +13,10 @@ import (
 	"quorumlab/sim"
 )
 
-// A cluster of one server keeps everything that it has acknowledged on a single disk.
-// After a crash at any time, during any write, and with any part of the unsynced
-// sectors, it still has all of this: entries, sessions, snapshots and its term.
-func TestNothingAcknowledgedIsLostInAnyCrash(t *testing.T) {
+// A single-server cluster depends entirely on one disk. Whenever it crashes, even during a write,
+// and whichever unsynced sectors survive, it must recover its term and all acknowledged entries,
+// sessions and snapshots.
+func TestSingleServerKeepsAcknowledgedWritesInAnyCrash(t *testing.T) {
 	const requests = 20
 	for _, clients := range []int{1, 2} {
 		for _, disk := range []sim.DiskTiming{
@@ -30,7 +30,7 @@ func TestNothingAcknowledgedIsLostInAnyCrash(t *testing.T) {
 					Seed: 1, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}, Disk: disk,
 				}, 1, settings, clients, requests)
 				crashes := 0
-				synced := true // otherwise the write has only begun
+				synced := true // false while a write has only just started
 				c.world.Observe(sim.ObserverFunc(func(*sim.Event) { synced = true }), sim.Synced, sim.Delivered, sim.Expired, sim.Started)
 				for len(c.clients) < clients || !c.done() {
 					require.True(t, c.world.Step())
@@ -39,22 +39,22 @@ func TestNothingAcknowledgedIsLostInAnyCrash(t *testing.T) {
 						crashes += c.crashEveryWay(t, settings)
 					}
 				}
-				t.Log(crashes, "ways to crash")
+				t.Log(crashes, "crash states")
 				require.Greater(t, crashes, 100)
 			})
 		}
 	}
 }
 
-// crashEveryWay restarts the server with each content that a crash could leave on its
-// disk now.
+// crashEveryWay starts and checks a new server on every disk state that a crash could leave now.
+// It returns the number of states.
 func (c *cluster) crashEveryWay(t *testing.T, settings raft.Config) (ways int) {
 	t.Helper()
 	var acknowledged int64
 	for _, k := range c.clients {
 		acknowledged += int64(len(k.answers))
 	}
-	promised := raft.Term(0) // the term of a leader that has acknowledged something
+	promised := raft.Term(0) // if the server is the leader, its term must survive the crash
 	if s, ok := c.world.Handler(1).(*raft.Server); ok && s.Role() == raft.Leader {
 		promised = s.Term()
 	}
@@ -70,20 +70,21 @@ func (c *cluster) crashEveryWay(t *testing.T, settings raft.Config) (ways int) {
 		require.NoError(t, ended)
 		s := w.Handler(id).(*raft.Server)
 		require.Equal(t, raft.Leader, s.Role(), "%v", s)
-		require.False(t, s.Repairing(), "took a crash for damage")
+		require.False(t, s.Repairing(), "a crash must not be mistaken for corruption")
 		require.Greater(t, s.Term(), promised)
 		result, err := rsm.DecodeCounterResult(counter.Read(rsm.ReadCounter()))
 		require.NoError(t, err)
 		require.GreaterOrEqual(t, result.Value, acknowledged, "%v", s)
-		for _, k := range c.clients { // a copy of an acknowledged request is not applied again
-			c.requireKnown(t, w, k)
+		for _, k := range c.clients { // a duplicate of an acknowledged request must not be applied again
+			c.requireDeduplicated(t, w, k)
 		}
 	}
 	return ways
 }
 
-// requireKnown asks a server for a client's last acknowledged request.
-func (c *cluster) requireKnown(t *testing.T, w *sim.World, k *client) {
+// requireDeduplicated resends a client's last acknowledged request, and checks that the server
+// returns the original result.
+func (c *cluster) requireDeduplicated(t *testing.T, w *sim.World, k *client) {
 	t.Helper()
 	if len(k.answers) == 0 {
 		return
@@ -93,14 +94,14 @@ func (c *cluster) requireKnown(t *testing.T, w *sim.World, k *client) {
 	w.AddClient(func(env node.Env) node.Handler { again.env = env; return again })
 	require.NoError(t, w.Run(w.Now()+10*time.Millisecond))
 	if again.reply == nil {
-		return // the client's next request survived too, so this one is outdated
+		return // the client's next request also survived, so the server ignores this one
 	}
 	result, err := rsm.DecodeCounterResult(again.reply.Result)
 	require.NoError(t, err)
 	require.Equal(t, last, result.Value)
 }
 
-// retry is a client that repeats one request.
+// retry is a client that resends one request and records the reply.
 type retry struct {
 	env     node.Env
 	request rsm.Request

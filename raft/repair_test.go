@@ -10,19 +10,19 @@ import (
 	"quorumlab/node"
 )
 
-// damaged returns server 2 of 3, in term 3. Its log was 1, 1, 2, 3. Then the disk was
-// damaged in the records of the given entries, and the server restarted.
-func damaged(t *testing.T, entries ...Index) *fixture {
+// corruptedFollower returns server 2 of 3, in term 3, whose log had the terms 1, 1, 2 and 3. The
+// server has restarted after the records of the given entries were corrupted.
+func corruptedFollower(t *testing.T, entries ...Index) *fixture {
 	f := boot(t, 2, 3)
-	harm(t, f, entries...)
+	corruptEntries(t, f, entries...)
 	f.crash()
 	f.sync()
 	return f
 }
 
-func harm(t *testing.T, f *fixture, entries ...Index) {
+func corruptEntries(t *testing.T, f *fixture, entries ...Index) {
 	f.ask(1, RequestVote{Term: 3})
-	for i, term := range []Term{1, 1, 2, 3} { // each has its own record, and the next one marks it as durable
+	for i, term := range []Term{1, 1, 2, 3} { // write one record per entry; each record marks the previous one as durable
 		index := Index(i + 1)
 		f.ask(1, AppendEntries{Term: 3, PrevLogIndex: index - 1, PrevLogTerm: f.log.term(index - 1), Entries: testEntries(index, term)})
 	}
@@ -42,11 +42,11 @@ func harm(t *testing.T, f *fixture, entries ...Index) {
 	require.Equal(t, 1, segments)
 }
 
-// Without peers, damage can't be repaired. The server reports the problem instead of
+// A server with no peers cannot repair a corrupt log, so it exits with an error instead of
 // waiting forever.
-func TestDamageOfAServerAlone(t *testing.T) {
+func TestCorruptedServerWithoutPeersExits(t *testing.T) {
 	f := boot(t, 2, 3)
-	harm(t, f, 2)
+	corruptEntries(t, f, 2)
 	f.config.Servers = []node.ID{2}
 	before := contents(t, &f.env.disk)
 	f.crash()
@@ -55,10 +55,11 @@ func TestDamageOfAServerAlone(t *testing.T) {
 	require.Equal(t, before, contents(t, &f.env.disk))
 }
 
-// A server keeps its intact entries, and knows what it may have lost.
-func TestDamageIsNotDroppedSilently(t *testing.T) {
+// After corruption, a server keeps the intact prefix of its log, and records which entries it
+// may have lost.
+func TestCorruptedServerRecordsPossibleLoss(t *testing.T) {
 	for entry := Index(1); entry <= 3; entry++ {
-		f := damaged(t, entry)
+		f := corruptedFollower(t, entry)
 		require.NoError(t, f.env.exit)
 		require.Equal(t, []any{MarkDamaged}, f.env.notes)
 		require.True(t, f.Repairing())
@@ -70,7 +71,7 @@ func TestDamageIsNotDroppedSilently(t *testing.T) {
 }
 
 func TestServerUnderRepairTakesNoPartInElections(t *testing.T) {
-	f := damaged(t, 2)
+	f := corruptedFollower(t, 2)
 	require.Equal(t, RequestVoteReply{Term: 5}, f.ask(1, RequestVote{Term: 5, LastLogIndex: 9, LastLogTerm: 4}))
 	require.Equal(t, PreVoteReply{Term: 6, VoterTerm: 5}, f.ask(1, PreVote{Term: 6, LastLogIndex: 9, LastLogTerm: 4}))
 	f.expire(ElectionTimer)
@@ -78,22 +79,22 @@ func TestServerUnderRepairTakesNoPartInElections(t *testing.T) {
 	f.sync()
 	require.Equal(t, Follower, f.Role())
 	require.Empty(t, f.take())
-	require.Contains(t, f.env.notes, any(MarkUnrepaired), "it tells observers what it waits for")
+	require.Contains(t, f.env.notes, any(MarkUnrepaired), "the server must report that it is waiting for a repair")
 	require.Contains(t, f.String(), "repairing")
 }
 
-// The leader sends the missing entries, as to any follower that is behind. The server
-// may restart meanwhile.
+// The leader repairs a corrupted follower by sending it the missing entries, as it would for any
+// lagging follower. The repair continues across a restart.
 func TestRepairByPeers(t *testing.T) {
-	f := damaged(t, 2)
+	f := corruptedFollower(t, 2)
 	f.crash()
 	f.sync()
-	require.True(t, f.Repairing(), "forgot that it may have lost something")
+	require.True(t, f.Repairing(), "the repair must continue after a restart")
 	require.Equal(t, AppendEntriesReply{Term: 3, PrevLogIndex: 4, ConflictIndex: 2, Lost: true},
 		f.ask(1, AppendEntries{Term: 3, PrevLogIndex: 4, PrevLogTerm: 3}))
 	f.ask(1, AppendEntries{Term: 3, PrevLogIndex: 1, PrevLogTerm: 1, Entries: testEntries(2, 1, 2, 3), LeaderCommit: 3})
-	f.answer(4)
-	require.True(t, f.Repairing(), "the last entry that it stored is not known to be committed")
+	f.deliverBound(4)
+	require.True(t, f.Repairing(), "the repair must continue until the last stored entry is known to be committed")
 	f.ask(1, AppendEntries{Term: 3, PrevLogIndex: 4, PrevLogTerm: 3, LeaderCommit: 4})
 	require.False(t, f.Repairing())
 	require.Contains(t, f.env.notes, any(MarkRepaired))
@@ -103,15 +104,16 @@ func TestRepairByPeers(t *testing.T) {
 	require.Equal(t, RequestVoteReply{5, true}, f.ask(1, RequestVote{Term: 5, LastLogIndex: 4, LastLogTerm: 3}))
 }
 
-// answer delivers a Bound from the leader with this last index.
-func (f *fixture) answer(last Index) {
+// deliverBound delivers the leader's response to the server's BoundRequest, with the given last
+// index.
+func (f *fixture) deliverBound(last Index) {
 	f.t.Helper()
-	f.receive(f.leader, Bound{Term: f.currentTerm, Question: f.question(), LastIndex: last})
+	f.receive(f.leader, Bound{Term: f.currentTerm, Question: f.boundNonce(), LastIndex: last})
 	f.sync()
 }
 
-// question returns the number of the server's BoundRequest.
-func (f *fixture) question() uint64 {
+// boundNonce makes the server send a BoundRequest, and returns the nonce in that request.
+func (f *fixture) boundNonce() uint64 {
 	f.t.Helper()
 	f.take()
 	f.receive(1, AppendEntries{Term: f.currentTerm})
@@ -122,32 +124,32 @@ func (f *fixture) question() uint64 {
 			return m.Question
 		}
 	}
-	require.Fail(f.t, "it does not ask")
+	require.Fail(f.t, "the server must send a BoundRequest")
 	return 0
 }
 
-// The disk may not show where the log ended: here, the fourth entry can't be read
-// either. The leader knows. An answer to a question from before the restart may be too
-// low, because the server may have stored more entries after it.
-func TestOnlyTheLeaderKnowsHowMuchIsLost(t *testing.T) {
+// A corrupt disk may not show where the log ended (here, the fourth entry is unreadable too), so
+// the server needs the leader's last index. It must ignore responses to requests from before the
+// restart, because it may have stored more entries after they were sent.
+func TestRepairRequiresLeadersLastIndex(t *testing.T) {
 	for _, test := range []struct {
 		name     string
 		answers  func(question uint64) []Bound
 		repaired Index // the commit index that ends the repair
 	}{
-		{"no answer", func(uint64) []Bound { return nil }, 0},
-		{"to an earlier life", func(q uint64) []Bound { return []Bound{{Term: 3, Question: q + 2, LastIndex: 3}} }, 0},
-		{"of an earlier term", func(q uint64) []Bound { return []Bound{{Term: 2, Question: q, LastIndex: 3}} }, 0},
-		{"to this life", func(q uint64) []Bound { return []Bound{{Term: 3, Question: q, LastIndex: 4}} }, 4},
-		{"two, the later one first", func(q uint64) []Bound {
+		{"no response", func(uint64) []Bound { return nil }, 0},
+		{"response to an earlier incarnation", func(q uint64) []Bound { return []Bound{{Term: 3, Question: q + 2, LastIndex: 3}} }, 0},
+		{"response from an earlier term", func(q uint64) []Bound { return []Bound{{Term: 2, Question: q, LastIndex: 3}} }, 0},
+		{"response to this incarnation", func(q uint64) []Bound { return []Bound{{Term: 3, Question: q, LastIndex: 4}} }, 4},
+		{"two responses out of order", func(q uint64) []Bound {
 			return []Bound{{Term: 3, Question: q, LastIndex: 4}, {Term: 3, Question: q, LastIndex: 3}}
 		}, 4},
-		{"less than can be read", func(q uint64) []Bound { return []Bound{{Term: 3, Question: q, LastIndex: 2}} }, 3},
+		{"bound below the last readable entry", func(q uint64) []Bound { return []Bound{{Term: 3, Question: q, LastIndex: 2}} }, 3},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			f := damaged(t, 2, 4)
-			require.Equal(t, loss{index: 3, term: 3}, f.loss, "it cannot know of the fourth entry")
-			for _, m := range test.answers(f.question()) {
+			f := corruptedFollower(t, 2, 4)
+			require.Equal(t, loss{index: 3, term: 3}, f.loss, "the server cannot know that the fourth entry existed")
+			for _, m := range test.answers(f.boundNonce()) {
 				f.receive(1, m)
 			}
 			require.True(t, f.Repairing())
@@ -160,63 +162,63 @@ func TestOnlyTheLeaderKnowsHowMuchIsLost(t *testing.T) {
 	}
 }
 
-// All missing entries may arrive before the answer does.
-func TestAnswerEndsTheRepair(t *testing.T) {
-	f := damaged(t, 2, 4)
+// If all the missing entries arrive before the leader's Bound, the Bound itself ends the repair.
+func TestLateBoundEndsRepair(t *testing.T) {
+	f := corruptedFollower(t, 2, 4)
 	f.ask(1, AppendEntries{Term: 3, PrevLogIndex: 1, PrevLogTerm: 1, Entries: testEntries(2, 1, 2, 3), LeaderCommit: 4})
 	require.True(t, f.Repairing())
-	f.answer(4)
+	f.deliverBound(4)
 	require.False(t, f.Repairing())
 }
 
-// A server repeats the same number until it is answered, and uses another one after a
-// restart.
-func TestQuestionsAreOfOneLife(t *testing.T) {
-	f := damaged(t, 2)
-	first := f.question()
+// A server retries its BoundRequest with the same nonce until it receives a response, and chooses
+// a new nonce after a restart.
+func TestBoundRequestNonceChangesOnRestart(t *testing.T) {
+	f := corruptedFollower(t, 2)
+	first := f.boundNonce()
 	require.NotZero(t, first)
-	require.Equal(t, first, f.question())
+	require.Equal(t, first, f.boundNonce())
 	f.crash()
 	f.sync()
-	require.NotEqual(t, first, f.question())
-	f.answer(4)
+	require.NotEqual(t, first, f.boundNonce())
+	f.deliverBound(4)
 	f.receive(1, AppendEntries{Term: 3})
 	f.sync()
 	for _, e := range f.take() {
-		require.False(t, is[BoundRequest](e.message), "it knows the answer")
+		require.False(t, is[BoundRequest](e.message), "the server must stop retrying once it has a response")
 	}
 }
 
-func TestLeaderSaysHowFarItsLogReaches(t *testing.T) {
+func TestLeaderRespondsToBoundRequest(t *testing.T) {
 	f := newLeader(t)
 	f.request(1, 1)
 	f.take()
 	f.receive(2, BoundRequest{Term: 1, Question: 7})
 	require.Equal(t, []envelope{{2, Bound{Term: 1, Question: 7, LastIndex: 2}}}, f.take())
 	f.receive(2, BoundRequest{Term: 2, Question: 7})
-	require.Empty(t, f.take(), "it does not lead that term")
+	require.Empty(t, f.take(), "a leader must ignore a request for another term")
 	f.receive(2, AppendEntries{Term: 2})
 	f.sync()
 	f.take()
 	f.receive(2, BoundRequest{Term: 2, Question: 7})
-	require.Empty(t, f.take(), "it follows")
+	require.Empty(t, f.take(), "a follower must ignore the request")
 }
 
-// The leader of a later term was elected without this server's vote, so its log has all
-// committed entries.
-func TestEntryOfALaterTermEndsTheRepair(t *testing.T) {
-	f := damaged(t, 3)
+// An entry from a later term ends the repair. The leader of that term was elected without this
+// server's vote, so its log contains all committed entries.
+func TestEntryFromLaterTermEndsRepair(t *testing.T) {
+	f := corruptedFollower(t, 3)
 	f.ask(1, AppendEntries{Term: 4, PrevLogIndex: 2, PrevLogTerm: 1})
 	require.True(t, f.Repairing())
 	f.ask(1, AppendEntries{Term: 4, PrevLogIndex: 2, PrevLogTerm: 1, Entries: testEntries(3, 4)})
 	require.False(t, f.Repairing())
 }
 
-// A repair counts once it is durable. Until then, the disk is still damaged, and
+// A repair is complete only once it is durable. Until then, the disk is still corrupt, and
 // Invariants must not consider the server repaired.
-func TestRepairCountsOnceItIsDurable(t *testing.T) {
+func TestRepairCompletesOnlyWhenDurable(t *testing.T) {
 	for _, crash := range []bool{false, true} {
-		f := damaged(t, 3)
+		f := corruptedFollower(t, 3)
 		var h recorded
 		v := NewInvariants()
 		repairing := func(restarted bool) bool {
@@ -229,7 +231,7 @@ func TestRepairCountsOnceItIsDurable(t *testing.T) {
 		require.True(t, repairing(false))
 		if crash {
 			f.crash()
-			require.True(t, f.Repairing(), "the crash took it back")
+			require.True(t, f.Repairing(), "a crash must undo an unsynced repair")
 			require.True(t, repairing(true))
 			continue
 		}
@@ -238,9 +240,9 @@ func TestRepairCountsOnceItIsDurable(t *testing.T) {
 	}
 }
 
-// The leader believes a follower that reports lost entries, but no other follower that
-// acknowledges less than before.
-func TestLeaderSendsAgainWhatWasLost(t *testing.T) {
+// The leader lowers matchIndex if a follower reports that it has lost entries, but not for an
+// ordinary rejection of entries that the follower has acknowledged.
+func TestLeaderResendsEntriesReportedLost(t *testing.T) {
 	f := newLeader(t)
 	for i := range 3 {
 		f.request(1, uint64(i+1))
@@ -257,7 +259,7 @@ func TestLeaderSendsAgainWhatWasLost(t *testing.T) {
 	require.Equal(t, Index(1), sent[0].message.(AppendEntries).PrevLogIndex)
 }
 
-func TestTermAndVoteAreKeptTwice(t *testing.T) {
+func TestTermAndVoteAreKeptInTwoCopies(t *testing.T) {
 	for _, test := range []struct {
 		name   string
 		copies []string
@@ -293,9 +295,9 @@ func TestTermAndVoteAreKeptTwice(t *testing.T) {
 	})
 }
 
-// Without its snapshot, a server starts with an empty log, and the leader's snapshot
-// repairs it.
-func TestDamagedSnapshot(t *testing.T) {
+// A server whose snapshot is corrupt starts with an empty log, and is repaired by the leader's
+// snapshot and the entries that follow it.
+func TestCorruptSnapshotIsRepaired(t *testing.T) {
 	f := withSnapshot(t)
 	f.env.disk.Damage(snapshotName, 6)
 	f.crash()
@@ -309,9 +311,9 @@ func TestDamagedSnapshot(t *testing.T) {
 	whole := leader.snapshot.encoded.Whole()
 	f.receive(1, InstallSnapshot{Term: 1, LastIndex: 4, LastTerm: 1, Data: whole, Done: true})
 	f.sync()
-	require.True(t, f.Repairing(), "it stored more than the snapshot holds")
+	require.True(t, f.Repairing(), "the repair must continue, because the server had stored an entry after the snapshot")
 	require.Equal(t, Index(4), f.LastApplied())
-	f.answer(5)
+	f.deliverBound(5)
 	f.ask(1, AppendEntries{Term: 1, PrevLogIndex: 4, PrevLogTerm: 1, Entries: testEntries(5, 1), LeaderCommit: 5})
 	require.False(t, f.Repairing())
 }
@@ -331,10 +333,9 @@ func withSnapshot(t *testing.T) *fixture {
 	return f
 }
 
-// A rejection proves that a follower has lost acknowledged entries only if it answers a
-// message that was sent after the acknowledgement arrived. Other rejections are merely
-// late.
-func TestRefusalOfWhatWasAcknowledged(t *testing.T) {
+// A rejection proves that a follower has lost acknowledged entries only if the rejected message
+// was sent after the acknowledgement arrived. Any other rejection may simply have been delayed.
+func TestLeaderDetectsLossOfAcknowledgedEntries(t *testing.T) {
 	f := newLeader(t)
 	f.request(1, 1)
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 2, Round: f.reads.round})
@@ -348,23 +349,23 @@ func TestRefusalOfWhatWasAcknowledged(t *testing.T) {
 	f.receive(2, AppendEntriesReply{Term: 1, PrevLogIndex: 2, ConflictIndex: 1, Round: f.reads.round})
 	sent := f.take()
 	require.Equal(t, envelope{2, Bound{Term: 1, LastIndex: 2}}, sent[0])
-	require.Zero(t, sent[1].message.(AppendEntries).PrevLogIndex, "it begins again")
+	require.Zero(t, sent[1].message.(AppendEntries).PrevLogIndex, "the leader must resend its log from the start")
 	require.Zero(t, f.peer(2).matchIndex)
 }
 
-// A server that learns from its leader that it has lost entries doesn't vote until it
-// has them back, even after a restart.
-func TestServerThatIsToldOfItsLoss(t *testing.T) {
+// A server that learns from the leader that it has lost entries does not vote until it has
+// recovered them, even after a restart.
+func TestFollowerStopsVotingWhenLeaderReportsLoss(t *testing.T) {
 	f := boot(t, 2, 3)
 	f.ask(1, AppendEntries{Term: 3})
 	f.receive(1, Bound{Term: 2, LastIndex: 2})
-	require.False(t, f.Repairing(), "that leader is gone")
+	require.False(t, f.Repairing(), "a report from a stale leader must be ignored")
 	f.receive(1, Bound{Term: 3, LastIndex: 2})
 	require.True(t, f.Repairing())
 	f.sync()
 	f.crash()
 	require.Equal(t, RequestVoteReply{Term: 4}, f.ask(3, RequestVote{Term: 4, LastLogIndex: 2, LastLogTerm: 3}))
 	f.ask(1, AppendEntries{Term: 4, Entries: testEntries(1, 3, 3), LeaderCommit: 2})
-	f.answer(2)
+	f.deliverBound(2)
 	require.False(t, f.Repairing())
 }

@@ -8,8 +8,8 @@ import (
 	"quorumlab/node"
 )
 
-// AppendEntries, receiver implementation (Figure 2), for a follower in term 5 with the
-// log 1, 1, 4, 4.
+// TestAppendEntries checks the AppendEntries receiver rules in Figure 2. The follower is in term
+// 5, and its log entries have the terms 1, 1, 4 and 4.
 func TestAppendEntries(t *testing.T) {
 	const prev1, prev2, prev4 = Index(1), Index(2), Index(4)
 	matched := func(prev, match Index) AppendEntriesReply {
@@ -25,11 +25,11 @@ func TestAppendEntries(t *testing.T) {
 		log     []Term
 		commit  Index
 	}{
-		{"leader of the past (rule 1)", AppendEntries{4, prev4, 4, testEntries(5, 4), 5, 0},
+		{"stale leader (rule 1)", AppendEntries{4, prev4, 4, testEntries(5, 4), 5, 0},
 			refused(prev4, 0), []Term{1, 1, 4, 4}, 0},
 		{"log too short (rule 2)", AppendEntries{5, 6, 4, testEntries(7, 5), 7, 0},
 			refused(6, 5), []Term{1, 1, 4, 4}, 0},
-		{"previous entry of another term (rule 2)", AppendEntries{5, prev4, 3, testEntries(5, 5), 5, 0},
+		{"previous entry has a different term (rule 2)", AppendEntries{5, prev4, 3, testEntries(5, 5), 5, 0},
 			refused(prev4, 3), []Term{1, 1, 4, 4}, 0},
 		{"conflict (rule 3)", AppendEntries{5, prev2, 1, testEntries(3, 2, 5), 0, 0},
 			matched(prev2, 4), []Term{1, 1, 2, 5}, 0},
@@ -37,15 +37,15 @@ func TestAppendEntries(t *testing.T) {
 			matched(prev2, 4), []Term{1, 1, 4, 5}, 0},
 		{"new entries (rule 4)", AppendEntries{5, prev4, 4, testEntries(5, 5, 5), 0, 0},
 			matched(prev4, 6), []Term{1, 1, 4, 4, 5, 5}, 0},
-		{"entries that are there already (rule 4)", AppendEntries{5, prev1, 1, testEntries(2, 1, 4, 4, 5), 0, 0},
+		{"entries that the log already contains (rule 4)", AppendEntries{5, prev1, 1, testEntries(2, 1, 4, 4, 5), 0, 0},
 			matched(prev1, 5), []Term{1, 1, 4, 4, 5}, 0},
-		{"a late message does not cut the log", AppendEntries{5, prev1, 1, testEntries(2, 1), 0, 0},
+		{"a delayed message does not truncate the log", AppendEntries{5, prev1, 1, testEntries(2, 1), 0, 0},
 			matched(prev1, 2), []Term{1, 1, 4, 4}, 0},
 		{"heartbeat", AppendEntries{5, prev4, 4, nil, 3, 0},
 			matched(prev4, 4), []Term{1, 1, 4, 4}, 3},
-		{"commit index beyond what is known to agree (rule 5)", AppendEntries{5, prev1, 1, testEntries(2, 1), 4, 0},
+		{"commit index beyond the last new entry (rule 5)", AppendEntries{5, prev1, 1, testEntries(2, 1), 4, 0},
 			matched(prev1, 2), []Term{1, 1, 4, 4}, 2},
-		{"the whole log again", AppendEntries{5, 0, 0, testEntries(1, 5), 1, 0},
+		{"whole log replaced", AppendEntries{5, 0, 0, testEntries(1, 5), 1, 0},
 			matched(0, 1), []Term{5}, 1},
 	}
 	for _, test := range tests {
@@ -56,26 +56,25 @@ func TestAppendEntries(t *testing.T) {
 			require.Equal(t, test.commit, f.CommitIndex())
 			require.Equal(t, test.commit, f.LastApplied())
 			f.crash()
-			require.Equal(t, test.log, f.logTerms(), "what was acknowledged is not on the disk")
+			require.Equal(t, test.log, f.logTerms(), "acknowledged entries must survive a crash")
 		})
 	}
 }
 
 // Messages from the current leader reset the election timer. Messages from an earlier
 // leader don't, because they would delay a necessary election.
-func TestWhichAppendEntriesResetTheElectionTimer(t *testing.T) {
+func TestOnlyCurrentLeaderResetsElectionTimer(t *testing.T) {
 	f := bootWith(t, 2, 3, 5)
 	delete(f.env.timers, ElectionTimer)
 	f.ask(1, AppendEntries{Term: 4})
 	require.NotContains(t, f.env.timers, ElectionTimer)
 	f.ask(1, AppendEntries{Term: 5, PrevLogIndex: 3, PrevLogTerm: 3})
-	require.Contains(t, f.env.timers, ElectionTimer, "a refusal comes from a follower all the same")
+	require.Contains(t, f.env.timers, ElectionTimer, "the timer must be reset even if the entries are rejected")
 }
 
-// §5.3, Figure 7: followers with missing and extra entries. The leader of term 8 makes
-// each of the six logs equal to its own, with at most one exchange per conflicting
-// term.
-func TestFigure7(t *testing.T) {
+// The followers in Figure 7 have missing and extra entries (§5.3). The leader of term 8 makes each
+// of the six logs match its own, with at most one round trip per conflicting term.
+func TestFigure7LogsConverge(t *testing.T) {
 	tests := []struct {
 		name     string
 		follower []Term
@@ -99,7 +98,7 @@ func TestFigure7(t *testing.T) {
 			require.Equal(t, test.refusals, exchange(leader, follower))
 			require.Equal(t, leader.log.all(), follower.log.all())
 			require.Equal(t, Index(11), leader.CommitIndex())
-			require.Zero(t, follower.CommitIndex(), "it learns that with the next message")
+			require.Zero(t, follower.CommitIndex(), "the follower must not learn the commit index until the next message")
 			leader.expire(HeartbeatTimer)
 			exchange(leader, follower)
 			require.Equal(t, Index(11), follower.CommitIndex())
@@ -127,8 +126,8 @@ func TestHeartbeats(t *testing.T) { // §5.2
 	require.Equal(t, f.config.HeartbeatInterval, f.env.timers[HeartbeatTimer])
 }
 
-// The leader sends entries before its own disk holds them (dissertation §10.2.1), and
-// without waiting for earlier answers.
+// The leader sends entries before they are durable on its own disk (dissertation §10.2.1), and
+// without waiting for responses to earlier messages.
 func TestPipelining(t *testing.T) {
 	f := newLeader(t)
 	for i := range 3 {
@@ -143,12 +142,13 @@ func TestPipelining(t *testing.T) {
 	}
 }
 
-// A request doesn't move the flush behind the messages that arrived after the first one.
+// A second request must not reset a pending flush timer, because that would postpone the flush
+// behind the messages that have arrived since the first request.
 func TestFlushIsNotPostponed(t *testing.T) {
 	leader := newLeader(t)
 	leader.receive(9, testEntry(1, 7).Request)
 	require.Contains(t, leader.env.timers, FlushTimer)
-	delete(leader.env.timers, FlushTimer) // it waits behind the next request
+	delete(leader.env.timers, FlushTimer) // the timer has fired, but is queued behind the next request
 	leader.receive(9, testEntry(1, 8).Request)
 	require.NotContains(t, leader.env.timers, FlushTimer)
 	leader.Timeout(FlushTimer)
@@ -157,13 +157,14 @@ func TestFlushIsNotPostponed(t *testing.T) {
 	require.Contains(t, leader.env.timers, FlushTimer)
 }
 
-// A lost message is noticed after the reordering window, or with a heartbeat, and sent again.
-func TestLostMessageIsSentAgain(t *testing.T) {
+// The follower detects a lost message after the reordering window or on the next heartbeat, and
+// the leader retransmits the missing entries.
+func TestLeaderRetransmitsLostEntries(t *testing.T) {
 	leader := newLeader(t)
 	follower := bootWith(t, 2, 3, 1)
 	follower.receive(1, AppendEntries{Term: 1, Entries: []Entry{{Term: 1}}})
 	leader.request(1, 1)
-	leader.take() // lost
+	leader.take() // the message is lost
 	leader.request(1, 2)
 	require.Zero(t, exchange(leader, follower))
 	leader.request(1, 3)
@@ -175,36 +176,35 @@ func TestLostMessageIsSentAgain(t *testing.T) {
 	require.Equal(t, leader.log.all(), follower.log.all())
 
 	leader.request(1, 5)
-	leader.take() // lost, and only a heartbeat follows
+	leader.take() // this message is lost too, and only a heartbeat follows it
 	leader.expire(HeartbeatTimer)
 	require.Equal(t, 1, exchange(leader, follower))
 	require.Equal(t, leader.log.all(), follower.log.all())
 	require.Equal(t, Index(6), leader.CommitIndex())
 }
 
-// The next heartbeat repeats a lost probe, including its entry. So a single message is
-// enough, where a question without the entry would need three in a row. Without this, a
-// leader replicated nothing for seconds over a link that failed periodically, in step
-// with its heartbeats.
-func TestHeartbeatRepeatsTheProbe(t *testing.T) {
+// The next heartbeat retransmits a lost probe together with its entry, so only one message has to
+// get through, whereas an empty probe would need three in a row. Without the entry, a leader could
+// replicate nothing for seconds over a link that failed periodically, in step with its heartbeats.
+func TestHeartbeatRetransmitsProbe(t *testing.T) {
 	leader := leaderWith(t, func(c *Config) { c.SkipProbes = false })
 	leader.request(1, 1)
-	leader.take() // lost
+	leader.take() // the message is lost
 	leader.expire(HeartbeatTimer)
 	leader.take()
 	leader.receive(2, AppendEntriesReply{Term: 1, PrevLogIndex: 2, ConflictIndex: 2})
 	probe := leader.take()
-	require.Len(t, probe, 1) // lost too
+	require.Len(t, probe, 1) // the probe is lost too
 	require.Len(t, probe[0].message.(AppendEntries).Entries, 1)
 
 	leader.expire(HeartbeatTimer)
 	for _, e := range leader.take() {
 		entries := e.message.(AppendEntries).Entries
-		require.Equal(t, e.to == 2, len(entries) == 1, "server 3 has refused nothing")
+		require.Equal(t, e.to == 2, len(entries) == 1, "only server 2, which rejected a message, must be sent the entry")
 	}
 }
 
-// While answers are under way, heartbeats carry no entries.
+// Heartbeats do not retransmit entries whose responses may still be in flight.
 func TestHeartbeatsDoNotRepeatEntries(t *testing.T) {
 	f := newLeader(t)
 	f.request(1, 1)
@@ -217,9 +217,9 @@ func TestHeartbeatsDoNotRepeatEntries(t *testing.T) {
 	}
 }
 
-// Only one probe is under way at a time. Answers to earlier messages don't change
-// nextIndex.
-func TestRefusals(t *testing.T) {
+// After a rejection, the leader keeps only one probe in flight. Rejections of earlier messages do
+// not change nextIndex.
+func TestLeaderKeepsOneProbeInFlight(t *testing.T) {
 	f := leaderWith(t, func(c *Config) { c.SkipProbes = false })
 	for i := range 5 {
 		f.request(1, uint64(i+1))
@@ -234,27 +234,27 @@ func TestRefusals(t *testing.T) {
 	sent := f.take()
 	require.Len(t, sent, 1)
 	require.Equal(t, Index(3), sent[0].message.(AppendEntries).PrevLogIndex)
-	require.Len(t, sent[0].message.(AppendEntries).Entries, 1, "a probe is small")
+	require.Len(t, sent[0].message.(AppendEntries).Entries, 1, "a probe must carry only one entry")
 
-	f.receive(2, refusal(5, 4)) // the answer to a message from before the probe
+	f.receive(2, refusal(5, 4)) // rejects a message that was sent before the probe
 	f.receive(2, refusal(4, 4)) // a duplicate
 	f.request(1, 6)
 	for _, e := range f.take() {
-		require.NotEqual(t, node.ID(2), e.to, "sent more although a probe is under way")
+		require.NotEqual(t, node.ID(2), e.to, "the leader must send nothing else while a probe is in flight")
 	}
 	f.receive(2, refusal(3, 1)) // nextIndex never goes below matchIndex
 	require.Equal(t, Index(3), p.nextIndex)
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, PrevLogIndex: 2, MatchIndex: 6})
 	require.False(t, p.probing)
-	require.Equal(t, Index(8), p.nextIndex, "the backlog follows")
+	require.Equal(t, Index(8), p.nextIndex, "the leader must send the backlog once the probe succeeds")
 	f.take()
-	f.receive(2, refusal(1, 1)) // late
-	f.receive(2, refusal(9, 8)) // the answer to a message from before the probe, beyond nextIndex
+	f.receive(2, refusal(1, 1)) // a delayed rejection
+	f.receive(2, refusal(9, 8)) // rejects a message from before the probe, at an index beyond nextIndex
 	require.False(t, p.probing)
 	require.Empty(t, f.take())
 }
 
-func TestLateReplyDoesNotMoveMatchIndexBack(t *testing.T) {
+func TestDelayedReplyDoesNotLowerMatchIndex(t *testing.T) {
 	f := newLeader(t)
 	f.request(1, 1)
 	f.request(1, 2)
@@ -264,7 +264,7 @@ func TestLateReplyDoesNotMoveMatchIndexBack(t *testing.T) {
 	require.Equal(t, Index(4), f.peer(2).nextIndex)
 }
 
-func TestRepliesThatDoNotCount(t *testing.T) {
+func TestLeaderIgnoresStaleAndNonMemberReplies(t *testing.T) {
 	f := newLeader(t)
 	f.request(1, 1)
 	f.receive(9, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 2})
@@ -273,9 +273,9 @@ func TestRepliesThatDoNotCount(t *testing.T) {
 	require.Equal(t, Index(1), f.CommitIndex())
 }
 
-// A peer that doesn't answer receives a limited number of entries, in messages of
-// limited length. The rest follows when it answers.
-func TestInFlightBound(t *testing.T) {
+// The leader limits both the number of entries in flight to an unresponsive follower and the size
+// of each message. It sends more entries once the follower responds.
+func TestInFlightEntriesAreLimited(t *testing.T) {
 	f := newLeader(t)
 	const maxInFlight = 3*maxChunkEntries - 100
 	f.Server.config.MaxInFlightEntries = maxInFlight
@@ -299,19 +299,18 @@ func TestInFlightBound(t *testing.T) {
 
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, PrevLogIndex: 1, MatchIndex: 1 + maxChunkEntries})
 	f.sync()
-	f.expire(FlushTimer) // the commit has made room
+	f.expire(FlushTimer) // the commit has freed capacity
 	sent := f.take()
-	require.Len(t, sent, 1, "S3 has not answered, and gets nothing")
+	require.Len(t, sent, 1, "S3 has not responded, and must be sent nothing")
 	require.Equal(t, Index(1+maxInFlight), sent[0].message.(AppendEntries).PrevLogIndex)
 }
 
-// A server may become leader again while answers from its former term are still under
-// way. With three servers, one such answer would complete a majority, so it must not
-// count.
-func TestAnswersToAFormerTermDoNotCount(t *testing.T) {
+// A server may be re-elected while responses from its previous term are still in flight. It must
+// ignore them, because with three servers a single stale response would complete a majority.
+func TestReelectedLeaderIgnoresRepliesFromOldTerm(t *testing.T) {
 	for name, late := range map[string]node.Message{
 		"entries stored":     AppendEntriesReply{Term: 1, Success: true, MatchIndex: 4, Round: 9},
-		"entries refused":    AppendEntriesReply{Term: 1, PrevLogIndex: 3, ConflictIndex: 1, Round: 9},
+		"entries rejected":   AppendEntriesReply{Term: 1, PrevLogIndex: 3, ConflictIndex: 1, Round: 9},
 		"snapshot installed": InstallSnapshotReply{Term: 1, Installed: true},
 		"vote":               RequestVoteReply{Term: 1, Granted: true},
 		"pre-vote":           PreVoteReply{Term: 1, Granted: true},
@@ -337,9 +336,9 @@ func TestAnswersToAFormerTermDoNotCount(t *testing.T) {
 	}
 }
 
-// A follower rejects a late message of the leader's earlier term with the current term. That says
-// nothing about its log.
-func TestRejectionOfAnEarlierTerm(t *testing.T) {
+// A follower rejects a delayed message from the leader's previous term, and includes the current
+// term in its reply. The leader must not interpret this reply as a log mismatch.
+func TestStaleTermRejectionIsNotLogMismatch(t *testing.T) {
 	f := newLeader(t)
 	f.request(1, 1)
 	f.take()

@@ -11,8 +11,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// snapshotting returns the settings of a server that takes a snapshot after every four
-// entries, and keeps the given number of entries before it.
+// snapshotting returns a configuration that takes a snapshot every four entries. The keep
+// argument specifies how many entries from before the snapshot remain in the log.
 func snapshotting(n, keep int) Config {
 	config := paperConfig(n)
 	config.SnapshotEntries, config.SnapshotKeep, config.SnapshotChunkBytes = 4, keep, 10
@@ -35,16 +35,16 @@ func snapshotLeader(t *testing.T, keep int, last Index) *fixture {
 	return f
 }
 
-// Dissertation §5.1: a snapshot is taken after the waiting messages have been handled.
-// The log is compacted once the disk holds the snapshot.
-func TestSnapshotIsTakenAndTheLogCut(t *testing.T) {
+// A server takes a snapshot after it has handled the queued messages, and compacts its log once
+// the snapshot is durable (dissertation §5.1).
+func TestLogIsCompactedOnceSnapshotIsDurable(t *testing.T) {
 	for _, keep := range []int{0, 2, 9} {
 		f := bootConfig(t, 2, snapshotting(3, keep))
 		f.ask(1, AppendEntries{Term: 1, Entries: testEntries(1, 1, 1, 1, 1, 1, 1), LeaderCommit: 5})
-		require.Zero(t, f.env.timers[SnapshotTimer], "without delay, behind what waits")
+		require.Zero(t, f.env.timers[SnapshotTimer], "the snapshot must be scheduled with no delay")
 		require.Zero(t, f.snapshot.index)
 		f.expire(SnapshotTimer)
-		require.Equal(t, Index(1), f.FirstIndex(), "the disk does not hold the snapshot yet")
+		require.Equal(t, Index(1), f.FirstIndex(), "the log must not be compacted before the snapshot is durable")
 		require.Zero(t, f.snapshot.index)
 		f.sync()
 		require.Equal(t, Index(5), f.snapshot.index)
@@ -60,8 +60,9 @@ func TestSnapshotIsTakenAndTheLogCut(t *testing.T) {
 	}
 }
 
-// Long commands cause a snapshot before there are many entries, and fewer of them stay.
-func TestSnapshotBytes(t *testing.T) {
+// Large commands trigger a snapshot before SnapshotEntries is reached, and reduce the number of
+// entries that the log retains.
+func TestLargeCommandsTriggerSnapshot(t *testing.T) {
 	config := snapshotting(3, 9)
 	length := len(testEntry(1, 1).Request.Command)
 	config.SnapshotEntries, config.SnapshotBytes = 100, 3*length
@@ -77,11 +78,11 @@ func TestSnapshotBytes(t *testing.T) {
 	f.sync()
 	f.crash()
 	require.Equal(t, Index(5), f.LastApplied())
-	require.Equal(t, Index(6), f.FirstIndex(), "the disk needs no entries from before the snapshot")
+	require.Equal(t, Index(6), f.FirstIndex(), "entries that the snapshot covers must not be restored from disk")
 }
 
-// Entries in a snapshot are also removed from the disk.
-func TestOldSegmentsGo(t *testing.T) {
+// Log segments that a snapshot covers are deleted from the disk.
+func TestSnapshotDeletesOldSegments(t *testing.T) {
 	f := bootConfig(t, 2, snapshotting(3, 1))
 	for i := Index(0); i < 100; i++ {
 		f.ask(1, AppendEntries{Term: 1, PrevLogIndex: i, PrevLogTerm: f.log.term(i), Entries: testEntries(i+1, 1), LeaderCommit: i + 1})
@@ -97,8 +98,9 @@ func TestOldSegmentsGo(t *testing.T) {
 	require.Equal(t, Index(100), f.LastApplied())
 }
 
-// Messages that begin before the log contain committed entries.
-func TestAppendEntriesBeforeTheLogBegins(t *testing.T) {
+// A follower accepts an AppendEntries that starts within its compacted log, because those entries
+// are committed and must match.
+func TestAppendEntriesOverlappingSnapshot(t *testing.T) {
 	all := testEntries(1, 1, 1, 1, 1, 1, 1, 1)
 	for prev := Index(0); prev <= 4; prev++ {
 		for last := prev; last <= 7; last++ {
@@ -114,16 +116,16 @@ func TestAppendEntriesBeforeTheLogBegins(t *testing.T) {
 
 // A peer that needs compacted entries receives the snapshot in chunks, and then the
 // rest of the log.
-func TestSnapshotIsSent(t *testing.T) {
+func TestSnapshotIsSentInChunks(t *testing.T) {
 	f := snapshotLeader(t, 0, 5)
 	whole := f.snapshot.encoded.Whole()
 	f.receive(3, AppendEntriesReply{Term: 1, PrevLogIndex: 0, ConflictIndex: 1})
-	f.peer(3).nextIndex = 1 // as if it had rejected everything after that
+	f.peer(3).nextIndex = 1 // as if server 3 had rejected all later indexes
 	f.expire(HeartbeatTimer)
 	var got []byte
 	for len(got) < len(whole) {
 		sent := slices.DeleteFunc(f.take(), func(e envelope) bool { return e.to != 3 })
-		require.Len(t, sent, 1, "one piece at a time")
+		require.Len(t, sent, 1, "only one chunk may be in flight")
 		m := sent[0].message.(InstallSnapshot)
 		require.Equal(t, InstallSnapshot{
 			Term: 1, LastIndex: 5, LastTerm: 1, Offset: len(got), Data: whole[len(got):min(len(got)+10, len(whole))],
@@ -135,12 +137,12 @@ func TestSnapshotIsSent(t *testing.T) {
 		if len(got) < len(whole) {
 			require.Len(t, f.env.sent, 1)
 			f.receive(3, reply)
-			require.Len(t, f.env.sent, 1, "a copy asks for nothing")
+			require.Len(t, f.env.sent, 1, "a duplicate reply must not trigger another chunk")
 		}
 	}
 	f.request(7, 9)
 	for _, e := range f.take() {
-		require.NotEqual(t, node.ID(3), e.to, "no entries before the snapshot is installed")
+		require.NotEqual(t, node.ID(3), e.to, "no entries may be sent before the snapshot is installed")
 	}
 	f.receive(3, InstallSnapshotReply{Term: 1, LastIndex: 5, Received: len(whole), Installed: true})
 	require.Equal(t, Index(5), f.peer(3).matchIndex)
@@ -150,7 +152,7 @@ func TestSnapshotIsSent(t *testing.T) {
 	require.Len(t, sent[0].message.(AppendEntries).Entries, 1)
 }
 
-func TestLostPieceIsSentAgain(t *testing.T) {
+func TestLostSnapshotChunkIsRetransmitted(t *testing.T) {
 	f := snapshotLeader(t, 0, 5)
 	f.peer(3).nextIndex = 1
 	f.expire(HeartbeatTimer)
@@ -161,17 +163,17 @@ func TestLostPieceIsSentAgain(t *testing.T) {
 		require.Len(t, sent, 1)
 		return sent[0].message
 	}
-	require.IsType(t, AppendEntries{}, toThird(), "it may still be on its way")
+	require.IsType(t, AppendEntries{}, toThird(), "a chunk that may still be in flight must not be resent")
 	f.env.now += f.config.ElectionTimeoutMin
 	require.IsType(t, InstallSnapshot{}, toThird())
 	f.receive(3, AppendEntriesReply{Term: 1, Success: true})
-	require.Empty(t, f.take(), "the answer to a mere heartbeat")
+	require.Empty(t, f.take(), "a heartbeat reply must not trigger a chunk")
 	f.env.now += time.Hour
 	f.receive(3, InstallSnapshotReply{Term: 1, LastIndex: 5, Received: 0})
-	require.Empty(t, f.take(), "an answer to the first piece that brought nothing new: the heartbeat will repeat it")
+	require.Empty(t, f.take(), "a reply without progress must leave retransmission to the next heartbeat")
 }
 
-// The receiver (dissertation Figure 5.3).
+// TestSnapshotIsInstalled checks the InstallSnapshot receiver rules (dissertation Figure 5.3).
 func TestSnapshotIsInstalled(t *testing.T) {
 	source := snapshotLeader(t, 0, 5)
 	whole := source.snapshot.encoded.Whole()
@@ -184,21 +186,21 @@ func TestSnapshotIsInstalled(t *testing.T) {
 		log  []Term
 		want []Term // the log after the snapshot
 	}{
-		{"nothing there", nil, nil},
-		{"too short", []Term{1, 1}, nil},
-		{"another entry at its end", []Term{2, 2, 2, 2, 2, 2}, nil},
-		{"more of the same", []Term{1, 1, 1, 1, 1, 2, 2}, []Term{2, 2}},
+		{"empty log", nil, nil},
+		{"shorter log", []Term{1, 1}, nil},
+		{"log conflicts with the snapshot", []Term{2, 2, 2, 2, 2, 2}, nil},
+		{"log extends beyond the snapshot", []Term{1, 1, 1, 1, 1, 2, 2}, []Term{2, 2}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			f := bootConfigWith(t, 2, paperConfig(3), 2, test.log...)
 			require.Equal(t, received(10), f.ask(1, piece(0, 10)))
-			require.Equal(t, received(10), f.ask(1, piece(0, 10)), "a copy")
-			require.Equal(t, received(10), f.ask(1, piece(20, len(whole))), "one is missing")
+			require.Equal(t, received(10), f.ask(1, piece(0, 10)), "a duplicate chunk must be ignored")
+			require.Equal(t, received(10), f.ask(1, piece(20, len(whole))), "a chunk after a gap must be ignored")
 			require.Equal(t, received(20), f.ask(1, piece(10, 20)))
 			f.take()
 			f.receive(1, piece(20, len(whole)))
-			require.Zero(t, f.LastApplied(), "the disk does not hold it yet")
+			require.Zero(t, f.LastApplied(), "the snapshot must not be applied before it is durable")
 			f.sync()
 			sent := f.take()
 			require.Equal(t, InstallSnapshotReply{Term: 2, LastIndex: 5, Received: len(whole), Installed: true}, sent[len(sent)-1].message)
@@ -213,20 +215,20 @@ func TestSnapshotIsInstalled(t *testing.T) {
 			check()
 			f.crash()
 			check()
-			require.Equal(t, InstallSnapshotReply{Term: 2, LastIndex: 5, Installed: true}, f.ask(1, piece(0, 10)), "no need of it")
-			require.Equal(t, InstallSnapshotReply{Term: 3, LastIndex: 5}, f.afterTerm(3).ask(1, piece(0, 10)), "a leader of the past")
+			require.Equal(t, InstallSnapshotReply{Term: 2, LastIndex: 5, Installed: true}, f.ask(1, piece(0, 10)), "a snapshot that is already installed must be acknowledged immediately")
+			require.Equal(t, InstallSnapshotReply{Term: 3, LastIndex: 5}, f.afterTerm(3).ask(1, piece(0, 10)), "a chunk from a stale leader must be rejected")
 		})
 	}
 }
 
-// afterTerm moves the server to a term.
+// afterTerm advances the server to the given term, and returns f.
 func (f *fixture) afterTerm(term Term) *fixture {
 	f.ask(3, AppendEntries{Term: term, PrevLogIndex: 99, PrevLogTerm: 99})
 	return f
 }
 
-// Sessions are part of the state. A retried request that was applied before the
-// snapshot is not applied again.
+// A snapshot includes the client sessions, so a request that was applied before the snapshot is
+// not applied again when it is retried.
 func TestSnapshotKeepsSessions(t *testing.T) {
 	source := snapshotLeader(t, 0, 5)
 	f := boot(t, 2, 3)
@@ -238,9 +240,9 @@ func TestSnapshotKeepsSessions(t *testing.T) {
 	require.NotContains(t, f.machine.commands, "again")
 }
 
-// If a crash has lost the log record that belongs to a snapshot, the snapshot counts as
-// durable with the first sync after the restart.
-func TestSnapshotAheadOfTheLogIsDurable(t *testing.T) {
+// If a crash loses the compaction record that follows a snapshot, the entries in the snapshot are
+// treated as durable after the first sync following the restart.
+func TestSnapshotAheadOfLogIsDurableAfterSync(t *testing.T) {
 	f := bootConfig(t, 2, snapshotting(3, 0))
 	f.ask(1, AppendEntries{Term: 1, Entries: testEntries(1, 1, 1)})
 	leader := snapshotLeader(t, 0, 4)
@@ -255,8 +257,8 @@ func TestSnapshotAheadOfTheLogIsDurable(t *testing.T) {
 	require.Equal(t, Index(4), f.journal.durable)
 }
 
-// A server crashes after it has saved the leader's snapshot, and before it has replaced its longer log.
-// The entries that it drops at the start don't count as durable.
+// A server crashes after saving the leader's snapshot, but before replacing its own longer log. The
+// conflicting entries that it discards at startup must not be treated as durable.
 func TestDroppedLogIsNotDurable(t *testing.T) {
 	f := bootConfigWith(t, 2, paperConfig(3), 2, 2, 2, 2, 2, 2, 2)
 	f.journal.saveSnapshot(snapshotLeader(t, 0, 4).snapshot.encoded)
@@ -268,9 +270,9 @@ func TestDroppedLogIsNotDurable(t *testing.T) {
 	require.Equal(t, Index(4), f.journal.durable)
 }
 
-// A process exits before the leader's snapshot is durable, and the next one reads it from the cache. If a
-// crash then takes only the snapshot, the server must still have its log.
-func TestLogOutlastsASnapshotFromTheCache(t *testing.T) {
+// If a process exits before the leader's snapshot is durable, the next process reads the snapshot
+// from the page cache. The old log must remain on disk in case a crash then loses the snapshot.
+func TestLogIsRetainedUntilRecoveredSnapshotIsDurable(t *testing.T) {
 	f := bootConfig(t, 2, paperConfig(3))
 	f.ask(1, AppendEntries{Term: 1, Entries: testEntries(1, 1, 1)})
 	f.journal.saveSnapshot(snapshotLeader(t, 0, 4).snapshot.encoded)

@@ -10,7 +10,7 @@ import (
 )
 
 func TestState(t *testing.T) {
-	f := changing(t)
+	f := syncedLeader(t)
 	f.Server.config.Reads = ReadIndex
 	f.request(7, 1)
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, PrevLogIndex: 1, MatchIndex: 2})
@@ -30,7 +30,7 @@ func TestState(t *testing.T) {
 	require.Equal(t, state.String(), again.String())
 
 	state.Voters[0] = 9
-	require.Equal(t, servers(3), f.Configuration().Voters, "a viewer shares nothing with the server")
+	require.Equal(t, servers(3), f.Configuration().Voters, "State must not share memory with the server")
 
 	follower := withSnapshot(t)
 	follower.Server.loss = loss{index: 9, term: 1}

@@ -16,10 +16,10 @@ import (
 	"quorumlab/sim"
 )
 
-// administrator changes the members and transfers leadership, again and again.
+// administrator repeatedly requests random membership changes and leadership transfers.
 type administrator struct {
 	env     node.Env
-	servers []node.ID // all servers, members or not
+	servers []node.ID // all servers, including non-members
 	until   time.Duration
 	id      uint64
 	answers map[rsm.Status]int
@@ -53,8 +53,8 @@ func (a *administrator) toAll(m node.Message) {
 func (a *administrator) Receive(_ node.ID, m node.Message) { a.answers[m.(rsm.AdminReply).Status]++ }
 func (a *administrator) Synced(node.Sync, error)           {}
 
-// reader reads the counter without the log. A value below one that was acknowledged
-// before the read began is a stale read.
+// reader issues read-only requests for the counter. It reports a stale read if a result is lower
+// than a value that was acknowledged before the read started.
 type reader struct {
 	env      node.Env
 	servers  []node.ID
@@ -77,7 +77,7 @@ func (r *reader) Timeout(node.Timer) {
 			r.atLeast = max(r.atLeast, c.answers[n-1]+1)
 		}
 	}
-	for _, id := range r.servers { // including a possible former leader
+	for _, id := range r.servers { // include any deposed leader
 		r.env.Send(id, rsm.Request{Client: readerID, Sequence: r.sequence, Command: rsm.ReadCounter(), ReadOnly: true})
 	}
 	r.env.SetTimer(0, r.every)
@@ -101,7 +101,7 @@ func (r *reader) Receive(from node.ID, m node.Message) {
 
 func (r *reader) Synced(node.Sync, error) {}
 
-// sweepConfig returns random settings that make rare situations frequent.
+// sweepConfig returns random settings that make rare events more likely.
 func sweepConfig(seed uint64, members []node.ID) raft.Config {
 	random := rand.New(rand.NewPCG(seed, 1))
 	config := raft.DefaultConfig(members)
@@ -115,13 +115,14 @@ func sweepConfig(seed uint64, members []node.ID) raft.Config {
 	config.ParallelWrite = random.IntN(3) > 0
 	config.FastBackup = random.IntN(3) > 0
 	config.LearningRounds = random.IntN(3)
-	// With one entry per round trip of tens of milliseconds, the cluster could not keep
-	// up with the clients.
+	// If only one entry could be in flight per round trip, which takes tens of milliseconds,
+	// the cluster could not keep up with the clients.
 	config.MaxInFlightEntries = 4 + random.IntN(20)
 	config.CandidateBackoff = random.IntN(2) == 0
 	config.PreVote = random.IntN(4) > 0
-	// Removed servers that don't know it disturb the others forever if neither setting
-	// prevents it, and for a long time if the others back off each time.
+	// Without PreVote or CheckQuorum, a server that is unaware of its removal disrupts the
+	// others forever. The disruption also lasts a long time if the others back off after each
+	// election.
 	config.CandidateBackoff = config.CandidateBackoff && config.PreVote
 	config.CheckQuorum = config.Reads == raft.ReadLease || !config.PreVote || random.IntN(2) == 0
 	config.ThriftyDelay = []time.Duration{0, 0, time.Millisecond, 30 * time.Millisecond}[random.IntN(4)]
@@ -129,7 +130,7 @@ func sweepConfig(seed uint64, members []node.ID) raft.Config {
 	return config
 }
 
-// sweepFaults adds clock drift within the bound to the usual faults.
+// sweepFaults adds leader pauses, and clock drift within the configured bound, to faults(seed).
 func sweepFaults(seed uint64) sim.Schedule {
 	random := rand.New(rand.NewPCG(seed, 2))
 	schedule := faults(seed)
@@ -144,21 +145,22 @@ func sweepFaults(seed uint64) sim.Schedule {
 	return schedule
 }
 
-// fewer reduces the number of runs unless the slow checks are wanted.
-func fewer(runs uint64) uint64 { return testflags.Amount(max(2, runs/50), runs) }
+// scaledRuns returns how many runs a test performs: the given number in the slow test tier,
+// and far fewer by default.
+func scaledRuns(runs uint64) uint64 { return testflags.Amount(max(2, runs/50), runs) }
 
-// sweepSeeds is the number of runs of TestSweep.
+// sweepSeeds is the number of runs of TestAllFeaturesUnderFaults.
 const sweepSeeds = 150
 
-// Snapshots, membership changes, leadership transfers, reads without the log and faults
-// happen at the same time. No invariant is broken, no increment is lost or made twice,
-// and no read is stale. After the faults, all clients are served. The runs reach every
-// mark that faults alone can cause.
-func TestSweep(t *testing.T) {
+// TestAllFeaturesUnderFaults combines snapshots, membership changes, leadership transfers and
+// read-only requests with random faults. All invariants must hold, every increment must be
+// applied exactly once, no read may be stale, and all clients must finish after the faults end.
+// Together, the runs must reach every coverage point that faults alone can trigger.
+func TestAllFeaturesUnderFaults(t *testing.T) {
 	marks := make(map[node.Mark]int)
 	answers := make(map[rsm.Status]int)
 	reads := 0
-	for seed := range fewer(sweepSeeds) {
+	for seed := range scaledRuns(sweepSeeds) {
 		const machines, clients, requests = 6, 4, 60
 		members := []node.ID{1, 2, 3, 4, 5}[:3+seed%3]
 		c := newClusterOf(faultyConfig(seed), machines, sweepConfig(seed, members), clients, requests)
@@ -173,14 +175,14 @@ func TestSweep(t *testing.T) {
 		}))
 		c.world.Inject(sweepFaults(seed))
 		require.NoError(t, c.world.Run(25*time.Second), "seed %d", seed)
-		require.True(t, c.done(), "seed %d: the cluster does not recover", seed)
-		require.NoError(t, c.judge.CheckAll(), "seed %d", seed)
+		require.True(t, c.done(), "seed %d: the cluster must recover", seed)
+		require.NoError(t, c.checker.CheckAll(), "seed %d", seed)
 		c.requireEachAddedOnce(t, seed)
 		reads += r.answers
 	}
 	t.Log(marks, answers, reads)
 	if !testflags.Slow() {
-		return // too few runs to reach every mark
+		return // too few runs to reach every coverage point
 	}
 	require.Positive(t, reads)
 	for _, status := range []rsm.Status{rsm.OK, rsm.NotLeader, rsm.Refused} {

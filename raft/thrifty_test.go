@@ -10,7 +10,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// thriftyLeader has committed entry 2 with server 2, so server 3 is spare. Both have all entries.
+// thriftyLeader returns a thrifty leader that has committed entry 2 with the help of server 2,
+// which makes server 3 the spare follower. Both followers have all entries.
 func thriftyLeader(t *testing.T) *fixture {
 	f := leaderWith(t, func(c *Config) { c.ThriftyDelay = time.Millisecond })
 	require.Equal(t, map[node.ID]int{2: 1, 3: 1}, f.propose())
@@ -37,17 +38,17 @@ func (f *fixture) entriesSent() map[node.ID]int {
 	return sent
 }
 
-// acknowledge makes a follower acknowledge all that it was sent.
+// acknowledge makes a follower acknowledge all the entries that it was sent.
 func (f *fixture) acknowledge(id node.ID) {
 	f.receive(id, AppendEntriesReply{Term: f.currentTerm, Success: true, MatchIndex: f.peer(id).nextIndex - 1})
 }
 
 func (f *fixture) waitThriftyDelay() {
-	require.Contains(f.t, f.env.timers, ThriftyTimer, "entries would be held back for ever")
+	require.Contains(f.t, f.env.timers, ThriftyTimer, "without the timer, entries would be held back forever")
 	f.expire(ThriftyTimer)
 }
 
-func TestSpareFollowerGetsEntriesTogether(t *testing.T) {
+func TestSpareFollowerReceivesEntriesInBatches(t *testing.T) {
 	f := thriftyLeader(t)
 	var spare []int
 	for range 3 * maxHeld {
@@ -57,29 +58,29 @@ func TestSpareFollowerGetsEntriesTogether(t *testing.T) {
 			spare = append(spare, sent[3])
 		}
 		f.sync()
-		require.Equal(t, f.LastIndex()-1, f.CommitIndex(), "the leader alone is no majority")
-		f.env.timers[ThriftyTimer] = 0 // time passes
+		require.Equal(t, f.LastIndex()-1, f.CommitIndex(), "the leader alone must not commit an entry")
+		f.env.timers[ThriftyTimer] = 0 // simulate the timer running down
 		f.acknowledge(2)
 		require.Equal(t, f.LastIndex(), f.CommitIndex())
-		require.Equal(t, time.Millisecond, f.env.timers[ThriftyTimer], "a commit restarts the timer")
+		require.Equal(t, time.Millisecond, f.env.timers[ThriftyTimer], "a commit must restart the timer")
 		f.acknowledge(3)
-		require.Empty(t, f.entriesSent(), "an answer releases nothing")
+		require.Empty(t, f.entriesSent(), "a reply from the spare follower must not release entries")
 	}
 	require.Equal(t, []int{maxHeld - 2, maxHeld, maxHeld}, spare)
 	f.waitThriftyDelay()
-	require.Equal(t, map[node.ID]int{3: 2}, f.entriesSent(), "an idle leader sends the rest")
+	require.Equal(t, map[node.ID]int{3: 2}, f.entriesSent(), "an idle leader must send the remaining entries")
 	require.NotContains(t, f.env.timers, ThriftyTimer)
 
 	f.propose()
 	require.Contains(t, f.env.timers, ThriftyTimer)
 	f.env.timers[ThriftyTimer] = 0
 	f.propose()
-	require.Zero(t, f.env.timers[ThriftyTimer], "a request doesn't restart the timer")
+	require.Zero(t, f.env.timers[ThriftyTimer], "a request must not restart the timer")
 	f.waitThriftyDelay()
 	require.Equal(t, map[node.ID]int{3: 2}, f.entriesSent())
 }
 
-func TestSpareFollowerIsNotFlooded(t *testing.T) {
+func TestInFlightLimitAppliesToSpareFollower(t *testing.T) {
 	f := thriftyLeader(t)
 	f.Server.config.MaxInFlightEntries = 1
 	f.propose()
@@ -88,7 +89,7 @@ func TestSpareFollowerIsNotFlooded(t *testing.T) {
 	require.Equal(t, map[node.ID]int{3: 1}, f.entriesSent())
 }
 
-func TestSpareFollowerReplacesASilentOne(t *testing.T) {
+func TestSpareFollowerReplacesUnresponsiveFollower(t *testing.T) {
 	f := thriftyLeader(t)
 	require.Equal(t, map[node.ID]int{2: 1}, f.propose())
 	f.sync()
@@ -96,25 +97,25 @@ func TestSpareFollowerReplacesASilentOne(t *testing.T) {
 	require.Equal(t, map[node.ID]int{3: 1}, f.entriesSent())
 	f.acknowledge(3)
 	require.Equal(t, f.LastIndex(), f.CommitIndex())
-	require.Equal(t, map[node.ID]int{3: 1}, f.propose(), "only one commit waits")
+	require.Equal(t, map[node.ID]int{3: 1}, f.propose(), "the next entry must go to server 3 without delay")
 }
 
-func TestSpareFollowerReplacesTheLeadersSlowDisk(t *testing.T) {
+func TestSpareFollowerCompensatesForSlowLeaderDisk(t *testing.T) {
 	f := thriftyLeader(t)
 	f.propose()
 	f.acknowledge(2)
 	f.waitThriftyDelay()
 	f.acknowledge(3)
 	require.Equal(t, f.LastIndex(), f.CommitIndex())
-	require.Equal(t, map[node.ID]int{2: 1, 3: 1}, f.propose(), "only one commit waits")
+	require.Equal(t, map[node.ID]int{2: 1, 3: 1}, f.propose(), "the next entry must go to both followers without delay")
 }
 
-func TestThriftyTimerOfAnEarlierTerm(t *testing.T) {
+func TestThriftyTimerAcrossTermChange(t *testing.T) {
 	f := thriftyLeader(t)
 	f.propose()
 	f.receive(2, AppendEntriesReply{Term: f.currentTerm + 1})
 	f.waitThriftyDelay()
-	require.Empty(t, f.entriesSent(), "a follower sends no entries")
+	require.Empty(t, f.entriesSent(), "a former leader must not send entries")
 
 	f.elect()
 	for _, id := range []node.ID{2, 3} {
@@ -125,7 +126,7 @@ func TestThriftyTimerOfAnEarlierTerm(t *testing.T) {
 	require.Equal(t, map[node.ID]int{3: 1}, f.entriesSent())
 }
 
-func TestSpareFollowerGetsEntriesBeforeTheyAreCompacted(t *testing.T) {
+func TestSpareFollowerReceivesEntriesBeforeCompaction(t *testing.T) {
 	f := thriftyLeader(t)
 	f.Server.config.SnapshotKeep = 0
 	f.propose()
@@ -137,11 +138,12 @@ func TestSpareFollowerGetsEntriesBeforeTheyAreCompacted(t *testing.T) {
 	require.Equal(t, f.LastIndex()+1, f.FirstIndex())
 	f.expire(HeartbeatTimer)
 	require.Equal(t, map[node.ID]int{3: 1}, f.entriesSent())
-	require.Zero(t, f.peer(3).sending.index, "it needs no snapshot")
+	require.Zero(t, f.peer(3).sending.index, "the spare follower must not need a snapshot")
 }
 
-// A leader accepts no requests during a transfer, and gives up after an election timeout.
-func TestTransferDoesntWaitForTheThriftyTimer(t *testing.T) {
+// A transfer releases delayed entries immediately, because the leader accepts no requests during
+// the transfer and abandons it after an election timeout.
+func TestTransferDoesNotWaitForThriftyTimer(t *testing.T) {
 	f := thriftyLeader(t)
 	f.propose()
 	f.receive(clientAddress, rsm.TransferLeadership{To: 3})

@@ -25,7 +25,7 @@ func TestWriteLog(t *testing.T) {
 	require.EqualValues(t, 3, f.LastIndex())
 }
 
-func TestWriteLogRefuses(t *testing.T) {
+func TestWriteLogRejectsInvalidTerms(t *testing.T) {
 	f := &fixture{t: t, env: newFakeEnv(1)}
 	require.ErrorContains(t, WriteLog(f.env, 4, Entry{Term: 2}, Entry{Term: 1}), "entries[1] has term 1")
 	require.ErrorContains(t, WriteLog(f.env, 4, Entry{}), "entries[0] has term 0")

@@ -9,15 +9,15 @@ import (
 	"quorumlab/rsm"
 )
 
-// leaderWith is newLeader with other settings.
+// leaderWith is like newLeader, but applies change to the leader's configuration.
 func leaderWith(t *testing.T, change func(*Config)) *fixture {
 	f := newLeader(t)
 	change(&f.Server.config)
 	return f
 }
 
-// sentTo returns the AppendEntries sent to a server, as the previous index and the
-// number of entries.
+// sentTo returns the previous index and the number of entries of each AppendEntries that was sent
+// to a server.
 func sentTo(f *fixture, id node.ID) (messages [][2]int) {
 	for _, e := range f.take() {
 		if m, ok := e.message.(AppendEntries); ok && e.to == id {
@@ -27,22 +27,23 @@ func sentTo(f *fixture, id node.ID) (messages [][2]int) {
 	return messages
 }
 
-func TestSerialWrite(t *testing.T) {
+func TestSerialWriteSendsEntriesAfterSync(t *testing.T) {
 	f := leaderWith(t, func(c *Config) { c.ParallelWrite = false })
 	f.request(7, 1)
-	require.Empty(t, sentTo(f, 2), "the leader's own disk does not hold it yet")
+	require.Empty(t, sentTo(f, 2), "an entry must not be sent before it is durable on the leader")
 	f.request(8, 1)
 	f.sync()
-	require.Equal(t, [][2]int{{1, 1}, {2, 1}}, sentTo(f, 2), "what each sync covered")
+	require.Equal(t, [][2]int{{1, 1}, {2, 1}}, sentTo(f, 2), "each sync must release the entries that it covers")
 	f.request(9, 1)
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, PrevLogIndex: 1, MatchIndex: 2})
-	require.Empty(t, sentTo(f, 2), "an answer sets nothing free that the disk does not hold")
+	require.Empty(t, sentTo(f, 2), "a reply must not release entries that are not yet durable")
 	f.sync()
 	require.Equal(t, [][2]int{{3, 1}}, sentTo(f, 2))
 }
 
-// A leader that writes first still replicates its first entry.
-func TestSerialWriteElection(t *testing.T) {
+// Without ParallelWrite, a new leader still replicates its no-op, whether its sync or the
+// follower's reply comes first.
+func TestSerialWriteReplicatesNoOp(t *testing.T) {
 	for _, syncFirst := range []bool{true, false} {
 		config := paperConfig(3)
 		config.ParallelWrite = false
@@ -51,7 +52,7 @@ func TestSerialWriteElection(t *testing.T) {
 		f.sync()
 		f.take()
 		f.receive(2, RequestVoteReply{Term: 1, Granted: true})
-		require.Equal(t, [][2]int{{0, 0}}, sentTo(f, 2), "a heartbeat, which is a probe")
+		require.Equal(t, [][2]int{{0, 0}}, sentTo(f, 2), "the first message must be an empty probe")
 		if syncFirst {
 			f.sync()
 		}
@@ -67,16 +68,16 @@ func TestWithoutPipelining(t *testing.T) {
 	require.Equal(t, [][2]int{{1, 1}}, sentTo(f, 2))
 	f.request(8, 1)
 	f.request(9, 1)
-	require.Empty(t, sentTo(f, 2), "one at a time")
+	require.Empty(t, sentTo(f, 2), "only one message may be in flight")
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, PrevLogIndex: 1, MatchIndex: 2})
 	f.sync()
 	f.expire(FlushTimer)
-	require.Equal(t, [][2]int{{2, 2}}, sentTo(f, 2), "and then what has gathered")
+	require.Equal(t, [][2]int{{2, 2}}, sentTo(f, 2), "the queued entries must be sent together")
 
 	f.expire(HeartbeatTimer) // the message was lost, which the heartbeat detects
 	require.Equal(t, [][2]int{{4, 0}}, sentTo(f, 2))
 	f.receive(2, AppendEntriesReply{Term: 1, PrevLogIndex: 4, ConflictIndex: 3})
-	require.Equal(t, [][2]int{{2, 2}}, sentTo(f, 2), "a gap needs no probe")
+	require.Equal(t, [][2]int{{2, 2}}, sentTo(f, 2), "a gap must be filled without probing")
 }
 
 func TestBatching(t *testing.T) {
@@ -96,8 +97,9 @@ func TestBatching(t *testing.T) {
 	require.Equal(t, [][2]int{{1, 1}, {2, 1}, {3, 1}}, sentTo(f, 2))
 }
 
-// §5.3, last part: (e) and (f) of Figure 7, one entry at a time.
-func TestSlowBackup(t *testing.T) {
+// Without FastBackup, the leader decrements nextIndex by one entry per rejection (end of §5.3).
+// The first two logs are (e) and (f) in Figure 7.
+func TestWithoutFastBackup(t *testing.T) {
 	for _, test := range []struct {
 		follower []Term
 		refusals int
@@ -116,7 +118,8 @@ func TestSlowBackup(t *testing.T) {
 	}
 }
 
-// The followers learn the commit index at once, and don't answer.
+// With EagerCommit, the leader sends a new commit index to the followers immediately, in a message
+// that needs no reply.
 func TestEagerCommit(t *testing.T) {
 	f := leaderWith(t, func(c *Config) { c.EagerCommit = true })
 	f.request(7, 1)
@@ -132,17 +135,17 @@ func TestEagerCommit(t *testing.T) {
 	require.Equal(t, 2, told)
 }
 
-func TestCommitted(t *testing.T) {
+func TestFollowerHandlesCommittedMessage(t *testing.T) {
 	tests := []struct {
 		name    string
 		message Committed
 		commit  Index
 	}{
-		{"what the log holds", Committed{5, 3, 4}, 3},
+		{"entry in the log", Committed{5, 3, 4}, 3},
 		{"in a new term", Committed{6, 3, 4}, 3},
-		{"a leader of the past", Committed{4, 3, 4}, 0},
-		{"an entry that the log lacks", Committed{5, 5, 5}, 0},
-		{"another entry", Committed{5, 3, 5}, 0},
+		{"stale leader", Committed{4, 3, 4}, 0},
+		{"entry missing from the log", Committed{5, 5, 5}, 0},
+		{"conflicting entry", Committed{5, 3, 5}, 0},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -150,18 +153,18 @@ func TestCommitted(t *testing.T) {
 			delete(f.env.timers, ElectionTimer)
 			f.receive(1, test.message)
 			require.Equal(t, test.commit, f.CommitIndex())
-			require.Equal(t, test.message.Term >= 5, f.env.timers[ElectionTimer] > 0, "a leader that was heard resets the timer")
+			require.Equal(t, test.message.Term >= 5, f.env.timers[ElectionTimer] > 0, "only a current leader may reset the election timer")
 			require.Equal(t, max(5, test.message.Term), f.Term())
 			f.sync()
-			require.Empty(t, f.take(), "there is no answer")
+			require.Empty(t, f.take(), "a follower must not reply to Committed")
 			f.receive(1, Committed{f.Term(), 1, 1})
-			require.Equal(t, max(1, test.commit), f.CommitIndex(), "never down")
+			require.Equal(t, max(1, test.commit), f.CommitIndex(), "commitIndex must never decrease")
 		})
 	}
 }
 
-// Without learning rounds, a new server counts at once.
-func TestNewServerCountsAtOnce(t *testing.T) {
+// If LearningRounds is zero, a new server becomes a voter immediately.
+func TestWithoutLearningRounds(t *testing.T) {
 	f := leaderWith(t, func(c *Config) { c.LearningRounds = 0 })
 	f.receive(clientAddress, change(9, 1, 2, 3, 4))
 	require.Equal(t, Configuration{Voters: servers(4)}, f.Configuration())
@@ -177,17 +180,17 @@ func TestWithoutNoOp(t *testing.T) {
 	config.SkipNoOp = true
 	f := bootConfigWith(t, 1, config, 1, 1)
 	f.elect()
-	require.Equal(t, []Term{1}, f.logTerms(), "a leader begins its term with what it has")
+	require.Equal(t, []Term{1}, f.logTerms(), "a new leader must not append a no-op")
 	f.take()
 	f.receive(2, AppendEntriesReply{Term: 2, Success: true, PrevLogIndex: 1, MatchIndex: 1})
-	require.Zero(t, f.Server.CommitIndex(), "an entry of an older term is not committed by counting")
+	require.Zero(t, f.Server.CommitIndex(), "an entry from an earlier term must not be committed by counting replicas")
 	f.request(7, 1)
 	f.sync()
 	f.receive(2, AppendEntriesReply{Term: 2, Success: true, PrevLogIndex: 1, MatchIndex: 2})
-	require.Equal(t, Index(2), f.Server.CommitIndex(), "but along with the first of its own")
+	require.Equal(t, Index(2), f.Server.CommitIndex(), "an entry from the current term must commit the earlier entry too")
 }
 
-func TestTranslatedOptions(t *testing.T) {
+func TestEqualTermsImpliesOtherOptions(t *testing.T) {
 	require.Equal(t, Config{EqualTerms: true, SkipProbes: true, NoGroupCommit: true}, Config{EqualTerms: true}.translated())
 	require.False(t, Config{EqualTerms: true, Batching: true}.translated().NoGroupCommit)
 }

@@ -12,8 +12,8 @@ func longEntry(term Term) Entry {
 	return Entry{Term: term, Request: rsm.Request{Client: 5, Sequence: 1, Command: make([]byte, maxChunkBytes+1)}}
 }
 
-// Every heartbeat repeats a probe, so it must not hold a long entry.
-func TestProbesHoldNoLongEntry(t *testing.T) {
+// A probe is retransmitted with every heartbeat, so it must not carry a large entry.
+func TestProbeOmitsLargeEntry(t *testing.T) {
 	f := boot(t, 1, 3)
 	f.ask(2, AppendEntries{Term: 1, Entries: []Entry{testEntry(1, 1), longEntry(1)}})
 	f.elect()
@@ -25,8 +25,9 @@ func TestProbesHoldNoLongEntry(t *testing.T) {
 	require.Len(t, f.take()[0].message.(AppendEntries).Entries[0].Request.Command, maxChunkBytes+1)
 }
 
-// A snapshot doesn't make the server write the long entries after it again, and they survive.
-func TestLongEntriesAreNotWrittenAgain(t *testing.T) {
+// Taking a snapshot does not rewrite the large entries that follow it, and those entries still
+// survive a crash.
+func TestSnapshotDoesNotRewriteLargeEntries(t *testing.T) {
 	config := snapshotting(3, 0)
 	config.SnapshotBytes = 1
 	f := bootConfig(t, 2, config)

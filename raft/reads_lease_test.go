@@ -13,9 +13,9 @@ import (
 	"quorumlab/sim"
 )
 
-// leaseRun cuts off a leader whose clock is too slow, while clients reach both sides.
-// It returns the violation that the history shows, and with inside also those of
-// Invariants.
+// leaseRun slows down the leader's clock and partitions it from its peers, while clients can
+// still reach both sides. It returns a violation if a client observes a stale read or, if inside
+// is set, if an invariant is violated.
 func leaseRun(seed uint64, mode raft.ReadMode, bound, drift float64, inside bool) error {
 	settings := raft.DefaultConfig(ids(3))
 	settings.Reads, settings.ClockDriftBound = mode, bound
@@ -24,7 +24,7 @@ func leaseRun(seed uint64, mode raft.ReadMode, bound, drift float64, inside bool
 	if !inside {
 		c.world.Watch(func(node.ID, node.Handler) error { return nil })
 	}
-	c.retry = 10 * time.Millisecond // so that they soon find the new leader
+	c.retry = 10 * time.Millisecond // so that the clients find the new leader quickly
 	r := &reader{servers: c.servers, clients: &c.clients, every: 2 * time.Millisecond}
 	c.world.AddClient(func(env node.Env) node.Handler { r.env = env; return r })
 	span := sim.Between(2*time.Second, 4*time.Second)
@@ -35,12 +35,12 @@ func leaseRun(seed uint64, mode raft.ReadMode, bound, drift float64, inside bool
 	return c.world.Run(5 * time.Second)
 }
 
-// Dissertation §6.4.1: lease reads depend on the clocks. Within the configured bound,
-// no read is stale. Beyond it, some are. ReadIndex doesn't depend on clocks.
-func TestLeaseIsAsGoodAsTheClocks(t *testing.T) {
+// Lease reads are never stale if clock drift is within the configured bound, but can be stale
+// beyond it. ReadIndex does not depend on clocks (dissertation §6.4.1).
+func TestLeaseReadsRequireBoundedClockDrift(t *testing.T) {
 	testflags.OnlySlow(t)
 	stale := 0
-	for seed := range fewer(20) {
+	for seed := range scaledRuns(20) {
 		require.NoError(t, leaseRun(seed, raft.ReadLease, 2, -0.5, true), "seed %d", seed)
 		require.NoError(t, leaseRun(seed, raft.ReadIndex, 2, -0.9, true), "seed %d", seed)
 		err := leaseRun(seed, raft.ReadLease, 2, -0.9, false)
@@ -49,5 +49,5 @@ func TestLeaseIsAsGoodAsTheClocks(t *testing.T) {
 			stale++
 		}
 	}
-	require.Greater(t, stale, int(fewer(10)), "a clock beyond the bound has to show")
+	require.Greater(t, stale, int(scaledRuns(10)), "clock drift beyond the bound must cause stale reads")
 }

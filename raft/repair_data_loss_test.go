@@ -12,10 +12,10 @@ import (
 	"quorumlab/sim"
 )
 
-// A follower whose disk came back empty, or had lied about syncs before a crash, no
-// longer stores what it acknowledged. The leader stays in office, notices this, and
-// sends everything again, if necessary as a snapshot.
-func TestFollowerThatForgotCatchesUp(t *testing.T) {
+// A follower loses acknowledged entries if its disk is wiped, or ignores syncs before a crash.
+// The leader detects the loss and resends everything, as a snapshot if necessary, without
+// losing its leadership.
+func TestFollowerCatchesUpAfterDataLoss(t *testing.T) {
 	testflags.OnlySlow(t)
 	const s = sim.Duration(time.Second)
 	for name, faults := range map[string]func(target sim.Target) sim.Schedule{
@@ -43,17 +43,17 @@ func TestFollowerThatForgotCatchesUp(t *testing.T) {
 					set.change(&settings)
 					c := newClusterOf(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Uniform(time.Millisecond, 3*time.Millisecond)}}, 5, settings, 2, 1000)
 					require.NoError(t, c.world.Run(time.Second))
-					c.world.Watch(nil) // a lost vote is a violation of its own
+					c.world.Watch(nil) // the invariants would report the lost vote
 					leader := c.world.Leader()
 					follower := c.servers[int(leader)%5]
 					c.world.Inject(faults(sim.Machine(follower)))
 					require.NoError(t, c.world.Run(20*time.Second))
 
 					require.True(t, c.done())
-					require.Equal(t, leader, c.world.Leader(), "seed %d: the leader had to go", seed)
+					require.Equal(t, leader, c.world.Leader(), "seed %d: the leader must not change", seed)
 					require.Equal(t, c.server(leader).LastApplied(), c.server(follower).LastApplied(), "seed %d", seed)
-					require.False(t, c.server(follower).Repairing(), "seed %d: it still does without a vote", seed)
-					if name == "wiped" && set.name != "snapshots" { // otherwise a snapshot may restore everything, or the write-ahead log has noticed the damage
+					require.False(t, c.server(follower).Repairing(), "seed %d: the follower must finish its repair", seed)
+					if name == "wiped" && set.name != "snapshots" { // in the other cases, a snapshot may restore everything, or the write-ahead log detects the loss
 						require.Contains(t, c.world.Marks(), string(raft.MarkLossReported), "seed %d", seed)
 					}
 				}

@@ -9,17 +9,17 @@ import (
 	"quorumlab/node"
 )
 
-// scene is a cluster of three servers whose states the test sets directly, with
-// Invariants.
-type scene struct {
+// manualCluster is a three-server cluster whose state a test sets directly, in order to
+// exercise Invariants.
+type manualCluster struct {
 	t       *testing.T
-	judge   *Invariants
-	servers [4]*Server // by ID
-	slow    bool       // whether the disks are slow
+	checker *Invariants
+	servers [4]*Server // indexed by server ID
+	slow    bool       // if set, check leaves syncs pending
 }
 
-func newScene(t *testing.T) *scene {
-	s := &scene{t: t, judge: NewInvariants()}
+func newManualCluster(t *testing.T) *manualCluster {
+	s := &manualCluster{t: t, checker: NewInvariants()}
 	for id := node.ID(1); id <= 3; id++ {
 		s.reboot(id)
 		require.NoError(t, s.check(id))
@@ -27,8 +27,8 @@ func newScene(t *testing.T) *scene {
 	return s
 }
 
-// reboot gives a server a new state.
-func (s *scene) reboot(id node.ID) *Server {
+// reboot replaces a server with a new instance that has an empty state.
+func (s *manualCluster) reboot(id node.ID) *Server {
 	config := DefaultConfig(servers(3))
 	config.CheckQuorum, config.PreVote = false, false // no time passes here, so no server would grant a vote
 	s.servers[id] = New(newFakeEnv(id), config, &recorder{})
@@ -36,20 +36,21 @@ func (s *scene) reboot(id node.ID) *Server {
 	return s.servers[id]
 }
 
-// check calls Invariants.Check for a server. Its disk holds everything written, unless
-// disks are slow.
-func (s *scene) check(id node.ID) error {
+// check runs Invariants.Check on a server. It first makes the server's writes durable, unless
+// s.slow is set.
+func (s *manualCluster) check(id node.ID) error {
 	r := s.servers[id]
 	disk := &r.env.(*fakeEnv).disk
 	for r.journal.flush(); !s.slow && disk.Syncs() > 0; r.journal.flush() {
 		r.journal.synced(disk.EndSync(nil), nil)
 	}
-	return s.judge.Check(id, r)
+	return s.checker.Check(id, r)
 }
 
-// set gives a server a state as if it had restarted with it, and checks it. All servers
-// vote for a new leader. The leader of the same term only gets another log.
-func (s *scene) set(id node.ID, role Role, term Term, logTerms ...Term) *Server {
+// set restarts a server with the given role, term and log, and checks it. If the server becomes
+// a leader, the other servers first vote for it. If it is already the leader of that term, only
+// its log is replaced.
+func (s *manualCluster) set(id node.ID, role Role, term Term, logTerms ...Term) *Server {
 	s.t.Helper()
 	if r := s.servers[id]; role != Leader || r.role != Leader || r.currentTerm != term {
 		s.reboot(id)
@@ -68,7 +69,7 @@ func (s *scene) set(id node.ID, role Role, term Term, logTerms ...Term) *Server 
 }
 
 // vote makes all servers vote for a candidate, and checks them.
-func (s *scene) vote(candidate node.ID, term Term) {
+func (s *manualCluster) vote(candidate node.ID, term Term) {
 	s.t.Helper()
 	for _, id := range []node.ID{candidate, 1, 2, 3} {
 		r := s.servers[id]
@@ -80,7 +81,7 @@ func (s *scene) vote(candidate node.ID, term Term) {
 }
 
 // reconfigure appends configurations to the log of the leader, server 1.
-func (s *scene) reconfigure(configurations ...*Configuration) {
+func (s *manualCluster) reconfigure(configurations ...*Configuration) {
 	s.t.Helper()
 	for _, c := range configurations {
 		s.servers[1].appendToLog(s.servers[1].log.lastIndex()+1, []Entry{{Term: s.servers[1].currentTerm, Configuration: c}})
@@ -88,14 +89,14 @@ func (s *scene) reconfigure(configurations ...*Configuration) {
 }
 
 // commit sets a server's commit index, applies the entries, and checks the server.
-func (s *scene) commit(id node.ID, index Index) {
+func (s *manualCluster) commit(id node.ID, index Index) {
 	s.t.Helper()
 	s.servers[id].commit(index)
 	require.NoError(s.t, s.check(id))
 }
 
-// lease gives server 1, the leader, a lease that supposedly lasts a second.
-func (s *scene) lease() {
+// lease gives the leader, server 1, a lease that it believes to last for one second.
+func (s *manualCluster) lease() {
 	s.t.Helper()
 	r := s.servers[1]
 	r.config.Reads, r.reads.round = ReadLease, 1
@@ -104,8 +105,8 @@ func (s *scene) lease() {
 	r.reads.acked, r.peers[0].round, r.reads.leaseUntil = 1, 1, time.Second
 }
 
-// snapshot makes a server use a snapshot that it has saved.
-func (s *scene) snapshot(id node.ID, snap snapshot) {
+// snapshot makes a server save snap and then adopt it as its current snapshot.
+func (s *manualCluster) snapshot(id node.ID, snap snapshot) {
 	s.t.Helper()
 	r := s.servers[id]
 	r.saving = &saving{snapshot: snap}
@@ -113,30 +114,30 @@ func (s *scene) snapshot(id node.ID, snap snapshot) {
 	r.snapshot, r.saving = snap, nil
 }
 
-// letDown makes a server not hear from a leader for a long time.
-func (s *scene) letDown(id node.ID) {
+// loseLeaderContact advances a server's clock so that it has not heard from a leader recently.
+func (s *manualCluster) loseLeaderContact(id node.ID) {
 	s.t.Helper()
 	s.servers[id].env.(*fakeEnv).now = time.Minute
 	require.NoError(s.t, s.check(id))
 }
 
-// preVote makes a server ask for pre-votes.
-func (s *scene) preVote(id node.ID) {
+// preVote makes a server a pre-candidate.
+func (s *manualCluster) preVote(id node.ID) {
 	s.t.Helper()
 	s.servers[id].config.PreVote, s.servers[id].role = true, PreCandidate
 	require.NoError(s.t, s.check(id))
 }
 
-// stand makes a server a candidate.
-func (s *scene) stand(id node.ID, term Term) {
+// makeCandidate makes a server a candidate in the given term.
+func (s *manualCluster) makeCandidate(id node.ID, term Term) {
 	r := s.servers[id]
 	r.role, r.currentTerm, r.votedFor = Candidate, term, id
 }
 
-// committed is a scene in which server 1, leader of term 2, and server 2 have the log
-// 1, 2, which is committed. Server 3 is behind.
-func committed(t *testing.T) *scene {
-	s := newScene(t)
+// committed returns a cluster in which server 1 is the leader of term 2. Servers 1 and 2 store
+// two committed entries, from terms 1 and 2, and server 3 stores only the first.
+func committed(t *testing.T) *manualCluster {
+	s := newManualCluster(t)
 	s.set(2, Follower, 2, 1, 2)
 	s.set(1, Leader, 2, 1, 2)
 	s.set(3, Follower, 2, 1)
