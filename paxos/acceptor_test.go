@@ -8,25 +8,25 @@ import (
 	"quorumlab/node"
 )
 
-// b returns the ballot of a round and server.
+// b returns the ballot with the given round and owner.
 func b(round uint64, server node.ID) Ballot {
 	return Ballot(round*ballotsPerRound + uint64(server))
 }
 
-// Paxos Made Simple §2.2, phase 1b.
+// TestPromise checks how an acceptor responds to a Prepare (phase 1b in Paxos Made Simple §2.2).
 func TestPromise(t *testing.T) {
 	for name, test := range map[string]struct {
 		before []node.Message // from server 2
 		m      Prepare        // from server 3
 		answer []string
 	}{
-		"first": {
+		"first ballot": {
 			nil, Prepare{Ballot: b(1, 3), First: 1}, []string{"3 Promise(1.3 chosen=0 accepted=[])"},
 		},
 		"higher than promised": {
 			[]node.Message{Prepare{Ballot: b(1, 2), First: 1}}, Prepare{Ballot: b(1, 3), First: 1}, []string{"3 Promise(1.3 chosen=0 accepted=[])"},
 		},
-		"the same again": {
+		"duplicate Prepare": {
 			[]node.Message{Prepare{Ballot: b(1, 3), First: 1}}, Prepare{Ballot: b(1, 3), First: 1}, []string{"3 Promise(1.3 chosen=0 accepted=[])"},
 		},
 		"lower than promised": {
@@ -35,14 +35,14 @@ func TestPromise(t *testing.T) {
 		"lower than accepted": {
 			[]node.Message{Accept{b(2, 2), 1, requests(7), 0, 0, 0}}, Prepare{Ballot: b(1, 3), First: 1}, []string{"3 Nack(1.3 promised 2.2)"},
 		},
-		"reports what it accepted last, and leaves holes out": {
+		"reports the latest value in each slot and omits holes": {
 			[]node.Message{
 				Accept{b(1, 2), 1, requests(7, 8), 0, 0, 0}, Accept{b(2, 2), 2, requests(9), 0, 0, 0}, Accept{b(2, 2), 4, requests(0), 0, 0, 0},
 			},
 			Prepare{Ballot: b(3, 3), First: 1},
 			[]string{"3 Promise(3.3 chosen=0 accepted=[1=7/1@1.2 2=9/1@2.2 4=no-op@2.2])"},
 		},
-		"hands over what is chosen before it promises": {
+		"sends chosen values before the promise": {
 			[]node.Message{Accept{b(1, 2), 1, requests(7, 8, 9), 0, 0, 0}, Heartbeat{Ballot: b(1, 2), Chosen: 2}},
 			Prepare{Ballot: b(3, 3), First: 2},
 			[]string{"3 CatchUp(2=[8/1] chosen=2)", "3 Promise(3.3 chosen=2 accepted=[3=9/1@1.2])"},
@@ -61,7 +61,7 @@ func TestPromise(t *testing.T) {
 	}
 }
 
-// Paxos Made Simple §2.2, phase 2b.
+// TestAccept checks how an acceptor responds to an Accept (phase 2b in Paxos Made Simple §2.2).
 func TestAccept(t *testing.T) {
 	for name, test := range map[string]struct {
 		before []node.Message
@@ -72,25 +72,25 @@ func TestAccept(t *testing.T) {
 		"without a promise": {
 			nil, Accept{b(1, 3), 1, requests(7, 8), 0, 0, 0}, "3 Accepted(1.3 1-2)", "[1=7/1@1.3 2=8/1@1.3]",
 		},
-		"of the promised ballot": {
+		"in the promised ballot": {
 			[]node.Message{Prepare{Ballot: b(1, 3), First: 1}}, Accept{b(1, 3), 1, requests(7), 0, 0, 0}, "3 Accepted(1.3 1)", "[1=7/1@1.3]",
 		},
 		"below the promise": {
 			[]node.Message{Prepare{Ballot: b(2, 2), First: 1}}, Accept{b(1, 3), 1, requests(7), 0, 0, 0}, "3 Nack(1.3 promised 2.2)", "[]",
 		},
-		"below an acceptance": {
+		"below an accepted ballot": {
 			[]node.Message{Accept{b(2, 2), 1, requests(8), 0, 0, 0}}, Accept{b(1, 3), 1, requests(7), 0, 0, 0}, "3 Nack(1.3 promised 2.2)", "[1=8/1@2.2]",
 		},
-		"below a heartbeat": {
+		"below a heartbeat's ballot": {
 			[]node.Message{Heartbeat{Ballot: b(2, 2), Chosen: 0}}, Accept{b(1, 3), 1, requests(7), 0, 0, 0}, "3 Nack(1.3 promised 2.2)", "[]",
 		},
-		"above an acceptance": {
+		"above an accepted ballot": {
 			[]node.Message{Accept{b(1, 2), 1, requests(8), 0, 0, 0}}, Accept{b(1, 3), 1, requests(7), 0, 0, 0}, "3 Accepted(1.3 1)", "[1=7/1@1.3]",
 		},
 		"beyond a hole": {
 			[]node.Message{Heartbeat{Ballot: b(1, 3)}}, Accept{b(1, 3), 3, requests(7), 0, 0, 0}, "3 Accepted(1.3 3)", "[3=7/1@1.3]",
 		},
-		"the same again": {
+		"duplicate Accept": {
 			[]node.Message{Accept{b(1, 3), 1, requests(7), 0, 0, 0}}, Accept{b(1, 3), 1, requests(7), 0, 0, 0}, "3 Accepted(1.3 1)", "[1=7/1@1.3]",
 		},
 		"overlapping": {
@@ -110,9 +110,9 @@ func TestAccept(t *testing.T) {
 	}
 }
 
-// Paxos Made Simple §2.2: "an acceptor must remember this information even if it
-// fails and then restarts".
-func TestNothingIsPromisedBeforeTheDiskHoldsIt(t *testing.T) {
+// An acceptor responds only once its state is durable, because it "must remember this information
+// even if it fails and then restarts" (Paxos Made Simple §2.2).
+func TestAcceptorRespondsOnlyWhenDurable(t *testing.T) {
 	for name, test := range map[string]struct {
 		m      node.Message
 		answer string
@@ -131,7 +131,7 @@ func TestNothingIsPromisedBeforeTheDiskHoldsIt(t *testing.T) {
 	}
 }
 
-func TestARepeatedAcceptIsNotWrittenAgain(t *testing.T) {
+func TestDuplicateAcceptIsNotRewritten(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.receive(3, Accept{b(1, 3), 1, requests(7), 0, 0, 0})
 	synced := l.disk.Started()
@@ -139,7 +139,7 @@ func TestARepeatedAcceptIsNotWrittenAgain(t *testing.T) {
 	require.Equal(t, synced, l.disk.Started())
 }
 
-func TestRestartRemembers(t *testing.T) {
+func TestAcceptorStateSurvivesRestart(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.receive(2, Accept{b(1, 2), 1, requests(7, 8, 9), 0, 0, 0})
 	l.receive(2, Accept{b(1, 2), 4, requests(6), 2, 0, 0})
@@ -149,14 +149,14 @@ func TestRestartRemembers(t *testing.T) {
 	l.restart()
 	require.Equal(t, b(2, 3), l.server.Promised())
 	require.Equal(t, "[1=7/1@1.2 2=8/1@1.2 3=5/1@2.3 4=6/1@1.2]", summary(l.server.slots.after(0)))
-	require.EqualValues(t, 2, l.server.Chosen(), "it was noted with the acceptance of slot 3")
+	require.EqualValues(t, 2, l.server.Chosen(), "the chosen slots must be recovered from the record that accepted slot 3")
 	require.Equal(t, string(counterAt(7+8)), string(l.counter.Snapshot()))
 
 	l.receive(2, Prepare{Ballot: b(1, 2), First: 1})
 	l.expect("2 Nack(1.2 promised 2.3)")
 }
 
-func TestOnlyOutsidersAreToldWhatIsChosen(t *testing.T) {
+func TestRejectedNonMemberIsNotifiedOfChosenSlots(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.receive(3, Accept{Ballot: b(1, 3), First: 1, Requests: requests(7), Chosen: 1})
 	l.sent = nil
@@ -165,12 +165,12 @@ func TestOnlyOutsidersAreToldWhatIsChosen(t *testing.T) {
 	l.receive(4, Prepare{Ballot: b(2, 4), First: 1})
 	l.expect("4 Nack(2.4 promised 1.3)", "4 Known(chosen=1)")
 
-	l.server.config.PromiseFirst = false // as in saved traces
+	l.server.config.PromiseFirst = false // saved traces use this setting, and expect members to be told too
 	l.receive(2, Prepare{Ballot: b(2, 2), First: 1})
 	l.expect("2 Nack(2.2 promised 1.3)", "2 Known(chosen=1)")
 }
 
-func TestACrashTakesWhatWasNotPromised(t *testing.T) {
+func TestCrashDiscardsUnsyncedAcceptance(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.receive(2, Accept{b(1, 2), 1, requests(7), 0, 0, 0})
 	l.server.Receive(3, Accept{b(1, 3), 1, requests(8), 0, 0, 0})
@@ -180,14 +180,14 @@ func TestACrashTakesWhatWasNotPromised(t *testing.T) {
 	l.expect()
 }
 
-// After an error, the server can't know what its disk holds.
-func TestDiskErrorsEndTheServer(t *testing.T) {
+// A server exits after a disk error, because it can no longer know what its disk contains.
+func TestServerExitsOnDiskError(t *testing.T) {
 	t.Run("sync", func(t *testing.T) {
 		l := boot(t, 1, 3)
 		l.server.Receive(3, Prepare{Ballot: b(1, 3), First: 1})
 		l.endSync(node.ErrIO)
 		require.ErrorIs(t, l.exited, node.ErrIO)
-		require.Zero(t, l.disk.Syncs(), "a failed sync is not tried again")
+		require.Zero(t, l.disk.Syncs(), "a failed sync must not be retried")
 		l.expect()
 	})
 	for name, m := range map[string]node.Message{
@@ -212,9 +212,9 @@ func TestDiskErrorsEndTheServer(t *testing.T) {
 	}
 }
 
-// Only the leader that an acceptor follows can allow it to promise another server. Any other leader
-// may have been replaced, or prepared by the members of an earlier configuration.
-func TestWhoHandsOver(t *testing.T) {
+// An acceptor honours a leadership transfer only from the leader that it follows. Any other leader
+// may have been deposed, or elected by the members of an earlier configuration.
+func TestAcceptorHonoursTransferOnlyFromItsLeader(t *testing.T) {
 	for handedOver, promises := range map[Ballot]bool{0: false, b(1, 1): false, b(2, 2): true, b(2, 4): false} {
 		l := boot(t, 1, 3)
 		l.receive(2, Heartbeat{Ballot: b(2, 2)})

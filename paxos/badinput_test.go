@@ -9,8 +9,8 @@ import (
 	"quorumlab/node"
 )
 
-// bootOf starts a server of a cluster with a name.
-func bootOf(t testing.TB, cluster string, disk fakedisk.Disk) *lone {
+// bootInCluster starts a server of the named cluster on the given disk.
+func bootInCluster(t testing.TB, cluster string, disk fakedisk.Disk) *fixture {
 	l := boot(t, 1, 3)
 	l.kill()
 	l.config.Cluster, l.disk = cluster, disk
@@ -19,11 +19,11 @@ func bootOf(t testing.TB, cluster string, disk fakedisk.Disk) *lone {
 	return l
 }
 
-// The disks of two clusters were mixed up. They stay unchanged, whether or not they are
-// damaged.
-func TestADiskOfAnotherCluster(t *testing.T) {
+// A server that starts on another cluster's disk exits without modifying the disk, whether or not
+// the disk is corrupt.
+func TestServerExitsOnForeignDisk(t *testing.T) {
 	for _, harm := range []bool{false, true} {
-		north := bootOf(t, "north", fakedisk.Disk{})
+		north := bootInCluster(t, "north", fakedisk.Disk{})
 		for slot := range Slot(3) {
 			north.receive(2, Accept{b(1, 2), slot + 1, requests(5), 0, 0, 0})
 		}
@@ -34,21 +34,22 @@ func TestADiskOfAnotherCluster(t *testing.T) {
 		require.NoError(t, err)
 		for _, name := range []string{"south", ""} {
 			var wrong *ClusterError
-			require.ErrorAs(t, bootOf(t, name, north.disk).exited, &wrong)
+			require.ErrorAs(t, bootInCluster(t, name, north.disk).exited, &wrong)
 			require.Equal(t, ClusterError{What: "the disk", Server: name, Other: "north"}, *wrong)
 		}
 		after, err := north.disk.List()
 		require.NoError(t, err)
-		require.Equal(t, before, after, "a new log is a separate file")
+		require.Equal(t, before, after, "the server must not create a new log file")
 		north.restart()
 		require.NoError(t, north.exited)
 		require.Equal(t, harm, north.server.Damaged())
 	}
 }
 
-// The addresses of two clusters were mixed up.
-func TestASnapshotOfAnotherCluster(t *testing.T) {
-	north, south := bootOf(t, "north", fakedisk.Disk{}), bootOf(t, "south", fakedisk.Disk{})
+// A server exits if it receives another cluster's snapshot, which means that the addresses of the
+// two clusters were mixed up.
+func TestServerExitsOnForeignSnapshot(t *testing.T) {
+	north, south := bootInCluster(t, "north", fakedisk.Disk{}), bootInCluster(t, "south", fakedisk.Disk{})
 	north.receive(2, CatchUp{1, requests(5, 6), 2})
 	north.server.takeSnapshot()
 	at, snapshot := north.server.Snapshot()
@@ -59,9 +60,9 @@ func TestASnapshotOfAnotherCluster(t *testing.T) {
 	require.Zero(t, south.server.Chosen())
 }
 
-// Malformed files stop the server, with an error that names the place.
-func TestDamagedFiles(t *testing.T) {
-	whole := bootOf(t, "", fakedisk.Disk{})
+// If both copies of the promise are malformed, the server exits with an error that identifies them.
+func TestServerExitsOnMalformedPromiseFiles(t *testing.T) {
+	whole := bootInCluster(t, "", fakedisk.Disk{})
 	whole.receive(2, CatchUp{1, requests(5, 6), 2})
 	whole.receive(2, Prepare{Ballot: b(1, 2), First: 3})
 	whole.server.takeSnapshot()
@@ -71,14 +72,14 @@ func TestDamagedFiles(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, whole.disk.Replace(file, []byte("nonsense")))
 	}
-	l := bootOf(t, "", whole.disk)
+	l := bootInCluster(t, "", whole.disk)
 	require.ErrorIs(t, l.exited, ErrCorrupt)
 	require.ErrorContains(t, l.exited, "promised")
 }
 
-// Without other servers, damage can't be repaired. The server reports the problem
-// instead of waiting forever.
-func TestDamageOfAServerAlone(t *testing.T) {
+// A server with no peers cannot repair a corrupt log, so it exits with an error instead of waiting
+// forever.
+func TestCorruptedServerWithoutPeersExits(t *testing.T) {
 	l := boot(t, 2, 3)
 	for slot := range Slot(3) {
 		l.receive(1, Accept{b(1, 1), slot + 1, requests(5), 0, 0, 0})

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// BenchmarkCommand measures a committed command in the simulator, with and without
+// BenchmarkCommand measures the cost of committing a command in the simulator, with and without
 // Invariants.
 func BenchmarkCommand(b *testing.B) {
 	for _, clients := range []int{1, 16} {

@@ -9,11 +9,11 @@ import (
 	"quorumlab/rsm"
 )
 
-// A leader has inherited a change. Before it is chosen, a late copy of the request for the change
-// before it arrives. The leader must still report the newer change as done. Nor does a late copy
-// keep it from reporting the next change.
-func TestCopyOfAnEarlierChange(t *testing.T) {
-	l := bootStopping(t, 1)
+// While a new leader is completing an inherited membership change, a delayed duplicate of the
+// previous change arrives. The leader must still acknowledge the inherited change. A second delayed
+// duplicate must not prevent it from acknowledging the next change either.
+func TestDelayedDuplicateDoesNotBlockLaterChange(t *testing.T) {
+	l := bootByStop(t, 1)
 	first, second := []node.ID{1, 2, 4}, []node.ID{1, 2, 3}
 	l.receive(2, CatchUp{First: 1, Requests: []rsm.Request{membershipRequest(1, first)}, Chosen: 1})
 	l.expire(LeaderTimer)
@@ -29,7 +29,7 @@ func TestCopyOfAnEarlierChange(t *testing.T) {
 	l.expect("1001 AdminReply(id=2 ok leader=0)")
 
 	l.receive(1001, rsm.ChangeMembership{ID: 3, Servers: first})
-	l.receive(1001, rsm.ChangeMembership{ID: 2, Servers: second}) // a late copy
+	l.receive(1001, rsm.ChangeMembership{ID: 2, Servers: second}) // a delayed duplicate
 	l.expire(FlushTimer)
 	l.receive(2, Accepted{Ballot: ballot, First: 3, Last: 3})
 	l.sent = nil
@@ -37,10 +37,10 @@ func TestCopyOfAnEarlierChange(t *testing.T) {
 	l.expect("1001 AdminReply(id=3 ok leader=0)")
 }
 
-// A change is in force, but the leader has not yet heard that the new members know it. A second change
-// must not make it forget the first administrator.
-func TestChangeLastsUntilItsAnswer(t *testing.T) {
-	l := bootStopping(t, 1)
+// A membership change remains in progress until the new members confirm it, even after it has taken
+// effect. A second change must not make the leader forget the first administrator.
+func TestChangeIsPendingUntilAcknowledged(t *testing.T) {
+	l := bootByStop(t, 1)
 	l.lead(2)
 	l.receive(1001, rsm.ChangeMembership{ID: 1, Servers: []node.ID{1, 2}})
 	l.expire(FlushTimer)
@@ -52,9 +52,9 @@ func TestChangeLastsUntilItsAnswer(t *testing.T) {
 	l.expect("1001 AdminReply(id=1 ok leader=0)")
 }
 
-// A leader has inherited two changes. The administrator of the first still waits when the second is in
-// force.
-func TestOvertakenChangeIsAnswered(t *testing.T) {
+// A leader inherits two membership changes. If the first change's administrator is still waiting
+// when the second takes effect, the leader sends it a rejection.
+func TestSupersededChangeIsRejected(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.server.config.Window = 1
 	first, second := []node.ID{1, 2}, []node.ID{1, 2, 3}
@@ -68,9 +68,9 @@ func TestOvertakenChangeIsAnswered(t *testing.T) {
 	l.expect("1001 AdminReply(id=1 refused leader=0): paxos: a later change, number 2, was made already")
 }
 
-// A leader proposes one request at a time, and more are always waiting. The change waits neither for
-// them, nor until requests have filled the window.
-func TestChangeOfABusyLeader(t *testing.T) {
+// If a leader proposes one request at a time and always has a backlog, a membership change must not
+// wait for the backlog, or for client requests to fill the window.
+func TestBacklogDoesNotDelayMembershipChange(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.server.config.Batching, l.server.config.Pipelining = false, false
 	l.lead(2)
@@ -84,11 +84,12 @@ func TestChangeOfABusyLeader(t *testing.T) {
 	}
 	l.receive(2, Accepted{Ballot: l.server.ballot, First: 1, Last: l.server.Last()})
 	require.Equal(t, []node.ID{1, 2}, l.server.Status().Members)
-	require.Len(t, l.server.waiting, 8, "the second request was proposed with the no-ops")
+	require.Len(t, l.server.waiting, 8, "the second request must be proposed together with the no-ops")
 }
 
-// The only member gives up a new server that never answers, so that other changes can follow.
-func TestOnlyMemberGivesUpLearner(t *testing.T) {
+// A single-server cluster abandons a membership change if the new server never responds, so that
+// later changes are not blocked.
+func TestSingleServerAbandonsUnresponsiveLearner(t *testing.T) {
 	l := boot(t, 1, 1)
 	l.receive(1002, request(1))
 	l.receive(1001, rsm.ChangeMembership{ID: 1, Servers: []node.ID{1, 2}})
@@ -98,9 +99,9 @@ func TestOnlyMemberGivesUpLearner(t *testing.T) {
 	require.Contains(t, l.sent, "1001 AdminReply(id=1 refused leader=0): paxos: the new servers do not learn")
 }
 
-// A damaged acceptor has asked for no-ops. They are not proposed together with a stop.
-func TestNoOpsDontFollowAStop(t *testing.T) {
-	l := bootStopping(t, 1)
+// No-ops that a corrupted acceptor has requested must not be proposed after a stop command.
+func TestNoOpsAreNotProposedAfterStop(t *testing.T) {
+	l := bootByStop(t, 1)
 	l.server.config.Pipelining = false
 	l.lead(2)
 	l.receive(1001, rsm.ChangeMembership{ID: 1, Servers: []node.ID{1, 2}})

@@ -17,8 +17,8 @@ import (
 
 var seeds = flag.Uint64("seeds", 0, "number of seeds for tests with random faults")
 
-// seedsOf returns the number of seeds of a test with random faults, among the slow checks and
-// by default.
+// seedsOf returns the number of seeds for a test with random faults. The arguments apply to the
+// slow and default test tiers, and the -seeds flag overrides both.
 func seedsOf(slow, usual uint64) uint64 {
 	if *seeds != 0 {
 		return *seeds
@@ -28,36 +28,36 @@ func seedsOf(slow, usual uint64) uint64 {
 
 const (
 	ms      = time.Millisecond
-	oneWay  = ms          // of the network in tests of exact times
-	seconds = time.Second // of virtual time
+	oneWay  = ms          // network delay in tests that check exact latencies
+	seconds = time.Second // one second of simulated time
 )
 
-// cluster is a world with servers and clients. Invariants checks the servers after
-// every event.
+// cluster is a simulated cluster of servers and clients. Invariants checks the servers after every
+// event.
 type cluster struct {
 	*sim.World
 	servers  []node.ID
 	clients  []*client
 	counters map[node.ID]*rsm.Counter
-	judge    *paxos.Invariants
+	checker  *paxos.Invariants
 }
 
 func newCluster(config sim.Config, n int) *cluster {
 	return newClusterWith(config, n, func(*paxos.Config) {})
 }
 
-// newClusterWith creates a cluster with other settings.
+// newClusterWith is like newCluster, but applies change to each server's configuration.
 func newClusterWith(config sim.Config, n int, change func(*paxos.Config)) *cluster {
 	return newClusterOf(config, n, change, func(_ node.Env, s *paxos.Server) node.Handler { return s })
 }
 
-// newClusterOf creates a cluster whose servers are wrapped by another handler.
+// newClusterOf is like newClusterWith, but also wraps each server in the handler that wrap returns.
 func newClusterOf(config sim.Config, n int, change func(*paxos.Config),
 	wrap func(node.Env, *paxos.Server) node.Handler) *cluster {
-	c := &cluster{World: sim.New(config), counters: make(map[node.ID]*rsm.Counter), judge: paxos.NewInvariants()}
+	c := &cluster{World: sim.New(config), counters: make(map[node.ID]*rsm.Counter), checker: paxos.NewInvariants()}
 	c.Watch(func(id node.ID, h node.Handler) error {
 		if s := unwrap(h); s != nil {
-			return c.judge.Check(id, s)
+			return c.checker.Check(id, s)
 		}
 		return nil
 	})
@@ -75,8 +75,7 @@ func newClusterOf(config sim.Config, n int, change func(*paxos.Config),
 	return c
 }
 
-// addClient adds a client that makes count requests, one after the other, beginning at
-// start.
+// addClient adds a client that issues count requests sequentially, starting at time start.
 func (c *cluster) addClient(start time.Duration, count int, to node.ID) *client {
 	k := &client{servers: c.servers, start: start, count: uint64(count), to: to}
 	c.AddClient(func(env node.Env) node.Handler {
@@ -97,13 +96,13 @@ func unwrap(h node.Handler) *paxos.Server {
 	switch h := h.(type) {
 	case *paxos.Server:
 		return h
-	case rotting:
+	case corruptingServer:
 		return h.Server
 	}
 	return nil
 }
 
-// marks counts the marks that runs have reached.
+// marks counts how often each coverage point is reached.
 type marks map[node.Mark]int
 
 func (m marks) Observe(e *sim.Event) {
@@ -112,8 +111,8 @@ func (m marks) Observe(e *sim.Event) {
 	}
 }
 
-// client increments a counter again and again. It repeats each request, on other
-// servers, until it gets an answer.
+// client increments a counter repeatedly. It retries each request, on different servers, until the
+// request succeeds.
 type client struct {
 	env     node.Env
 	servers []node.ID
@@ -128,8 +127,8 @@ type client struct {
 
 func (k *client) Start() { k.env.SetTimer(0, k.start) }
 
-// patience is how long a client waits for an answer.
-const patience = 400 * ms
+// clientTimeout is how long a client waits for a response before it retries.
+const clientTimeout = 400 * ms
 
 func (k *client) Timeout(node.Timer) {
 	if k.sequence == 0 {
@@ -151,7 +150,7 @@ func (k *client) next() {
 
 func (k *client) ask() {
 	k.env.Send(k.to, rsm.Request{Client: rsm.ClientID(k.env.ID()), Sequence: k.sequence, Command: rsm.Add(1)})
-	k.env.SetTimer(0, patience)
+	k.env.SetTimer(0, clientTimeout)
 }
 
 func (k *client) Receive(from node.ID, m node.Message) {
@@ -161,7 +160,7 @@ func (k *client) Receive(from node.ID, m node.Message) {
 	case r.Status == rsm.OK:
 		k.latencies = append(k.latencies, k.env.Now()-k.asked)
 		k.next()
-	case from == k.to && r.Leader != 0 && r.Leader != from: // each refusal counts once
+	case from == k.to && r.Leader != 0 && r.Leader != from: // follow each redirect only once
 		k.to = r.Leader
 		k.ask()
 	}
@@ -173,9 +172,9 @@ func constantDelay() sim.Config {
 	return sim.Config{Network: sim.Network{Latency: sim.Constant(oneWay)}}
 }
 
-// With a stable leader, a client waits for four one-way delays: to the leader, to the
-// acceptors, and back.
-func TestSteadyLeaderAnswersInFourDelays(t *testing.T) {
+// With a stable leader, a request takes four one-way delays: to the leader, to the acceptors, and
+// back along both hops.
+func TestStableLeaderRespondsInFourDelays(t *testing.T) {
 	for _, n := range []int{3, 4, 5, 7} {
 		t.Run(fmt.Sprintf("%d servers", n), func(t *testing.T) {
 			c := newCluster(constantDelay(), n)
@@ -190,8 +189,8 @@ func TestSteadyLeaderAnswersInFourDelays(t *testing.T) {
 	}
 }
 
-// Phase 1 takes two more delays, and a trial before it another two.
-func TestPhase1TakesTwoDelaysMore(t *testing.T) {
+// Phase 1 adds two one-way delays to the first request, and a pre-vote adds another two.
+func TestPhase1AddsTwoDelays(t *testing.T) {
 	for _, n := range []int{3, 4, 5, 7} {
 		t.Run(fmt.Sprintf("%d servers", n), func(t *testing.T) {
 			for asks, first := range map[bool]time.Duration{false: 6 * oneWay, true: 8 * oneWay} {
@@ -204,31 +203,31 @@ func TestPhase1TakesTwoDelaysMore(t *testing.T) {
 	}
 }
 
-// counted counts messages by type.
-type counted map[string]int
+// messageCounts counts sent messages by type.
+type messageCounts map[string]int
 
-func (c counted) Observe(e *sim.Event) {
+func (c messageCounts) Observe(e *sim.Event) {
 	if e.Kind == sim.Sent {
 		c[fmt.Sprintf("%T", e.Message)]++
 	}
 }
 
-// A command takes n-1 Accepts and as many answers. Later messages say that it was
-// chosen. An idle leader sends n-1 heartbeats per interval, which are answered, and a
-// busy one sends none.
-func TestMessageEconomy(t *testing.T) {
+// A command costs n-1 Accepts and their responses, because the decision is piggybacked on later
+// messages. A busy leader sends no heartbeats, and an idle leader exchanges one heartbeat and reply
+// with each follower per interval.
+func TestMessagesPerCommand(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, n := range []int{3, 4, 5, 7} {
 		t.Run(fmt.Sprintf("%d servers", n), func(t *testing.T) {
 			c := newCluster(constantDelay(), n)
 			require.NoError(t, c.Run(seconds+10*ms)) // between two heartbeats
-			messages := make(counted)
+			messages := make(messageCounts)
 			c.Observe(messages)
 			k := c.addClient(0, 1000, c.Leader())
 			for len(k.latencies) < 1000 {
 				require.True(t, c.Step())
 			}
-			require.Equal(t, counted{
+			require.Equal(t, messageCounts{
 				"rsm.Request":    1000,
 				"rsm.Reply":      1000,
 				"paxos.Accept":   1000 * (n - 1),
@@ -237,7 +236,7 @@ func TestMessageEconomy(t *testing.T) {
 			require.NoError(t, c.Run(c.Now()+100*ms))
 			clear(messages)
 			require.NoError(t, c.Run(c.Now()+10*seconds))
-			require.Equal(t, counted{
+			require.Equal(t, messageCounts{
 				"paxos.Heartbeat":      200 * (n - 1),
 				"paxos.HeartbeatReply": 200 * (n - 1),
 			}, messages)
@@ -245,13 +244,13 @@ func TestMessageEconomy(t *testing.T) {
 	}
 }
 
-// With EagerCommit, a command takes n-1 more messages, and the others learn one delay
-// after the leader that it was chosen.
+// With EagerCommit, a command costs n-1 additional messages, and the followers learn that it is
+// chosen one message delay after the leader does.
 func TestEagerCommit(t *testing.T) {
 	const n = 5
 	c := newClusterWith(constantDelay(), n, func(s *paxos.Config) { s.EagerCommit = true })
 	require.NoError(t, c.Run(seconds))
-	messages := make(counted)
+	messages := make(messageCounts)
 	c.Observe(messages)
 	k := c.addClient(0, 1, c.Leader())
 	require.NoError(t, c.Run(seconds+4*oneWay))
@@ -275,12 +274,12 @@ func TestDisksWriteInParallel(t *testing.T) {
 	}
 }
 
-// The requests of many clients share messages and writes.
+// Concurrent requests from many clients share messages and writes.
 func TestBatching(t *testing.T) {
 	config := constantDelay()
 	c := newCluster(config, 3)
 	require.NoError(t, c.Run(seconds))
-	messages := make(counted)
+	messages := make(messageCounts)
 	c.Observe(messages)
 	for range 50 {
 		c.addClient(0, 10, c.Leader())

@@ -10,13 +10,14 @@ import (
 	"quorumlab/rsm"
 )
 
-// redirected is a follower's answer to a client's request.
+// redirected returns the text of the reply with which a follower redirects a client to leader.
 func redirected(client rsm.ClientID, leader node.ID) string {
 	return rsm.Reply{Client: client, Sequence: 1, Status: rsm.NotLeader, Leader: leader}.String()
 }
 
-// Which messages show that the leader is alive.
-func TestLeaderTimerIsMoved(t *testing.T) {
+// The leader timer is reset by a new Prepare, and by an Accept or Heartbeat in the current
+// ballot, but not by stale or duplicate Prepares or other messages.
+func TestMessagesThatResetLeaderTimer(t *testing.T) {
 	for name, test := range map[string]struct {
 		m     node.Message
 		moved bool
@@ -53,23 +54,23 @@ func TestLeaderTimeoutIsRandom(t *testing.T) {
 	require.Greater(t, len(seen), 90)
 }
 
-// Where a follower redirects a client.
-func TestRequestAtAFollower(t *testing.T) {
+// A follower redirects clients to the server that it expects to be the leader.
+func TestFollowerRedirectsToExpectedLeader(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.receive(3, Prepare{Ballot: b(1, 3), First: 1})
 	l.sent = nil
 	l.receive(1001, request(5))
-	l.expect("1001 " + redirected(5, 3)) // it will soon be the leader
+	l.expect("1001 " + redirected(5, 3)) // server 3 is about to become the leader
 	l.receive(2, Heartbeat{Ballot: b(2, 2), Chosen: 0})
 	l.receive(1001, request(5))
 	l.expect("1001 " + redirected(5, 2))
 	l.restart()
 	l.receive(1001, request(5))
-	l.expect("1001 " + redirected(5, 2)) // as far as the disk shows
+	l.expect("1001 " + redirected(5, 2)) // the owner of the ballot that was promised before the restart
 }
 
-// A server that knows no possible leader prepares a ballot when it gets a request.
-func TestRequestWithoutALeader(t *testing.T) {
+// A server that has never seen a leader or a ballot starts phase 1 when it receives a request.
+func TestFirstRequestStartsElection(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.receive(1001, request(5))
 	l.expect("2 Prepare(1.1 from 1)", "3 Prepare(1.1 from 1)")
@@ -79,7 +80,7 @@ func TestRequestWithoutALeader(t *testing.T) {
 	l.expect("2 Accept(1.1 1-2=[5/1 6/1] chosen=0)", "3 Accept(1.1 1-2=[5/1 6/1] chosen=0)")
 }
 
-func TestARetryIsNotProposedTwice(t *testing.T) {
+func TestRetriedRequestIsProposedOnce(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.lead(2)
 	l.receive(1001, request(5))
@@ -94,8 +95,8 @@ func TestARetryIsNotProposedTwice(t *testing.T) {
 	l.expect("1001 " + ok(5, 5))
 }
 
-// No server backs off for a proposer that was removed from the cluster.
-func TestRemovedProposerIsReplaced(t *testing.T) {
+// A server resets its backoff when the proposer that it is waiting for is removed from the cluster.
+func TestRemovingProposerResetsBackoff(t *testing.T) {
 	l := boot(t, 1, 3)
 	for round := range uint64(4) {
 		l.receive(3, Prepare{Ballot: b(round+1, 3), First: 1})
@@ -106,9 +107,10 @@ func TestRemovedProposerIsReplaced(t *testing.T) {
 	require.LessOrEqual(t, l.timers[LeaderTimer], l.config.LeaderTimeoutMax)
 }
 
-// Proposers and acceptors wait twice as long after each attempt, until they hear from a leader.
+// Proposers and acceptors double their timeouts after each failed election, until they hear from a
+// leader.
 func TestBackoff(t *testing.T) {
-	waits := func(l *lone, factor time.Duration) {
+	waits := func(l *fixture, factor time.Duration) {
 		t.Helper()
 		require.GreaterOrEqual(t, l.timers[LeaderTimer], factor*l.config.LeaderTimeoutMin)
 		require.LessOrEqual(t, l.timers[LeaderTimer], factor*l.config.LeaderTimeoutMax)
@@ -120,23 +122,23 @@ func TestBackoff(t *testing.T) {
 		acceptor.receive(1, Prepare{Ballot: proposer.server.ballot, First: 1})
 		waits(acceptor, factor)
 	}
-	for _, l := range []*lone{proposer, acceptor} {
+	for _, l := range []*fixture{proposer, acceptor} {
 		l.receive(3, Heartbeat{Ballot: b(9, 3)})
 		waits(l, 1)
 	}
 }
 
-// A follower whose connection from the leader has closed neither waits for the leader
-// timeout nor protects that leader.
-func TestDisconnected(t *testing.T) {
+// When its connection to the leader closes, a follower shortens its leader timeout and stops
+// protecting that leader, unless lease reads are enabled.
+func TestLeaderDisconnectShortensTimeout(t *testing.T) {
 	for name, test := range map[string]struct {
 		peer  node.ID
 		reads ReadMode
 		early bool
 	}{
-		"from the leader":  {3, ReadLog, true},
-		"from another one": {2, ReadLog, false},
-		"leases":           {3, ReadLease, false},
+		"from the leader":       {3, ReadLog, true},
+		"from another follower": {2, ReadLog, false},
+		"leases":                {3, ReadLease, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := boot(t, 1, 3)
@@ -151,7 +153,7 @@ func TestDisconnected(t *testing.T) {
 }
 
 // As in Raft, a leader that hears from its successor redirects its waiting clients to that server.
-func TestDeposedLeaderNamesItsSuccessor(t *testing.T) {
+func TestDeposedLeaderRedirectsToSuccessor(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.server.config.RedirectUntilElected = true
 	l.lead(2)

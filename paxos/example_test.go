@@ -10,22 +10,22 @@ import (
 	"quorumlab/sim"
 )
 
-// asker asks one server to write a register, and prints the answer.
-type asker struct{ env node.Env }
+// oneShotClient sends one register write to server 1, and prints the response.
+type oneShotClient struct{ env node.Env }
 
-func (a asker) Start() {
+func (a oneShotClient) Start() {
 	a.env.Send(1, rsm.Request{Client: 7, Sequence: 1, Command: rsm.WriteRegister("x")})
 }
 
-func (a asker) Receive(from node.ID, m node.Message) {
+func (a oneShotClient) Receive(from node.ID, m node.Message) {
 	fmt.Printf("server %d answers after %v: %v\n", from, a.env.Now(), m.(rsm.Reply).Status)
 }
 
-func (a asker) Timeout(node.Timer)      {}
-func (a asker) Synced(node.Sync, error) {}
+func (a oneShotClient) Timeout(node.Timer)      {}
+func (a oneShotClient) Synced(node.Sync, error) {}
 
-// Three servers and a client, with a delay of one millisecond. There is no leader yet,
-// so the server that gets the request becomes leader.
+// Three servers handle a client's request over a network with a one-millisecond delay. There is no
+// leader yet, so the server that receives the request becomes the leader.
 func Example() {
 	world := sim.New(sim.Config{Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})
 	servers := []node.ID{1, 2, 3}
@@ -34,7 +34,7 @@ func Example() {
 			return paxos.New(env, paxos.DefaultConfig(servers), rsm.NewRegister())
 		})
 	}
-	world.AddClient(func(env node.Env) node.Handler { return asker{env} })
+	world.AddClient(func(env node.Env) node.Handler { return oneShotClient{env} })
 	if err := world.Run(time.Second); err != nil {
 		fmt.Println(err)
 	}
@@ -48,7 +48,8 @@ func Example() {
 	// follower of 1, promised 1.1, chosen 1, last 1
 }
 
-// Quorums don't have to be majorities. Validate checks that they always share a server.
+// Quorums do not have to be majorities. Validate checks that every phase 1 quorum intersects every
+// phase 2 quorum.
 func ExampleConfig_Validate() {
 	config := paxos.DefaultConfig([]node.ID{1, 2, 3, 4})
 	config.Phase1Quorum, config.Phase2Quorum = 3, 2
@@ -60,10 +61,9 @@ func ExampleConfig_Validate() {
 	// paxos: Phase1Quorum of 2 and Phase2Quorum of 2 need not meet among 4 servers: they have to add up to more
 }
 
-// The difference between Paxos and Raft in one election (Howard and Mortier, PaPoC
-// 2020): server 1 has the shortest log, and is elected with the promise of server 2.
-// The promise brings it the missing values, and it proposes them again in its own
-// ballot, 2.1.
+// This election shows how Paxos differs from Raft (Howard and Mortier, PaPoC 2020). Server 1 has
+// the shortest log, but is elected with the promise of server 2. It learns the missing values
+// from that promise, and proposes them again in its own ballot, 2.1.
 func ExampleWriteLog() {
 	value := func(slot paxos.Slot, ballot paxos.Ballot, letter string) paxos.Proposal {
 		request := rsm.Request{Client: rsm.ClientID(letter[0]), Sequence: 1, Command: rsm.WriteRegister(letter)}
@@ -80,7 +80,7 @@ func ExampleWriteLog() {
 		world.AddServer(func(env node.Env) node.Handler {
 			config := paxos.DefaultConfig(servers)
 			if env.ID() == 1 {
-				config.LeaderTimeoutMax = config.LeaderTimeoutMin // it times out first
+				config.LeaderTimeoutMax = config.LeaderTimeoutMin // make server 1 time out first
 			}
 			if err := paxos.WriteLog(env, 1, logs[env.ID()-1]...); err != nil {
 				fmt.Println(err)

@@ -1,5 +1,5 @@
 package paxos
 
-// NewUnchecked is New without checking the configuration, to show the effect of an
-// invalid one.
+// NewUnchecked is like New, but skips validation, so that tests can show the effect of an invalid
+// configuration.
 var NewUnchecked = newServer

@@ -13,8 +13,9 @@ import (
 	"quorumlab/rsm"
 )
 
-// lone is a single server. The test delivers its messages and checks what it sends.
-type lone struct {
+// fixture is a single server and its fake environment. The test delivers each message to the server
+// and checks what it sends.
+type fixture struct {
 	t      testing.TB
 	id     node.ID
 	config Config
@@ -22,15 +23,15 @@ type lone struct {
 
 	disk    fakedisk.Disk
 	random  *rand.Rand
-	sent    []string // "to message", oldest first
+	sent    []string // recipient and text of each message, oldest first
 	timers  map[node.Timer]time.Duration
 	notes   []string
 	exited  error
 	clock   time.Duration
 	counter *rsm.Counter
 
-	outbox []envelope // the messages that group has not delivered yet
-	watch  func()     // called after every call of the server
+	outbox []envelope // messages that a group has not delivered yet
+	watch  func()     // called after the server handles each event
 }
 
 type envelope struct {
@@ -38,26 +39,26 @@ type envelope struct {
 	message node.Message
 }
 
-// boot starts a server of a cluster with the servers 1 to n, on an empty disk. It
-// prepares without a trial; prevote_test.go tests that.
-func boot(t testing.TB, id node.ID, n int) *lone {
+// boot starts server id of a cluster with servers 1 to n, on an empty disk. Pre-votes, which
+// prevote_test.go covers, are disabled.
+func boot(t testing.TB, id node.ID, n int) *fixture {
 	servers := make([]node.ID, n)
 	for i := range servers {
 		servers[i] = node.ID(i + 1)
 	}
 	config := DefaultConfig(servers)
 	config.AskFirst = false
-	l := newLone(t, id, config)
+	l := newFixture(t, id, config)
 	l.start()
 	l.sync()
 	return l
 }
 
-func newLone(t testing.TB, id node.ID, config Config) *lone {
-	return &lone{t: t, id: id, config: config, random: rand.New(rand.NewPCG(1, uint64(id))), watch: func() {}}
+func newFixture(t testing.TB, id node.ID, config Config) *fixture {
+	return &fixture{t: t, id: id, config: config, random: rand.New(rand.NewPCG(1, uint64(id))), watch: func() {}}
 }
 
-func (l *lone) start() {
+func (l *fixture) start() {
 	l.timers = make(map[node.Timer]time.Duration)
 	l.counter = rsm.NewCounter()
 	l.server = New(l, l.config, l.counter)
@@ -65,14 +66,14 @@ func (l *lone) start() {
 	l.watch()
 }
 
-// kill stops the process. The machine continues.
-func (l *lone) kill() {
+// kill stops the server process without crashing the machine, so unsynced data survives.
+func (l *fixture) kill() {
 	l.server, l.sent = nil, nil
 	l.disk.Kill()
 }
 
 // restart crashes the machine, which loses all unsynced data, and boots it.
-func (l *lone) restart() {
+func (l *fixture) restart() {
 	l.kill()
 	l.disk.Crash()
 	l.start()
@@ -80,15 +81,14 @@ func (l *lone) restart() {
 }
 
 // receive delivers a message and completes the syncs.
-func (l *lone) receive(from node.ID, m node.Message) {
+func (l *fixture) receive(from node.ID, m node.Message) {
 	l.server.Receive(from, m)
 	l.watch()
 	l.sync()
 }
 
-// expire advances the clock until a timer fires, which must be set, and completes the
-// syncs.
-func (l *lone) expire(t node.Timer) {
+// expire advances the clock to a pending timer, fires the timer and completes the syncs.
+func (l *fixture) expire(t node.Timer) {
 	require.Contains(l.t, l.timers, t, "timer %d is not set", t)
 	l.clock += l.timers[t]
 	delete(l.timers, t)
@@ -97,21 +97,21 @@ func (l *lone) expire(t node.Timer) {
 	l.sync()
 }
 
-// sync completes all syncs, including those that start meanwhile.
-func (l *lone) sync() {
+// sync completes all pending syncs, and any new syncs that they trigger.
+func (l *fixture) sync() {
 	for l.disk.Syncs() > 0 && l.exited == nil {
 		l.endSync(nil)
 	}
 }
 
-// endSync ends one sync.
-func (l *lone) endSync(err error) {
+// endSync completes one sync with the given error.
+func (l *fixture) endSync(err error) {
 	l.server.Synced(l.disk.EndSync(err), err)
 	l.watch()
 }
 
-// expect checks what was sent since the last call.
-func (l *lone) expect(messages ...string) {
+// expect checks that the server has sent exactly these messages since the last call.
+func (l *fixture) expect(messages ...string) {
 	l.t.Helper()
 	sent := l.sent
 	l.sent = nil
@@ -122,9 +122,9 @@ func (l *lone) expect(messages ...string) {
 	require.Equal(l.t, messages, sent)
 }
 
-// lead makes the server leader of round 1 with a promise from one other server, and
-// drops its messages.
-func (l *lone) lead(from node.ID, accepted ...Proposal) {
+// lead makes the server the leader with a promise from one other server, which reports the given
+// accepted values. It discards the messages that the server sends.
+func (l *fixture) lead(from node.ID, accepted ...Proposal) {
 	l.expire(LeaderTimer)
 	l.receive(from, Promise{Ballot: l.server.ballot, Accepted: accepted})
 	_, leads := l.server.Leads()
@@ -132,31 +132,30 @@ func (l *lone) lead(from node.ID, accepted ...Proposal) {
 	l.sent = nil
 }
 
-func (l *lone) ID() node.ID                                { return l.id }
-func (l *lone) Now() time.Duration                         { return l.clock }
-func (l *lone) Rand() *rand.Rand                           { return l.random }
-func (l *lone) SetTimer(t node.Timer, after time.Duration) { l.timers[t] = after }
-func (l *lone) StopTimer(t node.Timer)                     { delete(l.timers, t) }
-func (l *lone) Disk() node.Disk                            { return &l.disk }
-func (l *lone) Note(note any)                              { l.notes = append(l.notes, fmt.Sprint(note)) }
-func (l *lone) Exit(reason error)                          { l.exited = reason }
-func (l *lone) Send(to node.ID, m node.Message) {
+func (l *fixture) ID() node.ID                                { return l.id }
+func (l *fixture) Now() time.Duration                         { return l.clock }
+func (l *fixture) Rand() *rand.Rand                           { return l.random }
+func (l *fixture) SetTimer(t node.Timer, after time.Duration) { l.timers[t] = after }
+func (l *fixture) StopTimer(t node.Timer)                     { delete(l.timers, t) }
+func (l *fixture) Disk() node.Disk                            { return &l.disk }
+func (l *fixture) Note(note any)                              { l.notes = append(l.notes, fmt.Sprint(note)) }
+func (l *fixture) Exit(reason error)                          { l.exited = reason }
+func (l *fixture) Send(to node.ID, m node.Message) {
 	l.outbox = append(l.outbox, envelope{to, m})
 	if _, answersHeartbeat := m.(HeartbeatReply); answersHeartbeat {
-		return // every heartbeat has one
+		return // omit heartbeat replies, which would clutter every expectation
 	}
 	if l.exited == nil {
 		l.sent = append(l.sent, fmt.Sprintf("%d %v", to, m))
 	}
 }
 
-// request returns the first request of a client. It adds the client's number to the
-// counter.
+// request returns a client's first request, which adds the client's ID to the counter.
 func request(client rsm.ClientID) rsm.Request {
 	return rsm.Request{Client: client, Sequence: 1, Command: rsm.Add(int64(client))}
 }
 
-// requests returns the first requests of several clients.
+// requests returns the first request of each client.
 func requests(clients ...rsm.ClientID) []rsm.Request {
 	all := make([]rsm.Request, len(clients))
 	for i, client := range clients {

@@ -14,8 +14,7 @@ import (
 	"quorumlab/sim"
 )
 
-// schedule returns random faults until a given time: crashes, partitions and a bad
-// network.
+// schedule returns random crashes, partitions and network faults that all end by the given time.
 func schedule(random *rand.Rand, until time.Duration) sim.Schedule {
 	targets := []sim.Target{sim.AnyOne, sim.Leader, sim.Minority, sim.Majority, sim.LeaderMinority, sim.All}
 	sides := []sim.Target{sim.AnyOne, sim.Leader, sim.Minority, sim.LeaderMinority}
@@ -39,7 +38,7 @@ func schedule(random *rand.Rand, until time.Duration) sim.Schedule {
 	return faults
 }
 
-// faultsEnd is when the faults of a faulty cluster are over.
+// faultsEnd is the time by which all faults from newFaultyCluster have ended.
 const faultsEnd = 4 * seconds
 
 // newFaultyCluster returns a random cluster: its size, network, disks, clients and
@@ -50,8 +49,8 @@ func newFaultyCluster(seed uint64) *cluster {
 	c := newClusterWith(sim.Config{
 		Seed: seed,
 		Network: sim.Network{
-			// From a fast and regular network to one on which a message may take longer
-			// than a ballot lasts.
+			// The network ranges from fast and predictable to so slow that a message can outlive
+			// its ballot.
 			Latency: sim.LogNormal(time.Duration(1+random.IntN(10))*ms, 1.5*random.Float64()),
 			Loss:    0.02, Duplication: 0.02, Reordering: 0.05,
 		},
@@ -75,8 +74,8 @@ func newFaultyCluster(seed uint64) *cluster {
 	return c
 }
 
-// The same seed gives the same run.
-func TestDeterminism(t *testing.T) {
+// Two runs with the same seed are identical.
+func TestRunsAreDeterministic(t *testing.T) {
 	for seed := range testflags.Amount[uint64](1, 5) {
 		one, other := newFaultyCluster(seed), newFaultyCluster(seed)
 		require.NoError(t, one.Run(faultsEnd))
@@ -85,9 +84,9 @@ func TestDeterminism(t *testing.T) {
 	}
 }
 
-// Under all faults, no invariant is broken. After the faults, all clients are served,
-// and all servers reach the same state.
-func TestFaults(t *testing.T) {
+// All invariants hold under random faults. After the faults end, all clients complete their
+// requests and all servers converge on the same state.
+func TestRandomFaults(t *testing.T) {
 	seeds := seedsOf(300, 5)
 	var total sim.Stats
 	for seed := range seeds {
@@ -105,20 +104,20 @@ func TestFaults(t *testing.T) {
 	require.Greater(t, total.UnsyncedBytesLost, int(seeds))
 }
 
-// run continues until all clients are served, and a little longer. Then all servers
-// must be up and have the same state.
+// run continues the simulation until all clients have finished, plus two seconds. It then requires
+// every server to be up and to have applied each request exactly once.
 func (c *cluster) run(t *testing.T, until time.Duration) {
 	t.Helper()
 	requests := 0
 	for _, k := range c.clients {
 		for uint64(len(k.latencies)) < k.count {
-			require.Less(t, c.Now(), until, "a client is not served: %v", c)
+			require.Less(t, c.Now(), until, "a client has not completed its requests: %v", c)
 			require.NoError(t, c.Run(c.Now()+100*ms))
 		}
 		requests += int(k.count)
 	}
 	require.NoError(t, c.Run(c.Now()+2*seconds))
-	require.NoError(t, c.judge.CheckAll())
+	require.NoError(t, c.checker.CheckAll())
 	want := rsm.NewCounter()
 	want.Apply(rsm.Add(int64(requests)))
 	for _, id := range c.servers {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestEveryInvariantIsListed compares the list with the constants in invariants.go.
+// Invariants.Invariants must list every invariant name that invariants.go declares.
 func TestEveryInvariantIsListed(t *testing.T) {
 	source, err := os.ReadFile("invariants.go")
 	require.NoError(t, err)

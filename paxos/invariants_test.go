@@ -12,52 +12,52 @@ import (
 	"quorumlab/node"
 )
 
-func TestInvariantsNameWhatIsBroken(t *testing.T) {
+func TestInvariantsReportViolatedProperty(t *testing.T) {
 	for name, test := range map[string]struct {
-		script    func(g *stage)
+		script    func(g *manualCluster)
 		invariant string
 	}{
-		"a promise is lowered": {func(g *stage) {
+		"a promise is lowered": {func(g *manualCluster) {
 			g.event(1, func(s *Server) { s.promised = b(2, 1) })
 			g.event(1, func(s *Server) { s.promised = b(1, 3) })
 		}, promiseNeverDown},
-		"a promise is forgotten": {func(g *stage) {
+		"a promise is forgotten": {func(g *manualCluster) {
 			g.event(1, func(s *Server) { s.promised = b(2, 1) })
 			delete(g.servers, 1)
 			g.event(1, func(s *Server) { s.promised = b(1, 3) })
 		}, promiseNeverDown},
-		"accepted above the ceiling": {func(g *stage) {
+		"accepted above the ceiling": {func(g *manualCluster) {
 			g.event(1, func(s *Server) {
 				s.promised, s.ceiling = b(1, 1), 1
 				s.slots.setAll(b(1, 1), 1, requests(5, 6))
 			})
 		}, acceptedAbove},
-		"accepted below the promise": {func(g *stage) {
+		"accepted below the promise": {func(g *manualCluster) {
 			g.event(1, func(s *Server) { s.promised = b(2, 1) })
 			g.accept(1, b(1, 1), 5, 1)
 		}, acceptedBelow},
-		"accepted without raising the promise": {func(g *stage) {
+		"accepted without raising the promise": {func(g *manualCluster) {
 			g.event(1, func(s *Server) {
 				s.promised = b(1, 1)
 				s.slots.set(Proposal{1, b(2, 1), request(5)})
 			})
 		}, acceptedBelow},
-		"an acceptance is forgotten": {func(g *stage) {
+		"an acceptance is forgotten": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 1)
 			delete(g.servers, 1)
 			g.event(1, func(s *Server) { s.promised = b(1, 1) })
 		}, acceptanceStands},
-		"an acceptance is wiped out": {func(g *stage) {
+		"an acceptance is overwritten": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 1)
 			g.event(1, func(s *Server) { s.slots.set(Proposal{1, 0, request(5)}) })
 		}, acceptanceStands},
-		"repaired too soon": {func(g *stage) {
-			g.loseAcceptance(2) // together with 1 or 3, which have promised nothing, this could be a quorum
+		"repaired too soon": {func(g *manualCluster) {
+			g.loseAcceptance(2) // server 2 could still form a quorum with server 1 or 3, which have promised nothing
 			g.event(2, func(s *Server) { s.damaged = false })
 		}, acceptanceStands},
-		"repaired, and then forgetful": {func(g *stage) {
+		"an acceptance is forgotten after a repair": {func(g *manualCluster) {
 			g.loseAcceptance(2)
-			g.accept(1, b(1, 1), 5, 2) // repeated
+			g.accept(1, b(1, 1), 5, 2) // the Accept is retransmitted
 			for _, id := range []node.ID{1, 3} {
 				g.event(id, func(s *Server) { s.promised = b(2, 3) })
 			}
@@ -65,7 +65,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			delete(g.servers, 2)
 			g.event(2, func(s *Server) { s.promised = b(1, 1) })
 		}, acceptanceStands},
-		"two leaders": {func(g *stage) {
+		"two leaders": {func(g *manualCluster) {
 			for _, id := range []node.ID{1, 2} {
 				g.event(id, func(s *Server) { s.promised = b(1, 1) })
 			}
@@ -73,7 +73,7 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 				g.event(id, func(s *Server) { s.ballot, s.role = b(1, 1), leading })
 			}
 		}, oneLeader},
-		"the same leader again": {func(g *stage) {
+		"the same ballot is won twice": {func(g *manualCluster) {
 			for _, id := range []node.ID{1, 2} {
 				g.event(id, func(s *Server) { s.promised = b(1, 1) })
 			}
@@ -81,17 +81,17 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			delete(g.servers, 1)
 			g.event(1, func(s *Server) { s.promised, s.ballot, s.role = b(1, 1), b(1, 1), leading })
 		}, oneLeader},
-		"a leader without promises": {func(g *stage) {
+		"a leader without promises": {func(g *manualCluster) {
 			g.event(2, func(s *Server) { s.promised = b(1, 2) })
 			g.event(1, func(s *Server) { s.promised, s.ballot, s.role = b(2, 1), b(2, 1), leading })
 		}, preparedByQuorum},
-		"a leader of another's ballot": {func(g *stage) {
+		"a leader of another server's ballot": {func(g *manualCluster) {
 			for _, id := range []node.ID{2, 1} {
 				g.event(id, func(s *Server) { s.promised = b(2, 2) })
 			}
 			g.event(1, func(s *Server) { s.ballot, s.role = b(2, 2), leading })
 		}, oneLeader},
-		"two halves of four": {func(g *stage) {
+		"disjoint quorums in a cluster of four": {func(g *manualCluster) {
 			g.config.Servers, g.config.Phase1Quorum, g.config.Phase2Quorum = []node.ID{1, 2, 3, 4}, 2, 2
 			g.accept(1, b(1, 1), 5, 1, 2)
 			for _, id := range []node.ID{4, 3} {
@@ -99,21 +99,21 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			}
 			g.event(3, func(s *Server) { s.ballot, s.role = b(2, 3), leading })
 		}, quorumsMeet},
-		"its own value instead of a reported one": {func(g *stage) {
+		"a leader ignores a reported value": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 2)
 			for _, id := range []node.ID{2, 3} {
 				g.event(id, func(s *Server) { s.promised = b(2, 3) })
 			}
 			g.accept(1, b(2, 3), 6, 3)
 		}, adoptsHighest},
-		"a value that no server has reported": {func(g *stage) {
+		"a value that no server has reported": {func(g *manualCluster) {
 			for _, id := range []node.ID{2, 3} {
 				g.event(id, func(s *Server) { s.promised = b(2, 3) })
 			}
 			g.event(3, func(s *Server) { s.inheritedTo = 1 })
 			g.accept(1, b(2, 3), 6, 3)
 		}, adoptsHighest},
-		"a reported value, but not the highest": {func(g *stage) {
+		"a reported value, but not the highest": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 2)
 			g.event(1, func(s *Server) { s.promised = b(2, 1) })
 			g.event(3, func(s *Server) { s.promised = b(2, 1) })
@@ -123,44 +123,44 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			}
 			g.event(2, func(s *Server) { s.slots.set(Proposal{1, b(3, 2), request(5)}) })
 		}, adoptsHighest},
-		"beyond the window": {func(g *stage) {
+		"beyond the window": {func(g *manualCluster) {
 			g.event(1, func(s *Server) { s.promised = b(1, 1) })
 			g.accept(1025, b(1, 1), 5, 1)
 		}, beyondWindow},
-		"something after a stop": {func(g *stage) {
+		"a proposal after a stop": {func(g *manualCluster) {
 			g.config.Reconfiguration = ByStop
 			g.event(1, func(s *Server) { s.promised = b(1, 1) })
 			g.event(1, func(s *Server) { s.slots.set(stopIn(1, b(1, 1), 1, 2)) })
 			g.accept(2, b(1, 1), 5, 1)
 		}, beyondStop},
-		"proposed in a stopped configuration, without its promises": {func(g *stage) {
+		"proposed in a stopped configuration, without its promises": {func(g *manualCluster) {
 			g.stopElsewhere()
 			g.accept(3, b(3, 1), 5, 1)
 		}, preparedByQuorum},
-		"something chosen after a stop": {func(g *stage) {
+		"a value chosen after a stop": {func(g *manualCluster) {
 			g.config.Reconfiguration = ByStop
 			g.accept(2, b(1, 1), 5, 1, 2)
 			for _, id := range []node.ID{1, 2} {
 				g.event(id, func(s *Server) { s.slots.set(stopIn(1, b(1, 1), 1, 2)) })
 			}
 		}, beyondStop},
-		"a stop before something that may be chosen": {func(g *stage) {
+		"a stop before a value that may be chosen": {func(g *manualCluster) {
 			g.config.Reconfiguration = ByStop
 			g.accept(2, b(1, 3), 5, 3)
 			for _, id := range []node.ID{1, 2} {
-				g.event(id, func(s *Server) { s.promised = b(1, 1) }) // and may still accept it
+				g.event(id, func(s *Server) { s.promised = b(1, 1) }) // low enough that the server could still accept slot 2
 			}
 			g.event(1, func(s *Server) { s.promised = b(2, 1) })
 			g.event(1, func(s *Server) { s.slots.set(stopIn(1, b(2, 1), 1, 2)) })
 		}, beyondStop},
-		"something after a stop that may be chosen": {func(g *stage) {
+		"a proposal after a stop that may be chosen": {func(g *manualCluster) {
 			g.config.Reconfiguration = ByStop
 			g.event(1, func(s *Server) { s.promised = b(1, 1) })
 			g.event(1, func(s *Server) { s.slots.set(stopIn(1, b(1, 1), 1, 2)) })
 			g.event(3, func(s *Server) { s.promised = b(2, 3) })
 			g.accept(2, b(2, 3), 5, 3)
 		}, beyondStop},
-		"what is void is kept": {func(g *stage) {
+		"a proposal from a stopped configuration is retained": {func(g *manualCluster) {
 			g.stopElsewhere()
 			g.accept(3, b(1, 1), 6, 1)
 			g.event(1, func(s *Server) {
@@ -169,81 +169,81 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 				s.chosen, s.memberships[0].From = 2, 3
 			})
 		}, heldInForce},
-		"what is not void is forgotten": {func(g *stage) {
+		"a proposal from the current configuration is dropped": {func(g *manualCluster) {
 			g.config.Reconfiguration = ByStop
 			g.accept(1, b(1, 1), 5, 1)
 			g.event(1, func(s *Server) { s.slots.forget(1) })
 		}, acceptanceStands},
-		"snapshots differ": {func(g *stage) {
+		"snapshots differ": {func(g *manualCluster) {
 			for _, id := range []node.ID{1, 2} {
 				g.event(id, func(s *Server) { s.snapshot, s.snapshotAt = blob.Of([]byte{byte(id)}), 7 })
 			}
 		}, snapshotsAgree},
-		"two values in one ballot": {func(g *stage) {
+		"two values in one ballot": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 1)
 			g.accept(1, b(1, 1), 6, 2)
 		}, oneValue},
-		"a value changes in its ballot": {func(g *stage) {
+		"a value changes in its ballot": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 1)
 			g.accept(1, b(1, 1), 6, 1)
 		}, oneValue},
-		"another value after one is chosen": {func(g *stage) {
+		"a different value is proposed after one is chosen": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 1, 2)
 			g.accept(1, b(2, 3), 6, 3)
 		}, chosenStands},
-		"a value is chosen below another": {func(g *stage) {
+		"a value is chosen although a higher ballot has a different value": {func(g *manualCluster) {
 			g.accept(1, b(2, 3), 6, 3)
 			g.accept(1, b(1, 1), 5, 1, 2)
 		}, chosenStands},
-		"not chosen": {func(g *stage) {
+		"treated as chosen without a quorum": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 1)
 			g.event(1, func(s *Server) { s.chosen = 1 })
 		}, chosenByQuorum},
-		"accepted in different ballots": {func(g *stage) {
+		"accepted in different ballots": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 1)
 			g.accept(1, b(2, 1), 5, 2)
 			g.event(1, func(s *Server) { s.chosen = 1 })
 		}, chosenByQuorum},
-		"learned wrongly": {func(g *stage) {
+		"the wrong value is learned": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 1, 2)
 			g.event(3, func(s *Server) {
 				s.slots.set(Proposal{1, 0, request(6)})
 				s.chosen = 1
 			})
 		}, agreement},
-		"written over what is known": {func(g *stage) {
+		"a slot known to be chosen is overwritten": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 1, 2)
 			g.event(1, func(s *Server) { s.chosen = 1 })
-			g.accept(1, b(2, 3), 5, 1) // the same value, by chance
+			g.accept(1, b(2, 3), 5, 1) // even though the value happens to be the same
 		}, agreement},
-		"applied wrongly": {func(g *stage) {
+		"the wrong value is applied": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 1, 2)
 			g.event(1, func(s *Server) { s.chosen, s.applied, s.digest = 1, 1, digest(0, 1, request(6)) })
 		}, agreement},
-		"applied twice": {func(g *stage) {
+		"applied twice": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 1, 2)
 			g.event(1, func(s *Server) { s.chosen, s.applied, s.digest = 1, 1, digest(digest(0, 1, request(5)), 1, request(5)) })
 		}, agreement},
-		"a hole taken for chosen": {func(g *stage) {
+		"a hole is treated as chosen": {func(g *manualCluster) {
 			g.accept(2, b(1, 1), 5, 1, 2)
 			g.event(1, func(s *Server) { s.chosen = 2 })
 		}, noHole},
-		"applied before it is chosen": {func(g *stage) {
+		"applied before it is chosen": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 1, 2)
 			g.event(1, func(s *Server) { s.applied, s.digest = 1, digest(0, 1, request(5)) })
 		}, noHole},
-		"chosen goes down": {func(g *stage) {
+		"chosen goes down": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 1, 2)
 			g.event(1, func(s *Server) { s.chosen = 1 })
 			g.event(1, func(s *Server) { s.chosen = 0 })
 		}, chosenNeverDown},
-		"a promise although the leader was heard": {func(g *stage) {
+		"a promise despite recent contact with the leader": {func(g *manualCluster) {
 			g.config.KeepLeader = true
 			g.event(1, func(s *Server) {})
 			g.event(1, func(s *Server) { s.promised, s.heardLeader = b(1, 2), true })
 			g.event(1, func(s *Server) { s.promised, s.heardLeader = b(2, 3), false })
 		}, keeps},
-		"a promise for the sake of one whom a leader of the past has asked": {func(g *stage) {
+		"a promise that only a stale leader's transfer allows": {func(g *manualCluster) {
 			g.config.KeepLeader = true
 			g.event(3, func(s *Server) {})
 			g.lease(3, b(1, 3))
@@ -252,19 +252,19 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			g.event(1, func(s *Server) { s.promised, s.heardLeader = b(2, 2), true })
 			g.event(1, func(s *Server) { s.promised, s.heardLeader = b(2, 3), false })
 		}, keeps},
-		"a read that joins a round": {func(g *stage) {
+		"a read joins a round that has already started": {func(g *manualCluster) {
 			g.config.Reads = ReadQuorum
 			g.lease(1, b(1, 1))
 			g.event(1, func(s *Server) { s.reads = []read{{round: 1}} })
 		}, readsOwnRound},
-		"a read that relies on a round of replaced members": {func(g *stage) {
+		"a read relies on a round from an earlier configuration": {func(g *manualCluster) {
 			g.config.Reads = ReadQuorum
 			g.lease(1, b(1, 1))
 			g.event(1, func(s *Server) { s.reads = []read{{round: 2}} })
 			g.event(1, func(s *Server) { s.heartbeats.round = 2 })
 			g.event(1, func(s *Server) { s.memberships[0].From = 3 })
 		}, readsOwnRound},
-		"a read in an old state": {func(g *stage) {
+		"a quorum read of stale state": {func(g *manualCluster) {
 			g.config.Reads = ReadQuorum
 			g.lease(1, b(1, 1))
 			g.accept(1, b(2, 3), 5, 2, 3)
@@ -272,65 +272,65 @@ func TestInvariantsNameWhatIsBroken(t *testing.T) {
 			g.event(1, func(s *Server) { s.reads = []read{{round: 2}} })
 			g.event(1, func(s *Server) { s.reads = nil })
 		}, readsFresh},
-		"a lease in an old state": {func(g *stage) {
+		"a lease on stale state": {func(g *manualCluster) {
 			g.config.Reads = ReadLease
 			g.lease(1, b(1, 1))
 			g.accept(1, b(2, 3), 5, 2, 3)
 			g.event(3, func(s *Server) { s.chosen, s.applied, s.digest = 1, 1, digest(0, 1, request(5)) })
 			g.event(1, func(s *Server) {})
 		}, readsFresh},
-		"a lease that lasts too long": {func(g *stage) {
+		"a lease that lasts too long": {func(g *manualCluster) {
 			g.config.Reads, g.config.ClockDriftBound = ReadLease, 1
 			g.lease(1, b(1, 1))
 			g.config.Reads = ReadLease
 			g.event(1, func(s *Server) {
-				s.env.(*lone).clock = 160 * time.Millisecond
+				s.env.(*fixture).clock = 160 * time.Millisecond
 				s.heartbeats.at = 20 * time.Millisecond
 			})
 		}, leaseInTime},
-		"a lease of a leader that has asked another server to take over": {func(g *stage) {
+		"a lease continues during a leadership transfer": {func(g *manualCluster) {
 			g.config.Reads = ReadLease
 			g.lease(1, b(1, 1))
 			g.event(1, func(s *Server) { s.heartbeats.offered = true })
 		}, leaseInTime},
-		"another leads during a lease": {func(g *stage) {
+		"another server leads during a lease": {func(g *manualCluster) {
 			g.config.Reads = ReadLease
 			g.lease(1, b(1, 1))
 			g.lease(2, b(1, 2))
 		}, leaseAlone},
-		"applied goes down": {func(g *stage) {
+		"applied goes down": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 1, 2)
 			g.event(1, func(s *Server) { s.chosen, s.applied, s.digest = 1, 1, digest(0, 1, request(5)) })
 			g.event(1, func(s *Server) { s.applied, s.digest = 0, 0 })
 		}, appliedNeverDown},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := newStage()
+			g := newManualCluster()
 			test.script(g)
 			var v *node.Violation
-			require.True(t, errors.As(g.err, &v), "nothing found")
+			require.True(t, errors.As(g.err, &v), "a violation must be reported")
 			require.Equal(t, test.invariant, v.Invariant, v.Detail)
 		})
 	}
 }
 
-func TestInvariantsBearWhatIsRight(t *testing.T) {
-	g := newStage()
+func TestInvariantsAcceptLegalStates(t *testing.T) {
+	g := newManualCluster()
 	g.accept(1, b(1, 1), 5, 1, 2)
 	g.event(1, func(s *Server) { s.chosen, s.applied, s.digest = 1, 1, digest(0, 1, request(5)) })
-	g.accept(2, b(1, 1), 6, 1)    // not chosen,
-	g.accept(2, b(2, 3), 7, 3, 2) // so another may be
-	g.event(3, func(s *Server) {  // a server that did not accept the first one learns it
+	g.accept(2, b(1, 1), 6, 1)    // this value is not chosen
+	g.accept(2, b(2, 3), 7, 3, 2) // a higher ballot may therefore choose a different value
+	g.event(3, func(s *Server) {  // server 3 learns slot 1 without having accepted it
 		s.slots.set(Proposal{1, 0, request(5)})
 		s.chosen = 2
 	})
-	delete(g.servers, 2) // it has forgotten, at a restart, what is chosen, but not what it accepted
+	delete(g.servers, 2) // server 2 restarts, and remembers its acceptances but not which slots are chosen
 	g.event(2, func(s *Server) {
 		s.promised = b(2, 3)
 		s.slots.set(Proposal{1, b(1, 1), request(5)})
 		s.slots.set(Proposal{2, b(2, 3), request(7)})
 	})
-	delete(g.servers, 1) // it has learned what is chosen, in place of what it accepted
+	delete(g.servers, 1) // server 1 restarts with learned values in place of its acceptances
 	g.event(1, func(s *Server) {
 		s.promised = b(1, 1)
 		s.slots.set(Proposal{1, 0, request(5)})
@@ -338,21 +338,22 @@ func TestInvariantsBearWhatIsRight(t *testing.T) {
 		s.chosen = 2
 	})
 	require.NoError(t, g.err)
-	require.NoError(t, g.judge.CheckAll())
+	require.NoError(t, g.checker.CheckAll())
 }
 
-// A leader may not know that its configuration was stopped. Its proposals don't count,
-// but they are no violation.
-func TestProposalsOfAStoppedConfiguration(t *testing.T) {
-	g := newStage()
+// A leader may not know that its configuration has been stopped. Its proposals have no effect,
+// but do not violate any invariant.
+func TestInvariantsAllowProposalsInStoppedConfiguration(t *testing.T) {
+	g := newManualCluster()
 	g.stopElsewhere()
 	g.accept(3, b(1, 1), 6, 1)
 	require.NoError(t, g.err)
 }
 
-// Values lost to damage don't come back with the repair or after a restart.
-func TestWhatWasLostAndCannotMatterStaysAway(t *testing.T) {
-	g := newStage()
+// If an acceptance that was lost to corruption can no longer matter, the invariants allow it to
+// stay missing after the repair and after a restart.
+func TestInvariantsAllowLossOfObsoleteAcceptance(t *testing.T) {
+	g := newManualCluster()
 	g.loseAcceptance(2)
 	for _, id := range []node.ID{1, 3} {
 		g.event(id, func(s *Server) { s.promised = b(2, 3) })
@@ -363,9 +364,10 @@ func TestWhatWasLostAndCannotMatterStaysAway(t *testing.T) {
 	require.NoError(t, g.err)
 }
 
-// A server reports only its newest acceptance of a slot, so it may have lost earlier ones.
-func TestLaterAcceptanceReplacesLostOne(t *testing.T) {
-	g := newStage()
+// A promise reports only the latest acceptance in each slot, so the invariants allow a server to
+// have lost earlier acceptances.
+func TestInvariantsAllowLossOfSupersededAcceptance(t *testing.T) {
+	g := newManualCluster()
 	g.loseAcceptance(2)
 	g.accept(1, b(2, 1), 5, 2)
 	g.event(2, func(s *Server) { s.damaged = false })
@@ -374,21 +376,21 @@ func TestLaterAcceptanceReplacesLostOne(t *testing.T) {
 	require.NoError(t, g.err)
 }
 
-// A crash may only remove data that was not durable.
-func TestWhatIsNotDurableMayBeLost(t *testing.T) {
+// The invariants allow a crash to lose unsynced state, but not durable state.
+func TestInvariantsAllowLossOfUnsyncedStateOnly(t *testing.T) {
 	for _, synced := range []bool{false, true} {
-		l, judge := boot(t, 1, 3), NewInvariants()
-		require.NoError(t, judge.Check(1, l.server))
+		l, checker := boot(t, 1, 3), NewInvariants()
+		require.NoError(t, checker.Check(1, l.server))
 		l.server.Receive(2, Accept{b(1, 2), 1, requests(5), 0, 0, 0})
-		require.NoError(t, judge.Check(1, l.server))
+		require.NoError(t, checker.Check(1, l.server))
 		if synced {
 			l.sync()
-			require.NoError(t, judge.Check(1, l.server))
+			require.NoError(t, checker.Check(1, l.server))
 		}
 		l.kill()
 		l.disk = fakedisk.Disk{}
 		l.start()
-		if err := judge.Check(1, l.server); synced {
+		if err := checker.Check(1, l.server); synced {
 			require.ErrorContains(t, err, promiseNeverDown)
 		} else {
 			require.NoError(t, err)
@@ -396,8 +398,8 @@ func TestWhatIsNotDurableMayBeLost(t *testing.T) {
 	}
 }
 
-// Check looks at what has changed. CheckAll also finds other changes.
-func TestCheckAll(t *testing.T) {
+// Check examines only the state that an event has changed, whereas CheckAll examines all state.
+func TestCheckAllDetectsChangesToOldState(t *testing.T) {
 	for name, change := range map[string]func(s *Server){
 		"accepted": func(s *Server) { s.slots.proposals[1].Request = request(9) },
 		"chosen":   func(s *Server) { s.slots.proposals[0] = Proposal{1, 0, request(9)} },
@@ -405,14 +407,14 @@ func TestCheckAll(t *testing.T) {
 		"applied":  func(s *Server) { s.digest++ },
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := newStage()
+			g := newManualCluster()
 			g.accept(1, b(1, 1), 5, 1, 2)
 			g.accept(2, b(1, 1), 6, 1)
 			g.event(1, func(s *Server) { s.chosen = 1 })
 			require.NoError(t, g.err)
-			require.NoError(t, g.judge.CheckAll())
+			require.NoError(t, g.checker.CheckAll())
 			change(g.servers[1])
-			require.Error(t, g.judge.CheckAll())
+			require.Error(t, g.checker.CheckAll())
 		})
 	}
 }

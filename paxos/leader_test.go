@@ -13,21 +13,22 @@ import (
 	"quorumlab/rsm"
 )
 
-// ok is the answer to a client's first request to a counter.
+// ok returns the text of a successful reply to a client's first request, after which the counter
+// has the given value.
 func ok(client rsm.ClientID, value int64) string {
 	c := rsm.NewCounter()
 	return rsm.Reply{Client: client, Sequence: 1, Status: rsm.OK, Result: c.Apply(rsm.Add(value))}.String()
 }
 
-// Requests of one instant are proposed together. The next message says that they were
-// chosen.
-func TestPhase2(t *testing.T) {
+// Requests that arrive together are proposed in one Accept, and the next Accept announces that they
+// were chosen.
+func TestPhase2BatchesRequests(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.lead(2)
 	l.receive(1001, request(5))
 	l.receive(1002, request(6))
 	l.expect()
-	require.Zero(t, l.timers[FlushTimer], "the batch waits for what is in the inbox only")
+	require.Zero(t, l.timers[FlushTimer], "the flush must be scheduled with no delay")
 	l.expire(FlushTimer)
 	l.expect("2 Accept(1.1 1-2=[5/1 6/1] chosen=0)", "3 Accept(1.1 1-2=[5/1 6/1] chosen=0)")
 	l.receive(3, Accepted{b(1, 1), 1, 2, 0})
@@ -41,7 +42,7 @@ func TestPhase2(t *testing.T) {
 
 // A value is chosen once a majority has accepted it in this ballot. Each acceptor
 // counts once.
-func TestQuorumOfAcceptances(t *testing.T) {
+func TestValueIsChosenByMajority(t *testing.T) {
 	for n, needed := range map[int]int{1: 0, 2: 1, 3: 1, 4: 2, 5: 2, 6: 3, 7: 3} {
 		t.Run(fmt.Sprintf("of %d", n), func(t *testing.T) {
 			l := boot(t, 1, n)
@@ -52,7 +53,7 @@ func TestQuorumOfAcceptances(t *testing.T) {
 			l.receive(1001, request(5))
 			l.expire(FlushTimer)
 			for i := range needed {
-				require.Zero(t, l.server.Chosen(), "with %d acceptances beside its own", i)
+				require.Zero(t, l.server.Chosen(), "the slot must not be chosen with only %d acceptances from peers", i)
 				for range 3 {
 					l.receive(node.ID(i+2), Accepted{b(1, 1), 1, 1, 0})
 				}
@@ -62,15 +63,15 @@ func TestQuorumOfAcceptances(t *testing.T) {
 	}
 }
 
-func TestAcceptancesThatDoNotCount(t *testing.T) {
+func TestLeaderIgnoresInvalidAcceptances(t *testing.T) {
 	for name, test := range map[string]struct {
 		from node.ID
 		m    Accepted
 	}{
-		"an older ballot's": {2, Accepted{b(1, 1), 1, 1, 0}},
-		"a newer ballot's":  {2, Accepted{b(3, 2), 1, 1, 0}},
-		"a stranger's":      {77, Accepted{b(2, 1), 1, 1, 0}},
-		"another slot's":    {2, Accepted{b(2, 1), 2, 9, 0}},
+		"older ballot":   {2, Accepted{b(1, 1), 1, 1, 0}},
+		"newer ballot":   {2, Accepted{b(3, 2), 1, 1, 0}},
+		"non-member":     {77, Accepted{b(2, 1), 1, 1, 0}},
+		"different slot": {2, Accepted{b(2, 1), 2, 9, 0}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := boot(t, 1, 3)
@@ -88,16 +89,15 @@ func TestAcceptancesThatDoNotCount(t *testing.T) {
 	}
 }
 
-// The leader's own acceptance counts once its disk holds it. Its Accept doesn't wait
-// for that.
-func TestTheLeaderCountsItselfWhenDurable(t *testing.T) {
+// The leader sends an Accept immediately, but counts its own acceptance only once it is durable.
+func TestLeaderCountsItselfWhenDurable(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.lead(2)
 	l.server.Receive(1001, request(5))
 	l.server.Timeout(FlushTimer)
 	l.expect("2 Accept(1.1 1=[5/1] chosen=0)", "3 Accept(1.1 1=[5/1] chosen=0)")
 	l.server.Receive(1001, request(6))
-	l.server.Timeout(FlushTimer) // written while the sync is under way, which does not cover it
+	l.server.Timeout(FlushTimer) // the sync that is already in flight does not cover this write
 	l.server.Receive(2, Accepted{b(1, 1), 1, 2, 0})
 	require.Zero(t, l.server.Chosen())
 	l.endSync(nil)
@@ -106,7 +106,7 @@ func TestTheLeaderCountsItselfWhenDurable(t *testing.T) {
 	require.EqualValues(t, 2, l.server.Chosen())
 }
 
-func TestOthersCanChooseWithoutTheLeadersDisk(t *testing.T) {
+func TestFollowersFormQuorumBeforeLeaderSyncs(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.lead(2)
 	l.server.Receive(1001, request(5))
@@ -118,8 +118,8 @@ func TestOthersCanChooseWithoutTheLeadersDisk(t *testing.T) {
 	require.EqualValues(t, 1, l.server.Chosen())
 }
 
-// Slots may be chosen in any order, but are applied in the order of their numbers.
-func TestNothingIsAppliedOverAHole(t *testing.T) {
+// Slots may be chosen in any order, but are applied in slot order.
+func TestSlotsAreAppliedInOrder(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.lead(2)
 	for client := rsm.ClientID(5); client < 8; client++ {
@@ -135,8 +135,8 @@ func TestNothingIsAppliedOverAHole(t *testing.T) {
 	l.expect("1001 "+ok(5, 5), "1001 "+ok(6, 11), "1001 "+ok(7, 18))
 }
 
-// An Accept replaces a heartbeat. The next one is due a whole interval after it.
-func TestAcceptPostponesTheHeartbeat(t *testing.T) {
+// An Accept replaces a heartbeat, so the next heartbeat is due a full interval after the Accept.
+func TestAcceptPostponesHeartbeat(t *testing.T) {
 	l := boot(t, 1, 3)
 	interval := l.server.config.HeartbeatInterval
 	l.lead(2)
@@ -155,8 +155,9 @@ func TestAcceptPostponesTheHeartbeat(t *testing.T) {
 	l.expect("2 Heartbeat(1.1 chosen=1)", "3 Heartbeat(1.1 chosen=1)")
 }
 
-// A heartbeat asks for lost messages, but not while they may still be under way.
-func TestRetransmission(t *testing.T) {
+// A heartbeat asks the acceptors about open slots so that lost messages can be retransmitted.
+// It omits recent proposals, whose messages may still be in flight.
+func TestHeartbeatTriggersRetransmission(t *testing.T) {
 	leader, acceptor := boot(t, 1, 3), boot(t, 2, 3)
 	leader.server.config.FastRetransmit = false
 	acceptor.server.config.FastRetransmit = false
@@ -175,7 +176,7 @@ func TestRetransmission(t *testing.T) {
 	leader.expect("2 Accept(1.1 1=[5/1] chosen=0)")
 	acceptor.receive(1, Accept{b(1, 1), 1, requests(5), 0, 0, 0})
 	acceptor.expect("1 Accepted(1.1 1)")
-	acceptor.receive(1, Heartbeat{Ballot: b(1, 1), Chosen: 0, Overdue: 1}) // that answer was lost
+	acceptor.receive(1, Heartbeat{Ballot: b(1, 1), Chosen: 0, Overdue: 1}) // as if the Accepted had been lost
 	acceptor.expect("1 Accepted(1.1 1)")
 	leader.receive(2, Accepted{b(1, 1), 1, 1, 0})
 	leader.sent = nil
@@ -183,9 +184,9 @@ func TestRetransmission(t *testing.T) {
 	leader.expect("2 Heartbeat(1.1 chosen=1)", "3 Heartbeat(1.1 chosen=1)")
 }
 
-func TestReportTellsAcceptedFromMissing(t *testing.T) {
+func TestAcceptorReportsAcceptedAndMissingSlots(t *testing.T) {
 	l := boot(t, 2, 3)
-	l.receive(3, Accept{b(1, 3), 5, requests(6), 0, 0, 0}) // from an older ballot, which counts as missing
+	l.receive(3, Accept{b(1, 3), 5, requests(6), 0, 0, 0}) // a value from an older ballot is reported as missing
 	l.receive(1, Accept{b(2, 1), 2, requests(5, 6), 0, 0, 0})
 	l.receive(1, Accept{b(2, 1), 6, requests(7), 0, 0, 0})
 	l.sent = nil
@@ -193,7 +194,7 @@ func TestReportTellsAcceptedFromMissing(t *testing.T) {
 	l.expect("1 Missing(2.1 1)", "1 Accepted(2.1 2-3)", "1 Missing(2.1 4-5)", "1 Accepted(2.1 6)", "1 Missing(2.1 7-8)")
 }
 
-func TestMissingIsAnsweredWithWhatIsOpen(t *testing.T) {
+func TestLeaderRetransmitsOnlyOpenSlots(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.lead(2)
 	for client := rsm.ClientID(5); client < 8; client++ {
@@ -210,7 +211,7 @@ func TestMissingIsAnsweredWithWhatIsOpen(t *testing.T) {
 
 // The window limits the number of open slots. The remaining requests wait and are
 // proposed together.
-func TestWindow(t *testing.T) {
+func TestWindowLimitsOpenSlots(t *testing.T) {
 	const window = 8
 	l := boot(t, 1, 3)
 	l.server.config.Window = window
@@ -232,7 +233,7 @@ func TestWindow(t *testing.T) {
 	require.EqualValues(t, window+10, l.server.Chosen())
 }
 
-// Messages share arrays. No array may change after it was sent.
+// Messages share their backing arrays, so a batch must never be modified after it has been sent.
 func TestSentBatchesDoNotChange(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.lead(2)
@@ -244,7 +245,7 @@ func TestSentBatchesDoNotChange(t *testing.T) {
 	require.Equal(t, requests(5), batch)
 }
 
-func TestBatch(t *testing.T) {
+func TestBatchLimits(t *testing.T) {
 	large := rsm.Request{Client: 1, Sequence: 1, Command: make([]byte, batchBytes)}
 	small := request(1)
 	require.Equal(t, 0, batch(nil))
@@ -257,8 +258,8 @@ func TestBatch(t *testing.T) {
 	require.Equal(t, batchRequests, batch(many[1:]))
 }
 
-// Many inherited values are proposed in several messages.
-func TestALongInheritance(t *testing.T) {
+// A new leader splits a large number of inherited values across multiple Accepts.
+func TestInheritedValuesAreProposedInBatches(t *testing.T) {
 	l := boot(t, 1, 3)
 	accepted := make([]Proposal, 2*batchRequests+1)
 	for i := range accepted {
@@ -282,34 +283,34 @@ func TestALongInheritance(t *testing.T) {
 	require.EqualValues(t, 1025, l.server.Chosen())
 }
 
-// quiet is an environment that ignores everything, so that only the server's
-// allocations count.
-type quiet struct {
-	lone
-	disk quietDisk
+// nopEnv is an environment that discards all output, so that only the server's own allocations are
+// measured.
+type nopEnv struct {
+	fixture
+	disk nopDisk
 }
 
-func (q *quiet) Disk() node.Disk                    { return &q.disk }
-func (q *quiet) Send(node.ID, node.Message)         {}
-func (q *quiet) SetTimer(node.Timer, time.Duration) {}
-func (q *quiet) StopTimer(node.Timer)               {}
-func (q *quiet) Note(any)                           {}
+func (q *nopEnv) Disk() node.Disk                    { return &q.disk }
+func (q *nopEnv) Send(node.ID, node.Message)         {}
+func (q *nopEnv) SetTimer(node.Timer, time.Duration) {}
+func (q *nopEnv) StopTimer(node.Timer)               {}
+func (q *nopEnv) Note(any)                           {}
 
-type quietDisk struct {
+type nopDisk struct {
 	node.Disk
 	last node.Sync
 }
 
-func (d *quietDisk) List() ([]string, error)      { return nil, nil }
-func (d *quietDisk) Read(string) ([]byte, error)  { return nil, fs.ErrNotExist }
-func (d *quietDisk) Replace(string, []byte) error { return nil }
-func (d *quietDisk) Append(string, []byte) error  { return nil }
-func (d *quietDisk) Sync() node.Sync              { d.last++; return d.last }
+func (d *nopDisk) List() ([]string, error)      { return nil, nil }
+func (d *nopDisk) Read(string) ([]byte, error)  { return nil, fs.ErrNotExist }
+func (d *nopDisk) Replace(string, []byte) error { return nil }
+func (d *nopDisk) Append(string, []byte) error  { return nil }
+func (d *nopDisk) Sync() node.Sync              { d.last++; return d.last }
 
-// A command costs the leader its Accept and the reply, and each acceptor an Accepted.
-// The rest is the growth of arrays.
-func TestAllocations(t *testing.T) {
-	machine := func() *quiet { return &quiet{lone: lone{id: 1, random: rand.New(rand.NewPCG(1, 1))}} }
+// For each command, the leader allocates only an Accept and a reply, and an acceptor allocates
+// only an Accepted. Any other allocations come from growing arrays.
+func TestLeaderAndAcceptorAllocations(t *testing.T) {
+	machine := func() *nopEnv { return &nopEnv{fixture: fixture{id: 1, random: rand.New(rand.NewPCG(1, 1))}} }
 	config := DefaultConfig([]node.ID{1, 2, 3})
 	config.AskFirst = false
 	command := rsm.ReadCounter()
@@ -329,7 +330,7 @@ func TestAllocations(t *testing.T) {
 		leader.Receive(2, Accepted{b(1, 1), Slot(sequence), Slot(sequence), 0})
 	})
 	require.EqualValues(t, sequence, leader.Chosen())
-	const byTheTest, byTheMachine = 2, 1 // the messages it makes, the answer
+	const byTheTest, byTheMachine = 2, 1 // allocations for the test's messages, and for the state machine's result
 	require.LessOrEqual(t, perCommand, 2.0+byTheTest+byTheMachine)
 
 	env = machine()

@@ -9,8 +9,9 @@ import (
 	"quorumlab/rsm"
 )
 
-// Even if a slot is chosen, the value accepted there may not be the chosen one.
-func TestWhatIsChosenHere(t *testing.T) {
+// When the leader announces that a slot is chosen, a follower may use its own accepted value
+// only if that value is from the leader's ballot. Otherwise, it must request the chosen value.
+func TestFollowerLearnsOnlyValuesFromLeadersBallot(t *testing.T) {
 	for name, test := range map[string]struct {
 		before []node.Message // from server 2
 		m      node.Message   // from server 3
@@ -23,16 +24,16 @@ func TestWhatIsChosenHere(t *testing.T) {
 		"accepted in an older ballot": {
 			[]node.Message{Accept{b(1, 2), 1, requests(7), 0, 0, 0}}, Heartbeat{Ballot: b(2, 3), Chosen: 1}, 0, true,
 		},
-		"up to the older ballot": {
+		"stops at a value from an older ballot": {
 			[]node.Message{Accept{b(1, 2), 1, requests(7, 8), 1, 0, 0}}, Accept{b(2, 3), 3, requests(9), 2, 0, 0}, 1, true,
 		},
-		"up to a hole": {
+		"stops at a hole": {
 			[]node.Message{}, Accept{b(2, 3), 2, requests(7), 2, 0, 0}, 0, true,
 		},
-		"not said to be": {
+		"not announced as chosen": {
 			[]node.Message{Accept{b(1, 2), 1, requests(7), 0, 0, 0}}, Heartbeat{Ballot: b(2, 3), Chosen: 0}, 0, false,
 		},
-		"said in an old ballot": {
+		"announced by a stale leader": {
 			[]node.Message{Accept{b(3, 2), 1, requests(7), 0, 0, 0}}, Heartbeat{Ballot: b(2, 3), Chosen: 1}, 0, false,
 		},
 	} {
@@ -54,9 +55,9 @@ func TestWhatIsChosenHere(t *testing.T) {
 	}
 }
 
-// From the ballot in which a value is chosen on, all higher ballots have the same
-// value.
-func TestASayingOutlivesItsBallot(t *testing.T) {
+// An announcement that a slot is chosen also applies to values accepted in later ballots,
+// because once a value is chosen, every higher ballot proposes the same value.
+func TestChosenAnnouncementAppliesToLaterBallots(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.receive(2, Heartbeat{Ballot: b(1, 2), Chosen: 2})
 	l.receive(3, Accept{b(2, 3), 1, requests(7, 8, 9), 0, 0, 0})
@@ -65,20 +66,20 @@ func TestASayingOutlivesItsBallot(t *testing.T) {
 
 func TestCatchUp(t *testing.T) {
 	l := boot(t, 1, 3)
-	l.receive(2, Accept{b(1, 2), 1, requests(4), 0, 0, 0}) // another value will be chosen
+	l.receive(2, Accept{b(1, 2), 1, requests(4), 0, 0, 0}) // a different value will be chosen in slot 1
 	l.receive(3, Accept{b(2, 3), 3, requests(7, 8), 0, 0, 0})
 	l.sent = nil
 	l.receive(3, Heartbeat{Ballot: b(2, 3), Chosen: 4})
 	l.expect("3 CatchUpRequest(from 1)")
 	l.receive(3, Heartbeat{Ballot: b(2, 3), Chosen: 4})
-	l.expect() // one request is already under way
+	l.expect() // a request is already in flight
 	l.receive(3, CatchUp{2, requests(6), 4})
-	require.Zero(t, l.server.Chosen(), "it would leave a hole")
+	require.Zero(t, l.server.Chosen(), "values that would leave a hole must be ignored")
 	l.receive(3, CatchUp{1, requests(5), 4})
 	require.EqualValues(t, 1, l.server.Chosen())
 	l.expect("3 CatchUpRequest(from 2)")
 	l.receive(3, CatchUp{1, requests(5, 6), 4})
-	require.EqualValues(t, 4, l.server.Chosen(), "slots 3 and 4 were accepted in the leader's ballot")
+	require.EqualValues(t, 4, l.server.Chosen(), "slots 3 and 4, accepted in the leader's ballot, must be learned too")
 	l.expect()
 	require.NotContains(t, l.timers, CatchUpTimer)
 	require.Equal(t, string(counterAt(5+6+7+8)), string(l.counter.Snapshot()))
@@ -90,7 +91,7 @@ func TestCatchUp(t *testing.T) {
 	require.EqualValues(t, 2, l.server.Chosen())
 }
 
-func TestCatchUpIsAskedForAgain(t *testing.T) {
+func TestCatchUpRequestIsRetried(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.receive(3, Heartbeat{Ballot: b(2, 3), Chosen: 4})
 	l.expire(CatchUpTimer)
@@ -99,8 +100,9 @@ func TestCatchUpIsAskedForAgain(t *testing.T) {
 	l.expect("3 CatchUpRequest(from 1)")
 }
 
-// Only chosen values are sent, never merely accepted ones.
-func TestCatchUpRequest(t *testing.T) {
+// A response to a CatchUpRequest contains only chosen values, never values that are merely
+// accepted.
+func TestCatchUpSendsOnlyChosenValues(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.receive(2, Accept{b(1, 2), 1, requests(5, 6, 7), 0, 0, 0})
 	l.receive(2, Heartbeat{Ballot: b(1, 2), Chosen: 2})
@@ -116,7 +118,7 @@ func TestCatchUpRequest(t *testing.T) {
 	}
 }
 
-func TestALongCatchUpComesInParts(t *testing.T) {
+func TestLargeCatchUpIsSplitIntoBatches(t *testing.T) {
 	ahead, behind := boot(t, 2, 3), boot(t, 1, 3)
 	all := make([]rsm.Request, 2*batchRequests+10)
 	for i := range all {
@@ -135,7 +137,7 @@ func TestALongCatchUpComesInParts(t *testing.T) {
 	require.Equal(t, other, one)
 }
 
-func TestALeaderLearnsByCounting(t *testing.T) {
+func TestLeaderIgnoresCatchUp(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.lead(2)
 	l.receive(1001, request(5))

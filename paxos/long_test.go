@@ -13,8 +13,8 @@ func longRequests() []rsm.Request {
 	return []rsm.Request{{Client: 5, Sequence: 1, Command: make([]byte, batchBytes+1)}}
 }
 
-// longAnswers repeats a question, and returns the number of long answers.
-func (l *lone) longAnswers(from node.ID, question node.Message) (count int) {
+// largeResponses delivers a request three times, and returns the number of large responses.
+func (l *fixture) largeResponses(from node.ID, question node.Message) (count int) {
 	l.outbox = nil
 	for range 3 {
 		l.receive(from, question)
@@ -27,29 +27,31 @@ func (l *lone) longAnswers(from node.ID, question node.Message) (count int) {
 	return count
 }
 
-// Copies of a question share one long answer. If that is lost, a later copy gets another.
-func TestLongAnswersAreNotRepeatedAtOnce(t *testing.T) {
+// A server sends a large response only once for a burst of duplicate requests. In case that
+// response was lost, it responds again to a duplicate that arrives after a timeout.
+func TestLargeResponsesAreRateLimited(t *testing.T) {
 	acceptor, learner, leader := boot(t, 1, 3), boot(t, 1, 3), boot(t, 1, 3)
 	acceptor.receive(2, Accept{Ballot: b(1, 2), First: 1, Requests: longRequests()})
 	acceptor.clock += acceptor.config.LeaderTimeoutMin // stop protecting the leader
 	learner.receive(2, Accept{Ballot: b(1, 2), First: 1, Requests: longRequests(), Chosen: 1})
 	leader.lead(2, Proposal{Slot: 1, Ballot: b(0, 2), Request: longRequests()[0]})
 	for name, c := range map[string]struct {
-		*lone
+		*fixture
 		question node.Message
 	}{
 		"promise":  {acceptor, Prepare{Ballot: b(2, 2), First: 1}},
 		"catch up": {learner, CatchUpRequest{First: 1}},
 		"accept":   {leader, Missing{Ballot: leader.server.ballot, First: 1, Last: 1}},
 	} {
-		require.Equal(t, 1, c.longAnswers(2, c.question), name)
+		require.Equal(t, 1, c.largeResponses(2, c.question), name)
 		c.clock += c.config.LeaderTimeoutMax
-		require.Equal(t, 1, c.longAnswers(2, c.question), name)
+		require.Equal(t, 1, c.largeResponses(2, c.question), name)
 	}
 }
 
-// A promise of many short values is long too. Its copies filled a link of 1 MB/s, so that no ballot was ever won.
-func TestCopiesOfAPromiseHaveABudget(t *testing.T) {
+// A promise that reports many small values is also large, so its copies are limited too. Otherwise,
+// they could saturate a 1 MB/s link and prevent any ballot from being won.
+func TestRepeatedPromisesAreLimitedBySize(t *testing.T) {
 	for noOps, want := range map[int]int{10: 6, 1000: 2, 2500: 1} {
 		l := boot(t, 1, 3)
 		l.receive(2, Accept{Ballot: b(1, 2), First: 1, Requests: make([]rsm.Request, noOps)})
@@ -64,8 +66,9 @@ func TestCopiesOfAPromiseHaveABudget(t *testing.T) {
 	}
 }
 
-// A snapshot doesn't make the server write the long values after it again, and they survive.
-func TestLongValuesAreNotWrittenAgain(t *testing.T) {
+// Taking a snapshot does not rewrite the large values that follow it, and those values still
+// survive a crash.
+func TestSnapshotDoesNotRewriteLargeValues(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.server.config.SnapshotBytes = 1
 	l.receive(2, Accept{Ballot: b(1, 2), First: 1, Requests: append(requests(6), longRequests()...)})
@@ -78,8 +81,9 @@ func TestLongValuesAreNotWrittenAgain(t *testing.T) {
 	require.Len(t, l.server.slots.at(2).Request.Command, batchBytes+1)
 }
 
-// The array of waiting requests has room for hundreds. It must not keep the long ones that were proposed.
-func TestProposedRequestsLeaveTheirArray(t *testing.T) {
+// The queue of pending requests has capacity for hundreds of entries. Its backing array must not
+// keep large commands in memory after they have been proposed.
+func TestQueueReleasesLargeProposedRequests(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.lead(2)
 	l.server.waiting = append(make([]rsm.Request, 0, 16), longRequests()...)

@@ -8,7 +8,7 @@ import (
 	"quorumlab/node"
 )
 
-func TestMessages(t *testing.T) {
+func TestMessageTextAndSize(t *testing.T) {
 	accepted := []Proposal{{3, b(1, 2), request(7)}, {5, b(1, 2), requests(0)[0]}}
 	many := requests(1, 2, 3, 4, 5)
 	size := request(7).Size()

@@ -7,23 +7,23 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// bootAsking starts a server that runs a trial before it prepares.
-func bootAsking(t *testing.T) *lone {
-	l := newLone(t, 1, DefaultConfig(boot(t, 1, 5).config.Servers))
+// bootWithPreVote starts server 1 of 5 with pre-votes enabled.
+func bootWithPreVote(t *testing.T) *fixture {
+	l := newFixture(t, 1, DefaultConfig(boot(t, 1, 5).config.Servers))
 	l.start()
 	l.sync()
 	return l
 }
 
-// A trial ends when a quorum would promise. Until then, no server has promised
-// anything, not even this one.
-func TestTrialComesBeforePhase1(t *testing.T) {
-	l := bootAsking(t)
+// A pre-vote succeeds once a quorum indicates that it would promise. Until then, no server promises
+// anything, including the proposer.
+func TestPreVotePrecedesPhase1(t *testing.T) {
+	l := bootWithPreVote(t)
 	l.expire(LeaderTimer)
 	l.expect("2 Prepare(1.1, trial)", "3 Prepare(1.1, trial)", "4 Prepare(1.1, trial)", "5 Prepare(1.1, trial)")
 	l.receive(2, Promise{Ballot: b(1, 1), Trial: true})
 	l.receive(2, Promise{Ballot: b(1, 1), Trial: true})
-	l.receive(3, Promise{Ballot: b(1, 1)}) // from before a restart, when the server had come further
+	l.receive(3, Promise{Ballot: b(1, 1)}) // a real promise, from an attempt before a restart
 	l.expect()
 	l.expire(HeartbeatTimer)
 	l.expect("3 Prepare(1.1, trial)", "4 Prepare(1.1, trial)", "5 Prepare(1.1, trial)")
@@ -31,7 +31,7 @@ func TestTrialComesBeforePhase1(t *testing.T) {
 	l.receive(4, Promise{Ballot: b(1, 1), Trial: true})
 	l.expect("2 Prepare(1.1 from 1)", "3 Prepare(1.1 from 1)", "4 Prepare(1.1 from 1)", "5 Prepare(1.1 from 1)")
 
-	l.receive(5, Promise{Ballot: b(1, 1), Trial: true}) // too late to count
+	l.receive(5, Promise{Ballot: b(1, 1), Trial: true}) // a late pre-vote must not count as a promise
 	l.receive(2, Promise{Ballot: b(1, 1)})
 	_, leads := l.server.Leads()
 	require.False(t, leads)
@@ -40,9 +40,10 @@ func TestTrialComesBeforePhase1(t *testing.T) {
 	require.True(t, leads)
 }
 
-// An acceptor answers a trial like a Prepare, but changes nothing.
-func TestAnswersToATrial(t *testing.T) {
-	l := bootAsking(t)
+// An acceptor grants or denies a pre-vote much as it would a Prepare, but does not change its
+// state.
+func TestAcceptorRespondsToPreVote(t *testing.T) {
+	l := bootWithPreVote(t)
 	l.receive(2, Prepare{Ballot: b(2, 2), First: 1, Trial: true})
 	l.expect("2 Promise(2.2, trial)")
 	require.Zero(t, l.server.Promised())
@@ -56,16 +57,16 @@ func TestAnswersToATrial(t *testing.T) {
 	l.receive(2, Prepare{Ballot: b(3, 2), First: 1, Trial: true})
 	l.expect("2 Nack(3.2 promised 3.3)")
 	l.receive(2, Prepare{Ballot: b(3, 4), First: 1, Trial: true})
-	l.expect("2 Nack(3.4 promised 3.3)") // that round has begun
+	l.expect("2 Nack(3.4 promised 3.3)") // round 3 has already started
 	l.receive(2, Prepare{Ballot: b(3, 4), First: 1})
 	l.expect("2 Promise(3.4 chosen=0 accepted=[])")
 }
 
-// A server in its trial only stops another one in its trial with a lower ballot. A
-// server that was away, and has not heard from the leader yet, may answer an old
-// Prepare that way.
-func TestTrialDeposesNoLeader(t *testing.T) {
-	l := bootAsking(t)
+// A Nack from a server that is in its own pre-vote stops only a competing pre-vote with a lower
+// ballot, not phase 1 or a leader. A rejoining server may send such a Nack in response to an old
+// Prepare, before it has heard from the leader.
+func TestPreVoteDoesNotDeposeLeader(t *testing.T) {
+	l := bootWithPreVote(t)
 	l.expire(LeaderTimer)
 	l.receive(2, Promise{Ballot: b(1, 1), Trial: true})
 	l.receive(3, Promise{Ballot: b(1, 1), Trial: true})
@@ -77,13 +78,14 @@ func TestTrialDeposesNoLeader(t *testing.T) {
 	require.True(t, leads)
 	l.receive(4, Nack{Ballot: b(1, 1), Promised: b(2, 4)})
 	_, leads = l.server.Leads()
-	require.False(t, leads, "a promise to another is a reason")
+	require.False(t, leads, "a Nack for a real promise must depose the leader")
 }
 
-// A refused trial makes a server join the round, but not while it protects a leader.
-func TestRefusedTrial(t *testing.T) {
+// If a pre-vote is denied because an election has already started, the server promises that
+// election's ballot, unless it is protecting a leader.
+func TestDeniedProposerJoinsCurrentElection(t *testing.T) {
 	for setBack, want := range map[time.Duration]Ballot{0: b(2, 2), time.Second: b(1, 3)} {
-		l := bootAsking(t)
+		l := bootWithPreVote(t)
 		l.clock = time.Hour
 		l.receive(3, Heartbeat{Ballot: b(1, 3)})
 		l.expire(LeaderTimer)
@@ -93,8 +95,9 @@ func TestRefusedTrial(t *testing.T) {
 	}
 }
 
-// After a restart, a former leader waits as long as any other server before it helps to elect one.
-func TestRestartedLeaderRefusesForATimeout(t *testing.T) {
+// After a restart, a former leader waits as long as any other server before it supports an
+// election.
+func TestRestartedLeaderDeniesPreVotesUntilTimeout(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.lead(2)
 	l.restart()
@@ -107,7 +110,7 @@ func TestRestartedLeaderRefusesForATimeout(t *testing.T) {
 
 // As in Raft, a leader that has stepped down waits for its followers' timeouts like any other
 // proposer. Only step mode, which disables PromiseFirst, exempts it.
-func TestFormerLeaderIsAnOrdinaryProposer(t *testing.T) {
+func TestFormerLeaderIsNotExemptFromKeepLeader(t *testing.T) {
 	for name, test := range map[string]struct {
 		restart, stepMode bool
 		prepare           Prepare

@@ -16,16 +16,16 @@ import (
 	"quorumlab/rsm"
 )
 
-// Whatever messages it gets, and whenever it crashes, an acceptor never accepts a value
-// in a lower ballot than it has promised (P1a of Paxos Made Simple §2.2), and never
-// forgets what it said it had accepted.
-func TestAnAcceptorKeepsItsWord(t *testing.T) {
+// Under any sequence of messages and crashes, an acceptor never accepts a value in a ballot
+// below its promise (P1a in Paxos Made Simple §2.2), and never forgets an acceptance that it has
+// acknowledged.
+func TestAcceptorHonoursPromisesAcrossCrashes(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		l := boot(t, 1, 3)
 		l.config.KeepLeader = false
 		l.server.config = l.config
 		var promised Ballot
-		accepted := make(map[Slot]Ballot) // according to its answers
+		accepted := make(map[Slot]Ballot) // the acceptances that the server has acknowledged
 		hear := func() {
 			for _, line := range l.sent {
 				var round, owner, first, last uint64
@@ -75,9 +75,9 @@ func TestAnAcceptorKeepsItsWord(t *testing.T) {
 	})
 }
 
-// In each slot, a new leader adopts the value accepted in the highest ballot, whichever
-// server reports it and in whatever order. It ignores earlier slots.
-func TestAdoptTakesTheHighest(t *testing.T) {
+// In each slot, a new leader adopts the value with the highest ballot, regardless of which promise
+// reports it or the order of the promises. It ignores slots before its first open slot.
+func TestAdoptChoosesHighestBallot(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		proposal := rapid.Custom(func(rt *rapid.T) Proposal {
 			slot, b := Slot(rapid.IntRange(1, 8).Draw(rt, "slot")), Ballot(rapid.IntRange(1, 5).Draw(rt, "ballot"))
@@ -103,12 +103,12 @@ func TestAdoptTakesTheHighest(t *testing.T) {
 			require.Less(t, q.Slot, first+Slot(len(adopted)))
 		}
 		if len(adopted) > 0 {
-			require.NotZero(t, adopted[len(adopted)-1].Slot, "no holes at the end")
+			require.NotZero(t, adopted[len(adopted)-1].Slot, "the adopted values must not end with a hole")
 		}
 	})
 }
 
-// A malformed snapshot changes nothing.
+// Restoring a malformed snapshot must fail without changing the server's state.
 func FuzzRestore(f *testing.F) {
 	l := boot(f, 1, 3)
 	l.receive(2, CatchUp{1, append(requests(5, 6), membershipRequest(9, []node.ID{1, 2, 4})), 3})

@@ -10,23 +10,24 @@ import (
 	"quorumlab/rsm"
 )
 
-// counterAt returns the state of a counter.
+// counterAt returns the snapshot of a counter that has the given value.
 func counterAt(value int64) []byte {
 	c := rsm.NewCounter()
 	c.Apply(rsm.Add(value))
 	return c.Snapshot()
 }
 
-// Paxos Made Simple §2.2, phase 1a, and §2.5 on what a proposer remembers.
+// A proposer sends a Prepare once its own promise is durable, and never reuses a ballot, even
+// after a restart (phase 1a in Paxos Made Simple §2.2, and §2.5).
 func TestPrepare(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.server.Timeout(LeaderTimer)
 	l.server.Timeout(HeartbeatTimer)
-	l.expect() // its own promise is not durable yet
+	l.expect() // the proposer's own promise is not durable yet
 	l.sync()
 	l.expect("2 Prepare(1.1 from 1)", "3 Prepare(1.1 from 1)")
 
-	l.expire(HeartbeatTimer) // they may have been lost
+	l.expire(HeartbeatTimer) // the Prepares are retransmitted in case they were lost
 	l.expect("2 Prepare(1.1 from 1)", "3 Prepare(1.1 from 1)")
 
 	l.expire(LeaderTimer)
@@ -37,7 +38,7 @@ func TestPrepare(t *testing.T) {
 	l.expect("2 Prepare(3.1 from 1)", "3 Prepare(3.1 from 1)")
 }
 
-func TestPrepareIsRepeatedOnlyToThoseWhoHaveNotPromised(t *testing.T) {
+func TestPrepareIsResentOnlyToUnresponsiveAcceptors(t *testing.T) {
 	l := boot(t, 1, 5)
 	l.expire(LeaderTimer)
 	l.receive(4, Promise{Ballot: b(1, 1)})
@@ -48,10 +49,10 @@ func TestPrepareIsRepeatedOnlyToThoseWhoHaveNotPromised(t *testing.T) {
 
 func TestBallotsAreHigherThanAnySeen(t *testing.T) {
 	for name, m := range map[string]node.Message{
-		"promised": Prepare{Ballot: b(7, 3), First: 1},
-		"accepted": Accept{b(7, 3), 1, requests(7), 0, 0, 0},
-		"led":      Heartbeat{Ballot: b(7, 3), Chosen: 0},
-		"nack":     Nack{Promised: b(7, 3)},
+		"promised":  Prepare{Ballot: b(7, 3), First: 1},
+		"accepted":  Accept{b(7, 3), 1, requests(7), 0, 0, 0},
+		"heartbeat": Heartbeat{Ballot: b(7, 3), Chosen: 0},
+		"nack":      Nack{Promised: b(7, 3)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := boot(t, 2, 3)
@@ -64,14 +65,14 @@ func TestBallotsAreHigherThanAnySeen(t *testing.T) {
 
 // To become leader, a server needs the promises of a majority, including its own.
 // Duplicates count once.
-func TestQuorumOfPromises(t *testing.T) {
+func TestLeaderRequiresMajorityOfPromises(t *testing.T) {
 	for n, needed := range map[int]int{1: 0, 2: 1, 3: 1, 4: 2, 5: 2, 6: 3, 7: 3} {
 		t.Run(fmt.Sprintf("of %d", n), func(t *testing.T) {
 			l := boot(t, 1, n)
 			l.expire(LeaderTimer)
 			for i := range needed {
 				_, leads := l.server.Leads()
-				require.False(t, leads, "with %d promises beside its own", i)
+				require.False(t, leads, "the server must not lead with only %d promises from peers", i)
 				for range 3 {
 					l.receive(node.ID(i+2), Promise{Ballot: b(1, 1)})
 				}
@@ -84,14 +85,14 @@ func TestQuorumOfPromises(t *testing.T) {
 	}
 }
 
-func TestPromisesThatDoNotCount(t *testing.T) {
+func TestProposerIgnoresUnusablePromises(t *testing.T) {
 	for name, test := range map[string]struct {
 		from node.ID
 		m    Promise
 	}{
-		"another ballot's":    {2, Promise{Ballot: b(1, 2)}},
-		"a stranger's":        {77, Promise{Ballot: b(1, 1)}},
-		"one that knows more": {2, Promise{Ballot: b(1, 1), Chosen: 1}},
+		"different ballot":  {2, Promise{Ballot: b(1, 2)}},
+		"non-member":        {77, Promise{Ballot: b(1, 1)}},
+		"acceptor is ahead": {2, Promise{Ballot: b(1, 1), Chosen: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := boot(t, 1, 3)
@@ -103,8 +104,8 @@ func TestPromisesThatDoNotCount(t *testing.T) {
 	}
 }
 
-// A proposer that is behind an acceptor first learns the chosen values that the
-// acceptor knows.
+// If an acceptor knows of more chosen values than the proposer, its promise counts only once the
+// proposer has caught up.
 func TestPromiseCountsOnceCaughtUp(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.expire(LeaderTimer)
@@ -119,7 +120,8 @@ func TestPromiseCountsOnceCaughtUp(t *testing.T) {
 	l.expect("2 Accept(1.1 3=[9/1] chosen=2)", "3 Accept(1.1 3=[9/1] chosen=2)")
 }
 
-// P2c in Paxos Made Simple §2.2, and §3 on holes.
+// TestAdopt checks which values a new leader adopts (P2c in Paxos Made Simple §2.2), and that it
+// fills holes with no-ops (§3).
 func TestAdopt(t *testing.T) {
 	at := func(slot Slot, ballot Ballot, client rsm.ClientID) Proposal {
 		return Proposal{slot, ballot, requests(client)[0]}
@@ -129,15 +131,15 @@ func TestAdopt(t *testing.T) {
 		promises []Promise
 		want     []rsm.Request
 	}{
-		"nothing":        {[]Promise{promise(), promise()}, requests()},
-		"one value":      {[]Promise{promise(), promise(at(3, b(1, 2), 7))}, requests(7)},
-		"highest first":  {[]Promise{promise(at(3, b(2, 2), 8)), promise(at(3, b(1, 3), 7))}, requests(8)},
-		"highest last":   {[]Promise{promise(at(3, b(1, 3), 7)), promise(at(3, b(2, 2), 8))}, requests(8)},
-		"by server":      {[]Promise{promise(at(3, b(2, 2), 7)), promise(at(3, b(2, 3), 8))}, requests(8)},
-		"slot by slot":   {[]Promise{promise(at(3, b(1, 3), 7), at(4, b(3, 3), 6)), promise(at(3, b(2, 2), 8), at(4, b(2, 2), 5))}, requests(8, 6)},
-		"a hole":         {[]Promise{promise(at(5, b(1, 2), 7)), promise(at(3, b(1, 2), 8))}, requests(8, 0, 7)},
-		"a no-op wins":   {[]Promise{promise(at(3, b(1, 2), 7)), promise(at(3, b(2, 2), 0))}, requests(0)},
-		"already chosen": {[]Promise{promise(at(1, b(9, 2), 6), at(3, b(1, 2), 7)), promise(at(2, b(9, 2), 5))}, requests(7)},
+		"nothing":                {[]Promise{promise(), promise()}, requests()},
+		"one value":              {[]Promise{promise(), promise(at(3, b(1, 2), 7))}, requests(7)},
+		"highest first":          {[]Promise{promise(at(3, b(2, 2), 8)), promise(at(3, b(1, 3), 7))}, requests(8)},
+		"highest last":           {[]Promise{promise(at(3, b(1, 3), 7)), promise(at(3, b(2, 2), 8))}, requests(8)},
+		"server ID breaks a tie": {[]Promise{promise(at(3, b(2, 2), 7)), promise(at(3, b(2, 3), 8))}, requests(8)},
+		"slot by slot":           {[]Promise{promise(at(3, b(1, 3), 7), at(4, b(3, 3), 6)), promise(at(3, b(2, 2), 8), at(4, b(2, 2), 5))}, requests(8, 6)},
+		"a hole":                 {[]Promise{promise(at(5, b(1, 2), 7)), promise(at(3, b(1, 2), 8))}, requests(8, 0, 7)},
+		"a no-op wins":           {[]Promise{promise(at(3, b(1, 2), 7)), promise(at(3, b(2, 2), 0))}, requests(0)},
+		"already chosen":         {[]Promise{promise(at(1, b(9, 2), 6), at(3, b(1, 2), 7)), promise(at(2, b(9, 2), 5))}, requests(7)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := []rsm.Request{}
@@ -151,7 +153,7 @@ func TestAdopt(t *testing.T) {
 
 // A new leader proposes the values that may have been chosen, fills holes with no-ops,
 // and continues with the clients' requests.
-func TestNewLeader(t *testing.T) {
+func TestNewLeaderProposesInheritedValuesFirst(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.receive(3, Accept{b(1, 3), 1, requests(6, 7), 0, 0, 0})
 	l.receive(3, Heartbeat{Ballot: b(1, 3), Chosen: 1})
@@ -167,7 +169,7 @@ func TestNewLeader(t *testing.T) {
 	require.Equal(t, string(counterAt(6+7+9+5)), string(l.counter.Snapshot()))
 }
 
-func TestNewLeaderWithNothingToProposeSaysSo(t *testing.T) {
+func TestIdleNewLeaderSendsHeartbeat(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.expire(LeaderTimer)
 	l.sent = nil
@@ -175,8 +177,8 @@ func TestNewLeaderWithNothingToProposeSaysSo(t *testing.T) {
 	l.expect("2 Heartbeat(1.1 chosen=0)", "3 Heartbeat(1.1 chosen=0)")
 }
 
-// The values for phase 2 don't change after it has begun.
-func TestALatePromiseChangesNothing(t *testing.T) {
+// Once phase 2 has started, a late promise does not change the proposed values.
+func TestLatePromiseIsIgnored(t *testing.T) {
 	l := boot(t, 1, 5)
 	l.expire(LeaderTimer)
 	l.receive(2, Promise{Ballot: b(1, 1), Accepted: []Proposal{{1, b(0, 2), request(7)}}})
@@ -187,13 +189,13 @@ func TestALatePromiseChangesNothing(t *testing.T) {
 	require.Equal(t, "[1=7/1@1.1]", summary(l.server.slots.after(0)))
 }
 
-// Paxos Made Simple §2.4: while two proposers interrupt each other, nothing is chosen.
-// Once one of them stops, the other succeeds.
-func TestDuel(t *testing.T) {
+// Nothing is chosen while two proposers keep pre-empting each other, but one succeeds as soon as
+// the other stops (Paxos Made Simple §2.4).
+func TestDuellingProposers(t *testing.T) {
 	acceptor := boot(t, 3, 3)
 	proposer, rival := boot(t, 1, 3), boot(t, 2, 3)
 	for range 6 {
-		// The proposer prepares before the other one's Accept arrives.
+		// Each proposer's Prepare arrives before its competitor's Accept.
 		proposer.expire(LeaderTimer)
 		ballot := proposer.server.ballot
 		acceptor.receive(proposer.id, Prepare{Ballot: ballot, First: 1})
@@ -209,11 +211,11 @@ func TestDuel(t *testing.T) {
 		proposer, rival = rival, proposer
 	}
 	require.Equal(t, b(5, 2), rival.server.ballot)
-	for _, l := range []*lone{acceptor, proposer, rival} {
+	for _, l := range []*fixture{acceptor, proposer, rival} {
 		require.Zero(t, l.server.Chosen())
 	}
 
-	// Now the other one is no longer interrupted.
+	// The last proposer is no longer pre-empted.
 	p := rival.server.At(1)
 	acceptor.receive(rival.id, Accept{p.Ballot, 1, []rsm.Request{p.Request}, 0, 0, 0})
 	acceptor.expect("2 Accepted(5.2 1)")
@@ -221,8 +223,8 @@ func TestDuel(t *testing.T) {
 	require.EqualValues(t, 1, rival.server.Chosen())
 }
 
-// End of Paxos Made Simple §2.2: a proposer gives up its ballot after a higher one.
-func TestPreempted(t *testing.T) {
+// A proposer abandons its ballot when it learns of a higher one (end of Paxos Made Simple §2.2).
+func TestHigherBallotPreemptsProposer(t *testing.T) {
 	for name, m := range map[string]node.Message{
 		"nack":      Nack{Ballot: b(1, 1), Promised: b(2, 3)},
 		"prepare":   Prepare{Ballot: b(2, 3), First: 1},
@@ -248,7 +250,7 @@ func TestPreempted(t *testing.T) {
 				require.NotContains(t, l.timers, FlushTimer)
 				wait := l.timers[LeaderTimer]
 				if name == "prepare" && !leads {
-					wait /= 2 // this is the second election in a row
+					wait /= 2 // the timeout is doubled for a second consecutive election
 				}
 				require.GreaterOrEqual(t, wait, l.config.LeaderTimeoutMin)
 				require.LessOrEqual(t, wait, l.config.LeaderTimeoutMax)
@@ -257,10 +259,11 @@ func TestPreempted(t *testing.T) {
 	}
 }
 
-// An acceptor that was away may have promised a ballot to a server that has been
-// removed. A leader that learns of it doesn't wait for that server. (The swarm found
-// this: the only remaining member waited for 2 s.)
-func TestPreemptedByOneThatHasLeft(t *testing.T) {
+// A rejoining acceptor may have promised a ballot to a server that has since been removed. A
+// leader that learns of this ballot prepares a higher one immediately, instead of waiting for
+// the removed server. Swarm testing found a run in which the only remaining member waited for
+// two seconds.
+func TestLeaderPreemptedByRemovedServerPreparesAgain(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.lead(2)
 	l.receive(3, Nack{Ballot: b(1, 1), Promised: b(2, 4)})
@@ -279,9 +282,10 @@ func TestStaleNackIsIgnored(t *testing.T) {
 	require.True(t, leads)
 }
 
-// An acceptor that hears from the old leader refuses its promise. This answer may
-// arrive after a quorum of others has promised, and is then no reason to step down.
-func TestLateNackForALowerBallot(t *testing.T) {
+// An acceptor that still hears from the old leader rejects a Prepare even though it has promised
+// only a lower ballot. If this Nack arrives after a quorum has promised, the new leader must not
+// step down.
+func TestLateNackWithLowerPromiseIsIgnored(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.receive(2, Heartbeat{Ballot: b(1, 2)})
 	l.expire(LeaderTimer)

@@ -16,9 +16,9 @@ import (
 	"quorumlab/sim"
 )
 
-// With four servers, three promises and two acceptors are safe, and two servers can
-// continue when the others are down.
-func TestAnUnevenPairOfQuorums(t *testing.T) {
+// With four servers, a phase 1 quorum of three and a phase 2 quorum of two, the leader continues to
+// commit while two servers are down.
+func TestSmallPhase2QuorumToleratesTwoCrashes(t *testing.T) {
 	c := newClusterWith(constantDelay(), 4, func(s *paxos.Config) { s.Phase1Quorum, s.Phase2Quorum = 3, 2 })
 	require.NoError(t, c.Run(seconds))
 	leader := c.Leader()
@@ -31,13 +31,13 @@ func TestAnUnevenPairOfQuorums(t *testing.T) {
 	require.NoError(t, c.Run(2*seconds))
 	served := len(k.latencies)
 	require.NoError(t, c.Run(3*seconds))
-	require.Greater(t, len(k.latencies), served+200, "two of four are enough for phase 2")
+	require.Greater(t, len(k.latencies), served+200, "two of four servers must be enough for phase 2")
 	c.run(t, 20*seconds)
 }
 
-// With four servers, three promises and two acceptors are safe under all faults. Use
-// -seeds 10000 for as many runs.
-func TestThreeAndTwoOfFourAreSafe(t *testing.T) {
+// With four servers, a phase 1 quorum of three and a phase 2 quorum of two are safe under random
+// faults. Pass -seeds 10000 for a more thorough test.
+func TestFlexibleQuorumsAreSafeUnderFaults(t *testing.T) {
 	runs := seedsOf(150, 5)
 	reached := make(marks)
 	for seed := range runs {
@@ -65,9 +65,9 @@ func TestThreeAndTwoOfFourAreSafe(t *testing.T) {
 	t.Log(reached)
 }
 
-// With four servers, quorums of two and two may share no server. Two leaders can then
-// be elected at the same time, each with the promises of one half.
-func TestQuorumsThatDoNotMeetAreCaught(t *testing.T) {
+// With four servers, two quorums of two need not intersect, so each half of the cluster can
+// elect its own leader. Invariants must report this.
+func TestInvariantsDetectDisjointQuorums(t *testing.T) {
 	caught := make(map[string]int)
 	for seed := range uint64(10) {
 		c := newCluster(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Uniform(ms/2, 2*ms)}}, 0)
@@ -91,8 +91,8 @@ func TestQuorumsThatDoNotMeetAreCaught(t *testing.T) {
 	require.Equal(t, map[string]int{"Quorums Meet": 10}, caught)
 }
 
-// A wide area network: round trips in milliseconds between Virginia, California,
-// Oregon, Ireland and Japan.
+// roundTrips contains the round-trip times, in milliseconds, between Virginia, California, Oregon,
+// Ireland and Japan.
 var roundTrips = [5][5]int{
 	{0, 86, 65, 80, 156},
 	{86, 0, 28, 154, 131},
@@ -101,8 +101,8 @@ var roundTrips = [5][5]int{
 	{156, 131, 115, 218, 0},
 }
 
-// far delays a server's messages according to its distance from the sender.
-type far struct {
+// wanServer delays each message to a server according to the server's distance from the sender.
+type wanServer struct {
 	node.Handler
 	env  node.Env
 	late []arrival
@@ -116,8 +116,8 @@ type arrival struct {
 
 const arrivalTimer node.Timer = 200
 
-func (f *far) Receive(from node.ID, m node.Message) {
-	if int(from) > len(roundTrips) { // a client, which is at the same place as its server
+func (f *wanServer) Receive(from node.ID, m node.Message) {
+	if int(from) > len(roundTrips) { // clients are in the same region as their server
 		f.Handler.Receive(from, m)
 		return
 	}
@@ -127,7 +127,7 @@ func (f *far) Receive(from node.ID, m node.Message) {
 	f.env.SetTimer(arrivalTimer, f.late[0].at-f.env.Now())
 }
 
-func (f *far) Timeout(t node.Timer) {
+func (f *wanServer) Timeout(t node.Timer) {
 	if t != arrivalTimer {
 		f.Handler.Timeout(t)
 		return
@@ -142,9 +142,9 @@ func (f *far) Timeout(t node.Timer) {
 	}
 }
 
-// The time until a command is chosen is the round trip to the second-nearest server. If
-// two acceptors are a phase 2 quorum, it is the round trip to the nearest one.
-func TestWideAreaNetwork(t *testing.T) {
+// The commit latency is the round trip to the second-nearest server, or to the nearest server if
+// the phase 2 quorum is two.
+func TestWideAreaCommitLatency(t *testing.T) {
 	for phase2, expected := range map[int][5]int{
 		0: {80, 86, 65, 137, 131},
 		2: {65, 28, 28, 80, 115},
@@ -160,13 +160,13 @@ func TestWideAreaNetwork(t *testing.T) {
 						if phase2 != 0 {
 							settings.Phase1Quorum, settings.Phase2Quorum = 4, phase2
 						}
-						return &far{Handler: paxos.New(env, settings, rsm.NewCounter()), env: env}
+						return &wanServer{Handler: paxos.New(env, settings, rsm.NewCounter()), env: env}
 					})
 				}
 				k := c.addClient(0, 10, node.ID(i+1))
 				require.NoError(t, c.Run(4*seconds))
 				require.Len(t, k.latencies, 10)
-				for _, latency := range k.latencies[1:] { // the first one also needs phase 1
+				for _, latency := range k.latencies[1:] { // the first request also waits for phase 1
 					require.Equal(t, time.Duration(milliseconds)*ms, latency)
 				}
 			})

@@ -1,153 +1,157 @@
-package paxos_test
+package paxos
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/node"
-	"quorumlab/paxos"
 	"quorumlab/rsm"
-	"quorumlab/sim"
 )
 
-// reader reads a counter on one server, one read after the other.
-type reader struct {
-	env       node.Env
-	to        node.ID
-	start     time.Duration
-	asked     time.Duration
-	sequence  uint64
-	latencies []time.Duration
-	values    []int64
-	floor     func() int64 // the counter's value according to the answers that clients have received
-	least     int64        // that value when the read began
-	stale     int          // the number of reads that returned less
-}
-
-func (c *cluster) addReader(start time.Duration, to node.ID) *reader {
-	k := &reader{to: to, start: start, floor: c.acknowledged}
-	c.AddClient(func(env node.Env) node.Handler {
-		k.env = env
-		return k
-	})
-	return k
-}
-
-func (k *reader) Start() { k.env.SetTimer(0, k.start) }
-
-func (k *reader) Timeout(node.Timer) {
-	k.sequence++
-	k.asked, k.least = k.env.Now(), k.floor()
-	k.env.Send(k.to, rsm.Request{
-		Client: rsm.ClientID(k.env.ID()), Sequence: k.sequence, Command: rsm.ReadCounter(), ReadOnly: true,
-	})
-	k.env.SetTimer(0, 100*ms)
-}
-
-func (k *reader) Receive(_ node.ID, m node.Message) {
-	r := m.(rsm.Reply)
-	if r.Sequence != k.sequence || r.Status != rsm.OK {
-		return
+// readingLeader returns a leader with the given read mode and inherited values. A quorum has
+// acknowledged its first heartbeat.
+func readingLeader(t *testing.T, mode ReadMode, inherited ...Proposal) *fixture {
+	l := boot(t, 1, 3)
+	l.server.config.Reads = mode
+	l.lead(2, inherited...)
+	if len(inherited) > 0 {
+		l.expire(HeartbeatTimer)
 	}
-	result, err := rsm.DecodeCounterResult(r.Result)
-	if err != nil {
-		panic(err)
-	}
-	if result.Value < k.least {
-		k.stale++
-	}
-	k.latencies = append(k.latencies, k.env.Now()-k.asked)
-	k.values = append(k.values, result.Value)
-	k.env.SetTimer(0, ms/2)
+	l.receive(2, HeartbeatReply{Ballot: b(1, 1), Round: 1})
+	l.sent = nil
+	return l
 }
 
-// acknowledged returns the number of increments that clients know to be done.
-func (c *cluster) acknowledged() (n int64) {
-	for _, k := range c.clients {
-		n += int64(len(k.latencies))
-	}
-	return n
-}
+var readCounter = rsm.Request{Client: 9, Sequence: 1, Command: rsm.ReadCounter(), ReadOnly: true}
 
-func (k *reader) Synced(node.Sync, error) {}
-
-// The cost of a read: through the log as much as a command; with a quorum as much time
-// but no disk writes; with a lease only the way to the leader and back.
-func TestReads(t *testing.T) {
-	for mode, expected := range map[paxos.ReadMode]struct {
-		latency time.Duration
-		written bool
-	}{
-		paxos.ReadLog:    {4*oneWay + 3*ms, true},
-		paxos.ReadQuorum: {4 * oneWay, false},
-		paxos.ReadLease:  {2 * oneWay, false},
+// A lease runs from the start of a heartbeat round that a quorum has acknowledged. It lasts for the
+// minimum leader timeout, divided by the clock drift bound.
+func TestLeaseExpiry(t *testing.T) {
+	const lasts = 150 * time.Millisecond * 10 / 11
+	for after, answered := range map[time.Duration]bool{
+		0: true, lasts - time.Microsecond: true, lasts + time.Microsecond: false, -time.Microsecond: false,
 	} {
-		config := constantDelay()
-		config.Disk.Sync = sim.Constant(3 * ms)
-		c := newClusterWith(config, 3, func(s *paxos.Config) { s.Reads = mode })
-		c.addClient(0, 10, 1)
-		require.NoError(t, c.Run(seconds))
-		k := c.addReader(0, 1)
-		syncs := c.Stats().Syncs
-		require.NoError(t, c.Run(2*seconds))
-		require.Greater(t, len(k.latencies), 100)
-		for i, latency := range k.latencies {
-			require.Equal(t, expected.latency, latency, "mode %d", mode)
-			require.EqualValues(t, 10, k.values[i])
-		}
-		require.Equal(t, expected.written, c.Stats().Syncs > syncs)
-	}
-}
-
-// staleness cuts off a leader whose clock runs at the wrong rate. It returns how many
-// of its answers were stale.
-func staleness(t *testing.T, mode paxos.ReadMode, bound, rate float64) int {
-	const unjudged = -0.5 // slower clocks break what leases rely on
-	c := newClusterWith(constantDelay(), 3, func(s *paxos.Config) {
-		s.Reads, s.ClockDriftBound, s.LeaderTimeoutMax = mode, bound, s.LeaderTimeoutMin
-		s.CheckQuorum = false
-	})
-	if mode == paxos.ReadLease && rate < unjudged {
-		c.Watch(func(node.ID, node.Handler) error { return nil })
-	}
-	c.addClient(0, 1, 1)
-	require.NoError(t, c.Run(seconds))
-	k := c.addReader(0, 1)
-	c.Inject(sim.Schedule{
-		sim.Partition{Span: sim.Between(seconds+100*ms, 3*seconds), Side: sim.Machine(1)},
-		sim.ClockDrift{Span: sim.Between(seconds+50*ms, 3*seconds), Target: sim.Machine(1), Rate: rate},
-	})
-	c.addClient(270*ms, 1, 2) // by then there is another leader
-	require.NoError(t, c.Run(3*seconds))
-	require.EqualValues(t, 2, c.acknowledged())
-	return k.stale
-}
-
-// Lease reads are correct while the clocks keep their bound, and not beyond it.
-func TestALeaseIsAsSafeAsClocks(t *testing.T) {
-	require.Zero(t, staleness(t, paxos.ReadLease, 1.5, -0.25), "a clock within the bound")
-	require.Positive(t, staleness(t, paxos.ReadLease, 1.5, -0.9), "a clock beyond it")
-	require.Zero(t, staleness(t, paxos.ReadQuorum, 1.5, -0.9), "a quorum has no use for clocks")
-}
-
-// A new leader must not answer reads before the inherited values are chosen, because
-// clients may already know of them.
-func TestANewLeaderWaitsForWhatItInherited(t *testing.T) {
-	for _, mode := range []paxos.ReadMode{paxos.ReadQuorum, paxos.ReadLease} {
-		for seed := range uint64(20) {
-			c := newClusterWith(sim.Config{
-				Seed: seed, Network: sim.Network{Latency: sim.Uniform(ms, 20*ms)},
-			}, 3, func(s *paxos.Config) { s.Reads = mode })
-			c.addClient(0, 1000, 1)
-			require.NoError(t, c.Run(500*ms))
-			c.Crash(c.Leader())
-			readers := []*reader{c.addReader(0, 1), c.addReader(0, 2), c.addReader(0, 3)}
-			require.NoError(t, c.Run(seconds))
-			for _, k := range readers {
-				require.Zero(t, k.stale, "seed %d", seed)
-			}
+		l := readingLeader(t, ReadLease)
+		l.clock += after
+		l.receive(1001, readCounter)
+		require.Equal(t, answered, len(l.sent) > 0, "after %v", after)
+		if !answered {
+			require.Contains(t, l.notes, string(LeaseExpired))
+			l.expire(FlushTimer)
+			l.expect("2 Heartbeat(1.1 chosen=0)", "3 Heartbeat(1.1 chosen=0)")
 		}
 	}
+}
+
+// A leader gives up its lease when it sends HandOver, because the target may then take over at
+// any time.
+func TestLeadershipTransferInvalidatesLease(t *testing.T) {
+	l := readingLeader(t, ReadLease)
+	l.receive(1002, rsm.TransferLeadership{To: 3})
+	l.expect("3 HandOver(1.1)")
+	l.receive(2, HeartbeatReply{Ballot: b(1, 1), Round: 1})
+	l.receive(1001, readCounter)
+	l.expect()
+	l.expire(HeartbeatTimer)
+	l.receive(2, HeartbeatReply{Ballot: b(1, 1), Round: l.server.heartbeats.round})
+	l.sent = nil
+	l.receive(1001, readCounter)
+	l.expect()
+}
+
+// A read waits until the inherited values are chosen, because clients may already have observed
+// them.
+func TestReadWaitsForInheritedValues(t *testing.T) {
+	for _, mode := range []ReadMode{ReadQuorum, ReadLease} {
+		l := readingLeader(t, mode, Proposal{1, b(0, 3), request(5)})
+		l.receive(1001, readCounter)
+		l.expire(FlushTimer)
+		l.sent = nil
+		l.receive(2, HeartbeatReply{Ballot: b(1, 1), Round: l.server.heartbeats.round})
+		l.expect()
+		l.receive(2, Accepted{b(1, 1), 1, 1, 0})
+		require.Len(t, l.sent, 1)
+	}
+}
+
+// A heartbeat round that started before a read arrived cannot confirm leadership for that read.
+func TestReadWaitsForNewHeartbeatRound(t *testing.T) {
+	l := readingLeader(t, ReadQuorum)
+	l.expire(HeartbeatTimer)
+	l.receive(1001, readCounter)
+	l.expire(FlushTimer)
+	l.sent = nil
+	l.receive(2, HeartbeatReply{Ballot: b(1, 1), Round: l.server.heartbeats.round - 1})
+	l.expect()
+	l.receive(2, HeartbeatReply{Ballot: b(1, 1), Round: l.server.heartbeats.round})
+	require.Len(t, l.sent, 1)
+}
+
+// A leader that is pre-empted redirects the clients of its pending reads.
+func TestSteppingDownRedirectsPendingReads(t *testing.T) {
+	l := readingLeader(t, ReadQuorum)
+	l.receive(1001, readCounter)
+	l.sent = nil
+	l.receive(3, Nack{Ballot: b(1, 1), Promised: b(2, 3)})
+	l.expect("1001 " + rsm.Reply{Client: 9, Sequence: 1, Status: rsm.NotLeader, Leader: 3}.String())
+}
+
+// If a leader inherits a membership change, it must confirm pending reads again with the new
+// members. The acceptors that it first contacted may have been replaced, and the new members may
+// have elected another leader.
+func TestReadIsReconfirmedAfterMembershipChange(t *testing.T) {
+	l := boot(t, 1, 3)
+	l.server.config.Reads, l.server.config.Window = ReadQuorum, 1
+	l.lead(2, Proposal{1, b(0, 3), membershipRequest(7, []node.ID{4, 5, 6})})
+	l.receive(1001, readCounter)
+	l.expire(FlushTimer)
+	l.receive(2, HeartbeatReply{b(1, 1), l.server.heartbeats.round, 0})
+	l.sent = nil
+	unanswered := func() {
+		t.Helper()
+		require.NotContains(t, strings.Join(l.sent, " "), "Reply")
+	}
+	l.receive(2, Accepted{b(1, 1), 1, 1, 0})
+	unanswered()
+
+	newRound := func() {
+		l.expire(HeartbeatTimer)
+		l.receive(4, HeartbeatReply{b(1, 1), l.server.heartbeats.round, 0})
+		l.receive(5, HeartbeatReply{b(1, 1), l.server.heartbeats.round, 0})
+	}
+	newRound() // the new members have not yet reported their accepted values
+	unanswered()
+	l.receive(4, Promise{Ballot: b(1, 1)})
+	l.receive(5, Promise{Ballot: b(1, 1), Accepted: []Proposal{{2, b(0, 3), request(5)}}})
+	newRound() // slot 2 may be chosen, but the leader has not applied it yet
+	unanswered()
+	l.receive(4, Accepted{b(1, 1), 2, 2, 0})
+	l.receive(5, Accepted{b(1, 1), 2, 2, 0})
+	require.Contains(t, l.sent, "1001 "+rsm.Reply{Client: 9, Sequence: 1, Result: counterResult(5)}.String())
+}
+
+// counterResult returns the result of reading a counter that has the given value.
+func counterResult(value int64) []byte {
+	c := rsm.NewCounter()
+	c.Apply(rsm.Add(value))
+	return c.Read(rsm.ReadCounter())
+}
+
+// Only periodic heartbeats ask about overdue slots. Reads can trigger thousands of heartbeats,
+// and if a slow link delayed them, the resulting reports of every gap would keep the leader busy
+// for seconds.
+func TestReadHeartbeatOmitsOverdueSlots(t *testing.T) {
+	l := readingLeader(t, ReadQuorum)
+	l.receive(99, request(7))
+	l.expire(FlushTimer)
+	l.expire(HeartbeatTimer)
+	l.sent = nil
+	l.receive(1001, readCounter)
+	l.expire(FlushTimer)
+	l.expect("2 Heartbeat(1.1 chosen=0)", "3 Heartbeat(1.1 chosen=0)")
+	l.expire(HeartbeatTimer)
+	l.expect("2 Heartbeat(1.1 chosen=0 overdue=1)", "3 Heartbeat(1.1 chosen=0 overdue=1)")
 }

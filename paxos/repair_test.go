@@ -12,9 +12,9 @@ import (
 	"quorumlab/rsm"
 )
 
-// newDamaged returns a server that has promised 1.2 and accepted slots 1 to 3 in it. It
-// can no longer read slot 2.
-func newDamaged(t *testing.T) *lone {
+// newDamaged returns a server that has accepted slots 1 to 3 in ballot 1.2, and has restarted
+// after the record for slot 2 was corrupted.
+func newDamaged(t *testing.T) *fixture {
 	l := boot(t, 1, 3)
 	for slot := Slot(1); slot <= 3; slot++ {
 		l.receive(2, Accept{b(1, 2), slot, requests(6), 0, 0, 0})
@@ -32,9 +32,9 @@ func newDamaged(t *testing.T) *lone {
 	return l
 }
 
-// An acceptor that may have lost values makes no promises and doesn't become leader
-// until it knows the chosen values wherever that could matter.
-func TestRepair(t *testing.T) {
+// An acceptor that may have lost values neither promises nor runs for election until it has
+// learned the chosen value of every slot in which it may have accepted one.
+func TestCorruptedAcceptorAbstainsUntilRepaired(t *testing.T) {
 	l := newDamaged(t)
 	l.clock += l.config.LeaderTimeoutMin
 	l.receive(3, Prepare{Ballot: b(2, 3), First: 1})
@@ -43,9 +43,9 @@ func TestRepair(t *testing.T) {
 	l.expect()
 	require.Contains(t, l.timers, LeaderTimer)
 
-	l.receive(3, Accept{b(2, 3), 4, requests(9), 0, 0, 0}) // accepting a value loses nothing
+	l.receive(3, Accept{b(2, 3), 4, requests(9), 0, 0, 0}) // accepting a value is safe during a repair
 	l.expect("3 Missing(2.3 1-3)", "3 Accepted(2.3 4)")
-	l.receive(3, Accept{b(2, 3), 4, requests(9), 0, 0, 1}) // this one replaces a heartbeat
+	l.receive(3, Accept{b(2, 3), 4, requests(9), 0, 0, 1}) // this Accept doubles as a heartbeat
 	l.expect("3 FillRequest(through 1025)", "3 Accepted(2.3 4)")
 	l.receive(3, Heartbeat{Ballot: b(2, 3), Chosen: 0})
 	l.expect("3 FillRequest(through 1025)")
@@ -54,7 +54,7 @@ func TestRepair(t *testing.T) {
 	require.EqualValues(t, 1024, l.server.Chosen())
 	require.True(t, l.server.Damaged())
 
-	l.restart() // the damage is not forgotten
+	l.restart() // the repair continues after a restart
 	require.True(t, l.server.Damaged())
 	l.sent = nil
 	l.receive(3, Heartbeat{Ballot: b(2, 3), Chosen: 1024})
@@ -71,9 +71,10 @@ func TestRepair(t *testing.T) {
 	require.Len(t, l.sent, 1)
 }
 
-// The ceiling is never below an accepted slot. It is written first. If a crash keeps
-// only the accepted value, that raises the ceiling.
-func TestCeiling(t *testing.T) {
+// The ceiling is an upper bound on the accepted slots, and is written before a value is
+// accepted. If a crash preserves the value but not the new ceiling, the server raises the
+// ceiling at startup.
+func TestCeilingCoversAcceptedSlots(t *testing.T) {
 	l := boot(t, 1, 3)
 	window := Slot(l.config.Window)
 	require.Zero(t, l.server.ceiling)
@@ -98,8 +99,9 @@ func TestCeiling(t *testing.T) {
 	}
 }
 
-// On request, a leader fills slots with no-ops, after the clients' requests.
-func TestFill(t *testing.T) {
+// In response to a FillRequest, the leader fills unused slots with no-ops, after any pending client
+// requests.
+func TestLeaderFillsRequestedSlotsWithNoOps(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.server.config.Window = 3
 	l.receive(3, FillRequest{5})
@@ -116,12 +118,12 @@ func TestFill(t *testing.T) {
 	l.expire(FlushTimer)
 	l.expect("2 Accept(1.1 4-5=[no-op no-op] chosen=3)", "3 Accept(1.1 4-5=[no-op no-op] chosen=3)")
 	l.receive(3, FillRequest{5})
-	require.NotContains(t, l.timers, FlushTimer, "it is under way")
+	require.NotContains(t, l.timers, FlushTimer, "slots that are already proposed must not be filled again")
 }
 
-// The promise has two copies, and one is enough. Without both, the acceptor must not
-// vote.
-func TestThePromiseIsPrecious(t *testing.T) {
+// The promise is stored in two copies, and either is enough to recover it. If both are corrupt, the
+// acceptor must never take part again.
+func TestPromiseIsStoredInTwoCopies(t *testing.T) {
 	copies := []string{"paxos-promise-1", "paxos-promise-2"}
 	for _, name := range copies {
 		l := boot(t, 1, 3)
@@ -142,8 +144,8 @@ func TestThePromiseIsPrecious(t *testing.T) {
 	require.ErrorContains(t, l.exited, "must not rejoin the cluster")
 }
 
-// An unreadable snapshot is damage too, because the log begins after it.
-func TestADamagedSnapshot(t *testing.T) {
+// A server with an unreadable snapshot needs a repair, because its log starts after that snapshot.
+func TestCorruptSnapshotIsRepaired(t *testing.T) {
 	testflags.OnlySlow(t)
 	l := boot(t, 1, 3)
 	l.server.config.SnapshotSlots, l.config.SnapshotSlots = 2, 2
@@ -164,20 +166,20 @@ func TestADamagedSnapshot(t *testing.T) {
 	require.Zero(t, l.server.Chosen())
 	l.receive(2, Heartbeat{Ballot: b(1, 2), Chosen: 4})
 	l.receive(2, CatchUp{1, requests(5, 6), 4})
-	require.EqualValues(t, 4, l.server.Chosen(), "slots 3 and 4 were still there")
+	require.EqualValues(t, 4, l.server.Chosen(), "slots 3 and 4 must be recovered from the intact log")
 	require.True(t, l.server.Damaged())
 	l.receive(2, CatchUp{5, noOps(l.config.Window), 4})
 	require.False(t, l.server.Damaged())
 	require.Equal(t, counterAt(5+6+7+8), l.counter.Snapshot())
 }
 
-// A disk that has the old snapshot under the new one's name has lost the values
-// accepted in between. The log shows this, also if the snapshot is missing. After the
-// repair, the next start needs no other snapshot.
-func TestAStaleSnapshot(t *testing.T) {
-	for name, spoil := range map[string]func(l *lone, stale []byte){
-		"an old version": func(l *lone, stale []byte) { require.NoError(t, l.disk.Replace(snapshotName, stale)) },
-		"none":           func(l *lone, _ []byte) { _ = l.disk.Remove(snapshotName) }, // it may already be missing
+// If the snapshot file is missing or contains an older snapshot, the values in between are lost,
+// which the server detects from its log. Once repaired, the server can restart without taking a
+// new snapshot.
+func TestStaleOrMissingSnapshotIsRepaired(t *testing.T) {
+	for name, spoil := range map[string]func(l *fixture, stale []byte){
+		"outdated snapshot": func(l *fixture, stale []byte) { require.NoError(t, l.disk.Replace(snapshotName, stale)) },
+		"missing snapshot":  func(l *fixture, _ []byte) { _ = l.disk.Remove(snapshotName) }, // it may already be missing
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := boot(t, 1, 3)
@@ -208,8 +210,9 @@ func TestAStaleSnapshot(t *testing.T) {
 	}
 }
 
-// A repair by a snapshot is undone if a crash removes the snapshot.
-func TestARepairGoesWithItsSnapshot(t *testing.T) {
+// If a server was repaired by installing a snapshot, and a crash then loses that snapshot, the
+// server needs a repair again.
+func TestLosingSnapshotUndoesRepair(t *testing.T) {
 	ahead, l := boot(t, 2, 3), newDamaged(t)
 	ahead.server.config.SnapshotSlots = 1025
 	ahead.receive(3, CatchUp{1, append(requests(6, 6, 6, 9), noOps(508)...), 512})
@@ -225,8 +228,8 @@ func TestARepairGoesWithItsSnapshot(t *testing.T) {
 	require.True(t, l.server.Damaged())
 }
 
-// Older segments of the log are removed after a snapshot has replaced them.
-func TestTheLogIsCut(t *testing.T) {
+// Log segments that a snapshot covers are deleted from the disk.
+func TestSnapshotDeletesOldSegments(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.config.SnapshotSlots, l.config.SnapshotKeep = 10, 10
 	l.server.config = l.config
@@ -241,13 +244,14 @@ func TestTheLogIsCut(t *testing.T) {
 	require.ErrorIs(t, err, fs.ErrNotExist)
 	before := l.server.Chosen()
 	l.restart()
-	require.Equal(t, before-1, l.server.Chosen(), "the next acceptance would have noted the last one")
+	require.Equal(t, before-1, l.server.Chosen(), "the last chosen slot is not recorded until the next acceptance")
 	l.receive(3, CatchUpRequest{1})
 	require.Contains(t, l.sent[len(l.sent)-1], "SnapshotChunk(at 990")
 }
 
-// A snapshot is sent in chunks, each on request. A chunk may be lost or arrive twice.
-func TestALargeSnapshotComesInParts(t *testing.T) {
+// A snapshot is sent in chunks, each of which the receiver requests. Chunks may be lost or
+// duplicated.
+func TestLargeSnapshotIsSentInChunks(t *testing.T) {
 	ahead, behind := boot(t, 2, 3), boot(t, 1, 3)
 	ahead.server.config.SnapshotSlots = 1
 	ahead.receive(3, Accept{b(1, 3), 1, requests(5, 6, 8), 3, 0, 0})
@@ -260,20 +264,20 @@ func TestALargeSnapshotComesInParts(t *testing.T) {
 	}
 	require.Len(t, chunks, 3)
 	behind.receive(2, chunks[1])
-	behind.expect() // no snapshot has begun
+	behind.expect() // the transfer has not started yet
 	behind.receive(2, chunks[0])
 	behind.expect("2 SnapshotRequest(at 3 from 65536)")
 	behind.receive(2, chunks[0])
 	behind.expect()
 	behind.expire(CatchUpTimer)
-	behind.expect("2 SnapshotRequest(at 3 from 65536)") // the first one may have been lost
+	behind.expect("2 SnapshotRequest(at 3 from 65536)") // retry in case the request was lost
 	behind.expire(CatchUpTimer)
-	behind.expect() // or the server
+	behind.expect() // the sender may be down, so stop retrying
 	behind.receive(3, Heartbeat{Ballot: b(1, 3), Chosen: 3})
 	behind.expect("3 SnapshotRequest(at 3 from 65536)")
 	behind.receive(2, chunks[1])
 	behind.receive(2, chunks[2])
-	require.ErrorContains(t, behind.exited, "malformed snapshot", "zeros are no snapshot of a counter")
+	require.ErrorContains(t, behind.exited, "malformed snapshot", "a snapshot padded with zeros must be rejected")
 
 	ahead.receive(1, SnapshotRequest{First: 1, At: 3, Offset: (64 << 10)})
 	require.Contains(t, ahead.sent[len(ahead.sent)-1], "SnapshotChunk(at 3, 65536 bytes from 65536")
@@ -281,10 +285,10 @@ func TestALargeSnapshotComesInParts(t *testing.T) {
 	require.Contains(t, ahead.sent[len(ahead.sent)-1], "CatchUp(3=")
 }
 
-// A server that has received the first chunk of a snapshot gets the rest, even if there
-// is a newer one, and continues from there. If it has not asked for a long time, it
-// starts again.
-func TestASnapshotIsHandedOverWhole(t *testing.T) {
+// Once a transfer has started, the sender keeps serving that snapshot even after it takes a
+// newer one. If the receiver stops requesting chunks for too long, the transfer restarts with
+// the latest snapshot.
+func TestSnapshotTransferContinuesAfterNewerSnapshot(t *testing.T) {
 	l := boot(t, 2, 3)
 	l.server.config.SnapshotSlots, l.server.config.SnapshotKeep, l.server.config.SnapshotChunkBytes = 3, 0, 10
 	accept := func(first Slot) { l.receive(3, Accept{b(1, 3), first, requests(5, 6, 8), first + 2, 0, 0}) }
@@ -298,7 +302,7 @@ func TestASnapshotIsHandedOverWhole(t *testing.T) {
 	accept(4)
 	require.EqualValues(t, 6, l.server.snapshotAt)
 	expect(SnapshotRequest{First: 1, At: 3, Offset: 10}, "SnapshotChunk(at 3, 10 bytes from 10")
-	expect(SnapshotRequest{First: 1, At: 6, Offset: 20}, "SnapshotChunk(at 6, 10 bytes from 20") // begun with another server
+	expect(SnapshotRequest{First: 1, At: 6, Offset: 20}, "SnapshotChunk(at 6, 10 bytes from 20") // continues a transfer that another server started
 	expect(CatchUpRequest{First: 4}, "SnapshotChunk(at 6, 10 bytes from 0")
 
 	l.clock += handedTimeouts * l.config.LeaderTimeoutMax
@@ -313,9 +317,9 @@ func TestASnapshotIsHandedOverWhole(t *testing.T) {
 	expect(SnapshotRequest{First: 1, At: 3, Offset: 20}, "SnapshotChunk(at 9, ")
 }
 
-// If two servers repeatedly offer snapshots of different slots, the receiver continues
-// with one until it is complete or that server no longer answers.
-func TestSnapshotsOfTwoServers(t *testing.T) {
+// If two servers keep offering different snapshots, the receiver stays with one sender until the
+// transfer completes or that sender stops responding.
+func TestSnapshotReceiverStaysWithOneSender(t *testing.T) {
 	l := boot(t, 1, 3)
 	chunk := func(at Slot, offset int) SnapshotChunk { return SnapshotChunk{at, offset, make([]byte, 10), 30} }
 	l.receive(2, chunk(6, 0))
@@ -326,7 +330,7 @@ func TestSnapshotsOfTwoServers(t *testing.T) {
 	}
 	l.receive(2, chunk(6, 10))
 	l.expect("2 SnapshotRequest(at 6 from 20)")
-	l.receive(2, chunk(8, 0)) // the other server has a newer one by now
+	l.receive(2, chunk(8, 0)) // the current sender has switched to a newer snapshot
 	l.expect("2 SnapshotRequest(at 8 from 10)")
 	l.expire(CatchUpTimer)
 	l.expect("2 SnapshotRequest(at 8 from 10)")
@@ -339,21 +343,21 @@ func TestSnapshotsOfTwoServers(t *testing.T) {
 	l.expect("3 SnapshotRequest(at 4 from 20)")
 }
 
-// Damage may remove a whole configuration, with the values that an acceptor accepted in
-// it. The acceptor must not rely on the leader of an older configuration, which may not
-// know the newer one either.
+// Corruption may erase an acceptor's knowledge of a whole configuration, including the values
+// that it accepted there. The leader of an older configuration must not be able to end the
+// repair, because that leader may not know about the newer configuration either.
 func TestRepairAcrossConfigurations(t *testing.T) {
 	for _, way := range []Reconfiguration{ByWindow, ByStop} {
 		config := DefaultConfig([]node.ID{1, 2, 3, 6, 7})
 		config.Window, config.LearningRounds, config.Reconfiguration = 8, 0, way
-		config.AskFirst = false // a trial for 1.4 would be refused after 1.2
+		config.AskFirst = false // a pre-vote for ballot 1.4 would be denied after ballot 1.2
 		s := newGroup(t, config, 1, 2, 3, 4, 5, 6, 7)
 		a := s.servers[1]
 		s.elect(2, 1, 3, 6, 7)
 		s.serve(2, request(7), 1, 3, 6, 7)
-		s.elect(3, 6, 7) // in 2.3
-		s.beat(2, 6)     // and S2 hears of it
-		s.elect(2, 6, 7) // in 3.2, which S3 does not know of
+		s.elect(3, 6, 7) // S3 leads ballot 2.3
+		s.beat(2, 6)     // S2 learns of that ballot
+		s.elect(2, 6, 7) // S2 leads ballot 3.2, without S3's knowledge
 		s.servers[2].receive(99, rsm.ChangeMembership{ID: 1, Servers: []node.ID{1, 4, 5}})
 		for range 10 {
 			s.flush(2, 6, 7)
@@ -363,7 +367,7 @@ func TestRepairAcrossConfigurations(t *testing.T) {
 			s.exchange(id, 2)
 			require.Equal(t, []node.ID{1, 4, 5}, s.servers[id].server.Memberships()[0].Servers)
 		}
-		s.elect(4, 1) // in 1.4: the new members have promised no more
+		s.elect(4, 1) // S4 leads ballot 1.4, because the new members have promised nothing higher
 		s.serve(4, request(8), 1)
 		slot := s.chosen(4)
 
@@ -379,8 +383,8 @@ func TestRepairAcrossConfigurations(t *testing.T) {
 		require.Equal(t, s.chosen(3), a.server.Chosen())
 		require.True(t, a.server.Damaged())
 
-		s.beat(4, 1) // which hears of 2.3; S3 is no member any more, so it prepares
-		s.beat(4, 5) // 3.4
+		s.beat(4, 1) // S4 learns of ballot 2.3, and prepares again because S3 has been removed
+		s.beat(4, 5) // S4 wins ballot 3.4
 		require.Equal(t, leading, s.servers[4].server.role)
 		for range 4 {
 			s.beat(4, 1, 5)
@@ -388,6 +392,6 @@ func TestRepairAcrossConfigurations(t *testing.T) {
 		}
 		require.False(t, a.server.Damaged())
 		require.Equal(t, request(8), a.server.At(slot).Request)
-		require.NoError(t, s.judge.CheckAll())
+		require.NoError(t, s.checker.CheckAll())
 	}
 }

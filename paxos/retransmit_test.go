@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWhenAGapIsReported(t *testing.T) {
+func TestGapReportsAreDelayedAndRateLimited(t *testing.T) {
 	l := boot(t, 1, 3)
 	accept := func(slot Slot) {
 		l.receive(3, Accept{Ballot: b(1, 3), First: slot, Requests: requests(7)})
@@ -33,8 +33,8 @@ func TestWhenAGapIsReported(t *testing.T) {
 	l.expect("3 Missing(1.3 2)", "3 Missing(1.3 4)", "3 Accepted(1.3 7)")
 }
 
-// The report or the retransmission may be lost, so the acceptor repeats the report as soon as a Raft
-// follower would, without waiting for another reordering window.
+// The report or the retransmission may be lost, so the acceptor repeats the report as soon as a
+// Raft follower would, without waiting for another reordering window.
 func TestGapIsReportedUntilItIsFilled(t *testing.T) {
 	l := boot(t, 1, 3)
 	accept := func(slot Slot) {
@@ -56,7 +56,7 @@ func TestGapIsReportedUntilItIsFilled(t *testing.T) {
 	l.expect("3 Accepted(1.3 1-7)")
 }
 
-func TestGapIsReportedImmediatelyAfterALoss(t *testing.T) {
+func TestGapIsReportedImmediatelyAfterRecentLoss(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.receive(3, Accept{Ballot: b(1, 3), First: 1, Requests: requests(7)})
 	l.receive(3, Accept{Ballot: b(1, 3), First: 3, Requests: requests(7), Chosen: 2})
@@ -65,8 +65,9 @@ func TestGapIsReportedImmediatelyAfterALoss(t *testing.T) {
 	l.expect("3 Missing(1.3 4)", "3 Accepted(1.3 5)")
 }
 
-// Some slot is always missing, but no slot is missing for long.
-func TestOverlappingGapsAreNotALoss(t *testing.T) {
+// Under constant reordering, there is always a gap, but no single slot is missing for long
+// enough to be reported as lost.
+func TestReorderingIsNotReportedAsLoss(t *testing.T) {
 	l := boot(t, 1, 3)
 	for _, slot := range []Slot{1, 3, 5, 2, 7, 4, 9, 6, 11, 8, 13, 10} {
 		l.clock += l.config.HeartbeatInterval / 5

@@ -12,10 +12,10 @@ import (
 	"quorumlab/sim"
 )
 
-// leaderCounter counts new leaders.
+// leaderCounter counts how often a server becomes the leader.
 type leaderCounter struct {
 	count int
-	last  time.Duration // began
+	last  time.Duration // when the latest leader was elected
 }
 
 func (r *leaderCounter) Observe(e *sim.Event) {
@@ -25,10 +25,10 @@ func (r *leaderCounter) Observe(e *sim.Event) {
 	}
 }
 
-// The network's round trip takes up to four times the longest timeout. After some
-// seconds, a leader lasts, and so does the next one after it has crashed. If servers
-// never increase their timeouts, each ballot ends before its promises arrive.
-func TestANetworkSlowerThanTheTimeouts(t *testing.T) {
+// With a round trip of up to four times the maximum leader timeout, backoff lets the cluster
+// settle on a leader within seconds, and again after that leader crashes. Without backoff, each
+// ballot times out before its promises arrive.
+func TestBackoffElectsLeaderOnSlowNetwork(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, n := range []int{3, 5} {
 		for _, latency := range []sim.Distribution{
@@ -60,7 +60,7 @@ func TestANetworkSlowerThanTheTimeouts(t *testing.T) {
 					c, r = newClusterWith(world, n, func(s *paxos.Config) { s.MaxPatience, s.PromiseFirst = 1, false }), &leaderCounter{}
 					c.Observe(r)
 					require.NoError(t, c.Run(80*seconds))
-					require.Positive(t, r.count, "a ballot without a timeout can be won")
+					require.Positive(t, r.count, "without PromiseFirst, a ballot has no timeout and must eventually win")
 				}
 			})
 		}

@@ -7,8 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Long commands cause a snapshot before there are many slots, and fewer of them stay.
-func TestSnapshotBytes(t *testing.T) {
+// Large commands trigger a snapshot before SnapshotSlots is reached, and reduce the number of
+// slots that the log retains.
+func TestLargeCommandsTriggerSnapshot(t *testing.T) {
 	l := boot(t, 1, 3)
 	length := len(requests(5)[0].Command)
 	l.server.config.SnapshotBytes = 3 * length
@@ -24,7 +25,8 @@ func TestSnapshotBytes(t *testing.T) {
 	require.EqualValues(t, 4, l.server.First())
 }
 
-// A backlog that is chosen at once is not written again for each snapshot in it.
+// If a backlog that spans many snapshot intervals is chosen in one step, the server does not
+// rewrite the backlog for each interval.
 func TestBacklogTakesOneSnapshot(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.server.config.SnapshotSlots = 10
@@ -33,5 +35,5 @@ func TestBacklogTakesOneSnapshot(t *testing.T) {
 	l.receive(2, Accept{b(1, 2), 206, requests(6), 205, 0, 0})
 	at, _ := l.server.Snapshot()
 	require.EqualValues(t, 200, at)
-	require.Less(t, int(l.server.log.Appended()-before), 20, "records")
+	require.Less(t, int(l.server.log.Appended()-before), 20, "the backlog must not be rewritten for each snapshot interval")
 }

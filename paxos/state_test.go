@@ -38,7 +38,7 @@ func TestState(t *testing.T) {
 	require.Equal(t, state, again)
 
 	state.Memberships[0].Servers[0] = 9
-	require.Equal(t, []node.ID{1, 2, 3}, l.server.Memberships()[0].Servers, "a viewer shares nothing with the server")
+	require.Equal(t, []node.ID{1, 2, 3}, l.server.Memberships()[0].Servers, "State must not share memory with the server")
 
 	damaged := newDamaged(t)
 	require.Contains(t, damaged.server.State().String(), "; damaged, to be repaired through 1025")

@@ -13,7 +13,7 @@ func TestLogEntryShowsMembershipChange(t *testing.T) {
 	c := newGrowingCluster(sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Constant(ms)}}, 4, func(s *paxos.Config) {
 		s.SnapshotSlots = 0
 	})
-	a := c.addAdministrator(order{seconds, change(1, 2, 3, 4)})
+	a := c.addAdministrator(adminStep{seconds, change(1, 2, 3, 4)})
 	for a.done == 0 {
 		require.Less(t, c.Now(), 10*seconds)
 		require.True(t, c.Step())

@@ -9,9 +9,9 @@ import (
 	"quorumlab/node"
 )
 
-// bootStopping starts a server of a cluster in which membership changes stop the
-// configuration.
-func bootStopping(t testing.TB, id node.ID) *lone {
+// bootByStop starts a server of a three-server cluster that changes its membership with stop
+// commands.
+func bootByStop(t testing.TB, id node.ID) *fixture {
 	l := boot(t, id, 3)
 	l.config.Reconfiguration, l.config.LearningRounds = ByStop, 0
 	l.server.config = l.config
@@ -22,21 +22,22 @@ func stopIn(slot Slot, b Ballot, servers ...node.ID) Proposal {
 	return Proposal{slot, b, membershipRequest(9, servers)}
 }
 
-// A stop and a value in a later slot can't both have been chosen.
+// A stop command and a value in a later slot cannot both have been chosen, so the higher ballot
+// wins.
 func TestSettleStops(t *testing.T) {
 	value := func(slot Slot, b Ballot) Proposal { return Proposal{slot, b, request(5)} }
 	for name, test := range map[string]struct {
 		reported []Proposal
 		want     string
 	}{
-		"no stop":                      {[]Proposal{value(1, b(1, 1)), value(2, b(2, 2))}, "[1=5/1@1.1 2=5/1@2.2]"},
-		"a stop is the last":           {[]Proposal{value(1, b(1, 1)), stopIn(2, b(1, 1), 4)}, "[1=5/1@1.1 2=members [4]@1.1]"},
-		"what is lower is left out":    {[]Proposal{stopIn(1, b(2, 1), 4), value(2, b(1, 2)), value(3, b(1, 2))}, "[1=members [4]@2.1]"},
-		"a hole after it":              {[]Proposal{stopIn(1, b(2, 1), 4), {}, value(3, b(1, 2))}, "[1=members [4]@2.1]"},
-		"what is higher takes over":    {[]Proposal{stopIn(1, b(1, 1), 4), value(2, b(2, 2))}, "[0=no-op@0.0 2=5/1@2.2]"},
-		"even far behind":              {[]Proposal{stopIn(1, b(1, 1), 4), value(2, b(1, 2)), value(3, b(2, 2))}, "[0=no-op@0.0 2=5/1@1.2 3=5/1@2.2]"},
-		"a later stop takes over":      {[]Proposal{stopIn(1, b(1, 1), 4), stopIn(2, b(2, 2), 5), value(3, b(1, 3))}, "[0=no-op@0.0 2=members [5]@2.2]"},
-		"an earlier stop is as strong": {[]Proposal{stopIn(1, b(3, 1), 4), stopIn(2, b(2, 2), 5)}, "[1=members [4]@3.1]"},
+		"no stop":               {[]Proposal{value(1, b(1, 1)), value(2, b(2, 2))}, "[1=5/1@1.1 2=5/1@2.2]"},
+		"stop in the last slot": {[]Proposal{value(1, b(1, 1)), stopIn(2, b(1, 1), 4)}, "[1=5/1@1.1 2=members [4]@1.1]"},
+		"later values with lower ballots are dropped": {[]Proposal{stopIn(1, b(2, 1), 4), value(2, b(1, 2)), value(3, b(1, 2))}, "[1=members [4]@2.1]"},
+		"hole after the stop":                         {[]Proposal{stopIn(1, b(2, 1), 4), {}, value(3, b(1, 2))}, "[1=members [4]@2.1]"},
+		"later value with a higher ballot wins":       {[]Proposal{stopIn(1, b(1, 1), 4), value(2, b(2, 2))}, "[0=no-op@0.0 2=5/1@2.2]"},
+		"higher ballot two slots later wins":          {[]Proposal{stopIn(1, b(1, 1), 4), value(2, b(1, 2)), value(3, b(2, 2))}, "[0=no-op@0.0 2=5/1@1.2 3=5/1@2.2]"},
+		"later stop with a higher ballot wins":        {[]Proposal{stopIn(1, b(1, 1), 4), stopIn(2, b(2, 2), 5), value(3, b(1, 3))}, "[0=no-op@0.0 2=members [5]@2.2]"},
+		"earlier stop with a higher ballot wins":      {[]Proposal{stopIn(1, b(3, 1), 4), stopIn(2, b(2, 2), 5)}, "[1=members [4]@3.1]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			require.Equal(t, test.want, summary(settleStops(test.reported)))
@@ -44,10 +45,10 @@ func TestSettleStops(t *testing.T) {
 	}
 }
 
-// A leader that has proposed a stop waits until it is chosen, and then continues with
-// the new members.
-func TestNothingIsProposedAfterAStop(t *testing.T) {
-	l := bootStopping(t, 1)
+// After proposing a stop command, a leader proposes nothing until it is chosen, and then
+// continues with the new members.
+func TestLeaderWaitsUntilStopIsChosen(t *testing.T) {
+	l := bootByStop(t, 1)
 	l.lead(2)
 	l.server.Receive(1001, request(5))
 	l.server.enqueue(membershipRequest(9, []node.ID{1, 4, 5}))
@@ -66,9 +67,9 @@ func TestNothingIsProposedAfterAStop(t *testing.T) {
 	l.expect("4 Accept(1.1 3=[6/1] chosen=2)", "5 Accept(1.1 3=[6/1] chosen=2)")
 }
 
-// An acceptor only accepts proposals of the configuration that it considers current.
-func TestAnAcceptorKnowsItsConfiguration(t *testing.T) {
-	l := bootStopping(t, 1)
+// An acceptor accepts proposals only from the configuration that it considers current.
+func TestAcceptorIgnoresOtherConfigurations(t *testing.T) {
+	l := bootByStop(t, 1)
 	l.receive(2, Accept{b(1, 2), 3, requests(7), 2, 3, 0})
 	l.expect("2 CatchUpRequest(from 1)")
 	require.Zero(t, l.server.Last())
@@ -80,34 +81,34 @@ func TestAnAcceptorKnowsItsConfiguration(t *testing.T) {
 	require.Equal(t, "[3=7/1@1.2]", summary(l.server.slots.after(2)))
 }
 
-// A removed server still answers others that are behind, because they may have lost
-// what they knew.
-func TestWhoIsBehindIsTold(t *testing.T) {
-	l := bootStopping(t, 1)
+// A removed server still responds to lagging servers, because they may have lost values that
+// they had learned.
+func TestRemovedServerRespondsToLaggingServers(t *testing.T) {
+	l := bootByStop(t, 1)
 	l.receive(2, CatchUp{1, append(requests(5), membershipRequest(9, []node.ID{2, 3, 4})), 2})
 	l.receive(3, Known{Chosen: 2})
 	l.expire(LeaderTimer)
-	l.expect() // the others know the chosen values too
+	l.expect() // the other servers already know the chosen values
 	l.receive(3, Known{Chosen: 1})
 	l.expect("3 Known(chosen=2, answered)")
 	l.receive(3, Known{Chosen: 1, Answered: true})
-	l.expect() // otherwise late copies would cause more and more messages
+	l.expect() // responding to a response would let delayed duplicates multiply
 }
 
-// A leader may not know that its configuration has ended, if the stop was chosen in
-// another server's ballot. It proposes the stop again. The acceptors accept nothing
-// from that configuration, but still hear from their leader. So they tell it, and it
-// gives up its ballot.
-func TestALeaderLearnsThatItsConfigurationIsOver(t *testing.T) {
+// If a stop command was chosen in another server's ballot, a leader may not know that its
+// configuration has ended, and proposes the command again. The acceptors accept nothing from
+// that configuration but still hear from the leader, so they notify it, and it abandons its
+// ballot.
+func TestLeaderOfStoppedConfigurationStepsDown(t *testing.T) {
 	stop := stopIn(2, b(1, 2), 1, 2, 4)
-	for _, behind := range []bool{false, true} { // so far that it needs a snapshot
-		ahead, l := bootStopping(t, 2), bootStopping(t, 1)
+	for _, behind := range []bool{false, true} { // whether the leader is so far behind that it needs a snapshot
+		ahead, l := bootByStop(t, 2), bootByStop(t, 1)
 		ahead.receive(3, CatchUp{1, append(requests(5), stop.Request), 2})
 		if behind {
 			ahead.server.config.SnapshotKeep = 0
 			ahead.server.takeSnapshot()
 		}
-		l.receive(2, Accept{Ballot: b(1, 2), First: 1, Requests: requests(5), Since: 1}) // raises its ballots
+		l.receive(2, Accept{Ballot: b(1, 2), First: 1, Requests: requests(5), Since: 1}) // so that the server's next ballot is higher than 1.2
 		l.expire(LeaderTimer)
 		ballot := l.server.ballot
 		l.sent = nil
@@ -126,7 +127,7 @@ func TestALeaderLearnsThatItsConfigurationIsOver(t *testing.T) {
 		} else {
 			l.receive(2, CatchUp{1, requests(5), 1})
 			_, leads = l.server.Leads()
-			require.True(t, leads, "that is what it would propose again")
+			require.True(t, leads, "learning a value before the stop must not depose the leader")
 			l.receive(2, CatchUp{1, append(requests(5), stop.Request), 2})
 		}
 		_, leads = l.server.Leads()
@@ -136,10 +137,11 @@ func TestALeaderLearnsThatItsConfigurationIsOver(t *testing.T) {
 	}
 }
 
-// When a configuration stops, values accepted in its later slots are dropped, also
-// after a restart. Values accepted since then are kept.
-func TestVotesOfAStoppedConfigurationAreVoid(t *testing.T) {
-	l := bootStopping(t, 1)
+// When a configuration stops, an acceptor drops the values that it accepted in later slots, and
+// they do not reappear after a restart. It keeps values that it accepts in the new
+// configuration.
+func TestStopDiscardsLaterAcceptances(t *testing.T) {
+	l := bootByStop(t, 1)
 	l.receive(2, Accept{b(1, 2), 1, requests(5, 6, 7, 8), 0, 1, 0})
 	l.sent = nil
 	l.receive(3, CatchUp{1, append(requests(5), membershipRequest(9, []node.ID{1, 2, 4})), 2})
@@ -154,9 +156,10 @@ func TestVotesOfAStoppedConfigurationAreVoid(t *testing.T) {
 	require.Equal(t, "[4=9/1@2.3]", summary(l.server.slots.after(2)))
 }
 
-// The same, if the server learns of the stop from a snapshot.
-func TestASnapshotVoidsVotesOfAStoppedConfiguration(t *testing.T) {
-	ahead, l := bootStopping(t, 2), bootStopping(t, 1)
+// An acceptor also drops the values that follow a stop command if it learns of the stop from a
+// snapshot.
+func TestStopInSnapshotDiscardsLaterAcceptances(t *testing.T) {
+	ahead, l := bootByStop(t, 2), bootByStop(t, 1)
 	ahead.receive(3, CatchUp{1, append(requests(5), membershipRequest(9, []node.ID{1, 2, 4})), 2})
 	ahead.server.takeSnapshot()
 	l.receive(3, Accept{b(1, 3), 1, requests(5, 6, 7), 0, 1, 0})
@@ -168,10 +171,10 @@ func TestASnapshotVoidsVotesOfAStoppedConfiguration(t *testing.T) {
 	require.Empty(t, l.server.slots.after(2))
 }
 
-// If an acceptor doesn't know the current configuration yet, its reports belong to an
-// older one and are ignored, whatever their ballot.
-func TestReportsOfAStoppedConfigurationAreDisregarded(t *testing.T) {
-	l := bootStopping(t, 1)
+// If an acceptor does not know the current configuration yet, the values in its promise belong
+// to an older configuration. The leader ignores them, whatever their ballots.
+func TestLeaderIgnoresValuesFromStoppedConfiguration(t *testing.T) {
+	l := bootByStop(t, 1)
 	l.receive(3, CatchUp{1, append(requests(5), membershipRequest(9, []node.ID{1, 2, 4})), 2})
 	l.expire(LeaderTimer)
 	l.receive(2, Promise{Ballot: l.server.ballot, Chosen: 1, Since: 1, Accepted: []Proposal{{3, b(1, 2), request(6)}}})
@@ -181,11 +184,11 @@ func TestReportsOfAStoppedConfigurationAreDisregarded(t *testing.T) {
 	require.Zero(t, l.server.At(3).Slot)
 }
 
-// An acceptor may know the next configuration before the leader does. Its report counts
-// once the leader knows it too.
-func TestReportsOfTheNextConfiguration(t *testing.T) {
-	l := bootStopping(t, 1)
-	l.receive(2, Accept{Ballot: b(1, 2), First: 1, Requests: requests(5), Since: 1}) // raises its ballots
+// An acceptor may learn of the next configuration before the leader does. The leader adopts the
+// values in that acceptor's promise once it has reached the same configuration.
+func TestLeaderAdoptsValuesFromNextConfiguration(t *testing.T) {
+	l := bootByStop(t, 1)
+	l.receive(2, Accept{Ballot: b(1, 2), First: 1, Requests: requests(5), Since: 1}) // so that the server's next ballot is higher than 1.2
 	l.expire(LeaderTimer)
 	ballot := l.server.ballot
 	l.receive(3, Promise{Ballot: ballot, Chosen: 2, Since: 3, Accepted: []Proposal{{3, b(1, 3), request(9)}}})
@@ -199,10 +202,10 @@ func TestReportsOfTheNextConfiguration(t *testing.T) {
 	require.Equal(t, "[3=9/1@2.1 4=6/1@2.1]", summary(l.server.slots.after(2)))
 }
 
-// A snapshot may be due in the slot of the stop itself. Later records must not say that
-// values dropped by the stop were accepted in the new configuration.
-func TestASnapshotInTheSlotOfAStop(t *testing.T) {
-	l := bootStopping(t, 1)
+// If a snapshot is taken in the slot of a stop command, the log records that follow must not
+// attribute the dropped values to the new configuration.
+func TestSnapshotAtStopDoesNotRestoreDroppedValues(t *testing.T) {
+	l := bootByStop(t, 1)
 	l.config.SnapshotSlots = 2
 	l.server.config = l.config
 	l.receive(2, Accept{b(1, 2), 1, requests(5, 6, 7, 8), 0, 1, 0})
@@ -213,11 +216,11 @@ func TestASnapshotInTheSlotOfAStop(t *testing.T) {
 	require.Empty(t, l.server.slots.after(2))
 }
 
-// A starting server applies the values that it knows to be chosen. It may take a
-// snapshot before it reaches the stop.
-func TestASnapshotOnTheWayToAStop(t *testing.T) {
+// While replaying chosen values at startup, a server may take a snapshot before it reaches a
+// stop command. It must keep the values that it accepted in the later configuration.
+func TestSnapshotDuringReplayKeepsLaterAcceptances(t *testing.T) {
 	one, two := membershipRequest(8, []node.ID{1, 2, 4}), membershipRequest(9, []node.ID{1, 2, 3})
-	l := bootStopping(t, 1)
+	l := bootByStop(t, 1)
 	l.receive(2, CatchUp{1, append(requests(5, 6), one), 3})
 	l.receive(2, CatchUp{4, append(requests(7, 8), two), 6})
 	l.receive(2, Accept{b(1, 2), 8, requests(9), 6, 7, 0})
@@ -229,10 +232,11 @@ func TestASnapshotOnTheWayToAStop(t *testing.T) {
 	}
 }
 
-// If a crash removes the snapshot from which a server knew its configuration, no server
-// was told of the values accepted in it. The server must drop them.
-func TestAConfigurationIsLostWithTheSnapshot(t *testing.T) {
-	ahead, l := bootStopping(t, 2), bootStopping(t, 1)
+// If a crash loses the snapshot from which a server learned its configuration, the server must
+// drop the values that it accepted in that configuration. This is safe, because it never
+// acknowledged them.
+func TestValuesAreDroppedIfConfigurationIsLost(t *testing.T) {
+	ahead, l := bootByStop(t, 2), bootByStop(t, 1)
 	ahead.receive(3, CatchUp{1, append(requests(5), membershipRequest(9, []node.ID{1, 2, 4})), 2})
 	ahead.server.takeSnapshot()
 	at, snapshot := ahead.server.Snapshot()

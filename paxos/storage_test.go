@@ -25,7 +25,7 @@ var records = map[string]struct {
 	"learned": {appendLearned(nil, 1, requests(7)), learnedRecord{1, requests(7)}},
 }
 
-func TestRecords(t *testing.T) {
+func TestRecordsRoundTrip(t *testing.T) {
 	for name, r := range records {
 		t.Run(name, func(t *testing.T) {
 			decoded, err := decodeRecord(r.encoded)
@@ -38,16 +38,16 @@ func TestRecords(t *testing.T) {
 func TestMalformedRecords(t *testing.T) {
 	long := appendLearned(nil, 1, requests(7))
 	for name, record := range map[string][]byte{
-		"empty":               {},
-		"unknown kind":        {9, 1},
-		"no ballot":           {acceptedKind},
-		"something after it":  append(appendDamaged(nil, 3), 0),
-		"slot zero":           appendLearned(nil, 0, requests(7)),
-		"cut in a request":    long[:len(long)-1],
-		"length beyond it":    {learnedKind, 1, 1, 1, 200, 1, 0},
-		"number without end":  {acceptedKind, 255, 255},
-		"number too large":    {acceptedKind, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 1},
-		"only part of a head": {learnedKind, 1, 1},
+		"empty":                     {},
+		"unknown kind":              {9, 1},
+		"no ballot":                 {acceptedKind},
+		"trailing bytes":            append(appendDamaged(nil, 3), 0),
+		"slot zero":                 appendLearned(nil, 0, requests(7)),
+		"truncated request":         long[:len(long)-1],
+		"length exceeds the record": {learnedKind, 1, 1, 1, 200, 1, 0},
+		"unterminated varint":       {acceptedKind, 255, 255},
+		"number too large":          {acceptedKind, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 1},
+		"truncated header":          {learnedKind, 1, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := decodeRecord(record)
@@ -61,14 +61,14 @@ func TestMalformedSnapshots(t *testing.T) {
 		"before the first slot": {0, 0, 0, 1, 0, 0, 1, 1},
 		"no membership":         {0, 1, 0, 0},
 		"no servers":            {0, 1, 0, 1, 0, 0, 0},
-		"a server twice":        {0, 1, 0, 1, 0, 0, 2, 1, 1},
+		"duplicate server":      {0, 1, 0, 1, 0, 0, 2, 1, 1},
 		"cut short":             {0, 1, 0, 1, 0, 0, 3, 1, 2},
 	} {
 		require.ErrorIs(t, boot(t, 1, 3).server.restore(blob.Of(encoded)), errSnapshot, name)
 	}
 }
 
-func TestAPromiseOfTheWrongLengthEndsTheServer(t *testing.T) {
+func TestServerExitsOnPromiseOfWrongLength(t *testing.T) {
 	for _, length := range []int{promiseSize - 1, promiseSize + 1} {
 		l := boot(t, 1, 3)
 		require.NoError(t, l.server.log.ReplaceCopies(promiseName, make([]byte, length)))
@@ -79,7 +79,7 @@ func TestAPromiseOfTheWrongLengthEndsTheServer(t *testing.T) {
 	}
 }
 
-func TestAMalformedRecordEndsTheServer(t *testing.T) {
+func TestServerExitsOnMalformedRecord(t *testing.T) {
 	l := boot(t, 1, 3)
 	require.True(t, l.server.write([]byte{9}))
 	l.server.log.Flush()
@@ -89,9 +89,10 @@ func TestAMalformedRecordEndsTheServer(t *testing.T) {
 	require.ErrorContains(t, l.exited, "record 1")
 }
 
-// A crash may keep the record of an accepted value but not the promise written with it.
-// The promise must survive when a snapshot replaces the record.
-func TestAPromiseOutlivesTheRecordThatSaysSo(t *testing.T) {
+// A crash may preserve the record of an accepted value, but lose the promise that was written
+// with it. The server recovers the promise from that record, and must keep it when a snapshot
+// replaces the record.
+func TestPromiseRecoveredFromLogSurvivesCompaction(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.config.SnapshotSlots, l.config.SnapshotKeep = 2, 0
 	l.server.config = l.config
@@ -106,9 +107,9 @@ func TestAPromiseOutlivesTheRecordThatSaysSo(t *testing.T) {
 	l.sync()
 	require.Equal(t, b(2, 3), l.server.Promised())
 
-	l.receive(2, CatchUp{1, requests(7, 8, 9, 5), 4}) // and then a snapshot
+	l.receive(2, CatchUp{1, requests(7, 8, 9, 5), 4}) // triggers a snapshot
 	require.EqualValues(t, 5, l.server.First())
-	l.receive(2, CatchUp{5, requests(6), 5}) // says that its segment is durable
+	l.receive(2, CatchUp{5, requests(6), 5}) // this record marks the new log segment as durable
 	l.receive(2, CatchUp{6, requests(6), 6})
 	l.restart()
 	require.EqualValues(t, 6, l.server.Chosen())
@@ -146,17 +147,17 @@ func FuzzDecodeRecord(f *testing.F) {
 	})
 }
 
-// Records written after a snapshot was installed say what is chosen. If a crash or
-// damage removes the snapshot, they must not make older records in its slots count as
-// chosen, because another value may have been chosen there.
-func TestASnapshotIsLostThatWasInstalled(t *testing.T) {
+// Log records that follow an installed snapshot state which slots are chosen. If the snapshot is
+// then lost or corrupted, the server must not treat older accepted values in those slots as
+// chosen, because different values may have been chosen there.
+func TestLostSnapshotDoesNotMakeOldValuesChosen(t *testing.T) {
 	ahead := boot(t, 2, 3)
 	ahead.server.config.SnapshotSlots = 4
 	ahead.receive(3, CatchUp{1, requests(8, 7, 6, 5), 4})
 	_, snapshot := ahead.server.Snapshot()
-	for name, lose := range map[string]func(l *lone){
-		"by a crash": func(l *lone) { require.NoError(t, l.disk.Remove(snapshotName)) },
-		"to damage":  func(l *lone) { l.disk.Damage(snapshotName, 9) },
+	for name, lose := range map[string]func(l *fixture){
+		"lost in a crash": func(l *fixture) { require.NoError(t, l.disk.Remove(snapshotName)) },
+		"corrupted":       func(l *fixture) { l.disk.Damage(snapshotName, 9) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := boot(t, 1, 3)
@@ -173,11 +174,11 @@ func TestASnapshotIsLostThatWasInstalled(t *testing.T) {
 			require.NoError(t, l.exited)
 			require.Zero(t, l.server.Chosen())
 			require.Equal(t, []Proposal{{1, b(1, 2), request(9)}, {5, b(2, 3), request(3)}, {6, b(1, 2), request(9)}},
-				l.server.slots.after(0), "what was accepted is not forgotten")
+				l.server.slots.after(0), "accepted values must be retained")
 			l.receive(3, CatchUp{1, requests(8, 7, 6, 5, 3, 2), 6})
 			require.Equal(t, counterAt(8+7+6+5+3+2), l.counter.Snapshot())
 			l.restart()
-			require.EqualValues(t, 6, l.server.Chosen(), "what it has learned since")
+			require.EqualValues(t, 6, l.server.Chosen(), "values learned after the loss must survive a restart")
 			require.Equal(t, counterAt(8+7+6+5+3+2), l.counter.Snapshot())
 		})
 	}

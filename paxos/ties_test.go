@@ -11,8 +11,9 @@ import (
 	"quorumlab/rsm"
 )
 
-// Rivals may know of different ballots of the last election, and are still in one election.
-func TestTieOrderDecidesAmongRivals(t *testing.T) {
+// Competing proposers enter the same election even if they last saw different ballots of the
+// previous election, and TieOrder determines which of them has the higher ballot.
+func TestTieOrderRanksCompetingProposers(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		order := rapid.Permutation([]node.ID{1, 2, 3, 4, 5}).Draw(r, "order")
 		anyServer := rapid.SampledFrom(order)
@@ -35,7 +36,7 @@ func TestTieOrderDecidesAmongRivals(t *testing.T) {
 	})
 }
 
-func TestTrialOfARivalComesTooLate(t *testing.T) {
+func TestPreVoteIsDeniedOnceElectionHasStarted(t *testing.T) {
 	l := boot(t, 2, 3)
 	l.server.config.TieOrder = []node.ID{3, 2, 1}
 	l.receive(3, Prepare{Ballot: b(1, 3), First: 1})
@@ -43,10 +44,10 @@ func TestTrialOfARivalComesTooLate(t *testing.T) {
 	l.receive(1, Prepare{Ballot: b(3, 1), First: 1, Trial: true})
 	l.expect("1 " + Nack{Ballot: b(3, 1), Promised: b(1, 3)}.String())
 	l.receive(1, Prepare{Ballot: b(3, 1), First: 1})
-	require.Equal(t, 1, l.server.backoff.attempts, "both are in the first election")
+	require.Equal(t, 1, l.server.backoff.attempts, "both ballots must belong to the first election")
 }
 
-func TestSuccessorWinsTheTie(t *testing.T) {
+func TestTieOrderChoosesTransferTarget(t *testing.T) {
 	for want, order := range map[string][]node.ID{"2": {3, 2}, "3": {2, 3}} {
 		l := boot(t, 1, 3)
 		l.lead(2)

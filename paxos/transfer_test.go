@@ -10,8 +10,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// handingOver returns a leader that is transferring its leadership to server 2.
-func handingOver(t *testing.T) *lone {
+// transferringLeader returns a leader that is transferring its leadership to server 2.
+func transferringLeader(t *testing.T) *fixture {
 	l := boot(t, 1, 3)
 	l.lead(2)
 	l.receive(1001, rsm.TransferLeadership{To: 2})
@@ -19,10 +19,10 @@ func handingOver(t *testing.T) *lone {
 	return l
 }
 
-// Only one leadership transfer is in progress at a time. Administrators that request
-// the same one wait together.
-func TestTransfersAtATime(t *testing.T) {
-	l := handingOver(t)
+// Only one leadership transfer can be in progress. All administrators that request the same
+// transfer receive a response when it completes.
+func TestConcurrentTransferRequests(t *testing.T) {
+	l := transferringLeader(t)
 	l.receive(1002, rsm.TransferLeadership{To: 3})
 	l.expect("1002 AdminReply(id=0 refused leader=1): another hand-over is under way")
 	for _, again := range []struct{ from, to node.ID }{{1001, 2}, {1002, 2}, {1003, 0}} {
@@ -37,23 +37,23 @@ func TestTransfersAtATime(t *testing.T) {
 	require.NotContains(t, l.timers, TransferTimer)
 }
 
-// The administrator learns whether the transfer has succeeded.
-func TestWhatBecomesOfATransfer(t *testing.T) {
+// The leader reports to the administrator whether the transfer succeeded.
+func TestTransferOutcomeIsReported(t *testing.T) {
 	for name, test := range map[string]struct {
-		ends  func(l *lone)
+		ends  func(l *fixture)
 		reply string
 	}{
-		"a third prepares": {func(l *lone) { l.receive(3, Nack{Ballot: b(1, 1), Promised: b(2, 3)}) }, "not leader leader=3"},
-		"a third leads":    {func(l *lone) { l.receive(3, Heartbeat{Ballot: b(2, 3)}) }, "not leader leader=3"},
-		"the other leads":  {func(l *lone) { l.receive(2, Heartbeat{Ballot: b(2, 2)}) }, "ok leader=2"},
-		"its own quorum is gone": {func(l *lone) {
+		"another server prepares": {func(l *fixture) { l.receive(3, Nack{Ballot: b(1, 1), Promised: b(2, 3)}) }, "not leader leader=3"},
+		"another server leads":    {func(l *fixture) { l.receive(3, Heartbeat{Ballot: b(2, 3)}) }, "not leader leader=3"},
+		"target leads":            {func(l *fixture) { l.receive(2, Heartbeat{Ballot: b(2, 2)}) }, "ok leader=2"},
+		"leader loses its quorum": {func(l *fixture) {
 			l.expire(QuorumTimer)
 			l.expire(QuorumTimer)
 		}, "not leader leader=0"},
-		"nothing": {func(l *lone) { l.expire(TransferTimer) }, "refused leader=1): the other server did not take over within a leader timeout"},
+		"timeout": {func(l *fixture) { l.expire(TransferTimer) }, "refused leader=1): the other server did not take over within a leader timeout"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := handingOver(t)
+			l := transferringLeader(t)
 			test.ends(l)
 			require.Contains(t, fmt.Sprint(l.sent), "1001 AdminReply(id=0 "+test.reply)
 			require.Zero(t, l.server.transfer.to)

@@ -9,19 +9,19 @@ import (
 )
 
 // bootPromisingLast starts S1 without PromiseFirst.
-func bootPromisingLast(t *testing.T, servers int) *lone {
+func bootPromisingLast(t *testing.T, servers int) *fixture {
 	l := boot(t, 1, servers)
 	l.config.PromiseFirst = false
 	l.restart()
 	return l
 }
 
-// A ballot is used again only if nothing was proposed in it.
-func TestUnpromisedBallotIsUsedAgain(t *testing.T) {
+// After a restart, a proposer may reuse a ballot only if it has proposed nothing in that ballot.
+func TestUnpromisedBallotIsReused(t *testing.T) {
 	l := bootPromisingLast(t, 3)
 	l.expire(LeaderTimer)
 	l.expect("2 Prepare(1.1 from 1)", "3 Prepare(1.1 from 1)")
-	require.NotContains(t, l.timers, LeaderTimer, "the ballot is good until a server objects")
+	require.NotContains(t, l.timers, LeaderTimer, "the ballot must have no timeout")
 
 	l.expire(HeartbeatTimer)
 	l.expect("2 Prepare(1.1 from 1)", "3 Prepare(1.1 from 1)")
@@ -35,28 +35,27 @@ func TestUnpromisedBallotIsUsedAgain(t *testing.T) {
 	l.expect("2 Prepare(2.1 from 1)", "3 Prepare(2.1 from 1)")
 }
 
-// A server makes its own promise last. Until then, it accepts values like any other
-// acceptor.
-func TestAProposerPromisesLast(t *testing.T) {
+// A proposer makes its own promise last, and until then accepts values like any other acceptor.
+func TestProposerPromisesLast(t *testing.T) {
 	l := bootPromisingLast(t, 5)
 	l.receive(3, Heartbeat{Ballot: b(1, 3)})
 	l.expire(LeaderTimer)
 	require.Equal(t, b(1, 3), l.server.Promised())
 	l.receive(2, Promise{Ballot: b(2, 1)})
-	require.Equal(t, b(1, 3), l.server.Promised(), "of five, two are not enough, with its own")
+	require.Equal(t, b(1, 3), l.server.Promised(), "the proposer must not promise until its own promise would complete a quorum")
 	delete(l.timers, LeaderTimer)
 	l.sent = nil
 	l.server.Receive(4, Promise{Ballot: b(2, 1)})
 	require.Equal(t, b(2, 1), l.server.Promised())
-	l.expect() // not durable yet
+	l.expect() // the promise is not durable yet
 	l.sync()
 	_, leads := l.server.Leads()
 	require.True(t, leads)
 }
 
-// If the server hears from the leader after all, it stops trying to replace it,
-// whatever the ballot.
-func TestAProposerGivesWayToALiveLeader(t *testing.T) {
+// A proposer that learns that the leader is still alive withdraws, even though its own ballot is
+// higher.
+func TestProposerYieldsToLiveLeader(t *testing.T) {
 	for name, m := range map[string]node.Message{
 		"heartbeat": Heartbeat{Ballot: b(1, 3)},
 		"accept":    Accept{Ballot: b(1, 3), First: 1, Requests: requests(7)},

@@ -11,7 +11,7 @@ import (
 // A server starts from a log written by WriteLog. Calling WriteLog again doesn't
 // overwrite the server's own changes.
 func TestWriteLog(t *testing.T) {
-	l := newLone(t, 1, DefaultConfig([]node.ID{1, 2, 3}))
+	l := newFixture(t, 1, DefaultConfig([]node.ID{1, 2, 3}))
 	past := []Proposal{{1, b(1, 2), request(5)}, {3, b(2, 3), request(6)}}
 	require.NoError(t, WriteLog(l, 1, past...))
 	l.start()
@@ -25,7 +25,7 @@ func TestWriteLog(t *testing.T) {
 	require.Equal(t, past, l.server.slots.after(0))
 }
 
-func TestWriteLogRefuses(t *testing.T) {
+func TestWriteLogRejectsInvalidInput(t *testing.T) {
 	l := boot(t, 1, 3)
 	for names, past := range map[string][]Proposal{
 		"accepted[1] has slot 2: it must be greater than 2":          {{2, b(1, 1), request(5)}, {2, b(1, 1), request(5)}},

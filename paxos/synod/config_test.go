@@ -29,8 +29,8 @@ func TestConfigValidate(t *testing.T) {
 		c := valid
 		change(&c)
 		require.ErrorContains(t, c.Validate(), names)
-		require.Panics(t, func() { NewAcceptor(&player{}, c) }, names)
-		require.Panics(t, func() { NewProposer(&player{}, c, "red") }, names)
-		require.Panics(t, func() { NewLearner(&player{}, c) }, names)
+		require.Panics(t, func() { NewAcceptor(&machine{}, c) }, names)
+		require.Panics(t, func() { NewProposer(&machine{}, c, "red") }, names)
+		require.Panics(t, func() { NewLearner(&machine{}, c) }, names)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"quorumlab/sim"
 )
 
-// Two proposers have different values. One of them is chosen.
+// Two proposers compete with different values, and exactly one value is chosen.
 func Example() {
 	config := synod.Config{
 		Proposers: []node.ID{1, 2},

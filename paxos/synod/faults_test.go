@@ -16,8 +16,8 @@ import (
 
 const ms = time.Millisecond
 
-// cluster returns a world with two or three proposers, some acceptors and two learners,
-// and checks their messages.
+// cluster returns a world with the given numbers of proposers and acceptors, and the IDs of its two
+// learners. Invariants checks every message that is sent.
 func cluster(config sim.Config, proposers, acceptors int, backoff time.Duration) (*sim.World, []node.ID) {
 	world := sim.New(config)
 	roles := synod.Config{Patience: 60 * ms, Backoff: backoff}
@@ -41,23 +41,24 @@ func cluster(config sim.Config, proposers, acceptors int, backoff time.Duration)
 	for range roles.Learners {
 		world.AddServer(func(env node.Env) node.Handler { return synod.NewLearner(env, roles) })
 	}
-	judge := synod.NewInvariants(roles, values...)
+	checker := synod.NewInvariants(roles, values...)
 	var said error
 	world.Observe(sim.ObserverFunc(func(e *sim.Event) {
 		if e.Kind == sim.Sent && said == nil {
-			said = judge.Sent(e.Machine, e.Message)
+			said = checker.Sent(e.Machine, e.Message)
 		}
 	}))
 	world.Watch(func(id node.ID, h node.Handler) error {
 		if said != nil {
 			return said
 		}
-		return judge.Check(id, h)
+		return checker.Check(id, h)
 	})
 	return world, roles.Learners
 }
 
-// learned returns the value that all learners know, or "" if they don't all know one.
+// learned requires all learners to agree, and returns their value, or "" if they have not
+// learned one.
 func learned(t *testing.T, world *sim.World, learners []node.ID) synod.Value {
 	var all synod.Value
 	for i, id := range learners {
@@ -70,9 +71,9 @@ func learned(t *testing.T, world *sim.World, learners []node.ID) synod.Value {
 	return all
 }
 
-// Under all faults, at most one value is chosen. After the faults, every learner knows
-// it.
-func TestFaults(t *testing.T) {
+// At most one value is chosen under random faults, and every learner learns it after the faults
+// end.
+func TestRandomFaults(t *testing.T) {
 	seeds := testflags.Amount[uint64](200, 2000)
 	const end = 600 * ms
 	for seed := range seeds {
@@ -102,8 +103,8 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// Without back-off, proposers that act at the same time interrupt each other again and
-// again. With it, duels end soon.
+// Without backoff, concurrent proposers pre-empt each other repeatedly. With backoff, duels end
+// quickly.
 func TestBackoffEndsDuels(t *testing.T) {
 	attempts := func(backoff time.Duration) (total int) {
 		for seed := range uint64(200) {
@@ -124,5 +125,5 @@ func TestBackoffEndsDuels(t *testing.T) {
 		return total
 	}
 	without, with := attempts(0), attempts(100*ms)
-	require.Greater(t, without, 2*with, "attempts until a value is learned")
+	require.Greater(t, without, 2*with, "backoff must more than halve the number of Prepares")
 }

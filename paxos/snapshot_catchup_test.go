@@ -10,10 +10,10 @@ import (
 	"quorumlab/sim"
 )
 
-// A server that is behind catches up, although the others take new snapshots faster
-// than they can send one. If it had to start again with each new snapshot, it would
-// apply nothing while clients send requests.
-func TestABusyServiceHandsOverASnapshot(t *testing.T) {
+// A lagging server catches up even if the other servers take new snapshots faster than they can
+// transfer one. If the transfer restarted with each new snapshot, the server would apply nothing
+// for as long as the clients kept sending requests.
+func TestSnapshotTransferCompletesUnderLoad(t *testing.T) {
 	testflags.OnlySlow(t)
 	for seed := range seedsOf(4, 1) {
 		world := sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Uniform(ms/2, 2*ms)}}
@@ -34,6 +34,6 @@ func TestABusyServiceHandsOverASnapshot(t *testing.T) {
 		lacks := c.server(c.Leader()).Chosen()
 		require.NoError(t, c.Run(3*seconds))
 		require.Greater(t, c.server(behind).Chosen(), lacks, "seed %d", seed)
-		require.NoError(t, c.judge.CheckAll())
+		require.NoError(t, c.checker.CheckAll())
 	}
 }

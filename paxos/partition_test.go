@@ -12,11 +12,11 @@ import (
 	"quorumlab/sim"
 )
 
-// Partial partitions, in which some servers can still reach some others. They are from
-// Omni-Paxos (EuroSys 2023), Howard and Abraham ("Raft does not Guarantee Liveness in
-// the face of Network Faults", 2020) and Cloudflare's outage of November 2020.
+// These tests cover partial network partitions, in which only some links between servers fail. The
+// partitions come from Omni-Paxos (EuroSys 2023), Howard and Abraham ("Raft does not Guarantee
+// Liveness in the face of Network Faults", 2020) and Cloudflare's outage of November 2020.
 
-// elections counts the new leaders.
+// elections counts how often a server becomes the leader.
 type elections int
 
 func (n *elections) Observe(e *sim.Event) {
@@ -25,7 +25,7 @@ func (n *elections) Observe(e *sim.Event) {
 	}
 }
 
-// cut leaves only the given links, in both directions, for a span.
+// cut returns faults that cut every link between n servers during span, except for the given links.
 func cut(span sim.Span, n int, links ...[2]node.ID) (faults sim.Schedule) {
 	works := make(map[[2]node.ID]bool)
 	for _, link := range links {
@@ -59,22 +59,22 @@ func TestPartialConnectivity(t *testing.T) {
 		leader  node.ID
 		faults  sim.Schedule
 		change  func(*paxos.Config)
-		serves  bool   // in the middle of it
-		changes [2]int // of leader, at least and at most
+		serves  bool   // whether requests complete during the partition
+		changes [2]int // minimum and maximum number of leader changes
 	}{
-		// Only the links to 1 work. The leader, 3, keeps its link to 1.
-		"quorum loss, plain":        {5, 3, quorumLoss, plain, true, [2]int{1, 100}},
-		"quorum loss, leader kept":  {5, 3, quorumLoss, keepOnly, false, [2]int{0, 0}},
-		"quorum loss, both":         {5, 3, quorumLoss, both, true, [2]int{1, 1}},
-		"constrained, both":         {5, 3, constrained, both, true, [2]int{1, 1}},
-		"chained, plain":            {3, 2, chained, plain, true, [2]int{10, 1000}},
-		"chained, both":             {3, 2, chained, both, true, [2]int{0, 0}},
-		"two outposts, both":        {5, 3, outposts, both, true, [2]int{0, 0}},
-		"deaf leader, leader kept":  {5, 3, deaf, keepOnly, false, [2]int{0, 0}},
-		"deaf leader, both":         {5, 3, deaf, both, true, [2]int{1, 2}},
-		"stranded leader, kept":     {5, 4, stranded, keepOnly, false, [2]int{0, 100}},
-		"stranded leader, both":     {5, 4, stranded, both, true, [2]int{1, 3}},
-		"a follower away, then not": {5, 3, away, both, true, [2]int{0, 0}},
+		// Only the links to S1 work, including the link from the leader, S3.
+		"quorum loss, plain":                      {5, 3, quorumLoss, plain, true, [2]int{1, 100}},
+		"quorum loss, KeepLeader only":            {5, 3, quorumLoss, keepOnly, false, [2]int{0, 0}},
+		"quorum loss, both":                       {5, 3, quorumLoss, both, true, [2]int{1, 1}},
+		"constrained, both":                       {5, 3, constrained, both, true, [2]int{1, 1}},
+		"chained, plain":                          {3, 2, chained, plain, true, [2]int{10, 1000}},
+		"chained, both":                           {3, 2, chained, both, true, [2]int{0, 0}},
+		"two partially connected followers, both": {5, 3, partialFollowers, both, true, [2]int{0, 0}},
+		"leader cannot receive, KeepLeader only":  {5, 3, inboundLoss, keepOnly, false, [2]int{0, 0}},
+		"leader cannot receive, both":             {5, 3, inboundLoss, both, true, [2]int{1, 2}},
+		"stranded leader, KeepLeader only":        {5, 4, stranded, keepOnly, false, [2]int{0, 100}},
+		"stranded leader, both":                   {5, 4, stranded, both, true, [2]int{1, 3}},
+		"isolated follower rejoins":               {5, 3, isolatedFollower, both, true, [2]int{0, 0}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range seedsOf(3, 1) {
@@ -82,7 +82,7 @@ func TestPartialConnectivity(t *testing.T) {
 					Seed: seed, Network: sim.Network{Latency: sim.Uniform(ms/2, 2*ms)},
 				}, test.n, test.change)
 				c.Inject(test.faults)
-				c.addClient(0, 1, test.leader) // so that it becomes leader
+				c.addClient(0, 1, test.leader) // the first request makes this server the leader
 				require.NoError(t, c.Run(cutStart))
 				require.Equal(t, test.leader, c.Leader())
 				k := c.addClient(0, 1<<30, test.leader)
@@ -97,9 +97,9 @@ func TestPartialConnectivity(t *testing.T) {
 
 				before = k.sequence
 				require.NoError(t, c.Run(cutEnd+2*seconds))
-				require.Greater(t, k.sequence, before+10, "after it ended, seed %d", seed)
+				require.Greater(t, k.sequence, before+10, "requests must complete after the partition heals, seed %d", seed)
 				require.LessOrEqual(t, int(changes), test.changes[1], "seed %d", seed)
-				require.NoError(t, c.judge.CheckAll())
+				require.NoError(t, c.checker.CheckAll())
 			}
 		})
 	}
@@ -107,25 +107,26 @@ func TestPartialConnectivity(t *testing.T) {
 
 var (
 	quorumLoss = cut(cutSpan, 5, [2]node.ID{1, 2}, [2]node.ID{1, 3}, [2]node.ID{1, 4}, [2]node.ID{1, 5})
-	// First, 1 falls behind. Then the leader, 3, is cut off, and the others only reach
-	// 1.
+	// S1 first falls behind. The leader, S3, is then isolated, and the other servers can reach
+	// only S1.
 	constrained = append(
 		sim.Schedule{sim.Partition{Span: sim.Between(500*ms, cutStart), Side: sim.Machine(1), Other: sim.Machine(3)}},
 		cut(cutSpan, 5, [2]node.ID{1, 2}, [2]node.ID{1, 4}, [2]node.ID{1, 5})...)
 	chained = cut(cutSpan, 3, [2]node.ID{1, 2}, [2]node.ID{1, 3})
-	// 1, 2 and 3 are connected. 4 only reaches 2, and 5 only reaches 3.
-	outposts = cut(cutSpan, 5, [2]node.ID{1, 2}, [2]node.ID{1, 3}, [2]node.ID{2, 3}, [2]node.ID{2, 4}, [2]node.ID{3, 5})
-	// The leader, 4, only reaches 2. 5 is down.
+	// S1, S2 and S3 are fully connected. S4 can reach only S2, and S5 can reach only S3.
+	partialFollowers = cut(cutSpan, 5, [2]node.ID{1, 2}, [2]node.ID{1, 3}, [2]node.ID{2, 3}, [2]node.ID{2, 4}, [2]node.ID{3, 5})
+	// The leader, S4, can reach only S2, and S5 is down.
 	stranded = append(
 		sim.Schedule{sim.Crash{Span: cutSpan, Target: sim.Machine(5)}},
 		cut(cutSpan, 5, [2]node.ID{1, 2}, [2]node.ID{1, 3}, [2]node.ID{2, 3}, [2]node.ID{2, 4})...)
-	deaf = sim.Schedule{sim.Partition{Span: cutSpan, Side: sim.Machine(3), Direction: sim.Inward}}
-	away = sim.Schedule{sim.Partition{Span: cutSpan, Side: sim.Machine(1)}}
+	inboundLoss      = sim.Schedule{sim.Partition{Span: cutSpan, Side: sim.Machine(3), Direction: sim.Inward}}
+	isolatedFollower = sim.Schedule{sim.Partition{Span: cutSpan, Side: sim.Machine(1)}}
 )
 
-// The longest time without service, in timeouts. A leader that is cut off steps down
-// after one timeout, and by then those of the others have nearly ended.
-func TestDownTimeIsAFewTimeouts(t *testing.T) {
+// The longest response gap is a small multiple of the leader timeout. A leader that loses its
+// quorum steps down after one timeout, by which time the other servers' timeouts have almost
+// expired.
+func TestDowntimeIsBoundedByLeaderTimeout(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, timeout := range []time.Duration{50 * ms, 500 * ms, 5 * seconds} {
 		c := newClusterWith(sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Uniform(ms/2, 2*ms)}}, 5,
@@ -148,6 +149,6 @@ func TestDownTimeIsAFewTimeouts(t *testing.T) {
 			}
 			longest = max(longest, c.Now()-since)
 		}
-		require.Less(t, longest, 8*timeout+patience, "timeout %v", timeout)
+		require.Less(t, longest, 8*timeout+clientTimeout, "timeout %v", timeout)
 	}
 }

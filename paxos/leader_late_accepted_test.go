@@ -9,9 +9,10 @@ import (
 	"quorumlab/sim"
 )
 
-// Leadership changes between three servers while many Accepted messages take longer
-// than a ballot lasts. They reach servers that are leader again.
-func TestLateAcceptancesAmongThreeServers(t *testing.T) {
+// Leadership moves between three servers while many Accepted messages are delayed beyond the end
+// of their ballot. The invariants must hold when those messages reach a server that is the
+// leader again.
+func TestDelayedAcceptancesAcrossLeaderChanges(t *testing.T) {
 	late := 0
 	for seed := range seedsOf(80, 40) {
 		c := newClusterWith(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Uniform(ms/2, 2*ms)}}, 3,
@@ -25,7 +26,7 @@ func TestLateAcceptancesAmongThreeServers(t *testing.T) {
 		}
 		c.Inject(faults)
 		require.NoError(t, c.Run(12*seconds), "seed %d", seed)
-		require.NoError(t, c.judge.CheckAll(), "seed %d", seed)
+		require.NoError(t, c.checker.CheckAll(), "seed %d", seed)
 		late += c.Marks()[string(paxos.LateAccepted)]
 	}
 	require.Positive(t, late)

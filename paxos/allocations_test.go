@@ -13,8 +13,8 @@ import (
 	"quorumlab/sim"
 )
 
-// burden is a client that keeps a number of commands of 16 bytes outstanding at a server.
-type burden struct {
+// closedLoopClient keeps a fixed number of 16-byte commands outstanding at a server.
+type closedLoopClient struct {
 	env         node.Env
 	to          node.ID
 	outstanding int
@@ -23,25 +23,25 @@ type burden struct {
 
 var sixteenBytes = rsm.Put("key-1", "value-01")
 
-func (l *burden) Start() {
+func (l *closedLoopClient) Start() {
 	for i := range l.outstanding {
 		l.env.Send(l.to, rsm.Request{Client: rsm.ClientID(i + 1), Sequence: 1, Command: sixteenBytes})
 	}
 }
 
-func (l *burden) Receive(from node.ID, m node.Message) {
+func (l *closedLoopClient) Receive(from node.ID, m node.Message) {
 	reply := m.(rsm.Reply)
 	l.answered++
 	l.env.Send(from, rsm.Request{Client: reply.Client, Sequence: reply.Sequence + 1, Command: sixteenBytes})
 }
 
-func (l *burden) Timeout(node.Timer)      {}
-func (l *burden) Synced(node.Sync, error) {}
+func (l *closedLoopClient) Timeout(node.Timer)      {}
+func (l *closedLoopClient) Synced(node.Sync, error) {}
 
-// A command costs five allocations on all machines together, including the client's:
-// one for each message except the Accept, which two servers share. Allocations that
-// many commands share add a little. With shared messages, there are fewer.
-func TestAllocationsOfACommand(t *testing.T) {
+// A command costs five allocations across all machines, including the client: one per message, with
+// a single Accept shared by both followers. Amortised allocations add a small margin. Concurrent
+// commands cost less, because they share messages.
+func TestAllocationsPerCommand(t *testing.T) {
 	testflags.OnlySlow(t)
 	require.Len(t, sixteenBytes, 16)
 	for outstanding, allowed := range map[int]float64{1: 5.05, 16: 3, 256: 3} {
@@ -56,7 +56,7 @@ func TestAllocationsOfACommand(t *testing.T) {
 			for w.Leader() == 0 {
 				w.Step()
 			}
-			load := &burden{to: w.Leader(), outstanding: outstanding}
+			load := &closedLoopClient{to: w.Leader(), outstanding: outstanding}
 			w.AddClient(func(env node.Env) node.Handler {
 				load.env = env
 				return load

@@ -9,7 +9,7 @@ import (
 	"quorumlab/rsm"
 )
 
-func TestTranslatedOptions(t *testing.T) {
+func TestImpliedOptions(t *testing.T) {
 	require.False(t, Config{AskFirst: true}.translated().PreVote)
 	require.True(t, Config{AskFirst: true, KeepLeader: true}.translated().PreVote)
 	require.Equal(t, Config{
@@ -46,10 +46,10 @@ func TestFastRetransmit(t *testing.T) {
 	}
 	accept(1)
 	accept(2)
-	l.expect("1 Accepted(1.1 1-2)") // the first answer may be lost
+	l.expect("1 Accepted(1.1 1-2)") // slot 1 is acknowledged again in case the first response was lost
 	accept(4)
 	accept(5)
-	l.expect("1 Accepted(1.1 5)") // slot 3 may only be late
+	l.expect("1 Accepted(1.1 5)") // slot 3 may just be delayed
 	accept(6)
 	require.Contains(t, l.sent, "1 Missing(1.1 3)")
 }

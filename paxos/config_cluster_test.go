@@ -13,28 +13,28 @@ import (
 	"quorumlab/sim"
 )
 
-// What the performance settings achieve with a disk that takes 3 ms: the delays and
-// messages for ten clients that send requests at the same time.
-func TestWhatSettingsBuy(t *testing.T) {
+// Batching, pipelining and parallel writes determine the latency and the number of Accepts when
+// ten clients send a request at the same time. Each sync takes 3 ms.
+func TestLatencyAndMessagesByOptimisation(t *testing.T) {
 	const write = 3 * ms
 	for name, test := range map[string]struct {
 		change  func(*paxos.Config)
-		latency time.Duration // of the last answer
+		latency time.Duration // latency of the slowest request
 		accepts int
 	}{
-		"all":                     {func(*paxos.Config) {}, 4*oneWay + write, 2},
-		"nothing":                 {func(s *paxos.Config) { s.Batching, s.Pipelining, s.ParallelWrite = false, false, false }, 10*(2*oneWay+2*write) + 2*oneWay, 20},
-		"the leader writes first": {func(s *paxos.Config) { s.ParallelWrite = false }, 4*oneWay + 2*write, 2},
-		"each by itself":          {func(s *paxos.Config) { s.Batching = false }, 4*oneWay + 2*write, 20},
-		"one at a time":           {func(s *paxos.Config) { s.Batching, s.Pipelining = false, false }, 10*(2*oneWay+write) + 2*oneWay, 20},
-		"no pipelining":           {func(s *paxos.Config) { s.Pipelining = false }, 4*oneWay + write, 2},
+		"all enabled":               {func(*paxos.Config) {}, 4*oneWay + write, 2},
+		"all disabled":              {func(s *paxos.Config) { s.Batching, s.Pipelining, s.ParallelWrite = false, false, false }, 10*(2*oneWay+2*write) + 2*oneWay, 20},
+		"no parallel write":         {func(s *paxos.Config) { s.ParallelWrite = false }, 4*oneWay + 2*write, 2},
+		"no batching":               {func(s *paxos.Config) { s.Batching = false }, 4*oneWay + 2*write, 20},
+		"no batching or pipelining": {func(s *paxos.Config) { s.Batching, s.Pipelining = false, false }, 10*(2*oneWay+write) + 2*oneWay, 20},
+		"no pipelining":             {func(s *paxos.Config) { s.Pipelining = false }, 4*oneWay + write, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			config := constantDelay()
 			config.Disk.Sync = sim.Constant(write)
 			c := newClusterWith(config, 3, test.change)
 			require.NoError(t, c.Run(seconds))
-			messages := make(counted)
+			messages := make(messageCounts)
 			c.Observe(messages)
 			for range 10 {
 				c.addClient(0, 1, c.Leader())
@@ -47,13 +47,13 @@ func TestWhatSettingsBuy(t *testing.T) {
 			}
 			require.Equal(t, test.latency, last)
 			require.Equal(t, test.accepts, messages["paxos.Accept"])
-			require.NoError(t, c.judge.CheckAll())
+			require.NoError(t, c.checker.CheckAll())
 		})
 	}
 }
 
-// A server that doesn't answer receives only a limited number of messages. It can still
-// return later.
+// The leader sends only a limited number of commands to an unresponsive server, which still
+// catches up after it restarts.
 func TestFlowControl(t *testing.T) {
 	c := newClusterWith(constantDelay(), 3, func(s *paxos.Config) { s.Window, s.MaxInFlightSlots = 5, 20 })
 	c.addClient(0, 1, 1)
@@ -81,8 +81,9 @@ type observer func(e *sim.Event)
 
 func (o observer) Observe(e *sim.Event) { o(e) }
 
-// New servers catch up before they become members. If one can't, nothing changes.
-func TestNewServersLearnFirst(t *testing.T) {
+// New servers catch up before they become members. If a new server cannot catch up, the membership
+// change is rejected.
+func TestNewServersCatchUpBeforeJoining(t *testing.T) {
 	testflags.OnlySlow(t)
 	config := constantDelay()
 	c := newGrowingCluster(config, 5, func(s *paxos.Config) { s.SnapshotSlots, s.SnapshotKeep = 100, 0 })
@@ -96,8 +97,8 @@ func TestNewServersLearnFirst(t *testing.T) {
 		}
 	}))
 	a := c.addAdministrator(
-		order{0, change(1, 1, 2, 3, 4)},
-		order{5 * seconds, change(2, 1, 2, 3, 4, 5)},
+		adminStep{0, change(1, 1, 2, 3, 4)},
+		adminStep{5 * seconds, change(2, 1, 2, 3, 4, 5)},
 	)
 	require.NoError(t, c.Run(4*seconds))
 	require.Equal(t, 1, a.done)
@@ -108,26 +109,26 @@ func TestNewServersLearnFirst(t *testing.T) {
 	require.Equal(t, []node.ID{1, 2, 3, 4}, c.members(1))
 }
 
-// A command that is too long is refused with a reason.
-func TestALongCommandIsRefused(t *testing.T) {
+// The leader rejects a command that exceeds MaxCommandBytes, and includes the reason in its reply.
+func TestOversizedCommandIsRejected(t *testing.T) {
 	c := newClusterWith(constantDelay(), 3, func(s *paxos.Config) { s.MaxCommandBytes = 10 })
 	var reply rsm.Reply
 	c.AddClient(func(env node.Env) node.Handler {
-		return &onceAsker{env: env, m: rsm.Request{Client: 7, Sequence: 1, Command: make([]byte, 11)}, reply: &reply}
+		return &replyRecorder{env: env, m: rsm.Request{Client: 7, Sequence: 1, Command: make([]byte, 11)}, reply: &reply}
 	})
 	require.NoError(t, c.Run(seconds))
 	require.Equal(t, rsm.Refused, reply.Status)
 	require.Equal(t, "a command may have 10 bytes: this one has 11", string(reply.Result))
 }
 
-// onceAsker sends a message to server 1 and keeps the answer.
-type onceAsker struct {
+// replyRecorder is a client that sends one message to server 1 and records the reply.
+type replyRecorder struct {
 	env   node.Env
 	m     node.Message
 	reply *rsm.Reply
 }
 
-func (a *onceAsker) Start()                            { a.env.Send(1, a.m) }
-func (a *onceAsker) Receive(_ node.ID, m node.Message) { *a.reply = m.(rsm.Reply) }
-func (a *onceAsker) Timeout(node.Timer)                {}
-func (a *onceAsker) Synced(node.Sync, error)           {}
+func (a *replyRecorder) Start()                            { a.env.Send(1, a.m) }
+func (a *replyRecorder) Receive(_ node.ID, m node.Message) { *a.reply = m.(rsm.Reply) }
+func (a *replyRecorder) Timeout(node.Timer)                {}
+func (a *replyRecorder) Synced(node.Sync, error)           {}

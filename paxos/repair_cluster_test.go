@@ -15,16 +15,16 @@ import (
 	"quorumlab/sim"
 )
 
-// rotting is a server whose disk is damaged while it is down: at some restarts, a byte
-// of its log or snapshot has changed.
-type rotting struct {
+// corruptingServer simulates disk corruption while a server is down. At each start for which
+// shouldCorrupt returns true, it flips one bit in each log and snapshot file.
+type corruptingServer struct {
 	*paxos.Server
-	env  node.Env
-	rots func(env node.Env) bool
+	env           node.Env
+	shouldCorrupt func(env node.Env) bool
 }
 
-func (r rotting) Start() {
-	if r.rots(r.env) {
+func (r corruptingServer) Start() {
+	if r.shouldCorrupt(r.env) {
 		disk := r.env.Disk()
 		files, _ := disk.List()
 		for _, name := range files {
@@ -42,10 +42,9 @@ func (r rotting) Start() {
 	r.Server.Start()
 }
 
-// The servers restart one after the other, each with a damaged disk. Nothing
-// acknowledged is lost, because a server that may have lost something makes no promises
-// until it has it back.
-func TestDamageIsRepaired(t *testing.T) {
+// The servers restart one at a time, usually with a corrupt disk. No acknowledged write is lost,
+// because a server that may have lost values makes no promises until it has recovered them.
+func TestClusterRepairsCorruptDisks(t *testing.T) {
 	testflags.OnlySlow(t)
 	seeds := seedsOf(60, 2)
 	reached := make(marks)
@@ -57,7 +56,7 @@ func TestDamageIsRepaired(t *testing.T) {
 			Disk:    sim.DiskTiming{Sync: sim.Exponential(2 * ms)},
 		}, 3, func(s *paxos.Config) { s.SnapshotSlots, s.Window = 40, 64 },
 			func(env node.Env, s *paxos.Server) node.Handler {
-				return rotting{s, env, func(env node.Env) bool { return env.Now() > seconds && env.Rand().IntN(4) > 0 }}
+				return corruptingServer{s, env, func(env node.Env) bool { return env.Now() > seconds && env.Rand().IntN(4) > 0 }}
 			})
 		c.Observe(reached)
 		for range 4 {

@@ -11,10 +11,10 @@ import (
 	"quorumlab/sim"
 )
 
-// ballots records the elections of a run: which servers promised each ballot, and which
-// became leader.
+// ballots observes the elections in a run. It counts attempts, elected leaders, and ballots that
+// were promised to more than one server.
 type ballots struct {
-	promised map[paxos.Ballot]node.ID // to which server
+	promised map[paxos.Ballot]node.ID // the proposer to which each ballot was promised
 	split    int
 	tried    int
 	led      int
@@ -39,10 +39,10 @@ func (b *ballots) Observe(e *sim.Event) {
 	}
 }
 
-// In Raft, two candidates can request votes in the same term, and each may get too few.
-// In Paxos, every ballot belongs to one server, so promises are never split. Here, the
-// timeouts are so close that nearly all servers try at the same time.
-func TestNoVoteIsEverSplit(t *testing.T) {
+// In Raft, two candidates can split the votes of one term. In Paxos, each ballot belongs to a
+// single server, so its promises are never split. The test uses a narrow timeout range, so that
+// nearly all servers start an election at the same time.
+func TestPromisesAreNeverSplit(t *testing.T) {
 	elections := testflags.Amount(100, 10_000)
 	all := ballots{}
 	for seed := range elections {
@@ -62,6 +62,6 @@ func TestNoVoteIsEverSplit(t *testing.T) {
 	}
 	require.Zero(t, all.split)
 	require.GreaterOrEqual(t, all.led, elections)
-	require.Greater(t, all.tried, 2*elections, "the elections were contested")
+	require.Greater(t, all.tried, 2*elections, "the elections must be contested")
 	t.Logf("%d elections, %d attempts", elections, all.tried)
 }

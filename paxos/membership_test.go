@@ -17,23 +17,23 @@ import (
 	"quorumlab/sim"
 )
 
-// administrator sends messages to servers, one after the other. It repeats each one and
-// tries other servers until it is done or refused.
+// administrator sends a sequence of administrative requests. It retries each request, on different
+// servers, until the request succeeds or is rejected.
 type administrator struct {
 	env      node.Env
 	servers  []node.ID
-	plan     []order
+	plan     []adminStep
 	to       node.ID
 	refusals []string
 	done     int
 }
 
-type order struct {
+type adminStep struct {
 	at time.Duration
 	m  node.Message
 }
 
-func (c *cluster) addAdministrator(plan ...order) *administrator {
+func (c *cluster) addAdministrator(plan ...adminStep) *administrator {
 	a := &administrator{servers: c.servers, plan: plan, to: 1}
 	c.AddClient(func(env node.Env) node.Handler {
 		a.env = env
@@ -62,7 +62,7 @@ func (a *administrator) Receive(from node.ID, m node.Message) {
 		return
 	}
 	if a.done == len(a.plan) || r.ID != numberOf(a.plan[a.done].m) {
-		return // an answer to an earlier copy
+		return // a reply to a duplicate of an earlier request
 	}
 	if r.Status == rsm.Refused {
 		a.refusals = append(a.refusals, r.Reason)
@@ -83,7 +83,7 @@ func change(id uint64, servers ...node.ID) node.Message {
 	return rsm.ChangeMembership{ID: id, Servers: servers}
 }
 
-// newGrowingCluster creates n servers. The first three are members.
+// newGrowingCluster creates n servers, of which only the first three are initial members.
 func newGrowingCluster(config sim.Config, n int, settings func(*paxos.Config)) *cluster {
 	return newClusterWith(config, n, func(s *paxos.Config) {
 		s.Servers = s.Servers[:3]
@@ -93,14 +93,13 @@ func newGrowingCluster(config sim.Config, n int, settings func(*paxos.Config)) *
 
 func (c *cluster) members(id node.ID) []node.ID { return c.server(id).Memberships()[0].Servers }
 
-// The leader transfers its leadership, and the next request is answered as soon as
-// phase 1 is complete.
+// After a leadership transfer, the new leader can serve requests as soon as it completes phase 1.
 func TestTransferLeadership(t *testing.T) {
 	for _, to := range []node.ID{0, 3} {
 		c := newCluster(constantDelay(), 5)
 		c.addClient(0, 1, 1)
 		require.NoError(t, c.Run(seconds))
-		a := c.addAdministrator(order{0, rsm.TransferLeadership{To: to}})
+		a := c.addAdministrator(adminStep{0, rsm.TransferLeadership{To: to}})
 		require.NoError(t, c.Run(seconds+5*ms))
 		require.NotEqualValues(t, 1, c.Leader())
 		if to != 0 {
@@ -111,15 +110,15 @@ func TestTransferLeadership(t *testing.T) {
 	}
 }
 
-func TestWhatAdministratorsAreRefused(t *testing.T) {
+func TestInvalidAdminRequestsAreRejected(t *testing.T) {
 	c := newCluster(constantDelay(), 3)
 	c.addClient(0, 1, 1)
 	a := c.addAdministrator(
-		order{seconds, rsm.TransferLeadership{To: 7}},
-		order{seconds, change(0, 1, 2)},
-		order{seconds, change(1)},
-		order{seconds, change(2, 1, 2, 1)},
-		order{seconds, rsm.TransferLeadership{To: 1}}, // which is the leader
+		adminStep{seconds, rsm.TransferLeadership{To: 7}},
+		adminStep{seconds, change(0, 1, 2)},
+		adminStep{seconds, change(1)},
+		adminStep{seconds, change(2, 1, 2, 1)},
+		adminStep{seconds, rsm.TransferLeadership{To: 1}}, // server 1 is already the leader
 	)
 	require.NoError(t, c.Run(3*seconds))
 	require.Equal(t, 5, a.done)
@@ -132,8 +131,8 @@ func TestWhatAdministratorsAreRefused(t *testing.T) {
 	require.EqualValues(t, 1, c.Leader())
 }
 
-// Three servers become five. Then all of the first ones are replaced, including the
-// leader.
+// The cluster grows from three servers to five, and then replaces all three original servers,
+// including the leader.
 func TestReconfiguration(t *testing.T) {
 	for _, window := range []int{1, 8, 1024} {
 		t.Run(fmt.Sprintf("window %d", window), func(t *testing.T) {
@@ -142,9 +141,9 @@ func TestReconfiguration(t *testing.T) {
 				c.addClient(0, 500, 1)
 			}
 			a := c.addAdministrator(
-				order{seconds, change(1, 1, 2, 3, 4, 5)},
-				order{seconds, change(1, 1, 2, 3, 4, 5)}, // repeated
-				order{seconds, change(2, 4, 5, 6)},
+				adminStep{seconds, change(1, 1, 2, 3, 4, 5)},
+				adminStep{seconds, change(1, 1, 2, 3, 4, 5)}, // a duplicate
+				adminStep{seconds, change(2, 4, 5, 6)},
 			)
 			require.NoError(t, c.Run(20*seconds))
 			require.Equal(t, 3, a.done)
@@ -153,14 +152,14 @@ func TestReconfiguration(t *testing.T) {
 				require.Equal(t, []node.ID{4, 5, 6}, c.members(id))
 			}
 			require.Contains(t, []node.ID{4, 5, 6}, c.Leader())
-			for _, id := range []node.ID{1, 2, 3} { // no longer needed
+			for _, id := range []node.ID{1, 2, 3} { // the removed servers are no longer needed
 				c.Crash(id)
 			}
 			k := c.addClient(0, 100, 4)
 			k.servers = []node.ID{4, 5, 6}
 			require.NoError(t, c.Run(25*seconds))
 			require.Len(t, k.latencies, 100)
-			require.NoError(t, c.judge.CheckAll())
+			require.NoError(t, c.checker.CheckAll())
 		})
 	}
 }
@@ -196,7 +195,7 @@ func TestReconfigurationUnderFaults(t *testing.T) {
 		for _, id := range c.servers {
 			readers = append(readers, c.addReader(0, id))
 		}
-		var plan []order
+		var plan []adminStep
 		for i := range 6 {
 			servers := []node.ID{1, 2, 3, 4, 5, 6}
 			random.Shuffle(6, func(i, j int) { servers[i], servers[j] = servers[j], servers[i] })
@@ -204,7 +203,7 @@ func TestReconfigurationUnderFaults(t *testing.T) {
 			if random.IntN(3) == 0 {
 				m = rsm.TransferLeadership{To: []node.ID{0, servers[0]}[random.IntN(2)]}
 			}
-			plan = append(plan, order{time.Duration(i+1) * 400 * ms, m})
+			plan = append(plan, adminStep{time.Duration(i+1) * 400 * ms, m})
 		}
 		a := c.addAdministrator(plan...)
 		c.Inject(schedule(random, faultsEnd))
@@ -212,11 +211,11 @@ func TestReconfigurationUnderFaults(t *testing.T) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			for _, k := range c.clients {
 				for uint64(len(k.latencies)) < k.count {
-					require.Less(t, c.Now(), 90*seconds, "a client is not served: %v", c)
+					require.Less(t, c.Now(), 90*seconds, "a client has not completed its requests: %v", c)
 					require.NoError(t, c.Run(c.Now()+100*ms))
 				}
 			}
-			require.NoError(t, c.judge.CheckAll())
+			require.NoError(t, c.checker.CheckAll())
 			for _, k := range readers {
 				require.Zero(t, k.stale)
 			}
@@ -225,24 +224,24 @@ func TestReconfigurationUnderFaults(t *testing.T) {
 	}
 	require.Greater(t, done, 3*int(seeds))
 	if !testflags.Slow() {
-		return // too few runs to reach every mark
+		return // too few runs to reach every coverage point
 	}
 	for _, mark := range []node.Mark{
 		paxos.Duel, paxos.QuorumLost, paxos.MembersChanged, paxos.HoleFilled, paxos.CaughtUp,
 		paxos.SnapshotInstalled, paxos.LeaseExpired, paxos.HandedOver,
 	} {
-		require.Positive(t, reached[mark], "in no run: %s", mark)
+		require.Positive(t, reached[mark], "no run reached the coverage point %s", mark)
 	}
 }
 
-// An old copy of a change is refused, because it would undo later changes.
-func TestOldChangesAreRefused(t *testing.T) {
+// A delayed duplicate of an old membership change is rejected, because it would undo later changes.
+func TestStaleMembershipChangeIsRejected(t *testing.T) {
 	c := newGrowingCluster(constantDelay(), 4, func(*paxos.Config) {})
 	c.addClient(0, 1, 1)
 	a := c.addAdministrator(
-		order{seconds, change(1, 1, 2, 3, 4)},
-		order{2 * seconds, change(2, 1, 2, 3)},
-		order{3 * seconds, change(1, 1, 2, 3, 4)},
+		adminStep{seconds, change(1, 1, 2, 3, 4)},
+		adminStep{2 * seconds, change(2, 1, 2, 3)},
+		adminStep{3 * seconds, change(1, 1, 2, 3, 4)},
 	)
 	require.NoError(t, c.Run(4*seconds))
 	require.Equal(t, 3, a.done)
@@ -250,30 +249,30 @@ func TestOldChangesAreRefused(t *testing.T) {
 	require.Equal(t, []node.ID{1, 2, 3}, c.members(1))
 }
 
-// alone is a membership change after which only the new members remain.
-type alone struct {
+// targetMembership is a named set of members for the cluster to change to.
+type targetMembership struct {
 	name string
 	to   []node.ID
 }
 
-// Once a change is reported as done, the new members can continue without the removed
-// servers, even after all of them have restarted at the same time.
-func TestNewMembersGoOnAlone(t *testing.T) {
+// Once a membership change is acknowledged, the new members can continue without the removed
+// servers, even if all the new members restart at the same time.
+func TestNewMembersContinueWithoutRemovedServers(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, way := range []paxos.Reconfiguration{paxos.ByWindow, paxos.ByStop} {
 		for _, rounds := range []int{0, 10} {
-			for _, change := range []alone{
+			for _, change := range []targetMembership{
 				{"all replaced", []node.ID{4, 5, 6}},
 				{"one replaced", []node.ID{2, 3, 4}},
 				{"most replaced", []node.ID{3, 4, 5}},
 				{"leader removed", []node.ID{2, 3}},
-				{"one left", []node.ID{3}},
-				{"one new", []node.ID{6}},
+				{"one remaining member", []node.ID{3}},
+				{"one new member only", []node.ID{6}},
 				{"grown", []node.ID{1, 2, 3, 4, 5, 6}},
 			} {
 				t.Run(fmt.Sprintf("%s, reconfiguration %d, %d rounds", change.name, way, rounds), func(t *testing.T) {
 					for seed := range seedsOf(20, 1) {
-						testAlone(t, seed, change.to, func(s *paxos.Config) {
+						testWithoutRemovedServers(t, seed, change.to, func(s *paxos.Config) {
 							s.Reconfiguration, s.LearningRounds, s.SnapshotSlots = way, rounds, 50
 						})
 					}
@@ -283,14 +282,14 @@ func TestNewMembersGoOnAlone(t *testing.T) {
 	}
 }
 
-func testAlone(t *testing.T, seed uint64, to []node.ID, settings func(*paxos.Config)) {
+func testWithoutRemovedServers(t *testing.T, seed uint64, to []node.ID, settings func(*paxos.Config)) {
 	c := newGrowingCluster(sim.Config{
 		Seed:    seed,
 		Network: sim.Network{Latency: sim.Uniform(ms, 5*ms)},
 		Disk:    sim.DiskTiming{Sync: sim.Uniform(0, 5*ms)},
 	}, 6, settings)
 	c.addClient(0, 200, 1)
-	a := c.addAdministrator(order{seconds, change(1, to...)})
+	a := c.addAdministrator(adminStep{seconds, change(1, to...)})
 	for a.done == 0 {
 		require.Less(t, c.Now(), 10*seconds)
 		require.True(t, c.Step())
@@ -310,15 +309,15 @@ func testAlone(t *testing.T, seed uint64, to []node.ID, settings func(*paxos.Con
 	}
 }
 
-func TestRemovedLeaderHandsOver(t *testing.T) {
+func TestRemovedLeaderTransfersLeadership(t *testing.T) {
 	for _, noHandOver := range []bool{false, true} {
 		c := newClusterWith(constantDelay(), 3, func(s *paxos.Config) { s.NoHandOver = noHandOver })
 		c.addClient(0, 1, 1)
-		a := c.addAdministrator(order{seconds, change(1, 2, 3)})
+		a := c.addAdministrator(adminStep{seconds, change(1, 2, 3)})
 		require.NoError(t, c.Run(seconds+100*ms))
 		require.Equal(t, 1, a.done)
 		require.NotEqualValues(t, 1, c.Leader())
-		require.Equal(t, noHandOver, c.Leader() == 0, "no leader timeout has ended yet")
+		require.Equal(t, noHandOver, c.Leader() == 0, "before any timeout, there must be a leader only if leadership was transferred")
 		require.NoError(t, c.Run(2*seconds))
 		require.Contains(t, []node.ID{2, 3}, c.Leader())
 	}

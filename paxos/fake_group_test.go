@@ -9,20 +9,21 @@ import (
 	"quorumlab/rsm"
 )
 
-// group is a group of servers whose messages the test delivers, with Invariants.
+// group is a set of servers whose messages the test delivers explicitly. Invariants checks the
+// servers after every event.
 type group struct {
 	t       testing.TB
-	servers map[node.ID]*lone
-	judge   *Invariants
+	servers map[node.ID]*fixture
+	checker *Invariants
 }
 
 // newGroup starts servers with the given settings. Not all of them have to be initial
 // members.
 func newGroup(t testing.TB, config Config, ids ...node.ID) *group {
-	s := &group{t: t, servers: make(map[node.ID]*lone), judge: NewInvariants()}
+	s := &group{t: t, servers: make(map[node.ID]*fixture), checker: NewInvariants()}
 	for _, id := range ids {
-		l := newLone(t, id, config)
-		l.watch = func() { require.NoError(t, s.judge.Check(id, l.server)) }
+		l := newFixture(t, id, config)
+		l.watch = func() { require.NoError(t, s.checker.Check(id, l.server)) }
 		s.servers[id] = l
 		l.start()
 		l.sync()
@@ -30,8 +31,8 @@ func newGroup(t testing.TB, config Config, ids ...node.ID) *group {
 	return s
 }
 
-// pass delivers all messages that one server has sent to the given others, in order,
-// and drops the rest.
+// pass delivers a server's pending messages to the given recipients, in order, and drops its
+// messages to all other servers.
 func (g *group) pass(from node.ID, to ...node.ID) {
 	outbox := g.servers[from].outbox
 	g.servers[from].outbox = nil
@@ -44,7 +45,8 @@ func (g *group) pass(from node.ID, to ...node.ID) {
 	}
 }
 
-// exchange delivers a server's messages to others, and their answers.
+// exchange delivers a server's pending messages to the given peers, and then delivers their
+// replies.
 func (g *group) exchange(from node.ID, with ...node.ID) {
 	for _, id := range with {
 		g.servers[id].outbox = nil
@@ -55,11 +57,11 @@ func (g *group) exchange(from node.ID, with ...node.ID) {
 	}
 }
 
-// elect makes a server prepare a ballot with the promises of others, and propose the
-// inherited values.
+// elect makes a server the leader with promises from the given servers, and lets it propose the
+// values that it inherits.
 func (g *group) elect(leader node.ID, by ...node.ID) {
 	for _, id := range by {
-		g.servers[id].clock += g.servers[id].config.LeaderTimeoutMin // it no longer protects another leader
+		g.servers[id].clock += g.servers[id].config.LeaderTimeoutMin // so that the server stops protecting the previous leader
 	}
 	l := g.servers[leader]
 	l.expire(LeaderTimer)
@@ -69,7 +71,7 @@ func (g *group) elect(leader node.ID, by ...node.ID) {
 	require.Equal(g.t, leading, l.server.role)
 }
 
-// flush makes a leader propose the waiting requests, and delivers the answers.
+// flush makes a leader propose its pending requests to the given peers, and delivers their replies.
 func (g *group) flush(leader node.ID, with ...node.ID) {
 	if l := g.servers[leader]; l.server.flushing {
 		l.expire(FlushTimer)
@@ -77,7 +79,7 @@ func (g *group) flush(leader node.ID, with ...node.ID) {
 	g.exchange(leader, with...)
 }
 
-// serve makes a leader have a request chosen.
+// serve submits a request to a leader, and requires it to be chosen with the given peers.
 func (g *group) serve(leader node.ID, r rsm.Request, with ...node.ID) {
 	g.servers[leader].receive(99, r)
 	g.flush(leader, with...)
@@ -85,10 +87,10 @@ func (g *group) serve(leader node.ID, r rsm.Request, with ...node.ID) {
 	require.Equal(g.t, r.Client, chosen.Request.Client)
 }
 
-// chosen returns up to which slot a server knows the chosen values.
+// chosen returns the highest slot up to which a server knows all chosen values.
 func (g *group) chosen(id node.ID) Slot { return g.servers[id].server.Chosen() }
 
-// beat fires a leader's heartbeat timer.
+// beat fires a leader's heartbeat timer, and exchanges the resulting messages with the given peers.
 func (g *group) beat(leader node.ID, to ...node.ID) {
 	g.servers[leader].expire(HeartbeatTimer)
 	for range 4 {

@@ -16,17 +16,18 @@ import (
 	"quorumlab/sim"
 )
 
-// story prints a run for students: the messages and their effects, without heartbeats.
-type story struct {
-	told  strings.Builder
-	names *strings.Replacer // of values
-	line  string            // not told yet: to whom else does it go?
+// transcript records a run in a form that students can read. It shows the messages, except for
+// heartbeats, and their effects.
+type transcript struct {
+	text  strings.Builder
+	names *strings.Replacer // replaces values with letters
+	line  string            // the latest message, buffered until all its recipients are known
 	to    []string
-	deaf  bool
+	muted bool
 }
 
-func (s *story) Observe(e *sim.Event) {
-	if s.deaf {
+func (s *transcript) Observe(e *sim.Event) {
+	if s.muted {
 		return
 	}
 	switch e.Message.(type) {
@@ -57,42 +58,42 @@ func (s *story) Observe(e *sim.Event) {
 	}
 }
 
-func (s *story) flush() {
+func (s *transcript) flush() {
 	if s.line != "" {
 		line := strings.Replace(s.line, "*", strings.Join(s.to, " "), 1)
-		s.told.WriteString(s.rename(line) + "\n")
+		s.text.WriteString(s.rename(line) + "\n")
 	}
 	s.line, s.to = "", nil
 }
 
-func (s *story) say(format string, arguments ...any) {
+func (s *transcript) say(format string, arguments ...any) {
 	s.flush()
-	s.told.WriteString(s.rename(fmt.Sprintf(format, arguments...)) + "\n")
+	s.text.WriteString(s.rename(fmt.Sprintf(format, arguments...)) + "\n")
 }
 
-func (s *story) rename(line string) string {
+func (s *transcript) rename(line string) string {
 	if s.names == nil {
 		return line
 	}
 	return s.names.Replace(line)
 }
 
-// end prints the state of the servers and compares the trace with its golden file.
-func (s *story) end(t *testing.T, c *cluster, name string) {
+// end appends the state of each server, and compares the transcript with the named golden file.
+func (s *transcript) end(t *testing.T, c *cluster, name string) {
 	s.flush()
 	for _, id := range c.servers {
 		if h := c.Handler(id); h != nil {
 			s.say("%s: %v", sim.Name(id), h)
 		}
 	}
-	require.NoError(t, c.judge.CheckAll())
-	golden.Check(t, name, s.told.String())
+	require.NoError(t, c.checker.CheckAll())
+	golden.Check(t, name, s.text.String())
 }
 
-// The first election, caused by a client's request, followed by two commands, and how
-// the other servers learn what was chosen.
-func TestStoryOfAFirstElection(t *testing.T) {
-	c, s := newClusterWith(constantDelay(), 3, func(s *paxos.Config) { s.AskFirst = false }), &story{}
+// A client's request triggers the first election. The transcript then shows two commands, and
+// how the followers learn that they were chosen.
+func TestGoldenFirstElection(t *testing.T) {
+	c, s := newClusterWith(constantDelay(), 3, func(s *paxos.Config) { s.AskFirst = false }), &transcript{}
 	c.Observe(s)
 	c.addClient(0, 2, 1)
 	s.say("There is no leader. A client asks S1, which prepares the first ballot.")
@@ -102,13 +103,13 @@ func TestStoryOfAFirstElection(t *testing.T) {
 	s.end(t, c, "first-election")
 }
 
-// letters are the values in a trace; * is a no-op.
+// letters are the names of the values in a transcript. A no-op is written as *.
 const letters = "ABCDEFG"
 
-// held parses what a server has accepted: ballot and value, slot by slot. A dot is a
-// hole. An exclamation mark is a stop, after which S1, S2 and S4 are the members. The
-// ballots 1, 2, 3, 4, 5, ... are 1.1, 1.2, 1.3, 2.1, 2.2, ...
-func held(text string) (proposals []paxos.Proposal) {
+// parseProposals parses a server's accepted values, written as one ballot:value pair per slot. A
+// dot is a hole, and an exclamation mark is a stop command that makes S1, S2 and S4 the members.
+// The ballots 1, 2, 3, 4, 5, ... stand for 1.1, 1.2, 1.3, 2.1, 2.2, ...
+func parseProposals(text string) (proposals []paxos.Proposal) {
 	for i, word := range strings.Fields(text) {
 		var number int
 		var value string
@@ -133,8 +134,8 @@ func held(text string) (proposals []paxos.Proposal) {
 	return proposals
 }
 
-// named replaces the values by their letters.
-func named() *strings.Replacer {
+// letterNames returns a replacer that substitutes letters for the values in a transcript.
+func letterNames() *strings.Replacer {
 	var pairs []string
 	for i, letter := range letters {
 		pairs = append(pairs, fmt.Sprintf("=%d/1", i+1), "="+string(letter), fmt.Sprintf("[%d/1", i+1), "["+string(letter),
@@ -143,17 +144,17 @@ func named() *strings.Replacer {
 	return strings.NewReplacer(pairs...)
 }
 
-// newRememberingCluster creates three servers that have already accepted values.
-// Invariants doesn't check them, because it has not seen how.
-func newRememberingCluster(t *testing.T, first node.ID, chosen paxos.Slot, accepted ...string) *cluster {
-	return newRememberingClusterWith(t, constantDelay(), chosen, func(id node.ID, s *paxos.Config) {
-		if id == first { // it times out first
+// newPreloadedCluster creates three servers whose disks already contain accepted values.
+// Invariants is disabled, because it has not observed how those values were accepted.
+func newPreloadedCluster(t *testing.T, first node.ID, chosen paxos.Slot, accepted ...string) *cluster {
+	return newPreloadedClusterWith(t, constantDelay(), chosen, func(id node.ID, s *paxos.Config) {
+		if id == first { // make this server time out first
 			s.LeaderTimeoutMax = s.LeaderTimeoutMin
 		}
 	}, accepted...)
 }
 
-func newRememberingClusterWith(t *testing.T, config sim.Config, chosen paxos.Slot,
+func newPreloadedClusterWith(t *testing.T, config sim.Config, chosen paxos.Slot,
 	change func(node.ID, *paxos.Config), accepted ...string) *cluster {
 	c := newCluster(config, 0)
 	c.Watch(nil)
@@ -168,14 +169,14 @@ func newRememberingClusterWith(t *testing.T, config sim.Config, chosen paxos.Slo
 			}
 			machine := rsm.NewCounter()
 			c.counters[env.ID()] = machine
-			require.NoError(t, paxos.WriteLog(env, chosen, held(text)...))
+			require.NoError(t, paxos.WriteLog(env, chosen, parseProposals(text)...))
 			return paxos.NewUnchecked(env, settings, machine)
 		})
 	}
 	return c
 }
 
-// slots returns what a server holds, in the format of held.
+// slots formats a server's accepted values in the notation of parseProposals.
 func slots(s *paxos.Server) string {
 	var words []string
 	for slot := paxos.Slot(1); slot <= s.Last(); slot++ {
@@ -190,14 +191,14 @@ func slots(s *paxos.Server) string {
 	return strings.Join(words, " ")
 }
 
-// The example of Howard and Mortier ("Paxos vs Raft: Have we reached consensus on
-// distributed consensus?", PaPoC 2020): the server with the shortest log is elected.
-// The promise brings it the missing values, and it proposes the ones that may have been
-// chosen again in its own ballot. In Raft, it could not win. Their ballots 1, 2, 3, 4
-// are 1.1, 1.2, 1.3, 2.1 here.
-func TestStoryOfHowardAndMortier(t *testing.T) {
-	c := newRememberingCluster(t, 1, 1, "1:A 2:B", "1:A 2:B 2:C", "1:A 3:B 3:D 3:E")
-	s := &story{names: named()}
+// In this example from Howard and Mortier ("Paxos vs Raft: Have we reached consensus on
+// distributed consensus?", PaPoC 2020), the server with the shortest log is elected, which Raft
+// would not allow. It learns the missing values from a promise, and proposes those that may have
+// been chosen again in its own ballot. The paper's ballots 1, 2, 3 and 4 are 1.1, 1.2, 1.3 and
+// 2.1 here.
+func TestGoldenHowardAndMortier(t *testing.T) {
+	c := newPreloadedCluster(t, 1, 1, "1:A 2:B", "1:A 2:B 2:C", "1:A 3:B 3:D 3:E")
+	s := &transcript{names: letterNames()}
 	c.Observe(s)
 	s.say("S1 holds [1.1:A 1.2:B], S2 [1.1:A 1.2:B 1.2:C], S3, which is down, [1.1:A 1.3:B 1.3:D 1.3:E].")
 	c.At(0, func() { c.Crash(3) })
@@ -207,11 +208,11 @@ func TestStoryOfHowardAndMortier(t *testing.T) {
 	s.end(t, c, "howard-mortier")
 }
 
-// A new leader proposes the values that may have been chosen again, fills a hole in
-// which none can have been, and continues with the clients' requests.
-func TestStoryOfANewLeader(t *testing.T) {
-	c := newRememberingCluster(t, 2, 0, "1:A", "1:A 1:B . 1:D", "1:A 1:B . 1:D")
-	s := &story{names: named()}
+// A new leader proposes again the values that may have been chosen, fills a hole with a no-op,
+// and then continues with the clients' requests.
+func TestGoldenNewLeader(t *testing.T) {
+	c := newPreloadedCluster(t, 2, 0, "1:A", "1:A 1:B . 1:D", "1:A 1:B . 1:D")
+	s := &transcript{names: letterNames()}
 	c.Observe(s)
 	s.say("S1 has led and is down. S2 and S3 have accepted A, B and D of it; what it proposed in slot 3 never left.")
 	c.At(0, func() { c.Crash(1) })
@@ -225,18 +226,18 @@ func TestStoryOfANewLeader(t *testing.T) {
 	s.end(t, c, "new-leader")
 }
 
-// Two servers interrupt each other: the Prepare of one arrives before the Accepts of
-// the other (Paxos Made Simple §2.4). The network is slower than their timeouts. If
-// both always wait equally long, this never ends. Random pauses end it.
-func TestStoryOfADuel(t *testing.T) {
+// On a network that is slower than their timeouts, two proposers pre-empt each other, because
+// each Prepare arrives before the competitor's Accepts (Paxos Made Simple §2.4). The duel
+// continues forever with fixed timeouts, but ends with random ones.
+func TestGoldenDuel(t *testing.T) {
 	const rounds = 8
-	s := &story{names: named()}
+	s := &transcript{names: letterNames()}
 	duel := func(seed uint64, longest time.Duration) *cluster {
 		network := sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(100 * ms)}}
-		return newRememberingClusterWith(t, network, 0, func(id node.ID, settings *paxos.Config) {
+		return newPreloadedClusterWith(t, network, 0, func(id node.ID, settings *paxos.Config) {
 			settings.KeepLeader, settings.CheckQuorum, settings.MaxPatience = false, false, 1
-			settings.PromiseFirst = false        // a ballot then ends only if another one interrupts it
-			settings.HeartbeatInterval = seconds // nothing is lost, and nothing repeated
+			settings.PromiseFirst = false        // so that a ballot ends only if it is pre-empted
+			settings.HeartbeatInterval = seconds // no messages are lost, so none need retransmitting
 			settings.LeaderTimeoutMin = []time.Duration{50 * ms, 60 * ms, 10 * seconds}[id-1]
 			settings.LeaderTimeoutMax = max(settings.LeaderTimeoutMin, longest)
 		}, "1:A", "2:B", "")
@@ -250,18 +251,18 @@ func TestStoryOfADuel(t *testing.T) {
 		require.True(t, c.Step())
 	}
 	s.flush()
-	s.deaf = true
+	s.muted = true
 	require.NoError(t, c.Run(60*seconds))
 	for _, id := range c.servers {
 		require.Zero(t, c.server(id).Chosen())
 	}
 	require.Greater(t, tried.tried, 500)
 
-	s.deaf = false
+	s.muted = false
 	s.say("So it goes on: after a minute nothing is chosen. Once more, and now they wait for a random time.")
 	c = duel(3, 250*ms)
 	c.Observe(s)
-	require.NoError(t, c.Run(ms)) // they boot
+	require.NoError(t, c.Run(ms)) // let the servers start
 	for c.server(1).Chosen() == 0 && c.server(2).Chosen() == 0 {
 		require.True(t, c.Step())
 	}

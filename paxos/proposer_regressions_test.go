@@ -9,14 +9,14 @@ import (
 	"quorumlab/rsm"
 )
 
-// A server that takes over from the leader prepares a ballot, and learns meanwhile that
-// it is the only remaining member. Its own promise is then enough, and no other answer
-// will arrive. (The swarm found this: the Prepare was lost, and the server prepared
-// forever.)
-func TestMembersLeaveWhileAServerPrepares(t *testing.T) {
+// While a transfer target is preparing its ballot, it learns that it is the only remaining
+// member. Its own promise is now a quorum, and it must not wait for responses that will never
+// arrive. Swarm testing found a run in which the Prepare was lost and the server stayed in
+// phase 1 forever.
+func TestProposerLeadsAfterBecomingOnlyMember(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.config.Window = 2
-	l.config.PromiseFirst = false // so it still listens to the old leader
+	l.config.PromiseFirst = false // so that the server still accepts messages from the old leader
 	l.start()
 	l.sync()
 	l.receive(2, Accept{Ballot: b(1, 2), First: 1, Requests: []rsm.Request{membershipRequest(7, []node.ID{1}), {}}})
@@ -30,11 +30,10 @@ func TestMembersLeaveWhileAServerPrepares(t *testing.T) {
 	require.True(t, leads)
 }
 
-// A promise from an acceptor that is ahead doesn't count until the server has learned
-// the chosen values that the acceptor knows. By then, the server may already be the
-// leader. It must still propose the reported values. (The swarm found this: another
-// value was proposed instead of an accepted one.)
-func TestPromiseThatCountsLater(t *testing.T) {
+// A promise from an acceptor that is ahead counts only once the proposer has caught up. The
+// proposer may be the leader by then, but must still propose the values that the promise
+// reported. Swarm testing found a run in which a different value replaced an accepted one.
+func TestLeaderAdoptsValuesFromDeferredPromise(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.config.Window = 2
 	l.start()
@@ -55,10 +54,10 @@ func TestPromiseThatCountsLater(t *testing.T) {
 	require.Equal(t, request(9), l.server.At(3).Request)
 }
 
-// An acceptor may have learned a value chosen in a ballot that it never promised. An
-// old leader's proposal must not replace it. (The swarm found this: after a restart,
-// the acceptor considered the old proposal chosen.)
-func TestOldProposalDoesNotReplaceWhatIsChosen(t *testing.T) {
+// An acceptor may learn a value that was chosen in a ballot that it never promised, and a stale
+// leader's proposal must not overwrite that value. Swarm testing found a run in which the
+// acceptor restarted and treated the stale proposal as chosen.
+func TestStaleProposalDoesNotOverwriteChosenValue(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.receive(2, Heartbeat{Ballot: b(1, 2)})
 	l.receive(3, CatchUp{First: 1, Requests: requests(5, 6), Chosen: 2})
@@ -71,10 +70,10 @@ func TestOldProposalDoesNotReplaceWhatIsChosen(t *testing.T) {
 	}
 }
 
-// A server that is preparing keeps client requests until it is the leader, but not if
-// it has prepared for too long. (The swarm found this: a server returned after 33
-// seconds and executed old requests for which no client waited.)
-func TestWhoPreparesInVainTurnsClientsAway(t *testing.T) {
+// A server queues client requests during phase 1, but redirects them if phase 1 takes too long.
+// Swarm testing found a run in which a server reconnected after 33 seconds and executed requests
+// that no client was still waiting for.
+func TestStalledProposerRedirectsQueuedRequests(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.receive(1001, request(7)) // there has never been a leader
 	l.expect("2 Prepare(1.1 from 1)", "3 Prepare(1.1 from 1)")
@@ -93,7 +92,7 @@ func TestWhoPreparesInVainTurnsClientsAway(t *testing.T) {
 	_, leads := l.server.Leads()
 	require.True(t, leads)
 	require.Zero(t, l.server.Last())
-	l.receive(1001, request(7)) // repeated by the client
+	l.receive(1001, request(7)) // the client retries
 	l.expire(FlushTimer)
 	require.Equal(t, request(7), l.server.At(1).Request)
 	require.Equal(t, Slot(1), l.server.Last())

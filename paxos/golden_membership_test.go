@@ -11,9 +11,9 @@ import (
 	"quorumlab/sim"
 )
 
-// Each step of a membership change, with a crash: the leader crashes, and the next one
-// completes what was chosen.
-func TestStoryOfAReconfiguration(t *testing.T) {
+// The leader crashes at each step of a membership change in turn, and the next leader completes
+// the change.
+func TestGoldenReconfiguration(t *testing.T) {
 	type step struct {
 		name, title string
 		crash       time.Duration
@@ -42,12 +42,12 @@ func TestStoryOfAReconfiguration(t *testing.T) {
 			})
 			c.addClient(0, 1, 1)
 			require.NoError(t, c.Run(200*ms))
-			s := &story{}
+			s := &transcript{}
 			c.Observe(s)
 			s.say("S1, S2 and S3 decide, and S1 leads. S3 is to be replaced by S4; %s", test.title)
 			s.say("%s", step.title)
-			a := c.addAdministrator(order{0, change(1, 1, 2, 4)})
-			k := c.addClient(ms/2, 1, 1) // it asks while the change is under way
+			a := c.addAdministrator(adminStep{0, change(1, 1, 2, 4)})
+			k := c.addClient(ms/2, 1, 1) // this request arrives during the membership change
 			if step == proposed {
 				c.Inject(sim.Schedule{sim.Partition{Span: sim.Between(201*ms, 202*ms), Side: sim.Machine(1), Direction: sim.Outward}})
 			}
@@ -65,11 +65,11 @@ func TestStoryOfAReconfiguration(t *testing.T) {
 	}
 }
 
-// Only one acceptor has a stop, and another leader had a value chosen after it. A third
-// leader learns of both, and replaces the stop.
-func TestStoryOfAStopThatIsOvertaken(t *testing.T) {
-	c := newRememberingCluster(t, 3, 0, "1:A 1:!", "1:A 5:B 5:C", "1:A . 5:C")
-	s := &story{names: named()}
+// Only one acceptor has accepted a stop command, and a second leader has had a value chosen in a
+// later slot. A third leader learns of both, and replaces the stop command with a no-op.
+func TestGoldenSupersededStop(t *testing.T) {
+	c := newPreloadedCluster(t, 3, 0, "1:A 1:!", "1:A 5:B 5:C", "1:A . 5:C")
+	s := &transcript{names: letterNames()}
 	c.Observe(s)
 	s.say("S1 led 1.1, and alone has accepted in slot 2 that S1, S2 and S4 be the members from slot 3 on.")
 	s.say("S2 led 2.2 with the promise of S3. It had C chosen in slot 3, by S3; B is lost on the way. S2 is down.")
