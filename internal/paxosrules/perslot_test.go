@@ -183,7 +183,7 @@ func (s *perSlot) LogEntry(slot uint64) node.LogEntry {
 
 func (s *perSlot) PromisedBallot(slot uint64) uint64 { return s.votes[slot].Promised }
 
-func TestPerSlotPaxosKeepsTheRules(t *testing.T) {
+func TestPerSlotPaxosFollowsRules(t *testing.T) {
 	testflags.OnlySlow(t)
 	p := lab.Protocol{
 		Name: "per-slot",

@@ -12,17 +12,17 @@ import (
 	"quorumlab/node"
 )
 
-// shown is a server in a state that a test has specified.
-type shown struct {
+// fakeServer is a server whose state the test specifies.
+type fakeServer struct {
 	node.Handler
 	status   node.Status
 	promised []uint64 // by slot; the last element also applies to all later slots
 	log      []node.LogEntry
 }
 
-func (s *shown) Status() node.Status                { return s.status }
-func (s *shown) LogEntry(slot uint64) node.LogEntry { return s.log[slot-1] }
-func (s *shown) PromisedBallot(slot uint64) uint64 {
+func (s *fakeServer) Status() node.Status                { return s.status }
+func (s *fakeServer) LogEntry(slot uint64) node.LogEntry { return s.log[slot-1] }
+func (s *fakeServer) PromisedBallot(slot uint64) uint64 {
 	return s.promised[min(int(slot), len(s.promised))-1]
 }
 
@@ -30,21 +30,22 @@ type promise node.Promise
 
 func (m promise) Promises() node.Promise { return node.Promise(m) }
 
-// cluster plays steps such as "S1 leader 3: 1a* 2b | promise 3 S2". The number after the role is
-// the promised ballot, or a comma-separated list of one ballot per slot. After the colon comes the
-// log, in which each entry has a ballot and a value, a star marks the last applied slot, a dash is a
-// compacted slot, and 0 is an empty slot. After each bar comes a message: a promise with its ballot,
-// recipient and optional slot, or anything else. A step may begin with "restart" or "exit".
+// cluster runs steps such as "S1 leader 3: 1a* 2b | promise 3 S2". The number after the role is
+// the promised ballot, or a comma-separated list of one ballot per slot. The log follows the
+// colon: each entry has a ballot and a value, a star marks the last applied slot, a dash is a
+// compacted slot, and 0 is an empty slot. Each bar introduces a message, which is either a
+// promise with its ballot, recipient and optional slot, or arbitrary text. A step may begin with
+// "restart" or "exit".
 type cluster struct {
 	checker *paxosrules.Checker
-	servers map[node.ID]*shown
+	servers map[node.ID]*fakeServer
 }
 
 func newCluster(members int, rules paxosrules.Rules) *cluster {
 	config := paxosrules.Config{Rules: rules, Members: members, Describe: func(e node.LogEntry) string { return e.Command }}
-	c := &cluster{paxosrules.New(config), make(map[node.ID]*shown)}
+	c := &cluster{paxosrules.New(config), make(map[node.ID]*fakeServer)}
 	for id := range members {
-		c.take("restart S" + strconv.Itoa(id+1) + " follower 0")
+		c.runStep("restart S" + strconv.Itoa(id+1) + " follower 0")
 	}
 	return c
 }
@@ -56,7 +57,7 @@ func number(text string) uint64 {
 
 var roles = map[string]node.Role{"follower": node.FollowerRole, "candidate": node.CandidateRole, "leader": node.LeaderRole}
 
-func (c *cluster) take(step string) []paxosrules.Violation {
+func (c *cluster) runStep(step string) []paxosrules.Violation {
 	step, restarts := strings.CutPrefix(step, "restart ")
 	step, exits := strings.CutPrefix(step, "exit ")
 	parts := strings.Split(step, "|")
@@ -64,11 +65,11 @@ func (c *cluster) take(step string) []paxosrules.Violation {
 	words := strings.Fields(head)
 	id := node.ID(number(words[0]))
 	if restarts {
-		c.servers[id] = new(shown)
+		c.servers[id] = new(fakeServer)
 		c.checker.Starting(id)
 	}
 	s := c.servers[id]
-	*s = shown{status: node.Status{Role: roles[words[1]], First: 1}}
+	*s = fakeServer{status: node.Status{Role: roles[words[1]], First: 1}}
 	for ballot := range strings.SplitSeq(words[2], ",") {
 		s.promised = append(s.promised, number(ballot))
 		s.status.Term = max(s.status.Term, number(ballot))
@@ -98,22 +99,25 @@ func (c *cluster) take(step string) []paxosrules.Violation {
 
 // These sequences of steps are shared by multiple cases.
 const (
-	// S1 leads ballot 1 and has proposed a, which no other server has accepted.
+	// S1 leads ballot 1 and has proposed the value a, which no other server has accepted.
 	proposed = "S1 candidate 1; S2 follower 1 | promise 1 S1; S1 leader 1: 1a; "
-	// S1 and S2 have chosen a, and S1 has applied it.
+	// S1 and S2 have chosen the value a, and S1 has applied it.
 	applied = proposed + "S2 follower 1: 1a | accepted; S1 leader 1: 1a*; "
-	// After proposed, S3 leads ballot 2 with the promise of S2, and has proposed b.
+	// After the steps in proposed, S3 leads ballot 2 with S2's promise, and has proposed the
+	// value b.
 	rival = proposed + "S3 candidate 2; S2 follower 2 | promise 2 S3; S3 leader 2: 2b; "
-	// In a cluster of five, S1 and S2 have accepted a in ballot 1, and S1 and S4 in ballot 3.
+	// In a cluster of five, S1 and S2 have accepted the value a in ballot 1, and S1 and S4 in
+	// ballot 3.
 	twoBallots = "S1 candidate 1; S2 follower 1 | promise 1 S1; S3 follower 1 | promise 1 S1; S1 leader 1: 1a; S2 follower 1: 1a; " +
 		"S1 candidate 3: 1a; S3 follower 3 | promise 3 S1; S4 follower 3 | promise 3 S1; S1 leader 3: 3a; S4 follower 3: 3a; "
 )
 
-// play requires that only the last step violates any rule, and returns its violations.
+// play runs the steps, requires that only the last step violates any rule, and returns its
+// violations.
 func play(t *testing.T, c *cluster, steps string) (violations []paxosrules.Violation) {
 	for step := range strings.SplitSeq(steps, "; ") {
 		require.Empty(t, violations, "before %q", step)
-		violations = c.take(step)
+		violations = c.runStep(step)
 	}
 	return violations
 }
@@ -164,7 +168,8 @@ func TestViolations(t *testing.T) {
 	}
 }
 
-// TestViolationsWithoutPromises uses only the rules that the grader checks, which see no messages.
+// TestViolationsWithoutPromises enables only the rules that the grader checks, which do not use
+// messages.
 func TestViolationsWithoutPromises(t *testing.T) {
 	const rules = paxosrules.ChosenStays | paxosrules.SingleValue
 	for steps, fact := range map[string]string{
@@ -224,7 +229,7 @@ func TestLegalSteps(t *testing.T) {
 	}
 }
 
-func TestSnapshotWithoutFirst(t *testing.T) {
+func TestSnapshotWithoutFirstIndexIsReported(t *testing.T) {
 	c := newCluster(3, paxosrules.All)
 	require.Empty(t, play(t, c, proposed+"S2 follower 1: 1a | accepted"))
 	leader := c.servers[1]
@@ -233,9 +238,9 @@ func TestSnapshotWithoutFirst(t *testing.T) {
 	assert.ErrorContains(t, c.checker.Missing(true), "does not set First")
 }
 
-// TestSmallQuorums checks that a learner may copy a value that fewer servers than a majority have
-// chosen, if the rules about majorities are disabled.
-func TestSmallQuorums(t *testing.T) {
+// If the majority rules are disabled, a learner may copy a value that was chosen by fewer
+// servers than a majority.
+func TestSmallQuorumsAllowedWithoutMajorityRules(t *testing.T) {
 	c := newCluster(3, paxosrules.All&^paxosrules.Majorities)
 	assert.Empty(t, play(t, c, rival+"S1 follower 1: 1b; S3 leader 2: 2b*"))
 	assert.NotEmpty(t, play(t, c, "S2 follower 2: 0a*"))

@@ -15,7 +15,7 @@ var questions = []textbook.Question{
 	// A server with a low ID can never exceed the ballot of a server with a higher ID.
 	{Variant: variant("the server ID is in the high-order digits",
 		"round*ballotsPerRound + uint64(id)", "uint64(id)*1e6 + round", "uint64(b) / ballotsPerRound", "uint64(b) % 1e6"), Loses: "liveness"},
-	// This is the literal rule of §2.2.
+	// This is the rule exactly as §2.2 of Paxos Made Simple states it.
 	{Variant: variant("promises only a strictly higher ballot", "m Prepare) {\n	if m.Ballot < s.promised", "m Prepare) {\n	if m.Ballot <= s.promised")},
 	{Variant: variant("never catches up", "		s.Send(from, CatchUp{First: s.applied + 1})\n", ""), Loses: "liveness"},
 	{Variant: variant("forgets its promise", "s.promised = Ballot(d.Number())", "d.Number()"), Loses: "safety", Check: showsLostPromise},
@@ -32,7 +32,8 @@ func showsLostPromise(t *testing.T, report string) {
 	assert.NotRegexp(t, `has changed from|it has lost|log now ends`, report, "a restart may discard learned values")
 }
 
-// TestWhatIf checks the answers that a student gets from a modified copy of the example.
+// TestWhatIf checks the verdict and report that a student sees for each modified copy of the
+// example.
 func TestWhatIf(t *testing.T) {
 	testflags.OnlyExhaustive(t)
 	textbook.Paxos.Ask(t, questions)
@@ -44,9 +45,9 @@ func TestQuestionsApply(t *testing.T) {
 	}
 }
 
-// TestTextbookFollowsTheRules is not part of the example, because a student's copy breaks a rule on
-// purpose.
-func TestTextbookFollowsTheRules(t *testing.T) {
+// TestTextbookPaxosFollowsRules lives here instead of in the example, because a student's copy
+// of the example breaks a rule on purpose.
+func TestTextbookPaxosFollowsRules(t *testing.T) {
 	testflags.OnlySlow(t)
 	lab.Test(t, lab.Scenario{Protocols: []lab.Protocol{textbookpaxos.Protocol}})
 }

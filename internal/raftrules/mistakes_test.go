@@ -1,32 +1,34 @@
 package raftrules_test
 
-// mistake is the textbook Raft with some lines changed.
+// mistake is a bug planted in the textbook Raft by replacing some of its lines.
 type mistake struct {
 	name   string
-	report string   // the public bug report on GitHub that describes it, if there is one
-	edits  []string // an old text, what replaces it, the next old text, and so on
+	report string   // the GitHub issue that describes the same bug, if any
+	edits  []string // alternating old and replacement strings
 }
 
-// Lines that several mistakes change.
+// Lines of the textbook Raft that multiple mistakes change.
 const (
 	upToDate     = "m.LastTerm > lastTerm || m.LastTerm == lastTerm && m.LastIndex >= s.last()"
 	followLeader = "	s.leader = from\n"
 	confirm      = "s.Send(from, AppendEntriesReply{Term: s.term, Success: true, Index: match})"
 )
 
-// hardMistakes are those for which the default test has got rules or moves. They don't count for its rate.
+// hardMistakes are the mistakes for which the default test's rules or swarm were extended.
+// They are therefore excluded from its detection rate.
 var hardMistakes = []mistake{
 	{"counts a reply of an earlier term", "", []string{
 		"s.role != node.LeaderRole || m.Term != s.term", "s.role != node.LeaderRole",
-		"s.match[from] = m.Index\n", "m.Index = min(m.Index, s.last())\ns.match[from] = m.Index\n", // or a panic would give it away
+		"s.match[from] = m.Index\n", "m.Index = min(m.Index, s.last())\ns.match[from] = m.Index\n", // otherwise a panic would reveal the mistake
 	}},
-	{"wants both a later term and a longer log", "", []string{upToDate, "m.LastTerm >= lastTerm && m.LastIndex >= s.last()"}},
+	{"requires both a later term and a longer log", "", []string{upToDate, "m.LastTerm >= lastTerm && m.LastIndex >= s.last()"}},
 	{"doesn't save a term from AppendEntries", "", []string{
 		"	s.observe(term)\n", "	if term > s.term {\ns.term = term\ns.votedFor = 0\n}\n",
 	}},
 }
 
-// mistakes were written by a model before any of them was run. Each can harm a client, or breaks Figure 2.
+// mistakes were written by a model before any of them was run. Each can harm a client or
+// violates Figure 2.
 var mistakes = []mistake{
 	{"counts a repeated vote twice", "ktoso/akka-raft#45", []string{"s.votes[from] = true", "s.votes[node.ID(100+len(s.votes))] = true"}},
 	{"counts votes of an earlier term", "ktoso/akka-raft#46", []string{" && m.Term == s.term && m.Granted", " && m.Granted"}},
@@ -36,7 +38,7 @@ var mistakes = []mistake{
 	{"forgets its vote when it learns the leader", "camunda/camunda#5356", []string{followLeader, "if s.leader != from {\ns.votedFor = 0\n}\n" + followLeader}},
 	{"restarts without its term and vote", "bakwc/PySyncObj#202", []string{"s.term = d.Number()\n		s.votedFor = d.ID()", "d.Number()\nd.ID()"}},
 	{"doesn't record its vote for itself", "vesoft-inc/nebula#3415", []string{"s.votedFor = s.ID()", "s.votedFor = 0"}},
-	{"takes the lower term of an old leader", "vesoft-inc/nebula#2405", []string{
+	{"adopts the lower term of an old leader", "vesoft-inc/nebula#2405", []string{
 		"	s.observe(term)\n", "	s.observe(term)\nif from == s.lastLeader {\ns.term = term\n}\n",
 		followLeader, followLeader + "s.lastLeader = from\n",
 		"	leader          node.ID\n", "leader, lastLeader node.ID\n",
@@ -50,11 +52,11 @@ var mistakes = []mistake{
 		"			s.log = append(s.log[:index-s.base], m.Entries[i:]...)\n",
 		"n := copy(s.log[index-s.base:], m.Entries[i:])\ns.log = append(s.log, m.Entries[i+n:]...)\n",
 	}},
-	{"confirms its whole log", "ravendb/ravendb#9330", []string{
+	{"acknowledges its whole log", "ravendb/ravendb#9330", []string{
 		"Success: true, Index: match})", "Success: true, Index: s.last()})",
 		"	switch {\n	case m.Success &&", "m.Index = min(m.Index, s.last()+1)\nif m.Success {\nm.Index = min(m.Index, s.last())\n}\nswitch {\n	case m.Success &&",
 	}},
-	{"takes matchIndex from nextIndex", "adjoint-io/raft#130", []string{
+	{"derives matchIndex from nextIndex", "adjoint-io/raft#130", []string{
 		"	s.Send(peer, AppendEntries{", "s.next[peer] += uint64(len(entries))\ns.Send(peer, AppendEntries{",
 		"		s.match[from] = m.Index\n		s.next[from] = m.Index + 1\n", "s.next[from] = max(s.next[from], m.Index+1)\ns.match[from] = s.next[from] - 1\n",
 	}},
@@ -70,8 +72,8 @@ var mistakes = []mistake{
 		"m RequestVote) {", "m RequestVote, newer bool) {",
 		"		s.votedFor = from\n		s.saveVote()\n", "s.votedFor = from\nif newer {\ns.saveVote()\n}\n",
 	}},
-	{"sends its vote past the journal", "", []string{"s.Send(from, RequestVoteReply{", "s.Env.Send(from, RequestVoteReply{"}},
-	{"confirms entries past the journal", "", []string{confirm, "s.Env." + confirm[len("s."):]}},
+	{"sends its vote before it is durable", "", []string{"s.Send(from, RequestVoteReply{", "s.Env.Send(from, RequestVoteReply{"}},
+	{"acknowledges entries before they are durable", "", []string{confirm, "s.Env." + confirm[len("s."):]}},
 	{"a leader saves its entries only once they are committed", "", []string{
 		"		s.saveFrom(s.last())\n", "",
 		"		s.commitUpTo(n)\n", "s.saveFrom(s.commit + 1)\ns.commitUpTo(n)\n",
@@ -83,7 +85,7 @@ var mistakes = []mistake{
 	}},
 	{"votes for a later term or a longer log", "", []string{upToDate, "m.LastTerm > lastTerm || m.LastIndex >= s.last()"}},
 	{"votes by the last term alone", "", []string{upToDate, "m.LastTerm >= lastTerm"}},
-	{"keeps matchIndex of its earlier term", "", []string{
+	{"keeps matchIndex from an earlier term", "", []string{
 		"	s.match = make(map[node.ID]uint64)\n", "if s.match == nil {\ns.match = make(map[node.ID]uint64)\n}\n",
 		"n > s.commit &&", "n > s.commit && n <= s.last() &&",
 	}},
@@ -97,7 +99,7 @@ var mistakes = []mistake{
 	{"saves a snapshot without its vote", "", []string{
 		"{ s.Replace(s.record(s.base, s.snapshot)) }", "{\nvote := s.votedFor\ns.votedFor = 0\ns.Replace(s.record(s.base, s.snapshot))\ns.votedFor = vote\n}",
 	}},
-	{"stays leader in the term of a reply", "", []string{
+	{"stays leader after a reply with a higher term", "", []string{
 		"		s.observe(m.Term)\n		s.receiveReply(from, m)\n", "role := s.role\ns.observe(m.Term)\ns.role = role\ns.receiveReply(from, m)\n",
 	}},
 	{"keeps the votes of its last election", "", []string{

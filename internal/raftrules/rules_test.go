@@ -12,19 +12,19 @@ import (
 	"quorumlab/node"
 )
 
-// shown is a server in some state.
-type shown struct {
+// fakeServer is a server whose status and log the test specifies.
+type fakeServer struct {
 	node.Handler
 	status node.Status
 	log    []node.LogEntry
 }
 
-func (s *shown) Status() node.Status                 { return s.status }
-func (s *shown) LogEntry(index uint64) node.LogEntry { return s.log[index-1] }
+func (s *fakeServer) Status() node.Status                 { return s.status }
+func (s *fakeServer) LogEntry(index uint64) node.LogEntry { return s.log[index-1] }
 
 type (
-	ask    struct{ Term int }
-	answer struct {
+	voteRequest struct{ Term int }
+	voteReply   struct {
 		term    uint64
 		granted bool
 	}
@@ -32,21 +32,22 @@ type (
 	preVote   struct{ Term uint64 }
 )
 
-func (ask) Content() node.Content     { return node.Content{Candidacy: true} }
-func (m *answer) Votes() bool         { return m.granted }
-func (preVote) Content() node.Content { return node.Content{Candidacy: true, PreVote: true} }
+func (voteRequest) Content() node.Content { return node.Content{Candidacy: true} }
+func (m *voteReply) Votes() bool          { return m.granted }
+func (preVote) Content() node.Content     { return node.Content{Candidacy: true, PreVote: true} }
 
-// cluster plays steps such as "S1 leader 3: 1a* 2b | heartbeat 3". After the colon comes the log: each entry has a
-// term and a command, a star marks the commit index, and a dash is an entry in a snapshot. After the bar come the messages.
-// A step that begins with "restart" or "exit" does that too.
+// cluster runs steps such as "S1 leader 3: 1a* 2b | heartbeat 3", each of which specifies a
+// server's role and term. The log follows the colon: each entry has a term and a command, a star
+// marks the commit index, and a dash is a compacted entry. Each bar introduces a message that
+// the server sends. A step may begin with "restart" or "exit".
 type cluster struct {
 	checker *raftrules.Checker
-	servers map[node.ID]*shown
+	servers map[node.ID]*fakeServer
 }
 
 func newCluster(members int) *cluster {
 	config := raftrules.Config{Rules: raftrules.All, Members: members, SeesMessages: true, Describe: func(e node.LogEntry) string { return e.Command }}
-	return &cluster{raftrules.New(config), make(map[node.ID]*shown)}
+	return &cluster{raftrules.New(config), make(map[node.ID]*fakeServer)}
 }
 
 func number(text string) uint64 {
@@ -54,7 +55,7 @@ func number(text string) uint64 {
 	return n
 }
 
-func (c *cluster) take(step string) []raftrules.Violation {
+func (c *cluster) runStep(step string) []raftrules.Violation {
 	step, restarts := strings.CutPrefix(step, "restart ")
 	step, exits := strings.CutPrefix(step, "exit ")
 	parts := strings.Split(step, "|")
@@ -62,12 +63,12 @@ func (c *cluster) take(step string) []raftrules.Violation {
 	words := strings.Fields(head)
 	id := node.ID(number(words[0]))
 	if restarts || c.servers[id] == nil {
-		c.servers[id] = new(shown)
+		c.servers[id] = new(fakeServer)
 		c.checker.Starting(id)
 	}
 	s := c.servers[id]
 	roles := map[string]node.Role{"follower": node.FollowerRole, "candidate": node.CandidateRole, "leader": node.LeaderRole}
-	*s = shown{status: node.Status{Role: roles[words[1]], Term: number(words[2]), First: 1}}
+	*s = fakeServer{status: node.Status{Role: roles[words[1]], Term: number(words[2]), First: 1}}
 	for _, e := range strings.Fields(log) {
 		s.log = append(s.log, node.LogEntry{Term: number(e), Command: strings.Trim(e, "0123456789*")})
 		s.status.Last++
@@ -91,9 +92,9 @@ func (c *cluster) send(from node.ID, words []string) {
 	to, term := from%3+1, number(words[1])
 	switch words[0] {
 	case "ask":
-		c.checker.Sent(from, to, ask{int(term)})
+		c.checker.Sent(from, to, voteRequest{int(term)})
 	case "vote":
-		c.checker.Sent(from, node.ID(number(words[2])), &answer{term, true})
+		c.checker.Sent(from, node.ID(number(words[2])), &voteReply{term, true})
 	case "prevote":
 		c.checker.Sent(from, to, preVote{term})
 	case "heartbeat":
@@ -103,8 +104,9 @@ func (c *cluster) send(from node.ID, words []string) {
 	}
 }
 
-// TestSteps checks that only the last step breaks a rule, and what is said of it.
-func TestSteps(t *testing.T) {
+// Each case is a sequence of steps in which only the last step may violate a rule. The test
+// checks the text of the resulting report.
+func TestViolationsAndLegalSteps(t *testing.T) {
 	const committed = "S1 leader 1: 1a; S2 follower 1: 1a; S1 leader 1: 1a* | heartbeat 1; "
 	for _, c := range []struct{ steps, want string }{
 		{"S1 leader 1:; S2 leader 1:", "Election Safety: S1 and S2 are both leaders in term 1. According to §5.2"},
@@ -131,10 +133,10 @@ func TestSteps(t *testing.T) {
 		{"S1 candidate 1: | ask 1; S2 candidate 1: | ask 1; S1 follower 1: | vote 1 S2", "One Vote in Each Term: S1 votes for S2 in term 1, but has already voted for S1"},
 		{"S1 candidate 1: | ask 1; S2 follower 2: | vote 2 S1", "One Vote in Each Term: S2 votes for S1 in term 2, but S1 has not requested votes in that term"},
 
-		// A correct Raft may do all this.
+		// The remaining cases are all legal in a correct Raft.
 		{"S1 follower 2:; restart S1 follower 1:", ""},
 		{"S1 follower 1: | prevote 2; S1 follower 2: | prevote 2; restart S1 follower 1:", ""},
-		{"S1 follower 1: | heartbeat 2; restart S1 follower 1:", ""}, // a pre-vote that doesn't say so
+		{"S1 follower 1: | heartbeat 2; restart S1 follower 1:", ""}, // could be a pre-vote that is not labelled as one
 		{committed + "exit S2 follower 0:; restart S2 follower 1: 1a", ""},
 		{committed + "S2 follower 1: 1a*; S2 follower 1: 1a", ""},
 		{committed + "S3 follower 1: 1a*; restart S3 follower 1:", ""},
@@ -147,7 +149,7 @@ func TestSteps(t *testing.T) {
 		var found []raftrules.Violation
 		for step := range strings.SplitSeq(strings.TrimSuffix(c.steps, "; "), "; ") {
 			require.Empty(t, found, "%s: before %s", c.steps, step)
-			found = cluster.take(step)
+			found = cluster.runStep(step)
 		}
 		if c.want == "" {
 			assert.Empty(t, found, c.steps)
@@ -158,17 +160,17 @@ func TestSteps(t *testing.T) {
 	}
 }
 
-func TestASingleServerMayLoseWhatItHasNotAnswered(t *testing.T) {
+func TestSingleServerMayLoseUnacknowledgedEntries(t *testing.T) {
 	c := newCluster(1)
 	for _, step := range []string{"S1 leader 1: 1a*", "S1 leader 1: 1a 1b* | reply 0", "restart S1 follower 1: 1a", "S1 leader 2: 1a 2c*"} {
-		assert.Empty(t, c.take(step), step)
+		assert.Empty(t, c.runStep(step), step)
 	}
 }
 
-func TestTheEndOfARunReadsAllEntries(t *testing.T) {
+func TestCheckAllRereadsEveryEntry(t *testing.T) {
 	c := newCluster(1)
-	require.Empty(t, c.take("S1 leader 1: 1a 1b*"))
-	require.Empty(t, c.take("S1 leader 1: 1x 1b*"))
+	require.Empty(t, c.runStep("S1 leader 1: 1a 1b*"))
+	require.Empty(t, c.runStep("S1 leader 1: 1x 1b*"))
 	found := c.checker.CheckAll()
 	require.Len(t, found, 2)
 	assert.Equal(t, raftrules.CommittedNeverChange, found[1].Rule)
@@ -178,9 +180,9 @@ func TestSubjectReportsSameCommand(t *testing.T) {
 	for entry, same := range map[string]bool{"2a": true, "2b": false} {
 		c := newCluster(3)
 		for _, step := range []string{"S1 leader 1: 1a", "S2 follower 1: 1a", "S1 leader 1: 1a*"} {
-			require.Empty(t, c.take(step))
+			require.Empty(t, c.runStep(step))
 		}
-		found := c.take("S3 follower 2: " + entry + "*")
+		found := c.runStep("S3 follower 2: " + entry + "*")
 		require.NotEmpty(t, found)
 		assert.Equal(t, same, found[0].Subject.SameCommand, found[0].Fact)
 		assert.Equal(t, []uint64{1}, found[0].Subject.Indexes)

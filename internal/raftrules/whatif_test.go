@@ -21,23 +21,24 @@ func change(name string, edits ...string) textbook.Variant {
 const onHeartbeat = "	case t == heartbeatTimer && leads:\n"
 
 var questions = []textbook.Question{
-	// Half of the servers intersect every majority, as in Flexible Paxos.
+	// In an even-sized cluster, any half of the servers intersects every majority, as in
+	// Flexible Paxos.
 	{Variant: change("commits with half of an even cluster", "matches[(len(matches)-1)/2]", "matches[len(matches)/2]")},
 	{Variant: change("nextIndex is corrupted", onHeartbeat, onHeartbeat+
 		"if len(s.peers) > 0 && s.Rand().IntN(20) == 0 {\ns.next[s.peers[s.Rand().IntN(len(s.peers))]] = s.Rand().Uint64N(2*s.last() + 2)\n}\n")},
 	{Variant: change("needs a later term and a longer log", upToDate, "m.LastTerm >= lastTerm && m.LastIndex >= s.last()"), Loses: "liveness"},
 	{Variant: change("forgets its vote", "s.votedFor = d.ID()", "d.ID()"), Loses: "safety"},
-	{Variant: change("heartbeats skip the log check", "if m.PrevIndex >= s.base &&", "if len(m.Entries) > 0 && m.PrevIndex >= s.base &&"), Loses: "safety", Check: showsHarm},
+	{Variant: change("heartbeats skip the log check", "if m.PrevIndex >= s.base &&", "if len(m.Entries) > 0 && m.PrevIndex >= s.base &&"), Loses: "safety", Check: reportsClientVisibleFailure},
 	{Variant: change("Figure 8", " && s.entry(n).Term == s.term", ""), Loses: "safety", Check: hasFewTerms},
-	// Only a bare quorum needs the follower that is stuck.
+	// The stuck follower affects liveness only when the cluster needs it for a quorum.
 	{Variant: change("ignores an old snapshot", "m InstallSnapshot) {\n", "m InstallSnapshot) {\nif m.LastIndex <= s.applied {\nreturn\n}\n"), Loses: "liveness"},
 	{Variant: change("a leader does not save its entries", "s.saveFrom(s.last())", ""), Loses: "safety", Check: func(t *testing.T, report string) {
-		showsHarm(t, report)
+		reportsClientVisibleFailure(t, report)
 		assert.NotRegexp(t, "slice bounds|unnamed timer", report)
 	}},
 }
 
-func showsHarm(t *testing.T, report string) {
+func reportsClientVisibleFailure(t *testing.T, report string) {
 	assert.Regexp(t, "Replicas Agree|Linearizability", report)
 }
 
@@ -53,7 +54,8 @@ func hasFewTerms(t *testing.T, report string) {
 	assert.LessOrEqual(t, highest, 10)
 }
 
-// TestWhatIf checks the answers that a student gets from a modified copy of the example.
+// TestWhatIf checks the verdict and report that a student sees for each modified copy of the
+// example.
 func TestWhatIf(t *testing.T) {
 	testflags.OnlyExhaustive(t)
 	textbook.Raft.Ask(t, questions)
@@ -65,9 +67,9 @@ func TestQuestionsApply(t *testing.T) {
 	}
 }
 
-// TestTextbookFollowsTheRules is not part of the example, because a student's copy breaks a rule on
-// purpose.
-func TestTextbookFollowsTheRules(t *testing.T) {
+// TestTextbookRaftFollowsRules lives here instead of in the example, because a student's copy of
+// the example breaks a rule on purpose.
+func TestTextbookRaftFollowsRules(t *testing.T) {
 	testflags.OnlySlow(t)
 	lab.Test(t, lab.Scenario{Protocols: []lab.Protocol{textbookraft.Protocol}})
 }
