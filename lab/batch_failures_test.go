@@ -11,16 +11,17 @@ import (
 	"quorumlab/linearizability"
 )
 
-// ownCache gives a test a cache folder of its own.
-func ownCache(t *testing.T) {
+// useTempCache points the user's cache directory at a temporary directory for one test.
+func useTempCache(t *testing.T) {
 	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} {
 		t.Setenv(name, t.TempDir())
 	}
 }
 
-// TestSince follows a failure from one version of a program to the next.
-func TestSince(t *testing.T) {
-	ownCache(t)
+// The cache tracks an open failure across builds of a program. Each call to sweep simulates a
+// sweep of the named build, and returns the earlier failures that did not recur.
+func TestFailureIsTrackedAcrossBuilds(t *testing.T) {
+	useTempCache(t)
 	sweep := func(program string, first uint64, count, failed int) []OpenFailure {
 		t.Helper()
 		w := newSweep(Scenario{Name: "swarm"}, Protocol{Name: "mine"}, Batch{First: first, Count: count})
@@ -35,13 +36,13 @@ func TestSince(t *testing.T) {
 		require.NoError(t, err)
 		return earlier
 	}
-	assert.Empty(t, sweep("bug", 1, 100, 0), "it has never failed")
+	assert.Empty(t, sweep("bug", 1, 100, 0), "no failure has been recorded yet")
 	assert.Empty(t, sweep("bug", 1, 20, 4))
 	assert.Empty(t, sweep("bug", 21, 20, 0), "the program has not changed")
 
 	earlier := sweep("new comment", 5, 30, 0)
 	require.Len(t, earlier, 1)
-	assert.Zero(t, earlier[0].Clean, "these seeds have passed with the bug too")
+	assert.Zero(t, earlier[0].Clean, "seeds that also passed with the bug must not count towards a fix")
 	assert.Contains(t, earlier[0].Progress(), "run many seeds, including seed 1")
 
 	earlier = sweep("fix", 1, 20, 0)
@@ -49,23 +50,24 @@ func TestSince(t *testing.T) {
 	assert.Equal(t, RateOf(4, 40), earlier[0].Rate)
 	assert.Regexp(t, `^history check: Linearizability: 4 of 40 seeds failed\D+20 have passed\D+`+
 		`87 % confidence\D+seed 21\D+12 more seeds\D+95 %\D+39\D+99 %$`, earlier[0].Progress())
-	assert.Equal(t, 20, sweep("fix", 1, 20, 0)[0].Clean, "the same seeds say nothing new")
+	assert.Equal(t, 20, sweep("fix", 1, 20, 0)[0].Clean, "rerunning the same seeds must not count them again")
 	assert.Equal(t, 30, sweep("another change", 11, 20, 0)[0].Clean)
-	assert.Empty(t, sweep("bug", 41, 20, 0), "this program is known to fail")
+	assert.Empty(t, sweep("bug", 41, 20, 0), "a build that is known to fail must not show progress")
 
 	assert.Empty(t, sweep("another bug", 1, 10, 1))
-	assert.Equal(t, RateOf(1, 10), sweep("fix", 1, 5, 0)[0].Rate, "it has happened again")
+	assert.Equal(t, RateOf(1, 10), sweep("fix", 1, 5, 0)[0].Rate, "a recurrence must replace the recorded failure rate")
 	earlier = sweep("fix", 1, 1000, 0)
 	require.Len(t, earlier, 1)
 	assert.Contains(t, earlier[0].Progress(), "is fixed with 99 % confidence")
-	assert.Empty(t, sweep("fix", 1, 2000, 0), "it is forgotten")
+	assert.Empty(t, sweep("fix", 1, 2000, 0), "a fixed failure must be removed from the cache")
 
 	assert.Empty(t, sweep("third bug", 1, 20, 1))
-	assert.Equal(t, 10, sweep("fix", 11, 20, 0)[0].Clean, "without the failing seed, only new seeds count")
+	assert.Equal(t, 10, sweep("fix", 11, 20, 0)[0].Clean, "if the failing seed is not rerun, only new seeds may count")
 }
 
-// TestOnlyPassesShowAFix: after a change, the failure has another name, comes earlier, or ends without a verdict.
-func TestOnlyPassesShowAFix(t *testing.T) {
+// A failure must not count as fixed merely because a code change renames it, masks it with another
+// failure, or leaves the run without a verdict.
+func TestOnlyPassingSweepsConfirmFix(t *testing.T) {
 	sweep := func(program string, first uint64, failed int, failure Summary) *Merged {
 		var merger Merger
 		m := merger.mergedFor(resultsHead{Scenario: "mine", Program: program})
@@ -83,15 +85,16 @@ func TestOnlyPassesShowAFix(t *testing.T) {
 	renamed := Summary{Verdict: "violation", Judge: "inside", Invariant: "Consensus"}
 	for name, between := range map[string][]*Merged{
 		"renamed":                {sweep("edit", 1, 15, renamed)},
-		"hidden":                 {sweep("edit", 1, 60, renamed)},
+		"masked":                 {sweep("edit", 1, 60, renamed)},
 		"no verdict":             {sweep("edit", 1, 15, Summary{Verdict: "unknown"})},
-		"renamed, then luck":     {sweep("edit", 1, 1, renamed), sweep("edit", 61, 0, renamed)},
+		"renamed, then missed":   {sweep("edit", 1, 1, renamed), sweep("edit", 61, 0, renamed)},
 		"unchanged, other seeds": {sweep("bug", 61, 0, original)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			ownCache(t)
+			useTempCache(t)
 			path := filepath.Join(t.TempDir(), "open.jsonl")
-			// cleanSeeds returns the counts for the original failure, of run and of merge.
+			// cleanSeeds records a sweep as the run and merge commands do, and returns each command's
+			// count of passing seeds for the original failure.
 			cleanSeeds := func(m *Merged) (counts []int) {
 				earlier, err := m.SinceFailures(Scenario{}, m.Program)
 				require.NoError(t, err)
@@ -113,9 +116,9 @@ func TestOnlyPassesShowAFix(t *testing.T) {
 	}
 }
 
-// TestEarlierFailuresOfTests: a test continues what an earlier call has found.
-func TestEarlierFailuresOfTests(t *testing.T) {
-	ownCache(t)
+// A Go test tracks the failures from its own earlier runs, but not those of other tests.
+func TestEarlierFailuresAreTrackedPerTest(t *testing.T) {
+	useTempCache(t)
 	s, p := Scenario{Name: "mine"}, Protocol{Name: "server"}
 	run := func(seed uint64, v linearizability.Verdict) *Result {
 		return &Result{Seed: seed, Verdict: v}
@@ -144,7 +147,7 @@ func TestEarlierFailuresOfTests(t *testing.T) {
 	assert.Equal(t, 1, earlier[0].Clean)
 }
 
-// TestMergedSeedsCountOnce: it doesn't matter how often, in which order and in which parts seeds are merged.
+// Each seed counts once towards a fix, regardless of the order, sharding or repetition of merges.
 func TestMergedSeedsCountOnce(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "open.jsonl")
 	merge := func(b Batch, failing uint64) int {
@@ -169,7 +172,7 @@ func TestMergedSeedsCountOnce(t *testing.T) {
 	assert.Equal(t, 500, merge(Batch{First: 2001, Count: 1000, Shard: 1, Shards: 4}, 0))
 	assert.Equal(t, 1100, merge(Batch{First: 1901, Count: 1100}, 0))
 	assert.Equal(t, 0, merge(Batch{First: 5001, Count: 1000}, 5007))
-	assert.Equal(t, 100, merge(Batch{First: 2001, Count: 100}, 0), "they count again for the next fix")
+	assert.Equal(t, 100, merge(Batch{First: 2001, Count: 100}, 0), "after a recurrence, earlier seeds must count towards the next fix")
 }
 
 func FuzzDecodeSeeds(f *testing.F) {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// FuzzReadResults: any results that can be read can also be summarised and printed.
+// FuzzReadResults checks that any results file that parses can be summarised and encoded as JSON.
 func FuzzReadResults(f *testing.F) {
 	head := resultsHead{Format: resultsFormat, Version: resultsVersion, Scenario: "steady", Protocol: "raft"}
 	first, err := json.Marshal(head)

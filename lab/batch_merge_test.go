@@ -17,27 +17,27 @@ import (
 	"quorumlab/sim"
 )
 
-// head is the first line of a file of results.
-func head(scenario, program string) string {
+// resultsHeader returns the first line of a results file.
+func resultsHeader(scenario, program string) string {
 	return `{"format":"quorumlab sweep","version":2,"scenario":"` + scenario + `","protocol":"raft","flags":"","program":"` + program + `"}` + "\n"
 }
 
-func write(t *testing.T, text string) string {
+func writeResults(t *testing.T, text string) string {
 	path := filepath.Join(t.TempDir(), "results.jsonl")
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 
-// TestMergeShards: shards from several machines say the same as one sweep.
+// Merging the results of all shards must produce the same totals as an unsharded sweep.
 func TestMergeShards(t *testing.T) {
 	testflags.OnlySlow(t)
-	s := small(t)
-	whole, err := lab.RunBatch(t.Context(), s, lab.Raft, lab.Batch{First: 1, Count: 6}, quiet)
+	s := shortSwarm(t)
+	whole, err := lab.RunBatch(t.Context(), s, lab.Raft, lab.Batch{First: 1, Count: 6}, ignoreProgress)
 	require.NoError(t, err)
 	var paths []string
 	for shard := 1; shard <= 2; shard++ {
 		path := filepath.Join(t.TempDir(), "results.jsonl")
-		_, err := lab.RunBatch(t.Context(), s, lab.Raft, lab.Batch{First: 1, Count: 6, Shard: shard, Shards: 2, Results: path}, quiet)
+		_, err := lab.RunBatch(t.Context(), s, lab.Raft, lab.Batch{First: 1, Count: 6, Shard: shard, Shards: 2, Results: path}, ignoreProgress)
 		require.NoError(t, err)
 		paths = append(paths, path)
 	}
@@ -50,23 +50,23 @@ func TestMergeShards(t *testing.T) {
 	assert.Equal(t, 6, merged[0].Seeds)
 }
 
-func TestMergeFailures(t *testing.T) {
+func TestMergeGroupsFailuresByKind(t *testing.T) {
 	faults := `,"faults":{"version":1,"faults":[{"kind":"crash","start":"1s","target":"S1"}]}`
 	election := `"verdict":"violation","judge":"inside","invariant":"Election Safety"`
-	first := write(t, head("steady", "a")+
+	first := writeResults(t, resultsHeader("steady", "a")+
 		`{"seed":1,"verdict":"ok","fingerprint":"1"}`+"\n"+
 		`{"seed":7,`+election+faults+"}\n"+
 		`{"seed":5,"verdict":"unknown"}`+"\n"+
 		`{"seed":9,`+election+"}\n")
-	second := write(t, head("steady", "b")+`{"seed":1,"verdict":"ok"}`+"\n"+
-		head("steady", "a")+ // two files joined into one
+	second := writeResults(t, resultsHeader("steady", "b")+`{"seed":1,"verdict":"ok"}`+"\n"+
+		resultsHeader("steady", "a")+ // two results files have been concatenated
 		`{"seed":1,"verdict":"ok","fingerprint":"2"}`+"\n"+
 		`{"seed":5,"verdict":"unknown"}`+"\n"+
 		`{"seed":8,`+election+faults+"}\n"+
-		`{"seed":10,"verdi`) // the process was killed
+		`{"seed":10,"verdi`) // truncated, as if the process had been killed
 	merged, err := lab.MergeResults(first, second)
 	require.NoError(t, err)
-	require.Len(t, merged, 2, "results of different programs are kept apart")
+	require.Len(t, merged, 2, "results from different programs must not be merged")
 	m := merged[0]
 	assert.Equal(t, 5, m.Seeds)
 	assert.Equal(t, 2, m.Repeated)
@@ -75,25 +75,25 @@ func TestMergeFailures(t *testing.T) {
 	require.Len(t, m.Kinds, 2)
 	assert.Equal(t, "invariant check: Election Safety", m.Kinds[0].String())
 	assert.Equal(t, []uint64{7, 8, 9}, m.Kinds[0].Seeds)
-	assert.Equal(t, uint64(9), m.Kinds[0].Smallest.Seed, "it fails without faults")
+	assert.Equal(t, uint64(9), m.Kinds[0].Smallest.Seed, "the smallest failing run is the run without faults")
 	assert.Equal(t, "unknown", m.Kinds[1].String())
 }
 
-func TestMergeRefuses(t *testing.T) {
+func TestMergeRejectsInvalidFiles(t *testing.T) {
 	for text, want := range map[string]string{
 		"":             "the results file is empty",
 		"seed,verdict": "not a results file",
 		"{}\n":         "line 1: not a results file",
-		`{"format":"quorumlab sweep","version":3}` + "\n": "line 1: version: 3 is not supported",
-		head("steady", "a") + `{"seed":"one"}` + "\n":     "line 2: seed: a JSON string is not allowed",
+		`{"format":"quorumlab sweep","version":3}` + "\n":      "line 1: version: 3 is not supported",
+		resultsHeader("steady", "a") + `{"seed":"one"}` + "\n": "line 2: seed: a JSON string is not allowed",
 	} {
-		_, err := lab.MergeResults(write(t, text))
+		_, err := lab.MergeResults(writeResults(t, text))
 		assert.ErrorContains(t, err, want, text)
 	}
 }
 
-// TestResultsOfTests: what Test writes with -results can be merged.
-func TestResultsOfTests(t *testing.T) {
+// The file that lab.Test writes for the -results flag must be valid input for MergeResults.
+func TestMergeAcceptsGoTestResults(t *testing.T) {
 	testflags.OnlySlow(t)
 	testflags.Results = filepath.Join(t.TempDir(), "results.jsonl")
 	defer func() { testflags.Results = "" }()
@@ -110,16 +110,17 @@ func TestResultsOfTests(t *testing.T) {
 	}
 }
 
-// TestFailureStaysOpen: other results in the same merge, or unreliable ones, don't fix a failure.
-func TestFailureStaysOpen(t *testing.T) {
-	failing := head("steady", "a") + `{"seed":1,"verdict":"violation"}` + "\n"
-	clean := head("steady", "b")
+// Passing seeds must not close a failure if the same merge contains that failure, or if it contains
+// conflicting results for a seed.
+func TestMixedResultsKeepFailureOpen(t *testing.T) {
+	failing := resultsHeader("steady", "a") + `{"seed":1,"verdict":"violation"}` + "\n"
+	clean := resultsHeader("steady", "b")
 	for seed := range 100 {
 		clean += fmt.Sprintf(`{"seed":%d,"verdict":"ok"}`+"\n", seed)
 	}
 	path := filepath.Join(t.TempDir(), "open.jsonl")
 	stillOpen := func(text string) int {
-		merged, err := lab.MergeResults(write(t, text))
+		merged, err := lab.MergeResults(writeResults(t, text))
 		require.NoError(t, err)
 		open, _, err := lab.UpdateOpenFailures(path, merged)
 		require.NoError(t, err)
@@ -131,12 +132,13 @@ func TestFailureStaysOpen(t *testing.T) {
 	assert.Equal(t, 0, stillOpen(clean))
 }
 
-// TestResultsWithoutLastNewline: the last result is kept, and the next one gets its own line.
-func TestResultsWithoutLastNewline(t *testing.T) {
+// If a results file does not end in a newline, resuming the sweep must keep the last result and
+// append the next result on a new line.
+func TestResumeWithoutTrailingNewline(t *testing.T) {
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)
-	path := write(t, head(s.Name, "a")+`{"seed":1,"verdict":"violation"}`)
-	sweep, err := lab.RunBatch(t.Context(), s, lab.Raft, lab.Batch{First: 1, Count: 2, Results: path, Program: "a"}, quiet)
+	path := writeResults(t, resultsHeader(s.Name, "a")+`{"seed":1,"verdict":"violation"}`)
+	sweep, err := lab.RunBatch(t.Context(), s, lab.Raft, lab.Batch{First: 1, Count: 2, Results: path, Program: "a"}, ignoreProgress)
 	require.NoError(t, err)
 	assert.Equal(t, 1, sweep.Violations)
 	merged, err := lab.MergeResults(path)

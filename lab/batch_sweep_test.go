@@ -6,21 +6,21 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestSweepHasTheGapOfItsRuns(t *testing.T) {
+func TestSweepReportsLongestResponseGap(t *testing.T) {
 	var w Sweep
 	w.add(Summary{Verdict: "ok", Operations: OperationCounts{OK: 9}, LongestGapMs: 900, GapMs: new(5.0)})
-	assert.Equal(t, new(5.0), w.GapMs, "idle clients are no gap")
+	assert.Equal(t, new(5.0), w.GapMs, "time in which the clients are idle is not a response gap")
 	assert.False(t, w.GapAtLeast)
 
 	w.add(Summary{Verdict: "ok", GapMs: new(2000.0), GapAtLeast: true})
 	w.add(Summary{Verdict: "ok", Operations: OperationCounts{OK: 9}, GapMs: new(7.0)})
 	assert.Equal(t, new(2000.0), w.GapMs)
 	assert.True(t, w.GapAtLeast)
-	assert.Contains(t, w.Spreads(), Spread{"longest gap", []float64{5, 7, 2000}}, "a run without answers has a gap too")
+	assert.Contains(t, w.Spreads(), Spread{"longest gap", []float64{5, 7, 2000}}, "a run without any responses must contribute its gap")
 }
 
-func TestRate(t *testing.T) {
-	// The Clopper-Pearson limits. If no run or every run fails, they follow from 0.025^(1/n).
+func TestRateConfidenceInterval(t *testing.T) {
+	// The bounds are Clopper-Pearson limits. If no run or every run fails, they follow from 0.025^(1/n).
 	r := RateOf(10, 100)
 	assert.InDelta(t, 0.0490, r.Low, 0.0001)
 	assert.InDelta(t, 0.1762, r.High, 0.0001)
@@ -28,15 +28,15 @@ func TestRate(t *testing.T) {
 	assert.Equal(t, "below 71 %", RateOf(0, 3).String())
 	assert.Equal(t, "below 0.37 %", RateOf(0, 1000).String())
 	assert.Equal(t, "78 to 100 %", RateOf(15, 15).String())
-	assert.Equal(t, Rate{High: 1}, RateOf(0, 0), "nothing is known")
+	assert.Equal(t, Rate{High: 1}, RateOf(0, 0), "without any runs, the interval must span 0 to 1")
 }
 
-func TestFixed(t *testing.T) {
-	// A failure in every second run: n clean runs have the chance 1/2, 1/3, 1/4 and so on after no run at all,
-	// and about 2^-n after many.
+func TestConfidenceThatFailureIsFixed(t *testing.T) {
+	// If the bug is still present, the probability that n runs all pass is 1/(n+1) when there are no
+	// earlier runs, and about 2^-n when half of many earlier runs have failed.
 	confidence, more := Rate{}.Fixed(1)
 	assert.InDelta(t, 0.5, confidence, 1e-9)
-	assert.Equal(t, 18, more, "1/20 is 5 %")
+	assert.Equal(t, 18, more, "19 passing runs in total reduce the probability to 1/20, or 5%")
 	confidence, more = RateOf(50_000, 100_000).Fixed(4)
 	assert.InDelta(t, 1-1.0/16, confidence, 0.001)
 	assert.Equal(t, 1, more)

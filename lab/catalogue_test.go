@@ -17,9 +17,9 @@ import (
 	"quorumlab/sim"
 )
 
-// TestCatalogueDoesWhatItSays compares the text of each scenario with the machines that
-// crash: how many at once, servers or clients, and whether the leader is one of them.
-func TestCatalogueDoesWhatItSays(t *testing.T) {
+// The crashes in each built-in scenario must match its description: how many machines each fault
+// crashes, and whether they are clients, the leader or other servers.
+func TestBuiltInScenariosCrashAsDescribed(t *testing.T) {
 	testflags.OnlySlow(t)
 	wants := map[string]string{
 		"steady":                     "",
@@ -34,7 +34,7 @@ func TestCatalogueDoesWhatItSays(t *testing.T) {
 		"log-groups":                 "client",
 		"queue-lost-acknowledgement": "",
 		"queue-slow-consumer":        "",
-		"queue-unknown-receive":      strings.Repeat("client, ", 22) + "client", // of 24, one begins while its client is down
+		"queue-unknown-receive":      strings.Repeat("client, ", 22) + "client", // one of the 24 crashes finds its client already down
 		"queue-as-mutex":             "",
 		"log-commit-first":           "client, client, client, client",
 		"queue-poison":               "",
@@ -42,13 +42,13 @@ func TestCatalogueDoesWhatItSays(t *testing.T) {
 	}
 	for i, s := range lab.Catalogue() {
 		if s.Vary != nil {
-			continue // each run has other faults
+			continue // a swarm's faults vary with the seed
 		}
 		want, known := wants[s.Name]
-		require.True(t, known || s.Name == "rolling-restart", "%s: say here what crashes in it", s.Name)
+		require.True(t, known || s.Name == "rolling-restart", "%s: add the scenario's expected crashes to wants", s.Name)
 		for _, p := range protocolsOf(i) {
 			crashes := crashesIn(t, s, p)
-			if s.Name == "rolling-restart" { // each server once, and never two at a time
+			if s.Name == "rolling-restart" { // the servers restart one at a time
 				assert.Len(t, crashes, s.Servers, p.Name)
 				assert.Contains(t, crashes, "leader", p.Name)
 				continue
@@ -58,22 +58,23 @@ func TestCatalogueDoesWhatItSays(t *testing.T) {
 	}
 }
 
-// TestNamedScenariosPass also checks their Bites, and in the exhaustive tier their Promises.
-func TestNamedScenariosPass(t *testing.T) {
+// This test also checks each scenario's Bites function and, in the exhaustive tier, its coverage
+// goals.
+func TestBuiltInScenariosPass(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, s := range lab.Catalogue() {
 		if s.Vary != nil {
-			continue // see .ci/swarms
+			continue // .ci/swarms tests the swarms
 		}
 		t.Run(s.Name, func(t *testing.T) {
-			s.Promises = maps.Clone(s.Promises) // Test checks only the user's own
+			s.Promises = maps.Clone(s.Promises) // lab.Test checks only user-specified coverage goals
 			lab.Test(t, s.WithSeeds(testflags.SlowAmount(1, 100)))
 		})
 	}
 }
 
-// TestNamedSwarmsAreAccepted: a field that the catalogue has set is no mistake of the user.
-func TestNamedSwarmsAreAccepted(t *testing.T) {
+// A field that has no effect in a swarm is an error only if the user set it, not if the catalogue did.
+func TestBuiltInSwarmsAreValidForStudies(t *testing.T) {
 	for _, s := range lab.Catalogue() {
 		if s.Vary == nil {
 			continue
@@ -81,7 +82,7 @@ func TestNamedSwarmsAreAccepted(t *testing.T) {
 		t.Run(s.Name, func(t *testing.T) {
 			_, err := s.ForStudy()
 			require.NoError(t, err)
-			if s.Name == "kafka-swarm" { // the only one with a Workload
+			if s.Name == "kafka-swarm" { // the only swarm that sets Workload
 				s.Workload = lab.CounterWorkload()
 				_, err = s.ForStudy()
 				require.ErrorContains(t, err, "Workload has no effect")
@@ -90,7 +91,8 @@ func TestNamedSwarmsAreAccepted(t *testing.T) {
 	}
 }
 
-// crashesIn says which machines each fault of a run has crashed.
+// crashesIn performs a run and returns the role of each machine that crashed. A role is prefixed
+// with "another" unless it is the first crash since a fault began.
 func crashesIn(t *testing.T, s lab.Scenario, p lab.Protocol) []string {
 	t.Helper()
 	var leader node.ID
@@ -119,9 +121,9 @@ func crashesIn(t *testing.T, s lab.Scenario, p lab.Protocol) []string {
 	return all
 }
 
-// TestSummaryCountsWhatToWatch: what the text of a scenario tells its readers to watch is a
-// number above zero in the summary, and in what is printed.
-func TestSummaryCountsWhatToWatch(t *testing.T) {
+// Each scenario's description tells the reader to watch certain metrics. These must be positive in
+// the run's summary, and the queue metrics must also appear in the printed output.
+func TestSummaryContainsHighlightedMetrics(t *testing.T) {
 	testflags.OnlySlow(t)
 	watch := map[string][]string{
 		"steady":                     {"latencyMs.p50"},
@@ -146,7 +148,7 @@ func TestSummaryCountsWhatToWatch(t *testing.T) {
 		"queue-swarm":                {"queue.confirmed"},
 	}
 	for _, s := range lab.Catalogue() {
-		require.NotEmpty(t, watch[s.Name], "%s: say here what its readers watch", s.Name)
+		require.NotEmpty(t, watch[s.Name], "%s: add the metrics that the scenario's description mentions to watch", s.Name)
 		summary := lab.Run(s, lab.Raft, 1).Summary()
 		text, err := json.Marshal(summary)
 		require.NoError(t, err)
@@ -182,8 +184,8 @@ func TestPoisonScenariosDeliverEachDeadLetterOnce(t *testing.T) {
 	}
 }
 
-// TestQueueCountsAddUp in a sweep, whatever the order.
-func TestQueueCountsAddUp(t *testing.T) {
+// A sweep must sum the queue counters of its runs, and report the largest queue depth.
+func TestSweepAggregatesQueueMetrics(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("queue-poison-prefetch")
 	require.NoError(t, err)
@@ -195,7 +197,7 @@ func TestQueueCountsAddUp(t *testing.T) {
 	assert.Equal(t, max(one.Queue.MaxDepth, two.Queue.MaxDepth), sweep.Queue.MaxDepth)
 }
 
-func TestTransactions(t *testing.T) {
+func TestTransactionWorkload(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := lab.Transactions()
 	r := lab.Run(s, lab.Paxos, 1)

@@ -13,45 +13,45 @@ import (
 	"quorumlab/sim"
 )
 
-// fragile is a server that fails some time after its doom, which has a known cause.
-type fragile struct {
+// delayedFailure is a server that reports a violation a fixed time after its trigger condition
+// first holds, so the failure has a known cause.
+type delayedFailure struct {
 	node.Handler
-	env    node.Env
-	doomed func(f *fragile) bool
-	after  time.Duration
-	ticks  int
-	hurt   bool
-	over   bool
+	env       node.Env
+	trigger   func(f *delayedFailure) bool
+	after     time.Duration
+	ticks     int
+	primed    bool
+	triggered bool
 }
 
 const tick = 100 * time.Millisecond
 
-func (f *fragile) Start()                        { f.env.SetTimer(0, tick) }
-func (f *fragile) Receive(node.ID, node.Message) {}
-func (f *fragile) Timeout(node.Timer) {
+func (f *delayedFailure) Start()                        { f.env.SetTimer(0, tick) }
+func (f *delayedFailure) Receive(node.ID, node.Message) {}
+func (f *delayedFailure) Timeout(node.Timer) {
 	f.ticks++
-	if f.over {
+	if f.triggered {
 		panic(&node.Violation{Invariant: "No Doom"})
 	}
 	f.env.SetTimer(0, tick)
-	if f.doomed(f) {
-		f.over = true
+	if f.trigger(f) {
+		f.triggered = true
 		f.env.SetTimer(0, f.after)
 	}
 }
 
-// TestFindCause finds causes that are known.
-func TestFindCause(t *testing.T) {
+func TestFindCauseLocatesKnownCauses(t *testing.T) {
 	testflags.OnlySlow(t)
 	crash := func(at time.Duration) sim.Fault {
 		return sim.Crash{Span: sim.Between(at, at+50*time.Millisecond), Target: "S1"}
 	}
-	unlucky := func(f *fragile) bool { return f.ticks == 20 && f.env.Rand().IntN(10) == 0 }
-	restarted := func(f *fragile) bool { return f.env.Now() > time.Duration(f.ticks+1)*tick }
+	unlucky := func(f *delayedFailure) bool { return f.ticks == 20 && f.env.Rand().IntN(10) == 0 }
+	restarted := func(f *delayedFailure) bool { return f.env.Now() > time.Duration(f.ticks+1)*tick }
 	for _, c := range []struct {
 		name    string
 		after   time.Duration
-		doomed  func(f *fragile) bool
+		trigger func(f *delayedFailure) bool
 		faults  sim.Schedule
 		finding CauseFinding
 		at      time.Duration
@@ -60,11 +60,11 @@ func TestFindCause(t *testing.T) {
 		{"a fault", time.Second, restarted, sim.Schedule{crash(2510 * time.Millisecond)}, CauseFound, 2510 * time.Millisecond, "crash of S1"},
 		{"chance", time.Second, unlucky, nil, CauseFound, 2 * time.Second, "a timer expires on S1"},
 		{"the failure itself", 0, unlucky, nil, HardlyAgain, 2 * time.Second, "a timer expires on S1"},
-		{"nothing", time.Second, func(f *fragile) bool { return f.ticks == 20 }, nil, FailsAnyway, 0, ""},
+		{"nothing", time.Second, func(f *delayedFailure) bool { return f.ticks == 20 }, nil, FailsAnyway, 0, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := quietRun(c.faults)
-			cause := causeOf(t, s, func(env node.Env) node.Handler { return &fragile{env: env, doomed: c.doomed, after: c.after} })
+			s := singleServerScenario(c.faults)
+			cause := causeOf(t, s, func(env node.Env) node.Handler { return &delayedFailure{env: env, trigger: c.trigger, after: c.after} })
 			assert.Nil(t, cause.Also)
 			assert.Equal(t, c.finding, cause.Finding)
 			assert.Equal(t, c.at, cause.At)
@@ -78,15 +78,15 @@ func TestFindCause(t *testing.T) {
 	}
 }
 
-// quietRun is a run of one server with the given faults.
-func quietRun(faults sim.Schedule) Scenario {
+// singleServerScenario returns a scenario with one server and the given faults.
+func singleServerScenario(faults sim.Schedule) Scenario {
 	return Scenario{
 		Name: "fragile", Servers: 1, World: localNetwork(), Duration: 5 * time.Second, Workload: KeyValueWorkload(1, false), SafetyOnly: true,
 		Faults: func(*rand.Rand, int) sim.Schedule { return faults },
 	}
 }
 
-// causeOf finds the cause of the first failure of a server.
+// causeOf finds the first seed for which the server fails, and returns the cause of that failure.
 func causeOf(t *testing.T, s Scenario, server node.Factory) *Cause {
 	p, seed := implementation(server, nil), uint64(1)
 	for ; Run(s, p, seed).Violation == ""; seed++ {
@@ -97,15 +97,15 @@ func causeOf(t *testing.T, s Scenario, server node.Factory) *Cause {
 	return cause
 }
 
-// A failure may need two unlucky moments.
-func TestFindCauseNamesTwoJumps(t *testing.T) {
+// If a failure depends on two random events, FindCause must report both.
+func TestFindCauseReportsTwoCauses(t *testing.T) {
 	testflags.OnlySlow(t)
-	cause := causeOf(t, quietRun(nil), func(env node.Env) node.Handler {
-		return &fragile{env: env, after: time.Second, doomed: func(f *fragile) bool {
+	cause := causeOf(t, singleServerScenario(nil), func(env node.Env) node.Handler {
+		return &delayedFailure{env: env, after: time.Second, trigger: func(f *delayedFailure) bool {
 			if f.ticks == 10 {
-				f.hurt = env.Rand().IntN(10) == 0
+				f.primed = env.Rand().IntN(10) == 0
 			}
-			return f.ticks == 20 && f.hurt && env.Rand().IntN(2) == 0
+			return f.ticks == 20 && f.primed && env.Rand().IntN(2) == 0
 		}}
 	})
 	require.Equal(t, CauseFound, cause.Finding)

@@ -43,7 +43,7 @@ func expecting(x lab.Expectation, faults ...sim.Fault) lab.Scenario {
 	return lab.Scenario{Clients: []lab.Load{{Rate: 20}}, Schedule: faults, Expect: []lab.Expectation{x}}
 }
 
-func TestExpectationsTellCorrectServersFromWrongOnes(t *testing.T) {
+func TestExpectationsFailOnlyBuggyServers(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name, c := range symptoms() {
 		t.Run(name, func(t *testing.T) {
@@ -64,7 +64,7 @@ func TestExpectationsTellCorrectServersFromWrongOnes(t *testing.T) {
 	}
 }
 
-func TestShrinkingKeepsWhatIsExpectedAbout(t *testing.T) {
+func TestShrinkingKeepsFaultThatExpectationNeeds(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name, c := range symptoms() {
 		t.Run(name, func(t *testing.T) {
@@ -87,7 +87,8 @@ func TestShrinkingKeepsWhatIsExpectedAbout(t *testing.T) {
 	}
 }
 
-// If the expectation itself is wrong, no control can say which faults it needs.
+// If an expectation is itself wrong, a correct protocol fails it too. No control run can then show
+// which faults the failure needs, so shrinking must keep them.
 func TestShrinkingKeepsFaultsOfWrongExpectation(t *testing.T) {
 	cut := sim.Partition{Span: cutSpan, Side: "S1"}
 	never := lab.Check("the impossible", func(t *lab.CheckT, _ *lab.Result) { t.FailNow() })
@@ -101,7 +102,7 @@ func TestShrinkingKeepsFaultsOfWrongExpectation(t *testing.T) {
 	}
 }
 
-func TestShrunkRunOfAnotherFailureExpectsNothing(t *testing.T) {
+func TestReplayOfOtherFailureSkipsExpectations(t *testing.T) {
 	s := expecting(lab.NoAnswersFrom(cutSpan, sim.Leader), sim.Partition{Span: cutSpan, Side: sim.Leader})
 	f := lab.Run(s, lab.Raft, 1).Freeze()
 	f.Schedule = nil
@@ -110,7 +111,7 @@ func TestShrunkRunOfAnotherFailureExpectsNothing(t *testing.T) {
 	assert.True(t, f.Passes(s, lab.Raft))
 }
 
-func TestRolesOfExpectationsAreThoseOfTheFault(t *testing.T) {
+func TestExpectationRolesMatchFaultTargets(t *testing.T) {
 	for side, sides := range map[sim.Target][2]sim.Target{
 		sim.Leader:         {sim.Leader, sim.Followers},
 		sim.Followers:      {sim.Leader, sim.Followers},
@@ -131,8 +132,9 @@ func TestRolesOfExpectationsAreThoseOfTheFault(t *testing.T) {
 	}
 }
 
-// The recorder and the result's own lists are independent, and must agree to the nanosecond.
-func TestExpectationsBreakExactlyAtTheirLimit(t *testing.T) {
+// The expectations use a separate recorder, whereas this test derives its limits from the result's
+// Leaders and Operations. The two sources must agree to the nanosecond.
+func TestExpectationsFailExactlyAtTheirLimit(t *testing.T) {
 	crash := sim.Crash{Span: cutSpan, Target: sim.Leader}
 	run := func(x lab.Expectation) *lab.Result { return lab.Run(expecting(x, crash), lab.Raft, 1) }
 	r := run(lab.LeaderStays(laterSpan))
@@ -201,7 +203,7 @@ func TestUntestedExpectationHasNoVerdict(t *testing.T) {
 	}
 }
 
-func TestNoAnswersFromAPartitionedRegion(t *testing.T) {
+func TestNoAnswersFromWithPartitionedRegion(t *testing.T) {
 	testflags.OnlySlow(t)
 	run := func(other sim.Target) *lab.Result {
 		s := expecting(lab.NoAnswersFrom(cutSpan, "C"), sim.Partition{Span: cutSpan, Side: "C", Other: other})
@@ -215,7 +217,7 @@ func TestNoAnswersFromAPartitionedRegion(t *testing.T) {
 	requirePass(t, run(sim.All))
 }
 
-func TestCheckHeadlineFitsAnyMessage(t *testing.T) {
+func TestCheckFailureHeadlineFormat(t *testing.T) {
 	for message, want := range map[string]string{
 		"got 2, want 1":  "expected \"one leader\", but the check failed: got 2, want 1",
 		" Too many.\nS2": "expected \"one leader\", but the check failed: Too many.\nS2",
@@ -226,11 +228,11 @@ func TestCheckHeadlineFitsAnyMessage(t *testing.T) {
 		s.Duration = second
 		r := lab.Run(s, lab.Raft, 1)
 		assert.Equal(t, want, r.Violation)
-		assert.Equal(t, "one leader", r.Failure.Invariant, "replays save this name")
+		assert.Equal(t, "one leader", r.Failure.Invariant, "the invariant name must not change, because replay files store it")
 	}
 }
 
-func TestOneSeedMustTestAnExpectation(t *testing.T) {
+func TestExpectationMustBeTestedByAtLeastOneSeed(t *testing.T) {
 	var sum evidence.Evidence
 	sum.AddExpectation(evidence.Expectation{Claim: "x", Untested: 1, Why: "No request."})
 	assert.False(t, evidence.Judge(sum, evidence.Options{}).Passes())
@@ -277,7 +279,7 @@ func TestExpectationWithTestify(t *testing.T) {
 	assert.Equal(t, 1, calls)
 }
 
-func TestScheduleAndFaultsAddUp(t *testing.T) {
+func TestScheduleAndFaultsAreCombined(t *testing.T) {
 	testflags.OnlySlow(t)
 	pause := func(at time.Duration) sim.Fault { return sim.Pause{Span: sim.Between(at, at+milli), Target: "S1"} }
 	fixed, drawn, other := pause(second), pause(2*second), pause(20*second)
@@ -308,7 +310,7 @@ func TestScheduleAndFaultsAddUp(t *testing.T) {
 	}
 }
 
-func TestScheduleOrTimedExpectationDrawsNoSwarm(t *testing.T) {
+func TestScheduleOrTimedExpectationDisablesSwarm(t *testing.T) {
 	for _, s := range []lab.Scenario{{Schedule: sim.Schedule{}}, {Expect: []lab.Expectation{lab.LeaderStays(cutSpan)}}} {
 		var protocols []string
 		s.Seeds = 1
@@ -322,7 +324,7 @@ func TestScheduleOrTimedExpectationDrawsNoSwarm(t *testing.T) {
 	}
 }
 
-func TestExpectationsKnowTheRolesOfScripts(t *testing.T) {
+func TestExpectationRolesResolveInScripts(t *testing.T) {
 	s := lab.Scenario{Expect: []lab.Expectation{lab.LeaderCount(laterSpan, sim.Leader, 0), lab.LeaderCount(laterSpan, sim.Majority, 1)}}
 	s.RunScript(t, func(t *testing.T, cluster *lab.Script) {
 		cluster.Put("x", "1")
@@ -330,7 +332,7 @@ func TestExpectationsKnowTheRolesOfScripts(t *testing.T) {
 	})
 }
 
-func TestExpectationAsksFromWhereTheClientsAre(t *testing.T) {
+func TestNoAnswersFromProbesFromClientSideOfPartition(t *testing.T) {
 	for _, queue := range []bool{false, true} {
 		cut := sim.Partition{Span: cutSpan, Side: "leader+C1", Other: sim.All}
 		if queue {
@@ -340,7 +342,7 @@ func TestExpectationAsksFromWhereTheClientsAre(t *testing.T) {
 	}
 }
 
-func TestExpectationsSeeTotalOutage(t *testing.T) {
+func TestExpectationsDetectTotalOutage(t *testing.T) {
 	for want, x := range map[string]lab.Expectation{
 		"still waiting at 1.6 s":   lab.AnswersWithin(sim.Between(1500*milli, 4*second), 100*milli),
 		"had applied entries only": lab.CaughtUpBy(2510*milli, sim.All),
@@ -351,7 +353,7 @@ func TestExpectationsSeeTotalOutage(t *testing.T) {
 	}
 }
 
-func TestEdgesOfExpectations(t *testing.T) {
+func TestExpectationEdgeCases(t *testing.T) {
 	crash := func(span sim.Span, target sim.Target) sim.Fault { return sim.Crash{Span: span, Target: target} }
 	busy := func(s lab.Scenario) lab.Scenario {
 		s.Clients = []lab.Load{{Rate: 300}}
@@ -365,11 +367,11 @@ func TestEdgesOfExpectations(t *testing.T) {
 		scenario  lab.Scenario
 		violation string
 	}{
-		"clients give up":    {expecting(lab.AnswersWithin(cutSpan, second), crash(cutSpan, sim.All)), "received no response"},
-		"client crashes":     {busy(expecting(lab.AnswersWithin(early, second), crash(sim.Between(1400*milli, 2*second), "C1"))), "^$"},
-		"answers under way":  {busy(expecting(lab.NoAnswersFrom(early, sim.Leader), sim.Partition{Span: early, Side: sim.Leader})), "^$"},
-		"leader is paused":   {expecting(lab.LeaderStays(cutSpan), sim.Pause{Span: laterSpan, Target: sim.Leader}), "was elected"},
-		"role of last fault": {expecting(lab.CaughtUpBy(6*second, sim.Followers), crash(cutSpan, sim.Leader), crash(again, sim.Leader)), "^$"},
+		"clients time out":    {expecting(lab.AnswersWithin(cutSpan, second), crash(cutSpan, sim.All)), "received no response"},
+		"client crashes":      {busy(expecting(lab.AnswersWithin(early, second), crash(sim.Between(1400*milli, 2*second), "C1"))), "^$"},
+		"responses in flight": {busy(expecting(lab.NoAnswersFrom(early, sim.Leader), sim.Partition{Span: early, Side: sim.Leader})), "^$"},
+		"leader is paused":    {expecting(lab.LeaderStays(cutSpan), sim.Pause{Span: laterSpan, Target: sim.Leader}), "was elected"},
+		"role of last fault":  {expecting(lab.CaughtUpBy(6*second, sim.Followers), crash(cutSpan, sim.Leader), crash(again, sim.Leader)), "^$"},
 	} {
 		r := lab.Run(c.scenario, lab.Raft, 1)
 		require.NoError(t, r.Err, name)
@@ -378,14 +380,14 @@ func TestEdgesOfExpectations(t *testing.T) {
 	assert.Contains(t, lab.Run(expecting(lab.AnswersWithin(cutSpan, second)), raftWith("refuses"), 1).Violation, "was rejected")
 }
 
-func TestScheduleWithRegionIsShownOnce(t *testing.T) {
+func TestFaultOnRegionIsNotDuplicated(t *testing.T) {
 	s, err := lab.Scenario{Schedule: sim.Schedule{sim.Crash{Span: cutSpan, Target: "JP"}}}.With("regions=A+east+JP/A+JP:4ms")
 	require.NoError(t, err)
 	assert.Len(t, s.Schedule, 1)
 	assert.Empty(t, s.Faults(rand.New(rand.NewPCG(1, 0)), s.Servers))
 }
 
-func TestMistakenExpectationsGetAdvice(t *testing.T) {
+func TestMisusedExpectationsSuggestFix(t *testing.T) {
 	start := sim.Between(0, second)
 	early := expecting(lab.AnswersWithin(start, 50*milli))
 	early.Clients = []lab.Load{{Sessions: 1, Think: 20 * milli}}
@@ -406,7 +408,8 @@ func TestMistakenExpectationsGetAdvice(t *testing.T) {
 	}
 }
 
-// The crash fixes which servers the followers are, and some of them are removed later.
+// The crash determines which servers the followers role refers to. The membership change later
+// removes some of those servers.
 func TestCaughtUpByIgnoresRemovedServersUnlessNamed(t *testing.T) {
 	for target, want := range map[sim.Target]linearizability.Verdict{
 		sim.Followers: linearizability.VerdictOK,
@@ -433,15 +436,15 @@ var (
 	laterSpan = sim.Between(2*second, 4*second)
 )
 
-// ailing is a Raft server with a symptom that only an expectation shows.
-type ailing struct {
+// buggyRaft is a Raft server with a bug that only an expectation can detect.
+type buggyRaft struct {
 	*raft.Server
 	env     node.Env
 	symptom string
 	booted  time.Duration
 }
 
-func (s ailing) Timeout(t node.Timer) {
+func (s buggyRaft) Timeout(t node.Timer) {
 	if s.symptom == "no failover" && isCut(s.env) {
 		s.env.SetTimer(t, 200*milli)
 		return
@@ -449,7 +452,7 @@ func (s ailing) Timeout(t node.Timer) {
 	s.Server.Timeout(t)
 }
 
-func (s ailing) Receive(from node.ID, m node.Message) {
+func (s buggyRaft) Receive(from node.ID, m node.Message) {
 	request, isRequest := m.(rsm.Request)
 	_, leads := s.Leads()
 	switch {
@@ -470,7 +473,9 @@ func raftWith(symptom string) lab.Protocol {
 		settings.NoCheckQuorum = symptom == "isolated leader stays"
 		settings.NoPreVote = symptom == "follower deposes leader"
 		correct := lab.Raft.Server(servers, machine, settings)
-		return func(env node.Env) node.Handler { return ailing{correct(env).(*raft.Server), env, symptom, env.Now()} }
+		return func(env node.Env) node.Handler {
+			return buggyRaft{correct(env).(*raft.Server), env, symptom, env.Now()}
+		}
 	}
 	return lab.Protocol{Name: "ailing", Server: server}
 }
@@ -483,16 +488,17 @@ func waitingForAll() lab.Protocol {
 	return lab.Protocol{Name: "unanimous", Server: server}
 }
 
-// sharing servers cheat: they have one state machine, so their answers are right without a majority. S1 answers
-// everything, and the others only some kinds of requests during the cut.
-type sharing struct {
+// sharedStateServer cheats by sharing one state machine with the other servers, so its responses are
+// correct without a majority. S1 serves every request. The other servers redirect to S1, except
+// that they serve the kinds of request listed in readOnly during the partition.
+type sharedStateServer struct {
 	workload.Idle
 	env      node.Env
 	executor *rsm.Executor
 	readOnly []bool
 }
 
-func (s sharing) Receive(from node.ID, m node.Message) {
+func (s sharedStateServer) Receive(from node.ID, m node.Message) {
 	request := m.(rsm.Request)
 	switch {
 	case s.env.ID() != 1 && !(isCut(s.env) && slices.Contains(s.readOnly, request.ReadOnly)):
@@ -506,13 +512,13 @@ func withoutMajority(readOnly ...bool) lab.Protocol {
 	server := func(_ []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
 		shared := machine()
 		return func(env node.Env) node.Handler {
-			return sharing{env: env, executor: rsm.NewExecutor(env, shared), readOnly: readOnly}
+			return sharedStateServer{env: env, executor: rsm.NewExecutor(env, shared), readOnly: readOnly}
 		}
 	}
 	return lab.Protocol{Name: "sharing", Server: server, Guarantees: lab.Guarantees{NoLeader: true}}
 }
 
-// symptom is a wrong server, with the fault and the expectation that show it.
+// symptom describes a buggy protocol, along with the fault and the expectation that expose the bug.
 type symptom struct {
 	wrong   lab.Protocol
 	fault   sim.Fault
@@ -531,7 +537,8 @@ func (c symptom) scenario() lab.Scenario {
 	return s
 }
 
-// symptoms has those of six public reports, which its names cite, and some variants.
+// symptoms returns cases modelled on six public bug reports, plus some variants. The six are named
+// after their project and issue number.
 func symptoms() map[string]symptom {
 	all := map[string]symptom{
 		"camunda 4656": {
@@ -580,10 +587,10 @@ func symptoms() map[string]symptom {
 		return symptom{wrong, sim.Partition{Span: cutSpan, Side: side}, lab.NoAnswersFrom(cutSpan, side), message, false}
 	}
 	all["goraft 118"] = answers(withoutMajority(), "S1", `^expected no responses from S1 between 1 s and 4 s, but S1 responded to ".*" at 1\.\d+ s$`)
-	all["unasked server reads"] = answers(withoutMajority(true), "S3", `S3 responded to "read `)
-	all["unasked server writes"] = answers(withoutMajority(false), "S2", `S2 responded to ".*←`)
+	all["server without clients serves reads"] = answers(withoutMajority(true), "S3", `S3 responded to "read `)
+	all["server without clients serves writes"] = answers(withoutMajority(false), "S2", `S2 responded to ".*←`)
 	ofQueue := answers(raftWith("follower answers"), sim.Follower, `S. responded to a request at 1\.`)
 	ofQueue.queue = true
-	all["unasked server of a queue"] = ofQueue
+	all["queue server without clients responds"] = ofQueue
 	return all
 }

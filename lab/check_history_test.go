@@ -12,7 +12,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-func TestEvidenceNamesTheCheckers(t *testing.T) {
+func TestEvidenceNamesLinearizabilityCheckers(t *testing.T) {
 	checkers := func(s Scenario) []string { return slices.Sorted(maps.Keys(Run(s, Raft, 2).Evidence().Linearizable)) }
 	own := Scenario{Clients: []Load{{Rate: 10}}}
 	require.Equal(t, []string{"Porcupine and fast checker"}, checkers(own))
@@ -25,7 +25,7 @@ func TestEvidenceNamesTheCheckers(t *testing.T) {
 	}
 }
 
-func TestPorcupineChecksTheNamedScenarios(t *testing.T) {
+func TestPorcupineChecksBuiltInScenarios(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, s := range Catalogue() {
 		for _, p := range Protocols() {
@@ -36,7 +36,7 @@ func TestPorcupineChecksTheNamedScenarios(t *testing.T) {
 	}
 }
 
-func TestFastCheckerDecidesBeyondTheBudget(t *testing.T) {
+func TestFastCheckerDecidesWhenPorcupineExceedsBudget(t *testing.T) {
 	testflags.OnlySlow(t)
 	crowded := Scenario{Workload: KeyValueWorkload(1, false), Clients: []Load{{Sessions: 100}}, Duration: 500 * time.Millisecond}
 	r := Run(crowded.WithDefaults(), Raft, 1)
@@ -52,13 +52,13 @@ func TestPorcupineChecksEverySwarmSeed(t *testing.T) {
 	require.Equal(t, map[string]int{"Porcupine and fast checker": r.Evidence().Answered}, r.Evidence().Linearizable)
 
 	fast := Run(s.WithChecker(linearizability.CheckerFast), Raft, 2)
-	require.False(t, fast.Report.Agreed, "the user's choice")
+	require.False(t, fast.Report.Agreed, "an explicit choice of checker must be respected")
 	require.Equal(t, r.Fingerprint, fast.Fingerprint)
-	require.False(t, r.Freeze().Run(s, Raft).Report.Agreed, "a run of the shrinker")
-	require.False(t, r.plan.ordersLeases || r.plan.requiresPorcupine, "queues keep their sampling")
+	require.False(t, r.Freeze().Run(s, Raft).Report.Agreed, "replays, which the shrinker uses, must skip Porcupine")
+	require.False(t, r.plan.ordersLeases || r.plan.requiresPorcupine, "queue checks must still use Porcupine only for a sample of seeds")
 }
 
-func TestExceedingTheSmallBudgetNeedsNoNote(t *testing.T) {
+func TestExceedingBriefPorcupineBudgetAddsNoNote(t *testing.T) {
 	crowded := Scenario{Workload: KeyValueWorkload(1, false), Clients: []Load{{Sessions: 30}}, Duration: 400 * time.Millisecond, SafetyOnly: true}
 	r := Run(crowded.WithBriefPorcupine(), Raft, 1)
 	require.Equal(t, linearizability.VerdictOK, r.Verdict)

@@ -13,7 +13,7 @@ import (
 )
 
 // uncoordinated is a server that applies the requests that it receives to its own state machine.
-type uncoordinated struct{ sharing }
+type uncoordinated struct{ sharedStateServer }
 
 func (u uncoordinated) Receive(from node.ID, m node.Message) {
 	if request := m.(rsm.Request); u.executor.Admit(from, request) {
@@ -25,7 +25,7 @@ func TestReferenceAllowsLeaderlessReordering(t *testing.T) {
 	p := lab.Protocol{Name: "uncoordinated"}
 	p.Server = func(_ []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
 		return func(env node.Env) node.Handler {
-			return uncoordinated{sharing{env: env, executor: rsm.NewExecutor(env, machine())}}
+			return uncoordinated{sharedStateServer{env: env, executor: rsm.NewExecutor(env, machine())}}
 		}
 	}
 	s := lab.Scenario{Workload: lab.KeyValueWorkload(3, false), Duration: 200 * time.Millisecond}

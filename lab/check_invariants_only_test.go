@@ -55,7 +55,7 @@ func TestOnlyDisablesIndependentInvariants(t *testing.T) {
 	}
 }
 
-func TestOnlyReachesLaterCheckers(t *testing.T) {
+func TestOnlyContinuesPastOtherViolatedInvariants(t *testing.T) {
 	p := Raft
 	p.Invariants = func() Invariants { return violated("First") }
 	s := Scenario{Duration: time.Second, Invariants: func() Invariants { return violated("Second") }}

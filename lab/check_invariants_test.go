@@ -17,7 +17,8 @@ import (
 	"quorumlab/sim"
 )
 
-// TestCheckedInvariants: the player shows a sign for each of them, so none may be listed that isn't checked.
+// The player displays an indicator for each invariant that CheckedInvariants returns, so the list
+// must not include invariants that were not checked.
 func TestCheckedInvariants(t *testing.T) {
 	unknown, leaderless := Protocol{Server: Raft.Server}, Protocol{Server: Raft.Server}
 	leaderless.Guarantees.NoLeader = true
@@ -28,12 +29,12 @@ func TestCheckedInvariants(t *testing.T) {
 		protocol     Protocol
 		checked, not []string
 	}{
-		{"own invariants", keys, Raft, []string{"Election Safety", OneLeaderPerTerm, DamageHasACause}, []string{ReplicasAgree, StateEquality}},
-		{"none", keys, unknown, []string{OneLeaderPerTerm, ReplicasAgree}, []string{DamageHasACause, StateEquality}},
+		{"protocol with invariants", keys, Raft, []string{"Election Safety", OneLeaderPerTerm, DamageHasACause}, []string{ReplicasAgree, StateEquality}},
+		{"protocol without invariants", keys, unknown, []string{OneLeaderPerTerm, ReplicasAgree}, []string{DamageHasACause, StateEquality}},
 		{"no leader", keys, leaderless, nil, []string{ReplicasAgree}},
-		{"its own machine", keys, implementation(nil, nil), nil, []string{ReplicasAgree}},
-		{"a queue", queue, Raft, []string{StateEquality, RightAnswer}, []string{ReplicasAgree}},
-		{"no promises", keys, Alone, []string{OneLeaderPerTerm}, []string{ReplicasAgree, DamageHasACause}},
+		{"custom state machine", keys, implementation(nil, nil), nil, []string{ReplicasAgree}},
+		{"queue", queue, Raft, []string{StateEquality, RightAnswer}, []string{ReplicasAgree}},
+		{"protocol that may lose data", keys, Alone, []string{OneLeaderPerTerm}, []string{ReplicasAgree, DamageHasACause}},
 	} {
 		var names []string
 		r := Result{Scenario: c.scenario, Protocol: c.protocol}
@@ -47,8 +48,9 @@ func TestCheckedInvariants(t *testing.T) {
 	}
 }
 
-// TestTermsAreReported: without Status and Leads, nothing checks that a term has one leader.
-func TestTermsAreReported(t *testing.T) {
+// OneLeaderPerTerm cannot be checked, and must not be listed, for a server that has no Status and
+// Leads methods.
+func TestOneLeaderPerTermRequiresReportedTerms(t *testing.T) {
 	silent := Protocol{Server: func(servers []node.ID, machine func() rsm.StateMachine, settings Settings) node.Factory {
 		server := Raft.Server(servers, machine, settings)
 		return func(env node.Env) node.Handler { return struct{ node.Handler }{server(env)} }
@@ -62,30 +64,33 @@ func TestTermsAreReported(t *testing.T) {
 	assert.False(t, lists(silent))
 }
 
-// leading is a handler that is leader of a term.
-type leading struct {
+// leaderStub is a handler that always claims to be the leader of the given term.
+type leaderStub struct {
 	node.Handler
 	term uint64
 }
 
-func (l leading) Leads() (term uint64, leads bool) { return l.term, true }
+func (l leaderStub) Leads() (term uint64, leads bool) { return l.term, true }
 
-// unique is a handler whose terms have one leader each.
-type unique struct{ leading }
+// leaderWithStatus is a leaderStub that also reports its term in Status, which indicates that each
+// term has at most one leader.
+type leaderWithStatus struct{ leaderStub }
 
-func (u unique) Status() node.Status { return node.Status{Role: node.LeaderRole, Term: u.term} }
+func (u leaderWithStatus) Status() node.Status {
+	return node.Status{Role: node.LeaderRole, Term: u.term}
+}
 
 func TestOneLeaderPerTerm(t *testing.T) {
 	r := revealed.New(sim.New(sim.Config{}), nil, false)
 	for _, term := range []uint64{1, 1, 2} {
-		r.AfterCall(1, unique{leading{term: term}})
+		r.AfterCall(1, leaderWithStatus{leaderStub{term: term}})
 	}
-	r.AfterCall(2, unique{leading{term: 3}})
-	r.AfterCall(1, unique{leading{term: 2}}) // it does not know yet
-	r.AfterCall(2, leading{term: 2})         // it may mean a round that several servers share
-	r.AfterCall(1, unique{leading{term: 2}})
+	r.AfterCall(2, leaderWithStatus{leaderStub{term: 3}})
+	r.AfterCall(1, leaderWithStatus{leaderStub{term: 2}}) // S1 has not yet learned of term 3
+	r.AfterCall(2, leaderStub{term: 2})                   // without Status, the term may be a round that servers share
+	r.AfterCall(1, leaderWithStatus{leaderStub{term: 2}})
 	require.Nil(t, r.Broken)
-	r.AfterCall(2, unique{leading{term: 2}})
+	r.AfterCall(2, leaderWithStatus{leaderStub{term: 2}})
 	require.NotNil(t, r.Broken)
 	assert.Equal(t, OneLeaderPerTerm, r.Broken.Invariant)
 	assert.Equal(t, Class{Judge: Outside, Invariant: OneLeaderPerTerm}, classOf(r.Broken))
@@ -109,12 +114,12 @@ func TestReplicasAgree(t *testing.T) {
 			m.Apply(rsm.Put("a", "1"))
 			m.Apply(rsm.Get("a"))
 		}
-		first.Apply(rsm.Get("b")) // a leader may do this alone
+		first.Apply(rsm.Get("b")) // a leader may apply a read that the other replicas never see
 		require.NoError(t, third.Restore(snapshotOf(first)))
 		first.Apply(rsm.Put("a", "2"))
 		third.Apply(rsm.Put("a", "2"))
 		r.AfterCall(1, nil)
-		require.Nil(t, r.Broken, "the second is only behind")
+		require.Nil(t, r.Broken, "a replica that merely lags must not be reported")
 		third.Apply(rsm.Put("b", "1"))
 		first.Apply(rsm.Put("b", "2"))
 		r.AfterCall(1, nil)
@@ -126,7 +131,7 @@ func TestReplicasAgree(t *testing.T) {
 func TestReplicasAgreeDisregardsLostWrites(t *testing.T) {
 	for events, agree := range map[string]bool{
 		"apply1 stop1":                    true,
-		"apply1 stop1 sync1":              true, // the call in which the server exits
+		"apply1 stop1 sync1":              true, // the sync completes during the call in which the server exits
 		"apply1 apply2 stop1 stop2":       true,
 		"apply1":                          false,
 		"apply1 stop2":                    false,
@@ -162,8 +167,8 @@ func TestReplicasAgreeDisregardsLostWrites(t *testing.T) {
 	}
 }
 
-// TestReplicasAgreeNeedsALeader: without a leader, replicas may apply commands in different orders.
-func TestReplicasAgreeNeedsALeader(t *testing.T) {
+// Replicas of a leaderless protocol may apply commands in different orders.
+func TestReplicasAgreeIsSkippedWithoutLeader(t *testing.T) {
 	for _, leaderless := range []bool{false, true} {
 		e := simulation{plan: &plan{Workload: KeyValueWorkload(1, false)}}
 		e.revealed = revealed.New(sim.New(sim.Config{}), nil, false)
@@ -183,7 +188,7 @@ func snapshotOf(m rsm.StateMachine) []byte {
 	return m.Snapshot()
 }
 
-// panicking is a server of Raft that panics once.
+// panicking is a Raft server that panics once, when the cluster receives its 100th message.
 type panicking struct {
 	*raft.Server
 	messages *int
@@ -196,8 +201,9 @@ func (p panicking) Receive(from node.ID, m node.Message) {
 	p.Server.Receive(from, m)
 }
 
-// TestNoPanic: clients can't notice the panic, because the server restarts and has lost nothing.
-func TestNoPanic(t *testing.T) {
+// The server restarts without losing data, so clients cannot observe the panic. The run must fail
+// nevertheless.
+func TestServerPanicIsViolation(t *testing.T) {
 	p, messages := Raft, 0
 	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, settings Settings) node.Factory {
 		server := Raft.Server(servers, machine, settings)
@@ -208,5 +214,5 @@ func TestNoPanic(t *testing.T) {
 	r := Run(s, p, 1)
 	assert.Equal(t, Class{Judge: Outside, Invariant: NoPanic}, r.Failure)
 	assert.Contains(t, r.raisedAt(), "panicking.Receive")
-	assert.Greater(t, messages, 100, "the run goes on")
+	assert.Greater(t, messages, 100, "the run must continue after the panic")
 }

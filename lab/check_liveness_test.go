@@ -18,8 +18,8 @@ import (
 	"quorumlab/sim"
 )
 
-// TestStarvation: each defect goes away by itself, so that the checks at the end of a run miss it.
-func TestStarvation(t *testing.T) {
+// Each planted bug stops after four seconds, so the checks at the end of the run would miss it.
+func TestTemporaryStarvationIsDetected(t *testing.T) {
 	ignores := func(ignored func(env node.Env, server paced, m node.Message) bool) func(node.Env, paced, node.Message) node.Message {
 		return func(env node.Env, server paced, m node.Message) node.Message {
 			if env.Now() < 4*time.Second && ignored(env, server, m) {
@@ -59,9 +59,9 @@ func TestStarvation(t *testing.T) {
 	}
 }
 
-// TestSlownessIsNoStarvation: a follower applies nothing for seconds, and transfers and changes fail,
-// but something prevents them.
-func TestSlownessIsNoStarvation(t *testing.T) {
+// A follower applies nothing for seconds, and leadership transfers and membership changes fail.
+// None of this is starvation, because a fault accounts for it.
+func TestDelayCausedByFaultIsNotStarvation(t *testing.T) {
 	for _, obstacle := range []string{
 		"pause,start=1s,end=4s,target=S3", "clog,start=1s,end=4s,from=all,to=S3", "slow-cpu,start=1s,end=4s,target=S3,perMessage=3s",
 		"slow-network,start=1s,end=4s,target=S3,latency=3s", "slow-disk,start=1s,end=4s,target=S3,perSync=3s",
@@ -74,7 +74,7 @@ func TestSlownessIsNoStarvation(t *testing.T) {
 	}
 }
 
-// TestTransferToNewMember: the successor learns that it is a member only after it was asked to lead.
+// The target of the leadership transfer is asked to lead before it learns that it is a member.
 func TestTransferToNewMember(t *testing.T) {
 	s := lightlyLoaded(append(parsed(t, "membership,at=1s,members=S1+S2+S3+S4", "transfer,at=1.5s,target=S4"),
 		sim.Partition{Span: sim.Between(0, 1499*time.Millisecond), Side: "S4"})...)
@@ -85,9 +85,9 @@ func TestTransferToNewMember(t *testing.T) {
 	}
 }
 
-// TestBacklogIsNoStarvation: hundreds of requests wait, of which two are sent in each round trip.
-// They wait outside the log, so the change goes first.
-func TestBacklogIsNoStarvation(t *testing.T) {
+// Hundreds of requests are queued, and only two are replicated per round trip. The backlog waits
+// outside the log, so the membership change takes effect ahead of it.
+func TestBacklogDoesNotStarveMembershipChange(t *testing.T) {
 	s := lightlyLoaded(parsed(t, "membership,at=2s,members=S1+S2")...)
 	s.Clients, s.Duration = []Load{{Rate: 250}}, 3*time.Second
 	s.World.Network.Latency = sim.Constant(15 * time.Millisecond)
@@ -100,8 +100,8 @@ func TestBacklogIsNoStarvation(t *testing.T) {
 	assert.Nil(t, e.starvation.Broken)
 }
 
-// A leader lasts as long as it is of use: no server that comes back, and none that is slow
-// or heard in one direction only, makes the others replace a leader that a quorum hears.
+// A leader that can still reach a quorum must stay in office. A server that rejoins, is slow, or
+// can communicate in only one direction must not cause the others to replace that leader.
 func TestReturningServersDoNotDeposeTheLeader(t *testing.T) {
 	testflags.OnlySlow(t)
 	const s = sim.Duration(time.Second)
@@ -113,27 +113,27 @@ func TestReturningServersDoNotDeposeTheLeader(t *testing.T) {
 	for _, test := range []struct {
 		name    string
 		servers int
-		from    time.Duration // when to look who leads: from then on that server has to
+		from    time.Duration // the server that leads at this time must remain the leader
 		faults  func(leader, first, second sim.Target) sim.Schedule
 	}{
-		{"leader and follower cut off", 5, after, func(l, a, _ sim.Target) sim.Schedule { return cut(l+"+"+a, "") }},
-		{"leader cut off", 3, after, func(l, _, _ sim.Target) sim.Schedule { return cut(l, "") }},
+		{"leader and follower partitioned", 5, after, func(l, a, _ sim.Target) sim.Schedule { return cut(l+"+"+a, "") }},
+		{"leader partitioned", 3, after, func(l, _, _ sim.Target) sim.Schedule { return cut(l, "") }},
 		{"leader crashes", 3, after, func(l, _, _ sim.Target) sim.Schedule { return sim.Schedule{sim.Crash{Span: span, Target: l}} }},
 		{"leader pauses", 3, after, func(l, _, _ sim.Target) sim.Schedule { return sim.Schedule{sim.Pause{Span: span, Target: l}} }},
 		{"leader and follower pause", 5, after, func(l, a, _ sim.Target) sim.Schedule { return sim.Schedule{sim.Pause{Span: span, Target: l + "+" + a}} }},
-		{"two followers cut off", 5, before, func(_, a, b sim.Target) sim.Schedule { return cut(a+"+"+b, "") }},
-		{"follower cut off", 3, before, func(_, a, _ sim.Target) sim.Schedule { return cut(a, "") }},
-		{"follower cannot hear", 3, before, func(_, a, _ sim.Target) sim.Schedule { return cut(a, sim.Inward) }},
-		{"follower cannot be heard", 3, before, func(_, a, _ sim.Target) sim.Schedule { return cut(a, sim.Outward) }},
-		{"two followers cannot hear", 5, before, func(_, a, b sim.Target) sim.Schedule {
+		{"two followers partitioned", 5, before, func(_, a, b sim.Target) sim.Schedule { return cut(a+"+"+b, "") }},
+		{"follower partitioned", 3, before, func(_, a, _ sim.Target) sim.Schedule { return cut(a, "") }},
+		{"follower cannot receive", 3, before, func(_, a, _ sim.Target) sim.Schedule { return cut(a, sim.Inward) }},
+		{"follower cannot send", 3, before, func(_, a, _ sim.Target) sim.Schedule { return cut(a, sim.Outward) }},
+		{"two followers cannot receive", 5, before, func(_, a, b sim.Target) sim.Schedule {
 			return sim.Schedule{sim.Partition{Span: span, Side: a + "+" + b, Direction: sim.Inward}}
 		}},
-		{"two followers cannot hear the leader", 5, before, func(l, a, b sim.Target) sim.Schedule {
+		{"two followers partitioned from the leader", 5, before, func(l, a, b sim.Target) sim.Schedule {
 			return sim.Schedule{sim.Partition{Span: span, Side: a + "+" + b, Other: l}}
 		}},
 		{"follower pauses", 3, before, func(_, a, _ sim.Target) sim.Schedule { return sim.Schedule{sim.Pause{Span: span, Target: a}} }},
 		{"follower crashes", 3, before, func(_, a, _ sim.Target) sim.Schedule { return sim.Schedule{sim.Crash{Span: span, Target: a}} }},
-		{"follower cannot hear while the other restarts", 3, before, func(_, a, b sim.Target) sim.Schedule {
+		{"follower cannot receive while the other restarts", 3, before, func(_, a, b sim.Target) sim.Schedule {
 			return append(cut(a, sim.Inward), sim.Crash{Span: sim.Span{Start: 2*s + s/2, End: 2*s + s/2 + s/100}, Target: b})
 		}},
 		{"follower is slow", 3, before, func(_, a, _ sim.Target) sim.Schedule {
@@ -163,15 +163,15 @@ func TestReturningServersDoNotDeposeTheLeader(t *testing.T) {
 						deposed++
 					}
 				}
-				require.Zero(t, deposed, "of %d", seeds)
+				require.Zero(t, deposed, "the leader was deposed in some of the %d seeds", seeds)
 			})
 		}
 	}
 }
 
-// TestFewerClientsBreakNothing silences clients in runs of correct code, and leaves some out,
-// as shrinking does. Without its consumers a service has lost nothing, though its queues may stay full.
-func TestFewerClientsBreakNothing(t *testing.T) {
+// This test idles or removes random clients in runs of correct services, as shrinking does. Without
+// its consumers, a queue may never drain, which can fail the liveness check, but it loses no data.
+func TestRemovingClientsCausesNoSafetyViolation(t *testing.T) {
 	testflags.OnlySlow(t)
 	seeds := uint64(40)
 	for _, c := range []struct {

@@ -27,7 +27,7 @@ func requirePasses(t *testing.T, s lab.Scenario, p lab.Protocol, seeds uint64) (
 	return last
 }
 
-func TestOurPaxosKeepsPaxosRules(t *testing.T) {
+func TestBuiltInPaxosSatisfiesPaxosRules(t *testing.T) {
 	fixed := lab.Paxos
 	fixed.Reconfigures = false
 	fixed.Repairs = false
@@ -47,7 +47,8 @@ func TestOurPaxosKeepsPaxosRules(t *testing.T) {
 	}
 }
 
-// TestPaxosRulesAllowOtherQuorums includes membership changes, flexible quorums and corrupt disks.
+// The full swarm includes membership changes, flexible quorums and corrupt disks, none of which may
+// trigger a false violation of PaxosRules.
 func TestPaxosRulesAllowOtherQuorums(t *testing.T) {
 	swarm, err := lab.SwarmScenario(nil)
 	require.NoError(t, err)
@@ -56,7 +57,7 @@ func TestPaxosRulesAllowOtherQuorums(t *testing.T) {
 	assert.Contains(t, checkedNames(r), "Promises Never Go Back")
 }
 
-func TestPaxosRulesListWhatTheyCheck(t *testing.T) {
+func TestPaxosRulesListOnlyCheckedInvariants(t *testing.T) {
 	testflags.OnlySlow(t)
 	plain := textbookpaxos.Protocol
 	plain.Invariants = nil
@@ -124,7 +125,7 @@ func (a alteredPaxos) protocol() lab.Protocol {
 	return p
 }
 
-func TestPaxosRulesNameWhatIsMissing(t *testing.T) {
+func TestPaxosRulesReportMissingMethodsAndFields(t *testing.T) {
 	type withStatus struct {
 		node.Handler
 		node.Leader
@@ -162,14 +163,14 @@ func TestPaxosRulesNameWhatIsMissing(t *testing.T) {
 	}
 }
 
-func TestPaxosRulesEndTheRunAtTheWrongStep(t *testing.T) {
+func TestPaxosRulesDetectPrematureApply(t *testing.T) {
 	hasty := alteredPaxos{status: func(s *node.Status) { s.Applied = s.Last }}.protocol()
 	r := lab.Run(rulesScenario(), hasty, 1)
 	assert.Equal(t, lab.Class{Judge: lab.Inside, Invariant: chosenRule}, r.Failure)
 	assert.Regexp(t, `S\d treats .*k\d+.* \(ballot 1\.\d\) as chosen in slot 1, .* only by S\d with ballot 1\.\d\. .*§2.3 of Paxos Made Simple`, r.Violation)
 }
 
-// TestReportsUsePaxosTerms uses a server that has no TermName.
+// A report must use Paxos terminology even if the server's Status has no TermName.
 func TestReportsUsePaxosTerms(t *testing.T) {
 	r := lab.Run(rulesScenario(), alteredPaxos{
 		status: func(s *node.Status) { s.Applied, s.TermName = s.Last, "" },
@@ -244,9 +245,9 @@ func TestTextbookPaxosPasses(t *testing.T) {
 	}
 }
 
-// TestPreemptedRunsFindOldAcceptances uses a leader that counts the acceptances of its earlier
-// ballots. That mistake matters only if a slot stays open for at least three ballots.
-func TestPreemptedRunsFindOldAcceptances(t *testing.T) {
+// The planted bug makes a leader count acceptances from its earlier ballots. It matters only if a
+// slot stays open for at least three ballots.
+func TestPreemptedProfileFindsStaleAcceptanceBug(t *testing.T) {
 	testflags.OnlySlow(t)
 	swarm, err := lab.SwarmScenario(map[string]string{"theme": "preempted", "servers": "5"})
 	require.NoError(t, err)

@@ -31,7 +31,7 @@ func checkedNames(r *lab.Result) (names []string) {
 	return names
 }
 
-func TestOurRaftKeepsRaftRules(t *testing.T) {
+func TestBuiltInRaftSatisfiesRaftRules(t *testing.T) {
 	swarm, err := lab.SwarmScenario(nil)
 	require.NoError(t, err)
 	swarm.Invariants = lab.RaftRules
@@ -48,7 +48,7 @@ func TestOurRaftKeepsRaftRules(t *testing.T) {
 	}
 }
 
-func TestRaftRulesListWhatTheyCheck(t *testing.T) {
+func TestRaftRulesListOnlyCheckedInvariants(t *testing.T) {
 	for _, c := range []struct {
 		guarantees lab.Guarantees
 		rules      int
@@ -68,7 +68,7 @@ func TestRaftRulesListWhatTheyCheck(t *testing.T) {
 	}
 }
 
-func TestRaftRulesSwitchNoCheckOff(t *testing.T) {
+func TestRaftRulesDoNotDisableOtherChecks(t *testing.T) {
 	s := rulesScenario()
 	s.Workload = lab.KeyValueWorkload(2, false)
 	s.Workload.Name = "mine"
@@ -81,14 +81,15 @@ func TestRaftRulesSwitchNoCheckOff(t *testing.T) {
 	assert.Equal(t, without.Fingerprint, with.Fingerprint)
 }
 
-// disguised is the textbook Raft, with changes to what it tells.
-type disguised struct {
+// misreportingRaft is the textbook Raft, except that it alters the status or log entries that it
+// reports.
+type misreportingRaft struct {
 	*textbookraft.Server
 	status func(*node.Status)
 	entry  func(*node.LogEntry)
 }
 
-func (d disguised) Status() node.Status {
+func (d misreportingRaft) Status() node.Status {
 	status := d.Server.Status()
 	if d.status != nil {
 		d.status(&status)
@@ -96,7 +97,7 @@ func (d disguised) Status() node.Status {
 	return status
 }
 
-func (d disguised) LogEntry(index uint64) node.LogEntry {
+func (d misreportingRaft) LogEntry(index uint64) node.LogEntry {
 	e := d.Server.LogEntry(index)
 	if d.entry != nil {
 		d.entry(&e)
@@ -112,11 +113,11 @@ func wrappedTextbook(wrap func(*textbookraft.Server) node.Handler) lab.Protocol 
 	return p
 }
 
-func disguise(d disguised) lab.Protocol {
-	return wrappedTextbook(func(s *textbookraft.Server) node.Handler { return disguised{s, d.status, d.entry} })
+func misreportingProtocol(d misreportingRaft) lab.Protocol {
+	return wrappedTextbook(func(s *textbookraft.Server) node.Handler { return misreportingRaft{s, d.status, d.entry} })
 }
 
-// sealed hides the fields and methods of a message. Those of sealedVote have a method, but no term.
+// sealed hides a message's fields and methods. sealedVote adds a Votes method, but has no Term field.
 type (
 	sealed     struct{ message node.Message }
 	sealedVote struct{ sealed }
@@ -141,7 +142,7 @@ func (u unsealing) Receive(from node.ID, m node.Message) {
 	u.Server.Receive(from, m)
 }
 
-// sealing returns the textbook Raft with another form for its messages of type M.
+// sealing returns the textbook Raft, modified to wrap each outgoing message of type M using form.
 func sealing[M any](form func(sealed) node.Message) lab.Protocol {
 	seal := func(m node.Message) node.Message {
 		if _, ok := m.(M); ok {
@@ -158,7 +159,7 @@ func sealing[M any](form func(sealed) node.Message) lab.Protocol {
 	return p
 }
 
-func TestRaftRulesNameWhatIsMissing(t *testing.T) {
+func TestRaftRulesReportMissingMethodsAndFields(t *testing.T) {
 	type withStatus struct {
 		node.Handler
 		node.StatusReporter
@@ -169,14 +170,14 @@ func TestRaftRulesNameWhatIsMissing(t *testing.T) {
 	for want, p := range map[string]lab.Protocol{
 		"add Status() node.Status":     wrappedTextbook(func(s *textbookraft.Server) node.Handler { return struct{ node.Handler }{s} }),
 		"add LogEntry(index uint64)":   wrappedTextbook(func(s *textbookraft.Server) node.Handler { return withStatus{s, s} }),
-		"set Role to node.LeaderRole":  disguise(disguised{status: func(s *node.Status) { s.Role = 0 }}),
-		"set it to currentTerm":        disguise(disguised{status: func(s *node.Status) { s.Term = 0 }}),
-		"does not set Last":            disguise(disguised{status: func(s *node.Status) { s.Last = 0 }}),
-		"Status.Last = 1844674407370":  disguise(disguised{status: func(s *node.Status) { s.Last-- }}),
-		"Status.First = 4294967295":    disguise(disguised{status: func(s *node.Status) { s.First = 1<<32 - 1 }}),
-		"does not set Committed":       disguise(disguised{status: func(s *node.Status) { s.Committed = 0 }}),
-		"set it to the entry's term":   disguise(disguised{entry: func(e *node.LogEntry) { e.Term = 0 }}),
-		"does not set Command":         disguise(disguised{entry: func(e *node.LogEntry) { e.Command = "" }}),
+		"set Role to node.LeaderRole":  misreportingProtocol(misreportingRaft{status: func(s *node.Status) { s.Role = 0 }}),
+		"set it to currentTerm":        misreportingProtocol(misreportingRaft{status: func(s *node.Status) { s.Term = 0 }}),
+		"does not set Last":            misreportingProtocol(misreportingRaft{status: func(s *node.Status) { s.Last = 0 }}),
+		"Status.Last = 1844674407370":  misreportingProtocol(misreportingRaft{status: func(s *node.Status) { s.Last-- }}),
+		"Status.First = 4294967295":    misreportingProtocol(misreportingRaft{status: func(s *node.Status) { s.First = 1<<32 - 1 }}),
+		"does not set Committed":       misreportingProtocol(misreportingRaft{status: func(s *node.Status) { s.Committed = 0 }}),
+		"set it to the entry's term":   misreportingProtocol(misreportingRaft{entry: func(e *node.LogEntry) { e.Term = 0 }}),
+		"does not set Command":         misreportingProtocol(misreportingRaft{entry: func(e *node.LogEntry) { e.Command = "" }}),
 		"add a Votes() bool":           sealing[textbookraft.RequestVoteReply](plain),
 		"add a Content() node.Content": sealing[textbookraft.RequestVote](plain),
 		"has no Term field":            sealing[textbookraft.RequestVoteReply](func(s sealed) node.Message { return sealedVote{s} }),
@@ -188,8 +189,8 @@ func TestRaftRulesNameWhatIsMissing(t *testing.T) {
 	}
 }
 
-func TestRaftRulesEndTheRunAtTheWrongStep(t *testing.T) {
-	hasty := disguise(disguised{status: func(s *node.Status) { s.Committed = s.Last }})
+func TestRaftRulesDetectPrematureCommit(t *testing.T) {
+	hasty := misreportingProtocol(misreportingRaft{status: func(s *node.Status) { s.Committed = s.Last }})
 	r := lab.Run(rulesScenario(), hasty, 1)
 	assert.Equal(t, lab.Class{Judge: lab.Inside, Invariant: majorityRule}, r.Failure)
 	assert.Regexp(t, `S\d commits entry 1 \(.*k\d+.*, term \d\), which is stored only on S\d in a cluster of 3\. .*§5.3 of the Raft paper`, r.Violation)
@@ -198,8 +199,9 @@ func TestRaftRulesEndTheRunAtTheWrongStep(t *testing.T) {
 	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 }
 
-// A single server applies a command before its journal holds it. That is no second replica.
-func TestTextbookRaftWorksAlone(t *testing.T) {
+// A single server applies a command before it is durable in the journal. If the server then loses
+// the command in a crash, its next incarnation must not be treated as a diverging replica.
+func TestTextbookRaftPassesWithSingleServer(t *testing.T) {
 	swarm, err := lab.SwarmScenario(map[string]string{"servers": "1", "theme": "syncs"})
 	require.NoError(t, err)
 	for seed := range testflags.Amount[uint64](10, 100) {
@@ -208,7 +210,7 @@ func TestTextbookRaftWorksAlone(t *testing.T) {
 	}
 }
 
-// misreading is the textbook Raft with a mistake: it changes some messages before it handles them.
+// misreading is the textbook Raft with a planted bug that alters some messages before handling them.
 type misreading struct {
 	*textbookraft.Server
 	misread func(node.Status, node.Message) node.Message
@@ -218,8 +220,9 @@ func (s misreading) Receive(from node.ID, m node.Message) {
 	s.Server.Receive(from, s.misread(s.Status(), m))
 }
 
-// TestComebacksFindMistakes has two mistakes that need several leaders in a certain order.
-func TestComebacksFindMistakes(t *testing.T) {
+// Both planted bugs need a particular sequence of leaders. The swarm's comeback pattern, in which two
+// servers take turns as leader, must expose them.
+func TestAlternatingLeadersExposeRaftBugs(t *testing.T) {
 	testflags.OnlySlow(t)
 	swarm, err := lab.SwarmScenario(map[string]string{"theme": "bare", "servers": "5", "check-quorum": "off"})
 	require.NoError(t, err)

@@ -20,7 +20,7 @@ func lightly(faults ...sim.Fault) lab.Scenario {
 	return lab.Scenario{Clients: []lab.Load{{Rate: 20}}, Schedule: faults}
 }
 
-// serversHit returns the servers of each fault of a run, by its name.
+// serversHit returns the servers that each of a run's faults affected, keyed by the fault's name.
 func serversHit(r *lab.Result) map[string]map[string]int {
 	all := make(map[string]map[string]int)
 	for _, f := range r.Evidence().Faults {
@@ -37,7 +37,7 @@ func saveAndRead(t *testing.T, f lab.Replay) lab.Replay {
 	return read
 }
 
-func TestEqualFaultsWithARandomTarget(t *testing.T) {
+func TestIdenticalFaultsWithRandomTarget(t *testing.T) {
 	span := sim.Between(500*milli, second)
 	judge := func(s lab.Scenario) evidence.Judgement {
 		s.Duration = second
@@ -57,7 +57,8 @@ func TestEqualFaultsWithARandomTarget(t *testing.T) {
 	assert.Contains(t, judge(lightly(crash, crash, crash)).String(), "no other server for it to target")
 }
 
-// leaderThenFollower is a scenario in which a follower that is drawn blindly may be the dead leader.
+// leaderThenFollower returns a scenario that crashes the leader and then a follower. If the follower
+// is chosen without regard to the first fault, it may be the crashed leader.
 func leaderThenFollower() lab.Scenario {
 	return lightly(
 		sim.Crash{Span: sim.Between(second, 3*second), Target: sim.Leader},
@@ -65,7 +66,7 @@ func leaderThenFollower() lab.Scenario {
 	)
 }
 
-func TestReplaysKeepTheirRoles(t *testing.T) {
+func TestReplaysPreserveRoleAssignments(t *testing.T) {
 	s, corrected := leaderThenFollower(), 0
 	s.Duration = 3 * second
 	for seed := range uint64(8) {
@@ -74,7 +75,7 @@ func TestReplaysKeepTheirRoles(t *testing.T) {
 		saved := saveAndRead(t, r.Freeze())
 		assert.Equal(t, r.Fingerprint, saved.Run(s, lab.Raft).Fingerprint)
 
-		var fields map[string]json.RawMessage // as release 0.6 wrote them
+		var fields map[string]json.RawMessage // mimic release 0.6, whose files have no "roles" field
 		file, err := json.Marshal(saved)
 		require.NoError(t, err)
 		require.NoError(t, json.Unmarshal(file, &fields))
@@ -95,7 +96,7 @@ func TestReplaysKeepTheirRoles(t *testing.T) {
 	assert.Positive(t, corrected)
 }
 
-func TestShrinkingMovesNoRole(t *testing.T) {
+func TestShrinkingPreservesRoleAssignments(t *testing.T) {
 	pause := sim.Pause{Span: sim.Between(second, 2*second), Target: sim.Follower}
 	longer := sim.Pause{Span: sim.Between(second, 3*second), Target: sim.Follower}
 	cut := sim.Partition{Span: sim.Between(500*milli, 700*milli), Side: sim.Follower}
@@ -121,7 +122,7 @@ func TestShrinkingMovesNoRole(t *testing.T) {
 	}
 }
 
-func TestReferencesStayWithinGuarantees(t *testing.T) {
+func TestHitByTargetRespectsMaxDown(t *testing.T) {
 	cut := sim.Partition{Span: sim.Between(second, 2*second), Side: sim.Majority}
 	s := lightly(cut, sim.Crash{Span: sim.Between(3*second, 4*second), Target: sim.HitBy(cut)})
 	assert.Equal(t, 2, lab.Run(s, lab.Raft, 1).Stats.Crashes)
@@ -129,7 +130,7 @@ func TestReferencesStayWithinGuarantees(t *testing.T) {
 	assert.Equal(t, 1, lab.Run(s, lab.Raft, 1).Stats.Crashes)
 }
 
-func TestExpectationsNameRegionsAndFaults(t *testing.T) {
+func TestExpectationsAcceptRegionAndHitByTargets(t *testing.T) {
 	crash := sim.Crash{Span: sim.Between(second, 2*second), Target: "JP"}
 	for target, why := range map[sim.Target]string{
 		"JP":             "",
@@ -150,7 +151,7 @@ func TestExpectationsNameRegionsAndFaults(t *testing.T) {
 	}
 }
 
-func TestClientsOutlastTheExpectedLimit(t *testing.T) {
+func TestClientTimeoutCoversExpectedResponseTime(t *testing.T) {
 	down := sim.Between(second, 4*second)
 	s := expecting(lab.AnswersWithin(down, 5*time.Second), sim.Crash{Span: down, Target: sim.Majority})
 	r := lab.Run(s, lab.Raft, 1)
@@ -161,12 +162,12 @@ func TestClientsOutlastTheExpectedLimit(t *testing.T) {
 }
 
 // The leader can repair a wiped follower that has not voted, so the test wipes all followers.
-func TestWipeIsBeyondThePromises(t *testing.T) {
+func TestWipeIsReportedAsOutsideFaultModel(t *testing.T) {
 	s := lab.Scenario{Schedule: sim.Schedule{sim.Wipe{Span: sim.Between(second, 2*second), Target: sim.Followers}}}
 	assert.Regexp(t, "^.* is outside the protocol's fault model", lab.Run(s, lab.Raft, 1).Violation)
 }
 
-func TestLyingDiskIsBeyondThePromises(t *testing.T) {
+func TestLyingDiskIsReportedAsOutsideFaultModel(t *testing.T) {
 	lies := sim.LyingDisk{Span: sim.Between(second, 2*second), Target: sim.All}
 	s := lightly(lies, sim.Crash{Span: sim.Between(1900*milli, 2200*milli), Target: sim.All})
 	violations := 0
@@ -178,19 +179,19 @@ func TestLyingDiskIsBeyondThePromises(t *testing.T) {
 	}
 	assert.Positive(t, violations)
 
-	late := sim.Between(3*second, 4*second) // by then, an honest sync has saved everything
+	late := sim.Between(3*second, 4*second) // the disk has stopped lying and synced everything by then
 	r := lab.Run(expecting(lab.LeaderStays(sim.Between(2500*milli, 4500*milli)), lies, sim.Crash{Span: late, Target: sim.All}), lab.Raft, 1)
 	assert.NotEmpty(t, r.Violation)
 	assert.NotContains(t, r.Violation, "fault model")
 }
 
-func TestAmbiguousReferenceIsRefused(t *testing.T) {
+func TestAmbiguousHitByIsRejected(t *testing.T) {
 	short := sim.Crash{Span: sim.Between(second, 2*second), Target: sim.Follower}
 	long := sim.Crash{Span: sim.Between(second, 3*second), Target: sim.Follower}
 	pause := sim.Pause{Span: sim.Between(2500*milli, 3*second), Target: "S1+" + sim.HitBy(short)}
 	assert.ErrorContains(t, lab.Run(lightly(short, long, pause), lab.Raft, 1).Err, "cannot distinguish the faults")
 	assert.ErrorContains(t, lab.Run(expecting(lab.CaughtUpBy(3*second, sim.HitBy(long)), short, long), lab.Raft, 1).Err, "cannot distinguish the faults")
-	assert.NoError(t, lab.Run(lightly(short, short, pause), lab.Raft, 1).Err, "equal faults are both meant")
+	assert.NoError(t, lab.Run(lightly(short, short, pause), lab.Raft, 1).Err, "a reference to identical faults selects both, so it is not ambiguous")
 }
 
 // PowerCut is the example in docs/reference/plugins.md.
@@ -200,10 +201,10 @@ func (PowerCut) Label() string { return "power cut" }
 
 func (f PowerCut) Traits() sim.Traits { return sim.TraitsOf(f.Crash) }
 
-// undeclared is a fault of a user that declares no traits.
+// undeclared is a user-defined fault that has no Traits method.
 type undeclared struct{ sim.Crash }
 
-func TestOwnFaultDeclaresTraits(t *testing.T) {
+func TestCustomFaultMustDeclareItsTraits(t *testing.T) {
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)
 	s.Servers, s.Duration = 3, time.Second
@@ -216,5 +217,5 @@ func TestOwnFaultDeclaresTraits(t *testing.T) {
 	assert.Equal(t, "power cut", r.Faults[0].Label())
 
 	r = lab.Run(s.WithFaults(sim.Schedule{undeclared{all}}), p, 1)
-	assert.EqualValues(t, 3, r.Stats.Crashes, "it doesn't inherit the traits of a crash")
+	assert.EqualValues(t, 3, r.Stats.Crashes, "embedding sim.Crash must not inherit its traits")
 }

@@ -18,16 +18,18 @@ import (
 	"quorumlab/sim"
 )
 
-// The surroundings in which a fault works or can't. The fault comes first, and these follow it.
+// These additional faults create the conditions in which the fault under test can or cannot take
+// effect. They are appended to that fault's fields.
 const (
 	whileS2IsDown   = " crash,start=500ms,end=3s,target=S2"
 	whileAllAreDown = " crash,start=500ms,end=3s,target=all"
 	withElection    = " crash,start=1200ms,end=1800ms,target=leader"
 	withRestart     = " crash,start=3s,end=3500ms,target=S3"
-	alwaysWorks     = "" // it has no job that it could miss
+	alwaysWorks     = "" // marks a kind of fault that cannot fail to take effect
 )
 
-// jobs has, for each kind of fault, the fields with which it does its job, and those with which it can't.
+// jobs specifies two sets of fields for each kind of fault: one with which the fault takes
+// effect, and one with which it cannot.
 var jobs = map[string]struct{ works, cannot string }{
 	"crash":                {"$span,target=leader", "$span,target=S2" + whileS2IsDown},
 	"pause":                {"$span,target=follower", "$span,target=S2" + whileS2IsDown},
@@ -73,7 +75,7 @@ var jobs = map[string]struct{ works, cannot string }{
 	"added":                {"at=2s", alwaysWorks},
 }
 
-// scenarioOfJob returns a scenario with a fault of a kind, and the name of that fault.
+// scenarioOfJob returns a scenario with a fault of the given kind and fields, and that fault's name.
 func scenarioOfJob(t *testing.T, kind, fields string) (Scenario, string) {
 	s := Scenario{Clients: []Load{{Rate: 50}}}
 	switch kind {
@@ -91,17 +93,17 @@ func scenarioOfJob(t *testing.T, kind, fields string) (Scenario, string) {
 	return s, s.Schedule[0].String()
 }
 
-func TestEachKindOfFaultMustDoItsJob(t *testing.T) {
+func TestEachFaultKindMustTakeEffect(t *testing.T) {
 	testflags.OnlySlow(t)
 	page, err := os.ReadFile("../docs/reference/faults.md")
 	require.NoError(t, err)
 	kinds := regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| `sim\\.").FindAllStringSubmatch(string(page), -1)
-	require.Len(t, kinds, len(jobs), "the table is generated from all kinds")
+	require.Len(t, kinds, len(jobs), "jobs must cover every kind in the manual's generated table")
 	for _, match := range kinds {
 		kind := match[1]
 		require.Contains(t, jobs, kind)
 		for _, p := range Protocols()[:testflags.SlowAmount(1, 2)] {
-			if kind == "stale-file" && p.Name != Raft.Name { // it names a file of Raft
+			if kind == "stale-file" && p.Name != Raft.Name { // the case names a file that only Raft writes
 				continue
 			}
 			s, _ := scenarioOfJob(t, kind, jobs[kind].works)
@@ -119,31 +121,31 @@ func TestEachKindOfFaultMustDoItsJob(t *testing.T) {
 	}
 }
 
-// alteredRaft is Raft, except for the messages that a function takes.
+// alteredRaft is a Raft server that does not receive the messages for which intercepts returns true.
 type alteredRaft struct {
 	node.Handler
 	node.Leader
-	takes func(from node.ID, m node.Message) bool
+	intercepts func(from node.ID, m node.Message) bool
 }
 
 func (a alteredRaft) Receive(from node.ID, m node.Message) {
-	if !a.takes(from, m) {
+	if !a.intercepts(from, m) {
 		a.Handler.Receive(from, m)
 	}
 }
 
-func raftExcept(takes func(env node.Env, own rsm.StateMachine, from node.ID, m node.Message) bool) Protocol {
+func raftExcept(intercepts func(env node.Env, own rsm.StateMachine, from node.ID, m node.Message) bool) Protocol {
 	server := func(servers []node.ID, machine func() rsm.StateMachine, settings Settings) node.Factory {
 		return func(env node.Env) node.Handler {
 			var own rsm.StateMachine
 			correct := Raft.Server(servers, func() rsm.StateMachine { own = machine(); return own }, settings)(env)
-			return alteredRaft{correct, correct.(node.Leader), func(from node.ID, m node.Message) bool { return takes(env, own, from, m) }}
+			return alteredRaft{correct, correct.(node.Leader), func(from node.ID, m node.Message) bool { return intercepts(env, own, from, m) }}
 		}
 	}
 	return Protocol{Name: "altered", Server: server, Guarantees: Guarantees{ChangesMembers: true}}
 }
 
-func TestRequestsMustTakePlace(t *testing.T) {
+func TestTransfersAndMembershipChangesMustTakeEffect(t *testing.T) {
 	answering := func(status rsm.Status) Protocol {
 		return raftExcept(func(env node.Env, _ rsm.StateMachine, from node.ID, m node.Message) bool {
 			_, transfers := m.(rsm.TransferLeadership)
@@ -171,7 +173,7 @@ func TestRequestsMustTakePlace(t *testing.T) {
 		{transfer + inMinority, answering(rsm.Refused), false},
 		{change + inMinority, answering(rsm.Refused), false},
 	} {
-		r := Run(withExperiment(smallWithFaults(t, strings.Fields(c.faults)...)), c.protocol, 1)
+		r := Run(withAblation(smallWithFaults(t, strings.Fields(c.faults)...)), c.protocol, 1)
 		require.Empty(t, r.Violation, c.faults)
 		j := judgementOf(r)
 		assert.Equal(t, c.passes, !strings.Contains(j, "never took effect. "), "%s on %s: %s", c.faults, c.protocol.Name, j)
@@ -180,7 +182,7 @@ func TestRequestsMustTakePlace(t *testing.T) {
 	}
 }
 
-func TestSummaryCountsWhatHappened(t *testing.T) {
+func TestSummaryReportsActualFaultTargets(t *testing.T) {
 	s := Scenario{Clients: []Load{{Rate: 20}}, Schedule: parsed(t, "crash,start=190ms,end=1s,target=leader"), Duration: time.Second}
 	sweep := RunSeeds(t.Context(), s, Raft, 1, 6, nil)
 	assert.Regexp(t, `^the leader crashed in [1-5] of 6 seeds, some other server crashed in [1-5] of 6 seeds, [^\n]*$`, sweep.Judgement.String())
@@ -191,7 +193,7 @@ func TestSummaryCountsWhatHappened(t *testing.T) {
 	assert.Empty(t, RunSeeds(t.Context(), s, Raft, 1, 1, nil).Judgement.Missing)
 }
 
-func TestTestNeedsItsLeader(t *testing.T) {
+func TestFaultThatFindsNoLeaderGivesNoVerdict(t *testing.T) {
 	if subprocess.IsChild() {
 		Test(t, Scenario{
 			Protocols: []Protocol{Raft},
@@ -207,7 +209,7 @@ func TestTestNeedsItsLeader(t *testing.T) {
 	}
 }
 
-func TestTestAsksEveryServer(t *testing.T) {
+func TestStaleReadsOnFollowersAreDetected(t *testing.T) {
 	testflags.OnlySlow(t)
 	stale := raftExcept(func(env node.Env, own rsm.StateMachine, from node.ID, m node.Message) bool {
 		request, ok := m.(rsm.Request)
@@ -221,16 +223,16 @@ func TestTestAsksEveryServer(t *testing.T) {
 	inTest, err := s.completed()
 	require.NoError(t, err)
 	for seed := range uint64(testflags.SlowAmount(2, 20)) {
-		assert.Empty(t, Run(s, stale, seed).Violation, "its own clients stay with the leader")
+		assert.Empty(t, Run(s, stale, seed).Violation, "without probing, the scenario's clients only ever contact the leader")
 		r := Run(inTest, stale, seed)
 		assert.Equal(t, Class{Outside, "Linearizability"}, r.Failure)
 		assert.Equal(t, r.Violation, r.Freeze().Run(inTest, stale).Violation)
 		alone, asked := Run(s, Raft, seed).Summary(), Run(inTest, Raft, seed).Summary()
-		assert.Equal(t, alone, asked, "the further run changes no measure")
+		assert.Equal(t, alone, asked, "the additional run that probes every server must not affect the metrics")
 	}
 }
 
-func TestMistakesAreBlamedOnTheirField(t *testing.T) {
+func TestScenarioErrorsNameResponsibleField(t *testing.T) {
 	drift := sim.Schedule{sim.ClockDrift{Target: "S1", Rate: -5}}
 	_, err := Scenario{Schedule: drift, Set: map[string]string{"latency": "2ms"}}.completed()
 	require.ErrorContains(t, err, "rate")
@@ -249,7 +251,7 @@ func TestMistakesAreBlamedOnTheirField(t *testing.T) {
 	assert.ErrorContains(t, Run(reads, Paxos, 1).Err, "Use a workload that includes writes")
 }
 
-func TestAnyNameWorksForArtifacts(t *testing.T) {
+func TestArtifactFileNamesAreSanitised(t *testing.T) {
 	for _, name := range []string{"TestA/sub", "crash 2/3", "../up", "a:b?", "-x", "//"} {
 		s, p, dir := quickScenario(), Raft, t.TempDir()
 		s.Name = name
@@ -265,8 +267,9 @@ func TestAnyNameWorksForArtifacts(t *testing.T) {
 	}
 }
 
-// The leader gives up before the remote server's call for votes arrives, and that server still wins.
-func TestLateTransferDoesItsJob(t *testing.T) {
+// The old leader abandons the transfer before the remote server's RequestVote arrives. That server
+// still wins the election, so the transfer has taken effect.
+func TestLateTransferCountsAsEffective(t *testing.T) {
 	s := namedWith(t, "steady", "regions=cloud", "leader=VA", "rate=50", "duration=3s", "faults=transfer,at=1.5s,target=S5")
 	late := 0
 	for seed := range uint64(6) {

@@ -196,7 +196,7 @@ func TestNoCheckIsSkippedSilently(t *testing.T) {
 	}
 }
 
-func TestCatchUpCheckHasDefaults(t *testing.T) {
+func TestCatchUpCheckWorksWithIncompleteStatus(t *testing.T) {
 	assert.Equal(t, leftBehind, runFlawedCopier(noMembers, neverApplies).Failure.Invariant)
 	assert.Equal(t, leftBehind, runFlawedCopier(noMembers|noApplied, leftBehind).Failure.Invariant)
 	assert.Empty(t, skippedIn(runFlawedCopier(noMembers|noApplied, "")))
@@ -217,7 +217,7 @@ func (s withoutMembers) Status() node.Status {
 
 // A correct protocol that changes its membership but does not report it must not fail the checks
 // that need the membership.
-func TestUnreportedMembershipIsListed(t *testing.T) {
+func TestChecksAreSkippedIfMembershipIsUnreported(t *testing.T) {
 	testflags.OnlySlow(t)
 	p := Protocol{Name: "mine", Guarantees: Guarantees{ChangesMembers: true}}
 	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, s Settings) node.Factory {

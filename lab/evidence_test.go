@@ -26,14 +26,14 @@ import (
 	"quorumlab/sim"
 )
 
-// smallWithFaults has three servers and few operations.
+// smallWithFaults returns a scenario with three servers, a light workload and the given faults.
 func smallWithFaults(t *testing.T, faults ...string) Scenario {
 	s := Scenario{Name: "light", Clients: []Load{{Rate: 20}}, Duration: 7 * time.Second}
 	return s.WithDefaults().WithFaults(parsed(t, faults...))
 }
 
-// TestEachKindOfFaultRecordsItsHits uses the list in the manual, which has every kind.
-func TestEachKindOfFaultRecordsItsHits(t *testing.T) {
+// The faults come from the example schedule in the manual, which contains one fault of each kind.
+func TestEachFaultKindRecordsAffectedMachines(t *testing.T) {
 	testflags.OnlySlow(t)
 	page, err := os.ReadFile("../docs/reference/faults.md")
 	require.NoError(t, err)
@@ -60,7 +60,7 @@ func TestEachKindOfFaultRecordsItsHits(t *testing.T) {
 	}
 }
 
-func TestEvidenceOfARun(t *testing.T) {
+func TestEvidenceAfterLeaderCrash(t *testing.T) {
 	r := Run(smallWithFaults(t, "crash,start=1s,target=leader"), Raft, 1)
 	e := r.Evidence()
 	assert.Equal(t, map[string]int{evidence.LeaderCrashed: 1}, e.Hits)
@@ -87,7 +87,7 @@ func TestCrashesBeforeBootAreCounted(t *testing.T) {
 	}
 }
 
-func TestEncodedCommandsInAScript(t *testing.T) {
+func TestScriptDecodesRawCommands(t *testing.T) {
 	var steps string
 	r, complaint := playScript(Scenario{}, func(s *Script) {
 		s.Do(rsm.Put("x", "0"))
@@ -98,7 +98,7 @@ func TestEncodedCommandsInAScript(t *testing.T) {
 		steps = strings.Join(s.steps, "\n")
 	})
 	require.Empty(t, complaint)
-	assert.Equal(t, 2, r.Evidence().WritesRead, "failed swaps and reads write nothing")
+	assert.Equal(t, 2, r.Evidence().WritesRead, "reads and failed swaps must not count as writes")
 	assert.Regexp(t, `→ ok \(after \d+ms\)\n.*→ true\n.*→ false\n.*→ false\n.*→ "1"$`, steps)
 }
 
@@ -150,7 +150,7 @@ func TestDeadLettersCountAsRead(t *testing.T) {
 	assert.Equal(t, 1, r.Evidence().WritesRead)
 }
 
-func TestFiltersOfSeveralProtocols(t *testing.T) {
+func TestMessageFiltersAcrossProtocols(t *testing.T) {
 	for types, want := range map[string][2]bool{
 		"AppendEntries Accept":        {true, true},
 		"replicate":                   {true, true},
@@ -163,7 +163,7 @@ func TestFiltersOfSeveralProtocols(t *testing.T) {
 			faults = append(faults, "filter,start=1s,end=2s,drop=1,types="+name)
 		}
 		s := smallWithFaults(t, faults...)
-		both := []evidence.Evidence{Run(withExperiment(s), Raft, 1).Evidence(), Run(withExperiment(s), Paxos, 1).Evidence()}
+		both := []evidence.Evidence{Run(withAblation(s), Raft, 1).Evidence(), Run(withAblation(s), Paxos, 1).Evidence()}
 		for i, e := range both {
 			j := evidence.Judge(e, evidence.Options{Others: both})
 			assert.Equal(t, want[i], j.Passes(), "%s on %s: %v", types, e.Protocol, j)
@@ -171,8 +171,9 @@ func TestFiltersOfSeveralProtocols(t *testing.T) {
 	}
 }
 
-// TestRandomFaultsMayMiss: one fault that can't hit is a mistake in a list, but chance among random faults.
-func TestRandomFaultsMayMiss(t *testing.T) {
+// A listed fault that can never take effect is a mistake in the scenario, but a randomly generated
+// fault may have no effect by chance.
+func TestRandomFaultsNeedNotTakeEffect(t *testing.T) {
 	s := smallWithFaults(t, "partition,start=1s,end=2s,side=S2", "partition,start=1s,end=2s,side=all")
 	assert.False(t, RunSeeds(t.Context(), s, Alone, 1, 2, nil).Judgement.Passes())
 	s.Faults = func(r *rand.Rand, _ int) sim.Schedule {
@@ -195,7 +196,7 @@ func (r readOnlyLater) Receive(from node.ID, m node.Message) {
 	}
 }
 
-func TestLivenessWhileAServerIsAway(t *testing.T) {
+func TestLivenessIsCheckedWhileServerIsDown(t *testing.T) {
 	liveness := Class{Live, "Liveness"}
 	for _, fault := range []string{
 		"crash,start=1s,target=S1", "pause,start=1s,target=S1", "wipe,start=1s,target=S1",
@@ -216,7 +217,7 @@ func TestLivenessWhileAServerIsAway(t *testing.T) {
 	assert.Contains(t, Run(smallWithFaults(t, "crash,start=1s,target=S2"), halfDead, 1).Violation, "any later write")
 }
 
-func TestLivenessThatIsNotDue(t *testing.T) {
+func TestLivenessIsNotRequiredUnderSevereFaults(t *testing.T) {
 	for faults, note := range map[string]string{
 		"crash,start=1s,target=S1+S2":                              "too few servers",
 		"crash,start=1s,target=S1+S2 heal,at=2s,target=S3+clients": "too few servers",
@@ -230,7 +231,7 @@ func TestLivenessThatIsNotDue(t *testing.T) {
 		assert.Contains(t, evidence.Judge(r.Evidence(), evidence.Options{}).String(), note)
 	}
 	late := Run(smallWithFaults(t, "crash,start=6s,target=S1"), Alone, 1)
-	assert.Equal(t, Live, late.Failure.Judge, "the clients stop too soon, so a longer run has to show it")
+	assert.Equal(t, Live, late.Failure.Judge, "the clients stop too early, so an extended run must detect the outage")
 }
 
 func TestRunWithoutClients(t *testing.T) {
@@ -238,7 +239,7 @@ func TestRunWithoutClients(t *testing.T) {
 	Test(t, s.WithFaults(parsed(t, "crash,start=1s,end=2s,target=leader")))
 }
 
-// onlyWriting gives a scenario clients that write to some keys in turn.
+// onlyWriting returns a copy of s whose clients only write, cycling through the given number of keys.
 func onlyWriting(s Scenario, keys int) Scenario {
 	s.Workload.Client = func() Operations {
 		return func(_ *rand.Rand, number int) Invocation { return writeOf(strings.Repeat("k", 1+number%keys), number) }
@@ -247,7 +248,7 @@ func onlyWriting(s Scenario, keys int) Scenario {
 }
 
 func TestFinalReadsFindLostWrites(t *testing.T) {
-	for _, keys := range []int{1, 1000} { // a single key is overwritten after the crash
+	for _, keys := range []int{1, 1000} { // with a single key, later writes overwrite the lost write
 		s := onlyWriting(smallWithFaults(t, "crash,start=1s,end=2s,target=S1"), keys)
 		r := Run(s, Alone, 1)
 		require.Equal(t, Class{Outside, "Linearizability"}, r.Failure, keys)
@@ -259,7 +260,7 @@ func TestFinalReadsFindLostWrites(t *testing.T) {
 		assert.Equal(t, r.Fingerprint, saved.Run(s, Alone).Fingerprint)
 		small, _, err := Shrink(t.Context(), saved, s, Alone, Budget{Runs: 60}, func(Shrinking) {})
 		require.NoError(t, err)
-		assert.Len(t, small.Run(s, Alone).Operations, 2, "a write and its read")
+		assert.Len(t, small.Run(s, Alone).Operations, 2, "the shrunk run must consist of one write and one read")
 
 		older, err := ReadReplay(bytes.NewReader(bytes.Replace(file, []byte(`,"finalReads":true`), nil, 1)))
 		require.NoError(t, err)
@@ -267,7 +268,7 @@ func TestFinalReadsFindLostWrites(t *testing.T) {
 	}
 }
 
-func TestFinalReadsCountInNoMeasure(t *testing.T) {
+func TestFinalReadsAreExcludedFromMetrics(t *testing.T) {
 	s := onlyWriting(smallWithFaults(t, "crash,start=1s,end=2s,target=leader"), 5)
 	sent := 0
 	r := Observe(s, Raft, 1, func(w *sim.World) { w.Observe(sim.ObserverFunc(func(*sim.Event) { sent++ }), sim.Sent) })
@@ -279,9 +280,9 @@ func TestFinalReadsCountInNoMeasure(t *testing.T) {
 	assert.Equal(t, without.Messages.Sent, sent)
 }
 
-func TestOwnBitesAreKept(t *testing.T) {
+func TestCustomBitesAreKeptAfterEdits(t *testing.T) {
 	s := mustFind("leader-crash")
-	assert.NoError(t, s.WithFaults(nil).Bites(&Result{}), "those of a named scenario describe its faults")
+	assert.NoError(t, s.WithFaults(nil).Bites(&Result{}), "replacing a built-in scenario's faults must disable its Bites")
 	for _, s := range []Scenario{s, namedSwarm()} {
 		s.Bites = func(*Result) error { return errors.New("never") }
 		changed, err := s.WithFaults(nil).With("servers=3")
@@ -290,7 +291,7 @@ func TestOwnBitesAreKept(t *testing.T) {
 	}
 }
 
-func TestMisspelledOnly(t *testing.T) {
+func TestOnlySuggestsFixForMisspelledInvariant(t *testing.T) {
 	s := Scenario{Protocols: Protocols()}
 	_, err := s.Only("Log Maching").completed()
 	assert.ErrorContains(t, err, "Log Matching")
@@ -298,7 +299,7 @@ func TestMisspelledOnly(t *testing.T) {
 	assert.NoError(t, err)
 }
 
-// TestMergeOfResultsWithoutEvidence reads lines as releases before 0.5 wrote them.
+// The input lines have the format of releases before 0.5, which recorded no evidence.
 func TestMergeOfResultsWithoutEvidence(t *testing.T) {
 	const head = `{"format":"quorumlab sweep","version":2,"scenario":"steady","protocol":"raft","flags":"","program":"x"}` + "\n"
 	var m Merger
@@ -306,7 +307,7 @@ func TestMergeOfResultsWithoutEvidence(t *testing.T) {
 	assert.Equal(t, linearizability.VerdictUnknown, m.Sweeps()[0].Verdict())
 	require.NoError(t, m.Add(strings.NewReader(head+`{"seed":2,"verdict":"ok","operations":{"ok":9,"unknown":0}}`)))
 	assert.Equal(t, linearizability.VerdictOK, m.Sweeps()[0].Verdict())
-	assert.Equal(t, RateOf(0, 1), m.Sweeps()[0].Failing, "the first seed doesn't count")
+	assert.Equal(t, RateOf(0, 1), m.Sweeps()[0].Failing, "a seed without any completed operations must not count")
 }
 
 func TestRestartedClientOpensNewSessions(t *testing.T) {
@@ -316,14 +317,14 @@ func TestRestartedClientOpensNewSessions(t *testing.T) {
 	saved := r.Freeze()
 	assert.Equal(t, r.Fingerprint, saved.Run(s, Raft).Fingerprint)
 	saved.newSessions = false
-	assert.NotEmpty(t, saved.Run(s, Raft).Violation, "as in the file of an earlier release")
+	assert.NotEmpty(t, saved.Run(s, Raft).Violation, "replays from earlier releases reuse their sessions, which causes a violation")
 }
 
-func TestNamedScenariosHaveEvidence(t *testing.T) {
+func TestBuiltInScenariosProduceEvidence(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, s := range namedScenarios() {
 		protocols := slices.DeleteFunc(AllProtocols(), func(p Protocol) bool { return s.Suits(p) != nil })
-		if r := Run(s, protocols[0], 1); r.Violation == "" { // some stories show one
+		if r := Run(s, protocols[0], 1); r.Violation == "" { // some built-in scenarios demonstrate a violation
 			assert.Empty(t, evidence.Judge(r.Evidence(), evidence.Options{}).Missing, s.Name)
 		}
 	}
@@ -331,14 +332,15 @@ func TestNamedScenariosHaveEvidence(t *testing.T) {
 
 func judgementOf(r *Result) string { return evidence.Judge(r.Evidence(), evidence.Options{}).String() }
 
-// lateRefuser is a server that refuses reads, or else writes, after two seconds.
-type lateRefuser struct {
+// lateRejecter is a server that starts rejecting requests after two seconds. It rejects reads if the
+// reads field is true, and writes otherwise.
+type lateRejecter struct {
 	node.Handler
 	env   node.Env
 	reads bool
 }
 
-func (l lateRefuser) Receive(from node.ID, m node.Message) {
+func (l lateRejecter) Receive(from node.ID, m node.Message) {
 	if r, ok := m.(rsm.Request); ok && r.ReadOnly == l.reads && l.env.Now() >= 2*time.Second {
 		l.env.Send(from, rsm.Reply{Client: r.Client, Sequence: r.Sequence, Status: rsm.Refused})
 		return
@@ -350,13 +352,13 @@ func refusingLater(reads bool) Protocol {
 	p := Alone
 	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, settings Settings) node.Factory {
 		return func(env node.Env) node.Handler {
-			return lateRefuser{Alone.Server(servers, machine, settings)(env), env, reads}
+			return lateRejecter{Alone.Server(servers, machine, settings)(env), env, reads}
 		}
 	}
 	return p
 }
 
-func TestRefusalsAreNotService(t *testing.T) {
+func TestRejectionsDoNotSatisfyLiveness(t *testing.T) {
 	for _, fault := range []string{"crash,start=1s,target=S2", "crash,start=1s,end=2s,target=S2"} {
 		s := smallWithFaults(t, fault)
 		s.Clients = []Load{{Rate: 50}}
@@ -372,27 +374,27 @@ func TestRefusalsAreNotService(t *testing.T) {
 	}
 }
 
-func TestLivenessWhileAClientIsDown(t *testing.T) {
+func TestLivenessIsCheckedWhileClientIsDown(t *testing.T) {
 	s := smallWithFaults(t, "crash,start=1s,target=S1+C1")
 	s.Clients = []Load{{Rate: 20}, {Rate: 20}}
 	assert.Equal(t, Class{Live, "Liveness"}, Run(s, Alone, 1).Failure)
 	assert.Equal(t, 1, Run(s, Raft, 1).Evidence().Resumed)
 }
 
-func TestEvidenceOfFaultsThatMiss(t *testing.T) {
+func TestEvidenceExplainsIneffectiveFaults(t *testing.T) {
 	for faults, want := range map[string]string{
 		"slow-disk,start=1s,end=2s,target=clients,perSync=1s":                "don't use their disks",
 		"crash,start=1s,end=4s,target=S1 pause,start=2s,end=3s,target=S1":    "already down",
 		"crash,start=1s,end=3s,target=S1 pause,start=2s,end=4s,target=S1":    "1 pause fault took effect",
 		"crash,start=1s,target=leader recovery,at=2s,target=leader,of=power": "use sim.HitBy",
 	} {
-		assert.Contains(t, judgementOf(Run(withExperiment(smallWithFaults(t, strings.Fields(faults)...)), Raft, 1)), want)
+		assert.Contains(t, judgementOf(Run(withAblation(smallWithFaults(t, strings.Fields(faults)...)), Raft, 1)), want)
 	}
 }
 
-func TestMisspelledTypeAmongOthers(t *testing.T) {
+func TestMisspelledMessageTypeInListIsReported(t *testing.T) {
 	s := smallWithFaults(t, "filter,start=1s,end=2s,drop=1,types=AppendEntries+Accept+vote+Acept")
-	both := []evidence.Evidence{Run(withExperiment(s), Raft, 1).Evidence(), Run(withExperiment(s), Paxos, 1).Evidence()}
+	both := []evidence.Evidence{Run(withAblation(s), Raft, 1).Evidence(), Run(withAblation(s), Paxos, 1).Evidence()}
 	missing := evidence.Judge(both[0], evidence.Options{Others: both}).Missing
 	require.Len(t, missing, 1)
 	assert.Contains(t, missing[0], `Unknown message type "Acept"`)
@@ -416,7 +418,7 @@ func TestFinalReadsFollowTheLastFault(t *testing.T) {
 	assert.Equal(t, Class{Outside, "Linearizability"}, Run(s, Alone, 1).Failure)
 }
 
-func TestNotesOnADriver(t *testing.T) {
+func TestNotesForWorkloadWithDriver(t *testing.T) {
 	s, err := ByName("queue-steady")
 	require.NoError(t, err)
 	s.Roam = true

@@ -127,7 +127,7 @@ func ExampleJob() {
 }
 
 // Each job parks its order, and then charges every order that is next in sequence. After a crash, a
-// redelivered order therefore completes the work of the orders that overtook it.
+// redelivered order therefore also completes the later orders that arrived before it.
 func ExampleJob_reorderingBuffer() {
 	chargeInOrder := func(job *lab.Job) {
 		job.Set("parked "+job.Text, "yes")

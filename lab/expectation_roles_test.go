@@ -22,7 +22,8 @@ func serverRange(first, last int) sim.Target {
 	return sim.Machines(ids...)
 }
 
-// sidesCase is a schedule along with its sides or, if it has none, the expected explanation.
+// sidesCase is a schedule along with the minority and majority into which it partitions the cluster.
+// If the schedule has no such sides, whyNone is part of the expected error.
 type sidesCase struct {
 	faults             sim.Schedule
 	minority, majority sim.Target
@@ -64,7 +65,8 @@ func sidesCases(n int) map[string]sidesCase {
 	}
 }
 
-// An expectation about a side must have the same outcome as one that names the side's servers.
+// An expectation about the minority or majority must have the same outcome as an expectation that
+// lists that side's servers.
 func TestRolesReferToSidesOfPartition(t *testing.T) {
 	testflags.OnlySlow(t)
 	span := sim.Between(1500*milli, 2*second)

@@ -19,8 +19,8 @@ func underLoad(load lab.Load, x lab.Expectation, faults ...sim.Fault) lab.Scenar
 	return lab.Scenario{Clients: []lab.Load{load}, Duration: 3 * second, Schedule: append(sim.Schedule{}, faults...), Expect: []lab.Expectation{x}}
 }
 
-// This test computes both quantities directly from the operations, and requires each expectation to
-// change its verdict at exactly that value.
+// This test computes the latency percentile and the throughput directly from the operations, and
+// requires each expectation to change its verdict at exactly that value.
 func TestRateExpectationsMatchTheHistory(t *testing.T) {
 	testflags.OnlySlow(t)
 	crash := sim.Crash{Span: seconds(1.5, 2), Target: sim.Leader}
@@ -103,7 +103,7 @@ func TestRateExpectationsForAQueue(t *testing.T) {
 }
 
 // Removing clients would lower the throughput, and removing fast operations would raise a percentile.
-func TestShrinkingKeepsTheLoadOfRateExpectations(t *testing.T) {
+func TestShrinkingKeepsClientsForRateExpectations(t *testing.T) {
 	s := underLoad(lab.Load{Rate: 40}, lab.LatencyAtMost(seconds(1, 2), 50, 100*milli), sim.Crash{Span: seconds(1, 2), Target: sim.All})
 	r := lab.Run(s, lab.Raft, 1)
 	require.NotEmpty(t, r.Violation)

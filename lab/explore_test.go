@@ -20,7 +20,8 @@ import (
 	"quorumlab/sim"
 )
 
-// exploreOne explores a server with the effort of a test with the given number of seeds.
+// exploreOne explores the scenario's first protocol with the budget that a test with the given
+// number of seeds would use.
 func exploreOne(t *testing.T, s Scenario, seeds uint64) (found *counterexample, tried string) {
 	return exploreFor(t, s, effort{calls: seeds * callsPerSeed})
 }
@@ -35,13 +36,13 @@ func exploreFor(t *testing.T, s Scenario, limit effort) (found *counterexample, 
 	return found, tried
 }
 
-// forgetful is a Raft server that finds nothing on its disk when it boots.
-type forgetful struct {
+// diskWipingRaft is a Raft server that deletes all its files when it boots.
+type diskWipingRaft struct {
 	*raft.Server
 	env node.Env
 }
 
-func (f forgetful) Start() {
+func (f diskWipingRaft) Start() {
 	files, _ := f.env.Disk().List()
 	for _, name := range files {
 		_ = f.env.Disk().Remove(name)
@@ -55,11 +56,13 @@ func newRaft(env node.Env, reads raft.ReadMode) *raft.Server {
 	return raft.New(env, config, rsm.NewKeyValue())
 }
 
-func newForgetful(env node.Env) node.Handler { return forgetful{newRaft(env, raft.ReadLog), env} }
+func newDiskWipingRaft(env node.Env) node.Handler {
+	return diskWipingRaft{newRaft(env, raft.ReadLog), env}
+}
 
-func TestExplorationExplainsAFailureInAFewSteps(t *testing.T) {
+func TestExplorationFindsShortCounterexample(t *testing.T) {
 	testflags.OnlySlow(t)
-	found, _ := exploreOne(t, Scenario{Server: newForgetful}, 50)
+	found, _ := exploreOne(t, Scenario{Server: newDiskWipingRaft}, 50)
 	require.NotNil(t, found)
 	text := found.account(found.result("go test")).String()
 	assert.LessOrEqual(t, len(found.Schedule), 5, text)
@@ -69,27 +72,27 @@ func TestExplorationExplainsAFailureInAFewSteps(t *testing.T) {
 	assert.NotContains(t, text, "becomes the leader", "each election is described once")
 
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	again, _ := exploreOne(t, Scenario{Server: newForgetful}, 50)
-	assert.Equal(t, found.Report, again.Report, "it doesn't depend on the number of cores")
+	again, _ := exploreOne(t, Scenario{Server: newDiskWipingRaft}, 50)
+	assert.Equal(t, found.Report, again.Report, "the report must not depend on the number of cores")
 }
 
-// A page shows a counterexample like any other run.
-func TestCounterexampleIsShownAsARun(t *testing.T) {
+// A counterexample must convert to a Result, so that the report page can show it like any other run.
+func TestCounterexampleConvertsToResult(t *testing.T) {
 	testflags.OnlySlow(t)
-	found, _ := exploreOne(t, Scenario{Server: newForgetful}, 50)
+	found, _ := exploreOne(t, Scenario{Server: newDiskWipingRaft}, 50)
 	require.NotNil(t, found)
 	r := found.result("go test")
 	assert.Equal(t, time.Duration(len(found.Schedule)), r.Length/explore.StepLength)
 	assert.Equal(t, []string{"S3 down"}, labels(r.Faults))
 	require.Len(t, r.Operations, 2)
-	assert.Equal(t, 2*explore.StepLength, r.Operations[0].Called, "in step 2")
+	assert.Equal(t, 2*explore.StepLength, r.Operations[0].Called, "the first operation must be issued in step 2")
 
 	whole := r.CloseUp(1, math.MaxUint64)
 	assert.Equal(t, r.Length, whole.Events[len(whole.Events)-1].At)
 	assert.NotEmpty(t, whole.Entries)
 	written, err := r.WriteArtifacts(t.TempDir())
 	require.NoError(t, err)
-	assert.NotContains(t, strings.Join(written, " "), "replay.json", "no seed determines it")
+	assert.NotContains(t, strings.Join(written, " "), "replay.json", "a counterexample has no seed, so it must not have a replay file")
 }
 
 func labels(faults sim.Schedule) (all []string) {
@@ -99,25 +102,26 @@ func labels(faults sim.Schedule) (all []string) {
 	return all
 }
 
-func TestExplorationEndsOnTime(t *testing.T) {
-	found, tried := exploreFor(t, Scenario{Server: newForgetful}, effort{began: time.Now(), length: 1})
+func TestExplorationStopsAtTimeLimit(t *testing.T) {
+	found, tried := exploreFor(t, Scenario{Server: newDiskWipingRaft}, effort{began: time.Now(), length: 1})
 	assert.Nil(t, found)
 	assert.Contains(t, tried, " and 0 random schedules")
 }
 
-func TestExplorationRespectsWhatIsPromised(t *testing.T) {
+func TestExplorationOmitsDisallowedCrashes(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name, s := range map[string]Scenario{
 		"crash off":          {Set: map[string]string{"crash": "off"}},
 		"no server may stop": {Guarantees: Guarantees{MaxDown: NoServer}},
 	} {
-		s.Server = newForgetful
+		s.Server = newDiskWipingRaft
 		found, _ := exploreOne(t, s, 20)
 		assert.Nil(t, found, name)
 	}
 }
 
-// Leases rely on clocks that run equally fast.
+// The lease case also checks that exploration advances all clocks at the same rate, which read
+// leases rely on.
 func TestExplorationPassesCorrectServers(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, reads := range []raft.ReadMode{raft.ReadIndex, raft.ReadLease} {
@@ -130,8 +134,8 @@ func TestExplorationPassesCorrectServers(t *testing.T) {
 	}
 }
 
-func TestWhatCanNotBeExplored(t *testing.T) {
-	own := Scenario{Server: newForgetful, Faults: func(*rand.Rand, int) sim.Schedule { return nil }}
+func TestUnsupportedScenariosAreNotExplored(t *testing.T) {
+	own := Scenario{Server: newDiskWipingRaft, Faults: func(*rand.Rand, int) sim.Schedule { return nil }}
 	own, err := own.completed()
 	require.NoError(t, err)
 	assert.NotEmpty(t, own.unexplored(own.Protocols[0]))

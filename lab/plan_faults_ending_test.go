@@ -25,7 +25,7 @@ func countBareEndings(t *testing.T, s Scenario, p Protocol) (count int) {
 	return count
 }
 
-func TestShortRunsEndWithABareQuorum(t *testing.T) {
+func TestHalfOfShortRunsEndWithBareQuorum(t *testing.T) {
 	limited, textbook := Raft, Raft
 	limited.Guarantees.MaxDown = Minority
 	textbook.Guarantees.NeedsAllLinks = true

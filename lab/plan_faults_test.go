@@ -14,7 +14,7 @@ import (
 	"quorumlab/sim"
 )
 
-func TestStallEndsWithItsFault(t *testing.T) {
+func TestSlowDiskOrCPUWorkEndsWhenFaultEnds(t *testing.T) {
 	span, long := sim.Between(time.Second, 2*time.Second), sim.Constant(10*time.Second)
 	for _, stall := range []sim.Fault{
 		sim.SlowDisk{Span: span, Target: sim.All, PerSync: long},
@@ -31,11 +31,11 @@ func TestStallEndsWithItsFault(t *testing.T) {
 		}
 		file := oneLine(r.Freeze())
 		require.Equal(t, r.Fingerprint, replay(file))
-		require.NotEqual(t, r.Fingerprint, replay(strings.Replace(file, `,"slowWorkEnds":true`, "", 1)), "a file of release 0.4")
+		require.NotEqual(t, r.Fingerprint, replay(strings.Replace(file, `,"slowWorkEnds":true`, "", 1)), "a replay file from release 0.4 must keep the old behaviour")
 	}
 }
 
-func TestFilterByPurpose(t *testing.T) {
+func TestFilterSelectsMessagesByPurpose(t *testing.T) {
 	dropped := func(p Protocol, types string) []string {
 		s := Scenario{Clients: []Load{{Rate: 20}}, Duration: time.Second}.WithFaults(sim.Schedule{sim.Filter{Types: types, Drop: 0.5}})
 		found := make(map[string]bool)

@@ -29,7 +29,7 @@ import (
 
 const equalTerms, ownTerms = "terms=equal", "terms=own"
 
-// planOf resolves a scenario that must be valid.
+// planOf resolves a scenario into a plan, and panics if the scenario is invalid.
 func planOf(s Scenario, p Protocol, seed uint64) *plan {
 	planned, err := resolve(s, p, seed)
 	if err != nil {
@@ -40,7 +40,7 @@ func planOf(s Scenario, p Protocol, seed uint64) *plan {
 
 func setUp(s Scenario, p Protocol, seed uint64) *simulation { return planOf(s, p, seed).setUp() }
 
-// values returns the plan of a scenario, as far as it needs no protocol.
+// values returns the parts of the scenario's plan that do not depend on a protocol.
 func (s Scenario) values() *plan { return &s.draft(0).plan }
 
 func (s Scenario) faultsOf(seed uint64) sim.Schedule { return s.draft(seed).faultsOf(seed) }
@@ -53,14 +53,14 @@ func mustFind(name string) Scenario {
 	return s
 }
 
-// shownFor returns the scenario of a seed with its resolved values.
+// shownFor returns the scenario for the given seed, with all defaults and settings resolved.
 func (s Scenario) shownFor(seed uint64) Scenario { return s.drawnFor(seed).showingEdits(true) }
 
 // termsRow is a row of the table in docs/reference/terms.md, with the fields that it names.
 type termsRow struct {
 	kind        string
 	raft, paxos []string
-	values      []string // of an option that only one protocol has
+	values      []string // the values allowed for an option that only one protocol has
 }
 
 func termsTable(t *testing.T) (rows []termsRow) {
@@ -77,7 +77,7 @@ func termsTable(t *testing.T) (rows []termsRow) {
 	return rows
 }
 
-func TestEachOptionHasItsTerms(t *testing.T) {
+func TestMatchedConfigurationTableListsEveryOption(t *testing.T) {
 	var ofRaft, ofPaxos []string
 	for _, row := range termsTable(t) {
 		ofRaft = append(ofRaft, row.raft...)
@@ -90,8 +90,9 @@ func TestEachOptionHasItsTerms(t *testing.T) {
 	}
 }
 
-// With each setting, the fields that the table calls the same have equal values, or are not set.
-func TestSameOptionsAreEqual(t *testing.T) {
+// For every example of every setting, the Raft and Paxos options that the manual's table marks as
+// "same" must be equal. An option that only one protocol has must keep the value in the table.
+func TestMatchedConfigurationHasEqualOptions(t *testing.T) {
 	values := func(config any, fields []string) (all []string) {
 		for _, name := range fields {
 			value := reflect.ValueOf(config).FieldByName(name).Interface()
@@ -106,7 +107,7 @@ func TestSameOptionsAreEqual(t *testing.T) {
 	for _, setting := range protocolSettings {
 		for _, example := range setting.Examples {
 			settings := namedWith(t, "steady", setting.Name+"="+example, equalTerms, "early-requests=off").Settings
-			if settings.WriteQuorum != 0 { // Raft is then not compared, see TestWriteQuorumIsRefusedWithoutTheOption
+			if settings.WriteQuorum != 0 { // Raft does not support this setting; see TestRaftRejectsWriteQuorum
 				continue
 			}
 			for _, row := range rows {
@@ -122,7 +123,7 @@ func TestSameOptionsAreEqual(t *testing.T) {
 	}
 }
 
-func TestPlainIsAdditionsOff(t *testing.T) {
+func TestPlainIsEquivalentToAdditionsOff(t *testing.T) {
 	plain := Scenario{Settings: Settings{Plain: true}}.values().Settings
 	set := namedWith(t, "steady", "additions=off").values().Settings
 	assert.Equal(t, options.RaftConfig(nil, set), options.RaftConfig(nil, plain))
@@ -130,8 +131,9 @@ func TestPlainIsAdditionsOff(t *testing.T) {
 	assert.True(t, options.RaftConfig(nil, plain).NoReorderBuffer)
 }
 
-// A study adds its settings after the fixed ones, and a link has them all at once.
-func TestSettingsCanComeOneByOne(t *testing.T) {
+// Applying settings one at a time must be equivalent to applying them together, because a study adds
+// its varied settings after the fixed ones, whereas a link applies them all in one call.
+func TestSettingsCanBeAppliedIncrementally(t *testing.T) {
 	testflags.OnlySlow(t)
 	settings := []string{"additions=off", "backoff=on", "election-timeout=2s", "servers=9", "loss=0", "duration=30s", ownTerms}
 	for _, name := range []string{"lossy", "rolling-restart", "deaf-leader"} {
@@ -147,14 +149,14 @@ func TestSettingsCanComeOneByOne(t *testing.T) {
 	}
 }
 
-func TestOwnFaultsAreNotMoved(t *testing.T) {
+func TestSettingsDoNotRescheduleCustomFaults(t *testing.T) {
 	faults := sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader}}
 	s, err := namedWith(t, "leader-crash").WithFaults(faults).With("election-timeout=5s")
 	require.NoError(t, err)
 	assert.Equal(t, faults, s.faultsOf(1))
 }
 
-func TestReplayWithoutTermsHasOwnTerms(t *testing.T) {
+func TestOldReplayUsesUnmatchedConfiguration(t *testing.T) {
 	set := []string{"latency=75ms", "additions=off", "duration=3s"}
 	own := Run(namedWith(t, "leader-crash", append(set, ownTerms)...).ForOldLink(), Paxos, 1)
 	replay := own.Freeze()
@@ -168,8 +170,9 @@ func TestDefaultClientTimes(t *testing.T) {
 	assert.Equal(t, clientTimes{try: tryTimeout, pause: redirectPause, patience: patience, adapts: true}, s.values().times)
 }
 
-// If the same server times out first, and delays are constant, clients can't tell the protocols apart.
-func TestSameElectionGivesSameAnswers(t *testing.T) {
+// If the same server times out first and all delays are constant, Raft and Paxos must respond to each
+// request at the same time.
+func TestSameElectionProducesSameResponseTimes(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, options := range []string{"additions=on", "pre-vote=off", "check-quorum=off"} {
 		s := Scenario{Servers: 5, Duration: 300 * time.Millisecond, Clients: slices.Repeat([]Load{{Rate: 50}}, 20)}
@@ -203,7 +206,7 @@ func snapshotCatchUp() Scenario {
 	}
 }
 
-func TestSnapshotEveryKeepsTheChunkSize(t *testing.T) {
+func TestSnapshotEveryKeepsDefaultChunkSize(t *testing.T) {
 	for _, p := range Protocols() {
 		s := snapshotCatchUp()
 		r := Run(s, p, 1)
@@ -218,7 +221,7 @@ func TestSnapshotEveryKeepsTheChunkSize(t *testing.T) {
 
 		old, err := ReadReplay(strings.NewReader(strings.Replace(saved, `,"fullChunks":true`, "", 1)))
 		require.NoError(t, err)
-		assert.Equal(t, Expected, old.Run(s, p).Failure.Judge, "a replay of release 0.8 keeps its small chunks")
+		assert.Equal(t, Expected, old.Run(s, p).Failure.Judge, "a replay from release 0.8 must keep its small chunks")
 	}
 }
 
@@ -229,7 +232,7 @@ func TestSnapshotEverySetting(t *testing.T) {
 		s.Set = maps.Clone(s.Set)
 		s.Set["snapshot-every"] = strconv.Itoa(s.Settings.SnapshotEvery)
 		s.Settings.SnapshotEvery = 7
-		assert.Equal(t, want, Run(s, p, 1).Fingerprint, "Set overrides the field")
+		assert.Equal(t, want, Run(s, p, 1).Fingerprint, "Set must override the field")
 	}
 
 	for _, name := range []string{"steady", "queue-simple", "log-simple", "swarm", "queue-swarm", "kafka-swarm"} {
@@ -263,7 +266,7 @@ func TestSnapshotEverySetting(t *testing.T) {
 		}
 		c.Heal()
 		c.WaitForSameState()
-		assert.Less(t, len(c.Applied(follower)), 10, "the other commands arrive in a snapshot")
+		assert.Less(t, len(c.Applied(follower)), 10, "the follower must receive most commands in a snapshot")
 	})
 }
 
@@ -280,7 +283,7 @@ func TestSnapshotEveryInCustomProtocol(t *testing.T) {
 	assert.Positive(t, r.Marks[string(raft.MarkSnapshotInstalled)])
 }
 
-func TestWhichScenariosUseSmallChunks(t *testing.T) {
+func TestSnapshotChunkSizeDependsOnScenario(t *testing.T) {
 	filtering := func(types string) Scenario {
 		return snapshotCatchUp().WithFaults(sim.Schedule{sim.Filter{Span: sim.Between(0, time.Second), Types: types, Drop: 1}})
 	}
@@ -322,9 +325,9 @@ func TestWhichScenariosUseSmallChunks(t *testing.T) {
 	}
 }
 
-// With a write quorum q of five, the leader needs q servers, and an election 6-q. Service is due only if both
-// are left, and no outage is a violation otherwise.
-func TestWriteQuorumDecidesWhatSurvives(t *testing.T) {
+// With five servers and a write quorum of q, a commit needs q servers and an election needs 6-q. The
+// cluster must be available only if both quorums survive. Otherwise, an outage is not a violation.
+func TestWriteQuorumDeterminesAvailability(t *testing.T) {
 	for quorum := 1; quorum <= 5; quorum++ {
 		for _, down := range []string{"S1", "S1+S2", "S5", "S3+S4+S5"} {
 			s := namedWith(t, "steady", fmt.Sprint("write-quorum=", quorum), "leader=S1", "clients=1", "think=100ms", "faults=crash,start=1s,target="+down)
@@ -340,14 +343,15 @@ func TestWriteQuorumDecidesWhatSurvives(t *testing.T) {
 	}
 }
 
-func TestWriteQuorumIsRefusedWithoutTheOption(t *testing.T) {
+func TestRaftRejectsWriteQuorum(t *testing.T) {
 	s := namedWith(t, "steady", "write-quorum=2", "duration=500ms")
 	assert.ErrorContains(t, s.Suits(Raft), "Raft does not support write-quorum")
 	assert.ErrorContains(t, Run(s, Raft, 1).Err, "Raft does not support write-quorum")
 	assert.NoError(t, namedWith(t, "steady", "write-quorum=majority").Suits(Raft))
 }
 
-// Each quorum is safe and live under the faults of each named scenario, with each way to read.
+// Paxos must be safe and live with every write quorum in the built-in key-value scenarios. The cases
+// rotate through the read modes.
 func TestEachWriteQuorumPasses(t *testing.T) {
 	testflags.OnlySlow(t)
 	reads := []string{"log", "quorum", "lease"}
@@ -356,7 +360,7 @@ func TestEachWriteQuorumPasses(t *testing.T) {
 			for seed := range uint64(testflags.SlowAmount(1, 12)) {
 				s, err := named.With(fmt.Sprint("write-quorum=", quorum), "reads="+reads[(i+quorum+int(seed))%3])
 				if err != nil {
-					continue // a lease needs check-quorum
+					continue // lease reads require check-quorum
 				}
 				r := Run(s, Paxos, seed)
 				assert.Equal(t, linearizability.VerdictOK, r.Verdict, "%s: %s", r.Command(), r.Violation)
@@ -365,17 +369,19 @@ func TestEachWriteQuorumPasses(t *testing.T) {
 	}
 }
 
-// TestPlanHasSwitches: without them, a test of programs would miss the bugs that need a switch of goroutines.
-func TestPlanHasSwitches(t *testing.T) {
+// The plan must include the protocol's goroutine switches. Without them, tests of real programs would
+// miss bugs that depend on goroutine scheduling.
+func TestPlanIncludesGoroutineSwitches(t *testing.T) {
 	p := Protocol{Switches: func(seed uint64) Switches { return Switches{By: "pct", Every: int(seed)} }}
 	assert.Equal(t, Switches{By: "pct", Every: 4}, newDraft(Scenario{}, p, 4).switches)
 }
 
-// With this latency, most elections have rivals. The counts must pass Pearson's test of a uniform distribution.
-func TestNoServerLeadsMoreOften(t *testing.T) {
+// At this latency, most elections have competing candidates. The number of wins per server must pass
+// Pearson's chi-squared test for a uniform distribution.
+func TestPaxosElectionsFavourNoServer(t *testing.T) {
 	testflags.OnlySlow(t)
 	const seeds = 200
-	critical := map[int]float64{1: 10.83, 2: 13.82} // by the degrees of freedom, for p = 0.001
+	critical := map[int]float64{1: 10.83, 2: 13.82} // critical values for p = 0.001, by degrees of freedom
 	for _, running := range [][]node.ID{{1, 2, 3}, {1, 2}, {1, 3}} {
 		s := namedWith(t, "steady", "servers=3", "latency=60ms", "clients=1", "duration=1s")
 		for id := range node.ID(3) {
@@ -402,7 +408,7 @@ func TestNoServerLeadsMoreOften(t *testing.T) {
 	}
 }
 
-func TestReplaysKeepTheOrderOfTheirClients(t *testing.T) {
+func TestReplaysPreserveOrderInWhichClientsTryServers(t *testing.T) {
 	s := namedWith(t, "leader-crash", "leader=S1", "clients=2")
 	r := Run(s, Raft, 1)
 	file, err := r.Freeze().MarshalJSON()
@@ -413,6 +419,6 @@ func TestReplaysKeepTheOrderOfTheirClients(t *testing.T) {
 	assert.Equal(t, r.Fingerprint, again().Fingerprint)
 	assert.NotEqual(t, []node.ID{1, 2, 3, 4, 5}, again().plan.serversOfClients())
 
-	saved.shufflesServers = false // as in the files of release 0.6
+	saved.shufflesServers = false // as in replay files from release 0.6
 	assert.Equal(t, []node.ID{1, 2, 3, 4, 5}, again().plan.serversOfClients())
 }

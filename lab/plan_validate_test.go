@@ -17,7 +17,8 @@ import (
 	"quorumlab/sim"
 )
 
-// withLimits returns a small scenario whose faults come from a link.
+// withLimits returns a small scenario that is subject to resource limits, because its faults are
+// added in the same way as those from a link.
 func withLimits(t *testing.T, faults ...string) Scenario {
 	t.Helper()
 	s, err := lightlyLoaded().WithMoreFaults(1, parsed(t, faults...))
@@ -39,7 +40,7 @@ func TestTooManyEvents(t *testing.T) {
 		if r := e.judge(e.run()); s.limited {
 			assertTooLarge(t, r, "exceeded 100 events")
 		} else {
-			assert.Equal(t, linearizability.VerdictOK, r.Verdict, "scenarios in Go have no limits")
+			assert.Equal(t, linearizability.VerdictOK, r.Verdict, "resource limits must not apply to scenarios written in Go")
 		}
 	}
 }
@@ -65,7 +66,7 @@ func TestTooManyPendingMessages(t *testing.T) {
 	assertTooLarge(t, Run(s, Raft, 1), "more than 2000000 messages are in flight")
 }
 
-func TestCopiesExplainCalls(t *testing.T) {
+func TestDuplicatedMessagesAreNotReportedAsRunawayLoop(t *testing.T) {
 	s := withLimits(t)
 	for copies, want := range []bool{false, false, true} {
 		var echoes sim.Schedule
@@ -81,8 +82,8 @@ func TestCopiesExplainCalls(t *testing.T) {
 	}
 }
 
-// TestScheduleNamesMissingServer: a sweep checks only its first seeds in advance.
-func TestScheduleNamesMissingServer(t *testing.T) {
+// A sweep validates only its first seeds in advance, so each run must validate its own schedule too.
+func TestSweepRunRejectsMissingServerInScheduleFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "faults.json")
 	require.NoError(t, os.WriteFile(path, []byte(`{"version":1,"faults":[{"kind":"transfer","at":"1s","target":"S4"}]}`), 0o644))
 	s, err := Scenario{Vary: func(uint64) Scenario { return lightlyLoaded() }}.WithScheduleFile(path)
@@ -147,7 +148,7 @@ func TestSweepsAndReplaysRejectAMissingServer(t *testing.T) {
 	assert.Nil(t, hunted.Caught, "an invalid scenario is not a bug in the protocol")
 }
 
-func TestListedFaultMayNameASpareServer(t *testing.T) {
+func TestScheduledFaultMayTargetSpareServer(t *testing.T) {
 	crash := sim.Crash{Span: sim.Between(2*time.Second, 3*time.Second), Target: "S4"}
 	join := sim.Membership{Instant: sim.At(time.Second), Members: "S1+S2+S4"}
 	for _, s := range []Scenario{{Spares: 1, Schedule: sim.Schedule{crash}}, {Schedule: sim.Schedule{join, crash}}} {
@@ -158,7 +159,7 @@ func TestListedFaultMayNameASpareServer(t *testing.T) {
 	}
 }
 
-func TestQueueIsNotSuggestedForItsOwnDeadLetters(t *testing.T) {
+func TestUndeclaredDeadLetterErrorDoesNotSuggestSourceQueue(t *testing.T) {
 	err := Queues{"orders": {DeadLetters: "dead"}}.validate()
 	require.EqualError(t, err, `DeadLetters of queue "orders": queue "dead" is not declared; declare it`)
 }

@@ -154,7 +154,7 @@ func TestLivenessReportStatesAssumption(t *testing.T) {
 func TestRepairedLinkIsNotBlamed(t *testing.T) {
 	testflags.OnlySlow(t)
 	cut := sim.Partition{Span: sim.Between(time.Second, 2*time.Second), Side: "S3"}
-	// An endless fault leaves the run without a final deadline, so that each period is checked instead.
+	// With a permanent fault, the run has no final liveness deadline, so each period is checked instead.
 	endless := sim.SlowDisk{Span: sim.Between(0, 0), Target: "S3", Factor: 2}
 	for _, faults := range []sim.Schedule{{cut}, {cut, endless}} {
 		s := Scenario{Servers: 3, Schedule: faults, Duration: 20 * time.Second, Clients: []Load{{Sessions: 1, Think: 100 * time.Millisecond}}}

@@ -27,7 +27,7 @@ import (
 func TestMostDown(t *testing.T) {
 	for _, c := range []struct {
 		g               Guarantees
-		one, four, five int // servers
+		one, four, five int // expected results for clusters of one, four and five servers
 	}{
 		{Guarantees{}, 1, 4, 5},
 		{Guarantees{NoDisk: true}, 0, 1, 2},
@@ -40,15 +40,16 @@ func TestMostDown(t *testing.T) {
 	}
 }
 
-// TestOldFieldsStillPromise: programs that set the fields of earlier releases keep working.
-func TestOldFieldsStillPromise(t *testing.T) {
+// Programs that set the Protocol fields of earlier releases must keep their guarantees.
+func TestDeprecatedProtocolFieldsSetGuarantees(t *testing.T) {
 	p := Protocol{Reconfigures: true, Repairs: true, Forgets: true}
 	assert.Equal(t, Guarantees{ChangesMembers: true, RepairsDisks: true, MayForget: true}, p.Promises())
 	assert.Equal(t, Guarantees{ChangesMembers: true, RepairsDisks: true}, Raft.Promises())
 }
 
-// TestLimitDown: whatever a swarm draws, few servers stop, and a second time nothing changes.
-func TestLimitDown(t *testing.T) {
+// For any schedule that the swarm generates, the limited schedule must stop no more servers than the
+// guarantees allow, and limiting it a second time must change nothing.
+func TestSwarmSchedulesRespectMaxDown(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := namedSwarm()
 	stopping := 0
@@ -82,9 +83,9 @@ func TestLimitDown(t *testing.T) {
 	assert.Greater(t, stopping, 300)
 }
 
-// TestLimitCrashes: if there are no faults but crashes, different servers may stop one after the
-// other. Crashes of too many become crashes of fewer.
-func TestLimitCrashes(t *testing.T) {
+// If a schedule contains only crashes, different servers may crash one after another. A crash that
+// targets too many servers is narrowed to fewer.
+func TestLimitDownRetargetsCrashes(t *testing.T) {
 	crash := func(target sim.Target, from, to time.Duration) sim.Fault {
 		return sim.Crash{Span: sim.Between(from*time.Millisecond, to*time.Millisecond), Target: target}
 	}
@@ -95,14 +96,14 @@ func TestLimitCrashes(t *testing.T) {
 	assert.Equal(t, apart, limited(apart...))
 	assert.Equal(t, sim.Schedule{crash(sim.Minority, 1000, 2000)}, limited(crash(sim.All, 1000, 2000)))
 	deposed := limited(swarm.Deafen(Swarm{Theme: Deposed}, 0, time.Second)...)
-	assert.Len(t, deposed, 2, "a server that is cut off for good counts as down: %v", deposed)
+	assert.Len(t, deposed, 2, "a permanently partitioned server must count as down: %v", deposed)
 	close := limited(crash(sim.Leader, 1000, 2000), crash(sim.Follower, 2499, 3000))
 	require.Len(t, close, 2)
-	assert.Equal(t, close[0].(sim.Crash).Target, close[1].(sim.Crash).Target, "the first may still be recovering")
+	assert.Equal(t, close[0].(sim.Crash).Target, close[1].(sim.Crash).Target, "both crashes must target the same server, because it may still be recovering")
 }
 
-// TestFaultTargets checks that faults single out messages and files that the protocols have.
-func TestFaultTargets(t *testing.T) {
+// The message types and files that each protocol lists as fault targets must exist.
+func TestFaultTargetsExist(t *testing.T) {
 	s, err := ByName("steady")
 	require.NoError(t, err)
 	s.Settings.SnapshotEvery = 20
@@ -127,7 +128,7 @@ func TestFaultTargets(t *testing.T) {
 		types := world.Handler(1).(node.MessageLister).MessageTypes()
 		for purpose, names := range c.targets.Messages {
 			if c.protocol.Name == "raft" && node.Purpose(purpose) == node.Alive {
-				assert.Empty(t, names, "Raft's followers answer all leaders in the same way")
+				assert.Empty(t, names, "Raft has no separate heartbeat response")
 				continue
 			}
 			for _, name := range strings.Split(names, "+") {
@@ -141,8 +142,9 @@ func TestFaultTargets(t *testing.T) {
 	}
 }
 
-// A name changes nothing: the types of a user's messages are looked for, and those of ours are not.
-func TestBuiltInProtocolIsKnownByItsServer(t *testing.T) {
+// A protocol is recognised as built-in by its Server function, not by its name. A user's protocol
+// must therefore have its message types discovered even if it is named "raft".
+func TestBuiltInProtocolIsIdentifiedByServerFunction(t *testing.T) {
 	renamed, replaced := Raft, Raft
 	renamed.Name = "mine"
 	replaced.Server = Paxos.Server
@@ -164,7 +166,7 @@ func TestBuiltInProtocolIsKnownByItsServer(t *testing.T) {
 	assert.ElementsMatch(t, fingerprints("mine"), fingerprints("raft"))
 }
 
-// TestProtocolsNameTimersAndMessages runs settings in which the rare ones appear.
+// The swarm runs enable candidate backoff, so that the rare timers and messages also occur.
 func TestProtocolsNameTimersAndMessages(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, p := range Protocols() {
@@ -188,7 +190,7 @@ func TestProtocolsNameTimersAndMessages(t *testing.T) {
 				described := func(s ServerState) bool {
 					return strings.Contains(s.Text, f.Name+"=") || strings.Contains(s.Text, f.Name+" ")
 				}
-				require.True(t, slices.ContainsFunc(all.States, described), "%s: no server says %q", p.Name, f.Name)
+				require.True(t, slices.ContainsFunc(all.States, described), "%s: no server's state includes the legend field %q", p.Name, f.Name)
 			}
 		}
 	}

@@ -70,7 +70,7 @@ func TestDeadLetterChainsPass(t *testing.T) {
 			}
 			t.Run(strings.Join(title, ","), func(t *testing.T) {
 				queues.RunScript(t, func(t *testing.T, s *Script) {
-					// This message gives the next one a number that it does not have in the other queues.
+					// Publish an extra message first, so that "a" has a different ID here than in later queues.
 					first := s.Queue(queueAt(0))
 					first.Publish("earlier")
 					first.Receive().Acknowledge()

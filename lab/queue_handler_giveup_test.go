@@ -54,7 +54,7 @@ func writeUUID(j *Job) {
 // notesOfPass requires the scenario to pass, and returns its notes about giving up.
 func notesOfPass(t *testing.T, s Scenario) (notes string) {
 	t.Helper()
-	r := crashedEverywhere(s)
+	r := runWithCrashPoints(s)
 	require.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 	for _, note := range evidence.Judge(r.Evidence(), evidence.Options{}).Notes {
 		if strings.Contains(note, "gave up") {
@@ -64,9 +64,9 @@ func notesOfPass(t *testing.T, s Scenario) (notes string) {
 	return notes
 }
 
-// RabbitMQ's reliability guide requires a consumer to record or forward a message before acknowledging
-// it. Poison messages reach the same crash points first, and a limit of 4 leaves no further delivery.
-func TestGiveUpOrder(t *testing.T) {
+// RabbitMQ's reliability guide requires a consumer to record or forward a message before acknowledging it. The wrong
+// order must be found even if poison messages reach the crash points first, or a limit of 4 prevents redelivery.
+func TestHandlerMustSaveMessageBeforeAcknowledging(t *testing.T) {
 	testflags.OnlySlow(t)
 	for quoted, keep := range map[string]func(*Job){`the row "failed/C1-`: saveMessage, `in the queue "parked"`: publishMessage} {
 		for _, limit := range []uint32{0, 4, 5, mq.NoDeliveryLimit} {
@@ -83,7 +83,7 @@ func TestGiveUpOrder(t *testing.T) {
 				t.Run(fmt.Sprint(quoted, limit, poison), func(t *testing.T) {
 					assert.Contains(t, notesOfPass(t, scenario(keep, dropMessage)), quoted)
 					wrong := scenario(dropMessage, keep)
-					r := crashedEverywhere(wrong)
+					r := runWithCrashPoints(wrong)
 					assert.Regexp(t, `(?s)never produced it.*acknowledged the message.*crashed`, r.Violation)
 					assert.Equal(t, r.Violation, r.Freeze().Run(wrong, Raft).Violation)
 				})
@@ -92,7 +92,7 @@ func TestGiveUpOrder(t *testing.T) {
 	}
 }
 
-func TestGiveUpWithRoutineOutputs(t *testing.T) {
+func TestRoutineWritesDoNotCountAsSavingMessage(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name, c := range map[string]struct{ before, paid, after func(*Job) }{
 		"UUID":                {noStep, noStep, writeUUID},
@@ -106,7 +106,7 @@ func TestGiveUpWithRoutineOutputs(t *testing.T) {
 			scenario := func(failed func(*Job)) Scenario {
 				return withParking(inOrder(c.before, chargesOr(c.paid, failed), c.after, dropMessage), mq.QueueOptions{}, 0)
 			}
-			assert.Contains(t, crashedEverywhere(scenario(noStep)).Violation, `job.Set("failed/"+job.Text, job.Text) before`)
+			assert.Contains(t, runWithCrashPoints(scenario(noStep)).Violation, `job.Set("failed/"+job.Text, job.Text) before`)
 			assert.Regexp(t, `from the row "failed/C1-\d+" = "C1-\d+"\.$`, notesOfPass(t, scenario(saveMessage)))
 		})
 	}
@@ -120,10 +120,10 @@ func TestGiveUpWithoutFaults(t *testing.T) {
 	}
 	assert.Contains(t, notesOfPass(t, scenario(saveMessage)), `the row "failed/C1-`)
 	assert.Contains(t, notesOfPass(t, scenario(publishMessage)), `in the queue "parked"`)
-	assert.Contains(t, crashedEverywhere(scenario(noStep)).Violation, "acknowledged attempt 4 ")
+	assert.Contains(t, runWithCrashPoints(scenario(noStep)).Violation, "acknowledged attempt 4 ")
 }
 
-func TestBookkeepingIsNotSavedInAdvance(t *testing.T) {
+func TestBookkeepingDoesNotCountAsSavingMessage(t *testing.T) {
 	testflags.OnlySlow(t)
 	after := func(attempts int, step func(*Job)) func(*Job) {
 		return func(j *Job) {
@@ -141,14 +141,14 @@ func TestBookkeepingIsNotSavedInAdvance(t *testing.T) {
 			scenario := func(failed func(*Job)) Scenario {
 				return withParking(inOrder(c.before, chargesOr(c.paid, failed), dropMessage), mq.QueueOptions{}, 0)
 			}
-			assert.Contains(t, crashedEverywhere(scenario(noStep)).Violation, "acknowledged attempt 4 ")
+			assert.Contains(t, runWithCrashPoints(scenario(noStep)).Violation, "acknowledged attempt 4 ")
 			assert.Regexp(t, `from the row "failed/C1-\d+" = "C1-\d+"\.$`, notesOfPass(t, scenario(saveMessage)))
 		})
 	}
 }
 
-// The failing message is the last that the handlers see, so no other job overwrites its row in the end.
-func TestSharedRowIsNotSavedInAdvance(t *testing.T) {
+// The failing message is the last to be handled, so no other job overwrites the shared row afterwards.
+func TestSharedRowDoesNotCountAsSavingMessage(t *testing.T) {
 	begins := func(j *Job) { j.Set("current", "busy with "+j.Text) }
 	charges := inOrder(chargesOr(func(j *Job) { j.Set("current", "idle") }, noStep), dropMessage)
 	works := func(j *Job) { j.Work(time.Millisecond) }
@@ -183,10 +183,10 @@ func TestGiveUpNeedsNoReferenceRunWithoutExpectations(t *testing.T) {
 	assert.Equal(t, countCalls(noStep), countCalls(saveMessage))
 }
 
-func TestGiveUpMarksDoneBeforeSaving(t *testing.T) {
+func TestMarkingDoneBeforeSavingLosesMessage(t *testing.T) {
 	testflags.OnlySlow(t)
 	markDone := setsRow("done", "yes")
-	r := crashedEverywhere(withParking(func(j *Job) {
+	r := runWithCrashPoints(withParking(func(j *Job) {
 		if j.Get("done/"+j.Text) == "" {
 			chargesOr(markDone, inOrder(markDone, saveMessage))(j)
 		}
@@ -237,7 +237,7 @@ func TestGiveUpWithOtherQueues(t *testing.T) {
 			return scenario(leased, inOrder(setsRow("order", "open"), parkMessage), Consumer{Queue: "parked"}.Handle(second))
 		}
 		assert.Contains(t, notesOfPass(t, stages(setsRow("order", "paid"))), `"order/C1-`)
-		assert.Contains(t, crashedEverywhere(stages(noStep)).Violation, "never produced it")
+		assert.Contains(t, runWithCrashPoints(stages(noStep)).Violation, "never produced it")
 	})
 	t.Run("effect of another queue", func(t *testing.T) {
 		emails := inOrder(func(j *Job) { j.EffectOnce("email", j.Text) }, dropMessage)
@@ -252,7 +252,7 @@ func TestGiveUpWithOtherQueues(t *testing.T) {
 	})
 }
 
-func TestGiveUpWithOwnFault(t *testing.T) {
+func TestGiveUpWithUserScheduledFault(t *testing.T) {
 	scenario := func(poison float64) Scenario {
 		works := func(j *Job) { j.Work(time.Millisecond) }
 		s := withParking(inOrder(works, chargesOr(noStep, saveMessage), dropMessage), mq.QueueOptions{}, poison)
@@ -263,8 +263,8 @@ func TestGiveUpWithOwnFault(t *testing.T) {
 	assert.Empty(t, notesOfPass(t, scenario(1)))
 }
 
-// With a counter in the database, a duplicate of a failing message gives up at its first delivery. Its
-// row must not be mistaken for the row of a success.
+// If the attempt counter is in the database, the handler gives up on a failing message's duplicate at
+// its first delivery. The row that it then saves must not be mistaken for a row written on success.
 func TestGiveUpOnDuplicate(t *testing.T) {
 	s := withParking(func(j *Job) {
 		tries := j.Get(j.Text) + "x"
@@ -302,7 +302,7 @@ func TestBackOffBeyondTimeLimit(t *testing.T) {
 	assert.Contains(t, run(mq.NoDeliveryLimit, 1).Violation, "never completed")
 }
 
-func TestAdviceOnRetryQueue(t *testing.T) {
+func TestSuggestedRetryQueueConfigurationWorks(t *testing.T) {
 	queues := Queues{"orders": {DeadLetters: "retry"}, "retry": {TTL: time.Second, DeadLetters: "orders"}}
 	require.ErrorContains(t, queues.validate(), `DeadLetterExchange: mq.DefaultExchange and DeadLetterKey: "retry"`)
 	for name, options := range queues { // either queue may use the exchange

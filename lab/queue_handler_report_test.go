@@ -16,8 +16,8 @@ import (
 	"quorumlab/sim"
 )
 
-func TestReplayOfAnEditedHandler(t *testing.T) {
-	saved := crashedEverywhere(handledBy(chargeThenAcknowledge, mq.QueueOptions{})).Freeze()
+func TestReplayAfterHandlerIsEdited(t *testing.T) {
+	saved := runWithCrashPoints(handledBy(chargeThenAcknowledge, mq.QueueOptions{})).Freeze()
 	moved := func(j *Job) { j.Effect("charge"); j.Acknowledge() }
 	for want, handler := range map[linearizability.Verdict]func(*Job){linearizability.VerdictViolation: moved, linearizability.VerdictOK: chargeOnce} {
 		s := handledBy(handler, mq.QueueOptions{})
@@ -29,38 +29,38 @@ func TestReplayOfAnEditedHandler(t *testing.T) {
 		assert.Equal(t, want, r.Verdict)
 		assert.Positive(t, r.Evidence().Hits["crash-point"])
 
-		s.Schedule = saved.Schedule // the user has chosen the place, so no other is tried
+		s.Schedule = saved.Schedule // the user specified this crash point, so no others are tried
 		assert.ErrorIs(t, new(handlerWatch).replayInTest(s, saved, Raft).Err, errMissedCrash)
 	}
 }
 
-func TestReplayWhoseCrashHitsAnotherCall(t *testing.T) {
+func TestPassingReplayRetriesOtherCrashPoints(t *testing.T) {
 	s := handledBy(chargeThenAcknowledge, mq.QueueOptions{})
-	saved := crashedEverywhere(s).Freeze()
+	saved := runWithCrashPoints(s).Freeze()
 	saved.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2", Call: 2}}
 	require.Equal(t, linearizability.VerdictOK, saved.Run(s, Raft).Verdict)
 	assert.Contains(t, new(handlerWatch).replayInTest(s, saved, Raft).Violation, "produced it 2 times")
 }
 
-func TestCrashPointInALineWithoutACall(t *testing.T) {
+func TestCrashPointOnLineWithoutJobCallIsReported(t *testing.T) {
 	s := handledBy(chargeThenAcknowledge, mq.QueueOptions{})
 	s.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2", After: "queue_handler_test.go:1"}}
 	judged := evidence.Judge(Run(s, Raft, 1).Evidence(), evidence.Options{})
 	assert.Contains(t, fmt.Sprint(judged.Missing), "Change the After field")
 }
 
-func TestShrinkingKeepsTheHandlerAndItsCrash(t *testing.T) {
+func TestShrinkingKeepsHandlerAndCrashPoint(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, options := range []mq.QueueOptions{{TTL: 200 * time.Millisecond}, {Contract: mq.AtMostOnce}, {DeliveryLimit: 1}} {
 		s := handledBy(chargeOnce, options)
-		small, spent, err := Shrink(t.Context(), crashedEverywhere(s).Freeze(), s, Raft, Budget{Runs: 150}, nil)
+		small, spent, err := Shrink(t.Context(), runWithCrashPoints(s).Freeze(), s, Raft, Budget{Runs: 150}, nil)
 		require.NoError(t, err)
 		assert.Contains(t, small.Violation, "C2 crashed")
 		assert.Empty(t, spent.Control)
 	}
 }
 
-func TestStoryNamesAttemptsAndFaults(t *testing.T) {
+func TestMessageTimelineNamesAttemptsAndFaults(t *testing.T) {
 	s := handledBy(func(j *Job) {
 		j.Extend(250 * time.Millisecond)
 		j.Work(200 * time.Millisecond)
@@ -77,13 +77,13 @@ func TestStoryNamesAttemptsAndFaults(t *testing.T) {
 	assert.Contains(t, story, "Faults during this period: pause of C2")
 }
 
-func TestPanicOfAHandlerHasItsOwnCalls(t *testing.T) {
+func TestHandlerPanicStackContainsOnlyHandlerFrames(t *testing.T) {
 	calls := Run(handledBy(func(*Job) { panic("oh") }, mq.QueueOptions{}), Raft, 1).PanicCalls()
 	require.Len(t, calls, 1)
 	assert.Contains(t, calls[0], "queue_handler_report_test.go:")
 }
 
-func TestCrashedClientWaitsForNoAnswer(t *testing.T) {
+func TestClientCrashDoesNotCountAsResponseGap(t *testing.T) {
 	s := handledBy(chargeOnce, mq.QueueOptions{})
 	s.Clients[0] = Load{Calls: []Call{{At: 500 * time.Millisecond, Number: 1}, {At: 600 * time.Millisecond, Number: 2}}}
 	operations := Run(s, Raft, 1).Operations
@@ -95,7 +95,7 @@ func TestCrashedClientWaitsForNoAnswer(t *testing.T) {
 	assert.False(t, summary.GapAtLeast)
 }
 
-func TestStoryNamesOnlyTheTrueCause(t *testing.T) {
+func TestMessageTimelineNamesActualCauseOfDuplicate(t *testing.T) {
 	const ms = time.Millisecond
 	queues := Queues{"orders": {Lease: 300 * ms, DeliveryLimit: 4}}
 	charges := Consumer{Queue: "orders"}.Handle(chargeThenAcknowledge)
@@ -122,15 +122,15 @@ func TestStoryNamesOnlyTheTrueCause(t *testing.T) {
 	assert.Contains(t, returned, "C3 returned the message")
 }
 
-func TestJobOutsideItsHandler(t *testing.T) {
+func TestJobPanicsWhenUsedOutsideHandler(t *testing.T) {
 	var kept *Job
 	Run(handledBy(func(j *Job) { kept = j; chargeOnce(j) }, mq.QueueOptions{}), Raft, 1)
 	defer func() { assert.Contains(t, fmt.Sprint(recover()), "another goroutine") }()
 	kept.Effect("charge")
 }
 
-func TestPanicOfAHandlerTellsItsMessage(t *testing.T) {
-	r := crashedEverywhere(handledBy(func(j *Job) {
+func TestHandlerPanicReportShowsMessageTimeline(t *testing.T) {
+	r := runWithCrashPoints(handledBy(func(j *Job) {
 		if j.Get(j.Text) == "paying" {
 			panic("stuck")
 		}
@@ -143,7 +143,7 @@ func TestPanicOfAHandlerTellsItsMessage(t *testing.T) {
 	assert.True(t, r.blamesHandler())
 }
 
-func TestEndlessHandlerTellsOnlyItsMessage(t *testing.T) {
+func TestInfiniteLoopReportShowsOnlyMessageTimeline(t *testing.T) {
 	s := withOneOrder(handledBy(func(j *Job) {
 		for {
 			j.Effect("charge")
@@ -155,7 +155,7 @@ func TestEndlessHandlerTellsOnlyItsMessage(t *testing.T) {
 	assert.NotContains(t, account, "S1")
 }
 
-func TestFailedCheckTellsAMessageIfItIsAboutHandlers(t *testing.T) {
+func TestFailedCheckOnHandlersShowsMessageTimeline(t *testing.T) {
 	s := handledBy(func(j *Job) {
 		if j.CompareAndSet(j.Text, "", "paying") {
 			j.Set(j.Text, "paid")
@@ -164,7 +164,7 @@ func TestFailedCheckTellsAMessageIfItIsAboutHandlers(t *testing.T) {
 	}, mq.QueueOptions{})
 	failing := func(check func(*CheckT, *Result)) *Result {
 		s.Expect = []Expectation{Check("something", check)}
-		return crashedEverywhere(s)
+		return runWithCrashPoints(s)
 	}
 
 	r := failing(func(t *CheckT, r *Result) { assert.NotContains(t, fmt.Sprint(r.Messages.Database), "paying") })
@@ -180,7 +180,7 @@ func TestFailedCheckTellsAMessageIfItIsAboutHandlers(t *testing.T) {
 	assert.False(t, r.blamesHandler())
 }
 
-func TestLongStoryKeepsEffectsAndTheDiscard(t *testing.T) {
+func TestAbridgedTimelineKeepsEffectsAndDiscard(t *testing.T) {
 	story := Run(withOneOrder(handledBy(func(j *Job) {
 		if j.Attempt == 12 || j.Attempt == 16 {
 			j.EffectOnce("charge", j.Text)
@@ -196,7 +196,7 @@ func TestLongStoryKeepsEffectsAndTheDiscard(t *testing.T) {
 	assert.Regexp(t, `(?s)more times.*"charge" with the key.*"mail".*more times.*"mail" again.*more times.*removed "C1-1" \(reason: delivery limit\)\.$`, story)
 }
 
-func TestEntriesOfAQueueAreDescribed(t *testing.T) {
+func TestQueueLogEntriesAreDescribed(t *testing.T) {
 	for _, p := range Protocols() {
 		r := Run(handledBy(chargeOnce, mq.QueueOptions{}), p, 1)
 		describe, e := entryDescriber(r.plan.Workload), r.plan.setUp()
@@ -212,7 +212,7 @@ func TestEntriesOfAQueueAreDescribed(t *testing.T) {
 	}
 }
 
-func TestEffectsOfBinaryFollowUps(t *testing.T) {
+func TestEffectsOfBinaryFollowUpMessages(t *testing.T) {
 	split := func(job *Job) {
 		job.Publish("items", "\xfe")
 		job.Publish("items", "\xff")

@@ -56,14 +56,14 @@ func dropsPoisonAfter(tries int) func(*Job) {
 	}
 }
 
-func TestGivingUpOnAMessage(t *testing.T) {
+func TestGivingUpMustNotDropValidMessage(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, tries := range testflags.SlowAmount([]int{2, 10}, []int{2, 3, 5, 10}) {
 		for _, limit := range []uint32{0, uint32(tries) + 1, mq.NoDeliveryLimit} {
 			for _, dead := range []string{"", "parked"} {
 				name := fmt.Sprintf("%d tries, limit %d, dead letters %q", tries, limit, dead)
 				options := mq.QueueOptions{DeliveryLimit: limit, DeadLetters: dead}
-				r := crashedEverywhere(withParking(givesUpAfter(tries, dropMessage), options, 0))
+				r := runWithCrashPoints(withParking(givesUpAfter(tries, dropMessage), options, 0))
 				assert.Contains(t, r.Violation, fmt.Sprintf("never produced it, because the handler acknowledged attempt %d ", tries+1), name)
 				assert.Equal(t, dead != "", strings.Contains(r.Violation, "reject it"), name)
 				for how, s := range map[string]Scenario{
@@ -71,7 +71,7 @@ func TestGivingUpOnAMessage(t *testing.T) {
 					"republishes":  withParking(givesUpAfter(tries, parkMessage), options, 0),
 					"drops poison": withParking(dropsPoisonAfter(tries), options, 0.3),
 				} {
-					r := crashedEverywhere(s)
+					r := runWithCrashPoints(s)
 					assert.Equal(t, linearizability.VerdictOK, r.Verdict, "%s, %s: %s", name, how, r.Violation)
 				}
 			}
@@ -79,7 +79,7 @@ func TestGivingUpOnAMessage(t *testing.T) {
 	}
 }
 
-func TestGivingUpInOtherWays(t *testing.T) {
+func TestIndirectWaysOfDroppingMessageAreDetected(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name, handler := range map[string]func(*Job){
 		"counts in the database": func(j *Job) {
@@ -99,7 +99,7 @@ func TestGivingUpInOtherWays(t *testing.T) {
 			j.Acknowledge()
 		}),
 	} {
-		assert.Contains(t, crashedEverywhere(withParking(handler, mq.QueueOptions{}, 0)).Violation, "acknowledged attempt 6 ", name)
+		assert.Contains(t, runWithCrashPoints(withParking(handler, mq.QueueOptions{}, 0)).Violation, "acknowledged attempt 6 ", name)
 	}
 	forwards := handledBy(func(j *Job) {
 		if j.Attempt <= 5 {
@@ -107,11 +107,11 @@ func TestGivingUpInOtherWays(t *testing.T) {
 		}
 		j.Acknowledge()
 	}, mq.QueueOptions{})
-	assert.Contains(t, crashedEverywhere(forwards).Violation, "acknowledged attempt 6 ")
+	assert.Contains(t, runWithCrashPoints(forwards).Violation, "acknowledged attempt 6 ")
 }
 
-// bookkeeping lists the writes that a handler might make before its work, and before its
-// acknowledgement. None of them saves the message.
+// bookkeeping lists the writes that a handler might perform before its work and before its
+// acknowledgement. None of these writes saves the message.
 var bookkeeping = map[string]struct{ before, after func(*Job) }{
 	"nothing":         {},
 	"counter":         {before: countAttempt},
@@ -158,7 +158,7 @@ var finalWrites = map[string]struct {
 	}},
 }
 
-func TestSavingAFailedMessage(t *testing.T) {
+func TestWritesThatCountAsSavingFailedMessage(t *testing.T) {
 	for routineName, routine := range bookkeeping {
 		for finalName, final := range finalWrites {
 			isSampled := routineName == "counter" && slices.Contains([]string{"nothing", "message"}, finalName)
@@ -181,7 +181,7 @@ func TestSavingAFailedMessage(t *testing.T) {
 					j.Acknowledge()
 				}, mq.QueueOptions{}, 0)
 				s.Expect = append(s.Expect, AtLeastOnce("orders", "charge"))
-				r := crashedEverywhere(s)
+				r := runWithCrashPoints(s)
 				if final.saves {
 					assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 				} else {
@@ -192,8 +192,8 @@ func TestSavingAFailedMessage(t *testing.T) {
 	}
 }
 
-func TestSavingAMessageInAdvance(t *testing.T) {
-	r := crashedEverywhere(withParking(func(j *Job) {
+func TestSavingMessageBeforeProcessingPasses(t *testing.T) {
+	r := runWithCrashPoints(withParking(func(j *Job) {
 		j.Set("unfinished/"+j.Text, j.Text)
 		if j.Attempt <= 5 {
 			j.EffectOnce("charge", j.Text)
@@ -204,8 +204,8 @@ func TestSavingAMessageInAdvance(t *testing.T) {
 	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 }
 
-func TestDeletingASavedMessageLater(t *testing.T) {
-	r := crashedEverywhere(withParking(givesUpAfter(5, func(j *Job) {
+func TestDeletingSavedMessageCountsAsLoss(t *testing.T) {
+	r := runWithCrashPoints(withParking(givesUpAfter(5, func(j *Job) {
 		if !j.CompareAndSet("failed/"+j.Text, "", j.Text) {
 			j.Delete("failed/" + j.Text)
 			j.Acknowledge()
@@ -214,8 +214,8 @@ func TestDeletingASavedMessageLater(t *testing.T) {
 	assert.Contains(t, r.Violation, "acknowledged attempt 7 ")
 }
 
-func TestRetryMustUseEveryKey(t *testing.T) {
-	r := crashedEverywhere(withParking(func(j *Job) {
+func TestRetryMustUseEveryIdempotencyKey(t *testing.T) {
+	r := runWithCrashPoints(withParking(func(j *Job) {
 		if j.EffectOnce("charge", j.Text+"/first") {
 			j.EffectOnce("charge", j.Text+"/second")
 		}
@@ -224,7 +224,7 @@ func TestRetryMustUseEveryKey(t *testing.T) {
 	assert.Regexp(t, `never produced it with the key "C1-\d+/second"`, r.Violation)
 }
 
-func TestCallFailuresEnd(t *testing.T) {
+func TestInjectedCallFailuresAreBounded(t *testing.T) {
 	for limit, deliveries := range map[uint32]int{4: 4, mq.NoDeliveryLimit: 26} {
 		s := withParking(func(j *Job) {
 			j.Get("start")
@@ -253,21 +253,21 @@ func TestOnlyEndlessRetriesFail(t *testing.T) {
 	}
 }
 
-func TestTimingIgnoresAutomaticFaults(t *testing.T) {
+func TestTimingExpectationsIgnoreAutomaticFaults(t *testing.T) {
 	timed := func(handler func(*Job)) Scenario {
 		s := withParking(handler, mq.QueueOptions{}, 0)
 		s.Expect = append(s.Expect, LatencyAtMost(sim.Between(0, time.Second), 100, 100*time.Millisecond))
 		return s
 	}
-	assert.Equal(t, linearizability.VerdictOK, crashedEverywhere(timed(chargeOnce)).Verdict)
+	assert.Equal(t, linearizability.VerdictOK, runWithCrashPoints(timed(chargeOnce)).Verdict)
 	slow := timed(func(j *Job) {
 		j.Work(110 * time.Millisecond)
 		chargeOnce(j)
 	})
-	assert.Contains(t, crashedEverywhere(slow).Violation, "p100")
+	assert.Contains(t, runWithCrashPoints(slow).Violation, "p100")
 
 	s := timed(chargeThenAcknowledge)
-	failed := crashedEverywhere(s)
+	failed := runWithCrashPoints(s)
 	saved, err := ReadReplay(strings.NewReader(oneLine(failed.Freeze())))
 	require.NoError(t, err)
 	saved.Failure = Class{} // so that the replay checks every expectation that applies
@@ -282,7 +282,7 @@ func TestTimingIgnoresAutomaticFaults(t *testing.T) {
 	listed := s
 	listed.Schedule = failed.Faults
 	for _, own := range []Scenario{listed, s.WithFaults(failed.Faults), added} {
-		assert.Contains(t, crashedEverywhere(own).Violation, "p100")
+		assert.Contains(t, runWithCrashPoints(own).Violation, "p100")
 		assert.Contains(t, saved.Run(own, Raft).Violation, "p100")
 	}
 }

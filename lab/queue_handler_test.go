@@ -32,7 +32,7 @@ func chargeThenAcknowledge(job *Job) {
 	job.Acknowledge()
 }
 
-// handledBy returns a short scenario that expects one charge for each order. The queue "later" charges once for each text.
+// handledBy returns a short scenario that expects one charge per order. The "later" queue's handler is idempotent.
 func handledBy(handler func(*Job), options mq.QueueOptions) Scenario {
 	if options.Contract != mq.AtMostOnce {
 		options.Lease = 300 * time.Millisecond
@@ -45,9 +45,9 @@ func handledBy(handler func(*Job), options mq.QueueOptions) Scenario {
 	return s
 }
 
-func crashedEverywhere(s Scenario) *Result { return new(handlerWatch).simulateSeed(s, Raft, 1, nil) }
+func runWithCrashPoints(s Scenario) *Result { return new(handlerWatch).simulateSeed(s, Raft, 1, nil) }
 
-func TestCrashPointsFindEachMistake(t *testing.T) {
+func TestCrashPointsFindHandlerBugs(t *testing.T) {
 	testflags.OnlySlow(t)
 	const lost, doubled = "never produced it", "produced it 2 times"
 	for name, c := range map[string]struct {
@@ -58,12 +58,12 @@ func TestCrashPointsFindEachMistake(t *testing.T) {
 		"idempotent":        {handler: chargeOnce},
 		"acknowledge last":  {handler: chargeThenAcknowledge, want: []string{doubled, "before acknowledging", "The lease expired", `"charge" again`}},
 		"acknowledge first": {handler: func(j *Job) { j.Acknowledge(); j.Effect("charge") }, want: []string{lost, "crashed after queue_handler_test.go:"}},
-		"no leases":         {chargeOnce, mq.QueueOptions{Contract: mq.AtMostOnce}, []string{lost, "at the start of its handler"}},
+		"at most once":      {chargeOnce, mq.QueueOptions{Contract: mq.AtMostOnce}, []string{lost, "at the start of its handler"}},
 		"one delivery":      {chargeOnce, mq.QueueOptions{DeliveryLimit: 1}, []string{lost, "(reason: delivery limit)"}},
 		"dead letters":      {handler: chargeOnce, options: mq.QueueOptions{DeliveryLimit: 1, DeadLetters: "later"}},
 		"deferred":          {handler: func(j *Job) { defer j.Acknowledge(); j.Work(time.Millisecond); j.EffectOnce("charge", j.Text) }},
 		"recovers":          {handler: func(j *Job) { defer func() { _ = recover(); j.Reject() }(); chargeOnce(j) }},
-		"passed on":         {handler: func(j *Job) { j.Publish("later", j.Text); j.Acknowledge() }},
+		"forwarded":         {handler: func(j *Job) { j.Publish("later", j.Text); j.Acknowledge() }},
 		"new key each time": {handler: func(j *Job) { j.Publish("later", fmt.Sprint(j.Text, j.Attempt)); j.Acknowledge() }, want: []string{doubled}},
 		"marked first": {want: []string{lost, `skipped the effect "mark"`}, handler: func(j *Job) {
 			if j.EffectOnce("mark", j.Text) {
@@ -86,7 +86,7 @@ func TestCrashPointsFindEachMistake(t *testing.T) {
 	} {
 		s := handledBy(c.handler, c.options)
 		require.Equal(t, linearizability.VerdictOK, Run(s, Raft, 1).Verdict, name)
-		r := crashedEverywhere(s)
+		r := runWithCrashPoints(s)
 		require.NoError(t, r.Err, name)
 		assert.Equal(t, c.want == nil, r.Verdict == linearizability.VerdictOK, "%s: %s", name, r.Violation)
 		for _, text := range c.want {
@@ -95,19 +95,19 @@ func TestCrashPointsFindEachMistake(t *testing.T) {
 	}
 }
 
-func TestCrashPointsAreCountedAndCanBeLeftOut(t *testing.T) {
+func TestCrashPointsAreCountedAndCanBeDisabled(t *testing.T) {
 	assert.Equal(t, map[string]int{"crash-point": 3, "job-delay": 2, "job-failure": 3, "lost-confirm": 1, "pause": 3},
-		crashedEverywhere(handledBy(chargeOnce, mq.QueueOptions{})).Evidence().Hits)
+		runWithCrashPoints(handledBy(chargeOnce, mq.QueueOptions{})).Evidence().Hits)
 	s := handledBy(chargeThenAcknowledge, mq.QueueOptions{})
 	for _, own := range []sim.Schedule{{}, {sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2", Call: 2}}} {
-		assert.Equal(t, linearizability.VerdictOK, crashedEverywhere(s.WithFaults(own)).Verdict)
+		assert.Equal(t, linearizability.VerdictOK, runWithCrashPoints(s.WithFaults(own)).Verdict)
 		listed := s
 		listed.Schedule = own
-		assert.Equal(t, linearizability.VerdictOK, crashedEverywhere(listed).Verdict)
+		assert.Equal(t, linearizability.VerdictOK, runWithCrashPoints(listed).Verdict)
 	}
 }
 
-func TestEachBoundOnEffects(t *testing.T) {
+func TestAtLeastOnceAndAtMostOnceExpectations(t *testing.T) {
 	acknowledgeFirst := func(j *Job) {
 		if j.Acknowledge() == nil {
 			j.Effect("charge")
@@ -117,12 +117,12 @@ func TestEachBoundOnEffects(t *testing.T) {
 		for k, bound := range []func(string, string) Expectation{AtLeastOnce, AtMostOnce} {
 			s := handledBy(handler, mq.QueueOptions{Contract: mq.EffectivelyOnce})
 			s.Expect = []Expectation{bound("orders", "charge")}
-			assert.Equal(t, i == k, crashedEverywhere(s).Verdict == linearizability.VerdictOK, "%d: %v", i, s.Expect)
+			assert.Equal(t, i == k, runWithCrashPoints(s).Verdict == linearizability.VerdictOK, "%d: %v", i, s.Expect)
 		}
 	}
 }
 
-func TestHandlerSeesTheEndOfItsLease(t *testing.T) {
+func TestAcknowledgeFailsAfterLeaseExpires(t *testing.T) {
 	for _, extends := range []bool{false, true} {
 		r := Run(handledBy(func(j *Job) {
 			if extends || j.Attempt > 1 {
@@ -140,7 +140,7 @@ func TestHandlerSeesTheEndOfItsLease(t *testing.T) {
 	}
 }
 
-func TestMistakesWithHandlersAreExplained(t *testing.T) {
+func TestHandlerMisuseIsExplained(t *testing.T) {
 	with := func(handler func(*Job)) Scenario { return handledBy(handler, mq.QueueOptions{}) }
 	expecting := func(x Expectation) Scenario {
 		s := with(chargeOnce)
@@ -165,13 +165,13 @@ func TestMistakesWithHandlersAreExplained(t *testing.T) {
 			j.Acknowledge()
 		}),
 	} {
-		r := crashedEverywhere(s)
+		r := runWithCrashPoints(s)
 		assert.NotEqual(t, linearizability.VerdictOK, r.Verdict, want)
 		assert.Contains(t, fmt.Sprint(r.Err, r.Violation), want)
 	}
 }
 
-func TestBusyHandlerGetsNoVerdictAndEnds(t *testing.T) {
+func TestUnfinishedHandlerHasNoVerdictAndDoesNotLeak(t *testing.T) {
 	testflags.OnlySlow(t)
 	r := Run(handledBy(func(j *Job) { j.Work(time.Hour) }, mq.QueueOptions{}), Raft, 1)
 	assert.Equal(t, linearizability.VerdictUnknown, r.Verdict, r.Violation)
@@ -183,7 +183,7 @@ func TestBusyHandlerGetsNoVerdictAndEnds(t *testing.T) {
 func TestHandlerFailureShrinksAndReplays(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := handledBy(chargeThenAcknowledge, mq.QueueOptions{})
-	small, spent, err := Shrink(t.Context(), crashedEverywhere(s).Freeze(), s, Raft, Budget{Runs: 300}, nil)
+	small, spent, err := Shrink(t.Context(), runWithCrashPoints(s).Freeze(), s, Raft, Budget{Runs: 300}, nil)
 	require.NoError(t, err)
 	assert.Equal(t, 1, spent.Faults)
 	read, err := ReadReplay(strings.NewReader(oneLine(small)))
@@ -193,8 +193,8 @@ func TestHandlerFailureShrinksAndReplays(t *testing.T) {
 	assert.Len(t, r.Messages.Messages, 1)
 }
 
-// Correct handlers in two stages pass with any queue, consumer and faults, and each run can be repeated.
-func TestCorrectHandlersAreNeverAccused(t *testing.T) {
+// A correct two-stage pipeline must pass and replay identically with random queues, consumers and faults.
+func TestCorrectHandlersPassUnderRandomFaults(t *testing.T) {
 	testflags.OnlySlow(t)
 	const ms = time.Millisecond
 	passOn := func(j *Job) {
@@ -231,7 +231,7 @@ func TestCorrectHandlersAreNeverAccused(t *testing.T) {
 	}
 }
 
-func TestPorcupineChecksEachNamedQueue(t *testing.T) {
+func TestPorcupineChecksBuiltInQueueScenarios(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, s := range append(queueScenarios(), queueSimple()) {
 		if !strings.HasPrefix(s.Name, "queue-") {
@@ -249,12 +249,12 @@ func TestRunWaitsForHandlersThatHaveAcknowledged(t *testing.T) {
 		j.Work(3 * time.Second)
 		j.Publish("later", j.Text)
 	}, mq.QueueOptions{})
-	s.Clients[0] = Load{Calls: []Call{{At: 500 * time.Millisecond, Number: 1}}} // another one would keep the queue from being empty
+	s.Clients[0] = Load{Calls: []Call{{At: 500 * time.Millisecond, Number: 1}}} // a second message would keep the queue non-empty
 	r := Run(s, Raft, 1)
 	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 }
 
-func TestCrashRunsNoDeferredCall(t *testing.T) {
+func TestDeferredCallsHaveNoEffectAfterCrash(t *testing.T) {
 	s := handledBy(func(j *Job) {
 		defer j.Effect("charge")
 		j.Acknowledge()
@@ -263,7 +263,7 @@ func TestCrashRunsNoDeferredCall(t *testing.T) {
 	assert.Contains(t, Run(s, Raft, 1).Violation, "never produced it")
 }
 
-func TestPoisonNeedsNoEffect(t *testing.T) {
+func TestPoisonMessagesAreExemptFromExactlyOnce(t *testing.T) {
 	s := Queues{"orders": {}}.Scenario(Producer{Queue: "orders", Rate: 20, Poison: 0.5}, Consumer{Queue: "orders"}.Handle(func(j *Job) {
 		if j.Poison {
 			j.Reject()
@@ -305,7 +305,7 @@ func TestUnacknowledgedMessageKeepsItsPrefetchSlot(t *testing.T) {
 	assert.Equal(t, 2, deliveriesInFirstLeases(1, map[string]string{"push": "off"}))
 }
 
-func TestOnlyARetryingProducerLosesAConfirm(t *testing.T) {
+func TestLostConfirmAppliesOnlyToAtLeastOnceProducers(t *testing.T) {
 	lost := sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C1", By: sim.ByDisconnect, Length: sim.Duration(50 * time.Millisecond)}
 	for _, push := range []string{"on", "off"} {
 		s := withOneOrder(handledBy(chargeThenAcknowledge, mq.QueueOptions{}))
@@ -318,7 +318,7 @@ func TestOnlyARetryingProducerLosesAConfirm(t *testing.T) {
 	for _, contract := range []mq.Contract{mq.AtMostOnce, mq.EffectivelyOnce} {
 		s := withOneOrder(handledBy(chargeOnce, mq.QueueOptions{Contract: contract}))
 		s.Expect = []Expectation{AtMostOnce("orders", "charge")}
-		r := crashedEverywhere(s)
+		r := runWithCrashPoints(s)
 		require.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
 		assert.NotContains(t, r.Evidence().Hits, "lost-confirm")
 		s.Schedule = sim.Schedule{lost}
@@ -328,7 +328,7 @@ func TestOnlyARetryingProducerLosesAConfirm(t *testing.T) {
 
 func TestHandlerThatNeverRunsHasNoVerdict(t *testing.T) {
 	missing := func(s Scenario) string {
-		return fmt.Sprint(evidence.Judge(crashedEverywhere(s).Evidence(), evidence.Options{}).Missing)
+		return fmt.Sprint(evidence.Judge(runWithCrashPoints(s).Evidence(), evidence.Options{}).Missing)
 	}
 	s := withOneOrder(handledBy(chargeOnce, mq.QueueOptions{DeliveryLimit: 2, DeadLetters: "later"}))
 	assert.NotContains(t, missing(s), "never ran")
@@ -336,7 +336,7 @@ func TestHandlerThatNeverRunsHasNoVerdict(t *testing.T) {
 	assert.Contains(t, missing(s), "for the later queue never ran")
 }
 
-func TestNewFaultsShrinkAndReplay(t *testing.T) {
+func TestAutomaticFaultsShrinkAndReplay(t *testing.T) {
 	testflags.OnlySlow(t)
 	parallel := Consumer{Queue: "orders", Prefetch: 4, Parallel: true}.Handle(func(j *Job) {
 		if j.Get("last") != j.Text {
@@ -361,7 +361,7 @@ func TestNewFaultsShrinkAndReplay(t *testing.T) {
 		j.Acknowledge()
 	}, mq.QueueOptions{DeliveryLimit: 3, DeadLetters: "later"})
 	for cause, s := range map[string]Scenario{"was delayed": racing, "retried publishing": trusting, "as a dead letter": recharging} {
-		small, spent, err := Shrink(t.Context(), crashedEverywhere(s).Freeze(), s, Raft, Budget{Runs: 150}, nil)
+		small, spent, err := Shrink(t.Context(), runWithCrashPoints(s).Freeze(), s, Raft, Budget{Runs: 150}, nil)
 		require.NoError(t, err, cause)
 		assert.Equal(t, 1, spent.Faults, cause)
 		read, err := ReadReplay(strings.NewReader(oneLine(small)))

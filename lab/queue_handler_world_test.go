@@ -23,7 +23,7 @@ func withOneOrder(s Scenario) Scenario {
 	return s
 }
 
-func TestDatabaseOfAJob(t *testing.T) {
+func TestJobDatabaseOperations(t *testing.T) {
 	r := Run(withOneOrder(handledBy(func(j *Job) {
 		began := j.Now()
 		j.Work(7 * time.Millisecond)
@@ -37,8 +37,8 @@ func TestDatabaseOfAJob(t *testing.T) {
 	assert.Equal(t, map[string]string{"time": "7ms", "a": "3", "swaps": "true false true", "read": "3"}, r.Messages.Database)
 }
 
-func TestThreeKeysAreThreeEffects(t *testing.T) {
-	r := crashedEverywhere(handledBy(func(j *Job) {
+func TestDistinctIdempotencyKeysAreNotDuplicates(t *testing.T) {
+	r := runWithCrashPoints(handledBy(func(j *Job) {
 		for item := range 3 {
 			j.EffectOnce("charge", fmt.Sprint(j.Text, "/", item))
 		}
@@ -49,7 +49,7 @@ func TestThreeKeysAreThreeEffects(t *testing.T) {
 	assert.Zero(t, r.Messages.Journal["C1-1"].Repetitions())
 }
 
-func TestWhichBoundsNeedAGoodEnd(t *testing.T) {
+func TestDiscardedMessageFailsAtLeastOnceButNotAtMostOnce(t *testing.T) {
 	for want, x := range map[linearizability.Verdict]Expectation{
 		linearizability.VerdictViolation: AtLeastOnce("orders", "charge"),
 		linearizability.VerdictOK:        AtMostOnce("orders", "charge"),
@@ -60,7 +60,7 @@ func TestWhichBoundsNeedAGoodEnd(t *testing.T) {
 	}
 }
 
-func TestEndlessHandlerFailsWithItsStory(t *testing.T) {
+func TestNonTerminatingHandlerFailsWithTimeline(t *testing.T) {
 	testflags.OnlySlow(t)
 	loops := func(j *Job) {
 		for j.Get("go") == "" {
@@ -79,8 +79,8 @@ func TestEndlessHandlerFailsWithItsStory(t *testing.T) {
 	}
 }
 
-// The queue may send the message to the paused consumer again, because that has room for it.
-func TestRaceHappensWithAnyPrefetch(t *testing.T) {
+// The race must be found even if the paused consumer has spare prefetch capacity for the redelivery.
+func TestLeaseExpiryRaceIsFoundWithAnyPrefetch(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, prefetch := range []int{1, 2, 5, 100} {
 		for consumers := 2; consumers <= 3; consumers++ {
@@ -104,8 +104,8 @@ func TestRaceHappensWithAnyPrefetch(t *testing.T) {
 	}
 }
 
-func TestPlotHasTheRealDowntimeAndTheMessage(t *testing.T) {
-	r := crashedEverywhere(withOneOrder(handledBy(chargeThenAcknowledge, mq.QueueOptions{})))
+func TestPlotShowsConsumerDowntimeAndFailedMessage(t *testing.T) {
+	r := runWithCrashPoints(withOneOrder(handledBy(chargeThenAcknowledge, mq.QueueOptions{})))
 	charges := r.Messages.Journal["C1-1"].Effects["charge"]
 	require.Len(t, charges, 2)
 	assert.Equal(t, []data.Band{
@@ -114,7 +114,7 @@ func TestPlotHasTheRealDowntimeAndTheMessage(t *testing.T) {
 	}, r.Plot().Faults)
 }
 
-func TestGapsOfConsumers(t *testing.T) {
+func TestResponseGapsCausedByConsumers(t *testing.T) {
 	testflags.OnlySlow(t)
 	away := sim.Between(time.Second, 3*time.Second)
 	producer := Producer{Queue: "orders", Rate: 20}
@@ -136,21 +136,21 @@ func TestGapsOfConsumers(t *testing.T) {
 				assert.InDelta(t, 47, availability, 6, "%v, prefetch %d", fault, prefetch)
 
 				gap, _ = gapOf(queues.Scenario(producer, consumer, consumer), fault)
-				assert.Less(t, gap, 50.0, "another consumer runs")
+				assert.Less(t, gap, 50.0, "there must be no long gap while another consumer is running")
 
 				gap, _ = gapOf(withOneOrder(queues.Scenario(producer, consumer)), fault)
-				assert.Less(t, gap, 50.0, "the queue is empty")
+				assert.Less(t, gap, 50.0, "there must be no long gap while the queue is empty")
 			}
 		}
 	}
 	gap, _ := gapOf(queues.Scenario(producer, Consumer{Queue: "orders"}), sim.Partition{Span: away, Side: "C2", Other: sim.All})
-	assert.Greater(t, gap, 1700.0, "the consumer is cut off")
+	assert.Greater(t, gap, 1700.0, "partitioning the only consumer must cause a gap")
 	gap, _ = gapOf(queues.Scenario(producer, Consumer{Queue: "orders", Work: 300 * time.Millisecond}))
-	assert.Less(t, gap, 50.0, "a backlog is no gap")
+	assert.Less(t, gap, 50.0, "a backlog must not count as a response gap")
 }
 
-// Correct handlers pass each crash and pause with any queue, consumer and faults of the user.
-func TestPlacesNeverAccuseACorrectHandler(t *testing.T) {
+// Correct handlers must pass at every crash point, with random queues, consumers and user-specified faults.
+func TestCorrectHandlersPassAllCrashPoints(t *testing.T) {
 	testflags.OnlySlow(t)
 	const ms = time.Millisecond
 	handlers := []func(*Job){
@@ -195,8 +195,8 @@ func TestPlacesNeverAccuseACorrectHandler(t *testing.T) {
 	}
 }
 
-// A fault at the first order lets the second one win, or makes the first one late.
-func TestKeysMayDependOnOtherMessagesAndOnTime(t *testing.T) {
+// A fault may delay the first order or let the second go first, which legitimately changes their idempotency keys.
+func TestIdempotencyKeysMayDependOnStateAndTime(t *testing.T) {
 	testflags.OnlySlow(t)
 	const ms = time.Millisecond
 	for name, shipsFree := range map[string]func(*Job) bool{

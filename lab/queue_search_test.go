@@ -35,7 +35,7 @@ func withDeadLetters(limit uint32, first, second func(*lab.Job), expect lab.Expe
 	if second != nil {
 		clients = append(clients, lab.Consumer{Queue: "failed"}.Handle(second))
 	}
-	return briefly(queues.Scenario(clients...), expect)
+	return withShortRun(queues.Scenario(clients...), expect)
 }
 
 func appendUnsafely(job *lab.Job) {
@@ -130,7 +130,7 @@ func relay(onBehalf func(job *lab.Job, row string) *lab.Job, suffix func(*lab.Jo
 
 func noSuffix(*lab.Job) string { return "" }
 
-// reorder parks each message, and charges all messages that are next in sequence.
+// reorder returns a handler that parks its message, and then charges all messages that are next in sequence.
 func reorder(advancesFirst bool) func(*lab.Job) {
 	return func(job *lab.Job) {
 		job.Set(fmt.Sprint("parked ", numberIn(job.Text)), job.Text)
@@ -202,7 +202,7 @@ func TestSearchFindsRacesDuplicatesAndDeadLetters(t *testing.T) {
 		job.Acknowledge()
 	}, exactlyOnce)
 	rareOutbox.Clients[0] = rareMessages.Clients[0]
-	// No redelivery is late enough to find its message evicted from the window.
+	// Only a resent message can expose this bug, because redeliveries arrive before the window evicts their ID.
 	smallWindow := twoConsumers(chargeUnlessRecent(20), atMostOnce)
 	smallWindow.Duration = 10 * time.Second
 	type mistake struct {

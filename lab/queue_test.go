@@ -21,9 +21,9 @@ import (
 	"quorumlab/sim"
 )
 
-// TestQueuesWithoutConsensusLose runs the same clients and faults against services that may forget
-// confirmed messages. The checkers must report this.
-func TestQueuesWithoutConsensusLose(t *testing.T) {
+// This test runs the same clients and faults against services with and without consensus. Those
+// without consensus can lose confirmed messages, and the checkers must report the loss.
+func TestQueuesWithoutConsensusLoseMessages(t *testing.T) {
 	testflags.OnlySlow(t)
 	second := time.Second
 	crash := sim.Schedule{sim.Crash{Span: sim.Between(second, 1500*time.Millisecond), Target: "S1"}}
@@ -35,14 +35,14 @@ func TestQueuesWithoutConsensusLose(t *testing.T) {
 		faults   sim.Schedule
 		ok       bool
 	}{
-		{"one server, nothing happens", lab.Alone, "queue-steady", nil, true},
+		{"one server, no faults", lab.Alone, "queue-steady", nil, true},
 		{"one server crashes", lab.Alone, "queue-steady", crash, false},
 		{"one server with a log crashes", lab.Alone, "log-groups", crash, false},
-		{"primary and backup, nothing happens", lab.Backup, "queue-steady", nil, true},
-		{"primary and backup are cut from each other", lab.Backup, "queue-steady", cut, false},
-		{"primary and backup with a log are cut from each other", lab.Backup, "log-groups", cut, false},
+		{"primary and backup, no faults", lab.Backup, "queue-steady", nil, true},
+		{"primary and backup are partitioned", lab.Backup, "queue-steady", cut, false},
+		{"primary and backup with a log are partitioned", lab.Backup, "log-groups", cut, false},
 		{"consensus, a server crashes", lab.Raft, "queue-steady", crash, true},
-		{"consensus, two servers are cut from each other", lab.Paxos, "queue-steady", cut, true},
+		{"consensus, two servers are partitioned", lab.Paxos, "queue-steady", cut, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s, err := lab.ByName(c.scenario)
@@ -61,8 +61,8 @@ func TestQueuesWithoutConsensusLose(t *testing.T) {
 	}
 }
 
-// TestBackupLosesInTheSwarm: a primary with a backup loses messages, which consensus never does.
-func TestBackupLosesInTheSwarm(t *testing.T) {
+// The swarm must find a run in which primary-backup replication loses a message.
+func TestSwarmFindsMessageLossInPrimaryBackup(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("queue-swarm")
 	require.NoError(t, err)
@@ -73,20 +73,20 @@ func TestBackupLosesInTheSwarm(t *testing.T) {
 	assert.NotZero(t, found["Lost Message"], "%v", found)
 }
 
-// forgetful is a queue in which each replica expires leases by its own clock.
-type forgetful struct {
+// localClockQueue is a buggy queue in which each replica expires leases by its own clock.
+type localClockQueue struct {
 	*mq.Machine
 	replica node.ID
 	applied *int
 }
 
-func (f forgetful) Apply(command []byte) []byte {
+func (f localClockQueue) Apply(command []byte) []byte {
 	*f.applied++
 	return f.Machine.Apply(f.Machine.Stamp(command, 1, time.Duration(*f.applied)*time.Duration(f.replica)*time.Millisecond))
 }
 
-// TestReplicasThatDifferAreFound lets each replica apply commands with its own timestamps.
-func TestReplicasThatDifferAreFound(t *testing.T) {
+// Each replica applies commands with different timestamps, so the replicas' states diverge.
+func TestDivergingQueueReplicasAreDetected(t *testing.T) {
 	s, err := lab.ByName("queue-steady")
 	require.NoError(t, err)
 	planted := lab.Raft
@@ -98,14 +98,14 @@ func TestReplicasThatDifferAreFound(t *testing.T) {
 	replicas := node.ID(0)
 	s.Workload.Machine = func() rsm.StateMachine {
 		replicas++
-		return forgetful{mq.New(), replicas, new(int)}
+		return localClockQueue{mq.New(), replicas, new(int)}
 	}
 	r := lab.Run(s, planted, 1)
 	assert.Equal(t, lab.Class{Judge: lab.Inside, Invariant: lab.StateEquality}, r.Failure, r.Violation)
 	assert.NotEqual(t, lab.StateEquality, lab.Run(s.OutsideOnly(), planted, 1).Failure.Invariant)
 }
 
-// rejecting is a queue that rejects returned messages, in the same way on all replicas.
+// rejecting is a buggy queue that treats Return as Reject. All replicas have the same bug.
 type rejecting struct{ *mq.Machine }
 
 func (r rejecting) Apply(command []byte) []byte {
@@ -118,17 +118,17 @@ func (r rejecting) Apply(command []byte) []byte {
 	return r.Machine.Apply(command)
 }
 
-// TestWrongAnswersAreFound, though all replicas give them.
-func TestWrongAnswersAreFound(t *testing.T) {
+// The replicas agree with each other, so only the reference implementation can detect the bug.
+func TestWrongResponsesFromAllReplicasAreDetected(t *testing.T) {
 	s, err := lab.ByName("queue-as-mutex")
 	require.NoError(t, err)
 	s.Workload.Machine = func() rsm.StateMachine { return rejecting{mq.New()} }
 	r := lab.Run(s, lab.Paxos, 1)
 	assert.Equal(t, lab.Class{Judge: lab.Inside, Invariant: lab.RightAnswer}, r.Failure, r.Violation)
-	assert.Contains(t, r.Violation, "Receive", "the first answer that shows it")
+	assert.Contains(t, r.Violation, "Receive", "the violation must name Receive, whose response first reveals the bug")
 }
 
-// TestQueueSwarmReplays: a run is frozen, written, read and run again.
+// A queue swarm run must be identical after its replay is encoded as JSON and decoded again.
 func TestQueueSwarmReplays(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("queue-swarm")
@@ -143,8 +143,8 @@ func TestQueueSwarmReplays(t *testing.T) {
 	}
 }
 
-// TestQueueSwarmWithFewerClients: shrinking removes clients, the last ones first, and the run is still
-// checked.
+// Shrinking removes clients, starting with the last. A run must still be checked with any prefix of
+// its clients.
 func TestQueueSwarmWithFewerClients(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("queue-swarm")
@@ -160,7 +160,7 @@ func TestQueueSwarmWithFewerClients(t *testing.T) {
 	}
 }
 
-// TestQueueSwarmShrinks shrinks a loss to a few messages.
+// Shrinking a run that loses a message must remove some of its faults, unless it has only one.
 func TestQueueSwarmShrinks(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.QueueSwarmScenario(map[string]string{"kind": "", "contract": "", "ttl": "0s", "maxLength": "0", "publishers": "1", "gateways": "0", "walkers": "0"})
@@ -175,10 +175,10 @@ func TestQueueSwarmShrinks(t *testing.T) {
 		assert.Less(t, len(small.Schedule), max(2, len(r.Faults)))
 		return
 	}
-	t.Fatal("nothing is ever lost")
+	t.Fatal("no seed lost a message")
 }
 
-func TestQueueSwarmSet(t *testing.T) {
+func TestQueueSwarmSettings(t *testing.T) {
 	testflags.OnlySlow(t)
 	for field, value := range map[string]string{
 		"kind": "log", "contract": "at-most-once", "exchange": "topic", "publishers": "2", "lease": "300ms", "clientCrash": "off",
@@ -193,7 +193,7 @@ func TestQueueSwarmSet(t *testing.T) {
 	}
 }
 
-// TestMessageRecord checks the data that pictures need.
+// The message record must contain the timestamps, queue depths and consumer lag that the plots use.
 func TestMessageRecord(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("queue-steady")
@@ -208,7 +208,7 @@ func TestMessageRecord(t *testing.T) {
 	}
 	require.Len(t, m.Depth, 1)
 	last := len(m.Depth[0].To) - 1
-	assert.Zero(t, m.Depth[0].To[last], "all is settled in the end")
+	assert.Zero(t, m.Depth[0].To[last], "the queue must be empty at the end of the run")
 	s, err = lab.ByName("log-groups")
 	require.NoError(t, err)
 	m = lab.Run(s, lab.Raft, 1).Messages
@@ -260,8 +260,8 @@ func TestMistakesInQueueScenariosAreBadInput(t *testing.T) {
 	}
 }
 
-// Each kind of queue works with each kind of client, while servers and clients fail.
-func TestOwnQueueScenariosPass(t *testing.T) {
+// Each queue configuration must pass with each kind of client while servers and clients crash.
+func TestCustomQueueScenariosPass(t *testing.T) {
 	testflags.OnlySlow(t)
 	options := map[string]mq.QueueOptions{
 		"default":          {},

@@ -13,7 +13,7 @@ import (
 	"quorumlab/sim"
 )
 
-func TestWindow(t *testing.T) {
+func TestWindowSelectsEventRange(t *testing.T) {
 	testflags.OnlySlow(t)
 	r, o := RunWithOverview(mustFind("leader-crash"), Raft, 7)
 	times, again := o.Times, r.Overview()
@@ -44,9 +44,9 @@ func TestWindow(t *testing.T) {
 	assert.Error(t, Window{Length: -1}.Validate())
 }
 
-// TestCloseUpFollowsLogs applies the log changes of a close-up, and compares the result with the
+// TestCloseUpTracksLogChanges applies the log changes of a close-up, and compares the result with the
 // servers' final logs.
-func TestCloseUpFollowsLogs(t *testing.T) {
+func TestCloseUpTracksLogChanges(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, p := range Protocols() {
 		r, o := RunWithOverview(mustFind("leader-crash"), p, 3)
@@ -65,14 +65,15 @@ func TestCloseUpFollowsLogs(t *testing.T) {
 		for i := range c.Servers {
 			final := viewOf(c.world.Handler(schedules.Servers(c.Servers)[i]))
 			for place := max(final.First, final.Last-20); place <= final.Last; place++ {
-				require.Equal(t, c.describe(logEntryOf(c.world.Handler(schedules.Servers(c.Servers)[i]), place)), known[i][place], "%s: S%d, place %d", p.Name, i+1, place)
+				require.Equal(t, c.describe(logEntryOf(c.world.Handler(schedules.Servers(c.Servers)[i]), place)), known[i][place], "%s: S%d, index %d", p.Name, i+1, place)
 			}
 		}
 	}
 }
 
-// TestPartEndsEarly: the recording of a part doesn't repeat the rest of the run, and misses nothing.
-func TestPartEndsEarly(t *testing.T) {
+// Recording the first events of a run must stop the simulation early, yet capture the same events
+// and affected machines as a full recording.
+func TestPartialRecordingStopsEarly(t *testing.T) {
 	testflags.OnlySlow(t)
 	r, whole := Record(mustFind("leader-crash"), Raft, 3)
 	times := r.Overview().Times
@@ -85,15 +86,16 @@ func TestPartEndsEarly(t *testing.T) {
 	}
 }
 
-// TestEntryTerms: an entry has its term as the protocol writes it.
-func TestEntryTerms(t *testing.T) {
+// An entry's term is displayed in the protocol's own notation, if it has one.
+func TestEntryTermFormatting(t *testing.T) {
 	var c CloseUp
 	assert.Equal(t, Entry{7, "7", "x"}, c.describe(node.LogEntry{Term: 7, Text: "x"}))
 	assert.Equal(t, Entry{1005, "1.5", "x"}, c.describe(node.LogEntry{Term: 1005, TermName: "1.5", Text: "x"}))
 }
 
-// This run sends a snapshot of a queue, whose size depends on the checks.
-func TestRepeatedRunIsTheSame(t *testing.T) {
+// This run transfers a queue snapshot, whose size depends on which checks are enabled. Repeating the
+// run without its invariant checks must still produce the same events.
+func TestObserveRepeatsRunExactly(t *testing.T) {
 	testflags.OnlySlow(t)
 	r := Run(mustFind("queue-failover"), Raft, 1)
 	assert.True(t, r.Observe(func(*sim.World) {}))

@@ -9,7 +9,7 @@ import (
 	"quorumlab/sim"
 )
 
-func TestSamplesDoNotAnticipateEvents(t *testing.T) {
+func TestOverviewSamplesShowStateAtSampleTime(t *testing.T) {
 	const start, end = 500 * time.Millisecond, 900 * time.Millisecond
 	crash := sim.Crash{Span: sim.Between(start, end), Target: sim.All}
 	_, o := RunWithOverview(Scenario{Duration: 2 * time.Second, Clients: []Load{{Rate: 2}}, Schedule: sim.Schedule{crash}}, Raft, 1)

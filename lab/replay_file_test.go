@@ -16,8 +16,8 @@ import (
 	"quorumlab/sim"
 )
 
-// TestFrozenRunsAreTheSame: a run is the same after it was frozen, written and read.
-func TestFrozenRunsAreTheSame(t *testing.T) {
+// Writing a replay file and reading it back must reproduce the original run.
+func TestReplayFileReproducesRun(t *testing.T) {
 	for _, name := range []string{"swarm", "rolling-restart"} {
 		s, err := lab.ByName(name)
 		require.NoError(t, err)
@@ -42,9 +42,9 @@ func TestFrozenRunsAreTheSame(t *testing.T) {
 	}
 }
 
-// TestFrozenRunsOfASchedule: a run with the faults of a file must meet the same requirements in a
-// replay, whatever its profile is.
-func TestFrozenRunsOfASchedule(t *testing.T) {
+// If a schedule replaces a swarm's faults, the replay must apply the same checks as the original run,
+// regardless of the swarm's fault profile.
+func TestReplayOfSwarmWithCustomSchedule(t *testing.T) {
 	swarm, err := lab.SwarmScenario(map[string]string{"theme": "deaf", "servers": "3", "duration": "1s"})
 	require.NoError(t, err)
 	r := lab.Run(swarm.WithFaults(sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 20*time.Second), Target: sim.All}}), lab.Raft, 1)
@@ -56,9 +56,9 @@ func TestFrozenRunsOfASchedule(t *testing.T) {
 	assert.Empty(t, again.Violation)
 }
 
-// TestCallsAreTheSame: operations stay the same if their times are listed, and removing some doesn't
-// change the others.
-func TestCallsAreTheSame(t *testing.T) {
+// Replacing the clients' workload with an explicit list of calls must reproduce their operations, and
+// omitting some calls must not change the others.
+func TestListedCallsReproduceOperations(t *testing.T) {
 	s, err := lab.ByName("lossy")
 	require.NoError(t, err)
 	s.Duration = time.Second
@@ -66,7 +66,7 @@ func TestCallsAreTheSame(t *testing.T) {
 	f := r.Freeze()
 	calls := make([][]lab.Call, len(f.Clients))
 	for i, o := range r.Operations {
-		if i%3 != 0 { // every third is left out
+		if i%3 != 0 { // omit every third operation
 			calls[o.Machine-1] = append(calls[o.Machine-1], lab.Call{At: o.Called, Number: o.Number})
 		}
 	}
@@ -155,8 +155,8 @@ func TestReadReplay(t *testing.T) {
 	assert.ErrorIs(t, err, os.ErrNotExist)
 }
 
-// FuzzReadReplay needs -fuzzminimizetime 1x. Otherwise Go's fuzzer spends its time on shrinking a long
-// file.
+// Run FuzzReadReplay with -fuzzminimizetime 1x. Otherwise, Go's fuzzer spends its time minimising long
+// inputs.
 func FuzzReadReplay(f *testing.F) {
 	s, err := lab.SwarmScenario(map[string]string{"duration": "500ms", "recovery": "500ms"})
 	require.NoError(f, err)

@@ -123,7 +123,7 @@ func queueLoss() *Result {
 	}
 }
 
-func TestQueueDiagramOfBrokenRule(t *testing.T) {
+func TestQueueDiagramOfLostMessage(t *testing.T) {
 	r := queueLoss()
 	require.NotEmpty(t, r.Violation, r.Err)
 	slides := slide.Layout(queueDiagramOf(0, r))
@@ -133,7 +133,7 @@ func TestQueueDiagramOfBrokenRule(t *testing.T) {
 	assert.Subset(t, queueHeadings(slides[0].Panels[0]), []string{"Crash", "New", "leader", "Violation"})
 }
 
-func TestQueueDiagramFrom(t *testing.T) {
+func TestQueueDiagramRespectsStartTime(t *testing.T) {
 	const from = 6 * time.Second
 	r := Run(queueTour(queueChargeOnce), Raft, 1)
 	slides := slide.Layout(queueDiagramOf(from, r))
@@ -169,7 +169,7 @@ func TestQueueDiagramKeepsDeadLetter(t *testing.T) {
 	assert.True(t, slices.ContainsFunc(queueArrows(slides[0].Panels[0]), func(a *sequence.Arrow) bool { return a.Label.Fields == "dead letter" }))
 }
 
-// The attempts that are drawn and those that the breaks count must add up at every level of detail.
+// At every level of detail, the deliveries shown and the deliveries counted as omitted must add up to the total.
 func TestQueueDiagramCountsOmittedDeliveries(t *testing.T) {
 	s := Queues{"orders": {DeliveryLimit: 9}}.Scenario(Producer{Queue: "orders", Rate: 5, Poison: 0.5}, Consumer{Queue: "orders"})
 	s.Duration = 3 * time.Second
@@ -277,7 +277,7 @@ func TestQueueDiagramOfOtherServices(t *testing.T) {
 	}
 }
 
-func TestQueueMessageMentions(t *testing.T) {
+func TestIndexOfMention(t *testing.T) {
 	for _, c := range []struct {
 		text, body string
 		want       int
@@ -293,7 +293,7 @@ func TestQueueMessageMentions(t *testing.T) {
 	}
 }
 
-// TestQueueDiagramsMatchSwarm covers all roles, queue options and fault kinds.
+// Diagrams must match the recorded events of swarm runs, which cover all roles, queue options and fault kinds.
 func TestQueueDiagramsMatchSwarm(t *testing.T) {
 	s, err := QueueSwarmScenario(nil)
 	require.NoError(t, err)

@@ -14,8 +14,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestWithoutPackageReport: everything that would draw names the missing import.
-func TestWithoutPackageReport(t *testing.T) {
+// If package report is not linked in, every function that draws figures must name the missing import.
+func TestDrawingWithoutReportPackageSuggestsImport(t *testing.T) {
 	run, sweep := draw, drawSweep
 	draw, drawSweep = nil, nil
 	t.Cleanup(func() { draw, drawSweep = run, sweep })
@@ -86,7 +86,7 @@ func TestScriptNamesMissingImport(t *testing.T) {
 	assert.Contains(t, runChild(t, "-test.artifacts", "-test.outputdir="+t.TempDir()), errNoDrawing.Error())
 }
 
-func TestExpectedViolationNamesItsSlide(t *testing.T) {
+func TestResultsPageShowsSlideOfExpectedViolation(t *testing.T) {
 	testflags.OnlySlow(t)
 	if subprocess.IsChild() {
 		draw = func(*Result, Window) []Artifact { return nil }

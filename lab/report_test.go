@@ -15,30 +15,30 @@ import (
 	"quorumlab/sim"
 )
 
-// hasty is a correct server that starts a sync for each request.
-type hasty struct {
+// syncPerRequest is a correct but slow server that starts a separate disk sync for each request.
+type syncPerRequest struct {
 	env      node.Env
 	executor *rsm.Executor
 	waiting  []rsm.Request
 }
 
-func (h *hasty) Start()             {}
-func (h *hasty) Timeout(node.Timer) {}
+func (h *syncPerRequest) Start()             {}
+func (h *syncPerRequest) Timeout(node.Timer) {}
 
-func (h *hasty) Receive(from node.ID, m node.Message) {
+func (h *syncPerRequest) Receive(from node.ID, m node.Message) {
 	if r := m.(rsm.Request); h.executor.Admit(from, r) {
 		h.waiting = append(h.waiting, r)
 		h.env.Disk().Sync()
 	}
 }
 
-func (h *hasty) Synced(node.Sync, error) {
+func (h *syncPerRequest) Synced(node.Sync, error) {
 	h.executor.Apply(h.waiting[0])
 	h.waiting = h.waiting[1:]
 }
 
-// TestOverload: a report says why a correct server doesn't answer in time.
-func TestOverload(t *testing.T) {
+// If a correct server is too overloaded to respond in time, the report must identify the bottleneck.
+func TestReportExplainsDiskOverload(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)
@@ -47,7 +47,7 @@ func TestOverload(t *testing.T) {
 	s.World.Disk.Sync = sim.Constant(20 * time.Millisecond)
 	r := lab.Run(s, lab.Protocol{Name: "hasty", Server: func([]node.ID, func() rsm.StateMachine, lab.Settings) node.Factory {
 		return func(env node.Env) node.Handler {
-			return &hasty{env: env, executor: rsm.NewExecutor(env, rsm.NewKeyValue())}
+			return &syncPerRequest{env: env, executor: rsm.NewExecutor(env, rsm.NewKeyValue())}
 		}
 	}}, 1)
 	require.Equal(t, lab.Live, r.Failure.Judge, r.Violation)
@@ -62,7 +62,7 @@ clients: clients 2 to 3, each with 1 session
 clients: client 4 with a rate of 5 per second`, r.Configuration())
 }
 
-func TestReportOfACustomRunOffersNoReplay(t *testing.T) {
+func TestCustomRunReportOmitsReplayCommand(t *testing.T) {
 	never := lab.Check("nothing", func(t *lab.CheckT, _ *lab.Result) { t.Errorf("never holds") })
 	report := lab.Run(lab.Scenario{Duration: time.Second, Schedule: sim.Schedule{}, Expect: []lab.Expectation{never}}, lab.Raft, 1).Account()
 	assert.Contains(t, report, "The run was started by: go test")

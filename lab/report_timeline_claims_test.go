@@ -20,8 +20,8 @@ type claim struct {
 	*runWitness
 	at      int
 	line    string   // all sentences of the event
-	subject string   // of the event's first sentence, or of the clause's sentence
-	m       []string // groups of the pattern
+	subject string   // machine named by the event's first sentence, or by the clause's sentence
+	m       []string // submatches of the pattern
 }
 
 func (c claim) now() period { return instant(c.at) }
@@ -289,8 +289,8 @@ var sentenceClaims = map[string]func(c claim) bool{
 	},
 }
 
-// effectClaims contains a check for each verb phrase that describes the effect of a handler call.
-// It receives a call of the sentence's subject. A verb may be singular or plural.
+// effectClaims contains a check for each verb phrase that describes the effect of a handler call. Each
+// check receives a call on the server that the sentence is about. A verb may be singular or plural.
 var effectClaims = map[string]func(c claim, s *witnessedCall) bool{
 	`appends? <position> to (?:its log|their logs): <entry>`: func(c claim, s *witnessedCall) bool { return c.changes(s, c.m[1], "nothing", c.m[2]) },
 	`stores? <entry> in <position>`:                          func(c claim, s *witnessedCall) bool { return c.changes(s, c.m[2], "nothing", c.m[1]) },
@@ -354,7 +354,7 @@ func keepsValue(s *witnessedCall, index uint64) bool {
 	return s.log[index].Command == s.previous.log[index].Command && s.log[index].Name == s.previous.log[index].Name
 }
 
-// hasLost reports whether a restart lost what the text claims.
+// hasLost reports whether a restart caused the data loss that text describes.
 func (c claim) hasLost(server, text string) bool {
 	has := func(pattern string, holds func(m []string, s *witnessedCall) bool) bool {
 		m := compile(pattern).FindStringSubmatch(text)
@@ -370,7 +370,7 @@ func (c claim) hasLost(server, text string) bool {
 }
 
 // hasLinks reports whether the listed links, such as "S1–S2", are cut or working as specified, and
-// whether the total number of cut one-way links fits.
+// whether the fits function accepts the total number of cut one-way links.
 func (c claim) hasLinks(list string, areCut bool, fits func(cut, listed int) bool) bool {
 	pairs := regexp.MustCompile(`(S\d+)–(S\d+)`).FindAllStringSubmatch(list, -1)
 	return slices.ContainsFunc(c.cuts, func(cut witnessedCut) bool {

@@ -23,7 +23,7 @@ func millisecondSpan(start, end time.Duration) sim.Span {
 	return sim.Between(start*time.Millisecond, end*time.Millisecond)
 }
 
-func TestLeadershipReportLooksBeforeSpan(t *testing.T) {
+func TestLeadershipReportIncludesEventsBeforeSpan(t *testing.T) {
 	outage, later := millisecondSpan(500, 2000), millisecondSpan(1500, 1900)
 	for _, p := range Protocols() {
 		check := func(want string, x Expectation, f sim.Fault) {
@@ -52,8 +52,8 @@ func TestReportBlamesExpiryRatherThanClock(t *testing.T) {
 	assert.Contains(t, report, "A fault makes its timer expire early.")
 }
 
-// TestSummariesAndRejectionsMatchRun explains whole runs with many elections as one long wait, and
-// compares the timelines with an independent recording.
+// This test generates timelines for entire runs with many elections, by treating each run as one long
+// wait. It compares their summaries and vote rejections with an independent recording.
 func TestSummariesAndRejectionsMatchRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	schedules := make([]sim.Schedule, 4)
@@ -103,7 +103,7 @@ func checkWholeRun(t *testing.T, r *Result, met map[string]int) {
 				assert.True(t, sentenceClaims[pattern](c), line)
 			}
 		}
-		assert.NotRegexp(t, `rejects? (it|S\d's request for a [\w-]+)[.;]`, line, "a rejection needs a reason")
+		assert.NotRegexp(t, `rejects? (it|S\d's request for a [\w-]+)[.;]`, line, "the timeline must give a reason for each rejection")
 	}
 	for _, e := range w.events {
 		if e.Kind == sim.Sent && w.rejectsCandidate(e) {
@@ -113,7 +113,7 @@ func checkWholeRun(t *testing.T, r *Result, met map[string]int) {
 	}
 }
 
-// rejectsCandidate reports whether a sent message denies a vote. Paxos also uses Nack for old leaders.
+// rejectsCandidate reports whether a sent message denies a vote, unlike a Paxos Nack to a stale leader.
 func (w *runWitness) rejectsCandidate(e sim.Event) bool {
 	if !contentOf(e).Vote || !isRefusal(e) {
 		return false
@@ -141,15 +141,15 @@ func (c claim) coversRejection(e sim.Event) bool {
 	return false
 }
 
-// The forms of sentence that summarise a series of events.
+// These patterns match the sentences that summarise a series of events.
 const (
 	repeatedEvent     = `This happens (\d+) times, until <time>`
 	repeatedElections = `<machine> is elected (\d+) times, first<term> and last<term>, until <time>`
 	repeatedCampaigns = `The same candidate (?:fails in this way|starts) (\d+) more (?:times|successful elections), until <time>`
 )
 
-// recurs reports whether all sentences of a text are true at the last time and, in total, at count
-// or more of the times from first to last at which the subject has an event or the links change.
+// recurs reports whether the sentences in text all hold at time last, and at count or more times from
+// first to last. It considers only the times at which the subject has an event or the links change.
 func (c claim) recurs(text string, count, first, last int) bool {
 	sentences := strings.Split(sentenceEnd.ReplaceAllString(strings.TrimRight(text, ". "), "\n$1"), "\n")
 	holdsAt := func(at int) bool {
@@ -181,7 +181,7 @@ func (c claim) recurs(text string, count, first, last int) bool {
 	return count == 0 && holdsAt(last)
 }
 
-// These checks call the others, so they cannot be part of the initial value of sentenceClaims.
+// These checks refer to sentenceClaims, so including them in its initialiser would create a cycle.
 func init() {
 	sentenceClaims[repeatedEvent] = func(c claim) bool {
 		text, _, _ := strings.Cut(c.line, c.m[0])
@@ -244,8 +244,8 @@ func init() {
 	}
 }
 
-// Redeliveries share a Key, although their attempt numbers and consumers differ.
-func TestSeriesWithDifferentDetailsKeepsBothEnds(t *testing.T) {
+// Events with the same Key, such as redeliveries, form a series even if their details differ.
+func TestCollapsedSeriesKeepsFirstAndLastEvents(t *testing.T) {
 	r := Run(Scenario{Duration: time.Second, Clients: []Load{{Rate: 5}}}, Raft, 1)
 	g, _ := r.causalGraph()
 	c := r.describeCase()
@@ -275,7 +275,7 @@ func TestReportsExplainStepDowns(t *testing.T) {
 	}
 }
 
-func TestCampaignStatesTimeOfLateRequest(t *testing.T) {
+func TestElectionReportStatesWhenLateRequestArrived(t *testing.T) {
 	var reports string
 	for _, restart := range []time.Duration{1400, 1470, 1540} {
 		reports += reportWith(t, Paxos, "leader=S1", AnswersWithin(millisecondSpan(restart, 2000), 100*time.Millisecond),
@@ -376,7 +376,7 @@ func (s followsInPreVote) Status() node.Status {
 
 func (s followsInPreVote) Leads() (uint64, bool) { return s.Handler.(node.Leader).Leads() }
 
-func TestPreVoteOfFollowerIsAnElection(t *testing.T) {
+func TestFollowerPreVoteIsReportedAsElection(t *testing.T) {
 	p := Protocol{Name: "mine", Server: func(servers []node.ID, machine func() rsm.StateMachine, s Settings) node.Factory {
 		return func(env node.Env) node.Handler { return followsInPreVote{Raft.Server(servers, machine, s)(env)} }
 	}}

@@ -27,7 +27,7 @@ func TestSerialWorkIsRecordedInVirtualTime(t *testing.T) {
 	}
 }
 
-func TestReportNamesFateOfMessage(t *testing.T) {
+func TestReportStatesWhyMessageWasRemoved(t *testing.T) {
 	report := func(q Queues) string {
 		s := q.Scenario(Producer{Queue: "o", Rate: 20}, Consumer{Queue: "o", Work: 200 * time.Millisecond})
 		s.Duration, s.Expect = 3*time.Second, []Expectation{ThroughputAtLeast(millisecondSpan(1000, 2500), 15)}
@@ -40,7 +40,7 @@ func TestReportNamesFateOfMessage(t *testing.T) {
 	assert.Contains(t, dead, `C3 is the consumer that Quorumlab adds for the dead-letter queue "dead".`)
 }
 
-func TestResendsWithDifferentFatesAreNotSimilar(t *testing.T) {
+func TestResendsWithDifferentOutcomesAreNotCollapsed(t *testing.T) {
 	testflags.OnlySlow(t)
 	span := millisecondSpan(2000, 6000)
 	s := Queues{"o": {}}.Scenario(Producer{Queue: "o", Rate: 20}, Consumer{Queue: "o", Work: 10 * time.Millisecond})

@@ -37,8 +37,8 @@ const subjectStart, subjectEnd, subjectLimit = time.Second, 2 * time.Second, 100
 
 var subjectSpan = sim.Between(subjectStart, subjectEnd)
 
-// subjectCase makes a built-in expectation fail, and verifies the subject of its report without using
-// the expectation's checker.
+// subjectCase makes a built-in expectation fail. Its verify function checks, independently of the
+// expectation's checker, that the report is about the offending operation, message or server.
 type subjectCase struct {
 	expectation Expectation
 	fault       sim.Fault
@@ -118,7 +118,7 @@ func TestEveryExpectationHasSubjectCase(t *testing.T) {
 	assert.ElementsMatch(t, constructors, append(slices.Collect(maps.Keys(subjectCases())), "Check"))
 }
 
-func TestReportIsAboutRejectedSubject(t *testing.T) {
+func TestReportFocusesOnSubjectOfFailedExpectation(t *testing.T) {
 	testflags.OnlySlow(t)
 	for kind, c := range subjectCases() {
 		for service, s := range subjectServices(t, c.handler) {
@@ -324,7 +324,7 @@ func TestSlowMessageReportStatesCause(t *testing.T) {
 	}
 }
 
-// The subject must contain every server and index that the checker's text names.
+// A violation's subject must include every server and log index that the checker's message names.
 func TestBuiltInViolationsHaveSubjects(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := SwarmScenario(map[string]string{"duration": "2s", "think": "50ms", "openRate": "5"})
@@ -372,7 +372,7 @@ func TestReportFollowsServerThatRestartedFirst(t *testing.T) {
 	assert.Equal(t, []node.ID{1}, closest, r.Account())
 }
 
-func TestReportOfCountShowsAffectedMessage(t *testing.T) {
+func TestFailedDuplicateCheckShowsAffectedMessage(t *testing.T) {
 	r := Run(failingQueue(Check("no duplicates", func(t *CheckT, r *Result) { t.Errorf("%d duplicates", r.Messages.Duplicated) })), Raft, 1)
 	report := r.Account()
 	t.Log(report)

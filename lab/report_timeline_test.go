@@ -25,8 +25,8 @@ var (
 	continuation = regexp.MustCompile(`\n {10,}`)
 )
 
-// checkTimeline checks every sentence of a failure's timeline against the run, and counts the forms
-// of sentence in met.
+// checkTimeline checks every sentence of a failure's timeline against the run. It counts in met how
+// often each sentence pattern matched.
 func checkTimeline(t *testing.T, r *Result, met map[string]int) {
 	story := r.story(timelineStyle{})
 	timeline := strings.Join(story.Lines, "\n")
@@ -68,7 +68,7 @@ func (c claim) check(sentence string, met map[string]int) (known, holds bool) {
 	if known || parts == nil {
 		return known, holds
 	}
-	// A sentence about multiple servers has the time of the last of their calls.
+	// A sentence about multiple servers is timestamped with the latest of their calls.
 	servers := machineNames.FindAllString(parts[1], -1)
 	when := c.now()
 	if len(servers) > 1 {
@@ -85,7 +85,7 @@ func (c claim) check(sentence string, met map[string]int) (known, holds bool) {
 				})
 			}
 		}
-		if rest == effects { // only a coverage point has another form
+		if rest == effects { // any other sentence must describe a coverage point
 			return c.saw(c.now(), sim.Noted, servers[0], ""), holds
 		}
 		effects = rest
@@ -93,7 +93,7 @@ func (c claim) check(sentence string, met map[string]int) (known, holds bool) {
 	return true, holds
 }
 
-// failingSomewhere returns one of our protocols with an invariant that breaks at some step.
+// failingSomewhere returns p with an invariant that fails after the given number of handler calls.
 func failingSomewhere(p Protocol, calls int) Protocol {
 	p.Invariants = func() Invariants { return &countdown{calls} }
 	return p
@@ -111,7 +111,7 @@ func (c *countdown) Check(node.ID, node.Handler) error {
 	return nil
 }
 
-// withoutDisk returns one of our protocols whose servers lose their disks at each restart.
+// withoutDisk returns a variant of p whose servers lose all their files at each restart.
 func withoutDisk(p Protocol) Protocol {
 	server := p.Server
 	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, s Settings) node.Factory {
@@ -180,21 +180,21 @@ func blameRedelivery(t *CheckT, r *Result) {
 	}
 }
 
-func TestTimelinesAreTrue(t *testing.T) {
+func TestTimelineSentencesMatchRun(t *testing.T) {
 	met := make(map[string]int)
 	for seed := range uint64(testflags.Amount(2, 24)) {
 		for _, r := range failingRuns(t, Protocols()[seed%2], seed) {
 			checkTimeline(t, r, met)
 		}
 	}
-	for _, r := range []*Result{amnesia(t, Raft), amnesia(t, Paxos), reproposal(t)} {
+	for _, r := range []*Result{lostWriteRun(t, Raft), lostWriteRun(t, Paxos), reproposal(t)} {
 		checkTimeline(t, r, met)
 	}
 	t.Logf("met %d of %d forms", len(met), len(sentenceClaims)+len(effectClaims))
-	assert.GreaterOrEqual(t, len(met), testflags.Amount(35, 55), "the runs must show most forms of sentence")
+	assert.GreaterOrEqual(t, len(met), testflags.Amount(35, 55), "the runs must exercise most sentence patterns")
 }
 
-// A trial Promise grants a pre-vote, although it does not count as a vote.
+// In Paxos, a Promise for a trial ballot grants a pre-vote, although it does not count as a vote.
 func TestTimelineTreatsPaxosPreVoteAsGranted(t *testing.T) {
 	s := Scenario{
 		Duration: 3 * time.Second,
@@ -228,7 +228,7 @@ func TestReportsOfSlowQueues(t *testing.T) {
 	// The leader's sync for C1-20 finishes after the followers have formed a quorum.
 	disks := report(mq.QueueOptions{}, 0, quickly, sim.SlowDisk{Span: span, Target: sim.All, Factor: 40})
 	assert.Regexp(t, `S1, the leader, needs up to 10\d ms for a single disk sync`, disks)
-	assert.NotContains(t, disks, "S2 waits up to", "S2 also waits for its previous sync")
+	assert.NotContains(t, disks, "S2 waits up to", "S2's wait for its previous sync must not be reported as the bottleneck")
 	assert.NotContains(t, disks, "C1-19")
 
 	slowLinks := sim.SlowNetwork{Span: span, Target: "C2", Latency: sim.Constant(100 * time.Millisecond)}
@@ -268,7 +268,7 @@ func TestReportExplainsWait(t *testing.T) {
 	assert.Contains(t, Run(failingQueue(AnswersWithin(span, 100*time.Millisecond)), Raft, 1).Account(), `The queue "q" is full`)
 }
 
-func TestReportOfCheckShowsNoUnrelatedRequest(t *testing.T) {
+func TestFailedCheckReportOmitsUnrelatedRequests(t *testing.T) {
 	slow := Check("low latency", func(t *CheckT, _ *Result) { t.Errorf("the latency is high") })
 	report := reportWith(t, Raft, "cpu=10ms", slow)
 	assert.Contains(t, report, "is overloaded")
@@ -287,7 +287,7 @@ func TestReportEndsAtViolation(t *testing.T) {
 }
 
 // A leader's rejection of a pre-vote does not reset the candidate's election timer.
-func TestSilenceIsAtLeastOneElectionTimeout(t *testing.T) {
+func TestReportedLeaderSilenceSpansElectionTimeout(t *testing.T) {
 	span := sim.Between(time.Second, 2*time.Second)
 	report := reportWith(t, Raft, "leader=S1", CaughtUpBy(1550*time.Millisecond, sim.All), sim.Filter{Span: span, Types: "AppendEntries", To: "S3", Drop: 1})
 	assert.Regexp(t, `not heard from a leader for \d{3} ms`, report)
@@ -295,7 +295,7 @@ func TestSilenceIsAtLeastOneElectionTimeout(t *testing.T) {
 	assert.Equal(t, 2, strings.Count(report, "starts an election"), report)
 }
 
-func TestReportBlamesNoInnocentFault(t *testing.T) {
+func TestReportNotesFailureWithoutFaults(t *testing.T) {
 	span := sim.Between(time.Second, 2*time.Second)
 	s := Scenario{Duration: 2 * time.Second, Clients: []Load{{Rate: 50}}, Expect: []Expectation{AnswersWithin(span, 100*time.Millisecond)}}
 	s.Schedule = sim.Schedule{sim.Crash{Span: span, Target: sim.Leader}}
@@ -305,9 +305,9 @@ func TestReportBlamesNoInnocentFault(t *testing.T) {
 	assert.NotEmpty(t, Run(overloaded, Raft, 1).compareWithoutFaults(overloaded))
 }
 
-// amnesia returns a run in which a chosen write is lost, because the only follower that has
+// lostWriteRun returns a run in which a chosen write is lost, because the only follower that has
 // accepted it restarts with an empty disk.
-func amnesia(t *testing.T, p Protocol) *Result {
+func lostWriteRun(t *testing.T, p Protocol) *Result {
 	s, err := Scenario{
 		Duration: 3 * time.Second,
 		Clients:  []Load{{Sessions: 1, Think: 100 * time.Millisecond}},
@@ -324,13 +324,13 @@ func amnesia(t *testing.T, p Protocol) *Result {
 }
 
 func TestReportShowsHistoryOfEntry(t *testing.T) {
-	assert.Regexp(t, `(?s)marks entry (\d+) as committed.*S2 crashes.*S2 restarts: .*has lost .* in entry \d+.*is elected.*This contradicts.*Logs at`, amnesia(t, Raft).Account())
+	assert.Regexp(t, `(?s)marks entry (\d+) as committed.*S2 crashes.*S2 restarts: .*has lost .* in entry \d+.*is elected.*This contradicts.*Logs at`, lostWriteRun(t, Raft).Account())
 	assert.Regexp(t, `(?s)marks slot \d+ as chosen.*S2 restarts: .*has lost .*sends Promise\(.*accepted=\[.*holds .* in slot \d+.*is elected in ballot.*This contradicts`,
-		amnesia(t, Paxos).Account())
+		lostWriteRun(t, Paxos).Account())
 }
 
 // reproposal returns a run in which a new Paxos leader recovers the value in slot 1, and a Check
-// asks about that slot.
+// fails with a message that names that slot.
 func reproposal(t *testing.T) *Result {
 	s, err := Scenario{
 		Duration: 2 * time.Second,
@@ -345,7 +345,7 @@ func reproposal(t *testing.T) *Result {
 	return Run(s, Paxos, 1)
 }
 
-func TestProposingAgainIsNotOverwriting(t *testing.T) {
+func TestReproposalIsNotReportedAsOverwrite(t *testing.T) {
 	report := reproposal(t).Account()
 	assert.Contains(t, report, "proposes the same value in slot 1 again")
 	assert.NotContains(t, report, "overwrite")
@@ -361,7 +361,7 @@ func TestReportFollowsQueueMessage(t *testing.T) {
 
 func TestDiagramShowsEventsOfReport(t *testing.T) {
 	for _, p := range Protocols() {
-		run := amnesia(t, p).sequenceRun()
+		run := lostWriteRun(t, p).sequenceRun()
 		panel := sequence.NewSelector(run, 0).Episode(sequence.Everything).Panel(sequence.Page{})
 		drawn := make(map[int]bool)
 		for _, point := range panel.Points {
@@ -374,7 +374,7 @@ func TestDiagramShowsEventsOfReport(t *testing.T) {
 	}
 }
 
-// With fewer messages, the handler would fail even without a fault, but for a different reason.
+// Shrinking must keep the crash, although with fewer messages the handler would fail without it for another reason.
 func TestShrunkRunStillNeedsItsFaults(t *testing.T) {
 	position := func(text string) (n int) {
 		for _, digit := range text[strings.LastIndex(text, "-")+1:] {
@@ -403,7 +403,7 @@ func TestShrunkRunStillNeedsItsFaults(t *testing.T) {
 	assert.Empty(t, small.withoutFaults().Run(s, Raft).Violation)
 }
 
-func TestReportShowsADeliveryThatReachedNoHandler(t *testing.T) {
+func TestReportShowsDeliveryToCrashedConsumer(t *testing.T) {
 	s := Queues{"orders": {Contract: mq.AtMostOnce}}.Scenario(
 		Producer{Queue: "orders", Rate: 5},
 		Consumer{Queue: "orders", Prefetch: 10}.Handle(func(job *Job) { job.Effect("ship") }),

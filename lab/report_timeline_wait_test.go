@@ -11,7 +11,7 @@ import (
 )
 
 // In each case, C1's request times out while the leader has another client's uncommitted entry.
-func TestReportBlamesOnlyAnEntryThatDelaysTheRequest(t *testing.T) {
+func TestReportMentionsUncommittedEntryOnlyIfItBlocksRequest(t *testing.T) {
 	const timeout = 90 * time.Millisecond
 	lostReplies := sim.Filter{From: "S1", To: "C1", Drop: 1}
 	noQuorum := sim.Partition{Side: "S1"}
@@ -21,7 +21,7 @@ func TestReportBlamesOnlyAnEntryThatDelaysTheRequest(t *testing.T) {
 				"write": func(c *ScriptClient) { c.Put("x", "2") },
 				"read":  func(c *ScriptClient) { c.Get("x") },
 			} {
-				settings := map[string]string{"leader": "S1", "reads": "quorum"} // such a read has no entry
+				settings := map[string]string{"leader": "S1", "reads": "quorum"} // quorum reads create no log entry
 				scenario := Scenario{Protocols: []Protocol{p}, Timeout: timeout, Set: settings}
 				_, report := playScript(scenario, func(s *Script) {
 					s.WaitForLeader()

@@ -17,8 +17,8 @@ import (
 	"quorumlab/sim"
 )
 
-// runWitness records a run without the causal record, so that a test can check a timeline against it.
-// All its times are in whole milliseconds, as in a timeline.
+// runWitness records a run independently of the causal record, so that a test can check a timeline
+// against it. All its times are in whole milliseconds, as in a timeline.
 type runWitness struct {
 	Result  *Result
 	world   observed
@@ -36,7 +36,7 @@ type witnessedCall struct {
 	at       int
 	server   string
 	status   node.Status
-	log      map[uint64]node.LogEntry // the witness's indexes, and the last entry
+	log      map[uint64]node.LogEntry // the entries at runWitness.indexes, and the last entry
 	inbox    int
 	previous *witnessedCall // never nil
 }
@@ -164,8 +164,8 @@ func (w *runWitness) isEntry(text string, e node.LogEntry) bool {
 	return e.Term != 0 && hasValue && strings.HasSuffix(term, " "+cmp.Or(e.TermName, fmt.Sprint(e.Term)))
 }
 
-// isCut reports whether the links from some servers to others are cut at a time, and whether the
-// reverse links are as specified.
+// isCut reports whether all links from one list of servers to another are cut at the given time.
+// The opposite direction must be cut if reverse is true, and working otherwise.
 func (w *runWitness) isCut(at int, from, to string, reverse bool) bool {
 	return slices.ContainsFunc(w.cuts, func(c witnessedCut) bool {
 		return c.at == at && eachMachine(from, func(a string) bool {

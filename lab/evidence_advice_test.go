@@ -12,10 +12,11 @@ import (
 	"quorumlab/sim"
 )
 
-// firstTry is a scenario as a reader of the guide would write it.
+// firstTry is a scenario that a new user might write after reading the guide.
 type firstTry struct {
 	lab.Scenario
-	// If it has no verdict, advice is a part of the message, and follow does what that says.
+	// If the scenario has no verdict, advice is a substring of the explanation, and follow applies
+	// the suggested fix.
 	advice string
 	follow func(s *lab.Scenario)
 }
@@ -52,11 +53,11 @@ func firstTries() map[string]firstTry {
 			sim.Crash{Span: seconds(2, 5), Target: sim.Follower},
 			sim.Crash{Span: seconds(3, 5), Target: sim.Follower},
 		}, lab.AnswersWithin(seconds(1, 2.5), 500*milli), lab.NoAnswersFrom(seconds(3, 5), sim.All))},
-		"both followers at once": {Scenario: with(3, sim.Schedule{sim.Crash{Span: cut, Target: sim.Follower}, sim.Crash{Span: cut, Target: sim.Follower}},
+		"both followers crash together": {Scenario: with(3, sim.Schedule{sim.Crash{Span: cut, Target: sim.Follower}, sim.Crash{Span: cut, Target: sim.Follower}},
 			lab.NoAnswersFrom(cut, sim.All))},
-		"leader and follower at once": {Scenario: with(5, sim.Schedule{sim.Crash{Span: cut, Target: sim.Leader}, sim.Crash{Span: cut, Target: sim.Follower}},
+		"leader and follower crash together": {Scenario: with(5, sim.Schedule{sim.Crash{Span: cut, Target: sim.Leader}, sim.Crash{Span: cut, Target: sim.Follower}},
 			lab.AnswersWithin(later, second))},
-		"minority is cut off and slow": {Scenario: with(5, sim.Schedule{
+		"minority is partitioned and slow": {Scenario: with(5, sim.Schedule{
 			sim.Partition{Span: cut, Side: sim.Minority}, sim.SlowNetwork{Span: cut, Target: sim.Minority, Latency: slow},
 		}, lab.NoAnswersFrom(cut, sim.Minority), lab.LeaderCount(later, sim.Majority, 1))},
 		"minority against majority": {Scenario: with(5, sim.Schedule{sim.Partition{Span: cut, Side: sim.Minority, Other: sim.Majority}},
@@ -66,19 +67,19 @@ func firstTries() map[string]firstTry {
 			lab.LeaderStays(seconds(4, 6)), lab.CaughtUpBy(7*second, sim.HitBy(leaderDown)))},
 		"lagging follower is needed": {Scenario: with(3, sim.Schedule{followerCut, sim.Crash{Span: seconds(3, 6), Target: sim.Leader}},
 			lab.CaughtUpBy(5*second, sim.HitBy(followerCut)), lab.AnswersWithin(seconds(4, 6), second))},
-		"leader stands still": {Scenario: with(3, sim.Schedule{sim.Pause{Span: cut, Target: sim.Leader}},
+		"leader is paused": {Scenario: with(3, sim.Schedule{sim.Pause{Span: cut, Target: sim.Leader}},
 			lab.NoAnswersFrom(cut, sim.Leader), lab.LeaderCount(later, sim.Followers, 1))},
 		"two servers by name": {Scenario: with(5, sim.Schedule{sim.Partition{Span: cut, Side: "S1+S2"}},
 			lab.NoAnswersFrom(cut, "S1+S2"), lab.CaughtUpBy(5*second, sim.All))},
-		"lost messages":     {Scenario: with(3, sim.Schedule{sim.Disturbance{Span: cut, Target: "all", Loss: 0.1}}, lab.CaughtUpBy(5*second, sim.All))},
-		"slow links":        {Scenario: with(3, sim.Schedule{sim.SlowNetwork{Span: cut, Target: "S3", Latency: slow}}, lab.LeaderStays(cut))},
-		"slow leader disk":  {Scenario: with(3, sim.Schedule{sim.SlowDisk{Span: cut, Target: sim.Leader, Factor: 20}}, lab.AnswersWithin(cut, second))},
-		"full disk":         {Scenario: with(3, sim.Schedule{sim.FullDisk{Span: cut, Target: "one"}}, lab.CaughtUpBy(6*second, sim.All))},
-		"fast clock":        {Scenario: with(3, sim.Schedule{sim.ClockDrift{Span: cut, Target: sim.Leader, Rate: 0.05}}, lab.LeaderStays(cut))},
-		"power cut":         {Scenario: with(3, sim.Schedule{sim.Crash{Span: cut, Target: sim.All}}, lab.AnswersWithin(seconds(5, 6), 500*milli))},
-		"follower is gone":  {Scenario: with(3, sim.Schedule{sim.Crash{Span: seconds(1, 0), Target: sim.Follower}}, lab.AnswersWithin(seconds(1, 0), second))},
-		"distant cluster":   {Scenario: set("latency", "20ms", with(5, sim.Schedule{leaderDown}, lab.AnswersWithin(seconds(3, 5), second)))},
-		"client is cut off": {Scenario: with(3, sim.Schedule{sim.Partition{Span: cut, Side: "C1", Other: sim.All}}, lab.LeaderStays(cut))},
+		"lost messages":       {Scenario: with(3, sim.Schedule{sim.Disturbance{Span: cut, Target: "all", Loss: 0.1}}, lab.CaughtUpBy(5*second, sim.All))},
+		"slow links":          {Scenario: with(3, sim.Schedule{sim.SlowNetwork{Span: cut, Target: "S3", Latency: slow}}, lab.LeaderStays(cut))},
+		"slow leader disk":    {Scenario: with(3, sim.Schedule{sim.SlowDisk{Span: cut, Target: sim.Leader, Factor: 20}}, lab.AnswersWithin(cut, second))},
+		"full disk":           {Scenario: with(3, sim.Schedule{sim.FullDisk{Span: cut, Target: "one"}}, lab.CaughtUpBy(6*second, sim.All))},
+		"fast clock":          {Scenario: with(3, sim.Schedule{sim.ClockDrift{Span: cut, Target: sim.Leader, Rate: 0.05}}, lab.LeaderStays(cut))},
+		"power cut":           {Scenario: with(3, sim.Schedule{sim.Crash{Span: cut, Target: sim.All}}, lab.AnswersWithin(seconds(5, 6), 500*milli))},
+		"follower stays down": {Scenario: with(3, sim.Schedule{sim.Crash{Span: seconds(1, 0), Target: sim.Follower}}, lab.AnswersWithin(seconds(1, 0), second))},
+		"distant cluster":     {Scenario: set("latency", "20ms", with(5, sim.Schedule{leaderDown}, lab.AnswersWithin(seconds(3, 5), second)))},
+		"client is isolated":  {Scenario: with(3, sim.Schedule{sim.Partition{Span: cut, Side: "C1", Other: sim.All}}, lab.LeaderStays(cut))},
 
 		"slow election": {set("election-timeout", "1s", with(3, sim.Schedule{leaderDown})),
 			"for example at 4s", replace(sim.Crash{Span: seconds(4, 6), Target: sim.Leader})},
@@ -106,7 +107,7 @@ func firstTries() map[string]firstTry {
 	}
 }
 
-func TestFirstTriesOfANewUser(t *testing.T) {
+func TestBeginnerScenariosPassOrSuggestWorkingFix(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name, try := range firstTries() {
 		t.Run(name, func(t *testing.T) {

@@ -32,7 +32,7 @@ func TestNeedsAllLinksInTheSwarm(t *testing.T) {
 		for _, p := range []Protocol{Raft, Paxos} {
 			r := Run(s, withoutPreVote(p, Guarantees{NeedsAllLinks: true}), 1)
 			require.Equal(t, linearizability.VerdictOK, r.Verdict, "%s, %s: %s", theme, p.Name, r.Violation)
-			assert.Equal(t, 1, r.Evidence().Resumed, "liveness is still checked")
+			assert.Equal(t, 1, r.Evidence().Resumed, "liveness must still be checked")
 			assert.Equal(t, r.Fingerprint, r.Freeze().Run(s, r.Protocol).Fingerprint)
 		}
 		if theme == "deaf" {
@@ -82,7 +82,7 @@ func (s *needsS3) Receive(from node.ID, m node.Message) {
 	}
 }
 
-func TestAdviceOnLinks(t *testing.T) {
+func TestReportSuggestsNeedsAllLinks(t *testing.T) {
 	testflags.OnlySlow(t)
 	forever := sim.Between(time.Second, 0)
 	cut := sim.Partition{Span: forever, Side: "S3"}
@@ -113,7 +113,7 @@ func TestAdviceOnLinks(t *testing.T) {
 			require.Equal(t, linearizability.VerdictOK, r.Verdict, "%s: %s", c.name, r.Violation)
 			assert.Contains(t, fmt.Sprint(r.Evidence().Notes), "NeedsAllLinks", c.name)
 		} else {
-			assert.Equal(t, livenessFailure, r.Failure, "%s: the field excuses only broken links", c.name)
+			assert.Equal(t, livenessFailure, r.Failure, "%s: NeedsAllLinks must excuse only outages caused by broken links", c.name)
 		}
 	}
 }
