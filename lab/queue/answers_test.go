@@ -9,12 +9,13 @@ import (
 	"quorumlab/mq"
 )
 
-// The service misses a commit. The report names one command of the batch, and one field.
-func TestWrongAnswerNamesTheField(t *testing.T) {
+// The service misses an offset commit that the reference applies. The error must identify the
+// command within the batch and the field that differs.
+func TestWrongResponseErrorNamesField(t *testing.T) {
 	var join, commit, describe mq.Batch
 	join.Add(mq.DeclareLog{Log: "l", Options: mq.LogOptions{Partitions: 2}})
 	join.Add(mq.Join{Log: "l", Group: "g", Member: 1})
-	commit.Add(mq.DescribeGroup{Log: "l", Group: "g"}) // the next command must not change this answer
+	commit.Add(mq.DescribeGroup{Log: "l", Group: "g"}) // the next command must not change this response
 	commit.Add(mq.Commit{Log: "l", Group: "g", Member: 1, Generation: 1})
 	describe.Add(mq.DescribeLog{Log: "l"})
 	describe.Add(mq.DescribeGroup{Log: "l", Group: "g"})

@@ -9,18 +9,18 @@ import (
 	"quorumlab/node"
 )
 
-func TestWhoComesAlongIsWaitedFor(t *testing.T) {
+func TestProbeRecordsProgressOfJoiningServer(t *testing.T) {
 	for name, c := range map[string]struct {
 		members       []node.ID
 		before, after []uint64
 		want          bool
 	}{
-		"one that learns":          {[]node.ID{1}, []uint64{90, 10}, []uint64{95, 11}, true},
-		"one that does not come":   {[]node.ID{1}, []uint64{90, 10}, []uint64{95, 10}, false},
-		"one that has caught up":   {[]node.ID{1}, []uint64{90, 85}, []uint64{95, 90}, false},
-		"one that has lost it all": {[]node.ID{1}, []uint64{90, 10}, []uint64{95, 0}, false},
-		"members":                  {[]node.ID{1, 2}, []uint64{90, 10}, []uint64{95, 11}, false},
-		"members that change":      {nil, []uint64{90, 10}, []uint64{95, 11}, false},
+		"joining server advances":      {[]node.ID{1}, []uint64{90, 10}, []uint64{95, 11}, true},
+		"joining server stalls":        {[]node.ID{1}, []uint64{90, 10}, []uint64{95, 10}, false},
+		"joining server has caught up": {[]node.ID{1}, []uint64{90, 85}, []uint64{95, 90}, false},
+		"joining server lost its log":  {[]node.ID{1}, []uint64{90, 10}, []uint64{95, 0}, false},
+		"lagging server is a member":   {[]node.ID{1, 2}, []uint64{90, 10}, []uint64{95, 11}, false},
+		"membership is changing":       {nil, []uint64{90, 10}, []uint64{95, 11}, false},
 	} {
 		applied := c.before
 		p := Probe{Members: func() []node.ID { return c.members }, Applied: func() []uint64 { return applied }}

@@ -8,9 +8,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestMinimize: if a set of elements is needed together, exactly this set remains. Otherwise, no
-// remaining element can be removed.
-func TestMinimize(t *testing.T) {
+// The input fails if it contains all of the needed elements or, in the other mode, any of them. In
+// both modes, the result must still fail, and must stop failing if any one element is removed.
+func TestMinimizeReturnsMinimalFailingList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		all := make([]int, rapid.IntRange(0, 100).Draw(t, "length"))
 		for i := range all {
@@ -37,14 +37,14 @@ func TestMinimize(t *testing.T) {
 		})
 		assert.True(t, fails(left))
 		for i := range left {
-			assert.False(t, fails(slices.Delete(slices.Clone(left), i, i+1)), "%d of %v is not needed", left[i], left)
+			assert.False(t, fails(slices.Delete(slices.Clone(left), i, i+1)), "element %d of %v could have been removed", left[i], left)
 		}
 		assert.Less(t, runs, 100)
 	})
 }
 
-// TestMinimizeGivesUp: the list stays unchanged if no more tries are allowed.
-func TestMinimizeGivesUp(t *testing.T) {
+// The list must stay unchanged if no candidate is accepted, as happens when the budget is exhausted.
+func TestMinimizeWithNoOrAllCandidatesAccepted(t *testing.T) {
 	assert.Equal(t, []int{1, 2, 3}, Minimize([]int{1, 2, 3}, func(int, func(int) []int) int { return -1 }))
 	assert.Empty(t, Minimize([]int{1, 2, 3}, func(n int, _ func(int) []int) int { return n - 1 }))
 }

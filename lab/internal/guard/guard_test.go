@@ -12,7 +12,7 @@ import (
 	"quorumlab/node"
 )
 
-// TestGuardOfParallelRuns: if one of several runs hangs, the error shows where this one is.
+// If one of multiple concurrent runs hangs, the error must include that run's stack trace.
 func TestGuardOfParallelRuns(t *testing.T) {
 	testflags.OnlySlow(t)
 	never := make(chan int)
@@ -27,9 +27,9 @@ func TestGuardOfParallelRuns(t *testing.T) {
 	require.ErrorContains(t, err, "a handler call took more than 200ms of real time: chan receive\nquorumlab/lab/internal/guard.TestGuardOfParallelRuns")
 }
 
-// TestGuardAgainstSuffocation: if the memory is full and the handler does not return, the process
-// has to end, with the reason.
-func TestGuardAgainstSuffocation(t *testing.T) {
+// If the memory limit is exceeded while a handler is blocked, the guard must end the process with a
+// panic that states the reason.
+func TestGuardPanicsIfBlockedHandlerExceedsMemory(t *testing.T) {
 	testflags.OnlySlow(t)
 	defer func() {
 		v, ok := recover().(*node.Violation)
@@ -40,7 +40,7 @@ func TestGuardAgainstSuffocation(t *testing.T) {
 	_ = Run(Limits{Call: time.Hour, Memory: 1}, func(g *Guard) { callHandler(g, func() { select {} }) })
 }
 
-// callHandler calls a handler in the way that a run does.
+// callHandler calls a handler under the guard, as a simulation run does.
 func callHandler(g *Guard, handler func()) {
 	leave := g.Enter()
 	defer leave()

@@ -8,8 +8,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestWhereIsAmongMany finds one of 10,000 goroutines.
-func TestWhereIsAmongMany(t *testing.T) {
+// whereIs must find a goroutine's stack even among 10,000 goroutines.
+func TestWhereIsWithManyGoroutines(t *testing.T) {
 	testflags.OnlySlow(t)
 	release := make(chan struct{})
 	defer close(release)

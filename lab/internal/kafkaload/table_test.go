@@ -16,11 +16,12 @@ import (
 	"quorumlab/rsm"
 )
 
-// Without consensus, the table gets far longer lives than in the swarm.
+// This test bypasses consensus, so it can exercise the compacted topic for far longer than a swarm
+// run does.
 func TestCompactionAgreesWithReference(t *testing.T) {
 	dropped := map[string]int{}
 	for seed := range uint64(testflags.Amount(6, 100)) {
-		env := &direct{r: rand.New(rand.NewPCG(seed, 0))}
+		env := &stubEnv{r: rand.New(rand.NewPCG(seed, 0))}
 		ctx := workload.Context{Servers: []node.ID{1}, Now: env.Now, Rand: func(string) *rand.Rand { return env.r }}
 		d := Swarm().Driver(ctx).(*driver)
 		users := []*tableUser{newTableUser(d.newClient(env, 1, "C1")), newTableUser(d.newClient(env, 2, "C2"))}

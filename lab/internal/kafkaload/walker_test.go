@@ -20,25 +20,25 @@ import (
 	"quorumlab/rsm"
 )
 
-// direct is the machine of a client whose requests the test answers.
-type direct struct {
+// stubEnv is a client environment that records the latest request, so that the test can respond.
+type stubEnv struct {
 	node.Env
 	r       *rand.Rand
 	request rsm.Request
 }
 
-func (d *direct) Send(_ node.ID, m node.Message)   { d.request = m.(rsm.Request) }
-func (d *direct) Rand() *rand.Rand                 { return d.r }
-func (*direct) Now() time.Duration                 { return 0 }
-func (*direct) SetTimer(node.Timer, time.Duration) {}
-func (*direct) StopTimer(node.Timer)               {}
+func (d *stubEnv) Send(_ node.ID, m node.Message)   { d.request = m.(rsm.Request) }
+func (d *stubEnv) Rand() *rand.Rand                 { return d.r }
+func (*stubEnv) Now() time.Duration                 { return 0 }
+func (*stubEnv) SetTimer(node.Timer, time.Duration) {}
+func (*stubEnv) StopTimer(node.Timer)               {}
 
-// The walker alone, without consensus, also gets to what takes days: producers, transactional IDs
-// and groups are forgotten.
+// Without consensus, the walker can cover days of virtual time, which is long enough for producers,
+// transactional IDs and consumer groups to expire.
 func TestWalkAgreesWithReference(t *testing.T) {
 	kinds, heard := map[reflect.Type]bool{}, map[string]bool{}
 	for seed := range uint64(testflags.Amount(6, 100)) {
-		env := &direct{r: rand.New(rand.NewPCG(seed, 0))}
+		env := &stubEnv{r: rand.New(rand.NewPCG(seed, 0))}
 		ctx := workload.Context{Servers: []node.ID{1}, Now: env.Now, Rand: func(string) *rand.Rand { return env.r }}
 		d := Swarm().Driver(ctx).(*driver)
 		w := newWalker(d.newClient(env, 1, "C1"))
@@ -66,13 +66,13 @@ func TestWalkAgreesWithReference(t *testing.T) {
 			}
 		}
 	}
-	assert.Len(t, kinds, 23, "the walker sends every command")
+	assert.Len(t, kinds, 23, "the walker must send every kind of command")
 	for _, code := range []topics.Code{
 		topics.OffsetOutOfRange, topics.MessageTooLarge, topics.IllegalGeneration, topics.InconsistentGroupProtocol, topics.UnknownMemberID,
 		topics.RebalanceInProgress, topics.OutOfOrderSequenceNumber, topics.InvalidProducerEpoch, topics.InvalidTxnState,
 		topics.InvalidProducerIDMapping, topics.MemberIDRequired, topics.FencedInstanceID, topics.UnstableOffsetCommit, topics.ProducerFenced,
 	} {
-		assert.True(t, heard[fmt.Sprint(code)], "no answer had code %d", code)
+		assert.True(t, heard[fmt.Sprint(code)], "no response contained error code %d", code)
 	}
 }
 

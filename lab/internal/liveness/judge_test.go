@@ -16,7 +16,8 @@ import (
 
 const s = time.Second
 
-// calls returns an operation of C1 for each tenth of a second between two times. They read and write in turns.
+// calls returns one operation by C1 for every 100 ms in the given interval. The operations alternate
+// between reads and writes, with the given outcomes.
 func calls(from, until time.Duration, reads, writes linearizability.Outcome) (all []workload.Operation) {
 	for at := from; at < until; at += s / 10 {
 		o := workload.Operation{Called: at, Ended: at + s/100, Machine: 1, Number: 1}
@@ -32,7 +33,8 @@ func calls(from, until time.Duration, reads, writes linearizability.Outcome) (al
 	return all
 }
 
-// crashedRun has three servers, of which S3 is down from 1 s to 2 s. So service is due from 5 s on.
+// crashedRun returns a run with three servers, in which S3 is down from 1 s to 2 s. The cluster must
+// therefore be available from 5 s onwards.
 func crashedRun() *Run {
 	return &Run{
 		KindOf: func(i linearizability.Input) Kind {
@@ -50,7 +52,7 @@ func crashedRun() *Run {
 	}
 }
 
-// keepDown makes the crash endless, with some healthy servers.
+// keepDown returns an edit that makes the crash permanent and leaves only the given servers healthy.
 func keepDown(healthy ...node.ID) func(*Run) {
 	return func(r *Run) {
 		r.Faults = sim.Schedule{sim.Crash{Span: sim.Between(s, 0), Target: "S3"}}
@@ -81,7 +83,7 @@ func summary(f Finding) string {
 	return "doubt: " + f.Doubt
 }
 
-func TestJudge(t *testing.T) {
+func TestLivenessFindings(t *testing.T) {
 	const ok, rejected, unknown = linearizability.OutcomeOK, linearizability.OutcomeFailed, linearizability.OutcomeUnknown
 	early := calls(0, s, ok, ok)
 	working := calls(5*s, 12*s, ok, ok)
@@ -94,33 +96,33 @@ func TestJudge(t *testing.T) {
 		edit       func(*Run)
 		want       string
 	}{
-		"all answered":          {working, usual, "resumed"},
-		"slow before it is due": {slices.Concat(calls(s, 4*s, unknown, unknown), working), usual, "resumed"},
-		"one unanswered":        {unlucky, usual, "outage: an operation issued at 5s received no response within 2s"},
-		"with a demanding load": {unlucky, func(r *Run) { r.MayBeSlow = true }, "slow: "},
-		"after a change":        {unlucky, func(r *Run) { r.Faults = sim.Schedule{sim.Membership{Instant: sim.At(s), Members: "S1+S2"}} }, "resumed"},
-		"all after a change":    {silent, func(r *Run) { r.Faults = sim.Schedule{sim.Membership{Instant: sim.At(s), Members: "S1+S2"}} }, "outage: "},
-		"of a paused client": {unlucky, func(r *Run) {
+		"all operations succeed":            {working, usual, "resumed"},
+		"slow before the deadline":          {slices.Concat(calls(s, 4*s, unknown, unknown), working), usual, "resumed"},
+		"one timeout":                       {unlucky, usual, "outage: an operation issued at 5s received no response within 2s"},
+		"one timeout under heavy load":      {unlucky, func(r *Run) { r.MayBeSlow = true }, "slow: "},
+		"one timeout after reconfiguration": {unlucky, func(r *Run) { r.Faults = sim.Schedule{sim.Membership{Instant: sim.At(s), Members: "S1+S2"}} }, "resumed"},
+		"outage after reconfiguration":      {silent, func(r *Run) { r.Faults = sim.Schedule{sim.Membership{Instant: sim.At(s), Members: "S1+S2"}} }, "outage: "},
+		"one timeout on a paused client": {unlucky, func(r *Run) {
 			r.Hits = []sim.Hit{{Fault: sim.Pause{Span: sim.Between(s, 6*s)}, Machines: []node.ID{workload.ClientID(1)}}}
 		}, "resumed"},
-		"before a later Due":      {unlucky, func(r *Run) { r.Due = 8 * s }, "resumed"},
-		"an old one waits":        {[]workload.Operation{{Called: s, Ended: 9 * s, Operation: linearizability.Operation{Outcome: unknown}}}, usual, "outage: an operation issued at 1s still had no response"},
-		"all refused":             {calls(5*s, 6*s, rejected, rejected), usual, "outage: all 10 operations"},
-		"writes refused":          {readOnly, usual, "outage: all writes"},
-		"writes may be refused":   {readOnly, func(r *Run) { r.ForbidsRefusal = false }, "doubt: All writes"},
-		"clients stop too soon":   {nil, usual, "doubt: Liveness was not checked at the end of the run, because the clients stop"},
-		"a quorum serves":         {unlucky, keepDown(1, 2), "resumed"},
-		"a quorum is silent":      {silent, keepDown(1, 2), "outage: an operation issued at 5s did not succeed, nor did any later operation up to 14s, although S1+S2"},
-		"a quorum only reads":     {calls(5*s, 12*s+s/20, ok, unknown), keepDown(1, 2), "outage: an operation issued at 5.1s did not succeed, nor did any later write"},
-		"no quorum":               {silent, keepDown(1), "doubt: Liveness was not checked at the end of the run, because too few"},
-		"a spare is no member":    {silent, keepDown(1, 4), "doubt: Liveness was not checked at the end of the run, because too few"},
-		"periods are measured":    {silent, both(keepDown(1, 2), func(r *Run) { r.WhileFaulty = NoPeriod }), "doubt: "},
-		"impatient clients":       {silent, both(keepDown(1, 2), func(r *Run) { r.Try = s }), "slow: "},
-		"members may be down":     {silent, both(keepDown(1, 2), func(r *Run) { r.Changes = []Members{{[]node.ID{2, 3}, 2}} }), "doubt: Liveness was not checked at the end of the run, because a fault never ends, and the membership"},
-		"needs are unknown":       {silent, both(keepDown(1, 2), func(r *Run) { r.NeedsUnknown = true }), "doubt: Liveness was not checked at the end of the run, because a fault never ends, and the service"},
-		"data is lost":            {silent, both(keepDown(1, 2), func(r *Run) { r.Hits = []sim.Hit{{Fault: sim.Wipe{Span: sim.Between(0, s)}, Machines: []node.ID{1}}} }), "doubt: Liveness was not checked at the end of the run, because a server has lost"},
-		"a clock is behind":       {silent, func(r *Run) { r.Periods[0].ClocksCaughtUp = 20 * s }, "doubt: Liveness was not checked at the end of the run, because a clock"},
-		"the schedule is trusted": {silent, func(r *Run) { r.Periods[0].ClocksCaughtUp, r.TrustsSchedule = 20*s, true }, "outage: "},
+		"one timeout before Due":         {unlucky, func(r *Run) { r.Due = 8 * s }, "resumed"},
+		"early operation still pending":  {[]workload.Operation{{Called: s, Ended: 9 * s, Operation: linearizability.Operation{Outcome: unknown}}}, usual, "outage: an operation issued at 1s still had no response"},
+		"all operations rejected":        {calls(5*s, 6*s, rejected, rejected), usual, "outage: all 10 operations"},
+		"writes rejected":                {readOnly, usual, "outage: all writes"},
+		"rejections allowed":             {readOnly, func(r *Run) { r.ForbidsRefusal = false }, "doubt: All writes"},
+		"clients stop too soon":          {nil, usual, "doubt: Liveness was not checked at the end of the run, because the clients stop"},
+		"quorum responds":                {unlucky, keepDown(1, 2), "resumed"},
+		"quorum never responds":          {silent, keepDown(1, 2), "outage: an operation issued at 5s did not succeed, nor did any later operation up to 14s, although S1+S2"},
+		"quorum serves only reads":       {calls(5*s, 12*s+s/20, ok, unknown), keepDown(1, 2), "outage: an operation issued at 5.1s did not succeed, nor did any later write"},
+		"no quorum":                      {silent, keepDown(1), "doubt: Liveness was not checked at the end of the run, because too few"},
+		"spare is not a member":          {silent, keepDown(1, 4), "doubt: Liveness was not checked at the end of the run, because too few"},
+		"faulty periods are not checked": {silent, both(keepDown(1, 2), func(r *Run) { r.WhileFaulty = NoPeriod }), "doubt: "},
+		"too few client retries":         {silent, both(keepDown(1, 2), func(r *Run) { r.Try = s }), "slow: "},
+		"members may be down":            {silent, both(keepDown(1, 2), func(r *Run) { r.Changes = []Members{{[]node.ID{2, 3}, 2}} }), "doubt: Liveness was not checked at the end of the run, because a fault never ends, and the membership"},
+		"required servers are unknown":   {silent, both(keepDown(1, 2), func(r *Run) { r.NeedsUnknown = true }), "doubt: Liveness was not checked at the end of the run, because a fault never ends, and the service"},
+		"data is lost":                   {silent, both(keepDown(1, 2), func(r *Run) { r.Hits = []sim.Hit{{Fault: sim.Wipe{Span: sim.Between(0, s)}, Machines: []node.ID{1}}} }), "doubt: Liveness was not checked at the end of the run, because a server has lost"},
+		"a clock is behind":              {silent, func(r *Run) { r.Periods[0].ClocksCaughtUp = 20 * s }, "doubt: Liveness was not checked at the end of the run, because a clock"},
+		"the schedule is trusted":        {silent, func(r *Run) { r.Periods[0].ClocksCaughtUp, r.TrustsSchedule = 20*s, true }, "outage: "},
 	} {
 		r := crashedRun()
 		r.Operations = slices.Concat(early, c.operations)
@@ -130,7 +132,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-func TestSchedulesOfLongerRuns(t *testing.T) {
+func TestRelievedAndFrozenSchedules(t *testing.T) {
 	cut := func(start, end time.Duration) sim.Fault {
 		return sim.Partition{Span: sim.Between(start, end), Side: "S1"}
 	}

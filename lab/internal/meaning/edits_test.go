@@ -26,7 +26,8 @@ const second, milli = time.Second, time.Millisecond
 // edit is one way to change a scenario.
 type edit struct {
 	name string
-	// things are what it changes. Edits commute unless they have one in common.
+	// things lists the fields and settings that the edit changes. Two edits must commute if their
+	// lists do not overlap.
 	things []string
 	apply  func(s lab.Scenario) (lab.Scenario, error)
 }
@@ -44,13 +45,14 @@ var (
 	otherFault = sim.Pause{Span: sim.Between(1200*milli, 1400*milli), Target: "S2"}
 )
 
-// lighter has settings that make two named scenarios cheap.
+// lighter lists the settings that make two built-in scenarios cheap to run.
 var lighter = map[string][]string{
 	"lossy":          {"servers=3", "duration=3s"},
 	"queue-failover": {"servers=3", "duration=3s", "publish-rate=10"},
 }
 
-// bases returns a key-value and a queue scenario as users write them, and one of each with a name.
+// bases returns the scenarios that the tests edit: a user-defined and a built-in scenario for both
+// the key-value store and the queue.
 func bases(t *testing.T) map[string]lab.Scenario {
 	queue := lab.Queues{"jobs": {Lease: 800 * milli}}.Scenario(
 		lab.Producer{Queue: "jobs", Rate: 15},
@@ -72,7 +74,7 @@ func bases(t *testing.T) map[string]lab.Scenario {
 	return all
 }
 
-// fieldOf has the field that a setting changes. An empty path means that there is none.
+// fieldOf maps each setting to the Scenario field that it changes, or to "" if there is no such field.
 var fieldOf = map[string]string{
 	"servers": "Servers", "duration": "Duration", "faults": "Faults",
 	"latency": "World", "loss": "World", "sync": "World", "cpu": "World", "regions": "World",
@@ -88,13 +90,13 @@ var fieldOf = map[string]string{
 func settingEdit(setting string) edit {
 	name, _, _ := strings.Cut(setting, "=")
 	things := []string{name}
-	if name == "burst" { // it lengthens the run
+	if name == "burst" { // a burst also lengthens the run
 		things = append(things, "duration")
 	}
 	return edit{setting, things, func(s lab.Scenario) (lab.Scenario, error) { return s.With(setting) }}
 }
 
-// settingEdits returns each example of each setting that suits a scenario.
+// settingEdits returns an edit for every example value of every setting that applies to s.
 func settingEdits(s lab.Scenario) (all []edit) {
 	for _, setting := range s.Settable() {
 		for _, value := range setting.Examples {
@@ -109,7 +111,8 @@ type noInvariants struct{}
 func (noInvariants) Check(node.ID, node.Handler) error { return nil }
 func (noInvariants) CheckAll() error                   { return nil }
 
-// harmless has a value for each field that doesn't choose what is tested.
+// harmless contains a valid non-zero value for each Scenario field, except the fields that select
+// the system under test.
 var harmless = lab.Scenario{
 	Name: "steady", Title: "title", Story: "story", Flags: " --flag", Config: "config", DiagramFrom: second,
 	Servers: 5, Spares: 1, Roam: true, Seeds: 2,
@@ -130,16 +133,16 @@ var harmless = lab.Scenario{
 	Set:        map[string]string{"loss": "0"},
 }
 
-// fieldEdits returns an assignment to each field.
+// fieldEdits returns an edit for each field, which assigns that field's value from harmless.
 func fieldEdits(t *testing.T, s lab.Scenario) (all []edit) {
 	for field, value := range reflect.ValueOf(harmless).Fields() {
 		isLoad := field.Name == "Workload" || field.Name == "Clients"
 		if !field.IsExported() || slices.Contains([]string{"Vary", "Server", "Protocols", "WantViolation"}, field.Name) || isLoad && s.Workload.Driver != nil {
 			continue
 		}
-		require.False(t, value.IsZero(), "give the field %s a value in harmless", field.Name)
+		require.False(t, value.IsZero(), "set the %s field in harmless", field.Name)
 		things := []string{field.Name}
-		if field.Name == "Schedule" { // WithFaults replaces both
+		if field.Name == "Schedule" { // WithFaults replaces both Schedule and Faults
 			things = append(things, "Faults", "faults")
 		}
 		if field.Name == "Set" {
@@ -158,13 +161,13 @@ func fieldEdits(t *testing.T, s lab.Scenario) (all []edit) {
 	return all
 }
 
-// methodEdits returns a call of each method whose name begins with With.
+// methodEdits returns an edit for each Scenario method whose name begins with "With".
 func methodEdits(t *testing.T) (all []edit) {
 	file := filepath.Join(t.TempDir(), "faults.json")
 	text, err := json.Marshal(sim.Schedule{otherFault})
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(file, text, 0o644))
-	ofFaults := []string{"faults", "duration"} // they lengthen the run
+	ofFaults := []string{"faults", "duration"} // adding faults can also lengthen the run
 	calls := map[string]struct {
 		things    []string
 		arguments []any
@@ -185,7 +188,7 @@ func methodEdits(t *testing.T) (all []edit) {
 		if !strings.HasPrefix(method.Name, "With") {
 			continue
 		}
-		require.True(t, known, "add a call of %s", method.Name)
+		require.True(t, known, "add %s to the calls table", method.Name)
 		all = append(all, edit{method.Name, append(call.things, method.Name), func(s lab.Scenario) (lab.Scenario, error) {
 			arguments := []reflect.Value{reflect.ValueOf(s)}
 			for _, argument := range call.arguments {
@@ -203,7 +206,8 @@ func allEdits(t *testing.T, s lab.Scenario) []edit {
 	return slices.Concat(fieldEdits(t, s), methodEdits(t), settingEdits(s))
 }
 
-// pairsOf returns random pairs of edits of different things. Half of them have a field or a method.
+// pairsOf returns random pairs of edits that do not overlap. At least half of the pairs include a
+// field assignment or a method call.
 func pairsOf(t *testing.T, s lab.Scenario, count int) (pairs [][2]edit) {
 	all, others := allEdits(t, s), slices.Concat(fieldEdits(t, s), methodEdits(t))
 	r := rand.New(rand.NewPCG(1, uint64(len(all))))
@@ -229,7 +233,7 @@ func both(a, b edit) edit {
 	}}
 }
 
-// singlesAndPairs returns a sample of all single edits, and of random pairs.
+// singlesAndPairs returns a sample drawn from all single edits and 60 random pairs of edits.
 func singlesAndPairs(t *testing.T, s lab.Scenario) []edit {
 	all := allEdits(t, s)
 	for _, pair := range pairsOf(t, s, 60) {
@@ -247,7 +251,7 @@ func sampled[T any](cases []T) (sample []T) {
 	return sample
 }
 
-// forEdits starts a subtest for each edit. It skips those that are refused, because two values conflict.
+// forEdits runs a subtest for each edit, skipping edits that are rejected because two values conflict.
 func forEdits(t *testing.T, s lab.Scenario, edits []edit, test func(*testing.T, edit, lab.Scenario)) {
 	for _, e := range edits {
 		t.Run(e.name, func(t *testing.T) {

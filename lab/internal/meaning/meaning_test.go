@@ -22,7 +22,8 @@ import (
 	"quorumlab/sim"
 )
 
-// meaning is what must not depend on how a scenario is written: its events, and its checks.
+// meaning summarises a run's events and checks, neither of which may depend on how the scenario was
+// written.
 type meaning struct {
 	Fingerprint uint64
 	Duration    time.Duration
@@ -42,12 +43,12 @@ func meaningOf(r *lab.Result) meaning {
 	return meaning{r.Fingerprint, r.Scenario.Duration, r.Verdict, r.Failure, r.TooSlow != "", e.Resumed, len(e.Invariants), ""}
 }
 
-// runOf runs Paxos, which has all options.
+// runOf runs s on Paxos, because Paxos supports every option.
 func runOf(s lab.Scenario) meaning {
 	return meaningOf(lab.Run(s.WithChecker(linearizability.CheckerFast), lab.Paxos, 1))
 }
 
-func TestRenamingChangesNothing(t *testing.T) {
+func TestScenarioNameDoesNotAffectRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	forBases(t, func(t *testing.T, s lab.Scenario) {
 		edits := append(sampled(settingEdits(s)), settingEdit("loss=0"))
@@ -61,7 +62,7 @@ func TestRenamingChangesNothing(t *testing.T) {
 	})
 }
 
-func TestRestatingChangesNothing(t *testing.T) {
+func TestExplicitDefaultsDoNotAffectRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	common := "servers=3 duration=2s latency=lognormal(1ms,0.3) sync=lognormal(1ms,0.5) cpu=0s loss=0 regions=none leader=any " +
 		"election-timeout=150ms election-spread=150ms heartbeat=50ms reads=log write-quorum=majority batching=on pipelining=on pre-vote=on check-quorum=on " +
@@ -70,7 +71,7 @@ func TestRestatingChangesNothing(t *testing.T) {
 		"key-value": "clients=2 think=40ms client-backoff=0s deduplication=on",
 		"queue":     "publish-rate=15 consumers=1 work-time=10ms work-distribution=exponential prefetch=1 lease=800ms push=on burst=0",
 	}
-	// These have no value that a scenario has without them.
+	// These settings have no value that is equivalent to leaving them unset.
 	without := []string{"rate", "read-share", "value-size", "client-timeout", "retries", "queue-limit", "overflow"}
 	for name, settings := range own {
 		s := bases(t)[name]
@@ -80,7 +81,7 @@ func TestRestatingChangesNothing(t *testing.T) {
 		}
 		for _, setting := range s.Settable() {
 			isRestated := slices.ContainsFunc(edits, func(e edit) bool { return e.things[0] == setting.Name })
-			assert.True(t, isRestated || slices.Contains(without, setting.Name), "restate %s", setting.Name)
+			assert.True(t, isRestated || slices.Contains(without, setting.Name), "add the default value of %s to this test", setting.Name)
 		}
 		want := runOf(s)
 		forEdits(t, s, append(edits, restatedFields(s)...), func(t *testing.T, _ edit, edited lab.Scenario) {
@@ -89,7 +90,7 @@ func TestRestatingChangesNothing(t *testing.T) {
 	}
 }
 
-// restatedFields returns assignments of the values that the fields have in a run.
+// restatedFields returns edits that assign each field the value that it already has in a run.
 func restatedFields(s lab.Scenario) (all []edit) {
 	for field, value := range reflect.ValueOf(lab.Run(s, lab.Paxos, 1).Scenario).Fields() {
 		if field.IsExported() && !value.IsZero() {
@@ -102,7 +103,7 @@ func restatedFields(s lab.Scenario) (all []edit) {
 	return all
 }
 
-func TestSpellingsAgree(t *testing.T) {
+func TestAllWaysToApplySettingAreEquivalent(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, setting := range lab.AllSettings() {
 		assert.Contains(t, fieldOf, setting.Name)
@@ -116,11 +117,12 @@ func TestSpellingsAgree(t *testing.T) {
 			set.Set = map[string]string{name: value}
 			assert.Equal(t, want, runOf(set), "Set")
 
-			// A field can't tell a loss of zero from none, and only the first replaces that of lossy.
+			// In the World field, zero loss is indistinguishable from an unset value, so only the
+			// setting can override the loss of the lossy scenario.
 			if path := fieldOf[name]; path != "" && !(s.Name == "lossy" && e.name == "loss=0") {
 				field := s
 				reflect.ValueOf(&field).Elem().FieldByName(path).Set(reflect.ValueOf(with).FieldByName(path))
-				assert.Equal(t, want, runOf(field), "the field")
+				assert.Equal(t, want, runOf(field), "field assignment")
 			}
 			if s.Name != "" {
 				command, err := lookup.Scenario(s.Name, append(slices.Clip(lighter[s.Name]), e.name))
@@ -131,14 +133,14 @@ func TestSpellingsAgree(t *testing.T) {
 				require.NoError(t, err)
 				linked, _, err := link.Setting()
 				require.NoError(t, err)
-				assert.Equal(t, want, runOf(linked), "the link")
+				assert.Equal(t, want, runOf(linked), "link")
 			}
 		})
 	})
 }
 
-// The settings of a queue mean the same as the arguments of Queues.Scenario.
-func TestQueueSpellingsAgree(t *testing.T) {
+// Each queue setting must be equivalent to the corresponding argument of Queues.Scenario.
+func TestQueueSettingsMatchScenarioArguments(t *testing.T) {
 	testflags.OnlySlow(t)
 	type parts struct {
 		mq.QueueOptions
@@ -178,7 +180,7 @@ func TestEditsCommute(t *testing.T) {
 			forEdits(t, s, []edit{both(pair[0], pair[1])}, func(t *testing.T, _ edit, edited lab.Scenario) {
 				reversed, err := both(pair[1], pair[0]).apply(s)
 				if err != nil {
-					t.Skip(err) // the second value is valid only after the first
+					t.Skip(err) // one edit is valid only after the other
 				}
 				assert.Equal(t, runOf(edited), runOf(reversed))
 			})
@@ -186,8 +188,8 @@ func TestEditsCommute(t *testing.T) {
 	})
 }
 
-// Few pairs of settings have anything to do with each other, so a sample would miss them. This test
-// makes no runs, and so can try them all.
+// Few pairs of settings interact, so a sample would miss them. This test performs no runs, which
+// makes it cheap enough to try every pair.
 func TestAllSettingsCommute(t *testing.T) {
 	testflags.OnlySlow(t)
 	forBases(t, func(t *testing.T, s lab.Scenario) {
@@ -208,7 +210,8 @@ func TestAllSettingsCommute(t *testing.T) {
 	})
 }
 
-// seenBy returns the run of seed 1 that an entry point gives to Bites.
+// seenBy passes s to an entry point such as lab.Test, and returns the result that Bites receives for
+// seed 1.
 func seenBy(t *testing.T, s lab.Scenario, enter func(lab.Scenario)) *lab.Result {
 	var seen atomic.Pointer[lab.Result]
 	s.Protocols = []lab.Protocol{lab.Paxos}
@@ -229,13 +232,13 @@ func seenBy(t *testing.T, s lab.Scenario, enter func(lab.Scenario)) *lab.Result 
 func TestEntryPointsAgree(t *testing.T) {
 	testflags.OnlySlow(t)
 	forBases(t, func(t *testing.T, s lab.Scenario) {
-		s.Transfers = time.Hour // for TransfersUntil
+		s.Transfers = time.Hour // TransfersUntil requires Transfers
 		forEdits(t, s, sampled(allEdits(t, s)), func(t *testing.T, _ edit, s lab.Scenario) {
 			s = s.WithChecker(linearizability.CheckerFast)
 			r := lab.Run(s, lab.Paxos, 1)
 			if r.Verdict != linearizability.VerdictOK {
 				require.NotEmpty(t, r.TooSlow, "%v %v", r.Violation, r.Err)
-				t.Skip("a test would have no verdict")
+				t.Skip("the run is too slow for lab.Test to reach a verdict")
 			}
 			want := meaningOf(r)
 			assert.Equal(t, want, meaningOf(seenBy(t, s, func(s lab.Scenario) { lab.Test(t, s) })), "Test")
@@ -243,7 +246,7 @@ func TestEntryPointsAgree(t *testing.T) {
 			recorded, _ := lab.Record(s, lab.Paxos, 1)
 			assert.Equal(t, want, meaningOf(recorded), "the player")
 
-			// These two add no time for recovery.
+			// Studies and replays add no recovery time, so compare only their events.
 			studied := seenBy(t, s, func(s lab.Scenario) {
 				_, err := study.Run(t.Context(), study.Study{Scenario: s, Seeds: study.FewestSeeds}, 1, nil)
 				require.NoError(t, err)
@@ -255,8 +258,9 @@ func TestEntryPointsAgree(t *testing.T) {
 	})
 }
 
-// A test without Faults draws the same swarm for With as for Set.
-func TestSettingsKeepTheSwarm(t *testing.T) {
+// A test that specifies no faults must generate the same swarm whether a setting comes from With or
+// from Set.
+func TestWithAndSetGenerateSameSwarm(t *testing.T) {
 	testflags.OnlySlow(t)
 	edits := append(sampled(settingEdits(lab.Scenario{})), settingEdit("servers=3"), settingEdit("crash=off"))
 	edits = slices.DeleteFunc(edits, func(e edit) bool { return e.changes("faults", "leader", "write-quorum") })
@@ -269,7 +273,7 @@ func TestSettingsKeepTheSwarm(t *testing.T) {
 	})
 }
 
-func TestLaterEditsWinOverSet(t *testing.T) {
+func TestLaterEditsOverrideSet(t *testing.T) {
 	s, err := lab.Scenario{Set: map[string]string{"servers": "5", "faults": "none", "duration": "1s"}}.With("servers=4")
 	require.NoError(t, err)
 	s = s.WithFaults(sim.Schedule{shortCrash})
@@ -307,7 +311,7 @@ func varying(s lab.Scenario) lab.Scenario {
 	return lab.Scenario{Vary: func(uint64) lab.Scenario { return s }}
 }
 
-func TestVaryLosesNothingSilently(t *testing.T) {
+func TestVaryReportsIgnoredFields(t *testing.T) {
 	testflags.OnlySlow(t)
 	forBases(t, func(t *testing.T, s lab.Scenario) {
 		assert.Equal(t, runOf(s), runOf(varying(varying(s))))
@@ -323,14 +327,15 @@ func TestVaryLosesNothingSilently(t *testing.T) {
 	})
 }
 
-func TestNegativeLoadIsRefused(t *testing.T) {
+func TestNegativeLoadIsRejected(t *testing.T) {
 	for field, load := range map[string]lab.Load{"rate": {Rate: -1}, "sessions": {Sessions: -1}, "think": {Sessions: 1, Think: -1}} {
 		assert.ErrorContains(t, lab.Run(lab.Scenario{Clients: []lab.Load{load}}, lab.Raft, 1).Err, field)
 	}
 }
 
-// The comment of With describes this limit and the workaround.
-func TestAssigningTheShownValue(t *testing.T) {
+// Assigning a field the value that it already contains has no effect. The doc comment of
+// Scenario.With describes this limitation and its workaround.
+func TestAssigningCurrentValueHasNoEffect(t *testing.T) {
 	duration := func(settings ...string) time.Duration {
 		s, err := lab.Scenario{Clients: []lab.Load{{Rate: 1}}, Schedule: sim.Schedule{}}.With(settings...)
 		require.NoError(t, err)

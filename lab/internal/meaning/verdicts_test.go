@@ -21,7 +21,7 @@ import (
 	"quorumlab/sim"
 )
 
-// flawed is a server of Raft with one of several flaws, which begin at flawsBegin.
+// flawed is a Raft server with the named bug, which becomes active at flawsBegin.
 type flawed struct {
 	*raft.Server
 	env  node.Env
@@ -52,7 +52,7 @@ func (s *flawed) Leads() (uint64, bool) {
 	return term, leads || s.has("two leaders")
 }
 
-// flawedMachine leaves out every third command on some servers.
+// flawedMachine is a state machine that discards every third command if skips returns true.
 type flawedMachine struct {
 	rsm.StateMachine
 	fresh   func() rsm.StateMachine
@@ -68,7 +68,8 @@ func (m *flawedMachine) Apply(command []byte) []byte {
 	return m.StateMachine.Apply(command)
 }
 
-// withFlaw returns a protocol without invariants of its own, so only the lab's checks can notice the flaw.
+// withFlaw returns a protocol with the named bug. The protocol defines no invariants, so only package
+// lab's generic checks can detect the bug.
 func withFlaw(flaw string) lab.Protocol {
 	server := func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory {
 		return func(env node.Env) node.Handler {
@@ -85,7 +86,8 @@ func withFlaw(flaw string) lab.Protocol {
 	return lab.Protocol{Name: "flawed", Server: server}
 }
 
-// hides reports whether an edit names the check that finds a flaw, or takes away what the flaw needs.
+// hides reports whether an edit legitimately hides a bug, either by disabling the check that detects
+// it or by removing the operations that trigger it.
 func hides(e edit, flaw string) bool {
 	switch flaw {
 	case "hangs":
@@ -102,7 +104,7 @@ var mildFaults = []string{
 	"crash,start=1s,target=S2;disturbance,start=1s,loss=0.1",
 }
 
-// hardEdits make a correct cluster slow, or make it hard to see that it works.
+// hardEdits returns edits that slow down a correct cluster, or make its progress hard to observe.
 func hardEdits() (all []edit) {
 	for setting := range strings.FieldsSeq("latency=200ms loss=0.3 cpu=3ms sync=200ms election-timeout=5s heartbeat=140ms " +
 		"rate=0.5 think=5s client-timeout=3ms duration=100ms work-time=300ms") {
@@ -114,7 +116,7 @@ func hardEdits() (all []edit) {
 	return all
 }
 
-func TestNoEditHidesAFlaw(t *testing.T) {
+func TestScenarioEditsDoNotHideBugs(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, name := range []string{"key-value", "queue"} {
 		for _, flaw := range []string{"hangs", "diverges", "loses writes", "two leaders"} {
@@ -128,16 +130,16 @@ func TestNoEditHidesAFlaw(t *testing.T) {
 				forEdits(t, s, edits, func(t *testing.T, _ edit, s lab.Scenario) {
 					r := lab.Run(s, withFlaw(flaw), 1)
 					require.Equal(t, linearizability.VerdictViolation, r.Verdict, "%v %v %v", r.TooSlow, r.Err, r.Evidence().Notes)
-					assert.Equal(t, r.Failure, r.Freeze().Run(s, withFlaw(flaw)).Failure, "its replay")
+					assert.Equal(t, r.Failure, r.Freeze().Run(s, withFlaw(flaw)).Failure, "the replay must fail in the same way")
 					recorded, _ := lab.Record(s, withFlaw(flaw), 1)
-					assert.Equal(t, r.Violation, recorded.Violation, "the player")
+					assert.Equal(t, r.Violation, recorded.Violation, "the player's recording must fail in the same way")
 				})
 			})
 		}
 	}
 }
 
-func TestNoEditAccusesRaftOrPaxos(t *testing.T) {
+func TestScenarioEditsDoNotFailRaftOrPaxos(t *testing.T) {
 	testflags.OnlySlow(t)
 	hard := hardEdits()
 	for setting := range strings.FieldsSeq("faults=crash,start=20s,target=leader faults=crash,start=1s,end=40s,target=all " +
@@ -147,13 +149,13 @@ func TestNoEditAccusesRaftOrPaxos(t *testing.T) {
 	forBases(t, func(t *testing.T, s lab.Scenario) {
 		extreme := slices.Clone(hard)
 		for i, pair := range pairsOf(t, s, 3*len(hard)) {
-			if !pair[0].changes("Due") { // the user's own limit is never excused
+			if !pair[0].changes("Due") { // an explicit deadline is enforced even if no protocol could meet it
 				extreme = append(extreme, both(pair[0], hard[i%len(hard)]))
 			}
 		}
 		forEdits(t, s, slices.Concat(singlesAndPairs(t, s), sampled(extreme), methodEdits(t)[:1]), func(t *testing.T, e edit, s lab.Scenario) {
 			if s.Name == "lossy" && strings.Contains(e.name, "latency=2s") {
-				testflags.OnlyExhaustive(t) // thousands of requests wait at once
+				testflags.OnlyExhaustive(t) // slow, because thousands of requests are pending concurrently
 			}
 			for _, p := range lab.Protocols() {
 				r := lab.Run(s.WithChecker(linearizability.CheckerFast), p, uint64(len(e.name)))
@@ -167,8 +169,9 @@ func TestNoEditAccusesRaftOrPaxos(t *testing.T) {
 	})
 }
 
-// Viewstamped Replication stands for a user's correct protocol. Unlike ours, it never adapts its timeouts.
-func TestNoEditAccusesFixedTimeouts(t *testing.T) {
+// Viewstamped Replication serves as an example of a user's correct protocol. Unlike the built-in
+// protocols, it never adapts its timeouts.
+func TestScenarioEditsDoNotFailFixedTimeoutProtocol(t *testing.T) {
 	testflags.OnlySlow(t)
 	viewstamped := lab.Protocol{
 		Name: "vr", Guarantees: lab.Guarantees{NoDisk: true},
@@ -186,13 +189,14 @@ func TestNoEditAccusesFixedTimeouts(t *testing.T) {
 }
 
 // A correct server need not redirect clients.
-func TestSilentFollowersAreNotAccused(t *testing.T) {
+func TestFollowersMayIgnoreClientRequests(t *testing.T) {
 	s := lab.Scenario{Servers: 5, Roam: true, Duration: time.Minute, Clients: []lab.Load{{Sessions: 1, Think: 50 * milli}}}
 	assert.Empty(t, lab.Run(s, withFlaw("silent followers"), 1).Violation)
 }
 
-// Neither demanding values nor an endless fault elsewhere excuse a part of the service that has stopped.
-func TestPartialStandstill(t *testing.T) {
+// If part of the service stalls, the run must fail even with demanding settings or an unrelated
+// permanent fault.
+func TestPartialStallIsDetected(t *testing.T) {
 	testflags.OnlySlow(t)
 	for flaw, settings := range map[string][]string{
 		"refuses writes": {"batching=off", "retries=0", "latency=50ms", "loss=6%"},
@@ -208,7 +212,7 @@ func TestPartialStandstill(t *testing.T) {
 	}
 }
 
-// opaque returns a protocol whose servers reveal nothing, so only their clients can notice a flaw.
+// opaque returns a protocol whose servers expose no internal state, so only clients can observe a bug.
 func opaque(p lab.Protocol) lab.Protocol {
 	inner := p.Server
 	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory {
@@ -219,7 +223,7 @@ func opaque(p lab.Protocol) lab.Protocol {
 	return p
 }
 
-func TestNoEndlessFaultHidesAStandstill(t *testing.T) {
+func TestPermanentFaultsDoNotHideStall(t *testing.T) {
 	endless := append(slices.Clone(mildFaults),
 		"crash,start=1s,target=S2", "full-disk,start=1s,target=S2", "partition,start=1s,side=S2,other=C1",
 		"partition,start=1s,side=S2,other=S1", "clock-strobe,start=1s,target=S2,by=1ms,every=100ms",
@@ -245,8 +249,9 @@ func TestNoEndlessFaultHidesAStandstill(t *testing.T) {
 	})
 }
 
-// The first election takes longer than the run, so only a longer one has operations.
-func TestLateElectionHidesNoLostWrite(t *testing.T) {
+// The first election takes longer than the scenario's duration, so only the extended run of the
+// recovery check contains any operations.
+func TestLateElectionDoesNotHideLostWrite(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, settings := range []string{"latency=400ms", "election-timeout=5s faults=crash,start=1s,target=S2"} {
 		for _, safetyOnly := range []bool{false, true} {
@@ -259,13 +264,13 @@ func TestLateElectionHidesNoLostWrite(t *testing.T) {
 	}
 }
 
-func TestClientsWithoutCallsGiveNoVerdict(t *testing.T) {
+func TestRunWithoutOperationsHasNoVerdict(t *testing.T) {
 	s, err := lab.Scenario{Duration: second, Clients: []lab.Load{{Rate: 20}}}.With("faults=crash,start=1ms,target=C1")
 	require.NoError(t, err)
 	assert.False(t, evidence.Judge(lab.Run(s, lab.Raft, 1).Evidence(), evidence.Options{}).Passes())
 }
 
-func TestDueBlamesNoServerForAConsumer(t *testing.T) {
+func TestCrashedConsumerDoesNotViolateDeadline(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := bases(t)["queue"].With("faults=crash,start=1s,target=C2")
 	require.NoError(t, err)
@@ -273,8 +278,8 @@ func TestDueBlamesNoServerForAConsumer(t *testing.T) {
 	assert.Equal(t, linearizability.VerdictUnknown, lab.Run(s, lab.Raft, 1).Verdict)
 }
 
-// Where no protocol can work, a run can't tell whether this one could.
-func TestHopelessRunSaysSo(t *testing.T) {
+// If no protocol could make progress, the run must report that instead of a violation.
+func TestExtremeLossIsReportedAsTooSlow(t *testing.T) {
 	s, err := bases(t)["key-value"].With("loss=0.99")
 	require.NoError(t, err)
 	r := lab.Run(s, lab.Raft, 1)
@@ -283,17 +288,17 @@ func TestHopelessRunSaysSo(t *testing.T) {
 	assert.Zero(t, r.Evidence().Resumed)
 }
 
-func TestChangeThatNeverHappensIsReported(t *testing.T) {
+func TestRejectedMembershipChangeIsReported(t *testing.T) {
 	change := sim.Membership{Instant: sim.At(second), Members: "S1+S4+S5"}
 	for _, oneByOne := range []bool{false, true} {
 		s := bases(t)["key-value"].WithFaults(sim.Schedule{change})
-		s.Settings.OneByOne = oneByOne // Raft then refuses it
+		s.Settings.OneByOne = oneByOne // Raft then rejects a change of multiple servers
 		judged := evidence.Judge(lab.Run(s, lab.Raft, 1).Evidence(), evidence.Options{}).String()
 		assert.Equal(t, oneByOne, strings.Contains(judged, "never took effect"), judged)
 	}
 }
 
-func TestSwarmReportsChosenChanges(t *testing.T) {
+func TestSwarmReportsUnsupportedMembershipChanges(t *testing.T) {
 	swarm, err := lab.ByName("swarm")
 	require.NoError(t, err)
 	swarm, err = swarm.With("changes=1s", "duration=1s")
@@ -304,8 +309,8 @@ func TestSwarmReportsChosenChanges(t *testing.T) {
 	assert.ErrorContains(t, err, "often")
 }
 
-// A time of zero looks like no time at all, which would get a default.
-func TestSettingsOfZeroAreKept(t *testing.T) {
+// An explicit duration of zero must not be mistaken for an unset value and replaced by the default.
+func TestZeroDurationSettingsAreKept(t *testing.T) {
 	swarm, err := lab.ByName("swarm")
 	require.NoError(t, err)
 	scenarios := bases(t)
@@ -319,8 +324,9 @@ func TestSettingsOfZeroAreKept(t *testing.T) {
 	}
 }
 
-// A queue drains soon after its last fault, also if a server stays behind. Only the longer run shows that.
-func TestDrainedQueueStillNeedsItsRecovery(t *testing.T) {
+// A queue drains soon after the last fault even if one server stays behind, so only the extended run
+// of the recovery check can detect that server.
+func TestRecoveryIsCheckedAfterQueueDrains(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := bases(t)["queue"]
 	r := lab.Run(s, withFlaw("stays behind"), 1)
@@ -330,7 +336,8 @@ func TestDrainedQueueStillNeedsItsRecovery(t *testing.T) {
 	assert.Empty(t, short.Run(s, withFlaw("stays behind")).Violation)
 }
 
-// The run goes on after replicas have diverged, but its later events explain nothing.
+// The run continues after the replicas diverge, but the report omits the later events because they
+// do not explain the failure.
 func TestReportEndsWhereReplicasDiverge(t *testing.T) {
 	r := lab.Run(lab.Scenario{}, withFlaw("diverges"), 1)
 	require.Equal(t, lab.ReplicasAgree, r.Failure.Invariant)

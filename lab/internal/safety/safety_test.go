@@ -22,7 +22,7 @@ var properties = map[string][]string{
 	"paxos": {"Agreement"},
 }
 
-// state is a complete copy of a server that takes no snapshots.
+// state is a copy of a server's role, term and entire log. The server must not take snapshots.
 type state struct {
 	id                       node.ID
 	process                  node.Handler
@@ -115,7 +115,8 @@ func (c *comparison) Check(id node.ID, h node.Handler) error {
 	return nil
 }
 
-// compare runs a seed, and counts its violations in found. Without the oracle, it expects none.
+// compare runs a seed, requires the checks to agree with the oracle, and adds the violations to found.
+// If usesOracle is false, it requires that the checks find no violations.
 func compare(t *testing.T, s lab.Scenario, p lab.Protocol, seed uint64, usesOracle bool, found map[string]int) {
 	var all []*comparison
 	p.Invariants = func() lab.Invariants {
@@ -189,7 +190,8 @@ func (l *lastServer) Check(_ node.ID, h node.Handler) error {
 	return nil
 }
 
-// No fault makes a leader edit its log, so the test overwrites it with the leader of another cluster.
+// No fault can make a leader modify its log, so the test replaces the leader's state with that of
+// another cluster's leader.
 func TestLeaderAppendOnly(t *testing.T) {
 	leader := func(values ...string) raft.Server {
 		var last lastServer
@@ -211,7 +213,8 @@ func TestLeaderAppendOnly(t *testing.T) {
 	}
 }
 
-// Raft's properties compare different servers, but a Paxos slot has only one value whoever learns it.
+// Raft's safety properties compare different servers, so wiping the only server violates none of them.
+// Paxos's Agreement is violated, because a slot must keep its value even on a single server.
 func TestWipedSingleServer(t *testing.T) {
 	wipe := sim.Wipe{Span: sim.Between(time.Second, 1100*time.Millisecond), Target: sim.All}
 	s := lab.Scenario{Servers: 1, Duration: 3 * time.Second, Clients: []lab.Load{{Rate: 10}}, Schedule: sim.Schedule{wipe}, SafetyOnly: true}

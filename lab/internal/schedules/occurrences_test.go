@@ -16,7 +16,7 @@ func TestOccurrences(t *testing.T) {
 		{At: 5, Kind: causal.Crashed}, // before the fault
 		{At: 11, Kind: causal.LinksChanged, Cut: []causal.Link{a}},
 		{At: 12, Kind: causal.LinksChanged, Cut: []causal.Link{a, b}},
-		{At: 13, Kind: causal.LinksChanged, Cut: []causal.Link{b}}, // a repair
+		{At: 13, Kind: causal.LinksChanged, Cut: []causal.Link{b}}, // restores link a
 		{At: 14, Kind: causal.Paused},
 		{At: 14, Kind: causal.Crashed},
 		{At: 15, Kind: causal.Restarted},
@@ -30,7 +30,7 @@ func TestOccurrences(t *testing.T) {
 	assert.Empty(t, Occurrences(sim.Schedule{sim.Crash{Span: span}}, incidents, 30))
 }
 
-func TestRemovingAGap(t *testing.T) {
+func TestRemoveGapFromSchedule(t *testing.T) {
 	crash := func(start, end time.Duration) sim.Fault { return sim.Crash{Span: sim.Between(start, end)} }
 	before := sim.Schedule{crash(1, 5), crash(5, 15), crash(12, 18), crash(5, 30), crash(15, 30), crash(25, 0)}
 	after := sim.Schedule{crash(1, 5), crash(5, 10), crash(5, 20), crash(10, 20), crash(15, 0)}

@@ -9,8 +9,9 @@ import (
 	"quorumlab/rsm"
 )
 
-// TestInPieces: equal pieces share their memory, and all pieces together are the snapshot.
-func TestInPieces(t *testing.T) {
+// The pieces must concatenate to the full snapshot, and an unchanged piece must share its memory
+// with the previous snapshot.
+func TestSnapshotPiecesShareUnchangedData(t *testing.T) {
 	inner := rsm.NewKeyValue()
 	m := &InPieces{StateMachine: inner}
 	for _, key := range []string{"a", "b", "c", "d", "e", "f"} {

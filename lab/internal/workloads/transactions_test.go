@@ -9,7 +9,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-func TestModelOfTransactions(t *testing.T) {
+func TestTransactionModel(t *testing.T) {
 	const appends = `[["append","b",1],["append","a",2],["append","b",3],["append","a",4]]`
 	const reads = `[["r","a",null],["r","b",null],["r","c",null]]`
 	for answer, want := range map[string]linearizability.Verdict{
