@@ -12,17 +12,17 @@ import (
 	"quorumlab/rsm"
 )
 
-// pretender is a server that always claims to lead term 1.
-type pretender struct{ node.Handler }
+// falseLeader is a server that always claims to lead term 1.
+type falseLeader struct{ node.Handler }
 
-func (pretender) Leads() (uint64, bool) { return 1, true }
-func (pretender) Status() node.Status   { return node.Status{Term: 1} }
+func (falseLeader) Leads() (uint64, bool) { return 1, true }
+func (falseLeader) Status() node.Status   { return node.Status{Term: 1} }
 
 // pretendingRaft returns a protocol that violates OneLeaderPerTerm, but responds correctly.
 func pretendingRaft() Protocol {
 	return Protocol{Name: "pretending", Server: func(ids []node.ID, machine func() rsm.StateMachine, s Settings) node.Factory {
 		server := Raft.Server(ids, machine, s)
-		return func(env node.Env) node.Handler { return pretender{server(env)} }
+		return func(env node.Env) node.Handler { return falseLeader{server(env)} }
 	}}
 }
 

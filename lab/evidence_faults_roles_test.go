@@ -16,7 +16,7 @@ import (
 	"quorumlab/sim"
 )
 
-func lightly(faults ...sim.Fault) lab.Scenario {
+func withLightLoad(faults ...sim.Fault) lab.Scenario {
 	return lab.Scenario{Clients: []lab.Load{{Rate: 20}}, Schedule: faults}
 }
 
@@ -48,19 +48,19 @@ func TestIdenticalFaultsWithRandomTarget(t *testing.T) {
 		sim.Pause{Span: span, Target: sim.AnyOne},
 		sim.Partition{Span: span, Side: sim.Minority},
 	} {
-		assert.Empty(t, judge(lightly(f, f)).Missing, f)
-		drawn := lightly()
+		assert.Empty(t, judge(withLightLoad(f, f)).Missing, f)
+		drawn := withLightLoad()
 		drawn.Faults = listed(f, f)
 		assert.Contains(t, judge(drawn).String(), "Identical faults select the same servers", f)
 	}
 	crash := sim.Crash{Span: span, Target: sim.Follower}
-	assert.Contains(t, judge(lightly(crash, crash, crash)).String(), "no other server for it to target")
+	assert.Contains(t, judge(withLightLoad(crash, crash, crash)).String(), "no other server for it to target")
 }
 
 // leaderThenFollower returns a scenario that crashes the leader and then a follower. If the follower
 // is chosen without regard to the first fault, it may be the crashed leader.
 func leaderThenFollower() lab.Scenario {
-	return lightly(
+	return withLightLoad(
 		sim.Crash{Span: sim.Between(second, 3*second), Target: sim.Leader},
 		sim.Crash{Span: sim.Between(2*second, 3*second), Target: sim.Follower},
 	)
@@ -100,7 +100,7 @@ func TestShrinkingPreservesRoleAssignments(t *testing.T) {
 	pause := sim.Pause{Span: sim.Between(second, 2*second), Target: sim.Follower}
 	longer := sim.Pause{Span: sim.Between(second, 3*second), Target: sim.Follower}
 	cut := sim.Partition{Span: sim.Between(500*milli, 700*milli), Side: sim.Follower}
-	s := lightly(pause, longer, cut, sim.SlowCPU{Span: sim.Between(2500*milli, 3*second), Target: sim.HitBy(cut), PerMessage: sim.Constant(milli)})
+	s := withLightLoad(pause, longer, cut, sim.SlowCPU{Span: sim.Between(2500*milli, 3*second), Target: sim.HitBy(cut), PerMessage: sim.Constant(milli)})
 	s.Servers = 5
 	s.Duration = 3 * second
 	for seed := range uint64(4) {
@@ -124,7 +124,7 @@ func TestShrinkingPreservesRoleAssignments(t *testing.T) {
 
 func TestHitByTargetRespectsMaxDown(t *testing.T) {
 	cut := sim.Partition{Span: sim.Between(second, 2*second), Side: sim.Majority}
-	s := lightly(cut, sim.Crash{Span: sim.Between(3*second, 4*second), Target: sim.HitBy(cut)})
+	s := withLightLoad(cut, sim.Crash{Span: sim.Between(3*second, 4*second), Target: sim.HitBy(cut)})
 	assert.Equal(t, 2, lab.Run(s, lab.Raft, 1).Stats.Crashes)
 	s.Guarantees.MaxDown = 1
 	assert.Equal(t, 1, lab.Run(s, lab.Raft, 1).Stats.Crashes)
@@ -138,7 +138,7 @@ func TestExpectationsAcceptRegionAndHitByTargets(t *testing.T) {
 		"US":             `Region "US" contains no servers`,
 		"pause@1s":       "pause@1s did not affect any server",
 	} {
-		s := lightly(crash)
+		s := withLightLoad(crash)
 		s.Set = map[string]string{"regions": "A+B+JP/A+JP:4ms"}
 		s.Expect = []lab.Expectation{lab.CaughtUpBy(4*second, target)}
 		if r := lab.Run(s, lab.Raft, 1); why != "" {
@@ -169,7 +169,7 @@ func TestWipeIsReportedAsOutsideFaultModel(t *testing.T) {
 
 func TestLyingDiskIsReportedAsOutsideFaultModel(t *testing.T) {
 	lies := sim.LyingDisk{Span: sim.Between(second, 2*second), Target: sim.All}
-	s := lightly(lies, sim.Crash{Span: sim.Between(1900*milli, 2200*milli), Target: sim.All})
+	s := withLightLoad(lies, sim.Crash{Span: sim.Between(1900*milli, 2200*milli), Target: sim.All})
 	violations := 0
 	for seed := range uint64(4) {
 		if r := lab.Run(s, lab.Raft, seed); r.Violation != "" {
@@ -189,9 +189,9 @@ func TestAmbiguousHitByIsRejected(t *testing.T) {
 	short := sim.Crash{Span: sim.Between(second, 2*second), Target: sim.Follower}
 	long := sim.Crash{Span: sim.Between(second, 3*second), Target: sim.Follower}
 	pause := sim.Pause{Span: sim.Between(2500*milli, 3*second), Target: "S1+" + sim.HitBy(short)}
-	assert.ErrorContains(t, lab.Run(lightly(short, long, pause), lab.Raft, 1).Err, "cannot distinguish the faults")
+	assert.ErrorContains(t, lab.Run(withLightLoad(short, long, pause), lab.Raft, 1).Err, "cannot distinguish the faults")
 	assert.ErrorContains(t, lab.Run(expecting(lab.CaughtUpBy(3*second, sim.HitBy(long)), short, long), lab.Raft, 1).Err, "cannot distinguish the faults")
-	assert.NoError(t, lab.Run(lightly(short, short, pause), lab.Raft, 1).Err, "a reference to identical faults selects both, so it is not ambiguous")
+	assert.NoError(t, lab.Run(withLightLoad(short, short, pause), lab.Raft, 1).Err, "a reference to identical faults selects both, so it is not ambiguous")
 }
 
 // PowerCut is the example in docs/reference/plugins.md.

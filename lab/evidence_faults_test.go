@@ -28,9 +28,9 @@ const (
 	alwaysWorks     = "" // marks a kind of fault that cannot fail to take effect
 )
 
-// jobs specifies two sets of fields for each kind of fault: one with which the fault takes
+// faultCases specifies two sets of fields for each kind of fault: one with which the fault takes
 // effect, and one with which it cannot.
-var jobs = map[string]struct{ works, cannot string }{
+var faultCases = map[string]struct{ works, cannot string }{
 	"crash":                {"$span,target=leader", "$span,target=S2" + whileS2IsDown},
 	"pause":                {"$span,target=follower", "$span,target=S2" + whileS2IsDown},
 	"slow-cpu":             {"$span,target=one,perMessage=1ms", "$span,target=S2,perMessage=1ms" + whileS2IsDown},
@@ -75,8 +75,8 @@ var jobs = map[string]struct{ works, cannot string }{
 	"added":                {"at=2s", alwaysWorks},
 }
 
-// scenarioOfJob returns a scenario with a fault of the given kind and fields, and that fault's name.
-func scenarioOfJob(t *testing.T, kind, fields string) (Scenario, string) {
+// scenarioWithFaultKind returns a scenario with a fault of the given kind and fields, and that fault's name.
+func scenarioWithFaultKind(t *testing.T, kind, fields string) (Scenario, string) {
 	s := Scenario{Clients: []Load{{Rate: 50}}}
 	switch kind {
 	case "crash-point":
@@ -98,22 +98,22 @@ func TestEachFaultKindMustTakeEffect(t *testing.T) {
 	page, err := os.ReadFile("../docs/reference/faults.md")
 	require.NoError(t, err)
 	kinds := regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| `sim\\.").FindAllStringSubmatch(string(page), -1)
-	require.Len(t, kinds, len(jobs), "jobs must cover every kind in the manual's generated table")
+	require.Len(t, kinds, len(faultCases), "faultCases must cover every kind in the manual's generated table")
 	for _, match := range kinds {
 		kind := match[1]
-		require.Contains(t, jobs, kind)
+		require.Contains(t, faultCases, kind)
 		for _, p := range Protocols()[:testflags.SlowAmount(1, 2)] {
 			if kind == "stale-file" && p.Name != Raft.Name { // the case names a file that only Raft writes
 				continue
 			}
-			s, _ := scenarioOfJob(t, kind, jobs[kind].works)
+			s, _ := scenarioWithFaultKind(t, kind, faultCases[kind].works)
 			if j := RunSeeds(t.Context(), s, p, 1, 2, nil).Judgement; assert.NotNil(t, j, "%s on %s", kind, p.Name) {
 				assert.Empty(t, j.Missing, "%s on %s", kind, p.Name)
 			}
-			if jobs[kind].cannot == alwaysWorks {
+			if faultCases[kind].cannot == alwaysWorks {
 				continue
 			}
-			s, name := scenarioOfJob(t, kind, jobs[kind].cannot)
+			s, name := scenarioWithFaultKind(t, kind, faultCases[kind].cannot)
 			if j := RunSeeds(t.Context(), s, p, 1, 2, nil).Judgement; assert.NotNil(t, j, "%s on %s", kind, p.Name) {
 				assert.Contains(t, j.String(), `no verdict: The fault "`+name+`" never took effect. `, p.Name)
 			}

@@ -348,7 +348,7 @@ func (l lateRejecter) Receive(from node.ID, m node.Message) {
 	l.Handler.Receive(from, m)
 }
 
-func refusingLater(reads bool) Protocol {
+func rejectingLater(reads bool) Protocol {
 	p := Alone
 	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, settings Settings) node.Factory {
 		return func(env node.Env) node.Handler {
@@ -362,12 +362,12 @@ func TestRejectionsDoNotSatisfyLiveness(t *testing.T) {
 	for _, fault := range []string{"crash,start=1s,target=S2", "crash,start=1s,end=2s,target=S2"} {
 		s := smallWithFaults(t, fault)
 		s.Clients = []Load{{Rate: 50}}
-		assert.Contains(t, Run(s, refusingLater(false), 1).Violation, "all writes")
-		assert.Contains(t, Run(s, refusingLater(true), 1).Violation, "all reads")
+		assert.Contains(t, Run(s, rejectingLater(false), 1).Violation, "all writes")
+		assert.Contains(t, Run(s, rejectingLater(true), 1).Violation, "all reads")
 		s.Workload.Name = "renamed"
-		assert.Contains(t, Run(s, refusingLater(false), 1).Violation, "all writes")
+		assert.Contains(t, Run(s, rejectingLater(false), 1).Violation, "all writes")
 		s.Workload = Workload{Name: KeyValueWorkload(1, false).Name, Machine: s.Workload.Machine, Model: s.Workload.Model, Client: s.Workload.Client}
-		r := Run(s, refusingLater(false), 1)
+		r := Run(s, rejectingLater(false), 1)
 		assert.Empty(t, r.Violation)
 		assert.Zero(t, r.Evidence().Resumed)
 		assert.Contains(t, judgementOf(r), "All writes were rejected")

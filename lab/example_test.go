@@ -194,7 +194,7 @@ func ExampleProtocol() {
 // A script issues requests and injects faults one step at a time. The simulation advances whenever
 // the script waits.
 func ExampleNewScript() {
-	t := &told{} // in a real test, use the *testing.T
+	t := &errorRecorder{} // in a real test, use the *testing.T
 	s := lab.NewScript(t, lab.Raft, 5)
 	s.Put("x", "1")
 	s.Crash(sim.Leader)

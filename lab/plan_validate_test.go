@@ -51,7 +51,7 @@ func TestTooManyBoots(t *testing.T) {
 	for i := range maxBoots/3 + 1 {
 		crashes = append(crashes, fmt.Sprintf("crash,start=%dus,end=%dus,target=all", 2*i+1, 2*i+2))
 	}
-	_, p := underTest(t, func(*unruly, node.ID, rsm.Request) {})
+	_, p := misbehavingScenario(t, func(*unruly, node.ID, rsm.Request) {})
 	assertTooLarge(t, Run(withLimits(t, crashes...), p, 1), "machines booted more than 20000 times")
 }
 

@@ -287,7 +287,7 @@ func TestElectionReportStatesWhenLateRequestArrived(t *testing.T) {
 func TestScriptReportsShowMembership(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, p := range Protocols() {
-		report := onlyComplaint(t, Scenario{Servers: 5, Protocols: []Protocol{p}}, func(s *Script) {
+		report := onlyError(t, Scenario{Servers: 5, Protocols: []Protocol{p}}, func(s *Script) {
 			s.Put("x", "1")
 			s.ChangeMembership(1, 2, 3)
 			s.Wait(time.Second)
@@ -307,7 +307,7 @@ func TestScriptReportsShowMembership(t *testing.T) {
 
 func TestReportOfLateVotes(t *testing.T) {
 	testflags.OnlySlow(t)
-	report := onlyComplaint(t, Scenario{Servers: 7, Protocols: []Protocol{Raft}}, func(s *Script) {
+	report := onlyError(t, Scenario{Servers: 7, Protocols: []Protocol{Raft}}, func(s *Script) {
 		s.Put("x", "1")
 		s.Begin(sim.Filter{Types: "vote", Delay: sim.Constant(900 * time.Millisecond)})
 		s.CrashLeader()

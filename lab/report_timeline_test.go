@@ -93,8 +93,8 @@ func (c claim) check(sentence string, met map[string]int) (known, holds bool) {
 	return true, holds
 }
 
-// failingSomewhere returns p with an invariant that fails after the given number of handler calls.
-func failingSomewhere(p Protocol, calls int) Protocol {
+// failingAfterCalls returns p with an invariant that fails after the given number of handler calls.
+func failingAfterCalls(p Protocol, calls int) Protocol {
 	p.Invariants = func() Invariants { return &countdown{calls} }
 	return p
 }
@@ -142,7 +142,7 @@ func failingRuns(t *testing.T, p Protocol, seed uint64) []*Result {
 		return Run(s, p, seed)
 	}
 	runs := []*Result{
-		Run(short, failingSomewhere(p, 100+50*int(seed)), seed),
+		Run(short, failingAfterCalls(p, 100+50*int(seed)), seed),
 		Run(short, withoutDisk(p), seed),
 		Run(short.OutsideOnly(), withoutDisk(p), seed),
 		Run(short, Backup, seed),

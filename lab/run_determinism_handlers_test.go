@@ -23,7 +23,7 @@ func TestProveHandlersDetectsMisbehaviour(t *testing.T) {
 			u.env.Send(2, u.kept)
 		},
 	} {
-		s, p := underTest(t, misdeed)
+		s, p := misbehavingScenario(t, misdeed)
 		err := s.proveHandlers(p, 1, never, true)
 		if want == "" {
 			assert.NoError(t, err)
@@ -42,6 +42,6 @@ func (m *cachingMessage) Contents() []byte {
 }
 
 func TestProveHandlersAllowsCachingInMessages(t *testing.T) {
-	s, p := underTest(t, func(u *unruly, _ node.ID, _ rsm.Request) { u.env.Send(2, new(cachingMessage)) })
+	s, p := misbehavingScenario(t, func(u *unruly, _ node.ID, _ rsm.Request) { u.env.Send(2, new(cachingMessage)) })
 	assert.NoError(t, s.proveHandlers(p, 1, never, true))
 }

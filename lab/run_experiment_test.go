@@ -212,8 +212,8 @@ func masksOf(kind, mask, victim string) (hides, spares string) {
 // Each pair runs twice: once timed so that the fault is masked, and once so that it is not.
 func TestMaskedFaultsAreReported(t *testing.T) {
 	testflags.OnlySlow(t)
-	for _, kind := range slices.Sorted(maps.Keys(jobs)) {
-		if jobs[kind].cannot == alwaysWorks {
+	for _, kind := range slices.Sorted(maps.Keys(faultCases)) {
+		if faultCases[kind].cannot == alwaysWorks {
 			continue
 		}
 		c, found := maskable[kind]
@@ -223,7 +223,7 @@ func TestMaskedFaultsAreReported(t *testing.T) {
 			hides, spares := masksOf(kind, mask, c.victim)
 			for _, other := range []string{hides, spares} {
 				t.Run(kind+"/"+other, func(t *testing.T) {
-					s, name := scenarioOfJob(t, kind, fields+" "+other)
+					s, name := scenarioWithFaultKind(t, kind, fields+" "+other)
 					s.Duration = 7 * time.Second
 					s.outsideOnly = strings.Contains(kind+mask, "wipe") // a wiped server forgets its vote
 					s, err := s.With("leader=S1")

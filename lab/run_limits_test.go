@@ -46,8 +46,8 @@ func (u *unruly) Receive(from node.ID, m node.Message) {
 // must exceed the duration of any normal call, even on a busy host.
 const hangTimeout = time.Second
 
-// underTest returns the scenario that [Test] runs for a misbehaving server.
-func underTest(t *testing.T, misdeed func(u *unruly, from node.ID, r rsm.Request)) (Scenario, Protocol) {
+// misbehavingScenario returns the scenario that [Test] runs for a misbehaving server.
+func misbehavingScenario(t *testing.T, misdeed func(u *unruly, from node.ID, r rsm.Request)) (Scenario, Protocol) {
 	t.Helper()
 	s, err := Scenario{
 		Server: func(env node.Env) node.Handler { return &unruly{env: env, misdeed: misdeed, kept: new(noise)} },
@@ -63,7 +63,7 @@ func TestGuard(t *testing.T) {
 	testflags.OnlySlow(t)
 	var g *guard.Guard
 	guarded := func(l guard.Limits, misdeed func(u *unruly, from node.ID, r rsm.Request)) (*Result, error) {
-		s, p := underTest(t, misdeed)
+		s, p := misbehavingScenario(t, misdeed)
 		var r *Result
 		err := s.guarded(l, func(s Scenario) {
 			g = s.guard
@@ -96,11 +96,11 @@ func TestGuard(t *testing.T) {
 // outside a handler is passed back to the test's goroutine as an error.
 func TestGuardAppliesToReplays(t *testing.T) {
 	testflags.OnlySlow(t)
-	sound, p := underTest(t, func(*unruly, node.ID, rsm.Request) {})
+	sound, p := misbehavingScenario(t, func(*unruly, node.ID, rsm.Request) {})
 	frozen := Run(sound, p, 1).Freeze()
 	require.NotNil(t, frozen.Config)
 	never := make(chan int)
-	s, p := underTest(t, func(*unruly, node.ID, rsm.Request) { <-never })
+	s, p := misbehavingScenario(t, func(*unruly, node.ID, rsm.Request) { <-never })
 	err := s.guarded(guard.Limits{Call: hangTimeout, Memory: 1 << 60}, func(s Scenario) { frozen.Run(s, p) })
 	require.ErrorContains(t, err, "Handlers Return")
 

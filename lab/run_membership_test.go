@@ -165,7 +165,7 @@ func TestMembershipChangeRemovesLeader(t *testing.T) {
 }
 
 func TestRolesTrackMembershipDespiteLostResponse(t *testing.T) {
-	s := lightly(
+	s := withLightLoad(
 		sim.Filter{Types: "AdminReply", Drop: 1},
 		sim.Membership{Instant: sim.At(second), Members: "S3+S4+S5"},
 		sim.Pause{Span: seconds(2.5, 3), Target: sim.Followers},
@@ -190,7 +190,7 @@ func TestScriptRolesTrackMembership(t *testing.T) {
 
 func TestNoOpMembershipChangeIsNotCounted(t *testing.T) {
 	hits := func(servers int, at time.Duration, members sim.Target) int {
-		s := lightly(sim.Membership{Instant: sim.At(at), Members: members})
+		s := withLightLoad(sim.Membership{Instant: sim.At(at), Members: members})
 		s.Servers = servers
 		r := lab.Run(s, lab.Raft, 1)
 		require.Empty(t, r.Violation)
@@ -206,7 +206,7 @@ func TestNoOpMembershipChangeIsNotCounted(t *testing.T) {
 // files had no tracksMembers field.
 func TestOldReplayKeepsSpareServers(t *testing.T) {
 	crash := sim.Crash{Span: seconds(1, 2), Target: sim.Majority}
-	s := lightly(crash, growToFive)
+	s := withLightLoad(crash, growToFive)
 	data, err := json.Marshal(lab.Run(s, lab.Raft, 1).Freeze())
 	require.NoError(t, err)
 	var file map[string]any
@@ -227,7 +227,7 @@ func TestOldReplayKeepsSpareServers(t *testing.T) {
 
 func TestLivenessCountsFinalMembers(t *testing.T) {
 	notes := func(lost sim.Target) string {
-		s := lightly(sim.Membership{Instant: sim.At(second), Members: "S1"}, sim.Crash{Span: sim.Between(2*second, 0), Target: lost})
+		s := withLightLoad(sim.Membership{Instant: sim.At(second), Members: "S1"}, sim.Crash{Span: sim.Between(2*second, 0), Target: lost})
 		s.Duration = 12 * second
 		r := lab.Run(s, lab.Raft, 1)
 		require.Empty(t, r.Violation)

@@ -82,7 +82,7 @@ func TestMalformedResponseFailsRun(t *testing.T) {
 		"redirect to machine 99, which is not a server":       rsm.Reply{Status: rsm.NotLeader, Leader: 99},
 		`"garbage", which is not a valid response to write("`: rsm.Reply{Status: rsm.OK, Result: []byte("garbage")},
 	} {
-		s, p := underTest(t, func(u *unruly, from node.ID, r rsm.Request) {
+		s, p := misbehavingScenario(t, func(u *unruly, from node.ID, r rsm.Request) {
 			answer := answer
 			if reply, ok := answer.(rsm.Reply); ok {
 				reply.Client, reply.Sequence = r.Client, r.Sequence

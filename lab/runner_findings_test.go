@@ -221,7 +221,7 @@ func TestRejectedOperationIsNotCountedAsCompleted(t *testing.T) {
 
 // The -schedule flag accepts a replay's JSON as well as a file name.
 func TestScheduleFlagAcceptsInlineJSON(t *testing.T) {
-	s, p := underTest(t, func(*unruly, node.ID, rsm.Request) {})
+	s, p := misbehavingScenario(t, func(*unruly, node.ID, rsm.Request) {})
 	f := Run(s, p, 3).Freeze()
 	replay, err := s.applySchedule(oneLine(f))
 	require.NoError(t, err)
@@ -234,7 +234,7 @@ func TestReplayCommandRefersToSavedFile(t *testing.T) {
 	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} {
 		t.Setenv(name, t.TempDir())
 	}
-	s, p := underTest(t, func(*unruly, node.ID, rsm.Request) {})
+	s, p := misbehavingScenario(t, func(*unruly, node.ID, rsm.Request) {})
 	f := Run(s, p, 3).Freeze()
 	_, path, _ := strings.Cut(replayCommand("TestX/y", f), `quorumlab/lab -run '^TestX$/^y$' -schedule `)
 	replay, err := ReadReplayFile(strings.Trim(strings.TrimSuffix(path, " -artifacts"), `'"`))

@@ -117,7 +117,7 @@ func TestMemoryLimitFailsOnlyOffendingSeed(t *testing.T) {
 	for seed := range errs {
 		var kept [][]byte
 		var g *guard.Guard
-		s, p := underTest(t, func(*unruly, node.ID, rsm.Request) {
+		s, p := misbehavingScenario(t, func(*unruly, node.ID, rsm.Request) {
 			if seed == greedy && kept == nil {
 				kept = fill(g, l)
 			}

@@ -70,7 +70,7 @@ func violatingRaft(defects ...string) Protocol {
 		return func(env node.Env) node.Handler {
 			h := server(defectiveEnv{env, defects})
 			if slices.Contains(defects, OneLeaderPerTerm) {
-				return pretender{h}
+				return falseLeader{h}
 			}
 			return h
 		}

@@ -57,20 +57,20 @@ func TestNewMembersServeWithoutRemovedServers(t *testing.T) {
 	}
 }
 
-// told is a fake lab.T that records errors and cleanup functions instead of acting on them.
-type told struct {
+// errorRecorder is a fake lab.T that records errors and cleanup functions instead of acting on them.
+type errorRecorder struct {
 	complaints []string
 	ends       []func()
 }
 
-func (t *told) Helper() {}
-func (t *told) Errorf(format string, arguments ...any) {
+func (t *errorRecorder) Helper() {}
+func (t *errorRecorder) Errorf(format string, arguments ...any) {
 	t.complaints = append(t.complaints, fmt.Sprintf(format, arguments...))
 }
-func (t *told) Fatalf(format string, arguments ...any) { t.Errorf(format, arguments...) }
-func (t *told) Cleanup(end func())                     { t.ends = append(t.ends, end) }
+func (t *errorRecorder) Fatalf(format string, arguments ...any) { t.Errorf(format, arguments...) }
+func (t *errorRecorder) Cleanup(end func())                     { t.ends = append(t.ends, end) }
 
-func (t *told) end() string {
+func (t *errorRecorder) end() string {
 	for _, end := range t.ends {
 		end()
 	}
@@ -79,7 +79,7 @@ func (t *told) end() string {
 
 // A fault with an invalid target or parameter is reported as an error, and the script can continue.
 func TestScriptRejectsInvalidFaults(t *testing.T) {
-	heard := &told{}
+	heard := &errorRecorder{}
 	s := lab.NewScript(heard, lab.Raft, 3)
 	s.Crash("S4")
 	s.Cut("nobody")
@@ -94,7 +94,7 @@ func TestScriptRejectsInvalidFaults(t *testing.T) {
 // The naive primary-backup protocol loses acknowledged writes, which the script's final check must
 // report.
 func TestScriptChecksLinearizability(t *testing.T) {
-	heard := &told{}
+	heard := &errorRecorder{}
 	s := lab.NewScript(heard, primaryBackup, 3)
 	s.Put("x", "1")
 	s.Crash("S1")
@@ -109,7 +109,7 @@ func TestScriptChecksLinearizability(t *testing.T) {
 
 // Each misuse of a script must fail the test with an explanation.
 func TestScriptReportsMisuse(t *testing.T) {
-	heard := &told{}
+	heard := &errorRecorder{}
 	s := lab.NewScript(heard, lab.Raft, 3)
 	s.Client(7)
 	c := s.Client()
@@ -139,7 +139,7 @@ func TestScriptRequestFailsWhileClientIsDown(t *testing.T) {
 
 // To script your own implementation, you only need to provide a function that creates its servers.
 func ExampleScenario_Script() {
-	t := &told{} // in a real test, use the *testing.T
+	t := &errorRecorder{} // in a real test, use the *testing.T
 	s := lab.Scenario{
 		Servers: 3,
 		Server: func(env node.Env) node.Handler {
@@ -162,7 +162,7 @@ func ExampleScenario_Script() {
 // A queue without consensus loses a confirmed message when it restarts, which the script's final
 // check must report.
 func TestQueueScriptDetectsLostMessage(t *testing.T) {
-	heard := &told{}
+	heard := &errorRecorder{}
 	s := lab.Scenario{Protocols: []lab.Protocol{lab.Alone}, Workload: lab.Messaging{HashEvery: 1}.Workload()}.Script(heard)
 	_, err := lab.Ask(s, mq.DeclareQueue{Queue: "work"})
 	require.NoError(t, err)
@@ -192,7 +192,7 @@ func TestScriptHonoursFirstLeader(t *testing.T) {
 
 // namedTest is a fake lab.T that also has a name and an artifact directory, as testing.T does.
 type namedTest struct {
-	told
+	errorRecorder
 	dir string
 }
 

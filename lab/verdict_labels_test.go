@@ -78,7 +78,7 @@ func TestFailedExpectationUsesDisplayLabel(t *testing.T) {
 // location.
 func TestPanicLocationIsReportedAndPreserved(t *testing.T) {
 	testflags.OnlySlow(t)
-	s, p := underTest(t, func(u *unruly, _ node.ID, r rsm.Request) {
+	s, p := misbehavingScenario(t, func(u *unruly, _ node.ID, r rsm.Request) {
 		if u.kept.count++; u.kept.count > 3 {
 			var none *unruly
 			none.kept = nil
