@@ -11,17 +11,17 @@ import (
 
 var epoch = time.Now()
 
-// client is a handler that writes, reads and swaps values. It repeats each request until
-// it has the answer.
+// client is a handler that performs random reads and writes. It retries each request until
+// it receives a response.
 type client struct {
 	env     node.Env
 	number  int
-	left    int // number of operations
+	left    int // number of operations remaining
 	session rsm.Client
 	current linearizability.Operation
 	history linearizability.History
 	done    chan<- linearizability.History
-	step    func() // is called after each answer
+	step    func() // called after each completed operation
 }
 
 const retryTimer node.Timer = 0

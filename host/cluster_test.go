@@ -22,8 +22,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// patience is how long the tests wait for a condition. It only matters if they fail.
-const patience = 2 * time.Minute
+// waitTimeout is the timeout for conditions that the tests wait for. Only a failing test reaches it.
+const waitTimeout = 2 * time.Minute
 
 var servers = []node.ID{1, 2, 3}
 
@@ -36,16 +36,16 @@ var protocols = map[string]node.Factory{
 	},
 }
 
-// load is clients that work on a cluster.
-type load struct {
+// workload is a group of clients that send requests to a cluster.
+type workload struct {
 	clients  []*Server
 	answered atomic.Int64
 	done     chan linearizability.History
 }
 
-// startClients starts clients that perform this number of operations each.
-func startClients(t *testing.T, peers map[node.ID]string, clients, operations int) *load {
-	l := &load{done: make(chan linearizability.History, clients)}
+// startClients starts the clients, each of which performs the given number of operations.
+func startClients(t *testing.T, peers map[node.ID]string, clients, operations int) *workload {
+	l := &workload{done: make(chan linearizability.History, clients)}
 	for i := range clients {
 		s, err := Start(Config{ID: node.ID(1001 + i), Peers: peers, Log: testLog(t), Handler: func(env node.Env) node.Handler {
 			config := rsm.ClientConfig{Servers: servers, Timeout: 200 * time.Millisecond, Pause: 10 * time.Millisecond}
@@ -58,32 +58,32 @@ func startClients(t *testing.T, peers map[node.ID]string, clients, operations in
 	return l
 }
 
-// awaitAnswers waits until the clients have this number of answers.
-func (l *load) awaitAnswers(t *testing.T, number int64) {
-	require.Eventually(t, func() bool { return l.answered.Load() >= number }, patience, time.Millisecond)
+// awaitResponses waits until the clients have received the given number of responses in total.
+func (l *workload) awaitResponses(t *testing.T, number int64) {
+	require.Eventually(t, func() bool { return l.answered.Load() >= number }, waitTimeout, time.Millisecond)
 }
 
-// check waits for the clients and checks what they saw.
-func (l *load) check(t *testing.T, operations int) {
+// check waits for the clients to finish and checks that their history is linearizable.
+func (l *workload) check(t *testing.T, operations int) {
 	var history linearizability.History
 	for range l.clients {
 		select {
 		case h := <-l.done:
 			history = append(history, h...)
-		case <-time.After(patience):
-			require.Fail(t, "the clients don't get their answers", "%d so far", l.answered.Load())
+		case <-time.After(waitTimeout):
+			require.Fail(t, "timed out waiting for the clients' responses", "%d so far", l.answered.Load())
 		}
 	}
 	require.Len(t, history, operations)
-	report, err := linearizability.Check(linearizability.KeyValue(), history, patience)
+	report, err := linearizability.Check(linearizability.KeyValue(), history, waitTimeout)
 	require.NoError(t, err)
 	require.Equal(t, linearizability.VerdictOK, report.Verdict, report)
 }
 
 func testLog(t *testing.T) *slog.Logger { return slog.New(slog.NewTextHandler(t.Output(), nil)) }
 
-// TestCluster runs the protocols on real connections and files. One server stops while
-// clients work, and returns with its folder.
+// TestCluster runs Raft and Paxos on real connections and files. One server is stopped while
+// clients are sending requests, and is then restarted from its data directory.
 func TestCluster(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name, protocol := range protocols {
@@ -114,10 +114,10 @@ func TestCluster(t *testing.T) {
 			}()
 
 			l := startClients(t, peers, 4, 75)
-			l.awaitAnswers(t, 100)
+			l.awaitResponses(t, 100)
 			require.NoError(t, running[1].Stop())
-			assert.False(t, running[1].Do(func(node.Handler) {}), "a stopped server calls nothing")
-			l.awaitAnswers(t, 150)
+			assert.False(t, running[1].Do(func(node.Handler) {}), "Do must not run a function on a stopped server")
+			l.awaitResponses(t, 150)
 			reopened, err := Listen(peers[1])
 			require.NoError(t, err)
 			listeners[1] = reopened
@@ -128,8 +128,8 @@ func TestCluster(t *testing.T) {
 				require.True(t, running[id].Do(func(h node.Handler) { index = h.(node.StatusReporter).Status().Applied }))
 				return index
 			}
-			require.Eventually(t, func() bool { return applied(1) >= 300 && applied(1) == applied(2) }, patience, time.Millisecond,
-				"the server that was away catches up")
+			require.Eventually(t, func() bool { return applied(1) >= 300 && applied(1) == applied(2) }, waitTimeout, time.Millisecond,
+				"the restarted server must catch up")
 		})
 	}
 }

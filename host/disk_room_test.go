@@ -14,8 +14,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// TestSnapshotsWaitForRoom: a server goes on without a snapshot that would fill its disk.
-func TestSnapshotsWaitForRoom(t *testing.T) {
+// A server skips a snapshot that would fill its disk, and takes it once there is enough space.
+func TestSnapshotsWaitForDiskSpace(t *testing.T) {
 	var free atomic.Int64
 	diskSpace = func(string) (int64, int64) { return free.Load(), 1 << 30 }
 	defer func() { diskSpace = resources.DiskSpace }()
@@ -42,14 +42,14 @@ func TestSnapshotsWaitForRoom(t *testing.T) {
 		await := func(lacksRoom bool) {
 			require.Eventually(t, func() (done bool) {
 				s.Do(func(h node.Handler) {
-					h.(node.DisconnectHandler).Disconnected(0) // hastens the election
+					h.(node.DisconnectHandler).Disconnected(0) // triggers an early election
 					h.Receive(2, rsm.Request{Client: 1, Sequence: 1, Command: []byte("any")})
 					h.(snapshotter).TakeSnapshot()
 					length, _ = h.(snapshotter).SnapshotState()
 					done = s.machine.disk.LacksRoom() == lacksRoom && (lacksRoom || length > 0)
 				})
 				return done
-			}, patience, 5*time.Millisecond, name)
+			}, waitTimeout, 5*time.Millisecond, name)
 		}
 		free.Store(1)
 		await(true)

@@ -18,7 +18,7 @@ import (
 	"quorumlab/node"
 )
 
-// result is what a sync has reported.
+// result is the outcome of a sync.
 type result struct {
 	number node.Sync
 	err    error
@@ -31,7 +31,7 @@ func testDisk(t *testing.T, dir string) (*disk, chan result) {
 	return d, results
 }
 
-// contents reads all files of a disk.
+// contents returns the contents of every file on d, keyed by name.
 func contents(t *testing.T, d node.Disk) map[string]string {
 	all := make(map[string]string)
 	names, err := d.List()
@@ -44,8 +44,9 @@ func contents(t *testing.T, d node.Disk) map[string]string {
 	return all
 }
 
-// TestDisk compares a folder with a simple disk in memory. After each step, it also looks
-// at what would remain if the process were killed.
+// TestDisk applies random operations to a real directory and to an in-memory model, and
+// compares the two. After each step, it also checks the files that would remain if the
+// process were killed.
 func TestDisk(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := filepath.Join(t.TempDir(), "new", "folder")
@@ -53,7 +54,7 @@ func TestDisk(t *testing.T) {
 	model := new(fakedisk.Disk)
 	random := rand.New(rand.NewPCG(1, 2))
 	durable := map[string]string{}
-	earlier := map[string]map[string]bool{} // by file, its contents since the last sync; "-" if it didn't exist
+	earlier := map[string]map[string]bool{} // every version of each file since the last sync; "-" means missing
 	remember := func(now map[string]string) {
 		for i := range 4 {
 			name := fmt.Sprint("file-", i)
@@ -92,18 +93,18 @@ func TestDisk(t *testing.T) {
 			remember(now)
 		}
 		for name, left := range afterKill(t, dir) {
-			require.True(t, earlier[name][left], "step %d: %s has %q, which it never had since the last sync: %v", step, name, left, earlier[name])
+			require.True(t, earlier[name][left], "step %d: %s contains %q, which is none of its versions since the last sync: %v", step, name, left, earlier[name])
 		}
 	}
 	want := contents(t, d)
 	require.NoError(t, d.shutdown())
 	d, _ = testDisk(t, dir)
-	assert.Equal(t, want, contents(t, d), "shutting down keeps everything")
+	assert.Equal(t, want, contents(t, d), "a clean shutdown must preserve all writes")
 	require.NoError(t, d.shutdown())
 }
 
-// afterKill returns what a process that is killed now leaves of the files, and "-" for
-// missing ones. It leaves out the zeros that were reserved for more.
+// afterKill returns the file contents that would remain if the process were killed now, with
+// "-" for a missing file. It trims the trailing zeros that preallocation adds.
 func afterKill(t *testing.T, dir string) map[string]string {
 	left := make(map[string]string)
 	for i := range 4 {
@@ -118,8 +119,8 @@ func afterKill(t *testing.T, dir string) map[string]string {
 	return left
 }
 
-// TestSyncsAreGrouped: syncs that wait for the disk share the next one, and are reported
-// in order.
+// Syncs that are waiting for the disk are combined into the next fsync, and their completions
+// are reported in order.
 func TestSyncsAreGrouped(t *testing.T) {
 	d, results := testDisk(t, t.TempDir())
 	for i := range 50 {
@@ -133,11 +134,11 @@ func TestSyncsAreGrouped(t *testing.T) {
 	require.NoError(t, d.shutdown())
 }
 
-// TestFailedSync: after an error, no later sync may claim to have succeeded.
-func TestFailedSync(t *testing.T) {
+// Once a sync has failed, every later sync must fail too.
+func TestSyncFailureIsPermanent(t *testing.T) {
 	d, results := testDisk(t, t.TempDir())
 	require.NoError(t, d.Append("log", []byte("lost")))
-	require.NoError(t, d.next.written[0].handle.Close()) // makes its sync fail
+	require.NoError(t, d.next.written[0].handle.Close()) // causes the sync to fail
 	for range 2 {
 		d.Sync()
 		d.begin()
@@ -146,7 +147,7 @@ func TestFailedSync(t *testing.T) {
 	assert.ErrorIs(t, d.shutdown(), node.ErrIO)
 }
 
-func TestFolderOfAnotherServer(t *testing.T) {
+func TestOpenDiskRejectsOtherServersDirectory(t *testing.T) {
 	dir := t.TempDir()
 	d, _ := testDisk(t, dir)
 	_, err := openDisk(dir, 1, nil)

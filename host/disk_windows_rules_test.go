@@ -11,15 +11,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// All tests of this package run with the rule of Windows: a file that Go has opened can't be renamed,
-// replaced or removed.
+// All tests in this package run with the Windows restriction that an open file cannot be
+// renamed, replaced or removed.
 func init() {
 	var mu sync.Mutex
 	var opened []*os.File
 	requireClosed := func(paths ...string) error {
 		opened = slices.DeleteFunc(opened, func(f *os.File) bool { _, err := f.Stat(); return err != nil })
 		for _, f := range opened {
-			if slices.Contains(paths, f.Name()) { // an open file keeps its name
+			if slices.Contains(paths, f.Name()) { // f.Name is current, because open files are never renamed
 				return fmt.Errorf("%s is open", f.Name())
 			}
 		}
@@ -52,7 +52,8 @@ func init() {
 	}
 }
 
-// TestFilesInUseDuringSyncs uses files as logs and snapshots do, without waiting for the syncer.
+// TestFilesInUseDuringSyncs accesses files in the same pattern as the log and snapshots,
+// without waiting for pending syncs to complete.
 func TestFilesInUseDuringSyncs(t *testing.T) {
 	dir := t.TempDir()
 	d, results := testDisk(t, dir)

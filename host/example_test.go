@@ -10,8 +10,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// This server is a cluster by itself. For a larger one, give each server the list of all
-// IDs, and the addresses of the others in Peers.
+// This example starts a single-server cluster. For a larger cluster, configure each server
+// with the list of all IDs, and put the other servers' addresses in Peers.
 func ExampleStart() {
 	dir, err := os.MkdirTemp("", "server")
 	if err != nil {

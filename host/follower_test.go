@@ -12,7 +12,7 @@ import (
 	"quorumlab/node"
 )
 
-// followingProbe is a probe that implements follower.
+// followingProbe is a probe that implements the follower interface.
 type followingProbe struct {
 	probe
 	alive chan node.ID
@@ -30,7 +30,7 @@ func startFollower(t *testing.T, c Config) (*Server, *followingProbe) {
 	return s, p
 }
 
-func TestBusyHandlerShowsThatItIsAlive(t *testing.T) {
+func TestPeersSeeBusyServerAsAlive(t *testing.T) {
 	t.Parallel()
 	listeners := map[node.ID]net.Listener{1: testport.Listen(t), 2: testport.Listen(t)}
 	peers := map[node.ID]string{1: listeners[1].Addr().String(), 2: listeners[2].Addr().String()}
@@ -40,13 +40,13 @@ func TestBusyHandlerShowsThatItIsAlive(t *testing.T) {
 		select {
 		case peer := <-p.alive:
 			assert.EqualValues(t, 1, peer)
-		case <-time.After(patience):
-			assert.Fail(t, "no sign of life")
+		case <-time.After(waitTimeout):
+			assert.Fail(t, "the follower was not notified that the busy leader is alive")
 		}
 	})
 }
 
-func TestLeaderTimerStandsStillDuringLongCalls(t *testing.T) {
+func TestLeaderTimerPausesDuringLongCalls(t *testing.T) {
 	t.Parallel()
 	s, p := startFollower(t, Config{ID: 1})
 	s.Do(func(node.Handler) {

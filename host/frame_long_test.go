@@ -11,7 +11,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// A long message needs its memory once, and the next one doesn't overwrite it.
+// Reading a large message must not allocate extra copies of it, and reading the next message
+// must not overwrite the first.
 func TestLongFramesAreNotCopied(t *testing.T) {
 	testflags.OnlySlow(t)
 	const length = 8 << 20

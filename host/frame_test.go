@@ -29,8 +29,8 @@ func encoded(t testing.TB, types *messageTypes, m node.Message) []byte {
 	return sent.Bytes()
 }
 
-// TestDamagedFrame: no changed bit and no cut goes unnoticed.
-func TestDamagedFrame(t *testing.T) {
+// The reader must detect every single-bit flip and every truncation.
+func TestCorruptFrameIsDetected(t *testing.T) {
 	types, err := newMessageTypes(Config{})
 	require.NoError(t, err)
 	sent := encoded(t, types, appendEntries)
@@ -46,7 +46,7 @@ func TestDamagedFrame(t *testing.T) {
 	}
 }
 
-func TestForeignFrame(t *testing.T) {
+func TestInvalidFrameErrors(t *testing.T) {
 	types, err := newMessageTypes(Config{})
 	require.NoError(t, err)
 	sent := encoded(t, types, appendEntries)
@@ -54,8 +54,8 @@ func TestForeignFrame(t *testing.T) {
 		"using a different protocol":                    func(b []byte) { copy(b, "GET / HTTP/1.1\r\n") },
 		"uses message format version 9":                 func(b []byte) { b[3] = 9 },
 		"4294967295 bytes exceeds the limit":            func(b []byte) { copy(b[8:], "\xff\xff\xff\xff") },
-		"unknown message type 00000000":                 func(b []byte) { clear(b[20:24]); sign(b) },
-		"raft.AppendEntries: cbor decode error [pos 1]": func(b []byte) { b[24] = 0xff; sign(b) },
+		"unknown message type 00000000":                 func(b []byte) { clear(b[20:24]); fixChecksum(b) },
+		"raft.AppendEntries: cbor decode error [pos 1]": func(b []byte) { b[24] = 0xff; fixChecksum(b) },
 	} {
 		changed := bytes.Clone(sent)
 		change(changed)
@@ -64,13 +64,13 @@ func TestForeignFrame(t *testing.T) {
 	}
 }
 
-// sign corrects the checksum of a frame.
-func sign(frame []byte) {
+// fixChecksum recomputes the checksum of a frame.
+func fixChecksum(frame []byte) {
 	binary.LittleEndian.PutUint32(frame[4:], crc32.Checksum(frame[8:], castagnoli))
 }
 
-// FuzzReadFrame decodes any payload as any type of message. What can be decoded must
-// survive the next journey.
+// FuzzReadFrame decodes arbitrary payloads as each message type. Any message that decodes
+// successfully must survive another round trip.
 func FuzzReadFrame(f *testing.F) {
 	types, err := newMessageTypes(Config{})
 	require.NoError(f, err)
@@ -85,7 +85,7 @@ func FuzzReadFrame(f *testing.F) {
 		sent := encoded(t, types, builtInMessages[numbers[int(kind)%len(numbers)]])[:headerLength]
 		binary.LittleEndian.PutUint32(sent[8:], uint32(len(payload)))
 		sent = append(sent, payload...)
-		sign(sent)
+		fixChecksum(sent)
 		if got, err := types.newFrameReader(bytes.NewReader(sent)).read(); err == nil {
 			require.Equal(t, got.message, w.transfer(t, got.message))
 		}

@@ -19,10 +19,10 @@ import (
 	"quorumlab/rsm"
 )
 
-// ping is a message of the tests' own protocol.
+// ping is a message type that only these tests use.
 type ping struct{ Text string }
 
-// probe reports the calls that it gets.
+// probe is a handler that reports each callback on its calls channel.
 type probe struct {
 	env   node.Env
 	start func(env node.Env)
@@ -41,7 +41,7 @@ func (p *probe) Timeout(t node.Timer)          { p.calls <- fmt.Sprintf("timer %
 func (p *probe) Disconnected(peer node.ID)     { p.calls <- fmt.Sprintf("disconnected from %d", peer) }
 func (p *probe) Synced(s node.Sync, err error) { p.calls <- fmt.Sprintf("sync %d, error %v", s, err) }
 
-// startProbe starts a probe with this ID.
+// startProbe starts a server whose handler is a probe.
 func startProbe(t *testing.T, c Config, start func(env node.Env)) (*Server, *probe) {
 	p := &probe{start: start, calls: make(chan string, 100)}
 	c.Handler = func(env node.Env) node.Handler { p.env = env; return p }
@@ -55,8 +55,8 @@ func startProbe(t *testing.T, c Config, start func(env node.Env)) (*Server, *pro
 	return s, p
 }
 
-// TestTimers: a timer without delay expires behind what is in the inbox, a timer that is
-// set again has only the later expiry, and a stopped one has none.
+// A timer with zero delay fires after the messages that are already in the inbox. Resetting a
+// timer replaces its deadline, and a stopped timer never fires.
 func TestTimers(t *testing.T) {
 	_, p := startProbe(t, Config{ID: 1}, func(env node.Env) {
 		env.Send(1, ping{"first"})
@@ -76,13 +76,13 @@ func TestTimers(t *testing.T) {
 	require.Empty(t, p.calls)
 }
 
-// TestDisconnected: a server learns that a peer has stopped, after the peer's last message.
-func TestDisconnected(t *testing.T) {
+// When a peer stops, the handler receives the peer's last message before Disconnected is called.
+func TestDisconnectedFollowsLastMessage(t *testing.T) {
 	listeners := map[node.ID]net.Listener{1: testport.Listen(t), 2: testport.Listen(t)}
 	peers := map[node.ID]string{1: listeners[1].Addr().String(), 2: listeners[2].Addr().String()}
 	_, p := startProbe(t, Config{ID: 1, Listener: listeners[1], Peers: peers}, nil)
 	peer, _ := startProbe(t, Config{ID: 2, Listener: listeners[2], Peers: peers}, nil)
-	for len(p.calls) == 0 { // a message is lost before there is a connection
+	for len(p.calls) == 0 { // messages are dropped until the connection is established
 		peer.Do(func(h node.Handler) { h.(*probe).env.Send(1, ping{"hello"}) })
 		time.Sleep(time.Millisecond)
 	}
@@ -98,8 +98,8 @@ func TestDisconnected(t *testing.T) {
 	require.Equal(t, `"farewell" from 2`, last)
 }
 
-// TestExit: a handler that has exited has no further effect, but what it did before
-// remains.
+// After a handler calls Exit, its sends and writes have no effect, but those that preceded the
+// call still take effect.
 func TestExit(t *testing.T) {
 	dir := t.TempDir()
 	reason := errors.New("tired")
@@ -125,9 +125,9 @@ func TestExit(t *testing.T) {
 	assert.Empty(t, peer.calls)
 }
 
-// TestSilentPeer: a peer that accepts a connection but never reads costs neither time nor
-// much memory.
-func TestSilentPeer(t *testing.T) {
+// A peer that accepts a connection but never reads must not block the sender or make its send
+// buffer grow without limit.
+func TestPeerThatNeverReadsDoesNotBlockSender(t *testing.T) {
 	listener := testport.Listen(t)
 	defer listener.Close()
 	accepted := make(chan net.Conn, 1)
@@ -150,8 +150,8 @@ func TestSilentPeer(t *testing.T) {
 	require.NoError(t, conn.Close())
 }
 
-// TestWrongAddress: a message for another server is refused, and the log says why.
-func TestWrongAddress(t *testing.T) {
+// A server rejects a message that is addressed to another server, and logs the reason.
+func TestMisaddressedMessageIsRejected(t *testing.T) {
 	var log lockedBuffer
 	listener := testport.Listen(t)
 	_, p := startProbe(t, Config{ID: 3, Listener: listener, Log: slog.New(slog.NewTextHandler(&log, nil))}, nil)
@@ -159,11 +159,11 @@ func TestWrongAddress(t *testing.T) {
 	require.Eventually(t, func() bool {
 		s.Do(func(h node.Handler) { h.(*probe).env.Send(2, ping{"hello"}) })
 		return bytes.Contains(log.content(), []byte("machine 1 sent a message for machine 2, but this is machine 3; check the peer addresses"))
-	}, patience, time.Millisecond)
+	}, waitTimeout, time.Millisecond)
 	assert.Empty(t, p.calls)
 }
 
-// lockedBuffer is a bytes.Buffer for several goroutines.
+// lockedBuffer is a bytes.Buffer that is safe for concurrent use.
 type lockedBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -192,8 +192,8 @@ func TestListen(t *testing.T) {
 	assert.EqualError(t, err, `invalid address "7001"; want HOST:PORT, such as 127.0.0.1:7001`)
 }
 
-// TestCallerKeepsItsConnection: a caller still gets answers after a later connection with its ID has ended.
-func TestCallerKeepsItsConnection(t *testing.T) {
+// A client still receives responses after a newer connection with the same ID has closed.
+func TestClientConnectionSurvivesDuplicateID(t *testing.T) {
 	l, err := Listen("")
 	require.NoError(t, err)
 	server, called := startProbe(t, Config{ID: 1, Listener: l}, nil)

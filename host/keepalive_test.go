@@ -25,7 +25,8 @@ type fakePeer struct {
 	closed     atomic.Bool
 }
 
-// withFakePeer runs test in virtual time, once for each way in which machine 2 uses a connection.
+// withFakePeer runs test in virtual time, once for each kind of connection that machine 2 can
+// have: accepted from a client, accepted from a server, and dialled.
 func withFakePeer(t *testing.T, test func(t *testing.T, p *fakePeer)) {
 	for _, role := range []string{"accepted from client", "accepted from server", "dialled"} {
 		t.Run(role, func(t *testing.T) {
@@ -82,7 +83,7 @@ func TestSilentConnectionTimesOut(t *testing.T) {
 		p.send(keepAlive{})
 		require.True(t, p.isOpenAfter(4*time.Second))
 		require.False(t, p.isOpenAfter(time.Second))
-		assert.Empty(t, p.probe.calls, "a timeout is no evidence that the peer has exited")
+		assert.Empty(t, p.probe.calls, "a timeout must not be reported as the peer's exit")
 	})
 }
 
@@ -109,7 +110,7 @@ func TestSlowConnectionStaysOpen(t *testing.T) {
 	})
 }
 
-func TestBusyReaderIsNotSilence(t *testing.T) {
+func TestBlockedHandlerDoesNotCauseReadTimeout(t *testing.T) {
 	withFakePeer(t, func(t *testing.T, p *fakePeer) {
 		p.probe.calls = make(chan string) // blocks the handler, which runs on the reading goroutine
 		p.send(keepAlive{})
@@ -120,12 +121,12 @@ func TestBusyReaderIsNotSilence(t *testing.T) {
 	})
 }
 
-func TestOlderPeerMayBeSilent(t *testing.T) {
+func TestConnectionToOlderPeerHasNoReadTimeout(t *testing.T) {
 	for _, first := range []node.Message{hello{}, greeting{"0.7"}} {
 		withFakePeer(t, func(t *testing.T, p *fakePeer) {
 			p.send(first)
 			require.True(t, p.isOpenAfter(time.Minute))
-			assert.EqualValues(t, 1, p.keepAlives.Load(), "an older peer would take further keepalives for hellos")
+			assert.EqualValues(t, 1, p.keepAlives.Load(), "an older peer would mistake additional keepalives for hellos")
 		})
 	}
 }

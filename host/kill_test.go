@@ -18,24 +18,24 @@ import (
 	"quorumlab/node"
 )
 
-// process is the environment variable that makes the test binary a server.
-const process = "QUORUMLAB_HOST_TEST"
+// serverEnvVar is the environment variable that tells the test binary to run as a server.
+const serverEnvVar = "QUORUMLAB_HOST_TEST"
 
-// settings are what such a server gets in that variable.
+// settings configures a server process. It is passed as JSON in that process's environment.
 type settings struct {
 	ID                     node.ID
 	Dir, Protocol, Address string
 }
 
 func TestMain(m *testing.M) {
-	if text := os.Getenv(process); text != "" {
+	if text := os.Getenv(serverEnvVar); text != "" {
 		serve(text)
 	}
 	os.Exit(m.Run())
 }
 
-// serve runs a server until its standard input ends. It prints its address, and reads
-// those of all servers.
+// serve runs a server until standard input is closed. It first prints its own address, and
+// then reads the addresses of all servers from standard input.
 func serve(text string) {
 	fail := func(err error) {
 		if err != nil {
@@ -52,7 +52,7 @@ func serve(text string) {
 	fail(input.Decode(&peers))
 	s, err := Start(Config{ID: c.ID, Dir: c.Dir, Handler: protocols[c.Protocol], Listener: listener, Peers: peers})
 	fail(err)
-	_ = input.Decode(&peers) // the end of the input: the test has ended
+	_ = input.Decode(&peers) // blocks until the parent test closes standard input
 	fail(s.Stop())
 	os.Exit(0)
 }
@@ -70,7 +70,7 @@ func spawn(t *testing.T, c settings) *child {
 	text, err := json.Marshal(c)
 	require.NoError(t, err)
 	p := &child{Cmd: exec.Command(os.Args[0])}
-	p.Env = append(os.Environ(), process+"="+string(text))
+	p.Env = append(os.Environ(), serverEnvVar+"="+string(text))
 	p.Stderr = t.Output()
 	input, err := p.StdinPipe()
 	require.NoError(t, err)
@@ -78,7 +78,7 @@ func spawn(t *testing.T, c settings) *child {
 	require.NoError(t, err)
 	require.NoError(t, p.Start())
 	lines := bufio.NewScanner(output)
-	require.True(t, lines.Scan(), "server %d prints no address", c.ID)
+	require.True(t, lines.Scan(), "server %d did not print its address", c.ID)
 	p.address = lines.Text()
 	p.begin = func(peers map[node.ID]string) { require.NoError(t, json.NewEncoder(input).Encode(peers)) }
 	p.end = func() error {
@@ -88,9 +88,9 @@ func spawn(t *testing.T, c settings) *child {
 	return p
 }
 
-// TestKill kills the leader's process with SIGKILL while clients work, and starts it
-// again with what is left of its folder.
-func TestKill(t *testing.T) {
+// TestClusterSurvivesSIGKILL kills each server process in turn with SIGKILL while clients are sending requests,
+// and restarts it from its data directory.
+func TestClusterSurvivesSIGKILL(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name := range protocols {
 		t.Run(name, func(t *testing.T) {
@@ -115,11 +115,11 @@ func TestKill(t *testing.T) {
 			}()
 
 			l := startClients(t, peers, 4, 100)
-			for _, id := range servers { // one of them leads when it is killed
-				l.awaitAnswers(t, int64(id)*100-50)
+			for _, id := range servers { // killing every server ensures that a leader is killed
+				l.awaitResponses(t, int64(id)*100-50)
 				require.NoError(t, children[id].Process.Kill())
 				require.EqualError(t, children[id].Wait(), "signal: killed")
-				l.awaitAnswers(t, int64(id)*100)
+				l.awaitResponses(t, int64(id)*100)
 				boot(id)
 				children[id].begin(peers)
 			}

@@ -23,7 +23,7 @@ import (
 	"quorumlab/sim"
 )
 
-// wire is a connection in memory.
+// wire is an in-memory connection.
 type wire struct {
 	buffer bytes.Buffer
 	writer *frameWriter
@@ -49,8 +49,8 @@ func (w *wire) transfer(t testing.TB, m node.Message) node.Message {
 	return f.message
 }
 
-// TestRunsSurviveEncoding: every message of some runs with faults arrives as it was sent.
-func TestRunsSurviveEncoding(t *testing.T) {
+// Every message from a few simulated runs with faults must be unchanged by encoding and decoding.
+func TestSimulatedMessagesSurviveEncoding(t *testing.T) {
 	w := newWire(t)
 	s, err := lab.SwarmScenario(nil)
 	require.NoError(t, err)
@@ -61,7 +61,7 @@ func TestRunsSurviveEncoding(t *testing.T) {
 				world.Observe(sim.ObserverFunc(func(e *sim.Event) {
 					kind := reflect.TypeOf(e.Message)
 					if kinds[kind]++; kinds[kind] > 1000 && kinds[kind]%10 != 0 {
-						return // most messages are alike
+						return // sample frequent types, whose messages are mostly similar
 					}
 					if got := w.transfer(t, e.Message); !reflect.DeepEqual(e.Message, got) {
 						require.Equal(t, e.Message, got)
@@ -70,12 +70,12 @@ func TestRunsSurviveEncoding(t *testing.T) {
 			})
 			require.NoError(t, err)
 		}
-		assert.Greater(t, len(kinds), 8, "%s: the runs have too few types of messages: %v", p.Name, kinds)
+		assert.Greater(t, len(kinds), 8, "%s: the runs produced too few message types: %v", p.Name, kinds)
 	}
 }
 
-// TestEachMessageSurvivesEncoding tries random values of every type, also of those that
-// are rare in runs.
+// TestEachMessageSurvivesEncoding round-trips random values of every message type, including
+// types that rarely occur in simulated runs.
 func TestEachMessageSurvivesEncoding(t *testing.T) {
 	w := newWire(t)
 	random := rand.New(rand.NewSource(1))
@@ -89,8 +89,8 @@ func TestEachMessageSurvivesEncoding(t *testing.T) {
 	}
 }
 
-// TestKnownMessages: a new message of a protocol must not be forgotten here.
-func TestKnownMessages(t *testing.T) {
+// Every message type that Raft or Paxos declares must be listed in builtInMessages.
+func TestAllProtocolMessagesAreRegistered(t *testing.T) {
 	names := make(map[string]bool)
 	for _, m := range builtInMessages {
 		names[reflect.TypeOf(m).Name()] = true
@@ -101,7 +101,7 @@ func TestKnownMessages(t *testing.T) {
 		_, err = lab.Measure(s, p, 1, func(w *sim.World) {
 			w.At(0, func() {
 				for _, name := range w.Handler(1).(node.MessageLister).MessageTypes() {
-					assert.True(t, names[name], "%s has a message %s, which is not in the list of package host", p.Name, name)
+					assert.True(t, names[name], "%s message %s is missing from builtInMessages", p.Name, name)
 				}
 			})
 		})
@@ -113,7 +113,7 @@ type impostor struct{}
 
 func (impostor) MessageNumber() uint32 { return 0x22b6fe5b }
 
-func TestMessagesThatCannotTravel(t *testing.T) {
+func TestUnencodableMessageTypesAreRejected(t *testing.T) {
 	type secretive struct{ value int }
 	_, err := newMessageTypes(Config{Messages: []node.Message{secretive{1}}})
 	assert.ErrorContains(t, err, "field value of host.secretive is not exported")
@@ -128,8 +128,9 @@ func TestMessagesThatCannotTravel(t *testing.T) {
 	assert.ErrorContains(t, err, "message type string is unknown; add it to Config.Messages")
 }
 
-// TestReleasedFrames reads a frame of each type as release 0.2 wrote it, and writes it again.
-// Each line of the file has the type, the bytes and the value.
+// TestReleasedFrames decodes a frame of each type that release 0.2 wrote, and checks that
+// encoding it again produces the same bytes. Each line of the file contains the type, the
+// encoded frame and the expected value.
 func TestReleasedFrames(t *testing.T) {
 	text, err := os.ReadFile("../internal/released/testdata/host-frames.txt")
 	require.NoError(t, err)
@@ -152,7 +153,7 @@ func TestReleasedFrames(t *testing.T) {
 	}
 }
 
-func TestOlderServerIgnoresAnAppendedField(t *testing.T) {
+func TestOlderServerIgnoresAppendedField(t *testing.T) {
 	types, err := newMessageTypes(Config{})
 	require.NoError(t, err)
 	number, payload, err := types.newEncoder().encode(raft.AppendEntriesReply{Term: 1, PrevLogIndex: 900, ConflictIndex: 2, LastMissing: 800})
@@ -163,8 +164,8 @@ func TestOlderServerIgnoresAnAppendedField(t *testing.T) {
 	assert.Equal(t, shortReply{Term: 1, PrevLogIndex: 900, ConflictIndex: 2}, m)
 }
 
-// The types in Config.Messages keep the numbers that they had in release 0.2.
-func TestNumbersOfNames(t *testing.T) {
+// The types in Config.Messages keep the wire numbers that they had in release 0.2.
+func TestCustomMessageNumbersAreStable(t *testing.T) {
 	types, err := newMessageTypes(Config{Messages: []node.Message{time.Second, hello{}}})
 	require.NoError(t, err)
 	assert.Equal(t, uint32(0x085e23f0), types.numbers[reflect.TypeOf(time.Second)])

@@ -12,7 +12,7 @@ import (
 	"quorumlab/internal/testing/testport"
 )
 
-func TestLimitSilence(t *testing.T) {
+func TestLimitSilenceSetsTCPUserTimeout(t *testing.T) {
 	listener := testport.Listen(t)
 	defer listener.Close()
 	conn, err := net.Dial("tcp", listener.Addr().String())

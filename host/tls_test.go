@@ -29,7 +29,7 @@ func mutualTLS(t *testing.T) *tls.Config {
 	return MutualTLS(certificate, authority)
 }
 
-// TestTLS: only peers with a certificate of the same authority get through.
+// A server accepts messages only from peers whose certificate was signed by its own CA.
 func TestTLS(t *testing.T) {
 	ours := mutualTLS(t)
 	listener := testport.Listen(t)
@@ -37,12 +37,12 @@ func TestTLS(t *testing.T) {
 	peers := map[node.ID]string{1: listener.Addr().String()}
 	for id, config := range map[node.ID]*tls.Config{2: ours, 3: mutualTLS(t), 4: nil} {
 		client, _ := startProbe(t, Config{ID: id, Peers: peers, TLS: config}, nil)
-		for range 20 { // messages are lost until there is a connection
+		for range 20 { // messages are dropped until the connection is established
 			client.Do(func(h node.Handler) { h.(*probe).env.Send(1, ping{"hello"}) })
 			time.Sleep(time.Millisecond)
 		}
 	}
-	require.Eventually(t, func() bool { return len(server.calls) > 0 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return len(server.calls) > 0 }, waitTimeout, time.Millisecond)
 	for len(server.calls) > 0 {
 		require.Equal(t, `"hello" from 2`, <-server.calls)
 	}
