@@ -17,19 +17,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// client is a library. It produces to the topic NAME and consumes it in the group NAME. Its transactions
-// write to NAME-txn, and commit an offset of NAME for the group NAME-txn. Records are their own keys.
+// client wraps a Kafka client library. It produces to the topic NAME and consumes that topic
+// in the group NAME. Its transactions write to the topic NAME-txn, and commit an offset in
+// NAME for the group NAME-txn. Each record's key equals its value.
 type client interface {
-	create(topic string) error // with 3 partitions
+	create(topic string) error // creates a topic with 3 partitions
 	list() (topics []string, err error)
 	delete(topic string) error
 	produce(values []string) error
-	poll() (values []string, err error) // and commits them
+	poll() (values []string, err error) // also commits the offsets
 	transact(values []string, offset int64, commit bool) error
 	close()
 }
 
-// library describes a client.
+// library describes a client library and the features that it supports.
 type library struct {
 	name                            string
 	open                            func(t *testing.T, name string, addresses []string) client
@@ -50,7 +51,8 @@ const (
 	killPause = 3 * time.Second
 )
 
-// The leader is killed again and again, and once all servers are, while every library works.
+// While every library runs its workload, the leader is killed repeatedly. In one round, all
+// servers are killed together.
 func TestClientsWhileServersAreKilled(t *testing.T) {
 	c := newCluster(t)
 	var calm atomic.Bool
@@ -88,7 +90,7 @@ func TestClientsWhileServersAreKilled(t *testing.T) {
 	}
 }
 
-// run is the work of one library, with what it was told.
+// run tracks one library's workload and the results that it observed.
 type run struct {
 	t *testing.T
 	library
@@ -107,7 +109,7 @@ type attempt struct {
 	err    error
 }
 
-// values returns new values, so that only the library repeats a record.
+// values returns n unique values, so that any duplicate record must come from a library retry.
 func (r *run) values(n int) (values []string) {
 	for range n {
 		r.next++
@@ -116,7 +118,7 @@ func (r *run) values(n int) (values []string) {
 	return values
 }
 
-// work works until the kills are over and a whole round has succeeded.
+// work runs rounds of requests until the kills have stopped and a whole round has succeeded.
 func (r *run) work(working func(), calm *atomic.Bool) {
 	for _, topic := range []string{r.name, r.name + "-txn"} {
 		if r.admin {
@@ -142,7 +144,7 @@ func (r *run) work(working func(), calm *atomic.Bool) {
 		}
 		return err
 	})
-	eventually(r.t, "the group gets every acknowledged record", func() error {
+	eventually(r.t, "the group consumes every acknowledged record", func() error {
 		err := r.consume()
 		if i := slices.IndexFunc(r.acknowledged, func(v string) bool { return !r.consumed[v] }); i >= 0 {
 			return fmt.Errorf("%s is missing (%v)", r.acknowledged[i], err)
@@ -184,14 +186,14 @@ func (r *run) administer(topic string) error {
 	}
 	listed, err := r.list()
 	if err == nil && !slices.Contains(listed, topic) {
-		err = fmt.Errorf("%s is not listed", topic) // a library may have a cache
+		err = fmt.Errorf("%s is not listed", topic) // the library may cache metadata
 	}
 	return errors.Join(err, r.delete(topic))
 }
 
 // read returns the committed values of each partition of a topic.
 func (r *run) read(topic string) map[int32][]int {
-	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(r.t.Context(), waitTimeout)
 	defer cancel()
 	c := connect(r.t, r.cluster.addresses, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	for p := range int32(3) {
@@ -227,18 +229,18 @@ func (r *run) checkLog() {
 	copies, acknowledged := count(partitions), map[string]bool{}
 	for _, v := range r.acknowledged {
 		acknowledged[v] = true
-		require.NotZero(r.t, copies[v], "%s is lost", v)
-		require.True(r.t, copies[v] == 1 || !r.idempotent, "%s is there %d times", v, copies[v])
+		require.NotZero(r.t, copies[v], "record %s was lost", v)
+		require.True(r.t, copies[v] == 1 || !r.idempotent, "record %s was stored %d times", v, copies[v])
 	}
 	for p, values := range partitions {
 		values = slices.DeleteFunc(values, func(n int) bool { return !acknowledged[strconv.Itoa(n)] })
 		assert.True(r.t, slices.IsSorted(values) || !r.idempotent, "partition %d is out of order", p)
 	}
-	assert.NotEmpty(r.t, r.committed(r.name), "the group has committed")
+	assert.NotEmpty(r.t, r.committed(r.name), "the group must have committed offsets")
 }
 
-// committed returns the offsets of a group. Package kadm gives up if it asks for the coordinator on a
-// connection to a server that was killed.
+// committed returns a group's committed offsets. It retries, because package kadm gives up if
+// it looks up the coordinator over a connection to a killed server.
 func (r *run) committed(group string) map[int32]kadm.OffsetResponse {
 	var offsets kadm.OffsetResponses
 	eventually(r.t, "the offsets of "+group, func() (err error) {

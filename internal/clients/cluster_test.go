@@ -26,10 +26,10 @@ var (
 	protocol  = flag.String("protocol", "raft", "raft or paxos")
 )
 
-// patience is how long anything may take on a busy machine.
-const patience = 4 * time.Minute
+// waitTimeout is the timeout for any operation. It is generous, to allow for a busy machine.
+const waitTimeout = 4 * time.Minute
 
-// cluster is three processes of serve.
+// cluster is a group of three "quorumlab serve" processes.
 type cluster struct {
 	t         testing.TB
 	program   string
@@ -72,7 +72,7 @@ func (c *cluster) start(i int) {
 	p := exec.Command(c.program, "serve", "--with-parent", "--protocol", *protocol, "--id", fmt.Sprint(i+1), "--dir", filepath.Join(c.dir, fmt.Sprint(i+1)),
 		"--peers", strings.Join(c.peers, ","), "--kafka", c.addresses[i], "--amqp", "none", "--mqtt", "none", "--http", "none")
 	p.Stderr = c.t.Output()
-	_, err := p.StdinPipe() // it ends with this process
+	_, err := p.StdinPipe() // the server exits when this process does
 	require.NoError(c.t, err)
 	require.NoError(c.t, p.Start())
 	c.processes[i] = p
@@ -83,7 +83,7 @@ func (c *cluster) kill(i int) {
 	_ = c.processes[i].Wait()
 }
 
-// metadata asks a server. Package kadm would answer from its cache.
+// metadata requests metadata directly from a server, because package kadm would use its cache.
 func (c *cluster) metadata() (*kmsg.MetadataResponse, error) {
 	return kmsg.NewPtrMetadataRequest().RequestWith(c.t.Context(), c.client)
 }
@@ -109,7 +109,7 @@ func connect(t testing.TB, addresses []string, options ...kgo.Opt) *kgo.Client {
 
 func eventually(t testing.TB, what string, try func() error) {
 	t.Helper()
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 	for err := try(); err != nil; err = try() {
 		require.True(t, time.Now().Before(deadline), "%s: %v", what, err)
 		time.Sleep(100 * time.Millisecond)

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A processor of goka counts words in a table, which is a compacted topic. A view then rebuilds the table from
-// what compaction has left, after all servers were killed.
+// A goka processor counts words in a table, which is backed by a compacted topic. After all
+// servers have been killed and restarted, a view rebuilds the table from the compacted log.
 func TestGokaTable(t *testing.T) {
 	c := newCluster(t)
 	config := goka.DefaultConfig()
@@ -37,10 +37,10 @@ func TestGokaTable(t *testing.T) {
 		require.NoError(t, sendAll(c.client, "words", []string{"a", "b", "a"}))
 	}
 	eventually(t, "the table is compacted", func() error {
-		// As in Kafka, the newest segment stays as it is, and only a record begins the next one.
+		// As in Kafka, the active segment is never compacted, and it rolls only when a record arrives.
 		require.NoError(t, sendAll(c.client, "words", []string{"later"}))
 		if stored, end := countRecords(t, c, "counts-table"); end < 3*rounds || stored > rounds {
-			return fmt.Errorf("it has %d of %d records", stored, end)
+			return fmt.Errorf("%d of %d records remain", stored, end)
 		}
 		return nil
 	})
@@ -52,7 +52,7 @@ func TestGokaTable(t *testing.T) {
 	for i := range c.processes {
 		c.start(i)
 	}
-	c.leader() // waits until they are back
+	c.leader() // waits for the cluster to recover
 	view, err := goka.NewView(c.addresses, goka.GroupTable("counts"), new(codec.Int64),
 		goka.WithViewStorageBuilder(storage.MemoryBuilder()), goka.WithViewAutoReconnect())
 	require.NoError(t, err)
@@ -79,7 +79,7 @@ func startCounter(t *testing.T, c *cluster) (stop func()) {
 	return stop
 }
 
-// runUntilEnd runs a part of goka until stop is called, or the test ends.
+// runUntilEnd runs a goka processor or view until stop is called or the test ends.
 func runUntilEnd(t *testing.T, run func(context.Context) error) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error)
@@ -92,7 +92,7 @@ func runUntilEnd(t *testing.T, run func(context.Context) error) (stop func()) {
 	return stop
 }
 
-// countRecords returns how many records the only partition of a topic has, and its end.
+// countRecords returns the record count and the end offset of a single-partition topic.
 func countRecords(t *testing.T, c *cluster, topic string) (stored, end int64) {
 	ends, err := c.admin.ListEndOffsets(t.Context(), topic)
 	require.NoError(t, err)

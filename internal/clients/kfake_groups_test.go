@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// member is a member of a walk's group. It has its own connection, because JoinGroup waits.
+// member is a member of a walk's consumer group. Each member needs a separate connection,
+// because JoinGroup blocks.
 type member struct {
 	*connection
 	name, id   string
@@ -19,7 +20,7 @@ type member struct {
 }
 
 func (w *walk) describeGroup() kmsg.DescribeGroupsResponseGroup {
-	return w.ask(&kmsg.DescribeGroupsRequest{Version: 5, Groups: []string{w.name}}).(*kmsg.DescribeGroupsResponse).Groups[0]
+	return w.request(&kmsg.DescribeGroupsRequest{Version: 5, Groups: []string{w.name}}).(*kmsg.DescribeGroupsResponse).Groups[0]
 }
 
 func (w *walk) join(x *member) {
@@ -29,16 +30,16 @@ func (w *walk) join(x *member) {
 	})
 }
 
-// rebalance adds or removes a member, or takes the group to its next phase.
+// rebalance adds or removes a member, or advances the group to its next phase.
 func (w *walk) rebalance() (text string) {
 	idle := slices.DeleteFunc(slices.Clone(w.members), func(x *member) bool { return x.pending != nil })
 	leavers := slices.DeleteFunc(slices.Clone(idle), func(x *member) bool { return x.leads && len(w.members) > 1 })
 	switch {
 	case len(w.members) == 0 || w.sometimes(4):
-		text = w.arrive()
+		text = w.addMember()
 	case len(leavers) > 0 && (w.sometimes(5) || w.phase == "Stable"):
 		x := pick(w.r, leavers...)
-		a := w.ask(&kmsg.LeaveGroupRequest{Version: 4, Group: w.name, Members: []kmsg.LeaveGroupRequestMember{{MemberID: x.id, InstanceID: x.instance}}}).(*kmsg.LeaveGroupResponse)
+		a := w.request(&kmsg.LeaveGroupRequest{Version: 4, Group: w.name, Members: []kmsg.LeaveGroupRequestMember{{MemberID: x.id, InstanceID: x.instance}}}).(*kmsg.LeaveGroupResponse)
 		w.members = slices.DeleteFunc(w.members, func(y *member) bool { return x == y })
 		text = fmt.Sprint("LeaveGroup ", x.name, ": ", outcome(a.ErrorCode, codeName(a.Members[0].ErrorCode)))
 	case w.phase == "PreparingRebalance":
@@ -61,7 +62,7 @@ func (w *walk) rebalance() (text string) {
 	return fmt.Sprint(text, "; ", g.State, " with ", len(g.Members))
 }
 
-func (w *walk) arrive() string {
+func (w *walk) addMember() string {
 	w.arrivals++
 	x := &member{connection: w.dial(), name: fmt.Sprint("M", w.arrivals), generation: -1}
 	text := "JoinGroup of " + x.name
@@ -74,7 +75,7 @@ func (w *walk) arrive() string {
 	}
 	w.join(x)
 	w.members = append(w.members, x)
-	eventually(w.t, "the member has arrived", func() error {
+	eventually(w.t, "the group lists the new member", func() error {
 		if len(w.describeGroup().Members) < len(w.members) {
 			return errors.New("not yet")
 		}
@@ -83,7 +84,7 @@ func (w *walk) arrive() string {
 	return text
 }
 
-// assign sends the SyncGroup of the leader, and then those of the others.
+// assign sends the leader's SyncGroup request, followed by those of the other members.
 func (w *walk) assign() string {
 	answers := make([]string, len(w.members))
 	for _, leads := range []bool{true, false} {
@@ -97,14 +98,15 @@ func (w *walk) assign() string {
 					q.GroupAssignment = append(q.GroupAssignment, kmsg.SyncGroupRequestGroupAssignment{MemberID: y.id, MemberAssignment: []byte(y.name)})
 				}
 			}
-			a := w.ask(q).(*kmsg.SyncGroupResponse)
+			a := w.request(q).(*kmsg.SyncGroupResponse)
 			answers[i] = outcome(a.ErrorCode, string(a.MemberAssignment))
 		}
 	}
 	return fmt.Sprint("SyncGroup: ", answers)
 }
 
-// sender draws who sends a request: a member, perhaps with a mistake, or a consumer outside of the group.
+// sender chooses the sender of a request at random: a member, possibly with a wrong generation
+// or ID, or a consumer outside the group.
 func (w *walk) sender() member {
 	x := member{name: "no member", generation: -1}
 	if known := slices.DeleteFunc(slices.Clone(w.members), func(x *member) bool { return x.generation < 0 }); len(known) > 0 && !w.sometimes(5) {
@@ -123,10 +125,10 @@ func (w *walk) sender() member {
 	return x
 }
 
-// createGroup commits an offset that the walk doesn't look at.
+// createGroup creates the group by committing an offset for a topic that the walk does not use.
 func (w *walk) createGroup() {
-	w.ask(&kmsg.CreateTopicsRequest{Version: 6, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "other", NumPartitions: 1, ReplicationFactor: 1}}})
-	w.ask(&kmsg.OffsetCommitRequest{
+	w.request(&kmsg.CreateTopicsRequest{Version: 6, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "other", NumPartitions: 1, ReplicationFactor: 1}}})
+	w.request(&kmsg.OffsetCommitRequest{
 		Version: 8, Group: w.name, Generation: -1,
 		Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "other", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{LeaderEpoch: -1}}}},
 	})
@@ -135,11 +137,11 @@ func (w *walk) createGroup() {
 func (w *walk) probeGroup() string {
 	if w.sometimes(4) && !w.producers[1].ongoing && !w.producers[2].ongoing {
 		defer w.createGroup()
-		code := w.ask(&kmsg.DeleteGroupsRequest{Version: 2, Groups: []string{w.name}}).(*kmsg.DeleteGroupsResponse).Groups[0].ErrorCode
+		code := w.request(&kmsg.DeleteGroupsRequest{Version: 2, Groups: []string{w.name}}).(*kmsg.DeleteGroupsResponse).Groups[0].ErrorCode
 		return "DeleteGroups: " + codeName(code)
 	}
 	x := w.sender()
-	a := w.ask(&kmsg.HeartbeatRequest{Version: 4, Group: w.name, Generation: x.generation, MemberID: x.id, InstanceID: x.instance})
+	a := w.request(&kmsg.HeartbeatRequest{Version: 4, Group: w.name, Generation: x.generation, MemberID: x.id, InstanceID: x.instance})
 	return fmt.Sprint("Heartbeat of ", x.name, " in ", w.phase, ": ", codeName(a.(*kmsg.HeartbeatResponse).ErrorCode))
 }
 
@@ -152,7 +154,7 @@ func (w *walk) commit() string {
 		}
 	}
 	if p.transaction == nil || p.id < 0 {
-		a := w.ask(&kmsg.OffsetCommitRequest{
+		a := w.request(&kmsg.OffsetCommitRequest{
 			Version: 8, Group: w.name, Generation: x.generation, MemberID: x.id, InstanceID: x.instance,
 			Topics: []kmsg.OffsetCommitRequestTopic{{Topic: w.name, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: partition, Offset: w.steps, LeaderEpoch: -1, Metadata: &x.name}}}},
 		})
@@ -161,13 +163,13 @@ func (w *walk) commit() string {
 	if w.kip890 && !p.ongoing {
 		return w.produce()
 	}
-	epoch, name := w.drawEpoch(p, p.ongoing)
+	epoch, name := w.chooseEpoch(p, p.ongoing)
 	if !w.kip890 {
-		a := w.ask(&kmsg.AddOffsetsToTxnRequest{Version: 3, TransactionalID: *p.transaction, ProducerID: p.id, ProducerEpoch: epoch, Group: w.name})
+		a := w.request(&kmsg.AddOffsetsToTxnRequest{Version: 3, TransactionalID: *p.transaction, ProducerID: p.id, ProducerEpoch: epoch, Group: w.name})
 		name += " (AddOffsetsToTxn: " + codeName(a.(*kmsg.AddOffsetsToTxnResponse).ErrorCode) + ")"
 		p.ongoing = true
 	}
-	a := w.ask(&kmsg.TxnOffsetCommitRequest{
+	a := w.request(&kmsg.TxnOffsetCommitRequest{
 		Version: w.version(3, 5), TransactionalID: *p.transaction, ProducerID: p.id, ProducerEpoch: epoch, Group: w.name, Generation: x.generation, MemberID: x.id, InstanceID: x.instance,
 		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: w.name, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: partition, Offset: w.steps, LeaderEpoch: -1, Metadata: &x.name}}}},
 	})
@@ -183,7 +185,7 @@ func (w *walk) fetchOffsets() string {
 	if slices.ContainsFunc(w.producers[1:], func(p producer) bool { return p.ongoing && p.pending == [3]bool{} }) {
 		q.RequireStable = false
 	}
-	a := w.ask(q).(*kmsg.OffsetFetchResponse)
+	a := w.request(q).(*kmsg.OffsetFetchResponse)
 	var all []string
 	for _, t := range a.Topics {
 		for _, p := range t.Partitions {

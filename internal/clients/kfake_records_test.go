@@ -12,23 +12,24 @@ import (
 )
 
 type producer struct {
-	transaction *string // nil if it is only idempotent
+	transaction *string // nil for an idempotent producer without transactions
 	id          int64
 	epoch       int16
-	previous    int16 // epoch; brokers may skip some
+	previous    int16 // the previous epoch, since brokers may skip epochs
 	sequences   [3]int32
 
-	written, pending [3]bool // the partitions that have records and offsets of its open transaction
+	written, pending [3]bool // partitions with records and with offsets in the open transaction
 	ongoing          bool
-	last             *kmsg.EndTxnRequest // that has ended a transaction since InitProducerId
+	last             *kmsg.EndTxnRequest // the last successful EndTxn since InitProducerId
 }
 
 func (p *producer) end(last *kmsg.EndTxnRequest) {
 	p.written, p.pending, p.ongoing, p.last = [3]bool{}, [3]bool{}, false, last
 }
 
-// mayErr reports whether a refused write would add nothing to a transaction.
-func (p *producer) mayErr(partition int32) bool { return p.transaction == nil || p.written[partition] }
+// mayFail reports whether the walk may send an invalid write to the partition. It may if the
+// rejected write could not add the partition to a transaction.
+func (p *producer) mayFail(partition int32) bool { return p.transaction == nil || p.written[partition] }
 
 type sentBatch struct {
 	*kmsg.ProduceRequest
@@ -42,7 +43,7 @@ func (p *producer) grant(id int64, epoch int16) {
 	}
 }
 
-// version chooses between the old protocol of transactions and that of KIP-890.
+// version returns the request version for the walk's transaction protocol: original or KIP-890.
 func (w *walk) version(old, kip890 int16) int16 {
 	if w.kip890 {
 		return kip890
@@ -50,9 +51,10 @@ func (w *walk) version(old, kip890 int16) int16 {
 	return old
 }
 
-// drawEpoch sometimes returns the previous epoch.
-func (w *walk) drawEpoch(p *producer, mayErr bool) (epoch int16, name string) {
-	if w.sometimes(6) && p.previous >= 0 && mayErr {
+// chooseEpoch returns the producer's current epoch or, occasionally and only if mayFail is set,
+// its previous epoch.
+func (w *walk) chooseEpoch(p *producer, mayFail bool) (epoch int16, name string) {
+	if w.sometimes(6) && p.previous >= 0 && mayFail {
 		return p.previous, fmt.Sprint("P", w.producerIndex(p.id), " with its previous epoch")
 	}
 	return p.epoch, fmt.Sprint("P", w.producerIndex(p.id))
@@ -63,7 +65,7 @@ func (w *walk) initProducer(p *producer) string {
 	if w.sometimes(2) {
 		q.ProducerID, q.ProducerEpoch = p.id, p.epoch
 	}
-	a := w.ask(q).(*kmsg.InitProducerIDResponse)
+	a := w.request(q).(*kmsg.InitProducerIDResponse)
 	if a.ErrorCode == 0 {
 		p.grant(a.ProducerID, a.ProducerEpoch)
 		p.end(nil)
@@ -76,19 +78,19 @@ func (w *walk) produce() string {
 	if p.id < 0 {
 		return w.initProducer(p)
 	}
-	epoch, text := w.drawEpoch(p, p.mayErr(partition))
+	epoch, text := w.chooseEpoch(p, p.mayFail(partition))
 	b := kmsg.RecordBatch{Magic: 2, ProducerID: p.id, ProducerEpoch: epoch, FirstSequence: p.sequences[partition]}
 	q := &kmsg.ProduceRequest{Version: w.version(11, 12), Acks: -1, TimeoutMillis: 60_000, TransactionID: p.transaction}
 	switch {
 	case w.sometimes(8):
 		b.ProducerID, b.ProducerEpoch, b.FirstSequence, q.TransactionID, text = -1, -1, -1, nil, "no producer"
-	case b.FirstSequence > 0 && p.mayErr(partition) && w.sometimes(6):
+	case b.FirstSequence > 0 && p.mayFail(partition) && w.sometimes(6):
 		b.FirstSequence += 5
 	}
 	if q.TransactionID != nil {
 		b.Attributes = 0x10
 		if !w.kip890 && !w.sometimes(8) {
-			a := w.ask(&kmsg.AddPartitionsToTxnRequest{
+			a := w.request(&kmsg.AddPartitionsToTxnRequest{
 				Version: 3, TransactionalID: *p.transaction, ProducerID: p.id, ProducerEpoch: epoch,
 				Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: w.name, Partitions: []int32{partition}}},
 			})
@@ -96,7 +98,7 @@ func (w *walk) produce() string {
 		}
 	}
 	q.Topics = []kmsg.ProduceRequestTopic{{Topic: w.name, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: w.fill(b, count)}}}}
-	r := w.ask(q).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+	r := w.request(q).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 	if r.ErrorCode == 0 {
 		if w.sent, w.ends[partition] = append(w.sent, sentBatch{q, p, partition}), r.BaseOffset+int64(count); b.ProducerID >= 0 && epoch == p.epoch {
 			p.sequences[partition], p.written[partition], p.ongoing = b.FirstSequence+count, true, true
@@ -105,8 +107,8 @@ func (w *walk) produce() string {
 	return fmt.Sprint("Produce ", count, " to ", partition, " by ", text, " from ", b.FirstSequence, ": ", outcome(r.ErrorCode, r.BaseOffset, r.LogStartOffset))
 }
 
-// future is a time after those of the markers, which the brokers' clocks decide. Kafka refuses records
-// that are more than an hour ahead.
+// future is a timestamp later than that of any transaction marker, which brokers take from
+// their own clocks. Kafka rejects records that are more than an hour in the future.
 var future = time.Now().Add(50 * time.Minute).UnixMilli()
 
 // fill adds records to a batch, and encodes it.
@@ -123,17 +125,17 @@ func (w *walk) fill(b kmsg.RecordBatch, count int32) []byte {
 	return encoded
 }
 
-// repeat sends one of the last batches again.
+// repeat resends a recent batch.
 func (w *walk) repeat() string {
 	if len(w.sent) == 0 {
 		return w.produce()
 	}
 	back := w.r.IntN(min(len(w.sent), 12))
 	b := w.sent[len(w.sent)-1-back]
-	if !b.by.mayErr(b.partition) {
+	if !b.by.mayFail(b.partition) {
 		return w.produce()
 	}
-	r := w.ask(b.ProduceRequest).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+	r := w.request(b.ProduceRequest).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 	return fmt.Sprint("Produce again, ", back, " back: ", outcome(r.ErrorCode, r.BaseOffset))
 }
 
@@ -142,7 +144,7 @@ func (w *walk) endTransaction() string {
 	if p.id < 0 || w.sometimes(8) {
 		return w.initProducer(p)
 	}
-	epoch, text := w.drawEpoch(p, p.ongoing)
+	epoch, text := w.chooseEpoch(p, p.ongoing)
 	q := &kmsg.EndTxnRequest{Version: w.version(3, 5), TransactionalID: *p.transaction, ProducerID: p.id, ProducerEpoch: epoch, Commit: w.sometimes(2)}
 	switch {
 	case p.ongoing:
@@ -151,7 +153,7 @@ func (w *walk) endTransaction() string {
 	default:
 		return w.produce()
 	}
-	a := w.ask(q).(*kmsg.EndTxnResponse)
+	a := w.request(q).(*kmsg.EndTxnResponse)
 	if a.ErrorCode == 0 {
 		p.end(q)
 	}
@@ -167,12 +169,13 @@ func (w *walk) fetch() string {
 	p.Partition, p.PartitionMaxBytes = w.partition(), pick[int32](w.r, 1, 200, 1<<20)
 	p.FetchOffset = w.r.Int64N(w.ends[p.Partition] + 3)
 	q.Version, q.IsolationLevel, q.Topics = pick[int16](w.r, 5, 11, 12), int8(w.r.IntN(2)), []kmsg.FetchRequestTopic{{Topic: w.name, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	r := w.ask(q).(*kmsg.FetchResponse).Topics[0].Partitions[0]
+	r := w.request(q).(*kmsg.FetchResponse).Topics[0].Partitions[0]
 	var batches []string
 	for rest := r.RecordBatches; len(rest) > 0; {
 		var b kmsg.RecordBatch
 		require.NoError(w.t, b.ReadFrom(rest))
-		// A broker may list more aborted transactions than necessary, so compare what a consumer makes of them.
+		// A broker may list more aborted transactions than necessary, so we compare the batches
+		// that a consumer would treat as aborted instead of the lists.
 		i := slices.IndexFunc(r.AbortedTransactions, func(x kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {
 			return x.ProducerID == b.ProducerID && x.FirstOffset <= b.FirstOffset
 		})
@@ -192,7 +195,7 @@ func (w *walk) fetch() string {
 func (w *walk) listOffsets() string {
 	p := kmsg.ListOffsetsRequestTopicPartition{Partition: w.partition(), CurrentLeaderEpoch: -1, Timestamp: pick(w.r, -1, -2, future+w.r.Int64N(110))}
 	q := &kmsg.ListOffsetsRequest{Version: 6, ReplicaID: -1, IsolationLevel: int8(w.r.IntN(2)), Topics: []kmsg.ListOffsetsRequestTopic{{Topic: w.name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}}
-	r := w.ask(q).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]
+	r := w.request(q).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]
 	if p.Timestamp == -1 {
 		r.Offset = max(r.Offset, w.starts[p.Partition])
 	}

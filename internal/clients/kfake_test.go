@@ -20,26 +20,27 @@ import (
 
 var seeds = flag.Int("seeds", 40, "how many sequences of requests to compare with kfake")
 
-// TestLikeKfake sends the same random requests to Quorumlab and to kfake, and compares the answers.
-// The walks avoid the cases in which they differ. In each, Quorumlab does what Kafka's source says:
+// TestLikeKfake sends the same random requests to Quorumlab and to kfake, and compares the
+// responses. The walks avoid the following known differences. In each case, Quorumlab follows
+// the Kafka class named in the last column:
 //
-//	case                             Kafka and Quorumlab     kfake                class
-//	Heartbeat to an unknown group    UNKNOWN_MEMBER_ID       GROUP_ID_NOT_FOUND   GroupMetadataManager
-//	JoinGroup after the leader left  one member leads        each is told so      ClassicGroup
-//	OffsetFetch of an unknown group  offset -1               GROUP_ID_NOT_FOUND   OffsetMetadataManager
-//	UNSTABLE_OFFSET_COMMIT           for a partition         for the group        OffsetMetadataManager
-//	a commit after a pending one     stays                   is overwritten       OffsetMetadataManager
-//	TxnOffsetCommit of a stranger    UNKNOWN_MEMBER_ID       ILLEGAL_GENERATION   ClassicGroup
-//	a write with an old epoch        INVALID_PRODUCER_EPOCH  other errors too     AddPartitionsToTxnManager
-//	EndTxn without a transaction     INVALID_TXN_STATE       often succeeds       TransactionCoordinator
-//	CreatePartitions, same number    INVALID_PARTITIONS      succeeds             ReplicationControlManager
-//	a space in a topic's name        is refused              is accepted          Topic
-//	DeleteRecords before the start   succeeds                OFFSET_OUT_OF_RANGE  Partition
-//	the last stable offset           is not before the start may be               UnifiedLog
+//	case                                 Kafka and Quorumlab     kfake                class
+//	Heartbeat to an unknown group        UNKNOWN_MEMBER_ID       GROUP_ID_NOT_FOUND   GroupMetadataManager
+//	JoinGroup after the leader left      one member leads        every member leads   ClassicGroup
+//	OffsetFetch for an unknown group     offset -1               GROUP_ID_NOT_FOUND   OffsetMetadataManager
+//	UNSTABLE_OFFSET_COMMIT               per partition           per group            OffsetMetadataManager
+//	a commit after a pending commit      is kept                 is overwritten       OffsetMetadataManager
+//	TxnOffsetCommit by a non-member      UNKNOWN_MEMBER_ID       ILLEGAL_GENERATION   ClassicGroup
+//	a write with an old epoch            INVALID_PRODUCER_EPOCH  other errors too     AddPartitionsToTxnManager
+//	EndTxn without a transaction         INVALID_TXN_STATE       often succeeds       TransactionCoordinator
+//	CreatePartitions, same count         INVALID_PARTITIONS      succeeds             ReplicationControlManager
+//	a space in a topic name              is rejected             is accepted          Topic
+//	DeleteRecords before the log start   succeeds                OFFSET_OUT_OF_RANGE  Partition
+//	last stable offset before log start  never happens           can happen           UnifiedLog
 //
-// In one case, kfake does what Kafka does, and Quorumlab doesn't. With KIP-890, they add a partition or a
-// group to the transaction even if they then refuse the write. That only shows in a marker, because the
-// producer has to abort.
+// In one case, kfake matches Kafka and Quorumlab does not. With KIP-890, Kafka and kfake add a
+// partition or group to the transaction even if they then reject the write. The producer has
+// to abort, so the only visible difference is an extra marker.
 func TestLikeKfake(t *testing.T) {
 	ours := newCluster(t)
 	theirs, err := kfake.NewCluster(kfake.NumBrokers(1))
@@ -61,13 +62,13 @@ func TestLikeKfake(t *testing.T) {
 	}
 }
 
-// walk is a sequence of requests to one broker. Its steps describe their requests and answers, without
-// what a broker may choose.
+// walk is a random sequence of requests to one broker. Each step returns a description of its
+// request and response that omits any values that the broker is free to choose.
 type walk struct {
 	t       *testing.T
 	r       *rand.Rand
 	address string
-	name    string // of its topic and its group, and the prefix of its transactional IDs
+	name    string // the topic name, group name and transactional ID prefix
 	conn    *connection
 
 	kip890    bool
@@ -87,7 +88,7 @@ func newWalk(t *testing.T, address, name string, seed int) *walk {
 	w := &walk{t: t, r: rand.New(rand.NewPCG(uint64(seed), 0)), address: address, name: name, kip890: seed%2 == 0}
 	w.conn = w.dial()
 	q := &kmsg.CreateTopicsRequest{Version: 6, TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: name, NumPartitions: 2, ReplicationFactor: 1}}}
-	require.Zero(t, w.ask(q).(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode)
+	require.Zero(t, w.request(q).(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode)
 	w.createGroup()
 	for i := range w.producers {
 		w.producers[i] = producer{id: -1, epoch: -1}
@@ -108,7 +109,7 @@ func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
 func (w *walk) sometimes(oneIn int) bool { return w.r.IntN(oneIn) == 0 }
 
-// partition draws a partition. The third one exists only after CreatePartitions.
+// partition returns a random partition. Partition 2 exists only after CreatePartitions.
 func (w *walk) partition() int32 { return pick[int32](w.r, 0, 0, 0, 0, 0, 1, 1, 1, 1, 2) }
 
 func codeName(code int16) string {
@@ -118,7 +119,7 @@ func codeName(code int16) string {
 	return kerr.TypedErrorForCode(code).Message
 }
 
-// connection sends requests in the versions that they have, and never repeats one.
+// connection is a raw Kafka connection, with no version negotiation and no retries.
 type connection struct {
 	net.Conn
 	t       *testing.T
@@ -129,7 +130,7 @@ func (w *walk) dial() *connection {
 	c, err := net.Dial("tcp", w.address)
 	require.NoError(w.t, err)
 	w.t.Cleanup(func() { c.Close() })
-	require.NoError(w.t, c.SetDeadline(time.Now().Add(patience)))
+	require.NoError(w.t, c.SetDeadline(time.Now().Add(waitTimeout)))
 	return &connection{Conn: c, t: w.t}
 }
 
@@ -154,7 +155,7 @@ func (c *connection) receive() kmsg.Response {
 	return a
 }
 
-func (w *walk) ask(q kmsg.Request) kmsg.Response {
+func (w *walk) request(q kmsg.Request) kmsg.Response {
 	w.conn.send(q)
 	return w.conn.receive()
 }
@@ -167,25 +168,25 @@ func (w *walk) administer() string {
 			count = 2
 		}
 		w.grown = w.grown || count == 3
-		a := w.ask(&kmsg.CreatePartitionsRequest{Version: 3, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: w.name, Count: count}}})
+		a := w.request(&kmsg.CreatePartitionsRequest{Version: 3, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: w.name, Count: count}}})
 		return fmt.Sprint("CreatePartitions ", count, ": ", codeName(a.(*kmsg.CreatePartitionsResponse).Topics[0].ErrorCode))
 	case 1:
 		topic := kmsg.CreateTopicsRequestTopic{Topic: w.name + pick(w.r, "", "-b"), NumPartitions: pick[int32](w.r, 0, 1, 1, -1), ReplicationFactor: 1}
-		a := w.ask(&kmsg.CreateTopicsRequest{Version: 6, Topics: []kmsg.CreateTopicsRequestTopic{topic}, ValidateOnly: w.sometimes(2)})
+		a := w.request(&kmsg.CreateTopicsRequest{Version: 6, Topics: []kmsg.CreateTopicsRequestTopic{topic}, ValidateOnly: w.sometimes(2)})
 		return fmt.Sprint("CreateTopics ", topic.Topic, " ", topic.NumPartitions, ": ", codeName(a.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode))
 	case 2:
-		a := w.ask(&kmsg.DeleteTopicsRequest{Version: 5, TopicNames: []string{w.name + "-b"}})
+		a := w.request(&kmsg.DeleteTopicsRequest{Version: 5, TopicNames: []string{w.name + "-b"}})
 		return "DeleteTopics: " + codeName(a.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode)
 	default:
 		offset := pick(w.r, -1, w.starts[p]+1, w.starts[p]+2, w.starts[p]+4, w.ends[p]+50)
-		a := w.ask(&kmsg.DeleteRecordsRequest{Version: 2, Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: w.name, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: p, Offset: offset}}}}})
+		a := w.request(&kmsg.DeleteRecordsRequest{Version: 2, Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: w.name, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: p, Offset: offset}}}}})
 		r := a.(*kmsg.DeleteRecordsResponse).Topics[0].Partitions[0]
 		w.starts[p] = max(w.starts[p], r.LowWatermark)
 		return fmt.Sprint("DeleteRecords ", p, " ", offset, ": ", outcome(r.ErrorCode, r.LowWatermark))
 	}
 }
 
-// outcome describes an error, or else the values of an answer.
+// outcome returns the name of the error code or, if the code is zero, the formatted values.
 func outcome(code int16, values ...any) string {
 	if code != 0 {
 		return codeName(code)
@@ -193,7 +194,7 @@ func outcome(code int16, values ...any) string {
 	return fmt.Sprintf("%v", values)
 }
 
-// producerIndex names a producer ID.
+// producerIndex returns the index of the producer with the given ID, or -1 if there is none.
 func (w *walk) producerIndex(id int64) int {
 	return slices.IndexFunc(w.producers[:], func(p producer) bool { return id >= 0 && p.id == id })
 }

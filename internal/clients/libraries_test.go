@@ -176,7 +176,7 @@ func (c *saramaClient) delete(topic string) error {
 	return c.administer(func(a sarama.ClusterAdmin) error { return a.DeleteTopic(topic) })
 }
 
-// use calls do with a producer, which it replaces after an error.
+// use creates the producer *p if necessary and calls do. If do fails, use discards the producer.
 func (c *saramaClient) use(p *sarama.SyncProducer, transaction string, do func() error) (err error) {
 	if *p == nil {
 		config := saramaConfig()
@@ -231,7 +231,7 @@ func openKafkaGo(_ *testing.T, name string, addresses []string) client {
 		admin: &kafka.Client{Addr: kafka.TCP(addresses...), Transport: transport, Timeout: callTimeout},
 		writer: &kafka.Writer{Addr: kafka.TCP(addresses...), Transport: transport, Topic: name, RequiredAcks: kafka.RequireAll,
 			BatchTimeout: 10 * time.Millisecond, Compression: kafka.Snappy},
-		reader: sync.OnceValue(func() *kafka.Reader { // once the topic exists
+		reader: sync.OnceValue(func() *kafka.Reader { // created lazily, after the topic exists
 			return kafka.NewReader(kafka.ReaderConfig{Brokers: addresses, GroupID: name, Topic: name, MaxWait: time.Second,
 				SessionTimeout: sessionTimeout, HeartbeatInterval: time.Second, JoinGroupBackoff: time.Second})
 		}),

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// need skips a test unless a command succeeds. In CI, it fails instead.
+// need skips the test if the command fails. In CI, it fails the test instead.
 func need(t *testing.T, command ...string) {
 	out, err := exec.Command(command[0], command[1:]...).CombinedOutput()
 	if err != nil && os.Getenv("QUORUMLAB_SLOW") == "" {
@@ -22,7 +22,7 @@ func need(t *testing.T, command ...string) {
 	require.NoError(t, err, "%s", out)
 }
 
-// script is a client in another process. It reads a call from each line, and writes its result.
+// script is a client that runs in a subprocess, which reads one call per line and writes each result.
 type script struct {
 	process *exec.Cmd
 	calls   *json.Encoder
@@ -64,21 +64,21 @@ func (s *script) call(call ...any) ([]string, error) {
 	return result.Values, nil
 }
 
-func second(_ []string, err error) error { return err }
+func errorOnly(_ []string, err error) error { return err }
 
-func (s *script) create(topic string) error     { return second(s.call("create", topic)) }
+func (s *script) create(topic string) error     { return errorOnly(s.call("create", topic)) }
 func (s *script) list() ([]string, error)       { return s.call("list") }
-func (s *script) delete(topic string) error     { return second(s.call("delete", topic)) }
-func (s *script) produce(values []string) error { return second(s.call("produce", values)) }
+func (s *script) delete(topic string) error     { return errorOnly(s.call("delete", topic)) }
+func (s *script) produce(values []string) error { return errorOnly(s.call("produce", values)) }
 func (s *script) poll() ([]string, error)       { return s.call("poll") }
 
 func (s *script) transact(values []string, offset int64, commit bool) error {
-	return second(s.call("transact", values, offset, commit))
+	return errorOnly(s.call("transact", values, offset, commit))
 }
 
 func (s *script) close() { _ = errors.Join(s.process.Process.Kill(), s.process.Wait()) }
 
-// kcat runs a process for each call. It has no commands to change topics.
+// kcat is a client that runs the kcat command for each call. It cannot manage topics.
 type kcat struct {
 	client
 	name, addresses string
@@ -101,7 +101,7 @@ func (k kcat) run(input []string, arguments ...string) (lines []string, _ error)
 }
 
 func (k kcat) produce(values []string) error {
-	return second(k.run(values, "-P", "-t", k.name, "-z", "zstd", "-X", "enable.idempotence=true"))
+	return errorOnly(k.run(values, "-P", "-t", k.name, "-z", "zstd", "-X", "enable.idempotence=true"))
 }
 
 func (k kcat) poll() ([]string, error) {

@@ -18,8 +18,9 @@ import (
 
 const records = 2_000_000
 
-// BenchmarkSpeed produces records of 100 bytes with franz-go's defaults, and then consumes them. They
-// are random, so compression doesn't help. kfake runs in this process, and neither replicates nor syncs.
+// BenchmarkSpeed produces 100-byte records with franz-go's defaults, and then consumes them.
+// The records are random and therefore incompressible. The kfake baseline runs in this
+// process, and neither replicates nor syncs.
 func BenchmarkSpeed(b *testing.B) {
 	fake, err := kfake.NewCluster()
 	require.NoError(b, err)

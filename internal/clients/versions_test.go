@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Up to release 1.45, sarama doesn't ask which versions of a request a broker has. It sends those of its setting
-// Version. CI runs this test with -modfile old.mod, which has that release.
+// Up to release 1.45, sarama does not negotiate request versions with the broker, but derives
+// them from its Version setting. CI runs this test with -modfile old.mod, which pins that release.
 func TestEachVersionOfSarama(t *testing.T) {
 	addresses := newCluster(t).addresses
 	for _, version := range sarama.SupportedVersions {
@@ -56,7 +56,7 @@ func useSarama(t *testing.T, addresses []string, version sarama.KafkaVersion) {
 	assert.NoError(t, admin.DeleteTopic(name))
 }
 
-// firstRecord commits one record, and ends its session.
+// firstRecord is a consumer group handler that commits one record and then ends its session.
 type firstRecord struct{ value string }
 
 func (*firstRecord) Setup(sarama.ConsumerGroupSession) error   { return nil }
@@ -71,8 +71,9 @@ func (r *firstRecord) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.C
 	return nil
 }
 
-// These clients need topic IDs or authorized operations. Each script prints the value that it has read back.
-func TestAdministeringClients(t *testing.T) {
+// These clients require topic IDs or the list of authorized operations. Each script prints the
+// value that it reads back.
+func TestPythonAndNodeAdminClients(t *testing.T) {
 	address := newCluster(t).addresses[0]
 	for _, c := range []struct{ interpreter, option, probe, script string }{
 		{*newPython, "-c", "import kafka", "testdata/kafka_python.py"},

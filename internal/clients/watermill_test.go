@@ -16,14 +16,15 @@ import (
 	"quorumlab/mq/mqtest"
 )
 
-// watermillFeatures returns what Watermill's suite may expect of any of our brokers. Its tests use
-// thousands of messages only with QUORUMLAB_SLOW=all.
+// watermillFeatures returns the features that all of our brokers support in Watermill's test
+// suite. The suite uses thousands of messages only with QUORUMLAB_SLOW=all.
 func watermillFeatures() tests.Features {
 	return tests.Features{Persistent: true, ForceShort: os.Getenv("QUORUMLAB_SLOW") != "all"}
 }
 
-// runWatermill runs Watermill's suite. The function open makes clients whose subscriber is in a group.
-// Each test has its own group, or the rebalances that it causes would make others miss their deadlines.
+// runWatermill runs Watermill's test suite, using open to create a publisher and a subscriber
+// in a given consumer group. Each test uses a separate group, so that its rebalances do not
+// cause other tests to miss their deadlines.
 func runWatermill(t *testing.T, features tests.Features, open tests.ConsumerGroupPubSubConstructor) {
 	inOneGroup := func(t *testing.T) (message.Publisher, message.Subscriber) { return open(t, t.Name()) }
 	tests.TestPubSub(t, features, inOneGroup, open)
@@ -32,7 +33,7 @@ func runWatermill(t *testing.T, features tests.Features, open tests.ConsumerGrou
 func TestWatermillAMQP(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		fanout  bool // each group has a queue of its own
+		fanout  bool // each group has a separate queue
 		publish func(*amqp.PublishConfig)
 	}{
 		{"queue", false, func(*amqp.PublishConfig) {}},

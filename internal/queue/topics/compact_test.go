@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// withTable returns a machine with the compacted topic t, whose segments end after a second.
-func withTable(more ...Setting) *subject {
+// withCompactedTopic returns a machine with the compacted topic t, whose segments roll after one second.
+func withCompactedTopic(more ...Setting) *subject {
 	s := newSubject()
 	do(s, Upgrade{})
 	settings := Settings{{"cleanup.policy", "compact"}, {"segment.ms", "1000"}, {"delete.retention.ms", "60000"}}
@@ -19,7 +19,7 @@ func withTable(more ...Setting) *subject {
 	return s
 }
 
-// parseRecords reads records such as "a=1 b". A key alone is a tombstone.
+// parseRecords parses records such as "a=1 b". A key without a value is a tombstone.
 func parseRecords(text string) (all []Record) {
 	for word := range strings.FieldsSeq(text) {
 		key, value, hasValue := strings.Cut(word, "=")
@@ -32,7 +32,7 @@ func parseRecords(text string) (all []Record) {
 	return all
 }
 
-// put writes a batch, and waits until the next one needs a new segment.
+// put writes a batch and advances the clock, so that the next batch starts a new segment.
 func (s *subject) put(text string) {
 	do(s, Produce{Partition: t0, Batch: NewBatch(NoProducer, -1, false, 1, parseRecords(text)...)})
 	s.wait(2 * time.Second)
@@ -43,7 +43,7 @@ func (s *subject) putInTransaction(p Producer, text string) {
 	s.wait(2 * time.Second)
 }
 
-// clean carries out the cleanings that are due, and returns their commands.
+// clean runs all compactions that are due, and returns the Compact commands that it applied.
 func (s *subject) clean(t *testing.T) (sent []Compact) {
 	for _, plan := range do(s, PlanCleanings{}).Plans {
 		for cleaner := NewCleaner(plan, nil); !cleaner.Done(); {
@@ -78,29 +78,29 @@ func (s *subject) contents(t *testing.T) string {
 	return strings.Join(words, " ")
 }
 
-func TestCompactionKeepsTheLatestRecords(t *testing.T) {
-	s := withTable()
+func TestCompactionKeepsLatestRecords(t *testing.T) {
+	s := withCompactedTopic()
 	s.put("a=1 b=1 c=1")
 	s.put("a=2 b")
 	s.put("c=2")
 	s.clean(t)
-	assert.Equal(t, "2:c=1 3:a=2 4:b 5:c=2", s.contents(t), "the last segment replaces nothing yet")
+	assert.Equal(t, "2:c=1 3:a=2 4:b 5:c=2", s.contents(t), "records in the active segment must not replace older records")
 	assert.Equal(t, Bounds{0, 6, 6}, s.bounds())
 
 	s.wait(59 * time.Second)
-	assert.Empty(t, s.clean(t), "the tombstone has to stay")
-	assert.LessOrEqual(t, s.Due(), s.now+20*time.Second, "an idle cluster wakes up for it")
+	assert.Empty(t, s.clean(t), "the tombstone must be kept until delete.retention.ms has passed")
+	assert.LessOrEqual(t, s.Due(), s.now+20*time.Second, "an idle cluster must wake up to delete the tombstone")
 	s.wait(20 * time.Second)
 	s.clean(t)
 	assert.Equal(t, "2:c=1 3:a=2 5:c=2", s.contents(t))
 
 	s.wait(365 * 24 * time.Hour)
 	assert.Empty(t, s.clean(t))
-	assert.Equal(t, "2:c=1 3:a=2 5:c=2", s.contents(t), "retention.ms doesn't apply")
+	assert.Equal(t, "2:c=1 3:a=2 5:c=2", s.contents(t), "retention.ms must not apply to a compacted topic")
 }
 
 func TestCompactionRespectsTransactions(t *testing.T) {
-	s := withTable(Setting{"min.cleanable.dirty.ratio", "0"})
+	s := withCompactedTopic(Setting{"min.cleanable.dirty.ratio", "0"})
 	p := do(s, InitProducer{Transaction: "x", Timeout: time.Minute, Current: NoProducer}).Producer
 	s.put("a=1 a=2")
 	s.put("b=1")
@@ -108,13 +108,13 @@ func TestCompactionRespectsTransactions(t *testing.T) {
 	s.put("b=2")
 	s.put("z=1")
 	s.clean(t)
-	assert.Equal(t, "1:a=2 2:b=1 3:a=3 4:b=2 5:z=1", s.contents(t), "nothing counts from an open transaction on")
+	assert.Equal(t, "1:a=2 2:b=1 3:a=3 4:b=2 5:z=1", s.contents(t), "compaction must stop at the first open transaction")
 
 	do(s, EndTransaction{Transaction: "x", Producer: p, Fence: true})
 	s.wait(2 * time.Second)
 	s.put("z=2")
 	s.clean(t)
-	assert.Equal(t, "1:a=2 4:b=2 5:z=1 6:marker 7:z=2", s.contents(t), "an aborted record replaces nothing")
+	assert.Equal(t, "1:a=2 4:b=2 5:z=1 6:marker 7:z=2", s.contents(t), "an aborted record must not replace an older record")
 
 	s.wait(2 * time.Minute)
 	s.clean(t)
@@ -122,36 +122,37 @@ func TestCompactionRespectsTransactions(t *testing.T) {
 	assert.Empty(t, do(s, Fetch{Committed: true, MaxBytes: 999, From: []Position{{t0, 0, 999}}})[0].Aborted)
 }
 
-func TestWhenCompactionIsDue(t *testing.T) {
-	s := withTable(Setting{"min.compaction.lag.ms", "10000"}, Setting{"max.compaction.lag.ms", "3600000"})
+func TestCompactionRespectsLagAndDirtyRatio(t *testing.T) {
+	s := withCompactedTopic(Setting{"min.compaction.lag.ms", "10000"}, Setting{"max.compaction.lag.ms", "3600000"})
 	s.put("a=1 a=" + strings.Repeat("x", 999))
 	s.put("b=1 b=2")
-	assert.Empty(t, s.clean(t), "too young")
+	assert.Empty(t, s.clean(t), "the records are newer than min.compaction.lag.ms")
 	s.wait(6 * time.Second)
 	assert.NotEmpty(t, s.clean(t))
 
 	s.put("z=1")
 	s.wait(time.Minute)
-	assert.Empty(t, s.clean(t), "too few new bytes")
+	assert.Empty(t, s.clean(t), "the dirty ratio is too low")
 	s.wait(time.Hour)
-	assert.NotEmpty(t, s.clean(t), "too old")
+	assert.NotEmpty(t, s.clean(t), "the records are older than max.compaction.lag.ms")
 }
 
-func TestLateCompactIsRefused(t *testing.T) {
-	s := withTable(Setting{"min.cleanable.dirty.ratio", "0"})
+func TestStaleCompactIsRejected(t *testing.T) {
+	s := withCompactedTopic(Setting{"min.cleanable.dirty.ratio", "0"})
 	s.put("a=1 b=1 c=1")
 	s.put("a=2")
 	s.put("b=2")
 	first := s.clean(t)
 	s.put("z=1")
 	s.clean(t)
-	assert.False(t, do(s, first[0]).Done, "it would bring back b=1")
+	assert.False(t, do(s, first[0]).Done, "a stale Compact must be rejected, because it would restore b=1")
 	assert.Equal(t, "2:c=1 3:a=2 4:b=2 5:z=1", s.contents(t))
 }
 
-// A busy table with few keys stays small, and no command does much work.
+// A frequently updated table with few keys stays small, and each Compact command does a
+// bounded amount of work.
 func TestCompactionIsBounded(t *testing.T) {
-	s := withTable()
+	s := withCompactedTopic()
 	value := strings.Repeat("x", 2000)
 	for i := range 1000 {
 		s.put(fmt.Sprintf("%d=%s", i%10, value))
@@ -167,8 +168,9 @@ func TestCompactionIsBounded(t *testing.T) {
 	assert.Len(t, s.Topics.get("t").Partitions[0].Segments, 2)
 }
 
-// Servers of release 0.3 refuse these, so the others must too, until the log has an Upgrade.
-func TestRulesChangeWithUpgrade(t *testing.T) {
+// Release 0.3 validates these commands differently. To keep replicas consistent, newer servers
+// must apply the old rules until the log contains an Upgrade command.
+func TestValidationRulesChangeAfterUpgrade(t *testing.T) {
 	s := newSubject()
 	require.Zero(t, do(s, CreateTopic{Topic: "a.b", Partitions: 1}))
 	compacted := CreateTopic{Topic: "t", Partitions: 1, Settings: Settings{{"cleanup.policy", "compact"}}, ValidateOnly: true}

@@ -16,8 +16,8 @@ func in(j Joined) Membership {
 	return Membership{Group: "g", Member: j.Member, Generation: j.Generation}
 }
 
-// pair returns a stable group with a leader and a follower, whose instance ID is i.
-func pair(t *testing.T) (s *subject, leader, follower Joined) {
+// stableGroup returns a stable group with a leader and a static follower whose instance ID is "i".
+func stableGroup(t *testing.T) (s *subject, leader, follower Joined) {
 	s = withTopic()
 	leader = s.join("", "")
 	follower = s.join("", "i")
@@ -32,8 +32,8 @@ func pair(t *testing.T) (s *subject, leader, follower Joined) {
 	return s, leader, follower
 }
 
-func TestStaticMemberReturnsWithoutRebalance(t *testing.T) {
-	s, leader, old := pair(t)
+func TestStaticMemberRejoinsWithoutRebalance(t *testing.T) {
+	s, leader, old := stableGroup(t)
 	again := s.join("", "i")
 	assert.Equal(t, old.Generation, again.Generation)
 	assert.Equal(t, "half", do(s, SyncGroup{Membership: in(again)}).Assignment)
@@ -42,7 +42,7 @@ func TestStaticMemberReturnsWithoutRebalance(t *testing.T) {
 }
 
 func TestSilentMemberLosesItsPartitions(t *testing.T) {
-	s, leader, follower := pair(t)
+	s, leader, follower := stableGroup(t)
 	s.wait(9 * time.Second)
 	require.Zero(t, do(s, Heartbeat{in(follower)}))
 	s.wait(time.Second)
@@ -54,9 +54,9 @@ func TestSilentMemberLosesItsPartitions(t *testing.T) {
 }
 
 func TestRebalanceTimeout(t *testing.T) {
-	s, leader, follower := pair(t)
+	s, leader, follower := stableGroup(t)
 	newcomer := s.join("", "")
-	for range 12 { // both are alive, but don't join
+	for range 12 { // the existing members send heartbeats but do not rejoin
 		require.True(t, do(s, AwaitJoin{Membership: in(newcomer)}).Wait)
 		do(s, Heartbeat{in(leader)})
 		do(s, Heartbeat{in(follower)})
@@ -66,14 +66,14 @@ func TestRebalanceTimeout(t *testing.T) {
 	assert.Equal(t, []MemberState{{ID: follower.Member, Instance: "i", Metadata: "for range"}, {ID: newcomer.Member, Metadata: "for range"}}, joined.Members)
 }
 
-// This is KAFKA-12890.
+// This is the scenario from KAFKA-12890.
 func TestMemberThatNeverSyncsIsRemoved(t *testing.T) {
-	s, leader, follower := pair(t)
+	s, leader, follower := stableGroup(t)
 	s.join(leader.Member, "")
 	follower = s.join(follower.Member, "i")
 	leader = do(s, AwaitJoin{Membership: in(leader)})
 	for passed := 0; passed < 60; passed += 5 {
-		if passed == 30 { // which gives the follower no more time
+		if passed == 30 { // the leader's sync must not extend the follower's deadline
 			do(s, SyncGroup{Membership: in(leader)})
 		}
 		require.Zero(t, do(s, Heartbeat{in(leader)}))
@@ -84,15 +84,16 @@ func TestMemberThatNeverSyncsIsRemoved(t *testing.T) {
 	assert.Equal(t, UnknownMemberID, do(s, Heartbeat{in(follower)}))
 }
 
-func TestOutageEndsNoSession(t *testing.T) {
-	s, leader, _ := pair(t)
+func TestOutageDoesNotExpireSessions(t *testing.T) {
+	s, leader, _ := stableGroup(t)
 	s.Excuse(time.Hour)
 	s.wait(time.Hour)
 	assert.Zero(t, do(s, Heartbeat{in(leader)}))
 }
 
-// Kafka removes only members when the leader sends no assignment in time.
-func TestInvitationOutlastsRebalance(t *testing.T) {
+// If the leader does not send its assignment in time, Kafka removes the group's members, but
+// keeps the IDs that it has issued to pending members.
+func TestPendingMemberIDSurvivesRebalanceTimeout(t *testing.T) {
 	s := withTopic()
 	longSession := profile("range")
 	longSession.SessionTimeout = 5 * time.Minute
@@ -104,7 +105,8 @@ func TestInvitationOutlastsRebalance(t *testing.T) {
 	assert.Len(t, do(s, join).Members, 1)
 }
 
-// A leader sets a timer for what is due. If that is now, the timer expires again and again.
+// The leader sets a timer for the time that Due returns. If Due returned the current time, the
+// timer would fire in a busy loop.
 func TestNothingIsDueAfterLastMemberLeaves(t *testing.T) {
 	s := withTopic()
 	only := s.join("", "")

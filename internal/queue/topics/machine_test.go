@@ -17,7 +17,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// subject is a machine with its surroundings.
+// subject is the Machine under test, together with a fake environment and clock.
 type subject struct {
 	Machine
 	now time.Duration
@@ -74,8 +74,8 @@ func profile(protocols ...string) Profile {
 	return p
 }
 
-// drawCommand returns a command that often fits the state.
-func drawCommand(r *rand.Rand, s *subject) any {
+// randomCommand returns a random command that is often valid in the current state.
+func randomCommand(r *rand.Rand, s *subject) any {
 	pick := func(words ...string) string { return words[r.IntN(len(words))] }
 	yes := func() bool { return r.IntN(2) == 0 }
 	p := Partition{pick("t", "t", "t", "u", OffsetsTopic), r.Int32N(2)}
@@ -116,7 +116,7 @@ func drawCommand(r *rand.Rand, s *subject) any {
 	return all[r.IntN(len(all))]
 }
 
-// firstCompact returns the first command of a cleaning that is due.
+// firstCompact returns the first Compact command of any compaction that is due.
 func firstCompact(s *subject) Compact {
 	for _, plan := range do(s, PlanCleanings{}).Plans {
 		for cleaner := NewCleaner(plan, nil); !cleaner.Done(); {
@@ -129,8 +129,9 @@ func firstCompact(s *subject) Compact {
 	return Compact{}
 }
 
-// Replicas take snapshots and restart at different times. That must change neither answers nor state.
-func TestSnapshotsChangeNothing(t *testing.T) {
+// Replicas take snapshots and restart at different times, which must not affect their
+// responses or their state.
+func TestSnapshotAndRestorePreserveBehaviour(t *testing.T) {
 	used := map[reflect.Type]bool{}
 	for seed := range testflags.Amount[uint64](5, 20) {
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -142,7 +143,7 @@ func TestSnapshotsChangeNothing(t *testing.T) {
 			}
 			steady.wait(pause)
 			restarting.wait(pause)
-			c := drawCommand(r, steady)
+			c := randomCommand(r, steady)
 			used[reflect.TypeOf(c)] = true
 			before, command := steady.encodeState(), Encode(c)
 			require.Equal(t, steady.Apply(nil, command), restarting.Apply(nil, command), "seed %d, step %d: %T", seed, step, c)
@@ -178,8 +179,9 @@ func (f format) layout(t reflect.Type) string {
 	return t.Kind().String()
 }
 
-// Commands and snapshots are in users' data folders, and servers exchange answers. Only add lines.
-func TestFormatIsKept(t *testing.T) {
+// Commands and snapshots are stored in users' data directories, and responses are sent between
+// servers, so lines in the golden file may be added but never changed.
+func TestEncodingFormatIsStable(t *testing.T) {
 	text := fmt.Sprintf("snapshot %d: %s\n", basicVersion, basic.layout(reflect.TypeFor[state]()))
 	text += fmt.Sprintf("snapshot %d: %s\n", extendedVersion, extended.layout(reflect.TypeFor[state]()))
 	for number, k := range kinds {
@@ -197,7 +199,7 @@ func TestFormatIsKept(t *testing.T) {
 func busySubject() (s *subject, commands [][]byte) {
 	s, r := withTopic(), rand.New(rand.NewPCG(1, 1))
 	for range 150 {
-		if c := Encode(drawCommand(r, s)); len(c) < 1000 {
+		if c := Encode(randomCommand(r, s)); len(c) < 1000 {
 			s.Apply(nil, c)
 			commands = append(commands, c)
 		}

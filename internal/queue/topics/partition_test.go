@@ -18,7 +18,7 @@ func (s *subject) produce(bytes int) Produced {
 
 func TestRetentionByTime(t *testing.T) {
 	s := withTopic(Setting{"retention.ms", "60000"})
-	for second := range int64(200) { // a steady trickle must not keep old records alive
+	for second := range int64(200) { // a steady trickle of writes must not prevent old records from expiring
 		s.produce(1)
 		b := s.bounds()
 		require.GreaterOrEqual(t, b.End-b.Start, min(second+1, 60))
@@ -59,7 +59,7 @@ func TestFetchLimits(t *testing.T) {
 	assert.Equal(t, [][]int64{{1, 2, 3}, {0, 1}}, [][]int64{offsets(f[0]), offsets(f[1])})
 }
 
-func TestSequences(t *testing.T) {
+func TestProducerSequenceNumbers(t *testing.T) {
 	s := withTopic()
 	p := do(s, InitProducer{}).Producer
 	send := func(epoch int16, sequence int32) any {
@@ -69,29 +69,30 @@ func TestSequences(t *testing.T) {
 		}
 		return int(r.Offset)
 	}
-	assert.Equal(t, OutOfOrderSequenceNumber, send(0, 2), "the second batch has overtaken the first")
+	assert.Equal(t, OutOfOrderSequenceNumber, send(0, 2), "the second batch arrives before the first")
 	for i := range 6 {
 		assert.Equal(t, 2*i, send(0, int32(2*i)))
 	}
-	assert.Equal(t, 2, send(0, 2), "a copy of one of the last five")
+	assert.Equal(t, 2, send(0, 2), "a duplicate of one of the last five batches must return its original offset")
 	assert.Equal(t, OutOfOrderSequenceNumber, send(0, 0))
-	assert.Equal(t, OutOfOrderSequenceNumber, send(1, 12), "a new epoch begins at 0")
+	assert.Equal(t, OutOfOrderSequenceNumber, send(1, 12), "a new epoch must start at sequence 0")
 	assert.Equal(t, 12, send(1, 0))
 	assert.Equal(t, InvalidProducerEpoch, send(0, 12))
 	s.wait(producerLifetime)
-	assert.Equal(t, 14, send(1, math.MaxInt32), "a forgotten producer goes on")
+	assert.Equal(t, 14, send(1, math.MaxInt32), "an expired producer may continue at any sequence number")
 	assert.Equal(t, 16, send(1, 1), "the sequence wraps around")
 }
 
-// The values are those of UtilsTest.testMurmur2 in Kafka.
+// The expected values come from UtilsTest.testMurmur2 in Kafka.
 func TestMurmur2(t *testing.T) {
 	for key, want := range map[string]int32{"21": -973932308, "foobar": -790332482, "abc": 479470107, "a-little-bit-long-string": -985981536} {
 		assert.Equal(t, want, int32(murmur2([]byte(key))), key)
 	}
 }
 
-// Otherwise, the files of a snapshot are written again and again.
-func TestCompleteSegmentsKeepTheirPlaces(t *testing.T) {
+// Completed segments must keep their positions in the snapshot, or each snapshot would rewrite
+// their files.
+func TestCompletedSegmentsKeepSnapshotPositions(t *testing.T) {
 	s := withTopic()
 	var complete blob.List
 	for i := range 40 {

@@ -21,15 +21,16 @@ func (s *subject) aborted() []Span {
 	return do(s, Fetch{Committed: true, MaxBytes: 1e6, From: []Position{{t0, 0, 1e6}}})[0].Aborted
 }
 
-// KAFKA-17754, and its fix.
-func TestLateCommit(t *testing.T) {
+// A delayed duplicate of a commit can commit the next transaction (KAFKA-17754), unless ending
+// a transaction also bumps the producer's epoch.
+func TestDelayedDuplicateCommit(t *testing.T) {
 	for _, fence := range []bool{false, true} {
 		s := withTopic()
 		p := s.initProducer(NoProducer).Producer
 		require.Zero(t, s.write(p, 0, true))
 		commit := EndTransaction{"x", p, true, fence}
 		next := do(s, commit)
-		require.Equal(t, next, do(s, commit), "a copy before the next transaction")
+		require.Equal(t, next, do(s, commit), "a duplicate commit before the next transaction must return the same result")
 		if fence {
 			require.Zero(t, s.write(next.Producer, 0, true))
 			assert.Equal(t, ProducerFenced, do(s, commit).Code)
@@ -42,7 +43,7 @@ func TestLateCommit(t *testing.T) {
 	}
 }
 
-func TestLateBatchOpensNoTransaction(t *testing.T) {
+func TestDelayedBatchDoesNotOpenTransaction(t *testing.T) {
 	s := withTopic()
 	p := s.initProducer(NoProducer).Producer
 	assert.Equal(t, InvalidTxnState, s.write(p, 0, false))
@@ -51,7 +52,7 @@ func TestLateBatchOpensNoTransaction(t *testing.T) {
 	assert.Zero(t, s.bounds())
 }
 
-func TestTimeoutAndTakeover(t *testing.T) {
+func TestTransactionTimeoutAndProducerFencing(t *testing.T) {
 	s := withTopic()
 	p := s.initProducer(NoProducer).Producer
 	require.Zero(t, s.write(p, 0, true))

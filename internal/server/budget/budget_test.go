@@ -24,7 +24,7 @@ const (
 	outgoing = memory / 4
 )
 
-// peer is a connection with both of its ends.
+// peer is a budget client, together with both ends of its connection.
 type peer struct {
 	*budget.Client
 	server, client net.Conn
@@ -40,7 +40,8 @@ func connect(t *testing.T, b *budget.Budget) peer {
 	return p
 }
 
-// receive reads a message as a server does, and releases it. The channel gets the result.
+// receive reads a message in the background as a server would, releases its memory, and sends
+// the result on the returned channel.
 func (p peer) receive(length int) <-chan error {
 	result := make(chan error, 1)
 	go func() {
@@ -53,7 +54,7 @@ func (p peer) receive(length int) <-chan error {
 
 func (p peer) send(length int) { _, _ = p.client.Write(make([]byte, length)) }
 
-func TestAnnouncementsHoldLittle(t *testing.T) {
+func TestAnnouncedLengthReservesLittleMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(256 << 20)
 		for range 200 {
@@ -63,11 +64,11 @@ func TestAnnouncementsHoldLittle(t *testing.T) {
 		began, p := time.Now(), connect(t, b)
 		go p.send(2 << 20)
 		require.NoError(t, <-p.receive(2<<20))
-		assert.Zero(t, time.Since(began), "it had to wait")
+		assert.Zero(t, time.Since(began), "the upload must not have to wait for memory")
 	})
 }
 
-// Together, the messages are much longer than the limit, and their parts arrive in a random order.
+// The combined size of the messages far exceeds the limit, and their chunks arrive in random order.
 func TestUploadsShareOneLimitAndFinish(t *testing.T) {
 	for seed := range uint64(20) {
 		synctest.Test(t, func(t *testing.T) {
@@ -93,7 +94,7 @@ func TestUploadsShareOneLimitAndFinish(t *testing.T) {
 	}
 }
 
-func TestStalledUploadEndsOnlyIfOthersWait(t *testing.T) {
+func TestStalledUploadIsClosedOnlyIfOthersWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(memory)
 		var stalled []<-chan error
@@ -108,18 +109,18 @@ func TestStalledUploadEndsOnlyIfOthersWait(t *testing.T) {
 		began, short := time.Now(), connect(t, b)
 		go short.send(1000)
 		require.NoError(t, <-short.receive(1000))
-		assert.Zero(t, time.Since(began), "short messages have a reserve")
+		assert.Zero(t, time.Since(began), "a short message must use the reserve without waiting")
 
 		long := connect(t, b)
 		go long.send(incoming)
 		require.NoError(t, <-long.receive(incoming))
 		assert.WithinRange(t, time.Now(), began.Add(budget.Patience), began.Add(budget.Patience+time.Second))
 		assert.Error(t, <-stalled[0])
-		assert.Empty(t, stalled[1], "the memory of one was enough")
+		assert.Empty(t, stalled[1], "closing one stalled upload must free enough memory")
 	})
 }
 
-func TestSlowReaderStaysWhileItReads(t *testing.T) {
+func TestSlowReaderIsClosedOnlyAfterItStalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(memory)
 		b.SetLowOnMemory(true)
@@ -140,12 +141,12 @@ func TestSlowReaderStaysWhileItReads(t *testing.T) {
 	})
 }
 
-func TestFetcherRetriesWhenThereIsRoom(t *testing.T) {
+func TestFetcherRetriesWhenMemoryIsFreed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(memory)
 		retried := make(chan struct{}, 1)
 		var first *budget.Fetcher
-		for range 3 { // one doesn't count
+		for range 3 { // one fetch may exceed the limit
 			first = b.NewFetcher(nil, nil)
 			require.Equal(t, outgoing/2, first.Begin(outgoing/2))
 		}
@@ -159,7 +160,7 @@ func TestFetcherRetriesWhenThereIsRoom(t *testing.T) {
 	})
 }
 
-func TestCloseEndsWaiting(t *testing.T) {
+func TestCloseUnblocksTake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(memory)
 		connect(t, b).In.Add(2 * incoming)
@@ -170,28 +171,28 @@ func TestCloseEndsWaiting(t *testing.T) {
 	})
 }
 
-func TestShortStream(t *testing.T) {
+func TestTruncatedReadReleasesMemory(t *testing.T) {
 	p := connect(t, budget.New(memory))
 	_, err := p.In.ReadFull(bytes.NewReader(make([]byte, incoming)), incoming+1)
 	assert.ErrorIs(t, err, io.ErrUnexpectedEOF)
-	assert.True(t, p.In.Plenty(), "its memory is free again")
+	assert.True(t, p.In.Plenty(), "the failed read must release its memory")
 }
 
 func TestCopiesShareOneLimit(t *testing.T) {
 	const all = memory / 16
 	b := budget.New(memory)
 	first, second := b.Connect(nil, nil), b.Connect(nil, nil)
-	assert.False(t, first.TakeCopy(2, 1), "its own limit")
+	assert.False(t, first.TakeCopy(2, 1), "a copy must not exceed the client's own limit")
 	assert.True(t, first.TakeCopy(all, all))
 	assert.False(t, second.TakeCopy(1, all))
 	first.Close()
 	assert.True(t, second.TakeCopy(all, all))
 }
 
-func TestWorkAboveTheLimitTakesTurns(t *testing.T) {
+func TestOversizedReservationsRunSequentially(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(memory)
-		connect(t, b).Work.Add(1000) // the pool is never empty
+		connect(t, b).Work.Add(1000) // ensures that the pool is never completely unused
 		began := time.Now()
 		var all sync.WaitGroup
 		for range 5 {

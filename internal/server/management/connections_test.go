@@ -20,7 +20,7 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// serveWithAMQP also returns the URL of an AMQP port.
+// serveWithAMQP starts the management API and an AMQP server, and returns the API and the AMQP URL.
 func serveWithAMQP(t *testing.T, b *budget.Budget) (api, string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -31,8 +31,9 @@ func serveWithAMQP(t *testing.T, b *budget.Budget) (api, string) {
 	return serveWithin(t, b, &management.Server{Queue: q, Connections: s.Connections}), "amqp://guest:guest@" + l.Addr().String() + "/"
 }
 
-// only waits until a list has one element. RabbitMQ's statistics come late.
-func (a api) only(t *testing.T, path, field string) map[string]any {
+// awaitSingle polls the list at path until it has exactly one element and that element's field is 1.
+// Polling is necessary because RabbitMQ updates its statistics asynchronously.
+func (a api) awaitSingle(t *testing.T, path, field string) map[string]any {
 	var list []map[string]any
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(200 * time.Millisecond) {
 		list = nil
@@ -45,7 +46,8 @@ func (a api) only(t *testing.T, path, field string) map[string]any {
 	return nil
 }
 
-// useAndClose returns how a server describes a connection and its consumer, and closes the connection.
+// useAndClose opens a connection with one consumer, and then closes it through the API. It
+// returns the API's descriptions of the connection and the consumer.
 func useAndClose(t *testing.T, a api, address string) (connection, consumer map[string]any) {
 	a.must(t, "PUT /api/vhosts/listed")
 	defer a.must(t, "DELETE /api/vhosts/listed")
@@ -60,8 +62,8 @@ func useAndClose(t *testing.T, a api, address string) (connection, consumer map[
 	_, err = ch.Consume("q", "worker", false, true, false, false, nil)
 	require.NoError(t, err)
 
-	connection = a.only(t, "/api/vhosts/listed/connections", "channels")
-	consumer = a.only(t, "/api/consumers/listed", "prefetch_count")
+	connection = a.awaitSingle(t, "/api/vhosts/listed/connections", "channels")
+	consumer = a.awaitSingle(t, "/api/consumers/listed", "prefetch_count")
 	path := "/api/connections/" + url.PathEscape(connection["name"].(string))
 	assert.Contains(t, a.must(t, "GET "+path), `"connection_name":"billing"`)
 	assert.Contains(t, a.must(t, "GET /api/connections/"), `"connection_name":"billing"`)
@@ -90,7 +92,8 @@ func TestConnectionsAndConsumers(t *testing.T) {
 	assert.Equal(t, client.ConnectionForced, (<-closed).Code)
 }
 
-// compareConnections is the end of TestLikeRabbitMQ, whose totals it would change.
+// compareConnections must run last in TestLikeRabbitMQ, because it changes the totals that the
+// test compares.
 func compareConnections(t *testing.T, theirs api) {
 	ours, address := serveWithAMQP(t, budget.New(budget.DefaultMemory))
 	connection, consumer := useAndClose(t, ours, address)
@@ -105,7 +108,7 @@ func compareConnections(t *testing.T, theirs api) {
 	assert.Empty(t, difference("consumer", consumer, theirConsumer))
 }
 
-func TestHealthAtTheLimitOfConnections(t *testing.T) {
+func TestHealthCheckFailsAtConnectionLimit(t *testing.T) {
 	const check = "GET /api/health/checks/below-node-connection-limit"
 	b := budget.New(budget.DefaultMemory)
 	b.Connections = 3

@@ -36,7 +36,7 @@ func TestImport(t *testing.T) {
 	require.NoError(t, err)
 	q := broker.NewMemory()
 	require.NoError(t, d.Import(t.Context(), q))
-	require.NoError(t, d.Import(t.Context(), q), "the next start")
+	require.NoError(t, d.Import(t.Context(), q), "importing again, as after a restart, must succeed")
 	assert.Equal(t, []string{
 		"users (1); use --users to configure users",
 		"policies (2); use queue arguments instead",
@@ -61,7 +61,7 @@ func TestImport(t *testing.T) {
 	assert.Equal(t, exported, a.must(t, "GET /api/definitions"))
 }
 
-func TestImportBesideMQTTAndKafka(t *testing.T) {
+func TestImportWithMQTTAndKafkaNames(t *testing.T) {
 	d, err := read(t, `{"exchanges":[{"name":"mqtt","type":"topic"}],
 		"bindings":[{"source":"amq.fanout","destination":"kafka:t","destination_type":"queue"}]}`)
 	require.NoError(t, err)
@@ -75,7 +75,7 @@ func TestImportBesideMQTTAndKafka(t *testing.T) {
 
 	_, err = topicview.Ask(q, topics.CreateTopic{Topic: "t", Partitions: 1})
 	require.NoError(t, err)
-	require.NoError(t, d.Import(t.Context(), q), "the next start")
+	require.NoError(t, d.Import(t.Context(), q), "importing again, as after a restart, must succeed")
 	assert.Contains(t, a.must(t, "GET /api/bindings"), `"destination":"kafka:t"`)
 }
 
@@ -98,7 +98,7 @@ var badFiles = map[string]string{
 	`{"queues":[{"name":"q"}],"bindings":[{"source":"amq.direct","destination":"q","destination_type":"Queue!"}]}`: "destination_type: want queue or exchange",
 }
 
-func TestBadDefinitionsChangeNothing(t *testing.T) {
+func TestInvalidDefinitionsChangeNothing(t *testing.T) {
 	a := serve(t, broker.NewMemory(), nil)
 	before := a.must(t, "GET /api/definitions")
 	for text, want := range badFiles {
@@ -111,7 +111,7 @@ func TestBadDefinitionsChangeNothing(t *testing.T) {
 	assert.Equal(t, before, a.must(t, "GET /api/definitions"))
 }
 
-// A file that was accepted can be imported.
+// FuzzDefinitions checks that any file that ReadDefinitions accepts can also be imported.
 func FuzzDefinitions(f *testing.F) {
 	f.Add(export)
 	f.Add(`{"original_vhost_name":"v","queues":[{"name":"q","type":"quorum","durable":"true","arguments":[]}]}`)
@@ -122,7 +122,7 @@ func FuzzDefinitions(f *testing.F) {
 	})
 }
 
-func TestBindingsOfTheExchangeMQTT(t *testing.T) {
+func TestImportAndExportMQTTExchangeBindings(t *testing.T) {
 	a := serve(t, broker.NewMemory(), nil)
 	a.must(t, `POST /api/definitions {"queues":[{"name":"sensors"}],"bindings":[
 		{"source":"mqtt","destination":"sensors","destination_type":"queue","routing_key":"home/#"},
@@ -136,7 +136,7 @@ func TestBindingsOfTheExchangeMQTT(t *testing.T) {
 	assert.Equal(t, exported, again.must(t, "GET /api/definitions"))
 }
 
-func TestImportBeyondALimitChangesNothing(t *testing.T) {
+func TestImportOverQueueLimitChangesNothing(t *testing.T) {
 	b := budget.New(budget.DefaultMemory)
 	b.Queues = 2
 	a := serveWithin(t, b, &management.Server{Queue: broker.NewMemory()})
@@ -150,7 +150,8 @@ func TestImportBeyondALimitChangesNothing(t *testing.T) {
 	assert.Equal(t, 400, status)
 }
 
-// RabbitMQ accepts all of these, so one of them must not make a whole export fail.
+// RabbitMQ accepts all of these arguments, so they must not cause the import of a whole
+// RabbitMQ export to fail.
 func TestUnsupportedArgumentsAreSkipped(t *testing.T) {
 	d, err := read(t, `{"queues":[{"name":"a","arguments":{"x-overflow":"reject-publish-dlx"}},{"name":"b","arguments":{"x-max-length":0}},
 		{"name":"c","arguments":{"x-message-deduplication":true}},{"name":"d","arguments":{"x-max-age":"1h","x-queue-type":"stream"}},

@@ -11,7 +11,7 @@ import (
 	"quorumlab/node"
 )
 
-// removedQueue is server 3 of a cluster that has replaced it with server 4.
+// removedQueue simulates server 3 of a cluster in which server 4 has replaced it.
 type removedQueue struct{ *broker.Memory }
 
 func (q removedQueue) Inspect(read func(*mq.Machine, broker.Status)) error {
@@ -21,7 +21,7 @@ func (q removedQueue) Inspect(read func(*mq.Machine, broker.Status)) error {
 	})
 }
 
-func TestRemovedServer(t *testing.T) {
+func TestRemovedServerReturns503(t *testing.T) {
 	a := serve(t, removedQueue{broker.NewMemory()}, nil)
 	for _, request := range []string{"GET /api/health/checks/is-in-service", "PUT /api/queues/%2F/q {}", "PUT /api/vhosts/a"} {
 		status, body := a.do(t, request)

@@ -23,7 +23,7 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// api is the URL of a server.
+// api is the base URL of a management server.
 type api string
 
 func serve(t *testing.T, q management.Queue, users map[string]string) api {
@@ -39,7 +39,8 @@ func serveWithin(t *testing.T, b *budget.Budget, s *management.Server) api {
 	return api("http://" + l.Addr().String())
 }
 
-// do sends a request such as "PUT /api/vhosts/a {}" as guest. Headers are pairs of names and values.
+// do sends a request such as "PUT /api/vhosts/a {}" as the guest user. The headers are
+// alternating names and values.
 func (a api) do(t *testing.T, request string, headers ...string) (status int, body string) {
 	parts := append(strings.SplitN(request, " ", 3), "")
 	r, err := http.NewRequest(parts[0], string(a)+parts[1], strings.NewReader(parts[2]))
@@ -65,7 +66,7 @@ func (a api) must(t *testing.T, request string) string {
 	return body
 }
 
-// eachRequest calls do with the recorded requests and their statuses.
+// eachRequest calls do with each recorded request and its expected status code.
 func eachRequest(t *testing.T, do func(status, request string)) {
 	text, err := os.ReadFile("testdata/requests.txt")
 	require.NoError(t, err)
@@ -84,7 +85,7 @@ func TestRequests(t *testing.T) {
 	})
 }
 
-// Every field of our answers has the same name and value in those of RabbitMQ.
+// Every field in our responses must have the same name and value in RabbitMQ's responses.
 func TestLikeRabbitMQ(t *testing.T) {
 	theirs, ours := api(os.Getenv("RABBITMQ_HTTP")), serve(t, broker.NewMemory(), nil)
 	if theirs == "" {
@@ -101,7 +102,7 @@ func TestLikeRabbitMQ(t *testing.T) {
 				return
 			}
 			problem := difference("", a, b)
-			if problem == "" || !strings.HasPrefix(request, "GET") || time.Now().After(deadline) { // its statistics come late
+			if problem == "" || !strings.HasPrefix(request, "GET") || time.Now().After(deadline) { // RabbitMQ's statistics lag
 				assert.Empty(t, problem, request)
 				return
 			}
@@ -110,10 +111,11 @@ func TestLikeRabbitMQ(t *testing.T) {
 	compareConnections(t, theirs)
 }
 
-// ownValues are the fields whose values depend on the server.
-var ownValues = []string{"node", "cluster_name", "product_name", "rates_mode", "listeners", "object_totals"}
+// serverSpecificFields lists the fields whose values are expected to differ between servers.
+var serverSpecificFields = []string{"node", "cluster_name", "product_name", "rates_mode", "listeners", "object_totals"}
 
-// difference returns what ours has and theirs lacks. Lists may have another order.
+// difference describes a value in ours that is missing or different in theirs, or returns "" if
+// there is none. It ignores the order of lists.
 func difference(path string, ours, theirs any) string {
 	switch ours := ours.(type) {
 	case map[string]any:
@@ -122,10 +124,10 @@ func difference(path string, ours, theirs any) string {
 			text := fmt.Sprint(value)
 			_, present := other[field]
 			switch {
-			case present && (slices.Contains(ownValues, field) || strings.HasPrefix(text, "quorumlab") || field == "description"):
-			case field == "message_stats" && ours["consumers"] == nil: // ours are sums over the queues, without unroutable messages
+			case present && (slices.Contains(serverSpecificFields, field) || strings.HasPrefix(text, "quorumlab") || field == "description"):
+			case field == "message_stats" && ours["consumers"] == nil: // we sum over the queues, which excludes unroutable messages
 			case field == "properties_key" && len(text) > 1 && strings.Contains(text, "~"): // ends with a hash
-			case !present && text == "0": // RabbitMQ leaves out counters of what hasn't happened
+			case !present && text == "0": // RabbitMQ omits counters that are zero
 			default:
 				if d := difference(path+"."+field, value, other[field]); d != "" {
 					return d
@@ -141,7 +143,7 @@ func difference(path string, ours, theirs any) string {
 			}
 		}
 		if len(ours) != len(other) {
-			return fmt.Sprintf("%s: lacks %v", path, other)
+			return fmt.Sprintf("%s: our list is empty, but RabbitMQ has %v", path, other)
 		}
 	default:
 		if ours != theirs {
@@ -158,15 +160,15 @@ func TestMessagesKeepTheirContent(t *testing.T) {
 	publish := `POST /api/exchanges/%2F/amq.default/publish {"routing_key":"q","payload":"ä","payload_encoding":"string","properties":` + properties + `}`
 	assert.JSONEq(t, `{"routed":true}`, a.must(t, publish))
 	status, _ := a.do(t, publish)
-	assert.Equal(t, http.StatusBadRequest, status, "the queue is full")
+	assert.Equal(t, http.StatusBadRequest, status, "a publish to a full queue must be rejected")
 	assert.Contains(t, a.must(t, "GET /page/queue?vhost=/&name=q"), `"payload":"ä"`)
 	got := a.must(t, `POST /api/queues/%2F/q/get {"count":2,"ackmode":"ack_requeue_false","encoding":"auto"}`)
 	assert.Contains(t, got, properties)
-	assert.Contains(t, got, `"redelivered":false`, "a look is no delivery")
+	assert.Contains(t, got, `"redelivered":false`, "browsing a message must not count as a delivery")
 	assert.JSONEq(t, `[{"messages":0}]`, a.must(t, "GET /api/queues?columns=messages"))
 }
 
-func TestDeletedHostLeavesNothing(t *testing.T) {
+func TestDeletingVhostRemovesQueuesAndExchanges(t *testing.T) {
 	a := serve(t, broker.NewMemory(), nil)
 	a.must(t, "PUT /api/vhosts/a")
 	empty := a.must(t, "GET /api/definitions")
@@ -178,7 +180,7 @@ func TestDeletedHostLeavesNothing(t *testing.T) {
 	assert.Equal(t, empty, a.must(t, "GET /api/definitions"))
 }
 
-func TestGuards(t *testing.T) {
+func TestAuthenticationAndCrossOriginChecks(t *testing.T) {
 	a := serve(t, broker.NewMemory(), nil)
 	own := strings.TrimPrefix(string(a), "http://")
 	for _, c := range []struct {
@@ -189,7 +191,7 @@ func TestGuards(t *testing.T) {
 		{201, "PUT /api/vhosts/a", []string{"Origin", string(a), "Sec-Fetch-Site", "same-origin"}},
 		{200, "GET /api/vhosts", []string{"Host", "localhost:15672"}},
 		{200, "GET /api/vhosts", []string{"Host", "[::1]:15672"}},
-		{200, "GET /", []string{"Sec-Fetch-Site", "cross-site", "Sec-Fetch-Dest", "document"}}, // a link
+		{200, "GET /", []string{"Sec-Fetch-Site", "cross-site", "Sec-Fetch-Dest", "document"}}, // following a link from another site
 		{200, "GET /metrics", []string{"Authorization", ""}},
 		{401, "GET /api/vhosts", []string{"Authorization", ""}},
 		{401, "GET /page/state", []string{"Authorization", "Basic Z3Vlc3Q6"}},
@@ -249,7 +251,7 @@ func TestTopics(t *testing.T) {
 	assert.Equal(t, http.StatusNotFound, status)
 }
 
-func TestRefusedRequestsChangeNothing(t *testing.T) {
+func TestRejectedRequestsChangeNothing(t *testing.T) {
 	a := serve(t, broker.NewMemory(), nil)
 	a.must(t, "PUT /api/vhosts/v")
 	a.must(t, "PUT /api/queues/v/q")

@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// Package mqtest tests the decoders with real clients.
+// The tests in package mqtest exercise the decoders with real clients.
 
-func TestLongStoryKeepsUnusualMessages(t *testing.T) {
+func TestLongReportKeepsUnusualMessages(t *testing.T) {
 	var s Story
 	for i := range 100 {
 		for _, step := range []Step{Published, Delivered, Acknowledged} {
@@ -22,7 +22,8 @@ func TestLongStoryKeepsUnusualMessages(t *testing.T) {
 	assert.Equal(t, "`{\"id\":1}` never reached the broker", s.Line(`{"id":1}`))
 }
 
-// FuzzDecoders sends the parts of a text in alternating directions.
+// FuzzDecoders splits its input at each "|", and passes the pieces to the decoders alternately
+// as client and server traffic.
 func FuzzDecoders(f *testing.F) {
 	f.Add("AMQP\x00\x00\x09\x01\x01\x00\x01\x00\x00\x00\x04\x00\x14\x00\x0a\xce|\x02\x00\x01\x00\x00\x00\x00\xce")
 	f.Add("\x32\x06\x00\x01t\x00\x01x|\x40\x02\x00\x01")

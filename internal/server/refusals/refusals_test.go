@@ -12,7 +12,7 @@ import (
 	"quorumlab/internal/server/refusals"
 )
 
-func TestAFloodIsCounted(t *testing.T) {
+func TestRepeatedWarningsAreSuppressedAndCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var text strings.Builder
 		var limited refusals.Log
