@@ -8,7 +8,7 @@ import (
 	"quorumlab/internal/server/unsupported"
 )
 
-func TestArgumentsAreSupported(t *testing.T) {
+func TestQueueArgumentsAreNotListedAsUnsupported(t *testing.T) {
 	for _, a := range queueArguments {
 		assert.Empty(t, unsupported.QueueArgument(a.name, "1"))
 	}

@@ -11,8 +11,8 @@ import (
 
 var address = flag.String("amqp", "", "URL of the AMQP server that BenchmarkServer measures")
 
-// BenchmarkServer measures any running AMQP server, so that others can be compared with this one.
-// Messages have 100 bytes, and are in a quorum queue.
+// BenchmarkServer measures any running AMQP server, so that other brokers can be compared with
+// Quorumlab. It publishes 100-byte messages to a quorum queue.
 func BenchmarkServer(b *testing.B) {
 	if *address == "" {
 		b.Skip("start a server and add its address, for example -amqp amqp://localhost:5672")
@@ -26,7 +26,8 @@ func BenchmarkServer(b *testing.B) {
 		require.NoError(b, err)
 		return ch
 	}
-	// publish sends b.N messages. It waits while too many are not confirmed yet, or not received.
+	// publish sends b.N messages, and limits the number that are unconfirmed or, if receive is
+	// set, not yet received.
 	publish := func(b *testing.B, outstanding int, receive bool) {
 		ch := channel(b)
 		q, err := ch.QueueDeclare("benchmark", true, false, false, false, client.Table{"x-queue-type": "quorum"})

@@ -10,14 +10,14 @@ import (
 	"quorumlab/mq/table"
 )
 
-// publisher is a connection whose client sends the same message again and again. It counts
-// what the server delivers.
+// publisher is a fake connection whose client publishes the same message repeatedly. It counts
+// the bytes that the server delivers.
 type publisher struct {
 	input
 	message   []byte
 	left      int
 	delivered chan bool
-	missing   int // bytes of deliveries
+	missing   int // delivery bytes still expected
 }
 
 func (p *publisher) Read(b []byte) (int, error) {
@@ -46,8 +46,7 @@ func (p *publisher) Write(b []byte) (int, error) {
 func (p *publisher) SetReadDeadline(time.Time) error { return nil }
 func (p *publisher) RemoteAddr() net.Addr            { return &net.TCPAddr{} }
 
-// BenchmarkMessage publishes and delivers a message of 100 bytes, without network and
-// replication.
+// BenchmarkMessage publishes and delivers a 100-byte message, with no network or replication.
 func BenchmarkMessage(b *testing.B) {
 	b.ReportAllocs()
 	begin := logIn()

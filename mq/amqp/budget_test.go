@@ -23,7 +23,7 @@ import (
 	"quorumlab/mq/front"
 )
 
-// simulated is a server in simulated time.
+// simulated is a server that runs in virtual time.
 type simulated struct {
 	*testing.T
 	listener *memnet.Listener
@@ -73,7 +73,7 @@ func (s simulated) beginUpload(length int) *inbox {
 	return in
 }
 
-func TestUnfinishedMessagesGiveWay(t *testing.T) {
+func TestStalledUploadIsClosedToFreeMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const length = 1 << 20
 		s := simulateWith(t, broker.NewMemory(), budget.New(8*length))
@@ -88,15 +88,16 @@ func TestUnfinishedMessagesGiveWay(t *testing.T) {
 
 		publish(t, ch, "", "q", client.Publishing{Body: make([]byte, length)})
 		assert.Len(t, get(t, ch, "q"), 1)
-		assert.WithinRange(t, time.Now(), began.Add(budget.Patience), began.Add(budget.Patience+time.Second), "it needs the memory of another")
+		assert.WithinRange(t, time.Now(), began.Add(budget.Patience), began.Add(budget.Patience+time.Second), "the upload must wait until a stalled upload is closed")
 		synctest.Wait()
-		answers := first.take()
-		require.Len(t, answers, 1)
-		assert.Contains(t, answers[0].String(), "connection.close 506")
+		responses := first.take()
+		require.Len(t, responses, 1)
+		assert.Contains(t, responses[0].String(), "connection.close 506")
 	})
 }
 
-// Each way to end a transaction frees its memory, or a later one would wait or be refused.
+// Committing, rolling back and closing the channel must each free a transaction's memory.
+// Otherwise, a later transaction would block or be rejected.
 func TestTransactionsShareOneLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const length = 300 << 10
@@ -124,13 +125,13 @@ func TestTransactionsShareOneLimit(t *testing.T) {
 	})
 }
 
-func TestLimitsOfThings(t *testing.T) {
+func TestQueueExchangeAndBindingLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q, b := broker.NewMemory(), budget.New(budget.DefaultMemory)
 		b.Queues = 3
 		b.Exchanges = 20
 		b.Bindings = 40
-		for i := range 5 { // stored before the limit was lowered
+		for i := range 5 { // queues that were created before the limit was lowered
 			_, err := front.Ask(q, mq.DeclareQueue{Queue: strconv.Itoa(i)})
 			require.NoError(t, err)
 		}
@@ -146,7 +147,7 @@ func TestLimitsOfThings(t *testing.T) {
 				err = add(ch, strconv.Itoa(i))
 			}
 			assert.ErrorContains(t, err, "the limit of "+things+" is reached; remove some, or raise --memory")
-			assert.NoError(t, add(s.channel(), "0"), "it exists")
+			assert.NoError(t, add(s.channel(), "0"), "redeclaring an existing object must succeed at the limit")
 		}
 		_, err := s.channel().QueueDeclare("new", true, false, false, false, nil)
 		assert.ErrorContains(t, err, "the limit of 3 queues")
@@ -160,7 +161,7 @@ func TestLimitsOfThings(t *testing.T) {
 	})
 }
 
-func TestLimitOfConnections(t *testing.T) {
+func TestConnectionLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(budget.DefaultMemory)
 		b.Connections = 1
@@ -176,7 +177,8 @@ func TestLimitOfConnections(t *testing.T) {
 	})
 }
 
-// Otherwise amqp091-go may see the end of the stream first, and report an error.
+// The server keeps the socket open after connection.close-ok. Otherwise, amqp091-go might see
+// the end of the stream first and report an error.
 func TestSocketStaysOpenAfterCloseOk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &wire{Conn: simulateWith(t, broker.NewMemory(), budget.New(budget.DefaultMemory)).socket()}
@@ -194,7 +196,7 @@ func TestSocketStaysOpenAfterCloseOk(t *testing.T) {
 	})
 }
 
-// mixedCluster may have servers of release 0.3.
+// mixedCluster simulates a cluster at a given upgrade level, which may include release 0.3 servers.
 type mixedCluster struct {
 	*broker.Memory
 	level upgrade.Level
@@ -202,7 +204,7 @@ type mixedCluster struct {
 
 func (c mixedCluster) Reached(level upgrade.Level) bool { return level <= c.level }
 
-func TestBindingsThatDifferInArguments(t *testing.T) {
+func TestBindingsWithDifferentArgumentsAreDistinct(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := broker.NewMemory()
 		connect := func(level upgrade.Level) *client.Channel {
@@ -220,7 +222,7 @@ func TestBindingsThatDifferInArguments(t *testing.T) {
 			require.NoError(t, after.QueueBind("q", "a", exchange, false, two))
 			assert.Equal(t, 1, copies(exchange))
 			require.NoError(t, after.QueueUnbind("q", "a", exchange, one))
-			assert.Equal(t, 1, copies(exchange), "the other is left")
+			assert.Equal(t, 1, copies(exchange), "the second binding must remain")
 			require.NoError(t, after.QueueUnbind("q", "a", exchange, two))
 			assert.Zero(t, copies(exchange))
 
@@ -228,12 +230,12 @@ func TestBindingsThatDifferInArguments(t *testing.T) {
 			require.NoError(t, q.Inspect(func(m *mq.Machine, _ broker.Status) {
 				for _, x := range m.List().Exchanges {
 					for _, b := range x.Bindings {
-						assert.Empty(t, b.Label, "release 0.3 doesn't know labels")
+						assert.Empty(t, b.Label, "release 0.3 does not support binding labels")
 					}
 				}
 			}))
 			require.NoError(t, after.QueueUnbind("q", "a", exchange, one))
-			assert.Zero(t, copies(exchange), "a binding from before the upgrade can be removed")
+			assert.Zero(t, copies(exchange), "a binding created before the upgrade must be removable")
 		}
 		require.NoError(t, after.QueueBind("q", "a", "amq.headers", false, nil))
 		require.NoError(t, after.QueueBind("q", "b", "amq.headers", false, nil))

@@ -9,8 +9,9 @@ import (
 	"quorumlab/internal/server/budget"
 )
 
-// TestIncompleteMessages: a client begins a long message on one channel after the other.
-func TestIncompleteMessages(t *testing.T) {
+// A client starts a maximum-size message on one channel after another, and never finishes any.
+// The server must reject the header that takes the connection's total over the limit.
+func TestIncompleteMessagesAreLimitedPerConnection(t *testing.T) {
 	const maxHeld = 256 << 20
 	c := &connection{channels: map[uint16]*channel{}, client: budget.New(budget.DefaultMemory).Connect(nil, nil)}
 	header := append(binary.BigEndian.AppendUint64([]byte{0, basicClass, 0, 0}, maxMessage), 0, 0)

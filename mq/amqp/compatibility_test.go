@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// These tests keep answers of RabbitMQ 4.2 that TestLikeRabbitMQ checks only with the broker.
+// These tests pin RabbitMQ 4.2 behaviour that TestLikeRabbitMQ can check only when RabbitMQ is running.
 
-func TestDeclarationsAsInRabbitMQ(t *testing.T) {
+func TestQueueDeclarationsMatchRabbitMQ(t *testing.T) {
 	url := serve(t)
 	ch := open(t, dial(t, url))
 	declare(t, ch, "q", nil)
@@ -46,7 +46,7 @@ func TestDeclarationsAsInRabbitMQ(t *testing.T) {
 	require.ErrorContains(t, err, "does not support global qos")
 }
 
-func TestWildcardInsideWord(t *testing.T) {
+func TestWildcardInsideWordIsLiteral(t *testing.T) {
 	ch := open(t, dial(t, serve(t)))
 	declare(t, ch, "q", nil)
 	require.NoError(t, ch.QueueBind("q", "*.c#", "amq.topic", false, nil))
@@ -59,9 +59,9 @@ func TestWildcardInsideWord(t *testing.T) {
 	require.Empty(t, get(t, ch, "q"))
 }
 
-// Celery raises its prefetch for each task with a countdown. For other clients, a new prefetch
-// concerns only new consumers.
-func TestPrefetchOfRunningConsumer(t *testing.T) {
+// Celery raises its prefetch limit for each task that has a countdown, and expects the change
+// to apply to its running consumer. For other clients, a new limit applies only to new consumers.
+func TestPrefetchChangeOnRunningConsumer(t *testing.T) {
 	for product, waiting := range map[string]int{"py-amqp": 0, "other": 1} {
 		c, err := client.DialConfig(serve(t), client.Config{Properties: client.Table{"product": product}})
 		require.NoError(t, err)
@@ -98,7 +98,7 @@ func TestEmptyDeadLetterKey(t *testing.T) {
 	})
 }
 
-// upgrading is a queue whose servers are upgraded during a test.
+// upgrading simulates a cluster whose servers are upgraded during a test.
 type upgrading struct {
 	amqp.Queue
 	done atomic.Bool
@@ -106,8 +106,9 @@ type upgrading struct {
 
 func (q *upgrading) Upgraded() bool { return q.done.Load() }
 
-// A binding of release 0.2 compares headers as text, until it is made again or removed.
-func TestHeadersHaveTypes(t *testing.T) {
+// A binding created by release 0.2 compares header values as strings until it is recreated or
+// removed. Newer bindings also compare their types.
+func TestHeaderBindingsCompareTypesAfterUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := &upgrading{Queue: broker.NewMemory()}
 		ch := open(t, connect(t, q))
@@ -125,7 +126,7 @@ func TestHeadersHaveTypes(t *testing.T) {
 		q.done.Store(true)
 		require.NoError(t, ch.QueueUnbind("unbound", "", "amq.headers", one))
 		require.False(t, gets("unbound", "1"))
-		require.True(t, gets("bound again", "none"), "the message before")
+		require.True(t, gets("bound again", "none"), "the old binding must have matched the previous message")
 		require.NoError(t, ch.QueueBind("bound again", "", "amq.headers", false, one))
 		require.False(t, gets("bound again", "1"))
 		require.True(t, gets("bound again", int16(1)))

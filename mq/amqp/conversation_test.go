@@ -24,8 +24,8 @@ import (
 	"quorumlab/mq/table"
 )
 
-// scripts are fixed conversations, for what the random sequences don't reach: handshakes, wrong
-// frames, and the end of the socket.
+// scripts is a set of named, fixed conversations. They cover cases that the random sequences do
+// not reach: handshakes, invalid frames and closed sockets.
 type scripts map[string]func(*conversation)
 
 func allScripts() scripts {
@@ -47,13 +47,13 @@ func TestConversations(t *testing.T) {
 	}
 }
 
-// TestConversationsLikeRabbitMQ checks that the scripts expect what RabbitMQ does.
+// TestConversationsLikeRabbitMQ runs the scripts against RabbitMQ to validate their expectations.
 func TestConversationsLikeRabbitMQ(t *testing.T) {
 	rabbit := rabbitMQ(t)
 	password, _ := rabbit.User.Password()
 	dial := func() (net.Conn, error) { return net.Dial("tcp", rabbit.Host) }
 	var running sync.WaitGroup
-	for name, script := range allScripts() { // all at once, because some wait for a timeout
+	for name, script := range allScripts() { // run concurrently, because some wait for a timeout
 		running.Go(func() {
 			t.Run(name, func(t *testing.T) {
 				c := newConversation(t, newClients(dial, rabbit.User.Username(), password))
@@ -76,13 +76,14 @@ func rabbitMQ(t *testing.T) *url.URL {
 	return rabbit
 }
 
-// conversation is a client that sends only what its script says. It doesn't even confirm a close.
+// conversation is a client that sends only the frames in its script. It does not even
+// acknowledge a close automatically.
 type conversation struct {
 	t            *testing.T
 	socket       net.Conn
 	from         *bufio.Reader
 	others       *clients
-	queue        string // a name of its own; answers show it as q
+	queue        string // a unique queue name, shown as "q" in responses
 	withRabbitMQ bool
 }
 
@@ -92,13 +93,14 @@ func newConversation(t *testing.T, others *clients) *conversation {
 	c := &conversation{t: t, socket: socket, from: bufio.NewReader(socket), others: others, queue: rand.Text()}
 	t.Cleanup(func() {
 		_ = socket.Close()
-		_, _ = others.ask(methodFrame(1, "queue.delete", uint16(0), c.queue, bits{}))
+		_, _ = others.call(methodFrame(1, "queue.delete", uint16(0), c.queue, bits{}))
 		others.close()
 	})
 	return c
 }
 
-// listed chooses between the two sides of a difference listed in docs/server/amqp.md or doc.go.
+// listed returns the response to expect from the server under test, for a known difference
+// that is listed in docs/server/amqp.md or doc.go.
 func (c *conversation) listed(ours, rabbitMQ string) string {
 	if c.withRabbitMQ {
 		return rabbitMQ
@@ -112,7 +114,7 @@ func (c *conversation) send(frames ...[]byte) {
 	require.NoError(c.t, err)
 }
 
-// These answers are not methods.
+// The receive method returns these values when no AMQP method arrives.
 const (
 	endOfStream = "the end of the stream"
 	silence     = "silence"
@@ -120,11 +122,11 @@ const (
 
 var heartbeatFrame = frameOf(8, 0, nil)
 
-// longestWait is how long a conversation waits for an answer that has to come.
-const longestWait = time.Minute
+// responseTimeout is the timeout for an expected response.
+const responseTimeout = time.Minute
 
-// receive describes the next answer, which may take this long. It skips heartbeats. A close is
-// described by its channel, its code and the method that has caused it.
+// receive waits up to the given time for the next response, skipping heartbeats, and returns its
+// description. A close is described by its channel, its code and the method that caused it.
 func (c *conversation) receive(patience time.Duration) string {
 	_ = c.socket.SetReadDeadline(time.Now().Add(patience))
 	head, err := c.from.Peek(len(heartbeatFrame))
@@ -151,11 +153,11 @@ func (c *conversation) receive(patience time.Duration) string {
 	return strings.ReplaceAll(strings.TrimPrefix(a.String(), "."), c.queue, "q")
 }
 
-// expect reads answers. One that ends with "…" may go on with anything.
-func (c *conversation) expect(answers ...string) {
+// expect reads and checks the given responses. A trailing "…" matches any suffix.
+func (c *conversation) expect(responses ...string) {
 	c.t.Helper()
-	for _, want := range answers {
-		patience := longestWait
+	for _, want := range responses {
+		patience := responseTimeout
 		if want == silence {
 			patience = 200 * time.Millisecond
 		}
@@ -166,7 +168,7 @@ func (c *conversation) expect(answers ...string) {
 	}
 }
 
-// expectQueue waits until another connection sees a queue in a state, see observe.
+// expectQueue waits until another connection sees the queue in the given state (see observe).
 func (c *conversation) expectQueue(queue, want string) {
 	c.t.Helper()
 	for pause := time.Millisecond; ; pause *= 2 {
@@ -181,7 +183,7 @@ func (c *conversation) expectQueue(queue, want string) {
 	}
 }
 
-// The steps of a handshake. Each begins with those before it.
+// The following methods perform the stages of a handshake. Each includes the earlier stages.
 
 func (c *conversation) start() {
 	c.send([]byte("AMQP\x00\x00\x09\x01"))
@@ -198,14 +200,14 @@ func (c *conversation) authenticate(password string, capabilities ...string) {
 	c.send(methodFrame(0, "connection.start-ok", properties, "PLAIN", longText("\x00"+c.others.user+"\x00"+password), "en_US"))
 }
 
-// tuning is the content of connection.tune-ok.
+// tuning holds the fields of connection.tune-ok.
 type tuning struct {
 	Channels  uint16
 	Frame     uint32
 	Heartbeat uint16
 }
 
-var usualTuning = tuning{Channels: 2, Frame: 8192}
+var defaultTuning = tuning{Channels: 2, Frame: 8192}
 
 func (c *conversation) openHost(choice tuning, host string, capabilities ...string) {
 	c.authenticate(c.others.password, capabilities...)
@@ -213,7 +215,7 @@ func (c *conversation) openHost(choice tuning, host string, capabilities ...stri
 	c.send(methodFrame(0, "connection.tune-ok", choice), methodFrame(0, "connection.open", host, "", bits{}))
 }
 
-// logIn also opens channel 1, and declares the conversation's queue there.
+// logIn completes the handshake, opens channel 1 and declares the conversation's queue on it.
 func (c *conversation) logIn(choice tuning, capabilities ...string) {
 	c.openHost(choice, "/", capabilities...)
 	c.expect("0 connection.open-ok")
@@ -221,7 +223,7 @@ func (c *conversation) logIn(choice tuning, capabilities ...string) {
 	c.expect("1 channel.open-ok", `1 queue.declare-ok "q" 0 0`)
 }
 
-// Frames that many scripts send. Most are for channel 1.
+// These frames are shared by many scripts. Most are sent on channel 1.
 var (
 	closeConnection   = methodFrame(0, "connection.close", uint16(200), "", uint32(0))
 	connectionCloseOk = methodFrame(0, "connection.close-ok")
@@ -238,7 +240,8 @@ const (
 
 func openChannel(number uint16) []byte { return methodFrame(number, "channel.open", "") }
 
-// declareQueue has the flags passive, durable, exclusive and auto-delete.
+// declareQueue returns a queue.declare frame. The flags are passive, durable, exclusive and
+// auto-delete, in that order.
 func declareQueue(name string, flags bits) []byte {
 	return methodFrame(1, "queue.declare", uint16(0), name, flags, fields{})
 }
@@ -251,7 +254,7 @@ func beginMessage(exchange, key string) []byte {
 	return methodFrame(1, "basic.publish", uint16(0), exchange, key, bits{})
 }
 
-// message has no properties.
+// message returns the frames that publish a message with no properties.
 func message(exchange, key, body string) []byte {
 	return append(beginMessage(exchange, key), contentFrames(1, []byte{0, 0}, body)...)
 }

@@ -15,7 +15,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// The first program in docs/server/amqp.md prints what the page shows.
+// The first program in docs/server/amqp.md must print the output shown on that page.
 func TestDocumentedProgram(t *testing.T) {
 	testflags.OnlySlow(t)
 	const address = "amqp://guest:guest@localhost:5672/"

@@ -13,7 +13,7 @@ import (
 	"quorumlab/mq/table"
 )
 
-// input is a connection whose other side sends fixed bytes and reads everything.
+// input is a fake connection whose client sends fixed bytes. It records the server's output.
 type input struct {
 	bytes.Reader
 	net.Conn
@@ -27,7 +27,7 @@ func (in *input) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
 func (in *input) SetReadDeadline(time.Time) error  { return nil }
 func (in *input) SetWriteDeadline(time.Time) error { return nil }
 
-// sent returns the frames that a client sends.
+// sent accumulates the frames that a client sends.
 type sent struct{ bytes.Buffer }
 
 func (s *sent) frame(kind byte, channel uint16, payload ...[]byte) {
@@ -42,7 +42,7 @@ func (s *sent) method(channel uint16, id uint32, fields ...[]byte) {
 func short(s string) []byte { return appendShort(nil, s) }
 func long(s string) []byte  { return append([]byte{0, 0, 0, byte(len(s))}, s...) }
 
-// logIn returns the beginning of a connection.
+// logIn returns the frames that open a connection and channel 1.
 func logIn() *sent {
 	s := new(sent)
 	s.WriteString(protocolHeader)
@@ -53,8 +53,7 @@ func logIn() *sent {
 	return s
 }
 
-// FuzzConnection sends arbitrary frames to a server, after a log-in. It must neither crash
-// nor hang.
+// FuzzConnection logs in and then sends arbitrary frames. The server must neither crash nor hang.
 func FuzzConnection(f *testing.F) {
 	s := new(sent)
 	s.method(1, idQueueDeclare, []byte{0, 0}, short("q"), []byte{0}, table.Append(nil, table.Field{Name: "x-max-length", Value: table.Int(3)}))
@@ -93,7 +92,7 @@ func serveOne(s *Server, conn net.Conn) {
 	newConnection(s, conn, client).serve()
 }
 
-// responses returns what a server sends to a client that sends these frames after its log-in.
+// responses returns the server's output for a client that logs in and then sends the given frames.
 func responses(s *Server, frames []byte) []byte {
 	conn := new(input)
 	conn.Reader.Reset(append(logIn().Bytes(), frames...))
@@ -101,8 +100,8 @@ func responses(s *Server, frames []byte) []byte {
 	return conn.output.Bytes()
 }
 
-// If both sides close a channel at the same time, the client's confirmation comes when the
-// server has forgotten the channel.
+// If both sides close a channel at the same time, the client's close-ok arrives after the
+// server has already discarded the channel. The server must ignore it.
 func TestBothSidesCloseChannel(t *testing.T) {
 	s := new(sent)
 	s.method(1, idChannelClose, []byte{0, 0}, short(""), []byte{0, 0, 0, 0})

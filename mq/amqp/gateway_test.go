@@ -16,7 +16,7 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// link passes commands to a queue, except while it is broken. Then they wait.
+// link forwards commands to a queue. While the link is broken, it holds them back.
 type link struct {
 	amqp.Queue
 	mu      sync.Mutex
@@ -24,7 +24,7 @@ type link struct {
 	waiting []func()
 }
 
-func (l *link) Do(c mq.Command, done func(answer []byte, err error)) {
+func (l *link) Do(c mq.Command, done func(response []byte, err error)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.broken {
@@ -44,7 +44,7 @@ func (l *link) setBroken(broken bool) {
 	l.waiting = nil
 }
 
-// pipes is a listener for connections in memory, whose time can be simulated.
+// pipes is a listener for in-memory connections, which work in virtual time.
 type pipes struct {
 	connections chan net.Conn
 	closed      chan struct{}
@@ -62,7 +62,7 @@ func (p pipes) Accept() (net.Conn, error) {
 func (p pipes) Close() error   { close(p.closed); return nil }
 func (p pipes) Addr() net.Addr { return nil }
 
-// listen starts a server for a queue, and returns how to connect with it.
+// listen starts a server for q, and returns a function that dials it.
 func listen(t *testing.T, q amqp.Queue) (dial func() (net.Conn, error)) {
 	l := pipes{make(chan net.Conn), make(chan struct{})}
 	s := &amqp.Server{Queue: q}
@@ -75,7 +75,7 @@ func listen(t *testing.T, q amqp.Queue) (dial func() (net.Conn, error)) {
 	}
 }
 
-// connect starts a server for a queue and returns a client's connection with it.
+// connect starts a server for q, and returns a client connection to it.
 func connect(t *testing.T, q amqp.Queue) *client.Connection {
 	dial := listen(t, q)
 	c, err := client.DialConfig("amqp://guest:guest@localhost/", client.Config{Dial: func(string, string) (net.Conn, error) { return dial() }})
@@ -84,9 +84,9 @@ func connect(t *testing.T, q amqp.Queue) *client.Connection {
 	return c
 }
 
-// If a server loses its contact to the queue, other servers deliver its messages soon. Its
-// clients are told first to stop publishing, and finally to connect again.
-func TestServerWithoutQueue(t *testing.T) {
+// If a server is partitioned from the cluster, other servers soon redeliver its messages. The
+// partitioned server first blocks its publishers, and finally tells its clients to reconnect.
+func TestPartitionedServerBlocksThenClosesClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queue := broker.NewMemory()
 		l := &link{Queue: queue}
@@ -117,9 +117,9 @@ func TestServerWithoutQueue(t *testing.T) {
 	})
 }
 
-// A channel's limit holds if a batch of messages is for several channels, and the channel
-// gets more after each acknowledgement.
-func TestLimitOfChannel(t *testing.T) {
+// A channel's prefetch limit holds even if one batch contains messages for multiple channels,
+// and the channel receives another message after each acknowledgement.
+func TestChannelPrefetchLimitHoldsAcrossBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &link{Queue: broker.NewMemory()}
 		c := connect(t, l)
@@ -134,7 +134,7 @@ func TestLimitOfChannel(t *testing.T) {
 			consumers = append(consumers, messages)
 		}
 		synctest.Wait()
-		l.setBroken(true) // so that all messages come at once
+		l.setBroken(true) // makes all messages arrive together
 		for range 20 {
 			publish(t, publisher, "", "q", text("x"))
 		}
@@ -149,23 +149,23 @@ func TestLimitOfChannel(t *testing.T) {
 	})
 }
 
-// lateAnswer is a queue whose first answer comes long after the command was applied.
-type lateAnswer struct {
+// slowFirstResponse is a queue that delays its first response until long after the command was applied.
+type slowFirstResponse struct {
 	amqp.Queue
 	once sync.Once
 }
 
-func (q *lateAnswer) Do(c mq.Command, done func(answer []byte, err error)) {
+func (q *slowFirstResponse) Do(c mq.Command, done func(response []byte, err error)) {
 	q.once.Do(func() {
 		tell := done
-		done = func(answer []byte, err error) { time.AfterFunc(time.Minute, func() { tell(answer, err) }) }
+		done = func(response []byte, err error) { time.AfterFunc(time.Minute, func() { tell(response, err) }) }
 	})
 	q.Queue.Do(c, done)
 }
 
 func TestFirstClientAfterSlowStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dial := listen(t, &lateAnswer{Queue: broker.NewMemory()})
+		dial := listen(t, &slowFirstResponse{Queue: broker.NewMemory()})
 		time.Sleep(time.Minute + time.Second)
 		c, err := client.DialConfig("amqp://", client.Config{Dial: func(string, string) (net.Conn, error) { return dial() }})
 		require.NoError(t, err)

@@ -15,18 +15,21 @@ import (
 	"quorumlab/mq/internal/frontend"
 )
 
-// pressedQueue is a queue whose test says how much memory the unacknowledged messages take.
-type pressedQueue struct {
+// leasePressureQueue is a queue whose lease pressure (the memory used by unacknowledged messages) is
+// set by the test.
+type leasePressureQueue struct {
 	*broker.Memory
 	many, tooMany atomic.Bool
 }
 
-func (q *pressedQueue) LeasePressure() (many, tooMany bool) { return q.many.Load(), q.tooMany.Load() }
+func (q *leasePressureQueue) LeasePressure() (many, tooMany bool) {
+	return q.many.Load(), q.tooMany.Load()
+}
 
-func dialUnderPressure(t *testing.T) (*client.Connection, *pressedQueue) {
+func dialUnderPressure(t *testing.T) (*client.Connection, *leasePressureQueue) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	q := &pressedQueue{Memory: broker.NewMemory()}
+	q := &leasePressureQueue{Memory: broker.NewMemory()}
 	q.many.Store(true)
 	s := &amqp.Server{Queue: q}
 	go s.Serve(l)
@@ -34,7 +37,7 @@ func dialUnderPressure(t *testing.T) (*client.Connection, *pressedQueue) {
 	return dial(t, "amqp://"+l.Addr().String()), q
 }
 
-// withBacklog opens a channel, and fills a new queue.
+// withBacklog opens a channel, declares a queue and fills it with messages.
 func withBacklog(t *testing.T, c *client.Connection, queue string, messages int) *client.Channel {
 	ch := open(t, c)
 	declare(t, ch, queue, nil)
@@ -44,7 +47,7 @@ func withBacklog(t *testing.T, c *client.Connection, queue string, messages int)
 	return ch
 }
 
-func TestConsumersThatAcknowledgeBatchesTakeTurns(t *testing.T) {
+func TestBatchAckConsumersProgressUnderLeasePressure(t *testing.T) {
 	const consumers, batch, batches = 12, 50, 3
 	c, _ := dialUnderPressure(t)
 	finished := make(chan client.Delivery, consumers)
@@ -59,7 +62,7 @@ func TestConsumersThatAcknowledgeBatchesTakeTurns(t *testing.T) {
 				case d.DeliveryTag > batch*batches:
 					finished <- d
 				case d.DeliveryTag%batch == 0:
-					_ = d.Ack(true) // otherwise it doesn't finish
+					_ = d.Ack(true) // if this fails, the consumer never finishes
 				}
 			}
 		}()
@@ -69,7 +72,7 @@ func TestConsumersThatAcknowledgeBatchesTakeTurns(t *testing.T) {
 	}
 }
 
-func TestTooManyLeases(t *testing.T) {
+func TestLeaseLimitStopsDeliveries(t *testing.T) {
 	c, q := dialUnderPressure(t)
 	q.tooMany.Store(true)
 	deliveries, err := withBacklog(t, c, "consumed", 10).Consume("consumed", "", false, false, false, false, nil)
@@ -85,7 +88,7 @@ func TestTooManyLeases(t *testing.T) {
 	require.ErrorContains(t, err, "too many unacknowledged messages")
 	select {
 	case <-deliveries:
-		t.Fatal("the consumer gets more than a few")
+		t.Fatal("the consumer received more than frontend.FewLeases messages")
 	case <-time.After(20 * time.Millisecond):
 	}
 

@@ -13,7 +13,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// TestLimits: the server refuses a request beyond a limit, and goes on.
+// The server rejects a request that exceeds a limit, and continues to serve other connections.
 func TestLimits(t *testing.T) {
 	url := serve(t)
 	other := open(t, dial(t, url))
@@ -66,15 +66,15 @@ func TestLimits(t *testing.T) {
 			case refusal := <-closed:
 				assert.ErrorContains(t, refusal, c.want)
 			case <-time.After(5 * time.Minute):
-				t.Fatal("it was accepted")
+				t.Fatal("the request was not rejected")
 			}
 			declare(t, other, "q", nil)
 		})
 	}
 }
 
-// TestLongestPattern: trying each way to match the words would never end.
-func TestLongestPattern(t *testing.T) {
+// A matcher that backtracked over every way to match the words would never finish this test.
+func TestWorstCaseTopicPatternTerminates(t *testing.T) {
 	ch := open(t, dial(t, serve(t)))
 	declare(t, ch, "q", nil)
 	require.NoError(t, ch.QueueBind("q", strings.Repeat("#.a.", 63)+"b", "amq.topic", false, nil))

@@ -11,8 +11,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// The generated file belongs to the version of the module that go.mod names.
-func TestProtocolIsCurrent(t *testing.T) {
+// The generated protocol.go must match the module version that go.mod specifies.
+func TestGeneratedProtocolIsUpToDate(t *testing.T) {
 	testflags.OnlySlow(t) // compiles the generator
 	path := filepath.Join(t.TempDir(), "protocol.go")
 	out, err := exec.Command("go", "run", "./generate", path).CombinedOutput()

@@ -23,13 +23,13 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// TestLikeRabbitMQ sends the same random sequences of methods to this server and to RabbitMQ, and
-// compares all answers. After each step, it also compares the numbers of messages and consumers.
+// TestLikeRabbitMQ sends the same random sequences of methods to this server and to RabbitMQ,
+// and compares all responses. After each step, it also compares the message and consumer counts.
 //
 //	bash .ci/rabbitmq go test ./mq/amqp -run LikeRabbitMQ -seeds 100
 //
-// A sequence is made while it runs on this server, in simulated time, where the end of each step
-// is known. RabbitMQ then has to give the same answers.
+// Each sequence is generated while it runs against this server in virtual time, where the end
+// of each step can be detected. RabbitMQ must then produce the same responses.
 func TestLikeRabbitMQ(t *testing.T) {
 	rabbit := rabbitMQ(t)
 	seeds, err := testflags.Chosen(100)
@@ -40,8 +40,8 @@ func TestLikeRabbitMQ(t *testing.T) {
 		workers.Go(func() {
 			for i := started.Add(1); i <= int64(len(seeds)); i = started.Add(1) {
 				t.Run(fmt.Sprint("seed=", seeds[i-1]), func(t *testing.T) {
-					// RabbitMQ may still be busy with a step whose answers are complete. So a
-					// difference counts only if it remains with pauses between the steps.
+					// RabbitMQ may still be processing a step after it has sent all responses, so we
+					// report a difference only if it persists when we pause between steps.
 					var err error
 					for _, pause := range []time.Duration{0, 20 * time.Millisecond, 100 * time.Millisecond} {
 						if err = compareSequence(t, seeds[i-1], rabbit, pause); err == nil {
@@ -80,7 +80,8 @@ func compareSequence(t *testing.T, seed uint64, rabbit *url.URL, pause time.Dura
 	return err
 }
 
-// record makes a sequence while it runs on this server. Odd seeds use another virtual host than /.
+// record generates a sequence while running it against this server. Odd seeds use a
+// non-default virtual host.
 func record(t *testing.T, seed uint64) (s *sequence) {
 	synctest.Test(t, func(t *testing.T) {
 		q := broker.NewMemory()
@@ -91,9 +92,9 @@ func record(t *testing.T, seed uint64) (s *sequence) {
 			require.NoError(t, err)
 		}
 		defer c.close()
-		s = newSequence(seed, rand.Text()[:6]+"-", func(next *step) []answer {
+		s = newSequence(seed, rand.Text()[:6]+"-", func(next *step) []response {
 			require.NoError(t, c.send(next))
-			time.Sleep(time.Second) // all short times to live end
+			time.Sleep(time.Second) // lets all short TTLs expire
 			synctest.Wait()
 			return c.inbox.take()
 		}, func(queue string) string {
@@ -106,24 +107,24 @@ func record(t *testing.T, seed uint64) (s *sequence) {
 	return s
 }
 
-// step is something that a client does, and its effects on this server.
+// step is one client action, together with the effects that it had on this server.
 type step struct {
-	client string // connects if it isn't connected
+	client string // the client's name; it connects on first use
 	frames []byte
-	hangUp bool // closes the socket instead
+	hangUp bool // close the socket instead of sending frames
 	notes  []string
 
-	mayRace bool // see errRequeueRace
-	answers []string
-	queues  map[string]string // the states of those that exist or have just disappeared
+	mayRace   bool // see errRequeueRace
+	responses []string
+	queues    map[string]string // states of the queues that exist or were just deleted
 }
 
-// texts describes answers in an order that doesn't depend on timing. Deliveries keep their order,
-// because it shows in their tags.
-func texts(answers []answer) (list []string) {
-	for _, a := range answers {
-		closes := func(b answer) bool { return b.client == a.client && strings.HasPrefix(b.method, "connection.close") }
-		if a.method != "basic.deliver" || !slices.ContainsFunc(answers, closes) { // the end may overtake a delivery
+// texts formats the responses and sorts them, so that their order does not depend on timing.
+// The order of deliveries is still checked, through their delivery tags.
+func texts(responses []response) (list []string) {
+	for _, a := range responses {
+		closes := func(b response) bool { return b.client == a.client && strings.HasPrefix(b.method, "connection.close") }
+		if a.method != "basic.deliver" || !slices.ContainsFunc(responses, closes) { // a delivery may race with the close
 			list = append(list, a.String())
 		}
 	}
@@ -153,21 +154,21 @@ func (s *sequence) replay(server *url.URL, pause time.Duration) error {
 			}
 			return fmt.Errorf("%s\n%w", strings.Join(story, "\n"), err)
 		}
-		for _, a := range next.answers {
+		for _, a := range next.responses {
 			story = append(story, "      "+a)
 		}
 	}
 	return nil
 }
 
-// clients are the connections of a sequence.
+// clients holds the connections that a sequence uses.
 type clients struct {
 	dial           func() (net.Conn, error)
 	user, password string
 	host           string
 	wires          map[string]*wire
 	inbox          *inbox
-	observed       *inbox // of the client "observer"
+	observed       *inbox // responses to the "observer" client
 }
 
 func newClients(dial func() (net.Conn, error), user, password string) *clients {
@@ -192,26 +193,26 @@ func (c *clients) send(s *step) error {
 	}
 	if s.hangUp {
 		delete(c.wires, s.client)
-		w.Close() // perhaps for the second time
+		w.Close() // may already be closed
 		return nil
 	}
 	_, err := w.Write(s.frames)
 	return err
 }
 
-// ask sends a method as the observer, and waits for its answer.
-func (c *clients) ask(frames []byte) (answer, error) {
+// call sends a method on the observer's connection, and waits for the response.
+func (c *clients) call(frames []byte) (response, error) {
 	if err := c.send(&step{client: "observer", frames: frames}); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	select {
 	case <-c.observed.arrived:
 	case <-time.After(time.Minute):
-		return answer{}, os.ErrDeadlineExceeded
+		return response{}, os.ErrDeadlineExceeded
 	}
 	a := c.observed.take()[0]
 	if a.method == "channel.close" {
-		_, err := c.ask(methodFrame(1, "channel.open", ""))
+		_, err := c.call(methodFrame(1, "channel.open", ""))
 		return a, err
 	}
 	return a, nil
@@ -222,9 +223,9 @@ const (
 	locked  = "405"
 )
 
-// observe returns the state of a queue: missing, locked, or its numbers of messages and consumers.
+// observe returns the state of a queue: missing, locked, or its message and consumer counts.
 func (c *clients) observe(queue string) (state string, err error) {
-	a, err := c.ask(methodFrame(1, "queue.declare", uint16(0), queue, bits{true}, fields{}))
+	a, err := c.call(methodFrame(1, "queue.declare", uint16(0), queue, bits{true}, fields{}))
 	if err != nil {
 		return "", err
 	}
@@ -234,19 +235,19 @@ func (c *clients) observe(queue string) (state string, err error) {
 	return "(messages, consumers) " + strings.SplitN(a.String(), " ", 4)[3], nil
 }
 
-// expect waits until a step has had the same effects as on this server.
+// expect waits until the step has had the same effects that were recorded on this server.
 func (c *clients) expect(s *step, patience time.Duration) error {
-	var answers []answer
-	for late := time.After(patience); late != nil && !slices.Equal(texts(answers), s.answers); {
+	var responses []response
+	for late := time.After(patience); late != nil && !slices.Equal(texts(responses), s.responses); {
 		select {
 		case <-c.inbox.arrived:
-			answers = append(answers, c.inbox.take()...)
+			responses = append(responses, c.inbox.take()...)
 		case <-late:
 			late = nil
 		}
 	}
-	if got := texts(answers); !slices.Equal(got, s.answers) {
-		return fmt.Errorf("Quorumlab:\n      %s\nRabbitMQ:\n      %s", strings.Join(s.answers, "\n      "), strings.Join(got, "\n      "))
+	if got := texts(responses); !slices.Equal(got, s.responses) {
+		return fmt.Errorf("Quorumlab:\n      %s\nRabbitMQ:\n      %s", strings.Join(s.responses, "\n      "), strings.Join(got, "\n      "))
 	}
 	for _, queue := range slices.Sorted(maps.Keys(s.queues)) {
 		for pause := time.Millisecond; ; pause *= 2 {
@@ -272,13 +273,14 @@ func (c *clients) close() {
 	}
 }
 
-// remove deletes what a sequence has declared. Exclusive queues go with their connections.
+// remove deletes the queues and exchanges that a sequence declared. Exclusive queues are
+// deleted when their connections close.
 func (c *clients) remove(s *sequence) {
 	defer c.close()
 	for _, queue := range s.queues {
-		_, _ = c.ask(methodFrame(1, "queue.delete", uint16(0), queue, bits{}))
+		_, _ = c.call(methodFrame(1, "queue.delete", uint16(0), queue, bits{}))
 	}
 	for _, exchange := range s.exchanges {
-		_, _ = c.ask(methodFrame(1, "exchange.delete", uint16(0), exchange, bits{}))
+		_, _ = c.call(methodFrame(1, "exchange.delete", uint16(0), exchange, bits{}))
 	}
 }

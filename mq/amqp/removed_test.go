@@ -28,9 +28,9 @@ func (q removableQueue) Do(c mq.Command, done func([]byte, error)) {
 	q.Memory.Do(c, done)
 }
 
-// TestRemovedServer checks that a client with a pending request is told that the server was
+// TestRemovedServerRejectsClients checks that a client with a pending request is told that the server was
 // removed, and that new clients are rejected.
-func TestRemovedServer(t *testing.T) {
+func TestRemovedServerRejectsClients(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	server := &amqp.Server{Queue: removableQueue{broker.NewMemory(), make(local.Removal)}}

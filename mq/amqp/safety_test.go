@@ -16,9 +16,9 @@ import (
 	"quorumlab/mq/front"
 )
 
-// These tests show ways in which a confirmed message must not get lost.
+// These tests cover situations in which a confirmed message could be lost.
 
-// take gets a message that has to be there, without acknowledging it.
+// take fetches a message without acknowledging it, and fails the test if the queue is empty.
 func take(t *testing.T, ch *client.Channel, queue string) client.Delivery {
 	d, ok, err := ch.Get(queue, false)
 	require.NoError(t, err)
@@ -41,7 +41,7 @@ func TestDefaultDeliveryLimitDropsNothing(t *testing.T) {
 	require.Equal(t, []string{"moves"}, get(t, ch, "dead"))
 }
 
-func TestTransactionAcknowledgesNoLaterMessage(t *testing.T) {
+func TestTransactionDoesNotAckLaterDeliveries(t *testing.T) {
 	c := dial(t, serve(t))
 	ch, other := open(t, c), open(t, c)
 	declare(t, ch, "q", nil)
@@ -71,9 +71,9 @@ func TestFailedTransactionAcknowledgesNothing(t *testing.T) {
 	require.Equal(t, "long", string(next(t, messages).Body))
 }
 
-// The exclusive queue is deleted only after its rejected messages have become dead letters. The
-// client learns that its connection is closed only when all this has happened.
-func TestRejectBeforeClose(t *testing.T) {
+// An exclusive queue is deleted only after its rejected messages have been dead-lettered, and
+// the server confirms the connection close only after both have happened.
+func TestRejectedMessagesAreDeadLetteredBeforeClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queue := broker.NewMemory()
 		l := &link{Queue: queue}
@@ -99,8 +99,9 @@ func TestRejectBeforeClose(t *testing.T) {
 	})
 }
 
-// A message with one delivery left is on its way when its consumer is cancelled.
-func TestCancelUsesNoDelivery(t *testing.T) {
+// A message that has one delivery attempt left is in flight when its consumer is cancelled. The
+// message must still be delivered.
+func TestCancelDoesNotWasteDeliveryAttempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queue := broker.NewMemory()
 		l := &link{Queue: queue}
@@ -119,7 +120,7 @@ func TestCancelUsesNoDelivery(t *testing.T) {
 	})
 }
 
-func TestEveryDeclarationRenewsQueue(t *testing.T) {
+func TestRedeclarationResetsQueueExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ch := open(t, connect(t, broker.NewMemory()))
 		declare(t, ch, "q", client.Table{"x-expires": 3000})
@@ -134,8 +135,9 @@ func TestEveryDeclarationRenewsQueue(t *testing.T) {
 	})
 }
 
-// A consumer with a full prefetch learns that its queue is gone, and gets nothing from a new one.
-func TestBusyConsumerOfDeletedQueue(t *testing.T) {
+// A consumer that is at its prefetch limit is cancelled when its queue is deleted, and receives
+// nothing from a new queue with the same name.
+func TestDeletingQueueCancelsBusyConsumer(t *testing.T) {
 	for _, again := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			queue := broker.NewMemory()
@@ -164,7 +166,7 @@ func TestBusyConsumerOfDeletedQueue(t *testing.T) {
 	}
 }
 
-func TestExchangeOfMQTTStays(t *testing.T) {
+func TestMQTTExchangeCannotBeDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queue := broker.NewMemory()
 		_, err := front.Ask(queue, mq.DeclareExchange{Exchange: "mqtt", Type: mq.MQTT})
@@ -173,7 +175,7 @@ func TestExchangeOfMQTTStays(t *testing.T) {
 	})
 }
 
-// amqplib sends waiting messages after its connection.close. They must not reset the socket.
+// amqplib sends buffered messages after connection.close. They must not cause a TCP reset.
 func TestFramesAfterClose(t *testing.T) {
 	u, err := client.ParseURI(serve(t))
 	require.NoError(t, err)
@@ -185,7 +187,7 @@ func TestFramesAfterClose(t *testing.T) {
 		methodFrame(0, "connection.close", uint16(200), "", uint32(0)), slices.Repeat(message, 1000))...))
 	require.NoError(t, err)
 	require.NoError(t, conn.CloseWrite())
-	answers, err := io.ReadAll(conn)
+	responses, err := io.ReadAll(conn)
 	require.NoError(t, err)
-	require.Contains(t, string(answers), string(methodFrame(0, "connection.close-ok")))
+	require.Contains(t, string(responses), string(methodFrame(0, "connection.close-ok")))
 }

@@ -10,32 +10,34 @@ import (
 	"quorumlab/mq/table"
 )
 
-// sequence is a random conversation of two connections with a server. It avoids what has no
-// fixed answer, such as which of two equal consumers gets a message, and the differences that
-// docs/server/amqp.md and doc.go list. Comments that begin with "Listed" say where.
+// sequence is a random conversation between two connections and a server. It avoids
+// nondeterministic cases, such as which of two equal consumers receives a message. It also
+// avoids the differences from RabbitMQ that docs/server/amqp.md and doc.go list; comments that
+// begin with "Known difference" mark those places.
 type sequence struct {
 	*rand.Rand
 	steps   []*step
-	run     func(*step) []answer
+	run     func(*step) []response
 	observe func(queue string) (state string)
 
-	timed             bool // messages expire
-	prioritized       bool // queues have priorities, but no dead letters, which could overtake each other
+	timed             bool // messages may expire
+	prioritized       bool // queues have priorities but no dead-lettering, whose order would be undefined
 	quorum            bool // there is a quorum queue
 	queues, exchanges []string
-	states            map[string]string // of the queues
+	states            map[string]string // keyed by queue name
 	declared          map[string]declaration
 	bound             []request
 	channels          []*channelState
-	numbers           int // of messages and consumers
+	numbers           int // counter for naming messages and consumers
 
-	next *step         // is being made
-	ch   *channelState // on which it happens
+	next *step         // the step being generated
+	ch   *channelState // the channel that the step uses
 }
 
-// The roles of the queues, as indexes of sequence.queues. Listed: a length limit also counts
-// messages for which a consumer waits, so only the first two queues have consumers. Listed: a full
-// queue keeps a message from the others, so the last queue is reached only by its name.
+// These indexes into sequence.queues identify each queue's role, and avoid two known
+// differences. Our length limit also counts messages that a consumer is waiting for, so only the
+// first two queues have consumers. A full queue also prevents a message from reaching other
+// queues, so the last queue is only addressed by name.
 const (
 	plainQueue = iota
 	typedQueue // may be a quorum queue
@@ -43,22 +45,22 @@ const (
 	rejectingQueue
 )
 
-// shortTTL is the time to live of messages that expire, in milliseconds.
+// shortTTL is the TTL, in milliseconds, of messages that are meant to expire.
 const shortTTL = 30
 
-// channelState is what the client knows about a channel.
+// channelState is the client's view of a channel.
 type channelState struct {
 	client    string
 	number    uint16
 	open      bool
-	limited   bool              // it has a global prefetch
-	automatic bool              // it has had a consumer without acknowledgements
+	limited   bool              // has a global prefetch limit
+	automatic bool              // has had a no-ack consumer
 	mode      string            // "confirm", "tx" or empty
-	consumers map[string]string // queues by tag
-	consumed  string            // the queue of all consumers, because deliveries from several have no order
+	consumers map[string]string // queue names, keyed by consumer tag
+	consumed  string            // the queue that all consumers share, because order across queues is undefined
 	held      []heldMessage
 	postponed []heldMessage // settled in the current transaction
-	asked     string        // the queue of the last basic.get, unless it needs no acknowledgement
+	asked     string        // the queue of the last basic.get, or empty if it was no-ack
 }
 
 type heldMessage struct {
@@ -73,21 +75,21 @@ type request struct {
 
 type declaration struct {
 	flags     bits
-	kind      string // of an exchange
+	kind      string // exchange type
 	arguments fields
 }
 
-func newSequence(seed uint64, prefix string, run func(*step) []answer, observe func(string) string) *sequence {
+func newSequence(seed uint64, prefix string, run func(*step) []response, observe func(string) string) *sequence {
 	s := &sequence{Rand: rand.New(rand.NewPCG(seed, 0)), run: run, observe: observe, states: map[string]string{}, declared: map[string]declaration{}}
 	s.timed, s.quorum, s.prioritized = s.chance(8), s.chance(15), s.chance(20)
-	s.prioritized = s.prioritized && !s.timed // Listed: RabbitMQ lets such messages expire later
+	s.prioritized = s.prioritized && !s.timed // Known difference: RabbitMQ expires prioritized messages later
 	for _, name := range []string{"plain", map[bool]string{false: "classic", true: "quorum"}[s.quorum], "limited", "rejecting"} {
 		s.queues = append(s.queues, prefix+name)
 		s.states[prefix+name] = missing
 	}
 	s.exchanges = []string{prefix + "x", prefix + "y"}
 	s.channels = []*channelState{{client: "A", number: 1}, {client: "A", number: 2}, {client: "B", number: 1}}
-	if s.quorum { // a connection that ends would count deliveries from one channel to the other
+	if s.quorum { // closing a connection would count redeliveries between its two channels
 		s.channels = slices.Delete(s.channels, 1, 2)
 	}
 	for _, ch := range s.channels {
@@ -96,7 +98,7 @@ func newSequence(seed uint64, prefix string, run func(*step) []answer, observe f
 	return s
 }
 
-// reset is for a new connection, whose channel 1 is open.
+// reset restores the state of a new connection, in which only channel 1 is open.
 func (ch *channelState) reset() {
 	*ch = channelState{client: ch.client, number: ch.number, open: ch.number == 1, consumers: map[string]string{}}
 }
@@ -116,11 +118,11 @@ func (s *sequence) generate() {
 	}{
 		{10, s.declareQueue}, {2, s.deleteQueue}, {1, s.purge}, {4, s.declareExchange}, {1, s.deleteExchange}, {10, s.bind}, {3, s.unbind},
 		{32, s.publish}, {10, s.get}, {8, s.consume}, {2, s.cancel}, {16, s.settle}, {4, s.qos}, {1, s.recover}, {4, s.changeMode},
-		{3, s.pipeline}, {2, s.leave}, {1, s.oddity},
+		{3, s.pipeline}, {2, s.leave}, {1, s.unusualMethod},
 	}
 	var all []func()
 	for _, o := range operations {
-		// Each sequence has its own mix.
+		// Vary the mix of operations between sequences.
 		all = append(all, slices.Repeat([]func(){o.do}, o.weight*oneOf(s, 1, 1, 1, 3))...)
 	}
 	for range 60 {
@@ -140,7 +142,7 @@ func (s *sequence) generate() {
 
 func (s *sequence) do(operation func()) { s.doOn(oneOf(s, s.channels...), operation) }
 
-// doOn runs a step. The operation may decide to send nothing.
+// doOn runs one operation on ch as a step. If the operation sends nothing, no step is recorded.
 func (s *sequence) doOn(ch *channelState, operation func()) {
 	if !ch.open {
 		ch.reset()
@@ -153,9 +155,9 @@ func (s *sequence) doOn(ch *channelState, operation func()) {
 		return
 	}
 	s.steps = append(s.steps, next)
-	answers := s.run(next)
-	next.answers = texts(answers)
-	next.mayRace = ch.limited && slices.ContainsFunc(answers, isRedelivery)
+	responses := s.run(next)
+	next.responses = texts(responses)
+	next.mayRace = ch.limited && slices.ContainsFunc(responses, isRedelivery)
 	for _, queue := range s.queues {
 		state := s.observe(queue)
 		if state != s.states[queue] || state != missing && state != locked {
@@ -163,15 +165,15 @@ func (s *sequence) doOn(ch *channelState, operation func()) {
 		}
 		s.states[queue] = state
 	}
-	for _, a := range answers {
+	for _, a := range responses {
 		s.learn(a)
 	}
 }
 
-func isRedelivery(a answer) bool { return a.method == "basic.deliver" && a.fields[2] == uint64(1) }
+func isRedelivery(a response) bool { return a.method == "basic.deliver" && a.fields[2] == uint64(1) }
 
-// learn updates the state of a channel.
-func (s *sequence) learn(a answer) {
+// learn updates the channel state from a response.
+func (s *sequence) learn(a response) {
 	ch := s.channels[slices.IndexFunc(s.channels, func(ch *channelState) bool { return ch.client == a.client && ch.number == max(a.channel, 1) })]
 	switch a.method {
 	case "basic.deliver":
@@ -209,12 +211,12 @@ func (s *sequence) send(method string, values ...any) {
 	s.next.notes = append(s.next.notes, note)
 }
 
-// await adds a method without effect after one without an answer.
+// await appends a harmless method that has a response, to follow a method that has none.
 func (s *sequence) await() {
 	s.next.frames = append(s.next.frames, methodFrame(s.ch.number, "channel.flow", bits{true})...)
 }
 
-// queue returns one of the first queues, if possible one that exists.
+// queue returns a random queue whose index is at most last, preferring a queue that exists.
 func (s *sequence) queue(last int) string {
 	name := oneOf(s, s.queues[:last+1]...)
 	for i := 0; i < 5 && s.states[name] == missing; i++ {
@@ -227,7 +229,7 @@ func (s *sequence) exchange() string { return oneOf(s, s.exchanges...) }
 
 func isQuorum(queue string) bool { return strings.HasSuffix(queue, "quorum") }
 
-// maybe adds a field with one of the values.
+// maybe sets the named field to one of the values, with the given probability in percent.
 func (s *sequence) maybe(f *fields, percent int, name string, values ...any) {
 	if !s.chance(percent) {
 		return
@@ -256,7 +258,7 @@ func (s *sequence) declareQueue() {
 	role := s.IntN(len(s.queues))
 	name := s.queues[role]
 	d, known := s.declared[name]
-	if !known || s.states[name] == missing || s.chance(20) && !isQuorum(name) { // its arguments are compared in another order
+	if !known || s.states[name] == missing || s.chance(20) && !isQuorum(name) { // RabbitMQ compares quorum arguments in a different order
 		d = s.queueDeclaration(role)
 	}
 	if s.states[name] == missing {
@@ -265,12 +267,12 @@ func (s *sequence) declareQueue() {
 		s.maybe(&d.arguments, 30, "x-queue-type", "classic")
 	}
 	s.maybe(&d.arguments, 10, oneOf(s, "note", "x-ha-policy"), "all", 1)
-	// Arguments with wrong values, and those of another type of queue.
+	// Occasionally add an argument that has an invalid value or belongs to another queue type.
 	s.maybe(&d.arguments, 6, oneOf(s, "x-message-ttl", "x-expires", "x-max-length", "x-max-length-bytes", "x-max-priority", "x-overflow",
 		"x-queue-mode", "x-queue-version", "x-single-active-consumer", "x-queue-type", "x-queue-leader-locator", "x-dead-letter-strategy",
 		"x-max-in-memory-length", "x-quorum-initial-group-size"), -1, "1000")
 	if _, wrong := table.Find(d.arguments, "x-dead-letter-strategy"); wrong && !isQuorum(name) {
-		// Listed: an error may name another of several wrong arguments.
+		// Known difference: if multiple arguments are invalid, the error may name a different one.
 		d.arguments = slices.DeleteFunc(slices.Clone(d.arguments), func(f table.Field) bool { return f.Name == "x-delivery-limit" })
 	}
 	s.send("queue.declare", uint16(0), name, append(bits{s.chance(8)}, d.flags...), d.arguments)
@@ -281,9 +283,9 @@ func (s *sequence) queueDeclaration(role int) (d declaration) {
 	a := &d.arguments
 	if isQuorum(s.queues[role]) {
 		s.maybe(a, 100, "x-queue-type", "quorum")
-		s.maybe(a, 60, "x-delivery-limit", 0, 1, 2, 1000) // Listed: with -1, a returned message would go to the end
+		s.maybe(a, 60, "x-delivery-limit", 0, 1, 2, 1000) // Known difference: with -1, RabbitMQ requeues at the tail
 	} else {
-		if s.prioritized && role != limitedQueue { // Listed: the first message is dropped, whatever its priority
+		if s.prioritized && role != limitedQueue { // Known difference: overflow drops the first message regardless of priority
 			s.maybe(a, 80, "x-max-priority", 1, int32(3), 0)
 		}
 		s.maybe(a, 2, "x-delivery-limit", 1)
@@ -296,10 +298,10 @@ func (s *sequence) queueDeclaration(role int) (d declaration) {
 	}
 	switch {
 	case s.prioritized || s.chance(30):
-	case isQuorum(s.queues[role]): // Listed: a dead letter starts a new delivery count
+	case isQuorum(s.queues[role]): // Known difference: dead-lettering resets the delivery count
 		s.maybe(a, 100, "x-dead-letter-exchange", "")
 		s.maybe(a, 100, "x-dead-letter-routing-key", s.queues[plainQueue])
-	case !s.quorum: // Listed: this key can't have # in a word
+	case !s.quorum: // Known difference: a dead-letter key cannot contain # within a word
 		s.maybe(a, 100, "x-dead-letter-exchange", "", s.exchange())
 		s.maybe(a, 70, "x-dead-letter-routing-key", oneOf(s, s.queues[:rejectingQueue]...), oneOf(s, "", "a", "a.b", s.queues[plainQueue]))
 	}
@@ -312,7 +314,8 @@ func (s *sequence) queueDeclaration(role int) (d declaration) {
 		s.maybe(a, 100, "x-max-length", 1, 2)
 		s.maybe(a, 30, "x-max-length-bytes", 5, 12)
 		s.maybe(a, 100, "x-overflow", "reject-publish")
-		// Listed: a full queue accepts dead letters. Without a key, its own would return to it.
+		// Known difference: a full queue accepts dead letters. Without a dead-letter routing key,
+		// this queue's dead letters would be routed back to it.
 		*a = slices.DeleteFunc(*a, func(f table.Field) bool { return strings.HasPrefix(f.Name, "x-dead") })
 	default:
 		s.maybe(a, 15, "x-single-active-consumer", true, true, false)
@@ -368,7 +371,7 @@ func (s *sequence) bind() {
 		s.maybe(&arguments, 10, "colour", table.Value{Type: 'V'})
 		s.maybe(&arguments, 70, "x-match", "all", "any", "any", "all-with-x", "any-with-x")
 	}
-	if s.declared[from].kind == "headers" { // the part that the exchange doesn't compare
+	if s.declared[from].kind == "headers" { // vary the key or arguments that this exchange type ignores
 		key = oneOf(s, "", "", "a")
 	} else {
 		s.maybe(&arguments, 30, "note", "a", "b")
@@ -377,7 +380,7 @@ func (s *sequence) bind() {
 	if s.chance(20) {
 		r.method, r.values[1] = "exchange", s.exchange()
 	}
-	if _, known := s.declared[from]; known { // or the key may not suit the type that it gets
+	if _, known := s.declared[from]; known { // otherwise the key might not suit the exchange's eventual type
 		s.bound = append(s.bound, r)
 	}
 	s.send(r.method+".bind", r.values...)
@@ -389,10 +392,10 @@ func (s *sequence) unbind() {
 	}
 	r := oneOf(s, s.bound...)
 	if r.method == "queue" {
-		if s.states[r.values[1].(string)] == locked { // Listed: refused even if there is no such binding
+		if s.states[r.values[1].(string)] == locked { // Known difference: rejected even if the binding does not exist
 			return
 		}
-		r.values = slices.Delete(slices.Clone(r.values), 4, 5) // has no no-wait
+		r.values = slices.Delete(slices.Clone(r.values), 4, 5) // queue.unbind has no no-wait flag
 	}
 	s.send(r.method+".unbind", r.values...)
 }
@@ -402,17 +405,17 @@ func (s *sequence) publish() {
 	if s.chance(50) {
 		exchange, key = s.exchange(), s.key()
 	}
-	if len(key) > 1 && strings.ContainsAny(key, "*#") { // Listed: such a message always has headers
+	if len(key) > 1 && strings.ContainsAny(key, "*#") { // Known difference: a message with such a key always has headers
 		s.maybe(&headers, 100, "note", "any")
 	}
-	if key != s.queues[rejectingQueue] && !s.quorum { // Listed: dead letters of quorum queues
+	if key != s.queues[rejectingQueue] && !s.quorum { // Known difference: dead letters from quorum queues
 		s.maybe(&headers, 10, oneOf(s, "CC", "BCC"), table.Array(table.Text(s.key()), table.Text(s.queue(limitedQueue))))
 	}
-	if key == s.queues[rejectingQueue] && len(s.ch.postponed) > 0 { // Listed: a failed transaction settles nothing
+	if key == s.queues[rejectingQueue] && len(s.ch.postponed) > 0 { // Known difference: a failed transaction settles nothing
 		return
 	}
 	s.sendMessage(exchange, key, headers)
-	if s.ch.mode == "tx" { // Listed: messages are routed at the commit
+	if s.ch.mode == "tx" { // Known difference: messages are routed at commit time
 		s.endTransaction()
 	} else {
 		s.await()
@@ -424,7 +427,7 @@ func (s *sequence) sendMessage(exchange, key string, headers fields) {
 	if len(headers) > 0 {
 		flags, values = flags|0x2000, append([]any{headers}, values...)
 	}
-	if s.chance(40) && !s.quorum { // Listed: quorum queues have no priorities
+	if s.chance(40) && !s.quorum { // Known difference: quorum queues have no priorities
 		flags, values = flags|0x0800, append(values, oneOf[byte](s, 0, 1, 2, 9))
 	}
 	if s.timed && s.chance(30) {
@@ -441,8 +444,8 @@ func (s *sequence) sendMessage(exchange, key string, headers fields) {
 
 func (s *sequence) get() { s.getFrom(s.queue(rejectingQueue)) }
 
-// taken reports whether a quorum queue has a consumer or an unsettled message. Listed: several
-// returned messages would have another order.
+// taken reports whether queue is a quorum queue with a consumer or an unsettled message. This
+// avoids a known difference in the order of multiple requeued messages.
 func (s *sequence) taken(queue string) bool {
 	return isQuorum(queue) && slices.ContainsFunc(s.channels, func(ch *channelState) bool {
 		return ch.consumed == queue && len(ch.consumers) > 0 ||
@@ -470,14 +473,14 @@ func (s *sequence) consume() {
 		return
 	}
 	s.numbers++
-	noAck := s.chance(15) && !ch.limited // Listed: the channel's limit doesn't stop these
+	noAck := s.chance(15) && !ch.limited // Known difference: the channel's limit does not apply to no-ack consumers
 	ch.automatic = ch.automatic || noAck
 	tag, priority := fmt.Sprint(map[bool]string{true: "auto", false: "c"}[noAck], s.numbers), oneOf(s, s.numbers, -s.numbers)
 	if _, single := table.Find(s.declared[ch.consumed].arguments, "x-single-active-consumer"); single {
-		priority = -s.numbers // Listed: the oldest consumer is next
+		priority = -s.numbers // Known difference: the oldest consumer becomes active next
 	}
 	exclusive := s.chance(8)
-	if isQuorum(ch.consumed) { // Listed: quorum queues treat consumers like classic ones
+	if isQuorum(ch.consumed) { // Known difference: our quorum queues treat consumers as classic queues do
 		exclusive = false
 		s.send("basic.qos", uint32(0), uint16(1), bits{})
 		if s.chance(10) {
@@ -533,8 +536,8 @@ func (s *sequence) sendSettlement() (sent bool) {
 	return true
 }
 
-// sameSource reports whether messages come from one consumer. RabbitMQ returns those of several
-// in no fixed order.
+// sameSource reports whether all the messages were delivered to the same consumer. RabbitMQ
+// requeues messages from different consumers in an undefined order.
 func sameSource(list []heldMessage) bool {
 	return len(list) < 2 || !slices.ContainsFunc(list, func(m heldMessage) bool {
 		return m.consumer == "" || m.consumer != list[0].consumer || m.queue != list[0].queue
@@ -542,7 +545,7 @@ func sameSource(list []heldMessage) bool {
 }
 
 func (s *sequence) qos() {
-	// RabbitMQ counts messages from basic.get against a new limit, for ever.
+	// RabbitMQ permanently counts messages from basic.get against a new global limit.
 	global := s.chance(30) && !s.ch.automatic && !slices.ContainsFunc(slices.Concat(s.ch.held, s.ch.postponed), func(m heldMessage) bool { return m.consumer == "" })
 	s.ch.limited = global
 	s.send("basic.qos", uint32(0), oneOf[uint16](s, 0, 1, 1, 2, 3), bits{global})
@@ -580,7 +583,7 @@ func (s *sequence) endTransaction() {
 	ch.postponed = nil
 }
 
-// pipeline sends several methods without waiting. They must take effect in their order.
+// pipeline sends multiple methods without waiting for responses. They must take effect in order.
 func (s *sequence) pipeline() {
 	queue := s.queue(rejectingQueue)
 	if s.ch.mode != "" || s.timed || s.quorum || slices.ContainsFunc(s.channels, func(ch *channelState) bool { return len(ch.consumers) > 0 }) {
@@ -590,7 +593,7 @@ func (s *sequence) pipeline() {
 		queue = s.ch.held[0].queue
 	}
 	if _, leaves := table.Find(s.declared[queue].arguments, "x-dead-letter-exchange"); leaves {
-		return // dead letters travel on their own
+		return // dead-lettering is asynchronous
 	}
 	for range 3 {
 		if slices.ContainsFunc(s.ch.held, func(m heldMessage) bool { return m.queue != queue }) || !s.sendSettlement() {
@@ -605,7 +608,7 @@ func (s *sequence) leave() {
 	for _, ch := range s.channels {
 		holds := func(other *channelState) bool { return other.client == ch.client && other != ch && len(other.held) > 0 }
 		if ch.client == s.ch.client && ch.automatic && slices.ContainsFunc(s.channels, holds) {
-			leave = s.closeChannel // Listed: RabbitMQ may pass these messages to the closing connection
+			leave = s.closeChannel // Known difference: RabbitMQ may redeliver these messages to the closing connection
 		}
 	}
 	leave()
@@ -623,8 +626,8 @@ func (s *sequence) hangUp() {
 	}
 }
 
-// oddity sends a method that clients rarely use. Most of these are refused.
-func (s *sequence) oddity() {
+// unusualMethod sends a method that clients rarely use. The server rejects most of them.
+func (s *sequence) unusualMethod() {
 	const replyTo = "amq.rabbitmq.reply-to"
 	none, queue, exchange := uint16(0), s.queue(typedQueue), s.exchange()
 	r := oneOf(s, []request{

@@ -56,19 +56,19 @@ func publish(t *testing.T, ch *client.Channel, exchange, key string, m client.Pu
 
 func text(s string) client.Publishing { return client.Publishing{Body: []byte(s)} }
 
-// next returns the next message of a consumer.
+// next waits for a consumer's next delivery.
 func next(t *testing.T, messages <-chan client.Delivery) client.Delivery {
 	select {
 	case d, ok := <-messages:
-		require.True(t, ok, "the channel is closed")
+		require.True(t, ok, "the delivery channel was closed")
 		return d
 	case <-time.After(10 * time.Second):
-		require.Fail(t, "no message")
+		require.Fail(t, "timed out waiting for a delivery")
 		panic("unreachable")
 	}
 }
 
-// get returns the bodies of the messages in a queue, and removes them.
+// get drains a queue and returns the message bodies.
 func get(t *testing.T, ch *client.Channel, queue string) (bodies []string) {
 	for {
 		d, ok, err := ch.Get(queue, true)
@@ -80,8 +80,9 @@ func get(t *testing.T, ch *client.Channel, queue string) (bodies []string) {
 	}
 }
 
-// A program declares a queue without a name and prints what it receives.
-func TestQueueWithoutName(t *testing.T) {
+// A queue that is declared without a name receives a generated one, and delivers messages with
+// their properties intact.
+func TestServerNamedQueue(t *testing.T) {
 	ch := open(t, dial(t, serve(t)))
 	q, err := ch.QueueDeclare("", false, false, true, false, nil)
 	require.NoError(t, err)
@@ -99,7 +100,7 @@ func TestQueueWithoutName(t *testing.T) {
 	require.Equal(t, q.Name, d.RoutingKey)
 }
 
-// A long message is sent in several frames, in both directions.
+// A message larger than frame-max is split into multiple frames, in both directions.
 func TestFrameMax(t *testing.T) {
 	c, err := client.DialConfig(serve(t), client.Config{FrameSize: 4096})
 	require.NoError(t, err)
@@ -136,8 +137,9 @@ func TestConfirmationsAndReturns(t *testing.T) {
 	require.Equal(t, []string{"full", "full"}, get(t, ch, "full"))
 }
 
-// Messages of a broken connection are delivered to others at once, in their old order.
-func TestBrokenConnection(t *testing.T) {
+// When a connection breaks, its unacknowledged messages are immediately redelivered to other
+// consumers, in their original order.
+func TestBrokenConnectionRequeuesMessages(t *testing.T) {
 	url := serve(t)
 	var socket net.Conn
 	c, err := client.DialConfig(url, client.Config{Dial: func(network, address string) (conn net.Conn, err error) {
@@ -182,7 +184,7 @@ func TestBrokenConnection(t *testing.T) {
 	}, time.Minute, 10*time.Millisecond)
 }
 
-// Consumers take turns, and get no more than they want at a time.
+// Consumers share a queue's messages, and none receives more than its prefetch limit.
 func TestPrefetch(t *testing.T) {
 	c := dial(t, serve(t))
 	publisher := open(t, c)
@@ -190,7 +192,7 @@ func TestPrefetch(t *testing.T) {
 	var consumers []<-chan client.Delivery
 	for i := range 2 {
 		ch := open(t, c)
-		require.NoError(t, ch.Qos(3-i, 0, i == 1)) // for each consumer, or for the channel
+		require.NoError(t, ch.Qos(3-i, 0, i == 1)) // a per-consumer limit, then a per-channel limit
 		messages, err := ch.Consume("q", "", false, false, false, false, nil)
 		require.NoError(t, err)
 		consumers = append(consumers, messages)
@@ -216,7 +218,7 @@ func TestPrefetch(t *testing.T) {
 	}
 }
 
-// A consumer with a higher priority gets messages first, until it has enough.
+// A higher-priority consumer receives messages first, until it reaches its prefetch limit.
 func TestConsumerPriority(t *testing.T) {
 	url := serve(t)
 	ch := open(t, dial(t, url))
@@ -241,7 +243,7 @@ func TestConsumerPriority(t *testing.T) {
 	}
 }
 
-func TestSettlements(t *testing.T) {
+func TestAckNackRejectAndRecover(t *testing.T) {
 	ch := open(t, dial(t, serve(t)))
 	declare(t, ch, "dead", nil)
 	declare(t, ch, "q", client.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"})
@@ -255,10 +257,10 @@ func TestSettlements(t *testing.T) {
 		return d
 	}
 	take()
-	require.NoError(t, take().Ack(true)) // a and b
+	require.NoError(t, take().Ack(true)) // acknowledges a and b
 	require.NoError(t, take().Reject(false))
 	take()
-	require.NoError(t, take().Nack(true, true)) // d and e return
+	require.NoError(t, take().Nack(true, true)) // requeues d and e
 	d := take()
 	require.Equal(t, "d", string(d.Body))
 	require.True(t, d.Redelivered)
@@ -268,12 +270,13 @@ func TestSettlements(t *testing.T) {
 	require.Equal(t, []string{"c"}, get(t, ch, "dead"))
 
 	closes := ch.NotifyClose(make(chan *client.Error, 1))
-	require.NoError(t, d.Ack(false)) // it was recovered
+	require.NoError(t, d.Ack(false)) // Recover invalidated this delivery tag
 	closed := <-closes
 	require.Equal(t, "PRECONDITION_FAILED - unknown delivery tag 6", closed.Reason)
 }
 
-// A message is rejected, waits in another queue, and comes back. Its headers count this.
+// A rejected message waits in a second queue and then returns to the first. Its x-death header
+// counts the retries.
 func TestRetryWithDelay(t *testing.T) {
 	ch := open(t, dial(t, serve(t)))
 	require.NoError(t, ch.ExchangeDeclare("retry", "topic", true, false, false, false, nil))
@@ -333,7 +336,7 @@ func TestExchanges(t *testing.T) {
 	require.Equal(t, "ACCESS_REFUSED - cannot publish to internal exchange 'unknown' in vhost '/'", closed.Reason)
 }
 
-func TestPriorityAndLength(t *testing.T) {
+func TestPriorityQueueAndLengthLimit(t *testing.T) {
 	ch := open(t, dial(t, serve(t)))
 	declare(t, ch, "urgent", client.Table{"x-max-priority": 5})
 	declare(t, ch, "short", client.Table{"x-max-length-bytes": 5})
@@ -345,7 +348,7 @@ func TestPriorityAndLength(t *testing.T) {
 	require.Equal(t, []string{"none"}, get(t, ch, "short"))
 }
 
-// Consumers of quorum queues learn how often a message was delivered in vain.
+// Quorum queues report the number of failed delivery attempts in x-delivery-count.
 func TestDeliveryCount(t *testing.T) {
 	ch := open(t, dial(t, serve(t)))
 	for queue, want := range map[string]client.Table{"quorum": {"x-delivery-count": int64(1)}, "classic": nil} {
@@ -373,8 +376,8 @@ func TestTransaction(t *testing.T) {
 	require.Equal(t, []string{"kept"}, get(t, ch, "q"))
 }
 
-// Consumers learn that their queue has been deleted, also by other connections.
-func TestDeletedQueue(t *testing.T) {
+// Consumers are cancelled when their queue is deleted, even if another connection deletes it.
+func TestDeletingQueueCancelsConsumers(t *testing.T) {
 	url := serve(t)
 	ch, other := open(t, dial(t, url)), open(t, dial(t, url))
 	_, err := ch.QueueDeclare("q", false, true, false, false, nil)
@@ -389,7 +392,7 @@ func TestDeletedQueue(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "me", <-cancelled)
 
-	// An auto-delete queue goes with its last consumer.
+	// An auto-delete queue is deleted when its last consumer is cancelled.
 	_, err = ch.QueueDeclare("q", false, true, false, false, nil)
 	require.NoError(t, err)
 	_, err = ch.Consume("q", "me", false, false, false, false, nil)
@@ -418,11 +421,11 @@ func TestSingleActiveConsumer(t *testing.T) {
 	next(t, second)
 }
 
-// Requests carry the name of a queue that exists only for their answers.
-func TestDirectReplies(t *testing.T) {
+// With direct reply-to, each request names a pseudo-queue that exists only to receive replies.
+func TestDirectReplyTo(t *testing.T) {
 	url := serve(t)
 	ch, server := open(t, dial(t, url)), open(t, dial(t, url))
-	answers, err := ch.Consume("amq.rabbitmq.reply-to", "", true, false, false, false, nil)
+	responses, err := ch.Consume("amq.rabbitmq.reply-to", "", true, false, false, false, nil)
 	require.NoError(t, err)
 	declare(t, ch, "requests", nil)
 	requests, err := server.Consume("requests", "", true, false, false, false, nil)
@@ -430,10 +433,10 @@ func TestDirectReplies(t *testing.T) {
 	publish(t, ch, "", "requests", client.Publishing{ReplyTo: "amq.rabbitmq.reply-to", CorrelationId: "1"})
 	request := next(t, requests)
 	publish(t, server, "", request.ReplyTo, client.Publishing{CorrelationId: request.CorrelationId})
-	require.Equal(t, "1", next(t, answers).CorrelationId)
+	require.Equal(t, "1", next(t, responses).CorrelationId)
 }
 
-func TestRefusals(t *testing.T) {
+func TestErrorResponses(t *testing.T) {
 	url := serve(t)
 	c := dial(t, url)
 	setUp := open(t, c)
@@ -474,7 +477,7 @@ func TestRefusals(t *testing.T) {
 		require.Equal(t, want, refused.Reason)
 	}
 
-	// What isn't implemented closes the whole connection.
+	// An unimplemented method closes the whole connection.
 	closed := c.NotifyClose(make(chan *client.Error, 1))
 	require.Error(t, open(t, c).Flow(false))
 	require.Equal(t, "NOT_IMPLEMENTED - active=false", (<-closed).Reason)
@@ -482,14 +485,14 @@ func TestRefusals(t *testing.T) {
 	require.ErrorContains(t, err, "403")
 }
 
-// This test needs no library, because amqp091-go hides the reason before release 1.16.
+// This test sends raw frames, because amqp091-go hides the close reason before release 1.16.
 func TestUnknownVirtualHost(t *testing.T) {
 	uri, err := client.ParseURI(serve(t))
 	require.NoError(t, err)
 	conn, err := net.Dial("tcp", net.JoinHostPort(uri.Host, strconv.Itoa(uri.Port)))
 	require.NoError(t, err)
 	defer conn.Close()
-	var last answer
+	var last response
 	for _, request := range handshake("guest", "guest", "other")[:3] {
 		_, err = conn.Write(request)
 		require.NoError(t, err)
@@ -499,8 +502,8 @@ func TestUnknownVirtualHost(t *testing.T) {
 	require.Contains(t, last.String(), "vhost other not found")
 }
 
-// A client hears about a returned message before the answers to its later methods.
-func TestReturnComesFirst(t *testing.T) {
+// A client receives basic.return before the responses to any methods that it sent after publishing.
+func TestReturnPrecedesLaterResponses(t *testing.T) {
 	ch := open(t, dial(t, serve(t)))
 	returns := ch.NotifyReturn(make(chan client.Return, 1))
 	require.NoError(t, ch.PublishWithContext(t.Context(), "", "none", true, false, text("x")))
@@ -508,8 +511,8 @@ func TestReturnComesFirst(t *testing.T) {
 	require.Len(t, returns, 1)
 }
 
-// A message can have more routing keys in its headers. Other recipients don't see BCC.
-func TestCopies(t *testing.T) {
+// The CC and BCC headers specify additional routing keys. Recipients do not see the BCC header.
+func TestCCAndBCCHeaders(t *testing.T) {
 	ch := open(t, dial(t, serve(t)))
 	declare(t, ch, "a", client.Table{"x-dead-letter-exchange": ""})
 	declare(t, ch, "b", client.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"})
@@ -534,14 +537,15 @@ func TestCopies(t *testing.T) {
 	require.Equal(t, keys("a", "b", "a", "none"), d.Headers["x-death"].([]any)[0].(client.Table)["routing-keys"])
 
 	reject("c")
-	reject("a") // back to all its keys
+	reject("a") // dead-lettered to all of its original routing keys
 	for _, q := range []string{"a", "b", "c"} {
 		require.Len(t, get(t, ch, q), 1, q)
 	}
 }
 
-// A client of version 0-9 is served. Others are told the version.
-func TestVersions(t *testing.T) {
+// The server accepts the AMQP 0-9 protocol header, and responds to an unsupported version with
+// the version that it supports.
+func TestProtocolVersionNegotiation(t *testing.T) {
 	u, err := client.ParseURI(serve(t))
 	require.NoError(t, err)
 	for header, want := range map[string]string{"AMQP\x01\x01\x00\x09": "\x01\x00\x00", "AMQP\x00\x01\x00\x00": "AMQP\x00\x00\x09\x01"} {
@@ -550,9 +554,9 @@ func TestVersions(t *testing.T) {
 		defer c.Close()
 		_, err = c.Write([]byte(header))
 		require.NoError(t, err)
-		answer := make([]byte, len(want))
-		_, err = io.ReadFull(c, answer)
+		response := make([]byte, len(want))
+		_, err = io.ReadFull(c, response)
 		require.NoError(t, err)
-		require.Equal(t, want, string(answer))
+		require.Equal(t, want, string(response))
 	}
 }

@@ -15,7 +15,8 @@ import (
 	"quorumlab/mq/front"
 )
 
-// serveHosts starts a server with the hosts a and b. Append a host to its URL.
+// serveHosts starts a server with the virtual hosts a and b. To connect to one, append its name
+// to the returned URL.
 func serveHosts(t *testing.T) (url string, q *broker.Memory) {
 	q = broker.NewMemory()
 	for _, h := range []vhost.Host{"a", "b"} {
@@ -30,8 +31,9 @@ func serveHosts(t *testing.T) (url string, q *broker.Memory) {
 	return "amqp://guest:guest@" + l.Addr().String() + "/", q
 }
 
-// All hosts use the same names, and each sees only its own messages, on every route.
-func TestHostsAreIsolated(t *testing.T) {
+// Virtual hosts that use the same queue and exchange names see only their own messages,
+// however those messages are routed.
+func TestVhostsAreIsolated(t *testing.T) {
 	url, _ := serveHosts(t)
 	channels := map[string]*client.Channel{}
 	for _, host := range []string{"", "a", "b"} {
@@ -66,7 +68,7 @@ func TestHostsAreIsolated(t *testing.T) {
 	}
 }
 
-func TestNoNameLeadsToAnotherHost(t *testing.T) {
+func TestQualifiedNamesCannotReachOtherVhost(t *testing.T) {
 	url, _ := serveHosts(t)
 	inside := open(t, dial(t, url+"a"))
 	declare(t, inside, "q", nil)
@@ -95,12 +97,12 @@ func TestNoNameLeadsToAnotherHost(t *testing.T) {
 			_, _ = open(t, c).QueueDelete(name, false, false, false)
 		}
 	}
-	_, err := inside.QueueDelete("\n", false, false, false) // the empty name is the marker's
+	_, err := inside.QueueDelete("\n", false, false, false) // the empty name belongs to the vhost's marker queue
 	require.NoError(t, err)
 	assert.Equal(t, []string{"secret"}, get(t, open(t, dial(t, url+"a")), "q"))
 }
 
-func TestRepliesInAHost(t *testing.T) {
+func TestDirectReplyToInVhost(t *testing.T) {
 	url, _ := serveHosts(t)
 	ch := open(t, dial(t, url+"a"))
 	declare(t, ch, "requests", nil)
@@ -114,7 +116,7 @@ func TestRepliesInAHost(t *testing.T) {
 	assert.Equal(t, "pong", string(next(t, replies).Body))
 }
 
-func TestUnknownAndDeletedHosts(t *testing.T) {
+func TestUnknownAndDeletedVhosts(t *testing.T) {
 	url, q := serveHosts(t)
 	_, err := client.Dial(url + "c")
 	require.ErrorContains(t, err, "vhost")

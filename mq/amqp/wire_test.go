@@ -14,33 +14,34 @@ import (
 	"quorumlab/mq/table"
 )
 
-// wire is a client that sends any frames and reports all that it gets. A client library would
-// hide their order, and refuse to send wrong ones. It only confirms a close by itself.
+// wire is a raw client that sends arbitrary frames and reports every method that it receives. A
+// client library would hide their order and would not send invalid frames. The only frames
+// that wire sends automatically are close-ok responses.
 type wire struct {
 	net.Conn
 	name  string
 	inbox *inbox
 }
 
-// inbox collects the answers for several clients.
+// inbox collects the responses for multiple clients.
 type inbox struct {
-	mu      sync.Mutex
-	answers []answer
-	arrived chan struct{}
+	mu        sync.Mutex
+	responses []response
+	arrived   chan struct{}
 }
 
 func newInbox() *inbox { return &inbox{arrived: make(chan struct{}, 1)} }
 
-func (in *inbox) take() []answer {
+func (in *inbox) take() []response {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	taken := in.answers
-	in.answers = nil
+	taken := in.responses
+	in.responses = nil
 	return taken
 }
 
-// answer is a method from the server.
-type answer struct {
+// response is a method received from the server.
+type response struct {
 	client  string
 	channel uint16
 	method  string
@@ -48,8 +49,8 @@ type answer struct {
 	content string
 }
 
-// methods has the class, the number and, for those of the server, the types of the fields: a
-// digit for the length of a number, and s for a short string.
+// methods lists the class and number of each method. For methods that the server sends, it also
+// lists the field types: a digit is an integer of that many bytes, and s is a short string.
 var methods = map[string]struct {
 	class, number uint16
 	fields        string
@@ -93,7 +94,7 @@ func (f fields) String() string {
 	var list []string
 	_, dead := table.Find(f, "x-death")
 	for _, field := range f {
-		if !dead || field.Name != "x-last-death-exchange" && field.Name != "CC" { // Listed: these differ in dead letters
+		if !dead || field.Name != "x-last-death-exchange" && field.Name != "CC" { // Known difference: these headers differ in dead letters
 			list = append(list, field.Name+":"+valueText(field.Value))
 		}
 	}
@@ -153,12 +154,13 @@ func methodFrame(channel uint16, name string, values ...any) []byte {
 	return frameOf(1, channel, encode(m.class, m.number, encode(values...)))
 }
 
-// contentFrames returns a message. Its properties begin with their flags.
+// contentFrames returns the header and body frames of a message. The properties must begin with
+// the property flags.
 func contentFrames(channel uint16, properties []byte, body string) []byte {
 	return append(frameOf(2, channel, encode(uint16(60), uint16(0), uint64(len(body)), properties)), frameOf(3, channel, []byte(body))...)
 }
 
-// handshake returns the requests that open a connection and its channel 1. Each has one answer.
+// handshake returns the requests that open a connection and channel 1. Each has one response.
 func handshake(user, password, host string) [][]byte {
 	properties := fields{{Name: "capabilities", Value: table.Table(table.Field{Name: "consumer_cancel_notify", Value: table.Bool(true)})}}
 	return [][]byte{
@@ -169,7 +171,7 @@ func handshake(user, password, host string) [][]byte {
 	}
 }
 
-// logIn opens a connection and its channel 1. The inbox gets only later answers.
+// logIn opens a connection and channel 1. The inbox receives only the responses that follow.
 func logIn(conn net.Conn, name, user, password, host string, in *inbox) (*wire, error) {
 	w, from := &wire{conn, name, in}, bufio.NewReader(conn)
 	for _, request := range handshake(user, password, host) {
@@ -187,7 +189,7 @@ func logIn(conn net.Conn, name, user, password, host string, in *inbox) (*wire, 
 				_, _ = conn.Write(methodFrame(a.channel, a.method+"-ok"))
 			}
 			in.mu.Lock()
-			in.answers = append(in.answers, a)
+			in.responses = append(in.responses, a)
 			in.mu.Unlock()
 			select {
 			case in.arrived <- struct{}{}:
@@ -211,13 +213,13 @@ func readFrame(from io.Reader) (channel uint16, payload []byte, err error) {
 	return binary.BigEndian.Uint16(head[1:]), payload[:len(payload)-1], err
 }
 
-// read reads a method with its content, whose body must be a single frame.
-func (w *wire) read(from io.Reader) (answer, error) {
+// read reads a method and its content, if any. The body must fit in a single frame.
+func (w *wire) read(from io.Reader) (response, error) {
 	channel, b, err := readFrame(from)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
-	a := answer{client: w.name, channel: channel, method: methodNames[binary.BigEndian.Uint32(b)]}
+	a := response{client: w.name, channel: channel, method: methodNames[binary.BigEndian.Uint32(b)]}
 	a.fields = decode(b[4:], methods[a.method].fields)
 	if a.method != "basic.deliver" && a.method != "basic.get-ok" && a.method != "basic.return" {
 		return a, nil
@@ -254,19 +256,20 @@ func decode(b []byte, types string) (values []any) {
 	return values
 }
 
-// variable matches what may differ between servers: names that they choose, and why a value is
-// invalid.
+// variable matches text that may differ between servers: generated names, and explanations of
+// why a value is invalid.
 var variable = regexp.MustCompile(`(amq\.gen-|reply-to\.)[^\s'"\]]+|(PRECONDITION_FAILED - invalid (arg|expiration) '[^']*')( for [^:]*)?: [^"]*`)
 
-// quotes removes an Erlang term from one of RabbitMQ's texts, and keeps variable from ending early. It also
-// hides the host of a sequence, see record.
+// quotes removes an Erlang term from one of RabbitMQ's error messages, and replaces double quotes
+// so that they do not end a match of variable early. It also hides the sequence's virtual host
+// (see record).
 var quotes = strings.NewReplacer("vhost 'v'", "vhost '/'", `<<"quorum">>`, "quorum", `"`, "'")
 
-func (a answer) String() string {
+func (a response) String() string {
 	text := fmt.Sprintf("%s.%d %s", a.client, a.channel, a.method)
 	for i, f := range a.fields {
 		if a.method == "queue.declare-ok" && i == 2 && isQuorum(a.fields[0].(string)) {
-			f = "some" // Listed: RabbitMQ counts the consumers of quorum queues differently
+			f = "some" // Known difference: RabbitMQ counts quorum queue consumers differently
 		}
 		if s, ok := f.(string); ok {
 			f = fmt.Sprintf("%q", quotes.Replace(s))

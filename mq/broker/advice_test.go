@@ -11,7 +11,7 @@ import (
 	"quorumlab/node"
 )
 
-// settableClock is the Env of server 1, at a time that the test chooses.
+// settableClock is an Env for server 1 whose clock the test controls.
 type settableClock struct {
 	node.Env
 	now time.Duration
@@ -21,8 +21,9 @@ func (c *settableClock) Now() time.Duration { return c.now }
 
 func (*settableClock) ID() node.ID { return 1 }
 
-// After a pause, the others seem silent, although they run. They may even have removed this server.
-func TestAPauseIsNoStall(t *testing.T) {
+// When a server resumes after a pause, its peers appear silent even though they are running and
+// may even have removed it. The server must not immediately report that it is waiting for them.
+func TestProcessPauseIsNotReportedAsStall(t *testing.T) {
 	var log strings.Builder
 	clock := new(settableClock)
 	m := &member{protocol: suspended{}, env: clock, log: slog.New(slog.NewTextHandler(&log, nil))}

@@ -16,7 +16,7 @@ import (
 	"quorumlab/mq/mqtt"
 )
 
-// block raises an alarm on server 2, and waits until server 1 knows.
+// block raises a memory alarm on server 2, and waits until server 1 reports it.
 func (c *cluster) block() {
 	c.servers[2].SetPressure(broker.Pressure{High: true, Block: "low on memory"})
 	require.Eventually(c.t, func() bool {
@@ -88,7 +88,7 @@ func TestAlarmWithholdsMQTTAcknowledgements(t *testing.T) {
 	exchange("\x10\x0d\x00\x04MQTT\x04\x02\x00\x00\x00\x01c", "\x20\x02\x00\x00")
 	c.block()
 	exchange("\x32\x06\x00\x01t\x00\x01x"+"\x32\x06\x00\x01t\x00\x02y"+ping, pong)
-	c.do(1, mq.DescribeProducer{}) // publishes that were passed on would have their answers by now
+	c.do(1, mq.DescribeProducer{}) // any forwarded publishes would have completed by now
 	exchange(ping, pong)
 	c.servers[2].SetPressure(broker.Pressure{})
 	exchange("", "\x40\x02\x00\x01"+"\x40\x02\x00\x02")

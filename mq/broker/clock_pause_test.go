@@ -14,7 +14,7 @@ import (
 	"quorumlab/node"
 )
 
-// threeClocks is the machine of server 1, which leads, with the clocks of all servers.
+// threeClocks holds the state machine of the leader, server 1, and the clocks of all three servers.
 type threeClocks struct {
 	node.Env
 	machine *timedMachine
@@ -40,7 +40,8 @@ func (c *threeClocks) advance(d time.Duration, servers ...node.ID) {
 	}
 }
 
-// step applies a command for server 1, and receives the report of any other.
+// step handles each server in order: it applies a command for server 1, and delivers a clock
+// reading from any other server.
 func (c *threeClocks) step(servers ...node.ID) {
 	for _, id := range servers {
 		if id == 1 {
@@ -58,7 +59,7 @@ func (c *threeClocks) run(d time.Duration) {
 	}
 }
 
-func TestPauseCountsIfAMajorityHasSeenIt(t *testing.T) {
+func TestPauseAdvancesTimeOnlyIfMajoritySawIt(t *testing.T) {
 	const pause, after = time.Hour, 2 * maxLead
 	for _, before := range []time.Duration{0, time.Minute} {
 		for _, paused := range [][]node.ID{{1, 2, 3}, {1, 2}, {1}, {2}} {
@@ -79,7 +80,7 @@ func TestPauseCountsIfAMajorityHasSeenIt(t *testing.T) {
 	}
 }
 
-func TestLaterJumpOfAnotherClockConfirmsNothing(t *testing.T) {
+func TestSeparateClockJumpsDoNotAdvanceTime(t *testing.T) {
 	c := newThreeClocks()
 	for _, id := range []node.ID{1, 2} {
 		c.advance(time.Hour, id)
@@ -88,7 +89,7 @@ func TestLaterJumpOfAnotherClockConfirmsNothing(t *testing.T) {
 	require.Less(t, c.machine.Now(), 3*time.Minute)
 }
 
-func TestEstimateKeepsAPauseForTheNextLeader(t *testing.T) {
+func TestTimeEstimateIncludesPauseForNextLeader(t *testing.T) {
 	c := newThreeClocks()
 	c.machine.known, c.machine.current = true, true
 	c.advance(time.Hour, 1, 2, 3)

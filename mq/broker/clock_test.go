@@ -15,13 +15,13 @@ import (
 	"quorumlab/node"
 )
 
-// TestTimePassesWhileDown: a message expires while all servers are down, but not because the clock
-// of one server is wrong.
+// A message's TTL keeps running while all servers are down, but one server's incorrect clock
+// must not cause the message to expire.
 func TestTimePassesWhileDown(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range broker.Protocols() {
 		c := newCluster(t, protocol, false)
-		// away stops servers, and starts them again as if two hours had passed.
+		// away stops the servers, and edits their clock files as if two hours had passed.
 		away := func(ids ...node.ID) {
 			for _, id := range ids {
 				require.Eventually(t, func() bool {
@@ -50,23 +50,23 @@ func TestTimePassesWhileDown(t *testing.T) {
 		c.do(1, mq.Publish{Key: "q", TTL: 3 * time.Hour, Messages: [][]byte{{2}}})
 
 		away(1)
-		require.Equal(t, uint64(2), ready(2)) // so another server leads
+		require.Equal(t, uint64(2), ready(2)) // also ensures that another server becomes leader
 		start(1)
 		require.Equal(t, uint64(2), ready(1))
 
-		require.Eventually(t, func() bool { // the wrong clock is forgotten
+		require.Eventually(t, func() bool { // wait for server 1 to correct its clock file
 			c.do(1, mq.DescribeProducer{})
 			return time.Since(c.clockFile(1)) < time.Hour
 		}, time.Minute, 10*time.Millisecond)
 		away(1, 2, 3)
 		start(1, 2)
 		require.Equal(t, uint64(1), ready(1))
-		require.True(t, c.servers[1].Upgraded(), "without the third server")
+		require.True(t, c.servers[1].Upgraded(), "the upgrade level must be known while the third server is down")
 		require.True(t, c.servers[1].ExitedWithin(time.Hour))
 	}
 }
 
-// clockFile returns when the queue's time was zero, by a server's wall clock.
+// clockFile reads a server's clock file, which holds the wall-clock time at which queue time was zero.
 func (c *cluster) clockFile(id node.ID) time.Time {
 	text, err := os.ReadFile(c.clockPath(id))
 	require.NoError(c.t, err)
@@ -76,7 +76,7 @@ func (c *cluster) clockFile(id node.ID) time.Time {
 	return time.Unix(0, zero)
 }
 
-// setClocksForward changes the files of stopped servers as if their clocks had advanced.
+// setClocksForward edits the clock files of stopped servers as if their clocks had advanced by d.
 func (c *cluster) setClocksForward(d time.Duration, ids ...node.ID) {
 	for _, id := range ids {
 		text := fmt.Appendln(nil, c.clockFile(id).Add(-d).UnixNano())

@@ -18,14 +18,14 @@ import (
 	"quorumlab/node"
 )
 
-// restartLogged starts a server again, and returns a function that waits for a text in its log.
+// restartLogged restarts a server, and returns a function that waits for a string to appear in its log.
 func (c *cluster) restartLogged(id node.ID) (await func(text string)) {
 	file, err := os.Create(filepath.Join(c.t.TempDir(), "log"))
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { file.Close() })
 	defer func(old *slog.Logger) { c.config.Log = old }(c.config.Log)
 	c.config.Log = slog.New(slog.NewTextHandler(file, nil))
-	require.Eventually(c.t, func() bool { // another connection may have the port for a moment
+	require.Eventually(c.t, func() bool { // another connection may be using the port briefly
 		l, err := host.Listen(c.peers[id])
 		if err == nil {
 			c.start(id, l)
@@ -36,11 +36,11 @@ func (c *cluster) restartLogged(id node.ID) (await func(text string)) {
 		require.Eventually(c.t, func() bool {
 			logged, _ := os.ReadFile(file.Name())
 			return strings.Contains(string(logged), text)
-		}, time.Minute, 5*time.Millisecond, "server %d doesn't log %q", id, text)
+		}, time.Minute, 5*time.Millisecond, "server %d did not log %q", id, text)
 	}
 }
 
-// changeFiles changes the files of server 1 that match one of the patterns.
+// changeFiles applies change to each of server 1's files that matches one of the patterns.
 func (c *cluster) changeFiles(change func(file string) error, patterns ...string) {
 	var files []string
 	for _, pattern := range patterns {
@@ -54,7 +54,7 @@ func (c *cluster) changeFiles(change func(file string) error, patterns ...string
 	}
 }
 
-// zeroTail overwrites the last records, and keeps the length.
+// zeroTail overwrites the second half of a file with zeros, without changing its length.
 func zeroTail(file string) error {
 	b, err := os.ReadFile(file)
 	if err != nil {
@@ -64,23 +64,23 @@ func zeroTail(file string) error {
 	return os.WriteFile(file, b, 0o600)
 }
 
-// TestLoss: server 3 is behind, and server 1 has lost what only server 2 still has. Servers 1
-// and 3 must not serve alone. After the repair, they can.
-func TestLoss(t *testing.T) {
+// Server 3 is lagging and server 1 loses data, so only server 2 still has an acknowledged write.
+// Servers 1 and 3 must not elect a leader until server 2 has repaired server 1.
+func TestServerThatLostDataDoesNotVoteUntilRepaired(t *testing.T) {
 	testflags.OnlySlow(t)
 	cut := func(file string) error { return os.Truncate(file, 20) }
 	for _, protocol := range broker.Protocols() {
 		for name, damage := range map[string]func(c *cluster, backup string){
-			"log removed": func(c *cluster, _ string) { c.changeFiles(os.Remove, protocol+".*") },
-			"log cut":     func(c *cluster, _ string) { c.changeFiles(cut, protocol+".*") },
-			"log zeroed":  func(c *cluster, _ string) { c.changeFiles(zeroTail, protocol+".*") },
-			"log and its end": func(c *cluster, _ string) {
+			"log removed":   func(c *cluster, _ string) { c.changeFiles(os.Remove, protocol+".*") },
+			"log truncated": func(c *cluster, _ string) { c.changeFiles(cut, protocol+".*") },
+			"log zeroed":    func(c *cluster, _ string) { c.changeFiles(zeroTail, protocol+".*") },
+			"log truncated and end file removed": func(c *cluster, _ string) {
 				c.changeFiles(cut, protocol+".*")
 				c.changeFiles(os.Remove, ".*-end")
 			},
-			"votes removed": func(c *cluster, _ string) { c.changeFiles(os.Remove, "*-vote-*", "*-promise-*") },
-			"votes damaged": func(c *cluster, _ string) { c.changeFiles(cutToNothing, "*-vote-*", "*-promise-*") },
-			"folder":        func(c *cluster, _ string) { c.changeFiles(os.RemoveAll, "") },
+			"votes removed":     func(c *cluster, _ string) { c.changeFiles(os.Remove, "*-vote-*", "*-promise-*") },
+			"votes emptied":     func(c *cluster, _ string) { c.changeFiles(truncateToZero, "*-vote-*", "*-promise-*") },
+			"directory removed": func(c *cluster, _ string) { c.changeFiles(os.RemoveAll, "") },
 			"old backup": func(c *cluster, backup string) {
 				c.changeFiles(os.RemoveAll, "")
 				require.NoError(c.t, os.CopyFS(filepath.Join(c.config.Dir, "1"), os.DirFS(backup)))
@@ -94,8 +94,8 @@ func TestLoss(t *testing.T) {
 				require.NoError(t, os.CopyFS(backup, os.DirFS(filepath.Join(c.config.Dir, "1"))))
 				c.restartLogged(1)
 				c.do(1, mq.DescribeProducer{})
-				require.Eventually(t, func() bool { // until server 3 knows more than the backup has
-					const unsynced = 10 // at most so many records of the backup come after its noted end
+				require.Eventually(t, func() bool { // wait until server 3 has seen a longer log than the backup's
+					const unsynced = 10 // maximum number of records in the backup beyond its recorded end
 					c.do(1, mq.SetValue{Name: "b"})
 					return readNumber(filepath.Join(c.config.Dir, "3", ".seen-1")) > readNumber(filepath.Join(backup, "."+protocol+"-end"))+unsynced
 				}, time.Minute, 5*time.Millisecond)
@@ -109,7 +109,7 @@ func TestLoss(t *testing.T) {
 				await := c.restartLogged(1)
 				c.restartLogged(3)
 				await("will not vote")
-				time.Sleep(time.Second) // enough for an election
+				time.Sleep(time.Second) // long enough for an election
 				require.False(t, c.servers[1].Leads() || c.servers[3].Leads())
 				c.restartLogged(2)
 				await("is voting again")
@@ -123,7 +123,8 @@ func TestLoss(t *testing.T) {
 	}
 }
 
-// readNumber returns the number in a file of package host, or zero.
+// readNumber returns the number stored in one of package host's metadata files, or zero if the
+// file is missing or too short.
 func readNumber(file string) uint64 {
 	content, _ := os.ReadFile(file)
 	if len(content) < 8 {
@@ -132,14 +133,14 @@ func readNumber(file string) uint64 {
 	return binary.LittleEndian.Uint64(content)
 }
 
-func cutToNothing(file string) error { return os.Truncate(file, 0) }
+func truncateToZero(file string) error { return os.Truncate(file, 0) }
 
-func TestRepairOfACopyIsLogged(t *testing.T) {
+func TestVoteFileRepairIsLogged(t *testing.T) {
 	testflags.OnlySlow(t)
 	c := newCluster(t, "raft", false)
 	c.do(1, mq.DescribeProducer{})
 	c.stop(1)
-	c.changeFiles(cutToNothing, "raft-vote-2")
+	c.changeFiles(truncateToZero, "raft-vote-2")
 	await := c.restartLogged(1)
 	await(`corrupt or missing" machine=1 file=raft-vote-2`)
 	await(`repaired a corrupt or missing copy" machine=1 file=raft-vote-2`)

@@ -16,8 +16,8 @@ import (
 	"quorumlab/sim"
 )
 
-// TestFailover: three idle servers replace a leader within three timeouts after its last heartbeat.
-// No connection closes, as after a power failure. With -v, the test prints the times.
+// Three idle servers must replace their leader within three timeouts of its last heartbeat, even
+// if no connection closes, as in a power failure. With -v, the test prints the failover times.
 func TestFailover(t *testing.T) {
 	testflags.OnlySlow(t)
 	const election = 3 * maxLeaderTimeout
@@ -27,9 +27,9 @@ func TestFailover(t *testing.T) {
 		limit time.Duration
 	}{
 		{"crash", sim.Crash{Target: sim.Leader}, election},
-		// Without the member's contact check, which package servertest covers, a deaf leader sends
-		// heartbeats until its second quorum check.
-		{"deaf", sim.Partition{Side: sim.Leader, Direction: sim.Inward}, 2*quorumTimeout + election},
+		// This test omits the member's contact check, which package servertest covers. Without it, a
+		// leader that cannot receive keeps sending heartbeats until its second quorum check.
+		{"leader-cannot-receive", sim.Partition{Side: sim.Leader, Direction: sim.Inward}, 2*quorumTimeout + election},
 	} {
 		for _, protocol := range Protocols() {
 			for _, loss := range []float64{0, 0.2} {
@@ -49,8 +49,8 @@ func TestFailover(t *testing.T) {
 	}
 }
 
-// failoverTime returns the time from a fault of the leader until another server leads. It gives
-// up after a minute.
+// failoverTime injects a fault into the leader, and returns the time until another server becomes
+// leader. It gives up after a minute.
 func failoverTime(t *testing.T, protocol string, seed uint64, loss float64, fault sim.Fault) time.Duration {
 	w := sim.New(sim.Config{
 		Seed:    seed,
@@ -61,11 +61,11 @@ func failoverTime(t *testing.T, protocol string, seed uint64, loss float64, faul
 	for range config.servers {
 		w.AddServer(func(env node.Env) node.Handler { return protocols[protocol](env, config, mq.New()) })
 	}
-	// The fault begins at any time between two checks of the quorum.
+	// Start the fault at a random point between two quorum checks.
 	start := 10*time.Second + time.Duration(rand.New(rand.NewPCG(seed, 0)).Int64N(int64(quorumTimeout)))
 	require.NoError(t, w.Run(start), "seed %d", seed)
 	former := w.Leader()
-	require.NotZero(t, former, "seed %d has no first leader", seed)
+	require.NotZero(t, former, "seed %d: no initial leader was elected", seed)
 
 	w.Begin(fault)
 	for (w.Leader() == 0 || w.Leader() == former) && w.Now() < start+time.Minute {

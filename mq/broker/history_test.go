@@ -17,9 +17,10 @@ import (
 	"quorumlab/raft"
 )
 
-// Clusters work, change leaders, and are restored to any earlier state. The complete logs say which
-// histories contradict each other.
-func TestContradictsMeansNoPrefix(t *testing.T) {
+// This test generates histories by applying commands, changing leaders and restoring random
+// earlier states. Two histories must contradict each other exactly when neither of their full
+// logs is a prefix of the other.
+func TestHistoriesContradictUnlessOneIsPrefix(t *testing.T) {
 	type replica struct {
 		history
 		log []int
@@ -47,7 +48,7 @@ func TestContradictsMeansNoPrefix(t *testing.T) {
 	}
 }
 
-func TestLongHistory(t *testing.T) {
+func TestContradictsBeyondCheckpointLimit(t *testing.T) {
 	var h history
 	var earlier []history
 	for command := range uint64(4 * maxCheckpoints) {
@@ -65,19 +66,19 @@ func TestLongHistory(t *testing.T) {
 	}
 }
 
-func TestHistoryIsReplicatedState(t *testing.T) {
+func TestHistorySurvivesSnapshotAndRestore(t *testing.T) {
 	m := &hashedMachine{queueMachine: mq.New()}
 	declare := mq.Encode(mq.DeclareQueue{Queue: "q"})
 	m.Apply(m.Stamp(declare, 1, 1))
 	old := m.Snapshot()
-	require.Equal(t, m.queueMachine.Snapshot(), old, "older releases read it")
+	require.Equal(t, m.queueMachine.Snapshot(), old, "the snapshot must be readable by older releases")
 
 	m.Apply(m.Stamp(firstCommand("ID"), 1, 2))
 	m.Apply(m.Stamp(declare, 1, 3))
 	m.Apply(m.Stamp(declare, 7002, 4))
 	assert.EqualValues(t, 7002, m.history.Term)
 	assert.Len(t, m.history.Leaders, 2)
-	assert.EqualValues(t, 3-1, m.history.End.Time, "the time between the commands of term 1")
+	assert.EqualValues(t, 3-1, m.history.End.Time, "only the time between the commands of term 1 must be included")
 
 	restored := &hashedMachine{queueMachine: mq.New()}
 	require.NoError(t, restored.RestoreBlobs(m.SnapshotBlobs()))
@@ -103,7 +104,7 @@ func FuzzRestoreHistory(f *testing.F) {
 	})
 }
 
-// startAlone starts the only server of a cluster.
+// startAlone starts a single-server cluster.
 func startAlone(t *testing.T, protocol, dir string) *Server {
 	l, err := host.Listen("")
 	require.NoError(t, err)
@@ -113,7 +114,7 @@ func startAlone(t *testing.T, protocol, dir string) *Server {
 	return s
 }
 
-// awaitHistory waits until a server has applied a command that is in its history.
+// awaitHistory waits until the server has recorded an applied command in its history.
 func awaitHistory(t *testing.T, s *Server) {
 	require.Eventually(t, func() (begun bool) {
 		s.host.Do(func(node.Handler) { begun = !s.member.applied.history.isEmpty() })
@@ -121,7 +122,8 @@ func awaitHistory(t *testing.T, s *Server) {
 	}, time.Minute, time.Millisecond)
 }
 
-// After a start, Raft doesn't know what is committed, and would vote for any log with a higher term.
+// After a restart, Raft does not know its commit index, and would vote for any log with a higher
+// last term. The server must still reject a candidate that is missing committed entries.
 func TestCandidateNeedsCommittedEntries(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -139,13 +141,13 @@ func TestCandidateNeedsCommittedEntries(t *testing.T) {
 	}))
 }
 
-func TestMoveAsideAdviceCanBeTyped(t *testing.T) {
+func TestMoveAsideAdviceIsValidShellCommand(t *testing.T) {
 	dir := t.TempDir() + "/my data"
 	require.NoError(t, os.Mkdir(dir+".old", 0o700))
 	assert.Regexp(t, `mv ['"].*/my data['"] ['"].*/my data\.old2['"]`, moveAsideAdvice(dir))
 }
 
-func TestLogMustFitSavedHistory(t *testing.T) {
+func TestLogMustMatchSavedHistory(t *testing.T) {
 	t.Parallel()
 	s := startAlone(t, "paxos", t.TempDir())
 	awaitHistory(t, s)
@@ -153,7 +155,7 @@ func TestLogMustFitSavedHistory(t *testing.T) {
 	require.ErrorContains(t, s.Stop(), "conflicts with the commands that it applied earlier")
 }
 
-// exitRecorder is the Env of server 1.
+// exitRecorder is an Env for server 1 that records the reason passed to Exit.
 type exitRecorder struct {
 	node.Env
 	reason error
@@ -163,7 +165,7 @@ func (e *exitRecorder) ID() node.ID        { return 1 }
 func (e *exitRecorder) Now() time.Duration { return 0 }
 func (e *exitRecorder) Exit(reason error)  { e.reason = reason }
 
-func TestDamagedServerMakesNoMajority(t *testing.T) {
+func TestCorruptServerDoesNotCountTowardsMajority(t *testing.T) {
 	env := new(exitRecorder)
 	m := &member{env: env, protocol: suspended{}, config: Config{Peers: map[node.ID]string{1: "", 2: "", 3: ""}}}
 	m.incompatible = make(map[node.ID]*peer)

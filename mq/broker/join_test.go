@@ -14,9 +14,9 @@ import (
 	"quorumlab/node"
 )
 
-// A new server takes the place of one whose disk is lost. Then the queue survives the loss of
-// another one.
-func TestJoin(t *testing.T) {
+// A new server replaces a server whose disk was lost. The cluster then survives the failure of
+// another server.
+func TestJoinReplacesFailedServer(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range broker.Protocols() {
 		t.Run(protocol, func(t *testing.T) {
@@ -38,9 +38,9 @@ func TestJoin(t *testing.T) {
 			c.peers[4] = l.Addr().String()
 			c.start(4, l)
 			require.NoError(t, broker.Join(t.Context(), client, 4, c.peers, nil))
-			require.NoError(t, broker.Join(t.Context(), client, 4, c.peers, nil), "once more")
+			require.NoError(t, broker.Join(t.Context(), client, 4, c.peers, nil), "joining again must succeed")
 
-			c.peers = first // the lost server comes back
+			c.peers = first // restart the replaced server with its original peers
 			c.restartLogged(3)("this server was removed from the cluster")
 			c.stop(3)
 

@@ -12,8 +12,9 @@ import (
 	"quorumlab/node"
 )
 
-// A single server has no peer to compare with. Older releases write the same files without labels.
-func TestSingleServerRefusesForeignFiles(t *testing.T) {
+// A single server has no peer to compare its data with, so it must detect foreign files by
+// itself. The test also tries each file without its label, as older releases write it.
+func TestSingleServerRejectsForeignFiles(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range Protocols() {
 		own, foreign := t.TempDir(), t.TempDir()
@@ -35,10 +36,10 @@ func TestSingleServerRefusesForeignFiles(t *testing.T) {
 	}
 }
 
-func TestMissingFileCanBePutBack(t *testing.T) {
+func TestServerStartsAfterMissingFileIsRestored(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
-	for range 2 { // the first segment is then the only file of its incarnation
+	for range 2 { // two starts, so that no other file has the first segment's incarnation
 		s := startAlone(t, "raft", dir)
 		awaitHistory(t, s)
 		responded := make(chan error)
@@ -53,7 +54,7 @@ func TestMissingFileCanBePutBack(t *testing.T) {
 	require.NoError(t, startAlone(t, "raft", dir).Stop())
 }
 
-func TestDamagedLabelIsRepaired(t *testing.T) {
+func TestCorruptLabelIsRepaired(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := startAlone(t, "raft", dir)

@@ -11,8 +11,8 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// The longest messages pass through a follower and the files of a snapshot unchanged.
-func TestLongestMessages(t *testing.T) {
+// Maximum-size messages must pass unchanged through a follower and through snapshot files.
+func TestMaximumSizeMessages(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range broker.Protocols() {
 		t.Run(protocol, func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"quorumlab/node"
 )
 
-// lingering is a member without a leader, whose answers and timer the test controls.
+// lingering is a member with no leader. The test controls its responses and its linger timer.
 type lingering struct {
 	node.Env
 	*member
@@ -23,7 +23,7 @@ type lingering struct {
 func newLingering(t *testing.T) *lingering {
 	l := &lingering{t: t}
 	l.member = &member{env: l, outbox: new(outbox), protocol: suspended{}, machine: &timedMachine{Machine: mq.New(), env: l}, log: slog.New(slog.DiscardHandler)}
-	l.damaged = l.Damaged() // a change would need a disk and a network
+	l.damaged = l.Damaged() // a change to this field would require a disk and a network
 	l.outbox.init()
 	return l
 }
@@ -41,7 +41,7 @@ func (l *lingering) add(commands int) {
 }
 
 func (l *lingering) tick() {
-	require.True(l.t, l.armed, "commands would wait for ever")
+	require.True(l.t, l.armed, "the linger timer must be set, or commands would wait forever")
 	l.armed = false
 	l.Timeout(lingerTimer)
 }
@@ -57,20 +57,20 @@ func (l *lingering) respond() int {
 	return commands
 }
 
-// stream has a batch of so many commands answered.
+// stream completes a single command, followed by one batch of the given size.
 func (l *lingering) stream(commands int) {
 	l.add(1 + commands)
 	require.Equal(l.t, []int{1, commands}, []int{l.respond(), l.respond()})
 }
 
-func TestShortBatchesDontLinger(t *testing.T) {
+func TestNoLingeringAfterPartialBatch(t *testing.T) {
 	l := newLingering(t)
 	l.stream(fullBatch - 1)
 	l.add(1)
 	require.Equal(t, 1, l.respond())
 }
 
-func TestBatchLingersUntilItIsFull(t *testing.T) {
+func TestBatchLingersUntilFull(t *testing.T) {
 	l := newLingering(t)
 	l.stream(fullBatch)
 	l.add(fullBatch - 1)
@@ -81,10 +81,10 @@ func TestBatchLingersUntilItIsFull(t *testing.T) {
 
 	l.outbox.add(mq.SetValue{Value: make([]byte, maxBatchBytes)}, ignore, nil)
 	l.next()
-	require.Equal(t, 1, l.respond(), "it is full of bytes")
+	require.Equal(t, 1, l.respond(), "a batch that reaches the byte limit must be proposed immediately")
 }
 
-func TestLingeringEnds(t *testing.T) {
+func TestLingeringIsBounded(t *testing.T) {
 	l := newLingering(t)
 	l.stream(fullBatch)
 	l.add(1)
@@ -93,25 +93,25 @@ func TestLingeringEnds(t *testing.T) {
 		l.add(1)
 		l.tick()
 	}
-	require.Equal(t, 1+maxTicks, l.respond(), "although it still grows")
+	require.Equal(t, 1+maxTicks, l.respond(), "a growing batch must be proposed after maxTicks")
 	for range maxShortBatches - 1 {
 		l.add(1)
 		l.tick()
-		require.Equal(t, 1, l.respond(), "it has not grown")
+		require.Equal(t, 1, l.respond(), "a batch that has stopped growing must be proposed")
 	}
 	l.add(1)
-	require.Equal(t, 1, l.respond(), "the stream has ended")
+	require.Equal(t, 1, l.respond(), "batches must stop lingering after maxShortBatches short batches")
 }
 
-func TestTickIsNotRestarted(t *testing.T) {
+func TestRepeatedNextDoesNotRestartLingerTimer(t *testing.T) {
 	l := newLingering(t)
 	l.stream(fullBatch)
 	l.add(1)
-	l.next() // the call that Do has posted may come late
+	l.next() // the call that Do posts may run late
 	require.Equal(t, 1, l.ticks)
 }
 
-func TestKeepAliveDoesntLinger(t *testing.T) {
+func TestKeepAliveDoesNotLinger(t *testing.T) {
 	l := newLingering(t)
 	l.stream(fullBatch)
 	l.add(1)
@@ -121,7 +121,7 @@ func TestKeepAliveDoesntLinger(t *testing.T) {
 	require.Equal(t, 1, l.respond())
 }
 
-func TestFirstCommandAfterAPauseBeginsATick(t *testing.T) {
+func TestFirstCommandAfterIdleStartsLingerTimer(t *testing.T) {
 	l := newLingering(t)
 	l.stream(fullBatch)
 	l.add(fullBatch)

@@ -11,7 +11,7 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// do returns the answer to a command.
+// do applies a command and returns its response.
 func do(b *broker.Memory, c mq.Command) []byte {
 	answers := make(chan []byte, 1)
 	b.Do(c, func(answer []byte, err error) {
@@ -23,7 +23,7 @@ func do(b *broker.Memory, c mq.Command) []byte {
 	return <-answers
 }
 
-// received returns the bodies of the messages that a queue delivers now.
+// received returns the bodies of the messages that queue q can currently deliver.
 func received(t *testing.T, b *broker.Memory) (bodies []string) {
 	receive := mq.Receive{Queue: "q", Consumer: 1, Max: 10, Lease: time.Minute}
 	r, err := receive.Result(do(b, receive))
@@ -38,7 +38,7 @@ func publish(b *broker.Memory, body string) []byte {
 	return do(b, mq.Publish{Key: "q", Messages: [][]byte{[]byte(body)}})
 }
 
-func TestMemory(t *testing.T) {
+func TestMemoryBroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := broker.NewMemory()
 		_, err := mq.Publish{}.Result(publish(b, "too early"))
@@ -54,7 +54,7 @@ func TestMemory(t *testing.T) {
 		require.Equal(t, []string{"first"}, received(t, b))
 		require.Empty(t, received(t, b))
 
-		// The lease ends without further commands, because the broker sends one.
+		// The lease expires without any client activity, because the broker issues a command itself.
 		began := time.Now()
 		<-woken
 		require.Equal(t, time.Minute, time.Since(began))
@@ -68,8 +68,8 @@ func TestMemory(t *testing.T) {
 	})
 }
 
-// Functions that are passed to a broker may use it.
-func TestCallbacksMayUseTheBroker(t *testing.T) {
+// Callbacks may call back into the broker.
+func TestCallbacksAreReentrant(t *testing.T) {
 	b := broker.NewMemory()
 	do(b, mq.DeclareQueue{Queue: "q"})
 	order := make(chan int, 3)
@@ -84,9 +84,9 @@ func TestCallbacksMayUseTheBroker(t *testing.T) {
 	require.Equal(t, 2, <-order)
 }
 
-// TestWatchersTakeTurns: a consumer that hears of a message first may get it, and so each has to be
-// the first sometimes.
-func TestWatchersTakeTurns(t *testing.T) {
+// The consumer that is notified first is likely to receive the message, so the notification order
+// must rotate.
+func TestWatcherNotificationOrderRotates(t *testing.T) {
 	b := broker.NewMemory()
 	do(b, mq.DeclareQueue{Queue: "q"})
 	heard := make(chan string, 4)

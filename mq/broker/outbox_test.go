@@ -10,8 +10,8 @@ import (
 	"quorumlab/mq"
 )
 
-// The server itself must not wait for space: only the server can make some.
-func TestTimePassesWithoutSpace(t *testing.T) {
+// The server must never block on a full outbox, because only the server can drain it.
+func TestAddIfEmptyDoesNotBlockOnFullOutbox(t *testing.T) {
 	var o outbox
 	var calls local.Callbacks
 	o.init()
@@ -22,12 +22,12 @@ func TestTimePassesWithoutSpace(t *testing.T) {
 	require.False(t, o.addIfEmpty(local.TimePasses, ignore, &calls))
 }
 
-func TestKeepAliveOvertakesLongMessages(t *testing.T) {
+func TestKeepAliveBypassesLargeMessages(t *testing.T) {
 	var o outbox
 	o.init()
 	alive := mq.KeepAlive{Gateway: 1, Timeout: time.Second}
 	o.add(mq.Publish{Messages: [][]byte{make([]byte, maxWaitingBytes)}}, ignore, nil)
-	o.add(alive, ignore, nil) // without waiting for space
+	o.add(alive, ignore, nil) // must not block, although the outbox is full
 	first, _ := o.take(fullBatch)
 	require.Equal(t, []mq.Command{alive}, first.Commands())
 	second, _ := o.take(fullBatch)

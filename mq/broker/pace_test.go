@@ -16,10 +16,11 @@ import (
 	"quorumlab/node"
 )
 
-// share is the number of copies in a share of the memory of withFanOut's server.
+// share is the number of message copies that fit in one memory share (see pace.go) on the server
+// that withFanOut starts.
 const share = 1000
 
-// withFanOut returns a single server whose exchange x sends messages to many queues.
+// withFanOut starts a single server with a fanout exchange x that is bound to the given number of queues.
 func withFanOut(t *testing.T, protocol string, queues int) *broker.Server {
 	testflags.OnlySlow(t)
 	l, err := host.Listen("")
@@ -45,7 +46,7 @@ func TestBurstWaitsForSnapshots(t *testing.T) {
 		var answered sync.WaitGroup
 		most := 0
 		answered.Add(messages)
-		require.NoError(t, s.Inspect(func(m *mq.Machine, _ broker.Status) { // so all are in one batch
+		require.NoError(t, s.Inspect(func(m *mq.Machine, _ broker.Status) { // blocks the server, so that the commands form one batch
 			m.Follow(func(mq.Movement) { most = max(most, m.Unsaved()) })
 			for i := range messages {
 				s.Do(mq.Publish{Exchange: "x", Messages: [][]byte{{byte(i)}}}, func([]byte, error) { answered.Done() })

@@ -9,8 +9,9 @@ import (
 	"quorumlab/node"
 )
 
-// An operator is told only about --peers that exist, and that include the server.
-func TestFounders(t *testing.T) {
+// Advice to the operator may mention a cluster's --peers value only if the cluster was created
+// with one, and that value includes the server.
+func TestGreetingIdentifiesFoundingMembers(t *testing.T) {
 	three := greeting{Cluster: "1=a:1,2=b:1,13=c:1", Release: upgrade.Current}
 	single := greeting{Cluster: "LZFRM7URMEPZ", Release: upgrade.Current, Empty: true}
 	assert.Equal(t, "its cluster was created by a single process, not with --peers 1=a:1,2=b:1,13=c:1", three.mismatch(single))
@@ -24,6 +25,6 @@ func TestWasRemoved(t *testing.T) {
 	members := []node.ID{1, 2, 4}
 	assert.True(t, wasRemoved(3, members))
 	assert.False(t, wasRemoved(4, members))
-	assert.False(t, wasRemoved(5, members), "it is joining")
-	assert.False(t, wasRemoved(3, nil), "the members are unknown")
+	assert.False(t, wasRemoved(5, members), "a server that is joining has not been removed")
+	assert.False(t, wasRemoved(3, nil), "no server counts as removed while the members are unknown")
 }

@@ -12,7 +12,7 @@ import (
 	"quorumlab/sim"
 )
 
-// TestElectionWithSlowDisks: a vote that needs longer than a candidate's first timeout still counts.
+// A leader must be elected even if syncing a vote takes longer than a candidate's first timeout.
 func TestElectionWithSlowDisks(t *testing.T) {
 	for name, create := range protocols {
 		for seed := range uint64(10) {

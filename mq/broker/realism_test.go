@@ -21,9 +21,9 @@ import (
 	"quorumlab/sim"
 )
 
-// BenchmarkRealism runs the same servers and clients in the simulator and on real TCP and
-// files. The simulator gets the latencies that it measures on this machine. docs/trust/realism.md
-// explains the differences.
+// BenchmarkRealism runs the same servers and clients both in the simulator and on real TCP
+// connections and files. It configures the simulator with latencies measured on this machine.
+// docs/trust/realism.md explains the differences between the results.
 //
 //	go test ./mq/broker -run '^$' -bench Realism -benchtime 5000x
 func BenchmarkRealism(b *testing.B) {
@@ -41,22 +41,22 @@ func BenchmarkRealism(b *testing.B) {
 	}
 }
 
-// trial is the load, and what it measures. Each client publishes one message after the other.
-// At the end, the leader is crashed.
+// trial is a client workload and its measurements. Each client publishes one message at a time.
+// At the end, the trial crashes the leader.
 type trial struct {
 	env      node.Env
-	clients  []rsm.Request // the current requests
+	clients  []rsm.Request // each client's pending request
 	sent     []time.Duration
-	server   node.ID // the leader, as far as the clients know
+	server   node.ID // the server that the clients believe to be the leader
 	deposed  node.ID // the leader that was crashed
 	goal     int
 	crash    func(leader node.ID)
 	done     func()
 	began    time.Duration
 	crashed  time.Duration
-	outage   time.Duration // from the crash to the next answer
+	outage   time.Duration // time from the crash to the next response
 	latency  []time.Duration
-	measured time.Duration // until the crash
+	measured time.Duration // duration of the measurement, which ends at the crash
 }
 
 const trialTimeout = 10 * time.Millisecond
@@ -99,14 +99,14 @@ func (t *trial) Receive(from node.ID, m node.Message) {
 			t.crash(from)
 		}
 		t.publish(client)
-	case from == t.deposed: // an answer from before the crash
+	case from == t.deposed: // a response sent before the crash
 	default:
 		t.outage = now - t.crashed
 		t.done()
 	}
 }
 
-// Timeout repeats what has no answer, at another server.
+// Timeout retries pending requests on another server.
 func (t *trial) Timeout(node.Timer) {
 	now := t.env.Now()
 	if t.began == 0 || t.crashed > 0 || now-slices.Min(t.sent) > 100*trialTimeout {
@@ -179,7 +179,7 @@ func onHost(b *testing.B, protocol string, clients int) *trial {
 	return t
 }
 
-// echo sends each message back.
+// echo is a handler that either sends each message back or signals its arrival.
 type echo struct {
 	env  node.Env
 	got  chan struct{}
@@ -197,8 +197,7 @@ func (e *echo) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// measureNetwork returns half the median time of a message and its answer between two
-// machines of package host.
+// measureNetwork returns half the median round-trip time between two package host machines.
 func measureNetwork(b *testing.B) time.Duration {
 	l, err := host.Listen("")
 	require.NoError(b, err)
@@ -215,7 +214,7 @@ func measureNetwork(b *testing.B) time.Duration {
 			select {
 			case <-e.got:
 				return
-			case <-time.After(time.Second): // there was no connection yet
+			case <-time.After(time.Second): // the connection was not yet established
 			}
 		}
 	}) / 2

@@ -18,8 +18,9 @@ import (
 	"quorumlab/node"
 )
 
-// TestReleasedFrames receives each message of this package as release 0.2 sent it. Each line
-// of the file has the type, the bytes and the value.
+// TestReleasedFrames checks that each of this package's messages, as encoded by release 0.2, is
+// decoded correctly. Each line of the file contains the type, the encoded frame and the
+// expected value.
 func TestReleasedFrames(t *testing.T) {
 	listener, err := host.Listen("")
 	require.NoError(t, err)
@@ -48,7 +49,7 @@ func TestReleasedFrames(t *testing.T) {
 			require.NoError(t, json.Unmarshal([]byte(fields[2]), want.Interface()))
 			assert.Equal(t, want.Elem().Interface(), m)
 		case <-time.After(time.Minute):
-			require.Fail(t, "not received", fields[0])
+			require.Fail(t, "the message was not received", fields[0])
 		}
 	}
 }

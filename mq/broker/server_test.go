@@ -20,15 +20,15 @@ import (
 	"quorumlab/node"
 )
 
-// cluster is three servers in this process.
+// cluster is a group of three servers in this process.
 type cluster struct {
 	t       testing.TB
-	config  broker.Config // of all servers
+	config  broker.Config // shared by all servers
 	peers   map[node.ID]string
 	servers map[node.ID]*broker.Server
 }
 
-// newCluster starts the servers. If they are near, they need no connections.
+// newCluster starts three servers. If near is set, they communicate in memory instead of over TCP.
 func newCluster(t testing.TB, protocol string, near bool) *cluster {
 	c := &cluster{
 		t: t, config: broker.Config{Protocol: protocol, Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Dir: t.TempDir(), Cluster: "test"},
@@ -75,9 +75,9 @@ func (c *cluster) do(id node.ID, command mq.Command) []byte {
 	return <-answers
 }
 
-// TestServers publishes through every server. A consumer gets everything once, and in the
-// order in which each server got it.
-func TestServers(t *testing.T) {
+// Messages are published through every server. A consumer must receive each message exactly once,
+// and each server's messages in the order in which they were published.
+func TestPublishThroughEveryServerPreservesOrder(t *testing.T) {
 	for _, protocol := range broker.Protocols() {
 		t.Run(protocol, func(t *testing.T) {
 			t.Parallel()
@@ -121,7 +121,7 @@ func TestServers(t *testing.T) {
 					var i int
 					_, err := fmt.Sscan(string(d.Body), &from, &i)
 					require.NoError(t, err)
-					require.Equal(t, next[from], i, "the order of server %s", from)
+					require.Equal(t, next[from], i, "messages from server %s must arrive in order", from)
 					next[from]++
 					total++
 				}
@@ -133,7 +133,7 @@ func TestServers(t *testing.T) {
 	}
 }
 
-func TestAStoppedServerAnswers(t *testing.T) {
+func TestStoppedServerReturnsErrStopped(t *testing.T) {
 	testflags.OnlySlow(t)
 	c := newCluster(t, "raft", true)
 	c.do(1, mq.DeclareQueue{Queue: "q"})
@@ -147,7 +147,7 @@ func TestAStoppedServerAnswers(t *testing.T) {
 	require.ErrorIs(t, <-failed, broker.ErrStopped)
 }
 
-// BenchmarkFailover stops the leader and measures the time until the next answer.
+// BenchmarkFailover stops the leader and measures the time until the next response.
 func BenchmarkFailover(b *testing.B) {
 	for _, protocol := range broker.Protocols() {
 		b.Run(protocol, func(b *testing.B) {
@@ -155,7 +155,7 @@ func BenchmarkFailover(b *testing.B) {
 			for range b.N {
 				c := newCluster(b, protocol, false)
 				c.do(1, mq.DeclareQueue{Queue: "q"})
-				time.Sleep(50 * time.Millisecond) // for the other servers to catch up
+				time.Sleep(50 * time.Millisecond) // lets the other servers catch up
 				var leader, other node.ID
 				for id, s := range c.servers {
 					if s.Leads() {
@@ -174,7 +174,7 @@ func BenchmarkFailover(b *testing.B) {
 	}
 }
 
-// BenchmarkOneByOne publishes one message after the other.
+// BenchmarkOneByOne publishes one message at a time.
 func BenchmarkOneByOne(b *testing.B) {
 	for _, protocol := range broker.Protocols() {
 		b.Run(protocol, func(b *testing.B) {
@@ -190,7 +190,7 @@ func BenchmarkOneByOne(b *testing.B) {
 	}
 }
 
-// measure reports the messages per second, and the processor time of all servers per message.
+// measure reports the throughput and the servers' total CPU time per message.
 func measure(b *testing.B, publish func()) {
 	began, used := time.Now(), cputime.Total()
 	publish()
@@ -219,8 +219,8 @@ func BenchmarkOutstanding(b *testing.B) {
 	}
 }
 
-// TestFailedStart: a protocol that can't open its folder stops the server with an error, not a panic.
-func TestFailedStart(t *testing.T) {
+// If the protocol cannot open its data directory, the server stops with an error instead of panicking.
+func TestFailedStartReturnsError(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range broker.Protocols() {
 		t.Run(protocol, func(t *testing.T) {

@@ -15,16 +15,17 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// A member that doesn't answer may have an older release. Once all have answered, the level stays.
+// A member that does not respond may be running an older release, so an upgrade requires a
+// response from every member. Once reached, the upgrade level is permanent.
 func TestUpgradedNeedsEveryMember(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range broker.Protocols() {
 		c := newCluster(t, protocol, false)
 		for id := range c.peers {
 			c.do(id, mq.DescribeProducer{})
-			require.True(t, c.servers[id].Reached(upgrade.Current), "a new cluster has the level of its founders")
+			require.True(t, c.servers[id].Reached(upgrade.Current), "a new cluster must start at the level of its initial members")
 		}
-		for id := range c.peers { // as release 0.2 leaves them
+		for id := range c.peers { // remove the files that release 0.2 did not write
 			c.stop(id)
 			for _, name := range []string{"identity-1", "identity-2", "clock"} {
 				require.NoError(t, os.RemoveAll(filepath.Join(c.config.Dir, fmt.Sprint(id), name)))
@@ -36,7 +37,7 @@ func TestUpgradedNeedsEveryMember(t *testing.T) {
 		require.False(t, c.servers[1].Upgraded())
 		select {
 		case <-c.servers[1].WhenUpgraded():
-			t.Fatal("the channel is closed too early")
+			t.Fatal("WhenUpgraded must not fire while a member is down")
 		default:
 		}
 

@@ -14,8 +14,9 @@ import (
 	"quorumlab/raft"
 )
 
-// TestRecoveryTakesTheHighestAnswers gives a new server the answers of two others, which don't run.
-func TestRecoveryTakesTheHighestAnswers(t *testing.T) {
+// A server with an empty directory receives simulated recovery responses from its two peers. It
+// must wait for usable responses from both, and then adopt the highest values that they report.
+func TestRecoveryAdoptsHighestReportedValues(t *testing.T) {
 	for _, protocol := range Protocols() {
 		peers := make(map[node.ID]string)
 		for id := node.ID(1); id <= 3; id++ {
@@ -50,16 +51,16 @@ func TestRecoveryTakesTheHighestAnswers(t *testing.T) {
 		s.host.Do(func(node.Handler) {
 			s.member.Receive(2, raft.AppendEntries{Term: 1})
 			s.member.Receive(2, paxos.Heartbeat{Ballot: 1002})
-			assert.Zero(t, s.member.Leader(), "server 2 has not said what it remembers")
+			assert.Zero(t, s.member.Leader(), "the server must not follow server 2 before receiving its recovery information")
 		})
 		assert.True(t, waitsAfter(2, &testimony{Loss: wal.Loss{Records: 9}}))
 		restart()
-		assert.True(t, waitsAfter(3, nil), "it remembers the loss")
-		assert.True(t, waitsAfter(2, &testimony{Loss: wal.Loss{Round: 7002, Slot: 5, Records: 9}}), "server 3 has an old release")
+		assert.True(t, waitsAfter(3, nil), "the server must remember its data loss after a restart")
+		assert.True(t, waitsAfter(2, &testimony{Loss: wal.Loss{Round: 7002, Slot: 5, Records: 9}}), "the server must keep waiting, because server 3 runs an old release")
 		assert.True(t, waitsAfter(3, &testimony{Lost: true}))
 		assert.False(t, waitsAfter(3, &testimony{Loss: wal.Loss{Round: 3002, Slot: 50}}))
 		restart()
-		assert.False(t, waitsAfter(2, &testimony{Loss: wal.Loss{Records: 9}}), "its log continues after the lost one")
+		assert.False(t, waitsAfter(2, &testimony{Loss: wal.Loss{Records: 9}}), "the new log must continue after the end of the lost log")
 		s.host.Do(func(node.Handler) {
 			assert.True(t, s.member.Damaged())
 			switch p := s.member.protocol.(type) {

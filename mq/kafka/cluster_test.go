@@ -23,7 +23,7 @@ import (
 	"quorumlab/node"
 )
 
-// cluster is three servers in this process, each with a port for clients.
+// cluster is a group of three servers in this process, each with a Kafka listener.
 type cluster struct {
 	queues    []*broker.Server
 	addresses []string
@@ -57,22 +57,22 @@ func TestEveryServerAcceptsEveryRequest(t *testing.T) {
 			for _, other := range c.addresses {
 				q := kmsg.NewPtrFetchRequest()
 				q.Version, q.Topics = 12, []kmsg.FetchRequestTopic{{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{{FetchOffset: int64(i)}}}}
-				assert.Len(t, dial(t, other).ask(q).(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches, len(oneRecord()))
+				assert.Len(t, dial(t, other).roundTrip(q).(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches, len(oneRecord()))
 			}
 		}
 		assert.Eventually(t, func() bool {
 			for _, address := range c.addresses {
-				a := dial(t, address).ask(new(kmsg.MetadataRequest)).(*kmsg.MetadataResponse)
+				a := dial(t, address).roundTrip(new(kmsg.MetadataRequest)).(*kmsg.MetadataResponse)
 				if len(a.Brokers) != 3 || !c.queues[a.Topics[0].Partitions[0].Leader-1].Leads() {
 					return false
 				}
 			}
 			return true
-		}, time.Minute, 10*time.Millisecond, "all servers name the leader")
+		}, time.Minute, 10*time.Millisecond, "every server must report the current leader")
 	}
 }
 
-// fill produces numbered records that can't be compressed.
+// fill produces numbered, incompressible records.
 func fill(t testing.TB, c *kgo.Client, count, bytes int) {
 	random := rand.NewChaCha8([32]byte{})
 	for i := range count {
@@ -84,7 +84,7 @@ func fill(t testing.TB, c *kgo.Client, count, bytes int) {
 	require.NoError(t, c.Flush(testContext(t)))
 }
 
-func TestLogsLiveOnDisk(t *testing.T) {
+func TestLogsAreStoredOnDisk(t *testing.T) {
 	testflags.OnlySlow(t)
 	const count, bytes = 15_000, 10_000
 	dir := t.TempDir()
@@ -96,7 +96,7 @@ func TestLogsLiveOnDisk(t *testing.T) {
 			runtime.GC()
 			runtime.ReadMemStats(&memory)
 			return memory.HeapAlloc < count*bytes
-		}, time.Minute, time.Second, "three servers need less memory than one copy")
+		}, time.Minute, time.Second, "all three servers together must use less memory than one copy of the log")
 	})
 	t.Run("read after a restart", func(t *testing.T) {
 		c := connect(t, startCluster(t, "raft", dir).addresses[0], kgo.ConsumeTopics("t"))
@@ -106,7 +106,8 @@ func TestLogsLiveOnDisk(t *testing.T) {
 	})
 }
 
-// BenchmarkCluster is for profiles. internal/clients measures three processes.
+// BenchmarkCluster is intended for profiling. The benchmark in internal/clients measures three
+// separate processes.
 func BenchmarkCluster(b *testing.B) {
 	c := connect(b, startCluster(b, "raft", b.TempDir()).addresses[0])
 	fill(b, c, b.N, 100)

@@ -15,7 +15,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// readPartition returns the records of a partition of t up to the key "end", as "OFFSET:KEY".
+// readPartition reads a partition of topic t up to the key "end", and formats each record as "OFFSET:KEY".
 func readPartition(t *testing.T, address string, partition int32) (all []string) {
 	from := map[string]map[int32]kgo.Offset{"t": {partition: kgo.NewOffset().AtStart()}}
 	c := connect(t, address, kgo.ConsumePartitions(from))
@@ -61,7 +61,7 @@ func TestCompaction(t *testing.T) {
 	}
 }
 
-func TestCompactedTopicRefuses(t *testing.T) {
+func TestCompactedTopicRejectsNullKeysAndDeleteRecords(t *testing.T) {
 	c := connect(t, start(t))
 	createTopic(t, c, "t", 1, "cleanup.policy", "compact")
 	assert.ErrorIs(t, c.ProduceSync(testContext(t), kgo.StringRecord("no key")).FirstErr(), kerr.InvalidRecord)

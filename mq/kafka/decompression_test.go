@@ -16,7 +16,7 @@ import (
 
 const codecGzip, codecZstd = 1, 4
 
-func TestDecompressionReservesItsMemory(t *testing.T) {
+func TestDecompressionReservesMemory(t *testing.T) {
 	var text []byte
 	for i := range 10_000 {
 		text = fmt.Appendf(text, `{"sensor":%d,"status":"ok","value":0}`, i*i%1000)
@@ -41,7 +41,7 @@ func TestDecompressionReservesItsMemory(t *testing.T) {
 			payload, err := records.Codecs{}.Compress(codec, want)
 			require.NoError(t, err)
 			check(codec, payload, want)
-			if codec == codecGzip || codec == codecZstd { // two frames have more than either announces
+			if codec == codecGzip || codec == codecZstd { // two frames decompress to more than either one declares
 				check(codec, slices.Repeat(payload, 2), slices.Repeat(want, 2))
 			}
 		}
@@ -55,15 +55,15 @@ func TestDecompressionReservesItsMemory(t *testing.T) {
 	}
 }
 
-// With level 22, the Java client announces a window of 128 MiB for any batch (RFC 8878, section 3.1.1).
-func TestHighestLevelOfZstd(t *testing.T) {
+// At level 22, the Java client declares a 128 MiB window for every batch (RFC 8878, section 3.1.1).
+func TestZstdAcceptsLargeWindow(t *testing.T) {
 	const magic, window, lastRawBlock = "\x28\xb5\x2f\xfd", "\x00\x88", "\x29\x00\x00"
 	got, err := records.Codecs{}.Decompress(codecZstd, []byte(magic+window+lastRawBlock+"hello"))
 	require.NoError(t, err)
 	require.Equal(t, "hello", string(got))
 }
 
-func TestLimitOfDecompression(t *testing.T) {
+func TestDecompressedSizeLimit(t *testing.T) {
 	testflags.OnlyExhaustive(t)
 	for codec := codecGzip; codec <= codecZstd; codec++ {
 		for excess := range 2 {

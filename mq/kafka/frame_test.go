@@ -17,7 +17,7 @@ import (
 	"quorumlab/internal/queue/topics"
 )
 
-// rawClient sends requests as they are.
+// rawClient sends requests unmodified, without a client library.
 type rawClient struct {
 	t testing.TB
 	*net.TCPConn
@@ -33,7 +33,7 @@ func dial(t testing.TB, address string) rawClient {
 
 func encode(q kmsg.Request) []byte { return new(kmsg.RequestFormatter).AppendRequest(nil, q, 7) }
 
-// read returns the next response without its correlation ID, or nil if the connection has ended.
+// read returns the next response without its correlation ID, or nil if the connection was closed.
 func (c rawClient) read() []byte {
 	var header [8]byte
 	if _, err := io.ReadFull(c, header[:]); err != nil {
@@ -46,7 +46,7 @@ func (c rawClient) read() []byte {
 	return body
 }
 
-func (c rawClient) ask(q kmsg.Request) kmsg.Response {
+func (c rawClient) roundTrip(q kmsg.Request) kmsg.Response {
 	_, err := c.Write(encode(q))
 	require.NoError(c.t, err)
 	body, a := c.read(), q.ResponseKind()
@@ -71,14 +71,14 @@ func produceRequest(batch []byte) *kmsg.ProduceRequest {
 }
 
 func (c rawClient) produce(batch []byte) kmsg.ProduceResponseTopicPartition {
-	return c.ask(produceRequest(batch)).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+	return c.roundTrip(produceRequest(batch)).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 }
 
-// listedRequests returns an empty request for each version that a server lists.
+// listedRequests returns an empty request for each API version that the server advertises.
 func listedRequests(c rawClient) (all []kmsg.Request) {
-	for _, api := range c.ask(new(kmsg.ApiVersionsRequest)).(*kmsg.ApiVersionsResponse).ApiKeys {
+	for _, api := range c.roundTrip(new(kmsg.ApiVersionsRequest)).(*kmsg.ApiVersionsResponse).ApiKeys {
 		if api.ApiKey == kmsg.Produce.Int16() {
-			api.MinVersion = 3 // as in Kafka, the older ones are only listed
+			api.MinVersion = 3 // as in Kafka, older versions are advertised but not supported
 		}
 		for version := api.MinVersion; version <= api.MaxVersion; version++ {
 			q := kmsg.RequestForKey(api.ApiKey)
@@ -91,10 +91,10 @@ func listedRequests(c rawClient) (all []kmsg.Request) {
 	return all
 }
 
-func TestEveryListedVersionIsAnswered(t *testing.T) {
+func TestEveryAdvertisedVersionIsSupported(t *testing.T) {
 	address := start(t)
 	for _, q := range listedRequests(dial(t, address)) {
-		assert.NotNil(t, dial(t, address).ask(q), "%s %d", kmsg.NameForKey(q.Key()), q.GetVersion())
+		assert.NotNil(t, dial(t, address).roundTrip(q), "%s %d", kmsg.NameForKey(q.Key()), q.GetVersion())
 	}
 }
 
@@ -107,21 +107,21 @@ func TestUnsupportedRequests(t *testing.T) {
 	assert.Equal(t, kerr.UnsupportedVersion.Code, versions.ErrorCode)
 	assert.NotEmpty(t, versions.ApiKeys)
 
-	heartbeat := c.ask(new(kmsg.ConsumerGroupHeartbeatRequest)).(*kmsg.ConsumerGroupHeartbeatResponse)
+	heartbeat := c.roundTrip(new(kmsg.ConsumerGroupHeartbeatRequest)).(*kmsg.ConsumerGroupHeartbeatResponse)
 	assert.Equal(t, kerr.UnsupportedVersion.Code, heartbeat.ErrorCode)
 	assert.Contains(t, *heartbeat.ErrorMessage, "group.protocol=classic")
-	assert.Nil(t, c.ask(&kmsg.FetchRequest{Version: 3}), "its response would look like a success")
+	assert.Nil(t, c.roundTrip(&kmsg.FetchRequest{Version: 3}), "the server must close the connection, because any response would look like a success")
 }
 
 func TestVersionsForLibrdkafka(t *testing.T) {
 	c := dial(t, start(t))
 	for name, want := range map[string][2]int16{"ClickHouse": {0, 66}, "librdkafka": {0, 68}, "confluent-kafka-python": {0, 68}} {
-		listed := c.ask(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: name}).(*kmsg.ApiVersionsResponse).ApiKeys
+		listed := c.roundTrip(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: name}).(*kmsg.ApiVersionsResponse).ApiKeys
 		assert.Equal(t, want, [2]int16{listed[0].MinVersion, listed[len(listed)-1].ApiKey}, name)
 	}
 }
 
-func TestBadBatches(t *testing.T) {
+func TestInvalidBatchesAreRejected(t *testing.T) {
 	address := start(t)
 	createTopic(t, connect(t, address), "t", 1, "max.message.bytes", "200")
 	c := dial(t, address)
@@ -154,11 +154,11 @@ func TestBadBatches(t *testing.T) {
 	}
 	oldZstd := produceRequest(changed(22, 4, true))
 	oldZstd.Version = 6
-	assert.Equal(t, kerr.UnsupportedCompressionType.Code, c.ask(oldZstd).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode)
-	assert.Zero(t, c.produce(oneRecord()).BaseOffset, "nothing was stored")
+	assert.Equal(t, kerr.UnsupportedCompressionType.Code, c.roundTrip(oldZstd).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode)
+	assert.Zero(t, c.produce(oneRecord()).BaseOffset, "no invalid batch may have been stored")
 }
 
-func TestProduceWithoutAcksBeforeClosing(t *testing.T) {
+func TestProduceWithoutAcksSurvivesClose(t *testing.T) {
 	address := start(t)
 	createTopic(t, connect(t, address), "t", 1)
 	c, q := dial(t, address), produceRequest(oneRecord())
@@ -170,7 +170,8 @@ func TestProduceWithoutAcksBeforeClosing(t *testing.T) {
 	assert.EqualValues(t, 50, dial(t, address).produce(oneRecord()).BaseOffset)
 }
 
-// Whatever a client sends, the server ends the connection after it, and goes on.
+// FuzzRequests checks that, for any input, the server keeps running and closes the connection
+// once the client has finished sending.
 func FuzzRequests(f *testing.F) {
 	address := start(f)
 	for _, q := range listedRequests(dial(f, address)) {
@@ -187,7 +188,7 @@ func FuzzRequests(f *testing.F) {
 	f.Add([]byte("GET / HTTP/1.1\r\n\r\n"))
 	f.Fuzz(func(t *testing.T, sent []byte) {
 		c := dial(t, address)
-		_ = c.SetLinger(0) // or the ports run out
+		_ = c.SetLinger(0) // avoids exhausting ephemeral ports
 		_, _ = c.Write(sent)
 		_ = c.CloseWrite()
 		_, err := io.Copy(io.Discard, c)

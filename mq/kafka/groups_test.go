@@ -14,22 +14,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// generations are the newest versions of requests, those before KIP-890, and those of the first Kafka with transactions.
-var generations = map[string]kgo.Opt{
+// requestVersions lists the request versions to test: the latest, those before KIP-890, and those of
+// the first Kafka release with transactions.
+var requestVersions = map[string]kgo.Opt{
 	"current": kgo.MaxVersions(kversion.Stable()),
 	"3.0":     kgo.MaxVersions(withoutFeatures(kversion.V3_0_0())),
 	"0.11":    kgo.MaxVersions(kversion.V0_11_0()),
 }
 
-// withoutFeatures keeps a client from learning that the broker has KIP-890. Before release 1.21.4,
-// franz-go would follow that KIP even with older requests.
+// withoutFeatures prevents a client from discovering that the broker supports KIP-890. Before
+// release 1.21.4, franz-go would follow KIP-890 even with older request versions.
 func withoutFeatures(v *kversion.Versions) *kversion.Versions {
 	v.SetMaxKeyVersion(kmsg.ApiVersions.Int16(), 2)
 	return v
 }
 
-func TestGroupResumesAtItsCommit(t *testing.T) {
-	for name, versions := range generations {
+func TestGroupResumesFromCommittedOffset(t *testing.T) {
+	for name, versions := range requestVersions {
 		t.Run(name, func(t *testing.T) {
 			address := start(t)
 			admin := connect(t, address, versions)
@@ -69,11 +70,11 @@ func TestCooperativeRebalance(t *testing.T) {
 	}
 	assert.Equal(t, 4, <-join())
 	assert.Equal(t, 2, <-join())
-	assert.EqualValues(t, 2, revoked.Load(), "the first member keeps the others")
+	assert.EqualValues(t, 2, revoked.Load(), "the first member must keep its other two partitions")
 }
 
 func TestTransactions(t *testing.T) {
-	for name, versions := range generations {
+	for name, versions := range requestVersions {
 		t.Run(name, func(t *testing.T) {
 			address := start(t)
 			p := connect(t, address, versions, kgo.TransactionalID("x"))
@@ -84,7 +85,7 @@ func TestTransactions(t *testing.T) {
 			}
 			_, epoch, err := p.ProducerID(testContext(t))
 			require.NoError(t, err)
-			assert.Equal(t, name == "current", epoch == 3, "KIP-890 raises the epoch with each transaction")
+			assert.Equal(t, name == "current", epoch == 3, "only KIP-890 must bump the epoch with each transaction")
 
 			require.NoError(t, p.BeginTransaction())
 			produce(t, p, "zombie")
@@ -101,11 +102,11 @@ func TestTransactions(t *testing.T) {
 	}
 }
 
-func TestMonitorReadsCommits(t *testing.T) {
+func TestConsumerOffsetsTopicExposesCommits(t *testing.T) {
 	address := start(t)
 	c := connect(t, address)
 	createTopic(t, c, "t", 1)
-	commit := func(offset int64) { // without membership
+	commit := func(offset int64) { // commits without joining the group
 		q := kmsg.NewPtrOffsetCommitRequest()
 		q.Group, q.Topics = "g", []kmsg.OffsetCommitRequestTopic{{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset}}}}
 		require.Zero(t, send(t, c, q).Topics[0].Partitions[0].ErrorCode)
@@ -128,15 +129,16 @@ func TestMonitorReadsCommits(t *testing.T) {
 	assert.ErrorIs(t, c.ProduceSync(testContext(t), &kgo.Record{Topic: "__consumer_offsets"}).FirstErr(), kerr.InvalidTopicException)
 }
 
-// Clients keep their IDs when a developer deletes the data folder and starts the server again.
-func TestNewClusterGivesNewIDs(t *testing.T) {
+// Clients keep their IDs when a developer deletes the data directory and restarts the server, so
+// the new cluster must not issue the same IDs again.
+func TestNewClusterDoesNotReuseIDs(t *testing.T) {
 	ids := func() (producer int64, member string) {
 		c := connect(t, start(t))
 		join := &kmsg.JoinGroupRequest{Group: "g", SessionTimeoutMillis: 10_000, ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}}}
 		return send(t, c, kmsg.NewPtrInitProducerIDRequest()).ProducerID, send(t, c, join).MemberID
 	}
 	oldProducer, oldMember := ids()
-	time.Sleep(20 * time.Millisecond) // a tick of the coarsest clock
+	time.Sleep(20 * time.Millisecond) // longer than the coarsest clock resolution
 	producer, member := ids()
 	assert.NotEqual(t, oldProducer, producer)
 	assert.NotEqual(t, oldMember, member)

@@ -14,7 +14,8 @@ import (
 	"quorumlab/mq/kafka"
 )
 
-// startWithin starts a server with a budget and the topic "t", and returns its address.
+// startWithin starts a server with the given memory budget, creates the topic "t", and returns
+// the server's address.
 func startWithin(t *testing.T, b *budget.Budget, partitions int32) string {
 	s := &kafka.Server{Queue: broker.NewMemory()}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -35,20 +36,20 @@ func TestFetchWaitsForMemory(t *testing.T) {
 	fetch := func(offset int64) (bytes int) {
 		from := []kmsg.FetchRequestTopicPartition{{FetchOffset: offset, PartitionMaxBytes: 1 << 20}}
 		q := &kmsg.FetchRequest{Version: 4, MaxBytes: 1 << 20, Topics: []kmsg.FetchRequestTopic{{Topic: "t", Partitions: from}}}
-		return len(c.ask(q).(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches)
+		return len(c.roundTrip(q).(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches)
 	}
 
 	exempt, other := b.Connect(nil, nil), b.Connect(nil, nil)
 	defer exempt.Close()
 	exempt.Out.Add(memory / 4)
 	other.Out.Add(memory / 4)
-	require.Equal(t, len(oneRecord()), fetch(1), "short answers have a reserve")
+	require.Equal(t, len(oneRecord()), fetch(1), "a small response must use the reserve without waiting")
 	release := time.AfterFunc(300*time.Millisecond, other.Close)
 	require.Equal(t, len(long)+len(oneRecord()), fetch(0))
-	require.False(t, release.Stop(), "the answer came before there was memory for it")
+	require.False(t, release.Stop(), "the response must wait until memory is available")
 }
 
-// sendFromMany sends a request on several connections, without waiting for the responses.
+// sendFromMany sends a request on multiple connections, without waiting for the responses.
 func sendFromMany(t *testing.T, address string, count int, q kmsg.Request) (clients []rawClient) {
 	for range count {
 		c := dial(t, address)
@@ -83,45 +84,45 @@ func TestWaitingMembersLeaveMemoryForProducers(t *testing.T) {
 		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: make([]byte, 25_000)}},
 	}
 	first := dial(t, address)
-	require.Zero(t, first.ask(join).(*kmsg.JoinGroupResponse).ErrorCode)
-	sendFromMany(t, address, 10, join) // they wait until the first member joins again
+	require.Zero(t, first.roundTrip(join).(*kmsg.JoinGroupResponse).ErrorCode)
+	sendFromMany(t, address, 10, join) // these requests block until the first member rejoins
 	produceAfterOthers(t, address)
 }
 
-func TestGroupsHaveALimit(t *testing.T) {
+func TestGroupMetadataMemoryLimit(t *testing.T) {
 	b := budget.New(1 << 20)
 	b.GroupBytes = 10_000
 	c := dial(t, startWithin(t, b, 1))
 	join := func(group, member string, bytes int) *kmsg.JoinGroupResponse {
 		protocols := []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: make([]byte, bytes)}}
 		q := &kmsg.JoinGroupRequest{Group: group, MemberID: member, SessionTimeoutMillis: 600_000, ProtocolType: "test", Protocols: protocols}
-		return c.ask(q).(*kmsg.JoinGroupResponse)
+		return c.roundTrip(q).(*kmsg.JoinGroupResponse)
 	}
 	sync := func(group string, j *kmsg.JoinGroupResponse, bytes int) int16 {
 		own := []kmsg.SyncGroupRequestGroupAssignment{{MemberID: j.MemberID, MemberAssignment: make([]byte, bytes)}}
 		q := &kmsg.SyncGroupRequest{Group: group, Generation: j.Generation, MemberID: j.MemberID, GroupAssignment: own}
-		return c.ask(q).(*kmsg.SyncGroupResponse).ErrorCode
+		return c.roundTrip(q).(*kmsg.SyncGroupResponse).ErrorCode
 	}
 
 	long := join("long", "", 9900)
 	require.Zero(t, long.ErrorCode)
-	require.Zero(t, join("long", long.MemberID, 9900).ErrorCode, "a member's metadata counts once")
+	require.Zero(t, join("long", long.MemberID, 9900).ErrorCode, "a rejoining member's metadata must not be counted twice")
 	require.EqualValues(t, topics.GroupMaxSizeReached, join("other", "", 2000).ErrorCode)
 	short := join("short", "", 500)
-	require.Zero(t, short.ErrorCode, "ordinary members are always admitted")
-	require.Zero(t, join("long", long.MemberID, 9900).ErrorCode, "above the limit, a member keeps what it has")
+	require.Zero(t, short.ErrorCode, "a member with small metadata must always be admitted")
+	require.Zero(t, join("long", long.MemberID, 9900).ErrorCode, "an existing member must be able to rejoin above the limit")
 
 	require.Zero(t, sync("long", long, 9900))
-	require.Zero(t, sync("long", long, 9900), "a group's assignments count once")
+	require.Zero(t, sync("long", long, 9900), "a group's assignments must not be counted twice")
 	require.EqualValues(t, topics.GroupMaxSizeReached, sync("short", short, 2000))
 
-	c.ask(&kmsg.LeaveGroupRequest{Group: "long", MemberID: long.MemberID})
+	c.roundTrip(&kmsg.LeaveGroupRequest{Group: "long", MemberID: long.MemberID})
 	require.Zero(t, join("other", "", 2000).ErrorCode)
 	require.Zero(t, sync("short", short, 2000))
 }
 
 func produceAfterOthers(t *testing.T, address string) topics.Batch {
-	time.Sleep(100 * time.Millisecond) // so the others usually come first
+	time.Sleep(100 * time.Millisecond) // usually lets the other requests arrive first
 	producer := dial(t, address)
 	require.NoError(t, producer.SetDeadline(time.Now().Add(15*time.Second)))
 	batch := topics.NewBatch(topics.NoProducer, -1, false, 1000, topics.Record{Value: make([]byte, 40_000)})

@@ -51,13 +51,13 @@ func TestMissingMaxTimestampIsFilledIn(t *testing.T) {
 	address := start(t)
 	c := connect(t, address)
 	createTopic(t, c, "t", 1)
-	c.AddConsumeTopics("t") // only now, or the client could remember that the topic is missing
+	c.AddConsumeTopics("t") // any earlier, and the client could cache the topic as missing
 	b := oneRecord()
 	b.SetMaxTimestamp(-1)
 	require.Zero(t, dial(t, address).produce(b).ErrorCode)
 	_, found := listOffset(t, c, 1)
 	assert.EqualValues(t, 1000, found)
-	poll(t, c, 1) // the checksum is right
+	poll(t, c, 1) // fails unless the checksum was updated
 }
 
 func TestLogAppendTime(t *testing.T) {
@@ -69,7 +69,7 @@ func TestLogAppendTime(t *testing.T) {
 	assert.WithinRange(t, poll(t, c, 1)[0].Timestamp, before.Add(-time.Millisecond), time.Now())
 }
 
-func TestLongPollEndsWithTheNextBatch(t *testing.T) {
+func TestLongPollReturnsOnNextBatch(t *testing.T) {
 	address := start(t)
 	producer := connect(t, address)
 	produce(t, producer, "first")

@@ -44,7 +44,7 @@ func TestExchangeRoutesIntoTopic(t *testing.T) {
 	assert.EqualValues(t, kgo.StickyKeyPartitioner(nil).ForTopic("t").Partition(r, 7), r.Partition)
 	assert.WithinDuration(t, time.Now(), r.Timestamp, time.Hour)
 
-	bindings := func() (all []mq.Bind) { // of a replica that has restarted
+	bindings := func() (all []mq.Bind) { // returns the bindings of a replica restored from a snapshot
 		restored := mq.New()
 		require.NoError(t, queue.Inspect(func(m *mq.Machine, _ broker.Status) {
 			require.NoError(t, restored.Restore(m.Snapshot()))
@@ -58,7 +58,7 @@ func TestExchangeRoutesIntoTopic(t *testing.T) {
 	require.NoError(t, ch.QueueBind("kafka:t", "", "amq.fanout", false, nil))
 	require.NoError(t, ch.QueueUnbind("kafka:t", "order.*", "amq.topic", nil))
 	assert.Equal(t, []mq.Bind{{Exchange: "amq.fanout", Queue: "kafka:t", Label: string(table.Append(nil))}}, bindings())
-	c.PurgeTopicsFromClient("t") // or it would create the topic again
+	c.PurgeTopicsFromClient("t") // otherwise the client would recreate the topic
 	send(t, c, &kmsg.DeleteTopicsRequest{Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new("t")}}})
 	assert.Empty(t, bindings())
 	require.Zero(t, createTopic(t, c, "__consumer_offsets", 1).ErrorCode)

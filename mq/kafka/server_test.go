@@ -25,14 +25,14 @@ import (
 	"quorumlab/mq/kafka"
 )
 
-// testContext returns a context that ends only if a test hangs.
+// testContext returns a context whose deadline is reached only if the test hangs.
 func testContext(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// listen starts a server, by default with a queue in memory, and returns its address.
+// listen starts a server and returns its address. The server's queue defaults to an in-memory broker.
 func listen(t testing.TB, s *kafka.Server, secure *tls.Config) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -54,7 +54,7 @@ func listen(t testing.TB, s *kafka.Server, secure *tls.Config) string {
 
 func start(t testing.TB) string { return listen(t, new(kafka.Server), nil) }
 
-// connect returns a client that produces to partition 0 of the topic t, unless a record says otherwise.
+// connect returns a client that produces to partition 0 of topic t by default.
 func connect(t testing.TB, address string, options ...kgo.Opt) *kgo.Client {
 	c, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(address), kgo.DefaultProduceTopic("t"), kgo.AllowAutoTopicCreation(), kgo.RecordPartitioner(kgo.ManualPartitioner()),
@@ -73,7 +73,7 @@ func send[A kmsg.Response](t testing.TB, c *kgo.Client, q interface {
 	return a
 }
 
-// createTopic takes names and values of settings.
+// createTopic creates a topic. The settings are alternating names and values.
 func createTopic(t testing.TB, c *kgo.Client, name string, partitions int32, settings ...string) kmsg.CreateTopicsResponseTopic {
 	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: 3}
 	for i := 0; i < len(settings); i += 2 {
@@ -119,12 +119,12 @@ func TestLogin(t *testing.T) {
 	}
 	as := func(a plain.Auth) kgo.Opt { return kgo.SASL(a.AsMechanism()) }
 	assert.NoError(t, try(as(plain.Auth{User: "ann", Pass: "secret"})))
-	assert.NoError(t, try(as(plain.Auth{User: "ann", Pass: "secret"}), kgo.MaxVersions(kversion.V0_11_0())), "with the first handshake")
+	assert.NoError(t, try(as(plain.Auth{User: "ann", Pass: "secret"}), kgo.MaxVersions(kversion.V0_11_0())), "login must work with the original SASL handshake")
 	assert.Error(t, try(as(plain.Auth{User: "ann", Pass: "wrong"}), kgo.MaxVersions(kversion.V0_11_0())))
 	for _, a := range []plain.Auth{{User: "ann", Pass: "wrong"}, {User: "bob", Pass: "secret"}, {Zid: "bob", User: "ann", Pass: "secret"}} {
 		assert.ErrorIs(t, try(as(a)), kerr.SaslAuthenticationFailed)
 	}
-	assert.Error(t, try(), "without logging in")
+	assert.Error(t, try(), "a client that does not log in must be rejected")
 }
 
 func TestAdvertise(t *testing.T) {
@@ -135,7 +135,7 @@ func TestAdvertise(t *testing.T) {
 	assert.Equal(t, "localhost:25999", fmt.Sprintf("%s:%d", a.Brokers[0].Host, a.Brokers[0].Port))
 }
 
-// blockedQueue is short of memory until freed is closed.
+// blockedQueue reports a memory alarm until freed is closed.
 type blockedQueue struct {
 	*broker.Memory
 	freed chan struct{}
@@ -150,7 +150,7 @@ func (q blockedQueue) Blocked() (string, <-chan struct{}) {
 	}
 }
 
-func TestBlockedProducer(t *testing.T) {
+func TestProduceTimesOutDuringMemoryAlarm(t *testing.T) {
 	q := blockedQueue{broker.NewMemory(), make(chan struct{})}
 	address := listen(t, &kafka.Server{Queue: q}, nil)
 	createTopic(t, connect(t, address), "t", 1)

@@ -18,7 +18,8 @@ func drop(p mqtest.Point) func(*mqtest.Broker) { return func(b *mqtest.Broker) {
 
 func noFault(*mqtest.Broker) {}
 
-// chargeOnce is a user's test of a consumer that is running.
+// chargeOnce is the body of a user's test. It injects a fault, and checks that a running consumer
+// charges an order exactly once.
 func chargeOnce(t testing.TB, b *mqtest.Broker, s *billing, fault func(*mqtest.Broker)) {
 	b.WaitConsumers("orders", 1)
 	fault(b)
@@ -81,13 +82,13 @@ func TestClosedChannels(t *testing.T) {
 			b.Publish("slow", "17")
 			<-deliveries
 			b.Advance(59 * time.Second)
-			require.NoError(t, slow.Qos(1, 0, false), "the channel is still open")
+			require.NoError(t, slow.Qos(1, 0, false), "the channel must stay open before the consumer timeout")
 
 			closeIt(b)
 			reason := <-closed
 			assert.Equal(t, amqp091.PreconditionFailed, reason.Code)
 			assert.Contains(t, reason.Reason, "delivery acknowledgement on channel 1 timed out")
-			again := <-consume(idle, "slow") // the connection and its other channel work
+			again := <-consume(idle, "slow") // the connection and its other channel still work
 			assert.True(t, again.Redelivered)
 		})
 	}
@@ -148,12 +149,12 @@ func TestAMQPBlock(t *testing.T) {
 		assert.False(t, (<-blocked).Active)
 		synctest.Wait()
 		assert.Equal(t, []mqtest.Message{{Body: "17", Key: "orders", Headers: map[string]string{"n": "1"}}}, b.Messages("orders"))
-		b.Block() // the test can end so
+		b.Block() // a test may end while publishers are blocked
 		require.NoError(t, ch.Publish("", "orders", false, false, amqp091.Publishing{}))
 	})
 }
 
-func TestRestartLosesWhatIsNotDurable(t *testing.T) {
+func TestRestartDiscardsNonDurableState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := mqtest.AMQP(t)
 		_, ch := channel(t, b)
@@ -190,7 +191,7 @@ func TestRestartLosesWhatIsNotDurable(t *testing.T) {
 	})
 }
 
-func TestEndlessRequeueEndsInVirtualTime(t *testing.T) {
+func TestRequeueLoopTimesOutInVirtualTime(t *testing.T) {
 	printed := outcome(t, func(t testing.TB) {
 		b := mqtest.AMQP(t)
 		b.Timeout = time.Second
@@ -210,7 +211,7 @@ func TestEndlessRequeueEndsInVirtualTime(t *testing.T) {
 	assert.Less(t, len(printed), 1000)
 }
 
-func TestMessagesSeesWhatIsOnItsWay(t *testing.T) {
+func TestMessagesIncludesInFlightPublishes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := mqtest.AMQP(t)
 		b.Declare("orders")
@@ -219,7 +220,7 @@ func TestMessagesSeesWhatIsOnItsWay(t *testing.T) {
 			require.NoError(t, ch.Publish("", "orders", false, false, amqp091.Publishing{}))
 			require.Len(t, b.Messages("orders"), i+1)
 		}
-		b.DropAt(mqtest.Publish) // happens although the test ends at once
+		b.DropAt(mqtest.Publish) // must take effect, although the test ends immediately
 		ch.Publish("", "orders", false, false, amqp091.Publishing{})
 	})
 }
@@ -236,7 +237,7 @@ func TestAdvance(t *testing.T) {
 	b.Advance(47 * time.Hour)
 	assert.Equal(t, []string{"17"}, b.Bodies("second"))
 	b.Advance(time.Hour)
-	d, ok, err := ch.Get("due", false) // the connection has lasted
+	d, ok, err := ch.Get("due", false) // the connection is still open
 	require.True(t, ok, err)
 	assert.Equal(t, "mqtest-1", d.MessageId)
 	assert.Equal(t, []mqtest.Message{{Body: "17", Key: "due", Deliveries: 1, Unacknowledged: true}}, b.Messages("due"))
@@ -272,7 +273,7 @@ consumers settled unknown delivery tags \(1\)$`, b.Story())
 	})
 }
 
-func TestRestartTellsClientsWhy(t *testing.T) {
+func TestRestartAndDropReportDifferentCloseCodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := mqtest.AMQP(t)
 		for want, fault := range map[int]func(){amqp091.ConnectionForced: b.Restart, amqp091.FrameError: b.DropConnections} {

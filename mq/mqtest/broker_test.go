@@ -17,7 +17,7 @@ import (
 	"quorumlab/mq/mqtest"
 )
 
-// userTest is a test that may fail.
+// userTest stands in for a user's test. It records output and failures without failing the real test.
 type userTest struct {
 	*testing.T
 	output   strings.Builder
@@ -33,7 +33,7 @@ func (u *userTest) Fatalf(f string, a ...any) { u.Fatal(fmt.Sprintf(f, a...)) }
 func (u *userTest) Failed() bool              { return u.failed }
 func (u *userTest) Cleanup(f func())          { u.cleanups = append(u.cleanups, f) }
 
-// outcome runs a user's test in virtual time, and returns what it prints. A test that passes prints nothing.
+// outcome runs a user's test in virtual time, and returns its output. A passing test prints nothing.
 func outcome(t *testing.T, test func(t testing.TB)) (printed string) {
 	synctest.Test(t, func(t *testing.T) {
 		u := &userTest{T: t}
@@ -48,7 +48,7 @@ func outcome(t *testing.T, test func(t testing.TB)) (printed string) {
 	return printed
 }
 
-// expect checks that a test has passed if want is empty, and otherwise that it has failed with this text.
+// expect checks that a user's test passed if want is empty, and otherwise that its output contains want.
 func expect(t *testing.T, want, printed string) {
 	t.Helper()
 	if want == "" {
@@ -60,7 +60,7 @@ func expect(t *testing.T, want, printed string) {
 
 var brokers = map[string]func(testing.TB) *mqtest.Broker{"AMQP": mqtest.AMQP, "MQTT": mqtest.MQTT, "Kafka": mqtest.Kafka}
 
-func TestMistakesInTheTest(t *testing.T) {
+func TestMisuseIsReported(t *testing.T) {
 	for _, c := range []struct {
 		broker string
 		use    func(*mqtest.Broker)
@@ -94,8 +94,8 @@ func TestMistakesInTheTest(t *testing.T) {
 	}
 }
 
-// All brokers are there at the same time, on real ports, and each has only its own message.
-func TestHundredBrokers(t *testing.T) {
+// Many brokers run concurrently on real ports, and each must see only its own message.
+func TestConcurrentBrokersAreIsolated(t *testing.T) {
 	var started, done sync.WaitGroup
 	brokers := testflags.Amount(10, 100)
 	started.Add(brokers)
@@ -133,7 +133,7 @@ func TestStoppedBrokerKeepsItsPort(t *testing.T) {
 	}
 }
 
-// BenchmarkStart includes the end of the broker.
+// BenchmarkStart measures the time to start and stop a broker.
 func BenchmarkStart(b *testing.B) {
 	for name, start := range brokers {
 		b.Run(name, func(b *testing.B) {

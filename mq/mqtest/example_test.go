@@ -25,10 +25,10 @@ func TestChargesOnce(t *testing.T) {
 	}
 }
 
-// billing charges orders. Its zero value is correct.
+// billing is a consumer that charges orders. The zero value is correct, and the options introduce bugs.
 type billing struct {
 	ackFirst, notIdempotent, autoAck, ignoresCancel bool
-	crashes                                         int // how often it dies before it charges an order
+	crashes                                         int // number of times that it crashes before charging an order
 	config                                          amqp091.Config
 
 	mu      sync.Mutex
@@ -41,7 +41,7 @@ func (s *billing) charges(order string) int {
 	return s.charged[order]
 }
 
-// handle charges an order and acknowledges it. It reports whether the program is still alive.
+// handle charges an order and acknowledges it. It returns false to simulate a crash.
 func (s *billing) handle(order string, ack func()) bool {
 	if s.ackFirst {
 		ack()
@@ -64,7 +64,7 @@ func (s *billing) handle(order string, ack func()) bool {
 	return true
 }
 
-// retry calls f until the context ends.
+// retry calls f repeatedly until the context is cancelled.
 func retry(ctx context.Context, f func()) {
 	for ctx.Err() == nil {
 		f()

@@ -24,7 +24,8 @@ func kafkaClient(b *mqtest.Broker, options ...kgo.Opt) *kgo.Client {
 	return c
 }
 
-// poll runs billing in a group. It starts again if a commit fails. Each order takes a second.
+// poll runs billing in a consumer group, and restarts it if a commit fails. Each order takes a
+// second to process.
 func (s *billing) poll(ctx context.Context, b *mqtest.Broker) {
 	retry(ctx, func() {
 		c := kafkaClient(b, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(), kgo.RequestRetries(0))
@@ -78,8 +79,9 @@ func TestKafkaConsumers(t *testing.T) {
 	check(&billing{ackFirst: true, crashes: 1}, noFault, "charged 0 times\n"+story+"17 published, delivered, offset committed\n")
 }
 
-// The consumer has the library's defaults, and never starts again.
-func TestKafkaFaultsKeepTheClient(t *testing.T) {
+// The consumer uses the library's default retries and is never restarted, so the same client must
+// recover from each fault.
+func TestKafkaClientSurvivesFaults(t *testing.T) {
 	for _, c := range []struct {
 		fault           func(*mqtest.Broker)
 		handled, joined int32
@@ -177,7 +179,7 @@ func TestKafkaProducers(t *testing.T) {
 	}
 }
 
-// This test has a real port, real time, and compression.
+// This test uses a real port, real time and compression.
 func TestKafkaTransactions(t *testing.T) {
 	b := mqtest.Kafka(t)
 	b.PublishTo("orders", "key", "first")
@@ -200,7 +202,7 @@ func TestKafkaTransactions(t *testing.T) {
 		{Body: "first", Key: "key", Unacknowledged: true}, {Body: "committed", Headers: map[string]string{"h": string(header.Value)}, Unacknowledged: true},
 	}, b.Messages("orders"))
 	require.NoError(t, c.CommitRecords(t.Context(), got...))
-	b.WaitIdle("orders") // although the marker is left
+	b.WaitIdle("orders") // the transaction marker is still unconsumed, but must be ignored
 	assert.Equal(t, `first published, delivered, offset committed
 aborted published, confirmed, transaction aborted
 committed published, confirmed, transaction committed, delivered, offset committed`, b.Story())

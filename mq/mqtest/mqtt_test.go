@@ -17,7 +17,7 @@ import (
 	"quorumlab/mq/mqtest"
 )
 
-// subscribe runs billing as a client of MQTT 3.1.1.
+// subscribe runs billing as an MQTT 3.1.1 client.
 func (s *billing) subscribe(ctx context.Context, b *mqtest.Broker, qos byte, clean bool) {
 	retry(ctx, func() {
 		ended := make(chan bool, 2)
@@ -61,7 +61,7 @@ func TestMQTTConsumers(t *testing.T) {
 	check(&billing{}, 0, false, drop(mqtest.Deliver), "charged 0 times")
 }
 
-func TestMQTTFilterIsNotIdle(t *testing.T) {
+func TestMQTTWaitIdleReportsBacklogAndUnknownFilter(t *testing.T) {
 	for name, want := range map[string]string{"orders/#": "messages remaining: 1", "order": `existing subscriptions: ["orders/#"]`} {
 		expect(t, want, outcome(t, func(t testing.TB) {
 			b := mqtest.MQTT(t)
@@ -108,7 +108,7 @@ func TestMQTTPublishers(t *testing.T) {
 			_, err := away.Subscribe(t.Context(), &paho5.Subscribe{Subscriptions: []paho5.SubscribeOptions{{Topic: "+/new", QoS: 1}}})
 			require.NoError(t, err)
 			require.NoError(t, away.Disconnect(&paho5.Disconnect{}))
-			synctest.Wait() // until the broker knows
+			synctest.Wait() // lets the broker process the disconnection
 			shop, began := connect("shop"), time.Now()
 			c.fault(b)
 			shop.Publish(t.Context(), &paho5.Publish{Topic: "orders/new", QoS: c.qos, Payload: []byte("17"), Properties: &paho5.PublishProperties{ContentType: "text"}})
@@ -149,7 +149,7 @@ func TestAdvanceMovesMQTTTimers(t *testing.T) {
 
 		b.Advance(59 * time.Second)
 		assert.Empty(t, b.Bodies("gone"))
-		time.Sleep(2 * time.Second) // both kinds of time add up
+		time.Sleep(2 * time.Second) // elapsed time adds to the time skipped by Advance
 		assert.Equal(t, []string{"sensor"}, b.Bodies("gone"))
 		b.Restart()
 		b.Advance(8 * time.Minute)
@@ -159,9 +159,9 @@ func TestAdvanceMovesMQTTTimers(t *testing.T) {
 		assert.Equal(t, 1, strings.Count(b.Story(), "delivered"))
 
 		b.Advance(time.Minute)
-		assert.Equal(t, []string{"sensor"}, b.Bodies("#"), "the sensor's session has expired")
+		assert.Equal(t, []string{"sensor"}, b.Bodies("#"), "the sensor's session must have expired")
 		connect(&paho5.Connect{ClientID: "late"}, 0, "state")
 		b.WaitIdle("state")
-		assert.Equal(t, 1, strings.Count(b.Story(), "delivered"), "the retained message has expired")
+		assert.Equal(t, 1, strings.Count(b.Story(), "delivered"), "the retained message must have expired")
 	})
 }

@@ -44,7 +44,7 @@ func TestAMQPProperties(t *testing.T) {
 
 		b.PublishWith("orders", ours, "18")
 		b.Advance(2 * time.Minute)
-		assert.Empty(t, b.Bodies("orders"), "both have expired")
+		assert.Empty(t, b.Bodies("orders"), "both messages must have expired")
 	}))
 }
 
@@ -64,7 +64,7 @@ func TestKafkaProperties(t *testing.T) {
 	assert.Equal(t, []kgo.RecordHeader{{Key: "a", Value: []byte("1")}}, got.Headers)
 }
 
-func TestWrongProperties(t *testing.T) {
+func TestInvalidPropertiesAreReported(t *testing.T) {
 	for want, test := range map[string]func(testing.TB){
 		"the Partition property is not supported": func(t testing.TB) { mqtest.AMQP(t).PublishWith("q", mqtest.Properties{Partition: new(0)}, "1") },
 		"the Priority property is not supported":  func(t testing.TB) { mqtest.MQTT(t).PublishWith("q", mqtest.Properties{Priority: 1}, "1") },
@@ -98,7 +98,7 @@ func TestSharedBroker(t *testing.T) {
 	first.cleanups[0]()
 	assert.Contains(t, first.output.String(), "DropAt(mqtest.Deliver) had no effect")
 
-	t.Run("the next test has the messages, but not the faults", func(t *testing.T) {
+	t.Run("the next test inherits messages but not faults", func(t *testing.T) {
 		c, ch := channel(t, shared.For(t))
 		defer c.Close()
 		d, _, err := ch.Get("orders", true)

@@ -13,7 +13,8 @@ import (
 	"quorumlab/mq/mqtest"
 )
 
-// consumeWithoutAcks calls handle for each message of the queue orders. The broker is idle before that.
+// consumeWithoutAcks calls handle for each message in the orders queue. It uses auto-ack, so the
+// broker becomes idle before handle runs.
 func consumeWithoutAcks(t *testing.T, b *mqtest.Broker, handle func()) {
 	b.Declare("orders")
 	_, ch := channel(t, b)
@@ -26,7 +27,7 @@ func consumeWithoutAcks(t *testing.T, b *mqtest.Broker, handle func()) {
 	}()
 }
 
-// compute uses CPU time until the context ends, or the process has used so much more.
+// compute spins until the context is cancelled or the process has used another d of CPU time.
 func compute(ctx context.Context, d time.Duration) {
 	end := cputime.Total() + d
 	for ctx.Err() == nil && cputime.Total() < end {
@@ -35,7 +36,7 @@ func compute(ctx context.Context, d time.Duration) {
 	}
 }
 
-func TestWaitIdleWaitsForAHandlerThatComputes(t *testing.T) {
+func TestWaitIdleWaitsForCPUBoundHandler(t *testing.T) {
 	b := mqtest.AMQP(t)
 	var done atomic.Bool
 	consumeWithoutAcks(t, b, func() {
@@ -47,7 +48,7 @@ func TestWaitIdleWaitsForAHandlerThatComputes(t *testing.T) {
 	assert.True(t, done.Load())
 }
 
-func TestWaitIdleEndsBesideEndlessWork(t *testing.T) {
+func TestWaitIdleDoesNotWaitForLongComputation(t *testing.T) {
 	b := mqtest.AMQP(t)
 	var done atomic.Bool
 	consumeWithoutAcks(t, b, func() {

@@ -22,7 +22,7 @@ func (s *server) Blocked() (reason string, changed <-chan struct{}) {
 	return "low on memory", s.blocked
 }
 
-// block blocks publishers until the result is called.
+// block blocks publishers until the returned function is called.
 func (s *server) block() (unblock func()) {
 	s.set(func() { s.blocked = make(chan struct{}) })
 	return func() {
@@ -33,7 +33,7 @@ func (s *server) block() (unblock func()) {
 	}
 }
 
-func TestAnnouncedPacketsBlockNoPublisher(t *testing.T) {
+func TestIncompletePacketsDoNotBlockPublishers(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		b := budget.New(64 << 20)
 		s := c.startWith(b)
@@ -46,7 +46,8 @@ func TestAnnouncedPacketsBlockNoPublisher(t *testing.T) {
 	})
 }
 
-// Beyond the budget, a message that has expired is not sent again.
+// The server keeps copies of unacknowledged messages only within its budget. A message that has
+// no copy is not resent after it has expired.
 func TestCopiesOfUnacknowledgedMessagesAreLimited(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		s := c.startWith(budget.New(16 * 25_000))
@@ -81,7 +82,7 @@ func TestRetainedMessageCanBeDeletedWhileBlocked(t *testing.T) {
 	})
 }
 
-func TestLimitsOfThings(t *testing.T) {
+func TestConnectionSessionAndSubscriptionLimits(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		c.a.subscriber(persistent("old"), "a", 1).drop()
 		b := budget.New(budget.DefaultMemory)
@@ -99,7 +100,7 @@ func TestLimitsOfThings(t *testing.T) {
 	})
 }
 
-func TestAbandonedConnectsLeaveTheLiveClient(t *testing.T) {
+func TestAbandonedConnectDoesNotEvictLiveClient(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		live := c.a.subscriber(persistent("p"), "t", 1)
 		for range 10 {

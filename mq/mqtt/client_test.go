@@ -10,10 +10,10 @@ import (
 	"strings"
 )
 
-// This file is a client that can do what libraries don't, such as to leave out a packet. It shares
-// no code with the server.
+// This file implements a raw MQTT client that can do things that libraries cannot, such as
+// omitting a packet. It shares no code with the server.
 
-// The types of packets.
+// MQTT packet types.
 const (
 	connect = iota + 1
 	connack
@@ -29,7 +29,7 @@ const (
 	pingreq
 	pingresp
 	disconnect
-	closed // not a packet: the connection has ended
+	closed // not a packet type; indicates that the connection was closed
 )
 
 var typeNames = strings.Fields("- CONNECT CONNACK PUBLISH PUBACK PUBREC PUBREL PUBCOMP SUBSCRIBE SUBACK UNSUBSCRIBE UNSUBACK PINGREQ PINGRESP DISCONNECT closed")
@@ -46,7 +46,7 @@ func bit(b bool, n int) byte {
 	return 0
 }
 
-// Properties.
+// These functions encode MQTT 5 properties.
 func messageExpiry(seconds uint32) string { return "\x02" + four(seconds) }
 func subscriptionID(id int) string        { return "\x0b" + varying(id) }
 func sessionExpiry(seconds uint32) string { return "\x11" + four(seconds) }
@@ -76,7 +76,7 @@ type hello struct {
 type packet struct {
 	kind byte
 	message
-	codes       string // reason codes; for a CONNACK also whether the session is present
+	codes       string // reason codes; for a CONNACK, preceded by the Session Present flag
 	identifiers []int
 	expiry      int // -1 if there is none
 	others      []string
@@ -97,11 +97,11 @@ func (p packet) String() string {
 type client struct {
 	net.Conn
 	v3      bool
-	packets chan packet // the last one is of the kind closed
+	packets chan packet // the last packet has the kind closed
 	lastID  int
 }
 
-// newClient sends a CONNECT packet. It reads nothing before listen.
+// newClient sends a CONNECT packet. The client reads nothing until listen is called.
 func newClient(conn net.Conn, h hello) *client {
 	c := &client{Conn: conn, v3: h.v3, packets: make(chan packet, 256)}
 	flags, tail := bit(h.clean, 1), text(h.client)
@@ -130,7 +130,7 @@ func (c *client) nextID() int {
 	return c.lastID
 }
 
-// publish gives the message a packet identifier unless it has one.
+// publish sends a PUBLISH packet, and assigns a packet identifier if the message needs one.
 func (c *client) publish(m message) {
 	body := text(m.topic)
 	if m.qos > 0 {
@@ -153,8 +153,8 @@ func (c *client) unsubscribe(filter string) {
 // acknowledge sends a PUBACK, PUBREC, PUBREL or PUBCOMP.
 func (c *client) acknowledge(kind byte, id int) { c.send(kind<<4|bit(kind == pubrel, 1), two(id)) }
 
-// answer sends the next packet of an exchange, if there is one.
-func (c *client) answer(p packet) {
+// respond sends the next packet in a QoS exchange, if there is one.
+func (c *client) respond(p packet) {
 	switch {
 	case p.kind == publish && p.qos > 0:
 		c.acknowledge(publish+p.qos, p.id)

@@ -22,13 +22,13 @@ import (
 	"quorumlab/mq/mqtt"
 )
 
-// cluster is two servers for one queue in memory, in simulated time.
+// cluster is a pair of servers that share an in-memory queue and run in virtual time.
 type cluster struct {
 	*testing.T
 	queue   *broker.Memory
 	a, b    *server
 	servers []*server
-	noExits atomic.Bool // the servers know that none has crashed
+	noExits atomic.Bool // if set, the servers report that no server has crashed recently
 }
 
 func simulate(t *testing.T, test func(c *cluster)) {
@@ -45,7 +45,7 @@ func simulate(t *testing.T, test func(c *cluster)) {
 	})
 }
 
-// server is a server, its listener, and its link to the queue, which can have faults.
+// server combines an MQTT server, its listener, and a link to the queue that can inject faults.
 type server struct {
 	mqtt.Server
 	*cluster
@@ -56,12 +56,12 @@ type server struct {
 	sockets  []net.Conn
 	dead     bool
 	cut      bool
-	held     []func()              // commands, while the link is cut
-	fails    func(mq.Command) bool // optional
-	crashIn  int                   // commands, if positive
-	previous bool                  // whether the cluster has servers of the previous release
-	bytes    int                   // of all commands so far
-	blocked  chan struct{}         // nil unless publishers are
+	held     []func()              // commands held back while the link is cut
+	fails    func(mq.Command) bool // if not nil, selects the commands that fail
+	crashIn  int                   // if positive, the server crashes at this many commands from now
+	previous bool                  // whether the cluster includes servers from the previous release
+	bytes    int                   // total size of all commands so far
+	blocked  chan struct{}         // non-nil while publishers are blocked
 }
 
 func (c *cluster) start() *server { return c.startWith(budget.New(budget.DefaultMemory)) }
@@ -93,7 +93,7 @@ func (s *server) Accept() (net.Conn, error) {
 func (s *server) Close() error   { close(s.closed); return nil }
 func (s *server) Addr() net.Addr { return nil }
 
-// set changes fields of the server, once it is idle.
+// set waits until the server is idle, and then calls change with its lock held.
 func (s *server) set(change func()) {
 	synctest.Wait()
 	s.mu.Lock()
@@ -122,7 +122,7 @@ func (s *server) Do(c mq.Command, done func([]byte, error)) {
 	require.NoError(s, err)
 	commands := []mq.Command{c}
 	if fenced, ok := c.(mq.Fenced); ok {
-		require.False(s, s.previous, "the previous release doesn't know this command")
+		require.False(s, s.previous, "a command that the previous release does not support must not be sent")
 		commands = fenced.Batch.Commands()
 	}
 	if s.crashIn--; s.crashIn == 0 {
@@ -145,8 +145,8 @@ func (s *server) die() {
 	}
 }
 
-func (s *server) crash()  { s.set(s.die) }
-func (s *server) cutOff() { s.set(func() { s.cut = true }) }
+func (s *server) crash()     { s.set(s.die) }
+func (s *server) partition() { s.set(func() { s.cut = true }) }
 
 func (s *server) reconnect() {
 	s.set(func() {
@@ -157,12 +157,12 @@ func (s *server) reconnect() {
 	})
 }
 
-// failing makes commands of a type fail without an answer.
+// failing makes every command of type C fail without being applied.
 func failing[C mq.Command](s *server) {
 	s.set(func() { s.fails = func(c mq.Command) bool { _, is := c.(C); return is } })
 }
 
-// apply applies a command as an AMQP client could.
+// apply applies a command directly to the queue, as an AMQP client could.
 func (c *cluster) apply(command mq.Command) {
 	c.queue.Do(command, func(answer []byte, _ error) { require.Zero(c, answer[0], "%s", answer) })
 	synctest.Wait()
@@ -193,14 +193,14 @@ func (s *server) dial() net.Conn {
 	return ours
 }
 
-// peer is a client with assertions.
+// peer is a client with assertion helpers.
 type peer struct {
 	*client
 	t       *testing.T
 	present bool
 }
 
-// greet sends a CONNECT packet.
+// greet opens a connection and sends a CONNECT packet, without waiting for the CONNACK.
 func (s *server) greet(h hello) *peer {
 	p := &peer{client: newClient(s.dial(), h), t: s.T}
 	go p.listen()
@@ -225,7 +225,7 @@ func (s *server) subscriber(h hello, filter string, qos byte) *peer {
 	return p
 }
 
-// publish publishes messages with a new client, and requires that they are accepted.
+// publish publishes messages from a new client, and checks that they are accepted.
 func (s *server) publish(messages ...message) {
 	s.Helper()
 	p := s.connect(hello{clean: true, v3: messages[0].properties == ""})
@@ -241,7 +241,7 @@ func (s *server) publish(messages ...message) {
 
 func persistent(name string) hello { return hello{client: name, properties: sessionExpiry(3600)} }
 
-// arrived returns the packets that come without time passing.
+// arrived returns the packets that arrive without advancing virtual time.
 func (p *peer) arrived() (all []packet) {
 	for synctest.Wait(); len(p.packets) > 0; synctest.Wait() {
 		for len(p.packets) > 0 {
@@ -251,18 +251,18 @@ func (p *peer) arrived() (all []packet) {
 	return all
 }
 
-// drain is like arrived, but answers the packets.
+// drain is like arrived, but also acknowledges the packets.
 func (p *peer) drain() (all []packet) {
 	for more := p.arrived(); len(more) > 0; more = p.arrived() {
 		for _, packet := range more {
-			p.answer(packet)
+			p.respond(packet)
 		}
 		all = append(all, more...)
 	}
 	return all
 }
 
-// sees requires that exactly these packets have come. It doesn't answer them.
+// sees checks that exactly the given packets have arrived, without acknowledging them.
 func (p *peer) sees(want ...string) []packet {
 	p.t.Helper()
 	all := p.arrived()
@@ -270,7 +270,7 @@ func (p *peer) sees(want ...string) []packet {
 	return all
 }
 
-// gets is like sees, but answers the packets.
+// gets is like sees, but also acknowledges the packets.
 func (p *peer) gets(want ...string) {
 	p.t.Helper()
 	require.Equal(p.t, want, texts(p.drain()))

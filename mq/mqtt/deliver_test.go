@@ -14,12 +14,13 @@ import (
 
 var task = message{topic: "t", payload: "x", qos: 2}
 
-// The connection ends while the server asks the queue for messages.
-func TestShortVisitLeavesMessages(t *testing.T) {
+// If a connection closes while the server is fetching messages for it, the messages must remain
+// available.
+func TestDisconnectDuringFetchKeepsMessages(t *testing.T) {
 	for _, filter := range []string{"t", "$share/g/t"} {
 		simulate(t, func(c *cluster) {
 			p := c.a.subscriber(persistent("p"), filter, 1)
-			c.a.cutOff()
+			c.a.partition()
 			c.b.publish(task)
 			p.drop()
 			c.a.reconnect()
@@ -31,7 +32,7 @@ func TestShortVisitLeavesMessages(t *testing.T) {
 func TestMaximumPacketSize(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		p := c.a.subscriber(hello{properties: maximumPacketSize(100)}, "t", 1)
-		for _, n := range []int{93, 92} { // the rest of the packet has 8 bytes
+		for _, n := range []int{93, 92} { // the rest of the packet takes 8 bytes
 			c.a.publish(message{topic: "t", payload: strings.Repeat("x", n), qos: 1})
 		}
 		require.Len(t, p.sees("t xxxxxxxxxxxxxxxxxxxx QoS1")[0].payload, 92)
@@ -48,12 +49,12 @@ func TestReceiveMaximum(t *testing.T) {
 		p.drop()
 		c.a.publish(task)
 		p = c.a.connect(h)
-		p.answer(p.sees("t x QoS1")[0])
+		p.respond(p.sees("t x QoS1")[0])
 		p.sees("t x QoS1")
 	})
 }
 
-func TestQoS0NeverComesTwice(t *testing.T) {
+func TestQoS0IsDeliveredAtMostOnce(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		p := c.a.subscriber(persistent("p"), "t", 0)
 		failing[mq.Acknowledge](c.a)
@@ -63,7 +64,7 @@ func TestQoS0NeverComesTwice(t *testing.T) {
 	})
 }
 
-func TestSentMessageIsSentAgain(t *testing.T) {
+func TestInFlightMessageIsResentAfterExpiryOrUnsubscribe(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		p := c.a.subscriber(persistent("p"), "t", 2)
 		c.a.publish(message{topic: "t", payload: "expires", qos: 2, properties: messageExpiry(2)}, task)
@@ -74,8 +75,8 @@ func TestSentMessageIsSentAgain(t *testing.T) {
 		time.Sleep(time.Minute)
 		p = c.b.connect(persistent("p"))
 		p.sees("t expires QoS2 dup", "t x QoS2 dup")
-		p.answer(first[0])
-		p.answer(first[1])
+		p.respond(first[0])
+		p.respond(first[1])
 		p.gets("PUBREL", "PUBREL")
 		c.a.connect(persistent("p")).sees()
 		p.sees("DISCONNECT 8e", "closed")
@@ -107,7 +108,7 @@ func TestSharedSubscriptionEndsWithItsLastSession(t *testing.T) {
 	})
 }
 
-func TestSubscriptionsCostTheSame(t *testing.T) {
+func TestSubscribeCostIsIndependentOfSessionSize(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		p := c.a.connect(persistent("p"))
 		bytesFor := func(from, to int) (bytes int) {
@@ -129,8 +130,9 @@ func TestSubscriptionsCostTheSame(t *testing.T) {
 	})
 }
 
-// A message from MQTT has its topic in a header, which stays when its routing key changes.
-func TestRoutingKeyIsTheTopic(t *testing.T) {
+// A message published over MQTT stores its topic in a header, which becomes stale if the message
+// is rerouted. Subscribers must see the current routing key as the topic.
+func TestReroutedMessageUsesRoutingKeyAsTopic(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		p := c.a.subscriber(hello{}, "out/#", 1)
 		shared := c.b.subscriber(hello{}, "$share/g/out/#", 1)

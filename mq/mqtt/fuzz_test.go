@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// FuzzPackets: whatever clients send, reading it ends with a packet or an error. What was read can be
-// written, and a message survives the queue.
+// FuzzPackets checks that decoding any input returns a packet or an error. A decoded PUBLISH must
+// survive re-encoding, and conversion to and from a queue message.
 func FuzzPackets(f *testing.F) {
 	will := &packets.Connect{
 		ProtocolName: "MQTT", ProtocolVersion: 5, ClientID: "c", Properties: &packets.Properties{},

@@ -23,7 +23,7 @@ func filters(prefix string, count int) *paho.Subscribe {
 	return s
 }
 
-// TestLimits: the server refuses a request beyond a limit, and goes on.
+// The server rejects a request that exceeds a limit, and continues to serve other clients.
 func TestLimits(t *testing.T) {
 	address, forever := start(t, broker.NewMemory()), uint32(math.MaxUint32)
 	other, _, got := connect5(t, address, &paho.Connect{ClientID: strings.Repeat("x", math.MaxUint16), Properties: &paho.ConnectProperties{SessionExpiryInterval: &forever}})
@@ -54,7 +54,7 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-func TestLimitOfSubscriptions(t *testing.T) {
+func TestSubscriptionLimit(t *testing.T) {
 	testflags.OnlySlow(t)
 	c, _, _ := connect5(t, start(t, broker.NewMemory()), &paho.Connect{ClientID: "many", CleanStart: true})
 	for part := range 100 {

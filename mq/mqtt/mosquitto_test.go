@@ -19,8 +19,8 @@ import (
 )
 
 // TestAgainstMosquitto sends random sequences of operations to our server and to Mosquitto, and
-// compares the answers. docs/server/mqtt.md and doc.go list the intended differences.
-// sequence_test.go avoids them, or this file removes them from the answers.
+// compares the responses. The intended differences are listed in docs/server/mqtt.md and doc.go.
+// Each is either avoided by sequence_test.go or filtered out of the responses in this file.
 func TestAgainstMosquitto(t *testing.T) {
 	reference := startMosquitto(t)
 	seeds, err := testflags.Chosen(20)
@@ -44,9 +44,9 @@ func TestAgainstMosquitto(t *testing.T) {
 type target interface {
 	// connectTo returns a connection to the first or second server.
 	connectTo(second bool) net.Conn
-	// hangUp closes a connection so that the client notices when the broker has done so too.
+	// hangUp closes a connection in a way that lets the client see the broker close its end.
 	hangUp(c *client)
-	// collect returns what a client has got, once the broker has handled what it has sent.
+	// collect waits until the broker has processed the client's packets, and returns the responses.
 	collect(c *client) []packet
 }
 
@@ -61,7 +61,7 @@ func (c *cluster) collect(client *client) []packet {
 // mosquitto is the path of the broker's socket.
 type mosquitto string
 
-// startMosquitto starts a broker without the limits at which it drops messages.
+// startMosquitto starts Mosquitto, configured so that its limits never cause it to drop messages.
 func startMosquitto(t *testing.T) mosquitto {
 	program := os.Getenv("MOSQUITTO")
 	if program == "" {
@@ -83,11 +83,11 @@ log_type none
 	command := exec.CommandContext(t.Context(), program, "-c", configuration)
 	command.Stderr = t.Output()
 	require.NoError(t, command.Start())
-	t.Cleanup(func() { _ = command.Wait() }) // the context has killed it
+	t.Cleanup(func() { _ = command.Wait() }) // the context has already killed the process
 	require.Eventually(t, func() bool {
 		conn, err := net.Dial("unix", socket)
 		return err == nil && conn.Close() == nil
-	}, patience, 10*time.Millisecond)
+	}, waitTimeout, 10*time.Millisecond)
 	return mosquitto(socket)
 }
 
@@ -102,7 +102,8 @@ func (m mosquitto) connectTo(bool) net.Conn {
 
 func (m mosquitto) hangUp(c *client) { _ = c.Conn.(*net.UnixConn).CloseWrite() }
 
-// collect relies on Mosquitto's single thread, which answers a PINGREQ after all earlier packets.
+// collect relies on Mosquitto being single-threaded, so that it responds to a PINGREQ only after
+// processing all earlier packets.
 func (m mosquitto) collect(c *client) (all []packet) {
 	c.send(pingreq<<4, "")
 	for p := range c.packets {
@@ -116,17 +117,17 @@ func (m mosquitto) collect(c *client) (all []packet) {
 	return all
 }
 
-// actor is a client of a sequence, with all its connections.
+// actor plays one of a sequence's clients, across all of that client's connections.
 type actor struct {
-	*client  // nil without a connection
+	*client  // nil while disconnected
 	target   target
-	holds    byte     // the type of packet that it doesn't answer, or zero
-	held     []packet // not answered yet
+	holds    byte     // the packet type that it does not acknowledge, or zero
+	held     []packet // packets not yet acknowledged
 	payloads map[int]string
-	seen     []packet // in the current step
+	seen     []packet // packets received during the current step
 }
 
-// exchange takes and answers packets, and reports whether there were any.
+// exchange records and acknowledges packets, and reports whether there were any.
 func (a *actor) exchange(packets []packet) bool {
 	for _, p := range packets {
 		switch {
@@ -142,7 +143,7 @@ func (a *actor) exchange(packets []packet) bool {
 		if p.kind == a.holds {
 			a.held = append(a.held, p)
 		} else if p.kind != pubrec && a.client != nil { // the sequence sends PUBREL
-			a.answer(p)
+			a.respond(p)
 		}
 	}
 	return len(packets) > 0
@@ -150,7 +151,7 @@ func (a *actor) exchange(packets []packet) bool {
 
 func (a *actor) settle() bool { return a.client != nil && a.exchange(a.target.collect(a.client)) }
 
-// play returns a line for each step, with the answers.
+// play runs a sequence against a broker, and returns a description of each step and its responses.
 func play(s *sequence, broker target) (lines []string) {
 	actors := make([]*actor, len(s.clients))
 	for i := range actors {
@@ -189,9 +190,9 @@ func play(s *sequence, broker target) (lines []string) {
 	return lines
 }
 
-// summary describes packets without what the specification leaves to the server: packet
-// identifiers, the order of retained messages and between different exchanges, the member
-// of a shared subscription, and whether overlapping subscriptions get one copy or several.
+// summary describes packets, omitting the details that the specification leaves to the server:
+// packet identifiers, the order of retained messages and of different QoS exchanges, which member
+// of a shared subscription is chosen, and whether overlapping subscriptions receive one copy or many.
 func summary(seen []packet, overlaps bool) (own, shared []string) {
 	var messages []packet
 	for _, p := range seen {
@@ -207,7 +208,7 @@ func summary(seen []packet, overlaps bool) (own, shared []string) {
 			own = append(own, "PUBREC")
 		case p.kind == pubcomp && p.codes == "\x92": // Mosquitto doesn't report an unknown identifier
 			own = append(own, "PUBCOMP")
-		case p.kind == disconnect: // versions of Mosquitto differ in whether they send it
+		case p.kind == disconnect: // only some Mosquitto versions send DISCONNECT
 		case p.kind == pubrel && strings.HasPrefix(p.payload, "task"):
 		case p.kind == pubrel:
 			if release := "PUBREL " + p.payload; !slices.Contains(own, release) {

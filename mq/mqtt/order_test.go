@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPublishWaitsForAnEarlierSubscribe(t *testing.T) {
+func TestPublishWaitsForEarlierSubscribe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &session{pipeline: pipeline{gateway: new(gateway)}}
 		subscriber, publisher := &connection{session: s}, &connection{session: s, in: new(bufio.Reader)}
@@ -24,7 +24,7 @@ func TestPublishWaitsForAnEarlierSubscribe(t *testing.T) {
 		require.Equal(t, time.Microsecond, publish())
 
 		subscriber.keepOrder(new(packets.Subscribe))
-		require.Equal(t, 50*time.Millisecond, publish(), "the subscriber is stuck")
+		require.Equal(t, 50*time.Millisecond, publish(), "a publish must stop waiting for a stalled subscriber")
 		require.Zero(t, publish())
 	})
 }

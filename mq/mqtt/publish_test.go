@@ -11,7 +11,7 @@ import (
 	"quorumlab/mq"
 )
 
-func TestRefusedMessageIsNotAcknowledged(t *testing.T) {
+func TestRejectedMessageIsNotAcknowledged(t *testing.T) {
 	for qos, refusal := range map[byte]string{1: "PUBACK 97", 2: "PUBREC 97"} {
 		simulate(t, func(c *cluster) {
 			reader := c.a.subscriber(hello{}, "#", 0)
@@ -23,7 +23,7 @@ func TestRefusedMessageIsNotAcknowledged(t *testing.T) {
 			old.sees("closed")
 
 			p := c.a.connect(hello{})
-			c.a.cutOff() // so that the second message is sent before the first is refused
+			c.a.partition() // ensures that the second message is sent before the first is rejected
 			p.publish(refused)
 			p.publish(message{topic: "u", payload: "x", qos: qos})
 			c.a.reconnect()
@@ -68,7 +68,7 @@ func TestNothingIsAcknowledgedBeforeItIsStored(t *testing.T) {
 	})
 }
 
-func TestLongRetainedMessage(t *testing.T) {
+func TestLargeRetainedMessage(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		long := message{topic: "t", payload: strings.Repeat("x", 13<<20), qos: 1, retain: true}
 		c.b.set(func() { c.b.previous = true })
@@ -90,7 +90,8 @@ func TestRetainedMessageExpires(t *testing.T) {
 	})
 }
 
-// TestExactlyOnce crashes a server before each of its commands in turn. The clients go on at the other.
+// TestExactlyOnce crashes a server before each of its commands in turn. The clients then continue
+// on the other server, and each QoS 2 message must be delivered exactly once.
 func TestExactlyOnce(t *testing.T) {
 	for _, filter := range []string{"t", "$share/g/t"} {
 		for crashIn, crashed := 1, true; crashed; crashIn++ {

@@ -10,18 +10,21 @@ import (
 	"quorumlab/internal/server/budget"
 )
 
-func TestSubscribersShareARetainedMessage(t *testing.T) {
+func TestRetainedMessageIsNotCopiedPerSubscriber(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		payload := strings.Repeat("x", 100_000)
 		c.a.publish(message{topic: "t", payload: payload, qos: 1, retain: true})
 		for qos := range byte(3) {
 			require.Len(t, c.b.subscriber(hello{}, "t", qos).arrived(), 1)
 		}
-		c.b.set(func() { require.Less(t, c.b.bytes, len(payload), "bytes of all commands") })
+		c.b.set(func() {
+			require.Less(t, c.b.bytes, len(payload), "the commands must not contain a copy of the payload")
+		})
 	})
 }
 
-// With little memory, the server reads the retained messages in several pages, and asks twice for a long one.
+// With little memory, the server reads retained messages in multiple pages, and needs a second
+// request for a large message.
 func TestRetainedMessagesWithLittleMemory(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		const topics = 30
@@ -32,6 +35,6 @@ func TestRetainedMessagesWithLittleMemory(t *testing.T) {
 		p := s.subscriber(persistent("p"), "#", 1)
 		require.Len(t, p.arrived(), topics)
 		p.drop()
-		require.Len(t, s.connect(persistent("p")).arrived(), topics, "they were not acknowledged")
+		require.Len(t, s.connect(persistent("p")).arrived(), topics, "unacknowledged retained messages must be resent")
 	})
 }

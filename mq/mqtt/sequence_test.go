@@ -7,13 +7,14 @@ import (
 	"strings"
 )
 
-// sequence is a random list of steps for a few clients. It doesn't depend on any answers.
+// sequence is a random list of steps for a few clients. It is generated in advance, independently
+// of any responses.
 type sequence struct {
 	*rand.Rand
-	prefix  string // of topics and clients, so that sequences can share a broker
-	clients []*profile
+	prefix  string // prefix for topics and client IDs, so that sequences can share a broker
+	clients []*clientModel
 	steps   []step
-	backlog bool // a shared subscription may have messages for a client that is away
+	backlog bool // a shared subscription may have messages for an offline client
 }
 
 type step struct {
@@ -23,18 +24,18 @@ type step struct {
 	do       func(a *actor)
 }
 
-// profile is what the sequence knows about a client.
-type profile struct {
+// clientModel is the generator's model of a client.
+type clientModel struct {
 	index    int
 	v3       bool
-	overlaps bool // several of its filters may match a topic
-	flags    byte // No Local and Retain As Published, which Mosquitto never changes
-	begun    int  // exchanges, see release
+	overlaps bool // more than one of its filters may match a topic
+	flags    byte // No Local and Retain As Published; fixed, because Mosquitto never updates them
+	begun    int  // number of QoS 2 exchanges started by release
 	window   int  // its Receive Maximum, or zero
 
 	online, keeps bool // keeps: the session outlives the connection
-	delays        bool // its will has a delay, which makes Mosquitto drop it at a Clean Start
-	limited       bool // the connection has the Receive Maximum
+	delays        bool // its will has a delay, so Mosquitto would drop the will on a Clean Start
+	limited       bool // the current connection has a Receive Maximum
 	will          bool
 	holds         bool
 	groups        []string // its shared subscriptions
@@ -42,7 +43,7 @@ type profile struct {
 
 const stepsPerSequence = 40
 
-// An hour never passes in a sequence.
+// hour is an interval, in seconds, that never elapses during a sequence.
 const hour = 3600
 
 var (
@@ -51,14 +52,14 @@ var (
 	otherFilters    = []string{"#", "+", "a/#", "+/b", "a/b", "+/+", "a/b/#", "a/"}
 )
 
-// isTask reports whether a topic is one for shared subscriptions. No other filter matches it.
+// isTask reports whether a topic is reserved for shared subscriptions. No other filter matches such a topic.
 func isTask(topic string) bool { return strings.HasPrefix(topic, "tasks") }
 
 func oneOf[T any](s *sequence, all ...T) T { return all[s.IntN(len(all))] }
 func (s *sequence) oneIn(n int) bool       { return s.IntN(n) == 0 }
 
-// perhaps returns a property for one in n packets of version 5.
-func (s *sequence) perhaps(c *profile, n int, property string) string {
+// perhaps returns property with probability 1/n for an MQTT 5 client, and otherwise returns "".
+func (s *sequence) perhaps(c *clientModel, n int, property string) string {
 	if c.v3 || !s.oneIn(n) {
 		return ""
 	}
@@ -68,13 +69,13 @@ func (s *sequence) perhaps(c *profile, n int, property string) string {
 func newSequence(seed uint64) *sequence {
 	s := &sequence{Rand: rand.New(rand.NewPCG(seed, 0)), prefix: fmt.Sprintf("s%06d/", seed)}
 	for i := range 2 + s.IntN(2) {
-		c := &profile{index: i, v3: s.oneIn(3), overlaps: s.oneIn(3), flags: bit(s.oneIn(4), 2) | bit(s.oneIn(3), 3)}
+		c := &clientModel{index: i, v3: s.oneIn(3), overlaps: s.oneIn(3), flags: bit(s.oneIn(4), 2) | bit(s.oneIn(3), 3)}
 		if !c.v3 && !c.overlaps {
 			c.window = oneOf(s, 0, 0, 1, 3)
 		}
 		s.clients = append(s.clients, c)
 	}
-	operations := []func(*profile){
+	operations := []func(*clientModel){
 		s.publish, s.publish, s.publish, s.publish, s.publish, s.publish, s.subscribe, s.subscribe, s.subscribe, s.subscribe,
 		s.connect, s.leave, s.leave, s.unsubscribe, s.hold, s.hold, s.release, s.misbehave,
 	}
@@ -88,17 +89,17 @@ func newSequence(seed uint64) *sequence {
 			s.connect(c)
 		}
 	}
-	for _, c := range s.clients { // shows what the sessions still have
+	for _, c := range s.clients { // reconnect to reveal the remaining session state
 		s.connectWith(c, false)
 	}
 	return s
 }
 
-func (s *sequence) add(c *profile, do func(a *actor), format string, arguments ...any) {
+func (s *sequence) add(c *clientModel, do func(a *actor), format string, arguments ...any) {
 	s.steps = append(s.steps, step{client: c.index, text: fmt.Sprintf(format, arguments...), do: do})
 }
 
-func (s *sequence) message(c *profile) message {
+func (s *sequence) message(c *clientModel) message {
 	return message{
 		topic: s.prefix + oneOf(s, topics...), payload: fmt.Sprint("m", len(s.steps)), qos: byte(s.IntN(3)), retain: s.oneIn(3),
 		properties: s.perhaps(c, 4, messageExpiry(hour)) + s.perhaps(c, 6, "\x01\x01\x03"+text("text/plain")) +
@@ -106,9 +107,9 @@ func (s *sequence) message(c *profile) message {
 	}
 }
 
-func (s *sequence) connect(c *profile) { s.connectWith(c, s.oneIn(4) && !c.delays) }
+func (s *sequence) connect(c *clientModel) { s.connectWith(c, s.oneIn(4) && !c.delays) }
 
-func (s *sequence) connectWith(c *profile, clean bool) {
+func (s *sequence) connectWith(c *clientModel, clean bool) {
 	if c.online && (c.will || !c.keeps && !clean) { // Mosquitto would drop the will, or keep the session
 		s.leave(c)
 	}
@@ -137,7 +138,7 @@ func (s *sequence) connectWith(c *profile, clean bool) {
 		next := newClient(a.target.connectTo(second), h)
 		go next.listen()
 		answer := <-next.packets
-		a.holds = publish // the old connection no longer answers
+		a.holds = publish // the old connection stops acknowledging messages
 		a.settle()
 		a.client, a.holds, a.held = next, 0, nil
 		a.exchange([]packet{answer})
@@ -145,15 +146,15 @@ func (s *sequence) connectWith(c *profile, clean bool) {
 	s.steps[len(s.steps)-1].connects = true
 }
 
-func (c *profile) disconnected() {
+func (c *clientModel) disconnected() {
 	if c.online = false; !c.keeps {
 		c.groups = nil
 	}
 }
 
-func (s *sequence) leave(c *profile) {
+func (s *sequence) leave(c *clientModel) {
 	body := s.perhaps(c, 2, oneOf(s, "\x00", "\x04", "\x00\x05"+sessionExpiry(0), "\x00\x05"+sessionExpiry(2*hour)))
-	if s.oneIn(2) || c.will && !c.keeps && len(body) > 1 { // Mosquitto drops the will after a faulty DISCONNECT
+	if s.oneIn(2) || c.will && !c.keeps && len(body) > 1 { // Mosquitto drops the will after an invalid DISCONNECT
 		s.add(c, func(a *actor) { a.target.hangUp(a.client) }, "drops the connection")
 	} else {
 		s.add(c, func(a *actor) { a.send(disconnect<<4, body) }, "disconnects: %q", body)
@@ -162,7 +163,7 @@ func (s *sequence) leave(c *profile) {
 	c.disconnected()
 }
 
-func (s *sequence) publish(c *profile) {
+func (s *sequence) publish(c *clientModel) {
 	m := s.message(c)
 	if m.retain && s.oneIn(4) {
 		m.payload, m.qos = "", 0
@@ -175,8 +176,9 @@ func (s *sequence) publish(c *profile) {
 	s.send(c, m)
 }
 
-// send releases a message with QoS 2 in the same step, because Mosquitto forwards it only then.
-func (s *sequence) send(c *profile, m message) {
+// send publishes a message. For QoS 2, it sends PUBREL in the same step, because Mosquitto does not
+// forward the message until then.
+func (s *sequence) send(c *clientModel, m message) {
 	m.id = 1000 + s.IntN(3)
 	repeat := m
 	repeat.dup = m.qos == 2 && s.oneIn(3)
@@ -191,10 +193,11 @@ func (s *sequence) send(c *profile, m message) {
 	}, "publishes %+q repeated=%t", fmt.Sprint(m), repeat.dup)
 }
 
-// release sends the packets of QoS 2 in any order and across connections. No client gets the message.
-func (s *sequence) release(c *profile) {
+// release sends QoS 2 PUBLISH and PUBREL packets in any order, even across connections. No client
+// subscribes to the topic.
+func (s *sequence) release(c *clientModel) {
 	m := message{topic: "void", qos: 2, id: 2000 + s.IntN(2), dup: s.oneIn(2)}
-	if s.oneIn(2) && c.begun < 2 { // Mosquitto closes the connection at the third copy
+	if s.oneIn(2) && c.begun < 2 { // Mosquitto closes the connection on the third duplicate
 		c.begun++
 		s.add(c, func(a *actor) { a.publish(m) }, "begins exchange %d", m.id)
 	} else {
@@ -202,8 +205,8 @@ func (s *sequence) release(c *profile) {
 	}
 }
 
-func (s *sequence) filter(c *profile) string {
-	if s.oneIn(3) { // not its own will, which Mosquitto sends to the connection that is ending
+func (s *sequence) filter(c *clientModel) string {
+	if s.oneIn(3) { // avoid the client's own will, which Mosquitto sends to the closing connection
 		return fmt.Sprint("will", s.prefix, (c.index+1)%len(s.clients))
 	}
 	if c.overlaps && s.oneIn(2) {
@@ -212,7 +215,7 @@ func (s *sequence) filter(c *profile) string {
 	return s.prefix + oneOf(s, disjointFilters...)
 }
 
-func (s *sequence) subscribe(c *profile) {
+func (s *sequence) subscribe(c *clientModel) {
 	filter, options, id := s.filter(c), byte(s.IntN(3)), s.perhaps(c, 2, subscriptionID(1+len(s.steps)*100))
 	if !c.v3 {
 		options |= c.flags | oneOf[byte](s, 0, 0, 1, 2)<<4
@@ -223,7 +226,7 @@ func (s *sequence) subscribe(c *profile) {
 	s.add(c, func(a *actor) { a.subscribe(filter, options, id) }, "subscribes to %s: %06b %q", filter, options, id)
 }
 
-func (s *sequence) unsubscribe(c *profile) {
+func (s *sequence) unsubscribe(c *clientModel) {
 	filter := s.filter(c)
 	if len(c.groups) > 0 && s.oneIn(2) {
 		filter, c.groups = c.groups[0], c.groups[1:]
@@ -231,9 +234,9 @@ func (s *sequence) unsubscribe(c *profile) {
 	s.add(c, func(a *actor) { a.unsubscribe(filter) }, "unsubscribes from %s", filter)
 }
 
-// hold makes a client stop acknowledging, or go on.
-func (s *sequence) hold(c *profile) {
-	if c.limited || c.overlaps { // in Mosquitto, QoS 0 would overtake the others, or some copies stay behind
+// hold makes a client stop or resume acknowledging packets.
+func (s *sequence) hold(c *clientModel) {
+	if c.limited || c.overlaps { // Mosquitto would reorder QoS 0 messages or withhold some copies
 		return
 	}
 	if c.holds = !c.holds; c.holds {
@@ -243,14 +246,14 @@ func (s *sequence) hold(c *profile) {
 	}
 	s.add(c, func(a *actor) {
 		for _, p := range a.held {
-			a.answer(p)
+			a.respond(p)
 		}
 		a.holds, a.held = 0, nil
 	}, "answers again")
 }
 
 // join subscribes to a shared subscription. All members of a group have the same QoS.
-func (s *sequence) join(c *profile) {
+func (s *sequence) join(c *clientModel) {
 	qos := byte(s.IntN(3))
 	filter := fmt.Sprintf("$share/qos%d/tasks%s%c", qos, s.prefix, "t+#"[qos]) // Mosquitto confuses groups with the same filter
 	if s.backlog && !s.allReady() {
@@ -262,15 +265,16 @@ func (s *sequence) join(c *profile) {
 	s.add(c, func(a *actor) { a.subscribe(filter, qos) }, "subscribes to %s", filter)
 }
 
-// allReady reports whether every member of a shared subscription takes messages at once.
+// allReady reports whether every member of a shared subscription is online and acknowledging messages.
 func (s *sequence) allReady() bool {
-	return !slices.ContainsFunc(s.clients, func(c *profile) bool { return len(c.groups) > 0 && (!c.online || c.holds) })
+	return !slices.ContainsFunc(s.clients, func(c *clientModel) bool { return len(c.groups) > 0 && (!c.online || c.holds) })
 }
 
-// publishTask publishes for the shared subscriptions, unless the choice of the member would show.
-// It retains nothing, because Mosquitto 2.0.11 would send that to new members.
-func (s *sequence) publishTask(c *profile) {
-	members := slices.DeleteFunc(slices.Clone(s.clients), func(c *profile) bool { return len(c.groups) == 0 })
+// publishTask publishes to the shared subscriptions, unless the result would depend on which member
+// the broker chooses. The message is never retained, because Mosquitto 2.0.11 would then send it
+// to new members.
+func (s *sequence) publishTask(c *clientModel) {
+	members := slices.DeleteFunc(slices.Clone(s.clients), func(c *clientModel) bool { return len(c.groups) == 0 })
 	if !s.allReady() && (len(members) > 1 || members[0].online) {
 		return
 	}
@@ -278,8 +282,8 @@ func (s *sequence) publishTask(c *profile) {
 	s.send(c, message{topic: "tasks" + s.prefix + "t", payload: fmt.Sprint("task", len(s.steps)), qos: byte(s.IntN(3))})
 }
 
-// misbehave breaks the protocol, so that the server has to close the connection.
-func (s *sequence) misbehave(c *profile) {
+// misbehave violates the protocol, so that the server must close the connection.
+func (s *sequence) misbehave(c *clientModel) {
 	type mistake struct {
 		text string
 		do   func(a *actor)
@@ -293,7 +297,7 @@ func (s *sequence) misbehave(c *profile) {
 		{"subscribes with QoS 3", func(a *actor) { a.subscribe("a", 3) }},
 		{"subscribes with wrong flags", func(a *actor) { a.send(subscribe<<4, two(1)+a.properties("")+text("a")+"\x00") }},
 		{"unsubscribes from a bad filter", func(a *actor) { a.unsubscribe("a+") }},
-		// Only version 5 has these.
+		// The remaining violations exist only in MQTT 5.
 		{"uses the topic alias 0", func(a *actor) { a.publish(message{topic: "a", properties: topicAlias(0)}) }},
 		{"uses an unknown topic alias", func(a *actor) { a.publish(message{properties: topicAlias(2)}) }},
 		{"uses the subscription identifier 0", func(a *actor) { a.subscribe("a", 0, subscriptionID(0)) }},

@@ -18,23 +18,23 @@ import (
 	"quorumlab/mq/mqtt"
 )
 
-const patience = 20 * time.Second
+const waitTimeout = 20 * time.Second
 
-// start serves a queue and returns the address.
+// start starts a server for q, and returns its address.
 func start(t *testing.T, q mqtt.Queue) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	s := &mqtt.Server{Queue: q, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}
 	go s.Serve(l)
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
 		assert.NoError(t, s.Shutdown(ctx))
 	})
 	return l.Addr().String()
 }
 
-// client3 is a client of MQTT 3.1.1.
+// client3 is an MQTT 3.1.1 client.
 type client3 struct {
 	paho3.Client
 	got chan paho3.Message
@@ -52,7 +52,7 @@ func connect3(t *testing.T, address, name string, clean bool) client3 {
 
 func (c client3) do(t *testing.T, token paho3.Token) {
 	t.Helper()
-	require.True(t, token.WaitTimeout(patience), "no answer")
+	require.True(t, token.WaitTimeout(waitTimeout), "timed out waiting for a response")
 	require.NoError(t, token.Error())
 }
 
@@ -61,8 +61,8 @@ func (c client3) next(t *testing.T) paho3.Message {
 	select {
 	case m := <-c.got:
 		return m
-	case <-time.After(patience):
-		require.Fail(t, "no message")
+	case <-time.After(waitTimeout):
+		require.Fail(t, "timed out waiting for a message")
 		return nil
 	}
 }
@@ -90,13 +90,14 @@ func TestEachQoS(t *testing.T) {
 	assert.Equal(t, "end", subscriber.next(t).Topic())
 }
 
-// TestSession: a client gets what was published while it was away, also from another server.
-func TestSession(t *testing.T) {
+// A client with a persistent session receives the messages published while it was offline, even
+// if it reconnects to a different server.
+func TestPersistentSession(t *testing.T) {
 	q := broker.NewMemory()
 	address, other := start(t, q), start(t, q)
 	first := connect3(t, address, "sleeper", false)
 	first.do(t, first.Subscribe("a/#", 1, nil))
-	first.Disconnect(uint(patience.Milliseconds())) // returns as soon as the client has stopped
+	first.Disconnect(uint(waitTimeout.Milliseconds())) // returns as soon as the client has stopped
 
 	publisher := connect3(t, other, "publisher", true)
 	publisher.do(t, publisher.Publish("a/b", 2, false, "while away"))
@@ -105,8 +106,8 @@ func TestSession(t *testing.T) {
 	assert.Equal(t, "while away", string(m.Payload()))
 	assert.Equal(t, byte(1), m.Qos())
 
-	third := connect3(t, address, "sleeper", false) // ends the second connection
-	require.Eventually(t, func() bool { return !second.IsConnected() }, patience, time.Millisecond)
+	third := connect3(t, address, "sleeper", false) // takes over from the second connection
+	require.Eventually(t, func() bool { return !second.IsConnected() }, waitTimeout, time.Millisecond)
 	publisher.do(t, publisher.Publish("a", 1, false, "now"))
 	m = third.next(t)
 	if m.Duplicate() { // the acknowledgement was lost with the connection
@@ -121,8 +122,8 @@ func TestSession(t *testing.T) {
 	assert.Equal(t, "new", string(clean.next(t).Payload()))
 }
 
-// TestHastyClient: a client that breaks off while it connects can connect again.
-func TestHastyClient(t *testing.T) {
+// A client that resets its connection during CONNECT can connect again.
+func TestReconnectAfterAbortedConnect(t *testing.T) {
 	address := start(t, broker.NewMemory())
 	for range 20 {
 		conn, err := net.Dial("tcp", address)
@@ -135,7 +136,7 @@ func TestHastyClient(t *testing.T) {
 	connect3(t, address, "hasty", false)
 }
 
-func TestRetained(t *testing.T) {
+func TestRetainedMessages(t *testing.T) {
 	address := start(t, broker.NewMemory())
 	publisher := connect3(t, address, "publisher", true)
 	for _, topic := range []string{"s/1", "s/2", "$s/1"} {
@@ -151,10 +152,10 @@ func TestRetained(t *testing.T) {
 	publisher.do(t, publisher.Publish("s/3", 1, true, "live"))
 	m = c.next(t)
 	assert.Equal(t, "live", string(m.Payload()))
-	assert.False(t, m.Retained(), "the client had subscribed before")
+	assert.False(t, m.Retained(), "a message for an existing subscription must not be flagged as retained")
 }
 
-// connect5 connects a client of MQTT 5 that passes messages to a channel.
+// connect5 connects an MQTT 5 client that sends each received message to a channel.
 func connect5(t *testing.T, address string, p *paho.Connect) (*paho.Client, *paho.Connack, chan *paho.Publish) {
 	conn, err := net.Dial("tcp", address)
 	require.NoError(t, err)
@@ -176,13 +177,13 @@ func next5(t *testing.T, got chan *paho.Publish) *paho.Publish {
 	select {
 	case m := <-got:
 		return m
-	case <-time.After(patience):
-		require.Fail(t, "no message")
+	case <-time.After(waitTimeout):
+		require.Fail(t, "timed out waiting for a message")
 		return nil
 	}
 }
 
-func TestVersion5(t *testing.T) {
+func TestMQTT5OptionsAndProperties(t *testing.T) {
 	address := start(t, broker.NewMemory())
 	c, answer, got := connect5(t, address, &paho.Connect{CleanStart: true, KeepAlive: 60})
 	assert.NotEmpty(t, answer.Properties.AssignedClientID)
@@ -205,8 +206,8 @@ func TestVersion5(t *testing.T) {
 	publish("own", 1)
 	publish("a/b", 2)
 	m := next5(t, got)
-	assert.Equal(t, "a/b", m.Topic, "the client doesn't get its own message")
-	assert.True(t, m.Retain, "as published")
+	assert.Equal(t, "a/b", m.Topic, "No Local must suppress the client's own message")
+	assert.True(t, m.Retain, "Retain As Published must preserve the retain flag")
 	p := m.Properties
 	assert.Equal(t, 7, *p.SubscriptionIdentifier)
 	assert.Equal(t, "text/plain answer v", fmt.Sprint(p.ContentType, " ", p.ResponseTopic, " ", p.User.Get("k")))
@@ -214,7 +215,7 @@ func TestVersion5(t *testing.T) {
 	assert.LessOrEqual(t, *p.MessageExpiry, expiry)
 }
 
-// TestWill: a will is published if the connection breaks, but not if the client says goodbye.
+// A will is published if the connection breaks, but not if the client sends DISCONNECT.
 func TestWill(t *testing.T) {
 	address := start(t, broker.NewMemory())
 	c := connect3(t, address, "heir", true)
@@ -234,8 +235,8 @@ func TestWill(t *testing.T) {
 	assert.Equal(t, "gone", string(m.Payload()))
 }
 
-// TestShared: each message of a shared subscription goes to one of its clients.
-func TestShared(t *testing.T) {
+// Each message on a shared subscription is delivered to exactly one member.
+func TestSharedSubscription(t *testing.T) {
 	address := start(t, broker.NewMemory())
 	all := make(chan *paho.Publish, 100)
 	for i := range 2 {
@@ -256,12 +257,12 @@ func TestShared(t *testing.T) {
 	}
 	for range 20 {
 		m := next5(t, all)
-		assert.True(t, want[string(m.Payload)], "%s came twice", m.Payload)
+		assert.True(t, want[string(m.Payload)], "%s was delivered twice", m.Payload)
 		delete(want, string(m.Payload))
 	}
 }
 
-func TestRefusals(t *testing.T) {
+func TestPasswordAuthentication(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	s := &mqtt.Server{Queue: broker.NewMemory(), Users: map[string]string{"ann": "secret"}}
@@ -270,7 +271,7 @@ func TestRefusals(t *testing.T) {
 	for password, ok := range map[string]bool{"secret": true, "wrong": false} {
 		c := paho3.NewClient(paho3.NewClientOptions().AddBroker("tcp://" + l.Addr().String()).SetUsername("ann").SetPassword(password))
 		token := c.Connect()
-		require.True(t, token.WaitTimeout(patience))
+		require.True(t, token.WaitTimeout(waitTimeout))
 		assert.Equal(t, ok, token.Error() == nil, "%v", token.Error())
 		c.Disconnect(0)
 	}

@@ -33,7 +33,7 @@ func TestDelayedWill(t *testing.T) {
 	})
 }
 
-func TestShortestDisconnectDiscardsWill(t *testing.T) {
+func TestEmptyDisconnectDiscardsWill(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		heir, device := c.b.subscriber(hello{}, "status", 0), c.a.connect(withWill("gone", 0))
 		device.send(disconnect<<4, "")
@@ -42,7 +42,7 @@ func TestShortestDisconnectDiscardsWill(t *testing.T) {
 	})
 }
 
-func TestAnotherServerKeepsDeadlines(t *testing.T) {
+func TestWillDelayAndSessionExpirySurviveCrash(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		heir := c.b.subscriber(hello{}, "status", 0)
 		h := withWill("gone", 20)
@@ -87,12 +87,12 @@ func TestTakeOverFromDeadServer(t *testing.T) {
 	})
 }
 
-func TestTakeOverFromSlowServerSparesItsOtherClients(t *testing.T) {
+func TestTakeOverFromSlowServerKeepsOtherClients(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		c.noExits.Store(true)
 		other := c.a.subscriber(hello{}, "t", 1)
 		c.a.subscriber(persistent("p"), "u", 1)
-		c.a.cutOff()
+		c.a.partition()
 		p := c.b.greet(persistent("p"))
 		time.Sleep(3 * time.Second)
 		c.a.reconnect()
@@ -103,11 +103,12 @@ func TestTakeOverFromSlowServerSparesItsOtherClients(t *testing.T) {
 	})
 }
 
-// A server that was cut off sends its commands late.
-func TestLateCommandsChangeNothing(t *testing.T) {
+// Commands from a partitioned server may arrive after another server has taken over the session.
+// They must have no effect.
+func TestStaleCommandsAfterTakeOverAreIgnored(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		p := c.a.subscriber(persistent("p"), "t", 1)
-		c.a.cutOff()
+		c.a.partition()
 		p.unsubscribe("t")
 		p.drop()
 		c.b.subscriber(persistent("p"), "t", 1).drop()

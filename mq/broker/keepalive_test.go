@@ -14,7 +14,8 @@ import (
 	"quorumlab/mq/front"
 )
 
-// withGateway returns a server, and the command that renews a gateway.
+// withGateway starts a cluster and opens a gateway. It returns a server and the command that
+// renews the gateway.
 func withGateway(t *testing.T) (*broker.Server, mq.KeepAlive) {
 	testflags.OnlySlow(t)
 	s := newCluster(t, "raft", true).servers[1]
@@ -23,23 +24,23 @@ func withGateway(t *testing.T) (*broker.Server, mq.KeepAlive) {
 	return s, mq.KeepAlive{Gateway: opened.Gateway, Timeout: mq.MaxGatewayTimeout}
 }
 
-func TestKeepAliveOvertakesLongAnswers(t *testing.T) {
+func TestKeepAliveBypassesLargeResponses(t *testing.T) {
 	s, renew := withGateway(t)
 	require.NoError(t, front.Tell(s, mq.SetValue{Name: "v", Value: make([]byte, mq.MaxBatchAnswer)}))
 	begun := make(chan struct{})
 	begin := sync.OnceFunc(func() { close(begun) })
-	require.NoError(t, s.Inspect(func(*mq.Machine, broker.Status) { // so all are in one batch
+	require.NoError(t, s.Inspect(func(*mq.Machine, broker.Status) { // blocks the server, so that the commands form one batch
 		for range 200 {
 			s.Do(mq.FindValues{Filter: "v"}, func([]byte, error) { begin() })
 		}
-		s.Do(mq.KeepAlive{Gateway: renew.Gateway}, func([]byte, error) {}) // ends the gateway
+		s.Do(mq.KeepAlive{Gateway: renew.Gateway}, func([]byte, error) {}) // closes the gateway, unless renew is applied first
 	}))
 	<-begun
 	_, err := front.Ask(s, renew)
 	require.NoError(t, err)
 }
 
-func TestKeepAliveOvertakesCallbacks(t *testing.T) {
+func TestKeepAliveBypassesBlockedCallbacks(t *testing.T) {
 	s, renew := withGateway(t)
 	renewed := make(chan error, 1)
 	s.Do(mq.DescribeProducer{}, func([]byte, error) {
@@ -50,11 +51,11 @@ func TestKeepAliveOvertakesCallbacks(t *testing.T) {
 	case err := <-renewed:
 		require.NoError(t, err)
 	case <-time.After(30 * time.Second):
-		t.Fatal("the answer waits for the callback of a client")
+		t.Fatal("the keepalive response is blocked behind a client's callback")
 	}
 }
 
-func TestKeepAliveOvertakesReads(t *testing.T) {
+func TestKeepAliveBypassesPendingReads(t *testing.T) {
 	const readers = 1000
 	s, renew := withGateway(t)
 	var started, ended sync.WaitGroup

@@ -16,11 +16,11 @@ func TestTopicIDs(t *testing.T) {
 	raw := dial(t, address)
 	byID := func(id [16]byte) kmsg.MetadataResponseTopic {
 		q := &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{TopicID: id}}}
-		return raw.ask(q).(*kmsg.MetadataResponse).Topics[0]
+		return raw.roundTrip(q).(*kmsg.MetadataResponse).Topics[0]
 	}
 	deleteByID := func(id [16]byte) int16 {
 		q := &kmsg.DeleteTopicsRequest{Version: 6, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}}
-		return raw.ask(q).(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode
+		return raw.roundTrip(q).(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode
 	}
 
 	first := createTopic(t, c, "t", 1).TopicID
@@ -33,12 +33,12 @@ func TestTopicIDs(t *testing.T) {
 	assert.Equal(t, kerr.UnknownTopicID.Code, deleteByID(first))
 }
 
-// The numbers are those that Kafka gives without an authorizer.
+// The expected bit masks are the ones that Kafka returns when it has no authorizer.
 func TestAuthorizedOperations(t *testing.T) {
 	address := start(t)
 	createTopic(t, connect(t, address), "t", 1)
 	q := &kmsg.MetadataRequest{Version: 8, IncludeClusterAuthorizedOperations: true, IncludeTopicAuthorizedOperations: true}
-	a := dial(t, address).ask(q).(*kmsg.MetadataResponse)
+	a := dial(t, address).roundTrip(q).(*kmsg.MetadataResponse)
 	assert.Equal(t, []int32{8096, 3576}, []int32{a.AuthorizedOperations, a.Topics[0].AuthorizedOperations})
 }
 
@@ -56,7 +56,7 @@ func TestBrokerSettingsAndSizes(t *testing.T) {
 	assert.EqualValues(t, len(oneRecord()), dirs[0].Topics[0].Partitions[0].Size)
 }
 
-func TestRefusedTopicsAndEpochs(t *testing.T) {
+func TestInvalidTopicsAndEpochsAreRejected(t *testing.T) {
 	address := start(t)
 	c := connect(t, address)
 	require.Zero(t, createTopic(t, c, "a.b", 1, "preallocate", " False ", "segment.index.bytes", "1024").ErrorCode)
@@ -73,7 +73,7 @@ func TestRefusedTopicsAndEpochs(t *testing.T) {
 	require.NoError(t, assign(0, 1))
 
 	topic := kmsg.FetchRequestTopic{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{{CurrentLeaderEpoch: 1}}}
-	a := dial(t, address).ask(&kmsg.FetchRequest{Version: 11, Topics: []kmsg.FetchRequestTopic{topic}}).(*kmsg.FetchResponse)
+	a := dial(t, address).roundTrip(&kmsg.FetchRequest{Version: 11, Topics: []kmsg.FetchRequestTopic{topic}}).(*kmsg.FetchResponse)
 	assert.Equal(t, kerr.UnknownLeaderEpoch.Code, a.Topics[0].Partitions[0].ErrorCode)
 }
 
@@ -83,7 +83,7 @@ func TestDeleteOffsets(t *testing.T) {
 	produce(t, c, "one")
 	deleteOffset := func() (int16, []kmsg.OffsetDeleteResponseTopic) {
 		topic := kmsg.OffsetDeleteRequestTopic{Topic: "t", Partitions: make([]kmsg.OffsetDeleteRequestTopicPartition, 1)}
-		a := dial(t, address).ask(&kmsg.OffsetDeleteRequest{Group: "g", Topics: []kmsg.OffsetDeleteRequestTopic{topic}}).(*kmsg.OffsetDeleteResponse)
+		a := dial(t, address).roundTrip(&kmsg.OffsetDeleteRequest{Group: "g", Topics: []kmsg.OffsetDeleteRequestTopic{topic}}).(*kmsg.OffsetDeleteResponse)
 		return a.ErrorCode, a.Topics
 	}
 	code, _ := deleteOffset()
@@ -101,7 +101,7 @@ func TestDeleteOffsets(t *testing.T) {
 	assert.Equal(t, []string{"one"}, values(poll(t, again, 1)))
 }
 
-func TestFindingAnOpenTransaction(t *testing.T) {
+func TestAdminRequestsDescribeOpenTransaction(t *testing.T) {
 	address := start(t)
 	c := connect(t, address)
 	produce(t, c, "before")
@@ -116,20 +116,20 @@ func TestFindingAnOpenTransaction(t *testing.T) {
 	require.Len(t, list("Ongoing"), 1)
 
 	raw := dial(t, address)
-	described := raw.ask(&kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{"x", "y"}}).(*kmsg.DescribeTransactionsResponse).TransactionStates
+	described := raw.roundTrip(&kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{"x", "y"}}).(*kmsg.DescribeTransactionsResponse).TransactionStates
 	assert.Equal(t, "t", described[0].Topics[0].Topic)
 	assert.Equal(t, kerr.TransactionalIDNotFound.Code, described[1].ErrorCode)
 
 	q := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: "t", Partitions: []int32{0}}}}
 	openSince := map[int64]int64{}
-	for _, p := range raw.ask(q).(*kmsg.DescribeProducersResponse).Topics[0].Partitions[0].ActiveProducers {
+	for _, p := range raw.roundTrip(q).(*kmsg.DescribeProducersResponse).Topics[0].Partitions[0].ActiveProducers {
 		openSince[p.ProducerID] = p.CurrentTxnStartOffset
 	}
 	assert.Len(t, openSince, 2)
 	assert.EqualValues(t, 1, openSince[described[0].ProducerID])
 }
 
-func TestAutomaticCreation(t *testing.T) {
+func TestAutomaticTopicCreation(t *testing.T) {
 	raw := dial(t, start(t))
 	for i, step := range []struct {
 		topic      string
@@ -146,13 +146,13 @@ func TestAutomaticCreation(t *testing.T) {
 	} {
 		q := &kmsg.MetadataRequest{Version: 12, AllowAutoTopicCreation: step.create}
 		q.Topics = []kmsg.MetadataRequestTopic{{Topic: &step.topic}}
-		a := raw.ask(q).(*kmsg.MetadataResponse).Topics[0]
+		a := raw.roundTrip(q).(*kmsg.MetadataResponse).Topics[0]
 		assert.Equal(t, step.err, kerr.ErrorForCode(a.ErrorCode), "step %d", i)
 		assert.Len(t, a.Partitions, step.partitions, "step %d", i)
 	}
 }
 
-func TestReassignments(t *testing.T) {
+func TestPartitionReassignments(t *testing.T) {
 	address := start(t)
 	createTopic(t, connect(t, address), "t", 2)
 	raw := dial(t, address)
@@ -162,7 +162,7 @@ func TestReassignments(t *testing.T) {
 		replicas  []int32
 		want      error
 	}{
-		"right":             {"t", 1, []int32{1}, nil},
+		"valid":             {"t", 1, []int32{1}, nil},
 		"unknown broker":    {"t", 1, []int32{7}, kerr.InvalidReplicaAssignment},
 		"no broker":         {"t", 1, []int32{}, kerr.InvalidReplicaAssignment},
 		"cancelled":         {"t", 1, nil, kerr.NoReassignmentInProgress},
@@ -172,16 +172,16 @@ func TestReassignments(t *testing.T) {
 		topic := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: c.topic}
 		topic.Partitions = []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: c.partition, Replicas: c.replicas}}
 		q := &kmsg.AlterPartitionAssignmentsRequest{Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{topic}}
-		a := raw.ask(q).(*kmsg.AlterPartitionAssignmentsResponse)
+		a := raw.roundTrip(q).(*kmsg.AlterPartitionAssignmentsResponse)
 		assert.Equal(t, c.want, kerr.ErrorForCode(a.Topics[0].Partitions[0].ErrorCode), name)
 	}
 }
 
-func TestElections(t *testing.T) {
+func TestElectLeaders(t *testing.T) {
 	address := start(t)
 	createTopic(t, connect(t, address), "t", 2)
 	q := &kmsg.ElectLeadersRequest{Version: 2, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: []int32{1, 2}}}}
-	answers := dial(t, address).ask(q).(*kmsg.ElectLeadersResponse).Topics[0].Partitions
+	answers := dial(t, address).roundTrip(q).(*kmsg.ElectLeadersResponse).Topics[0].Partitions
 	require.Len(t, answers, 2)
 	assert.Equal(t, kerr.ElectionNotNeeded.Code, answers[0].ErrorCode)
 	assert.Equal(t, kerr.UnknownTopicOrPartition.Code, answers[1].ErrorCode)
