@@ -27,14 +27,14 @@ func (s clientStep) connectAMQP() (*connection, *amqp.Connection, *amqp.Channel,
 	return socket, client, channel, err
 }
 
-// publishAMQP publishes a few messages, and then waits for their confirmations.
+// publishAMQP publishes a few messages, and then waits for their publisher confirms.
 func (c *clients) publishAMQP(v clientStep, topic string) error {
 	socket, client, channel, err := v.connectAMQP()
 	if err != nil {
 		return err
 	}
 	defer socket.Close()
-	if !v.polite && v.r.IntN(8) == 0 { // it would end all subscriptions
+	if !v.wellBehaved && v.r.IntN(8) == 0 { // if this succeeded, it would remove all subscriptions
 		return channel.ExchangeDelete(exchange, false, false)
 	}
 	if err := channel.Confirm(false); err != nil {
@@ -64,7 +64,8 @@ func (c *clients) publishAMQP(v clientStep, topic string) error {
 	return errors.Join(err, client.Close())
 }
 
-// declare declares the queue of a sink. Rejected messages return to it through a second queue.
+// declare declares and binds a sink's queue. The work queue sends rejected messages to a
+// dead-letter queue, from which they are consumed again.
 func (c *clients) declare(channel *amqp.Channel, s *sink) error {
 	arguments := amqp.Table{"x-max-length": 3, "x-overflow": "reject-publish"}
 	if s == c.work {
@@ -85,10 +86,12 @@ func (c *clients) declare(channel *amqp.Channel, s *sink) error {
 	return nil
 }
 
-// deadLetters has the messages that consumers of the queue work have rejected. They still count as its.
+// deadLetters is the dead-letter queue for the work queue. Its messages still count as deliveries
+// to the work sink.
 const deadLetters = "rejected"
 
-// consumeAMQP acknowledges, returns, rejects or keeps the messages of a queue, until none come.
+// consumeAMQP consumes a queue until it is idle. At random, it acknowledges, requeues or rejects
+// each message, or leaves it unacknowledged.
 func (c *clients) consumeAMQP(v clientStep, s *sink) error {
 	if s.since == 0 {
 		v = v.withAmpleTime()
@@ -112,7 +115,7 @@ func (c *clients) consumeAMQP(v clientStep, s *sink) error {
 	if err != nil {
 		return err
 	}
-	acknowledged := make(map[*message]int) // the index of the arrival
+	acknowledged := make(map[*message]int) // values are indexes into message.arrivals
 	for more := true; more; {
 		var d amqp.Delivery
 		isDead := false
@@ -127,8 +130,8 @@ func (c *clients) consumeAMQP(v clientStep, s *sink) error {
 			break
 		}
 		choice := v.r.IntN(10)
-		takes := v.polite || choice > 2
-		m := c.arrive(d.Body, arrival{sink: s, via: socket, again: d.Redelivered || isDead, taken: takes && socket.heard()})
+		takes := v.wellBehaved || choice > 2
+		m := c.arrive(d.Body, arrival{sink: s, via: socket, again: d.Redelivered || isDead, taken: takes && socket.writesArrive()})
 		switch {
 		case m == nil:
 		case takes:
@@ -140,8 +143,9 @@ func (c *clients) consumeAMQP(v clientStep, s *sink) error {
 			d.Reject(false)
 		}
 	}
-	// Acknowledgements have no answer. But the server stores them before it closes a channel, unless the
-	// others have given it up. It then can't own a queue.
+	// Acknowledgements have no response, but the server stores them before it closes a channel,
+	// unless the other servers have expired its gateway. Declaring an exclusive queue rules that
+	// out, because a server with an expired gateway cannot own a queue.
 	if err := channel.Close(); err != nil {
 		return err
 	}

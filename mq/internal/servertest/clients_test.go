@@ -11,31 +11,33 @@ import (
 	"quorumlab/programs"
 )
 
-// Both protocols publish to the exchange mqtt, so every consumer gets messages of both.
+// AMQP and MQTT clients both publish to the mqtt exchange, so every consumer receives messages
+// from both protocols.
 const (
 	eventTopic    = "events"
-	limitedTopic  = "limited" // leads to a short queue that refuses messages when it is full
+	limitedTopic  = "limited" // routed to a short queue that rejects messages when it is full
 	willTopic     = "wills"
 	retainedTopic = "state"
 )
 
-// clients is what the clients of a run share. Their goroutines take turns, so it needs no lock.
+// clients is the state that all clients in a run share. It needs no lock, because the simulator
+// runs one goroutine at a time.
 type clients struct {
-	theme
+	profile
 	history
 	retire func(server int)
 
 	work, limited *sink
 	subscribers   []*session
-	members       []*session // of the shared subscription
+	members       []*session // members of the shared subscription
 	sender        *session   // publishes with QoS 2
 	hugeSent      map[string]bool
-	hugeUnchecked bool // the run has yet to retain a huge message and read it
-	names         int  // that were made up
+	hugeUnchecked bool // the run has not yet retained a huge message and read it back
+	names         int  // number of client IDs generated
 }
 
-func newClients(t theme, retire func(server int)) *clients {
-	c := &clients{theme: t, retire: retire, hugeSent: make(map[string]bool), hugeUnchecked: t.huge}
+func newClients(t profile, retire func(server int)) *clients {
+	c := &clients{profile: t, retire: retire, hugeSent: make(map[string]bool), hugeUnchecked: t.huge}
 	add := func(s sink) *sink {
 		c.sinks = append(c.sinks, &s)
 		return &s
@@ -57,7 +59,8 @@ func newClients(t theme, retire func(server int)) *clients {
 	return c
 }
 
-// roles has what each client machine does. So only one machine uses a session.
+// roles lists the behaviour of each client machine. Fixed roles ensure that only one machine
+// uses each session.
 var roles = []func(*clients, clientStep) error{
 	func(c *clients, v clientStep) error {
 		return c.publishAMQP(v, pick(v.r, eventTopic, eventTopic, limitedTopic))
@@ -79,7 +82,7 @@ var roles = []func(*clients, clientStep) error{
 	func(c *clients, v clientStep) error { return pick(v.r, c.writeRetained, c.readRetained)(v) },
 }
 
-// next picks one that is urgent, or else any.
+// next returns the first urgent element, or a random element if none is urgent.
 func next[T any](r *rand.Rand, all []T, urgent func(T) bool) T {
 	if i := slices.IndexFunc(all, urgent); i >= 0 {
 		return all[i]
@@ -88,7 +91,7 @@ func next[T any](r *rand.Rand, all []T, urgent func(T) bool) T {
 }
 
 func (c *clients) step(m *programs.Machine, r *rand.Rand) error {
-	return roles[m.Number()-1](c, drawClientStep(m, r))
+	return roles[m.Number()-1](c, randomClientStep(m, r))
 }
 
 func (c *clients) newName() string {
@@ -96,10 +99,11 @@ func (c *clients) newName() string {
 	return fmt.Sprint("client", c.names)
 }
 
-// hugeLength is more than fits into a value of the queue in base64.
+// hugeLength is a message size that exceeds the queue's value size limit when encoded in base64.
 const hugeLength = 13 << 20
 
-// length draws the length of a message. Most are short, and huge ones go to a single queue.
+// length returns a random message length. Most messages are short, and huge messages are sent
+// only to topics with a single queue.
 func (c *clients) length(r *rand.Rand, topic string) int {
 	switch {
 	case c.huge && !c.hugeSent[topic] && topic != eventTopic && now() > 2*firstFault:
@@ -111,12 +115,12 @@ func (c *clients) length(r *rand.Rand, topic string) int {
 	return r.IntN(250)
 }
 
-// patience is how long the servers may need after the faults. It is enough to notice a dead server
-// and a silent client, one after the other.
-const patience = 30 * time.Second
+// recoveryTimeout is the time that the servers may take to recover after the faults. It is long enough
+// to detect first a dead server and then a silent client.
+const recoveryTimeout = 30 * time.Second
 
-// check requires that every server serves both protocols, and that all confirmed messages arrive. Then
-// it stops one server, so that the other two must have caught up.
+// check verifies that every server serves both protocols, and that all confirmed messages are
+// delivered. It then stops one server and checks again, to show that the other two have caught up.
 func (c *clients) check(m *programs.Machine) error {
 	r := rand.New(rand.NewPCG(rand.Uint64(), 0))
 	c.checkCoverage(now())
@@ -126,7 +130,7 @@ func (c *clients) check(m *programs.Machine) error {
 		servers = append(servers, i+1)
 	}
 	c.drain(m, r, servers)
-	if len(servers) >= 3 && c.broken == nil { // a shrunk run may have fewer
+	if len(servers) >= 3 && c.broken == nil { // a shrunk run may have fewer servers
 		i := r.IntN(len(servers))
 		c.retire(servers[i])
 		time.Sleep(time.Second)
@@ -138,7 +142,7 @@ func (c *clients) check(m *programs.Machine) error {
 	return nil
 }
 
-// drain publishes through each server, and consumes until nothing is missing.
+// drain publishes through each server, and consumes until every confirmed message has arrived.
 func (c *clients) drain(m *programs.Machine, r *rand.Rand, servers []int) {
 	at := func(server int) clientStep { return clientStep{Machine: m, r: r, server: server}.withAmpleTime() }
 	var tasks []func() error
@@ -148,11 +152,11 @@ func (c *clients) drain(m *programs.Machine, r *rand.Rand, servers []int) {
 			func() error { return wrap(server, "MQTT", c.publishMQTT(at(server), eventTopic)) })
 	}
 	tasks = append(tasks, func() error { return c.readRetained(at(servers[0])) })
-	if c.hugeUnchecked { // a fault has interrupted the first attempt
+	if c.hugeUnchecked { // a fault interrupted the first attempt
 		tasks = append(tasks, func() error { return c.retainHuge(at(servers[0])) })
 	}
 	var failures []error
-	for deadline, done := now()+patience, false; !done && now() < deadline && c.broken == nil; {
+	for deadline, done := now()+recoveryTimeout, false; !done && now() < deadline && c.broken == nil; {
 		failures = nil
 		tasks = slices.DeleteFunc(tasks, func(task func() error) bool {
 			failures = append(failures, task())
@@ -180,12 +184,12 @@ func (c *clients) drain(m *programs.Machine, r *rand.Rand, servers []int) {
 
 func wrap(server int, protocol string, err error) error {
 	if err != nil {
-		return fmt.Errorf("S%d confirms no message of %s: %w", server, protocol, err)
+		return fmt.Errorf("S%d did not confirm an %s message: %w", server, protocol, err)
 	}
 	return nil
 }
 
-// idle is the time without a message after which a consumer says goodbye.
+// idle is how long a consumer waits for a message before it disconnects.
 const idle = 200 * time.Millisecond
 
 var errUnconfirmed = errors.New("a message was not confirmed")

@@ -11,17 +11,18 @@ import (
 	"quorumlab/programs"
 )
 
-// clientStep is one step of a client: it chooses a server, and leaves at a time that is drawn before.
+// clientStep is one client action: the client connects to a server, and disconnects after a
+// predetermined time.
 type clientStep struct {
 	*programs.Machine
-	r      *rand.Rand
-	server int
-	stay   time.Duration // at most
-	polite bool          // it acknowledges whatever it gets, and closes its socket
+	r           *rand.Rand
+	server      int
+	stay        time.Duration // maximum lifetime of the connection
+	wellBehaved bool          // the client acknowledges every message and closes its socket
 }
 
-// drawClientStep draws a step. Many end during the handshake or just after it.
-func drawClientStep(m *programs.Machine, r *rand.Rand) clientStep {
+// randomClientStep returns a random step. Many steps end during or just after the handshake.
+func randomClientStep(m *programs.Machine, r *rand.Rand) clientStep {
 	v := clientStep{Machine: m, r: r, server: 1 + r.IntN(len(m.Servers())), stay: between(r, 0, 3*time.Second)}
 	if r.IntN(3) == 0 {
 		v.stay = time.Duration(5 * math.Pow(20, r.Float64()) * float64(time.Millisecond))
@@ -29,26 +30,27 @@ func drawClientStep(m *programs.Machine, r *rand.Rand) clientStep {
 	return v
 }
 
-// withAmpleTime returns a step that a working server has time to serve.
+// withAmpleTime returns a well-behaved copy of s that lasts long enough for a healthy server to respond.
 func (s clientStep) withAmpleTime() clientStep {
-	s.stay, s.polite = 5*time.Second, true
+	s.stay, s.wellBehaved = 5*time.Second, true
 	return s
 }
 
-// connection is the socket of a step. When the time is over, all calls of the client library fail.
+// connection is the socket that a step uses. Once the step's time is up, all calls to the client
+// library fail.
 type connection struct {
 	net.Conn
-	ctx    context.Context // ends with the connection
+	ctx    context.Context // cancelled when the connection ends
 	cancel func()
 	began  time.Duration
 
-	muteAt   time.Duration // what the client writes from then on is lost
-	vanishes bool          // the socket stays open, and is not read any more
+	muteAt   time.Duration // writes from this time on are dropped
+	vanishes bool          // when the step ends, the socket stays open but is no longer read
 }
 
 func (s clientStep) dial(port int) (*connection, error) {
 	c := &connection{began: now(), muteAt: now() + s.stay}
-	if !s.polite {
+	if !s.wellBehaved {
 		c.vanishes = s.r.IntN(4) == 0
 		c.muteAt -= pick(s.r, 0, 0, s.stay/2)
 	}
@@ -68,8 +70,8 @@ func (s clientStep) dial(port int) (*connection, error) {
 	return c, nil
 }
 
-// heard reports whether what the client writes now may reach the server.
-func (c *connection) heard() bool { return now() < c.muteAt && c.ctx.Err() == nil }
+// writesArrive reports whether a write at the current time may reach the server.
+func (c *connection) writesArrive() bool { return now() < c.muteAt && c.ctx.Err() == nil }
 
 func (c *connection) Read(p []byte) (int, error) {
 	if c.ctx.Err() != nil {
@@ -82,7 +84,7 @@ func (c *connection) Write(p []byte) (int, error) {
 	switch {
 	case c.ctx.Err() != nil:
 		return 0, net.ErrClosed
-	case !c.heard():
+	case !c.writesArrive():
 		return len(p), nil
 	}
 	return c.Conn.Write(p)
@@ -93,7 +95,7 @@ func (c *connection) Close() error {
 	return nil
 }
 
-// sleep reports whether the connection is still there after some time.
+// sleep waits for d or until the connection ends, and reports whether it is still open.
 func (c *connection) sleep(d time.Duration) bool {
 	select {
 	case <-time.After(d):
@@ -103,5 +105,5 @@ func (c *connection) sleep(d time.Duration) bool {
 }
 
 func (c *connection) String() string {
-	return fmt.Sprintf("the connection to %v of %v", c.RemoteAddr(), c.began)
+	return fmt.Sprintf("the connection to %v opened at %v", c.RemoteAddr(), c.began)
 }

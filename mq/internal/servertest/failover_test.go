@@ -73,7 +73,7 @@ func TestFailover(t *testing.T) {
 	testflags.OnlySlow(t)
 	for i, s := range failoverScenarios() {
 		if !s.exhaustive {
-			testShift(t, shift{name: s.name, work: s.run, faults: s.faults}, broker.Protocols()[i%2], 1)
+			testOperatorScenario(t, operatorScenario{name: s.name, work: s.run, faults: s.faults}, broker.Protocols()[i%2], 1)
 		}
 	}
 }
@@ -83,7 +83,7 @@ func TestFailoverExhaustive(t *testing.T) {
 	testflags.OnlyExhaustive(t)
 	for _, s := range failoverScenarios() {
 		for _, protocol := range broker.Protocols() {
-			testShift(t, shift{name: s.name, work: s.run, faults: s.faults}, protocol, 3)
+			testOperatorScenario(t, operatorScenario{name: s.name, work: s.run, faults: s.faults}, protocol, 3)
 		}
 	}
 }
@@ -92,7 +92,7 @@ var silenceWarning = regexp.MustCompile(`closing a silent connection|no messages
 
 func (s failoverScenario) run(o *operator) {
 	o.proxied = s.silence != nil
-	o.found(1, 100)
+	o.bootstrap(1, 100)
 	o.makeLeader(o.members[0])
 	// Vary the phase of the publishers relative to the fault.
 	time.Sleep(faultStart - between(o.r, time.Second/2, time.Second) - now())
@@ -131,7 +131,7 @@ func (s failoverScenario) run(o *operator) {
 	}
 	for _, m := range o.members {
 		if warning := silenceWarning.FindString(m.log.String()); s.reachable && warning != "" {
-			o.fail("Stable Leader", "S%d mistakes a slow server for a silent one: %s", m.id, warning)
+			o.fail("Stable Leader", "S%d mistook a slow server for a silent one: %s", m.id, warning)
 		}
 		o.publish(m, 1, 100)
 	}

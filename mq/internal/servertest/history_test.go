@@ -10,12 +10,12 @@ import (
 	"quorumlab/node"
 )
 
-// history is what the clients of a run saw. It knows nothing of the servers. Times are zero until
-// something happens.
+// history records what the clients observed during a run, and contains no server state. A zero
+// time means that the event has not happened.
 type history struct {
-	messages []*message // by number
+	messages []*message // indexed by message number
 	sinks    []*sink
-	broken   *node.Violation // the first promise
+	broken   *node.Violation // the first violation
 }
 
 // message is a message that a client has tried to publish, or a will.
@@ -23,13 +23,13 @@ type message struct {
 	number int
 	topic  string
 	length int
-	via    *connection // nil for a will, which has no place in an order
-	once   bool        // it has QoS 2
+	via    *connection // nil for a will, which is exempt from ordering checks
+	once   bool        // published with QoS 2
 
 	sent      time.Duration
-	confirmed time.Duration // a will is when its client has left without a DISCONNECT
-	forbidden string        // why it must not be delivered
-	notBefore time.Duration // the client of this will was still served then
+	confirmed time.Duration // for a will, set once its client is certain to leave without a DISCONNECT
+	forbidden string        // if not empty, the reason why the message must not be delivered
+	notBefore time.Duration // for a will, the last time at which its client was known to be connected
 	arrivals  []arrival
 }
 
@@ -45,31 +45,31 @@ func (m *message) String() string {
 	return b.String() + ")"
 }
 
-// body begins with the number, and differs from other bodies everywhere.
+// body returns the message number repeated to fill the length, so that no two bodies share a section.
 func (m *message) body() []byte {
 	unit := fmt.Appendf(nil, "%d ", m.number)
 	return bytes.Repeat(unit, m.length/len(unit)+1)[:m.length]
 }
 
-// sink is a durable queue or a subscription that never ends.
+// sink is a durable queue or a permanent subscription.
 type sink struct {
 	name    string
 	topics  []string
-	longest int  // message that it must get; zero is any
-	ordered bool // first deliveries keep the order of each publisher, and happen once
-	once    bool // it has QoS 2
+	longest int  // maximum size of the messages that it must receive; zero means no limit
+	ordered bool // first deliveries happen once, and in each publisher's order
+	once    bool // subscribed with QoS 2
 
-	since time.Duration // when the server first confirmed that it exists
+	since time.Duration // when the server first confirmed that the sink exists
 }
 
-// arrival is a delivery.
+// arrival records one delivery of a message.
 type arrival struct {
 	sink   *sink
 	via    *connection
 	at     time.Duration
-	again  bool // the server says that it may have sent the message before
-	taken  bool // the client has acknowledged it, so it need not come again
-	stored bool // the server has shown that it has stored this acknowledgement
+	again  bool // the server flagged the delivery as a possible duplicate
+	taken  bool // the client acknowledged the delivery, so no redelivery is required
+	stored bool // the server is known to have stored the acknowledgement
 }
 
 func (h *history) violate(promise, format string, a ...any) {
@@ -79,28 +79,28 @@ func (h *history) violate(promise, format string, a ...any) {
 	}
 }
 
-// minLength has room for the number.
+// minLength is the shortest body that can hold a message number.
 const minLength = 8
 
-// send notes a message just before it is sent.
+// send records a message just before it is sent.
 func (h *history) send(via *connection, topic string, length int) *message {
 	m := &message{number: len(h.messages), topic: topic, length: max(length, minLength), via: via, sent: now()}
 	h.messages = append(h.messages, m)
 	return m
 }
 
-// find returns the message with a body, or nil.
+// find returns the message with the given body. If there is none, it records a violation and returns nil.
 func (h *history) find(body []byte) *message {
 	number := -1
 	fmt.Sscan(string(body[:min(len(body), minLength)]), &number)
 	if number < 0 || number >= len(h.messages) || !bytes.Equal(body, h.messages[number].body()) {
-		h.violate("Intact", "a client got %d bytes that no client has sent: %.40q", len(body), body)
+		h.violate("Intact", "a client received %d bytes that no client sent: %.40q", len(body), body)
 		return nil
 	}
 	return h.messages[number]
 }
 
-// arrive notes a delivery, and checks it against earlier ones.
+// arrive records a delivery, and checks it against earlier deliveries.
 func (h *history) arrive(body []byte, a arrival) *message {
 	m := h.find(body)
 	if m == nil {
@@ -108,7 +108,7 @@ func (h *history) arrive(body []byte, a arrival) *message {
 	}
 	a.at = now()
 	if !slices.Contains(a.sink.topics, m.topic) {
-		h.violate("Routing", "%s got %v", a.sink.name, m)
+		h.violate("Routing", "%s received %v", a.sink.name, m)
 	}
 	for _, before := range m.arrivals {
 		promise := ""
@@ -122,14 +122,14 @@ func (h *history) arrive(body []byte, a arrival) *message {
 			promise = "No Duplicate"
 		}
 		if promise != "" {
-			h.violate(promise, "%s got %v at %v on %v, and at %v on %v", a.sink.name, m, before.at, before.via, a.at, a.via)
+			h.violate(promise, "%s received %v at %v on %v, and at %v on %v", a.sink.name, m, before.at, before.via, a.at, a.via)
 		}
 	}
 	if a.sink.ordered && !a.again && m.via != nil {
 		overtook := func(b arrival) bool { return b.sink == a.sink && b.via == a.via && !b.again }
 		for _, later := range h.messages[m.number+1:] {
 			if later.via == m.via && slices.ContainsFunc(later.arrivals, overtook) {
-				h.violate("Order", "%s got %v before %v, on %v", a.sink.name, later, m, a.via)
+				h.violate("Order", "%s received %v before %v, on %v", a.sink.name, later, m, a.via)
 			}
 		}
 	}
@@ -137,56 +137,58 @@ func (h *history) arrive(body []byte, a arrival) *message {
 	return m
 }
 
-// owes reports whether a sink has to get a message.
-func (s *sink) owes(m *message) bool {
+// mustReceive reports whether the sink is required to receive m.
+func (s *sink) mustReceive(m *message) bool {
 	return m.confirmed > 0 && s.since > 0 && s.since < m.sent && slices.Contains(s.topics, m.topic) && (s.longest == 0 || m.length <= s.longest)
 }
 
-// missing returns the messages that a sink has yet to take.
+// missing returns the messages that a sink must receive but has not yet acknowledged.
 func (h *history) missing(s *sink) (all []*message) {
 	for _, m := range h.messages {
-		if s.owes(m) && !slices.ContainsFunc(m.arrivals, func(a arrival) bool { return a.sink == s && a.taken }) {
+		if s.mustReceive(m) && !slices.ContainsFunc(m.arrivals, func(a arrival) bool { return a.sink == s && a.taken }) {
 			all = append(all, m)
 		}
 	}
 	return all
 }
 
-// checkRetained checks the retained message that a subscription got, which began at a time. It may be nil.
+// checkRetained checks the retained message received by a subscription that started at the given
+// time. If it received none, got is nil.
 func (h *history) checkRetained(got *message, began time.Duration) {
 	for _, m := range slices.Backward(h.messages) {
 		if m.topic != retainedTopic || m.confirmed == 0 || m.confirmed >= began {
 			continue
 		}
 		if got == nil || got.confirmed > 0 && got.confirmed < m.sent {
-			h.violate("Retained", "a subscription of %v got %v instead of %v", began, got, m)
+			h.violate("Retained", "a subscription that started at %v received %v instead of %v", began, got, m)
 		}
 	}
 }
 
-// checkEnd checks what can be known only when no more messages will arrive.
+// checkEnd checks the properties that can be decided only after the last delivery.
 func (h *history) checkEnd() {
 	for _, m := range h.messages {
 		for _, a := range m.arrivals {
 			switch {
 			case m.forbidden != "":
-				h.violate("No Phantom", "%s got %v at %v, although %s", a.sink.name, m, a.at, m.forbidden)
+				h.violate("No Phantom", "%s received %v at %v, although %s", a.sink.name, m, a.at, m.forbidden)
 			case a.at < m.notBefore:
-				h.violate("No Phantom", "%s got the will %v at %v, although its client was served at %v", a.sink.name, m, a.at, m.notBefore)
+				h.violate("No Phantom", "%s received the will %v at %v, although its client was still connected at %v", a.sink.name, m, a.at, m.notBefore)
 			}
 		}
 	}
 	for _, s := range h.sinks {
 		if lost := h.missing(s); len(lost) > 0 {
-			h.violate("No Loss", "%s has not got %d confirmed messages. The first is %v", s.name, len(lost), lost[0])
+			h.violate("No Loss", "%s did not receive %d confirmed messages. The first is %v", s.name, len(lost), lost[0])
 		}
 	}
 }
 
-// checkCoverage requires that messages were confirmed before a time, or the run would show nothing.
+// checkCoverage checks that at least one message was confirmed before the given time, because the
+// run would otherwise prove nothing.
 func (h *history) checkCoverage(before time.Duration) {
 	for _, s := range h.sinks {
-		if slices.ContainsFunc(h.messages, func(m *message) bool { return s.owes(m) && m.confirmed < before }) {
+		if slices.ContainsFunc(h.messages, func(m *message) bool { return s.mustReceive(m) && m.confirmed < before }) {
 			return
 		}
 	}

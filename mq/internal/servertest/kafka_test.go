@@ -20,13 +20,14 @@ import (
 	"quorumlab/programs"
 )
 
-// kafkaClients are clients with franz-go. Producers write to the topic in, and a group copies it to the
-// topic out. In the history, a record counts as sent to both, so the copying must happen exactly once.
+// kafkaClients is a workload of franz-go clients. Producers write to the topic "in", and a
+// consumer group copies it to the topic "out". The history treats each record as sent to both
+// topics, so the checker requires it to be copied exactly once.
 type kafkaClients struct {
 	history []*consistency.LogOperation
 	names   int
-	created bool                      // the topics
-	last    *consistency.LogOperation // the beginning of the last read that has reached the ends
+	created bool                      // the topics have been created
+	last    *consistency.LogOperation // first operation of the last read that reached the end offsets
 }
 
 const kafkaPartitions = 3
@@ -44,17 +45,18 @@ func (k *kafkaClients) step(m *programs.Machine, r *rand.Rand) error {
 	return kafkaRoles[m.Number()-1](k, v)
 }
 
-// options returns the options of a client, and a context that ends with the step. Some clients crash
-// then. Some reach only one server, which may not lead, and some often lose their connections.
+// options returns client options, and a context that is cancelled when the step ends. At random,
+// the client crashes when the step ends, can reach only one server (which may not be the leader),
+// or frequently loses its connections.
 func (s clientStep) options(more ...kgo.Opt) (context.Context, func(), []kgo.Opt) {
 	ctx, cancel := context.WithTimeout(context.Background(), s.stay)
-	crashes, pinned, flaky := s.r.IntN(3) == 0, s.r.IntN(3) == 0, !s.polite && s.r.IntN(2) == 0
+	crashes, pinned, flaky := s.r.IntN(3) == 0, s.r.IntN(3) == 0, !s.wellBehaved && s.r.IntN(2) == 0
 	seed, r := s.Endpoint(s.server, kafkaPort), rand.New(rand.NewPCG(s.r.Uint64(), 0))
 	life := context.Background()
-	if crashes && !s.polite {
+	if crashes && !s.wellBehaved {
 		life = ctx
 	}
-	var open []net.Conn // a context would close them in the order of their addresses in memory
+	var open []net.Conn // a context would close these in nondeterministic memory-address order
 	context.AfterFunc(life, func() {
 		for _, c := range open {
 			c.Close()
@@ -80,7 +82,7 @@ func (s clientStep) options(more ...kgo.Opt) (context.Context, func(), []kgo.Opt
 		kgo.RequestTimeoutOverhead(time.Second), kgo.RetryTimeout(2*time.Second), kgo.FetchMaxWait(500*time.Millisecond))
 }
 
-// connect returns a client that is closed when the step ends. That also ends its calls.
+// connect returns a client that is closed when the step ends, which also aborts its pending calls.
 func (s clientStep) connect(more ...kgo.Opt) (context.Context, *kgo.Client, func()) {
 	ctx, cancel, options := s.options(more...)
 	c, err := kgo.NewClient(options...)
@@ -110,7 +112,7 @@ func (k *kafkaClients) newName() string {
 	return fmt.Sprint(k.names)
 }
 
-// begin adds an operation to the history. Its outcome is unknown until end.
+// begin adds an operation to the history. Its outcome is unknown until end is called.
 func (k *kafkaClients) begin(client string, o consistency.LogOperation) *consistency.LogOperation {
 	o.Operation = consistency.Operation{Client: client, Call: now().Microseconds(), Outcome: linearizability.OutcomeUnknown}
 	k.history = append(k.history, &o)
@@ -123,7 +125,7 @@ func end(o *consistency.LogOperation, outcome linearizability.Outcome) {
 
 func logKey(topic string, partition int32) string { return fmt.Sprint(topic, "/", partition) }
 
-// send produces a record as a part of an operation. Its key identifies it.
+// send produces a record with a unique key as part of the operation o.
 func (k *kafkaClients) send(ctx context.Context, v clientStep, c *kgo.Client, o *consistency.LogOperation, done func(error)) {
 	r := &kgo.Record{Topic: "in", Partition: v.r.Int32N(kafkaPartitions), Key: []byte(k.newName()), Value: make([]byte, pick(v.r, 0, 100, 100, 5000))}
 	i := len(o.Sends)
@@ -138,7 +140,7 @@ func (k *kafkaClients) send(ctx context.Context, v clientStep, c *kgo.Client, o 
 	})
 }
 
-// produce sends bursts of records, with several requests in flight.
+// produce sends bursts of records, with multiple requests in flight.
 func (k *kafkaClients) produce(v clientStep) error {
 	ctx, c, leave := v.connect()
 	defer leave()
@@ -160,8 +162,8 @@ func (k *kafkaClients) produce(v clientStep) error {
 
 const transactionTimeout = 3 * time.Second
 
-// transact commits and aborts transactions. Between two records, it may repeat its previous commit, as
-// a slow connection would (KAFKA-17754).
+// transact commits and aborts transactions. Between two records, it may resend its previous
+// commit, to simulate a request delayed on a slow connection (KAFKA-17754).
 func (k *kafkaClients) transact(v clientStep) error {
 	ctx, c, leave := v.connect(kgo.TransactionalID("writer"), kgo.TransactionTimeout(transactionTimeout))
 	defer leave()
@@ -189,7 +191,7 @@ func (k *kafkaClients) transact(v clientStep) error {
 		}
 		id, epoch, _ := c.ProducerID(ctx)
 		if err := c.EndTransaction(ctx, kgo.TransactionEndTry(commit)); err != nil {
-			return nil // most steps end like this
+			return nil // most steps end here
 		}
 		if commit {
 			end(o, linearizability.OutcomeOK)
@@ -200,7 +202,8 @@ func (k *kafkaClients) transact(v clientStep) error {
 	return nil
 }
 
-// copy runs the example's pipeline. Now and then a record takes so long that the group goes on without it.
+// copy runs the exactly-once pipeline from the examples. Occasionally, a record takes so long to
+// process that the group rebalances without this member.
 func (k *kafkaClients) copy(v clientStep) error {
 	more := []kgo.Opt{
 		kgo.ConsumeTopics("in"), kgo.ConsumerGroup("copiers"), kgo.TransactionalID(v.Name()), kgo.TransactionTimeout(transactionTimeout),
@@ -212,7 +215,7 @@ func (k *kafkaClients) copy(v clientStep) error {
 	ctx, leave, options := v.options(more...)
 	defer leave()
 	err := pipeline.ExactlyOnce(ctx, func(r *kgo.Record) *kgo.Record {
-		if !v.polite && v.r.IntN(40) == 0 {
+		if !v.wellBehaved && v.r.IntN(40) == 0 {
 			time.Sleep(1500 * time.Millisecond)
 		}
 		return &kgo.Record{Topic: "out", Partition: r.Partition, Key: r.Key}
@@ -223,8 +226,8 @@ func (k *kafkaClients) copy(v clientStep) error {
 	return err
 }
 
-// read reads both topics from their beginnings, and returns how many records of in lack a copy. A final
-// read stops at their ends. Others stay until the step is over.
+// read reads both topics from the start, and returns the number of records in "in" that have no
+// copy in "out". A final read stops at the end offsets, and other reads continue until the step ends.
 func (k *kafkaClients) read(v clientStep, final bool) (lacking int, err error) {
 	ctx, c, leave := v.connect(kgo.ConsumeTopics("in", "out"), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
 		kgo.FetchMaxPartitionBytes(pick[int32](v.r, 1000, 1<<20)), kgo.FetchMaxBytes(pick[int32](v.r, 5000, 4<<20)))
@@ -260,7 +263,7 @@ func (k *kafkaClients) read(v clientStep, final bool) (lacking int, err error) {
 		end(o, linearizability.OutcomeOK)
 	}
 	if final && len(ends) > 0 {
-		return 0, fmt.Errorf("a consumer at S%d doesn't reach the offsets %v", v.server, ends)
+		return 0, fmt.Errorf("a consumer at S%d did not reach the offsets %v", v.server, ends)
 	}
 	if final {
 		k.last = first
@@ -268,7 +271,7 @@ func (k *kafkaClients) read(v clientStep, final bool) (lacking int, err error) {
 	return lacking, nil
 }
 
-// findEnds returns the ends of the partitions that are not empty.
+// findEnds returns the end offsets of the non-empty partitions.
 func findEnds(ctx context.Context, c *kgo.Client) (map[string]int64, error) {
 	q, ends := kmsg.NewPtrListOffsetsRequest(), make(map[string]int64)
 	for _, name := range []string{"in", "out"} {
@@ -298,7 +301,7 @@ func (k *kafkaClients) check(m *programs.Machine) error {
 	at := func(server int) clientStep { return clientStep{Machine: m, r: r, server: server}.withAmpleTime() }
 	time.Sleep(transactionTimeout)
 	var unread error
-	for server, deadline := 1, now()+patience; server <= len(m.Servers()) && now() < deadline; {
+	for server, deadline := 1, now()+recoveryTimeout; server <= len(m.Servers()) && now() < deadline; {
 		var lacking int
 		if lacking, unread = k.read(at(server), true); unread == nil && lacking <= 0 {
 			server++

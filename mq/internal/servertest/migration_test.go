@@ -28,14 +28,14 @@ import (
 	"quorumlab/sim"
 )
 
-// releasedFolders has the folders that releases wrote, by release.
+// releasedFolders maps each release to the directory with the data archives that it wrote.
 var releasedFolders = map[string]string{
 	"0.2": "internal/released/testdata",
 	"0.3": "internal/released/testdata/0.3",
 }
 
-// TestMigration cuts the power while the server writes the files of the new format. The tests of the
-// command check the complete contents after a migration without crashes.
+// TestMigration cuts the power while the server is migrating its files to the new format. The
+// tests in cmd/quorumlab check the full contents after a migration without crashes.
 func TestMigration(t *testing.T) {
 	testflags.OnlySlow(t)
 	manifestLine := lineOf(t, inModule("internal/server/manifest.go"), "durable.WriteFile(")
@@ -66,22 +66,24 @@ func TestMigrationAtEveryCrashPoint(t *testing.T) {
 	}
 }
 
-// inModule returns an absolute path, because the process of a run works in another folder.
+// inModule returns the absolute path of a file in this module, because each run's process has a
+// different working directory.
 func inModule(path string) string {
 	_, source, _, _ := runtime.Caller(0)
 	return filepath.Join(filepath.Dir(source), "..", "..", "..", path)
 }
 
-// lineOf returns the place of a text in the source, for a crash point.
+// lineOf returns the file:line position of text in a source file, for use as a crash point.
 func lineOf(t *testing.T, file, text string) string {
 	source, err := os.ReadFile(file)
 	require.NoError(t, err)
 	before, _, found := strings.Cut(string(source), text)
-	require.True(t, found, "%s has no %s", file, text)
+	require.True(t, found, "%s does not contain %s", file, text)
 	return fmt.Sprint(filepath.Base(file), ":", 1+strings.Count(before, "\n"))
 }
 
-// migration runs the three servers of a released folder in one process. It has to crash at least so often.
+// migration returns a cluster that runs all three servers from a release's data directory in one
+// process. The process must crash at least the given number of times.
 func migration(t *testing.T, release, protocol string, crashes int) programs.Cluster {
 	if runtime.GOOS != "linux" {
 		t.Skip("package programs needs Linux")
@@ -124,14 +126,14 @@ func migration(t *testing.T, release, protocol string, crashes int) programs.Clu
 		},
 		Step: func(*programs.Machine, *rand.Rand) error { return nil },
 		Check: func(m *programs.Machine) error {
-			for deadline := now() + patience; !ready && now() < deadline; {
+			for deadline := now() + recoveryTimeout; !ready && now() < deadline; {
 				time.Sleep(pollInterval)
 			}
 			if migrated.Format != 3 || migrated.ID == "" {
 				return &node.Violation{Invariant: "Migration Ends", Detail: fmt.Sprintf("the manifest has %+v", migrated)}
 			}
 			if starts <= crashes {
-				return &node.Violation{Invariant: "Something Is Checked", Detail: "no crash has interrupted the migration"}
+				return &node.Violation{Invariant: "Something Is Checked", Detail: "no crash interrupted the migration"}
 			}
 			return checkReleasedOrders(clientStep{Machine: m, server: 1}.withAmpleTime())
 		},
@@ -143,7 +145,7 @@ func migration(t *testing.T, release, protocol string, crashes int) programs.Clu
 	}
 }
 
-// checkReleasedOrders reads a queue whose first half is in the snapshot, and the second in the log.
+// checkReleasedOrders reads a queue whose first half is in the snapshot and whose second half is in the log.
 func checkReleasedOrders(v clientStep) error {
 	socket, _, channel, err := v.connectAMQP()
 	if err != nil {
@@ -159,7 +161,7 @@ func checkReleasedOrders(v clientStep) error {
 	return nil
 }
 
-// unpack returns the files of an archive that are in a folder.
+// unpack returns the files under dir in an archive.
 func unpack(t *testing.T, archive, dir string) files {
 	file, err := os.Open(archive)
 	require.NoError(t, err)

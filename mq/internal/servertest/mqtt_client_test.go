@@ -12,37 +12,37 @@ import (
 	paho3 "github.com/eclipse/paho.mqtt.golang"
 )
 
-// session is how an MQTT client connects, and what it remembers between connections.
+// session holds an MQTT client's connection options and the state that it keeps between connections.
 type session struct {
 	id        string
-	version   int  // 3 or 5, which have different libraries
-	clean     bool // it ends with the connection
+	version   int  // 3 or 5; each version uses a different library
+	clean     bool // the session ends with the connection
 	maxPacket uint32
 	will      *message
 	willDelay uint32 // seconds
 
-	sink   *sink // of its subscription, or nil
+	sink   *sink // the sink for its subscription, or nil
 	qos    byte
 	shared bool
 
-	state      *state.State // of messages in flight, in version 5
-	exists     bool         // the server has confirmed that
+	state      *state.State // in-flight messages; MQTT 5 only
+	exists     bool         // the server has confirmed that the session exists
 	subscribed bool
 }
 
 func (s *session) isNew() bool { return !s.subscribed }
 
-// mqttClient is what both libraries can do.
+// mqttClient is the common interface to the two client libraries.
 type mqttClient interface {
 	// publish returns a function that waits for the acknowledgement.
 	publish(topic string, body []byte, qos byte, retain bool) (wait func() error)
 	subscribe(filter string, qos byte) error
 	disconnect()
-	// close closes the socket, and returns when the library has noticed.
+	// close closes the socket, and waits for the library to notice.
 	close()
 }
 
-// delivery is a message that a library passes on.
+// delivery is a message received through a client library.
 type delivery struct {
 	topic     string
 	body      []byte
@@ -50,8 +50,8 @@ type delivery struct {
 	duplicate bool
 }
 
-// errRefused means that the server has refused a message, and said so.
-var errRefused = errors.New("refused")
+// errRejected indicates that the server explicitly rejected a request.
+var errRejected = errors.New("refused")
 
 const keepAlive = 2 // seconds
 
@@ -99,7 +99,7 @@ func (c client3) subscribe(filter string, qos byte) error {
 	}
 	for _, granted := range token.(*paho3.SubscribeToken).Result() {
 		if granted != qos {
-			return errRefused
+			return errRejected
 		}
 	}
 	return nil
@@ -140,11 +140,12 @@ func connect5(socket *connection, s *session, window uint16, handle func(deliver
 	return c, err == nil && answer.SessionPresent, err
 }
 
-// publish waits at once, because the library keeps no order between concurrent calls.
+// publish waits for the acknowledgement before it returns, because the library does not order
+// concurrent calls.
 func (c client5) publish(topic string, body []byte, qos byte, retain bool) func() error {
 	answer, err := c.Publish(c.socket.ctx, &paho.Publish{Topic: topic, Payload: body, QoS: qos, Retain: retain})
 	if err != nil && answer != nil && answer.ReasonCode == packets.PubackQuotaExceeded {
-		err = errRefused
+		err = errRejected
 	}
 	return func() error { return err }
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// connectMQTT connects a client. The function handle may be nil if it gets no messages.
+// connectMQTT connects a client. If the client will receive no messages, handle may be nil.
 func (c *clients) connectMQTT(v clientStep, s *session, handle func(*connection, delivery)) (socket *connection, client mqttClient, err error) {
 	if socket, err = v.dial(mqttPort); err != nil {
 		return nil, nil, err
@@ -23,7 +23,7 @@ func (c *clients) connectMQTT(v clientStep, s *session, handle func(*connection,
 		return nil, nil, err
 	}
 	if s.exists && !present {
-		c.violate("Sessions Stay", "the session %s is gone at %v, on %v", s.id, now(), socket)
+		c.violate("Sessions Stay", "the session %s was missing at %v, on %v", s.id, now(), socket)
 	}
 	s.exists = !s.clean
 	return socket, client, nil
@@ -33,7 +33,7 @@ func (c *clients) cleanSession(v clientStep) *session {
 	return &session{id: c.newName(), version: pick(v.r, 3, 5), clean: true}
 }
 
-// publish publishes a message. The function that it returns waits for the outcome.
+// publish publishes a message, and returns a function that waits for the outcome.
 func (c *clients) publish(client mqttClient, m *message, qos byte) (wait func() error) {
 	m.once = qos == 2
 	answer, done := client.publish(m.topic, m.body(), qos, m.topic == retainedTopic), make(chan error, 1)
@@ -42,7 +42,7 @@ func (c *clients) publish(client mqttClient, m *message, qos byte) (wait func() 
 		switch {
 		case err == nil && qos > 0:
 			m.confirmed = now()
-		case errors.Is(err, errRefused):
+		case errors.Is(err, errRejected):
 			m.forbidden = "the server has refused it"
 		}
 		done <- err
@@ -50,10 +50,11 @@ func (c *clients) publish(client mqttClient, m *message, qos byte) (wait func() 
 	return func() error { return <-done }
 }
 
-// publishMQTT publishes a few messages. Only those with QoS 2 of the persistent session are sent again.
+// publishMQTT publishes a few messages. Only the persistent session's QoS 2 messages are resent
+// after a reconnect.
 func (c *clients) publishMQTT(v clientStep, topic string) (err error) {
 	s, qos := c.cleanSession(v), pick[byte](v.r, 0, 1, 1, 1, 2)
-	if v.polite {
+	if v.wellBehaved {
 		qos = 1
 	} else if v.r.IntN(2) == 0 {
 		s, qos = c.sender, 2
@@ -65,7 +66,7 @@ func (c *clients) publishMQTT(v clientStep, topic string) (err error) {
 	defer client.close()
 	var outcomes []func() error
 	for range 1 + v.r.IntN(8) {
-		if !v.polite && v.r.IntN(6) == 0 { // before the answer
+		if !v.wellBehaved && v.r.IntN(6) == 0 { // disconnect before the response arrives
 			time.AfterFunc(between(v.r, 0, 10*time.Millisecond), socket.cancel)
 		}
 		outcomes = append(outcomes, c.publish(client, c.send(socket, topic, c.length(v.r, topic)), qos))
@@ -80,7 +81,7 @@ func (c *clients) publishMQTT(v clientStep, topic string) (err error) {
 	return err
 }
 
-// consumeMQTT takes the messages of a session until none come.
+// consumeMQTT consumes a session's messages until it is idle.
 func (c *clients) consumeMQTT(v clientStep, s *session) error {
 	if s.isNew() && !s.clean {
 		v = v.withAmpleTime()
@@ -88,8 +89,8 @@ func (c *clients) consumeMQTT(v clientStep, s *session) error {
 	arrived := true
 	socket, client, err := c.connectMQTT(v, s, func(socket *connection, d delivery) {
 		arrived = true
-		// The library passes on a message with QoS 2 only once, even if its acknowledgement is lost.
-		c.arrive(d.body, arrival{sink: s.sink, via: socket, again: d.duplicate, taken: socket.heard() || d.qos != 1})
+		// The library delivers a QoS 2 message only once, even if its acknowledgement is lost.
+		c.arrive(d.body, arrival{sink: s.sink, via: socket, again: d.duplicate, taken: socket.writesArrive() || d.qos != 1})
 	})
 	if err != nil {
 		return err
@@ -108,7 +109,7 @@ func (c *clients) consumeMQTT(v clientStep, s *session) error {
 			s.sink.since = cmp.Or(s.sink.since, now())
 		}
 	}
-	if !v.polite && v.r.IntN(2) == 0 { // while the server is fetching its messages
+	if !v.wellBehaved && v.r.IntN(2) == 0 { // disconnect while the server is fetching messages
 		client.disconnect()
 		return nil
 	}
@@ -121,8 +122,8 @@ func (c *clients) consumeMQTT(v clientStep, s *session) error {
 	return nil
 }
 
-// stayWithWill connects with a new will, shows for a while that the server still serves the client,
-// and leaves without a DISCONNECT.
+// stayWithWill connects with a new will, publishes a few times to record that the connection is
+// still alive, and then leaves without a DISCONNECT.
 func (c *clients) stayWithWill(v clientStep, s *session, connected func()) error {
 	s.will = c.send(nil, willTopic, v.r.IntN(100))
 	s.will.once = true
@@ -146,7 +147,8 @@ func (c *clients) leaveWill(v clientStep) error {
 	return c.stayWithWill(v, s, func() { s.will.confirmed = now() })
 }
 
-// returnBeforeWill leaves with a delayed will, and returns with another. Only this one may be published.
+// returnBeforeWill disconnects with a delayed will, and reconnects with a second will. If the
+// client reconnects within the delay, the first will must not be published.
 func (c *clients) returnBeforeWill(v clientStep) error {
 	const delay = 2
 	s := &session{id: c.newName(), version: 5, willDelay: delay}
@@ -155,7 +157,7 @@ func (c *clients) returnBeforeWill(v clientStep) error {
 	}
 	first := s.will
 	time.Sleep(between(v.r, 0, 100*time.Millisecond))
-	return c.stayWithWill(drawClientStep(v.Machine, v.r), s, func() {
+	return c.stayWithWill(randomClientStep(v.Machine, v.r), s, func() {
 		if s.will.confirmed = now(); now() < max(first.sent, first.notBefore)+delay*time.Second {
 			first.forbidden = "its client returned within the delay"
 		}
@@ -170,9 +172,9 @@ func (c *clients) writeRetained(v clientStep) error {
 	return c.retain(v, length)
 }
 
-// retainHuge replaces a short retained message by a huge one, and reads it. Without the short one, the
-// server could keep an earlier message that was never confirmed. That is no violation, because such a
-// message may take effect at any time.
+// retainHuge replaces a short retained message with a huge one, and reads it back. Without the
+// short message, the server could keep an earlier message that was never confirmed. That would
+// not be a violation, because an unconfirmed message may take effect at any time.
 func (c *clients) retainHuge(v clientStep) error {
 	for _, length := range []int{minLength, hugeLength} {
 		if err := c.retain(v, length); err != nil {
@@ -198,7 +200,8 @@ func (c *clients) retain(v clientStep, length int) error {
 	return wait()
 }
 
-// readRetained subscribes, and sends itself a message. The retained one must come before it.
+// readRetained subscribes to the retained topic and then sends itself a message. The retained
+// message must arrive first.
 func (c *clients) readRetained(v clientStep) error {
 	s, began := c.cleanSession(v), now()
 	var got *message

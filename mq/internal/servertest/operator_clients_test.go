@@ -12,14 +12,14 @@ import (
 	"quorumlab/rsm"
 )
 
-// The operator's data would all expire if the queue believed a wrong clock: the messages after
-// ordersTTL, and the session of a device after an hour.
+// If the queue trusted an incorrect clock, all of the test's data would expire: messages after
+// ordersTTL, and the device's session after an hour.
 const (
 	ordersQueue = "orders"
 	ordersTTL   = 10 * time.Minute
 )
 
-// at returns a polite client of a server.
+// at returns a well-behaved client of the given server.
 func (o *operator) at(m *machine) clientStep {
 	return clientStep{Machine: o.client, r: o.r, server: m.id}.withAmpleTime()
 }
@@ -31,9 +31,9 @@ func (o *operator) stayAt(m *machine) clientStep {
 	return step
 }
 
-// retry repeats a task until it works. If that takes too long, the run fails.
+// retry repeats a task until it succeeds, and fails the run if that takes too long.
 func (o *operator) retry(promise, what string, task func() error) {
-	deadline := now() + patience
+	deadline := now() + recoveryTimeout
 	for {
 		err := task()
 		if err == nil {
@@ -46,12 +46,12 @@ func (o *operator) retry(promise, what string, task func() error) {
 	}
 }
 
-// publish has a server confirm messages.
+// publish publishes messages through a server, and waits for their confirms.
 func (o *operator) publish(m *machine, count, length int) {
-	o.retry("Service Goes On", fmt.Sprintf("S%d confirms no message", m.id), func() error {
+	o.retry("Service Goes On", fmt.Sprintf("S%d did not confirm a message", m.id), func() error {
 		socket, client, channel, err := o.at(m).connectAMQP()
 		if err != nil {
-			return errors.Join(err, m.refusal)
+			return errors.Join(err, m.exitErr)
 		}
 		defer socket.Close()
 		_, err = channel.QueueDeclare(ordersQueue, true, false, false, false, amqp.Table{"x-message-ttl": ordersTTL.Milliseconds()})
@@ -73,7 +73,7 @@ func (o *operator) publish(m *machine, count, length int) {
 // checkMessages reads the whole queue without acknowledging anything.
 func (o *operator) checkMessages(m *machine) {
 	var bodies [][]byte
-	o.retry("Service Goes On", fmt.Sprintf("S%d delivers no messages", m.id), func() error {
+	o.retry("Service Goes On", fmt.Sprintf("S%d did not deliver messages", m.id), func() error {
 		socket, client, channel, err := o.at(m).connectAMQP()
 		if err != nil {
 			return err
@@ -82,7 +82,7 @@ func (o *operator) checkMessages(m *machine) {
 		for bodies = nil; ; {
 			d, ok, err := channel.Get(ordersQueue, false)
 			if refusal, refused := errors.AsType[*amqp.Error](err); refused && refusal.Code == amqp.NotFound {
-				return nil // so everything is lost
+				return nil // the checks below report every message as lost
 			}
 			if err != nil {
 				return err
@@ -94,15 +94,15 @@ func (o *operator) checkMessages(m *machine) {
 		}
 	})
 	found := make(map[*message]bool)
-	var last *message // of the confirmed messages delivered so far, the last one that was sent
+	var last *message // the most recently sent of the confirmed messages delivered so far
 	for _, body := range bodies {
 		got := o.find(body)
 		if got == nil || got.forbidden != "" {
-			o.fail("No Phantom", "S%d delivers a message that this cluster never got: %.20q", m.id, body)
+			o.fail("No Phantom", "S%d delivered a message that was never sent to this cluster: %.20q", m.id, body)
 		}
 		// Messages that were in flight at the same time may be stored in either order.
 		if got.confirmed > 0 && last != nil && got.number < last.number && got.confirmed <= last.sent {
-			o.fail("Order", "S%d delivers %v after message %d", m.id, got, last.number)
+			o.fail("Order", "S%d delivered %v after message %d", m.id, got, last.number)
 		}
 		if got.confirmed > 0 && (last == nil || got.number > last.number) {
 			last = got
@@ -116,9 +116,10 @@ func (o *operator) checkMessages(m *machine) {
 	}
 }
 
-// checkSession lets a device connect and leave. From the second time on, its session must be there.
+// checkSession connects and disconnects an MQTT device. After the first call, the device's session
+// must still exist.
 func (o *operator) checkSession(m *machine) {
-	o.retry("Service Goes On", fmt.Sprintf("S%d accepts no device", m.id), func() error {
+	o.retry("Service Goes On", fmt.Sprintf("S%d did not accept the device's connection", m.id), func() error {
 		socket, err := o.at(m).dial(mqttPort)
 		if err != nil {
 			return err
@@ -129,17 +130,17 @@ func (o *operator) checkSession(m *machine) {
 			return err
 		}
 		if o.device.exists && !present {
-			o.fail("No Loss", "S%d has lost the session of a device", m.id)
+			o.fail("No Loss", "S%d lost the device's session", m.id)
 		}
 		o.device.exists = true
 		client.disconnect()
 		client.close()
-		time.Sleep(100 * time.Millisecond) // the server stores when the device has left
+		time.Sleep(100 * time.Millisecond) // lets the server store the disconnection time
 		return nil
 	})
 }
 
-// makeLeader transfers the leadership. All answers then come from that server's copy of the queue.
+// makeLeader transfers leadership to m, so that all responses come from m's replica.
 func (o *operator) makeLeader(m *machine) {
 	peers := make(map[node.ID]string)
 	for _, member := range o.members {
@@ -150,15 +151,15 @@ func (o *operator) makeLeader(m *machine) {
 	}})
 	must(err)
 	defer client.Stop()
-	o.retry("Server Returns", fmt.Sprintf("S%d can't lead", m.id), func() error {
+	o.retry("Server Returns", fmt.Sprintf("S%d did not become leader", m.id), func() error {
 		if m.running == nil || !m.running.Queue().Leads() {
-			return fmt.Errorf("its refusal is %v, and its log %q", m.refusal, &m.log)
+			return fmt.Errorf("its exit error is %v, and its log is %q", m.exitErr, &m.log)
 		}
 		return nil
 	})
 }
 
-// leaderChooser asks all members for a transfer, again and again.
+// leaderChooser repeatedly sends a leadership transfer request to every member.
 type leaderChooser struct {
 	env     node.Env
 	members []*machine

@@ -9,38 +9,39 @@ import (
 	"slices"
 )
 
-// So many messages make a snapshot of several files.
+// This many messages of this size produce a snapshot with multiple files.
 const (
 	snapshotMessages      = 60
 	snapshotMessageLength = 40 << 10
 )
 
-// harm changes one file of a folder, which has the right contents before.
-type harm func(o *operator, f files, name string, from sources)
+// fileFault corrupts or replaces one file in an otherwise intact data directory.
+type fileFault func(o *operator, f files, name string, from sources)
 
-// sources are folders to take wrong files from.
+// sources holds data directories from which to take foreign files.
 type sources struct{ otherServer, otherCluster files }
 
-type namedHarm struct {
-	name string
-	harm harm
+type namedFileFault struct {
+	name      string
+	fileFault fileFault
 }
 
-// fileShifts has a shift for each harm, and a short one that draws a harm for each kind of file.
-func fileShifts() []shift {
-	all := []shift{{name: "files", work: func(o *operator) {
+// fileScenarios returns one scenario for each file fault, and a short scenario that applies a random
+// fault to each kind of file.
+func fileScenarios() []operatorScenario {
+	all := []operatorScenario{{name: "files", work: func(o *operator) {
 		o.pressure = true
-		o.harmEveryKind(harms(), 20, 4<<10)
+		o.corruptEveryKind(fileFaults(), 20, 4<<10)
 	}}}
-	for _, h := range append(harms(), replacements()...) {
-		work := func(o *operator) { o.harmEveryKind([]namedHarm{h}, snapshotMessages, snapshotMessageLength) }
-		all = append(all, shift{name: h.name, work: work, exhaustive: true})
+	for _, h := range append(fileFaults(), replacements()...) {
+		work := func(o *operator) { o.corruptEveryKind([]namedFileFault{h}, snapshotMessages, snapshotMessageLength) }
+		all = append(all, operatorScenario{name: h.name, work: work, exhaustive: true})
 	}
 	return all
 }
 
-func harms() []namedHarm {
-	return []namedHarm{
+func fileFaults() []namedFileFault {
+	return []namedFileFault{
 		{"damage", func(o *operator, f files, name string, _ sources) {
 			if used := len(bytes.TrimRight(f[name], "\x00")); used > 0 {
 				f[name] = bytes.Clone(f[name])
@@ -52,7 +53,7 @@ func harms() []namedHarm {
 		}},
 		{"remove", func(_ *operator, f files, name string, _ sources) { delete(f, name) }},
 		{"swap-alike", func(o *operator, f files, name string, _ sources) {
-			// Files of the same length are the most easily mistaken for each other.
+			// Files of similar length are the most likely to be mistaken for each other.
 			others := slices.DeleteFunc(f.names(), func(other string) bool { return bytes.Equal(f[other], f[name]) })
 			distance := func(other string) int { return max(len(f[other])-len(f[name]), len(f[name])-len(f[other])) }
 			other := slices.MinFunc(others, func(a, b string) int { return distance(a) - distance(b) })
@@ -65,8 +66,8 @@ func harms() []namedHarm {
 	}
 }
 
-func replacements() []namedHarm {
-	return []namedHarm{
+func replacements() []namedFileFault {
+	return []namedFileFault{
 		{"other-server", func(o *operator, f files, name string, from sources) { o.replaceFile(f, name, from.otherServer) }},
 		{"other-cluster", func(o *operator, f files, name string, from sources) { o.replaceFile(f, name, from.otherCluster) }},
 	}
@@ -74,25 +75,25 @@ func replacements() []namedHarm {
 
 var digits = regexp.MustCompile(`\d+`)
 
-// kindOf returns the name of a file without its numbers.
+// kindOf returns a file's base name with each number replaced by "#".
 func kindOf(name string) string { return digits.ReplaceAllString(path.Base(name), "#") }
 
 func (f files) ofKind(kind string) []string {
 	return slices.DeleteFunc(f.names(), func(name string) bool { return kindOf(name) != kind })
 }
 
-// replaceFile takes a file of the same kind from another folder.
+// replaceFile replaces a file with one of the same kind from another data directory.
 func (o *operator) replaceFile(f files, name string, source files) {
 	if alike := source.ofKind(kindOf(name)); len(alike) > 0 {
 		f[name] = source[pick(o.r, alike...)]
 	}
 }
 
-// harmEveryKind harms one file of each kind that a folder has, one after the other.
-func (o *operator) harmEveryKind(harms []namedHarm, messages, length int) {
-	o.found(messages, length)
+// corruptEveryKind applies a fault to one file of each kind in the data directory, one kind at a time.
+func (o *operator) corruptEveryKind(fileFaults []namedFileFault, messages, length int) {
+	o.bootstrap(messages, length)
 	foreign := o.discardCluster()
-	o.found(messages, length)
+	o.bootstrap(messages, length)
 	kinds := make(map[string]bool)
 	o.stop(o.members...)
 	var folders []files
@@ -107,20 +108,20 @@ func (o *operator) harmEveryKind(harms []namedHarm, messages, length int) {
 		o.fail("Something Is Checked", "the snapshot has only one file")
 	}
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
-		h := pick(o.r, harms...)
+		h := pick(o.r, fileFaults...)
 		o.try(mistake{name: h.name + " " + kind, folder: func(m *machine, right files) files {
 			wrong := maps.Clone(right)
 			if names := wrong.ofKind(kind); len(names) > 0 {
 				name := pick(o.r, names...)
 				fmt.Println("file:", name)
-				h.harm(o, wrong, name, sources{folders[m.id%3], foreign[m.id-1]})
+				h.fileFault(o, wrong, name, sources{folders[m.id%3], foreign[m.id-1]})
 			}
 			return wrong
 		}}, pick(o.r, o.members...))
 	}
 }
 
-// swapSnapshotFiles swaps two intact files of a snapshot. The others have to repair the server.
+// swapSnapshotFiles swaps two intact snapshot files. The other servers must repair this server.
 func (o *operator) swapSnapshotFiles(m *machine) {
 	o.announce("two files of the snapshot are swapped")
 	o.stop(m)

@@ -18,8 +18,9 @@ import (
 	"quorumlab/programs"
 )
 
-// machine is a server's machine, as the operator sees it. Only that machine can use its files and its
-// address, so it runs the operator's jobs. Goroutines take turns, so it needs no lock.
+// machine is the operator's handle on a server's machine. Only code on that machine can use its
+// files and address, so the machine runs jobs on the operator's behalf. It needs no lock,
+// because the simulator runs one goroutine at a time.
 type machine struct {
 	id    int
 	job   func()
@@ -27,17 +28,17 @@ type machine struct {
 
 	running *server.Server
 	ready   bool
-	refusal error        // why the server has ended by itself
-	log     bytes.Buffer // since its start
+	exitErr error        // the error with which the server exited, if any
+	log     bytes.Buffer // output since the server last started
 	killed  bool
 }
 
 const dataDir = "data"
 
-// pollInterval is how often machines and the operator look at each other.
+// pollInterval is how often the machines and the operator poll each other.
 const pollInterval = 20 * time.Millisecond
 
-// main is the program of the machine. It returns to kill the server.
+// main is the machine's program. Returning from it kills the server.
 func (m *machine) main(*programs.Machine) error {
 	m.killed = false
 	for !m.killed {
@@ -63,17 +64,17 @@ func (m *machine) watchServer() {
 	select {
 	case err := <-m.running.Failed():
 		_ = m.running.Stop()
-		m.refuse(err)
+		m.recordExit(err)
 	default:
 	}
 }
 
-func (m *machine) refuse(err error) {
-	m.running, m.ready, m.refusal = nil, false, err
+func (m *machine) recordExit(err error) {
+	m.running, m.ready, m.exitErr = nil, false, err
 	os.Stdout.WriteString("quorumlab: " + err.Error() + "\n")
 }
 
-// do runs a job on the machine, and waits for it.
+// do runs a job on the machine, and waits for it to finish.
 func (m *machine) do(job func()) {
 	m.job = job
 	for m.job != nil {
@@ -84,17 +85,17 @@ func (m *machine) do(job func()) {
 func (m *machine) start(c server.Config) {
 	m.do(func() {
 		m.log.Reset()
-		m.refusal = nil
+		m.exitErr = nil
 		c.Log = slog.New(slog.NewTextHandler(io.MultiWriter(os.Stdout, &m.log), &slog.HandlerOptions{ReplaceAttr: withoutTime}))
 		s, err := server.Start(context.Background(), c)
 		m.running = s
 		if err != nil {
-			m.refuse(err)
+			m.recordExit(err)
 		}
 	})
 }
 
-// stop ends the server as Ctrl-C does, or as kill -9.
+// stop shuts the server down as Ctrl-C would or, if kill is set, as kill -9 would.
 func (m *machine) stop(kill bool) {
 	m.do(func() {
 		if m.running != nil && !kill {
@@ -105,18 +106,18 @@ func (m *machine) stop(kill bool) {
 	})
 }
 
-// files are the contents of a folder, by path.
+// files holds the contents of a directory, keyed by path.
 type files map[string][]byte
 
 func (f files) names() []string { return slices.Sorted(maps.Keys(f)) }
 
-// backup copies the data folder.
+// backup returns a copy of the data directory.
 func (m *machine) backup() (copied files) {
 	m.do(func() { copied = readFiles(dataDir) })
 	return copied
 }
 
-// restore replaces the data folder.
+// restore replaces the data directory.
 func (m *machine) restore(f files) {
 	m.do(func() {
 		must(os.RemoveAll(dataDir))

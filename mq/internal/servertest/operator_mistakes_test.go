@@ -14,21 +14,21 @@ import (
 	"quorumlab/sim"
 )
 
-func shifts() []shift {
+func operatorScenarios() []operatorScenario {
 	const year = 365 * 24 * time.Hour
-	return slices.Concat([]shift{
+	return slices.Concat([]operatorScenario{
 		{name: "folders", work: mixUpFolders},
 		{name: "flags", work: mistypeFlags},
-		{name: "founding", work: foundWithOldFolder},
+		{name: "founding", work: bootstrapWithOldFolder},
 		{name: "join", work: replaceServer},
-		{name: "majority", work: harmMajority},
-		{name: "snapshot", work: harmSnapshot},
+		{name: "majority", work: corruptMajority},
+		{name: "snapshot", work: corruptSnapshot},
 		{name: "clock-minutes", work: restartWithWrongClock, faults: wrongClock(1, 90*time.Minute)},
 		{name: "clock-years", work: restartWithWrongClock, faults: wrongClock(3, -year)},
-	}, fileShifts(), restoreShifts(), replacementShifts())
+	}, fileScenarios(), restoreScenarios(), replacementScenarios())
 }
 
-// renumbered returns a folder as the documented recipe changes it for another server.
+// renumbered converts a data directory for use by another server, following the documented procedure.
 func renumbered(f files, id int) files {
 	changed := make(files)
 	for name, content := range f {
@@ -42,7 +42,7 @@ func renumbered(f files, id int) files {
 	return changed
 }
 
-// withManifest returns a folder with the manifest of another one.
+// withManifest returns a copy of f with the manifest from other.
 func withManifest(f, other files) files {
 	f = maps.Clone(f)
 	f[manifest] = other[manifest]
@@ -52,11 +52,11 @@ func withManifest(f, other files) files {
 const manifest = "quorumlab.json"
 
 func mixUpFolders(o *operator) {
-	o.found(5, 100)
+	o.bootstrap(5, 100)
 	shorter := o.discardCluster()
-	o.found(200, 100)
+	o.bootstrap(200, 100)
 	longer := o.discardCluster()
-	o.found(20, 100)
+	o.bootstrap(20, 100)
 	o.stop(o.members...)
 	var backups []files
 	for _, m := range o.members {
@@ -83,7 +83,7 @@ func mixUpFolders(o *operator) {
 }
 
 func mistypeFlags(o *operator) {
-	o.found(5, 100)
+	o.bootstrap(5, 100)
 	longer := func(_ *machine, c *server.Config) {
 		c.Peers = append(c.Peers, peerFlag(4, 4, peerPort), peerFlag(5, 4, peerPort+1))
 	}
@@ -111,10 +111,10 @@ func mistypeFlags(o *operator) {
 	}
 }
 
-// foundWithOldFolder founds clusters while S1 still has the folder of an earlier one.
-func foundWithOldFolder(o *operator) {
+// bootstrapWithOldFolder creates new clusters while S1 still has an earlier cluster's data directory.
+func bootstrapWithOldFolder(o *operator) {
 	first, others := o.members[0], o.members[1:]
-	o.found(50, 100)
+	o.bootstrap(50, 100)
 	earlier := o.discardCluster()[0]
 
 	o.announce("S1 comes late to a new cluster, with the folder of an earlier one")
@@ -132,7 +132,7 @@ func foundWithOldFolder(o *operator) {
 	o.checkServer(first)
 	o.discardCluster()
 
-	// This looks like the loss of two folders, so the servers may wait.
+	// This is indistinguishable from the loss of two data directories, so the servers may wait.
 	o.announce("S1 comes first to a new cluster, with the folder of an earlier one")
 	first.restore(earlier)
 	o.start(o.members...)
@@ -145,9 +145,9 @@ func foundWithOldFolder(o *operator) {
 	o.try(mistake{name: "the same folder again", folder: func(*machine, files) files { return earlier }}, first)
 }
 
-// replaceServer lets S4 take the place of S3, after some wrong attempts.
+// replaceServer replaces S3 with S4, after several attempts with incorrect flags.
 func replaceServer(o *operator) {
-	o.found(5, 100)
+	o.bootstrap(5, 100)
 	lost, spare := o.machines[2], o.machines[3]
 	lost.stop(true)
 	o.members = append(o.without(lost), spare)
@@ -162,7 +162,7 @@ func replaceServer(o *operator) {
 		wrong.flags(spare, &flags)
 		spare.start(flags)
 		if o.awaitOutcome(spare, false) {
-			o.fail("Server Explains", "S4 is ready")
+			o.fail("Server Explains", "S4 must not become ready with incorrect flags")
 		}
 		for _, m := range o.without(spare) {
 			o.publish(m, 1, 100)
@@ -184,12 +184,13 @@ func replaceServer(o *operator) {
 	o.try(mistake{name: "only the manifest", folder: func(_ *machine, right files) files { return withManifest(files{}, right) }}, spare)
 }
 
-// harmMajority makes mistakes on S1 and S2. The cluster may stop, but must say why.
-func harmMajority(o *operator) {
-	o.found(5, 100)
+// corruptMajority corrupts the data of both S1 and S2. The cluster may become unavailable, but it
+// must log the reason.
+func corruptMajority(o *operator) {
+	o.bootstrap(5, 100)
 	earlier := o.discardCluster()
-	o.found(5, 100)
-	var backups []files // of different times
+	o.bootstrap(5, 100)
+	var backups []files // taken at different times
 	for _, m := range o.members[:2] {
 		o.stop(m)
 		backups = append(backups, m.backup())
@@ -205,7 +206,7 @@ func harmMajority(o *operator) {
 	for _, c := range []struct {
 		name, says string
 		folder     func(i int, right files) files
-		recipe     bool // the right folders are gone
+		recipe     bool // the correct data is lost, so restore it from S3
 	}{
 		{name: "folders of an earlier cluster", says: "its cluster ID is", folder: func(i int, _ files) files { return earlier[i] }},
 		{name: "backups of different times", says: "copy that --dir to each of them", folder: func(i int, _ files) files { return backups[i] }},
@@ -214,7 +215,7 @@ func harmMajority(o *operator) {
 		}},
 	} {
 		o.announce(c.name + ", on S1 and S2")
-		time.Sleep(time.Second) // S3 has everything
+		time.Sleep(time.Second) // lets S3 catch up
 		o.stop(o.members...)
 		right := []files{o.members[0].backup(), o.members[1].backup(), o.members[2].backup()}
 		for i, m := range o.members[:2] {
@@ -235,9 +236,9 @@ func harmMajority(o *operator) {
 	}
 }
 
-func harmSnapshot(o *operator) {
+func corruptSnapshot(o *operator) {
 	o.pressure = true
-	o.found(snapshotMessages, snapshotMessageLength)
+	o.bootstrap(snapshotMessages, snapshotMessageLength)
 	o.startOnFullDisk(o.members[0])
 	o.swapSnapshotFiles(o.members[1])
 }
@@ -261,22 +262,23 @@ func (o *operator) startOnFullDisk(m *machine) {
 	o.start(m)
 	o.awaitLog("free some space")
 	if said := m.log.String(); corruption.MatchString(said) {
-		o.fail("Server Explains", "S%d reports damage, although there is none: %s", m.id, &m.log)
+		o.fail("Server Explains", "S%d reported corruption, although its data is intact: %s", m.id, &m.log)
 	}
 	m.do(func() { must(os.Remove("filler")) })
 	o.start(m)
 	o.checkServer(m)
 }
 
-// The clock of S1 is wrong in every other one of these periods. S1 wins only some of the elections that
-// begin them, and the Go release affects which, so there must be enough periods for it to win one.
+// S1's clock is wrong in alternate periods. Each period begins with an election, and which of
+// these S1 wins depends on the Go release, so there must be enough periods for it to win one.
 const (
 	firstPeriod = 15 * time.Second
 	period      = 10 * time.Second
 	periods     = 16
 )
 
-// wrongClock adds up several faults, because one shifts a clock by a year at most.
+// wrongClock returns a schedule that skews S1's clock in alternate periods. It can stack multiple
+// faults, because a single fault shifts a clock by at most a year.
 func wrongClock(faults int, by time.Duration) (all sim.Schedule) {
 	for i := 0; i < periods; i += 2 {
 		start := firstPeriod + time.Duration(i)*period
@@ -287,14 +289,14 @@ func wrongClock(faults int, by time.Duration) (all sim.Schedule) {
 	return all
 }
 
-// restartWithWrongClock keeps all servers down whenever the clock of S1 changes. Then it starts S1 first,
-// so that it leads.
+// restartWithWrongClock keeps all servers down whenever S1's clock changes, and then starts S1
+// first, so that it is likely to become leader.
 func restartWithWrongClock(o *operator) {
 	first := o.members[0]
-	o.found(5, 100)
+	o.bootstrap(5, 100)
 	o.announce("a wrong clock on S1")
-	var led [2]bool     // after the clock became wrong, and right
-	stopAll := func() { // S1 then has the longest log
+	var led [2]bool     // whether S1 led with a wrong clock, and after it was corrected
+	stopAll := func() { // leaves S1 with the longest log
 		o.makeLeader(first)
 		o.stop(o.members[2], o.members[1], first)
 	}
@@ -302,7 +304,7 @@ func restartWithWrongClock(o *operator) {
 	for i := 0; i < periods && led != [2]bool{true, true}; i++ {
 		wait := firstPeriod + time.Duration(i)*period - now()
 		if wait < 0 {
-			o.fail("Something Is Checked", "the clock has changed while S1 was running")
+			o.fail("Something Is Checked", "the clock changed while S1 was running")
 		}
 		time.Sleep(wait)
 		o.start(o.members...)
@@ -316,6 +318,6 @@ func restartWithWrongClock(o *operator) {
 		stopAll()
 	}
 	if led == [2]bool{} {
-		o.fail("Something Is Checked", "S1 has never led after a change of its clock")
+		o.fail("Something Is Checked", "S1 never became leader after its clock changed")
 	}
 }

@@ -75,7 +75,7 @@ func (o *operator) checkRejectsClients(m *machine) {
 	start := now()
 	_, _, _, err := o.at(m).connectAMQP()
 	if err == nil {
-		o.fail("Server Explains", "S%d was removed, but accepts an AMQP client", m.id)
+		o.fail("Server Explains", "S%d was removed, but accepted an AMQP client", m.id)
 	}
 	response, err := o.connectMQTT(m, nil)
 	if response == nil || response.ReasonCode != packets.ConnackServerMoved {

@@ -9,21 +9,22 @@ import (
 	"quorumlab/sim"
 )
 
-// In these shifts, a new server takes the place of S1 at replaceAt, although S1 still runs.
+// In these scenarios, a new server replaces S1 at replaceAt, while S1 is still running.
 const (
 	replaceAt = 10 * time.Second
-	// resumeAt ends the pause of S1. The join is over long before.
+	// resumeAt is the end of S1's pause, long after the join has completed.
 	resumeAt = replaceAt + 15*time.Second
 )
 
-// replacementShifts combines the sizes of the cluster, the roles of S1, and what happens meanwhile.
-func replacementShifts() (all []shift) {
+// replacementScenarios returns a scenario for each combination of cluster size, S1's role and
+// concurrent fault.
+func replacementScenarios() (all []operatorScenario) {
 	during := sim.Between(replaceAt, replaceAt+4*time.Second)
 	away := sim.Between(replaceAt, resumeAt)
 	troubles := []struct {
 		name   string
 		faults sim.Schedule
-		back   time.Duration // when S1 can hear from the others again
+		back   time.Duration // when S1 can receive messages again
 	}{
 		{name: "running"},
 		{name: "paused", back: resumeAt, faults: sim.Schedule{sim.Pause{Span: away, Target: "S1"}}},
@@ -36,7 +37,7 @@ func replacementShifts() (all []shift) {
 		for _, role := range []string{"leader", "follower"} {
 			for _, trouble := range troubles {
 				name := fmt.Sprintf("replace-%s-of-%d-%s", role, servers, trouble.name)
-				all = append(all, shift{
+				all = append(all, operatorScenario{
 					name:          name,
 					work:          func(o *operator) { replaceRunningServer(o, role == "leader", trouble.back) },
 					faults:        trouble.faults,
@@ -50,12 +51,12 @@ func replacementShifts() (all []shift) {
 	return all
 }
 
-// replaceRunningServer requires that the new server joins, that no confirmed message is lost, and that
-// S1 says that it was removed, also after a restart.
+// replaceRunningServer checks that the new server joins, that no confirmed message is lost, and
+// that S1 reports its removal, both immediately and after a restart.
 func replaceRunningServer(o *operator, leads bool, back time.Duration) {
 	old, spare := o.members[0], o.machines[len(o.members)]
 	oldFlags := o.flags(old)
-	o.found(5, 100)
+	o.bootstrap(5, 100)
 	leader := o.members[1]
 	if leads {
 		leader = old
@@ -67,7 +68,7 @@ func replaceRunningServer(o *operator, leads bool, back time.Duration) {
 	}
 	time.Sleep(replaceAt - now())
 	if now() > replaceAt+time.Second || !leader.running.Queue().Leads() {
-		o.fail("Something Is Checked", "S%d doesn't lead at %v", leader.id, replaceAt)
+		o.fail("Something Is Checked", "S%d is not the leader at %v", leader.id, replaceAt)
 	}
 
 	o.announce("--join in place of a server that runs")
@@ -76,9 +77,9 @@ func replaceRunningServer(o *operator, leads bool, back time.Duration) {
 	flags := o.flags(spare)
 	flags.Join = true
 	spare.start(flags)
-	for deadline := now() + patience; !spare.ready; {
-		if spare.refusal != nil || now() > deadline {
-			o.fail("Server Joins", "S%d isn't ready; its refusal is %v, and its log %q", spare.id, spare.refusal, &spare.log)
+	for deadline := now() + recoveryTimeout; !spare.ready; {
+		if spare.exitErr != nil || now() > deadline {
+			o.fail("Server Joins", "S%d is not ready; its exit error is %v, and its log is %q", spare.id, spare.exitErr, &spare.log)
 		}
 		o.publish(o.members[1], 5, 100)
 	}
@@ -90,10 +91,11 @@ func replaceRunningServer(o *operator, leads bool, back time.Duration) {
 	o.checkRejectsClients(old)
 
 	o.announce("the replaced server is started again")
-	// Ctrl-C would cancel the contexts of many connections, in an order that depends on their addresses.
+	// Kill the server, because a graceful shutdown would cancel the contexts of many connections in
+	// an order that depends on their memory addresses.
 	old.stop(true)
 	o.members[0].stop(true)
-	o.start(o.members[0]) // it no longer has the address of the old server
+	o.start(o.members[0]) // after this restart, it no longer has the old server's address
 	old.start(oldFlags)
 	o.awaitRemoval(old, 0)
 	o.checkRejectsClients(old)
@@ -107,10 +109,10 @@ func replaceRunningServer(o *operator, leads bool, back time.Duration) {
 
 const removalAdvice = "this server was removed from the cluster"
 
-// awaitRemoval waits until a server says that it was removed. From an offset on, its log must have no
-// other advice.
+// awaitRemoval waits until a server logs that it was removed. Its log must contain no other
+// advice after the given offset.
 func (o *operator) awaitRemoval(m *machine, offset int) {
-	o.retry("Server Explains", fmt.Sprintf("S%d doesn't say that it was removed", m.id), func() error {
+	o.retry("Server Explains", fmt.Sprintf("S%d did not report its removal", m.id), func() error {
 		said := m.log.String()[offset:]
 		for line := range strings.Lines(said) {
 			if advice.MatchString(line) && !strings.Contains(line, removalAdvice) {

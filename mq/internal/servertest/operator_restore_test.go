@@ -11,8 +11,8 @@ import (
 	"quorumlab/mq/broker"
 )
 
-func restoreShifts() []shift {
-	return []shift{
+func restoreScenarios() []operatorScenario {
+	return []operatorScenario{
 		{name: "restore", work: mixUpBackups, bothProtocols: true},
 		{name: "foreign-log", work: copyForeignLog, bothProtocols: true},
 		{name: "leftovers", work: copyBackupOverFolders},
@@ -23,13 +23,13 @@ func restoreShifts() []shift {
 	}
 }
 
-// backup has the folders of all servers, and the messages that they may deliver.
+// backup holds the data directories of all servers, and the messages that they may deliver.
 type backup struct {
 	folders  []files
 	messages map[*message]bool
 }
 
-// backUp copies the folders while all servers are down, and starts these again.
+// backUp stops all servers, copies their data directories and restarts them.
 func (o *operator) backUp() backup {
 	o.stop(o.members...)
 	b := backup{messages: make(map[*message]bool)}
@@ -43,7 +43,7 @@ func (o *operator) backUp() backup {
 	return b
 }
 
-// restore takes all servers back to a backup.
+// restore restores all servers from a backup.
 func (o *operator) restore(b backup) {
 	o.stop(o.members...)
 	for i, m := range o.members {
@@ -58,13 +58,13 @@ func (o *operator) restore(b backup) {
 	o.start(o.members...)
 }
 
-// work publishes messages, and lets the servers note the lengths of each other's logs.
+// work publishes messages, and waits for the servers to record each other's log lengths.
 func (o *operator) work(messages int) {
 	o.publish(pick(o.r, o.members...), messages, 100)
 	time.Sleep(time.Second)
 }
 
-// copiedOver returns a folder after cp -r has copied another one into it.
+// copiedOver returns the result of copying source over f, as cp -r would.
 func copiedOver(f, source files) files {
 	mixed := make(files)
 	maps.Copy(mixed, f)
@@ -72,7 +72,7 @@ func copiedOver(f, source files) files {
 	return mixed
 }
 
-// movedAside returns a folder after mv data/1 data/1.old.
+// movedAside returns the result of running "mv data/1 data/1.old" on f.
 func movedAside(f files) files {
 	moved := make(files)
 	for name, content := range f {
@@ -81,23 +81,23 @@ func movedAside(f files) files {
 	return moved
 }
 
-// awaitRefusal requires that a server ends with a text.
-func (o *operator) awaitRefusal(m *machine, text string) {
+// awaitExitError checks that a server exits with an error that contains text.
+func (o *operator) awaitExitError(m *machine, text string) {
 	if o.awaitOutcome(m, false) {
 		o.checkServer(m)
-		o.fail("Server Explains", "S%d is ready", m.id)
+		o.fail("Server Explains", "S%d became ready instead of exiting", m.id)
 	}
-	if !strings.Contains(m.refusal.Error(), text) {
-		o.fail("Server Explains", "S%d doesn't say %q, but: %v", m.id, text, m.refusal)
+	if !strings.Contains(m.exitErr.Error(), text) {
+		o.fail("Server Explains", "the error from S%d does not contain %q: %v", m.id, text, m.exitErr)
 	}
 }
 
-// mixUpBackups restores the cluster, and later gives one server a backup from before that restore.
+// mixUpBackups restores the cluster, and later gives one server a backup that predates the restore.
 func mixUpBackups(o *operator) {
 	first, second, wrong := o.members[0], o.members[1], o.members[2]
-	o.found(5, 100)
+	o.bootstrap(5, 100)
 	monday := o.backUp()
-	o.work(60) // the log is longer than the others will remember
+	o.work(60) // makes this log longer than any that the other servers will remember
 	tuesday := o.backUp()
 	o.pressure = true
 	o.stop(o.members...)
@@ -106,7 +106,7 @@ func mixUpBackups(o *operator) {
 		o.makeLeader(m)
 		o.work(1)
 	}
-	wednesday := o.backUp() // it would win any election, and then send its snapshot
+	wednesday := o.backUp() // this backup would win any election, and then send its snapshot
 	o.pressure = false
 	o.restore(monday)
 	o.work(5)
@@ -117,12 +117,12 @@ func mixUpBackups(o *operator) {
 	wrong.restore(wednesday.folders[2])
 	o.start(wrong, first)
 	o.awaitLog("so that the majority can decide")
-	if wrong.ready || first.ready || first.refusal != nil {
-		o.fail("Server Explains", "S1 and S3 don't both wait")
+	if wrong.ready || first.ready || first.exitErr != nil {
+		o.fail("Server Explains", "S1 and S3 must both wait")
 	}
 	o.checkReplicaIsHidden(wrong)
 	o.start(second)
-	o.awaitRefusal(wrong, "mv data/3 data/3.old")
+	o.awaitExitError(wrong, "mv data/3 data/3.old")
 	refused := wrong.backup()
 	wrong.restore(movedAside(refused))
 	o.start(wrong)
@@ -136,23 +136,23 @@ func mixUpBackups(o *operator) {
 	o.checkServer(first)
 }
 
-// checkReplicaIsHidden requires that a server runs, but gives the HTTP port no data.
+// checkReplicaIsHidden checks that a server is running, but exposes no data to the HTTP API.
 func (o *operator) checkReplicaIsHidden(m *machine) {
-	if m.refusal != nil {
-		o.fail("Server Explains", "S%d has stopped although no majority can repair it: %v", m.id, m.refusal)
+	if m.exitErr != nil {
+		o.fail("Server Explains", "S%d exited, although no majority can repair it: %v", m.id, m.exitErr)
 	}
 	var err error
 	m.do(func() { err = m.running.Queue().Inspect(func(*mq.Machine, broker.Status) {}) })
 	if err == nil {
-		o.fail("Server Explains", "S%d shows data that no majority has confirmed", m.id)
+		o.fail("Server Explains", "S%d exposes data that no majority has confirmed", m.id)
 	}
 }
 
-// restoreThreeBackups gives two servers different histories, and the third their common beginning. That one
-// has lost data, so it must not decide which history is right.
+// restoreThreeBackups gives two servers divergent histories, and the third their common prefix.
+// The third server has lost data, so it must not decide which history is correct.
 func restoreThreeBackups(o *operator) {
 	right, behind, wrong := o.members[0], o.members[1], o.members[2]
-	o.found(5, 100)
+	o.bootstrap(5, 100)
 	monday := o.backUp()
 	o.work(20)
 	tuesday := o.backUp()
@@ -179,11 +179,12 @@ func restoreThreeBackups(o *operator) {
 	o.checkServer(wrong)
 }
 
-// copyForeignLog gives a server the log of another cluster. Both are young, so their files fit.
+// copyForeignLog gives a server another cluster's log. Both clusters are new, so their files are
+// otherwise compatible.
 func copyForeignLog(o *operator) {
-	o.found(30, 100)
+	o.bootstrap(30, 100)
 	foreign := o.discardCluster()
-	o.found(5, 100)
+	o.bootstrap(5, 100)
 	m := pick(o.r, o.members...)
 	o.announce("the log file of another cluster")
 	o.stop(o.members...)
@@ -192,18 +193,18 @@ func copyForeignLog(o *operator) {
 	mixed := copiedOver(m.backup(), files{name: foreign[m.id-1][name]})
 	m.restore(mixed)
 	o.start(o.members...)
-	o.awaitRefusal(m, file)
+	o.awaitExitError(m, file)
 	if !maps.EqualFunc(mixed, m.backup(), slices.Equal) {
-		o.fail("No Loss", "S%d has changed the folder that it refuses", m.id)
+		o.fail("No Loss", "S%d modified the data directory that it rejected", m.id)
 	}
 	m.restore(movedAside(mixed))
 	o.start(m)
 	o.checkServer(m)
 }
 
-// copyBackupOverFolders restores all servers without removing their folders first.
+// copyBackupOverFolders restores all servers without first deleting their data directories.
 func copyBackupOverFolders(o *operator) {
-	o.found(5, 100)
+	o.bootstrap(5, 100)
 	saved := o.backUp()
 	for _, pressure := range []bool{false, true} {
 		o.announce(fmt.Sprint("a backup is copied over the folders; snapshots: ", pressure))
@@ -216,19 +217,19 @@ func copyBackupOverFolders(o *operator) {
 		}
 		o.restore(mixed)
 		for _, m := range o.members {
-			o.awaitRefusal(m, o.protocol+".0000")
+			o.awaitExitError(m, o.protocol+".0000")
 		}
 	}
 	o.restore(saved)
 	o.checkServer(o.members[0])
 }
 
-// moveCluster founds a cluster on new volumes, and restores it at other addresses.
+// moveCluster creates a cluster on fresh volumes, and restores it at different addresses.
 func moveCluster(o *operator) {
 	for _, m := range o.members {
 		m.restore(files{"lost+found/#12": nil})
 	}
-	o.found(5, 100)
+	o.bootstrap(5, 100)
 	saved := o.backUp()
 	o.announce("all addresses are new")
 	o.peerPort++
@@ -240,18 +241,19 @@ func moveCluster(o *operator) {
 	o.stop(m)
 	m.restore(nil)
 	o.start(m)
-	o.awaitRefusal(m, "copy only "+manifest)
+	o.awaitExitError(m, "copy only "+manifest)
 	m.restore(withManifest(files{}, saved.folders[0]))
 	o.start(m)
 	o.checkServer(m)
 }
 
-// makePairsOfMistakes draws two mistakes at a time. The operator makes both on one folder, or the second
-// right after the first is fixed. Meanwhile, the cluster is restored to any of its backups.
+// makePairsOfMistakes chooses random pairs of mistakes. The operator either makes both on the same
+// data directory, or makes the second just after fixing the first. Between pairs, the cluster
+// is sometimes restored from a random backup.
 func (o *operator) makePairsOfMistakes(pairs int) {
-	o.found(20, 100)
+	o.bootstrap(20, 100)
 	folders := [][]files{o.discardCluster()}
-	o.found(5, 100)
+	o.bootstrap(5, 100)
 	var backups []backup
 	anyBackup := func(m *machine) files { return pick(o.r, folders...)[m.id-1] }
 	mistakes := o.mistakesWith(anyBackup)
@@ -288,9 +290,9 @@ func (o *operator) mistakesWith(anyBackup func(*machine) files) []mistake {
 		}},
 		{name: "one file is harmed", folder: func(_ *machine, f files) files {
 			f = maps.Clone(f)
-			name, h := pick(o.r, f.names()...), pick(o.r, harms()...)
+			name, h := pick(o.r, f.names()...), pick(o.r, fileFaults()...)
 			fmt.Println("file:", name, h.name)
-			h.harm(o, f, name, sources{})
+			h.fileFault(o, f, name, sources{})
 			return f
 		}},
 	}

@@ -22,47 +22,47 @@ import (
 	"quorumlab/sim"
 )
 
-// shift is what an operator does in one run.
-type shift struct {
+// operatorScenario is a scenario that describes the operator's actions during one run.
+type operatorScenario struct {
 	name   string
 	work   func(*operator)
 	faults sim.Schedule
-	// servers is the size of the cluster; the default is three.
+	// servers is the cluster size. If zero, it defaults to three.
 	servers int
-	// exhaustive is for a shift that takes too long for the slow tier.
+	// exhaustive marks a scenario that takes too long for the slow tier.
 	exhaustive bool
-	// bothProtocols is for a shift that needs both even in the slow tier.
+	// bothProtocols marks a scenario that runs with both protocols, even in the slow tier.
 	bothProtocols bool
 }
 
-// TestOperator runs most shifts with one protocol. They take turns.
+// TestOperator runs most scenarios with only one protocol, alternating between Raft and Paxos.
 func TestOperator(t *testing.T) {
 	testflags.OnlySlow(t)
-	for i, s := range shifts() {
+	for i, s := range operatorScenarios() {
 		for j, protocol := range broker.Protocols() {
 			if !s.exhaustive && (s.bothProtocols || j == i%2) {
-				testShift(t, s, protocol, 1)
+				testOperatorScenario(t, s, protocol, 1)
 			}
 		}
 	}
 }
 
-// TestOperatorExhaustive runs each shift with both protocols and more seeds.
+// TestOperatorExhaustive runs each scenario with both protocols and more seeds.
 func TestOperatorExhaustive(t *testing.T) {
 	testflags.OnlyExhaustive(t)
-	for _, s := range shifts() {
+	for _, s := range operatorScenarios() {
 		for _, protocol := range broker.Protocols() {
-			testShift(t, s, protocol, 2)
+			testOperatorScenario(t, s, protocol, 2)
 		}
 	}
 }
 
-func testShift(t *testing.T, s shift, protocol string, seeds int) {
+func testOperatorScenario(t *testing.T, s operatorScenario, protocol string, seeds int) {
 	if runtime.GOOS != "linux" {
 		t.Skip("package programs needs Linux")
 	}
 	t.Run(s.name+"/"+protocol, func(t *testing.T) {
-		o := &operator{protocol: protocol, peerPort: peerPort, device: session{id: "device", version: 5}} // each run gets a new copy
+		o := &operator{protocol: protocol, peerPort: peerPort, device: session{id: "device", version: 5}} // each run's process has a separate copy
 		servers := cmp.Or(s.servers, 3)
 		for i := range servers + 1 {
 			o.machines = append(o.machines, &machine{id: i + 1})
@@ -88,26 +88,27 @@ const (
 	diskSize = 64 << 20
 )
 
-// operator starts and stops the servers, makes mistakes, and checks what clients get.
+// operator starts and stops the servers, makes mistakes, and checks what clients receive.
 type operator struct {
 	history
 	protocol string
 	peerPort int
 	client   *programs.Machine
 	r        *rand.Rand
-	machines []*machine // the last one is a spare
+	machines []*machine // the last machine is a spare
 	members  []*machine
 	device   session
-	// pressure makes the servers take snapshots even of little data.
+	// pressure simulates memory pressure, so that the servers take snapshots even of small states.
 	pressure bool
 	// proxied puts a proxy in front of each server's peer port.
 	proxied bool
 
-	mistake string // the current one
+	mistake string // description of the current mistake
 	ended   bool
 }
 
-// begin starts the work at the first step. It takes longer than a step may.
+// begin starts the operator's work during the first step. The work runs in the background, because
+// it takes longer than a step is allowed to.
 func (o *operator) begin(m *programs.Machine, r *rand.Rand, work func(*operator)) error {
 	if o.client == nil {
 		o.client, o.r = m, rand.New(rand.NewPCG(r.Uint64(), 0))
@@ -129,7 +130,7 @@ func (o *operator) awaitEnd(*programs.Machine) error {
 	return nil
 }
 
-// fail ends the work.
+// fail records a violation and stops the operator's goroutine.
 func (o *operator) fail(promise, format string, a ...any) {
 	o.violate(promise, "after the mistake %q: %s", o.mistake, fmt.Sprintf(format, a...))
 	runtime.Goexit()
@@ -140,7 +141,7 @@ func (o *operator) announce(mistake string) {
 	fmt.Println("mistake:", mistake)
 }
 
-// flags returns the right flags for a server.
+// flags returns the correct configuration for a server.
 func (o *operator) flags(m *machine) server.Config {
 	c := server.Config{Dir: dataDir, Protocol: o.protocol, ID: m.id, Simulation: new(server.Simulation)}
 	if o.pressure {
@@ -175,16 +176,16 @@ func (o *operator) without(m *machine) []*machine {
 	return slices.DeleteFunc(slices.Clone(o.members), func(member *machine) bool { return member == m })
 }
 
-// found starts a new cluster, and stores some messages.
-func (o *operator) found(messages, length int) {
+// bootstrap starts a new cluster, and stores some messages and an MQTT session in it.
+func (o *operator) bootstrap(messages, length int) {
 	o.start(o.members...)
 	o.device = session{id: "device", version: 5}
 	o.publish(o.members[0], messages, length)
 	o.checkSession(o.members[0])
-	time.Sleep(time.Second) // the servers note the lengths of each other's logs
+	time.Sleep(time.Second) // lets the servers record each other's log lengths
 }
 
-// discardCluster removes a cluster, and returns the folders that it had.
+// discardCluster stops and wipes a cluster, and returns its former data directories.
 func (o *operator) discardCluster() (folders []files) {
 	o.stop(o.members...)
 	for _, m := range o.members {
@@ -197,19 +198,21 @@ func (o *operator) discardCluster() (folders []files) {
 	return folders
 }
 
-// mistake is made on one server while that is down.
+// mistake is an operator error that is made on one server while the server is down.
 type mistake struct {
 	name string
-	// folder returns what replaces the right folder. The operator undoes that if the server refuses it.
+	// folder returns a replacement for the correct data directory. If the server rejects it, the
+	// operator restores the original.
 	folder func(m *machine, right files) files
 	flags  func(m *machine, c *server.Config)
-	// lost means that the right folder is gone for good. Only the flags can be corrected.
+	// lost indicates that the correct data directory is permanently lost, so only the flags can be fixed.
 	lost bool
-	// waits allows a server to wait and log advice. It can't tell a wrong address from a server that is down.
+	// waits allows the server to wait and log advice, because it cannot distinguish an incorrect
+	// address from a server that is down.
 	waits bool
 }
 
-// try makes a mistake on a server. The others either keep running, or start again together with it.
+// try makes a mistake on a server. The other servers either keep running or restart along with it.
 func (o *operator) try(wrong mistake, m *machine) {
 	o.announce(fmt.Sprintf("%s, on S%d", wrong.name, m.id))
 	others, together := o.without(m), o.r.IntN(2) == 0
@@ -250,16 +253,16 @@ func (o *operator) try(wrong mistake, m *machine) {
 	o.checkServer(m)
 }
 
-// advice matches a text that tells the operator what to do.
+// advice matches a message that tells the operator what to do.
 var advice = regexp.MustCompile(`[;.] (add|check|choose|copy|correct|free|give|install|keep|move|remove|restore|specify|start|stop|use) `)
 
-// awaitOutcome waits until a server is ready, or has told the operator what to do.
+// awaitOutcome waits until a server is ready or has told the operator what to do.
 func (o *operator) awaitOutcome(m *machine, mayWait bool) (ready bool) {
-	o.retry("Server Explains", fmt.Sprintf("S%d neither works nor gives advice", m.id), func() error {
+	o.retry("Server Explains", fmt.Sprintf("S%d neither became ready nor gave advice", m.id), func() error {
 		switch {
-		case m.refusal != nil && !advice.MatchString(m.refusal.Error()):
-			o.fail("Server Explains", "S%d refuses without advice: %v", m.id, m.refusal)
-		case m.ready, m.refusal != nil, mayWait && advice.MatchString(m.log.String()):
+		case m.exitErr != nil && !advice.MatchString(m.exitErr.Error()):
+			o.fail("Server Explains", "S%d exited without advice: %v", m.id, m.exitErr)
+		case m.ready, m.exitErr != nil, mayWait && advice.MatchString(m.log.String()):
 			return nil
 		}
 		return fmt.Errorf("its log is %q", &m.log)
@@ -267,12 +270,12 @@ func (o *operator) awaitOutcome(m *machine, mayWait bool) (ready bool) {
 	return m.ready
 }
 
-// awaitLog waits until one of the servers has logged or refused with a text.
+// awaitLog waits until text appears in any server's log or exit error.
 func (o *operator) awaitLog(text string) {
-	o.retry("Server Explains", fmt.Sprintf("no server says %q", text), func() error {
+	o.retry("Server Explains", fmt.Sprintf("no server reported %q", text), func() error {
 		var all []string
 		for _, m := range o.members {
-			all = append(all, fmt.Sprint(&m.log, m.refusal))
+			all = append(all, fmt.Sprint(&m.log, m.exitErr))
 		}
 		if said := strings.Join(all, "\n"); !strings.Contains(said, text) {
 			return errors.New(said)
@@ -281,7 +284,7 @@ func (o *operator) awaitLog(text string) {
 	})
 }
 
-// checkServer requires that a server can lead, and then has all data.
+// checkServer checks that a server can become leader, and that it then has all the data.
 func (o *operator) checkServer(m *machine) {
 	o.makeLeader(m)
 	o.publish(m, 1, 100)

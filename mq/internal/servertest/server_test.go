@@ -19,17 +19,17 @@ import (
 
 var amqpPort, mqttPort, kafkaPort = server.AMQP.Port, server.MQTT.Port, server.Kafka.Port
 
-// servers is what the servers of a run share.
+// servers is the state that all servers in a run share.
 type servers struct {
-	theme
+	profile
 	protocol string
 	logLost  bool
-	retired  int // the server that stops for good, or zero
+	retired  int // the server that is permanently stopped, or zero
 }
 
 func (s *servers) retire(server int) { s.retired = server }
 
-// main runs a server, with the troubles that need no fault of the simulator.
+// main runs a server, and injects the faults that do not need the simulator's fault schedule.
 func (s *servers) main(m *programs.Machine) error {
 	if s.retired == m.Number() {
 		select {}
@@ -52,7 +52,7 @@ func (s *servers) main(m *programs.Machine) error {
 		Ports:    []server.Port{server.AMQP.At(m.Address()), server.MQTT.At(m.Address())},
 		Log:      slog.New(slog.NewTextHandler(os.Stdout, &slog.HandlerOptions{ReplaceAttr: withoutTime})),
 		Simulation: &server.Simulation{
-			LogMemory: pick[int64](r, 64<<10, 64<<20), // with little, followers soon need a snapshot
+			LogMemory: pick[int64](r, 64<<10, 64<<20), // with little memory, followers soon need a snapshot
 			Watch:     func(ctx context.Context, changed func(resources.Shortage)) { watchResources(ctx, dir, r, changed) },
 		},
 	}
@@ -73,7 +73,7 @@ func (s *servers) main(m *programs.Machine) error {
 	}
 	queue := running.Queue()
 
-	restartAt := between(r, firstFault, 4*lastFault) // an operator restarts some servers
+	restartAt := between(r, firstFault, 4*lastFault) // simulates an operator restarting some servers
 	if restartAt < now() || restartAt > lastFault {
 		restartAt = time.Hour
 	}
@@ -83,7 +83,7 @@ func (s *servers) main(m *programs.Machine) error {
 			return err
 		case <-time.After(100 * time.Millisecond):
 		}
-		if leads != queue.Leads() { // for faults that aim at the leader
+		if leads != queue.Leads() { // report leadership, for faults that target the leader
 			leads = !leads
 			m.Leads(uint64(now())+uint64(id), leads)
 		}
@@ -98,7 +98,7 @@ func withoutTime(_ []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// loseData removes or halves the files of the log, or removes the whole folder.
+// loseData deletes the log files, truncates them by half, or deletes the whole data directory.
 func loseData(r *rand.Rand, dir, protocol string) {
 	files, _ := filepath.Glob(filepath.Join(dir, "*", protocol+".*"))
 	if len(files) == 0 {
@@ -115,8 +115,9 @@ func loseData(r *rand.Rand, dir, protocol string) {
 	}
 }
 
-// watchResources measures the disk. All machines share one heap, so a shortage of memory is drawn. It
-// makes the server move even a short backlog to the disk.
+// watchResources reports real disk shortages and random memory shortages. Memory cannot be
+// measured, because all machines share one heap. A memory shortage makes the server move even a
+// short backlog to disk.
 func watchResources(ctx context.Context, dir string, r *rand.Rand, changed func(resources.Shortage)) {
 	var disk, memory resources.Shortage
 	tell := func() {

@@ -15,72 +15,72 @@ import (
 	"quorumlab/sim"
 )
 
-// theme is a kind of run. The seed draws the rest.
-type theme struct {
+// profile describes the workload and the kinds of fault in a run. The seed determines the details.
+type profile struct {
 	name   string
 	seeds  int
 	faults func(r *rand.Rand, servers int) sim.Schedule
 
-	longest  int   // usual message, in bytes
-	huge     bool  // a few messages are nearly as long as the server allows
-	diskSize int64 // zero is plenty
+	longest  int   // maximum size of an ordinary message, in bytes
+	huge     bool  // a few messages are close to the server's size limit
+	diskSize int64 // zero means effectively unlimited
 	losesLog bool  // see lostLog
 	kafka    bool  // the clients are kafkaClients
 	silences bool  // proxies silence the connections between the servers
 }
 
-var themes = []theme{
-	// Faults would hide some bugs, because the messages of a dead server's clients return to their queues.
+var profiles = []profile{
+	// Faults would mask some bugs, because a server crash requeues its clients' messages.
 	{name: "calm", seeds: 2, longest: 40 << 10, faults: func(*rand.Rand, int) sim.Schedule { return nil }},
-	{name: "crashes", seeds: 3, longest: 40 << 10, faults: drawFrom(crash, crash, crash, crashAll, crashAll, slowDisk)},
-	{name: "network", seeds: 2, longest: 40 << 10, faults: drawFrom(partition, partition, cutOff, pause, loss, slowCPU, crash)},
-	{name: "disks", seeds: 2, longest: 200 << 10, diskSize: 16 << 20, faults: drawFrom(fullDisk, fullDisk, failedSync, slowDisk, crash, crashAll)},
-	{name: "large", seeds: 1, longest: 500 << 10, huge: true, faults: drawFrom(slowCPU, slowDisk, slowLinks, crash)},
+	{name: "crashes", seeds: 3, longest: 40 << 10, faults: randomFaults(crash, crash, crash, crashAll, crashAll, slowDisk)},
+	{name: "network", seeds: 2, longest: 40 << 10, faults: randomFaults(partition, partition, isolate, pause, loss, slowCPU, crash)},
+	{name: "disks", seeds: 2, longest: 200 << 10, diskSize: 16 << 20, faults: randomFaults(fullDisk, fullDisk, failedSync, slowDisk, crash, crashAll)},
+	{name: "large", seeds: 1, longest: 500 << 10, huge: true, faults: randomFaults(slowCPU, slowDisk, slowLinks, crash)},
 	{name: "lost-log", seeds: 2, longest: 1 << 10, losesLog: true, faults: lostLog},
-	{name: "kafka", seeds: 4, kafka: true, faults: drawFrom(crash, crash, crashAll, partition, cutOff, pause, loss, slowDisk, failedSync)},
-	{name: "silence", seeds: 2, longest: 1 << 10, silences: true, faults: drawFrom(oneWay, oneWay, pause, crash)},
+	{name: "kafka", seeds: 4, kafka: true, faults: randomFaults(crash, crash, crashAll, partition, isolate, pause, loss, slowDisk, failedSync)},
+	{name: "silence", seeds: 2, longest: 1 << 10, silences: true, faults: randomFaults(oneWay, oneWay, pause, crash)},
 }
 
-// TestServer runs one seed of each theme. The protocols take turns.
+// TestServer runs one seed of each fault profile, alternating between Raft and Paxos.
 func TestServer(t *testing.T) {
 	testflags.OnlySlow(t)
-	for i, theme := range themes {
-		testTheme(t, theme, broker.Protocols()[i%2], 1)
+	for i, profile := range profiles {
+		testProfile(t, profile, broker.Protocols()[i%2], 1)
 	}
 }
 
-// TestServerExhaustive runs all seeds of each theme with both protocols.
+// TestServerExhaustive runs all seeds of each fault profile with both protocols.
 func TestServerExhaustive(t *testing.T) {
 	testflags.OnlyExhaustive(t)
-	for _, theme := range themes {
+	for _, profile := range profiles {
 		for _, protocol := range broker.Protocols() {
-			testTheme(t, theme, protocol, theme.seeds)
+			testProfile(t, profile, protocol, profile.seeds)
 		}
 	}
 }
 
-func testTheme(t *testing.T, theme theme, protocol string, seeds int) {
+func testProfile(t *testing.T, profile profile, protocol string, seeds int) {
 	if runtime.GOOS != "linux" {
 		t.Skip("package programs needs Linux")
 	}
-	t.Run(theme.name+"/"+protocol, func(t *testing.T) {
-		// Each run has a process of its own, so it gets new copies of these.
-		servers := &servers{theme: theme, protocol: protocol}
-		clients := newClients(theme, servers.retire)
+	t.Run(profile.name+"/"+protocol, func(t *testing.T) {
+		// Each run has a separate process, and therefore fresh copies of these variables.
+		servers := &servers{profile: profile, protocol: protocol}
+		clients := newClients(profile, servers.retire)
 		step, check, machines := clients.step, clients.check, len(roles)
-		if k := new(kafkaClients); theme.kafka {
+		if k := new(kafkaClients); profile.kafka {
 			step, check, machines = k.step, k.check, len(kafkaRoles)
 		}
 		programs.Test(t, programs.Cluster{
 			Main: servers.main, Step: step, Check: check,
 			Clients: slices.Repeat([]lab.Load{{Sessions: 1, Think: 400 * time.Millisecond}}, machines),
-			Faults:  theme.faults, Kills: 0.5, DiskSize: theme.diskSize,
+			Faults:  profile.faults, Kills: 0.5, DiskSize: profile.diskSize,
 			Settle: 2 * time.Second, Seeds: seeds, Date: runStart,
 		})
 	})
 }
 
-// now returns the time of the run, on a machine whose clock no fault changes.
+// now returns the time since the start of the run. It is accurate only on machines with no clock faults.
 func now() time.Duration { return time.Since(runStart) }
 
 var runStart = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -91,11 +91,11 @@ const (
 	lastFault  = 10 * time.Second
 )
 
-// fault makes a fault of one server, which may affect more.
+// fault creates a fault that targets the given server, although it may affect others too.
 type fault func(r *rand.Rand, s sim.Span, server sim.Target) sim.Fault
 
-// drawFrom draws three to six faults, which may overlap.
-func drawFrom(kinds ...fault) func(*rand.Rand, int) sim.Schedule {
+// randomFaults returns a generator of three to six random faults, which may overlap.
+func randomFaults(kinds ...fault) func(*rand.Rand, int) sim.Schedule {
 	return func(r *rand.Rand, servers int) (all sim.Schedule) {
 		for range 3 + r.IntN(4) {
 			start, server := between(r, firstFault, lastFault), sim.Target(sim.Name(node.ID(1+r.IntN(servers))))
@@ -123,8 +123,9 @@ func partition(r *rand.Rand, s sim.Span, server sim.Target) sim.Fault {
 	return sim.Partition{Span: s, Side: server, Other: pick[sim.Target](r, "", "all+clients")}
 }
 
-// cutOff lasts until the others have given up the server. Its clients still reach it.
-func cutOff(_ *rand.Rand, s sim.Span, server sim.Target) sim.Fault {
+// isolate partitions a server for long enough that the other servers expire its gateway. Its
+// clients can still reach it.
+func isolate(_ *rand.Rand, s sim.Span, server sim.Target) sim.Fault {
 	s.End += sim.Duration(10 * time.Second)
 	return sim.Partition{Span: s, Side: server}
 }
@@ -160,11 +161,11 @@ func failedSync(_ *rand.Rand, s sim.Span, server sim.Target) sim.Fault {
 	return sim.FailedSync{Span: s, Target: server}
 }
 
-// S2 loses its log before the first start after this time.
+// S2 loses its log the first time that it starts after this time.
 const logLostAt = 8 * time.Second
 
-// lostLog lets S2 lose its log while S3 is behind. These two start long before S1, which alone has all
-// confirmed messages.
+// lostLog returns a schedule in which S2 loses its log while S3 is lagging. Both restart long
+// before S1, which is the only server with all confirmed messages.
 func lostLog(r *rand.Rand, _ int) sim.Schedule {
 	down := between(r, logLostAt-time.Second, logLostAt)
 	return sim.Schedule{
