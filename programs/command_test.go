@@ -15,8 +15,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// commands runs tests of testdata/commands, and returns the output and whether they pass. No process
-// and no file of a run may be left.
+// commands runs the matching tests in testdata/commands, and returns their output and whether they
+// passed. It also checks that they leave no processes or files behind.
 func commands(t *testing.T, pattern string, flags ...string) (out string, passed bool) {
 	t.Helper()
 	return leavesNothing(t, testdata(t, "commands", pattern, flags...))
@@ -30,7 +30,7 @@ func leavesNothing(t *testing.T, c *exec.Cmd) (out string, passed bool) {
 	folders, _ := filepath.Glob("/proc/[0-9]*/cwd")
 	for _, link := range folders {
 		folder, _ := os.Readlink(link)
-		assert.False(t, strings.HasPrefix(folder, temporary), "a process is left: %s", link)
+		assert.False(t, strings.HasPrefix(folder, temporary), "a process is still running: %s", link)
 	}
 	left, _ := filepath.Glob(filepath.Join(temporary, "quorumlab-*"))
 	assert.Empty(t, left)
@@ -44,15 +44,15 @@ func TestCommandsPass(t *testing.T) {
 		assert.NotContains(t, out, "share package variables")
 		assert.NotContains(t, out, "asynctimerchan")
 	}
-	check(t, "TestGraceful|TestUpgrade|TestKilledOnly|TestArgs", "-seed", "3", "-seeds", "1") // TestLogs runs TestTwoPrograms
+	check(t, "TestGraceful|TestUpgrade|TestKilledOnly|TestArgs", "-seed", "3", "-seeds", "1") // TestLogsAreReproducible runs TestTwoPrograms
 	t.Run("all seeds", func(t *testing.T) {
 		testflags.OnlyExhaustive(t)
 		check(t, "TestTwoPrograms|TestGraceful|TestUpgrade|TestKilledOnly|TestEveryCrashPoint")
 	})
 }
 
-// TestOwnGoLine: a program in another module behaves as it does without the simulator.
-func TestOwnGoLine(t *testing.T) {
+// A program in another module follows that module's go directive, as it does outside the simulator.
+func TestOtherModuleKeepsItsGoVersion(t *testing.T) {
 	slow(t)
 	plain, err := exec.Command("go", "-C", "testdata/commands/other", "run", "-ldflags=-w", "./cmd/web", "plain").CombinedOutput()
 	require.NoError(t, err, "%s", plain)
@@ -64,13 +64,13 @@ func TestOwnGoLine(t *testing.T) {
 	assert.Equal(t, hasOldTimers, strings.Contains(out, "virtual time requires asynctimerchan=0"), out)
 }
 
-func TestCollectorKeepsOrder(t *testing.T) {
+func TestGarbageCollectionIsDeterministic(t *testing.T) {
 	out, passed := commands(t, "TestCollector", "-seed", "2", "-test.v")
 	assert.True(t, passed, out)
 	assert.Contains(t, out, "share package variables")
 }
 
-// TestCommandsFail has a planted bug, or a mistake of the user, for each way to fail.
+// TestCommandsFail triggers each kind of failure with a planted bug or a user error, and checks the report.
 func TestCommandsFail(t *testing.T) {
 	out, _ := commands(t, "TestBad.*", "-shrink=false")
 	reports := reportsOf(out, "TestBad")
@@ -103,14 +103,14 @@ func TestCommandsFail(t *testing.T) {
 }
 
 func TestCommandsShrink(t *testing.T) {
-	testflags.OnlyExhaustive(t) // TestForgetful shrinks a run of a function
+	testflags.OnlyExhaustive(t) // TestVolatileStoreFailureReport covers shrinking for a Func program
 	out, _ := commands(t, "TestBadForgets")
 	assert.Contains(t, out, ", shrunk to ")
-	assert.Contains(t, out, "and 1 fault:", "one fault is enough")
+	assert.Contains(t, out, "and 1 fault:", "the run must shrink to a single fault")
 }
 
-// TestLogs: a passing run has a log for each machine, and these are the same in each run of a seed.
-func TestLogs(t *testing.T) {
+// A passing run writes a log for each machine, and the same seed always produces the same logs.
+func TestLogsAreReproducible(t *testing.T) {
 	logs := func(seed string) map[string]string {
 		folder, all := t.TempDir(), make(map[string]string)
 		out, passed := commands(t, "TestTwoPrograms", "-seed", seed, "-test.artifacts", "-test.outputdir", folder)
@@ -131,14 +131,14 @@ func TestLogs(t *testing.T) {
 	assert.Contains(t, all, "--- crashes")
 	seen := make(map[string]bool)
 	for _, start := range regexp.MustCompile(`is (\w+) since (\d+)`).FindAllStringSubmatch(all, -1) {
-		assert.False(t, seen[start[1]] || seen[start[2]], "each process has its own random numbers and time: %s", start[0])
+		assert.False(t, seen[start[1]] || seen[start[2]], "each process must have distinct random numbers and a distinct start time: %s", start[0])
 		seen[start[1]], seen[start[2]] = true, true
 	}
 	assert.Greater(t, len(seen), 6)
 }
 
 func TestCover(t *testing.T) {
-	testflags.OnlyExhaustive(t) // it links six binaries
+	testflags.OnlyExhaustive(t) // links six binaries
 	cover := func(pattern string, flags ...string) (out string, passed bool) {
 		arguments := []string{"test", "./testdata/commands", "./testdata/commands/store", "-vet=off", "-count=1", "-run", "^(" + pattern + ")$"}
 		return leavesNothing(t, exec.Command("go", append(arguments, flags...)...))
@@ -148,10 +148,10 @@ func TestCover(t *testing.T) {
 	require.True(t, passed, out)
 	text, err := exec.Command("go", "tool", "cover", "-func", profile).CombinedOutput()
 	require.NoError(t, err, "%s", text)
-	assert.Regexp(t, `load\s+100.0%`, string(text), "in a command")
+	assert.Regexp(t, `load\s+100.0%`, string(text), "coverage must be recorded for a Command program")
 	assert.Regexp(t, `misbehave\s+1\d.\d%`, string(text))
-	assert.Regexp(t, `Idle\s+100.0%`, string(text), "in a function")
+	assert.Regexp(t, `Idle\s+100.0%`, string(text), "coverage must be recorded for a Func program")
 
 	out, _ = cover("TestGraceful", "-coverpkg", "./testdata/commands/store")
-	assert.Regexp(t, `commands\s.*coverage: [1-9]\d\.\d%`, out, "the test binary itself has nothing to count")
+	assert.Regexp(t, `commands\s.*coverage: [1-9]\d\.\d%`, out, "coverage must include the command, although the test binary itself covers nothing")
 }

@@ -21,10 +21,10 @@ import (
 	"quorumlab/sim"
 )
 
-// TestKillBetweenCalls has a store that empties a file before it writes. The default faults find that, and
-// the report has a command with the line.
+// The store under test truncates a file before rewriting it. The default faults must find this
+// bug, and the report's replay command must identify the source line of the crash.
 func TestKillBetweenCalls(t *testing.T) {
-	testflags.OnlyExhaustive(t) // it shrinks a long run; TestEveryCrashPoint has the same store
+	testflags.OnlyExhaustive(t) // shrinks a long run; TestEveryCrashPoint covers the same store
 	out := failing(t, "TestInPlace", "-shrink")
 	assert.Regexp(t, `(?s)and 1 fault:.*(kill|crash) of S1 after points_test.go:36\b`, out)
 	assert.Contains(t, out, "of S1 after truncating k")
@@ -39,8 +39,8 @@ func TestEveryCrashPoint(t *testing.T) {
 	assert.Regexp(t, `\d\d crash points passed`, passing(t, "TestEveryPointPasses"))
 }
 
-// TestNothingTried: a test doesn't pass for crashes that never happened.
-func TestNothingTried(t *testing.T) {
+// A test must not pass merely because its crashes were never injected.
+func TestUninjectedCrashesDoNotPass(t *testing.T) {
 	assert.Contains(t, failing(t, "TestEveryPointAfterExit"), "Linearizability: ")
 	assert.Contains(t, failing(t, "TestEveryPointInFirstStart"), "panic: unknown format")
 	assert.Contains(t, failing(t, "TestEveryPointIdle"), "no server reached a crash point")
@@ -48,24 +48,26 @@ func TestNothingTried(t *testing.T) {
 	assert.Contains(t, failing(t, "TestNegativeDuration"), "Duration is -1ns")
 }
 
-// TestLostServers expects service without a server only of a program that has shown it.
-func TestLostServers(t *testing.T) {
+// A program must stay available after permanently losing a server only if it has already been
+// seen to work without that server.
+func TestLivenessAfterPermanentServerLoss(t *testing.T) {
 	check := func(t *testing.T, flags ...string) {
 		assert.Contains(t, failing(t, "TestNeedsAllToStart", flags...), "had been working without the failed ones")
 		passing(t, "TestNeedsAll", flags...)
 	}
-	check(t, "-seed", "17") // S2 never returns
+	check(t, "-seed", "17") // with this seed, S2 never restarts
 	t.Run("all seeds", func(t *testing.T) {
 		testflags.OnlyExhaustive(t)
 		check(t)
 	})
 }
 
-func TestFaultForHandlers(t *testing.T) {
+func TestHandlerOnlyFaultIsRejected(t *testing.T) {
 	assert.Contains(t, failing(t, "TestFaultForHandlers"), "cannot affect an external program")
 }
 
-// TestDisconnect breaks a connection after the second write of a line. That write still arrives.
+// TestDisconnect breaks a connection after the second write from a given source line. That write
+// must still be delivered.
 func TestDisconnect(t *testing.T) {
 	_, _, line, _ := runtime.Caller(0)
 	send := func(c net.Conn, text string) error { _, err := io.WriteString(c, text); return err }
@@ -89,8 +91,8 @@ func TestDisconnect(t *testing.T) {
 	}())
 }
 
-// TestDrawnFaults checks that the default faults are valid and end, whatever the size of the cluster.
-func TestDrawnFaults(t *testing.T) {
+// For any cluster size, the default faults must be valid and must all end.
+func TestGeneratedFaultsAreValidAndFinite(t *testing.T) {
 	for seed := range uint64(2000) {
 		servers := 1 + int(seed%5)
 		faults := programs.Faults(rand.New(rand.NewPCG(seed, 0)), servers)

@@ -17,18 +17,18 @@ import (
 	"quorumlab/sim"
 )
 
-// TestDisk has a store that syncs before it answers, so it survives power failures.
-func TestDisk(t *testing.T) {
+// The store syncs before it responds, so it must survive power failures.
+func TestSyncedStoreSurvivesCrashes(t *testing.T) {
 	slow(t)
 	programs.Test(t, programs.Cluster{Servers: 1, Main: broken.Journal(true), Client: broken.Connect, Faults: programs.Crashes})
 }
 
-// TestDiskFaults checks what a program sees of a full and of a failing disk. It serves clients only if
-// all is well.
+// TestDiskFaults checks the errors that a program sees from a full disk and from a failing disk.
+// The program serves clients only if all of its checks pass.
 func TestDiskFaults(t *testing.T) {
-	slow(t) // as it builds the standard library
+	slow(t) // builds the standard library
 	programs.Test(t, programs.Cluster{
-		Servers: 1, Seeds: 1, Client: ask,
+		Servers: 1, Seeds: 1, Client: storeClient,
 		Faults: func(*rand.Rand, int) sim.Schedule {
 			return sim.Schedule{
 				sim.FullDisk{Span: sim.Between(time.Second, 2*time.Second), Target: "S1"},
@@ -61,8 +61,9 @@ func TestDiskFaults(t *testing.T) {
 	})
 }
 
-// TestUnsynced has the same store without the sync.
-func TestUnsynced(t *testing.T) {
+// Without the sync, the store from TestSyncedStoreSurvivesCrashes must fail, as must a store that
+// uses mmap.
+func TestUnsyncedStoreLosesData(t *testing.T) {
 	assert.Contains(t, failing(t, "TestUnsynced", "-seeds", "4"), "Linearizability: ")
 	assert.Contains(t, failing(t, "TestMapped", "-seeds", "4"), "Linearizability: ")
 }

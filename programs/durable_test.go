@@ -28,12 +28,13 @@ import (
 	"quorumlab/sim"
 )
 
-var errGoesOn = errors.New("the last life has not returned a result")
+var errNoResult = errors.New("the last incarnation did not return a result")
 
-// inMachine runs main in each life of S1, in one run of some length. The last result counts.
+// inMachine performs one run of the given length, and calls main each time that a server starts.
+// The test's result is the last value that main returned on S1.
 func inMachine(t *testing.T, c programs.Cluster, length time.Duration, faults sim.Schedule, main func(*programs.Machine) error) {
 	slow(t)
-	result := errGoesOn
+	result := errNoResult
 	c.Servers, c.Seeds, c.Settle, c.Duration = max(c.Servers, 1), 1, time.Second, length
 	c.Clients = []lab.Load{{Calls: []lab.Call{{At: time.Second, Number: 1}}}}
 	c.Faults = func(*rand.Rand, int) sim.Schedule { return faults }
@@ -48,7 +49,7 @@ func inMachine(t *testing.T, c programs.Cluster, length time.Duration, faults si
 	programs.Test(t, c)
 }
 
-// crashes returns a crash of S1 in each second.
+// crashes returns a schedule that crashes S1 once per second.
 func crashes(count int) (all sim.Schedule) {
 	for i := range time.Duration(count) {
 		all = append(all, sim.Crash{Span: sim.Between((i+1)*time.Second-time.Millisecond, (i+1)*time.Second), Target: "S1"})
@@ -56,7 +57,7 @@ func crashes(count int) (all sim.Schedule) {
 	return all
 }
 
-// put writes a file. Each letter of the text fills a page.
+// put writes a file in which each letter of text fills one page.
 func put(name, text string, flags int) *os.File {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|flags, 0o644)
 	for _, letter := range []byte(text) {
@@ -68,7 +69,7 @@ func put(name, text string, flags int) *os.File {
 	return f
 }
 
-// content is the inverse of put. A page of zeros is 0, and a missing file is -.
+// content is the inverse of put. It returns "0" for a page of zeros and "-" for a missing file.
 func content(name string) (text string) {
 	b, err := os.ReadFile(name)
 	if err != nil {
@@ -94,8 +95,8 @@ func mapped(f *os.File, flags uintptr) {
 	syscall.Syscall(syscall.SYS_MSYNC, uintptr(unsafe.Pointer(&b[0])), 4096, flags)
 }
 
-// durability says what the files f and g can contain after a power failure. At first, f has "o", and g
-// doesn't exist.
+// durability lists the possible contents of the files f and g after a power failure. Initially,
+// f contains "o" and g does not exist.
 var durability = []struct {
 	name        string
 	do          func()
@@ -103,13 +104,13 @@ var durability = []struct {
 }{
 	{"create", func() { put("g", "n", 0) }, "o,- o, o,n", "o,- o, o,n o,0"},
 	{"create and sync", func() { put("g", "n", 0).Sync() }, "o,n", "o,- o,n"},
-	{"sync the folder too", func() { put("g", "n", 0).Sync(); syncFolder() }, "o,n", "o,n"},
-	{"sync only the folder", func() { put("g", "n", 0); syncFolder() }, "o, o,n", "o, o,n o,0"},
+	{"sync the directory too", func() { put("g", "n", 0).Sync(); syncFolder() }, "o,n", "o,n"},
+	{"sync only the directory", func() { put("g", "n", 0); syncFolder() }, "o, o,n", "o, o,n o,0"},
 	{"append", func() { put("f", "ab", os.O_APPEND) }, "o,- oa,- oab,-", "o,- oa,- oab,- o0,- o0b,- oa0,- o00,-"},
 	{"replace without a sync", func() { put("g", "n", 0); os.Rename("g", "f") }, "o,- o, o,n n,-", "o,- o, o,n o,0 n,- ,- 0,-"},
 	{"replace", func() { put("g", "n", 0).Sync(); os.Rename("g", "f") }, "o,n n,-", "o,- o,n n,-"},
 	{"remove", func() { os.Remove("f") }, "o,- -,-", "o,- -,-"},
-	{"remove, and sync another", func() { os.Remove("f"); put("g", "n", 0).Sync() }, "-,n", "o,- o,n -,- -,n"},
+	{"remove, and sync another file", func() { os.Remove("f"); put("g", "n", 0).Sync() }, "-,n", "o,- o,n -,- -,n"},
 	{"truncate and write", func() { put("f", "n", os.O_TRUNC).Close() }, "o,- ,- n,-", "o,- ,- n,- 0,-"},
 	{"overwrite with O_DSYNC", func() { put("f", "a", 0); put("f", "n", syscall.O_DSYNC) }, "n,-", "n,-"},
 	{"sync_file_range", func() { syscall.SyncFileRange(int(put("f", "n", 0).Fd()), 0, 0, 7) }, "o,- n,-", "o,- n,-"},
@@ -118,8 +119,8 @@ var durability = []struct {
 	{"fdatasync of an overwrite", func() { put("g", "", 0); syscall.Fdatasync(int(put("f", "n", 0).Fd())) }, "n,- n,", "n,- n,"},
 }
 
-// TestDurability finds exactly the states that a file system allows.
-func TestDurability(t *testing.T) {
+// Power failures must produce exactly the states that the file system allows.
+func TestStatesAfterPowerFailure(t *testing.T) {
 	const tries = 250
 	for _, c := range durability {
 		for _, posix := range []bool{false, true} {
@@ -147,8 +148,9 @@ func TestDurability(t *testing.T) {
 	}
 }
 
-// TestPowerFailureUndoesCalls makes random calls after a sync. A power failure that loses everything brings
-// the files back, whatever the one before has left of them.
+// TestPowerFailureUndoesCalls makes random file system calls after a sync. A power failure that
+// loses all unsynced data must restore the synced state, regardless of the state that the previous
+// power failure left.
 func TestPowerFailureUndoesCalls(t *testing.T) {
 	check := func(t *testing.T, posix bool) {
 		var faults sim.Schedule
@@ -176,7 +178,7 @@ func TestPowerFailureUndoesCalls(t *testing.T) {
 			fileCalls(r, folder, life%2 == 0)
 			time.Sleep(600 * time.Millisecond)
 			os.Mkdir(fmt.Sprint("/tmp/", life), 0o755) // the crash point
-			return errGoesOn
+			return errNoResult
 		})
 	}
 	t.Run("POSIX", func(t *testing.T) { check(t, true) })
@@ -186,9 +188,9 @@ func TestPowerFailureUndoesCalls(t *testing.T) {
 	})
 }
 
-// TestDiskDamage has a fault in the first half second, while the program replaces a file, and then a power
-// failure.
-func TestDiskDamage(t *testing.T) {
+// TestDiskCorruption injects a disk fault during the first half second, while the program is replacing
+// a file, and checks the file's contents after a power failure.
+func TestDiskCorruption(t *testing.T) {
 	span := sim.Between(100*time.Millisecond, 500*time.Millisecond)
 	for _, c := range []struct {
 		fault  sim.Fault
@@ -218,16 +220,16 @@ func TestDiskDamage(t *testing.T) {
 				time.Sleep(400 * time.Millisecond)
 				syscall.Sync()
 				if content("f") != "n" {
-					panic("the cache has the damage")
+					panic("the corruption must not be visible through the page cache")
 				}
-				return errGoesOn
+				return errNoResult
 			})
 		})
 	}
 }
 
-// TestAfterFailedSync writes the data again. Its locks end with the crash.
-func TestAfterFailedSync(t *testing.T) {
+// Data that is rewritten after a failed sync must be durable, and a crash must release file locks.
+func TestRewriteAfterFailedSyncIsDurable(t *testing.T) {
 	faults := append(crashes(1), sim.FailedSync{Span: sim.Between(0, 100*time.Millisecond), Target: "S1"})
 	inMachine(t, programs.Cluster{}, time.Second, faults, func(*programs.Machine) error {
 		folder, err := syscall.Open(".", syscall.O_RDONLY, 0)
@@ -237,12 +239,12 @@ func TestAfterFailedSync(t *testing.T) {
 		put("f", "a", 0).Sync()
 		time.Sleep(200 * time.Millisecond)
 		put("f", "n", 0).Sync()
-		return errGoesOn
+		return errNoResult
 	})
 }
 
-// TestAttributes checks what the random sequences can't compare.
-func TestAttributes(t *testing.T) {
+// TestModificationTimesAndErrorCodes checks behaviour that TestLikeLinux cannot compare, such as modification times.
+func TestModificationTimesAndErrorCodes(t *testing.T) {
 	full := sim.Schedule{sim.FullDisk{Span: sim.Between(2*time.Second, 3*time.Second), Target: "S1"}}
 	inMachine(t, programs.Cluster{}, time.Second, full, func(*programs.Machine) error {
 		f, old := put("f", "o", 0), time.Date(1990, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -263,8 +265,8 @@ func TestAttributes(t *testing.T) {
 	})
 }
 
-// TestDrift sleeps on a clock that runs at half speed. S2 has a correct one.
-func TestDrift(t *testing.T) {
+// TestClockDrift sleeps on S1, whose clock runs at half speed, and measures the real time on S2.
+func TestClockDrift(t *testing.T) {
 	drift := sim.Schedule{sim.ClockDrift{Span: sim.Between(0, 10*time.Second), Target: "S1", Rate: -0.5}}
 	var realSeconds int
 	inMachine(t, programs.Cluster{Servers: 2}, time.Second, drift, func(m *programs.Machine) error {
@@ -280,8 +282,9 @@ func TestDrift(t *testing.T) {
 	})
 }
 
-// TestRealFiles changes files that the test has made, in the module under test, where programs see real ones.
-func TestRealFiles(t *testing.T) {
+// Programs can see the real files in the module under test. Their changes to those files must be
+// invisible to other machines and must not reach the real file system.
+func TestRealFilesAreNotModified(t *testing.T) {
 	slow(t)
 	const variable = "PROGRAMS_TEST_REAL"
 	if os.Getenv(variable) == "" {

@@ -14,12 +14,12 @@ import (
 	"quorumlab/programs/httpkv"
 )
 
-// httpStyle is one way in which stores speak HTTP.
+// httpStyle describes one style of HTTP API for a key-value store.
 type httpStyle struct {
 	store  httpkv.Store
 	parse  func(r *http.Request) (key, value string)
 	answer func(w http.ResponseWriter, key, value string)
-	refuse http.HandlerFunc // on a follower
+	refuse http.HandlerFunc // the handler that followers use
 }
 
 func inPathAndBody(r *http.Request) (key, value string) {
@@ -66,7 +66,7 @@ var httpStyles = map[string]httpStyle{
 	},
 }
 
-// serve is a correct store, whose leader is always the third server.
+// serve runs a correct store, whose leader is always the third server.
 func (s httpStyle) serve(m *programs.Machine) error {
 	if m.Number() != 3 {
 		return http.ListenAndServe(":80", s.refuse)
@@ -82,8 +82,8 @@ func (s httpStyle) serve(m *programs.Machine) error {
 	}))
 }
 
-// TestHTTPStore: the client finds the leader of each kind of store, also after partitions, and raises no
-// false alarm. TestMistakes shows that it finds stale reads.
+// For each API style, the client must find the leader, even after network partitions, and must
+// report no false violations. TestReportBeginsWithCause shows that it detects stale reads.
 func TestHTTPStore(t *testing.T) {
 	slow(t)
 	for name, style := range httpStyles {

@@ -27,9 +27,9 @@ import (
 	"quorumlab/sim"
 )
 
-// The tests of this file run the same code on Linux and in the simulator.
+// The tests in this file run the same code on Linux and in the simulator.
 
-// connectionCases get both ends of a new connection.
+// connectionCases lists checks that each receive both ends of a new connection.
 var connectionCases = map[string]func(a, b *net.TCPConn) error{
 	"writes block until the peer reads": func(a, b *net.TCPConn) error {
 		const length = 64 << 20
@@ -125,7 +125,7 @@ func TestConnectionsInSimulator(t *testing.T) {
 	simulate(t, programs.Cluster{Main: store}, nil, tryConnections)
 }
 
-// simulate calls try on a client machine at 1 s. The cluster has one server.
+// simulate runs a single-server cluster, and calls try on a client machine after one second.
 func simulate(t *testing.T, c programs.Cluster, faults sim.Schedule, try func() error) {
 	slow(t)
 	result := errors.New("nothing was tried")
@@ -140,7 +140,7 @@ func simulate(t *testing.T, c programs.Cluster, faults sim.Schedule, try func() 
 	programs.Test(t, c)
 }
 
-// greet says hello to one client, and exits if that sends something.
+// greet sends "hello" to one client. When the client sends anything, greet sends "bye" and exits.
 func greet(l net.Listener) {
 	c, err := l.Accept()
 	if err != nil {
@@ -152,7 +152,8 @@ func greet(l net.Listener) {
 	os.Exit(0)
 }
 
-// watchEnd connects to greet, ends its process, and checks that Linux cleans up after it.
+// watchEnd connects to greet and terminates its process. It then checks that the connection is
+// closed after delivering lastWords, and that new connections are refused.
 func watchEnd(address string, end func(net.Conn), lastWords string) error {
 	c, err := net.Dial("tcp", address)
 	if err != nil {
@@ -175,7 +176,7 @@ func child(t *testing.T) *exec.Cmd {
 	return subprocess.Test{Flags: []string{"-test.paniconexit0=false"}}.Command(t)
 }
 
-func TestEndOfProcessOnLinux(t *testing.T) {
+func TestProcessExitOnLinux(t *testing.T) {
 	slow(t)
 	if subprocess.IsChild() {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -202,7 +203,7 @@ func TestEndOfProcessOnLinux(t *testing.T) {
 	}
 }
 
-func TestEndOfProcessInSimulator(t *testing.T) {
+func TestProcessExitInSimulator(t *testing.T) {
 	main := func(*programs.Machine) error {
 		l, err := net.Listen("tcp", ":7000")
 		if err == nil {
@@ -226,7 +227,7 @@ func TestEndOfProcessInSimulator(t *testing.T) {
 
 const smallDisk = 1 << 20
 
-// fillDisk fills an empty disk of the size smallDisk.
+// fillDisk fills an empty disk of size smallDisk, and checks the errors and the reported free space.
 func fillDisk(folder string) error {
 	free := func() int {
 		var s syscall.Statfs_t
@@ -245,7 +246,7 @@ func fillDisk(folder string) error {
 		want(free(), 0), f.Close(), os.Remove(f.Name()), want(free(), smallDisk))
 }
 
-// TestFullDiskOnLinux mounts a small file system that only a process of its own sees.
+// TestFullDiskOnLinux mounts a small file system that is visible only to a subprocess.
 func TestFullDiskOnLinux(t *testing.T) {
 	slow(t)
 	if subprocess.IsChild() {

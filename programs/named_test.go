@@ -15,7 +15,7 @@ import (
 	"quorumlab/sim"
 )
 
-func TestBadNames(t *testing.T) {
+func TestInvalidProgramsAreRejected(t *testing.T) {
 	db, idle := Command("./db"), Func(func(*Machine) error { return nil })
 	for want, c := range map[string]Cluster{
 		"invalid host name":                {Programs: Named{"My DB": db}},
@@ -65,9 +65,9 @@ func TestLayout(t *testing.T) {
 	assert.ElementsMatch(t, []sim.Target{"S2", "S3", "S4"}, upgraded)
 }
 
-// TestLostReplicas: a minority never returns, also if the replicas have names of their own, or other programs
-// run beside them.
-func TestLostReplicas(t *testing.T) {
+// The default faults sometimes stop a minority of replicas permanently, even if the replicas have
+// different names or other programs run alongside them.
+func TestPermanentCrashesTargetReplicas(t *testing.T) {
 	db := Command("./db")
 	for name, c := range map[string]struct {
 		Named
@@ -93,7 +93,7 @@ func TestLostReplicas(t *testing.T) {
 	}
 }
 
-func TestMissed(t *testing.T) {
+func TestUnmetCoverageGoalsAreReported(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "main.go")
 	require.NoError(t, os.WriteFile(path, []byte(`package main
 import e "quorumlab/programs/expect"
@@ -110,7 +110,7 @@ func main() {
 		r.missed(assertionsIn(path), []string{"excused"}))
 }
 
-func TestAssertionsCostNothing(t *testing.T) {
+func TestAssertionsDoNotAllocate(t *testing.T) {
 	name, number := t.Name(), 1000
 	assert.Zero(t, testing.AllocsPerRun(10, func() {
 		number++
@@ -121,8 +121,8 @@ func TestAssertionsCostNothing(t *testing.T) {
 	}))
 }
 
-// TestTitle: pages and plots say that functions share package variables.
-func TestTitle(t *testing.T) {
+// If the programs are functions, the title of pages and plots warns that they share package variables.
+func TestTitleWarnsOfSharedVariables(t *testing.T) {
 	functions := Cluster{Main: func(*Machine) error { return nil }}
 	assert.Contains(t, functions.withDefaults().scenario(nil).Title, "package variables are shared")
 	assert.Equal(t, "faults", Cluster{}.withDefaults().scenario(nil).Title)

@@ -18,14 +18,14 @@ import (
 	"quorumlab/sim"
 )
 
-// TestNetwork checks that sockets, names and deadlines work as on a real machine. S2 tries them with
-// S1, and serves clients only if all is well.
+// TestNetwork checks that sockets, name resolution and deadlines work as they do on a real machine.
+// S2 runs the checks against S1, and serves clients only if they all pass.
 func TestNetwork(t *testing.T) {
-	slow(t) // as it builds the standard library
+	slow(t) // builds the standard library
 	programs.Test(t, programs.Cluster{
 		Servers: 2, Seeds: 2,
 		Faults: func(*rand.Rand, int) sim.Schedule { return nil },
-		Client: func(*programs.Machine) func(programs.Operation) (any, error) { return askAt("s2:7000") },
+		Client: func(*programs.Machine) func(programs.Operation) (any, error) { return storeClientAt("s2:7000") },
 		Main: func(m *programs.Machine) error {
 			if m.Number() == 1 {
 				os.Setenv("ONLY_S1", "yes")
@@ -35,15 +35,15 @@ func TestNetwork(t *testing.T) {
 				if _, err := net.Listen("tcp", "127.0.0.1:7102"); err != nil {
 					return err
 				}
-				go shoutDatagrams()
+				go serveUpperCaseDatagrams()
 				go serveDefaults(m)
-				return shout()
+				return serveUpperCase()
 			}
 			time.Sleep(100 * time.Millisecond)
 			serveDefaults(m)
 			for what, try := range map[string]func() error{
 				"half-close": halfClose, "refused": refused, "deadline": deadline, "datagrams": datagrams, "names": names, "used port": usedPort, "files": files(m),
-				"raw connections": rawConnections, "shared port": sharedPort, "Unix sockets": unixSockets(m), "loopback": loopback, "places": places(m), "process": process, "system calls": systemCalls(m), "current folder": currentFolder(m),
+				"raw connections": rawConnections, "shared port": sharedPort, "Unix sockets": unixSockets(m), "loopback": loopback, "places": privatePaths(m), "process": process, "system calls": systemCalls(m), "current folder": currentFolder(m),
 			} {
 				if err := try(); err != nil {
 					panic(fmt.Sprintf("%s: %v", what, err))
@@ -54,10 +54,11 @@ func TestNetwork(t *testing.T) {
 	})
 }
 
-// TestAfterPartition: the writes of several seconds arrive soon after a partition, not one at each timeout.
-func TestAfterPartition(t *testing.T) {
+// Data written during a partition of several seconds must all arrive soon after the partition
+// heals, rather than one write per retransmission timeout.
+func TestBufferedWritesArriveSoonAfterPartition(t *testing.T) {
 	partition := sim.Schedule{sim.Partition{Span: sim.Between(1100*time.Millisecond, 4*time.Second), Side: "S1", Other: "clients"}}
-	simulate(t, programs.Cluster{Main: func(*programs.Machine) error { return shout() }}, partition, func() error {
+	simulate(t, programs.Cluster{Main: func(*programs.Machine) error { return serveUpperCase() }}, partition, func() error {
 		c, err := net.Dial("tcp", "s1:7100")
 		if err != nil {
 			return err
@@ -73,8 +74,8 @@ func TestAfterPartition(t *testing.T) {
 	})
 }
 
-// shout answers each stream in capital letters when the client has sent everything.
-func shout() error {
+// serveUpperCase is a TCP server that reads each stream to its end, and echoes it in upper case.
+func serveUpperCase() error {
 	l, err := net.Listen("tcp", ":7100")
 	if err != nil {
 		return err
@@ -92,7 +93,7 @@ func shout() error {
 	}
 }
 
-func shoutDatagrams() {
+func serveUpperCaseDatagrams() {
 	c, err := net.ListenPacket("udp", ":7101")
 	if err != nil {
 		panic(err)
@@ -121,7 +122,7 @@ func halfClose() error {
 	if err != nil {
 		return err
 	}
-	long := strings.Repeat("long ", 1<<20) // more than may be under way
+	long := strings.Repeat("long ", 1<<20) // more data than can be in flight
 	if _, err := io.WriteString(c, long); err != nil {
 		return err
 	}

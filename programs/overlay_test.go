@@ -15,8 +15,8 @@ import (
 	"quorumlab/programs/toolchain"
 )
 
-// TestOverlay checks each change against the installed toolchain. If a new Go release has moved the
-// code that a change depends on, the error names the release and the change.
+// TestOverlay checks each of the overlay's patches against the installed toolchain. If a new Go
+// release has moved the code that a patch depends on, the error names the release and the patch.
 func TestOverlay(t *testing.T) {
 	g, err := toolchain.Installed()
 	require.NoError(t, err)
@@ -32,8 +32,9 @@ func TestOverlay(t *testing.T) {
 	assert.ErrorContains(t, err, "0 times instead of once")
 }
 
-// TestUnknownRelease: the changes may apply to a release, and still not be enough for it.
-func TestUnknownRelease(t *testing.T) {
+// The overlay rejects an unknown Go release, because its patches may apply cleanly and still be
+// insufficient.
+func TestOverlayRejectsUnknownGoRelease(t *testing.T) {
 	g, err := toolchain.Installed()
 	require.NoError(t, err)
 	for version, known := range map[string]bool{"go1.27rc1": true, "go1.26.8 X:nodwarf5": true, "go1.25.3": false, "devel go1.270-abc": false, "": false} {
@@ -47,8 +48,8 @@ func TestUnknownRelease(t *testing.T) {
 	}
 }
 
-// TestToolchainElsewhere has the same Go in three folders. Each needs an overlay of its own.
-func TestToolchainElsewhere(t *testing.T) {
+// The same Go installation at three different paths needs a separate overlay for each path.
+func TestOverlayWorksWithRelocatedToolchain(t *testing.T) {
 	installed, err := toolchain.Installed()
 	require.NoError(t, err)
 	cache, modules := t.TempDir(), t.TempDir()
@@ -63,17 +64,17 @@ func TestToolchainElsewhere(t *testing.T) {
 		overlay, err := g.Overlay(cache)
 		require.NoError(t, err)
 		list := g.Command(t.Context(), "list", "-find", "-overlay", overlay, "-f", "{{.GoFiles}}", "time")
-		list.Dir = cache // outside of our module, whose requirements are not in this module cache
+		list.Dir = cache // outside our module, whose requirements are not in this module cache
 		files, err := list.CombinedOutput()
 		require.NoError(t, err, "%s", files)
 		assert.Contains(t, string(files), "quorumlab.go", root)
 	}
 }
 
-// TestPathsOfToolchainElsewhere builds with the same Go in two folders, and with one build cache. The simulator
-// recognises the standard library by the paths of its files, so they must not be those of the other folder.
-func TestPathsOfToolchainElsewhere(t *testing.T) {
-	testflags.OnlyExhaustive(t) // it compiles the runtime
+// This test builds with the same Go installation at two paths and a shared build cache. The simulator
+// recognises the standard library by its file paths, so one build must not reuse the other's paths.
+func TestRelocatedToolchainKeepsItsSourcePaths(t *testing.T) {
+	testflags.OnlyExhaustive(t) // compiles the runtime
 	installed, err := toolchain.Installed()
 	require.NoError(t, err)
 	program := filepath.Join(t.TempDir(), "main.go")
@@ -98,9 +99,8 @@ func main() {
 	}
 }
 
-// TestBuild builds a small program with the overlay, and runs it.
-func TestBuild(t *testing.T) {
-	testflags.OnlySlow(t) // the tests of package programs build with the overlay too
+func TestBuildWithOverlay(t *testing.T) {
+	testflags.OnlySlow(t) // the other tests in this package also build with the overlay
 	g, err := toolchain.Installed()
 	require.NoError(t, err)
 	g, err = g.OutsideModuleCache(t.TempDir())

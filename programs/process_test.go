@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestDifference: of two processes with the same run, the first difference is reported, with the
+// When two processes execute the same run, their first difference is reported together with the
 // code that caused it.
-func TestDifference(t *testing.T) {
+func TestFirstDifferenceBetweenRunsIsReported(t *testing.T) {
 	var all pairs
 	a, b := new(process), new(process)
 	a.pair, b.pair = all.join("run"), all.join("run")
@@ -33,17 +33,17 @@ func TestDifference(t *testing.T) {
 
 	stuck := &earlyExit{text: "here", stuck: true}
 	assert.Same(t, stuck, a.pair.explain(stuck))
-	assert.Same(t, stuck, b.pair.explain(&earlyExit{text: "there", stuck: true}), "it is the same loop")
+	assert.Same(t, stuck, b.pair.explain(&earlyExit{text: "there", stuck: true}), "both stuck processes must be reported as the same loop")
 	panics := &earlyExit{text: "panic"}
 	assert.Same(t, panics, b.pair.explain(panics))
 
 	alone := all.join("another run")
 	assert.NoError(t, alone.compare(a, same))
-	assert.NotSame(t, alone, all.join("another run"), "it has started")
+	assert.NotSame(t, alone, all.join("another run"), "a process must not join a pair that has already started")
 }
 
-// TestDifferentActionsReadDifferently checks that a report never shows two identical actions.
-func TestDifferentActionsReadDifferently(t *testing.T) {
+// A nondeterminism report must never describe two different actions identically.
+func TestDifferentActionsHaveDistinctDescriptions(t *testing.T) {
 	server := &host{conns: endpoints{byID: map[uint64]*endpoint{7: {peer: firstClient}}}}
 	r := &run{incarnations: []*host{nil, server}}
 	long := strings.Repeat("x", 1000)
@@ -68,7 +68,7 @@ func TestRemoveUnused(t *testing.T) {
 	assert.FileExists(t, filepath.Join(dir, "new"))
 }
 
-func TestProgress(t *testing.T) {
+func TestBuildProgress(t *testing.T) {
 	for build, wanted := range map[time.Duration]string{
 		time.Second:      `^$`,
 		50 * time.Second: `^TestX: building your packages .*\nTestX: still building after 25s\nTestX: still building after 45s\n$`,
@@ -88,11 +88,11 @@ func TestNeedsLinux(t *testing.T) {
 	assert.ErrorContains(t, needsLinux("windows"), "wsl --install")
 	page, err := os.ReadFile("../docs/tools/programs.md")
 	require.NoError(t, err)
-	assert.True(t, strings.Contains(string(page), dockerCommand), "the page has another Docker command")
+	assert.True(t, strings.Contains(string(page), dockerCommand), "docs/tools/programs.md must show the same Docker command")
 }
 
-// TestCollapse checks the advice for what can't work.
-func TestCollapse(t *testing.T) {
+// When a process exits early, the error gives advice that matches the process's output.
+func TestEarlyExitAdvice(t *testing.T) {
 	for printed, advice := range map[string]string{
 		"life 2 panics\npanic: http: multiple registrations for /\n": "Give each server separate state",
 		"PASS\n": "must not depend on flags",

@@ -20,7 +20,7 @@ import (
 	"quorumlab/sim"
 )
 
-// store is a program with a single server: a key-value store that speaks lines.
+// store is a single-server key-value store with a line-based protocol.
 func store(*programs.Machine) error {
 	l, err := net.Listen("tcp", ":7000")
 	if err != nil {
@@ -49,10 +49,12 @@ func store(*programs.Machine) error {
 	}
 }
 
-// ask is a client of the store on S1.
-func ask(*programs.Machine) func(programs.Operation) (any, error) { return askAt("s1:7000") }
+// storeClient returns a client for the store on S1.
+func storeClient(*programs.Machine) func(programs.Operation) (any, error) {
+	return storeClientAt("s1:7000")
+}
 
-func askAt(address string) func(programs.Operation) (any, error) {
+func storeClientAt(address string) func(programs.Operation) (any, error) {
 	return func(o programs.Operation) (any, error) {
 		c, err := net.DialTimeout("tcp", address, time.Second)
 		if err != nil {
@@ -73,67 +75,68 @@ func askAt(address string) func(programs.Operation) (any, error) {
 	}
 }
 
-// slow skips a test that takes long, unless the slow checks are wanted.
+// slow skips the test unless the slow tier is enabled.
 func slow(t *testing.T) {
 	t.Helper()
 	testflags.OnlySlow(t)
 }
 
-// TestForgetful tests the program in docs/tools/programs.md. It loses everything in a crash.
-func TestForgetful(t *testing.T) {
+// TestVolatileStoreFailureReport runs the example program from docs/tools/programs.md, which loses all of its data
+// in a crash, and checks the failure report.
+func TestVolatileStoreFailureReport(t *testing.T) {
 	out := failing(t, "TestStore", "-shrink", "-seed", "2", "-seeds", "3")
-	assert.Regexp(t, `(?s)seed \d failed: Linearizability: .* -seed \d.*_test.go:\d+: Linearizability: `, out, "the failure is printed before shrinking")
+	assert.Regexp(t, `(?s)seed \d failed: Linearizability: .* -seed \d.*_test.go:\d+: Linearizability: `, out, "the failure must be printed before shrinking")
 	assert.Contains(t, out, ", shrunk to ")
 	assert.Regexp(t, `(?s)C\d sends write.* db crashes\..*C\d receives the response null`, out)
-	assert.Contains(t, out, "and 1 fault:", "one fault is enough")
+	assert.Contains(t, out, "and 1 fault:", "the run must shrink to a single fault")
 	command := replayCommand.FindString(out)
 	require.NotEmpty(t, command, out)
 	t.Run("again", func(t *testing.T) {
-		testflags.OnlyExhaustive(t) // it links the test once more; TestDocumentedOutput replays a run too
+		testflags.OnlyExhaustive(t) // links the test again; TestDocumentedOutput also replays a run
 		again, err := exec.Command("sh", "-c", command+" -vet=off").CombinedOutput()
 		require.Error(t, err)
 		assert.Contains(t, string(again), "Linearizability: ")
 	})
 }
 
-// TestExample runs the example of the package comment.
+// TestExample runs the example from the package comment.
 func TestExample(t *testing.T) {
 	out, err := testdata(t, "example", "TestMyStore", "-seeds", "3").CombinedOutput()
 	assert.NoError(t, err, "%s", out)
 }
 
-func TestPanics(t *testing.T) {
+func TestPanicsAreReported(t *testing.T) {
 	out := failing(t, "TestPanics")
 	assert.Contains(t, out, "panic: out of ideas")
 	assert.NotContains(t, out, "panic: panic:")
 	assert.Contains(t, out, "on S2")
-	assert.Contains(t, out, "others_test.go", "the place in the source")
+	assert.Contains(t, out, "others_test.go", "the report must include the source position")
 	assert.Contains(t, failing(t, "TestPanicsInRecovery"), "panic: can't recover")
 }
 
-func TestCheck(t *testing.T) {
+func TestCheckVerdicts(t *testing.T) {
 	assert.Contains(t, failing(t, "TestUnsyncedBeforeExit"), "Files Stay: the text is gone")
 	assert.Contains(t, failing(t, "TestNoStepWorks"), "no verdict")
 }
 
-func TestExits(t *testing.T) {
+func TestRepeatedExitsAreReported(t *testing.T) {
 	out := failing(t, "TestExits")
 	assert.Contains(t, out, "No operation succeeded")
 	assert.Contains(t, out, "exit status 3, last line: this is s1")
-	assert.Regexp(t, `S1 exits: exit status 3\. This happens \d+ times`, out, "the server is restarted")
+	assert.Regexp(t, `S1 exits: exit status 3\. This happens \d+ times`, out, "the server must be restarted")
 	assert.Contains(t, passing(t, "TestReplicaExits"), "S2 is still exiting repeatedly 5s after the last fault: Main returned an error: damaged log")
 }
 
-// TestLimits has programs that can't work in the simulator. The message says what to do.
-func TestLimits(t *testing.T) {
+// If a program cannot work in the simulator, the error explains how to change it.
+func TestUnsupportedProgramAdvice(t *testing.T) {
 	shared := failing(t, "TestShared")
 	assert.Contains(t, shared, "instead of flag.CommandLine")
-	assert.Contains(t, shared, ": panic: ", "although other events come first at that moment")
+	assert.Contains(t, shared, ": panic: ", "the report must show the panic, although other events at the same time precede it")
 }
 
-// TestStuck has a function and a command that stop virtual time.
-func TestStuck(t *testing.T) {
-	testflags.OnlyExhaustive(t) // a run is stuck only after ten seconds of processor time
+// A busy loop that stops virtual time is reported, both in a Func and in a Command.
+func TestBusyLoopIsReported(t *testing.T) {
+	testflags.OnlyExhaustive(t) // a run counts as stuck only after ten seconds of CPU time
 	command, _ := commands(t, "TestLoop", "-shrink=false")
 	for _, out := range []string{failing(t, "TestBusy"), command} {
 		assert.Contains(t, out, "spinning in a loop without sleeping")
@@ -143,9 +146,9 @@ func TestStuck(t *testing.T) {
 
 // TestStore runs a correct program on a network that loses messages.
 func TestStore(t *testing.T) {
-	slow(t) // as it builds the standard library
+	slow(t) // builds the standard library
 	programs.Test(t, programs.Cluster{
-		Servers: 1, Main: store, Client: ask, Seeds: 5,
+		Servers: 1, Main: store, Client: storeClient, Seeds: 5,
 		Faults: func(r *rand.Rand, _ int) sim.Schedule {
 			start := time.Duration(r.IntN(5000)) * time.Millisecond
 			return sim.Schedule{sim.Disturbance{Span: sim.Between(start, start+2*time.Second), Loss: 0.2, Reordering: 0.2, Duplication: 0.2}}

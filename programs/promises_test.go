@@ -19,7 +19,8 @@ func assertError(t *testing.T, want string, err error) {
 	}
 }
 
-// addThree adds an element that is acknowledged, one that may be there, and one that is refused.
+// addThree adds three elements: one that is acknowledged, one with an unknown outcome, and one
+// that is rejected.
 func addThree(add func(*Machine, func(string) error) error) {
 	for _, err := range []error{nil, io.EOF, NoEffect(io.EOF)} {
 		_ = add(&Machine{id: firstClient}, func(string) error { return err })

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// reportsOf returns the output of each failed test, by what follows a prefix in its name.
+// reportsOf returns the output of each failed test, keyed by the part of its name after prefix.
 func reportsOf(out, prefix string) map[string]string {
 	reports := make(map[string]string)
 	for _, report := range strings.Split("\n"+out, "\n--- FAIL: "+prefix)[1:] {
@@ -21,11 +21,11 @@ func reportsOf(out, prefix string) map[string]string {
 	return reports
 }
 
-// whatIsBroken matches the first two lines of a report's verdict.
-var whatIsBroken = regexp.MustCompile(`_test.go:\d+: .*\n.*`)
+// verdictLines matches the first two lines of a report's verdict.
+var verdictLines = regexp.MustCompile(`_test.go:\d+: .*\n.*`)
 
-// TestMistakes: a report begins with the cause.
-func TestMistakes(t *testing.T) {
+// For each common user error, the first lines of the report must state the cause.
+func TestReportBeginsWithCause(t *testing.T) {
 	reports := reportsOf(failing(t, "TestMistake.*"), "TestMistake")
 	for name, wanted := range map[string]string{
 		"Writes":           `No write succeeded, even without faults.*\n.*400 Bad Request: wrong content type \[2J`,
@@ -42,7 +42,7 @@ func TestMistakes(t *testing.T) {
 		"ErrorInParent":    `Test: mistakes_test.go:\d+: the balance is wrong`,
 		"FatalInInvariant": `Test: mistakes_test.go:\d+: the balance is wrong`,
 	} {
-		assert.Regexp(t, wanted, whatIsBroken.FindString(reports[name]), "%s: %s", name, reports[name])
+		assert.Regexp(t, wanted, verdictLines.FindString(reports[name]), "%s: %s", name, reports[name])
 	}
 
 	report := reports["AfterCrash"]
@@ -54,10 +54,11 @@ func TestMistakes(t *testing.T) {
 	assert.NotRegexp(t, `\b(Ack|Accept|Probe|TCP timer)\b`, report)
 }
 
-func TestTimeout(t *testing.T) { passing(t, "TestSlowWithTimeout") }
+func TestSlowProgramPassesWithLongerTimeout(t *testing.T) { passing(t, "TestSlowWithTimeout") }
 
-// TestDocumentedOutput compares the example in docs/tools/programs.md with its test, and its output with the report of
-// the smallest run. That run is in a file, because shrinking finds other runs on faster machines.
+// TestDocumentedOutput compares the example in docs/tools/programs.md with its source, and the
+// documented output with the report for the shrunk run. That run is saved in a file, because
+// shrinking produces different runs on faster machines.
 func TestDocumentedOutput(t *testing.T) {
 	page, err := os.ReadFile("../docs/tools/programs.md")
 	require.NoError(t, err)

@@ -34,7 +34,8 @@ func cause(err error) error {
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
-// fileCalls makes random calls in a folder, and returns their results. No path leads further up than to its parent.
+// fileCalls makes random file system calls in a directory, and returns their results. No path
+// reaches above the directory's parent.
 func fileCalls(r *rand.Rand, folder string, syncs bool) (results []string) {
 	note := func(call string, values ...any) {
 		for i, v := range values {
@@ -126,7 +127,7 @@ func fileCalls(r *rand.Rand, folder string, syncs bool) (results []string) {
 	return append(results, tree(folder))
 }
 
-// tree describes all that is in a folder.
+// tree describes every entry under a directory.
 func tree(folder string) string {
 	var b strings.Builder
 	filepath.WalkDir(folder, func(path string, e fs.DirEntry, err error) error {
@@ -141,8 +142,8 @@ func tree(folder string) string {
 	return b.String()
 }
 
-// socketCalls makes random calls at both ends of a connection, and returns their results. After each, it lets
-// the network work.
+// socketCalls makes random calls on both ends of a connection, and returns their results. It pauses
+// after each call, so that the network can deliver packets.
 func socketCalls(r *rand.Rand, pause time.Duration) (results []string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -177,7 +178,8 @@ func socketCalls(r *rand.Rand, pause time.Duration) (results []string) {
 	return results
 }
 
-// sequence makes the calls of a seed: of files, or for each third seed of sockets.
+// sequence makes the random calls for a seed: socket calls for every third seed, and otherwise
+// file system calls.
 func sequence(seed int, folder string, pause time.Duration) []string {
 	r := rand.New(rand.NewPCG(uint64(seed), 0))
 	if seed%3 == 0 {
@@ -195,14 +197,14 @@ func TestLikeLinux(t *testing.T) {
 	slow(t)
 	const variable, sequences = "PROGRAMS_TEST_LINUX", 300
 	var linux [sequences][]string
-	if path := os.Getenv(variable); path != "" { // this is the process of the programs
+	if path := os.Getenv(variable); path != "" { // this is the subprocess that runs the simulated programs
 		text, err := os.ReadFile(path)
 		require.NoError(t, errors.Join(err, json.Unmarshal(text, &linux)))
 	} else {
 		folder := t.TempDir()
 		for seed := range linux {
 			linux[seed] = sequence(seed, folder, 0)
-			for before := []string(nil); seed%3 == 0 && !slices.Equal(before, linux[seed]); { // a busy machine can miss a deadline
+			for before := []string(nil); seed%3 == 0 && !slices.Equal(before, linux[seed]); { // repeat until stable, because a busy machine can miss a deadline
 				before, linux[seed] = linux[seed], sequence(seed, folder, 0)
 			}
 		}

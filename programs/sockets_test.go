@@ -17,8 +17,8 @@ import (
 	"quorumlab/programs"
 )
 
-// These checks are for what programs do with sockets, files and the process beyond the usual calls.
-// TestNetwork runs them on S2.
+// These checks cover less common operations on sockets, files and the process. TestNetwork runs
+// them on S2.
 
 // connected returns both ends of a connection on this machine.
 func connected(network, address string) (client, server net.Conn, err error) {
@@ -33,8 +33,8 @@ func connected(network, address string) (client, server net.Conn, err error) {
 	return client, server, err
 }
 
-// rawConnections does what gRPC, go-redis and database drivers do: they set options of the socket,
-// and check whether an idle connection is open.
+// rawConnections uses the raw socket in the way that gRPC, go-redis and database drivers do: to set
+// socket options, and to check whether an idle connection is still open.
 func rawConnections() error {
 	client, server, err := connected("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -62,7 +62,7 @@ func rawConnections() error {
 	err = errors.Join(err, want(check(), "resource temporarily unavailable"))
 	fmt.Fprint(server, "hello")
 	var first string
-	err = errors.Join(err, raw.Read(func(fd uintptr) bool { // waits
+	err = errors.Join(err, raw.Read(func(fd uintptr) bool { // blocks until data arrives
 		b := make([]byte, 3)
 		n, _ := syscall.Read(int(fd), b)
 		first = string(b[:max(n, 0)])
@@ -80,7 +80,7 @@ func rawConnections() error {
 	return errors.Join(err, want(check(), "<nil>"), client.Close())
 }
 
-// sharedPort listens twice at a port, which needs an option that must be set before.
+// sharedPort listens twice on the same port, which requires setting SO_REUSEPORT before binding.
 func sharedPort() error {
 	const reusePort = 15
 	c := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
@@ -113,15 +113,15 @@ func unixSockets(m *programs.Machine) func() error {
 	}
 }
 
-// loopback checks that others can't connect to a port that only listens at 127.0.0.1.
+// loopback checks that a listener bound to 127.0.0.1 is unreachable from other machines.
 func loopback() error {
 	_, err := net.Dial("tcp", "s1:7102")
 	return want(errors.Is(err, syscall.ECONNREFUSED), true)
 }
 
-// places checks that relative paths and /tmp belong to the machine, and that it can read the data of
-// the test.
-func places(m *programs.Machine) func() error {
+// privatePaths checks that relative paths and /tmp are private to the machine, and that the machine can
+// read the test's testdata directory.
+func privatePaths(m *programs.Machine) func() error {
 	return func() error {
 		err := errors.Join(os.WriteFile("own", []byte(m.Name()), 0o644), os.WriteFile("/tmp/own", []byte(m.Name()), 0o644))
 		text, failed := os.ReadFile(m.Folder() + "/own")
@@ -132,7 +132,7 @@ func places(m *programs.Machine) func() error {
 	}
 }
 
-// process checks the environment, signals and other programs.
+// process checks environment variables, signals and attempts to start other programs.
 func process() error {
 	before := os.Getenv("ONLY_S1")
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)

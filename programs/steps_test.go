@@ -32,5 +32,6 @@ func TestFailedSteps(t *testing.T) {
 	passing(t, "TestRunsOutOfWork")
 }
 
-// TestShutdownRepeats also checks that the -count flag works. Each repetition compares two runs.
-func TestShutdownRepeats(t *testing.T) { passing(t, "TestShutdown", "-test.count=3") }
+// A program that shuts down must be deterministic. Each repetition compares two runs, and also
+// checks that the -count flag works.
+func TestShutdownIsDeterministic(t *testing.T) { passing(t, "TestShutdown", "-test.count=3") }

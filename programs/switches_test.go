@@ -16,8 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSwitches loses an update between two critical sections, which only a forced switch can show.
-func TestSwitches(t *testing.T) {
+// The program loses an update between two critical sections, which only a forced goroutine switch
+// can expose.
+func TestForcedSwitchFindsLostUpdate(t *testing.T) {
 	out := failing(t, "TestTwoLocks", "-shrink")
 	for seed, fails := range map[string]bool{"1": false, "2": false, "3": true, "4": true} {
 		assert.Equal(t, fails, strings.Contains(out, "--- FAIL: TestTwoLocks/program/faults/"+seed+" "), "seed %s\n%s", seed, out)
@@ -27,8 +28,9 @@ func TestSwitches(t *testing.T) {
 	passing(t, "TestTwoLocksWithoutSwitches")
 }
 
-// TestReplayDecidesSwitches: neither the seed nor the test decides them. Files of release 0.3 have none.
-func TestReplayDecidesSwitches(t *testing.T) {
+// A replay file determines the goroutine switches, overriding both the seed and the test. Files from
+// release 0.3 specify no switches.
+func TestReplayDeterminesSwitches(t *testing.T) {
 	const replay = `{"version":1,"scenario":"faults","protocol":"program","seed":3,"servers":1,"clients":[{"sessions":1,"think":"500ms"}],` +
 		`"duration":"4s",%s"schedule":{"version":1,"faults":[]}}`
 	passing(t, "TestTwoLocks", "-schedule", fmt.Sprintf(replay, ""))
@@ -38,9 +40,10 @@ func TestReplayDecidesSwitches(t *testing.T) {
 	assert.Contains(t, out, `switches: by: invalid value "luck"`)
 }
 
-// TestReleasedSwitches replays files of release 0.4, which fail only with their switches. The counts depend
-// on the order of goroutines, and so on a random stream from which each new map of the simulator draws too.
-// If they differ, look for a map that lab.Replay.Mirror now makes, or no longer makes.
+// TestReleasedSwitches replays files from release 0.4 that fail only with their recorded switches.
+// The counts depend on goroutine order, and therefore on a random stream that the simulator also
+// consumes whenever it creates a map. If the counts change, check whether lab.Replay.Mirror now
+// creates more or fewer maps.
 func TestReleasedSwitches(t *testing.T) {
 	for name, count := range map[string]string{"faults-program-3-replay.json": "1665", "faults-program-4-replay.json": "1913"} {
 		path, err := filepath.Abs("../internal/released/testdata/0.4/programs/" + name)
@@ -48,7 +51,7 @@ func TestReleasedSwitches(t *testing.T) {
 		dir := t.TempDir()
 		out := failing(t, "TestTwoLocksWithoutSwitches", "-schedule", path, "-test.artifacts", "-test.outputdir", dir)
 		assert.Contains(t, out, "Check: the count is")
-		if strings.HasPrefix(runtime.Version(), "go1.26") { // another Go draws differently
+		if strings.HasPrefix(runtime.Version(), "go1.26") { // other Go releases consume the random stream differently
 			assert.Contains(t, out, "the count is "+count)
 		}
 		page, err := os.ReadFile(filepath.Join(dir, "_artifacts", "index.html"))
@@ -59,7 +62,7 @@ func TestReleasedSwitches(t *testing.T) {
 	}
 }
 
-// switchedRun is a part of a replay file.
+// switchedRun holds the replay file fields that TestReleasedSwitches compares.
 type switchedRun struct {
 	Switches    map[string]any
 	Fingerprint string
@@ -73,5 +76,5 @@ func readSwitchedRun(t *testing.T, path string) (run switchedRun) {
 	return run
 }
 
-// TestPolling has loops that wait without sleeping. Time passes for them.
-func TestPolling(t *testing.T) { passing(t, "TestPolls") }
+// Virtual time must advance for loops that poll without sleeping.
+func TestTimeAdvancesWhilePolling(t *testing.T) { passing(t, "TestPolls") }

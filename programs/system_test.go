@@ -18,7 +18,7 @@ import (
 	"quorumlab/sim"
 )
 
-// observed returns a short run without faults, in which only the servers do something.
+// observed returns a cluster for a short, fault-free run in which only the servers are active.
 func observed(main func(*programs.Machine) error) programs.Cluster {
 	return programs.Cluster{
 		Servers: 2, Main: main, Seeds: 2, Duration: time.Second, Settle: time.Second,
@@ -27,7 +27,7 @@ func observed(main func(*programs.Machine) error) programs.Cluster {
 	}
 }
 
-// signalsItself does the same on Linux and in the simulator.
+// signalsItself sends SIGTERM to its own process. It must behave identically on Linux and in the simulator.
 func signalsItself() error {
 	got := make(chan os.Signal, 1)
 	signal.Notify(got, syscall.SIGTERM)
@@ -47,12 +47,12 @@ func signalsItself() error {
 	}
 	time.Sleep(10 * time.Millisecond)
 	if len(got) > 0 {
-		return fmt.Errorf("it has got the signal of another program")
+		return fmt.Errorf("received a signal that another program sent")
 	}
 	return nil
 }
 
-func TestSignalToItself(t *testing.T) {
+func TestProgramCanSignalItself(t *testing.T) {
 	slow(t)
 	if os.Getenv("QUORUMLAB_PROGRAMS") == "" {
 		if err := signalsItself(); err != nil {
@@ -73,7 +73,8 @@ func TestSignalToItself(t *testing.T) {
 	}))
 }
 
-// TestClocks also prints addresses, which must not make the two runs of seed 1 differ.
+// Clocks must start at the configured date and never return the same time twice. The test also
+// prints memory addresses, which must not make the two runs of seed 1 differ.
 func TestClocks(t *testing.T) {
 	slow(t)
 	date, seen := time.Date(2031, 5, 6, 7, 8, 9, 0, time.UTC), make(map[int64]bool)
@@ -92,11 +93,11 @@ func TestClocks(t *testing.T) {
 	programs.Test(t, c)
 }
 
-// TestSlowClients: the run lasts until some client has called after the faults.
-func TestSlowClients(t *testing.T) {
+// A run must continue until at least one client has made a call after the faults have ended.
+func TestRunWaitsForSlowClients(t *testing.T) {
 	slow(t)
 	programs.Test(t, programs.Cluster{
-		Servers: 1, Main: store, Client: ask, Seeds: 5, Faults: programs.Partitions,
+		Servers: 1, Main: store, Client: storeClient, Seeds: 5, Faults: programs.Partitions,
 		Clients: []lab.Load{{Sessions: 1, Think: 5 * time.Second}},
 	})
 }

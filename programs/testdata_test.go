@@ -14,11 +14,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Tests that have to fail are in the packages below testdata. Linking one takes longer than most of
-// its tests, so each is linked once.
+// Tests that are expected to fail are in the packages under testdata. Linking a package takes longer
+// than most of its tests, so each package is linked only once.
 var (
-	binaries string   // their folder
-	linked   sync.Map // a function that links the package, by its name
+	binaries string   // directory for the linked test binaries
+	linked   sync.Map // maps each package name to a function that links it
 )
 
 func TestMain(m *testing.M) {
@@ -31,7 +31,7 @@ var makeBinariesFolder = sync.OnceValue(func() (err error) {
 	return err
 })
 
-// testdata returns a command that runs the tests of a package below testdata whose names match a pattern.
+// testdata returns a command that runs the tests that match pattern in a package under testdata.
 func testdata(t *testing.T, pkg, pattern string, flags ...string) *exec.Cmd {
 	t.Helper()
 	slow(t)
@@ -49,8 +49,8 @@ func testdata(t *testing.T, pkg, pattern string, flags ...string) *exec.Cmd {
 	return c
 }
 
-// failing runs a test of testdata/broken, which fails, and returns its output. It doesn't shrink the
-// failure, unless the flags include -shrink.
+// failing runs a test in testdata/broken that must fail, and returns its output. The failure is not
+// shrunk unless the flags include -shrink.
 func failing(t *testing.T, test string, flags ...string) string {
 	t.Helper()
 	out, err := testdata(t, "broken", test, append([]string{"-shrink=false"}, flags...)...).CombinedOutput()
@@ -58,7 +58,7 @@ func failing(t *testing.T, test string, flags ...string) string {
 	return string(out)
 }
 
-// passing runs a test of testdata/broken that is correct, and returns its output with -v.
+// passing runs a test in testdata/broken that must pass, and returns its verbose output.
 func passing(t *testing.T, test string, flags ...string) string {
 	t.Helper()
 	out, err := testdata(t, "broken", test, append([]string{"-test.v"}, flags...)...).CombinedOutput()
@@ -67,7 +67,7 @@ func passing(t *testing.T, test string, flags ...string) string {
 	return string(out)
 }
 
-// replayCommand matches the command that repeats the smallest run of a report, and its file.
+// replayCommand matches the command that replays a report's shrunk run, and captures the file name.
 var replayCommand = regexp.MustCompile(`go test quorumlab/programs/testdata/broken -run \S+ -schedule '?(.*\.json)'?`)
 
 // smallestRun returns the replay file that a report names, as one line of JSON.

@@ -21,7 +21,7 @@ func TestBroadcast(t *testing.T) {
 	})
 }
 
-// failing is a test that only notes its failure.
+// failing is a testing.TB that records a fatal error instead of failing the real test.
 type failing struct {
 	testing.TB
 	text chan string
@@ -32,7 +32,7 @@ func (f failing) Fatal(arguments ...any) {
 	runtime.Goexit()
 }
 
-func TestFailure(t *testing.T) {
+func TestFailureReportsShrunkRunAndSeed(t *testing.T) {
 	testflags.OnlySlow(t)
 	if err := process.CanTrace(); err != nil {
 		t.Skip(err)

@@ -12,8 +12,8 @@ import (
 	"quorumlab/mq/table"
 )
 
-// stage is a broker's state machine with a wire beside it.
-type stage struct {
+// fixture is a test fixture that combines a broker's state machine with a loss checker and its wire log.
+type fixture struct {
 	t       *testing.T
 	machine *mq.Machine
 	*losses
@@ -21,8 +21,8 @@ type stage struct {
 	now     time.Duration
 }
 
-func newStage(t *testing.T) *stage {
-	s := &stage{t: t, machine: mq.New(), losses: newLosses(newWire([]string{"billing"}))}
+func newFixture(t *testing.T) *fixture {
+	s := &fixture{t: t, machine: mq.New(), losses: newLosses(newWire([]string{"billing"}))}
 	s.machine.Follow(s.observe)
 	begin := mq.KeepAlive{Timeout: time.Minute}
 	alive, err := begin.Result(s.do(begin))
@@ -32,28 +32,28 @@ func newStage(t *testing.T) *stage {
 	return s
 }
 
-func (s *stage) do(c mq.Command) []byte {
+func (s *fixture) do(c mq.Command) []byte {
 	s.now += ms
 	response := s.machine.Apply(s.machine.Stamp(mq.Encode(c), 1, s.now))
 	require.Zero(s.t, response[0], "%T: %s", c, response)
 	return response
 }
 
-func (s *stage) step(step mqstory.Step, body, location string) {
+func (s *fixture) step(step mqstory.Step, body, location string) {
 	s.wire.addStep(&entry{machine: 1, Event: mqstory.Event{Step: step, Body: body, Place: location}})
 }
 
-// subscribe declares the queue orders, and gives it a consumer.
-func (s *stage) subscribe(o mq.QueueOptions) {
+// subscribe declares the orders queue and adds a consumer to it.
+func (s *fixture) subscribe(o mq.QueueOptions) {
 	s.do(mq.DeclareQueue{Queue: "orders", Options: o})
 	s.do(mq.Bind{Exchange: "shop", Queue: "orders", Pattern: "order"})
 	s.do(mq.Subscribe{Queue: "orders", Consumer: s.gateway.Consumer(1)})
 }
 
-func (s *stage) leave() { s.do(mq.Unsubscribe{Queue: "orders", Consumer: s.gateway.Consumer(1)}) }
+func (s *fixture) leave() { s.do(mq.Unsubscribe{Queue: "orders", Consumer: s.gateway.Consumer(1)}) }
 
-// publish publishes a message, and gives its publisher some answers.
-func (s *stage) publish(key, body string, responses ...mqstory.Step) {
+// publish publishes a message, and records the given responses to its publisher.
+func (s *fixture) publish(key, body string, responses ...mqstory.Step) {
 	s.step(mqstory.Published, body, "")
 	s.do(mq.Publish{Exchange: "shop", Key: key, Messages: [][]byte{[]byte(body)}})
 	for _, response := range responses {
@@ -61,77 +61,77 @@ func (s *stage) publish(key, body string, responses ...mqstory.Step) {
 	}
 }
 
-func TestLosses(t *testing.T) {
+func TestMessageLossDetection(t *testing.T) {
 	const confirmed = mqstory.Confirmed
 	autoDelete := mq.QueueOptions{AutoDelete: true}
 	notDurable := string(table.Append(nil, table.Field{Name: "durable", Value: table.Bool(false)}))
-	leavesIt := func(s *stage) {
+	leavesIt := func(s *fixture) {
 		s.publish("order", "17", confirmed)
 		s.leave()
 	}
 	for name, c := range map[string]struct {
 		options   mq.QueueOptions
-		do        func(*stage)
+		do        func(*fixture)
 		lifecycle string
 		lost      bool
 	}{
 		"deleted": {autoDelete, leavesIt, "17 published, confirmed, deleted with the queue orders", true},
-		"missed": {autoDelete, func(s *stage) {
+		"missed": {autoDelete, func(s *fixture) {
 			s.leave()
 			s.publish("order", "17", confirmed)
 		}, "17 published, reached no queue, missed the deleted queue orders, confirmed", true},
-		"acknowledged elsewhere": {autoDelete, func(s *stage) {
+		"acknowledged elsewhere": {autoDelete, func(s *fixture) {
 			leavesIt(s)
 			s.step(mqstory.Acknowledged, "17", "archive")
 		}, "", true},
-		"restart": {mq.QueueOptions{}, func(s *stage) {
+		"restart": {mq.QueueOptions{}, func(s *fixture) {
 			s.publish("order", "17", confirmed)
 			s.observeRestart("orders", mq.QueueOptions{}, "17", "because it isn't persistent")
 		}, "", true},
 
-		"restart of a temporary queue": {autoDelete, func(s *stage) {
+		"restart of a temporary queue": {autoDelete, func(s *fixture) {
 			s.publish("order", "17", confirmed)
 			s.observeRestart("orders", autoDelete, "17", "because it isn't persistent")
 		}, "", false},
-		"not confirmed": {autoDelete, func(s *stage) {
+		"not confirmed": {autoDelete, func(s *fixture) {
 			s.publish("order", "17")
 			s.leave()
 		}, "", false},
-		"a copy is acknowledged": {autoDelete, func(s *stage) {
+		"a copy is acknowledged": {autoDelete, func(s *fixture) {
 			leavesIt(s)
 			s.step(mqstory.Acknowledged, "17", "orders")
 		}, "", false},
-		"returned": {autoDelete, func(s *stage) {
+		"returned": {autoDelete, func(s *fixture) {
 			s.leave()
 			s.publish("order", "17", mqstory.Returned, confirmed)
 		}, "", false},
-		"another key": {autoDelete, func(s *stage) {
+		"another key": {autoDelete, func(s *fixture) {
 			s.leave()
 			s.publish("refund", "17", confirmed)
 		}, "17 published, reached no queue, confirmed", false},
 		"not durable": {mq.QueueOptions{AutoDelete: true, Arguments: notDurable}, leavesIt, "", false},
 		"x-expires":   {mq.QueueOptions{AutoDelete: true, Expires: time.Hour}, leavesIt, "", false},
-		"deleted by a program": {autoDelete, func(s *stage) {
+		"deleted by a program": {autoDelete, func(s *fixture) {
 			s.publish("order", "17", confirmed)
 			s.do(mq.DeleteQueue{Queue: "orders"})
 		}, "17 published, confirmed, deleted with the queue orders", false},
-		"purged": {autoDelete, func(s *stage) {
+		"purged": {autoDelete, func(s *fixture) {
 			s.publish("order", "17", confirmed)
 			s.do(mq.Purge{Queue: "orders"})
 		}, "17 published, confirmed, purged from the queue orders", false},
 		"expired": {mq.QueueOptions{TTL: ms}, leavesIt, "17 published, confirmed, dropped by the queue orders because it had expired", false},
-		"dead letter": {mq.QueueOptions{MaxLength: 1, DeadLetterExchange: mq.DefaultExchange, DeadLetterKey: "dead"}, func(s *stage) {
+		"dead letter": {mq.QueueOptions{MaxLength: 1, DeadLetterExchange: mq.DefaultExchange, DeadLetterKey: "dead"}, func(s *fixture) {
 			s.do(mq.DeclareQueue{Queue: "dead"})
 			s.publish("order", "17", confirmed)
 		}, "17 published, confirmed, dead-lettered by the queue orders at its length limit", false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newStage(t)
+			s := newFixture(t)
 			s.subscribe(c.options)
 			s.publish("order", "1")
 			c.do(s)
 			if name != "restart" {
-				assert.Nil(t, s.check(), "a queue that doesn't come back was temporary")
+				assert.Nil(t, s.check(), "a queue that is never redeclared must be treated as temporary")
 			}
 			s.subscribe(c.options)
 			s.publish("order", "2")
@@ -144,7 +144,7 @@ func TestLosses(t *testing.T) {
 	}
 }
 
-func TestRewinds(t *testing.T) {
+func TestOffsetRewindsAreReported(t *testing.T) {
 	w := newWire([]string{"billing"})
 	add := func(step mqstory.Step, partition int32, offset int64) {
 		w.addStep(&entry{machine: 1, Event: mqstory.Event{Step: step, Group: "g", Place: "orders", Partition: partition, Offset: offset}})
@@ -158,7 +158,7 @@ func TestRewinds(t *testing.T) {
 	assert.Equal(t, []string{"0s: billing moved the group g back from offset 17 to 2, in partition 0 of orders"}, w.rewinds())
 }
 
-// TestReleasedFaults checks that the kinds of earlier releases keep their values, and bring no actions.
+// The fault kinds from earlier releases must keep their values, and must not enable broker actions.
 func TestReleasedFaults(t *testing.T) {
 	released := []Faults{Disconnects, Partitions, BrokerCrashes, Kills, PowerFailures, Cancellations}
 	assert.Equal(t, []Faults{1, 2, 4, 8, 16, 32}, released)

@@ -22,7 +22,7 @@ import (
 	"quorumlab/programs"
 )
 
-func TestBadSystems(t *testing.T) {
+func TestInvalidSystemsAreRejected(t *testing.T) {
 	some := programs.Named{"shop": programs.Command(".")}
 	for want, s := range map[string]System{
 		"Programs field is empty": {},
@@ -51,8 +51,9 @@ func TestNamedMessages(t *testing.T) {
 	assert.Empty(t, namedMessages(lines[1:], "1 is missing", nil))
 }
 
-// The usual causes are a missing outbox, and a Request that takes the status 503 for a success.
-func TestErrorAboutAMessageThatWasNeverPublished(t *testing.T) {
+// An error may mention a message that was never published. The usual causes are a missing outbox,
+// and a Request function that treats status 503 as success.
+func TestErrorAboutUnpublishedMessageIsExplained(t *testing.T) {
 	lines := []mqstory.Line{{Body: "5", Text: "5 published"}}
 	text := new(wire).explainUserError(lines, "order 6 was charged 0 times")
 	assert.Contains(t, text, "No message with the number or ID 6 reached the broker.")
@@ -74,15 +75,15 @@ func withChannelTo(host string, work func(*amqp.Channel) error) error {
 	return work(ch)
 }
 
-// declare makes an exchange with a queue for work, and one that no program reads.
+// declare binds two queues to an exchange: "work", and "archive", which no program consumes.
 func declare() error {
-	time.Sleep(time.Second) // the programs must wait
+	time.Sleep(time.Second) // the programs must wait for Setup
 	return withChannel(func(ch *amqp.Channel) (err error) {
 		for _, name := range []string{"work", "archive"} {
 			_, failed := ch.QueueDeclare(name, true, false, false, false, nil)
 			err = errors.Join(err, failed, ch.QueueBind(name, "", "amq.fanout", false, nil))
 		}
-		// The exchange of MQTT exists although no MQTT client has connected.
+		// The MQTT exchange exists even though no MQTT client has connected.
 		return errors.Join(err, ch.QueueBind("archive", "#", mqttExchange, false, nil))
 	})
 }
@@ -113,7 +114,7 @@ func consume(ch *amqp.Channel, queue string, handle func(amqp.Delivery)) error {
 	return amqp.ErrClosed
 }
 
-// system has two workers that end whenever their connection does.
+// system returns a system with two workers that exit whenever their connection closes.
 func system(work func(*amqp.Channel) error) System {
 	worker := programs.Func(func(*programs.Machine) error { return withChannel(work) })
 	return System{Programs: programs.Named{"worker": worker.Times(2)}, Setup: declare, Request: publish, Seeds: 5}
@@ -125,7 +126,7 @@ func handling(handle func(amqp.Delivery)) System {
 
 func ack(d amqp.Delivery) { _ = d.Ack(false) }
 
-// restarted requires that each message arrives, although the broker restarts.
+// restarted returns a system that requires every message to arrive despite broker restarts.
 func restarted(mode uint8) System {
 	var got sync.Map
 	s := handling(func(d amqp.Delivery) {
@@ -151,10 +152,10 @@ func needsSimulator(t *testing.T) {
 	}
 }
 
-// TestNoFalseAlarm has correct systems that look suspicious.
+// These systems look suspicious but are correct, so they must pass.
 func TestNoFalseAlarm(t *testing.T) {
 	needsSimulator(t)
-	endless := system(func(ch *amqp.Channel) error { // it always holds some messages
+	endless := system(func(ch *amqp.Channel) error { // always holds some unacknowledged messages
 		return consume(ch, "work", func(d amqp.Delivery) { time.AfterFunc(5*time.Second, func() { ack(d) }) })
 	})
 	endless.Request, endless.Programs["clock"] = nil, programs.Func(func(*programs.Machine) error { return publish(rand.Int()) })
@@ -167,7 +168,7 @@ func TestNoFalseAlarm(t *testing.T) {
 			time.Sleep(4 * time.Second)
 			ack(d)
 		}),
-		"idle-queue": system(func(ch *amqp.Channel) error { // it must hear of a cancellation without a message
+		"idle-queue": system(func(ch *amqp.Channel) error { // must see a cancellation even on an empty queue
 			_, err := ch.QueueDeclare("idle", true, false, false, false, nil)
 			ended := make(chan error, 2)
 			for _, queue := range []string{"idle", "work"} {
@@ -201,7 +202,7 @@ func TestNoFalseAlarm(t *testing.T) {
 	}
 }
 
-// failing returns systems that must fail, by the names of their tests.
+// failing returns the systems that must fail, keyed by subtest name.
 func failing() map[string]System {
 	all := map[string]System{
 		"acks-twice":      handling(func(d amqp.Delivery) { ack(d); ack(d) }),
@@ -281,7 +282,7 @@ func failing() map[string]System {
 	return all
 }
 
-// TestFailing runs in a process of TestFailures.
+// TestFailing runs one failing system. TestFailures starts it as a subprocess.
 func TestFailing(t *testing.T) {
 	s, ok := failing()[subprocess.Input()]
 	if !ok {
@@ -291,14 +292,16 @@ func TestFailing(t *testing.T) {
 	t.Run(subprocess.Input(), func(t *testing.T) { Test(t, s) })
 }
 
-// exhaustiveFailures are like others, which the slow checks keep as a sample.
+// exhaustiveFailures lists the cases that run only in the exhaustive tier, because the slow tier
+// covers similar cases.
 var exhaustiveFailures = []string{
 	"poison", "deaf", "setup-hangs", "transient", "refused", "ignores-nack", "transient-unchecked", "stops-publishing",
 }
 
 func TestFailures(t *testing.T) {
 	needsSimulator(t)
-	// The connection may break before or after the worker has written. The delivery may overtake the confirmation.
+	// The connection may break before or after the worker writes, and the delivery may arrive before
+	// the publisher confirm.
 	const broken = `worker1 lost its connection after `
 	const writtenAndBroken = `(written, .*` + broken + `|` + broken + `.*written, )`
 	for name, want := range map[string]string{
@@ -336,13 +339,13 @@ func TestFailures(t *testing.T) {
 			out, err := command.Run(t)
 			require.Error(t, err, "%s", out)
 			require.Regexp(t, want, out)
-			if name == "acks-twice" { // each seed fails
+			if name == "acks-twice" { // every seed fails
 				assert.Contains(t, out, "In seed 1:")
 				assert.NotContains(t, out, "FAIL: TestFailing/acks-twice/program/faults/5")
 			} else if name == "panics" {
-				assert.NotRegexp(t, `Data |Connect port`, out, "the report shows no segments of TCP")
+				assert.NotRegexp(t, `Data |Connect port`, out, "the report must not show TCP segments")
 			} else if name == "twice" {
-				assert.NotRegexp(t, ` at (read|write)\.go`, out, "a line of a library needs its folder")
+				assert.NotRegexp(t, ` at (read|write)\.go`, out, "a source position in a library must include its directory")
 				assert.Regexp(t, `Results: \S+index.html`, out)
 			}
 		})

@@ -16,7 +16,7 @@ import (
 	"quorumlab/programs"
 )
 
-// chargingTwice has a billing program that doesn't skip the orders that it knows.
+// chargingTwice returns a system whose billing program does not deduplicate orders.
 func chargingTwice() System {
 	charge := func(d amqp.Delivery) {
 		f, _ := os.OpenFile("charges", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
@@ -49,7 +49,8 @@ func chargingTwice() System {
 	}
 }
 
-// failureOf returns what the test of a failing system prints, without the indentation of package testing.
+// failureOf returns the test output for a failing system, without the indentation that package
+// testing adds.
 func failureOf(t *testing.T, name string, arguments ...string) string {
 	command := subprocess.Test{Name: "TestFailing", Input: name, Flags: arguments}
 	out, err := command.Run(t)
@@ -59,8 +60,8 @@ func failureOf(t *testing.T, name string, arguments ...string) string {
 	return strings.ReplaceAll(out, "\n"+indentation[1], "\n")
 }
 
-// TestDocumentedFailures compares the reports in the manual with real ones. It replays small runs whose events are
-// far apart, so that the order of goroutines doesn't matter.
+// TestDocumentedFailures compares the reports in the manual with real reports. It replays small runs
+// whose events are far apart, so that goroutine scheduling does not affect the output.
 func TestDocumentedFailures(t *testing.T) {
 	needsSimulator(t)
 	page, err := os.ReadFile("../../docs/tools/consumers.md")
@@ -78,7 +79,7 @@ func TestDocumentedFailures(t *testing.T) {
 			report := regexp.MustCompile(`(?s)_test.go:\d+: (.*?)\nIn the replay:\n(.*?)\n\nFaults:`).FindStringSubmatch(out)
 			require.NotNil(t, report, out)
 			block := "```\n" + report[1] + "\n" + report[2] + "\n```"
-			assert.True(t, strings.Contains(string(page), block), "docs/tools/consumers.md must have this report:\n%s", block)
+			assert.True(t, strings.Contains(string(page), block), "docs/tools/consumers.md must contain this report:\n%s", block)
 		})
 	}
 }
@@ -87,7 +88,7 @@ func TestShrunkReport(t *testing.T) {
 	needsSimulator(t)
 	out := failureOf(t, "ignores-channel", "-seed=2")
 	assert.Regexp(t, `Faults:\n  the broker: close channels, [^\n]*\nTo watch it`, out)
-	assert.NotContains(t, out, `"calls"`, "the failure needs no request")
+	assert.NotContains(t, out, `"calls"`, "shrinking must remove all requests")
 	assert.Contains(t, out, adviceForChecks[consumersReturn])
 
 	withoutReplay := regexp.MustCompile(`-schedule .*`).ReplaceAllString(out, "")

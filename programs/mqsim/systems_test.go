@@ -12,7 +12,7 @@ import (
 	"quorumlab/programs"
 )
 
-// shop publishes on one channel, and gives up on a confirm after a second.
+// shop is a publisher that uses one channel, and waits up to a second for each confirm.
 type shop struct {
 	mistake  string
 	mu       sync.Mutex
@@ -53,7 +53,7 @@ func (s *shop) publish(n int) error {
 			switch {
 			case !open:
 				return amqp.ErrClosed
-			case c.DeliveryTag != tag && s.mistake != "stale-confirm": // it belongs to an earlier message
+			case c.DeliveryTag != tag && s.mistake != "stale-confirm": // the confirm belongs to an earlier message
 			case !c.Ack && s.mistake != "ignores-nack":
 				return errors.New("refused")
 			default:
@@ -65,7 +65,7 @@ func (s *shop) publish(n int) error {
 	}
 }
 
-// withShop requires that each message arrives that a shop has accepted.
+// withShop returns a system that requires delivery of every message that the shop accepted.
 func withShop(mistake string) System {
 	s := restarted(amqp.Persistent)
 	s.Request = (&shop{mistake: mistake}).publish
@@ -73,7 +73,7 @@ func withShop(mistake string) System {
 	return s
 }
 
-// ignoringClosedChannel has a worker that waits for the end of its connection.
+// ignoringClosedChannel returns a system whose worker hangs when the broker closes only its channel.
 func ignoringClosedChannel() System {
 	s := system(func(ch *amqp.Channel) error {
 		closed := ch.NotifyClose(make(chan *amqp.Error, 1))
@@ -88,7 +88,7 @@ func ignoringClosedChannel() System {
 	return s
 }
 
-// subscriber declares a queue at each start, and binds it to an exchange.
+// subscriber returns a program that declares a queue, binds it to an exchange and consumes it.
 func subscriber(exchange string, autoAck bool, declare func(*amqp.Channel) (amqp.Queue, error)) programs.Program {
 	return programs.Func(func(*programs.Machine) error {
 		return withChannel(func(ch *amqp.Channel) error {
@@ -114,7 +114,7 @@ func subscriber(exchange string, autoAck bool, declare func(*amqp.Channel) (amqp
 	})
 }
 
-// autoDeleting has a durable queue that vanishes with its consumer.
+// autoDeleting returns a system with a durable auto-delete queue, which is deleted with its consumer.
 func autoDeleting() System {
 	billing := subscriber("amq.fanout", false, func(ch *amqp.Channel) (amqp.Queue, error) {
 		return ch.QueueDeclare("orders", true, true, false, false, nil)
@@ -122,7 +122,8 @@ func autoDeleting() System {
 	return System{Programs: programs.Named{"billing": billing}, Request: publish, Faults: Disconnects}
 }
 
-// droppingOnPurpose has subscribers that miss confirmed messages, as their declarations say.
+// droppingOnPurpose returns a system whose queues are deliberately declared in ways that lose
+// confirmed messages.
 func droppingOnPurpose() System {
 	return System{Request: publish, Seeds: 5, Programs: programs.Named{
 		"exclusive": subscriber("amq.fanout", false, func(ch *amqp.Channel) (amqp.Queue, error) {
@@ -137,7 +138,8 @@ func droppingOnPurpose() System {
 	}}
 }
 
-// panicking has a worker that was written for Compose, and panics when its connection ends.
+// panicking returns a system whose worker was written for Docker Compose, and panics when its
+// connection closes.
 func panicking(restarts bool) System {
 	s := handling(ack)
 	s.Programs["worker"] = programs.Func(func(*programs.Machine) error {

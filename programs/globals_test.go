@@ -13,17 +13,17 @@ import (
 	"quorumlab/programs"
 )
 
-// Names is a service that tells the name of its machine.
+// Names is an RPC service that returns the name of its machine.
 type Names struct{ own string }
 
-// Own returns the name.
+// Own returns the machine's name.
 func (n *Names) Own(_ int, name *string) error {
 	*name = n.own
 	return nil
 }
 
-// serveDefaults uses the variables of net/http and net/rpc, of which each machine has its own.
-// TestNetwork runs it on S1 and S2.
+// serveDefaults uses the global variables of net/http and net/rpc, which are separate for each
+// machine. TestNetwork runs it on S1 and S2.
 func serveDefaults(m *programs.Machine) {
 	http.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		from, _, _ := net.SplitHostPort(r.RemoteAddr)
@@ -39,7 +39,8 @@ func serveDefaults(m *programs.Machine) {
 	}
 }
 
-// defaults asks S1. It doesn't get the connection that another machine has left in http.DefaultTransport.
+// defaults sends requests to S1 with the default clients. It must not reuse a connection that
+// another machine left in http.DefaultTransport.
 func defaults(m *programs.Machine) error {
 	r, err := http.Get("http://s1:7103/")
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 	"quorumlab/programs"
 )
 
-// systemCalls does what libraries do that were translated from C, such as SQLite: it makes system calls
-// without package os. TestNetwork runs it on S2.
+// systemCalls makes system calls without going through package os, as libraries translated from C
+// (such as SQLite) do. TestNetwork runs it on S2.
 func systemCalls(m *programs.Machine) func() error {
 	return func() error {
 		result := func(r, _ uintptr, err syscall.Errno) uintptr {
@@ -23,7 +23,7 @@ func systemCalls(m *programs.Machine) func() error {
 			}
 			return r
 		}
-		here := -100 // the current folder
+		here := -100 // AT_FDCWD
 		path, text := []byte("called\x00"), []byte("content")
 		fd := result(syscall.Syscall6(syscall.SYS_OPENAT, uintptr(here), uintptr(unsafe.Pointer(&path[0])), uintptr(os.O_CREATE|os.O_RDWR), 0o644, 0, 0))
 		result(syscall.Syscall6(syscall.SYS_PWRITE64, fd, uintptr(unsafe.Pointer(&text[0])), uintptr(len(text)), 0, 0, 0))
@@ -39,7 +39,8 @@ func systemCalls(m *programs.Machine) func() error {
 	}
 }
 
-// currentFolder changes the current folder and back. Other machines keep theirs.
+// currentFolder changes the working directory and then changes it back. Each machine has a separate
+// working directory.
 func currentFolder(m *programs.Machine) func() error {
 	return func() error {
 		err := errors.Join(os.MkdirAll("a/b", 0o755), os.Chdir("a"), os.WriteFile("b/file", nil, 0o644))
