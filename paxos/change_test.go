@@ -78,7 +78,7 @@ func TestBacklogDoesNotDelayMembershipChange(t *testing.T) {
 		l.receive(1002, request(1+client))
 	}
 	l.receive(1001, rsm.ChangeMembership{ID: 1, Servers: []node.ID{1, 2}})
-	for range 2 { // the first request, and the change
+	for range 2 { // one round for the first request, and one for the membership change
 		l.receive(2, Accepted{Ballot: l.server.ballot, First: 1, Last: l.server.Last()})
 		l.expire(FlushTimer)
 	}

@@ -133,7 +133,7 @@ func TestInvariantsReportViolatedProperty(t *testing.T) {
 			g.event(1, func(s *Server) { s.slots.set(stopIn(1, b(1, 1), 1, 2)) })
 			g.accept(2, b(1, 1), 5, 1)
 		}, beyondStop},
-		"proposed in a stopped configuration, without its promises": {func(g *manualCluster) {
+		"a proposal in a stopped configuration without a quorum of promises": {func(g *manualCluster) {
 			g.stopElsewhere()
 			g.accept(3, b(3, 1), 5, 1)
 		}, preparedByQuorum},
@@ -232,7 +232,7 @@ func TestInvariantsReportViolatedProperty(t *testing.T) {
 			g.accept(1, b(1, 1), 5, 1, 2)
 			g.event(1, func(s *Server) { s.applied, s.digest = 1, digest(0, 1, request(5)) })
 		}, noHole},
-		"chosen goes down": {func(g *manualCluster) {
+		"the chosen index decreases": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 1, 2)
 			g.event(1, func(s *Server) { s.chosen = 1 })
 			g.event(1, func(s *Server) { s.chosen = 0 })
@@ -298,7 +298,7 @@ func TestInvariantsReportViolatedProperty(t *testing.T) {
 			g.lease(1, b(1, 1))
 			g.lease(2, b(1, 2))
 		}, leaseAlone},
-		"applied goes down": {func(g *manualCluster) {
+		"the applied index decreases": {func(g *manualCluster) {
 			g.accept(1, b(1, 1), 5, 1, 2)
 			g.event(1, func(s *Server) { s.chosen, s.applied, s.digest = 1, 1, digest(0, 1, request(5)) })
 			g.event(1, func(s *Server) { s.applied, s.digest = 0, 0 })

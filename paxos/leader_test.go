@@ -40,8 +40,8 @@ func TestPhase2BatchesRequests(t *testing.T) {
 	l.expect("2 Accept(1.1 3=[7/1] chosen=2)", "3 Accept(1.1 3=[7/1] chosen=2)")
 }
 
-// A value is chosen once a majority has accepted it in this ballot. Each acceptor
-// counts once.
+// A value is chosen once a majority has accepted it in the leader's ballot. Duplicate responses
+// from an acceptor are counted only once.
 func TestValueIsChosenByMajority(t *testing.T) {
 	for n, needed := range map[int]int{1: 0, 2: 1, 3: 1, 4: 2, 5: 2, 6: 3, 7: 3} {
 		t.Run(fmt.Sprintf("of %d", n), func(t *testing.T) {
@@ -155,7 +155,7 @@ func TestAcceptPostponesHeartbeat(t *testing.T) {
 	l.expect("2 Heartbeat(1.1 chosen=1)", "3 Heartbeat(1.1 chosen=1)")
 }
 
-// A heartbeat asks the acceptors about open slots so that lost messages can be retransmitted.
+// A heartbeat queries the acceptors about open slots so that lost messages can be retransmitted.
 // It omits recent proposals, whose messages may still be in flight.
 func TestHeartbeatTriggersRetransmission(t *testing.T) {
 	leader, acceptor := boot(t, 1, 3), boot(t, 2, 3)

@@ -49,8 +49,8 @@ func TestLargeResponsesAreRateLimited(t *testing.T) {
 	}
 }
 
-// A promise that reports many small values is also large, so its copies are limited too. Otherwise,
-// they could saturate a 1 MB/s link and prevent any ballot from being won.
+// A promise that reports many small values is a large message, so its retransmissions are limited
+// too. Otherwise, they could saturate a 1 MB/s link and prevent any proposer from being elected.
 func TestRepeatedPromisesAreLimitedBySize(t *testing.T) {
 	for noOps, want := range map[int]int{10: 6, 1000: 2, 2500: 1} {
 		l := boot(t, 1, 3)

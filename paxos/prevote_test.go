@@ -62,9 +62,9 @@ func TestAcceptorRespondsToPreVote(t *testing.T) {
 	l.expect("2 Promise(3.4 chosen=0 accepted=[])")
 }
 
-// A Nack from a server that is in its own pre-vote stops only a competing pre-vote with a lower
-// ballot, not phase 1 or a leader. A rejoining server may send such a Nack in response to an old
-// Prepare, before it has heard from the leader.
+// A server that is running its own pre-vote may send a Nack. That Nack stops a competing pre-vote
+// with a lower ballot, but not phase 1 or a leader, because a rejoining server may send it in
+// response to an old Prepare, before it has heard from the leader.
 func TestPreVoteDoesNotDeposeLeader(t *testing.T) {
 	l := bootWithPreVote(t)
 	l.expire(LeaderTimer)
@@ -108,8 +108,8 @@ func TestRestartedLeaderDeniesPreVotesUntilTimeout(t *testing.T) {
 	l.expect("3 Promise(2.3, trial)")
 }
 
-// As in Raft, a leader that has stepped down waits for its followers' timeouts like any other
-// proposer. Only step mode, which disables PromiseFirst, exempts it.
+// As in Raft, a leader that has stepped down must wait for its followers' timeouts, like any
+// other proposer. It is exempt only in step mode, which disables PromiseFirst.
 func TestFormerLeaderIsNotExemptFromKeepLeader(t *testing.T) {
 	for name, test := range map[string]struct {
 		restart, stepMode bool

@@ -63,8 +63,8 @@ func TestBallotsAreHigherThanAnySeen(t *testing.T) {
 	}
 }
 
-// To become leader, a server needs the promises of a majority, including its own.
-// Duplicates count once.
+// To become leader, a server needs promises from a majority, including itself. Duplicate promises
+// are counted only once.
 func TestLeaderRequiresMajorityOfPromises(t *testing.T) {
 	for n, needed := range map[int]int{1: 0, 2: 1, 3: 1, 4: 2, 5: 2, 6: 3, 7: 3} {
 		t.Run(fmt.Sprintf("of %d", n), func(t *testing.T) {

@@ -140,9 +140,9 @@ func counterResult(value int64) []byte {
 	return c.Read(rsm.ReadCounter())
 }
 
-// Only periodic heartbeats ask about overdue slots. Reads can trigger thousands of heartbeats,
-// and if a slow link delayed them, the resulting reports of every gap would keep the leader busy
-// for seconds.
+// Only periodic heartbeats query the acceptors about overdue slots. Reads can trigger thousands of
+// heartbeats, and if each reported every gap after a delay on a slow link, the responses would
+// keep the leader busy for seconds.
 func TestReadHeartbeatOmitsOverdueSlots(t *testing.T) {
 	l := readingLeader(t, ReadQuorum)
 	l.receive(99, request(7))

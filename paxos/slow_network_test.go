@@ -53,7 +53,7 @@ func TestBackoffElectsLeaderOnSlowNetwork(t *testing.T) {
 					c, r = newClusterWith(world, n, func(s *paxos.Config) { s.MaxPatience = 1 }), &leaderCounter{}
 					c.Observe(r)
 					require.NoError(t, c.Run(80*seconds))
-					if median, p99 := latency.Typical(); median == p99 { // otherwise a lucky election can succeed
+					if median, p99 := latency.Typical(); median == p99 { // with variable latency, an election may succeed by chance
 						require.Zero(t, r.count)
 					}
 

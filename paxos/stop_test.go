@@ -24,7 +24,7 @@ func stopIn(slot Slot, b Ballot, servers ...node.ID) Proposal {
 
 // A stop command and a value in a later slot cannot both have been chosen, so the higher ballot
 // wins.
-func TestSettleStops(t *testing.T) {
+func TestHigherBallotResolvesConflictWithStop(t *testing.T) {
 	value := func(slot Slot, b Ballot) Proposal { return Proposal{slot, b, request(5)} }
 	for name, test := range map[string]struct {
 		reported []Proposal

@@ -11,8 +11,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// Competing proposers enter the same election even if they last saw different ballots of the
-// previous election, and TieOrder determines which of them has the higher ballot.
+// Competing proposers choose their ballots from the same election's range, even if they last saw
+// different ballots in the previous election. TieOrder determines which ballot is higher.
 func TestTieOrderRanksCompetingProposers(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		order := rapid.Permutation([]node.ID{1, 2, 3, 4, 5}).Draw(r, "order")

@@ -35,7 +35,7 @@ func TestUnpromisedBallotIsReused(t *testing.T) {
 	l.expect("2 Prepare(2.1 from 1)", "3 Prepare(2.1 from 1)")
 }
 
-// A proposer makes its own promise last, and until then accepts values like any other acceptor.
+// A proposer promises its own ballot last, and until then accepts values like any other acceptor.
 func TestProposerPromisesLast(t *testing.T) {
 	l := bootPromisingLast(t, 5)
 	l.receive(3, Heartbeat{Ballot: b(1, 3)})

@@ -93,7 +93,7 @@ func TestBlocksAreReused(t *testing.T) {
 		}
 		r.drop(2 * blockLength)
 	}
-	r.add(make([]int, blockLength)) // so that the list never becomes short
+	r.add(make([]int, blockLength)) // the list must stay at least one block long
 	turn()
 	turn()
 	require.Zero(t, testing.AllocsPerRun(10, turn))

@@ -74,7 +74,7 @@ func TestWithoutPipelining(t *testing.T) {
 	f.expire(FlushTimer)
 	require.Equal(t, [][2]int{{2, 2}}, sentTo(f, 2), "the queued entries must be sent together")
 
-	f.expire(HeartbeatTimer) // the message was lost, which the heartbeat detects
+	f.expire(HeartbeatTimer) // the message was lost, and the reply to this heartbeat reveals the gap
 	require.Equal(t, [][2]int{{4, 0}}, sentTo(f, 2))
 	f.receive(2, AppendEntriesReply{Term: 1, PrevLogIndex: 4, ConflictIndex: 3})
 	require.Equal(t, [][2]int{{2, 2}}, sentTo(f, 2), "a gap must be filled without probing")

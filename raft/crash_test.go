@@ -68,7 +68,7 @@ func TestAcknowledgedStateSurvivesAnyCrash(t *testing.T) {
 	require.Greater(t, states, 150)
 }
 
-// reportedState is the state that a server has reported to others, and must therefore retain.
+// reportedState is the state that a server has reported to its peers, and must therefore retain.
 type reportedState struct {
 	term    Term
 	vote    node.ID // the vote that was cast in that term

@@ -208,7 +208,7 @@ func TestGapInAcknowledgedEntriesLowersMatchIndex(t *testing.T) {
 	leader.receive(2, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 3})
 	rejection := AppendEntriesReply{Term: 1, PrevLogIndex: 5, ConflictIndex: 3, LastMissing: 5, Round: leader.peer(2).matchRound}
 	leader.receive(2, rejection)
-	require.Equal(t, Index(3), leader.peer(2).matchIndex, "the rejection may predate the acknowledgement")
+	require.Equal(t, Index(3), leader.peer(2).matchIndex, "a rejection that may predate the acknowledgement must not lower matchIndex")
 	rejection.Round++
 	leader.receive(2, rejection)
 	require.Less(t, leader.peer(2).matchIndex, Index(3))

@@ -159,7 +159,7 @@ func (f *fixture) restart() {
 	f.env.disk.Kill()
 	f.env.sent, f.env.notes, f.env.exit = nil, nil, nil
 	clear(f.env.timers)
-	f.env.now += time.Hour // long enough that earlier messages from a leader don't matter
+	f.env.now += time.Hour // so that the server has not heard from a leader recently
 	f.machine = &recorder{}
 	f.Server = New(f.env, f.config, f.machine)
 	f.Start()

@@ -53,7 +53,7 @@ func TestInvariantsReportViolatedProperty(t *testing.T) {
 			r.role, r.currentTerm, r.votedFor, r.log = Leader, 2, 1, logOf(1, 2)
 			return 1
 		}},
-		{"a leader names a successor although it was not removed", configurationChange, func(s *manualCluster) node.ID {
+		{"a leader that is still a member names a successor", configurationChange, func(s *manualCluster) node.ID {
 			s.servers[1].votes = member{voters: true}
 			s.servers[1].succession = offer{s.servers[1].currentTerm, 2}
 			return 1
@@ -341,7 +341,7 @@ func TestInvariantsReportViolatedProperty(t *testing.T) {
 			s.snapshot(1, snapshot{index: 2, term: 2, hash: s.servers[1].appliedHash})
 			return 1
 		}},
-		{"a snapshot is used when only its parts are written", snapshotDurable, func(s *manualCluster) node.ID {
+		{"a snapshot is used when only its data files are written", snapshotDurable, func(s *manualCluster) node.ID {
 			s.snapshot(1, snapshot{index: 2, term: 2, hash: s.servers[1].appliedHash})
 			s.servers[1].saving = &saving{snapshot: s.servers[1].snapshot, parts: true}
 			s.servers[1].snapshot = snapshot{}
@@ -349,7 +349,7 @@ func TestInvariantsReportViolatedProperty(t *testing.T) {
 			s.servers[1].snapshot, s.servers[1].saving = s.servers[1].saving.snapshot, nil
 			return 1
 		}},
-		{"a snapshot is completed before its parts are durable", snapshotDurable, func(s *manualCluster) node.ID {
+		{"a snapshot is completed before its data files are durable", snapshotDurable, func(s *manualCluster) node.ID {
 			s.slow = true
 			s.servers[1].journal.saveVote(2, 1)
 			s.servers[1].saving = &saving{snapshot: snapshot{index: 2}, parts: true}
@@ -357,7 +357,7 @@ func TestInvariantsReportViolatedProperty(t *testing.T) {
 			s.servers[1].saving.parts = false
 			return 1
 		}},
-		{"a snapshot is completed as soon as its parts are written", snapshotDurable, func(s *manualCluster) node.ID {
+		{"a snapshot is completed as soon as its data files are written", snapshotDurable, func(s *manualCluster) node.ID {
 			s.servers[1].saving = &saving{snapshot: snapshot{index: 2, encoded: blob.Of([]byte("a"), []byte("b"))}}
 			return 1
 		}},
@@ -436,13 +436,13 @@ func TestInvariantsReportViolatedProperty(t *testing.T) {
 			s.servers[3].currentTerm = 3
 			return 3
 		}},
-		{"runs for election without pre-votes", preVotes, func(s *manualCluster) node.ID {
+		{"an election starts without pre-votes", preVotes, func(s *manualCluster) node.ID {
 			s.loseLeaderContact(2)
 			s.servers[3].config.PreVote = true
 			s.makeCandidate(3, 3)
 			return 3
 		}},
-		{"runs for election while all other servers hear from the leader", preVotes, func(s *manualCluster) node.ID {
+		{"an election starts while all other servers hear from the leader", preVotes, func(s *manualCluster) node.ID {
 			s.loseLeaderContact(2) // before the pre-vote is requested
 			s.preVote(3)
 			require.NoError(s.t, s.check(1))
@@ -451,7 +451,7 @@ func TestInvariantsReportViolatedProperty(t *testing.T) {
 			s.makeCandidate(3, 3)
 			return 3
 		}},
-		{"runs for election with pre-votes from half of a joint configuration", preVotes, func(s *manualCluster) node.ID {
+		{"an election starts with pre-votes from half of a joint configuration", preVotes, func(s *manualCluster) node.ID {
 			s.reconfigure(&Configuration{Voters: servers(5), Old: servers(3)})
 			r := s.servers[3]
 			r.log = logOf(1, 2)
@@ -483,7 +483,7 @@ func TestInvariantsReportViolatedProperty(t *testing.T) {
 			require.NoError(s.t, s.check(1))
 			require.NoError(s.t, s.check(2))
 			r.reads.acked, r.peers[0].round = 1, 1
-			require.NoError(s.t, s.check(1), "server 2 has handled an event since the round started")
+			require.NoError(s.t, s.check(1), "the first round must count, because server 2 has since handled an event")
 			r.reads.round = 2
 			require.NoError(s.t, s.check(1))
 			r.reads.acked, r.peers[0].round = 2, 2
@@ -527,7 +527,7 @@ func TestInvariantsReportViolatedProperty(t *testing.T) {
 			r.config.Reads, r.reads.leaseUntil = ReadLease, time.Second
 			return 1
 		}},
-		{"a lease of a leader that told another server to run for election", leaseInTime, func(s *manualCluster) node.ID {
+		{"a leader holds a lease after sending TimeoutNow", leaseInTime, func(s *manualCluster) node.ID {
 			s.servers[1].transfer = transfer{to: 2, told: true}
 			require.NoError(s.t, s.check(1))
 			s.lease()

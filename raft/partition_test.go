@@ -16,8 +16,8 @@ import (
 
 // These tests show how partial network partitions affect a cluster with and without PreVote and
 // CheckQuorum. The partitions come from Omni-Paxos (EuroSys 2023), Howard and Abraham (2020), and
-// Cloudflare's outage of November 2020. Downtime is the longest period without a commit, measured
-// in election timeouts.
+// Cloudflare's outage of November 2020. Downtime is the longest period in which no request
+// completes, measured in election timeouts.
 
 // rules specifies which election extensions a cluster uses.
 type rules struct{ preVote, checkQuorum bool }

@@ -199,7 +199,7 @@ func (r *readModel) rejectRecentMessage(random *rand.Rand) {
 	r.leader.receive(m.to, reply)
 }
 
-// check consumes the leader's messages, and checks that no read is served early or late.
+// check consumes the leader's messages, and verifies that no read is served too early or too late.
 func (r *readModel) check(t *testing.T) {
 	now, config := r.leader.env.now, r.leader.config
 	// The leader and half of the followers form a majority.
@@ -229,7 +229,7 @@ func (r *readModel) check(t *testing.T) {
 
 // A restarted server numbers its heartbeat rounds from zero again, so a round number is meaningful
 // only within its term.
-func TestRetransmissionRoundsEndWithTheirTerm(t *testing.T) {
+func TestLeaderIgnoresHeartbeatRoundsFromOldTerm(t *testing.T) {
 	endings := map[string]func(*fixture){
 		"restart":   (*fixture).crash,
 		"step down": func(f *fixture) { f.receive(3, AppendEntriesReply{Term: 2}) },
@@ -267,7 +267,7 @@ func TestRetransmissionRoundsEndWithTheirTerm(t *testing.T) {
 				require.False(t, leader.holdsLease())
 
 				leader.expire(HeartbeatTimer)
-				require.Equal(t, 1, roundTrip(leader, follower), "the old retransmission is no longer pending")
+				require.Equal(t, 1, roundTrip(leader, follower), "a retransmission from the old term must not suppress a new retransmission")
 				require.Empty(t, leader.reads.waiting)
 			})
 		}

@@ -21,7 +21,7 @@ func TestSingleServerKeepsAcknowledgedWritesInAnyCrash(t *testing.T) {
 	for _, clients := range []int{1, 2} {
 		for _, disk := range []sim.DiskTiming{
 			{Sync: sim.Constant(3 * time.Millisecond)},
-			{Sync: sim.Constant(3 * time.Millisecond), SectorSize: 48}, // records span several sectors
+			{Sync: sim.Constant(3 * time.Millisecond), SectorSize: 48}, // records span multiple sectors
 		} {
 			t.Run(fmt.Sprintf("clients=%d/sector=%d", clients, disk.SectorSize), func(t *testing.T) {
 				settings := raft.DefaultConfig(ids(1))
@@ -30,7 +30,7 @@ func TestSingleServerKeepsAcknowledgedWritesInAnyCrash(t *testing.T) {
 					Seed: 1, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}, Disk: disk,
 				}, 1, settings, clients, requests)
 				crashes := 0
-				synced := true // false while a write has only just started
+				synced := true // whether a handler has run, and may have written, since the last check
 				c.world.Observe(sim.ObserverFunc(func(*sim.Event) { synced = true }), sim.Synced, sim.Delivered, sim.Expired, sim.Started)
 				for len(c.clients) < clients || !c.done() {
 					require.True(t, c.world.Step())

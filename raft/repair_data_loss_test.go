@@ -12,9 +12,9 @@ import (
 	"quorumlab/sim"
 )
 
-// A follower loses acknowledged entries if its disk is wiped, or ignores syncs before a crash.
-// The leader detects the loss and resends everything, as a snapshot if necessary, without
-// losing its leadership.
+// A follower loses acknowledged entries if its disk is wiped, or if the disk ignores syncs before
+// a crash. The leader detects the loss and resends everything, as a snapshot if necessary,
+// without losing its leadership.
 func TestFollowerCatchesUpAfterDataLoss(t *testing.T) {
 	testflags.OnlySlow(t)
 	const s = sim.Duration(time.Second)

@@ -204,8 +204,8 @@ func TestLeaderRespondsToBoundRequest(t *testing.T) {
 	require.Empty(t, f.take(), "a follower must ignore the request")
 }
 
-// An entry from a later term ends the repair. The leader of that term was elected without this
-// server's vote, so its log contains all committed entries.
+// An entry from a later term ends the repair, because the leader of that term was elected
+// without this server's vote, and its log therefore contains all committed entries.
 func TestEntryFromLaterTermEndsRepair(t *testing.T) {
 	f := corruptedFollower(t, 3)
 	f.ask(1, AppendEntries{Term: 4, PrevLogIndex: 2, PrevLogTerm: 1})

@@ -183,9 +183,9 @@ func TestLeaderRetransmitsLostEntries(t *testing.T) {
 	require.Equal(t, Index(6), leader.CommitIndex())
 }
 
-// The next heartbeat retransmits a lost probe together with its entry, so only one message has to
-// get through, whereas an empty probe would need three in a row. Without the entry, a leader could
-// replicate nothing for seconds over a link that failed periodically, in step with its heartbeats.
+// The next heartbeat retransmits a lost probe together with its entry, so the entry arrives as
+// soon as one message is delivered. An empty probe would need three deliveries in a row, which
+// could stall replication for seconds on a link that fails in step with the heartbeats.
 func TestHeartbeatRetransmitsProbe(t *testing.T) {
 	leader := leaderWith(t, func(c *Config) { c.SkipProbes = false })
 	leader.request(1, 1)

@@ -10,8 +10,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// thriftyLeader returns a thrifty leader that has committed entry 2 with the help of server 2,
-// which makes server 3 the spare follower. Both followers have all entries.
+// thriftyLeader returns a leader that sends entries immediately to only a majority. Server 2 helped
+// to commit entry 2, which makes server 3 the spare follower. Both followers have all entries.
 func thriftyLeader(t *testing.T) *fixture {
 	f := leaderWith(t, func(c *Config) { c.ThriftyDelay = time.Millisecond })
 	require.Equal(t, map[node.ID]int{2: 1, 3: 1}, f.propose())
@@ -59,7 +59,7 @@ func TestSpareFollowerReceivesEntriesInBatches(t *testing.T) {
 		}
 		f.sync()
 		require.Equal(t, f.LastIndex()-1, f.CommitIndex(), "the leader alone must not commit an entry")
-		f.env.timers[ThriftyTimer] = 0 // simulate the timer running down
+		f.env.timers[ThriftyTimer] = 0 // so that a restart of the timer is detectable
 		f.acknowledge(2)
 		require.Equal(t, f.LastIndex(), f.CommitIndex())
 		require.Equal(t, time.Millisecond, f.env.timers[ThriftyTimer], "a commit must restart the timer")

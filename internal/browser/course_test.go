@@ -143,7 +143,7 @@ func TestLessonExplainsItsSymbolsOnAPhone(t *testing.T) {
 	}
 }
 
-func TestLessonStepsInStepModeAndQueueView(t *testing.T) {
+func TestLessonTextTracksStepModeAndQueueView(t *testing.T) {
 	address := player(t)
 	ctx := read(t, address+"/course/04-one-value.html")
 	const boxes = `[...document.querySelectorAll(".step-chosen dd")].map(line => line.innerText).join("; ")`

@@ -32,8 +32,8 @@ func TestPlotsPageDefaultsToElectionStudy(t *testing.T) {
 	}
 }
 
-// TestPlotPointOpensCriticalPath selects a point's components by touch and by keyboard, and opens one
-// component's run in the player.
+// TestPlotPointOpensCriticalPath selects the latency components of a plotted point by touch and by
+// keyboard, and opens one component's run in the player.
 func TestPlotPointOpensCriticalPath(t *testing.T) {
 	ctx := read(t, player(t)+shortCrash)
 	until(t, ctx, studyEnded)
@@ -67,7 +67,8 @@ func TestPlotPointOpensCriticalPath(t *testing.T) {
 	await(t, ctx, `location.hash.startsWith("#steady/raft/9?v=2&set=servers=3;")`)
 }
 
-// The example schedule produces values that differ so much that a line chart would use a logarithmic axis.
+// The page's example faults produce values that differ so much that a line chart would use a logarithmic
+// axis. The plot must still show their latency components.
 func TestStudyWithExampleFaults(t *testing.T) {
 	ctx := read(t, player(t)+"/study.html#scenario=steady&vary=faults=none&set=clients=1&set=duration=4s&set=write-quorum=3&measure=gap&seeds=3")
 	until(t, ctx, studyEnded+` && document.querySelector("#study-notes").textContent.includes("Raft")`)

@@ -42,7 +42,7 @@ func visit(t *testing.T, address string) context.Context {
 	t.Helper()
 	ctx := emptyTab(t, address)
 	do(t, ctx, chromedp.EmulateViewport(1280, 720), chromedp.Navigate(address))
-	// A page never becomes idle during automatic playback.
+	// Pause automatic playback, because the page never becomes idle while it plays.
 	do(t, ctx, poll(`play.state.runs.length > 0 && play.idle()`), chromedp.Evaluate(`window.playedAtFirst = play.state.playing; play.pause()`, nil))
 	await(t, ctx, `true`)
 	return ctx
@@ -126,7 +126,7 @@ func TestPlayerKeys(t *testing.T) {
 	}
 }
 
-// The page resolves a link's position to the same event and time as package play.
+// The page resolves a link's position to the same event and time as package play does.
 func TestPlayerPositions(t *testing.T) {
 	link, err := play.ParseLink("leader-crash/raft/7?v=2")
 	if err != nil {

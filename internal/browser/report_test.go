@@ -112,8 +112,7 @@ func TestReport(t *testing.T) {
 	}
 }
 
-// At the end of playback, the page shows the run's final state.
-func TestReportEndsWithTheRun(t *testing.T) {
+func TestReportPlaybackEndsInFinalState(t *testing.T) {
 	s, err := scenarios.ByName("leader-crash")
 	if err != nil {
 		t.Fatal(err)

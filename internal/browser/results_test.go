@@ -117,7 +117,7 @@ func TestResultsPage(t *testing.T) {
 	shootWhole(t, ctx, "results-report", "#report")
 }
 
-func TestNewClientDoesNotRestart(t *testing.T) {
+func TestReplayDescribesNewClientAsStarting(t *testing.T) {
 	if subprocess.IsChild() {
 		cluster := lab.NewScript(t, lab.Raft, 3)
 		cluster.Put("x", "1")

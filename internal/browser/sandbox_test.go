@@ -69,7 +69,8 @@ func TestFirstScreen(t *testing.T) {
 	await(t, ctx, scene+`.cut.size === 0 && `+scene+`.servers.every(s => s.up)`)
 }
 
-// The side without the old leader must be able to elect a leader, even if a server has already crashed.
+// After the user partitions the network, the side without the old leader must be able to elect a leader,
+// even if a server has already crashed.
 func TestPartitionLeavesARunningMajority(t *testing.T) {
 	address := player(t)
 	for _, c := range []struct {
@@ -253,7 +254,7 @@ func TestWipedDisk(t *testing.T) {
 	await(t, ctx, scene+`.servers[1].last === 0`)
 }
 
-// A lecture's title belongs to its link, not its scenario, and is kept when the user performs an action.
+// A lecture title is saved for each link, not for each scenario, and is kept when the user performs an action.
 func TestLectureTitles(t *testing.T) {
 	const title = `document.querySelector("#lecture-title").value`
 	address := player(t) + "/#sandbox/raft/1?v=2&at=500ms&faults=crash,start=400ms,target="
@@ -265,7 +266,7 @@ func TestLectureTitles(t *testing.T) {
 	await(t, visit(t, address+"S2"), title+` === "A follower crashes"`)
 }
 
-func TestTitleWithAddedFaults(t *testing.T) {
+func TestTitleDescribesAddedFaults(t *testing.T) {
 	ctx := visit(t, player(t)+"/#steady/raft/1?v=2&faults=crash,start=1s,target=S1")
 	if got := ask[string](t, ctx, `document.querySelector("#runs h2").textContent + document.title + play.captions().title`); strings.Contains(got, "Nothing goes wrong") || !strings.Contains(got, "S1 down") {
 		t.Errorf("the titles are %q", got)

@@ -97,8 +97,8 @@ func TestQueuePlayground(t *testing.T) {
 	await(t, visit(t, link), saidNow+`.includes("twice")`)
 }
 
-// TestFollowAMessage follows one message among hundreds, across multiple chunks of the recording.
-func TestFollowAMessage(t *testing.T) {
+// TestFollowQueueMessage follows one message among hundreds, across multiple chunks of the recording.
+func TestFollowQueueMessage(t *testing.T) {
 	ctx := visitCalmly(t, player(t)+"/#queue-slow-consumer/raft/1?v=2&at=1s")
 	await(t, ctx, "true")
 	do(t, ctx, chromedp.Evaluate(`{
@@ -113,8 +113,8 @@ func TestFollowAMessage(t *testing.T) {
 			t.Fatalf("the step %q is about %s, not %s", text, got, message)
 		}
 	}
-	// The page must show the operations, although it loaded these events before the run ended and the
-	// operations became available.
+	// The page must show the client operations, even though it loaded these events before the run ended,
+	// when the operations were not yet available.
 	await(t, ctx, `play.state.runs[0].operations(play.state.events[0], play.state.time).length > 0`)
 }
 

@@ -127,7 +127,7 @@ func TestWebAssemblyMatchesNativeRuns(t *testing.T) {
 	ctx, cancel := chromedp.NewContext(browser)
 	defer cancel()
 	do(t, ctx, chromedp.Navigate(server.URL))
-	links := []string{"swarm/raft/62"} // its checker has a map with more than 896 values
+	links := []string{"swarm/raft/62"} // this run once crashed WebAssembly; see linearizability/mapkey.go
 	for seed := range *fingerprints {
 		links = append(links, linkFor(seed))
 	}

@@ -122,8 +122,9 @@ func TestStepThroughFigure8(t *testing.T) {
 	}
 }
 
-// A Paxos leader that proposes a value again in its own ballot keeps that value.
-func TestStepsDoNotCallReproposalsOverwrites(t *testing.T) {
+// When a Paxos leader proposes a value again in its own ballot, the value is unchanged, so step mode
+// must not describe the step as an overwrite.
+func TestReproposalIsNotDescribedAsOverwrite(t *testing.T) {
 	ctx, _ := openSteps(t, "howard-mortier/0")
 	var current, length int
 	where := ask[string](t, ctx, `document.querySelector(".step-where").textContent`)
@@ -159,8 +160,9 @@ func TestStepExamples(t *testing.T) {
 	}
 }
 
-// TestPickEachStep elects a leader by delivering each message manually, undoes a step, and reloads the page.
-func TestPickEachStep(t *testing.T) {
+// TestStepModeManualDelivery elects a leader by delivering each message manually, undoes a step, and
+// reloads the page.
+func TestStepModeManualDelivery(t *testing.T) {
 	ctx, complaints := openSteps(t, "")
 	do(t, ctx, chromedp.KeyEvent(kb.ArrowDown))
 	if got := ask[string](t, ctx, `document.activeElement.ariaLabel`); got != "S1: follower, term 0" {

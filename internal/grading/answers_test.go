@@ -54,7 +54,8 @@ func TestSolutions(t *testing.T) {
 	}
 }
 
-// Running a seed twice would slow down grading. No server restarts in this stage, so each boot is a run.
+// Running a seed twice would slow down grading. No server restarts in this stage, so the number of times
+// that server 1 starts is the number of runs.
 func TestGraderRunsEachSeedOnce(t *testing.T) {
 	grading.NotNow(t)
 	boots := 0

@@ -35,7 +35,8 @@ func Example() {
 	// crowned: not tried until part "counts" passes
 }
 
-// A part earns half its points if only its simple cases pass, or if a prerequisite earned only half.
+// A part of an exercise earns half its points if only its simple cases pass, or if a prerequisite earned
+// only half its points.
 func TestHalfPointsAndWarnings(t *testing.T) {
 	works := func() error { return nil }
 	fails := func() error { return errors.New("wrong") }

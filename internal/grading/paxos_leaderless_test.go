@@ -192,7 +192,8 @@ func TestLeaderlessPaxosMistakes(t *testing.T) {
 	}
 }
 
-// The probes and long runs must also accept a solution without a leader.
+// A solution without a leader must also pass the steered runs, in which the grader controls message
+// delivery. These include the runs that measure a solution's limits, and the runs with long backlogs.
 func TestLeaderlessInSteeredRuns(t *testing.T) {
 	testflags.OnlySlow(t)
 	x := *paxosgrader.Exercise

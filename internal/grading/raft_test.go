@@ -19,25 +19,25 @@ import (
 	"quorumlab/rsm"
 )
 
-// generous votes for every candidate.
-type generous struct{ *raft.Server }
+// voteForAll grants its vote to every candidate in its current term.
+type voteForAll struct{ *raft.Server }
 
 // Receive implements node.Handler.
-func (g generous) Receive(from node.ID, m node.Message) {
-	if ask, ok := m.(paper.RequestVote); ok && ask.Term == g.CurrentTerm {
-		g.Env.Send(from, paper.RequestVoteReply{Term: ask.Term, VoteGranted: true})
+func (s voteForAll) Receive(from node.ID, m node.Message) {
+	if ask, ok := m.(paper.RequestVote); ok && ask.Term == s.CurrentTerm {
+		s.Env.Send(from, paper.RequestVoteReply{Term: ask.Term, VoteGranted: true})
 		return
 	}
-	g.Server.Receive(from, m)
+	s.Server.Receive(from, m)
 }
 
-// A failing solution receives a short timeline and an HTML page.
+// For a failing solution, the grader produces a short timeline and an HTML page.
 func TestCounterexample(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
 	t.Chdir(t.TempDir())
 	wrong := raftgrader.Exercise.Parts(func(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) node.Handler {
-		return generous{raft.New(env, servers, machine, snapshotEvery).(*raft.Server)}
+		return voteForAll{raft.New(env, servers, machine, snapshotEvery).(*raft.Server)}
 	})[0].Try()
 	var shown *grading.Counterexample
 	require.ErrorAs(t, wrong, &shown)
@@ -51,25 +51,26 @@ func TestCounterexample(t *testing.T) {
 	assert.FileExists(t, shown.Page)
 }
 
-// credulous treats a reply from an earlier term as an acknowledgement of its current entries.
-type credulous struct{ *raft.Server }
+// acceptsStaleReplies treats a reply from an earlier term as an acknowledgement of its current entries.
+type acceptsStaleReplies struct{ *raft.Server }
 
 // Receive implements node.Handler.
-func (c credulous) Receive(from node.ID, m node.Message) {
-	if reply, ok := m.(paper.AppendEntriesReply); ok && reply.Term < c.CurrentTerm {
-		reply.Term = c.CurrentTerm
+func (s acceptsStaleReplies) Receive(from node.ID, m node.Message) {
+	if reply, ok := m.(paper.AppendEntriesReply); ok && reply.Term < s.CurrentTerm {
+		reply.Term = s.CurrentTerm
 		m = reply
 	}
-	c.Server.Receive(from, m)
+	s.Server.Receive(from, m)
 }
 
-// This mistake appears only when the grader controls message delivery. Its page must mark the incorrect step.
+// The stale-reply mistake appears only when the grader controls message delivery. The HTML page must mark
+// the incorrect step.
 func TestSteeredRunPageMarksIncorrectStep(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
 	t.Chdir(t.TempDir())
 	wrong := raftgrader.Exercise.Parts(func(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) node.Handler {
-		return credulous{raft.New(env, servers, machine, snapshotEvery).(*raft.Server)}
+		return acceptsStaleReplies{raft.New(env, servers, machine, snapshotEvery).(*raft.Server)}
 	})[1].Try()
 	var shown *grading.Counterexample
 	require.ErrorAs(t, wrong, &shown)
@@ -84,7 +85,7 @@ func TestSteeredRunPageMarksIncorrectStep(t *testing.T) {
 }
 
 // The report names the student's line, even though the panic occurs inside package rsm.
-func TestPanicNamesTheStudentsLine(t *testing.T) {
+func TestPanicReportNamesLineInSolution(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
 	t.Chdir(t.TempDir())
@@ -97,11 +98,11 @@ func TestPanicNamesTheStudentsLine(t *testing.T) {
 	assert.Regexp(t, `panics \(in raft.go:\d+\): runtime error: invalid memory address`, wrong.Error())
 }
 
-// stubborn ignores a snapshot if its log already reaches the snapshot's index, without comparing terms.
-type stubborn struct{ *raft.Server }
+// skipsSnapshots ignores a snapshot if its log already reaches the snapshot's index, without comparing terms.
+type skipsSnapshots struct{ *raft.Server }
 
 // Receive implements node.Handler.
-func (s stubborn) Receive(from node.ID, m node.Message) {
+func (s skipsSnapshots) Receive(from node.ID, m node.Message) {
 	if snapshot, ok := m.(paper.InstallSnapshot); ok && snapshot.Term == s.CurrentTerm && snapshot.LastIncludedIndex <= s.LastEntry().Index {
 		s.Env.SetTimer(paper.ElectionTimer, paper.MaxElectionTimeout)
 		s.Env.Send(from, paper.AppendEntriesReply{Term: s.CurrentTerm, Success: true, MatchIndex: snapshot.LastIncludedIndex})
@@ -111,12 +112,12 @@ func (s stubborn) Receive(from node.ID, m node.Message) {
 }
 
 // The grader also detects a mistake that violates only liveness.
-func TestServerThatNeverCatchesUp(t *testing.T) {
+func TestGraderDetectsServerThatNeverCatchesUp(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
 	t.Chdir(t.TempDir())
 	wrong := raftgrader.Exercise.Parts(func(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) node.Handler {
-		return stubborn{raft.New(env, servers, machine, snapshotEvery).(*raft.Server)}
+		return skipsSnapshots{raft.New(env, servers, machine, snapshotEvery).(*raft.Server)}
 	})[3].Try()
 	var shown *grading.Counterexample
 	require.ErrorAs(t, wrong, &shown)

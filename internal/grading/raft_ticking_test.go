@@ -19,7 +19,7 @@ type tickingRaft struct {
 	preVotes  map[node.ID]bool
 	followers map[node.ID]*progress
 	// savesFirst makes the leader persist an entry before sending it. Otherwise, the leader may apply an entry
-	// and then lose it in a crash, which clients cannot observe but the swarm's invariants report.
+	// and then lose it in a crash. Clients cannot observe that loss, but the swarm's invariants report it.
 	savesFirst bool
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 var questions = []textbook.Question{
-	// A server with a low ID can never exceed the ballot of a server with a higher ID.
+	// A server can never choose a higher ballot than a server with a higher ID.
 	{Variant: variant("the server ID is in the high-order digits",
 		"round*ballotsPerRound + uint64(id)", "uint64(id)*1e6 + round", "uint64(b) / ballotsPerRound", "uint64(b) % 1e6"), Loses: "liveness"},
 	// This is the rule exactly as §2.2 of Paxos Made Simple states it.
