@@ -103,7 +103,7 @@ func TestSavedFilesReproduceRun(t *testing.T) {
 	}
 }
 
-func TestRestartEndsACrash(t *testing.T) {
+func TestRestartActionEndsCrashFault(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
 	const link = "steady/raft/1?v=2"
@@ -129,7 +129,7 @@ func TestRestartEndsACrash(t *testing.T) {
 	assert.ErrorContains(t, err, "only faults that you added can be removed")
 }
 
-func TestFaultsNameTheirLinks(t *testing.T) {
+func TestRecordedFaultsListAffectedLinks(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
 	r := call[Recording](t, &e, "act", actArguments{"steady/raft/1?v=2", time.Second, request{Kind: "cut", Server: 1, Peer: 2, OneWay: true}})
@@ -138,7 +138,8 @@ func TestFaultsNameTheirLinks(t *testing.T) {
 	assert.Equal(t, [][2]int{{0, 4}, {1, 4}, {2, 4}, {3, 4}, {4, 0}, {4, 1}, {4, 2}, {4, 3}}, r.Faults[0].Links)
 }
 
-// The player draws a wall across the links of any fault for which ByType is false.
+// The player draws a wall only across links that a fault cuts. The recording marks such a fault by
+// leaving ByType false.
 func TestOnlyCutLinksBecomeWalls(t *testing.T) {
 	testflags.OnlySlow(t)
 	for fault, isWall := range map[string]bool{

@@ -13,8 +13,8 @@ import (
 	"quorumlab/sim"
 )
 
-// rightAnswer is a solution to a challenge. In its link, {40} stands for 40 ms after a variable start time.
-type rightAnswer struct {
+// solution is one way to solve a challenge. In its link, {40} stands for 40 ms after a variable start time.
+type solution struct {
 	challenge, name string
 	link            string
 	from, to, by    int // the times to try, in milliseconds
@@ -39,11 +39,11 @@ const (
 )
 
 // Each range of start times covers at least one heartbeat interval or consumer poll interval.
-var rightAnswers = []rightAnswer{
+var solutions = []solution{
 	{"one-message", "hint", inRaft + "crash,start={0},target=S2;crash,start={1},target=S3;request,at={2},from=C1", 400, 460, 12},
-	{"one-message", "the request first", inRaft + "request,at=401ms,from=C1;crash,start={0},target=S4+S5", 405, 470, 7},
-	{"one-message", "the leader is one of the two", inRaft + "crash,start={0},target=S1+S2;request,at={10},from=C1", 400, 460, 20},
-	{"one-message", "a restart before the answer arrives", inRaft + "crash,start=390ms,end={0},target=S4+S5;request,at=400ms,from=C1,to=S1", 443, 449, 3},
+	{"one-message", "the request precedes the crashes", inRaft + "request,at=401ms,from=C1;crash,start={0},target=S4+S5", 405, 470, 7},
+	{"one-message", "the leader is one of the crashed servers", inRaft + "crash,start={0},target=S1+S2;request,at={10},from=C1", 400, 460, 20},
+	{"one-message", "a restart before the response arrives", inRaft + "crash,start=390ms,end={0},target=S4+S5;request,at=400ms,from=C1,to=S1", 443, 449, 3},
 
 	{"a-bad-network", "hint", inRaft + "request,at=400ms,from=C1;drop,at={0},from=S1,to=C1;drop,at={130},from=S1,to=C1", 463, 472, 3},
 
@@ -51,13 +51,13 @@ var rightAnswers = []rightAnswer{
 	{"what-is-correct", "both servers restart", inBackup + "request,at=300ms,from=C1,to=S1;crash,start={0},end={20},target=S1+S2;request,at={600},from=C1", 340, 400, 20},
 
 	{"one-value", "A is not delivered", bothProposers + onlyS3HasA + "deliver+only=(2,4,5)", 0, 0, 1},
-	{"one-value", "the acceptor of A is down", bothProposers + onlyS3HasA + "stop+server=3;deliver+only=(2,4,5)", 0, 0, 1},
+	{"one-value", "the server that accepted A is down", bothProposers + onlyS3HasA + "stop+server=3;deliver+only=(2,4,5)", 0, 0, 1},
 	{"one-value", "A arrives too late", bothProposers + onlyS3HasA + "deliver+only=(2,4,5);deliver+from=1+to=4", 0, 0, 1},
-	{"one-value", "an acceptor has B with a later number", bothProposers + onlyS3HasA + "deliver+only=(2,4,5);crash+server=2;" +
+	{"one-value", "an acceptor has B with a higher ballot", bothProposers + onlyS3HasA + "deliver+only=(2,4,5);crash+server=2;" +
 		"deliver+from=2+to=4;deliver+from=2+to=5;deliver+from=5+to=2;deliver+only=(2,4)", 0, 0, 1},
 
 	{"a-leader", "hint", inRaft + "partition,start={0},side=S1", 400, 460, 12},
-	{"a-leader", "a split", inRaft + "partition,start={0},side=S1+S2", 400, 460, 20},
+	{"a-leader", "a minority partition", inRaft + "partition,start={0},side=S1+S2", 400, 460, 20},
 	{"a-leader", "a pause", inRaft + "pause,start={0},target=S1", 400, 460, 20},
 
 	{"raft", "hint", inRaft + "partition,start={0},side=S1+S2;request,at={10},from=C1,to=S1;recovery,at={400},target=all,of=links", 390, 450, 12},
@@ -68,9 +68,9 @@ var rightAnswers = []rightAnswer{
 		"recovery,at={15},target=S5,of=power;expiry,at={16},target=S5", 445, 900, 35},
 	{"paxos", "hint, without waiting", inPaxos + "crash,start=391ms,target=S5;request,at=392ms,from=C1;crash,start={0},target=S1;" +
 		"recovery,at={1},target=S5,of=power;expiry,at={2},target=S5", 493, 525, 8},
-	{"paxos", "a heartbeat is under way", inPaxos + "crash,start=391ms,end={5},target=S5;request,at=392ms,from=C1;crash,start={0},target=S1;" +
+	{"paxos", "a heartbeat is in flight", inPaxos + "crash,start=391ms,end={5},target=S5;request,at=392ms,from=C1;crash,start={0},target=S1;" +
 		"expiry,at={6},target=S5", 460, 520, 5},
-	{"paxos", "a follower was cut off", inPaxos + "partition,start=391ms,side=S5;request,at=392ms,from=C1;crash,start={0},target=S1;" +
+	{"paxos", "a follower was partitioned", inPaxos + "partition,start=391ms,side=S5;request,at=392ms,from=C1;crash,start={0},target=S1;" +
 		"recovery,at={15},target=all,of=links;expiry,at={16},target=S5", 480, 880, 100},
 
 	{"cut-off", "hint", inReads + "partition,start={0},side=S1;request,at={400},from=C1,to=S2;request,at={900},from=C1,to=S1", 400, 460, 12},
@@ -85,13 +85,13 @@ var rightAnswers = []rightAnswer{
 
 	{"a-queue", "hint", inQueue + "action,at=1s,target=C1,do=publish;action,at={0},target=C2,do=lose-ack", 1010, 2010, 500},
 	{"a-queue", "a pause", inQueue + "action,at=1s,target=C1,do=publish;pause,start={0},end={4000},target=C2", 1100, 2000, 450},
-	{"a-queue", "a crash before the acknowledgement leaves", inQueue + "action,at=1s,target=C1,do=publish;crash,start={0},end=7s,target=S1+S2+S3;" +
+	{"a-queue", "a crash before the acknowledgement is sent", inQueue + "action,at=1s,target=C1,do=publish;crash,start={0},end=7s,target=S1+S2+S3;" +
 		"crash,start=2.5s,end=8s,target=C2", 1200, 2000, 800},
 	{"a-queue", "with exchanges", inAMQP + "action,at=1s,target=C2,do=lose-ack;action,at=1.1s,target=C1,do=publish+direct+order", 0, 0, 1},
 
 	{"a-replicated-queue", "hint", inQueue + "crash,start=1s,target=C2;action,at={0},target=C1,do=publish;crash,start={40},target=leader;action,at={50},target=C3,do=consume", 1010, 1260, 125},
 	{"a-replicated-queue", "the consumer is busy", inQueue + "action,at=1s,target=C1,do=publish;action,at=1.1s,target=C1,do=publish;crash,start={0},target=leader", 1200, 2000, 400},
-	{"a-replicated-queue", "the message has returned", inAMQP + "action,at=1s,target=C1,do=publish+direct+order;crash,start=1.5s,target=C2;" +
+	{"a-replicated-queue", "the message has been requeued", inAMQP + "action,at=1s,target=C1,do=publish+direct+order;crash,start=1.5s,target=C2;" +
 		"crash,start={0},target=leader;action,at=8s,target=C3,do=consume+orders", 3000, 6000, 3000},
 	{"a-replicated-queue", "one of two copies", inAMQP + "action,at=1s,target=C1,do=publish+topic+order.error;crash,start=2s,target=leader;action,at=3s,target=C3,do=consume+alerts", 0, 0, 1},
 
@@ -99,7 +99,7 @@ var rightAnswers = []rightAnswer{
 	{"routing", "a new key", inAMQP + "action,at=1s,target=C1,do=bind+direct+alerts+a;action,at=2s,target=C1,do=bind+direct+orders+a;action,at=3s,target=C1,do=publish+direct+a", 0, 0, 1},
 
 	{"mqtt", "hint", inMQTT + "action,at=1s,target=C1,do=publish+1;action,at={0},target=C1,do=lose+PUBACK", 1005, 1035, 10},
-	{"mqtt", "the subscriber's answer is lost", inMQTT + "action,at=1s,target=C2,do=lose+PUBACK;action,at={0},target=C1,do=publish+1", 1100, 2100, 250},
+	{"mqtt", "the subscriber's PUBACK is lost", inMQTT + "action,at=1s,target=C2,do=lose+PUBACK;action,at={0},target=C1,do=publish+1", 1100, 2100, 250},
 	{"mqtt", "a subscription with QoS 1", inMQTT + "action,at=1s,target=C3,do=subscribe+1;action,at=1.1s,target=C3,do=lose+PUBACK;action,at=2s,target=C1,do=publish+2", 0, 0, 1},
 	{"mqtt", "the publisher crashes", inMQTT + "action,at=1s,target=C1,do=publish+1;crash,start={0},end=2s,target=C1", 1005, 1035, 15},
 
@@ -109,7 +109,7 @@ var rightAnswers = []rightAnswer{
 
 var relativeTime = regexp.MustCompile(`\{(\d+)\}`)
 
-func (a rightAnswer) linkAt(ms int) string {
+func (a solution) linkAt(ms int) string {
 	return relativeTime.ReplaceAllStringFunc(a.link, func(text string) string {
 		later, _ := strconv.Atoi(text[1 : len(text)-1]) // the pattern matches only digits
 		return fmt.Sprintf("%dms", ms+later)
@@ -119,7 +119,7 @@ func (a rightAnswer) linkAt(ms int) string {
 // TestChallengesAcceptEverySolution follows each hint at many start times, and tries alternative solutions.
 func TestChallengesAcceptEverySolution(t *testing.T) {
 	testflags.OnlySlow(t)
-	for _, a := range rightAnswers {
+	for _, a := range solutions {
 		t.Run(a.challenge+"/"+a.name, func(t *testing.T) {
 			assert.True(t, judge(t, a.challenge, a.linkAt(a.from)).Solved, a.linkAt(a.from))
 			t.Run("later", func(t *testing.T) {

@@ -8,8 +8,9 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// A challenge opens paused, and the buttons of a selected server do not start the run.
-func TestHintsStartTheRunBeforeWaiting(t *testing.T) {
+// A challenge opens paused, and a selected server's buttons do not start playback. A hint that tells
+// the student to wait must therefore first mention a button that starts playback.
+func TestHintsStartPlaybackBeforeWaiting(t *testing.T) {
 	waits := regexp.MustCompile(`(?i)\bwait (until|for)\b`)
 	checked := 0
 	for name, text := range lessons(t) {

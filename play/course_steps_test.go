@@ -222,7 +222,7 @@ func logIndexes(d Detail) (last, committed []uint64) {
 	return last, committed
 }
 
-func TestLessonShowsACommitByABareMajority(t *testing.T) {
+func TestLessonShowsCommitByBareMajority(t *testing.T) {
 	for words, wantCommitted := range map[string]uint64{
 		"S2 and S3 are the first":           1,
 		"three of the five servers have it": 2,
@@ -261,9 +261,9 @@ func TestLessonShowsOneMissingPromise(t *testing.T) {
 	assert.Equal(t, 2, candidate.Needed)
 }
 
-// TestOneVoteCompletesTheTally checks, for each way of electing a leader, that the tally
-// in step mode is exactly one short before the deciding message arrives.
-func TestOneVoteCompletesTheTally(t *testing.T) {
+// TestCandidateIsOneVoteShortBeforeWinning checks, for each way of electing a leader, that step
+// mode shows the candidate exactly one vote short of a quorum before the deciding message arrives.
+func TestCandidateIsOneVoteShortBeforeWinning(t *testing.T) {
 	for protocol, preVote := range map[string]string{"raft": "prevote", "paxos": "keepleader askfirst"} {
 		for _, settings := range []string{"n=3", "n=4", "n=5", "n=3 " + preVote, "n=5 " + preVote} {
 			commands := "cluster " + settings + "\nwait ms=400\ntimeout server=1\ndeliver"

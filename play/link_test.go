@@ -37,7 +37,7 @@ func TestParseLinkWithCommas(t *testing.T) {
 	}
 }
 
-func TestLinkErrorsNameTheField(t *testing.T) {
+func TestLinkErrorsIdentifyField(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                                     "link: \"\" is not of the form scenario/protocol/seed, such as leader-crash/raft/7?v=2",
 		"leader-crash/raft/x":                                  "seed: invalid value \"x\"; want a non-negative integer",
@@ -72,7 +72,7 @@ func FuzzParseLink(f *testing.F) {
 	})
 }
 
-// The setting "faults" replaces the scenario's faults, and the link's own are added.
+// The "faults" setting replaces the scenario's faults, whereas the link's faults parameter adds to them.
 func TestLinkReplacesAndAddsFaults(t *testing.T) {
 	const replaced, added = "crash,start=1s,end=2s,target=S1+S2;expiry,at=1.5s,target=S3,timer=election%20timer", "pause,start=2s,end=3s,target=S4"
 	text := "leader-crash/raft/1?set=clients=1;faults=" + replaced + ";regions=A+B/C:4ms:A-B=2ms;leader=B;terms=equal&faults=" + added

@@ -10,7 +10,7 @@ import (
 	"quorumlab/lab"
 )
 
-func TestPartMatchesFullRecording(t *testing.T) {
+func TestExcerptMatchesFullRecording(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("leader-crash")
 	require.NoError(t, err)

@@ -74,7 +74,7 @@ func runOfLink(t *testing.T, text string) *lab.Result {
 	return lab.Run(s, p, link.Seed)
 }
 
-func TestPointOpensItsRun(t *testing.T) {
+func TestStudyPointLinkReproducesRun(t *testing.T) {
 	r := study.Request{Scenario: "leader-crash", Vary: []string{"election-timeout=1s"}, Set: []string{"rate=2"}, Protocol: []string{"paxos"}, Seeds: 3}
 	question, err := r.Study()
 	require.NoError(t, err)
@@ -99,5 +99,5 @@ func TestUnversionedLinkUsesUnmatchedConfiguration(t *testing.T) {
 	r := runOfLink(t, link)
 	assert.False(t, r.Scenario.Settings.EqualTerms)
 	assert.Equal(t, link, r.Link())
-	assert.Contains(t, r.Command(), "'"+link+"'", "the command must use the link, because no flag selects the old clients")
+	assert.Contains(t, r.Command(), "'"+link+"'", "the command must use the link, because no flag selects the client behaviour of unversioned links")
 }

@@ -98,7 +98,7 @@ func TestNumberFormatting(t *testing.T) {
 	}
 }
 
-func TestWordsKeepsNumberWithUnit(t *testing.T) {
+func TestWordSplittingKeepsNumberWithUnit(t *testing.T) {
 	require.Equal(t, []string{"24 ms,", "or", "64 %", "of", "3", "runs", "in", "ms"}, words("24 ms, or 64 % of 3 runs in ms"))
 }
 

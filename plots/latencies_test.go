@@ -69,7 +69,7 @@ func TestMessageLatencyExcludesStartupBacklog(t *testing.T) {
 	assert.Equal(t, 2, early)
 	run.Messages[0].Latency = time.Hour
 	_, early = messageLatency.measured(run)
-	assert.Equal(t, 3, early, "a single lost message must exclude only the start of the run")
+	assert.Equal(t, 3, early, "a lost message must not cause the whole run to be excluded")
 }
 
 func TestCSVExport(t *testing.T) {

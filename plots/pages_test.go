@@ -34,7 +34,7 @@ func TestPagesFitSlideAndIncludeAllCharts(t *testing.T) {
 	}
 }
 
-func TestMissingLetters(t *testing.T) {
+func TestCharactersMissingFromFontAreReported(t *testing.T) {
 	chart := Chart{Y: Axis{Label: "≥ 5 µs"}, Curves: []Curve{{Name: "“Выборы”", Points: []Point{{X: 1, Y: 1}}}}}
 	assert.Empty(t, Charts("Größe", chart).MissingLetters())
 	chart.X.Label = "时间"

@@ -314,7 +314,7 @@ func TestSlideLabelsOrCountsEveryFault(t *testing.T) {
 	}
 }
 
-func TestSlideHonoursSeries(t *testing.T) {
+func TestSlideCurvesInSameSeriesShareStyle(t *testing.T) {
 	points := []Point{{X: 1, Y: 1}}
 	for _, style := range []CurveStyle{Marked, Dots, Bars} {
 		for _, c := range []struct {

@@ -12,7 +12,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-func TestThinKeepsCountOrderAndExtremes(t *testing.T) {
+func TestDownsamplingKeepsOrderAndExtremes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		limit := rapid.IntRange(6, 60).Draw(t, "limit")
 		operations := generatedOperations(t, 0, 200)

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPageListsTheImportantFilesFirst(t *testing.T) {
+func TestPageListsImportantFilesFirst(t *testing.T) {
 	dir := t.TempDir()
 	for _, name := range []string{"a #1-history.jsonl", "a #1-latency.csv", "a #1-latency.png", "a #12-latency.pdf"} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o644))

@@ -27,7 +27,7 @@ func (namedProgram) ExplainUnanswered(lab.Operation) string               { retu
 func (namedProgram) Reports(*sim.Event) bool                              { return true }
 
 // A page uses the user's host names, but does not rewrite the programs' own output.
-func TestPageHasHostNames(t *testing.T) {
+func TestPageUsesHostNames(t *testing.T) {
 	s := lab.Scenario{
 		Name: "named", Servers: 1, Duration: time.Second, Workload: lab.KeyValueWorkload(1, false),
 		Clients: []lab.Load{{Sessions: 1, Think: time.Second}},

@@ -114,12 +114,12 @@ func TestReportNeedsNoNetwork(t *testing.T) {
 	assert.True(t, strings.Contains(page, `default-src 'none'`))
 }
 
-// troublemaker is a server whose description contains markup.
-type troublemaker struct{ node.Handler }
+// markupServer is a server whose description contains markup.
+type markupServer struct{ node.Handler }
 
 const injection = `</script><img src=x onerror=alert(1)>"'&`
 
-func (troublemaker) String() string { return injection }
+func (markupServer) String() string { return injection }
 
 // User-supplied text must never be interpreted as HTML.
 func TestReportEscapesNames(t *testing.T) {
@@ -130,7 +130,7 @@ func TestReportEscapesNames(t *testing.T) {
 	inner := p.Server
 	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory {
 		factory := inner(servers, machine, settings)
-		return func(env node.Env) node.Handler { return troublemaker{factory(env)} }
+		return func(env node.Env) node.Handler { return markupServer{factory(env)} }
 	}
 	p.Invariants = nil
 	page, run := writtenReport(t, lab.Run(s, p, 1), lab.Window{})

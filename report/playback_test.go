@@ -31,7 +31,7 @@ func played(t *testing.T, runs ...*lab.Result) (part string, both recorded) {
 	return part, both
 }
 
-func TestPairCoversSamePeriod(t *testing.T) {
+func TestPairedPlaybackCoversSamePeriod(t *testing.T) {
 	testflags.OnlySlow(t)
 	raft, paxos := lab.Run(builtInScenario(t, "leader-crash"), lab.Raft, 7), lab.Run(builtInScenario(t, "leader-crash"), lab.Paxos, 7)
 	part, both := played(t, raft, paxos)
@@ -52,7 +52,7 @@ func TestPairCoversSamePeriod(t *testing.T) {
 	assert.Contains(t, part, "The player shows events ")
 }
 
-func TestPairShowsFailingRunsViolation(t *testing.T) {
+func TestPairedPlaybackShowsViolation(t *testing.T) {
 	testflags.OnlySlow(t)
 	broken := brokenRun(t)
 	sound := lab.Run(broken.Scenario, lab.Raft, 1)

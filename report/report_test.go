@@ -21,7 +21,7 @@ import (
 	"quorumlab/sim"
 )
 
-// TestSlideChild is a user's test. It runs in a separate process, because it needs -artifacts.
+// TestSlideChild stands in for a user's test. It runs in a separate process, because it needs -artifacts.
 func TestSlideChild(t *testing.T) {
 	s := lab.Scenario{Seeds: 1, Protocols: []lab.Protocol{lab.Raft}}
 	switch subprocess.Input() {

@@ -195,8 +195,8 @@ func TestSimultaneousSyncsCompleteInOrder(t *testing.T) {
 	}
 }
 
-// TestDataIsDurableOnlyAfterSyncCompletes also checks that a sync doesn't cover writes that
-// were issued after it started.
+// TestDataIsDurableOnlyAfterSyncCompletes crashes a machine just before and after each sync
+// completes. A sync must not cover writes that were issued after it started.
 func TestDataIsDurableOnlyAfterSyncCompletes(t *testing.T) {
 	tests := []struct {
 		crash time.Duration

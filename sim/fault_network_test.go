@@ -492,8 +492,8 @@ func TestBandwidthPerLink(t *testing.T) {
 	require.Equal(t, []time.Duration{ms, ms, ms, 2 * ms, 2 * ms, 2 * ms, 2 * ms, 2 * ms, 2 * ms}, trace.times(Delivered))
 }
 
-// TestLostMessagesUseBandwidth also checks that duplicates created by the network use no
-// bandwidth.
+// TestLostMessagesUseBandwidth checks that lost messages consume bandwidth, whereas duplicates
+// created by the network do not.
 func TestLostMessagesUseBandwidth(t *testing.T) {
 	const n = 1000
 	last := func(network Network) time.Duration {
@@ -581,12 +581,12 @@ func TestClogWithOtherFaults(t *testing.T) {
 		{"one within another", Schedule{clog(10, 30), clog(15, 20)}, []time.Duration{34 * ms}},
 		{"clogged again when it would arrive", Schedule{clog(10, 20), clog(22, 30)}, []time.Duration{30 * ms}},
 		{"cut when it is sent", Schedule{clog(10, 20), cut(10, 12)}, nil},
-		{"cut meanwhile", Schedule{clog(10, 20), cut(13, 19)}, []time.Duration{24 * ms}},
+		{"cut while the message is held", Schedule{clog(10, 20), cut(13, 19)}, []time.Duration{24 * ms}},
 		{"cut when it would arrive", Schedule{clog(10, 20), cut(23, 25)}, nil},
 		{"forever", Schedule{clog(10, 0)}, nil},
 		{"healed", Schedule{clog(10, 0), Heal{At(20 * ms), "S1+S2"}}, []time.Duration{24 * ms}},
-		{"not healed at both ends", Schedule{clog(10, 30), Heal{At(20 * ms), "S1"}}, []time.Duration{34 * ms}},
-		{"the receiver boots meanwhile", Schedule{clog(10, 20), Crash{Between(12*ms, 14*ms), "S2"}}, []time.Duration{24 * ms}},
+		{"only the sender is healed", Schedule{clog(10, 30), Heal{At(20 * ms), "S1"}}, []time.Duration{34 * ms}},
+		{"the receiver restarts while the message is held", Schedule{clog(10, 20), Crash{Between(12*ms, 14*ms), "S2"}}, []time.Duration{24 * ms}},
 		{"the receiver is down", Schedule{clog(10, 20), Crash{Between(22*ms, 28*ms), "S2"}}, nil},
 	}
 	for _, test := range tests {

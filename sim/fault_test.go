@@ -30,7 +30,7 @@ func TestOverlappingPartitions(t *testing.T) {
 		{"the same machine", Schedule{isolate("S1", 10, 30), isolate("S1", 20, 40)}, []int{6, 2, 2, 2, 6}},
 		{"two machines", Schedule{isolate("S1", 10, 30), isolate("S2", 20, 40)}, []int{6, 2, 0, 2, 6}},
 		{"one within another", Schedule{isolate("S1", 10, 40), isolate("S2", 20, 30)}, []int{6, 2, 0, 2, 6}},
-		{"to the end", Schedule{isolate("S1", 10, 0), isolate("S2", 20, 30)}, []int{6, 2, 0, 2, 2}},
+		{"until the end of the run", Schedule{isolate("S1", 10, 0), isolate("S2", 20, 30)}, []int{6, 2, 0, 2, 2}},
 		{"both directions by two faults", Schedule{
 			Partition{Span: Between(10*ms, 30*ms), Side: "S1", Direction: Outward},
 			Partition{Span: Between(20*ms, 40*ms), Side: "S1", Direction: Inward},

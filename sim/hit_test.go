@@ -49,7 +49,7 @@ func TestPeriods(t *testing.T) {
 	}
 }
 
-func TestHitsReportAffectedMachinesOrObstacle(t *testing.T) {
+func TestFaultReportsAffectedMachinesOrWhyNone(t *testing.T) {
 	for text, want := range map[string]struct {
 		hit      Target
 		obstacle string
@@ -166,7 +166,7 @@ func hitsOf(t *testing.T, prepare func(w *World), faults ...string) []Hit {
 	return w.Hits()
 }
 
-func TestLinkQueryIsNotAnEffect(t *testing.T) {
+func TestWatchingLinksDoesNotCountAsFaultEffect(t *testing.T) {
 	const unused = "partition,side=S1,other=S2,start=200000001ns,end=200000002ns"
 	queries := 0
 	hits := hitsOf(t, func(w *World) {
@@ -180,7 +180,7 @@ func TestLinkQueryIsNotAnEffect(t *testing.T) {
 	assert.Empty(t, hits[0].Machines)
 }
 
-func TestDiskFaultIsNotCreditedWithOthersEffects(t *testing.T) {
+func TestDiskEffectsAreAttributedToCorrectFault(t *testing.T) {
 	for _, lying := range []string{"S1", "S3"} {
 		hits := hitsOf(t, func(*World) {},
 			"disk-errors,target=S1,sync=1e-9,start=100ms,end=400ms", "lying-disk,start=200ms,end=300ms,target="+lying)

@@ -33,18 +33,18 @@ func newParcel() *parcel {
 
 // mutations lists the ways in which the tests modify a parcel.
 var mutations = map[string]func(p *parcel){
-	"an element of a slice":     func(p *parcel) { p.Bytes[1]++ },
-	"a slice within a slice":    func(p *parcel) { p.Nested[1][0]++ },
-	"a slice that gets shorter": func(p *parcel) { p.Nested[1] = p.Nested[1][:1] },
-	"a slice in a map":          func(p *parcel) { p.Map["b"][0]++ },
-	"a key of a map":            func(p *parcel) { delete(p.Map, "a") },
-	"behind a pointer":          func(p *parcel) { p.Next.Bytes[0]++ },
-	"a pointer that is now nil": func(p *parcel) { p.Next = nil },
-	"in an interface":           func(p *parcel) { p.Any.([]int)[0]++ },
-	"the type in an interface":  func(p *parcel) { p.Any = []uint{7} },
-	"a field that is private":   func(p *parcel) { p.hidden[0] = "y" },
-	"two values that swap":      func(p *parcel) { p.Map["a"], p.Map["b"] = p.Map["b"], p.Map["a"] },
-	"nil that is now empty":     func(p *parcel) { p.Next.Nested = [][]int{} },
+	"an element of a slice":    func(p *parcel) { p.Bytes[1]++ },
+	"a slice within a slice":   func(p *parcel) { p.Nested[1][0]++ },
+	"a shortened slice":        func(p *parcel) { p.Nested[1] = p.Nested[1][:1] },
+	"a slice in a map":         func(p *parcel) { p.Map["b"][0]++ },
+	"a deleted map key":        func(p *parcel) { delete(p.Map, "a") },
+	"behind a pointer":         func(p *parcel) { p.Next.Bytes[0]++ },
+	"a pointer set to nil":     func(p *parcel) { p.Next = nil },
+	"in an interface":          func(p *parcel) { p.Any.([]int)[0]++ },
+	"the type in an interface": func(p *parcel) { p.Any = []uint{7} },
+	"an unexported field":      func(p *parcel) { p.hidden[0] = "y" },
+	"swapped map values":       func(p *parcel) { p.Map["a"], p.Map["b"] = p.Map["b"], p.Map["a"] },
+	"a nil slice set to empty": func(p *parcel) { p.Next.Nested = [][]int{} },
 }
 
 // sendAndMutate sends a parcel from S1 to S2 with a latency of 10 ms, and modifies it after 5 ms.

@@ -137,9 +137,9 @@ func (q queueing) mean(of func(s stay) time.Duration) float64 {
 func (s stay) wait() time.Duration    { return s.began - s.came }
 func (s stay) sojourn() time.Duration { return s.left - s.came }
 
-// requireInTurn checks that each job enters service as soon as it has arrived and the previous
+// requireFIFOService checks that each job enters service as soon as it has arrived and the previous
 // job is complete (Lindley's recursion).
-func (q queueing) requireInTurn(t *testing.T) {
+func (q queueing) requireFIFOService(t *testing.T) {
 	t.Helper()
 	free := time.Duration(0)
 	for _, s := range q.stays {
@@ -160,7 +160,7 @@ func TestMM1Queue(t *testing.T) {
 			q := serve(t, sim.Config{CPU: sim.CPU{PerMessage: sim.Exponential(unit)}}, rate, jobs)
 			require.InEpsilon(t, 1/(1-rate), q.mean(stay.sojourn), 0.01)
 			require.InEpsilon(t, rate/(1-rate), q.mean(stay.wait), 0.01)
-			q.requireInTurn(t)
+			q.requireFIFOService(t)
 			require.InEpsilon(t, rate*q.mean(stay.wait), q.waiting, 0.01, "Little's law")
 		})
 	}
@@ -174,7 +174,7 @@ func TestMD1Queue(t *testing.T) {
 			q := serve(t, sim.Config{CPU: sim.CPU{PerMessage: sim.Constant(unit)}}, rate, jobs)
 			require.InEpsilon(t, rate/(2*(1-rate)), q.mean(stay.wait), 0.01)
 			require.InEpsilon(t, rate*q.mean(stay.wait), q.waiting, 0.01, "Little's law")
-			q.requireInTurn(t)
+			q.requireFIFOService(t)
 			for _, s := range q.stays {
 				if s.left-s.began != unit {
 					require.Equal(t, unit, s.left-s.began)
@@ -380,7 +380,7 @@ func TestWideAreaQuorumLatency(t *testing.T) {
 	}
 }
 
-// TestClosedForms recomputes those expected values in this file that have a closed form.
+// TestClosedForms verifies the expected values in this file that have a closed form.
 func TestClosedForms(t *testing.T) {
 	harmonic := func(n int) (sum float64) {
 		for i := 1; i <= n; i++ {

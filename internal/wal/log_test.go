@@ -216,8 +216,7 @@ func TestFailedAppendMakesLogUnusable(t *testing.T) {
 	requireUnusable(t, l, env, node.ErrIO)
 }
 
-// A failed append makes the log unusable even if all earlier records are durable, because the
-// caller can't tell what has failed.
+// A failed append makes the log unusable even if no earlier record is waiting for a sync.
 func TestFailedAppendMakesSyncedLogUnusable(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)

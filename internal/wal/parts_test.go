@@ -62,8 +62,8 @@ func (r *partsRun) sync() {
 	r.possible = r.possible[len(r.possible)-1:]
 }
 
-// check crashes a copy of the disk in every possible way, and checks that the file contains one of
-// the possible versions.
+// check crashes a copy of the disk in every possible way, and checks that the file contains one
+// of the versions in r.possible.
 func (r *partsRun) check() {
 	everyChoice(func(pick func(n int) int) {
 		disk := r.env.disk.clone()
@@ -170,7 +170,7 @@ func TestPartsAreWrittenOnce(t *testing.T) {
 		{[][][]byte{b, c}, "file file~000001 file~000002 file~000003"},
 		{[][][]byte{d, c, d}, "file file~000002 file~000003 file~000004"},
 		{[][][]byte{c, b}, "file file~000003 file~000004 file~000005"},
-		{[][][]byte{c, b[:3], c[1:]}, "file file~000003 file~000005 file~000006 file~000007"}, // a part file is reused only if all of its parts are
+		{[][][]byte{c, b[:3], c[1:]}, "file file~000003 file~000005 file~000006 file~000007"}, // a part file is reused only if the new version needs all of its parts
 	} {
 		r.write(slices.Concat(step.parts...)...)
 		for done := false; !done; {
@@ -240,7 +240,7 @@ func TestPartCorruptionIsDetected(t *testing.T) {
 }
 
 // TestPartFileRetentionAndReuse checks that a part file is kept while it is being read, and until a
-// list that omits it is durable. A new list may reuse the file only for the same parts.
+// version that omits it is durable. A new version may reuse the file only for the same parts.
 func TestPartFileRetentionAndReuse(t *testing.T) {
 	r := newPartsRun(t)
 	r.parts = NewParts(r.env, "file", 100)
@@ -264,7 +264,7 @@ func TestPartFileRetentionAndReuse(t *testing.T) {
 	require.Equal(t, "file file~000001 file~000002", r.files())
 	version("aacc", a, c)
 	tidy()
-	require.Equal(t, "file file~000002 file~000003", r.files(), "part a must keep the file that was created when it was repeated")
+	require.Equal(t, "file file~000002 file~000003", r.files(), "the repeated part must stay in the file that the second version created")
 }
 
 func TestRepeatedPartIsWrittenOnceAmongOthers(t *testing.T) {

@@ -44,10 +44,10 @@ func TestEachLogIntegrityCheck(t *testing.T) {
 		damaged  bool
 	}{
 		{name: "records in order", segments: [][]byte{frames(record(1, 0, "one"), record(2, chained, "two"))}, want: []string{"one", "two"}},
-		{name: "a number is missing", segments: [][]byte{frames(record(1, 0, "one"), record(3, chained, "three"))}, want: []string{"one"}},
-		{name: "a record of another log", segments: [][]byte{frames(record(1, 0, "one"), record(2, 99, "two"))}, want: []string{"one"}},
-		{name: "a first record of another log", segments: [][]byte{frames(record(1, 0, "one")), frames(record(1, 99, "other"))}, want: []string{"one"}},
-		{name: "a segment of another log", segments: [][]byte{frames(record(1, 0, "one")), frames(record(2, 99, "other"))}, want: []string{"one"}},
+		{name: "missing record number", segments: [][]byte{frames(record(1, 0, "one"), record(3, chained, "three"))}, want: []string{"one"}},
+		{name: "record from another log", segments: [][]byte{frames(record(1, 0, "one"), record(2, 99, "two"))}, want: []string{"one"}},
+		{name: "first record from another log", segments: [][]byte{frames(record(1, 0, "one")), frames(record(1, 99, "other"))}, want: []string{"one"}},
+		{name: "segment from another log", segments: [][]byte{frames(record(1, 0, "one")), frames(record(2, 99, "other"))}, want: []string{"one"}},
 		{name: "a segment after missing records", segments: [][]byte{frames(record(1, 0, "one")), frames(record(3, 99, "three"))}, want: []string{"one"}},
 		{name: "dropped records reappear, and the rest is corrupt", segments: [][]byte{frames(record(1, 0, "one")), broken}, damaged: true},
 	} {

@@ -9,7 +9,7 @@ import (
 	"quorumlab/sim"
 )
 
-func TestAllOverflowedExcludesOtherDropReasons(t *testing.T) {
+func TestOverflowIsReportedOnlyIfItCausedEveryDrop(t *testing.T) {
 	overflowed := &causal.Journey{Message: &causal.Message{Reason: sim.Overflow}}
 	filtered := &causal.Journey{Message: &causal.Message{Reason: sim.Filtered}}
 	onlyOverflows := &flow{dropped: []*causal.Journey{overflowed, overflowed}}
