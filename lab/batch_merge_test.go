@@ -110,8 +110,8 @@ func TestMergeAcceptsGoTestResults(t *testing.T) {
 	}
 }
 
-// Passing seeds must not close a failure if the same merge contains that failure, or if it contains
-// conflicting results for a seed.
+// Passing seeds must not mark a failure as fixed if the merged results also contain that
+// failure, or contain conflicting results for a seed.
 func TestMixedResultsKeepFailureOpen(t *testing.T) {
 	failing := resultsHeader("steady", "a") + `{"seed":1,"verdict":"violation"}` + "\n"
 	clean := resultsHeader("steady", "b")

@@ -9,7 +9,7 @@ import (
 func TestSweepReportsLongestResponseGap(t *testing.T) {
 	var w Sweep
 	w.add(Summary{Verdict: "ok", Operations: OperationCounts{OK: 9}, LongestGapMs: 900, GapMs: new(5.0)})
-	assert.Equal(t, new(5.0), w.GapMs, "time in which the clients are idle is not a response gap")
+	assert.Equal(t, new(5.0), w.GapMs, "a period in which the clients are idle is not a response gap")
 	assert.False(t, w.GapAtLeast)
 
 	w.add(Summary{Verdict: "ok", GapMs: new(2000.0), GapAtLeast: true})

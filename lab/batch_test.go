@@ -88,7 +88,7 @@ func TestShardsAddUpToWholeSweep(t *testing.T) {
 }
 
 // A sweep that resumes from a results file must still describe the failures recorded there.
-func TestFailuresAreKept(t *testing.T) {
+func TestFailuresAreKeptAfterResuming(t *testing.T) {
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)
 	s = s.WithFaults(sim.Schedule{

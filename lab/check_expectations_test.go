@@ -408,8 +408,8 @@ func TestMisusedExpectationsSuggestFix(t *testing.T) {
 	}
 }
 
-// The crash determines which servers the followers role refers to. The membership change later
-// removes some of those servers.
+// The followers role is resolved when the leader crashes. The later membership change removes
+// some of the servers that the role selected.
 func TestCaughtUpByIgnoresRemovedServersUnlessNamed(t *testing.T) {
 	for target, want := range map[sim.Target]linearizability.Verdict{
 		sim.Followers: linearizability.VerdictOK,

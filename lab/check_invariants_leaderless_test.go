@@ -32,7 +32,7 @@ func TestReferenceAllowsLeaderlessReordering(t *testing.T) {
 	s.Workload.Reference = func() workload.Reference { return keyValueReference{rsm.NewKeyValue()} }
 	assert.Equal(t, lab.StateEquality, lab.Run(s, p, 1).Failure.Invariant)
 
-	// The servers are still wrong, but only the client history can show that.
+	// The servers still violate linearizability, but now only the history check can detect it.
 	p.Guarantees.NoLeader = true
 	assert.Equal(t, lab.Outside, lab.Run(s, p, 1).Failure.Judge)
 }

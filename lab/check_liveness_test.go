@@ -18,7 +18,8 @@ import (
 	"quorumlab/sim"
 )
 
-// Each planted bug stops after four seconds, so the checks at the end of the run would miss it.
+// Each planted bug is active only for the first four seconds, so the checks at the end of the run
+// would miss it.
 func TestTemporaryStarvationIsDetected(t *testing.T) {
 	ignores := func(ignored func(env node.Env, server paced, m node.Message) bool) func(node.Env, paced, node.Message) node.Message {
 		return func(env node.Env, server paced, m node.Message) node.Message {
@@ -59,8 +60,8 @@ func TestTemporaryStarvationIsDetected(t *testing.T) {
 	}
 }
 
-// A follower applies nothing for seconds, and leadership transfers and membership changes fail.
-// None of this is starvation, because a fault accounts for it.
+// If a fault prevents a follower from applying entries for seconds, or makes a leadership transfer
+// or membership change fail, the checker must not report starvation.
 func TestDelayCausedByFaultIsNotStarvation(t *testing.T) {
 	for _, obstacle := range []string{
 		"pause,start=1s,end=4s,target=S3", "clog,start=1s,end=4s,from=all,to=S3", "slow-cpu,start=1s,end=4s,target=S3,perMessage=3s",
@@ -102,7 +103,7 @@ func TestBacklogDoesNotStarveMembershipChange(t *testing.T) {
 
 // A leader that can still reach a quorum must stay in office. A server that rejoins, is slow, or
 // can communicate in only one direction must not cause the others to replace that leader.
-func TestReturningServersDoNotDeposeTheLeader(t *testing.T) {
+func TestRejoiningServersDoNotDeposeLeader(t *testing.T) {
 	testflags.OnlySlow(t)
 	const s = sim.Duration(time.Second)
 	span := sim.Span{Start: 2 * s, End: 3 * s}

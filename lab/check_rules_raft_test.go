@@ -142,7 +142,8 @@ func (u unsealing) Receive(from node.ID, m node.Message) {
 	u.Server.Receive(from, m)
 }
 
-// sealing returns the textbook Raft, modified to wrap each outgoing message of type M using form.
+// sealing returns a version of the textbook Raft that seals each outgoing message of type M, and
+// converts it with the form function.
 func sealing[M any](form func(sealed) node.Message) lab.Protocol {
 	seal := func(m node.Message) node.Message {
 		if _, ok := m.(M); ok {

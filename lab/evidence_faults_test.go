@@ -193,7 +193,7 @@ func TestSummaryReportsActualFaultTargets(t *testing.T) {
 	assert.Empty(t, RunSeeds(t.Context(), s, Raft, 1, 1, nil).Judgement.Missing)
 }
 
-func TestFaultThatFindsNoLeaderGivesNoVerdict(t *testing.T) {
+func TestLeaderFaultWithoutLeaderHasNoVerdict(t *testing.T) {
 	if subprocess.IsChild() {
 		Test(t, Scenario{
 			Protocols: []Protocol{Raft},

@@ -102,7 +102,7 @@ func TestScriptDecodesRawCommands(t *testing.T) {
 	assert.Regexp(t, `→ ok \(after \d+ms\)\n.*→ true\n.*→ false\n.*→ false\n.*→ "1"$`, steps)
 }
 
-func TestQuerySentWithDoIsNotAWrite(t *testing.T) {
+func TestQuerySentWithDoIsNotCountedAsWrite(t *testing.T) {
 	for _, c := range []struct {
 		workload      Workload
 		update, query []byte
@@ -130,7 +130,7 @@ func TestDeliveredMessagesCountAsRead(t *testing.T) {
 	}
 }
 
-func TestWriteOnlySummaryMentionsTheFinalReads(t *testing.T) {
+func TestWriteOnlySummaryMentionsFinalReads(t *testing.T) {
 	for share, want := range map[string]bool{"0": true, "0.5": false} {
 		s := Scenario{Duration: time.Second, Schedule: sim.Schedule{}, Set: map[string]string{"read-share": share}}
 		summary := evidence.Judge(Run(s, Raft, 1).Evidence(), evidence.Options{}).Summary
@@ -400,7 +400,7 @@ func TestMisspelledMessageTypeInListIsReported(t *testing.T) {
 	assert.Contains(t, missing[0], `Unknown message type "Acept"`)
 }
 
-func TestFinalReadsFollowTheLastFault(t *testing.T) {
+func TestFinalReadsOccurAfterLastFault(t *testing.T) {
 	s := smallWithFaults(t, "crash,start=2s,end=3s,target=S1")
 	s.Workload.Client = func() Operations {
 		made := 0

@@ -21,7 +21,7 @@ func underLoad(load lab.Load, x lab.Expectation, faults ...sim.Fault) lab.Scenar
 
 // This test computes the latency percentile and the throughput directly from the operations, and
 // requires each expectation to change its verdict at exactly that value.
-func TestRateExpectationsMatchTheHistory(t *testing.T) {
+func TestRateExpectationsMatchHistory(t *testing.T) {
 	testflags.OnlySlow(t)
 	crash := sim.Crash{Span: seconds(1.5, 2), Target: sim.Leader}
 	start, end := second, 2500*milli
@@ -50,7 +50,7 @@ func TestRateExpectationsMatchTheHistory(t *testing.T) {
 	}
 }
 
-func TestRateExpectationsDuringAnOutage(t *testing.T) {
+func TestRateExpectationsDuringOutage(t *testing.T) {
 	span := seconds(1, 2)
 	outage := sim.Crash{Span: sim.Between(900*milli, 0), Target: sim.Majority}
 	for _, load := range []lab.Load{{Rate: 100}, {Sessions: 1}} {
@@ -89,7 +89,7 @@ func TestRateExpectationsWithoutVerdict(t *testing.T) {
 	}
 }
 
-func TestRateExpectationsForAQueue(t *testing.T) {
+func TestRateExpectationsOnQueue(t *testing.T) {
 	span := seconds(1, 3)
 	run := func(work time.Duration, x lab.Expectation) *lab.Result {
 		s := lab.Queues{"q": {Lease: 5 * second}}.Scenario(lab.Producer{Queue: "q", Rate: 30}, lab.Consumer{Queue: "q", Work: work})

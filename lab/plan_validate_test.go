@@ -91,7 +91,7 @@ func TestSweepRunRejectsMissingServerInScheduleFile(t *testing.T) {
 	assert.Contains(t, runInBatch(s, Raft, 1).Summary().Error, "there is no S4")
 }
 
-func TestEveryEntryPointRejectsAMissingServer(t *testing.T) {
+func TestEveryEntryPointRejectsMissingServer(t *testing.T) {
 	ignore := func(*sim.World) {}
 	entryPoints := map[string]func(Scenario) error{
 		"Run":     func(s Scenario) error { return Run(s, Raft, 1).Err },
@@ -131,7 +131,7 @@ func TestEveryEntryPointRejectsAMissingServer(t *testing.T) {
 	}
 }
 
-func TestSweepsAndReplaysRejectAMissingServer(t *testing.T) {
+func TestSweepsAndReplaysRejectMissingServer(t *testing.T) {
 	valid := Scenario{Clients: []Load{{Rate: 5}}}
 	faults := sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: "S4"}}
 	invalid := valid.WithFaults(faults)

@@ -24,7 +24,7 @@ func withoutPreVote(p Protocol, g Guarantees) Protocol {
 	return Protocol{Name: "mine", Server: server, Guarantees: g}
 }
 
-func TestNeedsAllLinksInTheSwarm(t *testing.T) {
+func TestProtocolThatNeedsAllLinksPassesSwarm(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, theme := range []string{"deaf", "deposed"} {
 		s, err := SwarmScenario(map[string]string{"theme": theme, "servers": "3", "duration": "1s"})

@@ -166,7 +166,7 @@ func TestBuiltInProtocolIsIdentifiedByServerFunction(t *testing.T) {
 	assert.ElementsMatch(t, fingerprints("mine"), fingerprints("raft"))
 }
 
-// The swarm runs enable candidate backoff, so that the rare timers and messages also occur.
+// This test enables candidate backoff, so that the rarely used timers and messages also occur.
 func TestProtocolsNameTimersAndMessages(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, p := range Protocols() {
@@ -196,7 +196,7 @@ func TestProtocolsNameTimersAndMessages(t *testing.T) {
 	}
 }
 
-func TestInvalidConfigIsNotAViolation(t *testing.T) {
+func TestInvalidConfigIsNotReportedAsViolation(t *testing.T) {
 	factories := map[string]node.Factory{
 		"HeartbeatInterval": func(env node.Env) node.Handler {
 			config := raft.DefaultConfig([]node.ID{1, 2, 3})

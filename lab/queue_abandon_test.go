@@ -100,7 +100,7 @@ func TestAtMostOnceNeverStoresTwice(t *testing.T) {
 	}
 }
 
-func TestOlderReplaysKeepTheResendingProducer(t *testing.T) {
+func TestOldReplaysKeepProducerRetries(t *testing.T) {
 	s := publisherMode{pipelines: true, reconnects: true}.scenario(t, publisherFaults()["lost confirms"])
 	r := Run(s, Raft, 1)
 	replay := func(file string) *Result {
@@ -117,7 +117,7 @@ func TestOlderReplaysKeepTheResendingProducer(t *testing.T) {
 	assert.NotContains(t, oneLine(older.Freeze()), "abandons")
 }
 
-func TestConfirmAfterAbandoningIsIgnored(t *testing.T) {
+func TestLateConfirmOfAbandonedPublishIsIgnored(t *testing.T) {
 	late := sim.Pause{Span: sim.Between(time.Second, 1500*time.Millisecond), Target: sim.All}
 	s := publisherMode{reconnects: true}.scenario(t, sim.Schedule{late})
 	s.Servers = 1

@@ -64,8 +64,8 @@ func notesOfPass(t *testing.T, s Scenario) (notes string) {
 	return notes
 }
 
-// RabbitMQ's reliability guide requires a consumer to record or forward a message before acknowledging it. The wrong
-// order must be found even if poison messages reach the crash points first, or a limit of 4 prevents redelivery.
+// RabbitMQ's reliability guide requires a consumer to record or forward a message before acknowledging it. The search
+// must find the reverse order even if poison messages reach the crash points first, or a delivery limit prevents a retry.
 func TestHandlerMustSaveMessageBeforeAcknowledging(t *testing.T) {
 	testflags.OnlySlow(t)
 	for quoted, keep := range map[string]func(*Job){`the row "failed/C1-`: saveMessage, `in the queue "parked"`: publishMessage} {

@@ -21,7 +21,7 @@ import (
 	"quorumlab/sim"
 )
 
-// This test runs the same clients and faults against services with and without consensus. Those
+// This test runs the same clients and faults against services with and without consensus. A service
 // without consensus can lose confirmed messages, and the checkers must report the loss.
 func TestQueuesWithoutConsensusLoseMessages(t *testing.T) {
 	testflags.OnlySlow(t)

@@ -39,7 +39,7 @@ func queueDiagramOf(from time.Duration, results ...*Result) sequence.Diagram {
 	return d
 }
 
-// queueHeadings returns the bold text of a panel's columns, without the waits and the replication.
+// queueHeadings returns the bold text of a panel's columns, except its wait and replication columns.
 func queueHeadings(p *sequence.Panel) (headings []string) {
 	for _, c := range p.Columns {
 		for _, line := range slices.Concat(c.Top, c.Bottom) {
@@ -373,7 +373,7 @@ func queueArrows(p *sequence.Panel) (arrows []*sequence.Arrow) {
 	return arrows
 }
 
-// queueOmittedDeliveries returns the number of deliveries that a column claims to replace.
+// queueOmittedDeliveries returns the number of omitted deliveries that a column summarises.
 func queueOmittedDeliveries(c *sequence.Column) (count int) {
 	if c.Kind == sequence.WaitColumn && strings.HasPrefix(c.Top[1].Bold, "deliver") {
 		_, _ = fmt.Sscan(c.Top[0].Bold, &count)

@@ -54,7 +54,7 @@ func TestReportExplainsDiskOverload(t *testing.T) {
 	assert.Regexp(t, `S1 waits up to \S+ s for its disk, where a sync takes up to 20 ms\. It requests \d+ syncs, and the disk performs them one at a time\.`, r.Account())
 }
 
-func TestConfigurationNamesTheClients(t *testing.T) {
+func TestConfigurationDescribesClients(t *testing.T) {
 	clients := []lab.Load{{Calls: []lab.Call{{At: time.Second, Number: 125}}}, {Sessions: 1}, {Sessions: 1}, {Rate: 5}}
 	r := lab.Result{Scenario: lab.Scenario{Clients: clients}}
 	assert.Equal(t, `clients: client 1 with 1 operation at 1s

@@ -25,8 +25,8 @@ var (
 	continuation = regexp.MustCompile(`\n {10,}`)
 )
 
-// checkTimeline checks every sentence of a failure's timeline against the run. It counts in met how
-// often each sentence pattern matched.
+// checkTimeline checks every sentence of a failure's timeline against the run. For each sentence
+// pattern that matches, it increments that pattern's count in met.
 func checkTimeline(t *testing.T, r *Result, met map[string]int) {
 	story := r.story(timelineStyle{})
 	timeline := strings.Join(story.Lines, "\n")
@@ -374,7 +374,7 @@ func TestDiagramShowsEventsOfReport(t *testing.T) {
 	}
 }
 
-// Shrinking must keep the crash, although with fewer messages the handler would fail without it for another reason.
+// Shrinking must keep the crash, even though a run with fewer messages and no crash would fail for a different reason.
 func TestShrunkRunStillNeedsItsFaults(t *testing.T) {
 	position := func(text string) (n int) {
 		for _, digit := range text[strings.LastIndex(text, "-")+1:] {

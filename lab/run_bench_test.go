@@ -34,7 +34,7 @@ func BenchmarkCommands(b *testing.B) {
 }
 
 func benchmarkCommands(b *testing.B, replicas, outstanding int) {
-	const turn = 20_000 // commands
+	const turn = 20_000 // commands that each protocol runs before the next takes its turn
 	var clusters []*loadedCluster
 	for _, p := range lab.Protocols() {
 		clusters = append(clusters, newLoadedCluster(p, replicas, outstanding))

@@ -17,8 +17,8 @@ import (
 )
 
 // Users count events in their callbacks and inspect saved servers after a run, so performing an
-// extra run would break their code. The expected counts in this file come from release 0.7,
-// which also passes the callback tests.
+// extra run would break their code. The expected callback counts in this file are the counts that
+// release 0.7 produces.
 
 // singleRuns lists the entry points that perform one checked run.
 var singleRuns = map[string]func(lab.Scenario, lab.Protocol) *lab.Result{

@@ -190,8 +190,8 @@ func TestSwarmFieldsAreIndependent(t *testing.T) {
 }
 
 // Only clock faults, disk faults and faults that silence a server or link may last until the end of
-// a run. Faults that would leave a degraded leader in place must end. The test skips fault profiles,
-// because those that heal no server have their own faults.
+// a run. Faults that would leave a degraded leader in place must end. The test skips runs with a
+// fault profile, because some profiles add permanent faults instead of healing the servers.
 func TestOnlySomeFaultKindsArePermanent(t *testing.T) {
 	testflags.OnlySlow(t)
 	lasting := map[string]bool{}

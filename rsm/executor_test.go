@@ -181,7 +181,7 @@ func TestExecutorReads(t *testing.T) {
 	require.Equal(t, []string{"to 11: 2/5 was 1", "to 11: 2/5 was 1"}, net.sent)
 }
 
-// clocked is a counter that adds the term and time to each command.
+// clocked is a counter that stamps each command with the term and time.
 type clocked struct{ *rsm.Counter }
 
 func (clocked) Stamp(command []byte, term uint64, now time.Duration) []byte {

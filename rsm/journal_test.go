@@ -19,7 +19,7 @@ import (
 // history records the states of a journal across all restarts of its server.
 type history struct {
 	states   [][]string // the records after each write; a restart removes the lost states
-	promised int        // index of the latest state that a sent message has acknowledged
+	promised int        // index of the latest state that the server has acknowledged in a message
 	written  int        // counter that makes each record unique
 	problems []string
 }

@@ -132,7 +132,7 @@ func TestLivenessFindings(t *testing.T) {
 	}
 }
 
-func TestRelievedAndFrozenSchedules(t *testing.T) {
+func TestEndingAndExtendingActiveFaults(t *testing.T) {
 	cut := func(start, end time.Duration) sim.Fault {
 		return sim.Partition{Span: sim.Between(start, end), Side: "S1"}
 	}

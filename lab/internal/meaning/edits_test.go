@@ -233,7 +233,7 @@ func both(a, b edit) edit {
 	}}
 }
 
-// singlesAndPairs returns a sample drawn from all single edits and 60 random pairs of edits.
+// singlesAndPairs returns a sample of the single edits and of 60 random pairs of edits.
 func singlesAndPairs(t *testing.T, s lab.Scenario) []edit {
 	all := allEdits(t, s)
 	for _, pair := range pairsOf(t, s, 60) {

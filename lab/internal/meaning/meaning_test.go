@@ -285,7 +285,7 @@ func TestLaterEditsOverrideSet(t *testing.T) {
 	assert.Equal(t, 3, lab.Run(s, lab.Raft, 1).Scenario.Servers)
 }
 
-func TestUnsetDurationOutlastsTheFaults(t *testing.T) {
+func TestDefaultDurationCoversAllFaults(t *testing.T) {
 	queue := lab.Queues{"jobs": {}}.Scenario(lab.Producer{Queue: "jobs", Rate: 5}, lab.Consumer{Queue: "jobs"})
 	for _, s := range []lab.Scenario{{Clients: []lab.Load{{Rate: 5}}}, queue} {
 		for _, end := range []time.Duration{0, 21 * second} {
@@ -298,7 +298,7 @@ func TestUnsetDurationOutlastsTheFaults(t *testing.T) {
 	}
 }
 
-func TestVaryMayReturnASwarm(t *testing.T) {
+func TestVaryMayReturnSwarm(t *testing.T) {
 	swarm, err := lab.ByName("swarm")
 	require.NoError(t, err)
 	assert.Equal(t, runOf(swarm), runOf(lab.Scenario{Vary: func(uint64) lab.Scenario { return swarm }}))

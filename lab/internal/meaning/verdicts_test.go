@@ -249,8 +249,8 @@ func TestPermanentFaultsDoNotHideStall(t *testing.T) {
 	})
 }
 
-// The first election takes longer than the scenario's duration, so only the extended run of the
-// recovery check contains any operations.
+// The first election takes longer than the scenario's duration, so operations complete only when
+// the run is extended to check recovery.
 func TestLateElectionDoesNotHideLostWrite(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, settings := range []string{"latency=400ms", "election-timeout=5s faults=crash,start=1s,target=S2"} {
@@ -324,8 +324,8 @@ func TestZeroDurationSettingsAreKept(t *testing.T) {
 	}
 }
 
-// A queue drains soon after the last fault even if one server stays behind, so only the extended run
-// of the recovery check can detect that server.
+// A queue drains soon after the last fault even if one server never catches up. That server is
+// detected only if the run is extended to check recovery.
 func TestRecoveryIsCheckedAfterQueueDrains(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := bases(t)["queue"]
