@@ -45,7 +45,7 @@ func runCI(t *testing.T, environment, arguments string) (string, int) {
 	command := exec.Command("bash", filepath.Join(ci, "run"))
 	command.Args = append(command.Args, strings.Fields(arguments)...)
 	command.Env = append(os.Environ(), strings.Fields("QUORUMLAB_SLOW= RAPID_SEED= "+environment)...)
-	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // keeps DIES away from this process
+	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that the DIES step cannot kill this process
 	output, err := command.CombinedOutput()
 	require.NotNil(t, command.ProcessState, err)
 	return string(output), command.ProcessState.ExitCode()

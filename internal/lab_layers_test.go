@@ -176,9 +176,9 @@ func TestLabFilesRespectLayers(t *testing.T) {
 	}
 }
 
-// TestRunsReadOnlyThePlan checks that the layers that run, check and record a simulation do not depend on where its
+// The layers that run, check and record a simulation must read only the plan, and must not depend on where the
 // scenario came from.
-func TestRunsReadOnlyThePlan(t *testing.T) {
+func TestRunsDoNotDependOnScenarioOrigin(t *testing.T) {
 	testflags.OnlySlow(t)
 	lab := checkTypesOfLab(t)
 	origin := slices.Concat(lab.fieldsOf("provenance"), lab.fieldsOf("edits"), lab.fieldsOf("draft"), lab.fieldsOf("legacyDefaults"), lab.fieldsOf("legacyRunDefaults"))

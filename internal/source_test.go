@@ -35,7 +35,7 @@ func TestSourceIsEmbedded(t *testing.T) {
 	}
 }
 
-// linkedPages returns the pages in docs that are reachable by links, which excludes a user's private notes.
+// linkedPages returns the pages in docs that other pages link to, and therefore excludes a user's private notes.
 func linkedPages(t *testing.T) []string {
 	var linked []string
 	for _, p := range pages(t) {
@@ -53,7 +53,7 @@ func linkedPages(t *testing.T) []string {
 	return linked
 }
 
-func TestStrayFilesDoNotBreakTheBuild(t *testing.T) {
+func TestStrayFilesDoNotBreakBuild(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
 	require.NoError(t, quorumlab.Copy(dir))
@@ -79,7 +79,7 @@ func TestStrayFilesDoNotBreakTheBuild(t *testing.T) {
 }
 
 // After a page is renamed, the root package no longer compiles, but go generate must still work.
-func TestGenerateFollowsARenamedPage(t *testing.T) {
+func TestGenerateWorksAfterPageIsRenamed(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
 	require.NoError(t, quorumlab.Copy(dir))

@@ -164,7 +164,7 @@ func TestUnrelatedSeedsInResultsAreIgnored(t *testing.T) {
 	}
 }
 
-func TestResultsLargerThanAMessage(t *testing.T) {
+func TestResultsMayExceedMessageSizeLimit(t *testing.T) {
 	out, err := runToEnd(t, newCoordinator(t, job{Scenario: "steady", Protocol: "verbose", First: 1, Seeds: 20}))
 	assert.ErrorIs(t, err, errFailed)
 	assert.Contains(t, out, "20 seeds, 20 failed")
@@ -189,7 +189,7 @@ func TestSeedsThatExitTheProcessAreReported(t *testing.T) {
 	}
 }
 
-// A range of seeds is leased repeatedly until it has results, however many workers leave.
+// A range of seeds is leased again until its results arrive, no matter how many workers abandon it.
 func TestLeases(t *testing.T) {
 	done, now := false, time.Now()
 	l := leases{duration: time.Second, ranges: 1, done: func(int) bool { return done }, open: make(map[int]*lease)}

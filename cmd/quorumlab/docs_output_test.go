@@ -26,7 +26,7 @@ import (
 // the sample with the output of the last command. With -update, it rewrites the page.
 func TestDocumentedOutputs(t *testing.T) {
 	if !*update {
-		testflags.OnlySlow(t) // it builds tests
+		testflags.OnlySlow(t) // builds test binaries
 	}
 	clone := root(t)
 	pages, err := docs.Pages(clone)

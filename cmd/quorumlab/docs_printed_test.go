@@ -47,8 +47,8 @@ func (b printedBlock) script() (text string) {
 	return text
 }
 
-// compareShape checks that output contains the lines shown in the block, whose numbers may
-// differ. It returns the text that the block should contain, and with -update writes that
+// compareShape checks that output contains the lines of an abridged block, ignoring their
+// numbers. It returns the text that the block should contain, and with -update writes that
 // text to the page.
 func (b printedBlock) compareShape(t *testing.T, output string) string {
 	current, err := docs.Excerpt(b.Text, output)
@@ -62,7 +62,7 @@ func (b printedBlock) compareShape(t *testing.T, output string) string {
 	return current
 }
 
-// compare is like compareShape, but also requires the numbers to match.
+// compare is like compareShape, but requires the block to match exactly, including its numbers.
 func (b printedBlock) compare(t *testing.T, output string) {
 	current := b.compareShape(t, output)
 	if !*update {

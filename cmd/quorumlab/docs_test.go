@@ -44,7 +44,7 @@ func documented(t *testing.T) (all []docs.Command) {
 }
 
 // TestDocumentedCommands checks the flags and names of every command in the documentation.
-// TestDocumentedRuns runs the quick ones.
+// TestDocumentedRuns also runs the quick commands.
 func TestDocumentedCommands(t *testing.T) {
 	for _, c := range documented(t) {
 		checkCommand(t, c.Words, c)
@@ -116,8 +116,8 @@ func checkCommand(t *testing.T, line []string, where any) {
 	}
 }
 
-// quick matches commands that take at most a second. The others take longer or build programs; they are
-// only parsed here, and .ci/run runs some of them.
+// quick matches the commands that take at most a second. The other commands take longer or
+// build programs, so these tests only parse them, although .ci/run runs some of them.
 var quick = regexp.MustCompile(`^(list|compare \S+ --vary |check |bugs --list$|run |story |experiment (dueling-proposers --trials 200|paxos-raft-logs) )`)
 
 // canRun reports whether a command is quick and all its files exist.

@@ -136,7 +136,8 @@ func TestNoPassWithoutEvidence(t *testing.T) {
 	}
 }
 
-// This test is like TestNoPassWithoutEvidence, but for queues and logs.
+// No entry point may pass a queue or log scenario whose servers do no useful work or whose
+// faults have no effect.
 func TestNoQueuePassesWithoutEvidence(t *testing.T) {
 	testflags.OnlySlow(t)
 	named := func(name string) lab.Scenario {

@@ -45,7 +45,7 @@ func TestTestCommandRejectsBadFlags(t *testing.T) {
 
 // The command printed in a failure report must reproduce the failure.
 func TestTestCommandReproducesFailure(t *testing.T) {
-	testflags.OnlySlow(t) // it builds the standard library
+	testflags.OnlySlow(t) // builds the standard library
 	const flaky = "../../internal/tools/seeded/testdata/flaky"
 	code, out, complaint := call("test", flaky, "-run", "LockOrder", "-short", "-real-timeout", "1h", "-json")
 	require.Equal(t, exitViolation, code, complaint)

@@ -232,8 +232,8 @@ func TestTestCommandWritesNoResultsOnBadFlag(t *testing.T) {
 	}
 }
 
-// The docs cannot generate this sample with a command, because that would require a program
-// that changes between two sweeps.
+// This test generates the sample directly, because generating it with a command would require
+// a program that changes between two sweeps.
 func TestDocumentedFixProgress(t *testing.T) {
 	failure := lab.OpenFailure{Class: lab.Class{Judge: "live", Invariant: "Liveness"}, Rate: lab.RateOf(4, 100), Clean: 50, Highest: 50}
 	var printed strings.Builder

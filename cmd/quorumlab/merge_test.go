@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// sweepFile writes a results file for a sweep with the given number of seeds, of which the
-// first failed seeds report a violation. It returns the file's path.
+// sweepFile writes a results file for a sweep, and returns its path. The failed argument
+// specifies how many of the seeds report a violation.
 func sweepFile(t *testing.T, seeds, failed int) string {
 	var b strings.Builder
 	b.WriteString(`{"format":"quorumlab sweep","version":2,"scenario":"steady","protocol":"raft","flags":"","program":"a"}` + "\n")

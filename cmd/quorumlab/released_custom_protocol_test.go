@@ -51,7 +51,8 @@ func TestReleasedCustomProtocolFailure(t *testing.T) {
 	}
 }
 
-// writeOnlyWorkload has no reads and no model, so lab.Test limits the writes that probe its servers.
+// writeOnlyWorkload has no reads and no model, so lab.Test must use writes to probe the servers,
+// and it limits the number of those writes.
 var writeOnlyWorkload = lab.Workload{
 	Machine: func() rsm.StateMachine { return rsm.NewCounter() },
 	Client: func() lab.Operations {
@@ -71,5 +72,5 @@ func TestReleasedReplayLimitsProbes(t *testing.T) {
 	requireReleasedReplay(t, json.RawMessage(text), limited)
 
 	unlimited := rerun(strings.Replace(text, `"limitsProbes": true`, `"limitsProbes": false`, 1))
-	require.Greater(t, len(unlimited.History()), len(limited.History()), "the sample must depend on the field")
+	require.Greater(t, len(unlimited.History()), len(limited.History()), "the limitsProbes field must affect the saved run")
 }

@@ -109,8 +109,9 @@ func TestNamesAreKept(t *testing.T) {
 	assertListKept(t, "names.txt", lines)
 }
 
-// A replay keeps its configuration, faults and random choices, even if later swarms generate
-// different ones. The backup protocol never changes, so its runs must be identical.
+// A replay keeps its configuration, faults and random choices, even if a later release's swarm
+// would generate different values. The backup protocol never changes, so its runs must be
+// identical.
 func TestReleasedReplays(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, path := range releasedFiles(t, "*-[rs]*.json", released, release03, release04, release05, release07, release08, release09) { // *-replay.json and *-shrunk.json
@@ -312,7 +313,7 @@ func TestReleasedTracesOfAllCommands(t *testing.T) {
 
 // TestReleasedLinks opens each kind of link. A link to a built-in scenario must keep its
 // configuration and faults, which the sample file stores as a replay. A link to a swarm may
-// generate different ones.
+// generate a different configuration and different faults.
 func TestReleasedLinks(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, line := range slices.Concat(jsonLines(t, released+"/links.jsonl"), jsonLines(t, release03+"/links.jsonl"), jsonLines(t, release04+"/links.jsonl")) {

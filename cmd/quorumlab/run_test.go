@@ -310,7 +310,7 @@ func TestHandlerThatNeverReturnsIsViolation(t *testing.T) {
 	assert.Contains(t, errOut.String(), "violation: Handlers Return")
 }
 
-func TestRunWithoutOperationsHasNoGap(t *testing.T) {
+func TestRunWithoutOperationsHasNoResponseGap(t *testing.T) {
 	code, out, complaint := call("run", "sandbox/raft/1?faults=crash,start=400ms,target=S1")
 	require.Equal(t, exitOK, code, complaint)
 	assert.Contains(t, out, "longest gap     - (no operations)")

@@ -37,7 +37,7 @@ func TestDocumentedBackup(t *testing.T) {
 				}
 				return running[0].dial()
 			}
-			stopAndType := func(commands string) {
+			stopAndRun := func(commands string) {
 				for _, p := range running {
 					p.stop()
 				}
@@ -53,12 +53,12 @@ func TestDocumentedBackup(t *testing.T) {
 			client := start(peers)
 			client.declare("orders", nil)
 			client.publish("", "orders", "saved", nil)
-			stopAndType(backUp)
+			stopAndRun(backUp)
 
 			client = start(peers)
 			require.Equal(t, []string{"saved"}, client.bodies("orders"))
 			client.publish("", "orders", "later", nil)
-			stopAndType(strings.Repeat(restore, 3)) // each restore leaves another old data directory behind
+			stopAndRun(strings.Repeat(restore, 3)) // each restore leaves another old data directory behind
 			again := exec.Command("sh", "-c", backUp)
 			again.Dir = machines[0]
 			require.Error(t, again.Run(), "a second backup must not end up inside the first")

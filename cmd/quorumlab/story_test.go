@@ -46,7 +46,7 @@ func TestStoryLinksOpenInPlayer(t *testing.T) {
 		assert.NotEmpty(t, s.Players(), s.Name)
 		for _, text := range s.Runs {
 			run := open(t, text)
-			wrong := (s.Name == "stale-lease" || s.Name == "late-commit") && !strings.Contains(text, "fixed") // clients see the other bugs only as delays
+			wrong := (s.Name == "stale-lease" || s.Name == "late-commit") && !strings.Contains(text, "fixed") // in the other stories, clients observe the bug only as a delay
 			assert.Equal(t, wrong, run.Verdict == "violation", "%s: %s", text, run.Failure)
 		}
 		for _, name := range s.Steps {

@@ -59,7 +59,7 @@ func (o opened) completed(from, to time.Duration) (count int) {
 	return count
 }
 
-// mark returns the last mark of the given kind at or before the position.
+// mark returns the last event marker of the given kind at or before the position.
 func (o opened) mark(kind string) (last play.Mark) {
 	for _, m := range o.Marks {
 		if m.Kind == kind && m.Event <= o.at.Event {

@@ -70,8 +70,8 @@ func TestSlowLeaderRemovalIsNotAttributedToKnownCause(t *testing.T) {
 	}
 }
 
-// The successor encountered a longer log, because the leader had abandoned the transfer. It still won, so
-// the delay must not be attributed to the election restriction.
+// The leader abandons the transfer, so its successor encounters a longer log. The successor still wins the
+// election, so the delay must not be attributed to the election restriction.
 func TestTransferDelayIsNotBlamedOnElectionRestriction(t *testing.T) {
 	s := mustShorten(t, "steady regions=cloud leader=VA rate=50 duration=3s faults=transfer,at=1.5s,target=S5")
 	table := measuredWith(t, Study{Scenario: s, Seeds: 10, Why: true}, []Measure{LongestGap})
@@ -79,7 +79,8 @@ func TestTransferDelayIsNotBlamedOnElectionRestriction(t *testing.T) {
 	assert.NotContains(t, table.Caption(), "different regions")
 }
 
-// A control that removes something from both protocols explains nothing if it only harms the better protocol.
+// A control experiment that modifies both protocols explains nothing if it closes the gap only by making the
+// better protocol worse.
 func TestControlMustImproveWorseProtocol(t *testing.T) {
 	table := &Table{plan: &Plan{study: Study{Margin: DefaultMargin, Protocols: []lab.Protocol{lab.Raft, lab.Paxos}}}}
 	around := func(value float64) Estimate {
@@ -100,7 +101,8 @@ func TestControlMustImproveWorseProtocol(t *testing.T) {
 	}
 }
 
-// TestReplication in examples/etcdraft verifies the same table against its measurements.
+// This test compares the known causes with the table in docs/teaching/differences.md. TestReplication in
+// examples/etcdraft checks that table against measurements.
 func TestUnconfirmedCausesAreMarkedImplementationSpecific(t *testing.T) {
 	page, err := os.ReadFile("../../docs/teaching/differences.md")
 	require.NoError(t, err)

@@ -107,7 +107,8 @@ func TestUnknownCauseIsNotMistakenForKnownCause(t *testing.T) {
 	assert.Regexp(t, `^The longest .* on failure detection.* No known cause explains the difference\.`, printedExplanations(t, table)[0])
 }
 
-// The fault triggers the difference, but both protocols are subject to it, so it is not the cause.
+// The fault triggers the difference between the protocols, but it must not be reported as the cause, because
+// both protocols are subject to it.
 func TestProtocolDifferenceIsNotAttributedToFault(t *testing.T) {
 	slow := lab.Raft
 	slow.Server = func(servers []node.ID, machine func() rsm.StateMachine, s lab.Settings) node.Factory {
@@ -299,8 +300,8 @@ func TestTwoFaultsThatActTogether(t *testing.T) {
 	assert.NotContains(t, strings.Join(printedExplanations(t, table), "\n"), "mainly due to")
 }
 
-// The fault adds less than the equivalence margin here, but such an effect can be most of a
-// difference between protocols.
+// The fault's effect is smaller than the equivalence margin here. It must still be reported, because such an
+// effect can account for most of a difference between protocols.
 func TestSmallFaultEffectIsReported(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := mustShorten(t, "steady leader=S1 rate=50 duration=2s faults=disturbance,start=500ms,target=followers,loss=0.05")

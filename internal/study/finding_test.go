@@ -80,7 +80,7 @@ func TestNoisyPointDoesNotHideIncrease(t *testing.T) {
 	assert.Regexp(t, `10.5\d* with servers=1, and 21.0\d* with servers=2`, measured(t, s).Explanations()[0])
 }
 
-func TestAnswerNamesOverloadedPoint(t *testing.T) {
+func TestFindingNamesOverloadedPoint(t *testing.T) {
 	s := onOneProtocol(t, "steady servers=1 rate=100 duration=2s", Mean)
 	s.Why = true
 	for _, steady := range []string{"1ns", "2ms"} { // only the second value raises the latency before the overload
@@ -146,7 +146,7 @@ func printedExplanations(t *testing.T, table *Table) []string {
 	return paragraphs
 }
 
-func TestMissedSeedIsExcludedFromEveryProtocol(t *testing.T) {
+func TestSeedWhoseFaultMissesLeaderIsExcludedForAllProtocols(t *testing.T) {
 	s := slideStudy(t, "duration=1s")
 	s.Protocols, s.Vary, s.Measure, s.Seeds = []lab.Protocol{lab.Raft, lab.Alone}, Vary("latency", "1ms", "5ms"), []Measure{Mean}, 5
 	plan := measured(t, s).plan
@@ -172,7 +172,7 @@ func TestGrowingBacklogDoesNotMakePercentileLowerBound(t *testing.T) {
 	assert.True(t, estimate(runs, Mean, 0).AtLeast)
 }
 
-func TestAdviceAboutCPUAndSpan(t *testing.T) {
+func TestNotesSuggestCPUAndMeasureDuringSettings(t *testing.T) {
 	const crash = "faults=crash,start=500ms,end=800ms,target=follower"
 	notes := func(vary Variable, settings ...string) string {
 		s := raftThroughput(t, append(settings, "duration=1s")...)

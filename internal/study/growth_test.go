@@ -49,14 +49,14 @@ func TestOverloadDetectionInMM1Queue(t *testing.T) {
 				wrong++
 			}
 		}
-		t.Logf("%v a second: %d overloaded, %d unsettled and %d wrong of %d", arrivals, overloads, warned, wrong, studies)
+		t.Logf("%v arrivals per second: %d overloaded, %d unsettled and %d wrong of %d", arrivals, overloads, warned, wrong, studies)
 		switch {
 		case arrivals <= 14:
-			assert.Zero(t, warned+overloads, "%v a second", arrivals)
+			assert.Zero(t, warned+overloads, "%v arrivals per second", arrivals)
 		case arrivals > 20:
-			assert.Equal(t, studies, overloads, "%v a second", arrivals)
+			assert.Equal(t, studies, overloads, "%v arrivals per second", arrivals)
 		case arrivals >= 19:
-			assert.Equal(t, studies, warned+overloads, "%v a second", arrivals)
+			assert.Equal(t, studies, warned+overloads, "%v arrivals per second", arrivals)
 		}
 	}
 }

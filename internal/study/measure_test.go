@@ -352,8 +352,8 @@ func finishOrder(job *lab.Job) {
 	job.Set(strings.TrimRight(job.Text, "+"), strconv.FormatInt(int64(job.Now()), 10))
 }
 
-// threeAttempts returns a handler that succeeds at its third attempt of 200 ms, and otherwise calls
-// retry.
+// threeAttempts returns a handler that works for 200 ms per attempt. It calls retry after the first two
+// attempts, and succeeds on the third.
 func threeAttempts(retry func(*lab.Job)) func(*lab.Job) {
 	return func(job *lab.Job) {
 		job.Work(200 * ms)

@@ -143,7 +143,7 @@ func TestLossesAndDuplicatesCountHandlerEffects(t *testing.T) {
 		job.Acknowledge()
 		job.Effect("ship")
 		if job.Text == "C1-3" {
-			job.Effect("gift") // only this message has the effect, so it is not missing from the others
+			job.Effect("gift") // only this message has the effect, so it must not count as lost for the other messages
 		}
 	}
 	for call, want := range map[int]struct{ lost, doubled float64 }{1: {0, 1}, 2: {1, 0}, 3: {0, 0}} {

@@ -453,7 +453,7 @@ func TestSentenceStatesMainEffect(t *testing.T) {
 	assert.Equal(t, "The throughput is about 92.5 operations/s with PreVote off, and 100 operations/s with PreVote on; Raft and Paxos are equivalent",
 		withValues(table, 92, 93, 100, 100).Slide().Sentence)
 	assert.Contains(t, withValues(table, 698, 705, 100, 100).Sentence(), "is about 700 operations/s")
-	assert.Contains(t, withValues(table, 702, 706, 100, 100).Sentence(), "is about 704 operations/s", "700 is outside both values")
+	assert.Contains(t, withValues(table, 702, 706, 100, 100).Sentence(), "is about 704 operations/s", "700 must not be used, because it lies outside the range of the values")
 	assert.Contains(t, withValues(table, 130, 136, 100, 100).Sentence(), "is 130–136 operations/s across protocols with")
 	assert.Contains(t, withValues(table, 702, 704, 701, 701).Sentence(), "is about 703 operations/s", "rounding must not reverse the order")
 	assert.Contains(t, table.fullSetup(), "PreVote: a server first checks")
@@ -476,7 +476,7 @@ func TestSentenceMentionsPlateau(t *testing.T) {
 	assert.Contains(t, withValues(table, 10, 99, 100, 100).Sentence(), "rises to 100 operations/s with 7 servers (about the same as with 3 servers)")
 	assert.Contains(t, withValues(table, 100, 50, 0, 0).Sentence(), "(about the same as with 5 servers)")
 	assert.NotContains(t, withValues(table, 10, 100, 90, 100).Sentence(), "the same")
-	assert.NotContains(t, withValues(table, 1000, 4, 2, 1).Sentence(), "the same", "the value still halves")
+	assert.NotContains(t, withValues(table, 1000, 4, 2, 1).Sentence(), "the same", "a value that still halves is not a plateau")
 }
 
 func TestSentenceStatesThatValueIsMean(t *testing.T) {

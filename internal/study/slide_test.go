@@ -21,7 +21,7 @@ func slideStudy(t *testing.T, settings ...string) Study {
 	return Study{Scenario: s, Measure: []Measure{Percentile(50)}, Seeds: 8}
 }
 
-// A write takes four messages and a sync.
+// A write takes four message delays and one sync.
 func TestSlideWithVariedSetting(t *testing.T) {
 	s := slideStudy(t)
 	s.Vary = Vary("latency", "10ms", "1ms", "5ms")
@@ -50,8 +50,8 @@ func TestSlideWithVariedSetting(t *testing.T) {
 	assert.Equal(t, slide.Subtitle, table.Slide().Subtitle)
 }
 
-// One server responds after two messages, and Raft after four and a sync. The slowest writes also
-// wait for the sync of an earlier write.
+// A single server responds after two message delays, whereas Raft needs four message delays and a sync.
+// The slowest writes also wait for the sync of an earlier write.
 func TestSubtitleNamesSlowerProtocol(t *testing.T) {
 	for _, protocols := range [][]lab.Protocol{{lab.Raft, lab.Alone}, {lab.Alone, lab.Raft}} {
 		s := slideStudy(t, "latency=10ms")

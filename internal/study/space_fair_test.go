@@ -65,8 +65,8 @@ func generatedCases(t *testing.T) (lines []string) {
 	})
 }
 
-// Raft and Paxos are never different, unless the control experiments of the known causes remove the
-// difference.
+// Whenever a metric differs between Raft and Paxos, the control experiment for a known cause must remove
+// the difference, unless the case is listed in unexplained.
 func TestEachProtocolDifferenceHasKnownCause(t *testing.T) {
 	testflags.OnlySlow(t)
 	lines := slices.Concat(sensitiveCases, sampleOf(6, generatedCases(t)))
@@ -158,7 +158,7 @@ func withoutKnownCause(t *testing.T, s lab.Scenario, measures []Measure) (left [
 			case f.explained != nil, row.Differences[0].Verdict == Alike:
 			case seeds < maxSeeds && (f.needsSeeds || !row.differs()):
 				measures = append(measures, row.Measure)
-			case row.Measure.name == Bytes.name && bytesAgreeUnderAControl(t, s, seeds):
+			case row.Measure.name == Bytes.name && bytesAgreeUnderControl(t, s, seeds):
 			default:
 				t.Log(table.titledTable(row.Measure), table.tablesOfExperiments(row.Measure))
 				left = append(left, row.Measure.name)
@@ -168,9 +168,9 @@ func withoutKnownCause(t *testing.T, s lab.Scenario, measures []Measure) (left [
 	return left
 }
 
-// bytesAgreeUnderAControl reports whether removing a known cause, in addition to the message formats,
-// makes the traffic equivalent. The difference under test was measured without the formats too.
-func bytesAgreeUnderAControl(t *testing.T, s lab.Scenario, seeds int) bool {
+// bytesAgreeUnderControl reports whether the protocols send equivalent numbers of bytes once some known
+// cause is removed. Both protocols use the same message formats, as they did when the difference was measured.
+func bytesAgreeUnderControl(t *testing.T, s lab.Scenario, seeds int) bool {
 	return slices.ContainsFunc(commonCauses, func(c knownCause) bool {
 		rules := formats.rules | c.rules
 		both := []lab.Protocol{rules.Apply(lab.Raft), rules.Apply(lab.Paxos)}

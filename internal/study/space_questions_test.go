@@ -17,7 +17,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-// A write takes four messages, each of which crosses one of the leader's links.
+// A write takes four message delays, and each of those messages crosses one of the leader's links.
 func TestOnlySlowLeaderLinksIncreaseLatency(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, delay := range []time.Duration{ms, 10 * ms} {
@@ -114,7 +114,7 @@ func TestRetriesCauseMetastableFailure(t *testing.T) {
 	for _, rate := range rates {
 		for retries := range 2 {
 			want := min(recoveryTime(300, rate, 10, retries+1), 1000)
-			assert.InEpsilon(t, want, table.At(lab.Raft, recovery, rate, retries).Value, 0.15, "%v a second, %d retries", rate, retries)
+			assert.InEpsilon(t, want, table.At(lab.Raft, recovery, rate, retries).Value, 0.15, "%v requests per second, %d retries", rate, retries)
 		}
 	}
 }

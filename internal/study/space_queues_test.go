@@ -31,7 +31,8 @@ func erlangLoss(servers int, load float64) float64 {
 	return busy
 }
 
-// The case is from RabbitMQ's blog, "Some queuing theory": a round trip of 100 ms, and 4 ms of work.
+// This case is from the RabbitMQ blog post "Some queuing theory", which assumes a 100 ms round trip and
+// 4 ms of work per message.
 func TestThroughputByPrefetchMatchesFormulas(t *testing.T) {
 	testflags.OnlySlow(t)
 	const far = "queue-simple servers=1 latency=50ms sync=0s work-time=4ms duration=6s "

@@ -152,7 +152,8 @@ var faultExamples = map[string][]string{
 	"recovery":             {"at=1500ms,target=all,of=power;crash,start=1s,target=leader"},
 	"heal":                 {"at=1500ms,target=all;partition,start=1s,side=leader"},
 
-	// These kinds require a protocol-specific file, handlers or a playground, or have no effect.
+	// These kinds have no examples, because they require a protocol-specific file, handlers or a
+	// playground, or have no effect.
 	"stale-file":  nil,
 	"crash-point": nil,
 	"action":      nil,
@@ -183,12 +184,12 @@ func faultCases(t *testing.T) (lines []string) {
 	return lines
 }
 
-// threeServers is the start of the cases with multiple affected servers. With three servers, each
-// role selects the same servers in every seed, whereas a majority of five includes the leader only
-// sometimes. Such a mixture of outcomes widens the intervals and hides real differences.
+// threeServers is the common prefix of the cases in which a fault affects multiple servers. With three
+// servers, each role selects the same servers in every seed, whereas a majority of five includes the
+// leader only sometimes. Such a mixture of outcomes widens the intervals and hides real differences.
 const threeServers = "steady servers=3 leader=S1 rate=30 duration=2800ms faults="
 
-// serverFaults lists faults that can affect any set of servers, which replaces $target.
+// serverFaults lists faults that can affect any set of servers. $target is a placeholder for that set.
 var serverFaults = []string{
 	"crash,$span,target=$target",
 	"pause,$span,target=$target",
@@ -210,8 +211,8 @@ func faultOn(fault, target, span string) string {
 	return strings.NewReplacer("$target", target, "$span", span).Replace(fault)
 }
 
-// groupFaultCases returns each fault of serverFaults on multiple servers. The faults end both before
-// and after a leader without a quorum has stepped down.
+// groupFaultCases returns cases that apply each fault in serverFaults to multiple servers. Some of the
+// faults end before a leader without a quorum has stepped down, and others end afterwards.
 func groupFaultCases() (lines []string) {
 	for _, fault := range serverFaults {
 		for _, target := range []string{"followers", "S1+S2", "all"} {

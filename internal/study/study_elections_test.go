@@ -61,7 +61,8 @@ func TestFirstElectionTimeMatchesFormula(t *testing.T) {
 	}
 }
 
-// Without randomisation, Raft's votes split forever. That is a result, not a violation.
+// Without randomised timeouts, Raft splits its votes forever. The study must report that as a
+// measurement, not as a violation.
 func TestFixedElectionTimeoutsStallOnlyRaft(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := mustShorten(t, "steady servers=3 additions=off latency=1ms sync=1ms clients=1 duration=2s election-spread=0s")

@@ -20,7 +20,7 @@ import (
 )
 
 // poissonRuns returns runs from -2 s to 6 s in which jobs complete in batches at random times.
-// shareAt returns the fraction of the normal rate that a run has at a time in milliseconds.
+// shareAt returns a run's completion rate at a time in milliseconds, as a fraction of the normal rate.
 func poissonRuns(n int, perSecond float64, batch int, shareAt func(run int, at float64) float64) (runs []*timeline) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for run := range n {

@@ -48,7 +48,7 @@ func TestTimelineMatchesIndependentCalculation(t *testing.T) {
 		points := panel.Curves[0].Points
 		half := (points[1].X - points[0].X) / 2
 		for _, p := range points {
-			if p.X < -0.2 || p.X > 0.9 || math.IsNaN(float64(p.Y)) { // all runs cover this time
+			if p.X < -0.2 || p.X > 0.9 || math.IsNaN(float64(p.Y)) { // compare only the period that every run covers
 				continue
 			}
 			var took []float64

@@ -20,8 +20,8 @@ import (
 	"quorumlab/sim"
 )
 
-// plant describes an inefficiency to insert between a server and its environment. All fields are
-// optional.
+// plant describes a deliberate inefficiency to insert between a server and its environment. All fields
+// are optional.
 type plant struct {
 	// send and receive report whether they intercepted the message.
 	send    func(s *planted, to node.ID, m node.Message) bool
@@ -31,8 +31,8 @@ type plant struct {
 	change  func(*lab.Settings)
 }
 
-// planted wraps a server with a plant. It reports whether it is the leader, but hides the rest of
-// the server's status.
+// planted wraps a server to apply the inefficiency that a plant describes. The wrapper reports whether the
+// server is the leader, but hides the rest of its status.
 type planted struct {
 	plant
 	node.Env
@@ -100,7 +100,8 @@ func (p *planted) SetTimer(t node.Timer, after time.Duration) {
 	p.Env.SetTimer(t, after)
 }
 
-// later schedules do to run after delay. If callbacks are already waiting, it runs with them instead.
+// later schedules the callback do to run after delay. If other callbacks are already waiting, it runs
+// together with them instead.
 func (p *planted) later(delay time.Duration, do func()) {
 	if len(p.waiting) == 0 {
 		p.Env.SetTimer(plantedTimer, delay)

@@ -75,7 +75,8 @@ var everyFault = []struct{ name, settings, shows string }{
 	{"heal", "faults=crash,start=600ms,target=S1;heal,at=1s,target=S1", "Crash"},
 }
 
-// defaultScenario returns a scenario with the default clients. Even seeds have five servers.
+// defaultScenario returns a scenario with the default clients. It has five servers if the seed is even,
+// and three if the seed is odd or the scenario changes its membership.
 func defaultScenario(t *testing.T, settings string, seed uint64) lab.Scenario {
 	t.Helper()
 	s := lab.Scenario{Servers: 5 - 2*int(seed%2), Duration: 1800 * ms, SafetyOnly: true}
@@ -168,7 +169,7 @@ func TestEveryFaultKindIsListed(t *testing.T) {
 			missing = append(missing, row[1])
 		}
 	}
-	// These apply only to existing programs and to the playground.
+	// These kinds require a simulated program, a queue handler or a playground, or are only markers.
 	assert.ElementsMatch(t, []string{"crash-point", "action", "added"}, missing)
 }
 

@@ -84,7 +84,7 @@ func (c *recordingCanvas) addShape(path vg.Path, thickness float64) {
 }
 
 func (c *recordingCanvas) FillString(face font.Face, at vg.Point, text string) {
-	const ascent = 0.73 // of the letters of Liberation Sans
+	const ascent = 0.73 // letter height in Liberation Sans, as a fraction of the font size
 	size, descent := face.Font.Size, vg.Length(0.21)
 	if strings.Trim(text, "0123456789.–") == "" {
 		descent = 0

@@ -83,7 +83,7 @@ func (k *checker) checkLabel(c *sequence.Column, a *sequence.Arrow, m *observedM
 
 type wantedLabel struct {
 	name, fields, payload string
-	count                 int // of the commands in the payload
+	count                 int // number of commands in the payload
 	rejection             bool
 }
 
@@ -153,7 +153,7 @@ func (k *checker) wantLabel(body node.Message) (want wantedLabel, known bool) {
 	return want, true
 }
 
-// checkOrder checks causal order in the coordinates at which the arrows and points are drawn.
+// checkOrder checks that the positions of the arrows and points respect causal order.
 func (k *checker) checkOrder() {
 	sentOn := make(map[uint64]int)
 	latest := make(map[node.ID]int) // latest call on each lifeline of the previous slides
@@ -220,8 +220,8 @@ func (k *checker) checkQuorums() {
 	}
 }
 
-// supporters returns the servers from which a call's machine had received a matching message by that
-// call, and those among them for which no such message is drawn.
+// supporters returns the servers whose matching messages had reached a machine by the given call. It also
+// returns the subset of those servers for which no such message is drawn.
 func (k *checker) supporters(call int, drawn map[int]bool, matches func(node.Message) bool) (all, missing []node.ID) {
 	shown := make(map[node.ID]bool)
 	for i := call; i >= 0; i-- {

@@ -57,7 +57,7 @@ type historyReader struct {
 	texts, discs, outlined []seen
 
 	bars, order []seenBar
-	cells       map[string][]seen // by strip name; the text of a cell has a space between lines
+	cells       map[string][]seen // by strip name; a cell's lines are joined with spaces
 }
 
 func (r *historyReader) SetColor(c color.Color) { r.colour = c }
@@ -168,7 +168,7 @@ var (
 )
 
 func contentsOf(cell string) []string {
-	if cell == "unset" || cell == "empty" || cell == "(omitted)" { // a core is checked from the initial state
+	if cell == "unset" || cell == "empty" || cell == "(omitted)" { // a violation core is checked from the initial state
 		return nil
 	}
 	if more := moreLine.FindStringSubmatch(cell); more != nil {
@@ -214,8 +214,8 @@ func (m labelModel) apply(label string) bool {
 	return !hasResponse || mayEqual(response, want)
 }
 
-// checkOrder checks that the numbered order explains the responses and the strips, and that the
-// slide shows the given verdict.
+// checkOrder checks that executing the operations in their numbered order produces the responses and the
+// state strips, and that the slide shows the given verdict.
 func (r *historyReader) checkOrder(t *testing.T, valid bool) {
 	t.Helper()
 	title := r.texts[0].text

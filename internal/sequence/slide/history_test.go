@@ -121,7 +121,7 @@ func checkBars(t *testing.T, bars []seenBar, h lin.History, valid bool) {
 	}
 	for _, a := range bars {
 		op := operationOf(a)
-		if valid || !a.open { // a core omits the responses after the violation
+		if valid || !a.open { // a violation core omits the responses after the violation
 			require.Equal(t, op.Outcome == lin.OutcomeUnknown, a.open)
 			require.Equal(t, op.Outcome == lin.OutcomeFailed, strings.HasSuffix(a.text, "(failed)"))
 		}
@@ -335,7 +335,7 @@ func TestHistorySlideSubtitleAgreesWithStateStrip(t *testing.T) {
 	}
 }
 
-// The core contains only the read, but the slide must not suggest that the register was still unset.
+// The violation core contains only the read, but the slide must not suggest that the register was still unset.
 func TestHistorySlideOfUnwrittenValue(t *testing.T) {
 	for reason, h := range map[string]lin.History{
 		"No operation wrote that value": inTurn(lin.Write{Value: "a"}, nil, lin.Read{}, "z"),

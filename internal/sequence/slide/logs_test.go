@@ -92,7 +92,8 @@ func lectureScenario(p lab.Protocol) lab.Scenario {
 
 const healTime = 4 * time.Second
 
-// repairAfter returns a script in which S1 appends a←1 in isolation, and misses some writes.
+// repairAfter returns a script in which S1 appends a←1 while it is partitioned, and then misses the given
+// number of writes before the partition heals.
 func repairAfter(writes int) func(*lab.Script) {
 	return func(c *lab.Script) {
 		c.Put("x", "1")
@@ -109,7 +110,7 @@ func repairAfter(writes int) func(*lab.Script) {
 	}
 }
 
-// staleIndex returns the index at which logs show a←1 on S1, or zero.
+// staleIndex returns the index at which the logs show a←1 on S1, or zero if they do not show it.
 func staleIndex(logs sequence.Logs) uint64 {
 	if i := slices.IndexFunc(logs.Cells[1], func(c sequence.Cell) bool { return c.Command == "a←1" }); i >= 0 {
 		return logs.Indexes[i]

@@ -183,7 +183,7 @@ func (r *reader) compareRoles(lanes []sequence.Lane) {
 	}
 }
 
-// looksLike reports whether two roles have the same lifeline.
+// looksLike reports whether two roles are drawn with the same style of lifeline.
 func looksLike(a, b node.Role) bool {
 	return cmp.Or(a, node.FollowerRole) == cmp.Or(b, node.FollowerRole)
 }
@@ -199,7 +199,7 @@ func (s *readServer) mayHold(index int, c sequence.Cell) bool {
 	return !want.hole && agree(want.command, c.Command) && agree(want.term, strings.TrimPrefix(c.Term, sequence.UnknownTerm))
 }
 
-// readPanel applies the events between each pair of gaps in the order of their points.
+// readPanel splits a panel at its gaps, and applies each section's events in the order of their points.
 func (r *reader) readPanel(p *sequence.Panel) {
 	for _, lane := range p.Lanes {
 		if s := r.servers[lane.Machine]; s != nil {

@@ -231,7 +231,7 @@ var hostileTexts = []string{
 	"日本語 🙂 \u202eright to left",
 }
 
-// hostileScenario returns a scenario and two protocols that contain text in every user-supplied string.
+// hostileScenario returns a scenario and two protocols whose user-supplied strings all contain the given text.
 func hostileScenario(text string) (lab.Scenario, []lab.Protocol) {
 	s := crashScenario(3)
 	s.Title = text

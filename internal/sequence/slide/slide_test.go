@@ -67,7 +67,8 @@ func TestLongProtocolNamesWrap(t *testing.T) {
 	}
 }
 
-// A short failing run shows all its faults, and their wide labels need more than two slides.
+// The diagram of a short failing run tries to show every fault. Here, the fault labels are too wide to fit
+// on two slides, so the start must be omitted.
 func TestLongFailureDiagramOmitsStart(t *testing.T) {
 	s := crashScenario(3)
 	s.Expect = []lab.Expectation{lab.AnswersWithin(outage, 50*ms)}

@@ -108,7 +108,7 @@ func TestBallastRespectsTheEnvironment(t *testing.T) {
 	}
 }
 
-func TestBallastRespectsPackageDebug(t *testing.T) {
+func TestBallastRespectsRuntimeDebugSettings(t *testing.T) {
 	for name, tune := range map[string]func(){
 		"percent": func() { debug.SetGCPercent(50) },
 		"off":     func() { debug.SetGCPercent(-1) },

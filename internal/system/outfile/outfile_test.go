@@ -17,8 +17,8 @@ import (
 	"quorumlab/internal/testing/subprocess"
 )
 
-// describeFolder lists a directory's files as NAME=CONTENT, excluding the record of written files.
-func describeFolder(t *testing.T, dir string) string {
+// describeDir lists a directory's files as NAME=CONTENT, excluding the record of written files.
+func describeDir(t *testing.T, dir string) string {
 	entries, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	var files []string
@@ -66,7 +66,7 @@ func TestOutfilePreservesUserFiles(t *testing.T) {
 				require.ErrorIs(t, err, full)
 			}
 		}
-		assert.Equal(t, want, describeFolder(t, dir), steps)
+		assert.Equal(t, want, describeDir(t, dir), steps)
 	}
 }
 
@@ -78,7 +78,7 @@ func TestOutfileInParallel(t *testing.T) {
 		})
 		require.NoError(t, errors.Join(failures...))
 	}
-	assert.NotContains(t, describeFolder(t, dir), "first")
+	assert.NotContains(t, describeDir(t, dir), "first")
 }
 
 func TestOutfileLocksOutOtherProcesses(t *testing.T) {
@@ -113,7 +113,7 @@ func TestOutfileLink(t *testing.T) {
 	require.NoError(t, outfile.Link("b", "latest"))
 	require.NoError(t, outfile.Link("c", "latest"))
 	require.ErrorIs(t, outfile.Link("c", "a"), os.ErrExist)
-	assert.Equal(t, "a=a b=b c=c latest=c latest.old-1=a", describeFolder(t, "."))
+	assert.Equal(t, "a=a b=b c=c latest=c latest.old-1=a", describeDir(t, "."))
 }
 
 func TestOutfileNames(t *testing.T) {
@@ -139,6 +139,6 @@ func FuzzOutfileRecord(f *testing.F) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, outfile.RecordName), record, 0o644))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "a"), []byte("mine"), 0o644))
 		require.NoError(t, outfile.WriteFile(filepath.Join(dir, "a"), []byte("new")))
-		assert.Contains(t, describeFolder(t, dir), "a=new a.old-1=mine")
+		assert.Contains(t, describeDir(t, dir), "a=new a.old-1=mine")
 	})
 }

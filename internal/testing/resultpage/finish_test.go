@@ -135,7 +135,7 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-func TestOneLinePerTest(t *testing.T) {
+func TestResultsPathIsPrintedOncePerTest(t *testing.T) {
 	dir := t.TempDir()
 	output, _ := child(t, dir, "twice").CombinedOutput()
 	assert.Equal(t, 1, strings.Count(string(output), dir), "%s", output)
@@ -200,7 +200,7 @@ func TestParallelProcessesSurviveAKilledWriter(t *testing.T) {
 	assert.Equal(t, []string{pageName}, listFiles(root), "no process may mistake the page for the user's")
 }
 
-func TestCommandDoesNotNeedTheCache(t *testing.T) {
+func TestReplayCommandDoesNotDependOnCache(t *testing.T) {
 	path := filepath.Join(touch(t, filepath.Join(t.TempDir(), "quorumlab", "replays")), "1.json")
 	require.NoError(t, os.WriteFile(path, []byte(`{ "seed": 5 }`), 0o644))
 	page := runChild(t, t.TempDir(), "violation", "-schedule="+path)

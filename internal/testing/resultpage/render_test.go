@@ -74,7 +74,7 @@ func TestSourceLinesAppearOnce(t *testing.T) {
 	assert.Contains(t, first, "x", "different files do not overlap")
 }
 
-func TestOnlyARepeatedExpectedViolationIsCollapsed(t *testing.T) {
+func TestOnlyRepeatedExpectedViolationsAreCollapsed(t *testing.T) {
 	verdicts := []Verdict{Passed, Expected, NoVerdict, Failed}
 	for _, first := range verdicts {
 		for _, second := range verdicts {

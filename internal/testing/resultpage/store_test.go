@@ -93,7 +93,7 @@ func TestReleasedFragments(t *testing.T) {
 	}
 }
 
-func TestLatestRunsWithFailuresFirst(t *testing.T) {
+func TestPageShowsLatestRunsWithFailuresFirst(t *testing.T) {
 	root := t.TempDir()
 	add(t, root, sample(t, root+"/1", "A", Failed))
 	add(t, root, sample(t, root+"/2", "B", NoVerdict))

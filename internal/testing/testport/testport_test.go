@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Two allocators represent two test processes, and each needs more than one block.
+// The two allocators stand for two test processes, and each allocates more than one block of ports.
 func TestClosedPortsAreNotReused(t *testing.T) {
 	allocators := []*allocator{{next: firstPort}, {next: firstPort}}
 	used := make(map[string]bool)

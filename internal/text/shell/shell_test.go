@@ -35,7 +35,7 @@ func TestLineInShells(t *testing.T) {
 			if shell == "pwsh" || shell == "zsh" {
 				testflags.OnlySlow(t) // pwsh starts slowly, and zsh uses the terminal
 			}
-			if shell != "pwsh" { // pwsh receives its input line by line
+			if shell != "pwsh" { // pwsh reads its input line by line, so it cannot receive an argument that contains a newline
 				all = append(all, "line\nline")
 			}
 			quoteFor(t, false)
