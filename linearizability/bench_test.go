@@ -1,6 +1,6 @@
 package linearizability
 
-// Including certificates, the monitors take 0.2 to 0.9 seconds of CPU time per million
+// Including certificate checks, the monitors take 0.2 to 0.9 seconds of CPU time per million
 // operations and allocate 65 to 120 bytes per operation. This holds for 8 and 64 clients,
 // and for 0%, 1% and 5% unknown outcomes. The time grows as n log n between a thousand
 // and ten million operations:

@@ -24,8 +24,8 @@ type hintCase struct {
 	automaton
 	h      History
 	writes []int64
-	// isExplained is set if the writes are enough to find a linearization: every response is correct,
-	// no read changes the state, and the call times are distinct.
+	// isExplained is set if the write order is enough to find a linearization: every response is
+	// correct, no read changes the state, and the call times are distinct.
 	isExplained bool
 }
 
@@ -46,7 +46,7 @@ func newHintCase(r *rand.Rand) hintCase {
 		if hasDistinctTimes {
 			op.Call, op.Return = 100*op.Call-i, 100*op.Return+i
 		}
-		// Model.normalize trusts the declaration of a read that has no response.
+		// A read that changes the state must not time out, because Model.normalize would discard it.
 		mayTimeOut := !readsWrite || !isAutomatonRead(command)
 		takesEffect := true
 		switch choice := r.IntN(12); {
@@ -78,7 +78,7 @@ func (c hintCase) plainVerdictOf(h History) Verdict {
 	return VerdictOK
 }
 
-// hints returns the true hint, followed by corrupt hints.
+// hints returns the correct hint, followed by corrupt hints.
 func (c hintCase) hints(r *rand.Rand) [][]int64 {
 	var all []int64
 	for _, op := range c.h {
@@ -126,8 +126,8 @@ func TestHintsMatchPlainPorcupine(t *testing.T) {
 	require.Greater(t, misleading, count()/10)
 }
 
-// requireSoundHint checks the paths that Check does not take for a short history of one object. It
-// reports whether the hinted order is a linearization.
+// requireSoundHint checks the verdicts of the other code paths that use a hint, which Check skips for
+// a short history of one object. It reports whether the hinted order is a linearization.
 func requireSoundHint(t *testing.T, m Model, h History, want Verdict, about string) (isFollowed bool) {
 	inSteps, _ := m.decideInSteps(h, porcupineSteps)
 	require.Equal(t, want, inSteps, about)

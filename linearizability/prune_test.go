@@ -56,7 +56,7 @@ func (a automaton) history(r *rand.Rand, readsWrite bool) (h History) {
 		}
 		point := int64(10 + client)
 		op := done(client, point-r.Int64N(3)*r.Int64N(4), point+r.Int64N(3)*r.Int64N(4), Command{command}, response)
-		// Model.normalize trusts the declaration of a read that has no response.
+		// A read that changes the state must not time out, because Model.normalize would discard it.
 		mayTimeOut := !readsWrite || !isAutomatonRead(command)
 		if mayTimeOut && r.IntN(6) == 0 {
 			op = open(client, op.Call, op.Input)
@@ -129,7 +129,8 @@ func requireEachEnclosesOne(t *testing.T, h, rest History) {
 	}
 }
 
-// The outer read changes a state in which the inner read is never tried.
+// Pruning omits the outer read because it encloses an equal read. However, the outer read changes the
+// initial state, and the history is linearizable only if it does.
 func TestOmittedReadMayChangeAnEarlierState(t *testing.T) {
 	a := automaton{
 		"read":  {{1, "same"}, {1, "same"}, {2, "same"}},
@@ -141,7 +142,7 @@ func TestOmittedReadMayChangeAnEarlierState(t *testing.T) {
 	require.Equal(t, VerdictOK, report.Verdict)
 }
 
-// Without the rule that each case names, the search would try every subset of the 40 operations.
+// Each case names a pruning rule, without which the search would try every subset of the 40 operations.
 func TestPruningAvoidsSubsets(t *testing.T) {
 	last := Own("last write", "", func(state, command string) (string, string) {
 		switch command {

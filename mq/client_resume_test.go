@@ -13,8 +13,8 @@ import (
 	"quorumlab/sim"
 )
 
-// restartedProducer is a producer that restarts after a crash. It first replays the setup
-// commands, which store a pre-crash publish under sequence number 1.
+// restartedProducer simulates a producer that restarts after a crash. Before it starts the
+// producer, it sends setup commands that store a pre-crash publish under sequence number 1.
 type restartedProducer struct {
 	env      node.Env
 	setup    *mq.Session

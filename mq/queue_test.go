@@ -158,7 +158,7 @@ func TestDeadLetterConditions(t *testing.T) {
 		"TTL expires after a return": {mq.QueueOptions{TTL: time.Minute}, func(t *testing.T, s *service) {
 			s.receive(t, 1, "q", 1)
 			s.must(t, mq.Purge{Queue: "q"}, mq.Extend{Queue: "q", Consumer: 1, Leases: firstLeases(1, 1), Timeout: time.Hour})
-			s.wait(50 * time.Second) // until the Return, the next deadline is the lease expiry
+			s.wait(50 * time.Second) // only the lease expiry is now scheduled, so the Return must reschedule the TTL
 			s.must(t, mq.Return{Queue: "q", Consumer: 1, Leases: firstLeases(1, 1)})
 			s.wait(10 * time.Second)
 		}, nil, []string{"a"}},

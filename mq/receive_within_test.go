@@ -42,8 +42,8 @@ func TestReceiveWithin(t *testing.T) {
 	limited.rejects(t, mq.ErrUnknownQueue, mq.ReceiveWithin{Receive: mq.Receive{Queue: "none", Max: 1}})
 }
 
-// A batch builds its response in the buffer of a large command response. Later commands
-// must not overwrite that buffer.
+// A batch builds its response in the buffer that holds one command's large response. Later
+// commands must not overwrite that buffer.
 func TestBatchPreservesLargeResponse(t *testing.T) {
 	batched, plain := newQueue(t, mq.QueueOptions{}), newQueue(t, mq.QueueOptions{})
 	for _, text := range []string{"before", strings.Repeat("0123456789", 900_000), "after"} {

@@ -20,7 +20,7 @@ import (
 var settingsOf = map[string][]string{"raft": {"", "skipnoop"}, "paxos": {"", ""}}
 
 // A reachable state must never be reported as impossible when some servers or fields are omitted. The same holds
-// for the state that find assumes in their place, and for any steps that follow.
+// after find has filled in the omitted values, and after any subsequent steps.
 func TestFindAcceptsPartOfReachableState(t *testing.T) {
 	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos} {
 		for seed := range testflags.Amount(6, testflags.SlowAmount(60, 2000)) {
@@ -53,8 +53,8 @@ func TestFindAcceptsPartOfReachableState(t *testing.T) {
 	}
 }
 
-// The test gives find the disk contents from the middle of a run, without the in-flight messages. Nothing that
-// the run goes on to do may be reported as impossible.
+// The test passes find the disk contents from the middle of a run, without the in-flight messages. No outcome
+// that later occurs in the run may be reported as impossible.
 func TestFindNeverRulesOutObservedOutcomes(t *testing.T) {
 	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos} {
 		counts := make(map[string]int)

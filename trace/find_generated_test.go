@@ -156,8 +156,8 @@ func TestFindOnReachableStates(t *testing.T) {
 	}
 }
 
-// An arbitrary state must either be rejected as impossible, or be one that find can analyse. In neither case may
-// further steps cause a violation.
+// An arbitrary state must either be rejected as impossible, or be one that find can analyse. In both cases,
+// subsequent steps must not cause a violation.
 func TestFindOnArbitraryStates(t *testing.T) {
 	states, givenUp := testflags.Amount(4, testflags.SlowAmount(80, 2000)), 0
 	for seed := range states {

@@ -134,8 +134,8 @@ func TestMatchesWarnings(t *testing.T) {
 	}
 }
 
-// TestRunKeepsOldWording checks that running a script rewrites a violation only if the behaviour
-// has changed.
+// Running a script must keep the saved wording of a violation, unless a different invariant is now
+// violated.
 func TestRunKeepsOldWording(t *testing.T) {
 	const text = "cluster\n----\nok\n\nrequest server=1\n----\n  VIOLATION %s\n"
 	p := faultyProtocol(func(node.Env) {}, &node.Violation{Invariant: "Agreement", Detail: "new wording"})

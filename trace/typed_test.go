@@ -183,7 +183,7 @@ func TestSavedTraceWithOldWordingMatches(t *testing.T) {
 
 	w, _ := worldAfter(t, trace.Raft, raftLogs("term=2", "12", "12", "1")+";find leader")
 	assert.True(t, w.Matches("yes: in other words\n"))
-	assert.True(t, w.Matches("yes: S1 or S2\n  yes: S1\n  yes: S2\n  no: S3\n"), "S3 needs a late message")
+	assert.True(t, w.Matches("yes: S1 or S2\n  yes: S1\n  yes: S2\n  no: S3\n"), "a saved \"no\" must still match if S3 can win only with a late message")
 	assert.False(t, w.Matches("yes: S1\n  yes: S1\n  no: S2\n  no: S3\n"))
 	assert.False(t, w.Matches("no: no server\n"))
 	assert.False(t, w.Matches("ok\n"))

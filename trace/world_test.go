@@ -67,7 +67,7 @@ func TestOfferedCommandsSucceedAndReplay(t *testing.T) {
 	}
 }
 
-// Watch reports a deliver command one message at a time, and each part must be reproducible as a separate command.
+// Watch reports a deliver command in parts, one per message. Each part's command must reproduce the results so far.
 func TestWatchSplitsDeliveryIntoParts(t *testing.T) {
 	begin := func(watch func(trace.Part)) *trace.World {
 		w := trace.New(trace.Raft)

@@ -349,8 +349,8 @@ func TestAgreesWithAllOrders(t *testing.T) {
 	}
 }
 
-// allCommitted returns a copy of h in which every transaction with an unknown outcome has
-// committed, and returns at the end of the history.
+// allCommitted returns a copy of h in which every transaction with an unknown outcome
+// succeeds, with a return time at the end of the history.
 func allCommitted(h History) History {
 	h = slices.Clone(h)
 	for t := range h {

@@ -76,14 +76,14 @@ func TestAdviceNeedsAnExperiment(t *testing.T) {
 		result               string
 	}{
 		{"confirmed", thrice(40), thrice(20), thrice(22), 1, 0, "in 1 of 2 measurements."},
-		{"half of the gap stays", thrice(40), thrice(20), thrice(30), 0, 1, "in 1 of 2 measurements."},
-		{"the gap widens", thrice(40), thrice(20), thrice(50), 0, 1, "in 1 of 2 measurements."},
+		{"half of the difference remains", thrice(40), thrice(20), thrice(30), 0, 1, "in 1 of 2 measurements."},
+		{"the difference grows", thrice(40), thrice(20), thrice(50), 0, 1, "in 1 of 2 measurements."},
 		{"no control", thrice(40), thrice(20), nil, 0, 1, "in 1 of 2 measurements."},
 		{"the other protocol is worse", thrice(20), thrice(40), thrice(20), 0, 1, "in 1 of 2 measurements."},
 		{"a small gap", thrice(21), thrice(20), thrice(20), 0, 0, "in 2 of 2 measurements."},
 		{"one trial", []float64{40}, []float64{20}, thrice(20), 0, 0, undecided},
 		{"chance", []float64{20, 70, 30}, thrice(20), thrice(20), 0, 0, undecided},
-		{"one number is missing", nil, thrice(20), thrice(20), 0, 0, undecided},
+		{"a measurement is missing", nil, thrice(20), thrice(20), 0, 0, undecided},
 	} {
 		r := &Report{Tables: []*Table{{Aspect: a, Protocols: []string{"Raft", "Paxos"}, values: map[cell][]float64{
 			{"near", "latency", 0}: thrice(5), {"near", "latency", 1}: thrice(5),
@@ -128,7 +128,8 @@ func TestLargestDifferenceIsLabelled(t *testing.T) {
 	}, table.Sentences())
 }
 
-func TestOnlyReplicatedCausesAreUnqualified(t *testing.T) {
+// A cause must carry the caveat "in these implementations" unless other implementations reproduce its effect.
+func TestOnlyUnreproducedCausesCarryCaveat(t *testing.T) {
 	for c, qualified := range map[cause]bool{splitVotes: false, upToDateLeader: false, entriesInElections: true} {
 		a := Aspect{
 			Metrics: []Metric{{Name: "latency", Unit: "ms"}}, Cases: []string{"far"},

@@ -35,7 +35,8 @@ var naiveProtocol = lab.Protocol{
 	},
 }
 
-// entryPoints lists users' tests, with patterns for their section's text and embedded figures.
+// entryPoints lists tests that a user might write, each with patterns for the text and figures that the
+// results page must show for it.
 var entryPoints = []struct {
 	name, text, figures string
 	run                 func(t *testing.T)
@@ -114,7 +115,7 @@ var entryPoints = []struct {
 	},
 }
 
-// This test is here because only this package can import every entry point without recompiling any.
+// This test is in this package because no other can import every entry point without forcing a recompilation.
 func TestResultsOfEachEntryPoint(t *testing.T) {
 	for _, c := range entryPoints {
 		t.Run(c.name, func(t *testing.T) {

@@ -25,7 +25,7 @@ func overworked(contract mq.Contract, prefetch int) lab.Scenario {
 	return queues.Scenario(lab.Producer{Queue: "orders", Rate: 20}, consumer, consumer)
 }
 
-func TestAtMostOnceLosesThePrefetch(t *testing.T) {
+func TestAtMostOnceLosesPrefetchedMessages(t *testing.T) {
 	for name, c := range map[string]struct {
 		fault sim.Fault
 		times int

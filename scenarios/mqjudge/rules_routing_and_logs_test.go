@@ -273,7 +273,7 @@ func TestRenumberedMessageIsDuplicate(t *testing.T) {
 	assert.Empty(t, brokenRules(0, 1, 1), "without numbers")
 }
 
-// A walker is the only client of its queues, so every response must follow from its own commands.
+// A client listed in Case.Walkers has exclusive use of its queues, so its own commands determine every response.
 func TestWalkRules(t *testing.T) {
 	isWalker := func(c *Case) { c.Walkers = []int{1} }
 	one, other := mq.New(), mq.New()

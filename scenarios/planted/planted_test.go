@@ -329,7 +329,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// Bugs in shared packages are also searched for with the message queue's swarm.
+// The search for a bug in a shared package must also use the queue-swarm scenario.
 func TestScenariosDependOnPatchedFile(t *testing.T) {
 	for file, want := range map[string][]string{
 		"rsm/executor.go":             {"swarm", "queue-swarm"},

@@ -20,11 +20,11 @@ var plantInServer = flag.Bool("server", false, "plant the bugs in the server dir
 // serverTests is the package that runs the complete queue server on simulated machines.
 var serverTests = filepath.Join(root, "mq", "internal", "servertest")
 
-// triedFirst matches the line of a patch that names the runs that usually find the bug.
+// triedFirst matches the patch header that names the runs that usually find the bug.
 var triedFirst = regexp.MustCompile(`(?m)^Try first: (\S+)$`)
 
-// foundBy matches the patch header that names a package and a test. Bugs use it if the simulator cannot
-// expose them, because simulated machines do not model CPU time or memory use.
+// foundBy matches the patch header that names the package and test that find the bug. A patch uses it if
+// the simulator cannot expose the bug, because simulated machines do not model CPU time or memory use.
 var foundBy = regexp.MustCompile(`(?m)^Found by: (\S+) (\S+)$`)
 
 // requireFailure requires the named test to fail when the bug is planted.
@@ -39,15 +39,15 @@ func requireFailure(t *testing.T, b planted.Bug, folder, name string) {
 // selection contains values for QUORUMLAB_SLOW and the -run flag.
 type selection struct{ slow, run string }
 
-// TestServerBugs requires the complete server's default seeds to find each bug, in the slow tier or else
-// in the exhaustive tier. It pins no seeds, because any change to the server changes their runs.
+// TestServerBugs checks that the default seeds in package servertest find each bug, in either the slow or
+// the exhaustive tier. It pins no seeds, because any change to the server changes their runs.
 func TestServerBugs(t *testing.T) {
 	if !*plantInServer {
 		t.Skip("only with -server")
 	}
 	bugs, err := planted.ReadDir("server")
 	require.NoError(t, err)
-	// This binary only checks the runs. It builds a second binary for the machines, which contains the bug.
+	// This binary only checks the runs. It builds a second binary, with the bug, to run on the simulated machines.
 	program := filepath.Join(t.TempDir(), "servertest")
 	out, err := exec.Command("go", "test", "-c", "-vet=off", "-o", program, serverTests).CombinedOutput()
 	require.NoError(t, err, "%s", out)

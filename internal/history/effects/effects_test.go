@@ -32,14 +32,14 @@ func TestCompareKeys(t *testing.T) {
 		baseline, otherTime []int
 		want                string
 	}{
-		"same keys":                      {true, 3, []int{3, 1}, nil, "ok"},
-		"missing":                        {false, 2, []int{3, 1}, nil, "missing"},
-		"missing with a timestamp":       {true, 2, []int{3, 1}, []int{3, 1}, "missing"},
-		"extra with a timestamp":         {true, 2, []int{1, 3}, []int{1, 3}, "extra"},
-		"fewer at another time":          {true, 2, []int{3, 1}, []int{2, 1}, "ok"},
-		"more at another time":           {true, 4, []int{3, 1}, []int{4, 1}, "ok"},
-		"timing affects another message": {true, 2, []int{3, 3}, []int{3, 2}, "undecided"},
-		"timing explains too little":     {true, 1, []int{3, 3}, []int{2, 3}, "missing"},
+		"same keys":                                    {true, 3, []int{3, 1}, nil, "ok"},
+		"missing":                                      {false, 2, []int{3, 1}, nil, "missing"},
+		"missing with a timestamp":                     {true, 2, []int{3, 1}, []int{3, 1}, "missing"},
+		"extra with a timestamp":                       {true, 2, []int{1, 3}, []int{1, 3}, "extra"},
+		"fewer keys at another time":                   {true, 2, []int{3, 1}, []int{2, 1}, "ok"},
+		"more keys at another time":                    {true, 4, []int{3, 1}, []int{4, 1}, "ok"},
+		"timing affects another message":               {true, 2, []int{3, 3}, []int{3, 2}, "undecided"},
+		"timing explains only one of two missing keys": {true, 1, []int{3, 3}, []int{2, 3}, "missing"},
 	} {
 		j := withKeys(c.readsTime, true, c.got)
 		j.CompareKeys(withKeys(c.readsTime, false, c.baseline...), func() []Journal {

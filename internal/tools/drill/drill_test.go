@@ -115,8 +115,8 @@ func TestPowerFailsRightAfterConfirmation(t *testing.T) {
 	}
 }
 
-// The drill must wait at least minRedeliveryPatience for a message that it returned to the broker,
-// even if the description specifies less patience.
+// The drill must wait at least minRedeliveryPatience for the redelivery of an unacknowledged message,
+// even if the description's patience setting is shorter.
 func TestRedeliveryPatience(t *testing.T) {
 	testflags.OnlySlow(t)
 	run := func(bug string) *Result {

@@ -66,8 +66,8 @@ func runFileCommand(words []string) {
 	}
 }
 
-// scriptMachine returns a machine that runs script on the files in unchanged, and the directory that backs
-// its disk.
+// scriptMachine returns a machine that runs script, and the directory that backs its disk. The disk
+// initially contains the files that the unchanged constant lists.
 func scriptMachine(t *testing.T, isolation machine.Isolation, script string) (m *machine.Machine, dir string) {
 	command := []string{must(os.Executable()), "script", script}
 	m, err := machine.New(machine.Config{Root: t.TempDir(), Name: "S1", KeepFiles: true, Isolation: isolation, Forgetful: true, Command: command})

@@ -62,7 +62,7 @@ func (s script) end(t *testing.T, records ...string) string {
 	return strings.Join(s.result.Sentences, "\n")
 }
 
-func TestLossIsNotBlamedOnFaultThatRecordSurvived(t *testing.T) {
+func TestLossIsNotBlamedOnHarmlessEarlierFault(t *testing.T) {
 	s := newScript("kafka")
 	a := s.publish(0)
 	s.read(a, 0)

@@ -76,7 +76,7 @@ func TestHunterCrashMidOutput(t *testing.T) {
 	assert.ErrorContains(t, err, "deep: the build with the bug crashed: it exited")
 }
 
-// The output must show the progress of shrinking, while retaining the catch that was already saved to a file.
+// The output must show the progress of shrinking without discarding the failure that was already found and saved.
 func TestShrinkingProgress(t *testing.T) {
 	var o output
 	found := Catch{Caught: true, Faults: 56, FaultsAll: 56}
@@ -85,7 +85,7 @@ func TestShrinkingProgress(t *testing.T) {
 	assert.Equal(t, found, o.line().Catch)
 }
 
-// An interrupted hunt must return the results so far.
+// An interrupted search must return the results so far.
 func TestInterruptedHunt(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
@@ -97,7 +97,7 @@ func TestInterruptedHunt(t *testing.T) {
 	assert.Empty(t, report.Bugs)
 }
 
-// faultyControl is an environment variable. If it is set, the control fails seeds 1 and 2.
+// faultyControl names an environment variable that makes the control process fail seeds 1 and 2.
 const faultyControl = "QUORUMLAB_TEST_FAULTY_CONTROL"
 
 // TestMain lets the test binary act as the control process, which replays runs without the bug, or as a
@@ -124,7 +124,7 @@ func serveFaultyControl() {
 	}
 }
 
-// Every seed fails with this bug, but the first two also fail without it, so the hunt must report seed 3.
+// Every seed fails with this bug, but the first two also fail without it, so the search must report seed 3.
 func TestSeedMustPassWithoutBug(t *testing.T) {
 	testflags.OnlySlow(t) // builds the hunter
 	t.Setenv(faultyControl, "1")
@@ -155,7 +155,7 @@ func init() {
 	assert.Contains(t, row.Violation, "planted")
 }
 
-// The hunter is rebuilt for every bug, so it must not import the embedded source or the plotting packages.
+// The hunter binary is rebuilt for every bug, so it must not import the embedded source or the plotting packages.
 func TestHunterAvoidsLargeDependencies(t *testing.T) {
 	testflags.OnlySlow(t)
 	out, err := exec.Command("go", "list", "-deps", "../hunter").Output()

@@ -32,7 +32,7 @@ func twice(n *fakeNode, request object) object {
 
 func rejecting(code int) behaviour { return func(*fakeNode, object) object { return failure(code) } }
 
-// failingAfterApplying applies a request, but replies after a delay that the request failed.
+// failingAfterApplying applies a request, and then replies with an error after the given delay.
 func failingAfterApplying(after time.Duration) behaviour {
 	return func(n *fakeNode, request object) object {
 		correct(n, request)
@@ -187,7 +187,7 @@ func editingPolls(edit func(records [][]any) [][]any) behaviour {
 	})
 }
 
-// shiftingPolls adds by to every requested poll offset except 0.
+// shiftingPolls shifts every requested poll offset except 0 by the given amount.
 func shiftingPolls(by float64) behaviour {
 	return func(n *fakeNode, request object) object {
 		offsets, _ := request["offsets"].(object)

@@ -11,7 +11,7 @@ import (
 )
 
 // A shard must be resumable after a full disk cuts a write short in the middle of a line.
-func TestPartSurvivesFullDisk(t *testing.T) {
+func TestShardSurvivesFullDisk(t *testing.T) {
 	if !subprocess.IsChild() { // the file size limit applies to the whole process
 		child := subprocess.Test{}
 		out, err := child.Run(t)
