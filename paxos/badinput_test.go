@@ -19,6 +19,20 @@ func bootInCluster(t testing.TB, cluster string, disk fakedisk.Disk) *fixture {
 	return l
 }
 
+// contents returns the contents of every file on a disk, keyed by file name.
+func contents(t *testing.T, d *fakedisk.Disk) map[string]string {
+	t.Helper()
+	all := make(map[string]string)
+	names, err := d.List()
+	require.NoError(t, err)
+	for _, name := range names {
+		content, err := d.Read(name)
+		require.NoError(t, err)
+		all[name] = string(content)
+	}
+	return all
+}
+
 // A server that starts on another cluster's disk exits without modifying the disk, whether or not
 // the disk is corrupt.
 func TestServerExitsOnForeignDisk(t *testing.T) {
@@ -30,16 +44,14 @@ func TestServerExitsOnForeignDisk(t *testing.T) {
 		if harm {
 			north.disk.Damage(logName+".000001", 50)
 		}
-		before, err := north.disk.List()
-		require.NoError(t, err)
+		before := contents(t, &north.disk)
 		for _, name := range []string{"south", ""} {
+			foreign := bootInCluster(t, name, north.disk)
 			var wrong *ClusterError
-			require.ErrorAs(t, bootInCluster(t, name, north.disk).exited, &wrong)
+			require.ErrorAs(t, foreign.exited, &wrong)
 			require.Equal(t, ClusterError{What: "the disk", Server: name, Other: "north"}, *wrong)
+			require.Equal(t, before, contents(t, &foreign.disk), "the server must not modify the disk")
 		}
-		after, err := north.disk.List()
-		require.NoError(t, err)
-		require.Equal(t, before, after, "the server must not create a new log file")
 		north.restart()
 		require.NoError(t, north.exited)
 		require.Equal(t, harm, north.server.Damaged())

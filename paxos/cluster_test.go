@@ -269,6 +269,7 @@ func TestDisksWriteInParallel(t *testing.T) {
 	require.NoError(t, c.Run(seconds))
 	k := c.addClient(0, 10, c.Leader())
 	require.NoError(t, c.Run(2*seconds))
+	require.Len(t, k.latencies, 10)
 	for _, latency := range k.latencies {
 		require.Equal(t, 4*oneWay+3*ms, latency)
 	}

@@ -119,22 +119,27 @@ func TestCatchUpSendsOnlyChosenValues(t *testing.T) {
 }
 
 func TestLargeCatchUpIsSplitIntoBatches(t *testing.T) {
-	ahead, behind := boot(t, 2, 3), boot(t, 1, 3)
-	all := make([]rsm.Request, 2*batchRequests+10)
-	for i := range all {
-		all[i] = request(rsm.ClientID(i + 1))
+	lastSent := func(l *fixture) node.Message { return l.outbox[len(l.outbox)-1].message }
+	for fastRetransmit, limit := range map[bool]int{false: batchRequests, true: catchUpRequests} {
+		ahead, behind := boot(t, 2, 3), boot(t, 1, 3)
+		ahead.server.config.FastRetransmit = fastRetransmit
+		all := make([]rsm.Request, 2*limit+10)
+		for i := range all {
+			all[i] = request(rsm.ClientID(i + 1))
+		}
+		ahead.receive(3, Accept{b(1, 3), 1, all, Slot(len(all)), 0, 0})
+		behind.receive(2, Known{Chosen: Slot(len(all))})
+		for _, want := range []int{limit, limit, 10} {
+			ahead.receive(1, lastSent(behind).(CatchUpRequest))
+			response := lastSent(ahead).(CatchUp)
+			require.Equal(t, want, len(response.Requests), "FastRetransmit=%v", fastRetransmit)
+			behind.receive(2, response)
+		}
+		require.EqualValues(t, len(all), behind.server.Chosen())
+		_, one := behind.server.Applied()
+		_, other := ahead.server.Applied()
+		require.Equal(t, other, one)
 	}
-	ahead.receive(3, Accept{b(1, 3), 1, all, Slot(len(all)), 0, 0})
-	var parts int
-	for behind.server.Chosen() < ahead.server.Chosen() {
-		first := behind.server.Chosen() + 1
-		behind.receive(2, CatchUp{first, ahead.server.slots.requests(first, ahead.server.chosen), ahead.server.chosen})
-		parts++
-	}
-	require.Equal(t, 3, parts)
-	_, one := behind.server.Applied()
-	_, other := ahead.server.Applied()
-	require.Equal(t, other, one)
 }
 
 func TestLeaderIgnoresCatchUp(t *testing.T) {

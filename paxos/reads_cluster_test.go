@@ -133,8 +133,8 @@ func TestLeaseReadsRequireBoundedClockDrift(t *testing.T) {
 	require.Zero(t, staleReads(t, paxos.ReadQuorum, 1.5, -0.9), "quorum reads must not depend on clocks")
 }
 
-// A new leader must not serve reads before its inherited values are chosen, because clients may
-// already have observed those values.
+// After the leader crashes, its successor serves reads, and each read reflects every write that
+// was acknowledged before the read started.
 func TestNoStaleReadsAfterLeaderCrash(t *testing.T) {
 	for _, mode := range []paxos.ReadMode{paxos.ReadQuorum, paxos.ReadLease} {
 		for seed := range uint64(20) {
@@ -146,9 +146,12 @@ func TestNoStaleReadsAfterLeaderCrash(t *testing.T) {
 			c.Crash(c.Leader())
 			readers := []*reader{c.addReader(0, 1), c.addReader(0, 2), c.addReader(0, 3)}
 			require.NoError(t, c.Run(seconds))
+			completed := 0
 			for _, k := range readers {
 				require.Zero(t, k.stale, "seed %d", seed)
+				completed += len(k.values)
 			}
+			require.Positive(t, completed, "seed %d: the new leader must serve reads", seed)
 		}
 	}
 }

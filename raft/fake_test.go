@@ -71,12 +71,11 @@ func (r *recorder) Restore(snapshot []byte) error {
 // fixture is a server with its environment.
 type fixture struct {
 	*Server
-	t           *testing.T
-	env         *fakeEnv
-	machine     *recorder
-	config      Config
-	checker     *Invariants // if set, checks the server after each event; used in multi-server tests
-	onViolation func(error) // receives violations; if nil, a violation fails the test
+	t       *testing.T
+	env     *fakeEnv
+	machine *recorder
+	config  Config
+	checker *Invariants // if set, checks the server after each event; used in multi-server tests
 }
 
 // servers returns the IDs 1 to n.
@@ -172,12 +171,7 @@ func (f *fixture) checkInvariants() {
 	if f.checker == nil || f.env.exit != nil {
 		return
 	}
-	err := f.checker.Check(f.env.id, f.Server)
-	if err != nil && f.onViolation != nil {
-		f.onViolation(err)
-		return
-	}
-	require.NoError(f.t, err)
+	require.NoError(f.t, f.checker.Check(f.env.id, f.Server))
 }
 
 // receive delivers a message without completing a sync.

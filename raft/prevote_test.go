@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -165,14 +166,15 @@ func TestCandidateTimeouts(t *testing.T) {
 		{"both", 23 * ms, 46 * ms, true, [4][2]time.Duration{{23 * ms, 46 * ms}, {46 * ms, 92 * ms}, {92 * ms, 184 * ms}, {184 * ms, 368 * ms}}},
 	}
 	for _, test := range tests {
-		for range 50 {
+		for seed := range uint64(50) {
 			config := paperConfig(3)
 			config.CandidateTimeoutMin, config.CandidateTimeoutMax, config.CandidateBackoff = test.shortest, test.longest, test.backoff
 			f := bootConfig(t, 1, config)
+			f.env.random = rand.New(rand.NewPCG(seed, 0))
 			for _, want := range test.want {
 				f.expire(ElectionTimer)
-				require.GreaterOrEqual(t, f.env.timers[ElectionTimer], want[0], test.name)
-				require.LessOrEqual(t, f.env.timers[ElectionTimer], want[1], test.name)
+				require.GreaterOrEqual(t, f.env.timers[ElectionTimer], want[0], "%s, seed %d", test.name, seed)
+				require.LessOrEqual(t, f.env.timers[ElectionTimer], want[1], "%s, seed %d", test.name, seed)
 			}
 			for range 100 {
 				f.expire(ElectionTimer)

@@ -140,7 +140,7 @@ func TestLearnerCountsAcceptancesPerNumber(t *testing.T) {
 	require.Equal(t, Value("red"), l.Learned())
 }
 
-// After a restart, an acceptor remembers its promise and accepted value, and a proposer does not
+// After a crash, an acceptor remembers its promise and accepted value, and a proposer does not
 // reuse a proposal number.
 func TestStateSurvivesRestart(t *testing.T) {
 	s := newWorld(t)
@@ -151,6 +151,7 @@ func TestStateSurvivesRestart(t *testing.T) {
 	s.deliver(p2, acceptors)
 	for id := node.ID(1); id <= 5; id++ {
 		before := s.machines[id].handler
+		s.machines[id].disk.Crash()
 		s.start(id)
 		if id >= 3 {
 			require.Equal(t, state(before), state(s.machines[id].handler))
