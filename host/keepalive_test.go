@@ -138,7 +138,7 @@ func TestConnectionThatNeverResponds(t *testing.T) {
 		open           bool
 	}{
 		{name: "unknown peer", open: true},
-		{name: "unknown peer that should greet", greeting: "text"},
+		{name: "unknown peer when a greeting is expected", greeting: "text"},
 		{name: "current peer", earlier: keepAlive{}},
 		{name: "older peer without a greeting", greeting: "text", earlier: hello{}, open: true},
 	} {

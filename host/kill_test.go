@@ -88,8 +88,8 @@ func spawn(t *testing.T, c settings) *child {
 	return p
 }
 
-// TestClusterSurvivesSIGKILL kills each server process in turn with SIGKILL while clients are sending requests,
-// and restarts it from its data directory.
+// TestClusterSurvivesSIGKILL kills each server process in turn while clients are sending
+// requests, and restarts it from its data directory.
 func TestClusterSurvivesSIGKILL(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name := range protocols {

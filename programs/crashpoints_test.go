@@ -48,8 +48,8 @@ func TestUninjectedCrashesDoNotPass(t *testing.T) {
 	assert.Contains(t, failing(t, "TestNegativeDuration"), "Duration is -1ns")
 }
 
-// A program must stay available after permanently losing a server only if it has already been
-// seen to work without that server.
+// After a server is permanently lost, the liveness check applies only if the program has already
+// been seen to work without that server.
 func TestLivenessAfterPermanentServerLoss(t *testing.T) {
 	check := func(t *testing.T, flags ...string) {
 		assert.Contains(t, failing(t, "TestNeedsAllToStart", flags...), "had been working without the failed ones")

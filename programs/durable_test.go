@@ -243,7 +243,7 @@ func TestRewriteAfterFailedSyncIsDurable(t *testing.T) {
 	})
 }
 
-// TestModificationTimesAndErrorCodes checks behaviour that TestLikeLinux cannot compare, such as modification times.
+// This test covers behaviour that TestLikeLinux cannot compare with a real machine.
 func TestModificationTimesAndErrorCodes(t *testing.T) {
 	full := sim.Schedule{sim.FullDisk{Span: sim.Between(2*time.Second, 3*time.Second), Target: "S1"}}
 	inMachine(t, programs.Cluster{}, time.Second, full, func(*programs.Machine) error {

@@ -34,8 +34,8 @@ func cause(err error) error {
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
-// fileCalls makes random file system calls in a directory, and returns their results. No path
-// reaches above the directory's parent.
+// fileCalls makes random file system calls in a directory, and returns their results. All paths
+// stay within the directory's parent.
 func fileCalls(r *rand.Rand, folder string, syncs bool) (results []string) {
 	note := func(call string, values ...any) {
 		for i, v := range values {

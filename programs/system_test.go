@@ -73,8 +73,8 @@ func TestProgramCanSignalItself(t *testing.T) {
 	}))
 }
 
-// Clocks must start at the configured date and never return the same time twice. The test also
-// prints memory addresses, which must not make the two runs of seed 1 differ.
+// Clocks must start at the configured date and never return the same time twice. The program also
+// prints memory addresses, which must not cause the determinism check to fail.
 func TestClocks(t *testing.T) {
 	slow(t)
 	date, seen := time.Date(2031, 5, 6, 7, 8, 9, 0, time.UTC), make(map[int64]bool)

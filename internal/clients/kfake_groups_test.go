@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// member is a member of a walk's consumer group. Each member needs a separate connection,
-// because JoinGroup blocks.
+// member is a client in the consumer group that a walk uses. Each member needs a separate
+// connection, because JoinGroup blocks.
 type member struct {
 	*connection
 	name, id   string

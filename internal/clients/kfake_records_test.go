@@ -18,7 +18,7 @@ type producer struct {
 	previous    int16 // the previous epoch, since brokers may skip epochs
 	sequences   [3]int32
 
-	written, pending [3]bool // partitions with records and with offsets in the open transaction
+	written, pending [3]bool // per partition, whether the open transaction has written records or committed offsets
 	ongoing          bool
 	last             *kmsg.EndTxnRequest // the last successful EndTxn since InitProducerId
 }
@@ -27,8 +27,8 @@ func (p *producer) end(last *kmsg.EndTxnRequest) {
 	p.written, p.pending, p.ongoing, p.last = [3]bool{}, [3]bool{}, false, last
 }
 
-// mayFail reports whether the walk may send an invalid write to the partition. It may if the
-// rejected write could not add the partition to a transaction.
+// mayFail reports whether the walk may send an invalid write to the partition. This is allowed
+// only if the write cannot add the partition to a transaction (see TestLikeKfake).
 func (p *producer) mayFail(partition int32) bool { return p.transaction == nil || p.written[partition] }
 
 type sentBatch struct {

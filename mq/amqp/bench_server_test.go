@@ -26,8 +26,8 @@ func BenchmarkServer(b *testing.B) {
 		require.NoError(b, err)
 		return ch
 	}
-	// publish sends b.N messages, and limits the number that are unconfirmed or, if receive is
-	// set, not yet received.
+	// publish sends b.N messages, with a limit on the number outstanding. A message is
+	// outstanding until it is confirmed or, if receive is set, until it is received.
 	publish := func(b *testing.B, outstanding int, receive bool) {
 		ch := channel(b)
 		q, err := ch.QueueDeclare("benchmark", true, false, false, false, client.Table{"x-queue-type": "quorum"})

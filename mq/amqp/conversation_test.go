@@ -99,8 +99,8 @@ func newConversation(t *testing.T, others *clients) *conversation {
 	return c
 }
 
-// listed returns the response to expect from the server under test, for a known difference
-// that is listed in docs/server/amqp.md or doc.go.
+// listed returns ours or rabbitMQ, depending on the server under test. Scripts use it for the
+// known differences that are listed in docs/server/amqp.md or doc.go.
 func (c *conversation) listed(ours, rabbitMQ string) string {
 	if c.withRabbitMQ {
 		return rabbitMQ

@@ -117,8 +117,8 @@ func TestPartitionedServerBlocksThenClosesClients(t *testing.T) {
 	})
 }
 
-// A channel's prefetch limit holds even if one batch contains messages for multiple channels,
-// and the channel receives another message after each acknowledgement.
+// A channel's prefetch limit holds even if one batch contains messages for multiple channels.
+// Each acknowledgement releases exactly one more message.
 func TestChannelPrefetchLimitHoldsAcrossBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &link{Queue: broker.NewMemory()}

@@ -73,7 +73,7 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// A matcher that backtracked over every way to match the words would never finish this test.
+// A backtracking matcher would take exponential time on this pattern.
 func TestWorstCaseTopicPatternTerminates(t *testing.T) {
 	ch := open(t, dial(t, serve(t)))
 	declare(t, ch, "q", nil)

@@ -28,8 +28,7 @@ func (q removableQueue) Do(c mq.Command, done func([]byte, error)) {
 	q.Memory.Do(c, done)
 }
 
-// TestRemovedServerRejectsClients checks that a client with a pending request is told that the server was
-// removed, and that new clients are rejected.
+// A removed server reports its removal to a client with a pending request, and rejects new clients.
 func TestRemovedServerRejectsClients(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -89,7 +89,7 @@ func newSequence(seed uint64, prefix string, run func(*step) []response, observe
 	}
 	s.exchanges = []string{prefix + "x", prefix + "y"}
 	s.channels = []*channelState{{client: "A", number: 1}, {client: "A", number: 2}, {client: "B", number: 1}}
-	if s.quorum { // closing a connection would count redeliveries between its two channels
+	if s.quorum { // use one channel per connection, or closing it could redeliver to its other channel and raise the delivery count
 		s.channels = slices.Delete(s.channels, 1, 2)
 	}
 	for _, ch := range s.channels {
@@ -211,7 +211,7 @@ func (s *sequence) send(method string, values ...any) {
 	s.next.notes = append(s.next.notes, note)
 }
 
-// await appends a harmless method that has a response, to follow a method that has none.
+// await appends a harmless synchronous method, so that an asynchronous step also ends with a response.
 func (s *sequence) await() {
 	s.next.frames = append(s.next.frames, methodFrame(s.ch.number, "channel.flow", bits{true})...)
 }
@@ -444,8 +444,9 @@ func (s *sequence) sendMessage(exchange, key string, headers fields) {
 
 func (s *sequence) get() { s.getFrom(s.queue(rejectingQueue)) }
 
-// taken reports whether queue is a quorum queue with a consumer or an unsettled message. This
-// avoids a known difference in the order of multiple requeued messages.
+// taken reports whether queue is a quorum queue with a consumer or an unsettled message. The
+// sequence takes no more messages from such a queue, because RabbitMQ would requeue multiple
+// messages in a different order.
 func (s *sequence) taken(queue string) bool {
 	return isQuorum(queue) && slices.ContainsFunc(s.channels, func(ch *channelState) bool {
 		return ch.consumed == queue && len(ch.consumers) > 0 ||

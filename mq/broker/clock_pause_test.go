@@ -40,8 +40,8 @@ func (c *threeClocks) advance(d time.Duration, servers ...node.ID) {
 	}
 }
 
-// step handles each server in order: it applies a command for server 1, and delivers a clock
-// reading from any other server.
+// step performs one action for each of the given servers, in order. Server 1 applies a command,
+// and any other server sends its clock reading to server 1.
 func (c *threeClocks) step(servers ...node.ID) {
 	for _, id := range servers {
 		if id == 1 {

@@ -21,8 +21,8 @@ func TestTimePassesWhileDown(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range broker.Protocols() {
 		c := newCluster(t, protocol, false)
-		// away stops the servers, and edits their clock files as if two hours had passed.
-		away := func(ids ...node.ID) {
+		// stopForTwoHours stops the servers, and edits their clock files as if two hours had passed.
+		stopForTwoHours := func(ids ...node.ID) {
 			for _, id := range ids {
 				require.Eventually(t, func() bool {
 					c.do(id, mq.DescribeProducer{})
@@ -49,7 +49,7 @@ func TestTimePassesWhileDown(t *testing.T) {
 		c.do(1, mq.Publish{Key: "q", TTL: time.Hour, Messages: [][]byte{{1}}})
 		c.do(1, mq.Publish{Key: "q", TTL: 3 * time.Hour, Messages: [][]byte{{2}}})
 
-		away(1)
+		stopForTwoHours(1)
 		require.Equal(t, uint64(2), ready(2)) // also ensures that another server becomes leader
 		start(1)
 		require.Equal(t, uint64(2), ready(1))
@@ -58,7 +58,7 @@ func TestTimePassesWhileDown(t *testing.T) {
 			c.do(1, mq.DescribeProducer{})
 			return time.Since(c.clockFile(1)) < time.Hour
 		}, time.Minute, 10*time.Millisecond)
-		away(1, 2, 3)
+		stopForTwoHours(1, 2, 3)
 		start(1, 2)
 		require.Equal(t, uint64(1), ready(1))
 		require.True(t, c.servers[1].Upgraded(), "the upgrade level must be known while the third server is down")

@@ -39,7 +39,7 @@ func TestSingleServerRejectsForeignFiles(t *testing.T) {
 func TestServerStartsAfterMissingFileIsRestored(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
-	for range 2 { // two starts, so that no other file has the first segment's incarnation
+	for range 2 { // start twice, so that the first segment is the only file labelled with the first incarnation
 		s := startAlone(t, "raft", dir)
 		awaitHistory(t, s)
 		responded := make(chan error)

@@ -12,7 +12,8 @@ import (
 	"quorumlab/node"
 )
 
-// lingering is a member with no leader. The test controls its responses and its linger timer.
+// lingering is a member that is connected to no leader, so that the test controls when its batches
+// complete and when its linger timer fires.
 type lingering struct {
 	node.Env
 	*member
@@ -23,7 +24,7 @@ type lingering struct {
 func newLingering(t *testing.T) *lingering {
 	l := &lingering{t: t}
 	l.member = &member{env: l, outbox: new(outbox), protocol: suspended{}, machine: &timedMachine{Machine: mq.New(), env: l}, log: slog.New(slog.DiscardHandler)}
-	l.damaged = l.Damaged() // a change to this field would require a disk and a network
+	l.damaged = l.Damaged() // skip logCorruption, which needs a disk and a network
 	l.outbox.init()
 	return l
 }
@@ -107,7 +108,7 @@ func TestRepeatedNextDoesNotRestartLingerTimer(t *testing.T) {
 	l := newLingering(t)
 	l.stream(fullBatch)
 	l.add(1)
-	l.next() // the call that Do posts may run late
+	l.next() // simulates a delayed call to next, as posted by Server.Do
 	require.Equal(t, 1, l.ticks)
 }
 

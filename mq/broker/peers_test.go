@@ -9,8 +9,8 @@ import (
 	"quorumlab/node"
 )
 
-// Advice to the operator may mention a cluster's --peers value only if the cluster was created
-// with one, and that value includes the server.
+// Error messages may suggest a cluster's --peers value only if the cluster was created with that
+// flag and the value includes this server.
 func TestGreetingIdentifiesFoundingMembers(t *testing.T) {
 	three := greeting{Cluster: "1=a:1,2=b:1,13=c:1", Release: upgrade.Current}
 	single := greeting{Cluster: "LZFRM7URMEPZ", Release: upgrade.Current, Empty: true}

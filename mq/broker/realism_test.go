@@ -197,7 +197,7 @@ func (e *echo) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// measureNetwork returns half the median round-trip time between two package host machines.
+// measureNetwork returns half the median round-trip time between two host.Server instances.
 func measureNetwork(b *testing.B) time.Duration {
 	l, err := host.Listen("")
 	require.NoError(b, err)

@@ -85,7 +85,7 @@ func TestTransactions(t *testing.T) {
 			}
 			_, epoch, err := p.ProducerID(testContext(t))
 			require.NoError(t, err)
-			assert.Equal(t, name == "current", epoch == 3, "only KIP-890 must bump the epoch with each transaction")
+			assert.Equal(t, name == "current", epoch == 3, "the epoch must be bumped with each transaction if and only if KIP-890 is in use")
 
 			require.NoError(t, p.BeginTransaction())
 			produce(t, p, "zombie")

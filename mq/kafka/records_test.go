@@ -51,7 +51,7 @@ func TestMissingMaxTimestampIsFilledIn(t *testing.T) {
 	address := start(t)
 	c := connect(t, address)
 	createTopic(t, c, "t", 1)
-	c.AddConsumeTopics("t") // any earlier, and the client could cache the topic as missing
+	c.AddConsumeTopics("t") // only after creating the topic, or the client could cache it as missing
 	b := oneRecord()
 	b.SetMaxTimestamp(-1)
 	require.Zero(t, dial(t, address).produce(b).ErrorCode)

@@ -172,7 +172,7 @@ func TestRestartDiscardsNonDurableState(t *testing.T) {
 			}
 		}
 		synctest.Wait()
-		for range 2 { // unacknowledged messages follow the same rules
+		for range 2 { // the restart must treat unacknowledged messages like ready ones
 			_, ok, err := ch.Get("classic", false)
 			require.True(t, ok, err)
 		}

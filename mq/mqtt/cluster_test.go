@@ -58,7 +58,7 @@ type server struct {
 	cut      bool
 	held     []func()              // commands held back while the link is cut
 	fails    func(mq.Command) bool // if not nil, selects the commands that fail
-	crashIn  int                   // if positive, the server crashes at this many commands from now
+	crashIn  int                   // if positive, counts down with each command, and the server crashes at zero
 	previous bool                  // whether the cluster includes servers from the previous release
 	bytes    int                   // total size of all commands so far
 	blocked  chan struct{}         // non-nil while publishers are blocked

@@ -204,7 +204,7 @@ func summary(seen []packet, overlaps bool) (own, shared []string) {
 			m.identifiers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.identifiers, p.identifiers))))
 		case p.kind == publish:
 			messages = append(messages, p)
-		case p.kind == pubrec && p.codes == "\x10": // Mosquitto looks for subscribers later
+		case p.kind == pubrec && p.codes == "\x10": // Mosquitto doesn't report "No matching subscribers" in a PUBREC
 			own = append(own, "PUBREC")
 		case p.kind == pubcomp && p.codes == "\x92": // Mosquitto doesn't report an unknown identifier
 			own = append(own, "PUBCOMP")

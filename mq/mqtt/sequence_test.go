@@ -30,10 +30,10 @@ type clientModel struct {
 	v3       bool
 	overlaps bool // more than one of its filters may match a topic
 	flags    byte // No Local and Retain As Published; fixed, because Mosquitto never updates them
-	begun    int  // number of QoS 2 exchanges started by release
+	begun    int  // number of QoS 2 exchanges that sequence.release has started
 	window   int  // its Receive Maximum, or zero
 
-	online, keeps bool // keeps: the session outlives the connection
+	online, keeps bool // keeps is set if the session outlives the connection
 	delays        bool // its will has a delay, so Mosquitto would drop the will on a Clean Start
 	limited       bool // the current connection has a Receive Maximum
 	will          bool

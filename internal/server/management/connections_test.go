@@ -31,8 +31,8 @@ func serveWithAMQP(t *testing.T, b *budget.Budget) (api, string) {
 	return serveWithin(t, b, &management.Server{Queue: q, Connections: s.Connections}), "amqp://guest:guest@" + l.Addr().String() + "/"
 }
 
-// awaitSingle polls the list at path until it has exactly one element and that element's field is 1.
-// Polling is necessary because RabbitMQ updates its statistics asynchronously.
+// awaitSingle polls the list at path until it contains exactly one element, in which the named
+// field equals 1. Polling is necessary because RabbitMQ updates its statistics asynchronously.
 func (a api) awaitSingle(t *testing.T, path, field string) map[string]any {
 	var list []map[string]any
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(200 * time.Millisecond) {

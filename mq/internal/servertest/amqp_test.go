@@ -143,9 +143,9 @@ func (c *clients) consumeAMQP(v clientStep, s *sink) error {
 			d.Reject(false)
 		}
 	}
-	// Acknowledgements have no response, but the server stores them before it closes a channel,
-	// unless the other servers have expired its gateway. Declaring an exclusive queue rules that
-	// out, because a server with an expired gateway cannot own a queue.
+	// The server does not respond to acknowledgements, but it stores them before it closes the
+	// channel, unless the other servers have expired its gateway. To confirm that the gateway is
+	// still live, we then declare an exclusive queue, which an expired gateway cannot do.
 	if err := channel.Close(); err != nil {
 		return err
 	}

@@ -45,7 +45,8 @@ func (m *message) String() string {
 	return b.String() + ")"
 }
 
-// body returns the message number repeated to fill the length, so that no two bodies share a section.
+// body returns the message number, repeated to fill the message's length, so that a fragment of
+// one message cannot be mistaken for part of another.
 func (m *message) body() []byte {
 	unit := fmt.Appendf(nil, "%d ", m.number)
 	return bytes.Repeat(unit, m.length/len(unit)+1)[:m.length]

@@ -172,9 +172,9 @@ func (c *clients) writeRetained(v clientStep) error {
 	return c.retain(v, length)
 }
 
-// retainHuge replaces a short retained message with a huge one, and reads it back. Without the
-// short message, the server could keep an earlier message that was never confirmed. That would
-// not be a violation, because an unconfirmed message may take effect at any time.
+// retainHuge replaces a short retained message with a huge one, and reads it back. The short
+// message ensures that losing the huge one is detected. Otherwise, the read might return an
+// earlier unconfirmed message, which is legal because such a message may take effect at any time.
 func (c *clients) retainHuge(v clientStep) error {
 	for _, length := range []int{minLength, hugeLength} {
 		if err := c.retain(v, length); err != nil {

@@ -269,8 +269,8 @@ func (o *operator) startOnFullDisk(m *machine) {
 	o.checkServer(m)
 }
 
-// S1's clock is wrong in alternate periods. Each period begins with an election, and which of
-// these S1 wins depends on the Go release, so there must be enough periods for it to win one.
+// S1's clock is wrong in alternate periods, each of which begins with an election. The winners
+// depend on the Go release, so there must be enough periods for S1 to win at least once.
 const (
 	firstPeriod = 15 * time.Second
 	period      = 10 * time.Second

@@ -30,7 +30,7 @@ type profile struct {
 }
 
 var profiles = []profile{
-	// Faults would mask some bugs, because a server crash requeues its clients' messages.
+	// This profile has no faults, because a crash requeues messages and would mask some bugs.
 	{name: "calm", seeds: 2, longest: 40 << 10, faults: func(*rand.Rand, int) sim.Schedule { return nil }},
 	{name: "crashes", seeds: 3, longest: 40 << 10, faults: randomFaults(crash, crash, crash, crashAll, crashAll, slowDisk)},
 	{name: "network", seeds: 2, longest: 40 << 10, faults: randomFaults(partition, partition, isolate, pause, loss, slowCPU, crash)},
