@@ -115,19 +115,21 @@ func TestEmptyClusterFigures(t *testing.T) {
 func TestThinnedReadingsKeepExtremes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var readings []Reading
-		high, at := 0.0, time.Duration(0)
-		for _, v := range rapid.SliceOfN(rapid.Float64Range(0, 100), 1, 300).Draw(t, "values") {
+		low, high, at := 100.0, 0.0, time.Duration(0)
+		count := rapid.IntRange(1, 300).Draw(t, "count") // SliceOfN alone rarely generates enough readings to thin
+		for _, v := range rapid.SliceOfN(rapid.Float64Range(0, 100), count, count).Draw(t, "values") {
 			at += time.Duration(rapid.IntRange(0, 20).Draw(t, "step"))
 			readings = append(readings, Reading{at, v})
-			high = max(high, v)
+			low, high = min(low, v), max(high, v)
 		}
 		kept := thinReadings(readings, at, 40)
-		require.LessOrEqual(t, len(kept), max(44, 0))
-		highest := 0.0
+		require.LessOrEqual(t, len(kept), 44)
+		lowest, highest := 100.0, 0.0
 		for i, r := range kept {
-			highest = max(highest, r.Value)
+			lowest, highest = min(lowest, r.Value), max(highest, r.Value)
 			require.True(t, i == 0 || kept[i-1].At <= r.At)
 		}
+		require.Equal(t, low, lowest)
 		require.Equal(t, high, highest)
 	})
 }

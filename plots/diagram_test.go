@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -102,7 +104,37 @@ func TestDiagramUsesPlainColours(t *testing.T) {
 	}
 }
 
-// TestDiagramStaysWithinTimeWindow draws elements that begin before the time window or end after it.
+// These patterns capture the horizontal position of a line, a box and an incident symbol.
+var (
+	lineEnds     = regexp.MustCompile(`<line [^>]*x1="(\S+)" y1="\S+" x2="(\S+)"`)
+	boxExtent    = regexp.MustCompile(`<rect [^>]* x="(\S+)" y="\S+" width="(\S+)"`)
+	symbolCentre = regexp.MustCompile(`<path [^>]*translate\((\S+) `)
+)
+
+// drawnPositions returns the x coordinates of the lines, boxes and symbols that a diagram places on
+// its time axis. It skips the legend and the machine names.
+func drawnPositions(t require.TestingT, svg string) (xs []float64) {
+	_, svg, _ = strings.Cut(svg, `<g class="faults">`)
+	svg, _, _ = strings.Cut(svg, `<g class="names">`)
+	number := func(text string) float64 {
+		x, err := strconv.ParseFloat(text, 64)
+		require.NoError(t, err)
+		return x
+	}
+	for _, m := range lineEnds.FindAllStringSubmatch(svg, -1) {
+		xs = append(xs, number(m[1]), number(m[2]))
+	}
+	for _, m := range boxExtent.FindAllStringSubmatch(svg, -1) {
+		xs = append(xs, number(m[1]), number(m[1])+number(m[2]))
+	}
+	for _, m := range symbolCentre.FindAllStringSubmatch(svg, -1) {
+		xs = append(xs, number(m[1]))
+	}
+	return xs
+}
+
+// TestDiagramStaysWithinTimeWindow checks that elements that begin before the time window or end
+// after it are clipped to the time axis.
 func TestDiagramStaysWithinTimeWindow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		at := func(name string) time.Duration {
@@ -113,14 +145,26 @@ func TestDiagramStaysWithinTimeWindow(t *testing.T) {
 		d.Start = 0
 		d.End = time.Duration(rapid.Int64Range(0, 2e9).Draw(t, "end"))
 		sent := at("sent")
+		arrived := max(sent, at("arrived"))
+		d.Faults = append(d.Faults, Band{Start: sent, End: arrived})
+		d.Lifelines = append(d.Lifelines, Lifeline{
+			Stretches: []Stretch{{Start: sent, End: arrived}},
+			Calls:     []Call{{Start: sent, End: arrived}},
+			Incidents: []Incident{{At: sent}, {At: arrived}},
+		})
 		d.Arrows = append(d.Arrows, Arrow{
 			From: rapid.IntRange(-1, 4).Draw(t, "from"), To: rapid.IntRange(-1, 4).Draw(t, "to"),
-			Sent: sent, Arrived: max(sent, at("arrived")), Type: rapid.String().Draw(t, "type"), Label: rapid.String().Draw(t, "label"),
+			Sent: sent, Arrived: arrived, Type: rapid.String().Draw(t, "type"), Label: rapid.String().Draw(t, "label"),
 			Fate: Fate(rapid.IntRange(0, 3).Draw(t, "fate")),
 		})
 		data := d.SVG(500)
 		wellFormed(t, data)
 		require.Equal(t, data, d.SVG(500))
+		xs := drawnPositions(t, string(data))
+		require.NotEmpty(t, xs)
+		const minBoxWidth = 1.5 // a box at the end of the window is widened so that it stays visible
+		require.GreaterOrEqual(t, slices.Min(xs), diagramGutter)
+		require.LessOrEqual(t, slices.Max(xs), diagramGutter+500+minBoxWidth)
 	})
 }
 

@@ -120,8 +120,6 @@ func TestBitRot(t *testing.T) {
 	require.Len(t, flipped, 24, "every bit must be flipped for some seed")
 }
 
-// TestBitRotSkipsHealedMachines checks that bit rot affects neither healed machines nor
-// machines outside its target.
 func TestBitRotSkipsHealedMachines(t *testing.T) {
 	_, _, after := recorded(t, 1, Schedule{Heal{At(60 * ms), "S1"}, BitRot{Instant: At(75 * ms), Target: All}})
 	require.Equal(t, "abcdefgh <nil>", after[0].found)
@@ -226,19 +224,22 @@ func TestCorruptionOfSettledDataOnly(t *testing.T) {
 // TestShrunkFileHasNoSettledData checks that a truncated or removed file has no settled data
 // for bit rot to corrupt.
 func TestShrunkFileHasNoSettledData(t *testing.T) {
-	w := New(Config{})
-	w.AddServer(idle)
-	for i := range 3 {
-		callAt(w, time.Duration(i+1)*10*ms, 1, func(env node.Env) {
-			require.NoError(t, env.Disk().Append("f", []byte("ab")))
-			env.Disk().Sync()
-		})
+	for want, shrink := range map[string]diskOp{"a": truncate("f", 1), "": remove("f")} {
+		w := New(Config{})
+		w.AddServer(idle)
+		d := &w.machines[0].disk
+		for i := range 3 {
+			callAt(w, time.Duration(i+1)*10*ms, 1, func(env node.Env) {
+				require.NoError(t, env.Disk().Append("f", []byte("ab")))
+				env.Disk().Sync()
+			})
+		}
+		callAt(w, 50*ms, 1, func(node.Env) { shrink.do(t, d) })
+		w.Inject(Schedule{BitRot{Instant: At(60 * ms), Target: "S1", Settled: true}})
+		require.NoError(t, w.Run(55*ms))
+		d.lose(func() bool { return true })
+		require.NoError(t, w.Run(time.Second))
+		require.Equal(t, want, string(d.files["f"].bytes()))
+		require.Zero(t, w.Stats().DiskDamage)
 	}
-	callAt(w, 50*ms, 1, func(env node.Env) { require.NoError(t, env.Disk().Truncate("f", 1)) })
-	w.Inject(Schedule{BitRot{Instant: At(60 * ms), Target: "S1", Settled: true}})
-	require.NoError(t, w.Run(55*ms))
-	d := &w.machines[0].disk
-	d.lose(func() bool { return true })
-	require.NoError(t, w.Run(time.Second))
-	require.Equal(t, "a", string(d.files["f"].bytes()))
 }

@@ -172,14 +172,14 @@ func TestUnsyncedBytesLost(t *testing.T) {
 // the seed, the machine, and how often that machine has crashed or exited before.
 func TestCrashOutcomeVariesDeterministically(t *testing.T) {
 	testflags.OnlySlow(t)
-	left := func(seed uint64, machine, life int) string {
+	left := func(seed uint64, machine, life int, stop func(*World, node.ID)) string {
 		w := New(Config{Seed: seed})
 		w.AddServer(idle)
 		w.AddServer(idle)
 		require.NoError(t, w.Run(0))
 		id := w.servers[machine].id
 		for range life {
-			w.Crash(id)
+			stop(w, id)
 			w.Restart(id)
 		}
 		d := &w.servers[machine].disk
@@ -195,8 +195,10 @@ func TestCrashOutcomeVariesDeterministically(t *testing.T) {
 	for seed := range uint64(12) {
 		for machine := range 2 {
 			for life := range 3 {
-				require.Equal(t, left(seed, machine, life), left(seed, machine, life))
-				seen[left(seed, machine, life)] = true
+				outcome := left(seed, machine, life, (*World).Crash)
+				require.Equal(t, outcome, left(seed, machine, life, (*World).Crash))
+				require.True(t, outcome == left(seed, machine, life, exit), "an earlier exit must have the same effect as an earlier crash")
+				seen[outcome] = true
 			}
 		}
 	}

@@ -17,8 +17,9 @@ import (
 // recorder is a handler that appends to its log and syncs every 10 ms, and records any errors.
 type recorder struct {
 	env    node.Env
-	found  string   // content of the log at startup
-	told   []string // disk errors since startup
+	found  string          // content of the log at startup
+	told   []string        // disk errors since startup
+	synced []time.Duration // times at which syncs completed
 	number int
 }
 
@@ -42,6 +43,7 @@ func (r *recorder) Timeout(node.Timer) {
 }
 
 func (r *recorder) Synced(s node.Sync, err error) {
+	r.synced = append(r.synced, r.env.Now())
 	if err != nil {
 		r.told = append(r.told, fmt.Sprint(r.env.Now(), " sync ", err))
 	}
@@ -114,8 +116,7 @@ func TestDiskFaults(t *testing.T) {
 	}
 }
 
-// TestDiskFaultsAreIndependent checks that a fault's random effects don't depend on earlier or
-// concurrent faults.
+// TestDiskFaultsAreIndependent checks that a fault's random effects don't depend on earlier faults.
 func TestDiskFaultsAreIndependent(t *testing.T) {
 	late := Between(40*ms, 0)
 	others := Schedule{
@@ -143,6 +144,9 @@ func TestDiskFaultsAreIndependent(t *testing.T) {
 			_, alone, _ := recorded(t, seed, Schedule{fault})
 			_, among, _ := recorded(t, seed, append(Schedule{fault}, others...))
 			require.Equal(t, lateTold(alone[0]), lateTold(among[0]))
+			const earlySyncs = 3 // the syncs that start at 10, 20 and 30 ms
+			require.Greater(t, len(alone[0].synced), earlySyncs)
+			require.Equal(t, alone[0].synced[earlySyncs:], among[0].synced[earlySyncs:], "sync times under %v", fault)
 		}
 		_, _, alone := recorded(t, seed, Schedule{LostWrite{late, "S1", 0.5, false}})
 		_, _, among := recorded(t, seed, Schedule{LostWrite{late, "S1", 0.5, false}, LostWrite{Between(0, 35*ms), "S1", 0.5, false},

@@ -259,8 +259,8 @@ func requireFaster(t *testing.T, before, after map[uint64]time.Duration) {
 	require.NotZero(t, faster)
 }
 
-// TestNetworkFaultsAreDeterministic checks that two runs that combine all the network faults are
-// identical.
+// TestNetworkFaultsAreDeterministic checks that two runs that combine the partition, link and
+// message faults are identical, and that each of these faults takes effect.
 func TestNetworkFaultsAreDeterministic(t *testing.T) {
 	world := func() *World {
 		w := New(Config{Seed: 7, Network: Network{
@@ -279,7 +279,20 @@ func TestNetworkFaultsAreDeterministic(t *testing.T) {
 			Flapping{Partition{Span: Between(70*ms, 80*ms), Side: Minority}, Duration(ms)},
 			ConstrainedElection{Span: Between(80*ms, 90*ms), Lag: Duration(5 * ms)},
 			Disturbance{Span: Between(0, 0), Corruption: 0.1},
+			Partition{Span: Between(90*ms, 95*ms), Side: Minority},
+			Echo{Span: Between(0, 10*ms), Probability: 0.5, Delay: Exponential(ms)},
+			BareQuorums{Span: Between(0, 10*ms), Probability: 0.5},
+			Stragglers{Span: Between(0, 10*ms), Probability: 0.5},
+			OneMessage{Span: Between(0, 10*ms), From: Minority, To: All, Nth: 3, Is: Late, After: Duration(ms)},
+			Drop{Instant: At(5 * ms), From: Minority, To: All},
 		})
+		for at := 50 * us; at < 10*ms; at += ms { // BareQuorums affects only broadcasts
+			callAt(w, at, 1, func(env node.Env) {
+				for to := node.ID(2); to <= 5; to++ {
+					env.Send(to, text("broadcast"))
+				}
+			})
+		}
 		return w
 	}
 	w := world()
@@ -288,6 +301,9 @@ func TestNetworkFaultsAreDeterministic(t *testing.T) {
 	require.NotZero(t, w.Stats().MessagesFiltered)
 	require.NotZero(t, w.Stats().MessagesCorrupted)
 	require.NotZero(t, w.Stats().MessagesDelivered)
+	for _, hit := range w.Hits() {
+		require.NotEmpty(t, hit.Machines, "the fault must take effect: %v", hit.Fault)
+	}
 	require.NoError(t, Lockstep(world(), world(), 100*ms))
 }
 
@@ -409,17 +425,19 @@ func TestSlowNetwork(t *testing.T) {
 func TestSlowNetworkSamplesLatency(t *testing.T) {
 	testflags.OnlySlow(t)
 	const n = 10_000
-	fast := func(faults ...Fault) (count int) {
-		originals, _ := flow(t, Network{}, n, faults...).delays()
-		for _, delay := range originals {
-			if delay < 10*ms {
+	countBelow := func(limit time.Duration, delays map[uint64]time.Duration) (count int) {
+		for _, delay := range delays {
+			if delay < limit {
 				count++
 			}
 		}
 		return count
 	}
-	requireRate(t, 0.5, fast(SlowNetwork{Latency: Uniform(0, 20*ms)}), n)
-	requireRate(t, 0.5, fast(SlowNetwork{Latency: Uniform(0, 10*ms)}, SlowNetwork{Target: "S1", Latency: Uniform(0, 10*ms)}), n)
+	one, _ := flow(t, Network{}, n, SlowNetwork{Latency: Uniform(0, 20*ms)}).delays()
+	requireRate(t, 0.5, countBelow(10*ms, one), n)
+	two, _ := flow(t, Network{}, n, SlowNetwork{Latency: Uniform(0, 10*ms)}, SlowNetwork{Target: "S1", Latency: Uniform(0, 10*ms)}).delays()
+	requireRate(t, 0.5, countBelow(10*ms, two), n)
+	requireRate(t, 0.125, countBelow(5*ms, two), n) // the rate would be 0.25 if both faults used the same sample
 }
 
 // burst sends messages of the given sizes from S1 to S2 at 10 ms, followed by a 1000-byte

@@ -2,6 +2,7 @@ package wal
 
 import (
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -74,10 +75,13 @@ func highestMark(contents map[string][]byte) (mark uint64) {
 }
 
 // TestRestartReplacesEntireLog checks that after Restart, the log contains exactly the given
-// records, whatever it contained before. A crash during Restart must leave either the old log or
-// the new log.
+// records, whatever it contained before. A crash during Restart must leave either the new log, or
+// the old log with all of its acknowledged records.
 func TestRestartReplacesEntireLog(t *testing.T) {
 	testflags.OnlySlow(t)
+	keepAll := func(n int) int { return n - 1 }
+	keepSome := rand.New(rand.NewPCG(1, 1)).IntN
+	oldLogs := 0
 	for _, script := range shortScripts() {
 		for _, given := range [][]string{{"x", "y"}, {}} {
 			before := run(t, script, 3)
@@ -85,20 +89,28 @@ func TestRestartReplacesEntireLog(t *testing.T) {
 			env.disk.syncs = nil
 			log, err := Restart(env, "log", [][]byte{[]byte("x"), []byte("y")}[:len(given)])
 			require.NoError(t, err)
-			torn := &fakeEnv{disk: env.disk.clone()}
-			torn.disk.crash(func(n int) int { return n - 1 })
-			_, found, err := Open(torn, "log")
-			require.NoError(t, err, script)
-			was := before.records[:min(len(found), len(before.records))]
-			require.True(t, slices.Equal(given, texts(found)) || slices.Equal(was, texts(found)), "%s: %q", script, texts(found))
+			for _, pick := range []func(n int) int{keepAll, keepSome} {
+				torn := &fakeEnv{disk: env.disk.clone()}
+				torn.disk.crash(pick)
+				_, found, err := Open(torn, "log")
+				require.NoError(t, err, script)
+				if slices.Equal(given, texts(found)) {
+					continue
+				}
+				oldLogs++
+				was := before.records[:min(len(found), len(before.records))]
+				require.True(t, slices.Equal(was, texts(found)), "%s: %q", script, texts(found))
+				require.GreaterOrEqual(t, len(found), before.promised.records, "%s: the old log must keep its acknowledged records", script)
+			}
 
 			settle(t, log, env)
 			appendAll(t, log, "z")
 			settle(t, log, env)
 			env.disk.crash(func(int) int { return 0 })
-			_, found, err = Open(env, "log")
+			_, found, err := Open(env, "log")
 			require.NoError(t, err, script)
 			require.Equal(t, append(slices.Clone(given), "z"), texts(found), script)
 		}
 	}
+	require.Greater(t, oldLogs, 100, "many crashes must leave the old log")
 }
