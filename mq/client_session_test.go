@@ -29,7 +29,11 @@ func TestSessionRetriesAfterUnknownStatus(t *testing.T) {
 	env := &sendingEnv{}
 	s := mq.NewSession(env, mq.ClientConfig{Servers: []node.ID{1}}, 0)
 	s.Ask(mq.DeclareQueue{Queue: "queue"})
-	_, answered := s.Receive(1, rsm.Reply{Client: env.sent.Client, Sequence: env.sent.Sequence, Status: 99})
+	first := env.sent
+	env.sent = rsm.Request{}
+	_, answered := s.Receive(1, rsm.Reply{Client: first.Client, Sequence: first.Sequence, Status: 99})
 	require.False(t, answered)
 	require.True(t, s.Busy())
+	s.Timeout() // the back-off expires
+	require.Equal(t, first, env.sent, "the session must resend the same request, so that the service can deduplicate it")
 }

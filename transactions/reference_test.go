@@ -317,13 +317,17 @@ func TestAgreesWithAllOrders(t *testing.T) {
 	if n == 0 {
 		n = testflags.Amount(50, 5_000)
 	}
+	// Only about one history in a thousand violates read uncommitted, so each subtest continues
+	// past n histories until it has checked a violation.
+	const maxHistories = 50_000
 	for _, l := range levels {
 		for _, lists := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%v lists=%v", l, lists), func(t *testing.T) {
 				r := rand.New(rand.NewPCG(*historySeed, 0))
 				seen := map[linearizability.Verdict]int{}
 				names := map[string]int{}
-				for i := range n {
+				for i := 0; i < n || seen[linearizability.VerdictViolation] == 0; i++ {
+					require.Less(t, i, max(n, maxHistories), "the generator must produce a violation")
 					h := random(r, lists)
 					report, err := Check(h, l, time.Minute)
 					require.NoError(t, err)

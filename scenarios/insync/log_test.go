@@ -93,6 +93,7 @@ func TestDurableRecordsSurviveCrash(t *testing.T) {
 		l, err := openLog(disk)
 		require.NoError(t, err)
 		epoch := uint64(0)
+		var appended []Record
 		t.Repeat(map[string]func(*rapid.T){
 			"append": func(t *rapid.T) {
 				epoch++
@@ -101,6 +102,7 @@ func TestDurableRecordsSurviveCrash(t *testing.T) {
 					records[i] = Record{Epoch: epoch, Number: uint64(i)}
 				}
 				require.NoError(t, l.append(records...))
+				appended = append(appended, records...)
 			},
 			"truncate": func(t *rapid.T) {
 				require.NoError(t, l.truncate(rapid.Int64Range(l.start, l.end()).Draw(t, "offset")))
@@ -118,6 +120,7 @@ func TestDurableRecordsSurviveCrash(t *testing.T) {
 				disk.Crash()
 				l, err = openLog(disk)
 				require.NoError(t, err)
+				require.Subset(t, appended, l.records, "every recovered record must have been appended")
 				require.GreaterOrEqual(t, l.end(), before.durable)
 				from := max(l.start, before.start)
 				if from < before.durable {

@@ -79,6 +79,7 @@ func TestLeaseExclusionRules(t *testing.T) {
 		{"possibly returned in between", rule(leaseExclusion), historyOf(plain, a, first, second(7), settlementOf(first, mq.Returning, 9).unanswered()),
 			historyOf(plain, a, first, second(7), settlementOf(first, mq.Returning, 5).unanswered())},
 		{"reported lease is shorter than configured", rule(leaseExclusion), historyOf(plain, a, first.with(func(d *delivery) { d.told = 9 * ms })), historyOf(plain, a, first)},
+		{"reported lease is longer than configured", rule(leaseExclusion), historyOf(plain, a, first.with(func(d *delivery) { d.told = 11 * ms })), historyOf(plain, a, first)},
 		{"extended", rule(leaseExclusion), historyOf(plain, a, first, extended(first, 10*ms, 8), second(17)), historyOf(plain, a, first, extended(first, 10*ms, 8), second(18))},
 		{"extension measured from the delivery", rule(leaseExclusion), historyOf(plain, a, first, extended(first, 12*ms, 8), second(15)),
 			historyOf(plain, a, first, extended(first, 7*ms, 8), second(15))},

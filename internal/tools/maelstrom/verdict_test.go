@@ -128,7 +128,8 @@ func TestRunsThatMaelstromFailsNeverPass(t *testing.T) {
 	r, _ = runFakesOnce(t, o, correct)
 	counts := r.driver.counts()
 	o.Availability = fmt.Sprint(float64(counts.OK) / float64(counts.all()))
-	_, text = runFakesOnce(t, o, correct)
+	r, text = runFakesOnce(t, o, correct)
+	assert.Equal(t, "violation", r.verdict().String(), text)
 	assert.Contains(t, text, "Availability: Only")
 
 	// The node drops one key's committed records, which must not stop the final polls from reading the other keys.
@@ -139,6 +140,8 @@ func TestRunsThatMaelstromFailsNeverPass(t *testing.T) {
 			delete(reply["msgs"].(map[string][][]any), "10")
 		}
 	}))
+	assert.Equal(t, "violation", r.verdict().String(), text)
+	assert.Contains(t, text, `for key "10" was acknowledged, but no poll returned that record`)
 	assert.NotContains(t, text, "no poll reached")
 	assert.Greater(t, len(r.driver.logs.highest), 8)
 }
