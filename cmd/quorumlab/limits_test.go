@@ -53,12 +53,14 @@ var wholeRange = regexp.MustCompile(`^(--set \S+ (deliveryLimit|maxLength|retain
 	`fault \S+ (end|bytesPerSecond|factor|spared|nth|call|site|among|limit)|replay (seed|clients\.calls\.at))$`)
 
 // TestLimits checks that every setting, except those in wholeRange, rejects the maximum value
-// of its type. The remaining extreme values must either be rejected or produce a verdict,
-// without a panic or unbounded growth.
+// of its type. Each remaining extreme value must either be rejected with an error that names the
+// setting, or produce a verdict, which may be unknown. No value may cause a panic or unbounded
+// growth.
 func TestLimits(t *testing.T) {
 	testflags.OnlySlow(t)
 	all := slices.Concat(flagSettings(t), swarmSettings(t), faultSettings(t), replaySettings(t), traceSettings(), caseSettings())
 	require.Greater(t, len(all), 300)
+	verdicts := map[int]string{exitOK: "ok", exitViolation: "violation", exitUnknown: "unknown"}
 	for _, s := range all {
 		values := s.extremes.others
 		if wholeRange.MatchString(s.name) {
@@ -70,8 +72,14 @@ func TestLimits(t *testing.T) {
 		}
 		for _, value := range values {
 			t.Run(s.name+"="+value, func(t *testing.T) {
-				_, out, complaint := call(s.command(value)...)
+				code, out, complaint := call(s.command(value)...)
 				assert.NotRegexp(t, `panic|Messages Without End|Memory Is Bounded`, out+complaint)
+				if code == exitUsage {
+					assert.Contains(t, complaint, s.word)
+					return
+				}
+				require.Contains(t, verdicts, code)
+				assert.Regexp(t, `seed \d+: `+verdicts[code], out, "the verdict must match exit code %d", code)
 			})
 		}
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"net"
 
@@ -65,8 +66,7 @@ func (k kafkaSocket) fetch(partitions int32, want int) error {
 	return checkResponse(nil, "bytes", got, want)
 }
 
-// listOffsets looks up the timestamp in each partition, and expects offset zero for the last
-// partition.
+// listOffsets looks up the timestamp in each partition, and expects every offset to be zero.
 func (k kafkaSocket) listOffsets(partitions int32, timestamp int64) error {
 	t := kmsg.ListOffsetsRequestTopic{Topic: "t"}
 	for i := range partitions {
@@ -76,7 +76,11 @@ func (k kafkaSocket) listOffsets(partitions int32, timestamp int64) error {
 	if err := k.roundTrip(&kmsg.ListOffsetsRequest{Version: 1, Topics: []kmsg.ListOffsetsRequestTopic{t}}, &a); err != nil {
 		return err
 	}
-	return checkResponse(nil, "offset", a.Topics[0].Partitions[partitions-1].Offset, 0)
+	err := checkResponse(nil, "partitions", len(a.Topics[0].Partitions), int(partitions))
+	for _, p := range a.Topics[0].Partitions {
+		err = checkResponse(err, fmt.Sprint("offset of partition ", p.Partition), p.Offset, 0)
+	}
+	return err
 }
 
 // createTopic creates the topic "t", and writes the same batches to each partition.

@@ -71,26 +71,27 @@ func TestSupportFromControlExperiment(t *testing.T) {
 		}
 		return MeanOf(bySeed)
 	}
-	for name, c := range map[string]struct {
+	for _, c := range []struct {
+		name        string
 		a, b, noise float64
 		want        support
 	}{
-		"the slower protocol catches up":              {101, 100, 1, shown},
-		"the faster protocol is slowed down":          {200, 195, 1, shown},
-		"most of the difference is removed":           {130, 100, 1, shown},
-		"less than half of the difference is removed": {160, 100, 1, unsupported},
-		"nothing changes":                             {200, 100, 1, unsupported},
-		"the difference is reversed":                  {200, 400, 1, unsupported},
-		"both become trivial":                         {5, 5, 1, unsupported},
-		"both meet in the middle":                     {150, 150, 1, unsupported},
-		"the confidence interval is too wide":         {101, 100, 200, suggested},
+		{"the slower protocol catches up", 101, 100, 1, shown},
+		{"the faster protocol is slowed down", 200, 195, 1, shown},
+		{"most of the difference is removed", 130, 100, 1, shown},
+		{"less than half of the difference is removed", 160, 100, 1, unsupported},
+		{"nothing changes", 200, 100, 1, unsupported},
+		{"the difference is reversed", 200, 400, 1, unsupported},
+		{"both become trivial", 5, 5, 1, unsupported},
+		{"both meet in the middle", 150, 150, 1, unsupported},
+		{"the confidence interval is too wide", 101, 100, 200, suggested},
 	} {
 		row := Row{Measure: Mean, measured: []Estimate{around(200, 1), around(100, 1)}}
 		p := pair{
 			controlled{original: side{row, 0}, estimate: around(c.a, c.noise)},
 			controlled{original: side{row, 1}, estimate: around(c.b, 1)},
 		}
-		assert.Equal(t, c.want, table.supportOf(p), name)
+		assert.Equal(t, c.want, table.supportOf(p), c.name)
 	}
 }
 
