@@ -47,8 +47,10 @@ func TestBuiltInScenariosCrashAsDescribed(t *testing.T) {
 		want, known := wants[s.Name]
 		require.True(t, known || s.Name == "rolling-restart", "%s: add the scenario's expected crashes to wants", s.Name)
 		for _, p := range protocolsOf(i) {
-			crashes := crashesIn(t, s, p)
-			if s.Name == "rolling-restart" { // the servers restart one at a time
+			crashes, machines, maxDown := crashesIn(t, s, p)
+			if s.Name == "rolling-restart" {
+				assert.ElementsMatch(t, []node.ID{1, 2, 3, 4, 5}, machines, "%s: each server must crash once", p.Name)
+				assert.Equal(t, 1, maxDown, "%s: only one server may be down at a time", p.Name)
 				assert.Len(t, crashes, s.Servers, p.Name)
 				assert.Contains(t, crashes, "leader", p.Name)
 				continue
@@ -91,19 +93,27 @@ func TestBuiltInSwarmsAreValidForStudies(t *testing.T) {
 	}
 }
 
-// crashesIn performs a run and returns the role of each machine that crashed. A role is prefixed
-// with "another" unless it is the first crash since a fault began.
-func crashesIn(t *testing.T, s lab.Scenario, p lab.Protocol) []string {
+// crashesIn performs a run and returns the role and ID of each machine that crashed, and the maximum
+// number of machines that were down at the same time. A role is prefixed with "another" unless it
+// is the first crash since a fault began.
+func crashesIn(t *testing.T, s lab.Scenario, p lab.Protocol) (roles []string, machines []node.ID, maxDown int) {
 	t.Helper()
 	var leader node.ID
-	var all []string
+	down := make(map[node.ID]bool)
 	began := false
 	_, err := lab.Measure(s, p, 1, func(w *sim.World) {
 		w.Observe(sim.ObserverFunc(func(e *sim.Event) {
-			if e.Kind == sim.FaultBegan {
+			switch e.Kind {
+			case sim.FaultBegan:
 				leader, began = w.Leader(), true
 				return
+			case sim.Started:
+				delete(down, e.Machine)
+				return
 			}
+			machines = append(machines, e.Machine)
+			down[e.Machine] = true
+			maxDown = max(maxDown, len(down))
 			what := "server"
 			switch {
 			case e.Machine == leader:
@@ -114,11 +124,11 @@ func crashesIn(t *testing.T, s lab.Scenario, p lab.Protocol) []string {
 			if !began {
 				what = "another " + what
 			}
-			all, began = append(all, what), false
-		}), sim.FaultBegan, sim.Crashed)
+			roles, began = append(roles, what), false
+		}), sim.FaultBegan, sim.Started, sim.Crashed)
 	})
 	require.NoError(t, err)
-	return all
+	return roles, machines, maxDown
 }
 
 // Each scenario's description tells the reader to watch certain metrics. These must be positive in

@@ -358,10 +358,12 @@ func TestEachWriteQuorumPasses(t *testing.T) {
 	for i, named := range append(allNamed(keyValueScenarios()...), mustFind("rolling-restart")) {
 		for quorum := 1; quorum <= 5; quorum++ {
 			for seed := range uint64(testflags.SlowAmount(1, 12)) {
-				s, err := named.With(fmt.Sprint("write-quorum=", quorum), "reads="+reads[(i+quorum+int(seed))%3])
-				if err != nil {
+				mode := reads[(i+quorum+int(seed))%3]
+				if mode == "lease" && named.Settings.NoCheckQuorum {
 					continue // lease reads require check-quorum
 				}
+				s, err := named.With(fmt.Sprint("write-quorum=", quorum), "reads="+mode)
+				require.NoError(t, err, "%s, write quorum %d, %s reads", named.Name, quorum, mode)
 				r := Run(s, Paxos, seed)
 				assert.Equal(t, linearizability.VerdictOK, r.Verdict, "%s: %s", r.Command(), r.Violation)
 			}

@@ -111,7 +111,7 @@ type rejecting struct{ *mq.Machine }
 func (r rejecting) Apply(command []byte) []byte {
 	if c, err := mq.Decode(command); err == nil {
 		if c, returns := c.(mq.Return); returns {
-			const stamp = 12
+			const stamp = 16 // size of the timestamp in bytes
 			command = append(command[:stamp:stamp], mq.Encode(mq.Reject(c))[stamp:]...)
 		}
 	}
@@ -143,8 +143,8 @@ func TestQueueSwarmReplays(t *testing.T) {
 	}
 }
 
-// Shrinking removes clients, starting with the last. A run must still be checked with any prefix of
-// its clients.
+// Shrinking removes clients, starting with the last. With any prefix of its clients, a run must
+// still have a verdict, and may fail only because the remaining clients cannot drain a queue.
 func TestQueueSwarmWithFewerClients(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("queue-swarm")
@@ -155,7 +155,11 @@ func TestQueueSwarmWithFewerClients(t *testing.T) {
 		require.NotEmpty(t, all)
 		for n := range all {
 			f.Clients = all[:n]
-			f.Run(s, lab.Raft)
+			r := f.Run(s, lab.Raft)
+			require.NoError(t, r.Err, "seed %d, %d clients", seed, n)
+			if r.Failure != (lab.Class{Judge: lab.Live, Invariant: "Drain"}) {
+				assert.Equal(t, linearizability.VerdictOK, r.Verdict, "seed %d, %d clients: %s", seed, n, r.Violation)
+			}
 		}
 	}
 }

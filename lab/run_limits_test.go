@@ -96,14 +96,16 @@ func TestGuard(t *testing.T) {
 // outside a handler is passed back to the test's goroutine as an error.
 func TestGuardAppliesToReplays(t *testing.T) {
 	testflags.OnlySlow(t)
-	sound, p := misbehavingScenario(t, func(*unruly, node.ID, rsm.Request) {})
-	frozen := Run(sound, p, 1).Freeze()
-	require.NotNil(t, frozen.Config)
+	swarm, sound := misbehavingScenario(t, func(*unruly, node.ID, rsm.Request) {})
 	never := make(chan int)
-	s, p := misbehavingScenario(t, func(*unruly, node.ID, rsm.Request) { <-never })
-	err := s.guarded(guard.Limits{Call: hangTimeout, Memory: 1 << 60}, func(s Scenario) { frozen.Run(s, p) })
-	require.ErrorContains(t, err, "Handlers Return")
+	_, hanging := misbehavingScenario(t, func(*unruly, node.ID, rsm.Request) { <-never })
+	for hasConfig, s := range map[bool]Scenario{true: swarm, false: namedWith(t, "steady", "duration=1s")} {
+		frozen := Run(s, sound, 1).Freeze()
+		require.Equal(t, hasConfig, frozen.Config != nil)
+		err := s.guarded(guard.Limits{Call: hangTimeout, Memory: 1 << 60}, func(s Scenario) { frozen.Run(s, hanging) })
+		require.ErrorContains(t, err, "Handlers Return", "saved configuration: %v", hasConfig)
+	}
 
-	err = s.guarded(testLimits(), func(Scenario) { panic("a model of the user's") })
+	err := swarm.guarded(testLimits(), func(Scenario) { panic("a model of the user's") })
 	assert.ErrorContains(t, err, "a model of the user's")
 }

@@ -381,11 +381,14 @@ func searchFor(t *testing.T, s Scenario, first uint64, length time.Duration) (fa
 	return failed, test.runs
 }
 
+// This test uses a child process, because flags such as -short and -seeds disable the additional
+// seeds in the parent.
 func TestForFlagKeepsAdditionalSeeds(t *testing.T) {
-	without := Scenario{}.wantsMoreSeeds()
-	defer func(before time.Duration) { testflags.For = before }(testflags.For)
-	testflags.For = time.Second
-	assert.Equal(t, without, Scenario{}.wantsMoreSeeds())
+	if subprocess.IsChild() {
+		assert.True(t, Scenario{}.wantsMoreSeeds())
+		return
+	}
+	assert.Contains(t, runChild(t, "-quorumlab.for=1s"), "--- PASS: "+t.Name())
 }
 
 // The -for search must also inject crashes into queue handlers. Otherwise, it would pass a seed

@@ -158,11 +158,18 @@ func TestMembershipChangesKeepReliableQuorum(t *testing.T) {
 				Server: func([]node.ID, func() rsm.StateMachine, lab.Settings) node.Factory {
 					return func(env node.Env) node.Handler { return listening{env} }
 				}}
+			removed := false // whether the client has learned, since the wipe, that S2 is not a member
 			// Observe only the run itself, and not its repetition without the wipe.
 			lab.Observe(s, p, seed, func(w *sim.World) {
 				w.Observe(sim.ObserverFunc(func(e *sim.Event) {
 					if change, ok := e.Message.(rsm.ChangeMembership); ok && e.Machine == 1 {
 						asked = append(asked, change)
+						addsWiped := removed && slices.Contains(change.Servers, 2)
+						assert.False(t, addsWiped, "seed %d: %v must not add the wiped machine", seed, change)
+					}
+					if reply, ok := e.Message.(rsm.AdminReply); ok && reply.Status == rsm.OK && e.At >= time.Second {
+						latest := asked[len(asked)-1]
+						removed = removed || reply.ID == latest.ID && !slices.Contains(latest.Servers, 2)
 					}
 				}), sim.Delivered)
 			})
@@ -183,6 +190,7 @@ func TestMembershipChangesKeepReliableQuorum(t *testing.T) {
 				sorts[difference(before, change.Servers)]++
 				before = change.Servers
 			}
+			require.True(t, removed, "seed %d: a change without the wiped machine must succeed", seed)
 			last := asked[len(asked)-1]
 			require.NotContains(t, last.Servers, node.ID(2), "seed %d: the wiped machine must have been removed", seed)
 		}

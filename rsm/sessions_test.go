@@ -97,7 +97,8 @@ func TestSessionsRestoreRejectsMalformedSnapshots(t *testing.T) {
 func TestSessionsExactlyOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := rsm.NewSessions(rsm.NewCounter())
-		newest := make(map[rsm.ClientID]uint64) // the latest applied request, according to a simple model
+		replica := rsm.NewSessions(rsm.NewCounter()) // never restores a snapshot
+		newest := make(map[rsm.ClientID]uint64)      // the latest applied request, according to a simple model
 		applied := int64(0)
 		for range rapid.IntRange(0, 60).Draw(t, "steps") {
 			if rapid.IntRange(0, 9).Draw(t, "restore if 0") == 0 {
@@ -109,6 +110,9 @@ func TestSessionsExactlyOnce(t *testing.T) {
 			r := add(rsm.ClientID(rapid.IntRange(1, 3).Draw(t, "client")), rapid.Uint64Range(1, 6).Draw(t, "sequence"))
 			reply, ok := s.Apply(r)
 			require.Equal(t, r.Sequence >= newest[r.Client], ok)
+			replicaReply, _ := replica.Apply(r)
+			require.Equal(t, replicaReply, reply, "the replicas must send the same reply")
+			require.Equal(t, replica.Snapshot(), s.Snapshot(), "the replicas must have the same state")
 			if r.Sequence > newest[r.Client] {
 				require.Equal(t, applied, replyValue(t, reply))
 				newest[r.Client] = r.Sequence
