@@ -119,19 +119,32 @@ func afterKill(t *testing.T, dir string) map[string]string {
 	return left
 }
 
-// Syncs that are waiting for the disk are combined into the next fsync, and their completions
-// are reported in order.
+// Syncs that are requested while the disk is busy complete as one group, and are reported in order.
 func TestSyncsAreGrouped(t *testing.T) {
-	d, results := testDisk(t, t.TempDir())
+	dir := t.TempDir()
+	queued, results := make(chan struct{}), make(chan result, 100)
+	versions := make(map[string]bool) // each group of syncs leaves a different version of the file
+	d, err := openDisk(dir, 1, func(s node.Sync, _ bool, err error) {
+		<-queued // blocks the first group until all other syncs are waiting
+		version, readErr := os.ReadFile(filepath.Join(dir, "file"))
+		versions[string(version)] = true
+		results <- result{s, errors.Join(err, readErr)}
+	})
+	require.NoError(t, err)
 	for i := range 50 {
 		require.NoError(t, d.Append("log", []byte{byte(i)}))
+		if i%10 == 0 {
+			require.NoError(t, d.Replace("file", []byte{byte(i)}))
+		}
 		require.Equal(t, node.Sync(i+1), d.Sync())
 		d.begin()
 	}
+	close(queued)
 	for i := range 50 {
 		require.Equal(t, result{node.Sync(i + 1), nil}, <-results)
 	}
 	require.NoError(t, d.shutdown())
+	assert.LessOrEqual(t, len(versions), 2, "all syncs after the first group must form one more group")
 }
 
 // Once a sync has failed, every later sync must fail too.

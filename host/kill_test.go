@@ -89,7 +89,7 @@ func spawn(t *testing.T, c settings) *child {
 }
 
 // TestClusterSurvivesSIGKILL kills each server process in turn while clients are sending
-// requests, and restarts it from its data directory.
+// requests, and restarts it from its data directory. It does not check which server is the leader.
 func TestClusterSurvivesSIGKILL(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name := range protocols {
@@ -115,7 +115,7 @@ func TestClusterSurvivesSIGKILL(t *testing.T) {
 			}()
 
 			l := startClients(t, peers, 4, 100)
-			for _, id := range servers { // killing every server ensures that a leader is killed
+			for _, id := range servers {
 				l.awaitResponses(t, int64(id)*100-50)
 				require.NoError(t, children[id].Process.Kill())
 				require.EqualError(t, children[id].Wait(), "signal: killed")

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"path/filepath"
+	"reflect"
 	"runtime"
 	"testing"
 	"time"
@@ -47,8 +48,29 @@ func startCluster(t testing.TB, protocol, dir string) (c cluster) {
 	return c
 }
 
+// errorCodes sends an empty request of each advertised type in its newest version, and returns the
+// top-level error codes of the responses that have one, keyed by request name.
+func errorCodes(t *testing.T, address string) map[string]int64 {
+	codes := make(map[string]int64)
+	requests := listedRequests(dial(t, address))
+	for i, q := range requests {
+		if i+1 < len(requests) && requests[i+1].Key() == q.Key() {
+			continue // a newer version follows
+		}
+		name, response := kmsg.NameForKey(q.Key()), dial(t, address).roundTrip(q)
+		require.NotNil(t, response, "the server must respond to %s", name)
+		if code := reflect.ValueOf(response).Elem().FieldByName("ErrorCode"); code.IsValid() {
+			codes[name] = code.Int()
+		}
+	}
+	return codes
+}
+
+// Every server stores and serves records, reports the current leader, and responds to an empty
+// request of each type with the same error code as a standalone server.
 func TestEveryServerAcceptsEveryRequest(t *testing.T) {
 	testflags.OnlySlow(t)
+	standalone := errorCodes(t, start(t))
 	for _, protocol := range broker.Protocols() {
 		c := startCluster(t, protocol, t.TempDir())
 		createTopic(t, connect(t, c.addresses[0]), "t", 1)
@@ -59,6 +81,7 @@ func TestEveryServerAcceptsEveryRequest(t *testing.T) {
 				q.Version, q.Topics = 12, []kmsg.FetchRequestTopic{{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{{FetchOffset: int64(i)}}}}
 				assert.Len(t, dial(t, other).roundTrip(q).(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches, len(oneRecord()))
 			}
+			assert.Equal(t, standalone, errorCodes(t, address), "%s, server %d", protocol, i+1)
 		}
 		assert.Eventually(t, func() bool {
 			for _, address := range c.addresses {
