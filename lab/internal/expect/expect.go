@@ -47,6 +47,9 @@ type Outcome struct {
 	BeforeElection bool
 	// Misspelling is the advice for a violated expectation that names a misspelt effect.
 	Misspelling string
+	// SampleMeetsLimit indicates that an Untested percentile is within its limit, although the run has
+	// too few operations to measure it reliably.
+	SampleMeetsLimit bool
 }
 
 // Symptom is a way in which a message can violate an expectation about its effects.

@@ -35,17 +35,19 @@ func (r *Run) LatencyAtMost(span sim.Span, percentile float64, limit time.Durati
 	if percentile == 100 && sample.All() == 0 {
 		return untested("The span contains no operations. Use a longer span or a higher Rate.")
 	}
-	if percentile < 100 && !latency.Enough(sample.All(), quantile) {
-		const tooFew = "The span contains only %s, but measuring p%s requires at least %d. " +
-			"Use a longer span, a higher Rate or a percentile closer to 50."
-		return untested(tooFew, names.Count(sample.All(), "operation"), Number(percentile), latency.Needed(quantile))
-	}
 	// The latency of an unfinished job is unknown, so the percentile lies between two bounds.
 	endless := slices.Repeat([]time.Duration{served.Forever}, sample.Unanswered)
 	upper := latency.Quantile(slices.Concat(sample.Sorted[:sample.Answered], endless), quantile)
 	lower := latency.Quantile(sample.Sorted, quantile)
 	if service.Messages != nil {
 		lower = latency.Quantile(service.MessageLatencies(began), quantile)
+	}
+	if percentile < 100 && !latency.Enough(sample.All(), quantile) {
+		const tooFew = "The span contains only %s, but measuring p%s requires at least %d. " +
+			"Use a longer span, a higher Rate or a percentile closer to 50."
+		outcome := untested(tooFew, names.Count(sample.All(), "operation"), Number(percentile), latency.Needed(quantile))
+		outcome.SampleMeetsLimit = sample.All() > 0 && upper <= limit
+		return outcome
 	}
 	switch {
 	case upper <= limit:
