@@ -123,6 +123,9 @@ func (m *Machine) fenced(c mq.Fenced) any {
 	}
 	var results []any
 	for _, command := range c.Batch.Commands() {
+		if _, nested := command.(mq.Fenced); nested {
+			return append(results, mq.ErrMalformed)
+		}
 		results = append(results, m.Apply(command))
 		if _, rejected := results[len(results)-1].(mq.Code); rejected {
 			break

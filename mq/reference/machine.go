@@ -74,6 +74,8 @@ func (m *Machine) Tick(term uint64, now time.Duration) {
 // large enough for the whole response.
 func (m *Machine) Apply(command mq.Command) any {
 	switch c := command.(type) {
+	case nil: // a malformed command in a batch, such as another batch
+		return mq.ErrMalformed
 	case mq.DeclareQueue:
 		return m.declareQueue(c)
 	case mq.DeclareExchange:

@@ -35,6 +35,8 @@ func Result(c mq.Command, response []byte) any {
 // is slow, so the most frequent commands are handled by a type switch.
 func decodeResult(c mq.Command, response []byte) (any, error) {
 	switch c := c.(type) {
+	case nil: // a malformed command in a batch, whose response should be an error
+		return mq.Batch{}.Result(response)
 	case interface{ Result([]byte) error }:
 		return nil, c.Result(response)
 	case mq.Publish:
