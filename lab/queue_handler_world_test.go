@@ -49,7 +49,7 @@ func TestDistinctIdempotencyKeysAreNotDuplicates(t *testing.T) {
 	assert.Zero(t, r.Messages.Journal["C1-1"].Repetitions())
 }
 
-func TestDiscardedMessageFailsAtLeastOnceButNotAtMostOnce(t *testing.T) {
+func TestDiscardedMessageViolatesOnlyTheAtLeastOnceGuarantee(t *testing.T) {
 	for want, x := range map[linearizability.Verdict]Expectation{
 		linearizability.VerdictViolation: AtLeastOnce("orders", "charge"),
 		linearizability.VerdictOK:        AtMostOnce("orders", "charge"),

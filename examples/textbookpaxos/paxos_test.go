@@ -11,7 +11,7 @@ import (
 
 // TestTextbook reports whether a change to the protocol loses safety, or only liveness.
 func TestTextbook(t *testing.T) {
-	// A change may break one of the paper's rules without doing any harm, so the test only names them.
+	// A change may violate one of the paper's rules and still be correct, so such a violation is only reported.
 	p := Protocol.WithAdvisoryRules()
 
 	// Safety has a separate search, because a liveness failure would end a combined search early.

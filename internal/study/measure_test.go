@@ -276,7 +276,7 @@ func TestOutageIsMeasuredUnlessProtocolNeverResponds(t *testing.T) {
 	assert.Contains(t, table.NoVerdict()[0], "silent")
 }
 
-// opaqueEnv wraps messages between servers, which hides their optional interfaces.
+// opaqueEnv wraps each message sent to a server, so that the message's optional interfaces are hidden.
 type opaqueEnv struct{ node.Env }
 
 type opaque struct{ Message node.Message }

@@ -46,7 +46,7 @@ func TestBusyClientsKeepTheirRate(t *testing.T) {
 	}
 }
 
-func TestMessageLatencyStartsAtScheduledArrival(t *testing.T) {
+func TestMessagesKeepCreationTimeWhileProducerIsPaused(t *testing.T) {
 	for _, line := range []string{
 		"queue-simple publish-rate=100 work-time=0s duration=1500ms faults=pause,start=1s,end=1.3s,target=C1",
 		"insync-simple duration=1500ms faults=pause,start=1s,end=1.3s,target=C2",

@@ -247,7 +247,7 @@ func withValues(table *Table, values ...float64) *Table {
 	return table
 }
 
-func TestSlideNamesUnits(t *testing.T) {
+func TestSlideShowsUnitsOfVariedSetting(t *testing.T) {
 	s := raftThroughput(t, "duration=1s", "rate=200")
 	s.Vary = Vary("value-size", 64, 512)
 	assert.Contains(t, withValues(measured(t, s), 90, 10).Slide().Sentence, "with values of 512 bytes")

@@ -408,7 +408,7 @@ func (s *sequence) publish() {
 	if len(key) > 1 && strings.ContainsAny(key, "*#") { // Known difference: a message with such a key always has headers
 		s.maybe(&headers, 100, "note", "any")
 	}
-	if key != s.queues[rejectingQueue] && !s.quorum { // Known difference: dead letters from quorum queues
+	if key != s.queues[rejectingQueue] && !s.quorum { // Known difference: in a quorum queue, dead-lettering preserves a message's CC keys
 		s.maybe(&headers, 10, oneOf(s, "CC", "BCC"), table.Array(table.Text(s.key()), table.Text(s.queue(limitedQueue))))
 	}
 	if key == s.queues[rejectingQueue] && len(s.ch.postponed) > 0 { // Known difference: a failed transaction settles nothing

@@ -15,7 +15,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// readPartition reads a partition of topic t up to the key "end", and formats each record as "OFFSET:KEY".
+// readPartition reads a partition of the topic named "t" up to the key "end", and formats each record as
+// "OFFSET:KEY".
 func readPartition(t *testing.T, address string, partition int32) (all []string) {
 	from := map[string]map[int32]kgo.Offset{"t": {partition: kgo.NewOffset().AtStart()}}
 	c := connect(t, address, kgo.ConsumePartitions(from))

@@ -96,7 +96,7 @@ func TestLowerBoundExceedsAnyUpperLimit(t *testing.T) {
 	assert.Regexp(t, `^≥ 2\d{3}$`, gap.String())
 }
 
-func TestFigureMarksBounds(t *testing.T) {
+func TestLegendExplainsLowerBoundsAndOverload(t *testing.T) {
 	s, err := lab.ByName("queue-simple")
 	require.NoError(t, err)
 	s.Duration = 2 * time.Second

@@ -154,7 +154,7 @@ func TestEffectOnBehalfOfAnotherMessageIsShown(t *testing.T) {
 	}
 }
 
-func TestEmptyKeyDoesNotRelateOtherSteps(t *testing.T) {
+func TestEmptyKeyDoesNotMatchStepsWithoutKey(t *testing.T) {
 	r := recorder{Journal: make(Journal)}
 	r.add(1, Step{Text: "read", Key: "list", Access: Read})
 	r.add(2, Step{Text: "wrote", Key: "list", Access: Write})

@@ -192,7 +192,7 @@ func TestCopiesShareOneLimit(t *testing.T) {
 func TestOversizedReservationsRunSequentially(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(memory)
-		connect(t, b).Work.Add(1000) // ensures that the pool is never completely unused
+		connect(t, b).Work.Add(1000) // another connection holds memory throughout, so the pool is never empty
 		began := time.Now()
 		var all sync.WaitGroup
 		for range 5 {

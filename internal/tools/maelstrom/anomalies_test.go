@@ -126,8 +126,8 @@ func withSnapshotIsolation(m *memory, txns [][]any) {
 	onOneSnapshot(m, txns)
 }
 
-// readingAhead applies the transactions in order, but each reads the keys that it does not write only after the
-// whole batch has been applied.
+// readingAhead applies the transactions in order. However, if a transaction reads a key without writing it, the
+// read returns the key's value at the end of the batch.
 func readingAhead(m *memory, txns [][]any) {
 	for i := range txns {
 		onOneSnapshot(m, txns[i:i+1])

@@ -191,7 +191,7 @@ func (k *kafkaClients) transact(v clientStep) error {
 		}
 		id, epoch, _ := c.ProducerID(ctx)
 		if err := c.EndTransaction(ctx, kgo.TransactionEndTry(commit)); err != nil {
-			return nil // most steps end here
+			return nil // expected if the client disconnects mid-transaction; the outcome of a commit is then unknown
 		}
 		if commit {
 			end(o, linearizability.OutcomeOK)
