@@ -114,9 +114,6 @@ func TestFlawsCostPoints(t *testing.T) {
 		for _, part := range conformance.Parts() {
 			for _, name := range names {
 				if part.Name == name {
-					if !testflags.Slow() {
-						part.Seeds = min(part.Seeds, 3)
-					}
 					ok[name] = part.Grade(implementation(f)).Wrong == ""
 				}
 			}

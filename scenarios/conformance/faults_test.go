@@ -65,11 +65,8 @@ func TestPartFaultsMatchDescriptions(t *testing.T) {
 		"pauses-and-clocks":  {changes: 1},
 	}
 	seeds := uint64(3)
-	for i, p := range lab.Protocols() {
-		for j, part := range conformance.Parts() {
-			if (i+j)%2 == 0 && !testflags.Slow() {
-				continue // one protocol per part is enough
-			}
+	for _, p := range lab.Protocols() {
+		for _, part := range conformance.Parts() {
 			want, known := wants[part.Name]
 			if part.Name == "swarm" {
 				continue // each run has different faults

@@ -24,9 +24,6 @@ import (
 func TestStories(t *testing.T) {
 	testflags.OnlySlow(t)
 	seeds := []uint64{1, 2, 3}
-	if !testflags.Slow() {
-		seeds = seeds[:1]
-	}
 	for _, s := range story.All() {
 		for _, a := range s.Acts {
 			for i, seed := range seeds {
@@ -60,7 +57,7 @@ func TestStories(t *testing.T) {
 				for j := 1; j < len(o.Scenes); j++ {
 					assert.LessOrEqual(t, o.Scenes[j-1].At, o.Scenes[j].At, "%s, %s", s.Name, a.Name)
 				}
-				if i > 0 || !testflags.Slow() {
+				if i > 0 {
 					continue
 				}
 				again, err := a.Play(seed)
