@@ -90,7 +90,7 @@ func TestBugsReportsUnusablePatches(t *testing.T) {
 	assert.Contains(t, out, `"bugs":[{"name":"vote-twice","story":`)
 }
 
-func TestWhereCaught(t *testing.T) {
+func TestCaughtBugDescriptionIncludesProtocolAndSeed(t *testing.T) {
 	assert.Empty(t, whereCaught(hunt.Catch{}), "the protocol and seed are unknown if the run crashed the process")
 	assert.Equal(t, ", on raft with seed 3", whereCaught(hunt.Catch{Protocol: "raft", Seed: 3}))
 }

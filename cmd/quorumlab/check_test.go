@@ -65,7 +65,7 @@ func TestCheckVerdicts(t *testing.T) {
 			assert.Equal(t, strings.Count(c.content, `"unknown"`), j.Unknown)
 			assert.NotNil(t, j.Core)
 			assert.Len(t, j.Core, c.core)
-			if c.code == exitViolation { // the core must be a valid history that violates the model by itself
+			if c.code == exitViolation { // the violation core must be a well-formed history that violates the model by itself
 				core := ""
 				for _, line := range j.Core {
 					core += string(line) + "\n"
@@ -289,7 +289,7 @@ func TestCheckOtherFormats(t *testing.T) {
 }
 
 // A history may start from a non-empty state, and its add operations may return the new
-// value. If the flag that specifies this is missing, the report suggests it.
+// value. If a history needs a flag for either behaviour, the report suggests that flag.
 func TestCheckInitialState(t *testing.T) {
 	const (
 		read4  = `{"client":1,"op":"read","key":"a","out":"4","call":1,"return":2,"outcome":"ok"}` + "\n"

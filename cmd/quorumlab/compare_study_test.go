@@ -118,7 +118,7 @@ func TestStudyOutputMatchesReferencePage(t *testing.T) {
 
 // Under extreme settings, a run in which no operation completes is neither a violation nor
 // a pass, so the verdict is unknown.
-func TestSweepCountsSlowRuns(t *testing.T) {
+func TestSweepWithNoCompletedOperationsHasUnknownVerdict(t *testing.T) {
 	code, out, complaint := call("run", "steady", "--set", "loss=1", "--seeds", "2")
 	require.Equal(t, exitUnknown, code, complaint)
 	assert.Contains(t, out, "No operation completed")

@@ -58,13 +58,13 @@ func checkOutputs(t *testing.T, clone, binaries string, p docs.Page) {
 				assert.Equal(t, current, shown.Text, "%s:%d is out of date; %s", p.Path, shown.Line, howToUpdate)
 				return
 			}
-			first := shown.Line - 1 + len(lines) - len(p.Lines) // earlier outputs may have changed their length
+			first := shown.Line - 1 + len(lines) - len(p.Lines) // rewriting the earlier samples may have shifted this sample's lines
 			end := first + strings.Count(shown.Text, "\n")
 			lines = slices.Replace(lines, first, end, strings.Split(strings.TrimSuffix(current, "\n"), "\n")...)
 			require.NoError(t, os.WriteFile(filepath.Join(clone, p.Path), []byte(strings.Join(lines, "\n")), 0o644))
 		})
 	}
-	if !skipped { // a skipped command may be needed to generate a figure
+	if !skipped { // if a command was skipped, its figures may be missing
 		reader.compareArtifacts(t)
 	}
 }
@@ -161,7 +161,7 @@ func (r *pageReader) compareArtifacts(t *testing.T) {
 	require.NoError(t, err)
 	for _, m := range artifactComment.FindAllStringSubmatch(strings.Join(r.page.Lines, "\n"), -1) {
 		require.Contains(t, generated, m[1])
-		// A diagram contains the command that replays its run.
+		// A diagram includes its replay command, whose temporary paths differ in every run.
 		content, err := os.ReadFile(generated[m[1]])
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(generated[m[1]], []byte(r.withoutTemporaryPaths(string(content))), 0o644))

@@ -90,7 +90,7 @@ func TestDocumentedServe(t *testing.T) {
 	}
 
 	first := startServe(t, currentProgram(t), "--dir", dir)
-	greeting := asDocumented(first, `(`+logTime+`|Waiting for).*\n`) // these lines appear on a busy machine
+	greeting := asDocumented(first, `(`+logTime+`|Waiting for).*\n`) // remove the extra lines that appear only on a busy machine
 	findPrinted(t, "server/serve.md", "greeting").compare(t, greeting)
 	first.stop()
 

@@ -146,7 +146,7 @@ func runInSubprocess(t *testing.T, subtests map[string]func(*testing.T)) map[str
 		}
 		t.SkipNow()
 	}
-	// With -v, go test interleaves the output of parallel subtests, even within one message.
+	// Run the subtests serially, because -v would otherwise interleave their output.
 	child := subprocess.Test{Flags: []string{"-test.v", "-test.parallel=1", "-quorumlab.shrink=false"}, Env: []string{"XDG_CACHE_HOME=" + t.TempDir()}}
 	out, _ := child.Run(t) // ignore the error, because the child fails whenever a subtest does
 	headings := regexp.MustCompile(`(?m)^=== .*$`)

@@ -29,8 +29,8 @@ type fieldProbe struct {
 	value any
 	// needs, if not nil, modifies the scenario so that the field can have an effect.
 	needs func(s *lab.Scenario)
-	// skipFor lists the entry points to which the field does not apply, because they never do
-	// the work that it disables or because they take its value as an argument.
+	// skipFor lists the entry points to which the field does not apply. They either take the
+	// value as an argument, or never do the work that the field disables.
 	skipFor []string
 }
 

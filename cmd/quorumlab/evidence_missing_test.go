@@ -110,7 +110,7 @@ func TestNoPassWithoutEvidence(t *testing.T) {
 				add(name, c.scenario, "cannot explore")
 				continue
 			case entry.name == "Script" && (uselessServers || name == "always-down"):
-				add(name, c.scenario, "") // Put or Get fails
+				add(name, c.scenario, "") // the script's Put or Get fails, so any reason is acceptable
 				continue
 			case entry.name == "Script" && name == "not-promised":
 				add(name, c.scenario, "cannot take effect") // a script injects a fault even if the protocol does not claim to tolerate it

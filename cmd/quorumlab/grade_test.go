@@ -97,8 +97,8 @@ func TestGradeHandlesGoodAndBadSubmissions(t *testing.T) {
 func gradeClass(t *testing.T, files map[string]string) map[string]string {
 	dir := writeTempTree(t, files)
 	t.Chdir(t.TempDir()) // run outside the repository, as an installed program would
-	// A call that never returns fails after five CPU seconds, and a busy machine needs much
-	// longer than five seconds to provide them.
+	// A call that never returns is detected after five seconds of CPU time. The timeout is
+	// generous because that can take much longer than five seconds on a busy machine.
 	code, out, complaint := call("grade", dir, "--seeds", "20", "--timeout", "60s")
 	require.Equal(t, exitOK, code, complaint)
 	assert.Contains(t, out, "wrote grades.csv")

@@ -27,7 +27,7 @@ import (
 // setting is a number or duration that a user can set. The settings are discovered from the
 // code, so new ones are tested automatically.
 type setting struct {
-	name     string // unique
+	name     string // identifies the setting uniquely
 	word     string // text that the error for an out-of-range value must contain
 	extremes extremes
 	command  func(value string) []string
@@ -196,7 +196,7 @@ func faultSettings(t *testing.T) (all []setting) {
 	for _, f := range faults {
 		eachNumber(t, f, func(name string, e extremes) {
 			if name == "start" || name == "end" && f.Kind() != "crash" && f.Kind() != "flapping" {
-				e.others = nil // all kinds of fault share the start and end fields
+				e.others = nil // all faults share the start and end fields, so test only the maximum value here
 			}
 			rest := regexp.MustCompile(`,`+name+`=[^,(]*(\([^)]*\))?`).ReplaceAllString(sim.FaultText(f), "")
 			if name == "start" {

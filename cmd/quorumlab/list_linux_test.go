@@ -39,7 +39,7 @@ func callOnTerminal(t *testing.T, arguments ...string) string {
 	return strings.ReplaceAll(string(<-shown), "\r\n", "\n")
 }
 
-func TestListKeepsScenariosOnScreen(t *testing.T) {
+func TestListIsAbridgedOnlyOnTerminal(t *testing.T) {
 	out := callOnTerminal(t, "list")
 	assert.LessOrEqual(t, strings.Count(out, "\n"), 50, out)
 	for _, s := range listedScenarios() {

@@ -69,7 +69,7 @@ func TestMaelstromPage(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.Symlink(filepath.Join(clone, "programs"), "programs"))
 	for i, c := range commands {
-		code, out, complaint := call(append(c.Words, "--shrink", "1h")...) // a busy machine needs longer
+		code, out, complaint := call(append(c.Words, "--shrink", "1h")...) // allow enough time to finish shrinking on a busy machine
 		require.Equal(t, c.Exit, code, "%s%s", out, complaint)
 		for part := range strings.SplitSeq(outputs[i].Text, "…\n") {
 			assert.Contains(t, out, part, "%s:%d", page.Path, outputs[i].Line)

@@ -84,7 +84,7 @@ func TestResumedSweepUsesLatestSeedRange(t *testing.T) {
 	mustCall(t, exitOK, "merge sweep.jsonl")
 }
 
-func TestMergeWithoutPlan(t *testing.T) {
+func TestMergeAcceptsResultsWithoutShardPlan(t *testing.T) {
 	assert.Contains(t, mustCall(t, exitOK, "merge "+sweepFile(t, 2, 0)), "no plan")
 }
 
@@ -177,7 +177,7 @@ func TestSuggestedCommandCompletesShard(t *testing.T) {
 	}
 }
 
-func TestSuggestedCommandAvoidsOtherSweepsFiles(t *testing.T) {
+func TestSuggestedCommandDoesNotReuseAnotherSweepsFile(t *testing.T) {
 	t.Chdir(t.TempDir())
 	mustCall(t, exitOK, shortSweep+"--seeds 2 --shard 1/2 --results part-1.jsonl")
 	mustCall(t, exitOK, shortSweep+"--protocol paxos --seeds 1 --results part-2.jsonl")
@@ -232,8 +232,8 @@ func TestTestCommandWritesNoResultsOnBadFlag(t *testing.T) {
 	}
 }
 
-// This test generates the sample directly, because generating it with a command would require
-// a program that changes between two sweeps.
+// This test builds the manual's sample output directly, because obtaining it from a command
+// would require a program that changes between two sweeps.
 func TestDocumentedFixProgress(t *testing.T) {
 	failure := lab.OpenFailure{Class: lab.Class{Judge: "live", Invariant: "Liveness"}, Rate: lab.RateOf(4, 100), Clean: 50, Highest: 50}
 	var printed strings.Builder

@@ -62,7 +62,7 @@ func TestMergeDetectsConflictingResults(t *testing.T) {
 	assert.Contains(t, out, "seed 1 produced different results")
 }
 
-// The merge command must not overlook any result, and must not pass a file without results.
+// The merge command must take every result into account, and a file with no results must not pass.
 func TestMergePassesOnlyIfAllSeedsPassed(t *testing.T) {
 	const passed, failed = `{"seed":1,"verdict":"ok"}`, `{"seed":2,"verdict":"violation"}`
 	for lines, want := range map[string]int{

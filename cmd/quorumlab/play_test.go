@@ -30,8 +30,8 @@ func TestPlayLinks(t *testing.T) {
 	}
 }
 
-// TestPlayFiles opens files from the first release. A run opens live if a link can express it,
-// and otherwise as a recording.
+// TestPlayFiles opens files from the first release. The player simulates a run live if a link
+// can describe that run, and otherwise plays back a recording.
 func TestPlayFiles(t *testing.T) {
 	const old = "../../internal/released/testdata/"
 	link, _, err := openFile(&cobra.Command{}, old+"schedule.json", "", "")

@@ -51,8 +51,8 @@ func TestReleasedCustomProtocolFailure(t *testing.T) {
 	}
 }
 
-// writeOnlyWorkload has no reads and no model, so lab.Test must use writes to probe the servers,
-// and it limits the number of those writes.
+// writeOnlyWorkload has no reads and no model, so lab.Test must probe the servers with a
+// limited number of writes.
 var writeOnlyWorkload = lab.Workload{
 	Machine: func() rsm.StateMachine { return rsm.NewCounter() },
 	Client: func() lab.Operations {

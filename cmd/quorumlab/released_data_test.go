@@ -201,7 +201,7 @@ func checkReleasedDeclarations(t *testing.T, c amqpClient) {
 }
 
 func checkReleasedMessages(t *testing.T, c amqpClient) {
-	orders := c.drain("orders") // 25 are in the snapshot, and 25 in the log
+	orders := c.drain("orders") // 25 messages come from the snapshot, and 25 from the log
 	require.Len(t, orders, 50)
 	for i, d := range orders {
 		n := i + 1

@@ -25,8 +25,8 @@ func TestReleasedPoisonRunsAcceptDeadLetters(t *testing.T) {
 		}
 		found++
 
-		// The sample omits these two fields. An arbitrary fingerprint stands in for the run with the
-		// old consumer.
+		// The saved replay omits the version and fingerprint. Any fingerprint will do, because the
+		// run with the corrected consumer is expected to differ from the original.
 		replay := jsonObject(t, saved.Replay)
 		replay["version"] = 1
 		replay["fingerprint"] = "0123456789abcdef"

@@ -335,13 +335,13 @@ func TestReleasedLinks(t *testing.T) {
 		if mayChangeTiming(p.Name) {
 			delete(want.(map[string]any), "fingerprint")
 		}
-		// The sentences only describe the faults in the schedule, so their wording may change.
+		// The "sentences" field describes the faults in prose, so its wording may change.
 		if sentences, ok := want.(map[string]any)["sentences"].([]any); ok {
 			assert.Len(t, got.(map[string]any)["sentences"], len(sentences), text)
 			delete(want.(map[string]any), "sentences")
 		}
 		if failure, ok := want.(map[string]any)["failure"].(map[string]any); ok {
-			delete(failure, "violation") // prose; the other fields identify the failure
+			delete(failure, "violation") // this text may be reworded; the other fields identify the failure
 		}
 		requireFields(t, want, got, text+" ")
 	}

@@ -236,7 +236,7 @@ type upgradedCluster struct {
 	t                 *testing.T
 	dir, protocol     string
 	addresses, relays map[int]string
-	snapshotParts     [4]atomic.Int64 // by receiver
+	snapshotParts     [4]atomic.Int64 // number of snapshot chunks, indexed by receiving server
 	running           map[int]*serveProcess
 	published         int
 	recent, kept      []string // the expected contents of the "recent" and "kept" queues

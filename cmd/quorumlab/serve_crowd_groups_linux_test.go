@@ -39,8 +39,8 @@ func (k kafkaSocket) createGroup(name string, metadata, assignment []byte) (admi
 	return true, checkResponse(nil, "bytes", len(synced.MemberAssignment), len(assignment))
 }
 
-// createGroups has each client create a group, and returns the group names. The server must
-// admit enough groups to exhaust its limit.
+// createGroups has each client create a group, and returns the group names. The server may
+// reject some groups, but must accept at least as many as fit in its memory budget for groups.
 func (c crowd) createGroups(prefix string, metadata, assignment []byte) (names []string) {
 	var count atomic.Int64
 	c.concurrently(func(name string) func() error {

@@ -130,7 +130,7 @@ func watchIdleClients(p *serveProcess) (check func()) {
 }
 
 // startLimited starts a server with --memory set to crowdMemory. It also sets ulimit -d to twice
-// that amount, which is the ulimit under which --memory would default to crowdMemory.
+// that amount, because crowdMemory is the default for --memory under that ulimit.
 func startLimited(t *testing.T, arguments ...string) *serveProcess {
 	script := filepath.Join(t.TempDir(), "limited")
 	text := fmt.Appendf(nil, "#!/bin/sh\nulimit -d %d && exec '%s' \"$@\"\n", 2*crowdMemory>>10, currentProgram(t))

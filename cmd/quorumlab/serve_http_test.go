@@ -81,7 +81,7 @@ func TestBadDefinitionsCreateNoDataDirectory(t *testing.T) {
 	assert.NoDirExists(t, o.Dir)
 }
 
-func TestBusyDefaultPortDisablesListener(t *testing.T) {
+func TestListenerIsDisabledIfDefaultPortIsInUse(t *testing.T) {
 	taken, err := host.Listen("")
 	require.NoError(t, err)
 	defer taken.Close()
@@ -96,7 +96,7 @@ func TestBusyDefaultPortDisablesListener(t *testing.T) {
 	assert.Contains(t, out.String(), "The Kafka listener is disabled")
 }
 
-func TestDisabledListenerReportsItsError(t *testing.T) {
+func TestServeReportsWhyListenerIsDisabled(t *testing.T) {
 	o := newServeOptions(t, "none")
 	o.addresses["http"], o.explicit = new("127.0.0.1:65536"), nil
 	ctx, stop := context.WithCancel(t.Context())

@@ -133,7 +133,7 @@ func TestLessonClaimsHoldForAnySeed(t *testing.T) {
 	}
 }
 
-func TestAtFlagPositionsDiagrams(t *testing.T) {
+func TestAtFlagSelectsTimeShownInDiagrams(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
 	code, _, complaint := call("run", "leader-crash", "--seed", "5", "--out", dir, "--at", "election:2")

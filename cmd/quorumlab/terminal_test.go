@@ -14,7 +14,7 @@ import (
 )
 
 // If the output is not a terminal, it contains no colours, and short jobs print no progress.
-func TestNoTerminal(t *testing.T) {
+func TestRedirectedOutputHasNoColoursOrProgress(t *testing.T) {
 	file, err := os.Create(t.TempDir() + "/log")
 	require.NoError(t, err)
 	defer file.Close()
@@ -34,7 +34,7 @@ func TestNoTerminal(t *testing.T) {
 
 // On a terminal, the status line never fills the last column. A log file receives plain lines
 // instead.
-func TestStatus(t *testing.T) {
+func TestStatusLineOnTerminalAndInLogFile(t *testing.T) {
 	var b bytes.Buffer
 	terminal := &status{w: &b, columns: 10}
 	terminal.show("%s", "zwölf Läufe, 3 s")

@@ -33,7 +33,7 @@ func crashAround(at, duration time.Duration) lab.Scenario {
 	}
 }
 
-func TestQuantilesAboveLowerBoundAreLowerBounds(t *testing.T) {
+func TestLowerBoundPropagatesToHigherQuantiles(t *testing.T) {
 	d := ofRuns(reading{value: 40}, reading{value: 20, atLeast: true}, noReading(), reading{value: 10}, reading{value: 30})
 	var texts []string
 	for _, p := range d.points() {

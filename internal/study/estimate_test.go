@@ -47,7 +47,7 @@ func TestPercentileIntervalAllowsForCorrelatedLatencies(t *testing.T) {
 
 // In both protocols, about 1% of the operations are slow, and the exact number depends on the seed. The two
 // p99 values therefore often fall on opposite sides of the jump in latency.
-func TestPercentilesAtDiscontinuityRarelyDiffer(t *testing.T) {
+func TestLatencyJumpAtP99RarelyCausesFalseDifference(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	studies, different, apart := testflags.Amount(40, 400), 0, 0
 	for range studies {

@@ -24,9 +24,9 @@ func withoutParallelWrites(p lab.Protocol) lab.Protocol {
 	return withSettingsOf(p, lab.Settings{NoParallelWrite: true, EqualTerms: true, CandidateBackoff: true})
 }
 
-// One protocol is handicapped in a way that no control experiment removes. A control could still close the
-// gap by slowing the other protocol down, so the unmodified runs must not support any known cause.
-func TestRunsDoNotSupportAbsentCauses(t *testing.T) {
+// One protocol has a handicap that is not a known cause. A control experiment could still close the gap by
+// slowing the other protocol down, so the original runs must show no evidence of any known cause.
+func TestRunsShowNoEvidenceOfUnrelatedCauses(t *testing.T) {
 	const crash = "steady servers=3 latency=5ms clients=2 duration=3500ms faults=crash,start=2s,target=leader"
 	cases := []struct {
 		handicap func(lab.Protocol) lab.Protocol

@@ -60,7 +60,7 @@ func TestEachKnownCauseIsFound(t *testing.T) {
 	}
 }
 
-func TestSupportFromControlExperiment(t *testing.T) {
+func TestControlConfirmsCauseOnlyIfDifferenceShrinks(t *testing.T) {
 	table := &Table{plan: &Plan{study: Study{Margin: DefaultMargin}}}
 	r := rand.New(rand.NewPCG(1, 1))
 	around := func(value, noise float64) Estimate {
@@ -163,7 +163,7 @@ func TestControlOmitsFaultHoweverItIsSpecified(t *testing.T) {
 
 // A control experiment that changes nothing must reproduce the study's results. Otherwise, any fault could
 // be blamed for the discrepancy.
-func TestEmptyExperimentReproducesRuns(t *testing.T) {
+func TestNoOpControlExperimentReproducesResults(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, name := range append(sampleOf(2, studiedScenarios()), "queue-simple") {
 		t.Run(name, func(t *testing.T) {

@@ -80,7 +80,7 @@ func TestNoisyPointDoesNotHideIncrease(t *testing.T) {
 	assert.Regexp(t, `10.5\d* with servers=1, and 21.0\d* with servers=2`, measured(t, s).Explanations()[0])
 }
 
-func TestFindingNamesOverloadedPoint(t *testing.T) {
+func TestFindingStatesWhichValueCausesOverload(t *testing.T) {
 	s := onOneProtocol(t, "steady servers=1 rate=100 duration=2s", Mean)
 	s.Why = true
 	for _, steady := range []string{"1ns", "2ms"} { // only the second value raises the latency before the overload
@@ -91,7 +91,7 @@ func TestFindingNamesOverloadedPoint(t *testing.T) {
 	}
 }
 
-func TestValueSizeWarnsWithoutBandwidthLimit(t *testing.T) {
+func TestStudyWarnsIfLargeValuesHaveNoBandwidthLimit(t *testing.T) {
 	for _, c := range []struct {
 		settings string
 		measure  Measure
@@ -161,7 +161,7 @@ func TestSeedWhoseFaultMissesLeaderIsExcludedForAllProtocols(t *testing.T) {
 	assert.Equal(t, 2, strings.Count(string(table.RunsCSV()), faultsMissed))
 }
 
-func TestGrowingBacklogDoesNotMakePercentileLowerBound(t *testing.T) {
+func TestMedianIsReportedAsUnstableIfBacklogGrows(t *testing.T) {
 	growing := &outcome{values: []float64{7}, latencies: latencies{sorted: slices.Repeat([]float64{7}, 20), exactBelow: math.Inf(1)}}
 	growing.Backlog.Means = [batches]float64{1, 2, 3, 4, 5, 6, 7, 8}
 	runs := []*outcome{growing, growing, growing}
@@ -172,7 +172,7 @@ func TestGrowingBacklogDoesNotMakePercentileLowerBound(t *testing.T) {
 	assert.True(t, estimate(runs, Mean, 0).AtLeast)
 }
 
-func TestNotesSuggestCPUAndMeasureDuringSettings(t *testing.T) {
+func TestNotesSuggestRelevantSettings(t *testing.T) {
 	const crash = "faults=crash,start=500ms,end=800ms,target=follower"
 	notes := func(vary Variable, settings ...string) string {
 		s := raftThroughput(t, append(settings, "duration=1s")...)

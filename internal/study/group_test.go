@@ -168,7 +168,7 @@ func checkGroups(t *testing.T, r Request) {
 			slices.Sort(times)
 			want := whole.distributionAt(Mean, position, protocol)
 			require.Len(t, times, len(want.sorted))
-			if math.IsInf(want.exactBelow, 1) { // otherwise, an incomplete operation takes the maximum latency of its own group
+			if math.IsInf(want.exactBelow, 1) { // compare only exact values, because an incomplete operation is assigned its own group's maximum latency
 				assert.Equal(t, want.sorted, times)
 			}
 		}

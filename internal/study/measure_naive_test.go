@@ -388,7 +388,7 @@ func (r *raw) availability() naiveValue {
 		return exactly(0)
 	}
 	up, shortest := r.to-r.from, max(100, r.usualWait())
-	counted := r.from // gaps may overlap
+	counted := r.from // end of the downtime counted so far, so that overlapping gaps are not counted twice
 	for _, g := range r.gaps() {
 		if !g.done {
 			g.end = max(g.end, r.to)

@@ -253,7 +253,7 @@ func TestPorcupineChecksEveryRun(t *testing.T) {
 	}
 }
 
-func TestFaultThatCannotAffectProtocolHasNoVerdict(t *testing.T) {
+func TestNoVerdictIfFaultCannotAffectProtocol(t *testing.T) {
 	s := withFaults(lab.Scenario{Duration: time.Second}, sim.Filter{Span: sim.Between(500*ms, 800*ms), Types: "AppendEntries", Drop: 1})
 	table := measured(t, Study{Scenario: s, Measure: []Measure{LongestGap}, Seeds: 3})
 	require.Len(t, table.NoVerdict(), 1)
@@ -513,7 +513,7 @@ func TestDeadLetterInLaterStageCountsAsFailure(t *testing.T) {
 	assert.True(t, deadLettered)
 }
 
-func TestCountOfOneIsNotTreatedAsProportion(t *testing.T) {
+func TestCustomMetricIsProportionOnlyIfAlwaysZeroOrOne(t *testing.T) {
 	servers := MeasureFunc("servers", "", func(r *lab.Result) float64 { return float64(r.Scenario.Servers) })
 	always := MeasureFunc("always", "", func(*lab.Result) float64 { return 1 })
 	table := measured(t, Study{

@@ -74,7 +74,7 @@ func TestRunTooShortToMeasureHasNoVerdict(t *testing.T) {
 	}
 }
 
-func TestDiscardedMessagesAreLosses(t *testing.T) {
+func TestDiscardedMessagesCountAsLost(t *testing.T) {
 	const neverInTime = "queue-simple lease=20ms work-time=30ms work-distribution=constant consumers=4 publish-rate=2 duration=3s"
 	for line, discards := range map[string]bool{
 		neverInTime: true,
@@ -137,7 +137,7 @@ func TestLossesAreLowerBoundOnlyIfRetriesCannotSucceed(t *testing.T) {
 	}
 }
 
-func TestLossesAndDuplicatesCountHandlerEffects(t *testing.T) {
+func TestLostAndDuplicatedHandlerEffectsAreCounted(t *testing.T) {
 	handle := func(job *lab.Job) {
 		job.Effect("charge")
 		job.Acknowledge()
@@ -157,7 +157,7 @@ func TestLossesAndDuplicatesCountHandlerEffects(t *testing.T) {
 	}
 }
 
-func TestNotesWhenWorkOutlastsLease(t *testing.T) {
+func TestNotesExplainResultsIfWorkOutlastsLease(t *testing.T) {
 	handle := func(job *lab.Job) {
 		job.Work(40 * ms)
 		job.EffectOnce("charge", job.Text)

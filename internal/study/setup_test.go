@@ -8,7 +8,7 @@ import (
 	"quorumlab/lab"
 )
 
-func TestLoadExcludesOverriddenRates(t *testing.T) {
+func TestLoadDescriptionIgnoresClientsWithScriptedCalls(t *testing.T) {
 	calls := []lab.Call{{Number: 1}}
 	store := lab.Scenario{Clients: []lab.Load{{Rate: 1}, {Rate: 7, Calls: calls}, {Sessions: 3, Calls: calls}}}
 	assert.Equal(t, "1 request per second", describeLoad(store))

@@ -314,7 +314,7 @@ func (s sentenceReader) readSubtitle(text string) {
 	}
 }
 
-func TestSubtitlesQuoteNoValues(t *testing.T) {
+func TestSubtitlesOmitMeasuredValues(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, vary := range []Variable{{}, Vary("latency", "1ms", "2ms", "5ms")} {
 		for _, m := range []Measure{p50, LongestGap} {
@@ -403,7 +403,7 @@ func raftThroughput(t *testing.T, settings ...string) Study {
 	return s
 }
 
-func TestSentenceNamesVariedSetting(t *testing.T) {
+func TestSentenceMentionsVariedSetting(t *testing.T) {
 	s := raftThroughput(t, "latency=1ms", "clients=1", "duration=1s")
 	s.Vary, s.Measure = Vary("sync", "500us", "5ms", "10ms"), []Measure{Mean}
 	assert.Equal(t, "The mean latency is 4.5 ms with disk syncs of 500 µs, and rises to 14 ms at 10 ms", measured(t, s).Slide().Sentence)
@@ -421,7 +421,7 @@ func TestUtilisationSlideShowsSaturatedPoint(t *testing.T) {
 	assert.Equal(t, 100.0, slides[0].Panels[1].Y.Max)
 }
 
-func TestTimelineSentenceNamesBothCases(t *testing.T) {
+func TestTimelineSentenceGivesRecoveryTimeForEachValue(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := raftThroughput(t, "duration=4s", "faults=partition,start=1s,end=3s,side=leader,direction=inward")
 	s.Vary, s.Seeds = Vary("check-quorum", "off", "on"), 10

@@ -52,7 +52,7 @@ func TestSlideWithVariedSetting(t *testing.T) {
 
 // A single server responds after two message delays, whereas Raft needs four message delays and a sync.
 // The slowest writes also wait for the sync of an earlier write.
-func TestSubtitleNamesSlowerProtocol(t *testing.T) {
+func TestSubtitleIdentifiesSlowerProtocol(t *testing.T) {
 	for _, protocols := range [][]lab.Protocol{{lab.Raft, lab.Alone}, {lab.Alone, lab.Raft}} {
 		s := slideStudy(t, "latency=10ms")
 		s.Protocols, s.Distribution = protocols, true
@@ -348,7 +348,7 @@ func TestFooterStatesMessageLease(t *testing.T) {
 	assert.Contains(t, measured(t, s).Slide().Setup, "message lease of 700 ms")
 }
 
-func TestCPUTimeIncludesFaults(t *testing.T) {
+func TestCPUDescriptionMentionsSlowCPUFaults(t *testing.T) {
 	const fault = "faults=slow-cpu,start=0s,target=all,perMessage=1ms"
 	assert.Equal(t, "only from faults", describeCPU(scenario(t, "steady", fault)))
 	assert.Contains(t, describeCPU(scenario(t, "steady", fault, "cpu=1ms")), "plus faults")

@@ -110,16 +110,16 @@ func differences(t *testing.T, s Study, measures []Measure, repeats int) (_ []Me
 // unexplained lists the differences that no control experiment has been shown to remove, keyed by the
 // suffix of the case. docs/reference/terms.md refers readers to this list.
 var unexplained = map[string][]string{
-	"leader-crash latency=200ms":      {"availability"}, // the single-candidate control removes this, but also changes Paxos
-	"leader-crash sync=200ms":         {"bytes"},        // promises carry commands, and the message formats have the opposite effect
+	"leader-crash latency=200ms":      {"availability"}, // the single-candidate control removes the difference, but also changes Paxos
+	"leader-crash sync=200ms":         {"bytes"},        // Paxos promises carry commands, but the different message formats offset those bytes
 	"queue-failover publish-rate=500": {"messages"},     // only a Paxos acceptor receives new commands during a snapshot transfer
-	"members=S1+S2+S3":                {"messages"},     // traffic involving the removed servers
-	"members=S2+S3+S4+S5":             {"messages"},     // traffic involving the removed servers
+	"members=S1+S2+S3":                {"messages"},     // the protocols exchange different numbers of messages with the removed servers
+	"members=S2+S3+S4+S5":             {"messages"},     // the protocols exchange different numbers of messages with the removed servers
 
-	// Raft resends every entry after a rejected entry, and this combines with the message formats.
+	// Raft resends every entry after a rejected one, and the message formats also affect the byte count.
 	"leader-crash rate=2000 reorder-buffer=off": {"bytes"},
 
-	// An acceptor reports each gap separately.
+	// A Paxos acceptor reports each gap in its log in a separate message.
 	"loss=0.5": {"messages"},
 
 	"end=1200ms,target=followers,by=-1s": {"p99", "failed-elections"}, // split votes and the election restriction act together
@@ -127,7 +127,7 @@ var unexplained = map[string][]string{
 	// Availability differs by about one percentage point, and no control experiment removes the difference.
 	"side=S1;pause,start=1200ms,end=1900ms,target=S2": {"availability"},
 
-	// The leader steps down with uncommitted commands, which promises then carry.
+	// The leader steps down with uncommitted commands, which Paxos then resends in its promises.
 	"end=1800ms,side=followers,direction=outward":                              {"bytes"},
 	"perSync=400ms;clock-drift,start=1100ms,end=1500ms,target=S1,rate=5":       {"bytes"},
 	"pause,start=1s,end=1800ms,target=followers":                               {"bytes"},

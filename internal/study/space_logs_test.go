@@ -170,7 +170,7 @@ func TestDuplicatesDependOnCommitInterval(t *testing.T) {
 // producer is idempotent, which requires acks=all.
 func TestLogsPreserveOrderWithinPartition(t *testing.T) {
 	testflags.OnlySlow(t)
-	happens := map[string][2]bool{ // out of order, duplicates
+	happens := map[string][2]bool{ // whether each case must produce reordered records and duplicate records
 		"insync-simple acks=1 latency=exponential(5ms)": {false, false},
 		"insync-simple acks=1 loss=2%":                  {true, true},
 		"insync-simple acks=all loss=2%":                {false, false},

@@ -145,7 +145,7 @@ func TestStalledLeaderDiskStopsBothPlainProtocols(t *testing.T) {
 }
 
 // With FlexibleQuorums, Paxos needs only two of five servers to commit. Raft has no such option.
-func TestFlexibleQuorumKeepsItsLeader(t *testing.T) {
+func TestFlexibleQuorumsLetPaxosLeaderSurviveMajorityCrash(t *testing.T) {
 	s := mustShorten(t, "steady leader=S1 clients=1 duration=1s faults=crash,start=500ms,end=900ms,target=S3+S4+S5")
 	s.Settings.FlexibleQuorums = true
 	table := measured(t, Study{Scenario: s, Measure: []Measure{Leaderless}, Seeds: 3})

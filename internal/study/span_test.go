@@ -13,7 +13,7 @@ import (
 )
 
 // By Little's law, a closed loop's throughput is the number of clients divided by the response time.
-func TestSpanMatchesClosedLoopFormula(t *testing.T) {
+func TestMetricsWithinSpanMatchClosedLoopFormula(t *testing.T) {
 	const slowLeader = "steady servers=3 leader=S1 clients=4 think=0s latency=5ms sync=0s duration=4s faults=slow-network,start=1s,end=3s,target=S1,latency=20ms"
 	s := Study{Scenario: mustShorten(t, slowLeader), Vary: Vary("measure-during", "500ms..900ms", "faults"), Measure: []Measure{Throughput, p50, Messages}, Seeds: 3}
 	table := measured(t, s)
@@ -58,7 +58,7 @@ func TestAdjacentSpansAddUp(t *testing.T) {
 		assert.Zero(t, table.At(p, Throughput, spans[1]).Value)
 	}
 
-	// The player repeats the run without measure-during, and must still find the example.
+	// The player repeats the run without measure-during, and must still find the same response gap.
 	example, err := table.Example(table.pointID(LongestGap, 1, 0), "")
 	require.NoError(t, err)
 	traced := trace(mustShorten(t, "steady servers=3 leader=S1 latency=20ms pre-vote=off rate=100 duration=3s faults=crash,start=1s,end=1.7s,target=S1+S2"), lab.Raft, example.Result.Seed)

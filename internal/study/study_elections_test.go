@@ -102,7 +102,7 @@ func TestCompetingPaxosCandidatesCountAsOneElection(t *testing.T) {
 	assert.Equal(t, table.At(lab.Paxos, lost).Value, table.At(lab.Paxos, FailedElections).Value)
 }
 
-func TestFirstLeaderMetricHasNoLateLeaderWarning(t *testing.T) {
+func TestLateLeaderWarningIsOmittedForFirstLeaderMetric(t *testing.T) {
 	late := lab.Scenario{Duration: time.Second, Clients: []lab.Load{{Rate: 50}}, Set: map[string]string{"election-timeout": "500ms", "election-spread": "100ms"}}
 	report := func(m Measure) string {
 		return measured(t, Study{Scenario: late, Measure: []Measure{m}, Seeds: 3}).String()

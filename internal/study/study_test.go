@@ -204,7 +204,7 @@ func TestIndividualOptionOverridesAdditionsSetting(t *testing.T) {
 	assert.Contains(t, measured(t, s).Method(), "batching off")
 }
 
-func TestLosses(t *testing.T) {
+func TestLossesMetricDetectsLostMessages(t *testing.T) {
 	table := measured(t, Study{
 		Scenario: scenario(t, "queue-unknown-receive"), Protocols: []lab.Protocol{lab.Raft}, Measure: []Measure{Losses}, Seeds: 3,
 	})
@@ -422,7 +422,7 @@ func FuzzRequest(f *testing.F) {
 	})
 }
 
-func TestSharedNotesCountRunsPerProtocol(t *testing.T) {
+func TestNoteForAllProtocolsGivesPerProtocolRunCount(t *testing.T) {
 	table := measured(t, Study{
 		Scenario: scenario(t, "steady", "servers=3", "duration=2s", "rate=20"), Measure: []Measure{Availability}, Seeds: 3,
 		Vary: Vary("faults", "none", "crash,start=1s,target=S1+S2"),

@@ -134,14 +134,14 @@ func TestRecoveryIsMeasuredFromFaultThatCausedDip(t *testing.T) {
 	}
 }
 
-func TestIdenticalFaultsAreCounted(t *testing.T) {
+func TestIdenticalFaultsShareOneLabelWithCount(t *testing.T) {
 	crash := timedFault{End: 500, Label: "down"}
 	run := &timeline{From: -1000, Until: 1000, Faults: []timedFault{crash, crash}}
 	shades := align([]*timeline{run, run, run}).shades
 	assert.Equal(t, []Shade{{End: 0.5, Label: "down (2 such faults)"}}, shades)
 }
 
-func TestRecoveryPercentilesCountUnrecoveredRuns(t *testing.T) {
+func TestRecoveryPercentilesIncludeUnrecoveredRuns(t *testing.T) {
 	runs := []runRecovery{{}, {isAffected: true, at: 5}, {isAffected: true, at: 900}}
 	for _, at := range []float64{30, 10, 40, 20} {
 		runs = append(runs, runRecovery{isAffected: true, at: at, hasRecovered: true})

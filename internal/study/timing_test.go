@@ -23,7 +23,7 @@ func savedShard(t *testing.T, request Request) string {
 	return part.Path
 }
 
-func TestPointsShareTheirTiming(t *testing.T) {
+func TestAllPointsUseSameDurationAndFaultTimes(t *testing.T) {
 	variables := []Variable{
 		{},
 		Vary("election-timeout", "150ms", "1s"),
@@ -47,7 +47,7 @@ func TestPointsShareTheirTiming(t *testing.T) {
 	}
 }
 
-func TestVariedDurationIsKept(t *testing.T) {
+func TestVariedDurationIsNotRescaled(t *testing.T) {
 	for _, vary := range []Variable{
 		Vary("duration", "16s", "40s"),
 		VaryFunc("length", func(s *lab.Scenario, d time.Duration) { s.Duration = d }, 16*time.Second, 40*time.Second),
@@ -60,7 +60,7 @@ func TestVariedDurationIsKept(t *testing.T) {
 	}
 }
 
-func TestSharedTimingIsReproducible(t *testing.T) {
+func TestRunsWithScaledFaultTimesAreReproducible(t *testing.T) {
 	set := []string{"rate=5", "servers=3"}
 	path := savedShard(t, Request{
 		Scenario: "leader-crash", Set: set, Vary: []string{"election-timeout=500ms,300ms"},

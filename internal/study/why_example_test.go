@@ -138,7 +138,7 @@ func TestExampleMessageResemblesBreakdown(t *testing.T) {
 	}
 }
 
-func TestLogMessagePathEndsAtProcessing(t *testing.T) {
+func TestLogCriticalPathIsTitledFromPublishToProcessing(t *testing.T) {
 	s, err := lab.ByName("log-simple")
 	require.NoError(t, err)
 	s, err = s.With("duration=1s")

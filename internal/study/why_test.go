@@ -248,7 +248,7 @@ func TestWhyOptionDoesNotChangeResults(t *testing.T) {
 	}
 }
 
-func TestDifferenceSuggestsWhyOption(t *testing.T) {
+func TestReportSuggestsWhyOptionIfProtocolsDiffer(t *testing.T) {
 	s := Study{
 		Scenario:  mustShorten(t, "steady servers=3 latency=1ms sync=1ms clients=1 duration=1s"),
 		Measure:   []Measure{Mean},
@@ -378,9 +378,9 @@ func termStartTimes(t *testing.T, s lab.Scenario, seed uint64) map[serverTerm]ti
 	return began
 }
 
-// If syncs are slower than the election timeout, the disks are never idle, so no chain of causes
-// leads from a leader back to its timeout.
-func TestFirstTimeoutWithBusyDisks(t *testing.T) {
+// If syncs are slower than the election timeout, the disks are never idle, so the critical path
+// from the first leader's election does not lead back to the timeout that started it.
+func TestFirstElectionTimeoutIsMeasuredDespiteBusyDisks(t *testing.T) {
 	for _, sync := range []string{"200ms", "300ms", "500ms"} {
 		s := mustShorten(t, "steady servers=3 additions=off rate=5 duration=2s sync="+sync)
 		table := measured(t, Study{Scenario: s, Measure: []Measure{FirstLeader}, Seeds: 3, Why: true})

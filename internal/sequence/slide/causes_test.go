@@ -160,7 +160,7 @@ func TestPanelsShowSameOperation(t *testing.T) {
 	}
 }
 
-func TestEveryFaultKindIsListed(t *testing.T) {
+func TestDiagramCasesCoverEveryFaultKind(t *testing.T) {
 	manual, err := os.ReadFile("../../../docs/reference/faults.md")
 	require.NoError(t, err)
 	var missing []string
@@ -173,7 +173,7 @@ func TestEveryFaultKindIsListed(t *testing.T) {
 	assert.ElementsMatch(t, []string{"crash-point", "action", "added"}, missing)
 }
 
-func TestReaderFindsPlantedBugs(t *testing.T) {
+func TestDiagramReaderDetectsPlantedErrors(t *testing.T) {
 	testflags.OnlySlow(t)
 	drop := func(names ...string) func(*sequence.Panel) {
 		matches := func(a *sequence.Arrow) bool { return slices.Contains(names, a.Label.Name) }
@@ -219,7 +219,7 @@ func TestReaderFindsPlantedBugs(t *testing.T) {
 	}
 }
 
-func TestViolationIsDrawnAtResponseLimit(t *testing.T) {
+func TestViolationIsDrawnAtResponseDeadline(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := defaultScenario(t, "faults=crash,start=600ms,end=2600ms,target=followers", 1)
 	s.Duration = 3 * time.Second
@@ -231,7 +231,7 @@ func TestViolationIsDrawnAtResponseLimit(t *testing.T) {
 	}
 }
 
-func TestLateResponseFollowsDeadline(t *testing.T) {
+func TestLateResponseIsDrawnAfterMissedDeadline(t *testing.T) {
 	s := crashScenario(3)
 	s.Expect = []lab.Expectation{lab.AnswersWithin(outage, 50*ms)}
 	panels := panelsOf(checkDiagram(t, tally{}, lab.Run(s, lab.Raft, 1)), "Raft")

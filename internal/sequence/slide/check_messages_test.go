@@ -156,7 +156,7 @@ func (k *checker) wantLabel(body node.Message) (want wantedLabel, known bool) {
 // checkOrder checks that the positions of the arrows and points respect causal order.
 func (k *checker) checkOrder() {
 	sentOn := make(map[uint64]int)
-	latest := make(map[node.ID]int) // latest call on each lifeline of the previous slides
+	latest := make(map[node.ID]int) // for each machine, the latest handler call shown on an earlier slide
 	for i, p := range k.panels {
 		last := make(map[node.ID]*sequence.Point)
 		for _, at := range p.Points {
@@ -200,7 +200,7 @@ func (k *checker) checkPoint(p *panel, previous, at *sequence.Point) {
 
 // checkQuorums checks that the responses that lead to each election and commit are drawn before it.
 func (k *checker) checkQuorums() {
-	drawn := make(map[int]bool) // calls at which an arrow ends
+	drawn := make(map[int]bool) // handler calls that receive a drawn message
 	for _, p := range k.panels {
 		for _, c := range p.Columns {
 			for _, a := range arrowsOf(c) {

@@ -18,7 +18,7 @@ import (
 func (k *checker) checkLogs() {
 	for _, p := range k.panels {
 		for _, at := range p.Points {
-			// The call that sends a panel's first messages may be the last one of the previous slide.
+			// A panel's first messages may be sent by the last handler call of the previous slide.
 			if at.Call >= 0 && (at.Call < p.Before.Next-1 || at.Call >= p.After.Next) {
 				k.fail("log", "call %d is not between the logs, which precede the calls %d and %d", at.Call, p.Before.Next, p.After.Next)
 			}

@@ -233,7 +233,7 @@ func TestThreeProtocolsNeedTwoSlides(t *testing.T) {
 	}
 }
 
-func TestHostileTextStaysLegible(t *testing.T) {
+func TestSlidesStayLegibleWithUnusualUserText(t *testing.T) {
 	testflags.OnlySlow(t)
 	for i, text := range hostileTexts {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {

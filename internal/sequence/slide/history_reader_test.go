@@ -168,7 +168,7 @@ var (
 )
 
 func contentsOf(cell string) []string {
-	if cell == "unset" || cell == "empty" || cell == "(omitted)" { // a violation core is checked from the initial state
+	if cell == "unset" || cell == "empty" || cell == "(omitted)" { // a violation core ignores the omitted operations, so it also starts from an empty state
 		return nil
 	}
 	if more := moreLine.FindStringSubmatch(cell); more != nil {

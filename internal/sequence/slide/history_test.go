@@ -266,14 +266,14 @@ func inTurn(steps ...any) (h lin.History) {
 	return h
 }
 
-func TestHistorySlideNamesItsChecker(t *testing.T) {
+func TestHistorySlideStatesWhichCheckerWasUsed(t *testing.T) {
 	for c, want := range map[lin.Checker]string{"fast": "the fast checker", "porcupine": "Porcupine", "both": "Porcupine"} {
 		s, _ := slideOf(t, c, lin.Register(), inTurn(lin.Read{}, nil))
 		assert.Contains(t, readHistory(t, s).allText(), "Checked with "+want)
 	}
 }
 
-func TestHistorySlideNeedsVerdictAndResponse(t *testing.T) {
+func TestNoHistorySlideWithoutVerdictOrResponse(t *testing.T) {
 	for _, h := range []lin.History{nil, {{Input: lin.Read{}, Outcome: lin.OutcomeUnknown}}} {
 		s, _ := slideOf(t, lin.CheckerFast, lin.Register(), h)
 		assert.Nil(t, s)
@@ -425,7 +425,7 @@ func TestHistorySlidesOfRuns(t *testing.T) {
 	}
 }
 
-func TestSequentialExcerptStatesInitialValue(t *testing.T) {
+func TestSequentialConsistencyExcerptShowsInitialState(t *testing.T) {
 	steps := []any{lin.Write{Value: "a"}, nil}
 	for range 30 {
 		steps = append(steps, lin.Read{}, "a")
@@ -527,7 +527,7 @@ func TestHistorySlideExplainsAddResult(t *testing.T) {
 	assert.NotContains(t, textOf(nil), "previous value")
 }
 
-func TestHistorySlidePostponesExpiry(t *testing.T) {
+func TestLeaseExpiryIsDrawnAtNextReceive(t *testing.T) {
 	for _, checker := range historyCheckers {
 		scenario := lab.Scenario{Workload: lab.Messaging{}.Workload(), Protocols: []lab.Protocol{lab.Alone}, Servers: 1}
 		s := slideOfScript(t, scenario.WithChecker(checker), func(c *lab.Script) {
@@ -562,7 +562,7 @@ func TestHistorySlideUsesClientNames(t *testing.T) {
 	assert.Contains(t, read.allText(), "update read", "legend")
 }
 
-func TestHistorySlideMarksOmittedUpdates(t *testing.T) {
+func TestHistorySlideIndicatesThatUpdatesAreOmitted(t *testing.T) {
 	h := writesThenRead(20, "v18")
 	for _, c := range historyCheckers {
 		for start, want := range map[int]string{0: "(omitted)", 18: "unset"} {

@@ -145,7 +145,7 @@ func TestRepairShowsOverwrittenEntry(t *testing.T) {
 	}
 }
 
-func TestLabelNamesOverwrittenEntryMissingFromLogs(t *testing.T) {
+func TestLabelIdentifiesOverwrittenEntryIfLogsOmitIt(t *testing.T) {
 	slides := Layout(scriptDiagram(t, lectureScenario(lab.Raft), func(c *lab.Script) {
 		c.Put("x", "1")
 		c.WaitForSameState()
@@ -175,7 +175,7 @@ func TestLegendOmitsLabelledSymbols(t *testing.T) {
 	}))[0]
 	assert.Equal(t, []string{"lost", "candidate", "leader", "elected", "commit"}, legend(s))
 	for _, c := range s.Panels[0].Columns {
-		c.Top, c.Bottom = nil, c.Top // as for a consumer's events
+		c.Top, c.Bottom = nil, c.Top // move the labels below the diagram, where a consumer's events appear
 	}
 	assert.NotContains(t, legend(s), "partitioned")
 	for _, c := range s.Panels[0].Columns {
@@ -209,7 +209,7 @@ func TestConflictStaysVisibleUntilItsRepair(t *testing.T) {
 	}
 }
 
-func TestLogAfterIncludesInstalledSnapshot(t *testing.T) {
+func TestFinalLogReflectsInstalledSnapshot(t *testing.T) {
 	for _, sync := range []time.Duration{0, 3 * ms, 30 * ms}[:testflags.Amount(1, 3)] {
 		t.Run(sync.String(), func(t *testing.T) {
 			s := lab.Scenario{Settings: lab.Settings{SnapshotEvery: 4}, Set: map[string]string{"leader": "S1"}}
@@ -217,7 +217,7 @@ func TestLogAfterIncludesInstalledSnapshot(t *testing.T) {
 				c.Put("x", "1")
 				c.Crash("S2")
 				for range 14 {
-					c.Put("x", "2") // the snapshot alone brings S2 to the same state
+					c.Put("x", "2") // identical writes let the snapshot alone bring S2 up to the same state as the others
 				}
 				c.Restart("S2")
 				if sync > 0 {

@@ -81,7 +81,7 @@ func TestLifelinesEndEarlyInShorterPanel(t *testing.T) {
 	assert.NotContains(t, textsOf(slide), "not shown")
 }
 
-func TestNoteCountsLaterFailovers(t *testing.T) {
+func TestSlideNoteStatesNumberOfLeaderChanges(t *testing.T) {
 	first := sim.Crash{Span: outage, Target: sim.Leader}
 	second := sim.Crash{Span: sim.Between(2000*ms, 2800*ms), Target: sim.Leader}
 	assert.Equal(t, "seed 1", onlySlide(t, staged(first)).Note)
@@ -98,18 +98,18 @@ func TestRemovedLeaderTransfersLeadership(t *testing.T) {
 	assert.Regexp(t, `members \[2 3 4\].*HandOver`, labelsOf(panelsOf(slides, "Paxos")...))
 }
 
-func TestTitleOfIdleClusterCrash(t *testing.T) {
+func TestTitleDescribesBriefCrashOfAllServers(t *testing.T) {
 	// No handler runs between the crashes and the restarts.
 	s := staged(sim.Crash{Span: sim.Between(710*ms, 711*ms), Target: sim.All})
 	assert.Equal(t, "Crash of all three servers", onlySlide(t, s).Title)
 }
 
-func TestOneWayPartitionNamesSender(t *testing.T) {
+func TestOneWayPartitionLabelIdentifiesBlockedSender(t *testing.T) {
 	s := onlySlide(t, staged(sim.Partition{Span: outage, Side: sim.Leader, Direction: sim.Outward}))
 	assert.Contains(t, textsOf(s), "S1 cannot send")
 }
 
-func TestLogsThatEndOutsideExcerpt(t *testing.T) {
+func TestLastIndexIsShownIfLogEndsOutsideExcerpt(t *testing.T) {
 	s := lab.Scenario{
 		Servers:  5,
 		Clients:  []lab.Load{{Rate: 10}},
@@ -125,7 +125,7 @@ func TestLogsThatEndOutsideExcerpt(t *testing.T) {
 	assert.Contains(t, textsOf(lagging), fmt.Sprint("ends at ", lagging.Panels[0].Before.Last[3]))
 }
 
-func TestRetransmissionIsNotTimeout(t *testing.T) {
+func TestRetransmissionIsNotDrawnAsTimeout(t *testing.T) {
 	s := onlySlide(t, staged(sim.Crash{Span: outage, Target: "S1"}, sim.Filter{Span: sim.Between(700*ms, 920*ms), Types: "vote", Drop: 1}))
 	resent := 0
 	for _, p := range s.Panels {
@@ -152,7 +152,7 @@ func TestDiagramHasNoHeadlineDuration(t *testing.T) {
 	assert.NotContains(t, textsOf(s), "later events")
 }
 
-func TestDiagramFromShowsOldLeaderRestarting(t *testing.T) {
+func TestDiagramStartingMidOutageShowsOldLeaderRestart(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := lab.Scenario{
 		Duration:    4 * time.Second,

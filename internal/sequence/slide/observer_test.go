@@ -24,7 +24,7 @@ type observation struct {
 	cuts     []observedCut
 	losses   []time.Duration // times at which messages were lost between running, connected servers
 
-	// logs contains the entries that the slides show, as they were just before the calls in Logs.Sampled.
+	// logs contains the entries shown on the slides, read just before each call listed in Logs.Sampled.
 	logs   map[int]map[node.ID]observedLog
 	wanted map[int][]uint64
 

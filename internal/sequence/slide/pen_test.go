@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestCaptionOmitsWholeSentences(t *testing.T) {
+func TestLongCaptionIsTruncatedAtSentenceBoundary(t *testing.T) {
 	const first, second = "S1 commits entry 2.", "S3 can still win."
 	space := captionStyle.width(first)
 	assert.Equal(t, []string{first, second}, captionStyle.wrapSentences(first+" "+second, space, 2))

@@ -15,7 +15,7 @@ import (
 	"quorumlab/sim"
 )
 
-// This file contains the reader's rules that apply to a whole round of messages.
+// This file contains the diagram reader's checks that apply to a whole round of messages.
 
 func requestsVote(a *sequence.Arrow) bool {
 	return slices.Contains([]string{"PreVote", "RequestVote", "Trial Prepare", "Prepare"}, a.Label.Name)

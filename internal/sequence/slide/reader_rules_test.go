@@ -204,7 +204,7 @@ func (r *reader) receiveCandidacy(s *readServer, a, response *sequence.Arrow) {
 		switch {
 		case reason == "has newer log":
 			follows = slices.Compare(candidate, newest) < 0
-		case slices.Compare(candidate, oldest) < 0: // a stale log takes precedence
+		case slices.Compare(candidate, oldest) < 0: // the candidate's log is stale, so "has newer log" is the only valid reason
 		case reason == "already voted":
 			mayHaveVoted := hasVoted || s.Role == node.CandidateRole || term <= max(s.term, s.askedIn) || s.sawGap
 			follows = mayHaveVoted && a.Label.Name == "RequestVote"
@@ -270,7 +270,7 @@ func (r *reader) receiveEntries(s *readServer, a, response *sequence.Arrow) {
 			r.counts["overwritten entries"]++
 			maps.DeleteFunc(s.log, func(other int, _ readEntry) bool { return other > index })
 			s.last, s.maxLast = index, index
-		case old.term == "" || e.term == "": // a conflict would lie outside the excerpt
+		case old.term == "" || e.term == "": // a term is not shown, so a hidden conflict may have truncated the log here
 			s.last = min(s.last, index)
 		}
 		s.store(index, e)

@@ -32,7 +32,7 @@ type readServer struct {
 	// The log ends between last and maxLast. These differ if a leader may have appended an entry that
 	// it has not sent yet, or if a restart may have discarded entries.
 	last, maxLast int
-	acknowledged  int // value of last when the server last sent a message, or its log was shown
+	acknowledged  int // value of last when the server most recently sent a message or had its log shown
 	maxCommitted  int
 	proposals     []string // commands that the server may append as a leader
 	early         []*sequence.Arrow
@@ -42,7 +42,7 @@ type readServer struct {
 	leads     string          // term or ballot of the server's latest candidacy or proposal
 	votedFor  map[int]node.ID // by term
 	askedIn   int             // highest term in which a candidate has requested the server's vote
-	sawGap    bool            // whether the server may have voted in a marked gap
+	sawGap    bool            // whether the server may have voted during a period that the slide skips
 	votes     map[node.ID]bool
 	stored    map[int]map[node.ID]bool // acknowledgements, by index
 	reported  map[int]readEntry        // value with the highest ballot in the promises, by slot
@@ -134,7 +134,7 @@ func (r *reader) isQuorum(supporters map[node.ID]bool) bool {
 	return 2*(len(supporters)+1) > slices.Min(r.sizes)
 }
 
-// load adopts the logs that a slide shows. After a gap, the reader forgets the other entries.
+// load adopts the logs that a slide shows. After a skipped period, it forgets all other entries.
 func (r *reader) load(logs sequence.Logs, afterGap bool) {
 	for id, s := range r.servers {
 		s.last = int(logs.Last[id])

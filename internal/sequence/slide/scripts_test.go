@@ -241,7 +241,7 @@ func TestDiagramShowsScript(t *testing.T) {
 	}
 }
 
-func TestDiagramFromIncludesFirstElection(t *testing.T) {
+func TestFirstElectionIsShownOnlyIfDiagramFromIsSet(t *testing.T) {
 	for from, showsElection := range map[time.Duration]bool{0: false, time.Nanosecond: true} {
 		slides := checkScript(t, tally{}, lab.Scenario{DiagramFrom: from}, func(c *lab.Script) {
 			c.WaitForLeader()
@@ -366,7 +366,7 @@ func TestEmptySelectionIsExplained(t *testing.T) {
 	assert.Contains(t, fmt.Sprint(paths), "no-diagram.txt")
 }
 
-func TestReaderRejectsWrongReasons(t *testing.T) {
+func TestDiagramReaderDetectsWrongVoteRejectionReasons(t *testing.T) {
 	planted := 0
 	for _, play := range []func(*lab.Script){playSplitVote, playStaleCandidate} {
 		for _, run := range scriptDiagram(t, lab.Scenario{}, play).Runs {
@@ -387,7 +387,7 @@ func TestReaderRejectsWrongReasons(t *testing.T) {
 	assert.GreaterOrEqual(t, planted, 5)
 }
 
-func TestPageBreakKeepsRoundTogether(t *testing.T) {
+func TestMessageRoundIsNotSplitAcrossSlides(t *testing.T) {
 	testflags.OnlySlow(t)
 	slides := checkScript(t, tally{}, lab.Scenario{}, func(c *lab.Script) {
 		c.Put("x", "1")
@@ -464,7 +464,7 @@ func TestSimultaneousFaultsKeepTheirLabels(t *testing.T) {
 	assert.Regexp(t, `Fault[^|]*S4[^|]*\| Fault[^|]*S5`, labelsOf(panelsOf(slides, "Raft")...))
 }
 
-func TestClogsReleasedOneByOne(t *testing.T) {
+func TestDiagramShowsCloggedLinksBeingReleasedInTurn(t *testing.T) {
 	slides := checkScript(t, tally{}, lab.Scenario{Servers: 5, Set: map[string]string{"leader": "S1"}}, func(c *lab.Script) {
 		c.Put("x", "0")
 		c.Wait(100 * time.Millisecond)
@@ -552,7 +552,7 @@ func TestReturningCandidateEndsAsFollower(t *testing.T) {
 	}
 }
 
-func TestIdenticalRequestsDuringForcedTimeout(t *testing.T) {
+func TestIdenticalRequestsBeforeForcedTimeoutAreAllDrawn(t *testing.T) {
 	s := lab.Scenario{Set: map[string]string{"pipelining": "on"}}
 	maps.Copy(s.Set, forcedElections.Set)
 	slides := checkScript(t, tally{}, s, func(c *lab.Script) {
