@@ -17,13 +17,13 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// maxRecompiledLines limits the lines of other packages that one package's tests may force Go to recompile.
+// maxRecompiledLines limits how many lines of other packages Go may recompile for one package's tests.
 // Recompiling this many lines takes about as long as linking an additional test package.
 const maxRecompiledLines = 2500
 
 // Go recompiles a package for its white-box tests. It then also recompiles every package that the tests
 // import, directly or indirectly, if that package imports the package under test.
-func TestPackagesAreCompiledOnce(t *testing.T) {
+func TestWhiteBoxTestsCauseLittleRecompilation(t *testing.T) {
 	graph := importGraph(t)
 	withWhiteBoxTests := 0
 	for dir := range graph {
@@ -41,8 +41,8 @@ func TestPackagesAreCompiledOnce(t *testing.T) {
 }
 
 // Go recompiles a generic type's methods in every package that can reach the type through fields or methods.
-// If a small test can reach the queue's containers, it takes twice as long to compile.
-func TestUsersOfLabCompileNoContainers(t *testing.T) {
+// A small test takes twice as long to compile if it can reach the generic containers in package mq.
+func TestLabImportersDoNotRecompileQueueContainers(t *testing.T) {
 	testflags.OnlySlow(t)
 	compiled := func(dir string) []byte {
 		archive, err := exec.Command("go", "list", "-export", "-f", "{{.Export}}", module+"/"+dir).Output()

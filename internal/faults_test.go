@@ -26,7 +26,7 @@ func faultMethods(t *testing.T, method string) map[string]bool {
 	return found
 }
 
-// The compiler cannot enforce this rule, because a fault that embeds another fault inherits its methods.
+// The compiler cannot check that each fault declares traits and wording, because a fault can inherit both methods by embedding.
 func TestEachFaultDeclaresTraitsAndWording(t *testing.T) {
 	assert.Equal(t, faultMethods(t, "Kind"), faultMethods(t, "traits"))
 	assert.Equal(t, faultMethods(t, "Kind"), faultMethods(t, "wording"))

@@ -34,7 +34,7 @@ func TestScenariosCanBeCopied(t *testing.T) {
 	}
 	files, err := filepath.Glob(filepath.Join(clone, "scenarios", "*_test.go"))
 	require.NoError(t, err)
-	// These files draw the manual's figures, or share support code.
+	// Skip the files that draw the manual's figures or contain shared support code.
 	isOurs := regexp.MustCompile(`^(gallery.*|plots|print|flags)$`)
 	for _, file := range files {
 		if name := strings.TrimSuffix(filepath.Base(file), "_test.go"); !isOurs.MatchString(name) {

@@ -35,7 +35,7 @@ func TestSourceIsEmbedded(t *testing.T) {
 	}
 }
 
-// linkedPages returns the pages in docs that other pages link to, and therefore excludes a user's private notes.
+// linkedPages returns the pages in docs that other pages link to. A user's private notes are therefore excluded.
 func linkedPages(t *testing.T) []string {
 	var linked []string
 	for _, p := range pages(t) {

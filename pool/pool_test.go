@@ -40,7 +40,7 @@ var faultyProtocols = []lab.Protocol{
 	faulty("verbose", 1, func() { panic(strings.Repeat("state ", 10_000)) }),
 }
 
-// faulty returns a variant of Raft in which one in oneIn servers calls fail when it starts.
+// faulty returns a variant of Raft in which a starting server calls the fail function with probability 1/oneIn.
 func faulty(name string, oneIn int, fail func()) lab.Protocol {
 	p := lab.Raft
 	p.Name = name
@@ -170,7 +170,7 @@ func TestResultsMayExceedMessageSizeLimit(t *testing.T) {
 	assert.Contains(t, out, "20 seeds, 20 failed")
 }
 
-// If a handler exits the process, the sweep reports exactly the seeds that would fail if it panicked instead.
+// If a handler exits the process, the sweep reports exactly the seeds that would fail if the handler panicked instead.
 func TestSeedsThatExitTheProcessAreReported(t *testing.T) {
 	c := newCoordinator(t, job{Scenario: "steady", Protocol: "exits", First: 1, Seeds: 30})
 	out, err := runToEnd(t, c)

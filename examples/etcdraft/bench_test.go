@@ -140,7 +140,7 @@ func (s *minimalServer) Receive(from node.ID, m node.Message) {
 	case []rsm.Request:
 		s.apply(m)
 		s.env.Send(from, received{})
-	case received: // responses arrive in server order, so we know which completes a majority
+	case received: // responses arrive in server order, so the sender's ID shows when a majority has responded
 		if int(from) == len(s.servers)/2+1 {
 			s.apply(s.sent[0])
 			s.sent = s.sent[1:]

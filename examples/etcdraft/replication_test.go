@@ -30,11 +30,11 @@ import (
 var update = flag.Bool("update", false, "regenerate the manual's figure of the differences between Raft and Paxos")
 
 const (
-	// differencesPage states which causes are replicated. Examples cannot import internal packages,
-	// so a test in internal/study checks each cause's flag against the same page.
+	// differencesPage states which Raft-Paxos differences other implementations reproduce. Examples cannot
+	// import internal packages, so a test in internal/study checks our reports against the same page.
 	differencesPage   = "../../docs/teaching/differences.md"
 	differencesFigure = "../../docs/teaching/differences.svg"
-	figureVersion     = "v3.7.0" // of etcd-io/raft
+	figureVersion     = "v3.7.0" // the etcd-io/raft version that the figure was measured with
 )
 
 // Indexes into implementations and estimates.
@@ -68,7 +68,7 @@ type cause struct {
 	axis          string
 	seeds         int
 	settings      string
-	with, without string // additional settings with and without the trigger
+	with, without string // additional settings that make the cause present or absent
 	noTextbook    bool
 }
 
@@ -108,7 +108,7 @@ var causes = []cause{
 // apply to it.
 type estimates []comparison.Estimate
 
-// TestReplication checks that the manual calls a cause replicated if and only if the other
+// TestReplication checks that the manual describes a cause as replicated if and only if the other
 // implementations reproduce its effect, and that the manual's figure shows these measurements.
 func TestReplication(t *testing.T) {
 	page := readPage(t)
@@ -196,8 +196,8 @@ func (c cause) measure(t *testing.T, trigger string) (all estimates) {
 	return all
 }
 
-// isReplicated reports whether the difference between Raft and Paxos has the same sign in every
-// pair, with separate confidence intervals, and shrinks in every pair without its trigger.
+// isReplicated reports whether, in every pair of implementations, the Raft-Paxos difference has the
+// same sign, the confidence intervals do not overlap, and removing the cause reduces the difference.
 func isReplicated(with, without estimates) bool {
 	raftIsHigher := with[raftOurs].Value > with[paxosOurs].Value
 	for _, p := range pairs {
@@ -234,7 +234,7 @@ func TestReplicationCriteria(t *testing.T) {
 	assert.False(t, isReplicated(around(9, 9, 5, 9, 5), around(5, 9, 5, 5, 5)), "etcd differs without the trigger")
 }
 
-// chart plots the results of each pair with the trigger.
+// chart plots the results of each pair of implementations when the cause is present.
 func (c cause) chart(with, without estimates) plots.Chart {
 	chart := plots.Chart{
 		Heading: "Not replicated: " + strings.ToLower(c.name),

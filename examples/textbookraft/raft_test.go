@@ -9,9 +9,9 @@ import (
 	_ "quorumlab/report" // draws the sequence diagram of a failure
 )
 
-// TestTextbook reports whether a change to the protocol loses safety, or only liveness.
+// TestTextbook reports whether a change to the protocol violates safety, or only liveness.
 func TestTextbook(t *testing.T) {
-	// A change may violate one of the paper's rules and still be correct, so such a violation is only reported.
+	// A change may break one of the paper's rules and still be correct, so report broken rules without failing.
 	p := Protocol.WithAdvisoryRules()
 
 	// Safety has a separate search, because a liveness failure would end a combined search early.

@@ -25,7 +25,7 @@ func newCluster() cluster {
 	return c
 }
 
-// boot starts a replica that restores a snapshot, unless it is nil, and then applies some requests.
+// boot starts a replica, restores the snapshot if it is not nil, and applies one request from each client.
 func (c cluster) boot(snapshot []uint64, clients ...uint64) *Cursor {
 	env := new(simulatedEnv)
 	c.Attach(env)
@@ -60,7 +60,7 @@ func TestOrder(t *testing.T) {
 	}
 }
 
-func TestReplicaContinuesAfterATruncation(t *testing.T) {
+func TestReplicaAppendsToOrderTruncatedByAnotherReplica(t *testing.T) {
 	c := newCluster()
 	ahead := c.boot(nil, 1, 2, 3)
 	c.boot(nil, 4)
@@ -68,7 +68,7 @@ func TestReplicaContinuesAfterATruncation(t *testing.T) {
 	require.Equal(t, []int64{4, 5}, c.Calls())
 }
 
-func TestOtherEnvironmentsHaveNoCursor(t *testing.T) {
+func TestNewCursorReturnsNilWithoutAttachedOrder(t *testing.T) {
 	require.Nil(t, NewCursor(nil))
 	require.Nil(t, NewCursor(new(simulatedEnv)))
 	wrapper := struct{ node.Env }{new(simulatedEnv)}

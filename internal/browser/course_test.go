@@ -143,7 +143,7 @@ func TestLessonExplainsItsSymbolsOnAPhone(t *testing.T) {
 	}
 }
 
-func TestLessonTextTracksStepModeAndQueueView(t *testing.T) {
+func TestLessonStaysInSyncWithStepModeAndQueueView(t *testing.T) {
 	address := player(t)
 	ctx := read(t, address+"/course/04-one-value.html")
 	const boxes = `[...document.querySelectorAll(".step-chosen dd")].map(line => line.innerText).join("; ")`
@@ -226,7 +226,7 @@ func TestSliders(t *testing.T) {
 	do(t, ctx, leaveBy(click(`//a[text()="Contents"]`)), visible(`//a[@class="solved" and text()="1 Why queues exist"]`))
 }
 
-// The course works from a file URL, although the browser then denies the page access to its frame.
+// The course works from a file URL, even though the browser then prevents a lesson from accessing the player's iframe.
 func TestCourseWithoutAServer(t *testing.T) {
 	ctx := read(t, "file://"+publish(t)+"/course/q2-a-queue.html")
 	do(t, ctx, click(begin))

@@ -91,7 +91,7 @@ func TestStepModeHighlightsNextStep(t *testing.T) {
 	}
 }
 
-func TestEnterExamQuestion(t *testing.T) {
+func TestUserCanEnterExamQuestion(t *testing.T) {
 	const answer = `document.querySelector(".step-answer")`
 	for _, size := range smallScreens {
 		ctx, complaints := openSteps(t, "")

@@ -108,8 +108,8 @@ func setValue(selector, value string) chromedp.Action {
 	})(%s)`, value, element(selector)))
 }
 
-// A click must register even if the leader crashes while the mouse button is down, which changes the
-// neighbouring buttons.
+// If the leader crashes while the mouse button is down, the page redraws the neighbouring buttons.
+// The click must still register.
 func TestClickSurvivesRedraw(t *testing.T) {
 	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=2&at=400ms&faults=crash,start=500ms,target=S1")
 	const button = `#actions [data-action="request"]`

@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// awaitRuns waits until the player shows the runs that links identifies, at any playback position.
+// awaitRuns waits until the player shows the runs with the given links, at any playback position.
 func awaitRuns(t *testing.T, ctx context.Context, links string) {
 	t.Helper()
 	await(t, ctx, fmt.Sprintf(`play.state.runs.map((run) => play.address.split(run.recording.link).base).join("~vs~") === %q`, links))

@@ -19,7 +19,7 @@ const (
 		"&set=faults=crash,start=600ms,target=leader&measure=gap&seeds=3"
 	card     = `document.querySelector(".study-card").textContent`
 	markedAs = `play.path.of(play.state.runs[0])`
-	// pathInSight is true if the cursor is just before the critical path, and the diagram shows both.
+	// pathInSight is true if the playback cursor is just before the critical path, and the diagram shows the entire path.
 	pathInSight = `(path => play.state.time < path.start && path.end < play.state.time + play.state.span && play.state.span < 2 * (path.end - path.start))(` + markedAs + `)`
 )
 
@@ -67,8 +67,8 @@ func TestPlotPointOpensCriticalPath(t *testing.T) {
 	await(t, ctx, `location.hash.startsWith("#steady/raft/9?v=2&set=servers=3;")`)
 }
 
-// The page's example faults produce values that differ so much that a line chart would use a logarithmic
-// axis. The plot must still show their latency components.
+// The page's example faults produce such a wide range of values that a line chart would use a logarithmic
+// axis. The plot must still break each value down into latency components.
 func TestStudyWithExampleFaults(t *testing.T) {
 	ctx := read(t, player(t)+"/study.html#scenario=steady&vary=faults=none&set=clients=1&set=duration=4s&set=write-quorum=3&measure=gap&seeds=3")
 	until(t, ctx, studyEnded+` && document.querySelector("#study-notes").textContent.includes("Raft")`)

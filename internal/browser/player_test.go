@@ -186,7 +186,7 @@ func TestPlayerLabels(t *testing.T) {
 	}
 }
 
-// In a pair of runs, a single cursor controls both.
+// When the player shows two runs side by side, a single playback cursor controls both.
 func TestPlayerPair(t *testing.T) {
 	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=2&at=crash~vs~leader-crash/paxos/7?v=2")
 	press(t, ctx, kb.ArrowRight, kb.ArrowRight, kb.ArrowRight, kb.ArrowLeft)
@@ -422,7 +422,7 @@ func TestPlayerShowsMostRecentLink(t *testing.T) {
 	address := player(t)
 	for name, order := range map[string]string{"in order": "held", "out of order": "held.reverse()"} {
 		t.Run(name, func(t *testing.T) {
-			ctx := emptyTab(t, address) // Navigate could mistake the events of an earlier page for those of this one
+			ctx := emptyTab(t, address) // with a reused tab, Navigate could mistake an earlier page's events for this page's
 			do(t, ctx, chromedp.ActionFunc(func(ctx context.Context) error {
 				_, err := cdppage.AddScriptToEvaluateOnNewDocument(`addEventListener("DOMContentLoaded", () => {
 					const {call} = play, held = [];

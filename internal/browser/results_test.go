@@ -19,7 +19,7 @@ import (
 	"quorumlab/sim"
 )
 
-// TestResultsChild is a user's test. It runs in a separate process, because it needs -artifacts.
+// TestResultsChild imitates a user's test. It runs in a separate process, because it needs -artifacts.
 func TestResultsChild(t *testing.T) {
 	if !subprocess.IsChild() {
 		t.Skip("only runs as a child process")

@@ -50,7 +50,7 @@ func TestFirstScreen(t *testing.T) {
 	before := ask[[]float64](t, ctx, scene+`.servers.map(s => s.timer)`)
 	seek(t, ctx, 110)
 	for i, timer := range ask[[]float64](t, ctx, scene+`.servers.map(s => s.timer)`) {
-		if fell := before[i] - timer; fell < 0.199 || fell > 0.201 { // 60 ms of a timeout of at most 300 ms
+		if fell := before[i] - timer; fell < 0.199 || fell > 0.201 { // 60 ms have passed, which is 0.2 of the maximum timeout of 300 ms
 			t.Errorf("the timer of S%d changed from %v to %v", i+1, before[i], timer)
 		}
 	}

@@ -113,8 +113,8 @@ func TestFollowQueueMessage(t *testing.T) {
 			t.Fatalf("the step %q is about %s, not %s", text, got, message)
 		}
 	}
-	// The page must show the client operations, even though it loaded these events before the run ended,
-	// when the operations were not yet available.
+	// The page must show the client operations. They become available only when the run ends, which
+	// is after the page loaded these events.
 	await(t, ctx, `play.state.runs[0].operations(play.state.events[0], play.state.time).length > 0`)
 }
 

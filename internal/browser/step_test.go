@@ -221,7 +221,7 @@ func shootStep(t *testing.T, ctx context.Context, name string) {
 	})
 }
 
-func TestExamAnswerLinksToRuns(t *testing.T) {
+func TestExamAnswerContainsLinksToRuns(t *testing.T) {
 	ctx, complaints := openSteps(t, "exam-raft/7")
 	do(t, ctx, poll(told+` === "Yes: S1, S2 or S5 can be elected."`))
 	shootStep(t, ctx, "answer")
@@ -236,7 +236,7 @@ func TestExamAnswerLinksToRuns(t *testing.T) {
 }
 
 // A granted vote and a rejection must differ in shape, so the test draws them with a pen that ignores colours.
-func TestRejectionHasDistinctShape(t *testing.T) {
+func TestRejectedVoteDiffersInShapeFromGrantedVote(t *testing.T) {
 	ctx, _ := openSteps(t, "raft/-1/cluster+n=3;timeout+server=3;drop;timeout+server=1;deliver+max=2")
 	shootStep(t, ctx, "refusal")
 	do(t, ctx, chromedp.Evaluate(`void play.call("step", { protocol: "raft", at: -1, trace: play.step.link().split("/")[3].replaceAll("+", " ").replaceAll(";", "\n") }).then(({ view }) => {

@@ -16,7 +16,7 @@ import (
 
 var blue = color.NRGBA{R: 0x00, G: 0x72, B: 0xB2, A: 0xFF}
 
-func TestCompacted(t *testing.T) {
+func TestSVGPathCompaction(t *testing.T) {
 	const (
 		dotAt3 = `<path d="M3,7" style="fill:none;stroke:#0072B2;stroke-width:2" />` + "\n"
 		dotAt9 = `<path d="M9,7" style="fill:none;stroke:#0072B2;stroke-width:2" />` + "\n"
@@ -59,7 +59,7 @@ func TestDiscsInSVG(t *testing.T) {
 	assert.NotContains(t, point, "<path")
 }
 
-func TestTextKeepsItsWidth(t *testing.T) {
+func TestSVGTextWidthMatchesFontMetrics(t *testing.T) {
 	face := font.NewCache(liberation.Collection()).Lookup(font.Font{Typeface: "Liberation", Variant: "Sans"}, 100)
 	canvas := SVG("<text ")(400, 100)
 	texts := []string{"0", "", "00", `<text transform="scale(1, -1)"`}

@@ -41,7 +41,8 @@ func checkNames(t *testing.T, root, list string) (missing, undocumented []string
 		current[name.String()] = name.object
 	}
 
-	// We compare declarations, so that a released member stays released if a new type embeds its owner.
+	// Compare declarations rather than names, so that a released field or method does not count as new
+	// when a new type inherits it by embedding.
 	released := make(map[types.Object]bool)
 	text, err := os.ReadFile(list)
 	require.NoError(t, err)
@@ -82,7 +83,7 @@ var standardInterfaces = map[string][]string{
 	"net/http":      {"Handler"},
 }
 
-// documentedInterfaces returns the standard interfaces, and those of our own that are used.
+// documentedInterfaces returns the standard interfaces, and this module's interfaces that appear in used.
 func documentedInterfaces(t *testing.T, tree *sourceTree, used map[types.Object]bool) []*types.Interface {
 	candidates := []types.Object{types.Universe.Lookup("error")}
 	for path, interfaces := range standardInterfaces {
@@ -115,7 +116,7 @@ func implements(name exportedName, i *types.Interface) bool {
 	if method, _, _ := types.LookupFieldOrMethod(i, false, nil, name.object.Name()); method == nil {
 		return false
 	}
-	// types.Implements would accept any type that embeds a third-party type, because we do not load those.
+	// types.Implements would accept any type that embeds a third-party type, because we do not load third-party packages.
 	absent, _ := types.MissingMethod(types.NewPointer(name.owner.Type()), i, true)
 	return absent == nil
 }

@@ -12,7 +12,7 @@ const (
 	heartbeat = 50 * ms
 )
 
-func TestReportsFollowALoss(t *testing.T) {
+func TestGapIsReportedOnlyAfterRecentLoss(t *testing.T) {
 	var d Detector
 	assert.False(t, d.Report(0, heartbeat), "no message has been lost")
 	d.RecordLoss(100 * ms)

@@ -21,7 +21,7 @@ func TestUnknownCasesAreRejected(t *testing.T) {
 	}
 }
 
-func TestNumberedCaseAcceptsCustomValue(t *testing.T) {
+func TestDistanceCaseAcceptsCustomRoundTripTime(t *testing.T) {
 	measured, err := measureDistance(lab.Raft, trial{which: "RTT 7.5 ms", seed: 1})
 	require.NoError(t, err)
 	assert.Equal(t, 7.5, measured["round trip to a majority"])

@@ -58,10 +58,10 @@ func TestProtocolsAreEquivalentWithStableLeader(t *testing.T) {
 	assert.Zero(t, all["load"].Mean("64 sessions", "refusals per command", 0), "Raft must not treat a reordered message as lost")
 }
 
-// TestAdviceNeedsAnExperiment checks that a difference leads to a recommendation only if it is
-// statistically significant, affects the protocol that the cause predicts, and mostly disappears in
-// the control experiment.
-func TestAdviceNeedsAnExperiment(t *testing.T) {
+// A difference leads to a recommendation only if it is statistically significant, affects the
+// protocol that the suspected cause predicts, and mostly disappears in the control experiment,
+// which removes that cause.
+func TestRecommendationRequiresControlExperiment(t *testing.T) {
 	a := Aspect{
 		Metrics: []Metric{{Name: "latency", Unit: "ms"}}, Cases: []string{"near", "far"}, noun: "distances", typical: "near",
 		where: func(which string) string { return "if " + which }, results: []result{{metric: "latency"}},

@@ -115,7 +115,7 @@ var entryPoints = []struct {
 	},
 }
 
-// This test is in this package because no other can import every entry point without forcing a recompilation.
+// This test lives here because importing every entry point from any other package's tests would force a recompilation.
 func TestResultsOfEachEntryPoint(t *testing.T) {
 	for _, c := range entryPoints {
 		t.Run(c.name, func(t *testing.T) {

@@ -67,8 +67,8 @@ func TestThroughputExcludesPrefetchedMessages(t *testing.T) {
 	}
 }
 
-// Three seeds show only that the backlog has not settled, whereas ten establish the overload.
-func TestPercentileOfGrowingBacklogExceedsEveryLimit(t *testing.T) {
+// With three seeds, the study reports only that the backlog has not stabilised; with ten, it reports overload.
+func TestLatencyIsInfiniteWhenBacklogKeepsGrowing(t *testing.T) {
 	for _, seeds := range testflags.Amount([]int{3}, []int{3, 10}) {
 		results := comparison.Test(t, comparison.Study{
 			Scenario: lab.Queues{"orders": {}}.Scenario(
@@ -87,13 +87,13 @@ func TestPercentileOfGrowingBacklogExceedsEveryLimit(t *testing.T) {
 		assert.Contains(t, results.String(), median.String())
 		if median.Overloaded {
 			assert.Equal(t, math.Inf(1), results.Percentile(lab.Raft, comparison.P50, 90).Value)
-		} else { // an overloaded point has no components
+		} else { // check a latency component only here, because an overloaded result has no breakdown
 			assert.Equal(t, math.Inf(1), results.Part(lab.Raft, comparison.P50, "disk").Value)
 		}
 	}
 }
 
-func TestFigureSeparatesWorkTimeFromHandler(t *testing.T) {
+func TestFigureExplainsThatWorkTimeExcludesHandler(t *testing.T) {
 	consumer := lab.Consumer{Queue: "orders"}
 	handled := consumer.Handle(func(job *lab.Job) {
 		job.Work(100 * time.Millisecond)

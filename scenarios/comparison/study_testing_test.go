@@ -86,7 +86,7 @@ func TestMissingMeasurementFailsTheTest(t *testing.T) {
 	assert.Len(t, r.errors, 2)
 }
 
-func TestLowerBoundExceedsAnyUpperLimit(t *testing.T) {
+func TestOngoingOutageIsReportedAsLowerBound(t *testing.T) {
 	s := lab.Scenario{Duration: time.Second, Seeds: 3, SafetyOnly: true, AllowNoEvidence: true}
 	s = s.WithFaults(sim.Schedule{sim.Crash{Span: sim.Span{Start: sim.Duration(800 * time.Millisecond)}, Target: sim.All}})
 	results := comparison.Test(t, comparison.Study{Scenario: s, Measure: []comparison.Measure{comparison.LongestGap}})

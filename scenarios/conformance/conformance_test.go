@@ -124,7 +124,7 @@ func TestFlawsCostPoints(t *testing.T) {
 	craft := []string{"three-servers", "same-run", "messages-untouched"}
 	require.Equal(t, map[string]bool{"three-servers": true, "same-run": true, "messages-untouched": false}, earned(meddling, craft...))
 	require.Equal(t, map[string]bool{"three-servers": true, "same-run": false}, earned(loose, craft[:2]...))
-	require.Equal(t, map[string]bool{ // ExamplePart_Grade covers a part with crashes
+	require.Equal(t, map[string]bool{ // ExamplePart_Grade checks that this flaw also fails follower-crash
 		"three-servers": true, "many-clients": true, "same-run": true, "messages-untouched": true, "bad-network": true, "power-cut": false,
 	}, earned(memory, "three-servers", "many-clients", "same-run", "messages-untouched", "bad-network", "power-cut"))
 	require.Equal(t, map[string]bool{"one-server": true, "many-clients": false}, earned(everyone, "one-server", "many-clients"))

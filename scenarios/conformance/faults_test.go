@@ -57,9 +57,9 @@ func TestPartFaultsMatchDescriptions(t *testing.T) {
 		"same-run":           {1, 1, true, 1},
 		"messages-untouched": {},
 		"bad-network":        {changes: -1},
-		"follower-crash":     {2, 1, false, 0}, // "one server"
+		"follower-crash":     {2, 1, false, 0}, // the description specifies one follower
 		"leader-crash":       {2, 1, true, 2},
-		"power-cut":          {3, 3, true, -1}, // "all servers"
+		"power-cut":          {3, 3, true, -1}, // the description specifies all servers
 		"minority":           {changes: 2},
 		"shapes":             {changes: 1},
 		"pauses-and-clocks":  {changes: 1},
@@ -69,7 +69,7 @@ func TestPartFaultsMatchDescriptions(t *testing.T) {
 		for _, part := range conformance.Parts() {
 			want, known := wants[part.Name]
 			if part.Name == "swarm" {
-				continue // each run has different faults
+				continue // its faults are random, so there is nothing fixed to compare
 			}
 			require.True(t, known, part.Name)
 			for seed := uint64(1); seed <= seeds; seed++ {

@@ -105,7 +105,7 @@ func TestPublished(t *testing.T) {
 func partial(timeout string) (cases []string) {
 	e, _ := experiment.ByName("partial-connectivity")
 	for _, name := range e.Cases {
-		// With a timeout of 5 s, plain Raft may make little progress in a minute.
+		// Skip plain Raft with a 5 s timeout, because it may make little progress in a minute.
 		short := strings.HasSuffix(name, "/raft/5s") || strings.HasSuffix(name, "/raft-no-op/5s")
 		if strings.HasSuffix(name, "/"+timeout) && !short {
 			cases = append(cases, name)
@@ -127,7 +127,7 @@ func TestResultIsIndependentOfWorkersAndOtherCases(t *testing.T) {
 			assert.Equal(t, one.Rows[len(one.Rows)-len(alone.Rows):], alone.Rows)
 			other, err := experiment.Run(context.Background(), e, experiment.Options{Cases: cases[:1], Trials: trials, Seed: 2})
 			require.NoError(t, err)
-			if e.Trials > 20 { // exact results do not depend on the seed
+			if e.Trials > 20 { // skip experiments with few trials, whose results are exact and independent of the seed
 				assert.NotEqual(t, fmt.Sprint(one), fmt.Sprint(other))
 			}
 		})

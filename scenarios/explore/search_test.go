@@ -71,7 +71,7 @@ func amnesia() explore.System {
 	return s
 }
 
-func TestAmnesiaIsFoundInTheFewestSteps(t *testing.T) {
+func TestSearchFindsForgottenPromiseInFewestSteps(t *testing.T) {
 	testflags.OnlySlow(t)
 	r := explore.Search(amnesia(), explore.Bounds{})
 	require.ErrorContains(t, r.Failure, "Promise Never Goes Down")
@@ -89,7 +89,7 @@ func TestAmnesiaIsFoundInTheFewestSteps(t *testing.T) {
 	require.True(t, r.Exhausted)
 }
 
-func TestRandomWalksFindAmnesia(t *testing.T) {
+func TestRandomWalksDetectAcceptorStateLoss(t *testing.T) {
 	found := 0
 	for seed := range uint64(testflags.Amount(50, 200)) {
 		r := explore.Walk(amnesia(), seed, 40, 2)

@@ -86,7 +86,7 @@ func TestTornRecord(t *testing.T) {
 	}
 }
 
-// After any sequence of operations, a crash preserves every durable record and invents none.
+// After any sequence of operations and a crash, the log contains every durable record, and only records that were written.
 func TestDurableRecordsSurviveCrash(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		disk := new(fakedisk.Disk)

@@ -330,7 +330,7 @@ func FuzzParse(f *testing.F) {
 }
 
 // The search for a bug in a shared package must also use the queue-swarm scenario.
-func TestScenariosDependOnPatchedFile(t *testing.T) {
+func TestPatchedFileDeterminesWhichScenariosRun(t *testing.T) {
 	for file, want := range map[string][]string{
 		"rsm/executor.go":             {"swarm", "queue-swarm"},
 		"internal/wal/file.go":        {"swarm", "queue-swarm"},

@@ -19,8 +19,8 @@ import (
 	"quorumlab/scenarios/story"
 )
 
-// Every act of every story demonstrates the behaviour that it describes, with multiple seeds, and is
-// reproducible.
+// For multiple seeds, each act of each story must demonstrate the behaviour that it describes. Each act
+// must also be reproducible.
 func TestStories(t *testing.T) {
 	testflags.OnlySlow(t)
 	seeds := []uint64{1, 2, 3}
@@ -34,7 +34,7 @@ func TestStories(t *testing.T) {
 				if s.Name == "stale-lease" && a.Wrong { // C4 is the client that stays with the old leader
 					assert.Regexp(t, `client \d+ \(C4\): read`, o.Account, "the report must use the same client names as the figures")
 				}
-				if !(s.Name == "stale-lease" && !a.Wrong) { // in that act, clients observe no failure
+				if !(s.Name == "stale-lease" && !a.Wrong) { // skip the correct variant of stale-lease, in which clients observe no failure
 					assert.Greater(t, strings.Count(o.Account, "\n"), 3, "%s, %s: --account shows nothing", s.Name, a.Name)
 				}
 				if s.Name == "fsync-failure" {
@@ -156,7 +156,7 @@ func TestStoryOutput(t *testing.T) {
 	assert.Contains(t, b.String(), "NOT OBSERVED: ")
 }
 
-func TestFigure8FactsAreInWords(t *testing.T) {
+func TestFigure8FactsArePrintedAsSentences(t *testing.T) {
 	s, err := story.ByName("figure-8")
 	require.NoError(t, err)
 	told, err := story.Tell(s, 1)

@@ -17,8 +17,8 @@ func TestGrade(t *testing.T) {
 	}))
 }
 
-// parts returns the parts that run in this process, which excludes the part that rebuilds package
-// raft.
+// parts returns the parts of the exercise that run in this process. It omits the part that
+// rebuilds package raft.
 func parts(rule func(Leader) uint64) []grading.Part {
 	rule = repeated(rule)
 	return []grading.Part{

@@ -129,8 +129,8 @@ func (s setting) tell(q queue, dead func() []string, story []step) (at int, told
 			}
 			if st.kind == meddle {
 				d.to = st.consumer
-				// Do not alter the delivery of a removed message. The queue keeps no record of such
-				// deliveries, so two different errors would be valid.
+				// Do not alter a delivery if its message has been removed. The queue keeps no record of
+				// such deliveries, so it could validly return either of two errors.
 				wrong := miswrite(d.Delivery, st.mistake)
 				if !errors.Is(want.twin().Acknowledge(now, d.to, wrong.Number, max(wrong.Attempt, 1)), mq.ErrSettled) {
 					d.Delivery = wrong

@@ -13,8 +13,8 @@ import (
 	"quorumlab/programs/mqsim"
 )
 
-// If the publisher causes a repeated delivery, the subscriber sees a new message. If the subscriber
-// causes it, the message has the duplicate flag set.
+// A duplicate caused by the publisher looks like a new message to the subscriber, whereas a
+// redelivery caused by the subscriber has the duplicate flag set.
 func TestPahoPublisher(t *testing.T)  { testPaho(t, false) }
 func TestPahoSubscriber(t *testing.T) { testPaho(t, true) }
 

@@ -20,7 +20,7 @@ import (
 func TestFastcache(t *testing.T) {
 	c := stores.Cluster(open)
 	c.KeepWrites, c.Duration, c.Settle = true, 5*time.Second, time.Second
-	c.Faults = func(*rand.Rand, int) sim.Schedule { // target the crash point, because saves are too slow for a random search
+	c.Faults = func(*rand.Rand, int) sim.Schedule { // crash at a fixed point, because saves are too slow for a random search
 		return sim.Schedule{sim.CrashPoint{Span: sim.Between(time.Second, 2*time.Second), Target: "S1", After: "file.go:69", By: sim.ByKill, Length: sim.Duration(time.Second / 10)}}
 	}
 	programs.Test(t, c)

@@ -8,11 +8,11 @@ import (
 	"testing"
 )
 
-func TestMakeSyncsEachParent(t *testing.T) {
+func TestParentOfEachNewDirectoryIsSynced(t *testing.T) {
 	root := t.TempDir()
 	var synced []string
 	err := makeWith(func(dir string) error {
-		if entries, _ := os.ReadDir(dir); len(entries) == 1 { // the new directory already exists
+		if entries, _ := os.ReadDir(dir); len(entries) == 1 { // count a sync only if the new subdirectory already exists
 			synced = append(synced, dir)
 		}
 		return Sync(dir)

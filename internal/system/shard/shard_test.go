@@ -37,11 +37,11 @@ func TestShardFromScheduler(t *testing.T) {
 	}
 }
 
-func TestMissingShardFileName(t *testing.T) {
+func TestChooseFileNameForMissingShard(t *testing.T) {
 	for _, c := range []struct {
 		known map[int]string
 		taken string
-		want  string // for shard 2
+		want  string // expected file name for shard 2
 	}{
 		{known: map[int]string{2: "a.jsonl"}, want: "a.jsonl"},
 		{known: map[int]string{3: "run7/sweep-3.jsonl"}, want: "run7/sweep-2.jsonl"},
@@ -66,7 +66,7 @@ func TestTwoJobsGetDifferentFiles(t *testing.T) {
 	assert.NotEqual(t, files.ForAnotherJob().Choose(1), files.ForAnotherJob().Choose(1))
 }
 
-// A file that is truncated at any position must not corrupt the file that is appended to it.
+// If two result files are concatenated, the second must be recovered intact wherever the first was truncated.
 func FuzzSplitResults(f *testing.F) {
 	const file = `{"format":"x","shard":1}` + "\n" + `{"output":"{\"format\":\"x\""}` + "\n"
 	for length := range len(file) + 1 {

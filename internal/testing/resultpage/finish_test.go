@@ -33,7 +33,7 @@ func entryPoint(t *testing.T, body func(t *testing.T)) {
 
 var repetitions int
 
-// TestChild is a user's test. It runs in a separate process, because it needs -artifacts.
+// TestChild imitates a user's test. It runs in a separate process, because it needs -artifacts.
 func TestChild(t *testing.T) {
 	pass := func(*testing.T) {}
 	violate := func(t *testing.T) { Errorf(t, "two leaders") }
@@ -158,7 +158,7 @@ func TestRerunOfOneProtocol(t *testing.T) {
 	assert.Contains(t, page, "resultpage -run TestChild/raft -short -seed 7 -artifacts<")
 }
 
-func TestFixedFailuresDisappear(t *testing.T) {
+func TestRerunRemovesStaleFailuresFromPage(t *testing.T) {
 	dir := t.TempDir()
 	runChild(t, dir, "violation")
 	assert.Empty(t, headings(runChild(t, dir, "no figures")))

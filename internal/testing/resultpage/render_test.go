@@ -58,7 +58,7 @@ func TestSourceLinesAppearOnce(t *testing.T) {
 		a := &assertion{Source: site{file, call}.excerpt(), StoppedAt: site{file, stop}.excerpt()}
 		var w sectionWriter
 		w.assertion(a)
-		w.assertion(a) // the second protocol
+		w.assertion(a) // a second protocol reports the same assertion
 		var want []string
 		for n := range 40 {
 			if n == call || n == stop {

@@ -57,7 +57,8 @@ func headings(page string) []string {
 	return find(page, `<h2>(.*) <span[^>]*>(?:Quorumlab checks )?(.*)</span></h2>`)
 }
 
-// TestReleasedFragments checks that the fragments of each release are read in full, and stay on the page.
+// TestReleasedFragments checks that the per-test result files (fragments) that each release wrote are
+// read in full, and remain on the page.
 func TestReleasedFragments(t *testing.T) {
 	root := t.TempDir()
 	for _, release := range []string{"0.9", "0.10"} {
@@ -130,7 +131,7 @@ func TestUnreadableFragments(t *testing.T) {
 	assert.Len(t, fragments(root, ""), 7, "a newer release may still need its fragments")
 }
 
-func TestUserPageIsKept(t *testing.T) {
+func TestUserEditedPageIsBackedUp(t *testing.T) {
 	root := t.TempDir()
 	for i, text := range []string{"created", "edited"} {
 		require.NoError(t, os.WriteFile(filepath.Join(root, pageName), []byte(text), 0o644))
@@ -141,7 +142,7 @@ func TestUserPageIsKept(t *testing.T) {
 	assert.NoFileExists(t, root+"/index.old-3.html")
 }
 
-func TestUserTextStaysText(t *testing.T) {
+func TestUserTextIsEscapedInHTMLAndLinks(t *testing.T) {
 	const text = `<b id="x">50%s #1? 选举 &amp;`
 	root := t.TempDir()
 	s := sample(t, root+"/a #1 %41 &amp; 选举", text, Failed)
@@ -161,7 +162,7 @@ func TestUserTextStaysText(t *testing.T) {
 		require.NoError(t, err)
 		assert.FileExists(t, filepath.Join(root, parsed.Path))
 	}
-	assert.Equal(t, "./a%3F/b", address("a?", "b")) // Windows does not allow this name
+	assert.Equal(t, "./a%3F/b", address("a?", "b")) // check only the URL, because Windows does not allow ? in file names
 }
 
 func TestEverySlideOfTheShrunkRunIsShown(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"quorumlab/internal/testing/subprocess"
 )
 
-// TestTree runs as a child process of TestFilterAgreesWithTesting, and compares each prediction with t.Run.
+// TestTree runs as a child process of TestFilterAgreesWithTesting. It checks that Filter predicts which subtests t.Run executes.
 func TestTree(t *testing.T) {
 	if !subprocess.IsChild() {
 		t.Skip("only in a child process")
@@ -54,7 +54,7 @@ func TestFilterAgreesWithTesting(t *testing.T) {
 	}
 }
 
-func TestRestricts(t *testing.T) {
+func TestFilterDetectsPatternsThatExcludeSubtests(t *testing.T) {
 	for _, c := range []struct {
 		run, skip string
 		want      bool
@@ -78,7 +78,7 @@ func TestRestricts(t *testing.T) {
 	}
 }
 
-func TestMentions(t *testing.T) {
+func TestFilterDetectsExplicitlyNamedSubtest(t *testing.T) {
 	for run, want := range map[string]bool{
 		"": false, "^TestA$/^raft$/^steps$": true, "TestA//(steps|more)": true,
 		"TestA|TestB/raft/steps": false, "TestA|Test_steps": false,

@@ -16,7 +16,7 @@ import (
 // seed belongs to the package under test, and has the same name as one of Quorumlab's flags.
 var seed = flag.String("seed", "own", "")
 
-func TestFlagsYieldToPackageUnderTest(t *testing.T) {
+func TestConflictingFlagGetsQuorumlabPrefix(t *testing.T) {
 	assert.NotContains(t, os.Args, "-quorumlab.short", "flag.Parse must have consumed the flag")
 	assert.Equal(t, "-quorumlab.seed", testflags.Name("seed"))
 	assert.Equal(t, "-seeds", testflags.Name("seeds"))

@@ -19,7 +19,7 @@ func FuzzEncodeBinary(f *testing.F) {
 	})
 }
 
-func TestEncodeBinaryKeepsText(t *testing.T) {
+func TestEncodeBinaryLeavesTextUnchanged(t *testing.T) {
 	for _, text := range []string{`"ok"`, "{\"a\":1}\n", "größe"} {
 		require.Equal(t, text, EncodeBinary(text))
 	}

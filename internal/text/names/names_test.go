@@ -31,7 +31,7 @@ func TestMarksAloneOmitsFaultCombinations(t *testing.T) {
 	assert.Equal(t, []string{own, "elected"}, names.MarksAlone(counts))
 }
 
-func TestLists(t *testing.T) {
+func TestJoinSplitAndAppendNew(t *testing.T) {
 	words := []string{"a", "b", "c"}
 	for n, want := range []string{"", "a", "a or b", "a, b or c"} {
 		assert.Equal(t, want, names.Join(words[:n], "or"))

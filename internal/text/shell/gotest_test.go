@@ -21,7 +21,7 @@ func TestPackageFlags(t *testing.T) {
 		"-flawed=false -servers 5":      "-flawed=false -servers=5",
 		"-name=":                        "-name=",
 		"-test.run=X -quorumlab.seed=2": "",
-		"-seed 2 -seeds 3":              "-seeds=3", // the package has its own -seeds
+		"-seed 2 -seeds 3":              "-seeds=3", // -seeds belongs to the package under test, whereas -seed belongs to Quorumlab
 		"-update -grade -func x":        "",
 	} {
 		flags := flag.NewFlagSet("", flag.ContinueOnError)
@@ -45,7 +45,7 @@ func TestPatternIsQuotedForEachShell(t *testing.T) {
 	}
 }
 
-func TestFlagIn(t *testing.T) {
+func TestFindFlagValueInGoCommand(t *testing.T) {
 	for command, want := range map[string]string{
 		"go test .":                              "",
 		"go test -modfile old.mod .":             "old.mod",
