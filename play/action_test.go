@@ -138,9 +138,9 @@ func TestRecordedFaultsListAffectedLinks(t *testing.T) {
 	assert.Equal(t, [][2]int{{0, 4}, {1, 4}, {2, 4}, {3, 4}, {4, 0}, {4, 1}, {4, 2}, {4, 3}}, r.Faults[0].Links)
 }
 
-// The player draws a wall only across links that a fault cuts. The recording marks such a fault by
-// leaving ByType false.
-func TestOnlyCutLinksBecomeWalls(t *testing.T) {
+// The player draws a wall, its symbol for a partition, only across links that a fault cuts. In the
+// recording, such a fault has ByType set to false.
+func TestOnlyCutLinksAreDrawnAsPartitions(t *testing.T) {
 	testflags.OnlySlow(t)
 	for fault, isWall := range map[string]bool{
 		"partition,side=S4": true, "slow-network,target=S4,latency=25ms": false, "echo,probability=0.1,delay=25ms": false,
@@ -152,7 +152,7 @@ func TestOnlyCutLinksBecomeWalls(t *testing.T) {
 	}
 }
 
-func TestRecoveryIdentifiesRepairedFault(t *testing.T) {
+func TestRecordedRecoveryListsRepairedLinks(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
 	r := call[Recording](t, &e, "act", actArguments{"steady/raft/1?v=2", time.Second, request{Kind: "cut", Server: 1, Peer: 2}})
@@ -198,9 +198,9 @@ func TestPlayground(t *testing.T) {
 	}
 }
 
-// A partition that targets the leader lists the leader's links, although its target is resolved only during
-// the run.
-func TestPartitionListsLeaderLinks(t *testing.T) {
+// The recording of a partition that targets the leader must list the leader's links, even though the leader
+// is not known until the run executes.
+func TestRecordedPartitionIncludesLinksOfLeader(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
 	r := call[Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=2&faults=partition,start=1s,end=2s,side=leader"})

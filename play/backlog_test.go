@@ -83,7 +83,7 @@ func (s backlogSample) created() int {
 	return s.Blocked + s.Queued + len(s.Busy) + s.Done + s.Dropped + s.Refused
 }
 
-// TestBacklogLessonClaims checks the lesson's claims about its figures. Package comparison checks its study.
+// TestBacklogLessonClaims checks the lesson's claims about its figures. The lesson's study is tested in package comparison.
 func TestBacklogLessonClaims(t *testing.T) {
 	text := lessons(t)["q1-why-queues"]
 	figures := figuresOf(text)

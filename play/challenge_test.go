@@ -132,7 +132,7 @@ func TestChallengesAcceptEverySolution(t *testing.T) {
 	}
 }
 
-// The final state resembles a solution, but is rejected because an old member was still up during the commit.
+// The final state resembles a solution, but is rejected because the commit happened before the last old member stopped.
 func TestMembersChallengeRejectsEarlyCommit(t *testing.T) {
 	const early = duringChange + "deliver;stop+server=1;stop+server=2;timeout+server=4;deliver;stop+server=3"
 	assert.False(t, judge(t, "members", early).Solved)
@@ -141,11 +141,11 @@ func TestMembersChallengeRejectsEarlyCommit(t *testing.T) {
 	assert.True(t, judge(t, "members", early+";request+server=4;deliver").Solved)
 }
 
-// An entry is overwritten even if its replacement has a lower term.
+// An entry counts as overwritten even if its replacement has a lower term.
 func TestOverwriteByLowerTermIsDetected(t *testing.T) {
 	_, ok := overwritten(runWithTerms(3, 2))
 	assert.True(t, ok)
-	_, ok = overwritten(runWithTerms(2, 0, 2)) // lost in a crash, and retransmitted
+	_, ok = overwritten(runWithTerms(2, 0, 2)) // the entry is lost in a crash and then retransmitted, which is not an overwrite
 	assert.False(t, ok)
 }
 

@@ -185,8 +185,8 @@ var claims = map[string][][]claim{
 	}},
 }
 
-// otherEndings lists the lessons' claims about runs that they do not show. Each such run continues an example
-// with different commands.
+// otherEndings lists the lessons' claims about runs that the lessons describe but do not show. Each such run
+// continues an example with different commands.
 var otherEndings = []struct {
 	lesson, link, commands string
 	claim                  claim
@@ -219,7 +219,7 @@ var otherEndings = []struct {
 		says("a membership change needs a majority of the old members", "S3 is down", "!AdminReply.* ok")},
 }
 
-// longRuns lists the lessons' claims about the runs that they show only as figures.
+// longRuns lists the lessons' claims about runs that appear only as figures.
 var longRuns = []struct {
 	lesson, link string
 	claims       []claim

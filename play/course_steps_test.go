@@ -17,8 +17,8 @@ import (
 	"quorumlab/node"
 )
 
-// stepEvents contains a pattern for each numbered step of a lesson, in page order. A timeline line must
-// match the pattern after the previous step's position, and no later than this step's position.
+// stepEvents contains a pattern for each numbered step of a lesson, in page order. Each pattern must match
+// a timeline line that occurs after the previous step and no later than the pattern's own step.
 var stepEvents = map[string][]string{
 	"01-one-message": {
 		"C1 → S1 Request", "S1 → C1 Reply", "C1 ← S1 Reply",
@@ -237,7 +237,7 @@ func TestLessonShowsNextIndexDecrease(t *testing.T) {
 	const s3, s5 = 2, 4
 	for _, step := range []struct {
 		words             string
-		match, next, last uint64 // for S3
+		match, next, last uint64 // the leader's matchIndex and nextIndex for S3, and S3's last log index
 	}{
 		{"each nextIndex is now 4", 0, 4, 1},
 		{"so it rejects them", 0, 4, 1},
@@ -251,7 +251,7 @@ func TestLessonShowsNextIndexDecrease(t *testing.T) {
 	}
 }
 
-func TestLessonShowsOneMissingPromise(t *testing.T) {
+func TestLessonShowsPaxosCandidateOnePromiseShort(t *testing.T) {
 	link, at := findStep(t, "07-paxos", "With S2's promise and its own, S3 becomes leader")
 	steps, err := new(Engine).stepsOf(fmt.Sprintf("%s/%d", path.Dir(link), at))
 	require.NoError(t, err)

@@ -156,13 +156,13 @@ func logText(s trace.Server) string {
 	return strings.Join(slices.Insert(entries, int(s.Committed), "|"), " ")
 }
 
-// showing returns a pattern that matches the given view. Appended to a step's pattern, it matches the view at
-// the end of that step.
+// showing returns a pattern that matches the given step-mode view. Append the result to a step's pattern to
+// check the view at the end of that step.
 func showing(text string) string { return `\s*picture: ` + regexp.QuoteMeta(text) + "$" }
 
 // claim pairs a page's statement about a run with the timeline lines that support it. The lines are regular
-// expressions that must match in order. A pattern that begins with ! must not match between its neighbours,
-// or before the end of the run if it is last.
+// expressions that must match in order. A pattern that begins with ! must not match any line between the
+// matches of the adjacent patterns. If it is the last pattern, it must not match any remaining line.
 type claim struct {
 	says  string
 	lines []string
@@ -202,7 +202,7 @@ func checkClaims(t *testing.T, text, link string, claims []claim) {
 	}
 }
 
-func TestClaimsCanFail(t *testing.T) {
+func TestClaimCheckerRejectsFalseClaims(t *testing.T) {
 	lines := []string{"a", "b", "c"}
 	assert.NoError(t, says("", "a", "!x", "c", "!a").holds(lines))
 	for _, wrong := range [][]string{{"b", "a"}, {"a", "!b", "c"}, {"a", "!c"}, {"a", "a"}} {
@@ -309,8 +309,8 @@ func assertUnsolvedWithReason(t *testing.T, name, link string) {
 
 var position = regexp.MustCompile(`at=[^&,]+&`)
 
-// Each challenge accepts its solution once playback has reached the decisive event. It rejects its initial
-// state, the near misses, and the lesson's other runs.
+// Each challenge accepts its solution once playback has reached the decisive event. The challenge must reject
+// its initial state, the incorrect attempts in nearMisses, and the lesson's other runs.
 func TestChallenges(t *testing.T) {
 	testflags.OnlySlow(t)
 	all := lessons(t)
@@ -331,7 +331,7 @@ func TestChallenges(t *testing.T) {
 			}
 			for _, link := range linksOf(before) {
 				if name == "a-queue" && strings.Contains(link, "pause,") {
-					continue // a pause solves the challenge, but the challenge has no button for it
+					continue // this example's pause would solve the challenge, but the student has no button to inject one
 				}
 				assert.False(t, judge(t, name, position.ReplaceAllString(link, "at=19s&")).Solved, link)
 			}
@@ -372,7 +372,7 @@ var nearMisses = map[string][]string{
 	"a-leader":        {"sandbox/raft/1?v=2&at=9s&faults=partition,start=400ms,side=S5"},
 	"raft":            {"sandbox/raft/1?v=2&at=9s&faults=request,at=400ms,from=C1;crash,start=600ms,end=1s,target=all"},
 	"paxos": {
-		// With an old link's options, the last heartbeat makes S5 abandon its candidacy, and S4 is elected.
+		// This unversioned link uses the old options, so the last heartbeat makes S5 abandon its candidacy, and S4 is elected.
 		"sandbox/paxos/1?at=9s&faults=crash,start=391ms,end=465ms,target=S5;request,at=392ms,from=C1;crash,start=460ms,target=S1;expiry,at=466ms,target=S5",
 		"sandbox/paxos/1?v=2&at=9s&faults=request,at=400ms,from=C1;crash,start=700ms,target=S1",
 		"sandbox/paxos/1?v=2&at=9s&faults=crash,start=391ms,end=500ms,target=S5;request,at=392ms,from=C1;crash,start=900ms,target=S1;expiry,at=920ms,target=S5",
@@ -380,12 +380,12 @@ var nearMisses = map[string][]string{
 		"sandbox/paxos/1?v=2&at=9s&faults=partition,start=391ms,side=S1+S2;request,at=392ms,from=C1,to=S1",
 	},
 	"snapshots": {
-		withSnapshots + "request+server=1;request+server=1;request+server=1;deliver", // S1 takes a snapshot itself
+		withSnapshots + "request+server=1;request+server=1;request+server=1;deliver", // S1 takes its own snapshot instead of receiving one
 		withSnapshots + "stop+server=3;request+server=1;request+server=1;request+server=1;deliver;start+server=3;heartbeat+server=1;deliver",
 		withSnapshots + "stop+server=1;timeout+server=2;deliver;start+server=1;heartbeat+server=2;deliver",
 	},
 	"members": {
-		duringChange + "deliver+max=12;" + oldOnesCrash + "timeout+server=4;deliver", // in the joint configuration
+		duringChange + "deliver+max=12;" + oldOnesCrash + "timeout+server=4;deliver", // the old members crash while the joint configuration is still in effect
 		duringChange + "deliver;request+server=1;deliver;heartbeat+server=1;deliver;" + oldOnesCrash + "state",
 		duringChange + "deliver;stop+server=1;timeout+server=4;deliver",
 		"step/raft/-1/cluster+n=1;stop+server=1",

@@ -86,7 +86,7 @@ func TestLinkReplacesAndAddsFaults(t *testing.T) {
 	assert.Equal(t, text, r.Link())
 }
 
-func TestLinkVersionPreservesFaultTargets(t *testing.T) {
+func TestOldLinkVersionKeepsOldFaultTargets(t *testing.T) {
 	const faults = "faults=crash,start=1s,end=3s,target=S2+S3;crash,start=2s,end=3s,target=one"
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)
@@ -114,7 +114,7 @@ func TestLinkVersionPreservesFaultTargets(t *testing.T) {
 	assert.Positive(t, corrected)
 }
 
-func TestLinksPreserveClientOrder(t *testing.T) {
+func TestOnlyNewLinkVersionLetsClientsShuffleServers(t *testing.T) {
 	open := func(text string) *lab.Result {
 		l, err := ParseLink(text)
 		require.NoError(t, err)
@@ -138,7 +138,7 @@ func TestLinksPreserveClientOrder(t *testing.T) {
 	}
 }
 
-func TestLinkVersionPreservesFinalFault(t *testing.T) {
+func TestOldLinkVersionOmitsFinalSwarmFault(t *testing.T) {
 	s, err := lab.SwarmScenario(map[string]string{"theme": "short"})
 	require.NoError(t, err)
 	open := func(text string) *lab.Result {

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// sentLast returns the last event in a run's first chunk that sends a message of the named type, excluding
-// heartbeats.
+// sentLast returns the last event that sends a message of the named type, ignoring heartbeats. It searches
+// only the first chunk of the run's recording.
 func sentLast(t *testing.T, link, name string) (last Event) {
 	for _, e := range recordLink(t, link).Detail(1, chunk).Events {
 		if e.Kind == "sent" && e.Name == name && !e.Beat {

@@ -38,7 +38,7 @@ func TestExcerptMatchesFullRecording(t *testing.T) {
 		var marks []Mark
 		for _, m := range closeUp.Marks {
 			if m.Event >= first && m.Event <= last {
-				m.Name = "" // an excerpt cannot number its marks, because it omits the earlier ones
+				m.Name = "" // names contain a running count, which an excerpt cannot compute without the earlier marks
 				marks = append(marks, m)
 			}
 		}

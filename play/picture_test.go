@@ -129,7 +129,7 @@ func partsAt(b *picture.Board, step int) (parts []picture.Part) {
 	return parts
 }
 
-// The playgrounds pass their checks under random sequences of the actions that the view offers.
+// Random sequences of the actions that the queue view offers must not cause a violation in any playground.
 func TestPlaygroundsPassUnderRandomActions(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, path := range []string{"queue-playground/raft", "queue-playground/paxos", "log-playground/insync", "mqtt-playground/mqtt"} {

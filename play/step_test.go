@@ -39,7 +39,7 @@ func TestStepsThroughFigure8(t *testing.T) {
 	assert.Equal(t, "leader", end.View.Servers[4].Role)
 	assert.Equal(t, "3", end.View.Servers[1].Entries[1].Term, "the entry of term 2 is overwritten")
 
-	// A different command in the middle of a delivery replaces the rest of the trace.
+	// Entering a different command while a deliver command is in progress replaces the rest of the trace.
 	other := step(string(file), 10, "crash server=1")
 	assert.Equal(t, "deliver only=(1,2,3) max=5", other.Commands[7].Do)
 	assert.Equal(t, "crash server=1", other.Commands[8].Do)
@@ -158,7 +158,7 @@ func TestStepsReportDeliveriesAndResponses(t *testing.T) {
 	assert.Equal(t, 1, answers)
 }
 
-func TestStepModeMarksRejections(t *testing.T) {
+func TestStepModeIdentifiesRejectionMessages(t *testing.T) {
 	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos} {
 		s, err := StepThrough(p, "cluster n=3\ntimeout server=3\ndrop\ntimeout server=1\ndeliver max=2", -1, "")
 		require.NoError(t, err)
@@ -178,7 +178,7 @@ func TestExamAnswerLinkOpensAtStartOfRun(t *testing.T) {
 	require.Equal(t, run.Commands[0], opened.Moments[opened.At].Do)
 }
 
-func TestSkippedStepsKeepWarnings(t *testing.T) {
+func TestWarningsFromSkippedStepsAreReported(t *testing.T) {
 	s, err := StepThrough(trace.Paxos, "cluster n=3\nlog server=1 term=3 entries=()\nlog server=2 entries=()", 0, "")
 	require.NoError(t, err)
 	require.Len(t, s.Warnings, 1)

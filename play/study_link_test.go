@@ -24,7 +24,7 @@ func tableOf(t *testing.T, r study.Request) (*study.Table, error) {
 	return study.Run(t.Context(), s, 1, nil)
 }
 
-// assertOpens checks that the link for a point or component reproduces the study's run and critical path.
+// assertOpens checks that the link for a data point or latency component reproduces the study's run and critical path.
 func assertOpens(t *testing.T, table *study.Table, point int, part string) {
 	t.Helper()
 	e, err := table.Example(point, part)

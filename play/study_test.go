@@ -46,7 +46,7 @@ func TestStudyPageMatchesCommand(t *testing.T) {
 	assert.Equal(t, string(table.RunsCSV()), progress.Results.Files[1].Text)
 }
 
-func TestExampleFaultsAreValidStudies(t *testing.T) {
+func TestExampleFaultsOnStudyPageAreValid(t *testing.T) {
 	html, err := os.ReadFile("page/study.html")
 	require.NoError(t, err)
 	examples := regexp.MustCompile(`<button [^>]*value="(.*?)"`).FindAllStringSubmatch(string(html), -1)
@@ -94,7 +94,7 @@ func TestStudyPointLinkReproducesRun(t *testing.T) {
 	assert.Equal(t, first.Fingerprint, runOfLink(t, first.Link()).Fingerprint)
 }
 
-func TestUnversionedLinkUsesUnmatchedConfiguration(t *testing.T) {
+func TestUnversionedLinkLeavesEqualTermsDisabled(t *testing.T) {
 	const link = "steady/raft/1?set=latency=20ms;duration=1s"
 	r := runOfLink(t, link)
 	assert.False(t, r.Scenario.Settings.EqualTerms)

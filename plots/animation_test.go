@@ -68,7 +68,7 @@ func TestRejectionsAreMarked(t *testing.T) {
 	}
 }
 
-func TestLateLifelineWithNegativeTerm(t *testing.T) {
+func TestAnimationHandlesLateStartAndNegativeTerm(t *testing.T) {
 	for part := range Down + 1 {
 		late := Lifeline{Name: "S1", Stretches: []Stretch{{Start: time.Second, End: 2 * time.Second, Part: part, Reign: -1}}}
 		diagram := Diagram{End: 2 * time.Second, Lifelines: []Lifeline{late}}

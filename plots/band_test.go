@@ -113,7 +113,7 @@ func TestFaultLabelsDoNotOverlap(t *testing.T) {
 	})
 }
 
-func TestFaultBurstsShareLanesToStayVisible(t *testing.T) {
+func TestRepeatedFaultsAreGroupedUnderOneLabel(t *testing.T) {
 	canvas, p := tenSeconds()
 	var faults []Band
 	for i := range 2 * (slideLanes + 1) {
@@ -159,7 +159,7 @@ func TestLabelIsInsideOrAboveItsBar(t *testing.T) {
 	}
 }
 
-func TestShortLegendTakesNoHeight(t *testing.T) {
+func TestShortLegendNeedsNoExtraVerticalSpace(t *testing.T) {
 	run := Run{Name: "Raft", Length: time.Second, LeaderChanges: []time.Duration{0}}
 	run.Operations = []Operation{{Latency: time.Millisecond, Outcome: OK}}
 	run.Faults = []Band{{End: time.Second, Label: "S1 down"}}

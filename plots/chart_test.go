@@ -23,7 +23,7 @@ func TestDistribution(t *testing.T) {
 	assert.Equal(t, Point{99_999, 1}, points[maxSteps])
 }
 
-func TestAxisEnds(t *testing.T) {
+func TestAxisRangeCoversValues(t *testing.T) {
 	for _, c := range []struct {
 		axis      Axis
 		values    []float64

@@ -112,11 +112,11 @@ func TestEmptyClusterFigures(t *testing.T) {
 	texts(t, Gauges("", Run{}))
 }
 
-func TestThinnedReadingsKeepExtremes(t *testing.T) {
+func TestDownsampledReadingsKeepExtremes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var readings []Reading
 		low, high, at := 100.0, 0.0, time.Duration(0)
-		count := rapid.IntRange(1, 300).Draw(t, "count") // SliceOfN alone rarely generates enough readings to thin
+		count := rapid.IntRange(1, 300).Draw(t, "count") // SliceOfN alone rarely generates enough readings to trigger downsampling
 		for _, v := range rapid.SliceOfN(rapid.Float64Range(0, 100), count, count).Draw(t, "values") {
 			at += time.Duration(rapid.IntRange(0, 20).Draw(t, "step"))
 			readings = append(readings, Reading{at, v})
@@ -134,7 +134,7 @@ func TestThinnedReadingsKeepExtremes(t *testing.T) {
 	})
 }
 
-func TestQuantileLinesHaveGaps(t *testing.T) {
+func TestQuantileLinesSkipBinsWithTooFewSamples(t *testing.T) {
 	run := Run{Length: 10 * time.Second, Operations: []Operation{
 		{Call: 100 * time.Millisecond, Latency: time.Millisecond, Outcome: OK}, {Call: 9500 * time.Millisecond, Latency: time.Second / 4, Outcome: OK},
 	}}

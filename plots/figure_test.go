@@ -220,7 +220,7 @@ func TestInset(t *testing.T) {
 	}
 }
 
-func TestLatencyFiguresShareAxes(t *testing.T) {
+func TestLatencyFiguresUseSameAxes(t *testing.T) {
 	short, long := leaderCrash("short", 50), leaderCrash("long", 500)
 	short.Length, short.Operations = time.Second, short.Operations[:1]
 	both := LatenciesOverTime(short, long)

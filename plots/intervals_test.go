@@ -41,7 +41,7 @@ func TestIntervals(t *testing.T) {
 	require.NoError(t, figure.Save(filepath.Join(t.TempDir(), "intervals.png")))
 }
 
-func TestTimelineOrdersRowsAndRanksTimes(t *testing.T) {
+func TestTimelineRowOrderAndTimeRanking(t *testing.T) {
 	timeline := stale()
 	require.Equal(t, []string{"1", "2", "3"}, timeline.rows())
 	ranks := timeline.ranks(timeline.rows())

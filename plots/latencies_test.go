@@ -33,7 +33,7 @@ func TestPercentile(t *testing.T) {
 	}
 }
 
-func TestTailOmitsSlowestFiveOperations(t *testing.T) {
+func TestTailLatencyCurveOmitsSlowestFiveOperations(t *testing.T) {
 	assert.Empty(t, tailSteps(latency.NewSample(upTo(9), nil)))
 	for _, count := range []int{10, 777, 100_000} {
 		steps := tailSteps(latency.NewSample(upTo(count), nil))
@@ -45,7 +45,7 @@ func TestTailOmitsSlowestFiveOperations(t *testing.T) {
 	}
 }
 
-func TestTailRisesToAxisLimitForMissingResponses(t *testing.T) {
+func TestMissingResponsesRaiseTailCurveToAxisLimit(t *testing.T) {
 	p := newPlot("", "")
 	latencyAxis(&p.Y, nil)
 	line := tailLine(latency.NewSample(upTo(90), upTo(10)), p.Y)

@@ -41,7 +41,7 @@ func TestCharactersMissingFromFontAreReported(t *testing.T) {
 	assert.Equal(t, "选举时间", Charts("选举", chart).MissingLetters())
 }
 
-func TestPageLegendListsOnlyCurvesOnPage(t *testing.T) {
+func TestLegendOmitsCurvesFromOtherPages(t *testing.T) {
 	var charts []Chart
 	for i := range 12 {
 		charts = append(charts, Chart{Curves: []Curve{{Name: fmt.Sprint(i), Points: []Point{{X: 1, Y: 1}}}}})

@@ -91,7 +91,7 @@ func TestGeneratedSlides(t *testing.T) {
 	}
 }
 
-func TestEightValuesFitOneSlide(t *testing.T) {
+func TestEightBarGroupsFitOnOneSlide(t *testing.T) {
 	for protocols := 1; protocols <= 3; protocols++ {
 		for measures := 1; measures <= 2; measures++ {
 			var charts []Chart
@@ -135,7 +135,7 @@ func TestSlideColoursAreUnambiguous(t *testing.T) {
 	}
 }
 
-func TestLargerComponentKeepsItsColour(t *testing.T) {
+func TestLargerComponentKeepsColourOnConflict(t *testing.T) {
 	for small := range 27 {
 		for large := range 27 {
 			parts := []Curve{{Name: "small", Series: small, Points: []Point{{0, 1}}}, {Name: "large", Series: large, Points: []Point{{0, 9}}}}
@@ -174,7 +174,7 @@ func TestLabelIsNearestToItsOwnPoint(t *testing.T) {
 	}
 }
 
-func TestLabelAvoidsThirdCurve(t *testing.T) {
+func TestLabelIsNearerToItsCurveThanToNeighbours(t *testing.T) {
 	var chart Chart
 	for i, name := range []string{"Raft", "Paxos", "Viewstamped Replication"} {
 		chart.Curves = append(chart.Curves, Curve{Name: name, Style: Marked, Points: []Point{{0, 0}, {50, 45 + 5*float64(i)}, {100, 100}}})
@@ -218,7 +218,7 @@ func TestSlideMergesSmallComponents(t *testing.T) {
 	assert.Equal(t, "part 0", bar.Parts[0].Name, "the caller's chart must not be modified")
 }
 
-func TestSlideLabelsTicksAndPoints(t *testing.T) {
+func TestTicksAndPointsAreLabelledOnSlide(t *testing.T) {
 	x := Axis{Label: "load", Ticks: []float64{10, 990, 1000}}
 	curve := Curve{Name: "Raft", Style: Marked, Points: []Point{{10, 4}, {990, 306}, {1000, 400}}}
 	curve.Labels = []Label{{curve.Points[1], "306"}}
@@ -247,7 +247,7 @@ func TestSlideBarsAreToScale(t *testing.T) {
 	assert.InDelta(t, 3, (long.X-middle.X)/(middle.X-short.X), 0.01)
 }
 
-func TestSlideLabelsEachCurveAtItsEnd(t *testing.T) {
+func TestEachCurveIsLabelledAtItsEnd(t *testing.T) {
 	low := Curve{Name: "Raft", Points: []Point{{0, 9}, {1, 1}}}
 	high := Curve{Name: "Paxos", Points: []Point{{0, 1}, {1, 9}}}
 	svg := svgText(t, Slide("title", Chart{Curves: []Curve{low, high}}))
@@ -261,7 +261,7 @@ func TestDescriptionIsEscaped(t *testing.T) {
 	checkSlide(t, "description", f)
 }
 
-func TestEmptyLastPanelKeepsLegend(t *testing.T) {
+func TestLegendIsCompleteIfLastPanelIsEmpty(t *testing.T) {
 	points := []Point{{X: 1, Y: 1}, {X: 2, Y: 2}}
 	full := Chart{Curves: []Curve{{Name: "Raft", Points: points}, {Name: "Paxos", Points: points}}}
 	for _, ofRaft := range [][]Point{nil, points} {
@@ -270,7 +270,7 @@ func TestEmptyLastPanelKeepsLegend(t *testing.T) {
 	}
 }
 
-func TestCollapsedErrorBarIsOmitted(t *testing.T) {
+func TestNegligibleErrorBarIsOmitted(t *testing.T) {
 	strokes := func(low float64) int {
 		canvas := new(recorder.Canvas)
 		table := barTable{content: &slideContent{}, pitch: 40}
@@ -302,7 +302,7 @@ func TestScatterSeriesLabelIgnoresOutlier(t *testing.T) {
 	assert.Equal(t, placeName(5), placeName(19))
 }
 
-func TestSlideLabelsOrCountsEveryFault(t *testing.T) {
+func TestEveryFaultOnSlideIsLabelledOrCounted(t *testing.T) {
 	for count, labelled := range map[int]int{2: 2, 3: 3, 5: 2} {
 		chart := Chart{Curves: []Curve{{Name: "Raft", Points: []Point{{0, 1}, {10, 1}}}}}
 		for i := range count {
@@ -314,7 +314,7 @@ func TestSlideLabelsOrCountsEveryFault(t *testing.T) {
 	}
 }
 
-func TestSlideCurvesInSameSeriesShareStyle(t *testing.T) {
+func TestSlideUsesSameStyleForCurvesInSameSeries(t *testing.T) {
 	points := []Point{{X: 1, Y: 1}}
 	for _, style := range []CurveStyle{Marked, Dots, Bars} {
 		for _, c := range []struct {

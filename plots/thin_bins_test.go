@@ -38,7 +38,7 @@ func TestDownsamplingKeepsOrderAndExtremes(t *testing.T) {
 	})
 }
 
-func TestThinSamplesEvenly(t *testing.T) {
+func TestDownsamplingIsUniformOverTime(t *testing.T) {
 	var operations []Operation
 	for i := range 100_000 {
 		operations = append(operations, Operation{Call: time.Duration(i) * time.Millisecond, Latency: time.Millisecond, Outcome: OK})
@@ -63,7 +63,7 @@ func TestEveryLostMessageIsDrawn(t *testing.T) {
 	require.NotContains(t, written, "Showing ")
 }
 
-func TestThinningIsReportedInNote(t *testing.T) {
+func TestDownsamplingIsReportedInNote(t *testing.T) {
 	testflags.OnlySlow(t)
 	figure := LatencyOverTime(leaderCrash("Raft", maxMarks))
 	require.Empty(t, figure.notes)
@@ -79,7 +79,7 @@ func TestThinningIsReportedInNote(t *testing.T) {
 	require.Equal(t, 20_000, total)
 }
 
-func TestBinsCountEveryOperation(t *testing.T) {
+func TestEveryOperationIsCountedInBins(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		operations := generatedOperations(t, 0, 100)
 		run := Run{Operations: operations, Length: time.Duration(rapid.Int64Range(0, int64(12*time.Second)).Draw(t, "length"))}
@@ -123,13 +123,13 @@ func TestRateOfShortLastBin(t *testing.T) {
 		}
 		return operations
 	}
-	// With 2.6 s in 1 s bins, the last bin is only 0.6 s wide, which must not look like a drop in
-	// throughput.
+	// In a 2.6 s run with 1 s bins, the last bin is only 0.6 s wide. Its lower count must not look
+	// like a drop in throughput.
 	counted := countInBins(at(0, 500, 1000, 1999, 2000, 2300, 2600), time.Second, 2600*time.Millisecond)
 	require.Equal(t, []int{2, 2, 3}, counted.counts)
 	require.Equal(t, 2.0, counted.rate(0))
 	require.InDelta(t, 3/0.6, counted.rate(2), 1e-9)
-	// With 2.4 s, a last bin of 0.4 s would be too short, so it is merged into the previous bin.
+	// In a 2.4 s run, a last bin of 0.4 s would be too short, so it is merged into the previous bin.
 	counted = countInBins(at(0, 1500, 2300), time.Second, 2400*time.Millisecond)
 	require.Equal(t, []int{1, 2}, counted.counts)
 	require.InDelta(t, 2/1.4, counted.rate(1), 1e-9)

@@ -68,7 +68,7 @@ func TestSlideChild(t *testing.T) {
 }
 
 // childFigures returns the output of a child test, and the visible text of each SVG file whose path
-// matches pattern. It appends those paths to the output.
+// matches pattern. The matching paths are appended to the returned output.
 func childFigures(t *testing.T, child, pattern string) (output string, figures []string) {
 	t.Helper()
 	testflags.OnlySlow(t)
@@ -98,7 +98,7 @@ func TestStaleReadSlide(t *testing.T) {
 	}
 }
 
-func TestShrunkRunFiguresNameReportedSeed(t *testing.T) {
+func TestFiguresOfShrunkRunShowOriginalSeed(t *testing.T) {
 	output, figures := childFigures(t, "shrunk", "smallest.*-(violation|sequence|latency|spacetime)")
 	require.Contains(t, output, "In seed 1, shrunk")
 	require.NotRegexp(t, `smallest.scenario-backup-1-`, output, "the test needs a run whose seed changes during shrinking")
@@ -117,7 +117,7 @@ func TestOnlyFirstPassingSeedHasSlide(t *testing.T) {
 	}
 }
 
-func TestQueueSlideNamesEveryClient(t *testing.T) {
+func TestQueueSlideShowsEveryClientByName(t *testing.T) {
 	output, figures := childFigures(t, "queue", "-history")
 	require.Len(t, figures, 1, output)
 	assert.Contains(t, figures[0], "on queue work, around the first fault")

@@ -10,8 +10,8 @@ import (
 	"quorumlab/node"
 )
 
-// A new leader has a different shade from the previous one, even if ballots were skipped or had no
-// leader.
+// A new leader is drawn in a different shade from the previous leader, even if the ballots between
+// them were skipped or had no leader.
 func TestLeadersHaveDifferentShades(t *testing.T) {
 	term := func(number uint64, role node.Role) lab.Turn {
 		return lab.Turn{View: lab.View{Up: true, Kind: role, Reign: number}}

@@ -91,7 +91,7 @@ func TestRunsWithoutCriticalPath(t *testing.T) {
 	starts := 0
 	moody := lab.Protocol{Name: "moody", Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
 		return func(env node.Env) node.Handler {
-			for range starts { // makes every run different
+			for range starts { // consume more random numbers at each start, so that the run is not reproducible
 				env.Rand().Uint64()
 			}
 			starts++

@@ -194,7 +194,7 @@ type clock struct{ node.Env }
 func (clock) ID() node.ID        { return 3 }
 func (clock) Now() time.Duration { return 5 * time.Second }
 
-func TestExecutorStampsCommands(t *testing.T) {
+func TestExecutorAddsTermAndTimeToCommands(t *testing.T) {
 	r := rsm.Request{Client: 1, Sequence: 2, Command: []byte("command")}
 	plain := rsm.NewExecutor(clock{}, rsm.NewCounter())
 	require.Equal(t, r, plain.Stamp(r, 3))
@@ -206,7 +206,7 @@ func TestExecutorStampsCommands(t *testing.T) {
 	require.Equal(t, r, stamped)
 }
 
-func TestSubmitStampsCommands(t *testing.T) {
+func TestSubmitAddsTermAndTimeToCommands(t *testing.T) {
 	x := rsm.NewExecutor(clock{}, clocked{rsm.NewCounter()})
 	entry, isNew := x.Submit(11, rsm.Request{Client: 1, Sequence: 2, Command: []byte("command")}, 3)
 	require.True(t, isNew)

@@ -22,7 +22,7 @@ func TestStateMachineString(t *testing.T) {
 	assert.Equal(t, "-3", c.String())
 }
 
-func TestStringReflectsChangesToOmittedKeys(t *testing.T) {
+func TestAbbreviatedStringChangesWhenOmittedKeyChanges(t *testing.T) {
 	store := NewKeyValue()
 	for key := 'a'; key <= 'z'; key++ {
 		store.Apply(Put(string(key), "old"))

@@ -35,7 +35,7 @@ type writer struct {
 }
 
 // wire is the environment that a journal wraps. It records the latest state that an outgoing message
-// has acknowledged, which must therefore be durable.
+// has acknowledged, because that state must be durable.
 type wire struct {
 	node.Env
 	writer *writer

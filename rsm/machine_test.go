@@ -84,7 +84,7 @@ func TestMalformedCommandIsRejectedWithoutEffect(t *testing.T) {
 					refuse(append([]byte{operation}, c[1:]...))
 				}
 			}
-			// Lengths that overflow.
+			// These commands contain length prefixes that overflow.
 			refuse([]byte{1, 255, 255, 255, 255, 255, 255, 255, 255, 255, 1})
 			refuse(append([]byte{2}, bytes.Repeat([]byte{255}, 11)...))
 		})

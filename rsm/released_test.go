@@ -33,7 +33,7 @@ func TestReleasedJournals(t *testing.T) {
 	long := strings.Repeat("long ", 60)
 	for name, want := range map[string][]string{
 		"appended":  {"first", "", "\x00\xff\n", long},
-		"replacing": {"snapshot", "", long, "after the snapshot"}, // older generations are still on the disk
+		"replacing": {"snapshot", "", long, "after the snapshot"}, // the files from before the last Replace are still on the disk
 		"replaced":  {"snapshot", "", long, "after the snapshot", "after a restart"},
 	} {
 		t.Run(name, func(t *testing.T) {

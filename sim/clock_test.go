@@ -12,8 +12,8 @@ import (
 	"quorumlab/node"
 )
 
-// timerExpiries runs two machines under a fault schedule, each of which sets a timer at time
-// zero. It returns when each timer expired, both in virtual time and on the machine's clock.
+// timerExpiries runs two machines under a fault schedule. Each machine sets a timer at time
+// zero. The result is when each timer expired, both in virtual time and on the machine's clock.
 func timerExpiries(t require.TestingT, after time.Duration, schedule Schedule) (first, second string) {
 	w := New(Config{Seed: 1})
 	found := map[node.ID]string{}
@@ -41,7 +41,7 @@ func TestTimersFollowMachineClock(t *testing.T) {
 	tests := []struct {
 		name     string
 		schedule Schedule
-		want     string // expiry of a 100 ms timer
+		want     string // when a 100 ms timer expires
 	}{
 		{"none", nil, "100ms shown 100ms"},
 		{"skewed ahead", Schedule{skew(50, 0, by)}, "70ms shown 100ms"},

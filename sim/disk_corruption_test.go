@@ -162,8 +162,8 @@ func TestCorruptionOfSettledDataOnly(t *testing.T) {
 	for _, test := range []struct {
 		name   string
 		fault  Fault
-		writes []string // one every 10 ms: "+" appends and "=" replaces, followed by a sync unless it ends in ","
-		sound  string   // expected content; bytes marked "_" may be corrupt, and at least one of them must be
+		writes []string // one write every 10 ms: "+" appends and "=" replaces; a write is synced unless it ends in ","
+		sound  string   // expected content; "_" marks bytes that may be corrupt, and at least one of those must be corrupt
 	}{
 		{"last append is intact", lost, []string{"+ab", "+cd", "+ef"}, "____ef"},
 		{"single append", lost, []string{"+ab"}, "ab"},
@@ -221,9 +221,9 @@ func TestCorruptionOfSettledDataOnly(t *testing.T) {
 	}
 }
 
-// TestShrunkFileHasNoSettledData checks that a truncated or removed file has no settled data
-// for bit rot to corrupt.
-func TestShrunkFileHasNoSettledData(t *testing.T) {
+// TestTruncatedOrRemovedFileHasNoSettledData checks that bit rot with Settled set finds no data
+// to corrupt in a file that has been truncated or removed.
+func TestTruncatedOrRemovedFileHasNoSettledData(t *testing.T) {
 	for want, shrink := range map[string]diskOp{"a": truncate("f", 1), "": remove("f")} {
 		w := New(Config{})
 		w.AddServer(idle)

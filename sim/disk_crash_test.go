@@ -208,8 +208,8 @@ func TestCrashOutcomeVariesDeterministically(t *testing.T) {
 }
 
 // TestRandomCrashesMatchModel performs random writes and crashes, and checks each outcome
-// against diskModel. Some number of surviving journal operations, together with some number of
-// surviving appends per sector, must produce exactly the files that remain.
+// against diskModel. The files that remain must be exactly the result of keeping a prefix of the
+// journal operations and, in each sector, a prefix of the appends.
 func TestRandomCrashesMatchModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w, d := diskWorld(t, rapid.Uint64().Draw(t, "seed"))
@@ -244,8 +244,8 @@ func TestRandomCrashesMatchModel(t *testing.T) {
 	})
 }
 
-// drawWrite generates a random write, and reports whether it is valid for the disk's current
-// files and keeps them short.
+// drawWrite generates a random write. It also reports whether the write is usable, which requires
+// that it is valid for the disk's current files and does not make a file too long.
 func drawWrite(t *rapid.T, d *disk, letter byte) (op diskOp, ok bool) {
 	const longest = 3 * 512
 	name := rapid.SampledFrom([]string{"f", "g"}).Draw(t, "name")
@@ -366,7 +366,7 @@ func TestCrashStatesAreBounded(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := newDiskScript(t, 1, 1)
 	w := s.world
-	require.NoError(t, s.disk.Append("f", make([]byte, 9))) // one more state, in which the file is never created
+	require.NoError(t, s.disk.Append("f", make([]byte, 9))) // this gives ten states, plus one in which the file is never created
 	require.Len(t, crashStates(t, w), 11, "written zeros and lost bytes must produce the same state")
 	require.NoError(t, s.disk.Append("f", make([]byte, 7)))
 	require.PanicsWithValue(t, "sim: more than 65536 possible crash states for S1", func() {

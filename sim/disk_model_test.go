@@ -13,8 +13,8 @@ import (
 // maxSectors is an upper bound on the number of sectors in any file in these tests.
 const maxSectors = 32
 
-// diskModel is a reference implementation of the four crash rules in the doc comment of type
-// disk. It treats the creation of a file as a separate operation.
+// diskModel is a reference implementation of the four crash rules that are documented on the disk
+// type. The model treats the creation of a file as a separate operation.
 type diskModel struct {
 	sectorSize int
 	durable    map[string][]byte // nil if the file doesn't exist

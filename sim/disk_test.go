@@ -80,9 +80,9 @@ func TestDisk(t *testing.T) {
 	require.Equal(t, "anew", read(t, d, "a snapshot"))
 }
 
-// TestDiskMatchesMapModel compares the files that a process reads with a map, across syncs and
-// process restarts. Slices that the disk returns must never change, and the caller may reuse
-// slices that it has passed to the disk.
+// TestDiskMatchesMapModel checks that the files that a process reads match a map-based model,
+// across syncs and process restarts. Slices that the disk returns must never change, and the caller
+// may reuse slices that it has passed to the disk.
 func TestDiskMatchesMapModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w, d := diskWorld(t, 1)

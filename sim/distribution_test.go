@@ -198,9 +198,9 @@ func TestNestedMixturePanics(t *testing.T) {
 	require.Panics(t, func() { Mixture(Constant(ms), 0.1, mixture) })
 }
 
-// TestMixturePreservesBodySamples checks that adding a tail to a distribution changes only the
-// samples that the tail replaces.
-func TestMixturePreservesBodySamples(t *testing.T) {
+// TestMixturePreservesSamplesOutsideTail checks that adding a tail to a distribution changes only
+// the samples that the tail replaces.
+func TestMixturePreservesSamplesOutsideTail(t *testing.T) {
 	body, mixed, replaced := Exponential(ms), Mixture(Exponential(ms), 0.1, Constant(time.Hour)), 0
 	const n = 10_000
 	for seed := range uint64(n) {
@@ -255,7 +255,7 @@ func FuzzDistribution(f *testing.F) {
 	})
 }
 
-func TestTypicalMatchesSamples(t *testing.T) {
+func TestMedianAndP99AgreeWithSamples(t *testing.T) {
 	for _, d := range []Distribution{Constant(ms), Uniform(ms, 3*ms), Normal(5*ms, ms), LogNormal(ms, 0.5), Exponential(ms), Pareto(ms, 3)} {
 		var s stream
 		samples := make([]time.Duration, 20_000)

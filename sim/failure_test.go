@@ -98,7 +98,7 @@ func TestPanicInEachMethod(t *testing.T) {
 	}
 }
 
-func TestPanicCountsAsStep(t *testing.T) {
+func TestStepReturnsTrueForEventThatPanics(t *testing.T) {
 	w := New(Config{Seed: 1})
 	w.AddServer(probing(func(p *probe) { p.start = breakInvariant }))
 	require.True(t, w.Step())

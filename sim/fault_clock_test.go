@@ -10,7 +10,7 @@ import (
 	"quorumlab/node"
 )
 
-func TestExpiryFiresTimerEarly(t *testing.T) {
+func TestExpiryFaultFiresTimerEarly(t *testing.T) {
 	var expired []time.Duration
 	w := New(Config{Seed: 1})
 	w.AddServer(probing(func(p *probe) {
@@ -26,7 +26,7 @@ func TestExpiryFiresTimerEarly(t *testing.T) {
 }
 
 // TestExpiryByNameOrNumber checks that a timer can be selected by either its name or its number,
-// so that a schedule keeps working after the protocol names its timers.
+// so that a schedule that uses numbers keeps working if the protocol later adds timer names.
 func TestExpiryByNameOrNumber(t *testing.T) {
 	for _, text := range []string{"second", "1"} {
 		var expired []node.Timer

@@ -72,7 +72,7 @@ func recorded(t *testing.T, seed uint64, schedule Schedule) (w *World, before, a
 // a crash. A fault must not affect other machines, and apart from lasting corruption, it must have
 // no effect before it begins or after it ends.
 func TestDiskFaults(t *testing.T) {
-	during := Between(25*ms, 55*ms) // the third, fourth and fifth records
+	during := Between(25*ms, 55*ms) // the fault covers the third, fourth and fifth records
 	tests := []struct {
 		fault  Fault
 		told   []string
@@ -84,7 +84,7 @@ func TestDiskFaults(t *testing.T) {
 		{fault: FullDisk{during, "S1"},
 			told:  []string{"30ms append no space left on device", "40ms append no space left on device", "50ms append no space left on device"},
 			found: []string{"abfgh <nil>"}, errors: 3},
-		{fault: DiskErrors{Span: during, Target: "S1", Read: 1}, found: []string{"abcdefgh <nil>"}}, // the recorder reads only at startup
+		{fault: DiskErrors{Span: during, Target: "S1", Read: 1}, found: []string{"abcdefgh <nil>"}}, // no effect, because the recorder reads only at startup
 		{fault: DiskErrors{Span: during, Target: "S1", Sync: 1},
 			told:  []string{"31ms sync input/output error", "41ms sync input/output error", "51ms sync input/output error"},
 			found: []string{"abcdefgh <nil>"}, errors: 3}, // the sync at 60 ms makes the data durable
@@ -93,7 +93,7 @@ func TestDiskFaults(t *testing.T) {
 			found: []string{"ab___fgh <nil>"}, errors: 3},
 		{fault: LyingDisk{during, "S1"}, found: []string{"abcdefgh <nil>"}, damage: 3},
 		{fault: LostWrite{during, "S1", 1, false}, found: []string{"ab___fgh <nil>"}, damage: 3},
-		{fault: StaleFile{during, "S1", "log"}, found: []string{"abcdefgh <nil>"}}, // the file is never replaced
+		{fault: StaleFile{during, "S1", "log"}, found: []string{"abcdefgh <nil>"}}, // no effect, because the file is never replaced
 		{fault: BitRot{Instant: At(75 * ms), Target: "S1"}, damage: 1},
 		{fault: BitRot{Instant: At(75 * ms), Target: "S1", File: "log"}, damage: 1},
 		{fault: BitRot{Instant: At(75 * ms), Target: "S1", File: "other"}, found: []string{"abcdefgh <nil>"}},
@@ -156,9 +156,9 @@ func TestDiskFaultsAreIndependent(t *testing.T) {
 	}
 }
 
-// TestHealEndsWipe checks that a machine that is healed during a wipe boots with an empty disk
+// TestHealingMachineEndsDiskWipe checks that a machine that is healed during a wipe boots with an empty disk
 // and keeps the data that it writes afterwards.
-func TestHealEndsWipe(t *testing.T) {
+func TestHealingMachineEndsDiskWipe(t *testing.T) {
 	w := New(Config{Seed: 1, Disk: DiskTiming{Sync: Constant(ms)}})
 	w.AddServer(func(env node.Env) node.Handler { return &recorder{env: env} })
 	w.Inject(Schedule{Wipe{Between(45*ms, 100*ms), "S1"}, Heal{At(60 * ms), "S1"}})

@@ -41,7 +41,7 @@ func TestDownfallFaultCrashesNewLeader(t *testing.T) {
 		at time.Duration
 		up [3]bool
 	}{
-		{24 * ms, [3]bool{true, true, true}}, // S1 was leader before the fault began
+		{24 * ms, [3]bool{true, true, true}}, // S1 is not crashed, because it became leader before the fault began
 		{26 * ms, [3]bool{true, false, true}},
 		{44 * ms, [3]bool{true, false, true}},
 		{46 * ms, [3]bool{true, true, true}},
@@ -107,7 +107,7 @@ func TestDownfallFaultSkipsHealedLeader(t *testing.T) {
 	require.Zero(t, w.Stats().Crashes)
 }
 
-func TestDownfallFaultCrashesTermZeroLeaderOnce(t *testing.T) {
+func TestLeaderOfTermZeroIsCrashedOnlyOnce(t *testing.T) {
 	crashes := func(prepare func(*World)) int {
 		w := withLeaders(t, Downfall{By: ByCrash, Length: Constant(ms)}, nil)
 		prepare(w)

@@ -286,7 +286,7 @@ func TestNetworkFaultsAreDeterministic(t *testing.T) {
 			OneMessage{Span: Between(0, 10*ms), From: Minority, To: All, Nth: 3, Is: Late, After: Duration(ms)},
 			Drop{Instant: At(5 * ms), From: Minority, To: All},
 		})
-		for at := 50 * us; at < 10*ms; at += ms { // BareQuorums affects only broadcasts
+		for at := 50 * us; at < 10*ms; at += ms { // send broadcasts, because BareQuorums affects no other messages
 			callAt(w, at, 1, func(env node.Env) {
 				for to := node.ID(2); to <= 5; to++ {
 					env.Send(to, text("broadcast"))
@@ -636,7 +636,7 @@ func TestClogDeliversAllMessagesInOrder(t *testing.T) {
 	}
 }
 
-func TestClogCountsHeldMessages(t *testing.T) {
+func TestMessagesHeldByClogAreCounted(t *testing.T) {
 	w := New(Config{Seed: 1})
 	w.AddServer(idle)
 	w.AddServer(idle)

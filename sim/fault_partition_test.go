@@ -133,8 +133,8 @@ func worldAt(t *testing.T, f Fault, at time.Duration) *World {
 	return w
 }
 
-// TestFlappingEnds checks that no events are pending once the fault has ended.
-func TestFlappingEnds(t *testing.T) {
+// TestFlappingLeavesNoEventsAfterItEnds checks that no events are pending once the fault has ended.
+func TestFlappingLeavesNoEventsAfterItEnds(t *testing.T) {
 	w := worldAt(t, Flapping{Partition{Span: Between(10*ms, 20*ms), Side: "S1"}, Duration(2 * ms)}, 25*ms)
 	require.Zero(t, w.Pending())
 }
@@ -174,9 +174,9 @@ func TestConstrainedElection(t *testing.T) {
 	}
 }
 
-// TestConstrainedElectionPartitionsClients checks that if Clients is set, the leader's clients
+// TestConstrainedElectionIsolatesClientsWithLeader checks that if Clients is set, the leader's clients
 // are partitioned along with the leader.
-func TestConstrainedElectionPartitionsClients(t *testing.T) {
+func TestConstrainedElectionIsolatesClientsWithLeader(t *testing.T) {
 	for _, clients := range []bool{false, true} {
 		w := worldUnderFault(t, 3, 1, 1, ConstrainedElection{Span: Between(10*ms, 0), Lag: Duration(ms), Clients: clients})
 		require.Equal(t, !clients, links(w)[1][3], "C1 must be on the same side as S1")
@@ -394,9 +394,9 @@ func TestPartialPairs(t *testing.T) {
 	}
 }
 
-// TestShapesAroundLeader checks that the leader takes its designated position in the shape, and
+// TestShapePutsLeaderInDesignatedPosition checks that the leader takes its designated position in the shape, and
 // that the other positions are assigned at random.
-func TestShapesAroundLeader(t *testing.T) {
+func TestShapePutsLeaderInDesignatedPosition(t *testing.T) {
 	const n, leader = 5, 3
 	tests := map[ShapeName]func(m matrix) (other int){
 		IsolateLeader: func(m matrix) int {
@@ -427,9 +427,9 @@ func TestShapesAroundLeader(t *testing.T) {
 	}
 }
 
-// TestShapeSidesDependOnSeed checks that the same seed produces the same sides, and that the
+// TestSidesOfPartitionShapeDependOnSeed checks that the same seed produces the same sides, and that the
 // sides of a random shape vary between seeds.
-func TestShapeSidesDependOnSeed(t *testing.T) {
+func TestSidesOfPartitionShapeDependOnSeed(t *testing.T) {
 	testflags.OnlySlow(t)
 	drawn := func(name ShapeName, seed uint64) string {
 		return fmt.Sprint(links(worldUnderFault(t, 5, 2, seed, Shape{Span: Between(10*ms, 20*ms), Name: name})))
@@ -445,15 +445,15 @@ func TestShapeSidesDependOnSeed(t *testing.T) {
 	}
 }
 
-// TestShapeBlocksMessages checks that messages are dropped on exactly the links that a shape
+// TestPartitionShapeDropsMessagesOnCutLinks checks that messages are dropped on exactly the links that a shape
 // cuts. If Clients is set, each client must be on the same side as its server.
-func TestShapeBlocksMessages(t *testing.T) {
+func TestPartitionShapeDropsMessagesOnCutLinks(t *testing.T) {
 	span := Between(10*ms, 20*ms)
 	everything := reach(t, 3, 4, 15*ms)
 	halves := func(clients bool) []string {
 		return reach(t, 3, 4, 15*ms, Shape{Span: span, Name: Halves, Clients: clients})
 	}
-	// missing returns the links that are in everything but not in links.
+	// missing returns the elements of the slice everything that are absent from links.
 	missing := func(links []string) (cut []string) {
 		for _, link := range everything {
 			if !slices.Contains(links, link) {

@@ -169,9 +169,9 @@ func TestPause(t *testing.T) {
 	}
 }
 
-// TestPauseDelaysSends checks that if a machine is paused during a handler call, the messages
+// TestPauseDelaysOutgoingMessages checks that if a machine is paused during a handler call, the messages
 // from that call are sent only after the pause.
-func TestPauseDelaysSends(t *testing.T) {
+func TestPauseDelaysOutgoingMessages(t *testing.T) {
 	busy := Config{Seed: 1, CPU: CPU{PerMessage: Constant(4 * ms)}}
 	require.Equal(t, []string{"0s start", "10ms 1", "18ms answer 1"},
 		calls(t, busy, 20*ms, Schedule{Pause{Between(12*ms, 18*ms), "S1"}}))
@@ -204,7 +204,7 @@ func restartWorld(t *testing.T, f Restart) *World {
 	return w
 }
 
-func TestRestartFaultCrashesAfterSend(t *testing.T) {
+func TestRestartFaultCrashesServerAfterItSends(t *testing.T) {
 	w := restartWorld(t, Restart{Target: "S2", Types: "string", Probability: 1, After: Constant(100 * us), Length: Constant(5 * ms), Rest: Duration(20 * ms)})
 	for _, c := range []struct {
 		at time.Duration
@@ -214,7 +214,7 @@ func TestRestartFaultCrashesAfterSend(t *testing.T) {
 		{10*ms + 610*us, false}, // S2 has just sent a message
 		{15*ms + 590*us, false},
 		{15*ms + 610*us, true},
-		{35*ms + 550*us, true}, // no crash during Rest; the next message is at 36.5 ms
+		{35*ms + 550*us, true}, // S2 can't crash within 20 ms (Rest) of rebooting; its next message is at 36.5 ms
 		{36*ms + 610*us, false},
 	} {
 		require.NoError(t, w.Run(c.at))

@@ -75,14 +75,14 @@ func TestBareQuorums(t *testing.T) {
 	}
 }
 
-func TestBareQuorumsNeedServerOutsideQuorum(t *testing.T) {
+func TestBareQuorumsHasNoEffectIfQuorumIsWholeCluster(t *testing.T) {
 	w, _ := idleServers(2, BareQuorums{Probability: 1})
 	require.NoError(t, w.Run(ms))
 	assert.Contains(t, w.Hits()[0].Obstacle, "includes every server")
 }
 
 // copiesUnder returns the duplicate messages that S3 receives under the given faults. First, S2
-// sends S3 a message that is lost. Then S1 sends S3 the numbers 1 to 100, of which number n
+// sends S3 a message that is lost. Then S1 sends S3 the numbers 1 to 100, and each number n
 // arrives at n+1 ms.
 func copiesUnder(t *testing.T, faults ...Fault) []Event {
 	w, trace := idleServers(3, append(faults, Filter{Types: "text", Drop: 1})...)
@@ -96,7 +96,7 @@ func copiesUnder(t *testing.T, faults ...Fault) []Event {
 	return copies
 }
 
-func TestStragglersArriveNextToNewMessages(t *testing.T) {
+func TestStragglersArriveJustBeforeOrAfterNewMessages(t *testing.T) {
 	offsets, ages := make(map[time.Duration]bool), make(map[int]bool)
 	copies := copiesUnder(t, Stragglers{Probability: 1, Among: 3})
 	for _, e := range copies {

@@ -87,9 +87,9 @@ func TestSlowDisk(t *testing.T) {
 	require.NotEqual(t, longer[3:5], another[3:5], "each fault must use a separate random stream")
 }
 
-// TestSlowSyncsRecoverWhenFaultEnds checks that syncs in progress are no longer delayed once a
+// TestPendingSyncsSpeedUpWhenSlowDiskFaultEnds checks that syncs in progress are no longer delayed once a
 // SlowDisk fault ends. It starts two syncs, at 10 and 11 ms, that normally take 2 ms each.
-func TestSlowSyncsRecoverWhenFaultEnds(t *testing.T) {
+func TestPendingSyncsSpeedUpWhenSlowDiskFaultEnds(t *testing.T) {
 	slow := func(start, end, by time.Duration) Fault {
 		return SlowDisk{Span: Between(start*ms, end*ms), Target: "S1", PerSync: Constant(by * ms)}
 	}
@@ -122,7 +122,7 @@ func TestSlowSyncsRecoverWhenFaultEnds(t *testing.T) {
 	}
 }
 
-func TestSlowCallRecoversWhenFaultEnds(t *testing.T) {
+func TestRunningHandlerSpeedsUpWhenSlowCPUFaultEnds(t *testing.T) {
 	stall := SlowCPU{Span: Between(5*ms, 13*ms), Target: "S1", PerMessage: Constant(time.Second)}
 	require.Equal(t, []string{"0s start", "10ms 1", "13ms answer 1"}, calls(t, Config{Seed: 1}, 19*ms, Schedule{stall}))
 	lasting := SlowCPU{Target: "S1", PerMessage: Constant(5 * ms)}

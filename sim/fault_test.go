@@ -95,7 +95,7 @@ func TestFaultsAreIndependent(t *testing.T) {
 	require.Len(t, want, len(all))
 	require.NotEqual(t, want, chosen(2, all))
 	for i := range all {
-		var rest Schedule // all except the i-th, in reverse order
+		var rest Schedule // every fault except the i-th, in reverse order
 		for j := len(all) - 1; j >= 0; j-- {
 			if j != i {
 				rest = append(rest, all[j])
@@ -301,9 +301,9 @@ func withInvalidField(f Fault, index []int) Fault {
 	return spoiled.Interface().(Fault)
 }
 
-// TestTraitsMatchEffects begins each fault in docs/reference/faults.md, which lists every kind,
-// and compares the fault's effect on the machines with its declared traits.
-func TestTraitsMatchEffects(t *testing.T) {
+// TestDeclaredTraitsMatchFaultEffects starts each fault in docs/reference/faults.md, which lists
+// every kind, and compares the fault's effect on the machines with its declared traits.
+func TestDeclaredTraitsMatchFaultEffects(t *testing.T) {
 	page, err := os.ReadFile("../docs/reference/faults.md")
 	require.NoError(t, err)
 	for _, block := range regexp.MustCompile("(?s)```json\n(.*?)```").FindAllStringSubmatch(string(page), -1) {

@@ -57,8 +57,8 @@ func probing(setup func(p *probe)) node.Factory {
 // idle is a factory for handlers that do nothing.
 var idle = probing(func(*probe) {})
 
-// callAt runs do on a machine at the given time, as if it were a handler method. The machine's
-// worker must be idle at that time. The call takes no CPU time.
+// callAt calls the function do on a machine at the given time, as if it were a handler method.
+// The machine's worker must be idle at that time. The call takes no CPU time.
 func callAt(w *World, at time.Duration, id node.ID, do func(env node.Env)) {
 	w.At(at, func() { call(w, id, do) })
 }

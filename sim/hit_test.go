@@ -11,9 +11,9 @@ import (
 	"quorumlab/node"
 )
 
-// TestPeriods checks which servers are reported as healthy during each fault, in a world of five
+// TestHealthyServersDuringEachFault checks which servers are reported as healthy during each fault, in a world of five
 // servers and two clients.
-func TestPeriods(t *testing.T) {
+func TestHealthyServersDuringEachFault(t *testing.T) {
 	for text, want := range map[string]Target{
 		"crash,target=S1":                       "S2+S3+S4+S5",
 		"pause,target=S2+S3+S4":                 "S1+S5",
@@ -37,7 +37,7 @@ func TestPeriods(t *testing.T) {
 		healthy, _ := want.Machines()
 		all := []node.ID{1, 2, 3, 4, 5}
 		var slowed []node.ID
-		if f.Kind() == "slow-disk" { // the only mild fault in the table
+		if f.Kind() == "slow-disk" { // the only fault in the table that merely slows servers down
 			slowed = all
 		}
 		breaksLink := TraitsOf(f).Affects == PartLinks
@@ -49,7 +49,7 @@ func TestPeriods(t *testing.T) {
 	}
 }
 
-func TestFaultReportsAffectedMachinesOrWhyNone(t *testing.T) {
+func TestFaultReportsAffectedMachinesOrWhyItHadNoEffect(t *testing.T) {
 	for text, want := range map[string]struct {
 		hit      Target
 		obstacle string
@@ -140,7 +140,7 @@ func TestFaultTakesEffectOnlyOnRunningMachine(t *testing.T) {
 	}
 }
 
-func TestLastingFaultTakesEffectAfterRestart(t *testing.T) {
+func TestLingeringFaultAffectsMachineThatRestartsLater(t *testing.T) {
 	for _, fault := range []string{
 		"clock-drift,target=S3,rate=0.1,start=200ms,end=400ms",
 		"clock-jump,target=S3,by=1s,at=200ms",
@@ -189,7 +189,7 @@ func TestDiskEffectsAreAttributedToCorrectFault(t *testing.T) {
 	}
 }
 
-func TestUnnoticedFaults(t *testing.T) {
+func TestFaultsThatNoProcessObservesAreReported(t *testing.T) {
 	const rot, restart = "bit-rot,target=S3,at=300ms", "crash,target=S3,start=400ms,end=500ms"
 	for _, c := range []struct{ fault, other, want string }{
 		{rot, restart, ""},

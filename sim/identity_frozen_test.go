@@ -19,9 +19,9 @@ type overridden struct{ *Wipe }
 
 func (f overridden) String() string { return "fire in " + string(f.Target) + ", " + f.Span.String() }
 
-// TestIdentityOfEveryKind pins the identity of every kind of fault, covering each branch of the hashed
-// text. The expected values were computed by release 0.7. Never update them, because a different identity
-// changes every run that contains the fault.
+// TestIdentityOfEveryKind checks the identity hash of every kind of fault, covering each variant of the
+// text that is hashed. The expected values were computed by release 0.7. Never update them, because a
+// different identity changes every run that contains the fault.
 func TestIdentityOfEveryKind(t *testing.T) {
 	span, open, at := Between(ms, 1500*ms), Between(ms, 0), At(2*ms)
 	delay, mixed := Constant(ms), Mixture(Uniform(ms, 3*ms), 0.01, Pareto(ms, 1.5))
@@ -106,7 +106,7 @@ func TestIdentityOfEveryKind(t *testing.T) {
 		{0x879c99389a41aeed, Transfer{Instant: at, Target: AnyOne}},
 		{0xe29be103ddb27a05, Membership{Instant: at, Members: "S1+S2+S4"}},
 
-		// User-defined faults that embed these kinds hash a different text from the built-in fault.
+		// For these kinds, a user-defined fault that embeds the built-in fault is hashed using different text.
 		{0x30bf2d6f52ccf8da, inherited{CrashPoint{Span: span, Target: All, Length: 5}}},
 		{0xafc50cc12ef36712, inherited{CrashPoint{Span: span, Target: "S1", By: ByKill, Site: 3, Call: 2}}},
 		{0x945b86029f368999, inherited{CrashPoint{Span: span, Target: "S1", By: ByPower, After: "a.go:1"}}},

@@ -30,9 +30,9 @@ func TestBeginAndEnd(t *testing.T) {
 	assert.Panics(t, func() { w.Begin(Crash{Target: "nobody"}) })
 }
 
-// TestAddedFaultsPreserveTieOrder checks that faults after an Added marker don't change the
+// TestAddedFaultsKeepOrderOfEarlierSimultaneousEvents checks that faults after an Added marker don't change the
 // shuffled order of simultaneous events that occur before those faults begin.
-func TestAddedFaultsPreserveTieOrder(t *testing.T) {
+func TestAddedFaultsKeepOrderOfEarlierSimultaneousEvents(t *testing.T) {
 	order := func(faults ...Fault) (names string) {
 		w := New(Config{Seed: 1, ShuffleTies: true})
 		for range 20 {

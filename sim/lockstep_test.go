@@ -75,7 +75,7 @@ func requireDivergence(t *testing.T, do func(env node.Env, keys map[int]bool)) (
 	return nil, nil, nil
 }
 
-func TestLockstepDetectsSendsInMapOrder(t *testing.T) {
+func TestLockstepDetectsMessagesSentInMapOrder(t *testing.T) {
 	d, a, b := requireDivergence(t, func(env node.Env, keys map[int]bool) {
 		for key := range keys {
 			env.Send(node.ID(1+key%3), "x")

@@ -134,8 +134,8 @@ type leading struct {
 
 func (l *leading) Leads() (uint64, bool) { return l.term, l.leads }
 
-// addLeading adds one server for each term, which reports itself as the leader of that term. If
-// the term is zero, the server is not a leader.
+// addLeading adds one server for each term. Each server reports itself as the leader of its term,
+// unless the term is zero.
 func addLeading(w *World, terms ...uint64) {
 	for _, term := range terms {
 		w.AddServer(func(env node.Env) node.Handler { return &leading{term: term, leads: term > 0} })

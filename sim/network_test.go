@@ -193,7 +193,7 @@ func TestMessageFailuresAreIndependent(t *testing.T) {
 	all := Network{Latency: Exponential(5 * ms), Loss: 0.2, Duplication: 0.3, Reordering: 0.1}
 	originals, duplicates := flow(t, all, n).delays()
 	requireRate(t, 1-all.Loss, len(originals), n)
-	requireRate(t, all.Duplication, len(duplicates), len(originals)) // the rate does not depend on losses
+	requireRate(t, all.Duplication, len(duplicates), len(originals)) // the duplication rate does not depend on message loss
 
 	without := all
 	without.Loss = 0

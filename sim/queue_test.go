@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// planned is an event in the reference model, which is a sorted list.
+// planned is an event in the sorted list that serves as the reference model.
 type planned struct{ at, number int64 }
 
 // TestQueueMatchesSortedList compares the queue with a sorted list. It schedules events at or
@@ -147,7 +147,7 @@ func TestQueueOrdersDistantTimes(t *testing.T) {
 	require.Nil(t, e)
 }
 
-func TestQueueReleaseClearsMessage(t *testing.T) {
+func TestReleasingQueueSlotClearsItsMessage(t *testing.T) {
 	var q queue
 	q.schedule(0, 1, event{message: "large"})
 	slot, _ := q.take(1)
@@ -175,7 +175,7 @@ func shuffled(seed uint64) []uint64 {
 	}
 }
 
-func TestQueueShufflesTies(t *testing.T) {
+func TestQueueShufflesSimultaneousEvents(t *testing.T) {
 	first := shuffled(1)
 	require.Equal(t, first, shuffled(1), "the same seed must produce the same order")
 	require.NotEqual(t, first, shuffled(2))
@@ -186,7 +186,7 @@ func TestQueueShufflesTies(t *testing.T) {
 	}
 }
 
-func TestQueueShufflesOnlyTies(t *testing.T) {
+func TestShuffledQueueKeepsTimeOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		q := queue{shuffle: true, ties: stream(rapid.Uint64().Draw(t, "seed"))}
 		times := rapid.SliceOf(rapid.Int64Range(0, 20)).Draw(t, "times")

@@ -52,7 +52,7 @@ func TestRegions(t *testing.T) {
 	}
 }
 
-func TestClientsDefaultToServerRegions(t *testing.T) {
+func TestClientsArePlacedInServerRegionsByDefault(t *testing.T) {
 	regions := Regions{Servers: []string{"a", "b"}, RoundTrips: []RoundTrip{{"a", "b", 2 * ms}}}
 	require.Zero(t, regions.Latency(1, 1001))
 	require.Zero(t, regions.Latency(1002, 2))

@@ -19,7 +19,7 @@ func TestStreamIsSplitmix64(t *testing.T) {
 	}
 }
 
-func TestStreamOfDependsOnEachWord(t *testing.T) {
+func TestDistinctArgumentsProduceDistinctStreams(t *testing.T) {
 	seen := map[stream]bool{}
 	for seed := range uint64(10) {
 		seen[streamOf(seed)] = true

@@ -131,10 +131,10 @@ func TestStrictDetectsReusedBuffer(t *testing.T) {
 	require.NoError(t, err, "a buffer may be reused after its message has been delivered")
 }
 
-// TestStrictDetectsModificationAtEitherEnd checks that a modification by the receiver is detected
+// TestStrictDetectsModificationBySenderOrReceiver checks that a modification by the receiver is detected
 // when a duplicate arrives, and that a modification by the sender is detected even if it happens
 // before the message has left.
-func TestStrictDetectsModificationAtEitherEnd(t *testing.T) {
+func TestStrictDetectsModificationBySenderOrReceiver(t *testing.T) {
 	w := New(Config{Seed: 1, Network: Network{Latency: Uniform(ms, 2*ms), Duplication: 1}, Strict: true})
 	w.AddServer(idle)
 	w.AddServer(probing(func(p *probe) { p.receive = func(_ node.ID, m node.Message) { m.([]int)[0]++ } }))
@@ -155,7 +155,7 @@ func TestStrictDetectsModificationAtEitherEnd(t *testing.T) {
 	require.ErrorContains(t, w.Run(time.Second), "from S1 to S2")
 }
 
-func TestStrictHashesCyclicContent(t *testing.T) {
+func TestStrictModeCanHashCyclicContent(t *testing.T) {
 	p := newParcel()
 	p.Next = p
 	self := map[string]any{}

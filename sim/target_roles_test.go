@@ -119,14 +119,14 @@ func TestRolesOfSimultaneousFaults(t *testing.T) {
 	}
 }
 
-// TestCoordinationSkipsLoneFaultsAndRepairs checks that CoordinateRoles changes neither the
+// TestRoleCoordinationIgnoresRepairsAndSingleFaults checks that CoordinateRoles changes neither the
 // servers that a single fault selects, nor those that a Recovery or Heal selects.
-func TestCoordinationSkipsLoneFaultsAndRepairs(t *testing.T) {
+func TestRoleCoordinationIgnoresRepairsAndSingleFaults(t *testing.T) {
 	for seed := range uint64(20) {
 		for _, role := range roles {
 			for _, faults := range []Schedule{
 				{Crash{firstSpan, role}},
-				{Crash{Between(0, time.Second), role}}, // without a leader
+				{Crash{Between(0, time.Second), role}}, // this crash begins before there is a leader
 				{Filter{Span: firstSpan, To: role, Drop: 1}},
 				{Crash{firstSpan, "S2+S3"}, Recovery{Instant: At(2 * time.Second), Target: role, Of: PartPower}},
 				{Crash{firstSpan, "S2+S3"}, Heal{At(2 * time.Second), role}},
@@ -142,7 +142,7 @@ func TestCoordinationSkipsLoneFaultsAndRepairs(t *testing.T) {
 	}
 }
 
-func TestHitByReusesEarlierFaultTargets(t *testing.T) {
+func TestFaultCanTargetSameServersAsEarlierFault(t *testing.T) {
 	for seed := range uint64(20) {
 		for _, role := range append([]Target{Leader}, randomRoles...) {
 			crash := Crash{firstSpan, role}
@@ -207,7 +207,7 @@ func lastTargets(t *testing.T, seed uint64, members []node.ID, faults ...Fault) 
 	return serversAmong(slices.DeleteFunc(slices.Clone(w.servers), func(m *machine) bool { return !last.targets.has(m) }))
 }
 
-func TestRolesSelectMembers(t *testing.T) {
+func TestRolesSelectOnlyCurrentClusterMembers(t *testing.T) {
 	span := Between(time.Second, 2*time.Second)
 	for _, members := range [][]node.ID{{1}, {1, 7}, {1, 2, 3}, {2, 4, 6}, {1, 3, 5, 7}, {3, 4, 5, 6, 7}} {
 		n := len(members)
@@ -226,7 +226,7 @@ func TestRolesSelectMembers(t *testing.T) {
 	}
 }
 
-func TestRandomRolesPreferServersInService(t *testing.T) {
+func TestRandomRolesPreferAvailableServers(t *testing.T) {
 	early, late := Between(time.Second, 4*time.Second), Between(2*time.Second, 4*time.Second)
 	members := []node.ID{1, 2, 3, 4, 5}
 	outages := []Fault{
@@ -250,7 +250,7 @@ func TestRandomRolesPreferServersInService(t *testing.T) {
 	}
 }
 
-func TestRolesIgnorePartialAndEndedFaults(t *testing.T) {
+func TestRoleSelectionIgnoresPartialPartitionsAndPastFaults(t *testing.T) {
 	members := []node.ID{1, 2, 3}
 	crash := Crash{Span: Between(2*time.Second, 3*time.Second), Target: Follower}
 	partial := Partition{Span: Between(time.Second, 4*time.Second), Side: "S2", Other: "S3"}

@@ -106,7 +106,7 @@ func TestRandomTargetsAreUniform(t *testing.T) {
 		{Minority, 3, 10},
 		{Majority, 3, 10},
 		{LeaderMinority, 3, 4},  // the leader S3 and one of the four followers
-		{Leader, 0, 5},          // no leader
+		{Leader, 0, 5},          // without a leader, any one server
 		{Followers, 0, 5},       // no leader: all servers but one
 		{LeaderMinority, 0, 10}, // no leader: any two servers
 	}

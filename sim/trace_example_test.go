@@ -126,7 +126,7 @@ func ExamplePerfettoWriter() {
 	// ]}
 }
 
-// A ring keeps the last events of a run.
+// A ring buffer keeps the most recent events of a run.
 func ExampleRing() {
 	w := newGreeting()
 	ring := sim.NewRing(3)
@@ -142,8 +142,8 @@ func ExampleRing() {
 	//     0.002000s S1 greeted
 }
 
-// A ring's events can be passed to another observer. Here they are used to draw a space-time
-// diagram of the end of the run.
+// The events in a ring buffer can be passed to another observer. Here they are used to draw a
+// space-time diagram of the end of the run.
 func ExampleRing_Events() {
 	w := newGreeting()
 	ring := sim.NewRing(5)

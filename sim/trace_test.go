@@ -72,9 +72,9 @@ func TestTrace(t *testing.T) {
 	require.EqualValues(t, len(lines), w.Events())
 }
 
-// TestTraceOrdersCrashBeforeDrops checks that the crash event precedes the events for the
+// TestCrashEventPrecedesDropEventsInTrace checks that the crash event precedes the events for the
 // messages that are dropped from the inbox.
-func TestTraceOrdersCrashBeforeDrops(t *testing.T) {
+func TestCrashEventPrecedesDropEventsInTrace(t *testing.T) {
 	w := New(Config{Seed: 1, CPU: CPU{PerMessage: Constant(10 * ms)}})
 	w.AddServer(idle)
 	trace := observed(w)
@@ -88,7 +88,7 @@ func TestTraceOrdersCrashBeforeDrops(t *testing.T) {
 	require.Equal(t, []string{"started", "sent", "sent", "delivered", "crashed", "dropped"}, kinds)
 }
 
-func TestMessageIDsLinkSendsToDeliveries(t *testing.T) {
+func TestSendAndDeliveryEventsHaveSameMessageID(t *testing.T) {
 	trace := flow(t, Network{Latency: Uniform(ms, 50*ms), Loss: 0.2, Duplication: 0.3}, 200)
 	sent := map[uint64]node.Message{}
 	for _, e := range trace.of(Sent) {

@@ -10,9 +10,9 @@ import (
 	"quorumlab/node"
 )
 
-// costWorld returns a world with a server that passes each message to receive, and an idle
-// client. The network latency is 1 ms, and handling a message takes 2 ms of CPU time plus 1 ms per
-// byte, on both machines.
+// costWorld returns a world with an idle client and a server that calls the function receive for
+// each message. The network latency is 1 ms. On both machines, handling a message takes 2 ms of CPU
+// time plus 1 ms per byte.
 func costWorld(receive func(env node.Env, from node.ID, m node.Message)) (w *World, server, client node.ID) {
 	w = New(Config{Seed: 1, Network: Network{Latency: Constant(ms)}, CPU: CPU{PerMessage: Constant(2 * ms), PerByte: ms}})
 	server = w.AddServer(probing(func(p *probe) {
@@ -23,7 +23,7 @@ func costWorld(receive func(env node.Env, from node.ID, m node.Message)) (w *Wor
 
 func echo(env node.Env, from node.ID, m node.Message) { env.Send(from, m) }
 
-func TestCPUCostDelaysSendsAndNextCall(t *testing.T) {
+func TestCPUCostDelaysOutgoingMessagesAndNextHandlerCall(t *testing.T) {
 	w, server, client := costWorld(echo)
 	trace := observed(w)
 	callAt(w, 0, client, func(env node.Env) {

@@ -184,9 +184,9 @@ func TestMD1Queue(t *testing.T) {
 	}
 }
 
-// TestLimitedLinkIsMD1Queue uses a bandwidth limit at which each message takes one unit of time
-// to transmit.
-func TestLimitedLinkIsMD1Queue(t *testing.T) {
+// TestBandwidthLimitedLinkBehavesAsMD1Queue uses a bandwidth limit at which each message takes one
+// unit of time to transmit.
+func TestBandwidthLimitedLinkBehavesAsMD1Queue(t *testing.T) {
 	testflags.OnlySlow(t)
 	const latency = 3
 	for rate, jobs := range loads(300_000, 1_000_000) {
@@ -245,7 +245,7 @@ func (c *caller) Receive(node.ID, node.Message) {
 	}
 }
 
-// forwarder forwards each message to the machine that next returns.
+// forwarder forwards each message to the machine that its next function selects.
 type forwarder struct {
 	env  node.Env
 	next func(from node.ID) node.ID

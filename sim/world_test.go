@@ -223,7 +223,7 @@ func TestDispatchDoesNotAllocate(t *testing.T) {
 	require.Zero(t, testing.AllocsPerRun(10, func() { w.steps(1<<62, 1000) }))
 }
 
-func TestMarksCountsCoveragePoints(t *testing.T) {
+func TestCoveragePointsAreCountedOverallAndPerFault(t *testing.T) {
 	w := New(Config{Seed: 1})
 	w.AddServer(idle)
 	w.AddServer(idle)
@@ -239,9 +239,9 @@ func TestMarksCountsCoveragePoints(t *testing.T) {
 	require.Equal(t, map[string]int{"here": 5, "here during clock-skew": 2, "here during partition": 2}, w.Marks())
 }
 
-// TestManyTiesAreDeterministic checks that fifty runs with the same seed and many simultaneous
+// TestRunWithManySimultaneousEventsIsDeterministic checks that fifty runs with the same seed and many simultaneous
 // events are identical.
-func TestManyTiesAreDeterministic(t *testing.T) {
+func TestRunWithManySimultaneousEventsIsDeterministic(t *testing.T) {
 	testflags.OnlySlow(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
 	prints := map[uint64]bool{}

@@ -11,8 +11,8 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-// shortScripts returns the scripts for the corruption tests. They append and sync records, cut
-// segments, and restart the process.
+// shortScripts returns the scripts for the corruption tests. The scripts append and sync records,
+// start new segments, and restart the process.
 func shortScripts() (all []string) {
 	for _, script := range scripts("afscr", testflags.Amount(4, 5)) {
 		all = append(all, "a"+script+"fsa") // ensure that there are durable records, and possibly a frame that marks them as durable

@@ -15,12 +15,12 @@ import (
 	"quorumlab/node"
 )
 
-// promise is a message that acknowledges a number of log records, and a version of the auxiliary
-// file, as durable.
+// promise is a message that acknowledges data as durable. It contains the number of durable log
+// records and the durable version of the auxiliary file.
 type promise struct{ records, file int }
 
-// machine runs a log and an auxiliary file with two copies, and tracks which data must survive a
-// crash.
+// machine writes a log and an auxiliary file that is stored in two copies. It tracks which data
+// must survive a crash.
 type machine struct {
 	t        require.TestingT
 	env      *fakeEnv
@@ -178,7 +178,7 @@ func TestEveryCrash(t *testing.T) {
 	require.Greater(t, losses, 100, "many crashes must lose records")
 }
 
-// TestEveryCrashWithSegments is like TestEveryCrash, but its scripts also cut and drop segments.
+// TestEveryCrashWithSegments is like TestEveryCrash, but its scripts also start and drop segments.
 func TestEveryCrashWithSegments(t *testing.T) {
 	removals := 0
 	for _, script := range scripts("acdws", 3) {

@@ -142,7 +142,7 @@ func (d *fakeDisk) endSync(err error) node.Sync {
 		f := d.files[name]
 		i := slices.IndexFunc(f.versions, func(v version) bool { return v.number == c.version })
 		if i < 0 {
-			continue // a later version is durable already
+			continue // a later version of the file is already durable
 		}
 		v := &f.versions[i]
 		switch {

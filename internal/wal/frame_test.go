@@ -131,7 +131,7 @@ func TestUnmarkedCorruptRecordIsTreatedAsTornTail(t *testing.T) {
 	require.Equal(t, []string{"one"}, texts(found))
 }
 
-func TestAppendingToPayloadDoesNotOverwriteNext(t *testing.T) {
+func TestAppendingToPayloadDoesNotOverwriteNextRecord(t *testing.T) {
 	content, _ := image([]string{"one", "two"})
 	found, err := readFrames(content)
 	require.NoError(t, err)
@@ -139,7 +139,7 @@ func TestAppendingToPayloadDoesNotOverwriteNext(t *testing.T) {
 	require.Equal(t, []string{"one", "two"}, texts(found))
 }
 
-// A crash may restore bytes that had been removed. Old frames in them must not extend the log.
+// A crash may restore bytes that had been removed. Stale frames in those bytes must be ignored.
 func TestStaleFrameDoesNotExtendLog(t *testing.T) {
 	old, ends := image([]string{"start"}, []string{"aaa", "stale"})
 	recent, _ := image([]string{"start"}, []string{"bbb"})

@@ -112,7 +112,7 @@ func TestSyncsAreGrouped(t *testing.T) {
 	require.EqualValues(t, 2, env.disk.started, "no sync may start once all records are durable")
 }
 
-func TestUnmarkedRecordsNeedSyncAfterOpen(t *testing.T) {
+func TestOpenRequiresSyncForRecordsNotMarkedDurable(t *testing.T) {
 	content, _ := image([]string{"one"}, []string{"two"})
 	env := newFakeEnv(content)
 	l, _ := open(t, env)
@@ -129,7 +129,7 @@ func TestUnmarkedRecordsNeedSyncAfterOpen(t *testing.T) {
 
 // Every frame stores the last record that was known to be durable when the frame was written,
 // including records from before a restart.
-func TestFramesStoreDurabilityMark(t *testing.T) {
+func TestEachFrameIdentifiesLastDurableRecord(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
 	appendAll(t, l, "one")
@@ -140,7 +140,7 @@ func TestFramesStoreDurabilityMark(t *testing.T) {
 	require.NoError(t, l.Synced(env.disk.endSync(nil), nil))
 	env.disk.syncs = nil // the process stops during a sync
 	l, _ = open(t, env)
-	appendAll(t, l, "four") // after the restart, only marked records are known to be durable
+	appendAll(t, l, "four") // after the restart, a record is known to be durable only if a frame marks it as durable
 	l.Flush()
 	require.NoError(t, l.Synced(env.disk.endSync(nil), nil))
 	appendAll(t, l, "five")
@@ -226,7 +226,7 @@ func TestFailedAppendMakesSyncedLogUnusable(t *testing.T) {
 	requireUnusable(t, l, env, node.ErrNoSpace)
 }
 
-func TestSyncsStartedOutsideLog(t *testing.T) {
+func TestLogHandlesSyncsThatItDidNotStart(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
 	before := env.disk.Sync()

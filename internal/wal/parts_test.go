@@ -19,7 +19,7 @@ type partsRun struct {
 	env      *fakeEnv
 	log      *Log
 	parts    *Parts
-	possible []string // versions that may survive a crash, of which the first is durable
+	possible []string // versions that may survive a crash; the first version is durable
 }
 
 func newPartsRun(t *testing.T) *partsRun {
@@ -150,7 +150,7 @@ func TestPartsSurviveCrashAtEveryStep(t *testing.T) {
 	require.Equal(t, "file file~000009 file~000011", r.files())
 }
 
-// syncUncommitted completes a sync that doesn't cover a newly committed version.
+// syncUncommitted completes a sync while the new version is still uncommitted.
 func (r *partsRun) syncUncommitted() {
 	r.log.Flush()
 	if len(r.env.disk.syncs) == 0 {
@@ -259,7 +259,7 @@ func TestPartFileRetentionAndReuse(t *testing.T) {
 	}
 	a, b, c := blob.New([]byte("aa")), blob.New([]byte("bb")), blob.New([]byte("cc"))
 	version("aabb", a, b)
-	version("aaaa", a, a) // same length as the existing file that contains a
+	version("aaaa", a, a) // same length as the existing part file that contains part a, but different parts
 	tidy(blob.List{b})
 	require.Equal(t, "file file~000001 file~000002", r.files())
 	version("aacc", a, c)
@@ -267,7 +267,7 @@ func TestPartFileRetentionAndReuse(t *testing.T) {
 	require.Equal(t, "file file~000002 file~000003", r.files(), "the repeated part must stay in the file that the second version created")
 }
 
-func TestRepeatedPartIsWrittenOnceAmongOthers(t *testing.T) {
+func TestPartRepeatedBetweenOtherPartsIsWrittenOnce(t *testing.T) {
 	r := newPartsRun(t)
 	r.parts.fileBytes = 1000
 	repeated := blob.New([]byte(strings.Repeat("x", 100)))

@@ -9,8 +9,8 @@ import (
 	"quorumlab/internal/blob"
 )
 
-// The log's integrity checks overlap, so random corruption rarely reveals that one of them is
-// missing. Each test in this file constructs a disk for which a single check matters.
+// The log's integrity checks overlap, so random corruption rarely reveals a missing check. Each
+// test in this file constructs a disk state that only one of the checks handles.
 
 // frames encodes records with the given numbers and predecessor checksums. If a record's previous
 // field is the constant chained, the actual checksum of the preceding record is used.
@@ -65,9 +65,9 @@ func TestEachLogIntegrityCheck(t *testing.T) {
 	}
 }
 
-// TestSegmentIsKeptUntilSuccessorIsMarked checks that a dropped segment is removed only after a
+// TestSegmentIsKeptUntilNextSegmentIsMarkedDurable checks that a dropped segment is removed only after a
 // later record marks the next segment as durable.
-func TestSegmentIsKeptUntilSuccessorIsMarked(t *testing.T) {
+func TestSegmentIsKeptUntilNextSegmentIsMarkedDurable(t *testing.T) {
 	env := newFakeEnv()
 	l, _ := open(t, env)
 	exists := func() bool { return env.disk.contents()["log.000001"] != nil }

@@ -112,7 +112,7 @@ func segments(t *testing.T) [][]byte {
 }
 
 // If any byte of a durable record is corrupt, Open returns an error that contains the records
-// before it and the readable records after it.
+// before the corrupt record and the readable records after it.
 func TestCorruptErrorContainsIntactRecords(t *testing.T) {
 	all := []string{"one", "two", "three", "four", "five", "six", "seven", "eight"}
 	intact := segments(t)
@@ -145,7 +145,7 @@ func TestCorruptErrorContainsIntactRecords(t *testing.T) {
 	}
 }
 
-func TestMissingSegmentIsCorruption(t *testing.T) {
+func TestMissingSegmentIsReportedAsCorruption(t *testing.T) {
 	for lost := 1; lost < 4; lost++ { // skip the oldest segment, which could legitimately have been dropped
 		intact := segments(t)
 		env := newFakeEnv(intact...)
@@ -160,7 +160,7 @@ func TestMissingSegmentIsCorruption(t *testing.T) {
 }
 
 // After corruption, Restart creates a new log from the intact records, even if a crash interrupts
-// it.
+// the call.
 func TestRestartAfterCorruption(t *testing.T) {
 	intact := segments(t)
 	intact[1][3] ^= 1

@@ -75,14 +75,14 @@ func newLogWorld(script string, files map[string][]byte) *sim.World {
 	return w
 }
 
-// crashCount counts all crash states, those that lost a record, and those that kept a record that
-// had not been acknowledged yet.
+// crashCount contains the total number of crash states, the number that lost a record, and the
+// number that kept a record that had not been acknowledged yet.
 type crashCount struct{ states, lossy, keptUnacknowledged int }
 
 // crashEverywhere runs a script and, after each event, boots a machine from every possible crash
 // state. The recovered log must contain all acknowledged records, including those from earlier
-// scripts, and only records that were appended. It then recursively runs the scripts in rest from
-// each crash state.
+// scripts, and only records that were appended. The remaining scripts, given in rest, are then run
+// recursively from each crash state.
 func crashEverywhere(t *testing.T, script string, files map[string][]byte, durable []string, rest []string, count *crashCount) {
 	w := newLogWorld(script, files)
 	for step := true; step; step = w.Step() {

@@ -7,7 +7,7 @@ import (
 )
 
 // The first sync covers three records, although the log waits for two more syncs before it
-// acknowledges them. A frame that is written in the meantime must mark them as durable.
+// acknowledges them. A frame written during that wait must mark the three records as durable.
 func TestCorruptionIsDetectedWithoutGroupCommit(t *testing.T) {
 	m := run(t, "uaaafsaf", 3)
 	require.Zero(t, m.log.Durable())
@@ -23,8 +23,8 @@ func TestCorruptionIsDetectedWithoutGroupCommit(t *testing.T) {
 	}
 }
 
-// Without group commit, a durability mark must still never be too high, because a torn tail would
-// then look like corruption.
+// Even without group commit, a frame must never mark an unsynced record as durable, because a torn
+// tail would then look like corruption.
 func TestEveryCrashWithoutGroupCommit(t *testing.T) {
 	for _, script := range scripts("afse", 3) {
 		everyChoice(func(pick func(n int) int) {

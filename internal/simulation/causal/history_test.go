@@ -13,7 +13,7 @@ import (
 const ms = time.Millisecond
 
 // appender appends an uncommitted entry every millisecond, and sends its log length to the other
-// server. When the log reaches rewriteAt entries, it overwrites the second half.
+// server. When the log reaches rewriteAt entries, the appender overwrites the log's second half.
 type appender struct {
 	env       node.Env
 	terms     []uint64
@@ -109,7 +109,7 @@ func TestRecordingUncommittedLogTakesLinearTime(t *testing.T) {
 	}
 }
 
-func TestPauseEndsWhileServerIsDown(t *testing.T) {
+func TestEndOfPauseIsRecordedWhileServerIsDown(t *testing.T) {
 	h, _ := record(t, 50*ms, 0,
 		sim.Pause{Span: sim.Between(10*ms, 30*ms), Target: "S1"},
 		sim.Crash{Span: sim.Between(20*ms, 40*ms), Target: "S1"},

@@ -52,7 +52,7 @@ func TestCorruptionSurvivesCrash(t *testing.T) {
 	require.Equal(t, "acc", content(t, &d, "a"))
 }
 
-func TestEachCrashEnumeratesAllStates(t *testing.T) {
+func TestAllCrashStatesAreEnumerated(t *testing.T) {
 	var d fakedisk.Disk
 	require.NoError(t, d.Append("a", []byte("ab")))
 	require.NoError(t, d.Append("gone", nil))

@@ -19,7 +19,7 @@ func (f firewall) Traits() sim.Traits { return sim.TraitsOf(f.Filter) }
 
 type powerCut struct{ sim.Crash }
 
-func TestCustomFaultsKeepTheirType(t *testing.T) {
+func TestEditsPreserveTypeOfCustomFault(t *testing.T) {
 	span := sim.Between(time.Second, 2*time.Second)
 	f := firewall{sim.Filter{Types: "vote"}}
 	assert.Equal(t, firewall{sim.Filter{Span: span, Types: "vote"}}, faultfield.WithSpan(f, span))
@@ -35,7 +35,7 @@ func TestCustomFaultsKeepTheirType(t *testing.T) {
 	assert.False(t, ok)
 }
 
-func TestTypesReturnsMessageTypes(t *testing.T) {
+func TestMessageTypesAreReadFromFault(t *testing.T) {
 	for _, f := range []sim.Fault{sim.Filter{Types: "A"}, sim.OneMessage{Types: "A"}, sim.Restart{Types: "A"}, sim.BareQuorums{Types: "A"}} {
 		assert.Equal(t, "A", faultfield.Types(f), f.Kind())
 	}

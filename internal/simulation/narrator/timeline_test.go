@@ -10,7 +10,7 @@ import (
 	"quorumlab/internal/simulation/causal"
 )
 
-func TestOmittedCountIncludesSummarisedEvents(t *testing.T) {
+func TestSummarisedEventsAreCountedAsOmitted(t *testing.T) {
 	n := &narrator{Graph: &causal.Graph{History: &causal.History{}}}
 	n.Clock = time.Duration.String
 	n.events = slices.Repeat([]Event{{Text: "S1 restarts.", Key: "restart", Distance: 1}}, 5)

@@ -30,7 +30,7 @@ func TestSiteHasNoBrokenLinks(t *testing.T) {
 			if m[1] == "" {
 				target = name
 			}
-			if slices.Contains([]string{"index.html", "study.html", "header.css", "icon.svg", "base.js", "engine.js"}, target) { // these files belong to the player
+			if slices.Contains([]string{"index.html", "study.html", "header.css", "icon.svg", "base.js", "engine.js"}, target) { // these files are provided by the player, not by the course
 				continue
 			}
 			if assert.NotNil(t, files[target], "%s: %s", name, m[0]) && m[2] != "" {
@@ -95,7 +95,7 @@ func TestLessonWithAndWithoutPlayer(t *testing.T) {
 	assert.Equal(t, "script", string(files["course/sliders.js"]))
 }
 
-func TestCommentsConnectTextAndPlayer(t *testing.T) {
+func TestHTMLCommentsInLessonConfigurePlayer(t *testing.T) {
 	const command = "```\ngo run ./cmd/quorumlab play 'sandbox/raft/1'\n```\n"
 	render := func(text string) (string, error) {
 		files, err := Files(fstest.MapFS{"docs/course/01-first.md": {Data: []byte(text)}})
@@ -112,7 +112,7 @@ func TestCommentsConnectTextAndPlayer(t *testing.T) {
 	assert.ErrorContains(t, err, `invalid option "hides=roles"`)
 }
 
-func TestCommandsBecomeButtons(t *testing.T) {
+func TestCommandsAreRenderedAsButtons(t *testing.T) {
 	const command = "```\ngo run ./cmd/quorumlab play 'sandbox/raft/1?at=1s&faults=crash,start=1s,target=S1+S2'\n```\n"
 	files, err := Files(fstest.MapFS{
 		"docs/course/01-first.md": {Data: []byte("# 1 <First>\n" + command + "[source](../../raft/doc.go), [page](../page.md#top)\n## Challenge\n" + command + command)},
