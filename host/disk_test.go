@@ -160,7 +160,7 @@ func TestSyncFailureIsPermanent(t *testing.T) {
 	assert.ErrorIs(t, d.shutdown(), node.ErrIO)
 }
 
-func TestOpenDiskRejectsOtherServersDirectory(t *testing.T) {
+func TestOpenDiskRejectsDirectoryOfAnotherServer(t *testing.T) {
 	dir := t.TempDir()
 	d, _ := testDisk(t, dir)
 	_, err := openDisk(dir, 1, nil)

@@ -46,7 +46,7 @@ func TestPeersSeeBusyServerAsAlive(t *testing.T) {
 	})
 }
 
-func TestLeaderTimerPausesDuringLongCalls(t *testing.T) {
+func TestLeaderTimerIsPausedWhileHandlerIsBusy(t *testing.T) {
 	t.Parallel()
 	s, p := startFollower(t, Config{ID: 1})
 	s.Do(func(node.Handler) {

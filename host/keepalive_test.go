@@ -131,7 +131,7 @@ func TestConnectionToOlderPeerHasNoReadTimeout(t *testing.T) {
 	}
 }
 
-func TestConnectionThatNeverResponds(t *testing.T) {
+func TestFirstResponseTimeoutDependsOnPeerRelease(t *testing.T) {
 	for _, c := range []struct {
 		name, greeting string
 		earlier        node.Message // the first message of the peer's previous connection

@@ -48,7 +48,7 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-func TestClientOnlyCertificate(t *testing.T) {
+func TestClientOnlyCertificateIsRejected(t *testing.T) {
 	verify := func(uses ...x509.ExtKeyUsage) error {
 		return mutualTLS(t).VerifyConnection(tls.ConnectionState{PeerCertificates: []*x509.Certificate{{ExtKeyUsage: uses}}})
 	}
@@ -56,7 +56,7 @@ func TestClientOnlyCertificate(t *testing.T) {
 	require.NoError(t, verify(x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth))
 }
 
-func TestSilentConnectionIsClosed(t *testing.T) {
+func TestConnectionWithoutTLSHandshakeIsClosed(t *testing.T) {
 	testflags.OnlySlow(t)
 	listener := testport.Listen(t)
 	startProbe(t, Config{ID: 1, Listener: listener, TLS: mutualTLS(t)}, nil)

@@ -37,14 +37,14 @@ func leavesNothing(t *testing.T, c *exec.Cmd) (out string, passed bool) {
 	return string(text), err == nil
 }
 
-func TestCommandsPass(t *testing.T) {
+func TestCorrectCommandProgramsPass(t *testing.T) {
 	check := func(t *testing.T, pattern string, flags ...string) {
 		out, passed := commands(t, pattern, append(flags, "-test.v")...)
 		assert.True(t, passed, out)
 		assert.NotContains(t, out, "share package variables")
 		assert.NotContains(t, out, "asynctimerchan")
 	}
-	check(t, "TestGraceful|TestUpgrade|TestKilledOnly|TestArgs", "-seed", "3", "-seeds", "1") // TestLogsAreReproducible runs TestTwoPrograms
+	check(t, "TestGraceful|TestUpgrade|TestKilledOnly|TestArgs", "-seed", "3", "-seeds", "1") // omits TestTwoPrograms, which TestLogsAreReproducible runs
 	t.Run("all seeds", func(t *testing.T) {
 		testflags.OnlyExhaustive(t)
 		check(t, "TestTwoPrograms|TestGraceful|TestUpgrade|TestKilledOnly|TestEveryCrashPoint")
@@ -70,8 +70,8 @@ func TestGarbageCollectionIsDeterministic(t *testing.T) {
 	assert.Contains(t, out, "share package variables")
 }
 
-// TestCommandsFail triggers each kind of failure with a planted bug or a user error, and checks the report.
-func TestCommandsFail(t *testing.T) {
+// This test triggers each kind of failure with a planted bug or a user error, and checks the report.
+func TestCommandProgramFailuresAreReported(t *testing.T) {
 	out, _ := commands(t, "TestBad.*", "-shrink=false")
 	reports := reportsOf(out, "TestBad")
 	for name, wanted := range map[string][]string{
@@ -102,7 +102,7 @@ func TestCommandsFail(t *testing.T) {
 	assert.Regexp(t, `assertion failed at main\.go:\d+: 2\b`, reports["Assertion"])
 }
 
-func TestCommandsShrink(t *testing.T) {
+func TestCommandProgramFailureIsShrunk(t *testing.T) {
 	testflags.OnlyExhaustive(t) // TestVolatileStoreFailureReport covers shrinking for a Func program
 	out, _ := commands(t, "TestBadForgets")
 	assert.Contains(t, out, ", shrunk to ")
@@ -137,7 +137,7 @@ func TestLogsAreReproducible(t *testing.T) {
 	assert.Greater(t, len(seen), 6)
 }
 
-func TestCover(t *testing.T) {
+func TestCodeCoverageIncludesSimulatedPrograms(t *testing.T) {
 	testflags.OnlyExhaustive(t) // links six binaries
 	cover := func(pattern string, flags ...string) (out string, passed bool) {
 		arguments := []string{"test", "./testdata/commands", "./testdata/commands/store", "-vet=off", "-count=1", "-run", "^(" + pattern + ")$"}

@@ -40,7 +40,7 @@ func TestEveryCrashPoint(t *testing.T) {
 }
 
 // A test must not pass merely because its crashes were never injected.
-func TestUninjectedCrashesDoNotPass(t *testing.T) {
+func TestNoFalsePassWhenCrashesAreNotInjected(t *testing.T) {
 	assert.Contains(t, failing(t, "TestEveryPointAfterExit"), "Linearizability: ")
 	assert.Contains(t, failing(t, "TestEveryPointInFirstStart"), "panic: unknown format")
 	assert.Contains(t, failing(t, "TestEveryPointIdle"), "no server reached a crash point")

@@ -61,8 +61,8 @@ func TestDiskFaults(t *testing.T) {
 	})
 }
 
-// Without the sync, the store from TestSyncedStoreSurvivesCrashes must fail, as must a store that
-// uses mmap.
+// The store from TestSyncedStoreSurvivesCrashes must lose data if it does not sync. A store
+// that writes through mmap without syncing must lose data too.
 func TestUnsyncedStoreLosesData(t *testing.T) {
 	assert.Contains(t, failing(t, "TestUnsynced", "-seeds", "4"), "Linearizability: ")
 	assert.Contains(t, failing(t, "TestMapped", "-seeds", "4"), "Linearizability: ")

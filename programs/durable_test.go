@@ -148,10 +148,10 @@ func TestStatesAfterPowerFailure(t *testing.T) {
 	}
 }
 
-// TestPowerFailureUndoesCalls makes random file system calls after a sync. A power failure that
-// loses all unsynced data must restore the synced state, regardless of the state that the previous
+// This test makes random file system calls after a sync. A power failure that loses all
+// unsynced data must restore the synced state, regardless of the state that the previous
 // power failure left.
-func TestPowerFailureUndoesCalls(t *testing.T) {
+func TestPowerFailureUndoesUnsyncedChanges(t *testing.T) {
 	check := func(t *testing.T, posix bool) {
 		var faults sim.Schedule
 		for i := range time.Duration(120) {
@@ -177,7 +177,7 @@ func TestPowerFailureUndoesCalls(t *testing.T) {
 			synced = tree(folder)
 			fileCalls(r, folder, life%2 == 0)
 			time.Sleep(600 * time.Millisecond)
-			os.Mkdir(fmt.Sprint("/tmp/", life), 0o755) // the crash point
+			os.Mkdir(fmt.Sprint("/tmp/", life), 0o755) // the injected crash happens at this call
 			return errNoResult
 		})
 	}

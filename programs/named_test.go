@@ -40,7 +40,7 @@ func TestInvalidProgramsAreRejected(t *testing.T) {
 	}
 }
 
-func TestLayout(t *testing.T) {
+func TestNamedProgramsAreAssignedToMachines(t *testing.T) {
 	all := Named{"db": Command("./old").Times(3).UpgradeTo(Command("./new")), "api": Command("./api")}
 	l, err := all.layout()
 	require.NoError(t, err)
@@ -121,7 +121,7 @@ func TestAssertionsDoNotAllocate(t *testing.T) {
 	}))
 }
 
-// If the programs are functions, the title of pages and plots warns that they share package variables.
+// If the programs are Go functions, the scenario's title warns that they share package variables.
 func TestTitleWarnsOfSharedVariables(t *testing.T) {
 	functions := Cluster{Main: func(*Machine) error { return nil }}
 	assert.Contains(t, functions.withDefaults().scenario(nil).Title, "package variables are shared")

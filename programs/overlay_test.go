@@ -100,7 +100,7 @@ func main() {
 }
 
 func TestBuildWithOverlay(t *testing.T) {
-	testflags.OnlySlow(t) // the other tests in this package also build with the overlay
+	testflags.OnlySlow(t) // slow tier only, because this package's other tests already build with the overlay
 	g, err := toolchain.Installed()
 	require.NoError(t, err)
 	g, err = g.OutsideModuleCache(t.TempDir())

@@ -56,7 +56,7 @@ func TestDifferentActionsHaveDistinctDescriptions(t *testing.T) {
 	}
 }
 
-func TestRemoveUnused(t *testing.T) {
+func TestRemoveUnusedDeletesOnlyOldFiles(t *testing.T) {
 	dir, now := t.TempDir(), time.Now()
 	for name, age := range map[string]time.Duration{"old": time.Hour, "new": time.Minute} {
 		path := filepath.Join(dir, name)
@@ -83,7 +83,7 @@ func TestBuildProgress(t *testing.T) {
 	}
 }
 
-func TestNeedsLinux(t *testing.T) {
+func TestNonLinuxErrorSuggestsDockerOrWSL(t *testing.T) {
 	assert.ErrorContains(t, needsLinux("darwin"), "\n\tdocker run ")
 	assert.ErrorContains(t, needsLinux("windows"), "wsl --install")
 	page, err := os.ReadFile("../docs/tools/programs.md")

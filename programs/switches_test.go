@@ -30,7 +30,7 @@ func TestForcedSwitchFindsLostUpdate(t *testing.T) {
 
 // A replay file determines the goroutine switches, overriding both the seed and the test. Files from
 // release 0.3 specify no switches.
-func TestReplayDeterminesSwitches(t *testing.T) {
+func TestReplayFileDeterminesGoroutineSwitches(t *testing.T) {
 	const replay = `{"version":1,"scenario":"faults","protocol":"program","seed":3,"servers":1,"clients":[{"sessions":1,"think":"500ms"}],` +
 		`"duration":"4s",%s"schedule":{"version":1,"faults":[]}}`
 	passing(t, "TestTwoLocks", "-schedule", fmt.Sprintf(replay, ""))

@@ -11,7 +11,7 @@ import (
 	"quorumlab/node"
 )
 
-func TestPack(t *testing.T) {
+func TestPackedBatchRoundTrip(t *testing.T) {
 	for _, d := range []batch{
 		{},
 		{Turn: 7, At: time.Second, All: []record{{Kind: send, Life: 3, ID: 1 << 60, Number: -1, Data: []byte("x"), Goroutine: 9, Caller: "main.f (a.go:1)"}, {Kind: exit, Data: []byte{}}}},
@@ -22,7 +22,7 @@ func TestPack(t *testing.T) {
 	}
 }
 
-func TestBrief(t *testing.T) {
+func TestBriefMessageDescriptions(t *testing.T) {
 	for want, m := range map[string]interface{ Brief() string }{
 		`Data "+OK\r\n"`:         Data{Bytes: []byte("+OK\r\n")},
 		"Data 5 bytes":           Data{Bytes: []byte{0, 0, 1, 4, 0}},
@@ -51,7 +51,7 @@ func FuzzUnpack(f *testing.F) {
 	})
 }
 
-func TestAddresses(t *testing.T) {
+func TestHostNamesResolveToMachines(t *testing.T) {
 	for name, id := range map[string]node.ID{"s1": 1, "S3": 3, "c1.": 1001, "c20": 1020} {
 		a, ok := layout(nil).lookUp(name)
 		require.True(t, ok, name)

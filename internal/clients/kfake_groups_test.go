@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// member is a client in the consumer group that a walk uses. Each member needs a separate
+// member is a client in the consumer group under test. Each member needs a separate
 // connection, because JoinGroup blocks.
 type member struct {
 	*connection

@@ -15,7 +15,7 @@ type producer struct {
 	transaction *string // nil for an idempotent producer without transactions
 	id          int64
 	epoch       int16
-	previous    int16 // the previous epoch, since brokers may skip epochs
+	previous    int16 // the previous epoch, which may not be epoch-1 because brokers can skip epochs
 	sequences   [3]int32
 
 	written, pending [3]bool // per partition, whether the open transaction has written records or committed offsets

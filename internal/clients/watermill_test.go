@@ -97,7 +97,7 @@ func openWatermillKafka(t *testing.T, address, group string, partitions int32) (
 
 	config := kafka.DefaultSaramaSubscriberConfig()
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
-	config.Consumer.Group.Heartbeat.Interval = 200 * time.Millisecond // the suite rebalances often
+	config.Consumer.Group.Heartbeat.Interval = 200 * time.Millisecond // a short interval speeds up the suite's frequent rebalances
 	config.Consumer.Group.Rebalance.Timeout = 3 * time.Second
 	subscriber, err := kafka.NewSubscriber(kafka.SubscriberConfig{
 		Brokers:                brokers,

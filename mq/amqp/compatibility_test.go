@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// These tests pin RabbitMQ 4.2 behaviour that TestLikeRabbitMQ can check only when RabbitMQ is running.
+// These tests record the behaviour of RabbitMQ 4.2. Unlike TestLikeRabbitMQ, they run without it.
 
 func TestQueueDeclarationsMatchRabbitMQ(t *testing.T) {
 	url := serve(t)
@@ -83,7 +83,7 @@ func TestPrefetchChangeOnRunningConsumer(t *testing.T) {
 	}
 }
 
-func TestEmptyDeadLetterKey(t *testing.T) {
+func TestDeadLetterRoutingKeyMayBeEmpty(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ch := open(t, connect(t, broker.NewMemory()))
 		declare(t, ch, "dead", nil)

@@ -273,7 +273,7 @@ func releaseScripts() scripts {
 	return all
 }
 
-// This case cannot be a script, because scripts also run against RabbitMQ, which they cannot stop.
+// This test is not a script, because scripts also run against RabbitMQ, which a test cannot shut down.
 func TestShutdownFreesChannelResources(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		queue := broker.NewMemory()

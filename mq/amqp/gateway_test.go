@@ -134,7 +134,7 @@ func TestChannelPrefetchLimitHoldsAcrossBatch(t *testing.T) {
 			consumers = append(consumers, messages)
 		}
 		synctest.Wait()
-		l.setBroken(true) // makes all messages arrive together
+		l.setBroken(true) // holds back the publishes, so that all messages arrive in one batch
 		for range 20 {
 			publish(t, publisher, "", "q", text("x"))
 		}
@@ -163,7 +163,7 @@ func (q *slowFirstResponse) Do(c mq.Command, done func(response []byte, err erro
 	q.Queue.Do(c, done)
 }
 
-func TestFirstClientAfterSlowStart(t *testing.T) {
+func TestClientStaysConnectedAfterSlowServerStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dial := listen(t, &slowFirstResponse{Queue: broker.NewMemory()})
 		time.Sleep(time.Minute + time.Second)

@@ -47,7 +47,7 @@ func withBacklog(t *testing.T, c *client.Connection, queue string, messages int)
 	return ch
 }
 
-func TestBatchAckConsumersProgressUnderLeasePressure(t *testing.T) {
+func TestLeasePressureDoesNotStallConsumersThatAckInBatches(t *testing.T) {
 	const consumers, batch, batches = 12, 50, 3
 	c, _ := dialUnderPressure(t)
 	finished := make(chan client.Delivery, consumers)

@@ -75,7 +75,7 @@ func compareSequence(t *testing.T, seed uint64, rabbit *url.URL, pause time.Dura
 		if !errors.Is(err, errRequeueRace) {
 			break
 		}
-		t.Logf("RabbitMQ differs, and %v", errRequeueRace)
+		t.Logf("RabbitMQ's responses differ, possibly because %v", errRequeueRace)
 	}
 	return err
 }

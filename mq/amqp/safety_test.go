@@ -175,8 +175,8 @@ func TestMQTTExchangeCannotBeDeleted(t *testing.T) {
 	})
 }
 
-// amqplib sends buffered messages after connection.close. They must not cause a TCP reset.
-func TestFramesAfterClose(t *testing.T) {
+// amqplib sends buffered messages after connection.close. It must still receive close-ok.
+func TestFramesAfterCloseDoNotCauseTCPReset(t *testing.T) {
 	u, err := client.ParseURI(serve(t))
 	require.NoError(t, err)
 	conn, err := net.DialTCP("tcp", nil, &net.TCPAddr{IP: net.ParseIP(u.Host), Port: u.Port})

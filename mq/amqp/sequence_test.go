@@ -34,10 +34,10 @@ type sequence struct {
 	ch   *channelState // the channel that the step uses
 }
 
-// These indexes into sequence.queues identify each queue's role, and avoid two known
-// differences. Our length limit also counts messages that a consumer is waiting for, so only the
-// first two queues have consumers. A full queue also prevents a message from reaching other
-// queues, so the last queue is only addressed by name.
+// These indexes into sequence.queues identify each queue's role. The roles avoid two known
+// differences. First, our length limit can drop a message even if a consumer is idle, so only
+// the first two queues have consumers. Second, if one of our queues rejects a message, no other
+// queue receives it, so rejectingQueue is never bound to an exchange.
 const (
 	plainQueue = iota
 	typedQueue // may be a quorum queue
@@ -89,7 +89,7 @@ func newSequence(seed uint64, prefix string, run func(*step) []response, observe
 	}
 	s.exchanges = []string{prefix + "x", prefix + "y"}
 	s.channels = []*channelState{{client: "A", number: 1}, {client: "A", number: 2}, {client: "B", number: 1}}
-	if s.quorum { // use one channel per connection, or closing it could redeliver to its other channel and raise the delivery count
+	if s.quorum { // use one channel per connection, because a closing connection could redeliver to its second channel and raise the delivery count
 		s.channels = slices.Delete(s.channels, 1, 2)
 	}
 	for _, ch := range s.channels {
@@ -258,7 +258,7 @@ func (s *sequence) declareQueue() {
 	role := s.IntN(len(s.queues))
 	name := s.queues[role]
 	d, known := s.declared[name]
-	if !known || s.states[name] == missing || s.chance(20) && !isQuorum(name) { // RabbitMQ compares quorum arguments in a different order
+	if !known || s.states[name] == missing || s.chance(20) && !isQuorum(name) { // never change a quorum queue's arguments, because RabbitMQ could report a different mismatch first
 		d = s.queueDeclaration(role)
 	}
 	if s.states[name] == missing {
@@ -283,9 +283,9 @@ func (s *sequence) queueDeclaration(role int) (d declaration) {
 	a := &d.arguments
 	if isQuorum(s.queues[role]) {
 		s.maybe(a, 100, "x-queue-type", "quorum")
-		s.maybe(a, 60, "x-delivery-limit", 0, 1, 2, 1000) // Known difference: with -1, RabbitMQ requeues at the tail
+		s.maybe(a, 60, "x-delivery-limit", 0, 1, 2, 1000) // Known difference: with a limit of -1, RabbitMQ requeues messages at the tail
 	} else {
-		if s.prioritized && role != limitedQueue { // Known difference: overflow drops the first message regardless of priority
+		if s.prioritized && role != limitedQueue { // Known difference: on overflow, we drop the next message to be delivered, whatever its priority
 			s.maybe(a, 80, "x-max-priority", 1, int32(3), 0)
 		}
 		s.maybe(a, 2, "x-delivery-limit", 1)
@@ -298,10 +298,10 @@ func (s *sequence) queueDeclaration(role int) (d declaration) {
 	}
 	switch {
 	case s.prioritized || s.chance(30):
-	case isQuorum(s.queues[role]): // Known difference: dead-lettering resets the delivery count
+	case isQuorum(s.queues[role]): // Known difference: our server resets the delivery count of a dead letter
 		s.maybe(a, 100, "x-dead-letter-exchange", "")
 		s.maybe(a, 100, "x-dead-letter-routing-key", s.queues[plainQueue])
-	case !s.quorum: // Known difference: a dead-letter key cannot contain # within a word
+	case !s.quorum: // Known difference: our topic bindings do not match a dead-letter key that has # within a word
 		s.maybe(a, 100, "x-dead-letter-exchange", "", s.exchange())
 		s.maybe(a, 70, "x-dead-letter-routing-key", oneOf(s, s.queues[:rejectingQueue]...), oneOf(s, "", "a", "a.b", s.queues[plainQueue]))
 	}
@@ -314,8 +314,8 @@ func (s *sequence) queueDeclaration(role int) (d declaration) {
 		s.maybe(a, 100, "x-max-length", 1, 2)
 		s.maybe(a, 30, "x-max-length-bytes", 5, 12)
 		s.maybe(a, 100, "x-overflow", "reject-publish")
-		// Known difference: a full queue accepts dead letters. Without a dead-letter routing key,
-		// this queue's dead letters would be routed back to it.
+		// Known difference: our queues accept dead letters even when full. Disable dead-lettering
+		// here, because this queue's dead letters could otherwise be routed back to it.
 		*a = slices.DeleteFunc(*a, func(f table.Field) bool { return strings.HasPrefix(f.Name, "x-dead") })
 	default:
 		s.maybe(a, 15, "x-single-active-consumer", true, true, false)
@@ -380,7 +380,7 @@ func (s *sequence) bind() {
 	if s.chance(20) {
 		r.method, r.values[1] = "exchange", s.exchange()
 	}
-	if _, known := s.declared[from]; known { // otherwise the key might not suit the exchange's eventual type
+	if _, known := s.declared[from]; known { // remember the binding only if the exchange is declared, because the key must suit its type
 		s.bound = append(s.bound, r)
 	}
 	s.send(r.method+".bind", r.values...)
@@ -392,7 +392,7 @@ func (s *sequence) unbind() {
 	}
 	r := oneOf(s, s.bound...)
 	if r.method == "queue" {
-		if s.states[r.values[1].(string)] == locked { // Known difference: rejected even if the binding does not exist
+		if s.states[r.values[1].(string)] == locked { // Known difference: we reject unbinding another connection's exclusive queue, even if the binding does not exist
 			return
 		}
 		r.values = slices.Delete(slices.Clone(r.values), 4, 5) // queue.unbind has no no-wait flag
@@ -405,17 +405,17 @@ func (s *sequence) publish() {
 	if s.chance(50) {
 		exchange, key = s.exchange(), s.key()
 	}
-	if len(key) > 1 && strings.ContainsAny(key, "*#") { // Known difference: a message with such a key always has headers
+	if len(key) > 1 && strings.ContainsAny(key, "*#") { // Known difference: our server always delivers a headers table for such a key
 		s.maybe(&headers, 100, "note", "any")
 	}
 	if key != s.queues[rejectingQueue] && !s.quorum { // Known difference: in a quorum queue, dead-lettering preserves a message's CC keys
 		s.maybe(&headers, 10, oneOf(s, "CC", "BCC"), table.Array(table.Text(s.key()), table.Text(s.queue(limitedQueue))))
 	}
-	if key == s.queues[rejectingQueue] && len(s.ch.postponed) > 0 { // Known difference: a failed transaction settles nothing
+	if key == s.queues[rejectingQueue] && len(s.ch.postponed) > 0 { // Known difference: if a queue rejects a transaction's message, we also discard its acknowledgements
 		return
 	}
 	s.sendMessage(exchange, key, headers)
-	if s.ch.mode == "tx" { // Known difference: messages are routed at commit time
+	if s.ch.mode == "tx" { // Known difference: our server routes messages at commit time, so end the transaction now
 		s.endTransaction()
 	} else {
 		s.await()
@@ -474,14 +474,14 @@ func (s *sequence) consume() {
 		return
 	}
 	s.numbers++
-	noAck := s.chance(15) && !ch.limited // Known difference: the channel's limit does not apply to no-ack consumers
+	noAck := s.chance(15) && !ch.limited // Known difference: our per-channel prefetch limit does not apply to no-ack consumers
 	ch.automatic = ch.automatic || noAck
 	tag, priority := fmt.Sprint(map[bool]string{true: "auto", false: "c"}[noAck], s.numbers), oneOf(s, s.numbers, -s.numbers)
 	if _, single := table.Find(s.declared[ch.consumed].arguments, "x-single-active-consumer"); single {
-		priority = -s.numbers // Known difference: the oldest consumer becomes active next
+		priority = -s.numbers // Known difference: our server activates the oldest consumer next, regardless of priority
 	}
 	exclusive := s.chance(8)
-	if isQuorum(ch.consumed) { // Known difference: our quorum queues treat consumers as classic queues do
+	if isQuorum(ch.consumed) { // Known difference: our quorum queues allow exclusive consumers, and requeue messages in place
 		exclusive = false
 		s.send("basic.qos", uint32(0), uint16(1), bits{})
 		if s.chance(10) {
@@ -546,7 +546,7 @@ func sameSource(list []heldMessage) bool {
 }
 
 func (s *sequence) qos() {
-	// RabbitMQ permanently counts messages from basic.get against a new global limit.
+	// Set no global limit while a basic.get message is unsettled: RabbitMQ would count it forever.
 	global := s.chance(30) && !s.ch.automatic && !slices.ContainsFunc(slices.Concat(s.ch.held, s.ch.postponed), func(m heldMessage) bool { return m.consumer == "" })
 	s.ch.limited = global
 	s.send("basic.qos", uint32(0), oneOf[uint16](s, 0, 1, 1, 2, 3), bits{global})
@@ -594,7 +594,7 @@ func (s *sequence) pipeline() {
 		queue = s.ch.held[0].queue
 	}
 	if _, leaves := table.Find(s.declared[queue].arguments, "x-dead-letter-exchange"); leaves {
-		return // dead-lettering is asynchronous
+		return // RabbitMQ dead-letters asynchronously, so the order of effects would be undefined
 	}
 	for range 3 {
 		if slices.ContainsFunc(s.ch.held, func(m heldMessage) bool { return m.queue != queue }) || !s.sendSettlement() {

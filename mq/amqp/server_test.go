@@ -16,7 +16,7 @@ import (
 	"quorumlab/mq/broker"
 )
 
-// serve starts a server with an empty queue and returns its address.
+// serve starts a server with an empty in-memory broker, and returns its URL.
 func serve(t *testing.T) (url string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -173,8 +173,8 @@ func TestBrokenConnectionRequeuesMessages(t *testing.T) {
 		require.True(t, d.Redelivered)
 	}
 
-	// The server deletes the exclusive queue after it has requeued the messages. Each error closes
-	// the channel, so each attempt needs a new channel.
+	// The server deletes the exclusive queue only after requeuing the messages, so we poll.
+	// A NOT_FOUND or locked-queue error closes the channel, so each attempt opens a new one.
 	observer := dial(t, url)
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
 		ch, err := observer.Channel()
@@ -330,7 +330,7 @@ func TestExchanges(t *testing.T) {
 	require.NoError(t, ch.QueueUnbind("words", "word.*", "in", nil))
 	publish(t, ch, "in", "word.one", text("word"))
 	require.Equal(t, []string{"word"}, get(t, ch, "rest"))
-	closes := ch.NotifyClose(make(chan *client.Error, 1)) // a listener that registers too late receives nil
+	closes := ch.NotifyClose(make(chan *client.Error, 1)) // register before publishing, or the close error could be missed
 	publish(t, ch, "unknown", "", text("refused"))
 	closed := <-closes
 	require.Equal(t, "ACCESS_REFUSED - cannot publish to internal exchange 'unknown' in vhost '/'", closed.Reason)

@@ -97,7 +97,7 @@ func TestQualifiedNamesCannotReachOtherVhost(t *testing.T) {
 			_, _ = open(t, c).QueueDelete(name, false, false, false)
 		}
 	}
-	_, err := inside.QueueDelete("\n", false, false, false) // the empty name belongs to the vhost's marker queue
+	_, err := inside.QueueDelete("\n", false, false, false) // the newline is stripped, but the empty name must not select the internal queue that represents the vhost
 	require.NoError(t, err)
 	assert.Equal(t, []string{"secret"}, get(t, open(t, dial(t, url+"a")), "q"))
 }

@@ -94,7 +94,7 @@ func (f fields) String() string {
 	var list []string
 	_, dead := table.Find(f, "x-death")
 	for _, field := range f {
-		if !dead || field.Name != "x-last-death-exchange" && field.Name != "CC" { // Known difference: these headers differ in dead letters
+		if !dead || field.Name != "x-last-death-exchange" && field.Name != "CC" { // Known difference: RabbitMQ sets these two headers differently in dead letters, so omit them
 			list = append(list, field.Name+":"+valueText(field.Value))
 		}
 	}

@@ -25,7 +25,7 @@ func (c *cluster) block() {
 	}, time.Minute, time.Millisecond)
 }
 
-func TestAlarmBlocksAMQPPublishersOnly(t *testing.T) {
+func TestAlarmBlocksAMQPPublishersButNotConsumers(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, "raft", false)
 	c.do(1, mq.DeclareQueue{Queue: "q"})

@@ -59,7 +59,7 @@ func (c *threeClocks) run(d time.Duration) {
 	}
 }
 
-func TestPauseAdvancesTimeOnlyIfMajoritySawIt(t *testing.T) {
+func TestClockJumpAdvancesQueueTimeOnlyIfSeenByMajority(t *testing.T) {
 	const pause, after = time.Hour, 2 * maxLead
 	for _, before := range []time.Duration{0, time.Minute} {
 		for _, paused := range [][]node.ID{{1, 2, 3}, {1, 2}, {1}, {2}} {
@@ -89,7 +89,7 @@ func TestSeparateClockJumpsDoNotAdvanceTime(t *testing.T) {
 	require.Less(t, c.machine.Now(), 3*time.Minute)
 }
 
-func TestTimeEstimateIncludesPauseForNextLeader(t *testing.T) {
+func TestTimeEstimateSentToNextLeaderIncludesPause(t *testing.T) {
 	c := newThreeClocks()
 	c.machine.known, c.machine.current = true, true
 	c.advance(time.Hour, 1, 2, 3)

@@ -17,7 +17,7 @@ import (
 
 // A message's TTL keeps running while all servers are down, but one server's incorrect clock
 // must not cause the message to expire.
-func TestTimePassesWhileDown(t *testing.T) {
+func TestMessageTTLElapsesWhileClusterIsDown(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range broker.Protocols() {
 		c := newCluster(t, protocol, false)
@@ -50,7 +50,7 @@ func TestTimePassesWhileDown(t *testing.T) {
 		c.do(1, mq.Publish{Key: "q", TTL: 3 * time.Hour, Messages: [][]byte{{2}}})
 
 		stopForTwoHours(1)
-		require.Equal(t, uint64(2), ready(2)) // also ensures that another server becomes leader
+		require.Equal(t, uint64(2), ready(2)) // the query also waits for another server to become leader
 		start(1)
 		require.Equal(t, uint64(2), ready(1))
 

@@ -95,7 +95,7 @@ func TestServerThatLostDataDoesNotVoteUntilRepaired(t *testing.T) {
 				c.restartLogged(1)
 				c.do(1, mq.DescribeProducer{})
 				require.Eventually(t, func() bool { // wait until server 3 has seen a longer log than the backup's
-					const unsynced = 10 // maximum number of records in the backup beyond its recorded end
+					const unsynced = 10 // the backup may hold this many records beyond the length in its end file
 					c.do(1, mq.SetValue{Name: "b"})
 					return readNumber(filepath.Join(c.config.Dir, "3", ".seen-1")) > readNumber(filepath.Join(backup, "."+protocol+"-end"))+unsynced
 				}, time.Minute, 5*time.Millisecond)

@@ -27,7 +27,7 @@ func TestFailover(t *testing.T) {
 		limit time.Duration
 	}{
 		{"crash", sim.Crash{Target: sim.Leader}, election},
-		// This test omits the member's contact check, which package servertest covers. Without it, a
+		// These servers run without the broker's contact check (see package servertest), so a
 		// leader that cannot receive keeps sending heartbeats until its second quorum check.
 		{"leader-cannot-receive", sim.Partition{Side: sim.Leader, Direction: sim.Inward}, 2*quorumTimeout + election},
 	} {

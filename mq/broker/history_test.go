@@ -48,7 +48,7 @@ func TestHistoriesContradictUnlessOneIsPrefix(t *testing.T) {
 	}
 }
 
-func TestContradictsBeyondCheckpointLimit(t *testing.T) {
+func TestHistoryComparisonAfterOldCheckpointsAreDropped(t *testing.T) {
 	var h history
 	var earlier []history
 	for command := range uint64(4 * maxCheckpoints) {

@@ -33,7 +33,7 @@ func TestKeepAliveBypassesLargeResponses(t *testing.T) {
 		for range 200 {
 			s.Do(mq.FindValues{Filter: "v"}, func([]byte, error) { begin() })
 		}
-		s.Do(mq.KeepAlive{Gateway: renew.Gateway}, func([]byte, error) {}) // closes the gateway, unless renew is applied first
+		s.Do(mq.KeepAlive{Gateway: renew.Gateway}, func([]byte, error) {}) // this command closes the gateway, unless renew overtakes it
 	}))
 	<-begun
 	_, err := front.Ask(s, renew)

@@ -12,8 +12,8 @@ import (
 	"quorumlab/node"
 )
 
-// lingering is a member that is connected to no leader, so that the test controls when its batches
-// complete and when its linger timer fires.
+// lingering is a member for testing how long a batch waits (lingers) for more commands. It has no
+// leader, so the test controls when its batches complete and when its linger timer fires.
 type lingering struct {
 	node.Env
 	*member

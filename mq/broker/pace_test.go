@@ -39,7 +39,7 @@ func withFanOut(t *testing.T, protocol string, queues int) *broker.Server {
 	return s
 }
 
-func TestBurstWaitsForSnapshots(t *testing.T) {
+func TestUnsavedMessagesStayBoundedDuringPublishBurst(t *testing.T) {
 	const queues, messages = 500, 50
 	for _, protocol := range broker.Protocols() {
 		s := withFanOut(t, protocol, queues)

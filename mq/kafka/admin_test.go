@@ -42,7 +42,7 @@ func TestAuthorizedOperations(t *testing.T) {
 	assert.Equal(t, []int32{8096, 3576}, []int32{a.AuthorizedOperations, a.Topics[0].AuthorizedOperations})
 }
 
-func TestBrokerSettingsAndSizes(t *testing.T) {
+func TestDescribeBrokerConfigsAndLogDirs(t *testing.T) {
 	address := start(t)
 	c := connect(t, address)
 	r := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1", ConfigNames: []string{"message.max.bytes"}}

@@ -48,7 +48,7 @@ func TestCompaction(t *testing.T) {
 			c.Produce(t.Context(), r, nil)
 		}
 		require.NoError(t, c.Flush(testContext(t)))
-		time.Sleep(5 * time.Millisecond) // at least segment.ms
+		time.Sleep(5 * time.Millisecond) // wait at least segment.ms, so that the next record starts a new segment
 		c.Produce(t.Context(), record("end", value), nil)
 		require.NoError(t, c.Flush(testContext(t)))
 	}
@@ -62,7 +62,7 @@ func TestCompaction(t *testing.T) {
 	}
 }
 
-func TestCompactedTopicRejectsNullKeysAndDeleteRecords(t *testing.T) {
+func TestCompactedTopicRejectsNullKeysAndRecordDeletion(t *testing.T) {
 	c := connect(t, start(t))
 	createTopic(t, c, "t", 1, "cleanup.policy", "compact")
 	assert.ErrorIs(t, c.ProduceSync(testContext(t), kgo.StringRecord("no key")).FirstErr(), kerr.InvalidRecord)

@@ -41,7 +41,7 @@ func TestDecompressionReservesMemory(t *testing.T) {
 			payload, err := records.Codecs{}.Compress(codec, want)
 			require.NoError(t, err)
 			check(codec, payload, want)
-			if codec == codecGzip || codec == codecZstd { // two frames decompress to more than either one declares
+			if codec == codecGzip || codec == codecZstd { // concatenate two frames, so that the output exceeds the size that either frame declares
 				check(codec, slices.Repeat(payload, 2), slices.Repeat(want, 2))
 			}
 		}

@@ -113,7 +113,7 @@ func TestUnsupportedRequests(t *testing.T) {
 	assert.Nil(t, c.roundTrip(&kmsg.FetchRequest{Version: 3}), "the server must close the connection, because any response would look like a success")
 }
 
-func TestVersionsForLibrdkafka(t *testing.T) {
+func TestGroupHeartbeatAPIIsAdvertisedOnlyToLibrdkafka(t *testing.T) {
 	c := dial(t, start(t))
 	for name, want := range map[string][2]int16{"ClickHouse": {0, 66}, "librdkafka": {0, 68}, "confluent-kafka-python": {0, 68}} {
 		listed := c.roundTrip(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: name}).(*kmsg.ApiVersionsResponse).ApiKeys
@@ -158,7 +158,7 @@ func TestInvalidBatchesAreRejected(t *testing.T) {
 	assert.Zero(t, c.produce(oneRecord()).BaseOffset, "no invalid batch may have been stored")
 }
 
-func TestProduceWithoutAcksSurvivesClose(t *testing.T) {
+func TestRecordsSentWithoutAcksAreStoredAfterClientCloses(t *testing.T) {
 	address := start(t)
 	createTopic(t, connect(t, address), "t", 1)
 	c, q := dial(t, address), produceRequest(oneRecord())

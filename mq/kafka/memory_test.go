@@ -75,7 +75,7 @@ func TestIdleConsumersLeaveMemoryForProducers(t *testing.T) {
 	}
 }
 
-func TestWaitingMembersLeaveMemoryForProducers(t *testing.T) {
+func TestPendingGroupJoinsLeaveMemoryForProducers(t *testing.T) {
 	b := budget.New(1 << 20)
 	b.GroupBytes = 1 << 20
 	address := startWithin(t, b, 1)

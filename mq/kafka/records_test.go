@@ -21,7 +21,7 @@ func listOffset(t *testing.T, c *kgo.Client, timestamp int64) (offset, found int
 	return p.Offset, p.Timestamp
 }
 
-func TestCompressionAndOffsetsByTime(t *testing.T) {
+func TestOffsetLookupByTimestampWithEachCodec(t *testing.T) {
 	for number, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
 		c := connect(t, start(t), kgo.ProducerBatchCompression(codec), kgo.ManualFlushing())
 		createTopic(t, c, "t", 1)

@@ -127,7 +127,7 @@ func TestLogin(t *testing.T) {
 	assert.Error(t, try(), "a client that does not log in must be rejected")
 }
 
-func TestAdvertise(t *testing.T) {
+func TestMetadataContainsAdvertisedAddress(t *testing.T) {
 	c := connect(t, listen(t, &kafka.Server{Advertise: "localhost:25999"}, nil))
 	a, err := kmsg.NewPtrMetadataRequest().RequestWith(testContext(t), c)
 	require.NoError(t, err)

@@ -211,7 +211,7 @@ func TestRequeueLoopTimesOutInVirtualTime(t *testing.T) {
 	assert.Less(t, len(printed), 1000)
 }
 
-func TestMessagesIncludesInFlightPublishes(t *testing.T) {
+func TestMessagesMethodSeesInFlightPublishes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := mqtest.AMQP(t)
 		b.Declare("orders")
@@ -225,7 +225,7 @@ func TestMessagesIncludesInFlightPublishes(t *testing.T) {
 	})
 }
 
-func TestAdvance(t *testing.T) {
+func TestAdvanceMovesAMQPTimers(t *testing.T) {
 	b := mqtest.AMQP(t)
 	_, ch := channel(t, b)
 	b.Declare("due")
@@ -243,7 +243,7 @@ func TestAdvance(t *testing.T) {
 	assert.Equal(t, []mqtest.Message{{Body: "17", Key: "due", Deliveries: 1, Unacknowledged: true}}, b.Messages("due"))
 }
 
-func TestAMQPStory(t *testing.T) {
+func TestAMQPMessageTimelines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := mqtest.AMQP(t)
 		_, ch := channel(t, b)

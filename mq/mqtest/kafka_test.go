@@ -115,7 +115,7 @@ func TestKafkaClientSurvivesFaults(t *testing.T) {
 	}
 }
 
-func TestNewMemberWaitsForItsTopic(t *testing.T) {
+func TestJoinGroupWaitsBrieflyForTopicCreation(t *testing.T) {
 	for created, want := range map[time.Duration]time.Duration{0: 0, time.Second: time.Second, time.Minute: 3 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			b := mqtest.Kafka(t)

@@ -46,8 +46,8 @@ func TestIncompletePacketsDoNotBlockPublishers(t *testing.T) {
 	})
 }
 
-// The server keeps copies of unacknowledged messages only within its budget. A message that has
-// no copy is not resent after it has expired.
+// The server keeps copies of unacknowledged messages only while its memory budget allows. Once a
+// message has expired, the server can resend it only if it kept a copy.
 func TestCopiesOfUnacknowledgedMessagesAreLimited(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		s := c.startWith(budget.New(16 * 25_000))
@@ -62,7 +62,7 @@ func TestCopiesOfUnacknowledgedMessagesAreLimited(t *testing.T) {
 	})
 }
 
-func TestRetainedMessageCanBeDeletedWhileBlocked(t *testing.T) {
+func TestBlockedPublisherCanDeleteRetainedMessage(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		retained := func(topic, payload string) message {
 			return message{topic: topic, payload: payload, qos: 1, retain: true}

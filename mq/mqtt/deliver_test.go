@@ -83,7 +83,7 @@ func TestInFlightMessageIsResentAfterExpiryOrUnsubscribe(t *testing.T) {
 	})
 }
 
-func TestSharedQoS2StaysWithItsMember(t *testing.T) {
+func TestSharedQoS2MessageIsResentOnlyToSameSubscriber(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		p := c.a.subscriber(persistent("p"), "$share/g/t", 2)
 		c.a.publish(task)

@@ -142,7 +142,7 @@ func (a *actor) exchange(packets []packet) bool {
 		a.seen = append(a.seen, p)
 		if p.kind == a.holds {
 			a.held = append(a.held, p)
-		} else if p.kind != pubrec && a.client != nil { // the sequence sends PUBREL
+		} else if p.kind != pubrec && a.client != nil { // don't respond to PUBREC here, because the sequence sends PUBREL itself
 			a.respond(p)
 		}
 	}

@@ -34,7 +34,7 @@ type clientModel struct {
 	window   int  // its Receive Maximum, or zero
 
 	online, keeps bool // keeps is set if the session outlives the connection
-	delays        bool // its will has a delay, so Mosquitto would drop the will on a Clean Start
+	delays        bool // its will message has a delay; Mosquitto would drop such a message on a Clean Start
 	limited       bool // the current connection has a Receive Maximum
 	will          bool
 	holds         bool
@@ -110,7 +110,7 @@ func (s *sequence) message(c *clientModel) message {
 func (s *sequence) connect(c *clientModel) { s.connectWith(c, s.oneIn(4) && !c.delays) }
 
 func (s *sequence) connectWith(c *clientModel, clean bool) {
-	if c.online && (c.will || !c.keeps && !clean) { // Mosquitto would drop the will, or keep the session
+	if c.online && (c.will || !c.keeps && !clean) { // disconnect first, because on a takeover Mosquitto would drop the will message or keep the session
 		s.leave(c)
 	}
 	if clean || !c.keeps {
@@ -122,7 +122,7 @@ func (s *sequence) connectWith(c *clientModel, clean bool) {
 			h.properties = sessionExpiry(oneOf[uint32](s, 2*hour, 0xffffffff))
 		}
 	}
-	if c.limited = c.window > 0 && clean && !c.keeps; c.limited { // Mosquitto stalls if a resumed session has a limit
+	if c.limited = c.window > 0 && clean && !c.keeps; c.limited { // only in a new session, because Mosquitto stalls if a resumed session has a Receive Maximum
 		h.properties += receiveMaximum(c.window)
 	}
 	if c.will, c.delays = s.oneIn(2), false; c.will {
@@ -206,7 +206,7 @@ func (s *sequence) release(c *clientModel) {
 }
 
 func (s *sequence) filter(c *clientModel) string {
-	if s.oneIn(3) { // avoid the client's own will, which Mosquitto sends to the closing connection
+	if s.oneIn(3) { // subscribe to another client's will topic, because Mosquitto sends a client its own will as it closes
 		return fmt.Sprint("will", s.prefix, (c.index+1)%len(s.clients))
 	}
 	if c.overlaps && s.oneIn(2) {
@@ -236,7 +236,7 @@ func (s *sequence) unsubscribe(c *clientModel) {
 
 // hold makes a client stop or resume acknowledging packets.
 func (s *sequence) hold(c *clientModel) {
-	if c.limited || c.overlaps { // Mosquitto would reorder QoS 0 messages or withhold some copies
+	if c.limited || c.overlaps { // for these clients, Mosquitto would reorder QoS 0 messages or withhold some copies
 		return
 	}
 	if c.holds = !c.holds; c.holds {

@@ -87,7 +87,7 @@ func TestTakeOverFromDeadServer(t *testing.T) {
 	})
 }
 
-func TestTakeOverFromSlowServerKeepsOtherClients(t *testing.T) {
+func TestTakeOverFromSlowServerLeavesOtherClientsConnected(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		c.noExits.Store(true)
 		other := c.a.subscriber(hello{}, "t", 1)

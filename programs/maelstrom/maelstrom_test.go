@@ -32,7 +32,7 @@ func (f failing) Fatal(arguments ...any) {
 	runtime.Goexit()
 }
 
-func TestFailureReportsShrunkRunAndSeed(t *testing.T) {
+func TestFailureReportContainsShrunkRunAndSeed(t *testing.T) {
 	testflags.OnlySlow(t)
 	if err := process.CanTrace(); err != nil {
 		t.Skip(err)

@@ -37,7 +37,7 @@ func TestInvalidSystemsAreRejected(t *testing.T) {
 	}
 }
 
-func TestNamedMessages(t *testing.T) {
+func TestMessagesMentionedInErrorAreFound(t *testing.T) {
 	lines := []mqstory.Line{{Body: `{"id":2,"items":17}`}, {Body: `{"id":17,"items":1}`, Unusual: true}, {Body: "170"}, {Body: "order-17"}}
 	assert.Equal(t, []mqstory.Line{lines[1], lines[0], lines[3]}, namedMessages(lines, "order 17 was charged 2 times", nil))
 	assert.Equal(t, lines[3:], namedMessages(lines, "billing2 misses order-17", []string{"billing2"}))
@@ -168,7 +168,7 @@ func TestNoFalseAlarm(t *testing.T) {
 			time.Sleep(4 * time.Second)
 			ack(d)
 		}),
-		"idle-queue": system(func(ch *amqp.Channel) error { // must see a cancellation even on an empty queue
+		"idle-queue": system(func(ch *amqp.Channel) error { // the worker must receive a consumer cancellation even for an empty queue
 			_, err := ch.QueueDeclare("idle", true, false, false, false, nil)
 			ended := make(chan error, 2)
 			for _, queue := range []string{"idle", "work"} {
@@ -243,7 +243,7 @@ func failing() map[string]System {
 	change("setup", func(s *System) { s.Setup = func() error { return errors.New("no way") } })
 	change("setup-hangs", func(s *System) { s.Setup = func() error { select {} } })
 	change("check-hangs", func(s *System) { s.Check = func(End) error { select {} } })
-	change("poison", func(s *System) { // other messages keep flowing
+	change("poison", func(s *System) { // one message is requeued forever, while the others are acknowledged
 		*s = handling(func(d amqp.Delivery) {
 			if string(d.Body) == "20" {
 				time.AfterFunc(time.Second, func() { _ = d.Nack(false, true) })

@@ -14,7 +14,7 @@ func journey(from node.ID, received causal.Index) *causal.Journey {
 	return &causal.Journey{Message: &causal.Message{From: from}, Received: received}
 }
 
-func TestDeliveryNamesServerWhoseResponseArrived(t *testing.T) {
+func TestDeliveryIsAttributedToServerWhoseResponseArrived(t *testing.T) {
 	x := &Exchange{Client: causal.ClientID(1)}
 	x.addResponse(journey(1, causal.None), nil)
 	x.addResponse(journey(2, 5), nil)
@@ -23,7 +23,7 @@ func TestDeliveryNamesServerWhoseResponseArrived(t *testing.T) {
 	assert.Contains(t, line.Events[0].Text, `S2 delivers "a" to C1`)
 }
 
-func TestSettlementKeyDependsOnOutcome(t *testing.T) {
+func TestLeaseExtensionEventKeyDependsOnOutcome(t *testing.T) {
 	client := causal.ClientID(1)
 	unanswered := Exchange{Client: client, Command: mq.Extend{}, Requests: []*causal.Journey{journey(client, 1)}}
 	accepted := unanswered

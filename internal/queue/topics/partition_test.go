@@ -69,7 +69,7 @@ func TestProducerSequenceNumbers(t *testing.T) {
 		}
 		return int(r.Offset)
 	}
-	assert.Equal(t, OutOfOrderSequenceNumber, send(0, 2), "the second batch arrives before the first")
+	assert.Equal(t, OutOfOrderSequenceNumber, send(0, 2), "a batch that arrives before its predecessor must be rejected")
 	for i := range 6 {
 		assert.Equal(t, 2*i, send(0, int32(2*i)))
 	}
@@ -80,7 +80,7 @@ func TestProducerSequenceNumbers(t *testing.T) {
 	assert.Equal(t, InvalidProducerEpoch, send(0, 12))
 	s.wait(producerLifetime)
 	assert.Equal(t, 14, send(1, math.MaxInt32), "an expired producer may continue at any sequence number")
-	assert.Equal(t, 16, send(1, 1), "the sequence wraps around")
+	assert.Equal(t, 16, send(1, 1), "the sequence number must wrap around")
 }
 
 // The expected values come from UtilsTest.testMurmur2 in Kafka.

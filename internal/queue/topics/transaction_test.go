@@ -99,5 +99,5 @@ func TestOffsetsInTransactions(t *testing.T) {
 	assert.EqualValues(t, 1, end(false))
 	commit("x", 3)
 	commit("", 4)
-	assert.EqualValues(t, 4, end(true), "the later commit wins")
+	assert.EqualValues(t, 4, end(true), "an offset committed later outside the transaction must take precedence")
 }

@@ -54,7 +54,7 @@ func (p peer) receive(length int) <-chan error {
 
 func (p peer) send(length int) { _, _ = p.client.Write(make([]byte, length)) }
 
-func TestAnnouncedLengthReservesLittleMemory(t *testing.T) {
+func TestUploadsThatSendNoDataDoNotBlockOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(256 << 20)
 		for range 200 {
@@ -146,7 +146,7 @@ func TestFetcherRetriesWhenMemoryIsFreed(t *testing.T) {
 		b := budget.New(memory)
 		retried := make(chan struct{}, 1)
 		var first *budget.Fetcher
-		for range 3 { // one fetch may exceed the limit
+		for range 3 { // the third fetch succeeds too, because one fetch may exceed the limit
 			first = b.NewFetcher(nil, nil)
 			require.Equal(t, outgoing/2, first.Begin(outgoing/2))
 		}
@@ -178,7 +178,7 @@ func TestTruncatedReadReleasesMemory(t *testing.T) {
 	assert.True(t, p.In.Plenty(), "the failed read must release its memory")
 }
 
-func TestCopiesShareOneLimit(t *testing.T) {
+func TestTakeCopyEnforcesPerClientAndSharedLimits(t *testing.T) {
 	const all = memory / 16
 	b := budget.New(memory)
 	first, second := b.Connect(nil, nil), b.Connect(nil, nil)

@@ -125,8 +125,8 @@ func difference(path string, ours, theirs any) string {
 			_, present := other[field]
 			switch {
 			case present && (slices.Contains(serverSpecificFields, field) || strings.HasPrefix(text, "quorumlab") || field == "description"):
-			case field == "message_stats" && ours["consumers"] == nil: // we sum over the queues, which excludes unroutable messages
-			case field == "properties_key" && len(text) > 1 && strings.Contains(text, "~"): // ends with a hash
+			case field == "message_stats" && ours["consumers"] == nil: // our totals are sums over the queues, so they exclude unroutable messages
+			case field == "properties_key" && len(text) > 1 && strings.Contains(text, "~"): // the key ends with a hash, which differs between servers
 			case !present && text == "0": // RabbitMQ omits counters that are zero
 			default:
 				if d := difference(path+"."+field, value, other[field]); d != "" {

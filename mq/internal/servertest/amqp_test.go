@@ -34,7 +34,7 @@ func (c *clients) publishAMQP(v clientStep, topic string) error {
 		return err
 	}
 	defer socket.Close()
-	if !v.wellBehaved && v.r.IntN(8) == 0 { // if this succeeded, it would remove all subscriptions
+	if !v.wellBehaved && v.r.IntN(8) == 0 { // the server must reject this deletion, which would remove all MQTT subscriptions
 		return channel.ExchangeDelete(exchange, false, false)
 	}
 	if err := channel.Confirm(false); err != nil {

@@ -163,7 +163,7 @@ func (c *clients) drain(m *programs.Machine, r *rand.Rand, servers []int) {
 			return failures[len(failures)-1] == nil
 		})
 		for _, s := range []*sink{c.work, c.limited} {
-			if len(c.missing(s)) > 0 || len(tasks) > 0 { // publishers may be blocked
+			if len(c.missing(s)) > 0 || len(tasks) > 0 { // also consume while tasks remain, because a backlog may be blocking the publishers
 				failures = append(failures, c.consumeAMQP(at(pick(r, servers...)), s))
 			}
 		}

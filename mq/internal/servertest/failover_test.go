@@ -52,10 +52,10 @@ func failoverScenarios() []failoverScenario {
 		{name: "isolated-leader", maxWait: 3 * time.Second, exhaustive: true, faults: sim.Schedule{sim.Partition{Span: during, Side: "S1"}}},
 		{name: "leader-cannot-send", maxWait: 3 * time.Second, exhaustive: true, faults: sim.Schedule{sim.Partition{Span: during, Side: "S1", Direction: sim.Outward}}},
 		{name: "leader-cannot-receive", maxWait: 4 * time.Second, faults: sim.Schedule{sim.Partition{Span: during, Side: "S1", Direction: sim.Inward}}},
-		// The connections that the leader has dialled still work in both directions.
+		// Only inbound connections go silent; those that the leader dialled still work both ways.
 		{name: "leader-port-silent", maxWait: 4 * time.Second, silence: func(o *operator) { o.members[0].proxy.silence(faultEnd - faultStart) }},
 		{name: "silent-connections", maxWait: 8 * time.Second, silence: silenceAll(time.Second)},
-		// The first replacement connections are silent from the start.
+		// The silence lasts long enough to also affect the first attempts to reconnect.
 		{name: "silent-new-connections", maxWait: 13 * time.Second, mayLoseSessions: true, silence: silenceAll(6 * time.Second)},
 		{name: "slow-disks", reachable: true, keepsLeader: true, exhaustive: true, faults: slowFollowers(200)},
 		// Responses are so late that the protocol's quorum check may depose the leader.

@@ -57,7 +57,7 @@ type sink struct {
 	name    string
 	topics  []string
 	longest int  // maximum size of the messages that it must receive; zero means no limit
-	ordered bool // first deliveries happen once, and in each publisher's order
+	ordered bool // deliveries not flagged as duplicates must be unique and in each publisher's order
 	once    bool // subscribed with QoS 2
 
 	since time.Duration // when the server first confirmed that the sink exists

@@ -56,7 +56,7 @@ func (s clientStep) options(more ...kgo.Opt) (context.Context, func(), []kgo.Opt
 	if crashes && !s.wellBehaved {
 		life = ctx
 	}
-	var open []net.Conn // a context would close these in nondeterministic memory-address order
+	var open []net.Conn // closed in dial order; separate context callbacks would run in a nondeterministic order
 	context.AfterFunc(life, func() {
 		for _, c := range open {
 			c.Close()

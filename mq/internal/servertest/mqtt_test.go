@@ -147,8 +147,8 @@ func (c *clients) leaveWill(v clientStep) error {
 	return c.stayWithWill(v, s, func() { s.will.confirmed = now() })
 }
 
-// returnBeforeWill disconnects with a delayed will, and reconnects with a second will. If the
-// client reconnects within the delay, the first will must not be published.
+// returnBeforeWill disconnects with a delayed will message, and reconnects with a second one. If
+// the client reconnects within the delay, the first will message must not be published.
 func (c *clients) returnBeforeWill(v clientStep) error {
 	const delay = 2
 	s := &session{id: c.newName(), version: 5, willDelay: delay}

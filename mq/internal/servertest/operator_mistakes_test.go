@@ -132,7 +132,7 @@ func bootstrapWithOldFolder(o *operator) {
 	o.checkServer(first)
 	o.discardCluster()
 
-	// This is indistinguishable from the loss of two data directories, so the servers may wait.
+	// This mistake looks the same as losing two data directories, so the servers may wait for repair.
 	o.announce("S1 comes first to a new cluster, with the folder of an earlier one")
 	first.restore(earlier)
 	o.start(o.members...)
@@ -296,7 +296,7 @@ func restartWithWrongClock(o *operator) {
 	o.bootstrap(5, 100)
 	o.announce("a wrong clock on S1")
 	var led [2]bool     // whether S1 led with a wrong clock, and after it was corrected
-	stopAll := func() { // leaves S1 with the longest log
+	stopAll := func() { // stops S1 last, as leader, so that it has the longest log
 		o.makeLeader(first)
 		o.stop(o.members[2], o.members[1], first)
 	}

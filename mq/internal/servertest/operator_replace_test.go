@@ -95,7 +95,7 @@ func replaceRunningServer(o *operator, leads bool, back time.Duration) {
 	// an order that depends on their memory addresses.
 	old.stop(true)
 	o.members[0].stop(true)
-	o.start(o.members[0]) // after this restart, it no longer has the old server's address
+	o.start(o.members[0]) // after restarting, this member no longer knows the replaced server's address
 	old.start(oldFlags)
 	o.awaitRemoval(old, 0)
 	o.checkRejectsClients(old)

@@ -97,7 +97,7 @@ func mixUpBackups(o *operator) {
 	first, second, wrong := o.members[0], o.members[1], o.members[2]
 	o.bootstrap(5, 100)
 	monday := o.backUp()
-	o.work(60) // makes this log longer than any that the other servers will remember
+	o.work(60) // makes the next backup's log longer than any log written after the restore
 	tuesday := o.backUp()
 	o.pressure = true
 	o.stop(o.members...)
@@ -106,7 +106,7 @@ func mixUpBackups(o *operator) {
 		o.makeLeader(m)
 		o.work(1)
 	}
-	wednesday := o.backUp() // this backup would win any election, and then send its snapshot
+	wednesday := o.backUp() // a server restored from this backup would win any election and then send its snapshot
 	o.pressure = false
 	o.restore(monday)
 	o.work(5)

@@ -24,7 +24,7 @@ type profile struct {
 	longest  int   // maximum size of an ordinary message, in bytes
 	huge     bool  // a few messages are close to the server's size limit
 	diskSize int64 // zero means effectively unlimited
-	losesLog bool  // see lostLog
+	losesLog bool  // S2 loses its log during the run (see lostLog)
 	kafka    bool  // the clients are kafkaClients
 	silences bool  // proxies silence the connections between the servers
 }
