@@ -95,7 +95,7 @@ func TestFailuresAreKeptAfterResuming(t *testing.T) {
 		sim.Crash{Span: sim.Span{Start: 1}, Target: "S1+S2+S3"},
 		sim.Heal{Instant: sim.At(time.Second), Target: "S4+S5+" + sim.Clients},
 	})
-	s.Due = 4 * time.Second // a deadline that the remaining minority cannot meet
+	s.Due = 4 * time.Second // the surviving minority cannot respond by this deadline
 	batch := lab.Batch{First: 1, Count: 2, Results: filepath.Join(t.TempDir(), "results.jsonl")}
 	first, err := lab.RunBatch(t.Context(), s, lab.Paxos, batch, ignoreProgress)
 	require.NoError(t, err)

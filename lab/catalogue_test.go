@@ -60,8 +60,8 @@ func TestBuiltInScenariosCrashAsDescribed(t *testing.T) {
 	}
 }
 
-// This test also checks each scenario's Bites function and, in the exhaustive tier, its coverage
-// goals.
+// This test also runs each scenario's Bites function, which checks that the run exercised the
+// intended behaviour. The exhaustive tier checks the coverage goals too.
 func TestBuiltInScenariosPass(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, s := range lab.Catalogue() {
@@ -75,7 +75,7 @@ func TestBuiltInScenariosPass(t *testing.T) {
 	}
 }
 
-// A field that has no effect in a swarm is an error only if the user set it, not if the catalogue did.
+// Setting a field that a swarm ignores is an error, unless the value comes from the built-in scenario.
 func TestBuiltInSwarmsAreValidForStudies(t *testing.T) {
 	for _, s := range lab.Catalogue() {
 		if s.Vary == nil {
@@ -176,7 +176,7 @@ func TestSummaryContainsHighlightedMetrics(t *testing.T) {
 	}
 }
 
-// A consumer that returned a dead letter would receive it again, and block the later dead letters.
+// A consumer must not requeue a dead letter, or the redeliveries would block the later dead letters.
 func TestPoisonScenariosDeliverEachDeadLetterOnce(t *testing.T) {
 	for _, name := range []string{"queue-poison", "queue-poison-prefetch"} {
 		s, err := lab.ByName(name)

@@ -102,7 +102,7 @@ func TestShrinkingKeepsFaultsOfWrongExpectation(t *testing.T) {
 	}
 }
 
-func TestReplayOfOtherFailureSkipsExpectations(t *testing.T) {
+func TestReplayOfLinearizabilityFailureSkipsExpectations(t *testing.T) {
 	s := expecting(lab.NoAnswersFrom(cutSpan, sim.Leader), sim.Partition{Span: cutSpan, Side: sim.Leader})
 	f := lab.Run(s, lab.Raft, 1).Freeze()
 	f.Schedule = nil
@@ -111,7 +111,7 @@ func TestReplayOfOtherFailureSkipsExpectations(t *testing.T) {
 	assert.True(t, f.Passes(s, lab.Raft))
 }
 
-func TestExpectationRolesMatchFaultTargets(t *testing.T) {
+func TestRoleSelectsSameServersInFaultAndExpectation(t *testing.T) {
 	for side, sides := range map[sim.Target][2]sim.Target{
 		sim.Leader:         {sim.Leader, sim.Followers},
 		sim.Followers:      {sim.Leader, sim.Followers},
@@ -332,7 +332,7 @@ func TestExpectationRolesResolveInScripts(t *testing.T) {
 	})
 }
 
-func TestNoAnswersFromProbesFromClientSideOfPartition(t *testing.T) {
+func TestNoAnswersFromPassesIfClientsAreIsolatedWithLeader(t *testing.T) {
 	for _, queue := range []bool{false, true} {
 		cut := sim.Partition{Span: cutSpan, Side: "leader+C1", Other: sim.All}
 		if queue {
@@ -380,7 +380,7 @@ func TestExpectationEdgeCases(t *testing.T) {
 	assert.Contains(t, lab.Run(expecting(lab.AnswersWithin(cutSpan, second)), raftWith("refuses"), 1).Violation, "was rejected")
 }
 
-func TestFaultOnRegionIsNotDuplicated(t *testing.T) {
+func TestRegionsSettingDoesNotDuplicateScheduledFault(t *testing.T) {
 	s, err := lab.Scenario{Schedule: sim.Schedule{sim.Crash{Span: cutSpan, Target: "JP"}}}.With("regions=A+east+JP/A+JP:4ms")
 	require.NoError(t, err)
 	assert.Len(t, s.Schedule, 1)

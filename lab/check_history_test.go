@@ -12,7 +12,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-func TestEvidenceNamesLinearizabilityCheckers(t *testing.T) {
+func TestEvidenceListsLinearizabilityCheckersUsed(t *testing.T) {
 	checkers := func(s Scenario) []string { return slices.Sorted(maps.Keys(Run(s, Raft, 2).Evidence().Linearizable)) }
 	own := Scenario{Clients: []Load{{Rate: 10}}}
 	require.Equal(t, []string{"Porcupine and fast checker"}, checkers(own))
@@ -58,7 +58,7 @@ func TestPorcupineChecksEverySwarmSeed(t *testing.T) {
 	require.False(t, r.plan.ordersLeases || r.plan.requiresPorcupine, "queue checks must still use Porcupine only for a sample of seeds")
 }
 
-func TestExceedingBriefPorcupineBudgetAddsNoNote(t *testing.T) {
+func TestBriefPorcupineCheckMayExceedBudgetSilently(t *testing.T) {
 	crowded := Scenario{Workload: KeyValueWorkload(1, false), Clients: []Load{{Sessions: 30}}, Duration: 400 * time.Millisecond, SafetyOnly: true}
 	r := Run(crowded.WithBriefPorcupine(), Raft, 1)
 	require.Equal(t, linearizability.VerdictOK, r.Verdict)

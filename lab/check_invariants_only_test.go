@@ -32,7 +32,7 @@ type violated string
 func (v violated) Check(node.ID, node.Handler) error { return v.CheckAll() }
 func (v violated) CheckAll() error                   { return &node.Violation{Invariant: string(v)} }
 
-func TestOnlyDisablesIndependentInvariants(t *testing.T) {
+func TestSelectingOneCheckDisablesOtherInvariants(t *testing.T) {
 	s, p := Scenario{Duration: time.Second, Clients: []Load{{Rate: 20}}, SafetyOnly: true}, pretendingRaft()
 	for only, want := range map[string]string{"": OneLeaderPerTerm, OneLeaderPerTerm: OneLeaderPerTerm, ReplicasAgree: "", linearizable: ""} {
 		assert.Equal(t, want, Run(s.Only(only), p, 1).Failure.Invariant, only)
@@ -55,7 +55,7 @@ func TestOnlyDisablesIndependentInvariants(t *testing.T) {
 	}
 }
 
-func TestOnlyContinuesPastOtherViolatedInvariants(t *testing.T) {
+func TestSelectedInvariantIsCheckedDespiteOtherViolations(t *testing.T) {
 	p := Raft
 	p.Invariants = func() Invariants { return violated("First") }
 	s := Scenario{Duration: time.Second, Invariants: func() Invariants { return violated("Second") }}

@@ -87,7 +87,7 @@ func TestOneLeaderPerTerm(t *testing.T) {
 	}
 	r.AfterCall(2, leaderWithStatus{leaderStub{term: 3}})
 	r.AfterCall(1, leaderWithStatus{leaderStub{term: 2}}) // S1 has not yet learned of term 3
-	r.AfterCall(2, leaderStub{term: 2})                   // without Status, the term may be a round that servers share
+	r.AfterCall(2, leaderStub{term: 2})                   // not a violation: without Status, multiple leaders may share a term
 	r.AfterCall(1, leaderWithStatus{leaderStub{term: 2}})
 	require.Nil(t, r.Broken)
 	r.AfterCall(2, leaderWithStatus{leaderStub{term: 2}})

@@ -170,8 +170,8 @@ func TestRejoiningServersDoNotDeposeLeader(t *testing.T) {
 	}
 }
 
-// This test idles or removes random clients in runs of correct services, as shrinking does. Without
-// its consumers, a queue may never drain, which can fail the liveness check, but it loses no data.
+// This test idles or removes random clients in runs of correct services, as shrinking does. A queue
+// without consumers may never drain and so fail the liveness check, but it must not lose data.
 func TestRemovingClientsCausesNoSafetyViolation(t *testing.T) {
 	testflags.OnlySlow(t)
 	seeds := uint64(40)

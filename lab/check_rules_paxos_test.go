@@ -179,9 +179,9 @@ func TestReportsUsePaxosTerms(t *testing.T) {
 	assert.NotContains(t, r.Account(), "entry 1")
 }
 
-// eagerLearner is the textbook Paxos, except that a follower in a cluster of three applies a value
-// as soon as it accepts it, if the leader has accepted it too. The journal delays its messages
-// until its own acceptance is durable.
+// eagerLearner is a variant of the textbook Paxos for three servers. A follower applies a value
+// immediately on accepting it, if the leader has already accepted that value. The journal holds
+// back the follower's messages until the acceptance is durable.
 type eagerLearner struct{ *textbookpaxos.Server }
 
 // vouched is an Accept that contains only proposals that its sender has accepted.

@@ -142,8 +142,8 @@ func (u unsealing) Receive(from node.ID, m node.Message) {
 	u.Server.Receive(from, m)
 }
 
-// sealing returns a version of the textbook Raft that seals each outgoing message of type M, and
-// converts it with the form function.
+// sealing returns a version of the textbook Raft that wraps each outgoing message of type M in a
+// sealed struct, passes that to form, and sends the result.
 func sealing[M any](form func(sealed) node.Message) lab.Protocol {
 	seal := func(m node.Message) node.Message {
 		if _, ok := m.(M); ok {
@@ -221,8 +221,8 @@ func (s misreading) Receive(from node.ID, m node.Message) {
 	s.Server.Receive(from, s.misread(s.Status(), m))
 }
 
-// Both planted bugs need a particular sequence of leaders. The swarm's comeback pattern, in which two
-// servers take turns as leader, must expose them.
+// Both planted bugs need a particular sequence of leaders. They must be exposed by the swarm's
+// "comeback" fault pattern, in which two servers take turns as leader.
 func TestAlternatingLeadersExposeRaftBugs(t *testing.T) {
 	testflags.OnlySlow(t)
 	swarm, err := lab.SwarmScenario(map[string]string{"theme": "bare", "servers": "5", "check-quorum": "off"})

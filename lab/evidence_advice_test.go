@@ -15,8 +15,8 @@ import (
 // firstTry is a scenario that a new user might write after reading the guide.
 type firstTry struct {
 	lab.Scenario
-	// If the scenario has no verdict, advice is a substring of the explanation, and follow applies
-	// the suggested fix.
+	// For a scenario without a verdict, the advice field is a substring of the expected explanation,
+	// and the follow function applies the suggested fix.
 	advice string
 	follow func(s *lab.Scenario)
 }

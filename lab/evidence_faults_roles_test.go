@@ -151,7 +151,7 @@ func TestExpectationsAcceptRegionAndHitByTargets(t *testing.T) {
 	}
 }
 
-func TestClientTimeoutCoversExpectedResponseTime(t *testing.T) {
+func TestClientsWaitAsLongAsAnswersWithinAllows(t *testing.T) {
 	down := sim.Between(second, 4*second)
 	s := expecting(lab.AnswersWithin(down, 5*time.Second), sim.Crash{Span: down, Target: sim.Majority})
 	r := lab.Run(s, lab.Raft, 1)

@@ -84,7 +84,7 @@ func scenarioWithFaultKind(t *testing.T, kind, fields string) (Scenario, string)
 	case "action":
 		s = mustFind("queue-playground")
 	case "lying-disk":
-		// The fault destroys synced data, which the protocols' invariants rightly report.
+		// This fault destroys synced data, so the protocols' invariants would report a violation.
 		s = s.OutsideOnly()
 	}
 	s.Schedule = parsed(t, strings.Fields(kind+","+strings.ReplaceAll(fields, "$span", "start=1s,end=2s"))...)
@@ -232,7 +232,7 @@ func TestStaleReadsOnFollowersAreDetected(t *testing.T) {
 	}
 }
 
-func TestScenarioErrorsNameResponsibleField(t *testing.T) {
+func TestScenarioErrorsIdentifyInvalidField(t *testing.T) {
 	drift := sim.Schedule{sim.ClockDrift{Target: "S1", Rate: -5}}
 	_, err := Scenario{Schedule: drift, Set: map[string]string{"latency": "2ms"}}.completed()
 	require.ErrorContains(t, err, "rate")

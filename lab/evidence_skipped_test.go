@@ -40,7 +40,7 @@ type flawedCopier struct {
 	bug   string
 }
 
-// neverApplies is a bug that violates Left Behind: the followers apply nothing at all.
+// neverApplies is a bug in which the followers apply no commands, so the "Left Behind" check fails.
 const neverApplies = "never applies"
 
 func (c *flawedCopier) Receive(from node.ID, m node.Message) {
@@ -248,7 +248,7 @@ func (s brokenStatus) Status() node.Status {
 	return node.Status{}
 }
 
-func TestPanicInStatusAfterFailure(t *testing.T) {
+func TestPanicInStatusDoesNotHideOriginalFailure(t *testing.T) {
 	p := implementation(func(node.Env) node.Handler {
 		received := new(bool)
 		return brokenStatus{opaque{receive: func(node.ID, node.Message) {

@@ -120,7 +120,7 @@ func TestQuerySentWithDoIsNotCountedAsWrite(t *testing.T) {
 	}
 }
 
-func TestDeliveredMessagesCountAsRead(t *testing.T) {
+func TestEvidenceTreatsDeliveredMessagesAsRead(t *testing.T) {
 	s := Queues{"q": {}}.Scenario(Producer{Queue: "q", Rate: 5}, Consumer{Queue: "q"})
 	s.Duration = 3 * time.Second
 	for _, p := range Protocols() {
@@ -138,7 +138,7 @@ func TestWriteOnlySummaryMentionsFinalReads(t *testing.T) {
 	}
 }
 
-func TestDeadLettersCountAsRead(t *testing.T) {
+func TestEvidenceTreatsReceivedDeadLettersAsRead(t *testing.T) {
 	queues := Queues{"q": {TTL: time.Second, DeadLetters: "dead"}, "dead": {}}
 	scenario := Scenario{Workload: Messaging{Declarations: queues.declarations()}.Workload()}
 	r, complaint := playScript(scenario, func(s *Script) {
@@ -280,7 +280,7 @@ func TestFinalReadsAreExcludedFromMetrics(t *testing.T) {
 	assert.Equal(t, without.Messages.Sent, sent)
 }
 
-func TestCustomBitesAreKeptAfterEdits(t *testing.T) {
+func TestCustomBitesCallbacksAreKeptAfterScenarioEdits(t *testing.T) {
 	s := mustFind("leader-crash")
 	assert.NoError(t, s.WithFaults(nil).Bites(&Result{}), "replacing a built-in scenario's faults must disable its Bites")
 	for _, s := range []Scenario{s, namedSwarm()} {
@@ -291,7 +291,7 @@ func TestCustomBitesAreKeptAfterEdits(t *testing.T) {
 	}
 }
 
-func TestOnlySuggestsFixForMisspelledInvariant(t *testing.T) {
+func TestMisspelledInvariantErrorSuggestsCorrectName(t *testing.T) {
 	s := Scenario{Protocols: Protocols()}
 	_, err := s.Only("Log Maching").completed()
 	assert.ErrorContains(t, err, "Log Matching")
@@ -320,7 +320,7 @@ func TestRestartedClientOpensNewSessions(t *testing.T) {
 	assert.NotEmpty(t, saved.Run(s, Raft).Violation, "replays from earlier releases reuse their sessions, which causes a violation")
 }
 
-func TestBuiltInScenariosProduceEvidence(t *testing.T) {
+func TestBuiltInScenariosHaveEnoughEvidenceForVerdict(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, s := range namedScenarios() {
 		protocols := slices.DeleteFunc(AllProtocols(), func(p Protocol) bool { return s.Suits(p) != nil })
@@ -418,7 +418,7 @@ func TestFinalReadsOccurAfterLastFault(t *testing.T) {
 	assert.Equal(t, Class{Outside, "Linearizability"}, Run(s, Alone, 1).Failure)
 }
 
-func TestNotesForWorkloadWithDriver(t *testing.T) {
+func TestQueueRunReportsIgnoredFieldsAndUnfinishedClients(t *testing.T) {
 	s, err := ByName("queue-steady")
 	require.NoError(t, err)
 	s.Roam = true

@@ -132,7 +132,7 @@ func ExampleJob_reorderingBuffer() {
 	chargeInOrder := func(job *lab.Job) {
 		job.Set("parked "+job.Text, "yes")
 		for {
-			charged := job.Get("charged") // one character per order
+			charged := job.Get("charged") // the value's length is the number of orders charged so far
 			next := fmt.Sprint("C1-", len(charged)+1)
 			if job.Get("parked "+next) == "" {
 				break

@@ -107,7 +107,7 @@ func findingOf(r *lab.Result) string {
 	return finding
 }
 
-func TestTargetedRoleTakesPrecedenceOverSides(t *testing.T) {
+func TestMinorityRolePrefersFaultTargetToPartitionSide(t *testing.T) {
 	s := expecting(lab.LeaderCount(sim.Between(second, 2*second), sim.Minority, 1),
 		sim.SlowDisk{Span: sim.Between(500*milli, second), Target: sim.LeaderMinority, Factor: 2},
 		sim.Partition{Span: sim.Between(800*milli, 2*second), Side: "S3"})

@@ -14,7 +14,7 @@ import (
 	"quorumlab/sim"
 )
 
-func TestSlowDiskOrCPUWorkEndsWhenFaultEnds(t *testing.T) {
+func TestStalledDiskOrCPURecoversWhenFaultEnds(t *testing.T) {
 	span, long := sim.Between(time.Second, 2*time.Second), sim.Constant(10*time.Second)
 	for _, stall := range []sim.Fault{
 		sim.SlowDisk{Span: span, Target: sim.All, PerSync: long},

@@ -123,7 +123,7 @@ func TestMatchedConfigurationHasEqualOptions(t *testing.T) {
 	}
 }
 
-func TestPlainIsEquivalentToAdditionsOff(t *testing.T) {
+func TestPlainFieldIsEquivalentToDisablingAdditions(t *testing.T) {
 	plain := Scenario{Settings: Settings{Plain: true}}.values().Settings
 	set := namedWith(t, "steady", "additions=off").values().Settings
 	assert.Equal(t, options.RaftConfig(nil, set), options.RaftConfig(nil, plain))
@@ -165,7 +165,7 @@ func TestOldReplayUsesUnmatchedConfiguration(t *testing.T) {
 	assert.Equal(t, own.Fingerprint, replay.Run(namedWith(t, "leader-crash", set...), Paxos).Fingerprint)
 }
 
-func TestDefaultClientTimes(t *testing.T) {
+func TestDefaultClientTimeoutsAndRetryDelay(t *testing.T) {
 	s := namedWith(t, "steady", equalTerms)
 	assert.Equal(t, clientTimes{try: tryTimeout, pause: redirectPause, patience: patience, adapts: true}, s.values().times)
 }
@@ -371,9 +371,9 @@ func TestEachWriteQuorumPasses(t *testing.T) {
 	}
 }
 
-// The plan must include the protocol's goroutine switches. Without them, tests of real programs would
-// miss bugs that depend on goroutine scheduling.
-func TestPlanIncludesGoroutineSwitches(t *testing.T) {
+// The plan must include the protocol's Switches, which specify when the scheduler switches
+// goroutines. Otherwise, tests of real programs would miss bugs that depend on scheduling.
+func TestPlanIncludesGoroutineSchedulingPolicy(t *testing.T) {
 	p := Protocol{Switches: func(seed uint64) Switches { return Switches{By: "pct", Every: int(seed)} }}
 	assert.Equal(t, Switches{By: "pct", Every: 4}, newDraft(Scenario{}, p, 4).switches)
 }

@@ -159,7 +159,7 @@ func TestScheduledFaultMayTargetSpareServer(t *testing.T) {
 	}
 }
 
-func TestUndeclaredDeadLetterErrorDoesNotSuggestSourceQueue(t *testing.T) {
+func TestErrorMessageForUndeclaredDeadLetterQueue(t *testing.T) {
 	err := Queues{"orders": {DeadLetters: "dead"}}.validate()
 	require.EqualError(t, err, `DeadLetters of queue "orders": queue "dead" is not declared; declare it`)
 }

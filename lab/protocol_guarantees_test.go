@@ -138,7 +138,7 @@ func TestProtocolThatNeedsEveryServer(t *testing.T) {
 	}
 }
 
-func TestLivenessReportStatesAssumption(t *testing.T) {
+func TestLivenessReportExplainsItsAssumption(t *testing.T) {
 	testflags.OnlySlow(t)
 	s := Scenario{Servers: 5, Schedule: sim.Schedule{sim.Partition{Span: sim.Between(time.Second, 2*time.Second), Side: "S3"}}}
 	for want, g := range map[string]Guarantees{
@@ -151,10 +151,10 @@ func TestLivenessReportStatesAssumption(t *testing.T) {
 	}
 }
 
-func TestRepairedLinkIsNotBlamed(t *testing.T) {
+func TestNeedsAllLinksIsNotSuggestedAfterPartitionHeals(t *testing.T) {
 	testflags.OnlySlow(t)
 	cut := sim.Partition{Span: sim.Between(time.Second, 2*time.Second), Side: "S3"}
-	// With a permanent fault, the run has no final liveness deadline, so each period is checked instead.
+	// A permanent fault removes the final liveness deadline, so liveness is checked during the run instead.
 	endless := sim.SlowDisk{Span: sim.Between(0, 0), Target: "S3", Factor: 2}
 	for _, faults := range []sim.Schedule{{cut}, {cut, endless}} {
 		s := Scenario{Servers: 3, Schedule: faults, Duration: 20 * time.Second, Clients: []Load{{Sessions: 1, Think: 100 * time.Millisecond}}}

@@ -167,7 +167,7 @@ func TestBuiltInProtocolIsIdentifiedByServerFunction(t *testing.T) {
 }
 
 // This test enables candidate backoff, so that the rarely used timers and messages also occur.
-func TestProtocolsNameTimersAndMessages(t *testing.T) {
+func TestProtocolTimersAndMessagesHaveNames(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, p := range Protocols() {
 		for seed := range uint64(4) {

@@ -74,7 +74,7 @@ func abandonsAny(r *Result) bool {
 	return slices.ContainsFunc(r.Messages.Messages, func(m mqjudge.Trace) bool { return m.Abandoned > 0 })
 }
 
-func TestAtMostOnceNeverStoresTwice(t *testing.T) {
+func TestAtMostOnceQueueNeverStoresMessageTwice(t *testing.T) {
 	testflags.OnlySlow(t)
 	stride := testflags.SlowAmount[uint64](3, 1)
 	for bits := uint64(0); bits < 32; bits += stride {
@@ -100,7 +100,7 @@ func TestAtMostOnceNeverStoresTwice(t *testing.T) {
 	}
 }
 
-func TestOldReplaysKeepProducerRetries(t *testing.T) {
+func TestAtMostOnceProducersStillRetryInOldReplays(t *testing.T) {
 	s := publisherMode{pipelines: true, reconnects: true}.scenario(t, publisherFaults()["lost confirms"])
 	r := Run(s, Raft, 1)
 	replay := func(file string) *Result {

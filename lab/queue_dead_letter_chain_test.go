@@ -87,7 +87,7 @@ func TestDeadLetterChainsPass(t *testing.T) {
 	}
 }
 
-func TestTwoDeliveryLimitsPass(t *testing.T) {
+func TestChainedQueuesWithDeliveryLimitsPass(t *testing.T) {
 	queues := Queues{"orders": {DeliveryLimit: 2, DeadLetters: "retry"}, "retry": {DeliveryLimit: 2, DeadLetters: "dead"}, "dead": {}}
 	s := queues.Scenario(Producer{Queue: "orders", Rate: 4, Poison: 0.2}, Consumer{Queue: "orders"}, Consumer{Queue: "retry"})
 	s.Seeds, s.Duration, s.Protocols = 2, 5*time.Second, []Protocol{Raft}

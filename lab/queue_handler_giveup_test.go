@@ -113,7 +113,7 @@ func TestRoutineWritesDoNotCountAsSavingMessage(t *testing.T) {
 }
 
 // If a step after the charge always fails, the handler also gives up in the run without automatic faults.
-func TestGiveUpWithoutFaults(t *testing.T) {
+func TestHandlerGivesUpWithoutFaults(t *testing.T) {
 	testflags.OnlySlow(t)
 	scenario := func(failed func(*Job)) Scenario {
 		return withParking(chargesOr(noStep, inOrder(failed, dropMessage)), mq.QueueOptions{}, 0)
@@ -168,7 +168,7 @@ func TestSharedRowDoesNotCountAsSavingMessage(t *testing.T) {
 	}
 }
 
-func TestGiveUpNeedsNoReferenceRunWithoutExpectations(t *testing.T) {
+func TestGivingUpCausesNoExtraRunWithoutExpectations(t *testing.T) {
 	countCalls := func(failed func(*Job)) (calls int) {
 		count := func(j *Job) {
 			calls++
@@ -195,7 +195,7 @@ func TestMarkingDoneBeforeSavingLosesMessage(t *testing.T) {
 	assert.Contains(t, r.Violation, "acknowledged attempt 5 ")
 }
 
-func TestGiveUpNotes(t *testing.T) {
+func TestNotesDescribeOutcomeWhenHandlerGivesUp(t *testing.T) {
 	testflags.OnlySlow(t)
 	const none, discarded, event = "^$", "rejected the message, and the queue discarded it", `the message "C1-\d+" in the queue "parked"`
 	for name, c := range map[string]struct {
@@ -221,7 +221,7 @@ func TestGiveUpNotes(t *testing.T) {
 	}
 }
 
-func TestGiveUpWithOtherQueues(t *testing.T) {
+func TestHandlerGivesUpInMultiQueueScenario(t *testing.T) {
 	testflags.OnlySlow(t)
 	scenario := func(parked mq.QueueOptions, handler func(*Job), others ...QueueClient) Scenario {
 		clients := append([]QueueClient{Producer{Queue: "orders", Rate: 8}, Consumer{Queue: "orders"}.Handle(handler)}, others...)
@@ -252,7 +252,7 @@ func TestGiveUpWithOtherQueues(t *testing.T) {
 	})
 }
 
-func TestGiveUpWithUserScheduledFault(t *testing.T) {
+func TestHandlerGivesUpAfterUserScheduledFault(t *testing.T) {
 	scenario := func(poison float64) Scenario {
 		works := func(j *Job) { j.Work(time.Millisecond) }
 		s := withParking(inOrder(works, chargesOr(noStep, saveMessage), dropMessage), mq.QueueOptions{}, poison)
@@ -263,9 +263,9 @@ func TestGiveUpWithUserScheduledFault(t *testing.T) {
 	assert.Empty(t, notesOfPass(t, scenario(1)))
 }
 
-// If the attempt counter is in the database, the handler gives up on a failing message's duplicate at
-// its first delivery. The row that it then saves must not be mistaken for a row written on success.
-func TestGiveUpOnDuplicate(t *testing.T) {
+// If the attempt counter is stored in the database, a failing message's duplicate has no attempts left,
+// so the handler gives up immediately. The row saved at that point must not be mistaken for a success.
+func TestHandlerGivesUpOnDuplicateMessage(t *testing.T) {
 	s := withParking(func(j *Job) {
 		tries := j.Get(j.Text) + "x"
 		j.Set(j.Text, tries)
@@ -284,7 +284,7 @@ func TestGiveUpOnDuplicate(t *testing.T) {
 	assert.Contains(t, notesOfPass(t, s), `"failed/C1-1"`)
 }
 
-func TestBackOffBeyondTimeLimit(t *testing.T) {
+func TestVerdictWhenRetryBackoffOutlastsRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	run := func(limit uint32, poison float64) *Result {
 		return Run(withParking(func(j *Job) {

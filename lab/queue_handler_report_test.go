@@ -34,7 +34,7 @@ func TestReplayAfterHandlerIsEdited(t *testing.T) {
 	}
 }
 
-func TestPassingReplayRetriesOtherCrashPoints(t *testing.T) {
+func TestOtherCrashPointsAreTriedIfReplayPasses(t *testing.T) {
 	s := handledBy(chargeThenAcknowledge, mq.QueueOptions{})
 	saved := runWithCrashPoints(s).Freeze()
 	saved.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2", Call: 2}}
@@ -60,7 +60,7 @@ func TestShrinkingKeepsHandlerAndCrashPoint(t *testing.T) {
 	}
 }
 
-func TestMessageTimelineNamesAttemptsAndFaults(t *testing.T) {
+func TestMessageTimelineShowsAttemptsAndFaults(t *testing.T) {
 	s := handledBy(func(j *Job) {
 		j.Extend(250 * time.Millisecond)
 		j.Work(200 * time.Millisecond)
@@ -95,7 +95,7 @@ func TestClientCrashDoesNotCountAsResponseGap(t *testing.T) {
 	assert.False(t, summary.GapAtLeast)
 }
 
-func TestMessageTimelineNamesActualCauseOfDuplicate(t *testing.T) {
+func TestMessageTimelineShowsActualCauseOfDuplicate(t *testing.T) {
 	const ms = time.Millisecond
 	queues := Queues{"orders": {Lease: 300 * ms, DeliveryLimit: 4}}
 	charges := Consumer{Queue: "orders"}.Handle(chargeThenAcknowledge)
@@ -180,7 +180,7 @@ func TestFailedCheckOnHandlersShowsMessageTimeline(t *testing.T) {
 	assert.False(t, r.blamesHandler())
 }
 
-func TestAbridgedTimelineKeepsEffectsAndDiscard(t *testing.T) {
+func TestAbridgedTimelineShowsEffectsAndMessageRemoval(t *testing.T) {
 	story := Run(withOneOrder(handledBy(func(j *Job) {
 		if j.Attempt == 12 || j.Attempt == 16 {
 			j.EffectOnce("charge", j.Text)
@@ -212,7 +212,7 @@ func TestQueueLogEntriesAreDescribed(t *testing.T) {
 	}
 }
 
-func TestEffectsOfBinaryFollowUpMessages(t *testing.T) {
+func TestEffectsOfBinaryFollowUpsAreAttributedToOriginal(t *testing.T) {
 	split := func(job *Job) {
 		job.Publish("items", "\xfe")
 		job.Publish("items", "\xff")

@@ -214,7 +214,7 @@ func TestDeletingSavedMessageCountsAsLoss(t *testing.T) {
 	assert.Contains(t, r.Violation, "acknowledged attempt 7 ")
 }
 
-func TestRetryMustUseEveryIdempotencyKey(t *testing.T) {
+func TestRetryThatSkipsSecondEffectIsDetected(t *testing.T) {
 	r := runWithCrashPoints(withParking(func(j *Job) {
 		if j.EffectOnce("charge", j.Text+"/first") {
 			j.EffectOnce("charge", j.Text+"/second")
@@ -237,7 +237,7 @@ func TestInjectedCallFailuresAreBounded(t *testing.T) {
 	}
 }
 
-func TestOnlyEndlessRetriesFail(t *testing.T) {
+func TestEndlessRetriesFailButBoundedRetriesPass(t *testing.T) {
 	testflags.OnlySlow(t)
 	unlimited := mq.QueueOptions{DeliveryLimit: mq.NoDeliveryLimit}
 	r := Run(withParking(dropsPoisonAfter(1e9), unlimited, 0.3), Raft, 1)

@@ -195,7 +195,7 @@ func TestCorrectHandlersPassAllCrashPoints(t *testing.T) {
 	}
 }
 
-// A fault may delay the first order or let the second go first, which legitimately changes their idempotency keys.
+// A fault may delay or reorder the first two messages, which legitimately changes their idempotency keys.
 func TestIdempotencyKeysMayDependOnStateAndTime(t *testing.T) {
 	testflags.OnlySlow(t)
 	const ms = time.Millisecond

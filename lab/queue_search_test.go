@@ -184,7 +184,7 @@ func alert(job *lab.Job) {
 	job.Acknowledge()
 }
 
-func TestSearchFindsRacesDuplicatesAndDeadLetters(t *testing.T) {
+func TestSearchFindsRaceDuplicateAndDeadLetterBugs(t *testing.T) {
 	testflags.OnlySlow(t)
 	const doubled, lost, delayed = "produced it 2 times", "never produced it", "while other jobs continued"
 	const retried, killed, overwrote = "retried publishing", "killed the job", "unaware that another job had set it"
@@ -192,7 +192,7 @@ func TestSearchFindsRacesDuplicatesAndDeadLetters(t *testing.T) {
 	// Only a long stall makes these jobs overlap, but a short delay would suffice at a higher rate.
 	rareMessages := ordersWith(mq.QueueOptions{Lease: 2 * tenth}, lab.Consumer{}, 2, appendUnsafely, ledgerHasEachOrder)
 	rareMessages.Clients[0] = lab.Load{Calls: []lab.Call{{At: 10 * tenth, Number: 1}, {At: 15 * tenth, Number: 2}}}
-	// The second job must add its row just before the first job clears the outbox, and read it just after.
+	// The bug appears only if the first job clears the outbox between the second job's write and its read.
 	rareOutbox := twoConsumers(func(job *lab.Job) {
 		addOnce(job, "outbox")
 		for _, row := range strings.Fields(job.Get("outbox")) {
@@ -202,7 +202,7 @@ func TestSearchFindsRacesDuplicatesAndDeadLetters(t *testing.T) {
 		job.Acknowledge()
 	}, exactlyOnce)
 	rareOutbox.Clients[0] = rareMessages.Clients[0]
-	// Only a resent message can expose this bug, because redeliveries arrive before the window evicts their ID.
+	// Only a producer's retry exposes this bug, because a redelivery arrives while the handler still remembers the ID.
 	smallWindow := twoConsumers(chargeUnlessRecent(20), atMostOnce)
 	smallWindow.Duration = 10 * time.Second
 	type mistake struct {

@@ -129,7 +129,7 @@ func TestWrongResponsesFromAllReplicasAreDetected(t *testing.T) {
 }
 
 // A queue swarm run must be identical after its replay is encoded as JSON and decoded again.
-func TestQueueSwarmReplays(t *testing.T) {
+func TestQueueSwarmRunIsReplayable(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("queue-swarm")
 	require.NoError(t, err)
@@ -165,7 +165,7 @@ func TestQueueSwarmWithFewerClients(t *testing.T) {
 }
 
 // Shrinking a run that loses a message must remove some of its faults, unless it has only one.
-func TestQueueSwarmShrinks(t *testing.T) {
+func TestShrinkingRemovesFaultsFromQueueSwarmRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.QueueSwarmScenario(map[string]string{"kind": "", "contract": "", "ttl": "0s", "maxLength": "0", "publishers": "1", "gateways": "0", "walkers": "0"})
 	require.NoError(t, err)

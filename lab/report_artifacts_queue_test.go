@@ -159,7 +159,7 @@ func TestQueueDiagramOfLateAcknowledgement(t *testing.T) {
 	assert.Subset(t, queueHeadings(episode.Panel(sequence.Page{})), []string{"Pause", "Resume", "Effect", "Ack rejected", "Skip"})
 }
 
-func TestQueueDiagramKeepsDeadLetter(t *testing.T) {
+func TestQueueDiagramShowsDeadLetter(t *testing.T) {
 	s := Queues{"orders": {DeliveryLimit: 9, DeadLetters: "dead"}, "dead": {}}.Scenario(
 		Producer{Queue: "orders", Rate: 5, Poison: 0.2}, Consumer{Queue: "orders"}, Consumer{Queue: "dead"})
 	slides := slide.Layout(queueDiagramOf(0, Run(s, Raft, 1)))
@@ -277,7 +277,7 @@ func TestQueueDiagramOfOtherServices(t *testing.T) {
 	}
 }
 
-func TestIndexOfMention(t *testing.T) {
+func TestFindingMessageBodyInFailureText(t *testing.T) {
 	for _, c := range []struct {
 		text, body string
 		want       int
@@ -600,7 +600,7 @@ func TestLatencyOfMessageCreatedAtTimeZero(t *testing.T) {
 	assert.Equal(t, trace.Settled, r.messageLatencies()[0].Latency)
 }
 
-func TestHistorySlideNamesFinalDrain(t *testing.T) {
+func TestHistoryIdentifiesClientOfFinalDrain(t *testing.T) {
 	cluster := NewQueueScript(t, Raft, 3)
 	cluster.Queue("orders").Publish("book")
 	end := cluster.Now()

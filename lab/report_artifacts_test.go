@@ -77,7 +77,7 @@ func TestSequenceDiagramStart(t *testing.T) {
 	}
 }
 
-func TestScriptNamesMissingImport(t *testing.T) {
+func TestScriptSuggestsImportingReportPackage(t *testing.T) {
 	if subprocess.IsChild() {
 		draw = nil
 		NewScript(t, Raft, 3).Put("x", "1")

@@ -20,7 +20,7 @@ type claim struct {
 	*runWitness
 	at      int
 	line    string   // all sentences of the event
-	subject string   // machine named by the event's first sentence, or by the clause's sentence
+	subject string   // machine that the event's first sentence is about (for a clause, its own sentence)
 	m       []string // submatches of the pattern
 }
 

@@ -38,7 +38,7 @@ func TestLeadershipReportIncludesEventsBeforeSpan(t *testing.T) {
 	}
 }
 
-func TestWaitReportShowsRejectionsAfterRestart(t *testing.T) {
+func TestReportShowsVotesRejectedByRestartedServers(t *testing.T) {
 	for _, p := range Protocols() {
 		report := reportWith(t, p, "leader=S1", AnswersWithin(millisecondSpan(1500, 2000), 100*time.Millisecond),
 			sim.Crash{Span: millisecondSpan(500, 1500), Target: sim.Followers})
@@ -47,7 +47,7 @@ func TestWaitReportShowsRejectionsAfterRestart(t *testing.T) {
 	}
 }
 
-func TestReportBlamesExpiryRatherThanClock(t *testing.T) {
+func TestReportAttributesEarlyTimeoutToExpiryFault(t *testing.T) {
 	report := reportWith(t, Raft, "leader=S1 additions=off", LeaderStays(millisecondSpan(900, 2000)), sim.Expiry{Instant: sim.At(time.Second), Target: "S2"})
 	assert.Contains(t, report, "A fault makes its timer expire early.")
 }
@@ -113,7 +113,7 @@ func checkWholeRun(t *testing.T, r *Result, met map[string]int) {
 	}
 }
 
-// rejectsCandidate reports whether a sent message denies a vote, unlike a Paxos Nack to a stale leader.
+// rejectsCandidate reports whether a sent message denies a vote. A Paxos Nack to a stale leader does not count.
 func (w *runWitness) rejectsCandidate(e sim.Event) bool {
 	if !contentOf(e).Vote || !isRefusal(e) {
 		return false
@@ -129,7 +129,7 @@ func (c claim) coversRejection(e sim.Event) bool {
 		last = parseMilliseconds(m[1])
 	}
 	for _, m := range compile(`<machines> rejects? (it|S\d+)`).FindAllStringSubmatch(c.line, -1) {
-		const maxCampaign = 1000 // a campaign's line has the time of its start
+		const maxCampaign = 1000 // in milliseconds; a timeline line is stamped with the campaign's start, not the rejection
 		inCampaign := m[2] == "it" && c.subject == candidate && period{c.at, last + maxCampaign}.contains(stamp(e.At))
 		isSeparate := m[2] == candidate && period{c.at - 1, last + 1}.contains(stamp(e.At))
 		isJoined := m[2] == candidate && m[1] != voter && stamp(e.At) <= c.at+1
@@ -233,7 +233,7 @@ func init() {
 		c.subject = c.m[2]
 		return eachMachine(c.m[1], func(voter string) bool {
 			hasReason := func(e sim.Event) bool {
-				// The reason concerns the candidate's state when it sent the request.
+				// Check the stated reason against the candidate's state at the time it sent the request.
 				sent := slices.IndexFunc(c.events, func(other sim.Event) bool { return other.MessageID == e.MessageID })
 				then := c
 				then.at = stamp(c.events[sent].At)
@@ -275,7 +275,7 @@ func TestReportsExplainStepDowns(t *testing.T) {
 	}
 }
 
-func TestElectionReportStatesWhenLateRequestArrived(t *testing.T) {
+func TestElectionReportShowsWhenLateRequestArrived(t *testing.T) {
 	var reports string
 	for _, restart := range []time.Duration{1400, 1470, 1540} {
 		reports += reportWith(t, Paxos, "leader=S1", AnswersWithin(millisecondSpan(restart, 2000), 100*time.Millisecond),

@@ -11,7 +11,7 @@ import (
 	"quorumlab/sim"
 )
 
-func TestSerialWorkIsRecordedInVirtualTime(t *testing.T) {
+func TestRecordedJobsDoNotOverlapUnderClockDrift(t *testing.T) {
 	for _, rate := range []float64{-0.9, 2} {
 		s := Queues{"o": {}}.Scenario(Producer{Queue: "o", Rate: 20}, Consumer{Queue: "o", Work: 100 * time.Millisecond, Prefetch: 4})
 		s.Duration = 2 * time.Second
@@ -27,7 +27,7 @@ func TestSerialWorkIsRecordedInVirtualTime(t *testing.T) {
 	}
 }
 
-func TestReportStatesWhyMessageWasRemoved(t *testing.T) {
+func TestReportExplainsWhyMessageWasRemoved(t *testing.T) {
 	report := func(q Queues) string {
 		s := q.Scenario(Producer{Queue: "o", Rate: 20}, Consumer{Queue: "o", Work: 200 * time.Millisecond})
 		s.Duration, s.Expect = 3*time.Second, []Expectation{ThroughputAtLeast(millisecondSpan(1000, 2500), 15)}

@@ -271,7 +271,7 @@ func verifyCharges(times int) func(*testing.T, *Result, narrator.Case) {
 	}
 }
 
-func TestSlowMessageReportStatesCause(t *testing.T) {
+func TestReportExplainsWhyMessageWasSlow(t *testing.T) {
 	testflags.OnlySlow(t)
 	const ms = time.Millisecond
 	during := sim.Between(1100*ms, 2200*ms)
@@ -357,7 +357,7 @@ func TestBuiltInViolationsHaveSubjects(t *testing.T) {
 	require.NotEmpty(t, subject.Messages, r.Violation)
 }
 
-func TestReportFollowsServerThatRestartedFirst(t *testing.T) {
+func TestTimelineFocusesOnServerWhereViolationWasDetected(t *testing.T) {
 	s := Scenario{Duration: time.Second, Clients: []Load{{Rate: 20}}}
 	s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(500*time.Millisecond, 600*time.Millisecond), Target: sim.All}}
 	r := Run(s, withoutDisk(Paxos), 1)
@@ -444,12 +444,12 @@ func TestQueueHeadlineUsesClientNames(t *testing.T) {
 	assert.NotRegexp(t, `client \d|unknown`, r.headline())
 }
 
-func TestShrunkSizeIncludesSpares(t *testing.T) {
+func TestShrunkRunDescriptionMentionsSpareServers(t *testing.T) {
 	r := Run(Scenario{Servers: 3, Spares: 2, Duration: 100 * time.Millisecond, Schedule: sim.Schedule{}}, Raft, 1)
 	assert.Equal(t, ", shrunk to 3 servers, 2 spares and no faults", describeSize(r))
 }
 
-func TestShrunkSizeIncludesUnreliableNetwork(t *testing.T) {
+func TestShrunkRunDescriptionMentionsUnreliableNetwork(t *testing.T) {
 	for _, network := range []sim.Network{{Loss: 0.1}, {Duplication: 0.1}, {Reordering: 0.1}, {Corruption: 0.1}} {
 		s := Scenario{Duration: 100 * time.Millisecond, Schedule: sim.Schedule{}}
 		s.World.Network = network
@@ -457,7 +457,7 @@ func TestShrunkSizeIncludesUnreliableNetwork(t *testing.T) {
 	}
 }
 
-func TestTimelineShowsAcceptanceInLearnedSlot(t *testing.T) {
+func TestTimelineExplainsAcceptForAlreadyLearnedSlot(t *testing.T) {
 	s, err := SwarmScenario(map[string]string{"duration": "2s", "think": "50ms", "openRate": "5"})
 	require.NoError(t, err)
 	assert.Regexp(t, `S2 receives Accept\(ballot=12.3 .*\s+It acknowledges the proposal, having already learned the value in slot 1`,

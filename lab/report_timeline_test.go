@@ -238,7 +238,7 @@ func TestReportsOfSlowQueues(t *testing.T) {
 	assert.Contains(t, report(mq.QueueOptions{Contract: mq.AtMostOnce}, 100*time.Millisecond, quickly, outage), "The producer abandoned the message at")
 }
 
-func TestReportNamesSingleServer(t *testing.T) {
+func TestReportIdentifiesAffectedServer(t *testing.T) {
 	span := millisecondSpan(500, 2000)
 	assert.Regexp(t, `(?s)links to and from S[23],.*saturates its network link to S[23]:`,
 		reportWith(t, Raft, "leader=S1", CaughtUpBy(1900*time.Millisecond, sim.All), sim.Bandwidth{Span: span, Target: sim.Follower, BytesPerSecond: 500}))
@@ -287,7 +287,7 @@ func TestReportEndsAtViolation(t *testing.T) {
 }
 
 // A leader's rejection of a pre-vote does not reset the candidate's election timer.
-func TestReportedLeaderSilenceSpansElectionTimeout(t *testing.T) {
+func TestReportShowsTimeSinceCandidateHeardFromLeader(t *testing.T) {
 	span := sim.Between(time.Second, 2*time.Second)
 	report := reportWith(t, Raft, "leader=S1", CaughtUpBy(1550*time.Millisecond, sim.All), sim.Filter{Span: span, Types: "AppendEntries", To: "S3", Drop: 1})
 	assert.Regexp(t, `not heard from a leader for \d{3} ms`, report)
@@ -295,7 +295,7 @@ func TestReportedLeaderSilenceSpansElectionTimeout(t *testing.T) {
 	assert.Equal(t, 2, strings.Count(report, "starts an election"), report)
 }
 
-func TestReportNotesFailureWithoutFaults(t *testing.T) {
+func TestReportMentionsThatFailureNeedsNoFaults(t *testing.T) {
 	span := sim.Between(time.Second, 2*time.Second)
 	s := Scenario{Duration: 2 * time.Second, Clients: []Load{{Rate: 50}}, Expect: []Expectation{AnswersWithin(span, 100*time.Millisecond)}}
 	s.Schedule = sim.Schedule{sim.Crash{Span: span, Target: sim.Leader}}
@@ -351,7 +351,7 @@ func TestReproposalIsNotReportedAsOverwrite(t *testing.T) {
 	assert.NotContains(t, report, "overwrite")
 }
 
-func TestReportFollowsQueueMessage(t *testing.T) {
+func TestReportShowsLifecycleOfQueueMessage(t *testing.T) {
 	report := Run(failingQueue(Check("one delivery", blameRedelivery)), Raft, 1).Account()
 	assert.Regexp(t, `(?s)declares the queue "q" with .*maxLength 5.*publishes "C1-\d+".*confirms.*delivers .*attempt 1.*lease on "C1-\d+" \(attempt 1\) expires.*delivers .*attempt 2`, report)
 	assert.Contains(t, report, "Fault: pause of C2")

@@ -25,7 +25,7 @@ type runWitness struct {
 	events  []sim.Event
 	calls   []*witnessedCall
 	latest  map[string]*witnessedCall
-	exited  map[node.ID]bool // the rest of a call has no effect once its process has exited
+	exited  map[node.ID]bool // servers that have exited, so that the rest of their handler call has no effect
 	cuts    []witnessedCut
 	indexes []uint64 // log indexes to record
 	end     int

@@ -196,7 +196,7 @@ func TestJobListPassesSwarm(t *testing.T) {
 	Test(t, Scenario{Workload: withoutSearch(jobListWorkload(), 1_000_000), Seeds: testflags.Amount(3, 20)})
 }
 
-func TestProbesDuringOutageNeedNoSearch(t *testing.T) {
+func TestOutageProbesNeedNoLinearizabilitySearch(t *testing.T) {
 	down := sim.Between(time.Second, 2*time.Second)
 	Test(t, Scenario{
 		Workload: withoutSearch(jobListWorkload(), 200_000), Seeds: 1, Duration: 4 * time.Second,

@@ -131,7 +131,7 @@ func TestRecorderHandlesOverlappingOperations(t *testing.T) {
 	assert.Equal(t, linearizability.VerdictOK, report.Verdict)
 }
 
-func TestLoadNext(t *testing.T) {
+func TestLoadGeneratesNextClientCall(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	listed := Load{Sessions: 1, Calls: []Call{{At: 5, Number: 7}}}
 	call, ok := listed.Next(r, 0, 0)

@@ -225,7 +225,7 @@ func TestOldReplayKeepsSpareServers(t *testing.T) {
 	assert.NotContains(t, string(data), "tracksMembers")
 }
 
-func TestLivenessCountsFinalMembers(t *testing.T) {
+func TestLivenessCheckUsesFinalMembership(t *testing.T) {
 	notes := func(lost sim.Target) string {
 		s := withLightLoad(sim.Membership{Instant: sim.At(second), Members: "S1"}, sim.Crash{Span: sim.Between(2*second, 0), Target: lost})
 		s.Duration = 12 * second

@@ -17,8 +17,7 @@ import (
 )
 
 // Users count events in their callbacks and inspect saved servers after a run, so performing an
-// extra run would break their code. The expected callback counts in this file are the counts that
-// release 0.7 produces.
+// extra run would break their code. The expected callback counts in this file match release 0.7.
 
 // singleRuns lists the entry points that perform one checked run.
 var singleRuns = map[string]func(lab.Scenario, lab.Protocol) *lab.Result{
@@ -147,7 +146,7 @@ var faultSources = map[string]struct {
 	}},
 }
 
-func TestRunCallsEachCallbackAsReleased(t *testing.T) {
+func TestCallbackCountsMatchReleasedVersion(t *testing.T) {
 	for entry, run := range singleRuns {
 		for name, source := range faultSources {
 			for _, p := range lab.Protocols() {

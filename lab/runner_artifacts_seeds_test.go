@@ -57,7 +57,7 @@ func drawInPairs(t *testing.T) {
 
 func TestSeedsAreRenderedInParallel(t *testing.T) {
 	testflags.OnlySlow(t) // renders figures
-	// With one worker, these seeds need two batches.
+	// Use enough seeds that a single worker must render them in two batches.
 	const seeds = 5
 	if subprocess.IsChild() {
 		drawInPairs(t)
@@ -94,7 +94,7 @@ func TestSeedsAreRenderedInParallel(t *testing.T) {
 	assert.Equal(t, checksums("1"), checksums("3"))
 }
 
-func TestRenderingErrorKeepsOtherSeeds(t *testing.T) {
+func TestSeedsAreRenderedDespiteErrors(t *testing.T) {
 	const broken, seeds = 2, 10
 	for name, c := range map[string]struct {
 		write func(string) error

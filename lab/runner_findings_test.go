@@ -204,7 +204,7 @@ func TestRepeatedMessageStormsStopTest(t *testing.T) {
 	assert.True(t, f.floodedOften())
 }
 
-func TestRepeatedUndecidedSearchesStopTest(t *testing.T) {
+func TestRunnerStopsIfCheckerRepeatedlyGivesUp(t *testing.T) {
 	var f findings
 	for range reportedSeeds {
 		assert.False(t, f.floodedOften())

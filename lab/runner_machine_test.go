@@ -137,8 +137,8 @@ func (s *seating) Restore(b []byte) error {
 
 func newSeating(bug string) *seating { return &seating{Taken: make(map[string]bool), bug: bug} }
 
-// seatingWorkload returns a workload for seating. Without a model, its operations have keys, which
-// the default model must ignore because the count command reads all seats.
+// seatingWorkload returns a workload for the seating state machine. If the workload has no model,
+// its operations have keys. The default model must ignore them, because "count" reads all seats.
 func seatingWorkload(bug string, withModel bool) Workload {
 	next := func(r *rand.Rand, _ int) Invocation {
 		seat := string(rune('a' + r.IntN(3)))
@@ -162,7 +162,7 @@ func seatingScenario(bug string, withModel bool) Scenario {
 	}
 }
 
-func TestMachineCheckNamesFaultyMethod(t *testing.T) {
+func TestStateMachineCheckIdentifiesFaultyMethod(t *testing.T) {
 	testflags.OnlySlow(t)
 	require.Nil(t, checkMachine(seatingWorkload("", false), nil))
 	unusable := []string{"snapshot varies", "snapshot panics", "restores nothing", "restore fails"}
@@ -264,7 +264,7 @@ type stampedSeating struct{ *seating }
 
 func (stampedSeating) Stamp(command []byte, _ uint64, _ time.Duration) []byte { return command }
 
-func TestStamperRequiresModel(t *testing.T) {
+func TestTimestampingStateMachineRequiresModel(t *testing.T) {
 	s := seatingScenario("", false)
 	s.Workload.Machine = func() rsm.StateMachine { return stampedSeating{newSeating("")} }
 	r := Run(s, Raft, 1)
@@ -350,7 +350,7 @@ func TestProbesResumeAfterOutage(t *testing.T) {
 	}
 }
 
-func TestUndecidedProbeCheckAddsNote(t *testing.T) {
+func TestInconclusiveCheckOfProbeRequestsIsReported(t *testing.T) {
 	s := seatingScenario("", true)
 	s.SafetyOnly = false // the note must survive the longer run that checks recovery
 	s.Clients = []Load{{Sessions: 1, Think: 50 * time.Millisecond}}
@@ -466,7 +466,7 @@ func TestStateMachineBugIsReportedFirst(t *testing.T) {
 	}
 }
 
-func TestStateMachineBugReports(t *testing.T) {
+func TestOutputForBuggyStateMachines(t *testing.T) {
 	testflags.OnlySlow(t)
 	wanting := func(s Scenario, check string) Scenario {
 		s.WantViolation = check

@@ -178,7 +178,7 @@ func TestGeneratedSwarmConfigsAreKept(t *testing.T) {
 	}, duel.World)
 }
 
-func TestFailedCheckExplainsDefaultSwarm(t *testing.T) {
+func TestReportOfFailedCheckSuggestsDisablingDefaultFaults(t *testing.T) {
 	fails := []Expectation{Check("stable", func(t *CheckT, _ *Result) { t.Errorf("unstable") })}
 	chosenSwarm, err := SwarmScenario(nil)
 	require.NoError(t, err)

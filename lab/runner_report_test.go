@@ -162,7 +162,7 @@ func TestReportShowsDivergingReplicas(t *testing.T) {
 	assert.NotContains(t, out, "NoLeader")
 }
 
-func TestShrinkKeepsWorkingClusterSize(t *testing.T) {
+func TestShrinkKeepsMinimumServersThatProtocolNeeds(t *testing.T) {
 	testflags.OnlySlow(t)
 	out := reportOf(t, "peer")
 	assert.Contains(t, out, "shrunk to 2 servers and 1 fault")

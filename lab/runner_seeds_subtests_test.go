@@ -94,7 +94,7 @@ func TestOnlyFailingSeedHasSubtest(t *testing.T) {
 	}
 }
 
-func TestFailFastReportsFailureWithoutSubtest(t *testing.T) {
+func TestFailureIsReportedIfFailFastSuppressesSubtest(t *testing.T) {
 	if !subprocess.IsChild() {
 		out := runChild(t, "-test.failfast")
 		assert.Contains(t, out, "planted")

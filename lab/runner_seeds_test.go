@@ -109,8 +109,8 @@ func TestMemoryLimitFailsOnlyOffendingSeed(t *testing.T) {
 	l := limitsWithHeadroom()
 	var found findings
 	var errs [2]error
-	// A finished run may be in the linearizability search, which raises the memory limit, so the
-	// first attempts wait for each other.
+	// Each seed's first attempt blocks until both have hit the memory limit. Otherwise, one could
+	// finish and start its linearizability search, which raises the limit.
 	var firstGuards [2]atomic.Pointer[guard.Guard]
 	bothFull := func() bool { return firstGuards[greedy].Load().IsFull() && firstGuards[modest].Load().IsFull() }
 	var runs sync.WaitGroup

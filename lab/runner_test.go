@@ -93,7 +93,7 @@ func TestReplayKeepsCustomWorkload(t *testing.T) {
 	lab.Test(t, s)
 }
 
-func TestSpaceTimeJoinsMultilineNote(t *testing.T) {
+func TestSpaceTimeDiagramPrintsMultilineNoteOnOneLine(t *testing.T) {
 	drawn := lab.SpaceTime([]sim.Event{{Kind: sim.Noted, Machine: 1, Note: "two\nlines\n"}})
 	assert.True(t, strings.HasSuffix(drawn, "! two lines\n"), drawn)
 }

@@ -208,7 +208,7 @@ func TestWantViolationDoesNotHideOtherErrors(t *testing.T) {
 		cases.fail(name+" invalid", entry, s, "servers")
 		cases.fail(name+" wants panic", entry, wantingOf("panic", "panic"), "invalid value")
 		cases.fail(name+" only panics", entry, wantingOf(linearizable, "panic"), "planted")
-		if name == "Explore" { // Explore stops at the wrong response, before the panic, and has no expectations
+		if name == "Explore" { // Explore ignores expectations, and stops at the wrong response before the panic occurs
 			continue
 		}
 		s = wantingOf(linearizable, linearizable, "panic")
@@ -329,7 +329,7 @@ func TestWantViolationAfterDataLoss(t *testing.T) {
 	cases.verify(t)
 }
 
-func TestWantViolationReportsQueueOrder(t *testing.T) {
+func TestWantViolationSelectsAmongQueueViolations(t *testing.T) {
 	testflags.OnlySlow(t)
 	slow := func(job *Job) {
 		job.Work(500 * time.Millisecond)

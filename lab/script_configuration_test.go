@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestScriptMatchesConfigurationAcrossProtocols(t *testing.T) {
+func TestMultiProtocolScriptsDefaultToMatchedConfiguration(t *testing.T) {
 	for name, test := range map[string]struct {
 		scenario Scenario
 		matched  bool

@@ -277,7 +277,7 @@ func checkQueueCauses(t *testing.T, p *sequence.Panel) (received []string) {
 				require.NotNil(t, m, "%q without a publish in %s", text, slideText)
 				attempt := 1
 				_, _ = fmt.Sscanf(a.Label.Fields, "attempt %d", &attempt)
-				if attempt > m.attempt { // otherwise the server resends a response
+				if attempt > m.attempt { // a repeated attempt number is only a retransmitted response
 					isNext := m.ready && attempt == m.attempt+1
 					assert.True(t, isNext || hasGap, "%q has no cause in %s", text, slideText)
 					*m, hasGap = state{attempt: attempt}, false

@@ -125,8 +125,8 @@ func TestTimeoutReportDecodesCommand(t *testing.T) {
 	assert.Contains(t, complaint, "C1 sends add(1)")
 }
 
-func TestReportExplainsCounterAddResult(t *testing.T) {
-	for earlier := range 2 { // the checker explains the first add differently
+func TestReportExplainsThatAddReturnsPreviousValue(t *testing.T) {
+	for earlier := range 2 { // the checker reports an error in the first add differently from one in a later add
 		_, complaint := playScript(Scenario{Workload: CounterWorkload(), Set: map[string]string{"deduplication": "off"}}, func(s *Script) {
 			leader := s.WaitForLeader()
 			client := s.Client(leader)

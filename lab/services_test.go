@@ -28,7 +28,7 @@ func TestServiceRunsAreReplayable(t *testing.T) {
 }
 
 // A scenario can run only on a service that understands its clients' requests.
-func TestSuitsRejectsIncompatibleService(t *testing.T) {
+func TestScenarioDoesNotSuitIncompatibleService(t *testing.T) {
 	steady, err := lab.ByName("steady")
 	require.NoError(t, err)
 	swarm, err := lab.ByName("insync-swarm")

@@ -22,7 +22,7 @@ func withShortcut(t *testing.T, s Scenario, settings ...string) Scenario {
 	return s
 }
 
-func TestShortcutsViolateOnlyLinearizability(t *testing.T) {
+func TestUnsafeSettingsViolateOnlyLinearizability(t *testing.T) {
 	base := Scenario{Workload: CounterWorkload(), Duration: 2 * time.Second, Clients: []Load{{Sessions: 1}, {Sessions: 1}}}
 	for _, p := range Protocols() {
 		for _, faults := range []string{"none", "crash,start=1s,end=1200ms,target=leader"} {
@@ -53,7 +53,7 @@ func TestShortcutsViolateOnlyLinearizability(t *testing.T) {
 	}
 }
 
-func TestShortcutsAreNeverSilentlyIgnored(t *testing.T) {
+func TestUnsafeSettingsAreNeverSilentlyIgnored(t *testing.T) {
 	for seed := range uint64(500) {
 		require.Empty(t, shortcutsIn(DrawSwarm(seed).Settings))
 	}
@@ -89,7 +89,7 @@ func TestScriptFinalReadsAreNotLocal(t *testing.T) {
 		withShortcut(t, Scenario{}, "reads=local").RunScript(t, func(t *testing.T, c *Script) {
 			assert.Empty(t, c.Get("y"))
 			c.Cut(id)
-			c.Put("x", "1") // the final read of x must not reach the isolated server's state
+			c.Put("x", "1") // a local final read on the isolated server would miss this write
 		})
 	}
 }

@@ -47,8 +47,8 @@ func (f relabelledPause) Label() string      { return f.text }
 func (f relabelledPause) String() string     { return f.text }
 func (f relabelledPause) Traits() sim.Traits { return sim.TraitsOf(f.Pause) }
 
-// Either fault is enough to cause the failure, so the order of the groups determines which fault
-// remains.
+// Either fault alone causes the failure, so the order in which the shrinker tries to remove them
+// determines which fault remains.
 func TestFaultGroupOrderIgnoresDisplayText(t *testing.T) {
 	span := sim.Between(300*time.Millisecond, 400*time.Millisecond)
 	for _, texts := range [][2]string{{"a", "z"}, {"z", "a"}, {"same", "same"}} {
@@ -63,7 +63,7 @@ func TestFaultGroupOrderIgnoresDisplayText(t *testing.T) {
 	}
 }
 
-// These keys must stay as they were in release 0.7, or the same failure would shrink differently.
+// The keys that group per-message faults must match release 0.7, or failures would shrink differently.
 func TestPerMessageFaultGroupKeysAreStable(t *testing.T) {
 	for want, f := range map[string]sim.OneMessage{
 		"message from S1 to S2 lost":    {From: "S1", To: "S2", Is: sim.Lost},
@@ -105,7 +105,7 @@ func hasPause(r *Result, number int) bool {
 	return slices.ContainsFunc(r.Faults, isPause) && slices.ContainsFunc(r.Operations, isRequest)
 }
 
-func TestNarrowFindsFaultInFewRuns(t *testing.T) {
+func TestShrinkerIsolatesResponsibleFaultInFewRuns(t *testing.T) {
 	for _, number := range []int{1, 11, 16} {
 		s := shrinkerWithPauses(t, func(r *Result) bool { return hasPause(r, number) })
 		s.narrow()
@@ -117,7 +117,7 @@ func TestNarrowFindsFaultInFewRuns(t *testing.T) {
 
 // A program that recovers slowly appears to fail in any run that does not wait for it, so the
 // shrinker must confirm its result with a run that waits.
-func TestShrinkMessagesKeepsOnlyPersistentFailure(t *testing.T) {
+func TestShrinkerDoesNotMistakeSlowRecoveryForFailure(t *testing.T) {
 	s := shrinkerWithPauses(t, nil)
 	s.class = Class{Outside, "Check"}
 	s.same = func(r *Result) bool {

@@ -84,7 +84,7 @@ func TestLatencyExcludesOneWayPublishes(t *testing.T) {
 	assert.Equal(t, LatencyCounts{Answered: 1}, r.Summary().LatencyOf)
 }
 
-func TestSpreadsAcceptSummaryFromEarlierRelease(t *testing.T) {
+func TestSweepDistributionsAcceptOldSummaryFormat(t *testing.T) {
 	var w Sweep
 	w.scatter.add(Summary{Operations: OperationCounts{OK: 100}, LatencyMs: LatencyMs{1, 2, 3, 4}})
 	assert.Equal(t, []float64{2}, w.Spreads()[1].Sorted)
@@ -131,14 +131,14 @@ type labelledCrash struct{ *sim.Crash }
 
 func (labelledCrash) Label() string { return "power cut at leader" }
 
-func TestCustomFaultLabelNamesServer(t *testing.T) {
+func TestCustomFaultLabelIncludesServerName(t *testing.T) {
 	f := labelledCrash{&sim.Crash{Span: sim.Between(time.Second, 1100*time.Millisecond), Target: sim.Leader}}
 	r := Run(Scenario{Clients: []Load{{Rate: 10}}, Duration: 2 * time.Second, Schedule: sim.Schedule{f}}, Raft, 1)
 	assert.Equal(t, "power cut at "+sim.Name(r.Leaders[0].Leader)+" (was leader)", r.FaultLabel(f))
 	assert.Equal(t, sim.Leader, f.Target)
 }
 
-func TestFaultLabelNamesServer(t *testing.T) {
+func TestFaultLabelIncludesServerName(t *testing.T) {
 	faults := sim.Schedule{
 		sim.Crash{Span: sim.Between(0, time.Millisecond), Target: sim.Leader},
 		sim.Crash{Span: sim.Between(time.Second, 1100*time.Millisecond), Target: sim.Leader},

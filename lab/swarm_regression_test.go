@@ -62,7 +62,8 @@ func TestRareFailureRegressions(t *testing.T) {
 }
 
 // detectsCorruptionWithoutGroupCommit matches a Paxos server that restarts with bit rot in a record
-// that waited for several syncs. A durability mark that lags behind those syncs hides the corruption.
+// that waited for several syncs. The corruption goes unnoticed if the marker of durable data lags
+// behind those syncs.
 func detectsCorruptionWithoutGroupCommit(e *simulation) func(*sim.Event) bool {
 	return func(event *sim.Event) bool {
 		s, running := e.world.Handler(event.Machine).(*paxos.Server)

@@ -69,7 +69,7 @@ func TestSwarmParsesSettings(t *testing.T) {
 		{"sevrers", "5", `unknown setting "sevrers"; did you mean servers?`},
 		{"Servers", "5", `unknown setting "Servers"`},
 		{"servers", "null", `servers: invalid value "null"`},
-		{"clients", "0", ""}, // rejected only if there is no open-loop client either
+		{"clients", "0", ""}, // valid, because an open-loop client can still issue requests
 	} {
 		t.Run(c.field+"="+c.value, func(t *testing.T) {
 			set := map[string]string{c.field: c.value, "openRate": "20"}

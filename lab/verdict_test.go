@@ -50,7 +50,7 @@ func TestPermanentFaultLeavesVerdictUnknown(t *testing.T) {
 	}
 }
 
-func TestViolationNamesCorruptMajority(t *testing.T) {
+func TestViolationMentionsCorruptionOfMajority(t *testing.T) {
 	violation := func(corrupt sim.Target) string {
 		rot := sim.BitRot{Instant: sim.At(2 * second), Target: corrupt, Settled: true}
 		s := expecting(lab.LeaderStays(seconds(4, 5)), rot, sim.Crash{Span: seconds(3, 4), Target: sim.All})
@@ -64,7 +64,7 @@ func TestViolationNamesCorruptMajority(t *testing.T) {
 	assert.NotContains(t, violation("S1"), "fault model")
 }
 
-func TestViolationNamesClockFaultUnderLeases(t *testing.T) {
+func TestViolationMentionsClockJumpWithLeaseReads(t *testing.T) {
 	violation := func(reads string, jumpAt float64) string {
 		jump := sim.ClockJump{Instant: sim.Instant{At: seconds(jumpAt, 0).Start}, Target: sim.Leader, By: sim.Duration(-10 * second)}
 		s := expecting(lab.LeaderStays(seconds(1, 3)), jump, sim.Crash{Span: seconds(2, 3), Target: sim.All})

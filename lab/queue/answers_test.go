@@ -11,7 +11,7 @@ import (
 
 // The service misses an offset commit that the reference applies. The error must identify the
 // command within the batch and the field that differs.
-func TestWrongResponseErrorNamesField(t *testing.T) {
+func TestErrorForWrongResponseIdentifiesField(t *testing.T) {
 	var join, commit, describe mq.Batch
 	join.Add(mq.DeclareLog{Log: "l", Options: mq.LogOptions{Partitions: 2}})
 	join.Add(mq.Join{Log: "l", Group: "g", Member: 1})

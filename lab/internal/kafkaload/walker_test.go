@@ -33,8 +33,8 @@ func (*stubEnv) Now() time.Duration                 { return 0 }
 func (*stubEnv) SetTimer(node.Timer, time.Duration) {}
 func (*stubEnv) StopTimer(node.Timer)               {}
 
-// Without consensus, the walker can cover days of virtual time, which is long enough for producers,
-// transactional IDs and consumer groups to expire.
+// This test runs the random-walk client without consensus, so it can cover days of virtual time.
+// That is long enough for producers, transactional IDs and consumer groups to expire.
 func TestWalkAgreesWithReference(t *testing.T) {
 	kinds, heard := map[reflect.Type]bool{}, map[string]bool{}
 	for seed := range uint64(testflags.Amount(6, 100)) {

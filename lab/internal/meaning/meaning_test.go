@@ -210,8 +210,8 @@ func TestAllSettingsCommute(t *testing.T) {
 	})
 }
 
-// seenBy passes s to an entry point such as lab.Test, and returns the result that Bites receives for
-// seed 1.
+// seenBy passes s to an entry point such as lab.Test, and returns the result of seed 1, which it
+// captures with the Bites callback.
 func seenBy(t *testing.T, s lab.Scenario, enter func(lab.Scenario)) *lab.Result {
 	var seen atomic.Pointer[lab.Result]
 	s.Protocols = []lab.Protocol{lab.Paxos}
@@ -311,7 +311,7 @@ func varying(s lab.Scenario) lab.Scenario {
 	return lab.Scenario{Vary: func(uint64) lab.Scenario { return s }}
 }
 
-func TestVaryReportsIgnoredFields(t *testing.T) {
+func TestFieldsIgnoredBecauseOfVaryAreReported(t *testing.T) {
 	testflags.OnlySlow(t)
 	forBases(t, func(t *testing.T, s lab.Scenario) {
 		assert.Equal(t, runOf(s), runOf(varying(varying(s))))

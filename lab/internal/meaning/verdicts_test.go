@@ -278,7 +278,7 @@ func TestCrashedConsumerDoesNotViolateDeadline(t *testing.T) {
 	assert.Equal(t, linearizability.VerdictUnknown, lab.Run(s, lab.Raft, 1).Verdict)
 }
 
-// If no protocol could make progress, the run must report that instead of a violation.
+// If no protocol could make progress, the result must explain this instead of reporting a violation.
 func TestExtremeLossIsReportedAsTooSlow(t *testing.T) {
 	s, err := bases(t)["key-value"].With("loss=0.99")
 	require.NoError(t, err)

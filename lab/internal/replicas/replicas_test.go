@@ -66,7 +66,7 @@ func TestLostCommandsAreDisregarded(t *testing.T) {
 	}
 }
 
-func TestAllowedReorderingStopsComparison(t *testing.T) {
+func TestReplicasAreNotComparedAfterPermittedReordering(t *testing.T) {
 	for events, want := range map[string]string{
 		"1a 2b 2read 1b 2a 2read 2c 1c": "",
 		"1a 2a 2corrupt 1b 2b":          StateEquality,
