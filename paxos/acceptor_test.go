@@ -54,7 +54,7 @@ func TestPromise(t *testing.T) {
 				l.receive(2, m)
 			}
 			l.sent = nil
-			l.clock += l.config.LeaderTimeoutMin // otherwise the acceptor would protect server 2
+			l.clock += l.config.LeaderTimeoutMin // otherwise, KeepLeader would make the acceptor reject new ballots
 			l.receive(3, test.m)
 			l.expect(test.answer...)
 		})
@@ -112,7 +112,7 @@ func TestAccept(t *testing.T) {
 
 // An acceptor responds only once its state is durable, because it "must remember this information
 // even if it fails and then restarts" (Paxos Made Simple §2.2).
-func TestAcceptorRespondsOnlyWhenDurable(t *testing.T) {
+func TestAcceptorRespondsOnlyOnceStateIsDurable(t *testing.T) {
 	for name, test := range map[string]struct {
 		m      node.Message
 		answer string
@@ -165,7 +165,7 @@ func TestRejectedNonMemberIsNotifiedOfChosenSlots(t *testing.T) {
 	l.receive(4, Prepare{Ballot: b(2, 4), First: 1})
 	l.expect("4 Nack(2.4 promised 1.3)", "4 Known(chosen=1)")
 
-	l.server.config.PromiseFirst = false // with this setting, which saved traces use, members are notified too
+	l.server.config.PromiseFirst = false // without PromiseFirst, as in saved traces, rejected members are notified too
 	l.receive(2, Prepare{Ballot: b(2, 2), First: 1})
 	l.expect("2 Nack(2.2 promised 1.3)", "2 Known(chosen=1)")
 }
@@ -213,7 +213,7 @@ func TestServerExitsOnDiskError(t *testing.T) {
 }
 
 // An acceptor honours a leadership transfer only from the leader that it follows. Any other leader
-// may have been deposed, or elected by the members of an earlier configuration.
+// may have been deposed, or may have been elected by the members of an earlier configuration.
 func TestAcceptorHonoursTransferOnlyFromItsLeader(t *testing.T) {
 	for handedOver, promises := range map[Ballot]bool{0: false, b(1, 1): false, b(2, 2): true, b(2, 4): false} {
 		l := boot(t, 1, 3)

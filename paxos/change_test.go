@@ -38,8 +38,8 @@ func TestDelayedDuplicateDoesNotBlockLaterChange(t *testing.T) {
 }
 
 // A membership change remains in progress until the new members confirm it, even after it has taken
-// effect. A second change must not make the leader forget the first administrator.
-func TestChangeIsPendingUntilAcknowledged(t *testing.T) {
+// effect. The leader rejects a second change during that time, and still responds to the first.
+func TestMembershipChangeIsPendingUntilAcknowledged(t *testing.T) {
 	l := bootByStop(t, 1)
 	l.lead(2)
 	l.receive(1001, rsm.ChangeMembership{ID: 1, Servers: []node.ID{1, 2}})
@@ -54,7 +54,7 @@ func TestChangeIsPendingUntilAcknowledged(t *testing.T) {
 
 // A leader inherits two membership changes. If the first change's administrator is still waiting
 // when the second takes effect, the leader sends it a rejection.
-func TestSupersededChangeIsRejected(t *testing.T) {
+func TestSupersededMembershipChangeIsRejected(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.server.config.Window = 1
 	first, second := []node.ID{1, 2}, []node.ID{1, 2, 3}
@@ -100,7 +100,7 @@ func TestSingleServerAbandonsUnresponsiveLearner(t *testing.T) {
 }
 
 // No-ops that a corrupted acceptor has requested must not be proposed after a stop command.
-func TestNoOpsAreNotProposedAfterStop(t *testing.T) {
+func TestNoOpsAreNotProposedAfterStopCommand(t *testing.T) {
 	l := bootByStop(t, 1)
 	l.server.config.Pipelining = false
 	l.lead(2)

@@ -17,8 +17,8 @@ import (
 
 var seeds = flag.Uint64("seeds", 0, "number of seeds for tests with random faults")
 
-// seedsOf returns the number of seeds for a test with random faults. The arguments apply to the
-// slow and default test tiers, and the -seeds flag overrides both.
+// seedsOf returns the number of seeds for a test with random faults: slow in the slow test tier,
+// and usual otherwise. The -seeds flag overrides both.
 func seedsOf(slow, usual uint64) uint64 {
 	if *seeds != 0 {
 		return *seeds
@@ -174,7 +174,7 @@ func constantDelay() sim.Config {
 
 // With a stable leader, a request takes four one-way delays: to the leader, to the acceptors, and
 // back along both hops.
-func TestStableLeaderRespondsInFourDelays(t *testing.T) {
+func TestStableLeaderRespondsInFourMessageDelays(t *testing.T) {
 	for _, n := range []int{3, 4, 5, 7} {
 		t.Run(fmt.Sprintf("%d servers", n), func(t *testing.T) {
 			c := newCluster(constantDelay(), n)
@@ -190,7 +190,7 @@ func TestStableLeaderRespondsInFourDelays(t *testing.T) {
 }
 
 // Phase 1 adds two one-way delays to the first request, and a pre-vote adds another two.
-func TestPhase1AddsTwoDelays(t *testing.T) {
+func TestPhase1AddsTwoMessageDelays(t *testing.T) {
 	for _, n := range []int{3, 4, 5, 7} {
 		t.Run(fmt.Sprintf("%d servers", n), func(t *testing.T) {
 			for asks, first := range map[bool]time.Duration{false: 6 * oneWay, true: 8 * oneWay} {
@@ -220,7 +220,7 @@ func TestMessagesPerCommand(t *testing.T) {
 	for _, n := range []int{3, 4, 5, 7} {
 		t.Run(fmt.Sprintf("%d servers", n), func(t *testing.T) {
 			c := newCluster(constantDelay(), n)
-			require.NoError(t, c.Run(seconds+10*ms)) // between two heartbeats
+			require.NoError(t, c.Run(seconds+10*ms)) // stop between two heartbeats, so that none is in flight
 			messages := make(messageCounts)
 			c.Observe(messages)
 			k := c.addClient(0, 1000, c.Leader())
@@ -262,7 +262,7 @@ func TestEagerCommit(t *testing.T) {
 }
 
 // The leader and the other servers write in parallel (Ongaro's dissertation §10.2.1).
-func TestDisksWriteInParallel(t *testing.T) {
+func TestLeaderAndFollowersWriteInParallel(t *testing.T) {
 	config := constantDelay()
 	config.Disk.Sync = sim.Constant(3 * ms)
 	c := newCluster(config, 3)

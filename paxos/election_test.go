@@ -129,7 +129,7 @@ func TestBackoff(t *testing.T) {
 }
 
 // When its connection to the leader closes, a follower shortens its leader timeout and stops
-// protecting that leader, unless lease reads are enabled.
+// rejecting other servers' ballots, unless lease reads are enabled.
 func TestLeaderDisconnectShortensTimeout(t *testing.T) {
 	for name, test := range map[string]struct {
 		peer  node.ID

@@ -61,7 +61,7 @@ func (g *group) exchange(from node.ID, with ...node.ID) {
 // values that it inherits.
 func (g *group) elect(leader node.ID, by ...node.ID) {
 	for _, id := range by {
-		g.servers[id].clock += g.servers[id].config.LeaderTimeoutMin // so that the server stops protecting the previous leader
+		g.servers[id].clock += g.servers[id].config.LeaderTimeoutMin // so that KeepLeader no longer rejects new ballots
 	}
 	l := g.servers[leader]
 	l.expire(LeaderTimer)

@@ -65,7 +65,7 @@ func TestGoldenReconfiguration(t *testing.T) {
 	}
 }
 
-// Only one acceptor has accepted a stop command, and a second leader has had a value chosen in a
+// Only one acceptor has accepted a stop command, and a second leader's value has been chosen in a
 // later slot. A third leader learns of both, and replaces the stop command with a no-op.
 func TestGoldenSupersededStop(t *testing.T) {
 	c := newPreloadedCluster(t, 3, 0, "1:A 1:!", "1:A 5:B 5:C", "1:A . 5:C")

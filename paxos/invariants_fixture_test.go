@@ -19,7 +19,7 @@ func newManualCluster() *manualCluster {
 	g := &manualCluster{
 		checker: NewInvariants(), config: DefaultConfig([]node.ID{1, 2, 3}), servers: make(map[node.ID]*Server),
 	}
-	g.config.KeepLeader = false // no time passes here, so no server would promise anything
+	g.config.KeepLeader = false // the clock never advances, so KeepLeader would forbid every promise
 	return g
 }
 

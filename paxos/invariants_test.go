@@ -350,8 +350,9 @@ func TestInvariantsAllowProposalsInStoppedConfiguration(t *testing.T) {
 	require.NoError(t, g.err)
 }
 
-// If an acceptance that was lost to corruption can no longer matter, the invariants allow it to
-// stay missing after the repair and after a restart.
+// A server may lose an acceptance to corruption. If the other servers have promised a higher ballot,
+// that acceptance can no longer help to choose a value, so the invariants allow it to stay missing
+// after the repair and after a restart.
 func TestInvariantsAllowLossOfObsoleteAcceptance(t *testing.T) {
 	g := newManualCluster()
 	g.loseAcceptance(2)

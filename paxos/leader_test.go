@@ -90,7 +90,7 @@ func TestLeaderIgnoresInvalidAcceptances(t *testing.T) {
 }
 
 // The leader sends an Accept immediately, but counts its own acceptance only once it is durable.
-func TestLeaderCountsItselfWhenDurable(t *testing.T) {
+func TestLeaderCountsOwnAcceptanceOnlyWhenDurable(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.lead(2)
 	l.server.Receive(1001, request(5))
@@ -211,7 +211,7 @@ func TestLeaderRetransmitsOnlyOpenSlots(t *testing.T) {
 
 // The window limits the number of open slots. The remaining requests wait and are
 // proposed together.
-func TestWindowLimitsOpenSlots(t *testing.T) {
+func TestNumberOfOpenSlotsIsLimitedByWindow(t *testing.T) {
 	const window = 8
 	l := boot(t, 1, 3)
 	l.server.config.Window = window

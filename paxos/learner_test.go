@@ -11,7 +11,7 @@ import (
 
 // When the leader announces that a slot is chosen, a follower may use its own accepted value
 // only if that value is from the leader's ballot. Otherwise, it must request the chosen value.
-func TestFollowerLearnsOnlyValuesFromLeadersBallot(t *testing.T) {
+func TestFollowerLearnsOnlyValuesAcceptedInLeaderBallot(t *testing.T) {
 	for name, test := range map[string]struct {
 		before []node.Message // from server 2
 		m      node.Message   // from server 3
@@ -142,7 +142,7 @@ func TestLargeCatchUpIsSplitIntoBatches(t *testing.T) {
 	}
 }
 
-func TestLeaderIgnoresCatchUp(t *testing.T) {
+func TestLeaderIgnoresCatchUpMessage(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.lead(2)
 	l.receive(1001, request(5))

@@ -32,7 +32,7 @@ func (l *fixture) largeResponses(from node.ID, question node.Message) (count int
 func TestLargeResponsesAreRateLimited(t *testing.T) {
 	acceptor, learner, leader := boot(t, 1, 3), boot(t, 1, 3), boot(t, 1, 3)
 	acceptor.receive(2, Accept{Ballot: b(1, 2), First: 1, Requests: longRequests()})
-	acceptor.clock += acceptor.config.LeaderTimeoutMin // stop protecting the leader
+	acceptor.clock += acceptor.config.LeaderTimeoutMin // so that KeepLeader no longer rejects new ballots
 	learner.receive(2, Accept{Ballot: b(1, 2), First: 1, Requests: longRequests(), Chosen: 1})
 	leader.lead(2, Proposal{Slot: 1, Ballot: b(0, 2), Request: longRequests()[0]})
 	for name, c := range map[string]struct {
@@ -51,11 +51,11 @@ func TestLargeResponsesAreRateLimited(t *testing.T) {
 
 // A promise that reports many small values is a large message, so its retransmissions are limited
 // too. Otherwise, they could saturate a 1 MB/s link and prevent any proposer from being elected.
-func TestRepeatedPromisesAreLimitedBySize(t *testing.T) {
+func TestLargerPromisesAreRetransmittedLessOften(t *testing.T) {
 	for noOps, want := range map[int]int{10: 6, 1000: 2, 2500: 1} {
 		l := boot(t, 1, 3)
 		l.receive(2, Accept{Ballot: b(1, 2), First: 1, Requests: make([]rsm.Request, noOps)})
-		l.clock += l.config.LeaderTimeoutMin // stop protecting the leader
+		l.clock += l.config.LeaderTimeoutMin // so that KeepLeader no longer rejects new ballots
 		for _, ballot := range []Ballot{b(2, 2), b(3, 2)} {
 			l.outbox = nil
 			for range 6 {
@@ -83,7 +83,7 @@ func TestSnapshotDoesNotRewriteLargeValues(t *testing.T) {
 
 // The queue of pending requests has capacity for hundreds of entries. Its backing array must not
 // keep large commands in memory after they have been proposed.
-func TestQueueReleasesLargeProposedRequests(t *testing.T) {
+func TestQueueDoesNotRetainLargeRequestsOnceProposed(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.lead(2)
 	l.server.waiting = append(make([]rsm.Request, 0, 16), longRequests()...)

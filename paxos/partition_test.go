@@ -62,8 +62,8 @@ func TestPartialConnectivity(t *testing.T) {
 		serves  bool   // whether requests complete during the partition
 		changes [2]int // minimum and maximum number of leader changes
 	}{
-		// Only the links to S1 work, including the link from the leader, S3. "plain" disables
-		// KeepLeader, pre-votes, CheckQuorum and backoff, and "both" is the default configuration.
+		// In "quorum loss", only the links to S1 work, and S3 is the leader. The "plain" cases disable
+		// KeepLeader, pre-votes, CheckQuorum and backoff, and the "both" cases use the defaults.
 		"quorum loss, plain":                      {5, 3, quorumLoss, plain, true, [2]int{1, 100}},
 		"quorum loss, KeepLeader only":            {5, 3, quorumLoss, keepOnly, false, [2]int{0, 0}},
 		"quorum loss, both":                       {5, 3, quorumLoss, both, true, [2]int{1, 1}},

@@ -62,9 +62,9 @@ func TestAcceptorRespondsToPreVote(t *testing.T) {
 	l.expect("2 Promise(3.4 chosen=0 accepted=[])")
 }
 
-// A server that is running its own pre-vote may send a Nack. That Nack stops a competing pre-vote
-// with a lower ballot, but not phase 1 or a leader, because a rejoining server may send it in
-// response to an old Prepare, before it has heard from the leader.
+// A server that is running its own pre-vote may send a Nack to a competitor with a lower ballot. That
+// Nack ends the competitor's pre-vote, but must not end phase 1 or depose a leader, because a
+// rejoining server may send it in response to an old Prepare, before it has heard from the leader.
 func TestPreVoteDoesNotDeposeLeader(t *testing.T) {
 	l := bootWithPreVote(t)
 	l.expire(LeaderTimer)
@@ -82,7 +82,7 @@ func TestPreVoteDoesNotDeposeLeader(t *testing.T) {
 }
 
 // If a pre-vote is denied because an election has already started, the server promises that
-// election's ballot, unless it is protecting a leader.
+// election's ballot, unless it has heard from a leader recently.
 func TestDeniedProposerJoinsCurrentElection(t *testing.T) {
 	for setBack, want := range map[time.Duration]Ballot{0: b(2, 2), time.Second: b(1, 3)} {
 		l := bootWithPreVote(t)
@@ -109,7 +109,7 @@ func TestRestartedLeaderDeniesPreVotesUntilTimeout(t *testing.T) {
 }
 
 // As in Raft, a leader that has stepped down must wait for its followers' timeouts, like any
-// other proposer. It is exempt only in step mode, which disables PromiseFirst.
+// other proposer. The exception is step-by-step traces, which disable PromiseFirst.
 func TestFormerLeaderIsNotExemptFromKeepLeader(t *testing.T) {
 	for name, test := range map[string]struct {
 		restart, stepMode bool

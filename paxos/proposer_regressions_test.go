@@ -9,8 +9,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// While a transfer target is preparing its ballot, it learns that it is the only remaining
-// member. Its own promise is now a quorum, and it must not wait for responses that will never
+// While the target of a leadership transfer is in phase 1, it learns that it is the only remaining
+// member. Its own promise is now a quorum, so it must not wait for responses that will never
 // arrive. Swarm testing found a run in which the Prepare was lost and the server stayed in
 // phase 1 forever.
 func TestProposerLeadsAfterBecomingOnlyMember(t *testing.T) {
@@ -30,9 +30,10 @@ func TestProposerLeadsAfterBecomingOnlyMember(t *testing.T) {
 	require.True(t, leads)
 }
 
-// A promise from an acceptor that is ahead counts only once the proposer has caught up. The
-// proposer may be the leader by then, but must still propose the values that the promise
-// reported. Swarm testing found a run in which a different value replaced an accepted one.
+// If an acceptor knows more chosen values than the proposer, its promise counts only once the
+// proposer has caught up. The proposer may be the leader by then, but must still propose the values
+// that the promise reported. Swarm testing found a run in which a different value replaced an
+// accepted one.
 func TestLeaderAdoptsValuesFromDeferredPromise(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.config.Window = 2
@@ -75,7 +76,7 @@ func TestStaleProposalDoesNotOverwriteChosenValue(t *testing.T) {
 // that no client was still waiting for.
 func TestStalledProposerRedirectsQueuedRequests(t *testing.T) {
 	l := boot(t, 1, 3)
-	l.receive(1001, request(7)) // there has never been a leader
+	l.receive(1001, request(7)) // no leader has been elected yet, so the request starts phase 1
 	l.expect("2 Prepare(1.1 from 1)", "3 Prepare(1.1 from 1)")
 	for range int(l.config.LeaderTimeoutMax / l.config.HeartbeatInterval) {
 		l.expire(HeartbeatTimer)

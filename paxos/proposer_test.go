@@ -106,7 +106,7 @@ func TestProposerIgnoresUnusablePromises(t *testing.T) {
 
 // If an acceptor knows of more chosen values than the proposer, its promise counts only once the
 // proposer has caught up.
-func TestPromiseCountsOnceCaughtUp(t *testing.T) {
+func TestPromiseIsDeferredUntilProposerCatchesUp(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.expire(LeaderTimer)
 	l.sent = nil
@@ -263,7 +263,7 @@ func TestHigherBallotPreemptsProposer(t *testing.T) {
 // leader that learns of this ballot prepares a higher one immediately, instead of waiting for
 // the removed server. Swarm testing found a run in which the only remaining member waited for
 // two seconds.
-func TestLeaderPreemptedByRemovedServerPreparesAgain(t *testing.T) {
+func TestLeaderRestartsPhase1IfPreemptedByRemovedServer(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.lead(2)
 	l.receive(3, Nack{Ballot: b(1, 1), Promised: b(2, 4)})

@@ -104,7 +104,7 @@ func TestReadLatencyAndSyncsByMode(t *testing.T) {
 // staleReads isolates a leader whose clock drifts at the given rate, and returns the number of
 // stale reads that it serves.
 func staleReads(t *testing.T, mode paxos.ReadMode, bound, rate float64) int {
-	const unjudged = -0.5 // with a slower clock, Invariants would report the lease before a read is stale
+	const unjudged = -0.5 // below this drift rate, Invariants would end the run before a stale read occurs
 	c := newClusterWith(constantDelay(), 3, func(s *paxos.Config) {
 		s.Reads, s.ClockDriftBound, s.LeaderTimeoutMax = mode, bound, s.LeaderTimeoutMin
 		s.CheckQuorum = false

@@ -141,9 +141,9 @@ func counterResult(value int64) []byte {
 }
 
 // Only periodic heartbeats query the acceptors about overdue slots. Reads can trigger thousands of
-// heartbeats, and if each reported every gap after a delay on a slow link, the responses would
-// keep the leader busy for seconds.
-func TestReadHeartbeatOmitsOverdueSlots(t *testing.T) {
+// heartbeats. If each of those heartbeats made an acceptor on a slow link report all its missing
+// slots, handling the reports would keep the leader busy for seconds.
+func TestHeartbeatForReadOmitsOverdueSlots(t *testing.T) {
 	l := readingLeader(t, ReadQuorum)
 	l.receive(99, request(7))
 	l.expire(FlushTimer)

@@ -71,9 +71,9 @@ func TestCorruptedAcceptorAbstainsUntilRepaired(t *testing.T) {
 	require.Len(t, l.sent, 1)
 }
 
-// The ceiling is an upper bound on the accepted slots, and is written before a value is
-// accepted. If a crash preserves the value but not the new ceiling, the server raises the
-// ceiling at startup.
+// An acceptor persists a ceiling, which is an upper bound on its accepted slots, before it accepts
+// a value. If a crash preserves the value but not the new ceiling, the server raises the ceiling
+// at startup.
 func TestCeilingCoversAcceptedSlots(t *testing.T) {
 	l := boot(t, 1, 3)
 	window := Slot(l.config.Window)
@@ -122,7 +122,7 @@ func TestLeaderFillsRequestedSlotsWithNoOps(t *testing.T) {
 }
 
 // The promise is stored in two copies, and either is enough to recover it. If both are corrupt, the
-// acceptor must never take part again.
+// server exits with an error, and must not rejoin the cluster.
 func TestPromiseIsStoredInTwoCopies(t *testing.T) {
 	copies := []string{"paxos-promise-1", "paxos-promise-2"}
 	for _, name := range copies {
@@ -173,13 +173,13 @@ func TestCorruptSnapshotIsRepaired(t *testing.T) {
 	require.Equal(t, counterAt(5+6+7+8), l.counter.Snapshot())
 }
 
-// If the snapshot file is missing or contains an older snapshot, the values in between are lost,
-// which the server detects from its log. Once repaired, the server can restart without taking a
-// new snapshot.
+// If the snapshot file is missing or outdated, the server detects from its log that it has lost the
+// values between the snapshot and the start of the log. Once repaired, the server can restart
+// without taking a new snapshot.
 func TestStaleOrMissingSnapshotIsRepaired(t *testing.T) {
 	for name, spoil := range map[string]func(l *fixture, stale []byte){
 		"outdated snapshot": func(l *fixture, stale []byte) { require.NoError(t, l.disk.Replace(snapshotName, stale)) },
-		"missing snapshot":  func(l *fixture, _ []byte) { _ = l.disk.Remove(snapshotName) }, // it may already be missing
+		"missing snapshot":  func(l *fixture, _ []byte) { _ = l.disk.Remove(snapshotName) }, // in the second iteration, the file may already be missing
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := boot(t, 1, 3)
@@ -346,7 +346,7 @@ func TestSnapshotReceiverStaysWithOneSender(t *testing.T) {
 // Corruption may erase an acceptor's knowledge of a whole configuration, including the values
 // that it accepted there. The leader of an older configuration must not be able to end the
 // repair, because that leader may not know about the newer configuration either.
-func TestRepairAcrossConfigurations(t *testing.T) {
+func TestLeaderOfOlderConfigurationCannotEndRepair(t *testing.T) {
 	for _, way := range []Reconfiguration{ByWindow, ByStop} {
 		config := DefaultConfig([]node.ID{1, 2, 3, 6, 7})
 		config.Window, config.LearningRounds, config.Reconfiguration = 8, 0, way

@@ -33,8 +33,8 @@ func TestGapReportsAreDelayedAndRateLimited(t *testing.T) {
 	l.expect("3 Missing(1.3 2)", "3 Missing(1.3 4)", "3 Accepted(1.3 7)")
 }
 
-// The report or the retransmission may be lost, so the acceptor repeats the report as soon as a
-// Raft follower would, without waiting for another reordering window.
+// A gap report or the retransmission may be lost, so the acceptor repeats the report until the gap
+// is filled. Like a Raft follower, it allows time for reordering only before the first report.
 func TestGapIsReportedUntilItIsFilled(t *testing.T) {
 	l := boot(t, 1, 3)
 	accept := func(slot Slot) {

@@ -27,7 +27,7 @@ func TestLargeCommandsTriggerSnapshot(t *testing.T) {
 
 // If a backlog that spans many snapshot intervals is chosen in one step, the server does not
 // rewrite the backlog for each interval.
-func TestBacklogTakesOneSnapshot(t *testing.T) {
+func TestBacklogIsNotRewrittenForEachSnapshotInterval(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.server.config.SnapshotSlots = 10
 	l.receive(2, Accept{b(1, 2), 1, slices.Repeat(requests(5), 205), 0, 0, 0})

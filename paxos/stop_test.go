@@ -24,7 +24,7 @@ func stopIn(slot Slot, b Ballot, servers ...node.ID) Proposal {
 
 // A stop command and a value in a later slot cannot both have been chosen, so the higher ballot
 // wins.
-func TestHigherBallotResolvesConflictWithStop(t *testing.T) {
+func TestHigherBallotWinsBetweenStopCommandAndLaterValue(t *testing.T) {
 	value := func(slot Slot, b Ballot) Proposal { return Proposal{slot, b, request(5)} }
 	for name, test := range map[string]struct {
 		reported []Proposal
@@ -47,7 +47,7 @@ func TestHigherBallotResolvesConflictWithStop(t *testing.T) {
 
 // After proposing a stop command, a leader proposes nothing until it is chosen, and then
 // continues with the new members.
-func TestLeaderWaitsUntilStopIsChosen(t *testing.T) {
+func TestLeaderWaitsUntilStopCommandIsChosen(t *testing.T) {
 	l := bootByStop(t, 1)
 	l.lead(2)
 	l.server.Receive(1001, request(5))
@@ -92,13 +92,13 @@ func TestRemovedServerRespondsToLaggingServers(t *testing.T) {
 	l.receive(3, Known{Chosen: 1})
 	l.expect("3 Known(chosen=2, answered)")
 	l.receive(3, Known{Chosen: 1, Answered: true})
-	l.expect() // responding to a response would let delayed duplicates multiply
+	l.expect() // replying to a reply would let delayed duplicates multiply
 }
 
 // If a stop command was chosen in another server's ballot, a leader may not know that its
-// configuration has ended, and proposes the command again. The acceptors accept nothing from
-// that configuration but still hear from the leader, so they notify it, and it abandons its
-// ballot.
+// configuration has ended, and proposes the command again. The acceptors reject all proposals from
+// the old configuration, and respond with their chosen index. The leader then catches up, learns of
+// the stop command, and abandons its ballot.
 func TestLeaderOfStoppedConfigurationStepsDown(t *testing.T) {
 	stop := stopIn(2, b(1, 2), 1, 2, 4)
 	for _, behind := range []bool{false, true} { // whether the leader is so far behind that it needs a snapshot
@@ -140,7 +140,7 @@ func TestLeaderOfStoppedConfigurationStepsDown(t *testing.T) {
 // When a configuration stops, an acceptor drops the values that it accepted in later slots, and
 // they do not reappear after a restart. It keeps values that it accepts in the new
 // configuration.
-func TestStopDiscardsLaterAcceptances(t *testing.T) {
+func TestStopCommandDiscardsLaterAcceptances(t *testing.T) {
 	l := bootByStop(t, 1)
 	l.receive(2, Accept{b(1, 2), 1, requests(5, 6, 7, 8), 0, 1, 0})
 	l.sent = nil
@@ -158,7 +158,7 @@ func TestStopDiscardsLaterAcceptances(t *testing.T) {
 
 // An acceptor also drops the values that follow a stop command if it learns of the stop from a
 // snapshot.
-func TestStopInSnapshotDiscardsLaterAcceptances(t *testing.T) {
+func TestStopCommandInSnapshotDiscardsLaterAcceptances(t *testing.T) {
 	ahead, l := bootByStop(t, 2), bootByStop(t, 1)
 	ahead.receive(3, CatchUp{1, append(requests(5), membershipRequest(9, []node.ID{1, 2, 4})), 2})
 	ahead.server.takeSnapshot()
@@ -204,7 +204,7 @@ func TestLeaderAdoptsValuesFromNextConfiguration(t *testing.T) {
 
 // If a snapshot is taken in the slot of a stop command, the log records that follow must not
 // attribute the dropped values to the new configuration.
-func TestSnapshotAtStopDoesNotRestoreDroppedValues(t *testing.T) {
+func TestSnapshotAtStopCommandDoesNotRestoreDroppedValues(t *testing.T) {
 	l := bootByStop(t, 1)
 	l.config.SnapshotSlots = 2
 	l.server.config = l.config

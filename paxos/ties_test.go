@@ -11,9 +11,10 @@ import (
 	"quorumlab/rsm"
 )
 
-// Competing proposers choose their ballots from the same election's range, even if they last saw
-// different ballots in the previous election. TieOrder determines which ballot is higher.
-func TestTieOrderRanksCompetingProposers(t *testing.T) {
+// Each election has its own range of ballots. Competing proposers choose from the same range, even if
+// they last saw different ballots in the previous election, and TieOrder determines whose ballot is
+// higher.
+func TestCompetingProposersAreRankedByTieOrder(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		order := rapid.Permutation([]node.ID{1, 2, 3, 4, 5}).Draw(r, "order")
 		anyServer := rapid.SampledFrom(order)

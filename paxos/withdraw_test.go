@@ -16,7 +16,8 @@ func bootPromisingLast(t *testing.T, servers int) *fixture {
 	return l
 }
 
-// After a restart, a proposer may reuse a ballot only if it has proposed nothing in that ballot.
+// Without PromiseFirst, a proposer may reuse a ballot after a restart, but only if it has not yet
+// promised that ballot itself, and so cannot have proposed anything in it.
 func TestUnpromisedBallotIsReused(t *testing.T) {
 	l := bootPromisingLast(t, 3)
 	l.expire(LeaderTimer)
@@ -35,8 +36,9 @@ func TestUnpromisedBallotIsReused(t *testing.T) {
 	l.expect("2 Prepare(2.1 from 1)", "3 Prepare(2.1 from 1)")
 }
 
-// A proposer promises its own ballot last, and until then accepts values like any other acceptor.
-func TestProposerPromisesLast(t *testing.T) {
+// Without PromiseFirst, a proposer does not promise its own ballot until that promise would complete
+// a quorum. Until then, it accepts values like any other acceptor.
+func TestProposerPromisesOwnBallotLast(t *testing.T) {
 	l := bootPromisingLast(t, 5)
 	l.receive(3, Heartbeat{Ballot: b(1, 3)})
 	l.expire(LeaderTimer)

@@ -42,7 +42,7 @@ func TestRequestsAreBatched(t *testing.T) {
 	require.Equal(t, 1, f.env.disk.Syncs())
 }
 
-// Sending entries to every follower replaces the next heartbeat.
+// If the leader sends entries to every follower, it restarts its heartbeat timer.
 func TestEntriesPostponeHeartbeat(t *testing.T) {
 	f := newLeader(t)
 	delete(f.env.timers, HeartbeatTimer)

@@ -157,7 +157,7 @@ func (c *cluster) requireEachAddedOnce(t *testing.T, seed uint64) {
 
 // With a stable leader, a constant one-way delay and an instantaneous disk, a request takes
 // exactly four message delays: to the leader, to the followers, and back along both hops.
-func TestRoundTripIsFourDelays(t *testing.T) {
+func TestRequestTakesFourMessageDelays(t *testing.T) {
 	const delay = 10 * time.Millisecond
 	for _, n := range []int{3, 5, 7} {
 		t.Run(fmt.Sprintf("n=%d", n), func(t *testing.T) {

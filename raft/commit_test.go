@@ -21,7 +21,7 @@ func TestCommitRequiresMajority(t *testing.T) { // §5.3
 }
 
 // The leader counts its own replica only once the entry is durable.
-func TestLeaderCountsItselfWhenDurable(t *testing.T) {
+func TestLeaderCountsOwnReplicaOnlyWhenDurable(t *testing.T) {
 	f := newLeader(t)
 	f.request(1, 1)
 	f.receive(2, AppendEntriesReply{Term: 1, Success: true, MatchIndex: 2})

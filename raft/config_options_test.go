@@ -27,7 +27,7 @@ func sentTo(f *fixture, id node.ID) (messages [][2]int) {
 	return messages
 }
 
-func TestSerialWriteSendsEntriesAfterSync(t *testing.T) {
+func TestWithoutParallelWriteEntriesWaitForSync(t *testing.T) {
 	f := leaderWith(t, func(c *Config) { c.ParallelWrite = false })
 	f.request(7, 1)
 	require.Empty(t, sentTo(f, 2), "an entry must not be sent before it is durable on the leader")
@@ -41,9 +41,9 @@ func TestSerialWriteSendsEntriesAfterSync(t *testing.T) {
 	require.Equal(t, [][2]int{{3, 1}}, sentTo(f, 2))
 }
 
-// Without ParallelWrite, a new leader still replicates its no-op, whether its sync or the
-// follower's reply comes first.
-func TestSerialWriteReplicatesNoOp(t *testing.T) {
+// Without ParallelWrite, a new leader replicates its no-op regardless of whether its own sync
+// completes before or after the follower's reply arrives.
+func TestWithoutParallelWriteNoOpIsReplicated(t *testing.T) {
 	for _, syncFirst := range []bool{true, false} {
 		config := paperConfig(3)
 		config.ParallelWrite = false
@@ -190,7 +190,7 @@ func TestWithoutNoOp(t *testing.T) {
 	require.Equal(t, Index(2), f.Server.CommitIndex(), "an entry from the current term must commit the earlier entry too")
 }
 
-func TestEqualTermsImpliesOtherOptions(t *testing.T) {
+func TestEqualTermsPresetEnablesOtherOptions(t *testing.T) {
 	require.Equal(t, Config{EqualTerms: true, SkipProbes: true, NoGroupCommit: true}, Config{EqualTerms: true}.translated())
 	require.False(t, Config{EqualTerms: true, Batching: true}.translated().NoGroupCommit)
 }

@@ -66,7 +66,7 @@ func TestFullReorderBufferReportsGap(t *testing.T) {
 	require.Equal(t, []AppendEntriesReply{{Term: 1, PrevLogIndex: maxEarly + 2, ConflictIndex: 2}}, f.replies())
 }
 
-func TestGapIsReportedPromptly(t *testing.T) {
+func TestGapIsReportedSoonerAfterRecentLoss(t *testing.T) {
 	f, messages := bufferingFollower(t)
 	f.Server.config.SkipProbes = true
 	for i := range messages {
@@ -99,8 +99,9 @@ func TestPersistentGapIsReportedAsLoss(t *testing.T) {
 	require.Equal(t, Index(4), f.LastIndex())
 }
 
-// A follower rejects an out-of-order message immediately, unless its only problem is a gap
-// after an entry from the current leader's term.
+// A follower buffers an out-of-order message only if it carries entries and the gap follows an
+// entry from the current leader's term. Otherwise, or if the follower is under repair or has lost
+// contact with the leader, it rejects the message immediately.
 func TestUnbufferableMessagesAreRejected(t *testing.T) {
 	tests := []struct {
 		name   string

@@ -83,7 +83,7 @@ func TestCandidateIgnoresInvalidVotes(t *testing.T) {
 	require.Equal(t, Candidate, f.Role())
 }
 
-func TestSingleServerLeadsOnceVoteIsDurable(t *testing.T) {
+func TestSingleServerBecomesLeaderOnceVoteIsDurable(t *testing.T) {
 	f := boot(t, 1, 1)
 	f.expire(ElectionTimer)
 	require.Equal(t, Candidate, f.Role())

@@ -10,7 +10,7 @@ import (
 	"quorumlab/sim"
 )
 
-// faults returns a random fault schedule that ends within ten seconds.
+// faults returns a random schedule of faults that all end within the first ten seconds.
 func faults(seed uint64) sim.Schedule {
 	random := rand.New(rand.NewPCG(seed, 0))
 	targets := []sim.Target{sim.AnyOne, sim.Leader, sim.Minority, sim.LeaderMinority, sim.Followers, sim.All}

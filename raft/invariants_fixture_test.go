@@ -30,7 +30,7 @@ func newManualCluster(t *testing.T) *manualCluster {
 // reboot replaces a server with a new instance that has an empty state.
 func (s *manualCluster) reboot(id node.ID) *Server {
 	config := DefaultConfig(servers(3))
-	config.CheckQuorum, config.PreVote = false, false // no time passes here, so no server would grant a vote
+	config.CheckQuorum, config.PreVote = false, false // the clock never advances, so no server would grant a vote if these were enabled
 	s.servers[id] = New(newFakeEnv(id), config, &recorder{})
 	s.servers[id].Start()
 	return s.servers[id]
@@ -95,7 +95,7 @@ func (s *manualCluster) commit(id node.ID, index Index) {
 	require.NoError(s.t, s.check(id))
 }
 
-// lease gives the leader, server 1, a lease that it believes to last for one second.
+// lease makes the leader, server 1, act as if it held a read lease for one second.
 func (s *manualCluster) lease() {
 	s.t.Helper()
 	r := s.servers[1]

@@ -12,9 +12,10 @@ import (
 	"quorumlab/rsm"
 )
 
-// If an entry is committed while a server is down, a stale leader may still overwrite that
-// server's copy. This is a violation only if the server has reached the term of the commit.
-func TestStaleLeaderMayOverwriteEntryCommittedLater(t *testing.T) {
+// If an entry is committed while a server is down, a stale leader may later overwrite that
+// server's copy. The overwrite violates the invariants only if the server has already reached the
+// term in which the entry was committed.
+func TestStaleLeaderMayOverwriteEntryOnlyInOlderTerm(t *testing.T) {
 	for _, term := range []Term{2, 3} { // the term of the server that was down
 		s := newManualCluster(t)
 		s.set(2, Leader, 2, 1, 2)
@@ -443,7 +444,7 @@ func TestInvariantsReportViolatedProperty(t *testing.T) {
 			return 3
 		}},
 		{"an election starts while all other servers hear from the leader", preVotes, func(s *manualCluster) node.ID {
-			s.loseLeaderContact(2) // before the pre-vote is requested
+			s.loseLeaderContact(2) // server 2 would grant a pre-vote now, but none has been requested yet
 			s.preVote(3)
 			require.NoError(s.t, s.check(1))
 			s.servers[2].heardAt = s.servers[2].env.Now()

@@ -37,8 +37,8 @@ func TestMessagesWaitUntilStateIsDurable(t *testing.T) {
 	}
 }
 
-// Writes that are issued while a sync is in flight share the next sync, which releases all of
-// their replies.
+// Writes that are issued while a sync is in flight share the next sync. When that sync completes,
+// the server sends the replies for all of those writes.
 func TestSyncsAreGrouped(t *testing.T) {
 	f := bootWith(t, 2, 3, 1)
 	for i := range 3 {

@@ -31,7 +31,7 @@ var (
 // partitionEffect describes how a cluster behaved during a partition.
 type partitionEffect struct {
 	committed int // requests completed in the second half of the partition
-	elections int // number of new leaders during the partition, minus one
+	elections int // number of leaders elected during the partition, minus one; -1 if the leader never changed
 	terms     raft.Term
 	down      float64 // longest response gap, in election timeouts
 }

@@ -127,7 +127,7 @@ func TestCheckQuorum(t *testing.T) {
 			f.receive(voter, RequestVoteReply{Term: 1, Granted: true})
 		}
 		require.Equal(t, Leader, f.Role())
-		f.expire(QuorumTimer) // the first check passes because of the election itself
+		f.expire(QuorumTimer) // the first quorum check passes, because the votes count as contact
 		return f
 	}
 	f := leader()
@@ -189,8 +189,9 @@ func TestCandidateTimeouts(t *testing.T) {
 	}
 }
 
-// Voters back off in step with candidates until they hear from a leader, so that a server that
-// can win never waits longer than the servers that cannot.
+// A voter increases its election timeout with each new election, as the candidates do, until it
+// hears from a leader. All servers therefore have similar timeouts, and a server that can win
+// never waits longer than the servers that cannot.
 func TestVotersBackOff(t *testing.T) {
 	config := paperConfig(3)
 	config.CandidateBackoff = true

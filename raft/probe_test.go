@@ -83,7 +83,8 @@ func TestBacklogIsResentOncePerRoundTrip(t *testing.T) {
 	})
 }
 
-// A busy leader's heartbeat timer never fires, so the repair must not depend on heartbeats.
+// A busy leader's heartbeat timer never fires, so the leader must be able to restore a wiped
+// follower's log without sending heartbeats.
 func TestBusyLeaderRepairsWipedFollower(t *testing.T) {
 	forReadModesAndBuffers(t, func(t *testing.T, leader, follower *fixture) {
 		leader.request(1, 1)
@@ -187,7 +188,8 @@ func (r *readModel) step(random *rand.Rand) {
 	}
 }
 
-// rejectRecentMessage chooses the message at random, so replies are lost, reordered and duplicated.
+// rejectRecentMessage delivers a rejection of one of the last ten messages. The message is chosen
+// at random, which simulates lost, reordered and duplicated replies.
 func (r *readModel) rejectRecentMessage(random *rand.Rand) {
 	recent := r.sent[max(0, len(r.sent)-10):]
 	m := recent[random.IntN(len(recent))]

@@ -43,7 +43,7 @@ func TestFollowerCatchesUpAfterDataLoss(t *testing.T) {
 					set.change(&settings)
 					c := newClusterOf(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Uniform(time.Millisecond, 3*time.Millisecond)}}, 5, settings, 2, 1000)
 					require.NoError(t, c.world.Run(time.Second))
-					c.world.Watch(nil) // the invariants would report the lost vote
+					c.world.Watch(nil) // disable the invariants, which would report that the follower forgot its vote
 					leader := c.world.Leader()
 					follower := c.servers[int(leader)%5]
 					c.world.Inject(faults(sim.Machine(follower)))

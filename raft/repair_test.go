@@ -57,7 +57,7 @@ func TestCorruptedServerWithoutPeersExits(t *testing.T) {
 
 // After corruption, a server keeps the intact prefix of its log, and records which entries it
 // may have lost.
-func TestCorruptedServerRecordsPossibleLoss(t *testing.T) {
+func TestCorruptedServerRemembersPossiblyLostEntries(t *testing.T) {
 	for entry := Index(1); entry <= 3; entry++ {
 		f := corruptedFollower(t, entry)
 		require.NoError(t, f.env.exit)
@@ -131,7 +131,7 @@ func (f *fixture) boundNonce() uint64 {
 // A corrupt disk may not show where the log ended (here, the fourth entry is unreadable too), so
 // the server needs the leader's last index. It must ignore responses to requests from before the
 // restart, because it may have stored more entries after they were sent.
-func TestRepairRequiresLeadersLastIndex(t *testing.T) {
+func TestRepairRequiresLastIndexFromLeader(t *testing.T) {
 	for _, test := range []struct {
 		name     string
 		answers  func(question uint64) []Bound
@@ -162,8 +162,9 @@ func TestRepairRequiresLeadersLastIndex(t *testing.T) {
 	}
 }
 
-// If all the missing entries arrive before the leader's Bound, the Bound itself ends the repair.
-func TestLateBoundEndsRepair(t *testing.T) {
+// If all the missing entries arrive before the Bound message that carries the leader's last index,
+// the repair ends as soon as that message arrives.
+func TestRepairEndsWhenBoundArrivesAfterEntries(t *testing.T) {
 	f := corruptedFollower(t, 2, 4)
 	f.ask(1, AppendEntries{Term: 3, PrevLogIndex: 1, PrevLogTerm: 1, Entries: testEntries(2, 1, 2, 3), LeaderCommit: 4})
 	require.True(t, f.Repairing())
@@ -204,8 +205,8 @@ func TestLeaderRespondsToBoundRequest(t *testing.T) {
 	require.Empty(t, f.take(), "a follower must ignore the request")
 }
 
-// An entry from a later term ends the repair, because the leader of that term was elected
-// without this server's vote, and its log therefore contains all committed entries.
+// The repair ends when the server receives an entry from a later term. The leader of that term was
+// elected without this server's vote, so the leader's log contains all committed entries.
 func TestEntryFromLaterTermEndsRepair(t *testing.T) {
 	f := corruptedFollower(t, 3)
 	f.ask(1, AppendEntries{Term: 4, PrevLogIndex: 2, PrevLogTerm: 1})
@@ -242,7 +243,7 @@ func TestRepairCompletesOnlyWhenDurable(t *testing.T) {
 
 // The leader lowers matchIndex if a follower reports that it has lost entries, but not for an
 // ordinary rejection of entries that the follower has acknowledged.
-func TestLeaderResendsEntriesReportedLost(t *testing.T) {
+func TestLeaderResendsEntriesThatFollowerHasLost(t *testing.T) {
 	f := newLeader(t)
 	for i := range 3 {
 		f.request(1, uint64(i+1))

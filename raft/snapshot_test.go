@@ -240,8 +240,8 @@ func TestSnapshotKeepsSessions(t *testing.T) {
 	require.NotContains(t, f.machine.commands, "again")
 }
 
-// If a crash loses the compaction record that follows a snapshot, the entries in the snapshot are
-// treated as durable after the first sync following the restart.
+// A crash may preserve a snapshot but lose the compaction record that follows it. After the restart,
+// the entries that the snapshot covers count as durable only once the first sync has completed.
 func TestSnapshotAheadOfLogIsDurableAfterSync(t *testing.T) {
 	f := bootConfig(t, 2, snapshotting(3, 0))
 	f.ask(1, AppendEntries{Term: 1, Entries: testEntries(1, 1, 1)})
@@ -259,7 +259,7 @@ func TestSnapshotAheadOfLogIsDurableAfterSync(t *testing.T) {
 
 // A server crashes after saving the leader's snapshot, but before replacing its own longer log. The
 // conflicting entries that it discards at startup must not be treated as durable.
-func TestDroppedLogIsNotDurable(t *testing.T) {
+func TestDiscardedEntriesAreNotCountedAsDurable(t *testing.T) {
 	f := bootConfigWith(t, 2, paperConfig(3), 2, 2, 2, 2, 2, 2, 2)
 	f.journal.saveSnapshot(snapshotLeader(t, 0, 4).snapshot.encoded)
 	f.journal.flush()

@@ -43,7 +43,7 @@ func (a *administrator) Timeout(node.Timer) {
 	a.env.SetTimer(0, time.Duration(random.Int64N(int64(600*time.Millisecond))))
 }
 
-// toAll sends a message to all servers, of which only the leader acts on it.
+// toAll sends a message to all servers. Only the leader acts on it.
 func (a *administrator) toAll(m node.Message) {
 	for _, id := range a.servers {
 		a.env.Send(id, m)
@@ -111,7 +111,7 @@ func sweepConfig(seed uint64, members []node.ID) raft.Config {
 	config.Reads = raft.ReadMode(random.IntN(3))
 	config.EagerCommit = random.IntN(2) == 0
 	config.Batching = random.IntN(3) > 0
-	config.Pipelining = random.IntN(3) > 0 || !config.Batching // at least one is needed for throughput; see below
+	config.Pipelining = random.IntN(3) > 0 || !config.Batching // without pipelining or batching, the cluster cannot keep up with the clients
 	config.ParallelWrite = random.IntN(3) > 0
 	config.FastBackup = random.IntN(3) > 0
 	config.LearningRounds = random.IntN(3)

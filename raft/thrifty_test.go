@@ -10,8 +10,9 @@ import (
 	"quorumlab/rsm"
 )
 
-// thriftyLeader returns a leader that sends entries immediately to only a majority. Server 2 helped
-// to commit entry 2, which makes server 3 the spare follower. Both followers have all entries.
+// thriftyLeader returns a leader that sends new entries immediately to just enough followers for a
+// majority, and delays them for the remaining, "spare" follower. Server 3 is the spare follower,
+// because server 2 acknowledged entry 2 first. Both followers have all entries.
 func thriftyLeader(t *testing.T) *fixture {
 	f := leaderWith(t, func(c *Config) { c.ThriftyDelay = time.Millisecond })
 	require.Equal(t, map[node.ID]int{2: 1, 3: 1}, f.propose())
@@ -110,7 +111,7 @@ func TestSpareFollowerCompensatesForSlowLeaderDisk(t *testing.T) {
 	require.Equal(t, map[node.ID]int{2: 1, 3: 1}, f.propose(), "the next entry must go to both followers without delay")
 }
 
-func TestThriftyTimerAcrossTermChange(t *testing.T) {
+func TestThriftyTimerSendsEntriesOnlyWhileLeader(t *testing.T) {
 	f := thriftyLeader(t)
 	f.propose()
 	f.receive(2, AppendEntriesReply{Term: f.currentTerm + 1})
@@ -141,8 +142,8 @@ func TestSpareFollowerReceivesEntriesBeforeCompaction(t *testing.T) {
 	require.Zero(t, f.peer(3).sending.index, "the spare follower must not need a snapshot")
 }
 
-// A transfer releases delayed entries immediately, because the leader accepts no requests during
-// the transfer and abandons it after an election timeout.
+// A leadership transfer makes the leader send delayed entries immediately, because the leader
+// accepts no requests during the transfer and abandons the transfer after an election timeout.
 func TestTransferDoesNotWaitForThriftyTimer(t *testing.T) {
 	f := thriftyLeader(t)
 	f.propose()

@@ -66,7 +66,8 @@ func TestRetriedTransferKeepsDeadline(t *testing.T) {
 	}
 }
 
-// The leader reports success to the administrator only if the target caused it to step down.
+// The leader reports a successful transfer to the administrator only if it steps down because of a
+// message from the transfer target.
 func TestTransferOutcomeIsReported(t *testing.T) {
 	for name, test := range map[string]struct {
 		from   node.ID

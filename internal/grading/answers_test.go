@@ -35,9 +35,8 @@ var graders = []struct {
 	{"raft", raftgrader.Exercise, raft.New, raftMistakes, raftVariants},
 }
 
-// TestSolutions checks that the reference solutions take no forbidden step, and that a
-// server that does nothing earns no points.
-func TestSolutions(t *testing.T) {
+// The reference solutions take no forbidden step, and a server that does nothing earns no points.
+func TestReferenceSolutionsPassAndIdleServerFails(t *testing.T) {
 	grading.NotNow(t)
 	for _, g := range graders {
 		t.Run(g.name, func(t *testing.T) {
@@ -54,8 +53,8 @@ func TestSolutions(t *testing.T) {
 	}
 }
 
-// Running a seed twice would slow down grading. No server restarts in this stage, so the number of times
-// that server 1 starts is the number of runs.
+// Running a seed twice would slow down grading. Servers never restart in this stage, so the test counts
+// runs by counting how often server 1 starts.
 func TestGraderRunsEachSeedOnce(t *testing.T) {
 	grading.NotNow(t)
 	boots := 0

@@ -49,7 +49,8 @@ var (
 	partialRecovery = []string{"cuts its promise short", "recovers only one window"}
 )
 
-// TestAllMutantsWithLimits checks that a limit neither costs points nor hides a mistake.
+// TestAllMutantsWithLimits checks that a solution loses no points for limiting its batches or window,
+// and that the grader still detects mistakes in such a solution.
 func TestAllMutantsWithLimits(t *testing.T) {
 	grading.NotNow(t)
 	if !*complete {

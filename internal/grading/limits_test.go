@@ -16,7 +16,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 )
 
-func TestGoexitFailsOnlyItsPart(t *testing.T) {
+func TestGoexitFailsOnlyCurrentExercisePart(t *testing.T) {
 	r := grading.Grade([]grading.Part{{Name: "exits", Points: 1, Try: func() error { runtime.Goexit(); return nil }}, {Name: "next", Points: 1, Try: func() error { return nil }}})
 	assert.Contains(t, r[0].Wrong, "ended its goroutine")
 	assert.Empty(t, r[1].Wrong)

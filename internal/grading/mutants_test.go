@@ -27,8 +27,8 @@ var complete = flag.Bool("complete", false, "grade all mutants, and the correct 
 type subject struct {
 	name      string
 	functions []string // the functions to mutate; if empty, all methods
-	// firstLoss is the body of a function in the exercise's tests. Given a percentage of the runs, it
-	// describes the first lost point, or returns an empty string.
+	// firstLoss is the body of a function in the exercise's tests. The function performs a given percentage
+	// of the runs, and describes the first failure that costs points, or returns an empty string.
 	firstLoss string
 }
 
@@ -223,8 +223,8 @@ func writeOverlay(t *testing.T, files map[string]string) string {
 	return overlay
 }
 
-// grade describes the first point that a mutant loses, or returns an empty string. If name is empty, it
-// grades the unmodified solution.
+// grade describes the first failure that costs a mutant points, or returns an empty string. If name is
+// empty, it grades the unmodified solution.
 func (p *mutants) grade(t *testing.T, name string, percent int) string {
 	require.True(t, name == "" || slices.Contains(p.names, name), "there is no mutant %q", name)
 	fmt.Fprintln(p.input, slices.Index(p.names, name)+1, percent)

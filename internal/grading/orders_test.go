@@ -31,7 +31,7 @@ type (
 	consumer func(shop.Queue, shop.Bank)
 )
 
-// noSource represents a solution without package-level variables.
+// noSource is an empty source tree, so the grader finds no package-level variables in it.
 var noSource fstest.MapFS
 
 // correctOrders lists correct solutions to the orders exercise, written in different styles.
@@ -160,7 +160,7 @@ func TestOrdersCorrectSolutionsPass(t *testing.T) {
 	}
 }
 
-func TestOrdersSkeletonEarnsNothing(t *testing.T) {
+func TestOrdersSkeletonEarnsNoPoints(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlySlow(t)
 	t.Chdir(t.TempDir())
@@ -171,7 +171,7 @@ func TestOrdersSkeletonEarnsNothing(t *testing.T) {
 	assert.Contains(t, report[0].Wrong, "every time C1 starts, it returns from its main function")
 }
 
-func TestOrdersWithPackageLevelVariables(t *testing.T) {
+func TestOrdersGraderRejectsMutablePackageLevelVariables(t *testing.T) {
 	grading.NotNow(t)
 	for declarations, refused := range map[string]bool{
 		`var keys = map[int]string{}; func f() { keys[1] = "" }`:             true,
@@ -211,8 +211,8 @@ func TestOrdersWithPackageLevelVariables(t *testing.T) {
 	}
 }
 
-// TestOrdersEarnHalfPoints grades a producer that gives up after three attempts.
-func TestOrdersEarnHalfPoints(t *testing.T) {
+// A producer that gives up after three attempts earns only partial credit.
+func TestOrdersGraderAwardsPartialCredit(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlySlow(t)
 	t.Chdir(t.TempDir())

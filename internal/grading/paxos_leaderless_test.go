@@ -153,7 +153,7 @@ func (s *leaderless) learn(p paper.Proposal) {
 	}
 }
 
-// The first two stages accept multiple styles of solution without a leader.
+// Solutions without a leader, written in different styles, pass the first two stages.
 func TestLeaderlessPaxosPassesEarlyStages(t *testing.T) {
 	testflags.OnlySlow(t)
 	quirks := map[quirk][]string{0: {"one-value", "log"}, learnsOnlyTheValue: {"log"}, promisesPerInstance: {"log"}}
@@ -170,8 +170,8 @@ func TestLeaderlessPaxosPassesEarlyStages(t *testing.T) {
 }
 
 // If an operation receives no response, the report names it and lists the events after its invocation.
-func TestReportNamesOperationWithoutResponse(t *testing.T) {
-	testflags.OnlySlow(t) // shrinks the run
+func TestReportIdentifiesOperationThatGotNoResponse(t *testing.T) {
+	testflags.OnlySlow(t) // shrinking the failing run is slow
 	t.Chdir(t.TempDir())
 	err := paxosgrader.Exercise.Parts(dropsCommands.server)[1].Try()
 	require.ErrorContains(t, err, "Liveness: an operation")
@@ -194,7 +194,7 @@ func TestLeaderlessPaxosMistakes(t *testing.T) {
 
 // A solution without a leader must also pass the steered runs, in which the grader controls message
 // delivery. These include the runs that measure a solution's limits, and the runs with long backlogs.
-func TestLeaderlessInSteeredRuns(t *testing.T) {
+func TestLeaderlessPaxosPassesGraderControlledRuns(t *testing.T) {
 	testflags.OnlySlow(t)
 	x := *paxosgrader.Exercise
 	x.Stages = x.Stages[:2]

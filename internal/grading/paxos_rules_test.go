@@ -12,8 +12,8 @@ import (
 	"quorumlab/rsm"
 )
 
-// PromisedBallot includes the accepted ballot, because this acceptor never replaces a proposal with
-// a lower one.
+// PromisedBallot returns the higher of the promised and accepted ballots, because this acceptor never
+// replaces an accepted proposal with one from a lower ballot.
 func (s *quietPaxos) PromisedBallot(instance uint64) uint64 {
 	if instance <= s.Log[0].Instance || instance > s.Last() {
 		return s.Promised

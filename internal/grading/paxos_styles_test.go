@@ -375,7 +375,7 @@ func (s *quietPaxos) Receive(from node.ID, m node.Message) {
 			s.Env.Send(from, lacking)
 		}
 	case paper.Chosen:
-		if !leads && m.Instance == s.Applied+1 { // a leader's heartbeat must cover only its own proposals
+		if !leads && m.Instance == s.Applied+1 { // a leader ignores Chosen, because followers infer from its heartbeats that its own proposals were chosen
 			s.learn(m.Proposal)
 		}
 	case paper.Snapshot:

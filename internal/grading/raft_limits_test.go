@@ -31,7 +31,8 @@ func (e batchingEnv) Send(to node.ID, m node.Message) {
 	e.Env.Send(to, m)
 }
 
-// Sending forwards package disk's notification to the grader's step checker.
+// Sending is called by package disk for each outgoing message, and forwards the call to the grader's
+// step checker.
 func (e batchingEnv) Sending(to node.ID, m node.Message) {
 	if watcher, ok := e.Env.(interface{ Sending(node.ID, node.Message) }); ok {
 		watcher.Sending(to, m)
@@ -58,8 +59,9 @@ func (s overcommitting) Receive(from node.ID, m node.Message) {
 	s.Server.Receive(from, m)
 }
 
-// The grader detects a mistake that appears only beyond a batch limit, and keeps the long run's report short.
-func TestMistakeBeyondBatchLimit(t *testing.T) {
+// The grader detects a mistake that appears only when a follower is more than one batch behind. The
+// failing run is long, but its report must stay short.
+func TestGraderDetectsMistakeBeyondBatchLimit(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
 	t.Chdir(t.TempDir())
@@ -102,7 +104,7 @@ func (s truncating) Receive(from node.ID, m node.Message) {
 	}
 }
 
-func TestReportNamesIncorrectTruncation(t *testing.T) {
+func TestGraderDetectsIncorrectLogTruncation(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
 	for toCommitIndex, want := range map[bool]string{true: "Only Conflicts Remove Entries", false: ""} {

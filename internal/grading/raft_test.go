@@ -65,7 +65,7 @@ func (s acceptsStaleReplies) Receive(from node.ID, m node.Message) {
 
 // The stale-reply mistake appears only when the grader controls message delivery. The HTML page must mark
 // the incorrect step.
-func TestSteeredRunPageMarksIncorrectStep(t *testing.T) {
+func TestCounterexamplePageHighlightsIncorrectStep(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
 	t.Chdir(t.TempDir())
@@ -85,7 +85,7 @@ func TestSteeredRunPageMarksIncorrectStep(t *testing.T) {
 }
 
 // The report names the student's line, even though the panic occurs inside package rsm.
-func TestPanicReportNamesLineInSolution(t *testing.T) {
+func TestPanicReportIdentifiesLineInSolution(t *testing.T) {
 	testflags.OnlySlow(t)
 	grading.NotNow(t)
 	t.Chdir(t.TempDir())

@@ -282,7 +282,7 @@ func (s *tickingRaft) commit(index uint64) {
 	}
 	if s.SnapshotEvery > 0 && s.LastApplied >= s.Log[0].Index+s.SnapshotEvery {
 		s.Snapshot = s.Machine.Snapshot()
-		s.Log = slices.Clone(s.Log[s.LastApplied-s.Log[0].Index:]) // the next entry persists the compacted log
+		s.Log = slices.Clone(s.Log[s.LastApplied-s.Log[0].Index:]) // the compacted log is persisted together with the next entry
 	}
 }
 

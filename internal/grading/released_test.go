@@ -30,7 +30,7 @@ func TestReleased(t *testing.T) {
 `
 
 // The solution in testdata fills in the skeleton of release 0.11, whose helper methods were named
-// say, promise, writeDown and recall. The grader must depend on none of the skeleton's names but New.
+// say, promise, writeDown and recall. New is the only skeleton name that the grader may depend on.
 func TestReleasedAcceptorKeepsItsGrade(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlySlow(t)

@@ -49,7 +49,7 @@ func main() {
 `
 
 // Each mistake loses points, and the report identifies the incorrect step rather than a later symptom.
-func TestStaleStateReportNamesIncorrectStep(t *testing.T) {
+func TestReportIdentifiesStepThatUsedStaleState(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlySlow(t)
 	files := make(map[string]string)

@@ -2,7 +2,7 @@ package grading_test
 
 // firstWrongSteps maps each mistake to the rule that the grader must report for its first incorrect step.
 var firstWrongSteps = map[string]string{
-	"raft: has the lease of lesson 8": "A Higher Term Wins", // correct, but deviates from Figure 2
+	"raft: has the lease of lesson 8": "A Higher Term Wins", // this solution is correct, but is reported because it deviates from Figure 2
 
 	"paxos: ignores what was accepted":                   "What a Proposer May Propose",
 	"paxos: takes the value of any promise":              "What a Proposer May Propose",

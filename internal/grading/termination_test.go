@@ -42,7 +42,8 @@ func giveUp() { switch os.Getenv("ENDING") {
 	firstEndingLine = 5
 )
 
-// If a solution terminates the process, the report names the line, and the other parts keep their points.
+// If a solution terminates the process, the report identifies the responsible line, and the other parts
+// of the exercise keep their points.
 func TestSolutionThatTerminatesProcess(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlyExhaustive(t) // links many programs

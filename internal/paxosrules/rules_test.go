@@ -168,9 +168,9 @@ func TestViolations(t *testing.T) {
 	}
 }
 
-// TestViolationsWithoutPromises enables only the rules that the grader checks, which do not use
-// messages.
-func TestViolationsWithoutPromises(t *testing.T) {
+// The grader enables only the rules that depend on server state alone. Those rules must detect
+// violations without observing any Promise messages.
+func TestViolationsAreDetectedWithoutPromiseMessages(t *testing.T) {
 	const rules = paxosrules.ChosenStays | paxosrules.SingleValue
 	for steps, fact := range map[string]string{
 		"S1 leader 1: 1a; S2 follower 1: 1a; S3 leader 2: 2b":    "S3 proposes b in slot 1 with ballot 2, although S1 and S2 chose a with ballot 1",
@@ -183,7 +183,7 @@ func TestViolationsWithoutPromises(t *testing.T) {
 	}
 }
 
-func TestAppliedValuesNeverChange(t *testing.T) {
+func TestCheckAllDetectsChangedAppliedValue(t *testing.T) {
 	c := newCluster(3, paxosrules.All)
 	require.Empty(t, play(t, c, applied+"S1 leader 1: 1b*"))
 	violations := c.checker.CheckAll()

@@ -25,8 +25,8 @@ func TestDefaultPassesStyles(t *testing.T) {
 	}
 }
 
-// TestVariantsApply fails if the textbook Paxos no longer contains a line that a variant replaces.
-func TestVariantsApply(t *testing.T) {
+// This test fails if the textbook Paxos no longer contains a line that a variant replaces.
+func TestVariantEditsMatchTextbookPaxos(t *testing.T) {
 	for _, v := range slices.Concat(mistakes, styles) {
 		textbook.Paxos.Apply(t, v)
 	}

@@ -24,7 +24,8 @@ const (
 	learnAccepted      = " {\ns.receiveChosen(Chosen{Proposals: []Proposal{s.at(s.applied + 1).accepted}})\n}\n" + askCatchUp
 )
 
-// mistakes were written by a model. Each can harm a client or violates a rule of the paper.
+// mistakes lists bugs that a language model wrote. Each bug can affect a client or violates a rule
+// of the paper.
 var mistakes = []textbook.Variant{
 	variant("doesn't raise its promise when it accepts", raisePromise, ""),
 	variant("counts acceptances of an earlier ballot", checkAccepted, "s.role != node.LeaderRole"),

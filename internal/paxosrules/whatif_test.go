@@ -12,7 +12,7 @@ import (
 )
 
 var questions = []textbook.Question{
-	// A server can never choose a higher ballot than a server with a higher ID.
+	// With this encoding, a server can never exceed the ballot of a server with a higher ID.
 	{Variant: variant("the server ID is in the high-order digits",
 		"round*ballotsPerRound + uint64(id)", "uint64(id)*1e6 + round", "uint64(b) / ballotsPerRound", "uint64(b) % 1e6"), Loses: "liveness"},
 	// This is the rule exactly as §2.2 of Paxos Made Simple states it.
@@ -39,7 +39,7 @@ func TestWhatIf(t *testing.T) {
 	textbook.Paxos.Ask(t, questions)
 }
 
-func TestQuestionsApply(t *testing.T) {
+func TestWhatIfEditsMatchTextbookPaxos(t *testing.T) {
 	for _, q := range questions {
 		textbook.Paxos.Apply(t, q.Variant)
 	}

@@ -14,8 +14,8 @@ const (
 	confirm      = "s.Send(from, AppendEntriesReply{Term: s.term, Success: true, Index: match})"
 )
 
-// hardMistakes are the mistakes for which the default test's rules or swarm were extended.
-// They are therefore excluded from its detection rate.
+// hardMistakes lists the mistakes that the default test found only after its rules or swarm were
+// extended for that purpose. They are therefore excluded from its detection rate.
 var hardMistakes = []mistake{
 	{"counts a reply of an earlier term", "", []string{
 		"s.role != node.LeaderRole || m.Term != s.term", "s.role != node.LeaderRole",
@@ -27,8 +27,8 @@ var hardMistakes = []mistake{
 	}},
 }
 
-// mistakes were written by a model before any of them was run. Each can harm a client or
-// violates Figure 2.
+// mistakes lists bugs that a language model wrote before any of them was tested. Each bug can
+// affect a client or violates Figure 2.
 var mistakes = []mistake{
 	{"counts a repeated vote twice", "ktoso/akka-raft#45", []string{"s.votes[from] = true", "s.votes[node.ID(100+len(s.votes))] = true"}},
 	{"counts votes of an earlier term", "ktoso/akka-raft#46", []string{" && m.Term == s.term && m.Granted", " && m.Granted"}},

@@ -176,7 +176,7 @@ func TestCheckAllRereadsEveryEntry(t *testing.T) {
 	assert.Equal(t, raftrules.CommittedNeverChange, found[1].Rule)
 }
 
-func TestViolationReportsWhetherCommandsMatch(t *testing.T) {
+func TestViolationIndicatesWhetherCommandsMatch(t *testing.T) {
 	for entry, same := range map[string]bool{"2a": true, "2b": false} {
 		c := newCluster(3)
 		for _, step := range []string{"S1 leader 1: 1a", "S2 follower 1: 1a", "S1 leader 1: 1a*"} {

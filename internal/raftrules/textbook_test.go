@@ -29,8 +29,8 @@ func TestDefaultFindsMistakes(t *testing.T) {
 	assert.LessOrEqual(t, 20*len(missed), len(mistakes), "the default test must find 95 %")
 }
 
-// TestMistakesApply fails if the textbook Raft no longer contains a line that a mistake replaces.
-func TestMistakesApply(t *testing.T) {
+// This test fails if the textbook Raft no longer contains a line that a mistake replaces.
+func TestMistakeEditsMatchTextbookRaft(t *testing.T) {
 	for _, v := range variants(slices.Concat(hardMistakes, mistakes)) {
 		textbook.Raft.Apply(t, v)
 	}

@@ -30,7 +30,8 @@ var questions = []textbook.Question{
 	{Variant: change("forgets its vote", "s.votedFor = d.ID()", "d.ID()"), Loses: "safety"},
 	{Variant: change("heartbeats skip the log check", "if m.PrevIndex >= s.base &&", "if len(m.Entries) > 0 && m.PrevIndex >= s.base &&"), Loses: "safety", Check: reportsClientVisibleFailure},
 	{Variant: change("Figure 8", " && s.entry(n).Term == s.term", ""), Loses: "safety", Check: hasFewTerms},
-	// The stuck follower affects liveness only when the cluster needs it for a quorum.
+	// A follower that ignores the snapshot gets stuck, which violates liveness only when the
+	// cluster needs that follower for a quorum.
 	{Variant: change("ignores an old snapshot", "m InstallSnapshot) {\n", "m InstallSnapshot) {\nif m.LastIndex <= s.applied {\nreturn\n}\n"), Loses: "liveness"},
 	{Variant: change("a leader does not save its entries", "s.saveFrom(s.last())", ""), Loses: "safety", Check: func(t *testing.T, report string) {
 		reportsClientVisibleFailure(t, report)
@@ -61,7 +62,7 @@ func TestWhatIf(t *testing.T) {
 	textbook.Raft.Ask(t, questions)
 }
 
-func TestQuestionsApply(t *testing.T) {
+func TestWhatIfEditsMatchTextbookRaft(t *testing.T) {
 	for _, q := range questions {
 		textbook.Raft.Apply(t, q.Variant)
 	}
