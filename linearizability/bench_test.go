@@ -191,7 +191,7 @@ func benchmarkAgainstPorcupine(b *testing.B, m Model, h History, repeats int, li
 func BenchmarkBesidePorcupine(b *testing.B) {
 	for _, l := range loads() {
 		if l.name == "key-value" {
-			continue // equivalent to one register per key
+			continue // skip the key-value model, which is equivalent to one register per key
 		}
 		b.Run(l.name, func(b *testing.B) {
 			benchmarkAgainstPorcupine(b, l.model, longHistory(l.model, 1000, 8, 0.01, l.input), 20, 10*time.Second)

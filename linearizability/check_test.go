@@ -150,8 +150,8 @@ func TestCheckAcknowledgementsWithoutResults(t *testing.T) {
 	}
 }
 
-// Check must agree with the brute-force checker, and every core that it reports must
-// itself be a violation.
+// Check must agree with the brute-force checker, and every core (the reduced history in a
+// violation report) must itself be a violation.
 func TestCheckAgreesWithDefinition(t *testing.T) {
 	for _, w := range workloads() {
 		t.Run(w.model.String(), func(t *testing.T) {

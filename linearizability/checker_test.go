@@ -88,7 +88,7 @@ func TestReportTableMatchesExplanation(t *testing.T) {
 					explanations++
 					ending := " instead"
 					if len(report.Core) < report.recorded {
-						ending = "\n" // the correct response depends on omitted operations
+						ending = "\n" // the report gives no correct response, because that depends on omitted operations
 					}
 					require.Contains(t, report.Details(), report.subject(&e.Wrong)+" returned "+e.Wrong.Answer()+ending)
 				}

@@ -181,8 +181,8 @@ func TestCoreOfLostAddition(t *testing.T) {
 	require.Contains(t, text, fmt.Sprintf("%d more", len(report.Core)-maxRows))
 }
 
-// If every addition adds 1, the core needs only two operations, and their results are
-// renumbered.
+// If every addition adds 1, the violation shrinks to two operations, whose results are
+// adjusted as if the omitted additions had not happened.
 func TestCoreOfCounterIsRenumbered(t *testing.T) {
 	s := newService(t, 4)
 	s.run(400, func(i int) Input {

@@ -104,7 +104,7 @@ func TestExplainLog(t *testing.T) {
 	}
 }
 
-func TestExplanationAllowsOtherOrdersOfAppends(t *testing.T) {
+func TestSuggestedResponseIsOnlyAnExampleIfAppendsOverlap(t *testing.T) {
 	for secondCall, isConcurrent := range map[int64]bool{0: true, 10: true, 11: false} {
 		report, err := Check(Text(), History{
 			{Client: 1, Input: Append{"a"}, Call: 0, Return: 10, Outcome: OutcomeOK},

@@ -126,8 +126,8 @@ func TestHintsMatchPlainPorcupine(t *testing.T) {
 	require.Greater(t, misleading, count()/10)
 }
 
-// requireSoundHint checks the verdicts of the other code paths that use a hint, which Check skips for
-// a short history of one object. It reports whether the hinted order is a linearization.
+// requireSoundHint checks the verdicts of the hint-based searches that Check skips for a short
+// history of one object. It reports whether the hinted order is a linearization.
 func requireSoundHint(t *testing.T, m Model, h History, want Verdict, about string) (isFollowed bool) {
 	inSteps, _ := m.decideInSteps(h, porcupineSteps)
 	require.Equal(t, want, inSteps, about)
@@ -204,7 +204,7 @@ func TestWrongHintIsRejectedInFewSteps(t *testing.T) {
 	require.Equal(t, VerdictViolation, verdict)
 }
 
-func TestHintedStepsCanBeRepeated(t *testing.T) {
+func TestHintedLinearizationCanBeReplayedForVisualisation(t *testing.T) {
 	h, hint := concurrentAppends(10)
 	m := appendLog(1000).WithHint(hint)
 	model, operations := m.guided().search(h, h.inputs())

@@ -305,8 +305,8 @@ func FuzzPlainFields(f *testing.F) {
 	})
 }
 
-// Parsing a write may allocate only for its value: the string, and the two interface values
-// that wrap it.
+// Parsing a write may allocate only three times: once for the written string, and once for each
+// of the two interface values that wrap it.
 func TestLineParserAllocations(t *testing.T) {
 	var p lineParser
 	line, _, _ := strings.Cut(file, "\n")

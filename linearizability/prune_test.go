@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// automaton is a random state machine that has so few states and responses that many operations are equal.
+// automaton is a random state machine with very few states and responses, so many of its operations are equal.
 type automaton map[string][3]transition
 
 type transition struct {
@@ -118,8 +118,8 @@ func TestPruningMatchesPlainPorcupine(t *testing.T) {
 	}
 }
 
-// requireEachEnclosesOne checks that every operation in h encloses an equal operation in rest. We
-// test this premise of read pruning directly, because a small error in it rarely changes a verdict.
+// requireEachEnclosesOne checks that the interval of every operation in h contains an equal operation from
+// rest. Read pruning relies on this property, and a small error in it would rarely change a verdict.
 func requireEachEnclosesOne(t *testing.T, h, rest History) {
 	for _, outer := range h {
 		isEnclosed := func(op Operation) bool {
@@ -129,9 +129,9 @@ func requireEachEnclosesOne(t *testing.T, h, rest History) {
 	}
 }
 
-// Pruning omits the outer read because it encloses an equal read. However, the outer read changes the
-// initial state, and the history is linearizable only if it does.
-func TestOmittedReadMayChangeAnEarlierState(t *testing.T) {
+// Pruning omits the longer read, because its interval contains an equal read. However, the history is
+// linearizable only if the longer read comes first and changes the initial state.
+func TestPruningReadWithSideEffectCausesNoFalseViolation(t *testing.T) {
 	a := automaton{
 		"read":  {{1, "same"}, {1, "same"}, {2, "same"}},
 		"write": {{2, "before"}, {2, "after"}, {2, "after"}},
@@ -142,8 +142,8 @@ func TestOmittedReadMayChangeAnEarlierState(t *testing.T) {
 	require.Equal(t, VerdictOK, report.Verdict)
 }
 
-// Each case names a pruning rule, without which the search would try every subset of the 40 operations.
-func TestPruningAvoidsSubsets(t *testing.T) {
+// Each case exercises one pruning rule. Without that rule, the search would try every subset of 40 operations.
+func TestPruningAvoidsExponentialSearch(t *testing.T) {
 	last := Own("last write", "", func(state, command string) (string, string) {
 		switch command {
 		case "a", "b":

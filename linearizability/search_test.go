@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPlaceUnknown(t *testing.T) {
+func TestPlacementOfOperationsWithUnknownOutcome(t *testing.T) {
 	at := func(value any, ofClass ...int) state { return state{value: value, ofClass: ofClass} }
 	unknown := func(in Input, class, rank int) step {
 		return step{op: &Operation{Outcome: OutcomeUnknown}, input: in, class: class, rank: rank}
@@ -69,7 +69,7 @@ func TestUnknownAdditionsAreCheap(t *testing.T) {
 	require.Equal(t, VerdictViolation, report.Verdict)
 }
 
-func TestStepsRankEqualInputsByCall(t *testing.T) {
+func TestEqualOperationsAreRankedByCallTime(t *testing.T) {
 	h := History{
 		open(0, 5, Add{1}), open(1, 3, Add{2}), open(2, 4, Add{1}), done(3, 1, 2, Add{1}, int64(0)),
 		open(4, 5, Add{3}), open(5, 1, Add{3}),

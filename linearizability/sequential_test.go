@@ -117,7 +117,7 @@ func TestCheckSequentialOnLongHistories(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, l := range loads() {
 		if l.name == "queue" {
-			continue // the search detects misordered enqueues too late
+			continue // too slow for queues, because the search detects a wrong enqueue order only much later
 		}
 		t.Run(l.name, func(t *testing.T) {
 			h := longHistory(l.model, 2000, 4, 0, l.input)

@@ -48,7 +48,7 @@ func TestStaleReads(t *testing.T) {
 	require.EqualError(t, err, "operation 1: op: the register model does not support add")
 }
 
-// The number of writes that each stale read is behind must match the definition, and a
+// For each stale read, the reported number of missed writes must match a direct count. A
 // linearizable history must have no stale reads.
 func TestStaleReadsInRandomHistories(t *testing.T) {
 	testflags.OnlySlow(t)

@@ -70,7 +70,7 @@ func TestHardKeyDoesNotHideViolation(t *testing.T) {
 	}
 	h[len(h)-1].Output = "0"
 	var report Report
-	// A limit that is long enough on an idle machine may be too short on a busy one.
+	// Retry with longer time limits, because the search may need more time on a busy machine.
 	for limit := 20 * time.Millisecond; limit < 10*time.Second && report.Verdict != VerdictViolation; limit *= 2 {
 		var err error
 		report, err = Check(KeyValue(), h, limit)

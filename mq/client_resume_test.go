@@ -47,8 +47,8 @@ func (r *restartedProducer) Timeout(t node.Timer) {
 func (r *restartedProducer) Synced(node.Sync, error) {}
 
 // A restarted producer may treat a message as stored only if the service holds that same
-// message under its sequence number. A delayed copy of a rejected command may have taken
-// the number, in which case the producer must use the next one.
+// message under its sequence number. If a delayed copy of a rejected command has used that
+// sequence number, the producer must use the next number instead.
 func TestProducerResumesAfterRestart(t *testing.T) {
 	for _, c := range []struct {
 		name, stored string

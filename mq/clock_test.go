@@ -59,7 +59,7 @@ func TestStampOverwritesExistingTimestamp(t *testing.T) {
 }
 
 // An outage counts towards message TTLs, but not towards the expiry of idle queues and producers.
-func TestOutageExpiresOnlyMessages(t *testing.T) {
+func TestMessagesExpireDuringOutageButIdleQueuesDoNot(t *testing.T) {
 	m := mq.New()
 	apply := func(c mq.Command, term uint64, now time.Duration) any {
 		return result(c, m.Apply(m.Stamp(mq.Encode(c), term, now)))

@@ -190,7 +190,7 @@ func TestInvalidCommandsAreRejected(t *testing.T) {
 	}
 }
 
-func TestErrorMessagesStateValidValues(t *testing.T) {
+func TestErrorMessagesIncludeValidValues(t *testing.T) {
 	s := populatedService(t)
 	tests := map[string]mq.Command{
 		`too many or none: Max 0: must be 1 to 1000`:                                mq.Receive{Queue: "q"},

@@ -115,7 +115,7 @@ func TestDoubleAcknowledgementIsRejected(t *testing.T) {
 	assert.EqualValues(t, 2, statistics(t, s, "q").Acknowledged)
 }
 
-func TestDeliveryLimitCountsDeliveries(t *testing.T) {
+func TestExpiredLeasesCountTowardsDeliveryLimit(t *testing.T) {
 	s := newQueue(t, mq.QueueOptions{DeliveryLimit: 3, DeadLetters: "dead"})
 	s.publish(t, "q", "a")
 	for range 3 {

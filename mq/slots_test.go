@@ -43,7 +43,7 @@ func TestBroadcastAllocatesLittlePerQueue(t *testing.T) {
 	}
 }
 
-func TestBatchLimitCountsMessageCopies(t *testing.T) {
+func TestFanOutCopiesCountTowardsBatchLimit(t *testing.T) {
 	s := withFanOut(t, 10)
 	twenty := mq.Publish{Exchange: "x", Messages: make([][]byte, 2)}
 	var fenced mq.Fenced

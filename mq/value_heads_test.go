@@ -49,7 +49,7 @@ func TestPublishValue(t *testing.T) {
 	require.True(t, bytes.Equal(plain.Snapshot(), shared.Snapshot()))
 }
 
-func TestPublishedValueCopiesShareSnapshotPiece(t *testing.T) {
+func TestValuePublishedRepeatedlyIsStoredOncePerSnapshot(t *testing.T) {
 	const length = 100_000
 	s := newQueue(t, mq.QueueOptions{})
 	s.must(t, mq.SetValue{Name: "v", Value: make([]byte, 1+length)})

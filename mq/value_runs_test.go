@@ -39,7 +39,7 @@ func TestSnapshotReusesUnchangedValues(t *testing.T) {
 	} {
 		change()
 		_, fresh := count()
-		require.LessOrEqual(t, fresh, 3) // a value that starts a run also affects the previous run
+		require.LessOrEqual(t, fresh, 3) // if the value is the first in its piece, the preceding piece may also change
 		restored := mq.New()
 		require.NoError(t, restored.Restore(m.Snapshot()))
 		require.Equal(t, m.Hash(), restored.Hash())

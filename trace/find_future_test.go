@@ -19,9 +19,9 @@ import (
 
 var settingsOf = map[string][]string{"raft": {"", "skipnoop"}, "paxos": {"", ""}}
 
-// A reachable state must never be reported as impossible when some servers or fields are omitted. The same holds
-// after find has filled in the omitted values, and after any subsequent steps.
-func TestFindAcceptsPartOfReachableState(t *testing.T) {
+// The find command must not report a reachable state as impossible when some servers or fields are omitted,
+// after it has filled in the omitted values, or after any subsequent steps.
+func TestFindAcceptsPartiallySpecifiedReachableState(t *testing.T) {
 	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos} {
 		for seed := range testflags.Amount(6, testflags.SlowAmount(60, 2000)) {
 			r := rand.New(rand.NewPCG(uint64(seed), 4))
@@ -53,8 +53,8 @@ func TestFindAcceptsPartOfReachableState(t *testing.T) {
 	}
 }
 
-// The test passes find the disk contents from the middle of a run, without the in-flight messages. No outcome
-// that later occurs in the run may be reported as impossible.
+// The find command receives the disk contents from the middle of a run, without the in-flight messages. It must
+// not report any outcome that occurs later in the run as impossible.
 func TestFindNeverRulesOutObservedOutcomes(t *testing.T) {
 	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos} {
 		counts := make(map[string]int)

@@ -172,7 +172,7 @@ func TestFindOnArbitraryStates(t *testing.T) {
 		if w.View().Impossible == "" {
 			answers := ask(t, p, state, "leader") + ask(t, p, state, "index=1")
 			switch {
-			case len(disks) == 2 && strings.Contains(state, "stop"): // without a majority, earlier decisions may be unknowable
+			case len(disks) == 2 && strings.Contains(state, "stop"): // with no majority of servers available, find may be unable to tell what was decided earlier
 			case strings.Contains(answers, "  unknown"):
 				require.Contains(t, answers, "the search cannot determine whether the proposer", state)
 				givenUp++

@@ -42,8 +42,8 @@ func TestLeadersOfFigure7(t *testing.T) {
 	assert.Equal(t, "S3 can be elected with a late message", w.View().Runs[0].Shows)
 }
 
-// Figure 7 shows no terms or votes, so a "no" result for it must not claim to depend on them.
-func TestLeaderCaveatNamesOnlyRelevantAssumptions(t *testing.T) {
+// Figure 7 specifies only logs. If the logs alone rule out a leader, the result must not cite the assumed terms or votes.
+func TestFindLeaderMentionsOnlyRelevantAssumptions(t *testing.T) {
 	onlyLogs := strings.ReplaceAll(figure7, "term=7 ", "")
 	for _, c := range [][3]string{
 		{onlyLogs, "leader=3", "^no: S3 can't be elected\n"},
@@ -71,7 +71,7 @@ func TestFindLeaderInGivenTerm(t *testing.T) {
 		{"cluster n=3;timeout server=1", "leader=1 term=1", "^unknown.*already a candidate in term 1"},
 		{"cluster n=3;timeout server=1", "leader term=1", "^unknown.*already a candidate in term 1"},
 		{"cluster n=3;timeout server=1;crash server=1", "leader=1 term=1", "^no"},
-		// Term 5 already had a leader, although the question omits its votes.
+		// The logs show that term 5 already had a leader, although the state specifies no votes.
 		{raftLogs("", "15", "1", "1"), "leader=3 term=5", "^no: [^\n]*given the assumed"},
 	} {
 		assert.Regexp(t, "(?s)"+c[2], ask(t, trace.Raft, c[0], c[1]), "%s;find %s", c[0], c[1])
@@ -107,7 +107,7 @@ func TestFindLeaderInGivenTermOnReachableStates(t *testing.T) {
 	}
 }
 
-func TestMatchesLeaderResultsFromRelease07(t *testing.T) {
+func TestFindLeaderOutputFromRelease07StillMatches(t *testing.T) {
 	for _, c := range []struct {
 		question, saved string
 		matches         bool

@@ -68,7 +68,7 @@ var (
 	quiz = raftLogs("term=4", "1122224", "1113", "11222", "1", "112222")
 	// This is Wikipedia's Paxos example in which a majority accepted the same value in different ballots.
 	severalBallots = clusterWithLogs("promised=3.3 entries=(1.1:A)", "entries=(2.2:B)", "entries=(3.3:A)", "entries=(3.3:A)", "promised=3.3")
-	// S4 or S5 may be a round 1 candidate that holds an old promise from S3.
+	// In this state, S4 or S5 may still be a candidate from round 1 that holds an old promise from S3.
 	oldCandidate = clusterWithLogs("promised=2.1 entries=(2.1:A)", "promised=2.1 entries=(1.1:A)", "promised=2.1 entries=(2.1:A)", "promised=none", "promised=none")
 )
 
@@ -93,11 +93,11 @@ func TestFindRaftQueries(t *testing.T) {
 		{"cluster n=3;log server=1 term=5 entries=(1,5)", "index=2 lost=5", `^yes.*assumed: log server=2 term=5 vote=1 entries=\(\); log server=3 term=0`},
 		{"cluster n=3;log server=1 term=2 vote=3 entries=(1)", "leader", `assumed: .*log server=3 term=2 entries=\(1\)`},
 		{"cluster n=3;log server=1 term=2 vote=3 entries=(1,2)", "leader", `assumed: .*log server=3 term=2 entries=\(1,2\)`},
-		// Figure 8 (c) requires the term 4 leader, whose log is unspecified here.
+		// These logs from Figure 8 (c) are reachable only if the unspecified server, S1, was the leader of term 4.
 		{"cluster n=5;log server=2 entries=(1,2);log server=3 entries=(1,2);log server=4 entries=(1,2);log server=5 entries=(1,3)", "logs", "^yes"},
 		{clusterWithLogs("term=3 entries=(1)", "term=3 vote=3", "term=3 vote=3") + ";stop server=2", "leader=3", "^no.*a late message might change this: .*vote from an unavailable server"},
 		{clusterWithLogs("term=3 entries=(1)", "term=3 vote=3", "term=3 vote=3") + ";stop server=2", "index=1 lost=1", "^unknown.*no without late messages.*whether S3 won term 3"},
-		// S4 may have led term 3.
+		// The result is unknown, because S4 may have been the leader of term 3.
 		{clusterWithLogs("term=4 entries=(1,2,4)", "term=4 entries=(1,2)", "term=4 entries=(1,2)", "term=4 entries=(1,2)", "term=3 entries=(1)"), "index=2 lost=2", "^unknown.*no without late messages.*won term 3"},
 		{raftLogs("term=1", "1", "1", ""), "logs=(1-1,1,1-1)", "^yes.*S1 is the leader of term 1 and appends"},
 		{raftLogs("term=2", "12", "12", "1") + ";timeout server=1", "leader=3 elections=1", "not searched: late messages sent before"},
@@ -178,7 +178,7 @@ func TestLateAcceptImpliesEarlierPromises(t *testing.T) {
 	assert.ErrorContains(t, err, "no leader")
 }
 
-// Lesson 7 describes this behaviour of step mode.
+// A Paxos candidate may reuse a ballot after a crash, but not once it has become leader with it (see lesson 7).
 func TestCandidatePersistsBallotBeforeLeading(t *testing.T) {
 	_, results := worldAfter(t, trace.Paxos, "cluster n=3;timeout server=1;crash server=1;timeout server=1;deliver;crash server=1;timeout server=1")
 	assert.Regexp(t, "(?s)preparing ballot 1.1.*preparing ballot 1.1.*leader of ballot 1.1.*preparing ballot 2.1", results)

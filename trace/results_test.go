@@ -42,7 +42,7 @@ func faultyProtocol(receive func(node.Env), violation error) trace.Protocol {
 	}}
 }
 
-func TestMatchesViolations(t *testing.T) {
+func TestComparisonWithSavedViolations(t *testing.T) {
 	violation := &node.Violation{Invariant: "Log Matching", Detail: "new wording"}
 	idle := func(node.Env) {}
 	for name, c := range map[string]struct {
@@ -108,8 +108,8 @@ func TestMatchesViolations(t *testing.T) {
 	}
 }
 
-func TestMatchesWarnings(t *testing.T) {
-	// The wording is that of release 0.7.
+func TestComparisonWithSavedWarnings(t *testing.T) {
+	// These warnings use the wording of release 0.7.
 	const (
 		impossible = "  WARNING the typed state is impossible: S1 and S2 both have an entry of term 2 at index 2, but differ at index 1. " +
 			"The rule: two logs with an entry of the same index and term are the same up to there (Log Matching, Raft §5.3)\n"
@@ -150,7 +150,7 @@ func TestRunKeepsOldWording(t *testing.T) {
 	}
 }
 
-func TestMatchingVerdictsRequireSameSubjects(t *testing.T) {
+func TestSavedFindResultWithDifferentDetailsDoesNotMatch(t *testing.T) {
 	const paxosLogs = "cluster n=3;log server=1 promised=3.1 entries=(3.1:A);log server=3 promised=2.3 entries=(2.3:B)"
 	raftState := raftLogs("term=2", "12", "12", "1")
 	for _, c := range []struct {

@@ -43,7 +43,7 @@ func TestSavedTracesPass(t *testing.T) {
 	}
 }
 
-func TestReadersAcceptTheSameFiles(t *testing.T) {
+func TestParserAndTestRunnerAcceptSameEncodings(t *testing.T) {
 	const unanswered = "# Café\ncluster n=3\n----\nok\n\ntimeout server=1\n----\n"
 	const text = unanswered + "  S1 became candidate of term 1\n"
 	rewrite := flag.Lookup("rewrite").Value

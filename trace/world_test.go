@@ -67,7 +67,7 @@ func TestOfferedCommandsSucceedAndReplay(t *testing.T) {
 	}
 }
 
-// Watch reports a deliver command in parts, one per message. Each part's command must reproduce the results so far.
+// Watch splits a deliver command into one Part per message. Each Part's command must reproduce the results up to that message.
 func TestWatchSplitsDeliveryIntoParts(t *testing.T) {
 	begin := func(watch func(trace.Part)) *trace.World {
 		w := trace.New(trace.Raft)

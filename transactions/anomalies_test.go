@@ -108,8 +108,8 @@ func TestAnomalies(t *testing.T) {
 	}
 }
 
-// Elle's less common levels are checked by bracketing them between two supported levels, so
-// the verdict may be unknown.
+// Each of Elle's less common isolation levels is approximated by a weaker and a stronger
+// supported level, so the verdict may be unknown.
 func TestUncommonIsolationLevels(t *testing.T) {
 	const (
 		single      = "| ax1ay1 ax2ry rx12 |"

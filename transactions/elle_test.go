@@ -123,7 +123,7 @@ func TestForbiddenAnomaliesMatchElle(t *testing.T) {
 
 // If the reads cannot reveal a cycle, an ok report must note that limitation instead of claiming
 // that no cycle exists.
-func TestReportNotesUnobservableOrder(t *testing.T) {
+func TestReportMentionsUnobservableWriteOrder(t *testing.T) {
 	for _, c := range []struct{ history, level, want string }{
 		{"| wx1wy1 wx2wy2 rx1ry2 |", "read-uncommitted", "the write order of 2 registers"},
 		{"| wx1 rx1wx2 rx1wx3 |", "read-committed", "the write order of 1 register,"},

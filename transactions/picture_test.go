@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestTruncateCountsColumns(t *testing.T) {
+func TestTruncateUsesDisplayWidth(t *testing.T) {
 	for text, want := range map[string]string{"12345678": "12345678", "123456789": "12345...", "订单已付": "订单已付", "订单已付款": "订单..."} {
 		assert.Equal(t, want, truncate(text, 8))
 	}

@@ -53,8 +53,8 @@ func TestViolationReasons(t *testing.T) {
 	}
 }
 
-// The history begins with a write whose response is lost, so the first known revision
-// after that write belongs to a lease revocation.
+// The first write times out, so its revision is unknown. The next revision that a client
+// observes comes from revoking the lease that is attached to the written key.
 func TestRevocationAfterTimedOutWrite(t *testing.T) {
 	lost := strings.NewReplacer(`"Put":{`, `"Put":{"LeaseID":7,`, `"Txn":{"Results":[{}]}`, `"Error":"timeout"`).Replace(line("1-2", "put a=1", "0"))
 	revoked := `{"ClientId":1,"Input":{"Type":"leaseRevoke","LeaseRevoke":{"LeaseID":7}},"Call":3,"Return":4,"Output":{"Revision":3}}` + "\n"
@@ -162,8 +162,8 @@ func TestWatches(t *testing.T) {
 	}
 }
 
-// Writes with unknown outcomes must not hide an incorrect response. Without
-// checker.refuted, the search runs for minutes and finds nothing.
+// Writes with unknown outcomes must not hide an incorrect response. Without the shortcut in
+// checker.refuted, the search would run for minutes and find nothing.
 func TestTimedOutWritesDoNotHideViolation(t *testing.T) {
 	const found = `"KVs":[{`
 	text := string(longReport(3000, 20))

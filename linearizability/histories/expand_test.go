@@ -51,8 +51,8 @@ func TestReadExpandsMultiValueOperations(t *testing.T) {
 	assert.ErrorContains(t, err, "line 1: a drain without a response may have removed any message")
 }
 
-// If the file identifies clients by name, the clients that expansion adds must be named too.
-func TestExpansionNamesNewClients(t *testing.T) {
+// If the file identifies clients by name, any client added to expand an operation must also have a name.
+func TestClientsAddedByExpansionHaveNames(t *testing.T) {
 	const history = `{"client":"ann","op":"add","value":1,"call":1,"return":2}
 {"client":"bob","op":"read","value":[],"call":3,"return":4}`
 	file, err := Read(strings.NewReader(history), Options{})

@@ -186,7 +186,7 @@ func TestReadAssignsMissingClientIDs(t *testing.T) {
 	assert.Equal(t, 1, file.History[1].Client)
 }
 
-// If the timestamps in a Jepsen history are equal, the order of its events takes precedence.
+// If events in a Jepsen history have equal timestamps, their order in the file determines which came first.
 func TestEventOrderBreaksTimestampTies(t *testing.T) {
 	const history = `{:type :invoke, :f :write, :value 1, :process 0, :time -1}
 {:type :ok, :f :write, :value 1, :process 0, :time -1}

@@ -31,9 +31,9 @@ func chainQueue(step int) string {
 	return fmt.Sprint("dead", step)
 }
 
-// chainHistory returns the history of a message that each queue delivers and then dead-letters for
-// the given reason. The queue at step early, if there is one, does so without cause, but reports
-// plausible details. The message has a different number in each queue.
+// chainHistory returns the history of a message that passes through a chain of queues, where queue
+// i delivers it and then dead-letters it for reasons[i]. The queue at index early, if any, does so
+// without cause, but reports plausible details. The message has a different number in each queue.
 func chainHistory(reasons []mq.Reason, early int) clientHistory {
 	const limit, ttl = 2, 30
 	var declarations []mq.Command

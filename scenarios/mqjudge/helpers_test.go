@@ -145,8 +145,8 @@ func auditOf(queue string, s mq.QueueStatistics) Audit {
 	return Audit{Queues: map[string]mq.QueueStatistics{queue: s}}
 }
 
-// ruleTest pairs a history that violates a rule with a nearly identical history that violates none.
-// The want field lists multiple rules if the rule cannot be violated in isolation.
+// ruleTest pairs a history that violates a rule with a nearly identical valid history. The want
+// field lists multiple rules if the rule under test cannot be violated in isolation.
 type ruleTest struct {
 	name   string
 	want   []string

@@ -88,7 +88,7 @@ func TestWindowsOfLinearizableHistoryAreLinearizable(t *testing.T) {
 	require.Greater(t, found, wrong*3/4)
 }
 
-func TestWindowsDetectEachAnomalyAtEveryPosition(t *testing.T) {
+func TestWindowedCheckDetectsEachAnomalyAtEveryPosition(t *testing.T) {
 	at := func(moment int64, input lin.Input, output any) lin.Operation {
 		return lin.Operation{Input: input, Output: output, Call: moment, Return: moment + 1, Outcome: lin.OutcomeOK}
 	}

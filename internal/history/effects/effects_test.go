@@ -11,7 +11,7 @@ import (
 )
 
 // withKeys returns a journal in which message i has used counts[i] keys, and has read the clock if
-// readsTime is set. The redelivery parameter marks the keys as used by separate, repeated jobs.
+// readsTime is set. If redelivery is set, the keys were used after the message's first delivery.
 func withKeys(readsTime, redelivery bool, counts ...int) Journal {
 	j := make(Journal)
 	for i, count := range counts {
@@ -66,7 +66,7 @@ func TestOnlyInjectedFaultsExcuseMissingEffect(t *testing.T) {
 	assert.False(t, (&Life{Exhausted: true, Recoverable: []string{"charge"}}).MayLack("charge"))
 }
 
-func TestQuoteChangeShowsDifference(t *testing.T) {
+func TestTruncatedQuoteIncludesFirstDifference(t *testing.T) {
 	prefix := strings.Repeat("é", 100)
 	assert.Equal(t, `…"`+prefix[:40]+`new"`, QuoteChange(prefix+"new", prefix+"old"))
 	assert.Equal(t, `…"`+prefix[:40]+`"`, QuoteChange(prefix, prefix+"old"))
@@ -127,7 +127,7 @@ func TestTimelineCollapsesRepeatsAndEndsAtViolation(t *testing.T) {
   12.000 s  C2 charged again.`, r.StoryOfDuplicate("C1-1", "charge"))
 }
 
-func TestNestedRepetitionSummaryEndsAtLastStep(t *testing.T) {
+func TestCollapsedNestedLoopReportsTimeOfItsLastStep(t *testing.T) {
 	r := recorder{Journal: make(Journal)}
 	for round := range 20 {
 		r.add(1, Step{Text: fmt.Sprint("began round ", round)})
@@ -139,7 +139,7 @@ func TestNestedRepetitionSummaryEndsAtLastStep(t *testing.T) {
 	assert.Contains(t, r.Story("C1-1"), "19 more times, until 80.000 s.)")
 }
 
-// A step that appears in two timelines, but is an effect in only one of them, must still be shown.
+// If a step belongs to two messages' timelines and is an effect in only one, the report must still show it.
 func TestEffectOnBehalfOfAnotherMessageIsShown(t *testing.T) {
 	r := recorder{Journal: make(Journal)}
 	r.add(1, Step{Text: "read", Key: "list", Access: Read})

@@ -64,7 +64,7 @@ func TestTableOmitsZeroColumnsExceptCompletedOperations(t *testing.T) {
 	}, report("", raft, paxos))
 }
 
-func TestWideTableContinuesBelow(t *testing.T) {
+func TestWideTableIsSplitIntoStackedTables(t *testing.T) {
 	raft, paxos := checkedRuns("raft", 1000), checkedRuns("paxos", 2000)
 	raft.Hits = map[string]int{LeaderCrashed: 4, ServerCrashed: 5, "disk-corruption": 6, "leadership-transfer": 7}
 	paxos.Hits = map[string]int{"network-partition": 8}
@@ -106,7 +106,7 @@ func TestLastColumnDoesNotWrap(t *testing.T) {
 	}
 }
 
-// Lengthening a protocol name moves each column across the limit in turn.
+// As the protocol name grows, it pushes each column in turn past the maximum table width.
 func TestTableFitsWidthAndKeepsEveryColumn(t *testing.T) {
 	widest := 0
 	for length := 1; length <= 80; length++ {
@@ -128,7 +128,7 @@ func TestTableFitsWidthAndKeepsEveryColumn(t *testing.T) {
 	assert.Equal(t, Width, widest, "a table that fits exactly must not be split")
 }
 
-func TestTableSumsManyFaultKinds(t *testing.T) {
+func TestManyFaultKindsAreSummedInOneColumn(t *testing.T) {
 	raft, paxos := checkedRuns("raft", 10), checkedRuns("paxos", 20)
 	raft.Hits = map[string]int{ServerCrashed: 9, "delay": 1, "loss": 2, "pause": 4}
 	paxos.Hits = map[string]int{"loss": 8, "partition": 16}
@@ -142,7 +142,7 @@ func TestTableSumsManyFaultKinds(t *testing.T) {
 	}, report("", raft, paxos))
 }
 
-func TestTableCountsRunsIfFaultAffectedOnlySome(t *testing.T) {
+func TestTableShowsSeedCountIfFaultMissedSomeSeeds(t *testing.T) {
 	crashed := func(protocol string, runs int, listed bool) Evidence {
 		e := checkedRuns(protocol, 10)
 		e.Hits = map[string]int{LeaderCrashed: 5}
@@ -161,7 +161,7 @@ func TestTableCountsRunsIfFaultAffectedOnlySome(t *testing.T) {
 	}, report("seed", crashed("some", 2, true), crashed("all", 3, true), crashed("random", 2, false)))
 }
 
-func TestTableNamesDifferingCheckersByProtocol(t *testing.T) {
+func TestCheckersAreListedPerProtocolIfTheyDiffer(t *testing.T) {
 	raft, paxos := checkedRuns("raft", 30), checkedRuns("paxos", 1500)
 	paxos.Linearizable = map[string]int{"Porcupine": 300, "fast checker": 1200}
 
@@ -245,7 +245,7 @@ func TestEmptyHistoryIsNotReportedAsAStall(t *testing.T) {
 	assert.Equal(t, "0 operations completed", e.summary(""))
 }
 
-func TestReportShowsOnlyBestGiveUpNote(t *testing.T) {
+func TestOnlyOneAbandonedMessageIsReported(t *testing.T) {
 	short, long, lost := GiveUp{"one row", true}, GiveUp{"many more rows", true}, GiveUp{Note: "the queue discarded it"}
 	for _, c := range []struct{ better, worse GiveUp }{{short, long}, {lost, short}, {long, GiveUp{}}} {
 		for _, order := range [][]GiveUp{{c.better, c.worse}, {c.worse, c.better}} {

@@ -52,8 +52,8 @@ func TestSuggestedFlagDoesNotHideBugs(t *testing.T) {
 	}
 }
 
-// The models behind Porcupine's HTML visualisations start from Go's zero value.
-func TestPorcupineHTMLStartsFromZeroValue(t *testing.T) {
+// When the history comes from a Porcupine HTML visualisation, keys may start at Go's zero value.
+func TestZeroInitialValueIsInferredForPorcupineHTML(t *testing.T) {
 	unordered := func(page string) string { return strings.Replace(page, "PartialLinearizations", "Other", 1) }
 	checkExamples(t, map[string]example{
 		"empty string":                  {page("get('k') -> ''", "put('k', 'a')", "get('k') -> 'a'"), "", "ok", `every key is assumed to start as ""`},
@@ -69,7 +69,7 @@ func TestPorcupineHTMLStartsFromZeroValue(t *testing.T) {
 	assert.Equal(t, "ok", r.Verdict)
 }
 
-func TestWeakLevelsReportUnobservableWriteOrder(t *testing.T) {
+func TestUnobservableWriteOrderIsNotedAtWeakIsolation(t *testing.T) {
 	uncommitted := func(o *Options) { o.Consistency, o.HasConsistency = "read-uncommitted", true }
 	cycle := jepsen("1 txn [[:w :y 1] [:r :x nil] [:w :x 1]] -> [[:w :y 1] [:r :x 2] [:w :x 1]] &", "2 txn [[:w :x 2] [:r :y nil] [:w :y 2]] -> [[:w :x 2] [:r :y 1] [:w :y 2]]")
 	r, err := run(cycle, "", uncommitted)

@@ -131,7 +131,7 @@ func TestExplicitConsistencyOverridesInference(t *testing.T) {
 	assert.Equal(t, "violation set ok", r.Verdict+" "+r.Model+" "+r.Weaker.Verdict)
 }
 
-func TestJSONReportsUnexaminedOperations(t *testing.T) {
+func TestUnexaminedOperationsAppearInJSON(t *testing.T) {
 	r, err := run(jepsen(send1), "")
 	require.NoError(t, err)
 	assert.Contains(t, toJSON(r), `"unexamined":"no poll reached 1 acknowledged record"`)

@@ -39,7 +39,7 @@ func sendNumber(c net.Conn, number uint16) {
 }
 
 // The broker sends another message after the consumer has started to close.
-func TestClosingMQTTConsumerStillAcknowledges(t *testing.T) {
+func TestMQTTConsumerAcknowledgesMessagesWhileClosing(t *testing.T) {
 	testflags.OnlySlow(t)
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))
 	defer listener.Close()

@@ -146,7 +146,7 @@ func TestSystemWithoutNamespaces(t *testing.T) {
 	assert.Contains(t, r.Sentences, "Skipped power faults: it needs luck.")
 }
 
-// The broker runs as the helper process, so the kill affects an unrelated process.
+// The real broker runs as the helper process, so killing the server's main process has no effect on it.
 func TestIneffectiveKillHasNoVerdict(t *testing.T) {
 	testflags.OnlySlow(t)
 	probe = noNamespaces
@@ -156,7 +156,7 @@ command = ["sleep", "600"]
 helper.command = ["{{quorumlab}}", "toy", "never-syncs", '{{port "mqtt"}}', "{{dir}}"]
 client = { protocol = "mqtt", port = "mqtt" }`)
 	var r *Result
-	for length := 300 * time.Millisecond; length < time.Minute && (r == nil || r.Verdict == "ok"); length *= 4 { // a busy machine may confirm nothing for a while
+	for length := 300 * time.Millisecond; length < time.Minute && (r == nil || r.Verdict == "ok"); length *= 4 { // retry for longer, because on a busy machine the broker may be slow to confirm any message
 		r = runToyDrill(t, t.Context(), file, Config{Schedule: sim.Schedule{kill.fault(sim.Between(0, length), "S1")}})
 	}
 	assert.Regexp(t, "^unknown: the kill of S1 at .* had no effect", r.Sentences[0])

@@ -94,7 +94,7 @@ func listFiles(dir string) string {
 	return strings.Join(files, " ")
 }
 
-func TestPowerFailureDropsUnsyncedNames(t *testing.T) {
+func TestPowerFailureDropsUnsyncedDirectoryEntries(t *testing.T) {
 	testflags.OnlySlow(t)
 	can := machine.Probe()
 	if can.Power != nil {
@@ -108,7 +108,7 @@ func TestPowerFailureDropsUnsyncedNames(t *testing.T) {
 			require.Eventually(t, func() bool { return must(m.Do(machine.Report)).Ended != "" }, patience, 10*time.Millisecond)
 			require.Empty(t, string(output(m)), script)
 			must(m.Do(machine.CutPower))
-			if time.Since(began) < 5*time.Second { // otherwise, the journal may have committed on its timer
+			if time.Since(began) < 5*time.Second { // after 5 s, the file system's periodic journal commit may have made the changes durable
 				assert.Equal(t, want, listFiles(dir), script)
 				break
 			}

@@ -122,7 +122,7 @@ func TestOKVerdictStatesItsLimitations(t *testing.T) {
 	assert.Equal(t, "partitions", s.notTested()[0])
 }
 
-func TestPageListsLostMessages(t *testing.T) {
+func TestLostMessagesAreListedInHTMLReport(t *testing.T) {
 	s := newScript("mqtt")
 	arrived := s.publish(client.NoOffset)
 	s.read(arrived, client.NoOffset)
@@ -139,7 +139,7 @@ func TestPageListsLostMessages(t *testing.T) {
 	assert.Equal(t, plots.Failed, outcomes[1].Outcome)
 }
 
-func TestBurstsShrinkWhileManyMessagesWait(t *testing.T) {
+func TestPublisherIsThrottledByLargeBacklog(t *testing.T) {
 	w := newScript("mqtt").work
 	w.Description = &Description{Servers: 1}
 	w.began = w.began.Add(-time.Second)

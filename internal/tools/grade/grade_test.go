@@ -115,7 +115,7 @@ func TestSummaryLine(t *testing.T) {
 func TestOutputIsLimited(t *testing.T) {
 	capture := func(text string) string {
 		var out limitedText
-		// Like os/exec, use io.Copy, which prefers a ReadFrom method to Write.
+		// Write through io.Copy, as os/exec does, because a ReadFrom method could bypass the limit in Write.
 		_, err := io.Copy(&out, struct{ io.Reader }{strings.NewReader(text)})
 		require.NoError(t, err)
 		return out.String()

@@ -88,7 +88,7 @@ func TestCoursePlatformExports(t *testing.T) {
 	assert.Equal(t, want, graded(t, filepath.Join(writeFiles(t, map[string]string{"export.zip": zipped(t, wrapped)}), "export.zip")))
 }
 
-func TestFullCloneGradesOnlyModifiedExercises(t *testing.T) {
+func TestOnlyModifiedExercisesInFullCloneAreGraded(t *testing.T) {
 	dir := t.TempDir()
 	for _, student := range []string{"lab-anna", "lab-ben"} {
 		require.NoError(t, os.CopyFS(filepath.Join(dir, student), quorumlab.Exercises))

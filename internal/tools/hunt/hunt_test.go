@@ -60,7 +60,7 @@ func caughtPanic(value any) (stopped *node.Violation) {
 	panic(value)
 }
 
-func TestHunterCrashMidOutput(t *testing.T) {
+func TestSearchProcessCrashAfterPartialOutputLine(t *testing.T) {
 	var b output
 	require.NoError(t, Catch{Seeds: 8}.print(&b, false))
 	fmt.Fprint(&b, `{"caught":tr`) // the process died in the middle of this line
@@ -124,8 +124,8 @@ func serveFaultyControl() {
 	}
 }
 
-// Every seed fails with this bug, but the first two also fail without it, so the search must report seed 3.
-func TestSeedMustPassWithoutBug(t *testing.T) {
+// Every seed fails with the planted bug. Seeds 1 and 2 also fail without the bug, so the search must report seed 3.
+func TestSeedsThatAlsoFailWithoutBugAreSkipped(t *testing.T) {
 	testflags.OnlySlow(t) // builds the hunter
 	t.Setenv(faultyControl, "1")
 	bug := Bug{Name: "always", Scenarios: []string{"steady"}, Protocols: []string{"raft"}}

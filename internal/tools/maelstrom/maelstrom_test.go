@@ -226,7 +226,7 @@ func TestLargeMaxWritesPerKeyIsAccepted(t *testing.T) {
 	assert.NoError(t, o.validate())
 }
 
-func TestShrinkingSummaryClaimsOnlyRealReductions(t *testing.T) {
+func TestSummaryDoesNotReportUnchangedCountsAsShrunk(t *testing.T) {
 	var r Report
 	r.Nodes = 3
 	r.Operations.OK = 520

@@ -194,8 +194,8 @@ func TestCommonMistakesAreDiagnosed(t *testing.T) {
 	}
 }
 
-// TestBusyLoopsStopVirtualTime checks that a loop fails at the virtual time at which it starts. No
-// client can then time out first, however fast the machine is.
+// Virtual time must not advance while a node is in a busy loop. The loop is therefore reported
+// before any client can time out, however fast the machine is.
 func TestBusyLoopsStopVirtualTime(t *testing.T) {
 	needTracing(t)
 	o := short(t, "echo", "print") // fails as soon as it receives a request
@@ -227,8 +227,8 @@ func checkGarbageCollection(t *testing.T, bin string) {
 	assert.Less(t, passes(t, o).LatencyMs.Max, 2.0)
 }
 
-// TestTimeoutMentionsBusyWait covers loops in which virtual time advances, so that they need not
-// reach the CPU limit.
+// Virtual time advances while a node polls or yields in a loop, so the node may never reach the
+// CPU limit. The timeout report must then mention the loop as a possible cause.
 func TestTimeoutMentionsBusyWait(t *testing.T) {
 	needTracing(t)
 	yields, polls := short(t, "echo", "yield-forever"), short(t, "echo")
@@ -368,7 +368,7 @@ func TestInterrupt(t *testing.T) {
 	assert.ErrorIs(t, err, context.DeadlineExceeded)
 }
 
-func TestSchedule(t *testing.T) {
+func TestFaultScheduleFile(t *testing.T) {
 	needTracing(t)
 	testflags.OnlySlow(t)
 	o := short(t, "broadcast", "once")
@@ -386,7 +386,7 @@ func TestSchedule(t *testing.T) {
 	assert.Regexp(t, `\bn0\b.*is not supported for Maelstrom nodes`, err)
 }
 
-func TestLatencyIsOnlyBetweenServers(t *testing.T) {
+func TestLatencyOptionDoesNotDelayClientMessages(t *testing.T) {
 	needTracing(t)
 	direct, proxy := short(t, "echo"), short(t, "lin-kv")
 	direct.Latency, proxy.Latency = 10, 10

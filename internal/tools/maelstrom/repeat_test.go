@@ -11,7 +11,7 @@ import (
 
 var wrongEcho = setting("echo", "echo", `"wrong"`)
 
-func TestDifferingRunsReportWorseVerdictAndWarn(t *testing.T) {
+func TestNondeterministicSeedYieldsWorseVerdictAndWarning(t *testing.T) {
 	runOf := func(b behaviour) *run {
 		o := small("echo")
 		o.Rate = 5

@@ -103,7 +103,7 @@ func TestLostWritesToOldKeysAreDetected(t *testing.T) {
 	assert.Contains(t, text, "not linearizable")
 }
 
-func TestUnknownWritesPerKeyAreLimited(t *testing.T) {
+func TestWritesWithUnknownOutcomeAreLimitedPerKey(t *testing.T) {
 	o := small("lin-kv")
 	o.TimeLimit, o.Rate = 3, 200
 	r, text := runFakesOnce(t, o, sometimes("write", 2, func(n *fakeNode, request object) object {
@@ -118,7 +118,7 @@ func TestUnknownWritesPerKeyAreLimited(t *testing.T) {
 	assert.Equal(t, 10, most)
 }
 
-func TestRunsThatMaelstromFailsNeverPass(t *testing.T) {
+func TestRunDoesNotPassIfMaelstromWouldRejectIt(t *testing.T) {
 	r, text := runFakesOnce(t, small("lin-kv"), sometimes("cas", 1, rejecting(22)))
 	assert.Equal(t, "unknown", r.verdict().String(), text)
 	assert.Contains(t, text, "may be due to chance")

@@ -20,7 +20,7 @@ func testWithLog(t *testing.T, cache string) (*test, string) {
 	return &test{binary: &binary{}, name: "TestLog"}, temporary
 }
 
-func TestKeptFilesAreNotDeletedAfterUserEdits(t *testing.T) {
+func TestCleanupPreservesSavedFilesThatUserEdited(t *testing.T) {
 	for _, changed := range []string{"log", "notes"} {
 		tested, temporary := testWithLog(t, t.TempDir())
 		keep := func() string {

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestReportBlamesOnlyConfirmedSwitches(t *testing.T) {
+func TestGoroutineSwitchIsBlamedOnlyIfConfirmedAsCause(t *testing.T) {
 	o := options(t, "reports")
 	o.Run = "TestOrder"
 	all := results(t, o, VerdictViolation)

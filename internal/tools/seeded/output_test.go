@@ -96,7 +96,7 @@ func TestDifferenceInLongLine(t *testing.T) {
 	assert.Regexp(t, `one printed "….*same left", and the other printed "….*same right"`, difference(run("left"), run("right")))
 }
 
-func TestFilter(t *testing.T) {
+func TestRunPatternIsNarrowedToOneTest(t *testing.T) {
 	for pattern, want := range map[string]string{
 		"":              "^TestAgree$",
 		"Agree/fast":    "^TestAgree$/fast",
@@ -111,7 +111,7 @@ func TestFilter(t *testing.T) {
 	}
 }
 
-func TestAtomicPoints(t *testing.T) {
+func TestAtomicCallsAreInstrumented(t *testing.T) {
 	const source = "package p\nimport a \"sync/atomic\"\nfunc f(n *int32, v a.Int32) { a.StoreInt32(n, a.LoadInt32(n)); other.LoadInt32(n) }"
 	assert.Equal(t, strings.NewReplacer("a.Store", "a.LabStore", "a.Load", "a.LabLoad").Replace(source), string(withAtomicPoints([]byte(source))))
 	assert.Nil(t, withAtomicPoints([]byte("package p\nvar n = atomic.LoadInt32(nil)")))

@@ -73,7 +73,7 @@ func TestShardIsFinishedOnlyWithVerdict(t *testing.T) {
 	}
 }
 
-func TestShardKeepsFailureOfRepeatedRun(t *testing.T) {
+func TestSeedThatPassesAndFailsIsSavedAsFailed(t *testing.T) {
 	good, bad := &outcome{seed: 1}, &outcome{seed: 1, cause: violation("", "no leader")}
 	for _, runs := range [][]*outcome{{good, bad}, {bad, good}} {
 		path := filepath.Join(t.TempDir(), "part.jsonl")
@@ -102,7 +102,7 @@ func TestShardRejectsFileFromDifferentCommand(t *testing.T) {
 	}
 }
 
-func TestUnstartedShardDoesNotClaimFile(t *testing.T) {
+func TestResultsFileIsReusableIfShardNeverStarted(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "part.jsonl")
 	mistyped, err := Part{Plan: []string{"test", "rfat"}, Shard: 1, Shards: 1}.Open(path)
 	require.NoError(t, err)

@@ -24,7 +24,7 @@ func TestStuckGoroutines(t *testing.T) {
 	}
 }
 
-func TestLeaks(t *testing.T) {
+func TestGoroutineLeakDetection(t *testing.T) {
 	o := options(t, "reports")
 	o.Run = "TestLeak"
 	o.Seed = 2

@@ -102,14 +102,14 @@ func checkCorrect(t *testing.T, o Options) {
 func TestFindsFlakyTests(t *testing.T)    { checkFlaky(t, options(t, "flaky")) }
 func TestPassesCorrectTests(t *testing.T) { checkCorrect(t, options(t, "correct")) }
 
-func TestWithoutSwitches(t *testing.T) {
+func TestFlakyTestsPassWithoutForcedGoroutineSwitches(t *testing.T) {
 	o := options(t, "flaky")
 	o.Run, o.Switches, o.Seeds = "TwoLocks|LockOrder", "none", 30
 	o.Shard = shard.Shard{Number: 2, Count: 4}
 	assert.Equal(t, 8, results(t, o, VerdictOK)["TestTwoLocks"].Seeds)
 }
 
-func TestUnmatchedSwitchProducesNote(t *testing.T) {
+func TestUnknownGoroutineSwitchIDIsReported(t *testing.T) {
 	o := options(t, "flaky")
 	o.Run = "TwoLocks"
 	o.Seeds = 1
@@ -128,7 +128,7 @@ func TestSkippedSubtests(t *testing.T) {
 	results(t, o, VerdictOK)
 }
 
-func TestLoopback(t *testing.T) {
+func TestCorrectSocketTestsPass(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("sockets need Linux")
 	}
@@ -137,7 +137,7 @@ func TestLoopback(t *testing.T) {
 	results(t, o, VerdictOK)
 }
 
-func TestNoVerdict(t *testing.T) {
+func TestUnsupportedTestsHaveUnknownVerdict(t *testing.T) {
 	o := options(t, "limits", "withc")
 	t.Setenv("CGO_ENABLED", "1")
 	o.Seed, o.Seeds, o.Skip = 2, 1, "Spins"

@@ -67,7 +67,7 @@ func TestGoToolchainSelection(t *testing.T) {
 	}
 }
 
-func TestNewestGoLine(t *testing.T) {
+func TestNewestGoDirectiveAmongModules(t *testing.T) {
 	t.Chdir(dirWith(t, map[string]string{
 		"go.mod":       "module course\r\n\r\ngo 1.9// old\r\n",
 		"newer/go.mod": "module newer\ngo 1.27.1\n",

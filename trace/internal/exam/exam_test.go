@@ -285,7 +285,7 @@ func TestSearchCoversEveryLateMessage(t *testing.T) {
 			}
 			for term := uint64(slices.Min(f.term[:])); term < uint64(len(f.sent)); term++ {
 				sent := stateOf(f.sent[term])[0].Log
-				// Additional entries from the same term affect no election, and overwrite no more entries.
+				// Keep only the first entry of the leader's term, because later ones affect no election and overwrite nothing more.
 				sent = sent[:min(len(sent), len(sent.before(term))+1)]
 				if len(sent) > 0 && !slices.ContainsFunc(formers, func(f Former) bool { return f.Term >= term && f.Log.HasPrefix(sent) }) {
 					t.Fatalf("%+v: the leader of term %d has sent %v, no-op: %v", s, term, sent, noOp)

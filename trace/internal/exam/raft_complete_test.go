@@ -27,12 +27,12 @@ func TestAssumedTermsAreReachable(t *testing.T) {
 	}
 }
 
-func TestLaterLeaderRequiresMajority(t *testing.T) {
+func TestStateIsImpossibleIfLeaderCouldNotWinMajority(t *testing.T) {
 	assert.Error(t, CheckRaft(State{{Term: 4, Log: Log{1, 2}}, {Term: 2, Log: Log{1, 2}}, {Term: 3, Log: Log{1, 3}}}))
 	assert.Error(t, CheckRaft(State{{Term: 2, Vote: 2, Log: Log{1}}, {Term: 3}, {Term: 1, Log: Log{1}}}))
 }
 
-// The term 2 leader is unspecified, so its log may have been up to date enough to win both votes.
+// The state omits the leader of term 2, so that server's log may have been up to date enough to win both votes.
 func TestCandidateMayBeUnspecified(t *testing.T) {
 	unspecified := Server{Term: AnyTerm, LeftOut: true}
 	s := State{{Term: 2, Vote: 4, Log: Log{1, 2, 2, 2}}, {Term: 2, Vote: 4, Log: Log{1, 2}}, unspecified, unspecified}
