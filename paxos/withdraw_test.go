@@ -37,7 +37,7 @@ func TestUnpromisedBallotIsReused(t *testing.T) {
 }
 
 // Without PromiseFirst, a proposer does not promise its own ballot until that promise would complete
-// a quorum. Until then, it accepts values like any other acceptor.
+// a quorum.
 func TestProposerPromisesOwnBallotLast(t *testing.T) {
 	l := bootPromisingLast(t, 5)
 	l.receive(3, Heartbeat{Ballot: b(1, 3)})
