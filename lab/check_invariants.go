@@ -64,6 +64,13 @@ func (s *simulation) reportSyncsAndStops(t *replicas.Tracker) {
 	s.world.Observe(sim.ObserverFunc(func(e *sim.Event) { t.Stopped(e.Machine) }), sim.Crashed, sim.Exited)
 }
 
+// serverCreator is implemented by Invariants that must instrument the servers of their run, such as
+// the checkers for the exercises. A run that uses such a checker calls CheckedServers instead of
+// [Protocol.Server].
+type serverCreator interface {
+	CheckedServers(servers []node.ID, machine func() rsm.StateMachine, settings Settings) node.Factory
+}
+
 // setUpInvariants creates the run's invariant checkers. It returns the state machine constructor
 // that the servers must use, which wraps machine if a checker needs to observe the replicas.
 func (s *simulation) setUpInvariants(protocol Protocol, machine func() rsm.StateMachine) func() rsm.StateMachine {
@@ -76,7 +83,9 @@ func (s *simulation) setUpInvariants(protocol Protocol, machine func() rsm.State
 	}
 	var all allInvariants
 	if protocol.Invariants != nil {
-		all = append(all, protocol.newInvariants())
+		checker := protocol.newInvariants()
+		s.serverCreator, _ = checker.(serverCreator)
+		all = append(all, checker)
 	}
 	if w := p.Workload; p.hasReference(protocol) {
 		// The built-in Raft and Paxos never lose an applied command, so their runs avoid the cost of

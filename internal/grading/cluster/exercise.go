@@ -60,7 +60,7 @@ func (e *Exercise) Parts(newServer Maker) (all []grading.Part) {
 }
 
 func (e *Exercise) searcher(scenario lab.Scenario, s *Stage, newServer Maker, w watching) searcher {
-	return searcher{scenario, func() lab.Protocol { return e.protocol(s, newServer, w) }, s}
+	return searcher{scenario, e.protocol(s, newServer, w), s}
 }
 
 // explain returns the failure report for f, a run that ends at the first step in which the

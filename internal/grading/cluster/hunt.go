@@ -19,7 +19,7 @@ type failedRun struct {
 // searcher searches the seeds of a stage for a run that violates a rule.
 type searcher struct {
 	scenario lab.Scenario
-	student  func() lab.Protocol // creates a fresh protocol for each run
+	student  lab.Protocol
 	stage    *Stage
 }
 
@@ -31,7 +31,7 @@ func (s searcher) search(seeds int) *failedRun { return s.searchAfter(0, seeds) 
 func (s searcher) searchAfter(passed, seeds int) *failedRun {
 	first, _ := parallel.First(0, seeds-passed, func(i int) (*failedRun, bool) {
 		var r *lab.Result
-		ending.Guard(func() { r = lab.Run(s.scenario, s.student(), uint64(passed+i)+1) })
+		ending.Guard(func() { r = lab.Run(s.scenario, s.student, uint64(passed+i)+1) })
 		broken := s.stage.verdict(r)
 		return &failedRun{broken, r}, broken != nil
 	})
@@ -42,7 +42,7 @@ func (s searcher) searchAfter(passed, seeds int) *failedRun {
 // that the original run did not check, so the run may now fail earlier and with a different
 // violation.
 func (s searcher) rerun(f *failedRun) *failedRun {
-	r := lab.Run(s.scenario, s.student(), f.run.Seed)
+	r := lab.Run(s.scenario, s.student, f.run.Seed)
 	if broken := s.stage.verdict(r); broken != nil {
 		return &failedRun{broken, r}
 	}
@@ -59,7 +59,7 @@ func (s searcher) shortest(f *failedRun) *failedRun {
 	until := cputime.Total() + shrinkTime/2
 	first := f.run.Seed
 	for seed := first + 1; seed <= first+extraSeeds && cputime.Total() < until; seed++ {
-		r := lab.Run(s.scenario, s.student(), seed)
+		r := lab.Run(s.scenario, s.student, seed)
 		if broken := s.stage.verdict(r); broken != nil && broken.rule == f.rule && r.FailedAt() < f.run.FailedAt() {
 			f = &failedRun{broken, r}
 		}
@@ -84,7 +84,7 @@ func (s searcher) shrink(f *failedRun) *failedRun {
 			return false
 		}
 		runs++
-		r := smaller.Run(s.scenario, s.student())
+		r := smaller.Run(s.scenario, s.student)
 		broken := s.stage.verdict(r)
 		if broken == nil || broken.rule != f.rule {
 			return false

@@ -56,6 +56,7 @@ type Server struct {
 	Now     node.Status
 	Before  node.Status // status after the previous call; zero if the server has just started
 	Elected bool        // whether the server became leader of a new term in this call
+	Started bool        // whether the server started or restarted in this call
 }
 
 // Broken returns an error that reports a violation of the named rule. It formats the details as
@@ -77,12 +78,13 @@ type checker struct {
 	long     bool          // whether the run builds up large log backlogs; see package steer
 	calls    int
 	servers  []*Server
-	applied  []string // commands in the order in which they were first applied
-	misapply error    // first violation found while applying a command
+	booting  map[node.ID]bool // servers that have not been checked since their latest boot
+	applied  []string         // commands in the order in which they were first applied
+	misapply error            // first violation found while applying a command
 }
 
 func newChecker(s *Stage, w watching) *checker {
-	c := &checker{stage: s, judge: s.Judge()}
+	c := &checker{stage: s, judge: s.Judge(), booting: make(map[node.ID]bool)}
 	if w != noSteps && s.Steps != nil {
 		c.steps = s.Steps(w == allSteps)
 	}
@@ -93,6 +95,8 @@ func newChecker(s *Stage, w watching) *checker {
 // checker can observe them.
 func (c *checker) factory(newServer Maker, servers []node.ID, machine func() rsm.StateMachine, snapshotEvery int) node.Factory {
 	build := func(env node.Env) node.Handler {
+		// Comparing handlers cannot detect a restart, because they need not be distinct or comparable.
+		c.booting[env.ID()] = true
 		return newServer(env, servers, c.follow(env.ID(), machine().(*store)), snapshotEvery)
 	}
 	if c.steps == nil {
@@ -126,8 +130,10 @@ func (c *checker) checkGuarantees(id node.ID, h node.Handler) error {
 		return Broken(messagesWithoutEnd, "the servers are still sending messages in a loop after %d events", maxCalls)
 	}
 	s := c.server(id)
-	if s.Handler != h {
-		s.Handler, s.Now = h, node.Status{} // the server has restarted
+	s.Started = c.booting[id]
+	if s.Started {
+		delete(c.booting, id)
+		s.Handler, s.Now = h, node.Status{}
 	}
 	s.Before, s.Now = s.Now, reporter.Status()
 	if err := cmp.Or(

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"time"
 
 	"quorumlab/internal/grading/steer"
@@ -141,31 +140,35 @@ func blamable(guarantee string) watching {
 	return safeSteps
 }
 
-// protocol returns a lab.Protocol that runs the student's server with the stage's checks.
+// protocol returns a lab.Protocol that runs the student's server with the stage's checks. Its runs
+// must share no state, because searching seeds and writing a report perform them concurrently.
 func (e *Exercise) protocol(s *Stage, newServer Maker, w watching) lab.Protocol {
-	checkers := new(sync.Map)
+	newRun := func() *runChecker { return &runChecker{stage: s, newServer: newServer, watching: w} }
 	return lab.Protocol{
 		Name: "student", Family: "Your " + e.Protocol, Title: "your solution",
+		// Only runs without invariants call Server. Their servers are instrumented too, so that they
+		// behave as in a checked run.
 		Server: func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory {
-			c := newChecker(s, w)
-			boot := c.factory(newServer, servers, machine, settings.SnapshotEvery)
-			return func(env node.Env) node.Handler {
-				h := boot(env)
-				checkers.Store(h, c)
-				return h
-			}
+			return newRun().CheckedServers(servers, machine, settings)
 		},
-		Invariants: func() lab.Invariants { return &runChecker{byServer: checkers} },
+		Invariants: func() lab.Invariants { return newRun() },
 		Guarantees: lab.Guarantees{SafetyOnly: s.Clients < Answered},
 	}
 }
 
-// runChecker forwards to the checker that was created along with the run's servers. It looks the
-// checker up by handler, because writing a report repeats a run many times concurrently with the
-// same lab.Protocol.
+// runChecker creates and checks the servers of one simulated run. It implements lab.Invariants.
 type runChecker struct {
-	byServer *sync.Map
-	*checker
+	stage     *Stage
+	newServer Maker
+	watching  watching
+	*checker  // nil until CheckedServers is called, because lab also creates Invariants only to inspect them
+}
+
+// CheckedServers returns a factory for servers that report to r. Package lab calls it instead of
+// the protocol's Server function.
+func (r *runChecker) CheckedServers(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory {
+	r.checker = newChecker(r.stage, r.watching)
+	return r.factory(r.newServer, servers, machine, settings.SnapshotEvery)
 }
 
 // JudgesRecovery tells package lab that the grader checks recovery from faults itself. Otherwise
@@ -174,18 +177,9 @@ type runChecker struct {
 // up.
 func (*runChecker) JudgesRecovery() {}
 
-// Check implements lab.Invariants.
-func (r *runChecker) Check(id node.ID, h node.Handler) error {
-	if r.checker == nil {
-		c, _ := r.byServer.Load(h)
-		r.checker = c.(*checker)
-	}
-	return r.checker.Check(id, h)
-}
-
 // CheckAll implements lab.Invariants.
 func (r *runChecker) CheckAll() error {
-	if r.checker == nil {
+	if len(r.servers) == 0 {
 		return Broken(ServiceResumes, "every server calls Exit as soon as it starts")
 	}
 	return r.checker.CheckAll()

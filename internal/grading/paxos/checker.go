@@ -3,7 +3,6 @@ package paxos
 import (
 	"quorumlab/internal/grading/cluster"
 	"quorumlab/internal/paxosrules"
-	"quorumlab/node"
 )
 
 // guarantees is the set of rules whose violation costs points. The rules about promises can
@@ -13,11 +12,10 @@ const guarantees = paxosrules.OneLeader | paxosrules.OneValuePerBallot | paxosru
 // checker checks the Paxos invariants during one run.
 type checker struct {
 	paper      *paxosrules.Checker // nil until a server has reported the cluster size
-	started    map[node.ID]node.Handler
 	hasLearned bool
 }
 
-func newChecker() cluster.Judge { return &checker{started: make(map[node.ID]node.Handler)} }
+func newChecker() cluster.Judge { return &checker{} }
 
 // Check implements cluster.Judge.
 func (c *checker) Check(s *cluster.Server) error {
@@ -25,8 +23,7 @@ func (c *checker) Check(s *cluster.Server) error {
 	if c.paper == nil {
 		c.paper = paxosrules.New(paxosrules.Config{Rules: guarantees, Members: max(len(now.Members), 1), Complete: true, Describe: cluster.TextOf, SlotName: "instance"})
 	}
-	if c.started[s.ID] != s.Handler {
-		c.started[s.ID] = s.Handler
+	if s.Started {
 		c.paper.Starting(s.ID)
 	}
 	if now.Applied > now.Committed {

@@ -24,21 +24,19 @@ func (c checks) rules() raftrules.Rules {
 // checker checks Raft's invariants during one run.
 type checker struct {
 	checks
-	paper   *raftrules.Checker
-	started map[node.ID]node.Handler
+	paper *raftrules.Checker
 }
 
 func newJudge(c checks) func() cluster.Judge {
 	return func() cluster.Judge {
 		paper := raftrules.New(raftrules.Config{Rules: c.rules(), Complete: true, Describe: cluster.TextOf})
-		return &checker{checks: c, paper: paper, started: make(map[node.ID]node.Handler)}
+		return &checker{checks: c, paper: paper}
 	}
 }
 
 // Check implements cluster.Judge.
 func (c *checker) Check(s *cluster.Server) error {
-	if c.started[s.ID] != s.Handler {
-		c.started[s.ID] = s.Handler
+	if s.Started {
 		c.paper.Starting(s.ID)
 	}
 	if now := s.Now; c.log && now.Applied > now.Committed {
