@@ -80,13 +80,19 @@ func Machine(h node.Handler) rsm.StateMachine {
 				}
 				v = v.Elem()
 			}
-			if v.Kind() == reflect.Struct {
+			if v.Kind() == reflect.Struct && !isShared(v.Type()) {
 				next = append(next, machineFields(v)...)
 			}
 		}
 		level = next
 	}
 	return nil
+}
+
+// isShared reports whether t implements a context or a test. Concurrent runs share such values, so
+// reading their fields would race with the goroutines that modify them.
+func isShared(t reflect.Type) bool {
+	return t.PkgPath() == "context" || t.PkgPath() == "testing"
 }
 
 // machineFields returns the fields of a struct that may contain a state machine. It skips the
