@@ -46,7 +46,7 @@ func TestCounterexample(t *testing.T) {
 	assert.Contains(t, shown.Text, "(Figure 2, State; RequestVote, rule 2)")
 	assert.Regexp(t, `receives: +RequestVote{Term: 1, LastLogIndex: 0, LastLogTerm: 0} from S\d`, shown.Text)
 	assert.Regexp(t, `sends: +RequestVoteReply{Term: 1, VoteGranted: true} to S\d`, shown.Text)
-	assert.Contains(t, shown.Text, "Election Safety: ")
+	assert.Contains(t, shown.Text, "Violation in the first failing run: Election Safety: ")
 	assert.Less(t, strings.Count(shown.Text, "\n"), 20)
 	assert.FileExists(t, shown.Page)
 }

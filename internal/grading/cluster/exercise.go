@@ -91,7 +91,7 @@ func (e *Exercise) explain(f, effect *failedRun) string {
 		r.details += "Incorrect step:\n" + lastStep
 	}
 	if effect != nil && !isSymptom && effect.rule != steps.Panic {
-		r.consequence, _, _ = strings.Cut(effect.description, "\n")
+		r.original, _, _ = strings.Cut(effect.description, "\n")
 	}
 	return r.String()
 }

@@ -18,6 +18,7 @@ type report struct {
 	details     string // for example, a full description of the incorrect step
 	rule        Rule
 	consequence string // the guarantee that is later violated as a result
+	original    string // the guarantee violated in the first failing run, which the timeline need not show
 }
 
 func (r report) String() string {
@@ -39,6 +40,9 @@ func (r report) String() string {
 	}
 	if r.consequence != "" {
 		fmt.Fprintf(&b, "Resulting violation: %s.\n", strings.TrimSuffix(r.consequence, "."))
+	}
+	if r.original != "" {
+		fmt.Fprintf(&b, "Violation in the first failing run: %s.\n", strings.TrimSuffix(r.original, "."))
 	}
 	if r.rule.Hint != "" {
 		fmt.Fprintf(&b, "Hint: %s\n", r.rule.Hint)
