@@ -140,8 +140,8 @@ func blamable(guarantee string) watching {
 	return safeSteps
 }
 
-// protocol returns a lab.Protocol that runs the student's server with the stage's checks. Its runs
-// must share no state, because searching seeds and writing a report perform them concurrently.
+// protocol returns a lab.Protocol that runs the student's server with the stage's checks. Concurrent
+// runs use the same Protocol, so each run creates a separate checker.
 func (e *Exercise) protocol(s *Stage, newServer Maker, w watching) lab.Protocol {
 	newRun := func() *runChecker { return &runChecker{stage: s, newServer: newServer, watching: w} }
 	return lab.Protocol{

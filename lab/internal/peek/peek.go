@@ -89,8 +89,8 @@ func Machine(h node.Handler) rsm.StateMachine {
 	return nil
 }
 
-// isShared reports whether t implements a context or a test. Concurrent runs share such values, so
-// reading their fields would race with the goroutines that modify them.
+// isShared reports whether t is defined in package context or testing. Concurrent runs share values
+// of these types, so reading their fields could race with other goroutines.
 func isShared(t reflect.Type) bool {
 	return t.PkgPath() == "context" || t.PkgPath() == "testing"
 }
