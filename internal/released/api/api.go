@@ -1365,8 +1365,10 @@ func _(v *linearizability.Model) linearizability.Model {
 	return linearizability.Model{}
 }
 
+var _ func(linearizability.Model, linearizability.History) (int, string) = linearizability.Model.FirstWrongResponse
 var _ func(linearizability.Model) bool = linearizability.Model.Searched
 var _ func(linearizability.Model) string = linearizability.Model.String
+var _ func(linearizability.Model) linearizability.Model = linearizability.Model.WithBriefSearch
 var _ func(linearizability.Model, func(string) string, func(string) string) linearizability.Model = linearizability.Model.WithEncoding
 var _ func(linearizability.Model, []int64) linearizability.Model = linearizability.Model.WithHint
 var _ func(linearizability.Model, int) linearizability.Model = linearizability.Model.WithInitialClient
@@ -3786,8 +3788,8 @@ const _ plots.Shade = plots.Middling
 const _ plots.IncidentKind = plots.Noted
 const _ data.Outcome = plots.OK
 
-func _(v *plots.Operation) (plots.Operation, *time.Duration, *time.Duration, *data.Outcome) {
-	return plots.Operation{Call: v.Call, Latency: v.Latency, Outcome: v.Outcome}, &v.Call, &v.Latency, &v.Outcome
+func _(v *plots.Operation) (plots.Operation, *time.Duration, *time.Duration, *data.Outcome, *bool) {
+	return plots.Operation{Call: v.Call, Latency: v.Latency, Outcome: v.Outcome, Lost: v.Lost}, &v.Call, &v.Latency, &v.Outcome, &v.Lost
 }
 
 var _ map[plots.Operation]bool
@@ -3878,8 +3880,8 @@ var _ map[data.Band]bool
 const _ data.Outcome = data.Failed
 const _ data.Outcome = data.OK
 
-func _(v *data.Operation) (data.Operation, *time.Duration, *time.Duration, *data.Outcome) {
-	return data.Operation{Call: v.Call, Latency: v.Latency, Outcome: v.Outcome}, &v.Call, &v.Latency, &v.Outcome
+func _(v *data.Operation) (data.Operation, *time.Duration, *time.Duration, *data.Outcome, *bool) {
+	return data.Operation{Call: v.Call, Latency: v.Latency, Outcome: v.Outcome, Lost: v.Lost}, &v.Call, &v.Latency, &v.Outcome, &v.Lost
 }
 
 var _ map[data.Operation]bool
@@ -5800,7 +5802,10 @@ func _(v *mqjudge.Trace) (mqjudge.Trace, *string, *string, *int, *time.Duration,
 }
 
 var _ map[mqjudge.Trace]bool
+var _ func(*mqjudge.Trace) bool = (*mqjudge.Trace).DeadLettered
+var _ func(*mqjudge.Trace) time.Duration = (*mqjudge.Trace).LostAt
 var _ func(*mqjudge.Trace) string = (*mqjudge.Trace).Removal
+var _ func(*mqjudge.Trace) mq.Reason = (*mqjudge.Trace).RemovalReason
 
 func _(v *mqjudge.Transcript) (mqjudge.Transcript, *[]mqjudge.Asked, *map[string]mqjudge.Making, *[]mqjudge.Work, *[]mqjudge.Said, *[]mqjudge.Told, *map[string]map[uint64]time.Duration) {
 	return mqjudge.Transcript{Asked: v.Asked, Made: v.Made, Work: v.Work, Said: v.Said, Told: v.Told, Leased: v.Leased}, &v.Asked, &v.Made, &v.Work, &v.Said, &v.Told, &v.Leased
@@ -6754,6 +6759,7 @@ var _ func(*sim.World, sim.Schedule) = (*sim.World).Suppress
 var _ func(*sim.World, sim.Fault, sim.Target) []node.ID = (*sim.World).Targets
 var _ func(*sim.World, func() []node.ID) = (*sim.World).TrackMembers
 var _ func(*sim.World, node.ID) []*sim.Trap = (*sim.World).Traps
+var _ func(*sim.World, func() bool, time.Duration) error = (*sim.World).WaitFor
 var _ func(*sim.World, node.ID) (int, int) = (*sim.World).Waiting
 var _ func(*sim.World, func(id node.ID, h node.Handler) error) = (*sim.World).Watch
 var _ func(*sim.World, func(connected func(from node.ID, to node.ID) bool)) = (*sim.World).WatchLinks
