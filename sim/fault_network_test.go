@@ -574,6 +574,27 @@ func TestClog(t *testing.T) {
 	}
 }
 
+func TestLinkFaultsDoNotAffectMessagesToSelf(t *testing.T) {
+	span := Between(ms, 0)
+	for _, f := range []Fault{
+		Clog{span, "S1", All}, Clog{span, All, "S1"}, Clog{span, "S1", "S1"},
+		Partition{Span: span, Side: "S1", Other: All}, Disturbance{Span: span, Loss: 1}, Filter{Span: span, Drop: 1},
+	} {
+		w := New(Config{Seed: 1, Network: Network{Latency: Constant(4 * ms)}})
+		var env node.Env
+		w.AddServer(func(e node.Env) node.Handler {
+			env = e
+			return idle(e)
+		})
+		w.AddServer(idle)
+		w.Inject(Schedule{f})
+		trace := observed(w)
+		w.At(10*ms, func() { env.Send(1, "to itself") })
+		require.NoError(t, w.Run(time.Second))
+		require.Equal(t, []time.Duration{10 * ms}, trace.times(Delivered), f)
+	}
+}
+
 // clogged sends a message from S1 to S2 at the given time under the given faults, and returns
 // the trace.
 func clogged(t *testing.T, at time.Duration, faults ...Fault) *recording {
