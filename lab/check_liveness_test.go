@@ -197,3 +197,54 @@ func TestRemovingClientsCausesNoSafetyViolation(t *testing.T) {
 		}
 	}
 }
+
+// A step of a client's clock postpones its retries or ends its operations early, which is not the
+// servers' fault.
+func TestClientClockCausesNoLivenessViolation(t *testing.T) {
+	testflags.OnlySlow(t)
+	const at, minute = 1100 * time.Millisecond, sim.Duration(time.Minute)
+	crash := sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader}
+	for _, clock := range []sim.Fault{
+		sim.ClockJump{Instant: sim.At(at), Target: sim.Clients, By: -minute},
+		sim.ClockJump{Instant: sim.At(at), Target: "C1", By: minute},
+		sim.ClockSkew{Span: sim.Between(at/2, at), Target: "C1", By: minute},
+		sim.ClockSkew{Span: sim.Between(at, 0), Target: "C1", By: -minute},
+		sim.ClockSkew{Span: sim.Between(at, 3*at), Target: sim.Clients, By: -minute},
+		sim.ClockStrobe{Span: sim.Between(at/2, at), Target: "C1", By: minute, Every: sim.Duration(100 * time.Millisecond)},
+		sim.ClockDrift{Span: sim.Between(at, 0), Target: "C1", Rate: -0.5},
+	} {
+		for _, clients := range [][]Load{nil, {{Rate: 50}, {Rate: 50}}} {
+			r := Run(Scenario{Schedule: sim.Schedule{crash, clock}, Clients: clients}, Raft, 1)
+			assert.Empty(t, r.Violation, "%v, %v", clock, clients)
+			assert.NoError(t, r.Err, "%v, %v", clock, clients)
+		}
+	}
+}
+
+// mutedServer stops responding after one second.
+type mutedServer struct {
+	node.Handler
+	env node.Env
+}
+
+func (s mutedServer) Receive(from node.ID, m node.Message) {
+	if s.env.Now() < time.Second {
+		s.Handler.Receive(from, m)
+	}
+}
+
+func TestClientClockDoesNotExcuseOtherOperations(t *testing.T) {
+	testflags.OnlySlow(t)
+	muted := Protocol{Name: "muted", Server: func(servers []node.ID, machine func() rsm.StateMachine, _ Settings) node.Factory {
+		return func(env node.Env) node.Handler {
+			return mutedServer{raft.New(env, raft.DefaultConfig(servers), machine()), env}
+		}
+	}}
+	for _, clock := range []sim.Fault{
+		sim.ClockJump{Instant: sim.At(500 * time.Millisecond), Target: sim.Clients, By: sim.Duration(-time.Millisecond)},
+		sim.ClockSkew{Span: sim.Between(500*time.Millisecond, 0), Target: sim.Clients, By: sim.Duration(time.Millisecond)},
+	} {
+		r := Run(Scenario{Schedule: sim.Schedule{clock}, Clients: []Load{{Rate: 20}}}, muted, 1)
+		assert.Equal(t, Live, r.Failure.Judge, "%v: %s", clock, r.Violation)
+	}
+}
