@@ -408,6 +408,7 @@ func TestExpectationThatDisablesSwarmIsNoted(t *testing.T) {
 		isNoted  bool
 	}{
 		"timed":          {Scenario{Expect: timed}, true},
+		"short":          {Scenario{Expect: timed, Duration: 2 * time.Second}, true},
 		"empty-schedule": {Scenario{Expect: timed, Schedule: sim.Schedule{}}, false},
 		"check":          {Scenario{Expect: []Expectation{Check("nothing", func(*CheckT, *Result) {})}}, false},
 	} {
