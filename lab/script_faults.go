@@ -28,6 +28,9 @@ type outage struct {
 
 // Crash crashes the target servers, which stay down until Restart is called. They lose their
 // in-memory state and a random subset of their unsynced disk writes.
+//
+// A random target, such as sim.AnyOne, makes the same choice whenever a run repeats the call. To crash
+// different servers in a loop, name them with [sim.Machine].
 func (s *Script) Crash(target sim.Target) {
 	s.t.Helper()
 	s.beginFault(target, "", func(side, _ sim.Target) sim.Fault { return sim.Crash{Target: side} })
@@ -82,7 +85,7 @@ func (s *Script) Resume(target sim.Target) {
 }
 
 // Cut partitions the target servers from all other servers until Reconnect is called. Clients can
-// still reach both sides.
+// still reach both sides. As with [Script.Crash], a random target makes the same choice in every call.
 func (s *Script) Cut(target sim.Target) {
 	s.t.Helper()
 	s.beginFault(target, "", func(side, _ sim.Target) sim.Fault { return sim.Partition{Side: side} })

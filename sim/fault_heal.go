@@ -9,8 +9,9 @@ import (
 )
 
 // Heal permanently repairs the target machines and the links between them, and protects them from
-// later faults. Other machines remain subject to faults. Heal starts the second phase of a run, in
-// which a healed quorum must make progress regardless of what happens to the rest of the cluster.
+// later faults other than [Drop]. Other machines remain subject to faults. Heal starts the second
+// phase of a run, in which a healed quorum must make progress regardless of what happens to the rest
+// of the cluster.
 type Heal struct {
 	Instant
 	// Target selects the machines to heal. Include [Clients], because otherwise faults can still

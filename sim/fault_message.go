@@ -184,7 +184,8 @@ type OneMessage struct {
 	// Is specifies what happens to the message: Lost, Late or Repeated.
 	Is Fate `json:"is"`
 	// After is the delay between sending a Late message and its arrival, or between sending a
-	// Repeated message and the arrival of its duplicate.
+	// Repeated message and the arrival of its duplicate. A network partition stops a Late message only
+	// if the partition is active at its arrival.
 	After Duration `json:"after,omitempty"`
 }
 
