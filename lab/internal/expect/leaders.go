@@ -107,6 +107,10 @@ var needsLeads = untested("The servers do not report whether they are the leader
 // LeaderCount checks that exactly want of the target servers are leaders at all times during span.
 func (r *Run) LeaderCount(span sim.Span, target sim.Target, want int) Outcome {
 	start, end := r.window(span)
+	return r.withAnyFollowers(target, start, end, func(target sim.Target) Outcome { return r.leaderCount(start, end, target, want) })
+}
+
+func (r *Run) leaderCount(start, end time.Duration, target sim.Target, want int) Outcome {
 	servers, whyNone := r.resolve(target, start, end)
 	switch {
 	case !r.leaders.reported:

@@ -59,6 +59,10 @@ func (r *Run) CaughtUp(earlier, by time.Duration, target sim.Target) Outcome {
 		return endsTooEarly
 	}
 	r.sampleBefore(r.Length + 1)
+	return r.withAnyFollowers(target, by, by, func(target sim.Target) Outcome { return r.caughtUp(earlier, by, target) })
+}
+
+func (r *Run) caughtUp(earlier, by time.Duration, target sim.Target) Outcome {
 	goal := r.samples[earlier].furthest
 	servers, whyNone := r.resolve(target, by, by)
 	// Spare and removed servers apply no entries, so they are checked only if the target names them.
@@ -68,16 +72,6 @@ func (r *Run) CaughtUp(earlier, by time.Duration, target sim.Target) Outcome {
 		if len(servers) == 0 {
 			return untested("None of the selected servers is a member at %s. Select a current member.", rounded(by))
 		}
-	}
-	switch {
-	case servers == nil:
-		return untested("%s", whyNone)
-	case !r.anyResponseBy(earlier):
-		return untested("No request had completed by %s, so there was nothing to catch up on. Use a later time.", rounded(earlier))
-	case goal.applied == 0 && !r.anyWriteBy(earlier):
-		return untested("No write had been acknowledged by %s, so there was nothing to catch up on. Use a workload that includes writes.", rounded(earlier))
-	case goal.applied == 0:
-		return untested("The servers do not report their applied index. Implement node.StatusReporter and set Status.Applied.")
 	}
 	for _, server := range r.samples[by].servers {
 		switch {
@@ -89,6 +83,16 @@ func (r *Run) CaughtUp(earlier, by time.Duration, target sim.Target) Outcome {
 			return broken(by, behind, blame.Server(server.id), blame.Index(server.applied),
 				blame.Server(goal.id), blame.Index(goal.applied), rounded(earlier))
 		}
+	}
+	switch {
+	case servers == nil:
+		return untested("%s", whyNone)
+	case !r.anyResponseBy(earlier):
+		return untested("No request had completed by %s, so there was nothing to catch up on. Use a later time.", rounded(earlier))
+	case goal.applied == 0 && !r.anyWriteBy(earlier):
+		return untested("No write had been acknowledged by %s, so there was nothing to catch up on. Use a workload that includes writes.", rounded(earlier))
+	case goal.applied == 0:
+		return untested("The servers do not report their applied index. Implement node.StatusReporter and set Status.Applied.")
 	}
 	return Outcome{}
 }

@@ -3,6 +3,7 @@ package expect
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"quorumlab/lab/internal/schedules"
@@ -103,11 +104,35 @@ func (r *Recorder) resolve(target sim.Target, start, end time.Duration) (servers
 	return slices.Compact(servers), ""
 }
 
+// withAnyFollowers checks an expectation about target. If the span starts without a leader,
+// sim.Followers may select no servers. The expectation is nevertheless met if it holds for all members,
+// because it then holds whichever of them are regarded as followers.
+func (r *Recorder) withAnyFollowers(target sim.Target, start, end time.Duration, check func(sim.Target) Outcome) Outcome {
+	outcome := check(target)
+	isLeaderless := r.leaders.reported && len(r.leaders.between(start, start)[0].all) == 0
+	if outcome.Status != Untested || !isLeaderless || len(r.resolveRole(sim.Followers, start, end)) > 0 {
+		return outcome
+	}
+	var parts []string
+	for part := range target.Parts() {
+		if part == sim.Followers {
+			part = sim.Machines(r.membersAt(start)...)
+		}
+		parts = append(parts, string(part))
+	}
+	if check(sim.Target(strings.Join(parts, "+"))).Status == Met {
+		return Outcome{}
+	}
+	return outcome
+}
+
 // whyNone explains why one element of a target does not refer to any server between start and end.
 func (r *Recorder) whyNone(part sim.Target, start, end time.Duration) string {
 	switch sides := r.sidesFor(start, end); {
 	case isSide(part) && sides != nil:
 		return fmt.Sprintf("It refers to the %q role, but the network partition %s. %s", part, describeSides(sides), r.adviceOnRoles(end))
+	case r.leaders.reported && (part == sim.Leader || part == sim.Followers):
+		return fmt.Sprintf("It refers to the %q role, which selects no server without a leader. Use sim.All, or name the servers, as in S1+S2.", part)
 	case slices.Contains(roles, part):
 		return fmt.Sprintf("It refers to the %q role, but no fault had targeted that role by then. %s", part, r.adviceOnRoles(end))
 	case schedules.HasReference(part):

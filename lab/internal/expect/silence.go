@@ -68,6 +68,14 @@ func (l *wireLog) add(e *sim.Event) {
 func (r *Run) NoAnswersFrom(span sim.Span, target sim.Target) Outcome {
 	start, end := Window(span, r.Duration)
 	servers, whyNone := r.resolve(target, start, end)
+	outcome := r.noAnswersFrom(start, end, servers, whyNone)
+	// An outage satisfies this expectation, unless a role selected no server and some server responded.
+	inSpan := func(x exchange) bool { return start <= x.called && x.at < end }
+	outcome.Harmless = servers != nil || !slices.ContainsFunc(r.wire.responses, inSpan)
+	return outcome
+}
+
+func (r *Run) noAnswersFrom(start, end time.Duration, servers []node.ID, whyNone string) Outcome {
 	concerns := func(x exchange) bool {
 		return start <= x.called && x.at < end && slices.Contains(servers, x.server)
 	}
