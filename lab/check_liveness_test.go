@@ -204,17 +204,20 @@ func TestClientClockCausesNoLivenessViolation(t *testing.T) {
 	testflags.OnlySlow(t)
 	const at, minute = 1100 * time.Millisecond, sim.Duration(time.Minute)
 	crash := sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader}
-	for _, clock := range []sim.Fault{
-		sim.ClockJump{Instant: sim.At(at), Target: sim.Clients, By: -minute},
-		sim.ClockJump{Instant: sim.At(at), Target: "C1", By: minute},
-		sim.ClockSkew{Span: sim.Between(at/2, at), Target: "C1", By: minute},
-		sim.ClockSkew{Span: sim.Between(at, 0), Target: "C1", By: -minute},
-		sim.ClockSkew{Span: sim.Between(at, 3*at), Target: sim.Clients, By: -minute},
-		sim.ClockStrobe{Span: sim.Between(at/2, at), Target: "C1", By: minute, Every: sim.Duration(100 * time.Millisecond)},
-		sim.ClockDrift{Span: sim.Between(at, 0), Target: "C1", Rate: -0.5},
+	ahead := sim.ClockSkew{Span: sim.Between(at/2, 0), Target: "C1", By: minute}
+	for _, clock := range []sim.Schedule{
+		{sim.ClockJump{Instant: sim.At(at), Target: sim.Clients, By: -minute}},
+		{sim.ClockJump{Instant: sim.At(at), Target: "C1", By: minute}},
+		{sim.ClockSkew{Span: sim.Between(at/2, at), Target: "C1", By: minute}},
+		{sim.ClockSkew{Span: sim.Between(at, 0), Target: "C1", By: -minute}},
+		{sim.ClockSkew{Span: sim.Between(at, 3*at), Target: sim.Clients, By: -minute}},
+		{sim.ClockStrobe{Span: sim.Between(at/2, at), Target: "C1", By: minute, Every: sim.Duration(100 * time.Millisecond)}},
+		{sim.ClockDrift{Span: sim.Between(at, 0), Target: "C1", Rate: -0.5}},
+		{ahead, sim.Heal{Instant: sim.At(at), Target: sim.All + "+" + sim.Clients}},
+		{ahead, sim.Recovery{Instant: sim.At(at), Target: "C1", Of: sim.PartClock}},
 	} {
 		for _, clients := range [][]Load{nil, {{Rate: 50}, {Rate: 50}}} {
-			r := Run(Scenario{Schedule: sim.Schedule{crash, clock}, Clients: clients}, Raft, 1)
+			r := Run(Scenario{Schedule: append(clock, crash), Clients: clients}, Raft, 1)
 			assert.Empty(t, r.Violation, "%v, %v", clock, clients)
 			assert.NoError(t, r.Err, "%v, %v", clock, clients)
 		}
@@ -233,7 +236,7 @@ func (s mutedServer) Receive(from node.ID, m node.Message) {
 	}
 }
 
-func TestClientClockDoesNotExcuseOtherOperations(t *testing.T) {
+func TestClientClockDoesNotHideDeadService(t *testing.T) {
 	testflags.OnlySlow(t)
 	muted := Protocol{Name: "muted", Server: func(servers []node.ID, machine func() rsm.StateMachine, _ Settings) node.Factory {
 		return func(env node.Env) node.Handler {
@@ -243,6 +246,7 @@ func TestClientClockDoesNotExcuseOtherOperations(t *testing.T) {
 	for _, clock := range []sim.Fault{
 		sim.ClockJump{Instant: sim.At(500 * time.Millisecond), Target: sim.Clients, By: sim.Duration(-time.Millisecond)},
 		sim.ClockSkew{Span: sim.Between(500*time.Millisecond, 0), Target: sim.Clients, By: sim.Duration(time.Millisecond)},
+		sim.ClockJump{Instant: sim.At(1500 * time.Millisecond), Target: sim.Clients, By: sim.Duration(-time.Minute)},
 	} {
 		r := Run(Scenario{Schedule: sim.Schedule{clock}, Clients: []Load{{Rate: 20}}}, muted, 1)
 		assert.Equal(t, Live, r.Failure.Judge, "%v: %s", clock, r.Violation)

@@ -2,6 +2,7 @@ package liveness
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"quorumlab/lab/workload"
@@ -81,9 +82,16 @@ func (r *Run) checkEnd(from time.Duration, due bool) Finding {
 		}
 		from = r.deadlineIn(last)
 	}
-	switch {
+	isStuck := func(o workload.Operation) bool { return isUnknown(&o) && o.Ended >= from && r.clockSteps(&o) }
+	switch stuck := slices.IndexFunc(r.Operations, isStuck); {
 	case r.AnsweredBetween(from, r.Length), due && (r.EndedCalm || r.OwnClients):
 		return r.checkRejections(from)
+	case stuck >= 0 && !r.OwnClients:
+		// Either the service or the clients have stalled, and only a new client can tell which.
+		const text = "no operation succeeded after %v, and an operation issued at %v was pending when its client's clock changed"
+		outage := r.outage(&r.Operations[stuck], text, from, r.Operations[stuck].Called)
+		outage.MayBeSlow = true
+		return Finding{Others: []Outage{*outage}}
 	case r.NeedsLateCalls:
 		return Finding{Doubt: unchecked + "the clients stop too soon after the last fault. Increase the duration or, if the clients list their Calls, add later calls."}
 	}
