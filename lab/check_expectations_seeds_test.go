@@ -169,6 +169,7 @@ func TestHarmlessUntestedSeedsKeepVerdict(t *testing.T) {
 		"seed without a partition": eitherSchedule(Scenario{}, sim.Schedule{sim.Partition{Span: down, Side: "S1"}}, nil,
 			LeaderCount(millis(1800, 2000), sim.Minority, 0)),
 		"queue catches up": eitherSchedule(busyQueue(mq.QueueOptions{}, 20), blip, blip, ThroughputAtLeast(millis(1000, 3000), 20)),
+		"span from zero":   eitherSchedule(busyQueue(mq.QueueOptions{}, 10), nil, nil, ThroughputAtLeast(millis(0, 3000), 9)),
 		"slow producer":    eitherSchedule(busyQueue(mq.QueueOptions{}, 0.7), nil, nil, AnswersWithin(down, 200*time.Millisecond)),
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -218,6 +219,39 @@ func TestSpanShorterThanLimitIsNotViolatedByOneStuckClient(t *testing.T) {
 	}, Raft, 1)
 	require.Empty(t, r.Violation)
 	assert.Contains(t, r.Evidence().Expectations[0].Failing.Failure, "was still waiting at 1.7 s")
+}
+
+// The producer offers too little load for the expectation, and messages are pending when the span ends.
+func TestQueueIsFailingOnlyIfNoConsumerWorks(t *testing.T) {
+	s := Queues{"q": {}}.Scenario(Producer{Queue: "q", Rate: 10}, Consumer{Queue: "q", Work: 200 * time.Millisecond})
+	s.Duration, s.Expect = 2*time.Second, []Expectation{ThroughputAtLeast(millis(1000, 2000), 100)}
+	s.Schedule = sim.Schedule{}
+	busy := Run(s, Raft, 1).expectations[0]
+	require.Equal(t, expect.Untested, busy.Status)
+	require.False(t, busy.Harmless)
+	assert.Empty(t, busy.Failure)
+
+	s.Schedule = sim.Schedule{sim.Crash{Span: millis(1500, 2500), Target: "C2"}}
+	assert.Contains(t, Run(s, Raft, 1).expectations[0].Failure, "no consumer was processing")
+}
+
+// A script waits for each response, so an outage reduces the load that it offers.
+func TestScriptThatFallsShortDuringOutageIsNotHarmless(t *testing.T) {
+	var r *Result
+	s := Scenario{Protocols: []Protocol{Raft}, AllowNoEvidence: true, Expect: []Expectation{
+		ThroughputAtLeast(millis(1000, 1500), 1000),
+		Check("the result", func(_ *CheckT, result *Result) { r = result }),
+	}}
+	s.RunScript(t, func(t *testing.T, cluster *Script) {
+		cluster.Put("x", "0")
+		cluster.Wait(time.Second - cluster.Now())
+		cluster.CrashLeader()
+		for cluster.Now() < 1500*time.Millisecond {
+			cluster.Put("x", "1")
+		}
+	})
+	require.Equal(t, expect.Untested, r.expectations[0].Status)
+	assert.Contains(t, r.expectations[0].Failure, "no leader")
 }
 
 func TestOpenLoopRunKeepsFailureOfEitherRun(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"quorumlab/internal/study/served"
-	"quorumlab/internal/text/latency"
 	"quorumlab/internal/text/names"
 	"quorumlab/linearizability"
 	"quorumlab/sim"
@@ -42,33 +41,39 @@ func (r *Run) WithFailure(o Outcome, c Claim) Outcome {
 	if start > r.Length {
 		return o
 	}
-	w := watch{start: start, end: min(end, r.Length), limit: c.Limit}
-	w.slow = max(served.DefaultOutage, slowFactor*r.AnswerTime)
-	failedMessage := ""
+	w := watch{Claim: c, start: start, end: min(end, r.Length), slow: r.minOutage()}
 	if c.MeasuresJobs {
-		w.slow = slowFactor * r.AnswerTime
-		failedMessage = r.failedMessage(w)
+		w.slow = r.slowJob()
 	}
-	o.Failure = cmp.Or(r.missingLeader(w), r.failedRequest(w), r.delayedProducer(w), failedMessage)
+	o.Failure = cmp.Or(r.missingLeader(w), r.failedRequest(w), r.delayedProducer(w), r.failedMessage(w))
 	return o
 }
 
-// slowJob returns the latency above which a job counts as delayed. A message's latency includes its
-// consumer's work, so we measure it, using the lower quartile because an outage may delay most messages.
-func (r *Run) slowJob(service *served.Run) time.Duration {
-	typical := r.AnswerTime
-	if service.Messages != nil {
-		sample := served.Latencies(service.Jobs, served.Span{End: served.Forever})
-		typical = max(typical, latency.Quantile(sample.Sorted[:sample.Answered], 0.25))
+func (r *Run) minOutage() time.Duration { return max(served.DefaultOutage, slowFactor*r.AnswerTime) }
+
+// slowJob returns the shortest delay that can explain a low throughput. A short delay suffices to slow
+// down closed-loop clients, whereas a queue's messages routinely wait for their consumers.
+func (r *Run) slowJob() time.Duration {
+	if r.History.Messages != nil {
+		return r.minOutage()
 	}
-	return slowFactor * typical
+	return slowFactor * r.AnswerTime
+}
+
+// isStartup reports whether a wait that ended at the given time was only the normal start of a cluster.
+func (r *Run) isStartup(until time.Duration) bool {
+	beganEarlier := func(f sim.Fault) bool {
+		start, _ := f.Window()
+		return start < until
+	}
+	return until <= 2*r.StartTime && !slices.ContainsFunc(r.History.Faults, beganEarlier)
 }
 
 // watch specifies which delays count as failures.
 type watch struct {
+	Claim
 	start, end time.Duration
-	limit      time.Duration // see Claim.Limit
-	slow       time.Duration // the longest acceptable delay if limit is zero
+	slow       time.Duration // the longest acceptable delay if Limit is zero
 }
 
 // overlaps reports whether any part of the given interval lies in the span, which may be an instant.
@@ -81,8 +86,8 @@ func (w watch) overlaps(from, until time.Duration) bool {
 // applies to any wait that overlaps the span, even if the limit expires after the span. Without a
 // limit, the time after the span is irrelevant.
 func (w watch) overdue(from, until time.Duration) (due time.Duration, isLate bool) {
-	if w.limit > 0 {
-		due = max(from, w.start) + w.limit
+	if w.Limit > 0 {
+		due = max(from, w.start) + w.Limit
 		return due, w.overlaps(from, until) && until > due
 	}
 	due = max(from+w.slow, w.start)
@@ -91,7 +96,7 @@ func (w watch) overdue(from, until time.Duration) (due time.Duration, isLate boo
 
 // endsIn reports whether the unsuccessful end of a wait concerns the span.
 func (w watch) endsIn(from, until time.Duration) bool {
-	isRelevant := w.limit > 0 || until <= w.end
+	isRelevant := w.Limit > 0 || until <= w.end
 	return isRelevant && w.overlaps(from, until)
 }
 
@@ -101,12 +106,15 @@ func (r *Run) missingLeader(w watch) string {
 		return ""
 	}
 	w.slow = 0
+	// The clients wait for the first election in every run, but a role needs a leader even then.
+	concernsClients := w.MeasuresJobs || w.Limit > 0
 	for i, state := range r.leaders.states {
 		until := r.Length + 1
 		if i+1 < len(r.leaders.states) {
 			until = r.leaders.states[i+1].since
 		}
-		if _, isLate := w.overdue(state.since, until); isLate && len(state.all) == 0 {
+		isExcused := i == 0 && concernsClients && r.isStartup(until)
+		if _, isLate := w.overdue(state.since, until); isLate && len(state.all) == 0 && !isExcused {
 			return "there was no leader at " + timestamp(max(state.since, w.start))
 		}
 	}
@@ -130,30 +138,27 @@ func (r *Run) failedRequest(w watch) string {
 }
 
 func (r *Run) delayedProducer(w watch) string {
-	if due, isLate := w.overdue(r.StartDelay.Start, r.StartDelay.End); isLate {
+	if due, isLate := w.overdue(r.StartDelay.Start, r.StartDelay.End); isLate && !r.isStartup(r.StartDelay.End) {
 		return "a producer was still waiting for the queue's clients to connect at " + rounded(due)
 	}
 	return ""
 }
 
 func (r *Run) failedMessage(w watch) string {
-	if r.History.Messages == nil {
+	if !w.MeasuresJobs || r.History.Messages == nil {
 		return ""
 	}
-	service := served.New(r.History)
-	w.slow = r.slowJob(service)
-	describe := func(j served.Job) string {
-		body := names.Truncate(service.Messages.Messages[j.Message()].Value, 60)
-		return fmt.Sprintf("message %q was created at %s", body, timestamp(j.Start))
-	}
-	for _, j := range service.Jobs {
-		if due, isLate := w.overdue(j.Start, j.End); isLate {
-			return fmt.Sprintf("%s and was still unacknowledged at %s", describe(j), rounded(due))
+	for _, j := range served.New(r.History).GivenUp {
+		if w.endsIn(j.Start, j.End) {
+			body := names.Truncate(r.History.Messages.Messages[j.Message()].Value, 60)
+			return fmt.Sprintf("message %q was created at %s and was lost, dropped or dead-lettered", body, timestamp(j.Start))
 		}
 	}
-	i := slices.IndexFunc(service.GivenUp, func(j served.Job) bool { return w.endsIn(j.Start, j.End) })
-	if i >= 0 {
-		return describe(service.GivenUp[i]) + " and was lost, dropped or dead-lettered"
+	// A message may wait for a busy consumer, so only an idle queue with a backlog counts as a delay.
+	for _, stall := range r.History.Messages.Stalls {
+		if due, isLate := w.overdue(stall.Start, stall.End); isLate {
+			return "no consumer was processing the waiting messages at " + rounded(due)
+		}
 	}
 	return ""
 }
