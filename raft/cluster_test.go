@@ -277,6 +277,47 @@ func (k *readClient) Receive(_ node.ID, m node.Message) {
 func (k *readClient) Timeout(node.Timer)      {}
 func (k *readClient) Synced(node.Sync, error) {}
 
+// A membership change must end even if every heartbeat is replaced by the messages for a read. It
+// succeeds if the new server starts late, and is abandoned if that server never starts.
+func TestMembershipChangeEndsWhileClientsOnlyRead(t *testing.T) {
+	for starts, want := range map[bool]rsm.Status{true: rsm.OK, false: rsm.Refused} {
+		settings := raft.DefaultConfig(ids(3))
+		settings.Reads = raft.ReadIndex
+		c := newClusterOf(sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Constant(5 * time.Millisecond)}}, 4, settings, 0, 0)
+		c.world.Crash(4)
+		require.NoError(t, c.world.Run(time.Second))
+		if starts {
+			c.world.At(1400*time.Millisecond, func() { c.world.Restart(4) })
+		}
+		k := &readingAdmin{readClient: readClient{leader: c.world.Leader(), reads: 1 << 30}}
+		c.world.AddClient(func(env node.Env) node.Handler {
+			k.env = env
+			return k
+		})
+		require.NoError(t, c.world.Run(5*time.Second))
+		require.Equal(t, []rsm.Status{want}, k.results)
+	}
+}
+
+// readingAdmin requests a change to four servers, and then reads continuously.
+type readingAdmin struct {
+	readClient
+	results []rsm.Status
+}
+
+func (k *readingAdmin) Start() {
+	k.env.Send(k.leader, rsm.ChangeMembership{ID: 1, Servers: ids(4)})
+	k.readClient.Start()
+}
+
+func (k *readingAdmin) Receive(from node.ID, m node.Message) {
+	if reply, ok := m.(rsm.AdminReply); ok {
+		k.results = append(k.results, reply.Status)
+		return
+	}
+	k.readClient.Receive(from, m)
+}
+
 // If the leader and its followers write in parallel, a command waits for one disk write
 // instead of two (dissertation §10.2.1).
 func TestLeaderWritesInParallel(t *testing.T) {

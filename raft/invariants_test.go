@@ -408,6 +408,13 @@ func TestInvariantsReportViolatedProperty(t *testing.T) {
 			r.loss = loss{}
 			return 2
 		}},
+		{"a repair whose bound omits an entry from the leader's term", repairedTruly, func(s *manualCluster) node.ID {
+			r := s.reboot(2)
+			r.currentTerm, r.log, r.loss = 2, logOf(1), loss{index: 1, term: 2}
+			require.NoError(s.t, s.check(2))
+			r.inquiry = inquiry{answered: true, bound: 1}
+			return 2
+		}},
 		{"elected before its own vote is durable", electionSafety, func(s *manualCluster) node.ID {
 			s.servers[3].currentTerm, s.servers[3].votedFor = 3, 3
 			require.NoError(s.t, s.check(3))

@@ -60,6 +60,33 @@ func TestLogIsCompactedOnceSnapshotIsDurable(t *testing.T) {
 	}
 }
 
+// Resetting the timer would move it to the end of the inbox, so a server whose inbox is never empty
+// would never take a snapshot.
+func TestBusyServerDoesNotPostponeSnapshot(t *testing.T) {
+	f := bootConfig(t, 2, snapshotting(3, 0))
+	commit := func(i Index) {
+		f.ask(1, AppendEntries{Term: 1, PrevLogIndex: i - 1, PrevLogTerm: f.log.term(i - 1), Entries: testEntries(i, 1), LeaderCommit: i})
+	}
+	for i := Index(1); i <= 4; i++ {
+		commit(i)
+	}
+	require.Contains(t, f.env.timers, SnapshotTimer)
+	const untouched = time.Hour // a delay that the server never sets
+	f.env.timers[SnapshotTimer] = untouched
+	commit(5)
+	require.Equal(t, untouched, f.env.timers[SnapshotTimer], "a commit must not reset the timer")
+	f.TakeSnapshot()
+	require.Equal(t, untouched, f.env.timers[SnapshotTimer], "TakeSnapshot must not reset the timer")
+
+	f.expire(SnapshotTimer)
+	f.sync()
+	require.Equal(t, Index(5), f.snapshot.index)
+	for i := Index(6); i <= 9; i++ {
+		commit(i)
+	}
+	require.Contains(t, f.env.timers, SnapshotTimer, "the next snapshot must be scheduled too")
+}
+
 // Large commands trigger a snapshot before SnapshotEntries is reached, and reduce the number of
 // entries that the log retains.
 func TestLargeCommandsTriggerSnapshot(t *testing.T) {
