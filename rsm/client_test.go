@@ -1,6 +1,7 @@
 package rsm_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -68,6 +69,44 @@ func TestClientEscapesRedirectLoop(t *testing.T) {
 		require.Less(t, asked, 10)
 		if redirect(t, c, 3-c.Server).To == 0 {
 			c.Timeout()
+		}
+	}
+}
+
+// After a membership change, the leader may be a server that the client does not list. The test tries
+// every combination of stale views among four other servers, of which the client lists two or three.
+func TestClientReachesUnlistedLeader(t *testing.T) {
+	const leader = 5
+	for combination := range 6 * 6 * 6 * 6 {
+		var views [leader]node.ID // the leader that each server names, or zero
+		for id, rest := 1, combination; id < leader; id, rest = id+1, rest/6 {
+			views[id] = node.ID(rest % 6)
+		}
+		leadsToLeader := func(id node.ID) bool {
+			for hops := 0; hops < leader && id != leader; hops++ {
+				id = views[id]
+			}
+			return id == leader
+		}
+		for _, listed := range [][]node.ID{{1, 2}, {1, 2, 3}} {
+			for first := range listed {
+				c := rsm.NewClient(rsm.ClientConfig{Servers: listed, Pause: pause}, first)
+				c.Begin(rsm.Request{Client: 7, Sequence: 1})
+				pauses := 0
+				for attempts := 0; attempts < 40 && c.Server != leader; attempts++ {
+					if next, _ := c.Receive(c.Server, notLeader(views[c.Server])); next.To == 0 {
+						pauses++
+						c.Timeout()
+					}
+				}
+				switch {
+				case c.Server == leader:
+				case slices.ContainsFunc(listed, leadsToLeader):
+					t.Fatalf("a client of %v that starts at server %d never reaches the leader if the servers name %v", listed, listed[first], views[1:])
+				case pauses == 0:
+					t.Fatalf("a client of %v never leaves a redirect loop if the servers name %v", listed, views[1:])
+				}
+			}
 		}
 	}
 }
