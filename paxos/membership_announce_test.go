@@ -39,3 +39,27 @@ func TestRemovedServerAnnouncesUntilMajorityOfMembersKnows(t *testing.T) {
 		require.True(t, announcesAfter(4), "only one member knows the new slot")
 	}
 }
+
+// A removed server counts the sender of any Known as informed, so a member must not report a change
+// that a crash could make it forget.
+func TestKnownWaitsUntilChangeIsDurable(t *testing.T) {
+	for name, stale := range map[string]node.Message{
+		"announcement": Known{Chosen: 1},
+		"Prepare":      Prepare{Ballot: b(3, 2), First: 1},
+		"Accept":       Accept{Ballot: b(3, 2), First: 1, Requests: requests(5), Since: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := bootByStop(t, 4)
+			l.receive(1, Heartbeat{Ballot: b(1, 1)}) // so that the server rejects other proposers
+			l.server.Receive(1, CatchUp{1, []rsm.Request{membershipRequest(9, []node.ID{4, 5, 6})}, 1})
+			l.server.Receive(2, stale)
+			isKnown := func(e envelope) bool {
+				_, ok := e.message.(Known)
+				return ok
+			}
+			require.False(t, slices.ContainsFunc(l.outbox, isKnown), "the change is not durable yet")
+			l.sync()
+			require.True(t, slices.ContainsFunc(l.outbox, isKnown))
+		})
+	}
+}
