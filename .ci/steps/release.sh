@@ -128,13 +128,13 @@ step_planted-bugs() {
 	quorumlab bugs fsync-retry-believed --set theme=syncs
 }
 
-# The searches for rare safety bugs find none: recovery from multiple faults, long delays, and tiny limits.
+# The searches for rare safety bugs and stalls find none: recovery from multiple faults, long delays, and tiny limits.
 step_deep() {
 	export QUORUMLAB_DEEP=1 QUORUMLAB_SLOW=$slow_checks
 	timed_tests -run '^TestDeep(Recovery|Schedules)' ./raft ./paxos ./internal/simulation/schedulesearch
 
 	go run .ci/limits.go "$work"
-	timed_tests -overlay "$work/overlay.json" -run '^TestDeep' ./raft ./paxos
+	timed_tests -overlay "$work/overlay.json" -run '^TestDeep' ./raft ./paxos ./internal/simulation/schedulesearch
 	go build -overlay "$work/overlay.json" -o "$work/tiny" ./cmd/quorumlab
 	scale=1
 	[ "$slow_checks" != all ] || scale=10
