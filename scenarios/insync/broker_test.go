@@ -60,7 +60,7 @@ func newPartitionOf(t *testing.T, brokers int, change func(c *Config)) *partitio
 	})
 	p.Watch(func(id node.ID, h node.Handler) error {
 		if b, ok := h.(*Broker); ok {
-			return errors.Join(p.invariants.Check(id, b), p.checkMaximalISR(b))
+			return errors.Join(p.invariants.Check(id, b), p.checkMaximalISR(b), p.checkElectable(b))
 		}
 		return nil
 	})

@@ -260,6 +260,58 @@ func TestDecidedProposalIsStale(t *testing.T) {
 	assert.Equal(t, []node.ID{1, 2}, p.controller.Partition().InSync)
 }
 
+// S2 stores a record, but the fetch that reports it is delayed until S2 has crashed and rejoined the
+// ISR without the record.
+func TestFetchFromBeforeCrashCommitsNothing(t *testing.T) {
+	const ms = time.Millisecond
+	p := newPartitionOf(t, 2, func(c *Config) { c.MinInSync = 2 })
+	p.Inject(sim.Schedule{
+		sim.SlowDisk{Span: sim.Between(100*ms, 0), Target: "S2", PerSync: sim.Constant(50 * ms)},
+		sim.Filter{Span: sim.Between(203*ms, 210*ms), Types: "Fetch", Delay: sim.Constant(100 * ms)},
+		sim.Crash{Span: sim.Between(210*ms, 220*ms), Target: "S2"},
+		sim.Filter{Span: sim.Between(210*ms, 400*ms), Types: "Fetched", Drop: 1},
+	})
+	assert.Empty(t, p.ask(200*ms, 1, p.produce(AcksAll, 1), 10*ms-1))
+	require.Len(t, p.broker(2).log.records, 1)
+	p.until(400 * ms)
+	require.Empty(t, p.broker(2).log.records)
+	require.Equal(t, []node.ID{1, 2}, p.controller.Partition().InSync)
+	assert.Empty(t, p.take())
+	p.until(450 * ms)
+	assert.Equal(t, []node.Message{Produced{Attempt: 1}}, p.take())
+}
+
+// A leader that cannot hear the controller never learns that a restarted follower has left the ISR, so
+// it must accept the progress of the new incarnation.
+func TestCommitsResumeAfterUnannouncedRestart(t *testing.T) {
+	const ms = time.Millisecond
+	for _, longPoll := range []bool{false, true} {
+		p := newPartition(t, func(c *Config) { c.LongPoll = longPoll })
+		p.Inject(sim.Schedule{
+			sim.Partition{Span: sim.Between(150*ms, 0), Side: "S1", Other: "C1", Direction: sim.Inward},
+			sim.Crash{Span: sim.Between(200*ms, 220*ms), Target: "S3"},
+		})
+		assert.Len(t, p.ask(100*ms, 1, p.produce(AcksAll, 1), 20*ms), 1)
+		assert.Len(t, p.ask(300*ms, 1, p.produce(AcksAll, 2), 20*ms), 1)
+		assert.Equal(t, []node.ID{1, 2, 3}, p.broker(1).partition.InSync)
+	}
+}
+
+// checkElectable checks the guarantee that mayPredateRestart protects: even without Config.Flush, a
+// follower in the controller's ISR has every committed record, unless it has crashed since it joined.
+func (p *partition) checkElectable(b *Broker) error {
+	if !b.leads() || b.partition.Epoch != p.controller.partition.Epoch {
+		return nil
+	}
+	for _, id := range p.controller.partition.InSync {
+		f, isRunning := p.Handler(id).(*Broker)
+		if isRunning && f.log != nil && p.controller.isEligible(id, f.incarnation) && f.log.end() < b.high {
+			return fmt.Errorf("the controller could elect S%d, whose log ends before the high watermark %d", id, b.high)
+		}
+	}
+	return nil
+}
+
 // checkMaximalISR checks the premise of the safety argument in propose: the leader waits for every
 // replica in the controller's ISR.
 func (p *partition) checkMaximalISR(b *Broker) error {
@@ -267,7 +319,7 @@ func (p *partition) checkMaximalISR(b *Broker) error {
 		return nil
 	}
 	for _, id := range p.controller.partition.InSync {
-		if !b.inSync(id) && !slices.Contains(b.candidate, id) {
+		if !b.inMaximalISR(id) {
 			return fmt.Errorf("the controller could elect S%d, but the leader does not wait for it", id)
 		}
 	}
