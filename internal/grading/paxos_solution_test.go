@@ -9,6 +9,8 @@ import (
 
 	paxos "quorumlab/docs/exercises/grading/paxos/solution"
 	"quorumlab/docs/exercises/paxos/paper"
+	"quorumlab/internal/grading"
+	paxosgrader "quorumlab/internal/grading/paxos"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/trace"
@@ -47,6 +49,35 @@ func TestPaxosSolutionRemembersChosenValueThatItAcknowledged(t *testing.T) {
 	deliver[paper.Chosen](c, 1, 2)
 
 	require.Equal(t, c.chosenCommand(3), c.chosenCommand(2))
+}
+
+// forgetfulPaxos acknowledges an Accept for a chosen instance without persisting the chosen value.
+type forgetfulPaxos struct{ *paxos.Server }
+
+func newForgetfulPaxos(env node.Env, servers []node.ID, machine rsm.StateMachine, snapshotEvery int) node.Handler {
+	return forgetfulPaxos{paxos.New(env, servers, machine, snapshotEvery).(*paxos.Server)}
+}
+
+func (s forgetfulPaxos) Receive(from node.ID, m node.Message) {
+	accept, ok := m.(paper.Accept)
+	isInLog := ok && accept.Instance > s.Log[0].Instance && accept.Instance <= s.Last()
+	if isInLog && accept.Ballot == s.Promised && s.Entry(accept.Instance).Chosen {
+		s.Env.Send(from, paper.Accepted{Ballot: accept.Ballot, Instance: accept.Instance})
+		return
+	}
+	s.Server.Receive(from, m)
+}
+
+// The grader's runs do not find the violation that the previous test stages, so it must at least warn.
+func TestGraderWarnsAboutUnsavedChosenValue(t *testing.T) {
+	grading.NotNow(t)
+	t.Chdir(t.TempDir())
+	parts := paxosgrader.Exercise.Parts(newForgetfulPaxos)
+	persistence := parts[slices.IndexFunc(parts, func(p grading.Part) bool { return p.Name == "persistence" })]
+	warning := persistence.Warn()
+	t.Log(warning)
+	require.Contains(t, warning, "Stable Storage")
+	require.Contains(t, warning, "neither the proposal nor the chosen value")
 }
 
 // paxosCluster runs the reference solution, and delivers its messages only on request.

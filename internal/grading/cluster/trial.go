@@ -172,7 +172,8 @@ func (t *trial) warn() (text string) {
 	return t.explain(f, nil) + warningFooter
 }
 
-const warningFooter = "This step deviates from the paper, but it cost no points because it did not lead to a violation in any run. Make sure that you understand why it is safe.\n"
+const warningFooter = "This step deviates from the paper, but it cost no points because it did not lead to a violation in any run. " +
+	"The runs do not cover every schedule, so either correct the step or make sure that it is safe.\n"
 
 // explainSteered returns the failure report for a run that package steer found. It attributes the
 // failure to the first step that deviates from the protocol's paper, if there is one.

@@ -83,6 +83,13 @@ func (s *Step[S]) Stalls(rule, format string, details ...any) {
 	}
 }
 
+// Risks reports that the step violates a safety rule, but only when the watcher checks every rule, as
+// it does in the search for a warning. Unlike Unsafe, it therefore cannot steer the search for a
+// violated guarantee, or change a grade.
+func (s *Step[S]) Risks(rule, format string, details ...any) {
+	s.Stalls(rule, format, details...)
+}
+
 // Reply returns the first message of type M that the step sent back to s.From, along with the state
 // that had been persisted at that point. The sent result is false if there is no such message.
 func Reply[M, S any](s *Step[S]) (reply M, saved S, sent bool) {
