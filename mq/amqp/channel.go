@@ -1,6 +1,7 @@
 package amqp
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -24,9 +25,8 @@ type channel struct {
 	consumed     bool           // the channel has started a consumer or fetched a message
 
 	// routing counts the pending publishes to a named exchange, each of which may yet close the
-	// channel. If one does, it sets publishFailed, which only the queue's callbacks access.
-	routing       atomic.Int64
-	publishFailed bool
+	// channel, and the rejections that are waiting for them.
+	routing atomic.Int64
 
 	// The following fields are guarded by the connection's mutex.
 	closing     bool // the server has sent channel.close and is waiting for close-ok
@@ -38,6 +38,9 @@ type channel struct {
 	reserved    int // messages being fetched from queues, which already count against the channel-wide prefetch limit
 	confirmed   confirmations
 	replies     string // direct reply-to queue, if any; see replyTo
+
+	deferred      [][]delivery // messages of the settlements that are waiting for publishes, oldest first
+	publishFailed bool         // a publish has failed, so the deferred settlements have no effect
 }
 
 func newChannel(c *connection, number uint16) *channel {
@@ -74,7 +77,8 @@ func (ch *channel) handle(f frame) *exception {
 		e = ch.body(f.payload)
 	}
 	if e != nil {
-		ch.publishing.Wait() // report the outcome of earlier publishes first
+		ch.publishing.Wait()           // report the outcome of earlier publishes first
+		ch.connection.rejecting.Wait() // closing the channel may delete an auto-delete queue
 		return ch.fail(id, e)
 	}
 	return nil
@@ -158,6 +162,10 @@ func (ch *channel) release() {
 	c.mu.Lock()
 	ch.unsettled.rollBack()
 	unsettled, _ := ch.unsettled.take(0, true)
+	if ch.publishFailed { // if these messages were requeued later, the others could be redelivered ahead of them
+		unsettled = append(slices.Concat(ch.deferred...), unsettled...)
+		ch.deferred = nil
+	}
 	consumers := ch.consumers
 	ch.consumers, ch.released = map[string]*consumer{}, true
 	delete(c.exclusive, ch.replies) // the reply queue is deleted along with its consumer

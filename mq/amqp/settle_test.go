@@ -1,6 +1,10 @@
 package amqp_test
 
 import (
+	"fmt"
+	"net"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -10,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/mq"
+	"quorumlab/mq/amqp"
 	"quorumlab/mq/broker"
 	"quorumlab/mq/front"
 )
@@ -167,6 +172,181 @@ func TestSettlementDependsOnEarlierPublish(t *testing.T) {
 				_ = worker.Close()
 				synctest.Wait()
 				require.Equal(t, c.want, get(t, other, "q"))
+			})
+		})
+	}
+}
+
+const commandLatency = 2 * time.Millisecond
+
+// slowQueue applies each command after commandLatency, in order, as a replicated queue does.
+type slowQueue struct {
+	amqp.Queue
+	mu      sync.Mutex
+	waiting []func()
+}
+
+func (q *slowQueue) Upgraded() bool { return true }
+
+func (q *slowQueue) Do(c mq.Command, done func([]byte, error)) {
+	if p, ok := c.(mq.Publish); ok { // the server reuses its buffers
+		p.Messages, p.Properties = [][]byte{slices.Clone(p.Messages[0])}, slices.Clone(p.Properties)
+		c = p
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.waiting = append(q.waiting, func() { q.Queue.Do(c, done) })
+	time.AfterFunc(commandLatency, func() {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.waiting[0]()
+		q.waiting = q.waiting[1:]
+	})
+}
+
+// forwarder is a client of a slow queue. It holds every message of the queue "q", whose dead letters
+// go to the queue "dead".
+type forwarder struct {
+	socket     net.Conn
+	consuming  *client.Channel
+	spare      *client.Channel // a second channel on the same connection
+	observer   *client.Channel // a channel to another server, which has no latency
+	bodies     []string
+	deliveries []client.Delivery
+}
+
+type forwarderQueue struct {
+	messages                            int
+	exclusive, autoDelete, singleActive bool
+}
+
+func newForwarder(t *testing.T, q forwarderQueue) *forwarder {
+	t.Cleanup(func() { time.Sleep(time.Second) }) // let the last commands complete
+	queue := broker.NewMemory()
+	socket, err := listen(t, &slowQueue{Queue: queue})()
+	require.NoError(t, err)
+	c, err := client.Open(socket, client.Config{Vhost: "/", SASL: []client.Authentication{&client.PlainAuth{Username: "guest", Password: "guest"}}})
+	require.NoError(t, err)
+	t.Cleanup(func() { c.Close() })
+	f := &forwarder{socket: socket, consuming: open(t, c), spare: open(t, c), observer: open(t, connect(t, queue))}
+	declare(t, f.consuming, "dead", nil)
+	_, err = f.consuming.QueueDeclare("q", !q.exclusive, q.autoDelete, q.exclusive, false, client.Table{
+		"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead", "x-single-active-consumer": q.singleActive,
+	})
+	require.NoError(t, err)
+	for i := range q.messages {
+		f.bodies = append(f.bodies, fmt.Sprint(i))
+		publish(t, f.consuming, "", "q", text(f.bodies[i]))
+	}
+	messages, err := f.consuming.Consume("q", "worker", false, false, false, false, nil)
+	require.NoError(t, err)
+	for range q.messages {
+		f.deliveries = append(f.deliveries, next(t, messages))
+	}
+	return f
+}
+
+// A worker that publishes and then rejects each message must not need a round trip per message.
+func TestRejectionsAfterPublishesArePipelined(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newForwarder(t, forwarderQueue{messages: 300})
+		start := time.Now()
+		for _, d := range f.deliveries {
+			publish(t, f.consuming, "amq.topic", "failed", text("copy"))
+			require.NoError(t, d.Reject(false))
+		}
+		dead, err := f.consuming.QueueDeclarePassive("dead", true, false, false, false, nil)
+		require.NoError(t, err)
+		require.Equal(t, 2*commandLatency, time.Since(start))
+		require.Equal(t, 300, dead.Messages)
+	})
+}
+
+// The second rejection arrives when the publish has completed, but the first rejection is still deferred.
+func TestDeferredRejectionsKeepTheirOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newForwarder(t, forwarderQueue{messages: 2})
+		publish(t, f.consuming, "amq.topic", "failed", text("copy"))
+		for _, d := range f.deliveries {
+			time.Sleep(commandLatency * 3 / 4)
+			require.NoError(t, d.Reject(false))
+		}
+		time.Sleep(time.Second)
+		require.Equal(t, f.bodies, get(t, f.observer, "dead"))
+	})
+}
+
+// A rejection that is waiting for a publish must be dead-lettered before the client's next action
+// deletes its queue.
+func TestDeferredRejectionPrecedesDeletion(t *testing.T) {
+	for name, c := range map[string]struct {
+		queue  forwarderQueue
+		delete func(f *forwarder) error
+	}{
+		"socket closes":   {forwarderQueue{exclusive: true}, func(f *forwarder) error { return f.socket.Close() }},
+		"channel closes":  {forwarderQueue{autoDelete: true}, func(f *forwarder) error { return f.consuming.Close() }},
+		"consumer leaves": {forwarderQueue{autoDelete: true}, func(f *forwarder) error { return f.consuming.Cancel("worker", false) }},
+		"another channel deletes the queue": {forwarderQueue{}, func(f *forwarder) error {
+			_, err := f.spare.QueueDelete("q", false, false, false)
+			return err
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c.queue.messages = 1
+				f := newForwarder(t, c.queue)
+				publish(t, f.consuming, "amq.topic", "failed", text("copy"))
+				require.NoError(t, f.deliveries[0].Reject(false))
+				require.NoError(t, c.delete(f))
+				time.Sleep(time.Second)
+				require.Equal(t, f.bodies, get(t, f.observer, "dead"))
+			})
+		})
+	}
+}
+
+// The channel of an auto-delete queue's last consumer closes while another channel's rejection is
+// waiting for a publish.
+func TestDeferredRejectionPrecedesCloseOfAnotherChannel(t *testing.T) {
+	for name, closeChannel := range map[string]func(*client.Channel) error{
+		"by the client": (*client.Channel).Close,
+		"by an error":   func(ch *client.Channel) error { return ch.Ack(99, false) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newForwarder(t, forwarderQueue{messages: 1, autoDelete: true})
+				_, err := f.spare.Consume("q", "", false, false, false, false, nil)
+				require.NoError(t, err)
+				require.NoError(t, f.consuming.Cancel("worker", false))
+				publish(t, f.consuming, "amq.topic", "failed", text("copy"))
+				require.NoError(t, f.deliveries[0].Reject(false))
+				require.NoError(t, closeChannel(f.spare))
+				time.Sleep(time.Second)
+				require.Equal(t, f.bodies, get(t, f.observer, "dead"))
+			})
+		})
+	}
+}
+
+// RabbitMQ keeps messages in publication order when a channel closes. If a failed publish cancels a
+// settlement, the next consumer must therefore receive that message first.
+func TestCancelledSettlementKeepsQueueOrder(t *testing.T) {
+	for name, settle := range map[string]func(client.Delivery) error{
+		"ack":    func(d client.Delivery) error { return d.Ack(false) },
+		"reject": func(d client.Delivery) error { return d.Reject(false) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newForwarder(t, forwarderQueue{messages: 3, singleActive: true})
+				standby, err := f.observer.Consume("q", "", true, false, false, false, nil)
+				require.NoError(t, err)
+				publish(t, f.consuming, "missing", "failed", text("copy"))
+				time.Sleep(commandLatency / 2)
+				require.NoError(t, settle(f.deliveries[0]))
+				for _, want := range f.bodies {
+					require.Equal(t, want, string(next(t, standby).Body))
+				}
+				require.Empty(t, get(t, f.observer, "dead"))
 			})
 		})
 	}
