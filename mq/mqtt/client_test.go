@@ -74,7 +74,8 @@ type hello struct {
 
 // packet is a packet from the server.
 type packet struct {
-	kind byte
+	kind   byte
+	length int // remaining length
 	message
 	codes       string // reason codes; for a CONNACK, preceded by the Session Present flag
 	identifiers []int
@@ -198,7 +199,7 @@ func (c *cursor) varying() int {
 }
 
 func (c *client) decode(first byte, body cursor) packet {
-	p := packet{kind: first >> 4, expiry: -1}
+	p := packet{kind: first >> 4, length: len(body), expiry: -1}
 	properties := func() cursor {
 		if c.v3 {
 			return ""
