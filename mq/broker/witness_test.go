@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -146,21 +147,31 @@ func TestRecoveryAdoptsHighestReportedValues(t *testing.T) {
 	}
 }
 
-// After a recovery, the protocol may fail to start, here because its initial membership has no
-// other server. The server must exit with that error.
+// After a recovery, the protocol may fail to start, here because the cluster has grown from this server
+// alone. The server must exit with that error, and must neither claim a repair nor advise another one.
 func TestFailedStartAfterRecoveryIsReported(t *testing.T) {
-	config := configWithSilentPeers(t, "raft")
-	config.Members = []node.ID{1}
-	require.NoError(t, os.WriteFile(filepath.Join(config.Dir, wal.LostFile), nil, 0o600))
-	var err error
-	config.Listener, err = host.Listen("")
-	require.NoError(t, err)
-	s, err := Start(config)
-	require.NoError(t, err)
-	s.host.Do(func(node.Handler) {
-		for _, id := range []node.ID{2, 3} {
-			s.member.Receive(id, identity{Protocol: "raft", Testimony: &testimony{Members: []node.ID{1, 2, 3}}})
-		}
-	})
-	require.ErrorIs(t, s.Stop(), raft.ErrDamaged)
+	for protocol, want := range map[string]error{"raft": raft.ErrDamaged, "paxos": wal.ErrCorrupt} {
+		t.Run(protocol, func(t *testing.T) {
+			var log strings.Builder
+			config := configWithSilentPeers(t, protocol)
+			config.Members = []node.ID{1}
+			config.Log = slog.New(slog.NewTextHandler(&log, nil))
+			require.NoError(t, os.WriteFile(filepath.Join(config.Dir, wal.LostFile), nil, 0o600))
+			var err error
+			config.Listener, err = host.Listen("")
+			require.NoError(t, err)
+			s, err := Start(config)
+			require.NoError(t, err)
+			s.host.Do(func(node.Handler) {
+				for _, id := range []node.ID{2, 3} {
+					s.member.Receive(id, identity{Protocol: protocol, Testimony: &testimony{Members: []node.ID{1, 2, 3}}})
+				}
+			})
+			err = s.Stop()
+			require.ErrorIs(t, err, want)
+			require.ErrorContains(t, err, replaceAdvice)
+			require.NotContains(t, err.Error(), "aside")
+			require.NotContains(t, log.String(), "repair complete")
+		})
+	}
 }
