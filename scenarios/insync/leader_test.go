@@ -260,25 +260,34 @@ func TestDecidedProposalIsStale(t *testing.T) {
 	assert.Equal(t, []node.ID{1, 2}, p.controller.Partition().InSync)
 }
 
-// S2 stores a record, but the fetch that reports it is delayed until S2 has crashed and rejoined the
-// ISR without the record.
+// S2 stores a record, but the fetch that reports it is delayed until S2 has crashed and lost the record.
 func TestFetchFromBeforeCrashCommitsNothing(t *testing.T) {
 	const ms = time.Millisecond
-	p := newPartitionOf(t, 2, func(c *Config) { c.MinInSync = 2 })
-	p.Inject(sim.Schedule{
-		sim.SlowDisk{Span: sim.Between(100*ms, 0), Target: "S2", PerSync: sim.Constant(50 * ms)},
-		sim.Filter{Span: sim.Between(203*ms, 210*ms), Types: "Fetch", Delay: sim.Constant(100 * ms)},
-		sim.Crash{Span: sim.Between(210*ms, 220*ms), Target: "S2"},
-		sim.Filter{Span: sim.Between(210*ms, 400*ms), Types: "Fetched", Drop: 1},
-	})
-	assert.Empty(t, p.ask(200*ms, 1, p.produce(AcksAll, 1), 10*ms-1))
-	require.Len(t, p.broker(2).log.records, 1)
-	p.until(400 * ms)
-	require.Empty(t, p.broker(2).log.records)
-	require.Equal(t, []node.ID{1, 2}, p.controller.Partition().InSync)
-	assert.Empty(t, p.take())
-	p.until(450 * ms)
-	assert.Equal(t, []node.Message{Produced{Attempt: 1}}, p.take())
+	for name, faults := range map[string]sim.Schedule{
+		"S2 has rejoined": nil,
+		"S2 is a candidate": {
+			sim.Filter{Span: sim.Between(220*ms, 400*ms), Types: "ChangeInSync", Delay: sim.Constant(100 * ms)},
+			sim.Filter{Span: sim.Between(290*ms, 400*ms), Types: "Fetch", Drop: 1},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPartitionOf(t, 2, func(c *Config) { c.MinInSync = 2 })
+			p.Inject(append(faults,
+				sim.SlowDisk{Span: sim.Between(100*ms, 0), Target: "S2", PerSync: sim.Constant(50 * ms)},
+				sim.Filter{Span: sim.Between(203*ms, 210*ms), Types: "Fetch", Delay: sim.Constant(100 * ms)},
+				sim.Crash{Span: sim.Between(210*ms, 220*ms), Target: "S2"},
+				sim.Filter{Span: sim.Between(210*ms, 400*ms), Types: "Fetched", Drop: 1},
+			))
+			assert.Empty(t, p.ask(200*ms, 1, p.produce(AcksAll, 1), 9*ms))
+			require.Len(t, p.broker(2).log.records, 1)
+			p.until(400 * ms)
+			require.Empty(t, p.broker(2).log.records)
+			require.Equal(t, []node.ID{1, 2}, p.controller.Partition().InSync)
+			assert.Empty(t, p.take())
+			p.until(450 * ms)
+			assert.Equal(t, []node.Message{Produced{Attempt: 1}}, p.take())
+		})
+	}
 }
 
 // A leader that cannot hear the controller never learns that a restarted follower has left the ISR, so
