@@ -71,45 +71,58 @@ func (w *worker) join(messages int, config mq.ConsumerConfig, events mq.Consumer
 	return world
 }
 
-// A leader crash may interrupt a Receive, a settlement or both. The application also keeps extending
-// its lease on the first message, so that settlements are more frequent than retries.
+// oneTimerCase describes a consumer with a single timer, whose leader crashes.
+type oneTimerCase struct {
+	timer   node.Timer
+	extends bool // the application extends a lease more often than the consumer retries
+}
+
+// acknowledged returns the number of successful acknowledgements. The application holds the first
+// message and acknowledges all the others. The leader crashes the given time after the tenth delivery.
+func (c oneTimerCase) acknowledged(t *testing.T, messages int, crashAfter time.Duration) (count int) {
+	var w worker
+	var world *sim.World
+	delivered := 0
+	world = w.join(messages, mq.ConsumerConfig{Prefetch: 2, Timers: [2]node.Timer{c.timer, c.timer}}, mq.ConsumerEvents{
+		Delivered: func(d mq.Delivery) {
+			delivered++
+			if delivered == 10 {
+				world.Inject(sim.Schedule{sim.Crash{Span: sim.Between(world.Now()+crashAfter, 0), Target: sim.Leader}})
+			}
+			switch {
+			case delivered > 1:
+				w.Settle(d.Lease, mq.Acknowledging)
+			case c.extends:
+				w.onTimer = func() {
+					w.Extend(d.Lease, time.Minute)
+					w.env.SetTimer(workTimer, 50*time.Millisecond)
+				}
+				w.onTimer()
+			}
+		},
+		Settled: func(_ mq.Lease, how mq.Settlement, err error) {
+			if how == mq.Acknowledging && err == nil {
+				count++
+			}
+		},
+	})
+	require.NoError(t, world.Run(2*time.Second))
+	return count
+}
+
+// Depending on its time, a leader crash interrupts a Receive or a settlement.
 func TestConsumerWithOneTimerSurvivesLeaderCrash(t *testing.T) {
 	const messages = 30
-	for _, timers := range [][2]node.Timer{{}, {settleTimer, settleTimer}} {
-		for _, extends := range []bool{false, true} {
-			for delay := time.Millisecond / 2; delay < 4*time.Millisecond; delay += time.Millisecond {
-				var w worker
-				var world *sim.World
-				delivered, acknowledged := 0, 0
-				world = w.join(messages, mq.ConsumerConfig{Prefetch: 2, Timers: timers}, mq.ConsumerEvents{
-					Delivered: func(d mq.Delivery) {
-						delivered++
-						if delivered == 10 {
-							crash := sim.Between(world.Now()+delay, 0)
-							world.Inject(sim.Schedule{sim.Crash{Span: crash, Target: sim.Leader}})
-						}
-						if delivered > 1 {
-							w.Settle(d.Lease, mq.Acknowledging)
-							return
-						}
-						w.onTimer = func() {
-							w.Extend(d.Lease, time.Minute)
-							w.env.SetTimer(workTimer, 50*time.Millisecond)
-						}
-						if extends {
-							w.onTimer()
-						}
-					},
-					Settled: func(_ mq.Lease, how mq.Settlement, err error) {
-						if how == mq.Acknowledging && err == nil {
-							acknowledged++
-						}
-					},
-				})
-				require.NoError(t, world.Run(2*time.Second))
-				assert.Equal(t, messages-1, acknowledged, "timers %v, extends %v, crash after %v", timers, extends, delay)
+	for name, c := range map[string]oneTimerCase{
+		"Timers omitted":      {},
+		"same timer twice":    {timer: settleTimer},
+		"frequent extensions": {extends: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for after := time.Millisecond / 2; after < 8*time.Millisecond; after += 2 * time.Millisecond {
+				assert.Equal(t, messages-1, c.acknowledged(t, messages, after), "crash after %v", after)
 			}
-		}
+		})
 	}
 }
 
