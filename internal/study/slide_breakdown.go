@@ -64,7 +64,29 @@ func (t *Table) breakdownSlide(f *finding) (Slide, bool) {
 	if len(rows) > 1 {
 		variables = []Variable{t.plan.study.Vary}
 	}
-	return t.resultSlide(t.titleBy(variables, subjects), t.breakdownStatement(f, rows), []Panel{p}), true
+	slide := t.resultSlide(t.titleBy(variables, subjects), t.breakdownStatement(f, rows), []Panel{p})
+	slide.Warnings = append(slide.Warnings, t.breakdownWarnings(m)...)
+	return slide, true
+}
+
+// GapStart explains why a response gap contains less failure detection than the time without a leader
+// does, especially at a low request rate.
+const GapStart = "A response gap starts with the first unanswered request, so it omits any earlier failure detection."
+
+// gapStart is like GapStart, but allows for a queue, whose gaps also include stalled consumers.
+func (t *Table) gapStart() string {
+	if t.plan.isQueue {
+		return "A response gap starts with the first unanswered request or stalled message, so it omits any earlier failure detection."
+	}
+	return GapStart
+}
+
+// breakdownWarnings returns the warnings for a slide whose stacked bars show the components of m.
+func (t *Table) breakdownWarnings(m Measure) []string {
+	if m.isOfGaps && m.hasBars() {
+		return []string{t.gapStart()}
+	}
+	return nil
 }
 
 // breakdownRows returns the rows to draw as stacked bars. If the curve has too many rows, it keeps
@@ -100,6 +122,9 @@ func (t *Table) breakdownStatement(f *finding, rows []Row) statement {
 	}
 	part := claims[0].part
 	noun := strings.Replace("time spent on "+part.Phrase(), "on waiting ", "waiting ", 1)
+	if m.clips(part) {
+		noun = part.Phrase() + " within the gap"
+	}
 	return t.describe(t.derived(noun, m, func(position, protocol int) Estimate {
 		s := side{t.rowsOf(m)[position], protocol}
 		if s.breakdown().mean == nil || !slices.ContainsFunc(rows, func(r Row) bool { return r.index == s.row.index }) {
