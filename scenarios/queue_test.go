@@ -67,7 +67,7 @@ func TestQueueFailover(t *testing.T) {
 		lab.Consumer{Queue: "work", Prefetch: 4, Work: 10 * time.Millisecond, Parallel: true},
 		lab.Consumer{Queue: "work", Prefetch: 4, Work: 10 * time.Millisecond, Parallel: true},
 	)
-	s.Title = "The queue's leader crashes, and its successor is isolated"
+	s.Title = "When the queue's leader fails, another server takes over"
 	s.Seeds = 2
 	s.Servers = 5
 	s.Settings.SnapshotEvery = 100

@@ -108,6 +108,9 @@ func (q *queueScript) requestText(x *lifecycle.Exchange) stepText {
 		if c.Priority > 0 {
 			t.add("priority %d", c.Priority)
 		}
+		if q.isNumberRepeated(x, c.Number) { // deduplication compares this number, not the body
+			t.add("sequence %d", c.Number.Sequence)
+		}
 	case mq.Append:
 		addQueue("to", c.Log)
 	case mq.Receive:
@@ -137,6 +140,14 @@ func (q *queueScript) requestText(x *lifecycle.Exchange) stepText {
 		t.add("group %s", shorten(c.Group))
 	}
 	return t
+}
+
+// isNumberRepeated reports whether a publish other than x has the given sequence number.
+func (q *queueScript) isNumberRepeated(x *lifecycle.Exchange, number mq.Number) bool {
+	return number != mq.Number{} && slices.ContainsFunc(q.commands, func(other *lifecycle.Exchange) bool {
+		publish, ok := other.Command.(mq.Publish)
+		return ok && other != x && publish.Number == number
+	})
 }
 
 func (q *queueScript) offsetText(partition uint32, offset uint64) string {
