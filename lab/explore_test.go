@@ -145,3 +145,41 @@ func TestUnsupportedScenariosAreNotExplored(t *testing.T) {
 	require.NoError(t, err)
 	assert.NotEmpty(t, swarm.unexplored(forgets))
 }
+
+// repeatingServer applies every copy of a request, and responds to all but the first copy.
+type repeatingServer struct {
+	*rsm.Journal
+	machine rsm.StateMachine
+	seen    map[uint64]bool
+}
+
+func (*repeatingServer) Timeout(node.Timer) {}
+
+func (s *repeatingServer) Start() {
+	for _, command := range s.Load() {
+		s.machine.Apply(command)
+	}
+}
+
+func (s *repeatingServer) Receive(from node.ID, m node.Message) {
+	r := m.(rsm.Request)
+	s.Append(r.Command)
+	result := s.machine.Apply(r.Command)
+	if s.seen[uint64(r.Client)] {
+		s.Send(from, rsm.Reply{Client: r.Client, Sequence: r.Sequence, Status: rsm.OK, Result: result})
+	}
+	s.seen[uint64(r.Client)] = true
+}
+
+func TestExplorationDistinguishesRetryFromNewRequest(t *testing.T) {
+	p := Protocol{Name: "repeating", Server: func(_ []node.ID, machine func() rsm.StateMachine, _ Settings) node.Factory {
+		return func(env node.Env) node.Handler {
+			return &repeatingServer{rsm.NewJournal(env), machine(), make(map[uint64]bool)}
+		}
+	}}
+	found, _ := exploreOne(t, Scenario{Protocols: []Protocol{p}, Servers: 1, Workload: CounterWorkload()}, 10)
+	require.NotNil(t, found)
+	require.Len(t, found.Schedule, 2)
+	assert.Contains(t, found.Schedule[0], "C1 sends add(1) to S1")
+	assert.Contains(t, found.Schedule[1], "C1 resends add(1) to S1")
+}

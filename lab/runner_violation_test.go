@@ -526,3 +526,34 @@ func TestScenarioMistakesDoNotSatisfyWantViolation(t *testing.T) {
 	cases.fail("queue", Test, queue, "No producer published to this queue")
 	cases.verify(t)
 }
+
+func TestAdviceAfterWipeLeadsToPassingScript(t *testing.T) {
+	wipeFollower := func(s *Script) {
+		s.Put("x", "1")
+		s.WaitForSameState()
+		restart := s.Begin(sim.Wipe{Target: sim.Follower})
+		s.Wait(50 * time.Millisecond)
+		restart()
+		s.Wait(time.Second)
+		assert.Equal(t, "1", s.Get("x"))
+	}
+	scenario := Scenario{Protocols: []Protocol{Paxos}}
+	if subprocess.IsChild() {
+		wipeFollower(scenario.Script(t))
+		return
+	}
+	assert.Contains(t, runChild(t), "scenario.OutsideOnly().Script(t)")
+	wipeFollower(scenario.OutsideOnly().Script(t))
+}
+
+func TestOutsideOnlyIsSuggestedOnlyIfItDisablesTheInvariant(t *testing.T) {
+	suggests := func(invariant string, s Scenario) bool {
+		r := &Result{Failure: Class{Judge: Inside, Invariant: invariant}, plan: s.draft(1).plan}
+		return strings.Contains(strings.Join(r.suggestContinuing(), " "), "OutsideOnly")
+	}
+	assert.True(t, suggests(StateEquality, Scenario{}))
+	assert.False(t, suggests(StateEquality, Scenario{}.Only(StateEquality)))
+	for _, invariant := range []string{ReplicasAgree, OneLeaderPerTerm, DamageHasACause} {
+		assert.False(t, suggests(invariant, Scenario{}), invariant)
+	}
+}
