@@ -2,6 +2,7 @@ package lab
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -89,10 +90,19 @@ func failingIn(fails func(seed uint64) bool) Scenario {
 	return s
 }
 
+// echoServer responds to a request with the request itself, which is malformed.
+type echoServer struct{ *rsm.Journal }
+
+func (s echoServer) Start()                               { s.Load() }
+func (echoServer) Timeout(node.Timer)                     {}
+func (s echoServer) Receive(from node.ID, m node.Message) { s.Send(from, m) }
+
 func TestOnlyCommonFailureOfDefaultSeedsStopsTest(t *testing.T) {
 	testflags.OnlySlow(t)
 	always := failingIn(func(uint64) bool { return true })
-	wanted := failingIn(func(uint64) bool { return true })
+	wanted := quickScenario().WithSeeds(0) // every run ends with a violation, but not with the wanted one
+	wanted.Protocols = nil
+	wanted.Server = func(env node.Env) node.Handler { return echoServer{rsm.NewJournal(env)} }
 	wanted.WantViolation = linearizable
 	paired := always
 	paired.Protocols = Protocols()
@@ -136,6 +146,37 @@ func TestOnlyCommonFailureOfDefaultSeedsStopsTest(t *testing.T) {
 	}
 }
 
+// abortingIn returns a copy of s in which one seed calls announce, and then aborts the test.
+func abortingIn(s Scenario, abortingSeed uint64, announce func()) Scenario {
+	base := s
+	s.Vary = func(seed uint64) Scenario {
+		varied := base
+		varied.Workload = CounterWorkload()
+		if seed == abortingSeed {
+			varied.Workload.Client = func() Operations {
+				return func(*rand.Rand, int) Invocation {
+					announce()
+					runtime.Goexit()
+					return Invocation{}
+				}
+			}
+		}
+		return varied
+	}
+	return s
+}
+
+// Workers may start their seeds in any order.
+func TestAbortSkipsOnlyLaterSeeds(t *testing.T) {
+	s, err := abortingIn(quickScenario(), 2, func() {}).completed()
+	require.NoError(t, err)
+	pt := &protocolTest{scenario: s, protocol: Raft}
+	outcomes := maps.Collect(pt.runAhead(series{seeds: seedsBetween(1, 3)}, 0)) // without workers, a seed runs on demand
+	require.True(t, outcomes[2]().aborts())
+	assert.False(t, outcomes[1]().fails())
+	assert.Equal(t, []error{errNotRun}, outcomes[3]().problems)
+}
+
 // With enough workers, seeds after the stop run in advance. Here, one of them aborts before seed 1 finishes.
 func TestEarlyStopDoesNotDependOnParallel(t *testing.T) {
 	testflags.OnlySlow(t)
@@ -149,22 +190,7 @@ func TestEarlyStopDoesNotDependOnParallel(t *testing.T) {
 			}
 			return true
 		})
-		base := s
-		s.Vary = func(seed uint64) Scenario {
-			varied := base
-			varied.Workload = CounterWorkload()
-			if seed == abortingSeed {
-				varied.Workload.Client = func() Operations {
-					return func(*rand.Rand, int) Invocation {
-						announce()
-						runtime.Goexit()
-						return Invocation{}
-					}
-				}
-			}
-			return varied
-		}
-		Test(t, s)
+		Test(t, abortingIn(s, abortingSeed, announce))
 		return
 	}
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
