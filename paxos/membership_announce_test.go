@@ -2,6 +2,7 @@ package paxos
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -62,4 +63,34 @@ func TestKnownWaitsUntilChangeIsDurable(t *testing.T) {
 			require.True(t, slices.ContainsFunc(l.outbox, isKnown))
 		})
 	}
+}
+
+// Corruption can make a server forget that it is no longer the only member. It ignores the other
+// member's Prepare until it is repaired, so it can catch up only by announcing.
+func TestSoleMemberUnderRepairAnnounces(t *testing.T) {
+	config := DefaultConfig([]node.ID{1})
+	config.Window, config.LearningRounds = 4, 0
+	g := newGroup(t, config, 1, 2)
+	l := g.servers[1]
+	g.elect(1)
+	l.receive(1001, rsm.ChangeMembership{ID: 9, Servers: []node.ID{1, 2}})
+	g.flush(1, 2)
+	g.beat(1, 2)
+	g.serve(1, request(5), 2)
+	g.beat(1, 2)
+
+	files, err := l.disk.List()
+	require.NoError(t, err)
+	isSegment := func(name string) bool { return strings.HasPrefix(name, logName+".") }
+	l.disk.Damage(files[slices.IndexFunc(files, isSegment)], 110)
+	l.restart()
+	require.True(t, l.server.damaged)
+	require.Equal(t, []node.ID{1}, l.server.memberships[0].Servers)
+
+	l.outbox = nil
+	l.expire(LeaderTimer)
+	for range 2 {
+		g.exchange(1, 2)
+	}
+	require.False(t, l.server.damaged)
 }
