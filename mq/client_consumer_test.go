@@ -1,6 +1,7 @@
 package mq_test
 
 import (
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -124,6 +125,23 @@ func TestConsumerWithOneTimerSurvivesLeaderCrash(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The consumer never polls again, but it must still retry an acknowledgement after its leader crashes.
+func TestConsumerWithOneTimerAndHugePollInterval(t *testing.T) {
+	var w worker
+	var world *sim.World
+	var outcomes []error
+	world = w.join(1, mq.ConsumerConfig{Prefetch: 2, Poll: math.MaxInt64, PollMax: math.MaxInt64}, mq.ConsumerEvents{
+		Delivered: func(d mq.Delivery) {
+			world.Inject(sim.Schedule{sim.Crash{Span: sim.Between(world.Now()+50*time.Millisecond, 0), Target: sim.Leader}})
+			w.onTimer = func() { w.Settle(d.Lease, mq.Acknowledging) }
+			w.env.SetTimer(workTimer, 100*time.Millisecond)
+		},
+		Settled: func(_ mq.Lease, _ mq.Settlement, err error) { outcomes = append(outcomes, err) },
+	})
+	require.NoError(t, world.Run(2*time.Second))
+	assert.Equal(t, []error{nil}, outcomes)
 }
 
 // The application acknowledges two messages whose leases have expired. When it learns that it was too
