@@ -164,6 +164,7 @@ func (ch *channel) release() {
 	unsettled, _ := ch.unsettled.take(0, true)
 	if ch.publishFailed { // if these messages were requeued later, the others could be redelivered ahead of them
 		unsettled = append(slices.Concat(ch.deferred...), unsettled...)
+		sortByTag(unsettled)
 		ch.deferred = nil
 	}
 	consumers := ch.consumers

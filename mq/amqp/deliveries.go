@@ -43,8 +43,12 @@ func (d *deliveries) rollBack() {
 	for _, p := range d.postponed {
 		list = append(list, p.list...)
 	}
-	slices.SortFunc(list, func(a, b delivery) int { return cmp.Compare(a.tag, b.tag) })
+	sortByTag(list)
 	d.list, d.postponed = list, nil
+}
+
+func sortByTag(list []delivery) {
+	slices.SortFunc(list, func(a, b delivery) int { return cmp.Compare(a.tag, b.tag) })
 }
 
 // add assigns the next delivery tag to a message. The message is tracked only if keep is true,

@@ -218,6 +218,7 @@ type forwarder struct {
 type forwarderQueue struct {
 	messages                            int
 	exclusive, autoDelete, singleActive bool
+	deliversOnce                        bool // a requeued message exceeds the delivery limit, and is dead-lettered
 }
 
 func newForwarder(t *testing.T, q forwarderQueue) *forwarder {
@@ -230,9 +231,11 @@ func newForwarder(t *testing.T, q forwarderQueue) *forwarder {
 	t.Cleanup(func() { c.Close() })
 	f := &forwarder{socket: socket, consuming: open(t, c), spare: open(t, c), observer: open(t, connect(t, queue))}
 	declare(t, f.consuming, "dead", nil)
-	_, err = f.consuming.QueueDeclare("q", !q.exclusive, q.autoDelete, q.exclusive, false, client.Table{
-		"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead", "x-single-active-consumer": q.singleActive,
-	})
+	arguments := client.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead", "x-single-active-consumer": q.singleActive}
+	if q.deliversOnce {
+		arguments["x-queue-type"], arguments["x-delivery-limit"] = "quorum", 0
+	}
+	_, err = f.consuming.QueueDeclare("q", !q.exclusive, q.autoDelete, q.exclusive, false, arguments)
 	require.NoError(t, err)
 	for i := range q.messages {
 		f.bodies = append(f.bodies, fmt.Sprint(i))
@@ -347,6 +350,33 @@ func TestCancelledSettlementKeepsQueueOrder(t *testing.T) {
 					require.Equal(t, want, string(next(t, standby).Body))
 				}
 				require.Empty(t, get(t, f.observer, "dead"))
+			})
+		})
+	}
+}
+
+// The dead letters reveal the order in which the queue applied the rejections and requeues.
+func TestRequeueAndDeferredRejectionKeepTheirOrder(t *testing.T) {
+	rejectThenRequeue := func(t *testing.T, d []client.Delivery) {
+		require.NoError(t, d[0].Reject(false))
+		require.NoError(t, d[1].Reject(true))
+	}
+	rejectLast := func(t *testing.T, d []client.Delivery) { require.NoError(t, d[1].Reject(false)) }
+	for name, c := range map[string]struct {
+		exchange string
+		settle   func(*testing.T, []client.Delivery)
+	}{
+		"requeue after a rejection":               {"amq.topic", rejectThenRequeue},
+		"requeue after a cancelled rejection":     {"missing", rejectThenRequeue},
+		"cancelled rejection of the last message": {"missing", rejectLast},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newForwarder(t, forwarderQueue{messages: 2, deliversOnce: true})
+				publish(t, f.consuming, c.exchange, "failed", text("copy"))
+				c.settle(t, f.deliveries)
+				time.Sleep(time.Second)
+				require.Equal(t, f.bodies, get(t, f.observer, "dead"))
 			})
 		})
 	}
