@@ -48,7 +48,12 @@ func (m Model) check(h operations, timeout time.Duration) (Report, error) {
 	if len(unsettled) == 0 && (m.monitor != nil || h.len() > 0) {
 		return Report{Verdict: VerdictOK, Judge: JudgeMonitor, model: m}, nil
 	}
-	return m.searchAll(unsettled, clock, timeout), nil
+	report := m.searchAll(unsettled, clock, timeout)
+	report.searched = make(map[int32]bool, len(unsettled))
+	for _, o := range unsettled {
+		report.searched[o.indexes[0]] = true
+	}
+	return report, nil
 }
 
 // checkArguments validates the arguments of Check.

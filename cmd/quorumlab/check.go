@@ -99,7 +99,7 @@ violation can take the same amount of time again.
 
 --checker porcupine uses Porcupine even if the fast checker could decide.
 --checker both runs both checkers and compares their verdicts. In that mode
-Porcupine has a step limit, beyond which the fast checker decides alone.
+Beyond a step limit, Porcupine only verifies the fast checker's order, if any.
 
 --initial specifies the state before the first operation: a value for register,
 kv and lock, a number for counters, a list for queues and sets, or the first
@@ -189,9 +189,11 @@ func (f *checkFlags) run(c *cobra.Command, file string) error {
 // "" unless the user requested Porcupine.
 func (f *checkFlags) describeCheckers(r *check.Result) string {
 	switch {
+	case r.Agreed && r.OverBudget:
+		return " by the fast checker, whose order Porcupine verified"
 	case r.Agreed:
 		return " by Porcupine and the fast checker"
-	case r.OverBudget:
+	case r.OverBudget && r.Judge != linearizability.JudgePorcupine.String():
 		return " by the fast checker alone, because Porcupine reached its step limit"
 	case f.Checker != linearizability.CheckerFast && r.Judge == linearizability.JudgePorcupine.String():
 		return " by Porcupine"
