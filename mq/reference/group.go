@@ -161,14 +161,9 @@ func (m *Machine) rebalance(g *group) {
 }
 
 func (m *Machine) expireMembers(g *group) {
-	var alive []member
-	for _, gm := range g.members {
-		if gm.deadline > m.now {
-			alive = append(alive, gm)
-		}
-	}
-	if len(alive) < len(g.members) {
-		g.members = alive
+	before := len(g.members)
+	g.members = slices.DeleteFunc(g.members, func(gm member) bool { return gm.deadline <= m.now })
+	if len(g.members) < before {
 		m.rebalance(g)
 	}
 }

@@ -1,7 +1,8 @@
 package reference
 
 import (
-	"fmt"
+	"reflect"
+	"slices"
 	"time"
 
 	"quorumlab/mq"
@@ -61,8 +62,31 @@ func (m *Machine) once(n mq.Number, c mq.Command, zero any, do func() any) any {
 	return response
 }
 
-// content returns a string that is equal for equal commands.
-func content(c mq.Command) string { return fmt.Sprintf("%T%+v", c, c) }
+// content returns a copy of c in which empty bodies and properties are nil, so that reflect.DeepEqual
+// can compare it.
+func content(c mq.Command) mq.Command {
+	nonEmpty := func(b []byte) []byte {
+		if len(b) == 0 {
+			return nil
+		}
+		return b
+	}
+	switch c := c.(type) {
+	case mq.Publish:
+		c.Messages, c.Properties = slices.Clone(c.Messages), nonEmpty(c.Properties)
+		for i, body := range c.Messages {
+			c.Messages[i] = nonEmpty(body)
+		}
+		return c
+	case mq.Append:
+		c.Records = slices.Clone(c.Records)
+		for i, record := range c.Records {
+			c.Records[i].Body = nonEmpty(record.Body)
+		}
+		return c
+	}
+	return c
+}
 
 func (p *producer) repeat(sequence uint64, c mq.Command, zero any) any {
 	stored := p.responses[sequence-1]
@@ -70,7 +94,7 @@ func (p *producer) repeat(sequence uint64, c mq.Command, zero any) any {
 	if forgotten {
 		stored = zero
 	}
-	if !forgotten && content(p.commands[sequence-1]) != content(c) {
+	if !forgotten && !reflect.DeepEqual(content(p.commands[sequence-1]), content(c)) {
 		return mq.ErrSequenceReused
 	}
 	_, published := stored.(mq.Published)

@@ -23,8 +23,9 @@ func Result(c mq.Command, response []byte) any {
 	}
 	if batch, ok := c.(mq.Batch); ok {
 		var results []any
+		commands := batch.Commands()
 		for i, response := range result.([][]byte) {
-			results = append(results, Result(batch.Commands()[i], response))
+			results = append(results, Result(commands[i], response))
 		}
 		return results
 	}
@@ -50,6 +51,22 @@ func decodeResult(c mq.Command, response []byte) (any, error) {
 	case mq.Batch:
 		return c.Result(response)
 	case mq.Statistics:
+		return c.Result(response)
+	case mq.DescribeLog:
+		return c.Result(response)
+	case mq.DescribeGroup:
+		return c.Result(response)
+	case mq.Extend:
+		return c.Result(response)
+	case mq.Fenced:
+		return c.Result(response)
+	case mq.Join:
+		return c.Result(response)
+	case mq.KeepAlive:
+		return c.Result(response)
+	case interface {
+		Result([]byte) (mq.Declared, error)
+	}:
 		return c.Result(response)
 	}
 	out := reflect.ValueOf(c).MethodByName("Result").Call([]reflect.Value{reflect.ValueOf(response)})
