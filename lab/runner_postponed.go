@@ -13,6 +13,8 @@ import (
 // almost always a violation. The proof can take exponential time, whereas another seed, or a single
 // copy of the state machine, often shows the same bug immediately. A test therefore searches such
 // a history only briefly at first, and repeats the seed with a full search after the other seeds.
+// It does the same if the servers record no order, because a few hard histories would otherwise delay
+// the report of an easy violation. The limit counts steps, so the same seeds are postponed every time.
 
 // mustRepeat reports whether a search that b has cut short could change the failure in r. An
 // expectation may have failed only because it saw the unknown verdict, and a safety violation would
@@ -22,6 +24,18 @@ func (b *briefSearch) mustRepeat(r *Result) bool {
 		return false
 	}
 	return r.Violation == "" || r.Failure.Judge == Expected || r.Failure.Judge == Live
+}
+
+// briefSearchFor returns the limit for the runs that shrink the replay f, whose result is r. If the
+// servers record no order and only a full search finds the failure, it returns nil, because a brief
+// search would probably miss the failure in the smaller runs too.
+func briefSearchFor(f Replay, base Scenario, r *Result) *briefSearch {
+	base.brief = new(briefSearch)
+	hasNoOrder := r.plan.needsSearch() && len(r.appliedWrites) == 0
+	if hasNoOrder && r.Failure.Invariant == linearizable && f.Run(base, r.Protocol).Failure != r.Failure {
+		return nil
+	}
+	return base.brief
 }
 
 // mayPostpone reports whether the test may postpone its main seeds. With -results, every seed needs

@@ -83,6 +83,8 @@ func (l *garbledJobList) Apply(command []byte) []byte {
 //   - "hard": it is correct, but reports a wrong order, so that the checker needs a long search.
 //   - "hard bug": it garbles the pops, which only a long search can prove.
 //   - "panic": it fails immediately.
+//
+// With the prefix "unordered ", the server does not report any order.
 func batchScenario(behaviours ...string) Scenario {
 	w := jobListWorkload()
 	w.Model = linearizability.Own("job list", "", specifyJobList, nil)
@@ -97,6 +99,10 @@ func batchScenario(behaviours ...string) Scenario {
 	p := Protocol{Name: "batch", Server: func(_ []node.ID, machine func() rsm.StateMachine, settings Settings) node.Factory {
 		return func(env node.Env) node.Handler {
 			m, behaviour := machine(), behaviours[max(settings.SnapshotEvery, 1)-1]
+			behaviour, isUnordered := strings.CutPrefix(behaviour, "unordered ")
+			if isUnordered {
+				env = struct{ node.Env }{env}
+			}
 			switch behaviour {
 			case "hard bug":
 				m = new(garbledJobList)
@@ -125,6 +131,7 @@ func batchScenario(behaviours ...string) Scenario {
 func TestBriefSearchIsRecordedInsteadOfPassing(t *testing.T) {
 	for behaviour, want := range map[string]linearizability.Verdict{
 		"easy": linearizability.VerdictOK, "hard": linearizability.VerdictOK, "hard bug": linearizability.VerdictViolation,
+		"unordered hard bug": linearizability.VerdictViolation,
 	} {
 		s := batchScenario(behaviour)
 		s.brief = new(briefSearch)
@@ -132,6 +139,16 @@ func TestBriefSearchIsRecordedInsteadOfPassing(t *testing.T) {
 		require.NoError(t, r.Err)
 		assert.Equal(t, behaviour != "easy", s.brief.mustRepeat(r), behaviour)
 		assert.Equal(t, want, Run(r.Scenario, s.Protocols[0], 1).Verdict, "%s: a rerun must search in full", behaviour)
+	}
+}
+
+func TestShrinkerSearchesInFullIfTheFailureNeedsIt(t *testing.T) {
+	testflags.OnlySlow(t)
+	for behaviour, isBrief := range map[string]bool{"unordered hard bug": false, "hard bug": true, "panic": true} {
+		s := batchScenario(behaviour)
+		r := Run(s, s.Protocols[0], 1)
+		require.NotEmpty(t, r.Violation, behaviour)
+		assert.Equal(t, isBrief, briefSearchFor(r.Freeze(), s, r) != nil, behaviour)
 	}
 }
 
@@ -146,6 +163,10 @@ func TestPostponedSeeds(t *testing.T) {
 		"fails":              {[]string{"easy", "hard bug", "easy"}, nil, `1 of 3 seeds fails.*--- FAIL`, skipped},
 		"fails-fast":         {[]string{"hard", "hard bug"}, []string{"-test.failfast"}, `Linearizability.*--- FAIL`, skipped},
 		"another-seed-fails": {[]string{"hard bug", "panic"}, nil, skipped + `.*planted`, "Linearizability"},
+		"unordered-passes":   {[]string{"unordered hard", "easy"}, nil, `2 seeds.*\nPASS`, skipped},
+		"unordered-rare":     {[]string{"easy", "unordered hard bug", "easy"}, nil, `Linearizability.*1 of 3 seeds fails`, skipped},
+		"unordered":          {[]string{"unordered hard bug", "panic"}, nil, skipped + `.*planted`, "Linearizability"},
+		"unordered-parallel": {[]string{"unordered hard bug", "panic"}, []string{"-test.parallel=4"}, skipped + `.*planted`, "Linearizability"},
 		"seeds":              {[]string{"hard bug", "panic"}, []string{"-seeds=2"}, `Linearizability`, skipped},
 		"seed-passes":        {[]string{"hard bug", "hard"}, []string{"-seed=2"}, `1 seed.*\nPASS`, skipped},
 		"seed-fails":         {[]string{"hard", "hard bug"}, []string{"-seed=2"}, `Linearizability.*In seed 2:`, skipped},
@@ -166,6 +187,11 @@ func TestPostponedSeeds(t *testing.T) {
 
 func TestExpectedViolationIsSearchedInFull(t *testing.T) {
 	testflags.OnlySlow(t)
+	t.Run("unordered", func(t *testing.T) {
+		s := batchScenario("unordered hard bug")
+		s.WantViolation = linearizable
+		Test(t, s)
+	})
 	var machines atomic.Int64
 	s := batchScenario("hard bug")
 	s.WantViolation = linearizable
