@@ -238,16 +238,25 @@ func TestReplayOverrulesTheRulesForBuiltInServers(t *testing.T) {
 			q.Publish("ping")
 			q.Receive().Acknowledge()
 		},
-		"write sent as a read": func(s *Script) {
-			s.Queue("work").Publish("a")
-			s.Read(mq.Encode(mq.Purge{Queue: "work"}))
-		},
 	} {
 		r, complaint := playScript(scriptedQueue(Raft), play)
 		if assert.Empty(t, complaint, name) {
 			assert.Contains(t, r.Evidence().Invariants, appliedOnce, name)
 		}
 	}
+}
+
+func TestReplayOmitsWriteSentAsRead(t *testing.T) {
+	s := scriptedQueue(Raft)
+	s.Set = map[string]string{"reads": "quorum"}
+	r, complaint := playScript(s, func(s *Script) {
+		s.Queue("work").Publish("a")
+		purge := mq.Purge{Queue: "work"}
+		_, err := purge.Result(s.Read(mq.Encode(purge)))
+		assert.ErrorIs(t, err, mq.ErrMalformed)
+	})
+	require.Empty(t, complaint)
+	assert.Contains(t, r.Evidence().Invariants, appliedOnce)
 }
 
 func TestResentRequestIsOneOperation(t *testing.T) {
@@ -279,6 +288,9 @@ func TestResentRequestIsOneOperation(t *testing.T) {
 			r, complaint := playScript(s, play)
 			if assert.Empty(t, complaint, name) {
 				assert.Contains(t, r.Evidence().Invariants, appliedOnce, name)
+				for _, a := range r.queueRequests {
+					assert.NotZero(t, a.End, "%s: every response must be recorded", name)
+				}
 			}
 		}
 	}
