@@ -98,8 +98,8 @@ exceeds --timeout or 2 GiB of memory, the verdict is unknown. Explaining a
 violation can take the same amount of time again.
 
 --checker porcupine uses Porcupine even if the fast checker could decide.
---checker both runs both checkers and compares their verdicts. In that mode
-Beyond a step limit, Porcupine only verifies the fast checker's order, if any.
+--checker both runs both checkers and compares their verdicts. If Porcupine's
+search reaches a step limit, it only verifies the fast checker's order.
 
 --initial specifies the state before the first operation: a value for register,
 kv and lock, a number for counters, a list for queues and sets, or the first
