@@ -433,6 +433,26 @@ func TestUnusualServersPassScenarios(t *testing.T) {
 	}
 }
 
+// Replays use the fast checker, and must still reproduce the violation.
+func TestReplayFileReproducesAppliedOnce(t *testing.T) {
+	p := queueStyle{execute: func(s *queueServer, c mq.Command) []byte {
+		if _, ok := c.(mq.Publish); ok {
+			s.run(c) // the producer's sequence number hides this from the delivery rules
+		}
+		return s.run(c)
+	}}.protocol()
+	s := Queues{"work": {Contract: mq.EffectivelyOnce}}.Scenario(Producer{Queue: "work", Rate: 20}, Consumer{Queue: "work"})
+	s.Servers, s.Duration, s.Schedule = 1, time.Second, sim.Schedule{}
+	s, err := s.With("push=off")
+	require.NoError(t, err)
+	r := Run(s, p, 1)
+	require.Equal(t, Class{Outside, appliedOnce}, r.Failure, r.Violation)
+	assert.Contains(t, r.Violation, "Duplicate = true instead of false")
+	saved, err := ReadReplay(strings.NewReader(oneLine(r.Freeze())))
+	require.NoError(t, err)
+	assert.Equal(t, r.Violation, saved.Run(s, p).Violation)
+}
+
 func TestHarmlessDifferenceDoesNotHideLoss(t *testing.T) {
 	for _, name := range []string{"declares at boot", "limits fetches", "rejects a write", "rejects a read", "remembers declarations"} {
 		style := unusualServers[name]
