@@ -88,8 +88,8 @@ func (s *learner) report(m paper.Prepare) paper.Promise {
 // reported returns the values that the promises require the leader to propose after the applied instances.
 func (s *learner) reported() (values []rsm.Request) {
 	var ballots []uint64
-	for _, promise := range s.Promises {
-		for _, p := range promise.Accepted {
+	for _, id := range s.Servers {
+		for _, p := range s.Promises[id].Accepted {
 			for s.Applied+uint64(len(values)) < p.Instance {
 				values = append(values, rsm.Request{})
 				ballots = append(ballots, 0)
