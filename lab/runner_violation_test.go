@@ -542,8 +542,9 @@ func TestAdviceAfterWipeLeadsToPassingScript(t *testing.T) {
 		wipeFollower(scenario.Script(t))
 		return
 	}
-	assert.Contains(t, runChild(t), "scenario.OutsideOnly().Script(t)")
+	assert.Contains(t, runChild(t), "lab.Scenario{}.OutsideOnly().RunScript(t, script)")
 	wipeFollower(scenario.OutsideOnly().Script(t))
+	Scenario{}.OutsideOnly().RunScript(t, func(_ *testing.T, s *Script) { wipeFollower(s) })
 }
 
 func TestOutsideOnlyIsSuggestedOnlyIfItDisablesTheInvariant(t *testing.T) {
