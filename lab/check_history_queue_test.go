@@ -129,6 +129,16 @@ func TestReplayDetectsLostRecords(t *testing.T) {
 	assert.Empty(t, complaint)
 }
 
+func TestSummaryNotesThatReplayDidNotRun(t *testing.T) {
+	play := func(s *Script) { s.Queue("work", mq.QueueOptions{}).Publish("a") }
+	r, _ := playScript(scriptedQueue(Raft).OutsideOnly(), play)
+	require.NotEmpty(t, r.Evidence().Linearizable)
+	assert.Contains(t, notesOfRun(r), noQueueLog)
+
+	r, _ = playScript(scriptedQueue(Raft), play)
+	assert.NotContains(t, notesOfRun(r), noQueueLog)
+}
+
 func TestReplayNeedsTheReplicas(t *testing.T) {
 	forgetful := queueStyle{}.scripted()
 	forgetful.Protocols[0].Guarantees.MayForget = true

@@ -26,18 +26,6 @@ func (b *briefSearch) mustRepeat(r *Result) bool {
 	return r.Violation == "" || r.Failure.Judge == Expected || r.Failure.Judge == Live
 }
 
-// briefSearchFor returns the limit for the runs that shrink the replay f, whose result is r. If the
-// servers record no order and only a full search finds the failure, it returns nil, because a brief
-// search would probably miss the failure in the smaller runs too.
-func briefSearchFor(f Replay, base Scenario, r *Result) *briefSearch {
-	base.brief = new(briefSearch)
-	hasNoOrder := r.plan.needsSearch() && len(r.appliedWrites) == 0
-	if hasNoOrder && r.Failure.Invariant == linearizable && f.Run(base, r.Protocol).Failure != r.Failure {
-		return nil
-	}
-	return base.brief
-}
-
 // mayPostpone reports whether the test may postpone its main seeds. With -results, every seed needs
 // its final verdict, in order, and so does a single run that the user has selected.
 func (pt *protocolTest) mayPostpone() bool {
