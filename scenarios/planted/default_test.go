@@ -29,7 +29,6 @@ var failedSubtest = regexp.MustCompile(`--- FAIL: TestOutside/\w+/(\w+/\d+|explo
 // protocols' invariants.
 var missedByDefault = []string{
 	"configuration-kept-after-truncation",
-	"leader-self-removed-counts",
 	"refused-trial-promises",
 	"reports-of-an-earlier-configuration",
 	"sync-outlives-truncation",
