@@ -56,7 +56,7 @@ step_watermill() {
 	go -C internal/clients test -vet=off -count 1 -parallel 16 -run Watermill
 }
 
-# The tests of the public API in releases 0.5 to 0.13 pass with the current code.
+# The tests of the public API in releases 0.5 to 0.14 pass with the current code.
 step_released-tests() {
 	bash .ci/released-tests
 }

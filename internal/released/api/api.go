@@ -1250,6 +1250,7 @@ func _(v *linearizability.CompareAndSwap) (linearizability.CompareAndSwap, *any,
 
 var _ map[linearizability.CompareAndSwap]bool
 var _ func(linearizability.CompareAndSwap) string = linearizability.CompareAndSwap.String
+var _ func(linearizability.History, []int32, func(i int32) (fits bool)) bool = linearizability.Confirm
 
 func _(v *linearizability.Consume) linearizability.Consume {
 	return linearizability.Consume{}
@@ -5670,14 +5671,17 @@ const _ insync.Status = insync.TooFewNow
 func _(v *mqjudge.Accepted) (mqjudge.Accepted, *linearizability.Report, *int, *bool) {
 	return mqjudge.Accepted{Report: v.Report, Answered: v.Answered, InWindows: v.InWindows}, &v.Report, &v.Answered, &v.InWindows
 }
+func _(v *mqjudge.Applied) (mqjudge.Applied, *mq.Command, *[]byte, *[]byte) {
+	return mqjudge.Applied{Command: v.Command, Encoded: v.Encoded, Response: v.Response}, &v.Command, &v.Encoded, &v.Response
+}
 func _(v *mqjudge.Asked) (mqjudge.Asked, *int, *int, *mq.Command, *string, *int64, *int64, *time.Duration, *time.Duration, *[]byte, *bool) {
 	return mqjudge.Asked{Machine: v.Machine, Session: v.Session, Command: v.Command, Meant: v.Meant, Call: v.Call, End: v.End, Called: v.Called, Ended: v.Ended, Answer: v.Answer, Refused: v.Refused}, &v.Machine, &v.Session, &v.Command, &v.Meant, &v.Call, &v.End, &v.Called, &v.Ended, &v.Answer, &v.Refused
 }
 func _(v *mqjudge.Audit) (mqjudge.Audit, *time.Duration, *bool, *map[string]mq.QueueStatistics, *map[string]mq.LogState, *map[mqjudge.Group]mq.GroupState, *bool) {
 	return mqjudge.Audit{Begun: v.Begun, Quiet: v.Quiet, Queues: v.Queues, Logs: v.Logs, Groups: v.Groups, Failed: v.Failed}, &v.Begun, &v.Quiet, &v.Queues, &v.Logs, &v.Groups, &v.Failed
 }
-func _(v *mqjudge.Case) (mqjudge.Case, **mqjudge.Transcript, *mqjudge.Topology, *mqjudge.Audit, *bool, *time.Duration, *time.Duration, *[]mqjudge.Work, *[]mqjudge.Work, *[]mqjudge.Consumer, *bool, *[]string, *map[mqjudge.Group]bool, *map[int]int, *[]int, *map[int]mq.Command, *map[int]time.Duration, *[]int, *bool, *bool, *linearizability.Checker, *bool) {
-	return mqjudge.Case{Transcript: v.Transcript, Topology: v.Topology, Audit: v.Audit, Drained: v.Drained, DrainedAt: v.DrainedAt, End: v.End, Held: v.Held, LostInCrash: v.LostInCrash, Consumers: v.Consumers, ClocksFail: v.ClocksFail, WorkedOn: v.WorkedOn, CommitsFirst: v.CommitsFirst, Holds: v.Holds, Tell: v.Tell, Plans: v.Plans, PollMax: v.PollMax, Walkers: v.Walkers, Seeks: v.Seeks, RepeatsValues: v.RepeatsValues, Checker: v.Checker, OrdersLeases: v.OrdersLeases}, &v.Transcript, &v.Topology, &v.Audit, &v.Drained, &v.DrainedAt, &v.End, &v.Held, &v.LostInCrash, &v.Consumers, &v.ClocksFail, &v.WorkedOn, &v.CommitsFirst, &v.Holds, &v.Tell, &v.Plans, &v.PollMax, &v.Walkers, &v.Seeks, &v.RepeatsValues, &v.Checker, &v.OrdersLeases
+func _(v *mqjudge.Case) (mqjudge.Case, **mqjudge.Transcript, *mqjudge.Topology, *mqjudge.Audit, *bool, *time.Duration, *time.Duration, *[]mqjudge.Work, *[]mqjudge.Work, *[]mqjudge.Consumer, *bool, *[]string, *map[mqjudge.Group]bool, *map[int]int, *[]int, *map[int]mq.Command, *map[int]time.Duration, *[]int, *bool, *bool, *linearizability.Checker, *bool, *mqjudge.Replicas) {
+	return mqjudge.Case{Transcript: v.Transcript, Topology: v.Topology, Audit: v.Audit, Drained: v.Drained, DrainedAt: v.DrainedAt, End: v.End, Held: v.Held, LostInCrash: v.LostInCrash, Consumers: v.Consumers, ClocksFail: v.ClocksFail, WorkedOn: v.WorkedOn, CommitsFirst: v.CommitsFirst, Holds: v.Holds, Tell: v.Tell, Plans: v.Plans, PollMax: v.PollMax, Walkers: v.Walkers, Seeks: v.Seeks, RepeatsValues: v.RepeatsValues, Checker: v.Checker, OrdersLeases: v.OrdersLeases, Replicas: v.Replicas}, &v.Transcript, &v.Topology, &v.Audit, &v.Drained, &v.DrainedAt, &v.End, &v.Held, &v.LostInCrash, &v.Consumers, &v.ClocksFail, &v.WorkedOn, &v.CommitsFirst, &v.Holds, &v.Tell, &v.Plans, &v.PollMax, &v.Walkers, &v.Seeks, &v.RepeatsValues, &v.Checker, &v.OrdersLeases, &v.Replicas
 }
 func _(v *mqjudge.Channel) mqjudge.Channel {
 	return mqjudge.Channel{}
@@ -5720,8 +5724,8 @@ func _(v *mqjudge.Finding) (mqjudge.Finding, *string, *string) {
 
 var _ map[mqjudge.Finding]bool
 
-func _(v *mqjudge.Findings) (mqjudge.Findings, *[]mqjudge.Finding, *linearizability.Report, *bool, *[]mqjudge.Accepted, *[]string, *error) {
-	return mqjudge.Findings{Broken: v.Broken, Report: v.Report, Undecided: v.Undecided, Accepted: v.Accepted, Notes: v.Notes, Err: v.Err}, &v.Broken, &v.Report, &v.Undecided, &v.Accepted, &v.Notes, &v.Err
+func _(v *mqjudge.Findings) (mqjudge.Findings, *[]mqjudge.Finding, *linearizability.Report, *bool, *[]mqjudge.Accepted, *[]string, *int, *error) {
+	return mqjudge.Findings{Broken: v.Broken, Report: v.Report, Undecided: v.Undecided, Accepted: v.Accepted, Notes: v.Notes, Replayed: v.Replayed, Err: v.Err}, &v.Broken, &v.Report, &v.Undecided, &v.Accepted, &v.Notes, &v.Replayed, &v.Err
 }
 func _(v *mqjudge.Group) (mqjudge.Group, *string, *string) {
 	return mqjudge.Group{Log: v.Log, Name: v.Name}, &v.Log, &v.Name
@@ -5764,6 +5768,15 @@ var _ func(*mqjudge.Record) int = (*mqjudge.Record).WorksAtOnce
 func _(v *mqjudge.Refused) (mqjudge.Refused, *mq.Number, *[][]byte, *mq.Code) {
 	return mqjudge.Refused{Number: v.Number, Messages: v.Messages, Code: v.Code}, &v.Number, &v.Messages, &v.Code
 }
+func _(v *mqjudge.Replicas) (mqjudge.Replicas, *[]mqjudge.Applied, **mqjudge.Responses) {
+	return mqjudge.Replicas{Log: v.Log, Responses: v.Responses}, &v.Log, &v.Responses
+}
+func _(v *mqjudge.Responses) mqjudge.Responses {
+	return mqjudge.Responses{}
+}
+
+var _ func(*mqjudge.Responses, []byte, []byte) = (*mqjudge.Responses).Add
+
 func _(v *mqjudge.Said) (mqjudge.Said, *int, *string, *mq.Lease, *mq.Settlement, *time.Duration) {
 	return mqjudge.Said{Machine: v.Machine, Queue: v.Queue, Lease: v.Lease, How: v.How, Timeout: v.Timeout}, &v.Machine, &v.Queue, &v.Lease, &v.How, &v.Timeout
 }

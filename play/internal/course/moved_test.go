@@ -35,7 +35,7 @@ func TestOldManualAddressesAreKept(t *testing.T) {
 // Each line of a release's list names a page, followed by its section anchors.
 func TestReleasedAnchorsAreKept(t *testing.T) {
 	var list []byte
-	for _, release := range []string{"0.7", "0.8", "0.9", "0.10", "0.11", "0.12", "0.13"} {
+	for _, release := range []string{"0.7", "0.8", "0.9", "0.10", "0.11", "0.12", "0.13", "0.14"} {
 		pages, err := os.ReadFile("testdata/addresses-" + release + ".txt")
 		require.NoError(t, err)
 		list = append(list, pages...)
