@@ -2,6 +2,7 @@ package queue
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"quorumlab/internal/history/effects"
@@ -17,6 +18,45 @@ func (k effectKey) id() string { return "\x00" + k.name + "\x00" + k.key }
 type attributedKey struct {
 	effectKey
 	subject *origin
+}
+
+// jobOutput lists the idempotency keys that a job has used, and the messages that it has published.
+type jobOutput struct {
+	keys      []attributedKey
+	published []*handledMessage
+}
+
+// countKeysOfAttempts records how many keys one attempt used, for each message that used more keys
+// than its first deliveries or any single job did. A retried job may have published multiple follow-up
+// messages, each with a stable key.
+func (h *handlers) countKeysOfAttempts() {
+	for body, life := range h.journal {
+		for effect := range life.Effects {
+			if m := h.messages[body]; len(life.UsedKeys(effect)) > life.Due(effect) {
+				life.AddAttempt(effect, len(m.keysOfOneAttempt(m.origin, effect)))
+			}
+		}
+	}
+}
+
+// keysOfOneAttempt returns the keys that m and its follow-up messages used for one of subject's side
+// effects. For each message, it includes only the job that led to the most keys.
+func (m *handledMessage) keysOfOneAttempt(subject *origin, effect string) (largest map[string]bool) {
+	for _, job := range m.jobs {
+		keys := make(map[string]bool)
+		for _, k := range job.keys {
+			if k.name == effect && k.subject == subject {
+				keys[k.key] = true
+			}
+		}
+		for _, followUp := range job.published {
+			maps.Copy(keys, followUp.keysOfOneAttempt(subject, effect))
+		}
+		if len(keys) > len(largest) {
+			largest = keys
+		}
+	}
+	return largest
 }
 
 // originOf returns the producer's message that has the given text, or that led to a follow-up

@@ -39,8 +39,10 @@ func newWorker(r *receiver) *worker {
 func (w *worker) add(d mq.Delivery) {
 	m := w.driver.messageOf(string(d.Body))
 	w.driver.handlers.jobs++
+	output := new(jobOutput)
+	m.jobs = append(m.jobs, output)
 	w.tasks = append(w.tasks, &task{
-		worker: w, id: w.driver.handlers.jobs, delivery: d, message: m, stored: m.copyOf(w.Queue, d),
+		worker: w, jobOutput: output, id: w.driver.handlers.jobs, delivery: d, message: m, stored: m.copyOf(w.Queue, d),
 		received: w.driver.Now(), leaseEnds: w.driver.Now() + w.lease(),
 		isRepetition: m.isRepetition || d.Attempt > 1 || len(m.copies) > 1,
 	})
