@@ -11,6 +11,8 @@ import (
 
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/schedules"
+	"quorumlab/lab/workload"
+	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/paxos"
 	"quorumlab/raft"
@@ -250,5 +252,44 @@ func TestClientClockDoesNotHideDeadService(t *testing.T) {
 	} {
 		r := Run(Scenario{Schedule: sim.Schedule{clock}, Clients: []Load{{Rate: 20}}}, muted, 1)
 		assert.Equal(t, Live, r.Failure.Judge, "%v: %s", clock, r.Violation)
+	}
+}
+
+func TestClientClockDoesNotHideOrInventOutage(t *testing.T) {
+	for _, rate := range []float64{-0.5, 0.0001, 0.01, 1, 9} {
+		for _, load := range []Load{{Sessions: 1, Think: 50 * time.Millisecond}, {Rate: 10}} {
+			s := Scenario{Servers: 1, Clients: []Load{load}, Duration: 15 * time.Second}
+			s.Schedule = sim.Schedule{sim.ClockDrift{Span: sim.Between(time.Second, 0), Target: sim.Clients, Rate: rate}}
+			dies := &bugSite{isSilent: func(now time.Duration) bool { return now > 5*time.Second }}
+			assert.Equal(t, livenessFailure, Run(s, buggyProtocol(dies), 1).Failure, "rate %v, %v", rate, load)
+			assert.Equal(t, linearizability.VerdictOK, Run(s, buggyProtocol(new(bugSite)), 1).Verdict, "rate %v, %v", rate, load)
+		}
+	}
+}
+
+// finishedDriver reports one operation, although its clients do nothing.
+type finishedDriver struct{}
+
+func (finishedDriver) Done() bool { return true }
+
+func (finishedDriver) Client(int, Load) node.Factory {
+	return func(node.Env) node.Handler { return new(workload.Idle) }
+}
+
+func (finishedDriver) Check(workload.End) workload.Findings {
+	return workload.Findings{Operations: make([]Operation, 1), Complete: true}
+}
+
+type driverThatJudgesRecovery struct{ finishedDriver }
+
+func (driverThatJudgesRecovery) JudgesRecovery() {}
+
+func TestDriverWithLivenessChecksGetsNoSafetyOnlyNote(t *testing.T) {
+	for driver, hasNote := range map[workload.Driver]bool{finishedDriver{}: true, driverThatJudgesRecovery{}: false} {
+		s := Scenario{Servers: 1, Duration: time.Second, SafetyOnly: true}
+		s.Workload = Workload{Machine: KeyValueWorkload(1, false).Machine, Driver: func(workload.Context) workload.Driver { return driver }}
+		r := Run(s, Raft, 1)
+		require.Equal(t, linearizability.VerdictOK, r.Verdict, r.Err)
+		assert.Equal(t, hasNote, isSafetyOnly(r.Evidence()))
 	}
 }

@@ -424,3 +424,9 @@ func TestExpectationThatDisablesSwarmIsNoted(t *testing.T) {
 		})
 	}
 }
+
+func TestNoSeedRemainsAfterTheLast(t *testing.T) {
+	s := series{seeds: seedsBetween(1, 3)}
+	assert.True(t, s.continuesAfter(2))
+	assert.False(t, s.continuesAfter(3))
+}

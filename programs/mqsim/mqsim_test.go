@@ -341,6 +341,8 @@ func TestFailures(t *testing.T) {
 			require.Regexp(t, want, out)
 			if name == "acks-twice" { // every seed fails
 				assert.Contains(t, out, "In seed 1:")
+				assert.Contains(t, out, "Skipped the remaining seeds: at least three seeds have failed.")
+				assert.NotContains(t, out, "SafetyOnly")
 				assert.NotContains(t, out, "FAIL: TestFailing/acks-twice/program/faults/5")
 			} else if name == "panics" {
 				assert.NotRegexp(t, `Data |Connect port`, out, "the report must not show TCP segments")

@@ -30,6 +30,9 @@ type narratedDriver struct {
 	startup time.Duration
 }
 
+// JudgesRecovery tells package lab that this package checks liveness, although it sets SafetyOnly.
+func (narratedDriver) JudgesRecovery() {}
+
 // Check backdates each violation to shortly after the end of the faults. The HTML report shows the
 // period leading up to a violation, and nothing of interest happens while the checks are waiting.
 func (d narratedDriver) Check(end workload.End) workload.Findings {
