@@ -30,7 +30,7 @@ type Description struct {
 // Long are the fault's Label.
 func Describe(f Fault) Description {
 	worded, ok := f.(wordedFault)
-	if !ok || reflect.TypeOf(f).PkgPath() != thisPackage {
+	if !ok || reflect.TypeOf(valueOf(f)).PkgPath() != thisPackage {
 		return Description{Action: f.Label(), Time: describeWindow(f.Window()), Short: f.Label(), Long: f.Label()}
 	}
 	w := worded.wording()

@@ -343,6 +343,19 @@ func TestDeclaredTraitsMatchFaultEffects(t *testing.T) {
 	}
 }
 
+func TestFaultCommentListsEveryKind(t *testing.T) {
+	source, err := os.ReadFile("fault.go")
+	require.NoError(t, err)
+	var listed, want []string
+	for _, item := range regexp.MustCompile(`(?m)^//   [- ] .*`).FindAllString(string(source), -1) {
+		listed = append(listed, regexp.MustCompile(`\[\w+\]`).FindAllString(item, -1)...)
+	}
+	for _, kind := range faultKinds() {
+		want = append(want, "["+kinds[kind].Name()+"]")
+	}
+	assert.ElementsMatch(t, want, listed)
+}
+
 // idleWorld returns a world of five servers and two clients that have started and are idle.
 func idleWorld(t *testing.T) *World {
 	w := New(Config{})

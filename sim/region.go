@@ -113,10 +113,10 @@ func (t Target) region() (name string, ok bool) {
 // unchanged, so that [Schedule.ValidateFor] rejects it. If a partition names a region and leaves
 // Other empty, it isolates the region from all other machines, including clients.
 func (r Regions) Locate(f Fault, servers, clients int) Fault {
-	if len(r.Servers) == 0 || f == nil || reflect.TypeOf(f).Kind() != reflect.Struct {
+	if len(r.Servers) == 0 || f == nil {
 		return f
 	}
-	switch cut := f.(type) {
+	switch cut := valueOf(f).(type) {
 	case Partition:
 		f = cut.isolatingRegions()
 	case Flapping:
@@ -124,14 +124,13 @@ func (r Regions) Locate(f Fault, servers, clients int) Fault {
 		f = cut
 	}
 	machines := machinesFor(f, servers, clients)
-	located := reflect.New(reflect.TypeOf(f)).Elem()
-	located.Set(reflect.ValueOf(f))
-	for _, field := range fieldsOf(located.Type()) {
-		if target, ok := field.of(f).(Target); ok {
-			located.FieldByIndex(field.index).SetString(r.expand(target, machines))
+	return editCopy(f, func(fields reflect.Value) {
+		for _, field := range fieldsOf(fields.Type()) {
+			if target, ok := field.of(f).(Target); ok {
+				fields.FieldByIndex(field.index).SetString(r.expand(target, machines))
+			}
 		}
-	}
-	return located.Interface().(Fault)
+	})
 }
 
 // isolatingRegions sets Other to all servers and clients if Side names a region and Other is empty.

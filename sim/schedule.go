@@ -67,18 +67,18 @@ func (s Schedule) ValidateFor(servers, clients int) error {
 func (s Schedule) validateTogether() (int, error) {
 	var wipes []int
 	for i, f := range s {
-		if _, ok := f.(Wipe); ok {
+		if _, ok := valueOf(f).(Wipe); ok {
 			wipes = append(wipes, i)
 		}
 	}
 	// Sort by target and start time, so that overlapping wipes of the same target are adjacent.
 	slices.SortStableFunc(wipes, func(i, j int) int {
-		a, b := s[i].(Wipe), s[j].(Wipe)
+		a, b := valueOf(s[i]).(Wipe), valueOf(s[j]).(Wipe)
 		return cmp.Or(cmp.Compare(a.Target, b.Target), cmp.Compare(a.Start, b.Start))
 	})
 	for n := 1; n < len(wipes); n++ {
 		first, second := min(wipes[n-1], wipes[n]), max(wipes[n-1], wipes[n])
-		a, b := s[first].(Wipe), s[second].(Wipe)
+		a, b := valueOf(s[first]).(Wipe), valueOf(s[second]).(Wipe)
 		if a.Target == b.Target && a.overlaps(b.Span) {
 			return second, fmt.Errorf("overlaps the wipe of %s in fault %d", b.Target, first+1)
 		}
@@ -148,7 +148,7 @@ func (s Schedule) ValidateLimits(length time.Duration) error {
 			end = length
 		}
 		all.add(start, end)
-		switch f.(type) {
+		switch valueOf(f).(type) {
 		case Echo, Stragglers:
 			echoes.add(start, end)
 		}
@@ -196,7 +196,7 @@ func validateLimits(f Fault, lasts time.Duration, switches *float64) error {
 		}
 		return nil
 	}
-	switch f := f.(type) {
+	switch f := valueOf(f).(type) {
 	case Flapping:
 		return alternates("period", f.Period)
 	case ClockStrobe:

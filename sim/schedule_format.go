@@ -168,7 +168,7 @@ func atField(fields []strictjson.Member, err error) error {
 func FaultText(f Fault) string {
 	text := f.Kind()
 	for _, field := range fieldsOf(reflect.TypeOf(f)) {
-		value := reflect.ValueOf(f).FieldByIndex(field.index)
+		value := reflect.Indirect(reflect.ValueOf(f)).FieldByIndex(field.index)
 		if !field.optional || !value.IsZero() {
 			text += "," + field.name + "=" + escape(fieldText(value))
 		}
@@ -316,7 +316,7 @@ type faultField struct {
 }
 
 func (f faultField) of(fault Fault) any {
-	return reflect.ValueOf(fault).FieldByIndex(f.index).Interface()
+	return reflect.Indirect(reflect.ValueOf(fault)).FieldByIndex(f.index).Interface()
 }
 
 // knownFields caches the fields of this package's fault types. They are needed whenever a fault
@@ -329,9 +329,12 @@ var knownFields = func() map[reflect.Type][]faultField {
 	return all
 }()
 
-// fieldsOf returns the fields of a fault type, including those of embedded structs. The caller must
-// not modify the result.
+// fieldsOf returns the fields of a fault type, or of the type that it points to, including those of
+// embedded structs. The caller must not modify the result.
 func fieldsOf(fault reflect.Type) []faultField {
+	if fault.Kind() == reflect.Pointer {
+		fault = fault.Elem()
+	}
 	if fields, known := knownFields[fault]; known {
 		return fields
 	}

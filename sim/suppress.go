@@ -13,7 +13,7 @@ import (
 // servers as before.
 func (w *World) Suppress(faults Schedule) {
 	for _, a := range w.planned {
-		a.suppressed = slices.Contains(faults, a.fault)
+		a.suppressed = slices.ContainsFunc(faults, a.is)
 	}
 }
 

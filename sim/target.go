@@ -71,10 +71,9 @@ func TargetOf(f Fault) Target {
 func WithTarget(f Fault, target Target) Fault {
 	for _, field := range fieldsOf(reflect.TypeOf(f)) {
 		if _, ok := field.of(f).(Target); ok && field.name == "target" {
-			changed := reflect.New(reflect.TypeOf(f)).Elem()
-			changed.Set(reflect.ValueOf(f))
-			unsharedField(changed, field.index).SetString(string(target))
-			return changed.Interface().(Fault)
+			return editCopy(f, func(fields reflect.Value) {
+				unsharedField(fields, field.index).SetString(string(target))
+			})
 		}
 	}
 	return f
@@ -360,11 +359,12 @@ func (w *World) Targets(f Fault, t Target) []node.ID {
 // with the first role in target t. It returns nil if f is not coordinated.
 func (w *World) claimsFrom(f Fault, t Target) []*claim {
 	a := w.announced
-	if a == nil || a.fault != f {
+	if a == nil || !a.is(f) {
 		if w.roles.indexes[f] == nil {
 			return nil
 		}
-		a = &activeFault{fault: f, choice: &Choice{Fault: f}}
+		a = newActiveFault(f)
+		a.choice = &Choice{Fault: f}
 		w.chooseServers([]*activeFault{a})
 	}
 	i := slices.IndexFunc(a.claims, func(c *claim) bool { return strings.HasPrefix(string(c.target)+"+", string(t)+"+") })

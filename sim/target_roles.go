@@ -136,9 +136,9 @@ func (w *World) coordinate(first *activeFault) {
 	for _, a := range group {
 		a.coordinated = true
 		a.leader = leader
-		if listed := w.roles.indexes[a.fault]; copies[a.fault] < len(listed) {
-			indexes[a] = listed[copies[a.fault]]
-			copies[a.fault]++
+		if listed := w.roles.indexes[a.injected]; copies[a.injected] < len(listed) {
+			indexes[a] = listed[copies[a.injected]]
+			copies[a.injected]++
 			a.choice = new(w.roles.choices[indexes[a]])
 			if w.leaderAmong(w.members()) == nil {
 				a.leader = 0
@@ -195,7 +195,7 @@ func (w *World) chooseServers(group []*activeFault) {
 // the schedule.
 func (w *World) claimsOf(group []*activeFault) (claims []*claim) {
 	for _, a := range group {
-		a.identity = identity(a.fault)
+		a.identity = identity(a.injected)
 	}
 	group = slices.Clone(group)
 	slices.SortStableFunc(group, func(a, b *activeFault) int { return cmp.Compare(a.identity, b.identity) })
@@ -486,7 +486,7 @@ func (w *World) ResolveLinks(fault Fault) Fault {
 		}
 		return Machines(slices.Compact(slices.Sorted(slices.Values(ids)))...)
 	}
-	switch f := fault.(type) {
+	switch f := valueOf(fault).(type) {
 	case Disturbance:
 		f.Target = named(f.Target, both)
 		return f
@@ -516,7 +516,7 @@ func (w *World) ResolveLinks(fault Fault) Fault {
 // ends of a link.
 func (w *World) linkEnds(f Fault) (senders, receivers, both []node.ID) {
 	for _, a := range w.active {
-		if a.effect.link == nil || a.fault != f {
+		if a.effect.link == nil || !a.is(f) {
 			continue
 		}
 		for _, from := range w.machines {

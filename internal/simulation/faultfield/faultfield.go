@@ -19,15 +19,30 @@ func As[T any](f sim.Fault) (value T, ok bool) {
 // Edit returns a copy of f in which change has modified the value that [As] would return. If there
 // is no such value, the copy is unchanged.
 func Edit[T any](f sim.Fault, change func(*T)) sim.Fault {
-	edited := reflect.New(reflect.TypeOf(f)).Elem()
-	edited.Set(reflect.ValueOf(f))
-	if _, ok := As[T](f); ok {
-		if !IsBuiltIn(f) {
-			unshare(reflect.Indirect(edited))
-		}
-		change(find(edited, reflect.TypeFor[T]()).Addr().Interface().(*T))
+	f = valueOf(f)
+	if _, ok := As[T](f); !ok {
+		return f
 	}
-	return edited.Interface().(sim.Fault)
+	original := reflect.ValueOf(f)
+	edited := reflect.New(reflect.Indirect(original).Type())
+	edited.Elem().Set(reflect.Indirect(original))
+	if !IsBuiltIn(f) {
+		unshare(edited.Elem())
+	}
+	change(find(edited, reflect.TypeFor[T]()).Addr().Interface().(*T))
+	if original.Kind() == reflect.Pointer {
+		return edited.Interface().(sim.Fault)
+	}
+	return edited.Elem().Interface().(sim.Fault)
+}
+
+// valueOf returns the built-in fault that f points to, or f itself if it is not such a pointer.
+func valueOf(f sim.Fault) sim.Fault {
+	v := reflect.ValueOf(f)
+	if v.Kind() == reflect.Pointer && v.Type().Elem().PkgPath() == simPackage {
+		return v.Elem().Interface().(sim.Fault)
+	}
+	return f
 }
 
 // unshare copies the values from package sim that the struct v embeds by pointer, so that an edit
@@ -49,8 +64,8 @@ func unshare(v reflect.Value) {
 
 var simPackage = reflect.TypeFor[sim.Span]().PkgPath()
 
-// IsBuiltIn reports whether the type of f is defined in package sim.
-func IsBuiltIn(f sim.Fault) bool { return reflect.TypeOf(f).PkgPath() == simPackage }
+// IsBuiltIn reports whether f is, or points to, a fault that is defined in package sim.
+func IsBuiltIn(f sim.Fault) bool { return reflect.TypeOf(valueOf(f)).PkgPath() == simPackage }
 
 // find returns v or its embedded field of the wanted type, or else the zero Value.
 func find(v reflect.Value, want reflect.Type) reflect.Value {

@@ -54,3 +54,18 @@ func TestEditsDoNotModifyOriginalThroughPointers(t *testing.T) {
 		assert.Equal(t, sim.Crash{Target: sim.Leader}, *crash)
 	}
 }
+
+func TestEditsOfPointers(t *testing.T) {
+	type outage struct{ sim.Crash }
+	original := sim.Crash{Target: sim.Leader}
+	span := sim.Between(time.Second, 2*time.Second)
+	want := sim.Crash{Span: span, Target: sim.Leader}
+
+	builtIn, custom := new(original), &outage{original}
+	assert.Equal(t, want, faultfield.WithSpan(builtIn, span))
+	assert.Equal(t, &outage{want}, faultfield.WithSpan(custom, span))
+	assert.Equal(t, original, *builtIn)
+	assert.Equal(t, original, custom.Crash)
+	assert.True(t, faultfield.IsBuiltIn(builtIn))
+	assert.False(t, faultfield.IsBuiltIn(custom))
+}
