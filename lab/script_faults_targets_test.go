@@ -71,3 +71,16 @@ func TestStepsResolveRolesToServers(t *testing.T) {
 		assert.Regexp(t, `^\S+ +`+want+`$`, s.steps[len(s.steps)-1])
 	}
 }
+
+func TestScriptAcceptsPointerToFault(t *testing.T) {
+	Scenario{Seeds: 1}.RunScript(t, func(t *testing.T, cluster *Script) {
+		cluster.Put("x", "1")
+		leader := cluster.Leader()
+		crash := &sim.Crash{Target: sim.Leader}
+		end := cluster.Begin(crash)
+		cluster.Put("x", "2")
+		assert.NotEqual(t, leader, cluster.Leader())
+		end()
+		assert.Equal(t, sim.Crash{Target: sim.Leader}, *crash)
+	})
+}
