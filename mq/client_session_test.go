@@ -37,3 +37,22 @@ func TestSessionRetriesAfterUnknownStatus(t *testing.T) {
 	s.Timeout() // the back-off expires
 	require.Equal(t, first, env.sent, "the session must resend the same request, so that the service can deduplicate it")
 }
+
+func TestClientWithoutServersNamesField(t *testing.T) {
+	env := &sendingEnv{}
+	producer := func(config mq.ProducerConfig) func() {
+		return func() {
+			p := mq.NewProducer(env, config, mq.ProducerEvents{})
+			p.Start()
+			p.Publish([]byte("one coffee"))
+		}
+	}
+	for name, use := range map[string]func(){
+		"Session":           func() { mq.NewSession(env, mq.ClientConfig{}, 0).Ask(mq.DeclareQueue{Queue: "orders"}) },
+		"Producer":          producer(mq.ProducerConfig{Key: "orders"}),
+		"numbered Producer": producer(mq.ProducerConfig{Key: "orders", Producer: 1}),
+		"Consumer":          func() { mq.NewConsumer(env, mq.ConsumerConfig{Queue: "orders"}, mq.ConsumerEvents{}).Start() },
+	} {
+		require.PanicsWithValue(t, "mq: ClientConfig.Servers is empty; set it to the IDs of the cluster's servers", use, name)
+	}
+}

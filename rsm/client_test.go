@@ -147,3 +147,9 @@ func TestClientHasDefaultTimeout(t *testing.T) {
 	require.Equal(t, rsm.Step{To: 1, Wait: 100 * time.Millisecond}, c.Begin(rsm.Request{Client: 1, Sequence: 1}))
 	require.Equal(t, rsm.Step{To: 2, Wait: 100 * time.Millisecond}, c.Timeout())
 }
+
+func TestClientWithoutServersNamesField(t *testing.T) {
+	require.PanicsWithValue(t, "rsm: ClientConfig.Servers is empty; set it to the IDs of the cluster's servers", func() {
+		rsm.NewClient(rsm.ClientConfig{}, 0)
+	})
+}

@@ -35,6 +35,9 @@ func (c *caller) next(leader node.ID) {
 }
 
 func (c *caller) send(m node.Message) {
+	if len(c.config.Brokers) == 0 {
+		panic("insync: ClientConfig.Brokers is empty; set it to the IDs of the cluster's brokers")
+	}
 	c.env.Send(c.config.Brokers[c.target], m)
 	c.env.SetTimer(0, c.config.Patience)
 }

@@ -45,6 +45,9 @@ type session struct {
 }
 
 func newLink(env node.Env, config Config) link {
+	if len(config.Servers) == 0 {
+		panic("channel: Config.Servers is empty; set it to the IDs of the cluster's servers")
+	}
 	servers := rsm.ClientConfig{Servers: config.Servers, Timeout: config.TryTimeout, Pause: config.Pause}
 	prober := rsm.NewClient(servers, env.Rand().IntN(len(config.Servers)))
 	return link{
