@@ -14,7 +14,7 @@ func do(m *mq.Machine, at time.Duration, c mq.Command) []byte {
 	return m.Apply(m.Stamp(mq.Encode(c), 1, at))
 }
 
-// This example also appears in the package documentation.
+// The README and the package comment quote this example.
 func Example() {
 	m := mq.New()
 	apply := func(c mq.Command) []byte { return m.Apply(mq.Encode(c)) } // in a cluster, Raft or Paxos does this

@@ -72,3 +72,30 @@ func ExampleDiagram() {
 	fmt.Println(len(d.SVG(600)) > 0)
 	// Output: true
 }
+
+// plotOutage draws five seconds of operations, which time out for a second after the leader crashes.
+func plotOutage(path string) error {
+	run := plots.Run{Name: "Raft", Length: 5 * time.Second}
+	run.Faults = []plots.Band{{Start: 2 * time.Second, End: 4 * time.Second, Label: "leader crash"}}
+	for call := time.Duration(0); call < run.Length; call += 20 * time.Millisecond {
+		operation := plots.Operation{Call: call, Latency: 4 * time.Millisecond, Outcome: plots.OK}
+		if call >= 2*time.Second && call < 3*time.Second {
+			operation.Latency, operation.Outcome = 500*time.Millisecond, plots.Unknown
+		}
+		run.Operations = append(run.Operations, operation)
+	}
+	figure := plots.LatencyOverTime(run)
+	figure.Title = "Operations time out until a new leader is elected"
+	return figure.Save(path)
+}
+
+// The README quotes plotOutage.
+func Example() {
+	dir, err := os.MkdirTemp("", "plots")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(dir)
+	fmt.Println(plotOutage(filepath.Join(dir, "outage.svg")))
+	// Output: <nil>
+}

@@ -73,3 +73,23 @@ func ExampleInvariants() {
 	fmt.Println(world.Run(10*time.Second), checker.CheckAll())
 	// Output: <nil> <nil>
 }
+
+// The README and the package comment quote this example.
+func Example_failover() {
+	world := sim.New(sim.Config{Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})
+	servers := []node.ID{1, 2, 3}
+	for range servers {
+		world.AddServer(func(env node.Env) node.Handler {
+			return raft.New(env, raft.DefaultConfig(servers), rsm.NewKeyValue())
+		})
+	}
+	err := world.WaitFor(func() bool { return world.Leader() != 0 }, time.Second)
+	fmt.Println("first leader:", sim.Name(world.Leader()), err)
+
+	world.Crash(world.Leader())
+	err = world.WaitFor(func() bool { return world.Leader() != 0 }, time.Second)
+	fmt.Println("next leader:", sim.Name(world.Leader()), err)
+	// Output:
+	// first leader: S1 <nil>
+	// next leader: S3 <nil>
+}
