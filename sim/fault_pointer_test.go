@@ -205,3 +205,20 @@ func TestPointerToUserDefinedFault(t *testing.T) {
 	assert.Equal(t, FaultText(cut.Partition), FaultText(cut))
 	assert.Equal(t, Target("B"), cut.Side)
 }
+
+// A pointer has always had a separate random stream. Using the value's stream would change
+// existing runs.
+func TestPointerKeepsItsRandomStream(t *testing.T) {
+	for _, coordinates := range []bool{false, true} {
+		w := idleWorld(t)
+		f := &Crash{Span: Between(time.Second, 0), Target: AnyOne}
+		if coordinates {
+			w.CoordinateRoles(Choice{Fault: f})
+		}
+		want := w.Targets(f, AnyOne)
+		require.NotEqual(t, w.Targets(*f, AnyOne), want, "choose a fault for which the streams disagree")
+		w.Inject(Schedule{f})
+		require.NoError(t, w.Run(2*time.Second))
+		assert.Equal(t, want, w.Hits()[0].Machines)
+	}
+}
