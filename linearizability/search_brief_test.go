@@ -2,6 +2,7 @@ package linearizability
 
 import (
 	"fmt"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -80,4 +81,65 @@ func TestFirstWrongResponse(t *testing.T) {
 	require.Equal(t, `"x"`, want)
 	index, _ = Register().FirstWrongResponse(h[:3])
 	require.Equal(t, -1, index)
+}
+
+// countingSum returns a model of a counter whose additions return the new sum, and which counts its calls.
+func countingSum(calls *int) Model {
+	apply := func(sum int, command string) (next int, response string) {
+		*calls++
+		amount, _ := strconv.Atoi(command)
+		return sum + amount, fmt.Sprint(sum + amount)
+	}
+	return Own("sum", 0, apply, nil)
+}
+
+// additionsWithRetry returns a history in which the addition with index retried is applied twice. The
+// given number of earlier additions stay pending until the end, as they do during a failover.
+func additionsWithRetry(length, pending, retried int) (h History) {
+	sum := 0
+	for i := range length {
+		amount := 1 << min(i, pending) // every subset of the pending additions has a different sum
+		sum += amount
+		if i == retried {
+			sum += amount
+		}
+		op := Operation{Client: i, Input: Command{fmt.Sprint(amount)}, Output: fmt.Sprint(sum), Outcome: OutcomeOK, Call: int64(2 * i), Return: int64(2*i + 1)}
+		if i < pending {
+			op.Return += int64(2 * length)
+		}
+		h = append(h, op)
+	}
+	return h
+}
+
+// The responses determine the order of the whole history, but a prefix hides those of the pending additions.
+func TestShrinkingLimitsTheSearchesOfPrefixes(t *testing.T) {
+	calls := 0
+	report, err := Check(countingSum(&calls), additionsWithRetry(60, 16, 40), 0)
+	require.NoError(t, err)
+	require.Equal(t, VerdictViolation, report.Verdict)
+	require.Less(t, calls, 500_000)
+}
+
+// Whether or not the searches of the prefixes give up, the verdict is that of a full search, and the core
+// is a violation.
+func TestUndecidedPrefixesKeepTheVerdict(t *testing.T) {
+	const length = 30
+	m := countingSum(new(int))
+	for _, pending := range []int{0, 3, 8, 12} {
+		for _, retried := range []int{-1, 0, pending, 20, length - 1} {
+			h := additionsWithRetry(length, pending, retried)
+			report, err := Check(m, h, 0)
+			require.NoError(t, err)
+			if retried < 0 {
+				require.Equal(t, VerdictOK, report.Verdict)
+				continue
+			}
+			require.Equal(t, VerdictViolation, report.Verdict)
+			require.Equal(t, VerdictViolation, m.decide(report.Core, 0), "%d pending, retry at %d", pending, retried)
+			if pending == 0 {
+				require.Len(t, report.Core, retried+1, "the core should end at the retry")
+			}
+		}
+	}
 }
