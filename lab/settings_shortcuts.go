@@ -49,7 +49,11 @@ func (d *draft) validateShortcuts(p Protocol) error {
 	case settings == "":
 		return nil
 	case d.Workload.Driver != nil || d.replicatesQueue():
-		return fmt.Errorf("%s: not supported for queues or custom drivers; remove the setting, or choose a scenario such as steady", settings)
+		err := fmt.Errorf("%s: not supported for queues or custom drivers; remove the setting, or choose a scenario such as steady", settings)
+		if d.Settings.NoDeduplication {
+			return withCounterpart(err, "deduplication", d.service(), d.accepts)
+		}
+		return err
 	case !p.is(Raft) && !p.is(Paxos):
 		return names.Errorf("protocol", "the servers of %s do not support %s; choose the built-in raft or paxos, or remove the setting", p.Name, settings)
 	}
