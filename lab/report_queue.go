@@ -16,6 +16,7 @@ import (
 	"quorumlab/lab/internal/replicas"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
+	"quorumlab/mq"
 	"quorumlab/plots/data"
 	"quorumlab/scenarios/mqjudge"
 )
@@ -171,6 +172,57 @@ func (r *Result) eventsOfTrace(g *causal.Graph, trace mqjudge.Trace) (events []n
 		add(narrator.Event{At: trace.Removed, Distance: 1, Text: fmt.Sprintf("The queue %q removes %.40q.", trace.Queue, trace.Value)})
 	}
 	return events
+}
+
+// describeRemoval names the options that apply to a message that reached its delivery limit or a
+// dead-letter queue. It returns "" if there is no such message, or if no expectation failed.
+func (r *Result) describeRemoval() string {
+	x, failed := r.failedExpectation()
+	removed := slices.DeleteFunc(slices.Clone(r.traces()), func(m mqjudge.Trace) bool {
+		return m.RemovalReason() != mq.ReasonDeliveryLimit && !m.DeadLettered()
+	})
+	if !failed || len(removed) == 0 {
+		return ""
+	}
+	isRejected := func(m mqjudge.Trace) bool {
+		return slices.ContainsFunc(x.Rejected.Messages, func(rejected blame.Message) bool { return rejected.Body == m.Value })
+	}
+	m := removed[max(0, slices.IndexFunc(removed, isRejected))]
+	fate := "discarded"
+	if m.DeadLettered() {
+		fate = "dead-lettered"
+	}
+	text := fmt.Sprintf("The queue %q %s %.40q %s.", m.Queue, fate, m.Value, r.whyRemoved(m))
+	switch {
+	case m.Poison:
+		return text + " The producer's Poison field marked it as a poison message."
+	case x.needsGoodEnd && isRejected(m):
+		return text + " It is not a poison message (see Producer.Poison and job.Poison), so the expectation applies to it."
+	}
+	return text
+}
+
+// whyRemoved returns a phrase that names the option or the call that removed a message from its queue.
+func (r *Result) whyRemoved(m mqjudge.Trace) string {
+	switch m.RemovalReason() {
+	case mq.ReasonRejected:
+		return "because a consumer rejected it"
+	case mq.ReasonTTL:
+		return "when its TTL expired"
+	case mq.ReasonLength:
+		return "to stay within its MaxLength or MaxBytes"
+	}
+	messaging, _ := r.plan.messaging()
+	for _, c := range messaging.Declarations {
+		switch declared, ok := c.(mq.DeclareQueue); {
+		case !ok || declared.Queue != m.Queue:
+		case declared.Options.DeliveryLimit == 0:
+			return fmt.Sprintf("at the default DeliveryLimit of %d, which mq.NoDeliveryLimit disables", mq.DefaultDeliveryLimit)
+		default:
+			return fmt.Sprintf("at its DeliveryLimit of %d", declared.Options.DeliveryLimit)
+		}
+	}
+	return "at its DeliveryLimit"
 }
 
 // maxTimelineMessages limits the number of messages in one timeline.
