@@ -143,3 +143,12 @@ func TestUndecidedPrefixesKeepTheVerdict(t *testing.T) {
 		}
 	}
 }
+
+// A brief search cannot decide the prefixes of this history, but all of them are linearizable.
+func TestUndecidedPrefixIsNotACore(t *testing.T) {
+	h := roundsOfAppends(1, 7)
+	h = append(h, Operation{Input: Command{"read"}, Output: "wrong", Outcome: OutcomeOK, Call: 4, Return: 5})
+	m := countingLog(new(int))
+	require.Equal(t, VerdictUnknown, m.WithBriefSearch().decide(h.until(3), 0))
+	require.Equal(t, VerdictViolation, m.decide(m.shrink(h, budget{}), 0))
+}
