@@ -2,11 +2,8 @@ package lab
 
 import (
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
-
-	"quorumlab/lab/internal/swarm"
 )
 
 // serviceKind is a set of the kinds of service that a scenario can run.
@@ -86,19 +83,6 @@ func withCounterpart(err error, name string, service serviceKind, accepts func(n
 
 // accepts reports whether the named setting, which must exist, suits the scenario.
 func (d *draft) accepts(name string) bool { return settingsTable[settingIndex(name)].suits(d) == nil }
-
-// withSwarmCounterpart is like withCounterpart, but for a swarm that accepts the fields of c and the
-// known aliases.
-func withSwarmCounterpart(err error, name string, c swarm.Configuration, known aliases) error {
-	service := commandService
-	if _, isQueue := c.(*QueueSwarm); isQueue {
-		service = queueService
-	}
-	return withCounterpart(err, name, service, func(other string) bool {
-		_, isField := swarm.FieldNamed(reflect.TypeOf(c).Elem(), other)
-		return isField || known[other] != nil || other == faultsName
-	})
-}
 
 // queueOption is a Go field of a queue scenario that users may mistake for a setting.
 type queueOption struct {
