@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/history/evidence"
+	"quorumlab/lab/internal/expect"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 )
@@ -110,4 +111,32 @@ func TestKeysCannotMultiplyEffectThatHadNoKey(t *testing.T) {
 	}, mq.QueueOptions{})
 	s.Expect = []Expectation{AtMostOnce("orders", "charge")}
 	assert.Contains(t, runWithCrashPoints(s).Violation, "more keys than in a fault-free run")
+}
+
+func TestRequeuedRefundMustKeepItsKey(t *testing.T) {
+	s := handledBy(func(j *Job) {
+		isRequeued := strings.HasSuffix(j.Text, "/again")
+		if j.Attempt > 1 || isRequeued {
+			j.EffectOnce("refund", j.Text)
+		}
+		if j.Attempt > 1 && !isRequeued {
+			j.Publish("orders", j.Text+"/again")
+		}
+		j.Acknowledge()
+	}, mq.QueueOptions{})
+	s.Expect, s.AllowNoEvidence = []Expectation{AtMostOnce("orders", "refund")}, true
+	assert.Contains(t, runWithCrashPoints(s).Violation, "used a new key (if each key is intended")
+}
+
+func TestEffectThatOnlyFaultsCauseMayFanOut(t *testing.T) {
+	s := withKeyedWork(true, func(j *Job) ([]string, bool) {
+		if j.Attempt == 1 {
+			return nil, true
+		}
+		return []string{j.Text + "/a", j.Text + "/b"}, true
+	})
+	s.Expect, s.AllowNoEvidence = []Expectation{AtMostOnce("orders", "charge")}, true
+	r := runWithCrashPoints(s)
+	assert.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
+	assert.Equal(t, expect.Met, r.expectations[0].Status)
 }

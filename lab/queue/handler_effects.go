@@ -32,31 +32,51 @@ type jobOutput struct {
 func (h *handlers) countKeysOfAttempts() {
 	for body, life := range h.journal {
 		for effect := range life.Effects {
-			if m := h.messages[body]; len(life.UsedKeys(effect)) > life.Due(effect) {
-				life.AddAttempt(effect, len(m.keysOfOneAttempt(m.origin, effect)))
+			if len(life.UsedKeys(effect)) <= life.Due(effect) {
+				continue
 			}
+			m := h.messages[body]
+			c := keyCounter{subject: m.origin, effect: effect}
+			all, _ := c.keysOf(m)
+			life.AddAttempt(effect, len(all), c.inFanOut)
 		}
 	}
 }
 
-// keysOfOneAttempt returns the keys that m and its follow-up messages used for one of subject's side
-// effects. For each message, it includes only the job that led to the most keys.
-func (m *handledMessage) keysOfOneAttempt(subject *origin, effect string) (largest map[string]bool) {
+// keyCounter counts the keys that a message and its follow-up messages used for one side effect.
+type keyCounter struct {
+	subject  *origin
+	effect   string
+	inFanOut int // maximum number of keys that the messages of one job used directly
+}
+
+// keysOf returns the keys of one attempt to process m, with and without its follow-up messages. Each
+// result comes from the job with the most such keys.
+func (c *keyCounter) keysOf(m *handledMessage) (all, own map[string]bool) {
 	for _, job := range m.jobs {
-		keys := make(map[string]bool)
+		ofJob, ofFanOut := make(map[string]bool), make(map[string]bool)
 		for _, k := range job.keys {
-			if k.name == effect && k.subject == subject {
-				keys[k.key] = true
+			if k.name == c.effect && k.subject == c.subject {
+				ofJob[k.key] = true
 			}
 		}
+		ofAttempt := maps.Clone(ofJob)
 		for _, followUp := range job.published {
-			maps.Copy(keys, followUp.keysOfOneAttempt(subject, effect))
+			nested, direct := c.keysOf(followUp)
+			maps.Copy(ofAttempt, nested)
+			maps.Copy(ofFanOut, direct)
 		}
-		if len(keys) > len(largest) {
-			largest = keys
-		}
+		c.inFanOut = max(c.inFanOut, len(ofFanOut))
+		all, own = larger(all, ofAttempt), larger(own, ofJob)
 	}
-	return largest
+	return all, own
+}
+
+func larger(a, b map[string]bool) map[string]bool {
+	if len(b) > len(a) {
+		return b
+	}
+	return a
 }
 
 // originOf returns the producer's message that has the given text, or that led to a follow-up
