@@ -202,6 +202,16 @@ func (r *Result) describeRemoval() string {
 	return text
 }
 
+// describeEmptyRun points out that an expectation failed in a run without messages, as a low rate can
+// cause by chance. Otherwise, it returns "".
+func (r *Result) describeEmptyRun() string {
+	_, failed := r.failedExpectation()
+	if !failed || !r.Evidence().NothingPublished {
+		return ""
+	}
+	return "No message was published in this run."
+}
+
 // whyRemoved returns a phrase that names the option or the call that removed a message from its queue.
 func (r *Result) whyRemoved(m mqjudge.Trace) string {
 	switch m.RemovalReason() {

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -77,5 +78,16 @@ func TestFailedExpectationNamesRemovalOptions(t *testing.T) {
 			s.Expect = nil
 			assert.Empty(t, Run(s, Raft, 1).describeRemoval(), "no expectation failed")
 		})
+	}
+}
+
+func TestFailedExpectationMentionsEmptyRun(t *testing.T) {
+	for rate, isEmpty := range map[float64]bool{0.001: true, 10: false} {
+		s := Queues{"orders": {}}.Scenario(Producer{Queue: "orders", Rate: rate}, Consumer{Queue: "orders"})
+		s.Servers, s.Duration = 1, time.Second
+		s.Expect = []Expectation{Check("fails", func(t *CheckT, _ *Result) { t.Error("failed") })}
+		r := Run(s, Raft, 1)
+		require.Equal(t, linearizability.VerdictViolation, r.Verdict, r.Err)
+		assert.Equal(t, isEmpty, strings.Contains(r.Account(), "No message was published"))
 	}
 }
