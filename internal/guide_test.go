@@ -151,7 +151,7 @@ func TestGuideStatesQueueDefaults(t *testing.T) {
 	}
 	for name, value := range map[string]any{
 		"DeadLetters": options.DeadLetters, "TTL": options.TTL, "MaxLength": options.MaxLength,
-		"Producer.Poison": lab.Producer{}.Poison, "Producer.Reconnect": lab.Producer{}.Reconnect,
+		"Producer.Rate": lab.Producer{}.Rate, "Producer.Poison": lab.Producer{}.Poison, "Producer.Reconnect": lab.Producer{}.Reconnect,
 		"Consumer.Work": s.Clients[1].Think, "scenario.Schedule": s.Schedule,
 	} {
 		if reflect.ValueOf(value).IsZero() {

@@ -18,7 +18,8 @@ func Register() Model {
 }
 
 // KeyValue returns a model of a key-value store, with one register per key. Each operation acts on
-// a single key, and each key is checked separately.
+// a single key, and each key is checked separately. Use the inputs of a [Register], such as [Read] and
+// [Write], and set [Operation.Key]. A read of a missing key has a nil Output.
 func KeyValue() Model {
 	m := Register()
 	m.name = "key-value store"

@@ -34,7 +34,7 @@ var leaderChanges = lab.Check("the leader changes", func(t *lab.CheckT, r *lab.R
 func TestSlowDiskElections(t *testing.T) {
 	t.Run("slow", func(t *testing.T) {
 		s := withFaults("The leader's syncs take a second", sim.SlowDisk{Span: incident, Target: sim.Leader, PerSync: sim.Constant(time.Second)})
-		s.Expect = []lab.Expectation{lab.LeaderStays(incident)}
+		s.Expect = []lab.Expectation{lab.LeaderStays(incident), lab.AnswersWithin(incident, 100*time.Millisecond)}
 		lab.Test(t, s)
 	})
 	t.Run("blocking", func(t *testing.T) {
