@@ -66,3 +66,13 @@ func TestValuePublishedRepeatedlyIsStoredOncePerSnapshot(t *testing.T) {
 		require.Len(t, pieces, snapshots)
 	}
 }
+
+// Sharing a body takes about 1 KiB, which would multiply the memory of a short message.
+func TestShortValueIsNotShared(t *testing.T) {
+	for length, shared := range map[int]int{10: 0, 1 << 10: 0, 2 << 10: 1} {
+		s := newQueue(t, mq.QueueOptions{})
+		s.must(t, mq.SetValue{Name: "v", Value: make([]byte, 1+length)})
+		s.must(t, mq.PublishValue{Queue: "q", Name: "v", Head: []byte{0}})
+		require.Equal(t, shared, s.SharedValues())
+	}
+}
