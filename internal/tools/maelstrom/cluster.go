@@ -105,8 +105,13 @@ func (c *cluster) Client(env node.Env, inner node.Factory) node.Handler {
 
 // isStarting reports whether any node has not yet completed its setup.
 func (c *cluster) isStarting() bool {
+	return c.anyNode(func(n *nodeHandler) bool { return len(n.setup) > 0 })
+}
+
+// anyNode reports whether any running node satisfies a condition.
+func (c *cluster) anyNode(condition func(*nodeHandler) bool) bool {
 	for i := range c.names {
-		if n, is := c.world.Handler(node.ID(i + 1)).(*nodeHandler); is && len(n.setup) > 0 {
+		if n, is := c.world.Handler(node.ID(i + 1)).(*nodeHandler); is && condition(n) {
 			return true
 		}
 	}
