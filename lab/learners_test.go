@@ -29,7 +29,6 @@ func TestLeaderWaitsOnlyForLearnerThatAdvances(t *testing.T) {
 		crashes = append(crashes, sim.Crash{Span: briefly(at), Target: "S4"})
 	}
 	rest := sim.Between(middle, end)
-	retry := sim.Membership{Instant: sim.At(middle + 500*time.Millisecond), Members: "S1+S2+S3+S4"}
 	for _, test := range []struct {
 		name          string
 		want          rsm.Status
@@ -40,8 +39,8 @@ func TestLeaderWaitsOnlyForLearnerThatAdvances(t *testing.T) {
 		{"long snapshot", rsm.OK, 100, nil},
 		{"some chunks lost", rsm.OK, 100, sim.Schedule{sim.Filter{Span: rest, Types: chunks, Drop: 0.1}}},
 		{"duplicate chunks", rsm.OK, 100, sim.Schedule{sim.Echo{Span: rest, Target: "S4", Probability: 0.1, Delay: sim.Constant(200 * time.Millisecond)}}},
-		{"leadership transfer", rsm.OK, 100, sim.Schedule{sim.Transfer{Instant: sim.At(middle), Target: sim.Follower}, retry}},
-		{"leader crash", rsm.OK, 100, sim.Schedule{sim.Crash{Span: sim.Between(middle, middle+time.Second), Target: sim.Leader}, retry}},
+		{"leadership transfer", rsm.OK, 100, sim.Schedule{sim.Transfer{Instant: sim.At(middle), Target: sim.Follower}}},
+		{"leader crash", rsm.OK, 100, sim.Schedule{sim.Crash{Span: sim.Between(middle, middle+time.Second), Target: sim.Leader}}},
 		{"all chunks lost", rsm.Refused, 100, sim.Schedule{sim.Filter{Span: rest, Types: chunks, Drop: 1}}},
 		{"learner down", rsm.Refused, 100, sim.Schedule{sim.Crash{Span: rest, Target: "S4"}}},
 		{"learner keeps crashing", rsm.Refused, 100, crashes},
