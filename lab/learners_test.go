@@ -33,24 +33,21 @@ func TestLeaderWaitsOnlyForLearnerThatAdvances(t *testing.T) {
 		name          string
 		want          rsm.Status
 		snapshotEvery int
+		bandwidth     int64
 		faults        sim.Schedule
 	}{
-		{"long log", rsm.OK, 0, nil},
-		{"long snapshot", rsm.OK, 100, nil},
-		{"some chunks lost", rsm.OK, 100, sim.Schedule{sim.Filter{Span: rest, Types: chunks, Drop: 0.1}}},
-		{"duplicate chunks", rsm.OK, 100, sim.Schedule{sim.Echo{Span: rest, Target: "S4", Probability: 0.1, Delay: sim.Constant(200 * time.Millisecond)}}},
-		{"leadership transfer", rsm.OK, 100, sim.Schedule{sim.Transfer{Instant: sim.At(middle), Target: sim.Follower}}},
-		{"leader crash", rsm.OK, 100, sim.Schedule{sim.Crash{Span: sim.Between(middle, middle+time.Second), Target: sim.Leader}}},
-		{"all chunks lost", rsm.Refused, 100, sim.Schedule{sim.Filter{Span: rest, Types: chunks, Drop: 1}}},
-		{"learner down", rsm.Refused, 100, sim.Schedule{sim.Crash{Span: rest, Target: "S4"}}},
-		{"learner keeps crashing", rsm.Refused, 100, crashes},
+		{"long log", rsm.OK, 0, 12000, nil},
+		{"long snapshot", rsm.OK, 100, 3000, nil},
+		{"some chunks lost", rsm.OK, 100, 3000, sim.Schedule{sim.Filter{Span: rest, Types: chunks, Drop: 0.1}}},
+		{"duplicate chunks", rsm.OK, 100, 3000, sim.Schedule{sim.Echo{Span: rest, Target: "S4", Probability: 0.1, Delay: sim.Constant(200 * time.Millisecond)}}},
+		{"leadership transfer", rsm.OK, 100, 3000, sim.Schedule{sim.Transfer{Instant: sim.At(middle), Target: sim.Follower}}},
+		{"leader crash", rsm.OK, 100, 3000, sim.Schedule{sim.Crash{Span: sim.Between(middle, middle+time.Second), Target: sim.Leader}}},
+		{"all chunks lost", rsm.Refused, 100, 3000, sim.Schedule{sim.Filter{Span: rest, Types: chunks, Drop: 1}}},
+		{"learner down", rsm.Refused, 100, 3000, sim.Schedule{sim.Crash{Span: rest, Target: "S4"}}},
+		{"learner keeps crashing", rsm.Refused, 100, 3000, crashes},
 	} {
 		for _, p := range []lab.Protocol{lab.Raft, lab.Paxos} {
 			t.Run(test.name+"/"+p.Name, func(t *testing.T) {
-				bandwidth := int64(3000)
-				if test.snapshotEvery == 0 {
-					bandwidth = 12000
-				}
 				s := lab.Scenario{
 					Servers: 3, Spares: 1, Duration: end, SafetyOnly: true, AllowNoEvidence: true,
 					Clients:  []lab.Load{{Sessions: 10, Think: 20 * time.Millisecond}},
@@ -59,7 +56,7 @@ func TestLeaderWaitsOnlyForLearnerThatAdvances(t *testing.T) {
 					Schedule: append(sim.Schedule{
 						sim.Filter{Span: briefly(0), Types: chunks, Drop: 1}, // a fault that selects chunks makes them small
 						sim.Filter{Span: sim.Between(start-time.Second, end), Types: "Request", Drop: 1},
-						sim.Bandwidth{Span: sim.Between(start-time.Second, end), Target: "S4", BytesPerSecond: bandwidth},
+						sim.Bandwidth{Span: sim.Between(start-time.Second, end), Target: "S4", BytesPerSecond: test.bandwidth},
 						sim.Membership{Instant: sim.At(start), Members: "S1+S2+S3+S4"},
 					}, test.faults...),
 				}
