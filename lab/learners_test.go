@@ -38,6 +38,7 @@ func TestLeaderWaitsOnlyForLearnerThatAdvances(t *testing.T) {
 	}{
 		{"long log", rsm.OK, 0, 12000, nil},
 		{"long snapshot", rsm.OK, 100, 3000, nil},
+		{"each chunk outlasts a timeout", rsm.OK, 100, 1400, nil},
 		{"some chunks lost", rsm.OK, 100, 3000, sim.Schedule{sim.Filter{Span: rest, Types: chunks, Drop: 0.1}}},
 		{"duplicate chunks", rsm.OK, 100, 3000, sim.Schedule{sim.Echo{Span: rest, Target: "S4", Probability: 0.1, Delay: sim.Constant(200 * time.Millisecond)}}},
 		{"leadership transfer", rsm.OK, 100, 3000, sim.Schedule{sim.Transfer{Instant: sim.At(middle), Target: sim.Follower}}},
