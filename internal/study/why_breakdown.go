@@ -391,8 +391,8 @@ const (
 )
 
 // claimsOf returns the components whose difference is both statistically significant and large
-// enough to matter, largest first. It corrects for the given number of comparisons, so that at most
-// 5% of studies contain a false claim.
+// enough to matter, largest first. It applies a Bonferroni correction for the given number of
+// comparisons.
 func claimsOf(slower, faster breakdown, comparisons int) (claims []claim) {
 	if slower.mean == nil || faster.mean == nil {
 		return nil

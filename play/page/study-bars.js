@@ -59,7 +59,11 @@
       below += part.value;
     }
     const interval = `M${middle},${y(point.low ?? point.y)} h-4 h8 h-4 V${top} h-4 h8`;
-    group.append(point.atLeast ? arrow(false, middle, y(point.y)) : shape("path", { class: "whisker", d: interval }));
+    if (point.atLeast) {
+      group.append(arrow(false, middle, y(point.y)));
+    } else if (!point.unstable) {
+      group.append(shape("path", { class: "whisker", d: interval }));
+    }
     return group;
   }
 

@@ -49,6 +49,9 @@
   /** @param {StudyPoint} point */
   const hasValue = (point) => point.y !== null;
 
+  /** @param {StudyPoint} point */
+  const isStable = (point) => !point.unstable;
+
   /** @type {(points: StudyPoint[], x: StudyScale, up: (value: number | null) => number) => SVGElement} */
   function band(points, x, up) {
     const upper = points.map((p) => `${x(p.x)},${up(p.high)}`);
@@ -80,9 +83,9 @@
       const targets = shape("g", { style: look.colour });
       for (const points of stretches(curve.points, hasValue)) {
         if (panel.x.names || points.length === 1) {
-          group.append(...points.map((p) => shape("line", { class: "bar", x1: across(p), x2: across(p), y1: up(p.low), y2: up(p.high) })));
+          group.append(...points.filter(isStable).map((p) => shape("line", { class: "bar", x1: across(p), x2: across(p), y1: up(p.low), y2: up(p.high) })));
         } else {
-          group.append(band(points, x, up), line(points, look, x, up));
+          group.append(...stretches(points, isStable).map((stable) => band(stable, x, up)), line(points, look, x, up));
         }
       }
       for (const p of curve.points.filter((point) => point.y !== null || point.overloaded)) {

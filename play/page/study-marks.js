@@ -13,6 +13,7 @@
  * @property {number | null} high
  * @property {boolean} atLeast
  * @property {boolean} overloaded
+ * @property {boolean} [unstable] whether a percentile has not stabilised, so that it has no error bar
  * @property {string} text
  * @property {string} [name] with its protocol and its settings, in a panel of means
  * @property {string[] | null} settings

@@ -1,0 +1,37 @@
+package figure
+
+import (
+	"math"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/study"
+	"quorumlab/lab"
+)
+
+// The consumer can process 20 messages per second, so the backlog grows only at the higher rate.
+func TestUnstablePercentileIsFlaggedAndHasNoErrorBar(t *testing.T) {
+	s, err := lab.ByName("queue-simple")
+	require.NoError(t, err)
+	s, err = s.With("duration=10s", "consumers=1", "work-time=50ms", "prefetch=10")
+	require.NoError(t, err)
+	table, err := study.Run(t.Context(), study.Study{
+		Scenario: s, Protocols: []lab.Protocol{lab.Raft}, Vary: study.Vary("publish-rate", 4, 19), Measure: []study.Measure{study.Percentile(50)},
+	}, 0, nil)
+	require.NoError(t, err)
+
+	lines := strings.Split(string(table.CSV()), "\n")
+	assert.Equal(t, "publish-rate,protocol,measure,unit,value,low,high,at least,seeds,verdict,overloaded,missing,unstable", lines[0])
+	assert.Regexp(t, `^4,.*,false,,false$`, lines[1])
+	assert.Regexp(t, `^19,Raft,p50,ms,[\d.]+,[\d.]+,[\d.]+,false,20,,false,,true$`, lines[2])
+	text, err := table.MarshalJSON()
+	require.NoError(t, err)
+	assert.Regexp(t, `"unstable":false.*"unstable":true`, string(text))
+
+	band := measured(table.Slide().Panels[0].Curves[0]).Band
+	assert.Less(t, band[0].Low, band[0].High)
+	assert.True(t, math.IsNaN(band[1].Low) && math.IsNaN(band[1].High), band[1])
+}
