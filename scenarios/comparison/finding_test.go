@@ -114,6 +114,29 @@ func TestRecommendationRequiresControlExperiment(t *testing.T) {
 	}
 }
 
+// A few trials may all miss the split votes, so they cannot show that two elections are equivalent.
+func TestFewTrialsDoNotShowEquivalentElections(t *testing.T) {
+	for _, c := range []struct {
+		aspect Aspect
+		metric string
+		value  float64
+		trials int
+		want   study.Verdict
+	}{
+		{failOver, "outage", 200, 20, study.Undecided},
+		{failOver, "outage", 200, failOver.Trials, study.Alike},
+		{failOver, "election traffic", 2, 20, study.Undecided},
+		{distance, "first answer", 200, 3, study.Alike},
+		{partitions, "available", 70, 6, study.Undecided},
+		{partitions, "available", 95, 6, study.Alike},
+	} {
+		which, values := c.aspect.typical, slices.Repeat([]float64{c.value}, c.trials)
+		table := &Table{Aspect: c.aspect, values: map[cell][]float64{{which, c.metric, 0}: values, {which, c.metric, 1}: values}}
+		_, verdict := table.contrast(which, table.resultOf(c.metric))
+		assert.Equal(t, c.want, verdict, "%s of %v in %d trials", c.metric, c.value, c.trials)
+	}
+}
+
 // If multiple cases differ, the report shows the largest difference and labels it as such.
 func TestLargestDifferenceIsLabelled(t *testing.T) {
 	table := &Table{Aspect: partitions, Protocols: []string{"Raft", "Paxos"}, values: make(map[cell][]float64)}

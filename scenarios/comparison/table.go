@@ -114,8 +114,8 @@ type Row struct {
 	// Uncertainty is the standard error of Measured.
 	Uncertainty float64
 	Trials      int // number of trials that produced a result
-	// Low and High are the bounds of the 95% confidence interval of the mean. They are NaN for a
-	// median, or if there are fewer than two trials.
+	// Low and High are the bounds of the approximate 95% confidence interval of the mean. They are NaN
+	// for a median, or if there are fewer than two trials.
 	Low, High float64
 }
 
