@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	messages "quorumlab/internal/simulation/describe"
 	"quorumlab/internal/simulation/hosts"
 	"quorumlab/lab"
 
@@ -219,7 +220,8 @@ func (d *diagram) send(index int, e *sim.Event, from, to node.ID, at time.Durati
 	}
 	refuser, canRefuse := e.Message.(node.Refuser)
 	d.Arrows = append(d.Arrows, plots.Arrow{
-		From: source, To: target, Sent: at, Type: lab.MessageName(e.Message), Label: lab.MessageText(e.Message), Fate: plots.UnderWay, Event: index + 1,
+		From: source, To: target, Sent: at, Fate: plots.UnderWay, Event: index + 1,
+		Type: lab.MessageName(messages.Unwrapped(e.Message)), Label: lab.MessageText(e.Message),
 		Refusal: canRefuse && refuser.Refuses(),
 	})
 	d.inFlight[e.MessageID] = len(d.Arrows) - 1

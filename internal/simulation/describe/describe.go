@@ -22,6 +22,18 @@ func Type(v any) string {
 	return name[strings.LastIndexByte(name, '.')+1:]
 }
 
+// Wrapper is implemented by messages that only route another message, such as to a partition.
+type Wrapper interface{ WrappedMessage() node.Message }
+
+// Unwrapped returns the message that m wraps, or else m. Figures name this message, whereas faults
+// select the wrapper's type.
+func Unwrapped(m node.Message) node.Message {
+	if w, ok := m.(Wrapper); ok {
+		return w.WrappedMessage()
+	}
+	return m
+}
+
 // Value formats v using its String method or, if it has none, as its type and fields.
 func Value(v any) string {
 	text := fmt.Sprintf("%+v", v)
