@@ -330,7 +330,11 @@ func (r *Run) startOfElection(electing causal.Index, attempts []*attempt) time.D
 		// An attempt belongs to an earlier election if the winner had already heard of its term or
 		// competed with it, even if its slow responses are still arriving.
 		isEarlier := a.raised != causal.None && r.happenedBefore(a.raised, winning) || a.first < previous
-		if a.server != r.Calls[winning].Machine && !isEarlier && a.Start < began && a.End > began {
+		// If a voter times out just as the winner's request arrives, and handles both events in one
+		// batch, the chain of causes leads to that timeout, and the winner's attempt appears to end there.
+		seemsToEnd := a.server == winner && a.End == began
+		isInProgress := a.End > began || seemsToEnd
+		if a.server != r.Calls[winning].Machine && !isEarlier && a.Start < began && isInProgress {
 			return a.Start
 		}
 	}
