@@ -104,7 +104,8 @@ const (
 	// BackupConfig.Timeout.
 	TakeOverTimer
 	// ShipTimer is a zero-delay timer that makes the primary send newly applied commands to the
-	// backup.
+	// backup. Every command resets it, so a primary whose inbox is never empty sends its commands
+	// only with each heartbeat.
 	ShipTimer
 )
 

@@ -133,7 +133,9 @@ func (s *minimalServer) Receive(from node.ID, m node.Message) {
 		}
 		s.batch = append(s.batch, m)
 		if s.together {
-			s.env.SetTimer(0, 0)
+			if len(s.batch) == 1 { // otherwise, the timer is already pending
+				s.env.SetTimer(0, 0)
+			}
 			return
 		}
 		s.Timeout(0)
