@@ -250,8 +250,8 @@ func TestPaxosLessonMatchesFigure(t *testing.T) {
 	for said, drawn := range map[string]string{
 		"the leader of a three-server cluster crashes":                             "crash of the leader.*3 servers",
 		"the mean of 500 runs":                                                     "mean across runs.*500 seeds",
-		"176 ms for Raft and 174 ms for Paxos. Most":                               `1 ms Raft Paxos .* detection: 1[2-6]\d \d+ 176 failure detection: 1[2-6]\d \d+ 174`,
-		"20 ms, Raft takes 480 ms and Paxos 385 ms to recover.":                    "Split votes. With latency=20ms.* 480 ms for Raft and 385 ms for Paxos",
+		"188 ms for Raft and 186 ms for Paxos. Most":                               `1 ms Raft Paxos .* detection: 1[78]\d 188 failure detection: 1[78]\d 186`,
+		"20 ms, Raft takes 380 ms and Paxos 284 ms to elect a leader.":             "Split votes. With latency=20ms.* 380 ms for Raft and 284 ms for Paxos",
 		"one candidate at a time. The difference between the protocols disappears": "With one candidate at a time, the protocols are equivalent",
 		"a split vote occurs in only 131 of 500 runs":                              `split votes \(seen in 131 of 500 runs`,
 	} {

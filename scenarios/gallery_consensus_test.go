@@ -27,19 +27,19 @@ func TestGalleryElection(t *testing.T) {
 	results := gallery(t, comparison.Study{
 		Scenario:     with(t, lab.Scenario{Clients: []lab.Load{{Rate: 20}}}, "faults=crash,start=1s,end=3s,target=leader", "duration=4s"),
 		Vary:         comparison.Vary("latency", 1*ms, 10*ms, 20*ms),
-		Measure:      []comparison.Measure{comparison.LongestGap},
+		Measure:      []comparison.Measure{comparison.Leaderless},
 		Why:          true,
 		Distribution: true,
 		Timeline:     true,
 		Seeds:        500,
 	})
 	percentile := func(p lab.Protocol, percent float64) float64 {
-		return results.Percentile(p, comparison.LongestGap, percent, 20*ms).Value
+		return results.Percentile(p, comparison.Leaderless, percent, 20*ms).Value
 	}
 	assert.InEpsilon(t, percentile(lab.Paxos, 50), percentile(lab.Raft, 50), 0.1)
 	assert.InDelta(t, 2, percentile(lab.Raft, 90)/percentile(lab.Raft, 50), 0.4)
-	assert.Greater(t, results.Part(lab.Raft, comparison.LongestGap, "split votes", 20*ms).Value, 50.0)
-	assert.Zero(t, results.Part(lab.Paxos, comparison.LongestGap, "split votes", 20*ms).Value)
+	assert.Greater(t, results.Part(lab.Raft, comparison.Leaderless, "split votes", 20*ms).Value, 50.0)
+	assert.Zero(t, results.Part(lab.Paxos, comparison.Leaderless, "split votes", 20*ms).Value)
 }
 
 // Which partition stops Raft but not Paxos?
@@ -58,6 +58,7 @@ func TestGalleryPartitions(t *testing.T) {
 		Vary:     comparison.Vary("faults", isolated, oneQuorum, constrained),
 		Measure:  []comparison.Measure{comparison.LongestGap},
 		Why:      true,
+		Seeds:    100,
 	})
 	for _, p := range lab.Protocols() {
 		assert.Less(t, results.At(p, comparison.LongestGap, isolated).Value, 1000.0)

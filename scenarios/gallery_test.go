@@ -43,8 +43,8 @@ var galleryViews = map[string][]string{
 // viewCaptions contains the caption of each additional figure, by file name.
 var viewCaptions = map[string]string{
 	"election-breakdown.svg":    "Split votes account for the difference between Raft and Paxos, which disappears if only one server at a time can become a candidate.",
-	"election-distribution.svg": "Raft and Paxos have similar median outages, but split votes give Raft a longer tail.",
-	"election-timeline.svg":     "Throughput drops after the crash, and then overshoots briefly while the new leader clears the backlog of requests.",
+	"election-distribution.svg": "The median time without a leader is similar for Raft and Paxos, but split votes give Raft a longer tail.",
+	"election-timeline.svg":     "Most runs elect a leader at the first attempt. Each later step in Raft's curve is another attempt after a split vote.",
 	"quorums-breakdown-gap.svg": "With any write quorum other than three, the cluster spends most of the outage waiting for the crashed servers to restart.",
 }
 

@@ -22,11 +22,11 @@ func TestOutage(t *testing.T) {
 			Schedule: sim.Schedule{crash},
 		},
 		Vary:    comparison.Vary("latency", "1ms", "10ms", "20ms"),
-		Measure: []comparison.Measure{comparison.LongestGap},
+		Measure: []comparison.Measure{comparison.Leaderless},
 		Why:     true,
 		Seeds:   100,
 	})
-	if gap := results.At(lab.Raft, comparison.LongestGap, "1ms"); gap.High > 300 {
-		t.Errorf("the longest response gap is %v ms, want at most 300", gap)
+	if outage := results.At(lab.Raft, comparison.Leaderless, "1ms"); outage.High > 300 {
+		t.Errorf("the time without a leader is %v ms, want at most 300", outage)
 	}
 }
