@@ -85,7 +85,7 @@ func TestFaultFreeRunSetsNumberOfKeys(t *testing.T) {
 				return append(items(j, ""), j.Text+"/slow"), true
 			}
 			return items(j, ""), true
-		}, advice},
+		}, advice + "; if the number of keys depends on time"},
 	} {
 		for _, forwards := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, forwarded: %v", name, forwards), func(t *testing.T) {

@@ -33,10 +33,28 @@ var failingTests = map[string]func(t *testing.T){
 	"panic": func(t *testing.T) {
 		lab.Explore(t, lab.Scenario{Protocols: []lab.Protocol{{Name: "mine", Server: panicsAtRequests}}, Seeds: 1})
 	},
+	"permanent fault": func(t *testing.T) {
+		p := lab.Raft
+		p.Name, p.Invariants = "mine", func() lab.Invariants { return onlyFirstTerm{} }
+		silence := sim.Filter{Span: sim.Between(time.Second, 0), From: sim.All, To: sim.All, Drop: 1}
+		lab.Test(t, lab.Scenario{Protocols: []lab.Protocol{p}, Seeds: 1, Schedule: sim.Schedule{silence}})
+	},
 	"deaf leader": func(t *testing.T) {
 		paper := lab.Protocol{Name: "mine", Server: withoutCheckQuorum}
 		lab.Test(t, lab.Scenario{Protocols: []lab.Protocol{paper}, Servers: 3, Seeds: 10, Set: map[string]string{"theme": "deaf"}})
 	},
+}
+
+// onlyFirstTerm is an invariant that holds only while a fault prevents a second election.
+type onlyFirstTerm struct{}
+
+func (onlyFirstTerm) CheckAll() error { return nil }
+
+func (onlyFirstTerm) Check(_ node.ID, h node.Handler) error {
+	if term, leads := h.(node.Leader).Leads(); leads && term > 1 {
+		return &node.Violation{Invariant: "Only First Term", Detail: "a second leader was elected"}
+	}
+	return nil
 }
 
 // withoutCheckQuorum creates Raft servers that have CheckQuorum disabled, and that implement
@@ -146,6 +164,12 @@ func TestFailureReportFitsOnOneScreen(t *testing.T) {
 	out = reportOf(t, "expectation", "-test.run=TestFailingReport/paxos/scenario/5")
 	assert.Contains(t, out, "--- FAIL: TestFailingReport/paxos/scenario/5 ")
 	assert.Regexp(t, `(?s)In seed 5:.*is elected`, out)
+}
+
+func TestReportExplainsEndedPermanentFault(t *testing.T) {
+	for _, shrink := range []string{"-shrink=true", "-shrink=false"} {
+		assert.Regexp(t, `(?s)Only First Term.*the permanent faults were ended.*such as LeaderCount`, reportOf(t, "permanent fault", shrink))
+	}
 }
 
 func TestReplayReportsDifferentSettings(t *testing.T) {
