@@ -15,18 +15,20 @@ import (
 //
 // A change can also be legitimately slow, because a new server must first catch up (Ongaro's
 // dissertation, §4.2.1). This takes a while if the log is long, the leader sends only two entries
-// per round trip, and the log keeps growing. The probe therefore keeps waiting as long as a new
-// server is making progress.
+// per round trip, and the log keeps growing, or if a snapshot has many chunks. The probe therefore
+// keeps waiting as long as a new server is making progress.
 
 // Probe tracks the check that the membership can still change after the faults. The zero
 // value disables the probe.
 type Probe struct {
-	From       time.Duration    // time at which probing starts
-	Members    func() []node.ID // members according to the leader; empty without a leader or during a change
-	Candidates []node.ID        // healthy machines that may be added as members
-	Applied    func() []uint64  // returns each machine's last applied index
-	before     []uint64         // result of Applied at the previous poll
-	Learnt     time.Duration    // when a new server was last seen making progress
+	From       time.Duration     // time at which probing starts
+	Members    func() []node.ID  // members according to the leader; empty without a leader or during a change
+	Candidates []node.ID         // healthy machines that may be added as members
+	Applied    func() []uint64   // returns each machine's last applied index
+	before     []uint64          // result of Applied at the previous poll
+	Copied     func(node.ID) int // returns how many bytes of an incoming snapshot a machine has received
+	maxCopied  map[node.ID]int   // maximum result of Copied since each machine's applied index last rose
+	Learnt     time.Duration     // when a new server was last seen making progress
 	begun      bool
 	Last       string // description of the last rejection
 	Done       bool   // whether a change has succeeded
@@ -58,9 +60,9 @@ func (r *reconfigurer) sendProbe() {
 	r.send()
 }
 
-// watch notes the time if a joining server has applied more entries since the previous poll, so
-// that a slow membership change is not reported as stuck. Progress counts only while that server is
-// still behind the highest index seen at the previous poll.
+// watch notes the time if a joining server has applied more entries or copied more of a snapshot
+// since the previous poll, so that a slow membership change is not reported as stuck. Progress counts
+// only while that server is still behind the highest index seen at the previous poll.
 func (p *Probe) watch(now time.Duration) {
 	members, before := p.Members(), p.before
 	p.before = p.Applied()
@@ -69,10 +71,29 @@ func (p *Probe) watch(now time.Duration) {
 	}
 	first := slices.Max(before)
 	for i, to := range p.before {
-		if !slices.Contains(members, node.ID(i+1)) && before[i] < to && to < first {
+		id := node.ID(i + 1)
+		if before[i] < to {
+			delete(p.maxCopied, id)
+		}
+		hasAdvanced := p.noteCopied(id) || before[i] < to
+		if !slices.Contains(members, id) && hasAdvanced && to < first {
 			p.Learnt = now
 		}
 	}
+}
+
+// noteCopied reports whether a machine has received more of a snapshot than before. A copy that keeps
+// restarting is not progress.
+func (p *Probe) noteCopied(id node.ID) bool {
+	copied := p.Copied(id)
+	if copied <= p.maxCopied[id] {
+		return false
+	}
+	if p.maxCopied == nil {
+		p.maxCopied = make(map[node.ID]int)
+	}
+	p.maxCopied[id] = copied
+	return true
 }
 
 // step returns the current membership with one healthy machine added or one machine removed,

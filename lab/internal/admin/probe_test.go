@@ -24,10 +24,41 @@ func TestProbeRecordsProgressOfJoiningServer(t *testing.T) {
 	} {
 		applied := c.before
 		p := Probe{Members: func() []node.ID { return c.members }, Applied: func() []uint64 { return applied }}
+		p.Copied = func(node.ID) int { return 0 }
 		p.watch(time.Second)
 		assert.Zero(t, p.Learnt, name)
 		applied = c.after
 		p.watch(2 * time.Second)
 		assert.Equal(t, c.want, p.Learnt == 2*time.Second, name)
+	}
+}
+
+func TestProbeRecordsProgressOfSnapshotCopy(t *testing.T) {
+	var applied uint64
+	var copied int
+	p := Probe{
+		Members: func() []node.ID { return []node.ID{1} },
+		Applied: func() []uint64 { return []uint64{90, applied} },
+		Copied:  func(node.ID) int { return copied },
+	}
+	p.watch(0)
+	for i, poll := range []struct {
+		name    string
+		applied uint64
+		copied  int
+		want    bool
+	}{
+		{"copy advances", 0, 200, true},
+		{"copy stalls", 0, 200, false},
+		{"copy restarts", 0, 50, false},
+		{"copy repeats", 0, 150, false},
+		{"copy gets further", 0, 250, true},
+		{"snapshot is installed", 40, 0, true},
+		{"second copy advances", 40, 50, true},
+	} {
+		now := time.Duration(i+1) * time.Second
+		applied, copied = poll.applied, poll.copied
+		p.watch(now)
+		assert.Equal(t, poll.want, p.Learnt == now, poll.name)
 	}
 }
