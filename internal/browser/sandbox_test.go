@@ -69,6 +69,18 @@ func TestFirstScreen(t *testing.T) {
 	await(t, ctx, scene+`.cut.size === 0 && `+scene+`.servers.every(s => s.up)`)
 }
 
+// The caption describes an event only briefly, so it depends on the time even if the event is the same.
+func TestCaptionFollowsTimeWhilePaused(t *testing.T) {
+	const isSituation = said + `.startsWith("There is no leader")`
+	ctx := visit(t, player(t))
+	seek(t, ctx, 50)
+	await(t, ctx, isSituation)
+	seek(t, ctx, ask[float64](t, ctx, `play.state.runs[0].time(play.state.events[0]) / 1e6 + 0.1`))
+	await(t, ctx, "!"+isSituation)
+	seek(t, ctx, 50)
+	await(t, ctx, isSituation)
+}
+
 // After the user partitions the network, the side without the old leader must be able to elect a leader,
 // even if a server has already crashed.
 func TestPartitionLeavesARunningMajority(t *testing.T) {

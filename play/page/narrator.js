@@ -89,7 +89,7 @@
   play.draws(() => {
     if (play.service.shown()) { told = ""; return; } // it has its own sentences
     const i = state.runs[state.last] ? state.last : 0, run = state.runs[i], event = state.events[i], live = state.playing && play.isQuiet(run);
-    const key = `${play.introduced.shows} ${i} ${event} ${run.recording.link} ${state.playing} ${live && Math.round(state.time / 2e6)}`;
+    const key = `${play.introduced.shows} ${i} ${event} ${run.recording.link} ${state.playing} ${state.playing ? live && Math.round(state.time / 2e6) : state.time}`;
     if (key === told || play.gliding() !== undefined || (state.playing && toldOf === run.recording.link && performance.now() - changedAt < 1200)) return;
     const line = play.find("#said"), old = line.textContent;
     told = key;
