@@ -30,7 +30,7 @@ import (
 var commits = map[string]string{
 	"0.2": "9b1cee9", "0.3": "663d6ef6", "0.4": "2f7c5cee", "0.5": "a1cfdabe", "0.6": "cf902bc4", "0.7": "d15cd6f2",
 	"0.8": "ce4dc858", "0.9": "8fe8ecc3", "0.10": "68df2415", "0.11": "d919b7a6", "0.12": "9dad5225",
-	"0.13": "d30a6f5f", "0.14": "9257d815",
+	"0.13": "d30a6f5f", "0.14": "9257d815", "0.15": "ae89156d",
 }
 
 // TestRollingUpgrade upgrades three servers one at a time. Each server falls so far behind that
@@ -73,13 +73,13 @@ func TestRollingUpgrade(t *testing.T) {
 			})
 		}
 	})
-	for _, number := range []string{"0.5", "0.6", "0.7", "0.8", "0.9", "0.10", "0.11", "0.12", "0.13"} {
+	for _, number := range []string{"0.5", "0.6", "0.7", "0.8", "0.9", "0.10", "0.11", "0.12", "0.13", "0.14"} {
 		t.Run(number, func(t *testing.T) {
 			testflags.OnlyExhaustive(t)
 			testUpgradeInFormat3(t, buildRelease(t, number), current)
 		})
 	}
-	t.Run("0.14", func(t *testing.T) { testUpgradeInFormat3(t, buildRelease(t, "0.14"), current) })
+	t.Run("0.15", func(t *testing.T) { testUpgradeInFormat3(t, buildRelease(t, "0.15"), current) })
 }
 
 // testUpgradeInFormat3 upgrades from a release that already uses the current data format, so it
