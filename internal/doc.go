@@ -18,7 +18,6 @@
 //	7  study/figure           figures for studies
 //	8  tools                  implementations of the subcommands
 //	8  grading                the graders for the exercises in docs/exercises
-//	9  released               released names and files that must stay compatible
 //
 // The browser and clients directories are separate modules that contain only tests.
 //

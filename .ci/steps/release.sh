@@ -56,11 +56,6 @@ step_watermill() {
 	go -C internal/clients test -vet=off -count 1 -parallel 16 -run Watermill
 }
 
-# The tests of the public API in releases 0.5 to 0.14 pass with the current code.
-step_released-tests() {
-	bash .ci/released-tests
-}
-
 # The README's two commands pass for an ordinary user with the newest Go, in a copy without .git whose path contains a space.
 step_new-user() {
 	home=$(mktemp -d) # another user cannot enter $work

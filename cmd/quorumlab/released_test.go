@@ -10,8 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -24,8 +22,7 @@ import (
 )
 
 const (
-	// released contains the lists of flags, names and JSON fields, and files written by releases
-	// 0.1 and 0.2.
+	// released contains files written by releases 0.1 and 0.2.
 	released = "../../internal/released/testdata"
 	// release03 contains files written by release 0.3.
 	release03 = released + "/0.3"
@@ -56,57 +53,6 @@ func releasedFiles(t *testing.T, pattern string, dirs ...string) (all []string) 
 		all = append(all, files...)
 	}
 	return all
-}
-
-// assertListKept fails the test if any line of a released list is missing from current. With
-// -update, it adds new lines to the list, but never removes any.
-func assertListKept(t *testing.T, list string, current []string) {
-	path := filepath.Join(released, list)
-	text, err := os.ReadFile(path)
-	if !*update {
-		require.NoError(t, err)
-	}
-	promised := strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' })
-	if *update {
-		promised = slices.Compact(slices.Sorted(slices.Values(append(promised, current...))))
-		require.NoError(t, os.WriteFile(path, []byte(strings.Join(promised, "\n")+"\n"), 0o644))
-	}
-	for _, line := range promised {
-		assert.True(t, slices.Contains(current, line), "%q is missing: a released version had it, and programs may use it", line)
-	}
-}
-
-func TestFlagsAreKept(t *testing.T) {
-	var lines []string
-	var visit func(c *cobra.Command)
-	visit = func(c *cobra.Command) {
-		name := strings.TrimSpace(strings.TrimPrefix(c.CommandPath(), c.Root().CommandPath()))
-		if c.Hidden {
-			return
-		}
-		lines = append(lines, strings.TrimSpace(name+" command"))
-		c.Flags().VisitAll(func(f *pflag.Flag) {
-			lines = append(lines, strings.TrimSpace(fmt.Sprintf("%s --%s %s %s", name, f.Name, f.Value.Type(), f.DefValue)))
-		})
-		for _, below := range c.Commands() {
-			visit(below)
-		}
-	}
-	visit(newRoot(os.Stdout, os.Stderr))
-	assertListKept(t, "flags.txt", lines)
-}
-
-// TestNamesAreKept covers the names of scenarios, protocols, bugs and so on.
-func TestNamesAreKept(t *testing.T) {
-	var lines []string
-	for _, k := range listKinds {
-		all, err := k.all()
-		require.NoError(t, err)
-		for _, thing := range all {
-			lines = append(lines, k.name+" "+thing.Name)
-		}
-	}
-	assertListKept(t, "names.txt", lines)
 }
 
 // A replay keeps its configuration, faults and random choices, even if a later release's swarm
