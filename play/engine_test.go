@@ -26,7 +26,7 @@ func call[R any](t *testing.T, e *Engine, name string, arguments any) (result R)
 func TestLinkReproducesScenarioRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	r := call[Recording](t, &e, "run", map[string]string{"link": "leader-crash/raft/7?v=2&at=election:2"})
+	r := call[Recording](t, &e, "run", map[string]string{"link": "leader-crash/raft/7?v=5&at=election:2"})
 	s, err := lab.ByName("leader-crash")
 	require.NoError(t, err)
 	assert.Equal(t, fmt.Sprintf("%016x", lab.Run(s, lab.Raft, 7).Fingerprint), r.Fingerprint)
@@ -42,7 +42,7 @@ func TestLinkReproducesScenarioRun(t *testing.T) {
 func TestNoListIsNull(t *testing.T) {
 	var e Engine
 	for _, name := range []string{"run", "detail", "catalogue"} {
-		result := call[map[string]any](t, &e, name, map[string]any{"link": "duels/synod/1?v=2", "first": 1, "last": 1})
+		result := call[map[string]any](t, &e, name, map[string]any{"link": "duels/synod/1?v=5", "first": 1, "last": 1})
 		for field, value := range result {
 			assert.True(t, value != nil || field == "broken", "%s: %s", name, field)
 		}

@@ -38,9 +38,9 @@ func reached(run *Run, kind picture.Kind, message string) (boxes []string) {
 
 func TestPlaygroundChallenges(t *testing.T) {
 	const (
-		queue = "queue-playground/raft/1?v=2&faults="
-		log   = "log-playground/insync/1?v=2&faults="
-		mqtt  = "mqtt-playground/mqtt/1?v=2&faults="
+		queue = "queue-playground/raft/1?v=5&faults="
+		log   = "log-playground/insync/1?v=5&faults="
+		mqtt  = "mqtt-playground/mqtt/1?v=5&faults="
 		order = "action,at=2s,target=C1,do=publish+topic+order.new"
 		alice = "action,at=2s,target=C2,do=publish+alice"
 	)
@@ -53,7 +53,7 @@ func TestPlaygroundChallenges(t *testing.T) {
 			want{picture.Stored: {"queue orders"}, picture.Processed: {"C2"}, picture.Acknowledged: {"queue orders"}, picture.Expired: nil}},
 		{"a message is processed twice", queue + "action,at=1s,target=C2,do=lose-ack;" + order,
 			want{picture.Processed: {"C2", "C2"}, picture.Expired: {"queue orders"}}},
-		{"a paused consumer is too late", "queue-playground/paxos/1?v=2&faults=" + order + ";pause,start=2.5s,end=9s,target=C2;action,at=3s,target=C3,do=consume+orders",
+		{"a paused consumer is too late", "queue-playground/paxos/1?v=5&faults=" + order + ";pause,start=2.5s,end=9s,target=C2;action,at=3s,target=C3,do=consume+orders",
 			want{picture.Processed: {"C3", "C2"}, picture.Acknowledged: {"queue orders"}, picture.Dropped: {"queue orders"}}},
 		{"a lease expires without any consumer", queue + order + ";crash,start=2.5s,target=C2",
 			want{picture.Processed: nil, picture.Expired: {"queue orders"}}},
@@ -110,12 +110,12 @@ func TestUnsupportedActionsAreRejected(t *testing.T) {
 		"target=C2,do=consume+orders":       `C2 does not support "consume+orders"`,
 		"target=C9,do=publish+topic+orders": "C9",
 	} {
-		link, err := ParseLink("queue-playground/raft/1?v=2&faults=action,at=1s," + fault)
+		link, err := ParseLink("queue-playground/raft/1?v=5&faults=action,at=1s," + fault)
 		require.NoError(t, err)
 		_, err = link.Record()
 		assert.ErrorContains(t, err, problem)
 	}
-	_, err := ParseLink("log-playground/raft/1?v=2")
+	_, err := ParseLink("log-playground/raft/1?v=5")
 	assert.ErrorContains(t, err, "runs only on insync")
 }
 
@@ -135,7 +135,7 @@ func TestPlaygroundsPassUnderRandomActions(t *testing.T) {
 	for _, path := range []string{"queue-playground/raft", "queue-playground/paxos", "log-playground/insync", "mqtt-playground/mqtt"} {
 		for seed := range uint64(3) {
 			r := rand.New(rand.NewPCG(seed, 1))
-			link, err := ParseLink(fmt.Sprintf("%s/%d?v=2", path, seed))
+			link, err := ParseLink(fmt.Sprintf("%s/%d?v=5", path, seed))
 			require.NoError(t, err)
 			s, p, err := link.Setting()
 			require.NoError(t, err)
@@ -182,8 +182,8 @@ func TestPlaygroundsPassUnderRandomActions(t *testing.T) {
 func TestQueueViewAgreesWithCheckers(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, text := range []string{
-		"queue-poison/raft/1?v=2", "queue-failover/paxos/1?v=2", "queue-slow-consumer/raft/1?v=2", "queue-unknown-receive/raft/1?v=2", "log-groups/raft/1?v=2",
-		"queue-swarm/raft/2?v=2", "queue-swarm/raft/3?v=2", "queue-swarm/paxos/5?v=2", "queue-failover/backup/1?v=2", "insync-swarm/insync/1?v=2", "insync-swarm/insync/4?v=2", "mqtt-swarm/mqtt/1?v=2",
+		"queue-poison/raft/1?v=5", "queue-failover/paxos/1?v=5", "queue-slow-consumer/raft/1?v=5", "queue-unknown-receive/raft/1?v=5", "log-groups/raft/1?v=5",
+		"queue-swarm/raft/2?v=5", "queue-swarm/raft/3?v=5", "queue-swarm/paxos/5?v=5", "queue-failover/backup/1?v=5", "insync-swarm/insync/1?v=5", "insync-swarm/insync/4?v=5", "mqtt-swarm/mqtt/1?v=5",
 	} {
 		t.Run(text, func(t *testing.T) {
 			link, _ := ParseLink(text)
@@ -210,6 +210,6 @@ func TestQueueViewAgreesWithCheckers(t *testing.T) {
 }
 
 func TestMQTTLatency(t *testing.T) {
-	run := recordLink(t, "mqtt-playground/mqtt/1?v=2&faults=action,at=2s,target=C1,do=publish+1")
+	run := recordLink(t, "mqtt-playground/mqtt/1?v=5&faults=action,at=2s,target=C1,do=publish+1")
 	assert.Equal(t, 40*time.Millisecond, run.result.Operations[1].Latency(), "two hops of 20 ms")
 }

@@ -16,9 +16,9 @@ func awaitRuns(t *testing.T, ctx context.Context, links string) {
 
 func TestPlayerCreatesVersionedLinks(t *testing.T) {
 	ctx := visitCalmly(t, player(t)+"/")
-	awaitRuns(t, ctx, "sandbox/raft/1?v=2")
+	awaitRuns(t, ctx, "sandbox/raft/1?v=5")
 	do(t, ctx, click(`[data-subject="queues"]`))
-	awaitRuns(t, ctx, "queue-sandbox/raft/1?v=2")
+	awaitRuns(t, ctx, "queue-sandbox/raft/1?v=5")
 }
 
 func TestLinkKeepsVersionUntilSeedChanges(t *testing.T) {
@@ -28,7 +28,7 @@ func TestLinkKeepsVersionUntilSeedChanges(t *testing.T) {
 	do(t, ctx, chromedp.KeyEvent("2"), chromedp.KeyEvent("k"))
 	await(t, ctx, `location.hash.startsWith("#steady/raft/1?set=duration=1s&faults=crash,")`)
 	do(t, ctx, chromedp.Evaluate(`play.find("#seed").value = 2; play.find("#seed").dispatchEvent(new Event("change"))`, nil))
-	awaitRuns(t, ctx, "steady/raft/2?v=2&set=duration=1s")
+	awaitRuns(t, ctx, "steady/raft/2?v=5&set=duration=1s")
 }
 
 // Selecting the other protocol in the Compare menu reruns both protocols with a matched configuration.
@@ -45,7 +45,7 @@ func TestPlayerComparesWithMatchedConfiguration(t *testing.T) {
 			do(t, ctx, click("#compare summary"))
 			await(t, ctx, fmt.Sprintf(`play.find(%q)?.textContent === %q`, entry, label))
 			do(t, ctx, click(entry))
-			awaitRuns(t, ctx, "steady/raft/1?v=2&set=duration=1s~vs~steady/paxos/1?v=2&set=duration=1s")
+			awaitRuns(t, ctx, "steady/raft/1?v=5&set=duration=1s~vs~steady/paxos/1?v=5&set=duration=1s")
 		})
 	}
 }
