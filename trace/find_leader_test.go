@@ -107,22 +107,6 @@ func TestFindLeaderInGivenTermOnReachableStates(t *testing.T) {
 	}
 }
 
-func TestFindLeaderOutputFromRelease07StillMatches(t *testing.T) {
-	for _, c := range []struct {
-		question, saved string
-		matches         bool
-	}{
-		{"leader=3", "yes: S3 can be elected with a late message, but not without\n  no without late messages\n  yes with a late message\n", true},
-		{"leader=3", "unknown: S3 may or may not be elected with a late message, but not without\n", true},
-		{"leader=3", "no: S3 can't be elected\n", true},
-		{"leader=3", "yes: S3 can be elected\n", false},
-		{"leader=2", "yes: S2 can be elected with a late message, but not without\n", false},
-	} {
-		w, _ := worldAfter(t, trace.Raft, figure7+";find "+c.question)
-		assert.Equal(t, c.matches, w.Matches(c.saved), "%s: %s", c.question, c.saved)
-	}
-}
-
 func TestViewShowsTheAssumedState(t *testing.T) {
 	state := raftLogs("", "34", "33", "35", "355", "3")
 	w, _ := worldAfter(t, trace.Raft, state)

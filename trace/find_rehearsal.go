@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
+	"quorumlab/internal/text/links"
 	"quorumlab/node"
 	"quorumlab/trace/internal/exam"
 )
@@ -30,7 +30,6 @@ func (q *question) rehearse() *rehearsal {
 		parts := 0
 		r.world.Watch(func(Part) { parts++ })
 		r.do("%s", command)
-		r.world.initial.literal = q.world.initial.literal
 		r.playerSteps += max(parts, 1)
 	}
 	r.world.Watch(nil)
@@ -70,8 +69,7 @@ func (r *rehearsal) finish(reached bool) finding {
 	if len(r.commands) == 0 {
 		r.do("state")
 	}
-	text := strings.ReplaceAll(strings.Join(slices.Concat(r.question.world.history, r.commands), ";"), " ", "+")
-	link := fmt.Sprintf("step/%s/%d/%s", r.world.protocol.Name, r.playerSteps, text)
+	link := links.Steps(r.world.protocol.Name, r.playerSteps, slices.Concat(r.question.world.history, r.commands))
 	return finding{verdict: yes, run: Run{Commands: r.commands, Link: link}}
 }
 

@@ -19,7 +19,7 @@ func (q *question) readState() error {
 	case w.initial.replaced:
 		return errors.New("find does not support replacing a disk during the run; put all log commands before the first step")
 	case w.broken != nil:
-		return errors.New("an invariant has been violated; run find before the step that violates it")
+		return impossible("an invariant has been violated; run find before the step that violates it")
 	case w.spent.questions == maxQuestions:
 		return fmt.Errorf("the trace has more than %d find commands; move the rest to another trace", maxQuestions)
 	case len(w.machines) > maxFindServers:

@@ -109,7 +109,7 @@ func TestComparisonWithSavedViolations(t *testing.T) {
 }
 
 func TestComparisonWithSavedWarnings(t *testing.T) {
-	// These warnings use the wording of release 0.7.
+	// These warnings differ from the current ones only in their wording.
 	const (
 		impossible = "  WARNING the typed state is impossible: S1 and S2 both have an entry of term 2 at index 2, but differ at index 1. " +
 			"The rule: two logs with an entry of the same index and term are the same up to there (Log Matching, Raft §5.3)\n"
@@ -119,9 +119,9 @@ func TestComparisonWithSavedWarnings(t *testing.T) {
 	w, _ := worldAfter(t, trace.Raft, "cluster;log server=1 term=2 entries=(1,2);log server=2 term=2 entries=(2,2)")
 	require.Len(t, w.Warnings(), 2)
 	assert.True(t, w.Matches(impossible+unchecked))
-	assert.True(t, w.Matches("ok\n"), "results without warnings still match")
 
 	for name, saved := range map[string]string{
+		"no warnings":       "ok\n",
 		"missing warning":   impossible,
 		"extra warning":     impossible + unchecked + impossible,
 		"other order":       unchecked + impossible,
@@ -164,21 +164,12 @@ func TestSavedFindResultWithDifferentDetailsDoesNotMatch(t *testing.T) {
 		{trace.Paxos, paxosLogs, "slot=1 lost=A", "be lost", "be chosen"},
 		{trace.Raft, raftState, "leader", "S1 or S2", "S1 or S3"},
 		{trace.Raft, raftState, "leader=1", "S1 can", "S2 can"},
-		{trace.Raft, raftState, "index=2", "from term 2", "of term 3"},
+		{trace.Raft, raftState, "index=2", "from term 2", "from term 3"},
 	} {
 		w, _ := worldAfter(t, c.protocol, c.state)
 		results, err := w.Do("find " + c.question)
 		require.NoError(t, err)
 		assert.True(t, w.Matches(results), results)
-		assert.True(t, w.Matches(strings.ReplaceAll(results, "from term", "of term")), results)
 		assert.False(t, w.Matches(strings.ReplaceAll(results, c.word, c.other)), "%s in\n%s", c.other, results)
 	}
-}
-
-func TestSavedSplitVoteMatchesFailedElection(t *testing.T) {
-	w, _ := worldAfter(t, trace.Raft, "cluster n=3;timeout server=1;timeout server=1")
-	const candidate = "  S1 became candidate of term 2\n"
-	assert.True(t, w.Matches("  S1 raft: failed election\n"+candidate))
-	assert.True(t, w.Matches("  S1 raft: split vote\n"+candidate))
-	assert.False(t, w.Matches("  S2 raft: split vote\n"+candidate))
 }

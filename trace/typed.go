@@ -20,7 +20,6 @@ type initialState struct {
 	newest uint64 // highest term of any entry in disks
 
 	completed bool // whether the servers have been restarted from the filled-in disk contents
-	literal   bool // whether to leave unspecified disk contents unfilled, as an old saved trace expects; see Matches
 	stepped   bool // whether any step has run, other than delivering a former leader's delayed message
 
 	begun       bool  // whether any step has run

@@ -17,10 +17,8 @@ func (w *World) begin() (undo func()) {
 	cluster := w.cluster
 	suppressed := w.suppressed
 	w.initial.begun = true
-	if !w.initial.literal {
-		w.printAssumptions()
-		w.completeDisks()
-	}
+	w.printAssumptions()
+	w.completeDisks()
 	return func() {
 		w.machines = machines
 		w.cluster = cluster

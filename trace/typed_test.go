@@ -1,8 +1,6 @@
 package trace_test
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -10,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/trace"
-	"quorumlab/trace/tracetest"
 )
 
 func TestImpossibleStates(t *testing.T) {
@@ -85,18 +82,25 @@ log server=2 entries=(1.1:B)
   VIOLATION One Value per Ballot: server 2: 1=2/1@1.1 is accepted; another value was, in the same slot and ballot
 `
 
-func TestSavedTraceWithImpossibleState(t *testing.T) {
-	script, err := trace.Parse(savedBy05)
-	require.NoError(t, err)
-	w := trace.New(trace.Paxos)
-	require.NoError(t, script.Run(w))
-	assert.Equal(t, savedBy05, script.String())
-	assert.False(t, w.Matches("  S2 became leader\n"))
-	assert.False(t, w.Matches("  WARNING another one\n"))
-
-	folder := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(folder, "saved"), []byte(savedBy05), 0o644))
-	tracetest.Run(t, trace.Paxos, folder)
+func TestOldTraceOpensAndShowsDifference(t *testing.T) {
+	for _, c := range []struct {
+		protocol       trace.Protocol
+		saved, differs string
+	}{
+		{trace.Paxos, savedBy05, "log server=1"},
+		{trace.Raft, savedBy06, "find index=2"},
+	} {
+		before, err := trace.Parse(c.saved)
+		require.NoError(t, err)
+		after, err := trace.Parse(c.saved)
+		require.NoError(t, err)
+		require.NoError(t, after.Run(trace.New(c.protocol)))
+		first := 0
+		for first < len(before.Steps)-1 && before.Steps[first] == after.Steps[first] {
+			first++
+		}
+		assert.Contains(t, after.Steps[first].Text(), c.differs)
+	}
 }
 
 func TestTermsInInitialStateAreNotReused(t *testing.T) {
@@ -176,14 +180,10 @@ deliver from=2 to=1
 S2 -> S1 RequestVote(term=2 last=1/1)
 `
 
-func TestSavedTraceWithOldWordingMatches(t *testing.T) {
-	folder := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(folder, "saved"), []byte(savedBy06), 0o644))
-	tracetest.Run(t, trace.Raft, folder)
-
+func TestSavedAnswerMayHaveOtherWording(t *testing.T) {
 	w, _ := worldAfter(t, trace.Raft, raftLogs("term=2", "12", "12", "1")+";find leader")
 	assert.True(t, w.Matches("yes: in other words\n"))
-	assert.True(t, w.Matches("yes: S1 or S2\n  yes: S1\n  yes: S2\n  no: S3\n"), "a saved \"no\" must still match if S3 can win only with a late message")
+	assert.True(t, w.Matches("yes: S1 or S2\n  yes: S1\n  yes: S2\n  no: S3\n"))
 	assert.False(t, w.Matches("yes: S1\n  yes: S1\n  no: S2\n  no: S3\n"))
 	assert.False(t, w.Matches("no: no server\n"))
 	assert.False(t, w.Matches("ok\n"))
