@@ -79,6 +79,7 @@ func (c *cachedRun) recordingAt(l Link, early bool) (Recording, error) {
 	}
 	r := c.describe().Recording
 	r.Link = l.String()
+	r.Note = l.Note()
 	r.Live = true
 	r.Play = l.Command()
 	var err error

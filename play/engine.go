@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/lab"
 	"quorumlab/trace"
 )
 
@@ -70,6 +71,8 @@ func (e *Engine) handleRun(name string, input []byte) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	// The page shows the note once. From then on, its address identifies the run that the user sees.
+	l.Version = lab.LinkVersion
 	path := l.Path
 	l.Path = "" // the highlighted path does not affect the run
 	cached, err := e.run(l)

@@ -25,6 +25,7 @@ type Recording struct {
 	Title       string `json:"title"`
 	About       string `json:"about"` // description of the scenario and what to look for
 	Fingerprint string `json:"fingerprint"`
+	Note        string `json:"note,omitempty"` // see [Link.Note]
 
 	Verdict  string        `json:"verdict"` // "ok", "violation" or "unknown"
 	Failure  string        `json:"failure"` // description of the violation, if any

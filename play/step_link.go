@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorumlab/internal/text/links"
 	"quorumlab/trace"
 )
 
@@ -14,7 +15,9 @@ import (
 // separator:
 //
 //	step/figure-7/12
-//	step/raft/2/cluster+n=3;timeout+server=1
+//	step/raft/2/cluster+n=3;timeout+server=1?v=5
+//
+// If a link has an older version or none, its commands that are no longer possible are skipped.
 func StepLink(text string) (string, error) {
 	if _, after, found := strings.Cut(text, "#"); found {
 		text = after
@@ -34,16 +37,27 @@ func StepLink(text string) (string, error) {
 }
 
 // stepsOf executes the trace that a step mode link identifies, and returns its state at the link's
-// step. The link must contain at least one slash.
+// step.
 func (e *Engine) stepsOf(link string) (s Steps, err error) {
+	link, version, err := links.CutVersion(links.ExpandRemovedExample(link))
+	if err != nil {
+		return s, err
+	}
 	words, at := strings.SplitN(link, "/", 4), 0
+	if len(words) < 2 {
+		return s, fmt.Errorf("%.40q is not a step mode link, such as step/figure-7/12", link)
+	}
 	if len(words) > 2 && words[2] != "" {
 		if at, err = strconv.Atoi(words[2]); err != nil {
 			return s, fmt.Errorf("invalid step number %.40q; want an integer, as in step/figure-7/12", words[2])
 		}
 	}
 	if len(words) == 4 {
-		return e.step(words[1], strings.NewReplacer("+", " ", ";", "\n").Replace(words[3]), at, "")
+		text := strings.NewReplacer("+", " ", ";", "\n").Replace(words[3])
+		if version != links.Version {
+			return e.stepsOfOldLink(words[1], text, at)
+		}
+		return e.step(words[1], text, at, "")
 	}
 	var names []string
 	for _, example := range trace.Examples() {
@@ -55,6 +69,33 @@ func (e *Engine) stepsOf(link string) (s Steps, err error) {
 	return s, fmt.Errorf("unknown example %.40q; choose one of %s", words[1], strings.Join(names, " "))
 }
 
+// stepsOfOldLink is like step, but skips the commands that are no longer possible.
+func (e *Engine) stepsOfOldLink(protocol, text string, at int) (Steps, error) {
+	p, err := e.protocol(protocol)
+	if err != nil {
+		return Steps{}, err
+	}
+	script, err := trace.Parse(text)
+	if err != nil {
+		return Steps{}, err
+	}
+	for i := range script.Steps {
+		script.Steps[i].Results = "ok\n" // Run skips a command only if it has results, and replaces them
+	}
+	if err := script.Run(trace.New(p)); err != nil {
+		return Steps{}, err
+	}
+	s, err := StepThrough(p, script.String(), at, "")
+	var skipped []string
+	for _, c := range s.Commands {
+		if c.Skipped {
+			skipped = append(skipped, c.Do)
+		}
+	}
+	s.Note = links.StepsNote(skipped)
+	return s, err
+}
+
 // StepsTo returns a step mode link to the end of a trace that violates one of the protocol's
 // invariants. It returns "" if the trace is invalid or violates no invariant.
 func StepsTo(protocol string, commands []string) string {
@@ -62,5 +103,5 @@ func StepsTo(protocol string, commands []string) string {
 	if err != nil || steps.View.Broken == "" {
 		return ""
 	}
-	return fmt.Sprintf("step/%s/%d/%s", protocol, steps.At, strings.ReplaceAll(strings.Join(commands, ";"), " ", "+"))
+	return links.Steps(protocol, steps.At, commands)
 }

@@ -23,16 +23,23 @@ type diskEnv struct {
 func (e diskEnv) Disk() node.Disk { return e.disk }
 func (e diskEnv) Exit(err error)  { e.t.Fatalf("the journal exited: %v", err) }
 
-// TestReleasedJournals loads the files that release 0.7 wrote, appends a record, and loads them again.
-func TestReleasedJournals(t *testing.T) {
-	text, err := os.ReadFile("../internal/released/testdata/0.7/journals.json")
+// readDisks returns the contents of the disks that a release saved, by disk and file name.
+func readDisks(t *testing.T, release string) (disks map[string]map[string][]byte) {
+	text, err := os.ReadFile("../internal/released/testdata/" + release + "/journals.json")
 	require.NoError(t, err)
-	var disks map[string]map[string][]byte // the contents of each disk, by file name
 	require.NoError(t, json.Unmarshal(text, &disks))
+	return disks
+}
+
+// TestReleasedJournals loads the files that releases 0.7 and 0.15 wrote, appends a record, and loads them again.
+func TestReleasedJournals(t *testing.T) {
+	disks := readDisks(t, "0.7")
+	disks["0.15"] = readDisks(t, "0.15")["appended"]
 
 	long := strings.Repeat("long ", 60)
 	for name, want := range map[string][]string{
 		"appended":  {"first", "", "\x00\xff\n", long},
+		"0.15":      {"first", "", "\x00\xff\n", long},
 		"replacing": {"snapshot", "", long, "after the snapshot"}, // the files from before the last Replace are still on the disk
 		"replaced":  {"snapshot", "", long, "after the snapshot", "after a restart"},
 	} {

@@ -66,6 +66,9 @@ any web server, or open index.html directly. --out requires the Go toolchain.`,
 			if err != nil {
 				return err
 			}
+			for _, argument := range arguments {
+				printLinkNotes(c, argument)
+			}
 			listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 			if err != nil {
 				return fmt.Errorf("--port: %w", err)
@@ -119,6 +122,23 @@ func urlFragment(arguments []string, at string) (string, error) {
 		links = append(links, link.String())
 	}
 	return "#" + strings.Join(links, play.Versus), nil
+}
+
+// printLinkNotes prints the note of each run that a link identifies. The player's own note does not
+// list the translated settings, because its URL already contains the result.
+func printLinkNotes(c *cobra.Command, argument string) {
+	for text := range strings.SplitSeq(argument, play.Versus) {
+		if link, err := play.ParseLink(text); err == nil {
+			printNote(c, link.Note())
+		}
+	}
+}
+
+// printNote prints a note about the command's input, unless the note is empty.
+func printNote(c *cobra.Command, note string) {
+	if note != "" {
+		c.PrintErrln("note:", note)
+	}
 }
 
 // publish writes the player to dir as a static site.

@@ -81,6 +81,9 @@ func playReplay(c *cobra.Command, replay lab.Replay, s lab.Scenario, p lab.Proto
 	if r.Err != nil {
 		return "", r.Err
 	}
+	if how, differs := replay.DescribeRerun(r); differs {
+		printNote(c, "The file replayed "+how+".")
+	}
 	link = r.Link()
 	if link != "" {
 		return link, nil

@@ -40,7 +40,7 @@ func TestPlayFiles(t *testing.T) {
 
 	link, _, err = openFile(&cobra.Command{}, old+"duels-synod-1-replay.json", "", "")
 	require.NoError(t, err)
-	assert.Equal(t, "duels/synod/1", link)
+	assert.Equal(t, "duels/synod/1?v=5", link)
 
 	link, recording, err := openFile(&cobra.Command{}, old+"swarm-backup-15-shrunk.json", "", "")
 	require.NoError(t, err)

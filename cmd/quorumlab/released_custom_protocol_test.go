@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"math/rand/v2"
 	"path/filepath"
 	"strings"
@@ -16,8 +15,7 @@ import (
 	"quorumlab/rsm"
 )
 
-// This file replays runs of a user-defined protocol. The protocol's code has not changed since
-// release 0.5, so the runs must keep their fingerprints.
+// This file replays runs of a user-defined protocol.
 
 var naiveProtocol = lab.Protocol{
 	Name: "server", // the name that lab.Test uses for a scenario's Server
@@ -31,10 +29,10 @@ var naiveProtocol = lab.Protocol{
 func TestReleasedCustomProtocolReplays(t *testing.T) {
 	testflags.OnlySlow(t)
 	paths := releasedFiles(t, "own/runs.jsonl", release05, release06, release07)
-	forReleasedRuns(t, paths, func(t *testing.T, want releasedRun, replay lab.Replay) {
+	forReleasedRuns(t, paths, func(t *testing.T, saved releasedRun, replay lab.Replay) {
 		s, err := lab.ByName(replay.Scenario)
 		require.NoError(t, err)
-		requireReleasedRun(t, want, replay.Run(s, naiveProtocol))
+		requireReplayKept(t, string(saved.Replay), replay.Run(s, naiveProtocol))
 	})
 }
 
@@ -46,7 +44,7 @@ func TestReleasedCustomProtocolFailure(t *testing.T) {
 			require.NoError(t, err)
 			got := replay.Run(lab.Scenario{Name: replay.Scenario}, naiveProtocol)
 			require.Equal(t, "violation", got.Verdict.String())
-			requireReleasedReplay(t, json.RawMessage(textOf(t, path)), got)
+			requireReplayKept(t, textOf(t, path), got)
 		})
 	}
 }
@@ -69,7 +67,7 @@ func TestReleasedReplayLimitsProbes(t *testing.T) {
 	text := textOf(t, release011+"/limits-probes.json")
 	limited := rerun(text)
 	require.NoError(t, limited.Err)
-	requireReleasedReplay(t, json.RawMessage(text), limited)
+	requireReplayKept(t, text, limited)
 
 	unlimited := rerun(strings.Replace(text, `"limitsProbes": true`, `"limitsProbes": false`, 1))
 	require.Greater(t, len(unlimited.History()), len(limited.History()), "the limitsProbes field must affect the saved run")

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,7 +39,7 @@ func TestReleasedPartialResultsCannotBeResumed(t *testing.T) {
 }
 
 func TestReleasedSweepAndTestShardsMerge(t *testing.T) {
-	for job, dirs := range map[string][]string{"sweep": {release04, release05, release06}, "test": {release04, release05}} {
+	for job, dirs := range map[string][]string{"sweep": {release04, release05, release06, release015}, "test": {release04, release05, release015}} {
 		for _, dir := range dirs {
 			var got any
 			require.NoError(t, json.Unmarshal([]byte(mustCall(t, exitViolation, "merge --json "+releasedShards(dir, job))), &got))
@@ -135,6 +136,15 @@ func TestReleasedStudyShardsMerge(t *testing.T) {
 	checkReleasedStudy(t, release05, "study")
 	checkReleasedStudy(t, release05, "views") // with --why, --distribution and --timeline
 	checkReleasedStudy(t, release06, "study")
+	checkReleasedStudy(t, release015, "study")
+	checkReleasedStudy(t, release015, "retired") // fixes one setting that no longer exists, and varies another
+}
+
+// Only the build that wrote the other shards can run a missing shard, so its command must keep the
+// settings that no longer exist.
+func TestReleasedStudyWithRetiredSettingsNamesMissingShard(t *testing.T) {
+	out := mustCall(t, exitUnknown, "merge "+release015+"/retired-1.jsonl")
+	assert.Regexp(t, `promiseLast=false,true'? --set probeFirst=true .*--shard 2/2`, out)
 }
 
 func checkReleasedStudy(t *testing.T, dir, job string) {
@@ -149,7 +159,7 @@ func checkReleasedStudy(t *testing.T, dir, job string) {
 // A link to a study must keep its configuration, although the resulting numbers may be
 // corrected in later releases.
 func TestReleasedLinksToStudies(t *testing.T) {
-	for _, line := range linesOf(t, release04+"/study-links.jsonl") {
+	for _, line := range slices.Concat(linesOf(t, release04+"/study-links.jsonl"), linesOf(t, release015+"/study-links.jsonl")) {
 		var want struct {
 			Link    string
 			Command string

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"testing"
@@ -15,15 +14,15 @@ import (
 	"quorumlab/sim"
 )
 
-// This file reads the files that users' tests wrote with releases 0.6 to 0.9.
+// This file reads the files that users' tests wrote with releases 0.6 to 0.15.
 
 // The expectation's time limit is shorter than an election, so the replay must still fail.
 func TestReleasedReplayOfExpectation(t *testing.T) {
 	down := sim.Between(time.Second, 3*time.Second)
-	requireReleasedFailure(t, "expectation.json", lab.Scenario{
+	requireFailedExpectation(t, release06+"/tests/expectation.json", lab.Scenario{
 		Schedule: sim.Schedule{sim.Crash{Span: down, Target: sim.Leader}},
 		Expect:   []lab.Expectation{lab.AnswersWithin(down, 100*time.Millisecond)},
-	})
+	}, "raft")
 }
 
 // The replay file identifies the source line after which the handler crashes.
@@ -33,16 +32,7 @@ func TestReleasedReplayOfHandler(t *testing.T) {
 		lab.Consumer{Queue: "orders"}.Handle(chargeAndAcknowledge),
 	)
 	s.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
-	requireReleasedFailure(t, "handler.json", s)
-}
-
-func requireReleasedFailure(t *testing.T, file string, s lab.Scenario) {
-	path := filepath.Join(release06, "tests", file)
-	replay, err := lab.ReadReplayFile(path)
-	require.NoError(t, err)
-	got := replay.Run(s, lab.Raft)
-	require.Equal(t, "violation", got.Verdict.String(), got.Err)
-	requireReleasedReplay(t, json.RawMessage(textOf(t, path)), got)
+	requireFailedExpectation(t, release06+"/tests/handler.json", s, "raft")
 }
 
 // TestReleasedReplayOfPausedHandler replays a crash point that pauses a consumer until its lease expires.
@@ -54,7 +44,7 @@ func TestReleasedReplayOfPausedHandler(t *testing.T) {
 }
 
 // TestReleasedReplayWithTimeout replays a run whose expectation raised the client timeout. The scenario
-// now specifies a shorter limit, so only the file's timeout field can reproduce the fingerprint.
+// now specifies a shorter limit, so the timeout must come from the file.
 func TestReleasedReplayWithTimeout(t *testing.T) {
 	down := sim.Between(time.Second, 8*time.Second)
 	requireFailedExpectation(t, release07+"/tests/timeout.json", lab.Scenario{
@@ -70,7 +60,7 @@ func TestReleasedReplayOfCallFailure(t *testing.T) {
 	requireFailedExpectation(t, release09+"/tests/call-failure.json", s, "raft")
 }
 
-// TestReleasedReplayOptions covers the fullChunks, strictOnly and wantViolation fields of release 0.9.
+// TestReleasedReplayOptions covers the fullChunks, only and wantViolation fields of release 0.9.
 func TestReleasedReplayOptions(t *testing.T) {
 	swarm, err := lab.ByName("swarm")
 	require.NoError(t, err)
@@ -83,12 +73,11 @@ func TestReleasedReplayOptions(t *testing.T) {
 		require.NoError(t, err)
 		p, err := lab.ProtocolByName(replay.Protocol)
 		require.NoError(t, err)
-		requireReleasedReplay(t, json.RawMessage(textOf(t, path)), replay.Run(s, p))
+		requireReplayKept(t, textOf(t, path), replay.Run(s, p))
 	}
 }
 
-// requireFailedExpectation replays a file. It ignores the failure's name, which describes
-// the expectation in words.
+// requireFailedExpectation replays a file that must still fail.
 func requireFailedExpectation(t *testing.T, path string, s lab.Scenario, protocol string) {
 	replay, err := lab.ReadReplayFile(path)
 	require.NoError(t, err)
@@ -96,12 +85,7 @@ func requireFailedExpectation(t *testing.T, path string, s lab.Scenario, protoco
 	require.NoError(t, err)
 	got := replay.Run(s, p)
 	require.Equal(t, "violation", got.Verdict.String(), got.Err)
-
-	want := jsonObject(t, json.RawMessage(textOf(t, path)))
-	deleteFields(want, "invariant")
-	facts, err := json.Marshal(want)
-	require.NoError(t, err)
-	requireReleasedReplay(t, facts, got)
+	requireReplayKept(t, textOf(t, path), got)
 }
 
 // An output file that release 0.6 wrote is overwritten, but one that the user has since edited
@@ -116,6 +100,13 @@ func TestReleasedRecordOfWrittenFiles(t *testing.T) {
 	require.Equal(t, "new", textOf(t, filepath.Join(dir, "unchanged.txt")))
 	require.NoFileExists(t, filepath.Join(dir, "unchanged.old-1.txt"))
 	require.Equal(t, "mine", textOf(t, filepath.Join(dir, "changed.old-1.txt")))
+}
+
+func TestReleasedRecordOfRun(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(release015+"/written")))
+	require.NoError(t, outfile.WriteFile(filepath.Join(dir, "steady-raft-1-schedule.json"), []byte("new")))
+	require.NoFileExists(t, filepath.Join(dir, "steady-raft-1-schedule.old-1.json"))
 }
 
 // The saved replays refer to line numbers in the following handlers, so their lines must not move.

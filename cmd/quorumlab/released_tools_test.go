@@ -19,7 +19,7 @@ import (
 	"quorumlab/internal/tools/maelstrom"
 )
 
-// This file reads the files that the drill and maelstrom commands wrote in release 0.3.
+// This file reads the files that the drill and maelstrom commands wrote in releases 0.3 and 0.15.
 
 func readJSON(t *testing.T, path string, value any) {
 	text, err := os.ReadFile(path)
@@ -46,8 +46,7 @@ func callJSON(t *testing.T, wantCode int, value any, arguments ...string) {
 
 // Broker descriptions written by drill --print must still load with all their values.
 func TestReleasedBrokerDescriptions(t *testing.T) {
-	for _, broker := range []string{"quorumlab", "rabbitmq", "mosquitto"} {
-		path := filepath.Join(release03, "drill", broker+".toml")
+	for _, path := range releasedFiles(t, "drill/*.toml", release03, release015) {
 		var want, got map[string]any
 		_, err := toml.DecodeFile(path, &want)
 		require.NoError(t, err)
@@ -56,7 +55,7 @@ func TestReleasedBrokerDescriptions(t *testing.T) {
 		text, err := toml.Marshal(description)
 		require.NoError(t, err)
 		require.NoError(t, toml.Unmarshal(text, &got))
-		requireFields(t, normalise(want), normalise(got), broker+" ")
+		requireFields(t, normalise(want), normalise(got), path+" ")
 	}
 }
 
@@ -86,9 +85,11 @@ func TestReleasedDrill(t *testing.T) {
 	readJSON(t, dir+"/result.json", &result)
 	requireKept(t, dir+"/result.json", result)
 
-	var checked check.Result
-	callJSON(t, exitOK, &checked, "check", "--model", "total-queue", dir+"/history.jsonl.gz")
-	requireKept(t, dir+"/check.json", checked)
+	for _, dir := range releasedFiles(t, "drill", release03, release015) {
+		var checked check.Result
+		callJSON(t, exitOK, &checked, "check", "--model", "total-queue", dir+"/history.jsonl.gz")
+		requireKept(t, dir+"/check.json", checked)
+	}
 
 	testflags.OnlySlow(t) // starts real processes
 	var again drill.Result
@@ -102,7 +103,11 @@ func TestReleasedDrill(t *testing.T) {
 
 // TestReleasedMaelstrom reads the results and histories of a failed test, and repeats its shrunk run.
 func TestReleasedMaelstrom(t *testing.T) {
-	dir := filepath.Join(release03, "maelstrom")
+	t.Run("0.3", func(t *testing.T) { checkReleasedMaelstrom(t, release03+"/maelstrom") })
+	t.Run("0.15", func(t *testing.T) { checkReleasedMaelstrom(t, release015+"/maelstrom") })
+}
+
+func checkReleasedMaelstrom(t *testing.T, dir string) {
 	var report maelstrom.Report
 	readJSON(t, dir+"/results.json", &report)
 	requireKept(t, dir+"/results.json", report)
@@ -118,7 +123,7 @@ func TestReleasedMaelstrom(t *testing.T) {
 	}
 	var again maelstrom.Report
 	flags := "maelstrom test -w broadcast --node-count 2 --time-limit 5 --nemesis partition --nemesis-interval 1 --out= --bin"
-	callJSON(t, exitViolation, &again, append(strings.Fields(flags), dir+"/node.sh", "--replay", dir+"/shrunk/replay.json")...)
+	callJSON(t, exitViolation, &again, append(strings.Fields(flags), release03+"/maelstrom/node.sh", "--replay", dir+"/shrunk/replay.json")...)
 	if again.RealTime != "" {
 		t.Skip("the node can't run in virtual time here: ", again.RealTime)
 	}

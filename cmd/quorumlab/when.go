@@ -56,7 +56,7 @@ func (f *whenFlags) run(c *cobra.Command, argument string) error {
 	if f.runs < lab.LeastCauseRuns {
 		return fmt.Errorf("--runs: invalid value %d; want at least %d", f.runs, lab.LeastCauseRuns)
 	}
-	replay, s, p, err := failingRun(argument)
+	replay, s, p, err := failingRun(c, argument)
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (f *whenFlags) run(c *cobra.Command, argument string) error {
 }
 
 // failingRun loads the run identified by argument, which is either a replay file or a player link.
-func failingRun(argument string) (f lab.Replay, s lab.Scenario, p lab.Protocol, err error) {
+func failingRun(c *cobra.Command, argument string) (f lab.Replay, s lab.Scenario, p lab.Protocol, err error) {
 	if isFile(argument) {
 		return readReplay(argument)
 	}
@@ -94,6 +94,7 @@ func failingRun(argument string) (f lab.Replay, s lab.Scenario, p lab.Protocol, 
 	if s, p, err = link.Setting(); err != nil {
 		return f, s, p, err
 	}
+	printNote(c, link.Note())
 	return lab.Run(s, p, link.Seed).Freeze(), s, p, nil
 }
 

@@ -21,12 +21,27 @@ func TestPlayerCreatesVersionedLinks(t *testing.T) {
 	awaitRuns(t, ctx, "queue-sandbox/raft/1?v=5")
 }
 
-func TestLinkKeepsVersionUntilSeedChanges(t *testing.T) {
-	ctx := visitCalmly(t, player(t)+"/#steady/raft/1?set=duration=1s")
-	do(t, ctx, chromedp.KeyEvent("e"))
-	await(t, ctx, `location.hash.startsWith("#steady/raft/1?set=duration=1s&at=election")`)
-	do(t, ctx, chromedp.KeyEvent("2"), chromedp.KeyEvent("k"))
-	await(t, ctx, `location.hash.startsWith("#steady/raft/1?set=duration=1s&faults=crash,")`)
+func TestOldLinkShowsNoteAndGetsCurrentVersion(t *testing.T) {
+	ctx := visitCalmly(t, player(t)+"/#steady/raft/1?set=duration=1s;regions=Cloud")
+	await(t, ctx, `document.querySelector("#problem:not([hidden])")?.textContent.match(/may have changed.*CloudX/)`)
+	await(t, ctx, `location.hash.startsWith("#steady/raft/1?v=5&set=duration=1s;regions=CloudX")`)
+	do(t, ctx, chromedp.KeyEvent("e"), chromedp.KeyEvent("2"), chromedp.KeyEvent("k"))
+	await(t, ctx, `location.hash.includes("&faults=crash,") && document.querySelector("#problem").hidden`)
+}
+
+func TestOldStepLinkShowsSkippedCommand(t *testing.T) {
+	const start = "cluster+n=3;timeout+server=1;"
+	ctx, complaints := openSteps(t, "raft/4/"+start+"deliver+from=2+to=3;deliver+from=1+to=2")
+	do(t, ctx, poll(told+`.includes("may have changed") && `+told+`.includes("deliver from=2 to=3")`),
+		poll(`location.hash === "#step/raft/3/`+start+`deliver+from=1+to=2?v=5"`),
+		chromedp.KeyEvent("["), poll(told+`.includes("is no longer possible, and was skipped: no message")`))
+	if all := complaints(); len(all) > 0 {
+		t.Error(all)
+	}
+}
+
+func TestOtherSeedKeepsSettings(t *testing.T) {
+	ctx := visitCalmly(t, player(t)+"/#steady/raft/1?v=5&set=duration=1s")
 	do(t, ctx, chromedp.Evaluate(`play.find("#seed").value = 2; play.find("#seed").dispatchEvent(new Event("change"))`, nil))
 	awaitRuns(t, ctx, "steady/raft/2?v=5&set=duration=1s")
 }

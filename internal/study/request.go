@@ -37,7 +37,10 @@ type Request struct {
 
 // Study converts the request to a Study. As with [New], error messages start with the name of the
 // invalid field.
-func (r Request) Study() (s Study, err error) {
+func (r Request) Study() (Study, error) { return r.study(nil) }
+
+// study implements Study. The variables whose names are in labels do not apply to the scenario.
+func (r Request) study(labels []string) (s Study, err error) {
 	s = Study{Title: r.Title, Subtitle: r.Subtitle, Seeds: r.Seeds, FirstSeed: r.Seed, Margin: r.Margin, Why: r.Why, isCommand: true}
 	s.Distribution, s.Timeline, s.AlignAt = r.Distribution, r.Timeline, r.AlignAt
 	s.GroupBy = Grouping(r.GroupBy)
@@ -52,6 +55,7 @@ func (r Request) Study() (s Study, err error) {
 		if variables[i], err = r.parseVariable(text); err != nil {
 			return s, names.Errorf("vary", "%w", err)
 		}
+		variables[i].onlyLabels = slices.Contains(labels, variables[i].name)
 	}
 	s.Vary, s.By = variables[0], variables[1]
 	if s, err = s.withSet(r.Set); err != nil {

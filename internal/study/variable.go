@@ -23,6 +23,7 @@ type Variable struct {
 	slideLabel string // if not empty, overrides label on slides
 	unit       string // unit of the numeric values
 	setting    bool   // whether name refers to a lab.Setting or a swarm field
+	onlyLabels bool   // whether the setting no longer exists; see Request.savedStudy
 	counts     bool   // whether the variable takes only integer values, such as a server count
 	showsWords bool   // see inReport
 	values     []value

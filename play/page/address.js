@@ -62,6 +62,8 @@
     const runs = await Promise.all(links.map(play.load));
     const path = name && await play.path.find(runs[0], name);
     if (mine !== opened) return true;
+    const noted = runs.find((run, i) => run.recording.note && split(run.recording.link).base !== split(links[i]).base);
+    if (noted) play.complain(noted.recording.note);
     if (name && !path) play.complain(`Critical path “${name}” was not found in this run, so no path is highlighted.`);
     await play.show(runs, at, path);
     return true;

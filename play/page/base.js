@@ -12,12 +12,11 @@ const play = {};
   play.live = false;
   play.call = async (name, values) => (await engine)(name, values || {});
 
+  // linkVersion is lab.LinkVersion. A test compares them.
+  play.linkVersion = 5;
+
   // newLink returns the link of a new run, as NewLink in package play does. Semicolons separate the settings.
-  // With regions or a first leader, only version 3 gives the run of a study.
-  play.newLink = (scenario, protocol, seed, settings = "") => {
-    const version = /(^|;)(regions|leader)=/.test(settings) ? 3 : 2;
-    return `${scenario}/${protocol}/${seed}?v=${version}${settings && `&set=${settings}`}`;
-  };
+  play.newLink = (scenario, protocol, seed, settings = "") => `${scenario}/${protocol}/${seed}?v=${play.linkVersion}${settings && `&set=${settings}`}`;
 
   // make returns an element. Attributes that are functions are listeners; children are elements or
   // text. Text always stays text.

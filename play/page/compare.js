@@ -12,7 +12,7 @@
 
   /**
    * besideProtocol returns the menu's entry that shows a run beside another protocol with the same settings.
-   * The run is made again if it has terms=own, or a link without a version.
+   * The run is made again if it has terms=own.
    * @param {{recording: {scenario: string, protocol: string, seed: string, link: string}}} run
    * @param {{name: string, family: string}} other
    * @param {boolean} hasTerms whether the scenario has the setting "terms"
@@ -21,7 +21,7 @@
     const { scenario, protocol, seed, link } = run.recording;
     const settings = link.match(/[?&]set=([^&]*)/)?.[1].split(";") ?? [];
     const shared = settings.filter((setting) => setting !== "terms=own");
-    const again = !/[?&]v=/.test(link) || shared.length < settings.length;
+    const again = shared.length < settings.length;
     const load = (/** @type {string} */ name) => play.load(play.newLink(scenario, name, seed, shared.join(";")));
     const open = async () => show([again ? await load(protocol) : run, await load(other.name)]);
     return [again ? `${other.family} (rerun both${hasTerms ? " with a matched configuration" : ""})` : other.family, () => play.busy(open)];

@@ -50,9 +50,10 @@
   play.deliveredBy = (view, moment) => view.messages.find((/** @type {any} */ m) => m.id === moment?.delivered);
 
   /** @type {(steps: any) => string} */
-  play.describeMoment = ({ before, view, moments, at }) => {
+  play.describeMoment = ({ before, view, commands, moments, at }) => {
     const moment = moments[at - 1], scene = play.stepScene(view), [command] = moment.do.split(" ");
     const situation = play.describeSituation(scene, false) || (command === "state" ? "The servers' state is unchanged." : "The servers are waiting for the next step.");
+    if (commands[moment.command].skipped) return `The command “${moment.do}” is no longer possible, and was skipped: ${moment.results.replace("SKIPPED", "").trim()}.`;
     if (view.broken && !before?.broken) return view.broken;
     if (command.toLowerCase() === "find") return `${moment.results[0].toUpperCase()}${moment.results.split("\n")[0].slice(1)}.`;
     if (!before || ["cluster", "log", "state"].includes(command)) return situation;
