@@ -165,4 +165,5 @@ func TestPaxosChallengeExplainsMistimedAttempt(t *testing.T) {
 		"recovery,at=486ms,target=%[1]s,of=power;expiry,at=%dms,target=%[1]s"
 	assert.Contains(t, judge(t, "paxos", fmt.Sprintf(hint, "S3", 487)).Text, "S3 is elected before any command is chosen")
 	assert.Contains(t, judge(t, "paxos", fmt.Sprintf(hint, "S5", 900)).Text, "S5 ")
+	assert.Contains(t, judge(t, "paxos", lateCandidate).Text, "S2 is missing a command and starts an election, but S4 wins")
 }

@@ -361,6 +361,10 @@ func TestStaleReadHasPlainDescriptions(t *testing.T) {
 	}
 }
 
+// In lateCandidate, S2 is missing a chosen command and starts an election, but loses it to S4.
+const lateCandidate = "sandbox/paxos/1?v=5&at=9s&faults=crash,start=391ms,end=659ms,target=S2;request,at=392ms,from=C1;" +
+	"crash,start=460ms,target=S1;expiry,at=660ms,target=S2"
+
 // nearMisses lists the attempts that each challenge must reject.
 var nearMisses = map[string][]string{
 	"one-message": {
@@ -372,8 +376,7 @@ var nearMisses = map[string][]string{
 	"a-leader":        {"sandbox/raft/1?v=5&at=9s&faults=partition,start=400ms,side=S5"},
 	"raft":            {"sandbox/raft/1?v=5&at=9s&faults=request,at=400ms,from=C1;crash,start=600ms,end=1s,target=all"},
 	"paxos": {
-		// This unversioned link uses the old options, so the last heartbeat makes S5 abandon its candidacy, and S4 is elected.
-		"sandbox/paxos/1?at=9s&faults=crash,start=391ms,end=465ms,target=S5;request,at=392ms,from=C1;crash,start=460ms,target=S1;expiry,at=466ms,target=S5",
+		lateCandidate,
 		"sandbox/paxos/1?v=5&at=9s&faults=request,at=400ms,from=C1;crash,start=700ms,target=S1",
 		"sandbox/paxos/1?v=5&at=9s&faults=crash,start=391ms,end=500ms,target=S5;request,at=392ms,from=C1;crash,start=900ms,target=S1;expiry,at=920ms,target=S5",
 		"sandbox/paxos/1?v=5&at=9s&faults=partition,start=391ms,side=S5;request,at=392ms,from=C1;crash,start=900ms,target=S1",

@@ -30,7 +30,13 @@ func TestLink(t *testing.T) {
 // A run that was started from a link reports the same link. If no link can express a run, its link is empty.
 func TestResultLinkRoundTrip(t *testing.T) {
 	testflags.OnlySlow(t)
-	for _, link := range []string{"steady/raft/1", "swarm/paxos/4", "steady/raft/1?faults=crash,start=1s,end=2s,target=S1", "swarm/raft/3?faults=pause,start=1s,target=S2", "duels/synod/1"} {
+	for _, link := range []string{
+		"steady/raft/1?v=5",
+		"swarm/paxos/4?v=5",
+		"steady/raft/1?v=5&faults=crash,start=1s,end=2s,target=S1",
+		"swarm/raft/3?v=5&faults=pause,start=1s,target=S2",
+		"duels/synod/1?v=5",
+	} {
 		l, err := ParseLink(link)
 		require.NoError(t, err)
 		s, p, err := l.Setting()
