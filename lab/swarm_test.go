@@ -216,12 +216,12 @@ func TestOnlySomeFaultKindsArePermanent(t *testing.T) {
 	}
 	kinds := slices.Collect(maps.Keys(lasting))
 	assert.Subset(t, kinds, []string{
-		"crash", "pause", "partition", "shape", "clog", "clock-skew", "clock-drift", "clock-strobe",
+		"crash", "pause", "partition", "shape", "clog", "clock-skew", "clock-strobe",
 		"disk-errors", "failed-sync", "full-disk", "wipe",
 	})
 	for _, kind := range []string{
-		"bandwidth", "bit-rot", "clock-jump", "constrained-election", "disturbance", "downfall", "echo", "expiry", "filter", "flapping",
-		"heal", "lost-write", "lying-disk", "misdirected-write", "restart", "slow-cpu", "slow-disk", "slow-network", "stale-file",
+		"bandwidth", "bit-rot", "clock-drift", "clock-jump", "constrained-election", "disturbance", "downfall", "echo", "expiry", "filter",
+		"flapping", "heal", "lost-write", "lying-disk", "misdirected-write", "restart", "slow-cpu", "slow-disk", "slow-network", "stale-file",
 	} {
 		assert.NotContains(t, kinds, kind)
 	}
