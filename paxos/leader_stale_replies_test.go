@@ -48,3 +48,13 @@ func TestReelectedLeaderIgnoresRepliesToOldBallot(t *testing.T) {
 		})
 	}
 }
+
+// A Nack with Trial set names a ballot that nobody has promised, so it must not depose the leader.
+func TestLeaderIgnoresCompetingPreVote(t *testing.T) {
+	for trial, want := range map[bool]role{true: leading, false: follower} {
+		l := boot(t, 1, 3)
+		l.lead(2)
+		l.receive(3, Nack{Ballot: b(1, 1), Promised: b(2, 3), Trial: trial})
+		require.Equal(t, want, l.server.role)
+	}
+}
