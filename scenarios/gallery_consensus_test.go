@@ -6,6 +6,7 @@ package scenarios_test
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -67,6 +68,53 @@ func TestGalleryPartitions(t *testing.T) {
 	assert.Greater(t, results.At(lab.Raft, comparison.LongestGap, constrained).Value, 2500.0)
 	assert.Greater(t, results.Part(lab.Raft, comparison.LongestGap, "failed elections", constrained).Value, 2000.0)
 	assert.Less(t, results.At(lab.Paxos, comparison.LongestGap, constrained).Value, 1000.0)
+}
+
+// Why does a burst of writes stop Paxos for longer than Raft?
+//
+// One follower is down, and the link to the other carries 100 kB/s. A burst of ten or more writes of
+// 4,000 bytes blocks that link for so long that the leader steps down. Raft's votes are small and
+// its follower keeps the entries, so its outage lasts about as long as the transmission: 2 s for 50
+// writes. A Paxos promise contains every uncommitted value, so ballots fail until the timeouts have
+// backed off, which takes at least 12 s for the same burst. In our implementation, retransmitted
+// promises add to that delay. The values of 60 writes outlast the longest timeout of 2.4 s, and
+// Paxos elects no leader at all, unless you choose
+// [a smaller window or a longer timeout](../reference/terms.md#differences-between-the-protocols).
+func TestGalleryBurst(t *testing.T) {
+	results := gallery(t, comparison.Study{
+		Title:    "On a slow link, Raft recovers from a burst much sooner than Paxos",
+		Scenario: slowLink(t),
+		Vary:     comparison.VaryFunc("writes in the burst", addBurst, 5, 10, 20, 30, 40, 50, 60),
+		Measure:  []comparison.Measure{comparison.LongestGap},
+		Formulas: []comparison.Formula{{
+			Name: "time to send the burst", Measure: comparison.LongestGap,
+			At: func(writes float64) float64 { return writes * 4000 / 100_000 * 1000 },
+		}},
+		Seeds: 20,
+	})
+	gap := func(p lab.Protocol, writes int) float64 { return results.At(p, comparison.LongestGap, writes).Value }
+	assert.InEpsilon(t, gap(lab.Raft, 5), gap(lab.Paxos, 5), 0.1)
+	assert.InEpsilon(t, 2000, gap(lab.Raft, 50), 0.25)
+	assert.InEpsilon(t, 2400, gap(lab.Raft, 60), 0.25)
+	assert.Greater(t, gap(lab.Paxos, 10), 5*gap(lab.Raft, 10))
+	assert.InEpsilon(t, 12_000, results.Percentile(lab.Paxos, comparison.LongestGap, 0, 50).Value, 0.1)
+	assert.Greater(t, results.At(lab.Paxos, comparison.LongestGap, 60).Low, 38_000.0, "the outage must last until the run ends")
+}
+
+// slowLink returns a cluster in which every commit needs a link of 100 kB/s.
+func slowLink(t *testing.T) lab.Scenario {
+	return with(t, lab.Scenario{Clients: []lab.Load{{Rate: 2}}},
+		"leader=S1", "latency=1ms", "read-share=0", "value-size=4000", "duration=40s",
+		"faults=crash,start=500ms,target=S3;bandwidth,start=0s,target=S2,bytesPerSecond=100000")
+}
+
+// addBurst adds a client that issues the given number of writes at the same time.
+func addBurst(s *lab.Scenario, writes int) {
+	calls := make([]lab.Call, writes)
+	for i := range calls {
+		calls[i] = lab.Call{At: 2 * time.Second, Number: i + 1}
+	}
+	s.Clients = append(slices.Clone(s.Clients), lab.Load{Calls: calls})
 }
 
 // Where does a request's time go, in one data centre and across five regions?
