@@ -164,7 +164,8 @@ func TestTransferUnderFaults(t *testing.T) {
 						sim.Partition{Span: span, Side: anyone},
 						sim.Pause{Span: span, Target: anyone},
 						sim.SlowDisk{Span: span, Target: anyone, PerSync: sim.Constant(200 * ms)},
-					}[r.IntN(4)])
+						sim.Partition{Span: sim.Between(from, 0), Side: sim.Machine(leader)}, // it never hears from a successor
+					}[r.IntN(5)])
 				}
 				return faults
 			})
