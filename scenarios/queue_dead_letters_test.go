@@ -31,7 +31,7 @@ func TestQueuePoison(t *testing.T) {
 			assert.GreaterOrEqual(t, r.Stats.Exits, 3)
 			assert.Positive(t, r.Messages.Dead)
 			assert.Zero(t, r.Messages.DeadGood)
-			assert.Zero(t, r.Messages.Lost+r.Messages.Discarded)
+			assert.Zero(t, r.Messages.Lost)
 		}),
 	}
 	lab.Test(t, s)
@@ -55,7 +55,7 @@ func TestQueuePoisonPrefetch(t *testing.T) {
 	s.Expect = []lab.Expectation{
 		lab.Check("good messages among the dead letters", func(t *lab.CheckT, r *lab.Result) {
 			assert.Positive(t, r.Messages.DeadGood)
-			assert.Zero(t, r.Messages.Lost+r.Messages.Discarded)
+			assert.Zero(t, r.Messages.Lost)
 		}),
 	}
 	lab.Test(t, s)

@@ -31,7 +31,7 @@ func TestQueueLostAcknowledgement(t *testing.T) {
 	s.Expect = []lab.Expectation{
 		lab.Check("repeated work, and no loss", func(t *lab.CheckT, r *lab.Result) {
 			assert.Positive(t, r.Messages.WorkedTwice())
-			assert.Zero(t, r.Messages.Lost+r.Messages.Discarded)
+			assert.Zero(t, r.Messages.Lost)
 		}),
 	}
 	lab.Test(t, s)

@@ -51,7 +51,7 @@ type planner struct {
 // and Trials adds to it. The downtime argument is the duration of a crash, and r chooses the message
 // for each crash and pause.
 func (d *driver) Trials(r *rand.Rand, downtime time.Duration, known map[string]bool) []trials.Trial {
-	if d.handlers.hasCallFailure() { // the runs with job failures explore the other branches of late attempts
+	if len(d.handlers.callFailures()) > 0 { // the runs with job failures explore the other branches of late attempts
 		return d.giveUpTrials(downtime)
 	}
 	p := planner{driver: d, random: d.Rand("handler trials"), downtime: downtime, known: known, names: make(map[*place]string)}

@@ -78,16 +78,16 @@ type lastDelivery struct {
 
 // lastDeliveries returns each message's final delivery: the delivery that was acknowledged or
 // rejected or, failing that, the most recent.
-func (t *tracer) lastDeliveries() map[queueValue]lastDelivery {
+func (t *tracer) lastDeliveries() map[traceName]lastDelivery {
 	settled := make(map[queueLease]settlement)
 	for _, s := range t.settled {
 		if s.known && s.err == nil && (s.how == mq.Acknowledging || s.how == mq.Rejecting) {
 			settled[queueLease{s.queue, s.lease}] = s
 		}
 	}
-	all := make(map[queueValue]lastDelivery)
+	all := make(map[traceName]lastDelivery)
 	for _, d := range t.deliveries {
-		name := queueValue{d.queue, d.value}
+		name := t.repeats.ofDelivery(d)
 		before, seen := all[name]
 		switch s, ok := settled[queueLease{d.queue, d.lease}]; {
 		case d.reason != 0:

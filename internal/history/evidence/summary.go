@@ -11,7 +11,11 @@ import (
 
 // summary returns a one-line description of what the runs exercised and checked.
 func (e Evidence) summary(unit string) string {
-	parts := append(e.describeHits(unit), e.describeResponses())
+	parts := e.describeHits(unit)
+	if e.NoAutomaticFaults {
+		parts = append(parts, "automatic faults were off")
+	}
+	parts = append(parts, e.describeResponses())
 	if e.WritesRead > 0 {
 		writes := count(e.WritesRead, "acknowledged write") + " followed by a read"
 		if e.omitsEveryRead() {

@@ -172,6 +172,9 @@ func footnote(all []Evidence) string {
 	if slices.ContainsFunc(all, func(e Evidence) bool { return len(e.Hits) > 0 }) {
 		sentences = append(sentences, "Only faults that took effect are counted.")
 	}
+	if slices.ContainsFunc(all, func(e Evidence) bool { return e.NoAutomaticFaults }) {
+		sentences = append(sentences, "The handlers' automatic faults were off.")
+	}
 	if slices.ContainsFunc(all, Evidence.omitsEveryRead) {
 		sentences = append(sentences, "Final reads are not counted as operations.")
 	}
