@@ -243,7 +243,7 @@ func headOf(s Scenario, p Protocol, program string) (resultsHead, error) {
 	}
 	return resultsHead{
 		Format: resultsFormat, Version: resultsVersion, Scenario: s.Name, Protocol: p.Name,
-		Flags: s.Flags, Schedule: schedule, Program: program, Commit: commit(),
+		Flags: s.flags, Schedule: schedule, Program: program, Commit: commit(),
 	}, nil
 }
 

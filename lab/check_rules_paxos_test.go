@@ -29,8 +29,8 @@ func requirePasses(t *testing.T, s lab.Scenario, p lab.Protocol, seeds uint64) (
 
 func TestBuiltInPaxosSatisfiesPaxosRules(t *testing.T) {
 	fixed := lab.Paxos
-	fixed.Reconfigures = false
-	fixed.Repairs = false
+	fixed.Guarantees.ChangesMembers = false
+	fixed.Guarantees.RepairsDisks = false
 	fixed.TakesWriteQuorum = false
 	for _, theme := range []string{"", "bare", "preempted"} {
 		set := map[string]string{"flexibleQuorums": "false"}

@@ -36,14 +36,14 @@ func TestBuiltInRaftSatisfiesRaftRules(t *testing.T) {
 	require.NoError(t, err)
 	swarm.Invariants = lab.RaftRules
 	fixed := lab.Raft
-	fixed.Reconfigures = false
-	fixed.Repairs = false
+	fixed.Guarantees.ChangesMembers = false
+	fixed.Guarantees.RepairsDisks = false
 	for _, p := range []lab.Protocol{lab.Raft, fixed} {
 		for seed := range testflags.Amount[uint64](10, 300) {
 			r := lab.Run(swarm, p, seed+1)
 			require.Equal(t, linearizability.VerdictOK, r.Verdict, "seed %d: %s %v", seed+1, r.Violation, r.Err)
 			assert.Contains(t, checkedNames(r), "One Vote in Each Term")
-			assert.Equal(t, !p.Repairs, slices.Contains(checkedNames(r), "No Server Can Win Without a Committed Entry"))
+			assert.Equal(t, !p.Guarantees.RepairsDisks, slices.Contains(checkedNames(r), "No Server Can Win Without a Committed Entry"))
 		}
 	}
 }

@@ -40,13 +40,6 @@ func TestMostDown(t *testing.T) {
 	}
 }
 
-// Programs that set the Protocol fields of earlier releases must keep their guarantees.
-func TestDeprecatedProtocolFieldsSetGuarantees(t *testing.T) {
-	p := Protocol{Reconfigures: true, Repairs: true, Forgets: true}
-	assert.Equal(t, Guarantees{ChangesMembers: true, RepairsDisks: true, MayForget: true}, p.Promises())
-	assert.Equal(t, Guarantees{ChangesMembers: true, RepairsDisks: true}, Raft.Promises())
-}
-
 // For any schedule that the swarm generates, the limited schedule must stop no more servers than the
 // guarantees allow, and limiting it a second time must change nothing.
 func TestSwarmSchedulesRespectMaxDown(t *testing.T) {

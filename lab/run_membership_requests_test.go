@@ -55,7 +55,7 @@ func TestScheduledTransfersAndMembershipChanges(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, r.Fingerprint, replay.Run(lightlyLoaded(), p).Fingerprint)
 
-		p.Reconfigures, p.Guarantees.NoLeader = false, true
+		p.Guarantees.ChangesMembers, p.Guarantees.NoLeader = false, true
 		assert.Equal(t, faults[4:], Run(lightlyLoaded(faults...), p, 1).Faults, "transfers and membership changes must be skipped if the protocol supports neither")
 	}
 }

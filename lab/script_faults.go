@@ -162,14 +162,6 @@ func (s *Script) fireTimer(f sim.Fault) (end func()) {
 	return end
 }
 
-// Inject injects a fault that lasts until Heal is called.
-//
-// Deprecated: use [Script.Begin], which also lets you end the fault individually.
-func (s *Script) Inject(f sim.Fault) {
-	s.t.Helper()
-	s.Begin(f)
-}
-
 // Heal ends all faults that the script has injected. Crashed servers restart, and all machines are
 // reconnected.
 func (s *Script) Heal() {

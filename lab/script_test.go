@@ -83,7 +83,7 @@ func TestScriptRejectsInvalidFaults(t *testing.T) {
 	s := lab.NewScript(heard, lab.Raft, 3)
 	s.Crash("S4")
 	s.Cut("nobody")
-	s.Inject(sim.Disturbance{Target: sim.All, Loss: 2})
+	s.Begin(sim.Disturbance{Target: sim.All, Loss: 2})
 	assert.Len(t, heard.complaints, 3)
 	assert.Contains(t, heard.complaints[0], "there is no S4")
 	s.Heal()
@@ -211,7 +211,7 @@ func TestScriptFailureReport(t *testing.T) {
 		s.TryPut("x", "2")
 		s.TryGet("x")
 	}
-	s.Inject(sim.Disturbance{Target: "S1", Loss: 1})
+	s.Begin(sim.Disturbance{Target: "S1", Loss: 1})
 	s.Heal()
 	for range 4 {
 		s.TryGet("x")

@@ -111,7 +111,7 @@ func TestSwarmKeepsFaultsAfterLaterSettings(t *testing.T) {
 	s, err := namedWith(t, "swarm", "faults="+twoFaults).With("servers=3")
 	require.NoError(t, err)
 	assert.Equal(t, twoFaults, LinkFaults(s.shownFor(7).faultsOf(7)))
-	assert.Equal(t, " --set servers=3 --set 'faults="+twoFaults+"'", s.Flags)
+	assert.Equal(t, " --set servers=3 --set 'faults="+twoFaults+"'", s.flags)
 }
 
 func TestSettingErrorMessages(t *testing.T) {

@@ -124,7 +124,7 @@ func TestSwarmsAcceptFieldsAsSettings(t *testing.T) {
 		s, err := namedWith(t, name, "servers=4").With("loss=0.01")
 		require.NoError(t, err)
 		assert.Equal(t, 4, s.shownFor(7).Servers, name)
-		assert.Equal(t, " --set loss=0.01 --set servers=4", s.Flags)
+		assert.Equal(t, " --set loss=0.01 --set servers=4", s.flags)
 	}
 }
 

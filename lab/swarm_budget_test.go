@@ -154,7 +154,7 @@ func TestMembershipChangesKeepReliableQuorum(t *testing.T) {
 					return sim.Schedule{sim.Wipe{Span: sim.Span{Start: sim.Duration(time.Second)}, Target: "S2"}}
 				},
 			}
-			p := lab.Protocol{Name: "listening", Reconfigures: true,
+			p := lab.Protocol{Name: "listening", Guarantees: lab.Guarantees{ChangesMembers: true},
 				Server: func([]node.ID, func() rsm.StateMachine, lab.Settings) node.Factory {
 					return func(env node.Env) node.Handler { return listening{env} }
 				}}
@@ -218,7 +218,7 @@ func TestSwarmOmitsUnsupportedFaults(t *testing.T) {
 	s, err := lab.ByName("swarm")
 	require.NoError(t, err)
 	p := lab.Raft
-	p.Repairs, p.Reconfigures = false, false
+	p.Guarantees.RepairsDisks, p.Guarantees.ChangesMembers = false, false
 	for seed := range uint64(30) {
 		r := lab.Run(s, p, seed)
 		require.Empty(t, r.Violation, "seed %d", seed)

@@ -22,7 +22,7 @@ import (
 )
 
 // presentationFields lists the Scenario fields that affect only how a scenario is presented.
-var presentationFields = []string{"Name", "Title", "Story", "DiagramFrom", "Config", "Flags"}
+var presentationFields = []string{"Name", "Title", "Story", "DiagramFrom", "Config"}
 
 // fieldProbe is a value for a Scenario field that has an observable effect if the field is used.
 type fieldProbe struct {

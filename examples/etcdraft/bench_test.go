@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"quorumlab/examples/etcdraft"
+	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/raft"
 	"quorumlab/rsm"
-	"quorumlab/scenarios"
 	"quorumlab/sim"
 )
 
@@ -73,9 +73,9 @@ func compare(b *testing.B, replicas, outstanding int, requests string) {
 }
 
 // ourRaft returns Quorumlab's Raft with the given batching and eager commit options.
-func ourRaft(batching, eager bool) scenarios.Protocol {
-	p := scenarios.Raft
-	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, _ scenarios.Settings) node.Factory {
+func ourRaft(batching, eager bool) lab.Protocol {
+	p := lab.Raft
+	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
 		config := raft.DefaultConfig(servers)
 		config.Batching, config.EagerCommit = batching, eager
 		return func(env node.Env) node.Handler { return raft.New(env, config, machine()) }
@@ -83,9 +83,9 @@ func ourRaft(batching, eager bool) scenarios.Protocol {
 	return p
 }
 
-func etcdRaft(batching, rawNode bool) scenarios.Protocol {
+func etcdRaft(batching, rawNode bool) lab.Protocol {
 	p := etcdraft.Protocol()
-	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, _ scenarios.Settings) node.Factory {
+	p.Server = func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
 		config := etcdraft.DefaultConfig(servers)
 		config.Batching = batching
 		if rawNode {
@@ -99,10 +99,10 @@ func etcdRaft(batching, rawNode bool) scenarios.Protocol {
 // noProtocol returns a baseline that does the minimum work required of any replication protocol.
 // Server 1 forwards the requests, batched if together is set, and responds once a majority has
 // received them.
-func noProtocol(together bool) scenarios.Protocol {
-	return scenarios.Protocol{
+func noProtocol(together bool) lab.Protocol {
+	return lab.Protocol{
 		Name: "none",
-		Server: func(servers []node.ID, machine func() rsm.StateMachine, _ scenarios.Settings) node.Factory {
+		Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
 			return func(env node.Env) node.Handler {
 				return &minimalServer{env: env, together: together, servers: servers, executor: rsm.NewExecutor(env, machine())}
 			}
@@ -181,13 +181,13 @@ type cluster struct {
 	messages float64
 }
 
-func newCluster(p scenarios.Protocol, replicas, outstanding int, apart bool) *cluster {
+func newCluster(p lab.Protocol, replicas, outstanding int, apart bool) *cluster {
 	w := sim.New(sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Constant(oneWay)}})
 	servers := make([]node.ID, replicas)
 	for i := range servers {
 		servers[i] = node.ID(i + 1)
 	}
-	factory := p.Server(servers, func() rsm.StateMachine { return rsm.NewKeyValue() }, scenarios.Settings{})
+	factory := p.Server(servers, func() rsm.StateMachine { return rsm.NewKeyValue() }, lab.Settings{})
 	for range servers {
 		w.AddServer(func(env node.Env) node.Handler { return factory(&diskless{Env: env}) })
 	}

@@ -5,9 +5,9 @@ import (
 
 	"go.etcd.io/raft/v3"
 
+	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/rsm"
-	"quorumlab/scenarios"
 )
 
 // Config specifies the cluster membership and the server options.
@@ -45,17 +45,17 @@ func DefaultConfig(servers []node.ID) Config {
 }
 
 // Protocol returns a protocol that lets package lab run etcd-io/raft.
-func Protocol() scenarios.Protocol {
-	return scenarios.Protocol{
+func Protocol() lab.Protocol {
+	return lab.Protocol{
 		Name:   "etcd-raft",
 		Family: "etcd-io/raft",
 		Title:  "etcd-io/raft " + Version,
-		Server: func(servers []node.ID, machine func() rsm.StateMachine, settings scenarios.Settings) node.Factory {
+		Server: func(servers []node.ID, machine func() rsm.StateMachine, settings lab.Settings) node.Factory {
 			config := DefaultConfig(servers)
 			if every := uint64(settings.SnapshotEvery); every > 0 {
 				config.SnapshotEntries, config.SnapshotKeep = every, every/4
 			}
-			config.ReadIndex = settings.Reads == scenarios.ReadQuorum || settings.Reads == scenarios.ReadLease
+			config.ReadIndex = settings.Reads == lab.ReadQuorum || settings.Reads == lab.ReadLease
 			return func(env node.Env) node.Handler { return New(env, config, machine()) }
 		},
 	}

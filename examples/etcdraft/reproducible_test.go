@@ -9,39 +9,39 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/examples/etcdraft"
-	"quorumlab/scenarios"
+	"quorumlab/lab"
 )
 
 // TestReproducible checks that the same seed produces the same run, even though etcd-io/raft uses
 // crypto/rand, and that a different seed produces a different run.
 func TestReproducible(t *testing.T) {
 	for _, name := range []string{"leader-crash", "swarm"} {
-		s, err := scenarios.ByName(name)
+		s, err := lab.ByName(name)
 		require.NoError(t, err)
-		require.NoError(t, scenarios.Prove(s, etcdraft.Protocol(), 7))
+		require.NoError(t, lab.Prove(s, etcdraft.Protocol(), 7))
 	}
-	s, err := scenarios.ByName("leader-crash")
+	s, err := lab.ByName("leader-crash")
 	require.NoError(t, err)
-	assert.NotEqual(t, scenarios.Run(s, etcdraft.Protocol(), 7).Fingerprint, scenarios.Run(s, etcdraft.Protocol(), 8).Fingerprint)
+	assert.NotEqual(t, lab.Run(s, etcdraft.Protocol(), 7).Fingerprint, lab.Run(s, etcdraft.Protocol(), 8).Fingerprint)
 }
 
 // TestRandomnessIsGivenBack checks that crypto/rand.Reader is restored after a run.
 func TestRandomnessIsGivenBack(t *testing.T) {
 	before := rand.Reader
-	s, err := scenarios.ByName("steady")
+	s, err := lab.ByName("steady")
 	require.NoError(t, err)
-	scenarios.Run(s, etcdraft.Protocol(), 1)
+	lab.Run(s, etcdraft.Protocol(), 1)
 	assert.Equal(t, before, rand.Reader)
 }
 
 // TestSentMessagesDoNotChange checks that etcd-io/raft never modifies a message after sending or
 // receiving it. The adapter relies on this, because it does not copy messages.
 func TestSentMessagesDoNotChange(t *testing.T) {
-	s, err := scenarios.ByName("lossy")
+	s, err := lab.ByName("lossy")
 	require.NoError(t, err)
 	s.World.Strict = true
 	s.Duration = 4 * time.Second
-	r := scenarios.Run(s, etcdraft.Protocol(), 2)
+	r := lab.Run(s, etcdraft.Protocol(), 2)
 	assert.NotContains(t, r.Violation, "Message Unchanged After Send")
 	assert.NotZero(t, r.Stats.MessagesDuplicated)
 }

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"quorumlab/examples/etcdraft"
-	"quorumlab/scenarios"
+	"quorumlab/lab"
 )
 
 // TestScenarios runs etcd-io/raft in every built-in scenario. To run a single scenario with one
@@ -12,11 +12,11 @@ import (
 //
 //	go test -run TestScenarios/leader-crash -seed 7 -artifacts
 //
-// To run more seeds, pass -seeds; see scenarios.Test.
+// To run more seeds, pass -seeds; see lab.Test.
 func TestScenarios(t *testing.T) {
-	for _, s := range scenarios.Catalogue() {
+	for _, s := range lab.Catalogue() {
 		t.Run(s.Name, func(t *testing.T) {
-			s.Protocols = []scenarios.Protocol{etcdraft.Protocol()}
+			s.Protocols = []lab.Protocol{etcdraft.Protocol()}
 			switch {
 			case testing.Short():
 				s = s.WithSeeds(1)
@@ -25,7 +25,7 @@ func TestScenarios(t *testing.T) {
 			default:
 				s = s.WithSeeds(5)
 			}
-			scenarios.Test(t, s)
+			lab.Test(t, s)
 		})
 	}
 }

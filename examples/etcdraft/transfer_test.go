@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/examples/etcdraft"
+	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/rsm"
-	"quorumlab/scenarios"
 	"quorumlab/sim"
 )
 
@@ -43,7 +43,7 @@ func TestAdministration(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := sim.New(sim.Config{Seed: 1, Network: sim.Network{Latency: sim.Constant(time.Millisecond)}})
 			factory := etcdraft.Protocol().Server([]node.ID{1, 2, 3},
-				func() rsm.StateMachine { return rsm.NewCounter() }, scenarios.Settings{})
+				func() rsm.StateMachine { return rsm.NewCounter() }, lab.Settings{})
 			for range 3 {
 				w.AddServer(factory)
 			}

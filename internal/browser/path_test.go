@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"quorumlab/scenarios"
+	"quorumlab/lab"
 	"quorumlab/sim"
 )
 
@@ -78,8 +78,8 @@ func TestStudyWithExampleFaults(t *testing.T) {
 
 // The report's first recording ends long before the slowest operation, so the link must open another recording.
 func TestReportShowsItsSlowestOperation(t *testing.T) {
-	early := scenarios.Window{At: 500 * time.Millisecond, Length: 10 * time.Millisecond}
-	ctx := offline(t, report(t, "steady", scenarios.Raft, func(s *scenarios.Scenario) {
+	early := lab.Window{At: 500 * time.Millisecond, Length: 10 * time.Millisecond}
+	ctx := offline(t, report(t, "steady", lab.Raft, func(s *lab.Scenario) {
 		*s = s.WithFaults(sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 1100*time.Millisecond), Target: sim.Leader}})
 		s.Duration = 3 * time.Second
 		s.SafetyOnly = true

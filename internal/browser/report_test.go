@@ -15,9 +15,9 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"quorumlab/examples/naive"
+	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/rsm"
-	"quorumlab/scenarios"
 	"quorumlab/sim"
 )
 
@@ -57,21 +57,21 @@ func keep(t *testing.T, ctx context.Context, name string, take func(*[]byte) []c
 	}
 }
 
-func report(t *testing.T, scenario string, p scenarios.Protocol, edit func(*scenarios.Scenario), w scenarios.Window) string {
+func report(t *testing.T, scenario string, p lab.Protocol, edit func(*lab.Scenario), w lab.Window) string {
 	t.Helper()
-	s, err := scenarios.ByName(scenario)
+	s, err := lab.ByName(scenario)
 	if err != nil {
 		t.Fatal(err)
 	}
 	edit(&s)
 	path := filepath.Join(t.TempDir(), "report.html")
-	if err := scenarios.Run(s, p, 7).WriteReport(path, w); err != nil {
+	if err := lab.Run(s, p, 7).WriteReport(path, w); err != nil {
 		t.Fatal(err)
 	}
 	return path
 }
 
-func asIs(*scenarios.Scenario) {}
+func asIs(*lab.Scenario) {}
 
 // offline is like [visit], but opens a file, and fails the test if the page requests any other resource.
 func offline(t *testing.T, path string) context.Context {
@@ -85,8 +85,8 @@ func offline(t *testing.T, path string) context.Context {
 
 // A report opens the player at the leader's crash, with the report's text below it.
 func TestReport(t *testing.T) {
-	for _, p := range scenarios.Protocols() {
-		ctx := offline(t, report(t, "leader-crash", p, asIs, scenarios.Window{}))
+	for _, p := range lab.Protocols() {
+		ctx := offline(t, report(t, "leader-crash", p, asIs, lab.Window{}))
 		await(t, ctx, `document.querySelector("#said").textContent.includes("crashes")`)
 		if got := ask[string](t, ctx, `document.querySelector("header small").textContent`); !strings.HasPrefix(got, "events ") {
 			t.Errorf("the header must state the recorded range of events: %q", got)
@@ -113,13 +113,13 @@ func TestReport(t *testing.T) {
 }
 
 func TestReportPlaybackEndsInFinalState(t *testing.T) {
-	s, err := scenarios.ByName("leader-crash")
+	s, err := lab.ByName("leader-crash")
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := scenarios.Run(s, scenarios.Raft, 7)
+	r := lab.Run(s, lab.Raft, 7)
 	path := filepath.Join(t.TempDir(), "report.html")
-	if err := r.WriteReport(path, scenarios.Window{At: r.Length, Length: time.Second}); err != nil {
+	if err := r.WriteReport(path, lab.Window{At: r.Length, Length: time.Second}); err != nil {
 		t.Fatal(err)
 	}
 	ctx := offline(t, path)
@@ -134,12 +134,12 @@ func TestReportPlaybackEndsInFinalState(t *testing.T) {
 // TestReportShowsViolation opens the report of a run with a client-visible violation. The run uses a
 // custom protocol, which the browser cannot execute.
 func TestReportShowsViolation(t *testing.T) {
-	p := scenarios.Protocol{Name: "naive", Family: "Naive", Title: "a service that forgets", Server: func(servers []node.ID, machine func() rsm.StateMachine, _ scenarios.Settings) node.Factory {
+	p := lab.Protocol{Name: "naive", Family: "Naive", Title: "a service that forgets", Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
 		return func(env node.Env) node.Handler { return naive.New(env, servers, machine()) }
 	}}
-	ctx := offline(t, report(t, "leader-crash", p, func(s *scenarios.Scenario) {
+	ctx := offline(t, report(t, "leader-crash", p, func(s *lab.Scenario) {
 		*s = s.WithFaults(sim.Schedule{sim.Crash{Span: sim.Between(2*time.Second, 2500*time.Millisecond), Target: "S1"}})
-	}, scenarios.Window{}))
+	}, lab.Window{}))
 	for what, question := range map[string]string{
 		"the violated invariant":     `document.querySelector('#invariants [data-holds="false"]') !== null`,
 		"that the run is read-only":  `document.querySelector("#actions").textContent.includes("recording")`,
@@ -159,9 +159,9 @@ func TestReportShowsViolation(t *testing.T) {
 // HTML in a scenario's name must appear as plain text.
 func TestReportEscapesScenarioName(t *testing.T) {
 	const name = `</script><script>document.title="got in"</script><img src=x onerror="document.title='got in'">`
-	ctx := offline(t, report(t, "steady", scenarios.Raft, func(s *scenarios.Scenario) {
+	ctx := offline(t, report(t, "steady", lab.Raft, func(s *lab.Scenario) {
 		s.Title, s.Story, s.Duration = name, name, time.Second
-	}, scenarios.Window{}))
+	}, lab.Window{}))
 	if ask[string](t, ctx, `document.title`) == "got in" {
 		t.Error("a name was interpreted as HTML")
 	}

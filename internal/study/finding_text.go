@@ -271,10 +271,3 @@ func VerdictLabel(v Verdict) string {
 	}
 	return string(v)
 }
-
-// Sign returns a one-character symbol for the verdict: "=", "≠" or "?".
-//
-// Deprecated: Figures no longer show these symbols. Use the verdict's value instead.
-func (v Verdict) Sign() string {
-	return map[Verdict]string{Different: "≠", Alike: "=", Undecided: "?"}[v]
-}

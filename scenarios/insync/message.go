@@ -17,16 +17,12 @@ type Status uint8
 
 // Possible outcomes of a client request.
 const (
-	OK        Status = iota
-	NotLeader        // the broker is not the leader and stored nothing; try another broker
-	Deposed          // the broker stored the record but then lost leadership, so it may be lost
-	TooFew           // too few replicas are in sync, so nothing was stored
-	// TooFewNow used to indicate that a record was committed by fewer than Config.MinInSync
-	// replicas.
-	//
-	// Deprecated: such records are no longer committed, so brokers never return this status.
-	TooFewNow
-	OutOfRange // the offset has been deleted or is past the end of the log
+	OK         Status = iota
+	NotLeader         // the broker is not the leader and stored nothing; try another broker
+	Deposed           // the broker stored the record but then lost leadership, so it may be lost
+	TooFew            // too few replicas are in sync, so nothing was stored
+	_                 // unused; saved event logs identify a status by its number
+	OutOfRange        // the offset has been deleted or is past the end of the log
 )
 
 // Record is an entry in the partition's log.

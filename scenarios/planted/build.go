@@ -4,30 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 
 	"quorumlab"
 	"quorumlab/internal/tools/patched"
 )
-
-// Source is like [Unpack], but always extracts the source into a new temporary directory, which the
-// caller is responsible for removing.
-//
-// Deprecated: Use [Unpack], which lets you choose the directory.
-func Source() (string, error) {
-	if err := requireGo(); err != nil {
-		return "", err
-	}
-	dir, err := os.MkdirTemp("", "quorumlab-")
-	if err != nil {
-		return "", err
-	}
-	if err := quorumlab.Copy(dir); err != nil {
-		return "", errors.Join(err, os.RemoveAll(dir))
-	}
-	return dir, nil
-}
 
 // Unpack returns the root of a copy of Quorumlab's source, for use with [Bug.Build]. The source is
 // embedded in the binary, so this works wherever the binary is installed. If the directory in which
@@ -35,17 +16,10 @@ func Source() (string, error) {
 // advantage of the Go build cache. Otherwise, it extracts the source into dir. To clean up, remove
 // dir, never root. Unpack returns an error if the go command is not installed.
 func Unpack(dir string) (root string, err error) {
-	if err := requireGo(); err != nil {
-		return "", err
+	if _, err := exec.LookPath("go"); err != nil {
+		return "", errors.New("planting a bug requires the go command, which was not found in PATH; install it from https://go.dev/dl")
 	}
 	return quorumlab.Unpack(dir)
-}
-
-func requireGo() error {
-	if _, err := exec.LookPath("go"); err != nil {
-		return errors.New("planting a bug requires the go command, which was not found in PATH; install it from https://go.dev/dl")
-	}
-	return nil
 }
 
 // Build compiles the quorumlab command from the source in root with the bug applied, without

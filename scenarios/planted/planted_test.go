@@ -299,19 +299,6 @@ func TestUnpack(t *testing.T) {
 	assert.Contains(t, string(out), "quorumlab/scenarios/planted\n")
 }
 
-// Callers remove the directory that Source returns, so it must never be the checkout.
-func TestSource(t *testing.T) {
-	testflags.OnlySlow(t)
-	temporary := t.TempDir()
-	t.Setenv("TMPDIR", temporary)
-	t.Setenv("TMP", temporary) // for Windows
-	dir, err := planted.Source()
-	require.NoError(t, err)
-	assert.Equal(t, temporary, filepath.Dir(dir))
-	_, err = os.Stat(filepath.Join(dir, "raft", "election.go"))
-	assert.NoError(t, err)
-}
-
 func FuzzParse(f *testing.F) {
 	f.Add("Breaks: x\n--- a/raft/x.go\n+++ b/raft/x.go\n@@ -2,3 +2,3 @@\n b\n-c\n+C\n d\n")
 	f.Add("diff --git a/x b/x\nnew file mode 100644\n--- /dev/null\n+++ b/x\n@@ -0,0 +1 @@\n+x\n")

@@ -103,11 +103,11 @@ func (s stage) runInLab(failed *run, steps []picture.Step) *lab.Result {
 		},
 	}
 	protocol := lab.Protocol{
-		Name:     "student",
-		Family:   "Your producer and consumer",
-		Title:    "your solution",
-		Forgets:  true,
-		Recorded: true,
+		Name:       "student",
+		Family:     "Your producer and consumer",
+		Title:      "your solution",
+		Guarantees: lab.Guarantees{MayForget: true},
+		Recorded:   true,
 	}
 	return lab.Run(scenario.RepeatedBy(shell.GoTest("TestGrade", "-grade")), protocol, 1)
 }

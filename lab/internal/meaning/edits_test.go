@@ -114,7 +114,7 @@ func (noInvariants) CheckAll() error                   { return nil }
 // harmless contains a valid non-zero value for each Scenario field, except the fields that select
 // the system under test.
 var harmless = lab.Scenario{
-	Name: "steady", Title: "title", Story: "story", Flags: " --flag", Config: "config", DiagramFrom: second,
+	Name: "steady", Title: "title", Story: "story", Config: "config", DiagramFrom: second,
 	Servers: 5, Spares: 1, Roam: true, Seeds: 2,
 	World:     sim.Config{Network: sim.Network{Latency: sim.Uniform(milli, 3*milli), Duplication: 0.01}, Disk: sim.DiskTiming{Sync: sim.Constant(milli)}},
 	Workload:  lab.KeyValueWorkload(8, false),
