@@ -19,10 +19,9 @@
 // The site omits the text between the lines <!-- site: omit --> and <!-- site: end -->, such as the
 // instructions for launching the site itself.
 //
-// A lesson's file name starts with its number, which is prefixed with q in the queues track. The
-// name is part of the lesson's URL, so if it changes, add a redirect in moved.go. A lesson's track
-// is the section of the table of contents that lists it. Lessons can also load custom scripts and
-// style sheets from docs/course.
+// A lesson's file name starts with its number, which is prefixed with q in the queues track. A
+// lesson's track is the section of the table of contents that lists it. Lessons can also load
+// custom scripts and style sheets from docs/course.
 package course
 
 import (
@@ -79,7 +78,7 @@ func Files(parts ...fs.FS) (map[string][]byte, error) {
 		}
 		files[sitePath(name)] = content
 	}
-	return files, addOldAddresses(files)
+	return files, nil
 }
 
 // sources contains the Markdown files and their assets, keyed by repository path.

@@ -67,22 +67,6 @@ func TestLessonsAreInOrder(t *testing.T) {
 	assert.Equal(t, []string{"Consensus", "Queues"}, slices.Compact(tracks))
 }
 
-func TestReleasedAddressesAreKept(t *testing.T) {
-	const released = `01-one-message 02-a-bad-network 03-what-is-correct 04-one-value 05-a-leader 06-raft 07-paxos 08-cut-off
-		08a-why-queues 09-a-queue 10-a-replicated-queue 11-routing 11a-real-code 12-mqtt 13-a-log`
-	files, err := Files(quorumlab.Docs)
-	require.NoError(t, err)
-	for name := range strings.FieldsSeq(released) {
-		page := name + ".html"
-		if m := redirectScript.FindSubmatch(files["course/"+page]); m != nil {
-			page = string(m[2])
-		}
-		_, lesson, _ := strings.Cut(name, "-")
-		assert.True(t, strings.HasSuffix(page, "-"+lesson+".html"), name)
-		assert.True(t, strings.Contains(string(files["course/"+page]), "<h1"), name)
-	}
-}
-
 func TestLessonWithAndWithoutPlayer(t *testing.T) {
 	files, err := Files(fstest.MapFS{
 		"docs/course/q1-with.md":    {Data: []byte("# 8a\n```\ngo run ./cmd/quorumlab play 'sandbox/raft/1'\n```\n")},
