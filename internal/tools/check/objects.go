@@ -209,7 +209,7 @@ func (j *job) checkAlternatives(r *Result, read *histories.File, objects *histor
 			return
 		}
 	}
-	if j.model == leasedQueueModel && !isOldQueueRun(slices.Values(read.History)) {
+	if j.model == leasedQueueModel {
 		suggestExpiries(r, read.History)
 	}
 	if !j.hasInitial() {

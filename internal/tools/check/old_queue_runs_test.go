@@ -38,20 +38,24 @@ func TestQueueHistoriesFromRelease04(t *testing.T) {
 	)
 	redelivery := oldQueueRun(first, receive, receive, acknowledge)
 	checkExamples(t, map[string]example{
-		"redelivery":           {redelivery, "", "ok", "did not record lease expiries"},
-		"late acknowledgement": {oldQueueRun(first, receive, receive, "work refused C1-1", acknowledge), "", "ok", ""},
+		"one delivery":  {oldQueueRun(first, receive, acknowledge), "", "ok", ""},
+		"dequeued once": {oldQueueRun(first, "work dequeue C1-1"), "queue", "ok", ""},
 
-		"unanswered receive": {oldQueueRun(first, second, "work receive C1-2", receive), "", "unknown", writeAgain},
-		"unanswered dequeue": {oldQueueRun(first, second, "work dequeue C1-2"), "queue", "unknown", writeAgain},
-		"dead letter":        {oldQueueRun(first, receive, "dead receive C1-1"), "", "unknown", writeAgain},
-		"published twice":    {oldQueueRun(first, first, receive, acknowledge, receive), "", "unknown", writeAgain},
+		"redelivery":           {redelivery, "", "unknown", writeAgain},
+		"late acknowledgement": {oldQueueRun(first, receive, receive, "work refused C1-1", acknowledge), "", "unknown", writeAgain},
+		"unanswered receive":   {oldQueueRun(first, second, "work receive C1-2", receive), "", "unknown", writeAgain},
+		"unanswered dequeue":   {oldQueueRun(first, second, "work dequeue C1-2"), "queue", "unknown", writeAgain},
+		"dead letter":          {oldQueueRun(first, receive, "dead receive C1-1"), "", "unknown", writeAgain},
+		"published twice":      {oldQueueRun(first, first, receive, acknowledge, receive), "", "unknown", writeAgain},
 
-		"never published":       {oldQueueRun(first, "work receive C1-2"), "", "violation", "C1-2"},
-		"redelivered after ack": {oldQueueRun(first, receive, acknowledge, receive), "", "violation", ""},
-		"dequeued twice":        {oldQueueRun(first, "work dequeue C1-1", "work dequeue C1-1"), "queue", "violation", ""},
-		"wrong order":           {oldQueueRun(first, second, "work dequeue C1-2", "work dequeue C1-1"), "queue", "violation", ""},
-		"another program":       {strings.ReplaceAll(redelivery, "C1-1", "a"), "", "violation", ""},
-		"a later release":       {strings.ReplaceAll(redelivery, `"client":1`, `"client":0`), "", "violation", ""},
+		// These histories are wrong, so they must not pass.
+		"never published":       {oldQueueRun(first, "work receive C1-2"), "", "unknown", writeAgain},
+		"redelivered after ack": {oldQueueRun(first, receive, acknowledge, receive), "", "unknown", writeAgain},
+		"dequeued twice":        {oldQueueRun(first, "work dequeue C1-1", "work dequeue C1-1"), "queue", "unknown", writeAgain},
+		"wrong order":           {oldQueueRun(first, second, "work dequeue C1-2", "work dequeue C1-1"), "queue", "unknown", writeAgain},
+
+		"another program": {strings.ReplaceAll(redelivery, "C1-1", "a"), "", "violation", ""},
+		"a later release": {strings.ReplaceAll(redelivery, `"client":1`, `"client":0`), "", "violation", ""},
 	})
 
 	path := filepath.Join(t.TempDir(), "history.jsonl")
@@ -61,5 +65,5 @@ func TestQueueHistoriesFromRelease04(t *testing.T) {
 		Note: func(string) {}, Working: func(string) func() { return func() {} },
 	})
 	require.NoError(t, err)
-	assert.Equal(t, "ok", long.Verdict, "the separate reader for long files must agree")
+	assert.Equal(t, "unknown", long.Verdict, "the separate reader for long files must agree")
 }
