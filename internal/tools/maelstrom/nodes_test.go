@@ -155,6 +155,7 @@ func TestPlantedBugs(t *testing.T) {
 			again, _ := mustRun(t, o)
 			assert.Equal(t, r.Shrunk.Fingerprint, again.Fingerprint)
 			assert.Equal(t, r.Shrunk.Problem, again.Problem)
+			assert.NotContains(t, again.Warning, "The replay ran")
 		})
 	}
 }

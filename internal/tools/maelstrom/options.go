@@ -63,9 +63,6 @@ type Options struct {
 	delay time.Duration
 	// onlyStarts ends the run as soon as all nodes have started.
 	onlyStarts bool
-	// releasedMix selects the operation generators of release 0.3. Replay files from that release
-	// need them, because replay files identify operations only by number.
-	releasedMix bool
 }
 
 // Defaults returns the default options. Options that also exist in Maelstrom have the same defaults

@@ -93,9 +93,10 @@ func (t *test) summary(r *run) Summary {
 	counts, traffic := r.driver.counts(), r.cluster.traffic
 	operations := float64(max(counts.all(), 1))
 	measured := r.withoutClientCrashes().Summary()
+	warnings := slices.Concat(t.replayWarnings(r), r.warnings())
 	s := Summary{
 		Seed: r.Seed, Outcome: r.verdict(), Verdict: r.verdict().String(), Problem: printable(r.problem()), Differs: printable(r.differs.text),
-		Warning: printable(strings.Join(r.warnings(), "\n\n")), Fingerprint: fmt.Sprintf("%016x", r.Fingerprint), Nodes: r.Scenario.Servers, VirtualSeconds: r.Length.Seconds(),
+		Warning: printable(strings.Join(warnings, "\n\n")), Fingerprint: fmt.Sprintf("%016x", r.Fingerprint), Nodes: r.Scenario.Servers, VirtualSeconds: r.Length.Seconds(),
 		Operations: counts, LatencyMs: measured.LatencyMs, Faults: []string{}, traffic: traffic,
 		latency: describeLatency(measured),
 		Messages: Messages{

@@ -18,8 +18,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/lab"
-	"quorumlab/lab/workload"
 	"quorumlab/play"
 )
 
@@ -273,34 +271,6 @@ func TestShrunkRunReportsTimesInSeconds(t *testing.T) {
 
 	early := driver{calls: []*call{{time: 10_000_001}}}
 	assert.Equal(t, "client c2, called at 0.0100s, at 7", early.inRunTerms("client 1002, called at 10000001, at 7"))
-}
-
-// A replay file from release 0.3 identifies operations only by number, so each number must still generate
-// the operation that it did in that release.
-func TestReleasedOperations(t *testing.T) {
-	for name, want := range map[string]string{
-		"lin-kv":    "0cas [4,0]; 0read; 0read; 1read; 1write 1; 1read; 1cas [4,0]; 2write 2; 2read; 2read",
-		"g-counter": "read; add 1; add 3; add 3; add 3; read; add 1; add 0; read; add 2",
-		"kafka": `assign ["6","7","8"]; assign ["7","9"]; send [["send","8",2]]; send [["send","9",8]]; send [["send","9",14]]; ` +
-			`send [["send","5",2]]; send [["send","10",2]]; send [["send","7",3]]; send [["send","7",6]]; send [["send","8",7]]`,
-	} {
-		o := small(name)
-		o.Replay = filepath.Join(t.TempDir(), "replay.json")
-		replay := lab.Replay{Scenario: name + ", 2 nodes, 4 clients, rate 50, 2 s", Protocol: protocolName, Seed: 1, Servers: 1, Duration: time.Second}
-		replay.Clients = []lab.Load{{}}
-		for number := 5; number < 90; number += 9 {
-			replay.Clients[0].Calls = append(replay.Clients[0].Calls, workload.Call{At: time.Duration(number) * time.Millisecond, Number: number})
-		}
-		require.NoError(t, replay.WriteFile(o.Replay))
-		test := fakeTest(t.Context(), t, o, correct)
-		var operations []string
-		for _, c := range test.run(test.Options, 1, test.replay).driver.calls {
-			if c.number > 0 {
-				operations = append(operations, c.recorded.Key+c.recorded.Input.String())
-			}
-		}
-		assert.Equal(t, want, strings.Join(operations, "; "), name)
-	}
 }
 
 func TestInterruptKeepsTheLogs(t *testing.T) {

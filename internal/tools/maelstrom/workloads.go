@@ -100,7 +100,7 @@ func counterWorkload(lowest int) *workloadSpec {
 			// Maelstrom's g-counter workload is its pn-counter workload with the negative additions
 			// filtered out.
 			readsPerAdd := 1
-			if lowest == 0 && !o.releasedMix {
+			if lowest == 0 {
 				readsPerAdd = 2
 			}
 			return func(int) operation {

@@ -48,7 +48,7 @@ func kafkaOperations(o *Options, r *rand.Rand) func(int) operation {
 	pool, assigned := newKeyPool(o, r), make(map[int]bool)
 	return func(client int) operation {
 		n := r.IntN(200)
-		pollsNoKey := n%4 == 0 && !o.releasedMix // Maelstrom's clients also poll before their first assignment
+		pollsNoKey := n%4 == 0 // Maelstrom's clients also poll before their first assignment
 		switch {
 		case n == 0:
 			assigned[client] = false

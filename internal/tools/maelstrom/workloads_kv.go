@@ -38,9 +38,6 @@ func registerOperations(o *Options, r *rand.Rand) func(int) operation {
 		generation := made[g] / operationsPerKey
 		made[g]++
 		from, to := r.IntN(registerValues), r.IntN(registerValues)
-		if o.releasedMix {
-			return releasedRegisterOperation(r, generation*groups+g, from, to)
-		}
 		key := (bits.Len(uint(generation+1))-1)*groups + g
 		reads := (client-1)/nodes%2 == 0
 		if o.clients() < 2*nodes {
@@ -61,18 +58,6 @@ func registerOperations(o *Options, r *rand.Rand) func(int) operation {
 	}
 }
 
-// releasedRegisterOperation generates a random read, write or compare-and-set in the same way as
-// release 0.3, so that replay files from that release still produce the same operations.
-func releasedRegisterOperation(r *rand.Rand, key, a, b int) operation {
-	switch r.IntN(4) {
-	case 0:
-		return writeOf(key, a)
-	case 1:
-		return casOf(key, a, b)
-	}
-	return readOf(key)
-}
-
 func readOf(key int) operation { return operation{f: "read", key: key, body: object{"key": key}} }
 
 func writeOf(key, value int) operation {
@@ -89,7 +74,7 @@ func casOf(key, from, to int) operation {
 func (c *client) performOnRegister(op operation) {
 	const maxUnknown, nextKey = 10, 10_000
 	key := op.key.(int)
-	for !c.releasedMix && c.unknownWrites(key) >= maxUnknown {
+	for c.unknownWrites(key) >= maxUnknown {
 		key += nextKey
 	}
 	op.key = key
