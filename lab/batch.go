@@ -310,6 +310,8 @@ type resultsLine struct {
 	Summary
 	Faults json.RawMessage `json:"faults,omitempty"`
 	Config json.RawMessage `json:"config,omitempty"`
+	// LongestGapMs is read but never written; see migrateGap.
+	LongestGapMs *float64 `json:"longestGapMs,omitempty"`
 }
 
 func lineOf(s Summary) (line resultsLine) {
@@ -401,6 +403,7 @@ func readResultsLine(line []byte, first bool, begin func(resultsHead) error, add
 	if err := json.Unmarshal(line, &r); err != nil {
 		return swarm.ExplainMistyped(err)
 	}
+	r.migrateGap(r.LongestGapMs)
 	if len(r.Faults) > 0 {
 		schedule, err := sim.ReadSchedule(bytes.NewReader(r.Faults))
 		if err != nil {

@@ -56,9 +56,6 @@ type Sweep struct {
 	// some run ended during a gap, in which case GapMs is a lower bound.
 	GapMs      *float64 `json:"gapMs,omitempty"`
 	GapAtLeast bool     `json:"gapAtLeast,omitempty"`
-	// LongestGapMs is the longest interval between two responses in any run. Unlike GapMs, it
-	// includes periods in which no client was waiting.
-	LongestGapMs float64 `json:"longestGapMs"`
 	// WrittenBy is set if the results file was written in the format of an earlier release, and
 	// describes that release. Such a file is summarised, but no more seeds are run.
 	WrittenBy string `json:"writtenBy,omitempty"`
@@ -184,7 +181,6 @@ func (s *Sweep) add(summary Summary) {
 	}
 	s.Queue = s.Queue.plus(summary.Queue)
 	s.UnsyncedBytesLost += summary.UnsyncedBytesLost
-	s.LongestGapMs = max(s.LongestGapMs, summary.LongestGapMs)
 	if summary.GapMs != nil && (s.GapMs == nil || *summary.GapMs > *s.GapMs) {
 		s.GapMs = new(*summary.GapMs)
 	}

@@ -4,12 +4,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestSweepReportsLongestResponseGap(t *testing.T) {
 	var w Sweep
-	w.add(Summary{Verdict: "ok", Operations: OperationCounts{OK: 9}, LongestGapMs: 900, GapMs: new(5.0)})
-	assert.Equal(t, new(5.0), w.GapMs, "a period in which the clients are idle is not a response gap")
+	w.add(Summary{Verdict: "ok", Operations: OperationCounts{OK: 9}, GapMs: new(5.0)})
+	assert.Equal(t, new(5.0), w.GapMs)
 	assert.False(t, w.GapAtLeast)
 
 	w.add(Summary{Verdict: "ok", GapMs: new(2000.0), GapAtLeast: true})
@@ -43,4 +44,20 @@ func TestConfidenceThatFailureIsFixed(t *testing.T) {
 	confidence, more = RateOf(1, 1000).Fixed(0)
 	assert.Zero(t, confidence)
 	assert.InDelta(t, 3475, more, 10, "a failure that was seen once may be much rarer than it seems")
+}
+
+// A results file may record the response gap as gapMs, as longestGapMs, or as both.
+func TestResultsFileKeepsResponseGap(t *testing.T) {
+	for fields, want := range map[string]float64{
+		`"gapMs":5`:                    5,
+		`"longestGapMs":900`:           900,
+		`"longestGapMs":900,"gapMs":5`: 5,
+		`"longestGapMs":900,"gapMs":0`: 0,
+	} {
+		var w Sweep
+		line := `{"verdict":"ok","operations":{"ok":9},` + fields + `}`
+		require.NoError(t, readResultsLine([]byte(line), false, nil, w.add))
+		assert.Equal(t, &want, w.GapMs, fields)
+		assert.Contains(t, w.Spreads(), Spread{"longest gap", []float64{want}}, fields)
+	}
 }

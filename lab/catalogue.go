@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/study/served"
 	"quorumlab/lab/internal/workloads"
 	"quorumlab/linearizability"
 	"quorumlab/node"
@@ -96,10 +97,11 @@ func majorityPartition() Scenario {
 		}}
 	}
 	s.Bites = func(r *Result) error {
+		gap, _ := served.New(r.servedHistory()).LongestGap()
 		return errors.Join(
 			atLeast("messages dropped", r.Stats.MessagesDropped, 1),
 			atLeast("operations with an unknown outcome", r.outcomes().Unknown, 1),
-			atLeast("longest response gap in milliseconds", int(r.longestGapFrom(0)/time.Millisecond), 3900),
+			atLeast("longest response gap in milliseconds", int(gap.Length()/time.Millisecond), 3900),
 		)
 	}
 	return s

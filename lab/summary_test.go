@@ -42,7 +42,7 @@ func TestLatencyExcludesFirstElection(t *testing.T) {
 	s := r.Summary()
 	assert.Equal(t, LatencyMs{5, 5, 5, 5}, s.LatencyMs)
 	assert.Equal(t, LatencyCounts{Answered: 100, Early: 1}, s.LatencyOf)
-	assert.Equal(t, 10.0, s.LongestGapMs)
+	assert.Equal(t, 5.0, *s.GapMs)
 	assert.Equal(t, "200 ms", s.FirstLeader())
 	assert.Equal(t, 101, s.Operations.OK)
 	assert.Equal(t, 200*time.Millisecond, r.Plot().FirstLeader)
@@ -50,14 +50,14 @@ func TestLatencyExcludesFirstElection(t *testing.T) {
 	r.Leaders = nil
 	s = r.Summary()
 	assert.Equal(t, 220.0, s.LatencyMs.Max)
-	assert.Equal(t, 205.0, s.LongestGapMs)
+	assert.Equal(t, 205.0, *s.GapMs)
 	assert.Nil(t, s.FirstLeaderMs)
 }
 
 func TestLongestGapWithoutAnyResponse(t *testing.T) {
 	r := lateLeader()
 	r.Operations = []Operation{timed(0, 2000, linearizability.OutcomeUnknown)}
-	assert.Equal(t, time.Second-tryTimeout, r.LongestGap())
+	assert.Equal(t, "≥ 1550 ms", r.Summary().Gap(), "the gap lasts from the end of the warm-up, at 450 ms, to the end of the run")
 }
 
 func TestUnansweredOperationsCountAsTailLatency(t *testing.T) {
@@ -103,7 +103,7 @@ func TestProtocolsHaveSimilarFaultFreeTailLatency(t *testing.T) {
 		raft, paxos := Run(s, Raft, seed+1).Summary(), Run(s, Paxos, seed+1).Summary()
 		assert.InEpsilon(t, paxos.LatencyMs.P95, raft.LatencyMs.P95, 0.15)
 		assert.Less(t, raft.LatencyMs.P99, 2*paxos.LatencyMs.P99)
-		assert.Less(t, raft.LongestGapMs, *raft.FirstLeaderMs)
+		assert.Less(t, *raft.GapMs, *raft.FirstLeaderMs)
 	}
 }
 

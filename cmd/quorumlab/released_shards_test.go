@@ -45,6 +45,7 @@ func TestReleasedSweepAndTestShardsMerge(t *testing.T) {
 			require.NoError(t, json.Unmarshal([]byte(mustCall(t, exitViolation, "merge --json "+releasedShards(dir, job))), &got))
 			want := jsonLines(t, dir+"/"+job+"-merged.json")[0]
 			correctRates(want)
+			renameGaps(want)
 			requireFields(t, want, got, dir+"/"+job)
 		}
 	}
@@ -59,6 +60,7 @@ func TestReleasedSweepKeepsResults(t *testing.T) {
 		want := jsonLines(t, dir+"/sweep-merged.json")[0]
 		deleteFields(want, "violation")
 		correctRates(want)
+		renameGaps(want)
 		requireFields(t, want, got, dir+"/sweep")
 	}
 }
@@ -78,6 +80,25 @@ func correctRates(value any) {
 	case []any:
 		for _, element := range value {
 			correctRates(element)
+		}
+	}
+}
+
+// renameGaps removes the longestGapMs fields from a JSON value. Releases before 0.5 recorded no
+// other response gap, so their values must reappear as gapMs.
+func renameGaps(value any) {
+	switch value := value.(type) {
+	case map[string]any:
+		if gap, ok := value["longestGapMs"]; ok && value["gapMs"] == nil {
+			value["gapMs"] = gap
+		}
+		delete(value, "longestGapMs")
+		for _, field := range value {
+			renameGaps(field)
+		}
+	case []any:
+		for _, element := range value {
+			renameGaps(element)
 		}
 	}
 }
