@@ -37,8 +37,7 @@ func newExitLoops(faults sim.Schedule, c Cluster) exitLoops {
 func (l exitLoops) mustStayUp() bool { return l.from != never }
 
 // countExit records that a server's program has exited, and fails the run if the program keeps
-// exiting with an error after the faults have ended. If the program is a function rather than a
-// [Command], it only records a note, because such tests passed in earlier releases.
+// exiting with an error after the faults have ended.
 func (r *run) countExit(h *host) {
 	id, since := h.env.ID(), r.world.Now()-r.loops.from
 	if since < 0 || id >= firstClient || h.exitCode == 0 {
@@ -52,9 +51,5 @@ func (r *run) countExit(h *host) {
 	if h.first != h.line {
 		detail += "\nFirst line of output: " + h.first
 	}
-	if r.cluster.version(id, 0).main == nil {
-		r.fail(id, "Servers Stay Up", detail)
-	} else if r.reach != nil {
-		r.reach.noteLoop(r.seed, detail)
-	}
+	r.fail(id, "Servers Stay Up", detail)
 }

@@ -121,10 +121,15 @@ func TestCheckVerdicts(t *testing.T) {
 
 func TestRepeatedExitsAreReported(t *testing.T) {
 	out := failing(t, "TestExits")
-	assert.Contains(t, out, "No operation succeeded")
+	assert.Contains(t, out, "Servers Stay Up: S1 is still exiting repeatedly")
 	assert.Contains(t, out, "exit status 3, last line: this is s1")
 	assert.Regexp(t, `S1 exits: exit status 3\. This happens \d+ times`, out, "the server must be restarted")
-	assert.Contains(t, passing(t, "TestReplicaExits"), "S2 is still exiting repeatedly 5s after the last fault: Main returned an error: damaged log")
+}
+
+// A server that is a function must stay up, even if the clients can do without it.
+func TestCrashLoopInFunctionFails(t *testing.T) {
+	assert.Contains(t, failing(t, "TestReplicaExits"), "Servers Stay Up: S2 is still exiting repeatedly 5s after the last fault: Main returned an error: damaged log")
+	passing(t, "TestReplicaExitsWithSafetyOnly")
 }
 
 // If a program cannot work in the simulator, the error explains how to change it.

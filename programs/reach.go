@@ -82,13 +82,11 @@ func assertionsIn(path string) (all []assertion) {
 }
 
 // reach aggregates results across all runs of a test: which assertions and crash point lines were
-// reached, and whether a server function kept exiting.
+// reached.
 type reach struct {
 	mu          sync.Mutex
 	reached     map[string]bool // by assertion name; false if the condition never held
 	targetLines map[string]bool // source lines targeted by crash points; true once a crash has occurred there
-	loop        string          // description of the crash loop with the lowest seed
-	seed        uint64
 }
 
 // noteTargetLine records that a fault is set to crash a program after the given source line, and
@@ -100,14 +98,6 @@ func (r *reach) noteTargetLine(line string, triggered bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.targetLines[line] = r.targetLines[line] || triggered
-}
-
-func (r *reach) noteLoop(seed uint64, detail string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.loop == "" || seed < r.seed {
-		r.seed, r.loop = seed, detail
-	}
 }
 
 func (r *reach) note(name string, reached bool) {

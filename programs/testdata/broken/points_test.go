@@ -132,15 +132,23 @@ func TestWrongLine(t *testing.T) {
 	}})
 }
 
-// TestReplicaExits passes with a note.
-func TestReplicaExits(t *testing.T) {
-	programs.Test(t, programs.Cluster{Servers: 2, Seeds: 1, Settle: 5 * time.Second, Client: Connect, Faults: func(*rand.Rand, int) sim.Schedule { return nil },
+// exitingReplica returns a cluster whose second server cannot start. Its clients do not notice.
+func exitingReplica() programs.Cluster {
+	return programs.Cluster{Servers: 2, Seeds: 1, Settle: 5 * time.Second, Client: Connect, Faults: func(*rand.Rand, int) sim.Schedule { return nil },
 		Main: func(m *programs.Machine) error {
 			if m.Number() == 2 {
 				return errors.New("damaged log")
 			}
 			return files(byRename)(m)
-		}})
+		}}
+}
+
+func TestReplicaExits(t *testing.T) { programs.Test(t, exitingReplica()) }
+
+func TestReplicaExitsWithSafetyOnly(t *testing.T) {
+	c := exitingReplica()
+	c.SafetyOnly = true
+	programs.Test(t, c)
 }
 
 func TestNegativeDuration(t *testing.T) {
