@@ -66,7 +66,7 @@ func TestGalleryPartitions(t *testing.T) {
 		assert.Less(t, results.At(p, comparison.LongestGap, oneQuorum).Value, 1000.0)
 	}
 	assert.Greater(t, results.At(lab.Raft, comparison.LongestGap, constrained).Value, 2500.0)
-	assert.Greater(t, results.Part(lab.Raft, comparison.LongestGap, "failed elections", constrained).Value, 2000.0)
+	assert.Greater(t, results.Part(lab.Raft, comparison.LongestGap, "failed pre-votes", constrained).Value, 2000.0)
 	assert.Less(t, results.At(lab.Paxos, comparison.LongestGap, constrained).Value, 1000.0)
 }
 
