@@ -16,7 +16,6 @@ import (
 )
 
 // Merged combines the results of one scenario, protocol and program from multiple results files.
-// Future releases may add fields, but will not rename them.
 type Merged struct {
 	*Sweep
 	// Flags contains the command-line flags that modified the scenario.

@@ -24,8 +24,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Sweep summarises the runs of one scenario and protocol with many seeds. Future releases may add
-// fields, but will not rename them.
+// Sweep summarises the runs of one scenario and protocol with many seeds.
 type Sweep struct {
 	Scenario    string   `json:"scenario"`
 	Protocol    string   `json:"protocol"`

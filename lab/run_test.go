@@ -17,7 +17,7 @@ import (
 )
 
 // Users count events in their callbacks and inspect saved servers after a run, so performing an
-// extra run would break their code. The expected callback counts in this file match release 0.7.
+// extra run would break their code.
 
 // singleRuns lists the entry points that perform one checked run.
 var singleRuns = map[string]func(lab.Scenario, lab.Protocol) *lab.Result{

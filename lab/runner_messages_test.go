@@ -154,8 +154,7 @@ func TestRunEndsIfVirtualTimeStalls(t *testing.T) {
 }
 
 // Replay files for these swarms do not store a configuration, but regenerate it from the seed.
-// The expected values are those that release 0.1 generated. Before changing the generators, make
-// new replay files store their configuration.
+// Before changing the generators, make new replay files store their configuration.
 func TestGeneratedSwarmConfigsAreKept(t *testing.T) {
 	const s, ms = time.Second, time.Millisecond
 	assert.Equal(t, insyncRun{

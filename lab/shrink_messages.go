@@ -185,7 +185,7 @@ func (s *shrinker) groupsOfMessages() {
 
 // groupOf returns the key by which groupsOfMessages groups and sorts a fault. The order affects the
 // result of shrinking, so the key is built from the fault's fields and not from display text, which
-// may be reworded. Single-message faults have the same key as in release 0.7.
+// may be reworded.
 func groupOf(f sim.Fault) string {
 	if namesMessage(f) {
 		m, _ := faultfield.As[sim.OneMessage](f)

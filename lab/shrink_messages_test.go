@@ -63,7 +63,8 @@ func TestFaultGroupOrderIgnoresDisplayText(t *testing.T) {
 	}
 }
 
-// The keys that group per-message faults must match release 0.7, or failures would shrink differently.
+// The keys that group per-message faults affect the result of shrinking, so they must not depend on
+// display text.
 func TestPerMessageFaultGroupKeysAreStable(t *testing.T) {
 	for want, f := range map[string]sim.OneMessage{
 		"message from S1 to S2 lost":    {From: "S1", To: "S2", Is: sim.Lost},

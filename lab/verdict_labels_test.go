@@ -29,8 +29,8 @@ func TestClassString(t *testing.T) {
 	}
 }
 
-// Replays and saved results identify an expectation by the string that earlier releases used, so only
-// the displayed label may change.
+// Replays and saved results identify an expectation by its text, so only the displayed label may
+// change.
 func TestExpectationLabels(t *testing.T) {
 	bounded, endless := sim.Between(time.Second, 4*time.Second), sim.Between(500*time.Millisecond, 0)
 	for _, c := range []struct {

@@ -99,8 +99,7 @@ func TestManyBindingsMatchReference(t *testing.T) {
 	assert.Equal(t, listed, existing)
 }
 
-// Programs written for release 0.3 do not set labels, but must still be able to remove bindings
-// that an AMQP client created.
+// A program that sets no labels must be able to remove the bindings that an AMQP client created.
 func TestUnbindWithoutLabel(t *testing.T) {
 	s := newService()
 	s.do(mq.DeclareExchange{Exchange: "x", Type: mq.Direct})

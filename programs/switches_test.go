@@ -28,8 +28,8 @@ func TestForcedSwitchFindsLostUpdate(t *testing.T) {
 	passing(t, "TestTwoLocksWithoutSwitches")
 }
 
-// A replay file determines the goroutine switches, overriding both the seed and the test. Files from
-// release 0.3 specify no switches.
+// A replay file determines the goroutine switches, overriding both the seed and the test. If the
+// file specifies no switches, the run has none.
 func TestReplayFileDeterminesGoroutineSwitches(t *testing.T) {
 	const replay = `{"version":1,"scenario":"faults","protocol":"program","seed":3,"servers":1,"clients":[{"sessions":1,"think":"500ms"}],` +
 		`"duration":"4s",%s"schedule":{"version":1,"faults":[]}}`

@@ -284,8 +284,8 @@ func TestMathFunctionsArePortable(t *testing.T) {
 }
 
 // TestMathFunctionsMatchStandardLibrary compares the package's math functions with package math.
-// On amd64 they must match exactly, so that runs from earlier releases, which were recorded on
-// that architecture, can be reproduced.
+// They implement the algorithms that package math uses on amd64, so on that architecture they must
+// match exactly.
 func TestMathFunctionsMatchStandardLibrary(t *testing.T) {
 	s := stream(2)
 	same := func(want, got float64) {

@@ -206,8 +206,8 @@ func TestPointerToUserDefinedFault(t *testing.T) {
 	assert.Equal(t, Target("B"), cut.Side)
 }
 
-// A pointer has always had a separate random stream. Using the value's stream would change
-// existing runs.
+// A fault's type is part of its identity, so a pointer has a different random stream from its
+// value.
 func TestPointerKeepsItsRandomStream(t *testing.T) {
 	for _, coordinates := range []bool{false, true} {
 		w := idleWorld(t)

@@ -18,8 +18,8 @@ func identity(f Fault) uint64 {
 // hashedText returns the text that identity hashes. For the faults of this package, the text is
 // independent of String, so that descriptions can be reworded without changing any run.
 func hashedText(f Fault) string {
-	// For these faults, the text that seeds the random stream differs from what String returned in
-	// release 0.7.
+	// The text for these faults is not their frozenText, which only identifies user-defined faults
+	// that embed them.
 	switch f := f.(type) {
 	// omit the source location, so that World.Aimed can fill it in without changing the fault's
 	// random stream

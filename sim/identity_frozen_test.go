@@ -19,9 +19,9 @@ type overridden struct{ *Wipe }
 
 func (f overridden) String() string { return "fire in " + string(f.Target) + ", " + f.Span.String() }
 
-// TestIdentityOfEveryKind checks the identity hash of every kind of fault, covering each variant of the
-// text that is hashed. The expected values were computed by release 0.7. Never update them, because a
-// different identity changes every run that contains the fault.
+// TestIdentityOfEveryKind checks the identity hash of every kind of fault, covering each variant of
+// the text that is hashed. Never update the expected values, because a different identity changes
+// every run that contains the fault.
 func TestIdentityOfEveryKind(t *testing.T) {
 	span, open, at := Between(ms, 1500*ms), Between(ms, 0), At(2*ms)
 	delay, mixed := Constant(ms), Mixture(Uniform(ms, 3*ms), 0.01, Pareto(ms, 1.5))

@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestIdentityNeverChanges compares fault identities with those from the first release. A
-// different identity would change every run that contains the fault, so that saved seeds and
-// replay files would no longer reproduce their runs.
+// TestIdentityNeverChanges checks the identities of the faults in a stored schedule. A different
+// identity would change every run that contains the fault, so that saved seeds and replay files
+// would no longer reproduce their runs.
 func TestIdentityNeverChanges(t *testing.T) {
 	file, err := os.ReadFile("../internal/released/testdata/schedule.json")
 	require.NoError(t, err)

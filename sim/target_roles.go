@@ -27,7 +27,9 @@ type Choice struct {
 // into account when they resolve their roles. It must be called before the faults begin, and
 // applies these rules:
 //
-//   - A random role selects servers that are down only if too few are up.
+//   - A random role selects servers that are down only if too few are up, and paused or isolated
+//     servers only if too few other servers are running. A server is isolated if it cannot exchange
+//     messages with a majority of the members.
 //   - Simultaneous faults of different kinds resolve the same role to the same servers.
 //   - Simultaneous faults of the same kind select different servers, as do a minority and a
 //     majority.
@@ -406,12 +408,8 @@ func targetOf(machines []*machine) Target {
 }
 
 // TrackMembers makes roles refer to the cluster as it is when a fault begins. It applies to the
-// faults that were passed to [World.CoordinateRoles], and adds two rules:
-//
-//   - Every server role except [All] selects among the servers that members returns, and takes its
-//     size from their number.
-//   - A random role selects paused or isolated servers only if too few other servers are running.
-//     A server is isolated if it cannot exchange messages with a majority of the members.
+// faults that were passed to [World.CoordinateRoles]. Every server role except [All] then selects
+// among the servers that members returns, and takes its size from their number.
 //
 // The members function must not affect the run. If it returns no servers, all servers are members.
 func (w *World) TrackMembers(members func() []node.ID) { w.roles.members = members }
@@ -447,8 +445,6 @@ func (w *World) outageCost(m *machine, members []*machine) int {
 	switch {
 	case m.isDown():
 		return costDown
-	case w.roles.members == nil: // replays from release 0.7 avoid only servers that are down
-		return 0
 	case m.condition.paused, w.isIsolated(m, members):
 		return costUnreachable
 	}

@@ -16,8 +16,7 @@ import (
 	"quorumlab/scenarios/explore"
 )
 
-// exploreResult is the result of checking one property, as printed by "explore --json". For
-// compatibility, fields may be added but never renamed.
+// exploreResult is the result of checking one property, as printed by "explore --json".
 type exploreResult struct {
 	Fact      string   `json:"fact"`
 	Claim     string   `json:"claim"`

@@ -54,8 +54,8 @@ type position struct {
 	at   *time.Duration // receives the value if it is a virtual time
 }
 
-// Type implements pflag.Value. It returns "duration" because the flag originally accepted only
-// durations.
+// Type implements pflag.Value. It returns "duration" so that checkLimits rejects a time that is too
+// large.
 func (p *position) Type() string { return "duration" }
 
 func (p *position) String() string {

@@ -34,8 +34,7 @@ type mergeFlags struct {
 	allowNoEvidence bool
 }
 
-// mergeReport is the output of "merge --json" for sweeps. For compatibility, fields may be added
-// but never renamed.
+// mergeReport is the output of "merge --json" for sweeps.
 type mergeReport struct {
 	Sweeps []*lab.Merged `json:"sweeps"`
 	// Open lists the failures that have not yet been shown to be fixed, and so remain in the --open

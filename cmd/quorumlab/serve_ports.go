@@ -13,8 +13,9 @@ import (
 // listenerFlag describes the flag that sets the listen address for one client protocol.
 type listenerFlag struct {
 	server.Protocol
-	// optional allows the server to start without this listener if its default port is unavailable.
-	// Command lines written before the protocol was added therefore keep working.
+	// optional allows the server to start without this listener if its default port is unavailable,
+	// so that a user who does not need the protocol is not affected by another program on that
+	// port.
 	optional bool
 	// examples is a format string with sample client commands, in which %[1]s is the listen
 	// address.

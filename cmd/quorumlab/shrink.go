@@ -27,8 +27,7 @@ type shrinkFlags struct {
 	details    bool
 }
 
-// shrunkReport is the output of "shrink --json". For compatibility, fields may be added but never
-// renamed.
+// shrunkReport is the output of "shrink --json".
 type shrunkReport struct {
 	Judge      lab.Judge `json:"judge"`
 	Invariant  string    `json:"invariant"`

@@ -29,8 +29,8 @@ func TestReleased(t *testing.T) {
 }
 `
 
-// The solution in testdata fills in the skeleton of release 0.11, whose helper methods were named
-// say, promise, writeDown and recall. New is the only skeleton name that the grader may depend on.
+// Students may rename the skeleton's helper methods, so New is the only name that the grader may
+// depend on. The solution in testdata uses different names from the current skeleton.
 func TestReleasedAcceptorKeepsItsGrade(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlySlow(t)

@@ -218,7 +218,7 @@ func (t *Table) pointNames() (all []pointName) {
 	return all
 }
 
-// distributionRecord is the JSON summary of a distribution. Fields may be added, but never renamed.
+// distributionRecord is the JSON summary of a distribution.
 type distributionRecord struct {
 	pointName
 	Measure     string       `json:"measure"`

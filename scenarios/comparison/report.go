@@ -61,8 +61,7 @@ func (t *Table) Command(seed uint64) string {
 	return shell.Quorumlab(arguments...)
 }
 
-// tableJSON is the JSON representation of a Table. Scripts depend on it, so fields may be added but
-// never renamed.
+// tableJSON is the JSON representation of a Table.
 type tableJSON struct {
 	Aspect    string   `json:"aspect"`
 	Title     string   `json:"title"`

@@ -28,8 +28,7 @@ type Picture struct {
 	Figure *plots.Figure
 }
 
-// summary is the JSON representation of a Result. Future releases may add fields, but must not
-// rename existing ones.
+// summary is the JSON representation of a Result.
 type summary struct {
 	Experiment string `json:"experiment"`
 	Source     string `json:"source"`

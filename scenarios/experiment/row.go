@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// Row compares a measured value with its published counterpart. Future releases may add fields, but
-// will not rename existing ones.
+// Row compares a measured value with its published counterpart.
 type Row struct {
 	Case     string  `json:"case"`
 	Metric   string  `json:"metric"`

@@ -323,11 +323,10 @@ func TestPatchedFileDeterminesWhichScenariosRun(t *testing.T) {
 		"internal/wal/file.go":        {"swarm", "queue-swarm"},
 		"raft/log.go":                 {"swarm"},
 		"mq/queue.go":                 {"queue-swarm"},
-		"lab/queue_swarm.go":          {"queue-swarm"}, // the file's name in release 0.6
 		"lab/internal/swarm/queue.go": {"queue-swarm"},
 		"sim/queue.go":                {"swarm"},
 		"lab/queue_receiver.go":       {"queue-swarm"},
-		"scenarios/receiver.go":       {"queue-swarm"}, // the file's name in release 0.1
+		"scenarios/receiver.go":       {"queue-swarm"}, // a file that has moved
 		"lab/queue/receiver.go":       {"queue-swarm"},
 		"scenarios/session.go":        {"swarm"},
 	} {

@@ -171,7 +171,8 @@ func DescribeOptions(o mq.QueueOptions) string {
 			parts = append(parts, fmt.Sprintf("dead-letter queue %q", o.DeadLetters))
 		case field.Name == "DeliveryLimit" && o.DeliveryLimit == mq.NoDeliveryLimit:
 			parts = append(parts, "no delivery limit")
-		// Overflow has no String method, because adding one would change the errors in saved runs.
+		// Overflow has no String method, because its number is part of the queue's replicated
+		// responses.
 		case field.Name == "Overflow" && o.Overflow == mq.RejectPublish:
 			parts = append(parts, "overflow RejectPublish")
 		default:

@@ -4,7 +4,7 @@ package draws
 import "math/rand/v2"
 
 // Stream returns a random number generator derived from seed and purpose. Changing a purpose string
-// changes the runs that existing seeds produce.
+// changes the run that each seed produces.
 func Stream(seed uint64, purpose string) *rand.Rand {
 	const offset, prime = 14695981039346656037, 1099511628211 // FNV-1a
 	hash := uint64(offset)

@@ -14,8 +14,7 @@ import (
 	"quorumlab/node"
 )
 
-// Result is the outcome of a drill, as printed by "drill --json". For compatibility, fields may be
-// added but never renamed.
+// Result is the outcome of a drill, as printed by "drill --json".
 type Result struct {
 	Verdict     string `json:"verdict"`          // "ok", "violation" or "unknown"
 	Reason      string `json:"reason,omitempty"` // why the verdict is unknown

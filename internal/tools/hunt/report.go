@@ -9,7 +9,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Report is the output of "bugs --json". For compatibility, fields may be added but never renamed.
+// Report is the output of "bugs --json".
 type Report struct {
 	Bugs  []BugRow   `json:"bugs"`
 	Clean []CleanRow `json:"clean"` // results of the same seeds without any planted bug

@@ -13,8 +13,7 @@ import (
 	"quorumlab/linearizability"
 )
 
-// Report is the result of a test, as printed by "maelstrom test --json". For compatibility, fields
-// may be added but never renamed.
+// Report is the result of a test, as printed by "maelstrom test --json".
 type Report struct {
 	Workload string `json:"workload"`
 	Bin      string `json:"bin"`
