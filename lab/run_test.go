@@ -146,7 +146,7 @@ var faultSources = map[string]struct {
 	}},
 }
 
-func TestCallbackCountsMatchReleasedVersion(t *testing.T) {
+func TestSingleRunCallbackCounts(t *testing.T) {
 	for entry, run := range singleRuns {
 		for name, source := range faultSources {
 			for _, p := range lab.Protocols() {
