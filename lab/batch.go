@@ -124,7 +124,7 @@ func RunBatch(ctx context.Context, s Scenario, p Protocol, b Batch, progress fun
 			sweep.add(kept.seeds[seed])
 		}
 	}
-	sweep.WrittenBy = kept.head.otherThan(head)
+	sweep.WrittenBy = earlierRelease(kept.head.Version, kept.head.Commit)
 	rest := func(yield func(uint64) bool) {
 		for seed := range b.seeds {
 			if _, ok := kept.seeds[seed]; !ok && (sweep.WrittenBy != "" || !yield(seed)) {
@@ -205,11 +205,8 @@ func (s Scenario) ForStudy() (Scenario, error) {
 	return s.withSet()
 }
 
-// The format name and version in the header line of a results file.
-const (
-	resultsFormat  = "quorumlab sweep"
-	resultsVersion = 2 // version 1 did not record the program or the schedule
-)
+// resultsFormat is the format name in the header line of a results file.
+const resultsFormat = "quorumlab sweep"
 
 type resultsHead struct {
 	Format   string `json:"format"`
@@ -245,18 +242,6 @@ func headOf(s Scenario, p Protocol, program string) (resultsHead, error) {
 		Format: resultsFormat, Version: resultsVersion, Scenario: s.Name, Protocol: p.Name,
 		Flags: s.flags, Schedule: schedule, Program: program, Commit: commit(),
 	}, nil
-}
-
-// otherThan describes the earlier release that wrote header h. It returns "" if h has the current
-// format.
-func (h resultsHead) otherThan(now resultsHead) string {
-	switch {
-	case h.Version == 0 || h.Version == now.Version: // a new file has version 0
-		return ""
-	case h.Commit != "":
-		return "an earlier release, commit " + h.Commit
-	}
-	return "an earlier release"
 }
 
 // executable returns a hash of the running executable.
@@ -310,7 +295,7 @@ type resultsLine struct {
 	Summary
 	Faults json.RawMessage `json:"faults,omitempty"`
 	Config json.RawMessage `json:"config,omitempty"`
-	// LongestGapMs is read but never written; see migrateGap.
+	// LongestGapMs is read but never written; see migrate.
 	LongestGapMs *float64 `json:"longestGapMs,omitempty"`
 }
 
@@ -346,7 +331,7 @@ func openResults(path string, want resultsHead) (kept results, journal *shard.Jo
 // beginResults prepares a results file for appending. It leaves a file in an older format
 // unchanged.
 func beginResults(journal *shard.Journal, found, want resultsHead) error {
-	if found.otherThan(want) != "" {
+	if earlierRelease(found.Version, found.Commit) != "" {
 		return nil
 	}
 	if err := journal.Begin(); err != nil {
@@ -403,7 +388,7 @@ func readResultsLine(line []byte, first bool, begin func(resultsHead) error, add
 	if err := json.Unmarshal(line, &r); err != nil {
 		return swarm.ExplainMistyped(err)
 	}
-	r.migrateGap(r.LongestGapMs)
+	r.migrate(r.LongestGapMs)
 	if len(r.Faults) > 0 {
 		schedule, err := sim.ReadSchedule(bytes.NewReader(r.Faults))
 		if err != nil {
@@ -440,7 +425,7 @@ func (h resultsHead) matches(want resultsHead) error {
 		return fmt.Errorf("protocol: the file contains results for %q, not %q", h.Protocol, want.Protocol)
 	case !shell.SameWords(h.Flags, want.Flags):
 		return fmt.Errorf("flags: the file contains results for %q, not %q", h.Flags, want.Flags)
-	case h.Version == 1:
+	case earlierRelease(h.Version, h.Commit) != "": // the file records neither the schedule nor the program
 		return nil
 	case h.Schedule != want.Schedule:
 		return errors.New("schedule: the fault schedule file has changed; use a new results file")

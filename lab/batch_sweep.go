@@ -269,17 +269,12 @@ func runInBatch(s Scenario, p Protocol, seed uint64) *Result {
 	return r
 }
 
-// evidence returns the record of what the run exercised and checked. For results files from
-// releases before 0.5, it is reconstructed from the operation counts.
+// evidence returns the record of what the run exercised and checked.
 func (s Summary) evidence() evidence.Evidence {
-	if s.Evidence != nil {
-		return *s.Evidence
+	if s.Evidence == nil {
+		return evidence.Evidence{}
 	}
-	e := evidence.Evidence{Protocol: s.Protocol, Runs: 1}
-	e.Called = s.Operations.OK + s.Operations.Failed + s.Operations.Unknown
-	e.Answered = s.Operations.OK
-	e.AddNote("Results from releases before 0.5 don't record which faults took effect or which checks ran.")
-	return e
+	return *s.Evidence
 }
 
 // checkedForBites changes the verdict of a passing run to unknown if the user's Bites function

@@ -171,7 +171,7 @@ func parseProposals(texts []string) (accepted []paxos.Proposal, err error) {
 }
 
 // clientOf returns the client that sent a user-specified value. Each value needs its own client, or
-// servers would treat the requests as duplicates. Saved traces contain the IDs for letters.
+// servers would treat the requests as duplicates.
 func clientOf(value string) rsm.ClientID {
 	if letter := value[0]; len(value) == 1 && letter >= 'A' && letter <= 'Z' {
 		return rsm.ClientID(letter - 'A' + 1)

@@ -51,9 +51,8 @@ func TestPlayerComparesWithMatchedConfiguration(t *testing.T) {
 	const entry = "#compare .menu button:first-child"
 	address := player(t)
 	for query, label := range map[string]string{
-		"v=2&set=duration=1s":           "Paxos",
-		"v=2&set=duration=1s;terms=own": "Paxos (rerun both with a matched configuration)",
-		"set=duration=1s":               "Paxos (rerun both with a matched configuration)",
+		"v=5&set=duration=1s":           "Paxos",
+		"v=5&set=duration=1s;terms=own": "Paxos (rerun both with a matched configuration)",
 	} {
 		t.Run(query, func(t *testing.T) {
 			ctx := visit(t, address+"/#steady/raft/1?"+query)
