@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"bytes"
 	"math"
+	"reflect"
 	"runtime"
 	"slices"
 	"testing"
@@ -319,4 +321,39 @@ func BenchmarkLogNormal(b *testing.B) {
 	for b.Loop() {
 		d.sample(&s)
 	}
+}
+
+// A zero delay must survive saving, whether it is explicit or omitted, and both forms must produce
+// the same run.
+func TestZeroDelayInFaultsRoundTrips(t *testing.T) {
+	fields := 0
+	for _, example := range faultsOfEveryKind(t) {
+		for _, field := range fieldsOf(reflect.TypeOf(example)) {
+			if _, ok := field.of(example).(Distribution); !ok {
+				continue
+			}
+			fields++
+			with := func(d Distribution) Fault {
+				return editCopy(example, func(v reflect.Value) { v.FieldByIndex(field.index).Set(reflect.ValueOf(d)) })
+			}
+			omitted, explicit := with(Distribution{}), with(Constant(0))
+			require.Equal(t, identity(omitted), identity(explicit), omitted)
+			require.Equal(t, omitted.String(), explicit.String())
+			require.Equal(t, omitted.validate(), explicit.validate())
+			if omitted.validate() != nil {
+				continue
+			}
+			for _, f := range []Fault{omitted, explicit} {
+				parsed, err := ParseFault(FaultText(f))
+				require.NoError(t, err)
+				require.Equal(t, f, parsed)
+				saved, err := Schedule{f}.MarshalJSON()
+				require.NoError(t, err)
+				read, err := ReadSchedule(bytes.NewReader(saved))
+				require.NoError(t, err)
+				require.Equal(t, Schedule{f}, read)
+			}
+		}
+	}
+	require.Positive(t, fields)
 }

@@ -180,6 +180,9 @@ func fieldText(value reflect.Value) string {
 	if value.CanFloat() {
 		return strconv.FormatFloat(value.Float(), 'f', -1, 64)
 	}
+	if value.CanInterface() && value.Type() == reflect.TypeFor[Distribution]() {
+		return value.Interface().(Distribution).encode()
+	}
 	return fmt.Sprint(value)
 }
 

@@ -319,8 +319,8 @@ func TestZeroDurationSettingsAreKept(t *testing.T) {
 		s, err := s.With("latency=0s", "sync=0s", "cpu=0s")
 		require.NoError(t, err, name)
 		world := lab.Run(s, lab.Raft, 1).Scenario.World
-		assert.Zero(t, world.Network.Latency, name)
-		assert.Zero(t, world.Disk.Sync, name)
+		assert.Equal(t, sim.Constant(0), world.Network.Latency, name)
+		assert.Equal(t, sim.Constant(0), world.Disk.Sync, name)
 	}
 }
 
