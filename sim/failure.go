@@ -9,25 +9,32 @@ import (
 	"quorumlab/node"
 )
 
-// Failure describes why a run ended early: either an invariant was violated or a handler panicked.
+// Failure describes why a run ended early: an invariant was violated, a handler panicked, or a fault
+// was impossible.
 type Failure struct {
 	At      time.Duration // virtual time
-	Machine node.ID       // machine on which the failure was detected
+	Machine node.ID       // machine on which the failure was detected; zero for an impossible fault
 	Err     error         // a *node.Violation if a named invariant was violated
 	Stack   []byte        // stack trace, if the failure was a panic
 }
 
 func (f *Failure) Error() string {
+	if errors.Is(f.Err, errImpossible) {
+		return fmt.Sprintf("%v (at %v)", f.Err, f.At)
+	}
 	return fmt.Sprintf("%v (at %v on %s)", f.Err, f.At, Name(f.Machine))
 }
 
 func (f *Failure) Unwrap() error { return f.Err }
 
-// Invariant returns the name of the violated invariant, or "panic" if f.Err is not a
-// [node.Violation].
+// Invariant returns the name of the violated invariant. If f.Err is not a [node.Violation], it returns
+// "panic" or "impossible fault".
 func (f *Failure) Invariant() string {
 	if v, ok := errors.AsType[*node.Violation](f.Err); ok {
 		return v.Invariant
+	}
+	if errors.Is(f.Err, errImpossible) {
+		return "impossible fault"
 	}
 	return "panic"
 }

@@ -601,6 +601,7 @@ func clogged(t *testing.T, at time.Duration, faults ...Fault) *recording {
 	w := New(Config{Seed: 1, Network: Network{Latency: Constant(4 * ms)}})
 	w.AddServer(idle)
 	w.AddServer(idle)
+	w.AddClient(idle)
 	w.Inject(faults)
 	trace := observed(w)
 	callAt(w, at, 1, func(env node.Env) { env.Send(2, "held?") })

@@ -37,7 +37,6 @@ func TestPartition(t *testing.T) {
 			[]string{"C1→S2", "S1→S2", "S2→C1", "S2→S1", "S2→S3", "S3→S2"}},
 		{"all servers on one side", Partition{Side: All}, nil},
 		{"sides that overlap", Partition{Side: "S1+S2", Other: "S2+S3"}, []string{"S1→S3", "S2→S3", "S3→S1", "S3→S2"}},
-		{"unknown machine", Partition{Side: "S9"}, nil},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

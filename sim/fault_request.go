@@ -113,8 +113,8 @@ func (f Action) begin(w *World, s *stream) effect {
 // so it only announces each request as a FaultBegan event. Package lab sends the actual message to
 // the servers.
 
-// Transfer asks the leader to transfer leadership to another server. It takes effect only with
-// package lab, which sends the request. If you use a [World] directly, send a
+// Transfer asks the leader to transfer leadership to another server. It needs package lab, which
+// sends the request. If you use a [World] directly, the fault is an error, so send a
 // [quorumlab/rsm.TransferLeadership] from a client instead.
 type Transfer struct {
 	Instant
@@ -150,14 +150,9 @@ func (f Transfer) begin(w *World, s *stream) effect { return w.announce(f.Target
 // requestSender is implemented by the observer in package lab that sends administrative requests.
 type requestSender interface{ SendsRequests() }
 
-// announce records that an administrative request took effect on the servers that t selects,
-// provided that an observer sends the request.
+// announce records that an administrative request took effect on the servers that t selects.
 func (w *World) announce(t Target, s *stream) effect {
 	named := w.resolve(t, s)
-	if !w.sendsRequests {
-		w.beginning.unsent = true
-		return effect{}
-	}
 	for _, m := range w.servers {
 		if named.has(m) {
 			w.beginning.hit(m)
@@ -166,8 +161,8 @@ func (w *World) announce(t Target, s *stream) effect {
 	return effect{}
 }
 
-// Membership asks the leader to change the cluster's membership. It takes effect only with package
-// lab, which sends the request. If you use a [World] directly, send a
+// Membership asks the leader to change the cluster's membership. It needs package lab, which sends
+// the request. If you use a [World] directly, the fault is an error, so send a
 // [quorumlab/rsm.ChangeMembership] from a client instead.
 type Membership struct {
 	Instant

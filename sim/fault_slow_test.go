@@ -47,6 +47,7 @@ func syncTimes(t *testing.T, timing Distribution, faults ...Fault) (took []time.
 			require.NoError(t, err)
 		}
 	}))
+	w.AddServer(idle)
 	w.Inject(faults)
 	for i := range 10 {
 		callAt(w, time.Duration(i+1)*time.Second, 1, func(env node.Env) { env.Disk().Sync() })

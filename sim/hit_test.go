@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -178,6 +179,29 @@ func TestWatchingLinksDoesNotCountAsFaultEffect(t *testing.T) {
 	}, unused)
 	assert.Equal(t, 1, queries)
 	assert.Empty(t, hits[0].Machines)
+}
+
+func TestOnlyFilterThatDropsEverythingBreaksLink(t *testing.T) {
+	for text, breaks := range map[string]bool{
+		"filter,from=S1,to=S2,drop=1":                true,
+		"filter,drop=1":                              true,
+		"filter,from=S2,to=S1,drop=1":                false,
+		"filter,drop=0.99":                           false,
+		"filter,types=rumour,drop=1":                 false,
+		"filter,delay=1s":                            false,
+		"restart,target=S1,probability=1,length=1ms": false,
+	} {
+		var broken, cut []bool
+		hitsOf(t, func(w *World) {
+			w.WatchLinks(func(connected func(from, to node.ID) bool) { broken = append(broken, !connected(1, 2)) })
+			w.WatchCuts(func(connected func(from, to node.ID) bool) { cut = append(cut, !connected(1, 2)) })
+		}, text+",start=100ms,end=200ms")
+		assert.Equal(t, breaks, slices.Contains(broken, true), text)
+		assert.NotContains(t, cut, true, text)
+		if breaks {
+			assert.Equal(t, []bool{true, false}, broken, "%s must end", text)
+		}
+	}
 }
 
 func TestDiskEffectsAreAttributedToCorrectFault(t *testing.T) {

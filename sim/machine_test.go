@@ -193,7 +193,7 @@ func TestRestartAfter(t *testing.T) {
 		{"paused", 5 * ms, Schedule{Pause{Between(12*ms, 22*ms), "S1"}}, nil, []time.Duration{0, 22 * ms, 37 * ms}},
 		{"healed", 0, Schedule{Heal{At(20 * ms), "S1"}}, nil, []time.Duration{0, 20 * ms}},
 		{"healed, but crashed manually", 0, Schedule{Heal{At(20 * ms), "S1"}}, func(w *World) { w.At(12*ms, func() { w.Crash(1) }) }, []time.Duration{0}},
-		{"other machine healed", 0, Schedule{Heal{At(20 * ms), "S2"}}, nil, []time.Duration{0}},
+		{"other machine healed", 0, Schedule{Heal{At(20 * ms), "S2"}}, func(w *World) { w.AddServer(idle) }, []time.Duration{0, 0}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

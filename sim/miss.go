@@ -90,8 +90,8 @@ func (w *World) obstacleInFault(a *activeFault) string {
 	lasts := hasEffect && !traits.Triggered
 	unchanged := lasts && !a.changes
 	switch {
-	case a.unsent:
-		return "Only package lab sends its request. Send an rsm.TransferLeadership or rsm.ChangeMembership from a client."
+	case a.impossible != nil:
+		return fmt.Sprintf("It is impossible: %v.", a.impossible)
 	case a.noMachine && slices.ContainsFunc(rolesOf(a.fault), Target.isReference):
 		return "Its target does not refer to an earlier fault that affected a server. Pass such a fault to sim.HitBy."
 	case traits.Affects == "":

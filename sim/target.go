@@ -429,13 +429,19 @@ func (t Target) isReference() bool {
 	return ok
 }
 
+// isReferredToBy reports whether t, which was created by HitBy, matches the fault's kind and start time.
+func (a *activeFault) isReferredToBy(t Target) bool {
+	kind, start, _ := t.reference()
+	began, _ := a.fault.Window()
+	return began == start && a.fault.Kind() == kind
+}
+
 // referredTo returns the servers selected by a target created by HitBy. The result is empty if the
 // fault that it refers to has not begun.
 func (w *World) referredTo(t Target) []*machine {
-	kind, start, _ := t.reference()
 	hit := make(machineSet, len(w.machines))
 	for _, a := range w.begun {
-		if began, _ := a.fault.Window(); began != start || a.fault.Kind() != kind {
+		if !a.isReferredToBy(t) {
 			continue
 		}
 		for _, m := range w.servers {

@@ -29,6 +29,7 @@ func rolesIn(t *testing.T, servers int, seed uint64, faults Schedule, listed []C
 	for range servers {
 		w.AddServer(func(env node.Env) node.Handler { return fixedLeader{env.ID() == 1} })
 	}
+	w.Observe(sender{}) // as in package lab, whose shrinker may remove a fault that another refers to
 	w.CoordinateRoles(listed...)
 	w.Inject(faults)
 	require.NoError(t, w.Run(10*time.Second))
