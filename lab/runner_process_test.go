@@ -200,10 +200,10 @@ func TestArtifactsOfDefaultQueueTest(t *testing.T) {
 		Test(t, s)
 		return
 	}
-	require.Equal(t, 20, s.Seeds)
+	require.Equal(t, 20, s.seedsOr(testSeeds))
 	assert.False(t, s.selectsSeeds())
 	assert.True(t, s.WithSeeds(20).selectsSeeds())
-	s.Seeds = 19
+	s.Seeds = 20
 	assert.True(t, s.selectsSeeds())
 
 	if !testflags.Slow() {

@@ -95,7 +95,7 @@ step_archive() {
 		grep -qF "$notice" LICENSES.txt || fail "LICENSES.txt is missing $notice"
 	done
 	without_go=(env -i PATH=/nowhere "HOME=$work" ./quorumlab)
-	"${without_go[@]}" compare leader-crash --measure gap --why --out out
+	"${without_go[@]}" compare leader-crash --measure gap --why --seeds 20 --out out
 	ls out/*.svg
 	serves_player "${without_go[@]}" play
 	for arguments in test 'grade class' 'bugs vote-twice' 'play --out site'; do

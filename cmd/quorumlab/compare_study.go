@@ -39,7 +39,7 @@ func addStudyFlags(c *cobra.Command, r *study.Request) {
 	flags.IntVar(&r.AlignAt, "align-at", 0, "align the timeline at the `N`th fault (default: the first)")
 	flags.StringArrayVar(&r.Set, "set", nil, "apply a setting to the whole study, as `NAME=VALUE`; repeatable")
 	flags.StringSliceVar(&r.Protocol, "protocol", nil, "comma-separated `LIST` of protocols for a study (default raft,paxos)")
-	flags.IntVar(&r.Seeds, "seeds", study.DefaultSeeds, "number of seeds per data point in a study")
+	flags.IntVar(&r.Seeds, "seeds", 0, fmt.Sprintf("number of seeds per data point in a study (default %d, or %d with faults)", study.DefaultSeeds, study.SeedsWithFaults))
 	flags.Float64Var(&r.Margin, "margin", study.DefaultMargin, "largest relative difference that a study reports as equivalent, as a `FRACTION`")
 	flags.BoolVar(&r.Why, "why", false, "break a study's durations down into components, and look for causes with control experiments")
 	flags.BoolVar(&r.AllowNoEvidence, "allow-no-evidence", false, "let a study pass even if a fault cannot take effect")
@@ -129,7 +129,7 @@ func (f *compareFlags) validateStudy(c *cobra.Command, arguments []string) (s st
 		return s, errors.New("--shard: requires --results, the file in which to save this shard")
 	case f.seed == 0:
 		return s, errors.New("--seed: invalid value 0; a study's seeds start at 1")
-	case f.study.Seeds == 0:
+	case c.Flags().Changed("seeds") && f.study.Seeds == 0:
 		return s, fmt.Errorf("--seeds: invalid value 0; a confidence interval requires at least %d", study.FewestSeeds)
 	case c.Flags().Changed("group-by") && f.study.GroupBy == "":
 		return s, fmt.Errorf("--group-by: empty value; want %s or %s", study.OperationKind, study.ClientRegion)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -67,7 +68,7 @@ func playScript(t *testing.T, s lab.Scenario) {
 }
 
 func runStudy(t *testing.T, s lab.Scenario) {
-	_, err := comparison.Study{Scenario: s, Measure: []comparison.Measure{comparison.Availability}}.Run(t.Context())
+	_, err := comparison.Study{Scenario: s, Measure: []comparison.Measure{comparison.Availability}, Seeds: cmp.Or(s.Seeds, 20)}.Run(t.Context())
 	require.NoError(t, err)
 }
 

@@ -22,6 +22,7 @@ func TestWhy(t *testing.T) {
 		Protocols: []lab.Protocol{lab.Raft, protocol},
 		Measure:   []comparison.Measure{comparison.P50, comparison.LongestGap},
 		Why:       true,
+		Seeds:     20,
 	})
 	if want := "Raft spends 3 ms on disk syncs"; !strings.Contains(strings.ReplaceAll(results.String(), "\n", " "), want) {
 		t.Errorf("the results do not contain %q", want)

@@ -170,7 +170,7 @@ func (r Request) arguments() []string {
 	if r.Seed > 1 {
 		line = append(line, "--seed", strconv.FormatUint(r.Seed, 10))
 	}
-	if r.Seeds != 0 && r.Seeds != DefaultSeeds {
+	if r.Seeds != 0 {
 		line = append(line, "--seeds", strconv.Itoa(r.Seeds))
 	}
 	if r.Margin != 0 && r.Margin != DefaultMargin {

@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 	"math"
 	"os"
+	"path/filepath"
 	"reflect"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/system/shard"
 	"quorumlab/lab"
 )
 
@@ -66,6 +68,55 @@ func TestReleasedShardsAreReadInFull(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// runShard runs one of two shards of a short study with a fault, and returns the path of its results.
+func runShard(t *testing.T, number, seeds int) string {
+	request := Request{
+		Scenario: "steady", Set: []string{"servers=1", "duration=400ms", "rate=20", "faults=pause,start=300ms,end=320ms,target=S1"},
+		Measure: []string{"mean"}, Protocol: []string{"alone"}, Seeds: seeds,
+	}
+	part := Part{Request: request, Shard: shard.Shard{Number: number, Count: 2}, Program: "test", Path: filepath.Join(t.TempDir(), "results.jsonl")}
+	_, _, err := part.Run(t.Context(), 0, func(int, int) {})
+	require.NoError(t, err)
+	return part.Path
+}
+
+func missingCommand(t *testing.T, path string) string {
+	_, _, err := Merge([]string{path}, "test")
+	var incomplete *Incomplete
+	require.ErrorAs(t, err, &incomplete)
+	require.Len(t, incomplete.Missing, 1)
+	return incomplete.Missing[0].Command
+}
+
+func TestShardsRecordDefaultSeeds(t *testing.T) {
+	first := runShard(t, 1, 0)
+	assert.NotContains(t, missingCommand(t, first), "--seeds")
+	for _, seeds := range []int{0, SeedsWithFaults} {
+		table, _, err := Merge([]string{first, runShard(t, 2, seeds)}, "test")
+		require.NoError(t, err)
+		assert.Equal(t, SeedsWithFaults, table.Seeds)
+	}
+	_, _, err := Merge([]string{first, runShard(t, 2, 20)}, "test")
+	assert.ErrorContains(t, err, "different study")
+}
+
+func TestOldShardsWithoutSeedsHaveTwenty(t *testing.T) {
+	for _, field := range []string{`"seeds":20,`, `"seeds":0,`, ``} {
+		paths := []string{runShard(t, 1, 20), runShard(t, 2, 20)}
+		for _, path := range paths {
+			text, err := os.ReadFile(path)
+			require.NoError(t, err)
+			require.Contains(t, string(text), `"seeds":20,`)
+			require.NoError(t, os.WriteFile(path, bytes.Replace(text, []byte(`"seeds":20,`), []byte(field), 1), 0o644))
+		}
+		assert.Contains(t, missingCommand(t, paths[0]), "--seeds 20 ", field)
+		table, origin, err := Merge(paths, "test")
+		require.NoError(t, err, field)
+		assert.Equal(t, 20, table.Seeds, field)
+		assert.Contains(t, origin.Request.Command(), "--seeds 20", field)
 	}
 }
 

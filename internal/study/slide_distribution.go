@@ -22,9 +22,6 @@ func (t *Table) distributionSlide(v View) Slide {
 		f.x = ninesOf(percent)
 	}
 	slide := t.viewSlide(t.title(t.subjectsOfKind("distribution", measures)...), f, t.distributionCurves(f), v)
-	if t.distributionUnderstatesTail() {
-		slide.Warnings = append(slide.Warnings, tailWarning)
-	}
 	if t.hasUnfinishedRuns() {
 		slide.Warnings = append(slide.Warnings, "A curve stops below 100 % if the remaining runs provide only lower bounds.")
 	}

@@ -61,15 +61,10 @@ type Aspect struct {
 type result struct {
 	metric string
 	high   bool // whether higher values are better
-	// slowRun, if not nil, returns how much a split vote may change a metric with the given mean. It is
-	// set for the metrics that depend on a failover.
-	slowRun func(mean float64) float64
+	// dependsOnElections indicates that a few split votes can change the metric, so that equivalence
+	// needs at least 50 trials.
+	dependsOnElections bool
 }
-
-// doubles and doublesDowntime describe the effect of a split vote, which repeats the election. The
-// second applies to an availability percentage.
-func doubles(mean float64) float64         { return mean }
-func doublesDowntime(mean float64) float64 { return 100 - mean }
 
 // Metric describes a quantity that a built-in comparison measures. Studies use [Measure] instead.
 type Metric struct {

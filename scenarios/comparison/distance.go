@@ -26,7 +26,7 @@ var distance = Aspect{
 		{Name: "round trips of the best", Label: "round trips in the leader's region"}, {Name: "round trip to a majority", Unit: "ms"},
 		{Name: "first call for election", Unit: "ms", Label: "first candidate"}, {Name: "first answer", Unit: "ms", Label: "time to first response"}, {Name: "leaders elected"}, {Name: "answered", Unit: "% of clients", Label: "clients served"},
 	},
-	Trials:  16,
+	Trials:  100,
 	brief:   "5 servers in 5 regions, one client per region. The first response includes the first election.",
 	measure: measureDistance,
 	where: func(which string) string {
@@ -36,7 +36,7 @@ var distance = Aspect{
 		return "across " + which
 	},
 	noun:        "distances",
-	results:     []result{{metric: "latency of all"}, {metric: "first answer"}, {metric: "answered", high: true}},
+	results:     []result{{metric: "latency of all"}, {metric: "first answer", dependsOnElections: true}, {metric: "answered", high: true}},
 	typical:     "RTT 100 ms",
 	experiments: []experiment{{splitVotes, "first answer", []string{"RTT 100 ms", "RTT 200 ms"}}},
 	draw:        drawDistance,

@@ -126,9 +126,12 @@ func TestFewTrialsDoNotShowEquivalentElections(t *testing.T) {
 		{failOver, "outage", 200, 20, study.Undecided},
 		{failOver, "outage", 200, failOver.Trials, study.Alike},
 		{failOver, "election traffic", 2, 20, study.Undecided},
-		{distance, "first answer", 200, 3, study.Alike},
+		{distance, "first answer", 200, 3, study.Undecided},
+		{distance, "first answer", 200, distance.trials("RTT 2 ms"), study.Alike},
+		{distance, "latency of all", 200, 3, study.Alike},
 		{partitions, "available", 70, 6, study.Undecided},
-		{partitions, "available", 95, 6, study.Alike},
+		{partitions, "available", 95, 49, study.Undecided},
+		{partitions, "available", 95, partitions.trials(partitions.typical), study.Alike},
 	} {
 		which, values := c.aspect.typical, slices.Repeat([]float64{c.value}, c.trials)
 		table := &Table{Aspect: c.aspect, values: map[cell][]float64{{which, c.metric, 0}: values, {which, c.metric, 1}: values}}
@@ -142,8 +145,8 @@ func TestLargestDifferenceIsLabelled(t *testing.T) {
 	table := &Table{Aspect: partitions, Protocols: []string{"Raft", "Paxos"}, values: make(map[cell][]float64)}
 	for _, which := range partitions.Cases {
 		lost := map[string]float64{"bridge": 30, "chained": 60}[which]
-		table.values[cell{which, "available", 0}] = slices.Repeat([]float64{100}, 3)
-		table.values[cell{which, "available", 1}] = slices.Repeat([]float64{100 - lost}, 3)
+		table.values[cell{which, "available", 0}] = slices.Repeat([]float64{100}, partitions.trials(which))
+		table.values[cell{which, "available", 1}] = slices.Repeat([]float64{100 - lost}, partitions.trials(which))
 	}
 	assert.Equal(t, []string{
 		"Raft and Paxos are within 10 % of each other in 11 of 13 measurements.",

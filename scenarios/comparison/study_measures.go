@@ -43,8 +43,8 @@ var (
 	// leader is elected. Concurrent candidates count as a single election, and pre-votes are not
 	// counted.
 	FailedElections = study.FailedElections
-	// Messages is the number of messages between servers per command. It excludes heartbeats and
-	// their responses, which an idle cluster also sends.
+	// Messages is the number of messages between servers per command, over all seeds. It excludes
+	// heartbeats and their responses, which an idle cluster also sends.
 	Messages = study.Messages
 	// Bytes is the number of bytes sent between servers per command, as estimated by node.Sizer.
 	// Like Messages, it excludes heartbeats.
