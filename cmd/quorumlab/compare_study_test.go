@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -34,6 +35,20 @@ func TestStudyWritesItsFiles(t *testing.T) {
 			assert.Contains(t, string(content), "quorumlab compare steady --vary")
 			assert.NotContains(t, string(content), dir)
 		}
+	}
+}
+
+func TestStudySeeds(t *testing.T) {
+	const short = "compare steady --protocol alone --set servers=1 --set duration=400ms --set rate=20 --measure mean "
+	const fault = "--set faults=pause,start=300ms,end=320ms,target=S1 "
+	for flags, want := range map[string]int{"": 20, fault: 200, fault + "--seeds 20": 20} {
+		path := filepath.Join(t.TempDir(), "results.jsonl")
+		code, out, complaint := call(append(strings.Fields(short+flags), "--results", path, "--shard", "1/2")...)
+		require.Equal(t, exitOK, code, complaint)
+		assert.Contains(t, out, fmt.Sprintf("passed %d runs", want/2), flags)
+		_, out, complaint = call("merge", path)
+		assert.Contains(t, out+complaint, "--shard 2/2", flags)
+		assert.Equal(t, strings.Contains(flags, "--seeds"), strings.Contains(out+complaint, "--seeds 20 "), flags)
 	}
 }
 
@@ -86,6 +101,7 @@ func TestInvalidStudies(t *testing.T) {
 		"steady --vary servers=3,x":                              `--vary: servers: invalid value "x"`,
 		"steady --measure p5o":                                   "--measure: ",
 		"steady --vary servers --seeds 1":                        "--seeds: 1 is too few",
+		"steady --vary servers --seeds 0":                        "--seeds: invalid value 0",
 		"steady --vary servers --seed 0":                         "--seed: ",
 		"steady --group-by key":                                  `--group-by: unknown grouping "key"`,
 		"duels --group-by region --seeds 3":                      "--group-by: the scenario's runs have no regions",

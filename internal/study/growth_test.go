@@ -82,7 +82,7 @@ func TestFaultsAreNotMistakenForOverload(t *testing.T) {
 	testflags.OnlySlow(t)
 	slower := sim.Schedule{sim.SlowDisk{Span: sim.Between(1301*ms, 0), Target: sim.All, PerSync: sim.Constant(30 * ms)}}
 	for _, faults := range append([]sim.Schedule{slower}, faultSchedules...) {
-		table := measured(t, Study{Scenario: shortScenario(t, "rate=100", faults), Protocols: []lab.Protocol{lab.Raft}, Measure: []Measure{Mean}})
+		table := measured(t, Study{Scenario: shortScenario(t, "rate=100", faults), Protocols: []lab.Protocol{lab.Raft}, Measure: []Measure{Mean}, Seeds: DefaultSeeds})
 		e := table.At(lab.Raft, Mean)
 		assert.False(t, e.Overloaded || e.unsettled, "%v", faults)
 	}

@@ -263,6 +263,7 @@ func TestUnreportedTermsDoNotChangeBreakdown(t *testing.T) {
 		Measure:   []Measure{Leaderless},
 		Protocols: []lab.Protocol{lab.Raft, plant{}.in(lab.Raft)},
 		Why:       true,
+		Seeds:     DefaultSeeds,
 	})
 	assert.Positive(t, table.PartAt(lab.Raft, Leaderless, string(critical.FailedElections)).Value)
 	assert.Equal(t, table.Rows[0].parts(0), table.Rows[0].parts(1))
