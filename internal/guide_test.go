@@ -12,12 +12,14 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/mq"
 	"quorumlab/sim"
@@ -147,7 +149,7 @@ func TestGuideStatesQueueDefaults(t *testing.T) {
 		"Consumer.Prefetch": fmt.Sprint(s.Clients[1].Sessions),
 		"Consumer.Parallel": fmt.Sprint(lab.Consumer{}.Parallel),
 		"scenario.Duration": seconds(s.Duration),
-		"scenario.Seeds":    fmt.Sprint(s.Seeds),
+		"scenario.Seeds":    fmt.Sprint(seedsTested(t, s)),
 	}
 	for name, value := range map[string]any{
 		"DeadLetters": options.DeadLetters, "TTL": options.TTL, "MaxLength": options.MaxLength,
@@ -177,4 +179,19 @@ func TestGuideStatesSettingDefaults(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, want, lab.Run(restated, lab.Raft, 1).Fingerprint, "%s is not the default", m[1])
 	}
+}
+
+// seedsTested returns the number of seeds with which lab.Test runs a queue scenario.
+func seedsTested(t *testing.T, s lab.Scenario) (count int) {
+	if testing.Short() || testflags.Seeds != 0 || testflags.Given("seed") {
+		t.Skip("a flag overrides the default number of seeds")
+	}
+	var seeds sync.Map
+	s.Protocols, s.Duration, s.AllowNoEvidence = []lab.Protocol{lab.Raft}, 2*time.Second, true
+	s.Expect = []lab.Expectation{lab.Check("seed", func(_ *lab.CheckT, r *lab.Result) { seeds.Store(r.Seed, true) })}
+	t.Run("seeds", func(t *testing.T) { lab.Test(t, s) })
+	for range seeds.Range {
+		count++
+	}
+	return count
 }
