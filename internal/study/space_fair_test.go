@@ -158,7 +158,7 @@ func withoutKnownCause(t *testing.T, s lab.Scenario, measures []Measure) (left [
 			case f.explained != nil, row.Differences[0].Verdict == Alike:
 			case seeds < maxSeeds && (f.needsSeeds || !row.differs()):
 				measures = append(measures, row.Measure)
-			case row.Measure.name == Bytes.name && bytesAgreeUnderControl(t, s, seeds):
+			case row.Measure.name == Bytes.name && bytesAgreeUnderControl(t, s, maxSeeds):
 			default:
 				t.Log(table.titledTable(row.Measure), table.tablesOfExperiments(row.Measure))
 				left = append(left, row.Measure.name)
