@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/url"
 	"slices"
@@ -193,7 +194,9 @@ func TestReleasedLinksToStudies(t *testing.T) {
 		require.NoError(t, err, want.Link)
 		plan, err := study.New(s)
 		require.NoError(t, err, want.Link)
-		assert.Equal(t, want.Runs, plan.Runs(), want.Link)
+		savedSeeds := cmp.Or(request.Seeds, 20) // a link without seeds now takes the current default
+		assert.Equal(t, want.Runs, plan.RunsPerSeed()*savedSeeds, want.Link)
+		assert.Equal(t, cmp.Or(request.Seeds, plan.Seeds()), plan.Seeds(), want.Link)
 	}
 }
 
