@@ -64,8 +64,8 @@ func TestSnapshotCopyUsesBandwidth(t *testing.T) {
 		protocol   Protocol
 		bandwidths []int64
 	}{
-		// Raft's chunks are four times as large, and it sends a duplicate if one takes more than 900 ms.
-		{Raft, []int64{500_000, 1_000_000, 2_000_000}},
+		// Raft's chunks are four times as large, and a leader abandons a new server if one takes 3 s.
+		{Raft, []int64{100_000, 200_000, 300_000, 500_000, 1_000_000, 2_000_000}},
 		{Paxos, []int64{50_000, 100_000, 200_000, 300_000, 1_000_000}},
 	} {
 		for _, bandwidth := range test.bandwidths {
