@@ -17,6 +17,7 @@ type Copies struct {
 
 type snapshotCopy struct {
 	received int // maximum number of bytes since the last permitted restart
+	limit    int // maxSize when the copy began or restarted, because snapshots may grow forever
 	restarts int
 }
 
@@ -25,15 +26,19 @@ func (c *Copies) NoteSnapshot(size int) { c.maxSize = max(c.maxSize, size) }
 
 // Advanced records how many bytes of a snapshot a server has received, and reports whether that is
 // progress. A copy that keeps restarting makes no progress, and neither does one that has outgrown
-// every snapshot.
+// every snapshot that existed when it began.
 func (c *Copies) Advanced(id node.ID, received int) bool {
-	received = min(received, c.maxSize)
 	state := c.servers[id]
+	if state.received == 0 {
+		state.limit = c.maxSize
+	}
+	received = min(received, state.limit)
 	advanced := received > state.received
 	switch {
 	case advanced:
 	case received < state.received && state.restarts < maxCopyRestarts:
 		state.restarts++
+		state.limit = c.maxSize
 	default:
 		return false
 	}

@@ -30,3 +30,15 @@ func TestCopiesAdvance(t *testing.T) {
 		assert.Equal(t, test.want, got, name)
 	}
 }
+
+func TestCopyIsLimitedBySnapshotsAtItsStart(t *testing.T) {
+	var c Copies
+	assert.False(t, c.Advanced(3, 0))
+	c.NoteSnapshot(100)
+	assert.True(t, c.Advanced(3, 100))
+	c.NoteSnapshot(200)
+	assert.False(t, c.Advanced(3, 150), "the copy began before that snapshot existed")
+	assert.False(t, c.Advanced(3, 10))
+	assert.True(t, c.Advanced(3, 100))
+	assert.True(t, c.Advanced(3, 150), "the copy has restarted since then")
+}
