@@ -55,7 +55,8 @@ type disk struct {
 	sectorSize int
 	random     stream // source of random sync durations
 	files      map[string]*file
-	recent     *file // caches the most recently accessed file
+	retired    map[string]bool // names of deleted files that are no longer in files
+	recent     *file           // caches the most recently accessed file
 	pending    []write
 	lied       bool // some pending writes were falsely reported as synced
 	syncs      []pendingSync
@@ -114,8 +115,7 @@ func newDisk(m *machine) disk {
 	return d
 }
 
-// names returns the sorted names of all files that have existed since the disk was created or last
-// wiped.
+// names returns the sorted names of all files, including some that have been deleted.
 func (d *disk) names() []string { return slices.Sorted(maps.Keys(d.files)) }
 
 // file returns the record for the named file, creating the record if necessary. The file itself may

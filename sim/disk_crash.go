@@ -72,6 +72,9 @@ func (d *disk) mount() (nanoseconds int64) {
 		f.content = contentOf(f.bytes())
 		f.hold(f.content)
 		size += f.content.size
+		if f.isBlank() {
+			d.retire(name)
+		}
 	}
 	if rate := d.machine.world.config.Disk.ReadRate; rate > 0 {
 		return int64(bounded(float64(size) / float64(rate) * 1e9))
@@ -79,9 +82,20 @@ func (d *disk) mount() (nanoseconds int64) {
 	return 0
 }
 
+// retire drops the record of a deleted file. A log creates a file on every boot, so the records would
+// otherwise make each boot slower than the last.
+func (d *disk) retire(name string) {
+	if d.retired == nil {
+		d.retired = make(map[string]bool)
+	}
+	d.retired[name] = true
+	delete(d.files, name)
+	d.recent = nil
+}
+
 // wipe erases the disk. The machine must be down.
 func (d *disk) wipe() {
-	d.files, d.recent = make(map[string]*file), nil
+	d.files, d.retired, d.recent = make(map[string]*file), nil, nil
 	d.pending, d.syncs = nil, nil
 	d.damaged = true
 }

@@ -20,6 +20,12 @@ type file struct {
 	settling settling
 }
 
+// isBlank reports whether the record is equivalent to that of a file that has never existed.
+func (f *file) isBlank() bool {
+	hasHistory := f.settling.end > 0 || len(f.settling.growth) > 0 || len(f.settling.corruption) > 0
+	return !f.exists && !f.onDisk && f.length() == 0 && !hasHistory
+}
+
 // persist makes a write durable.
 func (f *file) persist(p *write) {
 	if p.kind == appended {

@@ -36,6 +36,16 @@ func (w *World) Paused(id node.ID) bool {
 	return m != nil && m.condition.paused
 }
 
+// PausedClients exists for Quorumlab's reports. It returns the clients that are paused, in order.
+func (w *World) PausedClients() (paused []node.ID) {
+	for _, m := range w.representativeClients() {
+		if m.condition.paused {
+			paused = append(paused, m.id)
+		}
+	}
+	return paused
+}
+
 // ClockDrift returns the drift of a machine's clock, in seconds gained per second.
 func (w *World) ClockDrift(id node.ID) float64 { return w.known(id).clock.rate.drift }
 

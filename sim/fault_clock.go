@@ -118,7 +118,7 @@ func (f ClockJump) validate() error {
 
 func (f ClockJump) begin(w *World, s *stream) effect {
 	targets := w.resolve(f.Target, s)
-	for _, m := range w.machines {
+	for _, m := range w.reached() {
 		if targets.has(m) && !m.healed {
 			m.jumpClock(int64(f.By))
 			w.beginning.hit(m)
@@ -218,7 +218,7 @@ func (f Expiry) validate() error {
 
 func (f Expiry) begin(w *World, s *stream) effect {
 	targets := w.resolve(f.Target, s)
-	for _, m := range w.machines {
+	for _, m := range w.reached() {
 		if targets.has(m) && m.up && !m.healed {
 			m.expireEarly(f.Timer)
 		}

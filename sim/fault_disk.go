@@ -322,7 +322,7 @@ func (f BitRot) validate() error {
 func (f BitRot) begin(w *World, s *stream) effect {
 	targets := w.resolve(f.Target, s)
 	seed := s.Uint64()
-	for _, m := range w.machines {
+	for _, m := range w.reached() {
 		if targets.has(m) && !m.healed {
 			random := streamOf(seed, uint64(m.id))
 			before := w.stats.DiskDamage

@@ -35,11 +35,11 @@ func (f Heal) validate() error {
 
 func (f Heal) begin(w *World, s *stream) effect {
 	targets := w.resolve(f.Target, s)
-	for _, m := range w.machines {
+	for _, m := range w.reached() {
 		m.healed = m.healed || targets.has(m)
 	}
 	w.refresh()
-	for _, m := range slices.Clone(w.machines) {
+	for _, m := range slices.Clone(w.reached()) {
 		if m.healed {
 			w.bootIfDown(m)
 		}
@@ -118,7 +118,7 @@ func (f Recovery) validate() error {
 
 func (f Recovery) begin(w *World, s *stream) effect {
 	targets, to := w.resolve(f.Target, s), w.resolveAny(f.To, s)
-	for _, m := range w.machines {
+	for _, m := range w.reached() {
 		c := &m.condition
 		impaired := c.down || c.paused || c.slow != nil
 		if f.Of == PartPower && targets.has(m) && impaired {

@@ -281,7 +281,10 @@ type cuts func(from, to int) bool
 // cutting returns an effect that blocks the links selected by cut, where each server's position is
 // its index in order. If clients is true, each client takes the position of its paired server.
 func (w *World) cutting(order []*machine, clients bool, cut cuts) effect {
-	positions := make([]int, len(w.machines)) // 1-based position by machine index; zero if the machine is unaffected
+	if clients {
+		w.extendReach(w.machines[len(w.machines)-1])
+	}
+	positions := make([]int, w.reach) // 1-based position by machine index; zero if the machine is unaffected
 	for i, m := range order {
 		positions[m.index] = i + 1
 	}
@@ -294,7 +297,7 @@ func (w *World) cutting(order []*machine, clients bool, cut cuts) effect {
 		if int(m.index) < len(positions) {
 			return positions[m.index]
 		}
-		return 0 // the machine was added after the fault began
+		return 0 // the machine is a bystander, or was added after the fault began
 	}
 	return effect{link: func(from, to *machine, c *linkCondition) {
 		if i, j := position(from), position(to); i != 0 && j != 0 && i != j && cut(i-1, j-1) {

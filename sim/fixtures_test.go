@@ -112,7 +112,7 @@ const (
 
 // link returns the link between two machines, in its current condition.
 func (w *World) link(from, to *machine) *link {
-	l := from.links[to.index]
+	l := from.linkTo(to)
 	w.update(l)
 	return l
 }

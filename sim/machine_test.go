@@ -23,7 +23,7 @@ func TestName(t *testing.T) {
 
 func TestAddServerEnforcesLimit(t *testing.T) {
 	w := New(Config{})
-	w.servers = make([]*machine, firstClient-1) // a thousand real machines would have a million links
+	w.servers = make([]*machine, firstClient-1) // a thousand real servers would have a million links
 	require.PanicsWithValue(t, "sim: more than 1000 servers", func() { w.AddServer(idle) })
 }
 

@@ -301,10 +301,16 @@ func (w *World) listedTypes() []string {
 func (w *World) isOnRouteOf(a *activeFault, kinds kindSet) bool {
 	type route struct{ fromServer, toServer bool }
 	used, selected := make(map[route]bool), make(map[route]bool)
-	meet := w.anyLink(func(l *link) bool {
-		r := route{l.from.isServer(), l.to.isServer()}
-		used[r] = used[r] || l.kinds&kinds != 0
-		if w.changesLink(a, l) {
+	for _, m := range w.machines {
+		for _, l := range m.links {
+			if l.from != l.to && l.kinds&kinds != 0 {
+				used[route{l.from.isServer(), l.to.isServer()}] = true
+			}
+		}
+	}
+	meet := w.anyPair(func(from, to *machine) bool {
+		r := route{from.isServer(), to.isServer()}
+		if w.changesLink(a, from, to) {
 			selected[r] = true
 		}
 		return used[r] && selected[r]
@@ -350,5 +356,5 @@ func fileOf(f Fault) string {
 }
 
 func (w *World) hasFile(name string) bool {
-	return name != "" && slices.ContainsFunc(w.machines, func(m *machine) bool { return m.disk.files[name] != nil })
+	return name != "" && slices.ContainsFunc(w.machines, func(m *machine) bool { return m.disk.files[name] != nil || m.disk.retired[name] })
 }

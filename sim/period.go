@@ -57,11 +57,12 @@ func (w *World) currentPeriod() Period {
 			p.ClocksCaughtUp = max(p.ClocksCaughtUp, at)
 		}
 	}
-	clients := slices.DeleteFunc(slices.Clone(w.clients), func(m *machine) bool { return m.condition.down || m.condition.paused })
+	all := w.representativeClients()
+	clients := slices.DeleteFunc(slices.Clone(all), func(m *machine) bool { return m.condition.down || m.condition.paused })
 	if len(clients) == 0 {
-		clients = w.clients // with no running client, the servers can't demonstrate that they are available
+		clients = all // with no running client, the servers can't demonstrate that they are available
 	}
-	p.ClientDown = len(clients) < len(w.clients)
+	p.ClientDown = len(clients) < len(all)
 	p.Healthy, p.Disturbed = underFaults{w, w.active}.healthyGroup(running, clients)
 	if !p.Disturbed && len(p.Healthy) == len(running) {
 		return p
@@ -181,7 +182,7 @@ func (u underFaults) connected(a, b *machine) bool {
 // faultsOn returns the combined effect of the active faults on a link.
 func (u underFaults) faultsOn(from, to *machine) linkCondition {
 	u.World.scratchLink = linkCondition{}
-	if from.links[to.index].mayFail() {
+	if from.linkTo(to).mayFail() {
 		for _, a := range u.active {
 			if a.effect.link != nil {
 				a.effect.link(from, to, &u.World.scratchLink)

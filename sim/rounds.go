@@ -51,7 +51,7 @@ func (r *Rounds) lastDue() (due int64) {
 	for _, m := range r.machines {
 		due = max(due, m.disk.idleAt)
 		for _, peer := range r.machines {
-			due = max(due, m.links[peer.index].due)
+			due = max(due, m.linkTo(peer).due)
 		}
 	}
 	return due
@@ -74,7 +74,7 @@ func (r *Rounds) Disturbed() time.Duration {
 			last = max(last, w.now)
 		}
 		for _, peer := range r.machines {
-			l := m.links[peer.index]
+			l := m.linkTo(peer)
 			w.update(l)
 			if l.cut || l.clogged {
 				last = max(last, w.now)

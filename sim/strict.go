@@ -5,6 +5,7 @@ import (
 	"math"
 	"reflect"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/node"
 )
 
@@ -41,8 +42,8 @@ func (w *World) changed(m *machine, e *event) bool {
 	}
 	w.fail(m, &node.Violation{
 		Invariant: Unchanged,
-		Detail: fmt.Sprintf("%T from %s to %s was modified after it was sent: %.300s",
-			e.message, Name(e.link.from.id), Name(m.id), describe(e.message)),
+		Detail: fmt.Sprintf("%T from %s to %s was modified after it was sent: %s",
+			e.message, Name(e.link.from.id), Name(m.id), names.Truncate(describe(e.message), 300)),
 	}, nil)
 	return true
 }

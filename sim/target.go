@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"reflect"
@@ -233,23 +234,33 @@ func (t Target) exists(servers, clients int) error {
 	return nil
 }
 
-// machineSet is a set of machines, indexed by machine.index.
+// machineSet is a set of machines, indexed by machine.index. Machines beyond its length are not in
+// the set.
 type machineSet []bool
 
 func (s machineSet) has(m *machine) bool { return int(m.index) < len(s) && s[m.index] }
+
+// add adds m to the set, on behalf of a fault that selects it.
+func (s *machineSet) add(m *machine) {
+	m.world.extendReach(m)
+	for len(*s) <= int(m.index) {
+		*s = append(*s, false)
+	}
+	(*s)[m.index] = true
+}
 
 // without returns the machines that are in s but not in other.
 func (s machineSet) without(other machineSet) machineSet {
 	rest := make(machineSet, len(s))
 	for i := range s {
-		rest[i] = s[i] && !other[i]
+		rest[i] = s[i] && (i >= len(other) || !other[i])
 	}
 	return rest
 }
 
 // resolve returns the machines that a target selects at the current time.
 func (w *World) resolve(t Target, s *stream) machineSet {
-	set := make(machineSet, len(w.machines))
+	set := make(machineSet, 0, w.reach)
 	for part := range t.Parts() {
 		// Make the random choice even if CoordinateRoles overrides it below, so that the fault's
 		// later random numbers don't change.
@@ -261,15 +272,15 @@ func (w *World) resolve(t Target, s *stream) machineSet {
 			machines = chosen
 		}
 		for _, m := range machines {
-			set[m.index] = true
+			set.add(m)
 		}
 		if w.roleChosen != nil && w.beginning != nil {
 			w.roleChosen(part, serversAmong(machines))
 		}
 	}
-	for _, m := range w.clients {
+	for _, m := range w.guests {
 		if m.host != nil && set.has(m.host) {
-			set[m.index] = true
+			set.add(m)
 		}
 	}
 	if w.beginning != nil {
@@ -330,7 +341,15 @@ func serversAmong(machines []*machine) (servers []node.ID) {
 
 // Colocate makes every fault that targets host also affect the client guest. It has no effect if
 // host does not exist.
-func (w *World) Colocate(guest, host node.ID) { w.known(guest).host = w.machine(host) }
+func (w *World) Colocate(guest, host node.ID) {
+	m := w.known(guest)
+	m.host = w.machine(host)
+	if i, found := slices.BinarySearchFunc(w.guests, guest, compareID); !found && !m.isServer() {
+		w.guests = slices.Insert(w.guests, i, m)
+	}
+}
+
+func compareID(m *machine, id node.ID) int { return cmp.Compare(m.id, id) }
 
 // WatchRoles registers a function that is called whenever a fault begins, once for each element of
 // the fault's targets, with the servers that the element selected.
@@ -347,7 +366,7 @@ func (w *World) Targets(f Fault, t Target) []node.ID {
 	set := w.resolve(t, &s)
 	w.unresolved = nil
 	var all []node.ID
-	for _, m := range w.machines {
+	for _, m := range w.reached() {
 		if set.has(m) {
 			all = append(all, m.id)
 		}
@@ -439,7 +458,7 @@ func (a *activeFault) isReferredToBy(t Target) bool {
 // referredTo returns the servers selected by a target created by HitBy. The result is empty if the
 // fault that it refers to has not begun.
 func (w *World) referredTo(t Target) []*machine {
-	hit := make(machineSet, len(w.machines))
+	hit := make(machineSet, w.reach)
 	for _, a := range w.begun {
 		if !a.isReferredToBy(t) {
 			continue

@@ -273,7 +273,7 @@ func (w *World) leaderFor(claims []*claim) *machine {
 			if role == Followers {
 				preferred = excluding(members, c.servers...)
 			}
-			cost := make([]int, len(w.machines))
+			cost := make([]int, w.reach)
 			// Choose the stand-in leader so that the target selects servers that are in service.
 			for _, m := range members {
 				switch {
@@ -306,7 +306,7 @@ func (w *World) chooseFor(c *claim, all []*claim, leader *machine) {
 	sharing := slices.DeleteFunc(slices.Clone(all), func(other *claim) bool {
 		return other.settled || other.part != c.part || other.label != c.label
 	})
-	cost := make([]int, len(w.machines))
+	cost := make([]int, w.reach)
 	if !w.keepsSaved(c) {
 		w.addCosts(cost, sharing, all)
 	}
@@ -515,17 +515,26 @@ func (w *World) linkEnds(f Fault) (senders, receivers, both []node.ID) {
 		if a.effect.link == nil || !a.is(f) {
 			continue
 		}
-		for _, from := range w.machines {
-			for _, to := range w.machines[:len(from.links)] {
-				var c linkCondition
-				a.effect.link(from, to, &c)
-				if reflect.ValueOf(c).IsZero() {
-					continue
+		// A fault affects a bystander only through an empty target, which ResolveLinks leaves empty.
+		machines := w.representatives()
+		sends, receives := make([]bool, len(machines)), make([]bool, len(machines))
+		for i, from := range machines {
+			if w.changesLink(a, from, from) {
+				both = append(both, from.id)
+			}
+			for j, to := range machines {
+				isKnown := sends[i] && receives[j]
+				if !isKnown && w.changesLink(a, from, to) {
+					sends[i], receives[j] = true, true
 				}
-				senders, receivers = append(senders, from.id), append(receivers, to.id)
-				if from == to {
-					both = append(both, from.id)
-				}
+			}
+		}
+		for i, m := range machines {
+			if sends[i] {
+				senders = append(senders, m.id)
+			}
+			if receives[i] {
+				receivers = append(receivers, m.id)
 			}
 		}
 	}

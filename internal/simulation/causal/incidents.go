@@ -136,9 +136,16 @@ func (h *History) recordPauses() {
 	for i := range h.Servers {
 		poll(node.ID(i + 1))
 	}
-	for i := range h.Clients {
-		poll(ClientID(i + 1))
+	// A script may have thousands of clients, so we poll only those that are paused or were just now.
+	paused := world.PausedClients()
+	clients := slices.Concat(h.pausedClients, paused)
+	slices.Sort(clients)
+	for _, id := range clients {
+		if id <= ClientID(len(h.Clients)) {
+			poll(id)
+		}
 	}
+	h.pausedClients = paused
 }
 
 // Resumed records the end of a machine's pause.
