@@ -9,8 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/renameio/v2/maybe"
 	"gonum.org/v1/plot/text"
+
+	"quorumlab/internal/system/atomicfile"
 )
 
 // Animation is an animated version of a [Diagram]. Each lifeline is drawn as a server on a circle,
@@ -65,7 +66,7 @@ func (a Animation) Save(path string) error {
 	if filepath.Ext(path) != ".svg" {
 		return fmt.Errorf("plots: cannot save %q: an animation must be saved as an .svg file", path)
 	}
-	return maybe.WriteFile(path, a.SVG(), 0o644)
+	return atomicfile.Write(path, a.SVG(), 0o644)
 }
 
 // SVG renders the animation as an SVG image that loops forever.

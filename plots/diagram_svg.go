@@ -6,8 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/renameio/v2/maybe"
-
+	"quorumlab/internal/system/atomicfile"
 	"quorumlab/internal/text/wrap"
 )
 
@@ -45,7 +44,7 @@ func (d Diagram) Save(path string) error {
 		return fmt.Errorf("plots: cannot save %q: the file extension must be .svg, not %q", path, extension)
 	}
 	data := append([]byte(xmlHeader), d.SVG(diagramWidth)...)
-	if err := maybe.WriteFile(path, data, 0o644); err != nil {
+	if err := atomicfile.Write(path, data, 0o644); err != nil {
 		return fmt.Errorf("plots: saving %q: %w", path, err)
 	}
 	return nil

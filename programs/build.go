@@ -18,8 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/renameio/v2/maybe"
-
+	"quorumlab/internal/system/atomicfile"
 	"quorumlab/internal/text/shell"
 	"quorumlab/programs/toolchain"
 )
@@ -206,7 +205,7 @@ func mergeOverlays(toolchains, users, dir, to string) (path string, err error) {
 	}
 	text, _ := json.Marshal(all) // cannot fail: the value contains only strings
 	path = filepath.Join(to, fmt.Sprintf("%x.json", sha256.Sum256(text)))
-	return path, maybe.WriteFile(path, text, 0o644) // another test may be writing the same file
+	return path, atomicfile.Write(path, text, 0o644) // another test may be writing the same file
 }
 
 // maxUnusedAge is how long a cached binary is kept after its last use. It matches Go's build cache.

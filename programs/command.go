@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/renameio/v2/maybe"
+	"quorumlab/internal/system/atomicfile"
 )
 
 // A Command is built in the same way as the test binary, except that the overlay adds a file to its
@@ -81,7 +81,7 @@ func (b builder) command(ctx context.Context, pkg string) (built builtCommand, e
 	arguments := slices.Concat([]string{"-o", built.path, "-overlay", overlay, "-buildvcs=false"}, b.cover)
 	if b.cover != nil {
 		script, forCover := filepath.Join(b.cache, "map-added.sh"), filepath.Join(b.cache, addedName)
-		if err := errors.Join(maybe.WriteFile(script, []byte(mapAdded), 0o755), maybe.WriteFile(forCover, []byte(addedText), 0o644)); err != nil {
+		if err := errors.Join(atomicfile.Write(script, []byte(mapAdded), 0o755), atomicfile.Write(forCover, []byte(addedText), 0o644)); err != nil {
 			return built, err
 		}
 		arguments = append(arguments, "-toolexec", `"`+script+`"`)

@@ -9,10 +9,9 @@ import (
 	"strings"
 	"sync"
 
+	"quorumlab/internal/system/atomicfile"
 	"quorumlab/internal/testing/resultpage"
 	"quorumlab/play/page"
-
-	"github.com/google/renameio/v2/maybe"
 )
 
 var (
@@ -76,7 +75,7 @@ func (p Page) Save(paths ...string) error {
 		return err
 	}
 	for _, path := range paths {
-		if err := maybe.WriteFile(path, page.Bytes(), 0o644); err != nil {
+		if err := atomicfile.Write(path, page.Bytes(), 0o644); err != nil {
 			return err
 		}
 	}

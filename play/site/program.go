@@ -10,9 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/google/renameio/v2/maybe"
-
 	"quorumlab"
+	"quorumlab/internal/system/atomicfile"
 	"quorumlab/play/page"
 )
 
@@ -41,7 +40,7 @@ func programScript(ctx context.Context) ([]byte, error) {
 	}
 	script := fmt.Appendf(nil, "play.compiled = %s;\n", text)
 	if cached != "" && os.MkdirAll(filepath.Dir(cached), 0o755) == nil {
-		_ = maybe.WriteFile(cached, script, 0o644) // best effort: on failure, the next call recompiles
+		_ = atomicfile.Write(cached, script, 0o644) // best effort: on failure, the next call recompiles
 	}
 	return script, nil
 }

@@ -5,10 +5,9 @@ import (
 	_ "embed"
 	"html/template"
 
-	"github.com/google/renameio/v2/maybe"
-
 	"quorumlab/internal/grading/steer"
 	"quorumlab/internal/grading/steps"
+	"quorumlab/internal/system/atomicfile"
 	"quorumlab/node"
 )
 
@@ -66,5 +65,5 @@ func writeDiagram(path, title string, s steer.Story) error {
 	if err != nil {
 		return err
 	}
-	return maybe.WriteFile(path, b.Bytes(), 0o644)
+	return atomicfile.Write(path, b.Bytes(), 0o644)
 }

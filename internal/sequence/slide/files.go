@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/google/renameio/v2/maybe"
 	"gonum.org/v1/plot/vg"
 
 	"quorumlab/internal/canvas"
 	"quorumlab/internal/sequence"
+	"quorumlab/internal/system/atomicfile"
 )
 
 // Render lays out a diagram and returns an SVG, a PNG and a PDF file for each slide.
@@ -44,7 +44,7 @@ func RenderHistory(request sequence.History, violationName string) []sequence.Fi
 		if err := h.WritePage(&page); err != nil {
 			return fmt.Errorf("drawing %q: %w", path, err)
 		}
-		return maybe.WriteFile(path, page.Bytes(), 0o644)
+		return atomicfile.Write(path, page.Bytes(), 0o644)
 	}})
 }
 
@@ -64,6 +64,6 @@ func fileOf(name string, format canvas.Format, draw func(vg.Canvas)) sequence.Fi
 		if err != nil {
 			return fmt.Errorf("drawing %q: %w", path, err)
 		}
-		return maybe.WriteFile(path, content, 0o644)
+		return atomicfile.Write(path, content, 0o644)
 	}}
 }

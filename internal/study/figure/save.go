@@ -7,9 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/renameio/v2/maybe"
-
 	"quorumlab/internal/study"
+	"quorumlab/internal/system/atomicfile"
 	"quorumlab/internal/system/outfile"
 	"quorumlab/plots"
 )
@@ -92,7 +91,7 @@ func (f *files) draw(name string, pages []*plots.Figure) {
 }
 
 func (f *files) write(ending string, content []byte) {
-	f.add(ending, func(path string) error { return maybe.WriteFile(path, content, 0o644) })
+	f.add(ending, func(path string) error { return atomicfile.Write(path, content, 0o644) })
 }
 
 func (f *files) add(ending string, save func(path string) error) {

@@ -21,12 +21,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/google/renameio/v2/maybe"
+	"quorumlab/internal/system/atomicfile"
 )
 
 // WriteFile writes content to path, following the rules of [Save]. The parent directory must exist.
 func WriteFile(path string, content []byte) error {
-	return Save(path, func(path string) error { return maybe.WriteFile(path, content, 0o644) })
+	return Save(path, func(path string) error { return atomicfile.Write(path, content, 0o644) })
 }
 
 // Rewrite is like [WriteFile], for a large file that is written repeatedly. The previous argument
@@ -37,7 +37,7 @@ func Rewrite(path string, previous, content []byte) error {
 		return WriteFile(path, content)
 	}
 	sum := sha256.Sum256(content)
-	if err := maybe.WriteFile(path, content, 0o644); err != nil {
+	if err := atomicfile.Write(path, content, 0o644); err != nil {
 		return err
 	}
 	record(path, hex.EncodeToString(sum[:]))

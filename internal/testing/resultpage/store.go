@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/gofrs/flock"
-	"github.com/google/renameio/v2/maybe"
 
+	"quorumlab/internal/system/atomicfile"
 	"quorumlab/internal/system/outfile"
 )
 
@@ -151,7 +151,7 @@ func writeFragment(path string, s *section) error {
 	if err != nil {
 		return err
 	}
-	return maybe.WriteFile(path, data, 0o644)
+	return atomicfile.Write(path, data, 0o644)
 }
 
 // load returns the rendered section of a fragment. Its body is nil if all its directories have been

@@ -16,9 +16,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/renameio/v2/maybe"
-
 	"quorumlab"
+	"quorumlab/internal/system/atomicfile"
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/tools/cli"
 	"quorumlab/scenarios/planted"
@@ -94,7 +93,7 @@ func Folder(ctx context.Context, dir string, o Options) (scores []Score, err err
 	if o.Gradescope == "" || ctx.Err() != nil { // Gradescope would record a partial result as the final grade
 		return scores, nil
 	}
-	if err := maybe.WriteFile(o.Gradescope, formatGradescope(rows), 0o644); err != nil {
+	if err := atomicfile.Write(o.Gradescope, formatGradescope(rows), 0o644); err != nil {
 		return nil, fmt.Errorf("--gradescope: %w", err)
 	}
 	return scores, nil
@@ -103,7 +102,7 @@ func Folder(ctx context.Context, dir string, o Options) (scores []Score, err err
 func (g *grader) writeTable(rows []tableRow) error {
 	table := formatTable(rows, filepath.Dir(g.Out))
 	if g.OutIsNamed {
-		return maybe.WriteFile(g.Out, table, 0o644)
+		return atomicfile.Write(g.Out, table, 0o644)
 	}
 	return outfile.WriteFile(g.Out, table)
 }

@@ -9,8 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/google/renameio/v2/maybe"
-
+	"quorumlab/internal/system/atomicfile"
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/tools/maelstrom/process"
 	"quorumlab/lab"
@@ -31,8 +30,8 @@ func (t *test) writeFiles(report *Report, shown, shrunk *run) (err error) {
 	report.hasPage = report.Invariant != "" && t.ctx.Err() == nil
 	results, err := json.MarshalIndent(report, "", "  ")
 	err = errors.Join(err,
-		maybe.WriteFile(filepath.Join(report.Folder, "results.json"), append(results, '\n'), 0o644),
-		maybe.WriteFile(filepath.Join(report.Folder, "results.txt"), []byte(report.Text(func(v string) string { return v })), 0o644),
+		atomicfile.Write(filepath.Join(report.Folder, "results.json"), append(results, '\n'), 0o644),
+		atomicfile.Write(filepath.Join(report.Folder, "results.txt"), []byte(report.Text(func(v string) string { return v })), 0o644),
 		t.writeRun(report.Folder, shown, report.again()))
 	if shrunk != nil && err == nil {
 		err = errors.Join(t.writeRun(shrunkDir(report.Folder), shrunk, report.againShrunk()), shrunk.Freeze().WriteFile(replayFile(report.Folder)))
@@ -64,7 +63,7 @@ func (t *test) writeRun(dir string, r *run, command string) error {
 	for _, name := range r.cluster.names {
 		err = errors.Join(err, os.WriteFile(filepath.Join(dir, "node-logs", name+".log"), r.cluster.stderrOf(name, process.Never), 0o644))
 	}
-	err = errors.Join(err, maybe.WriteFile(filepath.Join(dir, "history.jsonl"), r.driver.history(asObserved), 0o644))
+	err = errors.Join(err, atomicfile.Write(filepath.Join(dir, "history.jsonl"), r.driver.history(asObserved), 0o644))
 	if err != nil || r.Failure.Invariant == noVerdict || t.ctx.Err() != nil {
 		return err
 	}

@@ -11,8 +11,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/google/renameio/v2/maybe"
-
+	"quorumlab/internal/system/atomicfile"
 	"quorumlab/lab"
 )
 
@@ -102,7 +101,7 @@ func (t *test) remember(run *outcome, switches string) (string, error) {
 	var before remembered
 	unread := readJSON(path, &before)
 	now, _ := json.Marshal(remembered{t.hash, run.fingerprint}) // cannot fail: the value contains only strings
-	err = errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), maybe.WriteFile(path, now, 0o644))
+	err = errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), atomicfile.Write(path, now, 0o644))
 	switch {
 	case errors.Is(unread, fs.ErrNotExist) || before.Program == t.hash:
 		return "", err
