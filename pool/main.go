@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorumlab/internal/text/intflag"
 	"quorumlab/lab"
 )
 
@@ -88,6 +89,10 @@ address that they can reach. The command then prints what to run on them.`,
 	flags.StringVar(&c.listen, "listen", "127.0.0.1:0", "`ADDRESS` on which to listen for workers")
 	flags.StringVar(&c.page, "page", "127.0.0.1:0", "`ADDRESS` on which to serve the progress page")
 	flags.StringVar(&c.nats, "nats", "", "`URL` of a NATS server or cluster to use instead of an embedded server")
+	for _, name := range []string{"seed", "seeds", "workers"} {
+		f := flags.Lookup(name)
+		f.Value = &intflag.Decimal{Value: f.Value}
+	}
 	return command
 }
 

@@ -12,11 +12,14 @@ import (
 	"os"
 	"time"
 
+	"quorumlab/internal/text/intflag"
 	"quorumlab/play/site"
 )
 
 func main() {
-	port := flag.Int("port", 0, "port to listen on; 0 selects a free port")
+	port := flag.Int("port", 0, "`port` to listen on; 0 selects a free port")
+	portFlag := flag.Lookup("port")
+	portFlag.Value = &intflag.Decimal{Value: portFlag.Value}
 	flag.Parse()
 	if flag.NArg() > 0 {
 		fail("this command takes no arguments; to open a link or file, run go run ./cmd/quorumlab play LINK")

@@ -9,10 +9,12 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/text/intflag"
 	"quorumlab/lab"
 	"quorumlab/play"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // seed is the pflag.Value for the --seed flag.
@@ -33,6 +35,18 @@ func (s *seed) Set(text string) error {
 func seedFlag(c *cobra.Command, s *seed) {
 	*s = 1
 	c.Flags().Var(s, "seed", "seed for all random choices")
+}
+
+// readDecimals makes the integer flags of c and its subcommands read 010 as ten, like --seed.
+func readDecimals(c *cobra.Command) {
+	c.Flags().VisitAll(func(f *pflag.Flag) {
+		if strings.HasPrefix(strings.TrimPrefix(f.Value.Type(), "u"), "int") {
+			f.Value = &intflag.Decimal{Value: f.Value}
+		}
+	})
+	for _, subcommand := range c.Commands() {
+		readDecimals(subcommand)
+	}
 }
 
 // setUsage is the help text for the --set flag.

@@ -131,6 +131,7 @@ Set NO_COLOR=1 to disable colours.`,
 	root.SetVersionTemplate("quorumlab {{.Version}}\n")
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", helpColumns)))
 	root.AddCommand(newList(), newRun(), newReplay(), newShrink(), newWhen(), newBugs(), newControl(), newCompare(), newExperiment(), interruptible(newStory()), interruptible(newCheck()), interruptible(newExplore()), newMerge(), newPlay(), newGrade(), newMaelstrom(), newTest(), newServe(), newDrill(), newKeeper())
+	readDecimals(root)
 	completeFlags(root.Commands())
 	groupCommands(root)
 	configureBuiltins(root)

@@ -44,6 +44,7 @@ func TestChosenSeeds(t *testing.T) {
 		{[]string{"seed", "0"}, []uint64{0}},
 		{[]string{"seeds", "2"}, []uint64{1, 2}},
 		{[]string{"seed", "20000", "seeds", "5"}, []uint64{20000, 20001, 20002, 20003, 20004}},
+		{[]string{"seed", "010", "seeds", "08"}, []uint64{10, 11, 12, 13, 14, 15, 16, 17}},
 		{[]string{"seeds", "-1"}, nil},
 		{[]string{"seeds", "1000000000"}, nil},
 		{[]string{"seed", "18446744073709551615"}, []uint64{18446744073709551615}},

@@ -112,10 +112,16 @@ func parse(text []byte) (*Description, error) {
 	} else if err != nil {
 		return nil, errors.New(strings.TrimPrefix(err.Error(), "toml: "))
 	}
-	if rest := read.Undecoded(); len(rest) > 0 && err == nil {
+	if rest := slices.DeleteFunc(read.Undecoded(), isInArgument); len(rest) > 0 && err == nil {
 		return nil, fmt.Errorf("unknown field %q; %s", rest[0].String(), names.Suggest(rest[0].String(), fields))
 	}
 	return d, d.validate()
+}
+
+// isInArgument reports whether a key is inside the value of a client argument. The decoder lists such
+// keys as undecoded, but validate has better advice for them.
+func isInArgument(key toml.Key) bool {
+	return len(key) > 2 && strings.EqualFold(key[0], "client") && strings.EqualFold(key[1], "arguments")
 }
 
 func (d *Description) validate() error {
@@ -149,8 +155,8 @@ func (d *Description) validate() error {
 			return fmt.Errorf("settings.%s: want a list of allowed values, with the default first", name)
 		}
 	}
-	for name, value := range d.Client.Arguments {
-		switch value.(type) {
+	for _, name := range slices.Sorted(maps.Keys(d.Client.Arguments)) {
+		switch d.Client.Arguments[name].(type) {
 		case string, int64, bool:
 		default:
 			return fmt.Errorf("client.arguments.%s: want a string, an integer or a boolean; quote the name if it contains dots", name)

@@ -76,6 +76,10 @@ func TestBadDescriptions(t *testing.T) {
 		_, err := layoutOf(t, fileWith(t, text), nil)
 		assert.ErrorContains(t, err, want, "%.200s", text)
 	}
+	for _, argument := range []string{"message.ttl = 1", "a.b.c = 1", "a = {b = 1}", "a = [{b = 1}]"} {
+		_, err := parse([]byte("ports = ['a']\ncommand = ['x']\n[client]\nport = 'a'\n[client.arguments]\n" + argument))
+		assert.ErrorContains(t, err, "quote the name if it contains dots", argument)
+	}
 	_, err := Load("rabbitmq", map[string]string{"queue": "clasic"})
 	assert.ErrorContains(t, err, "classic")
 }
