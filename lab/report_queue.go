@@ -90,7 +90,7 @@ func (r *Result) latencyEvent(g *causal.Graph, lives *lifecycle.Lives, path []mq
 	return narrator.Event{
 		At:     job.End,
 		Call:   min(g.FirstCallAt(job.End+1), g.FinalCall()),
-		Text:   fmt.Sprintf("%.40q "+outcome+".", path[0].Value, narrator.Length(job.Length())),
+		Text:   fmt.Sprintf("%s "+outcome+".", quoteBody(path[0].Value), narrator.Length(job.Length())),
 		Detail: strings.Join(lives.ExplainLatency(g, r.Protocol.hosts(), r.Messages.Worked, path, job.Start, job.End), "\n"),
 	}
 }
@@ -154,22 +154,22 @@ func (r *Result) eventsOfTrace(g *causal.Graph, trace mqjudge.Trace) (events []n
 		}
 		add(narrator.Event{
 			At:   trace.Made,
-			Text: fmt.Sprintf("%s creates %.40q, which waits %s %s.", producer, trace.Value, narrator.Length(waited), reason),
+			Text: fmt.Sprintf("%s creates %s, which waits %s %s.", producer, quoteBody(trace.Value), narrator.Length(waited), reason),
 		})
 	}
 	if blocked := trace.Times.Blocked; blocked > 0 {
 		add(narrator.Event{
 			At:   trace.Sent,
-			Text: fmt.Sprintf("The queue %q is full, so %.40q waits %s for space.", trace.Queue, trace.Value, narrator.Length(blocked)),
+			Text: fmt.Sprintf("The queue %q is full, so %s waits %s for space.", trace.Queue, quoteBody(trace.Value), narrator.Length(blocked)),
 		})
 	}
 	if trace.Abandoned > 0 {
-		text := fmt.Sprintf("%s abandons the unconfirmed %.40q, because the queue is at-most-once.", producer, trace.Value)
+		text := fmt.Sprintf("%s abandons the unconfirmed %s, because the queue is at-most-once.", producer, quoteBody(trace.Value))
 		last := max(0, g.FirstCallAt(trace.Abandoned+1)-1) // a retry at the same instant came first
 		events = append(events, narrator.Event{At: trace.Abandoned, Call: last, Text: text})
 	}
 	if trace.Removed > 0 {
-		add(narrator.Event{At: trace.Removed, Distance: 1, Text: fmt.Sprintf("The queue %q removes %.40q.", trace.Queue, trace.Value)})
+		add(narrator.Event{At: trace.Removed, Distance: 1, Text: fmt.Sprintf("The queue %q removes %s.", trace.Queue, quoteBody(trace.Value))})
 	}
 	return events
 }
@@ -192,7 +192,7 @@ func (r *Result) describeRemoval() string {
 	if m.DeadLettered() {
 		fate = "dead-lettered"
 	}
-	text := fmt.Sprintf("The queue %q %s %.40q %s.", m.Queue, fate, m.Value, r.whyRemoved(m))
+	text := fmt.Sprintf("The queue %q %s %s %s.", m.Queue, fate, quoteBody(m.Value), r.whyRemoved(m))
 	switch {
 	case m.Poison:
 		return text + " The producer's Poison field marked it as a poison message."
@@ -346,3 +346,6 @@ func (r *Result) messagesOfOperations(all []string) (bodies []string) {
 	}
 	return bodies
 }
+
+// quoteBody formats a message body for a timeline.
+func quoteBody(body string) string { return names.Quote(body, 40) }

@@ -106,11 +106,7 @@ func brief(e sim.Event, names hosts.Names) string {
 	case sim.Exited:
 		return "exits"
 	case sim.Noted:
-		text := []rune(strings.ReplaceAll(strings.TrimSpace(names.Note(e.Note)), "\n", " "))
-		if len(text) > 60 {
-			text = append(text[:59], '…')
-		}
-		return "! " + string(text)
+		return "! " + oneLineNote(names.Note(e.Note))
 	case sim.FaultBegan:
 		return "begins: " + names.Replace(label(e.Note))
 	case sim.FaultEnded:
@@ -124,4 +120,9 @@ func label(note any) string {
 		return sim.Describe(f).Short
 	}
 	return fmt.Sprint(note)
+}
+
+// oneLineNote formats a note for a label.
+func oneLineNote(note string) string {
+	return names.Truncate(strings.ReplaceAll(strings.TrimSpace(note), "\n", " "), 60)
 }

@@ -135,10 +135,10 @@ var sentenceClaims = map[string]func(c claim) bool{
 
 	`The value <entry> is in the logs? of (.*)`: func(c claim) bool {
 		index := number(regexp.MustCompile(`(?:marks|applies) \w+ (\d+)`).FindStringSubmatch(c.line)[1])
-		value, _, _ := strings.Cut(strings.Replace(c.m[1], "…", "", 1), " (")
+		value, _, _ := strings.Cut(c.m[1], " (")
 		return eachMachine(c.m[2], func(name string) bool {
 			return c.is(c.at, name, func(s *witnessedCall) bool {
-				return index < s.status.First || s.log[index].Term != 0 && strings.HasPrefix(entryDescriber(c.Result.plan.Workload)(s.log[index]), value)
+				return index < s.status.First || s.log[index].Term != 0 && standsFor(value, entryDescriber(c.Result.plan.Workload)(s.log[index]))
 			})
 		})
 	},

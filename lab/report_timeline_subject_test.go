@@ -429,7 +429,7 @@ func TestReportDecodesRawResults(t *testing.T) {
 	narrated := r.narratedOperation(raw(machine(), rsm.Put("x", "one"), rsm.Get("x")))
 	assert.Equal(t, `"one"`, narrated.Result)
 	assert.NotContains(t, narrated.What, `\x`)
-	assert.Regexp(t, `^write\("a+…"\) on x$`, r.describeOperation(raw(machine(), rsm.Put("x", strings.Repeat("a", 100)))))
+	assert.Regexp(t, `^write\("a+…#\w{5}…a+"\) on x$`, r.describeOperation(raw(machine(), rsm.Put("x", strings.Repeat("a", 100)))))
 }
 
 func TestQueueHeadlineUsesClientNames(t *testing.T) {

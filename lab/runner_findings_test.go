@@ -173,7 +173,7 @@ func TestSwarmReducesLoadForCustomModel(t *testing.T) {
 func TestServerStateDescription(t *testing.T) {
 	m := &mute{name: "a", asked: 3, since: time.Second, log: make([]rsm.Request, 900), peer: &mute{}}
 	assert.Equal(t, `name="a" asked=3 since=1s len(log)=900`, peek.State(m))
-	assert.Len(t, []rune(peek.State(talkative{m})), peek.StateRunes+3)
+	assert.Len(t, []rune(peek.State(talkative{m})), peek.StateRunes)
 }
 
 // talkative is a server whose String method returns 5,000 characters.

@@ -266,7 +266,7 @@ func describeOptions(options any) string {
 func describeBody(body []byte) string {
 	const maxLength = 60
 	if len(body) > maxLength {
-		return fmt.Sprintf("%.*q… (%d bytes)", maxLength/2, body, len(body))
+		return fmt.Sprintf("%s (%d bytes)", names.Quote(string(body), 40), len(body))
 	}
 	return fmt.Sprintf("%q", body)
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/anishathalye/porcupine"
+
+	"quorumlab/internal/text/names"
 )
 
 // WriteHTML renders r.Core, the counterexample for a violation, as a self-contained HTML page that
@@ -101,7 +103,7 @@ func (s selector) writePage(w io.Writer, shown selection) error {
 	}
 	first := slices.MinFunc(all, func(a, b Operation) int { return cmp.Compare(a.Call, b.Call) })
 	if len(shown.states) > 0 {
-		initial := fmt.Sprintf("%.200s", formatValue(s.model.stateIn(shown, &first)))
+		initial := names.Truncate(formatValue(s.model.stateIn(shown, &first)), 200)
 		unordered = append(unordered, porcupine.Annotation{Tag: "initial state", Description: initial, Start: first.Call})
 	}
 	info.AddAnnotations(unordered)

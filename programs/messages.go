@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"unicode"
+
+	"quorumlab/internal/text/names"
 )
 
 // This file defines the messages that implement TCP and UDP between machines. A connection has two
@@ -87,18 +89,15 @@ func (d Data) Brief() string {
 // if it is text.
 func (d Datagram) Brief() string { return "Datagram " + excerpt(d.Bytes) }
 
-// excerpt returns the quoted start of a text payload, or the length of a binary payload.
+// excerpt returns a text payload, quoted and truncated, or the length of a binary payload.
 func excerpt(b []byte) string {
 	const maxLength = 30
 	isControl := func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }
 	start := b[:min(len(b), maxLength)]
-	switch {
-	case bytes.ContainsFunc(start, isControl):
+	if bytes.ContainsFunc(start, isControl) {
 		return fmt.Sprintf("%d bytes", len(b))
-	case len(b) > maxLength:
-		return fmt.Sprintf("%q…", start)
 	}
-	return fmt.Sprintf("%q", start)
+	return names.Quote(string(b), maxLength)
 }
 
 func (c Connect) String() string { return fmt.Sprintf("Connect(%d, port %d)", c.To, c.Port) }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorumlab/internal/history/consistency"
+	"quorumlab/internal/text/names"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 )
@@ -98,7 +99,8 @@ func (c *Convergence) Check(hosts []string, read func(host string) (elements []s
 		}
 		for _, host := range hosts {
 			if !slices.Equal(reads[host], reads[hosts[0]]) {
-				return broken("%s contains %.300s, but %s contains %.300s", hosts[0], fmt.Sprint(reads[hosts[0]]), host, fmt.Sprint(reads[host]))
+				first, other := fmt.Sprint(reads[hosts[0]]), fmt.Sprint(reads[host])
+				return broken("%s contains %s, but %s contains %s", hosts[0], names.Contrast(first, other, 300), host, names.Contrast(other, first, 300))
 			}
 		}
 		if len(hosts) == 0 || len(reads[hosts[0]]) == 0 {

@@ -175,8 +175,5 @@ func errorText(text string) string {
 	if text = strings.TrimSpace(text); text == "" {
 		return "an error with an empty message"
 	}
-	if len(text) > maxLength {
-		return strings.ToValidUTF8(text[:maxLength], "") + "…"
-	}
-	return text
+	return names.Truncate(text, maxLength)
 }

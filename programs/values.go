@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/simulation/draws"
+	"quorumlab/internal/text/names"
 	"quorumlab/linearizability"
 )
 
@@ -77,7 +78,7 @@ func shorten(long string, maxLength int) string {
 	case value == "" && len(long) < 100:
 		return long
 	}
-	return fmt.Sprintf("damaged: %.12q, %d bytes, %d zeros", long, len(long), strings.Count(long, "\x00"))
+	return fmt.Sprintf("damaged: %s, %d bytes, %d zeros", names.Quote(long, 32), len(long), strings.Count(long, "\x00"))
 }
 
 var valueAtStart = regexp.MustCompile(`^v\d+`)

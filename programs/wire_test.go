@@ -24,15 +24,15 @@ func TestPackedBatchRoundTrip(t *testing.T) {
 
 func TestBriefMessageDescriptions(t *testing.T) {
 	for want, m := range map[string]interface{ Brief() string }{
-		`Data "+OK\r\n"`:         Data{Bytes: []byte("+OK\r\n")},
-		"Data 5 bytes":           Data{Bytes: []byte{0, 0, 1, 4, 0}},
-		"Data: end of stream":    Data{Last: true},
-		`Datagram "größe"`:       Datagram{Bytes: []byte("größe")},
-		"Connect port 80":        Connect{Port: 80},
-		`Data "` + thirty + `"…`: Data{Bytes: []byte(thirty + "more")},
+		`Data "+OK\r\n"`:      Data{Bytes: []byte("+OK\r\n")},
+		"Data 5 bytes":        Data{Bytes: []byte{0, 0, 1, 4, 0}},
+		"Data: end of stream": Data{Last: true},
+		`Datagram "größe"`:    Datagram{Bytes: []byte("größe")},
+		"Connect port 80":     Connect{Port: 80},
 	} {
 		assert.Equal(t, want, m.Brief())
 	}
+	assert.Regexp(t, `^Data "GET /a/long…#\w{5}…value Hmore"$`, Data{Bytes: []byte(thirty + "more")}.Brief())
 }
 
 const thirty = "GET /a/long/path/for/a/value H"

@@ -5,6 +5,7 @@ import (
 	"html"
 	"strings"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/wrap"
 )
 
@@ -19,8 +20,10 @@ func (r Report) SVG(a Anomaly) string {
 	rows := a.Transactions[:min(len(a.Transactions), maxRows)]
 	height := 50 + len(rows)*(box+gap)
 	var b strings.Builder
+	labels := make(names.Labels)
 	text := func(x, y int, class, format string, arguments ...any) {
-		words := truncate(fmt.Sprintf(format, arguments...), int(float64(width-x-10)/charWidth))
+		full := strings.ToValidUTF8(fmt.Sprintf(format, arguments...), "\uFFFD")
+		words := labels.Distinct(full, truncate(full, int(float64(width-x-10)/charWidth)))
 		// In a wide font, a line that needs most of the space could extend beyond the picture.
 		fixed := ""
 		if length := charWidth * float64(wrap.Columns(words)); length > 0.7*float64(width-x-10) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/queue/lifecycle"
+	"quorumlab/internal/text/names"
 	"quorumlab/mq"
 	"quorumlab/node"
 )
@@ -49,10 +50,7 @@ func (l queueLabel) lines() []Line {
 // shorten truncates a user's text, such as a message body, to the width of a column.
 func shorten(text string) string {
 	const maxCharacters = 20
-	if runes := []rune(text); len(runes) > maxCharacters {
-		return string(runes[:maxCharacters-1]) + "…"
-	}
-	return text
+	return names.Truncate(text, maxCharacters)
 }
 
 func quoteName(name string) string { return "“" + shorten(name) + "”" }

@@ -8,6 +8,7 @@ import (
 
 	"quorumlab/internal/queue/mqview"
 	"quorumlab/internal/simulation/picture"
+	"quorumlab/internal/text/names"
 	"quorumlab/lab/workload"
 	"quorumlab/mq"
 	"quorumlab/node"
@@ -96,9 +97,9 @@ func partitionBox(log string, partition uint32) string {
 	return fmt.Sprintf("partition %s/%d", log, partition)
 }
 
-// label returns a message's label in the diagram, which is a prefix of its body.
+// label returns a message's label in the diagram, which is its body, truncated if it is long.
 func label(body []byte) string {
-	return cmp.Or(strings.ToValidUTF8(string(body[:min(len(body), 12)]), "?"), "empty")
+	return cmp.Or(strings.ToValidUTF8(names.Truncate(string(body), 12), "?"), "empty")
 }
 
 // destination returns the ID of the box that c publishes to, and the message bodies. It returns

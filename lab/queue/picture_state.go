@@ -160,7 +160,7 @@ func (n *narrator) holderName(id uint64) string {
 
 func itemID(queue string, place uint64) string { return fmt.Sprint(queue, " at ", place) }
 
-func bodyOf(m mqview.Message) string { return label(m.Body.Slice(0, min(m.Body.Len(), 12)).Bytes()) }
+func bodyOf(m mqview.Message) string { return label(m.Body.Bytes()) }
 
 // messagesOf returns a function that looks up a message in the given queue by its position.
 func messagesOf(s mqview.State, queue string) func(place uint64) (mqview.Message, bool) {

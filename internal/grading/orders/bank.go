@@ -1,11 +1,11 @@
 package orders
 
 import (
-	"fmt"
 	"time"
 
 	"quorumlab/docs/exercises/orders/shop"
 	"quorumlab/internal/simulation/picture"
+	"quorumlab/internal/text/names"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
 	"quorumlab/sim"
@@ -110,5 +110,5 @@ func describeKey(key string) string {
 	if key == "" {
 		return "no key"
 	}
-	return fmt.Sprintf("key %.60q", key)
+	return "key " + names.Quote(key, 60)
 }

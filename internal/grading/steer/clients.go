@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -113,5 +114,5 @@ func (o *operation) outcome() string {
 	case o.result == "":
 		return fmt.Sprintf("C%d's read of x returns no value", o.request.Client)
 	}
-	return fmt.Sprintf("C%d's read returns x=%.40s", o.request.Client, o.result)
+	return fmt.Sprintf("C%d's read returns x=%s", o.request.Client, names.Truncate(string(o.result), 40))
 }

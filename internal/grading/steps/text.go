@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -91,7 +92,7 @@ func Command(r rsm.Request) string {
 	if len(r.Command) == 0 {
 		return "no command"
 	}
-	return fmt.Sprintf("%.40s", r.Command)
+	return names.Truncate(string(r.Command), 40)
 }
 
 // Message formats a message as its type name followed by its fields.
@@ -121,7 +122,7 @@ func value(v reflect.Value) string {
 		}
 		return List(items)
 	}
-	return fmt.Sprintf("%.200v", fmt.Sprint(v))
+	return names.Truncate(fmt.Sprint(v), 200)
 }
 
 func fields(v reflect.Value) (all []string) {
@@ -168,7 +169,7 @@ func (l Log) String() string {
 	for i := skipped; i < len(l.Entries); i++ {
 		e := l.Entries[i]
 		index := l.First + uint64(i)
-		item := fmt.Sprintf("%d: %.20s (%d)", index, cmp.Or(e.Text, "no command"), e.Term)
+		item := fmt.Sprintf("%d: %s (%d)", index, names.Truncate(cmp.Or(e.Text, "no command"), 20), e.Term)
 		if index <= l.Committed {
 			item += "*"
 		}

@@ -2,7 +2,10 @@ package effects
 
 import (
 	"fmt"
+	"strconv"
 	"time"
+
+	"quorumlab/internal/text/names"
 )
 
 // Step is one entry in a message's timeline.
@@ -98,26 +101,6 @@ func Quote(text string) string { return QuoteChange(text, text) }
 // QuoteChange is like [Quote], but if text is long, it keeps the part where text first differs from
 // other.
 func QuoteChange(text, other string) string {
-	const maxRunes, context = 60, 20
-	if len(text) <= maxRunes {
-		return fmt.Sprintf("%q", text)
-	}
-	runes, others := []rune(text), []rune(other)
-	common := 0
-	for text != other && common < min(len(runes), len(others)) && runes[common] == others[common] {
-		common++
-	}
-	start := 0
-	if len(runes) > maxRunes && common > maxRunes-context {
-		start = common - context
-	}
-	end := min(len(runes), start+maxRunes)
-	quoted := fmt.Sprintf("%q", string(runes[start:end]))
-	if start > 0 {
-		quoted = "…" + quoted
-	}
-	if end < len(runes) {
-		quoted += "…"
-	}
-	return quoted
+	const maxRunes = 60
+	return strconv.Quote(names.Contrast(text, other, maxRunes))
 }

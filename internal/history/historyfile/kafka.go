@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/history/consistency"
+	"quorumlab/internal/text/names"
 )
 
 // kafkaStep is either a send, or the records that a poll returned for one key.
@@ -44,14 +45,14 @@ func (o *operation) kafkaSteps() (steps []kafkaStep, err error) {
 		}
 		switch name := nameOf(first(call)); {
 		case name != nameOf(first(answer)):
-			return nil, fmt.Errorf("value: step %.80s does not match its response %.80s", Show(call), Show(answer))
+			return nil, mismatchError(Show(call), Show(answer))
 		case name == "send" && len(call) == 3 && len(answer) == 3 && KeyText(call[1]) == KeyText(answer[1]):
 			s := kafkaStep{sends: true, key: kafkaKey(call[1]), value: answer[2]}
 			if isPair(answer[2]) && (o.outcome == "ok" || Show(answer[2]) != Show(call[2])) {
 				s.offset, s.value = answer[2].([]any)[0], answer[2].([]any)[1]
 			}
 			if Show(s.value) != Show(call[2]) && Show(answer) != Show(call) {
-				return nil, fmt.Errorf("value: step %.80s does not match its response %.80s", Show(call), Show(answer))
+				return nil, mismatchError(Show(call), Show(answer))
 			}
 			steps = append(steps, s)
 		case name == "poll" && (len(answer) == 1 || len(answer) == 2 && answer[1] == nil):
@@ -202,3 +203,7 @@ func offsetOf(value any) (int64, error) {
 // that they were issued at the end of the test, after all faults were healed. Jepsen's history.txt
 // cannot.
 func (f *File) HasMarks() bool { return !f.isLog }
+
+func mismatchError(call, answer string) error {
+	return fmt.Errorf("value: step %s does not match its response %s", names.Contrast(call, answer, 80), names.Contrast(answer, call, 80))
+}

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"quorumlab/internal/text/names"
 )
 
 // synonyms maps common alternative operation names to the names that package linearizability uses.
@@ -207,7 +209,9 @@ func (f *File) takeAnswer(o *operation, name string) {
 		isNumber && name == "incr" && o.value == nil:
 		o.out, o.hasOut = o.answer, true
 	case !reflect.DeepEqual(o.answer, o.in) && !acknowledges(o.answer):
-		f.drop(o.returnLine, `the %s was called with %.80s but returned %.80s; if that is its response, put it in the "out" field`, name, Show(o.in), Show(o.answer))
+		called, returned := Show(o.in), Show(o.answer)
+		f.drop(o.returnLine, `the %s was called with %s but returned %s; if that is its response, put it in the "out" field`,
+			name, names.Contrast(called, returned, 80), names.Contrast(returned, called, 80))
 	}
 }
 

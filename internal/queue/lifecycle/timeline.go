@@ -8,7 +8,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 
 	"quorumlab/internal/queue/channel"
@@ -350,8 +349,5 @@ func (t *timeline) addSettlement(s *Stage) {
 // quoted formats a user's text, such as a message body, for use in a sentence.
 func quoted(text string) string {
 	const maxLength = 40
-	if runes := []rune(text); len(runes) > maxLength {
-		text = string(runes[:maxLength-1]) + "…"
-	}
-	return strconv.Quote(text)
+	return names.Quote(text, maxLength)
 }

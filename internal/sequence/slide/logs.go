@@ -175,7 +175,8 @@ func (p *panel) drawLog(logs sequence.Logs, x, heading, below float64) {
 			if len(commands) > 1 {
 				commands[0] = differsText
 			}
-			p.text(p.small(ink).shorten(commands[0], w-4), point{centre, below}, alignCentre, p.small(ink))
+			label := p.labels.Distinct(commands[0], p.small(ink).shorten(commands[0], w-4))
+			p.text(label, point{centre, below}, alignCentre, p.small(ink))
 		}
 		x += w + cellGap
 	}
@@ -207,7 +208,8 @@ func (p *panel) drawCell(c sequence.Cell, e extent, y float64, down bool) {
 		p.text(compactedText, point{e.middle(), y - 1}, alignCentre, command)
 	case p.frame.tallCells:
 		p.text(term.shorten(c.Term, space), point{e.middle(), y - 0.53*term.size}, alignCentre, term)
-		p.text(command.shorten(c.Command, space), point{e.middle(), y + 0.52*term.size}, alignCentre, command)
+		label := p.labels.Distinct(c.Command, command.shorten(c.Command, space))
+		p.text(label, point{e.middle(), y + 0.52*term.size}, alignCentre, command)
 	case c.Term == sequence.UnknownTerm:
 		p.text(c.Term, point{e.middle(), y - 1}, alignCentre, command)
 	default:

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"unicode/utf8"
+
+	"quorumlab/internal/text/names"
 )
 
 // Story collects a timeline for each message. It is safe for concurrent use, and the zero value is
@@ -225,7 +227,7 @@ func Quote(text string) string {
 	if plain.MatchString(text) {
 		return text
 	} else if utf8.RuneCountInString(text) > maxRunes {
-		return fmt.Sprintf("%.*q...", maxRunes, text)
+		return names.Quote(text, maxRunes)
 	} else if strconv.CanBackquote(text) && strings.Contains(text, `"`) {
 		return "`" + text + "`"
 	}

@@ -324,7 +324,7 @@ func (n *narrator) entry(e node.LogEntry) string {
 	if isEmpty(e) {
 		return "nothing"
 	}
-	return Shortened(cmp.Or(n.Describe(e), "an entry"), 32) + n.termOfEntry(e)
+	return shortValue(cmp.Or(n.Describe(e), "an entry"), 32) + n.termOfEntry(e)
 }
 
 func (n *narrator) termOfEntry(e node.LogEntry) string {

@@ -20,7 +20,7 @@ func (n *narrator) message(body node.Message) string {
 	const maxLength = 130
 	switch m := body.(type) {
 	case rsm.Request:
-		return "the request " + Shortened(n.command(m.Command), maxLength)
+		return "the request " + shortValue(n.command(m.Command), maxLength)
 	case rsm.Reply:
 		return "a response"
 	case fmt.Stringer:
@@ -28,7 +28,7 @@ func (n *narrator) message(body node.Message) string {
 			return Shortened(m.String(), maxLength)
 		}
 	}
-	return describe.Type(body) + "(" + Shortened(n.contents(reflect.ValueOf(body), 0), maxLength) + ")"
+	return describe.Type(body) + "(" + shortValue(n.contents(reflect.ValueOf(body), 0), maxLength) + ")"
 }
 
 func (n *narrator) command(command []byte) string {

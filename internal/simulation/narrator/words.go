@@ -101,6 +101,11 @@ func Shortened(text string, limit int) string {
 	return names.Truncate(strings.Join(strings.Fields(text), " "), limit)
 }
 
+// shortValue is like Shortened for text that contains a user's value, whose spaces are significant.
+func shortValue(text string, limit int) string {
+	return names.Truncate(names.EscapeControls(names.EscapeBinary(text), ""), limit)
+}
+
 func (n *narrator) name(id node.ID) string { return n.Hosts.Of(id) }
 
 func (n *narrator) list(machines []node.ID) string {

@@ -46,38 +46,6 @@ func OneLine(text string) string {
 	}, text)
 }
 
-// Truncate replaces the end of text with an ellipsis if text has more than limit characters. If that
-// cuts a quoted string short, it also closes the string and any brackets around it.
-func Truncate(text string, limit int) string {
-	runes := []rune(text)
-	if len(runes) <= limit {
-		return text
-	}
-	kept := runes[:limit-1]
-	closers := map[rune]string{'(': ")", '[': "]", '{': "}"}
-	var closing string
-	var isQuoted, isEscaped bool
-	for _, r := range kept {
-		switch {
-		case isEscaped:
-			isEscaped = false
-		case r == '"':
-			isQuoted = !isQuoted
-		case isQuoted:
-			isEscaped = r == '\\'
-		default:
-			closing = closers[r] + strings.TrimPrefix(closing, string(r))
-		}
-	}
-	if !isQuoted {
-		return string(kept) + "…"
-	}
-	if isEscaped {
-		kept = kept[:len(kept)-1]
-	}
-	return string(kept) + `…"` + closing
-}
-
 // EscapeBinary returns text unchanged if it is valid UTF-8, and as a labelled hexadecimal string
 // otherwise. Histories need this form, because their files cannot contain arbitrary bytes.
 func EscapeBinary(text string) string {

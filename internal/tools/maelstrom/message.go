@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"quorumlab/internal/text/names"
 )
 
 // message is one message in Maelstrom's protocol, which is encoded as a line of JSON.
@@ -169,12 +171,9 @@ func canonical(value json.RawMessage) string {
 	return string(encode(decoded))
 }
 
-// excerpt truncates s to maxLen bytes for use in an error message.
+// excerpt truncates s to maxLen characters for use in an error message.
 func excerpt[T ~string | ~[]byte](s T, maxLen int) string {
-	if len(s) <= maxLen {
-		return string(s)
-	}
-	return strings.ToValidUTF8(string(s[:maxLen]), "") + "…"
+	return names.Truncate(string(s), maxLen)
 }
 
 // clientNumber parses a client name such as "c7", and reports whether the name is valid.

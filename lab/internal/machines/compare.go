@@ -168,6 +168,7 @@ func (c *comparison) repeat(requests []request) *disagreement {
 
 func (d *disagreement) String() string {
 	var lines []string
+	var want string
 	omitted := max(len(d.history)-maxListed, 0)
 	if omitted > 0 {
 		lines = append(lines, fmt.Sprintf("     (%s omitted)", names.Count(omitted, "earlier command")))
@@ -178,7 +179,12 @@ func (d *disagreement) String() string {
 		if op.Key != "" {
 			command += " on " + names.Truncate(op.Key, maxQuoted)
 		}
-		lines = append(lines, fmt.Sprintf("%3d. %s → %s", n+1, command, names.Truncate(op.Answer(), maxQuoted)))
+		answer := names.Truncate(op.Answer(), maxQuoted)
+		if n == len(d.history)-1 {
+			answer = names.Contrast(op.Answer(), d.want, maxQuoted)
+			want = names.Contrast(d.want, op.Answer(), maxQuoted)
+		}
+		lines = append(lines, fmt.Sprintf("%3d. %s → %s", n+1, command, answer))
 	}
-	return strings.Join(lines, "\n") + ", but the Model responds " + names.Truncate(d.want, maxQuoted)
+	return strings.Join(lines, "\n") + ", but the Model responds " + want
 }

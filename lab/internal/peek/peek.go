@@ -6,14 +6,14 @@ import (
 	"reflect"
 	"strings"
 	"time"
-	"unicode/utf8"
 	"unsafe"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
 
-// StateRunes is the number of characters after which [State] truncates a description.
+// StateRunes is the maximum number of characters that [State] returns.
 const StateRunes = 400
 
 // State returns a one-line description of a server's state. It uses the handler's String method if
@@ -29,10 +29,7 @@ func State(h node.Handler) string {
 	if text == "" {
 		return fmt.Sprintf("unknown; add a String method to %T", h)
 	}
-	if utf8.RuneCountInString(text) > StateRunes {
-		text = string([]rune(text)[:StateRunes]) + "..."
-	}
-	return text
+	return names.Truncate(text, StateRunes)
 }
 
 // fields formats the fields of a struct as name=value pairs.

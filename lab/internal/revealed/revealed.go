@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorumlab/internal/text/blame"
+	"quorumlab/internal/text/names"
 	"quorumlab/lab/internal/replicas"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -136,6 +137,9 @@ func (c *Checker) AfterCall(id node.ID, h node.Handler) {
 	}
 }
 
+// maxQuoted limits the characters of a command or result that a violation quotes.
+const maxQuoted = 80
+
 // explain describes two conflicting steps that follow the same history.
 func (c *Checker) explain(first, second step) string {
 	one, other := sim.Name(first.by[0].Server), sim.Name(second.by[0].Server)
@@ -144,7 +148,8 @@ func (c *Checker) explain(first, second step) string {
 	}
 	applied := fmt.Sprintf("%s applied %s as write number %d", one, c.describe([]byte(first.command)), first.writes)
 	if first.command == second.command {
-		return fmt.Sprintf("%s, but %s got a different result for the same command: %.80q instead of %.80q", applied, other, second.result, first.result)
+		got, want := names.Contrast(second.result, first.result, maxQuoted), names.Contrast(first.result, second.result, maxQuoted)
+		return fmt.Sprintf("%s, but %s got a different result for the same command: %q instead of %q", applied, other, got, want)
 	}
 	return fmt.Sprintf("%s, but %s applied %s", applied, other, c.describe([]byte(second.command)))
 }
@@ -158,7 +163,7 @@ func describerOf(m rsm.StateMachine) func([]byte) string {
 		if describer != nil {
 			text = cmp.Or(describer.DescribeCommand(command), text)
 		}
-		return fmt.Sprintf("%.80q", text)
+		return names.Quote(text, maxQuoted)
 	}
 }
 

@@ -6,7 +6,23 @@
   const size = 15, high = 50, step = 72, left = Math.max(...rows.map((r) => r.name.length), 3) * size * 0.62 + 16;
   const all = rows.flatMap((row, r) => row.items.map((item) => ({ ...item, row: r }))).sort((a, b) => a.from - b.from);
   const columns = Math.max(...all.map((i) => i.to || i.from + 1)) + 1;
-  const short = (words) => (words.length > 26 ? `${words.slice(0, 25)}…` : words);
+  /** @type {Map<string, string[]>} the full texts that each shortened label stands for */
+  const shortened = new Map();
+
+  /**
+   * short omits the middle of a long text, and numbers different texts that would then look the same.
+   * @param {string} words
+   * @returns {string}
+   */
+  function short(words) {
+    if (words.length <= 26) return words;
+    const label = `${words.slice(0, 13)}…${words.slice(-10)}`;
+    const texts = shortened.get(label) ?? [];
+    if (!texts.includes(words)) texts.push(words);
+    shortened.set(label, texts);
+    const index = texts.indexOf(words);
+    return index === 0 ? label : `${label}#${index + 1}`;
+  }
 
   // spread returns the x of each moment. Moments are far enough apart for the texts between them.
   function spread() {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"quorumlab/internal/text/names"
 )
 
 // rules lists the AMQP queue features to test. Each queue is sent the messages a to f, of which b,
@@ -65,7 +67,7 @@ func CheckRules(e Endpoint) (broken []string, err error) {
 			bodies = append(bodies, string(d.Body))
 		}
 		if got := strings.Join(bodies, " "); got != r.want {
-			broken = append(broken, fmt.Sprintf("a queue with %s delivered %.60q instead of %q", r.name, got, r.want))
+			broken = append(broken, fmt.Sprintf("a queue with %s delivered %s instead of %q", r.name, names.Quote(got, 60), r.want))
 		}
 	}
 	return broken, nil
