@@ -52,6 +52,7 @@ type CloseUp struct {
 	describer rsm.CommandDescriber    // may be nil
 	commands  map[string]string       // cache of command descriptions, shared by all servers
 	based     bool
+	exited    exits
 }
 
 // ServerState is the state of a server immediately after an event.
@@ -138,6 +139,7 @@ func (c *CloseUp) complete() bool { return c.number > c.last && len(c.Affected) 
 
 // Observe implements sim.Observer.
 func (c *CloseUp) Observe(e *sim.Event) {
+	c.exited.note(e)
 	c.number = e.Number
 	c.noteFaults(e)
 	if e.Number < c.first {
@@ -213,6 +215,9 @@ func (c *CloseUp) takeBase() {
 	c.SentAt = maps.Clone(c.SentAt)
 	for i := range c.Servers {
 		h := c.world.Handler(node.ID(i + 1))
+		if c.exited[node.ID(i+1)] {
+			h = nil
+		}
 		v := viewOf(h)
 		c.before[i] = v
 		c.texts[i] = describeHandler(h)
@@ -235,7 +240,7 @@ func (c *CloseUp) afterCall(id node.ID, h node.Handler) {
 	if r, ok := h.(node.LegendReporter); ok && c.Legend.Replies == nil && c.Legend.Fields == nil {
 		c.Legend = r.Legend()
 	}
-	if c.based && c.number <= c.last && c.world.Handler(id) != nil { // the handler is nil if the process has exited
+	if c.based && c.number <= c.last && c.world.Handler(id) != nil && !c.exited[id] {
 		c.add(id, h)
 	}
 }
