@@ -43,6 +43,8 @@ func TestEachSettingAffectsRunAndIsSaved(t *testing.T) {
 				name, common = "queue-slow-consumer", []string{"duration=1.5s", "publish-rate=30"}
 			case setting.Name == "backoff": // takes effect only after failed elections
 				common = []string{"duration=3s", "latency=200ms", "pre-vote=off"}
+			case setting.Name == "snapshot-keep": // takes effect only if a server lags by a few commands
+				common = []string{"duration=1s", "snapshot-every=10", "faults=crash,start=500ms,end=600ms,target=follower"}
 			case setting.Name == "batching": // takes effect only if requests arrive together
 				common = []string{"duration=500ms", "cpu=1ms"}
 			}

@@ -55,6 +55,9 @@ func Protocol() lab.Protocol {
 			if every := uint64(settings.SnapshotEvery); every > 0 {
 				config.SnapshotEntries, config.SnapshotKeep = every, every/4
 			}
+			if keep := settings.SnapshotKeep; keep != 0 {
+				config.SnapshotKeep = uint64(max(keep, 0))
+			}
 			config.ReadIndex = settings.Reads == lab.ReadQuorum || settings.Reads == lab.ReadLease
 			return func(env node.Env) node.Handler { return New(env, config, machine()) }
 		},
