@@ -33,6 +33,7 @@ type outage struct {
 // different servers in a loop, name them with [sim.Machine].
 func (s *Script) Crash(target sim.Target) {
 	s.t.Helper()
+	defer s.enter()()
 	s.beginFault(target, "", func(side, _ sim.Target) sim.Fault { return sim.Crash{Target: side} })
 }
 
@@ -51,6 +52,7 @@ func (s *Script) CrashLeader() {
 // leader since. The same rule applies to Resume and Reconnect.
 func (s *Script) Restart(target sim.Target) {
 	s.t.Helper()
+	defer s.enter()()
 	machines, ended := s.release("Restart", target, sim.Crash{})
 	for _, id := range machines {
 		if hasExited := s.Now() > 0 && s.sim.world.Handler(id) == nil && !s.isHeldDown(id); hasExited {
@@ -64,9 +66,10 @@ func (s *Script) Restart(target sim.Target) {
 // isHeldDown reports whether a machine is down because of an active fault, rather than because its
 // process exited.
 func (s *Script) isHeldDown(id node.ID) bool {
-	return slices.ContainsFunc(s.faults, func(f scriptFault) bool {
-		machines, _ := s.sim.world.Affected(f.fault)
-		return f.end != nil && sim.TraitsOf(f.fault).Stops != "" && slices.Contains(machines, id)
+	s.stops = slices.DeleteFunc(s.stops, func(index int) bool { return s.faults[index].end == nil })
+	return slices.ContainsFunc(s.stops, func(index int) bool {
+		machines, _ := s.sim.world.Affected(s.faults[index].fault)
+		return slices.Contains(machines, id)
 	})
 }
 
@@ -74,12 +77,14 @@ func (s *Script) isHeldDown(id node.ID) bool {
 // and are not notified of the pause.
 func (s *Script) Pause(target sim.Target) {
 	s.t.Helper()
+	defer s.enter()()
 	s.beginFault(target, "", func(side, _ sim.Target) sim.Fault { return sim.Pause{Target: side} })
 }
 
 // Resume resumes servers that were suspended by Pause.
 func (s *Script) Resume(target sim.Target) {
 	s.t.Helper()
+	defer s.enter()()
 	machines, ended := s.release("Resume", target, sim.Pause{})
 	s.recordEnding("Resume", "Pause", target, machines, ended)
 }
@@ -88,6 +93,7 @@ func (s *Script) Resume(target sim.Target) {
 // still reach both sides. As with [Script.Crash], a random target makes the same choice in every call.
 func (s *Script) Cut(target sim.Target) {
 	s.t.Helper()
+	defer s.enter()()
 	s.beginFault(target, "", func(side, _ sim.Target) sim.Fault { return sim.Partition{Side: side} })
 }
 
@@ -96,6 +102,7 @@ func (s *Script) Cut(target sim.Target) {
 // the other servers. Either group may include existing clients, for example through sim.Clients.
 func (s *Script) Partition(side, other sim.Target) {
 	s.t.Helper()
+	defer s.enter()()
 	s.beginFault(side, other, func(side, other sim.Target) sim.Fault { return sim.Partition{Side: side, Other: other} })
 }
 
@@ -103,6 +110,7 @@ func (s *Script) Partition(side, other sim.Target) {
 // is called. Messages in the opposite direction still arrive.
 func (s *Script) CutOneWay(from, to sim.Target) {
 	s.t.Helper()
+	defer s.enter()()
 	s.beginFault(from, to, func(side, other sim.Target) sim.Fault {
 		return sim.Partition{Side: side, Other: other, Direction: sim.Outward}
 	})
@@ -112,6 +120,7 @@ func (s *Script) CutOneWay(from, to sim.Target) {
 // CutOneWay. Partitions between other machines remain in effect.
 func (s *Script) Reconnect(target sim.Target) {
 	s.t.Helper()
+	defer s.enter()()
 	machines, ended := s.release("Reconnect", target, sim.Partition{})
 	s.recordEnding("Reconnect", "Cut or Partition", target, machines, ended)
 }
@@ -119,8 +128,18 @@ func (s *Script) Reconnect(target sim.Target) {
 // Begin injects any fault from package sim immediately, ignoring the fault's time span. The fault
 // lasts until you call the returned function or Heal. Begin fails the test if the fault is
 // malformed or targets a machine that doesn't exist.
+//
+// For a [sim.Transfer] or [sim.Membership], Begin starts the request and returns immediately, so that
+// the script can inject faults while the request is in progress. A separate client retries the
+// request for up to two seconds, or until the script makes another request of the same kind. The
+// returned function has no effect.
 func (s *Script) Begin(f sim.Fault) (end func()) {
 	s.t.Helper()
+	defer s.enter()()
+	if isRequest(f) {
+		s.beginRequest(f)
+		return func() {}
+	}
 	f = s.timed(f)
 	if !s.accepts(f) {
 		return func() {}
@@ -134,6 +153,7 @@ func (s *Script) Begin(f sim.Fault) (end func()) {
 	}
 	s.ends = append(s.ends, stop)
 	return func() {
+		defer s.enter()()
 		s.note(s.Now(), "end of fault: %s", schedules.WithoutTimes(f))
 		stop()
 	}
@@ -165,6 +185,7 @@ func (s *Script) fireTimer(f sim.Fault) (end func()) {
 // Heal ends all faults that the script has injected. Crashed servers restart, and all machines are
 // reconnected.
 func (s *Script) Heal() {
+	defer s.enter()()
 	s.note(s.Now(), "heal")
 	for _, end := range s.ends {
 		end()
@@ -190,10 +211,6 @@ func (s *Script) accepts(f sim.Fault) bool {
 	s.t.Helper()
 	if err := s.plan.located(sim.Schedule{f}, len(s.clients)).ValidateFor(len(s.servers), len(s.clients)); err != nil {
 		resultpage.Fatalf(s.t, "%v", err)
-		return false
-	}
-	if t := sim.TraitsOf(f); t.Successor != "" || t.Members != "" {
-		resultpage.Fatalf(s.t, "%s: not supported as a fault in a script; call TransferLeadership or ChangeMembership instead", f.Kind())
 		return false
 	}
 	return true
@@ -362,8 +379,12 @@ func (s *Script) recordEnding(method, undoes string, target sim.Target, machines
 // restart every server in a loop.
 func (s *Script) reportIdleSteps() {
 	s.t.Helper()
+	recorded := make(map[ending]bool)
 	for _, e := range s.endings {
-		if e.idle != "" && !slices.Contains(s.endings, ending{at: e.at, method: e.method, undoes: e.undoes}) {
+		recorded[e] = true
+	}
+	for _, e := range s.endings {
+		if e.idle != "" && !recorded[ending{at: e.at, method: e.method, undoes: e.undoes}] {
 			resultpage.Errorf(s.t, "the call to %s at %v had no effect, because there is no %s of %s to undo; "+
 				"pass the same target that started the fault, call the function that Begin returned, or call Heal",
 				e.method, e.at, e.undoes, e.idle)

@@ -35,6 +35,7 @@ import (
 // message arrives. The receiver may not have synced its disk by the time that the call returns.
 func (s *Script) WaitForMessage(types string, to sim.Target) node.ID {
 	s.t.Helper()
+	defer s.enter()()
 	if !s.acceptsTarget("WaitForMessage", to) {
 		return 0
 	}
@@ -106,9 +107,9 @@ func (s *Script) isReceiver(id node.ID, to sim.Target) bool {
 		var candidates []node.ID
 		switch part {
 		case sim.Leader:
-			candidates = []node.ID{s.Leader()}
+			candidates = []node.ID{s.sim.world.Leader()}
 		case sim.Follower, sim.Followers:
-			candidates = s.Followers()
+			candidates = s.followers()
 		case sim.AnyOne:
 			candidates = s.servers
 		default:

@@ -68,6 +68,7 @@ type ScriptQueue struct {
 // options must name a queue that is already declared.
 func (s *Script) Queue(name string, options ...mq.QueueOptions) *ScriptQueue {
 	s.t.Helper()
+	defer s.enter()()
 	q := &ScriptQueue{name: name, producer: s.queueClient()}
 	if len(options) == 0 && s.isNew("queue", name, slices.Sorted(maps.Keys(s.topology().Queues))) {
 		options = []mq.QueueOptions{{}}
@@ -106,6 +107,7 @@ func (s *Script) isNew(kind, name string, known []string) bool {
 // publishing the same text again after [ErrNoAnswer] stores the message only once.
 func (q *ScriptQueue) Publish(text string) {
 	q.producer.script.t.Helper()
+	defer q.producer.script.enter()()
 	q.producer.mustPublish(publication("", q.name, text))
 }
 
@@ -113,6 +115,7 @@ func (q *ScriptQueue) Publish(text string) {
 // include mq.ErrQueueFull and [ErrNoAnswer].
 func (q *ScriptQueue) TryPublish(text string) error {
 	q.producer.script.t.Helper()
+	defer q.producer.script.enter()()
 	return q.producer.publish(publication("", q.name, text))
 }
 
@@ -121,6 +124,7 @@ func (q *ScriptQueue) TryPublish(text string) error {
 func (q *ScriptQueue) Receive() *ScriptMessage {
 	s := q.producer.script
 	s.t.Helper()
+	defer s.enter()()
 	m, err := q.TryReceive()
 	if m != nil {
 		return m
@@ -141,6 +145,7 @@ func (q *ScriptQueue) Receive() *ScriptMessage {
 func (q *ScriptQueue) TryReceive() (*ScriptMessage, error) {
 	s := q.producer.script
 	s.t.Helper()
+	defer s.enter()()
 	if q.consumer == nil {
 		q.consumer = s.Client()
 	}
@@ -171,6 +176,7 @@ type ScriptMessage struct {
 func (m *ScriptMessage) Acknowledge() {
 	c := m.queue.consumer
 	c.script.t.Helper()
+	defer c.script.enter()()
 	c.must(mq.Acknowledge{Queue: m.queue.name, Consumer: c.consumerID(), Leases: m.leases})
 }
 
@@ -179,6 +185,7 @@ func (m *ScriptMessage) Acknowledge() {
 func (m *ScriptMessage) TryAcknowledge() error {
 	c := m.queue.consumer
 	c.script.t.Helper()
+	defer c.script.enter()()
 	_, err := c.try(mq.Acknowledge{Queue: m.queue.name, Consumer: c.consumerID(), Leases: m.leases})
 	return err
 }
@@ -187,6 +194,7 @@ func (m *ScriptMessage) TryAcknowledge() error {
 func (m *ScriptMessage) Return() {
 	c := m.queue.consumer
 	c.script.t.Helper()
+	defer c.script.enter()()
 	c.must(mq.Return{Queue: m.queue.name, Consumer: c.consumerID(), Leases: m.leases})
 }
 
@@ -195,6 +203,7 @@ func (m *ScriptMessage) Return() {
 func (m *ScriptMessage) Reject() {
 	c := m.queue.consumer
 	c.script.t.Helper()
+	defer c.script.enter()()
 	if err := c.script.validateDeadLetterExchange(m.queue.name); err != nil {
 		c.script.queues = nil // prevent reviewQueues from reporting the same error
 		resultpage.Fatalf(c.script.t, "reject %s: %v", describeBody([]byte(m.Text)), err)
@@ -206,6 +215,7 @@ func (m *ScriptMessage) Reject() {
 func (m *ScriptMessage) Extend(lease time.Duration) {
 	c := m.queue.consumer
 	c.script.t.Helper()
+	defer c.script.enter()()
 	c.must(mq.Extend{Queue: m.queue.name, Consumer: c.consumerID(), Leases: m.leases, Timeout: lease})
 }
 
@@ -219,6 +229,7 @@ type ScriptExchange struct {
 // Exchange declares an exchange of the given type, such as mq.Topic, and returns a handle to it.
 func (s *Script) Exchange(name string, kind mq.ExchangeType) *ScriptExchange {
 	s.t.Helper()
+	defer s.enter()()
 	x := &ScriptExchange{name: name, producer: s.queueClient()}
 	x.producer.must(mq.DeclareExchange{Exchange: name, Type: kind})
 	x.requireNoLostDeadLetters()
@@ -228,12 +239,14 @@ func (s *Script) Exchange(name string, kind mq.ExchangeType) *ScriptExchange {
 // Bind binds q to the exchange, so that q receives the messages whose routing key matches pattern.
 func (e *ScriptExchange) Bind(q *ScriptQueue, pattern string) {
 	e.producer.script.t.Helper()
+	defer e.producer.script.enter()()
 	e.producer.must(mq.Bind{Exchange: e.name, Queue: q.name, Pattern: pattern})
 }
 
 // Publish publishes a message with a routing key. The exchange drops it if no binding matches.
 func (e *ScriptExchange) Publish(key, text string) {
 	e.producer.script.t.Helper()
+	defer e.producer.script.enter()()
 	e.producer.mustPublish(publication(e.name, key, text))
 }
 
@@ -253,6 +266,7 @@ type ScriptLog struct {
 // they do for [Script.Queue].
 func (s *Script) Log(name string, options ...mq.LogOptions) *ScriptLog {
 	s.t.Helper()
+	defer s.enter()()
 	producer := s.queueClient()
 	if len(options) == 0 && s.isNew("log", name, slices.Sorted(maps.Keys(s.topology().Logs))) {
 		options = []mq.LogOptions{{}}
@@ -267,6 +281,7 @@ func (s *Script) Log(name string, options ...mq.LogOptions) *ScriptLog {
 // fails.
 func (l *ScriptLog) Append(key, text string) {
 	l.producer.script.t.Helper()
+	defer l.producer.script.enter()()
 	record := mq.Record{Key: key, Body: []byte(text)}
 	l.producer.must(mq.Append{Log: l.name, Partition: mq.Partition(key, l.partitions), Records: []mq.Record{record}})
 }
@@ -285,6 +300,7 @@ type ScriptMember struct {
 func (l *ScriptLog) Join(group string) *ScriptMember {
 	s := l.producer.script
 	s.t.Helper()
+	defer s.enter()()
 	m := &ScriptMember{log: l.name, group: group, client: s.Client()}
 	m.join()
 	return m
@@ -309,6 +325,7 @@ func (m *ScriptMember) join() {
 // starts again from the last committed offsets. Records that retention has deleted are skipped.
 func (m *ScriptMember) Poll() (texts []string) {
 	m.client.script.t.Helper()
+	defer m.client.script.enter()()
 	m.join()
 	for _, partition := range slices.Sorted(maps.Keys(m.positions)) {
 		for more := true; more; {
@@ -340,6 +357,7 @@ func (m *ScriptMember) fetch(partition uint32) mq.Fetched {
 func (m *ScriptMember) Commit() {
 	s := m.client.script
 	s.t.Helper()
+	defer s.enter()()
 	if err := m.TryCommit(); err != nil {
 		m.client.failCommand("commit offsets for group "+m.group, err)
 	}
@@ -349,6 +367,7 @@ func (m *ScriptMember) Commit() {
 // include mq.ErrStaleGeneration and [ErrNoAnswer].
 func (m *ScriptMember) TryCommit() error {
 	m.client.script.t.Helper()
+	defer m.client.script.enter()()
 	for _, partition := range slices.Sorted(maps.Keys(m.positions)) {
 		commit := mq.Commit{
 			Log: m.log, Group: m.group, Member: m.client.consumerID(), Generation: m.generation,
@@ -364,6 +383,7 @@ func (m *ScriptMember) TryCommit() error {
 // Leave removes the member from its group.
 func (m *ScriptMember) Leave() {
 	m.client.script.t.Helper()
+	defer m.client.script.enter()()
 	m.client.must(mq.Leave{Log: m.log, Group: m.group, Member: m.client.consumerID()})
 }
 
@@ -474,8 +494,10 @@ func (s *Script) validateDeadLetterExchange(queue string) error {
 		option, err = "DeadLetterKey", requireName("queue", o.DeadLetterKey, slices.Sorted(maps.Keys(queues)))
 	case o.DeadLetterExchange != mq.DefaultExchange && o.DeadLetterExchange != "":
 		var exchanges []string
-		for _, d := range commandsOf[mq.DeclareExchange](s) {
-			exchanges = append(exchanges, d.Exchange)
+		for _, d := range s.declarations() {
+			if x, ok := d.(mq.DeclareExchange); ok {
+				exchanges = append(exchanges, x.Exchange)
+			}
 		}
 		option, err = "DeadLetterExchange", requireName("exchange", o.DeadLetterExchange, exchanges)
 	}

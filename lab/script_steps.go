@@ -11,12 +11,32 @@ import (
 	"quorumlab/sim"
 )
 
-// stepLog lists a script's calls and the elections in chronological order. A request is listed at
-// the time when it ends, so that its result follows the events that led to it.
+// stepLog lists a script's calls, the elections and the exits in chronological order. A request is
+// listed at the time when it ends, so that its result follows the events that led to it.
 type stepLog struct {
 	steps         []string
 	listedLeaders int        // number of the run's leaders that are in steps
 	unlistedEnds  []*Request // asynchronous requests that have ended since the last step
+	unlistedExits exitLog
+}
+
+// exitLog collects a step for each exit of a server's process, and for the restart that follows it.
+type exitLog struct {
+	exited exits
+	steps  []scriptStep
+}
+
+// Observe implements sim.Observer.
+func (l *exitLog) Observe(e *sim.Event) {
+	switch {
+	case e.Kind == sim.Exited && e.Err != nil:
+		l.steps = append(l.steps, scriptStep{e.At, fmt.Sprintf("%s exits: %v", sim.Name(e.Machine), e.Err)})
+	case e.Kind == sim.Exited:
+		l.steps = append(l.steps, scriptStep{e.At, sim.Name(e.Machine) + " exits"})
+	case l.exited[e.Machine]:
+		l.steps = append(l.steps, scriptStep{e.At, sim.Name(e.Machine) + " starts again"})
+	}
+	l.exited.note(e)
 }
 
 // scriptStep is a line of a stepLog.
@@ -37,12 +57,13 @@ func (s *Script) note(at time.Duration, format string, arguments ...any) {
 	s.watcher.Call(step)
 }
 
-// noteEvents records the elections and the ends of asynchronous requests since the last step.
+// noteEvents records the exits, the elections and the ends of asynchronous requests since the last step.
 func (s *Script) noteEvents() {
 	if s.sim == nil || s.hangs { // a hung goroutine may still be using the simulation
 		return
 	}
-	var events []scriptStep
+	events := s.unlistedExits.steps
+	s.unlistedExits.steps = nil
 	for _, l := range s.sim.leaders.changes[s.listedLeaders:] {
 		events = append(events, scriptStep{l.At, sim.Name(l.Leader) + " becomes leader"})
 	}

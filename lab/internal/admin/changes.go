@@ -95,7 +95,7 @@ func (r *reconfigurer) Timeout(node.Timer) {
 			return
 		}
 		r.recipients = r.machines
-		r.request = r.log.newChange(servers)
+		r.request = r.log.NewChange(servers)
 		r.send()
 	}
 }
@@ -255,6 +255,6 @@ func (r *reconfigurer) move() {
 		return
 	}
 	r.changes.Moves, r.recipients = r.changes.Moves[1:], next.Decide
-	r.request = r.log.newChange(next.Members)
+	r.request = r.log.NewChange(next.Members)
 	r.send()
 }

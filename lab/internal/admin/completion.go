@@ -46,10 +46,8 @@ func (c *Completions) AfterCall(h node.Handler) {
 // or would change nothing.
 func (c *Completions) awaiting(members []node.ID) sim.Fault {
 	log, current := c.Cluster.Log, c.Initial
-	for _, f := range log.Granted {
-		if schedules.ChangesMembers(f) {
-			current = log.MembersOf(f)
-		}
+	if log.lastChange != nil {
+		current = log.MembersOf(log.lastChange)
 	}
 	if schedules.Differences(members, current) == 0 {
 		return nil
@@ -58,7 +56,7 @@ func (c *Completions) awaiting(members []node.ID) sim.Fault {
 		if schedules.Differences(members, log.MembersOf(change)) > 0 {
 			continue
 		}
-		if slices.Contains(log.Granted, change) {
+		if log.IsGranted(change) {
 			break
 		}
 		return change

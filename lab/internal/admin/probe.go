@@ -55,7 +55,7 @@ func (r *reconfigurer) sendProbe() {
 			r.env.SetTimer(0, RequestInterval/4)
 			return
 		}
-		r.request = r.log.newChange(r.step())
+		r.request = r.log.NewChange(r.step())
 	}
 	r.send()
 }
