@@ -104,6 +104,20 @@ func TestLaterChangeReplacesRequestFromBegin(t *testing.T) {
 	assert.Empty(t, complaint)
 }
 
+func TestLaterTransferReplacesRequestFromBegin(t *testing.T) {
+	_, complaint := playScript(withSpare(Raft), func(s *Script) {
+		s.Put("x", "1")
+		end := s.Begin(sim.Filter{Types: "TransferLeadership", Drop: 1})
+		s.Begin(sim.Transfer{Target: "S2"})
+		s.Wait(10 * time.Millisecond)
+		end()
+		s.TransferLeadership(3)
+		s.Wait(time.Second)
+		assert.Equal(t, node.ID(3), s.Leader())
+	})
+	assert.Empty(t, complaint)
+}
+
 func TestPointlessRequestFromBegin(t *testing.T) {
 	for request, want := range map[sim.Fault]string{
 		sim.Membership{Members: "S1+S2+S3"}: "already had this membership",

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/mq"
 	"quorumlab/rsm"
 	"quorumlab/sim"
 )
@@ -90,4 +91,16 @@ func TestStepsListExits(t *testing.T) {
 		s.Wait(time.Second)
 	})
 	require.Regexp(t, `(?s)S1 exits: .*becomes leader.*S1 starts again`, strings.Join(steps, "\n"))
+}
+
+// Scanning the transcript allocates nothing, so we detect a scan by planting a declaration in it.
+func TestQueueScriptDoesNotRescanRequests(t *testing.T) {
+	s := NewQueueScript(new(errorRecorder), Raft, 3)
+	orders := s.Queue("orders")
+	orders.Publish("first")
+	orders.Publish("second")
+	s.transcript.Asked[1].Command = mq.DeclareQueue{Queue: "planted"}
+	s.Queue("later").Publish("third")
+	assert.Contains(t, s.topology().Queues, "later")
+	assert.NotContains(t, s.topology().Queues, "planted")
 }

@@ -235,3 +235,14 @@ func TestFinalLogReflectsInstalledSnapshot(t *testing.T) {
 		})
 	}
 }
+
+func TestLongCommandsGetDistinctLabels(t *testing.T) {
+	slides := Layout(scriptDiagram(t, lectureScenario(lab.Raft), func(c *lab.Script) {
+		c.Put("x", strings.Repeat("a", 80)+"1"+strings.Repeat("a", 80))
+		c.Put("x", strings.Repeat("a", 80)+"2"+strings.Repeat("a", 80))
+		c.WaitForSameState()
+	}))
+	texts := strings.Join(textsOf(slides[len(slides)-1]), "\n")
+	assert.Regexp(t, `(?m)^x.*a…$`, texts)
+	assert.Regexp(t, `(?m)^x.*…#2$`, texts)
+}
