@@ -86,7 +86,9 @@ func TestLatencyExcludesOneWayPublishes(t *testing.T) {
 
 func TestSweepDistributionsAcceptOldSummaryFormat(t *testing.T) {
 	var w Sweep
-	w.scatter.add(Summary{Operations: OperationCounts{OK: 100}, LatencyMs: LatencyMs{1, 2, 3, 4}})
+	old := Summary{Operations: OperationCounts{OK: 100}, LatencyMs: LatencyMs{1, 2, 3, 4}}
+	old.migrate(nil)
+	w.scatter.add(old)
 	assert.Equal(t, []float64{2}, w.Spreads()[1].Sorted)
 	assert.Empty(t, w.Spreads()[2].Sorted, "100 operations are too few for p99")
 }

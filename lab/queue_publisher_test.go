@@ -1,4 +1,4 @@
-package queue_test
+package lab_test
 
 import (
 	"math/rand/v2"
@@ -47,7 +47,7 @@ func publisherWith(config mq.ProducerConfig) lab.Publisher {
 	return lab.Publisher{ProducerConfig: config}
 }
 
-func requirePass(t *testing.T, s lab.Scenario, seed uint64) *lab.Result {
+func requirePublishersPass(t *testing.T, s lab.Scenario, seed uint64) *lab.Result {
 	t.Helper()
 	r := lab.Run(s, lab.Raft, seed)
 	require.Equal(t, linearizability.VerdictOK, r.Verdict, "seed %d: %s %v", seed, r.Violation, r.Err)
@@ -58,7 +58,7 @@ func TestPublisherWithPriorityOrTTL(t *testing.T) {
 	urgent := publisherWith(mq.ProducerConfig{Key: "work", Priority: 2})
 	expiring := publisherWith(mq.ProducerConfig{Key: "work", TTL: 30 * time.Millisecond})
 	for _, push := range []bool{true, false} {
-		requirePass(t, publishing(mq.QueueOptions{MaxPriority: 2}, push, urgent, expiring), 1)
+		requirePublishersPass(t, publishing(mq.QueueOptions{MaxPriority: 2}, push, urgent, expiring), 1)
 	}
 }
 
@@ -70,7 +70,7 @@ func TestPublishersShareProducerID(t *testing.T) {
 		s := publishing(mq.QueueOptions{}, true, p, p)
 		s.Clients[1].Rate = 60
 		s.Schedule = sim.Schedule{sim.Pause{Span: sim.Between(600*time.Millisecond, 1400*time.Millisecond), Target: "C1"}}
-		r := requirePass(t, s, 1)
+		r := requirePublishersPass(t, s, 1)
 		assert.Zero(t, r.Messages.Lost)
 	}
 }
@@ -109,7 +109,7 @@ func TestPublisherFieldCombinations(t *testing.T) {
 		second := randomPublisher(random, 2, options.Contract)
 		s := publishing(options, pick(random, true, false), first, second)
 		s.Schedule = pick(random, sim.Schedule{}, sim.Schedule{crash}, sim.Schedule{loseReplies})
-		requirePass(t, s, seed+1)
+		requirePublishersPass(t, s, seed+1)
 	}
 }
 
