@@ -249,7 +249,7 @@ func printMerged(w io.Writer, m *lab.Merged) error {
 		printField(w, "no plan", "files from go test and from releases before 0.4 do not record the planned seeds, so check the seed count yourself")
 	}
 	if !m.Unplanned && m.Program != quorumlab.ID() {
-		printField(w, "other build", "these results come from a different build of quorumlab, and only that build can resume the sweep")
+		printField(w, "other build", "these results come from a different build of quorumlab; "+runWithOtherBuild)
 	}
 	if len(m.Kinds) > 0 {
 		fmt.Fprintf(w, "  To inspect the first failure: %s%s --out out\n", shell.Quorumlab("run", m.Scenario, "--protocol", m.Protocol, "--seed", fmt.Sprint(m.Kinds[0].Smallest.Seed)), m.Flags)
@@ -261,6 +261,9 @@ func printMerged(w io.Writer, m *lab.Merged) error {
 	printMissing(w, parts)
 	return nil
 }
+
+// runWithOtherBuild is the advice for the commands that merge prints about another build's results.
+const runWithOtherBuild = "run any commands below with that build, because only it can add results, and its seeds may produce different runs"
 
 // maxMissingShown is the maximum number of missing shards listed in a report.
 const maxMissingShown = 20

@@ -20,7 +20,7 @@ func (f *mergeFlags) mergeStudy(c *cobra.Command, paths []string) error {
 	}
 	table, origin, err := study.Merge(paths, quorumlab.ID())
 	if origin.OtherBuild {
-		fmt.Fprintln(c.ErrOrStderr(), "These results come from a different build of quorumlab, and only that build can resume the study. "+
+		fmt.Fprintln(c.ErrOrStderr(), "These results come from a different build of quorumlab; "+runWithOtherBuild+". "+
 			"This build may produce different measurements; CHANGELOG.md lists the corrected results.")
 	}
 	compare := compareFlags{out: f.out, json: f.json, details: f.details, study: origin.Request}
