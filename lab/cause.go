@@ -3,7 +3,6 @@ package lab
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -100,7 +99,7 @@ func FindCause(ctx context.Context, f Replay, base Scenario, p Protocol, runs in
 	r := f.Run(base, p)
 	switch {
 	case r.Failure == (Class{}):
-		return nil, errors.New("the run does not fail")
+		return nil, f.errNoFailure()
 	case f.Failure != (Class{}) && r.Failure != f.Failure:
 		return nil, fmt.Errorf("the run fails with %v, but the replay expects %v", r.Failure, f.Failure)
 	}

@@ -55,6 +55,11 @@ func checkReplayFile(t *testing.T, path string) {
 	// This file has 26 overlapping faults, and failed only with the timing of the clients of release 0.1.
 	if path == filepath.Join(released, "steady-backup-1-replay.json") {
 		assert.Contains(t, mustCall(t, exitOK, "replay "+path), "Recorded failure: history check: Linearizability. Current failure: none")
+		for _, command := range []string{"shrink", "when"} {
+			code, _, complaint := call(command, copyOfReleased(t, filepath.Base(path)))
+			assert.Equal(t, exitUsage, code)
+			assert.Contains(t, complaint, "although the replay recorded a failure")
+		}
 		return
 	}
 	assert.Equal(t, replay.Failure, got.Failure)
