@@ -49,6 +49,7 @@ func TestOldLinksAreTranslated(t *testing.T) {
 func TestNewerLinksAreNotTranslated(t *testing.T) {
 	for link, want := range map[string]string{
 		"swarm/paxos/1?v=5&set=promiseLast=true":            "promiseLast",
+		"swarm/paxos/1?v=4&set=promiseLast=banana":          "promiseLast",
 		"steady/raft/1?v=2&set=regions=Cloud":               "did you mean cloud?",
 		"queue-simple/raft/1?v=2&set=burst=200;duration=1s": "too short for the burst",
 	} {

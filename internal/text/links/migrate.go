@@ -33,8 +33,13 @@ func Migrate(version int, set []string, faults string) (newSet []string, newFaul
 // Retired lists the swarm fields that selected protocol variants up to release 0.15.
 var Retired = []string{"probeFirst", "promiseLast", "slowRetransmit"}
 
-// IsRetired reports whether a setting of the form name=value assigns one of the [Retired] fields.
-func IsRetired(setting string) bool { return slices.Contains(Retired, nameOf(setting)) }
+// IsRetired reports whether a setting of the form name=value assigns a valid value to one of the
+// [Retired] fields.
+func IsRetired(setting string) bool {
+	_, value, _ := strings.Cut(setting, "=")
+	isBool := slices.Contains([]string{"true", "false", "on", "off"}, strings.ToLower(strings.TrimSpace(value)))
+	return isBool && slices.Contains(Retired, nameOf(setting))
+}
 
 // migration holds the settings and faults that are being translated, and a sentence for each change.
 type migration struct {
