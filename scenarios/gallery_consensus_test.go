@@ -77,8 +77,8 @@ func TestGalleryPartitions(t *testing.T) {
 // its follower keeps the entries, so its outage lasts about as long as the transmission: 2 s for 50
 // writes. A Paxos promise contains every uncommitted value, so ballots fail until the timeouts have
 // backed off, which takes at least 12 s for the same burst. In our implementation, retransmitted
-// promises add to that delay. The values of 60 writes outlast the longest timeout of 2.4 s, and
-// Paxos elects no leader at all, unless you choose
+// promises add to that delay. With 60 writes, the uncommitted values outlast the longest timeout of
+// 2.4 s, and Paxos elects no leader in the remaining 38 s of these runs. The remedy is
 // [a smaller window or a longer timeout](../reference/terms.md#differences-between-the-protocols).
 func TestGalleryBurst(t *testing.T) {
 	results := gallery(t, comparison.Study{
