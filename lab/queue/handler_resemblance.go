@@ -8,40 +8,52 @@ import (
 	"unicode"
 )
 
-// resembles reports whether o differs from some of the routine outputs only in its message, and in
-// numbers that could count attempts or measure time.
-func (o *output) resembles(routine []*output) bool {
+// lookalike returns the first routine output from which o differs only in its message, and in numbers
+// that could count attempts or measure time. It returns nil if o stands out from the routine outputs.
+func (o *output) lookalike(routine []*output) *output {
 	location, value := wordsOf(o.location()), wordsOf(o.value)
-	var similar [][]string
+	var similar []*output
 	for _, other := range routine {
 		hasSameWords := slices.Equal(wordsOf(other.location()), location) && slices.Equal(wordsOf(other.value), value)
 		if other.isRow() == o.isRow() && hasSameWords {
-			similar = append(similar, other.fields())
+			similar = append(similar, other)
 		}
 	}
-	return len(similar) > 0 && !o.changesConstant(similar)
+	if len(similar) == 0 || o.changesConstant(similar) {
+		return nil
+	}
+	return similar[0]
 }
 
 // changesConstant reports whether o differs from the similar outputs in a field on which they all agree,
 // such as a status code that changes from 200 to 500.
-func (o *output) changesConstant(similar [][]string) bool {
+func (o *output) changesConstant(similar []*output) bool {
 	own := o.fields()
-	if slices.ContainsFunc(similar, func(other []string) bool { return len(other) != len(own) }) {
-		return false
+	var others [][]string
+	maxSteps := o.task.retries() - similar[0].task.retries()
+	for _, other := range similar {
+		fields := other.fields()
+		if len(fields) != len(own) {
+			return false
+		}
+		others = append(others, fields)
+		if other.task.retries() != similar[0].task.retries() {
+			maxSteps = 0 // a field that is the same in different attempts does not count attempts
+		}
 	}
 	for i, field := range own {
-		usual := similar[0][i]
-		varies := slices.ContainsFunc(similar, func(other []string) bool { return other[i] != usual })
-		if !varies && !o.mayDrift(usual, field) {
+		usual := others[0][i]
+		varies := slices.ContainsFunc(others, func(other []string) bool { return other[i] != usual })
+		if !varies && !o.mayDrift(usual, field, max(maxSteps, -maxSteps)) {
 			return true
 		}
 	}
 	return false
 }
 
-// mayDrift reports whether a field could change from one value to another merely because the job is a
-// later attempt.
-func (o *output) mayDrift(from, to string) bool {
+// mayDrift reports whether a field could change from one value to another merely because the job is
+// another attempt. An attempt counter changes by at most maxSteps.
+func (o *output) mayDrift(from, to string, maxSteps int) bool {
 	if !slices.Equal(wordsOf(from), wordsOf(to)) {
 		return false
 	}
@@ -51,7 +63,7 @@ func (o *output) mayDrift(from, to string) bool {
 		return true
 	}
 	life := o.task.message.life
-	return life.ReadTime || life.SawOthers || max(a-b, b-a) <= int(o.task.delivery.Attempt)
+	return life.ReadTime || life.SawOthers || max(a-b, b-a) <= maxSteps
 }
 
 // fields splits the output's value into words and numbers, omitting the text of its message.

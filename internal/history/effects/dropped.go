@@ -18,8 +18,9 @@ func (j Journal) Dropped() (message string, found bool) {
 	return "", false
 }
 
-// WhyDropped returns a clause, starting with a comma, that explains how a handler discarded a failing
-// message without saving it, and what the handler could do instead. It returns "" for other messages.
+// WhyDropped explains how a handler discarded a failing message without saving it, and what the handler
+// could do instead. The text starts with a comma, because it continues a sentence, and omits the final
+// full stop. WhyDropped returns "" for other messages.
 func (l *Life) WhyDropped() string {
 	if !l.ClaimedComplete() {
 		return ""
@@ -29,18 +30,19 @@ func (l *Life) WhyDropped() string {
 	if l.AcknowledgedAttempt == 0 {
 		cause, settlement = "rejected it, and the queue discarded it", "rejection"
 	}
-	var details []string
-	if l.SettledAfterFailure {
-		details = append(details, "a failed call panics instead of returning an error, and deferred calls still run, "+
-			"so skip the "+settlement+" after a panic to have the message redelivered")
+	sentences := []string{", because the handler " + cause}
+	if l.SettledWhilePanicking {
+		sentences = append(sentences, "A failed call panics instead of returning an error, and deferred calls still run")
+	}
+	if l.SettledWhilePanicking || l.NeverRetried {
+		sentences = append(sentences, "To have the message redelivered, skip the "+settlement+" after a panic")
 	}
 	for _, isRow := range []bool{false, true} {
 		if s, found := l.lastSave(isRow); found {
-			details = append(details, fmt.Sprintf("%v does not count, because %s", s, s.Flaw))
+			sentences = append(sentences, fmt.Sprintf("The %s does not count, because %s", s.describe(), s.Flaw))
 		}
 	}
-	details = append(details, "to give up on a message, "+l.adviceOnSaving())
-	return fmt.Sprintf(", because the handler %s (%s)", cause, strings.Join(details, "; "))
+	return strings.Join(append(sentences, l.adviceOnSaving()...), ". ")
 }
 
 // lastSave returns the handler's latest row or published message, which is the most likely to have been
@@ -54,20 +56,34 @@ func (l *Life) lastSave(isRow bool) (s Save, found bool) {
 	return Save{}, false
 }
 
-// adviceOnSaving lists the ways to keep a message, except those that the handler has already tried.
-func (l *Life) adviceOnSaving() string {
-	advice := `call job.Set("failed/"+job.Text, job.Text)`
-	if slices.ContainsFunc(l.outputs.saves, func(s Save) bool { return s.Queue == "" && strings.HasPrefix(s.Name, "failed/") }) {
-		advice = "store job.Text in a new row, which no job overwrites or deletes and no successful job writes,"
+// adviceOnSaving returns sentences that list the ways to keep a message, except those that the handler has
+// already tried.
+func (l *Life) adviceOnSaving() (sentences []string) {
+	how := `call job.Set("failed/"+job.Text, job.Text)`
+	usesTable := func(s Save) bool { return s.Queue == "" && strings.HasPrefix(s.Name, "failed/") }
+	if row, writes := l.lastSave(true); slices.ContainsFunc(l.outputs.saves, usesTable) {
+		how = "store job.Text in the value of a new row, which no job overwrites or deletes and no successful job writes,"
+	} else if writes && !row.ContainsMessage {
+		how = "store job.Text in a row's value: " + how
 	}
-	if _, publishes := l.lastSave(false); !publishes {
-		advice = "publish it to another queue or " + advice
-	}
+	settling := "acknowledging"
+	var alternatives []string
 	switch {
 	case l.AcknowledgedAttempt == 0:
-		return "set the queue's DeadLetters option, or " + advice + " before rejecting it"
+		settling = "rejecting"
+		alternatives = append(alternatives, "set the queue's DeadLetters option")
 	case l.KeptIfRejected:
-		advice = "reject it instead, or " + advice
+		alternatives = append(alternatives, "reject it instead")
 	}
-	return advice + " before acknowledging it"
+	last, publishes := l.lastSave(false)
+	if !publishes {
+		alternatives = append(alternatives, "publish it to another queue first")
+	} else if last.Flaw == NotPublished {
+		alternatives = append(alternatives, "let the message be redelivered if Publish fails")
+	}
+	sentences = append(sentences, fmt.Sprintf("To give up on a message, %s before %s it", how, settling))
+	if len(alternatives) > 0 {
+		sentences = append(sentences, "Alternatively, "+strings.Join(alternatives, ", or "))
+	}
+	return sentences
 }
