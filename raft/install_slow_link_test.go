@@ -27,28 +27,41 @@ func (f *fixture) sendsChunkAfter(delay time.Duration) bool {
 	return slices.ContainsFunc(f.take(), func(e envelope) bool { return e.to == 3 && is[InstallSnapshot](e.message) })
 }
 
+// respondToRound delivers server 3's response to a heartbeat of the given round.
+func (f *fixture) respondToRound(round uint64) {
+	f.receive(3, AppendEntriesReply{Term: 1, Success: true, Round: round})
+}
+
 // On a slow link, the heartbeats queue behind a chunk, so only a response to one of them shows that
 // the chunk was lost.
 func TestLargeChunkIsRetransmittedOnceHeartbeatPasses(t *testing.T) {
 	f := largeChunkLeader(t)
-	f.receive(3, matchedUpTo(0))
+	earlier := f.reads.round
+	require.False(t, f.sendsChunkAfter(2*time.Second))
+	f.respondToRound(earlier)
 	require.False(t, f.sendsChunkAfter(2*time.Second), "the response belongs to a heartbeat that preceded the chunk")
-	f.receive(3, matchedUpTo(0))
+	f.respondToRound(f.reads.round)
 	require.False(t, f.sendsChunkAfter(f.config.HeartbeatInterval-1), "the responses may have been reordered")
-	f.receive(3, matchedUpTo(0))
+	f.respondToRound(f.reads.round)
+	earlier = f.reads.round
 	require.True(t, f.sendsChunkAfter(1))
 	require.False(t, f.sendsChunkAfter(2*time.Second), "the duplicate is in flight too")
+	f.respondToRound(earlier)
+	require.False(t, f.sendsChunkAfter(2*time.Second), "a heartbeat that preceded the duplicate must not cause another")
 	require.True(t, f.sendsChunkAfter(-time.Minute), "a clock jump must not delay a retransmission")
 	require.True(t, f.sendsChunkAfter(f.maxSilence()), "the heartbeats may all be lost")
 }
 
 func TestLostChunkIsRetransmittedPromptlyOnFastLink(t *testing.T) {
-	f := largeChunkLeader(t)
-	for range 2 {
-		require.False(t, f.sendsChunkAfter(f.config.HeartbeatInterval))
-		f.receive(3, matchedUpTo(0))
+	for _, previous := range []time.Duration{0, time.Second} { // the previous chunk may have been lost too
+		f := largeChunkLeader(t)
+		f.peer(3).sending.previous = previous
+		for range 2 {
+			require.False(t, f.sendsChunkAfter(f.config.HeartbeatInterval))
+			f.respondToRound(f.reads.round)
+		}
+		require.True(t, f.sendsChunkAfter(f.config.HeartbeatInterval))
 	}
-	require.True(t, f.sendsChunkAfter(f.config.HeartbeatInterval))
 }
 
 func TestSilentPeerDoesNotPinOldSnapshot(t *testing.T) {
@@ -65,6 +78,10 @@ func TestSilentPeerDoesNotPinOldSnapshot(t *testing.T) {
 			limit = f.maxSilence()
 		}
 		f.snapshot.index = 10
+		if hasResponded {
+			require.True(t, f.sendsChunkAfter(time.Hour))
+			require.EqualValues(t, 5, f.peer(3).sending.index, "a single timeout may be due to a clock jump")
+		}
 		require.False(t, f.sendsChunkAfter(limit-1))
 		require.True(t, f.sendsChunkAfter(1))
 		require.EqualValues(t, 10, f.peer(3).sending.index)
