@@ -3,6 +3,10 @@ package rsm
 import (
 	"encoding/binary"
 	"fmt"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // CommandDescriber is implemented by state machines that can abbreviate their commands to a few
@@ -14,17 +18,29 @@ type CommandDescriber interface {
 // DescribeCommand implements CommandDescriber.
 func (kv *KeyValue) DescribeCommand(command []byte) string {
 	c, ok := decodeKeyValueCommand(command)
-	switch {
-	case !ok:
+	if !ok {
 		return "malformed"
-	case c.operation == operationGet:
-		return fmt.Sprintf("read %s", c.key)
-	case c.operation == operationPutIfAbsent:
-		return fmt.Sprintf("%s←%s if new", c.key, c.value)
-	case c.operation == operationCompareAndSet:
-		return fmt.Sprintf("%s: %s→%s", c.key, c.old, c.value)
 	}
-	return fmt.Sprintf("%s←%s", c.key, c.value)
+	key, value := legible(string(c.key)), legible(string(c.value))
+	switch c.operation {
+	case operationGet:
+		return fmt.Sprintf("read %s", key)
+	case operationPutIfAbsent:
+		return fmt.Sprintf("%s←%s if new", key, value)
+	case operationCompareAndSet:
+		return fmt.Sprintf("%s: %s→%s", key, legible(string(c.old)), value)
+	}
+	return fmt.Sprintf("%s←%s", key, value)
+}
+
+// legible quotes a key or value that contains invisible characters, because it would otherwise look the
+// same as a different one.
+func legible(text string) string {
+	isInvisible := func(r rune) bool { return !unicode.IsPrint(r) }
+	if utf8.ValidString(text) && !strings.ContainsFunc(text, isInvisible) && strings.TrimSpace(text) == text {
+		return text
+	}
+	return strconv.Quote(text)
 }
 
 // DescribeCommand implements CommandDescriber.

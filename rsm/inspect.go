@@ -25,8 +25,8 @@ func (kv *KeyValue) String() string {
 			text = fmt.Appendf(text, "and %d more (checksum %016x) ", len(keys)-maxShownKeys, kv.checksum(keys[i:]))
 			break
 		}
-		text = append(append(text, key...), '=')
-		text = append(append(text, kv.cells[key].value()...), ' ')
+		text = append(append(text, legible(key)...), '=')
+		text = append(append(text, legible(string(kv.cells[key].value()))...), ' ')
 	}
 	return string(text[:len(text)-1])
 }

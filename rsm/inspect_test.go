@@ -33,3 +33,16 @@ func TestAbbreviatedStringChangesWhenOmittedKeyChanges(t *testing.T) {
 	store.Apply(Put("z", "old"))
 	assert.Equal(t, before, store.String())
 }
+
+func TestInvisibleDifferencesAreShown(t *testing.T) {
+	for text, shown := range map[string]string{
+		"a b": "a b", "größe": "größe",
+		"a\u00a0b": `"a\u00a0b"`, "a\u200bb": `"a\u200bb"`, "a\tb": `"a\tb"`, "a ": `"a "`, "a\xff": `"a\xff"`,
+	} {
+		s := NewKeyValue()
+		s.Apply(Put(text, text))
+		assert.Equal(t, shown+"="+shown, s.String())
+		assert.Equal(t, shown+"←"+shown, s.DescribeCommand(Put(text, text)))
+		assert.Equal(t, "read "+shown, s.DescribeCommand(Get(text)))
+	}
+}
