@@ -48,5 +48,5 @@ func TestReportWithoutTimelineEndsItsSentence(t *testing.T) {
 		Schedule: sim.Schedule{},
 		Expect:   []Expectation{Check("the leader changes", func(t *CheckT, _ *Result) { t.Error("it did not") })},
 	}, Raft, 1)
-	assert.Contains(t, r.Account(), "In seed 1.")
+	assert.Contains(t, r.Account(), "This report describes seed 1.")
 }

@@ -41,7 +41,7 @@ func TestImpossibleTargetEndsRun(t *testing.T) {
 		"S3": "", "C1": "", "B": "", "leader+S2": "",
 		"S4":          "there is no S4; there are 3 servers",
 		"S1+S4":       "there is no S4; there are 3 servers",
-		"leader+C2":   "there is no C2; there are 1 clients",
+		"leader+C2":   "there is no C2; there is 1 client",
 		"JP":          `no server is in region "JP"`,
 		"A+region:eu": `no server is in region "eu"`,
 		"S1+wipe@1ms": "wipe@1ms does not refer to a fault that has begun",
@@ -126,4 +126,12 @@ func TestRoleThatSelectsNothingIsNotAnError(t *testing.T) {
 		w.Inject(Schedule{Crash{Between(ms, 0), role}})
 		assert.NoError(t, w.Run(time.Second), role)
 	}
+}
+
+func TestObstacleOfMissingClientsAsksForClient(t *testing.T) {
+	w := New(Config{Seed: 1})
+	w.AddServer(idle)
+	w.Inject(Schedule{Pause{Between(ms, 2*ms), Clients}})
+	require.NoError(t, w.Run(time.Second))
+	assert.Contains(t, w.Hits()[0].Obstacle, "add a client")
 }

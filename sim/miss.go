@@ -98,6 +98,8 @@ func (w *World) obstacleInFault(a *activeFault) string {
 		return ""
 	case traits.OnlyPrograms && w.driver == nil && !w.allowsTraps:
 		return "It affects only programs run by package programs, and consumers with a handler. Remove the fault."
+	case a.noMachine && len(w.clients) == 0 && slices.Contains(TargetsOf(a.fault), Clients):
+		return "Its target selects no machines, because there are no clients. Choose a different target, or add a client."
 	case a.noMachine:
 		return "Its target selects no machines in a cluster of this size. Choose a different target, or add servers."
 	case a.shielded:

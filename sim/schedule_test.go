@@ -207,7 +207,7 @@ func TestScheduleValidateFor(t *testing.T) {
 	}{
 		{Crash{Between(ms, 0), "S5"}, 5, 0, ""},
 		{Crash{Between(ms, 0), "S9"}, 5, 0, "fault 1 (crash): target: there is no S9; there are 5 servers"},
-		{Pause{Between(ms, 0), "S1+C2"}, 5, 1, "fault 1 (pause): target: there is no C2; there are 1 clients"},
+		{Pause{Between(ms, 0), "S1+C2"}, 5, 1, "fault 1 (pause): target: there is no C2; there is 1 client"},
 		{Pause{Between(ms, 0), "S1+C1"}, 5, 1, ""},
 		{Partition{Span: Between(ms, 0), Side: "S1", Other: "S6"}, 5, 1, "fault 1 (partition): other: there is no S6; there are 5 servers"},
 		{Partition{Span: Between(ms, 0), Side: "S1"}, 1, 0, ""},

@@ -224,14 +224,21 @@ func (t Target) exists(servers, clients int) error {
 			return fmt.Errorf("no server is in region %.40q; want a region from the regions setting, a machine such as S1, or one of %v",
 				region, roles)
 		case named && id < firstClient && int(id) > servers:
-			return fmt.Errorf("there is no %s; there are %d servers", part, servers)
+			return fmt.Errorf("there is no %s; %s", part, thereAre(servers, "server"))
 		case named && id > firstClient+node.ID(clients)-1:
-			return fmt.Errorf("there is no %s; there are %d clients", part, clients)
+			return fmt.Errorf("there is no %s; %s", part, thereAre(clients, "client"))
 		case !named && servers == 0 && part != All && part != Clients:
 			return fmt.Errorf("%s selects nothing, because there are no servers", part)
 		}
 	}
 	return nil
+}
+
+func thereAre(count int, noun string) string {
+	if count == 1 {
+		return "there is 1 " + noun
+	}
+	return "there are " + names.Count(count, noun)
 }
 
 // machineSet is a set of machines, indexed by machine.index. Machines beyond its length are not in
