@@ -175,10 +175,10 @@ func TestControlProcessServesReplays(t *testing.T) {
 	s, err := lab.ByName("steady")
 	require.NoError(t, err)
 	good := lab.Run(s, lab.Raft, 1).Freeze()
-	bad, err := lab.ReadReplay(bytes.NewReader([]byte(`{"version":1, "scenario":"steady", "protocol":"raft", "seed":0, "servers":3, "clients":[{"sessions":1}], "duration":"9s",
-		"failure":{"judge":"live", "invariant":"Liveness", "violation":""},
-		"schedule":{"version":1, "faults":[{"kind":"crash", "target":"S1+S2", "start":"1s"}, {"kind":"heal", "target":"S3+clients", "at":"2s"}]}}`)))
+	staleReads, err := s.With("reads=local", "faults=partition,start=1s,end=3s,side=follower")
 	require.NoError(t, err)
+	bad := lab.Run(staleReads, lab.Raft, 1).Freeze()
+	require.NotZero(t, bad.Failure)
 	clean := &cleanProgram{path: self}
 	for _, c := range []struct {
 		replay lab.Replay
