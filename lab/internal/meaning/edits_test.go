@@ -81,6 +81,7 @@ var fieldOf = map[string]string{
 	"clients": "Clients", "think": "Clients", "rate": "Clients", "publish-rate": "Clients", "work-time": "Clients", "prefetch": "Clients",
 	"election-timeout": "Settings", "election-spread": "Settings", "heartbeat": "Settings", "reads": "Settings", "write-quorum": "Settings",
 	"batching": "Settings", "pipelining": "Settings", "pre-vote": "Settings", "check-quorum": "Settings", "backoff": "Settings", "snapshot-every": "Settings",
+	"snapshot-keep":  "Settings",
 	"reorder-buffer": "Settings", "early-requests": "Settings", "additions": "Settings", "push": "Settings", "deduplication": "Settings",
 	"work-distribution": "Workload", "lease": "Workload", "queue-limit": "Workload", "overflow": "Workload", "commit-interval": "Workload",
 	"terms": "", "leader": "", "read-share": "", "value-size": "", "client-timeout": "", "retries": "", "client-backoff": "",

@@ -66,7 +66,7 @@ func TestExplicitDefaultsDoNotAffectRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	common := "servers=3 duration=2s latency=lognormal(1ms,0.3) sync=lognormal(1ms,0.5) cpu=0s loss=0 regions=none leader=any " +
 		"election-timeout=150ms election-spread=150ms heartbeat=50ms reads=log write-quorum=majority batching=on pipelining=on pre-vote=on check-quorum=on " +
-		"snapshot-every=0 backoff=on reorder-buffer=on early-requests=off additions=on terms=equal faults=" + sim.FaultText(shortCrash)
+		"snapshot-every=0 snapshot-keep=0 backoff=on reorder-buffer=on early-requests=off additions=on terms=equal faults=" + sim.FaultText(shortCrash)
 	own := map[string]string{
 		"key-value": "clients=2 think=40ms client-backoff=0s deduplication=on",
 		"queue":     "publish-rate=15 consumers=1 work-time=10ms work-distribution=exponential prefetch=1 lease=800ms push=on burst=0",
