@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -42,8 +41,7 @@ func TestReplayFileDeterminesGoroutineSwitches(t *testing.T) {
 
 // TestReleasedSwitches replays files from release 0.4 that fail only with their recorded switches.
 // The counts depend on goroutine order, and therefore on a random stream that the simulator also
-// consumes whenever it creates a map. If the counts change, check whether lab.Replay.Mirror now
-// creates more or fewer maps.
+// consumes whenever it creates a map. The report must say so if a count differs from the recorded one.
 func TestReleasedSwitches(t *testing.T) {
 	for name, count := range map[string]string{"faults-program-3-replay.json": "1665", "faults-program-4-replay.json": "1913"} {
 		path, err := filepath.Abs("../internal/released/testdata/0.4/programs/" + name)
@@ -51,9 +49,8 @@ func TestReleasedSwitches(t *testing.T) {
 		dir := t.TempDir()
 		out := failing(t, "TestTwoLocksWithoutSwitches", "-schedule", path, "-test.artifacts", "-test.outputdir", dir)
 		assert.Contains(t, out, "Check: the count is")
-		if strings.HasPrefix(runtime.Version(), "go1.26") { // other Go releases consume the random stream differently
-			assert.Contains(t, out, "the count is "+count)
-		}
+		hasChanged := !strings.Contains(out, "the count is "+count)
+		assert.Equal(t, hasChanged, strings.Contains(out, "The replay ran with the same kind of failure, but a different message"), out)
 		page, err := os.ReadFile(filepath.Join(dir, "_artifacts", "index.html"))
 		require.NoError(t, err, out)
 		written := regexp.MustCompile(`\./[^"]*` + name).FindStringSubmatch(string(page)) // the directory depends on Go's release
