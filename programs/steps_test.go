@@ -15,11 +15,11 @@ func TestFailedSteps(t *testing.T) {
 	for _, name := range []string{"EarlyKill", "LateKill"} {
 		assert.Contains(t, reports[name], "Liveness: the service never recovered")
 		assert.Regexp(t, `Last error: .*connection refused`, reports[name])
-		assert.Contains(t, reports[name], "the directory is locked")
 		assert.Contains(t, reports[name], "Last fault: ")
 		assert.Contains(t, reports[name], "only slow to recover, increase Settle")
 		assert.Contains(t, reports[name], "S1 logs: found a lock")
 	}
+	assert.Regexp(t, `Servers Stay Up: S1 is still exiting .*the directory is locked`, reports["Exits"])
 	assert.Regexp(t, `no verdict: no step succeeded.*\n\s*Last error: .*connection refused`, reports["SlowStart"])
 	assert.Regexp(t, `S1 prints "\d+" .*\n.*\n\s*called from net/http\..*\n\s*called from .*broken.TestStepsDiffer.func1 \(steps_test.go:\d+\)`, reports["Differ"])
 	assert.NotContains(t, reports["Differ"], "node.Env")

@@ -268,7 +268,7 @@ func TestAMQPMessageTimelines(t *testing.T) {
 		ch.Ack(9, false)
 		synctest.Wait()
 		assert.Regexp(t, `^17 published, delivered \[billing\], requeued \[billing\], delivered \[billing\] again, rejected \[billing\], delivered \[mail\], mailed, left unacknowledged \[mail\]
-"(\\x00){200}"... published, returned as unroutable, confirmed
+"(\\x00){96}…#\w{5}…(\\x00){96}" published, returned as unroutable, confirmed
 consumers settled unknown delivery tags \(1\)$`, b.Story())
 	})
 }

@@ -57,13 +57,21 @@ func locked() error {
 	return errors.New("the directory is locked")
 }
 
+func waitsForLock() error {
+	for {
+		fmt.Println("found a lock")
+		time.Sleep(500 * time.Millisecond)
+	}
+}
+
 func slowRecovery() error {
 	time.Sleep(20 * time.Second)
 	return nil
 }
 
-func TestStepsEarlyKill(t *testing.T) { programs.Test(t, killedAt(time.Second/2, locked)) }
-func TestStepsLateKill(t *testing.T)  { programs.Test(t, killedAt(3*time.Second, locked)) }
+func TestStepsEarlyKill(t *testing.T) { programs.Test(t, killedAt(time.Second/2, waitsForLock)) }
+func TestStepsLateKill(t *testing.T)  { programs.Test(t, killedAt(3*time.Second, waitsForLock)) }
+func TestStepsExits(t *testing.T)     { programs.Test(t, killedAt(3*time.Second, locked)) }
 
 // TestStepsSlowStart has no verdict, because the run ends before the first step succeeds.
 func TestStepsSlowStart(t *testing.T) { programs.Test(t, killedAt(time.Second/2, slowRecovery)) }
