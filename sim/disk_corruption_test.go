@@ -21,6 +21,7 @@ func TestSectorCorruptionRate(t *testing.T) {
 		damaged := func(faults ...Fault) (sectors int) {
 			w := New(Config{Seed: 1, Disk: DiskTiming{SectorSize: 4}})
 			w.AddServer(idle)
+			w.AddServer(idle)
 			w.Inject(faults)
 			callAt(w, ms, 1, func(env node.Env) {
 				if kind == replaced {
