@@ -239,7 +239,7 @@ func TestExamAnswerContainsLinksToRuns(t *testing.T) {
 func TestRejectedVoteDiffersInShapeFromGrantedVote(t *testing.T) {
 	ctx, _ := openSteps(t, "raft/-1/cluster+n=3;timeout+server=3;drop;timeout+server=1;deliver+max=2")
 	shootStep(t, ctx, "refusal")
-	do(t, ctx, chromedp.Evaluate(`void play.call("step", { protocol: "raft", at: -1, trace: play.step.link().split("/")[3].replaceAll("+", " ").replaceAll(";", "\n") }).then(({ view }) => {
+	do(t, ctx, chromedp.Evaluate(`void play.call("step", { protocol: "raft", at: -1, trace: play.step.link().split(/[/?]/)[3].replaceAll("+", " ").replaceAll(";", "\n") }).then(({ view }) => {
 		const scene = play.stepScene(view);
 		const shapes = scene.messages.map((m) => {
 			const calls = [];
