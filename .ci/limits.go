@@ -33,7 +33,7 @@ var limits = map[string]map[string]string{
 	"paxos/batch.go":             {"sharedBytes": "32"},
 	"paxos/slots.go":             {"batchRequests": "2", "catchUpRequests": "3", "batchBytes": "128"},
 	"raft/blocklist.go":          {"blockLength": "4", "maxSpare": "2"},
-	"raft/early.go":              {"maxEarly": "3", "farBehind": "3"},
+	"raft/early.go":              {"farBehind": "3"},
 	"raft/entry.go":              {"maxChunkEntries": "2", "maxChunkBytes": "128"},
 }
 
