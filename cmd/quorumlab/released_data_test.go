@@ -84,7 +84,7 @@ func checkDataDirWithIDs(t *testing.T, files, protocol string, format int) {
 	checkContentsOf04(t, p)
 	p.stop()
 	readJSON(t, filepath.Join(dir, protocol, dataFile), &after)
-	assert.Equal(t, before.ID, after.ID)
+	assert.Equal(t, dataManifest{currentFormat, before.ID}, after)
 }
 
 // dataManifest holds the fields of a data directory's manifest that these tests check.

@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/host"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -76,23 +77,20 @@ func TestRollingUpgrade(t *testing.T) {
 	for _, number := range []string{"0.5", "0.6", "0.7", "0.8", "0.9", "0.10", "0.11", "0.12", "0.13", "0.14"} {
 		t.Run(number, func(t *testing.T) {
 			testflags.OnlyExhaustive(t)
-			testUpgradeInFormat3(t, buildRelease(t, number), current)
+			testRollingUpgrade(t, buildRelease(t, number), current)
 		})
 	}
-	t.Run("0.15", func(t *testing.T) { testUpgradeInFormat3(t, buildRelease(t, "0.15"), current) })
+	t.Run("0.15", func(t *testing.T) { testRollingUpgrade(t, buildRelease(t, "0.15"), current) })
 }
 
-// testUpgradeInFormat3 upgrades from a release that already uses the current data format, so it
-// skips the check that the old release is rejected afterwards.
-func testUpgradeInFormat3(t *testing.T, old, current string) {
+func testRollingUpgrade(t *testing.T, old, current string) {
 	for _, protocol := range []string{"raft", "paxos"} {
 		t.Run(protocol, func(t *testing.T) {
 			c := startUpgradedCluster(t, old, protocol)
 			c.checkIdentity(3)
 			c.lead(1)
 			writeContentsOf04(t, c.running[1])
-			c.replaceAll(old, current)
-			require.Equal(t, c.kept, c.running[1].dial().bodies("kept"))
+			c.upgrade(old, current)
 			checkContentsOf04(t, c.running[1])
 		})
 	}
@@ -107,15 +105,21 @@ func (c *upgradedCluster) upgrade(old, current string) {
 }
 
 // replaceAll replaces the servers one at a time, in an order that makes each release install a
-// snapshot from the other.
+// snapshot from the other. It downgrades a server on the way, which must be possible until the last
+// server is upgraded.
 func (c *upgradedCluster) replaceAll(old, current string) {
 	c.replace(1, current) // the snapshot comes from an old server
 	c.replace(2, current)
-	c.replace(3, old) // the snapshot comes from an upgraded server
+	c.replace(1, old) // the snapshot comes from an upgraded server
 	c.replace(3, current)
+	c.checkIdentity(3) // every server has run the current release, but not at the same time
+	c.replace(1, current)
 	c.replace(1, current) // all servers are upgraded, and may use the new formats
-	c.checkIdentity(3)
+	c.checkIdentity(currentFormat)
 }
+
+// currentFormat is the format of the data directories that this release writes.
+const currentFormat = int(upgrade.Current)
 
 // checkIdentity waits until all data directories have the given format and the same cluster ID.
 func (c *upgradedCluster) checkIdentity(format int) {
@@ -132,9 +136,10 @@ func (c *upgradedCluster) checkIdentity(format int) {
 // startByMistake checks that the old release is rejected after the upgrade, both with the
 // server's data directory and with an empty one.
 func (c *upgradedCluster) startByMistake(id int, old, current string) {
+	c.running[id].await("the upgrade is complete")
 	c.running[id].stop()
 	c.start(id, old, c.relays)
-	c.running[id].await("format 3")
+	c.running[id].await(fmt.Sprint("uses format ", currentFormat))
 	<-c.running[id].ended
 
 	dir := filepath.Join(c.dir, fmt.Sprint(id))

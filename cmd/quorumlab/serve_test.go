@@ -154,7 +154,7 @@ func TestServeRejectsBadFlagsAndDataDirectories(t *testing.T) {
 		{unused, "--id 1 --peers 1=:7001,1=:7002", "server 1 is listed twice"},
 		{unused, "--id 1 --peers 1=192.0.2.1:7001", "add --users FILE and --tls DIR"},
 		{unused, "--id 1 --peers 1=" + taken.Addr().String(), "--peers: the port is in use"},
-		{folder(`{"format":4,"cluster":"c","servers":"new"}`), "", "install a newer release"},
+		{folder(`{"format":5,"cluster":"c","servers":"new"}`), "", "install a newer release"},
 		{folder(`{"format":2,"cluster":"c","protocol":"raft","servers":[1,2,3],"checksum":"00000000"}`), "", "is corrupt"},
 		{folder(`{"format":1,`), "", "is corrupt"},
 		{folder(`{"format":1,"cluster":"c","protocol":"paxos","servers":[1,2,3]}`), "", "add --protocol paxos"},

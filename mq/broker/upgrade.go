@@ -74,7 +74,9 @@ func (m *member) checkUpgrade() (unknown []node.ID) {
 		switch p := m.peers[id]; {
 		case id == m.env.ID():
 		case p != nil && p.Release > 0:
-			release, format = min(release, p.Release), min(format, p.Format)
+			// A member's format can exceed its release if the member was downgraded, because a
+			// program that calls Start has no manifest to stop it.
+			release, format = min(release, p.Release), min(format, p.Format, p.Release)
 		case slices.Contains(m.newer, id):
 			release, format = min(release, upgrade.Release03), min(format, upgrade.Release03)
 		default:

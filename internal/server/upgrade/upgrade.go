@@ -17,8 +17,9 @@ const (
 	Release03
 	Release04
 	Release05
+	Release016
 
-	Current = Release05
+	Current = Release016
 )
 
 // Reached reports whether every member of the queue's cluster has reached the given level. It

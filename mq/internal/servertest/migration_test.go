@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/server"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/mq/broker"
@@ -92,7 +93,7 @@ func migration(t *testing.T, release, protocol string, crashes int) programs.Clu
 	var unpacked, ready bool
 	var starts int
 	var migrated struct {
-		Format int
+		Format upgrade.Level
 		ID     string
 	}
 	return programs.Cluster{
@@ -129,7 +130,7 @@ func migration(t *testing.T, release, protocol string, crashes int) programs.Clu
 			for deadline := now() + recoveryTimeout; !ready && now() < deadline; {
 				time.Sleep(pollInterval)
 			}
-			if migrated.Format != 3 || migrated.ID == "" {
+			if migrated.Format != upgrade.Current || migrated.ID == "" {
 				return &node.Violation{Invariant: "Migration Ends", Detail: fmt.Sprintf("the manifest has %+v", migrated)}
 			}
 			if starts <= crashes {
