@@ -25,8 +25,7 @@ type Bind struct {
 	// according to its own bindings.
 	ToExchange bool
 	// Label distinguishes bindings that are otherwise identical, so that [Unbind] can remove them
-	// individually. It has no effect on routing. Servers running release 0.3 or earlier do not
-	// support labels.
+	// individually. It has no effect on routing.
 	Label string
 }
 

@@ -7,7 +7,7 @@ import (
 
 // ReceiveWithin is like [Receive], but limits the size of the response, for servers that reserve
 // memory for it in advance. A message that does not fit stays in the queue, even if that leaves the
-// response empty. Servers running release 0.4 or earlier do not support this command.
+// response empty.
 type ReceiveWithin struct {
 	Receive
 	// Bytes is the maximum size of the response. Only the dead-letter history of the last message

@@ -9,8 +9,7 @@ import (
 )
 
 // Topics wraps an encoded command that operates on Kafka topics, consumer groups or transactions.
-// Package mq/kafka creates these commands. Servers running release 0.2 or earlier do not support
-// them.
+// Package mq/kafka creates these commands.
 //
 // Errors: ErrBadOption if Command is malformed. Kafka error codes are returned as part of the
 // result.

@@ -39,41 +39,6 @@ var commits = map[string]string{
 func TestRollingUpgrade(t *testing.T) {
 	testflags.OnlySlow(t)
 	current := currentProgram(t)
-	t.Run("0.2", func(t *testing.T) {
-		testflags.OnlyExhaustive(t)
-		old := buildRelease(t, "0.2")
-		for _, protocol := range []string{"raft", "paxos"} {
-			t.Run(protocol, func(t *testing.T) { startUpgradedCluster(t, old, protocol).upgrade(old, current) })
-			t.Run(protocol+" with host names", func(t *testing.T) { testHostNames(t, old, current, protocol) })
-		}
-	})
-	t.Run("0.3", func(t *testing.T) {
-		testflags.OnlyExhaustive(t)
-		old := buildRelease(t, "0.3")
-		for _, protocol := range []string{"raft", "paxos"} {
-			t.Run(protocol, func(t *testing.T) {
-				c := startUpgradedCluster(t, old, protocol)
-				c.lead(1)
-				writeContentsOf03(t, c.running[1])
-				c.upgrade(old, current)
-				checkContentsOf03(t, c.running[1])
-			})
-		}
-	})
-	t.Run("0.4", func(t *testing.T) {
-		testflags.OnlyExhaustive(t)
-		old := buildRelease(t, "0.4")
-		for _, protocol := range []string{"raft", "paxos"} {
-			t.Run(protocol, func(t *testing.T) {
-				c := startUpgradedCluster(t, old, protocol)
-				c.checkIdentity(2)
-				c.lead(1)
-				writeContentsOf04(t, c.running[1])
-				c.upgrade(old, current)
-				checkContentsOf04(t, c.running[1])
-			})
-		}
-	})
 	for _, number := range []string{"0.5", "0.6", "0.7", "0.8", "0.9", "0.10", "0.11", "0.12", "0.13", "0.14"} {
 		t.Run(number, func(t *testing.T) {
 			testflags.OnlyExhaustive(t)
@@ -90,18 +55,73 @@ func testRollingUpgrade(t *testing.T, old, current string) {
 			c.checkIdentity(3)
 			c.lead(1)
 			writeContentsOf04(t, c.running[1])
-			c.upgrade(old, current)
+			c.replaceAll(old, current)
+			c.startByMistake(2, old, current)
+			require.Equal(t, c.kept, c.running[2].dial().bodies("kept"))
+			c.lead(1)
 			checkContentsOf04(t, c.running[1])
 		})
 	}
 }
 
-// upgrade replaces all servers, and checks that the old release can no longer open their data
-// directories.
-func (c *upgradedCluster) upgrade(old, current string) {
-	c.replaceAll(old, current)
-	c.startByMistake(2, old, current)
-	require.Equal(c.t, c.kept, c.running[2].dial().bodies("kept"))
+// TestUpgradeWithDowntime upgrades from the releases that cannot run in the same cluster as the
+// current one. The operator first attempts a rolling upgrade, and then follows the error's advice.
+func TestUpgradeWithDowntime(t *testing.T) {
+	testflags.OnlyExhaustive(t)
+	current := currentProgram(t)
+	nothing := func(*testing.T, *serveProcess) {}
+	for _, release := range []struct {
+		number       string
+		write, check func(*testing.T, *serveProcess)
+	}{
+		{"0.2", nothing, nothing},
+		{"0.3", writeContentsOf03, checkContentsOf03},
+		{"0.4", writeContentsOf04, checkContentsOf04},
+	} {
+		t.Run(release.number, func(t *testing.T) {
+			old := buildRelease(t, release.number)
+			for _, protocol := range []string{"raft", "paxos"} {
+				t.Run(protocol, func(t *testing.T) {
+					c := startUpgradedCluster(t, old, protocol)
+					c.lead(1)
+					release.write(t, c.running[1])
+					c.attemptRollingUpgrade(old, current)
+					c.restartAll(current)
+					c.checkIdentity(currentFormat)
+					c.startByMistake(2, old, current)
+					require.Equal(t, c.kept, c.running[2].dial().bodies("kept"))
+					release.check(t, c.running[2])
+				})
+				if release.number == "0.2" {
+					t.Run(protocol+" with host names", func(t *testing.T) { testHostNames(t, old, current, protocol) })
+				}
+			}
+		})
+	}
+}
+
+// attemptRollingUpgrade upgrades server 1, which must reject its peers and leave them working. It
+// then returns the server to the old release.
+func (c *upgradedCluster) attemptRollingUpgrade(old, current string) {
+	c.running[1].stop()
+	c.start(1, current, c.relays)
+	upgraded := c.running[1]
+	delete(c.running, 1)
+	upgraded.await("it runs release 0.4 or older; a rolling upgrade is not possible, so stop all servers")
+	c.publish()
+	upgraded.stop()
+	c.start(1, old, c.relays)
+	c.publish()
+}
+
+// restartAll stops all servers, and then starts them with the given program.
+func (c *upgradedCluster) restartAll(program string) {
+	for _, p := range c.running {
+		p.stop()
+	}
+	for id := range c.addresses {
+		c.start(id, program, c.relays)
+	}
 }
 
 // replaceAll replaces the servers one at a time, in an order that makes each release install a
@@ -121,13 +141,15 @@ func (c *upgradedCluster) replaceAll(old, current string) {
 // currentFormat is the format of the data directories that this release writes.
 const currentFormat = int(upgrade.Current)
 
-// checkIdentity waits until all data directories have the given format and the same cluster ID.
+// checkIdentity waits until all running servers have the given format and the same cluster ID.
 func (c *upgradedCluster) checkIdentity(format int) {
 	require.Eventually(c.t, func() bool {
-		found := make([]dataManifest, 3)
-		for i := range found {
-			text, _ := os.ReadFile(filepath.Join(c.dir, fmt.Sprint(i+1), dataFile))
-			_ = json.Unmarshal(text, &found[i]) // on error, found[i] stays empty and the check is retried
+		var found []dataManifest
+		for id := range c.running {
+			var manifest dataManifest
+			text, _ := os.ReadFile(filepath.Join(c.dir, fmt.Sprint(id), dataFile))
+			_ = json.Unmarshal(text, &manifest) // on error, manifest stays empty and the check is retried
+			found = append(found, manifest)
 		}
 		return found[0].Format == format && found[0].ID != "" && len(slices.Compact(found)) == 1
 	}, serveTimeout, 10*time.Millisecond)
@@ -139,7 +161,7 @@ func (c *upgradedCluster) startByMistake(id int, old, current string) {
 	c.running[id].await("the upgrade is complete")
 	c.running[id].stop()
 	c.start(id, old, c.relays)
-	c.running[id].await(fmt.Sprint("uses format ", currentFormat))
+	c.running[id].await(fmt.Sprint("format ", currentFormat))
 	<-c.running[id].ended
 
 	dir := filepath.Join(c.dir, fmt.Sprint(id))
@@ -148,7 +170,8 @@ func (c *upgradedCluster) startByMistake(id int, old, current string) {
 	require.Eventually(c.t, func() bool { // the old server may contact only the leader, so check every log
 		return strings.Contains(c.running[1].output()+c.running[2].output()+c.running[3].output(), "it runs an older release")
 	}, serveTimeout, 10*time.Millisecond)
-	c.running[id].stop()
+	_ = c.running[id].input.Close() // fails if the server has already exited
+	<-c.running[id].ended
 	delete(c.running, id)
 	c.publish()
 
@@ -172,12 +195,11 @@ func testHostNames(t *testing.T, old, current, protocol string) {
 	client.declare("kept", nil)
 	client.declare("filler", amqp091.Table{"x-max-length": 1})
 	c.publish()
-	for _, p := range c.running {
-		p.stop()
-	}
-	clear(c.running)
-	c.start(1, current, c.addresses)
-	c.start(2, current, c.addresses)
+	c.relays = c.addresses
+	c.restartAll(current)
+	c.checkIdentity(currentFormat)
+	c.running[3].stop()
+	delete(c.running, 3)
 	c.publish()
 	c.fill(1)
 	c.start(3, current, c.addresses)
@@ -277,10 +299,11 @@ func startUpgradedCluster(t *testing.T, program, protocol string) *upgradedClust
 	return c
 }
 
-func (c *upgradedCluster) start(id int, program string, others map[int]string) {
+func (c *upgradedCluster) start(id int, program string, others map[int]string, flags ...string) {
 	peers := maps.Clone(others)
 	peers[id] = c.addresses[id]
-	c.running[id] = startServe(c.t, program, "--protocol", c.protocol, "--dir", filepath.Join(c.dir, fmt.Sprint(id)), "--id", fmt.Sprint(id), "--peers", peersFlag(peers))
+	flags = append(flags, "--protocol", c.protocol, "--dir", filepath.Join(c.dir, fmt.Sprint(id)), "--id", fmt.Sprint(id), "--peers", peersFlag(peers))
+	c.running[id] = startServe(c.t, program, flags...)
 }
 
 // publish sends messages through each running server.

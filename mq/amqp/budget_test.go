@@ -16,7 +16,6 @@ import (
 
 	"quorumlab/internal/server/budget"
 	"quorumlab/internal/server/memnet"
-	"quorumlab/internal/server/upgrade"
 	"quorumlab/mq"
 	"quorumlab/mq/amqp"
 	"quorumlab/mq/broker"
@@ -196,50 +195,34 @@ func TestSocketStaysOpenAfterCloseOk(t *testing.T) {
 	})
 }
 
-// mixedCluster simulates a cluster at a given upgrade level, which may include release 0.3 servers.
-type mixedCluster struct {
-	*broker.Memory
-	level upgrade.Level
-}
-
-func (c mixedCluster) Reached(level upgrade.Level) bool { return level <= c.level }
-
 func TestBindingsWithDifferentArgumentsAreDistinct(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := broker.NewMemory()
-		connect := func(level upgrade.Level) *client.Channel {
-			return simulateWith(t, mixedCluster{q, level}, budget.New(budget.DefaultMemory)).channel()
-		}
-		before, after := connect(upgrade.Release03), connect(upgrade.Release04)
-		declare(t, after, "q", nil)
+		ch := simulateWith(t, q, budget.New(budget.DefaultMemory)).channel()
+		declare(t, ch, "q", nil)
 		copies := func(exchange string) int {
-			publish(t, after, exchange, "a", text("x"))
-			return len(get(t, after, "q"))
+			publish(t, ch, exchange, "a", text("x"))
+			return len(get(t, ch, "q"))
 		}
 		one, two := client.Table{"n": 1}, client.Table{"n": 2}
 		for _, exchange := range []string{"amq.direct", "amq.topic", "amq.fanout"} {
-			require.NoError(t, after.QueueBind("q", "a", exchange, false, one))
-			require.NoError(t, after.QueueBind("q", "a", exchange, false, two))
+			require.NoError(t, ch.QueueBind("q", "a", exchange, false, one))
+			require.NoError(t, ch.QueueBind("q", "a", exchange, false, two))
 			assert.Equal(t, 1, copies(exchange))
-			require.NoError(t, after.QueueUnbind("q", "a", exchange, one))
+			require.NoError(t, ch.QueueUnbind("q", "a", exchange, one))
 			assert.Equal(t, 1, copies(exchange), "the second binding must remain")
-			require.NoError(t, after.QueueUnbind("q", "a", exchange, two))
+			require.NoError(t, ch.QueueUnbind("q", "a", exchange, two))
 			assert.Zero(t, copies(exchange))
 
-			require.NoError(t, before.QueueBind("q", "a", exchange, false, one))
-			require.NoError(t, q.Inspect(func(m *mq.Machine, _ broker.Status) {
-				for _, x := range m.List().Exchanges {
-					for _, b := range x.Bindings {
-						assert.Empty(t, b.Label, "release 0.3 does not support binding labels")
-					}
-				}
-			}))
-			require.NoError(t, after.QueueUnbind("q", "a", exchange, one))
-			assert.Zero(t, copies(exchange), "a binding created before the upgrade must be removable")
+			require.NoError(t, ch.QueueBind("q", "a", exchange, false, one))
+			storeAsOlderRelease(t, q, func(b *mq.Bind) { b.Label = "" })
+			assert.Equal(t, 1, copies(exchange))
+			require.NoError(t, ch.QueueUnbind("q", "a", exchange, one))
+			assert.Zero(t, copies(exchange), "a binding from release 0.3 must be removable")
 		}
-		require.NoError(t, after.QueueBind("q", "a", "amq.headers", false, nil))
-		require.NoError(t, after.QueueBind("q", "b", "amq.headers", false, nil))
-		require.NoError(t, after.QueueUnbind("q", "a", "amq.headers", nil))
+		require.NoError(t, ch.QueueBind("q", "a", "amq.headers", false, nil))
+		require.NoError(t, ch.QueueBind("q", "b", "amq.headers", false, nil))
+		require.NoError(t, ch.QueueUnbind("q", "a", "amq.headers", nil))
 		assert.Equal(t, 1, copies("amq.headers"))
 	})
 }

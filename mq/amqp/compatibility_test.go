@@ -1,9 +1,9 @@
 package amqp_test
 
 import (
-	"quorumlab/mq/amqp"
+	"quorumlab/mq"
 	"quorumlab/mq/broker"
-	"sync/atomic"
+	"quorumlab/mq/front"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -98,19 +98,28 @@ func TestDeadLetterRoutingKeyMayBeEmpty(t *testing.T) {
 	})
 }
 
-// upgrading simulates a cluster whose servers are upgraded during a test.
-type upgrading struct {
-	amqp.Queue
-	done atomic.Bool
+// storeAsOlderRelease replaces every binding with the form that an older release stored.
+func storeAsOlderRelease(t *testing.T, q *broker.Memory, convert func(*mq.Bind)) {
+	var bindings []mq.Bind
+	require.NoError(t, q.Inspect(func(m *mq.Machine, _ broker.Status) {
+		for _, x := range m.List().Exchanges {
+			bindings = append(bindings, x.Bindings...)
+		}
+	}))
+	require.NotEmpty(t, bindings)
+	for _, b := range bindings {
+		require.NoError(t, front.Tell(q, mq.Unbind(b)))
+		convert(&b)
+		_, err := front.Ask(q, b)
+		require.NoError(t, err)
+	}
 }
-
-func (q *upgrading) Upgraded() bool { return q.done.Load() }
 
 // A binding created by release 0.2 compares header values as strings until it is recreated or
 // removed. Newer bindings also compare their types.
 func TestHeaderBindingsCompareTypesAfterUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := &upgrading{Queue: broker.NewMemory()}
+		q := broker.NewMemory()
 		ch := open(t, connect(t, q))
 		one := client.Table{"n": 1}
 		gets := func(queue string, n any) bool {
@@ -123,7 +132,9 @@ func TestHeaderBindingsCompareTypesAfterUpgrade(t *testing.T) {
 			declare(t, ch, name, nil)
 			require.NoError(t, ch.QueueBind(name, "", "amq.headers", false, one))
 		}
-		q.done.Store(true)
+		storeAsOlderRelease(t, q, func(b *mq.Bind) {
+			b.Pattern, b.Label = "\x00\x00\x00\x07\x01nI\x00\x00\x00\x01", "" // only the client's arguments
+		})
 		require.NoError(t, ch.QueueUnbind("unbound", "", "amq.headers", one))
 		require.False(t, gets("unbound", "1"))
 		require.True(t, gets("bound again", "none"), "the old binding must have matched the previous message")

@@ -8,7 +8,6 @@ import (
 
 	"quorumlab/internal/server/budget"
 	"quorumlab/mq"
-	"quorumlab/mq/internal/frontend"
 )
 
 // feed fetches messages from one queue for all of that queue's consumers on this server, and
@@ -207,8 +206,9 @@ func (f *feed) request(probe bool) {
 }
 
 // limitedReceive returns a command that leases messages on behalf of this server's consumers.
-func (g *gateway) limitedReceive(queue string, messages, bytes int) frontend.Receive {
-	return g.LimitReceive(mq.Receive{Queue: queue, Consumer: g.holder(), Max: messages, Lease: mq.MaxLease}, bytes)
+func (g *gateway) limitedReceive(queue string, messages, bytes int) mq.ReceiveWithin {
+	receive := mq.Receive{Queue: queue, Consumer: g.holder(), Max: messages, Lease: mq.MaxLease}
+	return mq.ReceiveWithin{Receive: receive, Bytes: bytes}
 }
 
 // takeMemory reserves memory for a fetch. It reports whether the reservation succeeded or was
@@ -252,14 +252,14 @@ func (f *feed) cancelOrphans(response []byte, err error) {
 	}
 }
 
-func (f *feed) fetched(receive frontend.Receive, response []byte, err error) {
+func (f *feed) fetched(receive mq.ReceiveWithin, response []byte, err error) {
 	var result mq.Received
 	if err == nil {
 		// ignore a rejection, which means that the consumers or the server's session are about to
 		// be closed
 		result, _ = receive.Result(response)
 	}
-	wanted := frontend.Wanted(receive, response)
+	wanted := receive.Wanted(response)
 	f.mu.Lock()
 	f.wanted = wanted
 	f.mu.Unlock()

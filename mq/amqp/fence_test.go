@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/mq"
-	"quorumlab/mq/amqp"
 	"quorumlab/mq/broker"
 	"quorumlab/mq/front"
 )
@@ -61,26 +60,17 @@ func TestExpiredServerCannotRemoveLaterMessages(t *testing.T) {
 // A queue expires between the commands with which the server finds it and renews it. The response
 // to the declaration must still show whether the queue exists.
 func TestQueueExpiresDuringRedeclaration(t *testing.T) {
-	for name, c := range map[string]struct{ passive, upgraded bool }{
-		"active":                {false, true},
-		"passive":               {true, true},
-		"active, not upgraded":  {false, false},
-		"passive, not upgraded": {true, false},
-	} {
+	for name, passive := range map[string]bool{"active": false, "passive": true} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { testExpiryDuringRedeclaration(t, c.passive, c.upgraded) })
+			synctest.Test(t, func(t *testing.T) { testExpiryDuringRedeclaration(t, passive) })
 		})
 	}
 }
 
-func testExpiryDuringRedeclaration(t *testing.T, passive, upgraded bool) {
+func testExpiryDuringRedeclaration(t *testing.T, passive bool) {
 	queue := broker.NewMemory()
 	l := &link{Queue: queue}
-	var served amqp.Queue = l
-	if !upgraded {
-		served = struct{ amqp.Queue }{l} // hides the Upgraded method
-	}
-	ch, other := open(t, connect(t, served)), open(t, connect(t, queue))
+	ch, other := open(t, connect(t, l)), open(t, connect(t, queue))
 	declare(t, ch, "q", client.Table{"x-expires": int32(1000)})
 	redeclare := ch.QueueDeclare
 	if passive {

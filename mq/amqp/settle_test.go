@@ -186,8 +186,6 @@ type slowQueue struct {
 	waiting []func()
 }
 
-func (q *slowQueue) Upgraded() bool { return true }
-
 func (q *slowQueue) Do(c mq.Command, done func([]byte, error)) {
 	if p, ok := c.(mq.Publish); ok { // the server reuses its buffers
 		p.Messages, p.Properties = [][]byte{slices.Clone(p.Messages[0])}, slices.Clone(p.Properties)

@@ -53,14 +53,12 @@ type timedMachine struct {
 	log     *slog.Logger
 	members func() []node.ID
 	peers   map[node.ID]*peerClock
-	// reported is true if all members run a release that sends clock readings.
-	reported bool
 	// responseBytes is the size of the most recent response; see wantsSnapshot.
 	responseBytes int
 	// unsavedBytes is the total size of the commands applied since the last snapshot; see pace.go.
 	unsavedBytes int
 
-	known  bool          // this server has an estimate of the queue's time, and all members support mq.KnownTime
+	known  bool          // this server has an estimate of the queue's time
 	offset time.Duration // the estimate minus Env.Now
 	// current is set when this server receives its first response to a command. Until then, the
 	// state machine may only be replaying old log entries.
@@ -95,8 +93,8 @@ func (m *timedMachine) read() *reading {
 	return r
 }
 
-// receive records a clock reading from another server. The reading is nil if the sender runs an
-// older release.
+// receive records a clock reading from another server. The reading is nil if the message did not
+// include one.
 func (m *timedMachine) receive(from node.ID, r *reading) {
 	if r == nil {
 		return
@@ -134,7 +132,7 @@ func (m *timedMachine) Stamp(command []byte, term uint64, now time.Duration) []b
 	if term > m.term {
 		m.beginTerm(term, now)
 	}
-	if m.reported && now+m.shift > m.limit {
+	if now+m.shift > m.limit {
 		m.enforceLimit(now)
 	}
 	return m.Machine.Stamp(command, term, now+m.shift)
@@ -248,7 +246,7 @@ func (m *timedMachine) Apply(command []byte) []byte {
 // whenever that clock advances. The estimate is left unchanged just after a process pause, because
 // the state machine's clock may not include the pause yet, and a new leader would need the estimate
 // to account for it.
-func (m *timedMachine) follow(upgraded bool) {
+func (m *timedMachine) follow() {
 	now := m.env.Now()
 	if m.current && now-m.followedAt > maxLead {
 		m.keptUntil = now + maxLead
@@ -257,7 +255,7 @@ func (m *timedMachine) follow(upgraded bool) {
 	if now < m.keptUntil {
 		m.seen = m.Now()
 	}
-	if m.Now() == m.seen || !m.current || !upgraded {
+	if m.Now() == m.seen || !m.current {
 		return
 	}
 	m.known = true

@@ -14,8 +14,7 @@ import (
 
 const (
 	// clockFile stores the wall clock time, in Unix nanoseconds, at which the queue's time was
-	// zero. The second line is a checksum, which release 0.3 neither writes nor reads. The file
-	// exists only if all members support mq.KnownTime.
+	// zero. The second line is a checksum, which release 0.3 did not write.
 	clockFile = "clock"
 	// clockSlack is added to the time stored in the clock file, so that the file need not be
 	// rewritten whenever the queue's clock falls slightly behind the wall clock. The resulting

@@ -24,7 +24,7 @@ type threeClocks struct {
 
 func newThreeClocks() *threeClocks {
 	c := &threeClocks{uptimes: map[node.ID]time.Duration{}}
-	c.machine = &timedMachine{Machine: mq.New(), env: c, peers: map[node.ID]*peerClock{}, reported: true}
+	c.machine = &timedMachine{Machine: mq.New(), env: c, peers: map[node.ID]*peerClock{}}
 	c.machine.log = slog.New(slog.NewTextHandler(&c.log, nil))
 	c.machine.members = func() []node.ID { return []node.ID{1, 2, 3} }
 	c.run(alarmInterval)
@@ -94,6 +94,6 @@ func TestTimeEstimateSentToNextLeaderIncludesPause(t *testing.T) {
 	c.machine.known, c.machine.current = true, true
 	c.advance(time.Hour, 1, 2, 3)
 	c.step(1)
-	c.machine.follow(true)
+	c.machine.follow()
 	require.Greater(t, c.machine.read().Estimate, time.Hour)
 }

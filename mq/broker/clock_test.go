@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
@@ -61,7 +62,7 @@ func TestMessageTTLElapsesWhileClusterIsDown(t *testing.T) {
 		stopForTwoHours(1, 2, 3)
 		start(1, 2)
 		require.Equal(t, uint64(1), ready(1))
-		require.True(t, c.servers[1].Upgraded(), "the upgrade level must be known while the third server is down")
+		require.True(t, c.servers[1].Reached(upgrade.Current), "the upgrade level must be known while the third server is down")
 		require.True(t, c.servers[1].ExitedWithin(time.Hour))
 	}
 }

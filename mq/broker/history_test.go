@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/host"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/mq"
 	"quorumlab/node"
 	"quorumlab/raft"
@@ -170,7 +171,7 @@ func TestCorruptServerDoesNotCountTowardsMajority(t *testing.T) {
 	m := &member{env: env, protocol: suspended{}, config: Config{Peers: map[node.ID]string{1: "", 2: "", 3: ""}}}
 	m.incompatible = make(map[node.ID]*peer)
 	m.saved.add(1, []byte("Wednesday"), 0)
-	var intact greeting
+	intact := greeting{Release: upgrade.Current}
 	intact.History.add(1, []byte("Tuesday"), 0)
 	damaged := intact
 	damaged.Damaged = true

@@ -25,9 +25,9 @@ type linger struct {
 	commands      int // number of commands in the waiting batch when the current interval began
 }
 
-// next proposes the next batch, unless a batch is already in flight.
+// next proposes the next batch, unless a batch is already in flight or commands are being held.
 func (m *member) next() {
-	if m.batch != nil {
+	if m.batch != nil || m.holdsCommands() {
 		return
 	}
 	m.paused = m.snapshotIsLate() && m.outbox.awaitUrgent()

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/server/local"
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/mq"
 	"quorumlab/node"
 )
@@ -25,6 +26,7 @@ func newLingering(t *testing.T) *lingering {
 	l := &lingering{t: t}
 	l.member = &member{env: l, outbox: new(outbox), protocol: suspended{}, machine: &timedMachine{Machine: mq.New(), env: l}, log: slog.New(slog.DiscardHandler)}
 	l.damaged = l.Damaged() // skip logCorruption, which needs a disk and a network
+	l.credentials.Level = upgrade.Current
 	l.outbox.init()
 	return l
 }

@@ -16,8 +16,8 @@ type watching struct {
 	Queues []string
 	On     bool
 	// Alarm is unrelated to watching (see alarm.go). It is piggybacked on this message because
-	// release 0.2 ignores unknown fields, but closes the connection if it receives an unknown
-	// message type.
+	// a server ignores unknown fields, but closes the connection if it receives an unknown message
+	// type.
 	Alarm *alarm
 	// Records is the number of durable records in the sender's log, or zero if not reported (see
 	// witness.go).

@@ -114,7 +114,6 @@ func (s *Server) newMember(c Config, env node.Env, newProtocol func(node.Env, rs
 	}
 	m.machine = &timedMachine{Machine: mq.New(), env: env, log: m.log, members: m.members, peers: make(map[node.ID]*peerClock)}
 	m.disk = &labelledDisk{hostDisk: env.Disk().(hostDisk), protocol: c.Protocol}
-	m.reached = make(chan struct{})
 	m.removed = s.removalSignal
 	m.silentChecks = make(map[node.ID]int)
 	m.responses = make(map[node.ID]identity)
@@ -131,7 +130,8 @@ func (s *Server) newMember(c Config, env node.Env, newProtocol func(node.Env, rs
 
 // Do proposes a command and calls done exactly once, with the response or with an error if the
 // outcome is unknown. Each caller's commands are applied in the order in which they were submitted.
-// Do does not wait for consensus, but it blocks while too many commands are pending.
+// Do does not wait for consensus, but it blocks while too many commands are pending. If the data is
+// from release 0.4 or older, commands stay pending until every member has been upgraded or replaced.
 func (s *Server) Do(c mq.Command, done func(response []byte, err error)) {
 	if !s.outbox.add(c, done, &s.callbacks) {
 		return

@@ -1,8 +1,8 @@
 package broker
 
 import (
+	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,32 +20,22 @@ import (
 //
 // An older release therefore never receives a command that it does not support, even if it is
 // restarted by mistake. Greetings carry each server's release, format and level (see peers.go).
+//
+// Callers of Do use the commands of upgrade.Oldest without checking the level, so a member holds
+// every command in its outbox until the cluster has reached that level. Rejecting the older peers
+// would not be enough: until step 2, an operator may return any server to its old release, which
+// would then replay the log. The wait cannot block the upgrade itself, because the two steps,
+// elections, repairs and joins do not use the outbox. In particular, a join can replace a member
+// that will never take step 1.
 
-// Releases 0.2 and 0.3 send no greeting, so we distinguish them with a probe. Release 0.2 closes
-// the connection if it receives an unknown message type. The probe and its reply are therefore
-// encoded as requests to stop watching queues with impossible names, which release 0.2 ignores.
-const (
-	upgradeProbe      = "\xffupgraded?"
-	upgradeProbeReply = "\xffupgraded"
-	upgradeInterval   = time.Second // interval between rounds of probes
-)
+// upgradeInterval is how often a member checks its upgrade level, cluster ID, history and peers.
+const upgradeInterval = time.Second
 
 // upgrades tracks the cluster's upgrade level for a member.
 type upgrades struct {
-	newer   []node.ID     // servers known to be newer than release 0.2
-	level   atomic.Uint32 // copy of credentials.Level that other goroutines may read
-	reached chan struct{} // closed when the cluster reaches upgrade.Release03
-	closing sync.Once
-
-	upgrading bool // the server started with data written before the cluster was fully upgraded
+	level     atomic.Uint32 // copy of credentials.Level that other goroutines may read
+	upgrading bool          // the server started with data written before the cluster was fully upgraded
 }
-
-// Upgraded reports whether every member of the cluster is known to be newer than release 0.2. Until
-// then, callers must not use commands that release 0.2 does not support, such as [mq.Fenced].
-func (s *Server) Upgraded() bool { return s.Reached(upgrade.Release03) }
-
-// WhenUpgraded returns a channel that is closed when Upgraded first becomes true.
-func (s *Server) WhenUpgraded() <-chan struct{} { return s.member.reached }
 
 // Reached exists for Quorumlab's own packages. It reports whether every member of the cluster has
 // reached the given upgrade level.
@@ -53,35 +43,26 @@ func (s *Server) Reached(level upgrade.Level) bool {
 	return upgrade.Level(s.member.level.Load()) >= level
 }
 
-func (m *member) publishLevel(level upgrade.Level) {
-	m.level.Store(uint32(level))
-	if level >= upgrade.Release03 {
-		m.closing.Do(func() { close(m.reached) })
-	}
-}
+// holdsCommands reports whether the commands in the outbox must wait for an upgrade, or for a new
+// server to learn its cluster's level.
+func (m *member) holdsCommands() bool { return m.credentials.Level < upgrade.Oldest }
 
 // checkUpgrade raises this server's on-disk format and the cluster's feature level as far as the
-// other members' releases and formats allow. It returns the members that may still be running
-// release 0.2.
-func (m *member) checkUpgrade() (unknown []node.ID) {
+// other members' releases and formats allow.
+func (m *member) checkUpgrade() {
 	members := m.members()
 	// a joining server may not know the membership yet
 	if m.credentials.Level == upgrade.Current || !slices.Contains(members, m.env.ID()) {
-		return nil
+		return
 	}
 	release, format := upgrade.Current, upgrade.Current // minimum over the other members
 	for _, id := range members {
 		switch p := m.peers[id]; {
 		case id == m.env.ID():
-		case p != nil && p.Release > 0:
-			// A member's format can exceed its release if the member was downgraded, because a
-			// program that calls Start has no manifest to stop it.
-			release, format = min(release, p.Release), min(format, p.Format, p.Release)
-		case slices.Contains(m.newer, id):
-			release, format = min(release, upgrade.Release03), min(format, upgrade.Release03)
+		case p == nil:
+			return // a member that is down may run any release
 		default:
-			release, format = upgrade.Release02, upgrade.Release02
-			unknown = append(unknown, id)
+			release, format = min(release, p.Release), min(format, p.supportedLevel())
 		}
 	}
 	c := m.credentials
@@ -91,26 +72,45 @@ func (m *member) checkUpgrade() (unknown []node.ID) {
 		m.log.Info("all servers have been upgraded; older releases can no longer open this data directory")
 	}
 	m.updateCredentials(c)
-	return unknown
 }
 
-func (m *member) probeUpgrade() {
-	for _, id := range m.checkUpgrade() {
-		m.env.Send(id, watching{Queues: []string{upgradeProbe}})
-	}
-	m.env.SetTimer(upgradeTimer, upgradeInterval)
-}
+// supportedLevel returns the highest level that the sender's release and directory both support. The
+// format can exceed the release after a downgrade, because releases up to 0.15 check only the
+// manifest, and a program that calls Start has none.
+func (g greeting) supportedLevel() upgrade.Level { return min(g.Release, g.Format) }
 
-func (m *member) receiveUpgrade(from node.ID, w watching) {
-	isProbe := slices.Contains(w.Queues, upgradeProbe)
-	if w.On || !isProbe && !slices.Contains(w.Queues, upgradeProbeReply) {
-		return
+// The texts for a peer whose release precedes upgrade.Oldest.
+const (
+	tooOldRemedy   = "a rolling upgrade is not possible, so stop all servers, install this release on each of them, and start them again"
+	tooOldMismatch = "it runs release 0.4 or older; " + tooOldRemedy
+)
+
+// findUpgradeStall is like findStall, but reports only the servers that keep the cluster below
+// upgrade.Oldest.
+func (m *member) findUpgradeStall() (problem string, servers []node.ID) {
+	if !m.holdsCommands() {
+		return "", nil
 	}
-	if isProbe {
-		m.env.Send(from, watching{Queues: []string{upgradeProbeReply}})
+	for _, id := range slices.Sorted(maps.Keys(m.incompatible)) {
+		if p := m.incompatible[id]; p.mismatch == tooOldMismatch && m.env.Now()-p.lastSeen < peerTimeout {
+			servers = append(servers, id)
+		}
 	}
-	if !slices.Contains(m.newer, from) {
-		m.newer = append(m.newer, from)
+	if len(servers) > 0 {
+		return "the listed servers run release 0.4 or older; " + tooOldRemedy, servers
 	}
-	m.checkUpgrade()
+	// A low level does not prove that the data is old if the cluster is still being created, or if
+	// this server has yet to adopt a peer's level.
+	isCreated := m.credentials.ID != "" || m.credentials.Legacy
+	hasAdopted := len(m.responses) > 0 && !m.lost()
+	if !isCreated || !hasAdopted {
+		return "", nil
+	}
+	servers = slices.DeleteFunc(m.expectedMembers(), func(id node.ID) bool { return id == m.env.ID() || m.isRunning(id) })
+	if len(servers) == 0 {
+		return "", nil
+	}
+	return "the data is from release 0.4 or older, so the queue cannot serve clients until every member has been upgraded; " +
+		"start the listed servers with this release. If one of them is lost, start a server with --join, a new ID and an empty --dir, " +
+		"and omit the lost server from its --peers", servers
 }

@@ -14,6 +14,7 @@ import (
 	"quorumlab/host"
 	"quorumlab/internal/server/upgrade"
 	"quorumlab/internal/wal"
+	"quorumlab/mq"
 	"quorumlab/node"
 )
 
@@ -29,8 +30,12 @@ func writeIdentity(t *testing.T, dir string, c credentials) {
 // startAtLevel starts server 1 of three in a cluster that has reached the given level. Its peers
 // send only the messages that the test passes to the member.
 func startAtLevel(t *testing.T, level upgrade.Level) *Server {
+	return startWithCredentials(t, credentials{ID: "cluster", Format: level, Level: level})
+}
+
+func startWithCredentials(t *testing.T, c credentials) *Server {
 	config := configWithSilentPeers(t, "raft")
-	writeIdentity(t, config.Dir, credentials{ID: "cluster", Format: level, Level: level})
+	writeIdentity(t, config.Dir, c)
 	var err error
 	config.Listener, err = host.Listen("")
 	require.NoError(t, err)
@@ -45,6 +50,9 @@ type peerVersion struct{ release, format upgrade.Level }
 
 // connect presents a peer's greeting to m, and reports whether m accepts it.
 func (v peerVersion) connect(m *member, id node.ID) bool {
+	if v.release <= upgrade.Release03 {
+		return m.Admits(id, "", identify{})
+	}
 	g := m.greeting
 	g.Release, g.Format, g.Level = v.release, v.format, min(v.format, m.credentials.Level)
 	return m.Admits(id, g.String(), identify{})
@@ -84,6 +92,18 @@ func TestUpgradeWaitsForEveryReleaseAndThenEveryFormat(t *testing.T) {
 	}
 }
 
+// This server may already have raised its format when a peer that has done the same is downgraded.
+func TestDowngradedPeerPreventsUpgrade(t *testing.T) {
+	const old, current = upgrade.Release05, upgrade.Current
+	s := startWithCredentials(t, credentials{ID: "cluster", Format: current, Level: old})
+	require.True(t, s.host.Do(func(node.Handler) {
+		assert.True(t, peerVersion{current, current}.connect(s.member, 2))
+		assert.True(t, peerVersion{old, current}.connect(s.member, 3))
+		s.member.checkUpgrade()
+	}))
+	assert.False(t, s.Reached(current))
+}
+
 func TestUpgradedClusterRejectsOlderReleasesAndFormats(t *testing.T) {
 	const old, current = upgrade.Release05, upgrade.Current
 	s := startAtLevel(t, current)
@@ -99,6 +119,72 @@ func TestUpgradedClusterRejectsOlderReleasesAndFormats(t *testing.T) {
 		}
 		assert.True(t, peerVersion{current, current}.connect(s.member, 2))
 	}))
+}
+
+// A cluster that has yet to reach upgrade.Oldest must reject a peer for its release, and not for its
+// format, because the upgraded servers still have the old format.
+func TestPeerFromBeforeOldestIsRejected(t *testing.T) {
+	for _, format := range []upgrade.Level{upgrade.Release03, upgrade.Release04} {
+		for release := format; release <= upgrade.Current; release++ {
+			t.Run(fmt.Sprint(peerVersion{release, format}), func(t *testing.T) {
+				s := startAtLevel(t, format)
+				require.True(t, s.host.Do(func(node.Handler) {
+					m, isSupported := s.member, release >= upgrade.Release05
+					for id := node.ID(2); id <= 3; id++ {
+						assert.Equal(t, isSupported, peerVersion{release, format}.connect(m, id))
+					}
+					if isSupported {
+						return
+					}
+					problem, servers := m.findStall()
+					assert.Contains(t, problem, "stop all servers, install this release on each of them")
+					assert.Equal(t, []node.ID{2, 3}, servers)
+					for _, p := range m.incompatible {
+						p.since -= mismatchGracePeriod
+					}
+					m.checkIncompatiblePeers() // the cleanup checks that the server has not exited
+				}))
+			})
+		}
+	}
+}
+
+// An old peer cannot act as a witness, but may have the only copy of the data.
+func TestNewServerDoesNotCreateClusterBesideOldPeer(t *testing.T) {
+	s := startWithCredentials(t, credentials{Format: upgrade.Current})
+	require.True(t, s.host.Do(func(node.Handler) {
+		assert.False(t, peerVersion{release: upgrade.Release03}.connect(s.member, 3))
+		assert.Equal(t, []node.ID{3}, s.member.foreignPeers())
+	}))
+}
+
+func TestCommandsWaitForOldestLevel(t *testing.T) {
+	for level := upgrade.Release03; level <= upgrade.Current; level++ {
+		s := startAtLevel(t, level)
+		s.Do(mq.DescribeProducer{}, ignore)
+		require.True(t, s.host.Do(func(node.Handler) {
+			m := s.member
+			assert.Equal(t, level >= upgrade.Release05, m.batch != nil, "level %d", level)
+			for id := node.ID(2); id <= 3; id++ {
+				assert.True(t, peerVersion{upgrade.Current, upgrade.Current}.connect(m, id))
+			}
+			m.checkUpgrade()
+			assert.NotNil(t, m.batch, "the upgrade must release the command")
+		}))
+	}
+}
+
+// An operator may start an empty server with the previous release, and upgrade it only after the
+// cluster has rejected it.
+func TestUnusedDirectoryTakesCurrentFormat(t *testing.T) {
+	for before, want := range map[credentials]upgrade.Level{
+		{Format: upgrade.Release05}:                upgrade.Current,
+		{Format: upgrade.Release05, ID: "cluster"}: upgrade.Release05,
+		{Format: upgrade.Release03, Legacy: true}:  upgrade.Release03,
+	} {
+		s := startWithCredentials(t, before)
+		require.True(t, s.host.Do(func(node.Handler) { assert.Equal(t, want, s.member.credentials.Format, before) }))
+	}
 }
 
 // A program that calls Start has no manifest, so only the identity files can stop a downgrade.

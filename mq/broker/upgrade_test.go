@@ -16,8 +16,8 @@ import (
 )
 
 // A member that does not respond may be running an older release, so an upgrade requires a
-// response from every member. Once reached, the upgrade level is permanent.
-func TestUpgradedNeedsEveryMember(t *testing.T) {
+// response from every member, and commands wait for the upgrade. Once reached, the level is permanent.
+func TestOldDataWaitsForEveryMember(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range broker.Protocols() {
 		c := newCluster(t, protocol, false)
@@ -31,18 +31,15 @@ func TestUpgradedNeedsEveryMember(t *testing.T) {
 				require.NoError(t, os.RemoveAll(filepath.Join(c.config.Dir, fmt.Sprint(id), name)))
 			}
 		}
-		c.restartLogged(1)
+		awaitFirst := c.restartLogged(1)
 		c.restartLogged(2)
-		c.do(1, mq.DescribeProducer{})
-		require.False(t, c.servers[1].Upgraded())
-		select {
-		case <-c.servers[1].WhenUpgraded():
-			t.Fatal("WhenUpgraded must not fire while a member is down")
-		default:
-		}
+		first, responded := c.servers[1], make(chan bool, 1)
+		first.Do(mq.DescribeProducer{}, func(_ []byte, err error) { responded <- err == nil && first.Reached(upgrade.Oldest) })
+		awaitFirst(`omit the lost server from its --peers" machine=1 servers=[3]`)
+		require.Empty(t, responded, "the command must wait while a member is down")
 
 		await := c.restartLogged(3)
-		<-c.servers[1].WhenUpgraded()
+		require.True(t, <-responded)
 		require.Eventually(t, func() bool { return c.servers[1].Reached(upgrade.Current) }, time.Minute, time.Millisecond)
 		await("the upgrade is complete")
 		c.stop(1)

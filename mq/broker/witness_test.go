@@ -127,7 +127,7 @@ func TestRecoveryAdoptsHighestReportedValues(t *testing.T) {
 		assert.True(t, waitsAfter(2, &testimony{Loss: wal.Loss{Records: 9}}))
 		restart()
 		assert.True(t, waitsAfter(3, nil), "the server must remember its data loss after a restart")
-		assert.True(t, waitsAfter(2, &testimony{Loss: wal.Loss{Round: 7002, Slot: 5, Records: 9}}), "the server must keep waiting, because server 3 runs an old release")
+		assert.True(t, waitsAfter(2, &testimony{Loss: wal.Loss{Round: 7002, Slot: 5, Records: 9}}), "the server must keep waiting, because server 3 has sent no recovery information")
 		assert.True(t, waitsAfter(3, &testimony{Lost: true}))
 		assert.False(t, waitsAfter(3, &testimony{Loss: wal.Loss{Round: 3002, Slot: 50}}))
 		restart()

@@ -34,10 +34,6 @@ func (c *connection) replaceSettings(r kmsg.AlterConfigsRequestResource, validat
 }
 
 func (c *connection) configure(command topics.ConfigureTopic) topics.Status {
-	changesList := len(command.Append) > 0 || len(command.Subtract) > 0
-	if !c.current() && changesList {
-		return needsUpgrade
-	}
 	status := execute(c, command)
 	c.gateway.mayCompact.Store(true)
 	return status

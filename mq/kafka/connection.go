@@ -52,10 +52,13 @@ func serve(g *gateway, client net.Conn, share *budget.Client) {
 	c := &connection{gateway: g, conn: client, share: share, response: share.Out.Reserve()}
 	c.closed, c.cancel = context.WithCancel(context.Background())
 	defer c.cancel()
-	if !g.awaitQueue() || !g.awaitUpgrade() || !g.Register(c) {
+	if !g.awaitQueue() || !g.Register(c) {
 		return
 	}
 	defer g.Unregister(c)
+	if !c.upgradeTopics() {
+		return
+	}
 	var endRead func()
 	c.readDone, endRead = context.WithCancel(c.closed)
 

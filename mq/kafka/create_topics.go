@@ -13,14 +13,13 @@ import (
 // createTopics handles CreateTopics. It accepts any valid replication factor, because every server
 // stores every partition.
 func (c *connection) createTopics(q *kmsg.CreateTopicsRequest, a *kmsg.CreateTopicsResponse) {
-	details := c.current()
 	brokers, _ := c.brokers()
 	named := make(map[string]int)
 	for _, t := range q.Topics {
 		named[t.Topic]++
 	}
 	var s steps
-	created := topics.DescribeTopics{Details: details}
+	created := topics.DescribeTopics{Details: true}
 	a.Topics = make([]kmsg.CreateTopicsResponseTopic, len(q.Topics))
 	for i, t := range q.Topics {
 		create, rejection := creation(t, brokers)

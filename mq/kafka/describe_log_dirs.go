@@ -15,10 +15,6 @@ const logDir = "/quorumlab"
 // describeLogDirs reports the sizes of the requested partitions, or of all partitions if the topic
 // list is null.
 func (c *connection) describeLogDirs(q *kmsg.DescribeLogDirsRequest, a *kmsg.DescribeLogDirsResponse) {
-	if !c.current() {
-		a.ErrorCode = int16(needsUpgrade.Code)
-		return
-	}
 	describe := topics.DescribeTopics{All: q.Topics == nil, Details: true}
 	wanted := map[string][]int32{}
 	for _, t := range q.Topics {

@@ -7,7 +7,6 @@ import (
 )
 
 func (c *connection) describeProducers(q *kmsg.DescribeProducersRequest, a *kmsg.DescribeProducersResponse) {
-	current := c.current()
 	var s steps
 	defer s.finish()
 	for _, t := range q.Topics {
@@ -16,10 +15,6 @@ func (c *connection) describeProducers(q *kmsg.DescribeProducersRequest, a *kmsg
 		for i, index := range t.Partitions {
 			out := &outs[i]
 			out.Partition = index
-			if !current {
-				out.ErrorCode, out.ErrorMessage = wire(needsUpgrade)
-				continue
-			}
 			describe := topics.DescribeProducers{Partition: topics.Partition{Topic: t.Topic, Index: index}}
 			then(&s, c, describe, func(active topics.ActiveProducers) {
 				out.ErrorCode = int16(active.Code)

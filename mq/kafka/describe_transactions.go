@@ -8,15 +8,11 @@ import (
 
 func (c *connection) describeTransactions(q *kmsg.DescribeTransactionsRequest, a *kmsg.DescribeTransactionsResponse) {
 	known := map[string]topics.TransactionState{}
-	otherwise := needsUpgrade.Code
-	if c.current() {
-		otherwise = topics.TransactionalIDNotFound
-		for _, txn := range execute(c, topics.DescribeTransactions{Names: q.TransactionalIDs}) {
-			known[txn.Name] = txn
-		}
+	for _, txn := range execute(c, topics.DescribeTransactions{Names: q.TransactionalIDs}) {
+		known[txn.Name] = txn
 	}
 	for _, name := range q.TransactionalIDs {
-		out := kmsg.DescribeTransactionsResponseTransactionState{TransactionalID: name, ErrorCode: int16(otherwise)}
+		out := kmsg.DescribeTransactionsResponseTransactionState{TransactionalID: name, ErrorCode: int16(topics.TransactionalIDNotFound)}
 		if txn, found := known[name]; found {
 			out = describedTransaction(txn)
 		}

@@ -34,7 +34,7 @@ func (c *connection) listOffsets(q *kmsg.ListOffsetsRequest, a *kmsg.ListOffsets
 					out.Offset = found.Stable
 				case p.Timestamp == latestOffset:
 					out.Offset = found.End
-				case p.Timestamp == highestTimestamp && c.current():
+				case p.Timestamp == highestTimestamp:
 					out.Offset, out.Timestamp, found.Code = c.offsetOfHighestTimestamp(find)
 				case p.Timestamp < 0:
 					found.Code = topics.UnsupportedVersion

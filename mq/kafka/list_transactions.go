@@ -10,10 +10,6 @@ import (
 
 // listTransactions, like listGroups, returns an empty list unless this server is the coordinator.
 func (c *connection) listTransactions(q *kmsg.ListTransactionsRequest, a *kmsg.ListTransactionsResponse) {
-	if !c.current() {
-		a.ErrorCode = int16(needsUpgrade.Code)
-		return
-	}
 	for _, state := range q.StateFilters {
 		if !slices.Contains(topics.TransactionStates, state) {
 			a.UnknownStateFilters = append(a.UnknownStateFilters, state)

@@ -21,7 +21,7 @@ func wireID(id string) (converted topicID) {
 }
 
 func (c *connection) metadata(q *kmsg.MetadataRequest, a *kmsg.MetadataResponse) {
-	describe := topics.DescribeTopics{All: q.Topics == nil || q.Version == 0 && len(q.Topics) == 0, Details: c.current()}
+	describe := topics.DescribeTopics{All: q.Topics == nil || q.Version == 0 && len(q.Topics) == 0, Details: true}
 	var ids []topicID
 	for _, t := range q.Topics {
 		if t.TopicID != (topicID{}) {
@@ -79,7 +79,7 @@ func (c *connection) describeByID(ids []topicID) (described []topics.TopicState)
 		return nil
 	}
 	byID := map[topicID]topics.TopicState{}
-	for _, t := range execute(c, topics.DescribeTopics{All: true, Details: c.current()}) {
+	for _, t := range execute(c, topics.DescribeTopics{All: true, Details: true}) {
 		byID[wireID(t.ID)] = t
 	}
 	for _, id := range ids {
@@ -115,7 +115,7 @@ func (c *connection) addOffsetsTopic(described []topics.TopicState) {
 		return
 	}
 	execute(c, automaticCreation(topics.OffsetsTopic))
-	for _, t := range execute(c, topics.DescribeTopics{Topics: []string{topics.OffsetsTopic}, Details: c.current()}) {
+	for _, t := range execute(c, topics.DescribeTopics{Topics: []string{topics.OffsetsTopic}, Details: true}) {
 		described[i] = t
 	}
 }

@@ -19,7 +19,6 @@ func (c *connection) offsetCommit(q *kmsg.OffsetCommitRequest, a *kmsg.OffsetCom
 			outs[i].Partition, codes = p.Partition, append(codes, &outs[i].ErrorCode)
 		}
 	}
-	c.current() // upgrade the state machine first if possible, because the rules of release 0.3 reject an empty group name
 	setCodes(codes, execute(c, commit))
 }
 

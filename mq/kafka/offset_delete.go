@@ -7,10 +7,6 @@ import (
 )
 
 func (c *connection) offsetDelete(q *kmsg.OffsetDeleteRequest, a *kmsg.OffsetDeleteResponse) {
-	if !c.current() {
-		a.ErrorCode = int16(needsUpgrade.Code)
-		return
-	}
 	command := topics.DeleteOffsets{Group: q.Group}
 	var codes []*int16
 	for _, t := range q.Topics {

@@ -14,7 +14,6 @@ import (
 func (c *connection) produce(q *kmsg.ProduceRequest) func() kmsg.Response {
 	a := q.ResponseKind().(*kmsg.ProduceResponse)
 	admitted, failed := c.admit(q), false
-	current := c.current()
 	var s steps
 	a.Topics = make([]kmsg.ProduceResponseTopic, len(q.Topics))
 	for i, t := range q.Topics {
@@ -35,9 +34,6 @@ func (c *connection) produce(q *kmsg.ProduceRequest) func() kmsg.Response {
 			if rejection := cmp.Or(admitted, checked); rejection.Code != 0 {
 				setResult(topics.NotProduced(rejection))
 				continue
-			}
-			if !current {
-				contents = topics.Contents{}
 			}
 			then(&s, c, topics.Produce{
 				Partition:   topics.Partition{Topic: t.Topic, Index: p.Partition},

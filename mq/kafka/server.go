@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -66,8 +65,7 @@ type gateway struct {
 	address address
 
 	groupLimitSem  chan struct{} // semaphore that serialises calls to executeWithinLimit
-	firstClient    sync.Once     // see awaitUpgrade
-	topicsUpgraded atomic.Bool   // see current
+	topicsUpgraded atomic.Bool   // see upgradeTopics
 	mayCompact     atomic.Bool   // a compacted topic may exist; see dueCleanings
 }
 

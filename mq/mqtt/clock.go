@@ -3,13 +3,10 @@ package mqtt
 import (
 	"sync"
 	"time"
-
-	"quorumlab/internal/server/upgrade"
 )
 
 // Deadlines are stored in the queue's logical time, which no single server's clock can advance.
-// Releases up to 0.3 store wall clock times instead, as does any cluster until all of its servers
-// have been upgraded.
+// Releases up to 0.3 stored wall clock times instead.
 
 // queueEpoch is the date that represents time zero on the queue's clock. It is so far in the past
 // that queue times cannot be confused with wall clock times.
@@ -57,7 +54,7 @@ func (g *gateway) followQueueTime() {
 
 // now returns the current time to use as the base for new deadlines.
 func (g *gateway) now() time.Time {
-	if _, replaced := g.Queue.(clock); !replaced && g.Reached(upgrade.Release04) {
+	if _, replaced := g.Queue.(clock); !replaced {
 		return g.queueClock.now()
 	}
 	return g.wallTime()

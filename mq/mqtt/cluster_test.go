@@ -52,16 +52,15 @@ type server struct {
 	accepted chan net.Conn
 	closed   chan struct{}
 
-	mu       sync.Mutex
-	sockets  []net.Conn
-	dead     bool
-	cut      bool
-	held     []func()              // commands held back while the link is cut
-	fails    func(mq.Command) bool // if not nil, selects the commands that fail
-	crashIn  int                   // if positive, counts down with each command, and the server crashes at zero
-	previous bool                  // whether the cluster includes servers from the previous release
-	bytes    int                   // total size of all commands so far
-	blocked  chan struct{}         // non-nil while publishers are blocked
+	mu      sync.Mutex
+	sockets []net.Conn
+	dead    bool
+	cut     bool
+	held    []func()              // commands held back while the link is cut
+	fails   func(mq.Command) bool // if not nil, selects the commands that fail
+	crashIn int                   // if positive, counts down with each command, and the server crashes at zero
+	bytes   int                   // total size of all commands so far
+	blocked chan struct{}         // non-nil while publishers are blocked
 }
 
 func (c *cluster) start() *server { return c.startWith(budget.New(budget.DefaultMemory)) }
@@ -101,13 +100,7 @@ func (s *server) set(change func()) {
 	change()
 }
 
-func (s *server) Upgraded() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return !s.previous
-}
-
-func (s *server) Reached(upgrade.Level) bool { return s.Upgraded() }
+func (s *server) Reached(upgrade.Level) bool { return true }
 
 func (s *server) ExitedWithin(time.Duration) bool { return !s.noExits.Load() }
 
@@ -122,7 +115,6 @@ func (s *server) Do(c mq.Command, done func([]byte, error)) {
 	require.NoError(s, err)
 	commands := []mq.Command{c}
 	if fenced, ok := c.(mq.Fenced); ok {
-		require.False(s, s.previous, "a command that the previous release does not support must not be sent")
 		commands = fenced.Batch.Commands()
 	}
 	if s.crashIn--; s.crashIn == 0 {

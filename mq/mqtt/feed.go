@@ -9,7 +9,6 @@ import (
 	"github.com/eclipse/paho.golang/packets"
 
 	"quorumlab/mq"
-	"quorumlab/mq/internal/frontend"
 )
 
 // maxShare is the maximum number of messages that a client requests from a shared subscription at a
@@ -90,11 +89,11 @@ func (c *connection) fetch() {
 		}
 		f.ready, f.requested = false, capacity
 		c.requested += capacity
-		receive := c.gateway.LimitReceive(mq.Receive{Queue: f.queue, Consumer: c.consumer, Max: capacity, Lease: mq.MaxLease}, taken)
+		receive := mq.ReceiveWithin{Receive: mq.Receive{Queue: f.queue, Consumer: c.consumer, Max: capacity, Lease: mq.MaxLease}, Bytes: taken}
 		more := false
 		c.do(operation{receive, func(response []byte) (err error) {
 			f.response, err = receive.Result(response)
-			f.wanted = frontend.Wanted(receive, response)
+			f.wanted = receive.Wanted(response)
 			more = len(f.response.Deliveries) == capacity || f.wanted > 0
 			c.count(f.response.Deliveries)
 			c.memory.End(taken)

@@ -80,16 +80,9 @@ type pending struct {
 }
 
 // do submits operations to the queue. They are applied in a single step, stopping at the first
-// rejection, and are not applied at all if the gateway has expired. While any server lacks support
-// for [mq.Fenced], the only guarantee is that they are applied in order.
+// rejection, and are not applied at all if the gateway has expired.
 func (p *pipeline) do(operations ...operation) {
 	if len(operations) == 0 {
-		return
-	}
-	if !p.gateway.Upgraded() {
-		for _, o := range operations {
-			p.send(o, usesLeases(o))
-		}
 		return
 	}
 	fenced := mq.Fenced{Gateway: p.gateway.ID}

@@ -108,7 +108,7 @@ func (s *session) publication(m message, sequence uint64, result *outcome) []ope
 	}}}
 	switch {
 	case !m.Retain:
-	case s.gateway.Upgraded() && len(m.Payload) <= maxAtomicPayload:
+	case len(m.Payload) <= maxAtomicPayload:
 		operations = append(operations, must(retain))
 	default: // retain first, or a subscription created in between would miss the message entirely
 		s.do(must(retain))

@@ -71,10 +71,6 @@ func TestNothingIsAcknowledgedBeforeItIsStored(t *testing.T) {
 func TestLargeRetainedMessage(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		long := message{topic: "t", payload: strings.Repeat("x", 13<<20), qos: 1, retain: true}
-		c.b.set(func() { c.b.previous = true })
-		p := c.b.connect(hello{})
-		p.publish(long)
-		p.sees("PUBACK 97")
 		c.a.publish(long)
 		require.Len(t, c.a.subscriber(hello{}, "t", 0).arrived()[0].payload, 13<<20)
 	})

@@ -11,12 +11,12 @@ import (
 // declares an empty queue that uses it as a dead-letter queue, because a queue cannot expire or be
 // deleted while another queue refers to it.
 //
-// Release 0.2 does not declare these member queues. A shared subscription is therefore deleted as
-// soon as its last member leaves only if it was created after all servers had been upgraded. A
-// value with the same name as the queue records that fact.
+// Release 0.2 did not declare these member queues, so the members of its shared subscriptions are
+// unknown. Only a newer subscription is deleted as soon as its last member leaves, and is marked by
+// a value with the same name as its queue.
 
-// sharedExpiry is how long a shared subscription that was created while some server ran release 0.2
-// survives once no session is known to use it.
+// sharedExpiry is how long a shared subscription from release 0.2 survives once no session is known
+// to use it.
 const sharedExpiry = time.Hour
 
 const sharePrefix = "$share/"
@@ -56,7 +56,7 @@ func (c *connection) joinGroup(text string) (rejection error) {
 	}
 	if rejection != nil {
 		c.stopFeed(c.feeds[queue])
-	} else if declared.Created && c.gateway.Upgraded() {
+	} else if declared.Created {
 		c.do(must(mq.SetValue{Name: queue, Value: []byte("counted")}))
 	}
 	return rejection

@@ -12,8 +12,7 @@ import (
 )
 
 // state is the persistent state of a session, excluding its queued messages. It is stored as JSON
-// in a value with the same name as the session's queue. Servers running release 0.2 also read and
-// write it, and drop any fields that they do not recognise.
+// in a value with the same name as the session's queue.
 type state struct {
 	// Gateway identifies the server that holds the client's connection or the session's timer. It
 	// is zero if there is no such server.
@@ -93,7 +92,7 @@ func (s *session) changePrefix() string { return fmt.Sprintf("%s/%x/", s.journal
 func (s *session) update(c change) operation {
 	s.apply(c)
 	j := &s.journal
-	if j.budget <= smallState || !s.gateway.Upgraded() { // release 0.2 does not read the journal
+	if j.budget <= smallState {
 		return s.checkpoint()
 	}
 	set := mq.SetValue{Name: fmt.Sprintf("%s%08d", s.changePrefix(), len(j.names)), Value: encode(c)}

@@ -11,7 +11,6 @@ import (
 	"quorumlab/internal/server/roster"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
-	"quorumlab/mq/front"
 )
 
 // Our broker replicates all queues and messages, so it tolerates mistakes that RabbitMQ does not.
@@ -121,10 +120,8 @@ func (q *amqpQueue) Do(c mq.Command, done func([]byte, error)) {
 	switch c := c.(type) {
 	case mq.Publish:
 		q.publish(c, func(response []byte, err error) { q.confirm(done, response, err) })
-	case mq.Receive:
-		q.receive(c, c, []byte{0, 0, 0}, done)
 	case mq.ReceiveWithin:
-		q.receive(c, c.Receive, []byte{0, 0, 0, 0, 0, 0, 0}, done)
+		q.receive(c, done)
 	default:
 		q.Server.Do(c, done)
 	}
@@ -176,18 +173,17 @@ func (q *amqpQueue) releaseConfirms() {
 
 // receive fetches messages for a consumer. Shortly before a broker restart, it discards the
 // messages that RabbitMQ would lose instead of delivering them, so the consumer sees the same
-// result as if they had still been queued at the crash. The empty argument is the encoding of a
-// response with no deliveries.
-func (q *amqpQueue) receive(c front.Question[mq.Received], receive mq.Receive, empty []byte, done func([]byte, error)) {
+// result as if they had still been queued at the crash.
+func (q *amqpQueue) receive(c mq.ReceiveWithin, done func([]byte, error)) {
 	if !q.run.brokerRestartsSoon() {
 		q.Server.Do(c, done)
 		return
 	}
 	q.Server.Do(c, func(response []byte, err error) {
 		received, _ := c.Result(response) // an error response has no deliveries
-		lost := q.loseTransient(receive, received)
+		lost := q.loseTransient(c.Receive, received)
 		if lost > 0 {
-			response = empty // the crash will requeue the remaining messages
+			response = []byte{0, 0, 0, 0, 0, 0, 0} // no deliveries; the crash will requeue the remaining messages
 		}
 		done(response, err)
 	})

@@ -5,14 +5,13 @@ import (
 	"fmt"
 )
 
-// All servers must return the same response to a command. That includes a release 0.3 server during
-// a rolling upgrade, and a newer server that is replaying an old log. A machine therefore keeps the
-// behaviour and snapshot format of release 0.3 until it applies an Upgrade command from the log.
+// All servers must return the same response to a command. That includes a server that is replaying
+// a log from release 0.3. A machine therefore keeps the behaviour and snapshot format of that
+// release until it applies an Upgrade command from the log.
 
 // Upgrade enables the features added after release 0.3: topic IDs, the full set of Kafka's topic
-// settings, and compaction. Send it only once every server supports it. Until then, commands must
-// not set fields tagged "added", and the commands listed after Upgrade in kinds must not be used.
-// Upgrade is idempotent.
+// settings, and compaction. Until it is applied, commands must not set fields tagged "added", and
+// the commands listed after Upgrade in kinds must not be used. Upgrade is idempotent.
 type Upgrade struct {
 	Time int64 // server's wall-clock time, in Unix milliseconds
 }

@@ -91,10 +91,6 @@ func (m *Memory) Advance(d time.Duration) {
 	m.apply(mq.Encode(TimePasses))
 }
 
-// Upgraded always returns true, because an in-memory queue has no peers that could be running an
-// older release.
-func (m *Memory) Upgraded() bool { return true }
-
 // Reached always returns true, because an in-memory queue has no peers and so supports every
 // feature level.
 func (m *Memory) Reached(upgrade.Level) bool { return true }

@@ -11,7 +11,6 @@ import (
 
 	client "github.com/rabbitmq/amqp091-go"
 
-	"quorumlab/internal/server/upgrade"
 	"quorumlab/internal/server/vhost"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
@@ -146,15 +145,6 @@ func (r *request) bind() (any, error) {
 	if _, err := r.channel(b.declare); err != nil {
 		return nil, err
 	}
-	switch x, _ := r.getExchange(); {
-	// Until the cluster is upgraded to release 0.4, a binding stores only the fields that its
-	// exchange uses for matching, so the Location header must omit the others.
-	case upgrade.Reached(r.Queue, upgrade.Release04):
-	case x.(object)["type"] == "headers":
-		b.Key = ""
-	default:
-		b.Arguments = nil
-	}
 	r.header.Set("Location", url.QueryEscape(string(b.Destination))+"/"+strings.ReplaceAll(url.PathEscape(b.propertiesKey()), "+", "%2B"))
 	return status(http.StatusCreated), nil
 }
@@ -168,7 +158,7 @@ func (r *request) unbind() (any, error) {
 		}
 		for _, b := range x.Bindings {
 			if d := bindingOf(x, b); d.Kind == kinds[r.names[1]] && string(d.Destination) == r.names[2] && d.propertiesKey() == r.names[3] {
-				if b.Label == "" && upgrade.Reached(r.Queue, upgrade.Release04) {
+				if b.Label == "" {
 					b.Label = mq.NoLabel
 				}
 				return r.fenced(func(q front.Queue) error { return ignoreNotFound(front.Tell(q, mq.Unbind(b))) })

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net/http"
 
-	"quorumlab/internal/server/upgrade"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
 )
@@ -17,9 +16,6 @@ type fence struct{ *front.Gateway }
 // fenced calls do with a fenced queue, for deletions that cannot go through the AMQP server. On
 // success, the result is 204 No Content.
 func (r *request) fenced(do func(front.Queue) error) (any, error) {
-	if !upgrade.Reached(r.Queue, upgrade.Release03) { // release 0.2 does not support mq.Fenced
-		return status(http.StatusNoContent), do(r.Queue)
-	}
 	g := front.NewGateway(r.Queue)
 	defer g.Stop()
 	go func() {

@@ -20,8 +20,7 @@ func Read[R any](m *mq.Machine, c topics.Command[R]) R {
 	return result
 }
 
-// Ask submits a command to the queue and returns the result. Older releases do not support topic
-// commands, so use it only if a topic already exists or the cluster has been upgraded.
+// Ask submits a command to the queue and returns the result.
 func Ask[R any](q front.Queue, c topics.Command[R]) (result R, err error) {
 	answer, err := front.Ask(q, mq.Topics{Command: topics.Encode(c)})
 	if err != nil {

@@ -2,9 +2,9 @@
 // from different releases run in the same cluster. Each new command, message or file format is
 // therefore assigned to a level, and is used only once the whole cluster has reached that level:
 //
-//	if upgrade.Reached(queue, upgrade.Release04) { ... }
+//	if upgrade.Reached(queue, upgrade.Release016) { ... }
 //
-// A cluster's level never decreases.
+// A cluster's level never decreases. Features up to [Oldest] need no check.
 package upgrade
 
 // Level identifies the set of features that a release supports. The values are stored on disk and
@@ -21,6 +21,11 @@ const (
 
 	Current = Release016
 )
+
+// Oldest is the level of the oldest release that may run in the same cluster as this release. Data
+// from a lower level still opens, but package broker holds back all commands until the cluster has
+// reached Oldest. Do not raise Oldest together with Current, or rolling upgrades would stop working.
+const Oldest = Release05
 
 // Reached reports whether every member of the queue's cluster has reached the given level. It
 // returns false if queue has no Reached method.

@@ -60,12 +60,6 @@ type Gateway struct {
 // Base returns g. It provides access to the Gateway embedded in a protocol-specific gateway.
 func (g *Gateway) Base() *Gateway { return g }
 
-// Upgraded reports whether every server in the cluster is known to be newer than release 0.2.
-func (g *Gateway) Upgraded() bool {
-	q, ok := g.Queue.(interface{ Upgraded() bool })
-	return ok && q.Upgraded()
-}
-
 // Reached reports whether every server in the cluster has reached the given upgrade level.
 func (g *Gateway) Reached(level upgrade.Level) bool { return upgrade.Reached(g.Queue, level) }
 
