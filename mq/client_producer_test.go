@@ -154,9 +154,8 @@ func TestProducerContinuesAfterExpiry(t *testing.T) {
 		for day := range 2 {
 			s.wait(mq.ProducerExpiry)
 			after := p.send(t, fmt.Sprint("day", day, "-"), 10)
-			want = append(want, after[1:]...)
-			require.Len(t, p.refused, day+1)
-			assert.ErrorIs(t, p.refused[day], mq.ErrSequenceGap)
+			want = append(want, after...)
+			require.Empty(t, p.refused)
 		}
 		assert.Equal(t, want, p.confirmed)
 		assert.Equal(t, want, stored())
@@ -164,9 +163,37 @@ func TestProducerContinuesAfterExpiry(t *testing.T) {
 	})
 }
 
-// A retry after ProducerExpiry is rejected although the first attempt stored the batch, as
-// ProducerEvents.Refused warns.
-func TestExpiredProducerReportsRetryAsRefused(t *testing.T) {
+// The producer's queue is full for a day, during which the service forgets the producer.
+func TestBlockedProducerContinuesAfterExpiry(t *testing.T) {
+	s := newQueue(t, mq.QueueOptions{Contract: mq.EffectivelyOnce, MaxLength: 2, Overflow: mq.RejectPublish})
+	config := mq.ProducerConfig{Key: "q", Batch: 2}
+	p := startProducer(t, s, config)
+	p.send(t, "before", 2)
+	blocked := p.send(t, "blocked", 2)
+	s.wait(mq.ProducerExpiry)
+	s.must(t, mq.Purge{Queue: "q"})
+	p.Timeout(config.Timer)
+	p.flush(t)
+	stored, _ := s.receive(t, 1, "q", mq.MaxBatch)
+	assert.Equal(t, blocked, stored)
+	assert.Empty(t, p.refused)
+}
+
+// A producer restarts after the service has forgotten the number in ProducerConfig.Last.
+func TestRestartedProducerContinuesAfterExpiry(t *testing.T) {
+	forEachDestination(t, func(t *testing.T, s *service, config mq.ProducerConfig, stored func() []string) {
+		before := startProducer(t, s, config).send(t, "before", 3)
+		config.Last = 4
+		restarted := startProducer(t, s, config)
+		s.wait(mq.ProducerExpiry)
+		after := restarted.send(t, "after", 3)
+		assert.Equal(t, slices.Concat(before, after), stored())
+		assert.Equal(t, after, restarted.confirmed)
+	})
+}
+
+// Deduplication lasts only for ProducerExpiry, so a later retry stores the batch again.
+func TestExpiredProducerStoresRetryAgain(t *testing.T) {
 	forEachDestination(t, func(t *testing.T, s *service, config mq.ProducerConfig, stored func() []string) {
 		p := startProducer(t, s, config)
 		p.send(t, "before", 1)
@@ -175,8 +202,8 @@ func TestExpiredProducerReportsRetryAsRefused(t *testing.T) {
 		s.wait(mq.ProducerExpiry)
 		p.Timeout(config.Timer)
 		p.send(t, "after", 1)
-		assert.Len(t, p.refused, 1)
-		assert.Equal(t, []string{"before0", "after0"}, p.confirmed)
-		assert.Equal(t, []string{"before0", "lost reply", "after0"}, stored())
+		assert.Empty(t, p.refused)
+		assert.Equal(t, []string{"before0", "lost reply", "after0"}, p.confirmed)
+		assert.Equal(t, []string{"before0", "lost reply", "lost reply", "after0"}, stored())
 	})
 }

@@ -154,7 +154,7 @@ func (a Asked) stored(n mq.Number, messages [][]byte, c mq.Confirmation, err err
 	switch code := a.code(err); code {
 	case 0:
 		return []any{Confirmed{n, messages, c}}
-	case mq.ErrQueueFull, mq.ErrSequenceReused:
+	case mq.ErrQueueFull, mq.ErrSequenceReused, mq.ErrSequenceGap:
 		return nil
 	default:
 		return []any{Refused{n, messages, code}}

@@ -80,13 +80,14 @@ type numberedMessage struct {
 
 // renumbered checks that publishers reuse a message's sequence number when they resend it, since
 // the message could otherwise be stored twice. A publisher may switch to a new number only after
-// the service reports that the old number belongs to a different message.
+// the service reports that the old number belongs to a different message, or that it has forgotten
+// the producer.
 func (ck checker) renumbered() {
 	if ck.RepeatsValues {
 		return
 	}
 	newest := make(map[numberedMessage]uint64) // last sequence number used for each producer and message
-	taken := make(map[numberedMessage]int64)   // when a producer learned that a sequence number was already in use
+	taken := make(map[numberedMessage]int64)   // when a producer learned that a sequence number cannot be used
 	for _, a := range ck.Transcript.Asked {
 		number, values, err := sending(a)
 		if number.Producer == 0 || ck.isWalker(a.Machine) {
@@ -102,7 +103,7 @@ func (ck checker) renumbered() {
 				return
 			}
 			newest[name] = number.Sequence
-			isTaken := a.overtaken || errors.Is(err, mq.ErrSequenceReused)
+			isTaken := a.overtaken || errors.Is(err, mq.ErrSequenceReused) || errors.Is(err, mq.ErrSequenceGap)
 			if a.End != 0 && isTaken {
 				taken[numberedMessage{number, value}] = a.End
 			}

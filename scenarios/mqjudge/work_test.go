@@ -57,3 +57,43 @@ func TestOvertakenProducerMustResend(t *testing.T) {
 		}
 	}
 }
+
+// The service forgets a producer after an idle day. The producer must then resend its message with a
+// new number, and report nothing but the confirmation.
+func TestForgottenProducerMayRenumber(t *testing.T) {
+	declare := mq.DeclareQueue{Queue: "work"}
+	service := mq.New()
+	service.Apply(service.Stamp(mq.Encode(declare), 1, 0))
+	var now time.Duration
+	transcript := NewTranscript(func() time.Duration { return now })
+	publish := func(message int, sequence uint64) error {
+		now += time.Millisecond
+		value := fmt.Sprint("C1-", message)
+		if _, exists := transcript.Made[value]; !exists {
+			transcript.Made[value] = Making{At: now, Machine: 1, Number: message}
+		}
+		c := mq.Publish{Key: "work", Number: mq.Number{Producer: 7, Sequence: sequence}, Messages: [][]byte{[]byte(value)}}
+		response := service.Apply(service.Stamp(mq.Encode(c), 1, now))
+		index := len(transcript.Asked)
+		call := 2*int64(index) + 1
+		transcript.Asked = append(transcript.Asked, Asked{
+			Machine: 1, Session: 1, Command: c, Call: call, End: call + 1, Called: now, Ended: now, Answer: response,
+		})
+		_, err := c.Result(response)
+		if err == nil {
+			confirmed := Confirmed{c.Number, c.Messages, mq.Confirmation{Copies: 1}}
+			transcript.Told = append(transcript.Told, Told{Machine: 1, At: now, Answer: index, What: confirmed})
+		}
+		return err
+	}
+	require.NoError(t, publish(1, 1))
+	now += mq.ProducerExpiry
+	require.ErrorIs(t, publish(2, 2), mq.ErrSequenceGap)
+	require.NoError(t, publish(2, 1))
+
+	evidence := Read(Case{
+		Transcript: transcript, Topology: NewTopology([]mq.Command{declare}), End: now, Tell: []int{1},
+		Plans: map[int]mq.Command{1: mq.Publish{Key: "work", Number: mq.Number{Producer: 7}}},
+	})
+	require.Empty(t, evidence.Judge().Broken)
+}
