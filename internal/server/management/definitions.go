@@ -376,6 +376,10 @@ func (r *request) importDefinitions() (any, error) {
 	if err := d.dryRun(r.http.Context(), r.definitions(""), r.shares.budget.Separate()); err != nil {
 		return nil, err
 	}
+	if err := r.lockHosts(); err != nil {
+		return nil, err
+	}
+	defer r.unlockHosts()
 	err = d.Import(context.WithoutCancel(r.http.Context()), r.Queue) // finish the import even if the client disconnects
 	for _, what := range d.Skipped {
 		slog.Warn("HTTP: definitions import skipped " + what)

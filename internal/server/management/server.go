@@ -58,9 +58,12 @@ type Server struct {
 	amqp     amqpClient
 	shares   shares
 	refusals refusals.Log
+
+	changingHosts chan struct{} // semaphore; see lockHosts
 }
 
 func (s *Server) prepare(b *budget.Budget) {
+	s.changingHosts = make(chan struct{}, 1)
 	s.shares.budget = b
 	s.http.ConnContext = s.shares.connect
 	s.http.ConnState = s.shares.changed
