@@ -45,6 +45,10 @@ func (s *Script) describeCommand(command mq.Command) string {
 
 	// Messages.
 	case mq.Publish:
+		if c.SkipFull {
+			c.SkipFull = false
+			return s.describeCommand(c) + ", skipping full queues"
+		}
 		if c.Exchange == "" {
 			return fmt.Sprintf("publish %s to %s", describeEach(c.Messages, describeBody), c.Key)
 		}
@@ -101,6 +105,9 @@ func (s *Script) describeCommand(command mq.Command) string {
 			return fmt.Sprintf("delete value %q", c.Name)
 		}
 		return fmt.Sprintf("set value %q to %s", c.Name, describeBody(c.Value))
+	case mq.ReplaceValue:
+		set := mq.SetValue{Name: c.Name, Value: c.Value}
+		return fmt.Sprintf("%s if its head is %q", s.describeCommand(set), c.Head)
 	case mq.FindValues:
 		return "find the values " + describeSearch(c)
 	case mq.FindHeads:

@@ -79,6 +79,8 @@ func (m *Machine) apply(command Command) ([]byte, *Error) {
 		return m.applyFindHeads(c)
 	case PublishValue:
 		return m.applyPublishValue(c)
+	case ReplaceValue:
+		return m.applyReplaceValue(c)
 	case SetValue:
 		return m.applySetValue(c)
 	case FindValues:

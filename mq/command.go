@@ -65,6 +65,9 @@ const (
 	kindReceiveWithin
 	kindFindHeads
 	kindPublishValue
+	// The following kinds were added after release 0.15.
+	kindPublishSkipFull
+	kindReplaceValue
 )
 
 // change is embedded in commands that modify the state.
@@ -137,8 +140,8 @@ func decodeKind(k kind, r *reader) Command {
 		return DescribeProducer{Producer: ProducerID(r.number())}
 	case kindBatch:
 		return decodeBatch(r)
-	case kindPublishMore:
-		return decodePublishMore(r)
+	case kindPublishMore, kindPublishSkipFull:
+		return decodePublishMore(k, r)
 	case kindReceiveMore:
 		return decodeReceiveMore(r)
 	case kindDeleteQueueIf:
@@ -175,6 +178,8 @@ func decodeKind(k kind, r *reader) Command {
 		return decodeFindHeads(r)
 	case kindPublishValue:
 		return decodePublishValue(r)
+	case kindReplaceValue:
+		return decodeReplaceValue(r)
 	}
 	return decodeLogKind(k, r)
 }

@@ -8,7 +8,8 @@ import "fmt"
 //	if errors.Is(err, mq.ErrLeaseExpired) { ... }
 type Code uint8
 
-// Error codes. A command that fails with one of these codes has no effect.
+// Error codes. A command that fails with one of these codes has no effect, except as described for
+// Publish.SkipFull.
 const (
 	// ErrMalformed means that a command or response could not be decoded.
 	ErrMalformed Code = iota + 1

@@ -62,6 +62,8 @@ var oneOfEach = []mq.Command{
 	mq.FindHeads{FindValues: mq.FindValues{Filter: "#"}, Bytes: 9},
 	mq.PublishValue{Queue: "dead", Name: "r", Head: []byte("v"), Properties: []byte{0, 0}, TTL: time.Hour},
 	mq.ReceiveWithin{Receive: mq.Receive{Queue: "dead", Consumer: 1, Max: 2, Remove: true}, Bytes: 80},
+	mq.ReplaceValue{Name: "r", Head: []byte("v"), Value: []byte("w")},
+	mq.Publish{Key: "dead", Messages: bodies(2), SkipFull: true},
 	mq.Fenced{Gateway: 1, Batch: batch(mq.SetValue{Name: "a"})},
 }
 
@@ -100,7 +102,7 @@ func TestEveryCommandAppliesAndRoundTrips(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, c, decoded)
 	}
-	require.Len(t, kinds, 36)
+	require.Len(t, kinds, 37)
 }
 
 func FuzzApply(f *testing.F) {

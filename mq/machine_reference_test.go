@@ -45,6 +45,9 @@ func (d *commandGenerator) setup() []mq.Command {
 		mq.Bind{Exchange: "x1", Queue: d.queue(), Pattern: d.pattern()},
 		mq.Bind{Exchange: "x2", Queue: d.queue(), Pattern: d.pattern()},
 		mq.Bind{Exchange: "x3", Queue: "l1", Pattern: d.pattern()},
+		mq.DeclareQueue{Queue: "full", Options: mq.QueueOptions{MaxLength: 1, Overflow: mq.RejectPublish}},
+		mq.Bind{Exchange: "x3", Queue: "full", Pattern: d.pattern()},
+		mq.SetValue{Name: "q1", Value: d.properties()},
 	}
 }
 
@@ -124,8 +127,13 @@ func (d *commandGenerator) arguments() string {
 	return string(table.Append(nil, append(d.headers(), mode)...))
 }
 
-// publish adds random properties, a priority and a TTL to c half of the time.
+// publish adds random properties, a priority and a TTL to c half of the time, and sometimes sets
+// SkipFull.
 func (d *commandGenerator) publish(c mq.Publish) mq.Publish {
+	c.SkipFull = d.number(3) == 3
+	if c.SkipFull && d.number(9) < 9 {
+		c.Number = mq.Number{}
+	}
 	if d.number(1) == 0 {
 		c.Properties, c.Priority = d.properties(), uint8(d.number(3))
 		c.TTL = pick(d, "time to live", 0, 0, time.Second, 10*time.Second, -1)
@@ -135,9 +143,12 @@ func (d *commandGenerator) publish(c mq.Publish) mq.Publish {
 
 // gatewayCommand returns a random command of a kind that only gateways use.
 func (d *commandGenerator) gatewayCommand() mq.Command {
-	switch d.number(5) {
+	name := func() string { return pick(d, "name", "q1", "a/b", "a/b/a", "$a/b", "") }
+	switch d.number(6) {
 	case 0:
-		return mq.SetValue{Name: pick(d, "name", "q1", "a/b", "a/b/a", "$a/b", ""), Value: d.properties()}
+		return mq.SetValue{Name: name(), Value: d.properties()}
+	case 2: // all non-empty values have the first of these heads
+		return mq.ReplaceValue{Name: name(), Head: pick(d, "head", []byte{0xa0, 0}, []byte{0xa0}, nil), Value: d.properties()}
 	case 1:
 		return mq.FindValues{Filter: d.pattern(), After: pick(d, "after", "", "", "a/b")}
 	}
@@ -398,7 +409,10 @@ func compareWithReference(t *rapid.T) {
 			require.Equal(t, mq.ErrMalformed, result(c, machine.Read(mq.Encode(c))))
 		}
 		answer := apply(c)
-		if answer[0] != 0 || c.ReadOnly() {
+		publish, _ := c.(mq.Publish)
+		isPartial := publish.SkipFull && mq.Code(answer[0]) == mq.ErrQueueFull // apply has checked its effect
+		isRejected := answer[0] != 0 && !isPartial
+		if isRejected || c.ReadOnly() {
 			require.Equal(t, before, machine.Hash(), "%T%+v", c, c)
 		}
 		decoded, err := mq.Decode(mq.Encode(c))

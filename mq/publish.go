@@ -1,6 +1,7 @@
 package mq
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"time"
@@ -8,10 +9,10 @@ import (
 	"quorumlab/internal/blob"
 )
 
-// Publish stores messages in every queue and log to which the exchange routes Key. It is atomic:
-// either all messages are stored in all destinations, or none are stored. By the time the client
-// receives a successful response, the messages are replicated on a majority of servers and will not
-// be lost.
+// Publish stores messages in every queue and log to which the exchange routes Key. Unless SkipFull
+// is set, it is atomic: either all messages are stored in all destinations, or none are stored. By
+// the time the client receives a successful response, the messages are replicated on a majority of
+// servers and will not be lost.
 //
 // Errors: ErrTooMany, ErrTooLarge, ErrBadOption, ErrBadPattern, ErrUnknownExchange, ErrInternal,
 // ErrUnroutable, ErrQueueFull, ErrProducerRequired, ErrSequenceGap, ErrSequenceReused. The default
@@ -38,6 +39,12 @@ type Publish struct {
 	// Priority is the messages' priority. It is ignored by queues that do not set
 	// QueueOptions.MaxPriority.
 	Priority uint8
+
+	// SkipFull stores the messages in the other destinations even if a full queue rejects them, as
+	// RabbitMQ does. The command still returns ErrQueueFull, so a retry duplicates the messages in
+	// those destinations. SkipFull cannot be combined with a Number, whose purpose is to make
+	// retries safe. Servers running release 0.15 or earlier do not support this field.
+	SkipFull bool
 }
 
 // Published is the result of [Publish].
@@ -49,6 +56,9 @@ type Published struct {
 }
 
 func (c Publish) kind() kind {
+	if c.SkipFull {
+		return kindPublishSkipFull
+	}
 	if len(c.Properties) > 0 || c.TTL != 0 || c.Priority != 0 {
 		return kindPublishMore
 	}
@@ -64,25 +74,26 @@ func (c Publish) appendTo(b []byte) []byte {
 	for _, m := range c.Messages {
 		b = appendBytes(b, m)
 	}
-	if c.kind() == kindPublishMore {
+	if c.kind() != kindPublish {
 		b = append(appendDuration(appendBytes(b, c.Properties), c.TTL), c.Priority)
 	}
 	return b
 }
 
-func decodePublishMore(r *reader) Publish {
-	var c Publish
+// decodePublishMore decodes a Publish of kind k, which is kindPublishMore or kindPublishSkipFull.
+func decodePublishMore(k kind, r *reader) Publish {
+	c := Publish{SkipFull: k == kindPublishSkipFull}
 	c.decode(r)
 	c.Properties = r.optional()
 	c.TTL = r.duration()
 	c.Priority = r.byte()
-	if c.kind() != kindPublishMore {
+	if c.kind() != k {
 		r.fail()
 	}
 	return c
 }
 
-// decode reads the fields that are common to both encodings of Publish.
+// decode reads the fields that are common to all encodings of Publish.
 func (c *Publish) decode(r *reader) {
 	c.Exchange = r.string()
 	c.Key = r.string()
@@ -116,17 +127,33 @@ func (m *Machine) applyPublish(c Publish) ([]byte, *Error) {
 			}
 			return 0, err
 		}
-		for i := range targets {
-			if err := targets[i].admits(&c); err != nil {
-				return 0, err
-			}
+		targets, err = c.accepting(targets)
+		if err != nil && len(targets) == 0 {
+			return 0, err
 		}
 		m.reportPublish(&c, targets)
 		if len(targets) > 0 {
 			m.store(&c, targets, copyContent)
 		}
-		return uint64(len(targets)), nil
+		return uint64(len(targets)), err
 	})
+}
+
+// accepting returns the targets that must store c's messages, and an error if any target rejects
+// them. Only SkipFull can produce both. The result reuses the storage of targets.
+func (c *Publish) accepting(targets []target) (accepted []target, rejection *Error) {
+	accepted = targets[:0]
+	for _, t := range targets {
+		switch err := t.admits(c); {
+		case err == nil:
+			accepted = append(accepted, t)
+		case c.SkipFull && err.Code == ErrQueueFull:
+			rejection = cmp.Or(rejection, err)
+		default:
+			return nil, err
+		}
+	}
+	return accepted, rejection
 }
 
 func (c *Publish) check() *Error {
@@ -140,6 +167,10 @@ func (c *Publish) check() *Error {
 	}
 	if len(c.Properties) > MaxPropertyBytes {
 		return errorf(ErrTooLarge, "Properties have %d bytes: must be at most %d", len(c.Properties), MaxPropertyBytes)
+	}
+	if c.SkipFull && c.Number != (Number{}) {
+		// A rejected command does not use up its number, so a retry would store the messages again.
+		return errorf(ErrBadOption, "SkipFull: cannot be combined with a Number")
 	}
 	return checkDuration("TTL", c.TTL, maxAge)
 }

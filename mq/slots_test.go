@@ -44,8 +44,14 @@ func TestBroadcastAllocatesLittlePerQueue(t *testing.T) {
 }
 
 func TestFanOutCopiesCountTowardsBatchLimit(t *testing.T) {
+	for _, skipFull := range []bool{false, true} {
+		checkBatchLimit(t, mq.Publish{Exchange: "x", Messages: make([][]byte, 2), SkipFull: skipFull})
+	}
+}
+
+// checkBatchLimit checks the limit of a batch that contains a publish of twenty copies.
+func checkBatchLimit(t *testing.T, twenty mq.Publish) {
 	s := withFanOut(t, 10)
-	twenty := mq.Publish{Exchange: "x", Messages: make([][]byte, 2)}
 	var fenced mq.Fenced
 	fenced.Batch.Add(twenty)
 	var b mq.Batch

@@ -36,7 +36,7 @@ func (m *Machine) countCopies(command []byte) (copies int) {
 		return 0 // malformed
 	}
 	switch kind(command[0]) {
-	case kindPublish, kindPublishMore:
+	case kindPublish, kindPublishMore, kindPublishSkipFull:
 		if c, ok := m.decodeOnce(command).(*Publish); ok {
 			targets, _ := m.destinations(c)
 			return len(targets) * len(c.Messages)

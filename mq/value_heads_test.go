@@ -21,6 +21,42 @@ func TestFindHeads(t *testing.T) {
 	require.Equal(t, mq.FoundValues{Values: heads[:1], More: true}, get(t, s, mq.FindHeads{FindValues: all}))
 }
 
+func TestReplaceValue(t *testing.T) {
+	s := newService()
+	value := func() (values []string) {
+		for _, v := range get(t, s, mq.FindValues{Filter: "#"}).Values {
+			values = append(values, string(v.Value))
+		}
+		return values
+	}
+	replace := func(head, value string) {
+		s.must(t, mq.ReplaceValue{Name: "v", Head: []byte(head), Value: []byte(value)})
+	}
+	replace("", "created")
+	require.Empty(t, value())
+	s.must(t, mq.SetValue{Name: "v", Value: []byte("head\x00body")})
+	for _, wrong := range []string{"", "head", "other\x00", "head\x00body"} {
+		replace(wrong, "")
+		require.Equal(t, []string{"head\x00body"}, value(), "%q", wrong)
+	}
+	replace("head\x00", "whole")
+	require.Equal(t, []string{"whole"}, value())
+	replace("whole", "")
+	require.Empty(t, value())
+
+	s.rejects(t, mq.ErrBadName, mq.ReplaceValue{})
+	s.rejects(t, mq.ErrTooLarge, mq.ReplaceValue{Name: "v", Value: make([]byte, mq.MaxMessageBytes+1)})
+}
+
+// The cache of shared bodies must not keep a replaced value in memory, or publish it again.
+func TestReplacedValueIsNotShared(t *testing.T) {
+	s := newQueue(t, mq.QueueOptions{})
+	s.must(t, mq.SetValue{Name: "v", Value: make([]byte, 2<<10)}, mq.PublishValue{Queue: "q", Name: "v", Head: []byte{0}})
+	require.Equal(t, 1, s.SharedValues())
+	s.must(t, mq.ReplaceValue{Name: "v", Head: []byte{0}})
+	require.Zero(t, s.SharedValues())
+}
+
 // PublishValue must produce the same state as a Publish of the value's current body, regardless of
 // when snapshots are taken.
 func TestPublishValue(t *testing.T) {

@@ -71,12 +71,19 @@ func (c FindValues) Result(response []byte) (FoundValues, error) {
 	return found, r.finish()
 }
 
-func (m *Machine) applySetValue(c SetValue) ([]byte, *Error) {
+func (c SetValue) check() *Error {
 	if err := checkName("Name", c.Name); err != nil {
-		return nil, err
+		return err
 	}
 	if len(c.Value) > MaxMessageBytes {
-		return nil, errorf(ErrTooLarge, "Value: must have at most %d bytes", MaxMessageBytes)
+		return errorf(ErrTooLarge, "Value: must have at most %d bytes", MaxMessageBytes)
+	}
+	return nil
+}
+
+func (m *Machine) applySetValue(c SetValue) ([]byte, *Error) {
+	if err := c.check(); err != nil {
+		return nil, err
 	}
 	delete(m.valueContents, c.Name)
 	known, ok := m.values.get(c.Name)

@@ -71,8 +71,8 @@ func (w *extendedWalk) single() mq.Command {
 	)
 }
 
-// ofBoundedMemory returns a random command that limits the size of its response, or that shares a
-// stored value between messages.
+// ofBoundedMemory returns a random command that limits the size of its response, shares a stored
+// value between messages, replaces a value conditionally, or skips full queues.
 func (w *extendedWalk) ofBoundedMemory() mq.Command {
 	queue := w.one("q", "s", "t")
 	name := w.one("v/a", "v/b")
@@ -83,7 +83,23 @@ func (w *extendedWalk) ofBoundedMemory() mq.Command {
 		mq.FindHeads{FindValues: mq.FindValues{Filter: w.one("v/#", "v/+")}, Bytes: maxBytes},
 		mq.PublishValue{Queue: queue, Name: name, Head: head, Properties: w.properties()},
 		mq.ReceiveWithin{Receive: mq.Receive{Queue: queue, Consumer: w.consumer(), Max: 2}, Bytes: maxBytes},
+		mq.ReplaceValue{Name: name, Head: head, Value: draws.Pick(w.rand, nil, slices.Concat([]byte("old\x00"), w.messages()[0]))},
+		w.skippingFull(),
 	)
+}
+
+// skippingFull returns a publish that skips full queues. Its CC header routes it to multiple queues,
+// because the random bindings rarely do.
+func (w *extendedWalk) skippingFull() mq.Publish {
+	copies := table.Field{Name: mq.HeaderCC, Value: table.Array(table.Text(w.one("r", "s")), table.Text(w.prefix+"dead"))}
+	c := mq.Publish{Key: w.one("q", "r"), Messages: w.messages(), Properties: table.Append([]byte{0x20, 0}, copies), SkipFull: true}
+	if w.chance(4) {
+		c.Exchange, c.Key = w.prefix+"x", w.key()
+	}
+	if w.chance(10) { // invalid, unless the number is zero
+		c.Number = w.number()
+	}
+	return c
 }
 
 func (w *extendedWalk) servedOptions(owner mq.ConsumerID) mq.QueueOptions {

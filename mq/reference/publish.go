@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"slices"
 	"time"
 
 	"quorumlab/mq"
@@ -21,6 +22,9 @@ func (m *Machine) publish(c mq.Publish, route func(mq.Publish) (names []string, 
 	if c.TTL < 0 || c.TTL > 10*365*24*time.Hour {
 		return mq.ErrBadOption
 	}
+	if c.SkipFull && c.Number != (mq.Number{}) {
+		return mq.ErrBadOption
+	}
 	return m.once(c.Number, c, mq.Published{}, func() any {
 		names, rejection := route(c)
 		if rejection != nil {
@@ -30,6 +34,7 @@ func (m *Machine) publish(c mq.Publish, route func(mq.Publish) (names []string, 
 		for _, body := range c.Messages {
 			bodies = append(bodies, string(body))
 		}
+		var full []string
 		for _, name := range names {
 			q := m.queue(name)
 			switch {
@@ -37,9 +42,13 @@ func (m *Machine) publish(c mq.Publish, route func(mq.Publish) (names []string, 
 			case q.options.Contract == mq.EffectivelyOnce && c.Number.Producer == 0:
 				return mq.ErrProducerRequired
 			case q.options.Overflow == mq.RejectPublish && q.full(bodies):
-				return mq.ErrQueueFull
+				if !c.SkipFull {
+					return mq.ErrQueueFull
+				}
+				full = append(full, name)
 			}
 		}
+		names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(full, name) })
 		msg := message{key: c.Key, properties: string(c.Properties), priority: c.Priority}
 		if msg.properties != "" {
 			msg.exchange = c.Exchange
@@ -63,6 +72,9 @@ func (m *Machine) publish(c mq.Publish, route func(mq.Publish) (names []string, 
 			if q := m.queue(name); q != nil {
 				m.trim(q)
 			}
+		}
+		if len(full) > 0 {
+			return mq.ErrQueueFull
 		}
 		return mq.Published{Copies: uint64(len(names))}
 	})

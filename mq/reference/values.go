@@ -72,3 +72,16 @@ func (m *Machine) publishValue(c mq.PublishValue) any {
 	}
 	return nil
 }
+
+func (m *Machine) replaceValue(c mq.ReplaceValue) any {
+	value, exists := m.values[c.Name]
+	switch {
+	case c.Name == "":
+		return mq.ErrBadName
+	case len(c.Value) > mq.MaxMessageBytes:
+		return mq.ErrTooLarge
+	case !exists || headOf(value) != string(c.Head):
+		return nil
+	}
+	return m.setValue(mq.SetValue{Name: c.Name, Value: c.Value})
+}

@@ -53,5 +53,7 @@ func TestUnsupportedFeaturesAreUndecided(t *testing.T) {
 	assert.True(t, found.Undecided)
 	assert.Contains(t, found.Notes[0], "the AutoDelete option")
 	assert.True(t, judge(plain, batch(mq.Receive{Queue: "q", Remove: true})).Undecided)
+	assert.True(t, judge(plain, mq.Publish{Key: "q", SkipFull: true}).Undecided)
+	assert.True(t, judge(plain, mq.ReplaceValue{Name: "v"}).Undecided)
 	assert.False(t, judge(plain, mq.KeepAlive{Timeout: 1}).Undecided)
 }

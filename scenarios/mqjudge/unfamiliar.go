@@ -40,6 +40,9 @@ func (ev *Evidence) unsupportedOptions() (names []string) {
 			add("ToExchange", c.ToExchange)
 		case mq.Publish:
 			add("CC or BCC", len(mq.WithoutHeaders(c.Properties, mq.HeaderCC, mq.HeaderBCC)) < len(c.Properties))
+			add("SkipFull", c.SkipFull)
+		case mq.ReplaceValue:
+			add("ReplaceValue", true)
 		case mq.Receive:
 			add("Remove", c.Remove)
 		}
