@@ -145,7 +145,8 @@ step_server() {
 	QUORUMLAB_SLOW=$slow_checks timed_tests -skip AtEveryCrashPoint ./mq/internal/servertest ./programs/mqsim
 }
 
-# The AMQP server and the HTTP API respond to random requests as RabbitMQ does.
+# The AMQP server and the HTTP API respond as RabbitMQ does, to random requests and to publishes that
+# reach a full queue.
 step_rabbitmq() {
 	bash .ci/rabbitmq bash -ec '
 		go test ./internal/server/management -count 1 -run LikeRabbitMQ # first, because it compares totals

@@ -62,7 +62,7 @@
 //     active consumer, and excludes clients that use basic.get.
 //   - The server reports version 4.2.5, the RabbitMQ version that it emulates, but its product
 //     property is Quorumlab.
-//   - Dead-lettering is atomic, and succeeds even if the destination queue is full.
+//   - Dead-lettering is atomic.
 //   - If a published message causes a channel error, the messages immediately after it may still be
 //     stored, although they are not confirmed.
 //   - An expiration of 0 is treated as 100 ms, so that a waiting consumer can receive the message.

@@ -36,8 +36,8 @@ type sequence struct {
 
 // These indexes into sequence.queues identify each queue's role. The roles avoid two known
 // differences. First, our length limit can drop a message even if a consumer is idle, so only
-// the first two queues have consumers. Second, if one of our queues rejects a message, no other
-// queue receives it, so rejectingQueue is never bound to an exchange.
+// the first two queues have consumers. Second, our full queues accept dead letters, so
+// rejectingQueue is never bound to an exchange. TestFullQueueLikeRabbitMQ covers such bindings.
 const (
 	plainQueue = iota
 	typedQueue // may be a quorum queue

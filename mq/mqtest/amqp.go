@@ -57,6 +57,7 @@ func (amqpProtocol) publish(q *queue, key string, p Properties, body string) (mi
 		Exchange:   p.Exchange,
 		Key:        key,
 		Mandatory:  true,
+		SkipFull:   true,
 		Properties: properties,
 		Priority:   p.Priority,
 		TTL:        p.Expiration,

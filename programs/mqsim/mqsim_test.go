@@ -163,6 +163,7 @@ func TestNoFalseAlarm(t *testing.T) {
 		"endless":    endless,
 		"persistent": restarted(amqp.Persistent),
 		"on-purpose": droppingOnPurpose(),
+		"full-queue": withFullSibling(),
 		"panics":     panicking(true),
 		"slow": handling(func(d amqp.Delivery) {
 			time.Sleep(4 * time.Second)
@@ -194,7 +195,7 @@ func TestNoFalseAlarm(t *testing.T) {
 		}),
 	} {
 		t.Run(name, func(t *testing.T) {
-			if name != "persistent" && name != "idle-queue" && name != "on-purpose" && name != "panics" {
+			if name != "persistent" && name != "idle-queue" && name != "on-purpose" && name != "full-queue" && name != "panics" {
 				testflags.OnlyExhaustive(t)
 			}
 			Test(t, s)

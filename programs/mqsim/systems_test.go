@@ -150,3 +150,50 @@ func panicking(restarts bool) System {
 	s.Seeds = 1
 	return s
 }
+
+// withFullSibling returns a system in which a full queue rejects the first attempt to publish each
+// message. The publisher makes space and retries, so the workers receive every message twice.
+func withFullSibling() System {
+	var mu sync.Mutex
+	deliveries := map[string]int{}
+	s := handling(func(d amqp.Delivery) {
+		mu.Lock()
+		deliveries[string(d.Body)]++
+		mu.Unlock()
+		ack(d)
+	})
+	s.Setup = func() error {
+		return errors.Join(declare(), withChannel(func(ch *amqp.Channel) error {
+			_, err := ch.QueueDeclare("sample", true, false, false, false, amqp.Table{"x-max-length": 1, "x-overflow": "reject-publish"})
+			return errors.Join(err, ch.QueueBind("sample", "", "amq.fanout", false, nil))
+		}))
+	}
+	s.Request = func(n int) error {
+		if publish(n) == nil {
+			return nil
+		}
+		err := withChannel(func(ch *amqp.Channel) error {
+			_, err := ch.QueuePurge("sample", false)
+			return err
+		})
+		return errors.Join(err, publish(n))
+	}
+	s.Check = func(end End) error {
+		mu.Lock()
+		defer mu.Unlock()
+		duplicated := 0
+		for _, n := range end.Accepted {
+			switch count := deliveries[fmt.Sprint(n)]; {
+			case count == 0:
+				return fmt.Errorf("%d is missing", n)
+			case count > 1:
+				duplicated++
+			}
+		}
+		if duplicated <= len(end.Accepted)/2 {
+			return fmt.Errorf("only %d of %d messages were duplicated", duplicated, len(end.Accepted))
+		}
+		return nil
+	}
+	return s
+}

@@ -171,6 +171,19 @@ func TestMessagesKeepTheirContent(t *testing.T) {
 	assert.JSONEq(t, `[{"messages":0}]`, a.must(t, "GET /api/queues?columns=messages"))
 }
 
+func TestFullQueueDoesNotWithholdMessage(t *testing.T) {
+	a := serve(t, broker.NewMemory(), nil)
+	a.must(t, `PUT /api/queues/%2F/full {"arguments":{"x-max-length":1,"x-overflow":"reject-publish"}}`)
+	a.must(t, `PUT /api/queues/%2F/unlimited`)
+	a.must(t, `POST /api/bindings/%2F/e/amq.fanout/q/full`)
+	a.must(t, `POST /api/bindings/%2F/e/amq.fanout/q/unlimited`)
+	const publish = `POST /api/exchanges/%2F/amq.fanout/publish {"routing_key":"","payload":"x","payload_encoding":"string"}`
+	a.must(t, publish)
+	status, _ := a.do(t, publish)
+	assert.Equal(t, http.StatusBadRequest, status)
+	assert.JSONEq(t, `[{"name":"full","messages":1},{"name":"unlimited","messages":2}]`, a.must(t, "GET /api/queues?columns=name,messages"))
+}
+
 func TestDeletingVhostRemovesQueuesAndExchanges(t *testing.T) {
 	a := serve(t, broker.NewMemory(), nil)
 	a.must(t, "PUT /api/vhosts/a")
