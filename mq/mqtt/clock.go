@@ -44,6 +44,14 @@ func (c *queueClock) now() time.Time {
 	return queueEpoch.Add(c.reported + time.Since(c.at))
 }
 
+// lastReported returns the last time that the queue reported. Unlike now, it is never ahead of the
+// queue's clock.
+func (c *queueClock) lastReported() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return queueEpoch.Add(c.reported)
+}
+
 // followQueueTime periodically resynchronises the local estimate, because the queue's clock does
 // not advance during every outage.
 func (g *gateway) followQueueTime() {

@@ -52,21 +52,29 @@ type server struct {
 	accepted chan net.Conn
 	closed   chan struct{}
 
-	mu      sync.Mutex
-	sockets []net.Conn
-	dead    bool
-	cut     bool
-	held    []func()              // commands held back while the link is cut
-	fails   func(mq.Command) bool // if not nil, selects the commands that fail
-	crashIn int                   // if positive, counts down with each command, and the server crashes at zero
-	bytes   int                   // total size of all commands so far
-	blocked chan struct{}         // non-nil while publishers are blocked
+	mu        sync.Mutex
+	sockets   []net.Conn
+	dead      bool
+	cut       bool
+	held      []func()              // commands held back while the link is cut
+	fails     func(mq.Command) bool // if not nil, selects the commands that fail
+	crashIn   int                   // if positive, counts down with each command, and the server crashes at zero
+	before016 bool                  // whether the cluster has yet to reach upgrade.Release016
+	bytes     int                   // total size of all commands so far
+	blocked   chan struct{}         // non-nil while publishers are blocked
 }
 
 func (c *cluster) start() *server { return c.startWith(budget.New(budget.DefaultMemory)) }
 
-func (c *cluster) startWith(b *budget.Budget) *server {
-	s := &server{cluster: c, accepted: make(chan net.Conn), closed: make(chan struct{})}
+func (c *cluster) startWith(b *budget.Budget) *server { return c.serve(new(server), b) }
+
+// startWithout016 starts a server that must not use the commands of upgrade.Release016.
+func (c *cluster) startWithout016() *server {
+	return c.serve(&server{before016: true}, budget.New(budget.DefaultMemory))
+}
+
+func (c *cluster) serve(s *server, b *budget.Budget) *server {
+	s.cluster, s.accepted, s.closed = c, make(chan net.Conn), make(chan struct{})
 	s.Server = mqtt.Server{Queue: s, Log: slog.New(slog.DiscardHandler)}
 	c.servers = append(c.servers, s)
 	go s.Serve(b.Attach(s))
@@ -100,7 +108,11 @@ func (s *server) set(change func()) {
 	change()
 }
 
-func (s *server) Reached(upgrade.Level) bool { return true }
+func (s *server) Reached(level upgrade.Level) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return level < upgrade.Release016 || !s.before016
+}
 
 func (s *server) ExitedWithin(time.Duration) bool { return !s.noExits.Load() }
 

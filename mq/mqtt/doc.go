@@ -22,6 +22,11 @@
 // the messages that its clients had not acknowledged become available again. Another server then
 // closes those clients' sessions and publishes their wills (see recovery.go).
 //
+// # Retained messages
+//
+// Each retained message is a replicated value (see retain.go). Every server deletes the expired
+// values, with a command that has no effect if a client has replaced the message (see sweep.go).
+//
 // # Minor differences from Mosquitto
 //
 // In addition to the differences in the manual, the server intentionally differs from Mosquitto in

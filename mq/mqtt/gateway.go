@@ -22,6 +22,7 @@ type gateway struct {
 	users map[string]string // if nil, any client may connect
 
 	queueClock queueClock
+	sweeps     sweepSchedule
 
 	subscribing atomic.Pointer[pendingSubscribe] // the most recent pending SUBSCRIBE; see keepOrder
 

@@ -24,6 +24,7 @@ type message struct {
 	packets.Publish
 	sender   string
 	retained bool
+	isWill   bool
 	options  *options // if nil, derived from the client's subscriptions
 }
 

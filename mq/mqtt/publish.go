@@ -2,11 +2,14 @@ package mqtt
 
 import (
 	"errors"
+	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/eclipse/paho.golang/packets"
 
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/mq"
 )
 
@@ -93,9 +96,14 @@ func (s *session) publication(m message, sequence uint64, result *outcome) []ope
 	if sequence > 0 {
 		publish.Number = mq.Number{Producer: s.Producer, Sequence: sequence}
 	}
+	// A client learns that its QoS 1 or 2 message was rejected, and retries. Such a message must reach
+	// all queues or none, or each retry would add a copy. Other messages are never retried.
+	isFinal := m.QoS == 0 || m.isWill
+	publish.SkipFull = isFinal && s.gateway.Reached(upgrade.Release016)
 	var retain mq.SetValue
+	var expires time.Time
 	if m.Retain {
-		retain = s.gateway.retain(m)
+		retain, expires = s.gateway.retain(m)
 	}
 	if len(m.Payload) > mq.MaxMessageBytes || len(retain.Value) > mq.MaxMessageBytes || len(publish.Properties) > maxProperties {
 		result.err = mq.ErrTooLarge
@@ -108,10 +116,12 @@ func (s *session) publication(m message, sequence uint64, result *outcome) []ope
 	}}}
 	switch {
 	case !m.Retain:
+	case publish.SkipFull && len(m.Payload) <= maxAtomicPayload: // retain first, because a rejection ends the step
+		operations = slices.Insert(operations, 0, s.gateway.storeRetained(retain, expires))
 	case len(m.Payload) <= maxAtomicPayload:
-		operations = append(operations, must(retain))
+		operations = append(operations, s.gateway.storeRetained(retain, expires))
 	default: // retain first, or a subscription created in between would miss the message entirely
-		s.do(must(retain))
+		s.do(s.gateway.storeRetained(retain, expires))
 	}
 	return operations
 }

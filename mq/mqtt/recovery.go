@@ -56,6 +56,7 @@ func (g *gateway) recoverOthers() error {
 		}
 	}()
 	go g.watchEnded()
+	go g.sweepRetained()
 	return nil
 }
 
@@ -70,6 +71,7 @@ func (g *gateway) watchEnded() {
 			return
 		}
 		for _, d := range received.Deliveries {
+			g.sweeps.request()                                 // take over the expiry of the retained messages that the gateway stored
 			id, _ := strconv.ParseUint(string(d.Body), 10, 32) // an unrelated message matches no session
 			for id != 0 && !g.recoverGateway(mq.GatewayID(id)) {
 				if !g.sleep(retryDelay) {

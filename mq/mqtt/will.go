@@ -1,6 +1,8 @@
 package mqtt
 
 import (
+	"slices"
+
 	"github.com/eclipse/paho.golang/packets"
 )
 
@@ -24,13 +26,16 @@ func willOf(p *packets.Connect, client string) *will {
 // publishWill publishes the will and removes it from the session's state in a single step.
 func (s *session) publishWill() {
 	m := messageOf("", s.Will.Properties, s.Will.Payload)
+	m.isWill = true
 	s.Will = nil
 	var result outcome
 	operations := s.publication(m, 0, &result)
-	s.do(append(operations, s.checkpoint())...)
+	// The checkpoint comes first, because a rejection ends the step. If a full queue rejected the will
+	// and the session kept it, another server could send it to the other subscribers again.
+	s.do(slices.Insert(operations, 0, s.checkpoint())...)
 	s.then(func(error) {
 		if result.err != nil {
-			s.gateway.Log.Warn("MQTT: the queue rejected a will message", "client", s.client, "error", result.err)
+			s.gateway.Log.Warn("MQTT: a queue rejected a will message", "client", s.client, "error", result.err)
 		}
 	})
 }
