@@ -153,8 +153,8 @@ func TestSweepKeepsConcurrentChange(t *testing.T) {
 				other := c.startWithout016()
 				time.Sleep(10 * time.Second) // the minimum interval between sweeps
 				c.b.set(func() {
-					require.True(t, c.b.cut, "the sweep must be in progress")
 					c.b.fails = nil
+					require.True(t, c.b.cut, "the sweep must be in progress")
 				})
 				other.publish(message{topic: "t", payload: payload, qos: 1, retain: true})
 				c.b.reconnect()
