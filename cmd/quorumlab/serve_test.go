@@ -193,7 +193,7 @@ func TestServeReportsEarlyStop(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, s.Stop())
 
-	joining := `{"format":1,"cluster":"another","protocol":"raft","servers":[2],"joining":true}`
+	joining := `{"format":1,"cluster":"another","protocol":"raft","servers":[2],"joining":true,"started":true}`
 	require.NoError(t, os.WriteFile(filepath.Join(o.Dir, dataFile), []byte(joining), 0o600))
 	var out strings.Builder
 	require.ErrorContains(t, o.run(t.Context(), &out), "another")

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
@@ -51,7 +52,27 @@ func (c *Config) manifestForJoin(ctx context.Context, m *members, security secur
 	}
 	return manifest{
 		Format: currentFormat, Cluster: found.Cluster, Protocol: found.Protocol, Servers: slices.Sorted(maps.Keys(others)), Joining: true,
+		Token: rand.Text(),
 	}, nil
+}
+
+// claimID reserves a joining server's ID before its replica first starts. The token is already on
+// disk, so the same command can be repeated after a crash. A server that has started does not claim
+// its ID again, because it may be a member, and must then be able to restart while a peer is down.
+func (s *Server) claimID(ctx context.Context) error {
+	c, f := &s.config, s.data.read()
+	if !f.Joining || f.Started {
+		return nil
+	}
+	others := maps.Clone(s.members.peers)
+	delete(others, node.ID(c.ID))
+	ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
+	defer cancel()
+	cluster := broker.Identity{Cluster: f.Cluster, Protocol: f.Protocol}
+	if err := broker.Claim(ctx, c.administratorID(), node.ID(c.ID), f.Token, cluster, others, s.security.tls); err != nil {
+		return fmt.Errorf("--join: %w", err)
+	}
+	return nil
 }
 
 // IsJoining reports whether the server is still waiting to become a member of the cluster.
@@ -64,5 +85,5 @@ func (s *Server) finishJoin(ctx context.Context) error {
 	if err := broker.Join(ctx, c.administratorID(), node.ID(c.ID), s.members.peers, s.security.tls); err != nil {
 		return fmt.Errorf("--join: %w", err)
 	}
-	return s.data.update(func(f *manifest) { f.Joining = false })
+	return s.data.update(func(f *manifest) { f.Joining, f.Token = false, "" })
 }

@@ -130,6 +130,9 @@ func (s *Server) open(ctx context.Context) (err error) {
 		return err
 	}
 	s.data = &dataDir{dir: c.Dir, manifest: found}
+	if err := s.claimID(ctx); err != nil {
+		return err
+	}
 	if err := s.startReplicas(); err != nil {
 		return err
 	}

@@ -117,7 +117,6 @@ func (s *Server) newMember(c Config, env node.Env, newProtocol func(node.Env, rs
 	m.removed = s.removalSignal
 	m.silentChecks = make(map[node.ID]int)
 	m.responses = make(map[node.ID]identity)
-	m.wasDamaged = make(map[node.ID]bool)
 	m.peers = make(map[node.ID]*peer)
 	m.incompatible = make(map[node.ID]*peer)
 	m.damagedPeers = make(map[node.ID]bool)
