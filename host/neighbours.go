@@ -9,6 +9,11 @@ import (
 // Neighbours connects servers that run in the same process. They exchange messages in memory, which
 // takes less than half the time of a TCP connection. The zero value is ready to use.
 type Neighbours struct {
+	// Exclusive specifies that these servers are the whole cluster and have no clients. They discard
+	// every message that arrives over the network, so that no other process can join them or read
+	// their data. It must not be changed after the first server has started.
+	Exclusive bool
+
 	mu       sync.RWMutex
 	machines map[node.ID]*machine
 }
@@ -41,6 +46,8 @@ func (n *Neighbours) leave(m *machine) {
 		other.network.lost(m.id, m.network.currentGreeting())
 	}
 }
+
+func (n *Neighbours) isExclusive() bool { return n != nil && n.Exclusive }
 
 func (n *Neighbours) find(id node.ID) *machine {
 	if n == nil {

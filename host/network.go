@@ -348,6 +348,11 @@ func (n *network) deliver(f frame, from node.ID) error {
 	if f.message == (hello{}) || f.message == (keepAlive{}) {
 		return nil
 	}
+	// Exclusive neighbours use their connections only for hellos. A message that was sent before its
+	// receiver had started is lost, as it may be on any network.
+	if n.neighbours.isExclusive() {
+		return nil
+	}
 	if !n.inbox.putReceived(f) {
 		return net.ErrClosed
 	}

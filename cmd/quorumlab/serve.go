@@ -39,7 +39,7 @@ server replaces the existing server that --peers omits.
 
 By default, the servers accept connections only from this machine. Listening on
 an externally reachable address requires --users and --tls, or --insecure for
-testing in a container.
+testing in a container. With --peers, --users also requires --tls or --insecure.
 
 --drill tests the queue on this machine. It starts a separate three-server
 cluster and kills servers while clients are active. It then checks that no
@@ -73,7 +73,7 @@ Exit codes: 0 stopped with Ctrl-C, 2 bad input or server failure. With --drill:
 	c.Flags().BoolVar(&o.Join, "join", false, "join an existing cluster and change its membership to the servers in --peers")
 	c.Flags().StringVar(&o.Users, "users", "", "`FILE` with one user per line: a name and a password, separated by a space")
 	c.Flags().StringVar(&o.TLS, "tls", "", "encrypt all connections with cert.pem, key.pem and ca.pem from `DIR`")
-	c.Flags().BoolVar(&o.Insecure, "insecure", false, "allow remote connections without --users or --tls; for testing only")
+	c.Flags().BoolVar(&o.Insecure, "insecure", false, "allow remote connections or other servers without --users or --tls; for testing only")
 	c.Flags().StringVar(&o.definitions, "definitions", "", "import virtual hosts, queues, exchanges and bindings from a RabbitMQ definitions `FILE`")
 	c.Flags().Var((*memoryLimit)(&o.Memory), "memory", "target `SIZE` for this process's memory, such as 256MiB (default 2GiB, or half of the system's limit)")
 	c.Flags().DurationVar(&o.drill, "drill", 0, "kill servers for `TIME` while clients are active, then check the queue")
@@ -88,19 +88,18 @@ Exit codes: 0 stopped with Ctrl-C, 2 bad input or server failure. With --drill:
 }
 
 // slowStart is how long the serve command waits for the queue to become ready before it explains
-// the delay.
-const slowStart = 2 * time.Second
+// the delay. It exceeds the 2 s for which a single server listens for servers that have joined it.
+const slowStart = 3 * time.Second
 
 // describeWait returns a message that explains why the queue is not ready yet.
 func (o *serveOptions) describeWait(s *server.Server) string {
 	if s.IsJoining() {
 		return "Waiting to join the cluster. This requires a majority of its servers, and takes longer if the queue holds a lot of data."
 	}
-	const waiting = "Waiting for a majority of the servers."
 	if len(o.Peers) > 1 {
-		return waiting + " Start the other servers in --peers if they are not running yet."
+		return "Waiting for the other servers in --peers. A new cluster needs all of its servers, and an existing cluster needs a majority."
 	}
-	return waiting
+	return "Waiting for a majority of the servers."
 }
 
 // run serves the queue until ctx is done or a server fails.

@@ -11,14 +11,6 @@ import (
 	"quorumlab/node"
 )
 
-// join adds a new server to the given surviving servers.
-func (c *cluster) join(id node.ID, survivors ...node.ID) {
-	config := c.flags(id, append(survivors, id)...)
-	config.Join = true
-	c.start(config)
-	c.awaitReady(id)
-}
-
 // Server 6 replaces two of five servers. If it took the three survivors for the initial members,
 // its snapshots would tell a lagging server that two servers form a quorum.
 func TestJoinedServerStartsFromInitialMembers(t *testing.T) {
@@ -46,7 +38,7 @@ func TestJoinedServerStartsFromInitialMembers(t *testing.T) {
 	}
 }
 
-// Server 7 can reach none of the initial members, either when it joins or when it is repaired.
+// Server 7 can reach none of the initial members, either when it joins or when it loses its data.
 func TestJoinAfterAllInitialMembersWereReplaced(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range broker.Protocols() {
@@ -60,8 +52,8 @@ func TestJoinAfterAllInitialMembersWereReplaced(t *testing.T) {
 			c.stop(7)
 			config := c.flags(7, 5, 6, 7)
 			require.NoError(t, os.RemoveAll(config.replicaDir(7)))
-			c.start(config)
-			c.awaitReady(7)
+			require.ErrorContains(t, c.awaitExit(config), replaceAdvice)
+			c.join(8, 5, 6)
 		})
 	}
 }

@@ -27,7 +27,6 @@ func (c *Config) members(security security) (*members, error) {
 	if c.Join && c.ID == 0 {
 		return nil, errors.New("--join: add --id with a higher ID than the cluster has ever used, and --peers with the addresses of all servers")
 	}
-	security.warnAboutOpenPeers()
 	if len(c.Peers) == 0 && c.ID == 0 {
 		m.all = []node.ID{1, 2, 3}
 		for _, id := range m.all {
@@ -54,8 +53,18 @@ func (c *Config) members(security security) (*members, error) {
 		if err := security.checkExposure(peersFlag, m.peers[id]); err != nil {
 			return nil, err
 		}
+		if err := security.checkPeerPort(); err != nil {
+			return nil, err
+		}
 		return m, m.listen(id)
 	}
+}
+
+// others returns the addresses of all servers but one.
+func (m *members) others(id node.ID) map[node.ID]string {
+	others := maps.Clone(m.peers)
+	delete(others, id)
+	return others
 }
 
 // maxServerID is the highest server ID that Paxos supports.

@@ -15,9 +15,9 @@ import (
 // replicas lists the cluster members that run in this process.
 type replicas []*broker.Server
 
-func (s *Server) startReplicas() error {
+func (s *Server) startReplicas(context.Context) error {
 	c, m := &s.config, s.members
-	neighbours := new(host.Neighbours)
+	neighbours := &host.Neighbours{Exclusive: c.ID == 0}
 	memory := c.memory() / int64(len(m.listeners))
 	var heartbeat time.Duration
 	if c.Simulation != nil {
@@ -44,6 +44,7 @@ func (s *Server) startReplicas() error {
 			Protocol:   c.Protocol,
 			Cluster:    s.data.read().Cluster,
 			TLS:        s.security.tls,
+			Passwords:  s.security.users != nil,
 			Neighbours: neighbours,
 			Log:        c.Log,
 			Memory:     memory,

@@ -15,6 +15,7 @@ import (
 	"quorumlab/host"
 	"quorumlab/internal/text/shell"
 	"quorumlab/internal/text/userfile"
+	"quorumlab/mq/broker"
 )
 
 // security holds the authentication and TLS settings that protect the server's ports.
@@ -62,12 +63,28 @@ func (s security) checkExposure(flag, address string) error {
 	return nil
 }
 
-// warnAboutOpenPeers logs a warning if passwords are configured without TLS, because passwords do
-// not protect the peer ports.
-func (s security) warnAboutOpenPeers() {
-	if s.users != nil && s.tls == nil && !s.private {
-		s.log.Warn("--users protects only the client ports: any program on this machine " + s.exposure(peersFlag) + "; add --tls DIR")
+// checkPeerPort returns an error if passwords are configured without TLS for a server with --peers,
+// because only certificates protect its peer port. With --insecure, it logs a warning instead.
+func (s security) checkPeerPort() error {
+	if s.users == nil || s.tls != nil || s.private {
+		return nil
 	}
+	problem := "passwords do not protect --peers, so any program on this machine " + s.exposure(peersFlag)
+	if !s.insecure {
+		return fmt.Errorf("--users: %s; add --tls DIR on every server, or add --insecure for testing", problem)
+	}
+	s.log.Warn("--insecure: " + problem)
+	return nil
+}
+
+// checkJoin returns an error if a server without passwords would join a cluster that has them, and
+// so let any client read the cluster's data.
+func (s security) checkJoin(cluster broker.Identity) error {
+	if cluster.Passwords && s.users == nil && !s.insecure {
+		return errors.New("--join: the cluster requires passwords, but this server would admit any client; " +
+			"add the same --users and --tls as on the other servers, or add --insecure for testing")
+	}
+	return nil
 }
 
 // exposure returns a phrase for a security warning that describes what an unauthorised user could

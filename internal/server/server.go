@@ -79,13 +79,14 @@ type Server struct {
 }
 
 // Start opens the listeners and the data directory, and starts the replicas. It does not wait for
-// other servers, except that a joining server must first query them for the cluster's identity. The
-// context limits only that query.
+// other servers, except that a joining server must first query them and claim its ID. The context
+// limits only those requests.
 func Start(ctx context.Context, c Config) (*Server, error) {
-	c.Log = cmp.Or(c.Log, slog.Default())
-	s := &Server{config: c, budget: c.newBudget(), ready: make(chan struct{}), failed: make(chan error, 1)}
-	if err := s.open(ctx); err != nil {
-		return nil, errors.Join(err, s.close())
+	s := newServer(c)
+	for _, step := range s.startupSteps() {
+		if err := step(ctx); err != nil {
+			return nil, errors.Join(err, s.close())
+		}
 	}
 	ctx, s.cancel = context.WithCancel(context.Background())
 	go s.watchResources(ctx)
@@ -104,9 +105,20 @@ func Start(ctx context.Context, c Config) (*Server, error) {
 	return s, nil
 }
 
-// open validates the flags before it touches the data directory, so that an invalid configuration
-// leaves no files behind.
-func (s *Server) open(ctx context.Context) (err error) {
+func newServer(c Config) *Server {
+	c.Log = cmp.Or(c.Log, slog.Default())
+	return &Server{config: c, budget: c.newBudget(), ready: make(chan struct{}), failed: make(chan error, 1)}
+}
+
+// startupSteps returns the steps that start a server, in order. If the process stops after any of
+// them, the same command can be repeated.
+func (s *Server) startupSteps() []func(context.Context) error {
+	return []func(context.Context) error{s.openListeners, s.openDataDir, s.claimID, s.startReplicas, s.recordStart}
+}
+
+// openListeners validates the flags and opens the listeners. It precedes openDataDir, so that an
+// invalid configuration leaves no files behind.
+func (s *Server) openListeners(context.Context) (err error) {
 	c := &s.config
 	if err := CheckProtocol(c.Protocol); err != nil {
 		return err
@@ -122,20 +134,19 @@ func (s *Server) open(ctx context.Context) (err error) {
 		return err
 	}
 	s.members, err = c.members(s.security)
+	return err
+}
+
+func (s *Server) openDataDir(ctx context.Context) error {
+	found, err := s.config.claimDataDir(ctx, s.members, s.security)
 	if err != nil {
 		return err
 	}
-	found, err := c.claimDataDir(ctx, s.members, s.security)
-	if err != nil {
-		return err
-	}
-	s.data = &dataDir{dir: c.Dir, manifest: found}
-	if err := s.claimID(ctx); err != nil {
-		return err
-	}
-	if err := s.startReplicas(); err != nil {
-		return err
-	}
+	s.data = &dataDir{dir: s.config.Dir, manifest: found}
+	return nil
+}
+
+func (s *Server) recordStart(context.Context) error {
 	return s.data.update(func(f *manifest) { f.Started = true })
 }
 
@@ -151,7 +162,10 @@ func CheckProtocol(name string) error {
 // clients.
 func (s *Server) becomeReady(ctx context.Context) error {
 	if s.IsJoining() {
-		if err := s.finishJoin(ctx); err != nil {
+		if err := s.changeMembership(ctx); err != nil {
+			return err
+		}
+		if err := s.recordJoin(); err != nil {
 			return err
 		}
 	}

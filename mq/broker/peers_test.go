@@ -15,6 +15,7 @@ func TestGreetingIdentifiesFoundingMembers(t *testing.T) {
 	three := greeting{Cluster: "1=a:1,2=b:1,13=c:1", Release: upgrade.Current}
 	single := greeting{Cluster: "LZFRM7URMEPZ", Release: upgrade.Current, Empty: true}
 	assert.Equal(t, "its cluster was created by a single process, not with --peers 1=a:1,2=b:1,13=c:1", three.mismatch(single))
+	assert.Equal(t, "its cluster was created by a different process", single.mismatch(greeting{Cluster: "QK3XW", Release: upgrade.Current}))
 	for id, want := range map[node.ID]bool{1: true, 2: true, 3: false, 13: true} {
 		assert.Equal(t, want, three.hasFounder(id), id)
 		assert.False(t, single.hasFounder(id), id)

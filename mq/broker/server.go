@@ -30,6 +30,9 @@ type Config struct {
 	// any server with a different ID.
 	Cluster string
 	TLS     *tls.Config // secures connections between servers; see host.Config
+	// Passwords specifies that this server's clients need a password. The server only reports it;
+	// see [Identity].
+	Passwords bool
 	// Neighbours connects servers that run in the same process; see host.Config.
 	Neighbours *host.Neighbours
 	Log        *slog.Logger // if nil, slog.Default() is used

@@ -23,6 +23,8 @@ type fakeCluster struct {
 	now      time.Duration
 	inFlight []envelope
 	drops    func(envelope) bool // reports whether the network loses a message
+	// allowsExits specifies that a server's exit stops only that server, instead of failing the test.
+	allowsExits bool
 }
 
 type envelope struct {
@@ -74,7 +76,7 @@ func (c *fakeCluster) start(id node.ID) {
 	owner.outbox.init()
 	s.timers = make(map[node.Timer]time.Duration)
 	s.member = owner.newMember(config, s, protocol)
-	s.stalled = false
+	s.stalled, s.exit = false, nil
 	s.member.Start()
 	s.sync()
 }
@@ -99,7 +101,7 @@ func (c *fakeCluster) deliver(among ...node.ID) {
 		}
 		e := c.inFlight[i]
 		c.inFlight = slices.Delete(c.inFlight, i, i+1)
-		if !c.drops(e) {
+		if !c.drops(e) && c.servers[e.to].exit == nil {
 			c.servers[e.to].member.Receive(e.from, e.message)
 			c.servers[e.to].sync()
 		}
@@ -125,7 +127,8 @@ type fakeServer struct {
 	id      node.ID
 	dir     string // contains only the identity files
 	disk    fakeHostDisk
-	stalled bool // the disk completes no syncs
+	stalled bool  // the disk completes no syncs
+	exit    error // the reason why the server exited, or nil
 	random  *rand.Rand
 	timers  map[node.Timer]time.Duration // when each pending timer expires
 }
@@ -139,7 +142,7 @@ func (s *fakeServer) expire(t node.Timer) {
 
 func (s *fakeServer) expireDue() {
 	for _, t := range slices.Sorted(maps.Keys(s.timers)) {
-		if at, pending := s.timers[t]; pending && at <= s.Now() {
+		if at, pending := s.timers[t]; pending && at <= s.Now() && s.exit == nil {
 			s.expire(t)
 		}
 	}
@@ -159,10 +162,18 @@ func (s *fakeServer) StopTimer(t node.Timer)                     { delete(s.time
 func (s *fakeServer) Disk() node.Disk                            { return &s.disk }
 func (s *fakeServer) Note(any)                                   {}
 func (s *fakeServer) Greet(string)                               {}
-func (s *fakeServer) Exit(reason error)                          { require.NoError(s.cluster.t, reason) }
+
+func (s *fakeServer) Exit(reason error) {
+	require.True(s.cluster.t, s.cluster.allowsExits, "server %d exited: %v", s.id, reason)
+	if s.exit == nil {
+		s.exit = reason
+	}
+}
 
 func (s *fakeServer) Send(to node.ID, m node.Message) {
-	s.cluster.inFlight = append(s.cluster.inFlight, envelope{s.id, to, m})
+	if s.exit == nil {
+		s.cluster.inFlight = append(s.cluster.inFlight, envelope{s.id, to, m})
+	}
 }
 
 // fakeHostDisk implements hostDisk in memory.

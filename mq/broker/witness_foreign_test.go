@@ -40,50 +40,63 @@ func (c *fakeCluster) createsCluster() bool {
 }
 
 func TestNewServersWaitForServerOfExistingCluster(t *testing.T) {
+	const foreign, empty = "--join", "may have the data"
 	for name, test := range map[string]struct {
-		stage func(c *fakeCluster, survivor greeting)
-		waits bool
+		stage  func(c *fakeCluster, survivor greeting)
+		advice string
 	}{
-		"running": {func(c *fakeCluster, g greeting) { c.greetFrom(1, g.String(), 2, 3) }, true},
+		"running": {func(c *fakeCluster, g greeting) { c.greetFrom(1, g.String(), 2, 3) }, foreign},
 		"reachable from one server": {func(c *fakeCluster, g greeting) {
 			c.greetFrom(1, g.String(), 2)
-		}, true},
+		}, foreign},
 		"slow to connect": {func(c *fakeCluster, g greeting) {
-			c.run(witnessTimeout-100*time.Millisecond, 2, 3)
+			c.run(2*witnessTimeout, 2, 3)
 			c.greetFrom(1, g.String(), 2, 3)
-		}, true},
+		}, foreign},
 		"restarting": {func(c *fakeCluster, g greeting) {
 			c.greetFrom(1, g.String(), 2, 3)
 			c.servers[2].member.Disconnected(1)
 			c.servers[3].member.Disconnected(1)
-		}, true},
+		}, foreign},
 		"data but no cluster ID": {func(c *fakeCluster, g greeting) {
 			g.ID = ""
 			c.greetFrom(1, g.String(), 2, 3)
-		}, true},
-		"down": {func(*fakeCluster, greeting) {}, false},
+		}, foreign},
+		"down": {func(*fakeCluster, greeting) {}, empty},
 		"not in the peer list": {func(c *fakeCluster, g greeting) {
 			c.greetFrom(9, g.String(), 2, 3)
-		}, false},
-		"malformed handshake": {func(c *fakeCluster, _ greeting) { c.greetFrom(1, "{", 2, 3) }, false},
+		}, empty},
+		"malformed handshake": {func(c *fakeCluster, _ greeting) { c.greetFrom(1, "{", 2, 3) }, empty},
 		"emptied": {func(c *fakeCluster, g greeting) {
 			c.greetFrom(1, g.String(), 2, 3)
 			g.ID, g.Empty = "", true
 			c.greetFrom(1, g.String(), 2, 3)
-		}, false},
+		}, empty},
 	} {
 		for _, protocol := range Protocols() {
 			t.Run(name+"/"+protocol, func(t *testing.T) {
 				c, survivor := newServersBeside(t, protocol)
 				test.stage(c, survivor)
-				require.Equal(t, test.waits, !c.createsCluster())
-				if test.waits {
-					problem, servers := c.servers[2].member.findStall()
-					require.Contains(t, problem, "--join")
-					require.Equal(t, []node.ID{1}, servers)
-				}
+				require.False(t, c.createsCluster())
+				problem, servers := c.servers[2].member.findStall()
+				require.Contains(t, problem, test.advice)
+				require.Equal(t, []node.ID{1}, servers)
 			})
 		}
+	}
+}
+
+// A server of another cluster is no reason to wait, unless it is in the peer list.
+func TestNewServersCreateClusterOnceAllHaveResponded(t *testing.T) {
+	for _, protocol := range Protocols() {
+		t.Run(protocol, func(t *testing.T) {
+			c, stranger := newServersBeside(t, protocol)
+			c.greetFrom(9, stranger.String(), 2, 3)
+			require.False(t, c.createsCluster())
+			c.startEmpty(1)
+			c.run(alarmInterval+3*maxLeaderTimeout, 1, 2, 3)
+			require.False(t, c.servers[2].member.isEmpty())
+		})
 	}
 }
 

@@ -84,6 +84,7 @@ func TestStartingServerWaitsForConnectedWitnesses(t *testing.T) {
 			require.True(t, s.host.Do(func(node.Handler) {
 				assert.GreaterOrEqual(t, s.member.witnessDeadline, witnessTimeout)
 				s.member.witnessDeadline += time.Hour // so that the machine's speed does not matter
+				s.member.records = 1                  // a server with an empty log waits for every peer
 				respond(s.member, 2)
 				check(t, s.member)
 			}))
@@ -147,10 +148,10 @@ func TestRecoveryAdoptsHighestReportedValues(t *testing.T) {
 	}
 }
 
-// After a recovery, the protocol may fail to start, here because the cluster has grown from this server
-// alone. The server must exit with that error, and must neither claim a repair nor advise another one.
+// The cluster has grown from this server alone, so its peers cannot repair it, even if they list no
+// other server. The server must exit, and must neither claim a repair nor advise another one.
 func TestFailedStartAfterRecoveryIsReported(t *testing.T) {
-	for protocol, want := range map[string]error{"raft": raft.ErrDamaged, "paxos": wal.ErrCorrupt} {
+	for _, protocol := range Protocols() {
 		t.Run(protocol, func(t *testing.T) {
 			var log strings.Builder
 			config := configWithSilentPeers(t, protocol)
@@ -168,7 +169,7 @@ func TestFailedStartAfterRecoveryIsReported(t *testing.T) {
 				}
 			})
 			err = s.Stop()
-			require.ErrorIs(t, err, want)
+			require.ErrorContains(t, err, "this server has lost its data")
 			require.ErrorContains(t, err, replaceAdvice)
 			require.NotContains(t, err.Error(), "aside")
 			require.NotContains(t, log.String(), "repair complete")

@@ -112,6 +112,7 @@ func mistypeFlags(o *operator) {
 }
 
 // bootstrapWithOldFolder creates new clusters while S1 still has an earlier cluster's data directory.
+// This mistake looks the same as losing two data directories, so the servers wait for a repair.
 func bootstrapWithOldFolder(o *operator) {
 	first, others := o.members[0], o.members[1:]
 	o.bootstrap(50, 100)
@@ -119,11 +120,14 @@ func bootstrapWithOldFolder(o *operator) {
 
 	o.announce("S1 comes late to a new cluster, with the folder of an earlier one")
 	o.start(others...)
-	o.publish(others[0], 5, 100)
+	o.awaitLog("A new cluster needs all of its servers")
 	first.restore(earlier)
 	o.start(first)
-	if o.awaitOutcome(first, false) {
-		o.checkServer(first)
+	o.awaitLog("too many servers have lost data")
+	for _, m := range o.members {
+		if m.ready {
+			o.fail("Server Explains", "S%d is ready, although the new cluster has not been created", m.id)
+		}
 	}
 	o.stop(first)
 	first.restore(nil)
@@ -132,7 +136,6 @@ func bootstrapWithOldFolder(o *operator) {
 	o.checkServer(first)
 	o.discardCluster()
 
-	// This mistake looks the same as losing two data directories, so the servers may wait for repair.
 	o.announce("S1 comes first to a new cluster, with the folder of an earlier one")
 	first.restore(earlier)
 	o.start(o.members...)
@@ -154,6 +157,7 @@ func replaceServer(o *operator) {
 	for _, wrong := range []mistake{
 		{name: "missing --join", flags: func(_ *machine, c *server.Config) { c.Join = false }},
 		{name: "--join with too few --peers", flags: func(_ *machine, c *server.Config) { c.Peers = c.Peers[1:] }},
+		{name: "--join with the dead server in --peers", flags: func(_ *machine, c *server.Config) { c.Peers = append(c.Peers, peerFlag(3, 3, peerPort)) }},
 		{name: "--join with longer --peers", flags: func(_ *machine, c *server.Config) { c.Peers = append(c.Peers, peerFlag(5, 3, peerPort)) }},
 	} {
 		o.announce(wrong.name)
@@ -181,7 +185,16 @@ func replaceServer(o *operator) {
 	time.Sleep(3 * time.Second)
 	o.checkServer(o.members[0])
 	o.stop(lost)
-	o.try(mistake{name: "only the manifest", folder: func(_ *machine, right files) files { return withManifest(files{}, right) }}, spare)
+
+	o.announce("only the manifest, after a join")
+	o.stop(spare)
+	right := spare.backup()
+	spare.restore(withManifest(files{}, right))
+	o.start(spare)
+	o.awaitExitError(spare, "replace this server")
+	spare.restore(right)
+	o.start(spare)
+	o.checkServer(spare)
 }
 
 // corruptMajority corrupts the data of both S1 and S2. The cluster may become unavailable, but it
