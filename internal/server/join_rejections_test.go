@@ -41,6 +41,7 @@ func (c *cluster) elsewhere(config Config) Config {
 }
 
 func TestSecondJoinWithSameIDIsRejected(t *testing.T) {
+	t.Parallel()
 	for _, isCopy := range []bool{false, true} {
 		withEachProtocol(t, fmt.Sprint("copied directory ", isCopy), func(t *testing.T, c *cluster) {
 			c.createWithDeadServer()
@@ -60,6 +61,7 @@ func TestSecondJoinWithSameIDIsRejected(t *testing.T) {
 }
 
 func TestConcurrentJoinsWithOneID(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		c.createWithDeadServer()
 		first := c.joinFlags(4, 1, 2)
@@ -68,10 +70,8 @@ func TestConcurrentJoinsWithOneID(t *testing.T) {
 			go func() {
 				s, err := Start(t.Context(), config)
 				if err == nil {
-					defer func() { results <- err }()
-					defer s.Stop()
 					err = c.outcome(s)
-					return
+					_ = s.Stop() // returns the same error
 				}
 				results <- err
 			}()
@@ -90,6 +90,7 @@ func TestConcurrentJoinsWithOneID(t *testing.T) {
 }
 
 func TestJoinRejectsRemovedServer(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		c.create(1, 2, 3)
 		c.publish(1, 5, 0)
@@ -102,6 +103,7 @@ func TestJoinRejectsRemovedServer(t *testing.T) {
 }
 
 func TestJoinRejectsDeadServer(t *testing.T) {
+	t.Parallel()
 	const advice = "servers [3] are down, are not ready or run an older release; start or upgrade them, or omit them from --peers"
 	withEachProtocol(t, "started", func(t *testing.T, c *cluster) {
 		c.createWithDeadServer()
@@ -124,6 +126,7 @@ func TestJoinRejectsDeadServer(t *testing.T) {
 }
 
 func TestJoinRejectsServerThatHasNotJoined(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		c.createWithDeadServer()
 		require.ErrorContains(t, c.awaitExit(c.joinFlags(4, 1, 2, 5)), "server 5 is not a member of the cluster; remove it from the list")
@@ -134,6 +137,7 @@ func TestJoinRejectsServerThatHasNotJoined(t *testing.T) {
 
 // A rejected join must neither use up its ID nor end automatic repairs.
 func TestRejectedJoinLeavesNoClaim(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		c.create(1, 2, 3)
 		c.publish(1, 5, 0)
@@ -151,6 +155,7 @@ func TestRejectedJoinLeavesNoClaim(t *testing.T) {
 }
 
 func TestJoinNeedsRunningCluster(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "new", func(t *testing.T, c *cluster) {
 		c.createWithDeadServer()
 		c.stopAll()
@@ -172,6 +177,7 @@ func TestJoinNeedsRunningCluster(t *testing.T) {
 }
 
 func TestJoinRepeatedAfterUnusableDirectory(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		c.createWithDeadServer()
 		config, obstacle := c.joinFlags(4, 1, 2), filepath.Join(c.dir, "volume")
@@ -185,6 +191,7 @@ func TestJoinRepeatedAfterUnusableDirectory(t *testing.T) {
 }
 
 func TestOvertakenJoinNeedsHigherID(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		c.createWithDeadServer()
 		c.interruptJoin(c.joinFlags(4, 1, 2), startRecorded)
@@ -196,6 +203,7 @@ func TestOvertakenJoinNeedsHigherID(t *testing.T) {
 }
 
 func TestReplacingOneOfTwoServers(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		c.create(1, 2)
 		c.publish(1, 5, 0)

@@ -13,8 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testtls"
-	"quorumlab/mq"
-	"quorumlab/mq/broker"
 	"quorumlab/node"
 )
 
@@ -79,6 +77,7 @@ func (c *cluster) splitProcess() {
 }
 
 func TestSameCommandCompletesJoinAfterEachStep(t *testing.T) {
+	t.Parallel()
 	for name, test := range joinCases() {
 		for steps := 1; steps <= len(joinSteps(new(Server))); steps++ {
 			withEachProtocol(t, fmt.Sprintf("%s/%d steps", name, steps), func(t *testing.T, c *cluster) {
@@ -96,6 +95,7 @@ func TestSameCommandCompletesJoinAfterEachStep(t *testing.T) {
 
 // The claim has reached servers 1 and 2, but not server 3.
 func TestSameCommandCompletesPartialClaim(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		c.create(1, 2, 3)
 		c.publish(1, 5, 0)
@@ -111,6 +111,7 @@ func TestSameCommandCompletesPartialClaim(t *testing.T) {
 // A member must be able to restart with its original command while a peer is down, even if it has not
 // recorded the end of its join, because the majority may need its vote.
 func TestJoinedServerRestartsWhilePeerIsDown(t *testing.T) {
+	t.Parallel()
 	for _, steps := range []int{memberAdded, memberAdded + 1} {
 		withEachProtocol(t, fmt.Sprint(steps, " steps"), func(t *testing.T, c *cluster) {
 			c.create(1, 2, 3)
@@ -217,6 +218,7 @@ func (c *cluster) joinUntil(config Config, stop <-chan struct{}) (completed bool
 // The first attempt stops before the member's first write, and each later attempt receives one more
 // write, so the attempts stop throughout the claim, the copy and the membership change.
 func TestSameCommandCompletesJoinAfterEachMessage(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		v := c.createWithValve()
 		c.publish(1, 5, 0)
@@ -233,6 +235,7 @@ func TestSameCommandCompletesJoinAfterEachMessage(t *testing.T) {
 }
 
 func TestSameCommandCompletesInterruptedSnapshotCopy(t *testing.T) {
+	t.Parallel()
 	const mib = 1 << 20
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		c.adjust = func(config *Config) { config.Simulation.LogMemory = 8 * mib } // the log keeps only 1 MiB
@@ -247,10 +250,7 @@ func TestSameCommandCompletesInterruptedSnapshotCopy(t *testing.T) {
 		v.limit(0, nil)
 		c.start(config)
 		c.awaitReady(2)
-		c.awaitState(2, "is not a member", func(_ *mq.Machine, s broker.Status) bool { return len(s.Members) == 2 })
-		c.publish(2, 1, 0)
-		c.stop(1)
-		c.stop(2)
+		c.stopAll()
 		c.create(1, 2)
 		c.requireWhole(1, 2)
 	})

@@ -16,6 +16,7 @@ import (
 // Each test in this file loses a server's data, and then follows the server's advice.
 
 func TestEmptyMajorityWaitsForServerWithData(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		c.create(1, 2, 3)
 		c.publish(1, 5, 0)
@@ -36,6 +37,7 @@ func TestEmptyMajorityWaitsForServerWithData(t *testing.T) {
 }
 
 func TestNewClusterWaitsForEveryServer(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		c.start(c.flags(1, 1, 2, 3))
 		c.start(c.flags(2, 1, 2, 3))
@@ -103,6 +105,7 @@ func (c *cluster) followReplaceAdvice(err error, lost node.ID, members []node.ID
 
 // The other servers keep running throughout, and stopping them reports an error if any has exited.
 func TestFirstServerOfGrownClusterExitsAfterLosingData(t *testing.T) {
+	t.Parallel()
 	for name, lose := range losses() {
 		for size := node.ID(2); size <= 3; size++ {
 			for _, listed := range []node.ID{1, size} {
@@ -122,6 +125,7 @@ func TestFirstServerOfGrownClusterExitsAfterLosingData(t *testing.T) {
 // The first server cannot detect the loss while its peers are down, but must exit when one returns,
 // and must not serve again after a restart.
 func TestFirstServerOfGrownClusterExitsWhenPeerReturns(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"empty directory", "old backup"} {
 		for size := node.ID(2); size <= 3; size++ {
 			withEachProtocol(t, fmt.Sprintf("%s/%d servers", name, size), func(t *testing.T, c *cluster) {
@@ -150,6 +154,7 @@ func TestFirstServerOfGrownClusterExitsWhenPeerReturns(t *testing.T) {
 
 // Once a peer has reported that the first server's log is too short, the server must remember it.
 func TestFirstServerRemembersDetectedLoss(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		_, restore := c.grow(2)
 		c.awaitWitnesses(1, 2)
@@ -163,6 +168,7 @@ func TestFirstServerRemembersDetectedLoss(t *testing.T) {
 
 // The operator has returned to the backup on purpose, and starts a discarded server by mistake.
 func TestDiscardingGrownCluster(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		members, restore := c.grow(2)
 		c.stopAll()
@@ -181,6 +187,7 @@ func TestDiscardingGrownCluster(t *testing.T) {
 
 // Servers 1 and 2 are a majority, and neither can list the other.
 func TestTwoServersOfGrownClusterLoseData(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		members, _ := c.grow(3)
 		c.requireWhole(members...)
@@ -197,6 +204,7 @@ func TestTwoServersOfGrownClusterLoseData(t *testing.T) {
 }
 
 func TestSecondOfTwoServersExitsAfterLosingData(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"empty directory", "no subdirectory"} {
 		withEachProtocol(t, name, func(t *testing.T, c *cluster) {
 			members, _ := c.grow(2)
@@ -210,6 +218,7 @@ func TestSecondOfTwoServersExitsAfterLosingData(t *testing.T) {
 }
 
 func TestInitialMemberExitsAfterLosingDataAfterReplacement(t *testing.T) {
+	t.Parallel()
 	for name, lose := range losses() {
 		for _, peers := range [][]node.ID{{1, 2, 3}, {1, 2, 4}} {
 			withEachProtocol(t, fmt.Sprintf("%s/peers %v", name, peers), func(t *testing.T, c *cluster) {
@@ -230,6 +239,7 @@ func TestInitialMemberExitsAfterLosingDataAfterReplacement(t *testing.T) {
 }
 
 func TestServerExitsAfterLosingDataDuringJoin(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		c.create(1, 2, 3)
 		c.publish(1, 5, 0)

@@ -20,6 +20,7 @@ func writeUsers(t *testing.T) string {
 }
 
 func TestPasswordsWithPeersNeedTLS(t *testing.T) {
+	t.Parallel()
 	users, certificates := writeUsers(t), testtls.Folder(t)
 	for name, test := range map[string]struct {
 		config   Config
@@ -46,6 +47,7 @@ func TestPasswordsWithPeersNeedTLS(t *testing.T) {
 
 // A join begins with a query, which separate servers respond to within milliseconds.
 func TestSingleProcessCannotBeJoined(t *testing.T) {
+	t.Parallel()
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		c.create(0)
 		c.publish(0, 5, 0)
@@ -58,6 +60,7 @@ func TestSingleProcessCannotBeJoined(t *testing.T) {
 }
 
 func TestJoinNeedsPasswordsOfCluster(t *testing.T) {
+	t.Parallel()
 	const advice = "add the same --users and --tls as on the other servers, or add --insecure"
 	for name, test := range map[string]struct {
 		steps  int // performed with the correct flags
@@ -85,6 +88,7 @@ func TestJoinNeedsPasswordsOfCluster(t *testing.T) {
 }
 
 func TestJoinNeedsCertificateFromClusterAuthority(t *testing.T) {
+	t.Parallel()
 	for name, certificates := range map[string]string{"no TLS": "", "another authority": testtls.Folder(t)} {
 		withEachProtocol(t, name, func(t *testing.T, c *cluster) {
 			users, trusted := writeUsers(t), testtls.Folder(t)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -21,6 +22,14 @@ import (
 	"quorumlab/mq/broker"
 	"quorumlab/node"
 )
+
+// TestMain raises the default number of parallel tests, because these tests mostly wait for timeouts.
+func TestMain(m *testing.M) {
+	if err := flag.Set("test.parallel", "16"); err != nil {
+		panic(err)
+	}
+	os.Exit(m.Run())
+}
 
 // waitLimit limits the wait for an expected event. It is generous enough for a very slow machine.
 const waitLimit = 2 * time.Minute
@@ -46,8 +55,7 @@ func newCluster(t *testing.T, protocol string) *cluster {
 	return c
 }
 
-// withEachProtocol runs a slow test with a new cluster for each protocol. The tests mostly wait, so
-// they run in parallel.
+// withEachProtocol runs a slow test with a new cluster for each protocol.
 func withEachProtocol(t *testing.T, name string, test func(t *testing.T, c *cluster)) {
 	testflags.OnlySlow(t)
 	for _, protocol := range broker.Protocols() {
@@ -267,9 +275,9 @@ func (c *cluster) requireWhole(members ...node.ID) {
 func (c *cluster) awaitWitnesses(id node.ID, witnesses ...node.ID) {
 	c.t.Helper()
 	for _, witness := range witnesses {
-		pattern := filepath.Join(c.dirOf(witness), fmt.Sprint(witness), fmt.Sprint(".seen-", id))
+		file := filepath.Join(c.dirOf(witness), fmt.Sprint(witness), fmt.Sprint(".seen-", id))
 		require.Eventually(c.t, func() bool {
-			_, err := os.Stat(pattern)
+			_, err := os.Stat(file)
 			return err == nil
 		}, waitLimit, 10*time.Millisecond)
 	}

@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -63,7 +65,13 @@ func (c *fakeCluster) startEmpty(id node.ID) {
 
 // crash restarts a server with only the synced data on its disk.
 func (c *fakeCluster) crash(id node.ID) {
-	c.servers[id].disk.Crash()
+	s := c.servers[id]
+	s.disk.Crash()
+	for _, file := range identityFiles { // a member writes these to its directory, but reads them from its disk
+		content, err := os.ReadFile(filepath.Join(s.dir, file))
+		require.NoError(c.t, err)
+		require.NoError(c.t, s.disk.Replace(file, content))
+	}
 	c.start(id)
 }
 
