@@ -74,7 +74,8 @@ func (identity) MessageNumber() uint32 { return 0xdd806645 }
 // have been applied.
 var ErrStopped = errors.New("the server has stopped")
 
-// Start starts a server. It takes ownership of c.Listener, even if it returns an error.
+// Start starts a server. It takes ownership of c.Listener, even if it returns an error. A new cluster
+// responds to commands only after all of its initial members have started.
 func Start(c Config) (*Server, error) {
 	s := &Server{reading: make(chan struct{}, 1), removalSignal: make(local.Removal)}
 	s.outbox.init()
