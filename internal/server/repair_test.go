@@ -48,6 +48,35 @@ func TestNewClusterWaitsForEveryServer(t *testing.T) {
 	})
 }
 
+// Servers 2 and 3 were meant to join server 1, or to form a new cluster with it.
+func TestNewServersBesideExistingServer(t *testing.T) {
+	t.Parallel()
+	stage := func(c *cluster, advice string) {
+		c.create(1)
+		c.publish(1, 5, 0)
+		c.start(c.flags(2, 1, 2, 3))
+		c.start(c.flags(3, 1, 2, 3))
+		c.awaitLog(2, advice)
+		c.stop(2, 3)
+	}
+	withEachProtocol(t, "join", func(t *testing.T, c *cluster) {
+		stage(c, "restart the new servers with --join, one at a time, each with only the members and itself in --peers")
+		c.join(2, 1)
+		c.join(3, 1, 2)
+		c.requireWhole(1, 2, 3)
+	})
+	withEachProtocol(t, "new cluster", func(t *testing.T, c *cluster) {
+		stage(c, "stop all servers, and restart only those in --peers, each with an empty --dir")
+		c.stop(1)
+		for id := node.ID(1); id <= 3; id++ {
+			c.wipe(id)
+		}
+		c.confirmed = nil
+		c.create(1, 2, 3)
+		c.requireWhole(1, 2, 3)
+	})
+}
+
 // losses returns the ways in which a stopped server can lose its data. The restore function restores
 // a backup that predates the joins.
 func losses() map[string]func(c *cluster, id node.ID, restore func()) {
@@ -250,5 +279,32 @@ func TestServerExitsAfterLosingDataDuringJoin(t *testing.T) {
 		require.ErrorContains(t, c.awaitExit(c.flags(3, 1, 2, 3)), replaceAdvice)
 		c.join(5, 1, 2)
 		c.requireWhole(1, 2, 5)
+	})
+}
+
+// The cluster is restored, and server 2 is later given a backup from the discarded history.
+func TestConflictingHistoryAfterJoin(t *testing.T) {
+	t.Parallel()
+	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
+		members, _ := c.grow(3)
+		c.requireWhole(members...)
+		c.stopAll()
+		restores := []func(){c.backUp(1), c.backUp(2), c.backUp(3)}
+		c.create(members...)
+		c.requireWhole(members...)
+		c.stopAll()
+		restoreDiscarded := c.backUp(2)
+		for _, restore := range restores {
+			restore()
+		}
+		c.create(members...)
+		c.requireWhole(members...)
+		c.stop(2)
+		c.publish(1, 5, 0)
+		restoreDiscarded()
+		err := c.awaitExit(c.flags(2, members...))
+		require.ErrorContains(t, err, "history conflicts")
+		require.NotContains(t, err.Error(), "aside")
+		c.followReplaceAdvice(err, 2, members)
 	})
 }
