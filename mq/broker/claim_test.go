@@ -40,8 +40,8 @@ func (c *fakeCluster) offerChange(to node.ID, servers ...node.ID) (reason string
 	return reason
 }
 
-// startJoining claims an ID on the listed members, and starts a server that is not yet a member.
-func (c *fakeCluster) startJoining(id node.ID, initial []node.ID, listed ...node.ID) {
+// startNewServer claims an ID on the listed members, and starts a server that is not yet a member.
+func (c *fakeCluster) startNewServer(id node.ID, initial []node.ID, listed ...node.ID) {
 	for _, member := range listed {
 		c.offerClaim(member, claim{id, "token"})
 	}
@@ -134,7 +134,7 @@ func TestChangeNeedsClaimAndCurrentMembers(t *testing.T) {
 			c := newFakeCluster(t, protocol, 3)
 			c.servers[1].member.config.Folder = fakeFolder{}
 			require.Contains(t, c.offerChange(1, 1, 2, 4), "server 4 has not claimed its ID")
-			c.startJoining(4, []node.ID{1, 2, 3}, 1, 2)
+			c.startNewServer(4, []node.ID{1, 2, 3}, 1, 2)
 			require.Empty(t, c.offerChange(1, 1, 2, 4))
 			c.run(2*time.Second, 1, 2, 4)
 			require.Equal(t, []node.ID{1, 2, 4}, c.servers[1].member.members())
@@ -164,7 +164,7 @@ func TestNoRepairAfterJoinHasStarted(t *testing.T) {
 			for wiped := node.ID(1); wiped <= 3; wiped++ {
 				t.Run(fmt.Sprintf("%s/%s/server %d", name, protocol, wiped), func(t *testing.T) {
 					c := newFakeCluster(t, protocol, 3)
-					c.startJoining(4, []node.ID{1, 2, 3}, 1, 2)
+					c.startNewServer(4, []node.ID{1, 2, 3}, 1, 2)
 					stage(c)
 					c.allowsExits = true
 					delete(c.config.Peers, 4)
@@ -188,7 +188,7 @@ func TestClaimIsInferredFromMembership(t *testing.T) {
 	for _, protocol := range Protocols() {
 		t.Run(protocol, func(t *testing.T) {
 			c := newFakeCluster(t, protocol, 3)
-			c.startJoining(4, []node.ID{1, 2, 3})
+			c.startNewServer(4, []node.ID{1, 2, 3})
 			c.run(2*alarmInterval, 1, 2, 4)
 			c.servers[1].member.protocol.Receive(fakeAdministrator, rsm.ChangeMembership{ID: 4, Servers: []node.ID{1, 2, 3, 4}})
 			for id := node.ID(1); id <= 3; id++ {
