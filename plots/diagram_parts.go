@@ -51,7 +51,10 @@ func (p *diagramPainter) paintAxis() {
 		x := p.scale.at(time.Duration(tick.Value * float64(time.Second)))
 		p.element("line", "class", "tick", "x1", x, "y1", p.axis+4, "x2", x, "y2", p.bottom)
 		text := tick.Label + " s"
-		p.text(text, diagramText, x, p.axis, "class", "label when", "data-x", x, "data-need", labelWidth(text)+4)
+		// Keep the first label clear of the rectangle behind the machine names, and the last on the page.
+		half := float64(diagramText.Width(text)) / 2
+		centre := min(max(x, p.scale.left+half), p.scale.left+p.scale.wide+diagramMargin-half-1)
+		p.text(text, diagramText, centre, p.axis, "class", "label when", "data-x", x, "data-need", labelWidth(text)+4)
 	}
 	p.end()
 }

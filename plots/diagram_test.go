@@ -202,3 +202,21 @@ func TestSaveDiagram(t *testing.T) {
 	wellFormed(t, data)
 	assert.ErrorContains(t, election().Save("a.png"), "must be .svg")
 }
+
+func TestDiagramTickLabelsAreFullyVisible(t *testing.T) {
+	label := regexp.MustCompile(`<text x="([0-9.]+)"[^>]*class="label when"[^>]*textLength="([0-9.]+)"`)
+	for start := 140 * time.Millisecond; start <= 150*time.Millisecond; start += 250 * time.Microsecond {
+		const width = 1400
+		svg := Diagram{Start: start, End: start + 60*time.Millisecond, Lifelines: []Lifeline{{Name: "S1"}}}.SVG(width)
+		matches := label.FindAllStringSubmatch(string(svg), -1)
+		require.NotEmpty(t, matches)
+		free := diagramGutter - 4 // the right edge of the rectangle behind the names
+		for _, match := range matches {
+			centre, _ := strconv.ParseFloat(match[1], 64)
+			length, _ := strconv.ParseFloat(match[2], 64)
+			require.Greater(t, centre-length/2, free, start)
+			free = centre + length/2
+		}
+		require.Less(t, free, diagramGutter+width+diagramMargin, start)
+	}
+}
