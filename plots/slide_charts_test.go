@@ -2,6 +2,7 @@ package plots
 
 import (
 	"fmt"
+	"image/color"
 	"math/rand/v2"
 	"regexp"
 	"slices"
@@ -342,6 +343,24 @@ func TestSlideUsesSameStyleForCurvesInSameSeries(t *testing.T) {
 			}
 			assert.NotEqual(t, looks[0].colour, looks[1].colour, "%v %v", style, c)
 			assert.Equal(t, looks[c.like], looks[2], "%v %v", style, c)
+		}
+	}
+}
+
+func TestEveryCurveOfProtocolHasItsColour(t *testing.T) {
+	names := []string{"Raft, before", "paxos", "Raft, after", "etcd", "Multi-Paxos, batched", "Raft, 5 servers"}
+	for _, style := range []CurveStyle{Line, Marked, Bars, Dotted} {
+		var chart Chart
+		for _, name := range names {
+			chart.Curves = append(chart.Curves, Curve{Name: name, Style: style, Points: []Point{{0, 1}}})
+		}
+		looks := Slide("title", chart).slide.charts[0].looks
+		for i, want := range map[int]color.Color{0: blue, 1: vermillion, 2: blue, 4: vermillion, 5: blue} {
+			assert.Equal(t, want, looks[i].colour, "%s, style %d", names[i], style)
+		}
+		assert.NotContains(t, []color.Color{blue, vermillion}, looks[3].colour)
+		for i, l := range looks {
+			assert.NotContains(t, looks[:i], l, "%s must differ from the other curves", names[i])
 		}
 	}
 }
