@@ -21,7 +21,7 @@ import (
 	"quorumlab/internal/text/names"
 )
 
-// DotsPerInch is the resolution of PNG files.
+// DotsPerInch is the default resolution of PNG files.
 const DotsPerInch = 144
 
 // Format creates a white canvas of the given size for one file format.
@@ -29,6 +29,17 @@ type Format = func(width, height vg.Length) vg.CanvasWriterTo
 
 // PNG is the [Format] of PNG files.
 func PNG(width, height vg.Length) vg.CanvasWriterTo { return newPNG(width, height) }
+
+// PrintPNG returns the format of PNG files that have the given resolution and record it, so that other
+// programs can place the image at its physical size.
+func PrintPNG(dotsPerInch int) Format {
+	return func(width, height vg.Length) vg.CanvasWriterTo {
+		factor := vg.Length(dotsPerInch) / DotsPerInch
+		c := newPNG(width*factor, height*factor)
+		c.recordedDPI = dotsPerInch
+		return Scaled(c, float64(factor))
+	}
+}
 
 // PDF returns the format of single-page PDF files with the given title in their metadata.
 func PDF(title string) Format {

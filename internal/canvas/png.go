@@ -3,6 +3,7 @@ package canvas
 import (
 	"bytes"
 	"encoding/binary"
+	"hash/crc32"
 	"image"
 	"image/color"
 	"image/png"
@@ -27,6 +28,8 @@ type pngCanvas struct {
 	context *gg.Context // the embedded Canvas's drawing context
 	ink     color.Color
 	saved   []color.Color // the ink at each Push
+
+	recordedDPI int // resolution to record in the file, if not zero
 }
 
 // pixelPool recycles pixel buffers between canvases. Allocating several megabytes for each image
@@ -170,7 +173,23 @@ func (c *pngCanvas) WriteTo(w io.Writer) (int64, error) {
 	if err := (&png.Encoder{CompressionLevel: png.BestSpeed, BufferPool: &encoders}).Encode(&file, paletted(c.img)); err != nil {
 		return 0, err
 	}
-	return file.WriteTo(w)
+	if c.recordedDPI == 0 {
+		return file.WriteTo(w)
+	}
+	n, err := w.Write(withResolution(file.Bytes(), c.recordedDPI))
+	return int64(n), err
+}
+
+// withResolution inserts a pHYs chunk (PNG specification, §11.3.5.3) after a file's header.
+func withResolution(file []byte, dotsPerInch int) []byte {
+	const headerLength = 8 + 25 // the signature and the IHDR chunk
+	const metresPerInch, unitIsMetre = 0.0254, 1
+	perMetre := binary.BigEndian.AppendUint32(nil, uint32(math.Round(float64(dotsPerInch)/metresPerInch)))
+	data := slices.Concat(perMetre, perMetre, []byte{unitIsMetre})
+	body := append([]byte("pHYs"), data...)
+	length := binary.BigEndian.AppendUint32(nil, uint32(len(data)))
+	checksum := binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(body))
+	return slices.Concat(file[:headerLength], length, body, checksum, file[headerLength:])
 }
 
 var encoders encoderPool
