@@ -46,6 +46,8 @@ func roundDown(x float64) float64 {
 	return last
 }
 
+const timeLabel = "time (s)"
+
 // timeAxis configures axis to show the time since the start of a run, in seconds.
 func timeAxis(axis *plot.Axis, end time.Duration) {
 	axis.Min, axis.Max = 0, end.Seconds()
@@ -84,6 +86,15 @@ func latencyRange(operations []Operation) (low, high float64) {
 	}
 	// Leave 10% headroom so that markers do not touch the frame.
 	return roundDown(low / 1.1), roundUp(high * 1.1)
+}
+
+// latencyValue returns a latency in milliseconds, for [panel.points]. It returns NaN for a latency of
+// zero, which is drawn at the bottom of any range.
+func latencyValue(latency time.Duration) float64 {
+	if latency <= 0 {
+		return math.NaN()
+	}
+	return digits.Milliseconds(latency)
 }
 
 // onLatencyAxis converts a latency to a coordinate on an axis that was configured by latencyAxis.

@@ -2,7 +2,6 @@ package plots
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -22,12 +21,17 @@ func edges(b Band, c *draw.Canvas, p *plot.Plot) (left, right vg.Length) {
 	return left, right
 }
 
+// visibleBands returns the bands that a range from [Figure.SetRange] does not hide completely.
+func visibleBands(bands []Band, p *plot.Plot) []Band {
+	return slices.DeleteFunc(slices.Clone(bands), func(b Band) bool { return !isVisible(p.X, b.Start.Seconds(), b.End.Seconds()) })
+}
+
 // shade is a plotter that draws each fault as a translucent band over the full height of a panel. A
 // failed expectation is drawn as a line along the top instead.
 type shade []Band
 
 func (s shade) Plot(c draw.Canvas, p *plot.Plot) {
-	for _, band := range s {
+	for _, band := range visibleBands(s, p) {
 		left, right := edges(band, &c, p)
 		if band.Broken {
 			fillRectangle(&c, vermillion, left, c.Max.Y-lineWidth, right, c.Max.Y)
@@ -46,7 +50,7 @@ func (shade) Thumbnail(c *draw.Canvas) {
 type slideShade []Band
 
 func (s slideShade) Plot(c draw.Canvas, p *plot.Plot) {
-	for _, band := range s {
+	for _, band := range visibleBands(s, p) {
 		if band.Broken {
 			shade{band}.Plot(c, p)
 			continue
@@ -69,7 +73,13 @@ type leaderChanges []time.Duration
 
 func (l leaderChanges) Plot(c draw.Canvas, p *plot.Plot) {
 	for _, at := range l {
-		x := c.X(p.X.Norm(max(at, 0).Seconds()))
+		drawLeaderChange(c, p, max(at, 0).Seconds())
+	}
+}
+
+func drawLeaderChange(c draw.Canvas, p *plot.Plot, at float64) {
+	if isVisible(p.X, at, at) {
+		x := c.X(p.X.Norm(at))
 		c.StrokeLine2(leaderLine, x, c.Min.Y, x, c.Max.Y)
 	}
 }
@@ -125,7 +135,7 @@ func groupByName(faults []Band, c *draw.Canvas, p *plot.Plot) (bars [][]bar) {
 		lastText extent
 	}
 	var groups []group
-	faults = slices.Clone(faults)
+	faults = visibleBands(faults, p)
 	slices.SortStableFunc(faults, func(a, b Band) int { return cmp.Compare(a.Start, b.Start) })
 	for _, fault := range faults {
 		b := newBar(fault, c, p)
@@ -206,7 +216,7 @@ func arrangeOnSlide(faults []Band, c *draw.Canvas, p *plot.Plot) (bars []bar, la
 	}
 	bars, lanes, unlabelled = arrange(faults, c, p, slideLanes-1)
 	edge := extent{c.Min.X, c.Min.X}
-	return append(bars, bar{extent: edge, lane: lanes, text: edge, label: fmt.Sprintf("and %d more faults", unlabelled)}), lanes + 1
+	return append(bars, bar{extent: edge, lane: lanes, text: edge, label: "and " + counted(unlabelled, "more fault", "more faults")}), lanes + 1
 }
 
 // lanesBlock lays out the fault bars and their labels. The labels go inside the bars if all of them

@@ -37,6 +37,9 @@ func (c Curve) placeBounds(xs []float64, x, y Axis) (placed plotter.XYs) {
 	for _, point := range c.Points {
 		px, okX := x.on(point.X)
 		py, okY := y.on(point.Y)
+		if y.cuts(point.Y) && point.Y < y.Min { // an arrow at the top would suggest a high value
+			continue
+		}
 		if !okY {
 			py = math.NaN()
 		}
@@ -60,6 +63,20 @@ func (d *drawing) plotBounds(c draw.Canvas, p *plot.Plot) {
 			arrow{headers: i + 1}.draw(c, d.look, from, arrowLength)
 		}
 	}
+}
+
+// arrowOvershoot returns how far the drawings' arrows extend above a plot of the given height. The
+// result is negative if they stay within the plot.
+func arrowOvershoot(drawings []*drawing, p *plot.Plot, height vg.Length) vg.Length {
+	overshoot := -height
+	for _, d := range drawings {
+		for _, bound := range slices.Concat(d.atLeast, d.overloaded) {
+			if !math.IsNaN(bound.Y) {
+				overshoot = max(overshoot, arrowLength-vg.Length(1-p.Y.Norm(bound.Y))*height)
+			}
+		}
+	}
+	return overshoot
 }
 
 // spreadArrows offsets the arrows at the top of a panel horizontally so that they do not overlap.

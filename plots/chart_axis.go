@@ -22,6 +22,8 @@ type Axis struct {
 	Names    []string  // category names for the values 0, 1, 2, ...
 	Ticks    []float64 // tick positions; if empty, ticks are placed at round numbers
 	Labels   []string  // labels for the corresponding Ticks; if empty, the numbers are shown
+
+	original *Axis // if not nil, the axis before Figure.SetRange limited it
 }
 
 // apply sets the range and ticks of a gonum axis. Limits that are not specified are chosen to cover
@@ -35,6 +37,9 @@ func (a Axis) apply(axis *plot.Axis, values []float64, ticks int) {
 		axis.Min, axis.Max = math.Log10(low), math.Log10(high)
 	}
 	axis.Tick.Marker = plot.ConstantTicks(a.ticks(low, high, ticks))
+	if a.clips() {
+		axis.Scale = clippingScale{}
+	}
 }
 
 // aroundTicks returns a copy of the x axis whose range extends slightly beyond its Ticks and the
@@ -141,6 +146,9 @@ func (a Axis) ticks(low, high float64, count int) (ticks []plot.Tick) {
 	return logTicks(low, high)
 }
 
+// hasRoundLinearTicks reports whether the axis is linear and has neither Names nor explicit Ticks.
+func (a Axis) hasRoundLinearTicks() bool { return len(a.Names) == 0 && len(a.Ticks) == 0 && !a.Log }
+
 func (a Axis) hasName(value float64) bool {
 	return value >= 0 && value < float64(len(a.Names)) && value == math.Trunc(value)
 }
@@ -170,6 +178,9 @@ func (a Axis) on(v float64) (float64, bool) {
 	hasNoLogarithm := a.Log && v <= 0
 	if math.IsNaN(v) || math.IsInf(v, 0) || hasNoLogarithm {
 		return 0, false
+	}
+	if a.clips() && !a.cuts(v) {
+		v = min(max(v, a.Min), a.Max) // remove any rounding error
 	}
 	// Whether zero is a limit or means "unset" depends on the other limit; see Axis.Min.
 	hasMin := a.Min != 0 || a.Max != 0
@@ -220,6 +231,9 @@ func densestTicks(axis plot.Axis, length vg.Length) (ticks []plot.Tick) {
 func spaceLabels(axis *plot.Axis, length vg.Length, extent func(string) vg.Length) {
 	ticks := slices.Clone(axis.Tick.Marker.Ticks(axis.Min, axis.Max))
 	free := vg.Length(math.Inf(-1))
+	if isClipping(*axis) { // gonum/plot reserves no space for a long label at the start of an axis
+		free = -2 * margin
+	}
 	for i, tick := range ticks {
 		if tick.Label == "" {
 			continue

@@ -14,11 +14,13 @@ import (
 const (
 	minNameSize  = 9 * point
 	maxNameLines = 4
+
+	maxYAxisWidth = 85 * point // upper bound on the width of a y axis and its labels
 )
 
 // fitNames returns the style with the largest font in which every name fits the available width. It
-// returns false if the names do not fit even at the minimum font size.
-func fitNames(names []string, style text.Style, available vg.Length) (text.Style, bool) {
+// returns false if the names do not fit even at the font size minSize.
+func fitNames(names []string, style text.Style, minSize, available vg.Length) (text.Style, bool) {
 	fits := func(name string) bool {
 		for word := range strings.FieldsFuncSeq(name, func(r rune) bool { return strings.ContainsRune(" "+wordBreaks, r) }) {
 			if style.Width(word+"=") > available && style.Width(name) > available {
@@ -27,24 +29,24 @@ func fitNames(names []string, style text.Style, available vg.Length) (text.Style
 		}
 		return len(wrapToFit(name, style, available)) <= maxNameLines
 	}
-	for ; style.Font.Size >= minNameSize; style.Font.Size-- {
+	for ; style.Font.Size >= minSize; style.Font.Size-- {
 		if !slices.ContainsFunc(names, func(name string) bool { return !fits(name) }) {
 			return style, true
 		}
 	}
-	style.Font.Size = minNameSize
+	style.Font.Size = minSize
 	return style, false
 }
 
 // wrapNames wraps the category names on an axis so that adjacent names do not touch.
-func wrapNames(axis *plot.Axis, length vg.Length) {
+func wrapNames(axis *plot.Axis, minSize, length vg.Length) {
 	ticks := slices.Clone(axis.Tick.Marker.Ticks(axis.Min, axis.Max))
 	var names []string
 	for _, tick := range ticks {
 		names = append(names, tick.Label)
 	}
-	available := length/vg.Length(len(ticks)) - padding
-	style, _ := fitNames(names, axis.Tick.Label, available)
+	available := nameWidth(length, len(ticks))
+	style, _ := fitNames(names, axis.Tick.Label, minSize, available)
 	axis.Tick.Label.Font = style.Font
 	for i := range ticks {
 		ticks[i].Label = strings.Join(wrapToFit(ticks[i].Label, style, available), "\n")
@@ -55,29 +57,34 @@ func wrapNames(axis *plot.Axis, length vg.Length) {
 	}
 }
 
-// abbreviateNames replaces category names that do not fit on their x axis with the letters A, B, C
-// and so on, and adds a key for the letters to the figure.
-func (f *Figure) abbreviateNames(charts []Chart) []Chart {
-	const maxYAxisWidth = 85 * point // upper bound on the width of a y axis and its labels
-	length := slideWidth/vg.Length(f.columns) - maxYAxisWidth
-	charts = slices.Clone(charts)
-	var all []string
-	for i, c := range charts {
-		if _, fits := fitNames(c.X.Names, tickText, length/vg.Length(max(len(c.X.Names), 1))-padding); fits {
-			continue
-		}
-		charts[i].X.Names = nil
-		for _, name := range c.X.Names {
-			if !slices.Contains(all, name) {
-				all = append(all, name)
-			}
-			charts[i].X.Names = append(charts[i].X.Names, columnLetters(slices.Index(all, name)))
-		}
+// nameWidth returns the width that is available to each of count names on an axis.
+func nameWidth(length vg.Length, count int) vg.Length {
+	return length/vg.Length(max(count, 1)) - padding
+}
+
+// abbreviations lists the category names that a figure replaces with the letters A, B, C and so on.
+type abbreviations []string
+
+// fit returns the names if they fit on an axis of the given length, and their letters otherwise.
+func (a *abbreviations) fit(names []string, style text.Style, minSize, length vg.Length) (labels []string) {
+	if _, fits := fitNames(names, style, minSize, nameWidth(length, len(names))); fits {
+		return names
 	}
-	for i, name := range all {
-		f.key = append(f.key, legendEntry{text: columnLetters(i) + ": " + name})
+	for _, name := range names {
+		if !slices.Contains(*a, name) {
+			*a = append(*a, name)
+		}
+		labels = append(labels, columnLetters(slices.Index(*a, name)))
 	}
-	return charts
+	return labels
+}
+
+// key returns the legend entries that explain the letters.
+func (a abbreviations) key() (entries []legendEntry) {
+	for i, name := range a {
+		entries = append(entries, legendEntry{text: columnLetters(i) + ": " + name})
+	}
+	return entries
 }
 
 // columnLetters returns A for 0, Z for 25, and AA for 26.

@@ -10,11 +10,13 @@ import (
 	"gonum.org/v1/plot/text"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
+
+	"quorumlab/internal/canvas"
 )
 
 // Figure is a plot or table that can be saved as PNG, SVG or PDF. The functions that create figures
 // copy their input, except for [Matrices] and [Spreads], whose input must not be modified while the
-// figure is in use.
+// figure is in use. Use [Figure.SetSize] and [Figure.SetRange] to change the size and the axes.
 type Figure struct {
 	// Title is set by the function that creates the figure, and may be replaced by the caller.
 	Title string
@@ -43,6 +45,12 @@ type Figure struct {
 
 	columns  int       // panels per row; zero means one
 	maxPitch vg.Length // maximum spacing of stacked bars; zero means defaultMaxPitch
+
+	size            size
+	resizing        resizing // set only on the copies that are laid out at a custom size
+	hasRange        bool     // whether SetRange has been called
+	hiddenNote      string   // the element of notes that reports data outside the axis ranges
+	operationLabels []string // labels that may be truncated at any size
 }
 
 // titled returns a figure title that consists of subject followed by the names of the runs.
@@ -113,17 +121,17 @@ func (f *Figure) blocks(width vg.Length) []block {
 	if f.slide != nil {
 		return f.slideBlocks()
 	}
-	stack := []block{textBlock(f.Title, titleText, width), space(2)}
+	r := f.resizing
+	stack := []block{textBlock(f.Title, r.text(titleText), width), space(2)}
 	if f.Finding != "" {
-		stack = append(stack, textBlock(f.Finding, findingText, width), space(panelGap))
+		stack = append(stack, textBlock(f.Finding, r.text(findingText), width), space(panelGap))
 	}
-	stack = append(append(stack, stackBlocks(f.stacks, f.parts, width, f.maxPitch)...), legendBlock(f.legend, width))
+	stack = append(append(stack, f.stackBlocks(width)...), r.legendBlock(legendText, f.legend, width))
 	notes := f.notes
 	add := func(parts []block, unlabelled int) {
 		stack = append(append(stack, space(panelGap)), parts...)
 		if unlabelled > 0 {
-			notes = append(notes[:len(notes):len(notes)],
-				fmt.Sprintf("%s more faults are shaded but not labelled.", thousands(unlabelled)))
+			notes = append(slices.Clip(notes), counted(unlabelled, "more fault is", "more faults are")+" shaded but not labelled.")
 		}
 	}
 	if f.columns > 1 {
@@ -136,27 +144,49 @@ func (f *Figure) blocks(width vg.Length) []block {
 			add(panel.blocks(margin, width))
 		}
 	}
-	names := rowNameWidth(f.tables, width)
+	tables := r.layOutTables(f.tables, width)
 	for _, table := range f.tables {
-		stack = append(append(stack, space(panelGap)), table.blocks(names, width)...)
+		stack = append(append(stack, space(panelGap)), tables.blocks(table)...)
 	}
-	stack = append(stack, legendBlock(f.key, width), space(panelGap))
+	stack = append(stack, r.legendBlock(legendText, f.key, width), space(panelGap+r.spare))
 	for _, note := range notes {
 		stack = append(stack, textBlock(note, captionText, width))
 	}
 	return append(stack, textBlock(f.Caption, captionText, width))
 }
 
-// render creates a canvas that is tall enough for the figure, and draws the figure on it.
-func (f *Figure) render(newCanvas func(width, height vg.Length) vg.CanvasWriterTo) vg.CanvasWriterTo {
-	whole := cmp.Or(f.width, figureWidth)
-	stack := f.blocks(whole - 2*margin)
-	height := 2*margin + heightOf(stack)
-	canvas := newCanvas(whole, height)
-	page := draw.New(canvas)
-	page.Max.Y = height - margin
-	drawStack(page, stack, margin, whole-margin)
-	return canvas
+// layout is a figure's blocks on a page. Its lengths are multiplied by scale in the output.
+type layout struct {
+	blocks        []block
+	width, height vg.Length
+	scale         float64
+}
+
+// defaultLayout lays out the figure on a page that is tall enough for its content.
+func (f *Figure) defaultLayout() layout {
+	width := cmp.Or(f.width, figureWidth)
+	stack := f.blocks(width - 2*margin)
+	return layout{stack, width, 2*margin + heightOf(stack), 1}
+}
+
+func (l layout) draw(c vg.CanvasSizer) {
+	page := draw.New(c)
+	page.Max.Y = l.height - margin
+	drawStack(page, l.blocks, margin, l.width-margin)
+}
+
+// encode returns the figure as a file in the given format.
+func (f *Figure) encode(format canvas.Format) ([]byte, error) {
+	l, err := f.layOut()
+	if err != nil {
+		return nil, err
+	}
+	c := format(l.width*vg.Length(l.scale), l.height*vg.Length(l.scale))
+	if l.scale != 1 {
+		c = canvas.Scaled(c, l.scale)
+	}
+	l.draw(c)
+	return canvas.Encode(c)
 }
 
 // drawStack draws blocks from the top of a canvas downwards.

@@ -46,6 +46,7 @@ func Gauges(title string, run Run, gauges ...Gauge) *Figure {
 		p := newPlot("", g.Label)
 		timeAxis(&p.X, end)
 		var values []float64
+		var outline []Point
 		backdrop(p, run)
 		for _, s := range g.Series {
 			kept := thinReadings(s.Readings, end, maxMarks)
@@ -59,25 +60,27 @@ func Gauges(title string, run Run, gauges ...Gauge) *Figure {
 				line.XYs = append(line.XYs, plotter.XY{X: end.Seconds(), Y: kept[len(kept)-1].Value})
 			}
 			layer(p, line)
+			outline = append(outline, cornersOf(line.XYs)...)
 		}
 		if len(values) == 0 {
 			layer(p, message("no data"))
 		}
 		p.Y.Min, p.Y.Max = Axis{}.ends(values)
 		p.Y.Tick.Marker = plot.TickerFunc(func(low, high float64) []plot.Tick { return linearTicks(low, high, 5) })
-		part := panel{heading: g.Heading, plot: p, height: gaugeHeight(len(gauges))}
+		part := panel{heading: g.Heading, plot: p, outline: outline, height: gaugeHeight(len(gauges))}
+		part.x, part.y = Axis{Label: timeLabel}, Axis{Label: g.Label}
 		if i == 0 {
 			part.faults = slices.Clone(run.Faults)
 		}
 		if i == len(gauges)-1 {
-			p.X.Label.Text = "time (s)"
+			p.X.Label.Text = timeLabel
 		}
 		figure.panels = append(figure.panels, part)
 	}
 	align(figure.panels)
 	if thinned > 0 {
-		figure.note("Downsampled: %s readings are omitted, but the minimum and maximum of each short interval are shown.",
-			thousands(thinned))
+		figure.note("Downsampled: %s omitted, but the minimum and maximum of each short interval are shown.",
+			counted(thinned, "reading is", "readings are"))
 	}
 	return figure
 }

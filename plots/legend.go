@@ -19,6 +19,8 @@ func (e legendEntry) sampleWidth() vg.Length {
 	switch sample := e.sample.(type) {
 	case nil:
 		return 0
+	case indentation:
+		return vg.Length(sample)
 	case *plotter.Line:
 		return lineSampleWidth
 	case *drawing:
@@ -36,12 +38,37 @@ func (e legendEntry) width(style text.Style) vg.Length {
 	return e.sampleWidth() + padding + style.Width(e.text)
 }
 
-// legendBlock lays out the legend entries in rows of the given width.
-func legendBlock(entries []legendEntry, width vg.Length) block {
-	return legendBlockIn(legendText, entries, width)
+// indentation is an empty thumbnail of the given width, for the later lines of a wrapped entry.
+type indentation vg.Length
+
+func (indentation) Thumbnail(*draw.Canvas) {}
+
+// wrapEntries splits each entry that is wider than width into one entry per line.
+func wrapEntries(entries []legendEntry, style text.Style, width vg.Length) (wrapped []legendEntry) {
+	for _, entry := range entries {
+		if entry.width(style) <= width {
+			wrapped = append(wrapped, entry)
+			continue
+		}
+		for _, line := range wrapToFit(clean(entry.text), style, width-entry.sampleWidth()-padding) {
+			wrapped = append(wrapped, legendEntry{entry.sample, line})
+			entry.sample = indentation(entry.sampleWidth())
+		}
+	}
+	return wrapped
 }
 
-func legendBlockIn(style text.Style, entries []legendEntry, width vg.Length) block {
+// legendBlock lays out the legend entries in rows of the given width. A long entry is wrapped at a
+// custom size, and truncated otherwise.
+func (r resizing) legendBlock(style text.Style, entries []legendEntry, width vg.Length) block {
+	style = r.text(style)
+	if r.isActive() {
+		entries = wrapEntries(entries, style, width)
+	}
+	pitch := legendHeight
+	if r.isCompact {
+		pitch = compactLegendHeight
+	}
 	var rows [][]legendEntry
 	var used vg.Length
 	for _, entry := range entries {
@@ -53,10 +80,10 @@ func legendBlockIn(style text.Style, entries []legendEntry, width vg.Length) blo
 		used += entry.width(style) + legendGap
 	}
 	return block{
-		height: vg.Length(len(rows)) * legendHeight,
+		height: vg.Length(len(rows)) * pitch,
 		draw: func(c draw.Canvas) {
 			for i, row := range rows {
-				x, baseline := c.Min.X, c.Max.Y-vg.Length(i+1)*legendHeight+5
+				x, baseline := c.Min.X, c.Max.Y-vg.Length(i+1)*pitch+5
 				for _, entry := range row {
 					if entry.sample != nil {
 						entry.sample.Thumbnail(&draw.Canvas{Canvas: c, Rectangle: vg.Rectangle{

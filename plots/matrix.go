@@ -2,8 +2,10 @@ package plots
 
 import (
 	"image/color"
+	"slices"
 	"strings"
 
+	"gonum.org/v1/plot/text"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 )
@@ -74,65 +76,114 @@ func Matrices(title string, matrices ...Matrix) *Figure {
 	return figure
 }
 
-// rowNameWidth returns the width of the column of row names. All the matrices in a figure use the
-// same width so that their columns line up.
-func rowNameWidth(matrices []Matrix, width vg.Length) vg.Length {
-	widest := vg.Length(0)
-	for _, m := range matrices {
-		for _, row := range m.Rows {
-			widest = max(widest, tickText.Width(clean(row.Name)))
-		}
-	}
-	return min(widest+3*padding, 0.4*width)
+// tableLayout contains the dimensions shared by all the matrices in a figure, so that their columns
+// line up.
+type tableLayout struct {
+	resizing
+	style        text.Style
+	width, names vg.Length // widths of the figure and of the row names
+	rowHeight    vg.Length
+	maxCellWidth vg.Length
 }
 
-// blocks lays out the matrix's heading, column headers and rows.
-func (m Matrix) blocks(names, width vg.Length) []block {
-	cell := min((width-names)/vg.Length(max(len(m.Columns), 1)), 1.6*vg.Inch)
-	blocks := []block{}
-	if m.Heading != "" {
-		blocks = append(blocks, textBlock(m.Heading, headingText, width), space(3))
+func (r resizing) layOutTables(matrices []Matrix, width vg.Length) tableLayout {
+	l := tableLayout{resizing: r, style: r.text(tickText), width: width, rowHeight: cellHeight, maxCellWidth: 1.6 * vg.Inch}
+	if r.isActive() {
+		l.rowHeight = min(max(r.stretch, 1), 2) * cellHeight
+		l.maxCellWidth = width / 3
 	}
-	blocks = append(blocks, m.headers(names, cell))
+	for _, m := range matrices {
+		for _, row := range m.Rows {
+			l.names = max(l.names, l.style.Width(clean(row.Name)))
+		}
+	}
+	l.names = min(l.names+3*padding, 0.4*width)
+	return l
+}
+
+// blocks lays out a matrix's heading, column headers and rows.
+func (l tableLayout) blocks(m Matrix) (blocks []block) {
+	cell := min((l.width-l.names)/vg.Length(max(len(m.Columns), 1)), l.maxCellWidth)
+	if m.Heading != "" {
+		blocks = append(blocks, textBlock(m.Heading, l.text(headingText), l.width), space(3))
+	}
+	blocks = append(blocks, l.headers(m.Columns, cell))
 	for _, row := range m.Rows {
-		blocks = append(blocks, block{cellHeight, func(c draw.Canvas) {
-			write(c, tickText, vg.Point{X: c.Min.X, Y: c.Min.Y + 5}, shorten(clean(row.Name), tickText, names-padding))
-			for i, content := range row.Cells {
-				left := c.Min.X + names + vg.Length(i)*cell
-				if content.Shade != Empty {
-					fillRectangle(&c, content.Shade.colour(), left+1, c.Min.Y+1, left+cell-1, c.Max.Y-1)
-				}
-				centred(c, content.Text, left, c.Min.Y, cell)
-			}
-		}})
+		blocks = append(blocks, l.row(row, cell))
 	}
 	return blocks
 }
 
+func (l tableLayout) lineHeight() vg.Length { return l.style.Font.Size + 2*point }
+
+func (l tableLayout) row(row MatrixRow, cell vg.Length) block {
+	name := l.lines(row.Name, l.names-padding)
+	cells, maxLines := make([][]string, len(row.Cells)), len(name)
+	for i, content := range row.Cells {
+		cells[i] = l.lines(content.Text, cell-2*point)
+		maxLines = max(maxLines, len(cells[i]))
+	}
+	height := max(l.rowHeight, cellHeight+vg.Length(maxLines-1)*l.lineHeight())
+	return block{height, func(c draw.Canvas) {
+		// bottomOf returns the bottom edge of line i, if count lines are centred in the row.
+		bottomOf := func(i, count int) vg.Length {
+			return c.Min.Y + (height-cellHeight)/2 + (vg.Length(count-1)/2-vg.Length(i))*l.lineHeight()
+		}
+		for i, line := range name {
+			write(c, l.style, vg.Point{X: c.Min.X, Y: bottomOf(i, len(name)) + 5}, line)
+		}
+		for i, content := range row.Cells {
+			left := c.Min.X + l.names + vg.Length(i)*cell
+			if content.Shade != Empty {
+				fillRectangle(&c, content.Shade.colour(), left+1, c.Min.Y+1, left+cell-1, c.Max.Y-1)
+			}
+			for j, line := range cells[i] {
+				l.centred(c, line, left, bottomOf(j, len(cells[i])), cell)
+			}
+		}
+	}}
+}
+
+// lines returns the lines of a row name or cell. At a custom size, it wraps the text if that is possible
+// without breaking a word. Otherwise, it truncates the text.
+func (l tableLayout) lines(s string, width vg.Length) []string {
+	s = clean(s)
+	if l.isActive() && l.wordsFit(s, width) {
+		return wrapToFit(s, l.style, width)
+	}
+	return []string{shorten(s, l.style, width)}
+}
+
+func (l tableLayout) wordsFit(s string, width vg.Length) bool {
+	return !slices.ContainsFunc(words(s), func(word string) bool { return l.style.Width(word) > width })
+}
+
 // headers returns the block that draws the column headers, wrapping them if necessary.
-func (m Matrix) headers(names, cell vg.Length) block {
-	const lineHeight = 15 * point
-	headers, maxLines := make([][]string, len(m.Columns)), 1
-	for i, column := range m.Columns {
-		headers[i] = wrapHeader(column, cell-2*point)
+func (l tableLayout) headers(columns []string, cell vg.Length) block {
+	headers, maxLines := make([][]string, len(columns)), 1
+	for i, column := range columns {
+		headers[i] = l.wrapHeader(column, cell-2*point)
 		maxLines = max(maxLines, len(headers[i]))
 	}
-	return block{cellHeight + vg.Length(maxLines-1)*lineHeight, func(c draw.Canvas) {
+	return block{cellHeight + vg.Length(maxLines-1)*l.lineHeight(), func(c draw.Canvas) {
 		for i, lines := range headers {
 			for j, line := range lines {
-				centred(c, line, c.Min.X+names+vg.Length(i)*cell, c.Min.Y+vg.Length(len(lines)-1-j)*lineHeight, cell)
+				l.centred(c, line, c.Min.X+l.names+vg.Length(i)*cell, c.Min.Y+vg.Length(len(lines)-1-j)*l.lineHeight(), cell)
 			}
 		}
 	}}
 }
 
 // wrapHeader wraps a column header at spaces and after hyphens.
-func wrapHeader(name string, width vg.Length) []string {
+func (l tableLayout) wrapHeader(name string, width vg.Length) []string {
 	name = clean(name)
-	if tickText.Width(name) <= width {
+	breakable := strings.ReplaceAll(name, "-", "- ")
+	// At a custom size, truncation makes the search prefer a layout that breaks no word.
+	avoidsBreak := l.isActive() && !l.wordsFit(breakable, width)
+	if l.style.Width(name) <= width || avoidsBreak {
 		return []string{name}
 	}
-	lines := wrapToFit(strings.ReplaceAll(name, "-", "- "), tickText, width)
+	lines := wrapToFit(breakable, l.style, width)
 	for i, line := range lines {
 		lines[i] = strings.ReplaceAll(line, "- ", "-")
 	}
@@ -140,7 +191,7 @@ func wrapHeader(name string, width vg.Length) []string {
 }
 
 // centred draws s centred in a cell, truncating it if it does not fit.
-func centred(c draw.Canvas, s string, left, bottom, width vg.Length) {
-	s = shorten(clean(s), tickText, width-2*point)
-	write(c, tickText, vg.Point{X: left + (width-tickText.Width(s))/2, Y: bottom + 5}, s)
+func (l tableLayout) centred(c draw.Canvas, s string, left, bottom, width vg.Length) {
+	s = shorten(s, l.style, width-2*point)
+	write(c, l.style, vg.Point{X: left + (width-l.style.Width(s))/2, Y: bottom + 5}, s)
 }

@@ -43,7 +43,12 @@ func MessageCounts(run Run, counts ...MessageCount) *Figure {
 	}
 	figure.addLegend(messageSample(false), "sent: %s", thousands(all))
 	figure.addLegend(messageSample(true), "lost: %s", thousands(lost))
-	figure.panels = []panel{{plot: p, height: vg.Length(max(len(names), 2))*rowHeight + 40*point}}
+	part := panel{plot: p, widen: messageBars(sorted).axisEnd, height: vg.Length(max(len(names), 2))*rowHeight + 40*point}
+	part.x, part.y = Axis{Label: p.X.Label.Text}, rowAxis(names)
+	for _, c := range sorted {
+		part.outline = append(part.outline, Point{}, Point{X: float64(c.Sent)})
+	}
+	figure.panels = []panel{part}
 	return figure
 }
 
@@ -59,18 +64,41 @@ func typeTicks(names []string) plot.ConstantTicks {
 // messageBars is a plotter that draws one bar per message type.
 type messageBars []MessageCount
 
+// label returns the text at the end of the message type's bar.
+func (m MessageCount) label() string {
+	if m.Lost > 0 {
+		return thousands(m.Sent) + " (" + thousands(m.Lost) + " lost)"
+	}
+	return thousands(m.Sent)
+}
+
+// axisEnd returns the upper limit at which an axis of the given length has space for each label after
+// its bar.
+func (b messageBars) axisEnd(length vg.Length) (end float64) {
+	for _, m := range b {
+		forBar := max(length-laneText.Width(m.label())-4*padding, length/10)
+		end = max(end, float64(m.Sent)*float64(length/forBar))
+	}
+	return end
+}
+
 func (b messageBars) Plot(c draw.Canvas, p *plot.Plot) {
+	half := 6 * point * barGrowth(c, p)
 	for i, m := range b {
 		middle := c.Y(p.Y.Norm(-float64(i)))
-		right, lost := c.X(p.X.Norm(float64(m.Sent))), c.X(p.X.Norm(float64(m.Lost)))
-		drawMessages(&c, false, c.Min.X, middle-6, right, middle+6)
-		drawMessages(&c, true, c.Min.X, middle-6, lost, middle+6)
-		text := thousands(m.Sent)
-		if m.Lost > 0 {
-			text += " (" + thousands(m.Lost) + " lost)"
+		right, lost := c.X(clipped(p.X, float64(m.Sent))), c.X(clipped(p.X, float64(m.Lost)))
+		left := c.X(clipped(p.X, 0))
+		drawMessages(&c, false, left, middle-half, right, middle+half)
+		drawMessages(&c, true, left, middle-half, lost, middle+half)
+		text := m.label()
+		at := vg.Point{X: min(right+padding, c.Max.X-laneText.Width(text)), Y: middle - 4}
+		if isClipping(p.X) && at.X < right+padding { // there is no space after the bar
+			at = vg.Point{X: max(right-laneText.Width(text)-2*breakInset, c.Min.X+padding), Y: middle - 3}
 		}
-		at := min(right+padding, c.Max.X-laneText.Width(text))
-		write(c, laneText, vg.Point{X: at, Y: middle - 4}, text)
+		if float64(m.Sent) > p.X.Max && right-left > 2*breakInset {
+			drawBreak(c, right-breakInset, middle, half)
+		}
+		write(c, laneText, at, text)
 	}
 }
 

@@ -97,6 +97,7 @@ func (p *paginator) newPage() {
 		numbers: f.numbers,
 	}
 	page.Description = f.Description
+	page.size, page.hiddenNote = f.size, f.hiddenNote
 	if len(p.pages) == 0 {
 		page.Finding = f.Finding
 	}

@@ -23,6 +23,88 @@ type panel struct {
 	right   vg.Length // right margin
 	// fit, if not nil, adapts the x axis to its final length once the layout is known.
 	fit func(x *plot.Axis, length vg.Length)
+
+	// x and y describe the plot's axes. Only an axis with rows or categories has Names.
+	x, y Axis
+	// The panel's data is either in source, for a [Chart], or in points and outline, which are in the
+	// units of x and y. A NaN coordinate is visible in any range.
+	source  *chartSource
+	points  []Point // markers
+	outline []Point // corners of the lines and shapes
+	// widen, if not nil, returns the upper limit that the x axis needs for its labels at a custom size.
+	widen func(length vg.Length) float64
+
+	resizing    resizing
+	namesHeight vg.Length // at a custom size, the height that wrapped category names add to the x axis
+}
+
+// setX replaces the panel's x axis with one from [Axis.within].
+func (p *panel) setX(x Axis) {
+	p.x = x
+	if p.source != nil {
+		p.rebuild(x, p.source.Y)
+		return
+	}
+	own := *p.plot
+	x.apply(&own.X, nil, 10)
+	p.plot = &own
+	p.refitX(minNameSize)
+}
+
+// setY is like setX, but for the y axis.
+func (p *panel) setY(y Axis) {
+	p.y = y
+	if p.source != nil {
+		p.rebuild(p.source.X, y)
+		return
+	}
+	own := *p.plot
+	y.apply(&own.Y, nil, 6)
+	fitYTicks(&own.Y, y, p.height-tickHeight)
+	p.plot = &own
+}
+
+// rebuild draws the panel's chart again with other axes.
+func (p *panel) rebuild(x, y Axis) {
+	chart := p.source.Chart
+	chart.X, chart.Y = x, y
+	rebuilt, _ := chart.panel(p.source.looks, p.source.height)
+	p.plot, p.fit, p.source = rebuilt.plot, rebuilt.fit, rebuilt.source
+	*p = p.resized(p.height)
+}
+
+// refitX makes the x axis adapt to its final length, because its size or range is not the default.
+func (p *panel) refitX(minSize vg.Length) {
+	fit, widen := p.x.fitter(minSize), p.widen
+	p.fit = func(x *plot.Axis, length vg.Length) {
+		if widen != nil && !isClipping(*x) {
+			x.Max = max(x.Max, widen(length))
+		}
+		fit(x, length)
+	}
+}
+
+// hidden returns the panel's data outside its axis ranges.
+func (p panel) hidden() (h hidden) {
+	if p.source != nil {
+		return hiddenIn(p.source.drawings)
+	}
+	isCut := func(at Point) bool { return p.x.cuts(at.X) || p.y.cuts(at.Y) }
+	for _, at := range p.points {
+		if isCut(at) {
+			h.points++
+		}
+	}
+	h.isAnyCut = slices.ContainsFunc(p.outline, isCut)
+	return h
+}
+
+// cornersOf returns the points of the lines.
+func cornersOf(lines ...plotter.XYs) (corners []Point) {
+	for _, xy := range slices.Concat(lines...) {
+		corners = append(corners, Point(xy))
+	}
+	return corners
 }
 
 // alignColumns aligns the left edges of the panels in each column.
@@ -115,7 +197,7 @@ func (p panel) blocks(left, width vg.Length) (parts []block, unlabelled int) {
 		indent = p.left + data.Min.X
 	}
 	if p.heading != "" {
-		heading := textBlock(p.heading, headingText, width-indent)
+		heading := textBlock(p.heading, p.resizing.text(headingText), width-indent)
 		parts = append(parts, block{heading.height, func(c draw.Canvas) { heading.draw(draw.Crop(c, indent, 0, 0, 0)) }})
 	}
 	height := p.height
@@ -130,6 +212,15 @@ func (p panel) blocks(left, width vg.Length) (parts []block, unlabelled int) {
 	bars, lanes, unlabelled := arrange(p.faults, &data, p.plot, cmp.Or(p.lanes, maxLanes))
 	if lanes > 0 {
 		parts = append(parts, lanesBlock(bars, lanes))
+	}
+	if p.source != nil {
+		gap := height - data.Max.Y // above the data area, for the top tick label
+		if len(parts) == 0 {
+			gap += panelGap
+		}
+		if needed := arrowOvershoot(p.source.drawings, p.plot, data.Size().Y) - gap; needed > 0 {
+			parts = append(parts, space(needed+padding))
+		}
 	}
 	return append(parts, block{
 		height: height,

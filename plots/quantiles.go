@@ -2,6 +2,7 @@ package plots
 
 import (
 	"image/color"
+	"math"
 	"slices"
 	"time"
 
@@ -43,15 +44,23 @@ func LatencyQuantiles(run Run) *Figure {
 	for i := range binned {
 		samples[i] = sampleOf(binned[i])
 	}
+	part := panel{plot: p, faults: slices.Clone(run.Faults), height: soloHeight}
+	part.x, part.y = total.axes()
 	for i, q := range overTime {
 		style := draw.LineStyle{Color: styleOf(OK, run).mark.Color, Width: lineWidth, Dashes: curveDashes[i]}
 		if q.percent == 100 {
 			style = draw.LineStyle{Color: black, Width: lineWidth / 2}
 		}
 		outlines := quantileLines(samples, width, end, q.percent, p.Y)
-		for _, outline := range outlines {
-			layer(p, &plotter.Line{XYs: outline, LineStyle: style})
+		for _, corner := range cornersOf(outlines...) {
+			part.outline = append(part.outline, Point{corner.X, math.Pow(10, corner.Y)})
 		}
+		layer(p, plotterFunc(func(c draw.Canvas, p *plot.Plot) { // a latency of zero is at the bottom of the final range
+			for _, outline := range quantileLines(samples, width, end, q.percent, p.Y) {
+				line := plotter.Line{XYs: outline, LineStyle: style}
+				line.Plot(c, p)
+			}
+		}))
 		if len(outlines) > 0 {
 			figure.addLegend(&plotter.Line{LineStyle: style}, "%s", q.name)
 		}
@@ -68,7 +77,7 @@ func LatencyQuantiles(run Run) *Figure {
 		figure.note("%s %s. Each is ranked as the slowest in its interval.", total.count(unanswered), total.unanswered)
 	}
 	total.noteEarly(figure, run)
-	figure.panels = []panel{{plot: p, faults: slices.Clone(run.Faults), height: soloHeight}}
+	figure.panels = []panel{part}
 	return figure
 }
 
@@ -129,11 +138,13 @@ func Spreads(title string, x, y Axis, style SpreadStyle, spreads ...Spread) *Fig
 	figure := &Figure{Title: title}
 	p := newPlot(x.Label, y.Label)
 	var xs, ys []float64
+	var outline []Point
 	for _, s := range spreads {
 		for _, sample := range s.Samples {
 			if len(sample.Sorted) > 0 {
 				xs = append(xs, sample.X)
 				ys = append(ys, valueAt(sample.Sorted, 5), valueAt(sample.Sorted, 95))
+				outline = append(outline, Point{sample.X, valueAt(sample.Sorted, 5)}, Point{sample.X, valueAt(sample.Sorted, 95)})
 			}
 		}
 	}
@@ -164,13 +175,22 @@ func Spreads(title string, x, y Axis, style SpreadStyle, spreads ...Spread) *Fig
 	} else {
 		figure.note("Boxes contain the middle 50%% of the values, with a line at the median. Whiskers extend from the 5th to the 95th percentile.")
 	}
-	figure.panels = []panel{{plot: p, height: soloHeight, right: 2 * margin}}
+	figure.panels = []panel{{plot: p, x: x, y: y, outline: outline, height: soloHeight, right: 2 * margin}}
 	return figure
 }
 
 // valueAt returns a percentile of the sorted values, using the nearest-rank method.
 func valueAt(sorted []float64, percent int) float64 {
 	return sorted[max((len(sorted)*percent+99)/100, 1)-1]
+}
+
+// asIn returns the axis without its original range if [Figure.SetRange] has replaced that range in the
+// given gonum axis.
+func (a Axis) asIn(placed plot.Axis) Axis {
+	if isClipping(placed) {
+		return Axis{Log: a.Log}
+	}
+	return a
 }
 
 // spreadBand is a plotter that draws a Spread as a median line with shaded bands.
@@ -198,8 +218,8 @@ func (s spreadBand) path(c *draw.Canvas, p *plot.Plot, percent int) (points []vg
 		if len(sample.Sorted) == 0 {
 			continue
 		}
-		px, okX := s.x.on(sample.X)
-		py, okY := s.y.on(valueAt(sample.Sorted, percent))
+		px, okX := s.x.asIn(p.X).on(sample.X)
+		py, okY := s.y.asIn(p.Y).on(valueAt(sample.Sorted, percent))
 		if okX && okY {
 			points = append(points, vg.Point{X: c.X(p.X.Norm(px)), Y: c.Y(p.Y.Norm(py))})
 		}
@@ -228,13 +248,19 @@ func (s spreadBoxes) Plot(c draw.Canvas, p *plot.Plot) {
 	style.Dashes = nil
 	shift := (vg.Length(s.index) - vg.Length(s.total-1)/2) * slotWidth
 	for _, sample := range s.Samples {
-		px, ok := s.x.on(sample.X)
-		if !ok || len(sample.Sorted) == 0 {
+		px, ok := s.x.asIn(p.X).on(sample.X)
+		if !ok || len(sample.Sorted) == 0 || !isVisible(p.X, px, px) {
 			continue
+		}
+		place := func(percent int) (float64, bool) { return s.y.asIn(p.Y).on(valueAt(sample.Sorted, percent)) }
+		shows := func(from, to int) bool {
+			low, hasLow := place(from)
+			high, _ := place(to)
+			return !hasLow || isVisible(p.Y, low, high)
 		}
 		middle := c.X(p.X.Norm(px)) + shift
 		at := func(percent int) vg.Length {
-			y, ok := s.y.on(valueAt(sample.Sorted, percent))
+			y, ok := place(percent)
 			if !ok {
 				return c.Min.Y
 			}
@@ -245,9 +271,13 @@ func (s spreadBoxes) Plot(c draw.Canvas, p *plot.Plot) {
 		thin.Width = lineWidth / 2
 		c.StrokeLine2(thin, middle, at(5), middle, at(25))
 		c.StrokeLine2(thin, middle, at(75), middle, at(95))
-		fillRectangle(&c, faded(style.Color, 70), left, at(25), right, at(75))
-		c.StrokeLines(thin, boxOutline(left, at(25), right, at(75)))
-		c.StrokeLine2(style, left, at(50), right, at(50))
+		if shows(25, 75) {
+			fillRectangle(&c, faded(style.Color, 70), left, at(25), right, at(75))
+			c.StrokeLines(thin, boxOutline(left, at(25), right, at(75)))
+		}
+		if shows(50, 50) {
+			c.StrokeLine2(style, left, at(50), right, at(50))
+		}
 	}
 }
 

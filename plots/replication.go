@@ -46,6 +46,12 @@ func LogReplication(run Run, logs ...Log) *Figure {
 		p.Y.Tick.Marker = plot.TickerFunc(func(low, high float64) []plot.Tick { return linearTicks(low, high, 3) })
 		layer(p, grid(), shade(slices.Clone(run.Faults)), logCells{slices.Clone(l.Samples), end})
 		part := panel{heading: l.Name, plot: p, height: 0.85 * vg.Inch}
+		part.x, part.y = Axis{Label: timeLabel}, Axis{Label: p.Y.Label.Text}
+		for _, s := range l.Samples {
+			if s.Last > 0 {
+				part.outline = append(part.outline, Point{min(s.At, end).Seconds(), float64(s.Last)}, Point{X: end.Seconds()})
+			}
+		}
 		if i == 0 {
 			part.faults = slices.Clone(run.Faults)
 		}
@@ -62,7 +68,7 @@ func LogReplication(run Run, logs ...Log) *Figure {
 
 // lagPanel returns a panel that shows how far each log lags behind the longest log.
 func lagPanel(figure *Figure, run Run, logs []Log) panel {
-	p := newPlot("time (s)", "lag (entries)")
+	p := newPlot(timeLabel, "lag (entries)")
 	timeAxis(&p.X, endOfRun(run))
 	backdrop(p, run)
 	longest := make(map[time.Duration]uint64)
@@ -72,6 +78,7 @@ func lagPanel(figure *Figure, run Run, logs []Log) panel {
 		}
 	}
 	maxLag := 1.0
+	var outline []Point
 	for i, l := range logs {
 		line := plotter.Line{LineStyle: seriesLine(i), StepStyle: plotter.PostStep}
 		figure.addLegend(&plotter.Line{LineStyle: line.LineStyle}, "%s", l.Name)
@@ -84,6 +91,7 @@ func lagPanel(figure *Figure, run Run, logs []Log) panel {
 			y := float64(longest[s.At] - s.Last)
 			maxLag = max(maxLag, y)
 			line.XYs = append(line.XYs, plotter.XY{X: s.At.Seconds(), Y: y})
+			outline = append(outline, Point{s.At.Seconds(), y})
 		}
 	}
 	if len(logs) == 0 {
@@ -91,7 +99,8 @@ func lagPanel(figure *Figure, run Run, logs []Log) panel {
 	}
 	p.Y.Min, p.Y.Max = 0, 1.05*maxLag
 	p.Y.Tick.Marker = plot.TickerFunc(func(low, high float64) []plot.Tick { return linearTicks(low, high, 4) })
-	return panel{heading: "Lag behind the longest log", plot: p, height: 1.7 * vg.Inch}
+	x, y := Axis{Label: timeLabel}, Axis{Label: p.Y.Label.Text}
+	return panel{heading: "Lag behind the longest log", plot: p, x: x, y: y, outline: outline, height: 1.7 * vg.Inch}
 }
 
 // logCells is a plotter that draws each sample of a log as a stacked column.
@@ -109,13 +118,16 @@ func (l logCells) Plot(c draw.Canvas, p *plot.Plot) {
 		if i+1 < len(l.samples) {
 			until = l.samples[i+1].At
 		}
-		left, right := c.X(p.X.Norm(s.At.Seconds())), c.X(p.X.Norm(min(until, l.end).Seconds()))+0.4
-		at := func(index uint64) vg.Length { return c.Y(p.Y.Norm(float64(index))) }
+		if !isVisible(p.X, s.At.Seconds(), until.Seconds()) {
+			continue
+		}
+		left, right := c.X(clipped(p.X, s.At.Seconds())), c.X(clipped(p.X, min(until, l.end).Seconds()))+0.4
+		at := func(index uint64) vg.Length { return c.Y(clipped(p.Y, float64(index))) }
 		first := max(s.First, 1) - 1
 		committed := min(max(s.Committed, first), s.Last)
 		drawCells(&c, 2, left, at(0), right, at(first))
 		drawCells(&c, 0, left, at(first), right, at(committed))
-		if committed < s.Last { // keep even one uncommitted entry visible
+		if committed < s.Last && isVisible(p.Y, float64(committed), float64(s.Last)) { // keep even one uncommitted entry visible
 			drawCells(&c, 1, left, at(committed), right, max(at(s.Last), at(committed)+1.2))
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // fields of the lifelines are used.
 func Roles(run Run, machines ...Lifeline) *Figure {
 	figure := &Figure{Title: titled("Leaders and terms", run)}
-	p := newPlot("time (s)", "server")
+	p := newPlot(timeLabel, "server")
 	timeAxis(&p.X, endOfRun(run))
 	var names []string
 	for _, m := range machines {
@@ -27,11 +27,13 @@ func Roles(run Run, machines ...Lifeline) *Figure {
 		layer(p, message("no servers"))
 	}
 	kinds := make(map[Part]bool)
+	var outline []Point
 	for i, m := range machines {
 		stretches := slices.Clone(m.Stretches)
 		layer(p, roleBars{stretches, i})
 		for _, s := range stretches {
 			kinds[s.Part] = true
+			outline = append(outline, Point{X: s.Start.Seconds()}, Point{X: min(s.End, endOfRun(run)).Seconds()})
 		}
 	}
 	for _, k := range []struct {
@@ -47,7 +49,9 @@ func Roles(run Run, machines ...Lifeline) *Figure {
 	}
 	figure.note("The fill colour changes with each term or ballot.")
 	height := vg.Length(max(len(machines), 2))*1.4*rowHeight + 40*point
-	figure.panels = []panel{{plot: p, faults: slices.Clone(run.Faults), height: height}}
+	part := panel{plot: p, outline: outline, faults: slices.Clone(run.Faults), height: height}
+	part.x, part.y = Axis{Label: timeLabel}, rowAxis(names)
+	figure.panels = []panel{part}
 	return figure
 }
 
@@ -63,8 +67,11 @@ func (b roleBars) Plot(c draw.Canvas, p *plot.Plot) {
 	sorted := slices.Clone(b.stretches)
 	slices.SortStableFunc(sorted, func(x, y Stretch) int { return cmp.Compare(y.End-y.Start, x.End-x.Start) })
 	for _, s := range sorted {
+		if !isVisible(p.X, s.Start.Seconds(), s.End.Seconds()) {
+			continue
+		}
 		left, right := edges(Band{Start: s.Start, End: s.End}, &c, p)
-		drawRole(&c, s.Part, s.Reign, left, middle, right)
+		drawRole(&c, s.Part, s.Reign, left, middle, right, barGrowth(c, p))
 		term := s.Label
 		if i := strings.LastIndexByte(term, ' '); s.Part == Leading && i >= 0 {
 			term = term[i+1:]
@@ -78,8 +85,9 @@ func (b roleBars) Plot(c draw.Canvas, p *plot.Plot) {
 }
 
 // drawRole draws the symbol for a role: a tall bar for a leader, a dashed outline for a candidate,
-// a thin bar for a follower, or a dashed line for a crashed machine.
-func drawRole(c *draw.Canvas, part Part, reign int, left, middle, right vg.Length) {
+// a thin bar for a follower, or a dashed line for a crashed machine. The bar's thickness is multiplied
+// by growth.
+func drawRole(c *draw.Canvas, part Part, reign int, left, middle, right, growth vg.Length) {
 	half := 7 * point
 	ink := kindShades[uint(reign)%uint(len(kindShades))]
 	frame := draw.LineStyle{Color: black, Width: hairline}
@@ -96,6 +104,7 @@ func drawRole(c *draw.Canvas, part Part, reign int, left, middle, right vg.Lengt
 	case Following, Plain:
 		half, frame.Color = 5*point, captionGrey
 	}
+	half *= growth
 	fillRectangle(c, ink, left, middle-half, right, middle+half)
 	c.StrokeLines(frame, boxOutline(left, middle-half, right, middle+half))
 }
@@ -104,5 +113,5 @@ func drawRole(c *draw.Canvas, part Part, reign int, left, middle, right vg.Lengt
 type roleSample Part
 
 func (s roleSample) Thumbnail(c *draw.Canvas) {
-	drawRole(c, Part(s), 1, c.Min.X, c.Center().Y, c.Max.X)
+	drawRole(c, Part(s), 1, c.Min.X, c.Center().Y, c.Max.X, 1)
 }

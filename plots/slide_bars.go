@@ -151,7 +151,7 @@ func (s *slideContent) halves(c slideChart, height vg.Length) (tables []barTable
 	all := barTable{content: s}
 	all.add(c)
 	for i := range tables {
-		tables[i].arrangeLike(all.rows, (slideWidth-slideGap)/2, height)
+		tables[i].arrangeLike(all.rows, (s.width-slideGap)/2, height)
 	}
 	tables[1].pitch = min(tables[0].pitch, tables[1].pitch)
 	return tables
@@ -169,7 +169,7 @@ func (t *barTable) weight() vg.Length {
 	return weight
 }
 
-func (t *barTable) arrange(width, height vg.Length) { t.arrangeLike(t.rows, width, height) }
+func (t *barTable) arrange(height vg.Length) { t.arrangeLike(t.rows, t.width, height) }
 
 // arrangeLike chooses the font and bar spacing that fit the bar charts into width by height. It
 // sizes the name columns for the given rows, which may include those of another table that must
@@ -181,10 +181,11 @@ func (t *barTable) arrangeLike(named []barRow, width, height vg.Length) {
 		units += float64(len(r.bars))
 	}
 	for _, t.text = range []text.Style{slideText, slideSmallText} {
+		t.text = t.content.resizing.text(t.text)
 		t.measureNames(named)
 		t.each = (width - t.indent()) / vg.Length(len(t.charts))
-		t.head = headings(t.charts, t.text, t.each, false)
-		label := wrapAtMost(t.charts[0].X.Label, t.text, t.indent()-padding, 3)
+		t.head = t.content.headings(t.charts, t.text, t.each, false)
+		label := wrapAtMost(t.charts[0].X.Label, t.text, t.indent()-padding, t.content.resizing.maxLines(3))
 		if labelHeight := vg.Length(len(label)) * lineHeightOf(t.text); labelHeight > heightOf(t.head) {
 			t.head = append(t.head, space(labelHeight-heightOf(t.head)))
 		}
@@ -217,7 +218,11 @@ func (t *barTable) measureNames(rows []barRow) {
 	for _, word := range words(clean(t.charts[0].X.Label)) {
 		t.groups = max(t.groups, t.text.Width(word)-t.names)
 	}
-	t.names = min(t.names, t.width/3)
+	maxNameWidth := t.width / 3
+	if t.content.resizing.isCompact {
+		maxNameWidth = compactNameShare * t.width
+	}
+	t.names = min(t.names, maxNameWidth)
 	maxWidth := max(t.width/3-t.names/2, t.width/5)
 	if len(rows) <= 5 && len(labels) > 1 { // the rows are tall enough for wrapped labels
 		maxWidth = max(t.width/vg.Length(3+len(t.charts)), 80*point)
@@ -232,6 +237,9 @@ func (t *barTable) fits() bool {
 	for _, r := range t.rows {
 		bars += len(r.bars)
 	}
+	if t.content.resizing.isActive() {
+		return t.pitch >= t.text.FontExtents().Height && t.each >= minBarsWidth
+	}
 	return t.pitch >= minPitch && t.each >= minBarsWidth && (len(t.charts) == 1 || bars <= maxSharedBars)
 }
 
@@ -241,7 +249,7 @@ func (t *barTable) draw(c draw.Canvas) {
 	c.Max.Y -= t.spare / 2
 	grey := t.text
 	grey.Color = captionGrey
-	linesBlock(wrapAtMost(t.charts[0].X.Label, grey, t.indent()-padding, 3), grey).draw(c)
+	linesBlock(wrapAtMost(t.charts[0].X.Label, grey, t.indent()-padding, t.content.resizing.maxLines(3)), grey).draw(c)
 	drawStack(c, t.head, c.Min.X+t.indent(), c.Max.X)
 	c.Max.Y -= heightOf(t.head)
 	t.drawNames(c)
@@ -292,6 +300,7 @@ func (t *barTable) lift() vg.Length {
 type barScale struct {
 	left, length vg.Length
 	low, high    float64
+	values       Axis
 }
 
 func (s barScale) at(value float64) vg.Length {
@@ -300,7 +309,16 @@ func (s barScale) at(value float64) vg.Length {
 
 func (t *barTable) drawChart(c draw.Canvas, chart slideChart) {
 	numbers := t.text.Width("≥ " + chart.numberText(chart.high, false))
-	scale := barScale{c.Min.X, c.Size().X - numbers - 2*padding, chart.low, chart.high}
+	if chart.Y.clips() { // a bar that is cut has a larger value than the axis
+		for _, g := range chart.groups {
+			for _, b := range g.bars {
+				if !math.IsNaN(b.total) {
+					numbers = max(numbers, t.text.Width("≥ "+chart.numberText(b.total, b.isLowerBound())))
+				}
+			}
+		}
+	}
+	scale := barScale{c.Min.X, c.Size().X - numbers - 2*padding, chart.low, chart.high, chart.Y}
 	top, groups := c.Max.Y, chart.groups
 	for _, r := range t.rows {
 		if len(groups) > 0 && groups[0].name == r.name {
@@ -335,6 +353,7 @@ func (t *barTable) drawBar(c draw.Canvas, scale barScale, b stackedBar, middle v
 		fillRectangle(&c, colour, scale.at(min(b.total, 0)), middle-half, scale.at(max(b.total, 0)), middle+half)
 	}
 	sum := 0.0
+	unmarked := b.betweenBreaks(scale.values, scale.at(0), scale.at(b.total))
 	for _, s := range b.segments {
 		s.fill = t.content.fills[s.name]
 		left, right := scale.at(sum), scale.at(sum+s.value)
@@ -343,11 +362,12 @@ func (t *barTable) drawBar(c draw.Canvas, scale barScale, b stackedBar, middle v
 			c.StrokeLine2(draw.LineStyle{Color: white, Width: hairline}, left, middle-half, left, middle+half)
 		}
 		if half >= 7 {
-			s.label(c, left, right, middle)
+			s.label(c, max(left, unmarked.left), min(right, unmarked.right), middle)
 		}
 		sum += s.value
 	}
-	if !b.hasInterval() {
+	b.drawBreaks(c, scale.values, scale.at(min(b.total, 0)), scale.at(max(b.total, 0)), middle, half)
+	if !b.hasInterval() || scale.values.hidesInterval(b) {
 		return
 	}
 	y, arm := middle-half-t.lift(), 0.7*t.lift()
@@ -410,7 +430,7 @@ func (b stackedBar) mainPart() string {
 // numberText formats a bar's value. A linear axis with a positive Min implies that small
 // differences matter, so such values are shown with one decimal place.
 func (c slideChart) numberText(value float64, isLowerBound bool) string {
-	if c.Y.Min > 0 && !c.Y.Log {
+	if y := c.Y.unlimited(); y.Min > 0 && !y.Log {
 		return digits.Fixed(value, 1, isLowerBound)
 	}
 	return c.digits.Text(value, isLowerBound)

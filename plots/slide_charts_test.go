@@ -275,7 +275,7 @@ func TestNegligibleErrorBarIsOmitted(t *testing.T) {
 	strokes := func(low float64) int {
 		canvas := new(recorder.Canvas)
 		table := barTable{content: &slideContent{}, pitch: 40}
-		table.drawBar(draw.NewCanvas(canvas, 500, 100), barScale{0, 400, 0, 8}, stackedBar{total: 8, low: low, high: 8}, 50)
+		table.drawBar(draw.NewCanvas(canvas, 500, 100), barScale{length: 400, high: 8}, stackedBar{total: 8, low: low, high: 8}, 50)
 		return len(canvas.Actions)
 	}
 	assert.Equal(t, strokes(8), strokes(7.99))

@@ -241,8 +241,8 @@ func (d *drawing) ink(c draw.Canvas, p *plot.Plot) (dots []vg.Point) {
 		}
 	}
 	for _, r := range slices.Concat(d.bands...) {
-		if d.bars {
-			trace(d.at(c, p, r.X, r.Low), d.at(c, p, r.X, r.High))
+		if d.bars && isVisible(p.X, r.X, r.X) {
+			trace(d.clippedAt(c, p, r.X, r.Low), d.clippedAt(c, p, r.X, r.High))
 		}
 	}
 	for _, bound := range slices.Concat(d.atLeast, d.overloaded) {

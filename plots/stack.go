@@ -17,7 +17,8 @@ import (
 // that time reads from left to right.
 type stack struct {
 	heading     string
-	x, y        string // axis labels
+	x           string // label of the groups
+	y           Axis   // value axis, whose range applies only if it comes from Figure.SetRange
 	sharedScale float64
 	groups      []barGroup
 }
@@ -49,7 +50,7 @@ func (c Chart) isStacked() bool {
 
 // stack converts the chart to stacked bars, grouped in ascending order of X.
 func (c Chart) stack() stack {
-	s := stack{heading: c.Heading, x: c.X.Label, y: c.Y.Label, sharedScale: c.Y.Max}
+	s := stack{heading: c.Heading, x: c.X.Label, y: c.Y.clone(), sharedScale: c.Y.Max}
 	xs, _ := c.values()
 	slices.Sort(xs)
 	for _, x := range slices.Compact(xs) {
@@ -119,6 +120,9 @@ const maxScaleRatio = 30
 // greatly. We cannot use a logarithmic axis instead, because stacked segments add up only on a
 // linear scale.
 func (s stack) sections() (all []section) {
+	if s.y.clips() {
+		return []section{{s.groups, s.y.Max}}
+	}
 	var minExtent float64 // smallest non-zero extent in the current section
 	for _, g := range s.groups {
 		extent, last := g.extent(), len(all)-1
@@ -147,6 +151,7 @@ func (s stack) sections() (all []section) {
 
 // stackLayout contains the dimensions shared by all stacked bar charts in a figure.
 type stackLayout struct {
+	resizing      resizing
 	columns       int
 	pitch         vg.Length // vertical distance between adjacent bars
 	text          text.Style
@@ -163,10 +168,15 @@ const (
 	minStackPitch   = 20 * point // thinner bars have no space for segment labels
 	totalLabelWidth = 44 * point // space to the right of the axis for a bar's total
 	columnGap       = 10 * point
+
+	compactNameShare = 0.38 // maximum fraction of a narrow page for the names of bars
 )
 
-func layOutStacks(stacks []stack, width, maxPitch vg.Length) stackLayout {
-	l := stackLayout{columns: 1, text: tickText, maxGroupWidth: width / 5}
+func (r resizing) layOutStacks(stacks []stack, width, maxPitch vg.Length) stackLayout {
+	l := stackLayout{resizing: r, columns: 1, text: r.text(tickText), maxGroupWidth: width / 5}
+	if r.isCompact {
+		l.maxGroupWidth = width / 4
+	}
 	// Wrap group names more tightly, since fitting two charts per row may avoid an extra page.
 	if len(stacks) > 1 && maxPitch == minStackPitch {
 		l.maxGroupWidth = width / 8
@@ -182,6 +192,9 @@ func layOutStacks(stacks []stack, width, maxPitch vg.Length) stackLayout {
 		}
 	}
 	l.pitch = min(max(barsHeight/vg.Length(bars), minStackPitch), cmp.Or(maxPitch, defaultMaxPitch))
+	if r.isActive() {
+		l.pitch = min(max(r.stretch*l.pitch, minStackPitch), 1.5*defaultMaxPitch)
+	}
 	if l.pitch == minStackPitch {
 		l.text = gridText
 		l.measureNames(stacks, width)
@@ -192,24 +205,28 @@ func layOutStacks(stacks []stack, width, maxPitch vg.Length) stackLayout {
 
 func (l *stackLayout) measureNames(stacks []stack, width vg.Length) {
 	l.groups, l.names = 0, 0
+	maxNameWidth := width / 4
+	if l.resizing.isCompact {
+		maxNameWidth = compactNameShare * width
+	}
 	for _, s := range stacks {
 		for _, g := range s.groups {
 			l.groups = max(l.groups, min(l.text.Width(g.name), l.maxGroupWidth))
 			for _, b := range g.bars {
-				l.names = max(l.names, min(l.text.Width(b.name), width/4))
+				l.names = max(l.names, min(l.text.Width(b.name), maxNameWidth))
 			}
 		}
 	}
 }
 
 // stackBlocks lays out the component legend, followed by the rows of stacked bar charts.
-func stackBlocks(stacks []stack, parts []legendEntry, width, maxPitch vg.Length) []block {
-	if len(stacks) == 0 {
+func (f *Figure) stackBlocks(width vg.Length) []block {
+	if len(f.stacks) == 0 {
 		return nil
 	}
-	l := layOutStacks(stacks, width, maxPitch)
-	blocks := []block{legendBlock(parts, width)}
-	for row := range slices.Chunk(stacks, l.columns) {
+	l := f.resizing.layOutStacks(f.stacks, width, f.maxPitch)
+	blocks := []block{f.resizing.legendBlock(legendText, f.parts, width)}
+	for row := range slices.Chunk(f.stacks, l.columns) {
 		var columns [][]block
 		var height vg.Length
 		for _, s := range row {
@@ -237,7 +254,7 @@ func (l stackLayout) indent() vg.Length {
 // blocks lays out one stacked bar chart from top to bottom.
 func (l stackLayout) blocks(s stack) []block {
 	width := l.columnWidth - panelGap
-	blocks := []block{textBlock(s.heading, headingText, width), textBlock(s.x, l.text, width)}
+	blocks := []block{textBlock(s.heading, l.resizing.text(headingText), width), textBlock(s.x, l.text, width)}
 	sections := s.sections()
 	for i, section := range sections {
 		if i > 0 {
@@ -249,7 +266,9 @@ func (l stackLayout) blocks(s stack) []block {
 		p.HideY()
 		p.Y.Min, p.Y.Max = 0, 1
 		p.X.Min, p.X.Max = 0, section.extent
-		if section.extent == 0 {
+		if s.y.clips() {
+			p.X.Min = s.y.Min
+		} else if section.extent == 0 {
 			p.X.Max = 1
 		}
 		p.X.Label.TextStyle.Font, p.X.Tick.Label.Font = l.text.Font, l.text.Font
@@ -257,7 +276,7 @@ func (l stackLayout) blocks(s stack) []block {
 		p.X.Tick.Marker = plot.ConstantTicks(densestTicks(p.X, length))
 		spaceLabels(&p.X, length, p.X.Tick.Label.Width)
 		if i == len(sections)-1 {
-			p.X.Label.Text = wrapLabel(s.y, p.X.Label.TextStyle, length-padding)
+			p.X.Label.Text = wrapLabel(s.y.Label, p.X.Label.TextStyle, length-padding)
 		}
 		height := tickHeight
 		if label := p.X.Label; label.Text != "" {
@@ -268,7 +287,7 @@ func (l stackLayout) blocks(s stack) []block {
 		}
 		blocks = append(blocks, block{height, func(c draw.Canvas) {
 			own := *p // copy the plot, because this function may run more than once
-			drawBars := func(data draw.Canvas, p *plot.Plot) { l.drawGroups(data, p, c.Min.X, section.groups) }
+			drawBars := func(data draw.Canvas, p *plot.Plot) { l.drawGroups(data, p, s.y, c.Min.X, section.groups) }
 			layer(&own, verticalGrid(), plotterFunc(drawBars))
 			own.Draw(draw.Crop(c, l.indent(), -totalLabelWidth, 0, 0))
 		}})
@@ -285,7 +304,7 @@ func (l stackLayout) heightOf(g barGroup) vg.Length {
 
 // drawGroups draws the bars in the plot's data area, and the group and bar names starting at the x
 // coordinate left.
-func (l stackLayout) drawGroups(c draw.Canvas, p *plot.Plot, left vg.Length, groups []barGroup) {
+func (l stackLayout) drawGroups(c draw.Canvas, p *plot.Plot, values Axis, left vg.Length, groups []barGroup) {
 	top := c.Max.Y
 	for _, g := range groups {
 		middle := top - l.heightOf(g)/2
@@ -297,7 +316,7 @@ func (l stackLayout) drawGroups(c draw.Canvas, p *plot.Plot, left vg.Length, gro
 			y := middle + (vg.Length(len(g.bars)-1)/2-vg.Length(i))*l.pitch
 			name := shorten(b.name, l.text, l.names)
 			writeAround(c, l.text, left+l.indent()-padding-l.text.Width(name), y, name)
-			l.drawBar(c, p, b, y)
+			l.drawBar(c, p, values, b, y)
 		}
 		top -= l.heightOf(g)
 	}
@@ -308,7 +327,7 @@ func writeAround(c draw.Canvas, style text.Style, left, middle vg.Length, line s
 	write(c, style, vg.Point{X: left, Y: middle - 0.35*style.Font.Size}, line)
 }
 
-func (l stackLayout) drawBar(c draw.Canvas, p *plot.Plot, b stackedBar, middle vg.Length) {
+func (l stackLayout) drawBar(c draw.Canvas, p *plot.Plot, values Axis, b stackedBar, middle vg.Length) {
 	at := func(value float64) vg.Length { return c.X(min(max(p.X.Norm(value), 0), 1)) }
 	half := 0.43 * l.pitch
 	if math.IsNaN(b.total) {
@@ -325,22 +344,30 @@ func (l stackLayout) drawBar(c draw.Canvas, p *plot.Plot, b stackedBar, middle v
 		fillOf(-1).draw(&c, at(0), middle-half, at(b.total), middle+half)
 	}
 	sum := 0.0
+	unmarked := b.betweenBreaks(values, at(0), at(b.total))
 	for _, s := range b.segments {
 		left, right := at(sum), at(sum+s.value)
 		s.fill.draw(&c, left, middle-half, right, middle+half)
-		s.label(c, left, right, middle+1)
+		s.label(c, max(left, unmarked.left), min(right, unmarked.right), middle+1)
 		sum += s.value
 	}
+	b.drawBreaks(c, values, at(0), at(b.total), middle, half)
 	end, total := at(b.total), digits.Two.Text(b.total, b.isLowerBound())
 	isCut := p.X.Norm(b.high) > 1+1e-9
 	switch {
 	case b.isLowerBound():
 		total = "≥ " + total
-	case b.high > b.low: // draw the error bar below the segment labels
+	case b.high > b.low && !values.hidesInterval(b): // draw the error bar below the segment labels
 		drawInterval(c, at(b.low), at(b.high), middle-max(half-3, 7), isCut)
+		if touchesTotal := half < 12; touchesTotal && l.resizing.isActive() {
+			end = max(end, at(b.high))
+		}
 	}
-	style := l.text
-	for style.Font.Size > 8 && end+padding+style.Width(total) > c.Max.X+totalLabelWidth {
+	style, minSize := l.text, 8*point
+	if l.resizing.isActive() {
+		minSize = minLayoutFont
+	}
+	for style.Font.Size-1 >= minSize && end+padding+style.Width(total) > c.Max.X+totalLabelWidth {
 		style.Font.Size--
 	}
 	writeAround(c, style, end+padding, middle+1, total)

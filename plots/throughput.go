@@ -34,6 +34,10 @@ func ThroughputOverTime(runs ...Run) *Figure {
 			figure.numbers = append(figure.numbers, counted[outcome].list(run, outcome)...)
 		}
 		part := panel{heading: heading(run), plot: throughputPlot(run, counted), height: stackHeight}
+		part.x, part.y = Axis{Label: endOfOperation}, Axis{Label: part.plot.Y.Label.Text}
+		for _, outcome := range outcomes {
+			part.outline = append(part.outline, cornersOf(counted[outcome].outlines(outcome == OK)...)...)
+		}
 		if len(runs) == 1 {
 			part.height = soloHeight
 		}

@@ -84,6 +84,7 @@ func (b box) contains(other box) bool {
 type label struct {
 	box
 	text        string
+	size        float64 // font size, in points
 	boxesBefore int
 }
 
@@ -210,7 +211,7 @@ func (f *figure) addText(decoder *xml.Decoder, element xml.StartElement, m matri
 	const ascent, descent = 0.73, 0.21 // glyph extents of Liberation Sans, relative to the font size
 	around := box{x, baseline - ascent*size, x + float64(face.Width(text)), baseline + descent*size}
 	if strings.TrimSpace(text) != "" {
-		f.labels = append(f.labels, label{m.apply(around), text, len(f.boxes)})
+		f.labels = append(f.labels, label{m.apply(around), text, size, len(f.boxes)})
 	}
 	return nil
 }

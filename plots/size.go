@@ -1,0 +1,191 @@
+package plots
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"gonum.org/v1/plot/vg"
+)
+
+// A figure with a custom size is laid out with the standard fonts on a page of the requested shape,
+// and the page is then scaled to the requested size.
+const (
+	maxSide = 1200 // in millimetres, which is enough for an A0 poster
+
+	minFontSize    = 7 * point    // after scaling
+	minLayoutFont  = 10.5 * point // before scaling
+	minScale       = float64(minFontSize / minLayoutFont)
+	minLayoutWidth = 200 * point
+	compactWidth   = 560 * point // narrower pages use smaller headings and labels
+)
+
+// size is the physical size of a figure, in millimetres. The zero value selects the default size.
+type size struct{ width, height float64 }
+
+func (s size) isDefault() bool { return s == size{} }
+
+func (s size) lengths() (width, height vg.Length) {
+	return vg.Length(s.width) * vg.Millimeter, vg.Length(s.height) * vg.Millimeter
+}
+
+// SetSize sets the figure's width and height in millimetres, such as 254 by 190.5 for a 4:3 slide,
+// or 85 by 70 for one column of a paper. It returns an error unless both are positive and at most
+// 1,200. By default, a figure is 254 mm wide.
+//
+// The figure is laid out again for the new size, with its complete title, caption and footnotes, and
+// no text is smaller than 7 points. Because the text may still change, [Figure.Save] and [Figure.SVG]
+// check whether the content fits. If it does not, they return an error that names a sufficient size.
+//
+// The figures that [Figure.Pages] and [Figure.Slides] return inherit the size, but [Figure.Inset]
+// ignores it.
+func (f *Figure) SetSize(width, height float64) error {
+	if err := checkSide("width", width); err != nil {
+		return err
+	}
+	if err := checkSide("height", height); err != nil {
+		return err
+	}
+	f.size = size{width, height}
+	return nil
+}
+
+func checkSide(name string, millimetres float64) error {
+	if millimetres > 0 && millimetres <= maxSide {
+		return nil
+	}
+	return fmt.Errorf("plots: SetSize: invalid %s %v; want millimetres above 0 and at most %d, as in SetSize(254, 190.5)",
+		name, millimetres, maxSide)
+}
+
+// fitter searches for layouts of one figure.
+type fitter struct {
+	figure *Figure
+	// maxTruncated is the number of labels that are truncated even at the default size. A custom size
+	// must not truncate more.
+	maxTruncated int
+}
+
+// layOut returns the figure's layout at its size.
+func (f *Figure) layOut() (layout, error) {
+	if f.size.isDefault() {
+		return f.defaultLayout(), nil
+	}
+	search := fitter{f, f.truncatedIn(inspect(f.defaultLayout()))}
+	if l, ok := search.fit(f.size, scalesFor(f.size)); ok {
+		return l, nil
+	}
+	return layout{}, fmt.Errorf("a width of %v mm and a height of %v mm are too small for the figure's content; %s",
+		f.size.width, f.size.height, search.advice(f.size))
+}
+
+// scalesFor returns the scale factors to try, from the largest to minScale. The largest keeps the
+// proportions between the text and the page that a default slide has.
+func scalesFor(s size) (scales []float64) {
+	width, height := s.lengths()
+	for scale := float64(min(width/figureWidth, height/slideHeight)); scale > minScale; scale *= 0.92 {
+		scales = append(scales, scale)
+	}
+	return append(scales, minScale)
+}
+
+// fit returns the first legible layout of the given size. It prefers smaller text to additional
+// columns, because panels that are stacked vertically share their time axis.
+func (s fitter) fit(page size, scales []float64) (layout, bool) {
+	const maxExtraColumns = 2
+	width, height := page.lengths()
+	for extraColumns := range min(maxExtraColumns+1, max(len(s.figure.panels), 1)) {
+		for _, scale := range scales {
+			l := layout{width: width / vg.Length(scale), height: height / vg.Length(scale), scale: scale}
+			if l.width < minLayoutWidth {
+				continue
+			}
+			var fits bool
+			l.blocks, fits = s.figure.resizedBlocks(l, extraColumns)
+			if fits && s.isLegible(l) {
+				return l, true
+			}
+		}
+	}
+	return layout{}, false
+}
+
+func (s fitter) isLegible(l layout) bool {
+	texts := inspect(l)
+	return areLegible(texts, l) && s.figure.truncatedIn(texts) <= s.maxTruncated
+}
+
+// advice names sizes that fit the figure, as a replacement for one that is too small.
+func (s fitter) advice(small size) string {
+	const maxAspect = 3 // a taller figure would be useless as a column of a paper
+	taller := func(height float64) size { return size{small.width, height} }
+	sameShape := func(width float64) size { return size{width, math.Ceil(width * small.height / small.width)} }
+	wider := func(width float64) size { return size{width, small.height} }
+	fourByThree := func(width float64) size { return size{width, math.Ceil(width * 3 / 4)} }
+
+	sizes := slices.Concat(s.smallest(taller, small.height, maxAspect*small.width), s.smallest(sameShape, small.width, maxSide))
+	if len(sizes) == 0 {
+		sizes = s.smallest(wider, small.width, maxSide)
+	}
+	if len(sizes) == 0 {
+		sizes = s.smallest(fourByThree, 1, maxSide)
+	}
+	var fixes []string
+	for _, fitting := range slices.Compact(sizes) {
+		fixes = append(fixes, fmt.Sprintf("SetSize(%v, %v)", fitting.width, fitting.height))
+	}
+	if len(fixes) == 0 {
+		return "no custom size is sufficient, so keep the default size or shorten the labels"
+	}
+	advice := "use " + strings.Join(fixes, " or ")
+	if method := s.figure.splittingMethod(); method != "" {
+		advice += ", or split the figure with " + method
+	}
+	return advice
+}
+
+// smallest searches the whole numbers above from, up to limit, for the smallest n at which sizeAt(n)
+// fits the figure. It returns that size, or nil if it finds none. A larger size is not certain to
+// fit, so the search returns only a size that it has tried.
+func (s fitter) smallest(sizeAt func(n float64) size, from, limit float64) []size {
+	fits := func(n float64) bool {
+		page := sizeAt(n)
+		if max(page.width, page.height) > maxSide {
+			return false
+		}
+		_, ok := s.fit(page, []float64{minScale})
+		return ok
+	}
+	low, high := math.Floor(from), math.Floor(from)
+	limit = math.Floor(min(limit, maxSide))
+	for {
+		if high >= limit {
+			return nil
+		}
+		low, high = high, min(math.Ceil(1.3*high)+1, limit)
+		if fits(high) {
+			break
+		}
+	}
+	for high-low > 1 {
+		if middle := math.Floor((low + high) / 2); fits(middle) {
+			high = middle
+		} else {
+			low = middle
+		}
+	}
+	return []size{sizeAt(high)}
+}
+
+// splittingMethod returns the name of the method that divides the figure into multiple figures, or ""
+// if there is no such method.
+func (f *Figure) splittingMethod() string {
+	switch {
+	case len(f.tables) > 0 && len(f.Slides()) > 1:
+		return "Slides"
+	case len(f.Pages()) > 1:
+		return "Pages"
+	}
+	return ""
+}
