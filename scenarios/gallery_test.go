@@ -68,6 +68,7 @@ func gallery(t *testing.T, s comparison.Study) *comparison.Results {
 		name := figureOf(t.Name(), picture.Name)
 		assert.Len(t, picture.Figure.Pages(), 1, "%s must fit on one slide", name)
 		legible.Check(t, name, svg)
+		legible.CheckOnSlides(t, name, picture.Figure, picture.Figure.Caption)
 		if picture.Name == "" || slices.Contains(galleryViews[t.Name()], picture.Name) {
 			keepInDocs(t, name, string(svg))
 			kept++
