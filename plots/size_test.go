@@ -191,3 +191,21 @@ func TestPopplerReadsSizeAndFooter(t *testing.T) {
 	assert.Regexp(t, `<page width="240\.9\d*" height="198\.4\d*">`, string(words))
 	assert.Contains(t, string(words), ">recovered<")
 }
+
+func TestFiguresWithoutDataAcceptSizeAndRange(t *testing.T) {
+	testflags.OnlySlow(t)
+	for i, f := range []*Figure{
+		{}, Slide(""), Slide("", Chart{}), Charts(""), Charts("", Chart{}), Matrices(""), Matrices("", Matrix{}),
+		Spreads("", Axis{}, Axis{}, Boxes), Intervals(Timeline{}), Gauges("", Run{}), Roles(Run{}), LogReplication(Run{}),
+		MessageCounts(Run{}), LatencyOverTime(Run{}), LatencyQuantiles(Run{}), LatencyDistribution(), ThroughputOverTime(),
+		LatencyOfRuns(),
+	} {
+		f.Title = "title"
+		if err := f.SetRange("x", 1, 2); err != nil {
+			assert.ErrorContains(t, err, "no numeric axis", i)
+		}
+		for _, s := range []size{paperColumn, slideSizes["4x3"], {maxSide, maxSide}} {
+			checkSize(t, fmt.Sprint("empty-", i), f, s)
+		}
+	}
+}
