@@ -51,7 +51,10 @@ type Explainer interface {
 }
 
 // Refuser is implemented by responses that can reject a request, such as a RequestVote response.
-// Diagrams show rejections with a distinct symbol.
+// Sequence diagrams draw a rejection in red, and the player marks it with a distinct symbol.
+//
+// A message that does not implement Refuser is a rejection if it sets [Content.Rejection], or if it
+// is a [Voter] or a [Promiser] that withholds its vote or promise.
 type Refuser interface {
 	// Refuses reports whether this response rejects the request.
 	Refuses() bool

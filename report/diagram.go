@@ -218,11 +218,10 @@ func (d *diagram) send(index int, e *sim.Event, from, to node.ID, at time.Durati
 	if !known || !knownToo {
 		return 0, false
 	}
-	refuser, canRefuse := e.Message.(node.Refuser)
 	d.Arrows = append(d.Arrows, plots.Arrow{
 		From: source, To: target, Sent: at, Fate: plots.UnderWay, Event: index + 1,
-		Type: lab.MessageName(messages.Unwrapped(e.Message)), Label: lab.MessageText(e.Message),
-		Refusal: canRefuse && refuser.Refuses(),
+		Type: messages.Name(e.Message), Label: lab.MessageText(e.Message),
+		Refusal: messages.IsRefusal(e.Message),
 	})
 	d.inFlight[e.MessageID] = len(d.Arrows) - 1
 	return len(d.Arrows) - 1, true

@@ -46,6 +46,9 @@ func (s *Server) PromisedBallot(slot uint64) uint64 { return uint64(s.promised) 
 // Promises identifies this message as a promise.
 func (m Promise) Promises() node.Promise { return node.Promise{Ballot: uint64(m.Ballot)} }
 
+// Refuses implements node.Refuser, so that diagrams draw a rejection in red.
+func (Reject) Refuses() bool { return true }
+
 // TimerName implements node.TimerNamer, so that reports can name the timers.
 func (s *Server) TimerName(t node.Timer) string {
 	switch t {

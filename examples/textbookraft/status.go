@@ -27,6 +27,12 @@ func (RequestVote) Content() node.Content { return node.Content{Candidacy: true}
 // Votes reports whether this response grants the vote.
 func (m RequestVoteReply) Votes() bool { return m.Granted }
 
+// Refuses implements node.Refuser, so that diagrams draw a denied vote in red.
+func (m RequestVoteReply) Refuses() bool { return !m.Granted }
+
+// Refuses implements node.Refuser, so that diagrams draw a failed consistency check in red.
+func (m AppendEntriesReply) Refuses() bool { return !m.Success }
+
 // TimerName implements node.TimerNamer, so that reports can name the timers.
 func (s *Server) TimerName(t node.Timer) string {
 	switch t {

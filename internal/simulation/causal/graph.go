@@ -31,7 +31,7 @@ func (m *Journey) Content() node.Content {
 	return describe.Content(m.Body)
 }
 
-func (m *Journey) Rejects() bool { return describe.IsRefusal(m.Body) || m.Content().Rejection }
+func (m *Journey) Rejects() bool { return describe.IsRefusal(m.Body) }
 
 // Graph is a finished [History], indexed so that its events can be followed in both directions.
 // Failure reports and sequence diagrams select their events from it.
@@ -106,9 +106,16 @@ func (g *Graph) Origin(call Index) Index {
 		return start
 	}
 	// A candidacy may share its sync with an earlier message, such as the heartbeat that accompanies
-	// a leadership transfer. Its real cause is the message that made the server a candidate.
+	// a leadership transfer, or a competing vote request. Its real cause is the message or timeout that
+	// made the server a candidate.
 	for c := call; c > start; c = g.Calls[c].Before {
-		if g.Calls[c].Event == sim.Delivered && g.ChangesRole(c) && g.StatusAfter(c).Role == node.CandidateRole {
+		if !g.ChangesRole(c) || g.StatusAfter(c).Role != node.CandidateRole {
+			continue
+		}
+		switch event := g.Calls[c].Event; {
+		case event == sim.Delivered:
+			return c
+		case event == sim.Expired && slices.ContainsFunc(g.SentIn(call, call), g.IsCandidacy):
 			return c
 		}
 	}

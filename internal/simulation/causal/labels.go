@@ -8,6 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"quorumlab/internal/simulation/describe"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
@@ -19,6 +20,25 @@ func (g *Graph) Label(m *Journey) node.DiagramLabel {
 	}
 	return *m.label
 }
+
+// Outcome returns the text that distinguishes a negative response from a positive response with the
+// same derived label. It returns "" for positive responses, and if the message provides its label.
+func (g *Graph) Outcome(response *Journey) string {
+	if _, labelled := response.Body.(node.DiagramLabeler); labelled || !response.BetweenServers() {
+		return ""
+	}
+	_, declaresOutcome := response.Body.(node.Refuser)
+	switch flag := describe.FalseFlag(response.Body); {
+	case response.Rejects() && !rejectionName.MatchString(g.Names[response.Name]):
+		return "rejected"
+	case !response.Rejects() && !declaresOutcome && flag != "": // only the protocol knows what the flag means
+		return lowerWords(flag) + "=false"
+	}
+	return ""
+}
+
+// rejectionName matches the type names after which "rejected" would be redundant.
+var rejectionName = regexp.MustCompile(`Nack|Reject`)
 
 // playerLabeler is implemented by messages that provide a label for the player.
 type playerLabeler interface {

@@ -216,8 +216,9 @@ func (r *Record) addCall(e *sim.Event) {
 	r.Calls = push(r.Calls, c)
 }
 
-// typeOf returns the interned name of m's type.
+// typeOf returns the interned name of m's type, or of the message that m wraps.
 func (r *Record) typeOf(m node.Message) NameID {
+	m = describe.Unwrapped(m)
 	if namer, ok := m.(node.TypeNamer); ok {
 		return r.nameOf(namer.TypeName())
 	}

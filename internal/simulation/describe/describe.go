@@ -34,6 +34,9 @@ func Unwrapped(m node.Message) node.Message {
 	return m
 }
 
+// Name returns the name under which figures and reports show a message.
+func Name(m node.Message) string { return Type(Unwrapped(m)) }
+
 // Value formats v using its String method or, if it has none, as its type and fields.
 func Value(v any) string {
 	text := fmt.Sprintf("%+v", v)
@@ -52,10 +55,53 @@ func Timer(handler any, t node.Timer) string {
 	return fmt.Sprintf("timer %d", t)
 }
 
-// IsRefusal reports whether m implements node.Refuser and rejects a request.
-func IsRefusal(m any) bool {
-	refuser, ok := m.(node.Refuser)
-	return ok && refuser.Refuses()
+// IsRefusal reports whether figures draw a message as a rejection. A node.Refuser decides for itself.
+// Any other message is a rejection if its content says so, or if it withholds a vote or a promise.
+func IsRefusal(m node.Message) bool {
+	m = Unwrapped(m)
+	if refuser, ok := m.(node.Refuser); ok {
+		return refuser.Refuses()
+	}
+	return Content(m).Rejection || withholdsVote(m)
+}
+
+// withholdsVote reports whether m responds to a candidate without granting a vote or a promise.
+func withholdsVote(m node.Message) bool {
+	// A protocol may use one Go type for all its messages, most of which are then not votes. A
+	// pre-vote response grants no vote either, even if it is positive.
+	_, hasContent := m.(node.ContentReporter)
+	_, hasKinds := m.(node.TypeNamer)
+	if content := Content(m); hasContent || hasKinds {
+		if !content.Vote || content.PreVote {
+			return false
+		}
+	}
+	switch m := m.(type) {
+	case node.Voter:
+		return !m.Votes()
+	case node.Promiser:
+		return m.Promises().Ballot == 0
+	}
+	return false
+}
+
+// FalseFlag returns the name of a message's only Boolean field, such as Granted, if that field is
+// false. Otherwise, it returns "".
+func FalseFlag(m node.Message) (name string) {
+	v := reflect.Indirect(reflect.ValueOf(m))
+	if v.Kind() != reflect.Struct {
+		return ""
+	}
+	for field, value := range v.Fields() {
+		if value.Kind() != reflect.Bool {
+			continue
+		}
+		if name != "" || value.Bool() {
+			return ""
+		}
+		name = field.Name
+	}
+	return name
 }
 
 // Content returns the content that a message reports, or the zero value if the message does not

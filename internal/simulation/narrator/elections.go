@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/simulation/describe"
 	"quorumlab/internal/text/names"
 	"quorumlab/node"
 	"quorumlab/sim"
@@ -64,19 +65,7 @@ func (n *narrator) grants(m *causal.Journey) bool {
 
 // hasFalseFlag reports whether a message has exactly one boolean field, such as Granted, and that
 // field is false.
-func hasFalseFlag(body node.Message) bool {
-	v := reflect.Indirect(reflect.ValueOf(body))
-	if v.Kind() != reflect.Struct {
-		return false
-	}
-	var flags []bool
-	for _, field := range v.Fields() {
-		if field.Kind() == reflect.Bool {
-			flags = append(flags, field.Bool())
-		}
-	}
-	return len(flags) == 1 && !flags[0]
-}
+func hasFalseFlag(body node.Message) bool { return describe.FalseFlag(body) != "" }
 
 // votesOf returns the votes that the winner of an election received as a candidate, in order. They
 // include any votes that it should not have counted, such as those for an earlier term.

@@ -28,7 +28,7 @@ func (n *narrator) message(body node.Message) string {
 			return Shortened(m.String(), maxLength)
 		}
 	}
-	return describe.Type(body) + "(" + shortValue(n.contents(reflect.ValueOf(body), 0), maxLength) + ")"
+	return describe.Name(body) + "(" + shortValue(n.contents(reflect.ValueOf(body), 0), maxLength) + ")"
 }
 
 func (n *narrator) command(command []byte) string {
