@@ -229,17 +229,26 @@ func (b *builder) labelRetransmissions() {
 }
 
 // labelForcedTimeouts labels the timeouts that a script forced, on the preceding break if possible.
+// If a column also contains other timeouts, the label names the servers.
 func (b *builder) labelForcedTimeouts() {
 	for i, c := range b.panel.Columns {
-		isForced := func(point *Point) bool {
-			return point.Mark == Timeout && b.hidesForcedTimer(point.At) && b.columnOfTimeout(point) == c
+		var forced, others []node.ID
+		for _, point := range b.panel.Points {
+			switch {
+			case point.Mark != Timeout || b.columnOfTimeout(point) != c:
+			case b.hidesForcedTimer(point.At):
+				forced = append(forced, point.Machine)
+			default:
+				others = append(others, point.Machine)
+			}
 		}
-		if !slices.ContainsFunc(b.panel.Points, isForced) {
-			continue
-		}
-		if wait := b.panel.Columns[max(i-1, 0)]; wait.Kind == WaitColumn && wait.Top[0].Bold == "Timeout" {
+		switch wait := b.panel.Columns[max(i-1, 0)]; {
+		case forced == nil:
+		case others != nil:
+			c.Top = append(c.Top, Line{Plain: "(forced timeout: " + b.names(forced) + ")"})
+		case wait.Kind == WaitColumn && wait.Top[0].Bold == "Timeout":
 			wait.Top = slices.Replace(wait.Top, 0, 1, Line{Bold: "Forced"}, Line{Bold: "timeout"})
-		} else {
+		default:
 			c.Top = append(c.Top, Line{Plain: "(forced timeout)"})
 		}
 	}

@@ -1,6 +1,7 @@
 package sequence
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -10,15 +11,17 @@ import (
 	"quorumlab/node"
 )
 
-// variant is a label and the arrows that share it.
+// variant is a label and the arrows that share it. Either all of them are rejections, or none is.
 type variant struct {
 	node.DiagramLabel
 	arrows []*Arrow
 }
 
+func (v variant) rejects() bool { return v.arrows[0].Rejection }
+
 func variantsOf(arrows []*Arrow) (variants []variant) {
 	for _, a := range arrows {
-		i := slices.IndexFunc(variants, func(v variant) bool { return v.DiagramLabel == a.Label })
+		i := slices.IndexFunc(variants, func(v variant) bool { return v.DiagramLabel == a.Label && v.rejects() == a.Rejection })
 		if i < 0 {
 			i = len(variants)
 			variants = append(variants, variant{DiagramLabel: a.Label})
@@ -59,6 +62,8 @@ func (b *builder) labelColumn(c *Column) {
 	}
 	c.Top = b.requestLines(variantsOf(c.Requests))
 	c.Bottom = b.responseLines(variantsOf(c.Responses))
+	b.nameCandidates(c)
+	b.labelLaterRequests(c)
 	if a := c.Requests[0]; a.Sent == nil {
 		when := "sent earlier"
 		if b.IsDuplicate(a.message) {
@@ -119,7 +124,7 @@ func joinWords(words ...string) string {
 
 func (r *run) requestLines(variants []variant) []Line {
 	first := variants[0]
-	lines := []Line{{Bold: first.Name, Rejection: first.arrows[0].Rejection}}
+	lines := []Line{{Bold: first.Name, Rejection: first.rejects()}}
 	if len(variants) == 1 {
 		for _, text := range []string{first.Fields, bracketed(first.Payload)} {
 			if text != "" {
@@ -150,7 +155,7 @@ func (e *Episode) responseLines(variants []variant) (lines []Line) {
 	const maxLines, maxJoinedLength, maxDetailLength = 3, 22, 28
 	if len(variants) == 1 {
 		v := variants[0]
-		name := Line{Bold: v.Name, Rejection: v.arrows[0].Rejection}
+		name := Line{Bold: v.Name, Rejection: v.rejects()}
 		if len(v.arrows) == 1 && e.DenialReason(v.arrows[0].message) != "" {
 			v.Payload = e.senders(v.arrows) + " " + v.Payload
 		}
@@ -172,11 +177,8 @@ func (e *Episode) responseLines(variants []variant) (lines []Line) {
 		variants = mergeByName(variants, false)
 	}
 	for _, v := range variants {
-		detail := v.Fields
-		if v.Payload != "" {
-			detail = v.Payload
-		}
-		line := Line{v.Name, "(" + e.senders(v.arrows) + ")", v.arrows[0].Rejection}
+		detail := cmp.Or(v.Payload, v.Fields)
+		line := Line{v.Name, "(" + e.senders(v.arrows) + ")", v.rejects()}
 		if utf8.RuneCountInString(detail) > maxDetailLength && len(variants) < maxLines {
 			lines = append(lines, line, Line{Plain: detail})
 			continue
@@ -193,10 +195,10 @@ func mergeByName(variants []variant, keepValues bool) (merged []variant) {
 	for _, v := range variants {
 		label := node.DiagramLabel{Name: v.Name}
 		reportsValues := keepValues && v.arrows[0].message.Content().Vote
-		if v.arrows[0].Rejection || reportsValues {
+		if v.rejects() || reportsValues {
 			label.Payload = v.Payload
 		}
-		i := slices.IndexFunc(merged, func(other variant) bool { return other.DiagramLabel == label })
+		i := slices.IndexFunc(merged, func(other variant) bool { return other.DiagramLabel == label && other.rejects() == v.rejects() })
 		if i < 0 {
 			i = len(merged)
 			merged = append(merged, variant{DiagramLabel: label})

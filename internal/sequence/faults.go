@@ -114,7 +114,7 @@ func (e *Episode) simultaneousLabels(incident *causal.Incident) (labels []string
 func (b *builder) incidentColumn(s step) *Column {
 	kind, lines := b.describeIncident(s.incident)
 	last := b.lastColumn()
-	shares := last != nil && last.Kind == kind && s.at == b.latest && len(last.Top) > 0 && last.Top[0] == lines[0]
+	shares := last != nil && last.Kind == kind && last.At == s.at && s.at == b.latest && len(last.Top) > 0 && last.Top[0] == lines[0]
 	if shares && s.incident.Kind == causal.FaultBegan { // only the label distinguishes such faults
 		shares = slices.Equal(last.Top, lines)
 	}

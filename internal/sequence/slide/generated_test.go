@@ -94,7 +94,9 @@ func checkSlides(t *testing.T, counts tally, slides []*Slide) {
 	t.Helper()
 	checkTermRanks(t, slides)
 	for i, s := range slides {
-		(&checker{T: t, name: fmt.Sprint("slide ", i+1), counts: counts}).checkCanvas(s)
+		k := &checker{T: t, name: fmt.Sprint("slide ", i+1), counts: counts}
+		k.checkCanvas(s)
+		k.checkAlignment(s)
 		checkCrashOrder(t, s)
 		if testflags.Artifacts() {
 			file := fileOf(fmt.Sprintf("%d.png", i+1), canvas.PNG, s.Draw)
@@ -129,6 +131,7 @@ func checkRun(t *testing.T, counts tally, r *lab.Result, run *sequence.Run, slid
 		t.Fatal("observing the run changed it")
 	}
 	k.checkArrows()
+	k.checkColumns()
 	k.checkCopies()
 	k.checkOrder()
 	k.checkQuorums()

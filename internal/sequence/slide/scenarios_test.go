@@ -10,6 +10,7 @@ import (
 
 	"quorumlab/examples/abd"
 	"quorumlab/examples/naive"
+	"quorumlab/examples/textbookpaxos"
 	"quorumlab/examples/textbookraft"
 	"quorumlab/examples/vr"
 	"quorumlab/lab"
@@ -125,6 +126,7 @@ func customProtocols() []lab.Protocol {
 	return []lab.Protocol{
 		viewstamped,
 		textbookraft.Protocol,
+		textbookpaxos.Protocol,
 		protocolOf("ABD", leaderless, func(env node.Env, ids []node.ID, _ rsm.StateMachine) node.Handler { return abd.New(env, ids) }),
 		protocolOf("opaque", leaderless, func(env node.Env, ids []node.ID, m rsm.StateMachine) node.Handler {
 			return opaque{vr.New(env, ids, m)}

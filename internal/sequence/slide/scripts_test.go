@@ -168,7 +168,7 @@ var ordinaryScripts = []struct {
 		c.Start(rsm.Put("x", "2"))
 		c.Wait(time.Second)
 	}},
-	{"split-vote", lab.Scenario{}, `Forced timeout.*heard from leader.*Resend.*(already voted|Nack \(S.\) promised)`, playSplitVote},
+	{"split-vote", lab.Scenario{}, `Forced timeout.*heard from leader.*Resend.*(already voted|Nack \(S.→S.\) promised)`, playSplitVote},
 	{"stale-candidate", lab.Scenario{}, `Forced timeout.*(denied S. has newer log|Nack.*heard from leader)`, playStaleCandidate},
 	{"immediate-timeout", lab.Scenario{}, `forced timeout.*is the leader`, func(c *lab.Script) {
 		c.Put("x", "1")
