@@ -10,20 +10,17 @@ import (
 	"quorumlab/lab/workload"
 )
 
-var (
-	clientName         = regexp.MustCompile(`\bC\d+\b`)
-	clientAlternatives = regexp.MustCompile(`\bC\d+(?:(?:, C\d+)* or C\d+)?\b`)
-)
+var clientName = regexp.MustCompile(`\bC\d+\b`)
 
 // withClientRoles replaces machine names such as C3 in a fault's description with the clients' roles.
 // If the text distinguishes between clients, it keeps their names after the role.
 func (t *Table) withClientRoles(text string) string {
-	isOnlyMention := len(distinct(clientAlternatives.FindAllString(text, -1))) == 1
-	return clientAlternatives.ReplaceAllStringFunc(text, func(clients string) string {
+	isOnlyMention := len(distinct(clientName.FindAllString(text, -1))) == 1
+	return clientName.ReplaceAllStringFunc(text, func(client string) string {
 		if isOnlyMention && !t.plan.study.Vary.namesClients() && !t.plan.study.By.namesClients() {
-			return "a " + t.roleOfClients(clients)
+			return "a " + t.roleOfClients(client)
 		}
-		return t.roleOfClients(clients) + " " + clients
+		return t.roleOfClients(client) + " " + client
 	})
 }
 

@@ -86,8 +86,8 @@ func joinFaults(faults []faultWords, separator string) string {
 	return strings.Join(texts, separator)
 }
 
-// alternativeSchedules describes the schedules that a study compares, without repeating the parts
-// that they share.
+// alternativeSchedules describes each of the schedules that a study compares. If they are single
+// faults with the same time, it states that time once.
 func alternativeSchedules(schedules [][]faultWords) string {
 	var texts, whats, whens []string
 	for _, faults := range schedules {
@@ -97,48 +97,10 @@ func alternativeSchedules(schedules [][]faultWords) string {
 		}
 		whats = append(whats, faults[0].what)
 	}
-	if merged := mergeAlternatives(texts); merged != "" {
-		return merged
-	}
 	if len(whens) == len(schedules) && len(distinct(whens)) == 1 && schedules[0][0].when != "" {
 		return strings.Join(whats, "; ") + "; each " + schedules[0][0].when
 	}
 	return strings.Join(texts, "; ")
-}
-
-// mergeAlternatives combines texts that differ in only a few adjacent words, as in "crash of S1 or
-// S2". It returns "" if they differ in more.
-func mergeAlternatives(texts []string) string {
-	const maxWords = 3
-	var words [][]string
-	for _, text := range texts {
-		words = append(words, strings.Fields(strings.ReplaceAll(text, ",", " ,")))
-	}
-	var before, after []string
-	allHave := func(wordOf func([]string) string) bool {
-		return !slices.ContainsFunc(words, func(w []string) bool { return len(w) < 2 || wordOf(w) != wordOf(words[0]) })
-	}
-	for allHave(func(w []string) string { return w[0] }) {
-		before = append(before, words[0][0])
-		for i := range words {
-			words[i] = words[i][1:]
-		}
-	}
-	for allHave(func(w []string) string { return w[len(w)-1] }) {
-		after = slices.Insert(after, 0, words[0][len(words[0])-1])
-		for i := range words {
-			words[i] = words[i][:len(words[i])-1]
-		}
-	}
-	var middles []string
-	for _, w := range words {
-		if len(w) > maxWords || slices.Contains(w, ",") {
-			return ""
-		}
-		middles = append(middles, strings.Join(w, " "))
-	}
-	alternatives := names.Join(middles, "or")
-	return strings.ReplaceAll(strings.Join(slices.Concat(before, []string{alternatives}, after), " "), " ,", ",")
 }
 
 // sampleFaults returns the fault schedules that a scenario generates for a sample of seeds.
@@ -175,9 +137,9 @@ func sampleInWords(schedules []sim.Schedule) (all []faultWords) {
 }
 
 // randomFaultsInWords lists the faults that a sample of random schedules contains, or only their
-// kinds if there are too many.
+// kinds if the list would be too long.
 func randomFaultsInWords(schedules []sim.Schedule) faultWords {
-	const maxAlternatives = 9
+	const maxListLength = 250 // about two lines of a footer
 	var kinds, whats []string
 	var counts []int
 	var lengths []time.Duration
@@ -189,11 +151,9 @@ func randomFaultsInWords(schedules []sim.Schedule) faultWords {
 			lengths = append(lengths, end-start)
 		}
 	}
-	what := ""
-	if whats = distinct(whats); len(whats) == 1 {
-		what = whats[0]
-	} else if len(whats) <= maxAlternatives {
-		what = mergeAlternatives(whats)
+	what := names.Join(distinct(whats), "or")
+	if len(what) > maxListLength && len(distinct(whats)) > 1 {
+		what = names.Join(distinct(kinds), "and")
 	}
 	count := fmt.Sprint(slices.Min(counts))
 	if slices.Max(counts) > slices.Min(counts) {
@@ -203,7 +163,7 @@ func randomFaultsInWords(schedules []sim.Schedule) faultWords {
 	if slices.Min(lengths) > 0 && slices.Min(lengths) == slices.Max(lengths) {
 		when = "for " + timesInWords(lengths) + ", " + when
 	}
-	return faultWords{cmp.Or(what, names.Join(distinct(kinds), "and")), when}
+	return faultWords{what, when}
 }
 
 // whenFaultHappens describes the time of a fault, given its versions for different seeds.

@@ -278,10 +278,10 @@ func TestClientsAreNamedByRole(t *testing.T) {
 	table := measured(t, raftThroughput(t, "duration=1s", "rate=10"))
 	table.plan.positions[0].scenario = s
 	for text, want := range map[string]string{
-		"crash of C2 or C3":        "crash of a consumer",
-		"crash of C1, C2 or C3":    "crash of a client",
-		"crash of C1; pause of C3": "crash of publisher C1; pause of consumer C3",
-		"crash of S1":              "crash of S1",
+		"crash of C2":                "crash of a consumer",
+		"crash of C2 or crash of C3": "crash of consumer C2 or crash of consumer C3",
+		"crash of C1; pause of C3":   "crash of publisher C1; pause of consumer C3",
+		"crash of S1":                "crash of S1",
 	} {
 		assert.Equal(t, want, table.withClientRoles(text))
 	}
