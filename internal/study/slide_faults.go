@@ -59,7 +59,24 @@ func (t *Table) footerFaults() string {
 	if len(times) == 1 {
 		return "Faults " + times[0] + "."
 	}
-	return t.withClientRoles(t.faultsLine())
+	return abridgeFaults(t.withClientRoles(t.faultsLine()))
+}
+
+// abridgeFaults omits whole descriptions from the middle of a list of faults that would push the
+// setup and the warnings off a slide.
+func abridgeFaults(line string) string {
+	const maxLength = 900 // about six lines
+	const keptAtEnd = 2   // the last fault, and perhaps the time of all faults
+	items := strings.Split(line, "; ")
+	if len(line) <= maxLength || len(items) <= keptAtEnd+1 {
+		return line
+	}
+	start, end := items[:len(items)-keptAtEnd-1], items[len(items)-keptAtEnd:]
+	for len(start) > 1 && len(strings.Join(slices.Concat(start, end), "; ")) > maxLength/2 {
+		start = start[:len(start)-1]
+	}
+	omitted := fmt.Sprintf("%d more, listed in the full report", len(items)-len(start)-len(end))
+	return strings.Join(slices.Concat(start, []string{omitted}, end), "; ")
 }
 
 // labelsVariedFaults reports whether the names of the bars, curves or panels identify the faults.

@@ -1,6 +1,7 @@
 package study
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"regexp"
@@ -149,6 +150,22 @@ func TestEveryFaultCanBeRecoveredFromFooter(t *testing.T) {
 	}
 	t.Log(checked, "combinations")
 	assert.Greater(t, checked, 3000)
+}
+
+func TestFooterOfLongSweepOmitsWholeFaults(t *testing.T) {
+	var faults []string
+	for i := range 30 {
+		faults = append(faults, fmt.Sprintf("slow-disk,start=1s,target=leader,perSync=%dms", i+1))
+	}
+	s := slideStudy(t, "duration=5s")
+	s.Vary = Vary("faults", faults...)
+	table := unmeasured(t, s)
+	all, shown := readFooter(table.faultsLine()), readFooter(table.footerFaults())
+	require.Len(t, all, len(faults))
+	kept := len(shown) - 2
+	assert.Equal(t, all[:kept], shown[:kept])
+	assert.Contains(t, shown[kept][0], fmt.Sprint(len(all)-kept-1, " more"))
+	assert.Equal(t, all[len(all)-1], shown[kept+1])
 }
 
 func TestFooterListsEachRandomFaultInFull(t *testing.T) {
