@@ -33,15 +33,28 @@ func (m bareVote) Votes() bool { return m.Granted }
 // undeclaredVote is a vote that implements no interface.
 type undeclaredVote bareVote
 
+// labelledVote is a vote whose label does not depend on its outcome.
+type labelledVote bareVote
+
+func (m labelledVote) Refuses() bool { return !m.Granted }
+
+func (labelledVote) DiagramLabel(func(...[]byte) string) node.DiagramLabel {
+	return node.DiagramLabel{Name: "Vote"}
+}
+
+type vote interface {
+	bareVote | undeclaredVote | labelledVote
+}
+
 // withVotes returns textbook Raft with a different message type for its votes.
-func withVotes[Vote bareVote | undeclaredVote](name string) lab.Protocol {
+func withVotes[Vote vote](name string) lab.Protocol {
 	return protocolOf(name, lab.Guarantees{}, func(env node.Env, ids []node.ID, m rsm.StateMachine) node.Handler {
 		inner := textbookraft.Protocol.Server(ids, func() rsm.StateMachine { return m }, lab.Settings{})
 		return voteReceiver[Vote]{inner(voteSender[Vote]{env}).(*textbookraft.Server)}
 	})
 }
 
-type voteSender[Vote bareVote | undeclaredVote] struct{ node.Env }
+type voteSender[Vote vote] struct{ node.Env }
 
 func (e voteSender[Vote]) Send(to node.ID, m node.Message) {
 	if reply, ok := m.(textbookraft.RequestVoteReply); ok {
@@ -50,11 +63,11 @@ func (e voteSender[Vote]) Send(to node.ID, m node.Message) {
 	e.Env.Send(to, m)
 }
 
-type voteReceiver[Vote bareVote | undeclaredVote] struct{ *textbookraft.Server }
+type voteReceiver[Vote vote] struct{ *textbookraft.Server }
 
 func (s voteReceiver[Vote]) Receive(from node.ID, m node.Message) {
-	if vote, ok := m.(Vote); ok {
-		m = textbookraft.RequestVoteReply(vote)
+	if reply, ok := m.(Vote); ok {
+		m = textbookraft.RequestVoteReply(reply)
 	}
 	s.Server.Receive(from, m)
 }
@@ -169,13 +182,13 @@ func TestContestedElectionsMatchTheirRuns(t *testing.T) {
 
 func TestContestedElectionsOfCustomProtocolsMatchTheirRuns(t *testing.T) {
 	testflags.OnlySlow(t)
-	for _, p := range []lab.Protocol{textbookraft.Protocol, textbookpaxos.Protocol, withVotes[bareVote]("bare")} {
+	for _, p := range []lab.Protocol{textbookraft.Protocol, textbookpaxos.Protocol, withVotes[bareVote]("bare"), withVotes[labelledVote]("labelled")} {
 		t.Run(p.Name, func(t *testing.T) {
 			counts := tally{}
 			for seed := range uint64(4) {
 				s := staged(
 					sim.Crash{Span: outage, Target: sim.Leader},
-					sim.Expiry{Instant: sim.At(750 * ms), Target: sim.All},
+					sim.Expiry{Instant: sim.At(750 * ms), Target: []sim.Target{sim.All, "S1+S2+S3"}[seed%2]},
 				)
 				s.Servers, s.Set = 5, map[string]string{"latency": "uniform(5ms,10ms)"}
 				checkDiagram(t, counts, lab.Run(s, p, seed+1))

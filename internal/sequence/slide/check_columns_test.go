@@ -168,6 +168,8 @@ func rejects(body node.Message) (rejection, known bool) {
 		return !m.Granted, true
 	case textbookraft.AppendEntriesReply:
 		return !m.Success, true
+	case labelledVote:
+		return !m.Granted, true
 	case bareVote:
 		return !m.Granted, true
 	case textbookpaxos.Reject, paxos.Nack:
