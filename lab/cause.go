@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"quorumlab/internal/simulation/describe"
 	"quorumlab/internal/simulation/draws"
 	"quorumlab/internal/system/parallel"
 	"quorumlab/linearizability"
@@ -577,11 +578,11 @@ func describeCause(e *sim.Event) string {
 	case sim.FaultEnded:
 		return "end of fault: " + fmt.Sprint(e.Note)
 	case sim.Delivered:
-		return fmt.Sprintf("%s receives %s from %s", sim.Name(e.Machine), MessageName(e.Message), sim.Name(e.Peer))
+		return fmt.Sprintf("%s receives %s from %s", sim.Name(e.Machine), describe.Name(e.Message), sim.Name(e.Peer))
 	case sim.Sent:
-		return fmt.Sprintf("%s sends %s to %s", sim.Name(e.Machine), MessageName(e.Message), sim.Name(e.Peer))
+		return fmt.Sprintf("%s sends %s to %s", sim.Name(e.Machine), describe.Name(e.Message), sim.Name(e.Peer))
 	case sim.Dropped:
-		return fmt.Sprintf("%s from %s to %s is lost", MessageName(e.Message), sim.Name(e.Machine), sim.Name(e.Peer))
+		return fmt.Sprintf("%s from %s to %s is lost", describe.Name(e.Message), sim.Name(e.Machine), sim.Name(e.Peer))
 	case sim.Expired:
 		return fmt.Sprintf("%s expires on %s", cmp.Or(e.TimerName, "a timer"), sim.Name(e.Machine))
 	case sim.Synced:

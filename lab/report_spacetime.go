@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"quorumlab/internal/simulation/describe"
 	"quorumlab/internal/simulation/hosts"
 	"quorumlab/internal/text/names"
 	"quorumlab/node"
@@ -83,7 +84,7 @@ func brief(e sim.Event, names hosts.Names) string {
 		if m, ok := e.Message.(briefMessage); ok { // more informative than the type name
 			return m.Brief()
 		}
-		return MessageName(e.Message)
+		return describe.Name(e.Message)
 	}
 	switch e.Kind {
 	case sim.Sent:

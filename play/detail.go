@@ -209,7 +209,7 @@ func (r *Run) event(i int) Event {
 	shown := Event{At: e.At, Kind: e.Kind.String(), Machine: r.machine(e.Machine), Peer: r.machine(e.Peer), ID: e.MessageID}
 	switch e.Kind {
 	case sim.Sent, sim.Delivered, sim.Dropped:
-		shown.Name, shown.Text = lab.MessageName(e.Message), lab.MessageText(e.Message)
+		shown.Name, shown.Text = describe.Name(e.Message), lab.MessageText(e.Message)
 		if m, ok := e.Message.(node.Explainer); ok {
 			shown.Plain = m.Explain()
 		}

@@ -119,6 +119,19 @@ func TestUnsupportedActionsAreRejected(t *testing.T) {
 	assert.ErrorContains(t, err, "runs only on insync")
 }
 
+// The in-sync replicas wrap each message to route it to a partition.
+func TestPlayerNamesWrappedMessages(t *testing.T) {
+	link, err := ParseLink("insync-simple/insync/1?v=5&set=duration=1s")
+	require.NoError(t, err)
+	run, err := link.Record()
+	require.NoError(t, err)
+	assert.Contains(t, run.Messages, "Fetch")
+	assert.NotContains(t, run.Messages, "envelope")
+	for i := range run.closeUp.Events {
+		require.NotEqual(t, "envelope", run.event(i).Name)
+	}
+}
+
 // partsAt returns the elements that the queue view shows at a step.
 func partsAt(b *picture.Board, step int) (parts []picture.Part) {
 	for _, p := range b.Parts {

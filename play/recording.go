@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/simulation/describe"
 	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/internal/simulation/hosts"
 	"quorumlab/lab"
@@ -206,8 +207,8 @@ func messagesOf(closeUp *lab.CloseUp) []string {
 		return names
 	}
 	for i := range closeUp.Events {
-		if e := &closeUp.Events[i]; e.Kind == sim.Sent && !slices.Contains(names, lab.MessageName(e.Message)) {
-			names = append(names, lab.MessageName(e.Message))
+		if e := &closeUp.Events[i]; e.Kind == sim.Sent && !slices.Contains(names, describe.Name(e.Message)) {
+			names = append(names, describe.Name(e.Message))
 		}
 	}
 	return names
