@@ -216,3 +216,22 @@ func TestServerPanicIsViolation(t *testing.T) {
 	assert.Contains(t, r.raisedAt(), "panicking.Receive")
 	assert.Greater(t, messages, 100, "the run must continue after the panic")
 }
+
+// A test's summary and the player must count the same invariants.
+func TestEvidenceListsTheCheckedInvariants(t *testing.T) {
+	keys := Scenario{Duration: 500 * time.Millisecond, Schedule: sim.Schedule{}, Clients: []Load{{Rate: 20}}}
+	queue, err := ByName("queue-failover")
+	require.NoError(t, err)
+	queue, err = queue.With("duration=500ms", "faults=none")
+	require.NoError(t, err)
+	for name, s := range map[string]Scenario{"keys": keys, "only": keys.Only("Election Safety"), "outside": keys.OutsideOnly(), "queue": queue} {
+		r := Run(s, Raft, 1)
+		var listed []string
+		for _, i := range r.CheckedInvariants() {
+			if !slices.Contains([]string{"Linearizability", "Liveness", undrained}, i.Name) {
+				listed = append(listed, i.Name)
+			}
+		}
+		assert.ElementsMatch(t, r.Evidence().Invariants, listed, name)
+	}
+}

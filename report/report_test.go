@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -45,6 +46,10 @@ func TestSlideChild(t *testing.T) {
 		s.Seeds = 2
 		s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: sim.Leader}}
 		lab.Test(t, s)
+	case "pending":
+		s.SafetyOnly, s.Duration, s.Clients = true, 2*time.Second, []lab.Load{{Rate: 50}}
+		s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(time.Second, time.Minute), Target: sim.All}}
+		lab.Test(t, s)
 	case "script":
 		s.Seeds = 2
 		s.RunScript(t, func(_ *testing.T, cluster *lab.Script) {
@@ -74,7 +79,8 @@ func childFigures(t *testing.T, child, pattern string) (output string, figures [
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
 	cmd := subprocess.Test{Name: "TestSlideChild", Input: child, Artifacts: dir, Env: []string{"QUORUMLAB_SLOW=", "XDG_CACHE_HOME=" + t.TempDir()}}
-	printed, _ := cmd.Run(t) // some children are meant to fail
+	cmd.Flags = []string{"-test.v"} // prints the summary
+	printed, _ := cmd.Run(t)        // some children are meant to fail
 	wanted, text := regexp.MustCompile(pattern+`\.svg$`), regexp.MustCompile(`>[^<]*</text>`)
 	require.NoError(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !wanted.MatchString(path) {
@@ -122,6 +128,17 @@ func TestQueueSlideShowsEveryClientByName(t *testing.T) {
 	require.Len(t, figures, 1, output)
 	assert.Contains(t, figures[0], "on queue work, around the first fault")
 	assert.NotRegexp(t, `>(unknown|client \d+)<`, figures[0])
+}
+
+func TestHistorySlideCountsOperationsLikeSummary(t *testing.T) {
+	for _, child := range []string{"queue", "pending"} {
+		output, figures := childFigures(t, child, "-history")
+		require.Len(t, figures, 1, output)
+		counts := regexp.MustCompile(`\d+ of (\d+) operations(?: \((\d+) completed\))?`).FindStringSubmatch(figures[0])
+		require.NotNil(t, counts, figures[0])
+		assert.Equal(t, child == "pending", counts[2] != "", child)
+		assert.Contains(t, strings.ReplaceAll(output, ",", ""), " "+cmp.Or(counts[2], counts[1])+" operations linearizable", child)
+	}
 }
 
 func TestExplorationSlide(t *testing.T) {

@@ -2,7 +2,7 @@
 // Each invariant with whether it holds at the cursor, and the faults, of which the user can remove
 // their own.
 (() => {
-  const state = play.state, clients = new Set(["Linearizability", "Liveness"]);
+  const state = play.state, clients = new Set(["Linearizability", "Liveness", "Drain"]);
 
   const sign = ({ name, text, holds }) => play.make("span", { class: "sign", role: "img", title: `${name}: ${text}`, "aria-label": holds ? "holds" : "violated" }, holds ? "✓" : "✗");
   const row = (v) => play.make("li", { title: v.text, "data-holds": String(v.holds) }, sign(v), " ", play.make("span", {}, v.name, ...(v.failure ? [play.make("small", {}, v.failure)] : [])));
@@ -30,11 +30,22 @@
     return Boolean(broken) && !invariants.some((v) => v.name === broken.name);
   }
 
+  /**
+   * Counts the invariants as a test's summary does, which reports linearizability and liveness separately.
+   * @param {{name: string}[]} all
+   */
+  function describeHeld(all) {
+    const separate = all.map((v) => v.name).filter((name) => clients.has(name)), count = all.length - separate.length;
+    if (!count) return separate.length ? `${separate.join(" and ")} ${separate.length > 1 ? "hold" : "holds"}` : "none reported";
+    const held = count > 1 ? `all ${count} hold` : "1 holds";
+    return separate.length ? `${held}, plus ${separate.join(" and ")}` : held;
+  }
+
   function showInvariants() {
     const many = state.runs.length > 1, verdict = play.find("#verdict");
     const parts = state.runs.flatMap((run, i) => {
       const all = invariantsOf(run, state.events[i]), broken = all.filter((v) => !v.holds).length;
-      const head = many ? play.make("h3") : verdict, said = broken ? `${broken} violated` : all.length > 1 ? `all ${all.length} hold` : all.length ? "holds" : "none reported";
+      const head = many ? play.make("h3") : verdict, said = broken ? `${broken} violated` : describeHeld(all);
       play.setText(head, many ? `${run.recording.family}: ${said}` : said);
       head.classList.toggle("bad", broken > 0);
       const list = play.listChecks(all, `Invariants${many ? `, ${run.recording.family}` : ""}`);

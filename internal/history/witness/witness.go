@@ -7,7 +7,8 @@ import "io"
 // Request specifies how to draw a checked history.
 type Request struct {
 	// Unchecked is the number of operations that the run performed in addition to the history.
-	Unchecked int
+	// UncheckedCompleted is the number of those operations that completed.
+	Unchecked, UncheckedCompleted int
 	// InferredExpiries reports whether an Expire with an unknown outcome stands for a lease timer,
 	// rather than for a client's request.
 	InferredExpiries bool
