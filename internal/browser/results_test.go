@@ -115,6 +115,32 @@ func TestResultsPage(t *testing.T) {
 	ctx = visit(t, ask[string](t, ctx, `document.querySelector('a[href$="report.html"]').href`))
 	want(`[...document.querySelectorAll("#report .slides img")].filter(image => image.naturalWidth > 0).length >= 2`)
 	shootWhole(t, ctx, "results-report", "#report")
+	if back := ask[string](t, ctx, `document.querySelector("header #results").href`); back != address {
+		t.Errorf("the replay links back to %s, want %s", back, address)
+	}
+}
+
+func TestReplayAgreesWithResultsPage(t *testing.T) {
+	if subprocess.IsChild() {
+		lab.Test(t, lab.Scenario{Name: "s", Seeds: 1, Duration: time.Second, Protocols: []lab.Protocol{lab.Raft}, Schedule: sim.Schedule{}})
+		return
+	}
+	dir := t.TempDir()
+	child := subprocess.Test{Artifacts: dir}
+	if output, err := child.Run(t); err != nil {
+		t.Fatalf("%v\n%s", err, output)
+	}
+	ctx := visit(t, "file://"+dir+"/_artifacts/"+t.Name()+"/latest/s-raft-1-report.html")
+	picture(t, ctx, "results-replay")
+	held := ask[string](t, ctx, `document.querySelector("#verdict").textContent`)
+	var count int
+	if _, err := fmt.Sscanf(held, "all %d hold, plus Linearizability and Liveness", &count); err != nil {
+		t.Fatalf("the replay reports %q: %v", held, err)
+	}
+	do(t, ctx, chromedp.Navigate(ask[string](t, ctx, `document.querySelector("header #results").href`)))
+	if text := ask[string](t, ctx, `document.body.textContent`); !strings.Contains(text, fmt.Sprint(count, " invariants held")) {
+		t.Errorf("the replay reports %q, but the results page reports:\n%s", held, text)
+	}
 }
 
 func TestReplayDescribesNewClientAsStarting(t *testing.T) {

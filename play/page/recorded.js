@@ -9,6 +9,18 @@
     return new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).json();
   }
 
+  /**
+   * Moves the report's link to the results page. The link is relative to the report's real directory, which is
+   * not as deep as a path through the symbolic link "latest".
+   * @param {Element} link
+   */
+  function linkToResults(link) {
+    const root = location.pathname.match(/^.*\/_artifacts\//);
+    if (root) link.setAttribute("href", `${root[0]}index.html`);
+    link.parentElement?.remove();
+    return link;
+  }
+
   // openRecordings shows the recording that the address names, or the first one. It reports whether
   // there are any.
   play.openRecordings = async () => {
@@ -36,6 +48,8 @@
     });
     const report = play.find("#report");
     if (report) play.find(".tools").prepend(play.button("Report", () => report.scrollIntoView(), { id: "read", title: "Verdict, history, plots and configuration" }));
+    const results = play.find("#report #results");
+    if (results) play.find("header h1").after(linkToResults(results));
     await play.open(play.address.current());
     return true;
   };

@@ -132,6 +132,19 @@ func For(t T) *Part {
 	return running.parts[name]
 }
 
+// AddressFrom returns the URL of the page relative to a directory of test artifacts. It returns ""
+// if the directory is elsewhere, or if no running test will write the page.
+func AddressFrom(dir string) string {
+	running.Lock()
+	defer running.Unlock()
+	root, isArtifact := testflags.ArtifactRoot(dir)
+	if len(running.sections) == 0 || !isArtifact {
+		return ""
+	}
+	address, _ := filepath.Rel(dir, filepath.Join(root, pageName)) // root is a prefix of dir
+	return filepath.ToSlash(address)
+}
+
 // update calls change with the lock held, unless p is nil.
 func (p *Part) update(change func()) {
 	if p == nil {

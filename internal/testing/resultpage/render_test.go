@@ -95,3 +95,18 @@ func TestOnlyRepeatedExpectedViolationsAreCollapsed(t *testing.T) {
 		}
 	}
 }
+
+func TestCaptionOfOtherFigureIsItsTitle(t *testing.T) {
+	const bold, plain = `<text x="1" style="bold">`, `<text x="1" style="plain">`
+	for svg, want := range map[string]string{
+		bold + "Raft &amp; Paxos</text>" + plain + "subtitle</text>":      "Raft & Paxos",
+		bold + "A long</text>" + bold + "title</text>" + plain + "seed 1": "A long title",
+		"<svg></svg>": "gap-by-latency",
+	} {
+		root := t.TempDir()
+		s := sample(t, root+"/1", "A", Passed)
+		s.Calls[0].Files = []Files{{Dir: root + "/1", Figures: []string{"gap-by-latency"}}}
+		require.NoError(t, os.WriteFile(root+"/1/gap-by-latency.svg", []byte(svg), 0o644))
+		assert.Equal(t, want, find(add(t, root, s), `<figcaption[^>]*>([^<]*): `)[0])
+	}
+}
