@@ -46,10 +46,10 @@ func (b *builder) labelLaterRequests(c *Column) {
 	}
 }
 
-// startOf returns the time of the drawn timeout that caused a request, or else of its departure.
+// startOf returns the time of the timeout that caused a request, or else of its departure.
 func (b *builder) startOf(a *Arrow) time.Duration {
-	if origin := b.points[b.Origin(a.message.Cause)]; origin != nil && origin.Mark == Timeout {
-		return origin.At
+	if origin := b.Origin(a.message.Cause); b.marks[origin] == Timeout {
+		return b.Calls[origin].At
 	}
 	return a.Sent.At
 }

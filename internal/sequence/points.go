@@ -140,6 +140,18 @@ func (b *builder) isPendingTimeout(call causal.Index, at time.Duration) bool {
 	return pending && positionOf(call) >= b.gap && b.Calls[call].At >= b.latest && at-b.Calls[call].At <= b.noticeable()
 }
 
+// firstConcurrentTimeout returns the timeout at which to start the column of a request that is sent at
+// the given time. A competing candidate may have timed out first, and still be syncing its disk.
+func (b *builder) firstConcurrentTimeout(origin causal.Index, at time.Duration) causal.Index {
+	for _, point := range b.pending {
+		isRecent := point.Call != causal.None && point.Call < origin && at-point.At <= b.long
+		if isRecent && b.isPendingTimeout(point.Call, at) {
+			return point.Call
+		}
+	}
+	return origin
+}
+
 // lastEventIn returns the time of the last event that is drawn in a column.
 func (p *Panel) lastEventIn(c *Column) time.Duration {
 	latest := c.At

@@ -146,7 +146,9 @@ func TestLaterTimeoutIsLabelled(t *testing.T) {
 
 func TestVotesNameTheirCandidates(t *testing.T) {
 	slides := checkDiagram(t, tally{}, lab.Run(contest(5, 2, 0, "5ms"), lab.Raft, 1))
-	assert.Regexp(t, `vote granted \(S2\+S3→S[45]\)`, labelsOf(panelsOf(slides, "Raft")...))
+	labels := labelsOf(panelsOf(slides, "Raft")...)
+	assert.Regexp(t, `vote granted \(S2\+S3→S[45]\)`, labels)
+	assert.Contains(t, labels, "Forced timeout +200 ms", "neither candidate's timeout may be hidden in the break")
 }
 
 // A vote that arrives after its round has no column heading that identifies its candidate.

@@ -82,7 +82,7 @@ var (
 
 // checkDelays checks that a column states how much later than its first timeout each other timeout
 // occurred, and that it states no delay for simultaneous timeouts.
-func (k *checker) checkDelays(p *panel, c *sequence.Column) {
+func (k *checker) checkDelays(c *sequence.Column) {
 	timeouts := make(map[node.ID]time.Duration)
 	for _, a := range c.Requests {
 		if a.Sent == nil {
@@ -93,8 +93,7 @@ func (k *checker) checkDelays(p *panel, c *sequence.Column) {
 		for k.calls[call].machine != a.From || k.calls[call].kind == sim.Synced {
 			call--
 		}
-		isDrawn := func(at *sequence.Point) bool { return int(at.Call) == call && at.Mark == sequence.Timeout }
-		if !slices.ContainsFunc(p.Points, isDrawn) {
+		if timer := k.calls[call].timer; timer != "election timer" && timer != "leader timer" {
 			return
 		}
 		timeouts[a.From] = k.calls[call].at
@@ -204,7 +203,7 @@ func (k *checker) checkRejections(c *sequence.Column) {
 func (k *checker) checkColumns() {
 	for _, p := range k.panels {
 		for _, c := range p.Columns {
-			k.checkDelays(p, c)
+			k.checkDelays(c)
 			k.checkRoutes(c)
 			k.checkRejections(c)
 		}
