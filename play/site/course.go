@@ -12,7 +12,9 @@ import (
 )
 
 // coursePages returns the generated files for the course and the manual, keyed by site path.
-var coursePages = sync.OnceValues(func() (map[string][]byte, error) { return course.Files(quorumlab.Docs, quorumlab.Exercises) })
+var coursePages = sync.OnceValues(func() (map[string][]byte, error) {
+	return course.Files(quorumlab.Docs, quorumlab.Exercises, quorumlab.Source)
+})
 
 func serveCourse(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, "/")

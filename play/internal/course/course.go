@@ -1,5 +1,5 @@
 // Package course generates the web pages for the lessons and the manual from the Markdown files in
-// the docs directory.
+// the docs directory. The source files and directories that they link to become pages too.
 //
 // Each code block that opens a link in the player becomes a button. A lesson displays these runs
 // next to its text, starting with the first. The first run under the heading "Challenge" starts the
@@ -30,8 +30,10 @@ import (
 	"fmt"
 	"html/template"
 	"io/fs"
+	"maps"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -49,12 +51,15 @@ type page struct {
 	Root    string // relative path from the page to the site root
 	Lesson  string // lesson name, or empty if the page is not a lesson
 	Track   string // track that the lesson belongs to
-	Section string // subdirectory of docs, which determines the highlighted header link
+	Section string // header link to highlight: "course", "exercises" or "manual"
 	Player  bool   // whether to show the player next to the text
+
+	linked []string // repository paths of the files that the page links to
 }
 
 // Files generates the site's files, keyed by path, from file systems that each contain part of the
-// docs directory. The generated pages expect the player to be at the site root.
+// repository. It publishes the pages and images in docs, and every file that a reader can reach from
+// them by following links. The generated pages expect the player to be at the site root.
 func Files(parts ...fs.FS) (map[string][]byte, error) {
 	layout, err := template.ParseFS(assets, "page.html")
 	if err != nil {
@@ -70,25 +75,38 @@ func Files(parts ...fs.FS) (map[string][]byte, error) {
 			return nil, err
 		}
 	}
-	for name, content := range docs {
-		if path.Ext(name) == ".md" {
-			if content, err = write(layout, docs, name, content); err != nil {
-				return nil, fmt.Errorf("%s: %w", name, err)
-			}
+	pending := slices.DeleteFunc(slices.Sorted(maps.Keys(docs)), func(name string) bool { return !isInManual(name) })
+	for ; len(pending) > 0; pending = pending[1:] {
+		name := pending[0]
+		if _, done := files[sitePath(name)]; done {
+			continue
 		}
-		files[sitePath(name)] = content
+		if isAsset(name) {
+			files[sitePath(name)] = docs[name]
+			continue
+		}
+		p, err := newPage(docs, name)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+		var b bytes.Buffer
+		if err := layout.Execute(&b, p); err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+		files[sitePath(name)] = b.Bytes()
+		pending = append(pending, p.linked...)
 	}
 	return files, nil
 }
 
-// sources contains the Markdown files and their assets, keyed by repository path.
+// sources contains the repository's files, keyed by path.
 type sources map[string][]byte
 
 func read(parts []fs.FS) (sources, error) {
 	docs := make(sources)
 	for _, part := range parts {
-		err := fs.WalkDir(part, "docs", func(name string, _ fs.DirEntry, err error) error {
-			if err == nil && sitePath(name) != "" {
+		err := fs.WalkDir(part, ".", func(name string, entry fs.DirEntry, err error) error {
+			if err == nil && !entry.IsDir() {
 				docs[name], err = fs.ReadFile(part, name)
 			}
 			return err
@@ -100,19 +118,27 @@ func read(parts []fs.FS) (sources, error) {
 	return docs, nil
 }
 
-func write(layout *template.Template, docs sources, name string, markdown []byte) ([]byte, error) {
-	p := page{Root: strings.Repeat("../", strings.Count(sitePath(name), "/"))}
+// newPage returns the page for a Markdown file, a source file or a directory listing.
+func newPage(docs sources, name string) (*page, error) {
+	p := &page{Root: strings.Repeat("../", strings.Count(sitePath(name), "/")), Section: "manual"}
 	if m := lessonPath.FindStringSubmatch(name); m != nil {
 		p.Lesson = m[1]
 		p.Track = docs.trackOf(name)
 	}
-	p.Section, _, _ = strings.Cut(strings.TrimPrefix(name, "docs/"), "/")
-	if err := p.render(docs, name, markdown); err != nil {
-		return nil, err
+	for _, section := range []string{"course", "exercises"} {
+		if strings.HasPrefix(name, "docs/"+section+"/") {
+			p.Section = section
+		}
 	}
-	var b bytes.Buffer
-	err := layout.Execute(&b, p)
-	return b.Bytes(), err
+	content, exists := docs[name]
+	switch {
+	case !exists:
+		content = docs.listing(path.Dir(name))
+	case path.Ext(name) != ".md":
+		p.renderSource(name, content)
+		return p, nil
+	}
+	return p, p.render(docs, name, content)
 }
 
 // trackOf returns the heading under which a lesson is listed in the course's table of contents.
@@ -127,24 +153,35 @@ func (s sources) trackOf(lesson string) string {
 	return ""
 }
 
-// sitePath converts a repository path to the corresponding site path. It returns "" if the file is
-// not published.
-func sitePath(name string) string {
-	if !strings.HasPrefix(name, "docs/") {
-		return ""
+// isInManual reports whether a file is published even if no page links to it.
+func isInManual(name string) bool {
+	return strings.HasPrefix(name, "docs/") && (path.Ext(name) == ".md" || isAsset(name))
+}
+
+// isAsset reports whether a file is published unchanged: an image, or a lesson's script or style sheet.
+func isAsset(name string) bool {
+	switch path.Ext(name) {
+	case ".svg", ".png":
+		return true
+	case ".js", ".css":
+		return path.Dir(name) == "docs/course"
 	}
+	return false
+}
+
+// sitePath converts a repository path to the corresponding site path.
+func sitePath(name string) string {
+	site := name
 	if rest, ok := strings.CutPrefix(name, "docs/course/"); ok {
-		name = "course/" + rest
+		site = "course/" + rest
+	} else if !strings.HasPrefix(name, "docs/") {
+		site = "source/" + name
 	}
 	switch {
+	case isAsset(name):
+		return site
 	case path.Base(name) == "README.md":
-		return path.Join(path.Dir(name), "index.html")
-	case path.Ext(name) == ".md":
-		return strings.TrimSuffix(name, ".md") + ".html"
-	case path.Ext(name) == ".svg" || path.Ext(name) == ".png":
-		return name
-	case path.Dir(name) == "course" && (path.Ext(name) == ".js" || path.Ext(name) == ".css"):
-		return name
+		return path.Join(path.Dir(site), "index.html")
 	}
-	return ""
+	return strings.TrimSuffix(site, ".md") + ".html"
 }

@@ -3,6 +3,7 @@ package course
 import (
 	"fmt"
 	"io/fs"
+	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -17,7 +18,7 @@ import (
 )
 
 func TestSiteHasNoBrokenLinks(t *testing.T) {
-	files, err := Files(quorumlab.Docs, quorumlab.Exercises)
+	files, err := Files(quorumlab.Docs, quorumlab.Exercises, quorumlab.Source)
 	require.NoError(t, err)
 	require.Contains(t, files, "course/index.html")
 	reference := regexp.MustCompile(`(?:href|src)="([^"#:]*)(?:#([^"]*))?"`)
@@ -38,6 +39,53 @@ func TestSiteHasNoBrokenLinks(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A link may lose its target only if the go command cannot embed that file.
+func TestSitePublishesEveryEmbeddableTarget(t *testing.T) {
+	files, err := Files(quorumlab.Docs, quorumlab.Exercises, quorumlab.Source)
+	require.NoError(t, err)
+	repository := os.DirFS("../../..")
+	isInNestedModule := func(name string) bool {
+		for ; name != "."; name = path.Dir(name) {
+			if _, err := fs.Stat(repository, path.Join(name, "go.mod")); err == nil {
+				return true
+			}
+		}
+		return false
+	}
+	unlinked := regexp.MustCompile(` \((\S+) in the repository\)`)
+	for name, content := range files {
+		for _, m := range unlinked.FindAllSubmatch(content, -1) {
+			target := string(m[1])
+			if !strings.HasPrefix(target, ".") {
+				assert.True(t, isInNestedModule(target), "%s links to %s, which is not embedded; run: go generate .", name, target)
+			}
+		}
+	}
+}
+
+func TestLinkedFilesBecomePages(t *testing.T) {
+	files, err := Files(fstest.MapFS{
+		"docs/page.md":        {Data: []byte("[file](../a/file.go) [readme](../b) [directory](../c/)")},
+		"a/file.go":           {Data: []byte("if a < b {}")},
+		"a/private.go":        {Data: []byte("no page links to this file")},
+		"b/README.md":         {Data: []byte("# B\n[back](../docs/page.md) [next](next.txt)")},
+		"b/next.txt":          {Data: []byte("next")},
+		"c/nested/example.go": {Data: []byte("package nested")},
+	})
+	require.NoError(t, err)
+	for name, want := range map[string]string{
+		"docs/page.html":                  `<a href="../source/a/file.go.html">file</a> <a href="../source/b/index.html">readme</a> <a href="../source/c/index.html">`,
+		"source/a/file.go.html":           "if a &lt; b {}",
+		"source/b/index.html":             `<a href="../../docs/page.html">back</a>`,
+		"source/b/next.txt.html":          "<h1>b/next.txt</h1>",
+		"source/c/index.html":             `<a href="../../source/c/nested/index.html"><code>nested/</code></a>`,
+		"source/c/nested/example.go.html": "package nested",
+	} {
+		assert.Contains(t, string(files[name]), want, name)
+	}
+	assert.NotContains(t, files, "source/a/private.go.html")
 }
 
 // TestLessonsAreInOrder checks that each track is numbered from 1, and that each lesson's title and last line
@@ -110,7 +158,7 @@ func TestCommandsAreRenderedAsButtons(t *testing.T) {
 	assert.NotContains(t, lesson, "go run")
 	assert.Contains(t, lesson, `<body data-lesson="first">`)
 	assert.Contains(t, lesson, "<title>1 &lt;First&gt;")
-	assert.Contains(t, lesson, `<p>source, <a href="../docs/page.html#top">page</a></p>`)
+	assert.Contains(t, lesson, `<p>source (raft/doc.go in the repository), <a href="../docs/page.html#top">page</a></p>`)
 	assert.Contains(t, page, "go run")
 	assert.Contains(t, page, button)
 	assert.NotContains(t, page, "<iframe")

@@ -60,9 +60,10 @@ func (p *page) render(docs sources, name string, source []byte) error {
 				p.Title = strings.ReplaceAll(heading, "`", "")
 			}
 		case *ast.Link:
+			target, _, _ := strings.Cut(string(n.Destination), "#")
 			n.Destination = p.resolve(docs, name, n.Destination)
 			if n.Destination == nil {
-				unlink(n)
+				unlink(n, path.Join(path.Dir(name), target))
 			}
 		case *ast.Image:
 			n.Destination = p.resolve(docs, name, n.Destination)
@@ -95,19 +96,21 @@ func (p *page) render(docs sources, name string, source []byte) error {
 	return err
 }
 
-// resolve rewrites a Markdown link to point to the corresponding page on the site. It returns nil
-// if the target is not published, as with source code.
+// resolve rewrites a Markdown link to point to the corresponding page on the site, and records the
+// target so that it is published. It returns nil if the target is not available.
 func (p *page) resolve(docs sources, from string, link []byte) []byte {
 	file, anchor, _ := strings.Cut(string(link), "#")
 	if file == "" || strings.Contains(file, ":") {
 		return link
 	}
 	file = path.Join(path.Dir(from), file)
-	if docs[file] == nil {
-		if file = path.Join(file, "README.md"); docs[file] == nil {
+	if _, isFile := docs[file]; !isFile {
+		if file != "." && len(docs.entriesOf(file)) == 0 {
 			return nil
 		}
+		file = path.Join(file, "README.md")
 	}
+	p.linked = append(p.linked, file)
 	return []byte(strings.TrimSuffix(p.Root+sitePath(file)+"#"+anchor, "#"))
 }
 
@@ -120,13 +123,14 @@ func linkToItself(image *ast.Image) {
 	link.AppendChild(link, image)
 }
 
-// unlink replaces a link with its text.
-func unlink(link *ast.Link) {
+// unlink replaces a link with its text, followed by the target's path in the repository. The command
+// cannot embed the files of nested modules or hidden directories, so the site does not have them.
+func unlink(link *ast.Link, target string) {
 	parent := link.Parent()
 	for link.HasChildren() {
 		parent.InsertBefore(parent, link, link.FirstChild())
 	}
-	parent.RemoveChild(parent, link)
+	parent.ReplaceChild(parent, link, ast.NewString(fmt.Appendf(nil, " (%s in the repository)", target)))
 }
 
 // addButton inserts a button that opens the player after the corresponding command. In lessons, the
