@@ -85,6 +85,9 @@ func (e *Engine) handleRun(name string, input []byte) (any, error) {
 	case "run":
 		return cached.recordingAt(l, a.Soon)
 	case "detail":
+		if !a.Soon { // the page already has the whole recording, although the engine may have restarted since
+			cached.recordAll()
+		}
 		return cached.recordEvents(a.Last).Detail(a.First, a.Last), nil
 	case "fields":
 		return cached.recordPast(a.At).fields(a.ID), nil

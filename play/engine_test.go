@@ -58,3 +58,16 @@ func TestNotesOmitProtocolName(t *testing.T) {
 	require.NotEmpty(t, notes)
 	assert.Equal(t, "S1 steps down because it cannot reach a quorum", notes[0].Text)
 }
+
+// The page keeps a run while its engine restarts, so details must not depend on the engine's earlier calls.
+func TestDetailAfterRestart(t *testing.T) {
+	const input = `{"link":"queue-simple/raft/1?v=5&set=duration=2s","first":1,"last":200}`
+	var original, restarted Engine
+	_, err := original.Call("run", []byte(input))
+	require.NoError(t, err)
+	want, err := original.Call("detail", []byte(input))
+	require.NoError(t, err)
+	got, err := restarted.Call("detail", []byte(input))
+	require.NoError(t, err)
+	assert.Equal(t, string(want), string(got))
+}

@@ -32,12 +32,10 @@ func TestStudyPointLinksToCriticalPath(t *testing.T) {
 		Measure: []string{"gap", "p50", "throughput"}, Protocol: []string{"paxos"}, Seeds: 3, Why: true,
 	})
 	require.NoError(t, err)
-	_, err = s.link(studyArguments{})
-	assert.ErrorContains(t, err, "reload the page")
-	for range s.plan.Runs() {
-		require.NoError(t, s.advance())
+	for s.complete == nil {
+		_, err := s.update(0)
+		require.NoError(t, err)
 	}
-	s.table = s.plan.Table()
 
 	for point, part := range []string{"noticing the failure", "disk"} {
 		text, err := s.link(studyArguments{Point: point, Part: part})

@@ -7,7 +7,6 @@ package main
 import (
 	"flag"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"time"
@@ -17,14 +16,14 @@ import (
 )
 
 func main() {
-	port := flag.Int("port", 0, "`port` to listen on; 0 selects a free port")
+	port := flag.Int("port", site.DefaultPort, "`port` to listen on; a free port replaces 0, or the default if it is in use")
 	portFlag := flag.Lookup("port")
 	portFlag.Value = &intflag.Decimal{Value: portFlag.Value}
 	flag.Parse()
 	if flag.NArg() > 0 {
 		fail("this command takes no arguments; to open a link or file, run go run ./cmd/quorumlab play LINK")
 	}
-	listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", *port))
+	listener, err := site.Listen(*port)
 	if err != nil {
 		fail("--port: " + err.Error())
 	}

@@ -69,7 +69,7 @@ any web server, or open index.html directly. --out requires the Go toolchain.`,
 			for _, argument := range arguments {
 				printLinkNotes(c, argument)
 			}
-			listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
+			listener, err := site.Listen(port)
 			if err != nil {
 				return fmt.Errorf("--port: %w", err)
 			}
@@ -79,7 +79,7 @@ any web server, or open index.html directly. --out requires the Go toolchain.`,
 			return serve(ctx, listener, handler)
 		},
 	}
-	c.Flags().IntVar(&port, "port", 0, "port to listen on; 0 selects a free port")
+	c.Flags().IntVar(&port, "port", site.DefaultPort, "port to listen on; a free port replaces 0, or the default if it is in use")
 	c.Flags().StringVar(&at, "at", "", "`POSITION` to open, such as election, fault:2, violation or 1.25s")
 	c.Flags().StringVar(&out, "out", "", "write the player to `DIR` as a static site")
 	c.Flags().StringVar(&page, "page", "", "serve the files in `DIR` instead of the built-in page, for development")

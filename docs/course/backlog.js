@@ -186,6 +186,14 @@
   const figures = elements.map((element) => new Figure(element));
   play.complain = (/** @type {string} */ text) => figures.forEach((figure) => { figure.status.textContent = text; });
   figures.forEach((figure) => figure.load());
+  // A figure's text describes earlier slider positions until its pending run arrives.
+  addEventListener("connection", (event) => {
+    if (/** @type {CustomEvent<boolean>} */ (event).detail) return;
+    for (const { status, verdict } of figures.filter((figure) => figure.loading)) {
+      status.textContent = "Waiting for the connection.";
+      verdict?.replaceChildren();
+    }
+  });
 
   const tick = 0.05; // seconds
   setInterval(() => figures.forEach((figure) => figure.advance(tick)), 1000 * tick);

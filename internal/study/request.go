@@ -134,6 +134,10 @@ func (r Request) parseVariable(text string) (Variable, error) {
 // the executable's path.
 func (r Request) Command() string { return "quorumlab " + shell.Line(r.arguments()...) }
 
+// ShellCommand is like Command, but returns a command line that works without an installed
+// quorumlab command; see [shell.Quorumlab].
+func (r Request) ShellCommand() string { return shell.Quorumlab(r.arguments()...) }
+
 func (r Request) arguments() []string {
 	line := []string{"compare", r.Scenario}
 	for _, vary := range r.Vary {

@@ -15,10 +15,13 @@
   const add = (link, name, value) => (value ? `${link}${link.includes("?") ? "&" : "?"}${name}=${value}` : link);
   const join = (base, at, path) => add(add(base, "at", at), "path", path);
 
+  /** Returns the position of a time, in nanoseconds. @param {number} time */
+  const timeName = (time) => `${Math.floor(time) / 1e6}ms`;
+
   // here names the position of the cursor in the first run.
   function here() {
     const event = state.events[0], run = state.runs[0];
-    if (play.path.of(run) && state.time !== run.time(event)) return `${Math.round(state.time) / 1e6}ms`; // the last event may be long before the path
+    if (state.time !== run.time(event)) return timeName(state.time); // the last event may be long ago
     if (!event) return "";
     const marks = run.recording.marks, mark = marks[play.countUntil(marks, event, (m) => m.event) - 1];
     return mark && mark.event === event && mark.name ? mark.name : `event:${event}`;
@@ -40,7 +43,7 @@
   }
 
   const atCursor = (base) => join(base, here(), play.path.of(state.runs[0])?.name);
-  play.link = () => (state.name !== undefined ? atCursor(state.name) : state.runs.map((run, i) => (i ? run.recording.link : atCursor(split(run.recording.link).base))).join(versus));
+  play.link = () => (state.name !== undefined ? atCursor(state.name) : state.runs.map((run, i) => (i ? split(run.recording.link).base : atCursor(split(run.recording.link).base))).join(versus));
 
   // The last runs stay in memory, for undo and to compare them.
   const keep = (run) => {
@@ -56,7 +59,7 @@
   // open shows the runs of a link. One with only a position is about the first run. Of several links that
   // load at once, the latest counts. The answer is true unless the link is wrong.
   let opened = 0;
-  play.open = (link) => play.busy(async () => {
+  play.open = (link) => play.busy(() => keepingAddress(async () => {
     const mine = ++opened, links = link.split(versus), { base, at, path: name } = split(links[0]);
     if (!base) links[0] = at ? join(split(play.first).base, at) : play.first;
     const runs = await Promise.all(links.map(play.load));
@@ -67,7 +70,7 @@
     if (name && !path) play.complain(`Critical path “${name}” was not found in this run, so no path is highlighted.`);
     await play.show(runs, at, path);
     return true;
-  });
+  }));
 
   // show shows runs from a position on, and marks a path of the first. Without a position, it begins just before that.
   play.show = (runs, at = "", path) => {
@@ -77,39 +80,81 @@
     return event === undefined ? play.seek(time === undefined ? -1 : time, runs) : play.goTo(event, 0, runs);
   };
 
-  // replace shows other runs and makes this a step of the history.
-  let depth = 0, top = 0;
-  let replacing = 0; // meanwhile, the step that Undo returns to must keep its address
+  // While other runs are loading, the page shows runs that do not belong to the current step of the history,
+  // so moving the cursor must not rewrite that step.
+  let loading = 0;
+  /** @type {<T>(work: () => Promise<T>) => Promise<T>} */
+  async function keepingAddress(work) {
+    loading++;
+    try { return await work(); } finally { loading--; }
+  }
+
+  // Each step of the history stores whether it has a change to undo or to redo, so that this survives a reload.
   const address = () => `#${play.link()}`;
+  const showSteps = () => play.stepped(Boolean(history.state?.undo), Boolean(history.state?.redo));
+  /** Returns the runs of a link, without their positions. @param {string} link */
+  const runsOf = (link) => link.split(versus).map((one) => split(one).base).join(versus);
+
+  // replace shows other runs and makes this a step of the history, unless the runs are the same.
   play.replace = async (runs, at) => {
-    history.replaceState({ depth }, "", address());
-    replacing++;
-    try {
-      await play.show(runs, at, await play.path.findAgain(runs[0]));
-    } finally {
-      replacing--;
-    }
-    if (play.embedded) return play.keepAddress(); // Back leaves the lesson
-    top = ++depth;
-    history.pushState({ depth }, "", address());
-    play.stepped(depth > 0, false);
+    const before = play.link();
+    await keepingAddress(async () => play.show(runs, at, await play.path.findAgain(runs[0])));
+    if (play.embedded || runsOf(before) === runsOf(play.link())) return play.keepAddress(); // Back leaves a lesson
+    history.replaceState({ ...history.state, redo: true }, "", `#${before}`);
+    history.pushState({ undo: true }, "", address());
+    showSteps();
   };
+
+  // Changes, Undo and Redo take turns, so that each starts from the result of the previous one even if the
+  // engine is slow.
+  let turn = Promise.resolve();
+  /** @param {() => Promise<unknown>} work */
+  function inTurn(work) {
+    const previous = turn;
+    turn = play.busy(() => previous.then(work));
+    return turn;
+  }
+
+  /** @type {(() => void) | undefined} Ends the turn of Undo or Redo. */
+  let arrived;
+  /** @type {(direction: "undo" | "redo", by: number) => Promise<void>} */
+  const travel = (direction, by) => inTurn(async () => {
+    if (!history.state?.[direction]) return;
+    await new Promise((resolve) => {
+      arrived = resolve;
+      history.go(by);
+      setTimeout(resolve, 5000); // the browser discards its oldest steps, and then fires no event
+    });
+  });
+  play.undo = () => travel("undo", -1);
+  play.redo = () => travel("redo", 1);
 
   // change asks the engine for other runs, and shows them at a time, or where the engine says. For the index
   // of each run, valuesOf returns the arguments of the call, or nothing if the run stays as it is.
-  const change = (name, valuesOf, time) => play.busy(async () => {
+  const change = (name, valuesOf, time) => inTurn(async () => {
     const { runs: old, playing } = state;
     const values = old.map((_, i) => valuesOf(i));
+    if (!values.some(Boolean)) return;
     play.pause();
     const runs = await Promise.all(old.map(async (run, i) => {
       if (!values[i]) return run;
       const link = split(run.recording.link).base;
       return keep(new play.Run(await play.call(name, { link, soon: true, ...values[i] })));
     }));
-    await play.replace(runs, `${(time || runs[0].recording.position.at) / 1e6}ms`);
+    if (state.runs !== old || loading) return; // the user has opened another run in the meantime
+    await play.replace(runs, timeName(time || runs[0].recording.position.at));
     if (playing) play.start();
     if (name === "act" && values.some((v) => !v)) play.complain("The fault was added to the first run only, because it has no equivalent in the second run.");
   });
+
+  // Users click again when nothing seems to happen, so a change that is still pending is not repeated.
+  const pending = new Map();
+  /** @type {(subject: object, start: () => Promise<void>) => Promise<void>} */
+  function once(subject, start) {
+    const key = JSON.stringify(subject);
+    if (!pending.has(key)) pending.set(key, start().finally(() => pending.delete(key)));
+    return pending.get(key);
+  }
 
   // sharesFaults reports whether the user's faults hit a run. A second run needs the machines of the first.
   play.sharesFaults = (index) => {
@@ -119,20 +164,24 @@
 
   // act adds a fault right after the events up to the cursor. A second run gets the same fault, or its own
   // version of it, such as the crash of its own leader. With null it gets none.
-  play.act = (action, second = action) => change("act", (i) => {
-    const own = i ? play.sharesFaults(i) && second : action;
-    return own && { at: Math.floor(state.time) + 1, action: own };
-  });
+  play.act = (action, second = action) => {
+    const { scenario } = state.runs[0].recording;
+    const valuesOf = (i) => {
+      const own = i ? play.sharesFaults(i) && second : action;
+      return own && state.runs[0].recording.scenario === scenario && { at: Math.floor(state.time) + 1, action: own };
+    };
+    return once(action, () => change("act", valuesOf));
+  };
 
   // remove removes a fault of the user, and its counterpart. The engine may have begun that up to a
   // millisecond earlier or later, between two events of the other run.
-  play.remove = (fault) => change("remove", (i) => {
+  play.remove = (fault) => once(fault, () => change("remove", (i) => {
     const { faults } = state.runs[i].recording;
     const apart = (f) => Math.abs(f.start - fault.start);
     const alike = faults.filter((f) => play.sharesFaults(i) && f.own && f.kind === fault.kind && apart(f) <= 1e6);
     const found = faults.includes(fault) ? fault : alike.sort((a, b) => apart(a) - apart(b))[0];
     return found && { index: found.index };
-  }, state.time);
+  }, state.time));
 
   // moved rewrites the address after the cursor has moved. Browsers limit how often. Then the engine
   // prepares the next action.
@@ -140,20 +189,38 @@
   play.moved = () => {
     if (!timer) timer = setTimeout(() => { timer = 0; play.keepAddress(); play.prepare(); }, 150);
   };
-  play.keepAddress = () => { if (state.runs.length && !replacing) history.replaceState({ depth }, "", address()); };
+  play.keepAddress = () => {
+    if (state.runs.length && !loading && !play.find("#player").hidden) history.replaceState(history.state ?? {}, "", address());
+  };
 
   const current = () => {
     try { return decodeURIComponent(location.hash.slice(1)); } catch { return location.hash.slice(1); } // a lone % is no code
   };
-  addEventListener("popstate", (e) => {
+
+  /**
+   * Returns a link with the cursor's time as its position if the link differs from the shown runs only in its
+   * faults or settings. Undo and Redo therefore change the run, but not the time.
+   * @param {string} link
+   */
+  function atSameTime(link) {
+    if (!state.runs.length || play.find("#player").hidden) return link;
+    const [first, ...others] = link.split(versus), { base, path } = split(first), shown = runsOf(play.link());
+    if (runsOf(link) === shown || base.split("?")[0] !== shown.split("?")[0]) return link;
+    return [join(base, timeName(state.time), path), ...others].join(versus);
+  }
+
+  addEventListener("popstate", async (e) => {
     clearTimeout(timer);
     timer = 0;
-    const link = current();
-    if (play.modes(link)) return;
-    depth = e.state ? e.state.depth : 0;
-    top = Math.max(top, depth);
-    play.stepped(depth > 0, depth < top);
-    play.open(link || play.first);
+    const link = e.state ? atSameTime(current()) : current(); // a link that the user has just opened has no state
+    showSteps();
+    if (!play.modes(link)) await play.open(link || play.first);
+    arrived?.();
   });
+  addEventListener("pageshow", showSteps);
+  // Following a link discards the steps that Redo would return to.
+  addEventListener("click", (e) => {
+    if (history.state?.redo && e.target.closest("a[href]:not([download]), nav button")) history.replaceState({ ...history.state, redo: false }, "");
+  }, true);
   play.address = { current, split, join, find };
 })();

@@ -29,7 +29,7 @@
     const name = Math.max(radius * 0.56, 11), base = term || counts || s.accepted ? y - radius * (term && counts ? 0.16 : 0.04) : y + name * 0.36;
     pen.text(x, base, s.name, { fill: ink, size: name, bold: true, align: "middle" });
     if (term) pen.text(x, base + small * 1.2, term, { fill: ink, size: small, align: "middle", max: radius * 1.65 });
-    if (s.accepted) pen.text(x, base + radius * 0.52, s.accepted, { fill: ink, size: size * 1.1, align: "middle", max: radius });
+    if (s.accepted) pen.text(x, base + Math.max(radius * 0.52, size * 0.95), s.accepted, { fill: ink, size: size * 1.1, align: "middle", max: radius });
     if (!counts) return;
     const step = Math.min(radius * 0.26, radius * 1.2 / servers.length), dots = Math.max(s.needed, s.votes.length);
     for (let i = 0; i < dots; i++) {

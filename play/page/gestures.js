@@ -9,7 +9,7 @@
  * @property {(servers: number[]) => void} split
  * @property {() => boolean} live whether pick and split work
  * @property {() => boolean} [paused] whether the messages of a run stand still
- * @property {string} invitation says what a click on a message does
+ * @property {(isSelected: boolean) => string} invitation returns a sentence that explains what a click on a message does
  */
 (() => {
   const { along, distance, clamp } = play.geometry;
@@ -46,7 +46,7 @@
       const pen = new play.CanvasPen(this.canvas, width, height), { ring, messages } = play.drawScene(pen, width, height, scene, selected);
       this.shown = { scene, selected, ring, messages };
       const picked = messages.find((/** @type {PlacedMessage} */ p) => p.message.id === selected.id);
-      this.card.show(picked, selected.fields ?? picked?.message.fields, width, height);
+      this.card.show(picked, selected.fields ?? picked?.message.fields, picked ? this.handlers.invitation(true) : "", width, height);
       if (this.line && distance(...this.line) > 12) pen.line(this.line, { stroke: play.colour("wall"), width: 6, dash: [12, 4], alpha: 0.7 });
       const old = new Set(this.spots.keys());
       /** @type {(what: Selected, at: Point, side: number, label: string, pressed: boolean, click?: () => void) => void} */
@@ -94,7 +94,8 @@
       const message = !this.line && this.messageAt(e), live = this.handlers.live();
       if (this.line && live && play.offers("split")) this.drag([this.line[0], [e.offsetX, e.offsetY]]);
       this.canvas.style.cursor = message && live ? "pointer" : "";
-      play.showTip(this.tip, e, message ? `${message.text}${live ? `\n${this.handlers.invitation}` : ""}` : "");
+      const invitation = message && live && this.handlers.invitation(message.id === this.shown?.selected.id);
+      play.showTip(this.tip, e, message ? [message.text, invitation].filter(Boolean).join("\n") : "");
     }
 
     /** @param {PointerEvent} e */
@@ -118,12 +119,18 @@
   }
   play.ClusterView = ClusterView;
 
+  /** Explains what a click on a message does in a run. A lesson may not allow dropping messages. @param {boolean} isSelected */
+  function describeClick(isSelected) {
+    if (!play.offers("drop")) return isSelected ? "" : "Click to see its fields.";
+    return isSelected ? "Click it again to drop it." : "Click to see its fields, and again to drop it.";
+  }
+
   // Cluster shows a run. Gestures work in the first of two runs, and play.act changes both.
   play.Cluster = class extends ClusterView {
     /** @param {number} index */
     constructor(index) {
       super({
-        select: play.select, invitation: "Click to see its fields.", live: () => index === 0 && play.state.runs[0].recording.live,
+        select: play.select, invitation: describeClick, live: () => index === 0 && play.state.runs[0].recording.live,
         split: ([server, ...others]) => play.act({ kind: "split", server, with: others }),
         pick: play.pickMessage,
         paused: () => !play.state.playing,

@@ -7,10 +7,15 @@
   root.classList.toggle("embed", play.embedded);
   /** @type {boolean | undefined} */
   let chosen;
+  let lastNeeded = false;
+  // The style sheets use the same query for phones, which are narrow in portrait and short in landscape.
+  play.narrow = matchMedia("(max-width: 800px), (max-height: 500px)");
+  play.narrow.addEventListener("change", () => play.showTools(lastNeeded));
 
   /** @param {boolean} needed */
   play.showTools = (needed) => {
-    const narrow = matchMedia("(max-width: 800px)").matches, shown = !play.embedded && (chosen ?? (needed && (!narrow || !play.live))), selected = play.find("#selected");
+    lastNeeded = needed;
+    const narrow = play.narrow.matches, shown = !play.embedded && (chosen ?? (needed && (!narrow || !play.live))), selected = play.find("#selected");
     root.classList.toggle("tools-shown", shown);
     play.find("#more").ariaExpanded = String(shown);
     if (shown && !narrow) play.find("#player aside").prepend(selected); else play.find("#actions").after(selected);

@@ -82,6 +82,12 @@
     setTimeout(watchLink, 200);
   }
 
+  // The last verdict may be out of date until the engine can check the challenge again.
+  addEventListener("connection", (event) => {
+    if (/** @type {CustomEvent<boolean>} */ (event).detail) toldLink = "";
+    else tell({ verdict: { solved: false, text: "The challenge cannot be checked without a connection." } });
+  });
+
   play.draws(watchStep);
   setInterval(watchStep, 100); // step mode has its own frames
   tell({ ready: true });

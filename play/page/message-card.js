@@ -13,21 +13,22 @@
      * Shows the fields of a message in the corner that is furthest from it, or hides the card.
      * @param {PlacedMessage | undefined} placed
      * @param {string | undefined} fields a line "name: value" for each
+     * @param {string} invitation explains what another click does, because a touch screen has no tooltips
      * @param {number} width
      * @param {number} height
      */
-    show(placed, fields, width, height) {
+    show(placed, fields, invitation, width, height) {
       this.root.hidden = !placed;
       if (!placed) return;
       const { message, at: [x, y] } = placed;
       this.root.classList.toggle("right", x < width / 2);
       this.root.classList.toggle("bottom", y < height / 2);
-      const text = `${message.name}\n${fields}`;
+      const text = `${message.name}\n${fields}\n${invitation}`;
       if (text === this.text) return;
       this.text = text;
       const rows = [...(fields ?? "").matchAll(/^(.*?): (.*)$/gm)];
       const cells = rows.flatMap(([, name, value]) => [play.make("dt", {}, name), play.make("dd", {}, value)]);
-      this.root.replaceChildren(play.make("strong", {}, message.name), play.make("dl", {}, ...cells));
+      this.root.replaceChildren(play.make("strong", {}, message.name), play.make("dl", {}, ...cells), play.make("small", {}, invitation));
     }
   };
 

@@ -129,7 +129,7 @@
       if (!this.parts[i] && this.details) this.parts[i] = new Part(this, this.details[i - this.index(this.first + 1)]);
       if (this.last === 0 || this.has(last)) return Promise.resolve(this.parts[i]);
       if (!this.loading.has(last)) {
-        this.loading.set(last, play.call("detail", { link: this.recording.link, first: i * this.chunk + 1, last })
+        this.loading.set(last, play.call("detail", { link: this.recording.link, first: i * this.chunk + 1, last, soon: Boolean(this.rest) })
           .then((detail) => (this.has(last) ? this.parts[i] : (this.parts[i] = new Part(this, detail)))).finally(() => this.loading.delete(last)));
       }
       return this.loading.get(last);

@@ -5,9 +5,7 @@
   const isStepping = () => Boolean(document.querySelector("#step:not([hidden])"));
 
   function download(name, blob) {
-    const link = play.make("a", { href: URL.createObjectURL(blob), download: name });
-    link.click();
-    setTimeout(() => URL.revokeObjectURL(link.href), 10_000);
+    play.download(name, blob);
     play.say(`Saved ${name}`);
   }
 
@@ -38,15 +36,8 @@
   const runName = () => state.runs.map((r) => [r.recording.scenario, r.recording.protocol, r.recording.seed].join("-")).join("-vs-") || "run";
   const name = () => (isStepping() ? play.step.pictureName() : runName());
   const saves = {
-    svg: () => download(`${name()}.svg`, new Blob([play.picture().text], { type: "image/svg+xml" })),
-    async png() {
-      const { text, width, height } = play.picture(), image = new Image();
-      image.src = `data:image/svg+xml,${encodeURIComponent(text)}`;
-      await image.decode();
-      const canvas = play.make("canvas", { width: 2 * width, height: 2 * height });
-      canvas.getContext("2d").drawImage(image, 0, 0, 2 * width, 2 * height);
-      download(`${name()}.png`, await new Promise((resolve) => canvas.toBlob(resolve)));
-    },
+    svg: async () => download(`${name()}.svg`, await play.imageFile(play.picture(), "svg")),
+    png: async () => download(`${name()}.png`, await play.imageFile(play.picture(), "png")),
     async link() {
       if (!isStepping()) play.keepAddress();
       try {
@@ -60,7 +51,7 @@
   async function file(as) {
     const saved = await play.call("save", { link: play.address.split(state.runs[0].recording.link).base, as });
     download(saved.name, new Blob([saved.text], { type: "application/json" }));
-    if (saved.command) play.say(`Saved ${saved.name}. Run it with: ${saved.command}`);
+    if (saved.command) play.say(`Saved ${saved.name}. Move it to your working directory, and run: ${saved.command}`);
   }
 
   play.addSaves = () => {

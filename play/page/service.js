@@ -2,7 +2,7 @@
 // The picture of a service on the page. It takes the place of the cluster, which is one click away.
 (() => {
   const state = play.state, service = play.service, find = play.find, still = matchMedia("(prefers-reduced-motion: reduce)");
-  const view = find("#service-view"), sheet = find("#service-sheet"), canvas = sheet.querySelector("canvas"), narrow = matchMedia("(max-width: 800px)");
+  const view = find("#service-view"), sheet = find("#service-sheet"), canvas = sheet.querySelector("canvas"), narrow = play.narrow;
   /** @type {{scene?: ServiceScene, key?: string, layout?: ServiceLayout, zoom: number, height: number}} */
   let placed = { zoom: 1, height: 0 };
   /** @type {ServiceSheet["chips"]} */

@@ -5,9 +5,12 @@
   const election = "timeout"; // busy runs begin when the first server runs for election
 
   // built makes the pictures of the runs that are shown.
+  let shownScenario;
   play.built = () => {
     play.recall();
     const run = state.runs[0].recording;
+    if (run.scenario !== shownScenario) forgetChoices();
+    shownScenario = run.scenario;
     play.find("#scenario").value = run.scenario;
     if (!play.find("#player").hidden) play.markSubject(run.scenario);
     play.find("#protocol").value = run.protocol;
@@ -29,6 +32,13 @@
       pictures[i].title.dataset.family = r.recording.family;
     });
   };
+
+  /** Resets the view and the selection, which refer to the machines of the previous scenario. */
+  function forgetChoices() {
+    play.service.servers = undefined;
+    play.service.select(undefined);
+    play.select({ kind: "none" });
+  }
 
   // settingsOf returns the text after set= in the link of a recording.
   const settingsOf = (recording) => recording.link?.match(/[?&]set=([^&]*)/)?.[1] ?? "";
@@ -74,16 +84,22 @@
   play.draws(draw);
   play.onResize(() => { if (state.runs.length) { draw(); play.redraw(); } });
 
+  const maxSeed = 2n ** 64n - 1n;
+  let choices = 0; // if multiple runs are loading, only the latest is shown
   const choose = () => play.busy(async () => {
+    const mine = ++choices;
     const protocols = play.scenarioOf(play.find("#scenario").value).protocols;
     const protocol = protocols.includes(play.find("#protocol").value) ? play.find("#protocol").value : protocols[0];
     const seed = play.find("#seed").value.trim() || "1";
+    if (!/^\d+$/.test(seed) || BigInt(seed) > maxSeed) throw new Error(`The seed must be a whole number from 0 to ${maxSeed}.`);
     // Another seed keeps the settings, so that the user can go through the runs of a study's point.
     const scenario = play.find("#scenario").value, shown = state.runs[0]?.recording;
     const settings = shown?.scenario === scenario && shown.protocol === protocol ? settingsOf(shown) : "";
     const run = await play.load(play.newLink(scenario, protocol, seed, settings)), begins = () => run.recording.marks.some((m) => m.kind === election);
-    if (play.isQuiet(run)) return play.replace([run], "").then(play.start);
-    if (!begins()) await run.rest;
+    const quiet = play.isQuiet(run);
+    if (!quiet && !begins()) await run.rest;
+    if (mine !== choices) return undefined;
+    if (quiet) return play.replace([run], "").then(play.start);
     return play.replace([run], begins() ? election : "");
   });
 
@@ -111,8 +127,10 @@
     play.addCompare();
     play.listKeys();
     const on = (id, does) => play.find(id).addEventListener("click", does);
-    on("#undo", () => history.back());
-    on("#redo", () => history.forward());
+    on("#undo", play.undo);
+    on("#redo", play.redo);
+    // Enter also fires the seed's change event. Submitting the form would reload the page.
+    play.find("form.choice").addEventListener("submit", (e) => e.preventDefault());
     on("#lecture", play.lecture);
     on("#theme", play.switchTheme);
     on("#more", play.toggleTools);

@@ -30,9 +30,9 @@
     return points.length > 0 && points.every((p) => p.parts) && place >= thinnest && letters <= longestName;
   }
 
-  /** @type {(part: StudyPart, box: Record<string, number>) => SVGElement[]} */
-  function segment(part, box) {
-    const { colour, pattern } = play.studyBars.fillOf(part.name);
+  /** @type {(name: string, box: Record<string, number>) => SVGElement[]} */
+  function segment(name, box) {
+    const { colour, pattern } = play.studyBars.fillOf(name);
     const overlay = pattern === "plain" ? [] : [shape("rect", { ...box, fill: `url(#${pattern})` })];
     return [shape("rect", { ...box, fill: colour }), ...overlay, shape("rect", { ...box, class: "outline" })];
   }
@@ -55,7 +55,7 @@
     let below = 0;
     for (const part of point.parts ?? []) {
       const box = { x: left, y: y(below + part.value), width, height: y(below) - y(below + part.value) };
-      group.append(link(curve, point, part, ...segment(part, box)));
+      group.append(link(curve, point, part, ...segment(part.name, box)));
       below += part.value;
     }
     const interval = `M${middle},${y(point.low ?? point.y)} h-4 h8 h-4 V${top} h-4 h8`;
@@ -114,6 +114,7 @@
     suit,
     chart,
     legend,
+    segment,
     setFills: (/** @type {typeof fills} */ all) => { fills = all; },
     fillOf: (/** @type {string} */ name) => fills.find((fill) => fill.name === name),
   };

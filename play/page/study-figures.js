@@ -95,37 +95,86 @@
     return Math.floor((area.clientWidth + gap) / columns) - gap;
   }
 
-  /** @type {(panel: StudyPanel, width: number, chart: SVGElement) => HTMLElement} */
-  function titled(panel, width, chart) {
-    const heading = play.make("h3", {}, [panel.y.label, panel.heading].filter(Boolean).join(", "));
-    return play.make("div", { style: `width: ${width}px` }, heading, chart);
+  /** @param {StudyPanel} panel */
+  const headingOf = (panel) => [panel.y.label, panel.heading].filter(Boolean).join(", ");
+
+  /** @type {(panel: StudyPanel, chart: SVGElement) => HTMLElement} */
+  function titled(panel, chart) {
+    return play.make("div", { style: `width: ${chart.getAttribute("width")}px` }, play.make("h3", {}, headingOf(panel)), chart);
+  }
+
+  /** @type {(panels: StudyPanel[], widthOf: (panel: StudyPanel) => number) => StudyDrawing} */
+  function meansOf(panels, widthOf) {
+    const withBars = panels.filter((panel) => play.studyBars.suit(panel, widthOf(panel)));
+    const curves = withBars.length < panels.length ? play.studyChart.curveLegend(panels[0].curves, true) : [];
+    return {
+      charts: panels.map((panel) => (withBars.includes(panel) ? play.studyBars : play.studyChart).chart(panel, widthOf(panel))),
+      legend: [...curves, ...play.studyBars.legend(withBars), ...play.studyChart.arrowLegend(panels)],
+    };
+  }
+
+  /** @type {typeof meansOf} */
+  function viewOf(panels, widthOf) {
+    return {
+      charts: panels.map((panel) => play.studyChart.view(panel, widthOf(panel))),
+      legend: play.studyChart.curveLegend(panels[0].curves, false),
+    };
+  }
+
+  /**
+   * Returns the buttons that save a figure. Interim results have no method or warnings, so they cannot be saved.
+   * @param {number} [view] the index of a view, or undefined for the main figure
+   */
+  function saveButtons(view) {
+    const button = (/** @type {string} */ format) =>
+      play.make("button", { type: "button", "data-save": format, "data-view": view, disabled: !complete }, `Save as ${format.toUpperCase()}`);
+    return [button("svg"), button("png")];
   }
 
   function drawMeans() {
     const { panels } = figures;
     const besideCard = area.clientWidth - (area.clientWidth > narrowest + cardWidth + gap ? cardWidth + gap : 0);
-    /** @type {StudyPanel[]} */
-    const withBars = [];
-    const boxes = panels.map((panel, index) => {
-      const width = hasCard(panel) ? besideCard : sharedWidth(panels.length);
-      if (play.studyBars.suit(panel, width)) withBars.push(panel);
-      const chart = (withBars.includes(panel) ? play.studyBars : play.studyChart).chart(panel, width);
-      return play.make("div", { "data-panel": index }, titled(panel, width, chart), ...(hasCard(panel) ? [card(panel, index)] : []));
-    });
+    const { charts, legend } = meansOf(panels, (panel) => (hasCard(panel) ? besideCard : sharedWidth(panels.length)));
+    const boxes = panels.map((panel, index) =>
+      play.make("div", { "data-panel": index }, titled(panel, charts[index]), ...(hasCard(panel) ? [card(panel, index)] : [])));
     update(play.find("#study-panels"), boxes);
-    const curves = withBars.length < panels.length ? play.studyChart.curveLegend(panels[0].curves, true) : [];
-    update(play.find("#study-legend"), [...curves, ...play.studyBars.legend(withBars), ...play.studyChart.arrowLegend(panels)]);
+    update(play.find("#study-legend"), legend);
+    update(play.find("#study-save"), saveButtons());
   }
 
   /** @param {StudyView} view */
-  function viewSection({ name, panels, caption }) {
-    const width = sharedWidth(panels.length);
-    return play.make("section", { id: `study-${name}-figure` },
-      play.make("h2", {}, name === "cdf" ? "The cumulative distribution" : `The ${name}`),
-      play.make("ul", { class: "study-legend" }, ...play.studyChart.curveLegend(panels[0].curves, false)),
-      play.make("div", { class: "study-panels" }, ...panels.map((panel) => titled(panel, width, play.studyChart.view(panel, width)))),
-      play.make("p", { class: "note" }, caption));
+  const nameOf = ({ name }) => (name === "cdf" ? "cumulative distribution" : name);
+
+  /** @type {(view: StudyView, index: number) => HTMLElement} */
+  function viewSection(view, index) {
+    const { panels } = view;
+    const { charts, legend } = viewOf(panels, () => sharedWidth(panels.length));
+    return play.make("section", { id: `study-${view.name}-figure` },
+      play.make("h2", {}, `The ${nameOf(view)}`),
+      play.make("ul", { class: "study-legend" }, ...legend),
+      play.make("div", { class: "study-panels" }, ...panels.map((panel, i) => titled(panel, charts[i]))),
+      play.make("p", { class: "study-save" }, ...saveButtons(index)),
+      play.make("p", { class: "note" }, view.caption));
   }
+
+  /**
+   * Saves a view, or else the main figure.
+   * @param {StudyView | undefined} view
+   * @param {string} format
+   */
+  async function save(view, format) {
+    const { panels, title, sentence, notes, method, fileName } = /** @type {StudyResults} */ (figures);
+    const warnings = (notes ?? []).filter((note) => !view?.caption.includes(note));
+    const image = view
+      ? play.studyImage(view.panels, viewOf, { title, subtitle: `The ${nameOf(view)}`, warnings, method: view.caption })
+      : play.studyImage(panels, meansOf, { title, subtitle: sentence, warnings, method: method.join(" ") });
+    play.download(`${fileName}${view ? `-${view.name}` : ""}.${format}`, await play.imageFile(image, format));
+  }
+
+  area.addEventListener("click", (/** @type {Event} */ event) => {
+    const { save: format, view } = /** @type {HTMLElement} */ (event.target).dataset;
+    if (format) save(figures.views?.[Number(view)], format).catch((error) => play.complain(error.message));
+  });
 
   function draw() {
     if (area.hidden) return;
@@ -181,6 +230,7 @@
   addEventListener("resize", draw);
 
   play.studyFigures = {
+    headingOf,
     /** @type {(latest: StudyFigures, isComplete: boolean) => void} */
     show(latest, isComplete) {
       figures = latest;

@@ -6,6 +6,7 @@
 (() => {
   /** @type {StudyRequest} */
   let request;
+  let known = 0; // the number of seeds that the figures show
   /** @type {Map<string, Promise<string>>} The addresses that the engine was asked for. */
   let asked = new Map();
   /** @type {Map<string, string>} */
@@ -16,9 +17,14 @@
   /** Returns the exact address of a choice, or else that of its whole point, if one is known. @param {string} choice */
   const bestKnown = (choice) => found.get(choice) ?? found.get(JSON.stringify({ ...JSON.parse(choice), part: "" }));
 
-  /** Forgets all addresses, since other runs are typical now. @param {StudyRequest} latest */
-  function reset(latest) {
+  /**
+   * Forgets all addresses, since other runs are typical now.
+   * @param {StudyRequest} latest
+   * @param {number} seeds
+   */
+  function reset(latest, seeds = 0) {
     request = latest;
+    known = seeds;
     asked = new Map();
     found = new Map();
   }
@@ -38,7 +44,13 @@
   /** @param {string} choice */
   async function ask(choice) {
     const current = found;
-    const address = inPlayer(await play.call("study-link", { request, ...JSON.parse(choice) }));
+    const question = { request, known, ...JSON.parse(choice) };
+    let exact = "";
+    while (!exact) { // a restarted engine first repeats the study, with one run per call
+      if (question.request !== request) throw new Error("The study changed before the run was found.");
+      exact = await play.call("study-link", question);
+    }
+    const address = inPlayer(exact);
     current.set(choice, address);
     if (current !== found) return address;
     for (const link of document.querySelectorAll("a[data-run]")) {

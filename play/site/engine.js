@@ -5,19 +5,28 @@
   const folder = document.currentScript.src.replace(/[^/]*$/, "");
   let running = null;
 
+  /**
+   * Loads the compiled engine, and reports whether it has succeeded. If the site's web server is unreachable,
+   * download waits for it.
+   * @returns {Promise<boolean>}
+   */
+  async function download() {
+    const src = `${folder}engine-program.js`;
+    const attempt = () => new Promise((done) => document.head.append(play.make("script", { src, load: () => done(true), error: () => done(false) })));
+    const isReachable = () => fetch(src, { method: "HEAD", cache: "no-store" }).then(() => true);
+    for (let attempts = 0; attempts < 3; attempts++) {
+      if (await attempt()) return true;
+      if (location.protocol === "file:") break;
+      await play.reconnect(isReachable, "The connection to the web server is lost. This page will continue when the server is reachable again.");
+    }
+    return false;
+  }
+
   // load starts the engine and returns its function for calls.
   async function load() {
-    if (!play.compiled) {
-      await new Promise((loaded, failed) => {
-        const script = document.createElement("script");
-        script.src = `${folder}engine-program.js`;
-        script.onload = loaded;
-        script.onerror = () => {
-          running = null; // the next call tries again
-          failed(new Error("The file engine-program.js could not be loaded."));
-        };
-        document.head.append(script);
-      });
+    if (!play.compiled && !await download()) {
+      running = null; // the next call tries again
+      throw new Error("The file engine-program.js could not be loaded.");
     }
     const { support, program } = play.compiled;
     const worker = new Worker(URL.createObjectURL(new Blob([support, "\n", WORKER], { type: "text/javascript" })));

@@ -22,6 +22,9 @@ import (
 //go:embed engine.js
 var engineScript string
 
+//go:embed connection.js
+var connectionScript string
+
 //go:embed worker.js
 var workerScript string
 
@@ -78,7 +81,7 @@ func replaceable(dir string) error {
 		top, _, below := strings.Cut(name, "/")
 		ours := slices.Contains([]string{".html", ".css", ".js", ".svg"}, path.Ext(name)) || below && path.Ext(name) == ".png"
 		if entry != nil && entry.IsDir() {
-			ours = slices.Contains([]string{".", "course", "docs"}, top)
+			ours = slices.Contains([]string{".", "course", "docs", "source"}, top)
 		}
 		if err == nil && !ours {
 			return fmt.Errorf("%s: contains a file that is not part of the player: %s; choose a new or empty directory", dir, name)
@@ -114,7 +117,7 @@ func initialResponses() ([]byte, error) {
 		return nil, err
 	}
 	var d play.Detail
-	err := call(&d, "detail", fmt.Sprintf(`{%s,"first":1,"last":%d}`, first, min(r.Chunk, r.Events)))
+	err := call(&d, "detail", fmt.Sprintf(`{%s,"first":1,"last":%d,"soon":%t}`, first, min(r.Chunk, r.Events), r.Recorded > 0))
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +144,7 @@ func contents(ctx context.Context) (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	files[engineName] = fmt.Appendf(nil, "const KNOWN = %s;\nconst WORKER = %s;\n%s", known, worker, engineScript)
+	files[engineName] = fmt.Appendf(nil, "const KNOWN = %s;\nconst WORKER = %s;\n%s%s", known, worker, connectionScript, engineScript)
 	err = fs.WalkDir(page.Files, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
 			files[name], err = page.Files.ReadFile(name)

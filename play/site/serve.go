@@ -1,16 +1,23 @@
 package site
 
 import (
+	_ "embed"
+	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
 
+	"quorumlab"
 	"quorumlab/play"
 	"quorumlab/play/page"
 	"quorumlab/trace"
 )
+
+//go:embed served.js
+var servedScript string
 
 // Handler returns an HTTP handler that serves the player and the course, with an engine that runs
 // in the current process. Step mode offers the given protocols in addition to the built-in ones.
@@ -27,9 +34,10 @@ func HandlerOf(files fs.FS, protocols ...trace.Protocol) http.Handler {
 	mux.Handle("GET /", http.FileServerFS(files))
 	mux.HandleFunc("GET /course/", serveCourse)
 	mux.HandleFunc("GET /docs/", serveCourse)
+	mux.HandleFunc("GET /source/", serveCourse)
 	mux.HandleFunc("GET /engine.js", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/javascript; charset=utf-8")
-		io.WriteString(w, servedEngine)
+		fmt.Fprintf(w, "%splay.build = %q;\n%s", connectionScript, quorumlab.ID(), servedScript)
 	})
 	mux.HandleFunc("POST /call/{name}", func(w http.ResponseWriter, r *http.Request) {
 		input, err := io.ReadAll(http.MaxBytesReader(w, r.Body, 1<<20))
@@ -47,7 +55,16 @@ func HandlerOf(files fs.FS, protocols ...trace.Protocol) http.Handler {
 		w.Header().Set("Content-Type", "application/json")
 		w.Write(result)
 	})
-	return local(mux)
+	return withBuild(local(mux))
+}
+
+// withBuild wraps a handler to identify the program's source code in every response, so that a page
+// can detect that the command was restarted with different code. See served.js.
+func withBuild(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Quorumlab-Build", quorumlab.ID())
+		next.ServeHTTP(w, r)
+	})
 }
 
 // Recording returns an HTTP handler that serves a self-contained page with an embedded recording.
@@ -71,11 +88,19 @@ func local(next http.Handler) http.Handler {
 	})
 }
 
-// servedEngine is the engine.js script that forwards the page's calls to the server over HTTP.
-const servedEngine = `const calls = new URL("call/", document.currentScript.src);
-play.connect(async (name, args) => {
-  const answer = await fetch(calls + name, {method: "POST", body: JSON.stringify(args ?? {})});
-  if (!answer.ok) throw new Error((await answer.text()).trim());
-  return answer.json();
-});
-`
+// DefaultPort is the port on which the commands serve the player. It is fixed so that an open page
+// can reconnect after its command is restarted, and so that the browser, which stores data per port,
+// remembers solved challenges and lecture captions.
+const DefaultPort = 7341
+
+// Listen listens on the given port of the loopback interface. It selects a free port if port is
+// zero, or if port is [DefaultPort] and is unavailable.
+func Listen(port int) (net.Listener, error) { return listen(port, port == DefaultPort) }
+
+func listen(port int, mayChange bool) (net.Listener, error) {
+	listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
+	if err != nil && mayChange {
+		return listen(0, false)
+	}
+	return listener, err
+}

@@ -2,6 +2,7 @@ package site
 
 import (
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -57,6 +58,20 @@ func TestHandler(t *testing.T) {
 	text2, err := io.ReadAll(page.Body)
 	require.NoError(t, err)
 	assert.Contains(t, string(text2), "engine.js")
+}
+
+func TestListenChangesOnlyDefaultPort(t *testing.T) {
+	first, err := Listen(0)
+	require.NoError(t, err)
+	defer first.Close()
+	taken := first.Addr().(*net.TCPAddr).Port
+
+	_, err = Listen(taken)
+	assert.Error(t, err, "a port that the user has chosen must not change")
+	second, err := listen(taken, true)
+	require.NoError(t, err)
+	defer second.Close()
+	assert.True(t, second.Addr().(*net.TCPAddr).IP.IsLoopback())
 }
 
 // Write replaces a directory only if it is empty or contains a previously written site.

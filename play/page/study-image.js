@@ -1,0 +1,167 @@
+"use strict";
+// Turns a figure of the Plots page into an SVG image that needs no surrounding text. The charts are the page's
+// charts, redrawn at a width that does not depend on the window.
+
+/**
+ * @typedef {object} StudyImageText
+ * @property {string} title
+ * @property {string} subtitle
+ * @property {string[]} warnings
+ * @property {string} method
+ */
+/** @typedef {{charts: SVGElement[], legend: HTMLElement[]}} StudyDrawing */
+
+(() => {
+  const imageWidth = 1120;
+  const padding = 28;
+  const innerWidth = imageWidth - 2 * padding;
+  const gap = 12;
+  const lineHeight = 1.3;
+  const legendSize = 14;
+
+  // Slide programs do not support style sheets, so each shape gets its computed style as attributes.
+  const shapeStyle = ["fill", "stroke", "stroke-width", "opacity"];
+  const textStyle = ["fill", "font-size", "font-weight"];
+
+  /** Returns SVG markup that looks like the given element of the page, without its links. @param {SVGElement} svg */
+  function markupOf(svg) {
+    const stage = play.make("div", { hidden: true }, svg);
+    play.find("#study").append(stage); // so that study.css applies
+    for (const interactive of svg.querySelectorAll(".target, .outline, title")) interactive.remove();
+    for (const element of svg.querySelectorAll(":not(g, a)")) {
+      const style = getComputedStyle(element);
+      for (const name of element.tagName === "text" ? textStyle : shapeStyle) {
+        if (!element.getAttribute(name)?.startsWith("url(")) element.setAttribute(name, style.getPropertyValue(name));
+      }
+    }
+    stage.remove();
+    for (const link of svg.querySelectorAll("a")) link.replaceWith(...link.childNodes);
+    for (const element of svg.querySelectorAll("*")) {
+      element.removeAttribute("class");
+      element.removeAttribute("style");
+    }
+    return [...svg.children].map((child) => new XMLSerializer().serializeToString(child)).join("\n");
+  }
+
+  /** Returns the sample in a legend item as SVG. The page draws the swatch of a bar segment with CSS. @param {HTMLElement} item */
+  function sampleOf(item) {
+    const { shape } = play.studyMarks;
+    const sample = item.querySelector("svg") ?? shape("svg", { width: 16 }, ...play.studyBars.segment(item.textContent, { width: 16, height: 16 }));
+    return { width: Number(sample.getAttribute("width")), markup: markupOf(sample) };
+  }
+
+  /**
+   * Splits text into lines of at most the given width. A word that is wider than a line is split too.
+   * @type {(text: string, width: number, size: number, bold: boolean) => string[]}
+   */
+  function wrap(text, width, size, bold) {
+    const fits = (/** @type {string} */ line) => play.textWidth(line.trimEnd(), size, bold) <= width;
+    const words = text.match(/\S+\s*/g) ?? [];
+    /** @type {string[]} */
+    const lines = [];
+    for (const piece of words.flatMap((word) => (fits(word) ? [word] : [...word]))) {
+      const last = lines.length - 1;
+      if (last >= 0 && fits(lines[last] + piece)) lines[last] += piece;
+      else lines.push(piece);
+    }
+    return lines.map((line) => line.trimEnd());
+  }
+
+  /** Lists a chart's categories in full if it has shortened or omitted any. @type {(panel: StudyPanel, chart: SVGElement) => string} */
+  function categoriesOf({ x }, chart) {
+    const labels = [...chart.querySelectorAll("text")].map((text) => text.firstChild?.textContent);
+    if (!x.names || x.names.every((name) => labels.includes(name))) return "";
+    return `From left to right: ${x.names.join("; ")}.`;
+  }
+
+  /** A Sheet lays out an image from top to bottom. */
+  class Sheet {
+    pen = new play.SvgPen();
+    y = padding - gap;
+
+    /** @type {(text: string, style: {size: number, bold?: boolean, colour?: string}, left?: number, width?: number) => void} */
+    write(text, { size, bold = false, colour = "ink" }, left = padding, width = innerWidth) {
+      for (const line of wrap(text, width, size, bold)) {
+        this.y += lineHeight * size;
+        this.pen.text(left, this.y - 0.3 * size, line, { size, bold, fill: play.colour(colour) });
+      }
+    }
+
+    /** @type {(markup: string, left: number, top: number) => void} */
+    place(markup, left, top) {
+      this.pen.move(left, top, () => this.pen.parts.push(markup));
+    }
+
+    /** @param {HTMLElement[]} items */
+    drawLegend(items) {
+      const rowHeight = 22;
+      let left = padding;
+      for (const item of items) {
+        const name = item.textContent ?? "";
+        const sample = sampleOf(item);
+        const width = sample.width + 6 + play.textWidth(name, legendSize);
+        if (left > padding && left + width > padding + innerWidth) {
+          left = padding;
+          this.y += rowHeight;
+        }
+        this.place(sample.markup, left, this.y);
+        this.pen.text(left + sample.width + 6, this.y + 13, name, { size: legendSize, fill: play.colour("ink"), max: innerWidth - sample.width - 6 });
+        left += width + 20;
+      }
+      if (items.length) this.y += rowHeight;
+    }
+
+    /** Draws charts side by side, each below its heading. @type {(headings: string[], charts: SVGElement[], width: number) => void} */
+    drawRow(headings, charts, width) {
+      const leftOf = (/** @type {number} */ column) => padding + column * (width + gap);
+      const top = this.y;
+      const headingEnds = headings.map((heading, column) => {
+        this.y = top;
+        this.write(heading, { size: 14, bold: true }, leftOf(column), width);
+        return this.y;
+      });
+      this.y = Math.max(...headingEnds);
+      charts.forEach((chart, column) => this.place(markupOf(chart), leftOf(column), this.y));
+      this.y += Math.max(...charts.map((chart) => Number(chart.getAttribute("height")))) + gap;
+    }
+
+    /** @returns {SvgImage} */
+    finish() {
+      const height = Math.ceil(Math.max(this.y + padding - gap, imageWidth * 9 / 16));
+      const patterns = [...document.querySelectorAll("pattern")].map((pattern) => new XMLSerializer().serializeToString(pattern));
+      const image = new play.SvgPen();
+      image.box(0, 0, imageWidth, height, { fill: play.colour("paper") });
+      image.parts.push(`<defs>${patterns.join("")}</defs>`, ...this.pen.parts);
+      return { text: image.finish(imageWidth, height), width: imageWidth, height };
+    }
+  }
+
+  /**
+   * Returns the image of a figure.
+   * @param {StudyPanel[]} panels
+   * @param {(panels: StudyPanel[], widthOf: () => number) => StudyDrawing} draw
+   * @param {StudyImageText} text
+   * @returns {SvgImage}
+   */
+  play.studyImage = (panels, draw, { title, subtitle, warnings, method }) => {
+    const columns = panels.length === 4 ? 2 : Math.min(panels.length, 3);
+    const width = Math.floor((innerWidth + gap) / columns) - gap;
+    const { charts, legend } = draw(panels, () => width);
+    const categories = new Set(panels.map((panel, i) => categoriesOf(panel, charts[i])));
+    const sheet = new Sheet();
+    sheet.write(title, { size: 24, bold: true });
+    sheet.y += 4;
+    sheet.write(subtitle, { size: 16 });
+    sheet.y += gap;
+    sheet.drawLegend(legend);
+    for (let first = 0; first < panels.length; first += columns) {
+      const headings = panels.slice(first, first + columns).map(play.studyFigures.headingOf);
+      sheet.drawRow(headings, charts.slice(first, first + columns), width);
+    }
+    for (const line of categories) sheet.write(line, { size: 13 });
+    if (warnings.length) sheet.write(`Note: ${warnings.join(" ")}`, { size: 13 });
+    sheet.y += 4;
+    sheet.write(method, { size: 12, colour: "muted" });
+    return sheet.finish();
+  };
+})();
