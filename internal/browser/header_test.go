@@ -18,10 +18,10 @@ func TestSameHeaderOnAllPages(t *testing.T) {
 	contents := player(t) + "/course/"
 	ctx := read(t, contents)
 	first := make(map[int64]string)
-	for _, page := range []string{"Course", "Consensus", "Queues", "Step by step", "Exercises", "Plots"} {
+	for _, page := range []string{"Course", "Consensus", "Queues", "Step by step", "Exercises", "Plots", "Manual"} {
 		do(t, ctx, chromedp.Navigate(contents), leaveBy(click(`//nav/a[text()="`+page+`"]`)))
 		until(t, ctx, marked+` === "`+page+`"`)
-		for _, size := range [][2]int64{{390, 844}, {1280, 720}} {
+		for _, size := range [][2]int64{{390, 844}, {844, 390}, {1280, 720}} {
 			width := size[0]
 			resize(t, ctx, width, size[1])
 			got := ask[string](t, ctx, header)
@@ -33,4 +33,21 @@ func TestSameHeaderOnAllPages(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestHeaderWithAllToolsFitsProjector(t *testing.T) {
+	ctx := visit(t, player(t)+"/#steady/raft/1?v=5&set=duration=1s")
+	const height = `document.querySelector("header").offsetHeight`
+	do(t, ctx, evaluate(`play.act({kind: "crash", server: 1})`), visible("#undo"))
+	if got := ask[int](t, ctx, height); got > 60 {
+		t.Errorf("the header is %d pixels high, want one row", got)
+	}
+}
+
+func TestManualLinksToSource(t *testing.T) {
+	ctx := visit(t, player(t))
+	do(t, ctx, leaveBy(click(`//nav/a[text()="Manual"]`)),
+		leaveBy(click(`article a[href$="development/architecture.html"]`)), leaveBy(click(`article a[href$="source/lab/run.go.html"]`)))
+	until(t, ctx, `document.querySelector("pre").textContent.includes("package lab")`)
+	picture(t, ctx, "source")
 }
