@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/fstest"
 
@@ -17,8 +18,12 @@ import (
 	"quorumlab"
 )
 
+var wholeSite = sync.OnceValues(func() (map[string][]byte, error) {
+	return Files(quorumlab.Docs, quorumlab.Exercises, quorumlab.Source)
+})
+
 func TestSiteHasNoBrokenLinks(t *testing.T) {
-	files, err := Files(quorumlab.Docs, quorumlab.Exercises, quorumlab.Source)
+	files, err := wholeSite()
 	require.NoError(t, err)
 	require.Contains(t, files, "course/index.html")
 	reference := regexp.MustCompile(`(?:href|src)="([^"#:]*)(?:#([^"]*))?"`)
@@ -43,7 +48,7 @@ func TestSiteHasNoBrokenLinks(t *testing.T) {
 
 // A link may lose its target only if the go command cannot embed that file.
 func TestSitePublishesEveryEmbeddableTarget(t *testing.T) {
-	files, err := Files(quorumlab.Docs, quorumlab.Exercises, quorumlab.Source)
+	files, err := wholeSite()
 	require.NoError(t, err)
 	repository := os.DirFS("../../..")
 	isInNestedModule := func(name string) bool {
