@@ -31,6 +31,7 @@ type CloseUp struct {
 	Messages    []string    // the protocol's message types, if it lists them
 	Legend      node.Legend // the protocol's legend, if it provides one
 	Affected    []Affected
+	Conditions  []Condition    // from the start of the run; nil for a run that Explore found
 	Picture     *picture.Board // diagram of the service's state, or nil if it has none
 
 	world   observed
@@ -69,6 +70,16 @@ type Affected struct {
 	Fault   sim.Fault
 	Servers []node.ID
 	Links   [][2]node.ID
+}
+
+// Condition exists for Quorumlab's player. It describes the effect of faults on the servers from time
+// At until the next Condition. The fault schedule is no substitute, because a fault can be intermittent,
+// wait for an election, or end early. Servers are numbered from 0.
+type Condition struct {
+	At     time.Duration `json:"at"`
+	Paused []int         `json:"paused,omitempty"`
+	Wiped  []int         `json:"wiped,omitempty"` // servers that will next start with an empty disk
+	Cut    [][2]int      `json:"cut,omitempty"`   // directed links that carry no messages
 }
 
 // EntryChange records that an event added or replaced an entry in a server's log. Place is the
@@ -132,6 +143,62 @@ func (c *CloseUp) describeCommandsOf(s Scenario) {
 
 func (c *CloseUp) begin(w observed, describe func(id node.ID) string) {
 	c.world, c.content = w, describe
+	if simulated, ok := w.(*sim.World); ok {
+		c.Conditions = []Condition{{}}
+		simulated.WatchMachines(func(id node.ID) { c.noteMachine(simulated, id) })
+		simulated.WatchCuts(c.noteCuts)
+	}
+}
+
+// noteMachine records whether a server is paused, and whether a fault is wiping its disk.
+func (c *CloseUp) noteMachine(w *sim.World, id node.ID) {
+	if int(id) > c.Servers {
+		return
+	}
+	c.changeCondition(func(now *Condition) {
+		now.Paused = withServer(now.Paused, id, w.Paused(id))
+		if w.DiskState(id).Wiped {
+			now.Wiped = withServer(now.Wiped, id, true)
+		}
+	})
+}
+
+// noteCuts records the links between servers that are cut.
+func (c *CloseUp) noteCuts(connected func(from, to node.ID) bool) {
+	var cut [][2]int
+	for from := range c.Servers {
+		for to := range c.Servers {
+			if from != to && !connected(node.ID(from+1), node.ID(to+1)) {
+				cut = append(cut, [2]int{from, to})
+			}
+		}
+	}
+	c.changeCondition(func(now *Condition) { now.Cut = cut })
+}
+
+// changeCondition applies change to a copy of the latest condition, and records the result if it
+// differs. The function must replace the condition's slices rather than modify them.
+func (c *CloseUp) changeCondition(change func(now *Condition)) {
+	if c.Conditions == nil {
+		return
+	}
+	before := c.Conditions[len(c.Conditions)-1]
+	now := before
+	now.At = c.world.Now()
+	change(&now)
+	if !slices.Equal(now.Paused, before.Paused) || !slices.Equal(now.Wiped, before.Wiped) || !slices.Equal(now.Cut, before.Cut) {
+		c.Conditions = append(c.Conditions, now)
+	}
+}
+
+// withServer returns a copy of a sorted list of server indexes that includes or excludes a server.
+func withServer(servers []int, id node.ID, included bool) []int {
+	servers = slices.DeleteFunc(slices.Clone(servers), func(server int) bool { return server == int(id)-1 })
+	if included {
+		servers = append(servers, int(id)-1)
+		slices.Sort(servers)
+	}
+	return servers
 }
 
 // complete reports whether all requested events, and the targets of all faults, have been recorded.
@@ -142,6 +209,9 @@ func (c *CloseUp) Observe(e *sim.Event) {
 	c.exited.note(e)
 	c.number = e.Number
 	c.noteFaults(e)
+	if e.Kind == sim.Started {
+		c.changeCondition(func(now *Condition) { now.Wiped = withServer(now.Wiped, e.Machine, false) })
+	}
 	if e.Number < c.first {
 		switch e.Kind {
 		case sim.Sent:
@@ -305,7 +375,10 @@ func (c *CloseUp) compareEntry(server int, h node.Handler, index uint64, event i
 // the state machine provides one.
 func (c *CloseUp) describe(e node.LogEntry) Entry {
 	shown := Entry{e.Term, e.TermName, e.Text}
-	if shown.Term == "" && e.Term > 0 {
+	switch {
+	case e.Term == 0: // Paxos can learn a chosen value without its ballot
+		shown.Term = ""
+	case shown.Term == "":
 		shown.Term = strconv.FormatUint(e.Term, 10)
 	}
 	switch {

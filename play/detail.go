@@ -48,6 +48,11 @@ type Event struct {
 	Reason string `json:"r,omitempty"` // why the message was dropped
 	Fault  string `json:"f,omitempty"` // label of the fault that starts or ends
 	Ends   bool   `json:"z,omitempty"` // true if the fault ends, false if it starts
+
+	// Affects and Repairs are the fault's traits; see sim.Traits. Affects is empty for an instantaneous
+	// fault, such as a request.
+	Affects sim.Part `json:"affects,omitempty"`
+	Repairs sim.Part `json:"repairs,omitempty"`
 }
 
 // chunk is the number of events in each Detail that the page requests.
@@ -232,6 +237,11 @@ func (r *Run) event(i int) Event {
 	case sim.FaultBegan, sim.FaultEnded:
 		shown.Kind = "fault"
 		shown.Fault = r.hosts().Replace(sim.Describe(e.Note.(sim.Fault)).Short)
+		traits := sim.TraitsOf(e.Note.(sim.Fault))
+		shown.Repairs = traits.Repairs
+		if start, end := e.Note.(sim.Fault).Window(); end == 0 || start < end {
+			shown.Affects = traits.Affects
+		}
 		shown.Ends = e.Kind == sim.FaultEnded
 		shown.Text = "begins: " + shown.Fault
 		if shown.Ends {

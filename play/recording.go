@@ -46,6 +46,9 @@ type Recording struct {
 	Roles      [][]Turn         `json:"roles"`   // role changes, indexed by server
 	Invariants []node.Invariant `json:"invariants"`
 	Broken     *Broken          `json:"broken"`
+	// Conditions lists the changes to the paused servers, wiped disks and cut links. It is nil for a
+	// run that lab.Explore found, whose only faults are crashes and plain network partitions.
+	Conditions []lab.Condition `json:"conditions"`
 	// Expected lists the periods during which an expectation was not met.
 	Expected []ExpectedSpan `json:"expected,omitempty"`
 	Position Position       `json:"position"`
@@ -84,7 +87,6 @@ type Fault struct {
 	Affects sim.Part `json:"affects,omitempty"` // see sim.Traits
 	ByType  bool     `json:"byType,omitempty"`  // whether the fault acts on individual messages instead of cutting its links
 	Pauses  bool     `json:"pauses,omitempty"`
-	Wipes   bool     `json:"wipes,omitempty"`
 	Damages bool     `json:"damages,omitempty"` // whether the disk may lose synced data
 }
 
@@ -154,7 +156,7 @@ func describeRun(run *Run, own int) *Run {
 		Title: cmp.Or(r.Scenario.Title, r.Scenario.Name, "A run"), About: r.Scenario.Story, Fingerprint: fmt.Sprintf("%016x", r.Fingerprint),
 		Verdict: r.Verdict.String(), Failure: r.Violation,
 		Length: r.Length, Events: uint64(len(run.times)), Messages: messagesOf(closeUp), Legend: closeUp.Legend,
-		Invariants: r.CheckedInvariants(), Roles: rolesOf(closeUp),
+		Invariants: r.CheckedInvariants(), Roles: rolesOf(closeUp), Conditions: closeUp.Conditions,
 		Requests: r.Scenario.Workload.Driver == nil && len(r.Scenario.Clients) > 0,
 		Servers:  []string{}, Clients: []string{}, Times: []time.Duration{},
 	}
@@ -269,7 +271,7 @@ func (r *Run) addFaults(own int) {
 		start, end := r.result.FaultSpan(f)
 		_, onlyDelays := faultfield.As[sim.SlowNetwork](f)
 		keepsLinks := onlyDelays || t.ByType || t.Duplicates
-		shown := Fault{n + 1, f.Kind(), r.result.FaultLabel(f), r.hosts().Replace(f.String()), start, end, []int{}, r.repairedBy(f), i >= len(faults)-own, t.Repairs, t.Affects, keepsLinks, t.Pauses, t.Wipes, t.Damages || t.Lies}
+		shown := Fault{n + 1, f.Kind(), r.result.FaultLabel(f), r.hosts().Replace(f.String()), start, end, []int{}, r.repairedBy(f), i >= len(faults)-own, t.Repairs, t.Affects, keepsLinks, t.Pauses, t.Damages || t.Lies}
 		named, _ := sim.TargetOf(f).Machines()
 		if a := slices.IndexFunc(r.closeUp.Affected, func(a lab.Affected) bool { return a.Fault == f }); a >= 0 {
 			named = r.closeUp.Affected[a].Servers

@@ -478,8 +478,7 @@ func (f Recovery) wording() wording {
 	}
 	switch {
 	case f.Of == PartPower:
-		w.short = "{target} restarted"
-		w.long = "recovery of {target}"
+		w.short = "recovery of {target}" // a paused machine resumes, and a running machine is unaffected
 	case f.To != "":
 		w.short = "{target}→{peer} healed"
 		w.long = "links from {target} to {peer} restored"

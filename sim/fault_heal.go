@@ -85,7 +85,7 @@ func (f Recovery) traits() Traits { return Traits{Repairs: f.Of, Peers: f.To} }
 func (f Recovery) Label() string {
 	switch {
 	case f.Of == PartPower:
-		return fmt.Sprintf("%s restarted", f.Target)
+		return fmt.Sprintf("recovery of %s", f.Target)
 	case f.To != "":
 		return fmt.Sprintf("%s→%s healed", f.Target, f.To)
 	}

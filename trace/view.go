@@ -63,7 +63,8 @@ type Server struct {
 	Stored uint64  `json:"stored"`
 }
 
-// Entry describes a log entry in a [View]. Term is empty for a hole in the log.
+// Entry describes a log entry in a [View]. Both fields are empty for a hole in the log. Term alone is
+// empty for a chosen value that a Paxos server has learned without its ballot.
 type Entry struct {
 	Term string `json:"term"` // term or ballot, formatted for display
 	Text string `json:"text"` // the command, if it is printable
@@ -179,6 +180,9 @@ func describeEntry(e node.LogEntry) Entry {
 		return Entry{}
 	}
 	term, text := cmp.Or(e.TermName, fmt.Sprint(e.Term)), e.Text
+	if e.Term == 0 {
+		term = ""
+	}
 	switch {
 	case e.Name != "":
 		text = e.Name

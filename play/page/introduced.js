@@ -58,7 +58,7 @@
       simple.summary = "";
       simple.entry = (index) => {
         const entry = server.entry(index);
-        return entry && { term: "", text: entry.text };
+        return entry && { term: "", text: entry.text, hiddenTerm: entry.term };
       };
     }
     if (play.adds("state")) simple.summary = state ?? "";

@@ -18,7 +18,7 @@
     for (let i = Math.max(Math.min(...logs.map((s) => s.committed)), shortest - 48) + 1; i <= shortest; i++) {
       const known = logs.flatMap((s) => { const e = entryOf(s, i); return e ? [{ ...e, open: i > s.committed }] : []; });
       // Paxos may choose the same value in several ballots.
-      if (known.some((e) => e.text !== known[0].text || (e.term !== known[0].term && e.open))) return i;
+      if (known.some((e) => e.text !== known[0].text || (e.term && known[0].term && e.term !== known[0].term && e.open))) return i;
     }
     return shortest + 1;
   }
@@ -48,8 +48,22 @@
     unsynced: { stroke: play.colour("bad"), width: 1.25, dash: [1.5, 3], round: 3 },
   })[state] || {};
 
-  /** @type {(pen: any, s: SceneServer, index: number, box: number[], size: number) => void} */
-  function drawEntry(pen, s, index, [x, y, width, height], size) {
+  /**
+   * Returns the term that selects an entry's colour. A value that a server has learned without its ballot
+   * has the colour of the same value on another server, so that it does not look like a disagreement.
+   * @type {(servers: SceneServer[], entry: LogEntry, index: number) => string}
+   */
+  function colourTerm(servers, entry, index) {
+    if (entry.term) return entry.term;
+    const terms = servers.flatMap((s) => {
+      const other = entryOf(s, index);
+      return other?.text === entry.text ? [other.term] : [];
+    });
+    return terms.sort((a, b) => b.localeCompare(a, "en", { numeric: true }))[0];
+  }
+
+  /** @type {(pen: any, scene: Scene, s: SceneServer, index: number, box: number[], size: number) => void} */
+  function drawEntry(pen, { servers, words }, s, index, [x, y, width, height], size) {
     const entry = entryOf(s, index), middle = x + width / 2, max = width - 5, fill = play.colour(s.up ? "ink" : "muted");
     if (!entry || !(entry.text || entry.term)) {
       pen.box(x, y, width, height, { fill: play.colour("ground"), alpha: index > s.last ? 0.55 : 1, round: 3 });
@@ -57,7 +71,13 @@
       return;
     }
     const state = s.up ? (index <= s.committed ? "committed" : "open") : index <= s.stored ? "stored" : "unsynced", small = Math.max(size * 0.8, 10);
-    pen.box(x, y, width, height, styleOf(state, entry.term));
+    pen.box(x, y, width, height, styleOf(state, colourTerm(servers, entry, index)));
+    const isLearned = !entry.term && words.term && play.shows("terms");
+    if (isLearned && height > size + small + 4) {
+      pen.text(middle, y + height / 2 - size * 0.1, "learned", { fill: play.colour("muted"), size: small, align: "middle", max });
+      pen.text(middle, y + height / 2 + small * 1.02, entry.text, { fill, size: small, align: "middle", max });
+      return;
+    }
     const both = entry.term && entry.text && height > size + small + 4 && play.textWidth(entry.text, small * 0.9) <= max;
     const halves = entry.text.split("->"); // a change, such as a joint configuration
     if (!both && halves.length === 2 && height > small * 2) {
@@ -162,7 +182,7 @@
       if (leaders.includes(m) || chosen) pen.box(1, y - around, names + columns.length * wide + 1, high + 2 * around, { stroke: play.colour(chosen ? "accent" : "ink"), width: 1.5, round: 6 });
       pen.text(6, y + high / 2 + size * (note ? -0.1 : 0.38), s.name, { fill: play.colour(s.up ? "ink" : "bad"), size: size * 1.1, bold: true });
       if (note) pen.text(6, y + high / 2 + size * 0.85, note, { fill: muted, size: Math.max(size * 0.75, 10), max: names - 6 });
-      for (const i of columns) if (i && s.first) drawEntry(pen, s, i, [left(i) + 1.5, y, wide - 3, high], size);
+      for (const i of columns) if (i && s.first) drawEntry(pen, scene, s, i, [left(i) + 1.5, y, wide - 3, high], size);
       const progress = play.shows("progress") ? leader?.followers.find((f) => f.server === m) : undefined, lane = y + high + Math.min(size * 0.45, (row - high) / 2);
       if (progress?.match && columns.includes(progress.match)) drawMatch(pen, left(progress.match) + wide / 2, lane, size);
       if (progress?.next && columns.includes(progress.next)) drawNext(pen, left(progress.next) + wide / 2, lane, size);

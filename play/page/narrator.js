@@ -13,6 +13,37 @@
     return Boolean(e && before) && e.t === before.t && (((e.k === "sent" || e.k === "noted") && e.m === before.m) || (e.k === "dropped" && before.k === "sent" && e.id === before.id));
   }
 
+  /** Returns the predicate for a machine that starts. @type {(run: any, number: number) => string} */
+  function describeStart(run, number) {
+    const { m, t } = run.event(number);
+    const isRestart = run.recording.marks.some((/** @type {any} */ mark) => mark.event === number && mark.kind === "restart");
+    if (!isRestart) return "starts";
+    return run.conditionAt(t - 1).wiped.includes(m) ? "restarts with an empty disk" : "restarts from the state on its disk";
+  }
+
+  /**
+   * Names the fault of an event. The prefix shows that a label such as "S3 down" is a setting, which
+   * may have had no effect.
+   * @type {(e: any) => string}
+   */
+  function labelOf(e) {
+    if (e.z) return `Fault ends: ${e.f}.`;
+    return e.affects ? `Fault: ${e.f}.` : `${e.f[0].toUpperCase()}${e.f.slice(1)}.`;
+  }
+
+  /**
+   * Describes how the start or end of a fault changes the servers or links, or returns "".
+   * @type {(run: any, number: number) => string}
+   */
+  function describeFaultEffect(run, number) {
+    const e = run.event(number), part = e.affects || e.repairs;
+    if (part !== "power" && part !== "links") return "";
+    const before = run.conditionAt(e.t - 1), scene = play.sceneOf(run, number, e.t);
+    if (part === "power") return play.describeInterruptions(scene, before);
+    if (scene.cut.size) return scene.cut.size > before.cut.length ? play.describeWall(scene) : "";
+    return (before.cut.length || e.repairs) && !scene.unreliable ? "All links are restored." : "";
+  }
+
   /** Describes the step with an event. @type {(run: any, number: number) => {text: string, routine: boolean, effects?: string, periodic: boolean}} */
   function stepAt(run, number) {
     let first = number;
@@ -33,13 +64,12 @@
       }
       case "expired": return step(before && (e.n === words.timer || before.kind !== after.kind || !words.term) ? { sentence: `The ${e.n} on ${name} expires` } : {}, !effects.length);
       case "synced": return step({ predicate: e.x ? "fails to sync its disk" : "completes a disk sync" }, !effects.length && !e.x);
-      case "started": return step({ predicate: e.t && e.m < servers ? "restarts from the state on its disk" : "starts" }, !e.t); // a script adds clients at any time
-      case "crashed": return step({ predicate: "crashes and loses its in-memory state" }, false);
+      case "started": return step({ predicate: describeStart(run, first) }, !e.t); // a script adds clients at any time
+      case "crashed": return step({ predicate: after?.wiped ? "crashes and loses its in-memory state and its disk contents" : "crashes and loses its in-memory state" }, false);
       case "fault": {
-        const next = run.event(number + 1), label = e.f, fault = run.recording.faults.find((/** @type {any} */ f) => f.label === label && f.start === e.t);
-        const wall = fault?.links.length && !fault.repairs && play.describeWall(play.sceneOf(run, number, e.t));
-        const links = wall || (fault?.repairs === "links" && !play.sceneOf(run, number, e.t).cut.size && "All links are restored.");
-        return { text: links || `${e.z ? "Fault ends: " : ""}${label}.`, routine: !links && next?.t === e.t && next.k !== "fault", periodic }; // the next step is its effect
+        const next = run.event(number + 1), effect = describeFaultEffect(run, number);
+        const hasNextStep = next?.t === e.t && next.k !== "fault"; // that step is the fault's effect
+        return { text: effect || labelOf(e), routine: hasNextStep && (!effect || next.k === "crashed"), periodic };
       }
       default: return step({ sentence: run.describe(first) }, false);
     }
@@ -70,9 +100,9 @@
     return play.glide(repetition || number);
   };
 
-  /** Returns what to say while a quiet run plays: the last news for a moment, and then the situation. @type {(run: any, event: number) => string} */
-  function news(run, event) {
-    const scene = play.sceneOf(run, event, state.time), since = state.time - 2.5 * run.latency(event), servers = scene.servers.length;
+  /** Returns what to say while a quiet run plays: the last news for a moment, and then the situation. @type {(run: any, event: number, time: number) => string} */
+  function news(run, event, time) {
+    const scene = play.sceneOf(run, event, time), since = time - 2.5 * run.latency(event), servers = scene.servers.length;
     for (let n = event; run.event(n)?.t > since; n--) {
       const e = run.event(n), client = e.m >= servers, leader = scene.servers[e.m]?.kind === play.role.leader;
       if (follows(run, n + 1) && n < event) continue;
@@ -85,24 +115,61 @@
     return play.describeSituation(scene);
   }
 
+  /**
+   * Describes the latest mark during playback, or returns "" if that would be out of date.
+   * @type {(run: any, mark: any, time: number) => string}
+   */
+  function describeMark(run, mark, time) {
+    if (!["fault", "crash", "restart"].includes(mark.kind)) return mark.text;
+    const e = run.event(mark.event);
+    if (!e) return "";
+    if (mark.kind !== "fault") return stepAt(run, mark.event).text;
+    const hasEnded = run.recording.faults.some((/** @type {any} */ f) => f.start === mark.at && f.start < f.end && f.end <= time);
+    return hasEnded ? "" : labelOf(e);
+  }
+
+  /**
+   * Returns the caption of a run after an event, and whether it reports a violation.
+   * @type {(run: any, event: number, time: number, playing: boolean) => {text: string, bad?: boolean}}
+   */
+  play.captionOf = (run, event, time, playing) => {
+    const marks = playing ? play.marks(run, "") : run.recording.marks;
+    const mark = marks[play.countUntil(marks, event, (/** @type {any} */ m) => m.event) - 1];
+    const situation = () => play.describeSituation(play.sceneOf(run, event, time));
+    if (mark?.kind === "violation" && (mark.event === event || playing)) return { text: run.recording.why || mark.text, bad: true };
+    if (playing) {
+      const latest = (play.isQuiet(run) && news(run, event, time)) || (mark && describeMark(run, mark, time));
+      return { text: latest || situation() || "The run has begun." };
+    }
+    if (!run.event(event) || !run.event(event).t) return { text: situation() || "The run begins." };
+    const step = stepAt(run, event), unseen = step.routine && !play.shows("heartbeats");
+    const isPast = unseen || time - run.time(event) > 1e6;
+    return { text: (isPast && situation()) || step.text };
+  };
+
+  /** Returns the index of the run that the caption describes. */
+  const described = () => (state.runs[state.last] ? state.last : 0);
+
+  /** @param {boolean} playing */
+  function captionAtCursor(playing) {
+    const i = described(), run = state.runs[i], { text, bad } = play.captionOf(run, state.events[i], state.time, playing);
+    return { text: state.runs.length > 1 ? `${run.recording.family}: ${text}` : text, bad };
+  }
+
+  /** Returns the caption for a still image. The status line may show a message such as "Copied the link" instead. */
+  play.describeCursor = () => captionAtCursor(false).text;
+
   let told = "", changedAt = -Infinity, toldOf = "";
   play.draws(() => {
     if (play.service.shown()) { told = ""; return; } // it has its own sentences
-    const i = state.runs[state.last] ? state.last : 0, run = state.runs[i], event = state.events[i], live = state.playing && play.isQuiet(run);
+    const i = described(), run = state.runs[i], event = state.events[i], live = state.playing && play.isQuiet(run);
     const key = `${play.introduced.shows} ${i} ${event} ${run.recording.link} ${state.playing} ${state.playing ? live && Math.round(state.time / 2e6) : state.time}`;
     if (key === told || play.gliding() !== undefined || (state.playing && toldOf === run.recording.link && performance.now() - changedAt < 1200)) return;
     const line = play.find("#said"), old = line.textContent;
     told = key;
     toldOf = run.recording.link;
-    const name = state.runs.length > 1 ? `${run.recording.family}: ` : "", marks = state.playing ? play.marks(run, "") : run.recording.marks;
-    const mark = marks[play.countUntil(marks, event, (/** @type {any} */ m) => m.event) - 1], situation = () => play.describeSituation(play.sceneOf(run, event, state.time));
-    if (mark?.kind === "violation" && (mark.event === event || state.playing)) play.say(name + (run.recording.why || mark.text), true);
-    else if (state.playing) play.say(name + ((live && news(run, event)) || mark?.text || situation() || "The run has begun."));
-    else if (!run.event(event) || !run.event(event).t) play.say(name + (situation() || "The run begins."));
-    else {
-      const step = stepAt(run, event), unseen = step.routine && !play.shows("heartbeats");
-      play.say(name + ((unseen || state.time - run.time(event) > 1e6) && situation() || step.text));
-    }
+    const { text, bad } = captionAtCursor(state.playing);
+    play.say(text, bad);
     if (line.textContent !== old) changedAt = state.playing ? performance.now() : -Infinity;
     if (!state.playing) line.title = run.describe(event);
   });

@@ -185,6 +185,13 @@
       return count ? changes[count - 1].x : null;
     }
 
+    // conditionAt returns the paused servers, the wiped disks and the cut links at a time: lab.Condition.
+    conditionAt(t) {
+      const { conditions } = this.recording;
+      if (!conditions) return { paused: [], wiped: [], cut: this.faultsAt(t).flatMap((f) => f.links) };
+      return { paused: [], wiped: [], cut: [], ...conditions[play.countUntil(conditions, t, (c) => c.at) - 1] };
+    }
+
     // faultsAt lists the faults at a time, without the servers and links that have recovered.
     faultsAt(t) {
       let active = [];

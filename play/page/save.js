@@ -29,7 +29,7 @@
       }
       pen.move(x, height - low - 50, () => play.drawSpaceTime(pen, column - 32, low, run, event, state.time, state.span));
     });
-    pen.text(24, height - 16, caption.text || play.find("#said").textContent, { fill: play.colour("muted"), size: 20 });
+    pen.text(24, height - 16, caption.text || play.describeCursor(), { fill: play.colour("muted"), size: 20, max: width - 48 });
     return { text: pen.finish(width, height), width, height };
   };
 

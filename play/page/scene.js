@@ -2,11 +2,18 @@
 // A scene is a cluster at one moment, as the pictures and the sentence need it. A run gives one for each
 // time, and step mode one for each step (step-scene.js). Servers are counted from 0.
 
-/** @typedef {{term: string, text: string}} LogEntry */
+/**
+ * @typedef {object} LogEntry
+ * @property {string} term empty if a Paxos server has learned the value without its ballot
+ * @property {string} text
+ * @property {string} [hiddenTerm] the term, if the lesson has not introduced terms
+ */
 /**
  * @typedef {object} SceneServer
  * @property {string} name
  * @property {boolean} up
+ * @property {boolean} [paused] it is up, but a fault has suspended it
+ * @property {boolean} [wiped] it is down, and will start with an empty disk
  * @property {number} kind see play.role
  * @property {string} role
  * @property {string} term
@@ -49,6 +56,7 @@
  * @property {SceneMessage[]} messages
  * @property {Set<string>} cut links as "from to"
  * @property {Set<string>} slow links on which some messages are lost or late
+ * @property {boolean} [unreliable] a fault may lose or delay messages on links that are not cut
  * @property {boolean} hasLogs
  * @property {boolean} hasTimers
  * @property {MessageKind[]} types of the messages, for the key
@@ -73,17 +81,19 @@
   /** @type {(run: any, m: number, event: number, time: number, faults: any[]) => SceneServer} */
   function wholeServerAt(run, m, event, time, faults) {
     const v = run.state(m, event)?.v || {}, insight = run.insight(m, event), mine = faults.filter((f) => f.servers.includes(m));
+    const condition = run.conditionAt(time), paused = Boolean(v.up) && condition.paused.includes(m), wiped = !v.up && condition.wiped.includes(m);
     const server = {
+      paused, wiped,
       ...play.fromInsight(insight), name: run.recording.servers[m], up: Boolean(v.up), kind: v.kind || 0, role: insight.role || v.role || "", term: v.term || "",
-      trouble: mine.find((f) => v.up && f.end > time && f.kind !== "crash" && !f.links.length)?.kind || "",
+      trouble: paused ? "pause" : mine.find((f) => v.up && f.end > time && f.kind !== "crash" && !f.pauses && !f.links.length)?.kind || "",
       timer: insight.deadline ? play.geometry.clamp((insight.deadline - time) / insight.timeout, 0.001, 1) : 0,
       first: v.first || 0, last: v.last || 0, committed: v.committed || 0, stored: 0, entry: (/** @type {number} */ i) => run.entry(m, i, event),
     };
     if (!insight.disk) return server;
     /** @type {any[]} */
     const earlier = run.recording.faults.filter((/** @type {any} */ f) => f.start <= time && (f.servers.includes(m) || !f.servers.length));
-    const down = run.recording.roles[m].findLast((/** @type {any} */ turn) => turn.at <= time).at, damaged = earlier.some((f) => f.damages);
-    if (earlier.some((f) => f.wipes && f.end > down)) return { ...server, summary: "wiped", first: Math.min(insight.disk.first, 1) };
+    const damaged = earlier.some((f) => f.damages);
+    if (wiped) return { ...server, summary: "wiped", first: Math.min(insight.disk.first, 1) };
     return { ...server, ...insight.disk, ...(damaged && { stored: 0, summary: "may be corrupt" }) };
   }
 
@@ -128,10 +138,12 @@
     if (known) return known.scene;
     /** @type {any[]} */
     const faults = run.faultsAt(time), { servers, clients, legend } = run.recording;
-    const links = (/** @type {boolean} */ byType) => new Set(faults.filter((f) => Boolean(f.byType) === byType).flatMap((f) => f.links.map((/** @type {number[]} */ l) => l.join(" "))));
+    const setOf = (/** @type {number[][]} */ links) => new Set(links.map((link) => link.join(" ")));
+    const slow = setOf(faults.filter((f) => f.byType).flatMap((f) => f.links));
+    const actsAnywhere = (/** @type {any} */ f) => f.affects === "links" && !run.recording.faults[f.index - 1].links.length;
     const scene = {
       servers: [...servers.keys()].map((m) => play.serverAt(run, m, event, time, faults)), clients: clients.length > 1 ? "clients" : clients.length ? `client ${clients[0]}` : "",
-      messages: messagesAt(run, event, time), cut: links(false), slow: links(true),
+      messages: messagesAt(run, event, time), cut: setOf(run.conditionAt(time).cut), slow, unreliable: slow.size > 0 || faults.some(actsAnywhere),
       hasLogs: Boolean(part?.hasLogs) && play.shows("logs"), hasTimers: Boolean(part?.hasTimers) && play.shows("timers"),
       types: typesAt(run, event), words: play.wordsOf(legend), recording: run.recording,
     };

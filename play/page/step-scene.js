@@ -65,11 +65,18 @@
     if (message?.blocked) return `${name} never receives ${content(message)} from S${message.from + 1}: ${message.blocked === "cut" ? "the link is cut" : "the receiver is down"}.`;
     if (command === "drop") return lost.length === 1 ? `S${lost[0].to + 1} never receives ${content(lost[0])} from S${lost[0].from + 1}.` : lost.length ? `The ${lost.length} in-flight messages are dropped.` : situation;
     if (!scene.servers[m]) return { cut: play.describeWall(scene), heal: "All links are restored.", wait: "Time passes, but no timer expires." }[/** @type {"cut"} */ (command)] || situation;
-    const timer = before.timers.find((/** @type {any} */ t) => t.do === moment.do);
     /** @type {Record<string, string>} */
-    const verbs = { stop: "crashes and loses its in-memory state", start: "restarts from the state on its disk", crash: "crashes and restarts from the state on its disk", read: "receives a read request from a client" };
-    const predicate = message ? `receives ${content(message)} from S${message.from + 1}` : late ? `receives a late message from S${late[1]}` : verbs[command] || "receives a request from a client";
-    const cause = timer ? { sentence: `The ${timer.label} on ${name} expires` } : { predicate };
+    const verbs = {
+      stop: "crashes and loses its in-memory state", start: "restarts from the state on its disk", crash: "crashes and restarts from the state on its disk",
+      request: "receives a request from a client", read: "receives a read request from a client", transfer: "receives a request to transfer leadership",
+      change: "receives a request to change the membership", force: "is forced to change the membership",
+    };
+    const upTo = /upto=(\d+)/.exec(moment.do)?.[1];
+    const received = message && (upTo ? `a message without anything after ${scene.words.entry} ${upTo}` : content(message));
+    const predicate = message ? `receives ${received} from S${message.from + 1}` : late ? `receives a late message from S${late[1]}` : verbs[command];
+    // Every other command for a server fires a timer, and one timer can have multiple commands.
+    const timer = before.timers.find((/** @type {any} */ t) => t.do === moment.do);
+    const cause = predicate ? { predicate } : { sentence: `${timer ? `The ${timer.label}` : "A timer"} on ${name} expires` };
     const changes = command === "crash" ? [] : play.describeChanges(serverOf(before.servers[m]), scene.servers[m], scene.words);
     const sent = only(view, before).map((one) => ({ what: content(one), to: `S${one.to + 1}` }));
     return play.describeStep(cause, name, [...changes, ...play.describeSends(sent, scene.servers.length - 1), ...(moment.answered ? ["responds to the client"] : [])]);
