@@ -34,6 +34,8 @@ type arguments struct {
 	Index  int           `json:"index"` // fault number, starting at 1
 	As     string        `json:"as"`
 	ID     uint64        `json:"id"` // message ID
+
+	Protocol string `json:"protocol"` // the protocol to compare the run with
 }
 
 // Call handles the named API call. Both the input and the result are JSON.
@@ -97,6 +99,8 @@ func (e *Engine) handleRun(name string, input []byte) (any, error) {
 		return e.act(l, cached.recordPast(a.At), a)
 	case "remove":
 		return e.remove(l, cached.describe(), a)
+	case "counterpart":
+		return counterpartOf(l, a.Protocol)
 	case "save":
 		return cached.save(l, a.As)
 	}

@@ -11,19 +11,24 @@
   const show = (runs) => play.busy(() => play.replace(runs, `${state.time / 1e6}ms`));
 
   /**
-   * besideProtocol returns the menu's entry that shows a run beside another protocol with the same settings.
-   * The run is made again if it has terms=own.
-   * @param {{recording: {scenario: string, protocol: string, seed: string, link: string}}} run
+   * besideProtocol returns the menu's entry that shows a run beside another protocol with the same settings
+   * and faults. The run is made again if it has terms=own.
+   * @param {{recording: {link: string}}} run
    * @param {{name: string, family: string}} other
    * @param {boolean} hasTerms whether the scenario has the setting "terms"
    */
   function besideProtocol(run, other, hasTerms) {
-    const { scenario, protocol, seed, link } = run.recording;
-    const settings = link.match(/[?&]set=([^&]*)/)?.[1].split(";") ?? [];
+    const { base } = play.address.split(run.recording.link);
+    const settings = base.match(/[?&]set=([^&]*)/)?.[1].split(";") ?? [];
     const shared = settings.filter((setting) => setting !== "terms=own");
     const again = shared.length < settings.length;
-    const load = (/** @type {string} */ name) => play.load(play.newLink(scenario, name, seed, shared.join(";")));
-    const open = async () => show([again ? await load(protocol) : run, await load(other.name)]);
+    const link = base.replace(/&set=[^&]*/, () => (shared.length ? `&set=${shared.join(";")}` : ""));
+    const open = async () => {
+      const counterpart = await play.call("counterpart", { link, protocol: other.name });
+      await show([again ? await play.load(link) : run, await play.load(counterpart.link)]);
+      const omitted = new Intl.ListFormat("en-GB").format(counterpart.omitted);
+      if (omitted) play.complain(`The ${other.family} run has no equivalent of ${omitted}.`);
+    };
     return [again ? `${other.family} (rerun both${hasTerms ? " with a matched configuration" : ""})` : other.family, () => play.busy(open)];
   }
 
