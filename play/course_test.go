@@ -258,6 +258,10 @@ func TestPaxosLessonMatchesFigure(t *testing.T) {
 		assert.True(t, strings.Contains(lesson, said), "the lesson no longer contains: %s", said)
 		assert.Regexp(t, drawn, labels)
 	}
+	assert.Contains(t, lesson, "`leader-crash` scenario, which crashes the leader twice")
+	crashes, err := NewLink("leader-crash", "raft", 1).Record()
+	require.NoError(t, err)
+	assert.Len(t, crashes.Faults, 2)
 	gallery, err := quorumlab.Docs.ReadFile("docs/gallery/README.md")
 	require.NoError(t, err)
 	share := regexp.MustCompile(`in \d+ of \d+ runs`).FindString(labels)
@@ -325,7 +329,12 @@ func TestChallenges(t *testing.T) {
 			require.Len(t, links, 2, "a challenge needs a start link and a solution link")
 			start, solution := links[0], links[1]
 			assertUnsolvedWithReason(t, name, start)
-			assert.Equal(t, verdict{true, "Solved. " + challenges[name].solved}, judge(t, name, solution))
+			played := solution
+			if strings.Contains(section, "Press *Play* to watch") { // the solution opens just before the decisive event
+				assertOpensJustBefore(t, name, solution)
+				played = position.ReplaceAllString(solution, "at=19s&")
+			}
+			assert.Equal(t, verdict{true, "Solved. " + challenges[name].solved}, judge(t, name, played))
 			if early := position.ReplaceAllString(solution, "at=1ms&"); early != solution {
 				assert.Contains(t, judge(t, name, early).Text, "keep playing")
 			}
@@ -340,6 +349,19 @@ func TestChallenges(t *testing.T) {
 			}
 		})
 	}
+}
+
+func assertOpensJustBefore(t *testing.T, challenge, solution string) {
+	t.Helper()
+	l, err := ParseLink(solution)
+	require.NoError(t, err)
+	r, err := l.Record()
+	require.NoError(t, err)
+	opening, err := r.Find(l.At)
+	require.NoError(t, err)
+	decisive, _ := challenges[challenge].reached(r)
+	assert.Less(t, opening.At, decisive)
+	assert.Less(t, decisive, opening.At+100*time.Millisecond)
 }
 
 // Two lessons build their step descriptions from the plain-language text of a stale read's events.

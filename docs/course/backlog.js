@@ -63,10 +63,13 @@
   /** @param {Backlog} run */
   function summary(run) {
     const end = run.samples[run.samples.length - 1];
-    const longest = Math.max(...run.samples.map((s) => s.queued + s.blocked));
+    const longest = Math.max(...run.samples.map((s) => s.queued));
+    // A single message is usually only on its way to the queue.
+    const blocked = Math.max(...run.samples.map((s) => s.blocked));
+    const waiting = blocked > 1 ? ` Up to ${blocked} more waited at the producer.` : "";
     const lost = end.dropped ? ` Messages dropped: ${end.dropped}.` : end.refused ? ` Messages rejected: ${end.refused}.` : "";
     return `After ${run.duration} s, ${end.done} messages have been processed. They waited ${run.meanWait.toFixed(2)} s on average, ` +
-      `and the backlog peaked at ${longest}.${lost}`;
+      `and the queue held at most ${longest}.${waiting}${lost}`;
   }
 
   class Figure {
