@@ -179,7 +179,10 @@ var sentences = []claim{
 	sentence(`<machine> is the leader in <term>, but only <n> of the <n> servers, including itself, are reachable\.`, func(f *facts) bool {
 		return f.leader() && int(f.number(3)) == len(f.reachable(f.subject, true))+1 && int(f.number(4)) == len(f.now.servers)
 	}),
-	sentence(`<machine> is the leader in <term>\.`, (*facts).leader),
+	// Without a qualification, the sentence would hide that the leader has lost its majority.
+	sentence(`<machine> is the leader in <term>\.`, func(f *facts) bool {
+		return f.leader() && 2*(len(f.reachable(f.subject, true))+1) > len(f.now.servers)
+	}),
 	sentence(`It is replicating <index> and waiting for acknowledgements\.`, func(f *facts) bool {
 		s := f.now.servers[f.subject]
 		return s.runs() && s.last == f.number(1) && s.committed < s.last
