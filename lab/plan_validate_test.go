@@ -37,7 +37,7 @@ func TestTooManyEvents(t *testing.T) {
 	for _, s := range []Scenario{withLimits(t), lightlyLoaded()} {
 		e := setUp(s, Raft, 1)
 		e.eventLimit = 100
-		if r := e.judge(e.run()); s.limited {
+		if r := e.judge(e.run()).Result; s.limited {
 			assertTooLarge(t, r, "exceeded 100 events")
 		} else {
 			assert.Equal(t, linearizability.VerdictOK, r.Verdict, "resource limits must not apply to scenarios written in Go")

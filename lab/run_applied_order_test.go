@@ -166,13 +166,13 @@ func TestAppliedOrderDoesNotHideViolations(t *testing.T) {
 		s, err := s.With(setting)
 		require.NoError(t, err)
 		r := Run(s, Raft, 1)
-		assert.NotEmpty(t, r.appliedWrites, setting)
+		assert.True(t, r.historyCheck.hadOrder, setting)
 		assert.Equal(t, linearizable, r.Failure.Invariant, setting)
 	}
 }
 
 func TestRecordingAppliedOrderDoesNotAffectServers(t *testing.T) {
-	measure := func(model linearizability.Model) (r *Result, env reflect.Type) {
+	measure := func(model linearizability.Model) (run *simulation, env reflect.Type) {
 		s := Scenario{Workload: jobListWorkload(), Servers: 1, Duration: time.Second}
 		s.Workload.Model = model
 		p := protocolOf("inspecting", func(e node.Env, m rsm.StateMachine) node.Handler {
@@ -180,16 +180,18 @@ func TestRecordingAppliedOrderDoesNotAffectServers(t *testing.T) {
 			require.IsType(t, new(jobList), m)
 			return journalProtocol.Server(nil, func() rsm.StateMachine { return m }, Settings{})(e)
 		})
-		r, err := Measure(s, p, 1, func(*sim.World) {})
+		planned, err := resolve(s, p, 1)
 		require.NoError(t, err)
-		return r, env
+		run = planned.withoutChecks().setUp()
+		require.NoError(t, run.run())
+		return run, env
 	}
 	recorded, recordedEnv := measure(linearizability.Text())
 	plain, plainEnv := measure(linearizability.Register())
-	require.NotEmpty(t, recorded.appliedWrites)
-	require.Empty(t, plain.appliedWrites)
+	require.NotEmpty(t, recorded.recorder.order.Calls())
+	require.Empty(t, plain.recorder.order.Calls())
 	require.Equal(t, plainEnv, recordedEnv)
-	require.Equal(t, plain.Fingerprint, recorded.Fingerprint)
+	require.Equal(t, plain.world.Fingerprint(), recorded.world.Fingerprint())
 }
 
 func TestJobListPassesSwarm(t *testing.T) {

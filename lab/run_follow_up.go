@@ -11,10 +11,10 @@ import "errors"
 //     reorders messages, and the user's faults may exist to keep a server away from unfinished code.
 
 // simulateFurtherChecks performs the follow-up checks. If a follow-up run fails, it returns the
-// result of that run, and otherwise it returns r. Follow-up runs do not affect the events or
-// metrics in r.
-func (s *simulation) simulateFurtherChecks(r *Result) *Result {
-	r = s.simulatePostRunChecks(r)
+// result of that run, and otherwise it returns the checked result. Follow-up runs do not affect the
+// events or metrics in that result.
+func (s *simulation) simulateFurtherChecks(checked *runChecker) *Result {
+	r := s.simulatePostRunChecks(checked)
 	r = r.simulateProbes()
 	r = r.simulateRecovery()
 	r = r.simulateRelief()
@@ -29,16 +29,18 @@ func (s *simulation) simulateFurtherChecks(r *Result) *Result {
 
 // simulatePostRunChecks performs the follow-up checks that continue this simulation rather than
 // starting a new one.
-func (s *simulation) simulatePostRunChecks(r *Result) *Result {
+func (s *simulation) simulatePostRunChecks(r *runChecker) *Result {
 	s.world.StopObserving()
 	s.world.Watch(s.watch)
 	// StopObserving has removed the checkers' observers too. The invariants must still see crashes,
 	// but the starvation check has finished.
 	s.observeStops()
 	s.starvation = nil
-	r = s.simulateFinalReads(r)
+	if failed := s.simulateFinalReads(r.Result); failed != r.Result {
+		return failed
+	}
 	s.simulateStandstill(r)
-	return r
+	return r.Result
 }
 
 // isUnsafeIn reports whether a follow-up run has a violation other than of liveness, even if its report
@@ -69,7 +71,7 @@ func (s *simulation) noticedUnsafe() bool {
 
 // failsByPanic fails r if a panic or a malformed response has occurred in the stall test, and reports
 // whether it did so. That test may use an unchecked run, so it ignores the invariants and the history.
-func (w *waiter) failsByPanic(r *Result) bool {
+func (w *waiter) failsByPanic(r *runChecker) bool {
 	switch panicked := w.sim.world.Panicked(); {
 	case stackOf(w.failure) != nil:
 		r.recordFailure(w.failure)

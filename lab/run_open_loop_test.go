@@ -216,7 +216,7 @@ func TestBrokenLimitNeedsNoLongSearch(t *testing.T) {
 	r := Run(s, p, 1)
 	require.NoError(t, r.Err)
 	require.Equal(t, s.Expect[0].class(), r.Failure)
-	require.True(t, r.searchGaveUp, "the history must be too hard for a brief search")
+	require.True(t, r.historyCheck.gaveUp, "the history must be too hard for a brief search")
 
 	var f findings
 	f.add(r)

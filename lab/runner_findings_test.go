@@ -208,7 +208,7 @@ func TestRunnerStopsIfCheckerRepeatedlyGivesUp(t *testing.T) {
 	var f findings
 	for range reportedSeeds {
 		assert.False(t, f.floodedOften())
-		f.add(&Result{searchGaveUp: true})
+		f.add(&Result{historyCheck: historyCheck{gaveUp: true}})
 	}
 	assert.True(t, f.floodedOften())
 }

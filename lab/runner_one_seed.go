@@ -121,8 +121,8 @@ func (r *Result) explainNoVerdict() error {
 	switch {
 	case r.checks.Notes[evidence.UnfinishedClients] > 0:
 		return fmt.Errorf("no verdict: %s", evidence.UnfinishedClients)
-	case r.uncheckedQueue != "":
-		return errors.New("no verdict. " + r.uncheckedQueue)
+	case r.historyCheck.whyNoVerdict != "":
+		return errors.New("no verdict. " + r.historyCheck.whyNoVerdict)
 	case r.explainFailedSteps() != "":
 		return errors.New("no verdict: " + r.explainFailedSteps())
 	case r.Scenario.Workload.Driver != nil:

@@ -110,7 +110,7 @@ func (c Class) validate() error {
 
 // violate records a violation. If it is a liveness violation in a cluster that may merely be slow,
 // violate records a missed deadline instead.
-func (r *Result) violate(class Class, what string) {
+func (r *runChecker) violate(class Class, what string) {
 	if class.Judge == Live && class.Invariant != endless && r.plan.mayBeSlow {
 		r.excuse(slowness{class: class, text: what, until: r.Length})
 		return
@@ -146,7 +146,7 @@ func (r *Result) setViolation(class Class, what string) {
 
 // recordFailure records the error that ended the run as a violation. It does nothing if failure is
 // nil.
-func (r *Result) recordFailure(failure error) {
+func (r *runChecker) recordFailure(failure error) {
 	if failure != nil {
 		r.stack = stackOf(failure)
 		r.location = r.locate(failure)
@@ -247,7 +247,7 @@ func (s *simulation) reporter() programsReporter {
 }
 
 // describeFailure returns the message for the failure that ended the run.
-func (r *Result) describeFailure(failure error) string {
+func (r *runChecker) describeFailure(failure error) string {
 	f, ok := errors.AsType[*sim.Failure](failure)
 	switch {
 	case ok && r.reporter != nil:
@@ -260,7 +260,7 @@ func (r *Result) describeFailure(failure error) string {
 
 // locate returns a suffix for a failure message that states when and on which machine the failure
 // was detected. It returns "" if failure is not a *sim.Failure.
-func (r *Result) locate(failure error) string {
+func (r *runChecker) locate(failure error) string {
 	if f, ok := errors.AsType[*sim.Failure](failure); ok {
 		return fmt.Sprintf(" (at %v on %s)", f.At, r.Protocol.hosts().Of(f.Machine))
 	}
@@ -269,7 +269,7 @@ func (r *Result) locate(failure error) string {
 
 // explainUnanswered returns an extra line for a liveness violation, in which the programs under
 // test explain why o received no response. It returns "" if the run has no programsReporter.
-func (r *Result) explainUnanswered(o Operation) string {
+func (r *runChecker) explainUnanswered(o Operation) string {
 	if r.reporter == nil {
 		return ""
 	}
