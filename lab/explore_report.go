@@ -79,11 +79,11 @@ func (c *counterexample) result(command string) *Result {
 	r.plan.wanted = c.scenario.wanted
 	w := c.replay(&outline{result: r})
 	r.recordSubjectOf(c.Failure)
-	r.stack = stackOf(c.Failure)
+	r.details.stack = stackOf(c.Failure)
 	// Every check except linearizability fails inside the handler call that violates it, which ends
 	// the run, so the failure was detected at its very end.
 	if r.Failure.Invariant != linearizable {
-		r.noticedAt = r.Length
+		r.details.noticedAt = r.Length
 	}
 	r.Operations = w.operations()
 	if r.Failure.Invariant == linearizable {

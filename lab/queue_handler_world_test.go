@@ -98,7 +98,7 @@ func TestLeaseExpiryRaceIsFoundWithAnyPrefetch(t *testing.T) {
 			s.Expect = []Expectation{AtMostOnce("orders", "charge")}
 			for seed := range uint64(3) {
 				r := new(handlerWatch).simulateSeed(s, Raft, seed, nil)
-				assert.True(t, r.needsExpiry, "prefetch %d, %d consumers, seed %d", prefetch, consumers, seed)
+				assert.True(t, r.details.needsExpiry, "prefetch %d, %d consumers, seed %d", prefetch, consumers, seed)
 			}
 		}
 	}

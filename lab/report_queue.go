@@ -119,7 +119,7 @@ func (r *Result) mayBeAboutMessage() bool {
 		return false
 	}
 	_, isQueue := r.plan.Workload.Machine().(channel.Queue)
-	return (isQueue || r.Messages != nil) && (r.noticedAt == 0 || r.blamesStateMachine())
+	return (isQueue || r.Messages != nil) && (r.details.noticedAt == 0 || r.blamesStateMachine())
 }
 
 // blamesStateMachine reports whether a replica's state machine misbehaved, as opposed to the

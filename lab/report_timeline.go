@@ -114,7 +114,7 @@ func (r *Result) reportSubject() blame.Subject {
 // concernedOperations returns the operations that the failure is about, and sets the topic and the
 // times of its case.
 func (r *Result) concernedOperations(c *narrator.Case) (concerned []*Operation) {
-	c.Subject, c.UserText, c.DetectedOn = r.reportSubject(), r.userText(), r.noticedOn
+	c.Subject, c.UserText, c.DetectedOn = r.reportSubject(), r.userText(), r.details.noticedOn
 	c.At = r.seenBy()
 	switch x, _ := r.failedExpectation(); {
 	case x.isTimed():
@@ -127,7 +127,7 @@ func (r *Result) concernedOperations(c *narrator.Case) (concerned []*Operation) 
 			c.At = r.Unanswered.Ended
 		}
 	default:
-		c.IsStep = r.noticedAt > 0 && r.Protocol.Programs == nil
+		c.IsStep = r.details.noticedAt > 0 && r.Protocol.Programs == nil
 		concerned = r.withRetriedWrite(r.operationsInViolation())
 		if concerned == nil && !c.IsStep {
 			concerned = r.namedOperations(c.UserText)

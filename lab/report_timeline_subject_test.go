@@ -337,7 +337,7 @@ func TestBuiltInViolationsHaveSubjects(t *testing.T) {
 	for _, p := range []Protocol{Raft, Paxos, withRules(Raft, RaftRules), withRules(Paxos, PaxosRules), withRules(Raft, nil)} {
 		for seed := range uint64(16) {
 			r := Run(s, withoutDisk(p), seed)
-			if r.noticedAt == 0 || r.stack != nil {
+			if r.details.noticedAt == 0 || r.details.stack != nil {
 				continue
 			}
 			violated[r.Failure.Invariant] = true
@@ -361,7 +361,7 @@ func TestTimelineFocusesOnServerWhereViolationWasDetected(t *testing.T) {
 	s := Scenario{Duration: time.Second, Clients: []Load{{Rate: 20}}}
 	s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(500*time.Millisecond, 600*time.Millisecond), Target: sim.All}}
 	r := Run(s, withoutDisk(Paxos), 1)
-	require.Equal(t, node.ID(1), r.noticedOn, r.Violation)
+	require.Equal(t, node.ID(1), r.details.noticedOn, r.Violation)
 	g, notes := r.causalGraph()
 	var closest []node.ID
 	for _, e := range r.storyOf(g, notes, timelineStyle{}).Events {

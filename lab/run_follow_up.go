@@ -50,7 +50,7 @@ func (r *Result) isUnsafeIn(followUp *Result) bool {
 	if followUp.Violation == "" {
 		return false
 	}
-	return followUp.Failure.Judge != Live || followUp.noticedUnsafe
+	return followUp.Failure.Judge != Live || followUp.details.noticedUnsafe
 }
 
 // isUnsafe reports whether a run that has no result yet has panicked or violated an invariant. The

@@ -126,9 +126,9 @@ func (r *Result) fail(class Class, what string) {
 	}
 	if r.endedByTolerated() { // the history up to that point is still valid evidence
 		r.tolerated.add(toleratedViolation{class: r.Failure, text: r.Violation})
-		r.Violation, r.location = "", ""
-		r.noticedAt, r.noticedOn = 0, 0
-		r.stack = nil
+		r.Violation, r.details.location = "", ""
+		r.details.noticedAt, r.details.noticedOn = 0, 0
+		r.details.stack = nil
 	}
 	r.setViolation(class, what)
 }
@@ -139,7 +139,7 @@ func (r *Result) setViolation(class Class, what string) {
 		class.Invariant = visible(class.Invariant)
 		r.Verdict = linearizability.VerdictViolation
 		r.Violation = visible(what)
-		r.checkerText = r.Violation
+		r.details.checkerText = r.Violation
 		r.Failure = class
 	}
 }
@@ -148,8 +148,8 @@ func (r *Result) setViolation(class Class, what string) {
 // nil.
 func (r *runChecker) recordFailure(failure error) {
 	if failure != nil {
-		r.stack = stackOf(failure)
-		r.location = r.locate(failure)
+		r.details.stack = stackOf(failure)
+		r.details.location = r.locate(failure)
 		r.recordSubjectOf(failure)
 		r.setViolation(classOf(failure), r.describeFailure(failure))
 	}
@@ -157,11 +157,11 @@ func (r *runChecker) recordFailure(failure error) {
 
 // recordSubject records the subject of a violation, unless its class already has one.
 func (r *Result) recordSubject(class Class, s blame.Subject) {
-	if r.subjects == nil {
-		r.subjects = make(map[Class]blame.Subject)
+	if r.details.subjects == nil {
+		r.details.subjects = make(map[Class]blame.Subject)
 	}
-	if _, known := r.subjects[class]; !known {
-		r.subjects[class] = s
+	if _, known := r.details.subjects[class]; !known {
+		r.details.subjects[class] = s
 	}
 }
 
@@ -179,7 +179,7 @@ var selfContainedChecks = []string{linearizable, wellFormedResponse, guard.Handl
 // subject returns the subject of the run's violation. It returns false if the violation comes from
 // the user's code, which provides only text.
 func (r *Result) subject() (s blame.Subject, known bool) {
-	s, known = r.subjects[r.Failure]
+	s, known = r.details.subjects[r.Failure]
 	if x, ok := r.failedExpectation(); ok {
 		s, known = x.Rejected, !x.isCheck
 	} else if r.Failure.Judge == Live || slices.Contains(selfContainedChecks, r.Failure.Invariant) {
@@ -195,7 +195,7 @@ func (r *Result) userText() string {
 	if _, known := r.subject(); known {
 		return ""
 	}
-	return strings.Replace(cmp.Or(r.checkerText, r.Violation), r.location, "", 1)
+	return strings.Replace(cmp.Or(r.details.checkerText, r.Violation), r.details.location, "", 1)
 }
 
 // stackOf returns the stack trace of the panic that caused failure, or nil if there was no panic.
@@ -212,7 +212,7 @@ func stackOf(failure error) []byte {
 
 // PanicCalls exists for Quorumlab's commands. It returns the stack frames of the panic that ended
 // the run, innermost first, each with its file and line. It returns nil if there was no panic.
-func (r *Result) PanicCalls() []string { return guard.PanicFrames(r.stack) }
+func (r *Result) PanicCalls() []string { return guard.PanicFrames(r.details.stack) }
 
 // raisedAt returns the innermost stack frame of the panic that ended the run, or "" if the run did
 // not fail with a plain panic. Two panics count as the same failure only if they were raised at the
@@ -221,7 +221,7 @@ func (r *Result) raisedAt() string {
 	if r.Failure != (Class{Judge: Inside, Invariant: "panic"}) && r.Failure != (Class{Judge: Outside, Invariant: NoPanic}) {
 		return ""
 	}
-	for _, frame := range guard.PanicFrames(r.stack) {
+	for _, frame := range guard.PanicFrames(r.details.stack) {
 		return frame
 	}
 	return ""
@@ -417,7 +417,7 @@ func (p *plan) tolerates(c Class) bool { return p.wanted != "" && !c.isPanic() &
 // endedByTolerated reports whether the run could not continue after a violation that WantViolation
 // does not name, such as a message storm. It returns false for a panic in the code under test.
 func (r *Result) endedByTolerated() bool {
-	panicked := r.stack != nil && r.Failure.Invariant != wellFormedResponse
+	panicked := r.details.stack != nil && r.Failure.Invariant != wellFormedResponse
 	return r.Violation != "" && r.plan.tolerates(r.Failure) && !panicked
 }
 
