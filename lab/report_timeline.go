@@ -100,7 +100,7 @@ func (r *Result) describeCase() narrator.Case {
 
 // isRaft reports whether the protocol is named after Raft, or the run was checked against Raft's rules.
 func (r *Result) isRaft() bool {
-	return r.hasRaftRules || strings.HasSuffix(strings.ToLower(cmp.Or(r.Protocol.Family, r.Protocol.Name)), "raft")
+	return r.servers.hasRaftRules || strings.HasSuffix(strings.ToLower(cmp.Or(r.Protocol.Family, r.Protocol.Name)), "raft")
 }
 
 // reportSubject returns the subject from which both the timeline and the sequence diagram start.
@@ -284,7 +284,7 @@ func (r *Result) operationOf(named linearizability.Operation) *Operation {
 // newFaultDescriber returns a function that produces the timeline sentence for the start of each
 // fault, along with the machines that the fault affected.
 func (r *Result) newFaultDescriber() func(sim.Fault) (string, []node.ID) {
-	hits := slices.Clone(r.hits)
+	hits := slices.Clone(r.injected.hits)
 	return func(f sim.Fault) (sentence string, hit []node.ID) {
 		i := slices.IndexFunc(hits, func(h sim.Hit) bool { return h.Fault == f })
 		if i >= 0 {

@@ -34,23 +34,23 @@ func (r *Result) simulateWithoutFaults() {
 	log := r.plan.effects
 	r = cmp.Or(r.recovery, r) // the evidence comes from the recovery run, if there is one
 	faults := r.faultsToSuppress()
-	r.effective = make(map[sim.Fault]bool)
+	r.injected.effective = make(map[sim.Fault]bool)
 	var ineffective sim.Schedule
 	for _, f := range faults {
-		r.effective[f] = log.contains(r.Protocol, f) || r.differsWithout(f)
-		if !r.effective[f] {
+		r.injected.effective[f] = log.contains(r.Protocol, f) || r.differsWithout(f)
+		if !r.injected.effective[f] {
 			ineffective = append(ineffective, f)
 		}
 	}
 	// A fault that took effect in another seed may still be masked in this one. Include it in the
 	// search, so that the outcome for the other faults does not depend on the order of the seeds.
 	for _, f := range faults {
-		if len(ineffective) > 0 && r.effective[f] && log.contains(r.Protocol, f) && !r.differsWithout(f) {
+		if len(ineffective) > 0 && r.injected.effective[f] && log.contains(r.Protocol, f) && !r.differsWithout(f) {
 			ineffective = append(ineffective, f)
 		}
 	}
 	r.resolveMasking(slices.DeleteFunc(faults, func(f sim.Fault) bool { return !slices.Contains(ineffective, f) }))
-	for f, effective := range r.effective {
+	for f, effective := range r.injected.effective {
 		if effective {
 			log.add(r.Protocol, f)
 		}
@@ -72,7 +72,7 @@ func (r *Result) faultsToSuppress() (faults sim.Schedule) {
 		return nil
 	}
 	written := r.writtenFaults()
-	for _, h := range r.hits {
+	for _, h := range r.injected.hits {
 		f := h.Fault
 		switch {
 		case !listed[cmp.Or(written[f], f)], slices.Contains(faults, f):
@@ -97,11 +97,11 @@ func (r *Result) resolveMasking(faults sim.Schedule) {
 		return
 	}
 	for _, f := range faults {
-		if r.effective[f] {
+		if r.injected.effective[f] {
 			continue
 		}
 		if len(faults) > maxMasking {
-			delete(r.effective, f) // fall back on the direct check
+			delete(r.injected.effective, f) // fall back on the direct check
 			continue
 		}
 		var removed sim.Schedule
@@ -110,7 +110,7 @@ func (r *Result) resolveMasking(faults sim.Schedule) {
 				removed = more
 			}
 		}
-		r.effective[f] = r.differsWithout(append(removed, f)...)
+		r.injected.effective[f] = r.differsWithout(append(removed, f)...)
 	}
 }
 
@@ -118,7 +118,7 @@ func (r *Result) resolveMasking(faults sim.Schedule) {
 // suppressed. It advances both runs side by side, and stops at the first difference.
 func (r *Result) differsWithout(faults ...sim.Fault) bool {
 	p := r.plan.withoutChecks()
-	p.choices = r.choices
+	p.choices = r.injected.choices
 	from := time.Duration(math.MaxInt64)
 	for _, f := range faults {
 		start, _ := f.Window()
@@ -158,7 +158,7 @@ func (r *Result) simulateRequestsAlone() {
 		return
 	}
 	r = cmp.Or(r.recovery, r) // the evidence comes from the recovery run, if there is one
-	for _, h := range r.hits {
+	for _, h := range r.injected.hits {
 		if !isRequest(h.Fault) || len(h.Machines) == 0 {
 			continue
 		}
@@ -184,10 +184,10 @@ func (r *Result) simulateAlone(h sim.Hit) (succeeds bool) {
 		s := alone.setUp()
 		_ = s.run() // only the response to the request matters
 		control := s.result()
-		if len(control.hits) <= len(earlier) {
+		if len(control.injected.hits) <= len(earlier) {
 			return noChange
 		}
-		return control.whyNotGranted(control.hits[len(earlier)])
+		return control.whyNotGranted(control.injected.hits[len(earlier)])
 	}
 	whyNot := try(h.Machines[0])
 	others := slices.DeleteFunc(r.membersBefore(start), func(id node.ID) bool { return id == h.Machines[0] })

@@ -250,8 +250,8 @@ func (s *simulation) reporter() programsReporter {
 func (r *runChecker) describeFailure(failure error) string {
 	f, ok := errors.AsType[*sim.Failure](failure)
 	switch {
-	case ok && r.reporter != nil:
-		return r.reporter.DescribeFailure(f)
+	case ok && r.programs.reporter != nil:
+		return r.programs.reporter.DescribeFailure(f)
 	case ok && r.Protocol.Hosts != nil:
 		return f.Err.Error() + r.locate(f)
 	}
@@ -270,10 +270,10 @@ func (r *runChecker) locate(failure error) string {
 // explainUnanswered returns an extra line for a liveness violation, in which the programs under
 // test explain why o received no response. It returns "" if the run has no programsReporter.
 func (r *runChecker) explainUnanswered(o Operation) string {
-	if r.reporter == nil {
+	if r.programs.reporter == nil {
 		return ""
 	}
-	return "\n" + r.reporter.ExplainUnanswered(o)
+	return "\n" + r.programs.reporter.ExplainUnanswered(o)
 }
 
 // explainAmnesia appends an explanation to the violation if an earlier fault destroyed synced data
@@ -284,14 +284,14 @@ func (r *Result) explainAmnesia() {
 	if r.Violation == "" || g.NoDisk || g.MayForget || r.Protocol.Programs != nil {
 		return
 	}
-	i := slices.IndexFunc(r.hits, func(h sim.Hit) bool {
+	i := slices.IndexFunc(r.injected.hits, func(h sim.Hit) bool {
 		isPromised := sim.TraitsOf(h.Fault).Damages && g.RepairsDisks
 		return !isPromised && 0 < h.DataLostAt && h.DataLostAt <= r.FailedAt()
 	})
 	if i < 0 {
 		return
 	}
-	f := r.hits[i].Fault
+	f := r.injected.hits[i].Fault
 	name := r.nameOfFault(f)
 	headline, _, _ := strings.Cut(r.Violation, "\n")
 	why := fmt.Sprintf(". The fault %q is outside the protocol's fault model, because %s", name, r.whyAmnesia(f))
@@ -355,7 +355,7 @@ func (r *Result) whyBeyondRepair() string {
 	}
 	members := r.membersBefore(r.FailedAt())
 	corrupt := slices.DeleteFunc(slices.Clone(members), func(id node.ID) bool {
-		return !slices.ContainsFunc(r.hits, func(h sim.Hit) bool {
+		return !slices.ContainsFunc(r.injected.hits, func(h sim.Hit) bool {
 			return damages(h.Fault) && 0 < h.DataLostAt && h.DataLostAt <= r.FailedAt() && slices.Contains(h.Machines, id)
 		})
 	})
