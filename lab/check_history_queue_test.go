@@ -298,7 +298,7 @@ func TestResentRequestIsOneOperation(t *testing.T) {
 			r, complaint := playScript(s, play)
 			if assert.Empty(t, complaint, name) {
 				assert.Contains(t, r.Evidence().Invariants, appliedOnce, name)
-				for _, a := range r.queueRequests {
+				for _, a := range r.clients.queueRequests {
 					assert.NotZero(t, a.End, "%s: every response must be recorded", name)
 				}
 			}

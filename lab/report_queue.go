@@ -64,7 +64,7 @@ func (r *Result) slowMessage() (path []mqjudge.Trace, job served.Job) {
 		return nil, job
 	}
 	history := r.servedHistory()
-	history.Duration = cmp.Or(r.scriptEnd, history.Duration)
+	history.Duration = cmp.Or(r.script.end, history.Duration)
 	service := served.New(history)
 	for _, job := range service.Waiting() {
 		if m := &r.Messages.Messages[job.Message()]; x.Rejected.Messages[0] != (blame.Message{Queue: m.Queue, Body: m.Value}) {

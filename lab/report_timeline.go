@@ -203,8 +203,8 @@ func (r *Result) causalOperation(o *Operation) causal.Operation {
 		Client:    workload.ClientID(o.Machine),
 		Called:    o.Called,
 		Ended:     o.Ended,
-		Write:     r.commands.accessOf(o.Input) == writeAccess,
-		Directed:  slices.Contains(r.directedClients, o.Machine),
+		Write:     r.clients.commands.accessOf(o.Input) == writeAccess,
+		Directed:  slices.Contains(r.script.directedClients, o.Machine),
 		Completed: o.Outcome != linearizability.OutcomeUnknown,
 	}
 	if operation.Completed {
@@ -239,7 +239,7 @@ func (r *Result) withRetriedWrite(proof []*Operation) []*Operation {
 	last := proof[len(proof)-1]
 	for i := range slices.Backward(r.Operations) {
 		o := &r.Operations[i]
-		isEarlierWrite := o.Key == last.Key && o.Called < last.Ended && r.commands.accessOf(o.Input) != readAccess
+		isEarlierWrite := o.Key == last.Key && o.Called < last.Ended && r.clients.commands.accessOf(o.Input) != readAccess
 		if !isEarlierWrite || o.Ended-o.Called <= r.plan.times.try {
 			continue
 		}

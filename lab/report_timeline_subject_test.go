@@ -424,7 +424,7 @@ func TestReportDecodesRawResults(t *testing.T) {
 		o.Outcome = linearizability.OutcomeOK
 		return o
 	}
-	r := &Result{decoder: workloads.DecoderFor(rsm.NewKeyValue())}
+	r := &Result{script: scriptRecord{decoder: workloads.DecoderFor(rsm.NewKeyValue())}}
 	machine := KeyValueWorkload(1, false).Machine
 	narrated := r.narratedOperation(raw(machine(), rsm.Put("x", "one"), rsm.Get("x")))
 	assert.Equal(t, `"one"`, narrated.Result)

@@ -4,8 +4,11 @@ import (
 	"time"
 
 	"quorumlab/internal/text/blame"
+	"quorumlab/lab/internal/workloads"
+	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/plots/data"
+	"quorumlab/scenarios/mqjudge"
 	"quorumlab/sim"
 )
 
@@ -64,4 +67,47 @@ type serverRecord struct {
 type programRecord struct {
 	logs     map[string][]byte // output of the programs, keyed by file name
 	reporter programsReporter  // nil if the programs use the default failure report
+}
+
+// clientRecord contains what the clients of a run observed, in addition to Result.Operations.
+type clientRecord struct {
+	commands   commandKinds
+	finalReads []Operation // nil if the final reads are included in Result.Operations
+
+	// A queue's history is built on demand from queueRequests. At most one of the two functions is
+	// set, and queueRequests is nil if neither is.
+	queueRequests []mqjudge.Asked
+	queueHistory  func() linearizability.History // returns the history for Result.History
+	slideHistory  func() linearizability.History // returns the history only for the slide of a failed run
+}
+
+// scriptRecord describes the steps of a script. It is zero for any other run.
+type scriptRecord struct {
+	end             time.Duration // when the script's own steps ended, and the final reads began
+	directedClients []int         // the clients whose servers the script chose
+	abandonedCalls  []int64       // the call times of the operations that the clients gave up on
+
+	// These fields are set only if the model was derived from the state machine; see chooseModel.
+	updates       *observedUpdates
+	decoder       *workloads.Decoder // decodes the raw commands; nil for a custom state machine
+	checksDecoded bool               // whether the checkers received the decoded history, which requires a decoder
+}
+
+// decode returns the operation that the script issued as raw bytes.
+func (s *scriptRecord) decode(o *Operation) (_ *Operation, ok bool) {
+	decoded := *o
+	if s.decoder != nil {
+		decoded.Operation, ok = s.decoder.Decode(o.Operation)
+	}
+	return &decoded, ok
+}
+
+// decodeAll is like decode, but omits the operations that it cannot decode.
+func (s *scriptRecord) decodeAll(operations []Operation) (all []Operation) {
+	for i := range operations {
+		if decoded, ok := s.decode(&operations[i]); ok {
+			all = append(all, *decoded)
+		}
+	}
+	return all
 }
