@@ -43,7 +43,7 @@ func (c *counterexample) report(t *testing.T, machine *machineReporter) {
 // account builds the failure report. The timeline is a numbered list of steps, because times have
 // no meaning in an exploration.
 func (c *counterexample) account(r *Result) account {
-	a := r.accountIn(timelineStyle{inSteps: true})
+	a := reporter{Result: r, style: timelineStyle{inSteps: true}}.account()
 	a.where = fmt.Sprintf("In a cluster of %s, after %s:", names.Count(c.servers, "server"), names.Count(len(c.Schedule), "step"))
 	a.story.Lines = nil
 	events := a.story.Events

@@ -36,7 +36,7 @@ func TestProtocolThatNeedsAllLinksPassesSwarm(t *testing.T) {
 			assert.Equal(t, r.Fingerprint, r.Freeze().Run(s, r.Protocol).Fingerprint)
 		}
 		if theme == "deaf" {
-			assert.Contains(t, Run(s, withoutPreVote(Raft, Guarantees{}), 1).adviseOnLinks(), "NeedsAllLinks")
+			assert.Contains(t, reporterOf(Run(s, withoutPreVote(Raft, Guarantees{}), 1)).adviseOnLinks(), "NeedsAllLinks")
 		}
 	}
 }
@@ -105,7 +105,7 @@ func TestReportSuggestsNeedsAllLinks(t *testing.T) {
 		s := Scenario{Servers: 5, Schedule: c.faults, Due: c.due, Duration: 10 * time.Second, Clients: []Load{{Sessions: 1, Think: 100 * time.Millisecond}}}
 		r := Run(s, p, 1)
 		require.Equal(t, livenessFailure, r.Failure, c.name)
-		assert.Equal(t, c.blamesLinks, r.adviseOnLinks() != "", c.name)
+		assert.Equal(t, c.blamesLinks, reporterOf(r).adviseOnLinks() != "", c.name)
 
 		s.Guarantees.NeedsAllLinks = true
 		r = Run(s, p, 1)

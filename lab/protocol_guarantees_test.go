@@ -162,7 +162,7 @@ func TestNeedsAllLinksIsNotSuggestedAfterPartitionHeals(t *testing.T) {
 		r := Run(s, chainProtocol(neverResends), 1)
 		require.Equal(t, livenessFailure, r.Failure, faults)
 		require.Less(t, r.Unanswered.Called, 2*time.Second)
-		assert.Empty(t, r.adviseOnLinks(), faults)
+		assert.Empty(t, reporterOf(r).adviseOnLinks(), faults)
 	}
 }
 

@@ -22,7 +22,7 @@ import (
 )
 
 // addMessageTimeline makes a case follow the queue messages that its violation is about, if any.
-func (r *Result) addMessageTimeline(g *causal.Graph, c *narrator.Case) {
+func (r reporter) addMessageTimeline(g *causal.Graph, c *narrator.Case) {
 	if !r.mayBeAboutMessage() {
 		return
 	}
@@ -58,7 +58,7 @@ func (r *Result) addMessageTimeline(g *causal.Graph, c *narrator.Case) {
 // slowMessage returns the job of the message that a latency or throughput expectation rejected. The
 // path contains that message and the follow-up messages that determined its latency, and is nil if
 // there is no such message.
-func (r *Result) slowMessage() (path []mqjudge.Trace, job served.Job) {
+func (r reporter) slowMessage() (path []mqjudge.Trace, job served.Job) {
 	x, _ := r.failedExpectation()
 	if x.scope != thisLoad || len(x.Rejected.Messages) == 0 {
 		return nil, job
@@ -79,7 +79,7 @@ func (r *Result) slowMessage() (path []mqjudge.Trace, job served.Job) {
 }
 
 // latencyEvent returns the last event in the timeline of a slow message, which explains its latency.
-func (r *Result) latencyEvent(g *causal.Graph, lives *lifecycle.Lives, path []mqjudge.Trace, job served.Job) narrator.Event {
+func (r reporter) latencyEvent(g *causal.Graph, lives *lifecycle.Lives, path []mqjudge.Trace, job served.Job) narrator.Event {
 	outcome := "is complete, %s after its creation"
 	switch job.Outcome {
 	case data.Unknown:
@@ -114,7 +114,7 @@ func describeFate(path []mqjudge.Trace) string {
 
 // mayBeAboutMessage reports whether the run tests a queue, and its violation concerns that queue. A
 // protocol's invariant is about the log, even if the violation quotes a message from that log.
-func (r *Result) mayBeAboutMessage() bool {
+func (r reporter) mayBeAboutMessage() bool {
 	if r.plan.Workload.Machine == nil || !r.hasHandlerCalls() {
 		return false
 	}
@@ -124,13 +124,13 @@ func (r *Result) mayBeAboutMessage() bool {
 
 // blamesStateMachine reports whether a replica's state machine misbehaved, as opposed to the
 // protocol that replicates it.
-func (r *Result) blamesStateMachine() bool {
+func (r reporter) blamesStateMachine() bool {
 	return r.Failure.Invariant == replicas.RightAnswer || r.Failure.Invariant == replicas.StateEquality
 }
 
 // traces returns the traces of the queue's messages, which are unavailable if an invariant ended
 // the run.
-func (r *Result) traces() []mqjudge.Trace {
+func (r reporter) traces() []mqjudge.Trace {
 	if r.Messages == nil {
 		return nil
 	}
@@ -138,7 +138,7 @@ func (r *Result) traces() []mqjudge.Trace {
 }
 
 // eventsOfTrace returns the events in the life of a message that are not visible on the network.
-func (r *Result) eventsOfTrace(g *causal.Graph, trace mqjudge.Trace) (events []narrator.Event) {
+func (r reporter) eventsOfTrace(g *causal.Graph, trace mqjudge.Trace) (events []narrator.Event) {
 	add := func(e narrator.Event) {
 		e.Call = min(g.FirstCallAt(e.At), g.FinalCall())
 		events = append(events, e)
@@ -176,7 +176,7 @@ func (r *Result) eventsOfTrace(g *causal.Graph, trace mqjudge.Trace) (events []n
 
 // describeRemoval names the options that apply to a message that reached its delivery limit or a
 // dead-letter queue. It returns "" if there is no such message, or if no expectation failed.
-func (r *Result) describeRemoval() string {
+func (r reporter) describeRemoval() string {
 	x, failed := r.failedExpectation()
 	removed := slices.DeleteFunc(slices.Clone(r.traces()), func(m mqjudge.Trace) bool {
 		return m.RemovalReason() != mq.ReasonDeliveryLimit && !m.DeadLettered()
@@ -204,7 +204,7 @@ func (r *Result) describeRemoval() string {
 
 // describeEmptyRun points out that an expectation failed in a run without messages, as a low rate can
 // cause by chance. Otherwise, it returns "".
-func (r *Result) describeEmptyRun() string {
+func (r reporter) describeEmptyRun() string {
 	_, failed := r.failedExpectation()
 	if !failed || !r.Evidence().NothingPublished {
 		return ""
@@ -213,7 +213,7 @@ func (r *Result) describeEmptyRun() string {
 }
 
 // whyRemoved returns a phrase that names the option or the call that removed a message from its queue.
-func (r *Result) whyRemoved(m mqjudge.Trace) string {
+func (r reporter) whyRemoved(m mqjudge.Trace) string {
 	switch m.RemovalReason() {
 	case mq.ReasonRejected:
 		return "because a consumer rejected it"
@@ -240,7 +240,7 @@ const maxTimelineMessages = 2
 
 // followedMessages returns the bodies of the messages that the timeline follows, most important
 // first. If a Check names nothing, the result is an example of a message with an unusual fate.
-func (r *Result) followedMessages(g *causal.Graph, lives *lifecycle.Lives) (bodies []string, isExample bool) {
+func (r reporter) followedMessages(g *causal.Graph, lives *lifecycle.Lives) (bodies []string, isExample bool) {
 	path, _ := r.slowMessage()
 	for _, trace := range path {
 		bodies = names.AppendNew(bodies, trace.Value)
@@ -262,7 +262,7 @@ func (r *Result) followedMessages(g *causal.Graph, lives *lifecycle.Lives) (bodi
 
 // unusualMessage returns the first message with the worst fate, and a verb phrase for that fate. The
 // phrase is empty if every message was delivered once.
-func (r *Result) unusualMessage() (body, fate string) {
+func (r reporter) unusualMessage() (body, fate string) {
 	for _, kind := range []struct {
 		fate    string
 		matches func(m mqjudge.Trace) bool
@@ -282,7 +282,7 @@ func (r *Result) unusualMessage() (body, fate string) {
 // namedMessages returns the bodies of the messages that a violation names, by their body, their number
 // or their operation. If it only shows that the queue's state is wrong, the latest unsettled messages
 // are the suspects.
-func (r *Result) namedMessages(g *causal.Graph, lives *lifecycle.Lives, subject blame.Subject) (bodies []string) {
+func (r reporter) namedMessages(g *causal.Graph, lives *lifecycle.Lives, subject blame.Subject) (bodies []string) {
 	text, all := r.userText(), lives.Bodies(g.FinalCall())
 	add := func(more ...string) {
 		for _, body := range more {
@@ -320,7 +320,7 @@ func (r *Result) namedMessages(g *causal.Graph, lives *lifecycle.Lives, subject 
 
 // messagesOfOperations returns the messages of the operations that a violation is about. For a
 // publish that waited behind an earlier message, it also returns that message.
-func (r *Result) messagesOfOperations(all []string) (bodies []string) {
+func (r reporter) messagesOfOperations(all []string) (bodies []string) {
 	var c narrator.Case
 	for _, o := range r.concernedOperations(&c) {
 		text := " " + o.Text()

@@ -68,7 +68,7 @@ func TestFailedExpectationNamesRemovalOptions(t *testing.T) {
 			s.Expect = []Expectation{c.expect}
 			r := Run(s, Raft, 1)
 			require.Equal(t, linearizability.VerdictViolation, r.Verdict, r.Err)
-			assert.Equal(t, c.want, r.describeRemoval())
+			assert.Equal(t, c.want, reporterOf(r).describeRemoval())
 			if c.want == "" {
 				assert.NotRegexp(t, "DeliveryLimit|Poison", r.Account())
 				return
@@ -76,7 +76,7 @@ func TestFailedExpectationNamesRemovalOptions(t *testing.T) {
 			assert.Contains(t, r.Account(), c.want)
 
 			s.Expect = nil
-			assert.Empty(t, Run(s, Raft, 1).describeRemoval(), "no expectation failed")
+			assert.Empty(t, reporterOf(Run(s, Raft, 1)).describeRemoval(), "no expectation failed")
 		})
 	}
 }

@@ -39,16 +39,16 @@ type timelineStyle struct {
 func stepAt(at time.Duration) int { return int(at / explore.StepLength) }
 
 // story repeats a failing run and returns a timeline of the events that led to the failure.
-func (r *Result) story(style timelineStyle) narrator.Story {
+func (r reporter) story() narrator.Story {
 	g, notes := r.causalGraph()
-	return r.storyOf(g, notes, style)
+	return r.storyOf(g, notes)
 }
 
-func (r *Result) storyOf(g *causal.Graph, notes []narrator.Event, style timelineStyle) narrator.Story {
+func (r reporter) storyOf(g *causal.Graph, notes []narrator.Event) narrator.Story {
 	c := r.describeCase()
 	c.Notes = notes
-	c.MaxLines = cmp.Or(style.maxLines, maxTimelineLines)
-	if style.inSteps {
+	c.MaxLines = cmp.Or(r.style.maxLines, maxTimelineLines)
+	if r.style.inSteps {
 		c.Clock = func(at time.Duration) string { return fmt.Sprint("step ", stepAt(at)) }
 		c.InSteps = true
 	}
@@ -61,7 +61,7 @@ func (r *Result) storyOf(g *causal.Graph, notes []narrator.Event, style timeline
 
 // responseEvent describes a forbidden response to a request that is not in the history, such as a
 // consumer's poll.
-func (r *Result) responseEvent(g *causal.Graph, rejected blame.Subject) narrator.Event {
+func (r reporter) responseEvent(g *causal.Graph, rejected blame.Subject) narrator.Event {
 	request, hosts := rejected.Requests[0], r.Protocol.hosts()
 	e := narrator.Event{At: request.Ended, Call: g.LastCallBefore(request.Client, g.FirstCallAt(request.Ended+1))}
 	e.Text = fmt.Sprintf("%s receives a successful response from %s to the request that it sent at %.3f s.",
@@ -78,7 +78,7 @@ const maxExplainedFaults = 12
 
 // describeCase returns the input from which the failure report's timeline is built: which failure
 // to explain, and which operations are involved.
-func (r *Result) describeCase() narrator.Case {
+func (r reporter) describeCase() narrator.Case {
 	c := narrator.Case{
 		AllFaults: len(r.Faults) <= maxExplainedFaults,
 		OmitsLogs: r.Failure.Judge == Expected && r.userText() != "",
@@ -99,12 +99,12 @@ func (r *Result) describeCase() narrator.Case {
 }
 
 // isRaft reports whether the protocol is named after Raft, or the run was checked against Raft's rules.
-func (r *Result) isRaft() bool {
+func (r reporter) isRaft() bool {
 	return r.servers.hasRaftRules || strings.HasSuffix(strings.ToLower(cmp.Or(r.Protocol.Family, r.Protocol.Name)), "raft")
 }
 
 // reportSubject returns the subject from which both the timeline and the sequence diagram start.
-func (r *Result) reportSubject() blame.Subject {
+func (r reporter) reportSubject() blame.Subject {
 	if subject, known := r.subject(); known {
 		return subject
 	}
@@ -113,7 +113,7 @@ func (r *Result) reportSubject() blame.Subject {
 
 // concernedOperations returns the operations that the failure is about, and sets the topic and the
 // times of its case.
-func (r *Result) concernedOperations(c *narrator.Case) (concerned []*Operation) {
+func (r reporter) concernedOperations(c *narrator.Case) (concerned []*Operation) {
 	c.Subject, c.UserText, c.DetectedOn = r.reportSubject(), r.userText(), r.details.noticedOn
 	c.At = r.seenBy()
 	switch x, _ := r.failedExpectation(); {
@@ -139,7 +139,7 @@ func (r *Result) concernedOperations(c *narrator.Case) (concerned []*Operation) 
 // describeExpectation sets the topic and period of a violated expectation that applies to a span of
 // time. It returns the operation that violated the expectation or, if the expectation is about many
 // operations, a representative.
-func (r *Result) describeExpectation(x checkedExpectation, c *narrator.Case) (concerned []*Operation) {
+func (r reporter) describeExpectation(x checkedExpectation, c *narrator.Case) (concerned []*Operation) {
 	c.Since, c.Until = expect.Window(x.span, r.Length)
 	for _, request := range x.Rejected.Requests {
 		concerned = append(concerned, r.operationsOf(request)...)
@@ -167,7 +167,7 @@ func (r *Result) describeExpectation(x checkedExpectation, c *narrator.Case) (co
 
 // namedOperations returns up to two operations that a user's text identifies, either by their
 // input or by their client and time.
-func (r *Result) namedOperations(violation string) (named []*Operation) {
+func (r reporter) namedOperations(violation string) (named []*Operation) {
 	inputs := make(map[string]int)
 	for _, o := range r.Operations {
 		inputs[fmt.Sprint(o.Input)]++
@@ -184,7 +184,7 @@ func (r *Result) namedOperations(violation string) (named []*Operation) {
 	return named
 }
 
-func (r *Result) narratedOperation(o *Operation) narrator.Operation {
+func (r reporter) narratedOperation(o *Operation) narrator.Operation {
 	narrated := narrator.Operation{Operation: r.causalOperation(o), What: r.describeOperation(o)}
 	if narrated.Completed {
 		narrated.Result = r.explainResult(o)
@@ -198,7 +198,7 @@ func (r *Result) narratedOperation(o *Operation) narrator.Operation {
 	return narrated
 }
 
-func (r *Result) causalOperation(o *Operation) causal.Operation {
+func (r reporter) causalOperation(o *Operation) causal.Operation {
 	operation := causal.Operation{
 		Client:    workload.ClientID(o.Machine),
 		Called:    o.Called,
@@ -215,7 +215,7 @@ func (r *Result) causalOperation(o *Operation) causal.Operation {
 
 // operationsOf returns the operation that a request identifies, as a one-element slice, or nil if
 // there is none. If no operation matches the request's end, it returns the slowest that matches its start.
-func (r *Result) operationsOf(request blame.Request) (found []*Operation) {
+func (r reporter) operationsOf(request blame.Request) (found []*Operation) {
 	for i := range r.Operations {
 		o := &r.Operations[i]
 		startsThen := o.Called == request.Called || o.Made == request.Called
@@ -232,7 +232,7 @@ func (r *Result) operationsOf(request blame.Request) (found []*Operation) {
 
 // withRetriedWrite adds the latest retried write on the same key to the operations that prove a
 // violation, if deduplication is off. The proof need not include the write that was applied twice.
-func (r *Result) withRetriedWrite(proof []*Operation) []*Operation {
+func (r reporter) withRetriedWrite(proof []*Operation) []*Operation {
 	if !r.plan.Settings.NoDeduplication || len(proof) == 0 {
 		return proof
 	}
@@ -254,7 +254,7 @@ func (r *Result) withRetriedWrite(proof []*Operation) []*Operation {
 
 // operationsInViolation returns up to four of the operations that prove a linearizability
 // violation, ordered by call time.
-func (r *Result) operationsInViolation() (all []*Operation) {
+func (r reporter) operationsInViolation() (all []*Operation) {
 	const maxOperations = 4
 	if r.Report.Verdict != linearizability.VerdictViolation {
 		return nil
@@ -273,7 +273,7 @@ func (r *Result) operationsInViolation() (all []*Operation) {
 
 // operationOf returns the run's operation that corresponds to an operation in a checker's report,
 // or nil if there is none.
-func (r *Result) operationOf(named linearizability.Operation) *Operation {
+func (r reporter) operationOf(named linearizability.Operation) *Operation {
 	i := slices.IndexFunc(r.Operations, func(o Operation) bool { return o.Call == named.Call && o.Client == named.Client })
 	if i < 0 {
 		return nil
@@ -283,7 +283,7 @@ func (r *Result) operationOf(named linearizability.Operation) *Operation {
 
 // newFaultDescriber returns a function that produces the timeline sentence for the start of each
 // fault, along with the machines that the fault affected.
-func (r *Result) newFaultDescriber() func(sim.Fault) (string, []node.ID) {
+func (r reporter) newFaultDescriber() func(sim.Fault) (string, []node.ID) {
 	hits := slices.Clone(r.injected.hits)
 	return func(f sim.Fault) (sentence string, hit []node.ID) {
 		i := slices.IndexFunc(hits, func(h sim.Hit) bool { return h.Fault == f })

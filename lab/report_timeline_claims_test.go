@@ -446,7 +446,7 @@ func (c claim) hasOperation(client string, matches func(Operation) bool) bool {
 }
 
 func (c claim) hasTrace(body string, matches func(mqjudge.Trace) bool) bool {
-	return slices.ContainsFunc(c.Result.traces(), func(t mqjudge.Trace) bool { return t.Value == body && matches(t) })
+	return slices.ContainsFunc(reporterOf(c.Result).traces(), func(t mqjudge.Trace) bool { return t.Value == body && matches(t) })
 }
 
 // carries returns a function that reports whether an event's message contains a message body.

@@ -85,7 +85,7 @@ func TestSummariesAndRejectionsMatchRun(t *testing.T) {
 
 func checkWholeRun(t *testing.T, r *Result, met map[string]int) {
 	g, _ := r.causalGraph()
-	c := r.describeCase()
+	c := reporterOf(r).describeCase()
 	c.Topic, c.At, c.MaxLines = narrator.Waiting, r.Length, 1000
 	story := narrator.Tell(g, c)
 	t.Log(strings.Join(story.Lines, "\n"))
@@ -248,7 +248,7 @@ func init() {
 func TestCollapsedSeriesKeepsFirstAndLastEvents(t *testing.T) {
 	r := Run(Scenario{Duration: time.Second, Clients: []Load{{Rate: 5}}}, Raft, 1)
 	g, _ := r.causalGraph()
-	c := r.describeCase()
+	c := reporterOf(r).describeCase()
 	c.MaxLines = maxTimelineLines
 	for i := range 5 {
 		c.Notes = append(c.Notes, narrator.Event{At: time.Duration(i) * time.Millisecond, Text: fmt.Sprintf("Attempt %d.", i), Key: "attempt"})

@@ -132,7 +132,7 @@ func TestReportFocusesOnSubjectOfFailedExpectation(t *testing.T) {
 					r := Run(s, p, 1)
 					require.Equal(t, c.expectation.class(), r.Failure, r.Err)
 					t.Log(r.Account())
-					described := r.describeCase()
+					described := reporterOf(r).describeCase()
 					assert.Empty(t, described.UserText)
 					c.verify(t, r, described)
 				})
@@ -145,7 +145,7 @@ func TestReportFocusesOnSubjectOfFailedExpectation(t *testing.T) {
 func shownOperation(t *testing.T, r *Result, c narrator.Case) Operation {
 	require.Len(t, c.Operations, 1)
 	shown := c.Operations[0]
-	drawn := r.sequenceRun().Violation.Operations
+	drawn := reporterOf(r).sequenceRun().Violation.Operations
 	require.Len(t, drawn, 1)
 	assert.Equal(t, shown.Called, drawn[0].Called)
 	assert.Contains(t, r.Account(), narrator.Line(shown.Ended, sim.Name(shown.Client)))
@@ -166,7 +166,7 @@ func shownMessage(t *testing.T, r *Result) mqjudge.Trace {
 	for _, page := range slides {
 		lanes = append(lanes, page.Panels[0].Lanes...)
 	}
-	m := r.traces()[slices.IndexFunc(r.traces(), func(m mqjudge.Trace) bool { return m.Value == published[1] })]
+	m := reporterOf(r).traces()[slices.IndexFunc(reporterOf(r).traces(), func(m mqjudge.Trace) bool { return m.Value == published[1] })]
 	isConsumer := func(lane sequence.Lane) bool { return lane.Machine > workload.ClientID(m.Machine) }
 	assert.True(t, slices.ContainsFunc(lanes, isConsumer), "the diagram has no consumer")
 	return m
@@ -317,7 +317,7 @@ func TestReportExplainsWhyMessageWasSlow(t *testing.T) {
 				require.Equal(t, x.class(), r.Failure, r.Err)
 				t.Log(r.Account())
 				assert.Regexp(t, c.want, r.Account())
-				start, end := shownJob(t, r, r.describeCase())
+				start, end := shownJob(t, r, reporterOf(r).describeCase())
 				assert.Greater(t, end-start, subjectLimit)
 			})
 		}
@@ -343,7 +343,7 @@ func TestBuiltInViolationsHaveSubjects(t *testing.T) {
 			violated[r.Failure.Invariant] = true
 			subject, known := r.subject()
 			require.True(t, known, r.Violation)
-			named := blame.Parse(r.withoutLocation())
+			named := blame.Parse(reporterOf(r).withoutLocation())
 			assert.NotEmpty(t, subject.Servers, r.Violation)
 			assert.Subset(t, subject.Servers, named.Servers, r.Violation)
 			assert.Subset(t, subject.Indexes, named.Indexes, r.Violation)
@@ -364,7 +364,7 @@ func TestTimelineFocusesOnServerWhereViolationWasDetected(t *testing.T) {
 	require.Equal(t, node.ID(1), r.details.noticedOn, r.Violation)
 	g, notes := r.causalGraph()
 	var closest []node.ID
-	for _, e := range r.storyOf(g, notes, timelineStyle{}).Events {
+	for _, e := range reporterOf(r).storyOf(g, notes).Events {
 		if e.Incident == nil && e.Distance == 0 {
 			closest = append(closest, g.MachineOf(e.Call))
 		}
@@ -426,10 +426,10 @@ func TestReportDecodesRawResults(t *testing.T) {
 	}
 	r := &Result{script: scriptRecord{decoder: workloads.DecoderFor(rsm.NewKeyValue())}}
 	machine := KeyValueWorkload(1, false).Machine
-	narrated := r.narratedOperation(raw(machine(), rsm.Put("x", "one"), rsm.Get("x")))
+	narrated := reporterOf(r).narratedOperation(raw(machine(), rsm.Put("x", "one"), rsm.Get("x")))
 	assert.Equal(t, `"one"`, narrated.Result)
 	assert.NotContains(t, narrated.What, `\x`)
-	assert.Regexp(t, `^write\("a+…#\w{5}…a+"\) on x$`, r.describeOperation(raw(machine(), rsm.Put("x", strings.Repeat("a", 100)))))
+	assert.Regexp(t, `^write\("a+…#\w{5}…a+"\) on x$`, reporterOf(r).describeOperation(raw(machine(), rsm.Put("x", strings.Repeat("a", 100)))))
 }
 
 func TestQueueHeadlineUsesClientNames(t *testing.T) {
@@ -440,8 +440,8 @@ func TestQueueHeadlineUsesClientNames(t *testing.T) {
 	r := Run(s, Backup, lost.Seed)
 	require.Equal(t, linearizable, r.Failure.Invariant)
 	t.Log(r.Account())
-	assert.Regexp(t, `by C2, called at \d\.\d+ s`, r.headline())
-	assert.NotRegexp(t, `client \d|unknown`, r.headline())
+	assert.Regexp(t, `by C2, called at \d\.\d+ s`, reporterOf(r).headline())
+	assert.NotRegexp(t, `client \d|unknown`, reporterOf(r).headline())
 }
 
 func TestShrunkRunDescriptionMentionsSpareServers(t *testing.T) {

@@ -28,10 +28,10 @@ var (
 // checkTimeline checks every sentence of a failure's timeline against the run. For each sentence
 // pattern that matches, it increments that pattern's count in met.
 func checkTimeline(t *testing.T, r *Result, met map[string]int) {
-	story := r.story(timelineStyle{})
+	story := reporterOf(r).story()
 	timeline := strings.Join(story.Lines, "\n")
 	w := witnessOf(r, timeline)
-	report := r.headline() + "\n" + timeline
+	report := reporterOf(r).headline() + "\n" + timeline
 	w.end = stamp(r.seenBy())
 	for _, e := range story.Events {
 		w.end = max(w.end, stamp(e.At))
@@ -280,7 +280,7 @@ func TestReportEndsAtViolation(t *testing.T) {
 	span := sim.Between(time.Second, 2*time.Second)
 	s := Scenario{Duration: 2 * time.Second, Schedule: sim.Schedule{sim.Disturbance{Span: span, Target: sim.All, Loss: 0.8}}, Expect: []Expectation{LeaderStays(span)}}
 	r := Run(s, Raft, 1)
-	story := r.story(timelineStyle{})
+	story := reporterOf(r).story()
 	require.NotEmpty(t, story.Events)
 	assert.Equal(t, r.seenBy(), story.Events[len(story.Events)-1].At)
 	assert.Contains(t, r.Account(), "the network loses")
@@ -361,7 +361,7 @@ func TestReportShowsLifecycleOfQueueMessage(t *testing.T) {
 
 func TestDiagramShowsEventsOfReport(t *testing.T) {
 	for _, p := range Protocols() {
-		run := lostWriteRun(t, p).sequenceRun()
+		run := reporterOf(lostWriteRun(t, p)).sequenceRun()
 		panel := sequence.NewSelector(run, 0).Episode(sequence.Everything).Panel(sequence.Page{})
 		drawn := make(map[int]bool)
 		for _, point := range panel.Points {
@@ -410,7 +410,7 @@ func TestReportShowsDeliveryToCrashedConsumer(t *testing.T) {
 	)
 	s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(6*time.Second, 7*time.Second), Target: "C2"}}
 	s.Expect = []Expectation{AtLeastOnce("orders", "ship")}
-	assert.Regexp(t, `(?s)publishes .* delivers .* to C2.* is down`, Run(s, Raft, 1).account().String())
+	assert.Regexp(t, `(?s)publishes .* delivers .* to C2.* is down`, reporterOf(Run(s, Raft, 1)).account().String())
 }
 
 func TestTimelineOmitsServersThatShrinkingRemoved(t *testing.T) {
@@ -421,7 +421,7 @@ func TestTimelineOmitsServersThatShrinkingRemoved(t *testing.T) {
 		"S5+clients":  "Repair: clients healed.",
 		"S5+S6":       "",
 	} {
-		sentence, _ := r.newFaultDescriber()(sim.Heal{Instant: sim.At(time.Second), Target: target})
+		sentence, _ := reporterOf(r).newFaultDescriber()(sim.Heal{Instant: sim.At(time.Second), Target: target})
 		assert.Equal(t, want, sentence)
 	}
 }

@@ -20,7 +20,7 @@ import (
 
 // describeWait returns a sentence that divides an operation's latency into its largest components.
 // It returns "" if most of the time cannot be attributed.
-func (r *Result) describeWait(o *Operation) string {
+func (r reporter) describeWait(o *Operation) string {
 	const maxComponents = 4
 	var components []*component
 	var attributed time.Duration
@@ -67,7 +67,7 @@ func (c *component) add(step critical.Step) {
 
 // locateWait returns a parenthesis that says where the longest step of a component took place, or "" if
 // the component has no location.
-func (r *Result) locateWait(c *component) string {
+func (r reporter) locateWait(c *component) string {
 	step, qualifier := c.longest, ""
 	if c.isMixed {
 		qualifier = "the longest: "
@@ -84,7 +84,7 @@ func (r *Result) locateWait(c *component) string {
 	return ""
 }
 
-func (r *Result) nameWithRegion(id node.ID) string {
+func (r reporter) nameWithRegion(id node.ID) string {
 	name, regions := r.Protocol.hosts().Of(id), r.plan.World.Network.Regions
 	names, position := regions.Servers, int(id)-1
 	if !causal.IsServer(id) {
@@ -120,7 +120,7 @@ func (*pathWatcher) afterCall(node.ID, node.Handler) {}
 
 // criticalPath repeats the run and returns the steps of an operation's critical path. Time without a
 // leader is divided into failure detection and elections.
-func (r *Result) criticalPath(o *Operation) (steps []critical.Step) {
+func (r reporter) criticalPath(o *Operation) (steps []critical.Step) {
 	service := served.New(r.servedHistory())
 	job := slices.IndexFunc(service.Requests, func(j served.Job) bool { return r.Operations[j.Operation()].Call == o.Call })
 	if job < 0 || !r.hasHandlerCalls() {

@@ -43,7 +43,7 @@ type violationDetails struct {
 // faultRecord describes what the faults of a run did.
 type faultRecord struct {
 	hits      []sim.Hit    // the effect of each fault that began
-	periods   []sim.Period // the cluster's condition over time; a finished run has at least one period
+	periods   []sim.Period // the cluster's condition over time; a simulation has at least one period
 	victims   []victim     // servers affected by faults that target a role
 	downtimes []data.Band  // periods in which consumers were down; see downtimeRecorder
 

@@ -178,7 +178,7 @@ func TestArtifactsRecordOpenLoopRun(t *testing.T) {
 	dir := t.TempDir()
 	out, err := subprocess.Test{Artifacts: dir}.Run(t)
 	require.Error(t, err)
-	require.Contains(t, out, failed.headline())
+	require.Contains(t, out, reporterOf(failed).headline())
 	require.Contains(t, out, "the last client is open-loop")
 
 	var replayPath string
@@ -197,9 +197,9 @@ func TestArtifactsRecordOpenLoopRun(t *testing.T) {
 
 	seed := regexp.MustCompile(`(-\S*seed) (\d+)`).FindStringSubmatch(out)
 	require.NotNil(t, seed, out)
-	require.Contains(t, runChild(t, seed[1], seed[2]), failed.headline())
+	require.Contains(t, runChild(t, seed[1], seed[2]), reporterOf(failed).headline())
 	replayed := runChild(t, "-schedule", replayPath)
-	require.Contains(t, replayed, failed.headline())
+	require.Contains(t, replayed, reporterOf(failed).headline())
 	require.NotContains(t, replayed, "The replay ran")
 }
 

@@ -33,7 +33,7 @@ func TestUnsafeSettingsViolateOnlyLinearizability(t *testing.T) {
 				for _, setting := range shortcutSettings {
 					r := Run(withShortcut(t, s, setting), p, 1)
 					require.Equal(t, Class{Outside, linearizable}, r.Failure, "%s, %s, %s", p.Name, faults, setting)
-					assert.Contains(t, r.headline(), setting)
+					assert.Contains(t, reporterOf(r).headline(), setting)
 
 					saved, err := r.Freeze().MarshalJSON()
 					require.NoError(t, err)
@@ -98,5 +98,5 @@ func TestReportShowsRetriedWrite(t *testing.T) {
 	steady, err := ByName("steady")
 	require.NoError(t, err)
 	r := Run(withShortcut(t, steady, "deduplication=off", "loss=5%"), Raft, 1)
-	assert.Regexp(t, `C\d sends (cas|write)\(`, r.account().String())
+	assert.Regexp(t, `C\d sends (cas|write)\(`, reporterOf(r).account().String())
 }
