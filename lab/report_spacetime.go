@@ -17,7 +17,7 @@ import (
 // SpaceTimeName exists for Quorumlab's reports. It returns the file name of the space-time diagram
 // that report.Compare writes for the run.
 func (r *Result) SpaceTimeName() string {
-	return fmt.Sprintf("%s-spacetime-%s.svg", r.artifactPrefix(), names.File(r.Protocol.Name, "-"))
+	return fmt.Sprintf("%s-spacetime-%s.svg", filesOf(r).artifactPrefix(), names.File(r.Protocol.Name, "-"))
 }
 
 // SpaceTime renders events as a plain-text space-time diagram, with a row for each event and a

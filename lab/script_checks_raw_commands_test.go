@@ -21,7 +21,7 @@ func TestRawCommandsAreCheckedPerKey(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "history.jsonl")
 	saves := Check("the history is saved", func(t *CheckT, r *Result) {
 		assert.IsType(t, linearizability.Command{}, r.History()[0].Input, "History must keep the raw commands")
-		assert.NoError(t, r.writeHistory(path))
+		assert.NoError(t, filesOf(r).writeHistory(path))
 	})
 	Scenario{Expect: []Expectation{saves}}.RunScript(t, func(t *testing.T, cluster *Script) {
 		cluster.Put("x", "\xff")

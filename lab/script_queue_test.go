@@ -364,7 +364,7 @@ func TestOverflowingQueueHistoryIsLinearizable(t *testing.T) {
 	require.Less(t, r.Messages.Delivered, r.Messages.Confirmed)
 	assertLinearizable(t, r.History(), 1)
 
-	written, err := r.write(t.TempDir(), []Artifact{{"history.jsonl", r.writeHistory}})
+	written, err := filesOf(r).write(t.TempDir(), []Artifact{{"history.jsonl", filesOf(r).writeHistory}})
 	require.NoError(t, err)
 	assert.Equal(t, "scenario-raft-1-history.jsonl", filepath.Base(written[0]))
 }
