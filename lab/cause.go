@@ -308,7 +308,7 @@ func (r *Result) ShortCause() *Cause {
 	if r.followsMessages() { // the message timeline already identifies the cause
 		return nil
 	}
-	if r.premise(false).scope != anyRun { // the search omits faults, but the violated expectation assumes all of them
+	if premiseOf(r, false).scope != anyRun { // the search omits faults, but the violated expectation assumes all of them
 		return nil
 	}
 	messages := reportMessages
@@ -343,7 +343,7 @@ type alternatives struct {
 func alternativesOf(r *Result, base Scenario) alternatives {
 	return alternatives{
 		replay: r.Freeze(), base: base, protocol: r.Protocol, plan: &r.plan,
-		preconditions: append(metBy(r.Failure, &r.plan, r.Faults), precondition{met: r.premise(false).isKept}),
+		preconditions: append(metBy(r.Failure, &r.plan, r.Faults), precondition{met: premiseOf(r, false).isKept}),
 		raised:        r.raisedAt(),
 	}
 }

@@ -399,7 +399,7 @@ func TestShrunkRunStillNeedsItsFaults(t *testing.T) {
 	small, _, err := Shrink(t.Context(), Run(s, Raft, 1).Freeze(), s, Raft, Budget{Runs: 150}, nil)
 	require.NoError(t, err)
 	assert.NotEmpty(t, small.Schedule)
-	assert.Equal(t, expect.MissingEffect, small.Run(s, Raft).symptom())
+	assert.Equal(t, expect.MissingEffect, symptomOf(small.Run(s, Raft)))
 	assert.Empty(t, small.withoutFaults().Run(s, Raft).Violation)
 }
 
