@@ -27,17 +27,17 @@ const (
 
 // simulateWithoutFaults determines which of the listed faults changed the behaviour of the machines
 // in a passing run, and stores the outcomes for the run's evidence.
-func (r *Result) simulateWithoutFaults() {
+func simulateWithoutFaults(r *Result) {
 	if r.Verdict != linearizability.VerdictOK || !r.plan.experiments {
 		return
 	}
 	log := r.plan.effects
 	r = cmp.Or(r.recovery, r) // the evidence comes from the recovery run, if there is one
-	faults := r.faultsToSuppress()
+	faults := faultsToSuppress(r)
 	r.injected.effective = make(map[sim.Fault]bool)
 	var ineffective sim.Schedule
 	for _, f := range faults {
-		r.injected.effective[f] = log.contains(r.Protocol, f) || r.differsWithout(f)
+		r.injected.effective[f] = log.contains(r.Protocol, f) || differsWithout(r, f)
 		if !r.injected.effective[f] {
 			ineffective = append(ineffective, f)
 		}
@@ -45,11 +45,11 @@ func (r *Result) simulateWithoutFaults() {
 	// A fault that took effect in another seed may still be masked in this one. Include it in the
 	// search, so that the outcome for the other faults does not depend on the order of the seeds.
 	for _, f := range faults {
-		if len(ineffective) > 0 && r.injected.effective[f] && log.contains(r.Protocol, f) && !r.differsWithout(f) {
+		if len(ineffective) > 0 && r.injected.effective[f] && log.contains(r.Protocol, f) && !differsWithout(r, f) {
 			ineffective = append(ineffective, f)
 		}
 	}
-	r.resolveMasking(slices.DeleteFunc(faults, func(f sim.Fault) bool { return !slices.Contains(ineffective, f) }))
+	resolveMasking(r, slices.DeleteFunc(faults, func(f sim.Fault) bool { return !slices.Contains(ineffective, f) }))
 	for f, effective := range r.injected.effective {
 		if effective {
 			log.add(r.Protocol, f)
@@ -60,7 +60,7 @@ func (r *Result) simulateWithoutFaults() {
 // faultsToSuppress returns the listed faults that need an experiment. It omits administrative
 // requests, which must complete, and faults that have already failed a requirement, such as finding
 // a leader.
-func (r *Result) faultsToSuppress() (faults sim.Schedule) {
+func faultsToSuppress(r *Result) (faults sim.Schedule) {
 	p := &r.plan
 	listed := setOf(p.dueFaults)
 	if p.fixedAreDue {
@@ -92,8 +92,8 @@ func (r *Result) faultsToSuppress() (faults sim.Schedule) {
 // that only mask each other, such as a partition and total loss on the same links. A fault
 // qualifies if it makes a difference after as many of the others as possible have been removed
 // without changing the run. A fault that never matters therefore gains nothing from the group.
-func (r *Result) resolveMasking(faults sim.Schedule) {
-	if len(faults) < 2 || !r.differsWithout(faults...) {
+func resolveMasking(r *Result, faults sim.Schedule) {
+	if len(faults) < 2 || !differsWithout(r, faults...) {
 		return
 	}
 	for _, f := range faults {
@@ -106,17 +106,17 @@ func (r *Result) resolveMasking(faults sim.Schedule) {
 		}
 		var removed sim.Schedule
 		for _, other := range faults {
-			if more := append(slices.Clip(removed), other); other != f && !r.differsWithout(more...) {
+			if more := append(slices.Clip(removed), other); other != f && !differsWithout(r, more...) {
 				removed = more
 			}
 		}
-		r.injected.effective[f] = r.differsWithout(append(removed, f)...)
+		r.injected.effective[f] = differsWithout(r, append(removed, f)...)
 	}
 }
 
 // differsWithout reports whether the machines behave differently if the given faults are
 // suppressed. It advances both runs side by side, and stops at the first difference.
-func (r *Result) differsWithout(faults ...sim.Fault) bool {
+func differsWithout(r *Result, faults ...sim.Fault) bool {
 	p := r.plan.withoutChecks()
 	p.choices = r.injected.choices
 	from := time.Duration(math.MaxInt64)
@@ -152,7 +152,7 @@ func (r *Result) differsWithout(faults ...sim.Fault) bool {
 // simulateRequestsAlone identifies the scheduled leadership transfers and membership changes that
 // failed only because of other faults, by retrying each failed request in a run without those
 // faults.
-func (r *Result) simulateRequestsAlone() {
+func simulateRequestsAlone(r *Result) {
 	needsNoEvidence := len(r.plan.dueFaults) == 0 && !r.plan.fixedAreDue
 	if r.Verdict != linearizability.VerdictOK || needsNoEvidence {
 		return
@@ -162,7 +162,7 @@ func (r *Result) simulateRequestsAlone() {
 		if !isRequest(h.Fault) || len(h.Machines) == 0 {
 			continue
 		}
-		if why := r.whyNotGranted(h); (why == noTransfer || why == noChange) && r.simulateAlone(h) {
+		if why := r.whyNotGranted(h); (why == noTransfer || why == noChange) && simulateAlone(r, h) {
 			r.requests.Prevented = append(r.requests.Prevented, h.Fault)
 		}
 	}
@@ -170,7 +170,7 @@ func (r *Result) simulateRequestsAlone() {
 
 // simulateAlone reports whether the request h succeeds in a run whose only other faults are the
 // earlier membership changes.
-func (r *Result) simulateAlone(h sim.Hit) (succeeds bool) {
+func simulateAlone(r *Result, h sim.Hit) (succeeds bool) {
 	start, _ := h.Fault.Window()
 	earlier := r.changesBefore(start)
 	inTime := slices.DeleteFunc(slices.Clone(r.Faults), schedules.BeginsAfter(start+admin.RequestTime))

@@ -15,12 +15,12 @@ import "errors"
 // events or metrics in that result.
 func (s *simulation) simulateFurtherChecks(checked *runChecker) *Result {
 	r := s.simulatePostRunChecks(checked)
-	r = r.simulateProbes()
-	r = r.simulateRecovery()
-	r = r.simulateRelief()
-	r = r.simulateOpenLoop()
-	r.simulateRequestsAlone()
-	r.simulateWithoutFaults()
+	r = simulateProbes(r)
+	r = simulateRecovery(r)
+	r = simulateRelief(r)
+	r = simulateOpenLoop(r)
+	simulateRequestsAlone(r)
+	simulateWithoutFaults(r)
 	r.requireTestedExpectations()
 	r.explainAmnesia()
 	r.explainAssumptions()

@@ -364,7 +364,7 @@ func TestInconclusiveCheckOfProbeRequestsIsReported(t *testing.T) {
 		<-t.Context().Done()
 		return 0, ""
 	}, nil)
-	require.Contains(t, r.simulateProbes().Evidence().Notes, uncheckedProbes)
+	require.Contains(t, simulateProbes(r).Evidence().Notes, uncheckedProbes)
 }
 
 // divergeAfterSnapshot makes S3 restore a snapshot in which a seat is free, although that seat is

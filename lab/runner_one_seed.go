@@ -123,8 +123,8 @@ func (r *Result) explainNoVerdict() error {
 		return fmt.Errorf("no verdict: %s", evidence.UnfinishedClients)
 	case r.historyCheck.whyNoVerdict != "":
 		return errors.New("no verdict. " + r.historyCheck.whyNoVerdict)
-	case r.explainFailedSteps() != "":
-		return errors.New("no verdict: " + r.explainFailedSteps())
+	case explainFailedSteps(r) != "":
+		return errors.New("no verdict: " + explainFailedSteps(r))
 	case r.Scenario.Workload.Driver != nil:
 		return errors.New("no verdict: the workload's driver could not finish its checks (Findings.Complete is false)")
 	}
