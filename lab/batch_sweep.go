@@ -116,7 +116,7 @@ func (s *Sweep) run(
 		seeds(func(seed uint64) bool { return ctx.Err() == nil && yield(seed) })
 	}
 	parallel.Each(0, untilStopped, func(seed uint64) {
-		summary := runInBatch(scenario, p, seed).checkedForBites(scenario).Summary()
+		summary := checkedForBites(runInBatch(scenario, p, seed), scenario).Summary()
 		lock.Lock()
 		defer lock.Unlock()
 		if keep != nil && err == nil {
@@ -279,7 +279,7 @@ func (s Summary) evidence() evidence.Evidence {
 
 // checkedForBites changes the verdict of a passing run to unknown if the user's Bites function
 // returns an error.
-func (r *Result) checkedForBites(s Scenario) *Result {
+func checkedForBites(r *Result, s Scenario) *Result {
 	if r.Verdict != linearizability.VerdictOK || s.userBites() == nil {
 		return r
 	}

@@ -60,7 +60,7 @@ func leaderCrash() Scenario {
 	}
 	s.Bites = func(r *Result) error {
 		return errors.Join(
-			r.changedLeader(2),
+			changedLeader(r, 2),
 			atLeast("crashes", r.Stats.Crashes, 2),
 		)
 	}
@@ -79,7 +79,7 @@ func minorityPartition() Scenario {
 	}
 	s.Bites = func(r *Result) error {
 		return errors.Join(
-			r.changedLeader(1),
+			changedLeader(r, 1),
 			atLeast("messages dropped", r.Stats.MessagesDropped, 1),
 		)
 	}
@@ -123,7 +123,7 @@ func deafLeader() Scenario {
 	s.Due = 8 * time.Second
 	s.Bites = func(r *Result) error {
 		return errors.Join(
-			r.changedLeader(2),
+			changedLeader(r, 2),
 			atLeast("crashes", r.Stats.Crashes, 1),
 		)
 	}
@@ -167,7 +167,7 @@ func rollingRestart() Scenario {
 	s.Bites = func(r *Result) error {
 		return errors.Join(
 			atLeast("crashes", r.Stats.Crashes, 5),
-			r.changedLeader(1),
+			changedLeader(r, 1),
 		)
 	}
 	return s
@@ -198,7 +198,7 @@ func randomTimeAfter(r *rand.Rand, around time.Duration) time.Duration {
 
 // changedLeader returns an error if the leader changed fewer than the given number of times. It
 // returns nil for leaderless protocols.
-func (r *Result) changedLeader(times int) error {
+func changedLeader(r *Result, times int) error {
 	if r.Protocol.Promises().NoLeader {
 		return nil
 	}

@@ -115,7 +115,7 @@ func describeFate(path []mqjudge.Trace) string {
 // mayBeAboutMessage reports whether the run tests a queue, and its violation concerns that queue. A
 // protocol's invariant is about the log, even if the violation quotes a message from that log.
 func (r reporter) mayBeAboutMessage() bool {
-	if r.plan.Workload.Machine == nil || !r.hasHandlerCalls() {
+	if r.plan.Workload.Machine == nil || !hasHandlerCalls(r.Result) {
 		return false
 	}
 	_, isQueue := r.plan.Workload.Machine().(channel.Queue)

@@ -299,10 +299,10 @@ func TestReportMentionsThatFailureNeedsNoFaults(t *testing.T) {
 	span := sim.Between(time.Second, 2*time.Second)
 	s := Scenario{Duration: 2 * time.Second, Clients: []Load{{Rate: 50}}, Expect: []Expectation{AnswersWithin(span, 100*time.Millisecond)}}
 	s.Schedule = sim.Schedule{sim.Crash{Span: span, Target: sim.Leader}}
-	assert.Empty(t, Run(s, Raft, 1).compareWithoutFaults(s))
+	assert.Empty(t, compareWithoutFaults(Run(s, Raft, 1), s))
 	overloaded, err := s.With("cpu=10ms")
 	require.NoError(t, err)
-	assert.NotEmpty(t, Run(overloaded, Raft, 1).compareWithoutFaults(overloaded))
+	assert.NotEmpty(t, compareWithoutFaults(Run(overloaded, Raft, 1), overloaded))
 }
 
 // lostWriteRun returns a run in which a chosen write is lost, because the only follower that has

@@ -123,7 +123,7 @@ func (*pathWatcher) afterCall(node.ID, node.Handler) {}
 func (r reporter) criticalPath(o *Operation) (steps []critical.Step) {
 	service := served.New(r.servedHistory())
 	job := slices.IndexFunc(service.Requests, func(j served.Job) bool { return r.Operations[j.Operation()].Call == o.Call })
-	if job < 0 || !r.hasHandlerCalls() {
+	if job < 0 || !hasHandlerCalls(r.Result) {
 		return nil
 	}
 	w := &pathWatcher{plan: &r.plan}

@@ -190,7 +190,7 @@ func TestDefaultModel(t *testing.T) {
 	r := Run(s, Paxos, 1)
 	require.Equal(t, linearizability.VerdictOK, r.Verdict, "%v %v", r.Err, r.Violation)
 	assert.Contains(t, fmt.Sprint(r.Evidence().Notes), ownSpecification)
-	assert.ErrorContains(t, r.explainNoVerdict(), "set Workload.Model")
+	assert.ErrorContains(t, explainNoVerdict(r), "set Workload.Model")
 	assert.NotContains(t, fmt.Sprint(Run(seatingScenario("", true), Paxos, 1).Evidence().Notes), ownSpecification)
 
 	measured, err := Measure(s, Paxos, 1, func(*sim.World) {})

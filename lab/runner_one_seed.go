@@ -80,9 +80,9 @@ func (pt *protocolTest) runSeed(among series, seed uint64) (o seedOutcome) {
 	switch {
 	case r.failsOnlyTolerated():
 	case r.Verdict == linearizability.VerdictUnknown:
-		o.problems = append(o.problems, r.explainNoVerdict())
+		o.problems = append(o.problems, explainNoVerdict(r))
 	case r.Verdict == linearizability.VerdictOK && !among.skipsBites:
-		if err := r.bitesInTest(); err != nil {
+		if err := bitesInTest(r); err != nil {
 			o.problems = append(o.problems, fmt.Errorf("the run did not exercise the scenario's intended behaviour: %w", err))
 		}
 	}
@@ -117,7 +117,7 @@ func (pt *protocolTest) simulate(s Scenario, p Protocol, among series, seed uint
 }
 
 // explainNoVerdict returns an error that explains why the checkers could not reach a verdict.
-func (r *Result) explainNoVerdict() error {
+func explainNoVerdict(r *Result) error {
 	switch {
 	case r.checks.Notes[evidence.UnfinishedClients] > 0:
 		return fmt.Errorf("no verdict: %s", evidence.UnfinishedClients)
@@ -138,8 +138,8 @@ func (r *Result) explainNoVerdict() error {
 // bitesInTest calls the scenario's Bites function to check that the run exercised the intended
 // behaviour. It skips the short runs that Test generates for later seeds, for which the function
 // was not written.
-func (r *Result) bitesInTest() error {
-	if r.isShortRun() {
+func bitesInTest(r *Result) error {
+	if isShortRun(r) {
 		return nil
 	}
 	return r.bites()

@@ -550,7 +550,7 @@ func TestAdviceAfterWipeLeadsToPassingScript(t *testing.T) {
 func TestOutsideOnlyIsSuggestedOnlyIfItDisablesTheInvariant(t *testing.T) {
 	suggests := func(invariant string, s Scenario) bool {
 		r := &Result{Failure: Class{Judge: Inside, Invariant: invariant}, plan: s.draft(1).plan}
-		return strings.Contains(strings.Join(r.suggestContinuing(), " "), "OutsideOnly")
+		return strings.Contains(strings.Join(suggestContinuing(r), " "), "OutsideOnly")
 	}
 	assert.True(t, suggests(StateEquality, Scenario{}))
 	assert.False(t, suggests(StateEquality, Scenario{}.Only(StateEquality)))

@@ -173,7 +173,7 @@ func (r *Result) recordSubjectOf(failure error) {
 }
 
 // selfContainedChecks lists the built-in checks that record no subject, because Result.Report or
-// Result.noticedOn already identifies what they rejected.
+// violationDetails.noticedOn already identifies what they rejected.
 var selfContainedChecks = []string{linearizable, wellFormedResponse, guard.HandlersReturn, guard.MemoryIsBounded}
 
 // subject returns the subject of the run's violation. It returns false if the violation comes from
