@@ -25,7 +25,8 @@ func PanicFrames(stack []byte) []string {
 const maxFrames = 12
 
 // frames parses a stack trace and returns its frames, innermost first, each with its file and line.
-// It omits Go runtime frames, and stops where the simulator called the handler.
+// It omits Go runtime frames and frames that only forward a job, and stops where the simulator called
+// the handler.
 func frames(stack []byte) (lines []string) {
 	here, _ := os.Getwd()
 	in := bufio.NewScanner(bytes.NewReader(stack))
@@ -37,7 +38,7 @@ func frames(stack []byte) (lines []string) {
 		if at := strings.LastIndexByte(function, '('); at > 0 { // drop the arguments, which are only raw numbers
 			function = function[:at]
 		}
-		if strings.HasPrefix(function, "runtime.") || !strings.Contains(function, ".") {
+		if strings.HasPrefix(function, "runtime.") || !strings.Contains(function, ".") || ForwardsJob(function) {
 			continue
 		}
 		if len(lines) == maxFrames {
@@ -50,6 +51,12 @@ func frames(stack []byte) (lines []string) {
 		lines = append(lines, fmt.Sprintf("%s  %s", function, location))
 	}
 	return lines
+}
+
+// ForwardsJob reports whether the function with the given qualified name only forwards a call between
+// a consumer's handler and package queue. Such frames belong neither in crash points nor in reports.
+func ForwardsJob(function string) bool {
+	return strings.HasPrefix(function, "quorumlab/lab.(*Job).") || strings.HasPrefix(function, "quorumlab/lab.jobHandler.")
 }
 
 // goroutineName returns the name of the calling goroutine as it appears in stack traces, such as
