@@ -95,6 +95,7 @@ func TestJobForwardsEveryMethod(t *testing.T) {
 			assert.True(t, job.CompareAndSet(job.Text, "new", "paid"))
 			assert.Equal(t, "paid", job.Get(job.Text))
 			job.Delete(job.Text)
+			job.For("C1-1").Effect("audit")
 			job.Publish("mail", "receipt for "+job.Text)
 			assert.NoError(t, job.Extend(time.Minute))
 			assert.NoError(t, job.Reject())
@@ -112,6 +113,7 @@ func TestJobForwardsEveryMethod(t *testing.T) {
 	r := Run(s, Raft, 1)
 	require.Equal(t, linearizability.VerdictOK, r.Verdict, "%s %v", r.Violation, r.Err)
 	assert.Empty(t, r.Messages.Database)
+	assert.Greater(t, len(r.Messages.Journal.Of("C1-1").Effects["audit"]), 1, "each job must work for the first message")
 	assert.True(t, slices.ContainsFunc(r.Messages.Messages, func(m mqjudge.Trace) bool { return m.DeadLettered() }))
 }
 
