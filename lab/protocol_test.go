@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/internal/swarm"
@@ -180,7 +181,7 @@ func TestProtocolTimersAndMessagesHaveNames(t *testing.T) {
 			require.NotEmpty(t, all.Legend.Replies, p.Name)
 			require.Subset(t, o.MessageTypes(), all.Legend.Replies, p.Name)
 			for _, f := range all.Legend.Fields {
-				described := func(s ServerState) bool {
+				described := func(s runrecord.ServerState) bool {
 					return strings.Contains(s.Text, f.Name+"=") || strings.Contains(s.Text, f.Name+" ")
 				}
 				require.True(t, slices.ContainsFunc(all.States, described), "%s: no server's state includes the legend field %q", p.Name, f.Name)

@@ -10,89 +10,39 @@ import (
 	"time"
 
 	"quorumlab/internal/simulation/describe"
-	"quorumlab/internal/simulation/picture"
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/lab/internal/peek"
 	"quorumlab/node"
-	"quorumlab/rsm"
 	"quorumlab/sim"
 )
 
-// CloseUp is a detailed recording of part of a run. It contains every event in that part, and every
-// change to the servers' state.
-type CloseUp struct {
+// closeUpRecorder is a watcher that fills in a CloseUp.
+type closeUpRecorder struct {
+	*runrecord.CloseUp
 	first, last uint64 // range of event numbers to record, inclusive
-	Events      []sim.Event
-	Timers      []string // timer name for each element of Events; empty unless a timer expired
-	SentAt      map[uint64]time.Duration
-	Base        []ServerState // state of each server before the first event
-	States      []ServerState
-	Entries     []EntryChange
-	Insights    []InsightChange
-	Messages    []string    // the protocol's message types, if it lists them
-	Legend      node.Legend // the protocol's legend, if it provides one
-	Affected    []Affected
-	Conditions  []Condition    // from the start of the run; nil for a run that Explore found
-	Picture     *picture.Board // diagram of the service's state, or nil if it has none
 
-	world   observed
-	length  time.Duration // estimated length of the run, or zero if unknown
-	Servers int
-	calls   []int // index of the event that each server is currently handling
-	number  uint64
-	faults  int                        // number of faults in the run, or zero if unknown
-	begun   []sim.Fault                // faults that have begun but whose targets are not yet resolved
-	known   []map[uint64]node.LogEntry // last recorded log entries, by server and log index
-	before  []View
-	texts   []string // last recorded description of each server
-	extras  []string // last recorded contents of each state machine
+	world  observed
+	length time.Duration // estimated length of the run, or zero if unknown
+	calls  []int         // index of the event that each server is currently handling
+	number uint64
+	faults int                        // number of faults in the run, or zero if unknown
+	begun  []sim.Fault                // faults that have begun but whose targets are not yet resolved
+	known  []map[uint64]node.LogEntry // last recorded log entries, by server and log index
+	before []runrecord.View
+	texts  []string // last recorded description of each server
+	extras []string // last recorded contents of each state machine
 
-	insights map[int]InsightChange // last recorded insight of each server
-	disks    []Disk                // indexed by server
+	insights map[int]runrecord.InsightChange // last recorded insight of each server
+	disks    []runrecord.Disk                // indexed by server
 
-	content   func(id node.ID) string // returns the contents of a server's state machine
-	describer rsm.CommandDescriber    // may be nil
-	commands  map[string]string       // cache of command descriptions, shared by all servers
-	based     bool
-	exited    exits
-}
-
-// ServerState is the state of a server immediately after an event.
-type ServerState struct {
-	Event  int    `json:"e"` // index into CloseUp.Events, or -1 for the initial state
-	Server int    `json:"m"` // zero-based server index
-	View   View   `json:"v"`
-	Text   string `json:"t"`           // the server's description of itself
-	Extra  string `json:"q,omitempty"` // contents of the server's state machine
-}
-
-// Affected lists the servers and network links that a fault affected. Clients are excluded.
-type Affected struct {
-	Fault   sim.Fault
-	Servers []node.ID
-	Links   [][2]node.ID
-}
-
-// Condition exists for Quorumlab's player. It describes the effect of faults on the servers from time
-// At until the next Condition. The fault schedule is no substitute, because a fault can be intermittent,
-// wait for an election, or end early. Servers are numbered from 0.
-type Condition struct {
-	At     time.Duration `json:"at"`
-	Paused []int         `json:"paused,omitempty"`
-	Wiped  []int         `json:"wiped,omitempty"` // servers that will next start with an empty disk
-	Cut    [][2]int      `json:"cut,omitempty"`   // directed links that carry no messages
-}
-
-// EntryChange records that an event added or replaced an entry in a server's log. Place is the
-// entry's log index.
-type EntryChange struct {
-	Event  int    `json:"e"`
-	Server int    `json:"m"`
-	Place  uint64 `json:"i"`
-	Entry  Entry  `json:"x"`
+	content  func(id node.ID) string // returns the contents of a server's state machine
+	commands map[string]string       // cache of command descriptions, shared by all servers
+	based    bool
+	exited   exits
 }
 
 // Record is like [Run], but also returns a detailed recording of the whole run.
-func Record(s Scenario, p Protocol, seed uint64) (*Result, *CloseUp) {
+func Record(s Scenario, p Protocol, seed uint64) (*Result, *runrecord.CloseUp) {
 	t := NewTape(s, p, seed)
 	t.Record(math.MaxInt64, math.MaxInt)
 	if failed := t.longer; failed != nil {
@@ -104,8 +54,13 @@ func Record(s Scenario, p Protocol, seed uint64) (*Result, *CloseUp) {
 
 // CloseUp exists for Quorumlab's reports. It repeats the run and records the events numbered from
 // first to last, inclusive.
-func (r *Result) CloseUp(first, last uint64) *CloseUp {
-	c := newCloseUp(first, last, r.Scenario.Servers+r.Scenario.Spares)
+func (r *Result) CloseUp(first, last uint64) *runrecord.CloseUp {
+	return recordCloseUp(r, first, last).CloseUp
+}
+
+// recordCloseUp implements [Result.CloseUp], and returns the finished recorder.
+func recordCloseUp(r *Result, first, last uint64) *closeUpRecorder {
+	c := newCloseUpRecorder(first, last, r.Scenario.Servers+r.Scenario.Spares)
 	c.describeCommandsOf(r.Scenario)
 	c.faults = len(r.Faults)
 	r.watched(c)
@@ -115,12 +70,13 @@ func (r *Result) CloseUp(first, last uint64) *CloseUp {
 	return c
 }
 
-func newCloseUp(first, last uint64, servers int) *CloseUp {
-	c := &CloseUp{
-		first: first, last: last, Servers: servers, SentAt: make(map[uint64]time.Duration),
+func newCloseUpRecorder(first, last uint64, servers int) *closeUpRecorder {
+	c := &closeUpRecorder{
+		CloseUp: &runrecord.CloseUp{Servers: servers, SentAt: make(map[uint64]time.Duration)},
+		first:   first, last: last,
 		calls: make([]int, servers), known: make([]map[uint64]node.LogEntry, servers),
-		before: make([]View, servers), texts: make([]string, servers),
-		extras: make([]string, servers), insights: make(map[int]InsightChange), disks: make([]Disk, servers),
+		before: make([]runrecord.View, servers), texts: make([]string, servers),
+		extras: make([]string, servers), insights: make(map[int]runrecord.InsightChange), disks: make([]runrecord.Disk, servers),
 	}
 	for i := range c.known {
 		c.known[i] = make(map[uint64]node.LogEntry)
@@ -130,32 +86,32 @@ func newCloseUp(first, last uint64, servers int) *CloseUp {
 
 // describeCommandsOf makes the recording label log entries with descriptions of their commands, as
 // provided by the scenario's state machine.
-func (c *CloseUp) describeCommandsOf(s Scenario) {
+func (c *closeUpRecorder) describeCommandsOf(s Scenario) {
 	if machine := s.Workload.Machine; machine != nil {
 		m := machine()
-		c.describer = logDescriber(m)
-		if c.describer == nil && m != nil && s.Workload.Driver == nil {
-			c.describer = rawCommands{}
+		c.Describer = logDescriber(m)
+		if c.Describer == nil && m != nil && s.Workload.Driver == nil {
+			c.Describer = rawCommands{}
 		}
 		c.commands = make(map[string]string)
 	}
 }
 
-func (c *CloseUp) begin(w observed, describe func(id node.ID) string) {
+func (c *closeUpRecorder) begin(w observed, describe func(id node.ID) string) {
 	c.world, c.content = w, describe
 	if simulated, ok := w.(*sim.World); ok {
-		c.Conditions = []Condition{{}}
+		c.Conditions = []runrecord.Condition{{}}
 		simulated.WatchMachines(func(id node.ID) { c.noteMachine(simulated, id) })
 		simulated.WatchCuts(c.noteCuts)
 	}
 }
 
 // noteMachine records whether a server is paused, and whether a fault is wiping its disk.
-func (c *CloseUp) noteMachine(w *sim.World, id node.ID) {
+func (c *closeUpRecorder) noteMachine(w *sim.World, id node.ID) {
 	if int(id) > c.Servers {
 		return
 	}
-	c.changeCondition(func(now *Condition) {
+	c.changeCondition(func(now *runrecord.Condition) {
 		now.Paused = withServer(now.Paused, id, w.Paused(id))
 		if w.DiskState(id).Wiped {
 			now.Wiped = withServer(now.Wiped, id, true)
@@ -164,7 +120,7 @@ func (c *CloseUp) noteMachine(w *sim.World, id node.ID) {
 }
 
 // noteCuts records the links between servers that are cut.
-func (c *CloseUp) noteCuts(connected func(from, to node.ID) bool) {
+func (c *closeUpRecorder) noteCuts(connected func(from, to node.ID) bool) {
 	var cut [][2]int
 	for from := range c.Servers {
 		for to := range c.Servers {
@@ -173,12 +129,12 @@ func (c *CloseUp) noteCuts(connected func(from, to node.ID) bool) {
 			}
 		}
 	}
-	c.changeCondition(func(now *Condition) { now.Cut = cut })
+	c.changeCondition(func(now *runrecord.Condition) { now.Cut = cut })
 }
 
 // changeCondition applies change to a copy of the latest condition, and records the result if it
 // differs. The function must replace the condition's slices rather than modify them.
-func (c *CloseUp) changeCondition(change func(now *Condition)) {
+func (c *closeUpRecorder) changeCondition(change func(now *runrecord.Condition)) {
 	if c.Conditions == nil {
 		return
 	}
@@ -202,15 +158,15 @@ func withServer(servers []int, id node.ID, included bool) []int {
 }
 
 // complete reports whether all requested events, and the targets of all faults, have been recorded.
-func (c *CloseUp) complete() bool { return c.number > c.last && len(c.Affected) >= c.faults }
+func (c *closeUpRecorder) complete() bool { return c.number > c.last && len(c.Affected) >= c.faults }
 
 // Observe implements sim.Observer.
-func (c *CloseUp) Observe(e *sim.Event) {
+func (c *closeUpRecorder) Observe(e *sim.Event) {
 	c.exited.note(e)
 	c.number = e.Number
 	c.noteFaults(e)
 	if e.Kind == sim.Started {
-		c.changeCondition(func(now *Condition) { now.Wiped = withServer(now.Wiped, e.Machine, false) })
+		c.changeCondition(func(now *runrecord.Condition) { now.Wiped = withServer(now.Wiped, e.Machine, false) })
 	}
 	if e.Number < c.first {
 		switch e.Kind {
@@ -247,13 +203,14 @@ func (c *CloseUp) Observe(e *sim.Event) {
 
 // noteFaults records the targets of each fault. The world resolves them after it emits FaultBegan,
 // so they are recorded on the following event.
-func (c *CloseUp) noteFaults(e *sim.Event) {
+func (c *closeUpRecorder) noteFaults(e *sim.Event) {
 	for _, f := range c.begun {
 		machines, links := c.world.Affected(f)
 		client := func(id node.ID) bool { return int(id) > c.Servers }
-		c.Affected = append(c.Affected, Affected{
-			f, slices.DeleteFunc(machines, client),
-			slices.DeleteFunc(links, func(link [2]node.ID) bool { return client(link[0]) || client(link[1]) }),
+		c.Affected = append(c.Affected, runrecord.Affected{
+			Fault:   f,
+			Servers: slices.DeleteFunc(machines, client),
+			Links:   slices.DeleteFunc(links, func(link [2]node.ID) bool { return client(link[0]) || client(link[1]) }),
 		})
 	}
 	c.begun = c.begun[:0]
@@ -265,7 +222,7 @@ func (c *CloseUp) noteFaults(e *sim.Event) {
 // withCapacity returns list with capacity for at least one more element. It extrapolates the final
 // length from the fraction of the run that has elapsed, because repeatedly copying long slices
 // would dominate the cost of recording.
-func withCapacity[E any](c *CloseUp, list []E) []E {
+func withCapacity[E any](c *closeUpRecorder, list []E) []E {
 	if len(list) < cap(list) {
 		return list
 	}
@@ -280,7 +237,7 @@ func withCapacity[E any](c *CloseUp, list []E) []E {
 const baseEntries = 48
 
 // takeBase records the state of the servers just before the first recorded event.
-func (c *CloseUp) takeBase() {
+func (c *closeUpRecorder) takeBase() {
 	c.based = true
 	c.SentAt = maps.Clone(c.SentAt)
 	for i := range c.Servers {
@@ -292,7 +249,7 @@ func (c *CloseUp) takeBase() {
 		c.before[i] = v
 		c.texts[i] = describeHandler(h)
 		c.extras[i] = c.extra(node.ID(i+1), h)
-		c.Base = append(c.Base, ServerState{Event: -1, Server: i, View: v, Text: c.texts[i], Extra: c.extras[i]})
+		c.Base = append(c.Base, runrecord.ServerState{Event: -1, Server: i, View: v, Text: c.texts[i], Extra: c.extras[i]})
 		if v.First > 0 {
 			c.compare(i, h, v, max(v.First, v.Last+1-min(v.Last, baseEntries)), -1)
 		}
@@ -300,7 +257,7 @@ func (c *CloseUp) takeBase() {
 	}
 }
 
-func (c *CloseUp) afterCall(id node.ID, h node.Handler) {
+func (c *closeUpRecorder) afterCall(id node.ID, h node.Handler) {
 	if int(id) > c.Servers {
 		return
 	}
@@ -316,7 +273,7 @@ func (c *CloseUp) afterCall(id node.ID, h node.Handler) {
 }
 
 // add records a server's state after a handler call, if the state has changed.
-func (c *CloseUp) add(id node.ID, h node.Handler) {
+func (c *closeUpRecorder) add(id node.ID, h node.Handler) {
 	i := int(id) - 1
 	v, text, extra := viewOf(h), describeHandler(h), c.extras[i]
 	if v.Applied != c.before[i].Applied || v.Applied == 0 {
@@ -334,7 +291,7 @@ func (c *CloseUp) add(id node.ID, h node.Handler) {
 		c.compare(i, h, v, max(v.First, from, v.Last+1-min(v.Last, 1024)), event)
 	}
 	if changed {
-		c.States = append(withCapacity(c, c.States), ServerState{Event: event, Server: i, View: v, Text: text, Extra: extra})
+		c.States = append(withCapacity(c, c.States), runrecord.ServerState{Event: event, Server: i, View: v, Text: text, Extra: extra})
 	}
 	c.before[i] = v
 	c.texts[i] = text
@@ -344,7 +301,7 @@ func (c *CloseUp) add(id node.ID, h node.Handler) {
 
 // compare records the changes to a server's log, starting at index from. If the entry at that index
 // was replaced, it also scans backwards for earlier replaced entries.
-func (c *CloseUp) compare(server int, h node.Handler, v View, from uint64, event int) {
+func (c *closeUpRecorder) compare(server int, h node.Handler, v runrecord.View, from uint64, event int) {
 	from = max(from, 1)
 	if from > v.Last {
 		return
@@ -359,7 +316,7 @@ func (c *CloseUp) compare(server int, h node.Handler, v View, from uint64, event
 
 // compareEntry records the log entry at index if it is new or has changed, and reports whether it
 // replaced a previously recorded entry.
-func (c *CloseUp) compareEntry(server int, h node.Handler, index uint64, event int) (replaced bool) {
+func (c *closeUpRecorder) compareEntry(server int, h node.Handler, index uint64, event int) (replaced bool) {
 	entry := logEntryOf(h, index)
 	old, any := c.known[server][index]
 	if old == entry {
@@ -367,14 +324,16 @@ func (c *CloseUp) compareEntry(server int, h node.Handler, index uint64, event i
 	}
 	c.known[server][index] = entry
 	c.disks[server].Stored = min(c.disks[server].Stored, index-1)
-	c.Entries = append(withCapacity(c, c.Entries), EntryChange{event, server, index, c.describe(entry)})
+	c.Entries = append(withCapacity(c, c.Entries), runrecord.EntryChange{
+		Event: event, Server: server, Place: index, Entry: c.describe(entry),
+	})
 	return any
 }
 
 // describe converts a log entry to its display form. The text is a description of the command, if
 // the state machine provides one.
-func (c *CloseUp) describe(e node.LogEntry) Entry {
-	shown := Entry{e.Term, e.TermName, e.Text}
+func (c *closeUpRecorder) describe(e node.LogEntry) runrecord.Entry {
+	shown := runrecord.Entry{Mark: e.Term, Term: e.TermName, Text: e.Text}
 	switch {
 	case e.Term == 0: // Paxos can learn a chosen value without its ballot
 		shown.Term = ""
@@ -382,11 +341,11 @@ func (c *CloseUp) describe(e node.LogEntry) Entry {
 		shown.Term = strconv.FormatUint(e.Term, 10)
 	}
 	switch {
-	case c.describer == nil:
+	case c.Describer == nil:
 	case e.Command != "":
 		text, any := c.commands[e.Command]
 		if !any {
-			text = c.describer.DescribeCommand([]byte(e.Command))
+			text = c.Describer.DescribeCommand([]byte(e.Command))
 			c.commands[e.Command] = text
 		}
 		shown.Text = text
@@ -396,17 +355,8 @@ func (c *CloseUp) describe(e node.LogEntry) Entry {
 	return shown
 }
 
-// RequestText returns a description of the command in a client request. It returns "" if m is not a
-// client request or the state machine cannot describe commands.
-func (c *CloseUp) RequestText(m node.Message) string {
-	if request, ok := m.(rsm.Request); ok && c.describer != nil && len(request.Command) > 0 {
-		return c.describer.DescribeCommand(request.Command)
-	}
-	return ""
-}
-
 // extra returns the contents of a server's state machine, or "" if the server is down.
-func (c *CloseUp) extra(id node.ID, h node.Handler) string {
+func (c *closeUpRecorder) extra(id node.ID, h node.Handler) string {
 	if h == nil {
 		return ""
 	}
@@ -424,32 +374,10 @@ func describeHandler(h node.Handler) string {
 	return peek.State(h)
 }
 
-// InsightChange records a server's [node.Insight], such as its election timer and votes, after an
-// event. If the server is down, it describes the contents of the disk instead.
-type InsightChange struct {
-	Event  int `json:"e"` // index into CloseUp.Events, or -1 for the initial state
-	Server int `json:"m"`
-	node.Insight
-	Deadline time.Duration `json:"deadline,omitempty"` // when the timer expires, or zero if it isn't set
-	Disk     *Disk         `json:"disk,omitempty"`
-}
-
-// Disk describes the persistent state of a server that has crashed.
-type Disk struct {
-	// First and Last are the range of log indexes at the time of the crash. Entries up to Stored
-	// were synced, and later entries may have been lost.
-	First  uint64 `json:"first"`
-	Last   uint64 `json:"last"`
-	Stored uint64 `json:"stored"`
-	// Term and Summary describe the server as of the last time that all its writes were synced.
-	Term    string `json:"term"`
-	Summary string `json:"summary"`
-}
-
 // addInsight records a server's insight if it has changed. The handler h is nil if the server is
 // down.
-func (c *CloseUp) addInsight(server int, h node.Handler, v View, event int) {
-	now, disk := InsightChange{Event: event, Server: server}, &c.disks[server]
+func (c *closeUpRecorder) addInsight(server int, h node.Handler, v runrecord.View, event int) {
+	now, disk := runrecord.InsightChange{Event: event, Server: server}, &c.disks[server]
 	if h == nil {
 		if _, known := c.insights[server]; !known {
 			return
@@ -474,7 +402,7 @@ func (c *CloseUp) addInsight(server int, h node.Handler, v View, event int) {
 			disk.Summary = now.Summary
 		}
 	}
-	if before, known := c.insights[server]; !known || !now.looksLike(before) {
+	if before, known := c.insights[server]; !known || !looksTheSame(now, before) {
 		c.Insights = append(withCapacity(c, c.Insights), now)
 		c.insights[server] = now
 	}
@@ -486,7 +414,8 @@ type timerWorld interface {
 	Deadline(id node.ID, t node.Timer) time.Duration
 }
 
-func (c InsightChange) looksLike(b InsightChange) bool {
+// looksTheSame reports whether the player draws two insights in the same way.
+func looksTheSame(c, b runrecord.InsightChange) bool {
 	return c.Deadline == b.Deadline && c.Disk == b.Disk && c.Role == b.Role && c.Summary == b.Summary && c.Needed == b.Needed &&
 		c.Vote == b.Vote && slices.Equal(c.Votes, b.Votes) && slices.Equal(c.Followers, b.Followers)
 }
@@ -520,19 +449,10 @@ func (w Window) Validate() error {
 	return nil
 }
 
-// Stretch is a contiguous range of a run's events.
-type Stretch struct {
-	First, Last uint64 // event numbers, inclusive
-	Start, End  time.Duration
-	Focus       time.Duration
-	Label       string // description of what happens at Focus
-	Note        string // explains which events are omitted, if any
-}
-
 // Stretch exists for Quorumlab's reports. It selects at most limit events to show for window w. The
-// times argument contains the time of every event in the run, as in [Overview].Times.
-func (r *Result) Stretch(w Window, times []time.Duration, limit int) Stretch {
-	s := Stretch{First: 1, Last: uint64(len(times)), End: r.Length}
+// times argument contains the time of every event in the run, as in [runrecord.Overview].Times.
+func (r *Result) Stretch(w Window, times []time.Duration, limit int) runrecord.Stretch {
+	s := runrecord.Stretch{First: 1, Last: uint64(len(times)), End: r.Length}
 	s.Focus, s.Label = r.focus(w)
 	if s.Focus > r.Length {
 		s.Focus, s.Label = r.Length, s.Label+", which is after the end of the run"
@@ -572,7 +492,7 @@ func indicesBetween(times []time.Duration, start, end time.Duration) (low, high 
 
 // WindowNote exists for Quorumlab's reports. It returns a note that explains which of the run's
 // events s covers, given the total number of events. It returns "" if s covers the whole run.
-func (r *Result) WindowNote(s Stretch, all int) string {
+func (r *Result) WindowNote(s runrecord.Stretch, all int) string {
 	shown := int(s.Last + 1 - s.First)
 	if shown == all {
 		return ""
@@ -613,9 +533,9 @@ func (r *Result) focus(w Window) (time.Duration, string) {
 
 // Between returns the range of events that occur from start to end, inclusive, given the time of
 // every event in the run.
-func (r *Result) Between(start, end time.Duration, times []time.Duration) Stretch {
+func (r *Result) Between(start, end time.Duration, times []time.Duration) runrecord.Stretch {
 	low, high := indicesBetween(times, start, end)
-	s := Stretch{First: uint64(low + 1), Last: uint64(high), Start: start, End: end}
+	s := runrecord.Stretch{First: uint64(low + 1), Last: uint64(high), Start: start, End: end}
 	s.Note = r.WindowNote(s, len(times))
 	return s
 }

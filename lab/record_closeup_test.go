@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/node"
@@ -51,10 +52,10 @@ func TestCloseUpTracksLogChanges(t *testing.T) {
 	for _, p := range Protocols() {
 		r, o := RunWithOverview(mustFind("leader-crash"), p, 3)
 		times := o.Times
-		c := r.CloseUp(uint64(len(times)-5000), uint64(len(times)))
-		known := make([]map[uint64]Entry, c.Servers)
+		c := recordCloseUp(r, uint64(len(times)-5000), uint64(len(times)))
+		known := make([]map[uint64]runrecord.Entry, c.Servers)
 		for i := range known {
-			known[i] = make(map[uint64]Entry)
+			known[i] = make(map[uint64]runrecord.Entry)
 		}
 		last := -1
 		for _, change := range c.Entries {
@@ -78,7 +79,7 @@ func TestPartialRecordingStopsEarly(t *testing.T) {
 	r, whole := Record(mustFind("leader-crash"), Raft, 3)
 	times := r.Overview().Times
 	for _, last := range []int{100, len(times) - 100} {
-		part := r.CloseUp(1, uint64(last))
+		part := recordCloseUp(r, 1, uint64(last))
 		assert.Equal(t, whole.Events[:last], part.Events)
 		assert.Equal(t, whole.Affected, part.Affected)
 		start, _ := r.Faults[len(r.Faults)-1].Window()
@@ -88,9 +89,9 @@ func TestPartialRecordingStopsEarly(t *testing.T) {
 
 // An entry's term is displayed in the protocol's own notation, if it has one.
 func TestEntryTermFormatting(t *testing.T) {
-	var c CloseUp
-	assert.Equal(t, Entry{7, "7", "x"}, c.describe(node.LogEntry{Term: 7, Text: "x"}))
-	assert.Equal(t, Entry{1005, "1.5", "x"}, c.describe(node.LogEntry{Term: 1005, TermName: "1.5", Text: "x"}))
+	c := newCloseUpRecorder(1, 1, 1)
+	assert.Equal(t, runrecord.Entry{Mark: 7, Term: "7", Text: "x"}, c.describe(node.LogEntry{Term: 7, Text: "x"}))
+	assert.Equal(t, runrecord.Entry{Mark: 1005, Term: "1.5", Text: "x"}, c.describe(node.LogEntry{Term: 1005, TermName: "1.5", Text: "x"}))
 }
 
 // This run transfers a queue snapshot, whose size depends on which checks are enabled. Repeating the

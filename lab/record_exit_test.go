@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/sim"
 )
 
@@ -22,7 +23,7 @@ func TestExitedServerIsRecordedAsDown(t *testing.T) {
 		overview := r.Overview()
 		track := overview.Tracks[0]
 		for _, at := range []time.Duration{exit - 1, beforeRestart, r.Length} {
-			var drawn View
+			var drawn runrecord.View
 			for _, turn := range track {
 				if turn.At <= at {
 					drawn = turn.View
@@ -32,7 +33,7 @@ func TestExitedServerIsRecordedAsDown(t *testing.T) {
 		}
 
 		part := r.CloseUp(1, uint64(len(overview.Times)))
-		var drawn View
+		var drawn runrecord.View
 		for _, state := range part.States {
 			if state.Server == 0 && part.Events[state.Event].At <= beforeRestart {
 				drawn = state.View

@@ -135,20 +135,20 @@ func TestPointlessRequestFromBegin(t *testing.T) {
 	}
 }
 
-// worldKeeper is an Overview that keeps its world after the run.
+// worldKeeper is a watcher that keeps its world after the run.
 type worldKeeper struct {
-	*Overview
+	*overviewRecorder
 	kept *sim.World
 }
 
 func (k *worldKeeper) begin(w observed, state func(node.ID) string) {
 	k.kept = w.(*sim.World)
-	k.Overview.begin(w, state)
+	k.overviewRecorder.begin(w, state)
 }
 
 // repeatedFingerprint returns the fingerprint of the run that a report would show.
 func repeatedFingerprint(r *Result) uint64 {
-	keeper := &worldKeeper{Overview: newOverview(r.Scenario, r.Length)}
+	keeper := &worldKeeper{overviewRecorder: newOverviewRecorder(r.Scenario, r.Length)}
 	r.watched(keeper)
 	return keeper.kept.Fingerprint()
 }

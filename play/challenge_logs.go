@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/lab"
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/node"
 	"quorumlab/raft"
 	"quorumlab/trace"
@@ -38,7 +38,7 @@ func overwritten(r *Run) (time.Duration, bool) {
 // slots tracks the accepted and chosen values in the Paxos logs over the course of a run.
 type slots struct {
 	majority int
-	entries  map[logPosition]lab.Entry
+	entries  map[logPosition]runrecord.Entry
 	accepted map[slotBallot]map[int]bool // servers that accepted each proposal
 	chosen   map[uint64]string
 }
@@ -47,7 +47,7 @@ type slotBallot struct{ slot, ballot uint64 }
 
 // apply records a change to a server's log. A value is chosen as soon as a majority has accepted
 // it, even if no server knows this yet.
-func (s *slots) apply(change lab.EntryChange) {
+func (s *slots) apply(change runrecord.EntryChange) {
 	s.entries[logPosition{change.Server, change.Place}] = change.Entry
 	if change.Entry.Mark == 0 {
 		return
@@ -95,7 +95,7 @@ type candidacies struct {
 func (r *Run) candidacies() (c candidacies) {
 	logs := slots{
 		majority: len(r.Servers)/2 + 1,
-		entries:  make(map[logPosition]lab.Entry),
+		entries:  make(map[logPosition]runrecord.Entry),
 		accepted: make(map[slotBallot]map[int]bool),
 		chosen:   make(map[uint64]string),
 	}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/internal/testing/testflags"
-	"quorumlab/lab"
 	"quorumlab/sim"
 )
 
@@ -151,9 +151,9 @@ func TestOverwriteByLowerTermIsDetected(t *testing.T) {
 
 // runWithTerms returns a run in which one log index successively contains entries with the given terms.
 func runWithTerms(terms ...uint64) *Run {
-	closeUp := &lab.CloseUp{Events: make([]sim.Event, 1)}
+	closeUp := &runrecord.CloseUp{Events: make([]sim.Event, 1)}
 	for _, term := range terms {
-		closeUp.Entries = append(closeUp.Entries, lab.EntryChange{Place: 1, Entry: lab.Entry{Mark: term}})
+		closeUp.Entries = append(closeUp.Entries, runrecord.EntryChange{Place: 1, Entry: runrecord.Entry{Mark: term}})
 	}
 	return &Run{closeUp: closeUp}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorumlab/internal/simulation/describe"
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -21,14 +22,14 @@ type Detail struct {
 	Last   uint64                   `json:"last"`
 	Events []Event                  `json:"events"`
 	SentAt map[uint64]time.Duration `json:"sentAt"` // send times of messages sent before First, by message ID
-	Base   []lab.ServerState        `json:"base"`   // each server's state before First
-	States []lab.ServerState        `json:"states"`
+	Base   []runrecord.ServerState  `json:"base"`   // each server's state before First
+	States []runrecord.ServerState  `json:"states"`
 	// Entries lists the changes to the servers' logs. Each change refers to its event by an index
 	// into Events, or by -1 if the change occurred before First.
-	Entries    []lab.EntryChange   `json:"entries"`
-	Insights   []lab.InsightChange `json:"insights"`   // indexed like Entries
-	Operations []Operation         `json:"operations"` // client operations, in order of invocation
-	Picture    *Scene              `json:"picture,omitempty"`
+	Entries    []runrecord.EntryChange   `json:"entries"`
+	Insights   []runrecord.InsightChange `json:"insights"`   // indexed like Entries
+	Operations []Operation               `json:"operations"` // client operations, in order of invocation
+	Picture    *Scene                    `json:"picture,omitempty"`
 }
 
 // Event is the JSON form of a simulator event.
@@ -67,7 +68,7 @@ func (r *Run) Detail(first, last uint64) Detail {
 	last = min(last, r.before+uint64(len(r.closeUp.Events)))
 	first = max(min(first, last), r.before+1)
 	last = min(last, first+maxDetailEvents-1)
-	d := Detail{First: first, Last: last, SentAt: make(map[uint64]time.Duration), Events: []Event{}, States: []lab.ServerState{}, Entries: []lab.EntryChange{}, Operations: []Operation{}}
+	d := Detail{First: first, Last: last, SentAt: make(map[uint64]time.Duration), Events: []Event{}, States: []runrecord.ServerState{}, Entries: []runrecord.EntryChange{}, Operations: []Operation{}}
 	begin, end := int(first-1-r.before), int(last-r.before)
 	for i := range r.closeUp.Events[begin:end] {
 		d.Events = append(d.Events, r.event(begin+i))
@@ -144,7 +145,7 @@ func (r *Run) addSentAt(d *Detail, begin int) {
 // addInsights fills in d.Insights with the internal state that each server reports for display (a
 // node.Insight): first the state at the start of the event range, and then each change within it.
 func (r *Run) addInsights(d *Detail, begin, end int) {
-	d.Insights = make([]lab.InsightChange, len(d.Base))
+	d.Insights = make([]runrecord.InsightChange, len(d.Base))
 	for i := range d.Insights {
 		d.Insights[i].Event, d.Insights[i].Server = -1, i
 	}
@@ -182,7 +183,7 @@ func (r *Run) addEntries(d *Detail, begin, end int) {
 			ends[i] = d.Insights[i].Disk.Last
 		}
 	}
-	before := make(map[position]lab.EntryChange)
+	before := make(map[position]runrecord.EntryChange)
 	for _, e := range r.closeUp.Entries {
 		if e.Event >= begin {
 			break
@@ -197,7 +198,7 @@ func (r *Run) addEntries(d *Detail, begin, end int) {
 			d.Entries = append(d.Entries, e)
 		}
 	}
-	slices.SortFunc(d.Entries, func(a, b lab.EntryChange) int {
+	slices.SortFunc(d.Entries, func(a, b runrecord.EntryChange) int {
 		return cmp.Or(cmp.Compare(a.Server, b.Server), cmp.Compare(a.Place, b.Place))
 	})
 	for _, e := range r.closeUp.Entries {

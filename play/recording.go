@@ -9,6 +9,7 @@ import (
 	"quorumlab/internal/simulation/describe"
 	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/internal/simulation/hosts"
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/sim"
@@ -125,11 +126,11 @@ type Position struct {
 type Run struct {
 	Recording
 	result  *lab.Result
-	marks   []Mark          // all marks, including commits
-	closeUp *lab.CloseUp    // recorded events; only a subrange if the Run was created by the Part function
-	before  uint64          // number of events that precede the recorded range
-	times   []time.Duration // time of every event in the run
-	order   []int           // schedule index of each element of Faults
+	marks   []Mark             // all marks, including commits
+	closeUp *runrecord.CloseUp // recorded events; only a subrange if the Run was created by the Part function
+	before  uint64             // number of events that precede the recorded range
+	times   []time.Duration    // time of every event in the run
+	order   []int              // schedule index of each element of Faults
 }
 
 // Record runs a scenario and records all of its events. Unlike [Link.Record], it accepts scenarios
@@ -141,7 +142,7 @@ func Record(s lab.Scenario, p lab.Protocol, seed uint64) *Run {
 
 // newRun builds a Run from a recording that starts at the first event. The own argument is the
 // number of faults at the end of the schedule that the user added.
-func newRun(r *lab.Result, closeUp *lab.CloseUp, own int) *Run {
+func newRun(r *lab.Result, closeUp *runrecord.CloseUp, own int) *Run {
 	times := make([]time.Duration, len(closeUp.Events))
 	for i := range closeUp.Events {
 		times[i] = closeUp.Events[i].At
@@ -180,7 +181,7 @@ func describeRun(run *Run, own int) *Run {
 }
 
 // rolesOf returns the changes in each server's role or term.
-func rolesOf(closeUp *lab.CloseUp) [][]Turn {
+func rolesOf(closeUp *runrecord.CloseUp) [][]Turn {
 	roles := make([][]Turn, closeUp.Servers)
 	for _, s := range slices.Concat(closeUp.Base, closeUp.States) {
 		turn := Turn{0, s.View.Up, s.View.Kind, s.View.Role, s.View.Term}
@@ -203,7 +204,7 @@ func rolesOf(closeUp *lab.CloseUp) [][]Turn {
 
 // messagesOf returns the message types that the protocol declares, in its order. If the protocol
 // declares none, it returns every type that was sent.
-func messagesOf(closeUp *lab.CloseUp) []string {
+func messagesOf(closeUp *runrecord.CloseUp) []string {
 	names := append([]string{}, closeUp.Messages...)
 	if len(names) > 0 {
 		return names
@@ -273,7 +274,7 @@ func (r *Run) addFaults(own int) {
 		keepsLinks := onlyDelays || t.ByType || t.Duplicates
 		shown := Fault{n + 1, f.Kind(), r.result.FaultLabel(f), r.hosts().Replace(f.String()), start, end, []int{}, r.repairedBy(f), i >= len(faults)-own, t.Repairs, t.Affects, keepsLinks, t.Pauses, t.Damages || t.Lies}
 		named, _ := sim.TargetOf(f).Machines()
-		if a := slices.IndexFunc(r.closeUp.Affected, func(a lab.Affected) bool { return a.Fault == f }); a >= 0 {
+		if a := slices.IndexFunc(r.closeUp.Affected, func(a runrecord.Affected) bool { return a.Fault == f }); a >= 0 {
 			named = r.closeUp.Affected[a].Servers
 			links := r.closeUp.Affected[a].Links
 			if t.ByType && len(links) == len(r.Servers)*(len(r.Servers)-1) {

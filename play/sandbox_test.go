@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/lab"
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/node"
 )
 
@@ -33,7 +33,7 @@ func leaderOf(t *testing.T, r *Run) Mark {
 }
 
 // lastInsight returns the last internal state that d reports for a server.
-func lastInsight(d Detail, server int) (last lab.InsightChange) {
+func lastInsight(d Detail, server int) (last runrecord.InsightChange) {
 	for _, in := range d.Insights {
 		if in.Server == server {
 			last = in
@@ -56,7 +56,7 @@ func TestDisplayedStateMatchesEvents(t *testing.T) {
 	for protocol, timer := range map[string]string{"raft": "election timer", "paxos": "leader timer"} {
 		for seed := range 3 {
 			_, d := beginning(t, fmt.Sprintf("sandbox/%s/%d?v=5&faults=request,at=600ms,from=C1;crash,start=1s,target=leader", protocol, seed), 2*time.Second)
-			now, expired, votes, next := make([]lab.InsightChange, 5), 0, 0, 0
+			now, expired, votes, next := make([]runrecord.InsightChange, 5), 0, 0, 0
 			for i, e := range d.Events {
 				if e.Kind == "expired" && e.Name == timer {
 					expired++
@@ -70,7 +70,7 @@ func TestDisplayedStateMatchesEvents(t *testing.T) {
 			}
 			assert.GreaterOrEqual(t, expired, 2)
 			assert.Equal(t, 2, min(votes, 2), "a candidate counts its votes")
-			leader := slices.IndexFunc(now, func(in lab.InsightChange) bool { return in.Followers != nil })
+			leader := slices.IndexFunc(now, func(in runrecord.InsightChange) bool { return in.Followers != nil })
 			require.GreaterOrEqual(t, leader, 0)
 			if protocol == "raft" { // two no-ops and a command
 				matched := slices.DeleteFunc(slices.Clone(now[leader].Followers), func(p node.Progress) bool { return p.Match != 3 || p.Next != 4 })

@@ -10,6 +10,7 @@ import (
 
 	messages "quorumlab/internal/simulation/describe"
 	"quorumlab/internal/simulation/hosts"
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/lab"
 
 	"quorumlab/node"
@@ -25,7 +26,7 @@ const (
 )
 
 // spaceTime replays the run and returns a space-time diagram of the time window w.
-func (r runRenderer) spaceTime(w lab.Window, o *lab.Overview) plots.Diagram {
+func (r runRenderer) spaceTime(w lab.Window, o *runrecord.Overview) plots.Diagram {
 	limit := maxFigureEvents
 	if w.Length > 0 {
 		limit = maxReportEvents
@@ -39,7 +40,7 @@ func (r runRenderer) spaceTime(w lab.Window, o *lab.Overview) plots.Diagram {
 // diagram is a space-time diagram under construction.
 type diagram struct {
 	plots.Diagram
-	close    *lab.CloseUp
+	close    *runrecord.CloseUp
 	hosts    hosts.Names
 	machines []node.ID       // machines that have a lifeline, from top to bottom
 	inFlight map[uint64]int  // arrow index of each in-flight message, by message ID
@@ -47,7 +48,7 @@ type diagram struct {
 }
 
 // diagram builds a space-time diagram from the recorded events in c.
-func (r runRenderer) diagram(s lab.Stretch, o *lab.Overview, c *lab.CloseUp) *diagram {
+func (r runRenderer) diagram(s runrecord.Stretch, o *runrecord.Overview, c *runrecord.CloseUp) *diagram {
 	d := &diagram{
 		Diagram: plots.Diagram{
 			Title:   fmt.Sprintf("%s (%s, space-time diagram)", titleOf(r.Result.Scenario), cmp.Or(r.Result.Protocol.Family, r.Result.Protocol.Name)),
@@ -106,7 +107,7 @@ func (d *diagram) chooseMachines() {
 }
 
 // stretches converts a server's role changes into periods of constant role and term.
-func stretches(track []lab.Turn, shades map[uint64]int, end time.Duration) []plots.Stretch {
+func stretches(track []runrecord.Turn, shades map[uint64]int, end time.Duration) []plots.Stretch {
 	var all []plots.Stretch
 	for i, t := range track {
 		s := plots.Stretch{Start: t.At, End: end, Part: partOf(t.View), Reign: shades[t.View.Reign], Label: t.View.Label()}
@@ -119,7 +120,7 @@ func stretches(track []lab.Turn, shades map[uint64]int, end time.Duration) []plo
 }
 
 // partOf returns the role to draw for a server in state v.
-func partOf(v lab.View) plots.Part {
+func partOf(v runrecord.View) plots.Part {
 	if !v.Up {
 		return plots.Down
 	}
@@ -136,7 +137,7 @@ func partOf(v lab.View) plots.Part {
 
 // shadesOf assigns a colour index to each term or ballot. Consecutive terms get different colours,
 // and so do consecutive terms that had a leader.
-func shadesOf(o *lab.Overview) map[uint64]int {
+func shadesOf(o *runrecord.Overview) map[uint64]int {
 	const count = 5 // number of colours that package plots cycles through
 	led := make(map[uint64]bool)
 	for _, track := range o.Tracks {

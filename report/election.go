@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/lab"
+	"quorumlab/internal/simulation/runrecord"
 
 	"quorumlab/plots"
 )
@@ -19,7 +19,7 @@ const (
 
 // election returns an animation of the first election that follows a leader crash. If the run has
 // no such election, ok is false.
-func (r runRenderer) election(o *lab.Overview) (a plots.Animation, ok bool) {
+func (r runRenderer) election(o *runrecord.Overview) (a plots.Animation, ok bool) {
 	for i, next := range r.Result.Leaders {
 		if i == 0 {
 			continue
@@ -34,7 +34,7 @@ func (r runRenderer) election(o *lab.Overview) (a plots.Animation, ok bool) {
 }
 
 // animation returns an animation of the messages that servers exchange between start and end.
-func (r runRenderer) animation(start, end time.Duration, o *lab.Overview) plots.Animation {
+func (r runRenderer) animation(start, end time.Duration, o *runrecord.Overview) plots.Animation {
 	s := r.Result.Between(start, end, o.Times)
 	d := r.diagram(s, o, r.Result.CloseUp(s.First, s.Last))
 	servers := d.close.Servers

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorumlab/internal/simulation/hosts"
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/lab"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
@@ -93,8 +94,8 @@ func (l labels) showService(run *recordedRun) {
 	r.Roles = append(r.Roles, []play.Turn{{Up: true}})
 	for i := range run.Details {
 		d := &run.Details[i]
-		d.Base = append(d.Base, lab.ServerState{Event: -1, Server: index, View: lab.View{Up: true}, Text: l.service})
-		d.Insights = slices.Insert(d.Insights, index, lab.InsightChange{Event: -1, Server: index, Insight: node.Insight{Role: "service", Synced: true}})
+		d.Base = append(d.Base, runrecord.ServerState{Event: -1, Server: index, View: runrecord.View{Up: true}, Text: l.service})
+		d.Insights = slices.Insert(d.Insights, index, runrecord.InsightChange{Event: -1, Server: index, Insight: node.Insight{Role: "service", Synced: true}})
 		for j, e := range d.Events {
 			d.Events[j].Machine, d.Events[j].Peer = moved(e.Machine), moved(e.Peer)
 		}

@@ -5,6 +5,7 @@ import (
 	"html/template"
 	"time"
 
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/lab"
 	"quorumlab/play"
 	"quorumlab/play/page"
@@ -28,7 +29,7 @@ type shownCause struct {
 
 // recordParts records a range of events from each run. The player shows the recordings side by
 // side, with a shared cursor.
-func recordParts(runs []*lab.Result, overviews []*lab.Overview, parts []lab.Stretch) (all []recordedRun, recorded []*play.Run) {
+func recordParts(runs []*lab.Result, overviews []*runrecord.Overview, parts []runrecord.Stretch) (all []recordedRun, recorded []*play.Run) {
 	for i, s := range parts {
 		recorded = append(recorded, play.Part(runs[i], overviews[i].Times, s.First, s.Last, s.Focus))
 	}
@@ -60,7 +61,7 @@ const maxPairEvents = 1000
 
 // commonWindow chooses a time range to show for all the runs. The range surrounds the violation if
 // a run failed, and the first fault otherwise.
-func commonWindow(runs []*lab.Result, overviews []*lab.Overview) []lab.Stretch {
+func commonWindow(runs []*lab.Result, overviews []*runrecord.Overview) []runrecord.Stretch {
 	first := 0
 	for i, r := range runs {
 		if r.Violation != "" {
@@ -76,7 +77,7 @@ func commonWindow(runs []*lab.Result, overviews []*lab.Overview) []lab.Stretch {
 			start, end = max(start, other.Start), min(end, other.End)
 		}
 	}
-	var parts []lab.Stretch
+	var parts []runrecord.Stretch
 	for i, r := range runs {
 		part := r.Between(start, end, overviews[i].Times)
 		part.Focus = max(s.Focus, time.Duration(0))
@@ -92,7 +93,7 @@ const packedClass = `class="packed"`
 // record returns the HTML fragment that shows the Raft and Paxos runs in the player. The content is
 // compressed, and the script from Frame unpacks it on demand. Without compression, a page that
 // compares many scenarios would be ten times as large.
-func (p *Pair) record(overviews []*lab.Overview) (template.HTML, error) {
+func (p *Pair) record(overviews []*runrecord.Overview) (template.HTML, error) {
 	parts := commonWindow(p.Results, overviews)
 	runs, _ := recordParts(p.Results, overviews, parts)
 	recording, err := pack("", runs)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/lab"
 
 	"github.com/stretchr/testify/assert"
@@ -17,7 +18,7 @@ import (
 func played(t *testing.T, runs ...*lab.Result) (part string, both recorded) {
 	t.Helper()
 	p := Pair{Scenario: runs[0].Scenario, Results: runs}
-	var overviews []*lab.Overview
+	var overviews []*runrecord.Overview
 	for _, r := range runs {
 		overviews = append(overviews, r.Overview())
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/lab"
 	"quorumlab/play/page"
 )
@@ -24,9 +25,9 @@ type piece struct{ Address, Label string }
 
 // scriptStretches returns the event ranges that contain the script's steps, and reports whether
 // they cover every step.
-func (r runRenderer) scriptStretches(times []time.Duration) (all []lab.Stretch, complete bool) {
+func (r runRenderer) scriptStretches(times []time.Duration) (all []runrecord.Stretch, complete bool) {
 	if len(times) <= maxScriptEvents {
-		return []lab.Stretch{r.Result.Stretch(lab.Window{}, times, maxScriptEvents)}, true
+		return []runrecord.Stretch{r.Result.Stretch(lab.Window{}, times, maxScriptEvents)}, true
 	}
 	for _, step := range r.stepTimes() {
 		s := r.Result.Between(step, min(step+afterStep, r.Result.Length), times)
@@ -65,7 +66,7 @@ func (r runRenderer) stepTimes() []time.Duration {
 
 // recordScript returns the recordings for a test script, and adds links to them to the report. The
 // player opens the unnamed recording first, which shows the start of the run or the violation.
-func (r runRenderer) recordScript(o *lab.Overview, below *runPage) (recordings []page.Recording, err error) {
+func (r runRenderer) recordScript(o *runrecord.Overview, below *runPage) (recordings []page.Recording, err error) {
 	stretches, complete := r.scriptStretches(o.Times)
 	opening := stretches[0]
 	if len(o.Times) > maxScriptEvents && r.Result.Violation != "" {
@@ -81,7 +82,7 @@ func (r runRenderer) recordScript(o *lab.Overview, below *runPage) (recordings [
 		below.Note = "only the script's first steps, as separate recordings"
 	}
 	for i, s := range stretches {
-		runs, _ := recordParts([]*lab.Result{r.Result}, []*lab.Overview{o}, []lab.Stretch{s})
+		runs, _ := recordParts([]*lab.Result{r.Result}, []*runrecord.Overview{o}, []runrecord.Stretch{s})
 		recording, err := pack(fmt.Sprint("part", i+1), runs)
 		if err != nil {
 			return nil, err

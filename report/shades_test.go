@@ -3,7 +3,7 @@ package report
 import (
 	"testing"
 
-	"quorumlab/lab"
+	"quorumlab/internal/simulation/runrecord"
 
 	"github.com/stretchr/testify/assert"
 
@@ -13,21 +13,21 @@ import (
 // A new leader is drawn in a different shade from the previous leader, even if the ballots between
 // them were skipped or had no leader.
 func TestLeadersHaveDifferentShades(t *testing.T) {
-	term := func(number uint64, role node.Role) lab.Turn {
-		return lab.Turn{View: lab.View{Up: true, Kind: role, Reign: number}}
+	term := func(number uint64, role node.Role) runrecord.Turn {
+		return runrecord.Turn{View: runrecord.View{Up: true, Kind: role, Reign: number}}
 	}
 	for _, c := range []struct {
 		name  string
-		track []lab.Turn
+		track []runrecord.Turn
 	}{
-		{"ballots 1.2 and 2.1", []lab.Turn{term(1002, node.LeaderRole), term(2001, node.LeaderRole)}},
-		{"terms 1 and 6", []lab.Turn{term(1, node.LeaderRole), term(6, node.LeaderRole)}},
-		{"four candidates in between", []lab.Turn{
+		{"ballots 1.2 and 2.1", []runrecord.Turn{term(1002, node.LeaderRole), term(2001, node.LeaderRole)}},
+		{"terms 1 and 6", []runrecord.Turn{term(1, node.LeaderRole), term(6, node.LeaderRole)}},
+		{"four candidates in between", []runrecord.Turn{
 			term(1, node.LeaderRole), term(2, node.CandidateRole), term(3, node.CandidateRole),
 			term(4, node.CandidateRole), term(5, node.CandidateRole), term(6, node.LeaderRole),
 		}},
 	} {
-		o := &lab.Overview{Tracks: [][]lab.Turn{c.track}}
+		o := &runrecord.Overview{Tracks: [][]runrecord.Turn{c.track}}
 		shades := shadesOf(o)
 		for i := 1; i < len(c.track); i++ {
 			assert.NotEqual(t, shades[c.track[i-1].View.Reign], shades[c.track[i].View.Reign], c.name)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/lab"
 	"quorumlab/play"
 	"quorumlab/play/page"
@@ -58,9 +59,9 @@ func slowestPath(run *play.Run) (p *play.Path) {
 
 // recordWithSlowest records the range s for the player. If the slowest operation lies outside that
 // range, it adds a second recording that covers the operation.
-func (r runRenderer) recordWithSlowest(o *lab.Overview, s lab.Stretch) ([]page.Recording, *slowest, error) {
+func (r runRenderer) recordWithSlowest(o *runrecord.Overview, s runrecord.Stretch) ([]page.Recording, *slowest, error) {
 	runs := []*lab.Result{r.Result}
-	first, recorded := recordParts(runs, []*lab.Overview{o}, []lab.Stretch{s})
+	first, recorded := recordParts(runs, []*runrecord.Overview{o}, []runrecord.Stretch{s})
 	r.addCause(&first[0])
 	path := slowestPath(recorded[0])
 	if path == nil {
@@ -74,7 +75,7 @@ func (r runRenderer) recordWithSlowest(o *lab.Overview, s lab.Stretch) ([]page.R
 		recording, err := pack("", first)
 		return []page.Recording{recording}, shown, err
 	}
-	second, _ := recordParts(runs, []*lab.Overview{o}, []lab.Stretch{around})
+	second, _ := recordParts(runs, []*runrecord.Overview{o}, []runrecord.Stretch{around})
 	second[0].Path = path
 	second[0].Recording.Roles = rolesOf(o)
 	shown.Address = "#" + slowestName + "?path=" + path.Name
@@ -88,7 +89,7 @@ func (r runRenderer) recordWithSlowest(o *lab.Overview, s lab.Stretch) ([]page.R
 
 // stretchAround returns the range of events that covers a critical path with a small margin,
 // limited to maxReportEvents.
-func (r runRenderer) stretchAround(p *play.Path, times []time.Duration) lab.Stretch {
+func (r runRenderer) stretchAround(p *play.Path, times []time.Duration) runrecord.Stretch {
 	margin := (p.End - p.Start) / 10
 	s := r.Result.Between(max(p.Start-margin, 0), p.End+margin, times)
 	// Include the preceding event, because playback cannot start before the first recorded event.
@@ -100,7 +101,7 @@ func (r runRenderer) stretchAround(p *play.Path, times []time.Duration) lab.Stre
 
 // rolesOf returns each server's roles over the whole run. The player's diagram needs them if a
 // critical path extends beyond its recording.
-func rolesOf(o *lab.Overview) [][]play.Turn {
+func rolesOf(o *runrecord.Overview) [][]play.Turn {
 	roles := make([][]play.Turn, len(o.Tracks))
 	for server, track := range o.Tracks {
 		roles[server] = []play.Turn{}

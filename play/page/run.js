@@ -165,7 +165,7 @@
       const all = part.states[server];
       return all[play.countUntil(all, event - part.first, (s) => s.e) - 1] || all[0];
     }
-    // insight returns what a server waits for and counts after an event: lab.InsightChange.
+    // insight returns what a server waits for and counts after an event: runrecord.InsightChange.
     insight(server, event) {
       const part = this.part(event), all = part ? part.insights[server] : [];
       return all[play.countUntil(all, part ? event - part.first : 0, (s) => s.e) - 1] || {};

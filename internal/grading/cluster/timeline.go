@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"quorumlab/internal/grading/steps"
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
 	"quorumlab/node"
@@ -72,7 +73,7 @@ func (e *Exercise) narrate(r *lab.Result) (string, []steps.Log) {
 }
 
 // logs reconstructs each server's log by applying the given entry changes.
-func (n *narrator) logs(changes []lab.EntryChange) []steps.Log {
+func (n *narrator) logs(changes []runrecord.EntryChange) []steps.Log {
 	logs := make([]steps.Log, len(n.servers))
 	for i, s := range n.servers {
 		v := s.View
@@ -129,8 +130,8 @@ type narrator struct {
 	tail       int                 // result of firstOfLastCalls
 	losing     map[[2]node.ID]bool // links on which the latest message was dropped
 	unreported sim.Event           // latest handler call, if the timeline omitted it
-	up         *lab.CloseUp
-	servers    []lab.ServerState
+	up         *runrecord.CloseUp
+	servers    []runrecord.ServerState
 	exercise   *Exercise
 	promises   func(from, to string, m node.Message) string
 	steps      []step
@@ -140,7 +141,7 @@ func (n *narrator) addStep(e *sim.Event, format string, details ...any) {
 	n.steps = append(n.steps, step{e.At, fmt.Sprintf(format, details...)})
 }
 
-func (n *narrator) event(i int, e *sim.Event, states []lab.ServerState, entries []lab.EntryChange) {
+func (n *narrator) event(i int, e *sim.Event, states []runrecord.ServerState, entries []runrecord.EntryChange) {
 	name := sim.Name(e.Machine)
 	call, always := "", i >= n.tail
 	switch e.Kind {
@@ -244,7 +245,7 @@ func (n *narrator) faultLabel(f sim.Fault) string {
 }
 
 // changes describes how a handler call changed a server's role, term, log and commit index.
-func (n *narrator) changes(now lab.ServerState, entries []lab.EntryChange) (all []string) {
+func (n *narrator) changes(now runrecord.ServerState, entries []runrecord.EntryChange) (all []string) {
 	before, v := n.servers[now.Server].View, now.View
 	if !v.Up {
 		return nil

@@ -11,9 +11,9 @@ import (
 	"quorumlab/internal/history/witness"
 	"quorumlab/internal/sequence"
 	"quorumlab/internal/sequence/slide"
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/text/shell"
-	"quorumlab/lab"
 	"quorumlab/linearizability"
 	"quorumlab/report"
 )
@@ -69,7 +69,7 @@ func (j *job) slideRequest(r *Result) sequence.History {
 			Label:    cmp.Or(a.Description, a.Lane),
 			Start:    witness.Time{Before: a.Start},
 			End:      witness.Time{Before: max(a.Start, a.End)},
-			IsLeader: strings.EqualFold(a.Lane, lab.LeadersLane),
+			IsLeader: strings.EqualFold(a.Lane, runrecord.LeadersLane),
 		})
 	}
 	return request
