@@ -219,10 +219,9 @@ func atMost(what string, got, want int) error {
 	return nil
 }
 
-// Playground exists for Quorumlab's player. It returns a fault-free scenario for interactive use.
-// Its messages are slow enough to follow, and its client sends a request only when the user
-// triggers one.
-func Playground() Scenario {
+// consensusPlayground returns a fault-free scenario for interactive use. Its messages are slow enough
+// to follow, and its client sends a request only when the user triggers one.
+func consensusPlayground() Scenario {
 	s := base("playground", "An idle cluster to experiment with",
 		`Five servers elect a leader, and then wait for you to act. Try sending a request, crashing the leader, or cutting a network link.`)
 	s.World = sim.Config{
@@ -249,11 +248,11 @@ func Playground() Scenario {
 	return named(s)
 }
 
-// Sandbox exists for Quorumlab's player. It returns the scenario on the first screen, which is like
-// [Playground], but runs the basic protocols as described in their papers, and uses commands like
-// those in Figure 6 of the Raft paper.
-func Sandbox() Scenario {
-	s := Playground()
+// sandbox returns the scenario on the player's first screen. It is like consensusPlayground, but runs
+// the basic protocols as described in their papers, and uses commands like those in Figure 6 of the
+// Raft paper.
+func sandbox() Scenario {
+	s := consensusPlayground()
 	s.Name, s.Title = "sandbox", "Five servers, and you decide what happens"
 	s.Story = `The protocol runs as described in its paper, without PreVote, CheckQuorum or pipelining. The client sends a request only when you tell it to.`
 	s.Settings = Settings{NoPreVote: true, NoCheckQuorum: true, Plain: true}
@@ -281,7 +280,7 @@ func writeOf(key string, number int) Invocation {
 
 // sandboxWithOneServer returns the single-server scenario with which the course begins.
 func sandboxWithOneServer() Scenario {
-	s := Sandbox()
+	s := sandbox()
 	s.Name = "sandbox-single"
 	s.Title = "One client and one server"
 	s.Servers = 1
@@ -291,7 +290,7 @@ func sandboxWithOneServer() Scenario {
 
 // sandboxWithReads returns the scenario for the course's lessons on reads.
 func sandboxWithReads() Scenario {
-	s := Sandbox()
+	s := sandbox()
 	s.Name = "sandbox-reads"
 	s.Title = "Three servers and a client that alternates writes and reads"
 	s.Servers = 3

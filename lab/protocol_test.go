@@ -165,7 +165,7 @@ func TestProtocolTimersAndMessagesHaveNames(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, p := range Protocols() {
 		for seed := range uint64(4) {
-			c := DrawSwarm(seed)
+			c := swarm.DrawSwarm(seed)
 			require.NoError(t, c.Set("candidateBackoff", "true"))
 			r := Run(swarmScenario(c, seed), p, seed)
 			o := r.Overview()

@@ -478,7 +478,7 @@ func (r *Result) Stretch(w Window, times []time.Duration, limit int) runrecord.S
 		}
 	}
 	s.First, s.Last = uint64(low+1), uint64(high)
-	s.Note += r.WindowNote(s, len(times))
+	s.Note += r.windowNote(s, len(times))
 	return s
 }
 
@@ -490,9 +490,9 @@ func indicesBetween(times []time.Duration, start, end time.Duration) (low, high 
 	return low, high
 }
 
-// WindowNote exists for Quorumlab's reports. It returns a note that explains which of the run's
-// events s covers, given the total number of events. It returns "" if s covers the whole run.
-func (r *Result) WindowNote(s runrecord.Stretch, all int) string {
+// windowNote returns a note that explains which of the run's events s covers, given the total
+// number of events. It returns "" if s covers the whole run.
+func (r *Result) windowNote(s runrecord.Stretch, all int) string {
 	shown := int(s.Last + 1 - s.First)
 	if shown == all {
 		return ""
@@ -536,6 +536,6 @@ func (r *Result) focus(w Window) (time.Duration, string) {
 func (r *Result) Between(start, end time.Duration, times []time.Duration) runrecord.Stretch {
 	low, high := indicesBetween(times, start, end)
 	s := runrecord.Stretch{First: uint64(low + 1), Last: uint64(high), Start: start, End: end}
-	s.Note = r.WindowNote(s, len(times))
+	s.Note = r.windowNote(s, len(times))
 	return s
 }

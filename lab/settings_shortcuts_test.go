@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/lab/internal/swarm"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -55,7 +56,7 @@ func TestUnsafeSettingsViolateOnlyLinearizability(t *testing.T) {
 
 func TestUnsafeSettingsAreNeverSilentlyIgnored(t *testing.T) {
 	for seed := range uint64(500) {
-		require.Empty(t, shortcutsIn(DrawSwarm(seed).Settings))
+		require.Empty(t, shortcutsIn(swarm.DrawSwarm(seed).Settings))
 	}
 	replaced := Raft
 	replaced.Server = func(ids []node.ID, machine func() rsm.StateMachine, _ Settings) node.Factory {

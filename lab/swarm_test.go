@@ -18,6 +18,7 @@ import (
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/shell"
 	"quorumlab/lab"
+	"quorumlab/lab/internal/swarm"
 	"quorumlab/linearizability"
 	"quorumlab/sim"
 )
@@ -25,14 +26,14 @@ import (
 func TestSwarmConfigRoundTripsThroughJSON(t *testing.T) {
 	kinds := map[string]bool{}
 	for seed := range uint64(200) {
-		c := lab.DrawSwarm(seed)
+		c := swarm.DrawSwarm(seed)
 		require.NoError(t, c.Validate())
 		text, err := json.Marshal(c)
 		require.NoError(t, err)
 		var read lab.Swarm
 		require.NoError(t, json.Unmarshal(text, &read))
 		require.Equal(t, c, read, "seed %d", seed)
-		assert.Equal(t, c, lab.DrawSwarm(seed))
+		assert.Equal(t, c, swarm.DrawSwarm(seed))
 
 		var fields map[string]any
 		require.NoError(t, json.Unmarshal(text, &fields))

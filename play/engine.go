@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/lab"
+	"quorumlab/internal/text/links"
 	"quorumlab/trace"
 )
 
@@ -74,7 +74,7 @@ func (e *Engine) handleRun(name string, input []byte) (any, error) {
 		return nil, err
 	}
 	// The page shows the note once. From then on, its address identifies the run that the user sees.
-	l.Version = lab.LinkVersion
+	l.Version = links.Version
 	path := l.Path
 	l.Path = "" // the highlighted path does not affect the run
 	cached, err := e.run(l)

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/lab"
+	"quorumlab/internal/text/links"
 )
 
 // fingerprintsVersion is the link version that the fingerprints below belong to.
@@ -15,7 +15,7 @@ const fingerprintsVersion = 5
 
 // A link has no fingerprint, so only a new version can tell its users that the run has changed.
 func TestChangedRunsNeedNewLinkVersion(t *testing.T) {
-	require.Equal(t, fingerprintsVersion, lab.LinkVersion, "record the fingerprints for the new link version")
+	require.Equal(t, fingerprintsVersion, links.Version, "record the fingerprints for the new link version")
 	for link, want := range map[string]string{
 		"leader-crash/raft/1?v=5&set=duration=3s":                  "3eadc29fa73d02a6",
 		"leader-crash/paxos/1?v=5&set=duration=3s":                 "3024a15cf7738aea",
@@ -27,6 +27,6 @@ func TestChangedRunsNeedNewLinkVersion(t *testing.T) {
 	} {
 		got := fmt.Sprintf("%016x", runOfLink(t, link).Fingerprint)
 		assert.Equal(t, want, got, "%s has a different run. If version %d is released, raise Version in internal/text/links. "+
-			"In any case, record the new fingerprint.", link, lab.LinkVersion)
+			"In any case, record the new fingerprint.", link, links.Version)
 	}
 }

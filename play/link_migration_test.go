@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/lab"
+	"quorumlab/internal/text/links"
 )
 
 func TestOldLinksAreTranslated(t *testing.T) {
@@ -76,7 +76,7 @@ func TestOldStepLinkSkipsImpossibleCommand(t *testing.T) {
 		again := call[Steps](t, new(Engine), "step", map[string]any{"protocol": "raft", "trace": s.Trace, "at": -1})
 		assert.Equal(t, s.Commands, again.Commands)
 	}
-	_, err := StepLink(fmt.Sprint(oldSteps, "?v=", lab.LinkVersion))
+	_, err := StepLink(fmt.Sprint(oldSteps, "?v=", links.Version))
 	assert.ErrorContains(t, err, "line 6: no message is in flight")
 }
 

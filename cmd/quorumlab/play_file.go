@@ -33,7 +33,7 @@ func openFile(c *cobra.Command, path, at, patches string) (link string, recordin
 	if faults, isSchedule, err := scheduleIn(path); isSchedule || err != nil {
 		// A fault schedule does not specify a scenario, so use the playground scenario, which
 		// injects no other faults.
-		quiet := play.NewLink(lab.Playground().Name, lab.Raft.Name, 1)
+		quiet := play.NewLink("playground", lab.Raft.Name, 1)
 		quiet.Faults = faults
 		return quiet.String(), nil, err
 	}

@@ -67,7 +67,9 @@ func checkReplayFile(t *testing.T, path string) {
 
 // The fingerprint in a file must decide whether the commands report a change.
 func TestReleasedReplayReportsChange(t *testing.T) {
-	saved := lab.Run(lab.Playground(), lab.Raft, 1).Freeze()
+	playground, err := lab.ByName("playground")
+	require.NoError(t, err)
+	saved := lab.Run(playground, lab.Raft, 1).Freeze()
 	path := filepath.Join(t.TempDir(), "replay.json")
 	for _, fingerprint := range []string{saved.Fingerprint, "0123456789abcdef"} {
 		changed := fingerprint != saved.Fingerprint

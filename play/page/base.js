@@ -12,7 +12,7 @@ const play = {};
   play.live = false;
   play.call = async (name, values) => (await engine)(name, values || {});
 
-  // linkVersion is lab.LinkVersion. A test compares them.
+  // linkVersion is links.Version. A test compares them.
   play.linkVersion = 5;
 
   // newLink returns the link of a new run, as NewLink in package play does. Semicolons separate the settings.

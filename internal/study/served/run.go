@@ -218,3 +218,14 @@ func (r *Run) nextFault(after time.Duration) time.Duration {
 	}
 	return next
 }
+
+// PlotOutcome converts an operation's outcome to the corresponding type for plots.
+func PlotOutcome(o linearizability.Outcome) data.Outcome {
+	switch o {
+	case linearizability.OutcomeOK:
+		return data.OK
+	case linearizability.OutcomeFailed:
+		return data.Failed
+	}
+	return data.Unknown
+}
