@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/simulation/faultfield"
+	"quorumlab/internal/text/links"
 	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/paxos"
@@ -25,7 +26,7 @@ type counterpart struct {
 // another protocol. It translates the names of messages and timers.
 func counterpartOf(l Link, protocol string) (counterpart, error) {
 	c := counterpart{Omitted: []string{}}
-	other := Link{Scenario: l.Scenario, Protocol: protocol, Seed: l.Seed, Version: lab.LinkVersion}
+	other := Link{Scenario: l.Scenario, Protocol: protocol, Seed: l.Seed, Version: links.Version}
 	for _, setting := range l.Set {
 		other.Set = append(other.Set, setting)
 		if own := other.withProtocol(l.Protocol); own.validate() == nil && other.validate() != nil {

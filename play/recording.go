@@ -49,7 +49,7 @@ type Recording struct {
 	Broken     *Broken          `json:"broken"`
 	// Conditions lists the changes to the paused servers, wiped disks and cut links. It is nil for a
 	// run that lab.Explore found, whose only faults are crashes and plain network partitions.
-	Conditions []lab.Condition `json:"conditions"`
+	Conditions []runrecord.Condition `json:"conditions"`
 	// Expected lists the periods during which an expectation was not met.
 	Expected []ExpectedSpan `json:"expected,omitempty"`
 	Position Position       `json:"position"`

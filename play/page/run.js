@@ -185,7 +185,7 @@
       return count ? changes[count - 1].x : null;
     }
 
-    // conditionAt returns the paused servers, the wiped disks and the cut links at a time: lab.Condition.
+    // conditionAt returns the paused servers, the wiped disks and the cut links at a time: runrecord.Condition.
     conditionAt(t) {
       const { conditions } = this.recording;
       if (!conditions) return { paused: [], wiped: [], cut: this.faultsAt(t).flatMap((f) => f.links) };

@@ -39,7 +39,7 @@
   }
 
   /**
-   * Describes the pauses and wipes that distinguish a scene from the preceding lab.Condition.
+   * Describes the pauses and wipes that distinguish a scene from the preceding runrecord.Condition.
    * @type {(scene: Scene, before: {paused: number[], wiped: number[]}) => string}
    */
   play.describeInterruptions = ({ servers }, before) => join([
