@@ -106,7 +106,7 @@ func read(parts []fs.FS) (sources, error) {
 	docs := make(sources)
 	for _, part := range parts {
 		err := fs.WalkDir(part, ".", func(name string, entry fs.DirEntry, err error) error {
-			if err == nil && !entry.IsDir() {
+			if err == nil && !entry.IsDir() && !isExerciseCode(name) {
 				docs[name], err = fs.ReadFile(part, name)
 			}
 			return err
@@ -156,6 +156,13 @@ func (s sources) trackOf(lesson string) string {
 // isInManual reports whether a file is published even if no page links to it.
 func isInManual(name string) bool {
 	return strings.HasPrefix(name, "docs/") && (path.Ext(name) == ".md" || isAsset(name))
+}
+
+// isExerciseCode reports whether a file belongs to an exercise, but not to the manual. Students write
+// their solutions in the starter files, and the graders contain the reference solutions, so the site
+// never publishes such a file.
+func isExerciseCode(name string) bool {
+	return strings.HasPrefix(name, "docs/exercises/") && !isInManual(name)
 }
 
 // isAsset reports whether a file is published unchanged: an image, or a lesson's script or style sheet.

@@ -46,7 +46,8 @@ func TestSiteHasNoBrokenLinks(t *testing.T) {
 	}
 }
 
-// A link may lose its target only if the go command cannot embed that file.
+// A link may lose its target only if the go command cannot embed that file, or if the file
+// is an exercise's code.
 func TestSitePublishesEveryEmbeddableTarget(t *testing.T) {
 	files, err := wholeSite()
 	require.NoError(t, err)
@@ -63,7 +64,7 @@ func TestSitePublishesEveryEmbeddableTarget(t *testing.T) {
 	for name, content := range files {
 		for _, m := range unlinked.FindAllSubmatch(content, -1) {
 			target := string(m[1])
-			if !strings.HasPrefix(target, ".") {
+			if !strings.HasPrefix(target, ".") && !isExerciseCode(target) {
 				assert.True(t, isInNestedModule(target), "%s links to %s, which is not embedded; run: go generate .", name, target)
 			}
 		}
@@ -91,6 +92,19 @@ func TestLinkedFilesBecomePages(t *testing.T) {
 		assert.Contains(t, string(files[name]), want, name)
 	}
 	assert.NotContains(t, files, "source/a/private.go.html")
+}
+
+func TestSiteOmitsSolutions(t *testing.T) {
+	files, err := Files(fstest.MapFS{
+		"docs/exercises/raft/README.md": {Data: []byte("# Raft\nEdit [the server](raft.go), and see [the grader](../grading).")},
+		"docs/exercises/raft/raft.go":   {Data: []byte("package secret")},
+		"docs/exercises/grading/a.go":   {Data: []byte("package secret")},
+	})
+	require.NoError(t, err)
+	assert.Contains(t, string(files["docs/exercises/raft/index.html"]), "the server (docs/exercises/raft/raft.go in the repository)")
+	for name, content := range files {
+		assert.NotContains(t, string(content), "package secret", name)
+	}
 }
 
 // TestLessonsAreInOrder checks that each track is numbered from 1, and that each lesson's title and last line

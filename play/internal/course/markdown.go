@@ -123,8 +123,8 @@ func linkToItself(image *ast.Image) {
 	link.AppendChild(link, image)
 }
 
-// unlink replaces a link with its text, followed by the target's path in the repository. The command
-// cannot embed the files of nested modules or hidden directories, so the site does not have them.
+// unlink replaces a link with its text, followed by the target's path in the repository. The site
+// omits the exercises' code, and the command cannot embed nested modules or hidden directories.
 func unlink(link *ast.Link, target string) {
 	parent := link.Parent()
 	for link.HasChildren() {
