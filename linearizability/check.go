@@ -80,7 +80,7 @@ func (m Model) searchAll(objects []searched, clock budget, timeout time.Duration
 	report := Report{Verdict: verdict, Judge: JudgePorcupine, Key: blamed.key, model: m, recorded: int(blamed.len())}
 	if verdict == VerdictViolation {
 		clock := startBudget(timeout)
-		report.whole = blamed.part
+		report.whole = blamed.objectHistory
 		report.Core = m.shrink(blamed.history, clock)
 		report.explain(clock)
 		if m.registers {
@@ -93,12 +93,12 @@ func (m Model) searchAll(objects []searched, clock budget, timeout time.Duration
 // searched is an object, such as one key's register, that Porcupine must check. Its history omits
 // the operations that cannot affect the verdict.
 type searched struct {
-	part
+	objectHistory
 	history History
 }
 
 // history copies the operations on p's object into a new History.
-func (p part) history() History {
+func (p objectHistory) history() History {
 	h := make(History, p.len())
 	for i := range h {
 		h[i] = p.at(int32(i))

@@ -99,7 +99,7 @@ func sectionModel(section []int32, apply func(i int32) bool) porcupine.Model {
 
 // confirmFastOrder has Porcupine verify the order in which the fast checker has linearized p. The
 // fast checker is deterministic, so it finds that order again.
-func (m Model) confirmFastOrder(p part) Verdict {
+func (m Model) confirmFastOrder(p objectHistory) Verdict {
 	h := p.history()
 	var found finding
 	if m.monitor != nil {

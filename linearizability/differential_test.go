@@ -400,12 +400,12 @@ func TestComparisonDetectsBrokenMonitors(t *testing.T) {
 				t.Parallel()
 				g := g // each parallel subtest replaces the monitor of its own copy
 				right := g.model.monitor
-				g.model.monitor = func(p part) finding {
+				g.model.monitor = func(p objectHistory) finding {
 					h := slices.Clone(p.whole.(History))
 					for i := range h {
 						b.spoil(&h[i])
 					}
-					return right(part{p.key, h, p.indexes})
+					return right(objectHistory{p.key, h, p.indexes})
 				}
 				_, err := g.compare(max(*histories, 40_000), *historySeed) // stops at the first mismatch
 				require.Error(t, err)

@@ -12,7 +12,7 @@ const maxFailures = 5
 // failedSource considers the operations that tried to write the value returned by read before read
 // returned. If all of them were rejected, it returns the last. Otherwise it returns the zero
 // Operation.
-func (p part) failedSource(read *Operation) (source Operation) {
+func (p objectHistory) failedSource(read *Operation) (source Operation) {
 	for i := range p.len() {
 		op := p.at(i)
 		switch {

@@ -22,7 +22,7 @@ func (r *Report) disagreeingRead(e *Explanation) *Operation {
 
 // mayChange reports whether any operation may have modified the register between the times from and
 // to.
-func (p part) mayChange(from, to int64) bool {
+func (p objectHistory) mayChange(from, to int64) bool {
 	for i := range p.len() {
 		op := p.at(i)
 		if op.Input != (Read{}) && op.Outcome != OutcomeFailed && op.Call <= to && p.when(i).end() >= from {

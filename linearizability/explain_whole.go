@@ -86,7 +86,7 @@ func (e *Explanation) comesFrom(op Operation) bool {
 // isUnwritten examines the writes of the value that read returned. The always result is true if no
 // operation on the key writes that value. The until result is true if such writes exist, but all
 // were rejected or were called after read returned.
-func (p part) isUnwritten(read *Operation) (always, until bool) {
+func (p objectHistory) isUnwritten(read *Operation) (always, until bool) {
 	always = true
 	for i := range p.len() {
 		if op := p.at(i); op.Key == read.Key && op.writesValue(read.Output) {

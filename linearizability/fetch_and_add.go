@@ -9,13 +9,13 @@ import "math"
 // Responses in a counterexample are renumbered: removing the addition at position k and
 // decrementing all later responses preserves linearizability. A counterexample therefore needs only
 // the few relevant additions, and the first few positions that no response accounts for.
-func counterMonitor(p part) finding {
+func counterMonitor(p objectHistory) finding {
 	s, found := collectAdditions(p)
 	if s == nil {
 		return found
 	}
 	points, why := s.solve()
-	if why != nil && why.missed {
+	if why != nil && why.kind == tooManyUpdates {
 		return s.missed(*why, nil)
 	}
 	if why != nil {
@@ -27,7 +27,7 @@ func counterMonitor(p part) finding {
 // collectAdditions converts a counter history to timing constraints on the first increment, the
 // second, and so on. If it detects an obvious violation, or cannot handle the history, it returns
 // nil and the corresponding finding.
-func collectAdditions(p part) (*positions, finding) {
+func collectAdditions(p objectHistory) (*positions, finding) {
 	additions, ackOnly, ones := countAdditions(p)
 	if !ones {
 		return nil, finding{}
@@ -50,7 +50,7 @@ func collectAdditions(p part) (*positions, finding) {
 		case isAdd:
 			k := op.Output.(int64)
 			if s.taker[k] != none {
-				return nil, finding{verdict: VerdictViolation, core: p.renumber([]placed{{i, 0}, {s.taker[k], 0}}, nil), renumbered: true}
+				return nil, finding{verdict: VerdictViolation, core: p.renumber([]opPosition{{i, 0}, {s.taker[k], 0}}, nil), renumbered: true}
 			}
 			s.take(k, i)
 		default:
@@ -67,7 +67,7 @@ func collectAdditions(p part) (*positions, finding) {
 
 // countAdditions returns the number of additions that may have taken effect, the number that were
 // acknowledged without a value, and whether every delta is 1.
-func countAdditions(p part) (additions, ackOnly int64, ones bool) {
+func countAdditions(p objectHistory) (additions, ackOnly int64, ones bool) {
 	for i := range p.len() {
 		op := p.at(i)
 		add, isAdd := op.Input.(Add)
@@ -88,7 +88,7 @@ func countAdditions(p part) (additions, ackOnly int64, ones bool) {
 // neededAdditions returns the minimum number of increments needed to explain the counter values
 // that clients saw. If a value is impossible, or so large that it could overflow, it returns -1 and
 // the corresponding finding.
-func neededAdditions(p part, additions int64) (needed int64, wrong finding) {
+func neededAdditions(p objectHistory, additions int64) (needed int64, wrong finding) {
 	highest := none // the operation that observed the highest count
 	for i := range p.len() {
 		op := p.at(i)
@@ -118,7 +118,7 @@ func neededAdditions(p part, additions int64) (needed int64, wrong finding) {
 // coreOfExcess returns a counterexample for a counter value that exceeds the number of increments
 // called. It omits all other increments that returned a value, and lowers the offending value to
 // match.
-func coreOfExcess(p part, highest int32, needed int64) History {
+func coreOfExcess(p objectHistory, highest int32, needed int64) History {
 	known := make(map[int64]bool)
 	var unknown []int32 // also includes additions that were acknowledged without a value
 	for i := range p.len() {
@@ -139,34 +139,34 @@ func coreOfExcess(p part, highest int32, needed int64) History {
 			gaps++
 		}
 	}
-	return p.renumber([]placed{{highest, gaps}}, unknown)
+	return p.renumber([]opPosition{{highest, gaps}}, unknown)
 }
 
 // coreOfCounter returns a counterexample that demonstrates the given timing conflict in a counter
 // history. Its responses are renumbered as if the omitted additions had not happened.
 func (p *positions) coreOfCounter(why conflict) History {
 	_, earlyAdds := p.at(why.early).Input.(Add)
-	if why.short {
+	if why.kind == tooFewUpdates {
 		// Keep only the increments up to position why.low that no response accounts for. There are
 		// more of these than there are operations that were called in time to perform them.
 		gaps := p.gapsUpTo(why.low)
-		return p.renumber([]placed{{why.early, gaps}}, p.calledBy(why.early))
+		return p.renumber([]opPosition{{why.early, gaps}}, p.calledBy(why.early))
 	}
 	_, lateAdds := p.at(why.late).Input.(Add)
 	switch {
 	case lateAdds:
 		// Renumber the responses so that why.late is the counter's first increment, and why.early
 		// observes that increment despite returning before it was called.
-		return p.renumber([]placed{{why.late, 0}, {why.early, 1}}, nil)
+		return p.renumber([]opPosition{{why.late, 0}, {why.early, 1}}, nil)
 	case earlyAdds:
-		return p.renumber([]placed{{why.late, 0}, {why.early, 0}}, nil)
+		return p.renumber([]opPosition{{why.late, 0}, {why.early, 0}}, nil)
 	}
 	// Both operations are reads, and the later read returned the lower count. The counterexample
 	// must also include an addition that explains the higher count.
-	reads := []placed{{why.late, 0}, {why.early, 1}}
+	reads := []opPosition{{why.late, 0}, {why.early, 1}}
 	for k := why.low; k <= why.high; k++ {
 		if i := p.taker[k]; i != none {
-			return p.renumber(append(reads, placed{i, 0}), nil)
+			return p.renumber(append(reads, opPosition{i, 0}), nil)
 		}
 	}
 	return p.renumber(reads, p.calledBy(why.early))
@@ -186,9 +186,9 @@ func (p *positions) missed(why conflict, shown []int32) finding {
 		}
 	}
 	if int64(len(early)) > gaps {
-		moved := []placed{{why.late, gaps}}
+		moved := []opPosition{{why.late, gaps}}
 		for _, i := range shown {
-			moved = append(moved, placed{i, gaps})
+			moved = append(moved, opPosition{i, gaps})
 		}
 		return finding{verdict: VerdictViolation, core: p.renumber(moved, early), renumbered: true}
 	}

@@ -52,8 +52,8 @@ import (
 // in order of r to the i-th dequeue in order of call time. Unmatched values stay in the queue, and
 // unmatched dequeues never take effect. (If an unmatched value precedes a matched value, the
 // dequeue takes the unmatched value instead, which is valid because no client saw its response.)
-func queueMonitor(p part) finding {
-	q := fifo{part: p}
+func queueMonitor(p objectHistory) finding {
+	q := fifo{objectHistory: p}
 	steps := []func() Verdict{q.collectEnqueues, q.collectDequeues, q.matchOpen, q.placeEmpty, q.sort}
 	for _, step := range steps {
 		switch step() {
@@ -89,7 +89,7 @@ const forever = math.MaxInt64
 // fifo holds the state of the FIFO queue checker, queueMonitor. Each step of the algorithm returns
 // VerdictOK if the next step should run.
 type fifo struct {
-	part
+	objectHistory
 	byValue textIndex
 	entries []entry
 	empties []int32 // dequeues that found the queue empty
@@ -123,10 +123,10 @@ func (f *fifo) collectEnqueues() Verdict {
 		if isEnqueue, _ := f.shape(i); !isEnqueue || op.Outcome == OutcomeFailed {
 			continue
 		}
-		if _, known := f.byValue.of(f.part, i); known {
+		if _, known := f.byValue.of(f.objectHistory, i); known {
 			return VerdictUnknown
 		}
-		f.byValue.put(f.part, i, int32(len(f.entries)))
+		f.byValue.put(f.objectHistory, i, int32(len(f.entries)))
 		e := entry{i, none, span{op.Call, op.Return}, span{forever, forever}}
 		if op.Outcome == OutcomeUnknown {
 			e.put.to = forever
@@ -153,7 +153,7 @@ func (f *fifo) collectDequeues() Verdict {
 			f.empties = append(f.empties, i)
 			continue
 		}
-		v, known := f.byValue.of(f.part, i)
+		v, known := f.byValue.of(f.objectHistory, i)
 		if !known {
 			f.core = []int32{i}
 			return VerdictViolation

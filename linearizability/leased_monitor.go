@@ -11,7 +11,7 @@ import (
 // builds a linearization greedily (see leasedOrder) and replays it against the model. If the
 // construction gets stuck, it extracts the operations on the few values involved, and reports a
 // violation only if Porcupine rejects them. Otherwise it leaves the history undecided.
-func leasedMonitor(p part) finding {
+func leasedMonitor(p objectHistory) finding {
 	m := LeasedQueue()
 	h := p.history()
 	var stuck []*leasedOrder

@@ -39,7 +39,7 @@ var ErrCertificate = errors.New("internal error: a certificate failed")
 // and models without a monitor. Its memory use is quadratic in the history length, so long
 // histories first go through a chronological search, which works well for few clients but can only
 // prove ok. See sweep.
-type monitor func(part) finding
+type monitor func(objectHistory) finding
 
 // finding is the verdict of a model-specific checker (a monitor), together with its proof. The zero
 // value means that the monitor could not decide the history.
@@ -56,23 +56,23 @@ type finding struct {
 	renumbered bool
 }
 
-// part is a view of the operations in a history that act on one object, indexed from 0. It does not
-// copy the operations, because histories can be large.
-type part struct {
+// objectHistory is a view of the operations in a history that act on one object, indexed from 0.
+// It does not copy the operations, because histories can be large.
+type objectHistory struct {
 	key     string
 	whole   operations
 	indexes []int32 // indexes into whole
 }
 
-func (p part) at(i int32) Operation { return p.whole.at(p.indexes[i]) }
-func (p part) when(i int32) times   { return p.whole.when(p.indexes[i]) }
-func (p part) len() int32           { return int32(len(p.indexes)) }
+func (p objectHistory) at(i int32) Operation { return p.whole.at(p.indexes[i]) }
+func (p objectHistory) when(i int32) times   { return p.whole.when(p.indexes[i]) }
+func (p objectHistory) len() int32           { return int32(len(p.indexes)) }
 
-func (p part) shape(i int32) (sends, returned bool) { return p.whole.shape(p.indexes[i]) }
+func (p objectHistory) shape(i int32) (sends, returned bool) { return p.whole.shape(p.indexes[i]) }
 
 // contains reports whether every operation in the counterexample core appears unmodified in p. It
 // returns false if core has more than largeCore operations.
-func (p part) contains(core History) bool {
+func (p objectHistory) contains(core History) bool {
 	left := len(core)
 	for i := int32(0); i < p.len() && left > 0 && len(core) <= largeCore; i++ {
 		if slices.Contains(core, p.at(i)) {
@@ -83,7 +83,7 @@ func (p part) contains(core History) bool {
 }
 
 // pick returns a copy of the chosen operations, without duplicates and sorted by call time.
-func (p part) pick(chosen []int32) History {
+func (p objectHistory) pick(chosen []int32) History {
 	chosen = slices.Clone(chosen)
 	slices.SortFunc(chosen, cmp.Compare)
 	h := make(History, 0, len(chosen))
@@ -116,7 +116,7 @@ func (m Model) objectOf(op *Operation) object {
 
 // parts splits a history by object, and returns the parts sorted by increasing size. It allocates
 // only two integers per operation.
-func (m Model) parts(h operations) []part {
+func (m Model) parts(h operations) []objectHistory {
 	numbers := make(map[object]int32)
 	var objects []object
 	var sizes []int32
@@ -142,18 +142,18 @@ func (m Model) parts(h operations) []part {
 		sizes[number]++
 	}
 	indexes := make([]int32, h.len())
-	parts := make([]part, len(objects))
+	parts := make([]objectHistory, len(objects))
 	start := int32(0)
 	for number, o := range objects {
 		end := start + sizes[number]
-		parts[number] = part{o.key, h, indexes[start:start:end]}
+		parts[number] = objectHistory{o.key, h, indexes[start:start:end]}
 		start = end
 	}
 	for i, number := range of {
 		parts[number].indexes = append(parts[number].indexes, int32(i))
 	}
 	// The sort is stable, so objects with the same size and key stay in order of first appearance.
-	slices.SortStableFunc(parts, func(a, b part) int {
+	slices.SortStableFunc(parts, func(a, b objectHistory) int {
 		return cmp.Or(cmp.Compare(a.len(), b.len()), cmp.Compare(a.key, b.key))
 	})
 	return parts
@@ -161,7 +161,7 @@ func (m Model) parts(h operations) []part {
 
 // runMonitor runs the model's specialised checker, if it has one. If the verdict is VerdictOK, it
 // verifies the linearization that the checker returned.
-func (m Model) runMonitor(p part) (finding, error) {
+func (m Model) runMonitor(p objectHistory) (finding, error) {
 	if m.monitor == nil {
 		return finding{}, nil
 	}
@@ -178,7 +178,7 @@ func (m Model) runMonitor(p part) (finding, error) {
 // contain every successful operation, no failed operation and no duplicates. It must respect real
 // time, and executing it sequentially must reproduce the recorded responses. replay shares no code
 // with the monitors, so that it is an independent check.
-func (m Model) replay(p part, order []int32) error {
+func (m Model) replay(p objectHistory, order []int32) error {
 	seen := make([]bool, p.len())
 	machine := m.start()
 	latest := latestCall{}
@@ -252,7 +252,7 @@ func (h History) unknown() int {
 // violationReport builds the report for a violation found by a model-specific checker, and confirms
 // with Porcupine that the counterexample is not linearizable. If that would be too expensive or
 // times out, it marks the report as Unconfirmed.
-func (m Model) violationReport(p part, found finding, clock budget) (Report, error) {
+func (m Model) violationReport(p objectHistory, found finding, clock budget) (Report, error) {
 	core := found.core
 	report := Report{
 		Verdict: VerdictViolation, Judge: JudgeMonitor, Key: p.key, Core: core, Renumbered: found.renumbered,

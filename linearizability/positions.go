@@ -38,7 +38,7 @@ import (
 // of return time, since those positions have no upper bounds. The remaining operations with unknown
 // outcomes never take effect, because no response depends on them.
 type positions struct {
-	part
+	objectHistory
 	taker     []int32 // for each counter value or log offset, the update that is known to have taken it, or none
 	lower     []bound // earliest time at which each position can be taken, including positions beyond len(taker)
 	upper     []bound
@@ -68,8 +68,8 @@ type observer struct {
 // newPositions returns the checker state for a counter or log in which the first n updates are
 // known to have happened. Up to ackOnly more may follow, from updates that were acknowledged
 // without a value.
-func newPositions(p part, n, ackOnly int64) *positions {
-	s := &positions{part: p, taker: make([]int32, n), lower: make([]bound, n+ackOnly), upper: make([]bound, n)}
+func newPositions(p objectHistory, n, ackOnly int64) *positions {
+	s := &positions{objectHistory: p, taker: make([]int32, n), lower: make([]bound, n+ackOnly), upper: make([]bound, n)}
 	for k := range s.lower {
 		s.lower[k] = bound{math.MinInt64, none}
 	}
@@ -103,19 +103,29 @@ func (p *positions) take(k int64, i int32) {
 	p.notAfter(k, i)
 }
 
-// conflict proves that the updates to a counter or log cannot be ordered in time. Operation early
-// shows that position high was already taken. Operation late was called after early returned, yet
-// shows that position low, which is at most high, was still free.
-//
-// There are two variants. If short is true, too few updates had been called when early returned to
-// fill all positions up to low. If missed is true, so many updates had been acknowledged when late
-// was called that position low cannot have been free.
+// conflict proves that the updates to a counter or log cannot be ordered in time.
 type conflict struct {
-	low, high   int32 // conflicting positions
+	kind        conflictKind
+	low, high   int32 // conflicting positions; low is at most high
 	late, early int32 // operation indexes
-	short       bool
-	missed      bool
 }
+
+// conflictKind specifies how the fields of a conflict prove a violation.
+type conflictKind uint8
+
+const (
+	// crossedBounds means that operation early shows that position high was already taken.
+	// Operation late was called after early returned, yet shows that position low was still free.
+	crossedBounds conflictKind = iota
+	// tooFewUpdates means that operation early shows that position high was already taken, although
+	// too few updates had been called by then to fill all positions up to low. There is no
+	// operation late.
+	tooFewUpdates
+	// tooManyUpdates means that operation late shows that position low was still free, although the
+	// updates that had been acknowledged before its call, which include early, must have taken that
+	// position. There is no position high.
+	tooManyUpdates
+)
 
 // solve returns a linearization point for each successive update to the counter or log, or a
 // conflict that proves that no valid points exist.
@@ -127,18 +137,18 @@ func (p *positions) solve() (points []int64, why *conflict) {
 	}
 	slices.SortStableFunc(p.waiting, func(a, b int32) int { return cmp.Compare(p.when(a).Call, p.when(b).Call) })
 	p.fillers = make([]int32, 0, min(len(p.waiting), len(p.gaps)))
-	t := timing{positions: p, points: make([]int64, len(p.taker)), point: math.MinInt64, latest: -1, called: returnHeap{part: p.part}}
+	t := timing{positions: p, points: make([]int64, len(p.taker)), point: math.MinInt64, latest: -1, called: returnHeap{objectHistory: p.objectHistory}}
 	earliest := p.earliestUppers()
 	for k := range p.taker {
 		high := earliest[k]
 		if low := p.lower[k]; low.op != none && high != none && low.at > p.upper[high].at {
-			return nil, &conflict{low: int32(k), high: high, late: low.op, early: p.upper[high].op}
+			return nil, &conflict{kind: crossedBounds, low: int32(k), high: high, late: low.op, early: p.upper[high].op}
 		}
-		t.later(k)
+		t.advanceTo(k)
 		if p.taker[k] == none {
 			t.callUntil(high)
 			if t.called.empty() {
-				return nil, &conflict{low: int32(k), high: high, late: none, early: p.upper[high].op, short: true}
+				return nil, &conflict{kind: tooFewUpdates, low: int32(k), high: high, late: none, early: p.upper[high].op}
 			}
 			if why := t.fill(); why != nil {
 				return nil, why
@@ -173,9 +183,9 @@ type timing struct {
 	next   int        // index in waiting of the next operation to push onto the called heap
 }
 
-// later advances the current linearization point, if necessary, to the earliest time at which the
-// update at position k can take effect.
-func (t *timing) later(k int) {
+// advanceTo advances the current linearization point, if necessary, to the earliest time at which
+// the update at position k can take effect.
+func (t *timing) advanceTo(k int) {
 	if t.lower[k].op != none && (t.latest < 0 || t.lower[k].at > t.lower[t.latest].at) {
 		t.latest = k
 		t.point = max(t.point, t.lower[k].at)
@@ -197,7 +207,7 @@ func (t *timing) callUntil(high int32) {
 func (t *timing) fill() *conflict {
 	i := t.called.pop()
 	if t.latest >= 0 && t.when(i).end() < t.lower[t.latest].at {
-		return &conflict{low: int32(t.latest), high: none, late: t.lower[t.latest].op, early: i, missed: true}
+		return &conflict{kind: tooManyUpdates, low: int32(t.latest), high: none, late: t.lower[t.latest].op, early: i}
 	}
 	t.fillers = append(t.fillers, i)
 	t.point = max(t.point, t.when(i).Call)
@@ -209,7 +219,7 @@ func (t *timing) fill() *conflict {
 func (t *timing) end() (points []int64, why *conflict) {
 	t.callUntil(none)
 	for !t.called.empty() && t.when(t.called.heap[0]).Outcome == OutcomeOK {
-		t.later(len(t.taker))
+		t.advanceTo(len(t.taker))
 		if why := t.fill(); why != nil {
 			return nil, why
 		}
@@ -271,9 +281,9 @@ func (p *positions) gapsUpTo(k int32) int64 {
 	return int64(n)
 }
 
-// placed pairs an operation with the counter value or log offset that it is given in a renumbered
-// counterexample.
-type placed struct {
+// opPosition pairs an operation with the counter value or log offset that it is given in a
+// renumbered counterexample.
+type opPosition struct {
 	op       int32
 	position int64
 }
@@ -281,7 +291,7 @@ type placed struct {
 // renumber builds a counterexample from the operations in moved, whose counter values or log
 // offsets it rewrites, and the operations in same, which it copies unchanged. Duplicates in moved
 // are ignored.
-func (p part) renumber(moved []placed, same []int32) History {
+func (p objectHistory) renumber(moved []opPosition, same []int32) History {
 	h := p.pick(same)
 	seen := make(map[int32]bool)
 	for _, m := range moved {

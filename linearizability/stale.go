@@ -97,7 +97,7 @@ func (w writersOf) latest(by int64) (end int64, any bool) {
 	return w[n-1].end, true
 }
 
-func (p part) staleReads() []StaleRead {
+func (p objectHistory) staleReads() []StaleRead {
 	writers := make(map[any]writersOf)
 	var writes []int32 // successful writes
 	for i := range p.len() {
@@ -134,7 +134,7 @@ func (p part) staleReads() []StaleRead {
 // read was called, and returns the reads for which there are any. It processes the reads in time
 // order, adding writes to a Fenwick tree as they return, and also identifies the first overwriting
 // write to return.
-func (p part) evaluateQueries(queries []query, writes []int32) []StaleRead {
+func (p objectHistory) evaluateQueries(queries []query, writes []int32) []StaleRead {
 	slices.SortFunc(writes, func(a, b int32) int { return cmp.Compare(p.when(a).Return, p.when(b).Return) })
 	slices.SortFunc(queries, func(a, b query) int { return cmp.Compare(a.before, b.before) })
 	calls := make([]int64, len(writes))

@@ -9,7 +9,7 @@ type textIndex struct {
 }
 
 // newTextIndex returns an empty textIndex with capacity for size strings.
-func (p part) newTextIndex(size int) textIndex {
+func (p objectHistory) newTextIndex(size int) textIndex {
 	if c, is := p.whole.(*Compact); is && c.texts.rows.len < 16*size {
 		return textIndex{numbers: c, dense: make([]int32, c.texts.rows.len)}
 	}
@@ -17,7 +17,7 @@ func (p part) newTextIndex(size int) textIndex {
 }
 
 // of returns the index stored for operation i's string, and reports whether there is one.
-func (t *textIndex) of(p part, i int32) (place int32, known bool) {
+func (t *textIndex) of(p objectHistory, i int32) (place int32, known bool) {
 	if t.numbers == nil {
 		place, known = t.indexes[textOf(p.at(i))]
 		return place, known
@@ -26,7 +26,7 @@ func (t *textIndex) of(p part, i int32) (place int32, known bool) {
 	return place, place >= 0
 }
 
-func (t *textIndex) put(p part, i int32, place int32) {
+func (t *textIndex) put(p objectHistory, i int32, place int32) {
 	if t.numbers == nil {
 		t.indexes[textOf(p.at(i))] = place
 		return

@@ -89,7 +89,7 @@ func TestHardKeyDoesNotHideViolation(t *testing.T) {
 // Time left over from easy objects must be spent on another round for the hard objects.
 func TestUndecidedObjectsGetAnotherRound(t *testing.T) {
 	const hour = time.Hour
-	objects := []searched{{part: part{key: "hard"}}, {part: part{key: "easy"}}, {part: part{key: "harder"}}}
+	objects := []searched{{objectHistory: objectHistory{key: "hard"}}, {objectHistory: objectHistory{key: "easy"}}, {objectHistory: objectHistory{key: "harder"}}}
 	for i := range objects {
 		objects[i].history = History{on(objects[i].key, Operation{})}
 	}
@@ -115,7 +115,7 @@ func TestUndecidedObjectsGetAnotherRound(t *testing.T) {
 }
 
 func TestObjectThatExceedsMemoryIsNotRetried(t *testing.T) {
-	objects := []searched{{part{key: "large"}, hard()}, {part{key: "other"}, nil}}
+	objects := []searched{{objectHistory{key: "large"}, hard()}, {objectHistory{key: "other"}, nil}}
 	for _, timeout := range []time.Duration{0, time.Hour} {
 		for _, c := range []struct {
 			other, want Verdict

@@ -141,7 +141,7 @@ func (s selector) hasNumbers(shown selection, all History) bool {
 // strips returns the successive states of each key.
 func (s selector) strips(shown selection, all History, labels *labeller) (strips []witness.Strip) {
 	parts := s.model.parts(all)
-	slices.SortFunc(parts, func(a, b part) int { return cmp.Compare(a.key, b.key) })
+	slices.SortFunc(parts, func(a, b objectHistory) int { return cmp.Compare(a.key, b.key) })
 	for _, p := range parts {
 		state := s.model.stateIn(shown, &all[p.indexes[0]])
 		strip := witness.Strip{

@@ -40,8 +40,8 @@ const none int32 = -1
 // misses, this preserves the verdict, by the proof at removableFromRegister. Each miss is inserted
 // into a suitable gap in the order. If no gap is suitable, a different order might still work, so
 // the monitor leaves the history to Porcupine.
-func registerMonitor(p part) finding {
-	z := zones{part: p}
+func registerMonitor(p objectHistory) finding {
+	z := zones{objectHistory: p}
 	steps := []func() Verdict{z.collectWrites, z.collectReads, z.linkSwaps, z.formBlocks, z.sortBlocks}
 	for _, step := range steps {
 		switch step() {
@@ -112,7 +112,7 @@ type block struct {
 // zones holds the state of the register checker, registerMonitor. Each step of the algorithm
 // returns VerdictOK if the next step should run.
 type zones struct {
-	part
+	objectHistory
 	byValue  map[any]int32
 	clusters []cluster
 	readOf   []int32 // for each operation, the index in clusters of the value that it read, or none
