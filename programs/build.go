@@ -166,12 +166,12 @@ func (b builder) test(ctx context.Context) (string, error) {
 	if _, err := b.run(ctx, "test", slices.Concat(b.cover, []string{"-c", "-vet=off", "-o", path, "-overlay", b.overlay, packageDir})...); err != nil {
 		return "", fmt.Errorf("%w%s", err, b.usingCgo(ctx, "-test", packageDir))
 	}
-	return path, keep(path)
+	return path, markUsed(path)
 }
 
-// keep marks a cached binary as recently used, and removes binaries that have been unused for
+// markUsed marks a cached binary as recently used, and removes binaries that have been unused for
 // longer than maxUnusedAge.
-func keep(path string) error {
+func markUsed(path string) error {
 	now := time.Now()
 	return errors.Join(os.Chtimes(path, now, now), removeUnused(filepath.Dir(path), now.Add(-maxUnusedAge)))
 }

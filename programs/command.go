@@ -40,8 +40,8 @@ type builtCommand struct {
 	oldTimers  bool        // outside the simulator, the binary would use Go 1.22's asynchronous timer channels
 }
 
-// listed is the output of "go list -json" for a package.
-type listed struct {
+// listedPackage is the output of "go list -json" for a package.
+type listedPackage struct {
 	Name, Dir, ImportPath string
 	Error                 *struct{ Err string }
 	Module                *struct {
@@ -70,11 +70,11 @@ func (b builder) command(ctx context.Context, pkg string) (built builtCommand, e
 	added := filepath.Join(work, "added.txt")
 	// Marshal cannot fail, because the value contains only strings.
 	text, _ := json.Marshal(map[string]any{"Replace": map[string]string{filepath.Join(p.Dir, addedName): added}})
-	own := filepath.Join(work, "overlay.json")
-	if err := errors.Join(os.WriteFile(added, []byte(directives+addedText), 0o644), os.WriteFile(own, text, 0o644)); err != nil {
+	addedOverlay := filepath.Join(work, "overlay.json")
+	if err := errors.Join(os.WriteFile(added, []byte(directives+addedText), 0o644), os.WriteFile(addedOverlay, text, 0o644)); err != nil {
 		return built, err
 	}
-	overlay, err := mergeOverlays(b.overlay, own, work, work)
+	overlay, err := mergeOverlays(b.overlay, addedOverlay, work, work)
 	if err != nil {
 		return built, err
 	}
@@ -97,13 +97,13 @@ func (b builder) command(ctx context.Context, pkg string) (built builtCommand, e
 		return built, err
 	}
 	built.oldTimers = strings.Contains(settings, "asynctimerchan=1")
-	return built, keep(built.path)
+	return built, markUsed(built.path)
 }
 
 // find locates a main package in a directory to which the overlay can add a file. If the test's
 // module cannot provide such a directory, find switches the builder to a temporary go.mod in the
 // work directory.
-func (b *builder) find(ctx context.Context, pkg, work string) (p listed, err error) {
+func (b *builder) find(ctx context.Context, pkg, work string) (listedPackage, error) {
 	path, _, versioned := strings.Cut(pkg, "@")
 	local := strings.HasPrefix(pkg, ".") || filepath.IsAbs(pkg)
 	switch {
@@ -114,58 +114,81 @@ func (b *builder) find(ctx context.Context, pkg, work string) (p listed, err err
 			path = pkg
 		}
 		if info, err := os.Stat(path); err != nil || !info.IsDir() {
-			return p, fmt.Errorf("directory %s does not exist; specify the directory of a main package, relative to the test's directory", path)
+			return listedPackage{}, fmt.Errorf("directory %s does not exist; specify the directory of a main package, relative to the test's directory", path)
 		}
 	case versioned:
-		if err = os.WriteFile(filepath.Join(work, "go.mod"), []byte("module "+temporaryModule+"\n"), 0o644); err == nil {
-			_, err = b.moveTo(ctx, work, work)
+		if err := b.requireInNewModule(ctx, pkg, work); err != nil {
+			return listedPackage{}, err
 		}
-		if err == nil {
-			_, err = b.run(ctx, "get", pkg)
+	}
+	p, err := b.list(ctx, path)
+	if err != nil {
+		return p, err
+	}
+	if local && p.Module == nil { // the package belongs to a different module
+		if path, err = b.moveToModuleOf(ctx, filepath.Clean(path), work); err != nil {
+			return p, err
 		}
-		if err != nil {
+		if p, err = b.list(ctx, path); err != nil {
 			return p, err
 		}
 	}
-	p, err = b.list(ctx, path)
-	if err == nil && local && p.Module == nil { // the package belongs to a different module
-		if path, err = b.moveToModuleOf(ctx, filepath.Clean(path), work); err == nil {
-			p, err = b.list(ctx, path)
-		}
-	}
 	switch {
-	case err != nil:
-		return p, err
 	case p.Name == "" && p.Error != nil:
 		return p, fmt.Errorf("%s\n%s", p.Error.Err, cmp.Or(b.usingCgo(ctx, path), "Specify a main package as a directory such as ./cmd/db, an import path, or an import path with @version."))
 	case p.Name != "main":
 		return p, fmt.Errorf("package %s is not a main package; specify a main package, or use programs.Func", p.Name)
+	case p.Module == nil:
+		return p, nil
 	}
+	return b.copyFromModuleCache(ctx, p, work, versioned)
+}
+
+// requireInNewModule switches the builder to an empty module in the work directory, and adds a
+// requirement for pkg, which has the form path@version.
+func (b *builder) requireInNewModule(ctx context.Context, pkg, work string) error {
+	if err := os.WriteFile(filepath.Join(work, "go.mod"), []byte("module "+temporaryModule+"\n"), 0o644); err != nil {
+		return err
+	}
+	if _, err := b.moveTo(ctx, work, work); err != nil {
+		return err
+	}
+	_, err := b.run(ctx, "get", pkg)
+	return err
+}
+
+// copyFromModuleCache replaces a package's module with a copy, because the go command does not
+// allow overlays in the module cache. It returns p unchanged if the module is not in that cache.
+func (b *builder) copyFromModuleCache(ctx context.Context, p listedPackage, work string, versioned bool) (listedPackage, error) {
 	modules, err := b.run(ctx, "env", "GOMODCACHE")
-	if err != nil || p.Module == nil {
+	if err != nil {
 		return p, err
 	}
 	name, cached := strings.CutPrefix(p.Module.Dir, modules+"/")
 	if !cached {
 		return p, nil
 	}
-	// Copy the module, because the go command does not allow overlays in the module cache.
 	copied := filepath.Join(b.cache, "modules", name)
-	if err = copyModule(p.Module.Path, p.Module.Dir, copied); err == nil && !versioned {
-		_, err = b.moveTo(ctx, b.dir, work)
+	if err := copyModule(p.Module.Path, p.Module.Dir, copied); err != nil {
+		return p, err
 	}
 	edits := []string{"edit", "-replace", p.Module.Path + "=" + copied}
-	if err == nil && versioned {
+	if versioned {
 		edits, err = b.addReplacements(ctx, edits, copied)
+	} else {
+		_, err = b.moveTo(ctx, b.dir, work)
 	}
-	if err == nil {
-		_, err = b.run(ctx, "mod", append(edits, filepath.Join(work, "go.mod"))...)
+	if err != nil {
+		return p, err
+	}
+	if _, err := b.run(ctx, "mod", append(edits, filepath.Join(work, "go.mod"))...); err != nil {
+		return p, err
 	}
 	p.Dir = copied + strings.TrimPrefix(p.Dir, p.Module.Dir)
-	return p, err
+	return p, nil
 }
 
-func (b builder) list(ctx context.Context, path string) (p listed, err error) {
+func (b builder) list(ctx context.Context, path string) (p listedPackage, err error) {
 	out, err := b.run(ctx, "list", "-e", "-find", "-json", path)
 	if err != nil {
 		return p, err

@@ -41,7 +41,7 @@ func (b builder) readModFile(ctx context.Context, name string) (file modFile, er
 
 // godebugDirectives returns the //go:debug directives that give a main package the GODEBUG defaults
 // of its own module. Without them, the go command would use the defaults of the main module.
-func (b builder) godebugDirectives(ctx context.Context, p listed) (string, error) {
+func (b builder) godebugDirectives(ctx context.Context, p listedPackage) (string, error) {
 	if p.Module == nil || p.Module.Main {
 		return "", nil
 	}
