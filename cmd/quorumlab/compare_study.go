@@ -16,9 +16,31 @@ import (
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
 	"quorumlab/internal/tools/cli"
+	"quorumlab/lab"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 )
+
+// studyJSON is the output of --json for a completed study.
+type studyJSON struct {
+	Artifacts []string     `json:"artifacts"`
+	Study     *study.Table `json:"study"`
+	Verdict   string       `json:"verdict"`
+}
+
+// shardJSON is the output of --json for one shard of a study.
+type shardJSON struct {
+	Runs    int    `json:"runs"`
+	Shard   string `json:"shard"`
+	Verdict string `json:"verdict"`
+}
+
+// failedStudyJSON is the output of --json for a study that stopped at a failed run.
+type failedStudyJSON struct {
+	Command string      `json:"command"`
+	Run     lab.Summary `json:"run"`
+	Verdict string      `json:"verdict"`
+}
 
 // studyFlags lists the flags that make the compare command run a study, which measures the
 // protocols over many seeds with user-chosen settings and metrics.
@@ -89,7 +111,7 @@ func (f *compareFlags) runShard(ctx context.Context, c *cobra.Command) error {
 		outcome = fmt.Sprintf("has no verdict for %d of its %s", unchecked, names.Count(runs, "run"))
 	}
 	if f.json {
-		err = json.NewEncoder(c.OutOrStdout()).Encode(map[string]any{"verdict": verdict.String(), "shard": which.String(), "runs": runs})
+		err = json.NewEncoder(c.OutOrStdout()).Encode(shardJSON{Runs: runs, Shard: which.String(), Verdict: verdict.String()})
 	} else {
 		_, err = fmt.Fprintf(c.OutOrStdout(), "Shard %v %s. To produce the table and figure, pass the files from all shards to %s.\n",
 			which, outcome, shell.Quorumlab("merge"))
@@ -108,7 +130,7 @@ func (f *compareFlags) reportStudy(c *cobra.Command, table *study.Table) error {
 		verdict = linearizability.VerdictUnknown
 	}
 	if f.json {
-		err = json.NewEncoder(c.OutOrStdout()).Encode(map[string]any{"verdict": verdict.String(), "study": table, "artifacts": saved.Paths})
+		err = json.NewEncoder(c.OutOrStdout()).Encode(studyJSON{Artifacts: saved.Paths, Study: table, Verdict: verdict.String()})
 	} else {
 		text := table.Summary
 		if f.details {
@@ -171,7 +193,7 @@ func (f *compareFlags) reportFailedStudy(c *cobra.Command, err error) error {
 	}
 	r := failure.Result
 	if f.json {
-		err = json.NewEncoder(c.OutOrStdout()).Encode(map[string]any{"verdict": r.Verdict.String(), "run": r.Summary(), "command": r.Command()})
+		err = json.NewEncoder(c.OutOrStdout()).Encode(failedStudyJSON{Command: r.Command(), Run: r.Summary(), Verdict: r.Verdict.String()})
 	} else {
 		_, err = fmt.Fprintf(c.OutOrStdout(), "%v\n%s\nThe study produced no results. To inspect this run: %s --out out\n", failure, failure.Details(), r.Command())
 	}
